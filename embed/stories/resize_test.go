@@ -2,9 +2,10 @@ package stories
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -64,7 +65,12 @@ func TestNothingIsEvictedForAnotherServer(t *testing.T) {
 	_, err := pipe.Exec(ctx)
 	check(t, err)
 	c.AwaitConverged()
-	time.Sleep(100 * time.Millisecond) // a heartbeat tells how much there is
+	c.Await("heartbeats have told how much there is", func(ctx context.Context) error {
+		if info := db.Info(ctx, "keyspace").Val(); !strings.Contains(info, fmt.Sprintf("keys=%d,", keys)) {
+			return errors.New(info)
+		}
+		return nil
+	})
 	held := figure(t, ctx, db, "memory", "used_memory")
 	check(t, db.ConfigSet(ctx, "maxmemory-policy", "allkeys-lru").Err())
 	check(t, db.ConfigSet(ctx, "maxmemory", fmt.Sprint(held*105/100)).Err())

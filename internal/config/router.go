@@ -138,7 +138,7 @@ func (r *routerFlags) core(f *faults) step.Config {
 	r.times(f, &c)
 	r.journal(f, &c)
 	c.Adopt = r.Adopt
-	c.GiveUp = f.servers("give-up", r.GiveUp, int(c.Geometry.Servers))
+	c.GiveUp = f.servers("give-up", r.GiveUp)
 	sweep := f.choice("sweep", r.Sweep, "repair", "compare", "off")
 	c.SweepRepair = sweep == "repair"
 	c.SweepMillis = f.duration("sweep-interval", r.SweepInterval, 100*time.Millisecond, 24*time.Hour).Milliseconds()

@@ -28,14 +28,14 @@ func (f *faults) number(setting, text string, low, high int) int {
 }
 
 // servers reads a list of server numbers: one bit each.
-func (f *faults) servers(setting, text string, count int) (set uint64) {
+func (f *faults) servers(setting, text string) (set uint64) {
 	for part := range strings.SplitSeq(text, ",") {
 		if part = strings.TrimSpace(part); part == "" {
 			continue
 		}
 		n, err := strconv.Atoi(part)
-		if err != nil || n < 0 || n >= count {
-			f.add(setting, "%q is not a list of servers from 0 to %d, such as 1,2", text, count-1)
+		if err != nil || n < 0 || n >= ring.MaxServers {
+			f.add(setting, "%q is not a list of servers from 0 to %d, such as 1,2", text, ring.MaxServers-1)
 			return 0
 		}
 		set |= 1 << n

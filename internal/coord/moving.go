@@ -25,9 +25,9 @@ import (
 // Both happen while nobody is busy with the partition: whoever is counts on the same copies from beginning
 // to end. The door holds new requests back meanwhile.
 //
-// After each change all servers write down where the copies are, for a router that has lost its journal.
-// Only then a copy that has left is removed, and the next change begins. So the servers know of each copy
-// that anything rests on.
+// After each change the partition's servers write down where all copies are, for a router that has lost its
+// journal. Only then the next change begins. So the latest layout that any server has knows of each copy that
+// anything rests on.
 
 // moving is the change that is under way.
 type moving struct {
@@ -37,6 +37,7 @@ type moving struct {
 	until  int64  // when the door lets requests in again at the latest, in steady milliseconds; 0: it is open
 
 	made bool   // not all servers have written down the latest change, and whatever came before it
+	wish bool   // it is one of the wish, which concerns all servers
 	told uint64 // the journal sequence of the layout that they were sent
 }
 
@@ -74,15 +75,26 @@ func (c *Core) movable(m ring.Change) bool {
 		return false
 	case m.Leaves:
 		stay := c.without(m)
-		return stay != 0 && stay&^c.debt.CleanCopies(m.Partition) == 0
+		return stay != 0 && stay&^c.debt.Abreast(m.Partition) == 0
 	}
 	s := &c.peers.Servers[m.Server]
 	return !c.base.Places.Full(m.Partition) && s.Phase == peers.SessionReady && s.Protocol >= wire.PlacesProtocol
 }
 
-// without is the copies that stay when one leaves.
+// without is the copies on which all rests when one leaves. Another one that is to leave too is not waited for:
+// its server may be gone for good.
 func (c *Core) without(m ring.Change) table.Copies {
-	return c.base.AllCopies(m.Partition) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
+	return (c.wanted(m.Partition) | c.debt.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
+}
+
+// wanted is the copies of a partition that are on servers of the wish.
+func (c *Core) wanted(p kv.Partition) (wanted table.Copies) {
+	for copy := range c.base.AllCopies(p).All() {
+		if c.base.Layout.Wish.Has(c.base.Places.Server(p, copy)) {
+			wanted |= 1 << copy
+		}
+	}
+	return wanted
 }
 
 // goOnMoving goes on with the change as far as it can without waiting.
@@ -98,18 +110,25 @@ func (c *Core) goOnMoving() {
 	switch {
 	case !c.movable(m.Change) || m.until != 0 && c.base.Time.Steady >= m.until:
 		c.endMoving()
+	case m.Leaves && c.without(m.Change)&^c.debt.CleanCopies(m.Partition) != 0:
+		c.hold() // until they have confirmed what is under way
 	case m.Leaves && !s.IsDirty(m.Partition):
 		c.debt.Mark(s, m.Partition)
 		m.marked, m.made, m.told = c.journal.Seq, true, 0 // what the others have confirmed must be on their disks
 	case m.Leaves && m.marked > c.journal.Synced:
 	case c.busyWith(m.Partition, s):
-		if m.until == 0 {
-			m.until = c.base.Time.Steady + holdMillis
-			c.door.Hold(m.Partition)
-		}
+		c.hold()
 	default:
 		c.move(s)
 		c.endMoving()
+	}
+}
+
+// hold has new requests for the partition wait.
+func (c *Core) hold() {
+	if m := &c.moving; m.until == 0 {
+		m.until = c.base.Time.Steady + holdMillis
+		c.door.Hold(m.Partition)
 	}
 }
 
@@ -134,31 +153,38 @@ func (c *Core) busyWith(p kv.Partition, s *peers.Server) bool {
 func (c *Core) move(s *peers.Server) {
 	m := c.moving.Change
 	if m.Leaves {
-		for copy := range c.without(m).All() {
+		stay := c.without(m)
+		for copy := range stay.All() {
 			c.debt.NoteInstead(m.Partition, copy) // what the journal alone has, they must get first
 		}
-		if !c.movable(m) {
+		if stay&^c.debt.CleanCopies(m.Partition) != 0 {
 			return
 		}
-		c.debt.Release(s, m.Partition)
+		c.debt.Release(s, m.Partition, stay)
 	}
-	c.base.Places.Make(m)
+	c.base.Layout.Make(m)
 	if !m.Leaves {
 		c.debt.Mark(s, m.Partition)
-		c.base.Layout.Joined++
 	}
 	c.journal.Put(c.journal.NumberedKey(rows.PlaceRows, uint16(m.Partition)), c.base.Places[m.Partition].Append(c.journal.RowBuf[:0]))
 	c.layOut()
-	c.moving.made = true
 	c.debt.Partitions.Unprove(m.Partition)
 	c.healing.CompareSoon()
 }
 
-// layOut writes that the layout has changed.
+// layOut writes that the layout has changed, and has the servers told.
 func (c *Core) layOut() {
 	c.base.Layout.Version = c.debt.Stamp()
 	c.peers.PutLayout()
 	c.peers.Join()
+	c.moving.made = true
+}
+
+// concerns reports whether the server has to write the latest change down. A sync on all of them for each copy
+// would slow a large store down.
+func (c *Core) concerns(s *peers.Server) bool {
+	m := &c.moving
+	return s.Phase == peers.SessionReady && (m.wish && c.peers.Members.Has(s) || c.base.Places.Copy(m.Partition, s.Number) >= 0)
 }
 
 // writtenDown reports whether the servers have written down where the copies are since the latest change.
@@ -172,13 +198,13 @@ func (c *Core) writtenDown() bool {
 	if m.told != c.peers.Laid {
 		m.told = c.peers.Laid
 		for i := range c.peers.Servers {
-			if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady {
+			if s := &c.peers.Servers[i]; c.concerns(s) {
 				c.peers.SendLayout(s)
 			}
 		}
 	}
 	for i := range c.peers.Servers {
-		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.LayoutOwed > 0 {
+		if s := &c.peers.Servers[i]; c.concerns(s) && s.LayoutOwed > 0 {
 			return false
 		}
 	}

@@ -1,10 +1,8 @@
 package coord
 
 import (
-	"fmt"
-	"math/bits"
+	"cmp"
 
-	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -12,18 +10,11 @@ import (
 	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
 )
 
 // An operator wishes for another number of servers or copies. The wish is a part of the layout, so it
 // outlives the router. What moves next follows from it and from where the copies are (ring.Next). So who
 // starts, leads, stops or wishes for something else has nothing else to remember.
-
-// resizing is how far the wish has come.
-type resizing struct {
-	done  bool   // there is nothing to do for it
-	waits string // why nothing moves; empty: something does
-}
 
 // mostFilling is how many partitions may have a copy that is being filled. Servers that come back are
 // healed first by that, too.
@@ -32,30 +23,40 @@ const mostFilling = 8
 // resize answers OpResize. What it changes is answered once the journal has it.
 func (c *Core) resize(r *rounds.Request) {
 	ask, l := status.DecodeResize(r.Arg), c.base.Layout
+	if ask.Do != status.ResizeShow && c.fencing.Idle() {
+		c.work.Reply(r, fault.NotServing) // its layout may not be the store's
+		return
+	}
 	wish, refused := l.Wish, ""
 	if ask.Do == status.ResizeBegin || ask.Do == status.ResizePlan {
 		wish = c.wished(&ask)
 		refused = c.refuses(wish)
 	}
-	changes := refused == "" && (ask.Do == status.ResizeBegin || ask.Do == status.ResizeStop)
 	switch {
-	case changes && c.base.Failed:
-		c.work.Reply(r, fault.NoJournal)
-		return
 	case refused != "":
 		wish = l.Wish
-	case changes:
+	case ask.Do == status.ResizeShow, ask.Do == status.ResizePlan, wish == l.Wish && l.Course == ring.Fulfilled:
+	case c.base.Failed:
+		c.work.Reply(r, fault.NoJournal)
+		return
+	case ask.Do == status.ResizeStop:
+		c.setCourse(ring.Stopped)
+	default:
 		if wish != l.Wish {
-			l.Joined = 0
+			l.Wish, l.Moved = wish, 0
 		}
-		l.Wish, l.Stopped = wish, ask.Do == status.ResizeStop
-		c.layOut()
-		c.resizing = resizing{}
+		c.setCourse(ring.UnderWay)
 		c.look()
 	}
 	answer := c.resized(wish)
 	answer.Refused = refused
 	c.queries.Answer(r, step.ReplyResize, status.AppendResizing(nil, &answer))
+}
+
+// setCourse writes what has become of the wish, and has the servers remember it.
+func (c *Core) setCourse(course ring.Course) {
+	c.base.Layout.Course, c.moving.wish = course, true
+	c.layOut()
 }
 
 // wished is the wish that a request comes to.
@@ -67,147 +68,76 @@ func (c *Core) wished(ask *status.Resize) ring.Wish {
 	if ask.Duplication != status.SameDuplication {
 		wish.Copies = int(ask.Duplication) + 1
 	}
-	for i := range c.peers.Servers {
-		if c.peers.Servers[i].Phase == peers.SessionReady {
-			wish.Zones[i] = c.zone(i)
-		}
-	}
-	return wish
+	return c.zoned(wish)
 }
 
-// zone is the number of a server's zone: that of the first server there, from 1 on.
-func (c *Core) zone(n int) uint8 {
-	name := c.peers.Servers[n].Zone
-	for i := range c.peers.Servers {
-		if name != "" && c.peers.Servers[i].Zone == name {
-			return uint8(i) + 1
+// zoned is a wish with the zones of its servers, once all of them have said theirs. The number of a zone is
+// that of its first server, from 1 on.
+func (c *Core) zoned(w ring.Wish) ring.Wish {
+	if c.missing(w) != "" {
+		return w
+	}
+	w.Zones = [ring.MaxServers]uint8{}
+	for n := range w.All() {
+		for first := range w.All() {
+			if zone := c.peers.Servers[n].Zone; zone != "" && zone == c.peers.Servers[first].Zone {
+				w.Zones[n] = uint8(first) + 1
+				break
+			}
 		}
 	}
-	return 0
-}
-
-// zoned reports whether the wish knows the zones of all servers that are new. Those of others count as they
-// were when it was made: copies move only when somebody asks for it.
-func (c *Core) zoned() bool {
-	w := &c.base.Layout.Wish
-	for i := range c.peers.Servers {
-		if zone := c.zone(i); w.Servers>>i&1 == 1 && c.peers.Members.Held[i] == 0 && w.Zones[i] != zone {
-			w.Zones[i] = zone
-			c.layOut()
-			return false
-		}
-	}
-	return true
-}
-
-// refuses says why a wish can't be fulfilled, as far as that is known before anything moves.
-func (c *Core) refuses(w ring.Wish) string {
-	if !w.Valid() {
-		return fmt.Sprintf("%d copies of each key need as many servers, and there would be %d", w.Copies, bits.OnesCount64(w.Servers))
-	}
-	each := kv.Partitions * w.Copies / bits.OnesCount64(w.Servers)
-	for i := range c.peers.Servers {
-		s := &c.peers.Servers[i]
-		held, used := c.peers.Members.Held[i], int(s.Memory)
-		if w.Servers>>i&1 == 1 && s.Phase == peers.SessionReady && each > held && held > 0 && used*each/held > 1000 {
-			return fmt.Sprintf("server %d is too small: %d %% of its memory is used, and it would get %d %% more data", i, used/10, (each-held)*100/held)
-		}
-	}
-	return ""
+	return w
 }
 
 // resized says how far a wish has come, or what it would come to.
 func (c *Core) resized(w ring.Wish) status.Resizing {
-	l := c.base.Layout
-	a := status.Resizing{Wish: w, Stopped: l.Stopped, Joined: l.Joined, Waits: c.resizing.waits, Left: uint32(l.Places.Lacks(w))}
-	if w != l.Wish {
-		a.Waits = c.missing(w)
-	} else if !c.resizing.done && !l.Version.IsZero() {
-		a.Left = max(a.Left, 1) // an old copy may have to leave
+	l, a := c.base.Layout, status.Resizing{Wish: w}
+	if w == l.Wish {
+		if a.Moved, a.Stopped = l.Moved, l.Course == ring.Stopped; l.Course == ring.Fulfilled {
+			return a
+		}
+		a.Left = 1 // the last copies may have to be filled
 	}
-	a.Bytes = c.peers.Stored.Bytes / kv.Partitions * uint64(a.Left)
+	a.Left = max(a.Left, uint32(l.Places.Moves(w)))
+	a.Bytes = c.peers.Stored.Bytes * uint64(l.Places.Lacks(w)) / kv.Partitions
+	a.Waits = cmp.Or(c.missing(w), c.cramped(w), c.needed(), c.slow(w))
 	return a
-}
-
-// missing says which server keeps a wish from being fulfilled.
-func (c *Core) missing(w ring.Wish) string {
-	for n := range ring.Server(ring.MaxServers) {
-		if w.Servers>>n&1 == 0 {
-			continue
-		}
-		if int(n) >= len(c.peers.Servers) || c.peers.Servers[n].Phase != peers.SessionReady {
-			return fmt.Sprintf("server %d is not connected", n)
-		}
-		if c.peers.Servers[n].Protocol < wire.PlacesProtocol {
-			return fmt.Sprintf("server %d runs an earlier release", n)
-		}
-	}
-	return ""
 }
 
 // look begins the next change, if there is one and nothing else is under way.
 func (c *Core) look() {
-	r, l := &c.resizing, c.base.Layout
-	if r.done || l.Stopped || l.Version.IsZero() || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed {
+	l := c.base.Layout
+	if l.Course != ring.UnderWay || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed || c.missing(l.Wish) != "" {
 		return
 	}
-	if r.waits = c.missing(l.Wish); r.waits != "" || !c.zoned() {
+	if zoned := c.zoned(l.Wish); zoned != l.Wish {
+		l.Wish = zoned
+		c.setCourse(ring.UnderWay)
 		return
 	}
-	filling, waiting := 0, table.PartitionSet{}
+	var waiting table.PartitionSet
 	for p := range kv.Partition(kv.Partitions) {
 		if c.unlike(p) {
 			waiting.Add(p)
-			filling++
 		}
 	}
-	next, ok := l.Places.Next(l.Wish, waiting.Has)
-	switch s := &c.peers.Servers[next.Server]; {
-	case !ok && filling == 0:
-		r.done = true
-		c.base.Event(step.Event{Kind: step.EventResized, N: int64(l.Joined)})
+	switch next, ok := l.Places.Next(l.Wish, waiting.Has); {
+	case !ok && waiting.Empty():
+		c.setCourse(ring.Fulfilled)
+		c.base.Event(step.Event{Kind: step.EventResized, N: int64(l.Moved)})
 	case !ok:
-		r.waits = c.needed(&waiting)
-	case next.Leaves:
-		c.beginMoving(next)
-	case filling >= mostFilling:
-	case s.Room != wire.Roomy:
-		r.waits = fmt.Sprintf("server %d is full", s.Number)
-	default:
+	case next.Leaves, waiting.Len() < mostFilling && c.measured(l.Wish) && c.cramped(l.Wish) == "":
 		c.beginMoving(next)
 	}
-}
-
-// needed says which server has to come back before it can be taken out, if there is one: nobody else has all
-// of some partition.
-func (c *Core) needed(waiting *table.PartitionSet) string {
-	for i := range c.peers.Servers {
-		s := &c.peers.Servers[i]
-		if c.base.Layout.Wish.Servers>>i&1 == 1 || s.Phase == peers.SessionReady {
-			continue
-		}
-		for p, copy := range c.base.Places.PartitionsOf(s.Number) {
-			if waiting.Has(p) && c.peers.DirtyCopies(p) == c.base.AllCopies(p)&^(1<<copy) {
-				return fmt.Sprintf("server %d alone has all of some keys: start it, or an empty one in its place", i)
-			}
-		}
-	}
-	return ""
 }
 
 // Moves reports whether copies are still to move.
 func (c *Core) Moves() bool {
-	l := c.base.Layout
-	return c.moving.on || c.moving.made || !c.resizing.done && !l.Stopped && !l.Version.IsZero()
+	return c.moving.on || c.moving.made || c.base.Layout.Course == ring.UnderWay
 }
 
 // unlike reports whether a copy of the partition that is to stay has yet to get something.
 func (c *Core) unlike(p kv.Partition) bool {
-	clean := c.debt.CleanCopies(p)
-	for copy := range c.base.AllCopies(p).All() {
-		if !clean.Has(copy) && c.base.Layout.Wish.Servers>>c.base.Places.Server(p, copy)&1 == 1 {
-			return true
-		}
-	}
-	return clean == 0
+	abreast := c.debt.Abreast(p)
+	return abreast != c.base.AllCopies(p) && (abreast == 0 || c.wanted(p)&^abreast != 0)
 }

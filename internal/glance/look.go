@@ -22,6 +22,7 @@ type Facts struct {
 	Ready    coord.Readiness
 	Servers  []status.ServerStatus
 	Copies   status.Convergence
+	Resizing status.Resizing
 	Now      int64 // Unix milliseconds
 }
 
@@ -136,13 +137,17 @@ func (f *Facts) servers() (level Level, say, about string) {
 	if f.Copies.Owed > 0 || f.Copies.Dirty > 0 {
 		owed = Grouped(int64(f.Copies.Owed)) + " keys are kept for it."
 	}
-	switch {
+	switch moves := f.Resizing.Left > 0 && !f.Resizing.Stopped; {
 	case away != 0:
 		return Needy, who(away, "away"), "Reads and writes go on. " + owed + " Start it: it has been away for " + Span((f.Now-since)/1000) + "."
 	case full != 0:
 		return Needy, who(full, "nearly full"), "Delete keys, or give it more room. When it is full, writes that need room there fail."
 	case slow != 0:
 		return Needy, who(slow, "slow"), "Nobody waits for it. Look at its disk and its log."
+	case moves && f.Resizing.Waits != "":
+		return Needy, "Resizing is held up", sentence(f.Resizing.Waits)
+	case moves:
+		return Healing, "Copies are moving", Grouped(int64(f.Resizing.Left)) + " are left: \"dsctl resize\" says how long that takes."
 	case behind != 0:
 		return Healing, who(behind, "catching up"), "It is sent what it missed: " + Grouped(int64(f.Copies.Owed)) + " keys are left."
 	case !f.Copies.Converged:

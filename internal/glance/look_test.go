@@ -67,3 +67,15 @@ func TestWords(t *testing.T) {
 		}
 	}
 }
+
+func TestResizingIsTold(t *testing.T) {
+	for say, r := range map[string]status.Resizing{
+		"Copies are moving":       {Left: 5},
+		"Resizing is held up":     {Left: 5, Waits: "server 3 is too small"},
+		"Server 3 is catching up": {Left: 5, Stopped: true},
+	} {
+		if a := Look(&Facts{Resizing: r, Servers: []status.ServerStatus{{Number: 3, State: status.Behind}}}); a.Say != say {
+			t.Errorf("%+v: %+v", r, a)
+		}
+	}
+}

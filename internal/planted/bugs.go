@@ -147,4 +147,7 @@ var Moving = []About{
 	{"MoveUnderWrite", ruleStill, "copies change under a write", 1},
 	{"LeftKept", ruleLeft, "a server keeps the records of a copy that has left", 0},
 	{"LayoutUntold", ruleLeft, "servers don't remember where the copies are", 0},
+	{"DropBeforeRow", ruleLeft, "a copy that leaves is removed before the journal has its mark", 0},
+	{"PlaceKeepsNotes", ruleLeft, "notes of a copy that has left stay, for the next one in its place", 0},
+	{"CountedWhole", ruleLeft, "all keys of a server count, in whatever partitions", 0},
 }

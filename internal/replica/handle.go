@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"math/bits"
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
@@ -103,7 +104,10 @@ func (s *Session) heartbeat(f *wire.Frame, durable LSN, out *Answers) error {
 		Type: wire.HeartbeatReply, Code: uint8(room.For), Ticket: f.Ticket, Memory: room.Memory, Disk: room.Disk,
 		Count: expired, Sequence: uint64(durable),
 	}
-	for _, k := range s.r.store.Keyspace() {
+	if s.protocol >= wire.PlacesProtocol {
+		s.reply.Value = wire.AppendCensus(nil, &wire.Census{Space: room.Space, Partitions: named(f.Value)})
+	}
+	for _, k := range s.r.store.Keyspace(f.Value) {
 		s.reply.Value = wire.AppendKeyspace(s.reply.Value, &k)
 	}
 	out.add(0, &s.reply)
@@ -115,6 +119,17 @@ func (s *Session) heartbeat(f *wire.Frame, durable LSN, out *Answers) error {
 		return nil
 	}
 	return s.r.Remember()
+}
+
+// named is how many partitions a heartbeat names.
+func named(set []byte) (n uint16) {
+	if len(set) == 0 {
+		return wire.Unnamed
+	}
+	for _, b := range set {
+		n += uint16(bits.OnesCount8(b))
+	}
+	return n
 }
 
 // probe shows that the disk can be written. It raises the apply sequence, changes nothing else, and

@@ -84,7 +84,7 @@ func appendResizing(b []byte, r *status.Resizing, r3 bool) []byte {
 	b = appendBulkString(appendBulkString(b, "without"), strings.Join(without, ","))
 	b = appendBool(appendBulkString(b, "stopped"), r.Stopped)
 	b = appendInt(appendBulkString(b, "left"), int64(r.Left))
-	b = appendInt(appendBulkString(b, "done"), int64(r.Joined))
+	b = appendInt(appendBulkString(b, "done"), int64(r.Moved))
 	b = appendInt(appendBulkString(b, "bytes-left"), int64(r.Bytes))
 	return appendBulkString(appendBulkString(b, "waits"), r.Waits)
 }

@@ -3,6 +3,7 @@ package ring
 import (
 	"encoding/binary"
 	"math/bits"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -12,9 +13,28 @@ import (
 type Layout struct {
 	Version kv.Version // of the latest change; zero: all is as in a new store
 	Wish    Wish
-	Stopped bool   // nothing moves until there is another wish
-	Joined  uint32 // copies that have joined since the wish was made
+	Course  Course
+	Moved   uint32 // copies since the wish was made: see Places.Moves
 	Places  Places
+}
+
+// Course is what has become of a wish. Copies move only while it is UnderWay.
+type Course uint8
+
+// The courses.
+const (
+	Fulfilled Course = iota
+	Stopped
+	UnderWay
+)
+
+// Make makes a change, and counts it if it brings the number of copies nearer to the wish. So a copy that
+// joins and the one that leaves for it count once.
+func (l *Layout) Make(c Change) {
+	if surplus := l.Places.surplus(l.Wish); surplus != 0 && c.Leaves == (surplus > 0) {
+		l.Moved++
+	}
+	l.Places.Make(c)
 }
 
 // NewLayout is that of a new store.
@@ -39,11 +59,7 @@ const HeadSize = kv.VersionSize + 8 + 1 + 1 + 4 + MaxServers
 // AppendHead encodes the layout without its places.
 func (l *Layout) AppendHead(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint64(l.Version.Append(b), l.Wish.Servers)
-	stopped := byte(0)
-	if l.Stopped {
-		stopped = 1
-	}
-	b = binary.LittleEndian.AppendUint32(append(b, byte(l.Wish.Copies), stopped), l.Joined)
+	b = binary.LittleEndian.AppendUint32(append(b, byte(l.Wish.Copies), byte(l.Course)), l.Moved)
 	return append(b, l.Wish.Zones[:]...)
 }
 
@@ -54,8 +70,8 @@ func (l *Layout) DecodeHead(b []byte) bool {
 	}
 	l.Version, b = kv.DecodeVersion(b), b[kv.VersionSize:]
 	l.Wish = Wish{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8]), Zones: [MaxServers]uint8(b[14:])}
-	l.Stopped, l.Joined = b[9] == 1, binary.LittleEndian.Uint32(b[10:])
-	return !l.Version.IsZero() && l.Wish.Valid() && b[9] <= 1
+	l.Course, l.Moved = Course(b[9]), binary.LittleEndian.Uint32(b[10:])
+	return !l.Version.IsZero() && l.Wish.Valid() && l.Course <= UnderWay
 }
 
 // placeSize is the length of a place in bytes.
@@ -75,7 +91,7 @@ func (p *Place) Decode(b []byte) bool {
 
 // Append encodes the whole layout.
 func (l *Layout) Append(b []byte) []byte {
-	b = l.AppendHead(b)
+	b = l.AppendHead(slices.Grow(b, HeadSize+kv.Partitions*placeSize))
 	for p := range l.Places {
 		b = l.Places[p].Append(b)
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestLayoutsAreRemembered(t *testing.T) {
 	l := NewLayout(New(3, 1, 1))
-	l.Version, l.Stopped, l.Joined = kv.Version{Seq: 7, Router: 1}, true, 5
+	l.Version, l.Course, l.Moved = kv.Version{Seq: 7, Router: 1}, Stopped, 5
 	l.Wish.Servers |= 1 << 63
 	l.Wish.Zones[63] = 9
 	l.Places.Make(Change{Partition: 9, Server: 63})

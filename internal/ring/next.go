@@ -15,6 +15,17 @@ type Wish struct {
 	Zones   [MaxServers]uint8 // servers with the same number fail together; 0: no other does
 }
 
+// Has reports whether the server is to have copies.
+func (w *Wish) Has(n Server) bool { return w.Servers>>n&1 == 1 }
+
+// All yields those that are to have copies.
+func (w *Wish) All() iter.Seq[Server] {
+	return func(yield func(Server) bool) {
+		for rest := w.Servers; rest != 0 && yield(Server(bits.TrailingZeros64(rest))); rest &= rest - 1 {
+		}
+	}
+}
+
 // Change is a copy that joins a partition, or one that leaves it.
 type Change struct {
 	Partition kv.Partition
@@ -61,6 +72,31 @@ func (t *Places) Lacks(w Wish) int {
 	return max(lacking, s.filling())
 }
 
+// Moves is how many copies have still to move for a wish: those that join, and those that leave without that.
+func (t *Places) Moves(w Wish) int { return t.Lacks(w) + max(0, t.surplus(w)) }
+
+// surplus is how many more copies there are than a wish needs.
+func (t *Places) surplus(w Wish) (copies int) {
+	for p := range t {
+		copies += bits.OnesCount8(t[p].Used) - w.Copies
+	}
+	return copies
+}
+
+// Shares is how many copies each server has once the wish is fulfilled, or one less.
+func (w Wish) Shares() (of [MaxServers]int) {
+	s := spread{Wish: w}
+	s.zone()
+	s.levels(func(servers uint64, copies int) {
+		for n := range s.All() {
+			if servers>>n&1 == 1 {
+				of[n] = copies / bits.OnesCount64(servers)
+			}
+		}
+	})
+	return of
+}
+
 // spread is what a wish means for the places as they are.
 type spread struct {
 	*Places
@@ -74,8 +110,8 @@ type spread struct {
 
 // zone finds out which servers are in the same zone, and how few copies of a partition each zone can do with.
 func (s *spread) zone() {
-	for n := range s.servers() {
-		for m := range s.servers() {
+	for n := range s.All() {
+		for m := range s.All() {
 			if n == m || s.Zones[n] != 0 && s.Zones[n] == s.Zones[m] {
 				s.near[n] |= 1 << m
 			}
@@ -87,7 +123,7 @@ func (s *spread) zone() {
 
 // room is how many copies a partition may have, with the share that a zone may have of them.
 func (s *spread) room() (copies int) {
-	for n := range s.servers() {
+	for n := range s.All() {
 		if bits.OnesCount64(s.near[n]&(1<<n-1)) < s.share {
 			copies++
 		}
@@ -97,6 +133,9 @@ func (s *spread) room() (copies int) {
 
 // fits reports whether the partition may have a copy on server n, beside these copies.
 func (s *spread) fits(p kv.Partition, copies uint8, n Server) bool {
+	if s.near[n] == 1<<n {
+		return true
+	}
 	same := 0
 	for i, m := range s.Places[p].Servers {
 		if copies>>i&1 == 1 && s.near[n]>>m&1 == 1 {
@@ -119,7 +158,9 @@ func (s *spread) choose() {
 	for better := true; better; {
 		better = false
 		for p := range s.stay {
-			better = s.swap(kv.Partition(p)) || better
+			if s.Places[p].Used != s.stay[p] && s.swap(kv.Partition(p)) {
+				better = true
+			}
 		}
 	}
 }
@@ -127,12 +168,11 @@ func (s *spread) choose() {
 // swap lets another copy of the partition stay, if that makes the servers more equal.
 func (s *spread) swap(p kv.Partition) bool {
 	leaving := s.Places[p].Used &^ s.stay[p]
-	if leaving == 0 {
-		return false
-	}
-	for i, n := range s.Places[p].Servers {
-		for j, m := range s.Places[p].Servers {
-			if leaving>>j&1 == 1 && s.Servers>>m&1 == 1 && s.stay[p]>>i&1 == 1 && s.load[n] > s.load[m]+1 && s.fits(p, s.stay[p]^1<<i, Server(m)) {
+	for stay := s.stay[p]; stay != 0; stay &= stay - 1 {
+		for rest := leaving; rest != 0; rest &= rest - 1 {
+			i, j := bits.TrailingZeros8(stay), bits.TrailingZeros8(rest)
+			n, m := s.Places[p].Servers[i], s.Places[p].Servers[j]
+			if s.Servers>>m&1 == 1 && s.load[n] > s.load[m]+1 && s.fits(p, s.stay[p]^1<<i, Server(m)) {
 				s.stay[p] ^= 1<<i | 1<<j
 				s.load[n]--
 				s.load[m]++
@@ -154,7 +194,7 @@ func (s *spread) missing() (Change, bool) {
 		if s.lacks(p) == 0 || s.waits(p) {
 			continue
 		}
-		for n := range s.servers() {
+		for n := range s.All() {
 			if s.Copy(p, n) < 0 && (!found || s.load[n] < s.load[best.Server]) && s.fits(p, s.stay[p], n) {
 				best, found = Change{Partition: p, Server: n}, true
 			}
@@ -166,7 +206,7 @@ func (s *spread) missing() (Change, bool) {
 // level has an emptier server take a copy from a fuller one, if that has at least two more.
 func (s *spread) level() (best Change, found bool) {
 	least := math.MaxInt
-	for n := range s.servers() {
+	for n := range s.All() {
 		least = min(least, s.load[n])
 	}
 	more := 1
@@ -175,7 +215,7 @@ func (s *spread) level() (best Change, found bool) {
 			if s.stay[p]>>i&1 == 0 || s.load[n]-least <= more || s.waits(p) {
 				continue
 			}
-			for m := range s.servers() {
+			for m := range s.All() {
 				if s.load[n]-s.load[m] > more && s.Copy(p, m) < 0 && s.fits(p, s.stay[p]^1<<i, m) {
 					more, found = s.load[n]-s.load[m], true
 					if best = (Change{Partition: p, Server: m}); s.Full(p) {
@@ -188,30 +228,28 @@ func (s *spread) level() (best Change, found bool) {
 	return best, found
 }
 
-// servers yields those that are to have copies.
-func (s *spread) servers() iter.Seq[Server] {
-	return func(yield func(Server) bool) {
-		for rest := s.Servers; rest != 0 && yield(Server(bits.TrailingZeros64(rest))); rest &= rest - 1 {
-		}
-	}
+// filling is how many copies must join for the servers to be level.
+func (s *spread) filling() (joins int) {
+	s.levels(func(servers uint64, copies int) { joins += s.short(servers, copies) })
+	return joins
 }
 
-// filling is how many copies must join for the servers to be level. Those of a zone that can't have its part
-// are level among themselves.
-func (s *spread) filling() (joins int) {
+// levels tells which servers share how many copies evenly. Those of a zone that can't have its part are level
+// among themselves.
+func (s *spread) levels(share func(servers uint64, copies int)) {
 	rest, copies := s.Servers, kv.Partitions*s.Copies
 	for small := true; small; {
 		small = false
-		for n := range s.servers() {
+		for n := range s.All() {
 			zone := s.near[n]
 			size := bits.OnesCount64(zone)
 			if room := kv.Partitions * min(size, s.share); zone&rest != 0 && copies*size > room*bits.OnesCount64(rest) {
-				joins += s.short(zone, room)
+				share(zone, room)
 				rest, copies, small = rest&^zone, copies-room, true
 			}
 		}
 	}
-	return joins + s.short(rest, copies)
+	share(rest, copies)
 }
 
 // short is how many copies these servers need from others to share so many.

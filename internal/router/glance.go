@@ -54,6 +54,7 @@ func (r *Router) Report(ctx context.Context, past bool) glance.Report {
 	// Without answers, the fault says why.
 	f.Servers, _ = r.Servers(ctx)
 	f.Copies, _ = r.Convergence(ctx)
+	f.Resizing, _ = r.Resizing(ctx)
 	rep := glance.Report{Answer: glance.Look(f), Version: build.Release, Now: f.Now, Servers: servers(f.Servers)}
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()

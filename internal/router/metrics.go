@@ -145,7 +145,7 @@ func (gauges) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		serverState, serverOwed, serverDirty, serverKeys, serverFull, serverMem, serverDisk, converged, tableOwed, tableBuffer, tableShrunk, tableBytes, tableDirty,
 		failedNow, clients, clientBytes, answerBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
-		hits, misses, limit, took, buildInfo, certificate, backupTime,
+		hits, misses, limit, took, buildInfo, certificate, backupTime, movesLeft,
 	} {
 		to <- d
 	}

@@ -44,12 +44,23 @@ func TestWrongGeometryDoesNotStart(t *testing.T) {
 	fs := vfs.NewMem()
 	startFake(t, testConfig(fs), newFakeCore()).TurnOff()
 	cfg := testConfig(fs)
-	cfg.Core.Geometry = ring.New(4, 1, 16)
+	cfg.Core.Geometry = ring.New(3, 1, 4)
 	r := New(cfg)
-	if err := r.Start(context.Background()); err == nil || !strings.Contains(err.Error(), "4 servers") {
+	if err := r.Start(context.Background()); err == nil || !strings.Contains(err.Error(), "databases, and the settings say 4") {
 		t.Errorf("error %v", err)
 	}
 	r.TurnOff()
+}
+
+// The settings are for a new store: dsctl resize changes one that is there.
+func TestVolumeSaysHowManyServers(t *testing.T) {
+	fs, first, second := vfs.NewMem(), newFakeCore(), newFakeCore()
+	startFake(t, testConfig(fs), first).TurnOff()
+	cfg := testConfig(fs)
+	cfg.Core.Geometry.Servers++
+	if startFake(t, cfg, second); second.cfg.Geometry != first.cfg.Geometry {
+		t.Errorf("the core has %v, the volume %v", second.cfg.Geometry, first.cfg.Geometry)
+	}
 }
 
 func TestPortTakenLeavesNothingRunning(t *testing.T) {

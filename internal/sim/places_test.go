@@ -59,11 +59,12 @@ func (x *moves) move() {
 	if few := copies < 2+x.rng.IntN(2); c.Leaves == few {
 		return
 	}
-	r.effects.Reset()
-	if r.core.Move(x.w.now, c, &r.effects) {
+	if r.Move(c) {
 		x.latest = c
+		if c.Leaves && x.rng.IntN(8) == 0 {
+			x.back()
+		}
 	}
-	r.carryOut()
 }
 
 // back lets the router die before its disk has it that a copy has left. Its server is the first to be
@@ -251,6 +252,12 @@ func TestPlantedMoves(t *testing.T) {
 	for _, about := range planted.Moving {
 		must(planted.Plant(about.Bug))
 		seed, caught := uint64(0), error(nil)
+		if about.Bug == "CountedWhole" { // only a limit shows it
+			if evictedByResize(t) == 0 {
+				t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
+			}
+			continue
+		}
 		for ; caught == nil && seed < 1000; seed++ {
 			caught = newMoves(seed).tryRun()
 		}

@@ -154,11 +154,16 @@ func (r *Router) Step(in ...step.Input) {
 	r.effects.Limit = r.w.Limit
 	r.stepped = r.w.now.Mono / 1e6
 	r.core.Step(r.w.now, in, &r.effects)
+	r.noteLayout()
+	r.carryOut()
+}
+
+// noteLayout lets the world know where the copies are, for when the router is down.
+func (r *Router) noteLayout() {
 	if l := r.core.Layout(); r == r.w.Router && l.Version != r.w.layout.Version {
 		now := *l
 		r.w.layout = &now
 	}
-	r.carryOut()
 }
 
 // carryOut does what internal/router does with effects, into queues.

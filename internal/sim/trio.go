@@ -314,7 +314,7 @@ func (x *Trio) Heal() error {
 		if m := x.leader(); m != nil {
 			converged := false
 			x.World.as(m.r, func() { converged = m.r.Convergence().Converged })
-			if converged && x.complete() {
+			if converged && !m.r.Moves() && x.complete() {
 				return x.equal(m)
 			}
 		}

@@ -65,7 +65,9 @@ func decodeBody(b []byte, f *Frame) error {
 		}
 	case Refuse, DigestReply, VictimsReply, Layout:
 		f.Value = b
-	case Heartbeat, ProbeReply:
+	case Heartbeat:
+		f.Sequence, f.Value = le.Uint64(b), b[8:]
+	case ProbeReply:
 		f.Sequence = le.Uint64(b)
 	case HeartbeatReply:
 		f.Sequence, f.Count = le.Uint64(b), le.Uint32(b[8:])

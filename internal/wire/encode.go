@@ -57,7 +57,7 @@ func appendBody(dst []byte, f *Frame) []byte {
 	case Refuse, DigestReply, VictimsReply, Layout:
 		return append(dst, f.Value...)
 	case Heartbeat, ProbeReply:
-		return le.AppendUint64(dst, f.Sequence)
+		return append(le.AppendUint64(dst, f.Sequence), f.Value...)
 	case HeartbeatReply:
 		dst = le.AppendUint64(dst, f.Sequence)
 		dst = le.AppendUint32(dst, f.Count)

@@ -10,7 +10,7 @@ import (
 const (
 	OldestProtocol  = 5 // of release 0.1.0
 	SyncProtocol    = 6 // a Heartbeat says whether the server is in sync
-	PlacesProtocol  = 7 // copies may move: a server answers for any partition, remembers the layout, and says its zone
+	PlacesProtocol  = 7 // copies may move: a server takes any partition, remembers the layout, says its zone and its Census
 	ProtocolVersion = PlacesProtocol
 )
 
@@ -53,8 +53,8 @@ const (
 	Refuse         Type = 3  // router → server: no session; Code = Refusal, Value = text
 	Ready          Type = 4  // server → router: the session is on disk here, requests may come
 	Goodbye        Type = 5  // router: the session ends; server: please end it
-	Heartbeat      Type = 6  // router → server: Code = Synced or 0
-	HeartbeatReply Type = 7  // server → router: Code = Room, Count = expired keys, Value = keyspace
+	Heartbeat      Type = 6  // router → server: Code = Synced or 0; Value = partitions whose keys count
+	HeartbeatReply Type = 7  // server → router: Code = Room, Count = expired keys, Value = Census, Keyspaces
 	Apply          Type = 8  // write if newer than what is there: DB, Key, Head, Value
 	ApplyReply     Type = 9  // on disk unless Relaxed: Code = Outcome, Head = what is there now, Count
 	Read           Type = 10 // DB, Key; Code = ReadHead, ReadFull or ReadSmall

@@ -9,8 +9,15 @@ type Keyspace struct {
 	Keys, Expires, Bytes uint64
 }
 
-// AppendPartitions appends a set of partitions to the Value of a Victims: a bit for each, the lowest
-// first.
+// Add adds the counts of o.
+func (k *Keyspace) Add(o *Keyspace) {
+	k.Keys += o.Keys
+	k.Expires += o.Expires
+	k.Bytes += o.Bytes
+}
+
+// AppendPartitions appends a set of partitions to the Value of a Victims or a Heartbeat: a bit for each,
+// the lowest first.
 func AppendPartitions(dst []byte, has func(kv.Partition) bool) []byte {
 	from := len(dst)
 	dst = append(dst, make([]byte, kv.Partitions/8)...)
@@ -44,4 +51,39 @@ func NextKeyspace(b []byte, k *Keyspace) (rest []byte, ok bool) {
 	}
 	k.DB, k.Keys, k.Expires, k.Bytes = kv.DB(le.Uint16(b)), le.Uint64(b[2:]), le.Uint64(b[10:]), le.Uint64(b[18:])
 	return b[keyspaceSize:], true
+}
+
+// Counts reports whether the keys of a partition count, by the Value of a Heartbeat. Without one all do.
+func Counts(set []byte, p kv.Partition) bool { return len(set) == 0 || HasPartition(set, p) }
+
+// Space is what a server has room for, in bytes.
+type Space struct {
+	Keys         uint64 // the memory that its keys take
+	Memory, Disk uint64 // what is free for more keys, and for their records
+}
+
+// Census is how the Value of a HeartbeatReply begins, from PlacesProtocol on. The databases follow.
+type Census struct {
+	Space
+	Partitions uint16 // how many the Heartbeat has named; Unnamed: it had no Value
+}
+
+// Unnamed means that a server has counted whatever it has.
+const Unnamed = 1<<16 - 1
+
+const censusSize = 3*8 + 2
+
+// AppendCensus encodes c.
+func AppendCensus(dst []byte, c *Census) []byte {
+	dst = le.AppendUint64(le.AppendUint64(le.AppendUint64(dst, c.Keys), c.Memory), c.Disk)
+	return le.AppendUint16(dst, c.Partitions)
+}
+
+// NextCensus reads what AppendCensus wrote into c and returns the rest.
+func NextCensus(b []byte, c *Census) (rest []byte, ok bool) {
+	if len(b) < censusSize {
+		return nil, false
+	}
+	c.Keys, c.Memory, c.Disk, c.Partitions = le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:]), le.Uint16(b[24:])
+	return b[censusSize:], true
 }

@@ -49,7 +49,7 @@ func samples() []Frame {
 		{Type: Refuse, Code: NumberTaken, Value: sampleValue},
 		{Type: Ready, Session: sampleReady()},
 		{Type: Goodbye},
-		{Type: Heartbeat, Ticket: sampleTicket, Sequence: 0x7172737475767778},
+		{Type: Heartbeat, Ticket: sampleTicket, Sequence: 0x7172737475767778, Value: []byte{}},
 		{Type: HeartbeatReply, Code: uint8(Tight), Ticket: sampleTicket, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4, Memory: 1000, Disk: 250,
 			Value: AppendKeyspace(nil, &Keyspace{DB: 3, Keys: 7, Expires: 6, Bytes: 0xf1f2f3})},
 		{Type: Apply, Relaxed: true, Ticket: sampleTicket, DB: 3, Head: sampleHead, Key: sampleKey, Value: sampleValue},

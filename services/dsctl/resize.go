@@ -146,7 +146,7 @@ func tellSize(out io.Writer, size client.Size, pace string) {
 	case size.Stopped:
 		fmt.Fprintln(out, "stopped")
 	case size.Waits != "":
-		fmt.Fprintln(out, "nothing moves, "+size.Waits)
+		fmt.Fprintln(out, "held up, "+size.Waits)
 	default:
 		fmt.Fprintln(out, "under way")
 	}

@@ -24,7 +24,7 @@ func TestResize(t *testing.T) {
 		{"4 --plan", "4 PLAN", size(0, 512, 0, "", "server 3 is not connected"), exitOK, "512 of 2,048 copies would move, about 3.1 GB\nit would wait: server 3 is not connected\n"},
 		{"4", "4", size(0, 512, 0, "", ""), exitOK, "4 servers, 2 copies of each key: under way\n0 copies · 0 %; 512 to go, about 3.1 GB\n"},
 		{"--duplication 2", "4 DUPLICATION 2 WITHOUT 1", size(0, 0, 9, "1", ""), exitOK, "4 servers without 1, 2 copies of each key: everything is in its place\n"},
-		{"--without 2,3", "4 WITHOUT 1,2,3", size(0, 2, 2, "", "server 3 is full"), exitOK, ": nothing moves, server 3 is full\n2 copies · 50 %; 2 to go, about 12.0 MB\n"},
+		{"--without 2,3", "4 WITHOUT 1,2,3", size(0, 2, 2, "", "server 3 is full"), exitOK, ": held up, server 3 is full\n2 copies · 50 %; 2 to go, about 12.0 MB\n"},
 		{"5 --without 2 --json", "5 WITHOUT 2", size(0, 0, 9, "2", ""), exitOK, `"bytes-left": 0,`},
 		{"3", "3", fakerouter.Error("ERR server 2 is too small"), exitFailed, "dsctl: server 2 is too small\n"},
 		{"3", "3", fakerouter.Error("BUSY the router's journal failed"), exitFailed, "BUSY the router's journal failed"},

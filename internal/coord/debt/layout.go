@@ -1,6 +1,8 @@
 package debt
 
 import (
+	"math/bits"
+
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -10,6 +12,7 @@ import (
 // Settle puts the copies where servers remember them, in the place of an older or empty journal's layout.
 // Which copy has what is unknown then: the caller marks them all.
 func (c *Debt) Settle(l *ring.Layout) {
+	c.Peers.At(ring.Server(bits.Len64(l.Servers()) - 1))
 	for p := range kv.Partition(kv.Partitions) {
 		if c.Places[p] == l.Places[p] {
 			continue
@@ -29,7 +32,7 @@ func (c *Debt) Settle(l *ring.Layout) {
 			}
 		}
 	}
-	c.Layout.Version, c.Layout.Wish, c.Layout.Stopped, c.Layout.Joined = l.Version, l.Wish, l.Stopped, l.Joined
+	*c.Layout = *l
 	c.Peers.PutLayout()
 	c.Peers.Join()
 }

@@ -172,9 +172,13 @@ func (c *Debt) Mark(s *peers.Server, p kv.Partition) {
 	c.mark(s, p)
 }
 
-// Release forgets what a copy is owed that leaves the partition. The others are owed nothing.
-func (c *Debt) Release(s *peers.Server, p kv.Partition) {
+// Release forgets what a copy is owed that leaves the partition. Those that stay are owed nothing. Any
+// others are marked in the place of their notes.
+func (c *Debt) Release(s *peers.Server, p kv.Partition, stay table.Copies) {
 	if n := c.Table.PartLen(p); n > 0 {
+		for copy := range (c.AllCopies(p) &^ stay).All() {
+			c.Mark(c.Peers.ServerOf(p, copy), p)
+		}
 		c.dropPartition(p)
 		c.Counts.Collapsed += uint64(n)
 	}

@@ -51,7 +51,7 @@ func (m *comparison) sparse() (few table.Copies) {
 // a marked copy is sparse, and there is an unmarked copy that is not.
 func (c *Healing) fillingOf(jb *job) (f filling) {
 	sparse := c.Jobs.sparse[jb.partition]
-	from := jb.copies & c.Debt.CleanCopies(jb.partition) &^ sparse
+	from := jb.copies & c.Debt.Models(jb.partition) &^ sparse
 	if from == 0 {
 		return filling{}
 	}

@@ -219,7 +219,7 @@ func (c *Healing) checkJob(number int, jb *job) {
 		c.Debt.Partitions.GoOn()
 		return
 	}
-	jb.check.answered, jb.check.clean, jb.check.endSeq = 0, c.Debt.CleanCopies(jb.partition), c.Debt.Partitions.EndSeq[jb.partition]
+	jb.check.answered, jb.check.models, jb.check.endSeq = 0, c.Debt.Models(jb.partition), c.Debt.Partitions.EndSeq[jb.partition]
 	jb.cut, jb.began = c.Debt.Partitions.Generation, c.Time.Expiry
 	jb.check.relaxed, jb.check.moved = 0, c.Debt.Partitions.Moved[jb.partition]
 	// If no key differed, the digests differ by what is past: a copy was not told to forget it.

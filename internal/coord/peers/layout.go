@@ -4,17 +4,21 @@ import (
 	"math/bits"
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
 	"github.com/distributedstorage/ds/internal/wire"
 )
 
-// Members is the servers that belong to the store: they have copies, or are to have some. Others stay known:
-// who was taken out may come back, and still has what it held.
+// Members is the servers that belong to the store: they have copies, or are to have some. Others may be
+// connected too: a spare that waits for a wish, or one that was taken out.
 type Members struct {
-	All  uint64               // one bit each
-	Held [ring.MaxServers]int // partitions of which each has a copy
+	All   uint64                              // one bit each
+	Parts [ring.MaxServers]table.PartitionSet // of which each has a copy
 }
+
+// Held is how many copies a server has.
+func (m *Members) Held(n ring.Server) int { return m.Parts[n].Len() }
 
 // Has reports whether the server is one of them.
 func (m *Members) Has(s *Server) bool { return m.All>>s.Number&1 == 1 }
@@ -34,7 +38,7 @@ func (c *Peers) Join() {
 	c.Members = Members{All: c.Layout.Servers()}
 	for p := range kv.Partition(kv.Partitions) {
 		for copy := range c.AllCopies(p).All() {
-			c.Members.Held[c.Places.Server(p, copy)]++
+			c.Members.Parts[c.Places.Server(p, copy)].Add(p)
 		}
 	}
 	c.At(ring.Server(bits.Len64(c.Members.All) - 1))

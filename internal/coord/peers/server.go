@@ -56,15 +56,18 @@ type Server struct {
 
 	// As of the last heartbeat.
 	Keyspace []byte // how many keys it has: see wire.Keyspace
+	Counted  int    // in so many partitions; 0: it says nothing about the store
+	Space    wire.Space
+	Measured bool // Space is of this session
 	Room     wire.Room
 	Memory   uint16 // used, in thousandths of the limit
 	Disk     uint16 // likewise
 
-	Owed       uint64                // notes
-	DirtyCount uint32                // marked partitions
-	Dirty      [kv.Partitions]uint64 // generation of the mark; 0: the partition is not marked
-	FlushOwed  int                   // flushes that were sent and are not confirmed
-	LayoutOwed int                   // likewise, of where the copies are
+	Owed       uint64                 // notes
+	DirtyCount uint32                 // marked partitions
+	Dirty      *[kv.Partitions]uint64 // generation of the mark; 0: the partition is not marked
+	FlushOwed  int                    // flushes that were sent and are not confirmed
+	LayoutOwed int                    // likewise, of where the copies are
 
 	State status.State
 	since int64 // when State last changed, in expiry time; 0: it was never worked out
@@ -80,7 +83,7 @@ type Server struct {
 // Init prepares a server that the router knows nothing about yet.
 func (s *Server) Init(number int, cfg *step.Config) {
 	s.Number, s.Lane = ring.Server(number), Lane{limit: cfg.LaneOperations, First: 1, Next: 1}
-	s.Pace = slow.New(cfg.Pace())
+	s.Pace, s.Dirty = slow.New(cfg.Pace()), new([kv.Partitions]uint64)
 }
 
 // Abandon forgets what is under way to the server: who has asked is gone. It returns the connection
@@ -119,15 +122,6 @@ func (s *Server) state() status.State {
 
 // Confirm notes that the server has applied everything up to seq.
 func (s *Server) Confirm(seq uint64) { s.Applied = max(s.Applied, seq) }
-
-// keys is how many live keys the server had at its last heartbeat.
-func (s *Server) keys() (n uint64) {
-	var k wire.Keyspace
-	for rest, ok := wire.NextKeyspace(s.Keyspace, &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
-		n += k.Keys
-	}
-	return n
-}
 
 // Full says which servers have no room for new records. It is empty if all have some.
 func (c *Peers) Full() string {
@@ -168,53 +162,6 @@ func (s *Server) full() string {
 
 // nearlyFull is how much of something is in use when that can be what is full, in thousandths.
 const nearlyFull = 800
-
-// AppendKeyspace encodes how many keys each database has, as of the last heartbeats.
-//
-// Each key is on several servers. A server that is away or has marked partitions is left out: the others
-// have copies of so many partitions, and each partition is taken to have as many keys.
-func (c *Peers) AppendKeyspace(b []byte) []byte {
-	all := make([]wire.Keyspace, c.Config.Geometry.Databases)
-	held := uint64(0) // copies of partitions that servers tell of
-	for i := range c.Servers {
-		s := &c.Servers[i]
-		if s.Phase != SessionReady || s.DirtyCount > 0 {
-			continue
-		}
-		held += uint64(c.Members.Held[i])
-		var k wire.Keyspace
-		for rest, ok := wire.NextKeyspace(s.Keyspace, &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
-			if int(k.DB) < len(all) {
-				all[k.DB].Keys += k.Keys
-				all[k.DB].Expires += k.Expires
-				all[k.DB].Bytes += k.Bytes
-			}
-		}
-	}
-	for db := range all {
-		if k := &all[db]; k.Keys > 0 && held > 0 {
-			k.DB = kv.DB(db)
-			k.Keys, k.Expires, k.Bytes = (k.Keys*kv.Partitions+held/2)/held, (k.Expires*kv.Partitions+held/2)/held, (k.Bytes*kv.Partitions+held/2)/held
-			b = wire.AppendKeyspace(b, k)
-		}
-	}
-	return b
-}
-
-// Count works out Stored anew. If no server can tell, it stays as it is.
-func (c *Peers) Count() {
-	list := c.AppendKeyspace(nil)
-	if len(list) == 0 && c.AnyMarked() {
-		return
-	}
-	c.Stored = wire.Keyspace{}
-	var k wire.Keyspace
-	for rest, ok := wire.NextKeyspace(list, &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
-		c.Stored.Keys += k.Keys
-		c.Stored.Expires += k.Expires
-		c.Stored.Bytes += k.Bytes
-	}
-}
 
 // Payer is how far early correction has come with one server. It walks through the table for notes
 // that the server is owed, and pays a limited number at a time.

@@ -43,8 +43,8 @@ func DecodeResize(b []byte) Resize {
 type Resizing struct {
 	Wish    ring.Wish
 	Stopped bool
-	Left    uint32 // copies that have still to join; at least 1 while anything is to be done
-	Joined  uint32 // copies that have joined since the wish was made
+	Left    uint32 // copies that have still to move; at least 1 while anything is to be done
+	Moved   uint32 // copies that have moved since the wish was made
 	Bytes   uint64 // about how much has still to be sent
 	Waits   string // why nothing moves; empty: something does, or nothing is left
 	Refused string // why the wish was not taken; then the rest is as before
@@ -55,7 +55,7 @@ func AppendResizing(b []byte, r *Resizing) []byte {
 	b = binary.LittleEndian.AppendUint64(b, r.Wish.Servers)
 	b = append(b, byte(r.Wish.Copies), BoolByte(r.Stopped))
 	b = binary.LittleEndian.AppendUint32(b, r.Left)
-	b = binary.LittleEndian.AppendUint32(b, r.Joined)
+	b = binary.LittleEndian.AppendUint32(b, r.Moved)
 	b = binary.LittleEndian.AppendUint64(b, r.Bytes)
 	return append(append(append(b, byte(len(r.Waits))), r.Waits...), r.Refused...)
 }
@@ -69,7 +69,7 @@ func DecodeResizing(b []byte) (r Resizing, err error) {
 	waits := fixed + int(b[fixed-1])
 	return Resizing{
 		Wish:    ring.Wish{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8])},
-		Stopped: b[9] == 1, Left: binary.LittleEndian.Uint32(b[10:]), Joined: binary.LittleEndian.Uint32(b[14:]),
+		Stopped: b[9] == 1, Left: binary.LittleEndian.Uint32(b[10:]), Moved: binary.LittleEndian.Uint32(b[14:]),
 		Bytes: binary.LittleEndian.Uint64(b[18:]), Waits: string(b[fixed:waits]), Refused: string(b[waits:]),
 	}, nil
 }

@@ -169,18 +169,3 @@ func (s *Slot) unpack(arena []byte, at uint32, hash kv.Hash) {
 		s.Head.Expiry = int64(le.Uint64(b[end-len(key)-8:]))
 	}
 }
-
-// PartitionSet is a set of partitions, with one bit for each.
-type PartitionSet [kv.Partitions / 64]uint64
-
-// Has reports whether the partition is in the set.
-func (s *PartitionSet) Has(p kv.Partition) bool { return s[p/64]>>(p%64)&1 == 1 }
-
-// Add puts a partition into the set.
-func (s *PartitionSet) Add(p kv.Partition) { s[p/64] |= 1 << (p % 64) }
-
-// Remove takes a partition out of the set.
-func (s *PartitionSet) Remove(p kv.Partition) { s[p/64] &^= 1 << (p % 64) }
-
-// Empty reports whether no partition is in the set.
-func (s *PartitionSet) Empty() bool { return *s == PartitionSet{} }

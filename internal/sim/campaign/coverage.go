@@ -114,6 +114,7 @@ const (
 	stateMemberWiped
 	stateMemberRefused
 	stateResized
+	stateMoved
 	states
 )
 
@@ -213,6 +214,7 @@ var StateNames = [states]string{
 	stateTakeover:            "another one of three routers led",
 	stateMemberWiped:         "one of three routers lost its volume",
 	stateMemberRefused:       "one of three routers had an older copy of its volume, and was refused",
+	stateMoved:               "a history in which places have changed",
 	stateResized:             "copies have moved to where an operator wants them",
 	stateTogether:            "calls for many keys reached the router at once",
 	stateJoined:              "a step over several keys was written with another one",

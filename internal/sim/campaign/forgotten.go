@@ -73,8 +73,11 @@ func (r *run) contradicted(n int, k *Key) bool {
 }
 
 // knownElsewhere reports whether another server says what this one has forgotten of a key. It must
-// not be marked, and not have lost anything, for which it will be marked.
+// not be marked, and not have lost anything, for which it will be marked. A copy that leaves is, too.
 func (r *run) knownElsewhere(n int, k *Key) bool {
+	if r.inside().Moves() || r.w.Router.Pending() > 0 && !r.w.Version().IsZero() {
+		return false
+	}
 	for _, m := range r.w.Holders(k.part()) {
 		if int(m) != n && !r.dirty(m, k) && !r.losses.torn[m] && !r.forgot(n, k).Newer(r.known(int(m), k)) {
 			return true

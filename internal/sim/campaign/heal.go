@@ -109,8 +109,9 @@ func (r *run) rests() bool {
 // allWell reports whether nothing keeps any server of the store from answering at once: what was under way
 // when the weather ended has arrived.
 func (r *run) allWell() bool {
+	members := r.w.Router.Layout().Servers()
 	for n, s := range r.w.Servers {
-		if r.w.Router.Layout().Servers()>>n&1 == 1 && !s.Well() {
+		if members>>n&1 == 1 && !s.Well() {
 			return false
 		}
 	}

@@ -1,8 +1,11 @@
 package campaign
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/fault"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
 	"github.com/distributedstorage/ds/internal/sim/oracle"
 )
@@ -12,7 +15,9 @@ const slackMillis = 200
 
 // health follows whether those who are well are served.
 type health struct {
-	owed int // events so far
+	owed    int // events so far
+	layout  kv.Version
+	movedAt int64 // when it was first seen
 }
 
 func (h *health) asked(r *run, c *oracle.Call) {
@@ -85,6 +90,9 @@ func (r *run) wellSince(c *oracle.Call) int64 {
 	if c.Key == oracle.AllKeys {
 		return last
 	}
+	if r.health.movedAt >= c.At { // any server may have had a copy
+		return max(last, slices.Max(r.sick))
+	}
 	p := r.p.Keys[c.Key].part()
 	for _, n := range r.w.Holders(p) {
 		last = max(last, r.sick[n])
@@ -95,6 +103,9 @@ func (r *run) wellSince(c *oracle.Call) int64 {
 // examine notes who is not well now.
 func (r *run) examine() {
 	now := r.now()
+	if v := r.w.Version(); v != r.health.layout {
+		r.health.layout, r.health.movedAt = v, now
+	}
 	for i, s := range r.w.Servers {
 		if !s.Well() {
 			r.ails(i)

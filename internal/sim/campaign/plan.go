@@ -54,6 +54,8 @@ type Step struct {
 	Settle   bool   // traffic: everything happens after each call
 	Together bool   // traffic: the calls reach the router in one step
 	Calls    []oracle.Call
+	Shifts   bool           // after it, a copy of the key moves
+	Wish     *status.Resize // after it, an operator wishes for this
 }
 
 // Plan is what one seed draws.
@@ -61,7 +63,6 @@ type Plan struct {
 	*Params
 	List   []Step
 	Silent Silence
-	Wishes map[int]status.Resize // by the step that they follow
 }
 
 // Draw makes the plan of a seed.
@@ -76,7 +77,7 @@ func Draw(seed uint64) *Plan {
 		p.List = append(p.List, d.step())
 	}
 	p.drawStories()
-	p.drawWishes()
+	p.drawMoves()
 	return p
 }
 

@@ -2,51 +2,70 @@ package campaign
 
 import (
 	"math/bits"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ring"
 )
 
-// drawWishes decides after which steps an operator wishes for other servers or another number of copies, in
-// some histories.
-func (p *Plan) drawWishes() {
-	rng := p.stream(0x3e512e)
-	if p.Servers < 2 || rng.IntN(3) == 0 {
-		return
-	}
-	p.Wishes = map[int]status.Resize{}
-	for i := 0; i < len(p.List); i += 1 + rng.IntN(60) {
-		w := status.Resize{Do: status.ResizeBegin, Servers: uint8(p.Servers), Without: rng.Uint64N(1 << p.Servers)}
-		if rng.IntN(8) == 0 {
-			w.Do = status.ResizeStop
+// Places change in two ways. An operator's wish moves hundreds of partitions, of which a few have keys: that
+// takes as long as ten other histories. So it is rare, and more often single copies of the keys move.
+const (
+	wishesOneIn = 64
+	shiftsOneIn = 2
+)
+
+// drawMoves decides after which steps places change, in some histories.
+func (p *Plan) drawMoves() {
+	switch rng := p.stream(0x3e512e); {
+	case p.Servers < 2:
+	case rng.IntN(wishesOneIn) == 0:
+		for i := 0; i < len(p.List); i += 1 + rng.IntN(min(60, len(p.List))) {
+			p.List[i].Wish = p.drawWish(rng)
 		}
-		left := bits.OnesCount64((1<<p.Servers - 1) &^ w.Without)
-		if w.Duplication = uint8(p.Duplication); rng.IntN(2) == 0 {
-			w.Duplication = uint8(rng.IntN(max(1, min(left, 5))))
+	case rng.IntN(shiftsOneIn) == 0:
+		for i := range p.List {
+			p.List[i].Shifts = p.Trio || p.List[i].Category != encore && rng.IntN(6) == 0
 		}
-		p.Wishes[i] = w
 	}
 }
 
-// resize is the operator's wish after a step, if there is one.
-func (r *run) resize(i int) {
-	w, wishes := r.p.Wishes[i]
-	damaged := func(k Key) bool { return r.rotten(&k) }
-	if !wishes || !r.w.Router.Up() || slices.ContainsFunc(r.p.Keys, damaged) { // the whole copy might be the one to leave
-		return
+func (p *Plan) drawWish(rng *rand.Rand) *status.Resize {
+	w := &status.Resize{Do: status.ResizeBegin, Servers: uint8(p.Servers), Without: rng.Uint64N(1 << p.Servers)}
+	if rng.IntN(8) == 0 {
+		w.Do = status.ResizeStop
 	}
-	r.tag++
-	r.gone[r.tag] = true // nobody waits for the answer
-	r.notef("resize: %+v", w)
-	r.w.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: r.tag, Value: status.AppendResize(nil, w)})
+	left := bits.OnesCount64((1<<p.Servers - 1) &^ w.Without)
+	if w.Duplication = uint8(p.Duplication); rng.IntN(2) == 0 {
+		w.Duplication = uint8(rng.IntN(max(1, min(left, ring.MaxCopies))))
+	}
+	return w
+}
+
+// move changes places after a step, if that was drawn.
+func (r *run) move(s *Step) {
+	damaged := func(k Key) bool { return r.rotten(&k) }
+	switch {
+	case s.Wish == nil && !s.Shifts, !r.w.Router.Up():
+	case slices.ContainsFunc(r.p.Keys, damaged): // the whole copy might be the one to leave
+	case s.Shifts:
+		r.w.Router.Shift(r.p.Keys[s.Key].part(), s.Server)
+	default:
+		r.tag++
+		r.gone[r.tag], r.wished = true, true // nobody waits for the answer
+		r.w.Router.Wish(r.tag, *s.Wish)
+	}
 }
 
 // spread demands that the copies are where the latest wish wants them.
 func (r *run) spread() {
 	l := r.w.Router.Layout()
-	if l.Stopped || l.Version.IsZero() {
+	if l.Version.IsZero() {
+		return
+	}
+	if r.saw(stateMoved); l.Course == ring.Stopped || !r.wished {
 		return
 	}
 	r.saw(stateResized)

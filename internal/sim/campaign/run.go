@@ -58,6 +58,7 @@ type run struct {
 	conns   uint64
 	clock   int64 // of calls and answers
 	tag     uint64
+	wished  bool // for other servers or copies
 
 	sessions []int // made by each server
 	backups  []*backup
@@ -109,7 +110,7 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 			}
 			if skip == nil || !skip[i] {
 				r.step(i, &p.List[i])
-				r.resize(i)
+				r.move(&p.List[i])
 				r.askJoint()
 			}
 		}

@@ -180,9 +180,10 @@ func tell(how func(*tale)) func(*run, *Step) {
 		if r.volume.adopting || !r.twin.idle() || !t.calm() || r.inside().Moves() {
 			return
 		}
-		if t.turnTo(s.Key); len(t.copies) != r.p.Duplication+1 {
-			return // it is told of as many copies as the run began with
+		if slices.ContainsFunc(r.p.Keys, func(k Key) bool { return len(r.w.Holders(k.part())) < r.p.Duplication+1 }) {
+			return // it needs as many copies as the run began with
 		}
+		t.turnTo(s.Key) // they may have moved meanwhile
 		how(t)
 		t.trouble()
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/sim/oracle"
 	"github.com/distributedstorage/ds/internal/wire"
@@ -119,8 +120,11 @@ func (t *tale) pausedRouter() {
 	if !t.unhindered() || t.r.waiting[t.key] > 0 {
 		return
 	}
-	servers := t.r.w.Router.Servers()
-	if slices.ContainsFunc(t.copies, func(n int) bool { return servers[n].Room != wire.Roomy }) {
+	servers := t.r.w.Router.Servers() // none: the router is too busy to tell
+	full := func(s status.ServerStatus) bool {
+		return s.Room != wire.Roomy && slices.Contains(t.copies, int(s.Number))
+	}
+	if len(servers) == 0 || slices.ContainsFunc(servers, full) {
 		return
 	}
 	for range 4 { // answers enough to judge now whom an earlier fault has slowed down

@@ -36,10 +36,11 @@ func onTrio(fault func(*sim.Trio)) func(*run, *Step) {
 // then a fault.
 func drawTrio(seed uint64) *Plan {
 	rng := rand.New(rand.NewPCG(seed, 0x3))
-	p := &Plan{Params: &Params{Seed: seed, Trio: true}}
+	p := &Plan{Params: &Params{Seed: seed, Trio: true, Servers: 3, Duplication: 1}}
 	for range 3 + rng.IntN(7) {
 		p.List = append(p.List, Step{Category: member, Which: rng.Uint32(), Amount: 100 + rng.IntN(900), Roll: rng.Uint32()})
 	}
+	p.drawMoves()
 	return p
 }
 
@@ -72,7 +73,13 @@ func runTrio(p *Plan, skip []bool, trace bool) *Outcome {
 func (r *run) trioStep(i int, s *Step) {
 	r.notef("step %d: %s", i, categoryNames[s.Category])
 	r.trio.Draw(uint64(s.Which), uint64(s.Roll))
-	for range s.Amount {
+	if s.Wish != nil {
+		r.trio.Wish(*s.Wish)
+	}
+	for act := range s.Amount {
+		if s.Shifts && act%100 == 0 {
+			r.trio.Shift()
+		}
 		r.trio.Act()
 	}
 	r.inject(memberFaults, s)
@@ -83,6 +90,9 @@ func (r *run) trioStep(i int, s *Step) {
 func (r *run) countTrio() {
 	c := &r.trio.Counts
 	r.out.Trio = true
+	if !r.w.Version().IsZero() {
+		r.saw(stateMoved)
+	}
 	r.out.Answers["answered"] = c.Answered
 	for s, n := range map[state]int{stateTwoCores: c.Both, stateTakeover: c.Takeovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused} {
 		r.out.Seen[s] = uint32(n)

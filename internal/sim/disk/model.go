@@ -73,7 +73,7 @@ func (s *modelStore) Apply(batch []replica.Write, outcomes []replica.Outcome) (r
 	return s.ApplyInto(s.faults.Room, batch, outcomes)
 }
 
-func (s *modelStore) Room() replica.Room { return replica.Room{For: s.faults.Room} }
+func (s *modelStore) Room() replica.Room { return s.faults.room() }
 
 func (s *modelStore) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	if err := s.err(); err != nil {

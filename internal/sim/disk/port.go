@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/distributedstorage/ds/internal/kv"
@@ -44,15 +45,21 @@ type Store interface {
 
 // Faults is what is wrong with a disk.
 type Faults struct {
-	Full      bool      // nothing can be written
-	Room      wire.Room // for records; the store can always write of itself
-	SyncFails bool      // the next sync fails, and nobody knows what of it reached the disk
-	ReadFails bool      // values can't be read
+	Full      bool       // nothing can be written
+	Room      wire.Room  // for records; the store can always write of itself
+	Space     wire.Space // as the server tells it; zero: plenty
+	SyncFails bool       // the next sync fails, and nobody knows what of it reached the disk
+	ReadFails bool       // values can't be read
 	// ReadMillis is how long a value takes to come. Who asks for one waits, and nobody else.
 	ReadMillis int64
 	// PowerAt is at which sync from now on the power goes, before it has an effect; 0 = at none.
 	// With the durable engine creations and renames count too.
 	PowerAt int
+}
+
+// room is what a store on such a disk says of its room.
+func (f *Faults) room() replica.Room {
+	return replica.Room{For: f.Room, Space: cmp.Or(f.Space, wire.Space{Memory: 1 << 40, Disk: 1 << 40})}
 }
 
 // ErrPower ends a store whose power went in the middle of a call.

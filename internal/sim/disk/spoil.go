@@ -132,6 +132,8 @@ func copied(s *valuelog.Store) *model.Volume {
 	m, err := v.Open()
 	must(err)
 	must(m.SetIdentity(s.Identity()))
+	_, err = m.SetLayout(s.Layout())
+	must(err)
 	for db := range kv.DB(16) {
 		_, err := m.Flush(db, s.Flushed(db))
 		must(err)

@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"slices"
 
@@ -81,7 +82,7 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 	return lsn, nil
 }
 
-func (s *durableStore) Room() replica.Room { return replica.Room{For: s.faults.Room} }
+func (s *durableStore) Room() replica.Room { return s.faults.room() }
 
 func (s *durableStore) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	lsn, err := s.both(func() (replica.LSN, error) { return s.Store.Flush(db, version) },
@@ -188,11 +189,11 @@ func (s *durableStore) compare() {
 	s.volume.maybe = replica.Identity{}
 	equal("the identity", s.Identity(), s.twin.Identity())
 	equal("the apply sequence", s.LSN(), s.twin.LSN())
-	equal("the layout", string(s.Layout()), string(s.twin.Layout()))
+	equal("the layout", crc32.ChecksumIEEE(s.Layout()), crc32.ChecksumIEEE(s.twin.Layout()))
 	live, highest := s.Totals()
 	wantLive, wantHighest := s.twin.Totals()
 	equal("live records", live, wantLive)
-	equal("their databases", fmt.Sprint(s.Keyspace()), fmt.Sprint(s.twin.Keyspace()))
+	equal("their databases", fmt.Sprint(s.Keyspace(nil)), fmt.Sprint(s.twin.Keyspace(nil)))
 	equal("the highest version", highest, wantHighest)
 	for db := range kv.DB(16) {
 		equal("a flush", s.Flushed(db), s.twin.Flushed(db))

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/pprof"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ var (
 	stop    = flag.Int("failures", 3, "after how many failing seeds to give up")
 	quiet   = flag.Bool("quiet", false, "no progress line")
 	hashes  = flag.Bool("hashes", false, "print the hash of each seed's trace: two builds that decide alike print the same")
+	profile = flag.String("cpuprofile", "", "write a profile of the campaign to this file")
 	bug     = flag.String("bug", "", "with this planted bug, in a build that has them (go doc ./internal/planted)")
 )
 
@@ -101,6 +103,17 @@ func printHashes() {
 }
 
 func all() int {
+	if *profile != "" {
+		f, err := os.Create(*profile)
+		if err == nil {
+			err = pprof.StartCPUProfile(f)
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 2
+		}
+		defer pprof.StopCPUProfile()
+	}
 	began, said, told := time.Now(), time.Time{}, 0
 	o := campaign.Options{First: *first, Seeds: *seeds, Workers: *workers, Stop: *stop}
 	o.Progress = func(t *campaign.Totals) {

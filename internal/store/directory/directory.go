@@ -7,7 +7,6 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/replica"
 	"github.com/distributedstorage/ds/internal/store/cells"
-	"github.com/distributedstorage/ds/internal/wire"
 )
 
 // Directory maps keys to heads, and keeps the digests and totals of what it holds. The zero value
@@ -18,7 +17,7 @@ import (
 //  2. The cells of a table are sorted by hash, then key. Between a record's cell and the one that its
 //     tag chooses is no free one.
 //  3. digests[p] is the digest of the heads held in p, live the number of live ones in all, sum the
-//     sum of all digests, keyspace the live ones of each database.
+//     sum of all digests.
 type Directory struct {
 	Clock uint32 // seconds, for Use
 
@@ -31,8 +30,6 @@ type Directory struct {
 	lsn     replica.LSN // the highest
 	touched uint64      // makes sure that Touch reads
 	draw    uint64      // the latest random number: see use.go
-
-	keyspace []*wire.Keyspace // by database
 }
 
 // Entry is what the directory knows of a record.
@@ -155,10 +152,8 @@ func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn re
 }
 
 func (d *Directory) addTable(p kv.Partition, db kv.DB) *table {
-	t := newTable(db)
-	t.keyspace = d.keyspaceOf(db)
 	at, _ := slices.BinarySearchFunc(d.parts[p], db, func(t table, db kv.DB) int { return int(t.db) - int(db) })
-	d.parts[p] = slices.Insert(d.parts[p], at, t)
+	d.parts[p] = slices.Insert(d.parts[p], at, newTable(db))
 	return &d.parts[p][at]
 }
 

@@ -7,23 +7,22 @@ import (
 	"github.com/distributedstorage/ds/internal/wire"
 )
 
-// Keyspace is how many live records each database has that has some, by database.
-func (d *Directory) Keyspace() (list []wire.Keyspace) {
-	for _, k := range d.keyspace {
-		if k.Keys > 0 {
-			list = append(list, *k)
+// Keyspace is how many live records each database has that has some, by database. It counts in a set of
+// partitions: see wire.Counts.
+func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
+	for p := range kv.Partition(kv.Partitions) {
+		if len(d.parts[p]) == 0 || !wire.Counts(partitions, p) {
+			continue
+		}
+		for i := range d.parts[p] {
+			t := &d.parts[p][i]
+			for len(list) <= int(t.db) {
+				list = append(list, wire.Keyspace{DB: kv.DB(len(list))})
+			}
+			list[t.db].Add(&t.keyspace)
 		}
 	}
-	return list
-}
-
-// keyspaceOf gives the counts that the tables of a database share.
-func (d *Directory) keyspaceOf(db kv.DB) *wire.Keyspace {
-	at, found := slices.BinarySearchFunc(d.keyspace, db, func(k *wire.Keyspace, db kv.DB) int { return int(k.DB) - int(db) })
-	if !found {
-		d.keyspace = slices.Insert(d.keyspace, at, &wire.Keyspace{DB: db})
-	}
-	return d.keyspace[at]
+	return slices.DeleteFunc(list, func(k wire.Keyspace) bool { return k.Keys == 0 })
 }
 
 // tally counts the head of a key in (1) or out (-1).

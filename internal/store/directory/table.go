@@ -30,9 +30,9 @@ type table struct {
 	size   int // bytes in chunks
 	dead   int // of them in records that no cell refers to
 
-	keyspace *wire.Keyspace // of the database, in all partitions
-	deletes  int64          // tombstones
-	soonest  int64          // no record expires before, Unix milliseconds
+	keyspace wire.Keyspace // its live records
+	deletes  int64         // tombstones
+	soonest  int64         // no record expires before, Unix milliseconds
 }
 
 func newTable(db kv.DB) table {

@@ -224,12 +224,12 @@ func (s *Store) Totals() (live uint64, highest kv.Version) {
 }
 
 // Keyspace counts the live records of each database that has some, by database.
-func (s *Store) Keyspace() (list []wire.Keyspace) {
+func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, part := range s.now.records {
+	for p, part := range s.now.records {
 		for at, r := range part {
-			if r.head.Kind != kv.Live {
+			if r.head.Kind != kv.Live || !wire.Counts(partitions, p) {
 				continue
 			}
 			i, found := slices.BinarySearchFunc(list, at.db, func(k wire.Keyspace, db kv.DB) int { return int(k.DB) - int(db) })
@@ -247,7 +247,9 @@ func (s *Store) Keyspace() (list []wire.Keyspace) {
 }
 
 // Room is without end.
-func (s *Store) Room() replica.Room { return replica.Room{} }
+func (s *Store) Room() replica.Room {
+	return replica.Room{Space: wire.Space{Memory: math.MaxInt64, Disk: math.MaxInt64}}
+}
 
 // Tidy has nothing to do.
 func (s *Store) Tidy() bool { return false }

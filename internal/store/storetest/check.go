@@ -57,7 +57,8 @@ func Check(t testing.TB, s replica.Store) State {
 			highest = top
 		}
 	}
-	checkKeyspace(t, s, state.Records)
+	checkKeyspace(t, s, state.Records, nil)
+	checkKeyspace(t, s, state.Records, wire.AppendPartitions(nil, func(p kv.Partition) bool { return p%2 == 0 }))
 	gotLive, gotHighest := s.Totals()
 	if gotLive != live || gotHighest.Less(highest) {
 		t.Fatalf("totals: %d live, highest %v; the records give %d, %v", gotLive, gotHighest, live, highest)
@@ -65,13 +66,13 @@ func Check(t testing.TB, s replica.Store) State {
 	return state
 }
 
-func checkKeyspace(t testing.TB, s replica.Store, records map[Place]Held) {
+func checkKeyspace(t testing.TB, s replica.Store, records map[Place]Held, partitions []byte) {
 	t.Helper()
 	var all [databases]wire.Keyspace
 	for at, r := range records {
 		k := &all[at.DB]
 		k.DB = at.DB
-		if r.Head.Kind == kv.Live {
+		if r.Head.Kind == kv.Live && wire.Counts(partitions, kv.HashKey(at.DB, []byte(at.Key)).Partition()) {
 			k.Keys++
 			k.Bytes += uint64(len(at.Key)) + uint64(r.Head.Length)
 			if r.Head.Expiry != 0 {
@@ -80,7 +81,7 @@ func checkKeyspace(t testing.TB, s replica.Store, records map[Place]Held) {
 		}
 	}
 	want := slices.DeleteFunc(all[:], func(k wire.Keyspace) bool { return k.Keys == 0 })
-	if got := s.Keyspace(); !slices.Equal(got, want) {
+	if got := s.Keyspace(partitions); !slices.Equal(got, want) {
 		t.Fatalf("keyspace %v, the records give %v", got, want)
 	}
 }

@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"math/bits"
+
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ring"
+)
+
+// Move has a copy join or leave a partition, and reports whether that begins.
+func (r *Router) Move(c ring.Change) (begins bool) {
+	r.effects.Reset()
+	r.stepped = r.w.now.Mono / 1e6
+	if begins = r.core.Move(r.w.now, c, &r.effects); begins {
+		r.w.Printf("* %+v", c)
+	}
+	r.noteLayout()
+	r.carryOut()
+	return begins
+}
+
+// Shift has another server get a copy of the partition. If there is one more than usual, or all servers have
+// one, a copy leaves. roll chooses the server.
+func (r *Router) Shift(p kv.Partition, roll int) {
+	places, servers := r.core.Places(), len(r.w.Servers)
+	copies := bits.OnesCount8(places[p].Used)
+	leaves := copies > r.w.Geometry.Copies() || copies == min(servers, ring.MaxCopies)
+	for i := range servers {
+		if r.Move(ring.Change{Partition: p, Server: ring.Server((roll + i) % servers), Leaves: leaves}) {
+			return
+		}
+	}
+}
+
+// Wish is DS RESIZE. The answer has the tag.
+func (r *Router) Wish(tag uint64, w status.Resize) {
+	r.w.Printf("* resize %+v", w)
+	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Value: status.AppendResize(nil, w)})
+}
+
+// Shift has each router that believes to lead move a copy of some key.
+func (x *Trio) Shift() {
+	x.withLeaders(func(r *Router) {
+		r.Shift(kv.HashKey(0, x.keys[x.rng.IntN(len(x.keys))]).Partition(), x.rng.IntN(trioServers))
+	})
+}
+
+// Wish tells each of them an operator's wish. Nobody waits for the answer.
+func (x *Trio) Wish(w status.Resize) { x.withLeaders(func(r *Router) { r.Wish(0, w) }) }
+
+func (x *Trio) withLeaders(do func(*Router)) {
+	for _, m := range x.members {
+		if r := m.r; r != nil && r.Up() && !m.still {
+			x.World.as(r, func() { do(r) })
+		}
+	}
+}

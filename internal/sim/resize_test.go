@@ -1,0 +1,269 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/wire"
+)
+
+// stocked is a store of three servers with so many keys of 100 bytes.
+func stocked(t *testing.T, keys int) *steps {
+	s := newSteps(t, nil)
+	for i := range keys {
+		s.one(command.Set, fmt.Sprintf("key:%06d", i), make([]byte, 90), command.Args{})
+	}
+	s.Pass(1000)
+	return s
+}
+
+// spare starts one more server.
+func (s *steps) spare() *Server {
+	srv := newServer(s.World, ring.Server(len(s.Servers)))
+	s.Servers = append(s.Servers, srv)
+	must(srv.Start())
+	return srv
+}
+
+// resize asks DS RESIZE.
+func (s *steps) resize(w status.Resize) (a status.Resizing) {
+	others := s.Router.OnReply
+	defer func() { s.Router.OnReply = others }()
+	s.Router.OnReply = func(r step.Reply, b []byte) {
+		if r.Tag != 0 {
+			others(r, b)
+			return
+		}
+		var err error
+		a, err = status.DecodeResizing(b)
+		must(err)
+	}
+	s.Router.Wish(0, w)
+	s.Settle()
+	return a
+}
+
+// to is the wish for so many servers and copies.
+func to(servers, copies uint8, without ...int) status.Resize {
+	w := status.Resize{Do: status.ResizeBegin, Servers: servers, Duplication: copies - 1}
+	for _, n := range without {
+		w.Without |= 1 << n
+	}
+	return w
+}
+
+// fulfil waits until all has moved, and says how many copies that were.
+func (s *steps) fulfil(w status.Resize) uint32 {
+	s.t.Helper()
+	first := s.resize(w)
+	for i := 0; s.Router.Moves(); i++ {
+		if s.Pass(100); i == 1200 {
+			s.t.Fatalf("%+v does not end: %+v", w, s.resize(status.Resize{}))
+		}
+	}
+	last := s.resize(status.Resize{})
+	if first.Refused != "" || last.Left != 0 {
+		s.t.Fatalf("%+v: first %+v, at last %+v", w, first, last)
+	}
+	return last.Moved
+}
+
+func (s *steps) missingKeys(keys int) (missing int) {
+	for i := range keys {
+		if s.one(command.Get, fmt.Sprintf("key:%06d", i), nil, command.Args{}); len(s.answers[s.tag]) < 90 {
+			missing++
+		}
+	}
+	return missing
+}
+
+func TestResizeMovesAsFewAsPossible(t *testing.T) {
+	t.Parallel()
+	s := stocked(t, 500)
+	for range 7 {
+		s.spare()
+	}
+	for _, c := range []struct {
+		wish  status.Resize
+		moves uint32
+	}{{to(4, 2), 512}, {to(10, 2), 1228}, {to(3, 2), 1433}, {to(3, 3), 1024}, {to(3, 2), 1024}} {
+		if moved := s.fulfil(c.wish); moved < c.moves || moved > c.moves+c.moves/200 {
+			t.Errorf("%+v: %d copies have moved, want %d", c.wish, moved, c.moves)
+		}
+	}
+	if n := s.missingKeys(500); n > 0 {
+		t.Errorf("%d keys are missing", n)
+	}
+}
+
+// A server that can't take its part is named before anything moves, whether it comes before the wish or after.
+func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
+	t.Parallel()
+	for says, cramp := range map[string]func(*Server){
+		"server 3 is full": func(s *Server) { s.Disk.Room = wire.Tight },
+		"server 3 is too small: it needs 1 MiB more of memory":   func(s *Server) { s.Disk.Space = wire.Space{Memory: 7000, Disk: 1 << 30} },
+		"server 3 is too small: it needs 1 MiB more of its disk": func(s *Server) { s.Disk.Space = wire.Space{Memory: 1 << 30, Disk: 10_000} },
+	} {
+		s := stocked(t, 100)
+		for _, old := range s.Servers { // these may be full
+			old.Disk.Room, old.Disk.Space = wire.Tight, wire.Space{Keys: 10_000}
+		}
+		if a := s.resize(to(4, 2)); a.Waits != "server 3 is not connected" {
+			t.Errorf("without the server: %+v", a)
+		}
+		cramp(s.spare())
+		s.Pass(2000)
+		if a := s.resize(status.Resize{}); !strings.HasPrefix(a.Waits, says) || s.Router.Layout().Places != *ring.NewPlaces(s.Geometry) {
+			t.Errorf("%s: %+v", says, a)
+		}
+		if a := s.resize(to(4, 2)); !strings.HasPrefix(a.Refused, says) {
+			t.Errorf("%s, and the wish is taken: %+v", says, a)
+		}
+		s.Servers[3].Disk.Room, s.Servers[3].Disk.Space = wire.Roomy, wire.Space{}
+		s.Pass(1000)
+		if a := s.resize(status.Resize{}); a.Waits != "" || a.Moved == 0 {
+			t.Errorf("%s no more: %+v", says, a)
+		}
+	}
+}
+
+// evictedByResize is how many keys a store at 99 % of its limit loses while it gets a fourth server, and
+// while one comes back that was taken out with all that it held.
+func evictedByResize(t *testing.T) int {
+	const keys = 5000
+	s := stocked(t, keys)
+	s.Limit = step.Limit{Bytes: s.held() * 101 / 100, Policy: wire.AnyKey, Samples: 5}
+	s.spare()
+	s.fulfil(to(4, 2))
+	s.Servers[2].Kill()
+	s.fulfil(to(4, 2, 2))
+	must(s.Servers[2].Start())
+	s.Pass(2000)
+	return s.missingKeys(keys)
+}
+
+func TestResizeEvictsNothing(t *testing.T) {
+	t.Parallel()
+	if n := evictedByResize(t); n > 0 {
+		t.Errorf("%d keys were evicted", n)
+	}
+}
+
+// Neither waits for the other, though some partitions have copies on both.
+func TestTwoBrokenServersAreTakenOut(t *testing.T) {
+	t.Parallel()
+	s := stocked(t, 0)
+	s.spare()
+	s.fulfil(to(4, 3))
+	s.Servers[2].Kill()
+	s.Servers[3].HoldSync = true
+	for i := range 100 {
+		s.one(command.Set, fmt.Sprintf("key:%06d", i), make([]byte, 90), command.Args{})
+	}
+	s.resize(to(4, 2, 2, 3))
+	s.Pass(5000)
+	if a := s.resize(status.Resize{}); !strings.HasPrefix(a.Waits, "server 3 is slow") {
+		t.Errorf("while its disk hangs: %+v", a)
+	}
+	s.Servers[3].Kill()
+	s.fulfil(to(4, 2, 2, 3))
+	if n := s.missingKeys(100); n > 0 {
+		t.Errorf("%d keys are missing", n)
+	}
+}
+
+// A wish that was fulfilled stays so, whoever is away after the router's next start.
+func TestFulfilledWishIsRemembered(t *testing.T) {
+	t.Parallel()
+	s := stocked(t, 0)
+	s.spare()
+	s.fulfil(to(4, 2))
+	s.Router.Kill()
+	s.Servers[1].Kill()
+	must(s.Router.Start())
+	s.Pass(100)
+	if a := s.resize(status.Resize{}); a.Left != 0 || a.Waits != "" || s.Router.Moves() {
+		t.Errorf("%+v", a)
+	}
+}
+
+// A spare with a volume of another store is refused. The router does not doubt its own for that.
+func TestSpareOfAnotherStore(t *testing.T) {
+	other := newSteps(t, func(c *step.Config) { c.Cluster = kv.ID{0xc2} })
+	foreign := other.spare()
+	other.Pass(100)
+	foreign.Kill()
+
+	s := stocked(t, 1)
+	s.resize(to(4, 2))
+	srv := s.spare()
+	srv.Kill()
+	srv.Restore(foreign.Snapshot())
+	must(srv.Start())
+	if s.Pass(100); !strings.Contains(srv.refused, "another cluster") || s.missingKeys(1) > 0 {
+		t.Errorf("the spare is told %q, a client %q", srv.refused, s.answers[s.tag])
+	}
+}
+
+// A router on an empty volume does not take itself for the right one because a new spare has come.
+func TestSpareFoundsNothing(t *testing.T) {
+	s := stocked(t, 1)
+	s.Router.Kill()
+	s.Router.Lose()
+	for _, srv := range s.Servers {
+		srv.Kill()
+	}
+	must(s.Router.Start())
+	s.spare()
+	s.Pass(3000)
+	if s.one(command.Set, "k", []byte("v"), command.Args{}); s.answers[s.tag] == "OK" {
+		t.Error("a write was acknowledged")
+	}
+}
+
+// amidTransactions has clients change two keys in one step, so that there is always a note of them, until
+// done says so.
+func (s *steps) amidTransactions(what string, done func() bool) {
+	s.t.Helper()
+	for round := 0; !done(); round++ {
+		if round == 30_000 {
+			s.t.Fatalf("%s does not end", what)
+		}
+		s.send(false, fmt.Sprintf("mset a %d b %d", round, round))
+		s.Router.Sync()
+		for _, srv := range s.Servers {
+			srv.Connect()
+			srv.deliver()
+			srv.receive()
+			srv.Sync()
+		}
+		if round%4 == 0 {
+			s.tick(s.Router)
+		}
+	}
+	s.Settle()
+	for tag, answer := range s.answers {
+		if answer != "OK" {
+			s.t.Fatalf("%s: request %d is answered %s", what, tag, answer)
+		}
+	}
+}
+
+// Keys that transactions never leave alone are healed, and move, like others.
+func TestTransactionsHoldNothingUp(t *testing.T) {
+	t.Parallel()
+	s := stocked(t, 0)
+	n := s.Holders(kv.HashKey(0, []byte("a")).Partition())[0]
+	s.Servers[n].Kill()
+	s.Servers[n].Wipe()
+	must(s.Servers[n].Start())
+	s.amidTransactions("filling a server", func() bool { c := s.Router.Contact(n); return c.Connected && !c.Dirty })
+	s.resize(to(3, 2, int(n)))
+	s.amidTransactions("taking it out", func() bool { return !s.Router.Moves() })
+}

@@ -21,7 +21,7 @@ import (
 
 // flags are the command line.
 type flags struct {
-	Keys    int    `default:"1000000" help:"Keys owed, or held by the wiped server."`
+	Keys    int    `default:"1000000" help:"Keys owed, held by the wiped server, or in the store that is resized."`
 	Value   int    `default:"100" help:"Bytes of a value. The figure memory writes 1024, and twice the keys."`
 	Workers int    `default:"8" help:"Client connections."`
 	Depth   int    `default:"32" help:"Commands that a client sends at a time."`
@@ -36,12 +36,13 @@ type flags struct {
 	Stall   struct{} `cmd:"" help:"The longest write when a server is paused, killed, or cut off."`
 	Restart struct{} `cmd:"" help:"Errors and the longest gap for clients at 300 requests a second, while servers are restarted one after the other, and while the router is."`
 	Churn   struct{} `cmd:"" help:"What servers take while ten times as many keys are written that expire soon, and a minute later."`
+	Resize  struct{} `cmd:"" help:"Seconds to come to other numbers of servers and copies, while servers are killed, and what that does to clients. Their answers are judged."`
 	Memory  struct{} `cmd:"" help:"The router's memory, its container limited, while one server is away and keys of 1 KiB are written. Needs Docker and make images."`
 }
 
 // figures are measured on a store of processes.
 var figures = map[string]func(context.Context, *store) error{
-	"pay": pay, "refill": refill, "fsyncs": fsyncs, "stall": stall, "restart": restart, "churn": churn,
+	"pay": pay, "refill": refill, "fsyncs": fsyncs, "stall": stall, "restart": restart, "churn": churn, "resize": resize,
 }
 
 func main() {

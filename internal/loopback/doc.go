@@ -26,6 +26,8 @@
 //     timeout: TestMangledFrames, TestFramesDelayedBeyondEveryTimeout
 //   - disk full, then freed (16 MiB; needs root): TestServersDiskFullThenFreed, TestServersShareAFullDisk,
 //     TestRoutersDiskIsFull, TestRouterStartsOnAFullDisk, TestBufferFillsTheRoutersDisk
+//   - other numbers of servers, while they and routers are killed: TestServersComeAndGo,
+//     TestResizeOutlivesTheLeader, TestLastReleaseIsResized
 //   - torn log, missing file: TestTornLog, TestMissingFile
 //   - more data than memory, damaged values on one disk, kill -9 under reads: TestValuesOnTheDisks
 //   - out of memory (a bound on the address space), out of file descriptors: TestServerOutOfMemory,

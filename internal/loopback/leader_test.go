@@ -166,7 +166,7 @@ func TestRollingRestart(t *testing.T) {
 	go func() { ended <- load.Run(ctx, o, s.recorder) }()
 	python := s.counters()
 	for end := time.Now().Add(*duration); ; {
-		for _, p := range slices.Concat(s.Servers[:], s.Routers) {
+		for _, p := range slices.Concat(s.Servers, s.Routers) {
 			s.dsctl("may-stop", p.Name, "--wait")
 			must(t, p.Stop())
 			must(t, p.Start())

@@ -3,88 +3,81 @@ package loopback
 import (
 	"context"
 	"fmt"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/chaos/history"
 	"github.com/distributedstorage/ds/internal/testbed"
 )
 
-// TestServersComeAndGo: a store of three servers has four, then six, then three again, and three copies of
-// each key meanwhile. Servers and the router are killed while copies move.
+// resize wishes for another size, and waits until all has moved. Something breaks when a tenth has.
+func (s *story) resize(to string, breaks func()) {
+	s.Helper()
+	var moves int64
+	s.until("the router takes the wish for "+to, func(ctx context.Context) (bool, string) {
+		size, err := testbed.AskResize(ctx, s.client, to)
+		moves = size.Left
+		return err == nil, fmt.Sprint(err)
+	})
+	must(s.T, testbed.Moved(s.ctx, s.client, moves-moves/10, patience))
+	breaks()
+	must(s.T, testbed.Moved(s.ctx, s.client, 0, 2*patience))
+	s.progress()
+}
+
+// A store gets a fourth server, and loses another one for good. Servers are killed while copies move, and no
+// client misses one.
 func TestServersComeAndGo(t *testing.T) {
 	tell(t, func(s *story) {
-		var more []*testbed.Program
-		defer func() {
-			for _, p := range more {
-				p.Kill()
-			}
-		}()
-		grow := func(servers int) {
-			for n := testbed.Servers + len(more); n < servers; n++ {
-				like := s.Servers[0]
-				p := &testbed.Program{Name: fmt.Sprint("server-", n), Binary: like.Binary, Dir: filepath.Join(filepath.Dir(like.Dir), fmt.Sprint("server-", n))}
-				p.Args = append(p.Args, like.Args...)
-				p.Args[3] = strconv.Itoa(n)
-				must(t, p.Start())
-				more = append(more, p)
-			}
-		}
-		resize := func(to string, breaks func()) {
-			s.until("the router takes the wish for "+to, func(ctx context.Context) (bool, string) {
-				_, err := s.ask(ctx, to)
-				return err == nil, fmt.Sprint(err)
-			})
-			breaks()
-			s.until("all copies have moved for "+to, func(ctx context.Context) (bool, string) {
-				a, err := s.ask(ctx, "")
-				return err == nil && a["left"] == int64(0), fmt.Sprint(a, err)
-			})
-			s.progress()
-		}
-		grow(4)
-		resize("4", func() {
+		must(t, s.Grow(4))
+		s.resize("4", func() {
 			s.Servers[1].Kill()
 			s.progress()
 			s.start(1)
 		})
-		grow(6)
-		resize("6 DUPLICATION 2", func() {
-			s.KillRouter()
-			s.startRouter()
-			more[0].Kill()
+		s.inSync()
+		s.Servers[2].Kill()
+		s.resize("4 WITHOUT 2", s.progress)
+		s.Servers[2].Dir = t.TempDir() // what it still has counts for nothing
+		if faults := fmt.Sprint(s.recorder.Faults()); strings.Contains(faults, "NOSERVER") {
+			t.Errorf("clients got %s", faults)
+		}
+	})
+}
+
+// The next leader goes on with what the last one was told.
+func TestResizeOutlivesTheLeader(t *testing.T) {
+	ofGroup(t, func(s *story) {
+		must(t, s.Grow(4))
+		s.resize("4", func() {
+			p := s.leader()
+			p.Kill()
 			s.progress()
-			must(t, more[0].Start())
-		})
-		resize("3 DUPLICATION 1", func() {
-			s.Servers[0].Kill()
-			s.progress()
-			s.start(0)
+			must(t, p.Start())
 		})
 	})
 }
 
-// ask asks DS RESIZE, with words behind it.
-func (s *story) ask(ctx context.Context, words string) (map[string]any, error) {
-	args := []any{"DS", "RESIZE"}
-	for word := range strings.FieldsSeq(words) {
-		args = append(args, word)
-	}
-	answer, err := s.client.Do(ctx, args...).Result()
-	if err != nil {
-		return nil, err
-	}
-	fields := map[string]any{}
-	switch a := answer.(type) {
-	case map[any]any:
-		for k, v := range a {
-			fields[fmt.Sprint(k)] = v
-		}
-	case []any:
-		for i := 0; i+1 < len(a); i += 2 {
-			fields[fmt.Sprint(a[i])] = a[i+1]
+// Volumes that the last release has written are resized, though the router is killed meanwhile.
+func TestLastReleaseIsResized(t *testing.T) {
+	old := programsOf(lastRelease(t))
+	t.Parallel()
+	dir := t.TempDir()
+	s := &story{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
+	defer s.explain()
+	for _, programs := range []testbed.Binaries{old, binaries} {
+		store, err := testbed.NewProcesses(programs, dir, timings...)
+		must(t, err)
+		s.continueOn(store)
+		if s.progress(); programs == old {
+			s.stopLoad()
+			must(t, s.Stop())
 		}
 	}
-	return fields, nil
+	must(t, s.Grow(4))
+	s.resize("4", func() {
+		s.KillRouter()
+		s.startRouter()
+	})
+	s.judge()
 }

@@ -140,7 +140,7 @@ func (s *story) explain() {
 	if !s.Failed() {
 		return
 	}
-	for _, p := range slices.Concat(s.Servers[:], s.Routers) {
+	for _, p := range slices.Concat(s.Servers, s.Routers) {
 		s.Logf("%s:\n%s", p.Name, p.Tail(15))
 	}
 }
@@ -224,7 +224,7 @@ func (s *story) judge() {
 		return err == nil, fmt.Sprint(err)
 	})
 	must(s.T, s.Stop())
-	for _, p := range slices.Concat(s.Servers[:], s.Routers) {
+	for _, p := range slices.Concat(s.Servers, s.Routers) {
 		s.modest(p)
 	}
 	final, err := s.Contents(keys)

@@ -3,6 +3,7 @@ package testbed
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -35,6 +36,15 @@ func AskRouters(ctx context.Context, c Doer) ([]client.Router, error) {
 // AskConverged asks DS CONVERGED.
 func AskConverged(ctx context.Context, c Doer) (client.Convergence, error) {
 	return read(c.Do(ctx, "DS", "CONVERGED"), client.ParseConvergence)
+}
+
+// AskResize asks DS RESIZE, with words behind it.
+func AskResize(ctx context.Context, c Doer, words string) (client.Size, error) {
+	args := []any{"DS", "RESIZE"}
+	for word := range strings.FieldsSeq(words) {
+		args = append(args, word)
+	}
+	return read(c.Do(ctx, args...), client.ParseSize)
 }
 
 func read[T any](cmd *redis.Cmd, parse func(any) (T, error)) (got T, err error) {

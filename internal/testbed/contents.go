@@ -19,7 +19,7 @@ import (
 // same to the byte: records, tombstones, values, digests; or that a server holds what is not its
 // own.
 func (s *Processes) Contents(keys map[int][]string) (check.Final, error) {
-	var volumes [Servers]*valuelog.Store
+	volumes := make([]*valuelog.Store, len(s.Servers))
 	for i, p := range s.Servers {
 		v, err := valuelog.Open(p.Dir, valuelog.Options{})
 		if err != nil {
@@ -48,7 +48,7 @@ func (s *Processes) Contents(keys map[int][]string) (check.Final, error) {
 // absent is a key of which no copy has a record.
 func absent(places *ring.Places, db int, key string) (k check.Key) {
 	p := kv.HashKey(kv.DB(db), []byte(key)).Partition()
-	for i := range Servers {
+	for i := range ring.MaxServers {
 		if places.Copy(p, ring.Server(i)) >= 0 {
 			k.Copies = append(k.Copies, check.Copy{Server: i, Known: true, Kind: kv.None.String()})
 		}
@@ -57,7 +57,7 @@ func absent(places *ring.Places, db int, key string) (k check.Key) {
 }
 
 // placesOf is where the copies are, as far as the servers remember.
-func placesOf(volumes [Servers]*valuelog.Store) *ring.Places {
+func placesOf(volumes []*valuelog.Store) *ring.Places {
 	latest := ring.NewLayout(ring.New(Servers, Copies-1, ring.MaxDatabases))
 	for _, v := range volumes {
 		if l := new(ring.Layout); l.Decode(v.Layout()) && latest.Version.Less(l.Version) {
@@ -73,7 +73,7 @@ type partition struct {
 	values []byte // of the live records, in its order
 }
 
-func compare(volumes [Servers]*valuelog.Store, places *ring.Places, p kv.Partition, final check.Final) error {
+func compare(volumes []*valuelog.Store, places *ring.Places, p kv.Partition, final check.Final) error {
 	var first *partition
 	for i, v := range volumes {
 		held, err := holds(v, p, i, final)

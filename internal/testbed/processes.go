@@ -31,8 +31,9 @@ type Processes struct {
 	Links   [Servers]*faultproxy.Proxy
 	Router  *Program
 	Routers []*Program // that one, or three
-	Servers [Servers]*Program
+	Servers []*Program
 	Direct  string // where the router itself listens for clients, in this life
+	Port    string // for servers
 	Ops     string // and for operators
 	args    []string
 	clients []string                // where three routers listen for them
@@ -54,16 +55,30 @@ func NewProcesses(b Binaries, dir string, settings ...string) (*Processes, error
 	if s.Front, err = faultproxy.New(); err != nil {
 		return nil, err
 	}
-	for i := range s.Servers {
+	for i := range s.Links {
 		if s.Links[i], err = faultproxy.New(); err != nil {
 			return nil, err
 		}
-		s.Servers[i] = &Program{
+		s.Servers = append(s.Servers, &Program{
 			Name: fmt.Sprintf("server-%d", i), Binary: b.Server, Dir: filepath.Join(dir, fmt.Sprintf("server-%d", i)),
 			Args: []string{"--router", s.Links[i].Addr(), "--number", strconv.Itoa(i), "--ops", "127.0.0.1:0", "--secret-file", secret},
-		}
+		})
 	}
 	return s, nil
+}
+
+// Grow starts further servers, until there are so many. They share the link of server 0.
+func (s *Processes) Grow(servers int) error {
+	for n := len(s.Servers); n < servers; n++ {
+		like, name := s.Servers[0], fmt.Sprint("server-", n)
+		p := &Program{Name: name, Binary: like.Binary, Dir: filepath.Join(filepath.Dir(like.Dir), name), Args: slices.Clone(like.Args)}
+		p.Args[slices.Index(p.Args, "--number")+1] = strconv.Itoa(n)
+		s.Servers = append(s.Servers, p)
+		if err := p.Start(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Clients is the address for clients, or the addresses, with commas apart.
@@ -76,7 +91,7 @@ func (s *Processes) Clients() string {
 
 // Start starts everything.
 func (s *Processes) Start(ctx context.Context) error {
-	programs := s.Servers[:]
+	programs := s.Servers
 	if s.clients != nil {
 		programs = slices.Concat(s.Routers, programs)
 	} else if err := s.StartRouter(ctx); err != nil {
@@ -107,7 +122,7 @@ func (s *Processes) StartRouter(ctx context.Context) error {
 	if err := json.Unmarshal([]byte(line), &at); err != nil {
 		return fmt.Errorf("%q: %w", line, err)
 	}
-	s.Direct = at.Clients
+	s.Direct, s.Port = at.Clients, at.Servers
 	s.Front.Upstream(at.Clients)
 	for _, l := range s.Links {
 		l.Upstream(at.Servers)
@@ -135,7 +150,7 @@ func (s *Processes) Disconnect() {
 func (s *Processes) Stop() error {
 	s.Disconnect()
 	var all []error
-	for _, p := range slices.Concat(s.Routers, s.Servers[:]) {
+	for _, p := range slices.Concat(s.Routers, s.Servers) {
 		all = append(all, p.Stop())
 	}
 	return errors.Join(all...)
@@ -143,7 +158,7 @@ func (s *Processes) Stop() error {
 
 // Close kills what runs and closes the proxies.
 func (s *Processes) Close() {
-	for _, p := range slices.Concat(s.Routers, s.Servers[:]) {
+	for _, p := range slices.Concat(s.Routers, s.Servers) {
 		p.Kill()
 	}
 	for _, l := range slices.Concat(s.Links[:], s.Between[0][:], s.Between[1][:], s.Between[2][:], s.Doors[:], []*faultproxy.Proxy{s.Front}) {

@@ -46,6 +46,14 @@ func Converged(ctx context.Context, client *redis.Client, since time.Time, limit
 	})
 }
 
+// Moved waits until no more than so many copies have still to move.
+func Moved(ctx context.Context, client *redis.Client, left int64, limit time.Duration) error {
+	return Until(ctx, limit, fmt.Sprintf("all but %d copies have moved", left), func(ctx context.Context) (bool, string) {
+		size, err := AskResize(ctx, client, "")
+		return err == nil && size.Left <= left, fmt.Sprintf("%+v, %v", size, err)
+	})
+}
+
 // States waits until DS SERVERS shows each of the servers in its wanted state. Others may be in
 // any.
 func States(ctx context.Context, client *redis.Client, want map[int]string, limit time.Duration) error {

@@ -1,0 +1,116 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/distributedstorage/ds/chaos/audit"
+	"github.com/distributedstorage/ds/chaos/check"
+	"github.com/distributedstorage/ds/chaos/history"
+	judged "github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/bench/load"
+	"github.com/distributedstorage/ds/internal/testbed"
+)
+
+// size is one that the store comes to.
+type size struct {
+	wish    string
+	servers int  // that run meanwhile
+	killed  int  // when half of the copies have moved, and started again a second later
+	lost    bool // it is killed first, and for good
+}
+
+var sizes = []size{
+	{"4", 4, 1, false}, {"10", 10, 7, false}, {"3", 10, 0, false},
+	{"3 DUPLICATION 2", 3, 2, false}, {"3 DUPLICATION 1", 3, 1, false}, {"3 WITHOUT 2", 3, 2, true},
+}
+
+// resize takes the store through the sizes. Some clients are timed: they send 5,000 commands a second, half of
+// them writes, and any error ends the figure. What others are told is judged as in chaos.
+func resize(ctx context.Context, s *store) error {
+	for _, p := range s.Servers { // ten links through a proxy would be what is measured
+		p.Args[1] = s.Port
+		if err := errors.Join(p.Stop(), p.Start(), s.inSync(ctx)); err != nil {
+			return err
+		}
+	}
+	all := s.plan("SET")
+	all.Keys = s.Keys
+	if _, err := load.Run(all); err != nil {
+		return err
+	}
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	recorder, ended := history.NewRecorder(), make(chan error, 1)
+	go func() {
+		ended <- judged.Run(working, judged.Options{Address: s.Direct, Workers: 4, Rate: 50, HotKeys: 200, Databases: 1, MaxValue: s.Value}, recorder)
+	}()
+	timed := all
+	timed.Command, timed.Connections, timed.Depth, timed.Rate = "MIX", 50, 2, 2500
+	for _, to := range sizes {
+		if err := s.resize(ctx, timed, to); err != nil {
+			return err
+		}
+	}
+	stop()
+	all.Command = "GET"
+	_, err := load.Run(all)
+	if err := errors.Join(err, <-ended); err != nil {
+		return err
+	}
+	fmt.Printf("all %d keys are there\n", s.Keys)
+	return s.judge(ctx, recorder)
+}
+
+func (s *store) resize(ctx context.Context, p load.Plan, to size) error {
+	if err := errors.Join(s.Grow(to.servers), testbed.AllInSync(ctx, s.admin, to.servers, time.Minute)); err != nil {
+		return err
+	}
+	for _, spare := range s.Servers[to.servers:] {
+		spare.Kill()
+	}
+	if _, err := measure("before "+to.wish, p, 10*time.Second); err != nil {
+		return err
+	}
+	return during("meanwhile", p, func() error {
+		victim, began := s.Servers[to.killed], time.Now()
+		if to.lost {
+			victim.Kill()
+			s.Servers = s.Servers[:to.killed]
+		}
+		planned, err := testbed.AskResize(ctx, s.admin, to.wish)
+		if err == nil && !to.lost {
+			err = testbed.Moved(ctx, s.admin, planned.Left/2, time.Hour)
+			victim.Kill()
+			err = errors.Join(err, pause(ctx, time.Second), victim.Start())
+		}
+		if err := errors.Join(err, testbed.Moved(ctx, s.admin, 0, time.Hour)); err != nil {
+			return err
+		}
+		end, err := testbed.AskResize(ctx, s.admin, "")
+		fmt.Printf("%d copies have moved in %.1f s, %d had to\n", end.Done, time.Since(began).Seconds(), planned.Left)
+		return err
+	})
+}
+
+// judge stops the store, and holds what clients were told against its disks.
+func (s *store) judge(ctx context.Context, recorder *history.Recorder) error {
+	keys := judged.Touched(recorder.Operations())
+	if err := errors.Join(testbed.Converged(ctx, s.admin, time.Now(), time.Minute), audit.Reads(ctx, s.Direct, keys, recorder), s.Stop()); err != nil {
+		return err
+	}
+	final, err := s.Contents(keys)
+	if err != nil {
+		return err
+	}
+	ops := recorder.Operations()
+	if found := check.Run(ops, final, check.Options{Copies: testbed.Copies}); len(found) > 0 {
+		return fmt.Errorf("%d promises are broken, the first: %v", len(found), found[0])
+	}
+	fmt.Printf("%d operations: no write is lost, no read was stale; errors: %v\n", len(ops), recorder.Faults())
+	return nil
+}

@@ -4,12 +4,13 @@
 //
 // It starts the store, Redis servers and a control on this machine, and lets clients load one after
 // the other, in several rounds, each in another order. The row SET/100/P16 is values of 100 B, 16
-// commands at a time. There are five parties:
+// commands at a time. There are six parties:
 //
 //	redis          one redis-server; it confirms what is in memory
 //	redis-replica  with a replica; clients send WAIT 1 behind what they write: it is on both disks
 //	store          a router with two servers, as they are by default: likewise
 //	store-relaxed  the same with --durability none --read one: it is in the memory of both
+//	trio           store, with three routers
 //	control        a map behind the Redis protocol, which never changes: by it machines can be compared
 //
 // What the columns mean:

@@ -64,8 +64,8 @@ func TestEveryPartyTakesItsTurn(t *testing.T) {
 	}
 	slices.Sort(who)
 	if want := []string{
-		"GET/100/P1 control", "GET/100/P1 redis", "GET/100/P1 redis-replica", "GET/100/P1 store", "GET/100/P1 store-relaxed",
-		"SET/100/P1 control", "SET/100/P1 redis", "SET/100/P1 redis-replica", "SET/100/P1 store", "SET/100/P1 store-relaxed",
+		"GET/100/P1 control", "GET/100/P1 redis", "GET/100/P1 redis-replica", "GET/100/P1 store", "GET/100/P1 store-relaxed", "GET/100/P1 trio",
+		"SET/100/P1 control", "SET/100/P1 redis", "SET/100/P1 redis-replica", "SET/100/P1 store", "SET/100/P1 store-relaxed", "SET/100/P1 trio",
 	}; !slices.Equal(who, want) {
 		t.Errorf("%q", who)
 	}

@@ -85,7 +85,7 @@ func (s *settings) kinds(folder string) (kinds []party.Kind, err error) {
 		}
 		s.store = testbed.Binaries{Router: cmp.Or(s.store.Router, built.Router), Server: cmp.Or(s.store.Server, built.Server)}
 	}
-	all := []party.Kind{party.Control(), party.Redis(), party.RedisReplica()}
+	all := []party.Kind{party.Control(), party.Redis(), party.RedisReplica(), party.Trio(s.store)}
 	for _, b := range append([]build{{"store", s.store}}, s.also...) {
 		all = append(all, party.Store(b.name, b.Binaries),
 			party.Store(b.name+"-relaxed", b.Binaries, "--durability", "none", "--read", "one"))

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -63,14 +64,36 @@ func Store(name string, b testbed.Binaries, settings ...string) Kind {
 		if err := p.program("router", b.Router, args...); err != nil {
 			return err
 		}
-		for n := range servers {
-			if err := p.program(fmt.Sprint("server-", n), b.Server, "--router", links, "--number", strconv.Itoa(n)); err != nil {
+		return p.servers(ctx, b, "--router", links)
+	}}
+}
+
+// servers starts those of a store, and waits until they are in sync.
+func (p *Party) servers(ctx context.Context, b testbed.Binaries, args ...string) error {
+	for n := range servers {
+		if err := p.program(fmt.Sprint("server-", n), b.Server, append(args, "--number", strconv.Itoa(n))...); err != nil {
+			return err
+		}
+	}
+	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true})
+	defer client.Close()
+	return testbed.AllInSync(ctx, client, servers, startTimeout)
+}
+
+// Trio is Store with three routers. Clients ask router 0, which founds the group and so leads it.
+func Trio(b testbed.Binaries) Kind {
+	return Kind{Name: "trio", start: func(ctx context.Context, p *Party) error {
+		free := func() string { return testbed.FreePort().String() }
+		routers, links := []string{free(), free(), free()}, []string{free(), free(), free()}
+		secret := filepath.Join(p.folder, "secret")
+		for n, clients := range []string{p.Addr.String(), free(), free()} {
+			err := p.program(fmt.Sprint("router-", n), b.Router, "--routers", strings.Join(routers, ","), "--member", strconv.Itoa(n),
+				"--secret-file", secret, "--clients", clients, "--servers", links[n], "--number-of-servers", strconv.Itoa(servers))
+			if err != nil {
 				return err
 			}
 		}
-		client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true})
-		defer client.Close()
-		return testbed.AllInSync(ctx, client, servers, startTimeout)
+		return p.servers(ctx, b, "--router", strings.Join(links, ","), "--secret-file", secret)
 	}}
 }
 

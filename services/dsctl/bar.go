@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"time"
 
 	"golang.org/x/term"
@@ -38,7 +39,17 @@ func (b *bar) show(done, all int64) {
 		return
 	}
 	b.shown = now
-	fmt.Fprint(b.out, clearLine, b.text(done, all, now))
+	fmt.Fprint(b.out, clearLine, filled(done, all), b.text(done, all, now))
+}
+
+// filled draws the part that is done. With the longest text behind it, the line has 80 columns.
+func filled(done, all int64) string {
+	const width = 16
+	if all <= 0 {
+		return ""
+	}
+	n := int(min(done, all) * width / all)
+	return "[" + strings.Repeat("#", n) + strings.Repeat("-", width-n) + "] "
 }
 
 func (b *bar) text(done, all int64, now time.Time) string {

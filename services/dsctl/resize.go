@@ -16,9 +16,9 @@ import (
 )
 
 type resizeCmd struct {
-	Servers     *int          `arg:"" optional:"" help:"How many there are to be: 0 … N-1. The new ones must be up, with empty volumes. Without anything: how far it is." placeholder:"N"`
+	Servers     *int          `arg:"" optional:"" help:"Use servers 0 to N-1, all but those of --without. The new ones must be up, with empty volumes. Without anything: how far it is." placeholder:"N"`
 	Duplication *int          `help:"Copies of each key beside the first." placeholder:"N"`
-	Without     []int         `help:"Servers to empty, such as 2,5: those that will not come back, too." placeholder:"N,…"`
+	Without     []int         `help:"Servers to empty, such as 2,5: those that will not come back, too. Without N, those that were left out stay so." placeholder:"N,…"`
 	Plan        bool          `help:"Only say how much would move."`
 	Stop        bool          `help:"Let nothing more begin to move."`
 	Wait        bool          `help:"Wait until everything has moved, however long that takes; the router may be away for --timeout. Exit status 1: it was stopped."`
@@ -128,6 +128,9 @@ func refused(err error) error {
 
 func tellPlan(out io.Writer, size client.Size) {
 	fmt.Fprintf(out, "%s of %s copies would move, about %s\n", glance.Grouped(size.Left), glance.Grouped(kv.Partitions*int64(size.Duplication+1)), sized(size.BytesLeft))
+	if size.Duplication == 0 {
+		fmt.Fprintln(out, "each key would be on one disk only")
+	}
 	if size.Waits != "" {
 		fmt.Fprintln(out, "it would wait: "+size.Waits)
 	}

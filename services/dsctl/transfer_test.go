@@ -82,6 +82,9 @@ func TestProgress(t *testing.T) {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
+	if got := filled(1, 4) + filled(5, 4) + filled(1, 0); got != "[####------------] [################] " {
+		t.Errorf("the bars are %q", got)
+	}
 	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1200: "1.2 KB", 1.25e9: "1.2 GB"} {
 		if got := sized(n); got != want {
 			t.Errorf("%d: got %s, want %s", n, got, want)

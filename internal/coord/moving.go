@@ -35,14 +35,15 @@ type moving struct {
 	on     bool
 	marked uint64 // the journal sequence by which the copy that leaves is marked
 	until  int64  // when the door lets requests in again at the latest, in steady milliseconds; 0: it is open
+	longer int64  // milliseconds beyond holdMillis
 
 	made bool   // not all servers have written down the latest change, and whatever came before it
 	wish bool   // it is one of the wish, which concerns all servers
 	told uint64 // the journal sequence of the layout that they were sent
 }
 
-// holdMillis is how long requests for a partition may wait for a change. If that is not enough, because a
-// server does not answer, the change does not happen.
+// holdMillis is how long requests for a partition may wait for a change. If that is not enough, the change does not
+// happen. The next one has longer, up to two deadlines: the disks may be slow.
 const holdMillis = 100
 
 // Move begins a change, and reports whether that is possible now. The change may still not happen.
@@ -57,7 +58,7 @@ func (c *Core) beginMoving(change ring.Change) bool {
 	if m.on || m.made || !c.movable(change) {
 		return false
 	}
-	*m = moving{Change: change, on: true, marked: c.journal.Seq, told: m.told}
+	*m = moving{Change: change, on: true, marked: c.journal.Seq, told: m.told, longer: m.longer}
 	return true
 }
 
@@ -108,7 +109,10 @@ func (c *Core) goOnMoving() {
 	}
 	s := &c.peers.Servers[m.Server]
 	switch {
-	case !c.movable(m.Change) || m.until != 0 && c.base.Time.Steady >= m.until:
+	case m.until != 0 && c.base.Time.Steady >= m.until:
+		m.longer = min(m.longer+holdMillis, max(0, 2*c.base.Config.DeadlineMillis-holdMillis))
+		c.endMoving()
+	case !c.movable(m.Change):
 		c.endMoving()
 	case m.Leaves && c.without(m.Change)&^c.debt.CleanCopies(m.Partition) != 0:
 		c.hold() // until they have confirmed what is under way
@@ -120,6 +124,7 @@ func (c *Core) goOnMoving() {
 		c.hold()
 	default:
 		c.move(s)
+		m.longer = 0
 		c.endMoving()
 	}
 }
@@ -127,7 +132,7 @@ func (c *Core) goOnMoving() {
 // hold has new requests for the partition wait.
 func (c *Core) hold() {
 	if m := &c.moving; m.until == 0 {
-		m.until = c.base.Time.Steady + holdMillis
+		m.until = c.base.Time.Steady + holdMillis + m.longer
 		c.door.Hold(m.Partition)
 	}
 }

@@ -3,6 +3,7 @@ package coord
 import (
 	"fmt"
 	"math/bits"
+	"strings"
 
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -54,10 +55,10 @@ func (c *Core) measured(w ring.Wish) bool {
 // cramped names a server that has no room for the copies that it is to get. One that only gives copies up may
 // be full: that is why stores grow.
 func (c *Core) cramped(w ring.Wish) string {
-	shares := w.Shares()
+	shares, keeps := w.Shares(), c.base.Places.Keeps(w)
 	for n := range w.All() {
-		s, gets := c.connected(n), shares[n]-c.peers.Members.Held(n)
-		if s == nil || !s.Measured || gets <= 0 {
+		s, gets := c.connected(n), max(0, shares[n]-c.peers.Members.Held(n))
+		if s == nil || !s.Measured || keeps[n] >= shares[n] {
 			continue
 		}
 		const tooSmall = "server %d is too small: it needs %d MiB more of %s, and has %d MiB free"
@@ -78,7 +79,11 @@ func (c *Core) cramped(w ring.Wish) string {
 func (c *Core) needed() string {
 	for p := range kv.Partition(kv.Partitions) {
 		if away := c.base.AllCopies(p) &^ c.peers.ReadyCopies(p); away != 0 && c.peers.CleanReady(p) == 0 {
-			return fmt.Sprintf("server %d has keys that no connected server has: start it, or an empty one in its place, which loses them", c.base.Places.Server(p, away.First()))
+			var names []string
+			for copy := range away.All() {
+				names = append(names, fmt.Sprint(c.base.Places.Server(p, copy)))
+			}
+			return "some keys are on no connected server: start server " + strings.Join(names, " or ") + "; an empty volume in the place of each gives them up"
 		}
 	}
 	return ""

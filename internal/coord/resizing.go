@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/wire"
 )
 
 // An operator wishes for another number of servers or copies. The wish is a part of the layout, so it
@@ -72,20 +73,21 @@ func (c *Core) wished(ask *status.Resize) ring.Wish {
 }
 
 // zoned is a wish with the zones of its servers, once all of them have said theirs. The number of a zone is
-// that of its first server, from 1 on.
+// that of its first server, from 1 on. A server that is alone in its zone needs none.
 func (c *Core) zoned(w ring.Wish) ring.Wish {
-	if c.missing(w) != "" {
-		return w
-	}
-	w.Zones = [ring.MaxServers]uint8{}
+	var zones [ring.MaxServers]uint8
 	for n := range w.All() {
-		for first := range w.All() {
-			if zone := c.peers.Servers[n].Zone; zone != "" && zone == c.peers.Servers[first].Zone {
-				w.Zones[n] = uint8(first) + 1
-				break
+		s := c.connected(n)
+		if s == nil || s.Protocol < wire.PlacesProtocol {
+			return w
+		}
+		for first := ring.Server(0); first < n && s.Zone != "" && zones[n] == 0; first++ {
+			if w.Has(first) && c.peers.Servers[first].Zone == s.Zone {
+				zones[first], zones[n] = uint8(first)+1, uint8(first)+1
 			}
 		}
 	}
+	w.Zones = zones
 	return w
 }
 
@@ -104,15 +106,18 @@ func (c *Core) resized(w ring.Wish) status.Resizing {
 	return a
 }
 
-// look begins the next change, if there is one and nothing else is under way.
+// look begins the next change, if there is one and nothing else is under way. Other zones are another wish.
 func (c *Core) look() {
 	l := c.base.Layout
-	if l.Course != ring.UnderWay || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed || c.missing(l.Wish) != "" {
+	if l.Course == ring.Stopped || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed {
 		return
 	}
 	if zoned := c.zoned(l.Wish); zoned != l.Wish {
-		l.Wish = zoned
+		l.Wish, l.Moved = zoned, 0
 		c.setCourse(ring.UnderWay)
+		return
+	}
+	if l.Course == ring.Fulfilled || c.missing(l.Wish) != "" {
 		return
 	}
 	var waiting table.PartitionSet

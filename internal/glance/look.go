@@ -152,6 +152,8 @@ func (f *Facts) servers() (level Level, say, about string) {
 		return Healing, who(behind, "catching up"), "It is sent what it missed: " + Grouped(int64(f.Copies.Owed)) + " keys are left."
 	case !f.Copies.Converged:
 		return Healing, "Copies are being compared", "Every key can be read and written."
+	case f.Resizing.Stopped:
+		return Good, "All copies are equal", "Resizing was stopped: \"dsctl resize\" with a number goes on, or back."
 	}
 	return Good, "All copies are equal", "Last compared " + Span((f.Now-f.Copies.ProvedAt)/1000) + " ago."
 }

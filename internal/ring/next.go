@@ -83,6 +83,14 @@ func (t *Places) surplus(w Wish) (copies int) {
 	return copies
 }
 
+// Keeps is how many of its copies each server can keep at most. Zones may take others, and give it new ones.
+func (t *Places) Keeps(w Wish) [MaxServers]int {
+	s := spread{Places: t, Wish: w}
+	s.zone()
+	s.choose()
+	return s.load
+}
+
 // Shares is how many copies each server has once the wish is fulfilled, or one less.
 func (w Wish) Shares() (of [MaxServers]int) {
 	s := spread{Wish: w}

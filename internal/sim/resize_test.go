@@ -178,6 +178,54 @@ func TestTwoBrokenServersAreTakenOut(t *testing.T) {
 	}
 }
 
+// Who takes both servers of some keys out is told that either will do.
+func TestLastCopiesAreNotTakenOut(t *testing.T) {
+	s := stocked(t, 0)
+	s.Servers[0].Kill()
+	s.Servers[1].Kill()
+	s.Settle()
+	if a := s.resize(to(3, 1, 0, 1)); !strings.Contains(a.Waits, "start server 0 or 1") {
+		t.Errorf("%+v", a)
+	}
+}
+
+// Copies follow the zones by themselves. Zones of one server each change nothing.
+func TestCopiesFollowZones(t *testing.T) {
+	t.Parallel()
+	s := stocked(t, 0)
+	for _, zones := range []string{"abc", "aab"} {
+		if !s.Router.Layout().Version.IsZero() {
+			t.Error("the layout has changed without a need")
+		}
+		for n, srv := range s.Servers {
+			srv.Kill()
+			srv.zone = zones[n : n+1]
+			must(srv.Start())
+		}
+		s.Pass(20_000)
+	}
+	for p := range kv.Partition(kv.Partitions) {
+		if !s.Holds(p, 2) || len(s.Holders(p)) != 2 {
+			t.Fatalf("partition %d is on %v", p, s.Holders(p))
+		}
+	}
+}
+
+// Zones may give a server other copies, and not more. One that is full is named then, too.
+func TestFullServerTradesNoCopies(t *testing.T) {
+	s := newSteps(t, func(c *step.Config) { c.Geometry = ring.New(4, 1, 4) })
+	for n, srv := range s.Servers {
+		srv.Kill()
+		srv.zone = "aabb"[n : n+1]
+		must(srv.Start())
+	}
+	s.Servers[2].Disk.Room = wire.Tight
+	s.Pass(3000)
+	if a := s.resize(status.Resize{}); a.Waits != "server 2 is full" || s.Router.Layout().Places != *ring.NewPlaces(s.Geometry) {
+		t.Errorf("%+v", a)
+	}
+}
+
 // A wish that was fulfilled stays so, whoever is away after the router's next start.
 func TestFulfilledWishIsRemembered(t *testing.T) {
 	t.Parallel()
@@ -252,6 +300,35 @@ func (s *steps) amidTransactions(what string, done func() bool) {
 		if answer != "OK" {
 			s.t.Fatalf("%s: request %d is answered %s", what, tag, answer)
 		}
+	}
+}
+
+// Copies move although each sync takes 200 ms, and a client never leaves one key alone.
+func TestSlowDisksHoldNothingUp(t *testing.T) {
+	s := stocked(t, 0)
+	p := kv.HashKey(0, []byte("a")).Partition()
+	n := s.Holders(p)[0]
+	for _, slow := range []struct {
+		disk   *bool
+		change ring.Change
+	}{
+		{&s.Router.HoldSync, ring.Change{Partition: p, Server: n, Leaves: true}},
+		{&s.Servers[s.Holders(p)[1]].HoldSync, ring.Change{Partition: p, Server: n}},
+	} {
+		for tick := 0; s.Holds(p, n) == slow.change.Leaves; tick++ {
+			if tick == 500 {
+				t.Fatalf("%+v does not happen", slow.change)
+			}
+			*slow.disk = true
+			s.one(command.Set, "a", []byte("v"), command.Args{})
+			s.Router.Move(slow.change)
+			s.Pass(step.TickInterval)
+			if *slow.disk = false; tick%10 == 9 { // one sync, and not those that follow from it
+				s.Router.Sync()
+				s.Servers[s.Holders(p)[0]].Sync()
+			}
+		}
+		s.Pass(1000)
 	}
 }
 

@@ -36,6 +36,7 @@ type Server struct {
 	durable replica.LSN
 	synced  int64 // steady milliseconds of the latest sync of an interval
 	wiped   byte
+	zone    string // at its next start
 
 	// HoldIn keeps frames of the router from arriving, HoldOut those of the server, HoldSync its
 	// disk from becoming durable. Unplugged keeps it from dialling, Paused from doing anything.
@@ -65,7 +66,7 @@ func (s *Server) Start() error {
 		return err
 	}
 	s.store, s.opened, s.durable = forgetful{st, s}, s.w.now.Mono, st.LSN()
-	s.replica = replica.New(replica.Config{Number: s.number}, s.store)
+	s.replica = replica.New(replica.Config{Number: s.number, Zone: s.zone}, s.store)
 	return s.replica.Check()
 }
 

@@ -62,8 +62,8 @@ type RouterConfig struct {
 
 	SecretFile string // holds what servers must know too; made if it is not there. Default: nothing
 
-	NumberOfServers int // default 3
-	Duplication     int // copies beside the home one. Default 1; NoDuplication for none
+	NumberOfServers int // of a new store. Default 3
+	Duplication     int // copies beside the home one, likewise. Default 1; NoDuplication for none
 	Databases       int // default 16
 
 	Password      string        // of the user default. Default: none is asked for

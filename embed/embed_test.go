@@ -108,14 +108,14 @@ func TestStartsAgainWhereItWas(t *testing.T) {
 	}
 }
 
-func TestAnotherGeometryIsRefused(t *testing.T) {
+func TestOtherDatabasesAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	r := embed.Router(embed.RouterConfig{Data: dir})
 	check(t, r.Start())
 	r.TurnOff()
-	err := embed.Router(embed.RouterConfig{Data: dir, NumberOfServers: 5}).Start()
-	if err == nil || !strings.Contains(err.Error(), "3 servers") {
-		t.Errorf("5 servers on a volume of 3: %v", err)
+	err := embed.Router(embed.RouterConfig{Data: dir, Databases: 5}).Start()
+	if err == nil || !strings.Contains(err.Error(), "16 databases") {
+		t.Errorf("5 databases on a volume of 16: %v", err)
 	}
 }
 

@@ -21,7 +21,7 @@ type routerFlags struct {
 	Ops             string `default:":8400" help:"HTTP for operators: /healthz, /readyz, /metrics; on the loopback also /debug/pprof."`
 	NumberOfServers string `default:"3" help:"Servers of a new store, 1 … 64. Later, dsctl resize changes it."`
 	Duplication     string `default:"1" help:"Copies of each key in a new store beside the first, 0 … 4. Likewise."`
-	Databases       string `default:"16" help:"Databases that SELECT takes, 1 … 1024. Kept likewise."`
+	Databases       string `default:"16" help:"Databases that SELECT takes, 1 … 1024. Kept in every volume."`
 	Data            string `default:"/data" help:"Folder of the router's volume (the journal). Losing it loses writes that no server had."`
 	Durability      string `default:"always" help:"What the answer to a write waits for. always: each copy has synced it, or the journal. interval, none: each copy has taken it, and syncs it within --sync-interval, or when the system likes. It may change between starts."`
 	SyncInterval    string `help:"At most between the syncs of a server with --durability=interval, 10ms … 1h."`

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/testbed"
 )
 
 // grow adds a server, and waits until it has its part of the copies.
@@ -17,24 +18,16 @@ func grow(t *testing.T, c *embedtest.Cluster, db *redis.Client) {
 	t.Helper()
 	check(t, db.Do(limit(t), "DS", "RESIZE", 4).Err())
 	c.StartServer(3)
-	c.Await("all copies have moved", func(ctx context.Context) error {
-		answer, err := db.Do(ctx, "DS", "RESIZE").Result()
-		if fields, ok := answer.(map[any]any); err == nil && (!ok || fields["left"] != int64(0)) {
-			err = fmt.Errorf("%v", answer)
-		}
-		return err
-	})
+	check(t, testbed.Moved(t.Context(), db, 0, 5*embedtest.Limit))
 	c.AwaitConverged()
 }
 
-// Servers remember where the copies are. So a router that has lost its volume finds them, also on servers
-// that it was not told of.
+// A store that is nearly at its limit gets another server. Then its router loses its volume. Servers remember
+// where the copies are, so it finds them, also on servers that it was not told of.
 func TestResizedStoreIsAdopted(t *testing.T) {
 	c := start(t)
-	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
-	defer db.Close()
 	pairs := write(t, c, "value")
-	grow(t, c, db)
+	growNearTheLimit(t, c)
 	c.StopRouter()
 	c.WipeRouter()
 	c.Adopt()
@@ -52,9 +45,8 @@ func TestResizedStoreIsAdopted(t *testing.T) {
 
 // A server that is being filled has less than its part, and one that gives copies up has more. The store is
 // not taken to be fuller for that: nothing is evicted.
-func TestNothingIsEvictedForAnotherServer(t *testing.T) {
-	c := start(t)
-	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
+func growNearTheLimit(t *testing.T, c *embedtest.Cluster) {
+	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1, DB: 9})
 	defer db.Close()
 	ctx := limit(t)
 	const keys, size = 9000, 100
@@ -75,6 +67,7 @@ func TestNothingIsEvictedForAnotherServer(t *testing.T) {
 	check(t, db.ConfigSet(ctx, "maxmemory-policy", "allkeys-lru").Err())
 	check(t, db.ConfigSet(ctx, "maxmemory", fmt.Sprint(held*105/100)).Err())
 	grow(t, c, db)
+	ctx = limit(t)
 	if n := figure(t, ctx, db, "stats", "evicted_keys"); n != 0 {
 		t.Errorf("%d keys were evicted", n)
 	}

@@ -271,8 +271,10 @@ func TestAppendOnlyFiles(t *testing.T) {
 	}
 	changes, _ := filepath.Glob(filepath.Join(folder, "*.incr.aof"))
 	host, port, _ := net.SplitHostPort(at(c).Host)
-	out, err := exec.Command("sh", "-c", `exec "$0" -h "$1" -p "$2" --pipe <"$3"`, cli, host, port, changes[0]).CombinedOutput()
-	if is := everything(t, connect(t, c)); err != nil || !maps.Equal(was, is) {
+	// Redis writes a line with the time whenever a second begins. It is no command, there as here, and does no harm.
+	out, err := exec.Command("sh", "-c", `printf '#TS:1\r\n' | cat - "$3" | "$0" -h "$1" -p "$2" --pipe`, cli, host, port, changes[0]).CombinedOutput()
+	onlyTimes := strings.Contains(string(out), fmt.Sprintf("errors: %d,", strings.Count(string(out), "unknown command '#TS:")))
+	if is := everything(t, connect(t, c)); !onlyTimes || !maps.Equal(was, is) {
 		t.Errorf("the one has %d keys, the other %d, %v: %s", len(was), len(is), err, out)
 	}
 }

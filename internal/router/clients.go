@@ -9,10 +9,11 @@ var _ respserver.Engine = (*Router)(nil)
 
 // client is a client's connection.
 type client struct {
-	id      step.ConnID
-	replies respserver.Replies
-	turn    uint64 // the last that replied to it; under the lock
-	faulted uint64 // 1 + the command that was last counted as answered with a fault; likewise
+	id       step.ConnID
+	replies  respserver.Replies
+	turn     uint64 // the last that replied to it; under the lock
+	faulted  uint64 // 1 + the command that was last counted as answered with a fault; likewise
+	pipeline pipeline
 }
 
 // Attach implements respserver.Engine.

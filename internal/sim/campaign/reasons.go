@@ -65,6 +65,9 @@ func (r *run) refusedForRoom(c *oracle.Call) {
 	}
 	small := r.smallBuffer(c)
 	needs := c.In.Do == command.Set || c.In.Do == command.Append || c.In.Do == command.IncrBy
+	if needs && r.health.movedAt >= c.At && slices.Max(r.full) != never {
+		return // its servers may have been others
+	}
 	if !needs || full == 0 || full < len(r.serversOf(c.Key)) && !small {
 		r.failf("LIVE", string(c.In.Key), "OOM for no reason: %d of its servers had no room: %v", full, c)
 	}

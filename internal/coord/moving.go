@@ -189,7 +189,8 @@ func (c *Core) layOut() {
 // would slow a large store down.
 func (c *Core) concerns(s *peers.Server) bool {
 	m := &c.moving
-	return s.Phase == peers.SessionReady && (m.wish && c.peers.Members.Has(s) || c.base.Places.Copy(m.Partition, s.Number) >= 0)
+	keeps := c.base.Places.Copy(m.Partition, s.Number) >= 0 && !(m.Leaves && s.Number == m.Server)
+	return s.Phase == peers.SessionReady && (keeps || m.wish && c.peers.Members.Has(s))
 }
 
 // writtenDown reports whether the servers have written down where the copies are since the latest change.

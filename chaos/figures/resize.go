@@ -29,8 +29,8 @@ var sizes = []size{
 	{"3 DUPLICATION 2", 3, 2, false}, {"3 DUPLICATION 1", 3, 1, false}, {"3 WITHOUT 2", 3, 2, true},
 }
 
-// resize takes the store through the sizes. Some clients are timed: they send 5,000 commands a second, half of
-// them writes, and any error ends the figure. What others are told is judged as in chaos.
+// resize takes the store through the sizes. Some clients are timed: they send 5,000 commands a second, half
+// of them writes, and any error ends the figure. What others are told is judged as in chaos.
 func resize(ctx context.Context, s *store) error {
 	for _, p := range s.Servers { // ten links through a proxy would be what is measured
 		p.Args[1] = s.Port

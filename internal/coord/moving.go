@@ -42,8 +42,8 @@ type moving struct {
 	told uint64 // the journal sequence of the layout that they were sent
 }
 
-// holdMillis is how long requests for a partition may wait for a change. If that is not enough, the change does not
-// happen. The next one has longer, up to two deadlines: the disks may be slow.
+// holdMillis is how long requests for a partition may wait for a change. If that is not enough, the change
+// does not happen. The next one has longer, up to two deadlines: the disks may be slow.
 const holdMillis = 100
 
 // Move begins a change, and reports whether that is possible now. The change may still not happen.
@@ -82,8 +82,8 @@ func (c *Core) movable(m ring.Change) bool {
 	return !c.base.Places.Full(m.Partition) && s.Phase == peers.SessionReady && s.Protocol >= wire.PlacesProtocol
 }
 
-// without is the copies on which all rests when one leaves. Another one that is to leave too is not waited for:
-// its server may be gone for good.
+// without is the copies on which all rests when one leaves. Another one that is to leave too is not waited
+// for: its server may be gone for good.
 func (c *Core) without(m ring.Change) table.Copies {
 	return (c.wanted(m.Partition) | c.debt.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
 }
@@ -185,8 +185,8 @@ func (c *Core) layOut() {
 	c.moving.made = true
 }
 
-// concerns reports whether the server has to write the latest change down. A sync on all of them for each copy
-// would slow a large store down.
+// concerns reports whether the server has to write the latest change down. A sync on all of them for each
+// copy would slow a large store down.
 func (c *Core) concerns(s *peers.Server) bool {
 	m := &c.moving
 	keeps := c.base.Places.Copy(m.Partition, s.Number) >= 0 && !(m.Leaves && s.Number == m.Server)

@@ -33,11 +33,12 @@ type Change struct {
 	Leaves    bool
 }
 
-// Next returns the change to make next, so that each partition gets its copies, in zones of their own, and each
-// server as many as the others. ok is false if there is none. Partitions that can't change now are in waits.
+// Next returns the change to make next, so that each partition gets its copies, in zones of their own, and
+// each server as many as the others. ok is false if there is none. Partitions that can't change now are in
+// waits.
 //
-// If there are fewer zones than copies, each zone has as few copies of a partition as possible. The servers of
-// a zone that is smaller than others may have more copies.
+// If there are fewer zones than copies, each zone has as few copies of a partition as possible. The servers
+// of a zone that is smaller than others may have more copies.
 //
 // It goes by the places alone. So who stops in the middle, or wishes for something else, need not say how
 // far the last wish had come. An old copy leaves after the new one has joined. Only if all places are in

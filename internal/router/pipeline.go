@@ -2,9 +2,9 @@ package router
 
 import "github.com/distributedstorage/ds/internal/coord/step"
 
-// pipeline is the requests that a client has given to one step. The core answers some at once: hot keys. These
-// answers leave with the next one that follows. A write to the socket for them alone would cost more than
-// they have saved.
+// pipeline is the requests that a client has given to one step. The core answers some at once: hot keys.
+// These answers leave with the next one that follows. A write to the socket for them alone would cost more
+// than they have saved.
 type pipeline struct {
 	turn  uint64 // of that step
 	first uint64 // tag of the first request
@@ -35,8 +35,8 @@ func (p *pipeline) add(turn, tag uint64) {
 	p.open++
 }
 
-// waits takes an answer, and reports whether it may wait for another one, which is sure to come. An error does
-// not. Nor does a large value: others may need its memory.
+// waits takes an answer, and reports whether it may wait for another one, which is sure to come. An error
+// does not. Nor does a large value: others may need its memory.
 func (p *pipeline) waits(turn uint64, reply *step.Reply) bool {
 	if p.turn != turn || reply.Tag < p.first {
 		return false

@@ -102,7 +102,8 @@ func TestResizeMovesAsFewAsPossible(t *testing.T) {
 	}
 }
 
-// A server that can't take its part is named before anything moves, whether it comes before the wish or after.
+// A server that can't take its part is named before anything moves, whether it comes before the wish or
+// after.
 func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 	t.Parallel()
 	for says, cramp := range map[string]func(*Server){

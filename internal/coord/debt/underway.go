@@ -32,8 +32,8 @@ func (c *Debt) Abreast(p kv.Partition) table.Copies {
 	return clean | owed
 }
 
-// Models is the copies by which marks can end: a marked copy that equals one of them lacks only what notes say.
-// They are connected and not marked, and whatever they are owed, the marked ones have or are owed too.
+// Models is the copies by which marks can end: a marked copy that equals one of them lacks only what notes
+// say. They are connected and not marked, and whatever they are owed, the marked ones have or are owed too.
 func (c *Debt) Models(p kv.Partition) table.Copies {
 	if c.Table.PartLen(p) == 0 {
 		return c.CleanCopies(p)

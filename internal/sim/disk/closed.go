@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// closable is a file that answers a read after Close with an error, as those of a host do. One in memory would
-// panic. A late read may come after its segment has gone.
+// closable is a file that answers a read after Close with an error, as those of a host do. One in memory
+// would panic. A late read may come after its segment has gone.
 type closable struct {
 	vfs.File
 	closed bool

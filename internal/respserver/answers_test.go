@@ -79,7 +79,10 @@ func TestClientsThatTakeNothing(t *testing.T) {
 	const limit, size = 2 << 20, 4 << 10
 	for _, n := range []int{5, 20, 40} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			s, _ := startPort(t, func(c *Config) { c.AnswerBytes = limit })
+			s, _ := startPort(t, func(c *Config) {
+				unwatched(c) // else the first are cut off after a second, perhaps before the last rest
+				c.AnswerBytes = limit
+			})
 			hogs(t, s, n, 4000, size)
 			held := int64(0)
 			for _, c := range s.list() {

@@ -26,7 +26,8 @@ func (r *run) rot(n, key int) {
 // mayRot tells that what a server that runs holds of a key is a value that may rot.
 func (r *run) mayRot(n int, k *Key) bool {
 	mine := r.w.Servers[n].DurableHead(k.DB, k.Name)
-	if mine.Kind != kv.Live || !r.spare(n, k, mine) || r.inside().Moves() { // the whole copy might be about to leave
+	// The whole copy might be about to leave. Of a wish that servers remember, a router that is down knows nothing.
+	if mine.Kind != kv.Live || !r.spare(n, k, mine) || r.inside().Moves() || r.wished {
 		return false
 	}
 	now, _ := r.w.Servers[n].Store().Head(k.DB, k.Name)

@@ -46,6 +46,7 @@ func (r *resizeCmd) Run(s *session) error {
 				return err
 			}
 			wish = r.wish(size)
+			r.noteStrangers(s.notes, size)
 		}
 		size, err = c.Resize(ctx, wish...)
 		return err
@@ -94,6 +95,16 @@ func (r *resizeCmd) wish(size client.Size) []string {
 		wish = append(wish, "PLAN")
 	}
 	return wish
+}
+
+// noteStrangers names numbers of --without that may be misspelt. They are no error: the same command must go
+// through twice.
+func (r *resizeCmd) noteStrangers(notes io.Writer, size client.Size) {
+	for _, n := range r.Without {
+		if n >= size.Servers && (r.Servers == nil || n >= *r.Servers) {
+			fmt.Fprintf(notes, "--without %d changes nothing: the store's servers end at %d\n", n, size.Servers-1)
+		}
+	}
 }
 
 // follow looks again and again until done says so, and shows how far it is. Each time it connects anew, so that the

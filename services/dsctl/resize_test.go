@@ -26,6 +26,7 @@ func TestResize(t *testing.T) {
 		{"--duplication 2", "4 DUPLICATION 2 WITHOUT 1", size(0, 0, 9, "1", ""), exitOK, "4 servers without 1, 2 copies of each key: everything is in its place\n"},
 		{"--without 2,3", "4 WITHOUT 1,2,3", size(0, 2, 2, "", "server 3 is full"), exitOK, ": held up, server 3 is full\n2 copies · 50 %; 2 to go, about 12.0 MB\n"},
 		{"5 --without 2 --json", "5 WITHOUT 2", size(0, 0, 9, "2", ""), exitOK, `"bytes-left": 0,`},
+		{"--without 7", "4 WITHOUT 1,7", size(0, 0, 9, "1", ""), exitOK, "--without 7 changes nothing: the store's servers end at 3\n"},
 		{"3", "3", fakerouter.Error("ERR server 2 is too small"), exitFailed, "dsctl: server 2 is too small\n"},
 		{"3", "3", fakerouter.Error("BUSY the router's journal failed"), exitFailed, "BUSY the router's journal failed"},
 		{"--stop", "STOP", size(1, 2, 2, "", ""), exitOK, ": stopped\n"},

@@ -13,11 +13,17 @@ import (
 )
 
 type statusCmd struct {
-	Ops string `help:"The router's port for operators (host:port)." default:"127.0.0.1:8400" env:"DS_OPS" placeholder:"HOST:PORT"`
+	Ops string `help:"The router's port for operators (host:port). Without it: 8400 of the host in --addr, if that has port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
 }
 
 // Run says how the store is.
 func (c *statusCmd) Run(s *session) error {
+	if c.Ops == "" {
+		var usual bool
+		if c.Ops, usual = opsBeside(s.cli.Addr); !usual {
+			return fmt.Errorf("status asks the port for operators of the router at %s: give its address with --ops or DS_OPS", s.cli.Addr)
+		}
+	}
 	r, err := c.ask(s)
 	if err != nil {
 		return fmt.Errorf("the router does not answer at %s: start it, or give the address of its port for operators with --ops or DS_OPS\n  (%w)", c.Ops, err)
@@ -26,6 +32,13 @@ func (c *statusCmd) Run(s *session) error {
 		s.status = exitNo
 	}
 	return s.show(r, func() { tableStatus(s.out, r) })
+}
+
+// opsBeside is the usual port for operators of a router that has the usual one for clients. Beside another one,
+// port 8400 may well be that of another store.
+func opsBeside(clients string) (ops string, usual bool) {
+	host, usual := strings.CutSuffix(clients, ":6379")
+	return host + ":8400", usual
 }
 
 func (c *statusCmd) ask(s *session) (r *glance.Report, err error) {

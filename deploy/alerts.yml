@@ -8,6 +8,11 @@ groups:
     for: 30s
     labels: {severity: page}
     annotations: {summary: "{{ $labels.instance }} does not answer"}
+  - alert: NoRouterLeads # of three
+    expr: max by (job) (ds_leads) == 0
+    for: 30s
+    labels: {severity: page}
+    annotations: {summary: "No router leads: nobody is served"}
   - alert: WriteLost
     expr: increase(ds_lost_total[1h]) > 0 or increase(ds_clean_lost_total[1h]) > 0
     labels: {severity: page}
@@ -27,6 +32,11 @@ groups:
     for: 2m
     labels: {severity: ticket}
     annotations: {summary: "Server {{ $labels.server }} is away: its keys have a copy less"}
+  - alert: RouterAway
+    expr: ds_router_lacks_entries < 0
+    for: 2m
+    labels: {severity: ticket}
+    annotations: {summary: "Router {{ $labels.router }} takes no part: the store can't lose another one"}
   - alert: NotConverged
     expr: ds_is_converged == 0 and on () min(ds_server_state) > 0
     for: 30m

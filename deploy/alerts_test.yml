@@ -19,7 +19,18 @@ tests:
   - {series: 'ds_certificate_end_seconds{instance="r:8400"}', values: '0x3 1000x3 2000000x20'}
   - {series: 'ds_backup_time_seconds{instance="r:8400"}', values: '0x3 1000x3 0x3000'}
   - {series: 'ds_backup_time_seconds{instance="never:8400"}', values: '0x3000'}
+  - {series: 'ds_leads{job="ds-router", instance="r:8400"}', values: '1x3 0x20'}
+  - {series: 'ds_leads{job="ds-router", instance="q:8400"}', values: '0x3 1x9 0x10'}
+  - {series: 'ds_router_lacks_entries{instance="q:8400", router="2"}', values: '5x3 -1x20'}
   alert_rule_test:
+  - {eval_time: 5m, alertname: NoRouterLeads}
+  - eval_time: 9m
+    alertname: NoRouterLeads
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "No router leads: nobody is served"}}]
+  - {eval_time: 3m, alertname: RouterAway}
+  - eval_time: 6m
+    alertname: RouterAway
+    exp_alerts: [{exp_labels: {severity: ticket, instance: "q:8400", router: "2"}, exp_annotations: {summary: "Router 2 takes no part: the store can't lose another one"}}]
   - {eval_time: 26h, alertname: BackupLate}
   - eval_time: 27h
     alertname: BackupLate

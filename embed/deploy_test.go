@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,8 +15,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/respserver/difftest"
+	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/trio"
 )
 
 // TestAlerts: each alert rings when it should, and is quiet before.
@@ -39,9 +48,10 @@ func TestPrometheus(t *testing.T) {
 	slices.Sort(named)
 	named = slices.Compact(named)
 	_, r, s := startOne(t, embed.RouterConfig{})
+	targets := append(threeRouters(t), r.OpsAddr(), s.OpsAddr())
 	dir := t.TempDir()
 	config := filepath.Join(dir, "prometheus.yml")
-	check(t, os.WriteFile(config, fmt.Appendf(nil, "scrape_configs: [{job_name: ds, scrape_interval: 200ms, scrape_timeout: 200ms, static_configs: [{targets: [%q, %q]}]}]\n", r.OpsAddr(), s.OpsAddr()), 0o600))
+	check(t, os.WriteFile(config, fmt.Appendf(nil, "scrape_configs: [{job_name: ds, scrape_interval: 200ms, scrape_timeout: 200ms, static_configs: [{targets: [%s]}]}]\n", strings.Join(targets, ", ")), 0o600))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	address := l.Addr().String()
@@ -65,6 +75,26 @@ func TestPrometheus(t *testing.T) {
 			t.Fatalf("after a minute it lacks %s", strings.Join(lacks, ", "))
 		}
 	}
+}
+
+// threeRouters starts a group, which has metrics of its own, and says where these are.
+func threeRouters(t *testing.T) (addresses []string) {
+	cfg := trio.Config{Router: router.Config{Servers: "127.0.0.1:0", Core: step.DefaultConfig(), SecretFile: filepath.Join(t.TempDir(), "secret")}}
+	cfg.Router.Core.Geometry = ring.New(3, 1, 1)
+	for n := range cfg.Addresses {
+		cfg.Addresses[n] = testbed.FreePort().String()
+	}
+	for cfg.Number = range cfg.Addresses {
+		metrics := prometheus.NewRegistry()
+		cfg.Router.Data, cfg.Router.Metrics = t.TempDir(), metrics
+		r := trio.New(cfg)
+		check(t, r.Start(t.Context()))
+		t.Cleanup(r.TurnOff)
+		port := httptest.NewServer(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+		t.Cleanup(port.Close)
+		addresses = append(addresses, port.Listener.Addr().String())
+	}
+	return addresses
 }
 
 // metricsIn asks a Prometheus for the names that it knows.

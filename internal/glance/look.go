@@ -24,6 +24,8 @@ type Facts struct {
 	Copies   status.Convergence
 	Resizing status.Resizing
 	Now      int64 // Unix milliseconds
+
+	RoutersAway, RoutersBehind uint64 // of three, one bit each
 }
 
 // Level is how much a store needs a person.
@@ -139,17 +141,21 @@ func (f *Facts) servers() (level Level, say, about string) {
 	}
 	switch moves := f.Resizing.Left > 0 && !f.Resizing.Stopped; {
 	case away != 0:
-		return Needy, who(away, "away"), "Reads and writes go on. " + owed + " Start it: it has been away for " + Span((f.Now-since)/1000) + "."
+		return Needy, who("Server", away, "away"), "Reads and writes go on. " + owed + " Start it: it has been away for " + Span((f.Now-since)/1000) + "."
+	case f.RoutersAway != 0:
+		return Needy, who("Router", f.RoutersAway, "away"), "Reads and writes go on, until another router is lost. Start it, or ask its /healthz why it takes no part."
 	case full != 0:
-		return Needy, who(full, "nearly full"), "Delete keys, or give it more room. When it is full, writes that need room there fail."
+		return Needy, who("Server", full, "nearly full"), "Delete keys, or give it more room. When it is full, writes that need room there fail."
 	case slow != 0:
-		return Needy, who(slow, "slow"), "Nobody waits for it. Look at its disk and its log."
+		return Needy, who("Server", slow, "slow"), "Nobody waits for it. Look at its disk and its log."
 	case moves && f.Resizing.Waits != "":
 		return Needy, "Resizing is held up", sentence(f.Resizing.Waits)
 	case moves:
 		return Healing, "Copies are moving", Grouped(int64(f.Resizing.Left)) + " are left: \"dsctl resize\" says how long that takes."
 	case behind != 0:
-		return Healing, who(behind, "catching up"), "It is sent what it missed: " + Grouped(int64(f.Copies.Owed)) + " keys are left."
+		return Healing, who("Server", behind, "catching up"), "It is sent what it missed: " + Grouped(int64(f.Copies.Owed)) + " keys are left."
+	case f.RoutersBehind != 0:
+		return Healing, who("Router", f.RoutersBehind, "catching up"), "Until it has all, the others must not stop."
 	case !f.Copies.Converged:
 		return Healing, "Copies are being compared", "Every key can be read and written."
 	case f.Resizing.Stopped:
@@ -158,12 +164,12 @@ func (f *Facts) servers() (level Level, say, about string) {
 	return Good, "All copies are equal", "Last compared " + Span((f.Now-f.Copies.ProvedAt)/1000) + " ago."
 }
 
-// who says what servers are.
-func who(set uint64, what string) string {
+// who says what servers or routers are.
+func who(kind string, set uint64, what string) string {
 	if bits.OnesCount64(set) == 1 {
-		return "Server " + numbers(set) + " is " + what
+		return kind + " " + numbers(set) + " is " + what
 	}
-	return "Servers " + numbers(set) + " are " + what
+	return kind + "s " + numbers(set) + " are " + what
 }
 
 func capital(text string) string {

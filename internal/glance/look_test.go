@@ -26,6 +26,8 @@ func TestLook(t *testing.T) {
 			f.Servers[1] = status.ServerStatus{Number: 1, Since: now - 250_000}
 			f.Servers[2].Slow, f.Copies = true, status.Convergence{Owed: 7}
 		},
+		"needy: Router 2 is away. Reads and writes go on, until": func(f *Facts) { f.RoutersAway = 1 << 2 },
+		"healing: Router 0 is catching up.":                      func(f *Facts) { f.RoutersBehind = 1 << 0 },
 		"needy: Servers 0, 2 are nearly full. Delete keys": func(f *Facts) {
 			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.Tight
 		},

@@ -22,6 +22,9 @@ const (
 	Clear Port = iota
 	TLS        // whose bytes are passed on as they are
 	Ports
+
+	// Report is for no client: the router that leads tells the caller how the store is.
+	Report = Ports
 )
 
 // Way is a connection to another member that can say that it sends nothing more.
@@ -71,7 +74,7 @@ func (m *Member) adopt(conn net.Conn, f frame) error {
 	if err := conn.SetDeadline(time.Time{}); err != nil {
 		return err
 	}
-	if len(f.body) != 1 || f.body[0] >= byte(Ports) {
+	if len(f.body) != 1 || f.body[0] > byte(Report) {
 		return errFrame
 	}
 	if !m.cfg.Core.Serves() {

@@ -55,6 +55,9 @@ func (r *Router) Report(ctx context.Context, past bool) glance.Report {
 	f.Servers, _ = r.Servers(ctx)
 	f.Copies, _ = r.Convergence(ctx)
 	f.Resizing, _ = r.Resizing(ctx)
+	if r.cfg.Lead != nil {
+		f.RoutersAway, f.RoutersBehind = r.cfg.Lead.who("away"), r.cfg.Lead.who("behind")
+	}
 	rep := glance.Report{Answer: glance.Look(f), Version: build.Release, Now: f.Now, Servers: servers(f.Servers)}
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()
@@ -76,6 +79,9 @@ func servers(list []status.ServerStatus) (shown []glance.Server) {
 		g := glance.Server{Number: int(s.Number), State: strings.ReplaceAll(s.State.String(), "-", " "), Since: s.Since, Owed: int64(s.Owed)}
 		if s.Zone != "" {
 			g.Zone = &s.Zone
+		}
+		if s.Spare {
+			g.State = "spare"
 		}
 		if s.Slow {
 			g.State = "slow"

@@ -58,3 +58,13 @@ func (l *Lead) changed() (list []respserver.Change, keep func(respserver.Change)
 	}
 	return list, func(c respserver.Change) { l.Journal.Keep(c.Name, c.From+"\x00"+c.To) }
 }
+
+// who is the routers of the group that are in a state, one bit each.
+func (l *Lead) who(state string) (set uint64) {
+	for n, r := range l.Routers() {
+		if r.State == state {
+			set |= 1 << n
+		}
+	}
+	return set
+}

@@ -95,7 +95,9 @@ func (r *Router) Serves() bool {
 
 // Take implements member.Core.
 func (r *Router) Take(conn net.Conn, port member.Port) {
-	if !r.current().clients[port].hand(conn) {
+	if l := r.current(); port == member.Report {
+		r.tasks.Go(func() { l.report(conn) })
+	} else if !l.clients[port].hand(conn) {
 		conn.Close()
 	}
 }

@@ -1,15 +1,12 @@
 package trio
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/build"
-	"github.com/distributedstorage/ds/internal/glance"
 	"github.com/distributedstorage/ds/internal/member"
 )
 
@@ -127,22 +124,4 @@ func (r *Router) leaderless() string {
 		return fmt.Sprintf("no router leads: only router %d still has its volume. Stop all three, and start that one with --alone --adopt, without --routers", left)
 	}
 	return "no router leads: two of the three must reach each other"
-}
-
-// Report implements ops.Reporter. Who follows names the leader, which knows the rest.
-func (r *Router) Report(ctx context.Context, past bool) glance.Report {
-	if r.Serves() {
-		return r.current().core.Report(ctx, past)
-	}
-	rep := glance.Report{Version: build.Release, Now: time.Now().UnixMilli()}
-	_, leader, _ := r.standing()
-	switch err := r.Ready(); {
-	case err != nil:
-		rep.Level, rep.Say, rep.About = glance.Failing, "Clients get errors", err.Error()
-	case leader < 0:
-		rep.Level, rep.Say, rep.About = glance.Healing, "A router is being elected", "Clients wait for that."
-	default:
-		rep.Level, rep.Say, rep.About = glance.Good, fmt.Sprintf("Router %d leads", leader), "This one follows. Look at the page of the leader for more."
-	}
-	return rep
 }

@@ -40,6 +40,7 @@ type ServerStatus struct {
 	Store  kv.ID  // zero: it never had a session
 	Since  int64  // when State last changed, in Unix milliseconds
 	Slow   bool   // nothing waits for it if another copy will do
+	Spare  bool   // it has no copies, and is to have none
 
 	// As of the last heartbeat; meaningless while it is away.
 	Room         wire.Room
@@ -96,14 +97,15 @@ func AppendServers(dst []byte, list []ServerStatus) []byte {
 		dst = append(dst, BoolByte(s.Slow), byte(s.Room))
 		dst = binary.LittleEndian.AppendUint16(dst, s.Memory)
 		dst = binary.LittleEndian.AppendUint16(dst, s.Disk)
-		dst = appendText(binary.LittleEndian.AppendUint64(dst, s.StopAfter), s.Zone)
+		dst = binary.LittleEndian.AppendUint64(dst, s.StopAfter)
+		dst = appendText(append(dst, BoolByte(s.Spare)), s.Zone)
 	}
 	return dst
 }
 
 // DecodeServers reads what AppendServers wrote. It returns an error if the end is missing.
 func DecodeServers(b []byte) ([]ServerStatus, error) {
-	const size = 2 + 1 + 8 + 4 + 8 + 16 + 8 + 2 + 4 + 8
+	const size = 2 + 1 + 8 + 4 + 8 + 16 + 8 + 2 + 4 + 8 + 1
 	var list []ServerStatus
 	for len(b) > 0 {
 		zone, rest, ok := cutText(b, size)
@@ -114,7 +116,7 @@ func DecodeServers(b []byte) ([]ServerStatus, error) {
 			Number: ring.Server(binary.LittleEndian.Uint16(b)), State: State(b[2]), Owed: binary.LittleEndian.Uint64(b[3:]),
 			Dirty: binary.LittleEndian.Uint32(b[11:]), Keys: binary.LittleEndian.Uint64(b[15:]), Since: int64(binary.LittleEndian.Uint64(b[39:])), Slow: b[47] == 1,
 			Room: wire.Room(b[48]), Memory: binary.LittleEndian.Uint16(b[49:]), Disk: binary.LittleEndian.Uint16(b[51:]),
-			StopAfter: binary.LittleEndian.Uint64(b[53:]), Zone: zone,
+			StopAfter: binary.LittleEndian.Uint64(b[53:]), Spare: b[61] == 1, Zone: zone,
 		}
 		copy(s.Store[:], b[23:])
 		list, b = append(list, s), rest

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -24,8 +25,8 @@ type users struct {
 		*acl.Users
 		// keep is told of changes, so that they outlive the port; nil = they don't.
 		keep func(Change)
-		// own tells the users of the file and the password from others: see Change.From.
-		own string
+		// file and password are checksums of what the program was given: together they are Change.From.
+		file, password string
 	}
 }
 
@@ -38,30 +39,38 @@ func (u *users) use(f func(*acl.Users)) {
 		u.heeds.Store(uint32(resp.HeedUsers))
 	}
 	if u.mu.keep != nil && u.mu.Changes != before {
-		u.mu.keep(Change{usersRow, u.mu.own, u.mu.Lines()})
+		u.mu.keep(Change{usersRow, u.mu.file + u.mu.password, u.mu.Lines()})
 	}
 }
 
 // usersRow is the name of the users among what clients have changed. No setting has it.
 const usersRow = "users"
 
-// start reads the file. Then it takes what clients have changed on routers that have led before this one.
+// start reads the file. Then it takes what clients have changed on routers that have led before this one,
+// unless the file is another one. Another password is that of default alone.
 func (u *users) start(cfg *Config) error {
-	if _, err := u.load(cfg.Password); err != nil {
+	u.mu.password = checksum(cfg.Password)
+	if _, err := u.load(); err != nil {
 		return err
 	}
 	var err error
 	for _, c := range cfg.Changed {
-		if c.Name == usersRow && c.From == u.mu.own {
-			u.use(func(us *acl.Users) { err = us.Take(c.To) })
+		if password, same := strings.CutPrefix(c.From, u.mu.file); c.Name == usersRow && same {
+			u.use(func(us *acl.Users) {
+				if err = us.Take(c.To); password != u.mu.password {
+					us.Require(cfg.Password)
+				}
+			})
 		}
 	}
 	u.mu.keep = cfg.Change
 	return err
 }
 
-func (u *users) load(password string) (there bool, err error) {
-	own, text := acl.New(password), []byte(nil)
+func checksum(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
+
+func (u *users) load() (there bool, err error) {
+	own, text := acl.New(""), []byte(nil)
 	if u.path != "" {
 		if text, err = os.ReadFile(u.path); err == nil {
 			err = own.Load(u.path, string(text))
@@ -71,7 +80,7 @@ func (u *users) load(password string) (there bool, err error) {
 		}
 	}
 	u.mu.Lock()
-	u.mu.own = fmt.Sprintf("%x", sha256.Sum256([]byte(own.Lines())))
+	u.mu.file = checksum(own.Lines())
 	u.mu.Unlock()
 	if u.path != "" {
 		u.use(func(us *acl.Users) { err = us.Load(u.path, string(text)) })
@@ -86,7 +95,7 @@ func (h *host) Users(f func(*acl.Users)) { h.users.use(f) }
 func (h *host) Random(b []byte) { _, _ = rand.Read(b) } // never fails
 
 // LoadUsers implements resp.Host.
-func (h *host) LoadUsers() (there bool, err error) { return h.users.load(h.cfg.Password) }
+func (h *host) LoadUsers() (there bool, err error) { return h.users.load() }
 
 // SaveUsers implements resp.Host. Where changes are kept anyway, the file stays as the operator wrote it.
 func (h *host) SaveUsers() (there bool, err error) {

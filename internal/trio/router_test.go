@@ -131,7 +131,7 @@ func (s *store) leaderAfter(last int) int {
 
 // client speaks to one of the routers.
 func (s *store) client(n int) *redis.Client {
-	c := redis.NewClient(&redis.Options{Addr: s.cfg[n].Router.Clients, DisableIdentity: true})
+	c := redis.NewClient(&redis.Options{Addr: s.cfg[n].Router.Clients, Password: s.cfg[n].Router.Password, DisableIdentity: true})
 	s.t.Cleanup(func() { c.Close() })
 	return c
 }

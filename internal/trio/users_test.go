@@ -45,3 +45,28 @@ func (s *store) hasUsers(want ...string) {
 		s.t.Errorf("the users are %v, %v; want %v", got, err, want)
 	}
 }
+
+// Who changes the password of default as the manual says, in the store and then in its settings, keeps his
+// other users. So does who changes the setting alone.
+func TestUsersOutliveThePassword(t *testing.T) {
+	s := prepare(t)
+	s.require("first")
+	s.run()
+	c := s.client(s.leader())
+	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer", "on", ">secret").Err())
+	must(t, c.ConfigSet(t.Context(), "requirepass", "second").Err())
+	for _, password := range []string{"second", "third"} {
+		s.require(password)
+		s.restart()
+		s.hasUsers("default", "writer")
+		if err := s.client(s.leader()).Do(t.Context(), "AUTH", "first").Err(); err == nil {
+			t.Errorf("beside %q the first password counts", password)
+		}
+	}
+}
+
+func (s *store) require(password string) {
+	for n := range s.cfg {
+		s.cfg[n].Router.Password = password
+	}
+}

@@ -112,7 +112,7 @@ func decodeServer(v any) (Server, error) {
 	}
 	after, err := f.numbers("stop-after")
 	return Server{
-		StopAfter: after, Zone: f.textOrNil("zone"),
+		StopAfter: after, Zone: f.textOrNil("zone"), Spare: f.number("spare") == 1,
 		Number: int(f.number("number")), State: f.text("state"), Owed: f.number("owed"),
 		Keys: f.numberOrNil("keys"), StoreID: f.textOrNil("store-id"), Since: f.number("since"),
 		Slow: f.number("slow") == 1, Full: f.number("full") == 1, Memory: f.numberOrNil("memory"), Disk: f.numberOrNil("disk"),

@@ -31,6 +31,8 @@ type Server struct {
 	StopAfter *[]int `json:"stop-after"`
 
 	Zone *string `json:"zone"` // what it fails together with; nil: none was named
+
+	Spare bool `json:"spare,omitempty"` // it has no copies, and is to have none: it is new, or was taken out
 }
 
 // Copy is one copy of a key. What only an answering server knows is nil or empty without an answer.

@@ -29,7 +29,7 @@ type Point struct {
 // Server is how one server is.
 type Server struct {
 	Number int     `json:"number"`
-	State  string  `json:"state"` // in sync, behind, away, slow, full
+	State  string  `json:"state"` // in sync, behind, away, spare, slow, full
 	Zone   *string `json:"zone,omitempty"`
 	Since  int64   `json:"since"` // Unix milliseconds
 	Owed   int64   `json:"owed"`

@@ -35,7 +35,7 @@ func (r *Refused) mend() string {
 	case wire.WrongCluster:
 		return "point --router at this volume's own router; an empty volume would join the other cluster, without what this one holds"
 	case wire.WrongGeometry:
-		return "start the router with this volume's settings: resizing is not a setting"
+		return "dsctl resize changes the numbers of a store, the router's flags do not"
 	case wire.WrongNumber:
 		return "set --number to the number of this volume, or mount the volume of that number"
 	case wire.NumberTaken:

@@ -57,7 +57,7 @@ func appendServers(b []byte, list []status.ServerStatus, r3 bool) []byte {
 	b = appendArray(b, len(list))
 	for i := range list {
 		st := &list[i]
-		b = appendMap(b, 12, r3)
+		b = appendMap(b, 13, r3)
 		b = appendInt(appendBulkString(b, "number"), int64(st.Number))
 		b = appendBulkString(appendBulkString(b, "state"), st.State.String())
 		b = appendInt(appendBulkString(b, "owed"), int64(st.Owed))
@@ -78,6 +78,7 @@ func appendServers(b []byte, list []status.ServerStatus, r3 bool) []byte {
 			b = appendInt(b, int64(bits.TrailingZeros64(left)))
 		}
 		b = appendKnownText(appendBulkString(b, "zone"), st.Zone, r3)
+		b = appendBool(appendBulkString(b, "spare"), st.Spare)
 	}
 	return b
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -344,4 +345,53 @@ func TestTransactionsHoldNothingUp(t *testing.T) {
 	s.amidTransactions("filling a server", func() bool { c := s.Router.Contact(n); return c.Connected && !c.Dirty })
 	s.resize(to(3, 2, int(n)))
 	s.amidTransactions("taking it out", func() bool { return !s.Router.Moves() })
+}
+
+// Nobody waits for a server that only gives copies up. So nothing may pile up for one that hangs.
+func TestNothingPilesUpForWhoLeaves(t *testing.T) {
+	t.Parallel()
+	s := newSteps(t, func(c *step.Config) { c.Geometry, c.LaneOperations = ring.New(3, 2, 4), 4 })
+	s.Servers[2].HoldSync = true
+	for p := range kv.Partition(100) {
+		if !s.Router.Move(ring.Change{Partition: p, Server: 2, Leaves: true}) {
+			t.Fatalf("partition %d does not begin to move", p)
+		}
+		s.Pass(step.TickInterval)
+		if err := s.Router.Audit(); err != nil || s.Holds(p, 2) {
+			t.Fatalf("partition %d is on %v: %v", p, s.Holders(p), err)
+		}
+	}
+}
+
+// A server that was taken out is a spare, and no key's home.
+func TestWhoWasTakenOutIsShownSo(t *testing.T) {
+	t.Parallel()
+	s := stocked(t, 0)
+	key := s.KeyAt("k", 0, 2)
+	s.fulfil(to(2, 2))
+	var body []byte
+	s.Router.OnReply = func(_ step.Reply, b []byte) { body = slices.Clone(b) }
+	s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpWhy, Key: key})
+	s.Settle()
+	if why, err := status.DecodeWhy(body); err != nil || why.Home == 2 {
+		t.Errorf("%+v, %v", why, err)
+	}
+	s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpServers})
+	s.Settle()
+	if list, err := status.DecodeServers(body); err != nil || len(list) != 3 || list[1].Spare || !list[2].Spare {
+		t.Errorf("%+v, %v", list, err)
+	}
+}
+
+// Who adopts a store that was resized may give the router today's numbers. He is told the right ones.
+func TestAdoptionNamesTheFirstNumbers(t *testing.T) {
+	s := stocked(t, 0)
+	s.Router.Kill()
+	s.Router.Lose()
+	s.Geometry = ring.New(4, 1, int(s.Geometry.Databases))
+	s.Config.Geometry, s.Config.Adopt = s.Geometry, true
+	must(s.Router.Start())
+	if s.Pass(1000); !strings.Contains(s.Servers[0].refused, "--number-of-servers 3 --duplication 1") {
+		t.Errorf("a server is told %q", s.Servers[0].refused)
+	}
 }

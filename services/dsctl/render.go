@@ -41,6 +41,9 @@ func tableServers(out io.Writer, list []client.Server) {
 				store = *s.StoreID
 			}
 			state := s.State
+			if s.Spare {
+				state = "spare"
+			}
 			if s.Slow {
 				state += ", slow"
 			}

@@ -262,7 +262,7 @@ func (c *Queries) list(r *Request, from table.Copies) {
 // why makes the answer to DS WHY: what each copy has of the key, and whether it is owed something.
 func (c *Queries) why(r *Request) {
 	c.Peers.RefreshStates()
-	w := status.Why{Home: c.Config.Geometry.Home(r.Partition)}
+	var w status.Why
 	var slot table.Slot
 	entry := c.Debt.Table.Find(r.DB, r.Hash, r.Key, &slot)
 	w.Buffered = entry != nil && entry.Held == 0
@@ -277,6 +277,7 @@ func (c *Queries) why(r *Request) {
 			Owed: s.IsDirty(r.Partition) || entry != nil && entry.Owed.Has(i),
 		})
 	}
+	w.Home = w.Copies[0].Server
 	r.Query.answer = status.AppendWhy(nil, &w)
 	r.Reply = command.Reply{Kind: step.ReplyWhy}
 }

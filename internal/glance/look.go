@@ -143,7 +143,7 @@ func (f *Facts) servers() (level Level, say, about string) {
 	case away != 0:
 		return Needy, who("Server", away, "away"), "Reads and writes go on. " + owed + " Start it: it has been away for " + Span((f.Now-since)/1000) + "."
 	case f.RoutersAway != 0:
-		return Needy, who("Router", f.RoutersAway, "away"), "Reads and writes go on, until another router is lost. Start it, or ask its /healthz why it takes no part."
+		return Needy, who("Router", f.RoutersAway, "away"), "Reads and writes go on, until another router is lost. Start it, or look in its log why it takes no part."
 	case full != 0:
 		return Needy, who("Server", full, "nearly full"), "Delete keys, or give it more room. When it is full, writes that need room there fail."
 	case slow != 0:

@@ -113,6 +113,7 @@ type Save struct {
 type Applied struct {
 	Step []byte
 	At   Position
+	Live bool // that core still leads. Else the step may be of any age, and so may the time in it
 }
 
 // Refusal tells a member why it can't be one.

@@ -261,7 +261,8 @@ func (m *Member) apply(entry *pb.Entry, e *Effects) {
 		}
 	}
 	m.at.Index, m.at.Term = entry.GetIndex(), entry.GetTerm()
-	e.Applied = append(e.Applied, Applied{Step: step, At: m.at})
+	s := m.node.BasicStatus()
+	e.Applied = append(e.Applied, Applied{Step: step, At: m.at, Live: s.Lead != raft.None && s.GetTerm() == entry.GetTerm()})
 }
 
 func change(entry *pb.Entry) pb.ConfChangeI {

@@ -408,3 +408,35 @@ func TestRowsOfOneAreTaken(t *testing.T) {
 		t.Errorf("two stores became one: %s", w.state())
 	}
 }
+
+// Until the leader says that a new volume has joined, it does not follow: whoever stops another member
+// earlier leaves the group without a majority. The one that is left is named then.
+func TestWhoJoinsDoesNotCountYet(t *testing.T) {
+	seen := map[bool]bool{}
+	for deliveries := range 60 {
+		w := founded(t)
+		lead := w.leader()
+		first, second := (lead+1)%Members, (lead+2)%Members
+		w.kill(first)
+		w.wipe(first)
+		w.start(first)
+		w.deliver(lead)
+		for i := range deliveries {
+			w.step(lead, Input{Kind: InTick})
+			w.deliver(i % Members)
+		}
+		p := w.members[lead].Progress()[first]
+		seen[p.Joins] = true
+		w.kill(second)
+		w.wipe(second)
+		w.start(second)
+		w.settle()
+		w.pass(100)
+		if n := w.serving(); n < 0 && (p.Lacks >= 0 && !p.Joins || w.members[lead].Left() != lead) {
+			t.Errorf("after %d deliveries the first was %+v, and %d is left: %s", deliveries, p, w.members[lead].Left(), w.state())
+		}
+	}
+	if len(seen) != 2 {
+		t.Errorf("it joins: %v", seen)
+	}
+}

@@ -33,10 +33,12 @@ func (m *Member) Hello() Hello {
 const (
 	otherGroup  = "the two belong to different groups: correct --routers"
 	wrongNumber = "two routers have the same --member"
-	olderCopy   = "this volume is an older copy of itself, and has forgotten what it had confirmed: empty it, and the others fill it"
-	rowsOfIts   = "this volume holds a store of its own, which would be lost: take it away, or empty it"
-	wasRefused  = "this volume was refused by the other routers, which have more: empty it, and they fill it"
-	wasReplaced = "another volume has taken the place of this one: empty it, and the others fill it"
+	olderCopy   = "this volume is an older copy of itself, or one has run in its place" + emptyIt
+	rowsOfIts   = "this volume holds a store of its own, and the group has one too: if it has run with --alone, it is the later one, so empty the other two; else take it away"
+	wasRefused  = "this volume was refused by the other routers" + emptyIt
+	wasReplaced = "another volume has taken the place of this one" + emptyIt
+
+	emptyIt = ": if the other two serve clients, empty it, and they fill it"
 )
 
 // meet decides whether a member that has connected may take part.
@@ -99,7 +101,13 @@ func (m *Member) has(id ID) bool {
 	return slices.Contains(m.at.Conf.GetVoters(), uint64(id)) || slices.Contains(m.at.Conf.GetLearners(), uint64(id))
 }
 
-// Left is the number of the only member whose volume belongs to the group, since those of the others are
+// votes reports whether a volume has wholly taken its place.
+func (m *Member) votes(id ID) bool {
+	before := m.at.Conf.GetVotersOutgoing()
+	return slices.Contains(m.at.Conf.GetVoters(), uint64(id)) && (len(before) == 0 || slices.Contains(before, uint64(id)))
+}
+
+// Left is the number of the only member whose volume has a vote, since those of the others are
 // new: none can lead then. -1: it is not so, or not known.
 func (m *Member) Left() int {
 	left := -1
@@ -108,11 +116,11 @@ func (m *Member) Left() int {
 		belongs := p.said.Group != 0
 		switch {
 		case n == m.life.ID.Number():
-			belongs = m.at.Group != 0
+			belongs = m.votes(m.life.ID)
 		case !p.welcome:
 			return -1
 		case m.at.Group != 0: // it may have been let in since it said so
-			belongs = m.has(p.said.ID)
+			belongs = m.votes(p.said.ID)
 		}
 		if belongs && left >= 0 {
 			return -1

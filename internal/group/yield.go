@@ -38,16 +38,22 @@ func (m *Member) tickYield() {
 	}
 }
 
-// Lacks is how many entries of the log each member lacks, as the leader knows; -1: it is away.
-func (m *Member) Lacks() (list [Members]int64) {
+// Progress is how far a member is, as the leader knows.
+type Progress struct {
+	Lacks int64 // entries of the log; -1: it is away
+	Joins bool  // its volume is new, and has no vote yet: both others are needed
+}
+
+// Progress tells of each member.
+func (m *Member) Progress() (list [Members]Progress) {
 	last, _ := m.log.LastIndex()
 	for n := range m.peers {
 		switch p := &m.peers[n]; {
 		case n == m.life.ID.Number():
 		case !p.welcome:
-			list[n] = -1
+			list[n].Lacks = -1
 		default:
-			list[n] = int64(last - m.confirmed(p.said.ID))
+			list[n] = Progress{Lacks: int64(last - m.confirmed(p.said.ID)), Joins: !m.votes(p.said.ID)}
 		}
 	}
 	return list

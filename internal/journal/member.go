@@ -189,6 +189,8 @@ func (j *Journal) applyStep(a *routers.Applied) error {
 		if err := batch.SetRepr(a.Step); err != nil {
 			return fmt.Errorf("a step of the log: %w", err)
 		}
+	}
+	if a.Live {
 		j.noteTimes(batch)
 	}
 	at, err := appendPosition(nil, &a.At)

@@ -58,19 +58,20 @@ type Core interface {
 // State is how a member is.
 type State struct {
 	Seeking uint64 // servers that look for a router here, one bit each
+	Open    bool   // it was started without a password or users
 	Trouble string // why clients of the store get errors
 }
 
 // Member is a router's part in a group, which runs until TurnOff.
 type Member struct {
 	cfg   Config
-	core  *group.Member                        // of run
-	peers [group.Members]*peer                 // of run: those that are connected
-	says  atomic.Pointer[group.Hello]          // at the beginning of a connection
-	lacks atomic.Pointer[[group.Members]int64] // as of the latest tick: see Lacks
-	left  atomic.Int64                         // as of the latest tick: see Left
-	lead  int                                  // of run: what the core was told last
-	ended bool                                 // likewise: this volume was refused
+	core  *group.Member                                 // of run
+	peers [group.Members]*peer                          // of run: those that are connected
+	says  atomic.Pointer[group.Hello]                   // at the beginning of a connection
+	known atomic.Pointer[[group.Members]group.Progress] // as of the latest tick
+	left  atomic.Int64                                  // as of the latest tick: see Left
+	lead  int                                           // of run: what the core was told last
+	ended bool                                          // likewise: this volume was refused
 
 	stop  chan struct{}
 	wake  chan struct{}
@@ -99,7 +100,7 @@ func Start(cfg Config, random uint64) (*Member, error) {
 	m := &Member{cfg: cfg, core: group.New(group.Config{LogBytes: cfg.LogBytes}, stored), lead: -1, stop: make(chan struct{}), wake: make(chan struct{}, 1)}
 	m.mu.conns = map[net.Conn]bool{}
 	m.say()
-	m.lacks.Store(new([group.Members]int64))
+	m.known.Store(new([group.Members]group.Progress))
 	m.left.Store(-1)
 	m.tasks.Go(m.run)
 	m.tasks.Go(m.accept)
@@ -143,8 +144,8 @@ func (m *Member) Yield(to int) { m.post(event{Input: group.Input{Kind: group.InY
 // Left is the number of the only member that still has its volume; -1: there are more, or it is not known.
 func (m *Member) Left() int { return int(m.left.Load()) }
 
-// Lacks is how many entries of the log each member lacked a moment ago, if this one leads; -1: it is away.
-func (m *Member) Lacks() [group.Members]int64 { return *m.lacks.Load() }
+// Progress is how far each member was a moment ago, if this one leads.
+func (m *Member) Progress() [group.Members]group.Progress { return *m.known.Load() }
 
 func (m *Member) post(e event) {
 	m.mu.Lock()
@@ -187,8 +188,7 @@ func (m *Member) run() {
 
 // look notes how the others are.
 func (m *Member) look() {
-	lacks := m.core.Lacks()
-	m.lacks.Store(&lacks)
+	m.known.Store(new(m.core.Progress()))
 	m.left.Store(int64(m.core.Left()))
 }
 

@@ -50,7 +50,7 @@ func (p *peer) send(f frame) {
 func (m *Member) dial(n int) {
 	for {
 		if conn, err := net.DialTimeout("tcp", m.cfg.Addresses[n], dialTimeout); err == nil {
-			m.meet(conn, link.Caller)
+			m.meet(conn, n)
 		}
 		select {
 		case <-m.stop:
@@ -66,7 +66,7 @@ func (m *Member) accept() {
 		if err != nil {
 			return // it was closed
 		}
-		m.tasks.Go(func() { m.meet(conn, link.Called) })
+		m.tasks.Go(func() { m.meet(conn, anybody) })
 	}
 }
 
@@ -82,13 +82,19 @@ func (m *Member) keep(conn net.Conn, open bool) bool {
 	return false
 }
 
+// anybody is who was dialled if the other end has called.
+const anybody = -1
+
+// errNumber means that the routers disagree on who is who.
+var errNumber = errors.New("give all three the same --routers, in the same order, and each its own --member")
+
 // meet has a connection from its beginning to its end.
-func (m *Member) meet(conn net.Conn, as link.Side) {
+func (m *Member) meet(conn net.Conn, dialled int) {
 	if !m.keep(conn, true) {
 		conn.Close()
 		return
 	}
-	err := m.talk(conn, as)
+	err := m.talk(conn, dialled)
 	m.keep(conn, false)
 	if errors.Is(err, errTaken) {
 		return
@@ -96,10 +102,16 @@ func (m *Member) meet(conn net.Conn, as link.Side) {
 	conn.Close()
 	if errors.Is(err, link.ErrSecret) {
 		m.cfg.Log.Warn("a router does not know the secret: give all three the same --secret-file", zap.Stringer("at", conn.RemoteAddr()))
+	} else if errors.Is(err, errNumber) {
+		m.cfg.Log.Error("a router has an unexpected number", zap.Stringer("at", conn.RemoteAddr()), zap.Error(err))
 	}
 }
 
-func (m *Member) talk(conn net.Conn, as link.Side) error {
+func (m *Member) talk(conn net.Conn, dialled int) error {
+	as := link.Caller
+	if dialled == anybody {
+		as = link.Called
+	}
 	open, err := m.open(conn, as)
 	if err != nil {
 		return err
@@ -120,8 +132,8 @@ func (m *Member) talk(conn net.Conn, as link.Side) error {
 		return err
 	}
 	from := h.ID.Number()
-	if from >= group.Members || from == m.cfg.Number {
-		return fmt.Errorf("it says that it is router %d, as this one is: correct --member", from)
+	if from >= group.Members || from == m.cfg.Number || as == link.Caller && from != dialled {
+		return fmt.Errorf("it says that it is router %d: %w", from, errNumber)
 	}
 	p := &peer{conn: conn, open: open, out: make(chan frame, queued), over: make(chan struct{})}
 	defer close(p.over)

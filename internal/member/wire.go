@@ -82,14 +82,18 @@ func decodeHello(f frame) (h group.Hello, err error) {
 }
 
 func stateFrame(s State) frame {
-	return frame{alive, append(le.AppendUint64(nil, s.Seeking), s.Trouble...)}
+	body := append(le.AppendUint64(nil, s.Seeking), 0)
+	if s.Open {
+		body[8] = 1
+	}
+	return frame{alive, append(body, s.Trouble...)}
 }
 
 func decodeState(f frame) (s State, err error) {
-	if len(f.body) < 8 {
+	if len(f.body) < 9 {
 		return s, fmt.Errorf("%w: it does not say how it is", errFrame)
 	}
-	return State{le.Uint64(f.body), string(f.body[8:])}, nil
+	return State{Seeking: le.Uint64(f.body), Open: f.body[8] == 1, Trouble: string(f.body[9:])}, nil
 }
 
 func decodeMessage(f frame) (*pb.Message, error) {

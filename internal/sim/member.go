@@ -226,7 +226,9 @@ func (m *member) apply(a *group.Applied) {
 	}
 	for _, s := range t.steps {
 		for _, op := range s.Ops {
-			m.times.Note([]byte(op.Key), op.Value, m.x.World.now.Mono/1e6)
+			if a.Live {
+				m.times.Note([]byte(op.Key), op.Value, m.x.World.now.Mono/1e6)
+			}
 		}
 	}
 	if reads := m.rows.Commit(t.steps); t.by == m.r {

@@ -11,14 +11,14 @@ const mayLack = 1000
 
 // list tells of the group, as its leader knows it.
 func (r *Router) list() (list []resp.Router) {
-	for n, lacks := range r.member.Lacks() {
-		one := resp.Router{State: "follows", Lacks: max(0, lacks)}
+	for n, p := range r.member.Progress() {
+		one := resp.Router{State: "follows", Lacks: max(0, p.Lacks)}
 		switch {
 		case n == r.cfg.Number:
 			one.State = "leads"
-		case lacks < 0:
+		case p.Lacks < 0:
 			one.State = "away"
-		case lacks > mayLack:
+		case p.Lacks > mayLack, p.Joins:
 			one.State = "behind"
 		}
 		list = append(list, one)

@@ -52,7 +52,7 @@ func (c ofCore) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	c.r.current().registry.Collect(to)
-	for n, entries := range c.r.member.Lacks() {
-		to <- prometheus.MustNewConstMetric(lacks, prometheus.GaugeValue, float64(entries), strconv.Itoa(n))
+	for n, p := range c.r.member.Progress() {
+		to <- prometheus.MustNewConstMetric(lacks, prometheus.GaugeValue, float64(p.Lacks), strconv.Itoa(n))
 	}
 }

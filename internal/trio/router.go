@@ -55,9 +55,9 @@ type Router struct {
 
 	mu struct {
 		sync.Mutex
-		lead     *lead // the latest of this router; nil: it never led
-		leader   int   // who leads; -1: nobody is known to
-		since    time.Time
+		lead     *lead                 // the latest of this router; nil: it never led
+		leader   int                   // who leads; -1: nobody is known to
+		since    time.Time             // zero: nobody ever was
 		changed  chan struct{}         // closed when any of that changes
 		refused  string                // why its volume can't take part
 		troubles [group.Members]string // that they have told
@@ -73,7 +73,7 @@ func New(cfg Config) *Router {
 	}
 	r := &Router{cfg: cfg, log: lograte.Limit(cfg.Router.Log), stop: make(chan struct{}), failed: make(chan struct{})}
 	r.metrics = newMetrics(r)
-	r.mu.leader, r.mu.since, r.mu.changed = -1, time.Now(), make(chan struct{})
+	r.mu.leader, r.mu.changed = -1, make(chan struct{})
 	r.mu.passed = map[net.Conn]passed{}
 	return r
 }

@@ -39,6 +39,7 @@ func (r *Router) Follow(leader int) {
 
 // Refused implements member.Core.
 func (r *Router) Refused(why string) {
+	r.log.Error("this router takes no part in its group", zap.String("why", why))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.refused = why
@@ -46,20 +47,26 @@ func (r *Router) Refused(why string) {
 
 // State implements member.Core.
 func (r *Router) State() member.State {
+	s := member.State{Open: r.open()}
 	if !r.Serves() {
-		return member.State{Seeking: r.door.seeking(time.Now())}
+		s.Seeking = r.door.seeking(time.Now())
+	} else if err := r.current().core.Ready(); err != nil {
+		s.Trouble = err.Error()
 	}
-	if err := r.current().core.Ready(); err != nil {
-		return member.State{Trouble: err.Error()}
-	}
-	return member.State{}
+	return s
 }
+
+// open reports whether this router was started so that it lets anybody in.
+func (r *Router) open() bool { return r.cfg.Router.Password == "" && r.cfg.Router.UsersFile == "" }
 
 // Heard implements member.Core.
 func (r *Router) Heard(from int, state member.State) {
 	r.mu.Lock()
 	r.mu.troubles[from] = state.Trouble
 	r.mu.Unlock()
+	if state.Open && !r.open() {
+		r.log.Error("another router has no password: while it leads, anybody is let in, through this one too", zap.Int("router", from))
+	}
 	if l := r.current(); l != nil && state.Seeking != 0 {
 		r.tasks.Go(func() { l.compare(from, state.Seeking) })
 	}
@@ -121,7 +128,7 @@ func (r *Router) Ready() error {
 // leaderless says what keeps the routers from electing a leader, and the way out.
 func (r *Router) leaderless() string {
 	if left := r.member.Left(); left >= 0 {
-		return fmt.Sprintf("no router leads: only router %d still has its volume. Stop all three, and start that one with --alone --adopt, without --routers", left)
+		return fmt.Sprintf("no router leads: only router %d still has its volume. Stop all three, and start that one with --alone --adopt, without --routers and --member", left)
 	}
-	return "no router leads: two of the three must reach each other"
+	return "no router leads: two of the three must reach each other, and all three at their first start"
 }

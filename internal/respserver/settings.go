@@ -101,8 +101,12 @@ func (t *settings) init(cfg *Config, us *users) {
 		t.applyLocked(&t.mu.list[i])
 	}
 	for _, c := range cfg.Changed {
-		if s := t.findLocked(c.Name); s != nil && s.first == c.From {
+		switch s := t.findLocked(c.Name); {
+		case s == nil:
+		case s.first == c.From:
 			_ = t.set([]resp.Setting{{Name: c.Name, Value: c.To}}) // another host may allow less
+		case cfg.Change != nil: // it is over, and does not come back with the earlier setting
+			cfg.Change(Change{c.Name, s.first, s.first})
 		}
 	}
 	t.change = cfg.Change

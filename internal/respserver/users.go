@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -53,17 +54,20 @@ func (u *users) start(cfg *Config) error {
 	if _, err := u.load(); err != nil {
 		return err
 	}
-	var err error
-	for _, c := range cfg.Changed {
-		if password, same := strings.CutPrefix(c.From, u.mu.file); c.Name == usersRow && same {
-			u.use(func(us *acl.Users) {
-				if err = us.Take(c.To); password != u.mu.password {
-					us.Require(cfg.Password)
-				}
-			})
-		}
-	}
 	u.mu.keep = cfg.Change
+	i := slices.IndexFunc(cfg.Changed, func(c Change) bool { return c.Name == usersRow })
+	if i < 0 {
+		return nil
+	}
+	var err error
+	u.use(func(us *acl.Users) {
+		password, sameFile := strings.CutPrefix(cfg.Changed[i].From, u.mu.file)
+		if !sameFile {
+			us.Changes++ // what was kept is over, and does not come back with the earlier file
+		} else if err = us.Take(cfg.Changed[i].To); err == nil && password != u.mu.password {
+			us.Require(cfg.Password)
+		}
+	})
 	return err
 }
 

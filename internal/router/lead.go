@@ -50,14 +50,17 @@ func (r *Router) firstNow() step.Now {
 	return now
 }
 
-// changed gives what clients have changed with CONFIG SET, and keeps what they change from now on.
-func (l *Lead) changed() (list []respserver.Change, keep func(respserver.Change)) {
-	for name, value := range l.Journal.Settings() {
+// changed is what clients have changed with CONFIG SET and ACL on the routers of a group.
+func changed(j *journal.Journal) (list []respserver.Change) {
+	for name, value := range j.Settings() {
 		from, to, _ := strings.Cut(value, "\x00")
 		list = append(list, respserver.Change{Name: name, From: from, To: to})
 	}
-	return list, func(c respserver.Change) { l.Journal.Keep(c.Name, c.From+"\x00"+c.To) }
+	return list
 }
+
+// keep adds to that.
+func (l *Lead) keep(c respserver.Change) { l.Journal.Keep(c.Name, c.From+"\x00"+c.To) }
 
 // who is the routers of the group that are in a state, one bit each.
 func (l *Lead) who(state string) (set uint64) {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,11 +202,51 @@ func TestSettingsGoWithTheLead(t *testing.T) {
 	}
 }
 
+// What an operator has overruled by a flag does not come back when he takes that away.
+func TestOverruledSettingIsGone(t *testing.T) {
+	s := start(t)
+	must(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
+	for _, flag := range []int{200, 100} {
+		for n := range s.cfg {
+			s.cfg[n].Router.MaxClients = flag
+		}
+		s.restart()
+		if got, err := s.client(s.leader()).ConfigGet(t.Context(), "maxclients").Result(); got["maxclients"] != fmt.Sprint(flag) {
+			t.Errorf("started with %d it has %v, %v", flag, got, err)
+		}
+	}
+}
+
+// While no router runs, the clock counts, as with one. The last steps in the log say nothing of how long that was.
+func TestKeysExpireWhileAllAreOff(t *testing.T) {
+	var ahead atomic.Int64
+	s := prepare(t)
+	for n := range s.cfg {
+		s.cfg[n].Router.Wall = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	}
+	s.run()
+	lead := s.leader()
+	must(t, s.client(lead).Set(t.Context(), "session", "value", 3*time.Hour).Err())
+	for _, n := range []int{lead, (lead + 1) % group.Members, (lead + 2) % group.Members} {
+		s.stop(n)
+	}
+	ahead.Store(int64(2 * time.Hour))
+	for n := range s.routers {
+		s.start(n)
+	}
+	s.has(0, "session", "value")
+	if left, err := s.client(0).TTL(t.Context(), "session").Result(); err != nil || left > time.Hour {
+		t.Errorf("after two of its three hours it has %v: %v", left, err)
+	}
+}
+
 // Two routers with empty volumes make no empty store beside the one that was. The third has it, and takes it
 // back alone. Then there are three again.
 func TestTwoVolumesAreLost(t *testing.T) {
 	s := start(t)
-	must(t, s.client(s.leader()).Set(t.Context(), "key", "value", 0).Err())
+	c := s.client(s.leader())
+	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
+	must(t, c.Set(t.Context(), "key", "value", 0).Err())
 	for n := range s.routers {
 		s.stop(n)
 	}
@@ -228,6 +269,9 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	must(t, alone.Start(t.Context()))
 	t.Cleanup(alone.TurnOff)
 	s.has(2, "key", "value")
+	if users, err := s.client(2).Do(t.Context(), "ACL", "USERS").StringSlice(); len(users) != 2 {
+		t.Errorf("alone it has the users %v: %v", users, err)
+	}
 	alone.TurnOff()
 	for n := range s.routers {
 		s.start(n)

@@ -460,7 +460,7 @@ func TestStoreReplies(t *testing.T) {
 		{"DS ROUTERS", "*2 *6 $6 number :0 $5 state $5 leads $5 lacks :0 *6 $6 number :1 $5 state $6 behind $5 lacks :7"},
 		{"DS LEAD 0", "+OK"},
 		{"DS LEAD 1", "-ERR it is behind"},
-		{"DS LEAD 3", "-ERR value is not an integer or out of range"},
+		{"DS LEAD 3", "-ERR that is no router's number: DS ROUTERS lists them"},
 		{"DS", arity("ds")},
 		{"DS NOPE", "-ERR unknown subcommand 'NOPE'. Try DS HELP."},
 		{"HELLO 3", "%7 $6 server $5 redis $7 version $5 7.2.5 $5 proto :3 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules *0"},

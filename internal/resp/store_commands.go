@@ -5,7 +5,6 @@ import (
 	"math/bits"
 	"strconv"
 
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -151,7 +150,7 @@ func (s *Session) doRouters(_ *row, _ [][]byte) {
 func (s *Session) doLead(_ *row, argv [][]byte) {
 	n, err := strconv.ParseUint(string(argv[2]), 10, 8)
 	if err != nil || int(n) >= max(1, len(s.host.Routers())) {
-		s.fail(command.ErrNotInteger)
+		s.fail("ERR that is no router's number: DS ROUTERS lists them")
 		return
 	}
 	if why := s.host.Lead(int(n)); why != "" {

@@ -110,6 +110,8 @@ func explain(err error, addr string) string {
 		return fmt.Sprintf("no store answers at %s, which --from names. In a container, 127.0.0.1 is the container itself: install dsctl on the host\n  (%v)", nobody.Host, err)
 	case errors.As(err, &refusal) && (strings.HasPrefix(string(refusal), "NOAUTH") || strings.HasPrefix(string(refusal), "WRONGPASS")):
 		return fmt.Sprintf("another password is wanted: give it with --password-file or DS_PASSWORD, that of --from as redis://:password@host\n  (%v)", err)
+	case strings.Contains(err.Error(), "no router leads"):
+		return fmt.Sprintf("the router at %s is up, but no router leads: dsctl status says more\n  (%v)", addr, err)
 	case errors.As(err, &nobody):
 		return explain(fmt.Errorf("%w: %v", client.ErrNoRouter, nobody), nobody.Host)
 	case errors.Is(err, client.ErrNoRouter):

@@ -186,12 +186,17 @@ func TestMayStop(t *testing.T) {
 	three.Answer("DS LEAD 1", "OK")
 	for args, want := range map[string]string{
 		"may-stop router-2": "router-2 may stop\n", "may-stop router": "router may not stop: router 2 is away\n",
-		"may-stop router-3": "there is no router-3", "routers": "2       away     0\n", "routers lead 1": "",
+		"may-stop router-3": "there is no router-3", "routers": "2       away     ?\n", "routers lead 1": "",
+		"routers lead": "Give its number",
 	} {
 		out, notes, _ := dsctl(three.Addr(), strings.Fields(args)...)
 		if !strings.Contains(out+notes, want) || want == "" && out+notes != "" {
 			t.Errorf("%s: %s%s", args, out, notes)
 		}
+	}
+	three.Answer("DS ROUTERS", fakerouter.Error("LOADING no router leads: two of the three must reach each other"))
+	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but no router leads") {
+		t.Errorf("without a leader: %s", notes)
 	}
 	old := scripted(t)
 	if _, notes, status := dsctl(old.Addr(), "may-stop", "server-0"); status != exitFailed || !strings.Contains(notes, "of a release that does not tell") {

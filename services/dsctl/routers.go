@@ -17,6 +17,9 @@ type routersCmd struct {
 }
 
 func (r *routersCmd) Run(s *session) error {
+	if r.Action == "lead" && r.Router < 0 {
+		return errors.New("which router is to lead? Give its number, as in: routers lead 1")
+	}
 	return s.connected(0, false, func(ctx context.Context, c *client.Client) error {
 		if r.Action == "lead" {
 			return c.Lead(ctx, r.Router)
@@ -37,7 +40,11 @@ func tableRouters(out io.Writer, list []client.Router) {
 	columns(out, func(w io.Writer) {
 		fmt.Fprintln(w, "ROUTER\tSTATE\tLACKS")
 		for _, r := range list {
-			fmt.Fprintf(w, "%d\t%s\t%d\n", r.Number, r.State, r.Lacks)
+			lacks := fmt.Sprint(r.Lacks, " entries")
+			if r.State == client.Away {
+				lacks = unknown
+			}
+			fmt.Fprintf(w, "%d\t%s\t%s\n", r.Number, r.State, lacks)
 		}
 	})
 }

@@ -41,8 +41,8 @@ func TestStatusFollowsTheAddress(t *testing.T) {
 	if ops, usual := opsBeside("db.example.com:6379"); ops != "db.example.com:8400" || !usual {
 		t.Errorf("it asks %s", ops)
 	}
-	c := embedtest.New(t, embed.RouterConfig{})
-	if _, notes, status := dsctl(c.Addr(), "status"); status != exitFailed || !strings.Contains(notes, "at "+c.Addr()+": give its address with --ops") {
+	at := embedtest.New(t, embed.RouterConfig{}).Router().ClientsAddr()
+	if _, notes, status := dsctl(at, "status"); status != exitFailed || !strings.Contains(notes, "at "+at+": give its address with --ops") {
 		t.Errorf("status %d: %s", status, notes)
 	}
 }

@@ -227,15 +227,15 @@ func TestKeysExpireWhileAllAreOff(t *testing.T) {
 	s.run()
 	lead := s.leader()
 	must(t, s.client(lead).Set(t.Context(), "session", "value", 3*time.Hour).Err())
-	for _, n := range []int{lead, (lead + 1) % group.Members, (lead + 2) % group.Members} {
+	other := (lead + 1) % group.Members
+	for _, n := range []int{other, (lead + 2) % group.Members, lead} { // its last step stays in its log
 		s.stop(n)
 	}
 	ahead.Store(int64(2 * time.Hour))
-	for n := range s.routers {
-		s.start(n)
-	}
-	s.has(0, "session", "value")
-	if left, err := s.client(0).TTL(t.Context(), "session").Result(); err != nil || left > time.Hour {
+	s.start(lead)
+	s.start(other)
+	s.has(lead, "session", "value")
+	if left, err := s.client(lead).TTL(t.Context(), "session").Result(); err != nil || left > time.Hour {
 		t.Errorf("after two of its three hours it has %v: %v", left, err)
 	}
 }

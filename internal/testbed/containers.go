@@ -87,18 +87,17 @@ func (s *Containers) Up(ctx context.Context) error {
 	return s.learn(ctx)
 }
 
-// learn asks for the containers of the services.
+// learn asks Docker for the containers of the services: Compose would take a second for each.
 func (s *Containers) learn(ctx context.Context) error {
-	services, err := s.Compose(ctx, "config", "--services")
+	const label = "com.docker.compose."
+	list, err := docker(ctx, "ps", "--all", "--no-trunc", "--filter", "label="+label+"project="+s.Project,
+		"--format", `{{.Label "`+label+`service"}} {{.ID}}`)
 	if err != nil {
 		return err
 	}
-	for _, service := range strings.Fields(services) {
-		id, err := s.Compose(ctx, "ps", "-q", service)
-		if err != nil {
-			return err
-		}
-		s.ids[service] = strings.TrimSpace(id)
+	for line := range strings.Lines(list) {
+		service, id, _ := strings.Cut(strings.TrimSpace(line), " ")
+		s.ids[service] = id
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
 # Two more routers, so that the loss of any one ends nothing:
-#     deploy/compose -f docker-compose.yml -f deploy/three-routers.yml up -d
+#     echo COMPOSE_FILE=docker-compose.yml:deploy/three-routers.yml >> .env && deploy/compose up -d
 # This is to try it on one machine. Clients on the network of the stack use redis:6379, which is all three;
 # those of this host any of the three ports. A store that is there is taken in. What an override file of yours
-# says of the router, say of router-1 and router-2 too, and name it with another -f.
+# says of the router, say of router-1 and router-2 too, and add it to that list.
 x-router: &router
   image: ds-router:local
   restart: unless-stopped

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,7 @@ import (
 
 // TestSeveralHosts types the commands of docs/hosts.md. A host is a folder, and a container whose network the
 // programs of that host get: so each has an address and ports of its own. When one is lost, the others serve.
+// When the disks of two routers are, the page has the way out.
 func TestSeveralHosts(t *testing.T) {
 	story(t)
 	blocks, err := manual.Blocks("..")
@@ -62,24 +64,32 @@ exec docker "$@"`,
 		t.Logf("%s\n%s", b.Place, out)
 		must(t, err)
 	}
-	for _, b := range blocks {
-		if b.Hosts() {
-			paste(b)
-		}
+	blocks = slices.DeleteFunc(blocks, func(b manual.Block) bool { return !b.Hosts() })
+	if len(blocks) != 2 {
+		t.Fatalf("%d blocks of commands are for several hosts: which is run when?", len(blocks))
 	}
+	begin, wayOut := blocks[0], blocks[1]
+	paste(begin)
 
 	settings, err := os.ReadFile(filepath.Join(home, "ds", "router.env"))
 	must(t, err)
 	_, password, _ := strings.Cut(string(settings), "DS_REQUIREPASS=")
-	set := func(n int, value string) error {
+	replace := func(n int, before, value string) {
+		t.Helper()
 		c := redis.NewClient(&redis.Options{Addr: clients[n], Password: strings.TrimSpace(password)})
 		defer c.Close()
-		return c.Set(context.Background(), "key", value, 0).Err()
+		must(t, testbed.Until(context.Background(), patience, fmt.Sprintf("host %d has %q", n, before), func(ctx context.Context) (bool, string) {
+			got, err := c.Get(ctx, "key").Result()
+			return got == before && (err == nil || err == redis.Nil), fmt.Sprint(got, err)
+		}))
+		must(t, c.Set(context.Background(), "key", value, 0).Err())
 	}
-	must(t, set(0, "first"))
+	replace(0, "", "first")
 	paste(manual.Block{Place: "a loss", Text: `ssh -n host-0 "cd ds && docker compose kill"`})
-	must(t, testbed.Until(context.Background(), patience, "the others serve", func(context.Context) (bool, string) {
-		err := set(1, "second")
-		return err == nil, fmt.Sprint(err)
-	}))
+	replace(1, "first", "second")
+	paste(manual.Block{Place: "two disks are lost", Text: `ssh -n host-0 "cd ds && docker compose start server"
+ssh -n host-2 "cd ds && docker compose exec -T router /dsctl --timeout 1m converged --wait"
+for n in 0 1; do ssh -n host-$n 'cd ds && docker compose rm -sf router && docker volume rm ${HOST}_router'; done`})
+	paste(wayOut)
+	replace(0, "second", "third")
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/distributedstorage/ds/internal/testbed"
 )
 
-// onOneMachine is what deploy/swarm.yml says of several: who is where, the ports of each, and the servers to come.
-var onOneMachine = regexp.MustCompile(`, placement: \{constraints: \[[^\]]*\]\}|\n  ports: .*|\n  server-[3-5]:(\n    .*)+`)
+// onOneMachine is what deploy/swarm.yml says of several: where the first three are, and the ports of each.
+var onOneMachine = regexp.MustCompile(`, placement: \{constraints: \[[^\]]* [0-2]"\]\}|\n  ports: .*`)
 
-// A stack of deploy/swarm.yml serves, on a Swarm of one machine. It runs alone: an engine that enters a
-// Swarm, or leaves it, may cut off other containers.
+// A stack of deploy/swarm.yml serves, on a Swarm of one machine, and a label gives it another server. It runs
+// alone: an engine that enters a Swarm, or leaves it, may cut off other containers.
 func TestSwarm(t *testing.T) {
 	needDocker(t)
 	docker := func(args ...string) error { return command(patience, "docker", args...) }
@@ -27,7 +27,7 @@ func TestSwarm(t *testing.T) {
 	text, err := os.ReadFile("../deploy/swarm.yml")
 	must(t, err)
 	name, port := fmt.Sprint("ds-e2e-", os.Getpid()), testbed.FreePort()
-	stack := strings.ReplaceAll(onOneMachine.ReplaceAllString(string(text), ""), "ds-key", name)
+	stack := strings.NewReplacer("ds-key", name, "labels.ds ", "labels."+name+" ").Replace(onOneMachine.ReplaceAllString(string(text), ""))
 	stack = strings.Replace(stack, `["router-1:/data"]`, fmt.Sprintf("[\"router-1:/data\"]\n    ports: [{target: 6379, published: %d, mode: host}]", port.Port()), 1)
 	dir := t.TempDir()
 	file, key := filepath.Join(dir, "stack.yml"), filepath.Join(dir, "key")
@@ -48,4 +48,14 @@ func TestSwarm(t *testing.T) {
 	t.Cleanup(func() { client.Close() })
 	must(t, testbed.AllInSync(context.Background(), client, testbed.Servers, patience))
 	must(t, client.Set(context.Background(), "key", "value", 0).Err())
+
+	label := func(change string) {
+		must(t, command(patience, "sh", "-c", "docker node update "+change+" $(docker info -f '{{.Swarm.NodeID}}')"))
+	}
+	label("--label-add " + name + "=3")
+	defer label("--label-rm " + name)
+	must(t, testbed.AllInSync(context.Background(), client, testbed.Servers+1, patience))
+	if plan, err := testbed.AskResize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
+		t.Errorf("a fourth server would come to %+v, %v", plan, err)
+	}
 }

@@ -33,7 +33,8 @@
 //	go run ./internal/bench compare old.json new.json
 //
 // With -skew 1.1 some keys are drawn far more often than others. With latency, requests are sent at a fixed
-// rate, and their time counts from when they were due.
+// rate, and their time counts from when they were due. With tls, redis-benchmark reads from redis and store
+// over TLS.
 //
 // Where other programs are busy, a party with more processes gets more of the processors: then only CPU µs
 // can be trusted, and it is higher too. On two processors redis has one for itself, while a store shares
@@ -82,6 +83,8 @@ func run(ctx context.Context, args []string) error {
 		return healing(ctx, args[1:])
 	case command == "much":
 		return measure(ctx, muchFlags, args[1:], much)
+	case command == "tls":
+		return measure(ctx, tlsFlags, args[1:], overTLS)
 	case command == "latency":
 		return measure(ctx, latencyFlags, args[1:], inTurns((*turns.Run).Latencies))
 	}
@@ -99,7 +102,7 @@ func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []st
 		return err
 	}
 	if f.NArg() > 0 {
-		return fmt.Errorf("%q is no flag; the commands are latency, healing, much and compare", f.Arg(0))
+		return fmt.Errorf("%q is no flag; the commands are latency, healing, much, tls and compare", f.Arg(0))
 	}
 	if min(s.rounds, s.connections, s.keys) < 1 || s.seconds <= 0 || s.rate < 0 {
 		return errors.New("rounds, connections, keys and seconds must be above 0, the rate not below it")

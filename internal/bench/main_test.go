@@ -4,13 +4,13 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/bench/turns"
+	"github.com/distributedstorage/ds/internal/respserver/difftest"
 )
 
 // The control is a process of this program.
@@ -40,12 +40,7 @@ func TestIdleTime(t *testing.T) {
 
 // TestEveryPartyTakesItsTurn is too short for figures; it demands that there are some.
 func TestEveryPartyTakesItsTurn(t *testing.T) {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
-		t.Skip("skipped: ", err)
-	}
+	difftest.Need(t, "redis-server", "redis-server")
 	name := filepath.Join(t.TempDir(), "run.json")
 	err := run(t.Context(), []string{"-rows", "*/100/P1", "-rounds", "1", "-seconds", "0.2", "-keys", "1000", "-json", name})
 	if err != nil {
@@ -74,6 +69,15 @@ func TestEveryPartyTakesItsTurn(t *testing.T) {
 // TestMuch is too short for figures too.
 func TestMuch(t *testing.T) {
 	if err := run(t.Context(), []string{"much", "-keys", "1000", "-seconds", "0.1", "-reference", "store"}); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestTLS is as well.
+func TestTLS(t *testing.T) {
+	difftest.Need(t, "redis-server", "redis-server")
+	difftest.Need(t, "redis-benchmark", "redis-tools")
+	if err := run(t.Context(), []string{"tls", "-keys", "1000", "-seconds", "0.1", "-rounds", "1", "-connections", "2"}); err != nil {
 		t.Error(err)
 	}
 }

@@ -16,10 +16,10 @@ import (
 // servers is the least number that has two copies of each key.
 const servers = 2
 
-// Redis is a redis-server that keeps nothing on disk.
-func Redis() Kind {
+// Redis is a redis-server that keeps nothing on disk. The settings are further flags of it.
+func Redis(settings ...string) Kind {
 	return Kind{Name: "redis", start: func(ctx context.Context, p *Party) error {
-		if err := p.redis("server", p.Addr.Port(), "--appendonly", "no"); err != nil {
+		if err := p.redis("server", p.Addr.Port(), append([]string{"--appendonly", "no"}, settings...)...); err != nil {
 			return err
 		}
 		return p.answers(ctx, "PING")

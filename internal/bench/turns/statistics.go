@@ -2,7 +2,8 @@ package turns
 
 import "slices"
 
-func median(of []float64) float64 {
+// Median is the value in the middle.
+func Median(of []float64) float64 {
 	of = slices.Sorted(slices.Values(of))
 	half := len(of) / 2
 	if len(of)%2 == 1 {

@@ -14,14 +14,14 @@ func (r *Run) Table(w io.Writer) {
 	t := table{{"row", "party", "ratio", "lowest … highest", "commands/s", "p50 ms", "p99 ms", "CPU µs", "memory B/key", "disk B/key"}}
 	for _, l := range r.lines() {
 		ratios := r.ratios(l)
-		t.add(l.row, l.party, fmt.Sprintf("%.2f", median(ratios)),
+		t.add(l.row, l.party, fmt.Sprintf("%.2f", Median(ratios)),
 			fmt.Sprintf("%.2f … %.2f", slices.Min(ratios), slices.Max(ratios)),
-			r.median(l, "%.0f", perSecond),
-			r.median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }),
-			r.median(l, "%.2f", func(t Turn) float64 { return t.Most99 / 1000 }),
-			r.median(l, "%.1f", cpu),
-			r.median(l, "%.0f", func(t Turn) float64 { return t.Memory }),
-			r.median(l, "%.0f", func(t Turn) float64 { return t.Disk }))
+			r.Median(l, "%.0f", perSecond),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Most99 / 1000 }),
+			r.Median(l, "%.1f", cpu),
+			r.Median(l, "%.0f", func(t Turn) float64 { return t.Memory }),
+			r.Median(l, "%.0f", func(t Turn) float64 { return t.Disk }))
 	}
 	t.write(w)
 	r.circumstances(w)
@@ -32,10 +32,10 @@ func (r *Run) Table(w io.Writer) {
 func (r *Run) Latencies(w io.Writer) {
 	t := table{{"row", "party", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "longest ms"}}
 	for _, l := range r.lines() {
-		t.add(l.row, l.party, r.median(l, "%.0f", perSecond),
-			r.median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }),
-			r.median(l, "%.2f", func(t Turn) float64 { return t.Most99 / 1000 }),
-			r.median(l, "%.2f", func(t Turn) float64 { return t.Most999 / 1000 }),
+		t.add(l.row, l.party, r.Median(l, "%.0f", perSecond),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Most99 / 1000 }),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Most999 / 1000 }),
 			fmt.Sprintf("%.2f", slices.Max(r.each(l, func(t Turn) float64 { return t.Longest / 1000 }))))
 	}
 	t.write(w)
@@ -49,11 +49,11 @@ func (r *Run) circumstances(w io.Writer) {
 		others = append(others, t.Others)
 	}
 	fmt.Fprintf(w, "\n%s, %s. Other programs took %.0f %% of the processors (median).\n",
-		r.Began.Format(time.DateOnly), r.Machine, 100*median(others))
+		r.Began.Format(time.DateOnly), r.Machine, 100*Median(others))
 }
 
-func (r *Run) median(l line, format string, figure func(Turn) float64) string {
-	return fmt.Sprintf(format, median(r.each(l, figure)))
+func (r *Run) Median(l line, format string, figure func(Turn) float64) string {
+	return fmt.Sprintf(format, Median(r.each(l, figure)))
 }
 
 // beyond is the chance below which a difference is held for one.
@@ -75,7 +75,7 @@ func Compare(w io.Writer, before, after *Run) {
 
 // change tells the medians, by how much they differ, and whether that is more than chance.
 func change(format string, before, after []float64) []string {
-	old, new := median(before), median(after)
+	old, new := Median(before), Median(after)
 	verdict := "within the spread"
 	if chance(before, after) < beyond {
 		verdict = "beyond the spread"

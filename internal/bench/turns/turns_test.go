@@ -11,7 +11,7 @@ import (
 
 func TestMedian(t *testing.T) {
 	for want, of := range map[float64][]float64{3: {9, 3, 1}, 2.5: {4, 1, 2, 3}, 7: {7}} {
-		if got := median(of); got != want {
+		if got := Median(of); got != want {
 			t.Errorf("median of %v is %v, want %v", of, got, want)
 		}
 	}

@@ -20,7 +20,7 @@ func muchFlags(s *settings) *flag.FlagSet {
 	f := speedFlags(s)
 	f.IntVar(&s.value, "value", 100, "`bytes` of a value")
 	s.keys, s.parties, s.skew = 10_000_000, "store", 1.1
-	s.seconds = 5 // the servers need about two such turns until all values are in memory
+	s.seconds = 8
 	return f
 }
 

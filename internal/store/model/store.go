@@ -252,7 +252,7 @@ func (s *Store) Room() replica.Room {
 }
 
 // Tidy has nothing to do.
-func (s *Store) Tidy() bool { return false }
+func (s *Store) Tidy() replica.Chores { return replica.NoChores }
 
 // LSN is that of the latest batch.
 func (s *Store) LSN() replica.LSN {

@@ -88,7 +88,7 @@ func (d *fullDisk) crowd() { d.disk.others += d.disk.free() }
 func (d *fullDisk) roomy() {
 	d.Helper()
 	await(d.T, "the room that was freed", func() bool {
-		for d.store.Tidy() {
+		for d.store.Tidy() != replica.NoChores {
 		}
 		return d.store.Room().For == wire.Roomy
 	})
@@ -142,7 +142,7 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 	}
 	await(t, "room for all", func() bool {
 		for _, d := range stores {
-			for d.store.Tidy() {
+			for d.store.Tidy() != replica.NoChores {
 			}
 		}
 		return !slices.ContainsFunc(stores, func(d *fullDisk) bool { return d.store.Room().For != wire.Roomy })

@@ -113,7 +113,7 @@ func recalls(t *testing.T, manual bool) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for manual && s.Tidy() {
+	for manual && s.Tidy() != replica.NoChores {
 	}
 	for i := range keys {
 		want := wire.StatusOK

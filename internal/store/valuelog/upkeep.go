@@ -59,17 +59,23 @@ func (s *Store) upkeep(written int64) {
 	}
 }
 
-// Tidy does a step of what nobody waits for, and tells whether there is more to do: upkeep if the disk is
+// Tidy does a step of what nobody waits for, and tells what is left to do: upkeep if the disk is
 // short of room, and copies of values after an opening.
-func (s *Store) Tidy() bool {
+func (s *Store) Tidy() replica.Chores {
 	s.look(0)
 	if s.err() != nil {
-		return false
+		return replica.NoChores
 	}
 	if s.short() {
 		s.upkeep(0)
 	}
-	return s.errand.busy && s.short() || s.copyMore()
+	switch {
+	case s.errand.busy && s.short():
+		return replica.Urgent
+	case s.copyMore():
+		return replica.Optional
+	}
+	return replica.NoChores
 }
 
 // short tells that the disk has no room for what is not needed.

@@ -41,7 +41,7 @@ func (s *Session) Handle(frames [][]byte, durable LSN, out *Answers) (n int, err
 // touchAhead is for how many requests the store reads its memory at a time.
 const touchAhead = 64
 
-// touch tells the store which keys these requests are about.
+// touch tells the store which keys these requests will read. It sees to writes by itself.
 func (s *Session) touch(frames [][]byte) {
 	if len(frames) == 1 {
 		return // it would only do the same twice

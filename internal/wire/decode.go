@@ -110,20 +110,13 @@ func decodeBody(b []byte, f *Frame) error {
 	return nil
 }
 
-// Asks gives the key that a frame is about, if it is an Apply or a Read, and whole. value tells that
-// its value will be read, or replaced.
+// Asks gives the key that a frame is about, if it is a Read, and whole. value tells that its value will be
+// read.
 func Asks(frame []byte) (db kv.DB, key []byte, value, ok bool) {
-	const keyAt = HeaderSize + 2 + kv.HeadSize + 4 // of an Apply
-	switch {
-	case len(frame) < HeaderSize+2:
-	case Type(frame[12]) == Read:
-		return kv.DB(le.Uint16(frame[HeaderSize:])), frame[HeaderSize+2:], frame[13] != ReadHead, true
-	case Type(frame[12]) == Apply && len(frame) >= keyAt:
-		if n := int(le.Uint32(frame[keyAt-4:])); n <= len(frame)-keyAt {
-			return kv.DB(le.Uint16(frame[HeaderSize:])), frame[keyAt : keyAt+n], true, true
-		}
+	if len(frame) < HeaderSize+2 || Type(frame[12]) != Read {
+		return 0, nil, false, false
 	}
-	return 0, nil, false, false
+	return kv.DB(le.Uint16(frame[HeaderSize:])), frame[HeaderSize+2:], frame[13] != ReadHead, true
 }
 
 // bodySize is the length of the fixed part of a body.

@@ -251,6 +251,9 @@ func (s *Store) Room() replica.Room {
 	return replica.Room{Space: wire.Space{Memory: math.MaxInt64, Disk: math.MaxInt64}}
 }
 
+// Keep has nothing to do.
+func (s *Store) Keep() {}
+
 // Tidy has nothing to do.
 func (s *Store) Tidy() replica.Chores { return replica.NoChores }
 

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -152,5 +153,33 @@ func TestFileThatIsCutOff(t *testing.T) {
 	from.Run()
 	if _, _, _, status := s.ReadNow(0, []byte("a"), nil, from); status != wire.StatusRotten || s.Rotten() != 1 {
 		t.Errorf("status %d of a value that is gone", status)
+	}
+}
+
+// What was written is in memory, whatever is written behind it before anybody calls Keep.
+func TestWrittenValuesAreKept(t *testing.T) {
+	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Manual: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var small []replica.Write
+	for round := range 6 {
+		var batch []replica.Write
+		for range 40 {
+			w := live(fmt.Sprint(len(small)), noise(1+len(small), byte(len(small))), uint64(len(small)+1))
+			small, batch = append(small, w), append(batch, w)
+		}
+		if round%2 == 1 { // these are written from where they are
+			batch = slices.Insert(batch, 20, live(fmt.Sprint("long", round), noise(100_000, 1), 1))
+		}
+		if _, err := s.Apply(batch, make([]replica.Outcome, len(batch))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, w := range slices.Backward(small) {
+		if _, got, _, status := s.ReadNow(0, w.Key, nil, &replica.Fetch{}); status != wire.StatusOK || !bytes.Equal(got, w.Value) {
+			t.Fatalf("key %s has status %d", w.Key, status)
+		}
 	}
 }

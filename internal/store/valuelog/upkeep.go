@@ -313,7 +313,7 @@ func (s *Store) move() {
 		if need > left {
 			s.endMove()
 			left = max(need, s.log.files.least/frameParts)
-			if err := s.log.begin(left); errors.Is(err, errNoSegment) { // it goes on once there is room
+			if err := s.begin(left); errors.Is(err, errNoSegment) { // it goes on once there is room
 				s.emptying = nil
 				return
 			} else if err != nil {

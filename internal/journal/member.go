@@ -237,7 +237,8 @@ func (j *Journal) Replace(from int) error {
 		j.mu.Lock()
 		j.identity = id
 		j.mu.Unlock()
-		return j.readTimes()
+		j.readTimes()
+		return nil
 	})
 }
 

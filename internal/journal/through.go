@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"errors"
 	"time"
 
@@ -61,20 +62,22 @@ func (j *Journal) noteTime(key, value []byte) {
 }
 
 // readTimes takes the time of rows that have come together.
-func (j *Journal) readTimes() error {
+func (j *Journal) readTimes() {
 	for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
-		key = append([]byte{corePrefix}, key...)
-		value, closer, err := j.db.Get(key)
-		if errors.Is(err, pebble.ErrNotFound) {
-			continue
+		if value, found := j.row(key); found {
+			j.noteTime(append([]byte{corePrefix}, key...), value)
 		}
-		if err != nil {
-			return err
-		}
-		j.noteTime(key, value)
-		_ = closer.Close()
 	}
-	return nil
+}
+
+// row is one of the core's. What can't be read is not there: the next core finds out why.
+func (j *Journal) row(key []byte) (value []byte, found bool) {
+	value, closer, err := j.db.Get(append([]byte{corePrefix}, key...))
+	if err != nil {
+		return nil, false
+	}
+	defer closer.Close()
+	return bytes.Clone(value), true
 }
 
 // Wall is the wall clock of the core that wrote the rows, in Unix milliseconds, as it has gone on by
@@ -85,5 +88,9 @@ func (j *Journal) Wall() int64 {
 	if t == nil {
 		return 0
 	}
-	return t.Wall(time.Since(born).Milliseconds())
+	var wall int64
+	if j.guard(func() error { wall = t.Wall(time.Since(born).Milliseconds(), j.row); return nil }) != nil {
+		return 0 // no core will serve
+	}
+	return wall
 }

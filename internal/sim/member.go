@@ -282,7 +282,7 @@ func (m *member) lead(epoch uint64) {
 		r.effects.Reset()
 		r.stepped = w.now.Mono / 1e6
 		now := w.now
-		if wall := m.times.Wall(r.stepped); wall != 0 {
+		if wall := m.times.Wall(r.stepped, r.stored()); wall != 0 {
 			now.Wall = wall
 		}
 		r.core.Start(now, &r.effects)

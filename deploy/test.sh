@@ -13,19 +13,34 @@ export GOFLAGS CGO_ENABLED=0
 
 # Packages that start neither containers nor processes. The stories on real processes are told afterwards and alone: they
 # want the programs as they are shipped, and time for themselves. `make lint` has run internal/lint.
-small() { go list ./... | grep -vE '/(e2e|internal/loopback|internal/lint)(/|$)'; }
+small() { go list ./... | grep -vE '/(e2e|internal/loopback|internal/lint|internal/sim)(/|$)'; }
 
 # Packages in which nothing runs at the same time, nor in their tests: the race detector would find nothing
-# there, and takes minutes for the simulator. internal/lint keeps the pure ones so.
-alone='/(kv|fault|command|script|ring|coord|replica|digest|pubsub|resp|wire|sim|planted|manual|group|glance'
+# there. internal/lint keeps the pure ones so.
+alone='/(kv|fault|command|acl|script|ring|coord|replica|digest|pubsub|resp|wire|planted|manual|group|glance|bench'
 alone+='|config|dump|format|hostfs|secret|certs|lograte|blocksum|size|build|arena|directory|model'
 alone+='|account|payload|report|schedule|timeline)(/|$)'
 
+# Tests that are about much data, and their packages. The race detector would take ten times as long for them,
+# and others there go the same ways with less.
+bulk='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|Differential'
+bulk+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|RouterThatDoesNotReadIsNotReadFrom)$'
+bulky='./embed/stories ./internal/journal ./internal/server ./internal/respserver'
+
 # The value log has tests of both kinds (//go:build !race). With the race detector there are more packages at
-# a time than cores, since many wait more than they work.
+# a time than cores, since many wait more than they work. pebblegozstd is what Pebble takes without cgo.
 units() {
 	go test -count=1 -timeout 10m $(small | grep -E "$alone") ./internal/store/valuelog
-	CGO_ENABLED=1 go test -race -count=1 -timeout 10m -p $((2 * $(nproc))) $(small | grep -vE "$alone")
+	go test -count=1 -timeout 10m -run "$bulk" $bulky
+	CGO_ENABLED=1 go test -race -tags pebblegozstd -count=1 -timeout 10m -p $((2 * $(nproc))) -skip "$bulk" $(small | grep -vE "$alone")
+}
+
+# The simulator has no clock. So it can have whatever time is left while real programs wait.
+simulator() {
+	nice -n 19 make --no-print-directory sim
+	overlay=$(internal/planted/overlay.sh)
+	nice -n 19 go test -short -count=1 -overlay "$overlay" -timeout 30m -run 'TestPlanted' ./internal/sim ./internal/sim/campaign
+	nice -n 19 go test -count=1 -timeout 30m ./internal/sim/...
 }
 
 processes() {
@@ -64,26 +79,32 @@ make --no-print-directory compat
 say "sockets as other systems than Linux have them"
 go test -count=1 -tags portable ./internal/sockets
 
-say "the simulator"
-make --no-print-directory sim
-
-say "planted bugs, those that the simulator catches at once"
-overlay=$(internal/planted/overlay.sh)
-go test -short -count=1 -overlay "$overlay" -timeout 10m -run 'TestPlanted' ./internal/sim ./internal/sim/campaign
-
 wait $images # which ends all if they could not be built
 trap - EXIT
 
 say "unit tests, in-process stories, race detector$left_out"
 units
 
+said=$(mktemp)
+set -m # in a group of its own, which can be ended as one
+simulator >"$said" 2>&1 </dev/null &
+set +m
+simulating=$!
+trap 'kill -- -"$simulating" 2>/dev/null || true; rm -f "$said"' EXIT
+
 processes
 
 redis_suite
-[ -n "$images" ] || exit 0
 
-say "chaos, a short run"
-go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"
+if [ -n "$images" ]; then
+	say "chaos, a short run"
+	go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"
+fi
+
+say "the simulator, and the planted bugs that it catches at once"
+wait "$simulating" && failed=0 || failed=$?
+cat "$said"
+[ "$failed" = 0 ] && [ -n "$images" ] || exit "$failed"
 
 say "stories on real containers"
 E2E_BUILD=0 go test -count=1 -timeout 10m ./e2e/...

@@ -15,20 +15,16 @@ import (
 	"github.com/distributedstorage/ds/internal/testbed"
 )
 
-// TestSeveralHosts types the commands of docs/hosts.md. A host is a folder, and a container whose network the
-// programs of that host get: so each has an address and ports of its own. When one is lost, the others serve.
-// When the disks of two routers are, the page has the way out.
-func TestSeveralHosts(t *testing.T) {
-	story(t)
-	blocks, err := manual.Blocks("..")
-	must(t, err)
-	name, home, tools := fmt.Sprint("ds-hosts-", os.Getpid()), t.TempDir(), t.TempDir()
+// threeHosts makes them. A host is a folder in home, and a container whose network the programs of that host get:
+// so each has an address and ports of its own. It gives where clients reach each, and an environment in which
+// ssh does.
+func threeHosts(t *testing.T, home string) (clients, env []string) {
+	name, tools := fmt.Sprint("ds-hosts-", os.Getpid()), t.TempDir()
 	docker := func(args ...string) error { return command(patience, "docker", args...) }
 	must(t, docker("network", "create", name))
 	t.Cleanup(func() {
 		must(t, command(patience, "sh", "-c", "of='-q -f name="+name+"-'; docker rm -f $(docker ps -a $of); docker volume rm $(docker volume ls $of); docker network rm "+name))
 	})
-	var clients []string
 	for n := range 3 {
 		host, port := fmt.Sprint("host-", n), testbed.FreePort().String()
 		clients = append(clients, port)
@@ -55,7 +51,17 @@ exec docker "$@"`,
 	} {
 		must(t, manual.Tool(tools, tool, line))
 	}
-	env := append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
+	return clients, append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
+}
+
+// TestSeveralHosts types the commands of docs/hosts.md. When a host is lost, the others serve. When the disks of
+// two routers are, the page has the way out.
+func TestSeveralHosts(t *testing.T) {
+	story(t)
+	blocks, err := manual.Blocks("..")
+	must(t, err)
+	home := t.TempDir()
+	clients, env := threeHosts(t, home)
 	paste := func(b manual.Block) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*patience)

@@ -5,8 +5,8 @@ import (
 	"github.com/distributedstorage/ds/internal/replica"
 )
 
-// fresh is the values of the latest batch that have no copy in memory yet. To make one takes a fifth of the
-// time of a write. So it is done while the disk syncs the batch, and its answers wait anyway.
+// fresh is the values of the latest batch that have no copy in memory yet. Made before the sync, these
+// cost SET a tenth of its speed. So they are made while the disk works, and the answers wait anyway.
 type fresh struct {
 	keys   []replica.Touched
 	values [][]byte // in the frame that was written last

@@ -29,3 +29,9 @@ func (s *Store) Keep() {
 	clear(f.values)
 	f.keys, f.values = f.keys[:0], f.values[:0]
 }
+
+// dropCopy forgets the copy of a value, also one that is still to be made.
+func (s *Store) dropCopy(hash kv.Hash) {
+	s.Keep()
+	s.copies.Drop(hash)
+}

@@ -26,12 +26,17 @@ func (r *run) rot(n, key int) {
 // mayRot tells that what a server that runs holds of a key is a value that may rot.
 func (r *run) mayRot(n int, k *Key) bool {
 	mine := r.w.Servers[n].DurableHead(k.DB, k.Name)
-	// The whole copy might be about to leave. Of a wish that servers remember, a router that is down knows nothing.
-	if mine.Kind != kv.Live || !r.spare(n, k, mine) || r.inside().Moves() || r.wished {
+	if mine.Kind != kv.Live || !r.spare(n, k, mine) || r.copiesMayGo() {
 		return false
 	}
 	now, _ := r.w.Servers[n].Store().Head(k.DB, k.Name)
 	return now == mine // else what would rot is newer, and perhaps nowhere else
+}
+
+// copiesMayGo tells that the whole copy might be about to leave: servers may remember a wish that the router
+// does not, and a router that is down may have lost its latest change.
+func (r *run) copiesMayGo() bool {
+	return r.inside().Moves() || r.wished || !r.w.Version().IsZero() && !r.w.Router.Serves()
 }
 
 // spare tells that a server's record may rot: another server has it whole, or the journal, which

@@ -144,7 +144,7 @@ func (r *run) spoil(s *Step) {
 	}
 	r.notef("server %d: %s", s.Server, what)
 	r.saw(stateSpoiled)
-	r.backups[s.Server] = nil
+	r.backups[s.Server], r.lasting = nil, nil // a delete that it alone remembered may be gone
 	r.losses.torn[s.Server] = true
 	err := srv.Start()
 	switch {

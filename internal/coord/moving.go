@@ -193,6 +193,12 @@ func (c *Core) concerns(s *peers.Server) bool {
 	return s.Phase == peers.SessionReady && (keeps || m.wish && c.peers.Members.Has(s))
 }
 
+// awaits reports whether the server has yet to confirm a layout, or an older request: layouts are sent however
+// full a lane is, and stay in it as long as that one.
+func (c *Core) awaits(s *peers.Server) bool {
+	return s.LayoutOwed > 0 || s.Lane.Length() > c.base.Config.LaneOperations
+}
+
 // writtenDown reports whether the servers have written down where the copies are since the latest change.
 // If that was a copy that has left, its server removes it then. If it can't be told now, the next sweep
 // finds what is left of it.
@@ -210,7 +216,7 @@ func (c *Core) writtenDown() bool {
 		}
 	}
 	for i := range c.peers.Servers {
-		if s := &c.peers.Servers[i]; c.concerns(s) && s.LayoutOwed > 0 {
+		if s := &c.peers.Servers[i]; c.concerns(s) && c.awaits(s) {
 			return false
 		}
 	}

@@ -395,3 +395,22 @@ func TestAdoptionNamesTheFirstNumbers(t *testing.T) {
 		t.Errorf("a server is told %q", s.Servers[0].refused)
 	}
 }
+
+// A lane is as long as from its oldest request on. While that waits for a disk, moving waits too.
+func TestNothingPilesUpBehindALateRead(t *testing.T) {
+	t.Parallel()
+	s := newSteps(t, func(c *step.Config) { c.Geometry, c.LaneOperations = ring.New(2, 1, 4), 4 })
+	s.one(command.Set, "k", []byte("v"), command.Args{})
+	s.Pass(1000)
+	for _, srv := range s.Servers {
+		srv.Disk.ReadMillis = 500
+	}
+	s.one(command.Get, "k", nil, command.Args{})
+	for p := range kv.Partition(100) {
+		s.Router.Move(ring.Change{Partition: p, Server: ring.Server(p % 2), Leaves: true})
+		s.Settle()
+		if err := s.Router.Audit(); err != nil {
+			t.Fatalf("partition %d: %v", p, err)
+		}
+	}
+}

@@ -94,6 +94,9 @@ func (r *run) bestServer(n int, k *Key) (best kv.Head) {
 		h := r.known(other, k)
 		if n >= 0 && r.dirty(ring.Server(other), k) { // nobody would believe a marked copy that it has none
 			h = r.w.Servers[other].DurableHead(k.DB, k.Name)
+			if r.wished || r.shifted.Has(k.part()) {
+				continue // it may have that from before it left, and be about to remove it
+			}
 		}
 		if h.Newer(best) {
 			best = h

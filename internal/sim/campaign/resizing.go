@@ -51,6 +51,7 @@ func (r *run) move(s *Step) {
 	case s.Wish == nil && !s.Shifts, !r.w.Router.Up():
 	case slices.ContainsFunc(r.p.Keys, damaged): // the whole copy might be the one to leave
 	case s.Shifts:
+		r.shifted.Add(r.p.Keys[s.Key].part())
 		r.w.Router.Shift(r.p.Keys[s.Key].part(), s.Server)
 	default:
 		r.tag++

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
 	"github.com/distributedstorage/ds/internal/sim"
@@ -58,7 +59,8 @@ type run struct {
 	conns   uint64
 	clock   int64 // of calls and answers
 	tag     uint64
-	wished  bool // for other servers or copies
+	wished  bool               // for other servers or copies
+	shifted table.PartitionSet // of which a copy has moved by itself
 
 	sessions []int // made by each server
 	backups  []*backup

@@ -52,6 +52,7 @@ func (r *Router) Start() error {
 	r.effects.Reset()
 	r.stepped = r.w.now.Mono / 1e6
 	r.core.Start(r.w.now, &r.effects)
+	r.noteLayout()
 	r.carryOut()
 	return nil
 }

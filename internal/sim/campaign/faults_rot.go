@@ -88,21 +88,24 @@ func (r *run) bestElsewhere(n int, k *Key) kv.Head {
 func (r *run) bestServer(n int, k *Key) (best kv.Head) {
 	for _, holder := range r.w.Holders(k.part()) {
 		other := int(holder)
-		if other == n {
+		if other == n || n >= 0 && r.mayNotStay(holder, k) {
 			continue
 		}
 		h := r.known(other, k)
 		if n >= 0 && r.dirty(ring.Server(other), k) { // nobody would believe a marked copy that it has none
 			h = r.w.Servers[other].DurableHead(k.DB, k.Name)
-			if r.wished || r.shifted.Has(k.part()) {
-				continue // it may have that from before it left, and be about to remove it
-			}
 		}
 		if h.Newer(best) {
 			best = h
 		}
 	}
 	return best
+}
+
+// mayNotStay tells that nothing can rest on what a server has of a key whose copies have moved. A marked one may
+// have it from before it left, and be about to remove it. A crash may undo that it has joined.
+func (r *run) mayNotStay(n ring.Server, k *Key) bool {
+	return (r.wished || r.shifted.Has(k.part())) && (r.dirty(n, k) || r.inside().Moves() || !r.w.Router.Serves())
 }
 
 // rotJournal flips a bit of a value in the journal, if a server holds the record.

@@ -206,6 +206,17 @@ func (r *reserve) Rename(old, name string) error {
 	return r.change(func() error { return r.FS.Rename(old, name) })
 }
 
+// Remove is that of vfs.FS. If a file was lent, it is taken back at once: later, others may have it.
+func (r *reserve) Remove(name string) error {
+	err := r.FS.Remove(name)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err == nil && r.there {
+		r.addFilesLocked()
+	}
+	return err
+}
+
 // Link is that of vfs.FS.
 func (r *reserve) Link(old, name string) error {
 	return r.change(func() error { return r.FS.Link(old, name) })

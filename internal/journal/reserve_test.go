@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -370,4 +371,24 @@ func TestDiskWithoutABallast(t *testing.T) {
 		t.Error("there is a ballast")
 	}
 	closeNow(t, j)
+}
+
+// What the journal has borrowed it gives back when it removes a file, before others can take it.
+func TestRemovedFilesGoToTheReserve(t *testing.T) {
+	d := newSmallDisk(16 << 20)
+	if err := d.MkdirAll("j", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	r, _ := newReserve(d, "j", leastMemTable)
+	r.restore()
+	for i := range 2 * spareFiles {
+		d.files = 0
+		f, err := r.Create("j/file", vfs.WriteCategoryUnspecified)
+		if err == nil {
+			err = errors.Join(f.Close(), r.Remove("j/file"))
+		}
+		if err != nil {
+			t.Fatalf("file %d: %v", i, err)
+		}
+	}
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/distributedstorage/ds/internal/testbed"
 )
 
-// threeHosts makes them. A host is a folder in home, and a container whose network the programs of that host get:
-// so each has an address and ports of its own. It gives where clients reach each, and an environment in which
-// ssh does.
+// threeHosts makes them. A host is a folder in home, and a container whose network the programs of that
+// host get: so each has an address and ports of its own. It gives where clients reach each, and an
+// environment in which ssh does.
 func threeHosts(t *testing.T, home string) (clients, env []string) {
 	name, tools := fmt.Sprint("ds-hosts-", os.Getpid()), t.TempDir()
 	docker := func(args ...string) error { return command(patience, "docker", args...) }
@@ -54,8 +54,8 @@ exec docker "$@"`,
 	return clients, append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
 }
 
-// TestSeveralHosts types the commands of docs/hosts.md. When a host is lost, the others serve. When the disks of
-// two routers are, the page has the way out.
+// TestSeveralHosts types the commands of docs/hosts.md. When a host is lost, the others serve. When the
+// disks of two routers are, the page has the way out.
 func TestSeveralHosts(t *testing.T) {
 	story(t)
 	blocks, err := manual.Blocks("..")

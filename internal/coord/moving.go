@@ -193,8 +193,8 @@ func (c *Core) concerns(s *peers.Server) bool {
 	return s.Phase == peers.SessionReady && (keeps || m.wish && c.peers.Members.Has(s))
 }
 
-// awaits reports whether the server has yet to confirm a layout, or an older request: layouts are sent however
-// full a lane is, and stay in it as long as that one.
+// awaits reports whether the server has yet to confirm a layout, or an older request: layouts are sent
+// however full a lane is, and stay in it as long as that one.
 func (c *Core) awaits(s *peers.Server) bool {
 	return s.LayoutOwed > 0 || s.Lane.Length() > c.base.Config.LaneOperations
 }

@@ -217,7 +217,8 @@ func TestOverruledSettingIsGone(t *testing.T) {
 	}
 }
 
-// While no router runs, the clock counts, as with one. The last steps in the log say nothing of how long that was.
+// While no router runs, the clock counts, as with one. The last steps in the log say nothing of how long
+// that was.
 func TestKeysExpireWhileAllAreOff(t *testing.T) {
 	var ahead atomic.Int64
 	s := prepare(t)

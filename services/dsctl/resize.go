@@ -107,8 +107,8 @@ func (r *resizeCmd) noteStrangers(notes io.Writer, size client.Size) {
 	}
 }
 
-// follow looks again and again until done says so, and shows how far it is. Each time it connects anew, so that the
-// router may restart meanwhile.
+// follow looks again and again until done says so, and shows how far it is. Each time it connects anew,
+// so that the router may restart meanwhile.
 func (r *resizeCmd) follow(s *session, size *client.Size, bar *bar, done func() bool) (err error) {
 	stopped := every(s.ctx, r.Every, func() bool {
 		if done() {

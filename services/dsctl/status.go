@@ -34,8 +34,8 @@ func (c *statusCmd) Run(s *session) error {
 	return s.show(r, func() { tableStatus(s.out, r) })
 }
 
-// opsBeside is the usual port for operators of a router that has the usual one for clients. Beside another one,
-// port 8400 may well be that of another store.
+// opsBeside is the usual port for operators of a router that has the usual one for clients. Beside
+// another one, port 8400 may well be that of another store.
 func opsBeside(clients string) (ops string, usual bool) {
 	host, usual := strings.CutSuffix(clients, ":6379")
 	return host + ":8400", usual

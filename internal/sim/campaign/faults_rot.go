@@ -102,8 +102,8 @@ func (r *run) bestServer(n int, k *Key) (best kv.Head) {
 	return best
 }
 
-// mayNotStay tells that nothing can rest on what a server has of a key whose copies have moved. A marked one may
-// have it from before it left, and be about to remove it. A crash may undo that it has joined.
+// mayNotStay tells that nothing can rest on what a server has of a key whose copies have moved. A marked
+// one may have it from before it left, and be about to remove it. A crash may undo that it has joined.
 func (r *run) mayNotStay(n ring.Server, k *Key) bool {
 	return (r.wished || r.shifted.Has(k.part())) && (r.dirty(n, k) || r.inside().Moves() || !r.w.Router.Serves())
 }

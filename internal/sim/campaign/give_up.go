@@ -20,8 +20,9 @@ func (r *run) giveUp(s *Step) {
 	r.w.Servers[n].Persist() // what is lost with it is told by its disk
 }
 
-// joinsUnknown reports whether a copy of a key may have joined, and its server has not written that down. Then
-// an adoption may not know of that copy, and what it still has of an earlier time counts for nothing.
+// joinsUnknown reports whether a copy of a key may have joined, and its server has not written that
+// down. Then an adoption may not know of that copy, and what it still has of an earlier time counts for
+// nothing.
 func (r *run) joinsUnknown() bool {
 	if r.w.Version().IsZero() {
 		return false

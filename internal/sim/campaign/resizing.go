@@ -60,8 +60,8 @@ func (r *run) move(s *Step) {
 	}
 }
 
-// lostUnnoticed reports whether a server lacks the record of a key, and has gone without the router's noticing.
-// It may have lost its volume meanwhile.
+// lostUnnoticed reports whether a server lacks the record of a key, and has gone without the router's
+// noticing. It may have lost its volume meanwhile.
 func (r *run) lostUnnoticed(k *Key) bool {
 	return slices.ContainsFunc(r.w.Holders(k.part()), func(n ring.Server) bool {
 		srv := r.w.Servers[n]

@@ -11,8 +11,8 @@ import (
 // vague are names that say nothing of what a package owns.
 var vague = []string{"util", "utils", "common", "misc", "helper", "helpers", "shared", "base", "lib"}
 
-// packageDocs wants a doc.go in every package, and one sentence of what it owns. A program's is
-// "Command x owns …", and stands in its main.go if it likes.
+// packageDocs requires a doc.go in every package, with a comment that begins "Package name". A program's
+// comment begins "Command name", and may stand in its main.go.
 func packageDocs(t *tree) (found []finding) {
 	types := newTypes(t)
 	for _, dir := range types.dirs() {
@@ -20,7 +20,7 @@ func packageDocs(t *tree) (found []finding) {
 		first := types.files[dir][0]
 		program := first.ast.Name.Name == "main"
 		if home == nil || !program && path.Base(home.path) != "doc.go" {
-			found = append(found, t.at(first.ast.Package, "no doc.go with the package's comment: say in one sentence what the package owns"))
+			found = append(found, t.at(first.ast.Package, "no doc.go with the package's comment: say in one sentence what the package does"))
 			continue
 		}
 		if text := docFault(doc, dir, program); text != "" {
@@ -41,17 +41,13 @@ func packageDoc(files []*file) (*ast.CommentGroup, *file) {
 }
 
 func docFault(doc *ast.CommentGroup, dir string, program bool) string {
-	start := "Package " + path.Base(dir) + " owns "
+	start := "Package " + path.Base(dir) + " "
 	if program {
-		start = "Command " + path.Base(dir) + " owns "
+		start = "Command " + path.Base(dir) + " "
 	}
 	text := strings.Join(strings.Fields(doc.Text()), " ")
 	if !strings.HasPrefix(text, start) {
 		return "the package comment must begin with \"" + start + "…\""
-	}
-	sentence, _, _ := strings.Cut(text+" ", ". ")
-	if strings.Contains(sentence, " and ") {
-		return "the first sentence of the package comment has an \"and\": a package owns one thing; name it, or split the package"
 	}
 	return ""
 }

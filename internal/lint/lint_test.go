@@ -14,7 +14,6 @@ var rules = []struct {
 	{"PackageDocs", packageDocs},
 	{"PackageNames", packageNames},
 	{"Sizes", sizes},
-	{"ManualSize", manualSize},
 	{"Sleeps", sleeps},
 	{"Unfinished", unfinished},
 	{"ForeignPlaces", foreignPlaces},

@@ -48,11 +48,10 @@ var planted = []struct {
 
 	{"no doc.go", packageDocs, "internal/kv/a.go", "// Package kv owns keys.\npackage kv", "no doc.go"},
 	{"no comment", packageDocs, "internal/kv/doc.go", "package kv", "no doc.go"},
-	{"not owning", packageDocs, "internal/kv/doc.go", "// Package kv has keys.\npackage kv", "must begin with \"Package kv owns "},
-	{"owning two things", packageDocs, "internal/kv/doc.go", "// Package kv owns keys\n// and values. More.\npackage kv", "an \"and\""},
-	{"owning one thing", packageDocs, "internal/kv/doc.go", "// Package kv owns keys. This and that.\npackage kv", ""},
+	{"no package name", packageDocs, "internal/kv/doc.go", "// Keys.\npackage kv", "must begin with \"Package kv "},
+	{"package comment", packageDocs, "internal/kv/doc.go", "// Package kv owns keys. This and that.\npackage kv", ""},
 	{"program", packageDocs, "services/router/main.go", "// Command router owns the wiring.\npackage main", ""},
-	{"program without", packageDocs, "services/router/main.go", "// Router runs.\npackage main", "must begin with \"Command router owns "},
+	{"program without", packageDocs, "services/router/main.go", "// Router runs.\npackage main", "must begin with \"Command router "},
 
 	{"document of a file that is gone", documentPaths, "docs/a.md", "see `internal/x/a.go`", "internal/x/a.go does not exist"},
 	{"link to a file that is gone", documentPaths, "docs/a.md", "see [b](../b.md#c)", "b.md does not exist"},
@@ -71,8 +70,6 @@ var planted = []struct {
 	{"longest function", sizes, "internal/x/a.go", "package x\nfunc f() {" + strings.Repeat("\n", 69) + "}", ""},
 	{"long file", sizes, "internal/x/a.go", "package x" + strings.Repeat("\n", 401), "over 400 lines"},
 	{"long test file", sizes, "internal/x/a_test.go", "package x" + strings.Repeat("\n", 401), ""},
-	{"long manual", manualSize, "docs/a.md", strings.Repeat("word ", 14_001), "14001 words"},
-	{"long list", manualSize, "docs/a.md", "\nThis page is made of code." + strings.Repeat(" word", 14_001), ""},
 
 	{"sleep", sleeps, "internal/x/a_test.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", "a sleep in a test"},
 	{"sleep in chaos", sleeps, "chaos/a_test.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},

@@ -11,7 +11,6 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
 )
 
 // Facts are what a router knows of its store.
@@ -45,6 +44,9 @@ type Answer struct {
 	Say   string `json:"say"`   // what matters, in a few words
 	About string `json:"about"` // more of it, and what to do
 
+	// Problems lists all problems, the most severe first. The fields above repeat the first one. See Add.
+	Problems []Problem `json:"problems,omitempty"`
+
 	Unhealthy error `json:"-"` // why the router does not do its work; nil if it does
 	Unready   error `json:"-"` // why not every key can be read and written; nil if it can
 }
@@ -60,14 +62,22 @@ func Look(f *Facts) Answer {
 	}
 	switch {
 	case f.Starting:
-		a.Level, a.Say, a.About = Healing, "The store is starting", sentence(f.Fault.Error())
+		a.Add(Problem{Healing, "The store is starting", sentence(f.Fault.Error())})
 	case a.Unhealthy != nil:
-		a.Level, a.Say, a.About = Failing, "Clients get errors", sentence(a.Unhealthy.Error())
+		a.Add(Problem{Failing, "Clients get errors", sentence(a.Unhealthy.Error())})
 	case a.Unready != nil:
 		say, about, _ := strings.Cut(a.Unready.Error(), ": ")
-		a.Level, a.Say, a.About = Failing, capital(say), sentence(about)
+		a.Add(Problem{Failing, capital(say), sentence(about)})
+	}
+	f.addComponentProblems(&a)
+	switch {
+	case len(a.Problems) > 0:
+	case !f.Copies.Converged:
+		a.Add(Problem{Healing, "Copies are being compared", "Every key can be read and written."})
+	case f.Resizing.Stopped:
+		a.Level, a.Say, a.About = Good, "All copies are equal", "Resizing was stopped: \"dsctl resize\" with a number goes on, or back."
 	default:
-		a.Level, a.Say, a.About = f.servers()
+		a.Level, a.Say, a.About = Good, "All copies are equal", "Last compared "+Span((f.Now-f.Copies.ProvedAt)/1000)+" ago."
 	}
 	return a
 }
@@ -111,57 +121,6 @@ func numbers(set uint64) string {
 		list = append(list, strconv.Itoa(bits.TrailingZeros64(set)))
 	}
 	return strings.Join(list, ", ")
-}
-
-// crowded is the used part of a disk or memory from which on somebody should see to it, in thousandths.
-const crowded = 900
-
-// servers says how a store is whose keys can all be read and written. What needs a person comes first.
-func (f *Facts) servers() (level Level, say, about string) {
-	var away, full, slow, behind uint64
-	since := f.Now
-	for i := range f.Servers {
-		s := &f.Servers[i]
-		bit := uint64(1) << s.Number
-		switch {
-		case s.State == status.Away:
-			away |= bit
-			since = min(since, s.Since)
-		case s.Room != wire.Roomy, s.Disk >= crowded, s.Memory >= crowded:
-			full |= bit
-		case s.Slow:
-			slow |= bit
-		case s.State == status.Behind:
-			behind |= bit
-		}
-	}
-	owed := "Nothing was written to its keys since."
-	if f.Copies.Owed > 0 || f.Copies.Dirty > 0 {
-		owed = Grouped(int64(f.Copies.Owed)) + " keys are kept for it."
-	}
-	switch moves := f.Resizing.Left > 0 && !f.Resizing.Stopped; {
-	case away != 0:
-		return Needy, who("Server", away, "away"), "Reads and writes go on. " + owed + " Start it: it has been away for " + Span((f.Now-since)/1000) + "."
-	case f.RoutersAway != 0:
-		return Needy, who("Router", f.RoutersAway, "away"), "Reads and writes go on, until another router is lost. Start it, or look in its log why it takes no part."
-	case full != 0:
-		return Needy, who("Server", full, "nearly full"), "Delete keys, or give it more room. When it is full, writes that need room there fail."
-	case slow != 0:
-		return Needy, who("Server", slow, "slow"), "Nobody waits for it. Look at its disk and its log."
-	case moves && f.Resizing.Waits != "":
-		return Needy, "Resizing is held up", sentence(f.Resizing.Waits)
-	case moves:
-		return Healing, "Copies are moving", Grouped(int64(f.Resizing.Left)) + " are left: \"dsctl resize\" says how long that takes."
-	case behind != 0:
-		return Healing, who("Server", behind, "catching up"), "It is sent what it missed: " + Grouped(int64(f.Copies.Owed)) + " keys are left."
-	case f.RoutersBehind != 0:
-		return Healing, who("Router", f.RoutersBehind, "catching up"), "Until it has all, the others must not stop."
-	case !f.Copies.Converged:
-		return Healing, "Copies are being compared", "Every key can be read and written."
-	case f.Resizing.Stopped:
-		return Good, "All copies are equal", "Resizing was stopped: \"dsctl resize\" with a number goes on, or back."
-	}
-	return Good, "All copies are equal", "Last compared " + Span((f.Now-f.Copies.ProvedAt)/1000) + " ago."
 }
 
 // who says what servers or routers are.

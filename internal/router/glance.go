@@ -59,6 +59,7 @@ func (r *Router) Report(ctx context.Context, past bool) glance.Report {
 		f.RoutersAway, f.RoutersBehind = r.cfg.Lead.who("away"), r.cfg.Lead.who("behind")
 	}
 	rep := glance.Report{Answer: glance.Look(f), Version: build.Release, Now: f.Now, Servers: servers(f.Servers)}
+	// Problems that Facts does not cover are added here, with rep.Add.
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started

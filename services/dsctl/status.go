@@ -61,9 +61,10 @@ func (c *statusCmd) ask(s *session) (r *glance.Report, err error) {
 }
 
 func tableStatus(out io.Writer, r *glance.Report) {
-	fmt.Fprintf(out, "%s.\n", r.Say)
-	for _, line := range wrapped(r.About, 72) {
-		fmt.Fprintln(out, line)
+	printProblem(out, r.Say, r.About)
+	for _, p := range r.Problems[min(1, len(r.Problems)):] { // the first one is the verdict
+		fmt.Fprintln(out)
+		printProblem(out, p.Say, p.About)
 	}
 	slowest := ""
 	if r.P99 > 0 {
@@ -82,6 +83,13 @@ func tableStatus(out io.Writer, r *glance.Report) {
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", named(s.Number, s.Zone), s.State, keys, known(s.Memory, " %"), known(s.Disk, " %"), glance.Grouped(s.Owed))
 		}
 	})
+}
+
+func printProblem(out io.Writer, say, about string) {
+	fmt.Fprintf(out, "%s.\n", say)
+	for _, line := range wrapped(about, 72) {
+		fmt.Fprintln(out, line)
+	}
 }
 
 // wrapped breaks a text into lines.

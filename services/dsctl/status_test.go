@@ -21,6 +21,7 @@ func TestStatus(t *testing.T) {
 		{func() {}, "status", exitOK, "All copies are equal.\n"},
 		{func() { c.KillServer(1); c.AwaitState(1, "away") }, "status", exitNo, "Server 1 is away.\n"},
 		{func() {}, "--json status", exitNo, `"level": "needy"`},
+		{func() { c.KillServer(2); c.AwaitState(2, "away") }, "status", exitNo, "\n\nServers 1, 2 are away.\n"}, // below the verdict
 		{func() { c.StopRouter() }, "status", exitFailed, "the router does not answer at " + at},
 	} {
 		step.do()

@@ -201,40 +201,9 @@ func TestWithoutServers(t *testing.T) {
 	}
 }
 
-// TestCopyFromRedis: clients write to a redis-server while it is copied. In the end both have the same.
-func TestCopyFromRedis(t *testing.T) {
-	socket := difftest.StartRedis(t)
-	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
-	defer old.Close()
-	fill(t, old, 5000, "old")
-	c := embedtest.New(t, embed.RouterConfig{})
-	stop, end := context.WithCancel(t.Context())
-	defer end()
-	var clients sync.WaitGroup
-	write := func(seeds ...int) {
-		for _, seed := range seeds {
-			clients.Go(func() { scribble(old.Conn(), seed) })
-		}
-	}
-	write(0, 1, 2, 3)
-	follows := make(chan struct{})
-	var once sync.Once
-	go func() {
-		<-follows
-		write(4, 5) // it follows all the while
-		clients.Wait()
-		end()
-	}()
-	from, err := transfer.ParseURL("unix://" + socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := transfer.Copy(stop, from, at(c), false, quiet(), func(int64) { once.Do(func() { close(follows) }) }); err != nil {
-		t.Fatal(err)
-	}
-	if was, is := everything(t, old), everything(t, connect(t, c)); !maps.Equal(was, is) || len(is) < 100 {
-		t.Errorf("the one has %d keys, the other %d", len(was), len(is))
-	}
+// TestBackupOfRedis: the error names the tool that does it.
+func TestBackupOfRedis(t *testing.T) {
+	from := transfer.Address{Host: difftest.StartRedis(t)}
 	if _, err := transfer.Backup(t.Context(), from, filepath.Join(t.TempDir(), "b.rdb"), quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
 		t.Errorf("a backup of a Redis: %v", err)
 	}

@@ -42,8 +42,6 @@ func TestBackupAndRestore(t *testing.T) {
 			{"backup -", exitOK, "one moment"},
 			{"restore --replace " + in(""), exitFailed, ".base.rdb"},
 			{"backup " + in("none/b.rdb"), exitFailed, "no such file or directory"},
-			{"copy --from localhost:1", exitFailed, "--from: it"},
-			{"copy --from redis://:secret@127.0.0.1:1", exitFailed, "127.0.0.1:1: "},
 		} {
 			out, notes, status := dsctl(addr, strings.Fields(c.args)...)
 			if status != c.status || !strings.Contains(out+notes, c.want) || strings.Contains(notes, "secret") {

@@ -3,6 +3,7 @@ package stories
 import (
 	"archive/tar"
 	"bytes"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -63,8 +64,8 @@ func sampled(c *embedtest.Cluster) []embedtest.Pair {
 // bulky is a value that travels and is stored as large ones are.
 func bulky(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 40<<10) }
 
-// writeSample writes so much that the servers begin further segments, and list their keys. In the
-// end a server is owed something.
+// writeSample writes enough for the servers to start further segments and list their keys. It resizes the
+// store, which gives the volumes their newest format, and ends with writes pending for a stopped server.
 func writeSample(t *testing.T, file string) {
 	c := start(t)
 	set(t, c, 1, c.Key(1, 0, 0), "flushed")
@@ -80,6 +81,8 @@ func writeSample(t *testing.T, file string) {
 			set(t, c, 0, c.Key(0, home, 20), string(bulky(n)))
 		}
 	}
+	setDuplication(c, "2")
+	setDuplication(c, "1")
 	c.StopServer(1)
 	remove(t, c, 0, c.Key(0, 2, 50))
 	for _, p := range pairs[half:] {
@@ -87,6 +90,17 @@ func writeSample(t *testing.T, file string) {
 	}
 	c.StopAll()
 	pack(t, filepath.Dir(c.Dir(0)), file)
+}
+
+// setDuplication changes the number of replicas and waits until all of them have moved.
+func setDuplication(c *embedtest.Cluster, duplication string) {
+	c.Await("the resize is complete", func(ctx context.Context) error {
+		size, err := c.Client(0).Resize(ctx, "3", "DUPLICATION", duplication)
+		if err == nil && size.Left > 0 {
+			err = fmt.Errorf("%d copies are left to move", size.Left)
+		}
+		return err
+	})
 }
 
 // pack writes a folder as an archive that is not there yet. The router's ballast is noise that

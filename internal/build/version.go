@@ -7,7 +7,7 @@ import (
 
 // Release is the release that this is, or with -dev the one that it becomes. It stands nowhere else:
 // the commit that makes a release takes -dev away, and has the tag v and this.
-const Release = "0.2.0-dev"
+const Release = "0.3.0-dev"
 
 // Set by the linker where the compiler sees no repository, as in the build of an image.
 var commit, date string

@@ -1,0 +1,162 @@
+// Command soak owns the test for costs that grow with time.
+//
+// It runs a store with one router and a store with three side by side, on real processes, under a steady load
+// over a bounded key set, with a failover now and then. It fails if memory, descriptors, goroutines, disk or
+// p99 trend upward, or if a router passes 256 MiB. It needs Linux.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/testbed"
+)
+
+const (
+	sampleEvery = 10 * time.Second
+	// controlRounds of controlRound each compare the p99 of a store with that of a fresh one.
+	controlRounds = 15
+	controlRound  = 2 * time.Second
+)
+
+type settings struct {
+	Duration time.Duration `help:"How long the load runs. Memory and disk need 20 minutes to be judged." default:"60m"`
+	Failover time.Duration `help:"Time between failovers." default:"2m"`
+	Rate     int           `help:"Commands a second for each store." default:"300"`
+	Bin      string        `help:"A folder with router and server to test. Without it they are built." type:"existingdir"`
+	Report   string        `help:"The folder for samples and logs." default:"chaos-report/soak" type:"path"`
+}
+
+// Validate is called by kong.
+func (s *settings) Validate() error {
+	if s.Duration < sampleEvery || s.Failover <= 0 || s.Rate <= 0 {
+		return fmt.Errorf("--duration must be at least %v, and --failover and --rate must be positive", sampleEvery)
+	}
+	return nil
+}
+
+func main() {
+	load.Hush()
+	var s settings
+	kong.Parse(&s, kong.Name("soak"), kong.Description("Fails if a store under steady load needs more and more of anything."))
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err := s.run(ctx)
+	stop()
+	if err != nil {
+		fmt.Printf("\nFAILED: %v\n", err)
+		os.Exit(1)
+	}
+	fmt.Println("\npassed")
+}
+
+func (s *settings) run(ctx context.Context) (err error) {
+	dir, err := os.MkdirTemp("", "ds-soak-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	binaries, err := testbed.BinariesOrBuild(s.Bin, dir)
+	if err != nil {
+		return err
+	}
+	var stores []*store
+	for _, routers := range []int{1, 3} {
+		st, startErr := startStore(ctx, binaries, dir, routers, s.Rate)
+		if startErr != nil {
+			return startErr
+		}
+		defer func() { st.close(); err = errors.Join(err, st.save(s.Report)) }()
+		stores = append(stores, st)
+	}
+	fmt.Printf("soaking for %v; figures are routers+servers; samples and logs go to %s\n", s.Duration, s.Report)
+	all, soaking := errgroup.WithContext(ctx)
+	for _, st := range stores {
+		all.Go(func() error { return st.nameError(s.soak(soaking, st)) })
+	}
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	for _, st := range stores {
+		aged, fresh, controlErr := s.measureControl(ctx, st, binaries, dir)
+		if controlErr != nil {
+			return errors.Join(err, st.nameError(controlErr))
+		}
+		for _, failure := range st.judge(os.Stdout, s.Duration, aged, fresh) {
+			err = errors.Join(err, st.nameError(errors.New(failure)))
+		}
+	}
+	return err
+}
+
+func (s *store) nameError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", s.name, err)
+}
+
+// soak watches a store for the duration of the run. It returns early if a hard limit is passed.
+func (s *settings) soak(ctx context.Context, st *store) error {
+	began := time.Now()
+	nextSample, nextFailover, nextLine := time.Duration(0), s.Failover, time.Minute
+	for load.Sleep(ctx, time.Second) {
+		at := time.Since(began)
+		if err := st.checkLimits(); err != nil {
+			return fmt.Errorf("after %v: %w", at.Round(time.Second), err)
+		}
+		if at >= nextSample || at >= s.Duration {
+			st.sample(ctx, at)
+			nextSample = at.Truncate(sampleEvery) + sampleEvery
+		}
+		if at >= nextLine {
+			fmt.Printf("%3.0f min  %s\n", at.Minutes(), st.describe())
+			nextLine += time.Minute
+		}
+		if at >= s.Duration {
+			return nil
+		}
+		if at >= nextFailover {
+			if err := st.failOver(ctx); err != nil {
+				return err
+			}
+			nextFailover += s.Failover
+		}
+	}
+	return ctx.Err()
+}
+
+// measureControl runs a fresh store beside an aged one, and returns the median p99 of each. It stops the load
+// of both.
+func (s *settings) measureControl(ctx context.Context, st *store, b testbed.Binaries, dir string) (aged, fresh float64, err error) {
+	defer st.stopLoad()
+	control, err := startStore(ctx, b, dir, len(st.Routers), s.Rate)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer control.close()
+	st.tally.takeP99()
+	var p99 [2][]float64
+	for range controlRounds {
+		if !load.Sleep(ctx, controlRound) {
+			return 0, 0, ctx.Err()
+		}
+		for i, one := range []*store{st, control} {
+			if value, ok := one.tally.takeP99(); ok {
+				p99[i] = append(p99[i], value)
+			}
+		}
+	}
+	if len(p99[0]) == 0 || len(p99[1]) == 0 {
+		return 0, 0, errors.New("the store or its control served no command while their latencies were compared")
+	}
+	return quantile(p99[0], 0.5), quantile(p99[1], 0.5), st.checkLimits()
+}

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/testbed"
+)
+
+const (
+	mib = 1 << 20
+	// routerLimit is the most resident memory that a router may ever have.
+	routerLimit = 256 * mib
+	// patience ends a wait for something that must happen, however busy the machine is.
+	patience = time.Minute
+	// pauseFor is long enough for an election, and for a server to count as away.
+	pauseFor = 4 * time.Second
+)
+
+// store is a store under load, with its samples.
+type store struct {
+	*testbed.Processes
+	name     string
+	tally    tally
+	stopLoad func()
+
+	series     map[string][]point
+	peak       int     // of any router's memory, in bytes
+	firstIndex float64 // of the raft log
+	lastIndex  float64
+	failovers  int
+}
+
+// startStore starts a store on empty volumes below dir, and its clients. The caller closes it.
+func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, rate int) (*store, error) {
+	s := &store{name: "one router", series: map[string][]point{}, stopLoad: func() {}}
+	if routers > 1 {
+		s.name = "three routers"
+	}
+	dir, err := os.MkdirTemp(dir, "store-")
+	if err != nil {
+		return nil, err
+	}
+	s.Processes = testbed.NewDirect(b, dir, routers)
+	db := load.Client(s.Clients(), 0)
+	defer db.Close()
+	if err = s.Start(ctx); err == nil {
+		err = testbed.AllInSync(ctx, db, testbed.Servers, patience)
+	}
+	if err != nil {
+		s.close()
+		return nil, fmt.Errorf("starting %s: %w\n%s", s.name, err, s.Router.Tail(5))
+	}
+	s.tally.lastServed = time.Now()
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for n := range clients {
+		address := s.Routers[n%routers].Flag("--clients")
+		running.Go(func() { runClient(ctx, address, n, clients*time.Second/time.Duration(rate), &s.tally) })
+	}
+	s.stopLoad = func() { cancel(); running.Wait() }
+	return s, nil
+}
+
+func (s *store) close() {
+	s.Close()
+	s.stopLoad()
+}
+
+// checkLimits returns an error if a program has ended, a router has passed its limit or the store is silent.
+func (s *store) checkLimits() error {
+	for _, p := range s.Programs() {
+		if !p.Running() {
+			return fmt.Errorf("%s has exited:\n%s", p.Name, p.Tail(5))
+		}
+	}
+	for _, p := range s.Routers {
+		peak, err := p.PeakMemory()
+		if err != nil {
+			return err
+		}
+		if s.peak = max(s.peak, peak); peak > routerLimit {
+			return fmt.Errorf("%s has reached %d MiB, over the limit of %d MiB", p.Name, peak/mib, routerLimit/mib)
+		}
+	}
+	return s.tally.checkServing(patience)
+}
+
+// sample adds a point to each series. A tier in which a program does not answer in time gets no point.
+func (s *store) sample(ctx context.Context, at time.Duration) {
+	if p99, ok := s.tally.takeP99(); ok {
+		s.series[latency] = append(s.series[latency], point{at, p99})
+	}
+	for tier, programs := range map[string][]*testbed.Program{"routers": s.Routers, "servers": s.Servers} {
+		if sums, err := s.sumMetrics(ctx, programs); err == nil {
+			for _, r := range resources {
+				name := tier + ", " + r.name
+				s.series[name] = append(s.series[name], point{at, sums[r.metric] / r.unit})
+			}
+		}
+	}
+}
+
+// sumMetrics adds up the resources of programs, and notes how far the raft log is.
+func (s *store) sumMetrics(ctx context.Context, programs []*testbed.Program) (testbed.Metrics, error) {
+	sums := testbed.Metrics{}
+	for _, p := range programs {
+		metrics, err := testbed.AskMetrics(ctx, p.Flag("--ops"))
+		if err != nil {
+			return nil, err
+		}
+		disk, err := testbed.Disk(p.Dir)
+		if err != nil {
+			return nil, err
+		}
+		metrics[diskBytes] = float64(disk)
+		for _, r := range resources {
+			value, ok := metrics[r.metric]
+			if !ok {
+				return nil, fmt.Errorf("%s has no metric %s", p.Name, r.metric)
+			}
+			sums[r.metric] += value
+		}
+		if s.lastIndex = max(s.lastIndex, metrics[logIndex]); s.firstIndex == 0 {
+			s.firstIndex = s.lastIndex
+		}
+	}
+	return sums, nil
+}
+
+// failOver moves the leadership, in turns by a handover and by pausing the leader. With one router it pauses
+// a server. It restarts no process, because a restart would hide a leak.
+func (s *store) failOver(ctx context.Context) error {
+	s.failovers++
+	if len(s.Routers) == 1 {
+		return pauseProgram(ctx, s.Servers[s.failovers%len(s.Servers)])
+	}
+	var old *testbed.Program
+	err := testbed.Until(ctx, patience, "a router leads", func(context.Context) (bool, string) {
+		old = s.Leader()
+		return old != nil, "no leader"
+	})
+	if err != nil {
+		return err
+	}
+	if s.failovers%2 == 0 {
+		return pauseProgram(ctx, old)
+	}
+	next := (slices.Index(s.Routers, old) + 1) % len(s.Routers)
+	return testbed.Until(ctx, patience, "the leader hands over", func(ctx context.Context) (bool, string) {
+		if s.Leader() == s.Routers[next] {
+			return true, ""
+		}
+		db := load.Client(old.Flag("--clients"), 0)
+		defer db.Close()
+		return false, fmt.Sprint(db.Do(ctx, "DS", "LEAD", next).Result())
+	})
+}
+
+func pauseProgram(ctx context.Context, p *testbed.Program) error {
+	err := p.Signal(syscall.SIGSTOP)
+	load.Sleep(ctx, pauseFor)
+	return errors.Join(err, p.Signal(syscall.SIGCONT))
+}

@@ -1,0 +1,55 @@
+package testbed
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Programs returns the routers, then the servers.
+func (s *Processes) Programs() []*Program { return slices.Concat(s.Routers, s.Servers) }
+
+// SaveLogs writes the retained log of each program to a file in the folder.
+func (s *Processes) SaveLogs(dir string) error {
+	err := os.MkdirAll(dir, 0o755)
+	for _, p := range s.Programs() {
+		if p.log != nil {
+			text := strings.Join(p.Log(), "\n") + "\n"
+			err = errors.Join(err, os.WriteFile(filepath.Join(dir, p.Name+".log"), []byte(text), 0o644))
+		}
+	}
+	return err
+}
+
+// Flag returns the value of one of the program's flags, such as "--ops", or "" if it has no such flag.
+func (p *Program) Flag(name string) string {
+	if i := slices.Index(p.Args, name); i >= 0 && i+1 < len(p.Args) {
+		return p.Args[i+1]
+	}
+	return ""
+}
+
+// PeakMemory returns the most resident memory that the process has had, in bytes.
+func (p *Program) PeakMemory() (int, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int
+	if _, err := fmt.Sscan(rest, &kib); err != nil {
+		return 0, fmt.Errorf("reading the peak memory of %s: %w", p.Name, err)
+	}
+	return kib << 10, nil
+}
+
+// BinariesOrBuild returns the programs in the folder bin. If bin is empty, it builds them into scratch.
+func BinariesOrBuild(bin, scratch string) (Binaries, error) {
+	if bin != "" {
+		return BinariesIn(bin), nil
+	}
+	return Build(scratch, false)
+}

@@ -37,11 +37,11 @@ func (m *member) part(o *member, off bool) {
 
 // Split cuts the leader off from the other members, who elect another one. The leader does not learn
 // of it. Each server reaches one of the two, or both.
-func (x *Trio) Split() {
+func (x *Trio) Split() bool {
 	x.Mend()
 	lead := x.leader()
 	if lead == nil {
-		return
+		return false
 	}
 	lead.frozen = true
 	for _, o := range x.members {
@@ -60,14 +60,18 @@ func (x *Trio) Split() {
 		}
 	}
 	x.passWithout(lead)
+	return true
 }
 
 // Freeze has the leader's machine stand still until Mend, while the others elect another one.
-func (x *Trio) Freeze() {
-	if lead := x.leader(); lead != nil {
-		lead.still = true
-		x.passWithout(lead)
+func (x *Trio) Freeze() bool {
+	lead := x.leader()
+	if lead == nil {
+		return false
 	}
+	lead.still = true
+	x.passWithout(lead)
+	return true
 }
 
 // passWithout lets time go by for all members but one.
@@ -80,39 +84,54 @@ func (x *Trio) passWithout(out *member) {
 }
 
 // Part keeps a member and a server from reaching each other.
-func (x *Trio) Part() { x.apart[x.any().n][x.rng.IntN(trioServers)] = true }
+func (x *Trio) Part() bool {
+	x.apart[x.any().n][x.rng.IntN(trioServers)] = true
+	return true
+}
 
 // Deafen has a member hear another one late.
-func (x *Trio) Deafen() { x.any().deaf[x.rng.IntN(len(x.members))] = true }
+func (x *Trio) Deafen() bool {
+	m, from := x.any(), x.rng.IntN(len(x.members))
+	m.deaf[from] = true
+	return from != m.n
+}
 
 // Kill ends a member, perhaps in the middle of a write, or starts it again. The others are up.
-func (x *Trio) Kill() {
+func (x *Trio) Kill() bool {
 	m := x.any()
-	if m.core == nil {
+	switch {
+	case m.core == nil:
 		m.start()
-	} else if !slices.ContainsFunc(x.members[:], func(o *member) bool { return o.core == nil }) {
+	case slices.ContainsFunc(x.members[:], func(o *member) bool { return o.core == nil }):
+		return false
+	default:
 		if m.torn = x.rng.IntN(2) == 0; !m.torn {
 			m.kill()
 		}
 	}
+	return true
 }
 
 // HandOver has the leader's core end, and another member lead.
-func (x *Trio) HandOver() {
-	if lead := x.leader(); lead != nil {
-		lead.stop()
-		lead.step(letter{in: group.Input{Kind: group.InYield, From: x.any().n}})
+func (x *Trio) HandOver() bool {
+	lead := x.leader()
+	if lead == nil {
+		return false
 	}
+	lead.stop()
+	lead.step(letter{in: group.Input{Kind: group.InYield, From: x.any().n}})
+	return true
 }
 
 // CutPower ends a server, with a part of what it had not synced on its disk, or starts it again.
-func (x *Trio) CutPower() {
+func (x *Trio) CutPower() bool {
 	s := x.World.Servers[x.rng.IntN(trioServers)]
 	if s.Alive() {
 		s.KillTorn(x.rng.IntN(5))
-		return
+	} else {
+		must(s.Start())
 	}
-	must(s.Start())
+	return true
 }
 
 // complete reports whether every volume belongs to the group, as all of them have it.
@@ -132,10 +151,12 @@ func (x *Trio) complete() bool {
 }
 
 // Wipe puts an empty volume in the place of a member's. One at a time may be lost.
-func (x *Trio) Wipe() {
-	if x.complete() {
-		x.any().wipe()
+func (x *Trio) Wipe() bool {
+	if !x.complete() {
+		return false
 	}
+	x.any().wipe()
+	return true
 }
 
 func (m *member) wipe() {
@@ -161,10 +182,10 @@ func (m *member) volume() *volume {
 
 // Restore puts an older copy in the place of a member's volume. The others have met that since, in a later
 // life: what else can happen is told at package group.
-func (x *Trio) Restore() {
+func (x *Trio) Restore() bool {
 	m := x.any()
 	if !x.complete() {
-		return
+		return false
 	}
 	if m.core != nil {
 		m.kill()
@@ -176,7 +197,7 @@ func (x *Trio) Restore() {
 	}
 	for _, o := range x.members {
 		if o != m && o.disk.Seen[m.n] != m.disk.Life || !x.complete() {
-			return
+			return false
 		}
 	}
 	if m.core != nil {
@@ -185,14 +206,15 @@ func (x *Trio) Restore() {
 	x.World.Printf("* member %d has an older copy of its volume", m.n)
 	m.disk, m.rows, m.older = old.disk, old.rows, true
 	m.start()
+	return true
 }
 
 // Unmount has two members start on empty volumes, since theirs are not mounted. The third one is down, or
 // can tell them. Then the volumes are back.
-func (x *Trio) Unmount() {
+func (x *Trio) Unmount() bool {
 	x.Mend()
 	if !x.complete() {
-		return
+		return false
 	}
 	third, kept := x.any(), [group.Members]*volume{}
 	if x.rng.IntN(2) == 0 && third.core != nil {
@@ -222,13 +244,14 @@ func (x *Trio) Unmount() {
 			m.start()
 		}
 	}
+	return true
 }
 
 // VoteTwice has a member lose its power while it votes. Back again it is asked by another one.
-func (x *Trio) VoteTwice() {
+func (x *Trio) VoteTwice() bool {
 	x.Mend()
 	if !x.complete() {
-		return
+		return false
 	}
 	order := x.rng.Perm(group.Members)
 	first, voter, second := x.members[order[0]], x.members[order[1]], x.members[order[2]]
@@ -260,4 +283,5 @@ func (x *Trio) VoteTwice() {
 	}
 	stand(second)
 	x.Mend()
+	return true
 }

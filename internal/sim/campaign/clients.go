@@ -24,8 +24,9 @@ func (r *run) connect(client int) {
 	r.clients[client] = step.ConnID(r.conns)
 }
 
-// vanish takes a client away with what it has asked: it will not hear the answers.
-func (r *run) vanish(client int) {
+// vanish takes a client away with what it has asked: it will not hear the answers. It reports
+// whether the client had calls under way.
+func (r *run) vanish(client int) bool {
 	lost := 0
 	for _, c := range r.history.Calls {
 		if c.Client == client && c.Pending() {
@@ -43,6 +44,7 @@ func (r *run) vanish(client int) {
 	}
 	r.notef("client %d vanishes with %d calls", client, lost)
 	r.connect(client)
+	return lost > 0
 }
 
 // forget ends a call whose outcome nobody will know.
@@ -85,11 +87,13 @@ func (r *run) crowded(c *oracle.Call) bool {
 	return count >= maxClients
 }
 
-// ask sends a client's call to the router, if it runs.
-func (r *run) ask(call *oracle.Call) {
-	if c := r.admit(call); c != nil {
+// ask sends a client's call to the router, if it runs, and reports whether it was sent.
+func (r *run) ask(call *oracle.Call) bool {
+	c := r.admit(call)
+	if c != nil {
 		r.w.Router.Step(c.Asked())
 	}
+	return c != nil
 }
 
 // admit notes that a client asks, if the router runs.

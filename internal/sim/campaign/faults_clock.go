@@ -22,34 +22,35 @@ const (
 
 // clockFaults move the wall clock. It is the router's; servers have no use for one.
 var clockFaults = []mishap{
-	{"steps", []row{rowClocks}, 6, func(r *run, s *Step) {
-		r.jump([]int64{-hour, -1000, -50, 50, 700, 5000}[s.Roll%6])
+	{"steps", []row{rowClocks}, 6, func(r *run, s *Step) bool {
+		return r.jump([]int64{-hour, -1000, -50, 50, 700, 5000}[s.Roll%6])
 	}},
-	{"is hours or years off", []row{rowClocks}, 2, func(r *run, s *Step) {
-		r.jump([]int64{-10 * year, -5 * hour, 7 * hour, year}[s.Roll%4])
+	{"is hours or years off", []row{rowClocks}, 2, func(r *run, s *Step) bool {
+		return r.jump([]int64{-10 * year, -5 * hour, 7 * hour, year}[s.Roll%4])
 	}},
-	{"is ahead for a second, and keys are given the moment of their end", []row{rowClocks}, 2, func(r *run, s *Step) {
+	{"is ahead for a second, and keys are given the moment of their end", []row{rowClocks}, 2, always(func(r *run, s *Step) {
 		r.jump(600_000)
 		r.endAt(s, 700)
 		r.w.Pass(1000)
 		r.jump(-600_000)
 		r.endAt(s, 700)
-	}},
-	{"strobes", []row{rowClocks}, 1, func(r *run, s *Step) {
+	})},
+	{"strobes", []row{rowClocks}, 1, always(func(r *run, s *Step) {
 		for range 4 {
 			r.jump(hour)
 			r.w.Settle()
 			r.jump(-hour)
 			r.w.Settle()
 		}
-	}},
-	{"jumps while the router is down", []row{rowClocks}, 3, func(r *run, s *Step) {
+	})},
+	{"jumps while the router is down", []row{rowClocks}, 3, func(r *run, s *Step) bool {
 		if r.w.Router.Down() || !r.mayEnd() {
-			return
+			return false
 		}
 		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
-		r.jump([]int64{-2 * year, -hour, -2000, hour, 3 * year}[s.Roll%5])
+		jumped := r.jump([]int64{-2 * year, -hour, -2000, hour, 3 * year}[s.Roll%5])
 		r.startRouter()
+		return jumped
 	}},
 }
 
@@ -67,12 +68,14 @@ func (r *run) endAt(s *Step, millis int64) {
 
 // jump moves the wall clock. While the journal is lost, and with it what was answered as expired, a
 // step back would be a second fault.
-func (r *run) jump(millis int64) {
-	if millis > 0 || !r.volume.adopting {
-		r.noteApart()
-		r.w.JumpWall(millis)
-		r.noteApart()
+func (r *run) jump(millis int64) bool {
+	if millis <= 0 && r.volume.adopting {
+		return false
 	}
+	r.noteApart()
+	r.w.JumpWall(millis)
+	r.noteApart()
+	return true
 }
 
 // foreignRouter is the id of the router that foreign invents.
@@ -82,10 +85,10 @@ const foreignRouter = 60_009
 // of unknown outcome, of which nobody but this server knows. It raises the apply sequence, by which
 // alone a router notices what a volume has lost: until it has met the volume, no such record comes.
 // Nor does one after an adoption: servers take nothing from the routers before it.
-func (r *run) foreign(s *Step) {
+func (r *run) foreign(s *Step) bool {
 	k := &r.p.Keys[s.Key]
 	if r.losses.torn[s.Server] || k.Class != register || r.w.Servers[s.Server].Disk != (disk.Faults{}) || !r.w.Holds(k.part(), ring.Server(s.Server)) {
-		return
+		return false
 	}
 	value := fmt.Appendf(nil, "f%d.", s.Roll)
 	head := kv.Head{
@@ -93,7 +96,7 @@ func (r *run) foreign(s *Step) {
 		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
 	}
 	if r.forgotNewer(k, head) || r.out.Seen[stateLostAdopted]+r.out.Seen[stateOlderAdopted] > 0 {
-		return
+		return false
 	}
 	outcome := make([]replica.Outcome, 1)
 	_, err := r.w.Servers[s.Server].Store().Apply([]replica.Write{{DB: k.DB, Key: k.Name, Head: head, Value: value}}, outcome)
@@ -108,4 +111,5 @@ func (r *run) foreign(s *Step) {
 		r.history.Calls = append(r.history.Calls, c)
 		r.saw(stateForeign)
 	}
+	return outcome[0].Code == wire.Applied
 }

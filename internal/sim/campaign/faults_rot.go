@@ -12,15 +12,17 @@ import (
 
 // rot flips a bit of a key's value on one server, if another copy or the journal still has it
 // whole.
-func (r *run) rot(n, key int) {
+func (r *run) rot(n, key int) bool {
 	k := &r.p.Keys[key]
 	srv := r.w.Servers[n]
 	if !srv.Alive() || !r.mayRot(n, k) {
-		return
+		return false
 	}
-	if srv.Store().Rot(k.DB, k.Name) {
+	rotted := srv.Store().Rot(k.DB, k.Name)
+	if rotted {
 		r.saw(stateRotted)
 	}
+	return rotted
 }
 
 // mayRot tells that what a server that runs holds of a key is a value that may rot.
@@ -69,10 +71,12 @@ func (r *run) rotten(k *Key) bool {
 }
 
 // rotEverywhere damages another key on every server.
-func (r *run) rotEverywhere(s *Step) {
+func (r *run) rotEverywhere(s *Step) bool {
+	rotted := false
 	for n := range r.w.Servers {
-		r.rot(n, (s.Key+n)%len(r.p.Keys))
+		rotted = r.rot(n, (s.Key+n)%len(r.p.Keys)) || rotted
 	}
+	return rotted
 }
 
 // bestElsewhere is the newest record of a key that is whole on another disk.
@@ -109,19 +113,19 @@ func (r *run) mayNotStay(n ring.Server, k *Key) bool {
 }
 
 // rotJournal flips a bit of a value in the journal, if a server holds the record.
-func (r *run) rotJournal(s *Step) {
+func (r *run) rotJournal(s *Step) bool {
 	k := &r.p.Keys[s.Key]
 	h := r.journalHead(k)
 	if h.Kind != kv.Live || h.Length == 0 {
-		return
+		return false
 	}
 	for _, n := range r.w.Holders(k.part()) {
 		if !h.Newer(r.w.Servers[n].DurableHead(k.DB, k.Name)) {
-			r.w.Router.Rot(k.DB, k.Name)
 			r.saw(stateRotJournal)
-			return
+			return r.w.Router.Rot(k.DB, k.Name)
 		}
 	}
+	return false
 }
 
 // confirmed is how far a server that is down has confirmed what it wrote. With a relaxed durability
@@ -138,15 +142,15 @@ func (r *run) confirmed(srv *sim.Server) uint64 {
 
 // spoil damages a file of a volume that nobody needs. What can't be opened is emptied, as the error
 // demands.
-func (r *run) spoil(s *Step) {
+func (r *run) spoil(s *Step) bool {
 	srv := r.w.Servers[s.Server]
 	if !r.expendable(s.Server) {
-		return
+		return false
 	}
 	confirmed := r.confirmed(srv)
 	what := srv.Spoil(s.Roll)
 	if what == "" {
-		return
+		return false
 	}
 	r.notef("server %d: %s", s.Server, what)
 	r.saw(stateSpoiled)
@@ -156,7 +160,7 @@ func (r *run) spoil(s *Step) {
 	switch {
 	case err == nil && (srv.Durable() >= confirmed || r.noticed(s.Server, srv.Durable())):
 		r.saw(stateSpoiledOpened)
-		return
+		return true
 	case err == nil: // nobody can tell it from one whose last writes were not synced
 		srv.Kill()
 	case !errors.Is(err, store.ErrDamaged):
@@ -165,4 +169,5 @@ func (r *run) spoil(s *Step) {
 		r.saw(stateSpoiledRefused)
 	}
 	r.wipe(s.Server)
+	return true
 }

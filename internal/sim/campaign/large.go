@@ -34,10 +34,10 @@ func (p *Params) drawLarge() {
 
 // cutLarge has a client send a value of several chunks, and cuts a link of its key when some of
 // them have arrived. In runs without such values it does nothing.
-func (r *run) cutLarge(s *Step) {
+func (r *run) cutLarge(s *Step) bool {
 	k, size := &r.p.Keys[s.Key], slices.Max(r.p.ValueBytes)
 	if k.Class != register || size <= wire.ChunkSize || int64(size) > r.p.Config.MaxValue {
-		return
+		return false
 	}
 	holders := r.w.Holders(k.part())
 	srv := r.w.Servers[holders[int(s.Roll)%len(holders)]]
@@ -50,6 +50,7 @@ func (r *run) cutLarge(s *Step) {
 	srv.HangUp()
 	srv.SetWeather(sim.Weather{}, sim.Weather{})
 	r.ails(int(srv.Number()))
+	return true
 }
 
 // countLarge counts what became of large values on their way.

@@ -62,6 +62,8 @@ func whatWasDone(lines []string) string {
 			steps = append(steps, "  "+name)
 		} else if fault, ok := strings.CutPrefix(l, "# fault: "); ok && len(steps) > 0 {
 			steps[len(steps)-1] += ": " + fault
+		} else if l == "# "+skippedNote && len(steps) > 0 {
+			steps[len(steps)-1] += " (skipped)"
 		}
 	}
 	return strings.Join(steps[max(0, len(steps)-tailLines):], "\n")
@@ -80,6 +82,7 @@ func lastAbout(lines []string, key string, most int) []string {
 
 // PrintTotals prints what a campaign reached.
 func PrintTotals(w io.Writer, t *Totals) {
+	t.Faults.print(w)
 	for s, n := range t.Seen {
 		fmt.Fprintf(w, "%10d  %s\n", n, StateNames[s])
 	}

@@ -28,7 +28,7 @@ type Outcome struct {
 	Failure *Failure // nil = everything held
 	Seen    [states]uint32
 	Answers map[string]int
-	Faults  int
+	Faults  []FaultAttempt
 	Trio    bool   // there were three routers
 	Trace   string // if it was asked for
 	Hash    uint64 // of the trace

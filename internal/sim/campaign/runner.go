@@ -19,7 +19,7 @@ type Options struct {
 // Totals is what a campaign came to so far.
 type Totals struct {
 	Seeds    uint64
-	Faults   uint64
+	Faults   FaultCounts
 	Trios    uint64 // runs with three routers
 	Both     uint64 // and those of them in which two cores were asked at once
 	Hollow   uint64 // runs in which too little succeeded to prove anything
@@ -83,7 +83,7 @@ func (o Options) Run() *Totals {
 		mu    sync.Mutex
 		group sync.WaitGroup
 	)
-	t := &Totals{Answers: map[string]int{}}
+	t := &Totals{Faults: FaultCounts{}, Answers: map[string]int{}}
 	for range max(1, o.Workers) {
 		group.Go(func() {
 			for !stop.Load() {
@@ -124,7 +124,7 @@ const hollowCalls = 10
 
 func (t *Totals) add(seed uint64, out *Outcome) {
 	t.Seeds++
-	t.Faults += uint64(out.Faults)
+	t.Faults.add(out.Faults)
 	if out.Trio {
 		t.Trios++
 		t.Both += uint64(min(1, out.Seen[stateTwoCores]))

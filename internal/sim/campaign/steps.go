@@ -34,11 +34,11 @@ func (r *run) step(i int, s *Step) {
 	case router:
 		r.routerFault(s)
 	case network:
-		r.inject(networkFaults, s)
+		r.inject(targetLink, networkFaults, s)
 	case clocks:
-		r.inject(clockFaults, s)
+		r.inject(targetClock, clockFaults, s)
 	case clientele:
-		r.inject(clientFaults, s)
+		r.inject(targetClient, clientFaults, s)
 	case story, encore:
 		r.tellStory(s)
 	case sweep:

@@ -132,10 +132,10 @@ func (r *run) tellStory(s *Step) {
 		}
 	}
 	if s.Category == encore {
-		r.happen(&list[int(s.Which)%len(list)], s)
+		r.happen(targetStory, &list[int(s.Which)%len(list)], s)
 		return
 	}
-	r.inject(list, s)
+	r.inject(targetStory, list, s)
 }
 
 const (
@@ -170,22 +170,23 @@ type tale struct {
 	heads  *rand.Rand // which reads ask for the head only
 }
 
-// tell begins a story if everything could be brought up.
-func tell(how func(*tale)) func(*run, *Step) {
-	return func(r *run, s *Step) {
+// tell begins a story if everything could be brought up. A story counts as applied if it ran to its end.
+func tell(how func(*tale) bool) func(*run, *Step) bool {
+	return func(r *run, s *Step) bool {
 		rng := rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
 		t := &tale{r: r, client: rng.IntN(r.p.Clients), rng: rng, heads: rand.New(rand.NewPCG(uint64(s.Which), uint64(s.Roll)))}
 		t.turnTo(s.Key)
 		t.trouble()
 		if r.volume.adopting || !r.twin.idle() || !t.calm() || r.inside().Moves() {
-			return
+			return false
 		}
 		if slices.ContainsFunc(r.p.Keys, func(k Key) bool { return len(r.w.Holders(k.part())) < r.p.Duplication+1 }) {
-			return // it needs as many copies as the run began with
+			return false // it needs as many copies as the run began with
 		}
 		t.turnTo(s.Key) // they may have moved meanwhile
-		how(t)
+		applied := how(t)
 		t.trouble()
+		return applied
 	}
 }
 

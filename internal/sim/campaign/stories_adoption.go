@@ -11,12 +11,11 @@ import (
 // onlyServersKnow is a flush, or a write, that servers alone know of once the
 // router's journal is lost. A router that adopts them must go on from there, though those who told
 // it have gone again.
-func (t *tale) onlyServersKnow() {
+func (t *tale) onlyServersKnow() bool {
 	if strangers := t.strangers(); len(strangers) > 0 && t.rng.IntN(2) == 0 {
-		t.flushToldOnce(strangers)
-	} else {
-		t.versionToldOnce()
+		return t.flushToldOnce(strangers)
 	}
+	return t.versionToldOnce()
 }
 
 // strangers is the servers that have nothing to do with the key.
@@ -30,29 +29,30 @@ func (t *tale) strangers() (list []int) {
 }
 
 // flushToldOnce has only the strangers know of a flush.
-func (t *tale) flushToldOnce(strangers []int) {
+func (t *tale) flushToldOnce(strangers []int) bool {
 	t.do(command.Set)
 	t.leave(t.copies...)
 	t.r.ask(t.r.p.flush(t.r.p.Keys[t.key].DB))
 	t.r.w.Settle()
 	if !t.adopted() {
-		return
+		return false
 	}
 	t.leave(strangers...)
 	t.r.redial()
 	t.back(t.copies...)
 	t.do(command.Get)
+	return true
 }
 
 // versionToldOnce has one copy alone know of a write that clients have seen. What comes after the
 // adoption is newer.
-func (t *tale) versionToldOnce() {
+func (t *tale) versionToldOnce() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.leave(rest...)
 	t.do(command.Set)
 	t.do(command.Get)
 	if !t.adopted() {
-		return
+		return false
 	}
 	t.leave(n)
 	t.r.redial()
@@ -60,6 +60,7 @@ func (t *tale) versionToldOnce() {
 	t.insist(command.Set)
 	t.back(n)
 	t.do(command.Get)
+	return true
 }
 
 // adopted loses the router's journal, and lets a router adopt all servers. None of them has a
@@ -87,18 +88,19 @@ func (t *tale) adopted() bool {
 
 // silent is a server that goes without a word and comes back with an empty volume, which nobody
 // takes for it while its link seems to be there.
-func (t *tale) silent() {
+func (t *tale) silent() bool {
 	n := t.copies[0]
 	if !t.r.expendable(n) {
-		return
+		return false
 	}
 	t.server(n).Vanish(t.r.cut(n, 0))
 	t.r.saw(stateHalfOpen)
 	if !t.r.expendable(n) {
-		return
+		return false
 	}
 	t.r.wipe(n)
 	t.r.must(t.server(n).Start())
 	t.do(command.Set)
 	t.pass(t.r.p.Config.AwayMillis)
+	return true
 }

@@ -7,30 +7,31 @@ import (
 
 // onlyJournal compares copies that are equal because they lack what the journal alone has: one was
 // wiped, the others were away. Its mark ends, and a note must stand for what it lacks.
-func (t *tale) onlyJournal() {
+func (t *tale) onlyJournal() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.leave(rest...)
 	if c := t.do(command.Set); !done(c) {
-		return
+		return false
 	}
 	t.cut(n)
 	t.r.w.Settle() // the router knows that it is away
 	if !t.r.expendable(n) {
-		return
+		return false
 	}
 	t.r.wipe(n)
 	if !t.back(n) || !t.back(rest...) {
-		return
+		return false
 	}
 	t.compare(n)
 	for _, reader := range t.copies[:1+t.rng.IntN(2)] {
 		t.askAlone(reader)
 	}
+	return true
 }
 
 // onlyJournalKnows does so with a write under which the router died. Nobody knows then who has it,
 // until the copies are equal.
-func (t *tale) onlyJournalKnows() {
+func (t *tale) onlyJournalKnows() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.leave(n)
 	for _, o := range rest {
@@ -38,7 +39,7 @@ func (t *tale) onlyJournalKnows() {
 	}
 	t.do(command.Set)
 	if !t.killRouter() {
-		return
+		return false
 	}
 	for _, o := range rest {
 		t.cut(o)
@@ -46,12 +47,13 @@ func (t *tale) onlyJournalKnows() {
 	t.r.startRouter()
 	t.r.w.Settle()
 	if !t.back(t.copies...) {
-		return
+		return false
 	}
 	t.compare(rest...)
 	for _, reader := range t.copies {
 		t.askAlone(reader)
 	}
+	return true
 }
 
 // compare compares the copies, and pays notes of the key; before the answers of some are there, or

@@ -25,57 +25,59 @@ func (t *tale) forget(n int) bool {
 // forgottenUnderNote is a note that is back after a restart, since its end was not on the disk. A
 // newer delete refuses its payment, and must not be forgotten before the end of the note is on the
 // disk: with the next restart it would be back again, and nobody would have what it says.
-func (t *tale) forgottenUnderNote() {
+func (t *tale) forgottenUnderNote() bool {
 	n := t.copies[0]
 	t.leave(n)
 	if !done(t.do(command.Set)) {
-		return
+		return false
 	}
 	t.pass(1200) // it is settled, and the journal leaves it to who has it
 	if !t.back(n) {
-		return
+		return false
 	}
 	t.r.w.Router.HoldSync = true
 	t.pass(200)
 	t.do(command.Del)
 	t.restart()
 	if !t.back(t.copies...) {
-		return
+		return false
 	}
 	t.r.w.Router.HoldSync = true
 	t.forget(n)
 	t.restart()
 	t.back(t.copies...)
 	t.pass(200)
+	return true
 }
 
 // lastToKnow is a delete that one copy has missed and the others have forgotten. While they are
 // away, notes for them collapse.
-func (t *tale) lastToKnow() {
+func (t *tale) lastToKnow() bool {
 	key, near := t.r.p.neighbours()
 	t.turnTo(key)
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.do(command.Set)
 	t.leave(n)
 	if !done(t.do(command.Del)) || !t.forget(rest[0]) {
-		return
+		return false
 	}
 	t.leave(rest...)
 	if !t.back(n) {
-		return
+		return false
 	}
 	t.key = near
 	t.insist(command.Set)
 	t.key = key
 	t.back(rest...)
 	t.do(command.Get)
+	return true
 }
 
 // filledLate is a server that has lost its volume and is filled from another. That one is being
 // stopped, and is late with its page: the key was deleted meanwhile. The other copies have the
 // delete and are equal, so the mark ends. If they forgot the delete now, the page would bring the
 // key back.
-func (t *tale) filledLate() {
+func (t *tale) filledLate() bool {
 	k := &t.r.p.Keys[t.key]
 	n := t.copies[0]
 	holders := t.r.w.Holders(k.part())
@@ -84,14 +86,14 @@ func (t *tale) filledLate() {
 		from = int(holders[1])
 	}
 	if !done(t.do(command.Set)) {
-		return
+		return false
 	}
 	if t.cut(n); !t.r.expendable(n) {
-		return
+		return false
 	}
 	t.r.wipe(n)
 	if !t.back(n) {
-		return
+		return false
 	}
 	t.server(n).HoldOut = true
 	t.r.w.Router.Step(step.Input{Kind: step.InSweep})
@@ -110,6 +112,7 @@ func (t *tale) filledLate() {
 	t.back(t.others(n)...)
 	t.pass(200)
 	t.askAlone(n)
+	return true
 }
 
 // neighbours is two keys of one partition; the same one twice if there are none.

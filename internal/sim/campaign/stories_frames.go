@@ -24,9 +24,9 @@ func (t *tale) alone(n int) {
 
 // lateReply lets the answer to a write arrive after its deadline, while a newer write of the key is
 // under way.
-func (t *tale) lateReply() {
+func (t *tale) lateReply() bool {
 	if len(t.copies) < 2 {
-		return
+		return false
 	}
 	n := t.copies[0]
 	t.server(n).HoldOut = true
@@ -43,14 +43,18 @@ func (t *tale) lateReply() {
 	}
 	t.r.w.Settle()
 	t.alone(n)
+	return true
 }
 
 // noteUnderComparison makes a write miss a copy after the copy has told its digest, and before the
 // router has heard it.
-func (t *tale) noteUnderComparison() { t.underComparison(func() {}) }
+func (t *tale) noteUnderComparison() bool {
+	t.underComparison(func() {})
+	return true
+}
 
 // markUnderComparison has the note of that collapse into a mark too: notes do when others are made.
-func (t *tale) markUnderComparison() {
+func (t *tale) markUnderComparison() bool {
 	t.underComparison(func() {
 		key := t.key
 		for i := range t.r.p.Keys {
@@ -60,6 +64,7 @@ func (t *tale) markUnderComparison() {
 		t.turnTo(key)
 		t.pass(t.r.p.Config.DeadlineMillis + 2*step.TickInterval)
 	})
+	return true
 }
 
 func (t *tale) underComparison(also func()) {
@@ -78,14 +83,14 @@ func (t *tale) underComparison(also func()) {
 
 // wroteBefore is the volume of every copy having a write of another router, of an earlier release.
 // It was carried out; so a write that comes after it must hide it.
-func (t *tale) wroteBefore() {
+func (t *tale) wroteBefore() bool {
 	if !t.needs(register) || t.r.waiting[t.key] > 0 || !t.linked(t.copies...) {
-		return
+		return false
 	}
 	k := &t.r.p.Keys[t.key]
 	foreign := t.anotherRouters(k, t.copies...)
 	if foreign == nil {
-		return
+		return false
 	}
 	first := t.do(command.Set)
 	buffered := t.r.note(k).Record
@@ -93,6 +98,7 @@ func (t *tale) wroteBefore() {
 	if buffered || !done(first) && !done(second) { // nobody is sure that this router knows of it
 		foreign.Unknown, foreign.Ended, foreign.High = true, math.MaxInt64, math.MaxInt64
 	}
+	return true
 }
 
 // weather changes what happens to frames to and from servers.
@@ -104,9 +110,9 @@ func (t *tale) weather(servers []int, to, from sim.Weather) {
 
 // smallLost is a small value that got lost on its way, and a large one of the same key after it,
 // which goes another way and arrives.
-func (t *tale) smallLost() {
+func (t *tale) smallLost() bool {
 	if !t.needs(register) || t.r.waiting[t.key] > 0 {
-		return
+		return false
 	}
 	k := &t.r.p.Keys[t.key]
 	t.weather(t.copies, sim.Weather{Until: math.MaxInt64, Lost: 1000}, sim.Weather{})
@@ -119,6 +125,7 @@ func (t *tale) smallLost() {
 	t.do(command.Get) // from which the servers see that they miss a frame
 	t.pass(step.TickInterval)
 	t.do(command.Get)
+	return true
 }
 
 // anotherRouters puts a record of another router into copies; nil if one has something newer, or is

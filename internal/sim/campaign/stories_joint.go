@@ -14,10 +14,10 @@ import (
 
 // halfSent is a step over several keys. Before the router dies it reaches every server but those of
 // one key.
-func (t *tale) halfSent() {
+func (t *tale) halfSent() bool {
 	r := t.r
 	if r.joint.spoilt || len(r.joint.pending) > 0 || !r.turnJoint() {
-		return
+		return false
 	}
 	h, db := r.joint.history[len(r.joint.history)-1], r.joint.draws.first
 	var set, get strings.Builder
@@ -44,6 +44,7 @@ func (t *tale) halfSent() {
 		r.sendJoint(h, 0, together(db, command.MGet, "mget"+get.String()))
 		r.w.Settle()
 	}
+	return true
 }
 
 // together is a command over several keys, as a client spells it.

@@ -22,7 +22,7 @@ func (t *tale) fill() {
 
 // fullLane asks for what a write under way has changed, while the copies that it is under way to
 // have no room for a question.
-func (t *tale) fullLane() {
+func (t *tale) fullLane() bool {
 	all := t.rng.IntN(2) == 0
 	if !all {
 		t.needs(counter)
@@ -51,6 +51,7 @@ func (t *tale) fullLane() {
 	t.r.w.Settle()
 	t.back(t.copies...)
 	t.do(command.Get)
+	return true
 }
 
 // change asks for something that depends on what is stored, if the key is one for that.
@@ -67,7 +68,7 @@ func (t *tale) change(k *Key) {
 
 // collapseUnderWrite makes a newer write miss a copy to which an older one is under way, and its
 // note collapse.
-func (t *tale) collapseUnderWrite() {
+func (t *tale) collapseUnderWrite() bool {
 	n := t.copies[0]
 	t.server(n).HoldIn = true
 	t.send(command.Set)
@@ -77,16 +78,17 @@ func (t *tale) collapseUnderWrite() {
 	t.leave(n)
 	t.leave(t.others(n)...)
 	t.do(command.Get)
+	return true
 }
 
 // hungDisks writes more than the buffer may hold while nobody's disk answers, though everybody is
 // there.
-func (t *tale) hungDisks() {
+func (t *tale) hungDisks() bool {
 	cfg := &t.r.p.Config
 	t.needs(register)
 	k := &t.r.p.Keys[t.key]
 	if k.Class == counter {
-		return
+		return false
 	}
 	for _, n := range t.copies {
 		t.server(n).HoldSync = true
@@ -98,7 +100,7 @@ func (t *tale) hungDisks() {
 	for _, s := range t.r.w.Router.Servers() {
 		for _, n := range t.copies {
 			if int(s.Number) == n && !s.Slow {
-				return
+				return false
 			}
 		}
 	}
@@ -109,23 +111,24 @@ func (t *tale) hungDisks() {
 	if after := t.r.inside().Vitals().Buffered; after > max(before, cfg.BufferCap) {
 		t.r.failf("BOUNDED", "", "%d bytes are buffered while all disks hang, the cap is %d", after, cfg.BufferCap)
 	}
+	return true
 }
 
 // pausedRouter lets the router stand still while the answers to a write wait for it, which has
 // missed no copy by then: there is no other write of the key, and nothing on its way that an
 // earlier fault has touched.
-func (t *tale) pausedRouter() {
+func (t *tale) pausedRouter() bool {
 	cfg := &t.r.p.Config
 	pause := cfg.DeadlineMillis + 100
 	if !t.unhindered() || t.r.waiting[t.key] > 0 {
-		return
+		return false
 	}
 	servers := t.r.w.Router.Servers() // none: the router is too busy to tell
 	full := func(s status.ServerStatus) bool {
 		return s.Room != wire.Roomy && slices.Contains(t.copies, int(s.Number))
 	}
 	if len(servers) == 0 || slices.ContainsFunc(servers, full) {
-		return
+		return false
 	}
 	for range 4 { // answers enough to judge now whom an earlier fault has slowed down
 		t.do(command.Set)
@@ -145,10 +148,11 @@ func (t *tale) pausedRouter() {
 	if c != nil && t.noted() && !before {
 		t.r.failf("LIVE", string(c.In.Key), "a pause of the router for %d ms made a copy owed: %s", pause, c)
 	}
+	return true
 }
 
 // idlePipeline sends a pipeline after a time in which the clock went past its ceiling.
-func (t *tale) idlePipeline() {
+func (t *tale) idlePipeline() bool {
 	k := &t.r.p.Keys[t.key]
 	t.pass(5000)
 	t.r.w.Router.HoldSync = t.rng.IntN(2) == 0
@@ -164,28 +168,30 @@ func (t *tale) idlePipeline() {
 	}
 	t.r.w.Router.HoldSync = false
 	t.r.w.Settle()
+	return true
 }
 
 // paidWhileAsked is a key that is asked for before its copies are paid what the journal alone has.
 // One of them has no room for it. Before it says so, the others are paid, and the journal lets go
 // of the record: what they answered before does not tell that it is lost.
-func (t *tale) paidWhileAsked() {
+func (t *tale) paidWhileAsked() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.server(n).Disk.Room = wire.Full
 	t.leave(rest...)
 	t.pass(t.r.p.Config.HeartbeatMillis + step.TickInterval)
 	if !done(t.do(command.Set)) || !t.back(rest...) {
-		return
+		return false
 	}
 	t.server(n).HoldOut = true
 	t.do(command.Get)
 	t.pass(2 * step.TickInterval)
 	t.server(n).HoldOut = false
 	t.r.w.Settle()
+	return true
 }
 
 // throng is many small things that happen to one key and its copies.
-func (t *tale) throng() {
+func (t *tale) throng() bool {
 	r, k, rt := t.r, &t.r.p.Keys[t.key], t.r.w.Router
 	for range 15 + t.rng.IntN(30) {
 		n := t.copies[t.rng.IntN(len(t.copies))]
@@ -226,6 +232,7 @@ func (t *tale) throng() {
 	}
 	rt.HoldSync = false
 	r.w.Settle()
+	return true
 }
 
 // value is unique in the run.

@@ -16,18 +16,18 @@ func (t *tale) lone(rest []int) bool {
 }
 
 // loneWrite is a write that one copy has and nobody knows of, because the router died.
-func (t *tale) loneWrite() {
+func (t *tale) loneWrite() bool {
 	t.needs(register)
 	n, rest := t.copies[0], t.others(t.copies[0])
 	if len(rest) == 0 {
-		return
+		return false
 	}
 	ending := t.rng.IntN(3)
 	if ending == 0 {
 		t.remove()
 	}
 	if !t.lone(rest) {
-		return
+		return false
 	}
 	t.leave(n)
 	t.r.startRouter()
@@ -53,22 +53,23 @@ func (t *tale) loneWrite() {
 	t.do(command.Get)
 	t.back(t.copies...)
 	t.do(command.Get)
+	return true
 }
 
 // blindly is a value that one copy has and nobody knows of, because the router died; the next one
 // computed without that copy, and died too. Who is shown the former can't be shown what was
 // computed without it afterwards.
-func (t *tale) blindly() {
+func (t *tale) blindly() bool {
 	of := register
 	if t.rng.IntN(2) == 0 {
 		of = counter
 	}
 	if !t.needs(of) || t.r.waiting[t.key] > 0 {
-		return
+		return false
 	}
 	n, rest, k := t.copies[0], t.others(t.copies[0]), &t.r.p.Keys[t.key]
 	if !t.lone(rest) {
-		return
+		return false
 	}
 	t.leave(n)
 	t.r.startRouter()
@@ -85,7 +86,7 @@ func (t *tale) blindly() {
 	t.r.w.Settle()
 	t.pass(t.r.p.Config.DeadlineMillis + 2*step.TickInterval)
 	if !t.killRouter() {
-		return
+		return false
 	}
 	t.leave(rest...)
 	t.r.startRouter()
@@ -93,22 +94,23 @@ func (t *tale) blindly() {
 	t.do(command.Get)
 	t.back(rest...)
 	t.do(command.Get)
+	return true
 }
 
 // writtenBack is a write that one copy has and nobody knows of. A read writes it back to the
 // others, which confirm a newer one meanwhile that was sent before, and go with what the read sent
 // them.
-func (t *tale) writtenBack() {
+func (t *tale) writtenBack() bool {
 	if !t.needs(register) || t.r.waiting[t.key] > 0 {
-		return
+		return false
 	}
 	n, rest := t.copies[0], t.others(t.copies[0])
 	if !t.lone(rest) {
-		return
+		return false
 	}
 	t.r.startRouter()
 	if !t.back(t.copies...) {
-		return
+		return false
 	}
 	far := sim.Weather{Until: t.r.now() + 1000, Delay: step.TickInterval}
 	t.weather(rest, far, far)
@@ -121,4 +123,5 @@ func (t *tale) writtenBack() {
 	t.weather(rest, sim.Weather{}, sim.Weather{})
 	t.back(t.copies...)
 	t.do(command.Get)
+	return true
 }

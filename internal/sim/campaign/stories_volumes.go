@@ -11,7 +11,7 @@ import (
 
 // turns lets copies leave and come back, so that each write finds other ones, and asks after each
 // change.
-func (t *tale) turns() {
+func (t *tale) turns() bool {
 	for range 3 + t.rng.IntN(4) {
 		stay := t.rng.IntN(len(t.copies))
 		for i, n := range t.copies {
@@ -35,6 +35,7 @@ func (t *tale) turns() {
 			}
 		}
 	}
+	return true
 }
 
 // goAway takes a server away, and sometimes its volume.
@@ -53,36 +54,39 @@ func (t *tale) goAway(n int) {
 }
 
 // forgetful writes to all copies, and asks one that has forgotten it while the others are away.
-func (t *tale) forgetful() {
+func (t *tale) forgetful() bool {
 	n := t.copies[0]
 	old := t.rng.IntN(2) == 0
 	if old {
 		t.r.backups[n] = &backup{t.server(n).Snapshot(), t.r.sessions[n]}
 		t.server(n).HangUp() // a backup from within the session may pass for the volume, if the router dies too
 		if !t.back(n) {
-			return
+			return false
 		}
 	}
 	t.do(command.Set)
 	t.cut(n)
+	replaced := false
 	switch {
 	case old:
 		if t.rng.IntN(2) == 0 { // what the session began with must be on its disk
 			t.restart()
 		}
-		t.r.restore(n)
+		replaced = t.r.restore(n)
 	case t.r.expendable(n):
 		t.r.wipe(n)
+		replaced = true
 	}
 	t.leave(t.others(n)...)
 	t.back(n)
 	t.do(command.Get)
 	t.pass(int64(t.rng.IntN(10)) * 100)
 	t.do(command.Get)
+	return replaced
 }
 
 // agreement lets all copies but one forget the key, and compares them while that one is away.
-func (t *tale) agreement() {
+func (t *tale) agreement() bool {
 	truth, rest := t.copies[0], t.others(t.copies[0])
 	if t.rng.IntN(2) == 0 { // else it is a mark that stands for what they missed
 		t.do(command.Set)
@@ -99,11 +103,12 @@ func (t *tale) agreement() {
 	t.back(rest...)
 	t.pass(1200)
 	t.do(command.Get)
+	return true
 }
 
 // lostDelete takes a copy away while a delete that others have confirmed is on its way to it, and
 // then the others.
-func (t *tale) lostDelete() {
+func (t *tale) lostDelete() bool {
 	n := t.copies[0]
 	t.do(command.Set)
 	t.send(command.Del) // first it asks everybody
@@ -115,10 +120,11 @@ func (t *tale) lostDelete() {
 	t.leave(t.others(n)...)
 	t.back(n)
 	t.do(command.Get)
+	return true
 }
 
 // unsynced reads what no disk has, and cuts the power of everything.
-func (t *tale) unsynced() {
+func (t *tale) unsynced() bool {
 	t.do(command.Set)
 	for _, n := range t.copies {
 		t.server(n).HoldSync = true
@@ -130,7 +136,7 @@ func (t *tale) unsynced() {
 	}
 	t.do(command.Get)
 	if !t.killRouter() {
-		return
+		return false
 	}
 	for _, n := range t.copies {
 		t.cut(n)
@@ -139,29 +145,32 @@ func (t *tale) unsynced() {
 	t.r.w.Settle()
 	t.back(t.copies...)
 	t.do(command.Get)
+	return true
 }
 
 // rottenDebt damages a record on copies whose confirmations were lost, so that the journal alone
 // has it whole.
-func (t *tale) rottenDebt() {
+func (t *tale) rottenDebt() bool {
 	k := &t.r.p.Keys[t.key]
 	for _, n := range t.copies {
 		t.server(n).HoldOut = true
 	}
 	t.do(command.Set)
 	t.leave(t.copies...)
+	rotted := false
 	for _, n := range t.copies {
 		if head := t.server(n).DurableHead(k.DB, k.Name); head.Kind == kv.Live {
-			t.r.rot(n, t.key)
+			rotted = t.r.rot(n, t.key) || rotted
 		}
 	}
 	t.back(t.copies...)
 	t.pass(200)
 	t.do(command.Get)
+	return rotted
 }
 
 // paidWithoutRoom pays a copy whose disk has no room for what it is owed.
-func (t *tale) paidWithoutRoom() {
+func (t *tale) paidWithoutRoom() bool {
 	n := t.copies[0]
 	t.leave(n)
 	t.do(command.Set)
@@ -169,16 +178,18 @@ func (t *tale) paidWithoutRoom() {
 	t.pass(200)
 	t.back(n)
 	t.alone(n)
+	return true
 }
 
 // rottenBesideWiped has a copy of a value that is damaged, and one that is gone.
-func (t *tale) rottenBesideWiped() {
+func (t *tale) rottenBesideWiped() bool {
 	t.do(command.Set)
-	n := t.copies[0]
+	n, rotted := t.copies[0], false
 	if t.cut(n); t.r.expendable(n) {
 		t.r.wipe(n)
-		t.r.rot(t.copies[1], t.key)
+		rotted = t.r.rot(t.copies[1], t.key)
 	}
 	t.back(n)
 	t.pass(200)
+	return rotted
 }

@@ -36,18 +36,26 @@ var faultRows = []row{
 	rowJournal, rowTwins, rowMembers, rowMemberVolumes, rowDelete, rowClients,
 }
 
-// tables is where each kind of mishap is defined.
+// The targets of faults. A fault's name is unique for its target.
+const (
+	targetServer     = "server"
+	targetDownServer = "server that is down"
+	targetRouter     = "router"
+	targetMember     = "one of three routers"
+	targetLink       = "link"
+	targetClock      = "clock"
+	targetClient     = "client"
+	targetStory      = "story"
+)
+
+// tables lists every kind of fault.
 var tables = []struct {
-	file  string
-	whose string
-	list  *[]mishap
+	target string
+	list   *[]mishap
 }{
-	{"faults_server.go", "server", &serverFaults}, {"faults_server.go", "server that is down", &damages},
-	{"faults_router.go", "router", &routerFaults}, {"faults_volume.go", "router", &volumeFaults},
-	{"trio.go", "one of three routers", &memberFaults},
-	{"faults_network.go", "link", &networkFaults},
-	{"faults_clock.go", "clock", &clockFaults}, {"faults_client.go", "client", &clientFaults},
-	{"stories.go", "story", &stories},
+	{targetServer, &serverFaults}, {targetDownServer, &damages}, {targetRouter, &routerFaults}, {targetRouter, &volumeFaults},
+	{targetMember, &memberFaults}, {targetLink, &networkFaults}, {targetClock, &clockFaults}, {targetClient, &clientFaults},
+	{targetStory, &stories},
 }
 
 // Covered tells what injects each fault: a line of Markdown a fault.
@@ -58,7 +66,7 @@ func Covered() (lines []string, missing []string) {
 		for _, t := range tables {
 			for _, m := range *t.list {
 				if slices.Contains(m.rows, w) {
-					by = append(by, fmt.Sprintf("%s: %s", t.whose, m.name))
+					by = append(by, fmt.Sprintf("%s: %s", t.target, m.name))
 				}
 			}
 		}

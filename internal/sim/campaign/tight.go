@@ -8,14 +8,15 @@ import (
 
 // tightJournal fills the disk under the journal for a while, up to what is kept free for what must
 // be written: entries that a server holds shrink.
-func (r *run) tightJournal(s *Step) {
+func (r *run) tightJournal(s *Step) bool {
 	rt := r.w.Router
 	if rt.Failed() || !rt.Up() {
-		return
+		return false
 	}
 	r.hold(len(r.w.Servers), s.Millis)
 	r.setTight(true)
 	r.saw(stateJournalTight)
+	return true
 }
 
 // setTight tells the router, and those that start meanwhile, how full the disk under the journal

@@ -16,7 +16,7 @@ const trioOneIn = 3
 var memberFaults = []mishap{
 	{"is cut off from the others, and leads on", []row{rowMembers}, 8, onTrio((*sim.Trio).Split)},
 	{"stands still while another one leads", []row{rowMembers, rowPause}, 4, onTrio((*sim.Trio).Freeze)},
-	{"all reach each other again", []row{rowMembers}, 5, onTrio((*sim.Trio).Mend)},
+	{"all reach each other again", []row{rowMembers}, 5, always(func(r *run, _ *Step) { r.trio.Mend() })},
 	{"does not reach a server", []row{rowMembers}, 2, onTrio((*sim.Trio).Part)},
 	{"hears another one late", []row{rowMembers}, 4, onTrio((*sim.Trio).Deafen)},
 	{"is killed, or starts", []row{rowMembers, rowPower}, 4, onTrio((*sim.Trio).Kill)},
@@ -28,8 +28,8 @@ var memberFaults = []mishap{
 	{"a server loses its power, or starts", []row{rowMembers, rowKill}, 3, onTrio((*sim.Trio).CutPower)},
 }
 
-func onTrio(fault func(*sim.Trio)) func(*run, *Step) {
-	return func(r *run, _ *Step) { fault(r.trio) }
+func onTrio(fault func(*sim.Trio) bool) func(*run, *Step) bool {
+	return func(r *run, _ *Step) bool { return fault(r.trio) }
 }
 
 // drawTrio makes the plan of a seed with three routers. Each step is a while in which anything happens, and
@@ -82,7 +82,7 @@ func (r *run) trioStep(i int, s *Step) {
 		}
 		r.trio.Act()
 	}
-	r.inject(memberFaults, s)
+	r.inject(targetMember, memberFaults, s)
 	r.flushTrace()
 }
 

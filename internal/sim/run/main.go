@@ -30,7 +30,7 @@ var (
 	bug     = flag.String("bug", "", "with this planted bug, in a build that has them (go doc ./internal/planted)")
 )
 
-// judged is how many seeds a campaign needs before missing a rare state counts against it.
+// judged is how many seeds a campaign needs before a missing rare state or fault counts against it.
 const judged = 2000
 
 func main() {
@@ -132,6 +132,10 @@ func all() int {
 	for _, f := range t.Failures { // shrinking takes its time
 		fmt.Printf("\n%s\n", campaign.Report(f))
 	}
+	if rare := t.Faults.RarelyApplied(t.Seeds); len(rare) > 0 && t.Seeds >= judged {
+		fmt.Printf("\nfaults applied less than once in %d seeds: %q\n", campaign.SeedsPerFault, rare)
+		return 1
+	}
 	if missing := t.Missing(); len(missing) > 0 && *seeds >= judged {
 		fmt.Printf("\nnever reached: %q\n", missing)
 		return 1
@@ -147,6 +151,7 @@ func all() int {
 }
 
 func progress(t *campaign.Totals, took time.Duration) {
-	fmt.Printf("\r%d of %d seeds, %.0f/s, %d faults, %d of %d rare states, %d violations ",
-		t.Seeds, *seeds, float64(t.Seeds)/took.Seconds(), t.Faults, t.Reached(), len(t.Seen), len(t.Failures))
+	faults := t.Faults.Sum()
+	fmt.Printf("\r%d of %d seeds, %.0f/s, %d faults applied, %d skipped, %d of %d rare states, %d violations ",
+		t.Seeds, *seeds, float64(t.Seeds)/took.Seconds(), faults.Applied, faults.Skipped, t.Reached(), len(t.Seen), len(t.Failures))
 }

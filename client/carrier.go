@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/distributedstorage/ds/internal/certs"
+	"github.com/distributedstorage/ds/internal/endpoint"
 )
 
 var errGone = errors.New("the connection was closed")
@@ -22,19 +21,24 @@ type carrier struct {
 	rdb *redis.Client
 }
 
-// dial opens a connection and shakes hands (HELLO, AUTH, SELECT).
+// dial connects to the first router that serves.
 func dial(ctx context.Context, set *settings) (*carrier, error) {
-	dialer := net.Dialer{Timeout: set.timeout}
-	conn, err := dialer.DialContext(ctx, "tcp", set.addr)
-	if err == nil && set.tls != nil {
-		conn, err = certs.Shake(ctx, conn, set.tls, set.addr)
+	if set.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, set.timeout)
+		defer cancel()
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNoRouter, err)
-	}
+	tr, err := endpoint.Connect(ctx, set.addr, set.tls, func(ctx context.Context, conn net.Conn) (*carrier, error) {
+		return handshake(ctx, conn, set)
+	})
+	return tr, translate(err, false, false)
+}
+
+// handshake opens a session on a new connection (HELLO, AUTH, SELECT) and checks that the router serves.
+func handshake(ctx context.Context, conn net.Conn, set *settings) (*carrier, error) {
 	var used atomic.Bool
 	tr := &carrier{rdb: redis.NewClient(&redis.Options{
-		Addr: set.addr, DB: set.database, Username: set.user, Password: set.password,
+		Addr: conn.RemoteAddr().String(), DB: set.database, Username: set.user, Password: set.password,
 		Dialer: func(context.Context, string, string) (net.Conn, error) {
 			if used.Swap(true) {
 				return gone{}, nil
@@ -50,9 +54,8 @@ func dial(ctx context.Context, set *settings) (*carrier, error) {
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	})}
 	if err := tr.rdb.Ping(ctx).Err(); err != nil {
-		tr.close()
-		_ = conn.Close() // the library may not have come to own it
-		return nil, translate(err, false, false)
+		_ = tr.Close()
+		return nil, err
 	}
 	return tr, nil
 }
@@ -70,7 +73,8 @@ func (gone) SetWriteDeadline(time.Time) error { return nil }
 func (gone) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 func (gone) LocalAddr() net.Addr              { return &net.TCPAddr{} }
 
-func (t *carrier) close() { _ = t.rdb.Close() }
+// Close closes the connection, which interrupts an exchange.
+func (t *carrier) Close() error { return t.rdb.Close() }
 
 func (t *carrier) ping() error { return t.rdb.Ping(context.Background()).Err() }
 

@@ -18,6 +18,9 @@ type Client struct {
 	off   chan struct{} // closed by TurnOff
 	ended chan struct{} // closed when the goroutine has ended
 
+	aborted context.Context // canceled by Abort
+	abort   context.CancelFunc
+
 	mu struct {
 		sync.Mutex
 		started, turnedOff bool
@@ -30,8 +33,12 @@ type Client struct {
 	}
 }
 
-// New is a client of the router whose client port is at addr (host:port). It does nothing until
+// New returns a client of the router whose client port is at addr (host:port). It does nothing until
 // Start.
+//
+// For a store with three routers, addr lists them with commas, or is a name with several IP addresses. The
+// client connects to the first one that serves. It moves on when one refuses the connection, answers LOADING
+// or has been silent for 250 ms, and chooses again whenever the connection is lost.
 func New(addr string, options ...Option) *Client {
 	set := defaults(addr)
 	for _, o := range options {
@@ -41,6 +48,7 @@ func New(addr string, options ...Option) *Client {
 		set: set, queue: newQueue(set.queueBytes), inbox: newInbox(set.storeBytes), keys: newKeysbox(set.storeBytes),
 		off: make(chan struct{}), ended: make(chan struct{}),
 	}
+	c.aborted, c.abort = context.WithCancel(context.Background())
 	c.mu.changed = make(chan struct{})
 	return c
 }
@@ -119,6 +127,13 @@ func (c *Client) TurnOff() {
 	if started {
 		<-c.ended
 	}
+}
+
+// Abort is TurnOff without waiting for the router. Writes that were sent and not yet answered fail with
+// ErrUnknown, all other pending calls with ErrNoRouter.
+func (c *Client) Abort() {
+	c.abort()
+	c.TurnOff()
 }
 
 // announce changes the state under the lock and wakes those who wait for a change.

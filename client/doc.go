@@ -12,7 +12,8 @@
 //	greeting, err := c.Fetch(ctx, "greeting")
 //	fmt.Printf("%s, %v\n", greeting, err)
 //
-// A Client speaks to one router, about one database. Its calls come in two styles, which mix:
+// A Client speaks to one router at a time (New takes several), about one database. Its calls come in two
+// styles, which mix:
 //
 //   - asynchronous: SendSet, SendGet and SendGetKeys return at once. Answers wait in the client's
 //     local store until Get and Keys take them out. Wait and WaitKeys wait for one answer, Settle

@@ -34,7 +34,8 @@ func (c *Client) run() {
 
 // serve sends batches until the connection fails or the client is off and has nothing left to send.
 func (c *Client) serve(tr *carrier) error {
-	defer tr.close()
+	defer tr.Close()
+	defer context.AfterFunc(c.aborted, func() { _ = tr.Close() })()
 	c.queue.open()
 	c.announce(func() { c.mu.connected, c.mu.refusal = true, nil })
 	beat := time.NewTimer(c.set.heartbeat)

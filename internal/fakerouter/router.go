@@ -19,6 +19,7 @@ type Router struct {
 		sync.Mutex
 		data    map[int]map[string]string
 		scripts map[string]any
+		always  any
 		log     []string
 		conns   map[net.Conn]bool
 		closed  bool
@@ -58,6 +59,13 @@ func (r *Router) Answer(line string, reply any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.scripts[line] = reply
+}
+
+// AnswerAll fixes the reply to every command, including those of the handshake. nil ends that.
+func (r *Router) AnswerAll(reply any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.always = reply
 }
 
 // Log is every command line but handshakes and pings, in the order of arrival.
@@ -120,7 +128,12 @@ func (r *Router) serve(conn net.Conn) {
 		if err != nil {
 			return
 		}
-		reply := s.execute(args)
+		r.mu.Lock()
+		reply := r.mu.always
+		r.mu.Unlock()
+		if reply == nil {
+			reply = s.execute(args)
+		}
 		if f, ok := reply.(func() any); ok {
 			reply = f()
 		}
@@ -156,6 +169,9 @@ func readCommand(in *bufio.Reader) ([]string, error) {
 
 func readLength(in *bufio.Reader, mark byte) (int, error) {
 	line, err := in.ReadString('\n')
+	for line == "\r\n" { // a keepalive
+		line, err = in.ReadString('\n')
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -8,7 +8,7 @@ import (
 // levels are the repository's packages from the bottom up; a package imports its own level and
 // lower ones. A path covers the packages below it.
 var levels = [][]string{
-	{"internal/kv", "internal/fault", "internal/certs", "internal/dump", "internal/blocksum", "internal/hostfs", "internal/build", "internal/format", "internal/lograte", "internal/secret", "internal/size"},
+	{"internal/kv", "internal/fault", "internal/certs", "internal/dump", "internal/endpoint", "internal/blocksum", "internal/hostfs", "internal/build", "internal/format", "internal/lograte", "internal/secret", "internal/size"},
 	{"internal/command"},
 	{"internal/acl"},
 	{"internal/script"},

@@ -1,12 +1,14 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/dump"
@@ -22,109 +24,165 @@ type Result struct {
 	Held   time.Duration `json:"held-ns"` // how long clients' writes had to wait, at most
 }
 
-// attempts is how often a backup begins, if something ends it that may not come again.
-const attempts = 3
-
-// Backup writes all keys to a file, as they were at one moment. Until the file is whole and was read
-// again, what was there under its name stays.
+// Backup writes all keys to a file, as they were at one moment. An existing file stays until the new one is
+// complete and has been read back. A symbolic link is followed; a pipe or device is written to directly.
 func Backup(ctx context.Context, a Address, path string, o Options) (Result, error) {
-	return backup(ctx, a, filepath.Dir(path), o, func(s *spool) (keys, size int64, err error) { return s.save(path) })
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		f, err := os.OpenFile(path, os.O_WRONLY, 0)
+		if err != nil {
+			return Result{}, err
+		}
+		res, err := backupToStream(ctx, a, path, f, o)
+		return res, cmp.Or(err, f.Close())
+	}
+	target, err := followLinks(path)
+	if err != nil {
+		return Result{}, err
+	}
+	return backup(ctx, a, filepath.Dir(target), o, func(s *spool) (keys, size int64, err error) {
+		return s.save(ctx, path, target)
+	})
 }
 
-// BackupTo writes the same to a stream, compressed by zstd. What it keeps meanwhile is in the folder for
-// temporary files. After an error, what was written is no backup.
+// followLinks returns the file that path refers to, which need not exist yet.
+func followLinks(path string) (string, error) {
+	for range 40 { // the kernel's limit
+		dir, name := filepath.Split(path)
+		dir, err := filepath.EvalSymlinks(dir + ".")
+		if err != nil {
+			return "", err
+		}
+		path = filepath.Join(dir, name)
+		target, err := os.Readlink(path)
+		if err != nil {
+			return path, nil
+		}
+		if path = target; !filepath.IsAbs(target) {
+			path = dir + string(filepath.Separator) + target
+		}
+	}
+	return "", &os.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
+}
+
+// BackupTo writes a backup to a stream, compressed by zstd. Until then the keys are kept in the folder for
+// temporary files. After an error the output is not a backup.
 func BackupTo(ctx context.Context, a Address, w io.Writer, o Options) (Result, error) {
+	return backupToStream(ctx, a, ".zst", w, o)
+}
+
+// backupToStream writes a backup to w. The end of name selects the compression.
+func backupToStream(ctx context.Context, a Address, name string, w io.Writer, o Options) (Result, error) {
 	return backup(ctx, a, "", o, func(s *spool) (keys, size int64, err error) {
-		to := &counting{Writer: w}
-		keys, err = s.write(".zst", to)
+		to := &countingWriter{ctx: ctx, w: w}
+		keys, err = s.write(name, to)
 		return keys, to.n, err
 	})
 }
 
-type counting struct {
-	io.Writer
-	n int64
+// countingWriter counts the bytes written, and fails once the context has ended.
+type countingWriter struct {
+	ctx context.Context
+	w   io.Writer
+	n   int64
 }
 
-func (c *counting) Write(p []byte) (int, error) {
-	n, err := c.Writer.Write(p)
+func (c *countingWriter) Write(p []byte) (int, error) {
+	if c.ctx.Err() != nil {
+		return 0, errInterrupted
+	}
+	n, err := c.w.Write(p)
 	c.n += int64(n)
 	return n, err
 }
 
-// backup keeps in a folder what it reads, until save writes it.
+// backup reads all keys into a spool in dir, from which save writes the output.
 func backup(ctx context.Context, a Address, dir string, o Options, save func(*spool) (keys, size int64, err error)) (res Result, err error) {
-	r, err := begin(ctx, a, o)
-	for try := 1; err == nil; try++ {
-		res, err = r.backup(ctx, dir, save)
-		r.end()
-		var end lost
-		if err == nil || ctx.Err() != nil || try == attempts || !errors.Is(err, errEmptied) && !errors.As(err, &end) {
-			break
+	var s *spool
+	err = withRetries(ctx, a, o, "backup", func() (err error) {
+		if s, err = newSpool(dir); err != nil {
+			return err
 		}
-		o.Note(fmt.Sprintf("%v: the backup begins anew", err))
-		r, err = beginAgain(ctx, a, o)
-	}
-	if ctx.Err() != nil {
-		return res, fmt.Errorf("it was stopped (%w)", ctx.Err())
-	}
-	return res, err
-}
-
-func (r *reading) backup(ctx context.Context, dir string, save func(*spool) (keys, size int64, err error)) (res Result, err error) {
-	s, err := newSpool(dir)
+		if res, err = readSnapshot(ctx, a, o, s); err != nil {
+			s.close()
+		}
+		return err
+	})
 	if err != nil {
 		return res, err
 	}
 	defer s.close()
+	if res.Keys, res.Bytes, err = save(s); err != nil {
+		return res, err
+	}
+	if err := recordBackup(ctx, a, res.Moment); err != nil {
+		o.Note(fmt.Sprintf("the router's metrics will not have this backup: %v", err))
+	}
+	return res, nil
+}
+
+// readSnapshot gives the spool all keys as of one moment.
+func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Result, err error) {
+	r, err := begin(ctx, a, o)
+	if err != nil {
+		return res, err
+	}
+	defer r.end()
 	r.sink = s
-	if _, err = r.read.do("DS", "CONVERGED"); refused(err) {
+	if _, err = r.read.do("DS", "HELP"); replied(err, "ERR unknown command") {
 		// The SCAN of a Redis may name a key twice, and no Redis starts on a dump that has it twice.
 		return res, errors.New("this is another store, such as a Redis, which makes its dumps itself: redis-cli --rdb FILE")
-	} else if err != nil {
+	} else if err != nil && !replied(err, "NOPERM") {
 		return res, err
 	}
 	if err = r.pass(ctx); err != nil {
 		return res, err
 	}
-	if res.Held, err = r.settle(); err != nil {
-		return res, err
-	}
+	res.Held, err = r.settle()
 	res.Moment, res.Others = time.Now(), r.others
-	if res.Keys, res.Bytes, err = save(s); err != nil {
-		return res, err
-	}
-	if _, told := r.read.do("CONFIG", "SET", "backup-time", fmt.Sprint(res.Moment.Unix())); told != nil {
-		r.Note(fmt.Sprintf("the router's metrics will not have this backup: %v", told))
-	}
-	return res, nil
+	return res, err
 }
 
-// save makes the file under another name first.
-func (s *spool) save(path string) (keys, size int64, err error) {
-	part := path + ".part"
-	f, err := os.OpenFile(part, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+// recordBackup tells the router the time of the backup, for its metrics.
+func recordBackup(ctx context.Context, a Address, moment time.Time) error {
+	a.Timeout, a.Waiting = min(a.timeout(), 5*time.Second), nil // the backup itself is complete
+	c, err := dial(ctx, a)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	_, err = c.do("CONFIG", "SET", "backup-time", fmt.Sprint(moment.Unix()))
+	return err
+}
+
+// save writes a temporary file beside path, verifies it and renames it. The end of name selects the
+// compression. The temporary name is unique, so that two backups to one path cannot mix.
+func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, err error) {
+	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.part")
 	if err != nil {
 		return 0, 0, err
 	}
-	defer os.Remove(part) // but for its new name
+	remove := func() { _ = os.Remove(f.Name()) }
+	defer remove()
+	defer context.AfterFunc(ctx, remove)() // the process may end before a slow sync does
 	defer f.Close()
-	if keys, err = s.write(path, f); err != nil {
+	to := &countingWriter{ctx: ctx, w: f}
+	if keys, err = s.write(name, to); err != nil {
 		return 0, 0, err
 	}
 	if err = f.Sync(); err != nil {
 		return 0, 0, err
 	}
-	if size, err = f.Seek(0, io.SeekCurrent); err != nil {
+	var found int64
+	err = each(ctx, io.NewSectionReader(f, 0, to.n), func(*dump.Record) error { found++; return nil })
+	if ctx.Err() != nil {
+		return 0, 0, errInterrupted
+	} else if err != nil || found != keys {
+		return 0, 0, fmt.Errorf("the file was not written correctly: of %d keys %d could be read back (%v)", keys, found, err)
+	}
+	if err = os.Rename(f.Name(), path); err != nil {
 		return 0, 0, err
 	}
-	if n, err := reread(f); err != nil || n != keys {
-		return 0, 0, fmt.Errorf("the file was not written as it should be: of %d keys %d could be read again (%v)", keys, n, err)
-	}
-	if err = os.Rename(part, path); err != nil {
-		return 0, 0, err
-	}
-	return keys, size, hostfs.SyncDir(hostfs.FS, filepath.Dir(path))
+	return keys, to.n, hostfs.SyncDir(hostfs.FS, filepath.Dir(path))
 }
 
 func (s *spool) write(name string, to io.Writer) (keys int64, err error) {
@@ -136,19 +194,5 @@ func (s *spool) write(name string, to io.Writer) (keys int64, err error) {
 	if keys, err = s.copyTo(w); err == nil {
 		err = w.Close()
 	}
-	return keys, errors.Join(err, pack.Close())
-}
-
-func reread(f *os.File) (keys int64, err error) {
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return 0, err
-	}
-	r, err := dump.Open(f)
-	for ; err == nil; keys++ {
-		_, err = r.Next()
-	}
-	if err == io.EOF {
-		return keys - 1, nil
-	}
-	return keys, err
+	return keys, cmp.Or(err, pack.Close())
 }

@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"errors"
+	"os"
 	"sync"
 	"time"
 )
@@ -48,9 +49,11 @@ func (t *changes) ask(words ...string) error {
 	if err := t.flush(); err != nil {
 		return err
 	}
-	late := time.AfterFunc(patience, t.close)
+	late := time.AfterFunc(t.timeout, t.close)
 	<-t.answers
-	late.Stop()
+	if !late.Stop() {
+		return lost{os.ErrDeadlineExceeded}
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.mu.err

@@ -12,19 +12,26 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/certs"
 	"github.com/distributedstorage/ds/internal/dump"
+	"github.com/distributedstorage/ds/internal/endpoint"
 )
 
-// Address is where a store is, and how to be let in.
+// Address is where a store is, and how to connect to it.
 type Address struct {
-	Host     string // host:port, or the path of a socket
+	Host     string // host:port or the path of a socket; several are separated by commas
 	User     string
 	Password string
 	TLS      *tls.Config // nil = the connection is not encrypted
+	// Timeout is how long the store may be unreachable, or silent while it owes a reply; 0 = 30 s.
+	Timeout time.Duration
+	// Waiting, unless nil, is told why a connection is being retried.
+	Waiting func(text string)
 }
+
+func (a Address) timeout() time.Duration { return cmp.Or(a.Timeout, 30*time.Second) }
 
 // ParseURL reads redis://user:password@host:port, rediss:// for TLS, or unix:///path.
 func ParseURL(text string) (a Address, err error) {
@@ -52,25 +59,27 @@ func ParseURL(text string) (a Address, err error) {
 // conn is a client's connection. Values are read from it as streams.
 type conn struct {
 	socket
-	r    *bufio.Reader
-	w    *bufio.Writer
-	free func() bool // the context no longer closes it
+	r       *bufio.Reader
+	writing sync.Mutex // held for each whole command, and for a flush
+	w       *bufio.Writer
+	stop    func() // closes the connection and waits for keepAlive
 }
 
-// patience is how long a store may take nothing, or say nothing while it owes an answer.
-const patience = 30 * time.Second
+// ErrSilent means that the store did not reply, or did not take a command, within the timeout.
+var ErrSilent = errors.New("the router did not answer in time")
 
-// socket is a connection that ends when patience does.
+// socket is a connection with a deadline for each read and write.
 type socket struct {
 	net.Conn
-	idle   bool  // it is read while nothing is owed
-	broken error // why it can't be read any more
+	timeout time.Duration
+	idle    bool  // it is also read while no reply is due, so reads have no deadline
+	broken  error // why it can't be read any more
 }
 
 func (s *socket) Read(p []byte) (int, error) {
 	var end time.Time // none
 	if !s.idle {
-		end = time.Now().Add(patience)
+		end = time.Now().Add(s.timeout)
 	}
 	_ = s.SetReadDeadline(end) // also in place of an earlier one
 	n, err := s.Conn.Read(p)
@@ -81,8 +90,12 @@ func (s *socket) Read(p []byte) (int, error) {
 }
 
 func (s *socket) Write(p []byte) (int, error) {
-	_ = s.SetWriteDeadline(time.Now().Add(patience))
-	return s.Conn.Write(p)
+	_ = s.SetWriteDeadline(time.Now().Add(s.timeout))
+	n, err := s.Conn.Write(p)
+	if err != nil {
+		return n, lost{err}
+	}
+	return n, nil
 }
 
 // Refusal is an error that a store has answered.
@@ -90,68 +103,116 @@ type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
+// refused reports whether err is an error reply.
+func refused(err error) bool { return replied(err, "") }
+
+// replied reports whether err is an error reply that starts with prefix.
+func replied(err error, prefix string) bool {
+	var r Refusal
+	return errors.As(err, &r) && strings.HasPrefix(string(r), prefix)
+}
+
+// noSuchDatabase is the reply to SELECT beyond the last database.
+const noSuchDatabase = "ERR DB index is out of range"
+
 // lost is the end of a connection.
-type lost struct{ error }
+type lost struct{ cause error }
 
-// Unwrap gives the cause.
-func (l lost) Unwrap() error { return l.error }
+func (l lost) Error() string {
+	if l.Is(ErrSilent) {
+		return ErrSilent.Error()
+	}
+	return "the connection to the router was lost: " + l.cause.Error()
+}
 
-// Unreachable means that nobody has answered at an address.
+// Is makes a missed deadline match ErrSilent.
+func (l lost) Is(target error) bool { return target == ErrSilent && endpoint.IsTimeout(l.cause) }
+
+// Unwrap returns the cause.
+func (l lost) Unwrap() error { return l.cause }
+
+// Unreachable means that no router at an address has served within the timeout.
 type Unreachable struct {
 	Host string
 	error
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (u Unreachable) Unwrap() error { return u.error }
 
-func dial(ctx context.Context, a Address) (*conn, error) {
-	d := net.Dialer{Timeout: patience}
-	network := "tcp"
-	if strings.HasPrefix(a.Host, "/") {
-		network = "unix"
-	}
-	nc, err := d.DialContext(ctx, network, a.Host)
-	if err == nil && a.TLS != nil {
-		nc, err = certs.Shake(ctx, nc, a.TLS, a.Host)
-	}
-	if err != nil {
-		return nil, Unreachable{a.Host, err}
-	}
-	c := &conn{socket: socket{Conn: nc}}
+var errProtocol = errors.New("the peer does not speak the Redis protocol")
+
+// handshake implements endpoint.Handshake.
+func (a Address) handshake(_ context.Context, nc net.Conn) (*conn, error) {
+	c := &conn{socket: socket{Conn: nc, timeout: a.timeout()}}
 	c.r, c.w = bufio.NewReaderSize(&c.socket, 256<<10), bufio.NewWriterSize(&c.socket, 64<<10)
-	c.free = context.AfterFunc(ctx, func() { _ = nc.Close() })
 	hello := []string{"HELLO", "3"}
 	if a.Password != "" {
-		if a.User == "" {
-			a.User = "default"
-		}
-		hello = append(hello, "AUTH", a.User, a.Password)
+		hello = append(hello, "AUTH", cmp.Or(a.User, "default"), a.Password)
 	}
-	if _, err = c.do(hello...); err != nil {
-		c.close()
-		if strings.HasPrefix(err.Error(), "ERR unknown command") {
-			err = errors.New("it is older than Redis 6, which tells nobody what has changed. Save its dump (redis-cli --rdb), and restore that")
-		}
-		return nil, fmt.Errorf("%s: %w", a.Host, err)
+	if _, err := c.do(hello...); err != nil {
+		return nil, err
 	}
-	_, _ = c.do("CLIENT", "SETNAME", "dsctl")
-	_, _ = c.do("CLIENT", "NO-TOUCH", "ON") // Redis has it since 7.2
+	_, _ = c.do("CLIENT", "SETNAME", "dsctl") // a user may lack the permission for these
+	_, _ = c.do("CLIENT", "NO-TOUCH", "ON")
 	return c, nil
 }
 
-func (c *conn) close() {
-	c.free()
-	_ = c.Close()
+// keepAliveEvery is well below one second, the least value of the store's setting "timeout".
+const keepAliveEvery = 300 * time.Millisecond
+
+// start keeps the connection alive until close is called, and closes it when the context ends.
+func (c *conn) start(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	var tasks sync.WaitGroup
+	tasks.Go(func() {
+		<-ctx.Done()
+		_ = c.Close()
+	})
+	tasks.Go(func() {
+		for rest(ctx, keepAliveEvery) == nil {
+			c.keepAlive()
+		}
+	})
+	c.stop = func() {
+		cancel()
+		tasks.Wait()
+	}
 }
 
-func (c *conn) send(words ...string) { dump.WriteCommand(c.w, words...) }
+// keepAlive sends an empty line, so that the store does not close the connection as idle. Unlike PING it has
+// no reply, so it can go between any two commands while another goroutine reads the replies.
+func (c *conn) keepAlive() {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	_, _ = c.w.WriteString("\r\n")
+	_ = c.w.Flush() // the next flush returns the error
+}
+
+func (c *conn) close() { c.stop() }
+
+func (c *conn) send(words ...string) {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	dump.WriteCommand(c.w, words...)
+}
+
+// sendSet sends the command that sets a record's key. After an error the command is incomplete, and whatever
+// followed would become a part of its value: so the connection is closed.
+func (c *conn) sendSet(r *dump.Record) error {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	err := dump.WriteSet(c.w, r)
+	if err != nil {
+		_ = c.Close()
+	}
+	return err
+}
 
 func (c *conn) flush() error {
-	if err := c.w.Flush(); err != nil {
-		return lost{err}
-	}
-	return nil
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	return c.w.Flush()
 }
 
 // answer is one of the store's. A text is still to be read: see conn.text.
@@ -168,7 +229,7 @@ func (c *conn) head() (a answer, err error) {
 		return a, lost{err}
 	}
 	if len(line) < 3 {
-		return a, lost{fmt.Errorf("it does not speak the Redis protocol: %q", line)}
+		return a, fmt.Errorf("%w: %.40q", errProtocol, line)
 	}
 	a.kind, line = line[0], line[1:len(line)-2]
 	switch a.kind {
@@ -176,12 +237,14 @@ func (c *conn) head() (a answer, err error) {
 		return a, Refusal(line)
 	case ':', '$', '*', '>', '%', '~', '=', '!':
 		if a.n, err = strconv.ParseInt(string(line), 10, 64); err != nil {
-			return a, lost{fmt.Errorf("it does not speak the Redis protocol: %q", line)}
+			return a, fmt.Errorf("%w: %.40q", errProtocol, line)
 		}
 	case '_':
 		a.n = -1
-	default:
+	case '+', ',', '#', '(':
 		a.line = string(line)
+	default:
+		return a, fmt.Errorf("%w: %.40q", errProtocol, string(a.kind)+string(line))
 	}
 	return a, nil
 }

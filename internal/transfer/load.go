@@ -2,8 +2,10 @@ package transfer
 
 import (
 	"context"
+	"os"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -89,7 +91,7 @@ func (l load) put(r *dump.Record, _ bool) error {
 	if err != nil {
 		return err
 	}
-	return dump.WriteSet(n.w, r)
+	return n.sendSet(r)
 }
 
 func (l load) gone(db int, key []byte) error {
@@ -109,15 +111,24 @@ func (l load) settle() error {
 		}
 	}
 	for _, n := range l {
-		n.mu.Lock()
-		for n.mu.answered < n.sent && n.mu.err == nil {
-			n.news.Wait()
-		}
-		err := n.mu.err
-		n.mu.Unlock()
-		if err != nil {
+		if err := n.awaitReplies(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// awaitReplies waits until every command has its reply. It fails if a timeout passes without any.
+func (n *lane) awaitReplies() error {
+	late := time.AfterFunc(n.timeout, n.close)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for n.mu.answered < n.sent && n.mu.err == nil {
+		n.news.Wait()
+		if !late.Reset(n.timeout) {
+			n.mu.err = lost{os.ErrDeadlineExceeded}
+		}
+	}
+	late.Stop()
+	return n.mu.err
 }

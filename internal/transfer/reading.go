@@ -63,26 +63,16 @@ func begin(ctx context.Context, a Address, o Options) (*reading, error) {
 	return r, nil
 }
 
-// beginAgain waits for a store that is away, such as one that starts anew.
-func beginAgain(ctx context.Context, a Address, o Options) (r *reading, err error) {
-	for end := time.Now().Add(patience); ; {
-		r, err = begin(ctx, a, o)
-		if err == nil || refused(err) || time.Now().After(end) || rest(ctx, patience/100) != nil {
-			return r, err
-		}
-	}
-}
-
 // prepare finds out what the store has.
 func (r *reading) prepare() error {
-	if _, err := r.read.do(r.expiry, "k"); refused(err) {
+	if _, err := r.read.do(r.expiry, "k"); replied(err, "ERR unknown command") {
 		r.expiry = "PTTL" // a Redis before 7
-	} else if err != nil {
+	} else if err != nil && !refused(err) {
 		return err
 	}
 	for {
 		_, err := r.read.do("SELECT", strconv.Itoa(len(r.used)))
-		if refused(err) && len(r.used) > 0 {
+		if replied(err, noSuchDatabase) && len(r.used) > 0 {
 			return r.choose(0)
 		} else if err != nil {
 			return err
@@ -90,11 +80,6 @@ func (r *reading) prepare() error {
 		r.used = append(r.used, false)
 		r.db = len(r.used) - 1
 	}
-}
-
-func refused(err error) bool {
-	var r Refusal
-	return errors.As(err, &r)
 }
 
 func (r *reading) end() {
@@ -134,7 +119,10 @@ func (r *reading) pass(ctx context.Context) error {
 			if cursor, err = r.page(db, cursor); err != nil {
 				return err
 			}
-			r.Progress(r.done, max(r.done, all))
+			if all > 0 {
+				all = max(all, r.done)
+			}
+			r.Progress(r.done, all)
 			if cursor == "0" {
 				break
 			}
@@ -166,7 +154,9 @@ func rest(ctx context.Context, d time.Duration) error {
 // total is how many keys there are, more or less.
 func (r *reading) total() (n int64, err error) {
 	info, err := r.read.do("INFO", "keyspace")
-	if err != nil {
+	if replied(err, "NOPERM") {
+		return 0, nil // only the progress bar needs it
+	} else if err != nil {
 		return 0, err
 	}
 	for line := range strings.Lines(string(slices.Concat(info...))) {
@@ -328,6 +318,7 @@ var ErrRestless = errors.New("clients write faster than keys can be read again: 
 func (r *reading) settle() (held time.Duration, err error) {
 	last, holds := time.Duration(math.MaxInt64), false
 	var until time.Time
+	var denied error // of CLIENT PAUSE
 	for range 20 {
 		began := time.Now()
 		changed, err := r.round()
@@ -335,10 +326,14 @@ func (r *reading) settle() (held time.Duration, err error) {
 			return held, err
 		}
 		took := time.Since(began)
-		if holds = holds || took > last/4*3; holds {
+		if holds = holds || took > last/4*3; holds && denied == nil {
 			// A pause ends by itself. CLIENT UNPAUSE would also end that of somebody else.
 			pause := min(max(took, 5*time.Millisecond), time.Second)
-			if _, err := r.read.do("CLIENT", "PAUSE", strconv.FormatInt(pause.Milliseconds(), 10), "WRITE"); err != nil {
+			_, err := r.read.do("CLIENT", "PAUSE", strconv.FormatInt(pause.Milliseconds(), 10), "WRITE")
+			if replied(err, "NOPERM") {
+				denied = err
+				continue
+			} else if err != nil {
 				return held, err
 			}
 			end := time.Now().Add(pause)
@@ -346,6 +341,9 @@ func (r *reading) settle() (held time.Duration, err error) {
 			until = end
 		}
 		last = took
+	}
+	if denied != nil {
+		return held, fmt.Errorf("clients keep writing, and the backup may not pause them: %w", denied)
 	}
 	return held, ErrRestless
 }

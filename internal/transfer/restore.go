@@ -40,7 +40,7 @@ func Restore(ctx context.Context, a Address, path string, replace bool, o Option
 		return 0, err
 	}
 	defer l.end()
-	err = each(f, func(r *dump.Record) error {
+	err = each(ctx, f, func(r *dump.Record) error {
 		if keys++; keys%pageKeys == 0 {
 			o.Progress(keys, has.keys)
 		}
@@ -62,13 +62,13 @@ func Export(path string, to dump.Writer, o Options) error {
 		return fmt.Errorf("%w. Nothing was written", err)
 	}
 	defer f.Close()
-	if err := each(f, to.Write); err != nil {
+	if err := each(context.Background(), f, to.Write); err != nil {
 		return err
 	}
 	return to.Close()
 }
 
-func each(f io.Reader, take func(*dump.Record) error) error {
+func each(ctx context.Context, f io.Reader, take func(*dump.Record) error) error {
 	from, err := dump.Open(f)
 	for err == nil {
 		var r *dump.Record

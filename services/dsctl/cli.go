@@ -6,16 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
-	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/build"
 	"github.com/distributedstorage/ds/internal/certs"
 	"github.com/distributedstorage/ds/internal/secret"
-	"github.com/distributedstorage/ds/internal/transfer"
 )
 
 // Exit statuses. Usage errors end with kong's own, 80.
@@ -26,7 +27,7 @@ const (
 )
 
 type cli struct {
-	Addr         string        `help:"The router's client port (host:port)." default:"127.0.0.1:6379" env:"DS_ADDR" placeholder:"HOST:PORT"`
+	Addr         string        `help:"The router's client port. Of several, separated by commas, the first that serves is used." default:"127.0.0.1:6379" env:"DS_ADDR" placeholder:"HOST:PORT"`
 	User         string        `help:"Who has the password." env:"DS_USER"`
 	Password     string        `help:"What the router's requirepass asks for; for dev: what it will ask for." env:"DS_PASSWORD,DS_REQUIREPASS"`
 	PasswordFile string        `help:"Holds that password." env:"DS_PASSWORD_FILE,DS_REQUIREPASS_FILE" placeholder:"FILE"`
@@ -34,7 +35,7 @@ type cli struct {
 	CACert       string        `name:"cacert" help:"The authority that the router's certificate is from; without it those that this host trusts." env:"DS_CACERT" placeholder:"FILE"`
 	Cert         string        `help:"A certificate to show, if the router asks for one." env:"DS_CERT" placeholder:"FILE"`
 	Key          string        `help:"Its key." env:"DS_KEY" placeholder:"FILE"`
-	Timeout      time.Duration `help:"How long to wait for the router; with --wait: for everything." default:"5s" env:"DS_TIMEOUT"`
+	Timeout      time.Duration `help:"How long to wait for a router; 30s for backup and restore. If given, it also limits converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
 	JSON         bool          `help:"Write JSON, for scripts." env:"DS_JSON"`
 
 	Version kong.VersionFlag `help:"Show the version."`
@@ -63,6 +64,8 @@ type session struct {
 	notes  io.Writer // what is not the answer
 	status int
 	tls    *tls.Config // for connections over TLS
+
+	timeoutSet bool // --timeout or DS_TIMEOUT was given
 }
 
 type exit int
@@ -70,80 +73,64 @@ type exit int
 // run is the program: it gives the exit status.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (status int) {
 	defer func() {
-		if e, ok := recover().(exit); ok {
+		switch e := recover().(type) {
+		case nil:
+		case exit:
 			status = int(e)
+		default:
+			panic(e)
 		}
 	}()
 	var c cli
 	parser := kong.Must(&c, kong.Name("dsctl"),
 		kong.Description("Look into a DistributedStorage, or run a whole one in a folder."),
 		kong.UsageOnError(), kong.Writers(stdout, stderr), kong.Vars{"version": "dsctl " + build.Version()},
+		kong.NamedMapper("verbatim", kong.MapperFunc(decodeVerbatim)),
 		kong.Exit(func(code int) { panic(exit(code)) }))
 	chosen, err := parser.Parse(args)
 	parser.FatalIfErrorf(err)
 
-	if c.Password == "" && c.PasswordFile != "" {
-		if c.Password, err = secret.Read(c.PasswordFile); err != nil {
-			fmt.Fprintf(stderr, "dsctl: the password can't be read: %v\n", err)
+	s := &session{ctx: ctx, cli: &c, out: stdout, notes: stderr, timeoutSet: hasTimeout(chosen)}
+	return runInterruptibly(ctx, graceOf(chosen.Selected().Name), stderr, func() int {
+		err := s.prepare()
+		if err == nil {
+			err = chosen.Run(s)
+		}
+		if err != nil {
+			fmt.Fprintf(stderr, "dsctl: %s\n", s.explain(err))
 			return exitFailed
 		}
-	}
-
-	s := &session{ctx: ctx, cli: &c, out: stdout, notes: stderr}
-	if s.tls, err = certs.Client(c.CACert, c.Cert, c.Key); err != nil {
-		fmt.Fprintf(stderr, "dsctl: %v\n", err)
-		return exitFailed
-	}
-	if err := chosen.Run(s); err != nil {
-		fmt.Fprintf(stderr, "dsctl: %s\n", explain(err, c.Addr))
-		return exitFailed
-	}
-	return s.status
+		return s.status
+	})
 }
 
-// explain adds what to do about an error.
-func explain(err error, addr string) string {
-	var nobody transfer.Unreachable
-	var refusal transfer.Refusal
-	switch {
-	case errors.As(err, &nobody) && nobody.Host != addr: // what --from names
-		return fmt.Sprintf("no store answers at %s, which --from names. In a container, 127.0.0.1 is the container itself: install dsctl on the host\n  (%v)", nobody.Host, err)
-	case errors.As(err, &refusal) && (strings.HasPrefix(string(refusal), "NOAUTH") || strings.HasPrefix(string(refusal), "WRONGPASS")):
-		return fmt.Sprintf("another password is wanted: give it with --password-file or DS_PASSWORD, that of --from as redis://:password@host\n  (%v)", err)
-	case strings.Contains(err.Error(), "no router leads"):
-		return fmt.Sprintf("the router at %s is up, but no router leads: dsctl status says more\n  (%v)", addr, err)
-	case errors.As(err, &nobody):
-		return explain(fmt.Errorf("%w: %v", client.ErrNoRouter, nobody), nobody.Host)
-	case errors.Is(err, client.ErrNoRouter):
-		return fmt.Sprintf("no router answers at %s: start one (make up, or dsctl dev), or give its address with --addr or DS_ADDR\n  (%v)", addr, err)
-	case errors.Is(err, client.ErrAuth):
-		return fmt.Sprintf("the router at %s wants another password: give it with --password-file or DS_PASSWORD\n  (%v)", addr, err)
-	case errors.Is(err, client.ErrCanceled):
-		return fmt.Sprintf("the router at %s took too long to answer: try again with a longer --timeout\n  (%v)", addr, err)
+// prepare checks the common flags and reads the files that they name.
+func (s *session) prepare() (err error) {
+	c := s.cli
+	if strings.Contains(c.Addr, "://") || !strings.HasPrefix(c.Addr, "/") && strings.Contains(c.Addr, "@") {
+		// The address is not repeated: it may hold a password.
+		return errors.New("--addr takes HOST:PORT, not a URL: use --user, --password-file and --tls for the rest")
 	}
-	return err.Error()
+	if c.Password == "" && c.PasswordFile != "" {
+		if c.Password, err = secret.Read(c.PasswordFile); err != nil {
+			return fmt.Errorf("the password can't be read: %w", err)
+		}
+	}
+	s.tls, err = certs.Client(c.CACert, c.Cert, c.Key)
+	return err
 }
 
-// connected calls f with a started client of the database; with patience also while there is no
-// connection yet.
-func (s *session) connected(database int, patience bool, f func(context.Context, *client.Client) error) error {
-	ctx, cancel := context.WithTimeout(s.ctx, s.cli.Timeout)
-	defer cancel()
-	first := ctx
-	if !patience {
-		// One attempt to connect is enough where nobody asked to wait.
-		var stop context.CancelFunc
-		first, stop = context.WithTimeout(ctx, min(s.cli.Timeout, time.Second))
-		defer stop()
+// hasTimeout reports whether the user has chosen a timeout.
+func hasTimeout(chosen *kong.Context) bool {
+	return os.Getenv("DS_TIMEOUT") != "" ||
+		slices.ContainsFunc(chosen.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "timeout" })
+}
+
+// decodeVerbatim keeps every byte of a key or file name. Kong's own decoder replaces bytes that are not UTF-8.
+func decodeVerbatim(ctx *kong.DecodeContext, target reflect.Value) error {
+	token, err := ctx.Scan.PopValue("string")
+	if err == nil {
+		target.SetString(fmt.Sprint(token.Value))
 	}
-	options := []client.Option{client.Database(database), client.User(s.cli.User), client.Password(s.cli.Password)}
-	if s.cli.TLS {
-		options = append(options, client.TLS(s.tls))
-	}
-	c := client.New(s.cli.Addr, options...)
-	defer c.TurnOff()
-	if err := c.Start(first); err != nil {
-		return err
-	}
-	return f(ctx, c)
+	return err
 }

@@ -21,7 +21,7 @@ func (*serversCmd) Run(s *session) error {
 }
 
 type whyCmd struct {
-	Key string `arg:"" help:"The key."`
+	Key string `arg:"" type:"verbatim" help:"The key."`
 	DB  int    `name:"db" help:"The number of its database." default:"0"`
 }
 
@@ -45,7 +45,7 @@ func (k *keysCmd) Run(s *session) error {
 		if err != nil {
 			return err
 		}
-		return s.show(keys, func() {
+		return s.show(encodeKeys(keys), func() {
 			listKeys(s.out, keys)
 			if !keys.Complete {
 				fmt.Fprintln(s.notes, "dsctl: there may be more: all servers of some keys are away")
@@ -55,7 +55,7 @@ func (k *keysCmd) Run(s *session) error {
 }
 
 type convergedCmd struct {
-	Wait  bool          `help:"Wait until it is so, at most --timeout; the router may be away meanwhile."`
+	Wait  bool          `help:"Wait until it is so, or for --timeout if that is given."`
 	Every time.Duration `help:"How often --wait asks." default:"200ms" hidden:""`
 }
 
@@ -70,24 +70,4 @@ func (v *convergedCmd) Run(s *session) error {
 		}
 		return s.show(got, func() { tableConverged(s.out, got) })
 	})
-}
-
-// latest is an answer. If it is to wait it asks until there is a good one, else it gives the last one
-// that there was when time was up.
-func latest[T any](ctx context.Context, wait bool, interval time.Duration, ask func(context.Context) (T, error), good func(T) bool) (got T, err error) {
-	if !wait {
-		return ask(ctx)
-	}
-	known, failed := false, error(nil)
-	_ = every(ctx, interval, func() bool {
-		var now T
-		if now, failed = ask(ctx); failed == nil {
-			known, got = true, now
-		}
-		return failed == nil && good(got)
-	})
-	if !known {
-		return got, failed
-	}
-	return got, nil
 }

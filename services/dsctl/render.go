@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -8,6 +10,7 @@ import (
 	"strconv"
 	"text/tabwriter"
 	"time"
+	"unicode/utf8"
 
 	"github.com/distributedstorage/ds/client"
 )
@@ -15,15 +18,39 @@ import (
 // unknown is what stands for a thing that only a server that is away could tell.
 const unknown = "?"
 
-// show writes v as JSON, or the table.
+// show writes v as JSON, or calls table, which writes to s.out. It fails if the output could not be written.
 func (s *session) show(v any, table func()) error {
+	out := s.out
+	buffered := bufio.NewWriter(out) // remembers the first error
+	s.out = buffered
+	defer func() { s.out = out }()
 	if !s.cli.JSON {
 		table()
-		return nil
+		return buffered.Flush()
 	}
-	e := json.NewEncoder(s.out)
+	e := json.NewEncoder(buffered)
 	e.SetIndent("", "  ")
-	return e.Encode(v)
+	return cmp.Or(e.Encode(v), buffered.Flush())
+}
+
+// jsonKeys is the output of keys --json. JSON strings cannot hold keys that are not UTF-8, so those are
+// listed in base64.
+type jsonKeys struct {
+	Keys     []string `json:"keys"`
+	Keys64   [][]byte `json:"keys64,omitempty"`
+	Complete bool     `json:"complete"`
+}
+
+func encodeKeys(keys client.Keys) jsonKeys {
+	j := jsonKeys{Keys: []string{}, Complete: keys.Complete}
+	for _, key := range keys.Keys {
+		if utf8.ValidString(key) {
+			j.Keys = append(j.Keys, key)
+		} else {
+			j.Keys64 = append(j.Keys64, []byte(key))
+		}
+	}
+	return j
 }
 
 func columns(out io.Writer, rows func(w io.Writer)) {

@@ -7,13 +7,15 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
+	"github.com/distributedstorage/ds/internal/endpoint"
 	"github.com/distributedstorage/ds/internal/glance"
 	"github.com/distributedstorage/ds/internal/ops"
 )
 
 type statusCmd struct {
-	Ops string `help:"The router's port for operators (host:port). Without it: 8400 of the host in --addr, if that has port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
+	Ops string `help:"The router's port for operators (host:port), or several with commas. Without it: 8400 of the host in --addr, if that has port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
 }
 
 // Run says how the store is.
@@ -37,14 +39,32 @@ func (c *statusCmd) Run(s *session) error {
 // opsBeside is the usual port for operators of a router that has the usual one for clients. Beside
 // another one, port 8400 may well be that of another store.
 func opsBeside(clients string) (ops string, usual bool) {
-	host, usual := strings.CutSuffix(clients, ":6379")
-	return host + ":8400", usual
+	var list []string
+	for _, addr := range endpoint.Split(clients) {
+		host, usual := strings.CutSuffix(addr, ":6379")
+		if !usual {
+			return "", false
+		}
+		list = append(list, host+":8400")
+	}
+	return strings.Join(list, ","), true
 }
 
+// ask returns the report of the first router that answers. The routers share --timeout.
 func (c *statusCmd) ask(s *session) (r *glance.Report, err error) {
-	ctx, cancel := context.WithTimeout(s.ctx, s.cli.Timeout)
+	addrs := endpoint.Split(c.Ops)
+	for _, addr := range addrs {
+		if r, err = fetchStatus(s.ctx, addr, s.cli.Timeout/time.Duration(len(addrs))); err == nil {
+			break
+		}
+	}
+	return r, err
+}
+
+func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *glance.Report, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+ops.Local(c.Ops)+"/status", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+ops.Local(addr)+"/status", nil)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 const stream = "-"
 
 type backupCmd struct {
-	File  string `arg:"" help:"Where to write it; .zst or .gz at the end compresses it. %F stands for the date. - = standard output, compressed by zstd."`
+	File  string `arg:"" type:"verbatim" help:"Where to write it; .zst or .gz at the end compresses it. %F stands for the date. - = standard output, compressed by zstd."`
 	Force bool   `help:"Replace the file if it exists."`
 	Fast  bool   `help:"Do not rest while others use the store."`
 	Keep  int    `help:"Afterwards remove all but the latest so many files whose names differ in the date; 0 = none."`
@@ -61,7 +61,7 @@ func (b *backupCmd) Run(s *session) error {
 }
 
 type restoreCmd struct {
-	File        string `arg:"" help:"A Redis dump, or JSON Lines, compressed or not; - = standard input."`
+	File        string `arg:"" type:"verbatim" help:"A Redis dump, or JSON Lines, compressed or not; - = standard input."`
 	Replace     bool   `help:"The store may have keys; those that are in the file too are overwritten."`
 	StringsOnly bool   `help:"Leave out keys that are no strings."`
 }
@@ -78,7 +78,7 @@ func (r *restoreCmd) Run(s *session) error {
 }
 
 type exportCmd struct {
-	File        string `arg:"" help:"A backup, or any other file that restore takes; - = standard input."`
+	File        string `arg:"" type:"verbatim" help:"A backup, or any other file that restore takes; - = standard input."`
 	Resp        bool   `help:"Write commands for redis-cli --pipe, in place of JSON Lines."`
 	StringsOnly bool   `help:"Leave out keys that are no strings."`
 }
@@ -90,12 +90,4 @@ func (e *exportCmd) Run(s *session) error {
 		to = dump.NewCommands(s.out)
 	}
 	return transfer.Export(e.File, to, transfer.Options{StringsOnly: e.StringsOnly, Note: func(text string) { fmt.Fprintln(s.notes, "dsctl: "+text) }})
-}
-
-func (s *session) address() transfer.Address {
-	a := transfer.Address{Host: s.cli.Addr, User: s.cli.User, Password: s.cli.Password}
-	if s.cli.TLS {
-		a.TLS = s.tls
-	}
-	return a
 }

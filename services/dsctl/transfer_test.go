@@ -58,7 +58,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if want := in("2026-01-02.rdb") + in("2026-01-02.txt") + in("2026-01.rdb"); strings.ReplaceAll(strings.Join(left, ""), in(today+".rdb"), "") != want {
 		t.Errorf("there is %q", left)
 	}
-	_, notes, status := dsctl("127.0.0.1:1", "backup", in("x"))
+	_, notes, status := dsctl("127.0.0.1:1", "--timeout", "300ms", "backup", in("x"))
 	if status != exitFailed || !strings.Contains(notes, "no router answers at 127.0.0.1:1") {
 		t.Errorf("status %d: %s", status, notes)
 	}

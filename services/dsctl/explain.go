@@ -1,0 +1,117 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/url"
+	"strings"
+
+	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/endpoint"
+	"github.com/distributedstorage/ds/internal/transfer"
+)
+
+// explain returns the message for an error: its cause and the remedy, then the error itself.
+func (s *session) explain(err error) string {
+	if s.ctx.Err() != nil && (errors.Is(err, client.Err) || err == context.Canceled || errors.As(err, new(*url.Error))) {
+		return "interrupted"
+	}
+	for _, advise := range []func(error) string{s.adviseOnSource, s.adviseOnTLS, s.adviseOnReply, s.adviseOnNetwork} {
+		if advice := advise(err); advice != "" {
+			return fmt.Sprintf("%s\n  (%v)", advice, err)
+		}
+	}
+	return err.Error()
+}
+
+func (s *session) adviseOnSource(err error) string {
+	var source transfer.Unreachable
+	if errors.As(err, &source) && source.Host != s.cli.Addr {
+		return fmt.Sprintf("no store answers at %s, which --from names. In a container, 127.0.0.1 is the container itself: install dsctl on the host", source.Host)
+	}
+	return ""
+}
+
+func (s *session) adviseOnTLS(err error) string {
+	if !endpoint.IsTLS(err) {
+		return ""
+	}
+	var (
+		plainText tls.RecordHeaderError
+		authority x509.UnknownAuthorityError
+		name      x509.HostnameError
+		invalid   *tls.CertificateVerificationError
+	)
+	addr := s.cli.Addr
+	switch {
+	case errors.Is(err, endpoint.ErrTLSRequired):
+		return fmt.Sprintf("the port at %s requires TLS: add --tls", addr)
+	case errors.As(err, &plainText):
+		return fmt.Sprintf("the port at %s does not use TLS: leave out --tls, or use the router's --tls-port", addr)
+	case errors.As(err, &authority):
+		return fmt.Sprintf("the certificate at %s is from an unknown authority: name its CA file with --cacert", addr)
+	case errors.As(err, &name):
+		return fmt.Sprintf("the certificate at %s is for other names: use one of them in --addr", addr)
+	case errors.As(err, &invalid):
+		return fmt.Sprintf("the certificate at %s is not valid: renew it, or check this host's clock", addr)
+	}
+	return fmt.Sprintf("the router at %s rejected the TLS handshake: give a client certificate that it trusts with --cert and --key", addr)
+}
+
+// hasReply reports whether err is an error reply of a router that starts with the code.
+func hasReply(err error, code string) bool {
+	var refusal transfer.Refusal
+	if errors.As(err, &refusal) {
+		return strings.HasPrefix(string(refusal), code)
+	}
+	return errors.Is(err, client.Err) && strings.Contains(err.Error(), ": "+code)
+}
+
+func isDenied(err error) bool { return hasReply(err, "NOPERM") }
+
+func (s *session) adviseOnReply(err error) string {
+	switch {
+	case hasReply(err, "NOAUTH"), hasReply(err, "WRONGPASS"):
+		return fmt.Sprintf("the router at %s needs another password or --user: give the password with --password-file or DS_PASSWORD, that of --from as redis://:password@host", s.cli.Addr)
+	case isDenied(err):
+		return "the user lacks a permission: grant it with ACL SETUSER, or choose another --user"
+	case hasReply(err, "LOADING no router leads"):
+		return fmt.Sprintf("the router at %s is up, but no router leads: dsctl status says more", s.cli.Addr)
+	}
+	return ""
+}
+
+func (s *session) adviseOnNetwork(err error) string {
+	var (
+		failed  *endpoint.Error
+		name    *net.DNSError
+		address *net.AddrError
+	)
+	addr, connecting := s.cli.Addr, errors.As(err, &failed)
+	switch {
+	case connecting && errors.As(err, &address):
+		return fmt.Sprintf("%q is not an address: --addr takes HOST:PORT, or several with commas", failed.Addr)
+	case connecting && errors.As(err, &name):
+		return fmt.Sprintf("the name %s could not be resolved: check --addr or DS_ADDR", name.Name)
+	case connecting && errors.Is(err, fs.ErrPermission):
+		return fmt.Sprintf("this process is not permitted to connect to %s: check the firewall, or the mode of the socket", addr)
+	case connecting && failed.Accepted && endpoint.IsTimeout(err):
+		return fmt.Sprintf("%s accepts connections but does not answer: check that it is a router's client port and that the router is not frozen, or use a longer --timeout", addr)
+	case connecting && failed.Accepted && !errors.As(err, new(transfer.Refusal)):
+		return fmt.Sprintf("%s accepts connections but does not serve: check that it is a router's client port, and see the router's log", addr)
+	case errors.Is(err, client.ErrCanceled), errors.Is(err, transfer.ErrSilent):
+		return fmt.Sprintf("the router at %s took too long to answer: try again with a longer --timeout", addr)
+	case hasReply(err, "LOADING"):
+		return ""
+	case err == client.ErrNoRouter, errors.Is(err, client.ErrNoRouter) && endpoint.IsTimeout(err):
+		return fmt.Sprintf("no router answers at %s within %s: check the address, the firewall and that the router is not frozen, or use a longer --timeout", addr, s.cli.Timeout)
+	case connecting && !failed.Accepted, errors.Is(err, client.ErrNoRouter):
+		return fmt.Sprintf("no router answers at %s: start one (make up, or dsctl dev), or give its address with --addr or DS_ADDR", addr)
+	}
+	return ""
+}

@@ -14,7 +14,7 @@ var levels = [][]string{
 	{"internal/script"},
 	{"internal/ring", "internal/coord", "internal/glance", "internal/group", "internal/replica", "internal/digest", "internal/pubsub", "internal/resp", "internal/wire"},
 	{"internal/store", "internal/journal", "internal/link", "internal/sockets", "internal/respserver", "internal/ops"},
-	{"internal/member", "internal/router", "internal/trio", "internal/server", "internal/config", "internal/transfer"},
+	{"internal/member", "internal/router", "internal/trio", "internal/server", "internal/config", "internal/migrate", "internal/transfer"},
 	{"embed", "client", "services"},
 }
 

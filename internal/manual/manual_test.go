@@ -71,7 +71,7 @@ func TestBlocks(t *testing.T) {
 	for _, b := range blocks {
 		switch {
 		case b.Containers(), b.Hosts(), strings.Contains(b.Text, anyHost): // see TestModuleFromAGitURL, TestHostsOfTheirOwn
-		case strings.Contains(b.Text, "dsctl copy"): // goes on until Ctrl-C: internal/transfer tests it with a Redis
+		case strings.Contains(b.Text, "dsctl copy"): // goes on until Ctrl-C: internal/migrate tests it with a Redis
 		case strings.Contains(b.Text, "dsctl dev"):
 			background(t, b, env, address)
 		default:

@@ -4,42 +4,179 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
 
-	"github.com/distributedstorage/ds/internal/glance"
-	"github.com/distributedstorage/ds/internal/transfer"
+	"github.com/distributedstorage/ds/internal/migrate"
+	"github.com/distributedstorage/ds/internal/secret"
 )
 
 type copyCmd struct {
-	From        string `required:"" help:"The store to copy: Redis 6 or newer, or another of these." env:"DS_FROM" placeholder:"redis://HOST:PORT"`
-	Replace     bool   `help:"This store may have keys; those of the other are overwritten."`
-	StringsOnly bool   `help:"Leave out keys that are no strings."`
-	Fast        bool   `help:"Do not rest while others use the store."`
+	From             string `required:"" help:"The source: a Redis, any node of a Redis Cluster, or another store. rediss:// uses TLS." env:"DS_FROM" placeholder:"redis://HOST:PORT"`
+	FromPasswordFile string `help:"A file with the source's password." env:"DS_FROM_PASSWORD_FILE" placeholder:"FILE"`
+	FromSNI          string `name:"from-sni" help:"The name in the source's certificate, if it is not the host's." placeholder:"NAME"`
+	FromInsecure     bool   `help:"Accept any certificate from the source."`
+	Check            bool   `xor:"mode" help:"Only tell whether the source can be copied; write nothing. Exit status: 0 yes, 1 no."`
+	Verify           bool   `xor:"mode" help:"Compare both sides key by key after the cutover."`
+	VerifyOnly       bool   `xor:"mode" help:"Only compare both sides key by key; write nothing. Exit status: 0 equal, 1 not."`
+	Replace          bool   `help:"The store may have keys; those that the source has too are overwritten."`
+	StringsOnly      bool   `help:"Leave out keys that are not strings."`
+	Fast             bool   `help:"Do not pause between pages of keys to leave time for other clients."`
 }
 
-// Run copies until Ctrl-C.
+// Run checks, copies and follows until the first signal, and then cuts over. A second signal aborts.
 func (c *copyCmd) Run(s *session) error {
-	from, err := transfer.ParseURL(c.From)
-	if err != nil {
-		return fmt.Errorf("--from: %w", err)
-	}
-	if from.TLS != nil {
-		from.TLS = s.tls
-	}
-	bar := newBar(s.notes, "keys")
-	follows := false
-	keys, err := transfer.Copy(s.ctx, from, s.address(), c.Replace,
-		transfer.Options{Fast: c.Fast, StringsOnly: c.StringsOnly, Progress: bar.show, Note: bar.note}, func(keys int64) {
-			if !follows {
-				follows = true
-				bar.note(glance.Grouped(keys) + " keys copied, 0 behind. It goes on with what changes: switch your clients, then press Ctrl-C.")
-			}
-		})
-	bar.end()
-	if errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("it was stopped after %s keys, before all were copied", glance.Grouped(keys))
-	}
+	source, err := c.source(s)
 	if err != nil {
 		return err
 	}
-	return s.show(map[string]int64{"keys": keys}, func() { fmt.Fprintln(s.out, "all is copied") })
+	store := migrate.Endpoint{Addr: s.cli.Addr, User: s.cli.User, Password: s.cli.Password}
+	if s.cli.TLS {
+		store.TLS = s.tls
+	}
+	p := &copyProgress{bar: newBar(s.notes, "keys")}
+	p.migration = migrate.New(migrate.Config{
+		Source: source, Store: store, Replace: c.Replace, StringsOnly: c.StringsOnly, Fast: c.Fast,
+		Timeout: s.cli.Timeout, Note: p.note,
+	})
+	if c.VerifyOnly {
+		v, err := verifyCopy(s.ctx, s, p)
+		if err != nil {
+			return err
+		}
+		return s.show(v, func() { printVerification(s.out, v) })
+	}
+	stopProgress := p.start()
+	plan, err := p.migration.Check(s.ctx)
+	stopProgress()
+	if err != nil {
+		return copyError(s.ctx, err, "the check", "Nothing was written.")
+	}
+	if c.Check {
+		if len(plan.Problems) > 0 {
+			s.status = exitNo
+		}
+		return s.show(plan, func() { printPlan(s.out, plan) })
+	}
+	if len(plan.Problems) > 0 {
+		return errors.New(strings.Join(append(plan.Problems, "Nothing was written."), "\n  "))
+	}
+	for _, warning := range plan.Warnings {
+		p.note("warning: " + warning)
+	}
+	p.note(fmt.Sprintf("copying %s (%s) from %s", migrate.CountKeys(plan.Keys), sized(plan.Bytes), describeSource(plan)))
+	return c.copyAndCutOver(s, p)
+}
+
+func (c *copyCmd) source(s *session) (migrate.Endpoint, error) {
+	e, err := migrate.ParseURL(c.From)
+	if err != nil {
+		return e, fmt.Errorf("--from: %w", err)
+	}
+	if e.Password == "" && c.FromPasswordFile != "" {
+		if e.Password, err = secret.Read(c.FromPasswordFile); err != nil {
+			return e, fmt.Errorf("--from-password-file: %w", err)
+		}
+	}
+	if e.TLS != nil {
+		e.TLS = s.tls.Clone()
+		e.TLS.ServerName, e.TLS.InsecureSkipVerify = c.FromSNI, c.FromInsecure
+	} else if c.FromSNI != "" || c.FromInsecure {
+		return e, errors.New("--from-sni and --from-insecure need a source with TLS: rediss://")
+	}
+	return e, nil
+}
+
+func (c *copyCmd) copyAndCutOver(s *session, p *copyProgress) error {
+	ctx, release := untilSecondSignal(s.ctx, func() {
+		if p.migration.Status().Lag > 0 {
+			p.note("cutting over: copying the last changes; another Ctrl-C aborts")
+		}
+	})
+	defer release()
+	stopProgress := p.start()
+	result, err := p.migration.Copy(ctx, s.ctx)
+	stopProgress()
+	if err != nil {
+		advice := "The copy is incomplete. To start again, FLUSHALL the store, or use --replace."
+		if p.migration.Status().Lag > 0 {
+			advice = "The store may lack the source's last changes: --verify-only lists the differences."
+		}
+		return copyError(ctx, err, "the cutover", advice)
+	}
+	if len(result.Problems) > 0 {
+		s.status = exitNo
+	}
+	out := struct {
+		migrate.Result
+		Verification *migrate.Verification `json:"verification,omitempty"`
+	}{Result: result}
+	if !s.cli.JSON {
+		printResult(s.out, result)
+	}
+	if c.Verify {
+		if out.Verification, err = verifyCopy(ctx, s, p); err != nil {
+			return err
+		}
+	}
+	return s.show(out, func() {
+		if c.Verify {
+			printVerification(s.out, out.Verification)
+		}
+	})
+}
+
+func verifyCopy(ctx context.Context, s *session, p *copyProgress) (*migrate.Verification, error) {
+	stopProgress := p.start()
+	v, err := p.migration.Verify(ctx)
+	stopProgress()
+	if err != nil {
+		return nil, copyError(ctx, err, "the verification", "The two sides were not compared completely.")
+	}
+	if len(v.Differences) > 0 {
+		s.status = exitNo
+	}
+	return &v, nil
+}
+
+// copyError returns the text of an error with advice. It wraps nothing: the text already names the side and
+// the cause, and the general explanations would take every failure for the router's.
+func copyError(ctx context.Context, err error, step, advice string) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("%s was interrupted\n  %s", step, advice)
+	}
+	return fmt.Errorf("%s\n  %s", err.Error(), advice)
+}
+
+// untilSecondSignal returns a context that ends at the next SIGINT or SIGTERM after first has ended.
+func untilSecondSignal(first context.Context, onFirst func()) (ctx context.Context, release func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(first))
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		select {
+		case <-first.Done():
+		case <-ctx.Done():
+			return
+		}
+		signals := make(chan os.Signal, 1)
+		signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
+		defer signal.Stop(signals)
+		onFirst()
+		// timeout(1) and process supervisors may deliver one request twice, to the process and to its group.
+		for repeatsUntil := time.Now().Add(200 * time.Millisecond); ; {
+			select {
+			case <-signals:
+				if time.Now().After(repeatsUntil) {
+					cancel()
+				}
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return ctx, func() { cancel(); wg.Wait() }
 }

@@ -13,7 +13,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
-	status := run(cancelOnHangup(ctx), secret.Hide(os.Args[1:], "--password"), os.Stdout, os.Stderr)
+	status := run(cancelOnHangup(ctx), secret.Hide(os.Args[1:], "--password", "--from"), os.Stdout, os.Stderr)
 	stop()
 	os.Exit(status)
 }

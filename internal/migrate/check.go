@@ -1,0 +1,247 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// Plan is what Check found. On a live source its counts are approximate.
+type Plan struct {
+	Version   string           `json:"version,omitempty"` // of the source
+	Cluster   bool             `json:"cluster"`
+	Nodes     []string         `json:"nodes"`     // the addresses that are read
+	Databases map[int]int64    `json:"databases"` // keys in each
+	Types     map[string]int64 `json:"types"`     // keys of each
+	Keys      int64            `json:"keys"`      // to be copied
+	Bytes     int64            `json:"bytes"`     // of their names and values
+	Room      *int64           `json:"room"`      // bytes below the store's maxmemory; nil: it has no limit
+	// Fullest is the highest use of memory or disk among the store's servers, in percent; nil: unknown.
+	Fullest  *int64   `json:"fullest"`
+	LeftOut  Groups   `json:"left-out"`
+	Warnings []string `json:"warnings"`
+	Problems []string `json:"problems"` // each of them forbids the copy
+}
+
+// Check inspects the store and every key of the source. It writes nothing.
+func (m *Migration) Check(ctx context.Context) (*Plan, error) {
+	m.setPhase(Checking)
+	t, s, err := m.connectBoth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer t.close()
+	defer s.close()
+	p := &Plan{
+		Cluster: s.cluster != nil, Version: s.nodes[0].hello.field("version").text,
+		Databases: map[int]int64{}, Types: map[string]int64{}, LeftOut: Groups{}, Warnings: s.warnings(), Problems: []string{},
+	}
+	for _, n := range s.nodes {
+		p.Nodes = append(p.Nodes, n.addr)
+	}
+	if err := m.checkStoreIsEmpty(t, p); err != nil {
+		return nil, err
+	}
+	overwritten, err := m.surveySource(ctx, s, p)
+	if err != nil {
+		return nil, err
+	}
+	for reason, g := range m.unpermitted(p.LeftOut) {
+		problem := "the store cannot take " + g.Describe(reason)
+		if strings.HasPrefix(reason, typeReason) {
+			problem += " (--strings-only leaves such keys out)"
+		}
+		p.Problems = append(p.Problems, problem)
+	}
+	slices.Sort(p.Problems)
+	return p, m.checkRoom(t, p, overwritten)
+}
+
+// connectBoth connects to the store and to the source, and makes sure that they are not the same.
+func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
+	t := &target{m: m, ctx: ctx}
+	if err := t.retry(func(bool) error { return m.store.read(t.conn) }); err != nil {
+		return nil, nil, err
+	}
+	s, err := m.connectSource(ctx, false)
+	if err != nil {
+		t.close()
+		return nil, nil, err
+	}
+	for _, n := range s.nodes {
+		id := n.info["run_id"]
+		if id != "" && id == m.store.info["run_id"] || n.socket.RemoteAddr().String() == t.conn.socket.RemoteAddr().String() {
+			t.close()
+			s.close()
+			return nil, nil, fmt.Errorf("%s is the store itself: --from names the old server, and --addr the new store", n.name)
+		}
+	}
+	return t, s, nil
+}
+
+var keyLimit = regexp.MustCompile(`limit of (\d+) bytes`)
+
+// read asks the store for its limits. Those that it does not tell are assumed to be the highest possible.
+func (s *storeFacts) read(c *conn) (err error) {
+	s.maxKey, s.maxValue = 1<<20, 32<<20
+	if s.info, err = c.readInfo("server", "memory", "stats", "commandstats"); err != nil {
+		return err
+	}
+	if s.clockOffset, _, err = c.measureClock(); err != nil {
+		return err
+	}
+	// No setting shows --max-key, but the error for a longer key does.
+	replies, err := c.do(new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", s.maxKey)).add("DIGEST", "k"))
+	if err != nil {
+		return err
+	}
+	if limit := toInt(replies[0].field("proto-max-bulk-len").text); limit > 0 {
+		s.maxValue = min(limit, s.maxValue)
+	}
+	if limit := keyLimit.FindStringSubmatch(replies[1].text); limit != nil {
+		s.maxKey = int(toInt(limit[1]))
+	}
+	if replies[2].hasCode("ERR") {
+		return fmt.Errorf("%s has no DIGEST, so it is not a DistributedStorage: are --from and --addr swapped?", c.name)
+	}
+	s.databases, _, err = c.countDatabases()
+	return err
+}
+
+// warnings describes the limitations that this source imposes.
+func (s *source) warnings() []string {
+	found := []string{}
+	add := func(applies func(*node) bool, text string) {
+		if slices.ContainsFunc(s.nodes, applies) {
+			found = append(found, text)
+		}
+	}
+	add(func(n *node) bool { return !n.tracking },
+		"the source refuses CLIENT TRACKING, so it is scanned again and again, and the lag is that of a whole scan. "+
+			"A dump (redis-cli --rdb) and dsctl restore put less load on it")
+	add(func(n *node) bool { return n.tracking && n.hidesSwaps() },
+		"the source refuses INFO commandstats, so SWAPDB cannot be noticed: the cutover scans all keys once more")
+	add(func(n *node) bool { return n.isReplica() && n.info["role"] != "" },
+		"the source is a replica: writes that have not reached it are not copied")
+	add(func(n *node) bool { return n.isReplica() && n.info["role"] == "" },
+		"the source is a replica and refuses INFO: a broken link to its primary cannot be noticed")
+	add(func(n *node) bool { return toInt(n.info["number_of_functions"]) > 0 },
+		"the source has functions (FUNCTION LIST), which the store does not support")
+	return found
+}
+
+func (m *Migration) checkStoreIsEmpty(t *target, p *Plan) error {
+	for db := 0; db < m.store.databases && !m.cfg.Replace; db++ {
+		replies, err := t.doInDB(db, func(p *pipeline) { p.add("RANDOMKEY") })
+		if err != nil {
+			return err
+		}
+		if !replies[0].isNull() {
+			p.Problems = append(p.Problems, fmt.Sprintf("the store has keys already, such as %s (--replace overwrites those that "+
+				"the source has too; FLUSHALL empties the store)", &record{db: db, key: replies[0].text}))
+			break
+		}
+	}
+	return nil
+}
+
+// surveySource counts the keys of the source. It returns the bytes in the store that they would replace.
+func (m *Migration) surveySource(ctx context.Context, s *source, p *Plan) (overwritten int64, err error) {
+	var mu sync.Mutex
+	m.beginScan(s)
+	err = s.forEachNode(func(n *node) error {
+		t := &target{m: m, ctx: ctx}
+		defer t.close()
+		return m.scanNode(ctx, n, func(db int, keys []string) error {
+			records, err := n.describe(db, keys, &m.store)
+			if err != nil {
+				return err
+			}
+			bytes := int64(0)
+			if m.cfg.Replace && toInt(m.store.info["maxmemory"]) > 0 {
+				bytes, err = t.measure(db, records)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			overwritten += bytes
+			for i := range records {
+				p.count(&records[i])
+			}
+			return err
+		})
+	})
+	return overwritten, err
+}
+
+func (p *Plan) count(r *record) {
+	if r.kind == "" {
+		return
+	}
+	p.Databases[r.db]++
+	p.Types[r.kind]++
+	switch r.leftOut {
+	case "":
+		p.Keys++
+		p.Bytes += int64(len(r.key)) + r.size
+	case valueReason:
+		p.LeftOut.add(r.leftOut, r.String()+" ("+strconv.FormatInt(r.size, 10)+" bytes)")
+	default:
+		p.LeftOut.add(r.leftOut, r.String())
+	}
+}
+
+// measure returns the bytes that the store holds under the names of the records.
+func (t *target) measure(db int, records []record) (bytes int64, err error) {
+	keys := admittedKeys(records)
+	err = t.retry(func(bool) error {
+		replies, err := t.doInDB(db, func(p *pipeline) {
+			for _, key := range keys {
+				p.add("STRLEN", key)
+			}
+		})
+		for i, size := range replies {
+			if size.n > 0 {
+				bytes += int64(len(keys[i])) + size.n
+			}
+		}
+		return err
+	})
+	return bytes, err
+}
+
+func admittedKeys(records []record) (keys []string) {
+	for i := range records {
+		if records[i].state.present {
+			keys = append(keys, records[i].key)
+		}
+	}
+	return keys
+}
+
+func (m *Migration) checkRoom(t *target, p *Plan, overwritten int64) error {
+	if limit := toInt(m.store.info["maxmemory"]); limit > 0 {
+		room := max(0, limit-toInt(m.store.info["used_memory"]))
+		if p.Room = &room; p.Bytes-overwritten > room {
+			p.Problems = append(p.Problems, fmt.Sprintf("the keys need %d bytes, and the store's maxmemory leaves %d", p.Bytes-overwritten, room))
+		}
+	} else if m.store.info["maxmemory"] == "" {
+		p.Warnings = append(p.Warnings, "the store refuses INFO to this user, so maxmemory and evictions cannot be checked")
+	}
+	replies, err := t.conn.do(new(pipeline).add("DS", "SERVERS"))
+	if err != nil {
+		return err
+	}
+	for _, server := range replies[0].items {
+		if full := server.field("full"); full.text == "t" || full.n == 1 {
+			p.Problems = append(p.Problems, fmt.Sprintf("server %d of the store is full", server.field("number").n))
+		}
+		if used := max(server.field("memory").n, server.field("disk").n); p.Fullest == nil || used > *p.Fullest {
+			p.Fullest = &used
+		}
+	}
+	return nil
+}

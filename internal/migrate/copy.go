@@ -1,0 +1,286 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Result is the outcome of a copy that has cut over.
+type Result struct {
+	Keys        int64  `json:"keys"`          // of the source that were copied, and have not expired
+	OnlyInStore int64  `json:"only-in-store"` // that the store had before, and the source lacks
+	LeftOut     Groups `json:"left-out"`
+	Conflicts   Group  `json:"conflicts"` // changed on both sides; the store keeps its own state
+	Replica     bool   `json:"replica"`   // the source is a replica, which may lag behind its primary
+	// Problems are the reasons for which the store lacks something of the source, other than the keys that
+	// Config.StringsOnly leaves out.
+	Problems []string `json:"problems"`
+}
+
+// ErrStoppedEarly is returned by Copy if it is stopped before every key has been copied once.
+var ErrStoppedEarly = errors.New("stopped before all keys were copied")
+
+const (
+	// followInterval is the pause between two rounds of following, and so the least lag.
+	followInterval = 50 * time.Millisecond
+	// patientTimeout is the least wait for a reply before the cutover, since a lost connection costs a rescan.
+	patientTimeout = 30 * time.Second
+	// massDeletion is the least number of missing keys that stops a rescan without further evidence of a loss.
+	massDeletion = 100
+)
+
+// copier is the state of one call of Copy. It outlives the connections to the source.
+type copier struct {
+	*Migration
+	ledger lockedLedger
+	warned sync.Map // reasons for leaving out keys that the operator has been told
+
+	runIDs      map[string]bool // of the source's servers
+	suspectLoss bool            // the source was flushed or restarted since the last complete scan
+	outage      outage
+	cutover     cutover
+}
+
+// Copy copies all keys and follows the source until stop ends. Then it cuts over: it copies the remaining
+// changes, and returns once the source is quiet. ctx aborts it in any phase.
+func (m *Migration) Copy(ctx, stop context.Context) (Result, error) {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	m.setPhase(Copying)
+	m.setRetrying(true)
+	defer m.setRetrying(false)
+	defer context.AfterFunc(stop, func() { m.requestCutover(abort) })()
+	c := &copier{Migration: m, ledger: lockedLedger{ledger: newLedger()}, runIDs: map[string]bool{}}
+	store := &target{m: m, ctx: ctx}
+	defer store.close()
+	var result Result
+	err := c.loadPreexisting(store)
+	for err == nil {
+		if result, err = c.runSession(ctx, store); err == nil {
+			return result, nil
+		}
+		c.suspectLoss = c.suspectLoss || errors.Is(err, errFlushed)
+		m.setPhase(Reconnecting)
+		err = m.backOff(ctx, &c.outage, err)
+	}
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return Result{}, err
+}
+
+func (m *Migration) setRetrying(on bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.retrying = on
+	m.replyTimeout.Store(int64(m.cfg.Timeout))
+	if on {
+		m.replyTimeout.Store(int64(max(m.cfg.Timeout, patientTimeout)))
+	}
+}
+
+func (m *Migration) requestCutover(abort context.CancelCauseFunc) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.syncedAt.IsZero() {
+		abort(ErrStoppedEarly)
+	}
+	m.mu.stoppedAt = time.Now()
+	m.replyTimeout.Store(int64(m.cfg.Timeout))
+}
+
+// loadPreexisting enters the keys that the store has into the ledger. From then on, a change to one of them
+// is known to be a client's.
+func (c *copier) loadPreexisting(store *target) error {
+	if !c.cfg.Replace {
+		return nil
+	}
+	return store.scan(func(db int, keys []string) error {
+		return store.retry(func(bool) error {
+			found, err := store.fingerprints(db, keys, false)
+			for i, state := range found {
+				if state.present {
+					c.ledger.put(db, keys[i], state, preexisting, 0)
+				}
+			}
+			return err
+		})
+	})
+}
+
+// session is one set of connections to the source, from the scan until the cutover or a failure.
+type session struct {
+	*copier
+	source      *source
+	replicators []*replicator // by node
+}
+
+func (c *copier) runSession(ctx context.Context, store *target) (Result, error) {
+	src, err := c.connectSource(ctx, true)
+	if err != nil {
+		return Result{}, err
+	}
+	defer src.close()
+	s := &session{copier: c, source: src}
+	for _, n := range src.nodes {
+		r := &replicator{node: n, copier: c, target: &target{m: c.Migration, ctx: ctx}, used: make([]bool, n.databases)}
+		defer r.target.close()
+		s.replicators = append(s.replicators, r)
+		if id := n.info["run_id"]; !c.runIDs[id] || id == "" {
+			c.runIDs[id], c.suspectLoss = true, true
+		}
+	}
+	if err := s.follow(ctx, store); err != nil {
+		return Result{}, err
+	}
+	return s.summarize(store)
+}
+
+// follow runs rounds until the cutover is complete. A round copies all changes from before its start. The
+// first one scans; so does every round if the source reports no changes.
+func (s *session) follow(ctx context.Context, store *target) error {
+	polling := slices.ContainsFunc(s.source.nodes, func(n *node) bool { return !n.tracking })
+	hidesSwaps := slices.ContainsFunc(s.source.nodes, (*node).hidesSwaps)
+	for first, scannedSinceStop := true, false; ; first = false {
+		s.mu.Lock()
+		stoppedAt, synced := s.mu.stoppedAt, !s.mu.syncedAt.IsZero()
+		s.mu.Unlock()
+		stopping, began := !stoppedAt.IsZero(), time.Now()
+		if first && synced {
+			s.setPhase(Rescanning)
+		} else if first {
+			s.setPhase(Copying)
+		}
+		syncedAt := began
+		if first || polling || stopping && hidesSwaps && !scannedSinceStop {
+			if err := s.scanAll(ctx, store); err != nil {
+				return err
+			}
+			if scannedSinceStop = stopping; !polling {
+				syncedAt = time.Now()
+			}
+		}
+		if err := s.source.forEachNode(func(n *node) error { return s.replicators[n.index].catchUp(stopping) }); err != nil {
+			return err
+		}
+		s.mu.Lock()
+		s.mu.phase, s.mu.syncedAt = Following, syncedAt
+		s.mu.Unlock()
+		s.outage = outage{}
+		if s.cutover.finishRound(began, time.Now(), stoppedAt, s.ledger.changes, s.cfg.Timeout) {
+			return nil
+		}
+		if err := sleep(ctx, followInterval); err != nil {
+			return err
+		}
+	}
+}
+
+// scanAll copies every key of the source, and then deletes the copied keys that the source no longer has.
+func (s *session) scanAll(ctx context.Context, store *target) error {
+	s.beginScan(s.source)
+	s.ledger.pass++
+	s.ledger.holdDeletes = s.ledger.pass > 1
+	var scanning atomic.Int64
+	scanning.Store(int64(len(s.replicators)))
+	err := s.source.forEachNode(func(n *node) error {
+		r := s.replicators[n.index]
+		err := s.scanNode(ctx, n, r.copyPage)
+		for scanning.Add(-1); err == nil && scanning.Load() > 0; {
+			if err = r.catchUp(false); err == nil {
+				err = sleep(ctx, followInterval)
+			}
+		}
+		if err == nil {
+			err = errors.Join(r.inspect(), r.checkChangeSet())
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	s.ledger.holdDeletes = false
+	if err := s.deleteMissing(store); err != nil {
+		return err
+	}
+	s.ledger.dropMissing()
+	s.suspectLoss = false
+	return nil
+}
+
+// deleteMissing refuses if most keys of a shard are missing. The source has then been flushed, or has
+// restarted without its data, and the store may have the only copy.
+func (s *session) deleteMissing(store *target) error {
+	missing := int64(0)
+	for shard, count := range s.ledger.countMissing(s.source.ownerOf, s.store.now()) {
+		if missing += count.missing; count.missing > count.keys/2 && (s.suspectLoss || count.missing >= massDeletion) {
+			return fmt.Errorf("%s has lost %d of %s in database %d, as after a flush or a restart without persistence. "+
+				"The store keeps them. If the loss is intended, FLUSHALL the store and copy again",
+				s.source.nodes[shard.node].name, count.missing, CountKeys(count.keys), shard.db)
+		}
+	}
+	if missing == 0 {
+		return nil
+	}
+	// The ledger has only hashes; the store has the names. Each key is read again before it is deleted.
+	return store.scan(func(db int, keys []string) error {
+		keys = slices.DeleteFunc(keys, func(key string) bool {
+			e, known := s.ledger.get(db, key)
+			return !known || !s.ledger.isMissing(e)
+		})
+		owned := s.source.splitByOwner(keys)
+		return s.source.forEachNode(func(n *node) error { return s.replicators[n.index].copyKeys(db, owned[n.index]) })
+	})
+}
+
+// warnOfOmissions tells the operator once for each reason that a key has appeared which the store cannot
+// take. The copy goes on, because the key may be gone again by the cutover.
+func (c *copier) warnOfOmissions(records []record) {
+	for i := range records {
+		if r := &records[i]; r.leftOut != "" && !c.permits(r.leftOut) {
+			if _, warned := c.warned.LoadOrStore(r.leftOut, true); !warned {
+				c.cfg.Note(fmt.Sprintf("the source now has a key %s, which is left out: %s", r.leftOut, r))
+			}
+		}
+	}
+}
+
+func (s *session) summarize(store *target) (Result, error) {
+	r := s.ledger.summarize(s.store.now())
+	r.Replica = slices.ContainsFunc(s.source.nodes, (*node).isReplica)
+	r.Problems = []string{}
+	for _, line := range s.unpermitted(r.LeftOut).Describe() {
+		r.Problems = append(r.Problems, "the store cannot take "+line)
+	}
+	if r.Conflicts.Keys > 0 {
+		r.Problems = append(r.Problems, "the store keeps its own state of "+r.Conflicts.Describe("that changed on both sides"))
+	}
+	if !s.cutover.quiet {
+		r.Problems = append(r.Problems, "clients still write to the source, and their writes from now on are not copied")
+	}
+	var info map[string]string
+	err := store.retry(func(bool) (err error) {
+		info, err = store.conn.readInfo("server", "stats", "commandstats")
+		return err
+	})
+	before := s.store.info
+	if info["run_id"] != before["run_id"] {
+		before = nil // the counters have begun again
+	}
+	if n := toInt(info["evicted_keys"]) - toInt(before["evicted_keys"]); n > 0 {
+		r.Problems = append(r.Problems, "the store has evicted "+CountKeys(n)+" meanwhile (maxmemory)")
+	}
+	if countFlushes(info) > countFlushes(before) {
+		r.Problems = append(r.Problems, "a client has flushed the store meanwhile")
+	}
+	return r, err
+}
+
+func countFlushes(info map[string]string) int64 {
+	return infoNumber(info["cmdstat_flushall"], "calls") + infoNumber(info["cmdstat_flushdb"], "calls")
+}

@@ -1,0 +1,257 @@
+package migrate
+
+import "github.com/zeebo/xxh3"
+
+// fingerprint identifies the state of a key. The zero value means that the key is absent.
+type fingerprint struct {
+	digest  uint64
+	expiry  int64 // Unix milliseconds on the store's clock; 0: none
+	present bool
+}
+
+// expiryTolerance, in milliseconds, covers the error of converting an expiry between two clocks.
+const expiryTolerance = 1000
+
+// equal compares two states, with a tolerance in milliseconds for their expiry.
+func (f fingerprint) equal(other fingerprint, tolerance int64) bool {
+	return f.present == other.present && f.digest == other.digest && (f.expiry == 0) == (other.expiry == 0) &&
+		max(f.expiry-other.expiry, other.expiry-f.expiry) <= tolerance
+}
+
+func (f fingerprint) expiresBy(time int64) bool { return f.expiry != 0 && f.expiry <= time }
+
+// explains reports whether a key that was given state f can be found in that state without a client's write.
+func (f fingerprint) explains(found fingerprint, now int64) bool {
+	return f.equal(found, expiryTolerance) || !found.present && f.expiresBy(now+expiryTolerance)
+}
+
+// keyID stands for a key in a database. A hash bounds the memory for each key, whatever its length.
+type keyID xxh3.Uint128
+
+func idOf(db int, key string) keyID { return keyID(xxh3.HashString128Seed(key, uint64(db))) }
+
+// ownership says which party wrote a key of the store last.
+type ownership uint8
+
+const (
+	copied      ownership = iota // the migration
+	preexisting                  // the key was there before; the source has shown no key of that name
+	taken                        // a client of the store; the migration never writes the key again
+	conflicting                  // as taken, and the source has since changed the key to something else
+)
+
+// entry is what the ledger knows of a key.
+type entry struct {
+	state fingerprint // as last read from the source; of a preexisting key, as found in the store
+	pass  uint32      // the scan during which the source last had the key
+	db    uint16
+	owner ownership
+}
+
+// omission is a key of the source that the store cannot take.
+type omission struct {
+	reason, example string // example names the key; it is kept for the first few only
+	pass            uint32
+}
+
+// ledger remembers each key as it was copied, and decides what may be written. It does no I/O, reads no
+// clock, and is not safe for concurrent use.
+//
+// Invariants:
+//  1. Unless a client has written it or it has expired, a copied or preexisting key has entry.state in the
+//     store, and a key without an entry is absent.
+//  2. A write is permitted only while the store is found in that state.
+type ledger struct {
+	slots     [clusterSlots]map[keyID]entry // by hash slot, so that keys can be counted for each primary
+	omissions map[keyID]omission
+	conflicts map[keyID]string // the names of the first few conflicting keys
+	pass      uint32           // the number of the current scan, from 1
+	// holdDeletes postpones deletions until a rescan has shown that the source has not lost its data.
+	holdDeletes bool
+	changes     int64 // how often the source was found changed, other than by an expiry
+}
+
+const maxExamples = 1000
+
+func newLedger() *ledger {
+	return &ledger{omissions: map[keyID]omission{}, conflicts: map[keyID]string{}}
+}
+
+func (l *ledger) get(db int, key string) (entry, bool) {
+	e, known := l.slots[slotOf(key)][idOf(db, key)]
+	return e, known
+}
+
+// put stores an entry. One that says no more than the lack of an entry is removed.
+func (l *ledger) put(db int, key string, state fingerprint, owner ownership, pass uint32) {
+	slot, id := &l.slots[slotOf(key)], idOf(db, key)
+	if owner == copied && !state.present {
+		delete(*slot, id)
+		return
+	}
+	if *slot == nil {
+		*slot = map[keyID]entry{}
+	}
+	(*slot)[id] = entry{state: state, pass: pass, db: uint16(db), owner: owner}
+}
+
+// action is the next step for a record.
+type action uint8
+
+const (
+	skip   action = iota // the store needs no write
+	create               // write the key if it is absent; otherwise update
+	update               // read the key in the store, and call mayWrite
+)
+
+// observe takes a record that was read from the source. tolerance is how much its expiry may vary between
+// two reads of an unchanged key.
+func (l *ledger) observe(r *record, now, tolerance int64) action {
+	l.noteOmission(r)
+	e, known := l.get(r.db, r.key)
+	gone := !r.state.present
+	switch {
+	case gone && (!known || e.owner == preexisting):
+		return skip
+	case !known:
+		l.changes++
+		return create
+	case e.state.equal(r.state, tolerance):
+		if e.owner == preexisting {
+			e.owner = copied
+		}
+		l.put(r.db, r.key, e.state, e.owner, l.pass)
+		return skip
+	case gone && e.state.expiresBy(now): // it expires in the store too, unless a client has renewed it
+		l.put(r.db, r.key, r.state, e.owner, l.pass)
+		return skip
+	case r.kind == "" && l.holdDeletes:
+		l.put(r.db, r.key, e.state, e.owner, 0)
+		return skip
+	case !gone || !e.state.expiresBy(now+expiryTolerance):
+		l.changes++
+	}
+	return update
+}
+
+func (l *ledger) noteOmission(r *record) {
+	id := idOf(r.db, r.key)
+	if r.leftOut == "" {
+		delete(l.omissions, id)
+		return
+	}
+	o := l.omissions[id]
+	if o.reason, o.pass = r.leftOut, l.pass; len(l.omissions) < maxExamples {
+		o.example = r.String()
+	}
+	l.omissions[id] = o
+}
+
+// mayWrite reports whether the record may replace what was found in the store. If not, the record is
+// settled. retried means that an earlier attempt to write this record may have succeeded.
+func (l *ledger) mayWrite(r *record, found fingerprint, now int64, retried bool) bool {
+	e, _ := l.get(r.db, r.key)
+	ours := e.owner == copied || e.owner == preexisting
+	// The source's clock may be slightly ahead, so this deletion may be an expiry. It must not undo even a
+	// short renewal.
+	expired := !r.state.present && e.state.expiresBy(now+expiryTolerance)
+	owner := conflicting
+	switch {
+	case ours && expired && found.present && !found.equal(e.state, 10):
+		owner = taken
+	case ours && !r.state.present && !found.present:
+		owner = copied
+	case ours && e.state.explains(found, now):
+		return true
+	case ours && retried && r.state.explains(found, now):
+		owner = copied
+	case r.state.equal(found, expiryTolerance):
+		owner = taken
+	case expired:
+		owner = max(e.owner, taken)
+	}
+	if id := idOf(r.db, r.key); owner != conflicting {
+		delete(l.conflicts, id)
+	} else if len(l.conflicts) < maxExamples {
+		l.conflicts[id] = r.String()
+	}
+	l.put(r.db, r.key, r.state, owner, l.pass)
+	return false
+}
+
+// concede records that a client has written the record's key, although its state may not show that.
+func (l *ledger) concede(r *record) {
+	e, _ := l.get(r.db, r.key)
+	l.put(r.db, r.key, e.state, max(e.owner, taken), e.pass)
+}
+
+// commit records that the store has acknowledged the write of a record.
+func (l *ledger) commit(r *record) { l.put(r.db, r.key, r.state, copied, l.pass) }
+
+// isMissing reports whether the source had the key once, but not during the current scan.
+func (l *ledger) isMissing(e entry) bool {
+	return e.owner != preexisting && e.state.present && e.pass != l.pass
+}
+
+// shard is one database on one primary.
+type shard struct{ node, db int }
+
+// shardCount counts the keys that a shard should have, and those of them that the current scan missed.
+type shardCount struct{ keys, missing int64 }
+
+// countMissing counts, for each shard, the keys that have not expired.
+func (l *ledger) countMissing(ownerOf func(slot uint16) int, now int64) map[shard]shardCount {
+	counts := map[shard]shardCount{}
+	for slot, entries := range &l.slots {
+		for _, e := range entries {
+			if e.owner == preexisting || !e.state.present || e.state.expiresBy(now) {
+				continue
+			}
+			s := shard{ownerOf(uint16(slot)), int(e.db)}
+			c := counts[s]
+			if c.keys++; l.isMissing(e) {
+				c.missing++
+			}
+			counts[s] = c
+		}
+	}
+	return counts
+}
+
+// dropMissing forgets the missing keys. Call it once they are deleted in the store.
+func (l *ledger) dropMissing() {
+	for _, entries := range &l.slots {
+		for id, e := range entries {
+			if l.isMissing(e) && e.owner == copied {
+				delete(entries, id)
+			}
+		}
+	}
+	for id, o := range l.omissions {
+		if o.pass != l.pass {
+			delete(l.omissions, id)
+		}
+	}
+}
+
+// summarize counts the keys by what became of them.
+func (l *ledger) summarize(now int64) (r Result) {
+	for _, entries := range &l.slots {
+		for id, e := range entries {
+			switch {
+			case e.owner == conflicting:
+				r.Conflicts.add(l.conflicts[id])
+			case !e.state.present || e.state.expiresBy(now):
+			case e.owner == preexisting:
+				r.OnlyInStore++
+			default:
+				r.Keys++
+			}
+		}
+	}
+	r.LeftOut = Groups{}
+	for _, o := range l.omissions {
+		r.LeftOut.add(o.reason, o.example)
+	}
+	return r
+}

@@ -1,0 +1,131 @@
+package migrate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// replicator copies the keys of one primary.
+type replicator struct {
+	*node
+	copier *copier
+	target *target
+	// used marks the databases in which this connection has seen a key. The others are only asked whether
+	// they have a changed key, which is cheaper than reading it.
+	used []bool
+}
+
+// inspectInterval is how often a replicator looks for unreported changes.
+const inspectInterval = 500 * time.Millisecond
+
+var errFlushed = errors.New("has flushed or reloaded a database")
+
+// expiryJitter returns by how many milliseconds two reads of the same expiry may differ.
+func (n *node) expiryJitter() int64 {
+	if n.absoluteExpiry && n.clockShift == 0 {
+		return 0
+	}
+	return expiryTolerance
+}
+
+// copyKeys reads keys of one database and applies them to the store.
+func (r *replicator) copyKeys(db int, keys []string) error {
+	return r.read(db, keys, &r.copier.store, func(records []record) error {
+		// A flush is announced before any reply that shows its effect, so its deletions never reach the store.
+		if err := r.checkChangeSet(); err != nil {
+			return err
+		}
+		r.used[db] = true
+		r.copier.warnOfOmissions(records)
+		return r.target.apply(&r.copier.ledger, records, r.expiryJitter())
+	})
+}
+
+func (r *replicator) checkChangeSet() error {
+	switch flushed, overflowed := r.changes.gaps(); {
+	case flushed:
+		return transientError{fmt.Errorf("%s %w", r.name, errFlushed)}
+	case overflowed:
+		return transientError{fmt.Errorf("%s changes keys faster than they are copied", r.name)}
+	}
+	return nil
+}
+
+// copyPage copies a page of a scan. Changes wait until they fill several batches, so that they neither pile
+// up nor starve the scan.
+func (r *replicator) copyPage(db int, keys []string) error {
+	if err := r.copyKeys(db, keys); err != nil {
+		return err
+	}
+	if r.changes.size() > 10*batchKeys {
+		return r.catchUp(false)
+	}
+	return r.inspectIfDue(false)
+}
+
+func (r *replicator) inspectIfDue(force bool) error {
+	if !force && time.Since(r.inspected) < inspectInterval {
+		return nil
+	}
+	return r.inspect()
+}
+
+// catchUp copies every change that the primary had acknowledged before the call. With inspect, it also rules
+// out unreported changes up to then.
+func (r *replicator) catchUp(inspect bool) error {
+	// The invalidations of acknowledged writes precede the reply to a later command on this connection.
+	if _, err := r.do(new(pipeline).add("PING")); err != nil {
+		return err
+	}
+	if err := r.checkChangeSet(); err != nil {
+		return err
+	}
+	names := slices.DeleteFunc(r.changes.take(), func(key string) bool { return !r.owns(key) })
+	for keys := range slices.Chunk(names, batchKeys) {
+		if err := r.discoverDatabases(keys); err != nil {
+			return err
+		}
+		for db, used := range r.used {
+			if !used {
+				continue
+			}
+			if err := r.copyKeys(db, keys); err != nil {
+				return err
+			}
+		}
+	}
+	return r.inspectIfDue(inspect)
+}
+
+// discoverDatabases marks the databases that have one of the keys as used.
+func (r *replicator) discoverDatabases(keys []string) error {
+	if len(r.used) == 1 {
+		r.used[0] = true
+	}
+	var unused []int
+	for db, used := range r.used {
+		if !used {
+			unused = append(unused, db)
+		}
+	}
+	for dbs := range slices.Chunk(unused, 16) {
+		var p pipeline
+		for _, db := range dbs {
+			p.add("SELECT", strconv.Itoa(db)).addForKeys("EXISTS", keys)
+		}
+		replies, err := r.do(&p)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(replies, reply.isError); i >= 0 {
+			return r.refusal("SELECT or EXISTS", replies[i])
+		}
+		for i, db := range dbs {
+			r.used[db] = replies[2*i+1].n > 0
+		}
+	}
+	return nil
+}

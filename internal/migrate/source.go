@@ -1,0 +1,301 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// source is one set of connections to the source: one for each primary.
+type source struct {
+	nodes   []*node
+	cluster *topology // nil: the source is a single server
+}
+
+// node is the connection to one server of the source.
+type node struct {
+	*conn
+	addr      string
+	cluster   *topology
+	index     int  // in source.nodes and cluster.primaries
+	databases int  // that SELECT accepts
+	tracking  bool // the server can report changed keys
+	// absoluteExpiry is true if the server has PEXPIRETIME. clockShift, in milliseconds, converts such a
+	// time to the store's clock.
+	absoluteExpiry bool
+	clockShift     int64
+	info           map[string]string // INFO at the time of connecting; empty if it is forbidden
+	inspected      time.Time
+}
+
+// connectSource connects to every primary. With track, each of them reports changes from now on.
+func (m *Migration) connectSource(ctx context.Context, track bool) (*source, error) {
+	seed, err := m.dialSeed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := &source{nodes: []*node{seed}}
+	if s.cluster, err = seed.discoverCluster(); err != nil {
+		seed.close()
+		return nil, err
+	}
+	if s.cluster != nil {
+		m.clusterAddrs = s.cluster.addrs
+		s.nodes = make([]*node, len(s.cluster.primaries))
+		// The connection is kept, since the address may be one that leads to another node each time.
+		if i := slices.IndexFunc(s.cluster.primaries, func(p clusterNode) bool { return p.myself }); i >= 0 {
+			s.nodes[i] = seed
+		} else {
+			seed.close()
+		}
+	}
+	var g errgroup.Group
+	for i := range s.nodes {
+		g.Go(func() (err error) {
+			if s.nodes[i] == nil {
+				addr := s.cluster.primaries[i].addr
+				if s.nodes[i], err = m.dialNode(ctx, addr); err != nil {
+					return fmt.Errorf("the source is a cluster, and announces a primary at %s: %w", addr, err)
+				}
+			}
+			n := s.nodes[i]
+			n.cluster, n.index = s.cluster, i
+			return n.prepare(m.store.clockOffset, track)
+		})
+	}
+	if err := g.Wait(); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// dialSeed connects to the address that the user gave, or else to any known node of its cluster.
+func (m *Migration) dialSeed(ctx context.Context) (*node, error) {
+	seed, err := m.dialNode(ctx, m.cfg.Source.Addr)
+	for i := 0; isTransient(err) && i < len(m.clusterAddrs); i++ {
+		if other, err := m.dialNode(ctx, m.clusterAddrs[i]); err == nil {
+			return other, nil
+		}
+	}
+	return seed, err
+}
+
+func (m *Migration) dialNode(ctx context.Context, addr string) (*node, error) {
+	e := m.cfg.Source
+	e.Addr = addr
+	c, err := m.dial(ctx, e, sourceSide)
+	if err != nil {
+		return nil, err
+	}
+	return &node{conn: c, addr: addr}, nil
+}
+
+func (s *source) close() {
+	for _, n := range s.nodes {
+		if n != nil {
+			n.close()
+		}
+	}
+}
+
+// ownerOf returns the index of the node that owns a slot.
+func (s *source) ownerOf(slot uint16) int {
+	if s.cluster == nil {
+		return 0
+	}
+	return int(s.cluster.owner[slot])
+}
+
+// splitByOwner returns the keys of each node.
+func (s *source) splitByOwner(keys []string) [][]string {
+	owned := make([][]string, len(s.nodes))
+	for _, key := range keys {
+		i := s.ownerOf(slotOf(key))
+		owned[i] = append(owned[i], key)
+	}
+	return owned
+}
+
+// discoverCluster returns nil for a single server. Any of the commands that reveal a cluster may be
+// forbidden, so it tries three.
+func (n *node) discoverCluster() (*topology, error) {
+	replies, err := n.do(new(pipeline).add("INFO", "cluster").add("SELECT", "1"))
+	if err != nil {
+		return nil, err
+	}
+	mode := n.hello.field("mode").text
+	if mode == "sentinel" {
+		return nil, fmt.Errorf("%s is a Sentinel, which has no keys: give the address of the primary", n.name)
+	}
+	if mode != "cluster" && !strings.Contains(replies[0].text, "cluster_enabled:1") && !strings.Contains(replies[1].text, "cluster mode") {
+		return nil, nil
+	}
+	return n.readTopology()
+}
+
+func (n *node) readTopology() (*topology, error) {
+	replies, err := n.do(new(pipeline).add("CLUSTER", "NODES"))
+	if err != nil {
+		return nil, err
+	}
+	if replies[0].isError() {
+		return nil, n.refusal("CLUSTER NODES, which lists the primaries of its cluster", replies[0])
+	}
+	t, err := parseTopology(strings.TrimPrefix(replies[0].text, "txt:"), n.addr)
+	if err != nil {
+		return nil, transientError{fmt.Errorf("the source's cluster is not stable: %w", err)}
+	}
+	return t, nil
+}
+
+// prepare finds out what the server supports.
+func (n *node) prepare(storeClockOffset time.Duration, track bool) (err error) {
+	if n.info, err = n.readInfo("server", "replication", "keyspace", "commandstats", "memory"); err != nil {
+		return err
+	}
+	var refusal reply
+	if n.databases, refusal, err = n.countDatabases(); err != nil {
+		return err
+	}
+	if refusal.hasCode("NOPERM") && n.cluster == nil && len(n.info) == 0 {
+		return n.refusal("SELECT and INFO, so other databases could go unnoticed", refusal)
+	}
+	p := new(pipeline).add("PEXPIRETIME", n.probeKey())
+	if !n.hello.isError() { // invalidation messages need RESP3
+		if p.add("CLIENT", "TRACKING", "ON", "BCAST"); !track {
+			p.add("CLIENT", "TRACKING", "OFF")
+		}
+	}
+	replies, err := n.do(p)
+	if err != nil {
+		return err
+	}
+	n.tracking = len(replies) > 1 && !replies[1].isError()
+	offset, uncertainty, err := n.measureClock()
+	if err != nil {
+		return err
+	}
+	// Without the server's time, only a relative expiry is safe from clock skew.
+	n.absoluteExpiry = !replies[0].isError() && uncertainty > 0
+	if shift := storeClockOffset - offset; shift.Abs() > uncertainty+clockAgreement {
+		n.clockShift = shift.Milliseconds()
+	}
+	return n.inspect()
+}
+
+// clockAgreement is the skew up to which expiry times are copied unchanged.
+const clockAgreement = 250 * time.Millisecond
+
+// probeKey returns the name of a key that this node would own.
+func (n *node) probeKey() string {
+	for i := 0; ; i++ {
+		if key := strconv.Itoa(i); n.owns(key) {
+			return key
+		}
+	}
+}
+
+func (n *node) owns(key string) bool {
+	return n.cluster == nil || int(n.cluster.owner[slotOf(key)]) == n.index
+}
+
+// doInDB runs the commands that add appends in a database.
+func (n *node) doInDB(db int, add func(*pipeline)) ([]reply, error) {
+	p := new(pipeline)
+	if n.databases > 1 {
+		p.add("SELECT", strconv.Itoa(db))
+	}
+	skip := p.commands
+	if add(p); p.commands == skip {
+		return nil, nil
+	}
+	replies, err := n.do(p)
+	if err != nil {
+		return nil, err
+	}
+	if skip > 0 && replies[0].isError() {
+		return nil, n.refusal("SELECT", replies[0])
+	}
+	return replies[skip:], nil
+}
+
+func (n *node) isReplica() bool {
+	return n.hello.field("role").text == "replica" || n.info["role"] == "slave"
+}
+
+// hidesSwaps reports whether SWAPDB could go unnoticed. It sends no invalidation; only INFO counts it.
+func (n *node) hidesSwaps() bool { return n.databases > 1 && n.info["cmdstat_info"] == "" }
+
+// inspect looks for events that change keys without an invalidation message, or make the server stale.
+// They are transient errors, after which the source is scanned again.
+func (n *node) inspect() error {
+	n.inspected = time.Now()
+	if n.cluster != nil {
+		now, err := n.readTopology()
+		if err != nil {
+			return err
+		}
+		if !now.agrees(n.cluster) || !now.primaries[n.index].myself {
+			return transientError{fmt.Errorf("the cluster has changed (failover or resharding), as seen by %s", n.name)}
+		}
+	}
+	info, err := n.readInfo("replication", "keyspace", "commandstats")
+	if err != nil {
+		return err
+	}
+	for _, db := range slices.Sorted(maps.Keys(keysByDatabase(info))) {
+		if db >= n.databases {
+			return fmt.Errorf("%s has keys in database %d, but refuses to SELECT it", n.name, db)
+		}
+	}
+	switch replica := info["role"] == "slave"; {
+	case replica && info["master_link_status"] != "up":
+		return transientError{fmt.Errorf("%s is a replica that has lost its primary, so its keys may be stale", n.name)}
+	case info["role"] != n.info["role"], replica && info["master_replid"] != n.info["master_replid"]:
+		return transientError{fmt.Errorf("%s has changed its role or its primary", n.name)}
+	case infoNumber(info["cmdstat_swapdb"], "calls") != infoNumber(n.info["cmdstat_swapdb"], "calls"):
+		return transientError{fmt.Errorf("%s has run SWAPDB", n.name)}
+	}
+	return nil
+}
+
+// keysByDatabase returns the key counts of INFO keyspace.
+func keysByDatabase(info map[string]string) map[int]int64 {
+	keys := map[int]int64{}
+	for name, value := range info {
+		var db int
+		if _, err := fmt.Sscanf(name, "db%d", &db); err == nil && infoNumber(value, "keys") > 0 {
+			keys[db] = infoNumber(value, "keys")
+		}
+	}
+	return keys
+}
+
+// scan calls visit with each page of the keys that the node owns. A key that exists throughout is visited
+// at least once; a page may be empty.
+func (n *node) scan(visit func(db int, keys []string) error) error {
+	for db := range n.databases {
+		for cursor := ""; cursor != "0"; {
+			replies, err := n.doInDB(db, func(p *pipeline) { addScan(p, cursor) })
+			if err != nil {
+				return err
+			}
+			var keys []string
+			if cursor, keys, err = n.parseScan(replies[0]); err != nil {
+				return err
+			}
+			// A node may hold leftovers of a slot that it has lost. No client can read them.
+			if err := visit(db, slices.DeleteFunc(keys, func(key string) bool { return !n.owns(key) })); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

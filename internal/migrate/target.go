@@ -1,0 +1,255 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// target is a connection to the store that reconnects by itself. It is not safe for concurrent use.
+type target struct {
+	m    *Migration
+	ctx  context.Context
+	conn *conn // nil while disconnected
+}
+
+func (t *target) close() {
+	if t.conn != nil {
+		t.conn.close()
+		t.conn = nil
+	}
+}
+
+// dial connects to the first of the store's routers that accepts the connection.
+func (t *target) dial() (c *conn, err error) {
+	e := t.m.cfg.Store
+	for addr := range strings.SplitSeq(t.m.cfg.Store.Addr, ",") {
+		e.Addr = strings.TrimSpace(addr)
+		if c, err = t.m.dial(t.ctx, e, storeSide); !isTransient(err) {
+			break
+		}
+	}
+	return c, err
+}
+
+// retry calls f with a connection until it succeeds, fails for good, or the migration gives up.
+func (t *target) retry(f func(retried bool) error) (err error) {
+	var o outage
+	for retried := false; ; {
+		if t.conn == nil {
+			t.conn, err = t.dial()
+		}
+		if t.conn != nil {
+			if err = f(retried); err == nil {
+				return nil
+			}
+			retried = true
+			t.close()
+		}
+		if err = t.m.backOff(t.ctx, &o, err); err != nil {
+			return err
+		}
+	}
+}
+
+// doInDB runs the commands that add appends in a database. Any error reply is an error.
+func (t *target) doInDB(db int, add func(*pipeline)) ([]reply, error) {
+	p := new(pipeline).add("SELECT", strconv.Itoa(db))
+	if add(p); p.commands == 1 {
+		return nil, nil
+	}
+	replies, err := t.conn.do(p)
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(replies, replies[len(replies)-1].items) // the last one may be that of EXEC
+	if i := slices.IndexFunc(all, reply.isError); i >= 0 {
+		err = t.conn.refusal("a command", all[i])
+		if all[i].hasCode("OOM") {
+			err = fmt.Errorf("%s is full: %s", t.conn.name, all[i].text)
+		} else if all[i].isTransient() {
+			err = transientError{err}
+		}
+		return nil, err
+	}
+	return replies[1:], nil
+}
+
+// scan calls visit with each page of the store's keys.
+func (t *target) scan(visit func(db int, keys []string) error) error {
+	for db := range t.m.store.databases {
+		for cursor := ""; cursor != "0"; {
+			var keys []string
+			err := t.retry(func(bool) error {
+				replies, err := t.doInDB(db, func(p *pipeline) { addScan(p, cursor) })
+				if err == nil {
+					cursor, keys, err = t.conn.parseScan(replies[0])
+				}
+				return err
+			})
+			if err == nil && len(keys) > 0 {
+				err = visit(db, keys)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// fingerprints reads the states of keys. With watch, the next transaction fails if one of them changes.
+func (t *target) fingerprints(db int, keys []string, watch bool) ([]fingerprint, error) {
+	replies, err := t.doInDB(db, func(p *pipeline) {
+		if watch {
+			p.add("UNWATCH").addForKeys("WATCH", keys)
+		}
+		for _, key := range keys {
+			addFingerprint(p, key)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	replies = replies[len(replies)-2*len(keys):]
+	found := make([]fingerprint, len(keys))
+	for i := range found {
+		found[i] = parseFingerprint(replies[2*i], replies[2*i+1])
+	}
+	return found, nil
+}
+
+// lockedLedger is the ledger that the replicators share. Each key belongs to one of them.
+type lockedLedger struct {
+	sync.Mutex
+	*ledger
+}
+
+// apply brings the store up to date with records of one database, as far as the ledger permits.
+func (t *target) apply(l *lockedLedger, records []record, tolerance int64) error {
+	var creates, updates []*record
+	now := t.m.store.now()
+	l.Lock()
+	for i := range records {
+		switch l.observe(&records[i], now, tolerance) {
+		case create:
+			creates = append(creates, &records[i])
+		case update:
+			updates = append(updates, &records[i])
+		}
+	}
+	l.Unlock()
+	if len(creates)+len(updates) == 0 {
+		return nil
+	}
+	return t.retry(func(retried bool) (err error) {
+		if retried { // the outcome of the creates is unknown
+			creates, updates = nil, append(updates, creates...)
+		}
+		existing, err := t.create(l, creates)
+		if err != nil {
+			return err
+		}
+		creates, updates = nil, append(updates, existing...)
+		return t.update(l, updates, retried, 0)
+	})
+}
+
+// create writes the records whose keys are absent, and returns the others.
+func (t *target) create(l *lockedLedger, records []*record) (existing []*record, err error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
+	replies, err := t.doInDB(records[0].db, func(p *pipeline) {
+		for _, r := range records {
+			addWrite(p, r, true)
+		}
+	})
+	l.Lock()
+	defer l.Unlock()
+	for i, answer := range replies {
+		if answer.isNull() {
+			existing = append(existing, records[i])
+		} else {
+			l.commit(records[i])
+		}
+	}
+	return existing, err
+}
+
+// maxAborts is the number of failed transactions that prove that a client keeps writing the same value to a
+// key. One could be the key's expiry.
+const maxAborts = 3
+
+// update is a compare-and-set: it watches the keys, asks the ledger about what it finds, and writes in a
+// transaction. If a client gets in between, each half is tried on its own, so one hot key holds up no others.
+// aborts counts the failed transactions of a single record.
+func (t *target) update(l *lockedLedger, records []*record, retried bool, aborts int) error {
+	if len(records) == 0 {
+		return nil
+	}
+	db, keys := records[0].db, make([]string, len(records))
+	for i, r := range records {
+		keys[i] = r.key
+	}
+	found, err := t.fingerprints(db, keys, true)
+	if err != nil {
+		return err
+	}
+	var writes []*record
+	now := t.m.store.now()
+	l.Lock()
+	for i, r := range records {
+		if aborts == maxAborts {
+			l.concede(r)
+		}
+		if l.mayWrite(r, found[i], now, retried) {
+			writes = append(writes, r)
+		}
+	}
+	l.Unlock()
+	if len(writes) == 0 {
+		return nil
+	}
+	replies, err := t.doInDB(db, func(p *pipeline) {
+		p.add("MULTI")
+		for _, r := range writes {
+			addWrite(p, r, false)
+		}
+		p.add("EXEC")
+	})
+	if err != nil {
+		return err
+	}
+	if replies[len(replies)-1].isNull() {
+		if len(records) == 1 {
+			aborts++
+		}
+		if err := t.update(l, writes[:len(writes)/2], retried, aborts); err != nil {
+			return err
+		}
+		return t.update(l, writes[len(writes)/2:], retried, aborts)
+	}
+	l.Lock()
+	defer l.Unlock()
+	for _, r := range writes {
+		l.commit(r)
+	}
+	return nil
+}
+
+// storeFacts are the limits of the store, and its state before the copy.
+type storeFacts struct {
+	databases   int
+	maxKey      int   // bytes
+	maxValue    int64 // bytes
+	clockOffset time.Duration
+	info        map[string]string
+}
+
+// now returns the time on the store's clock, in Unix milliseconds.
+func (s *storeFacts) now() int64 { return time.Now().Add(s.clockOffset).UnixMilli() }

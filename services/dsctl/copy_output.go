@@ -1,0 +1,168 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/migrate"
+)
+
+// copyLogInterval is how often the progress is logged where no terminal shows it.
+const copyLogInterval = 10 * time.Second
+
+// copyProgress shows the status of a migration.
+type copyProgress struct {
+	migration *migrate.Migration
+	mu        sync.Mutex // guards all below
+	bar       *bar
+	phase     migrate.Phase
+	logged    time.Time
+	announced bool // the operator has been told that clients can switch
+}
+
+func (p *copyProgress) note(text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bar.note(text)
+}
+
+// start shows the status until stop is called.
+func (p *copyProgress) start() (stop func()) {
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		tick := time.NewTicker(100 * time.Millisecond)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				p.show(p.migration.Status(), time.Now())
+			case <-done:
+				return
+			}
+		}
+	})
+	return func() {
+		close(done)
+		wg.Wait()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.bar.end()
+	}
+}
+
+func (p *copyProgress) show(s migrate.Status, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	lag := fmt.Sprintf("%.1f s behind", s.Lag.Seconds())
+	if s.Phase != p.phase {
+		p.phase, p.bar.began, p.logged = s.Phase, now, now
+		if s.Phase == migrate.Following && p.announced {
+			p.bar.note("following again, " + lag)
+		} else if s.Phase == migrate.Following {
+			p.announced = true
+			p.bar.note("all keys were copied once; following changes, " + lag + ". Switch your clients, then press Ctrl-C.")
+		}
+	}
+	line := string(s.Phase)
+	if s.Phase != migrate.Following && s.Phase != migrate.Reconnecting {
+		line += ": " + p.bar.text(s.Scanned, max(s.Total, min(s.Total, 1)*s.Scanned), now)
+	}
+	if s.Lag > 0 && s.Phase != migrate.Verifying {
+		line += " · " + lag
+	}
+	if p.bar.terminal {
+		fmt.Fprint(p.bar.out, clearLine, line)
+	} else if now.Sub(p.logged) >= copyLogInterval {
+		p.logged = now
+		p.bar.note(line)
+	}
+}
+
+func describeSource(p *migrate.Plan) string {
+	text := strings.Join(p.Nodes, ", ")
+	if p.Cluster {
+		text = "a cluster with the primaries " + text
+	}
+	if p.Version != "" {
+		text += " (version " + p.Version + ")"
+	}
+	return text
+}
+
+// describeCounts returns a text such as "hash: 2, string: 1,000".
+func describeCounts[K cmp.Ordered](counts map[K]int64) string {
+	var parts []string
+	for _, k := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%v: %s", k, glance.Grouped(counts[k])))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
+}
+
+func printLines(out io.Writer, prefix string, lines []string) {
+	for _, line := range lines {
+		fmt.Fprintln(out, prefix+line)
+	}
+}
+
+func printPlan(out io.Writer, p *migrate.Plan) {
+	room := "no maxmemory"
+	if p.Room != nil {
+		room = sized(*p.Room) + " below maxmemory"
+	}
+	if p.Fullest != nil {
+		room += fmt.Sprintf("; the fullest server uses %d %% of its memory or disk", *p.Fullest)
+	}
+	columns(out, func(w io.Writer) {
+		fmt.Fprintf(w, "source\t%s\n", describeSource(p))
+		fmt.Fprintf(w, "keys by database\t%s\n", describeCounts(p.Databases))
+		fmt.Fprintf(w, "keys by type\t%s\n", describeCounts(p.Types))
+		fmt.Fprintf(w, "to copy\t%s, %s\n", migrate.CountKeys(p.Keys), sized(p.Bytes))
+		fmt.Fprintf(w, "room\t%s\n", room)
+	})
+	printLines(out, "warning: ", p.Warnings)
+	if len(p.Problems) > 0 {
+		printLines(out, "problem: ", p.Problems)
+		fmt.Fprintln(out, "the source cannot be copied")
+		return
+	}
+	printLines(out, "left out: ", p.LeftOut.Describe())
+	fmt.Fprintln(out, "the source can be copied")
+}
+
+// printResult says "all is copied" only if nothing qualifies that.
+func printResult(out io.Writer, r migrate.Result) {
+	if r.OnlyInStore > 0 {
+		fmt.Fprintf(out, "the store also keeps %s from before that the source does not have\n", migrate.CountKeys(r.OnlyInStore))
+	}
+	printLines(out, "left out: ", r.LeftOut.Describe())
+	printLines(out, "problem: ", r.Problems)
+	keys := migrate.CountKeys(r.Keys)
+	switch {
+	case len(r.Problems) > 0:
+		fmt.Fprintf(out, "the copy is incomplete; copied: %s\n", keys)
+	case r.Replica:
+		fmt.Fprintf(out, "copied as the replica has them: %s\n", keys)
+	case len(r.LeftOut) > 0:
+		fmt.Fprintf(out, "the strings are copied: %s\n", keys)
+	default:
+		fmt.Fprintf(out, "all is copied: %s\n", keys)
+	}
+}
+
+func printVerification(out io.Writer, v *migrate.Verification) {
+	printLines(out, "not compared: ", v.LeftOut.Describe())
+	printLines(out, "difference: ", v.Differences.Describe())
+	if len(v.Differences) > 0 {
+		fmt.Fprintf(out, "the two sides differ; equal: %s\n", migrate.CountKeys(v.Equal))
+	} else {
+		fmt.Fprintf(out, "verified equal: %s\n", migrate.CountKeys(v.Equal))
+	}
+}

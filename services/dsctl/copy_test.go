@@ -1,0 +1,84 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/migrate"
+	"github.com/distributedstorage/ds/internal/respserver/difftest"
+)
+
+// copyUntilFollowing runs dsctl copy, and interrupts it once it tells the operator to switch.
+func copyUntilFollowing(t *testing.T, args ...string) (output string, status int) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var out bytes.Buffer
+	notes := &note{text: "Switch your clients", passed: make(chan struct{})}
+	done := make(chan int, 1)
+	go func() { done <- run(ctx, args, &out, notes) }()
+	select {
+	case <-notes.passed:
+		interrupt()
+		status = <-done
+	case status = <-done:
+	}
+	return notes.String() + out.String(), status
+}
+
+func TestCopyCommand(t *testing.T) {
+	socket := difftest.StartRedis(t, "--requirepass", "hunter/2")
+	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, Password: "hunter/2"})
+	defer old.Close()
+	if old.Set(t.Context(), "k", "v", 0).Err() != nil || old.HSet(t.Context(), "h", "f", "v").Err() != nil {
+		t.Fatal("the source cannot be written")
+	}
+	passwordFile := filepath.Join(t.TempDir(), "password")
+	if err := os.WriteFile(passwordFile, []byte("hunter/2\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	from := "copy --from unix://" + socket + " --from-password-file " + passwordFile
+	dev(t, t.TempDir(), func(addr string) {
+		for _, c := range []struct {
+			args   string
+			status int
+			want   string
+		}{
+			{"copy --from localhost:1", exitFailed, "--from: it must have the form"},
+			{"copy --from redis://:hunter@127.0.0.1:1", exitFailed, "the source at 127.0.0.1:1 is unreachable"},
+			{"copy --from unix://:hunter@" + socket, exitFailed, "refuses the login (WRONGPASS)"},
+			{from + " --from-insecure", exitFailed, "rediss://"},
+			{from + " --check", exitNo, "hash: 1, string: 1"},
+			{from + " --check --strings-only", exitOK, "the source can be copied"},
+			{from, exitFailed, "Nothing was written"},
+			{from + " --verify-only --strings-only", exitNo, `1 key missing in the store: "k"`},
+			{from + " --strings-only --verify", exitOK, "the strings are copied: 1 key\nnot compared: 1 key of type hash"},
+			{from + " --strings-only", exitFailed, "the store has keys already"},
+			{"--json " + from + " --strings-only --replace", exitOK, "{\n  \"keys\": 1,"},
+		} {
+			output, status := copyUntilFollowing(t, strings.Fields("--timeout 1m --addr "+addr+" "+c.args)...)
+			if status != c.status || !strings.Contains(output, c.want) || strings.Contains(output, "hunter") {
+				t.Errorf("%s: status %d: %s", c.args, status, output)
+			}
+		}
+	})
+}
+
+func TestAllIsCopiedOnlyWithoutQualification(t *testing.T) {
+	for i, r := range []migrate.Result{
+		{Keys: 1},
+		{Replica: true},
+		{LeftOut: migrate.Groups{"of type hash": {Keys: 1}}},
+		{Problems: []string{"clients still write"}},
+	} {
+		var out strings.Builder
+		if printResult(&out, r); strings.Contains(out.String(), "all is copied") != (i == 0) {
+			t.Errorf("%+v: %s", r, &out)
+		}
+	}
+}

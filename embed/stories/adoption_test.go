@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
@@ -73,5 +74,31 @@ func TestBackupIsRestoredAfterAFlush(t *testing.T) {
 	c.StopRouter()
 	c.EndAdoption()
 	c.StartRouter()
+	c.AssertEverywhere(pairs...)
+}
+
+// An adoption with the wrong numbers names the right ones, and can be repeated on the same volume.
+func TestAdoptionNamesTheGeometry(t *testing.T) {
+	c := start(t)
+	pairs := write(t, c, "value")
+	c.StopRouter()
+	c.WipeRouter()
+	wrong := embed.Router(embed.RouterConfig{
+		Data: filepath.Join(filepath.Dir(c.Dir(0)), "router"), Servers: c.Router().ServersAddr(),
+		NumberOfServers: 4, Databases: 2, Adopt: true,
+	})
+	defer wrong.TurnOff()
+	c.Await("the port for servers is free", func(context.Context) error { return wrong.Start() })
+	c.Await("the router names the numbers", func(context.Context) error {
+		if err := wrong.Healthy(); !strings.Contains(fmt.Sprint(err), "--number-of-servers 3 --duplication 1 --databases 16") {
+			return fmt.Errorf("it says: %v", err)
+		}
+		return nil
+	})
+	wrong.TurnOff()
+	c.Adopt()
+	c.StartRouter()
+	c.AwaitCount("adopted", 1)
+	c.AwaitInSync()
 	c.AssertEverywhere(pairs...)
 }

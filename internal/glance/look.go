@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ring"
 )
 
 // Facts are what a router knows of its store.
@@ -89,6 +90,10 @@ func standing(s *sessions.Standing) error {
 		return errors.New(s.Fenced.String())
 	case s.Conflict:
 		return errors.New("adoption: the servers belong to different clusters; give up those that are wrong here, by number, with --give-up")
+	case s.Asking && s.Missing&s.Mismatch.Servers != 0:
+		return fmt.Errorf("adoption: servers %s belong to a store that began with %s; start the router with these values, even if the "+
+			"store was resized since; if their volumes are the wrong ones, give them up by number with --give-up",
+			numbers(s.Missing&s.Mismatch.Servers), geometryFlags(s.Mismatch.Geometry))
 	case s.Asking && s.Missing != 0:
 		return fmt.Errorf("adoption: servers %s have not said who they are; start them, or give them up by number with --give-up; "+
 			"or start the router without --adopt, if its volume is the latest", numbers(s.Missing))
@@ -96,6 +101,11 @@ func standing(s *sessions.Standing) error {
 		return errors.New("adoption: it is being written to the journal")
 	}
 	return nil
+}
+
+// geometryFlags returns the router's flags that select a geometry.
+func geometryFlags(g ring.Geometry) string {
+	return fmt.Sprintf("--number-of-servers %d --duplication %d --databases %d", g.Servers, g.Duplication, g.Databases)
 }
 
 // unready says which keys can't be read or written.

@@ -85,6 +85,10 @@ func (f *Facts) addComponentProblems(a *Answer) {
 		owed, quorum = "Reads and writes go on. "+owed, "Reads and writes go on, until another router is lost."
 	}
 	moves := f.Resizing.Left > 0 && !f.Resizing.Stopped
+	mismatch := &f.Standing.Mismatch
+	add(mismatch.Servers&sets.away != 0 && !f.Standing.Asking, Needy, who("Server", mismatch.Servers&sets.away, "refused"),
+		"The volume belongs to a store that began with "+geometryFlags(mismatch.Geometry)+". Mount the right volume. "+
+			"If the router's volume was lost, start the router with these values and --adopt.")
 	add(sets.away != 0, Needy, who("Server", sets.away, "away"),
 		owed+" Start it: it has been away for "+Span((f.Now-sets.awaySince)/1000)+".")
 	add(f.RoutersAway != 0, Needy, who("Router", f.RoutersAway, "away"),

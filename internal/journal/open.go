@@ -98,6 +98,11 @@ func (j *Journal) openPebble() error {
 	if err != nil {
 		return fmt.Errorf("journal %s can't be opened: %w; see that the disk has room and is healthy, else restore the router's volume", j.dir, err)
 	}
+	if j.adopting {
+		if err := resetGeometry(db, j.geometry); err != nil {
+			return errors.Join(fmt.Errorf("journal %s: changing the geometry of an unused volume: %w", j.dir, err), db.Close())
+		}
+	}
 	id, err := loadIdentity(db, j.dir, j.geometry)
 	if err != nil {
 		return errors.Join(err, db.Close())

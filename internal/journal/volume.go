@@ -18,6 +18,7 @@ type volume struct {
 	dir       string
 	fs        vfs.FS
 	geometry  ring.Geometry
+	adopting  bool   // see resetGeometry
 	memTable  uint64 // bytes
 	lock      *pebble.Lock
 	reserve   *reserve
@@ -25,7 +26,7 @@ type volume struct {
 }
 
 func lockVolume(dir string, o Options) (*volume, error) {
-	v := &volume{dir: dir, fs: o.FS, geometry: o.Geometry, memTable: memTable(o.MemTable)}
+	v := &volume{dir: dir, fs: o.FS, geometry: o.Geometry, adopting: o.Adopt, memTable: memTable(o.MemTable)}
 	if v.fs == nil {
 		v.fs = hostfs.FS
 	}

@@ -36,6 +36,9 @@ func (j *Journal) run() {
 			j.fail(err)
 			return
 		}
+		if t.settings != nil {
+			close(t.settings)
+		}
 		rows.report.Took = time.Since(began)
 		if err := j.answer(t, &rows); err != nil {
 			j.fail(err)

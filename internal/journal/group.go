@@ -18,7 +18,8 @@ type group struct {
 	segments []*segment
 	used     int
 	seq      uint64
-	laid     bool // see step.Effects
+	laid     bool          // see step.Effects
+	settings chan struct{} // closed when the group is committed; nil unless it has a setting
 }
 
 // segment is operations, then the reads that were queued after them.
@@ -171,5 +172,5 @@ func (t *group) reset() {
 		t.segments[i] = nil
 	}
 	t.segments = t.segments[:min(len(t.segments), maxSegments)]
-	t.used, t.seq, t.laid = 0, 0, false
+	t.used, t.seq, t.laid, t.settings = 0, 0, false, nil
 }

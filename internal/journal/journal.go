@@ -43,11 +43,12 @@ type Journal struct {
 
 	mu struct {
 		sync.Mutex
-		queue   *group
-		spare   *group
-		failure error
-		started bool
-		closing bool
+		queue    *group
+		spare    *group
+		settings chan struct{} // of the latest group with a setting; nil: there was none
+		failure  error
+		started  bool
+		closing  bool
 	}
 }
 

@@ -12,10 +12,36 @@ func (j *Journal) Keep(name, value string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.mu.failure != nil || j.mu.closing {
+		j.mu.settings = make(chan struct{}) // never committed
 		return
 	}
+	if j.mu.queue.settings == nil {
+		j.mu.queue.settings = make(chan struct{})
+	}
+	j.mu.settings = j.mu.queue.settings
 	_ = j.mu.queue.forWrites(j.db).batch.Set(append(settingsFrom[:2:2], name...), []byte(value), nil) // fails only for indexed batches
 	j.wake()
+}
+
+// SettingsCommit returns a function that waits until everything that Keep was given so far is committed. The
+// function returns an error if the journal fails or the router loses its leadership first.
+func (j *Journal) SettingsCommit() (wait func() error) {
+	j.mu.Lock()
+	committed, ended := j.mu.settings, j.done
+	j.mu.Unlock()
+	return func() error {
+		if committed == nil {
+			return nil
+		}
+		select {
+		case <-committed:
+			return nil
+		case <-ended:
+			return ErrOver
+		case <-j.failed:
+			return j.Err()
+		}
+	}
 }
 
 // Settings gives what was kept, by name. What can't be read is not there.

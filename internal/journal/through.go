@@ -31,7 +31,7 @@ func (j *Journal) Rest() {
 	if j.mu.failure != nil || !j.mu.started {
 		return
 	}
-	j.mu.queue, j.mu.spare = &group{}, &group{}
+	j.mu.queue, j.mu.spare, j.mu.settings = &group{}, &group{}, nil
 	j.mu.started, j.mu.closing, j.done = false, false, make(chan struct{})
 }
 

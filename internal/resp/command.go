@@ -17,13 +17,14 @@ type row struct {
 	// made.
 	run func(s *Session, c *row, argv [][]byte)
 
-	asks   bool // it asks the core, but not about keys: not allowed in a transaction
-	direct bool // it is executed at once even between MULTI and EXEC
-	alone  bool // it begins when nothing is pending, and later commands wait for it
-	values int  // with at least so many arguments its answer carries values; 0: never
-	noAuth bool
-	write  bool // it changes keys, or tells other clients something
-	reads  bool // it reads keys, and writes none
+	asks    bool // it asks the core, but not about keys: not allowed in a transaction
+	direct  bool // it is executed at once even between MULTI and EXEC
+	alone   bool // it begins when nothing is pending, and later commands wait for it
+	values  int  // with at least so many arguments its answer carries values; 0: never
+	noAuth  bool
+	commits bool // it changes users or settings: see commit.go
+	write   bool // it changes keys, or tells other clients something
+	reads   bool // it reads keys, and writes none
 
 	script bool // it runs a script: EVAL and its kin
 	secret bool // its arguments may have a password, so the slow log must not show them

@@ -81,6 +81,9 @@ func (s *Session) finish(seq uint64, sl *slot, r *step.Reply, body []byte) (coun
 			sl.buf = sl.buf[:0]
 		}
 		s.behind += len(sl.buf) + len(sl.shared)
+		if sl.join == joinExec && s.barrierPending() {
+			s.host.AwaitCommit(s.id)
+		}
 		return false
 	}
 	from := len(s.out)
@@ -91,10 +94,16 @@ func (s *Session) finish(seq uint64, sl *slot, r *step.Reply, body []byte) (coun
 	}
 	s.share(sl.shared, counts)
 	s.pop()
+	s.sendFinished()
+	return counts
+}
+
+// sendFinished moves the finished answers at the head of the ring to the output.
+func (s *Session) sendFinished() {
 	for s.ring.len() > 0 {
 		next := s.ring.at(s.ring.head)
 		if !next.done {
-			return counts
+			return
 		}
 		s.out = append(s.out, next.buf...)
 		s.share(next.shared, false)
@@ -102,7 +111,6 @@ func (s *Session) finish(seq uint64, sl *slot, r *step.Reply, body []byte) (coun
 		s.release(next.buf)
 		s.pop()
 	}
-	return counts
 }
 
 // pop drops the command that was answered last. The first since the last publish has taken longest.

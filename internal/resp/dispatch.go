@@ -59,7 +59,11 @@ func (s *Session) dispatch() bool {
 		return true
 	}
 	s.state.Command, s.running = c.name, c
-	c.run(s, c, s.argv)
+	if (c.commits || c.direct) && s.needsBarrier(c) {
+		s.runBehindBarrier(c)
+	} else {
+		c.run(s, c, s.argv)
+	}
 	s.running = nil
 	if c.alone {
 		s.wait = waitDrained

@@ -40,6 +40,11 @@ type Host interface {
 	Settings() []Setting
 	// Configure changes all these settings, or none of them.
 	Configure(changes []Setting) *SettingError
+	// Replicated reports whether changes of users and settings go to a replicated log.
+	Replicated() bool
+	// AwaitCommit has the client's Session.Committed called later, when all such changes so far are committed.
+	// If that fails, the connection is closed.
+	AwaitCommit(id step.ConnID)
 	// ResetStat sets the counters of INFO to zero.
 	ResetStat()
 	// SlowerThan is how long a command may take before it is slow, in microseconds. Negative: as

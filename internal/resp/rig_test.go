@@ -88,6 +88,10 @@ func (h *testHost) Facts() Facts {
 	return Facts{Counters: h.counters, RunID: "abc", TCPPort: 7}
 }
 
+func (h *testHost) Replicated() bool { return false }
+
+func (h *testHost) AwaitCommit(step.ConnID) {}
+
 func (h *testHost) Configure(changes []Setting) *SettingError {
 	for _, c := range changes {
 		i := slices.IndexFunc(h.settings, func(s Setting) bool { return s.Name == c.Name })

@@ -16,6 +16,7 @@ const (
 	joinResize
 	joinInfo
 	joinWait
+	joinBarrier // see commit.go
 )
 
 // slot is a command that waits for its replies, or for the answer of an earlier command.

@@ -34,13 +34,14 @@ type Session struct {
 	args     command.Args
 	batch    []step.Input // requests made during Feed or Resume
 
-	ring   ring
-	out    []byte // answers to send
-	shares []Share
-	behind int // bytes of answers that wait for an earlier answer
-	spare  [][]byte
-	local  bool // the answer being made goes straight to out
-	fan    fan
+	ring    ring
+	barrier uint64 // position in ring of the latest barrier: see commit.go
+	out     []byte // answers to send
+	shares  []Share
+	behind  int // bytes of answers that wait for an earlier answer
+	spare   [][]byte
+	local   bool // the answer being made goes straight to out
+	fan     fan
 
 	expected int // estimated length of a value: see roomFor
 	values   int // values that were asked for and have not arrived

@@ -14,7 +14,7 @@ func serverCommands() []row {
 		{name: "config|get", differs: "knows the settings that clients ask for.", run: (*Session).doConfigGet},
 		{name: "config|resetstat", run: (*Session).doConfigResetStat},
 		{name: "config|rewrite", run: refuses("ERR The server is running without a config file")},
-		{name: "config|set", secret: true, differs: "only some settings change, see [CONFIG and INFO](redis.md#config-and-info).", run: (*Session).doConfigSet},
+		{name: "config|set", commits: true, secret: true, differs: "only some settings change, see [CONFIG and INFO](redis.md#config-and-info).", run: (*Session).doConfigSet},
 		{name: "dbsize", alone: true, asks: true, run: (*Session).doDBSize},
 		{name: "flushdb", differs: "ASYNC and SYNC are the same.", alone: true, run: (*Session).doFlushDB},
 		{name: "flushall", differs: "ASYNC and SYNC are the same.", alone: true, run: (*Session).doFlushAll},

@@ -48,7 +48,13 @@ func (h *host) Configure(changes []resp.Setting) *resp.SettingError {
 	if err := h.settings.set(changes); err != nil {
 		return err
 	}
-	for _, c := range changes {
+	h.configureBoard(changes)
+	return nil
+}
+
+// configureBoard applies those of the settings that belong to the pub/sub board.
+func (h *host) configureBoard(settings []resp.Setting) {
+	for _, c := range settings {
 		switch c.Name {
 		case "notify-keyspace-events":
 			e, _ := pubsub.ParseEvents(c.Value)
@@ -58,7 +64,6 @@ func (h *host) Configure(changes []resp.Setting) *resp.SettingError {
 			h.Board(func(b *pubsub.Board) { b.SetLimit(n) })
 		}
 	}
-	return nil
 }
 
 // Board implements resp.Host.

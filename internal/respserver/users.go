@@ -103,7 +103,7 @@ func (h *host) LoadUsers() (there bool, err error) { return h.users.load() }
 
 // SaveUsers implements resp.Host. Where changes are kept anyway, the file stays as the operator wrote it.
 func (h *host) SaveUsers() (there bool, err error) {
-	if h.cfg.Change != nil {
+	if h.Replicated() {
 		return true, nil
 	}
 	if h.users.path == "" {

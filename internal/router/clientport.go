@@ -25,11 +25,12 @@ func (r *Router) newClientPort() *respserver.Server {
 		cfg.Listener, cfg.TLSListener, cfg.Beat = r.cfg.Lead.Clients, r.cfg.Lead.Secured, r.cfg.Lead.Beat
 		cfg.Routers, cfg.Lead = r.cfg.Lead.Routers, r.cfg.Lead.Yield
 		cfg.Changed, cfg.Change = changed(r.cfg.Lead.Journal), r.cfg.Lead.keep
+		cfg.Commit = r.cfg.Lead.Journal.SettingsCommit
 	} else if r.cfg.Alone { // a password among them must not go with the other routers
 		r.mu.Lock()
 		j := r.mu.journal
 		r.mu.Unlock()
-		cfg.Changed = changed(j)
+		cfg.Changed, cfg.Change = changed(j), (&Lead{Journal: j}).keep // else a later group would undo them
 	}
 	cfg.LogLevel = redisLevel(r.cfg.Log.Level())
 	if r.cfg.RequestBytes > 0 {

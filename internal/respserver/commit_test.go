@@ -1,0 +1,66 @@
+package respserver
+
+import (
+	"errors"
+	"testing"
+)
+
+// startReplicated starts a port whose commits end when the test sends their result.
+func startReplicated(t *testing.T) (*Server, chan chan error) {
+	commits := make(chan chan error, 1)
+	s, _ := startPort(t, func(cfg *Config) {
+		cfg.Change = func(Change) {}
+		cfg.Commit = func() func() error {
+			result := make(chan error)
+			commits <- result
+			return func() error { return <-result }
+		}
+	})
+	return s, commits
+}
+
+var changingCommands = map[string][]string{
+	"CONFIG SET timeout 100": {"+OK"},
+	"ACL SETUSER app on":     {"+OK"},
+	"ACL DELUSER app":        {":0"}, // the delete of another client may still be uncommitted
+	"ACL SAVE":               {"+OK"},
+}
+
+func TestChangeIsAnsweredAfterItsCommit(t *testing.T) {
+	for command, replies := range changingCommands {
+		s, commits := startReplicated(t)
+		client, other := dial(t, s), dial(t, s)
+		waitFor(t, func() bool { return s.count() == 2 })
+		client.send("ECHO before\r\n" + command + "\r\nPING\r\nQUIT\r\n")
+		client.want("$6", "before")
+		result := <-commits
+		other.send("PING\r\n") // other clients do not wait, and one that has sent nothing yet stays
+		other.want("+PONG")
+		result <- nil
+		client.want(append(replies, "+PONG", "+OK")...)
+		client.ended()
+	}
+}
+
+func TestUncommittedChangeIsNotAcknowledged(t *testing.T) {
+	for command := range changingCommands {
+		s, commits := startReplicated(t)
+		client := dial(t, s)
+		client.send(command + "\r\n")
+		<-commits <- errors.New("the leadership is lost")
+		client.ended()
+	}
+}
+
+func TestInheritedKeyspaceEventsApply(t *testing.T) {
+	s, _ := startPort(t, func(cfg *Config) { cfg.Changed = []Change{{"notify-keyspace-events", "", "KEA"}} })
+	plain, _ := startPort(t, nil)
+	for _, port := range []*Server{s, plain} {
+		client := dial(t, port)
+		client.send("SUBSCRIBE __keyevent@0__:set\r\n")
+		client.want("*3", "$9", "subscribe", "$18", "__keyevent@0__:set", ":1")
+	}
+	if s.Tells() == plain.Tells() {
+		t.Errorf("the core is asked for %v with and without keyspace events", s.Tells())
+	}
+}

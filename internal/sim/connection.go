@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -53,7 +54,7 @@ func (s *Server) tick() {
 	if s.leaves && !s.Paused && s.w.now.Mono/1e6-s.left > leaveTimeout {
 		s.HangUp()
 	}
-	patience := s.w.Config.AwayMillis
+	patience := cmp.Or(s.w.Config.SilenceMillis, s.w.Config.AwayMillis)
 	if !s.stands {
 		patience = wire.HandshakeMillis
 	}

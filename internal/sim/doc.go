@@ -19,9 +19,9 @@
 //     A disk that can't be read while a volume is opened is not tried.
 //   - An older copy of the router's disk that looks like the latest: it was started as often, a server knows
 //     no better, and the power goes before another server has been heard. No known seed does it.
-//   - With three routers, clients only read, write and delete a few keys, and no server loses its volume.
-//     What carries messages between routers, and clients' commands to the leader, is tested with real
-//     programs.
+//   - With three routers, no server loses its volume or has a corrupt value, durability is never relaxed,
+//     the disks are models, and no stories are played. The transport between routers, the reply gate and the
+//     client proxy are modeled here, and tested with real processes.
 //   - A server that was given up in an adoption, and comes back with its data: docs/operations.md tells what
 //     becomes of writes that only it has, but it is not judged.
 package sim

@@ -31,18 +31,20 @@ type member struct {
 	deaf  [group.Members]bool // what they send comes late
 	link  [group.Members]int  // the latest connection that it knows of
 
+	nextTick int64 // steady milliseconds, while its clock keeps time
+
 	torn   bool // it is killed when it next writes to its log
 	frozen bool // its clock stands, so it does not find out that nobody hears it
 	still  bool // nothing happens at it
 	older  bool // its volume was restored from a copy, and nobody has noticed yet
 
-	r         *Router // nil: it does not serve
-	epoch     uint64
-	turn      uint64           // the step of the journal that is under way; 0: none
-	beat      uint64           // the latest that came back
-	began     int64            // the moment at which its core did
-	asked     int64            // and at which that was last asked
-	forgotten [trioServers]int // the place of the latest word to forget a key that has left
+	r     *Router // nil: it does not serve
+	epoch uint64
+	turn  uint64 // the step of the journal that is under way; 0: none
+	beat  uint64 // the latest that came back
+	began int64  // the moment at which its core did
+	asked int64  // and at which that was last asked
+	gate  gate
 }
 
 // volume is a copy of a member's disk.
@@ -271,12 +273,13 @@ func (m *member) lead(epoch uint64) {
 	x.Takeovers += min(1, len(x.ledBy)-1) // the founder's lead is none
 	x.clock++
 	w.Printf("* member %d leads, epoch %d", m.n, epoch)
-	r := &Router{w: w, volume: m.rows, HoldSync: true, life: w.starts, ahead: m.ahead}
-	r.OnReply = m.answer(r)
-	m.r, m.epoch, m.turn, m.began, m.asked, m.forgotten = r, epoch, 0, x.clock, 0, [trioServers]int{}
+	r := &Router{w: w, volume: m.rows, member: m, life: w.starts, ahead: m.ahead}
+	r.OnReply = m.holdReply
+	m.r, m.epoch, m.turn, m.began, m.asked = r, epoch, 0, x.clock, 0
+	m.gate = gate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
 	cfg := w.Config
 	cfg.Epoch, cfg.Fresh = epoch, kv.ID{0x1f, byte(w.starts)}
-	w.as(r, func() {
+	w.As(r, func() {
 		r.core = coord.New(cfg)
 		must(m.rows.Load(r.core.Restore))
 		r.effects.Reset()
@@ -287,6 +290,7 @@ func (m *member) lead(epoch uint64) {
 		}
 		r.core.Start(now, &r.effects)
 		m.expires()
+		r.noteLayout()
 		r.carryOut()
 	})
 }
@@ -305,9 +309,10 @@ func (m *member) expires() {
 // stop ends the core as kill -9 would.
 func (m *member) stop() {
 	if r := m.r; r != nil {
-		m.r, m.turn = nil, 0
+		m.x.World.As(r, m.x.OnCoreEnd)
+		m.r, m.turn, m.gate = nil, 0, gate{}
 		r.core = nil
-		m.x.World.as(r, r.lose)
+		m.x.World.As(r, r.lose)
 	}
 }
 
@@ -317,8 +322,8 @@ func (m *member) synced() {
 	for _, s := range m.x.turns[m.turn].steps {
 		seq = max(seq, s.Seq)
 	}
-	m.turn = 0
-	m.x.World.as(r, func() { r.Step(step.Input{Kind: step.InJournalSynced, Seq: seq}) })
+	m.turn, r.doubtful = 0, nil
+	m.x.World.As(r, func() { r.Step(step.Input{Kind: step.InJournalSynced, Seq: seq}) })
 }
 
 // pump gives the log what the core has for its journal, and the core what came back.
@@ -330,7 +335,7 @@ func (m *member) pump() bool {
 	case len(r.queue) > 0:
 		q := r.queue
 		r.queue = nil
-		m.x.World.as(r, func() { r.Step(q...) })
+		m.x.World.As(r, func() { r.Step(q...) })
 	case len(r.steps) > 0:
 		steps := r.steps
 		r.steps = nil
@@ -338,33 +343,15 @@ func (m *member) pump() bool {
 			r.answers = append(r.answers, m.rows.Commit(steps)...)
 			return true
 		}
-		m.turn = uint64(len(m.x.turns) + 1)
+		m.turn, r.doubtful = uint64(len(m.x.turns)+1), steps
 		m.x.turns[m.turn] = turn{r, steps}
 		m.step(letter{in: group.Input{Kind: group.InPropose, Epoch: m.epoch, N: m.turn, Step: binary.LittleEndian.AppendUint64(nil, m.turn)}})
 	case len(r.answers) > 0:
 		a := r.answers[0]
 		r.answers = r.answers[1:]
-		m.x.World.as(r, func() { r.Step(step.Input{Kind: step.InJournalRow, Token: a.Token, Found: a.Found, Bytes: a.Value}) })
+		m.x.World.As(r, func() { r.Step(step.Input{Kind: step.InJournalRow, Token: a.Token, Found: a.Found, Bytes: a.Value}) })
 	default:
 		return false
 	}
 	return true
-}
-
-// ask sends the member a command. Its beat is asked for first.
-func (m *member) ask(send func(*Router) *call) {
-	x := m.x
-	x.clock++
-	m.step(letter{in: group.Input{Kind: group.InAsk, Epoch: m.epoch, N: uint64(x.clock + 1)}})
-	if m.r == nil {
-		return
-	}
-	for _, o := range x.members {
-		if o != m && o.r != nil && o.asked > max(o.began, m.began) {
-			x.Both++
-		}
-	}
-	r := m.r
-	x.World.as(r, func() { x.World.Printf("member %d is asked: %s", m.n, send(r)) })
-	m.asked = x.clock
 }

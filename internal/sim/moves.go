@@ -39,21 +39,3 @@ func (r *Router) Wish(tag uint64, w status.Resize) {
 	r.w.Printf("* resize %+v", w)
 	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Value: status.AppendResize(nil, w)})
 }
-
-// Shift has each router that believes to lead move a copy of some key.
-func (x *Trio) Shift() {
-	x.withLeaders(func(r *Router) {
-		r.Shift(kv.HashKey(0, x.keys[x.rng.IntN(len(x.keys))]).Partition(), x.rng.IntN(trioServers))
-	})
-}
-
-// Wish tells each of them an operator's wish. Nobody waits for the answer.
-func (x *Trio) Wish(w status.Resize) { x.withLeaders(func(r *Router) { r.Wish(0, w) }) }
-
-func (x *Trio) withLeaders(do func(*Router)) {
-	for _, m := range x.members {
-		if r := m.r; r != nil && r.Up() && !m.still {
-			x.World.as(r, func() { do(r) })
-		}
-	}
-}

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/planted"
 	"github.com/distributedstorage/ds/internal/ring"
@@ -15,7 +14,7 @@ import (
 // moves is a world in which copies join partitions and leave them all the time, while servers and the
 // router are killed, and disks hang.
 type moves struct {
-	registers
+	workload
 	w             *World
 	joins, leaves int
 	latest        ring.Change
@@ -30,11 +29,7 @@ func newMoves(seed uint64) *moves {
 	if seed/2%4 == 1 {
 		x.w.Config.TableBudget = 300 // notes become marks
 	}
-	x.w.Router.OnReply = func(rp step.Reply, body []byte) {
-		if c := x.asked(&rp); c != nil {
-			x.take(c, &rp, string(body))
-		}
-	}
+	x.w.Router.OnReply = x.recordReply
 	must(x.w.Router.Start())
 	for _, s := range x.w.Servers {
 		must(s.Start())
@@ -184,11 +179,7 @@ func (x *moves) run() error {
 			}
 		}
 	}
-	read := func(_ *call, in step.Input) {
-		r.Step(in)
-		x.w.Settle()
-	}
-	if err := x.readAll(read); err != nil {
+	if err := x.judge(x.w); err != nil {
 		return err
 	}
 	r.Cut(4)
@@ -198,7 +189,7 @@ func (x *moves) run() error {
 	if err := x.converge(); err != nil {
 		return err
 	}
-	return x.readAll(read)
+	return x.judge(x.w)
 }
 
 func (x *moves) converge() error {

@@ -16,7 +16,7 @@ import (
 //   - nothing counts as synced that the new router's journal may lack;
 //   - an answer leaves only if its router was still the one when the command came.
 type replaced struct {
-	registers
+	workload
 	w        *World
 	old, new *Router
 	since    int64 // the moment at which the new one took over
@@ -43,14 +43,14 @@ func newReplaced(seed uint64, keep rules) *replaced {
 // answer holds back what the old router may not say.
 func (x *replaced) answer(r *Router) func(step.Reply, []byte) {
 	return func(rp step.Reply, body []byte) {
-		if c := x.asked(&rp); c != nil && !(x.rules.answers && r == x.old && x.late(c)) {
-			x.take(c, &rp, string(body))
+		if !(x.rules.answers && r == x.old && x.late(x.began(&rp))) {
+			x.recordReply(rp, body)
 		}
 	}
 }
 
 // late reports whether a command came when there was a new router.
-func (x *replaced) late(c *call) bool { return x.new != nil && c.began > x.since }
+func (x *replaced) late(began int64) bool { return x.new != nil && began > x.since }
 
 // act lets one thing happen, at one of the routers.
 func (x *replaced) act() {
@@ -59,11 +59,12 @@ func (x *replaced) act() {
 		r = x.new
 	}
 	s := x.w.Servers[x.rng.IntN(len(x.w.Servers))]
-	x.w.as(r, func() {
+	x.w.As(r, func() {
 		switch n := x.rng.IntN(240); {
 		case n < 54:
 			if r.Up() {
-				if c := x.ask(r); r == x.old && x.late(c) {
+				x.client = r.life
+				if x.ask(r); r == x.old && x.late(x.clock) {
 					x.vain++
 				}
 			}
@@ -73,7 +74,7 @@ func (x *replaced) act() {
 			s.Sync()
 		case n < 186:
 			if s.link != 0 {
-				x.w.as(s.router, func() { s.DeliverSome(1 + x.rng.IntN(4)) })
+				x.w.As(s.router, func() { s.DeliverSome(1 + x.rng.IntN(4)) })
 			}
 		case n < 216:
 			r.Sync()
@@ -95,7 +96,7 @@ func (x *replaced) replace() {
 	x.new.OnReply = x.answer(x.new)
 	x.new.volume.Commit(x.old.steps[:x.rng.IntN(len(x.old.steps)+1)])
 	x.old.HoldSync, x.since = x.rules.synced, x.clock
-	x.w.as(x.new, func() {
+	x.w.As(x.new, func() {
 		must(x.new.Start())
 		for x.new.Sync() {
 		}
@@ -104,7 +105,7 @@ func (x *replaced) replace() {
 
 // heal ends the old router, and lets the new one mend everything.
 func (x *replaced) heal() error {
-	x.w.as(x.old, x.old.Kill)
+	x.w.As(x.old, x.old.Kill)
 	x.w.Router = x.new
 	for _, s := range x.w.Servers {
 		s.TryAgain()
@@ -129,10 +130,7 @@ func (x *replaced) run() error {
 	if err := x.heal(); err != nil {
 		return err
 	}
-	return x.readAll(func(c *call, in step.Input) {
-		x.new.Step(in)
-		x.w.Settle()
-	})
+	return x.judge(x.w)
 }
 
 func TestRouterThatWasReplaced(t *testing.T) {

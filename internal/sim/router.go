@@ -13,6 +13,7 @@ import (
 // Router drives a core as internal/router does, with a journal that forgets what was not synced.
 type Router struct {
 	w        *World
+	member   *member     // nil: it is the only router
 	core     *coord.Core // nil = down
 	life     int         // the core's
 	stepped  int64       // steady milliseconds of its latest step

@@ -12,7 +12,7 @@ import (
 
 // Mend ends everything that keeps members and servers from hearing each other.
 func (x *Trio) Mend() {
-	x.apart = [group.Members][trioServers]bool{}
+	x.apart = [group.Members]uint64{}
 	for _, m := range x.members {
 		m.frozen, m.still, m.torn, m.deaf = false, false, false, [group.Members]bool{}
 		for _, o := range x.members {
@@ -53,7 +53,9 @@ func (x *Trio) Split() bool {
 	for _, s := range x.World.Servers {
 		to := x.rng.IntN(3)
 		for n := range x.members {
-			x.apart[n][s.number] = to == 0 && n == lead.n || to == 1 && n != lead.n
+			if to == 0 && n == lead.n || to == 1 && n != lead.n {
+				x.apart[n] |= 1 << s.number
+			}
 		}
 		if to == 0 && s.link != 0 && x.rng.IntN(4) > 0 {
 			s.HangUp()
@@ -85,7 +87,7 @@ func (x *Trio) passWithout(out *member) {
 
 // Part keeps a member and a server from reaching each other.
 func (x *Trio) Part() bool {
-	x.apart[x.any().n][x.rng.IntN(trioServers)] = true
+	x.apart[x.any().n] |= 1 << x.rng.IntN(len(x.World.Servers))
 	return true
 }
 
@@ -120,17 +122,6 @@ func (x *Trio) HandOver() bool {
 	}
 	lead.stop()
 	lead.step(letter{in: group.Input{Kind: group.InYield, From: x.any().n}})
-	return true
-}
-
-// CutPower ends a server, with a part of what it had not synced on its disk, or starts it again.
-func (x *Trio) CutPower() bool {
-	s := x.World.Servers[x.rng.IntN(trioServers)]
-	if s.Alive() {
-		s.KillTorn(x.rng.IntN(5))
-	} else {
-		must(s.Start())
-	}
 	return true
 }
 
@@ -192,9 +183,7 @@ func (x *Trio) Restore() bool {
 	}
 	old := m.volume()
 	m.start()
-	for range 100 * x.rng.IntN(10) {
-		x.Act()
-	}
+	x.Act(100 * x.rng.IntN(10))
 	for _, o := range x.members {
 		if o != m && o.disk.Seen[m.n] != m.disk.Life || !x.complete() {
 			return false
@@ -233,9 +222,7 @@ func (x *Trio) Unmount() bool {
 	}
 	for range 60 {
 		x.passWithout(nil)
-		for range 10 {
-			x.Act()
-		}
+		x.Act(10)
 	}
 	for n, m := range x.members {
 		if m != third {

@@ -25,6 +25,7 @@ type World struct {
 	Limit    step.Limit // of what the store holds
 	Paused   *Router    // beside it: what it sends and hears waits; nil = none
 	Servers  []*Server
+	trio     *Trio // nil: there is one router
 	now      step.Now
 	nextLink step.LinkID
 	starts   int  // of routers: each has an id of its own for its journal, should it adopt
@@ -129,6 +130,10 @@ func (w *World) Now() step.Now { return w.now }
 
 // Pass lets time go by in ticks, and everything that is not held happen in between.
 func (w *World) Pass(millis int64) {
+	if w.trio != nil {
+		w.trio.pass(millis)
+		return
+	}
 	for ; millis > 0; millis -= step.TickInterval {
 		w.now.Wall += step.TickInterval
 		w.now.Mono += step.TickInterval * 1e6
@@ -152,8 +157,8 @@ func (w *World) Fork() {
 // Swap pauses the router and resumes the paused one.
 func (w *World) Swap() { w.Router, w.Paused = w.Paused, w.Router }
 
-// as lets something happen in a world whose router is r.
-func (w *World) as(r *Router, f func()) {
+// As lets something happen in a world whose router is r.
+func (w *World) As(r *Router, f func()) {
 	was := w.Router
 	w.Router = r
 	w.now.Wall += r.ahead - was.ahead
@@ -168,7 +173,10 @@ func (w *World) tick(routers ...*Router) {
 	w.now.Mono += step.TickInterval * 1e6
 	for _, r := range routers {
 		if r != nil && r.core != nil {
-			w.as(r, func() { r.Step(step.Input{Kind: step.InTick}) })
+			w.As(r, func() {
+				w.inputs = append(w.moved(w.inputs[:0]), step.Input{Kind: step.InTick})
+				r.Step(w.inputs...)
+			})
 		}
 	}
 	for _, s := range w.Servers {
@@ -200,6 +208,10 @@ const maxRounds = 50_000
 // Settle delivers frames and syncs disks, round by round in a fixed order, until nothing
 // moves but what is held.
 func (w *World) Settle() {
+	if w.trio != nil {
+		w.trio.settle()
+		return
+	}
 	rounds := 0
 	for moved := true; moved; rounds++ {
 		if rounds > maxRounds {

@@ -88,18 +88,31 @@ func (r *run) crowded(c *oracle.Call) bool {
 }
 
 // ask sends a client's call to the router, if it runs, and reports whether it was sent.
-func (r *run) ask(call *oracle.Call) bool {
-	c := r.admit(call)
-	if c != nil {
-		r.w.Router.Step(c.Asked())
+func (r *run) ask(call *oracle.Call) bool { return r.send(call.Client, *call) }
+
+// send gives a client's calls to its router in one step, and reports whether any was sent.
+func (r *run) send(client int, calls ...oracle.Call) bool {
+	rt := r.routerFor(client)
+	if rt == nil || !rt.Accepts() {
+		return false
 	}
-	return c != nil
+	var inputs []step.Input
+	r.w.As(rt, func() {
+		for i := range calls {
+			if c := r.admit(&calls[i]); c != nil {
+				inputs = append(inputs, c.Asked())
+			}
+		}
+	})
+	if len(inputs) > 0 {
+		rt.Request(inputs...)
+	}
+	return len(inputs) > 0
 }
 
-// admit notes that a client asks, if the router runs.
+// admit notes that a client asks. It returns nil if the call is left out.
 func (r *run) admit(call *oracle.Call) *oracle.Call {
-	rt := r.w.Router
-	if !rt.Up() || r.crowded(call) || !r.volume.healing && r.p.Silent.covers(call) {
+	if r.crowded(call) || !r.volume.healing && r.p.Silent.covers(call) {
 		return nil
 	}
 	c := new(oracle.Call)
@@ -175,10 +188,14 @@ func (r *run) reply(rp step.Reply, b []byte) {
 func (r *run) orphan() {
 	for _, c := range r.history.Calls {
 		if c.Pending() && r.pending[c.In.Tag] == c {
-			r.forget(c)
-			c.Lost = r.clock
-			r.out.Answers["lost with the router"]++
+			r.orphanCall(c)
 		}
 	}
 	clear(r.gone)
+}
+
+func (r *run) orphanCall(c *oracle.Call) {
+	r.forget(c)
+	c.Lost = r.clock
+	r.out.Answers["lost with the router"]++
 }

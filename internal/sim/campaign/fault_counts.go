@@ -7,7 +7,7 @@ import (
 
 // SeedsPerFault is the floor of a campaign: it must apply every kind of fault at least once per this many
 // seeds. A precondition that has become too strict would otherwise remove a fault unnoticed.
-const SeedsPerFault = 400
+const SeedsPerFault = 500
 
 // FaultKind identifies an entry of the fault tables.
 type FaultKind struct{ Target, Name string }

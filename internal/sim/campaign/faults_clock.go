@@ -54,6 +54,14 @@ var clockFaults = []mishap{
 	}},
 }
 
+// clockFaultsHere leaves out the last of clockFaults with three routers: it restarts the only router.
+func (r *run) clockFaultsHere() []mishap {
+	if r.trio != nil {
+		return clockFaults[:len(clockFaults)-1]
+	}
+	return clockFaults
+}
+
 // endAt has a key written that ends in so many milliseconds, by the wall clock.
 func (r *run) endAt(s *Step, millis int64) {
 	k := &r.p.Keys[s.Key]
@@ -72,9 +80,9 @@ func (r *run) jump(millis int64) bool {
 	if millis <= 0 && r.volume.adopting {
 		return false
 	}
-	r.noteApart()
+	r.noteApartOfAll()
 	r.w.JumpWall(millis)
-	r.noteApart()
+	r.noteApartOfAll()
 	return true
 }
 

@@ -77,6 +77,10 @@ func (r *run) damagesHere() []mishap {
 
 // serverFault starts a server that is down; one that runs has a fault.
 func (r *run) serverFault(s *Step) {
+	if r.trio != nil {
+		r.trioServerFault(s)
+		return
+	}
 	srv := r.w.Servers[s.Server]
 	if srv.Alive() {
 		r.inject(targetServer, serverFaults, s)

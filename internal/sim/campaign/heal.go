@@ -32,6 +32,11 @@ func (r *run) heal() {
 		r.lose()
 		r.converge()
 	}
+	if r.trio != nil && r.out.Failure == nil {
+		if err := r.trio.CompareRows(); err != nil {
+			r.failf("CONV", "", "%v", err)
+		}
+	}
 }
 
 // endFaults ends everything that is wrong with the network, the disks and the router, and starts
@@ -46,6 +51,9 @@ func (r *run) endFaults() {
 		s.SetWeather(sim.Weather{}, sim.Weather{})
 	}
 	switch rt := r.w.Router; {
+	case r.trio != nil:
+		r.trio.Mend()
+		r.trio.StartMembers()
 	case rt.Down():
 		r.startRouter()
 	case rt.Failed():
@@ -77,7 +85,11 @@ func (r *run) readAll() {
 func (r *run) converge() {
 	limit := convergeMillis
 	for waited := int64(0); waited < limit; waited += 100 {
-		r.mend()
+		if r.trio != nil {
+			r.trio.StartMembers()
+		} else {
+			r.mend()
+		}
 		r.w.Pass(100)
 		r.startServers() // one may have been about to leave
 		r.redial()
@@ -94,6 +106,10 @@ func (r *run) converge() {
 			limit = convergeMillis + r.p.Config.SlowLongestMillis()
 		}
 	}
+	if r.trio != nil && !r.trio.InSync() {
+		r.failf("CONV", "", "%d s after healing the members are not in sync: %s", limit/1000, r.trio)
+		return
+	}
 	if st := r.w.Router.Standing(); !r.w.Router.Serves() {
 		r.failf("CONV", "", "%d s after healing the router serves nobody: %+v", limit/1000, st)
 		return
@@ -103,6 +119,9 @@ func (r *run) converge() {
 
 // rests reports whether there is nothing left to do, for anybody.
 func (r *run) rests() bool {
+	if r.trio != nil && (!r.trio.InSync() || len(r.joint.pending) > 0) {
+		return false
+	}
 	return r.inside().Vitals().Converged && len(r.pending) == 0 && r.inside().Idle() == nil && !r.inside().Moves() && r.allWell()
 }
 

@@ -111,7 +111,7 @@ func (r *run) examine() {
 			r.ails(i)
 		}
 	}
-	if rt := r.w.Router; rt.HoldSync || rt.Failed() || !rt.Serves() {
+	if rt := r.w.Router; r.trio != nil || rt.HoldSync || rt.Failed() || !rt.Serves() {
 		r.ails(len(r.w.Servers))
 	}
 	if r.inside().Vitals().Doubts {

@@ -41,8 +41,9 @@ type jointCall struct {
 }
 
 type jointClient struct {
-	asks    bool // its last call is under way
-	watches bool // keys, for its next transaction
+	asks    bool        // its last call is under way
+	watches bool        // keys, for its next transaction
+	at      *sim.Router // the router of its last call
 }
 
 const (
@@ -86,14 +87,16 @@ func (r *run) askJoint() {
 // askOneJoint reports whether a client has asked.
 func (r *run) askOneJoint() bool {
 	j := &r.joint
-	if j.spoilt || !r.w.Router.Up() {
+	if j.spoilt || r.trio == nil && !r.w.Router.Up() {
 		return false
 	}
 	client := j.draws.rng.IntN(jointClients)
-	if j.clients[client].asks || !r.turnJoint() {
+	rt := r.routerForJoint(&j.clients[client])
+	if j.clients[client].asks || rt == nil || !rt.Accepts() || !r.turnJoint() {
 		return false
 	}
-	r.sendJoint(j.history[len(j.history)-1], client, j.draws.request(&j.clients[client].watches))
+	c := j.draws.request(&j.clients[client].watches)
+	r.w.As(rt, func() { r.sendJoint(j.history[len(j.history)-1], client, c) })
 	return true
 }
 
@@ -116,8 +119,9 @@ func (r *run) sendJoint(to *oracle.Joints, client int, c *oracle.Joint) {
 	c.Began, c.Ended = r.clock, math.MaxInt64
 	to.Calls = append(to.Calls, c)
 	r.joint.pending[r.tag], r.joint.clients[client].asks = &jointCall{c, client}, true
+	r.joint.clients[client].at = r.w.Router
 	r.notef("client %d of the joint keys: %s", client, c)
-	r.w.Router.Step(c.In)
+	r.w.Router.Request(c.In)
 }
 
 // jointAnswered takes the answer to such a call.
@@ -143,14 +147,23 @@ func (r *run) jointAnswered(rp *step.Reply, b []byte) bool {
 }
 
 // orphanJoint ends the calls that died with the router, and their clients' connections.
-func (r *run) orphanJoint() {
+func (r *run) orphanJoint() { r.orphanJointAt(r.w.Router) }
+
+// orphanJointAt does so for one of several cores.
+func (r *run) orphanJointAt(rt *sim.Router) {
 	j := &r.joint
 	for tag, c := range j.pending { //lint:order each ends alike
-		c.Unknown = true
-		j.doubts++
-		delete(j.pending, tag)
+		if j.clients[c.client].at == rt {
+			c.Unknown = true
+			j.doubts++
+			delete(j.pending, tag)
+		}
 	}
-	j.clients = [jointClients]jointClient{}
+	for i := range j.clients {
+		if j.clients[i].at == rt {
+			j.clients[i] = jointClient{}
+		}
+	}
 }
 
 // judgeJoint reads all the keys once more, and demands that everything fits.

@@ -105,14 +105,7 @@ func (r *run) listAll() {
 
 // askTogether sends a client's calls to the router in one step.
 func (r *run) askTogether(calls []oracle.Call) {
-	var inputs []step.Input
-	for i := range calls {
-		if c := r.admit(&calls[i]); c != nil {
-			inputs = append(inputs, c.Asked())
-		}
-	}
-	if len(inputs) > 0 {
-		r.w.Router.Step(inputs...)
+	if len(calls) > 0 && r.send(calls[0].Client, calls...) {
 		r.saw(stateTogether)
 	}
 }

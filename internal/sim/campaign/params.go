@@ -13,7 +13,7 @@ import (
 // Params is everything about a run but its steps.
 type Params struct {
 	Seed                 uint64
-	Trio                 bool // there are three routers, and nothing else is drawn here
+	Trio                 bool // there are three routers
 	Servers, Duplication int
 	Clients, Databases   int
 	Keys                 []Key
@@ -106,9 +106,6 @@ func drawConfig(rng *rand.Rand) step.Config {
 
 // String shows every parameter.
 func (p *Params) String() string {
-	if p.Trio {
-		return fmt.Sprintf("seed %d: three routers", p.Seed)
-	}
 	c := &p.Config
 	s := fmt.Sprintf("seed %d: %d servers, %d copies, %d clients, %d databases, values of %v bytes, %d steps, weights %v, engine=%s journal=%s\n",
 		p.Seed, p.Servers, p.Duplication+1, p.Clients, p.Databases, p.ValueBytes, p.Steps, p.Weights, p.Engine, p.Journal)
@@ -118,6 +115,9 @@ func (p *Params) String() string {
 		c.LaneBytes, c.MaxOperations, c.MaxValue, c.LargeBytes, c.SweepMillis, c.RepairWindow, c.SlowMisses, c.SlowCleanMillis, c.PageNotes, c.HotBytes)
 	s += fmt.Sprintf("durability %d, syncs every %d ms, another at each start: %v; a read asks one copy: %v; the router's volume has faults: %v, it is always told to adopt: %v; the store is full: %v\n",
 		c.Durability, c.SyncMillis, p.Rotates, c.ReadOne, p.Volumes, p.AdoptStays, p.Full)
+	if p.Trio {
+		s += "three routers\n"
+	}
 	for i := range p.Keys {
 		k := &p.Keys[i]
 		s += fmt.Sprintf("%s: %s in database %d, home %d; ", k.Name, k.Class, k.DB, c.Geometry.Home(k.part()))

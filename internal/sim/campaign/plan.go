@@ -29,12 +29,11 @@ const (
 	sweep                     // a comparison of all partitions
 	categories
 
-	member // with three routers: anything happens for a while, then a fault
 	story  // several things in a row, see stories.go: drawn apart from the others
 	encore // a story in its turn, at the end of a run
 )
 
-var categoryNames = [...]string{"traffic", "crumb", "settle", "pass", "server", "router", "network", "clocks", "client", "sweep", categories: "", member: "member", story: "story", encore: "encore"}
+var categoryNames = [...]string{"traffic", "crumb", "settle", "pass", "server", "router", "network", "clocks", "client", "sweep", categories: "", story: "story", encore: "encore"}
 
 // categoryWeights are per cent, before a seed changes them.
 var categoryWeights = [categories]int{
@@ -67,16 +66,18 @@ type Plan struct {
 
 // Draw makes the plan of a seed.
 func Draw(seed uint64) *Plan {
-	if seed%trioOneIn == 0 {
-		return drawTrio(seed)
-	}
 	rng := rand.New(rand.NewPCG(seed, 0x5eed))
 	p := &Plan{Params: drawParams(seed, rng)}
+	if seed%trioOneIn == 0 {
+		p.adaptToTrio()
+	}
 	d := drawer{p: p, rng: rng, heads: p.stream(0x4ead), locks: p.stream(0x10c), written: map[int]string{}}
 	for range p.Steps {
 		p.List = append(p.List, d.step())
 	}
-	p.drawStories()
+	if !p.Trio {
+		p.drawStories()
+	}
 	p.drawMoves()
 	return p
 }
@@ -97,6 +98,7 @@ func (d *drawer) step() Step {
 		Category: d.category(), Which: rng.Uint32(), Server: rng.IntN(d.p.Servers), Key: rng.IntN(len(d.p.Keys)),
 		Amount: 1 + rng.IntN(4), Roll: rng.Uint32(), Settle: rng.IntN(3) == 0,
 	}
+	s.Settle = s.Settle && (!d.p.Trio || rng.IntN(4) == 0) // most races of three routers need calls under way
 	switch s.Category {
 	case traffic:
 		d.traffic(&s)

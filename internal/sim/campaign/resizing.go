@@ -27,7 +27,7 @@ func (p *Plan) drawMoves() {
 		}
 	case rng.IntN(shiftsOneIn) == 0:
 		for i := range p.List {
-			p.List[i].Shifts = p.Trio || p.List[i].Category != encore && rng.IntN(6) == 0
+			p.List[i].Shifts = p.List[i].Category != encore && rng.IntN(6) == 0
 		}
 	}
 }

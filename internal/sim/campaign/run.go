@@ -50,6 +50,7 @@ type run struct {
 	p       *Plan
 	w       *sim.World
 	trio    *sim.Trio // nil: there is one router
+	routes  routes
 	history oracle.History
 	pending map[uint64]*oracle.Call
 	gone    map[uint64]bool // asked by clients that went away
@@ -100,9 +101,6 @@ type run struct {
 // Run carries the plan out. With skip, the steps for which it is true are left out; with trace, the
 // outcome has all that happened.
 func Run(p *Plan, skip []bool, trace bool) *Outcome {
-	if p.Trio {
-		return runTrio(p, skip, trace)
-	}
 	r := newRun(p, trace)
 	r.finish(func() {
 		r.boot()
@@ -110,7 +108,11 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 			if r.out.Failure != nil {
 				break
 			}
-			if skip == nil || !skip[i] {
+			switch {
+			case skip != nil && skip[i]:
+			case p.Trio:
+				r.trioStep(i, &p.List[i])
+			default:
 				r.step(i, &p.List[i])
 				r.move(&p.List[i])
 				r.askJoint()
@@ -127,11 +129,12 @@ func (r *run) finish(play func()) {
 		if v := recover(); v != nil {
 			r.panicked(v)
 		}
-		if !r.p.Trio {
-			r.closeEngine()
-			r.closeJournal()
-			r.countLarge()
+		if r.trio != nil {
+			r.countTrio()
 		}
+		r.closeEngine()
+		r.closeJournal()
+		r.countLarge()
 		r.flushTrace()
 		r.out.Trace = r.log.String()
 		r.out.Hash = xxh3.HashString(r.out.Trace)
@@ -170,6 +173,10 @@ func newRun(p *Plan, trace bool) *run {
 }
 
 func (r *run) boot() {
+	if r.p.Trio {
+		r.bootTrio()
+		return
+	}
 	r.must(r.w.Router.Start())
 	for _, s := range r.w.Servers {
 		r.must(s.Start())
@@ -237,6 +244,9 @@ func (r *run) flushTrace() {
 
 // audit checks what must hold after every step.
 func (r *run) audit() {
+	if r.trio != nil {
+		r.auditTrio()
+	}
 	if !r.w.Router.Down() && r.out.Failure == nil {
 		if err := r.inside().Audit(); err != nil {
 			r.failf("BOUNDED", "", "%v", err)

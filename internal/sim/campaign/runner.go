@@ -9,6 +9,7 @@ import (
 // Options of a campaign.
 type Options struct {
 	First, Seeds uint64
+	TrioOnly     bool // run only seeds with three routers, from First on
 	Workers      int
 	Stop         int    // after so many failures
 	Promise      string // that must be broken to count for Stop; empty = any
@@ -92,6 +93,9 @@ func (o Options) Run() *Totals {
 					return
 				}
 				seed := o.First + n
+				if o.TrioOnly {
+					seed = ((o.First+trioOneIn-1)/trioOneIn + n) * trioOneIn
+				}
 				out := play(seed)
 				mu.Lock()
 				t.add(seed, out)

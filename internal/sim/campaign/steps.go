@@ -36,7 +36,7 @@ func (r *run) step(i int, s *Step) {
 	case network:
 		r.inject(targetLink, networkFaults, s)
 	case clocks:
-		r.inject(targetClock, clockFaults, s)
+		r.inject(targetClock, r.clockFaultsHere(), s)
 	case clientele:
 		r.inject(targetClient, clientFaults, s)
 	case story, encore:

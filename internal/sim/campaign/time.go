@@ -57,6 +57,17 @@ func (r *run) noteApart() {
 	}
 }
 
+// noteApartOfAll calls noteApart for every core that may have calls under way.
+func (r *run) noteApartOfAll() {
+	if r.trio == nil {
+		r.noteApart()
+		return
+	}
+	for _, rt := range r.trio.Cores() {
+		r.w.As(rt, r.noteApart)
+	}
+}
+
 // bound tells each call that gives a moment of the wall clock what that may have been in expiry
 // time. One of unknown outcome may take effect much later.
 func (r *run) bound() {

@@ -18,6 +18,7 @@ import (
 var (
 	seeds   = flag.Uint64("seeds", 2000, "how many seeds to run")
 	first   = flag.Uint64("first", 1, "the first of them")
+	trio    = flag.Bool("trio", false, "run only seeds with three routers")
 	seed    = flag.Uint64("seed", 0, "run this seed alone and print all that happened")
 	steps   = flag.String("steps", "", "with -seed: only these steps of its plan, for example 3-5,9")
 	clients = flag.String("without-clients", "", "with -seed: these clients ask nothing, for example 0,2")
@@ -115,7 +116,7 @@ func all() int {
 		defer pprof.StopCPUProfile()
 	}
 	began, said, told := time.Now(), time.Time{}, 0
-	o := campaign.Options{First: *first, Seeds: *seeds, Workers: *workers, Stop: *stop}
+	o := campaign.Options{First: *first, Seeds: *seeds, TrioOnly: *trio, Workers: *workers, Stop: *stop}
 	o.Progress = func(t *campaign.Totals) {
 		for ; told < len(t.Failures); told++ {
 			fmt.Printf("\nseed %d: %v\n", t.Failures[told].Seed, t.Failures[told].Failure)
@@ -132,11 +133,12 @@ func all() int {
 	for _, f := range t.Failures { // shrinking takes its time
 		fmt.Printf("\n%s\n", campaign.Report(f))
 	}
-	if rare := t.Faults.RarelyApplied(t.Seeds); len(rare) > 0 && t.Seeds >= judged {
+	complete := t.Seeds >= judged && !*trio
+	if rare := t.Faults.RarelyApplied(t.Seeds); len(rare) > 0 && complete {
 		fmt.Printf("\nfaults applied less than once in %d seeds: %q\n", campaign.SeedsPerFault, rare)
 		return 1
 	}
-	if missing := t.Missing(); len(missing) > 0 && *seeds >= judged {
+	if missing := t.Missing(); len(missing) > 0 && complete {
 		fmt.Printf("\nnever reached: %q\n", missing)
 		return 1
 	}

@@ -19,8 +19,9 @@ type topology struct {
 }
 
 type clusterNode struct {
-	id, addr string
-	myself   bool // the node whose view this is
+	id     string
+	addrs  []string // with its hostname, if it announces one, and with its IP address
+	myself bool     // the node whose view this is
 }
 
 // parseTopology parses the reply to CLUSTER NODES. It fails unless every slot is at rest on a live primary:
@@ -34,19 +35,19 @@ func parseTopology(text, viewer string) (*topology, error) {
 			continue
 		}
 		flags := strings.Split(f[2], ",")
-		node := clusterNode{id: f[0], addr: nodeAddress(f[1], viewer), myself: slices.Contains(flags, "myself")}
+		node := clusterNode{id: f[0], addrs: nodeAddresses(f[1], viewer), myself: slices.Contains(flags, "myself")}
 		if !slices.Contains(flags, "noaddr") {
-			t.addrs = append(t.addrs, node.addr)
+			t.addrs = append(t.addrs, node.addrs...)
 		}
 		if len(f) == 8 || !slices.Contains(flags, "master") {
 			continue
 		}
 		if slices.Contains(flags, "fail") {
-			return nil, fmt.Errorf("the primary at %s has failed", node.addr)
+			return nil, fmt.Errorf("the primary at %s has failed", node.addrs[0])
 		}
 		for _, slots := range f[8:] {
 			if strings.HasPrefix(slots, "[") {
-				return nil, fmt.Errorf("a slot is being migrated (%s at %s): let resharding finish, or run redis-cli --cluster fix", slots, node.addr)
+				return nil, fmt.Errorf("a slot is being migrated (%s at %s): let resharding finish, or run redis-cli --cluster fix", slots, node.addrs[0])
 			}
 			from, to, _ := strings.Cut(slots, "-")
 			for slot := max(0, toInt(from)); slot <= min(toInt(cmp.Or(to, from)), clusterSlots-1); slot++ {
@@ -61,17 +62,17 @@ func parseTopology(text, viewer string) (*topology, error) {
 	return t, nil
 }
 
-// nodeAddress turns "ip:port@bus,hostname,…" into an address to dial. A node that has met no other one
-// does not know its IP address.
-func nodeAddress(field, viewer string) string {
+// nodeAddresses turns "ip:port@bus,hostname,…" into addresses to dial. The hostname comes first, because a
+// certificate is likely to name it. A node that has met no other one does not know its IP address.
+func nodeAddresses(field, viewer string) (addrs []string) {
 	addr, rest, _ := strings.Cut(field, "@")
 	colon := strings.LastIndexByte(addr, ':')
-	hostname := ""
-	if extra := strings.Split(rest, ","); len(extra) > 1 {
-		hostname = extra[1]
+	ip, port := addr[:max(colon, 0)], addr[colon+1:]
+	if extra := strings.Split(rest, ","); len(extra) > 1 && extra[1] != "" {
+		addrs = append(addrs, net.JoinHostPort(extra[1], port))
 	}
 	viewerHost, _, _ := net.SplitHostPort(viewer)
-	return net.JoinHostPort(cmp.Or(hostname, addr[:max(colon, 0)], viewerHost), addr[colon+1:])
+	return append(addrs, net.JoinHostPort(cmp.Or(ip, viewerHost), port))
 }
 
 // agrees reports whether two views give every slot to the same node.

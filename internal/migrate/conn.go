@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/endpoint"
 )
 
 // keepaliveInterval is below the smallest timeout setting of a Redis, one second.
@@ -41,21 +43,25 @@ type conn struct {
 
 // dial connects and authenticates. The connection ends with the context.
 func (m *Migration) dial(ctx context.Context, e Endpoint, s *side) (*conn, error) {
-	socket, err := e.open(ctx, s, m.cfg.Timeout)
-	if err != nil {
-		return nil, err
+	attempt, cancel := context.WithTimeout(ctx, m.cfg.Timeout)
+	defer cancel()
+	c, err := endpoint.Connect(attempt, e.Addr, e.TLS, func(_ context.Context, socket net.Conn) (*conn, error) {
+		c := &conn{
+			socket: socket, name: s.name + " at " + e.Addr, timeout: &m.replyTimeout, opened: time.Now(),
+			replied: make(chan []reply, 1), closed: make(chan struct{}),
+		}
+		c.wg.Go(c.readLoop)
+		c.wg.Go(func() { c.superviseLoop(ctx) })
+		if err := c.authenticate(e, s); err != nil {
+			c.close()
+			return nil, err
+		}
+		return c, nil
+	})
+	if failure, ok := errors.AsType[*endpoint.Error](err); ok {
+		return nil, e.explainDial(s, failure, m.cfg.Timeout)
 	}
-	c := &conn{
-		socket: socket, name: s.name + " at " + e.Addr, timeout: &m.replyTimeout, opened: time.Now(),
-		replied: make(chan []reply, 1), closed: make(chan struct{}),
-	}
-	c.wg.Go(c.readLoop)
-	c.wg.Go(func() { c.superviseLoop(ctx) })
-	if err := c.authenticate(e, s); err != nil {
-		c.close()
-		return nil, err
-	}
-	return c, nil
+	return c, err
 }
 
 func (c *conn) authenticate(e Endpoint, s *side) error {
@@ -67,7 +73,7 @@ func (c *conn) authenticate(e Endpoint, s *side) error {
 	}
 	replies, err := c.do(&p)
 	if err != nil {
-		return e.explainHandshake(s, err)
+		return err
 	}
 	c.hello = replies[0]
 	login := c.hello
@@ -86,9 +92,9 @@ func (c *conn) authenticate(e Endpoint, s *side) error {
 	if login.isError() {
 		code, _, _ := strings.Cut(login.text, " ")
 		if code == "DENIED" { // protected mode
-			return c.refusal("the connection", login)
+			return loginError{c.refusal("the connection", login)}
 		}
-		return fmt.Errorf("%s refuses the login (%s): %s", c.name, code, s.password)
+		return loginError{fmt.Errorf("%s refuses the login (%s): %s", c.name, code, s.password)}
 	}
 	// Both are optional. NO-TOUCH keeps the migration's reads out of the eviction statistics.
 	_, err = c.do(new(pipeline).add("CLIENT", "SETNAME", "dsctl").add("CLIENT", "NO-TOUCH", "ON"))
@@ -235,4 +241,10 @@ func (c *conn) fail(cause error) {
 func (c *conn) close() {
 	c.fail(net.ErrClosed)
 	c.wg.Wait()
+}
+
+// Close implements io.Closer for endpoint.Connect.
+func (c *conn) Close() error {
+	c.close()
+	return nil
 }

@@ -96,7 +96,7 @@ func TestSlotOf(t *testing.T) {
 func TestParseTopology(t *testing.T) {
 	const a, b = "a :7000@17000 myself,master - 0 0 1 connected 0-99 100", "b ::1:7001@17001 master - 0 0 2 connected 101-16383"
 	view, err := parseTopology(b+"\n"+a+"\nc 10.0.0.3:7002@17002,c.internal,shard-id=1 slave a 0 0 1 connected\n", "seed:1")
-	if err != nil || strings.Join(view.addrs, " ") != "seed:7000 [::1]:7001 c.internal:7002" || view.owner[100] != 0 || view.owner[101] != 1 {
+	if err != nil || strings.Join(view.addrs, " ") != "seed:7000 [::1]:7001 c.internal:7002 10.0.0.3:7002" || view.owner[100] != 0 || view.owner[101] != 1 {
 		t.Fatal(view.addrs, err)
 	}
 	for text, want := range map[string]string{

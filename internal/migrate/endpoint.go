@@ -2,19 +2,15 @@ package migrate
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/certs"
+	"github.com/distributedstorage/ds/internal/endpoint"
 )
 
 // Endpoint is the address of a server, with the credentials for it.
@@ -90,38 +86,29 @@ func (t transientError) Unwrap() error { return t.error }
 
 func isTransient(err error) bool { return errors.As(err, new(transientError)) }
 
-// open connects to the endpoint and completes the TLS handshake, both within the timeout.
-func (e Endpoint) open(ctx context.Context, s *side, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	network := "tcp"
-	if strings.HasPrefix(e.Addr, "/") {
-		network = "unix"
+// explainDial names the cause of a failure to connect, and says what to change.
+func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Duration) error {
+	name, err := s.name+" at "+failure.Addr, failure.Err
+	switch {
+	case !failure.Accepted:
+		return transientError{fmt.Errorf("%s is unreachable (%w): %s", name, err, s.unreachable)}
+	case errors.Is(err, endpoint.ErrTLSRequired):
+		return fmt.Errorf("%s requires TLS: %s", name, s.useTLS)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("the certificate of %s is not trusted (%w): %s", name, err, s.certificate)
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return fmt.Errorf("%s does not use TLS: %s", name, s.noTLS)
+	case endpoint.IsTLS(err):
+		return fmt.Errorf("%s rejects the TLS handshake (%w): if it requires a client certificate, give --cert and --key", name, err)
+	case errors.As(err, new(loginError)), isTransient(err):
+		return err
+	case endpoint.IsTimeout(err) && e.TLS != nil: // a Redis without TLS waits for the end of the line
+		return transientError{fmt.Errorf("%s does not answer within %s (--timeout): if that port has no TLS, %s", name, timeout, s.noTLS)}
+	case endpoint.IsTimeout(err):
+		return transientError{fmt.Errorf("%s does not answer within %s (--timeout)", name, timeout)}
 	}
-	socket, err := new(net.Dialer).DialContext(ctx, network, e.Addr)
-	if err != nil {
-		return nil, transientError{fmt.Errorf("%s at %s is unreachable (%w): %s", s.name, e.Addr, err, s.unreachable)}
-	}
-	if e.TLS == nil {
-		return socket, nil
-	}
-	if socket, err = certs.Shake(ctx, socket, e.TLS, e.Addr); err == nil {
-		return socket, nil
-	}
-	if errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.HostnameError)) {
-		return nil, fmt.Errorf("the certificate of %s at %s is not trusted (%w): %s", s.name, e.Addr, err, s.certificate)
-	}
-	return nil, transientError{fmt.Errorf("the TLS handshake with %s at %s failed (%w): if that port has no TLS, %s", s.name, e.Addr, err, s.noTLS)}
+	return transientError{fmt.Errorf("the connection to %s failed: %w", name, err)}
 }
 
-// explainHandshake adds the likely cause to a connection that broke before its first reply.
-func (e Endpoint) explainHandshake(s *side, err error) error {
-	hungUp := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
-	switch {
-	case e.TLS == nil && (hungUp || errors.Is(err, errProtocol)):
-		return fmt.Errorf("%w. If that port has TLS, %s", err, s.useTLS)
-	case e.TLS != nil && (hungUp || strings.Contains(err.Error(), "certificate")):
-		return fmt.Errorf("%w. If it requires a client certificate, give --cert and --key", err)
-	}
-	return err
-}
+// loginError is a server's refusal to let the client in.
+type loginError struct{ error }

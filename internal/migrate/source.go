@@ -36,7 +36,7 @@ type node struct {
 
 // connectSource connects to every primary. With track, each of them reports changes from now on.
 func (m *Migration) connectSource(ctx context.Context, track bool) (*source, error) {
-	seed, err := m.dialSeed(ctx)
+	seed, err := m.dialNode(ctx, append([]string{m.cfg.Source.Addr}, m.clusterAddrs...))
 	if err != nil {
 		return nil, err
 	}
@@ -59,9 +59,9 @@ func (m *Migration) connectSource(ctx context.Context, track bool) (*source, err
 	for i := range s.nodes {
 		g.Go(func() (err error) {
 			if s.nodes[i] == nil {
-				addr := s.cluster.primaries[i].addr
-				if s.nodes[i], err = m.dialNode(ctx, addr); err != nil {
-					return fmt.Errorf("the source is a cluster, and announces a primary at %s: %w", addr, err)
+				addrs := s.cluster.primaries[i].addrs
+				if s.nodes[i], err = m.dialNode(ctx, addrs); err != nil {
+					return fmt.Errorf("the source is a cluster, and every primary must be reachable at the address that it announces: %w", err)
 				}
 			}
 			n := s.nodes[i]
@@ -76,25 +76,22 @@ func (m *Migration) connectSource(ctx context.Context, track bool) (*source, err
 	return s, nil
 }
 
-// dialSeed connects to the address that the user gave, or else to any known node of its cluster.
-func (m *Migration) dialSeed(ctx context.Context) (*node, error) {
-	seed, err := m.dialNode(ctx, m.cfg.Source.Addr)
-	for i := 0; isTransient(err) && i < len(m.clusterAddrs); i++ {
-		if other, err := m.dialNode(ctx, m.clusterAddrs[i]); err == nil {
-			return other, nil
+// dialNode connects to the first address that works. If none does, it returns the error of the first.
+func (m *Migration) dialNode(ctx context.Context, addrs []string) (_ *node, first error) {
+	e := m.cfg.Source
+	for _, e.Addr = range addrs {
+		c, err := m.dial(ctx, e, sourceSide)
+		if err == nil {
+			return &node{conn: c, addr: e.Addr}, nil
+		}
+		if first == nil {
+			first = err
+		}
+		if !isTransient(err) {
+			return nil, err
 		}
 	}
-	return seed, err
-}
-
-func (m *Migration) dialNode(ctx context.Context, addr string) (*node, error) {
-	e := m.cfg.Source
-	e.Addr = addr
-	c, err := m.dial(ctx, e, sourceSide)
-	if err != nil {
-		return nil, err
-	}
-	return &node{conn: c, addr: addr}, nil
+	return nil, first
 }
 
 func (s *source) close() {
@@ -260,6 +257,8 @@ func (n *node) inspect() error {
 		return transientError{fmt.Errorf("%s is a replica that has lost its primary, so its keys may be stale", n.name)}
 	case info["role"] != n.info["role"], replica && info["master_replid"] != n.info["master_replid"]:
 		return transientError{fmt.Errorf("%s has changed its role or its primary", n.name)}
+	case countFlushes(info) > countFlushes(n.info): // not every server announces a flush to its trackers
+		return transientError{fmt.Errorf("%s %w", n.name, errFlushed)}
 	case infoNumber(info["cmdstat_swapdb"], "calls") != infoNumber(n.info["cmdstat_swapdb"], "calls"):
 		return transientError{fmt.Errorf("%s has run SWAPDB", n.name)}
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 )
@@ -24,24 +23,12 @@ func (t *target) close() {
 	}
 }
 
-// dial connects to the first of the store's routers that accepts the connection.
-func (t *target) dial() (c *conn, err error) {
-	e := t.m.cfg.Store
-	for addr := range strings.SplitSeq(t.m.cfg.Store.Addr, ",") {
-		e.Addr = strings.TrimSpace(addr)
-		if c, err = t.m.dial(t.ctx, e, storeSide); !isTransient(err) {
-			break
-		}
-	}
-	return c, err
-}
-
 // retry calls f with a connection until it succeeds, fails for good, or the migration gives up.
 func (t *target) retry(f func(retried bool) error) (err error) {
 	var o outage
 	for retried := false; ; {
 		if t.conn == nil {
-			t.conn, err = t.dial()
+			t.conn, err = t.m.dial(t.ctx, t.m.cfg.Store, storeSide)
 		}
 		if t.conn != nil {
 			if err = f(retried); err == nil {

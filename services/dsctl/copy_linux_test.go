@@ -1,0 +1,89 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/certs"
+	"github.com/distributedstorage/ds/internal/respserver/difftest"
+	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+)
+
+// TestCopyProcess is dsctl itself when the test below starts it.
+func TestCopyProcess(*testing.T) {
+	if os.Getenv("DS_TEST_COPY") != "" {
+		os.Args = os.Args[2:] // behind -test.run, "--" stands for the program's name
+		main()
+	}
+}
+
+// TestCopyHidesItsPasswordAndAborts: a cutover that waits for a silent store ends at the second signal.
+func TestCopyHidesItsPasswordAndAborts(t *testing.T) {
+	socket := difftest.StartRedis(t, "--requirepass", "hunter")
+	dev(t, t.TempDir(), func(addr string) {
+		link, err := faultproxy.New()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer link.Close()
+		link.Upstream(addr)
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCopyProcess$", "--",
+			"--addr", link.Addr(), "--timeout", "1h", "copy", "--from", "unix://:hunter@"+socket)
+		notes := &note{text: "Switch your clients", passed: make(chan struct{})}
+		cmd.Env, cmd.Stderr = append(os.Environ(), "DS_TEST_COPY=1"), struct{ io.Writer }{notes}
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		ended := make(chan error, 1)
+		go func() { ended <- cmd.Wait() }()
+		select {
+		case <-notes.passed:
+		case err := <-ended:
+			t.Fatal(err, notes)
+		}
+		if list, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", cmd.Process.Pid)); err != nil || bytes.Contains(list, []byte("hunter")) {
+			t.Errorf("the process list has %q, %v", list, err)
+		}
+		link.Both(faultproxy.Rules{Hold: true})
+		for tick := time.Tick(100 * time.Millisecond); len(ended) == 0; <-tick {
+			_ = cmd.Process.Signal(syscall.SIGTERM)
+		}
+		<-ended
+		if status := cmd.ProcessState.ExitCode(); status != exitFailed || !strings.Contains(notes.String(), "the cutover was interrupted") {
+			t.Errorf("status %d: %s", status, notes)
+		}
+	})
+}
+
+func TestCopyFromTLS(t *testing.T) {
+	dir, port := t.TempDir(), testbed.FreePort()
+	if _, err := certs.Make(dir, []string{"provider"}); err != nil {
+		t.Fatal(err)
+	}
+	ca := filepath.Join(dir, certs.CAFile)
+	difftest.StartRedis(t, "--bind", "127.0.0.1", "--tls-port", fmt.Sprint(port.Port()), "--tls-auth-clients", "no",
+		"--tls-cert-file", filepath.Join(dir, certs.CertFile), "--tls-key-file", filepath.Join(dir, certs.KeyFile))
+	dev(t, t.TempDir(), func(addr string) {
+		for args, want := range map[string]string{
+			"redis://%s":                                     "requires TLS: use rediss://",
+			"rediss://%s --cacert " + ca:                     "--from-sni",
+			"rediss://%s --from-sni provider":                "is not trusted",
+			"rediss://%s --from-sni provider --cacert " + ca: "can be copied",
+			"rediss://%s --from-insecure":                    "can be copied",
+		} {
+			out, notes, _ := dsctl(addr, strings.Fields("--timeout 1m copy --check --from "+fmt.Sprintf(args, port))...)
+			if !strings.Contains(out+notes, want) {
+				t.Errorf("%s: %s%s", args, out, notes)
+			}
+		}
+	})
+}

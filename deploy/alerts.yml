@@ -1,12 +1,25 @@
 # Alerts for Prometheus. `page` is to wake somebody, `ticket` can wait for the morning.
+# Scrape all routers of a store in one job, and its servers in another. The names of both begin with `ds-`.
+#
+# Of three routers only the leader has the store's metrics, so their `instance` changes with each failover.
+# Alerts on a state therefore aggregate by job, and bridge the gap with last_over_time. Alerts on a counter also
+# fire when a series appears with a value above 0, which increase() does not count.
 # Test: promtool test rules alerts_test.yml
 groups:
 - name: distributedstorage
   rules:
-  - alert: StoreDown
-    expr: up{job=~"ds-.*"} == 0
+  - alert: StoreDown # all targets of a job, or all routers of a job that has servers too
+    expr: >-
+      max by (job) (up{job=~"ds-.*"}) == 0
+      or max by (job) (up{job=~"ds-.*"}
+      and on (job, instance) (last_over_time(ds_leads[1d]) or last_over_time(ds_journal_failed[1d]))) == 0
     for: 30s
     labels: {severity: page}
+    annotations: {summary: "All routers or all servers of {{ $labels.job }} are down"}
+  - alert: InstanceDown
+    expr: up{job=~"ds-.*"} == 0
+    for: 5m
+    labels: {severity: ticket}
     annotations: {summary: "{{ $labels.instance }} does not answer"}
   - alert: NoRouterLeads # of three
     expr: max by (job) (ds_leads) == 0
@@ -14,7 +27,11 @@ groups:
     labels: {severity: page}
     annotations: {summary: "No router leads: nobody is served"}
   - alert: WriteLost
-    expr: increase(ds_lost_total[1h]) > 0 or increase(ds_clean_lost_total[1h]) > 0
+    expr: >-
+      increase(ds_lost_total[1h]) > 0
+      or (max_over_time(ds_lost_total[1h]) > 0 unless last_over_time(ds_lost_total[1h] offset 1h) > 0)
+      or increase(ds_clean_lost_total[1h]) > 0
+      or (max_over_time(ds_clean_lost_total[1h]) > 0 unless last_over_time(ds_clean_lost_total[1h] offset 1h) > 0)
     labels: {severity: page}
     annotations: {summary: "No disk has an acknowledged write any more"}
   - alert: JournalFailed
@@ -28,22 +45,26 @@ groups:
     labels: {severity: page}
     annotations: {summary: "Clients get {{ $labels.fault }}"}
   - alert: ServerAway
-    expr: ds_server_state == 0
+    expr: max by (job, server) (last_over_time(ds_server_state[2m])) == 0
     for: 2m
     labels: {severity: ticket}
     annotations: {summary: "Server {{ $labels.server }} is away: its keys have a copy less"}
   - alert: RouterAway
-    expr: ds_router_lacks_entries < 0
+    expr: max by (job, router) (last_over_time(ds_router_lacks_entries[2m])) < 0
     for: 2m
     labels: {severity: ticket}
     annotations: {summary: "Router {{ $labels.router }} takes no part: the store can't lose another one"}
   - alert: NotConverged
-    expr: ds_is_converged == 0 and on () min(ds_server_state) > 0
+    expr: >-
+      max by (job) (last_over_time(ds_is_converged[2m])) == 0
+      and min by (job) (max by (job, server) (last_over_time(ds_server_state[2m]))) > 0
     for: 30m
     labels: {severity: ticket}
     annotations: {summary: "Copies differ for half an hour, with all servers up"}
   - alert: NearlyFull
-    expr: ds_server_disk_used_ratio > 0.9 or ds_server_memory_used_ratio > 0.9
+    expr: >-
+      max by (job, server) (last_over_time(ds_server_disk_used_ratio[2m])) > 0.9
+      or max by (job, server) (last_over_time(ds_server_memory_used_ratio[2m])) > 0.9
     for: 5m
     labels: {severity: ticket}
     annotations: {summary: "Server {{ $labels.server }} is nearly full"}
@@ -53,7 +74,11 @@ groups:
     labels: {severity: ticket}
     annotations: {summary: "The disk of {{ $labels.instance }} is slow"}
   - alert: RottenRecords
-    expr: increase(ds_rotten_total[1d]) > 0 or increase(ds_rotten_rows_total[1d]) > 0
+    expr: >-
+      increase(ds_rotten_total[1d]) > 0
+      or (max_over_time(ds_rotten_total[1d]) > 0 unless last_over_time(ds_rotten_total[1d] offset 1d) > 0)
+      or increase(ds_rotten_rows_total[1d]) > 0
+      or (max_over_time(ds_rotten_rows_total[1d]) > 0 unless last_over_time(ds_rotten_rows_total[1d] offset 1d) > 0)
     labels: {severity: ticket}
     annotations: {summary: "A disk gave back something else than was written"}
   - alert: CertificateEnds
@@ -61,6 +86,6 @@ groups:
     labels: {severity: ticket}
     annotations: {summary: "The certificate for clients ends soon"}
   - alert: BackupLate # for who has made one in two weeks: a router that restarts has forgotten it
-    expr: time() - (max_over_time(ds_backup_time_seconds[2w]) > 0) > 26 * 3600
+    expr: time() - (max by (job) (max_over_time(ds_backup_time_seconds[2w])) > 0) > 26 * 3600
     labels: {severity: ticket}
     annotations: {summary: "The latest backup is over a day old"}

@@ -19,6 +19,8 @@ tests:
   - {series: 'ds_certificate_end_seconds{instance="r:8400"}', values: '0x3 1000x3 2000000x20'}
   - {series: 'ds_backup_time_seconds{instance="r:8400"}', values: '0x3 1000x3 0x3000'}
   - {series: 'ds_backup_time_seconds{instance="never:8400"}', values: '0x3000'}
+  - {series: 'ds_backup_time_seconds{job="failover", instance="old:8400"}', values: '1x9 stale'}
+  - {series: 'ds_backup_time_seconds{job="failover", instance="new:8400"}', values: '_x2880 86400x9'}
   - {series: 'ds_leads{job="ds-router", instance="r:8400"}', values: '1x3 0x20'}
   - {series: 'ds_leads{job="ds-router", instance="q:8400"}', values: '0x3 1x9 0x10'}
   - {series: 'ds_router_lacks_entries{instance="q:8400", router="2"}', values: '5x3 -1x20'}
@@ -30,11 +32,11 @@ tests:
   - {eval_time: 3m, alertname: RouterAway}
   - eval_time: 6m
     alertname: RouterAway
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "q:8400", router: "2"}, exp_annotations: {summary: "Router 2 takes no part: the store can't lose another one"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, router: "2"}, exp_annotations: {summary: "Router 2 takes no part: the store can't lose another one"}}]
   - {eval_time: 26h, alertname: BackupLate}
   - eval_time: 27h
     alertname: BackupLate
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "The latest backup is over a day old"}}]
+    exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "The latest backup is over a day old"}}]
   - {eval_time: 1m, alertname: CertificateEnds}
   - eval_time: 3m
     alertname: CertificateEnds
@@ -43,15 +45,15 @@ tests:
   - {eval_time: 4m, alertname: StoreDown}
   - eval_time: 6m
     alertname: StoreDown
-    exp_alerts: [{exp_labels: {severity: page, job: ds-router, instance: "r:8400"}, exp_annotations: {summary: "r:8400 does not answer"}}]
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "All routers or all servers of ds-router are down"}}]
   - {eval_time: 2m, alertname: ServerAway}
   - eval_time: 6m
     alertname: ServerAway
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400", server: "1"}, exp_annotations: {summary: "Server 1 is away: its keys have a copy less"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, server: "1"}, exp_annotations: {summary: "Server 1 is away: its keys have a copy less"}}]
   - {eval_time: 33m, alertname: NotConverged}
   - eval_time: 50m
     alertname: NotConverged
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "Copies differ for half an hour, with all servers up"}}]
+    exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "Copies differ for half an hour, with all servers up"}}]
   - eval_time: 35m
     alertname: WriteLost
     exp_alerts: [{exp_labels: {severity: page, instance: "r:8400"}, exp_annotations: {summary: "No disk has an acknowledged write any more"}}]
@@ -63,10 +65,87 @@ tests:
     exp_alerts: [{exp_labels: {severity: page, fault: NOSERVER}, exp_annotations: {summary: "Clients get NOSERVER"}}]
   - eval_time: 10m
     alertname: NearlyFull
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400", server: "2"}, exp_annotations: {summary: "Server 2 is nearly full"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, server: "2"}, exp_annotations: {summary: "Server 2 is nearly full"}}]
   - eval_time: 20m
     alertname: SlowDisk
     exp_alerts: [{exp_labels: {severity: ticket, instance: "s:8400"}, exp_annotations: {summary: "The disk of s:8400 is slow"}}]
   - eval_time: 5m
     alertname: RottenRecords
     exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "A disk gave back something else than was written"}}]
+- name: one host of three is lost at 5m, with the leader and a server; a second router at 20m; the third at 25m
+  interval: 30s
+  input_series:
+  - {series: 'up{job="ds-router", instance="a"}', values: '1x9 0x60'}
+  - {series: 'up{job="ds-router", instance="b"}', values: '1x39 0x30'}
+  - {series: 'up{job="ds-router", instance="c"}', values: '1x49 0x20'}
+  - {series: 'up{job="ds-server", instance="s0"}', values: '1x9 0x60'}
+  - {series: 'up{job="ds-server", instance="s1"}', values: '1x70'}
+  - {series: 'ds_leads{job="ds-router", instance="a"}', values: '1x9 stale'}
+  - {series: 'ds_leads{job="ds-router", instance="b"}', values: '0x10 1x28 stale'}
+  - {series: 'ds_leads{job="ds-router", instance="c"}', values: '0x49 stale'}
+  alert_rule_test:
+  - {eval_time: 6m, alertname: NoRouterLeads}
+  - {eval_time: 15m, alertname: StoreDown}
+  - eval_time: 15m
+    alertname: InstanceDown
+    exp_alerts:
+    - {exp_labels: {severity: ticket, job: ds-router, instance: a}, exp_annotations: {summary: "a does not answer"}}
+    - {exp_labels: {severity: ticket, job: ds-server, instance: s0}, exp_annotations: {summary: "s0 does not answer"}}
+  - eval_time: 22m
+    alertname: NoRouterLeads
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "No router leads: nobody is served"}}]
+  - eval_time: 27m
+    alertname: StoreDown
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "All routers or all servers of ds-router are down"}}]
+- name: the only router shares a job with its servers; a server is lost at 1m, the router at 5m
+  interval: 30s
+  input_series:
+  - {series: 'up{job="ds-all", instance="r"}', values: '1x9 0x10'}
+  - {series: 'ds_journal_failed{job="ds-all", instance="r"}', values: '0x9 stale'}
+  - {series: 'up{job="ds-all", instance="s0"}', values: '1x1 0x20'}
+  - {series: 'up{job="ds-all", instance="s1"}', values: '1x20'}
+  alert_rule_test:
+  - {eval_time: 4m, alertname: StoreDown}
+  - eval_time: 7m
+    alertname: StoreDown
+    exp_alerts: [{exp_labels: {severity: page, job: ds-all}, exp_annotations: {summary: "All routers or all servers of ds-all are down"}}]
+- name: a failover at 10m, with two scrapes that find no leader, neither ends nor restarts an alert
+  interval: 30s
+  input_series:
+  - {series: 'ds_server_state{job="ds-router", instance="a", server="0"}', values: '0x19 stale'}
+  - {series: 'ds_server_state{job="ds-router", instance="b", server="0"}', values: '_x22 0x20'}
+  - {series: 'ds_router_lacks_entries{job="ds-router", instance="a", router="2"}', values: '-1x19 stale'}
+  - {series: 'ds_router_lacks_entries{job="ds-router", instance="b", router="2"}', values: '_x22 -1x20'}
+  - {series: 'ds_server_disk_used_ratio{job="ds-router", instance="a", server="1"}', values: '0.95x19 stale'}
+  - {series: 'ds_server_disk_used_ratio{job="ds-router", instance="b", server="1"}', values: '_x22 0.95x20'}
+  - {series: 'ds_server_state{job="ds-other", instance="a", server="0"}', values: '1x19 stale'}
+  - {series: 'ds_server_state{job="ds-other", instance="b", server="0"}', values: '_x22 0 1x50'}
+  - {series: 'ds_is_converged{job="ds-other", instance="a"}', values: '0x19 stale'}
+  - {series: 'ds_is_converged{job="ds-other", instance="b"}', values: '_x22 0x50'}
+  alert_rule_test:
+  - eval_time: 11m
+    alertname: ServerAway
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, server: "0"}, exp_annotations: {summary: "Server 0 is away: its keys have a copy less"}}]
+  - eval_time: 11m
+    alertname: RouterAway
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, router: "2"}, exp_annotations: {summary: "Router 2 takes no part: the store can't lose another one"}}]
+  - eval_time: 11m
+    alertname: NearlyFull
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, server: "1"}, exp_annotations: {summary: "Server 1 is nearly full"}}]
+  - eval_time: 31m
+    alertname: NotConverged
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-other}, exp_annotations: {summary: "Copies differ for half an hour, with all servers up"}}]
+- name: a new leader counts a loss and a damaged record before its first scrape
+  interval: 1m
+  input_series:
+  - {series: 'ds_clean_lost_total{instance="a"}', values: '0x9 stale'}
+  - {series: 'ds_clean_lost_total{instance="b"}', values: '_x10 3x200'}
+  - {series: 'ds_rotten_total{instance="b"}', values: '_x10 1x200'}
+  alert_rule_test:
+  - eval_time: 11m
+    alertname: WriteLost
+    exp_alerts: [{exp_labels: {severity: page, instance: b}, exp_annotations: {summary: "No disk has an acknowledged write any more"}}]
+  - {eval_time: 75m, alertname: WriteLost}
+  - eval_time: 11m
+    alertname: RottenRecords
+    exp_alerts: [{exp_labels: {severity: ticket, instance: b}, exp_annotations: {summary: "A disk gave back something else than was written"}}]

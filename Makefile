@@ -1,7 +1,7 @@
 # Everything a person or a script does with this repository. Bare `make` lists it.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help up down demo test redis-suite compat clients e2e chaos soak processes sim fuzz bench lint images release
+.PHONY: help up down demo test redis-suite compat clients e2e chaos mixed soak processes sim fuzz bench lint images release
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 SEEDS ?= 2000
@@ -40,6 +40,9 @@ e2e: images # Runs the stories on real containers (under 5 minutes)
 
 chaos: images # Kills servers and the router under load; SEED= SCENARIO= DURATION=
 	go run ./chaos --no-build $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(DURATION),--duration $(DURATION))
+
+mixed: # Overlaps faults on real processes; judges safety, liveness and probes; SEED= FAULTS= DURATION= (30m)
+	go run ./chaos/mixed $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(DURATION),--duration $(DURATION))
 
 soak: # Fails if memory, descriptors, goroutines, disk or p99 grow under steady load; DURATION= (60m)
 	go run ./chaos/soak $(if $(DURATION),--duration $(DURATION))

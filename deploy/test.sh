@@ -19,7 +19,7 @@ small() { go list ./... | grep -vE '/(e2e|internal/loopback|internal/lint|intern
 # there. internal/lint keeps the pure ones so.
 alone='/(kv|fault|command|acl|script|ring|coord|replica|digest|pubsub|resp|wire|planted|manual|group|glance|bench'
 alone+='|config|dump|format|hostfs|secret|certs|lograte|blocksum|size|build|arena|directory|model'
-alone+='|account|payload|report|schedule|soak|timeline)(/|$)'
+alone+='|account|mixed|payload|report|schedule|soak|timeline)(/|$)'
 
 # Tests that are about much data, and their packages. The race detector would take ten times as long for them,
 # and others there go the same ways with less.

@@ -30,7 +30,7 @@ var resources = []struct {
 	tolerance
 }{
 	{"memory (MiB)", "process_resident_memory_bytes", mib, tolerance{10 * time.Minute, 12, 0.1}},
-	{"descriptors", "process_open_fds", 1, tolerance{10 * time.Minute, 6, 0.05}},
+	{"descriptors", "process_open_fds", 1, tolerance{15 * time.Minute, 6, 0.05}},
 	{"goroutines", "go_goroutines", 1, tolerance{time.Minute, 6, 0}},
 	{"disk (MiB)", diskBytes, mib, tolerance{15 * time.Minute, 48, 0.1}},
 }

@@ -26,8 +26,10 @@ func (s *Processes) SaveLogs(dir string) error {
 
 // Flag returns the value of one of the program's flags, such as "--ops", or "" if it has no such flag.
 func (p *Program) Flag(name string) string {
-	if i := slices.Index(p.Args, name); i >= 0 && i+1 < len(p.Args) {
-		return p.Args[i+1]
+	for i := len(p.Args) - 2; i >= 0; i-- { // the last one counts
+		if p.Args[i] == name {
+			return p.Args[i+1]
+		}
 	}
 	return ""
 }

@@ -1,0 +1,189 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/testbed"
+)
+
+// node is a process of the store, with what the harness currently does to it.
+type node struct {
+	*testbed.Program
+	number  int    // routers come first
+	volume  string // the folder above its data; a mount point if mounted
+	mounted bool
+
+	faults  int  // active ones
+	pauses  int  // likewise
+	mayExit bool // in this round it was killed, or lacked disk space or descriptors
+}
+
+// cluster is the store under test. Its lock guards the nodes and their programs.
+type cluster struct {
+	*testbed.Processes
+	binaries testbed.Binaries
+	dir      string
+
+	mu        sync.Mutex
+	nodes     []*node
+	claimed   map[string]bool // what takes one fault at a time
+	broken    [routers]int    // faults on the link between the two other routers
+	fullDisks int
+	changes   int
+}
+
+// volumeSize holds the largest backlog. The volumes are in memory, so other users of the machine's disk do not
+// slow them down.
+const volumeSize = "1g"
+
+// newCluster prepares three routers and four servers below dir. The caller closes it.
+func newCluster(b testbed.Binaries, dir string) (*cluster, error) {
+	group, err := testbed.NewGroup(b, dir)
+	if err != nil {
+		return nil, err
+	}
+	spare := &testbed.Program{Name: fmt.Sprint("server-", servers-1), Binary: b.Server, Args: slices.Clone(group.Servers[0].Args)}
+	spare.Args[slices.Index(spare.Args, "--number")+1] = strconv.Itoa(servers - 1)
+	group.Servers = append(group.Servers, spare)
+	for _, p := range group.Servers {
+		p.Args[slices.Index(p.Args, "--ops")+1] = testbed.FreePort().String()
+	}
+	c := &cluster{Processes: group, binaries: b, dir: dir, claimed: map[string]bool{}}
+	for number, p := range group.Programs() {
+		n := &node{Program: p, number: number, volume: filepath.Join(dir, p.Name)}
+		p.Dir = filepath.Join(n.volume, "data")
+		if err := os.Mkdir(n.volume, 0o755); err != nil {
+			c.close()
+			return nil, err
+		}
+		n.mounted = runTool("mount", "-t", "tmpfs", "-o", "size="+volumeSize, "tmpfs", n.volume) == nil
+		c.nodes = append(c.nodes, n)
+	}
+	return c, nil
+}
+
+func (c *cluster) close() {
+	c.Close()
+	for _, n := range c.nodes {
+		if n.mounted {
+			if err := runTool("umount", "--lazy", n.volume); err != nil {
+				fmt.Fprintln(os.Stderr, err)
+			}
+		}
+	}
+}
+
+// observe returns the health of the store, and the processes that run.
+func (c *cluster) observe() (h health, pids []int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, n := range c.nodes {
+		if h.impaired[i] = n.faults > 0 || !n.Running(); n.Running() {
+			pids = append(pids, n.Pid())
+		}
+	}
+	for i, faults := range c.broken {
+		h.broken[i] = faults > 0
+	}
+	h.fullDisk, h.changes = c.fullDisks > 0, c.changes
+	return h, pids
+}
+
+// count raises a counter of faults until the returned function is called.
+func (c *cluster) count(faults *int) (undo func()) {
+	add := func(n int) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		*faults += n
+		c.changes++
+	}
+	add(1)
+	return func() { add(-1) }
+}
+
+// claim reserves things that take one fault at a time, all of them or none.
+func (c *cluster) claim(names ...string) (release func(), err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.ContainsFunc(names, func(name string) bool { return c.claimed[name] }) {
+		return nil, errors.New("another fault holds its target")
+	}
+	for _, name := range names {
+		c.claimed[name] = true
+	}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		for _, name := range names {
+			delete(c.claimed, name)
+		}
+	}, nil
+}
+
+var errDown = errors.New("its target is down")
+
+// findPid returns the process of a node.
+func (c *cluster) findPid(n *node) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !n.Running() {
+		return 0, errDown
+	}
+	return n.Pid(), nil
+}
+
+// addPause begins (1) or ends (-1) a pause. The process runs again when the last of its pauses ends.
+func (c *cluster) addPause(n *node, delta int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	signal := syscall.SIGCONT
+	if n.pauses += delta; n.pauses > 0 {
+		signal = syscall.SIGSTOP
+	}
+	_ = n.Signal(signal) // it may be down
+}
+
+func (c *cluster) allowExit(n *node, allowed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n.mayExit = allowed
+}
+
+// killNode is kill -9. It waits without the lock, because a traced process dies slowly.
+func (c *cluster) killNode(n *node) {
+	c.mu.Lock()
+	n.mayExit = true
+	_ = n.Signal(syscall.SIGKILL)
+	ended := n.Ended()
+	c.mu.Unlock()
+	<-ended
+}
+
+// restartNode starts a process that is down. It counts as impaired until it has opened its volume.
+func (c *cluster) restartNode(ctx context.Context, n *node) error {
+	defer c.count(&n.faults)()
+	c.mu.Lock()
+	err := n.Start()
+	c.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return testbed.Until(ctx, patience, n.Name+" opens its volume", func(ctx context.Context) (bool, string) {
+		status, _ := fetch(ctx, n.Flag("--ops"), "/healthz")
+		_, err := c.findPid(n)
+		return err != nil || status != 0 && status != http.StatusAccepted, fmt.Sprint("/healthz says ", status)
+	})
+}
+
+// patience ends a wait of the harness that is no promise of the store.
+const patience = 2 * time.Minute

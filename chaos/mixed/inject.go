@@ -1,0 +1,215 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+)
+
+// inject applies a fault, holds it and heals it. An error says why the fault was skipped.
+func (r *run) inject(ctx context.Context, f fault) error {
+	targets := r.resolve(f.targets)
+	n := targets[0]
+	switch f.kind {
+	case pause:
+		return r.pauseNodes(ctx, f, targets)
+	case slowLink, oneWayLink:
+		return r.impairLinks(ctx, f, n)
+	case resize:
+		return r.resizeStore(ctx)
+	case backup:
+		return r.backUpUnderWrites(ctx, f, n)
+	}
+	n, release, err := r.claimNode(n)
+	if err != nil {
+		return err
+	}
+	defer release()
+	switch f.kind {
+	case hungDisk, slowDisk:
+		return r.delaySyncs(ctx, f, n)
+	case fullDisk:
+		return r.fillDisk(ctx, f, n)
+	case descriptors:
+		return r.limitDescriptors(ctx, f, n)
+	}
+	return r.crashNode(ctx, f, n)
+}
+
+// resolve finds the nodes that have the roles now.
+func (r *run) resolve(roles []role) (nodes []*node) {
+	leader := int(r.watch.leader.Load())
+	for _, ro := range roles {
+		if ro < routers {
+			ro = role((leader + int(ro)) % routers)
+		}
+		nodes = append(nodes, r.nodes[ro])
+	}
+	return nodes
+}
+
+// claimNode reserves the target. If another fault holds a router, the next router becomes the target.
+func (r *run) claimNode(n *node) (claimed *node, release func(), err error) {
+	for range routers {
+		if release, err = r.claim(n.Name); err == nil || n.number >= routers {
+			break
+		}
+		n = r.nodes[(n.number+1)%routers]
+	}
+	return n, release, err
+}
+
+// hold logs a fault that has taken effect, and waits until it is to end.
+func (r *run) hold(ctx context.Context, f fault, target string) {
+	r.logf("%s for %v: %s", f.kind, f.lasts, target)
+	load.Sleep(ctx, f.lasts)
+}
+
+func (r *run) pauseNodes(ctx context.Context, f fault, targets []*node) error {
+	var names []string
+	for _, n := range targets {
+		if _, err := r.findPid(n); err == nil {
+			defer r.count(&n.faults)()
+			r.addPause(n, 1)
+			defer r.addPause(n, -1)
+			names = append(names, n.Name)
+		}
+	}
+	if len(names) == 0 {
+		return errDown
+	}
+	r.hold(ctx, f, strings.Join(names, " "))
+	return nil
+}
+
+// crashNode kills a process and starts it again: on an empty volume if the fault is a wipe. A wiped router
+// counts as impaired until the end of the round shows that it has its vote.
+func (r *run) crashNode(ctx context.Context, f fault, n *node) error {
+	if _, err := r.findPid(n); err != nil {
+		return err
+	}
+	defer r.count(&n.faults)()
+	r.killNode(n)
+	if f.kind == wipe {
+		r.voteRegained = r.count(&n.faults)
+		if err := os.RemoveAll(n.Dir); err != nil {
+			r.fail(err)
+		}
+	}
+	r.hold(ctx, f, n.Name)
+	if ctx.Err() == nil {
+		r.fail(r.restartNode(ctx, n))
+	}
+	return nil
+}
+
+// limitDescriptors lowers the limit of open files to what the process has, or far below. Idle clients take
+// what is left, and the other routers lose their connections, so they must be accepted again.
+func (r *run) limitDescriptors(ctx context.Context, f fault, n *node) error {
+	pid, err := r.findPid(n)
+	if err != nil {
+		return err
+	}
+	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
+	var usual syscall.Rlimit // the programs inherit it, and raise it as this one does
+	if err = errors.Join(err, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual)); err != nil {
+		return err
+	}
+	setLimit := func(files uint64) error {
+		return runTool("prlimit", "--pid", strconv.Itoa(pid), fmt.Sprintf("--nofile=%d:", files))
+	}
+	defer r.count(&n.faults)()
+	r.allowExit(n, true)
+	files := uint64([]int{len(open) + 2, len(open) / 2, 8}[f.variant%3])
+	if err := setLimit(files); err != nil {
+		return err
+	}
+	defer func() {
+		if _, down := r.findPid(n); down == nil {
+			_ = setLimit(usual.Cur) // it may exit just now
+		}
+	}()
+	if n.number < routers {
+		for range 16 {
+			if idle, err := net.DialTimeout("tcp", n.Flag("--clients"), time.Second); err == nil {
+				defer idle.Close()
+			}
+		}
+		if f.variant/3%2 == 0 {
+			r.resetLink(n.number, (n.number+1)%routers)
+			r.resetLink(n.number, (n.number+2)%routers)
+		}
+	}
+	r.hold(ctx, f, fmt.Sprintf("%s may have %d of its %d", n.Name, files, len(open)))
+	return nil
+}
+
+func (r *run) resetLink(a, b int) {
+	r.Between[a][b].Cut()
+	r.Between[b][a].Cut()
+}
+
+// impairLinks slows or blocks the links of a router: to one other router, to both, or to the servers. A
+// blocked direction keeps its bytes, as TCP does. Half of the time its connections are reset at the end.
+func (r *run) impairLinks(ctx context.Context, f fault, n *node) error {
+	sent := faultproxy.Rules{Latency: f.delay, Rate: 100_000_000 / 8}
+	received, way := sent, fmt.Sprintf("<-> (%v, 100 Mbit/s)", f.delay)
+	if f.kind == oneWayLink {
+		sent, received, way = faultproxy.Rules{Hold: true}, faultproxy.Rules{}, "cannot send to"
+		if f.variant&1 == 0 {
+			sent, received, way = received, sent, "cannot hear"
+		}
+	}
+	self := n.number
+	var proxies [][2]*faultproxy.Proxy // that the router dials through, and is dialed through
+	var names, claims []string
+	var counters []*int
+	for _, step := range [][]int{{1}, {2}, {1, 2}, {1, 2}, nil}[f.variant/4%5] {
+		other := (self + step) % routers
+		third := routers - self - other
+		proxies = append(proxies, [2]*faultproxy.Proxy{r.Between[self][other], r.Between[other][self]})
+		names, claims = append(names, r.nodes[other].Name), append(claims, fmt.Sprint("link without ", third))
+		counters = append(counters, &r.broken[third])
+	}
+	if proxies == nil {
+		proxies, counters = [][2]*faultproxy.Proxy{{nil, r.Doors[self]}}, []*int{&n.faults}
+		names, claims = []string{"the servers"}, []string{"servers of " + n.Name}
+	}
+	release, err := r.claim(claims...)
+	if err != nil {
+		return err
+	}
+	defer release()
+	for i, pair := range proxies {
+		defer r.count(counters[i])()
+		reset := f.kind == oneWayLink && f.variant&2 == 0
+		defer setRules(pair[0], sent, received, reset)()
+		defer setRules(pair[1], received, sent, reset)()
+	}
+	r.hold(ctx, f, fmt.Sprintf("%s %s %s", n.Name, way, strings.Join(names, " and ")))
+	return nil
+}
+
+// setRules impairs a proxy, if there is one, until the returned function is called.
+func setRules(p *faultproxy.Proxy, up, down faultproxy.Rules, reset bool) (heal func()) {
+	if p == nil {
+		return func() {}
+	}
+	p.Up(up)
+	p.Down(down)
+	return func() {
+		if reset {
+			p.Cut()
+		}
+		p.Heal()
+	}
+}

@@ -1,0 +1,98 @@
+// Command mixed owns the chaos scenario on real processes.
+//
+// It runs three routers and four servers on the loopback, and injects overlapping faults drawn from a seed.
+// Beside the safety checks of package check, it judges liveness and the honesty of the probes (judge.go).
+// It needs Linux, and root for the faults of disks.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/distributedstorage/ds/chaos/history"
+	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/testbed"
+)
+
+type settings struct {
+	Seed     uint64        `help:"The faults are drawn from it; 0 takes one from the clock."`
+	Duration time.Duration `help:"How long faults are injected; longer if a kind has not been applied yet." default:"30m"`
+	Faults   []string      `help:"Inject only these kinds, of ${kinds}." placeholder:"KIND"`
+	Backlog  int           `help:"Keys of 1 KiB that are written with a server away, before a router is wiped." default:"100000"`
+	Bin      string        `help:"A folder with router, server and dsctl to test. Without it they are built." type:"existingdir"`
+	Report   string        `help:"The folder for the logs; each seed gets a subfolder." default:"chaos-report/mixed" type:"path"`
+}
+
+func main() {
+	load.Hush()
+	var s settings
+	parser := kong.Parse(&s, kong.Name("mixed"), kong.Vars{"kinds": fmt.Sprint(allKinds)},
+		kong.Description("Injects overlapping faults into real processes, and judges safety, liveness and the probes."))
+	kinds, err := parseKinds(s.Faults)
+	parser.FatalIfErrorf(err)
+	if s.Seed == 0 {
+		s.Seed = 1 + uint64(time.Now().UnixNano())%1_000_000
+	}
+	s.Report = filepath.Join(s.Report, fmt.Sprint("seed-", s.Seed))
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a closed output must not prevent the cleanup
+	err = s.runScenario(ctx, kinds)
+	stop()
+	if err != nil {
+		fmt.Printf("\nFAILED with --seed %d; the logs are in %s\n%v\n", s.Seed, s.Report, err)
+		os.Exit(1)
+	}
+	fmt.Printf("\npassed with --seed %d\n", s.Seed)
+}
+
+func (s *settings) runScenario(ctx context.Context, kinds []kind) error {
+	if err := os.MkdirAll(s.Report, 0o755); err != nil {
+		return err
+	}
+	log, err := os.Create(filepath.Join(s.Report, "faults.log"))
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	dir, err := os.MkdirTemp("", "ds-mixed-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	binaries, err := testbed.BinariesOrBuild(s.Bin, dir)
+	if err != nil {
+		return err
+	}
+	c, err := newCluster(binaries, dir)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	r := &run{
+		settings: s, cluster: c, out: io.MultiWriter(log, os.Stdout), began: time.Now(), recorder: history.NewRecorder(),
+		tally: newTally(), watch: &watcher{cluster: c, judge: newJudge(), answers: map[string][2]int{}},
+	}
+	for _, k := range kinds {
+		switch err := c.checkSupported(k); {
+		case err == nil:
+			r.kinds = append(r.kinds, k)
+		case len(s.Faults) > 0:
+			return fmt.Errorf("this machine cannot inject %s: %w", k, err)
+		default:
+			r.tally.countFault(k, fmt.Errorf("left out: %w", err))
+		}
+	}
+	r.logf("seed %d, faults %v", s.Seed, r.kinds)
+	err = r.play(ctx)
+	r.printSummary()
+	return errors.Join(err, c.SaveLogs(s.Report))
+}

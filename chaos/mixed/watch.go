@@ -1,0 +1,164 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/chaos/load"
+)
+
+const (
+	// probeKeys are read in turn, so that no read comes from the cache of the leader.
+	probeKeys    = 128
+	requestEvery = 250 * time.Millisecond
+	probeEvery   = 500 * time.Millisecond
+	probeTimeout = 2 * time.Second
+)
+
+// watcher feeds the judge: with the time, with requests through each router, and with the answers of probes.
+type watcher struct {
+	cluster *cluster
+	leader  atomic.Int32 // the router that last said that it leads
+	reads   atomic.Int64
+
+	mu      sync.Mutex
+	judge   *judge
+	answers map[string][2]int // of each probe: failed, passed
+}
+
+// watch works until the context ends. It calls fail with the first violation.
+func (w *watcher) watch(ctx context.Context, fail func(error)) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	for router, n := range w.cluster.nodes[:routers] {
+		address := n.Flag("--clients")
+		all.Go(func() { // a client that keeps its connection
+			db := load.Client(address, probeDatabase)
+			defer db.Close()
+			for load.Sleep(ctx, requestEvery) {
+				w.requestAll(ctx, db, router)
+			}
+		})
+		all.Go(func() { // new clients, which do not wait for one that is stuck
+			for load.Sleep(ctx, requestEvery) {
+				all.Go(func() {
+					db := load.Client(address, probeDatabase)
+					defer db.Close()
+					w.requestAll(ctx, db, router)
+				})
+			}
+		})
+		for _, name := range probeNames {
+			all.Go(func() { w.pollProbe(ctx, probe{router, name}) })
+		}
+	}
+	queues := runQueues{}
+	for last := time.Now(); load.Sleep(ctx, tick-time.Since(last)); {
+		h, pids := w.cluster.observe()
+		elapsed := time.Since(last)
+		last = time.Now()
+		credit := creditTime(elapsed, queues.measureWorst(append(pids, os.Getpid())))
+		w.mu.Lock()
+		w.judge.advance(credit, h)
+		violation := w.judge.violation
+		w.mu.Unlock()
+		fail(violation)
+	}
+}
+
+// now reads the clock of the judge.
+func (w *watcher) now() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.judge.now
+}
+
+func (w *watcher) requestAll(ctx context.Context, db *redis.Client, router int) {
+	for s := range services {
+		if err := w.request(ctx, db, s); err == nil {
+			w.mu.Lock()
+			w.judge.recordServed(router, s)
+			w.mu.Unlock()
+		} else if s == answering {
+			return
+		}
+	}
+}
+
+func probeKey(n int64) string { return fmt.Sprint("probe-", n%probeKeys) }
+
+func (w *watcher) request(ctx context.Context, db *redis.Client, s service) error {
+	switch s {
+	case reading:
+		return db.Get(ctx, probeKey(w.reads.Add(1))).Err()
+	case writing:
+		n := w.reads.Load() % probeKeys // a key with a stuck write must not hold up the later ones
+		return db.MSet(ctx, fmt.Sprint("left-", n), n, fmt.Sprint("right-", n), n).Err()
+	}
+	return db.Ping(ctx).Err()
+}
+
+// pollProbe asks one probe again and again. dsctl is costly to start, so it runs less often while the store
+// serves.
+func (w *watcher) pollProbe(ctx context.Context, p probe) {
+	for i := 0; load.Sleep(ctx, probeEvery); i++ {
+		w.mu.Lock()
+		asked, silence := w.judge.now, w.judge.now-w.judge.lastTrue(p)
+		w.mu.Unlock()
+		if p.name == statusProbe && silence <= probeEvery && i%20 != 0 {
+			continue
+		}
+		fine := w.askProbe(ctx, p)
+		if fine && p.name == "/leads" {
+			w.leader.Store(int32(p.router))
+		}
+		w.mu.Lock()
+		w.judge.recordProbe(p, asked, fine)
+		counts := w.answers[p.name]
+		if fine {
+			counts[1]++
+		} else {
+			counts[0]++
+		}
+		w.answers[p.name] = counts
+		w.mu.Unlock()
+	}
+}
+
+func (w *watcher) askProbe(ctx context.Context, p probe) (fine bool) {
+	n := w.cluster.nodes[p.router]
+	if p.name != statusProbe {
+		status, _ := fetch(ctx, n.Flag("--ops"), p.name)
+		return status == http.StatusOK
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	dsctl := exec.CommandContext(ctx, w.cluster.binaries.Dsctl, "--addr", n.Flag("--clients"), "status", "--ops", n.Flag("--ops"))
+	return dsctl.Run() == nil
+}
+
+var probeClient = http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
+
+// fetch returns the status and the body of a route of an ops port. The status is 0 if there is no answer.
+func fetch(ctx context.Context, address, route string) (status int, body []byte) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+route, nil)
+	if err != nil {
+		return 0, nil
+	}
+	response, err := probeClient.Do(request)
+	if err != nil {
+		return 0, []byte(err.Error())
+	}
+	defer response.Body.Close()
+	body, _ = io.ReadAll(response.Body)
+	return response.StatusCode, body
+}

@@ -3,13 +3,13 @@ package dump
 import (
 	"bufio"
 	"compress/gzip"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
-	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
@@ -31,58 +31,108 @@ func (open) Close() error { return nil }
 // window is the most memory that a compressed file may ask for, in bytes. It is that of the zstd tool.
 const window = 128 << 20
 
-// Open finds out what a file holds, by its first bytes. The name does not matter.
+// Open detects the compression and the format of a file by its first bytes, and begins to read it.
 func Open(r io.Reader) (Reader, error) {
-	b := bufio.NewReaderSize(r, bufferBytes)
-	switch head, _ := b.Peek(4); {
-	case string(head) == "\x28\xb5\x2f\xfd":
-		z, err := zstd.NewReader(b, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
-		if err != nil {
-			return nil, err
-		}
-		b = bufio.NewReaderSize(z, bufferBytes)
-	case strings.HasPrefix(string(head), "\x1f\x8b"):
-		z, err := gzip.NewReader(b)
-		if err != nil {
-			return nil, err
-		}
-		b = bufio.NewReaderSize(z, bufferBytes)
+	b, err := decompress(bufio.NewReaderSize(r, bufferBytes))
+	if err != nil {
+		return nil, err
 	}
-	return unpacked(b)
+	peeked, err := b.Peek(sniffBytes)
+	if err != nil && err != io.EOF {
+		return nil, fmt.Errorf("it cannot be read to its end: %w", err)
+	}
+	head := string(peeked)
+	if isRDB(head) {
+		return newRDBReader(b)
+	}
+	for _, f := range foreignFormats {
+		if strings.HasPrefix(head[min(f.offset, len(head)):], f.magic) {
+			return nil, errors.New(f.advice)
+		}
+	}
+	return openText(b, head)
 }
 
-func unpacked(b *bufio.Reader) (Reader, error) {
-	head, err := b.Peek(len(magic))
-	if len(head) == 0 {
-		if err != io.EOF {
-			return nil, err
+// sniffBytes reach past the magic of tar.
+const sniffBytes = 265
+
+func isRDB(head string) bool {
+	return strings.HasPrefix(head, redisMagic) || strings.HasPrefix(head, valkeyMagic)
+}
+
+func decompress(b *bufio.Reader) (*bufio.Reader, error) {
+	var z io.Reader
+	head, err := b.Peek(4)
+	switch {
+	case err != nil && err != io.EOF:
+	case string(head) == "\x28\xb5\x2f\xfd", string(head) == "\x50\x2a\x4d\x18": // pzstd begins with a skippable frame
+		z, err = zstd.NewReader(b, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
+	case strings.HasPrefix(string(head), "\x1f\x8b"):
+		z, err = gzip.NewReader(b)
+	default:
+		return b, nil
+	}
+	return bufio.NewReaderSize(z, bufferBytes), err
+}
+
+func compressedBy(format, command string) string {
+	return fmt.Sprintf("it is compressed with %s, and dsctl reads only gzip and zstd: pipe it in, as in %s FILE | dsctl restore -", format, command)
+}
+
+// foreignFormats are files that users may take for a dump.
+var foreignFormats = []struct {
+	offset        int
+	magic, advice string
+}{
+	{0, "\xfd7zXZ\x00", compressedBy("xz", "xz -dc")},
+	{0, "BZh", compressedBy("bzip2", "bzip2 -dc")},
+	{0, "\x04\x22\x4d\x18", compressedBy("lz4", "lz4 -dc")},
+	{0, "\x89LZO", compressedBy("lzop", "lzop -dc")},
+	{0, "LZIP", compressedBy("lzip", "lzip -dc")},
+	{0, "\xff\x06\x00\x00sNaPpY", compressedBy("snappy", "snzip -dc")},
+	{0, "\x1f\x8b", "it is compressed twice, the first time with gzip: decompress it once"},
+	{0, "\x28\xb5\x2f\xfd", "it is compressed twice, the first time with zstd: decompress it once"},
+	{0, "VKCS", "it is a dump with Valkey's stream compression: save it again without that"},
+	{0, "PK\x03\x04", "it is a zip archive: extract the dump from it"},
+	{0, "7z\xbc\xaf", "it is a 7z archive: extract the dump from it"},
+	{257, "ustar\x00", "it is a tar archive: extract the dump from it"},
+	{257, "ustar  \x00", "it is a tar archive: extract the dump from it"},
+	{0, "age-encryption.org", "it is encrypted with age: decrypt it first"},
+	{0, "Salted__", "it is encrypted with openssl: decrypt it first"},
+	{0, "-----BEGIN PGP", "it is encrypted with PGP: decrypt it first"},
+	{0, "*", adviceCommands},
+	{0, "#TS:", adviceCommands}, // an append-only file may begin with the time
+	{0, "file ", "it is the list of an append-only file: take the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe"},
+	{0, "\xff\xfe\x00\x00", "it is UTF-32: save it as UTF-8"},
+	{0, "\x00\x00\xfe\xff", "it is UTF-32: save it as UTF-8"},
+	{0, "{\x00", adviceNoBOM},
+	{0, "\x00{", adviceNoBOM},
+	{0, "\xff\xfeR\x00E\x00D\x00I\x00S\x00", "it is a dump that was converted to UTF-16, as by > in Windows PowerShell, which damages it: make it again"},
+}
+
+const (
+	adviceCommands = "it has commands, not keys: redis-cli --pipe takes it"
+	adviceNoBOM    = "it is UTF-16 or UTF-32 without a byte order mark: save it as UTF-8"
+)
+
+// openText begins to read JSON Lines. Windows saves text in UTF-16, or with a byte order mark.
+func openText(b *bufio.Reader, head string) (Reader, error) {
+	for bom, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
+		if strings.HasPrefix(head, bom) {
+			b = bufio.NewReaderSize(transform.NewReader(b, utf16Decoder{order: order}), bufferBytes)
 		}
+	}
+	j := newJSONLines(b)
+	j.skipWord(utf8BOM)
+	switch c, err := j.peek(); {
+	case err == io.EOF:
 		return nil, errors.New("it is empty")
+	case err != nil:
+		return nil, err
+	case c == '{':
+		return j, nil
+	case c == '[':
+		return nil, errors.New("it is one JSON array: JSON Lines have an object on each line (jq -c '.[]')")
 	}
-	if string(head) == magic {
-		return newRDB(b)
-	}
-	if head[0] == '*' || strings.HasPrefix(string(head), "#TS:") { // an append-only file may begin with the time
-		return nil, errors.New("it has commands, not keys: redis-cli --pipe takes it")
-	}
-	if strings.HasPrefix(string(head), "file ") {
-		return nil, errors.New("it is the list of an append-only file: take the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe")
-	}
-	// Windows saves text in UTF-16, or with a mark before it.
-	text := bufio.NewReaderSize(transform.NewReader(b, unicode.BOMOverride(transform.Nop)), bufferBytes)
-	for {
-		switch c, err := text.ReadByte(); {
-		case err == io.EOF:
-			return nil, errors.New("it is empty")
-		case err != nil:
-			return nil, err
-		case c == '{':
-			_ = text.UnreadByte()
-			return newJSONLines(text), nil
-		case c == '[':
-			return nil, errors.New("it is one JSON array: JSON Lines have an object on each line (jq -c '.[]')")
-		case c > ' ':
-			return nil, fmt.Errorf("it is neither a Redis dump nor JSON Lines: it begins with %q", head)
-		}
-	}
+	return nil, fmt.Errorf("it is neither a Redis dump nor JSON Lines: it begins with %q", head[:min(len(head), 16)])
 }

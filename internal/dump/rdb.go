@@ -11,17 +11,22 @@ import (
 
 // The bytes that RDB has between records.
 const (
-	opSlotInfo  = 0xf4
-	opFunction  = 0xf5
-	opModuleAux = 0xf7
-	opIdle      = 0xf8
-	opFrequency = 0xf9
-	opAux       = 0xfa
-	opResize    = 0xfb
-	opMillis    = 0xfc
-	opSeconds   = 0xfd
-	opSelect    = 0xfe
-	opEnd       = 0xff
+	opRAMLRU     = 107  // Redis Enterprise
+	opSlotNumber = 121  // Redis Enterprise
+	opKeyMeta    = 0xf3 // Redis since 8.6
+	opSlotImport = 0xf3 // Valkey since 9.0
+	opSlotInfo   = 0xf4
+	opFunction   = 0xf5
+	opFunctionRC = 0xf6 // the release candidates of Redis 7.0
+	opModuleAux  = 0xf7
+	opIdle       = 0xf8
+	opFrequency  = 0xf9
+	opAux        = 0xfa
+	opResize     = 0xfb
+	opMillis     = 0xfc
+	opSeconds    = 0xfd
+	opSelect     = 0xfe
+	opEnd        = 0xff
 )
 
 // jones is the polynomial of RDB's checksum. Redis does not complement the sum, as Go does.

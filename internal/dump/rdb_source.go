@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -17,6 +16,7 @@ type source struct {
 	at  int64 // bytes read
 	err error
 	b   [16]byte
+	lzf lzfReader
 }
 
 func (s *source) fail(format string, args ...any) {
@@ -40,7 +40,10 @@ func (s *source) Read(p []byte) (int, error) {
 	}
 	n, err := s.r.Read(p)
 	s.sum, s.at = checksum(s.sum, p[:n]), s.at+int64(n)
-	return n, err
+	if err != nil { // callers ask only for bytes that the file has announced, so io.EOF is an error too
+		s.failed(err)
+	}
+	return n, s.err
 }
 
 // take returns the next n bytes, 16 at most. They are valid until the next call.
@@ -105,33 +108,22 @@ func (s *source) text() (int64, io.Reader) {
 	case 2:
 		b = strconv.AppendInt(nil, int64(int32(binary.LittleEndian.Uint32(s.take(4)))), 10)
 	case 3:
-		b = s.compressed()
+		return s.compressed()
 	default:
 		s.fail("a text is packed in an unknown way (%d)", n)
 	}
 	return int64(len(b)), bytes.NewReader(b)
 }
 
-// compressed returns a text that was compressed by LZF. It takes as much memory as the text has.
-func (s *source) compressed() []byte {
+// compressed returns a text that was compressed by LZF, as a stream.
+func (s *source) compressed() (int64, io.Reader) {
 	packed, size := s.count(), s.count()
 	if max(packed, size) > longest {
 		s.fail("a text has %d bytes, which is more than Redis allows", max(packed, size))
+		packed, size = 0, 0
 	}
-	b, err := expand(s.bytes(int64(packed)), int(size))
-	if err != nil {
-		s.fail("%v", err)
-	}
-	return b
-}
-
-// bytes returns the next n bytes.
-func (s *source) bytes(n int64) []byte {
-	var b bytes.Buffer // grows with what has come
-	if got, err := io.CopyN(&b, s, n); got < n {
-		s.failed(err)
-	}
-	return b.Bytes()
+	s.lzf.reset(s, int64(packed), int64(size))
+	return int64(size), &s.lzf
 }
 
 func (s *source) skip(n int64) {
@@ -156,43 +148,4 @@ func (s *source) skipText() {
 	default:
 		s.fail("a text is packed in an unknown way (%d)", n)
 	}
-}
-
-var errPacked = errors.New("a compressed text is damaged")
-
-// expand undoes LZF. Each part begins with a byte: up to 31 says how many bytes follow as they are, from
-// 32 on it is the length and the distance of a part that was there before.
-func expand(in []byte, size int) ([]byte, error) {
-	var out []byte
-	for len(in) > 0 && len(out) <= size {
-		n := int(in[0])
-		in = in[1:]
-		if n < 32 {
-			if n++; len(in) < n {
-				return nil, errPacked
-			}
-			out = append(out, in[:n]...)
-			in = in[n:]
-			continue
-		}
-		length, back := n>>5, n&0x1f<<8
-		if length == 7 && len(in) > 0 {
-			length += int(in[0])
-			in = in[1:]
-		}
-		if len(in) == 0 {
-			return nil, errPacked
-		}
-		back += int(in[0]) + 1
-		if in = in[1:]; back > len(out) {
-			return nil, errPacked
-		}
-		for range length + 2 { // the part may reach into itself
-			out = append(out, out[len(out)-back])
-		}
-	}
-	if len(out) != size {
-		return nil, errPacked
-	}
-	return out, nil
 }

@@ -16,6 +16,15 @@ type Reader interface {
 	// Next returns io.EOF behind the last record, once the file was found to be whole. The record is
 	// valid until the next call, which skips what is left of its value.
 	Next() (*Record, error)
+	// Skipped returns what Next has passed over so far.
+	Skipped() Skipped
+}
+
+// Skipped counts the contents of a file that are not string keys.
+type Skipped struct {
+	Keys       map[string]int64 `json:"skipped-keys,omitempty"`        // by type
+	Functions  int64            `json:"skipped-functions,omitempty"`   // libraries of FUNCTION LOAD
+	ModuleData int64            `json:"skipped-module-data,omitempty"` // modules' global state, and their metadata on keys
 }
 
 // Writer makes a file.

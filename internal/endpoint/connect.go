@@ -109,6 +109,12 @@ func attempt[S io.Closer](ctx context.Context, addr, target string, config *tls.
 		err = ctx.Err()
 	case config == nil && isHangup(err) && speaksTLS(ctx, target):
 		err = ErrTLSRequired
+	case config != nil && conn != nil:
+		// TLS 1.3 rejects a client certificate after the handshake. The connection keeps that error, even if
+		// shake has reported another one.
+		if _, alert := conn.Read(make([]byte, 1)); IsTLS(alert) {
+			err = alert
+		}
 	}
 	return none, &Error{Addr: addr, Accepted: true, Err: err}
 }

@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -18,7 +17,6 @@ import (
 // Result is what a backup has become.
 type Result struct {
 	Keys   int64         `json:"keys"`
-	Others int64         `json:"others,omitempty"` // keys of other types, which were left out
 	Bytes  int64         `json:"bytes"`
 	Moment time.Time     `json:"moment"`
 	Held   time.Duration `json:"held-ns"` // how long clients' writes had to wait, at most
@@ -122,23 +120,16 @@ func backup(ctx context.Context, a Address, dir string, o Options, save func(*sp
 
 // readSnapshot gives the spool all keys as of one moment.
 func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Result, err error) {
-	r, err := begin(ctx, a, o)
+	r, err := begin(ctx, a, o, s)
 	if err != nil {
 		return res, err
 	}
 	defer r.end()
-	r.sink = s
-	if _, err = r.read.do("DS", "HELP"); replied(err, "ERR unknown command") {
-		// The SCAN of a Redis may name a key twice, and no Redis starts on a dump that has it twice.
-		return res, errors.New("this is another store, such as a Redis, which makes its dumps itself: redis-cli --rdb FILE")
-	} else if err != nil && !replied(err, "NOPERM") {
-		return res, err
-	}
 	if err = r.pass(ctx); err != nil {
 		return res, err
 	}
 	res.Held, err = r.settle()
-	res.Moment, res.Others = time.Now(), r.others
+	res.Moment = time.Now()
 	return res, err
 }
 
@@ -173,7 +164,7 @@ func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, 
 		return 0, 0, err
 	}
 	var found int64
-	err = each(ctx, io.NewSectionReader(f, 0, to.n), func(*dump.Record) error { found++; return nil })
+	_, err = each(ctx, io.NewSectionReader(f, 0, to.n), func(*dump.Record) error { found++; return nil })
 	if ctx.Err() != nil {
 		return 0, 0, errInterrupted
 	} else if err != nil || found != keys {

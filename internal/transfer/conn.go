@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -32,29 +31,6 @@ type Address struct {
 }
 
 func (a Address) timeout() time.Duration { return cmp.Or(a.Timeout, 30*time.Second) }
-
-// ParseURL reads redis://user:password@host:port, rediss:// for TLS, or unix:///path.
-func ParseURL(text string) (a Address, err error) {
-	u, err := url.Parse(text)
-	switch {
-	case err != nil:
-		return a, errors.New("it is no URL: redis://host:port is one") // the error would show the password
-	case u.Scheme == "unix" && u.Path != "":
-		a.Host = u.Path
-	case u.Scheme != "redis" && u.Scheme != "rediss" || u.Hostname() == "":
-		return a, errors.New("it must be as redis://host:port")
-	case strings.Trim(u.Path, "/") != "" || u.RawQuery != "":
-		return a, errors.New("it must end behind the port: all databases are read")
-	}
-	if a.User = u.User.Username(); a.Host == "" {
-		a.Host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379"))
-	}
-	a.Password, _ = u.User.Password()
-	if u.Scheme == "rediss" {
-		a.TLS = &tls.Config{}
-	}
-	return a, nil
-}
 
 // conn is a client's connection. Values are read from it as streams.
 type conn struct {
@@ -132,10 +108,7 @@ func (l lost) Is(target error) bool { return target == ErrSilent && endpoint.IsT
 func (l lost) Unwrap() error { return l.cause }
 
 // Unreachable means that no router at an address has served within the timeout.
-type Unreachable struct {
-	Host string
-	error
-}
+type Unreachable struct{ error }
 
 // Unwrap returns the cause.
 func (u Unreachable) Unwrap() error { return u.error }

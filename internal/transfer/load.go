@@ -86,21 +86,12 @@ func (l load) of(db int, key []byte) (*lane, error) {
 	return n, n.mu.err
 }
 
-func (l load) put(r *dump.Record, _ bool) error {
+func (l load) put(r *dump.Record) error {
 	n, err := l.of(r.DB, r.Key)
 	if err != nil {
 		return err
 	}
 	return n.sendSet(r)
-}
-
-func (l load) gone(db int, key []byte) error {
-	n, err := l.of(db, key)
-	if err != nil {
-		return err
-	}
-	n.send("DEL", string(key))
-	return nil
 }
 
 // settle waits until all that was sent has been answered.

@@ -14,16 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/dump"
 )
 
-// sink takes what a store has.
-type sink interface {
-	// put takes a key. pass says that it comes from the listing of all keys, and not because it has
-	// changed.
-	put(r *dump.Record, pass bool) error
-	// gone takes that there is no such key.
-	gone(db int, key []byte) error
-}
-
-// Options are those of reading a store.
+// Options are those of a backup, restore or export.
 type Options struct {
 	Fast        bool                  // it does not rest after each page
 	StringsOnly bool                  // keys of other types are left out, where they would be an error
@@ -37,18 +28,16 @@ type Options struct {
 // change no later than any answer that shows it. So it does not matter when a key was read.
 type reading struct {
 	Options
-	sink
-	read   *conn
-	told   *changes
-	used   []bool // databases in which a key was seen
-	db     int    // that was selected
-	expiry string // the command that tells when a key expires
-	done   int64
-	others int64 // keys of other types that were left out
+	*spool
+	read *conn
+	told *changes
+	used []bool // databases in which a key was seen
+	db   int    // that was selected
+	done int64
 }
 
-func begin(ctx context.Context, a Address, o Options) (*reading, error) {
-	r := &reading{Options: o, expiry: "PEXPIRETIME"}
+func begin(ctx context.Context, a Address, o Options, s *spool) (*reading, error) {
+	r := &reading{Options: o, spool: s}
 	var err error
 	if r.read, err = dial(ctx, a); err != nil {
 		return nil, err
@@ -65,9 +54,10 @@ func begin(ctx context.Context, a Address, o Options) (*reading, error) {
 
 // prepare finds out what the store has.
 func (r *reading) prepare() error {
-	if _, err := r.read.do(r.expiry, "k"); replied(err, "ERR unknown command") {
-		r.expiry = "PTTL" // a Redis before 7
-	} else if err != nil && !refused(err) {
+	if _, err := r.read.do("DS", "HELP"); replied(err, "ERR unknown command") {
+		// The SCAN of a Redis may name a key twice, and no Redis starts on a dump that has it twice.
+		return errors.New("this is another store, such as a Redis, which makes its dumps itself: redis-cli --rdb FILE")
+	} else if err != nil && !replied(err, "NOPERM") {
 		return err
 	}
 	for {
@@ -182,7 +172,7 @@ func (r *reading) page(db int, cursor string) (next string, err error) {
 	return string(list[0]), r.fetch(db, list[1:], true)
 }
 
-// fetch reads keys, and gives them to the sink.
+// fetch reads keys, and gives them to the spool.
 func (r *reading) fetch(db int, keys [][]byte, pass bool) error {
 	if err := r.choose(db); err != nil {
 		return err
@@ -190,7 +180,7 @@ func (r *reading) fetch(db int, keys [][]byte, pass bool) error {
 	for len(keys) > 0 {
 		n := first(keys)
 		for _, key := range keys[:n] {
-			r.read.send(r.expiry, string(key))
+			r.read.send("PEXPIRETIME", string(key))
 			r.read.send("GET", string(key))
 		}
 		if err := r.read.flush(); err != nil {
@@ -212,18 +202,8 @@ func (r *reading) take(rec *dump.Record, pass bool) error {
 	if err != nil {
 		return keyed(rec, err)
 	}
-	if rec.Expiry = max(0, expiry.n); rec.Expiry > 0 && r.expiry == "PTTL" {
-		rec.Expiry += time.Now().UnixMilli()
-	}
+	rec.Expiry = max(0, expiry.n)
 	value, err := r.read.head()
-	var no Refusal
-	if errors.As(err, &no) && strings.HasPrefix(string(no), "WRONGTYPE") {
-		if !r.StringsOnly {
-			return fmt.Errorf("%q in database %d is no string: --strings-only leaves such keys out", rec.Key, rec.DB)
-		}
-		r.others++
-		return r.gone(rec.DB, rec.Key)
-	}
 	if err != nil {
 		return keyed(rec, err)
 	}

@@ -2,212 +2,124 @@ package transfer
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"maps"
-	"os"
-	"slices"
 	"strconv"
-	"strings"
-	"syscall"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/dump"
 )
 
-// content is what was found in a file.
-type content struct {
-	keys    int64
-	last    int    // the highest database
-	longest []byte // key
-	largest int64  // value, in bytes
-	of      []byte // its key
+// Restored is the outcome of a restore.
+type Restored struct {
+	Keys    int64 `json:"keys"`    // written, and not expired at that time
+	Expired int64 `json:"expired"` // in the file, but past their expiry
+	Evicted int64 `json:"evicted"` // by the store meanwhile because of maxmemory, whether from the file or not
+	dump.Skipped
 }
 
-// Restore writes the keys of a file to a store. The whole file is read first: of one that is damaged, or
-// that the store can't take, nothing is written.
-func Restore(ctx context.Context, a Address, path string, replace bool, o Options) (keys int64, err error) {
-	f, has, err := open(path, o)
-	if err != nil {
-		return 0, fmt.Errorf("%w. Nothing was restored", err)
-	}
-	defer f.Close()
-	if err := fits(ctx, a, has, replace); err != nil {
-		return 0, fmt.Errorf("%w. Nothing was restored", err)
-	}
-	l, err := newLoad(ctx, a)
-	if err != nil {
-		return 0, err
-	}
-	defer l.end()
-	err = each(ctx, f, func(r *dump.Record) error {
-		if keys++; keys%pageKeys == 0 {
-			o.Progress(keys, has.keys)
-		}
-		return l.put(r, true)
-	})
-	if err == nil {
-		err = l.settle()
-	}
-	if err != nil {
-		return keys, fmt.Errorf("it broke off after some %d keys: %w. Run it again with --replace", keys, err)
-	}
-	return keys, nil
+// restoration is the state of one restore.
+type restoration struct {
+	Options
+	to      Address
+	in      *input
+	replace bool
+	ahead   int64 // milliseconds by which the store's clock is ahead of this host's
+	content content
+	memory  memory // before the first write
+	evicts  bool   // the store must evict other keys to make room
+	sent    int64  // the most records that an attempt has sent
+	result  Restored
 }
 
-// Export writes the records of a file in another format. The file is read to its end first.
-func Export(path string, to dump.Writer, o Options) error {
-	f, _, err := open(path, o)
+// Restore writes the keys of a file to a store. It reads the whole file first, and writes nothing if the file
+// is damaged or exceeds a limit of the store. Without replace the store must be empty.
+func Restore(ctx context.Context, a Address, path string, replace bool, o Options) (Restored, error) {
+	in, err := openInput(ctx, path)
 	if err != nil {
-		return fmt.Errorf("%w. Nothing was written", err)
+		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
-	defer f.Close()
-	if err := each(context.Background(), f, to.Write); err != nil {
-		return err
+	defer in.close()
+	r := &restoration{Options: o, to: a, in: in, replace: replace}
+	if err := r.check(ctx); err != nil {
+		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
-	return to.Close()
-}
-
-func each(ctx context.Context, f io.Reader, take func(*dump.Record) error) error {
-	from, err := dump.Open(f)
-	for err == nil {
-		var r *dump.Record
-		if r, err = from.Next(); err == nil {
-			err = take(r)
+	// Writing a record twice does no harm, so after a failover the whole file is written again.
+	if err := withRetries(ctx, a, o, "restore", func() error { return r.write(ctx) }); err != nil {
+		return Restored{}, fmt.Errorf("the restore is incomplete, with at most %d of %d keys written: %w. Run it again with --replace", r.sent, r.content.records, err)
+	}
+	if r.memory.limit > 0 {
+		if err := r.withConn(ctx, func(c *conn) error { return r.countEvictions(ctx, c) }); err != nil {
+			o.Note(fmt.Sprintf("all keys were written, but the number of evictions is unknown: %v", err))
 		}
 	}
-	if err == io.EOF {
-		return nil
-	}
-	return err
+	return r.result, nil
 }
 
-// open reads a file to its end, and gives it from its beginning. "-" is standard input.
-func open(path string, o Options) (f *os.File, has content, err error) {
-	if path == "-" {
-		path = "standard input"
-		f, err = received(os.Stdin)
-	} else {
-		f, err = os.Open(path)
-	}
-	if err != nil {
-		return nil, has, err
-	}
-	if has, err = look(f, o); err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	} else if errors.Is(err, syscall.EISDIR) {
-		err = errors.New("it is a folder. Of Redis' append-only files, restore the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe")
-	}
-	if err != nil {
-		_ = f.Close()
-		return nil, has, fmt.Errorf("%s: %w", path, err)
-	}
-	return f, has, nil
-}
-
-// received copies a stream to a file, which can be read twice.
-func received(from io.Reader) (*os.File, error) {
-	s, err := newScratch("")
-	if err != nil {
-		return nil, err
-	}
-	if _, err = io.Copy(s, from); err == nil {
-		_, err = s.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		_ = s.Close()
-		return nil, err
-	}
-	return s.File, nil
-}
-
-// look reads a file to its end.
-func look(f *os.File, o Options) (has content, err error) {
-	from, err := dump.Open(f)
-	if err != nil {
-		return has, err
-	}
-	for {
-		r, err := from.Next()
-		if err == io.EOF {
-			break
-		} else if err != nil {
-			return has, err
-		}
-		has.keys++
-		has.last = max(has.last, r.DB)
-		if len(r.Key) > len(has.longest) {
-			has.longest = slices.Clone(r.Key)
-		}
-		if r.Size > has.largest {
-			has.largest, has.of = r.Size, slices.Clone(r.Key)
-		}
-	}
-	d, ok := from.(*dump.RDB)
-	if !ok || len(d.Others) == 0 {
-		return has, nil
-	}
-	var kinds []string
-	for _, name := range slices.Sorted(maps.Keys(d.Others)) {
-		kinds = append(kinds, fmt.Sprintf("%s: %d", name, d.Others[name]))
-	}
-	left := "it has keys that are no strings (" + strings.Join(kinds, ", ") + ")"
-	if !o.StringsOnly {
-		return has, errors.New(left + ": --strings-only leaves them out")
-	}
-	o.Note(left + ", which are left out")
-	return has, nil
-}
-
-// fits asks the store whether it can take all of it.
-func fits(ctx context.Context, a Address, has content, replace bool) error {
-	c, err := dial(ctx, a)
-	if err != nil {
-		return err
-	}
-	defer c.close()
-	if _, err := c.do("SELECT", strconv.Itoa(has.last)); refused(err) {
-		return fmt.Errorf("the file has keys in database %d, which the store does not have (--databases): %w", has.last, err)
-	} else if err != nil {
-		return err
-	}
-	if _, err := c.do("EXISTS", string(has.longest)); err != nil {
-		return fmt.Errorf("the file has the key %.60q…: %w", has.longest, err)
-	}
-	limit, err := c.do("CONFIG", "GET", "proto-max-bulk-len")
-	if err != nil {
-		return err
-	}
-	if len(limit) == 2 {
-		if n, _ := strconv.ParseInt(string(limit[1]), 10, 64); has.largest > n {
-			return fmt.Errorf("the value of %.60q has %d bytes, and the store takes %d (--max-value)", has.of, has.largest, n)
-		}
-	}
-	if replace {
-		return nil
-	}
-	return empty(ctx, a)
-}
-
-// empty is an error if the store has keys.
-func empty(ctx context.Context, a Address) error {
-	c, err := dial(ctx, a)
-	if err != nil {
-		return err
-	}
-	defer c.close()
-	for db := 0; ; db++ {
-		if _, err := c.do("SELECT", strconv.Itoa(db)); refused(err) && db > 0 {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		key, err := c.do("RANDOMKEY")
+// withConn calls f with a connection, and again with a new one after a failover.
+func (r *restoration) withConn(ctx context.Context, f func(*conn) error) error {
+	return withRetries(ctx, r.to, r.Options, "check", func() error {
+		c, err := dial(ctx, r.to)
 		if err != nil {
 			return err
 		}
-		if len(key) > 0 && key[0] != nil {
-			return fmt.Errorf("the store has keys already, such as %.60q in database %d. --replace overwrites those that come, too; FLUSHALL empties it first", key[0], db)
-		}
+		defer c.close()
+		return f(c)
+	})
+}
+
+// check verifies the file and compares it with the store's limits.
+func (r *restoration) check(ctx context.Context) (err error) {
+	if err := r.withConn(ctx, r.readClock); err != nil {
+		return err
 	}
+	if r.result.Skipped, err = r.in.verify(ctx, r.Options, r.measure); err != nil {
+		return err
+	}
+	return r.withConn(ctx, func(c *conn) error { return r.checkLimits(ctx, c) })
+}
+
+// readClock learns the store's time, which decides when a key expires.
+func (r *restoration) readClock(c *conn) error {
+	reply, err := c.do("TIME")
+	if replied(err, "NOPERM") || err == nil && len(reply) != 2 {
+		return nil // this host's clock must do
+	} else if err != nil {
+		return err
+	}
+	seconds, _ := strconv.ParseInt(string(reply[0]), 10, 64)
+	micros, _ := strconv.ParseInt(string(reply[1]), 10, 64)
+	r.ahead = seconds*1000 + micros/1000 - time.Now().UnixMilli()
+	return nil
+}
+
+// now returns the store's time in Unix milliseconds.
+func (r *restoration) now() int64 { return time.Now().UnixMilli() + r.ahead }
+
+func (r *restoration) hasExpired(record *dump.Record) bool {
+	return record.Expiry > 0 && record.Expiry <= r.now()
+}
+
+// write sends every record and waits for all replies. An expired record is sent too: it deletes the key.
+func (r *restoration) write(ctx context.Context) error {
+	l, err := newLoad(ctx, r.to)
+	if err != nil {
+		return err
+	}
+	defer l.end()
+	var sent, expired int64
+	_, err = r.in.each(ctx, func(record *dump.Record) error {
+		if r.hasExpired(record) {
+			expired++
+		}
+		if sent++; sent%pageKeys == 0 {
+			r.Progress(sent, r.content.records)
+		}
+		r.sent = max(r.sent, sent)
+		return l.put(record)
+	})
+	if err != nil {
+		return err
+	}
+	r.result.Keys, r.result.Expired = sent-expired, expired
+	return l.settle()
 }

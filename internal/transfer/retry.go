@@ -101,7 +101,7 @@ func dial(ctx context.Context, a Address) (*conn, error) {
 		case refused(err) && !isTransientReply(err):
 			return nil, err
 		case isMisconfigured(err):
-			return nil, Unreachable{a.Host, err}
+			return nil, Unreachable{err}
 		case cause == nil && limited.Err() == nil && a.Waiting != nil:
 			a.Waiting(fmt.Sprintf("%v: trying for %s (--timeout)", err, a.timeout()))
 		}
@@ -109,7 +109,7 @@ func dial(ctx context.Context, a Address) (*conn, error) {
 			cause = err
 		}
 		if rest(limited, retryPause) != nil {
-			return nil, Unreachable{a.Host, cause}
+			return nil, Unreachable{cause}
 		}
 	}
 }

@@ -62,6 +62,7 @@ func (s *spool) id(db int, key []byte) xxh3.Uint128 {
 	return xxh3.Hash128Seed(s.name, s.seed)
 }
 
+// put takes a key. pass says that it comes from the listing of all keys, and not because it has changed.
 func (s *spool) put(r *dump.Record, pass bool) error {
 	s.written++
 	if !pass {

@@ -56,7 +56,7 @@ func TestToAnotherStore(t *testing.T) {
 		t.Fatal(res, err)
 	}
 	to := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
-	if n, err := transfer.Restore(ctx, at(to), path, false, quiet()); err != nil || n != 5 {
+	if n, err := transfer.Restore(ctx, at(to), path, false, quiet()); err != nil || n.Keys != 5 {
 		t.Fatal(n, err)
 	}
 	if was, is := contents(t, path), backup(t, at(to)); !maps.Equal(was, is) {
@@ -86,7 +86,7 @@ func TestRefusals(t *testing.T) {
 		{torn, "it ends too early"},
 		{torn + "\xff12345678", "its checksum is wrong"},
 		{"hello\n", "it is neither"},
-		{"REDIS0003\x01\x01a\x01\x01b\xff", "it has keys that are no strings (list: 1): --strings-only"},
+		{"REDIS0003\x01\x01a\x01\x01b\xff", "it has keys that are not strings (list: 1): --strings-only"},
 		{`{"key":"a","value":"b"}` + "\n" + `{"db":4,"key":"a","value":"b"}`, "the file has keys in database 4, which the store does not have"},
 		{`{"key":"` + strings.Repeat("k", 100_000) + `","value":"b"}`, `the file has the key "kkk`},
 		{`{"key":"long","value":"` + strings.Repeat("v", 1001) + `"}`, `the value of "long" has 1001 bytes, and the store takes 1000 (--max-value)`},
@@ -318,9 +318,9 @@ func TestOtherTypes(t *testing.T) {
 	o := quiet()
 	o.StringsOnly = true
 	var told string
-	o.Note = func(text string) { told = text }
+	o.Note = func(text string) { told += text }
 	n, err := transfer.Restore(t.Context(), at(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), false, o)
-	if want := "it has keys that are no strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are left out"; n != 1 || err != nil || told != want {
-		t.Errorf("%d keys: %v, %s", n, err, told)
+	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are left out"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(told, want) || !strings.Contains(told, "function") {
+		t.Errorf("%+v: %v, %s", n, err, told)
 	}
 }

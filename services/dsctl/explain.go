@@ -18,23 +18,18 @@ import (
 
 // explain returns the message for an error: its cause and the remedy, then the error itself.
 func (s *session) explain(err error) string {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) == 1 {
+		err = joined.Unwrap()[0] // kong wraps the error of a command
+	}
 	if s.ctx.Err() != nil && (errors.Is(err, client.Err) || err == context.Canceled || errors.As(err, new(*url.Error))) {
 		return "interrupted"
 	}
-	for _, advise := range []func(error) string{s.adviseOnSource, s.adviseOnTLS, s.adviseOnReply, s.adviseOnNetwork} {
+	for _, advise := range []func(error) string{s.adviseOnTLS, s.adviseOnReply, s.adviseOnNetwork} {
 		if advice := advise(err); advice != "" {
 			return fmt.Sprintf("%s\n  (%v)", advice, err)
 		}
 	}
 	return err.Error()
-}
-
-func (s *session) adviseOnSource(err error) string {
-	var source transfer.Unreachable
-	if errors.As(err, &source) && source.Host != s.cli.Addr {
-		return fmt.Sprintf("no store answers at %s, which --from names. In a container, 127.0.0.1 is the container itself: install dsctl on the host", source.Host)
-	}
-	return ""
 }
 
 func (s *session) adviseOnTLS(err error) string {
@@ -77,7 +72,7 @@ func isDenied(err error) bool { return hasReply(err, "NOPERM") }
 func (s *session) adviseOnReply(err error) string {
 	switch {
 	case hasReply(err, "NOAUTH"), hasReply(err, "WRONGPASS"):
-		return fmt.Sprintf("the router at %s needs another password or --user: give the password with --password-file or DS_PASSWORD, that of --from as redis://:password@host", s.cli.Addr)
+		return fmt.Sprintf("the router at %s needs another password or --user: give the password with --password-file or DS_PASSWORD", s.cli.Addr)
 	case isDenied(err):
 		return "the user lacks a permission: grant it with ACL SETUSER, or choose another --user"
 	case hasReply(err, "LOADING no router leads"):

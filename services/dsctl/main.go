@@ -8,10 +8,13 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/redis/go-redis/v9/logging"
+
 	"github.com/distributedstorage/ds/internal/secret"
 )
 
 func main() {
+	logging.Disable() // errors are reported by the command, once
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	status := run(cancelOnHangup(ctx), secret.Hide(os.Args[1:], "--password", "--from"), os.Stdout, os.Stderr)
 	stop()

@@ -37,6 +37,9 @@ func (b *backupCmd) Run(s *session) error {
 		res, err = transfer.BackupTo(s.ctx, s.address(), s.out, o)
 		s.out = s.notes
 	} else {
+		if isOpenAs(s.out, path) { // such as /dev/stdout
+			s.out = s.notes
+		}
 		res, err = transfer.Backup(s.ctx, s.address(), path, o)
 	}
 	bar.end()
@@ -44,15 +47,15 @@ func (b *backupCmd) Run(s *session) error {
 		fmt.Fprintf(s.notes, "dsctl: %v\n", err)
 		s.status = exitNo
 		return nil
-	} else if err != nil && path == stream {
+	} else if err != nil && (path == stream || isStream(path)) {
 		return fmt.Errorf("%w\n  what was written is no backup", err)
 	} else if errors.Is(err, syscall.EROFS) {
 		return fmt.Errorf("%w: in a container, let it write to standard output (backup - > FILE)", err)
 	} else if err != nil {
 		return fmt.Errorf("%w\n  nothing was changed at %s", err, path)
 	}
-	if err := b.removeOlder(); err != nil {
-		return err
+	if err := b.removeOlder(path); err != nil {
+		return fmt.Errorf("the backup %s is complete, but older ones could not be removed: %w", path, err)
 	}
 	return s.show(res, func() {
 		fmt.Fprintf(s.out, "one moment, %s: %s keys, %s, %s. Writes were held for %s.\n", res.Moment.UTC().Format("2006-01-02 15:04:05 UTC"),
@@ -63,24 +66,44 @@ func (b *backupCmd) Run(s *session) error {
 type restoreCmd struct {
 	File        string `arg:"" type:"verbatim" help:"A Redis dump, or JSON Lines, compressed or not; - = standard input."`
 	Replace     bool   `help:"The store may have keys; those that are in the file too are overwritten."`
-	StringsOnly bool   `help:"Leave out keys that are no strings."`
+	StringsOnly bool   `help:"Leave out keys that are not strings."`
 }
 
 // Run restores a file.
 func (r *restoreCmd) Run(s *session) error {
 	bar := newBar(s.notes, "keys")
-	keys, err := transfer.Restore(s.ctx, s.address(), r.File, r.Replace, transfer.Options{StringsOnly: r.StringsOnly, Progress: bar.show, Note: bar.note})
+	res, err := transfer.Restore(s.ctx, s.address(), r.File, r.Replace, transfer.Options{StringsOnly: r.StringsOnly, Progress: bar.show, Note: bar.note})
 	bar.end()
 	if err != nil {
 		return err
 	}
-	return s.show(map[string]int64{"keys": keys}, func() { fmt.Fprintf(s.out, "%s keys restored\n", glance.Grouped(keys)) })
+	return s.show(res, func() { fmt.Fprintln(s.out, summarizeRestore(res)) })
+}
+
+func summarizeRestore(res transfer.Restored) string {
+	var skipped int64
+	for _, n := range res.Skipped.Keys {
+		skipped += n
+	}
+	text := glance.Grouped(res.Keys) + " keys restored"
+	for _, part := range []struct {
+		n    int64
+		what string
+	}{
+		{res.Expired, "had expired"}, {skipped, "of other types left out"}, {res.Functions, "function libraries left out"},
+		{res.Evicted, "keys evicted meanwhile (maxmemory)"},
+	} {
+		if part.n > 0 {
+			text += ", " + glance.Grouped(part.n) + " " + part.what
+		}
+	}
+	return text
 }
 
 type exportCmd struct {
 	File        string `arg:"" type:"verbatim" help:"A backup, or any other file that restore takes; - = standard input."`
 	Resp        bool   `help:"Write commands for redis-cli --pipe, in place of JSON Lines."`
-	StringsOnly bool   `help:"Leave out keys that are no strings."`
+	StringsOnly bool   `help:"Leave out keys that are not strings."`
 }
 
 // Run writes a file to standard output in another format.
@@ -89,5 +112,5 @@ func (e *exportCmd) Run(s *session) error {
 	if e.Resp {
 		to = dump.NewCommands(s.out)
 	}
-	return transfer.Export(e.File, to, transfer.Options{StringsOnly: e.StringsOnly, Note: func(text string) { fmt.Fprintln(s.notes, "dsctl: "+text) }})
+	return transfer.Export(s.ctx, e.File, to, transfer.Options{StringsOnly: e.StringsOnly, Note: func(text string) { fmt.Fprintln(s.notes, "dsctl: "+text) }})
 }

@@ -1,0 +1,153 @@
+package dump
+
+import (
+	"bufio"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+)
+
+// jsonLines reads JSON Lines. An object may also span several lines.
+//
+// It does not use encoding/json, which replaces invalid UTF-8 and unpaired surrogates without an error, and
+// holds a value in memory four times.
+type jsonLines struct {
+	jsonScanner
+	name, key, value chunks
+	fields           map[string]bool // of the current object; false = it is null
+	record           Record
+}
+
+func newJSONLines(r *bufio.Reader) *jsonLines {
+	return &jsonLines{jsonScanner: jsonScanner{r: r, line: 1}, fields: map[string]bool{}}
+}
+
+// Skipped implements Reader.
+func (j *jsonLines) Skipped() Skipped { return Skipped{} }
+
+// Next implements Reader.
+func (j *jsonLines) Next() (*Record, error) {
+	_, err := j.peek()
+	if err == io.EOF {
+		return nil, err
+	}
+	if err == nil {
+		j.skipWord(utf8BOM) // files that were joined have one each
+		err = j.readObject()
+	}
+	if err == nil {
+		err = j.finishRecord()
+	}
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", j.line, err)
+	}
+	return &j.record, nil
+}
+
+func (j *jsonLines) readObject() error {
+	clear(j.fields)
+	j.record.DB, j.record.Expiry = 0, 0
+	if _, err := j.expect("{"); err != nil {
+		return err
+	}
+	for {
+		if c, _ := j.peek(); c == '}' && len(j.fields) == 0 {
+			return errors.New("there is no key")
+		}
+		if err := j.readField(); err != nil {
+			return err
+		}
+		if c, err := j.expect(",}"); err != nil || c == '}' {
+			return err
+		}
+	}
+}
+
+func (j *jsonLines) readField() error {
+	if err := j.readString(&j.name); err != nil {
+		return err
+	}
+	name := strings.ToLower(string(j.name.parts[0]))
+	if _, err := j.expect(":"); err != nil {
+		return err
+	}
+	var text *chunks
+	switch name {
+	case "key", "key64":
+		text = &j.key
+	case "value", "value64":
+		text = &j.value
+	case "db", "expires":
+	default:
+		return fmt.Errorf("unknown field %.60q: there are db, key, key64, value, value64 and expires", j.name.parts[0])
+	}
+	if _, twice := j.fields[name]; twice {
+		return fmt.Errorf("the field %s is there twice", name)
+	}
+	first, err := j.peek()
+	if err != nil {
+		return err
+	}
+	j.fields[name] = !j.skipWord("null")
+	switch {
+	case !j.fields[name]:
+		return nil
+	case text == nil:
+		return j.readNumberField(name)
+	case first != '"':
+		return fmt.Errorf("%s must be a string in double quotes", name)
+	}
+	return j.readString(text)
+}
+
+func (j *jsonLines) readNumberField(name string) error {
+	digits := j.readNumber()
+	n, err := strconv.ParseInt(digits, 10, 64)
+	switch {
+	case name == "db" && (err != nil || n < 0 || n >= 1<<31):
+		return errors.New("db must be the number of a database, without quotes")
+	case name == "db":
+		j.record.DB = int(n)
+	case err != nil || n < 0:
+		return errors.New("expires must be a whole number without quotes or sign: a time in Unix milliseconds")
+	default:
+		j.record.Expiry = n
+	}
+	return nil
+}
+
+func (j *jsonLines) finishRecord() error {
+	size, key, err := j.decode("key", &j.key)
+	if err != nil {
+		return err
+	}
+	r := &j.record
+	r.Key = append(r.Key[:0], make([]byte, size)...)
+	if _, err = io.ReadFull(key, r.Key); err == nil {
+		r.Size, r.Value, err = j.decode("value", &j.value)
+	}
+	return err
+}
+
+// decode returns the bytes of the field name, or of its base64 twin.
+func (j *jsonLines) decode(name string, text *chunks) (int64, io.Reader, error) {
+	switch plain, encoded := j.fields[name], j.fields[name+"64"]; {
+	case plain && encoded:
+		return 0, nil, fmt.Errorf("there are %s and %s64", name, name)
+	case plain:
+		return text.size, text.reader(), nil
+	case !encoded:
+		return 0, nil, fmt.Errorf("there is no %s", name)
+	}
+	size, err := io.Copy(io.Discard, base64.NewDecoder(base64.StdEncoding, text.reader()))
+	if err != nil {
+		return 0, nil, fmt.Errorf("%s64 is not standard base64 with padding", name)
+	}
+	return size, base64.NewDecoder(base64.StdEncoding, text.reader()), nil
+}

@@ -1,0 +1,82 @@
+package dump
+
+import (
+	"bufio"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+)
+
+// jsonWriter writes JSON Lines. A key or value that is not UTF-8 goes into the field whose name ends in 64.
+// To choose the field it holds each value in memory, once.
+type jsonWriter struct {
+	w      *bufio.Writer // remembers its first error
+	value  []byte
+	escape [6]byte
+}
+
+// NewJSON begins a file of JSON Lines, an object for each key.
+func NewJSON(w io.Writer) Writer {
+	return &jsonWriter{w: bufio.NewWriterSize(w, bufferBytes)}
+}
+
+func (j *jsonWriter) Write(r *Record) error {
+	if int64(cap(j.value)) < r.Size {
+		j.value = make([]byte, r.Size)
+	}
+	value := j.value[:r.Size]
+	if _, err := io.ReadFull(r.Value, value); err != nil {
+		return err
+	}
+	fmt.Fprintf(j.w, `{"db":%d`, r.DB)
+	j.writeField("key", r.Key)
+	j.writeField("value", value)
+	if r.Expiry != 0 {
+		fmt.Fprintf(j.w, `,"expires":%d`, r.Expiry)
+	}
+	_, err := j.w.WriteString("}\n")
+	return err
+}
+
+func (j *jsonWriter) writeField(name string, text []byte) {
+	if utf8.Valid(text) {
+		fmt.Fprintf(j.w, `,"%s":"`, name)
+		j.writeEscaped(text)
+	} else {
+		fmt.Fprintf(j.w, `,"%s64":"`, name)
+		e := base64.NewEncoder(base64.StdEncoding, j.w)
+		_, _ = e.Write(text)
+		_ = e.Close()
+	}
+	_ = j.w.WriteByte('"')
+}
+
+// writeEscaped writes valid UTF-8 as the inside of a JSON string. encoding/json would first build the whole
+// string, which can be six times as long.
+func (j *jsonWriter) writeEscaped(text []byte) {
+	const hex = "0123456789abcdef"
+	plain := 0 // start of the bytes that need no escape
+	for i := 0; i < len(text); {
+		c, size := utf8.DecodeRune(text[i:])
+		// Some readers take U+2028 and U+2029 for the end of a line.
+		if c >= ' ' && c != '"' && c != '\\' && c != '\u2028' && c != '\u2029' {
+			i += size
+			continue
+		}
+		_, _ = j.w.Write(text[plain:i])
+		escape := append(j.escape[:0], '\\')
+		if short := strings.IndexRune("\"\\\b\f\n\r\t", c); short >= 0 {
+			escape = append(escape, `"\bfnrt`[short])
+		} else {
+			escape = append(escape, 'u', hex[c>>12], hex[c>>8&15], hex[c>>4&15], hex[c&15])
+		}
+		_, _ = j.w.Write(escape)
+		i += size
+		plain = i
+	}
+	_, _ = j.w.Write(text[plain:])
+}
+
+func (j *jsonWriter) Close() error { return j.w.Flush() }

@@ -62,6 +62,7 @@ services:
       - DS_MAX_KEY
       - DS_MAX_VALUE
       - DS_NUMBER_OF_SERVERS
+      - DS_PROTECTED_MODE
       - DS_READ
       - DS_REQUIREPASS
       - DS_SCRIPT_BYTES
@@ -78,11 +79,12 @@ services:
       - DS_TLS_KEY_FILE
       - DS_TLS_LINKS
       - DS_TLS_PORT
+      - DS_USERS_FILE
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT:-6379}:6379"
       - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT:-8400}:8400"
       - "${DS_BIND:-127.0.0.1}:${DS_TLS_PORT:-}:${DS_TLS_PORT:-6380}" # without TLS any free port, where nobody listens
-    volumes: ["router:/data", "secret:/secret"]
+    volumes: ["router:/data", "secret:/secret", "private:/private"]
     mem_limit: "${DS_ROUTER_MEMORY:-1g}"
     healthcheck:
       <<: *health
@@ -105,6 +107,7 @@ services:
 
 volumes:
   secret: # the router makes one at its first start; whoever knows it can be a server
+  private: # TLS keys and users, which servers must not read
   router:
   server-0:
   server-1:

@@ -1,8 +1,10 @@
 # Two more routers, so that the loss of any one ends nothing:
 #     echo COMPOSE_FILE=docker-compose.yml:deploy/three-routers.yml >> .env && deploy/compose up -d
 # This is to try it on one machine. Clients on the network of the stack use redis:6379, which is all three;
-# those of this host any of the three ports. A store that is there is taken in. What an override file of yours
-# says of the router, say of router-1 and router-2 too, and add it to that list.
+# those of this host any of the three ports. A store that is there is taken in. deploy/compose applies what
+# docker-compose.override.yml says of the router to all three, unless that file names router-1 itself (it must, if
+# it publishes ports). Plain Compose ignores the override once COMPOSE_FILE is set: if you call it directly, name
+# all three routers in the override, and append :docker-compose.override.yml to the list.
 x-router: &router
   image: ds-router:local
   restart: unless-stopped
@@ -46,6 +48,7 @@ x-settings: &settings
   DS_MAX_KEY:
   DS_MAX_VALUE:
   DS_NUMBER_OF_SERVERS:
+  DS_PROTECTED_MODE:
   DS_READ:
   DS_REQUIREPASS:
   DS_SCRIPT_BYTES:
@@ -62,6 +65,7 @@ x-settings: &settings
   DS_TLS_KEY_FILE:
   DS_TLS_LINKS:
   DS_TLS_PORT:
+  DS_USERS_FILE:
 
 x-server: &server
   environment: {DS_ROUTER: "router:7400,router-1:7400,router-2:7400"}
@@ -73,13 +77,17 @@ services:
   router-1:
     <<: *router
     environment: {<<: *settings, DS_MEMBER: "1"}
-    ports: ["${DS_BIND:-127.0.0.1}:${DS_PORT_1:-6380}:6379"]
-    volumes: ["router-1:/data", "secret:/secret"]
+    ports:
+      - "${DS_BIND:-127.0.0.1}:${DS_PORT_1:-6380}:6379"
+      - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT_1:-}:8400" # by default any free port
+    volumes: ["router-1:/data", "secret:/secret", "private:/private"]
   router-2:
     <<: *router
     environment: {<<: *settings, DS_MEMBER: "2"}
-    ports: ["${DS_BIND:-127.0.0.1}:${DS_PORT_2:-6381}:6379"]
-    volumes: ["router-2:/data", "secret:/secret"]
+    ports:
+      - "${DS_BIND:-127.0.0.1}:${DS_PORT_2:-6381}:6379"
+      - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT_2:-}:8400" # by default any free port
+    volumes: ["router-2:/data", "secret:/secret", "private:/private"]
   server-0: *server
   server-1: *server
   server-2: *server

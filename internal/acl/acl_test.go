@@ -17,24 +17,26 @@ func expect(t *testing.T, what, got, want string) {
 // What a user has become is what makes the same user again.
 func TestRules(t *testing.T) {
 	for rules, want := range map[string]string{
-		"":                                       "off resetchannels -@all",
-		"on nopass ~* &* +@all":                  "on nopass ~* &* +@all",
-		"on ALLKEYS AllChannels allcommands":     "on ~* &* +@all",
-		"~a %R~b %W~b %RW~c %r~d %W~e &x &x &y":  "off ~a ~b ~c %R~d %W~e resetchannels &x &y -@all",
-		"+get +get -set":                         "off resetchannels -@all +get",
-		"+@string -get +@read":                   "off resetchannels -@all +@string -get +@read",
-		"+@all -config|set -config":              "off resetchannels +@all -config",
-		"+@all -config +config|get +config":      "off resetchannels +@all",
-		"+CONFIG|GET +select|0":                  "off resetchannels -@all +config|get +select|0",
-		"+select|0 -select":                      "off resetchannels -@all",
-		"(~a +get) ( ~b ) (&* +publish )":        "off resetchannels -@all (~a resetchannels -@all +get) (~b resetchannels -@all) (&* -@all +publish)",
-		"(~a) clearselectors":                    "off resetchannels -@all",
-		"on nopass ~* reset":                     "off resetchannels -@all",
-		"~a resetkeys ~b &* resetchannels":       "off ~b resetchannels -@all",
-		"nopass #" + hashed("x"):                 "off #" + hashed("x") + " resetchannels -@all",
-		">x >y >x <y":                            "off #" + hashed("x") + " resetchannels -@all",
-		">x nopass":                              "off nopass resetchannels -@all",
-		"sanitize-payload skip-sanitize-payload": "off resetchannels -@all",
+		"":                                              "off resetchannels -@all",
+		"on nopass ~* &* +@all":                         "on nopass ~* &* +@all",
+		"on ALLKEYS AllChannels allcommands":            "on ~* &* +@all",
+		"~a %R~b %W~b %RW~c %r~d %W~e &x &x &y":         "off ~a ~b ~c %R~d %W~e resetchannels &x &y -@all",
+		"+get +get -set":                                "off resetchannels -@all +get",
+		"+@string -get +@read":                          "off resetchannels -@all +@string -get +@read",
+		"+@all -config|set -config":                     "off resetchannels +@all -config",
+		"+@all -config +config|get +config":             "off resetchannels +@all",
+		"+CONFIG|GET +select|0":                         "off resetchannels -@all +config|get +select|0",
+		"+select|0 -select":                             "off resetchannels -@all",
+		"(~a +get) ( ~b ) (&* +publish )":               "off resetchannels -@all (~a resetchannels -@all +get) (~b resetchannels -@all) (&* -@all +publish)",
+		"(~a) clearselectors":                           "off resetchannels -@all",
+		"on nopass ~* reset":                            "off resetchannels -@all",
+		"~a resetkeys ~b &* resetchannels":              "off ~b resetchannels -@all",
+		"nopass #" + hashed("x"):                        "off #" + hashed("x") + " resetchannels -@all",
+		">x >y >x <y":                                   "off #" + hashed("x") + " resetchannels -@all",
+		">x nopass":                                     "off nopass resetchannels -@all",
+		"%R~* ~a %W~*":                                  "off ~* resetchannels -@all",
+		"+@all -DEBUG -@search +xinfo|stream +json.get": "off resetchannels +@all -debug -@search +xinfo|stream +json.get",
+		"sanitize-payload skip-sanitize-payload":        "off resetchannels -@all",
 	} {
 		us := New("")
 		expect(t, rules, us.Set("u", strings.Fields(rules)), "")
@@ -51,7 +53,7 @@ func TestRules(t *testing.T) {
 func TestWrongRules(t *testing.T) {
 	for rules, want := range map[string]string{
 		"bad": errSyntax, "%~a": errSyntax, "%X~a": errSyntax, "%RR~a": errSyntax, "%R": errSyntax, "+get|": errSyntax, "(bad)": errSyntax, ")": errSyntax,
-		"+nope": errUnknown + command.StringsOnly, "-hset": errUnknown + command.StringsOnly, "+": errUnknown + command.StringsOnly, "+@nope": errUnknown,
+		"+nope": errUnknown + command.StringsOnly, "-flushal": errUnknown + command.StringsOnly, "+": errUnknown + command.StringsOnly, "+@nope": errUnknown,
 		"+config|nope": errUnknown, "-get|a": errUnknown, "+get|a|b": errUnknown,
 		"+config|get|a": "Allowing first-arg of a subcommand is not supported",
 		"~* ~a":         errAllKeys, "&* &a": errAllChannels, "<gone": errNoPassword, "!" + hashed("x"): errNoPassword,
@@ -83,6 +85,7 @@ func TestCheck(t *testing.T) {
 		{"+@all ~a", "ds|why a", ""}, {"+@all ~a", "ds|why b", "key b"}, {"+@all ~a", "object|freq b", "key b"},
 		{"+@all &a*", "publish a1 b", ""}, {"+@all &a*", "spublish b a", "channel b"}, {"+@all &a*", "subscribe a b", "channel b"},
 		{"+@all &a*", "psubscribe a*", ""}, {"+@all &a*", "psubscribe a1", "channel a1"}, {"+@all &a", "unsubscribe b", ""},
+		{"-script|debug", "script debug", "command script"}, {"+hset +@json", "set a 1", "command set"},
 		{"+select|0", "select 0", ""}, {"+select|0", "select 1", "command select"}, {"+config -config|set", "config|set a b", "command config|set"},
 		{"+mget ~a (+mget ~a ~b)", "mget b c", "key c"}, {"(+@write ~w) (+@read ~r)", "get w", "key w"}, {"(+@write ~w) (+@read ~r)", "get r", ""},
 	} {
@@ -105,9 +108,9 @@ func TestLoad(t *testing.T) {
 	if err := us.Load("f", "\ufeffuser a on >x ~* +@all\r\n\n  user b\n"); err != nil || len(us.All()) != 3 || us.Authenticate("a", "x") == nil {
 		t.Fatal(err, us.All())
 	}
-	err := us.Load("f", "user c\nuser c\n# hidden\nuser\nuser d hidden\nuser e +hset\nuser g >hidden ~* ~a\nuser h (+get\n")
+	err := us.Load("f", "user c\nuser c\nhidden\nuser\nuser d hidden\nuser e +nope\nuser g >hidden ~* ~a\nuser h (+get\n")
 	want := "f:2: Duplicate user 'c' found; f:3: a line must begin with \"user\" and a name; f:4: a line must begin with \"user\" and a name; " +
-		"f:5: Syntax error; f:6: Unknown command or category name in ACL (this store has strings only): +hset; f:7: " + errAllKeys + "; f:8: Unmatched parenthesis"
+		"f:5: Syntax error; f:6: Unknown command or category name in ACL (this store has strings only): +nope; f:7: " + errAllKeys + "; f:8: Unmatched parenthesis"
 	if err == nil || len(us.All()) != 3 {
 		t.Fatal(us.All())
 	}

@@ -57,6 +57,12 @@ func (s *Selector) clone() *Selector {
 	}
 }
 
+// equal reports whether both selectors allow the same. Their rules about commands may differ.
+func (s *Selector) equal(o *Selector) bool {
+	return slices.Equal(s.keys, o.keys) && slices.Equal(s.channels, o.channels) &&
+		maps.Equal(s.commands, o.commands) && maps.EqualFunc(s.first, o.first, slices.Equal)
+}
+
 func (s *Selector) allKeys() bool {
 	return len(s.keys) == 1 && s.keys[0] == keys{all, Read | Write}
 }
@@ -117,6 +123,9 @@ func (s *Selector) addKeys(rule string) string {
 	} else {
 		s.keys = append(s.keys, k)
 	}
+	if every := (keys{all, Read | Write}); slices.Contains(s.keys, every) {
+		s.keys = []keys{every} // no pattern may follow it in a file
+	}
 	return ""
 }
 
@@ -159,6 +168,9 @@ func known(name string) bool { return command.Describe(name).Arity != 0 }
 
 // fault is what is wrong with the command or category that a rule names, or "".
 func fault(allow bool, what string) string {
+	if isAbsent(what) {
+		return ""
+	}
 	if category, is := strings.CutPrefix(what, "@"); is {
 		if !slices.Contains(Categories, category) {
 			return errUnknown
@@ -194,7 +206,7 @@ func (s *Selector) apply(rule string) {
 			s.commands[name] = true
 		}
 	}
-	if name, arg, is := strings.Cut(what, "|"); is && !known(what) {
+	if name, arg, is := strings.Cut(what, "|"); is && !known(what) && !isAbsent(what) {
 		s.first[name] = slices.Concat(s.first[name], []string{arg})
 	}
 }
@@ -228,13 +240,14 @@ var Categories = strings.Fields("keyspace read write set sortedset list hash str
 
 // Rules are the fields of ACL GETUSER.
 func (s *Selector) Rules() (commands, keys, channels string) {
-	for i, k := range s.keys {
-		keys += strings.Repeat(" ", min(i, 1)) + k.String()
+	var keyRules, channelRules []string
+	for _, k := range s.keys {
+		keyRules = append(keyRules, k.String())
 	}
-	for i, pattern := range s.channels {
-		channels += strings.Repeat(" ", min(i, 1)) + "&" + pattern
+	for _, pattern := range s.channels {
+		channelRules = append(channelRules, "&"+pattern)
 	}
-	return strings.Join(s.rules, " "), keys, channels
+	return strings.Join(s.rules, " "), strings.Join(keyRules, " "), strings.Join(channelRules, " ")
 }
 
 // String has the rules as ACL LIST shows them.
@@ -243,8 +256,10 @@ func (s *Selector) String() string {
 	if !s.allChannels() {
 		channels = "resetchannels " + channels
 	}
-	return strings.Join(strings.Fields(keys+" "+channels+" "+commands), " ")
+	return strings.Join(splitRules(keys+" "+channels+" "+commands), " ")
 }
 
+const asciiSpace = " \t\n\v\f\r"
+
 // blank reports whether a text has what would end it in a file.
-func blank(text string) bool { return strings.ContainsAny(text, " \t\n\v\f\r\x00") }
+func blank(text string) bool { return strings.ContainsAny(text, asciiSpace+"\x00") }

@@ -16,7 +16,8 @@ type User struct {
 	Passwords []string    // SHA-256, in hexadecimal
 	Selectors []*Selector // one that allows a command suffices; the first has the rules outside of parentheses
 
-	free bool // he may do everything
+	free bool   // he may do everything
+	line string // the result of String
 }
 
 // What can be wrong with a rule, worded as in Redis.
@@ -50,7 +51,15 @@ func (u *User) Flags() []string {
 }
 
 // String has the user as a line of the file, and of ACL LIST.
-func (u *User) String() string {
+func (u *User) String() string { return u.line }
+
+// equal reports whether both users have the same credentials and permissions.
+func (u *User) equal(o *User) bool {
+	return u.On == o.On && u.NoPass == o.NoPass && slices.Equal(u.Passwords, o.Passwords) &&
+		slices.EqualFunc(u.Selectors, o.Selectors, (*Selector).equal)
+}
+
+func (u *User) format() string {
 	words := append([]string{"user", u.Name}, u.Flags()...)
 	for _, hash := range u.Passwords {
 		words = append(words, "#"+hash)
@@ -93,6 +102,7 @@ func (u *User) with(rules []string, allChannels bool) (changed *User, at, text s
 	}
 	s := c.Selectors[0]
 	c.free = s.allCommands() && s.allKeys() && s.allChannels()
+	c.line = c.format()
 	return c, "", ""
 }
 
@@ -165,7 +175,7 @@ func (u *User) setPassword(sign byte, hash string) string {
 
 func (u *User) addSelector(rules string, allChannels bool) string {
 	s := newSelector(allChannels)
-	for rule := range strings.FieldsSeq(rules) {
+	for _, rule := range splitRules(rules) {
 		if text := s.set(rule); text != "" {
 			return text
 		}

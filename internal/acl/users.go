@@ -1,8 +1,6 @@
 package acl
 
 import (
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -21,6 +19,7 @@ type Users struct {
 	Changes int
 
 	byName   map[string]*User
+	rejected map[string]Rejected
 	password string // that the program was started with, for default
 }
 
@@ -42,11 +41,18 @@ func (us *Users) first() *User {
 }
 
 func (us *Users) fresh(name string) *User {
-	return &User{Name: name, Selectors: []*Selector{newSelector(us.AllChannels)}}
+	u := &User{Name: name, Selectors: []*Selector{newSelector(us.AllChannels)}}
+	u.line = u.format()
+	return u
 }
 
-// Require changes the password of the user default; empty: none is needed.
+// Require changes the password of the user default; empty: none is needed. If default was Rejected, a password
+// also gives it all permissions again, so that the operator can get back in.
 func (us *Users) Require(password string) {
+	if _, rejected := us.rejected[Default]; rejected && password != "" {
+		delete(us.rejected, Default)
+		us.byName[Default] = us.first()
+	}
 	rules := []string{"resetpass", "nopass"}
 	if password != "" {
 		rules[1] = ">" + password
@@ -57,6 +63,9 @@ func (us *Users) Require(password string) {
 
 // Limited reports whether there are more users than default, or he may not do everything.
 func (us *Users) Limited() bool { return len(us.byName) > 1 || !us.byName[Default].free }
+
+// Open reports whether a client is let in without a password.
+func (us *Users) Open() bool { return us.byName[Default].On && us.byName[Default].NoPass }
 
 // Find gives a user, or nil.
 func (us *Users) Find(name string) *User { return us.byName[name] }
@@ -99,7 +108,12 @@ func (us *Users) Set(name string, rules []string) string {
 	case rule != "":
 		return "ERR Unmatched parenthesis in acl selector starting at '" + hidden(rule) + "'."
 	}
+	if !us.survivesSave(u) {
+		return "ERR The user could not be loaded again after ACL SAVE. Its name must not be empty, an argument " +
+			"must have no space, and a pattern that ends with ')' or has a Unicode space may need '?' in its place"
+	}
 	us.byName[name] = u
+	delete(us.rejected, name)
 	us.Changes++
 	return ""
 }
@@ -114,88 +128,11 @@ func hidden(rule string) string {
 
 // Delete removes a user, if there is one, but not default.
 func (us *Users) Delete(name string) bool {
-	if us.byName[name] == nil || name == Default {
+	if _, rejected := us.rejected[name]; us.byName[name] == nil && !rejected || name == Default {
 		return false
 	}
+	delete(us.rejected, name)
 	delete(us.byName, name)
 	us.Changes++
 	return true
-}
-
-// Load puts the users of a file in the place of all others; default stays if he is not in it. The error names
-// all that is wrong with the file, but no password: then nothing has changed.
-func (us *Users) Load(path, text string) error {
-	next := &Users{AllChannels: us.AllChannels, password: us.password, byName: map[string]*User{}}
-	var faults []string
-	n := 0
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
-		n++
-		if words := strings.Fields(line); len(words) > 0 {
-			if fault := next.read(words); fault != "" {
-				faults = append(faults, fmt.Sprintf("%s:%d: %s", path, n, fault))
-			}
-		}
-	}
-	if len(faults) > 0 {
-		return errors.New(strings.Join(faults, "; "))
-	}
-	if next.byName[Default] == nil {
-		next.byName[Default] = us.byName[Default]
-	}
-	us.byName = next.byName
-	us.Changes++
-	return nil
-}
-
-// Lines are all users, each as in the file.
-func (us *Users) Lines() (text string) {
-	for _, u := range us.All() {
-		text += u.String() + "\n"
-	}
-	return text
-}
-
-// Take puts the users of Lines in the place of all others.
-func (us *Users) Take(lines string) error {
-	next := New("")
-	err := next.Load("users that clients have changed", lines)
-	if err == nil {
-		us.byName = next.byName
-	}
-	return err
-}
-
-// read takes a line, and returns what is wrong with it.
-func (us *Users) read(words []string) string {
-	if words[0] != "user" || len(words) == 1 {
-		return "a line must begin with \"user\" and a name"
-	}
-	name := words[1]
-	switch {
-	case us.byName[name] != nil:
-		return "Duplicate user '" + name + "' found"
-	case name == Default && us.password != "":
-		return "the password of the user default is that of --requirepass: leave out one of the two"
-	}
-	u, rule, fault := us.fresh(name).with(words[2:], us.AllChannels)
-	switch {
-	case strings.HasPrefix(fault, errUnknown):
-		fault += ": " + rule
-	case fault == "" && rule != "":
-		fault = "Unmatched parenthesis"
-	}
-	us.byName[name] = u
-	return fault
-}
-
-// Text is the file that Load reads. err says why there can be none.
-func (us *Users) Text() (text string, err error) {
-	for _, u := range us.All() {
-		if u.Name != Default || us.password == "" {
-			text += u.String() + "\n"
-		} else if u.String() != us.first().String() {
-			return "", errors.New("the user default was changed, and the program was started with his password: it would not start with both. Leave out --requirepass, or undo the change")
-		}
-	}
-	return text, nil
 }

@@ -15,7 +15,7 @@ func Client(ca, cert, key string) (c *tls.Config, err error) {
 		}
 	}
 	if cert != "" || key != "" {
-		pair, err := tls.LoadX509KeyPair(cert, key)
+		pair, err := loadPair(cert, key)
 		if err != nil {
 			return nil, err
 		}

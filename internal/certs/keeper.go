@@ -2,8 +2,6 @@ package certs
 
 import (
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"os"
 	"sync"
@@ -21,12 +19,14 @@ type Files struct {
 type Keeper struct {
 	files Files
 	tell  func(error)
+	now   func() time.Time // the clock for expiry
 	mu    struct {
 		sync.Mutex
 		looked time.Time
 		stamp  string
 		config *tls.Config
 		end    time.Time
+		warnAt time.Time // of the next warning about expiry
 	}
 }
 
@@ -35,12 +35,17 @@ const (
 	lookEvery = time.Second
 	// soon is how long before its end a certificate is complained of.
 	soon = 14 * 24 * time.Hour
+	// warnEvery is the time between two warnings about the same certificate.
+	warnEvery = 24 * time.Hour
+	// watchEvery is the time between two checks of Watch.
+	watchEvery = 10 * time.Second
 )
 
 // Keep reads the files. From then on tell is told what is wrong with new ones, which are not used then,
-// and of a certificate that ends soon.
+// and of a certificate that ends soon. An expired certificate is loaded, so that the router starts and its
+// other ports work; Err reports it.
 func Keep(files Files, tell func(error)) (*Keeper, error) {
-	k := &Keeper{files: files, tell: tell}
+	k := &Keeper{files: files, tell: tell, now: time.Now}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k, k.readLocked()
@@ -67,6 +72,7 @@ func (k *Keeper) latest() *tls.Config {
 			k.tell(fmt.Errorf("the certificate stays as it was: %w", err))
 		}
 	}
+	k.warnLocked()
 	return k.mu.config
 }
 
@@ -80,14 +86,15 @@ func (f *Files) stamp() (stamp string) {
 	return stamp
 }
 
+// readLocked loads the files if they have changed. After an error the previous certificate stays in use.
 func (k *Keeper) readLocked() error {
 	k.mu.looked = time.Now()
 	stamp := k.files.stamp()
-	if stamp == k.mu.stamp {
+	if stamp == k.mu.stamp && k.mu.config != nil {
 		return nil
 	}
 	k.mu.stamp = stamp // what is wrong is told once
-	pair, err := tls.LoadX509KeyPair(k.files.Cert, k.files.Key)
+	pair, err := loadPair(k.files.Cert, k.files.Key)
 	if err != nil {
 		return err
 	}
@@ -102,25 +109,69 @@ func (k *Keeper) readLocked() error {
 		}
 	}
 	end := pair.Leaf.NotAfter
-	switch left := time.Until(end); {
-	case left <= 0:
-		return fmt.Errorf("%s ended on %s", k.files.Cert, end.Format(time.DateOnly))
-	case left < soon:
-		k.tell(fmt.Errorf("%s ends on %s: put a new one in its place, which is read without a restart", k.files.Cert, end.Format(time.DateOnly)))
+	if k.mu.config != nil && k.now().After(end) {
+		return k.expiryError(end)
 	}
-	k.mu.config, k.mu.end = c, end
+	k.mu.config, k.mu.end, k.mu.warnAt = c, end, end.Add(-soon)
 	return nil
 }
 
-// pool reads the certificates that others are to be signed by.
-func pool(path string) (*x509.CertPool, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
+// Expiry returns an error if the certificate expires soon or has expired, and which of the two. A nil Keeper
+// has no certificate and returns nil.
+func (k *Keeper) Expiry() (expired bool, err error) {
+	if k == nil {
+		return false, nil
 	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(text) {
-		return nil, errors.New(path + " has no certificate in the form PEM")
+	end := k.End()
+	left := end.Sub(k.now())
+	if left >= soon {
+		return false, nil
 	}
-	return pool, nil
+	return left < 0, k.expiryError(end)
+}
+
+// Err returns an error if the certificate has expired, so that no client can connect over TLS.
+func (k *Keeper) Err() error {
+	if expired, err := k.Expiry(); expired {
+		return err
+	}
+	return nil
+}
+
+func (k *Keeper) expiryError(end time.Time) error {
+	verb := "ends"
+	if k.now().After(end) {
+		verb = "ended"
+	}
+	return fmt.Errorf("the TLS certificate %s %s on %s: put a new one in its place, which is read without a restart",
+		k.files.Cert, verb, end.UTC().Format("2006-01-02 15:04 MST"))
+}
+
+// Watch checks the files and the expiry date until stop is closed, also while no client connects.
+func (k *Keeper) Watch(stop <-chan struct{}) {
+	if k == nil {
+		return
+	}
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		k.latest()
+		select {
+		case <-tick.C:
+		case <-stop:
+			return
+		}
+	}
+}
+
+// warnLocked reports a certificate that expires soon: once a day, and at the moment of expiry.
+func (k *Keeper) warnLocked() {
+	now := k.now()
+	if !now.After(k.mu.warnAt) {
+		return
+	}
+	k.tell(k.expiryError(k.mu.end))
+	if k.mu.warnAt = now.Add(warnEvery); now.Before(k.mu.end) && k.mu.warnAt.After(k.mu.end) {
+		k.mu.warnAt = k.mu.end
+	}
 }

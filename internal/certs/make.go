@@ -9,6 +9,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io/fs"
 	"math/big"
 	"net"
@@ -33,18 +34,13 @@ const (
 // once: those that trusted it trust the new ones.
 func Make(dir string, names []string) (end time.Time, err error) {
 	in := func(name string) string { return filepath.Join(dir, name) }
-	signer, err := tls.LoadX509KeyPair(in(CAFile), in(caKey))
-	if errors.Is(err, fs.ErrNotExist) {
-		ca := &x509.Certificate{Subject: pkix.Name{CommonName: "DistributedStorage"}, NotAfter: time.Now().Add(caLife), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-		if err := write(ca, nil, in(CAFile), in(caKey)); err != nil {
-			return end, err
-		}
-		signer, err = tls.LoadX509KeyPair(in(CAFile), in(caKey))
-	}
+	signer, err := loadAuthority(dir)
 	if err != nil {
 		return end, err
 	}
-	end = time.Now().Add(certLife)
+	if end = time.Now().Add(certLife); signer.Leaf.NotAfter.Before(end) {
+		end = signer.Leaf.NotAfter
+	}
 	router := &x509.Certificate{Subject: pkix.Name{CommonName: names[0]}, NotAfter: end, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	for _, name := range names {
 		if ip := net.ParseIP(name); ip != nil {
@@ -55,6 +51,36 @@ func Make(dir string, names []string) (end time.Time, err error) {
 	}
 	client := &x509.Certificate{Subject: pkix.Name{CommonName: "client"}, NotAfter: end, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	return end, errors.Join(write(router, &signer, in(CertFile), in(KeyFile)), write(client, &signer, in(ClientFile), in(ClientKey)))
+}
+
+// loadAuthority returns the CA of a folder. It creates one only if the folder has no certificate: clients
+// that trust the existing one would not trust a new CA.
+func loadAuthority(dir string) (tls.Certificate, error) {
+	in := func(name string) string { return filepath.Join(dir, name) }
+	exists := func(name string) bool {
+		_, err := os.Lstat(in(name))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	const remedy = "for a new CA, which every client must then be given, use an empty folder"
+	switch {
+	case exists(CAFile) && !exists(caKey):
+		return tls.Certificate{}, fmt.Errorf("%s has no key: put %s beside it; %s", in(CAFile), caKey, remedy)
+	case !exists(CAFile) && (exists(caKey) || exists(CertFile)):
+		return tls.Certificate{}, fmt.Errorf("%s has certificate files but no %s: put it there; %s", dir, CAFile, remedy)
+	case !exists(CAFile):
+		ca := &x509.Certificate{
+			Subject: pkix.Name{CommonName: "DistributedStorage"}, NotAfter: time.Now().Add(caLife),
+			IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+		}
+		if err := write(ca, nil, in(CAFile), in(caKey)); err != nil {
+			return tls.Certificate{}, err
+		}
+	}
+	signer, err := loadPair(in(CAFile), in(caKey))
+	if err == nil && time.Now().After(signer.Leaf.NotAfter) {
+		err = fmt.Errorf("%s expired on %s; %s", in(CAFile), signer.Leaf.NotAfter.Format(time.DateOnly), remedy)
+	}
+	return signer, err
 }
 
 // write makes a key and its certificate; without a signer it signs itself.

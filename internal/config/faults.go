@@ -8,7 +8,15 @@ import (
 )
 
 // faults gathers everything that is wrong with the settings.
-type faults struct{ all *multierror.Error }
+type faults struct {
+	all      *multierror.Error
+	warnings []string // do not stop the start
+}
+
+// warn notes a setting that works but is probably a mistake.
+func (f *faults) warn(setting, format string, args ...any) {
+	f.warnings = append(f.warnings, fmt.Sprintf("--%s (%s): %s", setting, envName(setting), fmt.Sprintf(format, args...)))
+}
 
 // add notes a fault of a setting: what is wrong, and what would be right.
 func (f *faults) add(setting, format string, args ...any) {

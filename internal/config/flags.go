@@ -12,7 +12,7 @@ type logFlags struct {
 
 type routerFlags struct {
 	Servers         string `placeholder:":7400" help:"Where servers dial in. Default :7400 with a --secret-file. Without one 127.0.0.1:7400, and only loopback addresses are allowed: whoever reaches this port can be a server and is given every value."`
-	SecretFile      string `placeholder:"FILE" help:"Holds the secret that the router and its servers prove to each other to know. The router makes it if it is not there."`
+	SecretFile      string `placeholder:"FILE" help:"Holds the secret that the router and its servers prove to each other to know. The router makes it if it is not there. A second line 'requirepass PASSWORD' is the default for --requirepass."`
 	Routers         string `placeholder:"HOST:PORT,..." help:"For a store that outlives any machine: where its three routers reach each other. Each is given the same list. Needs a --secret-file that all have."`
 	Member          string `placeholder:"N" help:"Which of --routers this one is, 0 … 2."`
 	TLSLinks        bool   `name:"tls-links" help:"Encrypt the connections to routers. The secret vouches for both ends: no certificate is needed."`
@@ -29,11 +29,12 @@ type routerFlags struct {
 	TLSCertFile     string `name:"tls-cert-file" placeholder:"FILE" help:"The certificate for that, with those that lead to its authority, in PEM. New files are read without a restart."`
 	TLSKeyFile      string `name:"tls-key-file" placeholder:"FILE" help:"Its key."`
 	TLSCACertFile   string `name:"tls-ca-cert-file" placeholder:"FILE" help:"The authority that signs clients' certificates."`
-	TLSAuthClients  string `name:"tls-auth-clients" default:"yes" help:"Whether clients need a certificate of that authority: yes, no or optional."`
+	TLSAuthClients  string `name:"tls-auth-clients" placeholder:"yes" help:"Whether clients need a certificate of that authority: yes, no or optional. Default: yes if there is a --tls-ca-cert-file, otherwise no."`
 	Requirepass     string `secret:"" placeholder:"PASSWORD" help:"Password of the user default. Empty = he needs none."`
 	RequirepassFile string `placeholder:"FILE" help:"Holds that password. Prefer it: more people see the environment."`
 
-	UsersFile string `placeholder:"FILE" help:"Has the users, as Redis' aclfile."`
+	UsersFile     string `placeholder:"FILE" help:"Has the users, as Redis' aclfile. It must exist, and may be empty. ACL SAVE writes its folder."`
+	ProtectedMode bool   `help:"Refuse clients from other hosts while the user default needs no password, as Redis does."`
 
 	MaxKey     string `default:"64KiB" help:"Longest key, 1B … 1MiB. A longer one gets an error; the connection stays."`
 	MaxValue   string `default:"auto" help:"Longest value, 1B … 64MiB; auto = a 32nd of the memory limit, at most 32MiB. A longer one likewise. 64MiB is too much for a router of 1GiB."`

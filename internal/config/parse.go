@@ -39,8 +39,9 @@ type program struct {
 
 // Summary is what the log tells of the settings when a program starts.
 type Summary struct {
-	Settings string // those that are not the default, as flags, without secrets
-	Unknown  string // environment variables that look like settings
+	Settings string   // those that are not the default, as flags, without secrets
+	Unknown  string   // environment variables that look like settings
+	Warnings []string // about settings that are probably mistakes
 }
 
 // Tell begins the log of a program.
@@ -48,6 +49,9 @@ func (s *Summary) Tell(log *zap.Logger, what string) {
 	log.Info(what, zap.String("version", build.Version()), zap.String("settings", s.Settings))
 	if s.Unknown != "" {
 		log.Warn("there are variables in the environment that are no settings of this program", zap.String("unknown", s.Unknown))
+	}
+	for _, warning := range s.Warnings {
+		log.Warn(warning)
 	}
 }
 
@@ -100,7 +104,7 @@ func (p program) parse(args []string, out io.Writer, f *faults) (Command, Summar
 	case strings.HasPrefix(ctx.Command(), "healthcheck"):
 		return Healthcheck, Summary{}, nil
 	}
-	return Serve, Summary{settings(k), strings.Join(unknownVariables(k), ", ")}, nil
+	return Serve, Summary{Settings: settings(k), Unknown: strings.Join(unknownVariables(k), ", ")}, nil
 }
 
 // accepted notes and leaves out what kong would stop at: unknown flags and words, and flags
@@ -119,6 +123,10 @@ func accepted(k *kong.Kong, args []string, f *faults) []string {
 			continue
 		}
 		known, alone := findFlag(k, arg)
+		if known && alone && !strings.Contains(arg, "=") && len(rest) > 0 && (rest[0] == "yes" || rest[0] == "no") {
+			list, args = append(list, arg+"="+rest[0]), rest[1:] // a switch as Redis writes it
+			continue
+		}
 		words := args[:1]
 		if !alone && len(rest) > 0 && !strings.HasPrefix(rest[0], "--") && (known || rest[0] != "healthcheck") {
 			words = args[:2]

@@ -143,7 +143,7 @@ func TestFaults(t *testing.T) {
 		{"large", []string{"--large-budget=2MiB", "--max-value=4MiB"}, []string{"--large-budget (DS_LARGE_BUDGET): 2MiB is below --max-value (4MiB)"}},
 		{"sweep", []string{"--sweep=maybe"}, []string{`--sweep (DS_SWEEP): "maybe" is unknown: use repair, compare, off`}},
 		{"tls", []string{"--tls-port=6380"}, []string{"--tls-port (DS_TLS_PORT): it needs a --tls-cert-file and a --tls-key-file"}},
-		{"tls files", []string{"--tls-port=6380", "--tls-cert-file=" + file, "--tls-key-file=" + file}, []string{"--tls-cert-file (DS_TLS_CERT_FILE): tls: failed to find"}},
+		{"tls files", []string{"--tls-port=6380", "--tls-cert-file=" + file, "--tls-key-file=" + file}, []string{file + ": tls: failed to find"}},
 		{"tls without a port", []string{"--tls-key-file=" + file}, []string{"--tls-port (DS_TLS_PORT): is missing"}},
 		{"no port at all", []string{"--clients=off"}, []string{"there is no --tls-port either"}},
 		{"unknown flag", []string{"--colour=red"}, []string{"--colour=red is unknown"}},

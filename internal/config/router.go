@@ -27,6 +27,7 @@ type Router struct {
 	SecretFile            string // empty = none
 	Password              string // of the user default; empty = none
 	UsersFile             string // empty = none
+	ProtectedMode         bool
 	TLSPort               string // address to listen on; empty = none
 	TLS                   certs.Files
 	MaxKey                int // bytes
@@ -60,6 +61,7 @@ func ParseRouter(args []string, version string, out io.Writer) (Router, Command,
 	}
 	r := flags.routerFlags.read(&f)
 	r.Summary = summary
+	r.Warnings = f.warnings
 	return r, command, f.result("router")
 }
 
@@ -86,7 +88,7 @@ func (r *routerFlags) read(f *faults) Router {
 	s.Routers, s.Member = r.group(f)
 	s.Alone, s.Encrypt = r.Alone, r.TLSLinks
 	s.TLSPort, s.TLS = r.tls(f)
-	s.UsersFile = f.users(r.UsersFile, s.Password)
+	s.UsersFile, s.ProtectedMode = f.users(r.UsersFile, s.Password), r.ProtectedMode
 	s.RequestBytes = r.large(f, &s.Core)
 	s.AnswerBytes = r.answers(f)
 	return s

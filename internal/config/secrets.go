@@ -32,21 +32,30 @@ func Loopback(address string) bool {
 	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }
 
+// password returns the password of the user default: from the flag, its file, or the secret's file.
 func (r *routerFlags) password(f *faults) string {
-	if r.RequirepassFile == "" {
-		if err := secret.Check(r.Requirepass); err != nil { // docker run --env-file keeps the quotes
-			f.add("requirepass", "the password %v", err)
+	switch {
+	case r.RequirepassFile != "":
+		if r.Requirepass != "" {
+			f.add("requirepass-file", "there is a --requirepass too: give one of them")
 		}
-		return r.Requirepass
+		text, err := secret.Read(r.RequirepassFile)
+		if err != nil {
+			f.add("requirepass-file", "%v", err)
+		}
+		return f.checkPassword("requirepass-file", text)
+	case r.Requirepass != "":
+		return f.checkPassword("requirepass", r.Requirepass)
 	}
-	if r.Requirepass != "" {
-		f.add("requirepass-file", "there is a --requirepass too: give one of them")
+	return f.checkPassword("secret-file", secret.Password(r.SecretFile))
+}
+
+// checkPassword warns of a password that is probably not the intended one, and returns it.
+func (f *faults) checkPassword(setting, password string) string {
+	if err := secret.Check(password); err != nil { // docker run --env-file keeps the quotes
+		f.warn(setting, "the password %v. Clients must send it exactly so", err)
 	}
-	text, err := secret.Read(r.RequirepassFile)
-	if err != nil {
-		f.add("requirepass-file", "%v", err)
-	}
-	return text
+	return password
 }
 
 // users is a file of users that can be read now.
@@ -56,7 +65,7 @@ func (f *faults) users(path, password string) string {
 	}
 	text, err := os.ReadFile(path)
 	if err == nil {
-		err = acl.New(password).Load(path, string(text))
+		err = acl.New(password).LoadAtStart(path, string(text))
 	}
 	if err != nil {
 		f.add("users-file", "%v", err)

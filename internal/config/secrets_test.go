@@ -2,8 +2,10 @@ package config
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -37,8 +39,16 @@ func TestSecretsFromFiles(t *testing.T) {
 	if r, err := router(t, "--requirepass-file", password); err != nil || r.Password != "word" {
 		t.Errorf("the password is %q, %v", r.Password, err)
 	}
-	_, err := router(t, `--requirepass="word"`)
-	wantFaults(t, err, []string{"--requirepass (DS_REQUIREPASS): the password has quotes around it"})
+	r, err := router(t, `--requirepass="word"`)
+	if err != nil || r.Password != `"word"` || !strings.Contains(fmt.Sprint(r.Warnings), "has quotes around it") {
+		t.Errorf("a password in quotes is %q, with warnings %q, %v", r.Password, r.Warnings, err)
+	}
+	both := file("both", "0123456789abcdef\nrequirepass inside\n")
+	for given, want := range map[string]string{"": "inside", "flag": "flag"} {
+		if r, err := router(t, "--secret-file", both, "--requirepass="+given); err != nil || r.Password != want {
+			t.Errorf("with --requirepass=%s the password is %q, %v", given, r.Password, err)
+		}
+	}
 	_, err = router(t, "--requirepass-file", password, "--requirepass=other", "--secret-file", short)
 	wantFaults(t, err, []string{"is shorter than 16 bytes", "there is a --requirepass too"})
 	_, err = router(t, "--requirepass-file", empty, "--secret-file", password+"/file")

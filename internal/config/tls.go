@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/certs"
@@ -23,7 +24,7 @@ func (r *routerFlags) clients(f *faults) string {
 // tls is the port for encrypted connections.
 func (r *routerFlags) tls(f *faults) (address string, files certs.Files) {
 	files = certs.Files{Cert: r.TLSCertFile, Key: r.TLSKeyFile}
-	auth := f.choice("tls-auth-clients", r.TLSAuthClients, "yes", "no", "optional")
+	auth := f.choice("tls-auth-clients", cmp.Or(r.TLSAuthClients, "yes"), "yes", "no", "optional")
 	if auth != "no" {
 		files.CA, files.Optional = r.TLSCACertFile, auth == "optional"
 	}
@@ -32,6 +33,9 @@ func (r *routerFlags) tls(f *faults) (address string, files certs.Files) {
 			f.add("tls-port", "is missing: without it the certificate is of no use")
 		}
 		return "", files
+	}
+	if strings.EqualFold(strings.TrimSpace(r.TLSAuthClients), "yes") && files.CA == "" {
+		f.add("tls-auth-clients", "is yes, but no client certificate can be verified without a --tls-ca-cert-file: give one")
 	}
 	address = r.TLSPort
 	if !strings.Contains(address, ":") {

@@ -15,7 +15,12 @@ type Report struct {
 	Partitions string  `json:"partitions"`
 	News       []News  `json:"news"`           // the latest first
 	Past       []Point `json:"past,omitempty"` // the latest last
+	// Warnings are risks that the operator should know of. They do not change the verdict.
+	Warnings []Problem `json:"warnings,omitempty"`
 }
+
+// Warn adds a warning with a headline and an explanation, as in Problem.
+func (r *Report) Warn(say, about string) { r.Warnings = append(r.Warnings, Problem{Needy, say, about}) }
 
 // Point is what clients did in the time since the point before it.
 type Point struct {

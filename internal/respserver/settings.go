@@ -28,6 +28,7 @@ const (
 	settingEvents               // see pubsub.ParseEvents
 	settingPolicy               // see wire.Policy
 	settingChannels             // one of channelDefaults
+	settingYesNo
 )
 
 // setting is a setting of CONFIG. What it shows is so. CONFIG SET takes another value only where
@@ -49,23 +50,26 @@ const aclLogMost = 100_000
 
 // settings are those of one port.
 type settings struct {
-	users   *users
-	clients atomic.Int64
-	idle    atomic.Int64 // seconds
-	slower  atomic.Int64 // microseconds that a command may take; negative = any number
-	slowMax atomic.Int64 // entries of the slow log
-	backup  atomic.Int64 // Unix seconds: the moment of the latest backup; 0 = none is known
-	spikes  atomic.Int64 // milliseconds from which LATENCY notes a command; 0 = never
-	limit   atomic.Pointer[step.Limit]
-	change  func(Change)
-	mu      struct {
+	users     *users
+	clients   atomic.Int64
+	idle      atomic.Int64 // seconds
+	slower    atomic.Int64 // microseconds that a command may take; negative = any number
+	slowMax   atomic.Int64 // entries of the slow log
+	backup    atomic.Int64 // Unix seconds: the moment of the latest backup; 0 = none is known
+	spikes    atomic.Int64 // milliseconds from which LATENCY notes a command; 0 = never
+	limit     atomic.Pointer[step.Limit]
+	protected atomic.Bool // protected-mode
+	change    func(Change)
+	mu        struct {
 		sync.Mutex
 		list []setting // by name
+		// rejected has the reason for each stored setting that could not be applied at the start.
+		rejected map[string]string
 	}
 }
 
 func (t *settings) init(cfg *Config, us *users) {
-	t.users = us
+	t.users, t.mu.rejected = us, map[string]string{}
 	t.limit.Store(&cfg.Limit)
 	number := func(n int) string { return strconv.Itoa(n) }
 	const always = "the store always writes to its disks, and has no snapshots"
@@ -88,6 +92,7 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "maxmemory-samples", value: number(cfg.Limit.Samples), kind: settingInt, from: 1, to: 64},
 		{name: "notify-keyspace-events", kind: settingEvents},
 		{name: "port", value: "0", fixed: "--clients sets it"},
+		{name: "protected-mode", value: yesNo(cfg.ProtectedMode), kind: settingYesNo},
 		{name: "proto-max-bulk-len", value: number(cfg.Limits.MaxValue), fixed: "--max-value sets it", kind: settingBytes},
 		{name: "requirepass", value: cfg.Password},
 		{name: "save", fixed: always},
@@ -104,7 +109,9 @@ func (t *settings) init(cfg *Config, us *users) {
 		switch s := t.findLocked(c.Name); {
 		case s == nil:
 		case s.first == c.From:
-			_ = t.set([]resp.Setting{{Name: c.Name, Value: c.To}}) // another host may allow less
+			if err := t.set([]resp.Setting{{Name: c.Name, Value: c.To}}); err != nil { // another host may allow less
+				t.mu.rejected[c.Name] = err.Text
+			}
 		case cfg.Change != nil: // it is over, and does not come back with the earlier setting
 			cfg.Change(Change{c.Name, s.first, s.first})
 		}
@@ -165,6 +172,7 @@ func (t *settings) set(changes []resp.Setting) *resp.SettingError {
 	for i, c := range changes {
 		s := t.findLocked(c.Name)
 		s.value = values[i]
+		delete(t.mu.rejected, s.name)
 		t.applyLocked(s)
 		if t.change != nil {
 			t.change(Change{c.Name, s.first, s.value})
@@ -189,6 +197,8 @@ func (t *settings) applyLocked(s *setting) {
 		t.users.use(func(us *acl.Users) { us.AllChannels = s.value != channelDefaults[0] })
 	case "acllog-max-len":
 		t.users.use(func(us *acl.Users) { us.Log.Keep(int(n)) })
+	case "protected-mode":
+		t.protected.Store(s.value == "yes")
 	case "backup-time":
 		t.backup.Store(n)
 	case "maxclients":
@@ -235,6 +245,10 @@ func (s *setting) check(v string) (value, fault string) {
 	case settingChannels:
 		if v = strings.ToLower(v); !slices.Contains(channelDefaults, v) {
 			return "", "argument must be one of the following: " + strings.Join(channelDefaults, ", ")
+		}
+	case settingYesNo:
+		if v = strings.ToLower(v); v != "yes" && v != "no" {
+			return "", "argument must be 'yes' or 'no'"
 		}
 	case settingBytes:
 		n, ok := size.Parse(v)

@@ -51,7 +51,7 @@ const usersRow = "users"
 // unless the file is another one. Another password is that of default alone.
 func (u *users) start(cfg *Config) error {
 	u.mu.password = checksum(cfg.Password)
-	if _, err := u.load(); err != nil {
+	if _, err := u.load((*acl.Users).LoadAtStart); err != nil {
 		return err
 	}
 	u.mu.keep = cfg.Change
@@ -59,25 +59,25 @@ func (u *users) start(cfg *Config) error {
 	if i < 0 {
 		return nil
 	}
-	var err error
 	u.use(func(us *acl.Users) {
 		password, sameFile := strings.CutPrefix(cfg.Changed[i].From, u.mu.file)
 		if !sameFile {
 			us.Changes++ // what was kept is over, and does not come back with the earlier file
-		} else if err = us.Take(cfg.Changed[i].To); err == nil && password != u.mu.password {
+		} else if us.Take(cfg.Changed[i].To); password != u.mu.password {
 			us.Require(cfg.Password)
 		}
 	})
-	return err
+	return nil
 }
 
 func checksum(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
-func (u *users) load() (there bool, err error) {
+// load reads the file with acl.Users.Load or LoadAtStart.
+func (u *users) load(read func(us *acl.Users, path, text string) error) (there bool, err error) {
 	own, text := acl.New(""), []byte(nil)
 	if u.path != "" {
 		if text, err = os.ReadFile(u.path); err == nil {
-			err = own.Load(u.path, string(text))
+			err = read(own, u.path, string(text))
 		}
 		if err != nil {
 			return true, err
@@ -87,7 +87,7 @@ func (u *users) load() (there bool, err error) {
 	u.mu.file = checksum(own.Lines())
 	u.mu.Unlock()
 	if u.path != "" {
-		u.use(func(us *acl.Users) { err = us.Load(u.path, string(text)) })
+		u.use(func(us *acl.Users) { err = read(us, u.path, string(text)) })
 	}
 	return u.path != "", err
 }
@@ -99,7 +99,7 @@ func (h *host) Users(f func(*acl.Users)) { h.users.use(f) }
 func (h *host) Random(b []byte) { _, _ = rand.Read(b) } // never fails
 
 // LoadUsers implements resp.Host.
-func (h *host) LoadUsers() (there bool, err error) { return h.users.load() }
+func (h *host) LoadUsers() (there bool, err error) { return h.users.load((*acl.Users).Load) }
 
 // SaveUsers implements resp.Host. Where changes are kept anyway, the file stays as the operator wrote it.
 func (h *host) SaveUsers() (there bool, err error) {
@@ -114,5 +114,9 @@ func (h *host) SaveUsers() (there bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	return true, secret.Replace(h.users.path, text)
+	if err := secret.Replace(h.users.path, text); err != nil {
+		return true, fmt.Errorf("%s can't be replaced: %w. The router must be able to write its folder: "+
+			"in a container, mount the folder and not the file alone", h.users.path, err)
+	}
+	return true, nil
 }

@@ -14,7 +14,7 @@ import (
 // newClientPort is the port that clients connect to, not yet listening.
 func (r *Router) newClientPort() *respserver.Server {
 	cfg := respserver.DefaultConfig(r.cfg.Clients, r, r.loops)
-	cfg.Password, cfg.UsersFile = r.cfg.Password, r.cfg.UsersFile
+	cfg.Password, cfg.UsersFile, cfg.ProtectedMode = r.cfg.Password, r.cfg.UsersFile, r.cfg.ProtectedMode
 	cfg.MaxClients, cfg.Observe = r.cfg.MaxClients, r.observeClient
 	if r.certs != nil {
 		cfg.TLSAddr, cfg.TLS = r.cfg.TLSPort, r.certs.Config()

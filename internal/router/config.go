@@ -27,10 +27,15 @@ type Config struct {
 	// Alone lets the volume be of a group of routers, which it then leaves.
 	Alone bool
 
-	Password   string // of the user default; empty = none is needed
-	UsersFile  string // see respserver.Config
-	TLSPort    string // address for clients over TLS; empty = none
-	TLS        certs.Files
+	Password  string // of the user default; empty = none is needed
+	UsersFile string // see respserver.Config
+	TLSPort   string // address for clients over TLS; empty = none
+	TLS       certs.Files
+	// ProtectedMode refuses clients from other hosts while no password is needed.
+	ProtectedMode bool
+	// Certificates has the files of TLS, if they are loaded already. The caller then runs its Watch.
+	Certificates *certs.Keeper
+
 	MaxKey     int // bytes
 	MaxClients int
 	// RequestBytes bounds what clients have sent and not been answered, in bytes. Past it the

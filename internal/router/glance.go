@@ -17,7 +17,7 @@ import (
 // servers know. Servers may be away: the router does its work without them.
 func (r *Router) Healthy() error {
 	a := glance.Look(r.facts())
-	return a.Unhealthy
+	return cmp.Or(a.Unhealthy, r.certificateErr())
 }
 
 // Ready implements ops.Probe: every key can be read and written.
@@ -60,6 +60,7 @@ func (r *Router) Report(ctx context.Context, past bool) glance.Report {
 	}
 	rep := glance.Report{Answer: glance.Look(f), Version: build.Release, Now: f.Now, Servers: servers(f.Servers)}
 	// Problems that Facts does not cover are added here, with rep.Add.
+	r.reportAccess(&rep)
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started

@@ -8,22 +8,22 @@ import (
 	"unicode/utf8"
 )
 
-// Check says what in a password or secret is there by mistake in all likelihood. It can't be left
-// out without a word: if it was meant, whoever gives all of it would be turned away.
+// Check describes the part of a password that is probably there by mistake, for a warning. The password
+// stays as it is: if that part was intended, removing it would lock the clients out.
 func Check(text string) error {
 	first, size := utf8.DecodeRuneInString(text)
 	last, _ := utf8.DecodeLastRuneInString(text)
 	switch {
 	case !utf8.ValidString(text) || strings.ContainsRune(text, utf8.RuneError):
-		return errors.New("is not UTF-8: save it as that")
+		return errors.New("is not UTF-8")
 	case unseen(first) || unseen(last):
-		return errors.New("begins or ends with a blank, or with a character that can't be seen: remove it")
+		return errors.New("begins or ends with a space, a line ending or an invisible character")
 	case len(text) > size && strings.ContainsRune(quotes, first) && strings.ContainsRune(quotes, last):
-		return errors.New("has quotes around it, which would be a part of it: remove them")
+		return errors.New("has quotes around it, which are a part of it")
 	}
 	for _, r := range text {
 		if unicode.IsControl(r) {
-			return fmt.Errorf("has the control character %U: save it as UTF-8, with nothing but the text", r)
+			return fmt.Errorf("has the control character %U", r)
 		}
 	}
 	return nil

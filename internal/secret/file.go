@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	longest = 4 << 10 // bytes of a file
+	lineEnds = "\r\n"
+	longest  = 4 << 10 // bytes of a file
 	// shortest is for what proves that others know it too, in bytes: who sees a proof can try out
 	// short ones.
 	shortest = 16
@@ -26,38 +27,48 @@ const (
 // inCompose names the lines that a Compose file of before lacks.
 const inCompose = "in a Compose file add the line \"- secret:/secret\" to the volumes of the router and of each server, and \"secret:\" to those of the file"
 
-// Read gives the one line of text that a file has, in whichever form editors save text: with a byte
-// order mark, in UTF-16, with any line ends and empty lines. What is wrong with the text is an error
-// (Check). So is an empty file: without a password a store would be open to everybody.
+// Read returns the password or secret that a file holds. An empty file is an error: without a password the
+// store would be open.
+//
+// One line of plain text may have any form in which editors save it: with a byte order mark, in UTF-16, with
+// any line endings and empty lines. Any other content counts byte for byte, without the final line ending.
 func Read(path string) (string, error) {
+	content, err := readContent(path)
+	if err != nil {
+		return "", err
+	}
+	return decode(content, 1), nil
+}
+
+// readContent returns the bytes of a file that is neither empty nor too long.
+func readContent(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return "", fmt.Errorf("%w; give a file that this user (uid %d) may read", err, os.Getuid())
 	}
 	defer file.Close()
 	b, err := io.ReadAll(io.LimitReader(file, longest+1))
-	if err != nil {
+	switch {
+	case err != nil:
 		return "", err
-	}
-	if len(b) > longest {
+	case len(b) > longest:
 		return "", fmt.Errorf("%s is longer than %d bytes", path, longest)
-	}
-	if b, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), b); err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	lines := strings.FieldsFunc(string(b), func(r rune) bool { return r == '\n' || r == '\r' })
-	lines = slices.DeleteFunc(lines, func(l string) bool { return strings.TrimSpace(l) == "" })
-	switch len(lines) {
-	case 0:
+	case strings.TrimRight(string(b), lineEnds) == "":
 		return "", fmt.Errorf("%s is empty", path)
-	case 1:
-	default:
-		return "", fmt.Errorf("%s has %d lines of text: leave one", path, len(lines))
 	}
-	if err := Check(lines[0]); err != nil {
-		return "", fmt.Errorf("the text of %s %w", path, err)
+	return string(b), nil
+}
+
+// decode returns the only line of content, if it is plain text of at least minLength bytes. Otherwise it
+// returns the content as release 0.1.0 reads it.
+func decode(content string, minLength int) string {
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), content)
+	lines := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(lineEnds, r) })
+	lines = slices.DeleteFunc(lines, func(l string) bool { return strings.TrimSpace(l) == "" })
+	if err == nil && len(lines) == 1 && len(lines[0]) >= minLength && Check(lines[0]) == nil {
+		return lines[0]
 	}
-	return lines[0], nil
+	return strings.TrimRight(content, lineEnds)
 }
 
 // Shared reads the secret that a router and its servers share. Without a path it is empty. The
@@ -66,14 +77,34 @@ func Shared(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := Read(path)
+	content, err := readContent(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("the secret %s is not there (yet): a router makes it at its first start; on another host, copy the router's; %s: %w", path, inCompose, fs.ErrNotExist)
 	}
+	content, _ = cutPassword(content)
+	text := decode(content, shortest)
 	if err == nil && len(text) < shortest {
 		err = fmt.Errorf("%s is shorter than %d bytes: make one with openssl rand -hex 32", path, shortest)
 	}
 	return []byte(text), err
+}
+
+// Password returns the password for clients from the file of the shared secret, or "". Shared reports a file
+// that can't be read.
+func Password(path string) string {
+	content, _ := readContent(path)
+	_, password := cutPassword(content)
+	return password
+}
+
+// cutPassword separates the line "requirepass PASSWORD", which may follow a shared secret. With it one Swarm
+// secret carries both, so that applying the stack file again neither adds nor removes a password.
+func cutPassword(content string) (shared, password string) {
+	shared, password, found := strings.Cut(content, "\nrequirepass ")
+	if password = strings.TrimSpace(password); !found || password == "" {
+		return content, ""
+	}
+	return shared, password
 }
 
 // Make is Shared, and makes the file if it is not there.
@@ -107,8 +138,13 @@ func create(path string) error {
 }
 
 // Replace puts a file that only this user may read in the place of an older one. It is there whole or not at
-// all.
-func Replace(path, text string) error { return writeWhole(path, text, os.Rename) }
+// all. A symbolic link stays, and its target is replaced.
+func Replace(path, text string) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	return writeWhole(path, text, os.Rename)
+}
 
 // writeWhole makes a file beside the path, and has it placed there once it is on the disk.
 func writeWhole(path, text string, place func(made, path string) error) error {
@@ -121,5 +157,12 @@ func writeWhole(path, text string, place func(made, path string) error) error {
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	return place(file.Name(), path)
+	if err := place(file.Name(), path); err != nil {
+		return err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		_ = dir.Sync() // some file systems can't sync a folder
+		dir.Close()
+	}
+	return nil
 }

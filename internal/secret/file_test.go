@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io/fs"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,16 +37,53 @@ func TestRead(t *testing.T) {
 			t.Errorf("%q reads %q, %v", text, got, err)
 		}
 	}
+	// Release 0.1.0 started with each of these.
+	for _, text := range []string{
+		"word ", " word", " ", "word\u00a0", "word\u200b", `"word"`, "'word'", "“word”", "word\nother", "word\r\nother",
+		"p\xe4ss", "\xff\xfe\x00\xd8\x01", encoded("word", binary.LittleEndian), "wo\trd",
+	} {
+		if got, err := Read(write(t, text+"\n")); got != text || err != nil || Check(got) == nil {
+			t.Errorf("%q reads %q, %v, with the warning %v", text, got, err, Check(got))
+		}
+	}
 	for text, want := range map[string]string{
-		"": "is empty", "\n": "is empty", "\ufeff": "is empty", " \n": "is empty", strings.Repeat("x", 5000): "is longer than 4096 bytes",
-		"word \n": "ends with a blank", " word": "begins or ends with a blank", "word\u00a0": "ends with a blank", "word\u200b": "can't be seen",
-		`"word"`: "quotes around it", "'word'\n": "quotes around it", "“word”": "quotes around it",
-		"word\nother\n": "has 2 lines of text", "p\xe4ss\n": "is not UTF-8",
-		encoded("word", binary.LittleEndian): "control character U+0000", encoded("word", binary.BigEndian): "control character U+0000", "wo\trd": "control character U+0009",
+		"": "is empty", "\n": "is empty", strings.Repeat("x", 5000): "is longer than 4096 bytes",
 	} {
 		if got, err := Read(write(t, text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.9q reads %q, %v, want %q", text, got, err, want)
 		}
+	}
+}
+
+// A secret of random bytes has the same value as in release 0.1.0, so servers of that release can connect.
+func TestRandomSecretIsReadUnchanged(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{})
+	for range 200 {
+		b := make([]byte, 32)
+		_, _ = random.Read(b)
+		if got, err := Shared(write(t, string(b))); err != nil || string(got) != strings.TrimRight(string(b), "\r\n") {
+			t.Errorf("%q reads %q, %v", b, got, err)
+		}
+	}
+}
+
+func TestPasswordAfterSharedSecret(t *testing.T) {
+	const shared = "0123456789abcdef"
+	for text, want := range map[string]string{shared + "\n": "", shared + "\r\nrequirepass two words\r\n": "two words"} {
+		path := write(t, text)
+		if got, err := Shared(path); string(got) != shared || err != nil || Password(path) != want {
+			t.Errorf("%q has the secret %q and the password %q, %v", text, got, Password(path), err)
+		}
+	}
+}
+
+func TestReplaceKeepsSymbolicLink(t *testing.T) {
+	target, link := write(t, "old"), filepath.Join(t.TempDir(), "link")
+	if err := errors.Join(os.Symlink(target, link), Replace(link, "new")); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Read(target); got != "new" {
+		t.Errorf("the target has %q, %v", got, err)
 	}
 }
 

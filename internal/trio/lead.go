@@ -63,6 +63,7 @@ func (r *Router) Lead(epoch uint64) {
 	l.over, l.lose = context.WithCancel(context.Background())
 	l.stay, l.leave = context.WithCancel(l.over)
 	cfg := r.cfg.Router
+	cfg.Certificates = r.certs               // files that have become unreadable since the start must not prevent a takeover
 	cfg.Metrics, cfg.Log = l.registry, r.log // which limits the lines of all leads together
 	cfg.Core.SilenceMillis = min(cfg.Core.AwayMillis, max(silenceMillis, 2*cfg.Core.HeartbeatMillis))
 	cfg.Lead = &router.Lead{Epoch: epoch, Journal: r.journal, Commit: l.commit, Beat: l.beat, Routers: r.list, Yield: l.yield, Servers: l.servers, Clients: l.clients[member.Clear], Secured: l.clients[member.TLS]}

@@ -115,6 +115,10 @@ func (r *Router) Start(context.Context) error {
 	}
 	r.tasks.Go(func() { r.accept(&r.door, r.admit) })
 	r.tasks.Go(r.watchRoom)
+	r.tasks.Go(func() { r.certs.Watch(r.stop) })
+	if r.open() {
+		r.cfg.Router.WarnOpen(r.log)
+	}
 	r.log.Info("router takes part in its group", zap.Int("member", r.cfg.Number), zap.String("clients", r.cfg.Router.Clients))
 	return nil
 }

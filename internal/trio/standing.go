@@ -92,7 +92,7 @@ func (r *Router) Healthy() error {
 	if r.Serves() {
 		return r.current().core.Healthy()
 	}
-	return nil
+	return r.certs.Err()
 }
 
 // Leads is nil if this router leads, and serves clients.

@@ -37,6 +37,9 @@ func (c *certsCmd) Run(s *session) error {
 	if err != nil {
 		return err
 	}
+	if shared := os.Getenv("DS_SECRET_FILE"); shared != "" && filepath.Dir(shared) == filepath.Clean(c.Dir) {
+		fmt.Fprintf(s.notes, "dsctl: the servers mount %s and can read its private keys; in Compose use /private\n", c.Dir)
+	}
 	in := func(name string) string { return filepath.Join(c.Dir, name) }
 	m := made{CA: in(certs.CAFile), Cert: in(certs.CertFile), Key: in(certs.KeyFile), End: end}
 	return s.show(m, func() {

@@ -86,6 +86,10 @@ func tableStatus(out io.Writer, r *glance.Report) {
 		fmt.Fprintln(out)
 		printProblem(out, p.Say, p.About)
 	}
+	for _, w := range r.Warnings {
+		fmt.Fprintln(out)
+		printProblem(out, "Warning: "+w.Say, w.About)
+	}
 	slowest := ""
 	if r.P99 > 0 {
 		slowest = fmt.Sprintf(" · p99 %.1f ms", r.P99)

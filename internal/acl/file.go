@@ -1,0 +1,179 @@
+package acl
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Rejected is a stored user that could not be loaded. The user has no access. Its line is saved again
+// unchanged, until ACL SETUSER or ACL DELUSER replaces it.
+type Rejected struct {
+	Name   string
+	Reason string // with the file and line number, and without passwords
+
+	line string
+}
+
+// Rejected returns the stored users that could not be loaded, ordered by name.
+func (us *Users) Rejected() (list []Rejected) {
+	for _, name := range slices.Sorted(maps.Keys(us.rejected)) {
+		list = append(list, us.rejected[name])
+	}
+	return list
+}
+
+// Load replaces all users with those of an ACL file; default stays if the file does not define it. The
+// error names every invalid line, but no password, and means that nothing has changed.
+func (us *Users) Load(path, text string) error {
+	next, faults := us.parse(path, text)
+	if len(faults) > 0 {
+		return joinFaults(faults)
+	}
+	us.replace(next)
+	return nil
+}
+
+// LoadAtStart is like Load, but a user with an invalid rule is Rejected and the others are loaded. A line that
+// can't be attributed to one user is still an error, because it may have been meant to restrict default.
+func (us *Users) LoadAtStart(path, text string) error {
+	next, faults := us.parse(path, text)
+	if len(faults) > len(next.rejected) {
+		return joinFaults(faults)
+	}
+	us.replace(next)
+	return nil
+}
+
+// Take replaces all users with the result of Lines. It can't fail: a user that does not load is Rejected.
+func (us *Users) Take(lines string) {
+	next, _ := New("").parse("stored users", lines)
+	if next.byName[Default] == nil {
+		next.byName[Default] = next.fresh(Default)
+	}
+	us.byName, us.rejected = next.byName, next.rejected
+}
+
+func joinFaults(faults []string) error { return errors.New(strings.Join(faults, "; ")) }
+
+func (us *Users) replace(next *Users) {
+	if next.byName[Default] == nil {
+		next.byName[Default] = us.byName[Default]
+	}
+	us.byName, us.rejected = next.byName, next.rejected
+	us.Changes++
+}
+
+// parse returns the users of a file, and a description of each invalid line.
+func (us *Users) parse(path, text string) (next *Users, faults []string) {
+	next = &Users{AllChannels: us.AllChannels, password: us.password}
+	next.byName, next.rejected = map[string]*User{}, map[string]Rejected{}
+	n := 0
+	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		n++
+		if trimmed := strings.TrimSpace(line); trimmed == "" || trimmed[0] == '#' {
+			continue
+		}
+		name, u, fault := next.parseLine(line)
+		conflict := next.conflict(name, u)
+		switch where := fmt.Sprintf("%s:%d: ", path, n); {
+		case conflict != "":
+			faults = append(faults, where+conflict)
+		case u == nil:
+			faults = append(faults, where+fault)
+			next.rejected[name] = Rejected{Name: name, Reason: where + fault, line: strings.TrimRight(line, "\r\n")}
+			if name == Default {
+				next.byName[name] = next.fresh(name)
+			}
+		case name == Default && us.password != "":
+			next.byName[name] = us.first()
+		default:
+			next.byName[name] = u
+		}
+	}
+	return next, faults
+}
+
+// conflict returns why a line can't be added whatever its rules are, or "". u is nil if they are invalid.
+func (us *Users) conflict(name string, u *User) string {
+	_, rejected := us.rejected[name]
+	switch {
+	case name == "":
+		return "a line must begin with \"user\" and a name"
+	case us.byName[name] != nil || rejected:
+		return "Duplicate user '" + name + "' found"
+	case name == Default && us.password != "" && (u == nil || !u.On || !u.NoPass || !u.free):
+		// The unrestricted default, which ACL SAVE writes if there is no password, takes the password.
+		return "the password of the user default is that of --requirepass: leave out one of the two"
+	}
+	return ""
+}
+
+// parseLine returns the user of a line, or nil and the fault. name is empty if the line has none.
+//
+// Release 0.2.0 splits a line at every Unicode space, Redis only at those of ASCII. The files of both load.
+func (us *Users) parseLine(line string) (name string, u *User, fault string) {
+	if name, u, fault = us.parseWords(strings.Fields(line)); u == nil {
+		if words := splitRules(line); len(words) > 1 && words[0] == "user" {
+			return us.parseWords(words)
+		}
+	}
+	return name, u, fault
+}
+
+func (us *Users) parseWords(words []string) (name string, u *User, fault string) {
+	if len(words) < 2 || words[0] != "user" {
+		return "", nil, ""
+	}
+	u, rule, fault := us.fresh(words[1]).with(words[2:], us.AllChannels)
+	switch {
+	case strings.HasPrefix(fault, errUnknown):
+		fault += ": " + rule
+	case fault == "" && rule != "":
+		fault = "Unmatched parenthesis"
+	}
+	return words[1], u, fault
+}
+
+// splitRules splits text at ASCII white space.
+func splitRules(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(asciiSpace, r) })
+}
+
+// survivesSave reports whether loading the user's line gives the same user. The file format has no quoting,
+// so that is not true of every name and pattern.
+func (us *Users) survivesSave(u *User) bool {
+	line := u.String()
+	name, loaded, _ := us.parseLine(line)
+	return !strings.Contains(line, "\n") && loaded != nil && name == u.Name && loaded.equal(u)
+}
+
+// Lines returns all users in the format of the file, for Take.
+func (us *Users) Lines() string { return us.format(true) }
+
+// Text returns the file for Load. If the program was started with a password, default is left out, and it is
+// an error that default has changed.
+func (us *Users) Text() (text string, err error) {
+	if us.password != "" && !us.byName[Default].equal(us.first()) {
+		return "", errors.New("the user default was changed, but --requirepass defines it, and the router " +
+			"would not start with both. Leave out --requirepass, or undo the change")
+	}
+	return us.format(us.password == ""), nil
+}
+
+func (us *Users) format(withDefault bool) string {
+	var b strings.Builder
+	for _, u := range us.All() {
+		if _, rejected := us.rejected[u.Name]; !rejected && (withDefault || u.Name != Default) {
+			b.WriteString(u.String())
+			b.WriteByte('\n')
+		}
+	}
+	for _, r := range us.Rejected() {
+		b.WriteString(r.line)
+		b.WriteByte('\n')
+	}
+	return b.String()
+}

@@ -1,0 +1,85 @@
+package certs
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func makeFiles(t *testing.T) Files {
+	t.Helper()
+	dir := t.TempDir()
+	if _, err := Make(dir, []string{"localhost"}); err != nil {
+		t.Fatal(err)
+	}
+	return Files{Cert: filepath.Join(dir, CertFile), Key: filepath.Join(dir, KeyFile), CA: filepath.Join(dir, CAFile)}
+}
+
+func TestExpiryIsReportedWhileRunning(t *testing.T) {
+	warnings := 0
+	k, err := Keep(makeFiles(t), func(error) { warnings++ })
+	if err != nil {
+		t.Fatal(err)
+	}
+	end := k.End()
+	stopped := make(chan struct{})
+	close(stopped)
+	for _, c := range []struct {
+		left     time.Duration
+		warnings int
+	}{{soon + time.Hour, 0}, {soon - time.Hour, 1}, {soon - 2*time.Hour, 1}, {time.Hour, 2}, {-time.Second, 3}, {-time.Hour, 3}} {
+		k.now = func() time.Time { return end.Add(-c.left) }
+		if k.Watch(stopped); warnings != c.warnings || (k.Err() != nil) != (c.left < 0) {
+			t.Errorf("%v before the end: %d warnings, want %d; health %v", c.left, warnings, c.warnings, k.Err())
+		}
+	}
+}
+
+func TestMissingFilesAreAnError(t *testing.T) {
+	dir := t.TempDir()
+	_, err := Keep(Files{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}, func(error) {})
+	if !errors.Is(err, os.ErrNotExist) {
+		t.Error(err)
+	}
+}
+
+func TestByteOrderMarksAndEncryptedKey(t *testing.T) {
+	f := makeFiles(t)
+	rewrite := func(path, from, to string) {
+		text, err := os.ReadFile(path)
+		if err = errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(text, []byte(from), []byte(to)), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, path := range []string{f.Cert, f.Key, f.CA} {
+		rewrite(path, "-----BEGIN", "\ufeffBag Attributes\n\ufeff-----BEGIN")
+	}
+	_, err := Keep(f, func(error) {})
+	if _, ofClient := Client(f.CA, f.Cert, f.Key); err != nil || ofClient != nil {
+		t.Error(err, ofClient)
+	}
+	rewrite(f.Key, "PRIVATE KEY", "ENCRYPTED PRIVATE KEY")
+	rewrite(f.Key, "KEY-----\nM", "KEY-----\nA")
+	if _, err := Keep(f, func(error) {}); err == nil || !strings.Contains(err.Error(), "key is encrypted") {
+		t.Error(err)
+	}
+}
+
+func TestMakeNeverReplacesAuthority(t *testing.T) {
+	for _, missing := range [][]string{{caKey}, {CAFile}, {CAFile, caKey}} {
+		f := makeFiles(t)
+		dir := filepath.Dir(f.Cert)
+		before, _ := os.ReadFile(f.Cert)
+		for _, name := range missing {
+			_ = os.Remove(filepath.Join(dir, name))
+		}
+		_, err := Make(dir, []string{"localhost"})
+		if after, _ := os.ReadFile(f.Cert); err == nil || !bytes.Equal(before, after) {
+			t.Errorf("without %v the certificate was replaced: %v", missing, err)
+		}
+	}
+}

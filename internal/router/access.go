@@ -1,0 +1,78 @@
+package router
+
+import (
+	"strings"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/config"
+	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/respserver"
+)
+
+// exposedAddresses returns the client addresses that are not on the loopback and ask for no certificate.
+func (c *Config) exposedAddresses() string {
+	var list []string
+	if c.Clients != "" && !config.Loopback(c.Clients) {
+		list = append(list, c.Clients)
+	}
+	if c.TLSPort != "" && !config.Loopback(c.TLSPort) && (c.TLS.CA == "" || c.TLS.Optional) {
+		list = append(list, c.TLSPort)
+	}
+	return strings.Join(list, " and ")
+}
+
+// WarnOpen logs that the router has no password, if it listens beyond the loopback.
+func (c *Config) WarnOpen(log *zap.Logger) {
+	if addresses := c.exposedAddresses(); addresses != "" && !c.ProtectedMode {
+		log.Warn("no password is set: any client that reaches the router can read and change all data; "+
+			"give it --requirepass or --protected-mode", zap.String("clients", addresses))
+	}
+}
+
+// logAccessProblems logs the faults of users and settings once the client port has started.
+func (r *Router) logAccessProblems(port *respserver.Server) {
+	if port.Open() {
+		r.cfg.WarnOpen(r.log)
+	}
+	for _, text := range port.NotLoaded() {
+		r.log.Error("a stored user or setting was not loaded", zap.String("why", text))
+	}
+}
+
+// reportAccess adds the problems of the certificate, the users and the settings to a report.
+func (r *Router) reportAccess(rep *glance.Report) {
+	port := r.clients.Load()
+	if port == nil {
+		return
+	}
+	switch expired, err := r.certs.Expiry(); {
+	case expired:
+		rep.Add(glance.Problem{
+			Level: glance.Failing, Say: "The TLS certificate has expired",
+			About: "Clients can't connect over TLS, because " + err.Error() + ".",
+		})
+	case err != nil:
+		rep.Warn("The TLS certificate expires soon", "Clients will be refused, because "+err.Error()+".")
+	}
+	if list := port.NotLoaded(); len(list) > 0 {
+		const mostShown = 5
+		rep.Add(glance.Problem{
+			Level: glance.Needy, Say: "A stored user or setting was not loaded",
+			About: strings.Join(list[:min(len(list), mostShown)], " "),
+		})
+	}
+	// Only a warning: a firewall, or the port mapping of a container, may keep other hosts out.
+	if addresses := r.cfg.exposedAddresses(); addresses != "" && port.Open() {
+		rep.Warn("No password is set", "Any client that reaches "+addresses+" can read and change all data. "+
+			"Start the router with --requirepass or --protected-mode, unless the network keeps others out.")
+	}
+}
+
+// certificateErr returns an error if the router's certificate has expired.
+func (r *Router) certificateErr() error {
+	if r.clients.Load() == nil { // r.certs is set before the client port
+		return nil
+	}
+	return r.certs.Err()
+}

@@ -5,7 +5,7 @@
 # or fewer: docs/hosts.md.
 apiVersion: v1
 kind: Service
-metadata: {name: redis}            # where clients go: any router that knows who leads
+metadata: {name: redis}            # where clients go: any router that can pass them to a leader
 spec:
   selector: {app: ds-router}
   ports: [{name: redis, port: 6379}]
@@ -26,6 +26,7 @@ spec:
   serviceName: routers
   replicas: 3
   podManagementPolicy: Parallel    # a group begins only when all three are there
+  minReadySeconds: 35              # DNS may give the other routers the old address of a replaced pod for 30 s
   selector: {matchLabels: {app: ds-router}}
   template:
     metadata: {labels: {app: ds-router}}
@@ -44,7 +45,10 @@ spec:
             - {name: DS_ROUTERS, value: "router-0.routers:7500,router-1.routers:7500,router-2.routers:7500"}
             - {name: DS_MEMBER, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
           ports: [{containerPort: 6379}, {containerPort: 7400}, {containerPort: 7500}, {containerPort: 8400}]
-          readinessProbe: {httpGet: {path: /readyz, port: 8400}, periodSeconds: 2, failureThreshold: 5}
+          # Not /readyz: it fails on all routers at once when servers are down or full, and clients could not even delete.
+          readinessProbe: {httpGet: {path: /serving, port: 8400}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 5}
+          startupProbe: {httpGet: {path: /livez, port: 8400}, periodSeconds: 2, timeoutSeconds: 3, failureThreshold: 300}
+          livenessProbe: {httpGet: {path: /livez, port: 8400}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           resources: {limits: {memory: 1Gi}}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /secret, readOnly: true}]

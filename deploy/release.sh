@@ -46,7 +46,7 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64}; do
 	install -m 644 LICENSE "$deb/usr/share/doc/distributedstorage/copyright"
 	install -m 644 deploy/package/*.service "$deb/lib/systemd/system/"
 	install -m 600 deploy/package/*.env "$deb/etc/distributedstorage/" # they may have a password
-	install deploy/package/{postinst,prerm} "$deb/DEBIAN/"
+	install deploy/package/{postinst,prerm,postrm} "$deb/DEBIAN/"
 	sed "s/VERSION/$version/; s/ARCHITECTURE/$arch/" deploy/package/control >"$deb/DEBIAN/control"
 	(cd "$deb" && find etc -type f | sort | sed 's,^,/,') >"$deb/DEBIAN/conffiles"
 	find "$deb" -exec touch -h -d "@$SOURCE_DATE_EPOCH" {} +

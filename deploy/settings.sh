@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-known=$(grep -ohE '\bDS_[A-Z_]+' docker-compose*.yml deploy/three-routers.yml | sort -u)
+known=$(grep -ohE '\bDS_[A-Z0-9_]+' docker-compose*.yml deploy/three-routers.yml | sort -u)
 kept=$(sed -nE 's/^[[:space:]]*(export[[:space:]]+)?(DS_[A-Za-z0-9_]+).*/\2/p' .env 2>/dev/null || true)
 
 # The known name that takes the fewest changes of letters, if a third of them is enough.

@@ -1,7 +1,9 @@
 # Three machines of a Docker Swarm, each with a router and a server, which keep their volumes there:
 #     docker node update --label-add ds=0 MACHINE    # and 1, 2
-#     openssl rand -hex 32 | docker secret create ds-key -
+#     openssl rand -hex 16 > password                # for clients
+#     { openssl rand -hex 32; echo "requirepass $(cat password)"; } | docker secret create ds-key -
 #     docker stack deploy -c deploy/swarm.yml ds
+# The password is part of the secret, so deploying this file again neither adds nor removes one.
 # Clients use port 6379 of any of the machines. More machines: docs/hosts.md. Update service by service:
 #     dsctl may-stop server-1 --wait && docker service update --force ds_server-1
 version: "3.8"

@@ -11,7 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/redis/go-redis/v9"
+
 	"github.com/distributedstorage/ds/internal/testbed"
 )
 
@@ -61,7 +62,7 @@ func TestRelease(t *testing.T) {
 		must(t, err)
 		defer func() { must(t, s.Destroy(context.Background())) }()
 		must(t, s.Up(t.Context()))
-		serves(t, s.Clients)
+		serves(t, s.Clients, "")
 	})
 	// container starts a program in an image that a script writes, with nothing else but the release.
 	container := func(t *testing.T, form, script, program string) (name, clients string) {
@@ -75,22 +76,25 @@ func TestRelease(t *testing.T) {
 		do("mkdir archive; tar xzf one/*.tar.gz --strip-components=1 -C archive")
 		name, clients := container(t, "archive", "tar c -C archive .", "/router --data /data/router --number-of-servers 1 --duplication 0")
 		do("docker exec -d " + name + " /server --router 127.0.0.1:7400 --number 0 --data /data/server --ops 127.0.0.1:8401")
-		serves(t, clients)
+		serves(t, clients, "")
 		if out := do("docker exec " + name + " /dsctl --version"); !strings.Contains(out, version) {
 			t.Errorf("dsctl is %s", out)
 		}
 	})
 	t.Run("package", func(t *testing.T) {
 		name, clients := container(t, "package", "'"+here+"/testdata/debian.sh'", "/bin/sh /e2e/units.sh")
-		serves(t, clients)
+		serves(t, clients, strings.TrimSpace(do("timeout 120 docker exec "+name+" sh -c '"+printPassword+"'")))
 		do("docker exec " + name + " dpkg -r distributedstorage")
 	})
 }
 
+// printPassword is a shell script that waits until the package has generated its password, and prints it.
+const printPassword = `file=/etc/distributedstorage/password.env; until [ -e $file ]; do sleep 0.1; done; . $file; echo $DS_REQUIREPASS`
+
 // serves waits until a store takes a key and gives it back.
-func serves(t *testing.T, addr string) {
+func serves(t *testing.T, addr, password string) {
 	t.Helper()
-	client := load.Client(addr, 0)
+	client := redis.NewClient(&redis.Options{Addr: addr, Password: password})
 	defer client.Close()
 	must(t, testbed.Until(t.Context(), patience, "the store serves", func(ctx context.Context) (bool, string) {
 		err := client.Set(ctx, "key", "value", time.Hour).Err()
@@ -98,5 +102,17 @@ func serves(t *testing.T, addr string) {
 	}))
 	if value, err := client.Get(t.Context(), "key").Result(); value != "value" {
 		t.Errorf("got %q, %v", value, err)
+	}
+	if password != "" {
+		refusesWithoutPassword(t, addr)
+	}
+}
+
+func refusesWithoutPassword(t *testing.T, addr string) {
+	t.Helper()
+	client := redis.NewClient(&redis.Options{Addr: addr})
+	defer client.Close()
+	if err := client.Get(t.Context(), "key").Err(); !strings.Contains(fmt.Sprint(err), "NOAUTH") {
+		t.Errorf("a client without the password gets %v", err)
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/redis/go-redis/v9"
+
 	"github.com/distributedstorage/ds/internal/testbed"
 )
 
@@ -32,7 +33,7 @@ func TestSwarm(t *testing.T) {
 	dir := t.TempDir()
 	file, key := filepath.Join(dir, "stack.yml"), filepath.Join(dir, "key")
 	must(t, os.WriteFile(file, []byte(stack), 0o600))
-	must(t, os.WriteFile(key, []byte(strings.Repeat("secret", 5)), 0o600))
+	must(t, os.WriteFile(key, []byte(strings.Repeat("secret", 5)+"\nrequirepass word\n"), 0o600))
 	must(t, docker("secret", "create", name, key))
 	t.Cleanup(func() {
 		must(t, docker("stack", "rm", name))
@@ -44,10 +45,11 @@ func TestSwarm(t *testing.T) {
 	})
 	must(t, docker("stack", "deploy", "--resolve-image", "never", "-c", file, name))
 
-	client := load.Client(port.String(), 0)
+	client := redis.NewClient(&redis.Options{Addr: port.String(), Password: "word"})
 	t.Cleanup(func() { client.Close() })
 	must(t, testbed.AllInSync(context.Background(), client, testbed.Servers, patience))
 	must(t, client.Set(context.Background(), "key", "value", 0).Err())
+	refusesWithoutPassword(t, port.String())
 
 	label := func(change string) {
 		must(t, command(patience, "sh", "-c", "docker node update "+change+" $(docker info -f '{{.Swarm.NodeID}}')"))

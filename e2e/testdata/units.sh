@@ -10,8 +10,8 @@ unit() (
 	file=/lib/systemd/system/$1.service
 	set -a
 	eval "$(sed -n "s/%i/$2/g; s/^Environment=//p" "$file")"
-	. "$(sed -n 's/^EnvironmentFile=//p' "$file")"
-	exec setpriv --reuid=$user --regid=$user --clear-groups $(sed -n "s/%i/$2/g; s/^ExecStart=//p" "$file")
+	for settings in $(sed -n 's/^EnvironmentFile=-\?//p' "$file"); do . "$settings"; done
+	eval "exec setpriv --reuid=$user --regid=$user --clear-groups $(sed -n "s/%i/$2/g; s/[$][$]/$/g; s/^ExecStart=//p" "$file")"
 )
 unit ds-router &
 for n in 0 1 2; do unit ds-server@ $n & done

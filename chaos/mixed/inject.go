@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -68,10 +69,13 @@ func (r *run) claimNode(n *node) (claimed *node, release func(), err error) {
 	return n, release, err
 }
 
-// hold logs a fault that has taken effect, and waits until it is to end.
+// hold logs a fault that has taken effect, and waits until it is to end. A fault that is meant to outlast the
+// limit stays until the store serves: on a busy machine the clock of the judge is slow.
 func (r *run) hold(ctx context.Context, f fault, target string) {
 	r.logf("%s for %v: %s", f.kind, f.lasts, target)
 	load.Sleep(ctx, f.lasts)
+	for f.lasts > limit && r.watch.inOutage() && load.Sleep(ctx, tick) {
+	}
 }
 
 func (r *run) pauseNodes(ctx context.Context, f fault, targets []*node) error {
@@ -161,7 +165,7 @@ func (r *run) resetLink(a, b int) {
 // impairLinks slows or blocks the links of a router: to one other router, to both, or to the servers. A
 // blocked direction keeps its bytes, as TCP does. Half of the time its connections are reset at the end.
 func (r *run) impairLinks(ctx context.Context, f fault, n *node) error {
-	sent := faultproxy.Rules{Latency: f.delay, Rate: 100_000_000 / 8}
+	sent := faultproxy.Rules{Latency: f.delay, Rate: slowRate}
 	received, way := sent, fmt.Sprintf("<-> (%v, 100 Mbit/s)", f.delay)
 	if f.kind == oneWayLink {
 		sent, received, way = faultproxy.Rules{Hold: true}, faultproxy.Rules{}, "cannot send to"
@@ -192,15 +196,15 @@ func (r *run) impairLinks(ctx context.Context, f fault, n *node) error {
 	for i, pair := range proxies {
 		defer r.count(counters[i])()
 		reset := f.kind == oneWayLink && f.variant&2 == 0
-		defer setRules(pair[0], sent, received, reset)()
-		defer setRules(pair[1], received, sent, reset)()
+		defer r.setRules(pair[0], sent, received, reset)()
+		defer r.setRules(pair[1], received, sent, reset)()
 	}
 	r.hold(ctx, f, fmt.Sprintf("%s %s %s", n.Name, way, strings.Join(names, " and ")))
 	return nil
 }
 
 // setRules impairs a proxy, if there is one, until the returned function is called.
-func setRules(p *faultproxy.Proxy, up, down faultproxy.Rules, reset bool) (heal func()) {
+func (r *run) setRules(p *faultproxy.Proxy, up, down faultproxy.Rules, reset bool) (heal func()) {
 	if p == nil {
 		return func() {}
 	}
@@ -210,6 +214,20 @@ func setRules(p *faultproxy.Proxy, up, down faultproxy.Rules, reset bool) (heal 
 		if reset {
 			p.Cut()
 		}
-		p.Heal()
+		p.Both(r.usualRules)
+	}
+}
+
+// slowRate is 100 Mbit/s.
+const slowRate = 100_000_000 / 8
+
+// setUsualRate limits every link that no fault impairs, in bytes a second; 0 lifts the limit. No fault may be
+// active.
+func (r *run) setUsualRate(rate int) {
+	r.usualRules = faultproxy.Rules{Rate: rate}
+	for _, p := range slices.Concat(r.Between[0][:], r.Between[1][:], r.Between[2][:], r.Doors[:]) {
+		if p != nil {
+			p.Both(r.usualRules)
+		}
 	}
 }

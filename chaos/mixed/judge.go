@@ -90,6 +90,16 @@ func (j *judge) advance(d time.Duration, h health) {
 	}
 }
 
+// inOutage reports whether the store owes a service that it has not provided lately.
+func (j *judge) inOutage() bool {
+	for s := range services {
+		if j.health.owes(s) && j.now-j.lastServed(s) > limit/10 {
+			return true
+		}
+	}
+	return false
+}
+
 func (j *judge) recordServed(router int, s service) { j.served[router][s] = j.now }
 
 func (j *judge) lastServed(s service) (last time.Duration) {

@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/chaos/history"
 	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
 )
 
 const (
@@ -40,6 +41,7 @@ type run struct {
 
 	absent       *node  // the server for which a backlog is kept
 	voteRegained func() // ends the impairment of a wiped router
+	usualRules   faultproxy.Rules
 
 	failOnce sync.Once
 	failure  error
@@ -147,6 +149,8 @@ func (r *run) playRound(ctx context.Context, round []fault) (err error) {
 		if err := r.awaitWhole(ctx); err != nil {
 			return err
 		}
+		r.setUsualRate(slowRate) // a snapshot must wait for the network, as it does between hosts
+		defer r.setUsualRate(0)
 	}
 	r.logf("router-%d leads", r.watch.leader.Load())
 	var faults sync.WaitGroup

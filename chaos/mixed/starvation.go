@@ -11,7 +11,7 @@ const (
 	tick = 250 * time.Millisecond
 	// leastCredit is the share of a tick that always counts, so that a store that never serves again fails on
 	// the busiest machine too.
-	leastCredit = tick / 5
+	leastCredit = tick / 10
 )
 
 // creditTime returns how much of a tick counts against the store. The tick took elapsed, and the process that

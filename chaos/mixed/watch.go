@@ -82,6 +82,12 @@ func (w *watcher) now() time.Duration {
 	return w.judge.now
 }
 
+func (w *watcher) inOutage() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.judge.inOutage()
+}
+
 func (w *watcher) requestAll(ctx context.Context, db *redis.Client, router int) {
 	for s := range services {
 		if err := w.request(ctx, db, s); err == nil {

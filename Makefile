@@ -28,7 +28,7 @@ redis-suite: # Runs Redis' own tests against stores (1 minute); their sources co
 	@deploy/needs.sh tcl redis-tools
 	DS_REDIS_SOURCE=$$(deploy/redis-source.sh) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/compat
 
-compat: # Holds today's code to the last release: volumes, links, Go packages, names
+compat: # Holds today's code to every release: volumes, links, Go packages, names
 	@deploy/compat.sh
 
 clients: # Runs applications' jobs with a dozen libraries, against a store and a redis-server

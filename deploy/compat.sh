@@ -1,48 +1,102 @@
 #!/usr/bin/env bash
-# Holds today's code to the last release; `make compat` calls it. docs/testing.md says what it compares.
+# Holds today's code to every release; `make compat` calls it. docs/testing.md says what it compares.
+# deploy/compat.sh 0.2.0 checks one release.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# The last release, and its commit. The next one changes both.
-release=0.1.0 commit=63883a3e12bcc680ddb40dd4075ecf7fd0ef5720
+# Each release and its commit. A new release adds a line.
+releases=(
+	0.1.0:63883a3e12bcc680ddb40dd4075ecf7fd0ef5720
+	0.2.0:2cb01e9eb4ee93bd8685c44e0254323f0bc78720
+)
 apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 module=github.com/distributedstorage/ds
+packages=(client embed embed/embedtest)
+# What is built from a release never changes, so it is kept between runs.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/distributedstorage/compat/$(go env GOVERSION)-${apidiff##*-}
 
 say() { printf '\n== %s\n' "$*"; }
 
-if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-	echo "release $release is not in this clone, whose history is cut off: git fetch --unshallow" >&2
-	exit 1
-fi
-work=$(mktemp -d)
+# build_release puts the sources, programs and exported API of $commit into the folder $old.
+build_release() {
+	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+		echo "release $release is not in this clone, whose history is cut off: git fetch --unshallow" >&2
+		exit 1
+	fi
+	say "building $release"
+	local new
+	new=$(mktemp -d "$work/release.XXXXXX")
+	git archive "$commit" | tar -x -C "$new"
+	(
+		cd "$new"
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -o bin/ ./services/router ./services/server
+		for package in "${packages[@]}"; do "$cache/apidiff" -w "$package/api" "$module/$package"; done
+	)
+	[ -d "$old" ] || mv "$new" "$old"
+}
+
+check_api() {
+	say "the Go packages of $release"
+	for package in "${packages[@]}"; do
+		"$cache/apidiff" -incompatible "$old/$package/api" "$module/$package" | tee -a "$work/broken" || return
+	done
+	[ ! -s "$work/broken" ]
+}
+
+# The tests of the release run as a module of their own, as other people's programs do; those that import internal
+# packages are left out. Large values take as long as all the rest, and today's stories have them too. 0.1.0
+# reported a full server as a limit that was not set (FullServers).
+check_stories() {
+	say "examples and stories of $release, with today's packages"
+	local programs=$work/programs-$release
+	mkdir -p "$programs/client"
+	cp "$old/client/example_test.go" "$programs/client"
+	cp -r "$old/embed/stories" "$programs"
+	grep -rl "\"$module/internal/" "$programs" | xargs -r rm
+	cp go.mod go.sum "$programs"
+	(
+		cd "$programs"
+		go mod edit -module programs
+		go work init . "$OLDPWD"
+		go test -count=1 -skip 'Large|FullServers' ./...
+	)
+}
+
+check_processes() {
+	say "programs of $release, beside today's"
+	DS_LAST_RELEASE=$old go test -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/loopback
+}
+
+mkdir -p "$cache"
+work=$(mktemp -d "$cache/work.XXXXXX")
 trap 'rm -rf "$work"' EXIT
-mkdir "$work/old"
-git archive "$commit" | tar -x -C "$work/old"
+[ -x "$cache/apidiff" ] || GOBIN=$cache go install "$apidiff"
 
-say "the Go packages of $release"
-GOBIN=$work go install "$apidiff"
-for package in client embed embed/embedtest; do
-	(cd "$work/old" && "$work/apidiff" -w "$work/api" "$module/$package")
-	"$work/apidiff" -incompatible "$work/api" "$module/$package" | tee -a "$work/broken"
+check_samples() {
+	say "sample volumes of each format"
+	go test -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/loopback
+}
+
+# start runs a check in the background: those on real processes wait more than they compute.
+pids=()
+start() {
+	"$1" >"$work/log-${#pids[@]}" 2>&1 &
+	pids+=($!)
+}
+
+[[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "there is no release $1" >&2; exit 1; }
+failed=0
+for entry in "${releases[@]}"; do
+	release=${entry%:*} commit=${entry#*:} old=$cache/${entry#*:}
+	[ "${1:-$release}" = "$release" ] || continue
+	[ -d "$old" ] || build_release
+	check_api || failed=1
+	start check_processes
+	start check_stories
 done
-[ ! -s "$work/broken" ]
-
-# They are a module of their own, as other people's programs are. Those that look inside are no such.
-# Large values take as long as all the rest, and today's stories have them too. A full server was told of
-# as a limit that was not set (FullServers).
-say "examples and stories of $release, with today's packages"
-mkdir -p "$work/programs/client"
-cp "$work/old/client/example_test.go" "$work/programs/client"
-cp -r "$work/old/embed/stories" "$work/programs"
-grep -rl "\"$module/internal/" "$work/programs" | xargs -r rm
-cp go.mod go.sum "$work/programs"
-(
-	cd "$work/programs"
-	go mod edit -module programs
-	go work init . "$OLDPWD"
-	go test -count=1 -skip 'Large|FullServers' ./...
-)
-
-say "programs of $release, beside today's"
-(cd "$work/old" && go build -buildvcs=false -o bin/ ./services/router ./services/server)
-DS_LAST_RELEASE=$work/old go test -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/loopback
+start check_samples
+for n in "${!pids[@]}"; do
+	wait "${pids[n]}" || failed=1
+	cat "$work/log-$n"
+done
+exit $failed

@@ -5,6 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/healing"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
+	"github.com/distributedstorage/ds/internal/coord/scrub"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/wire"
 )
@@ -28,6 +29,7 @@ func (c *Core) AuditBounds() error {
 	// The payments to each server, the keys under repair by jobs (at least one for each job), and a
 	// listing or comparison for each job.
 	repairs := len(c.peers.Servers)*c.base.Config.RepairWindow + max(c.base.Config.RepairWindow, healing.MaxJobs) + healing.MaxJobs
+	repairs += scrub.MaxRepairs
 	if c.work.Ops.Live > c.base.Config.MaxOperations+repairs {
 		return fmt.Errorf("%d operations are under way, of clients there may be %d and of repairs %d", c.work.Ops.Live, c.base.Config.MaxOperations, repairs)
 	}

@@ -18,9 +18,9 @@ import (
 // A copy that joins is marked in the same step of the journal. So it takes writes from then on, and
 // vouches once it was found equal, as if its server had come with an empty disk.
 //
-// A copy leaves if those that stay vouch for everything. It is marked first, and taken out when the journal
-// has synced that. If the router crashes then, the copy may be back, and lack the latest writes. But it is
-// marked. The next comparison has its server forget it all.
+// A copy leaves if those that stay vouch for everything, and their values were verified on disk (verify.go).
+// It is marked first, and taken out when the journal has synced that. If the router crashes then, the copy may
+// be back, and lack the latest writes. But it is marked. The next comparison has its server forget it all.
 //
 // Both happen while nobody is busy with the partition: whoever is counts on the same copies from beginning
 // to end. The door holds new requests back meanwhile.
@@ -36,6 +36,10 @@ type moving struct {
 	marked uint64 // the journal sequence by which the copy that leaves is marked
 	until  int64  // when the door lets requests in again at the latest, in steady milliseconds; 0: it is open
 	longer int64  // milliseconds beyond holdMillis
+
+	verifying bool         // the copies that stay are being verified; nothing has changed yet
+	verified  table.Copies // the copies that are, or were, verified for this change
+	corrupt   corruptPartitions
 
 	made bool   // not all servers have written down the latest change, and whatever came before it
 	wish bool   // it is one of the wish, which concerns all servers
@@ -58,7 +62,10 @@ func (c *Core) beginMoving(change ring.Change) bool {
 	if m.on || m.made || !c.movable(change) {
 		return false
 	}
-	*m = moving{Change: change, on: true, marked: c.journal.Seq, told: m.told, longer: m.longer}
+	*m = moving{Change: change, on: true, marked: c.journal.Seq, told: m.told, longer: m.longer, corrupt: m.corrupt}
+	if change.Leaves {
+		c.beginVerifying()
+	}
 	return true
 }
 
@@ -104,7 +111,7 @@ func (c *Core) goOnMoving() {
 	if m.made && c.writtenDown() {
 		c.look()
 	}
-	if !m.on {
+	if !m.on || m.verifying && !c.finishVerifying() {
 		return
 	}
 	s := &c.peers.Servers[m.Server]
@@ -112,7 +119,7 @@ func (c *Core) goOnMoving() {
 	case m.until != 0 && c.base.Time.Steady >= m.until:
 		m.longer = min(m.longer+holdMillis, max(0, 2*c.base.Config.DeadlineMillis-holdMillis))
 		c.endMoving()
-	case !c.movable(m.Change):
+	case !c.movable(m.Change), m.Leaves && c.toVerify()&^m.verified != 0:
 		c.endMoving()
 	case m.Leaves && c.without(m.Change)&^c.debt.CleanCopies(m.Partition) != 0:
 		c.hold() // until they have confirmed what is under way
@@ -139,6 +146,7 @@ func (c *Core) hold() {
 
 func (c *Core) endMoving() {
 	c.moving.on = false
+	c.scrubber.CancelCheck()
 	c.door.Release(c.moving.Partition)
 }
 
@@ -168,6 +176,7 @@ func (c *Core) move(s *peers.Server) {
 		c.debt.Release(s, m.Partition, stay)
 	}
 	c.base.Layout.Make(m)
+	c.scrubber.CopiesChanged(m.Partition)
 	if !m.Leaves {
 		c.debt.Mark(s, m.Partition)
 	}

@@ -35,7 +35,7 @@ func (c *Core) missing(w ring.Wish) string {
 		switch s := c.connected(n); {
 		case s == nil:
 			return fmt.Sprintf("server %d is not connected", n)
-		case s.Protocol < wire.PlacesProtocol:
+		case s.Protocol < wire.VerifyProtocol:
 			return fmt.Sprintf("server %d runs an earlier release", n)
 		}
 	}

@@ -51,11 +51,15 @@ func (c *Core) resize(r *rounds.Request) {
 	}
 	answer := c.resized(wish)
 	answer.Refused = refused
-	c.queries.Answer(r, step.ReplyResize, status.AppendResizing(nil, &answer))
+	c.queries.Answer(r, step.ReplyResize, status.AppendResizing(nil, &answer), c.peers.Laid)
 }
 
 // setCourse writes what has become of the wish, and has the servers remember it.
 func (c *Core) setCourse(course ring.Course) {
+	if c.moving.on && c.moving.verifying { // it may take long, and the copy may have to stay now
+		c.endMoving()
+	}
+	c.moving.corrupt = corruptPartitions{}
 	c.base.Layout.Course, c.moving.wish = course, true
 	c.layOut()
 }
@@ -102,7 +106,7 @@ func (c *Core) resized(w ring.Wish) status.Resizing {
 	}
 	a.Left = max(a.Left, uint32(l.Places.Moves(w)))
 	a.Bytes = c.peers.Stored.Bytes * uint64(l.Places.Lacks(w)) / kv.Partitions
-	a.Waits = cmp.Or(c.missing(w), c.cramped(w), c.needed(), c.slow(w))
+	a.Waits = cmp.Or(c.missing(w), c.cramped(w), c.needed(), c.moving.corrupt.describe(), c.slow(w))
 	return a
 }
 
@@ -126,7 +130,10 @@ func (c *Core) look() {
 			waiting.Add(p)
 		}
 	}
-	switch next, ok := l.Places.Next(l.Wish, waiting.Has); {
+	corrupt := &c.moving.corrupt
+	switch next, ok := l.Places.Next(l.Wish, func(p kv.Partition) bool { return waiting.Has(p) || corrupt.postponed.Has(p) }); {
+	case !ok && !corrupt.postponed.Empty():
+		corrupt.retry(c.base.Time.Steady)
 	case !ok && waiting.Empty():
 		c.setCourse(ring.Fulfilled)
 		c.base.Event(step.Event{Kind: step.EventResized, N: int64(l.Moved)})

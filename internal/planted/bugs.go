@@ -124,6 +124,8 @@ var List = []About{
 	{"ForgottenNoteReturns", ruleForget, "a delete is forgotten while a restart may bring an older note back", 0},
 	{"ForgottenWhileFilling", ruleForget, "a delete is forgotten while an older record is on its way in a page", 0},
 	{"KeeperMarked", ruleForgotten, "a collapse marks the last copy that knows what was deleted", 0},
+	{"LeaveUnverified", ruleVerified, "a copy is dropped without a verification of those that stay", 0},
+	{"CorruptNotRewritten", ruleScrub, "the scrub reads a corrupt value's key, and does not rewrite the corrupt copy", 0},
 	{"VoteForgotten", ruleVote, "a vote leaves before it is on disk", 0},
 	{"MemberIsItsNumber", ruleMember, "a wiped member keeps its ID", 0},
 	{"OlderCopyTaken", ruleMember, "an older copy of a member's volume takes part", 0},

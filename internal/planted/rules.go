@@ -67,6 +67,8 @@ var (
 	ruleForgotten    = Rule{"§7", "what a vouching copy has not, though it is settled, was deleted; one copy stays that can say so"}
 	ruleJoin         = Rule{"§7", "a copy that joins vouches once it was found equal"}
 	ruleLeave        = Rule{"§7", "a copy leaves when all that stay vouch for everything"}
+	ruleVerified     = Rule{"§7", "the copies that stay are intact on disk before another one is dropped"}
+	ruleScrub        = Rule{"§7", "a scrub repairs every corrupt value that has an intact copy"}
 	ruleLeft         = Rule{"§7", "what a server has of a copy that has left counts for nothing, even if a restart brings the copy back"}
 	ruleStill        = Rule{"§7", "who is busy with a key counts on the same copies from beginning to end"}
 

@@ -78,8 +78,11 @@ func (s *Session) Again(l *Late, out *Answers) {
 	s.assertCurrent()
 	s.fetch = l.Fetch
 	again := s.read
-	if l.frame.Type == wire.List {
+	switch l.frame.Type {
+	case wire.List:
 		again = s.list
+	case wire.Verify:
+		again = s.verify
 	}
 	if err := again(&l.frame, out); err != nil {
 		panic("replica: a request was right, and is not any more: " + err.Error())

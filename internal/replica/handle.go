@@ -74,6 +74,9 @@ func (s *Session) request(frame []byte, durable LSN, out *Answers) error {
 		return s.heartbeat(f, durable, out)
 	case wire.List:
 		return s.list(f, out)
+	case wire.Verify:
+		f.Sequence = uint64(s.r.store.LSN())
+		return s.verify(f, out)
 	case wire.Fill:
 		return s.fill(f, out)
 	case wire.Digest:

@@ -7,7 +7,8 @@
 //
 // # What is not checked, here or elsewhere
 //
-//   - Bits that flip where nobody reads stay flipped: no server reads all its data again by itself yet.
+//   - No value is corrupted if its only other intact copy is joining or leaving at that moment, or may be: the
+//     copy is marked, or the router is down after a move. A disk can fail right after it was verified.
 //   - A key whose only whole copy is damaged is answered ROTTEN until somebody writes it, and the store does
 //     not converge. The campaign damages nothing that is whole nowhere else.
 //   - A read that shows what its own client wrote after it would pass the oracle. The core keeps the order of

@@ -6,6 +6,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord"
 	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ring"
 	"github.com/distributedstorage/ds/internal/sim/rowdisk"
@@ -41,6 +42,14 @@ func (r *Router) Idle() error { return r.core.Idle() }
 
 // Moves reports whether copies have yet to move.
 func (r *Router) Moves() bool { return r.core != nil && r.core.Moves() }
+
+// Moving reports whether the server's copy of the partition is joining or leaving right now.
+func (r *Router) Moving(p kv.Partition, n ring.Server) bool {
+	return r.core != nil && r.core.Moving(p, n)
+}
+
+// Scrub returns the progress of the running core's scrub.
+func (r *Router) Scrub() status.Scrub { return r.core.Scrub() }
 
 // Layout is where the core has its copies.
 func (r *Router) Layout() *ring.Layout { return r.core.Layout() }

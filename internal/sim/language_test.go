@@ -28,6 +28,7 @@ type form struct {
 var forms = map[string]form{
 	"world": {options: "servers duplication budget table cap down lane large pages memory hot"},
 	"do":    {input: 'r'}, "send": {input: 'r'}, "stored": {input: 'k'},
+	"scrub": {}, "drop": {args: "kN"},
 	"settle": {}, "compare": {}, "state": {}, "pass": {args: "#"}, "wall": {args: "#"},
 
 	"router start": {options: "budget table"}, "router stop": {}, "router kill": {}, "router hold-sync": {}, "router release-sync": {},

@@ -39,3 +39,9 @@ func (r *Router) Wish(tag uint64, w status.Resize) {
 	r.w.Printf("* resize %+v", w)
 	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Value: status.AppendResize(nil, w)})
 }
+
+// StartScrub is DS SCRUB START. The reply has the tag.
+func (r *Router) StartScrub(tag uint64) {
+	r.w.Printf("* scrub")
+	r.Step(step.Input{Kind: step.InRequest, Op: step.OpScrub, Tag: tag, Value: []byte{1}})
+}

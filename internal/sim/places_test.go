@@ -222,7 +222,7 @@ func (x *moves) count(was, is *ring.Places) bool {
 
 func TestCopiesMove(t *testing.T) {
 	joins, leaves, crashes := 0, 0, 0
-	for seed := range uint64(150) {
+	for seed := range uint64(200) {
 		x := newMoves(seed)
 		if err := x.run(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)

@@ -55,6 +55,8 @@ import (
 //	pass MS    let time go by
 //	wall MS    move the wall clock alone
 //	compare    compare all digests now
+//	scrub      run a scrub pass, and report what it has found
+//	drop KEY N have server N's copy of the key's partition leave, and report which servers keep one
 //	state      servers and convergence
 //	stored     what each server's volume holds, one key a line
 //
@@ -143,6 +145,10 @@ func (s *scenario) carryOut(t *testing.T, d *datadriven.TestData) (result string
 	case "compare":
 		s.w.Router.Step(step.Input{Kind: step.InSweep})
 		s.w.Settle()
+	case "scrub":
+		return s.scrub()
+	case "drop":
+		return s.drop(d.CmdArgs[0].Key, number(d.CmdArgs[1].Key))
 	case "state":
 		return s.state()
 	case "stored":

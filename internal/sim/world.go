@@ -60,6 +60,7 @@ func Config() step.Config {
 	cfg := step.DefaultConfig()
 	cfg.Cluster, cfg.Journal, cfg.Router = kv.ID{0xc1}, kv.ID{0x10}, 1
 	cfg.SweepMillis = 0 // scenarios ask for comparisons
+	cfg.ScrubMillis = 0 // and for scrubs
 	cfg.HotBytes = 0    // and are about what servers answer
 	return cfg
 }

@@ -82,11 +82,15 @@ func decodeBody(b []byte, f *Frame) error {
 		f.DB, f.Key = kv.DB(le.Uint16(b)), b[2:]
 	case ReadReply:
 		f.Head, f.Used, f.Value = kv.DecodeHead(b), kv.DecodeUsed(b[kv.HeadSize:]), b[kv.HeadSize+kv.UsedSize:]
-	case List:
+	case List, Verify:
 		f.Partition, f.DB = kv.Partition(le.Uint16(b)), kv.DB(le.Uint16(b[2:]))
 		f.Hash, f.Limit, f.Key = kv.Hash(le.Uint64(b[4:])), le.Uint32(b[12:]), b[16:]
 	case ListReply:
 		f.Partition, f.More, f.Value = kv.Partition(le.Uint16(b)), b[2] == 1, b[3:]
+	case VerifyReply:
+		f.More, f.Count, f.Limit = b[0] == 1, le.Uint32(b[1:]), le.Uint32(b[5:])
+		f.DB, f.Hash = kv.DB(le.Uint16(b[9:])), kv.Hash(le.Uint64(b[11:]))
+		return decodeKeyValue(b[19:], f)
 	case Digest:
 		f.Partition, f.Count = kv.Partition(le.Uint16(b)), le.Uint32(b[2:])
 	case Flush, FlushReply:
@@ -136,10 +140,12 @@ func bodySize(t Type) int {
 		return 2
 	case ReadReply:
 		return kv.HeadSize + kv.UsedSize
-	case List:
+	case List, Verify:
 		return 16
 	case ListReply:
 		return 3
+	case VerifyReply:
+		return 1 + 4 + 4 + 2 + 8 + 4
 	case Digest:
 		return 6
 	case Flush, FlushReply:

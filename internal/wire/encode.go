@@ -77,20 +77,17 @@ func appendBody(dst []byte, f *Frame) []byte {
 	case ReadReply:
 		dst = f.Used.Append(f.Head.Append(dst))
 		return append(dst, f.Value...)
-	case List:
+	case List, Verify:
 		dst = le.AppendUint16(dst, uint16(f.Partition))
 		dst = le.AppendUint16(dst, uint16(f.DB))
 		dst = le.AppendUint64(dst, uint64(f.Hash))
 		dst = le.AppendUint32(dst, f.Limit)
 		return append(dst, f.Key...)
 	case ListReply:
-		more := byte(0)
-		if f.More {
-			more = 1
-		}
 		dst = le.AppendUint16(dst, uint16(f.Partition))
-		dst = append(dst, more)
-		return append(dst, f.Value...)
+		return append(appendMore(dst, f), f.Value...)
+	case VerifyReply:
+		return appendVerifyReply(dst, f)
 	case Digest:
 		dst = le.AppendUint16(dst, uint16(f.Partition))
 		return le.AppendUint32(dst, f.Count)
@@ -119,6 +116,20 @@ func appendBody(dst []byte, f *Frame) []byte {
 		return append(dst, f.Value...)
 	}
 	return dst
+}
+
+func appendMore(dst []byte, f *Frame) []byte {
+	if f.More {
+		return append(dst, 1)
+	}
+	return append(dst, 0)
+}
+
+func appendVerifyReply(dst []byte, f *Frame) []byte {
+	dst = le.AppendUint32(appendMore(dst, f), f.Count)
+	dst = le.AppendUint32(dst, f.Limit)
+	dst = le.AppendUint16(dst, uint16(f.DB))
+	return appendKeyValue(le.AppendUint64(dst, uint64(f.Hash)), f)
 }
 
 // appendKeyValue appends the key and the value. The key has its length in front, so that Decode finds

@@ -11,7 +11,8 @@ const (
 	OldestProtocol  = 5 // of release 0.1.0
 	SyncProtocol    = 6 // a Heartbeat says whether the server is in sync
 	PlacesProtocol  = 7 // copies may move: a server takes any partition, remembers the layout, says its zone and its Census
-	ProtocolVersion = PlacesProtocol
+	VerifyProtocol  = 8 // a server takes Verify
+	ProtocolVersion = VerifyProtocol
 )
 
 // Header layout, little-endian:
@@ -75,6 +76,8 @@ const (
 	VictimsReply   Type = 25 // Value = entries
 	Layout         Type = 26 // Value = where the copies of all partitions are: see ring.Layout
 	LayoutReply    Type = 27 // on disk: the server remembers it
+	Verify         Type = 28 // Partition, DB, Hash + Key = cursor, Limit = bytes: check values on the disk
+	VerifyReply    Type = 29 // More, next cursor, Count = values, Limit = bytes, Value = corrupt entries
 )
 
 // The bits of the flags byte.
@@ -211,7 +214,7 @@ func RefusalText(r Refusal) string {
 type Frame struct {
 	Type Type
 	Code uint8
-	More bool // ListReply: there are more records
+	More bool // ListReply, VerifyReply: there are more records
 	// Relaxed in a request says that the answer need not wait for a sync. In an answer, it says
 	// that what it tells may not be synced.
 	Relaxed   bool

@@ -75,6 +75,9 @@ func samples() []Frame {
 		{Type: VictimsReply, Ticket: sampleTicket, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
 		{Type: Layout, Ticket: sampleTicket, Value: sampleValue},
 		{Type: LayoutReply, Ticket: sampleTicket},
+		{Type: Verify, Ticket: sampleTicket, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
+		{Type: VerifyReply, Ticket: sampleTicket, More: true, Count: 0xb1b2b3b4, Limit: 0xd1d2d3d4, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8,
+			Key: sampleKey, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
 	}
 	for i := range all {
 		all[i].Seq = uint32(i) + 1
@@ -88,4 +91,5 @@ var typeNames = map[Type]string{
 	ListReply: "ListReply", Digest: "Digest", DigestReply: "DigestReply", Flush: "Flush", FlushReply: "FlushReply",
 	Probe: "Probe", ProbeReply: "ProbeReply", Chunk: "Chunk", Forget: "Forget", Fill: "Fill", FillReply: "FillReply",
 	Victims: "Victims", VictimsReply: "VictimsReply", Layout: "Layout", LayoutReply: "LayoutReply",
+	Verify: "Verify", VerifyReply: "VerifyReply",
 }

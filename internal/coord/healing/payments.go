@@ -361,7 +361,13 @@ func (c *Payments) end(p *payment) {
 // repairKey makes the copies of a key equal. It waits in line like a client's request for the
 // key. The answer goes to who asks: a payment, or a job of the sweep.
 func (c *Payments) repairKey(db kv.DB, hash kv.Hash, key []byte, from peers.From) {
+	c.RepairCorrupt(db, hash, key, from, 0)
+}
+
+// RepairCorrupt is repairKey that also rewrites the record on the corrupt copies.
+func (c *Payments) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt table.Copies) {
 	r := c.Work.Requests.Alloc()
+	r.Corrupt = corrupt
 	r.Op, r.DB, r.Hash, r.Partition, r.For = step.OpCommand, db, hash, hash.Partition(), from
 	r.Key = append(r.Key[:0], key...)
 	c.Rounds.Join(r)

@@ -241,6 +241,7 @@ const (
 	ByFlush                  // flushes: debt.Debt
 	ByProbe                  // see Peers.Probe
 	ByLayout                 // see Peers.SendLayout
+	ByScrub                  // verification of values on disk: scrub.Scrubber
 	askers                   // how many there are
 )
 

@@ -13,9 +13,10 @@ import "github.com/distributedstorage/ds/internal/wire"
 // them alike, such as a pause of the router or of the machine, makes none of them slow.
 
 // paces reports whether the server is judged by this call. It is not by a comparison of all
-// partitions or by a flush, which may take long.
+// partitions, a flush or a scrub, which may take long.
 func (t *Call) paces() bool {
-	return t.From.Asker() != BySweep && t.From.Asker() != ByFlush && t.From.Asker() != ByLayout
+	by := t.From.Asker()
+	return by != BySweep && by != ByFlush && by != ByLayout && by != ByScrub
 }
 
 // Missed notes that a call is past its deadline.

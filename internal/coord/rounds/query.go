@@ -183,9 +183,9 @@ func (c *Queries) finish(r *Request) {
 	}
 }
 
-// Answer answers a request about the layout, once the journal has synced that.
-func (c *Queries) Answer(r *Request, kind command.Kind, answer []byte) {
-	r.Query, r.Reply = &Query{answer: answer, waitSeq: c.Peers.Laid}, command.Reply{Kind: kind}
+// Answer answers a request about the router's own state, once the journal is synced up to waitSeq.
+func (c *Queries) Answer(r *Request, kind command.Kind, answer []byte, waitSeq uint64) {
+	r.Query, r.Reply = &Query{answer: answer, waitSeq: waitSeq}, command.Reply{Kind: kind}
 	c.finish(r)
 }
 

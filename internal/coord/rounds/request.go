@@ -4,6 +4,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/wire"
@@ -33,6 +34,8 @@ type Request struct {
 	Wrote  bool       // its command has changed the record
 	Tells  Told       // what it has done to keys, if somebody wants to know
 	For    peers.From // of a repair: who asks for it
+
+	Corrupt table.Copies // of a repair: see copies.Seen
 
 	Together *Together // the step over several keys that it is, or that it claims its key for
 	Place    int32     // the key in Together.Keys

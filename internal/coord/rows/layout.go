@@ -19,6 +19,7 @@ import (
 //	e  partition u16, db u16, hash u64, key
 //	                                 a note: head, owed u8, held u8, record u8
 //	v  (as e)                        the value of the noted record
+//	v  1024 u16, "scrub"             the scrub: status.Scrub, verified copies u8 of each partition [1024]
 //	f  db u16                        a flush: version
 //	s  low u64                       suspect versions: high u64, a bit for each partition [128]
 //	l  epoch u64                     an earlier start: journal sequence u64, ceiling u64;
@@ -35,6 +36,10 @@ var (
 
 	AdoptedKey = []byte{'o'}
 	FencedKey  = []byte{'u'}
+
+	// ScrubKey lies behind the values of the last partition. Releases up to 0.2.0 ignore a row there,
+	// and refuse a journal with a row of an unknown kind.
+	ScrubKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "scrub"...)
 )
 
 // The first byte in the keys of all other rows, which says of what kind they are.

@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/distributedstorage/ds/internal/coord/table"
@@ -91,6 +92,9 @@ type Row struct {
 
 // ReadRow decodes a row. Without a value, it returns what the key alone says.
 func ReadRow(key, value []byte) Row {
+	if bytes.Equal(key, ScrubKey) {
+		return Row{}
+	}
 	r := Row{Kind: key[0]}
 	switch r.Kind {
 	case RowNote, RowRecord:

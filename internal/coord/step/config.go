@@ -76,6 +76,9 @@ type Config struct {
 	RepairWindow int   // the most keys under repair at a time; fewer while clients suffer
 	// PageNotes is how many notes a server must be owed in a partition to be paid in pages there.
 	PageNotes uint32
+
+	ScrubMillis int64 // between the end of a scrub pass and the next one; 0: passes only run on request
+	ScrubRate   int64 // bytes a second that a scheduled pass reads, on all servers together
 }
 
 // Pace returns the settings by which servers are judged to be slow.
@@ -105,5 +108,6 @@ func DefaultConfig() Config {
 		LaneOperations: 1 << 16, LaneBytes: 64 << 20, MaxOperations: 1 << 17,
 		LargeBytes: 128 << 20, HotBytes: 8 << 20,
 		SweepMillis: 2000, SweepRepair: true, ForgetMillis: 10_000, RepairWindow: 16384, PageNotes: 16,
+		ScrubMillis: dayMillis, ScrubRate: 4 << 20,
 	}
 }

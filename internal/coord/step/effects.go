@@ -22,6 +22,7 @@ const (
 	ReplyConverged                       // Bytes
 	ReplyKeyspace                        // Bytes
 	ReplyResize                          // Bytes
+	ReplyScrub                           // Bytes
 )
 
 // Range is a part of a buffer: from From up to but not including To.
@@ -142,6 +143,8 @@ const (
 	EventAdopted        // N = the new epoch: servers of a lost or older journal were taken over
 	EventResized        // N = copies that have joined: all are where the latest wish wants them
 	EventNothingToAdopt // an adoption was asked for, but the servers know this journal, or are new
+	EventScrubbed       // N = values that the pass has verified: a scrub pass is complete
+	EventUnrepaired     // Server, Partition, N = corrupt values that could not be repaired
 )
 
 // Event is something that happened, for logs and metrics.

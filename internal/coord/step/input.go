@@ -93,6 +93,9 @@ const (
 	// OpResize asks for another number of servers or copies, or how far that has come: Value is an encoded
 	// status.Resize. The answer is ReplyResize: Bytes is an encoded status.Resizing.
 	OpResize
+	// OpScrub asks for the progress of the scrub. If Value is not empty, it first starts a pass. The answer is
+	// ReplyScrub: Bytes is an encoded status.Scrub.
+	OpScrub
 	// OpServers asks for the state of all servers. The answer is ReplyServers: Bytes is an encoded
 	// list of status.ServerStatus.
 	OpServers

@@ -163,7 +163,7 @@ var StateNames = [states]string{
 	stateRotted:              "a bit of a stored value flipped",
 	stateRotten:              "a rotten record was noticed",
 	stateForgotten:           "a server forgot a delete or an expired record",
-	stateRotUnread:           "a rotten record was still there in the end, unread",
+	stateRotUnread:           "a corrupt value that no client had read was left to the scrub",
 	stateGap:                 "a frame out of sequence closed its link",
 	stateChecksum:            "a damaged frame closed its link",
 	stateSyncError:           "a failed sync ended a server",

@@ -28,17 +28,11 @@ func (r *run) rot(n, key int) bool {
 // mayRot tells that what a server that runs holds of a key is a value that may rot.
 func (r *run) mayRot(n int, k *Key) bool {
 	mine := r.w.Servers[n].DurableHead(k.DB, k.Name)
-	if mine.Kind != kv.Live || !r.spare(n, k, mine) || r.copiesMayGo() {
+	if mine.Kind != kv.Live || !r.spare(n, k, mine) {
 		return false
 	}
 	now, _ := r.w.Servers[n].Store().Head(k.DB, k.Name)
 	return now == mine // else what would rot is newer, and perhaps nowhere else
-}
-
-// copiesMayGo tells that the whole copy might be about to leave: servers may remember a wish that the router
-// does not, and a router that is down may have lost its latest change.
-func (r *run) copiesMayGo() bool {
-	return r.inside().Moves() || r.wished || !r.w.Version().IsZero() && !r.w.Router.Serves()
 }
 
 // spare tells that a server's record may rot: another server has it whole, or the journal, which
@@ -108,8 +102,9 @@ func (r *run) bestServer(n int, k *Key) (best kv.Head) {
 
 // mayNotStay tells that nothing can rest on what a server has of a key whose copies have moved. A marked
 // one may have it from before it left, and be about to remove it. A crash may undo that it has joined.
+// If it is leaving right now, the other copies may have been verified already.
 func (r *run) mayNotStay(n ring.Server, k *Key) bool {
-	return (r.wished || r.shifted.Has(k.part())) && (r.dirty(n, k) || r.inside().Moves() || !r.w.Router.Serves())
+	return (r.wished || r.shifted.Has(k.part())) && (r.dirty(n, k) || r.inside().Moving(k.part(), n) || !r.w.Router.Serves())
 }
 
 // rotJournal flips a bit of a value in the journal, if a server holds the record.

@@ -28,6 +28,7 @@ func (r *run) heal() {
 	r.readAll()
 	r.listAll()
 	r.converge()
+	r.scrub()
 	if r.p.Seed%4 == 0 && r.out.Failure == nil {
 		r.lose()
 		r.converge()

@@ -18,6 +18,7 @@ type inside interface {
 	Audit() error
 	Idle() error
 	Moves() bool
+	Moving(kv.Partition, ring.Server) bool
 
 	// Of the journal's disk, whether a core runs or not.
 	Note(db kv.DB, key []byte) rows.Note

@@ -77,9 +77,8 @@ func (r *run) equalCopies(k *Key) {
 	have := false
 	for _, n := range r.w.Holders(k.part()) {
 		h, v, _, status := r.w.Servers[n].Store().Read(k.DB, k.Name, nil)
-		if status == wire.StatusRotten && (!have || h == first) {
-			r.saw(stateRotUnread) // nobody has read it, and nothing else looks
-			continue
+		if status == wire.StatusRotten {
+			r.failf("CONV", string(k.Name), "%s is still corrupt on server %d after a scrub", k.Name, n)
 		}
 		if !have {
 			first, value, have = h, v, true

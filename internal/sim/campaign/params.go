@@ -78,6 +78,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	p.Full = p.stream(0xf011).IntN(4) == 0
 	p.Config.PageNotes = pick[uint32](p.stream(0x70a6e5), 1, 1, 16)
 	p.Config.HotBytes = pick[int64](p.stream(0x407), 0, 300, 10_000, 10_000)
+	p.drawScrub()
 	return p
 }
 

@@ -3,7 +3,6 @@ package campaign
 import (
 	"math/bits"
 	"math/rand/v2"
-	"slices"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -46,27 +45,18 @@ func (p *Plan) drawWish(rng *rand.Rand) *status.Resize {
 
 // move changes places after a step, if that was drawn.
 func (r *run) move(s *Step) {
-	damaged := func(k Key) bool { return r.rotten(&k) || r.lostUnnoticed(&k) }
 	switch {
 	case s.Wish == nil && !s.Shifts, !r.w.Router.Up():
-	case slices.ContainsFunc(r.p.Keys, damaged): // the whole copy might be the one to leave
 	case s.Shifts:
+		r.rotBeforeMove(s)
 		r.shifted.Add(r.p.Keys[s.Key].part())
 		r.w.Router.Shift(r.p.Keys[s.Key].part(), s.Server)
 	default:
+		r.rotBeforeMove(s)
 		r.tag++
 		r.gone[r.tag], r.wished = true, true // nobody waits for the answer
 		r.w.Router.Wish(r.tag, *s.Wish)
 	}
-}
-
-// lostUnnoticed reports whether a server lacks the record of a key, and has gone without the router's
-// noticing. It may have lost its volume meanwhile.
-func (r *run) lostUnnoticed(k *Key) bool {
-	return slices.ContainsFunc(r.w.Holders(k.part()), func(n ring.Server) bool {
-		srv := r.w.Servers[n]
-		return r.trusted(int(n), k) && !srv.Connected() && r.bestServer(int(n), k).Newer(srv.DurableHead(k.DB, k.Name))
-	})
 }
 
 // spread demands that the copies are where the latest wish wants them.

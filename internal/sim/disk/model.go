@@ -135,6 +135,17 @@ func (s *modelStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv
 	return s.Read(db, key, dst)
 }
 
+func (s *modelStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
+	switch _, _, _, status := s.ReadNow(db, key, nil, from); status {
+	case replica.StatusLater:
+		return status
+	case wire.StatusFailed:
+		s.SetRotten(db, key, true)
+		return status
+	}
+	return s.Store.Verify(db, key, from)
+}
+
 func (s *modelStore) Crash(fourths int) {
 	if !s.dark {
 		_, _ = s.SyncTo(s.durable + (s.LSN()-s.durable)*replica.LSN(fourths)/4)

@@ -166,6 +166,20 @@ func (s *durableStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (
 	return h, out, lsn, status
 }
 
+// Verify does not compare its result with the model's present state, because the disk was read earlier.
+// Only an intact value must never be called corrupt.
+func (s *durableStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
+	s.power.setReads(s.faults.ReadFails)
+	status := s.Store.Verify(db, key, from)
+	if status == wire.StatusRotten {
+		equal("corruption", true, s.twin.Damaged(db, key))
+	}
+	if status != replica.StatusLater && status != wire.StatusNone {
+		s.twin.SetRotten(db, key, status != wire.StatusOK)
+	}
+	return status
+}
+
 func (s *durableStore) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) ([]byte, bool, replica.LSN) {
 	page, more, lsn := s.Store.Scan(p, after, dst, maxBytes)
 	want, wantMore, wantLSN := s.twin.Scan(p, after, nil, maxBytes)

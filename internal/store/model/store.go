@@ -120,10 +120,7 @@ func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, w
 		return kv.Head{}, dst, 0, wire.StatusNone
 	}
 	if !r.intact() {
-		if s.rotten == nil {
-			s.rotten = map[place]bool{}
-		}
-		s.rotten[at] = true
+		s.setRotten(at, true)
 		return r.head, dst, r.lsn, wire.StatusRotten
 	}
 	return r.head, append(dst, r.value...), r.lsn, wire.StatusOK
@@ -132,6 +129,33 @@ func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, w
 // ReadNow is Read: there is no disk to wait for.
 func (s *Store) ReadNow(db kv.DB, key, dst []byte, _ *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	return s.Read(db, key, dst)
+}
+
+// Verify checks the value. The model has no caches to bypass.
+func (s *Store) Verify(db kv.DB, key []byte, _ *replica.Fetch) wire.Status {
+	_, _, _, status := s.Read(db, key, nil)
+	if status == wire.StatusOK {
+		s.SetRotten(db, key, false)
+	}
+	return status
+}
+
+// SetRotten sets whether Apply accepts the record's version again, as a verification of it would.
+func (s *Store) SetRotten(db kv.DB, key []byte, rotten bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.setRotten(place{db, string(key)}, rotten)
+}
+
+func (s *Store) setRotten(at place, rotten bool) {
+	if !rotten {
+		delete(s.rotten, at)
+		return
+	}
+	if s.rotten == nil {
+		s.rotten = map[place]bool{}
+	}
+	s.rotten[at] = true
 }
 
 // Scan appends a page of the partition's records, in the order database, hash, key.

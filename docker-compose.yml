@@ -67,6 +67,8 @@ services:
       - DS_REQUIREPASS
       - DS_SCRIPT_BYTES
       - DS_SCRIPT_OPERATIONS
+      - DS_SCRUB_INTERVAL
+      - DS_SCRUB_RATE
       - DS_SLOW_AFTER
       - DS_SLOW_CLEAN
       - DS_SWEEP

@@ -36,6 +36,8 @@ var beyond = map[string]About{
 		Summary: "The keys that can be seen right now, and whether that is all", Complexity: "O(N) where N is the number of keys"},
 	"ds|resize": {Arity: -2, Flags: "admin", ACL: "admin slow dangerous", Since: "7.2.0", Group: "server",
 		Summary: "Spreads the copies over another number of servers while clients work, or tells how far that is."},
+	"ds|scrub": {Arity: -2, Flags: "admin", ACL: "admin slow dangerous", Since: "7.2.0", Group: "server",
+		Summary: "The progress of the scrub, which verifies all values on disk. With START, it begins a pass."},
 	"ds|routers": {Arity: 2, Flags: "readonly", ACL: "admin slow dangerous", Since: "7.2.0", Group: "server",
 		Summary: "The routers of a group: who leads, and what the others lack", Complexity: "O(1)"},
 	"ds|lead": {Arity: 3, Flags: "admin", ACL: "admin slow dangerous", Since: "7.2.0", Group: "server",

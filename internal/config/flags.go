@@ -62,6 +62,9 @@ type routerFlags struct {
 	Sweep         string `default:"repair" help:"What is done with copies that differ: repair, compare (only report) or off. With off, deleted and expired keys give their space back only while the store is at its maxmemory."`
 	SweepInterval string `help:"Between comparisons of all partitions, 100ms … 24h."`
 
+	ScrubInterval string `help:"Between the end of a scrub pass, which verifies all values on disk, and the next one: 1s … 8760h, or off."`
+	ScrubRate     string `help:"Bytes a second that a scheduled scrub pass reads, on all servers together, 64KiB … 64GiB. A value counts as at least 4 KiB."`
+
 	Adopt  bool   `help:"Take over the servers of another journal: this router's volume was lost, or an older one restored. Writes that only the lost one held are lost. It serves nobody until every server has reported."`
 	GiveUp string `placeholder:"N,N" help:"Servers, by number, that an adoption does not wait for."`
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/certs"
@@ -126,7 +127,7 @@ func coreDefaults() map[string]string {
 	return map[string]string{
 		"sync-interval": millis(c.SyncMillis), "deadline": millis(c.DeadlineMillis), "heartbeat": millis(c.HeartbeatMillis),
 		"away-after": millis(c.AwayMillis), "slow-after": strconv.Itoa(c.SlowMisses), "slow-clean": millis(c.SlowCleanMillis),
-		"sweep-interval": millis(c.SweepMillis),
+		"sweep-interval": millis(c.SweepMillis), "scrub-interval": millis(c.ScrubMillis), "scrub-rate": size.Format(c.ScrubRate),
 		"journal-budget": size.Format(c.JournalBudget), "buffer-cap": size.Format(c.BufferCap),
 	}
 }
@@ -146,6 +147,10 @@ func (r *routerFlags) core(f *faults) step.Config {
 	c.SweepMillis = f.duration("sweep-interval", r.SweepInterval, 100*time.Millisecond, 24*time.Hour).Milliseconds()
 	if sweep == "off" {
 		c.SweepMillis = 0
+	}
+	c.ScrubMillis, c.ScrubRate = 0, f.size("scrub-rate", r.ScrubRate, 64<<10, 64<<30)
+	if !strings.EqualFold(r.ScrubInterval, "off") {
+		c.ScrubMillis = f.duration("scrub-interval", r.ScrubInterval, time.Second, 365*24*time.Hour).Milliseconds()
 	}
 	return c
 }

@@ -17,6 +17,8 @@ type Report struct {
 	Past       []Point `json:"past,omitempty"` // the latest last
 	// Warnings are risks that the operator should know of. They do not change the verdict.
 	Warnings []Problem `json:"warnings,omitempty"`
+
+	Scrub *Scrub `json:"scrub,omitempty"` // nil if the router can't tell
 }
 
 // Warn adds a warning with a headline and an explanation, as in Problem.

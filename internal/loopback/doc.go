@@ -28,6 +28,8 @@
 //     TestRoutersDiskIsFull, TestRouterStartsOnAFullDisk, TestBufferFillsTheRoutersDisk
 //   - other numbers of servers, while they and routers are killed: TestServersComeAndGo,
 //     TestResizeOutlivesTheLeader, TestLastReleaseIsResized
+//   - corrupt values that no client reads, found by a scrub or before their other copy is dropped:
+//     TestScrubRepairsCorruptFiles, TestDroppedCopyWasTheIntactOne
 //   - torn log, missing file: TestTornLog, TestMissingFile
 //   - more data than memory, damaged values on one disk, kill -9 under reads: TestValuesOnTheDisks
 //   - out of memory (a bound on the address space), out of file descriptors: TestServerOutOfMemory,

@@ -14,6 +14,7 @@ const (
 	joinServers
 	joinConverged
 	joinResize
+	joinScrub
 	joinInfo
 	joinWait
 	joinBarrier // see commit.go

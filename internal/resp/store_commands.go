@@ -41,6 +41,11 @@ func (s *Session) renderStatus(b []byte, sl *slot, body []byte) []byte {
 		if r, err = status.DecodeResizing(body); err == nil {
 			return appendResizing(b, &r, sl.resp3)
 		}
+	case joinScrub:
+		var progress status.Scrub
+		if progress, err = status.DecodeScrub(body); err == nil {
+			return appendScrub(b, &progress, sl.resp3)
+		}
 	default:
 		var c status.Convergence
 		if c, err = status.DecodeConvergence(body); err == nil && sl.join == joinWait {

@@ -9,6 +9,7 @@ func storeCommands() []row {
 		{name: "ds|converged", asks: true, run: (*Session).doConverged},
 		{name: "ds|keys", alone: true, asks: true, run: (*Session).doVisible},
 		{name: "ds|resize", asks: true, run: (*Session).doResize},
+		{name: "ds|scrub", asks: true, run: (*Session).doScrub},
 		{name: "ds|routers", run: (*Session).doRouters},
 		{name: "ds|lead", run: (*Session).doLead},
 		{name: "ds|help", run: (*Session).doHelp},

@@ -61,6 +61,9 @@ func (r *Router) Report(ctx context.Context, past bool) glance.Report {
 	rep := glance.Report{Answer: glance.Look(f), Version: build.Release, Now: f.Now, Servers: servers(f.Servers)}
 	// Problems that Facts does not cover are added here, with rep.Add.
 	r.reportAccess(&rep)
+	if scrub, err := r.Scrub(ctx); err == nil {
+		rep.AddScrub(&scrub)
+	}
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started

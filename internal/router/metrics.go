@@ -146,6 +146,7 @@ func (gauges) Describe(to chan<- *prometheus.Desc) {
 		serverState, serverOwed, serverDirty, serverKeys, serverFull, serverMem, serverDisk, converged, tableOwed, tableBuffer, tableShrunk, tableBytes, tableDirty,
 		failedNow, clients, clientBytes, answerBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
 		hits, misses, limit, took, buildInfo, certificate, backupTime, movesLeft,
+		scrubProgress, scrubFinished, scrubUnrepaired,
 	} {
 		to <- d
 	}
@@ -169,6 +170,9 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	}
 	if m, err := g.r.Resizing(ctx); err == nil {
 		give(to, movesLeft, prometheus.GaugeValue, float64(m.Left))
+	}
+	if scrub, err := g.r.Scrub(ctx); err == nil {
+		giveScrub(to, &scrub)
 	}
 	if port := g.r.clients.Load(); port != nil {
 		giveClients(to, port.Stats())

@@ -35,7 +35,7 @@ type cli struct {
 	CACert       string        `name:"cacert" help:"The authority that the router's certificate is from; without it those that this host trusts." env:"DS_CACERT" placeholder:"FILE"`
 	Cert         string        `help:"A certificate to show, if the router asks for one." env:"DS_CERT" placeholder:"FILE"`
 	Key          string        `help:"Its key." env:"DS_KEY" placeholder:"FILE"`
-	Timeout      time.Duration `help:"How long to wait for a router; 30s for backup and restore. If given, it also limits converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
+	Timeout      time.Duration `help:"How long to wait for a router; 30s for backup and restore. If given, it also limits scrub, converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
 	JSON         bool          `help:"Write JSON, for scripts." env:"DS_JSON"`
 
 	Version kong.VersionFlag `help:"Show the version."`
@@ -48,6 +48,7 @@ type cli struct {
 	Converged convergedCmd `cmd:"" help:"Tell whether all copies are equal. Exit status: 0 yes, 1 no, 2 it could not be found out."`
 	MayStop   mayStopCmd   `cmd:"" help:"Tell whether a program can be stopped and no client notices. Exit status: 0 yes, 1 no, 2 it could not be found out."`
 	Resize    resizeCmd    `cmd:"" help:"Change the number of servers or copies while clients work, or show how far that is."`
+	Scrub     scrubCmd     `cmd:"" help:"Verify all values on the servers' disks now, and repair corrupt ones. Exit status: 0 all are intact, 1 some are not or it was not completed, 2 it could not be found out."`
 	Keys      keysCmd      `cmd:"" help:"List the keys of a database that can be seen right now."`
 	Backup    backupCmd    `cmd:"" help:"Write all keys to a file, as they are at one moment, while clients go on."`
 	Restore   restoreCmd   `cmd:"" help:"Write the keys of a file to the store."`

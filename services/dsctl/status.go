@@ -94,8 +94,12 @@ func tableStatus(out io.Writer, r *glance.Report) {
 	if r.P99 > 0 {
 		slowest = fmt.Sprintf(" · p99 %.1f ms", r.P99)
 	}
-	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n\n", glance.Grouped(r.Keys), glance.Grouped(int64(r.Commands+0.5)), slowest,
+	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n", glance.Grouped(r.Keys), glance.Grouped(int64(r.Commands+0.5)), slowest,
 		glance.Grouped(int64(r.Clients)), r.Version, glance.Span(r.Up))
+	if r.Scrub != nil {
+		fmt.Fprintln(out, r.Scrub.Describe(r.Now))
+	}
+	fmt.Fprintln(out)
 	columns(out, func(w io.Writer) {
 		fmt.Fprintln(w, "SERVER\tSTATE\tKEYS\tMEMORY\tDISK\tOWED")
 		for i := range r.Servers {

@@ -36,6 +36,9 @@ type Scrub struct {
 	Waits            string // why the pass can't complete now; empty if it can
 }
 
+// Unrepaired returns how many values are known to be corrupt. The last pass counts until the next one is complete.
+func (s *Scrub) Unrepaired() uint64 { return max(s.Current.Unrepaired, s.Last.Unrepaired) }
+
 // scrubFixed is the part of an encoded Scrub that has a fixed size. The journal stores it, so it must not change.
 type scrubFixed struct {
 	Running, Requested bool

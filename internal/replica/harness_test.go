@@ -165,8 +165,11 @@ func show(f *wire.Frame) string {
 		return fmt.Sprintf("%d probe lsn=%d", f.Ticket, f.Sequence)
 	case wire.DigestReply:
 		return fmt.Sprintf("%d digest %d", f.Ticket, len(f.Value)/wire.DigestSize)
-	case wire.ListReply:
+	case wire.ListReply, wire.VerifyReply:
 		line := fmt.Sprintf("%d list more=%v", f.Ticket, f.More)
+		if f.Type == wire.VerifyReply {
+			line = fmt.Sprintf("%d verify more=%v values=%d", f.Ticket, f.More, f.Count)
+		}
 		var e wire.Entry
 		for rest := f.Value; len(rest) > 0; {
 			rest, _ = wire.NextEntry(rest, &e)

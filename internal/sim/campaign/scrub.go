@@ -15,9 +15,9 @@ func (p *Params) drawScrub() {
 }
 
 // rotBeforeMove corrupts, before every second move, all copies of the step's key except the one that a shift
-// would drop first.
+// would drop first. It does nothing with three routers: a deposed leader doesn't know which copies stay.
 func (r *run) rotBeforeMove(s *Step) {
-	if s.Roll%2 == 1 {
+	if s.Roll%2 == 1 || r.p.Trio {
 		return
 	}
 	spared := false

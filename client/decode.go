@@ -124,7 +124,10 @@ func ParseRouters(reply any) ([]Router, error) { return list(reply, decodeRouter
 
 func decodeRouter(v any) (Router, error) {
 	f, err := decodeFields(v)
-	return Router{Number: int(f.number("number")), State: f.text("state"), Lacks: f.number("lacks")}, err
+	return Router{
+		Number: int(f.number("number")), State: f.text("state"), Lacks: f.number("lacks"),
+		Syncs: f.number("syncs"), Reaches: int(f.number("reaches")),
+	}, err
 }
 
 // ParseSize reads the reply to DS RESIZE.

@@ -79,6 +79,11 @@ type Router struct {
 	Number int    `json:"number"`
 	State  string `json:"state"` // Leads, Follows, Behind, Away
 	Lacks  int64  `json:"lacks"` // entries of the log
+	// Syncs counts the syncs of its disk since its start. It rises at least twice a second while the disk works.
+	// It is 0 or -1 if the router is away, or if it or the leader is of release 0.2.0.
+	Syncs int64 `json:"syncs"`
+	// Reaches has bit n set if this router has just heard from router n. It is valid if Syncs is positive.
+	Reaches int `json:"reaches"`
 }
 
 // Routers is DS ROUTERS. There are none if the store has one router.

@@ -49,76 +49,105 @@ type Life struct {
 // follows reports whether this life can come after the other one, or is the same.
 func (l Life) follows(o Life) bool { return l.ID != o.ID || l.Starts > o.Starts || l == o }
 
-// InputKind says what has happened.
+// InputKind identifies an event.
 type InputKind uint8
 
-// The kinds of inputs.
+// The kinds of inputs. Each comment names the fields of Input that the kind uses.
 const (
 	InTick    InputKind = iota
-	InHello             // a connection to a member stands, and this is what it has said
-	InDown              // it is gone, and nothing more comes from it
-	InRefused           // the member at its other end refuses this one: Text
-	InMessage           // from a member; with those of type MsgSnap all its rows have come
-	InPropose           // by the core: a step, to be answered with Effects.Synced
-	InAsk               // by the core: does it still lead? It is answered with Effects.Beat
-	InYield             // the core has ended: another member is to lead, From or, if that is this one, any
+	InHello             // From has connected, and introduced itself with Hello
+	InDown              // the connection to From has ended
+	InRefused           // From refuses this member for the reason in Text
+	// InMessage delivers a raft Message of From. A MsgSnap is delivered once all its rows are staged on
+	// disk, and N identifies the staged rows.
+	InMessage
+	InPropose      // the core of Epoch proposes Step, number N; Effects.Synced acknowledges it
+	InAsk          // the core of Epoch requests ReadIndex round N; Effects.Beat confirms it
+	InYield        // the core has ended: transfer leadership to From or, if that is this member, to any
+	InWritten      // Effects.Write is complete, and took N microseconds
+	InStatus       // From has reported its Status, as it does every StatusTicks
+	InRoom         // this member's disk has room for N more bytes of rows
+	InSnapshotSent // N more bytes of the snapshot for From were sent
+	InSnapshotDone // the last byte of the snapshot for From was sent
+	InProbed       // the core of Epoch has answered a probe through its client path
 )
 
-// Input is something that has happened.
+// Input is an event.
 type Input struct {
 	Kind    InputKind
-	From    int // number of the other member
+	From    int // the other member's number
 	Hello   Hello
+	Status  Status
 	Text    string
 	Message *pb.Message
-	Epoch   uint64 // of the core
+	Epoch   uint64
 	Step    []byte
-	N       uint64 // of the step, or of the beat: each is greater than the last
+	N       uint64
 }
 
-// Effects is what the driver has to do, in the order of the fields, before the next Step.
+// Effects is the driver's work after a Step, in the order of the fields. None of it waits for the disk.
 type Effects struct {
-	// Lost ends the core and all clients' connections at once, as kill -9 would.
+	// Lost ends the core and closes all client connections, as a crash would.
 	Lost bool
-	// Sooner go to members, and need not wait for this one's disk: a leader is no earlier than they.
-	// With those of type MsgSnap go all rows, as they are now.
-	Sooner []*pb.Message
-	// Taken says that the rows which came with a message take the place of this volume's own, with
-	// this position.
-	Taken *Position
-	// Save must be on disk before anything that follows leaves or is done.
-	Save Save
-	// Messages go to members once that is on disk.
+	// StepDown is the reason for which the watchdog gives up leadership, for the log. Unless Lost is set
+	// too, the driver drains its clients, ends the core and reports InYield to Successor.
+	StepDown  string
+	Successor int
+	// Messages go to other members. Messages of type MsgApp must stay in order, and may be overtaken by
+	// the others. The driver replaces their stubs with the entries on disk, or drops the message.
 	Messages []*pb.Message
-	// Refusals go to members, whose connections are then closed.
+	// Refusals go to other members.
 	Refusals []Refusal
-	// Applied is steps for the rows.
-	Applied []Applied
-	// Leads, if it is not 0, starts a core on the rows, with this epoch.
+	// Write is a job for the disk. The next job follows only after InWritten.
+	Write *Write
+	// Leads, unless 0, starts a core with this epoch on the rows.
 	Leads uint64
-	// Synced and Beat answer the core: up to these numbers steps are on the disks of two members,
-	// and this member led when it was asked.
+	// Synced is the last step that is durable on two members and applied on this one. Beat is the last
+	// ReadIndex round that a quorum has confirmed. 0 means no change.
 	Synced, Beat uint64
 }
 
-// Save is what must survive a crash.
-type Save struct {
-	Hard    *pb.HardState // nil: as it was
-	Entries []*pb.Entry   // take the place of those from the first one's index on
-	Cut     uint64        // entries before this one may go
-	Seen    [Members]Life
+// Write is a job for the disk, in the order of the fields.
+type Write struct {
+	// Discard lists staged snapshots that are to be deleted.
+	Discard []uint64
+	// Install, unless nil, replaces the rows with a staged snapshot.
+	Install *Install
+	Save    Save
+	// Applied is committed steps for the rows. They are in the log, so they need no sync.
+	Applied []Applied
+	// Snapshots are messages of type MsgSnap. Each goes out with the rows as this job leaves them, in
+	// order with the messages of type MsgApp.
+	Snapshots []*pb.Message
 }
 
-// Applied is a step of a core, all of it. Without one only the position changes.
+// Install identifies a staged snapshot.
+type Install struct {
+	Staged uint64 // Input.N of its message
+	At     Position
+}
+
+// Save is raft's persistent state.
+type Save struct {
+	Hard    *pb.HardState // nil: unchanged
+	Entries []*pb.Entry   // replace the log from the first one's index on
+	Cut     uint64        // entries before this index are deleted
+	Seen    [Members]Life
+	// Sync requires a sync of the disk, even if nothing has changed. Without it a crash may lose this
+	// write, but only together with all later ones.
+	Sync bool
+}
+
+// Applied is a whole step of a core. If Step is nil, only the position changes.
 type Applied struct {
 	Step []byte
 	At   Position
 	Live bool // that core still leads. Else the step may be of any age, and so may the time in it
 }
 
-// Refusal tells a member why it can't be one.
+// Refusal tells a member why it cannot take part.
 type Refusal struct {
 	To   int
 	Text string
-	Ends bool // it must take part in nothing from now on
+	Ends bool // the refusal is permanent
 }

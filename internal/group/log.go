@@ -1,75 +1,188 @@
 package group
 
 import (
+	"encoding/binary"
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// log is what raft reads: the end of the log, and the position of the rows, which stand for all that
-// was before.
-type log struct {
-	*raft.MemoryStorage
-	at *Position
+// entryOverhead is added to the size of each entry, so that limits in bytes also bound the number of small
+// entries. It is about the memory that a decoded entry takes beside its data.
+const entryOverhead = 256
 
-	grown     int    // bytes since mark was set
-	mark, cut uint64 // the first entries that the log will have after the next cut, and has
+// log implements raft.Storage. It has the term and size of every entry on disk, but only recent entries
+// themselves. For older ones it returns stubs, so its memory does not depend on how much log is retained.
+//
+// Invariants:
+//  1. slots[0] stands for the entry at index base, of which only the term is known.
+//  2. Entries after evicted are in memory. That includes all entries that are not applied.
+type log struct {
+	at      *Position // of the rows, which stand for all entries up to there
+	hard    *pb.HardState
+	base    uint64
+	evicted uint64
+	slots   []slot
+}
+
+type slot struct {
+	term  uint64
+	end   int       // the sum of the sizes of the entries up to this one, from an arbitrary start
+	entry *pb.Entry // nil: evicted
+}
+
+// Stub returns a placeholder for an applied entry on disk that has size bytes of data.
+func Stub(index, term uint64, size int) *pb.Entry {
+	return &pb.Entry{Index: &index, Term: &term, Data: binary.LittleEndian.AppendUint32([]byte{pieceStub}, uint32(size))}
+}
+
+// IsStub reports whether an entry was made by Stub.
+func IsStub(e *pb.Entry) bool {
+	return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 && e.GetData()[0] == pieceStub
+}
+
+func sizeOf(e *pb.Entry) int {
+	if IsStub(e) {
+		return entryOverhead + int(binary.LittleEndian.Uint32(e.GetData()[1:]))
+	}
+	return entryOverhead + len(e.GetData())
 }
 
 func newLog(s *Stored, at *Position) *log {
-	l := &log{MemoryStorage: raft.NewMemoryStorage(), at: at, mark: at.Index}
+	l := &log{at: at, hard: &pb.HardState{}}
+	l.reset(at.Index, at.Term)
 	if len(s.Log) > 0 {
-		_ = l.ApplySnapshot(snapshot(s.Log[0].GetIndex(), s.Log[0].GetTerm(), nil))
-		_ = l.Append(s.Log[1:])
+		l.reset(s.Log[0].GetIndex(), s.Log[0].GetTerm())
+		l.append(s.Log[1:])
 	}
-	if term, err := l.Term(at.Index); err != nil || term != at.Term { // a crash fell between rows that were taken and their log
-		l.MemoryStorage = raft.NewMemoryStorage()
-		_ = l.ApplySnapshot(snapshot(at.Index, at.Term, nil))
+	if term, err := l.Term(at.Index); err != nil || term != at.Term { // a crash followed the install of a snapshot
+		l.reset(at.Index, at.Term)
 	}
+	l.evict(at.Index, 0)
 	if s.Hard != nil {
-		s.Hard.Commit = new(max(s.Hard.GetCommit(), at.Index))
-		_ = l.SetHardState(s.Hard)
+		l.hard = &pb.HardState{Term: s.Hard.Term, Vote: s.Hard.Vote, Commit: new(max(s.Hard.GetCommit(), at.Index))}
 	}
 	return l
 }
 
-// PositionOf is that of the rows which come with a message.
+// reset empties the log. It continues after the given entry.
+func (l *log) reset(index, term uint64) {
+	l.base, l.evicted, l.slots = index, index, []slot{{term: term}}
+}
+
+func (l *log) last() uint64 { return l.base + uint64(len(l.slots)) - 1 }
+
+func (l *log) slot(index uint64) *slot { return &l.slots[index-l.base] }
+
+// bytesAfter returns the size of the entries after an index.
+func (l *log) bytesAfter(index uint64) int {
+	return l.slot(l.last()).end - l.slot(max(index, l.base)).end
+}
+
+// append replaces the log from the first entry's index on.
+func (l *log) append(entries []*pb.Entry) {
+	if len(entries) > 0 {
+		l.slots = slices.Delete(l.slots, int(entries[0].GetIndex()-l.base), len(l.slots))
+	}
+	for _, e := range entries {
+		l.slots = append(l.slots, slot{e.GetTerm(), l.slot(l.last()).end + sizeOf(e), e})
+	}
+}
+
+// evict drops applied entries from memory until at most limit bytes of the log are there.
+func (l *log) evict(applied uint64, limit int) {
+	for l.evicted < applied && l.bytesAfter(l.evicted) > limit {
+		l.evicted++
+		l.slot(l.evicted).entry = nil
+	}
+}
+
+// indexLeaving returns the lowest index after which the log has at most size bytes.
+func (l *log) indexLeaving(size int) uint64 {
+	n, _ := slices.BinarySearchFunc(l.slots, l.slot(l.last()).end-size, func(s slot, end int) int { return s.end - end })
+	return l.base + uint64(n)
+}
+
+// compact forgets the entries up to an index.
+func (l *log) compact(index uint64) {
+	l.slots = slices.Clone(l.slots[index-l.base:])
+	l.base, l.evicted, l.slots[0].entry = index, max(l.evicted, index), nil
+}
+
+// contradictsApplied reports whether a leader's message names another term for an index than the entry
+// that this member has applied there. Raft excludes that, unless a disk has lost synced entries.
+func (l *log) contradictsApplied(msg *pb.Message) bool {
+	differs := func(index, term uint64) bool {
+		if index > l.at.Index {
+			return false
+		}
+		own, err := l.Term(index)
+		return term > l.at.Term || err == nil && own != term
+	}
+	switch msg.GetType() {
+	case pb.MsgApp:
+		return differs(msg.GetIndex(), msg.GetLogTerm()) ||
+			slices.ContainsFunc(msg.GetEntries(), func(e *pb.Entry) bool { return differs(e.GetIndex(), e.GetTerm()) })
+	case pb.MsgSnap:
+		at := PositionOf(msg.GetSnapshot())
+		return differs(at.Index, at.Term)
+	}
+	return false
+}
+
+// PositionOf returns the position of a snapshot's rows.
 func PositionOf(s *pb.Snapshot) Position {
 	about := s.GetMetadata()
 	return Position{Index: about.GetIndex(), Term: about.GetTerm(), Group: idOf(s.GetData()), Conf: about.GetConfState()}
 }
 
-func snapshot(index, term uint64, conf *pb.ConfState) *pb.Snapshot {
-	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &index, Term: &term, ConfState: conf}}
-}
-
 // InitialState implements raft.Storage.
 func (l *log) InitialState() (*pb.HardState, *pb.ConfState, error) {
-	hard, _, err := l.MemoryStorage.InitialState()
-	conf := l.at.Conf
-	if conf == nil {
-		conf = &pb.ConfState{}
+	if l.at.Conf == nil {
+		return l.hard, &pb.ConfState{}, nil
 	}
-	return hard, conf, err
+	return l.hard, l.at.Conf, nil
 }
 
-// Snapshot implements raft.Storage. It is called for a member that lacks what was cut off.
+// Entries implements raft.Storage.
+func (l *log) Entries(lo, hi, maxSize uint64) (entries []*pb.Entry, _ error) {
+	if lo <= l.base {
+		return nil, raft.ErrCompacted
+	}
+	if hi > l.last()+1 {
+		return nil, raft.ErrUnavailable
+	}
+	for i := lo; i < hi && (i == lo || uint64(l.slot(i).end-l.slot(lo-1).end) <= maxSize); i++ {
+		s := l.slot(i)
+		if s.entry == nil {
+			entries = append(entries, Stub(i, s.term, s.end-l.slot(i-1).end-entryOverhead))
+		} else {
+			entries = append(entries, s.entry)
+		}
+	}
+	return entries, nil
+}
+
+// Term implements raft.Storage.
+func (l *log) Term(index uint64) (uint64, error) {
+	switch {
+	case index < l.base:
+		return 0, raft.ErrCompacted
+	case index > l.last():
+		return 0, raft.ErrUnavailable
+	}
+	return l.slot(index).term, nil
+}
+
+// FirstIndex implements raft.Storage.
+func (l *log) FirstIndex() (uint64, error) { return l.base + 1, nil }
+
+// LastIndex implements raft.Storage.
+func (l *log) LastIndex() (uint64, error) { return l.last(), nil }
+
+// Snapshot implements raft.Storage. It returns only the position: the driver streams the rows.
 func (l *log) Snapshot() (*pb.Snapshot, error) {
-	s := snapshot(l.at.Index, l.at.Term, l.at.Conf)
-	s.Data = l.at.Group.bytes()
-	return s, nil
-}
-
-// shorten cuts the log once it is long. Between half of limit and all of it stays. It returns the
-// first entry that stays, or 0.
-func (l *log) shorten(applied, limit int) (cut uint64) {
-	if l.grown += applied; l.grown < limit/2 {
-		return 0
-	}
-	if l.mark > l.cut {
-		l.cut = l.mark
-		_ = l.Compact(l.cut)
-		cut = l.cut
-	}
-	l.grown, l.mark = 0, l.at.Index
-	return cut
+	about := &pb.SnapshotMetadata{Index: new(l.at.Index), Term: new(l.at.Term), ConfState: l.at.Conf}
+	return &pb.Snapshot{Metadata: about, Data: l.at.Group.bytes()}, nil
 }

@@ -21,6 +21,11 @@ type Hello struct {
 type peer struct {
 	said    Hello
 	welcome bool // it is connected, and may take part
+
+	status Status // the latest that it reported
+	silent int    // ticks since then
+
+	replication // while this member leads
 }
 
 // Hello is what this member says.
@@ -38,6 +43,10 @@ const (
 	wasRefused  = "this volume was refused by the other routers" + emptyIt
 	wasReplaced = "another volume has taken the place of this one" + emptyIt
 
+	lostCommits = "acknowledged writes may be lost: this volume has committed log entries that the leader lacks, " +
+		"so another router's disk has lost the end of its log. To keep these writes and drop later ones, stop all " +
+		"routers and start this one with --alone --adopt. To accept the loss, empty this volume"
+
 	emptyIt = ": if the other two serve clients, empty it, and they fill it"
 )
 
@@ -53,7 +62,9 @@ func (m *Member) meet(from int, h Hello, e *Effects) {
 		refuse(wrongNumber, false)
 	case h.Group != 0 && m.at.Group != 0 && h.Group != m.at.Group:
 		refuse(otherGroup, false)
-	case !h.follows(*seen) || m.confirmed(h.ID) > h.Last:
+	// A process cannot lose entries while it runs, and its hello may be older than its acknowledgements on
+	// another connection. So only a restarted member is held to the index that it had confirmed.
+	case !h.follows(*seen) || h.Life != *seen && m.confirmed(h.ID) > h.Last:
 		refuse(olderCopy, true)
 		*seen = Life{ID: h.ID, Starts: math.MaxUint64} // no later start of it will do, though it may not hear of this
 	case h.Group != 0 && m.own && !m.has(h.ID): // it has applied all changes of members
@@ -61,7 +72,7 @@ func (m *Member) meet(from int, h Hello, e *Effects) {
 	case h.Group == 0 && m.at.Group != 0 && h.Rows:
 		refuse(rowsOfIts, true)
 	default:
-		m.peers[from] = peer{h, true}
+		m.peers[from] = peer{said: h, welcome: true, status: Status{Leader: -1}, replication: replication{lag: maxLagTicks}}
 		*seen = h.Life
 		m.node.ReportUnreachable(uint64(h.ID))
 		m.node.ReportSnapshot(uint64(h.ID), raft.SnapshotFailure)
@@ -81,19 +92,11 @@ func (m *Member) refuse(text string) {
 // silence is long.
 func (m *Member) part(from int) {
 	id := m.peers[from].said.ID
-	m.peers[from].welcome = false
+	m.peers[from].welcome, m.peers[from].replication = false, replication{}
 	if lead := m.node.BasicStatus().Lead; lead != raft.None && lead == uint64(id) {
 		_ = m.node.ForgetLeader()
 		m.hurry = electionTicks
 	}
-}
-
-// confirmed is up to which entry a leader knows a member to have the log.
-func (m *Member) confirmed(id ID) uint64 {
-	if m.term == 0 {
-		return 0
-	}
-	return m.node.Status().Progress[uint64(id)].Match
 }
 
 // has reports whether a volume is a member.
@@ -134,7 +137,7 @@ func (m *Member) Left() int {
 // found begins a group. That needs the word of all members that none was ever in one: two volumes
 // that were not mounted must not make an empty store beside the real one. The founder is the one that
 // has rows, else the first. It lets the others in as it does later with those that were replaced.
-func (m *Member) found(e *Effects) {
+func (m *Member) found() {
 	founder, rows := 0, 0
 	for n := range m.peers {
 		said, here := m.peers[n].said, m.peers[n].welcome
@@ -159,8 +162,9 @@ func (m *Member) found(e *Effects) {
 	m.at = Position{Index: 1, Term: max(m.epoch, 1), Group: m.life.ID, Conf: &pb.ConfState{Voters: []uint64{uint64(m.life.ID)}}}
 	hard := &pb.HardState{Term: new(m.at.Term), Commit: new(m.at.Index)}
 	m.begin(&Stored{Hard: hard})
-	e.Save = Save{Hard: hard, Entries: []*pb.Entry{{Index: new(m.at.Index), Term: new(m.at.Term)}}}
-	e.Applied = append(e.Applied, Applied{At: m.at})
+	w := &m.disk.next
+	w.Save = Save{Hard: hard, Entries: []*pb.Entry{{Index: new(m.at.Index), Term: new(m.at.Term)}}, Sync: true}
+	w.Applied = append(w.Applied, Applied{At: m.at})
 	_ = m.node.Campaign()
 }
 
@@ -178,7 +182,7 @@ func (m *Member) invite() {
 		}
 		as, gone := pb.ConfChangeAddLearnerNode, m.at.Conf.GetLearners()
 		if slices.Contains(gone, id) {
-			if m.node.Status().Progress[id].State != tracker.StateReplicate {
+			if m.tracked(p.said.ID).State != tracker.StateReplicate {
 				continue
 			}
 			as, gone = pb.ConfChangeAddNode, m.at.Conf.GetVoters()

@@ -6,9 +6,10 @@ import "encoding/binary"
 const (
 	pieceMore byte = iota
 	pieceLast
+	pieceStub // never stored or sent: see Stub
 )
 
-// pieceBytes is the longest piece, so that no heartbeat waits for long.
+// pieceBytes is the longest piece. It bounds the size of messages.
 const pieceBytes = 1 << 20
 
 // pieces cuts a step.

@@ -65,13 +65,21 @@ type world struct {
 	beats    [Members]uint64
 	n        uint64
 	refusals string
-	taken    []string // rows that came with the latest message
-	sent     int      // copies of all rows
+	staged   [][]string // rows of the snapshots that have arrived
+	sent     int        // snapshots
+
+	writes     [Members]*Write // under way
+	hung       [Members]bool   // writes do not end
+	syncMicros [Members]uint64
+	syncs      [Members]int
+	slowData   [Members]bool // appends and snapshots for a member wait in data
+	data       [Members][]letter
+	mute       [Members]bool // its core answers no probe
 }
 
 func newWorld(t testing.TB) *world {
 	crand.Reader = io.Reader(rand.NewChaCha8([32]byte{1})) // raft draws its time-outs from it
-	w := &world{t: t, cfg: Config{LogBytes: 1 << 20}, rng: rand.New(rand.NewPCG(1, 1))}
+	w := &world{t: t, cfg: Config{LogBytes: 1 << 20, CacheBytes: 1}, rng: rand.New(rand.NewPCG(1, 1))}
 	for n := range w.disks {
 		w.wipe(n)
 	}
@@ -138,28 +146,17 @@ func (w *world) isolate(n int, off bool) {
 	}
 }
 
-// step lets a member take inputs, and does what it wants.
+// step gives a member inputs, and carries out its effects.
 func (w *world) step(n int, inputs ...Input) {
-	m, v := w.members[n], w.disks[n]
+	m := w.members[n]
 	if m == nil {
 		return
 	}
-	for again := true; again; inputs = nil {
-		var e Effects
-		again = m.Step(inputs, &e)
-		w.carryOut(n, v, &e)
-	}
-}
-
-func (w *world) carryOut(n int, v *volume, e *Effects) {
+	var e Effects
+	m.Step(inputs, &e)
 	if e.Lost {
 		w.cores[n] = 0
 	}
-	w.send(n, e.Sooner)
-	if e.Taken != nil {
-		v.At, v.rows = *e.Taken, slices.Clone(w.taken)
-	}
-	v.save(&e.Save)
 	w.send(n, e.Messages)
 	for _, r := range e.Refusals {
 		w.refusals += r.Text + "; "
@@ -167,16 +164,40 @@ func (w *world) carryOut(n int, v *volume, e *Effects) {
 			w.post[r.To] = append(w.post[r.To], letter{from: n, in: &Input{Kind: InRefused, From: n, Text: r.Text}})
 		}
 	}
-	for _, a := range e.Applied {
+	if e.Leads != 0 {
+		w.cores[n] = e.Leads
+	}
+	w.synced[n], w.beats[n] = max(w.synced[n], e.Synced), max(w.beats[n], e.Beat)
+	if e.Write != nil {
+		if w.writes[n] = e.Write; !w.hung[n] {
+			w.finishWrite(n)
+		}
+	}
+	if e.StepDown != "" && !e.Lost {
+		w.cores[n] = 0
+		w.step(n, Input{Kind: InYield, From: e.Successor})
+	}
+}
+
+// finishWrite performs the write that a member waits for.
+func (w *world) finishWrite(n int) {
+	v, job := w.disks[n], w.writes[n]
+	w.writes[n] = nil
+	if job.Install != nil {
+		v.At, v.rows = job.Install.At, slices.Clone(w.staged[job.Install.Staged-1])
+	}
+	v.save(&job.Save)
+	if job.Save.Sync {
+		w.syncs[n]++
+	}
+	for _, a := range job.Applied {
 		if a.Step != nil {
 			v.rows = append(v.rows, string(a.Step))
 		}
 		v.At = a.At
 	}
-	if e.Leads != 0 {
-		w.cores[n] = e.Leads
-	}
-	w.synced[n], w.beats[n] = max(w.synced[n], e.Synced), max(w.beats[n], e.Beat)
+	w.send(n, job.Snapshots)
+	w.step(n, Input{Kind: InWritten, N: w.syncMicros[n]})
 }
 
 func (w *world) send(n int, messages []*pb.Message) {
@@ -187,10 +208,25 @@ func (w *world) send(n int, messages []*pb.Message) {
 			l.rows = slices.Clone(w.disks[n].rows)
 			w.sent++
 		}
-		if w.members[to] != nil && !w.apart[n][to] {
+		for i, entry := range msg.GetEntries() {
+			if log := w.disks[n].Log; IsStub(entry) {
+				msg.Entries[i] = log[entry.GetIndex()-log[0].GetIndex()]
+			}
+		}
+		switch bulk := msg.GetType() == pb.MsgApp || msg.GetType() == pb.MsgSnap; {
+		case w.members[to] == nil || w.apart[n][to]:
+		case bulk && w.slowData[to]:
+			w.data[to] = append(w.data[to], l)
+		default:
 			w.post[to] = append(w.post[to], l)
 		}
 	}
+}
+
+// releaseData lets the appends and snapshots arrive that slowData has held up.
+func (w *world) releaseData(n int) {
+	w.post[n], w.data[n], w.slowData[n] = append(w.post[n], w.data[n]...), nil, false
+	w.settle()
 }
 
 // settle delivers what is on the way.
@@ -212,7 +248,11 @@ func (w *world) deliver(n int) bool {
 		if l.in != nil {
 			in = *l.in
 		}
-		w.taken = l.rows
+		if l.msg.GetType() == pb.MsgSnap {
+			w.staged = append(w.staged, l.rows)
+			in.N = uint64(len(w.staged))
+			w.step(l.from, Input{Kind: InSnapshotDone, From: n})
+		}
 		w.step(n, in)
 	}
 	return len(letters) > 0
@@ -223,8 +263,22 @@ func (w *world) pass(ticks int) {
 	for range ticks {
 		for n := range w.members {
 			w.step(n, Input{Kind: InTick})
+			w.report(n)
 		}
 		w.settle()
+	}
+}
+
+// report sends a member's status to the others, and has its core answer a probe.
+func (w *world) report(n int) {
+	m := w.members[n]
+	for o := range w.members {
+		if m != nil && o != n && w.members[o] != nil && !w.apart[n][o] {
+			w.post[o] = append(w.post[o], letter{from: n, in: &Input{Kind: InStatus, From: n, Status: m.Status()}})
+		}
+	}
+	if w.cores[n] != 0 && !w.mute[n] {
+		w.step(n, Input{Kind: InProbed, Epoch: w.cores[n]})
 	}
 }
 

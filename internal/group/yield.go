@@ -4,22 +4,31 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// yield has another member lead: the one with that number or, if it is this one's, who has most of the log.
+// yield transfers leadership to the member with that number or, given this member's own, to the best one.
 func (m *Member) yield(to int) {
 	if m.term == 0 {
 		return
 	}
 	m.yields = electionTicks
-	next, most := ID(0), uint64(0)
+	if to == m.life.ID.Number() {
+		to = m.pickSuccessor()
+	}
+	if to >= 0 && m.peers[to].welcome {
+		m.node.TransferLeader(uint64(m.peers[to].said.ID))
+	}
+}
+
+// pickSuccessor returns the follower with the longest log, preferring healthy ones, or -1.
+func (m *Member) pickSuccessor() int {
+	best, bestMatch, bestHealthy := -1, uint64(0), false
 	for n := range m.peers {
 		p := &m.peers[n]
-		if match := m.confirmed(p.said.ID); p.welcome && match >= most && (n == to || to == m.life.ID.Number()) {
-			next, most = p.said.ID, match
+		match, healthy := m.confirmed(p.said.ID), m.isHealthy(p)
+		if p.welcome && (healthy && !bestHealthy || healthy == bestHealthy && match >= bestMatch) {
+			best, bestMatch, bestHealthy = n, match, healthy
 		}
 	}
-	if next != 0 {
-		m.node.TransferLeader(uint64(next))
-	}
+	return best
 }
 
 // tickYield ends the lead if nobody has taken it. A member leads once in each term, and its core has ended.
@@ -36,25 +45,4 @@ func (m *Member) tickYield() {
 			return
 		}
 	}
-}
-
-// Progress is how far a member is, as the leader knows.
-type Progress struct {
-	Lacks int64 // entries of the log; -1: it is away
-	Joins bool  // its volume is new, and has no vote yet: both others are needed
-}
-
-// Progress tells of each member.
-func (m *Member) Progress() (list [Members]Progress) {
-	last, _ := m.log.LastIndex()
-	for n := range m.peers {
-		switch p := &m.peers[n]; {
-		case n == m.life.ID.Number():
-		case !p.welcome:
-			list[n].Lacks = -1
-		default:
-			list[n] = Progress{Lacks: int64(last - m.confirmed(p.said.ID)), Joins: !m.votes(p.said.ID)}
-		}
-	}
-	return list
 }

@@ -1,19 +1,15 @@
 package journal
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
-	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/distributedstorage/ds/internal/format"
 	routers "github.com/distributedstorage/ds/internal/group"
 )
 
@@ -80,8 +76,9 @@ func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) 
 		if s.ID.Number() != number {
 			return fmt.Errorf("it is of router %d, and --member says %d", s.ID.Number(), number)
 		}
-		for n := range routers.Members {
-			_ = j.fence.Remove(j.replacement(n)) // that nobody took
+		j.removeStaged()
+		if j.seen = s.Seen; len(s.Log) > 0 {
+			j.logStart, j.logEnd = s.Log[0].GetIndex(), s.Log[len(s.Log)-1].GetIndex()+1
 		}
 		s.Starts++
 		s.Random = random
@@ -115,6 +112,9 @@ func readMember(s *routers.Stored, key, value []byte) (err error) {
 	case string(entriesFrom):
 		entry := &pb.Entry{}
 		err = proto.Unmarshal(value, entry)
+		if entry.GetIndex() <= s.At.Index { // the position's key comes first
+			entry = routers.Stub(entry.GetIndex(), entry.GetTerm(), len(entry.GetData()))
+		}
 		s.Log = append(s.Log, entry)
 	case string(lifeKey):
 		s.Life = decodeLife(value)
@@ -132,49 +132,22 @@ func readMember(s *routers.Stored, key, value []byte) (err error) {
 	return err
 }
 
-// Save writes what a member must not forget. It returns when that is on the disk.
-func (j *Journal) Save(s *routers.Save) error {
+// Write performs a job of the group's state machine, except for its outgoing snapshots.
+func (j *Journal) Write(w *routers.Write) error {
 	return j.guard(func() error {
-		batch := j.db.NewBatch()
-		defer batch.Close()
-		var err error
-		if s.Hard != nil {
-			err = setMessage(batch, hardKey, s.Hard)
+		for _, staged := range w.Discard {
+			_ = j.fence.Remove(j.stagedPath(staged)) // else the next start removes it
 		}
-		if len(s.Entries) > 0 {
-			err = errors.Join(err, batch.DeleteRange(entryKey(s.Entries[0].GetIndex()), entriesTo, nil))
-		}
-		for _, entry := range s.Entries {
-			err = errors.Join(err, setMessage(batch, entryKey(entry.GetIndex()), entry))
-		}
-		if s.Cut > 0 {
-			err = errors.Join(err, batch.DeleteRange(entriesFrom, entryKey(s.Cut), nil))
-		}
-		if s.Seen != j.seen {
-			var seen []byte
-			for _, l := range s.Seen {
-				seen = appendLife(seen, l)
+		if w.Install != nil {
+			if err := j.installSnapshot(w.Install); err != nil {
+				return err
 			}
-			err = errors.Join(err, batch.Set(seenKey, seen, nil))
 		}
-		if err != nil || batch.Empty() {
+		if err := j.save(&w.Save); err != nil {
 			return err
 		}
-		j.seen = s.Seen
-		return j.db.Apply(batch, j.sync)
-	})
-}
-
-func setMessage(batch *pebble.Batch, key []byte, m proto.Message) error {
-	value, err := proto.Marshal(m)
-	return errors.Join(err, batch.Set(key, value, nil))
-}
-
-// Apply writes steps to the rows. They are in the log already, so nobody waits for the disk.
-func (j *Journal) Apply(list []routers.Applied) error {
-	return j.guard(func() error {
-		for i := range list {
-			if err := errors.Join(j.enter(), j.applyStep(&list[i])); err != nil {
+		for i := range w.Applied {
+			if err := errors.Join(j.enter(), j.applyStep(&w.Applied[i])); err != nil {
 				return err
 			}
 		}
@@ -182,6 +155,88 @@ func (j *Journal) Apply(list []routers.Applied) error {
 	})
 }
 
+// save writes raft's persistent state.
+//
+// Range deletions are written only where there are entries, and never overlap in the normal course. Pebble
+// splits overlapping ones into fragments, whose number grows with the square of theirs.
+func (j *Journal) save(s *routers.Save) (err error) {
+	batch := j.db.NewBatch()
+	defer batch.Close()
+	if s.Hard != nil {
+		err = setMessage(batch, hardKey, s.Hard)
+	}
+	if n := len(s.Entries); n > 0 {
+		if first := s.Entries[0].GetIndex(); first < j.logEnd {
+			err = errors.Join(err, batch.DeleteRange(entryKey(first), entryKey(j.logEnd), nil))
+		}
+		j.logEnd = s.Entries[n-1].GetIndex() + 1
+	}
+	for _, entry := range s.Entries {
+		err = errors.Join(err, setMessage(batch, entryKey(entry.GetIndex()), entry))
+	}
+	if s.Cut > j.logStart {
+		err = errors.Join(err, batch.DeleteRange(entryKey(j.logStart), entryKey(s.Cut), nil))
+		j.logStart = s.Cut
+	}
+	if s.Seen != j.seen || s.Sync && batch.Empty() { // Pebble does not sync an empty batch
+		var seen []byte
+		for _, l := range s.Seen {
+			seen = appendLife(seen, l)
+		}
+		err = errors.Join(err, batch.Set(seenKey, seen, nil))
+	}
+	if err != nil || batch.Empty() {
+		return err
+	}
+	j.seen = s.Seen
+	return j.db.Apply(batch, j.durability(s.Sync))
+}
+
+// LoadEntries returns consecutive entries with their stubs replaced by the entries on disk. found is false if
+// the log no longer has one of them.
+func (j *Journal) LoadEntries(entries []*pb.Entry) (_ []*pb.Entry, found bool, _ error) {
+	if !slices.ContainsFunc(entries, routers.IsStub) {
+		return entries, true, nil
+	}
+	var loaded []*pb.Entry
+	err := j.guard(func() error {
+		bounds := pebble.IterOptions{LowerBound: entryKey(entries[0].GetIndex()), UpperBound: entriesTo}
+		it, err := j.db.NewIter(&bounds)
+		if err != nil {
+			return err
+		}
+		defer it.Close()
+		it.First()
+		for _, entry := range entries {
+			if routers.IsStub(entry) {
+				stored := &pb.Entry{}
+				if !it.Valid() {
+					return it.Error()
+				}
+				err := proto.Unmarshal(it.Value(), stored)
+				// The first entry of a log that follows a snapshot has no data, and so differs from the stub.
+				if err != nil || !proto.Equal(routers.Stub(stored.GetIndex(), stored.GetTerm(), len(stored.GetData())), entry) {
+					return err
+				}
+				entry = stored
+				it.Next()
+			}
+			loaded = append(loaded, entry)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	return loaded, len(loaded) == len(entries), nil
+}
+
+func setMessage(batch *pebble.Batch, key []byte, m proto.Message) error {
+	value, err := proto.Marshal(m)
+	return errors.Join(err, batch.Set(key, value, nil))
+}
+
+// applyStep writes a step to the rows. It is in the log already, so it needs no sync.
 func (j *Journal) applyStep(a *routers.Applied) error {
 	batch := j.db.NewBatch()
 	defer batch.Close()
@@ -195,73 +250,4 @@ func (j *Journal) applyStep(a *routers.Applied) error {
 	}
 	at, err := appendPosition(nil, &a.At)
 	return errors.Join(err, batch.Set(positionKey, at, nil), j.db.Apply(batch, pebble.NoSync))
-}
-
-// Copy gives all that another member needs to go on from here, in order, as it is now. The caller
-// closes it.
-func (j *Journal) Copy() (*pebble.Iterator, error) {
-	return j.db.NewIter(&pebble.IterOptions{UpperBound: []byte{logPrefix}})
-}
-
-// replacement is the file of rows that a member has sent.
-func (j *Journal) replacement(from int) string {
-	return j.fs.PathJoin(j.dir, fmt.Sprint("replacement-", from))
-}
-
-// Gather keeps what Copy gave on another member, until Replace takes it. next gives the rows, and ends
-// with a key that is nil.
-func (j *Journal) Gather(from int, at *routers.Position, next func() (key, value []byte, err error)) error {
-	return j.guard(func() error {
-		if err := j.sorted(j.replacement(from), at, next); err != nil {
-			return fmt.Errorf("the rows of router %d: %w", from, err)
-		}
-		return nil
-	})
-}
-
-// Replace puts the rows that were gathered in the place of this volume's, and begins the log anew
-// behind them. All of that happens, or nothing.
-func (j *Journal) Replace(from int) error {
-	return j.guard(func() error {
-		if err := format.Router.Mark(j.fs, j.dir, grouped); err != nil {
-			return err
-		}
-		all := pebble.KeyRange{Start: []byte{ownPrefix}, End: []byte{memberPrefix}}
-		if _, err := j.db.IngestAndExcise(context.Background(), []string{j.replacement(from)}, nil, nil, all); err != nil {
-			return err
-		}
-		id, err := loadIdentity(j.db, j.dir, j.geometry)
-		if err != nil {
-			return err
-		}
-		j.mu.Lock()
-		j.identity = id
-		j.mu.Unlock()
-		j.readTimes()
-		return nil
-	})
-}
-
-// sorted writes the rows to a file that Pebble can take over.
-func (j *Journal) sorted(path string, at *routers.Position, next func() (key, value []byte, err error)) error {
-	file, err := j.fence.Create(path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return err
-	}
-	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), j.options().MakeWriterOptions(0, j.db.TableFormat()))
-	for {
-		key, value, err := next()
-		if err == nil && key != nil {
-			err = w.Set(key, value)
-		}
-		if err != nil {
-			return errors.Join(err, w.Close())
-		}
-		if key == nil {
-			break
-		}
-	}
-	position, err := appendPosition(nil, at)
-	first, failed := proto.Marshal(&pb.Entry{Index: &at.Index, Term: &at.Term})
-	return errors.Join(err, failed, w.Set(positionKey, position), w.Set(entryKey(at.Index), first), w.Close())
 }

@@ -50,7 +50,7 @@ func (x *trio) start(n int) {
 	x.rows[n] = openWith(x.t, Options{FS: x.disks[n], Group: true})
 	stored, err := x.rows[n].Join(n, x.random)
 	x.must(err)
-	x.members[n] = routers.New(routers.Config{LogBytes: 400, PieceBytes: 40}, stored)
+	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1, PieceBytes: 40}, stored)
 	for o, other := range x.members {
 		if o != n && other != nil {
 			x.post[o] = append(x.post[o], parcel{in: routers.Input{Kind: routers.InHello, From: n, Hello: x.members[n].Hello()}})
@@ -91,44 +91,50 @@ func (x *trio) must(err error) {
 }
 
 func (x *trio) step(n int, p parcel) {
-	inputs := []routers.Input{p.in}
-	for again := x.members[n] != nil; again; inputs = nil {
-		var e routers.Effects
-		again = x.members[n].Step(inputs, &e)
-		x.carryOut(n, &e, p.rows)
-	}
 	if p.rows != nil {
-		x.must(p.rows.Close())
+		x.stage(n, &p)
+	}
+	for inputs := []routers.Input{p.in}; x.members[n] != nil && len(inputs) > 0; {
+		var e routers.Effects
+		x.members[n].Step(inputs, &e)
+		inputs = x.carryOut(n, &e)
 	}
 }
 
-func (x *trio) carryOut(n int, e *routers.Effects, came *pebble.Iterator) {
+// stage puts the rows of a snapshot on the receiver's disk.
+func (x *trio) stage(n int, p *parcel) {
+	x.copies++
+	p.in.N = uint64(x.copies)
+	valid, at := p.rows.First(), routers.PositionOf(p.in.Message.GetSnapshot())
+	x.must(x.rows[n].StageSnapshot(p.in.N, &at, func() (key, value []byte, err error) {
+		if !valid {
+			return nil, nil, p.rows.Error()
+		}
+		key, value = slices.Clone(p.rows.Key()), slices.Clone(p.rows.Value())
+		valid = p.rows.Next()
+		return key, value, nil
+	}))
+	x.must(p.rows.Close())
+}
+
+// carryOut carries out the effects, and returns the inputs that follow.
+func (x *trio) carryOut(n int, e *routers.Effects) []routers.Input {
 	j := x.rows[n]
 	if e.Lost {
 		x.leads[n] = 0
 	}
-	x.send(n, e.Sooner)
-	if e.Taken != nil {
-		valid := came.First()
-		x.must(j.Gather(0, e.Taken, func() (key, value []byte, err error) {
-			if !valid {
-				return nil, nil, came.Error()
-			}
-			key, value = slices.Clone(came.Key()), slices.Clone(came.Value())
-			valid = came.Next()
-			return key, value, nil
-		}))
-		x.must(j.Replace(0))
-		x.copies++
-	}
-	x.must(j.Save(&e.Save))
 	x.send(n, e.Messages)
-	x.must(j.Apply(e.Applied))
 	if e.Leads != 0 {
 		x.must(j.Led(e.Leads))
 		x.leads[n] = e.Leads
 	}
 	x.synced = max(x.synced, e.Synced)
+	if e.Write == nil {
+		return nil
+	}
+	x.must(j.Write(e.Write))
+	x.send(n, e.Write.Snapshots)
+	return []routers.Input{{Kind: routers.InWritten}}
 }
 
 func (x *trio) send(n int, messages []*pb.Message) {
@@ -137,10 +143,14 @@ func (x *trio) send(n int, messages []*pb.Message) {
 		if x.members[to] == nil {
 			continue
 		}
+		entries, found, err := x.rows[n].LoadEntries(msg.GetEntries())
+		if x.must(err); !found {
+			x.t.Fatalf("member %d lacks entries after %d", n, msg.GetIndex())
+		}
+		msg.Entries = entries
 		p := parcel{in: routers.Input{Kind: routers.InMessage, From: n, Message: msg}}
 		if msg.GetType() == pb.MsgSnap {
-			var err error
-			p.rows, err = x.rows[n].Copy()
+			p.rows, err = x.rows[n].OpenSnapshot()
 			x.must(err)
 		}
 		x.post[to] = append(x.post[to], p)
@@ -225,6 +235,13 @@ func TestGroupOnDisk(t *testing.T) {
 
 	lead := x.leader()
 	x.kill(lead)
+	write(2) // which it gets from the log on disk
+	x.start(lead)
+	write(1)
+	x.same(rows)
+
+	lead = x.leader()
+	x.kill(lead)
 	write(40) // more than the log keeps
 	x.start(lead)
 	write(1)
@@ -303,4 +320,28 @@ func TestMemberHasItsOwnVolume(t *testing.T) {
 		t.Error("the volume of router 1 is taken for that of router 2")
 	}
 	closeNow(t, j)
+}
+
+// Appends write no range deletions, and compactions write ones that do not overlap. Pebble's memory grows with
+// the square of the number of overlapping ones.
+func TestRangeDeletionsDoNotOverlap(t *testing.T) {
+	j := openMem(t, vfs.NewMem())
+	defer closeNow(t, j)
+	const appends, perCut = 1000, 100
+	for index := uint64(1); index <= appends; index++ {
+		save := routers.Save{Entries: []*pb.Entry{{Index: &index}}, Cut: index / perCut * perCut}
+		if err := j.Write(&routers.Write{Save: save}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := j.db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	levels, err := j.db.SSTables(pebble.WithProperties())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := slices.Concat(levels...)[0].Properties.NumRangeDeletions; n != appends/perCut {
+		t.Errorf("%d range deletions for %d compactions", n, appends/perCut)
+	}
 }

@@ -1,3 +1,7 @@
-// Package member owns a router's part in a group: it carries out what group.Member wants, on the
-// router's volume, towards the other members.
+// Package member drives the state machine of internal/group: it gives it ticks, its disk and its
+// connections to the other routers, and carries out its effects.
+//
+// One goroutine steps the state machine, and never waits for a disk or a socket. Another one writes to
+// the journal. Each pair of routers has a session of two connections, so that heartbeats never wait
+// behind log entries or snapshots.
 package member

@@ -1,12 +1,11 @@
 package member
 
 import (
-	"bufio"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -14,24 +13,27 @@ import (
 	"github.com/distributedstorage/ds/internal/group"
 )
 
-// frame is what members send each other: the length of the rest (4 bytes, little-endian), its kind,
-// and a body. Rows travel between the other frames, so that no heartbeat waits for them.
+// frame is the unit that members exchange: the length of the rest (4 bytes, little-endian), its kind, and
+// a body. docs/protocol.md describes the kinds.
 type frame struct {
 	kind byte
 	body []byte
 }
 
-// The kinds of frames.
+// The kinds of frames. Release 0.2.0 knows those up to taken, and closes the connection at any other.
 const (
-	hello   byte = iota + 1 // who the sender is
-	refusal                 // text: the receiver may take part in nothing
-	message                 // of raft
-	begins                  // likewise, and all rows come before it counts
-	row                     // length of the key (4), key, value
-	ends                    // of the rows
-	alive                   // how the sender is: Seeking (8), Trouble
-	client                  // Port: the caller is none, and what follows is a client's, as soon as the other end says taken
-	taken                   // likewise
+	hello     byte = iota + 1 // group.Hello
+	refusal                   // text: the receiver is refused for good
+	message                   // a raft message
+	begins                    // a MsgSnap, whose rows follow
+	row                       // length of the key (4), key, value
+	ends                      // of the rows
+	alive                     // Seeking (8), Open (1), Trouble: the status for release 0.2.0
+	client                    // Port, then the client's addresses: the caller proxies a client
+	taken                     // the reply to client; the client's bytes follow
+	status                    // a report, as JSON
+	attach                    // a session's token: this is its data connection
+	keepalive                 // empty
 )
 
 // longest is the most that a frame may have: a row has a key and a value as long as any.
@@ -42,9 +44,11 @@ var (
 	errFrame = errors.New("the other router sent what is no frame")
 )
 
-func (f frame) append(dst []byte) []byte {
-	return append(append(le.AppendUint32(dst, uint32(len(f.body)+1)), f.kind), f.body...)
+func (f frame) appendHeader(dst []byte) []byte {
+	return append(le.AppendUint32(dst, uint32(len(f.body)+1)), f.kind)
 }
+
+func (f frame) append(dst []byte) []byte { return append(f.appendHeader(dst), f.body...) }
 
 func read(r io.Reader) (frame, error) {
 	var head [5]byte
@@ -81,7 +85,32 @@ func decodeHello(f frame) (h group.Hello, err error) {
 	return h, nil
 }
 
-func stateFrame(s State) frame {
+// offerFrame follows the hello. It announces that the sender knows the kinds after taken, and carries the
+// token for the data connection. It is a raft message without a recipient, which release 0.2.0 ignores.
+func offerFrame(token string) frame {
+	return messageFrame(message, &pb.Message{Context: []byte(token)})
+}
+
+func decodeOffer(f frame) (token []byte, ok bool) {
+	if f.kind != message {
+		return nil, false
+	}
+	msg, err := decodeMessage(f)
+	return msg.GetContext(), err == nil && msg.GetTo() == 0
+}
+
+// report is the body of a status frame.
+type report struct {
+	Status group.Status
+	State  State
+}
+
+func statusFrame(r report) frame {
+	body, _ := json.Marshal(r) // all its types can be marshaled
+	return frame{status, body}
+}
+
+func aliveFrame(s State) frame {
 	body := append(le.AppendUint64(nil, s.Seeking), 0)
 	if s.Open {
 		body[8] = 1
@@ -89,11 +118,26 @@ func stateFrame(s State) frame {
 	return frame{alive, append(body, s.Trouble...)}
 }
 
-func decodeState(f frame) (s State, err error) {
-	if len(f.body) < 9 {
-		return s, fmt.Errorf("%w: it does not say how it is", errFrame)
+// decodeReport decodes a status frame or an alive frame.
+func decodeReport(f frame) (r report, err error) {
+	switch {
+	case f.kind == status:
+		err = json.Unmarshal(f.body, &r)
+	case len(f.body) < 9:
+		err = fmt.Errorf("%w: its status is truncated", errFrame)
+	default:
+		r.Status.Leader = -1
+		r.State = State{Seeking: le.Uint64(f.body), Open: f.body[8] == 1, Trouble: string(f.body[9:])}
 	}
-	return State{Seeking: le.Uint64(f.body), Open: f.body[8] == 1, Trouble: string(f.body[9:])}, nil
+	return r, err
+}
+
+func messageFrame(kind byte, msg *pb.Message) frame {
+	body, err := proto.Marshal(msg)
+	if err != nil {
+		panic(err) // raft's messages have no required fields or strings
+	}
+	return frame{kind, body}
 }
 
 func decodeMessage(f frame) (*pb.Message, error) {
@@ -111,30 +155,4 @@ func decodeRow(f frame) (key, value []byte, err error) {
 	}
 	n := 4 + le.Uint32(f.body)
 	return f.body[4:n], f.body[n:], nil
-}
-
-// write sends frames until the connection is over.
-func (p *peer) write(state func() State) {
-	defer p.conn.Close()
-	w := bufio.NewWriterSize(p.open, 64<<10)
-	every := time.NewTicker(tellEvery)
-	defer every.Stop()
-	var buf []byte
-	for {
-		var f frame
-		select {
-		case f = <-p.out:
-		case <-every.C:
-			f = stateFrame(state())
-		case <-p.over:
-			return
-		}
-		buf = f.append(buf[:0])
-		if _, err := w.Write(buf); err != nil {
-			return
-		}
-		if len(p.out) == 0 && w.Flush() != nil {
-			return
-		}
-	}
 }

@@ -20,12 +20,15 @@ const (
 // then, and no other program. addr is the program's ops address as in its settings; ":8400" means
 // this host.
 //
+// A router of three is healthy without a leader: Swarm resolves only the names of healthy containers, so the
+// routers could not find each other otherwise.
+//
 // While the program is starting, Check waits. So its container is neither healthy nor unhealthy,
 // however long its volume takes.
 func Check(addr string) error {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: checkTimeout}
 	for {
-		starting, err := ask(&client, "http://"+Local(addr)+"/healthz")
+		starting, err := ask(&client, "http://"+Local(addr)+"/healthz?exclude=quorum")
 		if !starting {
 			return err
 		}

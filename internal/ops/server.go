@@ -16,16 +16,6 @@ import (
 	"github.com/distributedstorage/ds/internal/glance"
 )
 
-// Probe is what a program says of itself. Its methods are called by any goroutine, at any time
-// after New, also before the program started.
-type Probe interface {
-	// Healthy is nil when nothing needs a person, else the reason. It is a *StartingError while the
-	// volume is opened.
-	Healthy() error
-	// Ready is nil when the program serves, else the reason.
-	Ready() error
-}
-
 // Reporter is a Probe that knows how the whole store is. It has a page for people.
 type Reporter interface {
 	// Report says how the store is; if past is true, also how it was in the last minutes.
@@ -55,11 +45,7 @@ const (
 func New(addr string, probe Probe, metrics prometheus.Gatherer) *Server {
 	s := &Server{addr: addr, ended: make(chan struct{})}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", answer(probe.Healthy, http.StatusAccepted))
-	mux.HandleFunc("GET /readyz", answer(probe.Ready, http.StatusServiceUnavailable))
-	if leader, ok := probe.(interface{ Leads() error }); ok {
-		mux.HandleFunc("GET /leads", answer(leader.Leads, http.StatusServiceUnavailable))
-	}
+	serveProbes(mux, probe)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	if r, ok := probe.(Reporter); ok {
 		s.serveReports(mux, r)
@@ -101,24 +87,6 @@ func onLoopback(serve http.HandlerFunc) http.HandlerFunc {
 			return
 		}
 		serve(w, r)
-	}
-}
-
-// answer is 200 "ok", or 503 with the reason; the status while the program is starting is given.
-func answer(check func() error, starting int) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		err := check()
-		switch {
-		case err == nil:
-			fmt.Fprintln(w, "ok")
-			return
-		case errors.As(err, new(*StartingError)):
-			w.WriteHeader(starting)
-		default:
-			w.WriteHeader(http.StatusServiceUnavailable)
-		}
-		fmt.Fprintln(w, err)
 	}
 }
 

@@ -85,6 +85,10 @@ type Host interface {
 type Router struct {
 	State string // leads, follows, behind or away
 	Lacks int64  // entries of the log
+	// Syncs counts the syncs of its disk since its start; -1: it is away, or of release 0.2.0.
+	Syncs int64
+	// Reaches has a bit for each router that it has just heard from.
+	Reaches int64
 }
 
 // Suspicion is why a connection is suspected.

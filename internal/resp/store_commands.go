@@ -144,10 +144,12 @@ func (s *Session) doRouters(_ *row, _ [][]byte) {
 	list := s.host.Routers()
 	b := appendArray(s.begin(), len(list))
 	for number, r := range list {
-		b = appendMap(b, 3, s.state.Resp3)
+		b = appendMap(b, 5, s.state.Resp3)
 		b = appendInt(appendBulkString(b, "number"), int64(number))
 		b = appendBulkString(appendBulkString(b, "state"), r.State)
 		b = appendInt(appendBulkString(b, "lacks"), r.Lacks)
+		b = appendInt(appendBulkString(b, "syncs"), r.Syncs)
+		b = appendInt(appendBulkString(b, "reaches"), r.Reaches)
 	}
 	s.answer(b)
 }

@@ -5,9 +5,9 @@ package respserver
 // 512. Without them a server that goes away would stop all writes.
 const reservedFiles = 2048
 
-// roomForClients is how many connections the limit of open files has room for. It is looked up each
+// RoomForClients is how many connections the limit of open files has room for. It is looked up each
 // time, for it can change.
-func roomForClients() int {
+func RoomForClients() int {
 	most := openFilesMost()
 	return max(1, most-min(reservedFiles, most/2))
 }

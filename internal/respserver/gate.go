@@ -3,26 +3,23 @@ package respserver
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/link"
 	"github.com/distributedstorage/ds/internal/sockets"
 )
 
-// beatTimeout is for how long a beat may be under way.
-const beatTimeout = time.Second
-
-// gate holds back all that the port writes until a beat has come that began when the command was
-// there. It is one queue for all clients: nothing leaves before what was to leave earlier, on
-// whatever connection.
+// gate delays each reply until a quorum has confirmed this router's leadership in a round (a beat) that
+// started after the command arrived: raft's ReadIndex. So a deposed leader serves no stale reads. It is one
+// queue for all clients, which keeps the order of replies across connections.
+//
+// The gate has no timeout. A round either ends, or the group's state machine ends the leadership, and with
+// it this port.
 //
 // Locks are taken in this order: connection, gate, outbox.
 type gate struct {
-	server *Server
 	ask    func(yes func()) // nil: nothing waits
 	begun  atomic.Uint64    // beats
 	wanted atomic.Uint64    // the beat that the latest command needs
-	timer  *time.Timer
 	mu     struct {
 		sync.Mutex
 		queue     []held
@@ -30,7 +27,6 @@ type gate struct {
 		came      uint64 // the latest beat that came back
 		underWay  bool
 		releasing bool // somebody writes what has left the queue
-		lost      bool // for good
 	}
 	batch []held // of who is releasing
 	burst sockets.Burst
@@ -43,18 +39,7 @@ type held struct {
 	beat uint64
 }
 
-func (g *gate) init(s *Server) {
-	if g.server, g.ask = s, s.cfg.Beat; g.ask != nil {
-		g.timer = time.AfterFunc(time.Hour, g.late)
-		g.timer.Stop()
-	}
-}
-
-func (g *gate) stop() {
-	if g.ask != nil {
-		g.timer.Stop()
-	}
-}
+func (g *gate) init(s *Server) { g.ask = s.cfg.Beat }
 
 // arrived notes that the connection was read. The beat that it needs has not begun.
 func (g *gate) arrived(c *Conn) {
@@ -78,12 +63,11 @@ func (s *Server) Ask() {
 }
 
 func (g *gate) beginLocked() {
-	if g.mu.underWay || g.mu.lost || max(g.wanted.Load(), g.mu.last) <= g.begun.Load() {
+	if g.mu.underWay || max(g.wanted.Load(), g.mu.last) <= g.begun.Load() {
 		return
 	}
 	g.mu.underWay = true
 	g.begun.Add(1)
-	g.timer.Reset(beatTimeout)
 	g.ask(g.yes)
 }
 
@@ -96,7 +80,7 @@ func (g *gate) pass(c *Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := c.out.Mark()
-	if m == c.noted || g.mu.lost {
+	if m == c.noted {
 		return false
 	}
 	c.noted = m
@@ -114,11 +98,7 @@ func (g *gate) pass(c *Conn) bool {
 func (g *gate) yes() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.mu.lost {
-		return
-	}
 	g.mu.came, g.mu.underWay = g.begun.Load(), false
-	g.timer.Stop()
 	g.beginLocked()
 	if g.mu.releasing {
 		return // that one goes on
@@ -151,19 +131,5 @@ func (g *gate) takeLocked() bool {
 	rest := g.mu.queue[:copy(g.mu.queue, g.mu.queue[n:])]
 	clear(g.mu.queue[len(rest):])
 	g.mu.queue = rest
-	return n > 0 && !g.mu.lost
-}
-
-// late ends all connections. What waits is dropped.
-func (g *gate) late() {
-	g.mu.Lock()
-	g.mu.lost = g.mu.underWay
-	lost := g.mu.lost
-	g.mu.queue = nil
-	g.mu.Unlock()
-	if lost {
-		for _, c := range g.server.list() {
-			c.close(reasonLost)
-		}
-	}
+	return n > 0
 }

@@ -23,7 +23,7 @@ type settingKind uint8
 const (
 	settingText     settingKind = iota
 	settingInt                  // from … to
-	settingClients              // likewise, and no more than roomForClients
+	settingClients              // likewise, and no more than RoomForClients
 	settingBytes                // likewise, with a unit
 	settingEvents               // see pubsub.ParseEvents
 	settingPolicy               // see wire.Policy
@@ -123,7 +123,7 @@ func (t *settings) init(cfg *Config, us *users) {
 // who gives it another one means that.
 type Change struct{ Name, From, To string }
 
-func (t *settings) maxClients() int { return min(int(t.clients.Load()), roomForClients()) }
+func (t *settings) maxClients() int { return min(int(t.clients.Load()), RoomForClients()) }
 func (t *settings) timeout() int64  { return t.idle.Load() }
 
 func (t *settings) setPort(port int) {
@@ -226,7 +226,7 @@ func (s *setting) check(v string) (value, fault string) {
 		if n < s.from || n > s.to {
 			return "", fmt.Sprintf("argument must be between %d and %d inclusive", s.from, s.to)
 		}
-		if most := roomForClients(); s.kind == settingClients && n > int64(most) {
+		if most := RoomForClients(); s.kind == settingClients && n > int64(most) {
 			return "", fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most)
 		}
 		v = strconv.FormatInt(n, 10)

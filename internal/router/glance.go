@@ -48,6 +48,12 @@ func (r *Router) fault() error {
 
 // Report implements ops.Reporter.
 func (r *Router) Report(ctx context.Context, past bool) glance.Report {
+	// The probe comes first, since everything else would hang on a stuck core.
+	if err := r.Answers(ctx); err != nil && r.isServing() && !r.hasFailed() {
+		rep := glance.Report{Version: build.Release, Now: r.clock.unix(time.Now())}
+		rep.Add(glance.Problem{Level: glance.Failing, Say: "Clients get no answers", About: err.Error()})
+		return rep
+	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	f := r.facts()

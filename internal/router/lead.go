@@ -23,6 +23,8 @@ type Lead struct {
 	// Routers tells of the group, and Yield hands the lead over: see respserver.Config.
 	Routers func() []resp.Router
 	Yield   func(router int) (why string)
+	// Room returns the room on the smallest disk of the group, in bytes.
+	Room func() int64
 	// They give the connections of servers, of clients, and of those over TLS.
 	Servers, Clients, Secured net.Listener
 }

@@ -28,7 +28,7 @@ func (r *Router) journalFailed(j *journal.Journal, err error) {
 	}
 	r.mu.Lock()
 	served := r.mu.serving
-	mends := served && r.mu.started && !r.mu.stopped && r.mu.journal == j
+	mends := served && r.steppingLocked() && r.mu.journal == j
 	if mends {
 		r.mu.broken = err
 		r.mending.Add(1)
@@ -89,7 +89,7 @@ func (r *Router) reopen(failed *journal.Journal) (core, *journal.Journal, error)
 func (r *Router) takeOver(next core, j *journal.Journal) {
 	replies, start := turns.Get().(*turn), turns.Get().(*turn)
 	r.mu.Lock()
-	if !r.mu.started || r.mu.stopped { // turned off, or abandoned, meanwhile
+	if !r.steppingLocked() { // turned off, or abandoned, meanwhile
 		r.mu.journal = j // to be closed
 		r.mu.Unlock()
 		return

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/journal"
 )
 
 // roomEvery is how often the room on the journal's disk is looked at.
@@ -34,9 +35,18 @@ func (r *Router) checkRoom() {
 		return
 	}
 	r.tellSlow(j.Syncing()) // it may hang
-	room := j.CheckRoom()
+	room := r.measureRoom(j)
 	r.stepFrom(j, []step.Input{{Kind: step.InJournalRoom, N: room}})
 	r.tellRoom(room)
+}
+
+// measureRoom returns the bytes of rows that the journal can still take. Each router of a group stores all
+// rows, so there the smallest disk counts.
+func (r *Router) measureRoom(j *journal.Journal) int64 {
+	if r.cfg.Lead != nil {
+		return r.cfg.Lead.Room()
+	}
+	return j.CheckRoom()
 }
 
 // tellRoom writes to the log when the journal's disk gets full, and when it has room again.

@@ -59,7 +59,11 @@ func (r *Router) turnOff() {
 }
 
 func (r *Router) patience() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
+	timeout := drainTimeout
+	if r.cfg.Lead != nil {
+		timeout = handoverDrainTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	if r.hasFailed() {
 		cancel()
 	}
@@ -78,7 +82,7 @@ func (r *Router) hasFailed() bool {
 func (r *Router) stopCore() {
 	t := turns.Get().(*turn)
 	r.mu.Lock()
-	if r.mu.started {
+	if r.steppingLocked() {
 		r.mu.effects.Reset()
 		r.mu.core.Stop(r.now(), &r.mu.effects)
 		r.carryOutLocked(t)
@@ -114,7 +118,5 @@ func (r *Router) Abandon() {
 		r.failure = ErrAbandoned
 		close(r.failed)
 	})
-	r.mu.Lock()
-	r.mu.started = false
-	r.mu.Unlock()
+	r.abandoned.Store(true) // without the lock, which a stuck core may hold
 }

@@ -31,7 +31,9 @@ type member struct {
 	deaf  [group.Members]bool // what they send comes late
 	link  [group.Members]int  // the latest connection that it knows of
 
-	nextTick int64 // steady milliseconds, while its clock keeps time
+	ticks    int
+	staged   rowdisk.Volume // the rows of the latest snapshot that came
+	nextTick int64          // steady milliseconds, while its clock keeps time
 
 	torn   bool // it is killed when it next writes to its log
 	frozen bool // its clock stands, so it does not find out that nobody hears it
@@ -65,7 +67,7 @@ func (m *member) start() {
 	m.disk.Random = m.x.rng.Uint64()
 	disk := m.disk
 	disk.Log = slices.Clone(disk.Log)
-	m.core, m.times = group.New(group.Config{LogBytes: 200, PieceBytes: 5}, disk), rows.Times{}
+	m.core, m.times = group.New(group.Config{LogBytes: 10_000, CacheBytes: 1000, PieceBytes: 5}, disk), rows.Times{}
 	m.x.World.Printf("* member %d starts", m.n)
 	for _, o := range m.x.members {
 		m.connect(o)
@@ -118,6 +120,14 @@ func (m *member) tick() {
 		m.step(letter{in: group.Input{Kind: group.InYield, From: m.n}})
 	}
 	m.step(letter{in: group.Input{Kind: group.InTick}})
+	if m.ticks++; m.core == nil || m.ticks%group.StatusTicks != 0 {
+		return
+	}
+	for _, o := range m.x.members {
+		if o != m && m.hears(o) {
+			o.post = append(o.post, letter{in: group.Input{Kind: group.InStatus, From: m.n, Status: m.core.Status()}})
+		}
+	}
 }
 
 // deliver gives the member what has come first.
@@ -137,41 +147,24 @@ func (m *member) step(l letter) {
 	if l.link != 0 {
 		m.link[l.in.From] = l.link
 	}
-	inputs := []group.Input{l.in}
-	for again := m.core != nil; again; inputs = nil {
+	if l.in.Message.GetType() == pb.MsgSnap {
+		m.staged, l.in.N = l.rows, 1
+	}
+	for inputs := []group.Input{l.in}; m.core != nil && len(inputs) > 0; {
 		var e group.Effects
-		again = m.core.Step(inputs, &e)
-		m.carryOut(&e, l.rows)
-		again = again && m.core != nil // it may have been killed meanwhile
+		m.core.Step(inputs, &e)
+		inputs = m.carryOut(&e)
 	}
 }
 
-func (m *member) carryOut(e *group.Effects, came rowdisk.Volume) {
+// carryOut carries out the effects, and returns the inputs that follow at once.
+func (m *member) carryOut(e *group.Effects) (next []group.Input) {
 	if e.Lost {
 		m.stop()
 	}
-	m.send(e.Sooner)
-	if m.torn && (len(e.Save.Entries) > 0 || e.Save.Hard != nil) {
-		m.torn = false
-		m.kill()
-		return
-	}
-	if e.Taken != nil {
-		m.rows, m.disk.At = came.Snapshot(), *e.Taken
-		for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
-			if value, found := m.rows.Row(string(key)); found {
-				m.times.Note(key, value, m.x.World.now.Mono/1e6)
-			}
-		}
-	}
-	m.save(&e.Save)
-	m.led()
 	m.send(e.Messages)
 	for _, r := range e.Refusals {
 		m.refuse(&r)
-	}
-	for _, a := range e.Applied {
-		m.apply(&a)
 	}
 	if e.Leads != 0 {
 		m.stop()
@@ -181,6 +174,37 @@ func (m *member) carryOut(e *group.Effects, came rowdisk.Volume) {
 		m.synced()
 	}
 	m.beat = max(m.beat, e.Beat)
+	if e.Write == nil {
+		return nil
+	}
+	return m.write(e.Write)
+}
+
+// write performs a job of the disk, and returns the inputs that report its end.
+func (m *member) write(w *group.Write) (next []group.Input) {
+	if m.torn && (len(w.Save.Entries) > 0 || w.Save.Hard != nil) {
+		m.torn = false
+		m.kill()
+		return nil
+	}
+	if w.Install != nil {
+		m.rows, m.disk.At = m.staged.Snapshot(), w.Install.At
+		for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
+			if value, found := m.rows.Row(string(key)); found {
+				m.times.Note(key, value, m.x.World.now.Mono/1e6)
+			}
+		}
+	}
+	m.save(&w.Save)
+	m.led()
+	for _, a := range w.Applied {
+		m.apply(&a)
+	}
+	m.send(w.Snapshots)
+	for _, msg := range w.Snapshots {
+		next = append(next, group.Input{Kind: group.InSnapshotDone, From: group.ID(msg.GetTo()).Number()})
+	}
+	return append(next, group.Input{Kind: group.InWritten})
 }
 
 // led demands that one member leads in a term.
@@ -245,10 +269,25 @@ func (m *member) send(messages []*pb.Message) {
 		if msg.GetType() == pb.MsgSnap {
 			l.rows = m.rows.Snapshot()
 		}
-		if m.hears(o) {
+		if m.hears(o) && m.loadEntries(msg) {
 			o.post = append(o.post, l)
 		}
 	}
+}
+
+// loadEntries replaces the stubs of a message, and reports whether the log still has their entries.
+func (m *member) loadEntries(msg *pb.Message) bool {
+	for i, entry := range msg.GetEntries() {
+		if !group.IsStub(entry) {
+			continue
+		}
+		at := int(entry.GetIndex()) - int(m.disk.Log[0].GetIndex())
+		if at < 1 {
+			return false
+		}
+		msg.Entries[i] = m.disk.Log[at]
+	}
+	return true
 }
 
 func (m *member) save(s *group.Save) {

@@ -132,3 +132,9 @@ func (s *Socket) Close() error {
 	s.wasClosed()
 	return err
 }
+
+// Pair returns the two ends of a connection within this process. A loop can take either.
+func Pair() (a, b net.Conn, err error) {
+	a, b = net.Pipe()
+	return a, b, nil
+}

@@ -36,9 +36,10 @@ type Socket struct {
 // fails. Nothing is read before Serve.
 func (l *Loop) Take(conn net.Conn) (*Socket, error) {
 	s := &Socket{served: served{loop: l}, local: conn.LocalAddr(), remote: conn.RemoteAddr(), unblocked: make(chan struct{}, 1)}
+	conn = unwrapProxied(conn)
 	if t, ok := conn.(*tls.Conn); ok {
 		s.secret = newSecret(t, s.receive)
-		conn = s.secret.carrier.Conn
+		conn = unwrapProxied(s.secret.carrier.Conn)
 	}
 	if err := s.take(conn); err != nil {
 		return nil, err
@@ -47,6 +48,13 @@ func (l *Loop) Take(conn net.Conn) (*Socket, error) {
 	l.files.sockets[int32(s.fd)] = s
 	l.files.Unlock()
 	return s, nil
+}
+
+func unwrapProxied(conn net.Conn) net.Conn {
+	if p, ok := conn.(*Proxied); ok {
+		return p.Conn
+	}
+	return conn
 }
 
 // watch says whether the kernel is to tell when there is something to read.

@@ -6,20 +6,25 @@ import (
 	"github.com/distributedstorage/ds/internal/resp"
 )
 
-// mayLack is how many entries of the log a router may lack and still follow: those are on their way.
-const mayLack = 1000
-
-// list tells of the group, as its leader knows it.
+// list returns the leader's view of the group.
 func (r *Router) list() (list []resp.Router) {
-	for n, p := range r.member.Progress() {
-		one := resp.Router{State: "follows", Lacks: max(0, p.Lacks)}
+	for n, p := range r.member.View().Progress {
+		one := resp.Router{State: "follows", Lacks: max(0, p.Lacks), Syncs: -1}
 		switch {
 		case n == r.cfg.Number:
 			one.State = "leads"
 		case p.Lacks < 0:
 			one.State = "away"
-		case p.Lacks > mayLack, p.Joins:
+		case p.Behind, p.Joins:
 			one.State = "behind"
+		}
+		if p.Status.Known {
+			one.Syncs = int64(p.Status.Syncs)
+			for other, reaches := range p.Status.Reaches {
+				if reaches {
+					one.Reaches |= 1 << other
+				}
+			}
 		}
 		list = append(list, one)
 	}

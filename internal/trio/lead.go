@@ -54,11 +54,8 @@ func (r *Router) Lead(epoch uint64) {
 		r: r, epoch: epoch, registry: prometheus.NewRegistry(), servers: newHanded(r.door.Addr()),
 		ended: make(chan struct{}), synced: make(chan uint64, 1),
 	}
-	for port, front := range r.front {
-		l.clients[port] = newHanded(nil)
-		if front != nil {
-			l.clients[port] = newHanded(front.Addr())
-		}
+	for port := range r.ports {
+		l.clients[port] = newHanded(r.ports[port].addr)
 	}
 	l.over, l.lose = context.WithCancel(context.Background())
 	l.stay, l.leave = context.WithCancel(l.over)
@@ -66,7 +63,11 @@ func (r *Router) Lead(epoch uint64) {
 	cfg.Certificates = r.certs               // files that have become unreadable since the start must not prevent a takeover
 	cfg.Metrics, cfg.Log = l.registry, r.log // which limits the lines of all leads together
 	cfg.Core.SilenceMillis = min(cfg.Core.AwayMillis, max(silenceMillis, 2*cfg.Core.HeartbeatMillis))
-	cfg.Lead = &router.Lead{Epoch: epoch, Journal: r.journal, Commit: l.commit, Beat: l.beat, Routers: r.list, Yield: l.yield, Servers: l.servers, Clients: l.clients[member.Clear], Secured: l.clients[member.TLS]}
+	cfg.Lead = &router.Lead{
+		Epoch: epoch, Journal: r.journal, Commit: l.commit, Beat: l.beat, Routers: r.list, Yield: l.yield,
+		Room:    func() int64 { return r.member.View().Room },
+		Servers: l.servers, Clients: l.clients[member.Clear], Secured: l.clients[member.TLS],
+	}
 	l.core = router.New(cfg)
 	r.mu.Lock()
 	before := r.mu.lead
@@ -80,10 +81,10 @@ func (r *Router) Lead(epoch uint64) {
 // run has the core serve until the lead is over.
 func (l *lead) run(before *lead) {
 	defer close(l.ended)
-	if before != nil {
-		<-before.ended // it had the journal
+	err := l.awaitEnd(before)
+	if err == nil {
+		err = l.r.journal.Led(l.epoch)
 	}
-	err := l.r.journal.Led(l.epoch)
 	if err == nil {
 		err = l.core.Start(l.stay)
 	}
@@ -91,20 +92,76 @@ func (l *lead) run(before *lead) {
 		l.since = time.Now()
 		l.serves.Store(true)
 		l.r.tell()
+		l.r.tasks.Go(l.feedWatchdog)
 		err = l.core.Wait(l.stay)
 		l.serves.Store(false)
 	}
 	switch {
 	case l.stay.Err() != nil, errors.Is(err, router.ErrAbandoned): // see Lose
 	case errors.Is(err, router.ErrReplaced):
-		l.r.Lose()
-		l.r.member.Yield(l.r.cfg.Number)
+		l.resign()
 	default: // it can't serve, while the others rely on it
 		l.r.Fail(err)
 	}
 	l.core.TurnOff()
 	l.lose()
 }
+
+const (
+	// watchdogInterval is the time between two probes for the watchdog.
+	watchdogInterval = 500 * time.Millisecond
+	// endTimeout is how long a core may take to end. One that takes longer is stuck, and only the end of the
+	// process frees its sockets and the journal.
+	endTimeout = 30 * time.Second
+)
+
+// awaitEnd waits until the previous core has released the journal. If that takes long, this router gives up
+// its leadership meanwhile.
+func (l *lead) awaitEnd(before *lead) error {
+	if before == nil {
+		return nil
+	}
+	timer := time.AfterFunc(yieldTimeout+router.ProbeTimeout, l.resign)
+	defer timer.Stop()
+	<-before.ended
+	return l.stay.Err()
+}
+
+// resign ends the core at once, and has another router lead.
+func (l *lead) resign() {
+	if l.over.Err() == nil {
+		l.r.Lose()
+		l.r.member.Yield(l.r.cfg.Number)
+	}
+}
+
+// feedWatchdog probes the core while it serves, and reports each reply to the group's state machine, which
+// steps down when replies stay out. Afterwards it sees to it that the core ends.
+func (l *lead) feedWatchdog() {
+	l.r.member.Probed(l.epoch) // starts the watchdog
+	for l.stay.Err() == nil {
+		select {
+		case <-time.After(watchdogInterval):
+			if l.core.Answers(l.stay) == nil {
+				l.r.member.Probed(l.epoch)
+			}
+		case <-l.stay.Done():
+		}
+	}
+	for {
+		select {
+		case <-l.ended:
+			return
+		case <-time.After(endTimeout):
+			if !l.r.member.View().DiskHangs {
+				l.r.Fail(errors.New("the core of a past leadership is stuck"))
+			}
+		}
+	}
+}
+
+// HandOver implements member.Core.
+func (r *Router) HandOver(to int) { go r.current().finish(to) }
 
 // current is the latest lead of this router, or nil.
 func (r *Router) current() *lead {
@@ -116,6 +173,7 @@ func (r *Router) current() *lead {
 // Lose implements member.Core: nobody hears anything more of this lead.
 func (r *Router) Lose() {
 	if l := r.current(); l != nil && l.over.Err() == nil {
+		l.serves.Store(false)
 		l.core.Abandon()
 		l.lose()
 		r.log.Warn("this router leads no more", zap.Uint64("epoch", l.epoch))
@@ -130,6 +188,9 @@ const yieldTimeout = time.Second
 func (l *lead) finish(to int) {
 	l.leave()
 	<-l.ended
+	if l.r.current() != l {
+		return
+	}
 	l.r.member.Yield(to)
 	for limit := time.After(yieldTimeout); ; {
 		_, leader, changed := l.r.standing()

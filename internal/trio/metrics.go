@@ -31,8 +31,16 @@ func newMetrics(r *Router) *metrics {
 			Help: "Time until another router has said that this one still leads. Answers wait for it.",
 		}),
 	}
+	logIndex := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: "ds", Name: "raft_log_index", Help: "Index of the last entry of this router's raft log.",
+	}, func() float64 {
+		if r.opening.Err() != nil {
+			return 0
+		}
+		return float64(r.member.View().LastIndex)
+	})
 	if to := r.cfg.Router.Metrics; to != nil {
-		to.MustRegister(m.takeovers, m.leads, m.beats, ofCore{r})
+		to.MustRegister(m.takeovers, m.leads, m.beats, logIndex, ofCore{r})
 	}
 	return m
 }
@@ -52,7 +60,7 @@ func (c ofCore) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	c.r.current().registry.Collect(to)
-	for n, p := range c.r.member.Progress() {
+	for n, p := range c.r.member.View().Progress {
 		to <- prometheus.MustNewConstMetric(lacks, prometheus.GaugeValue, float64(p.Lacks), strconv.Itoa(n))
 	}
 }

@@ -9,56 +9,89 @@ import (
 
 	"github.com/distributedstorage/ds/internal/build"
 	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/group"
 	"github.com/distributedstorage/ds/internal/member"
 )
 
-// reportTime is how long the leader has to tell another router how the store is.
-const reportTime = 2 * time.Second
+// reportTimeout is how long a router waits for the leader's report.
+const reportTimeout = 2 * time.Second
 
-// Report implements ops.Reporter. Who follows asks the leader, so all three say the same.
-func (r *Router) Report(ctx context.Context, past bool) glance.Report {
-	if r.Serves() {
-		return r.current().core.Report(ctx, past)
+// Report implements ops.Reporter. A follower gets the report from the leader, so all three say the same.
+func (r *Router) Report(ctx context.Context, past bool) (rep glance.Report) {
+	err := r.fault()
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+		defer cancel()
+		err = r.withLeader(ctx, func(l *lead) error {
+			rep = l.report(ctx, past)
+			return nil
+		}, func(leader int, deadline time.Time) (err error) {
+			if err := r.refuseProxy(leader); err != nil {
+				return err
+			}
+			rep, err = r.fetchReport(leader, past, deadline)
+			return err
+		})
 	}
-	_, leader, _ := r.standing()
-	if leader >= 0 && leader != r.cfg.Number && r.Healthy() == nil {
-		if rep, err := r.askReport(leader, past); err == nil {
-			return rep
-		}
-	}
-	rep := glance.Report{Version: build.Release, Now: time.Now().UnixMilli()}
-	switch err := r.Ready(); {
-	case err != nil:
-		rep.Level, rep.Say, rep.About = glance.Failing, "Clients get errors", err.Error()
-	case leader < 0:
-		rep.Level, rep.Say, rep.About = glance.Healing, "A router is being elected", "Clients wait for that."
-	default:
-		rep.Level, rep.Say, rep.About = glance.Healing, fmt.Sprintf("Router %d does not serve yet", leader), "It is to lead. Clients wait for that."
+	if err != nil {
+		rep = glance.Report{Version: build.Release, Now: time.Now().UnixMilli()}
+		rep.Add(glance.Problem{Level: glance.Failing, Say: "Clients get errors", About: err.Error()})
 	}
 	return rep
 }
 
-// askReport has the leader make a report.
-func (r *Router) askReport(leader int, past bool) (rep glance.Report, err error) {
-	until := time.Now().Add(reportTime)
-	conn, err := r.member.Pass(leader, member.Report, until)
+// report is the core's report, with the problems of the routers.
+func (l *lead) report(ctx context.Context, past bool) glance.Report {
+	r := l.r
+	rep := l.core.Report(ctx, past)
+	progress := r.member.View().Progress
+	for n := range group.Members {
+		problem := r.heard(n).Problem
+		if n == r.cfg.Number {
+			problem = errorText(r.problem())
+		}
+		if problem != "" {
+			rep.Add(glance.Problem{Level: glance.Needy, Say: fmt.Sprintf("Router %d needs attention", n), About: "It reports: " + problem + "."})
+		}
+		// The link between the followers matters only when the leader fails, so nothing else would show it.
+		for o := n + 1; o < group.Members; o++ {
+			if a, b := progress[n].Status, progress[o].Status; a.Known && b.Known && !a.Reaches[o] && !b.Reaches[n] {
+				rep.Add(glance.Problem{
+					Level: glance.Needy, Say: fmt.Sprintf("Routers %d and %d do not reach each other", n, o),
+					About: "They cannot elect a leader if the third router fails.",
+				})
+			}
+		}
+	}
+	return rep
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func (r *Router) fetchReport(leader int, past bool, deadline time.Time) (rep glance.Report, err error) {
+	conn, err := r.member.Pass(leader, member.Report, nil, deadline)
 	if err != nil {
 		return rep, err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(until)
+	_ = conn.SetDeadline(deadline)
 	if err = json.NewEncoder(conn).Encode(past); err == nil {
 		err = json.NewDecoder(conn).Decode(&rep)
 	}
 	return rep, err
 }
 
-// report answers askReport.
-func (l *lead) report(conn net.Conn) {
+// serveReport is the leader's side of fetchReport.
+func (l *lead) serveReport(conn net.Conn) {
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(reportTime))
+	_ = conn.SetDeadline(time.Now().Add(reportTimeout))
 	var past bool
 	if json.NewDecoder(conn).Decode(&past) == nil {
-		_ = json.NewEncoder(conn).Encode(l.core.Report(l.stay, past))
+		_ = json.NewEncoder(conn).Encode(l.report(l.stay, past))
 	}
 }

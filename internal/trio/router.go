@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -39,15 +40,17 @@ type Router struct {
 	metrics *metrics
 	opening ops.Opening
 
-	journal *journal.Journal
-	member  *member.Member
-	front   [member.Ports]net.Listener // for clients; nil: there is none
-	certs   *certs.Keeper              // for those over TLS
-	door    door                       // for servers
-	tasks   sync.WaitGroup
-	passing sync.WaitGroup // of clients
-	stop    chan struct{}
-	once    sync.Once
+	journal  *journal.Journal
+	member   *member.Member
+	ports    [member.Ports]clientPort
+	certs    *certs.Keeper // for clients over TLS
+	door     door          // for servers
+	tasks    sync.WaitGroup
+	routing  atomic.Int32   // clients that wait for a leader or are proxied
+	proxying sync.WaitGroup // proxied clients
+	closing  chan struct{}  // closed when TurnOff begins
+	stop     chan struct{}
+	once     sync.Once
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -55,14 +58,14 @@ type Router struct {
 
 	mu struct {
 		sync.Mutex
-		lead     *lead                 // the latest of this router; nil: it never led
-		leader   int                   // who leads; -1: nobody is known to
-		since    time.Time             // zero: nobody ever was
-		changed  chan struct{}         // closed when any of that changes
-		refused  string                // why its volume can't take part
-		troubles [group.Members]string // that they have told
-		passed   map[net.Conn]passed   // clients whose bytes go to the leader
-		closing  bool                  // takes no more clients
+		lead    *lead         // the latest of this router; nil: it never led
+		leader  int           // who leads; -1: nobody is known to
+		changed chan struct{} // closed when any of that changes
+		refused string        // why its volume can't take part
+		portErr error         // why a port for clients is not open although it should be
+		heard   [group.Members]heardState
+		proxied map[net.Conn]proxied
+		closing bool // takes no more clients
 	}
 }
 
@@ -71,10 +74,10 @@ func New(cfg Config) *Router {
 	if cfg.Router.Log == nil {
 		cfg.Router.Log = zap.NewNop()
 	}
-	r := &Router{cfg: cfg, log: lograte.Limit(cfg.Router.Log), stop: make(chan struct{}), failed: make(chan struct{})}
+	r := &Router{cfg: cfg, log: lograte.Limit(cfg.Router.Log), closing: make(chan struct{}), stop: make(chan struct{}), failed: make(chan struct{})}
 	r.metrics = newMetrics(r)
 	r.mu.leader, r.mu.changed = -1, make(chan struct{})
-	r.mu.passed = map[net.Conn]passed{}
+	r.mu.proxied = map[net.Conn]proxied{}
 	return r
 }
 
@@ -92,29 +95,21 @@ func (r *Router) Start(context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = r.openFront(); err == nil {
+	if err = r.openPorts(); err == nil {
 		err = r.door.open(r.cfg.Router.Servers, known)
 	}
 	if err != nil {
-		r.closeFront()
+		r.closePorts()
 		return errors.Join(err, own.Close())
 	}
 	if err := r.join(own, known); err != nil {
-		r.closeFront()
+		r.closePorts()
 		return errors.Join(err, own.Close(), r.door.Close())
 	}
 	r.opening.Done()
-	for port, l := range r.front {
-		if l != nil {
-			r.tasks.Go(func() {
-				r.accept(l, func(conn net.Conn) {
-					r.tasks.Go(func() { r.place(conn.(*net.TCPConn), member.Port(port)) })
-				})
-			})
-		}
-	}
+	r.member.Run()
+	r.tasks.Go(r.runPorts)
 	r.tasks.Go(func() { r.accept(&r.door, r.admit) })
-	r.tasks.Go(r.watchRoom)
 	r.tasks.Go(func() { r.certs.Watch(r.stop) })
 	if r.open() {
 		r.cfg.Router.WarnOpen(r.log)
@@ -144,27 +139,13 @@ func (r *Router) join(own net.Listener, known []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	r.member, err = member.Start(member.Config{
+	r.member, err = member.New(member.Config{
 		Number: r.cfg.Number, Addresses: r.cfg.Addresses, Listener: own, Secret: known, Encrypt: r.cfg.Encrypt, Journal: r.journal, LogBytes: logBytes, Log: r.log, Core: r,
 	}, rand.Uint64())
 	if err != nil {
 		return errors.Join(err, r.journal.Close())
 	}
 	return nil
-}
-
-// watchRoom keeps up what the journal has for a full disk. A core that leads looks at the rest.
-func (r *Router) watchRoom() {
-	every := time.NewTicker(time.Second)
-	defer every.Stop()
-	for {
-		select {
-		case <-every.C:
-			r.journal.CheckRoom()
-		case <-r.stop:
-			return
-		}
-	}
 }
 
 // Wait returns nil when ctx ends, or the error that ended the router, which then still has to be turned
@@ -189,21 +170,36 @@ func (r *Router) Fail(err error) {
 	r.Lose()
 }
 
-// TurnOff ends the router. If it leads, clients get the answers they wait for, and another router takes
-// over.
-func (r *Router) TurnOff() { r.once.Do(r.turnOff) }
+// stopTimeout bounds TurnOff, which a hung disk or a stuck core would block for ever.
+const stopTimeout = 15 * time.Second
+
+// TurnOff ends the router. If it leads, clients get their pending replies, and another router takes over.
+func (r *Router) TurnOff() {
+	r.once.Do(func() {
+		done := make(chan struct{})
+		go func() {
+			r.turnOff()
+			close(done)
+		}()
+		select {
+		case <-done:
+		case <-time.After(stopTimeout):
+			r.log.Error("the router does not stop in time, and leaves its journal as a crash would")
+		}
+	})
+}
 
 func (r *Router) turnOff() {
 	if r.member == nil {
 		return
 	}
+	close(r.closing)
 	r.mu.Lock()
 	l := r.mu.lead
 	r.mu.closing = true
-	r.unpassLocked(-1, stopAnswers)
+	r.drainProxiedLocked(-1, stopDrain)
 	r.mu.Unlock()
-	r.closeFront()
-	r.passing.Wait()
+	r.proxying.Wait()
 	if l != nil {
 		l.finish(r.cfg.Number)
 	}

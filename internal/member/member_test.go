@@ -49,6 +49,7 @@ func (h *host) Lead(epoch uint64)     { h.set(func() { h.mu.epoch = epoch }) }
 func (h *host) Lose()                 { h.set(func() { h.mu.epoch = 0 }) }
 func (h *host) Synced(step uint64)    { h.set(func() { h.mu.synced = step }) }
 func (h *host) Confirmed(beat uint64) { h.set(func() { h.mu.beat = beat }) }
+func (h *host) HandOver(int)          {}
 func (h *host) Follow(int)            {}
 func (h *host) Refused(string)        {}
 func (h *host) Serves() bool          { return false }
@@ -113,10 +114,11 @@ func (x *trio) start(n int) {
 	x.must(err)
 	h.journal, err = journal.Open("j", journal.Options{Group: true, Geometry: ring.New(3, 1, 16), FS: h.fs})
 	x.must(err)
-	h.Member, err = Start(Config{
+	h.Member, err = New(Config{
 		Number: n, Addresses: x.addresses, Listener: listener{l, &x.clear}, Secret: []byte("known to all routers"), Encrypt: x.encrypt, Journal: h.journal, LogBytes: 1000, Log: zap.NewNop(), Core: h,
 	}, rand.Uint64())
 	x.must(err)
+	h.Run()
 }
 
 // listener notes whether connections begin in the clear.

@@ -1,0 +1,77 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// ProbeTimeout is how long a probe waits for its reply. It is below the 2 s that health checks wait.
+const ProbeTimeout = 1500 * time.Millisecond
+
+var errNoReply = errors.New("no reply in time")
+
+// prober runs one probe at a time, whose result all callers share. So a stuck core holds one goroutine,
+// however often it is probed.
+type prober struct {
+	mu      sync.Mutex
+	current *probe // nil: none is under way
+}
+
+type probe struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// Answers implements ops.Answerer: it is nil if a command sent through the client path gets a reply. It takes
+// no lock that the core holds.
+func (r *Router) Answers(ctx context.Context) error {
+	port := r.clients.Load()
+	if port == nil || r.hasFailed() {
+		if err := r.fault(); err != nil {
+			return err
+		}
+		return errNotServing
+	}
+	p := r.prober.start(port.Probe)
+	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	defer cancel()
+	err := errNoReply
+	select {
+	case <-p.done:
+		err = p.err
+	case <-ctx.Done():
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = errNoReply
+	}
+	if err != nil {
+		return fmt.Errorf("the router does not answer a PING: %w", err)
+	}
+	return nil
+}
+
+// Serving implements ops.Answerer. A single router needs no vote.
+func (r *Router) Serving() error { return nil }
+
+func (p *prober) start(run func(context.Context) error) *probe {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.current != nil {
+		return p.current
+	}
+	started := &probe{done: make(chan struct{})}
+	p.current = started
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), ProbeTimeout)
+		defer cancel()
+		started.err = run(ctx)
+		p.mu.Lock()
+		p.current = nil
+		p.mu.Unlock()
+		close(started.done)
+	}()
+	return started
+}

@@ -1,0 +1,87 @@
+package trio
+
+import (
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/member"
+)
+
+// stateLifetime is how long another router's state counts. It is longer than a session's timeout.
+const stateLifetime = 5 * time.Second
+
+// heardState is another router's latest state.
+type heardState struct {
+	state member.State
+	at    time.Time
+}
+
+// standing is the latest lead of this router, who leads, and a channel that is closed when that changes.
+func (r *Router) standing() (l *lead, leader int, changed <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.lead, r.mu.leader, r.mu.changed
+}
+
+// tell wakes those who wait for a change.
+func (r *Router) tell() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	close(r.mu.changed)
+	r.mu.changed = make(chan struct{})
+}
+
+// Follow implements member.Core.
+func (r *Router) Follow(leader int) {
+	r.mu.Lock()
+	r.mu.leader = leader
+	r.drainProxiedLocked(leader, failoverDrain)
+	r.mu.Unlock()
+	if leader >= 0 && leader != r.cfg.Number {
+		r.log.Info("this router follows", zap.Int("leader", leader))
+	}
+	r.tell()
+}
+
+// Refused implements member.Core.
+func (r *Router) Refused(why string) {
+	r.log.Error("this router takes no part in its group", zap.String("why", why))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.refused = why
+}
+
+// State implements member.Core.
+func (r *Router) State() member.State {
+	s := member.State{Open: r.open(), Problem: errorText(r.problem())}
+	if !r.Serves() {
+		s.Seeking = r.door.seeking(time.Now())
+	} else if err := r.current().core.Ready(); err != nil {
+		s.Trouble = err.Error()
+	}
+	return s
+}
+
+// Heard implements member.Core.
+func (r *Router) Heard(from int, state member.State) {
+	r.mu.Lock()
+	r.mu.heard[from] = heardState{state, time.Now()}
+	r.mu.Unlock()
+	if state.Open && !r.open() {
+		r.log.Error("another router has no password: while it leads, this router passes no clients to it", zap.Int("router", from))
+	}
+	if l := r.current(); l != nil && state.Seeking != 0 {
+		r.tasks.Go(func() { l.compare(from, state.Seeking) })
+	}
+}
+
+// heard returns the state that another router has reported recently, or the zero State.
+func (r *Router) heard(n int) member.State {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h := &r.mu.heard[n]; time.Since(h.at) < stateLifetime {
+		return h.state
+	}
+	return member.State{}
+}

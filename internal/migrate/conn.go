@@ -77,7 +77,7 @@ func (c *conn) authenticate(e Endpoint, s *side) error {
 	}
 	c.hello = replies[0]
 	login := c.hello
-	if login.hasCode("ERR", "NOPROTO") { // Redis 5, or a proxy. Its error may quote the password.
+	if login.hasCode("ERR", "NOPROTO", "NOAUTH") { // Redis 5, or a proxy. Its error may quote the password.
 		words := []string{"PING"}
 		if e.Password != "" && e.User != "" && e.User != "default" {
 			words = []string{"AUTH", e.User, e.Password}

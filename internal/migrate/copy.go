@@ -219,7 +219,7 @@ func (s *session) deleteMissing(store *target) error {
 	missing := int64(0)
 	for shard, count := range s.ledger.countMissing(s.source.ownerOf, s.store.now()) {
 		if missing += count.missing; count.missing > count.keys/2 && (s.suspectLoss || count.missing >= massDeletion) {
-			return fmt.Errorf("%s has lost %d of %s in database %d, as after a flush or a restart without persistence. "+
+			return fmt.Errorf("%s has lost %d of %s in database %d, as after a flush, SWAPDB or a restart without persistence. "+
 				"The store keeps them. If the loss is intended, FLUSHALL the store and copy again",
 				s.source.nodes[shard.node].name, count.missing, CountKeys(count.keys), shard.db)
 		}

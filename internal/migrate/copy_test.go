@@ -2,6 +2,7 @@ package migrate_test
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -97,13 +98,13 @@ func TestRestrictedSources(t *testing.T) {
 		},
 		"no CLIENT": {[]string{"--rename-command", "CLIENT", ""}, []string{"CLIENT TRACKING"}},
 		"as Redis 5": {
-			[]string{"--rename-command", "HELLO", "", "--rename-command", "PEXPIRETIME", ""}, []string{"CLIENT TRACKING"},
+			[]string{"--rename-command", "HELLO", "", "--rename-command", "PEXPIRETIME", "", "--user", "app", "on", ">pw", "~*", "+@all"}, []string{"CLIENT TRACKING"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			source, store := startPair(t, c.settings...)
 			url := "redis://" + source.addr
-			if name == "read-only user" {
+			if slices.Contains(c.settings, "app") {
 				url = "redis://app:pw@" + source.addr
 			}
 			for db := range 2 {

@@ -218,12 +218,15 @@ func (l *ledger) countMissing(ownerOf func(slot uint16) int, now int64) map[shar
 	return counts
 }
 
-// dropMissing forgets the missing keys. Call it once they are deleted in the store.
+// dropMissing records that the missing keys are gone. Call it once the deletions have reached the store.
 func (l *ledger) dropMissing() {
 	for _, entries := range &l.slots {
 		for id, e := range entries {
 			if l.isMissing(e) && e.owner == copied {
 				delete(entries, id)
+			} else if l.isMissing(e) {
+				e.state = fingerprint{}
+				entries[id] = e
 			}
 		}
 	}

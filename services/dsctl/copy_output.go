@@ -72,7 +72,10 @@ func (p *copyProgress) show(s migrate.Status, now time.Time) {
 		}
 	}
 	line := string(s.Phase)
-	if s.Phase != migrate.Following && s.Phase != migrate.Reconnecting {
+	switch s.Phase {
+	case migrate.Rescanning: // the lag takes the place of the rate, so that the line fits 80 columns
+		line += ": " + migrate.CountKeys(s.Scanned)
+	case migrate.Checking, migrate.Copying, migrate.Verifying:
 		line += ": " + p.bar.text(s.Scanned, max(s.Total, min(s.Total, 1)*s.Scanned), now)
 	}
 	if s.Lag > 0 && s.Phase != migrate.Verifying {

@@ -63,6 +63,8 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 
 // connectBoth connects to the store and to the source, and makes sure that they are not the same.
 func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
+	m.setRetries(retryNever)
+	defer m.setRetries(retryBriefly)
 	t := &target{m: m, ctx: ctx}
 	if err := t.retry(func(bool) error { return m.store.read(t.conn) }); err != nil {
 		return nil, nil, err

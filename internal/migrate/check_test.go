@@ -87,7 +87,9 @@ func TestVerifyFindsEveryKindOfDifference(t *testing.T) {
 	store.do(1, "EXPIRE k3 1000")
 	store.do(1, "SET extra 1")
 	store.do(9, "SET extra 1")
-	v, err := newMigration(t, source.addr, store.addr, stringsOnly).Verify(t.Context())
+	link := startProxy(t, store.addr) // every connection breaks, after more than one batch
+	link.Down(faultproxy.Rules{ResetAfter: 36_000})
+	v, err := newMigration(t, source.addr, link.Addr(), stringsOnly).Verify(t.Context())
 	if err != nil || v.Equal != 1497 {
 		t.Fatal(v, err)
 	}

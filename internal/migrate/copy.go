@@ -28,8 +28,6 @@ var ErrStoppedEarly = errors.New("stopped before all keys were copied")
 const (
 	// followInterval is the pause between two rounds of following, and so the least lag.
 	followInterval = 50 * time.Millisecond
-	// patientTimeout is the least wait for a reply before the cutover, since a lost connection costs a rescan.
-	patientTimeout = 30 * time.Second
 	// massDeletion is the least number of missing keys that stops a rescan without further evidence of a loss.
 	massDeletion = 100
 )
@@ -52,8 +50,7 @@ func (m *Migration) Copy(ctx, stop context.Context) (Result, error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	m.setPhase(Copying)
-	m.setRetrying(true)
-	defer m.setRetrying(false)
+	m.setRetries(retryAlways)
 	defer context.AfterFunc(stop, func() { m.requestCutover(abort) })()
 	c := &copier{Migration: m, ledger: lockedLedger{ledger: newLedger()}, runIDs: map[string]bool{}}
 	store := &target{m: m, ctx: ctx}
@@ -72,16 +69,6 @@ func (m *Migration) Copy(ctx, stop context.Context) (Result, error) {
 		err = context.Cause(ctx)
 	}
 	return Result{}, err
-}
-
-func (m *Migration) setRetrying(on bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.mu.retrying = on
-	m.replyTimeout.Store(int64(m.cfg.Timeout))
-	if on {
-		m.replyTimeout.Store(int64(max(m.cfg.Timeout, patientTimeout)))
-	}
 }
 
 func (m *Migration) requestCutover(abort context.CancelCauseFunc) {

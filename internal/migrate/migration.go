@@ -43,15 +43,13 @@ type Migration struct {
 		total     int64
 		syncedAt  time.Time // the store has all changes from before this time; zero until then
 		stoppedAt time.Time // when the cutover was requested; zero until then
-		retrying  bool      // transient errors are retried
+		retries   retryPolicy
 	}
 }
 
 // New returns a migration that has not connected yet.
 func New(cfg Config) *Migration {
-	m := &Migration{cfg: cfg}
-	m.replyTimeout.Store(int64(cfg.Timeout))
-	return m
+	return &Migration{cfg: cfg}
 }
 
 // Phase is what a migration is doing.
@@ -153,6 +151,28 @@ func sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
+// retryPolicy says for how long transient errors are retried.
+type retryPolicy uint8
+
+const (
+	retryNever   retryPolicy = iota // the first connection: a wrong address is reported at once
+	retryBriefly                    // for Config.Timeout
+	retryAlways                     // until the cutover is requested, and then for Config.Timeout
+)
+
+// patientTimeout is the least wait for a reply under retryAlways, since a lost connection costs a rescan.
+const patientTimeout = 30 * time.Second
+
+func (m *Migration) setRetries(p retryPolicy) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.retries = p
+	m.replyTimeout.Store(int64(m.cfg.Timeout))
+	if p == retryAlways {
+		m.replyTimeout.Store(int64(max(m.cfg.Timeout, patientTimeout)))
+	}
+}
+
 // outage is a series of failed attempts.
 type outage struct {
 	began, noted time.Time
@@ -160,7 +180,7 @@ type outage struct {
 }
 
 // backOff waits before the next attempt. It returns an error if there should be none: the failure is
-// permanent, or it has lasted for the timeout since the cutover was requested.
+// permanent, or it has lasted longer than the retry policy permits.
 func (m *Migration) backOff(ctx context.Context, o *outage, cause error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -169,9 +189,9 @@ func (m *Migration) backOff(ctx context.Context, o *outage, cause error) error {
 		o.began = time.Now()
 	}
 	m.mu.Lock()
-	retrying, stoppedAt := m.mu.retrying, m.mu.stoppedAt
+	retries, stoppedAt := m.mu.retries, m.mu.stoppedAt
 	m.mu.Unlock()
-	if !retrying || !isTransient(cause) {
+	if !isTransient(cause) || retries == retryNever || retries == retryBriefly && time.Since(o.began) > m.cfg.Timeout {
 		return cause
 	}
 	if !stoppedAt.IsZero() && min(time.Since(stoppedAt), time.Since(o.began)) > m.cfg.Timeout {

@@ -41,7 +41,7 @@ func (s *jsonScanner) expect(chars string) (byte, error) {
 	}
 	if strings.IndexByte(chars, c) < 0 {
 		found, _, _ := s.r.ReadRune()
-		return 0, fmt.Errorf("invalid character %q where JSON has %s", found, strings.Join(strings.Split(chars, ""), " or "))
+		return 0, fmt.Errorf("invalid character %q: expected %s", found, strings.Join(strings.Split(chars, ""), " or "))
 	}
 	return s.r.ReadByte()
 }

@@ -7,8 +7,6 @@ import (
 	"net"
 	"strings"
 	"time"
-
-	"github.com/distributedstorage/ds/internal/certs"
 )
 
 const (
@@ -92,7 +90,7 @@ func attempt[S io.Closer](ctx context.Context, addr, target string, config *tls.
 	keepOpen := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn, session := raw, none
 	if config != nil {
-		conn, err = certs.Shake(ctx, raw, config, addr)
+		conn, err = shakeTLS(ctx, raw, config, addr, target)
 	}
 	if err == nil {
 		session, err = shake(ctx, conn)

@@ -96,7 +96,7 @@ func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Dur
 		return fmt.Errorf("%s requires TLS: %s", name, s.useTLS)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("the certificate of %s is not trusted (%w): %s", name, err, s.certificate)
-	case errors.As(err, new(tls.RecordHeaderError)):
+	case errors.Is(err, endpoint.ErrPlainPort):
 		return fmt.Errorf("%s does not use TLS: %s", name, s.noTLS)
 	case endpoint.IsTLS(err):
 		return fmt.Errorf("%s rejects the TLS handshake (%w): if it requires a client certificate, give --cert and --key", name, err)

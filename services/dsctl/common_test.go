@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/fakerouter"
 )
 
@@ -142,6 +144,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		{open, "", "requires TLS: add --tls"},
 		{open, "--tls", "name its CA file with --cacert"},
 		{mutual, "--tls --cacert " + filepath.Join(dir, "ca.pem"), "with --cert and --key"},
+		{embedtest.New(t, embed.RouterConfig{}).Router().ClientsAddr(), "--tls", "does not use TLS: leave out --tls"},
 		{denying.Addr(), "", "lacks a permission"},
 		{"redis://:hidden@127.0.0.1:1", "", "not a URL"},
 	} {

@@ -37,7 +37,6 @@ func (s *session) adviseOnTLS(err error) string {
 		return ""
 	}
 	var (
-		plainText tls.RecordHeaderError
 		authority x509.UnknownAuthorityError
 		name      x509.HostnameError
 		invalid   *tls.CertificateVerificationError
@@ -46,7 +45,7 @@ func (s *session) adviseOnTLS(err error) string {
 	switch {
 	case errors.Is(err, endpoint.ErrTLSRequired):
 		return fmt.Sprintf("the port at %s requires TLS: add --tls", addr)
-	case errors.As(err, &plainText):
+	case errors.Is(err, endpoint.ErrPlainPort):
 		return fmt.Sprintf("the port at %s does not use TLS: leave out --tls, or use the router's --tls-port", addr)
 	case errors.As(err, &authority):
 		return fmt.Sprintf("the certificate at %s is from an unknown authority: name its CA file with --cacert", addr)

@@ -102,8 +102,8 @@ func (s *session) adviseOnNetwork(err error) string {
 		return fmt.Sprintf("the router at %s took too long to answer: try again with a longer --timeout", addr)
 	case hasReply(err, "LOADING"):
 		return ""
-	case err == client.ErrNoRouter, errors.Is(err, client.ErrNoRouter) && endpoint.IsTimeout(err):
-		return fmt.Sprintf("no router answers at %s within %s: check the address, the firewall and that the router is not frozen, or use a longer --timeout", addr, s.cli.Timeout)
+	case err == client.ErrNoRouter, (connecting || errors.Is(err, client.ErrNoRouter)) && endpoint.IsTimeout(err):
+		return fmt.Sprintf("no router answers at %s in time: check the address, the firewall and that the router is not frozen, or use a longer --timeout", addr)
 	case connecting && !failed.Accepted, errors.Is(err, client.ErrNoRouter):
 		return fmt.Sprintf("no router answers at %s: start one (make up, or dsctl dev), or give its address with --addr or DS_ADDR", addr)
 	}

@@ -64,6 +64,9 @@ func (j *Journal) leave(o *Options) error {
 		id.Format, id.Epoch = alone, max(id.Epoch, term) // terms are epochs
 		batch := j.db.NewBatch()
 		defer batch.Close()
+		if err := j.recordLeaving(batch, &s); err != nil {
+			return err
+		}
 		err = errors.Join(batch.DeleteRange([]byte{logPrefix}, []byte{memberPrefix + 1}, nil), batch.Set(identityKey, id.append(nil), nil), j.db.Apply(batch, j.sync))
 		j.identity = id
 		return err

@@ -23,6 +23,8 @@ import (
 //  3. After a failure nothing is synced any more.
 type Journal struct {
 	*volume
+	Expiry ExpiryClock // of a group: the store's expiry time as the routers report it
+
 	db       *pebble.DB
 	fence    *fence
 	counted  bool // among the volume's abandoned

@@ -3,6 +3,7 @@ package journal
 import (
 	"bytes"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -80,17 +81,22 @@ func (j *Journal) row(key []byte) (value []byte, found bool) {
 	return bytes.Clone(value), true
 }
 
-// Wall is the wall clock of the core that wrote the rows, in Unix milliseconds, as it has gone on by
-// this machine's monotonic clock. So keys expire as before when another machine's clock is wrong. 0:
-// the rows are from before this opening, and only the wall clock knows how long nobody ran.
+// Wall returns the wall clock of the previous leader in Unix milliseconds, advanced by this machine's monotonic
+// clock. So keys expire as before even if this machine's wall clock is wrong. Rows and reports both arrive late,
+// so the later of their times counts. 0: neither has arrived since the volume was opened, and only the wall
+// clock can tell how long no router ran.
 func (j *Journal) Wall() int64 {
-	t := j.times.Load()
-	if t == nil {
-		return 0
-	}
-	var wall int64
-	if j.guard(func() error { wall = t.Wall(time.Since(born).Milliseconds(), j.row); return nil }) != nil {
+	var wall atomic.Int64
+	if j.guard(func() error {
+		if t := j.times.Load(); t != nil {
+			wall.Store(t.Wall(time.Since(born).Milliseconds(), j.row))
+		}
+		if expiry := j.Expiry.Now(); expiry != 0 {
+			wall.Store(max(wall.Load(), expiry+rows.Stored(j.row).Apart()))
+		}
+		return nil
+	}) != nil {
 		return 0 // no core will serve
 	}
-	return wall
+	return wall.Load()
 }

@@ -67,9 +67,12 @@ type State struct {
 
 	// Release 0.2.0 sends none of the following.
 
-	Settings map[string]string // that must be the same on all routers
-	Wall     int64             // the store's clock, in Unix milliseconds; 0: unknown
-	Problem  string            // why this router cannot do its part in the group
+	Settings     map[string]string // that must be the same on all routers
+	AsksPassword bool              // it leads, and its clients need a password now, even if it is Open
+	Wall         int64             // the store's expiry time, in Unix milliseconds; 0: unknown
+	Problem      string            // why this router cannot do its part in the group
+
+	taken time.Time // when Core.State returned it
 }
 
 // View is the state machine's state as of the latest tick or change of the leader.
@@ -137,12 +140,12 @@ func New(cfg Config, random uint64) (*Member, error) {
 
 // Run starts the member's goroutines. From then on it calls Core.
 func (m *Member) Run() {
-	m.state.Store(new(m.cfg.Core.State()))
+	m.refreshState()
 	m.checkRoom()
 	m.tasks.Go(m.run)
 	m.tasks.Go(m.runDisk)
 	m.tasks.Go(m.acceptPeers)
-	m.tasks.Go(func() { m.repeat(statusInterval, func() { m.state.Store(new(m.cfg.Core.State())) }) })
+	m.tasks.Go(func() { m.repeat(statusInterval, m.refreshState) })
 	m.tasks.Go(func() { m.repeat(roomInterval, m.checkRoom) })
 	for n := range group.Members {
 		if n != m.cfg.Number {
@@ -201,6 +204,12 @@ func (m *Member) Probed(epoch uint64) { m.post(nil, group.Input{Kind: group.InPr
 
 // Yield transfers leadership to a member or, given this member's own number, to any. The core has ended.
 func (m *Member) Yield(to int) { m.post(nil, group.Input{Kind: group.InYield, From: to}) }
+
+func (m *Member) refreshState() {
+	state := m.cfg.Core.State()
+	state.taken = time.Now()
+	m.state.Store(&state)
+}
 
 // View returns the state machine's recent state.
 func (m *Member) View() *View { return m.view.Load() }

@@ -226,6 +226,9 @@ func (s *session) reportFrame() frame {
 	if s.legacy.Load() {
 		return aliveFrame(state)
 	}
+	if state.Wall != 0 {
+		state.Wall += time.Since(state.taken).Milliseconds()
+	}
 	return statusFrame(report{s.m.View().Status, state})
 }
 

@@ -34,6 +34,9 @@ func yesNo(yes bool) string {
 // Open reports whether every client that reaches the port is let in without a password.
 func (s *Server) Open() bool { return !s.settings.protected.Load() && s.users.open() }
 
+// AsksPassword reports whether clients have to authenticate.
+func (s *Server) AsksPassword() bool { return !s.users.open() }
+
 func (u *users) open() (open bool) {
 	u.use(func(us *acl.Users) { open = us.Open() })
 	return open

@@ -30,6 +30,12 @@ func (c *Config) WarnOpen(log *zap.Logger) {
 	}
 }
 
+// AsksPassword reports whether the router serves clients, and they have to authenticate.
+func (r *Router) AsksPassword() bool {
+	port := r.clients.Load()
+	return port != nil && port.AsksPassword()
+}
+
 // logAccessProblems logs the faults of users and settings once the client port has started.
 func (r *Router) logAccessProblems(port *respserver.Server) {
 	if port.Open() {

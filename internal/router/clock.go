@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/group"
 )
 
 // clock reads the machine's clocks for the core.
@@ -34,3 +35,19 @@ func (c *clock) read() step.Now {
 	now.Mono += int64(c.slept)
 	return now
 }
+
+// publishExpiry hands the core's expiry time to the group, so that the next leader continues from it.
+func (r *Router) publishExpiry() {
+	if r.cfg.Lead == nil {
+		return
+	}
+	r.mu.Lock()
+	started, expiry := r.mu.started, r.mu.core.Expiry()
+	r.mu.Unlock()
+	if started {
+		r.cfg.Lead.Journal.Expiry.Observe(ownReading, true, expiry)
+	}
+}
+
+// ownReading stands for this router among the numbers of the routers that report the expiry time.
+const ownReading = group.Members

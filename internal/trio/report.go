@@ -37,6 +37,9 @@ func (r *Router) Report(ctx context.Context, past bool) (rep glance.Report) {
 		rep = glance.Report{Version: build.Release, Now: time.Now().UnixMilli()}
 		rep.Add(glance.Problem{Level: glance.Failing, Say: "Clients get errors", About: err.Error()})
 	}
+	if r.opening.Err() == nil {
+		rep.Add(r.settingProblems()...) // this router's own view, which it has even without a leader
+	}
 	return rep
 }
 

@@ -35,10 +35,11 @@ const logBytes = 64 << 20
 
 // Router is one of three routers.
 type Router struct {
-	cfg     Config
-	log     *zap.Logger
-	metrics *metrics
-	opening ops.Opening
+	cfg      Config
+	log      *zap.Logger
+	metrics  *metrics
+	opening  ops.Opening
+	settings atomic.Pointer[ownSettings] // set by Start
 
 	journal  *journal.Journal
 	member   *member.Member
@@ -88,6 +89,7 @@ func (r *Router) Start(context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.settings.Store(readSettings(&r.cfg.Router, known))
 	if r.certs, err = router.Certificates(&r.cfg.Router, r.log); err != nil {
 		return err
 	}
@@ -109,6 +111,7 @@ func (r *Router) Start(context.Context) error {
 	r.opening.Done()
 	r.member.Run()
 	r.tasks.Go(r.runPorts)
+	r.tasks.Go(func() { r.watchSettings(known) })
 	r.tasks.Go(func() { r.accept(&r.door, r.admit) })
 	r.tasks.Go(func() { r.certs.Watch(r.stop) })
 	if r.open() {
@@ -138,6 +141,9 @@ func (r *Router) join(own net.Listener, known []byte) (err error) {
 	r.journal, err = journal.Open(c.Data, journal.Options{Group: true, Geometry: c.Core.Geometry, FS: c.FS, MemTable: c.Core.TableBudget / 8})
 	if err != nil {
 		return err
+	}
+	if err := r.journal.SavePeers(journal.Peers{Addresses: r.cfg.Addresses, Encrypt: r.cfg.Encrypt}); err != nil {
+		return errors.Join(err, r.journal.Close())
 	}
 	r.member, err = member.New(member.Config{
 		Number: r.cfg.Number, Addresses: r.cfg.Addresses, Listener: own, Secret: known, Encrypt: r.cfg.Encrypt, Journal: r.journal, LogBytes: logBytes, Log: r.log, Core: r,

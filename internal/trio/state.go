@@ -54,12 +54,15 @@ func (r *Router) Refused(why string) {
 
 // State implements member.Core.
 func (r *Router) State() member.State {
-	s := member.State{Open: r.open(), Problem: errorText(r.problem())}
-	if !r.Serves() {
+	own := r.settings.Load()
+	s := member.State{Open: own.open, Settings: own.values, Problem: errorText(r.problem())}
+	if r.Serves() {
+		core := r.current().core
+		s.Trouble, s.AsksPassword = errorText(core.Ready()), core.AsksPassword()
+	} else {
 		s.Seeking = r.door.seeking(time.Now())
-	} else if err := r.current().core.Ready(); err != nil {
-		s.Trouble = err.Error()
 	}
+	s.Wall = r.journal.Expiry.Now() // last, since the calls above may wait
 	return s
 }
 
@@ -67,7 +70,12 @@ func (r *Router) State() member.State {
 func (r *Router) Heard(from int, state member.State) {
 	r.mu.Lock()
 	r.mu.heard[from] = heardState{state, time.Now()}
+	leads := from == r.mu.leader
+	if leads && admitsAnyClient(&state) && !r.open() { // a client has removed its password
+		r.drainProxiedLocked(-1, failoverDrain)
+	}
 	r.mu.Unlock()
+	r.journal.Expiry.Observe(from, leads, state.Wall)
 	if state.Open && !r.open() {
 		r.log.Error("another router has no password: while it leads, this router passes no clients to it", zap.Int("router", from))
 	}
@@ -78,10 +86,18 @@ func (r *Router) Heard(from int, state member.State) {
 
 // heard returns the state that another router has reported recently, or the zero State.
 func (r *Router) heard(n int) member.State {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if h := &r.mu.heard[n]; time.Since(h.at) < stateLifetime {
-		return h.state
+	if state := r.recentState(n); state != nil {
+		return *state
 	}
 	return member.State{}
+}
+
+// recentState is like heard, but returns nil if the router has not reported recently.
+func (r *Router) recentState(n int) *member.State {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if h := r.mu.heard[n]; time.Since(h.at) < stateLifetime {
+		return &h.state
+	}
+	return nil
 }

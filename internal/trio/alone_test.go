@@ -1,0 +1,58 @@
+package trio
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/group"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/testbed"
+)
+
+// startAlone starts a router with --alone --adopt.
+func (s *store) startAlone(n int) *router.Router {
+	cfg := s.cfg[n].Router
+	cfg.Alone, cfg.Core.Adopt, cfg.Metrics = true, true, nil
+	r := router.New(cfg)
+	must(s.t, r.Start(s.t.Context()))
+	s.t.Cleanup(r.TurnOff)
+	return r
+}
+
+// awaitWrite waits until a write through a router succeeds.
+func (s *store) awaitWrite(n int) {
+	s.t.Helper()
+	c := s.client(n)
+	s.await("a write succeeds", func(ctx context.Context) error { return c.Set(ctx, "k", "v", 0).Err() })
+}
+
+// Two routers come back with their volumes after the third one has continued alone.
+func TestStalePairIsFenced(t *testing.T) {
+	s := start(t)
+	last := s.leader()
+	s.awaitWrite(last)
+	a, b := (last+1)%group.Members, (last+2)%group.Members
+	for _, n := range []int{a, b, last} {
+		s.stop(n)
+	}
+	s.startAlone(last)
+	s.awaitWrite(last)
+	for _, n := range []int{a, b} {
+		s.start(n)
+	}
+	for _, n := range []int{a, b} {
+		must(t, testbed.Until(t.Context(), patience, "the stale router is fenced", func(context.Context) (bool, string) {
+			why := fmt.Sprint(s.routers[n].Healthy())
+			return strings.Contains(why, fmt.Sprintf("router %d has continued the store with --alone", last)), why
+		}))
+	}
+	c := redis.NewClient(&redis.Options{Addr: s.cfg[a].Router.Clients, MaxRetries: -1, DialerRetries: 1, DisableIdentity: true})
+	defer c.Close()
+	if c.Set(t.Context(), "k", "stale", 0).Err() == nil {
+		t.Error("a stale router has acknowledged a write")
+	}
+}

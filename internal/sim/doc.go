@@ -23,6 +23,8 @@
 //   - With three routers, no server loses its volume or has a corrupt value, durability is never relaxed,
 //     the disks are models, and no stories are played. The transport between routers, the reply gate and the
 //     client proxy are modeled here, and tested with real processes.
+//   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a
+//     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
 //   - A server that was given up in an adoption, and comes back with its data: docs/operations.md tells what
 //     becomes of writes that only it has, but it is not judged.
 package sim

@@ -43,7 +43,7 @@ func (r *Router) Request(requests ...step.Input) {
 	}
 	x := m.x
 	x.clock++
-	m.step(letter{in: group.Input{Kind: group.InAsk, Epoch: m.epoch, N: uint64(x.clock)}})
+	m.step(group.Input{Kind: group.InAsk, Epoch: m.epoch, N: uint64(x.clock)})
 	if m.r != r {
 		return
 	}
@@ -85,7 +85,7 @@ func (m *member) enqueue(h gatedReply) {
 
 // releaseReplies sends the replies at the front of the queue whose round is confirmed.
 func (m *member) releaseReplies() {
-	for g := &m.gate; len(g.queue) > 0 && g.queue[0].beat <= m.beat && !m.still; {
+	for g := &m.gate; len(g.queue) > 0 && g.queue[0].beat <= m.beat && m.coreRuns(); {
 		h := &g.queue[0]
 		g.queue = g.queue[1:]
 		m.sendReply(h)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"github.com/distributedstorage/ds/internal/coord"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/sessions"
@@ -19,146 +17,130 @@ import (
 // member is a router of a Trio, and its disk. It drives group.Member as internal/member does, and the core
 // as internal/trio.
 type member struct {
-	x     *Trio
-	n     int
-	disk  group.Stored
-	rows  rowdisk.Volume
+	x      *Trio
+	n      int
+	volume // as the process sees it, with writes that are not synced
+	diskState
 	times rows.Times
 	ahead int64         // milliseconds that its wall clock is
 	core  *group.Member // nil: down
-	post  []letter
-	cut   [group.Members]bool // no connection
-	deaf  [group.Members]bool // what they send comes late
-	link  [group.Members]int  // the latest connection that it knows of
 
-	ticks    int
-	staged   rowdisk.Volume // the rows of the latest snapshot that came
-	nextTick int64          // steady milliseconds, while its clock keeps time
+	inbox      [group.Members]inbox
+	link       [group.Members]int // the connections that the state machine knows of; 0: none
+	sending    [group.Members]transfer
+	lastLeader int
+	ticks      int
+	nextTick   int64 // steady milliseconds, while its clock keeps time
 
-	torn   bool // it is killed when it next writes to its log
-	frozen bool // its clock stands, so it does not find out that nobody hears it
-	still  bool // nothing happens at it
-	older  bool // its volume was restored from a copy, and nobody has noticed yet
+	faults  diskFaults
+	network linkFaults
+	cut     [group.Members]bool // no connection
+	deaf    [group.Members]bool // their letters are held up
+	torn    bool                // it is killed when it next writes to its log
+	frozen  bool                // its clock stands, so it does not find out that nobody hears it
+	still   bool                // the process is paused
+	stuck   bool                // its core is blocked, while the state machine runs
+	older   bool                // its volume was restored from a copy, and nobody has noticed yet
 
-	r     *Router // nil: it does not serve
-	epoch uint64
-	turn  uint64 // the step of the journal that is under way; 0: none
-	beat  uint64 // the latest that came back
-	began int64  // the moment at which its core did
-	asked int64  // and at which that was last asked
-	gate  gate
+	r        *Router // nil: it does not serve
+	epoch    uint64
+	turn     uint64 // the step of the journal that is under way; 0: none
+	beat     uint64 // the latest that came back
+	probe    uint64 // the beat that the watchdog's probe waits for; 0: none
+	roomTold int64  // to the core
+	began    int64  // the moment at which its core did
+	asked    int64  // and at which that was last asked
+	gate     gate
 }
 
-// volume is a copy of a member's disk.
-type volume struct {
-	disk group.Stored
-	rows rowdisk.Volume
-}
+// memberConfig is so small that each step has several entries, and that a short absence needs stubs or a
+// snapshot.
+var memberConfig = group.Config{LogBytes: 8000, CacheBytes: 1500, PieceBytes: 5}
 
-// letter is on its way to a member.
-type letter struct {
-	in   group.Input
-	link int            // of a hello: the connection
-	rows rowdisk.Volume // come with it
-}
+// probeTicks is the time between two probes for the watchdog.
+const probeTicks = 5
 
 func (m *member) start() {
 	m.disk.Starts++
 	m.disk.Random = m.x.rng.Uint64()
-	disk := m.disk
-	disk.Log = slices.Clone(disk.Log)
-	m.core, m.times = group.New(group.Config{LogBytes: 10_000, CacheBytes: 1000, PieceBytes: 5}, disk), rows.Times{}
+	m.diskState = diskState{synced: m.clone(), staged: map[uint64]rowdisk.Volume{}}
+	m.core, m.times, m.lastLeader = group.New(memberConfig, m.disk), rows.Times{}, -1
+	m.inbox, m.link, m.sending = [group.Members]inbox{}, [group.Members]int{}, [group.Members]transfer{}
 	m.x.World.Printf("* member %d starts", m.n)
 	for _, o := range m.x.members {
 		m.connect(o)
 	}
 }
 
-// kill ends the member. What it has sent arrives.
+// kill ends the member as a power loss does: any number of its last unsynced writes are lost.
 func (m *member) kill() {
 	m.x.World.Printf("* member %d is killed", m.n)
 	m.stop()
-	m.core, m.post = nil, nil
+	m.flush(m.x.rng.IntN(len(m.unsynced) + 1))
+	m.core, m.volume, m.diskState, m.still = nil, *m.synced, diskState{}, false
 	for _, o := range m.x.members {
 		o.hangUp(m)
 	}
 }
 
-func (m *member) connect(o *member) {
-	if o == nil || o == m || m.core == nil || o.core == nil || m.cut[o.n] {
-		return
-	}
-	x := m.x
-	x.link++
-	x.links[m.n][o.n], x.links[o.n][m.n] = x.link, x.link
-	m.post = append(m.post, letter{link: x.link, in: group.Input{Kind: group.InHello, From: o.n, Hello: o.core.Hello()}})
-	o.post = append(o.post, letter{link: x.link, in: group.Input{Kind: group.InHello, From: m.n, Hello: m.core.Hello()}})
-}
-
-// hangUp ends a connection.
-func (m *member) hangUp(o *member) {
-	if m == o {
-		return
-	}
-	m.x.links[m.n][o.n], m.x.links[o.n][m.n] = 0, 0
-	m.post = append(m.post, letter{in: group.Input{Kind: group.InDown, From: o.n}})
-}
-
-// lose ends a connection, with what was on the way.
-func (m *member) lose(o *member) {
-	m.post = slices.DeleteFunc(m.post, func(l letter) bool { return l.in.From == o.n })
-	m.hangUp(o)
-}
+// coreRuns reports whether the member has a core that can take a step.
+func (m *member) coreRuns() bool { return m.r != nil && !m.still && !m.stuck }
 
 // tick tells the member that time has gone by.
 func (m *member) tick() {
-	if m.frozen || m.still {
+	if m.core == nil || m.frozen || m.still {
 		return
 	}
-	if m.r != nil && m.r.core.Standing().Fenced != sessions.Unfenced { // a server knows a later leader
-		m.stop()
-		m.step(letter{in: group.Input{Kind: group.InYield, From: m.n}})
+	if m.coreRuns() && m.r.core.Standing().Fenced != sessions.Unfenced { // a server knows a later leader
+		m.resign(m.n)
 	}
-	m.step(letter{in: group.Input{Kind: group.InTick}})
-	if m.ticks++; m.core == nil || m.ticks%group.StatusTicks != 0 {
-		return
-	}
+	m.ticks++
+	m.step(group.Input{Kind: group.InRoom, N: uint64(m.room())}, group.Input{Kind: group.InTick})
 	for _, o := range m.x.members {
-		if o != m && m.hears(o) {
-			o.post = append(o.post, letter{in: group.Input{Kind: group.InStatus, From: m.n, Status: m.core.Status()}})
+		if o != m {
+			m.tickSession(o)
 		}
 	}
-}
-
-// deliver gives the member what has come first.
-func (m *member) deliver() bool {
-	i := slices.IndexFunc(m.post, func(l letter) bool { return !m.deaf[l.in.From] })
-	if i < 0 || m.core == nil || m.still {
-		return false
+	if why := m.core.Refused(); why != "" && !m.older {
+		panic(fmt.Sprintf("member %d refuses to take part, though no volume has lost anything: %s", m.n, why))
 	}
-	l := m.post[i]
-	m.post = slices.Delete(m.post, i, i+1)
-	m.step(l)
-	return true
-}
-
-// step lets the member take an input, and does what it wants.
-func (m *member) step(l letter) {
-	if l.link != 0 {
-		m.link[l.in.From] = l.link
-	}
-	if l.in.Message.GetType() == pb.MsgSnap {
-		m.staged, l.in.N = l.rows, 1
-	}
-	for inputs := []group.Input{l.in}; m.core != nil && len(inputs) > 0; {
-		var e group.Effects
-		m.core.Step(inputs, &e)
-		inputs = m.carryOut(&e)
+	if m.coreRuns() {
+		m.reportRoom()
+		m.probeCore()
 	}
 }
 
-// carryOut carries out the effects, and returns the inputs that follow at once.
-func (m *member) carryOut(e *group.Effects) (next []group.Input) {
+// reportRoom tells the core about a change of the room on the smallest disk.
+func (m *member) reportRoom() {
+	if room := m.core.Room(); room != m.roomTold {
+		m.roomTold = room
+		m.x.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalRoom, N: room}) })
+	}
+}
+
+// probeCore feeds the watchdog. A probe passes the reply gate, as every command does.
+func (m *member) probeCore() {
+	switch {
+	case m.probe != 0 && m.probe <= m.beat:
+		m.probe = 0
+		m.step(group.Input{Kind: group.InProbed, Epoch: m.epoch})
+	case m.probe == 0 && m.ticks%probeTicks == 0:
+		m.x.clock++
+		m.probe = uint64(m.x.clock)
+		m.step(group.Input{Kind: group.InAsk, Epoch: m.epoch, N: m.probe})
+	}
+}
+
+// resign ends the core, and transfers leadership to a member or, given this member's own number, to any.
+func (m *member) resign(to int) {
+	m.stop()
+	m.step(group.Input{Kind: group.InYield, From: to})
+}
+
+// step gives the state machine inputs, and carries out its effects.
+func (m *member) step(inputs ...group.Input) {
+	var e group.Effects
+	m.core.Step(inputs, &e)
 	if e.Lost {
 		m.stop()
 	}
@@ -166,50 +148,34 @@ func (m *member) carryOut(e *group.Effects) (next []group.Input) {
 	for _, r := range e.Refusals {
 		m.refuse(&r)
 	}
+	if e.Write != nil {
+		m.startWrite(e.Write)
+	}
+	if leader := m.core.Leads(); leader != m.lastLeader {
+		m.lastLeader = leader
+		m.cancelTransfers()
+		m.led()
+	}
+	m.beat = max(m.beat, e.Beat)
 	if e.Leads != 0 {
 		m.stop()
 		m.lead(e.Leads)
+		m.step(group.Input{Kind: group.InProbed, Epoch: m.epoch})
 	}
 	if e.Synced != 0 && e.Synced == m.turn {
-		m.synced()
+		m.turnSynced()
 	}
-	m.beat = max(m.beat, e.Beat)
-	if e.Write == nil {
-		return nil
-	}
-	return m.write(e.Write)
-}
-
-// write performs a job of the disk, and returns the inputs that report its end.
-func (m *member) write(w *group.Write) (next []group.Input) {
-	if m.torn && (len(w.Save.Entries) > 0 || w.Save.Hard != nil) {
-		m.torn = false
-		m.kill()
-		return nil
-	}
-	if w.Install != nil {
-		m.rows, m.disk.At = m.staged.Snapshot(), w.Install.At
-		for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
-			if value, found := m.rows.Row(string(key)); found {
-				m.times.Note(key, value, m.x.World.now.Mono/1e6)
-			}
+	if e.StepDown != "" {
+		m.x.World.Printf("* member %d steps down: %s", m.n, e.StepDown)
+		if m.x.StepDowns++; !e.Lost {
+			m.resign(e.Successor)
 		}
 	}
-	m.save(&w.Save)
-	m.led()
-	for _, a := range w.Applied {
-		m.apply(&a)
-	}
-	m.send(w.Snapshots)
-	for _, msg := range w.Snapshots {
-		next = append(next, group.Input{Kind: group.InSnapshotDone, From: group.ID(msg.GetTo()).Number()})
-	}
-	return append(next, group.Input{Kind: group.InWritten})
 }
 
 // led demands that one member leads in a term.
 func (m *member) led() {
-	if m.core.Leads() != m.n || m.disk.Hard == nil {
+	if m.lastLeader != m.n || m.disk.Hard == nil {
 		return
 	}
 	term := m.disk.Hard.GetTerm()
@@ -232,77 +198,21 @@ func (m *member) refuse(r *group.Refusal) {
 	}
 	m.x.Refused++
 	m.x.World.Printf("* member %d is refused: %s", r.To, r.Text)
-	o.post = append(o.post, letter{in: group.Input{Kind: group.InRefused, From: m.n, Text: r.Text}})
+	m.post(o, group.Input{Kind: group.InRefused, Text: r.Text})
 }
 
-// hears reports whether the latest connection of two members is the one that this one knows of.
-func (m *member) hears(o *member) bool {
-	link := m.x.links[m.n][o.n]
-	return link != 0 && link == m.link[o.n]
-}
-
-// apply takes a step of a core.
-func (m *member) apply(a *group.Applied) {
-	if m.disk.At = a.At; a.Step == nil {
-		return
-	}
-	t, ok := m.x.turns[binary.LittleEndian.Uint64(a.Step)]
-	if !ok {
-		panic(fmt.Sprintf("member %d applies what no core has made", m.n))
-	}
+// applied follows a step of a core that has reached the member's rows.
+func (m *member) applied(t *turn, live bool, reads []rowdisk.Answer) {
 	for _, s := range t.steps {
 		for _, op := range s.Ops {
-			if a.Live {
-				m.times.Note([]byte(op.Key), op.Value, m.x.World.now.Mono/1e6)
+			if live {
+				m.times.Note([]byte(op.Key), op.Value, m.x.now())
 			}
 		}
 	}
-	if reads := m.rows.Commit(t.steps); t.by == m.r {
+	if t.by == m.r {
 		m.r.answers = append(m.r.answers, reads...)
 	}
-}
-
-func (m *member) send(messages []*pb.Message) {
-	for _, msg := range messages {
-		o := m.x.members[group.ID(msg.GetTo()).Number()]
-		l := letter{in: group.Input{Kind: group.InMessage, From: m.n, Message: msg}}
-		if msg.GetType() == pb.MsgSnap {
-			l.rows = m.rows.Snapshot()
-		}
-		if m.hears(o) && m.loadEntries(msg) {
-			o.post = append(o.post, l)
-		}
-	}
-}
-
-// loadEntries replaces the stubs of a message, and reports whether the log still has their entries.
-func (m *member) loadEntries(msg *pb.Message) bool {
-	for i, entry := range msg.GetEntries() {
-		if !group.IsStub(entry) {
-			continue
-		}
-		at := int(entry.GetIndex()) - int(m.disk.Log[0].GetIndex())
-		if at < 1 {
-			return false
-		}
-		msg.Entries[i] = m.disk.Log[at]
-	}
-	return true
-}
-
-func (m *member) save(s *group.Save) {
-	if s.Hard != nil {
-		m.disk.Hard = s.Hard
-	}
-	if len(s.Entries) > 0 {
-		from := s.Entries[0].GetIndex()
-		at, _ := slices.BinarySearchFunc(m.disk.Log, from, func(e *pb.Entry, i uint64) int { return int(e.GetIndex()) - int(i) })
-		m.disk.Log = append(slices.Clone(m.disk.Log[:at]), s.Entries...)
-	}
-	for len(m.disk.Log) > 0 && m.disk.Log[0].GetIndex() < s.Cut {
-		m.disk.Log = m.disk.Log[1:]
-	}
-	m.disk.Seen = s.Seen
 }
 
 // lead begins a core on the rows.
@@ -317,6 +227,8 @@ func (m *member) lead(epoch uint64) {
 	m.r, m.epoch, m.turn, m.began, m.asked = r, epoch, 0, x.clock, 0
 	m.gate = gate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
 	cfg := w.Config
+	m.roomTold = m.core.Room()
+	cfg.JournalRoom = m.roomTold
 	cfg.Epoch, cfg.Fresh = epoch, kv.ID{0x1f, byte(w.starts)}
 	w.As(r, func() {
 		r.core = coord.New(cfg)
@@ -349,32 +261,34 @@ func (m *member) expires() {
 func (m *member) stop() {
 	if r := m.r; r != nil {
 		m.x.World.As(r, m.x.OnCoreEnd)
-		m.r, m.turn, m.gate = nil, 0, gate{}
+		m.r, m.turn, m.gate, m.probe, m.stuck = nil, 0, gate{}, 0, false
 		r.core = nil
 		m.x.World.As(r, r.lose)
 	}
 }
 
-// synced tells the core that the step under way is on the disks.
-func (m *member) synced() {
+// turnSynced tells the core that the step under way is on the disks.
+func (m *member) turnSynced() {
 	r, seq := m.r, uint64(0)
 	for _, s := range m.x.turns[m.turn].steps {
 		seq = max(seq, s.Seq)
 	}
 	m.turn, r.doubtful = 0, nil
-	m.x.World.As(r, func() { r.Step(step.Input{Kind: step.InJournalSynced, Seq: seq}) })
+	r.queue = append(r.queue, step.Input{Kind: step.InJournalSynced, Seq: seq})
 }
 
 // pump gives the log what the core has for its journal, and the core what came back.
 func (m *member) pump() bool {
 	r := m.r
 	switch {
-	case r == nil || m.turn != 0 || m.still:
+	case !m.coreRuns():
 		return false
 	case len(r.queue) > 0:
 		q := r.queue
 		r.queue = nil
 		m.x.World.As(r, func() { r.Step(q...) })
+	case m.turn != 0:
+		return false
 	case len(r.steps) > 0:
 		steps := r.steps
 		r.steps = nil
@@ -382,9 +296,11 @@ func (m *member) pump() bool {
 			r.answers = append(r.answers, m.rows.Commit(steps)...)
 			return true
 		}
+		// The core slews its clock towards its machine's wall clock, and the next core continues from there.
+		m.x.latest = max(m.x.latest, r.core.Vitals().Expiry-r.stepped)
 		m.turn, r.doubtful = uint64(len(m.x.turns)+1), steps
 		m.x.turns[m.turn] = turn{r, steps}
-		m.step(letter{in: group.Input{Kind: group.InPropose, Epoch: m.epoch, N: m.turn, Step: binary.LittleEndian.AppendUint64(nil, m.turn)}})
+		m.step(group.Input{Kind: group.InPropose, Epoch: m.epoch, N: m.turn, Step: binary.LittleEndian.AppendUint64(nil, m.turn)})
 	case len(r.answers) > 0:
 		a := r.answers[0]
 		r.answers = r.answers[1:]

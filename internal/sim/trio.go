@@ -25,6 +25,7 @@ type Trio struct {
 
 	rng     *rand.Rand
 	members [group.Members]*member
+	victim  *member                           // of the latest fault
 	noCore  *Router                           // World.Router while no core runs
 	apart   [group.Members]uint64             // the servers that each member cannot reach, one bit each
 	links   [group.Members][group.Members]int // the connections that stand; 0: none
@@ -39,6 +40,8 @@ type Trio struct {
 type Counts struct {
 	Both      int // commands of which one core was asked after another one, while both ran
 	Takeovers int
+	StepDowns int // by the watchdog
+	Snapshots int
 	Wiped     int // volumes
 	Refused   int // older copies of volumes
 }
@@ -69,12 +72,12 @@ func NewTrio(w *World, seed uint64) *Trio {
 	x.Draw(seed, 9)
 	skewed := x.rng.IntN(2) == 0
 	for n := range x.members {
-		m := &member{x: x, n: n, rows: rowdisk.NewModel()}
+		m := &member{x: x, n: n, volume: volume{rows: rowdisk.NewModel()}}
 		m.disk.ID = m.newID()
 		if skewed {
 			m.ahead = x.rng.Int64N(2*3600_000) - 3600_000
 		}
-		x.members[n] = m
+		x.members[n], x.victim = m, m
 	}
 	return x
 }
@@ -87,6 +90,9 @@ func must(err error) {
 
 // Draw has chance begin anew, so that what follows does not depend on what was drawn before.
 func (x *Trio) Draw(a, b uint64) { x.rng = rand.New(rand.NewPCG(a, b)) }
+
+// now returns the steady time in milliseconds.
+func (x *Trio) now() int64 { return x.World.now.Mono / 1e6 }
 
 // any is a member.
 func (x *Trio) any() *member { return x.members[x.rng.IntN(len(x.members))] }
@@ -102,7 +108,7 @@ func (x *Trio) Cores() (cores []*Router) {
 }
 
 // Accepts reports whether the router would read a request now.
-func (r *Router) Accepts() bool { return r.Up() && (r.member == nil || !r.member.still) }
+func (r *Router) Accepts() bool { return r.Up() && (r.member == nil || r.member.coreRuns()) }
 
 // AnyLeader returns a random core that accepts requests, or nil. It may have been deposed without knowing.
 func (x *Trio) AnyLeader() *Router {
@@ -127,7 +133,7 @@ func (x *Trio) leader() (latest *member) {
 func (x *Trio) focus() {
 	w, r, epoch := x.World, x.noCore, uint64(0)
 	for _, m := range x.members {
-		if m.r != nil && !m.still && m.epoch > epoch {
+		if m.coreRuns() && m.epoch > epoch {
 			r, epoch = m.r, m.epoch
 		}
 	}
@@ -143,9 +149,9 @@ func (x *Trio) Act(n int) {
 		m := x.any()
 		switch n := x.rng.IntN(100); {
 		case m.still:
-		case n < 28:
+		case n < 36:
 			m.deliver()
-		case n < 43:
+		case n < 50:
 			m.pump()
 		case n < 96:
 			x.serve(x.World.Servers[x.rng.IntN(len(x.World.Servers))])
@@ -161,7 +167,7 @@ func (x *Trio) Act(n int) {
 
 // reaches reports whether frames pass between a server and a core, which may have ended.
 func (x *Trio) reaches(s *Server, r *Router) bool {
-	return x.apart[r.member.n]>>s.number&1 == 0 && (r.core == nil || !r.member.still)
+	return x.apart[r.member.n]>>s.number&1 == 0 && (r.core == nil || r.member.coreRuns())
 }
 
 // dial lets a server without a link try a random leader.
@@ -200,7 +206,7 @@ func (x *Trio) serve(s *Server) {
 func (x *Trio) advanceClock() {
 	var due [group.Members]*Router
 	for n, m := range x.members {
-		if m.r != nil && !m.still && x.World.now.Mono+step.TickInterval*1e6 >= m.r.effects.TickAt {
+		if m.coreRuns() && x.World.now.Mono+step.TickInterval*1e6 >= m.r.effects.TickAt {
 			due[n] = m.r
 		}
 	}
@@ -212,15 +218,31 @@ func (x *Trio) advanceClock() {
 func (x *Trio) pass(millis int64) {
 	for ; millis > 0; millis -= step.TickInterval {
 		x.advanceClock()
-		now := x.World.now.Mono / 1e6
 		for _, m := range x.members {
-			if now >= m.nextTick {
-				m.nextTick = now + group.TickMillis + step.TickInterval*(x.rng.Int64N(3)-1)
+			if x.now() >= m.nextTick {
+				m.nextTick = x.now() + group.TickMillis + step.TickInterval*(x.rng.Int64N(3)-1)
 				m.tick()
+				x.settleMembers()
 			}
 		}
 		x.settle()
 	}
+}
+
+// settleMembers runs the members until none has anything to do, and reports whether any had.
+func (x *Trio) settleMembers() (moved bool) {
+	for again, events := true, 0; again; {
+		again = false
+		for _, m := range x.members {
+			for ; m.deliver() || m.pump(); events++ {
+				if again, moved = true, true; events > 10*maxRounds {
+					panic("sim: the members do not settle")
+				}
+			}
+			m.releaseReplies()
+		}
+	}
+	return moved
 }
 
 // settle implements World.Settle.
@@ -229,13 +251,7 @@ func (x *Trio) settle() {
 		if rounds > maxRounds {
 			panic("sim: the world does not settle")
 		}
-		moved = false
-		for _, m := range x.members {
-			for m.deliver() || m.pump() {
-				moved = true
-			}
-			m.releaseReplies()
-		}
+		moved = x.settleMembers()
 		for _, s := range x.World.Servers {
 			moved = s.link == 0 && x.dial(s) || moved
 			if s.link != 0 && x.reaches(s, s.router) {
@@ -293,7 +309,8 @@ func (x *Trio) String() (s string) {
 			s += fmt.Sprintf("%d is down; ", m.n)
 			continue
 		}
-		s += fmt.Sprintf("%d follows %d, at %v, refused %q; ", m.n, m.core.Leads(), &m.disk.At, m.core.Refused())
+		s += fmt.Sprintf("%d follows %d, at %d in term %d, voter %t, refused %q; ",
+			m.n, m.core.Leads(), m.disk.At.Index, m.disk.At.Term, m.isVoter(), m.core.Refused())
 	}
 	return s
 }

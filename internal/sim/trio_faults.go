@@ -3,9 +3,6 @@ package sim
 import (
 	"slices"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/distributedstorage/ds/internal/group"
 	"github.com/distributedstorage/ds/internal/sim/rowdisk"
 )
@@ -14,7 +11,8 @@ import (
 func (x *Trio) Mend() {
 	x.apart = [group.Members]uint64{}
 	for _, m := range x.members {
-		m.frozen, m.still, m.torn, m.deaf = false, false, false, [group.Members]bool{}
+		m.heal()
+		m.deaf = [group.Members]bool{}
 		for _, o := range x.members {
 			m.part(o, false)
 		}
@@ -28,8 +26,7 @@ func (m *member) part(o *member, off bool) {
 	}
 	m.cut[o.n], o.cut[m.n] = off, off
 	if off {
-		m.lose(o)
-		o.lose(m)
+		m.disconnect(o)
 	} else {
 		m.connect(o)
 	}
@@ -43,7 +40,7 @@ func (x *Trio) Split() bool {
 	if lead == nil {
 		return false
 	}
-	lead.frozen = true
+	lead.frozen, x.victim = true, lead
 	for _, o := range x.members {
 		if o.core == nil {
 			o.start()
@@ -71,7 +68,7 @@ func (x *Trio) Freeze() bool {
 	if lead == nil {
 		return false
 	}
-	lead.still = true
+	lead.still, x.victim = true, lead
 	x.passWithout(lead)
 	return true
 }
@@ -100,7 +97,7 @@ func (x *Trio) Deafen() bool {
 
 // Kill ends a member, perhaps in the middle of a write, or starts it again. The others are up.
 func (x *Trio) Kill() bool {
-	m := x.any()
+	m := x.target()
 	switch {
 	case m.core == nil:
 		m.start()
@@ -120,22 +117,28 @@ func (x *Trio) HandOver() bool {
 	if lead == nil {
 		return false
 	}
-	lead.stop()
-	lead.step(letter{in: group.Input{Kind: group.InYield, From: x.any().n}})
+	lead.resign(x.any().n)
 	return true
 }
 
 // complete reports whether every volume belongs to the group, as all of them have it.
 func (x *Trio) complete() bool {
-	for _, m := range x.members {
-		if m.older || m.core != nil && m.core.Refused() != "" {
-			return false
+	return !slices.ContainsFunc(x.members[:], func(m *member) bool { return !m.isVoter() })
+}
+
+// isVoter reports whether the member's volume has its vote, in the configuration on every disk of the group.
+func (m *member) isVoter() bool {
+	if m.older || m.disk.At.Conf == nil {
+		return false
+	}
+	for _, o := range m.x.members {
+		conf, id := o.disk.At.Conf, uint64(m.disk.ID)
+		if conf == nil || o.older {
+			continue
 		}
-		for _, o := range x.members {
-			conf := o.disk.At.Conf
-			if len(conf.GetVotersOutgoing()) > 0 || !slices.Contains(conf.GetVoters(), uint64(m.disk.ID)) {
-				return false
-			}
+		outgoing := conf.GetVotersOutgoing()
+		if !slices.Contains(conf.GetVoters(), id) || len(outgoing) > 0 && !slices.Contains(outgoing, id) {
+			return false
 		}
 	}
 	return true
@@ -146,7 +149,10 @@ func (x *Trio) Wipe() bool {
 	if !x.complete() {
 		return false
 	}
-	x.any().wipe()
+	m := x.any()
+	if m.wipe(); x.rng.IntN(2) == 0 {
+		x.slowLink(m) // so that the log grows during the snapshot
+	}
 	return true
 }
 
@@ -163,14 +169,6 @@ func (m *member) wipe() {
 // newID names an empty volume.
 func (m *member) newID() group.ID { return group.NewID(m.x.rng.Uint64(), m.n) }
 
-func (m *member) volume() *volume {
-	v := &volume{m.disk, m.rows.Snapshot()}
-	if v.disk.Hard != nil {
-		v.disk.Hard = proto.Clone(v.disk.Hard).(*pb.HardState)
-	}
-	return v
-}
-
 // Restore puts an older copy in the place of a member's volume. The others have met that since, in a later
 // life: what else can happen is told at package group.
 func (x *Trio) Restore() bool {
@@ -181,11 +179,11 @@ func (x *Trio) Restore() bool {
 	if m.core != nil {
 		m.kill()
 	}
-	old := m.volume()
+	old := m.clone()
 	m.start()
 	x.Act(100 * x.rng.IntN(10))
 	for _, o := range x.members {
-		if o != m && o.disk.Seen[m.n] != m.disk.Life || !x.complete() {
+		if o != m && o.syncedSeen(m.n) != m.disk.Life || !x.complete() {
 			return false
 		}
 	}
@@ -196,6 +194,14 @@ func (x *Trio) Restore() bool {
 	m.disk, m.rows, m.older = old.disk, old.rows, true
 	m.start()
 	return true
+}
+
+// syncedSeen returns the life of another member that this one would remember after a crash.
+func (m *member) syncedSeen(n int) group.Life {
+	if m.core == nil {
+		return m.disk.Seen[n]
+	}
+	return m.synced.disk.Seen[n]
 }
 
 // Unmount has two members start on empty volumes, since theirs are not mounted. The third one is down, or
@@ -216,7 +222,7 @@ func (x *Trio) Unmount() bool {
 		if m.core != nil {
 			m.kill()
 		}
-		kept[n] = m.volume()
+		kept[n] = m.clone()
 		m.disk, m.rows = group.Stored{Life: group.Life{ID: m.newID()}}, rowdisk.NewModel()
 		m.start()
 	}

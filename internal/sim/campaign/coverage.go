@@ -113,6 +113,12 @@ const (
 	stateTakeover
 	stateMemberWiped
 	stateMemberRefused
+	stateStepDown
+	stateSnapshot
+	stateMajorityServed
+	stateHandedOver
+	stateFollowerFull
+	stateFilled
 	stateResized
 	stateMoved
 	states
@@ -214,6 +220,12 @@ var StateNames = [states]string{
 	stateTakeover:            "another one of three routers led",
 	stateMemberWiped:         "one of three routers lost its volume",
 	stateMemberRefused:       "one of three routers had an older copy of its volume, and was refused",
+	stateStepDown:            "the watchdog made a leader step down",
+	stateSnapshot:            "one of three routers was sent a snapshot",
+	stateMajorityServed:      "a healthy majority of routers served in time",
+	stateHandedOver:          "a leader with a hung or slow disk handed over in time",
+	stateFollowerFull:        "a leader learned in time that a disk of the group was full",
+	stateFilled:              "a wiped router was filled in time, under writes",
 	stateMoved:               "a history in which places have changed",
 	stateResized:             "copies have moved to where an operator wants them",
 	stateTogether:            "calls for many keys reached the router at once",

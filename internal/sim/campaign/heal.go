@@ -43,14 +43,7 @@ func (r *run) heal() {
 // endFaults ends everything that is wrong with the network, the disks and the router, and starts
 // who is down.
 func (r *run) endFaults() {
-	for i := range r.hangs {
-		r.hangs[i] = -1
-	}
-	clear(r.flaps)
-	r.release()
-	for _, s := range r.w.Servers {
-		s.SetWeather(sim.Weather{}, sim.Weather{})
-	}
+	r.endServerFaults()
 	switch rt := r.w.Router; {
 	case r.trio != nil:
 		r.trio.Mend()
@@ -61,6 +54,18 @@ func (r *run) endFaults() {
 		r.reopen()
 	}
 	r.startServers()
+}
+
+// endServerFaults ends the faults that last for some time, including those of links.
+func (r *run) endServerFaults() {
+	for i := range r.hangs {
+		r.hangs[i] = -1
+	}
+	clear(r.flaps)
+	r.release()
+	for _, s := range r.w.Servers {
+		s.SetWeather(sim.Weather{}, sim.Weather{})
+	}
 }
 
 func (r *run) startServers() {

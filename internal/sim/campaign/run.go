@@ -51,6 +51,7 @@ type run struct {
 	w       *sim.World
 	trio    *sim.Trio // nil: there is one router
 	routes  routes
+	prober  prober
 	history oracle.History
 	pending map[uint64]*oracle.Call
 	gone    map[uint64]bool // asked by clients that went away

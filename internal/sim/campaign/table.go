@@ -27,13 +27,14 @@ const (
 	rowJournal       row = "the router's journal lost, or an older copy of it restored"
 	rowTwins         row = "a paused router resumes beside its replacement"
 	rowMembers       row = "of three routers, the leader is killed, frozen, cut off from the others, in one direction, or from servers; another one leads beside it"
+	rowMemberHealth  row = "of three routers, any are paused; one has a hung, slow or full disk, a slow or one-way link, or a stuck core"
 	rowMemberVolumes row = "of three routers, one is wiped or restored from an older copy; two volumes are not mounted"
 	rowClients       row = "clients: vanish in the middle of a command, deep pipelines"
 )
 
 var faultRows = []row{
 	rowKill, rowBuffer, rowRouter, rowPower, rowWiped, rowPause, rowPartition, rowSlow, rowFrames, rowDisk, rowTorn, rowClocks,
-	rowJournal, rowTwins, rowMembers, rowMemberVolumes, rowDelete, rowClients,
+	rowJournal, rowTwins, rowMembers, rowMemberHealth, rowMemberVolumes, rowDelete, rowClients,
 }
 
 // The targets of faults. A fault's name is unique for its target.

@@ -1,6 +1,7 @@
 package campaign
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -16,7 +17,15 @@ const trioOneIn = 3
 var memberFaults = []mishap{
 	{"is cut off from the others, and leads on", []row{rowMembers}, 8, onTrio((*sim.Trio).Split)},
 	{"stands still while another one leads", []row{rowMembers, rowPause}, 4, onTrio((*sim.Trio).Freeze)},
-	{"all reach each other again", []row{rowMembers}, 5, always(func(r *run, _ *Step) { r.trio.Mend() })},
+	{"is replaced unnoticed, and gets reads", []row{rowMembers}, 2, (*run).readAtDeposedLeader},
+	{"any set of them is paused for 0.5 to 5 s", []row{rowMemberHealth, rowPause}, 3, (*run).pauseMembers},
+	{"its disk hangs", []row{rowMemberHealth}, 3, onTrio((*sim.Trio).HangDisk)},
+	{"its disk is slow", []row{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowDisk)},
+	{"its disk is full", []row{rowMemberHealth}, 2, (*run).fillMemberDisk},
+	{"its link is slow", []row{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowLink)},
+	{"its link holds up traffic, one way or both", []row{rowMemberHealth}, 2, onTrio((*sim.Trio).Blackhole)},
+	{"its core is stuck", []row{rowMemberHealth}, 1, onTrio((*sim.Trio).BlockCore)},
+	{"all reach each other again", []row{rowMembers}, 7, always(func(r *run, _ *Step) { r.trio.Mend() })},
 	{"does not reach a server", []row{rowMembers}, 2, onTrio((*sim.Trio).Part)},
 	{"hears another one late", []row{rowMembers}, 4, onTrio((*sim.Trio).Deafen)},
 	{"is killed, or starts", []row{rowMembers, rowPower}, 4, onTrio((*sim.Trio).Kill)},
@@ -53,13 +62,15 @@ func (p *Params) adaptToTrio() {
 type routes struct {
 	rng     *rand.Rand
 	clients [oracle.MaxClients]*sim.Router
-	life    int // of the core that was audited last
+	forced  *sim.Router // gets all calls; nil: any leader does
+	life    int         // of the core that was audited last
 }
 
 // bootTrio starts the members and the servers, and waits for the first leader.
 func (r *run) bootTrio() {
 	r.trio = sim.NewTrio(r.w, r.p.Seed)
-	r.trio.OnReply, r.trio.OnCoreEnd = r.reply, r.coreEnded
+	r.trio.OnReply, r.trio.OnCoreEnd = r.trioReply, r.coreEnded
+	r.prober.pending = map[uint64]bool{}
 	r.routes.rng = r.p.stream(0x3)
 	r.trio.StartMembers()
 	r.startServers()
@@ -101,9 +112,9 @@ func (r *run) routerFor(client int) *sim.Router {
 	if r.trio == nil {
 		return r.w.Router
 	}
-	at, next := &r.routes.clients[client], r.trio.AnyLeader()
+	at, next := &r.routes.clients[client], cmp.Or(r.routes.forced, r.trio.AnyLeader())
 	if next != nil && next != *at && r.hasPending(client) {
-		if r.routes.rng.IntN(4) > 0 {
+		if r.routes.forced == nil && r.routes.rng.IntN(4) > 0 {
 			return *at
 		}
 		r.vanish(client)
@@ -166,7 +177,10 @@ func (r *run) auditTrio() {
 func (r *run) countTrio() {
 	c := &r.trio.Counts
 	r.out.Trio = true
-	for s, n := range map[state]int{stateTwoCores: c.Both, stateTakeover: c.Takeovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused} {
+	for s, n := range map[state]int{
+		stateTwoCores: c.Both, stateTakeover: c.Takeovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused,
+		stateStepDown: c.StepDowns, stateSnapshot: c.Snapshots,
+	} {
 		r.out.Seen[s] = uint32(n)
 	}
 }

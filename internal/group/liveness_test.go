@@ -61,6 +61,17 @@ func TestIrreplaceableLeaderKeepsServingReads(t *testing.T) {
 	}
 }
 
+func TestLeaderWithHungDiskStepsDownWhileCutOffFromOneFollower(t *testing.T) {
+	for _, offset := range []int{1, 2} {
+		w, lead, _, _ := roles(t)
+		far := (lead + offset) % Members
+		w.apart[lead][far], w.apart[far][lead] = true, true
+		w.cut(lead, far)
+		w.hung[lead] = true
+		w.wantNewLeader(lead, idleSyncTicks+hungTicks+2)
+	}
+}
+
 func TestSlowLeaderHandsOver(t *testing.T) {
 	w, lead, _, _ := roles(t)
 	w.syncMicros = [Members]uint64{200_000, 200_000, 200_000}

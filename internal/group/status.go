@@ -14,6 +14,7 @@ type Status struct {
 	Known      bool          // false for release 0.2.0, which reports none of the following
 	Leader     int           // -1: none is known
 	Reaches    [Members]bool // the members that it has heard from recently
+	Healthy    [Members]bool // those of them that can vote and sync
 	Room       int64         // bytes of rows that its disk can still take
 	Syncs      uint64        // completed since its start
 	SyncMicros int64         // the recent latency of its syncs
@@ -28,6 +29,7 @@ func (m *Member) Status() Status {
 	}
 	for n := range m.peers {
 		s.Reaches[n] = m.peers[n].isPresent() && m.refused == ""
+		s.Healthy[n] = s.Reaches[n] && m.isHealthy(&m.peers[n])
 	}
 	return s
 }

@@ -52,9 +52,16 @@ func (m *Member) stepDown(reason string, e *Effects) {
 	m.yield(m.life.ID.Number())
 }
 
-// followersFormQuorum reports whether both followers are healthy and connected to each other.
+// followersFormQuorum reports whether both followers are healthy and connected to each other. If this
+// member is cut off from one of them, the other's report about it counts.
 func (m *Member) followersFormQuorum() bool {
 	a, b := m.others()
+	if m.peers[b].isPresent() {
+		a, b = b, a
+	}
+	if !m.peers[b].isPresent() {
+		return m.isHealthy(&m.peers[a]) && m.peers[a].status.Healthy[b]
+	}
 	reach := func(from, to int) bool { return !m.peers[from].status.Known || m.peers[from].status.Reaches[to] }
 	return m.isHealthy(&m.peers[a]) && m.isHealthy(&m.peers[b]) && reach(a, b) && reach(b, a)
 }

@@ -139,6 +139,12 @@ var List = []About{
 	{"BeatFromBefore", ruleBeat, "a beat answers a command that came after it began", 0},
 	{"PushOvertakes", ruleQueue, "a cache is told to forget a key before it gets the old value", 0},
 	{"HalfAStep", ruleWhole, "the next leader goes on with half a step", 0},
+	{"AppendUnsynced", ruleCommitted, "a member acknowledges entries that it has not synced", 0},
+	{"HungLeaderStays", ruleServe, "a leader whose disk hangs keeps leading", 0},
+	{"SlowLeaderStays", ruleServe, "a leader with a slow disk keeps leading", 0},
+	{"StuckLeaderStays", ruleServe, "a leader whose core is stuck keeps leading", 0},
+	{"LogNotRetained", ruleFill, "the log is compacted while a snapshot is in transit", 0},
+	{"OwnRoomOnly", ruleSmallest, "the leader ignores the full disk of a follower", 0},
 }
 
 // Moving are those for which copies must join and leave partitions: internal/sim/places_test.go.

@@ -82,5 +82,8 @@ var (
 	ruleCommitted = Rule{"§8", "only what two members have on disk counts as synced"}
 	ruleBeat      = Rule{"§8", "an answer leaves only after a beat that began when its command had come"}
 	ruleQueue     = Rule{"§8", "nothing overtakes an answer that waits for its beat"}
+	ruleServe     = Rule{"§8", "a leader serves or steps down"}
+	ruleFill      = Rule{"§8", "the leader retains the log that follows a snapshot in transit"}
+	ruleSmallest  = Rule{"§8", "the leader respects the smallest disk of the group"}
 	ruleWhole     = Rule{"§8", "a step of the core is applied whole"}
 )

@@ -1,6 +1,8 @@
 package rounds
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -80,6 +82,12 @@ func (w *Watches) touched(conn step.ConnID, now int64) bool {
 		}
 	}
 	return false
+}
+
+// hasOtherKey reports whether the client watches a key other than h.
+func (w *Watches) hasOtherKey(conn step.ConnID, h *LockedKey) bool {
+	by := w.clients[conn]
+	return by != nil && slices.ContainsFunc(by.keys, func(k *watched) bool { return k.db != h.DB || k.key != string(h.Key) })
 }
 
 // Drop ends all watching of a client.

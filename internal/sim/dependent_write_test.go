@@ -1,0 +1,35 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// A step writes one key, and depends on another. Its record reaches one server, and the router crashes. If
+// the other key then changes while the write is invisible, the write must never appear.
+func TestWriteThatDependsOnAnotherKeyDoesNotAppearLate(t *testing.T) {
+	for name, send := range map[string]func(*steps){
+		"read":    func(s *steps) { s.send(false, "copy a b") },
+		"watched": func(s *steps) { s.want("OK", "watch a"); s.send(true, "set b 1") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSteps(t, nil)
+			s.want("OK", "mset a 1")
+			holders := s.Holders(kv.HashKey(0, []byte("b")).Partition())
+			ahead, behind := s.Servers[holders[0]], s.Servers[holders[1]]
+			behind.Unplugged = true
+			behind.HangUp()
+			s.Settle()
+			s.Router.HoldSync = true
+			send(s)
+			s.Settle()
+			s.Router.HoldSync, ahead.Unplugged, behind.Unplugged = false, true, false
+			s.crash(false)
+			s.want("[1 nil]", "del a", "get b")
+			ahead.Unplugged = false
+			s.rest()
+			s.want("[nil]", "mget b")
+		})
+	}
+}

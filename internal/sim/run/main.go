@@ -43,13 +43,16 @@ func main() {
 	if *seed != 0 {
 		os.Exit(one())
 	}
-	debug.SetGCPercent(1200) // worlds are small and die young
+	// Worlds are small and die young. The ballast is never touched: it makes collections rare, and keeps the
+	// heap's size steady, so that the runtime does not return pages that it needs again at once.
+	ballast := make([]byte, 200<<20)
 	debug.SetMemoryLimit(1 << 30)
 	if *hashes {
 		printHashes()
-		return
+	} else if status := all(); status != 0 {
+		os.Exit(status)
 	}
-	os.Exit(all())
+	runtime.KeepAlive(ballast)
 }
 
 // one replays a seed.

@@ -39,9 +39,11 @@ type program struct {
 
 // Summary is what the log tells of the settings when a program starts.
 type Summary struct {
-	Settings string   // those that are not the default, as flags, without secrets
-	Unknown  string   // environment variables that look like settings
-	Warnings []string // about settings that are probably mistakes
+	Settings string // those that are not the default, as flags, without secrets
+	Unknown  string // environment variables that look like settings
+	// Warnings has one line for each setting that is probably a mistake. It is no slice, because the exported
+	// embed.ServerNode contains a Summary and must stay comparable.
+	Warnings string
 }
 
 // Tell begins the log of a program.
@@ -50,8 +52,8 @@ func (s *Summary) Tell(log *zap.Logger, what string) {
 	if s.Unknown != "" {
 		log.Warn("there are variables in the environment that are no settings of this program", zap.String("unknown", s.Unknown))
 	}
-	for _, warning := range s.Warnings {
-		log.Warn(warning)
+	for warning := range strings.Lines(s.Warnings) {
+		log.Warn(strings.TrimSpace(warning))
 	}
 }
 

@@ -62,7 +62,7 @@ func ParseRouter(args []string, version string, out io.Writer) (Router, Command,
 	}
 	r := flags.routerFlags.read(&f)
 	r.Summary = summary
-	r.Warnings = f.warnings
+	r.Warnings = strings.Join(f.warnings, "\n")
 	return r, command, f.result("router")
 }
 

@@ -21,14 +21,15 @@ const (
 // this host.
 //
 // A router of three is healthy without a leader: Swarm resolves only the names of healthy containers, so the
-// routers could not find each other otherwise.
+// routers could not find each other otherwise. An expired certificate does not count either: Swarm would
+// restart the router again and again, and take the port without TLS down too.
 //
 // While the program is starting, Check waits. So its container is neither healthy nor unhealthy,
 // however long its volume takes.
 func Check(addr string) error {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: checkTimeout}
 	for {
-		starting, err := ask(&client, "http://"+Local(addr)+"/healthz?exclude=quorum")
+		starting, err := ask(&client, "http://"+Local(addr)+"/healthz?exclude=quorum&exclude=certificate")
 		if !starting {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 )
 
 // Probe is a program's report on itself. Any goroutine calls its methods, at any time after New, also before
@@ -26,12 +27,18 @@ type Answerer interface {
 	Leads() error
 	// Serving is nil if this router has its vote and can use it.
 	Serving() error
+	// CertificateErr is nil unless the TLS certificate for clients has expired.
+	CertificateErr() error
 }
 
 // check is one condition of a route.
 type check func(*http.Request) error
 
 func plain(f func() error) check { return func(*http.Request) error { return f() } }
+
+func excludes(r *http.Request, name string) bool {
+	return slices.Contains(r.URL.Query()["exclude"], name)
+}
 
 // serveProbes adds the routes that docs/operations.md lists under probes.
 func serveProbes(mux *http.ServeMux, probe Probe) {
@@ -52,13 +59,19 @@ func serveProbes(mux *http.ServeMux, probe Probe) {
 		return answers(r)
 	}
 	answersUnlessExcluded := func(r *http.Request) error {
-		if r.URL.Query().Get("exclude") == "quorum" {
+		if excludes(r, "quorum") {
 			return answersIfLeader(r)
 		}
 		return answers(r)
 	}
+	certificate := func(r *http.Request) error {
+		if excludes(r, "certificate") {
+			return nil
+		}
+		return router.CertificateErr()
+	}
 	mux.HandleFunc("GET /livez", answer(starting, answersIfLeader))
-	mux.HandleFunc("GET /healthz", answer(starting, answersUnlessExcluded, plain(probe.Healthy)))
+	mux.HandleFunc("GET /healthz", answer(starting, answersUnlessExcluded, plain(probe.Healthy), certificate))
 	mux.HandleFunc("GET /readyz", answer(unavailable, answers, plain(probe.Ready)))
 	mux.HandleFunc("GET /serving", answer(unavailable, answers, plain(router.Serving)))
 	mux.HandleFunc("GET /leads", answer(unavailable, plain(router.Leads), answers))

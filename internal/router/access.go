@@ -75,8 +75,8 @@ func (r *Router) reportAccess(rep *glance.Report) {
 	}
 }
 
-// certificateErr returns an error if the router's certificate has expired.
-func (r *Router) certificateErr() error {
+// CertificateErr implements ops.Answerer.
+func (r *Router) CertificateErr() error {
 	if r.clients.Load() == nil { // r.certs is set before the client port
 		return nil
 	}

@@ -17,7 +17,7 @@ import (
 // servers know. Servers may be away: the router does its work without them.
 func (r *Router) Healthy() error {
 	a := glance.Look(r.facts())
-	return cmp.Or(a.Unhealthy, r.certificateErr())
+	return a.Unhealthy
 }
 
 // Ready implements ops.Probe: every key can be read and written.

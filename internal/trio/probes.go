@@ -87,6 +87,14 @@ func (r *Router) Healthy() error {
 	if r.Serves() {
 		return r.current().core.Healthy()
 	}
+	return nil
+}
+
+// CertificateErr implements ops.Answerer.
+func (r *Router) CertificateErr() error {
+	if r.opening.Err() != nil { // r.certs is set during the start
+		return nil
+	}
 	return r.certs.Err()
 }
 

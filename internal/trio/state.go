@@ -1,6 +1,7 @@
 package trio
 
 import (
+	"cmp"
 	"time"
 
 	"go.uber.org/zap"
@@ -55,7 +56,7 @@ func (r *Router) Refused(why string) {
 // State implements member.Core.
 func (r *Router) State() member.State {
 	own := r.settings.Load()
-	s := member.State{Open: own.open, Settings: own.values, Problem: errorText(r.problem())}
+	s := member.State{Open: own.open, Settings: own.values, Problem: errorText(cmp.Or(r.problem(), r.CertificateErr()))}
 	if r.Serves() {
 		core := r.current().core
 		s.Trouble, s.AsksPassword = errorText(core.Ready()), core.AsksPassword()

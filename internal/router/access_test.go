@@ -1,0 +1,44 @@
+package router
+
+import (
+	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/distributedstorage/ds/internal/certs"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/ring"
+)
+
+// The client port is never started, so nothing listens on these addresses.
+func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg      Config
+		warnings int
+	}{
+		"all addresses":         {Config{Clients: ":6379"}, 1},
+		"loopback":              {Config{Clients: "127.0.0.1:6379"}, 0},
+		"password":              {Config{Clients: ":6379", Password: "word"}, 0},
+		"protected mode":        {Config{Clients: ":6379", ProtectedMode: true}, 0},
+		"TLS":                   {Config{TLSPort: ":6380"}, 1},
+		"client certificates":   {Config{TLSPort: ":6380", TLS: certs.Files{CA: "ca"}}, 0},
+		"optional certificates": {Config{TLSPort: ":6380", TLS: certs.Files{CA: "ca", Optional: true}}, 1},
+	} {
+		core, logs := observer.New(zap.WarnLevel)
+		c.cfg.Log, c.cfg.Core = zap.New(core), step.DefaultConfig()
+		c.cfg.Core.Geometry = ring.New(3, 1, 1)
+		r := New(c.cfg)
+		port := r.newClientPort()
+		r.clients.Store(port)
+		r.logAccessProblems(port)
+		rep := glance.Report{Answer: glance.Answer{Level: glance.Good}}
+		r.reportAccess(&rep)
+		port.TurnOff(t.Context())
+		logged := logs.FilterMessageSnippet("no password").Len()
+		if logged != c.warnings || len(rep.Warnings) != c.warnings || rep.Level != glance.Good {
+			t.Errorf("%s: %d warnings in the log, and the report is %+v", name, logged, rep)
+		}
+	}
+}

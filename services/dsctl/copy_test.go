@@ -52,6 +52,7 @@ func TestCopyCommand(t *testing.T) {
 			{"copy --from localhost:1", exitFailed, "--from: it must have the form"},
 			{"copy --from redis://:hunter@127.0.0.1:1", exitFailed, "the source at 127.0.0.1:1 is unreachable"},
 			{"copy --from unix://:hunter@" + socket, exitFailed, "refuses the login (WRONGPASS)"},
+			{"copy --from unix://" + socket, exitFailed, "(NOAUTH): give the password as redis://:password@host"},
 			{from + " --from-insecure", exitFailed, "rediss://"},
 			{from + " --check", exitNo, "hash: 1, string: 1"},
 			{from + " --check --strings-only", exitOK, "the source can be copied"},

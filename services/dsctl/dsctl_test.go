@@ -231,8 +231,6 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		{nobody, "no router answers at " + nobody, []string{"--timeout", "50ms", "converged", "--wait"}},
 		{protected.Addr(), "--password-file", []string{"servers"}},
 		{protected.Addr(), "--password-file", []string{"backup", "-"}},
-		{busy.Addr(), "redis://:password@host", []string{"copy", "--from", "redis://" + protected.Addr()}},
-		{busy.Addr(), "no store answers at " + nobody, []string{"copy", "--from", "redis://" + nobody}},
 		{busy.Addr(), "BUSY a limit is reached", []string{"servers"}},
 	} {
 		out, notes, status := dsctl(c.addr, c.args...)

@@ -39,9 +39,6 @@ func (m *Member) dialPeer(n int) {
 			continue
 		}
 		m.serveConn(conn, func() error {
-			if m.cfg.Number < n {
-				m.sleep(callBackDelay)
-			}
 			s, err := m.call(conn, n)
 			if verified = verified || err == nil; s != nil {
 				return s.run(true)
@@ -115,6 +112,9 @@ func (m *Member) call(conn net.Conn, n int) (*session, error) {
 	open, err := link.Open(conn, link.Caller, m.cfg.Secret, m.cfg.Encrypt, handshakeTimeout)
 	if err != nil {
 		return nil, err
+	}
+	if m.cfg.Number < n {
+		m.sleep(callBackDelay)
 	}
 	own := helloFrame(*m.hello.Load())
 	if m.currentSession(n) != nil {

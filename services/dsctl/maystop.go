@@ -13,7 +13,7 @@ import (
 
 type mayStopCmd struct {
 	Program string        `arg:"" help:"Which: server-0, server-1 and so on, or a router." placeholder:"server-N"`
-	Wait    bool          `help:"Wait until it is so, at most --timeout; the router may be away meanwhile."`
+	Wait    bool          `help:"Wait until it is so, or for --timeout if that is given; the router may be away meanwhile."`
 	Every   time.Duration `help:"How often --wait asks." default:"200ms" hidden:""`
 }
 
@@ -33,11 +33,7 @@ func (m *mayStopCmd) Run(s *session) error {
 	return s.connected(0, m.Wait, func(ctx context.Context, c *client.Client) error {
 		v, err := latest(ctx, m.Wait, m.Every, func(ctx context.Context) (verdict, error) {
 			if router {
-				list, err := c.Routers(ctx)
-				if err != nil && !errors.Is(err, client.ErrRefused) { // release 0.1.0 does not know the question
-					return verdict{}, err
-				}
-				return mayStopRouter(list, m.Program)
+				return mayStopRouter(ctx, c.Routers, m.Program)
 			}
 			list, err := c.Servers(ctx)
 			if err != nil {

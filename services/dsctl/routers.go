@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/distributedstorage/ds/client"
 )
@@ -49,24 +50,79 @@ func tableRouters(out io.Writer, list []client.Router) {
 	})
 }
 
-// mayStopRouter judges a router: router-1, or router for the only one and the first.
-func mayStopRouter(list []client.Router, name string) (v verdict, err error) {
+// A router syncs at least twice a second. Of two syncs that are reported after a question, at least one has
+// started after it, or has just ended.
+const (
+	proofSyncs    = 2
+	proofTimeout  = 3 * time.Second
+	proofInterval = 100 * time.Millisecond
+)
+
+// mayStopRouter judges a router: router-1, or router for the only one and the first. It may stop if the
+// other two prove now that they reach each other and can sync.
+func mayStopRouter(ctx context.Context, routers func(context.Context) ([]client.Router, error), name string) (v verdict, err error) {
+	first, err := routers(ctx)
+	if err != nil && !errors.Is(err, client.ErrRefused) { // release 0.1.0 does not know the command
+		return v, err
+	}
 	number, err := strconv.Atoi(strings.TrimPrefix(strings.TrimPrefix(name, "router"), "-"))
 	if name == "router" {
 		number, err = 0, nil
 	}
 	switch {
-	case len(list) == 0 && name == "router":
-		return verdict{Why: []string{"there is no other router: nobody is served while it is away"}}, nil
-	case err != nil || number < 0 || number >= len(list):
+	case len(first) == 0 && name == "router":
+		return verdict{Why: []string{"there is no other router: no client is served while it is away"}}, nil
+	case err != nil || number < 0 || number >= len(first):
 		return v, errors.New("there is no " + name)
 	}
-	v.Why = []string{}
+	proofCtx, cancel := context.WithTimeout(ctx, proofTimeout)
+	defer cancel()
+	var failed error
+	_ = every(proofCtx, proofInterval, func() bool { // without the proof, v says what is missing
+		var now []client.Router
+		if now, failed = routers(ctx); failed != nil {
+			return true
+		}
+		v.Why = findUnfit(now, number)
+		if len(v.Why) > 0 {
+			return true
+		}
+		v.Why = findUnproved(first, now, number)
+		v.MayStop = len(v.Why) == 0
+		return v.MayStop
+	})
+	if failed == nil && v.Why == nil {
+		failed = ctx.Err()
+	}
+	return v, failed
+}
+
+// findUnfit lists the routers other than the stopping one that cannot stand in for it.
+func findUnfit(list []client.Router, stopping int) (why []string) {
 	for _, r := range list {
-		if r.Number != number && r.State != client.Leads && r.State != client.Follows {
-			v.Why = append(v.Why, fmt.Sprintf("router %d is %s", r.Number, r.State))
+		if r.Number != stopping && r.State != client.Leads && r.State != client.Follows {
+			why = append(why, fmt.Sprintf("router %d is %s", r.Number, r.State))
 		}
 	}
-	v.MayStop = len(v.Why) == 0
-	return v, nil
+	return why
+}
+
+// findUnproved lists what the remaining routers have not proved between two replies to DS ROUTERS. A router of
+// release 0.2.0 cannot prove anything, and is judged by its state alone.
+func findUnproved(first, now []client.Router, stopping int) []string {
+	why := []string{}
+	for n, r := range now {
+		if n == stopping || r.Syncs <= 0 && first[n].Syncs <= 0 {
+			continue
+		}
+		if r.Syncs < first[n].Syncs+proofSyncs {
+			why = append(why, fmt.Sprintf("router %d does not sync its disk", n))
+		}
+		for other := range now {
+			if other != n && other != stopping && r.Reaches&(1<<other) == 0 {
+				why = append(why, fmt.Sprintf("router %d does not reach router %d", n, other))
+			}
+		}
+	}
+	return why
 }

@@ -2,9 +2,11 @@ package trio
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -55,4 +57,25 @@ func TestStalePairIsFenced(t *testing.T) {
 	if c.Set(t.Context(), "k", "stale", 0).Err() == nil {
 		t.Error("a stale router has acknowledged a write")
 	}
+}
+
+// A follower is started with --alone --adopt by mistake. No server accepts it, so it leaves the others alone.
+func TestMistakenAloneFencesNoRouter(t *testing.T) {
+	s := start(t)
+	lead := s.leader()
+	s.awaitWrite(lead)
+	mistaken := (lead + 1) % group.Members
+	s.await("all routers vote", func(context.Context) error {
+		return errors.Join(s.routers[0].Serving(), s.routers[1].Serving(), s.routers[2].Serving())
+	})
+	s.stop(mistaken)
+	s.startAlone(mistaken)
+	c := s.client(lead)
+	s.await("a timer is set", func(ctx context.Context) error { return c.Set(ctx, "timer", 1, time.Second).Err() })
+	s.await("the group still serves a second later", func(ctx context.Context) error {
+		if err := c.Get(ctx, "timer").Err(); !errors.Is(err, redis.Nil) {
+			return fmt.Errorf("the timer runs: %v", err)
+		}
+		return nil
+	})
 }

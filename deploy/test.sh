@@ -49,6 +49,11 @@ processes() {
 	go test -count=1 -timeout 10m ./internal/loopback
 }
 
+mixed() {
+	say "mixed faults on real processes, a short run"
+	go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
+}
+
 redis_suite() {
 	say "Redis' own tests"
 	make --no-print-directory redis-suite
@@ -93,6 +98,8 @@ simulating=$!
 trap 'kill -- -"$simulating" 2>/dev/null || true; rm -f "$said"' EXIT
 
 processes
+
+mixed
 
 redis_suite
 

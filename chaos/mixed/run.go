@@ -87,7 +87,7 @@ func (r *run) play(ctx context.Context) error {
 	background.Wait()
 	r.tally.elapsed = time.Since(r.began)
 	if r.failure == nil {
-		r.fail(r.checkSafety(ctx))
+		r.fail(errors.Join(r.checkSafety(ctx), r.watch.missing))
 	}
 	return r.failure
 }
@@ -100,7 +100,7 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 	db := load.Client(r.Clients(), probeDatabase)
 	defer db.Close()
 	if err := testbed.AllInSync(ctx, db, testbed.Servers, patience); err != nil {
-		return err
+		return errors.Join(err, r.CheckRunning())
 	}
 	var pairs []any
 	for n := range int64(probeKeys) {
@@ -111,12 +111,15 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 		return err == nil, fmt.Sprint(err)
 	})
 	if err != nil {
-		return err
+		return errors.Join(err, r.CheckRunning())
 	}
 	if err := load.Fill(clients, r.recorder); err != nil {
 		return err
 	}
-	return testbed.Converged(ctx, db, time.Time{}, patience)
+	if err := testbed.Converged(ctx, db, time.Time{}, patience); err != nil {
+		return err
+	}
+	return r.watch.awaitProbes(ctx)
 }
 
 func (r *run) playRounds(ctx context.Context) error {

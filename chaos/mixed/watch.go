@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/testbed"
 )
 
 const (
@@ -29,6 +31,7 @@ type watcher struct {
 	cluster *cluster
 	leader  atomic.Int32 // the router that last said that it leads
 	reads   atomic.Int64
+	missing error // routes that the binaries lack
 
 	mu      sync.Mutex
 	judge   *judge
@@ -138,6 +141,31 @@ func (w *watcher) pollProbe(ctx context.Context, p probe) {
 		w.answers[p.name] = counts
 		w.mu.Unlock()
 	}
+}
+
+// awaitProbes waits until each probe passes on some router of the healthy store: a probe that never passes
+// cannot be caught in a lie. A route that the binaries lack is recorded as missing.
+func (w *watcher) awaitProbes(ctx context.Context) error {
+	for _, name := range probeNames {
+		if name != statusProbe {
+			if status, _ := fetch(ctx, w.cluster.Router.Flag("--ops"), name); status == http.StatusNotFound {
+				w.missing = errors.Join(w.missing, fmt.Errorf("NOT PROVED: the routers have no route %s", name))
+				continue
+			}
+		}
+		err := testbed.Until(ctx, patience, name+" passes on a healthy store", func(ctx context.Context) (bool, string) {
+			for router := range routers {
+				if w.askProbe(ctx, probe{router, name}) {
+					return true, ""
+				}
+			}
+			return false, "it fails on every router"
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (w *watcher) askProbe(ctx context.Context, p probe) (fine bool) {

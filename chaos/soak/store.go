@@ -55,8 +55,8 @@ func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, ra
 		err = testbed.AllInSync(ctx, db, testbed.Servers, patience)
 	}
 	if err != nil {
-		s.close()
-		return nil, fmt.Errorf("starting %s: %w\n%s", s.name, err, s.Router.Tail(5))
+		defer s.close()
+		return nil, fmt.Errorf("starting %s: %w", s.name, errors.Join(err, s.CheckRunning()))
 	}
 	s.tally.lastServed = time.Now()
 	ctx, cancel := context.WithCancel(ctx)
@@ -76,10 +76,8 @@ func (s *store) close() {
 
 // checkLimits returns an error if a program has ended, a router has passed its limit or the store is silent.
 func (s *store) checkLimits() error {
-	for _, p := range s.Programs() {
-		if !p.Running() {
-			return fmt.Errorf("%s has exited:\n%s", p.Name, p.Tail(5))
-		}
+	if err := s.CheckRunning(); err != nil {
+		return err
 	}
 	for _, p := range s.Routers {
 		peak, err := p.PeakMemory()

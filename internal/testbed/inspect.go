@@ -12,6 +12,16 @@ import (
 // Programs returns the routers, then the servers.
 func (s *Processes) Programs() []*Program { return slices.Concat(s.Routers, s.Servers) }
 
+// CheckRunning returns an error with the last lines of each program that does not run.
+func (s *Processes) CheckRunning() (err error) {
+	for _, p := range s.Programs() {
+		if !p.Running() {
+			err = errors.Join(err, fmt.Errorf("%s has exited:\n%s", p.Name, p.Tail(5)))
+		}
+	}
+	return err
+}
+
 // SaveLogs writes the retained log of each program to a file in the folder.
 func (s *Processes) SaveLogs(dir string) error {
 	err := os.MkdirAll(dir, 0o755)

@@ -5,30 +5,24 @@ import (
 	"io"
 	"unsafe"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/sys/unix"
 )
 
-// directAlign is the alignment that O_DIRECT needs of memory, offset and length, in bytes.
-const directAlign = 4096
-
-// readDirect reads from the device with O_DIRECT, so it neither trusts nor fills the page cache. It returns
-// errors.ErrUnsupported if the file can't be read in this way.
-func readDirect(file vfs.File, name string, offset int64, length int) ([]byte, error) {
-	if file.Fd() == vfs.InvalidFd { // a file in memory
-		return nil, errors.ErrUnsupported
-	}
+// readDirect reads at least length bytes from the device with O_DIRECT, bypassing the page cache. offset must be
+// a multiple of blockBytes. It returns whole blocks, unless the file ends before, and errors.ErrUnsupported if
+// the file can't be read in this way.
+func readDirect(name string, offset int64, length int) ([]byte, error) {
 	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, errors.ErrUnsupported
 	}
 	defer unix.Close(fd)
-	skip := int(offset % directAlign)
-	size := (skip + length + directAlign - 1) / directAlign * directAlign
-	buf := make([]byte, size+directAlign)
-	buf = buf[-uintptr(unsafe.Pointer(&buf[0]))%directAlign:][:size]
-	for done := 0; done < skip+length; {
-		n, err := unix.Pread(fd, buf[done:], offset-int64(skip-done))
+	size := (length + blockBytes - 1) / blockBytes * blockBytes
+	buf := make([]byte, size+blockBytes)
+	buf = buf[-uintptr(unsafe.Pointer(&buf[0]))%blockBytes:][:size]
+	done := 0
+	for done < length {
+		n, err := unix.Pread(fd, buf[done:], offset+int64(done))
 		switch {
 		case errors.Is(err, unix.EINTR):
 		case errors.Is(err, unix.EINVAL):
@@ -41,5 +35,5 @@ func readDirect(file vfs.File, name string, offset int64, length int) ([]byte, e
 			done += n
 		}
 	}
-	return buf[skip : skip+length], nil
+	return buf[:done], nil
 }

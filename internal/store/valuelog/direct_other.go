@@ -2,10 +2,6 @@
 
 package valuelog
 
-import (
-	"errors"
+import "errors"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-)
-
-func readDirect(vfs.File, string, int64, int) ([]byte, error) { return nil, errors.ErrUnsupported }
+func readDirect(string, int64, int) ([]byte, error) { return nil, errors.ErrUnsupported }

@@ -1,8 +1,10 @@
 package valuelog
 
 import (
+	"bytes"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -31,11 +33,13 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	}
 	g, offset := s.log.segments[held.At.Segment], int64(held.At.Offset)
 	place := uint64(at(g.generation, offset))
-	_, found, err := from.Get(place)
+	result, found, err := from.Get(place)
 	if !found {
-		file, name := g.file, s.log.files.name(g.generation)
-		from.Want(place, func() ([]byte, error) { return nil, checkValue(file, name, offset, held.Head) })
+		from.Want(place, s.planCheck(g, offset, held.Head))
 		return replica.StatusLater
+	}
+	if result != nil {
+		s.compared.add(g.generation, offset, int(held.Head.Length))
 	}
 	if corrupt := err != nil; corrupt != held.Rotten {
 		s.mark(db, hash, key, corrupt)
@@ -52,15 +56,81 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	return wire.StatusFailed
 }
 
-// checkValue reads a value and compares its checksum. It bypasses the page cache where the system allows that.
-func checkValue(file vfs.File, name string, offset int64, h kv.Head) error {
-	value, err := readDirect(file, name, offset, int(h.Length))
-	if errors.Is(err, errors.ErrUnsupported) {
-		value = make([]byte, h.Length)
-		_, err = file.ReadAt(value, offset)
+// planCheck returns the function that reads a value beside the store and compares its checksum. The function's
+// result is not nil if it has also found the value's blocks equal on the device and in the page cache.
+func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, error) {
+	file := g.file
+	buffered := func() ([]byte, error) {
+		value := make([]byte, h.Length)
+		if _, err := file.ReadAt(value, offset); err != nil {
+			return nil, err
+		}
+		return nil, checkValue(h, value)
 	}
-	if err == nil && !intact(h, value) {
+	if file.Fd() == vfs.InvalidFd || s.compared.has(g.generation, offset, int(h.Length), time.Now()) {
+		return buffered
+	}
+	name := s.log.files.name(g.generation)
+	return func() ([]byte, error) {
+		skip := int(offset % blockBytes)
+		start, end := offset-int64(skip), skip+int(h.Length)
+		blocks, err := readDirect(name, start, end)
+		if errors.Is(err, errors.ErrUnsupported) {
+			return buffered()
+		} else if err != nil {
+			return nil, err
+		}
+		if err := checkValue(h, blocks[skip:end]); err != nil || h.Length > blockBytes/4 {
+			return nil, err // the blocks of a longer value have too few others to be worth a comparison
+		}
+		cached := make([]byte, len(blocks))
+		if _, err := file.ReadAt(cached, start); err != nil || !bytes.Equal(cached, blocks) {
+			return nil, nil
+		}
+		return []byte{}, nil
+	}
+}
+
+func checkValue(h kv.Head, value []byte) error {
+	if !intact(h, value) {
 		return errChecksum
 	}
-	return err
+	return nil
+}
+
+const (
+	// blockBytes is the unit of direct reads: O_DIRECT needs memory, offset and length aligned to it.
+	blockBytes = 4096
+	// A comparison counts for comparedMaxAge, and only while verifications follow within comparedMaxIdle. So a
+	// scrub that starts later relies on nothing from an earlier one.
+	comparedMaxAge  = time.Minute
+	comparedMaxIdle = time.Second
+)
+
+// comparedBlocks are the blocks that were recently equal on the device and in the page cache. A block holds
+// dozens of small values, of different partitions. All but the first are verified in the page cache: a direct
+// read for each would use up the disk's I/O operations, and slow a resize down as many times.
+type comparedBlocks struct {
+	bits        map[[2]uint32]uint64 // by generation and block/64: a bit for each block
+	began, used time.Time
+}
+
+func (c *comparedBlocks) add(generation uint32, offset int64, length int) {
+	for block := offset / blockBytes; block*blockBytes < offset+int64(length); block++ {
+		c.bits[[2]uint32{generation, uint32(block / 64)}] |= 1 << (block % 64)
+	}
+}
+
+// has reports whether all blocks of a value were compared. It first forgets comparisons that are too old.
+func (c *comparedBlocks) has(generation uint32, offset int64, length int, now time.Time) bool {
+	if now.Sub(c.began) > comparedMaxAge || now.Sub(c.used) > comparedMaxIdle {
+		c.bits, c.began = map[[2]uint32]uint64{}, now
+	}
+	c.used = now
+	for block := offset / blockBytes; block*blockBytes < offset+int64(length); block++ {
+		if c.bits[[2]uint32{generation, uint32(block / 64)}]>>(block%64)&1 == 0 {
+			return false
+		}
+	}
+	return true
 }

@@ -143,6 +143,7 @@ var List = []About{
 	{"HungLeaderStays", ruleServe, "a leader whose disk hangs keeps leading", 0},
 	{"SlowLeaderStays", ruleServe, "a leader with a slow disk keeps leading", 0},
 	{"StuckLeaderStays", ruleServe, "a leader whose core is stuck keeps leading", 0},
+	{"NeverIsolated", ruleIsolated, "a router that is cut off waits for an election", 0},
 	{"LogNotRetained", ruleFill, "the log is compacted while a snapshot is in transit", 0},
 	{"OwnRoomOnly", ruleSmallest, "the leader ignores the full disk of a follower", 0},
 }

@@ -83,6 +83,7 @@ var (
 	ruleBeat      = Rule{"§8", "an answer leaves only after a beat that began when its command had come"}
 	ruleQueue     = Rule{"§8", "nothing overtakes an answer that waits for its beat"}
 	ruleServe     = Rule{"§8", "a leader serves or steps down"}
+	ruleIsolated  = Rule{"§8", "a router that is cut off sends its clients away"}
 	ruleFill      = Rule{"§8", "the leader retains the log that follows a snapshot in transit"}
 	ruleSmallest  = Rule{"§8", "the leader respects the smallest disk of the group"}
 	ruleWhole     = Rule{"§8", "a step of the core is applied whole"}

@@ -21,8 +21,9 @@
 //   - An older copy of the router's disk that looks like the latest: it was started as often, a server knows
 //     no better, and the power goes before another server has been heard. No known seed does it.
 //   - With three routers, no server loses its volume or has a corrupt value, durability is never relaxed,
-//     the disks are models, and no stories are played. The transport between routers, the reply gate and the
-//     client proxy are modeled here, and tested with real processes.
+//     the disks are models, and no stories are played. No reply has a deadline, except in the checks of
+//     liveness. The transport between routers and the reply gate are models; the real ones and the client
+//     proxy are tested with real processes.
 //   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a
 //     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
 //   - A server that was given up in an adoption, and comes back with its data: docs/operations.md tells what

@@ -49,7 +49,8 @@ type transfer struct {
 // connect opens a session between two members that have none, if both can answer.
 func (m *member) connect(o *member) {
 	x := m.x
-	if o == m || m.core == nil || o.core == nil || m.cut[o.n] || m.still || o.still || x.links[m.n][o.n] != 0 {
+	answers := func(a, b *member) bool { return a.core != nil && !a.still && !a.cut[b.n] && !a.deaf[b.n] }
+	if o == m || x.links[m.n][o.n] != 0 || !answers(m, o) || !answers(o, m) {
 		return
 	}
 	x.link++
@@ -173,16 +174,17 @@ func (m *member) cancelTransfers() {
 
 // tickSession does the periodic work for the session with another member.
 func (m *member) tickSession(o *member) {
-	if m.x.links[m.n][o.n] == 0 {
-		m.connect(o)
+	if m.connect(o); m.x.links[m.n][o.n] == 0 && m.link[o.n] == 0 {
 		return
 	}
 	if m.inbox[o.n].silent++; m.inbox[o.n].silent > silenceTicks {
 		m.x.World.Printf("* member %d hears nothing from member %d", m.n, o.n)
 		m.disconnect(o)
+		m.inbox[o.n].control[0].due = 0 // a timeout needs no network
+		m.deliverControl(o.n)
 		return
 	}
-	if m.ticks%group.StatusTicks == 0 {
+	if m.ticks%group.StatusTicks == 0 && m.x.links[m.n][o.n] != 0 {
 		m.post(o, group.Input{Kind: group.InStatus, Status: m.core.Status()})
 	}
 	m.reportTransfer(o)

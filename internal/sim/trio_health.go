@@ -135,11 +135,22 @@ func (s Suspect) AwaitsVote() bool {
 	return s.isConnected() && s.m.faults == diskFaults{} && !s.m.isVoter()
 }
 
+// KeepsClientsInVain reports whether the suspect hears no other member, and does not know yet that it is
+// isolated.
+func (s Suspect) KeepsClientsInVain() bool {
+	m := s.m
+	hears := func(o *member) bool { return o != m && !m.cut[o.n] && !m.deaf[o.n] }
+	return m.core != nil && !m.still && m.isVoter() && !slices.ContainsFunc(m.x.members[:], hears) && !m.core.Isolated()
+}
+
 // IsFull reports whether the suspect's disk is full.
 func (s Suspect) IsFull() bool { return s.m.faults.full }
 
-// IsOverrun reports whether the suspect's disk is full while the leader's core believes it has room.
+// LimitsGroup reports whether the suspect's disk is full, and the leader can know it.
+func (s Suspect) LimitsGroup() bool { return s.isConnected() && s.IsFull() && s.m.isVoter() }
+
+// IsOverrun reports whether the suspect limits the group while the leader's core believes it has room.
 func (s Suspect) IsOverrun() bool {
 	lead := s.m.x.leader()
-	return s.isConnected() && s.IsFull() && s.m.isVoter() && (lead == nil || lead.roomTold > 0)
+	return s.LimitsGroup() && (lead == nil || lead.roomTold > 0)
 }

@@ -119,6 +119,7 @@ const (
 	stateHandedOver
 	stateFollowerFull
 	stateFilled
+	stateIsolated
 	stateResized
 	stateMoved
 	states
@@ -226,6 +227,7 @@ var StateNames = [states]string{
 	stateHandedOver:          "a leader with a hung or slow disk handed over in time",
 	stateFollowerFull:        "a leader learned in time that a disk of the group was full",
 	stateFilled:              "a wiped router was filled in time, under writes",
+	stateIsolated:            "a router that was cut off noticed it in time",
 	stateMoved:               "a history in which places have changed",
 	stateResized:             "copies have moved to where an operator wants them",
 	stateTogether:            "calls for many keys reached the router at once",

@@ -50,7 +50,10 @@ func (r *run) checkLiveness() {
 	}
 	r.prober.from, r.prober.served = r.tag+1, false
 	r.await(serveMillis, stateMajorityServed, "a healthy majority does not serve", func() bool { return !r.prober.served })
-	if suspect.IsOverrun() {
+	if suspect.KeepsClientsInVain() {
+		r.await(serveMillis, stateIsolated, "a member that is cut off keeps its clients", suspect.KeepsClientsInVain)
+	}
+	if suspect.LimitsGroup() {
 		r.await(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)
 	}
 	if suspect.AwaitsVote() {

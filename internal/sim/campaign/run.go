@@ -11,7 +11,6 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -284,9 +283,7 @@ func (r *run) bounded() {
 		r.alone = 0
 		return
 	}
-	list := r.w.Router.Servers()
-	if len(list) == 0 || slices.ContainsFunc(list, func(s status.ServerStatus) bool { return s.State != status.Away }) ||
-		r.w.Router.Standing().Asking { // an adoption trusts no copy: what they hold is buffered too
+	if r.attended() || r.w.Router.Standing().Asking { // an adoption trusts no copy: what they hold is buffered too
 		r.alone = 0
 		return
 	}

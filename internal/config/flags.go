@@ -18,7 +18,7 @@ type routerFlags struct {
 	TLSLinks        bool   `name:"tls-links" help:"Encrypt the connections to routers. The secret vouches for both ends: no certificate is needed."`
 	Alone           bool   `help:"Have one router again: on the volume of the one that led last, once the other two are stopped."`
 	Clients         string `default:":6379" help:"Where clients speak the Redis protocol."`
-	Ops             string `default:":8400" help:"HTTP for operators: /healthz, /readyz, /metrics; on the loopback also /debug/pprof."`
+	Ops             string `default:":8400" help:"HTTP for operators: /healthz, /readyz, /serving, /metrics; on the loopback also /debug/pprof."`
 	NumberOfServers string `default:"3" help:"Servers of a new store, 1 … 64. Later, dsctl resize changes it."`
 	Duplication     string `default:"1" help:"Copies of each key in a new store beside the first, 0 … 4. Likewise."`
 	Databases       string `default:"16" help:"Databases that SELECT takes, 1 … 1024. Kept in every volume."`

@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.uber.org/goleak"
-	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest"
 
 	"github.com/distributedstorage/ds/internal/group"
 	"github.com/distributedstorage/ds/internal/journal"
@@ -115,7 +116,7 @@ func (x *trio) start(n int) {
 	h.journal, err = journal.Open("j", journal.Options{Group: true, Geometry: ring.New(3, 1, 16), FS: h.fs})
 	x.must(err)
 	h.Member, err = New(Config{
-		Number: n, Addresses: x.addresses, Listener: listener{l, &x.clear}, Secret: []byte("known to all routers"), Encrypt: x.encrypt, Journal: h.journal, LogBytes: 1000, Log: zap.NewNop(), Core: h,
+		Number: n, Addresses: x.addresses, Listener: listener{l, &x.clear, new(atomic.Int32)}, Secret: []byte("known to all routers"), Encrypt: x.encrypt, Journal: h.journal, LogBytes: 1000, Log: zaptest.NewLogger(x.t), Core: h,
 	}, rand.Uint64())
 	x.must(err)
 	h.Run()
@@ -125,9 +126,14 @@ func (x *trio) start(n int) {
 type listener struct {
 	net.Listener
 	clear *atomic.Bool
+	calls *atomic.Int32
 }
 
+// Accept fails now and then, as it does without file descriptors.
 func (l listener) Accept() (net.Conn, error) {
+	if l.calls.Add(1)%4 == 1 {
+		return nil, syscall.EMFILE
+	}
 	conn, err := l.Listener.Accept()
 	return &heard{Conn: conn, clear: l.clear}, err
 }
@@ -158,7 +164,9 @@ func (x *trio) stop(n int) {
 
 func (x *trio) await(what string, holds func() bool) {
 	x.t.Helper()
-	for end := time.Now().Add(patience); !holds(); runtime.Gosched() {
+	poll := time.NewTicker(time.Millisecond)
+	defer poll.Stop()
+	for end := time.Now().Add(patience); !holds(); <-poll.C {
 		if time.Now().After(end) {
 			x.t.Fatalf("%s did not come about", what)
 		}
@@ -181,12 +189,23 @@ func (x *trio) leader() (lead *host) {
 // write sets a row, which two members then have on disk.
 func (x *trio) write(key string) {
 	x.t.Helper()
-	x.n++
-	lead := x.leader()
-	lead.Propose(lead.leads(), x.n, x.set(key))
-	x.await(key, func() bool { return lead.get(func() uint64 { return lead.mu.synced }) == x.n })
-	lead.Ask(lead.leads(), x.n)
-	x.await("a beat", func() bool { return lead.get(func() uint64 { return lead.mu.beat }) == x.n })
+	x.commit(x.set(key))
+}
+
+// commit proposes a step and a ReadIndex round, again if the leader changes meanwhile.
+func (x *trio) commit(step []byte) {
+	x.t.Helper()
+	for done := false; !done; {
+		x.n++
+		lead := x.leader()
+		epoch := lead.leads()
+		lead.Propose(epoch, x.n, step)
+		lead.Ask(epoch, x.n)
+		x.await("a commit", func() bool {
+			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.beat) }) == x.n
+			return done || epoch == 0 || lead.leads() != epoch
+		})
+	}
 }
 
 // set is a step of a core that sets a row.
@@ -247,4 +266,43 @@ func (x *trio) goOn() {
 	x.awaitRows(51)
 	x.write("c")
 	x.awaitRows(52)
+}
+
+// Router 2 has stale addresses for the others, which therefore have to dial it.
+func TestEitherEndDials(t *testing.T) {
+	x := newTrio(t)
+	x.start(0)
+	x.start(1)
+	stale, err := net.Listen("tcp", "127.0.0.1:0") // accepts nothing
+	x.must(err)
+	defer stale.Close()
+	x.addresses[0], x.addresses[1] = stale.Addr().String(), stale.Addr().String()
+	x.start(2)
+	x.write("a")
+	x.awaitRows(1)
+}
+
+// A snapshot with far more rows than any queue holds arrives while writes outrun the log's limit.
+func TestLargeSnapshotUnderWrites(t *testing.T) {
+	const rows = 50_000
+	x := newTrio(t)
+	for n := range x.hosts {
+		x.start(n)
+	}
+	batch := x.maker.NewBatch()
+	for i := range rows {
+		x.must(batch.Set(fmt.Appendf([]byte{1}, "row %d", i), make([]byte, 200), nil))
+	}
+	x.commit(bytes.Clone(batch.Repr()))
+	x.must(batch.Close())
+	wiped := (slices.Index(x.hosts[:], x.leader()) + 1) % group.Members
+	x.stop(wiped)
+	x.hosts[wiped].fs = vfs.NewMem()
+	x.start(wiped)
+	x.await("the empty volume has its vote", func() bool {
+		x.write("busy")
+		return x.hosts[wiped].View().Votes
+	})
+	x.write("busy")
+	x.awaitRows(rows + 1)
 }

@@ -457,7 +457,7 @@ func TestStoreReplies(t *testing.T) {
 			" $8 buffered :1"},
 		{"DS CONVERGED", "*10 $9 converged :0 $4 owed :4 $5 dirty :5 $8 buffered :6 $9 proved-at :77"},
 		{"DS KEYS", "*4 $4 keys *0 $8 complete :1"},
-		{"DS ROUTERS", "*2 *6 $6 number :0 $5 state $5 leads $5 lacks :0 *6 $6 number :1 $5 state $6 behind $5 lacks :7"},
+		{"DS ROUTERS", "*2 *10 $6 number :0 $5 state $5 leads $5 lacks :0 $5 syncs :0 $7 reaches :0 *10 $6 number :1 $5 state $6 behind $5 lacks :7 $5 syncs :9 $7 reaches :1"},
 		{"DS LEAD 0", "+OK"},
 		{"DS LEAD 1", "-ERR it is behind"},
 		{"DS LEAD 3", "-ERR that is no router's number: DS ROUTERS lists them"},

@@ -112,7 +112,7 @@ func (h *testHost) Kill(id step.ConnID) bool {
 }
 
 func (h *testHost) Routers() []Router {
-	return []Router{{State: "leads"}, {State: "behind", Lacks: 7}}
+	return []Router{{State: "leads"}, {State: "behind", Lacks: 7, Syncs: 9, Reaches: 1}}
 }
 
 func (h *testHost) Lead(router int) string { return []string{"", "it is behind"}[router] }

@@ -45,20 +45,22 @@ check_api() {
 
 # The tests of the release run as a module of their own, as other people's programs do; those that import internal
 # packages are left out. Large values take as long as all the rest, and today's stories have them too. 0.1.0
-# reported a full server as a limit that was not set (FullServers).
+# reported a full server as a limit that was not set (FullServers). A file that has not changed since the release is
+# only compiled, because `go test ./embed/stories` runs it.
 check_stories() {
 	say "examples and stories of $release, with today's packages"
-	local programs=$work/programs-$release
+	local programs=$work/programs-$release skip='Large|FullServers' file
+	for file in embed/stories/*_test.go; do
+		if cmp -s "$file" "$old/$file"; then skip+=$(sed -nE 's/^func (Test\w+).*/|^\1$/p' "$file" | tr -d '\n'); fi
+	done
 	mkdir -p "$programs/client"
 	cp "$old/client/example_test.go" "$programs/client"
 	cp -r "$old/embed/stories" "$programs"
 	grep -rl "\"$module/internal/" "$programs" | xargs -r rm
 	cp go.mod go.sum "$programs"
 	(
-		cd "$programs"
-		go mod edit -module programs
-		go work init . "$OLDPWD"
-		go test -count=1 -skip 'Large|FullServers' ./...
+		cd "$programs" && go mod edit -module programs && go work init . "$OLDPWD" &&
+			go test -count=1 -skip "$skip" ./...
 	)
 }
 
@@ -77,13 +79,6 @@ check_samples() {
 	go test -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/loopback
 }
 
-# start runs a check in the background: those on real processes wait more than they compute.
-pids=()
-start() {
-	"$1" >"$work/log-${#pids[@]}" 2>&1 &
-	pids+=($!)
-}
-
 [[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "there is no release $1" >&2; exit 1; }
 failed=0
 for entry in "${releases[@]}"; do
@@ -91,12 +86,12 @@ for entry in "${releases[@]}"; do
 	[ "${1:-$release}" = "$release" ] || continue
 	[ -d "$old" ] || build_release
 	check_api || failed=1
-	start check_processes
-	start check_stories
+	# The tests on real processes wait more than they compute, so the stories run meanwhile.
+	check_processes >"$work/log" 2>&1 &
+	processes=$!
+	check_stories || failed=1
+	wait $processes || failed=1
+	cat "$work/log"
 done
-start check_samples
-for n in "${!pids[@]}"; do
-	wait "${pids[n]}" || failed=1
-	cat "$work/log-$n"
-done
+check_samples
 exit $failed

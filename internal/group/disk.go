@@ -73,6 +73,13 @@ func (d *disk) syncMicros() int64 {
 	return sorted[len(sorted)/2]
 }
 
+// electionSlowdown returns the factor by which the election timeout is longer while there is no leader. An
+// election waits for up to six syncs in a row, and would never end if it timed out before them. The latest
+// sample counts too, so that a disk that has recovered does not delay an election.
+func (d *disk) electionSlowdown() int {
+	return 1 + int(min(d.syncMicros(), d.latency[0])*6/(electionTicks*TickMillis*1000))
+}
+
 // queueSave merges the persistent state of a Ready into the next write. The log in memory changes at
 // once: raft does not read these entries from it before the write has ended.
 func (m *Member) queueSave(r *raft.Ready, staged uint64) {

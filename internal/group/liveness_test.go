@@ -232,3 +232,48 @@ func TestLostCommitsAreReported(t *testing.T) {
 		t.Errorf("the intact member says %q", why)
 	}
 }
+
+// While a follower's window is full, further commits and reads queue nothing more for it.
+func TestFullWindowBoundsAppends(t *testing.T) {
+	w, lead, a, _ := roles(t)
+	w.slowData[a] = true
+	for range 500 {
+		w.write(lead, "x")
+		w.ask(lead)
+	}
+	if n := len(w.data[a]); n > 150 {
+		t.Errorf("%d appends wait for a slow link", n)
+	}
+}
+
+func TestElectionWithSlowDisks(t *testing.T) {
+	for _, c := range []struct{ syncTicks, within int }{{1, 10}, {3, 30}, {9, 100}} {
+		w, lead, _, _ := roles(t)
+		w.hung = [Members]bool{true, true, true}
+		micros := uint64(c.syncTicks * TickMillis * 1000)
+		w.syncMicros = [Members]uint64{micros, micros, micros}
+		for range 60 {
+			w.tickSlowDisks(c.syncTicks)
+		}
+		w.kill(lead)
+		for ticks := 0; w.serving() < 0; ticks++ {
+			if w.tickSlowDisks(c.syncTicks); ticks > c.within {
+				t.Fatalf("syncs of %d ticks: no leader after %d", c.syncTicks, ticks)
+			}
+		}
+	}
+}
+
+// tickSlowDisks lets one tick pass, and ends the writes that need no sync or are syncTicks old.
+func (w *world) tickSlowDisks(syncTicks int) {
+	w.pass(1)
+	for again := true; again; w.settle() {
+		again = false
+		for n, m := range w.members {
+			if job := w.writes[n]; m != nil && job != nil && (!job.Save.Sync || m.disk.age >= syncTicks) {
+				w.finishWrite(n)
+				again = true
+			}
+		}
+	}
+}

@@ -160,7 +160,7 @@ func (m *Member) tick(e *Effects) {
 	}
 	// A follower with a stalled disk could not serve as leader, so its election timer stops.
 	eligible := m.term != 0 || !m.disk.isStalled()
-	if eligible {
+	if eligible && (m.Leads() >= 0 || m.leaderless%m.disk.electionSlowdown() == 0) {
 		m.node.Tick()
 	}
 	if m.at.Group == 0 {
@@ -176,7 +176,7 @@ func (m *Member) tick(e *Effects) {
 		m.leaderless, m.hurry = 0, 0
 	}
 	if m.hurry > 0 {
-		if m.hurry--; m.first() && eligible {
+		if m.hurry--; m.first() && eligible && m.node.BasicStatus().RaftState != raft.StateCandidate {
 			_ = m.node.Campaign()
 		}
 	}
@@ -262,8 +262,8 @@ func (m *Member) handleReady(staged uint64, e *Effects) {
 
 // route sends a message of raft now, or queues it behind the next write.
 //
-// A leader's messages and heartbeat responses promise nothing about this member's disk. All others wait,
-// vote requests too: otherwise a member could win a term that its disk does not know.
+// A leader's messages, heartbeat responses and pre-votes promise nothing about this member's disk. All
+// others wait, vote requests too: otherwise a member could win a term that its disk does not know.
 func (m *Member) route(msg *pb.Message, e *Effects) {
 	w := &m.disk.next
 	switch {
@@ -271,7 +271,7 @@ func (m *Member) route(msg *pb.Message, e *Effects) {
 		w.then = append(w.then, msg.GetResponses()...)
 	case msg.GetType() == pb.MsgSnap:
 		m.queueSnapshot(msg)
-	case m.term != 0 || msg.GetType() == pb.MsgHeartbeatResp:
+	case m.term != 0 || msg.GetType() == pb.MsgHeartbeatResp || msg.GetType() == pb.MsgPreVote:
 		m.send(msg, e)
 	default:
 		w.then = append(w.then, msg)

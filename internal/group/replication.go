@@ -81,6 +81,10 @@ func (m *Member) repeatsAppend(p *peer, msg *pb.Message) bool {
 	}
 	before := p.lastAppend
 	now := sentAppend{msg.GetIndex(), msg.GetIndex() + uint64(len(msg.GetEntries())), msg.GetCommit(), resendTicks}
+	// With a full window raft sends an empty append instead, whose commit index is of no use to the follower yet.
+	if before.ticks > 0 && now.last == now.after && m.tracked(p.said.ID).MsgAppFlowPaused {
+		return true
+	}
 	if before.ticks > 0 && before.after == now.after {
 		same := before.last == now.last && before.commit == now.commit
 		if same || m.tracked(p.said.ID).State == tracker.StateProbe {

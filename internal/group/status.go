@@ -52,7 +52,7 @@ func (m *Member) Room() int64 {
 // cut off from the others, or they have one. While the members that it reaches have no leader either,
 // clients wait here for the election.
 func (m *Member) Isolated() bool {
-	if m.refused != "" || m.leaderless < isolatedTicks {
+	if m.refused != "" || m.leaderless < isolatedTicks || m.Leads() >= 0 {
 		return m.refused != ""
 	}
 	alone := m.at.Group != 0

@@ -40,7 +40,8 @@ func (m *Member) tickWatchdog(e *Effects) {
 		m.stepDown("it does not answer commands", e)
 	case replaceable && m.disk.overdue() >= hungTicks:
 		m.stepDown("its disk hangs", e)
-	case m.slow == slowTicks && m.core:
+	case m.slow >= slowTicks && m.probed:
+		m.slow = 0
 		e.StepDown, e.Successor = "its disk is much slower than those of the other routers", m.pickSuccessor()
 	}
 }

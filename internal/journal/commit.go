@@ -30,6 +30,7 @@ func (j *Journal) run() {
 		err := j.commit(t)
 		j.syncs.Store(nil)
 		if errors.Is(err, ErrOver) {
+			t.closeSnapshots() // the volume stays open, and they would pin its deleted rows
 			return
 		}
 		if err != nil {
@@ -45,6 +46,14 @@ func (j *Journal) run() {
 			return
 		}
 		j.giveBack(t)
+	}
+}
+
+func (t *group) closeSnapshots() {
+	for _, s := range t.segments[:t.used] {
+		if s.snap != nil {
+			_ = s.snap.Close()
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -16,6 +17,8 @@ var errTaken = errors.New("the connection is a client's")
 
 // errNotTaken means that the other router does not lead, or not yet.
 var errNotTaken = errors.New("the other router takes no clients")
+
+var errNoReply = errors.New("it does not reply")
 
 // Port says what a proxied connection is for.
 type Port uint8
@@ -40,7 +43,9 @@ type Way interface {
 
 // Pass opens a proxy connection to the leader, for a client at a port. from is the client's connection, whose
 // addresses the leader shows; nil if there is no client.
-func (m *Member) Pass(leader int, port Port, from net.Conn, deadline time.Time) (Way, error) {
+//
+// ctx must have a deadline, and bounds only the handshake.
+func (m *Member) Pass(ctx context.Context, leader int, port Port, from net.Conn) (Way, error) {
 	s := m.currentSession(leader)
 	if s == nil {
 		return nil, errNotTaken
@@ -52,15 +57,19 @@ func (m *Member) Pass(leader int, port Port, from net.Conn, deadline time.Time) 
 	case !legacy && from != nil:
 		request.body = append(request.body, from.RemoteAddr().String()+" "+from.LocalAddr().String()...)
 	}
-	dialer := net.Dialer{Deadline: deadline}
-	conn, err := dialer.DialContext(s.ctx, "tcp", m.cfg.Addresses[leader])
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", m.cfg.Addresses[leader])
 	if err != nil {
 		return nil, err
 	}
+	deadline, _ := ctx.Deadline()
+	keep := context.AfterFunc(ctx, func() { conn.Close() })
 	// The client's TLS needs no second layer.
 	open, err := link.Open(conn, link.Caller, m.cfg.Secret, m.cfg.Encrypt && port != TLS, time.Until(deadline))
 	if err == nil {
 		err = requestProxy(open, request, deadline)
+	}
+	if !keep() {
+		err = errNoReply
 	}
 	if err != nil {
 		conn.Close()

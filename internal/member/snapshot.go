@@ -15,8 +15,8 @@ import (
 const (
 	// progressBytes is how much of a snapshot is sent between two reports to the state machine.
 	progressBytes = 1 << 20
-	// fullDiskDelay is how long a follower without room for a snapshot delays the next attempt.
-	fullDiskDelay = 5 * time.Second
+	// badDiskDelay is how long a follower with a full or hung disk delays the next attempt.
+	badDiskDelay = 5 * time.Second
 )
 
 // outgoingSnapshot is a MsgSnap with the rows at its position.
@@ -75,11 +75,15 @@ func (s *session) sendSnapshot(out *stream, snapshot outgoingSnapshot) error {
 
 // receiveSnapshot streams rows from the socket to a file, and then gives raft the message.
 func (s *session) receiveSnapshot(in *stream, msg *pb.Message) error {
+	if s.m.View().DiskHangs { // each attempt would leave a goroutine behind in the hung disk
+		s.m.sleep(badDiskDelay)
+		return errors.New("this router cannot store a snapshot now")
+	}
 	staged, at := s.m.staged.Add(1), group.PositionOf(msg.GetSnapshot())
 	err := s.m.cfg.Journal.StageSnapshot(staged, &at, func() (key, value []byte, err error) { return s.readRow(in) })
 	if hostfs.IsFull(err) {
 		s.m.cfg.Log.Error("this router's disk has no room for the leader's snapshot: free some space", zap.Error(err))
-		s.m.sleep(fullDiskDelay)
+		s.m.sleep(badDiskDelay)
 	}
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ mkdir -p "$copy"
 find internal -name '*.go' ! -name '*_test.go' -print0 | tar -c --null -T - | tar -x -C "$copy"
 cd "$copy"
 git init -q
+echo overlay.json >.git/info/exclude # or "git add ." would put it into the patch
 echo "$history" >.git/objects/info/alternates # with it git merges what has changed around a bug since
 git add .
 git -c user.name=planted -c user.email=planted commit -q --no-verify --no-gpg-sign -m "the code as it is"

@@ -8,8 +8,12 @@ import (
 	"time"
 )
 
-// ProbeTimeout is how long a probe waits for its reply. It is below the 2 s that health checks wait.
-const ProbeTimeout = 1500 * time.Millisecond
+const (
+	// ProbeTimeout is how long Answers waits for a reply. It is below the 2 s that health checks wait.
+	ProbeTimeout = 1500 * time.Millisecond
+	// MaxProbeTime is how long a probe goes on. A leader that is only overloaded should not step down.
+	MaxProbeTime = 3 * time.Second
+)
 
 var errNoReply = errors.New("no reply in time")
 
@@ -27,7 +31,10 @@ type probe struct {
 
 // Answers implements ops.Answerer: it is nil if a command sent through the client path gets a reply. It takes
 // no lock that the core holds.
-func (r *Router) Answers(ctx context.Context) error {
+func (r *Router) Answers(ctx context.Context) error { return r.AnswersWithin(ctx, ProbeTimeout) }
+
+// AnswersWithin is Answers with another timeout, of at most MaxProbeTime.
+func (r *Router) AnswersWithin(ctx context.Context, timeout time.Duration) error {
 	port := r.clients.Load()
 	if port == nil || r.hasFailed() {
 		if err := r.fault(); err != nil {
@@ -36,7 +43,7 @@ func (r *Router) Answers(ctx context.Context) error {
 		return errNotServing
 	}
 	p := r.prober.start(port.Probe)
-	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	err := errNoReply
 	select {
@@ -65,7 +72,7 @@ func (p *prober) start(run func(context.Context) error) *probe {
 	started := &probe{done: make(chan struct{})}
 	p.current = started
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), ProbeTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), MaxProbeTime)
 		defer cancel()
 		started.err = run(ctx)
 		p.mu.Lock()

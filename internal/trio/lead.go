@@ -142,7 +142,7 @@ func (l *lead) feedWatchdog() {
 	for l.stay.Err() == nil {
 		select {
 		case <-time.After(watchdogInterval):
-			if l.core.Answers(l.stay) == nil {
+			if l.core.AnswersWithin(l.stay, router.MaxProbeTime) == nil {
 				l.r.member.Probed(l.epoch)
 			}
 		case <-l.stay.Done():

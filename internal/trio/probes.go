@@ -54,18 +54,18 @@ func (r *Router) Answers(ctx context.Context) error {
 }
 
 // probeLeader sends a PING to the leader over a proxy connection.
-func (r *Router) probeLeader(leader int, deadline time.Time) error {
+func (r *Router) probeLeader(ctx context.Context, leader int) error {
 	if err := r.refuseProxy(leader); err != nil {
 		return err
 	}
-	conn, err := r.member.Pass(leader, member.Probe, nil, deadline)
+	conn, err := r.member.Pass(ctx, leader, member.Probe, nil)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(deadline)
-	if err := respserver.Ping(conn); err != nil {
-		return fmt.Errorf("it does not answer a PING: %w", err)
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if respserver.Ping(conn) != nil {
+		return errors.New("it does not answer a PING")
 	}
 	return nil
 }

@@ -55,11 +55,11 @@ func (r *Router) routeClient(conn *net.TCPConn, port member.Port) {
 			return errors.New("this router's leadership has ended")
 		}
 		return nil
-	}, func(leader int, deadline time.Time) error {
+	}, func(ctx context.Context, leader int) error {
 		if err := r.refuseProxy(leader); err != nil {
 			return err
 		}
-		to, err := r.member.Pass(leader, port, conn, deadline)
+		to, err := r.member.Pass(ctx, leader, port, conn)
 		if err == nil {
 			r.proxy(conn, to, leader)
 		}
@@ -78,7 +78,7 @@ func (r *Router) routeClient(conn *net.TCPConn, port member.Port) {
 
 // withLeader calls local if this router serves, or remote if another one leads, until a call succeeds or ctx
 // ends. ctx must have a deadline. The error says why no leader was reached.
-func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote func(int, time.Time) error) (err error) {
+func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote func(context.Context, int) error) (err error) {
 	deadline, _ := ctx.Deadline()
 	for {
 		l, leader, changed := r.standing()
@@ -88,7 +88,7 @@ func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote
 		case leader == r.cfg.Number:
 			err = fmt.Errorf("router %d is elected, and does not serve yet", leader)
 		case leader >= 0:
-			if err = remote(leader, deadline); err != nil {
+			if err = r.callLeader(ctx, leader, changed, remote); err != nil {
 				err = fmt.Errorf("router %d leads, but can't be used through this router: %w", leader, err)
 			}
 		default:
@@ -110,6 +110,21 @@ func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote
 	}
 }
 
+// callLeader calls remote with a context that also ends when the leader changes: a paused leader accepts
+// connections and never replies.
+func (r *Router) callLeader(ctx context.Context, leader int, changed <-chan struct{}, remote func(context.Context, int) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-changed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return remote(ctx, leader)
+}
+
 // Serves implements member.Core.
 func (r *Router) Serves() bool {
 	l := r.current()
@@ -123,7 +138,7 @@ func (r *Router) Take(conn net.Conn, port member.Port) {
 		r.tasks.Go(func() { l.serveReport(conn) })
 	case port == member.Probe:
 		r.tasks.Go(func() { l.serveProbe(conn) })
-	case !l.clients[port].hand(conn):
+	case r.ports[port].addr == nil, !l.clients[port].hand(conn):
 		conn.Close()
 	}
 }

@@ -25,11 +25,11 @@ func (r *Router) Report(ctx context.Context, past bool) (rep glance.Report) {
 		err = r.withLeader(ctx, func(l *lead) error {
 			rep = l.report(ctx, past)
 			return nil
-		}, func(leader int, deadline time.Time) (err error) {
+		}, func(ctx context.Context, leader int) (err error) {
 			if err := r.refuseProxy(leader); err != nil {
 				return err
 			}
-			rep, err = r.fetchReport(leader, past, deadline)
+			rep, err = r.fetchReport(ctx, leader, past)
 			return err
 		})
 	}
@@ -76,13 +76,13 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-func (r *Router) fetchReport(leader int, past bool, deadline time.Time) (rep glance.Report, err error) {
-	conn, err := r.member.Pass(leader, member.Report, nil, deadline)
+func (r *Router) fetchReport(ctx context.Context, leader int, past bool) (rep glance.Report, err error) {
+	conn, err := r.member.Pass(ctx, leader, member.Report, nil)
 	if err != nil {
 		return rep, err
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(deadline)
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	if err = json.NewEncoder(conn).Encode(past); err == nil {
 		err = json.NewDecoder(conn).Decode(&rep)
 	}

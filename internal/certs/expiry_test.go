@@ -83,3 +83,24 @@ func TestMakeNeverReplacesAuthority(t *testing.T) {
 		}
 	}
 }
+
+// TestRejectedFilesAreReadAgain: a repair such as chown changes neither the size nor the time of a file.
+func TestRejectedFilesAreReadAgain(t *testing.T) {
+	f, warnings := makeFiles(t), 0
+	k, err := Keep(f, func(error) { warnings++ })
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := k.latest()
+	key, err := os.ReadFile(f.Key)
+	for _, text := range [][]byte{make([]byte, len(key)), make([]byte, len(key)), key} {
+		at := time.Unix(1, 0)
+		if err = errors.Join(err, os.WriteFile(f.Key, text, 0o600), os.Chtimes(f.Key, at, at)); err != nil {
+			t.Fatal(err)
+		}
+		k.mu.looked = time.Time{}
+		if loaded := k.latest() != old; loaded != bytes.Equal(text, key) || warnings != 1 {
+			t.Errorf("loaded: %t, with %d warnings", loaded, warnings)
+		}
+	}
+}

@@ -23,7 +23,8 @@ type Keeper struct {
 	mu    struct {
 		sync.Mutex
 		looked time.Time
-		stamp  string
+		stamp  string // of the files in use
+		told   string // the stamp and the error of the files that were last rejected
 		config *tls.Config
 		end    time.Time
 		warnAt time.Time // of the next warning about expiry
@@ -68,7 +69,8 @@ func (k *Keeper) latest() *tls.Config {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Since(k.mu.looked) > lookEvery {
-		if err := k.readLocked(); err != nil {
+		if err := k.readLocked(); err != nil && k.mu.told != k.files.stamp()+err.Error() {
+			k.mu.told = k.files.stamp() + err.Error()
 			k.tell(fmt.Errorf("the certificate stays as it was: %w", err))
 		}
 	}
@@ -86,14 +88,14 @@ func (f *Files) stamp() (stamp string) {
 	return stamp
 }
 
-// readLocked loads the files if they have changed. After an error the previous certificate stays in use.
+// readLocked loads the files if they have changed. After an error the previous certificate stays in use, and
+// the next call tries again: a repair such as chown does not change the stamp.
 func (k *Keeper) readLocked() error {
 	k.mu.looked = time.Now()
 	stamp := k.files.stamp()
 	if stamp == k.mu.stamp && k.mu.config != nil {
 		return nil
 	}
-	k.mu.stamp = stamp // what is wrong is told once
 	pair, err := loadPair(k.files.Cert, k.files.Key)
 	if err != nil {
 		return err
@@ -113,6 +115,7 @@ func (k *Keeper) readLocked() error {
 		return k.expiryError(end)
 	}
 	k.mu.config, k.mu.end, k.mu.warnAt = c, end, end.Add(-soon)
+	k.mu.stamp, k.mu.told = stamp, ""
 	return nil
 }
 

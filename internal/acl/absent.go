@@ -11,7 +11,8 @@ import (
 var absentNames = strings.Fields(`
 	@bloom @cms @cuckoo @graph @json @search @tdigest @timeseries @topk @vectorset
 	blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin
-	client|capa client|import-source client|unblock clusterscan command|getkeysandflags commandlog debug
+	client|capa client|import-source client|unblock cluster|myshardid clusterscan
+	command|getkeysandflags commandlog debug
 	delifeq dump failover fcall fcall_ro geoadd geodist geohash geopos georadius georadius_ro
 	georadiusbymember georadiusbymember_ro geosearch geosearchstore
 	hdel hexists hexpire hexpireat hexpiretime hget hgetall hgetdel hgetex hincrby hincrbyfloat hkeys hlen

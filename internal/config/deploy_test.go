@@ -30,17 +30,23 @@ func runDeployScript(t *testing.T, script string) string {
 
 func TestComposeKeepsOverrideWithThreeRouters(t *testing.T) {
 	const setting = "{environment: {DS_REQUIREPASS: word}}"
-	for _, services := range []string{
-		"\n  router: " + setting, " {router: " + setting + "}", "\n  router: &r " + setting + "\n  router-1: *r",
+	for _, c := range []struct{ file, text string }{
+		{"docker-compose.override.yml", "services:\n  router: " + setting},
+		{"docker-compose.override.yml", "services: {router: " + setting + "}"},
+		{"docker-compose.override.yml", "services:\n  router: &r " + setting + "\n  router-1: *r"},
+		{"docker-compose.override.yml", "\ufeffservices:\r\n  router: " + setting + "\r"},
+		{"docker-compose.override.yaml", "services:\n  router: " + setting},
+		{"compose.override.yml", "services:\n  router: " + setting},
+		{"compose.override.yaml", `"services": {"router": ` + setting + "}"},
 	} {
 		// The fake prints the files that follow the two of the project.
-		got := runDeployScript(t, `fake docker '[ "$2" != ps ] || cat $(echo $COMPOSE_FILE | cut -d: -f3- | tr : " ")'
+		got := runDeployScript(t, `fake docker '[ "$2" != ps ] || cat $(echo $COMPOSE_FILE | cut -d: -f3- | tr : " ") </dev/null'
 			echo 'COMPOSE_FILE="docker-compose.yml:deploy/three-routers.yml" # three routers' >.env
-			printf 'services:%s\n' '`+services+`' >docker-compose.override.yml
+			printf '%s\n' '`+c.text+`' >`+c.file+`
 			deploy/compose ps`)
 		for _, name := range []string{"router: ", "router-1: ", "router-2: "} {
-			if !strings.Contains(got, name) {
-				t.Errorf("the override %q does not reach %s\n%s", services, name, got)
+			if !strings.Contains(strings.ReplaceAll(got, `"`, ""), name) {
+				t.Errorf("%s with %q does not reach %s\n%s", c.file, c.text, name, got)
 			}
 		}
 	}

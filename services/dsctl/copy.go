@@ -92,6 +92,10 @@ func (c *copyCmd) source(s *session) (migrate.Endpoint, error) {
 }
 
 func (c *copyCmd) copyAndCutOver(s *session, p *copyProgress) error {
+	// Ctrl-C also ends a program that reads the output, such as tee. The cutover must outlive it.
+	brokenPipe := make(chan os.Signal, 1)
+	signal.Notify(brokenPipe, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipe)
 	ctx, release := untilSecondSignal(s.ctx, func() {
 		if p.migration.Status().Lag > 0 {
 			p.note("cutting over: copying the last changes; another Ctrl-C aborts")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/certs"
 	"github.com/distributedstorage/ds/internal/respserver/difftest"
@@ -60,6 +63,30 @@ func TestCopyHidesItsPasswordAndAborts(t *testing.T) {
 		<-ended
 		if status := cmd.ProcessState.ExitCode(); status != exitFailed || !strings.Contains(notes.String(), "the cutover was interrupted") {
 			t.Errorf("status %d: %s", status, notes)
+		}
+	})
+}
+
+// TestCutoverOutlivesItsLog: in "dsctl copy 2>&1 | tee log", Ctrl-C also ends tee.
+func TestCutoverOutlivesItsLog(t *testing.T) {
+	socket := difftest.StartRedis(t)
+	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	defer old.Close()
+	dev(t, t.TempDir(), func(addr string) {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCopyProcess$", "--",
+			"--addr", addr, "--timeout", "1m", "copy", "--from", "unix://"+socket)
+		var out bytes.Buffer
+		cmd.Env, cmd.Stdout = append(os.Environ(), "DS_TEST_COPY=1"), &out
+		log, err := cmd.StderrPipe()
+		must(t, err)
+		must(t, cmd.Start())
+		for lines := bufio.NewScanner(log); lines.Scan() && !strings.Contains(lines.Text(), "Switch your clients"); {
+		}
+		must(t, log.Close())
+		must(t, old.Set(t.Context(), "last", "write", 0).Err())
+		must(t, cmd.Process.Signal(syscall.SIGINT))
+		if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "all is copied: 1 key") {
+			t.Errorf("%v: %s", err, &out)
 		}
 	})
 }

@@ -9,13 +9,15 @@ import (
 )
 
 // fakeDocker lists routers 2 and 1 as running. Its exec prints what it was given, and for a command that
-// waits it interrupts its parent and exits with 0, as the real one does at Ctrl-C.
+// waits it interrupts its parent and exits with 0, as the real one does at Ctrl-C. For copy it interrupts its
+// parent, and ends with its input.
 const fakeDocker = `#!/bin/sh
 [ "$1" = exec ] || { printf 'server-0 s0\nrouter-2 r2\nrouter-1 r1\n'; exit; }
 echo "$* [$DS_PASSWORD]"
 case "$*" in
 *--wait) kill -TERM $PPID ;;
 *restore*) cat ;;
+*copy*) kill -TERM $PPID; read -r _; echo the copy is incomplete; exit 1 ;;
 *) exit 1 ;;
 esac
 `
@@ -35,6 +37,7 @@ func TestComposeWrapper(t *testing.T) {
 		{"--password secret status", "--env DS_PASSWORD r1 /dsctl status [secret]", exitNo},
 		{"restore -", "DS_ADDR=127.0.0.1:6379,router-2:6379 r1 /dsctl restore - []\ninput", exitOK},
 		{"converged --wait", "DS_STOP_WITH_STDIN=1 r1", exitFailed},
+		{"copy --from redis://old", "DS_FROM r1 /dsctl copy []\nthe copy is incomplete", exitNo},
 	} {
 		cmd := exec.Command(filepath.Join(dir, "dsctl"), strings.Fields(c.args)...)
 		cmd.Env, cmd.Stdin = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, strings.NewReader("input")

@@ -89,7 +89,7 @@ var keyLimit = regexp.MustCompile(`limit of (\d+) bytes`)
 
 // read asks the store for its limits. Those that it does not tell are assumed to be the highest possible.
 func (s *storeFacts) read(c *conn) (err error) {
-	s.maxKey, s.maxValue = 1<<20, 32<<20
+	s.maxKey, s.maxValue = 1<<20, maxBulkBytes
 	if s.info, err = c.readInfo("server", "memory", "stats", "commandstats"); err != nil {
 		return err
 	}
@@ -97,7 +97,8 @@ func (s *storeFacts) read(c *conn) (err error) {
 		return err
 	}
 	// No setting shows --max-key, but the error for a longer key does.
-	replies, err := c.do(new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", s.maxKey)).add("DIGEST", "k"))
+	p := new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", s.maxKey))
+	replies, err := c.do(p.add("DIGEST", "k").add("DS", "HELP"))
 	if err != nil {
 		return err
 	}
@@ -107,8 +108,8 @@ func (s *storeFacts) read(c *conn) (err error) {
 	if limit := keyLimit.FindStringSubmatch(replies[1].text); limit != nil {
 		s.maxKey = int(toInt(limit[1]))
 	}
-	if replies[2].hasCode("ERR") {
-		return fmt.Errorf("%s has no DIGEST, so it is not a DistributedStorage: are --from and --addr swapped?", c.name)
+	if replies[2].hasCode("ERR") || strings.HasPrefix(replies[3].text, "ERR unknown command") {
+		return fmt.Errorf("%s lacks DIGEST or DS, so it is not a DistributedStorage: are --from and --addr swapped?", c.name)
 	}
 	s.databases, _, err = c.countDatabases()
 	return err
@@ -138,7 +139,11 @@ func (s *source) warnings() []string {
 
 func (m *Migration) checkStoreIsEmpty(t *target, p *Plan) error {
 	for db := 0; db < m.store.databases && !m.cfg.Replace; db++ {
-		replies, err := t.doInDB(db, func(p *pipeline) { p.add("RANDOMKEY") })
+		var replies []reply
+		err := t.retry(func(bool) (err error) {
+			replies, err = t.doInDB(db, func(p *pipeline) { p.add("RANDOMKEY") })
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -233,7 +238,11 @@ func (m *Migration) checkRoom(t *target, p *Plan, overwritten int64) error {
 	} else if m.store.info["maxmemory"] == "" {
 		p.Warnings = append(p.Warnings, "the store refuses INFO to this user, so maxmemory and evictions cannot be checked")
 	}
-	replies, err := t.conn.do(new(pipeline).add("DS", "SERVERS"))
+	var replies []reply
+	err := t.retry(func(bool) (err error) {
+		replies, err = t.conn.do(new(pipeline).add("DS", "SERVERS"))
+		return err
+	})
 	if err != nil {
 		return err
 	}

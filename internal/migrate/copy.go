@@ -16,6 +16,7 @@ type Result struct {
 	OnlyInStore int64  `json:"only-in-store"` // that the store had before, and the source lacks
 	LeftOut     Groups `json:"left-out"`
 	Conflicts   Group  `json:"conflicts"` // changed on both sides; the store keeps its own state
+	Vanished    int64  `json:"vanished"`  // copied, but absent from a store that has restarted or failed over
 	Replica     bool   `json:"replica"`   // the source is a replica, which may lag behind its primary
 	// Problems are the reasons for which the store lacks something of the source, other than the keys that
 	// Config.StringsOnly leaves out.
@@ -256,8 +257,13 @@ func (s *session) summarize(store *target) (Result, error) {
 		return err
 	})
 	before := s.store.info
-	if info["run_id"] != before["run_id"] {
-		before = nil // the counters have begun again
+	if err == nil && info["run_id"] != before["run_id"] {
+		before = nil // the counters have begun again, so only the keys themselves can show an earlier loss
+		r.Vanished, err = s.countVanished(store)
+	}
+	if r.Vanished > 0 {
+		r.Problems = append(r.Problems, "the store has restarted or failed over, and lacks "+CountKeys(r.Vanished)+
+			" that it was given: unless clients have deleted them, they were evicted, flushed or lost")
 	}
 	if n := toInt(info["evicted_keys"]) - toInt(before["evicted_keys"]); n > 0 {
 		r.Problems = append(r.Problems, "the store has evicted "+CountKeys(n)+" meanwhile (maxmemory)")
@@ -266,6 +272,20 @@ func (s *session) summarize(store *target) (Result, error) {
 		r.Problems = append(r.Problems, "a client has flushed the store meanwhile")
 	}
 	return r, err
+}
+
+// countVanished scans the store, and returns how many of the copied keys it no longer has.
+func (s *session) countVanished(store *target) (int64, error) {
+	s.ledger.pass++
+	err := store.scan(func(db int, keys []string) error {
+		for _, key := range keys {
+			if e, known := s.ledger.get(db, key); known {
+				s.ledger.put(db, key, e.state, e.owner, s.ledger.pass)
+			}
+		}
+		return nil
+	})
+	return s.ledger.countUnseen(s.store.now()), err
 }
 
 func countFlushes(info map[string]string) int64 {

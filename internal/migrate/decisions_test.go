@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bufio"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -107,6 +108,15 @@ func TestParseTopology(t *testing.T) {
 		if _, err := parseTopology(text, "seed:1"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}
+	}
+}
+
+// TestClusterIsSentNoCommandOverSeveralSlots: since Valkey 9 a cluster may have several databases, and it
+// refuses EXISTS with keys of different slots. The replicator has no connection, so any command would panic.
+func TestClusterIsSentNoCommandOverSeveralSlots(t *testing.T) {
+	r := &replicator{node: &node{cluster: new(topology)}, used: make([]bool, 3)}
+	if err := r.discoverDatabases([]string{"a", "b"}); err != nil || slices.Contains(r.used, false) {
+		t.Error(r.used, err)
 	}
 }
 

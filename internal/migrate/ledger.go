@@ -218,6 +218,18 @@ func (l *ledger) countMissing(ownerOf func(slot uint16) int, now int64) map[shar
 	return counts
 }
 
+// countUnseen counts the copied keys that the current scan has missed, except those that may have expired.
+func (l *ledger) countUnseen(now int64) (n int64) {
+	for _, entries := range &l.slots {
+		for _, e := range entries {
+			if e.owner == copied && l.isMissing(e) && !e.state.expiresBy(now+expiryTolerance) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 // dropMissing records that the missing keys are gone. Call it once the deletions have reached the store.
 func (l *ledger) dropMissing() {
 	for _, entries := range &l.slots {

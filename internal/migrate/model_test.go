@@ -94,7 +94,19 @@ func runHistory(t *testing.T, seed int) {
 	want := h.source.contents(modelDatabases)
 	maps.Copy(want, h.written)
 	assertSame(t, want, h.store.contents(modelDatabases))
-	assertTexts(t, m.result.Problems, "changed on both sides")
+	problems, deleted := []string{"changed on both sides"}, int64(0)
+	if m.result.Vanished > 0 { // after the router's restart, a client's deletion looks like a loss
+		problems = append(problems, "unless clients have deleted them")
+	}
+	assertTexts(t, m.result.Problems, problems...)
+	for _, value := range h.written {
+		if value == "" {
+			deleted++
+		}
+	}
+	if m.result.Vanished > deleted {
+		t.Errorf("%d keys have vanished, but clients have deleted only %d", m.result.Vanished, deleted)
+	}
 	if n := m.result.Conflicts.Keys; n > int64(len(h.written)) {
 		t.Errorf("%d conflicts, but clients have written only %d keys", n, len(h.written))
 	}

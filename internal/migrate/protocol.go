@@ -96,7 +96,7 @@ func toInt(text string) int64 {
 var errProtocol = errors.New("the reply is not in the Redis protocol")
 
 const (
-	maxBulkBytes  = 64 << 20 // twice the largest value that a store can take
+	maxBulkBytes  = 64 << 20 // the largest value that a store can take
 	maxReplyDepth = 8
 )
 

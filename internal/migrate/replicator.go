@@ -102,12 +102,11 @@ func (r *replicator) catchUp(inspect bool) error {
 
 // discoverDatabases marks the databases that have one of the keys as used.
 func (r *replicator) discoverDatabases(keys []string) error {
-	if len(r.used) == 1 {
-		r.used[0] = true
-	}
 	var unused []int
 	for db, used := range r.used {
-		if !used {
+		if len(r.used) == 1 || r.cluster != nil { // a cluster refuses EXISTS with keys of different slots
+			r.used[db] = true
+		} else if !used {
 			unused = append(unused, db)
 		}
 	}

@@ -174,6 +174,25 @@ func TestLogIsRetainedForASnapshot(t *testing.T) {
 	}
 }
 
+// A vote tells /serving and may-stop that the group can rely on the member, so it has to catch up first.
+func TestNoVoteWhileCatchingUp(t *testing.T) {
+	w, lead, wiped := startSnapshot(t)
+	w.step(lead, Input{Kind: InSnapshotSent, From: wiped, N: 1 << 20})
+	for range 100 {
+		w.write(lead, "x")
+	}
+	w.post[wiped], w.data[wiped] = w.data[wiped], nil // the snapshot arrives, the log after it does not
+	w.pass(10)
+	if w.members[lead].votes(w.disks[wiped].ID) {
+		t.Error("a member that lacks the log after its snapshot has a vote")
+	}
+	w.releaseData(wiped)
+	w.pass(10)
+	if !w.members[wiped].Votes() {
+		t.Errorf("it has caught up, and has no vote: %s", w.state())
+	}
+}
+
 func TestRoomIsThatOfTheSmallestDisk(t *testing.T) {
 	w, lead, a, _ := roles(t)
 	w.step(lead, Input{Kind: InRoom, N: 9000})

@@ -182,8 +182,8 @@ func (m *Member) invite() {
 		}
 		as, gone := pb.ConfChangeAddLearnerNode, m.at.Conf.GetLearners()
 		if slices.Contains(gone, id) {
-			if m.tracked(p.said.ID).State != tracker.StateReplicate {
-				continue
+			if m.tracked(p.said.ID).State != tracker.StateReplicate || p.snapshot.index != 0 {
+				continue // it is still catching up
 			}
 			as, gone = pb.ConfChangeAddNode, m.at.Conf.GetVoters()
 		}

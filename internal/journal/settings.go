@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"fmt"
+
 	"github.com/cockroachdb/pebble/v2"
 )
 
@@ -44,10 +46,10 @@ func (j *Journal) SettingsCommit() (wait func() error) {
 	}
 }
 
-// Settings gives what was kept, by name. What can't be read is not there.
-func (j *Journal) Settings() map[string]string {
+// Settings returns the kept settings by name.
+func (j *Journal) Settings() (map[string]string, error) {
 	list := map[string]string{}
-	_ = j.guard(func() error {
+	err := j.guard(func() error {
 		it, err := j.db.NewIter(&pebble.IterOptions{LowerBound: settingsFrom, UpperBound: settingsTo})
 		if err != nil {
 			return err
@@ -58,5 +60,8 @@ func (j *Journal) Settings() map[string]string {
 		}
 		return it.Error()
 	})
-	return list
+	if err != nil {
+		return nil, fmt.Errorf("journal %s: reading the users and settings: %w", j.dir, err)
+	}
+	return list, nil
 }

@@ -30,7 +30,7 @@ func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
 		c.cfg.Log, c.cfg.Core = zap.New(core), step.DefaultConfig()
 		c.cfg.Core.Geometry = ring.New(3, 1, 1)
 		r := New(c.cfg)
-		port := r.newClientPort()
+		port := r.newClientPort(nil)
 		r.clients.Store(port)
 		r.logAccessProblems(port)
 		rep := glance.Report{Answer: glance.Answer{Level: glance.Good}}

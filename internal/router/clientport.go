@@ -12,7 +12,7 @@ import (
 )
 
 // newClientPort is the port that clients connect to, not yet listening.
-func (r *Router) newClientPort() *respserver.Server {
+func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	cfg := respserver.DefaultConfig(r.cfg.Clients, r, r.loops)
 	cfg.Password, cfg.UsersFile, cfg.ProtectedMode = r.cfg.Password, r.cfg.UsersFile, r.cfg.ProtectedMode
 	cfg.MaxClients, cfg.Observe = r.cfg.MaxClients, r.observeClient
@@ -24,13 +24,13 @@ func (r *Router) newClientPort() *respserver.Server {
 	if r.cfg.Lead != nil {
 		cfg.Listener, cfg.TLSListener, cfg.Beat = r.cfg.Lead.Clients, r.cfg.Lead.Secured, r.cfg.Lead.Beat
 		cfg.Routers, cfg.Lead = r.cfg.Lead.Routers, r.cfg.Lead.Yield
-		cfg.Changed, cfg.Change = changed(r.cfg.Lead.Journal), r.cfg.Lead.keep
+		cfg.Changed, cfg.Change = changes, r.cfg.Lead.keep
 		cfg.Commit = r.cfg.Lead.Journal.SettingsCommit
 	} else if r.cfg.Alone { // a password among them must not go with the other routers
 		r.mu.Lock()
 		j := r.mu.journal
 		r.mu.Unlock()
-		cfg.Changed, cfg.Change = changed(j), (&Lead{Journal: j}).keep // else a later group would undo them
+		cfg.Changed, cfg.Change = changes, (&Lead{Journal: j}).keep // else a later group would undo them
 	}
 	cfg.LogLevel = redisLevel(r.cfg.Log.Level())
 	if r.cfg.RequestBytes > 0 {

@@ -52,13 +52,21 @@ func (r *Router) firstNow() step.Now {
 	return now
 }
 
-// changed is what clients have changed with CONFIG SET and ACL on the routers of a group.
-func changed(j *journal.Journal) (list []respserver.Change) {
-	for name, value := range j.Settings() {
+// loadChanges returns the changes that clients have made with CONFIG SET and ACL on the routers of a group. A
+// router must not serve without them, since they may hold its password.
+func (r *Router) loadChanges() (list []respserver.Change, _ error) {
+	if r.cfg.Lead == nil && !r.cfg.Alone {
+		return nil, nil
+	}
+	r.mu.Lock()
+	j := r.mu.journal
+	r.mu.Unlock()
+	settings, err := j.Settings()
+	for name, value := range settings {
 		from, to, _ := strings.Cut(value, "\x00")
 		list = append(list, respserver.Change{Name: name, From: from, To: to})
 	}
-	return list
+	return list, err
 }
 
 // keep adds to that.

@@ -15,7 +15,8 @@ func TestAcknowledgedChangeIsCommitted(t *testing.T) {
 	must(t, c.Set(t.Context(), "k", 0, 0).Err())
 	for i := range 10 {
 		for _, command := range [][]any{{"ACL", "SETUSER", "app"}, {"ACL", "DELUSER", "app"}, {"CONFIG", "SET", "timeout", 100 + i}} {
-			before := rows.Settings()
+			before, err := rows.Settings()
+			must(t, err)
 			if i%2 == 0 {
 				must(t, c.Do(t.Context(), command...).Err())
 			} else {
@@ -25,7 +26,7 @@ func TestAcknowledgedChangeIsCommitted(t *testing.T) {
 				})
 				must(t, err)
 			}
-			if after := rows.Settings(); after["users"] == before["users"] && after["timeout"] == before["timeout"] {
+			if after, err := rows.Settings(); err != nil || after["users"] == before["users"] && after["timeout"] == before["timeout"] {
 				t.Fatalf("round %d: %v is acknowledged and not committed", i, command)
 			}
 		}

@@ -120,7 +120,7 @@ func (c *copier) runSession(ctx context.Context, store *target) (Result, error) 
 		defer r.target.close()
 		s.replicators = append(s.replicators, r)
 		if id := n.info["run_id"]; !c.runIDs[id] || id == "" {
-			c.runIDs[id], c.suspectLoss = true, true
+			c.runIDs[id], c.suspectLoss = true, c.ledger.pass > 0 // before the first scan nothing can be lost
 		}
 	}
 	if err := s.follow(ctx, store); err != nil {

@@ -213,3 +213,19 @@ func TestFromAnotherStore(t *testing.T) {
 		t.Errorf("a TTL of 1000 s has become %d s", ttl)
 	}
 }
+
+// TestDeletionDuringAnInterruptedFirstScan: the source has not restarted, so an emptied database is no loss.
+func TestDeletionDuringAnInterruptedFirstScan(t *testing.T) {
+	source, store := startPair(t)
+	source.do(0, "SET lock 1")
+	source.do(1, "SETRANGE large 200000 x")
+	link := startProxy(t, source.addr)
+	m := newMigration(t, link.Addr(), store.addr)
+	m.check()
+	link.Down(faultproxy.Rules{ResetAfter: 100_000})
+	m.startCopy().awaitNote("reconnecting")
+	source.do(0, "DEL lock")
+	link.Heal()
+	m.awaitSync().cutOver()
+	assertSame(t, source.contents(2), store.contents(2))
+}

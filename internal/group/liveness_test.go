@@ -162,7 +162,7 @@ func TestLogIsRetainedForASnapshot(t *testing.T) {
 				t.Errorf("%d entries are in memory", l.last()-l.evicted)
 			}
 			w.releaseData(wiped)
-			w.pass(10)
+			w.pass(snapshotAckTicks + 10)
 			w.same(strings.Join(rows, " "), 0, 1, 2)
 			if p := w.members[lead].Progress()[wiped]; w.sent != c.snapshots || p.Joins || p.Behind {
 				t.Errorf("%d snapshots were sent, want %d; progress %+v", w.sent, c.snapshots, p)
@@ -181,6 +181,7 @@ func TestNoVoteWhileCatchingUp(t *testing.T) {
 	for range 100 {
 		w.write(lead, "x")
 	}
+	w.pass(maxLagTicks)
 	w.post[wiped], w.data[wiped] = w.data[wiped], nil // the snapshot arrives, the log after it does not
 	w.pass(10)
 	if w.members[lead].votes(w.disks[wiped].ID) {

@@ -145,7 +145,7 @@ func (m *Member) input(in *Input, e *Effects) {
 	case InSnapshotSent:
 		m.peers[in.From].snapshot.sent += int(in.N)
 	case InSnapshotDone:
-		m.node.ReportSnapshot(uint64(m.peers[in.From].said.ID), raft.SnapshotFinish)
+		m.peers[in.From].snapshotWait = snapshotAckTicks
 	case InProbed:
 		if in.Epoch == m.term {
 			m.probed, m.unanswered = true, 0
@@ -192,7 +192,7 @@ func (m *Member) receive(from int, msg *pb.Message) {
 		m.refused = lostCommits
 		return
 	}
-	if msg.GetType() == pb.MsgAppResp {
+	if msg.GetType() == pb.MsgAppResp && !msg.GetReject() { // a lost append is followed by many rejections
 		p.lastAppend = sentAppend{}
 	}
 	_ = m.node.Step(msg) // raft ignores messages that do not fit its state

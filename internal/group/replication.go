@@ -11,16 +11,25 @@ const (
 	maxLagTicks = 20
 	// resendTicks is how long an append suppresses its duplicates.
 	resendTicks = 10
+	// snapshotAckTicks is how long the leader waits for the acknowledgement of a snapshot before it reports the
+	// snapshot to raft as finished. Raft then probes the follower. A probe that crosses the acknowledgement has
+	// the log after the snapshot sent twice.
+	snapshotAckTicks = 20
 )
 
 // replication is the leader's state for one connected follower, beside raft's own.
 type replication struct {
 	goal uint64 // the leader's last index when the follower last reached its goal
 	lag  int    // ticks since then
+	late bool   // it took maxLagTicks or more to reach that goal
 
-	lastAppend sentAppend // cleared by the follower's response
-	snapshot   snapshotTransfer
+	lastAppend   sentAppend // cleared by the follower's acknowledgement
+	snapshot     snapshotTransfer
+	snapshotWait int // ticks until a snapshot that was sent is reported to raft; 0: none is due
 }
+
+// isLagging reports whether the follower gets entries later than maxLagTicks after the leader.
+func (r *replication) isLagging() bool { return r.late || r.lag >= maxLagTicks }
 
 // sentAppend identifies a MsgApp.
 type sentAppend struct {
@@ -57,12 +66,16 @@ func (m *Member) tickReplication() {
 			continue
 		}
 		p.lastAppend.ticks = max(0, p.lastAppend.ticks-1)
+		if p.snapshotWait == 1 { // raft ignores this if the acknowledgement has let replication resume
+			m.node.ReportSnapshot(uint64(p.said.ID), raft.SnapshotFinish)
+		}
+		p.snapshotWait = max(0, p.snapshotWait-1)
 		if p.goal == 0 {
 			p.goal = m.log.last()
 		}
 		match := m.confirmed(p.said.ID)
 		if p.lag++; match >= p.goal {
-			p.goal, p.lag = m.log.last(), 0
+			p.goal, p.lag, p.late = m.log.last(), 0, p.lag >= maxLagTicks
 		}
 		if match >= p.snapshot.index && m.log.bytesAfter(min(match, m.log.last())) <= m.logLimit()/2 {
 			p.snapshot = snapshotTransfer{}
@@ -99,7 +112,7 @@ func (m *Member) repeatsAppend(p *peer, msg *pb.Message) bool {
 // the failure when it connects.
 func (m *Member) queueSnapshot(msg *pb.Message) {
 	if p := m.recipient(msg); p != nil && m.term != 0 {
-		p.snapshot = snapshotTransfer{index: PositionOf(msg.GetSnapshot()).Index}
+		p.snapshot, p.snapshotWait = snapshotTransfer{index: PositionOf(msg.GetSnapshot()).Index}, 0
 		m.disk.next.Snapshots = append(m.disk.next.Snapshots, msg)
 	}
 }

@@ -97,7 +97,7 @@ func (m *Member) Progress() (list [Members]Progress) {
 			match := min(m.confirmed(p.said.ID), last)
 			list[n] = Progress{
 				Lacks: int64(last - match), Joins: !m.votes(p.said.ID), Status: p.status,
-				Behind: p.status.Stalled || match < last && (p.lag >= maxLagTicks || p.snapshot.index != 0),
+				Behind: p.status.Stalled || match < last && p.isLagging(),
 			}
 		}
 	}

@@ -182,7 +182,7 @@ func (m *Member) invite() {
 		}
 		as, gone := pb.ConfChangeAddLearnerNode, m.at.Conf.GetLearners()
 		if slices.Contains(gone, id) {
-			if m.tracked(p.said.ID).State != tracker.StateReplicate || p.snapshot.index != 0 {
+			if m.tracked(p.said.ID).State != tracker.StateReplicate || p.isLagging() {
 				continue // it is still catching up
 			}
 			as, gone = pb.ConfChangeAddNode, m.at.Conf.GetVoters()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,7 +24,7 @@ func (r *routersCmd) Run(s *session) error {
 	}
 	return s.connected(0, false, func(ctx context.Context, c *client.Client) error {
 		if r.Action == "lead" {
-			return c.Lead(ctx, r.Router)
+			return handOver(ctx, c, r.Router)
 		}
 		list, err := c.Routers(ctx)
 		if err != nil {
@@ -31,6 +32,26 @@ func (r *routersCmd) Run(s *session) error {
 		}
 		return s.show(list, func() { tableRouters(s.out, list) })
 	})
+}
+
+// handOver asks for a handover, and returns once that router leads. Connections break meanwhile.
+func handOver(ctx context.Context, c *client.Client, to int) error {
+	if err := c.Lead(ctx, to); err != nil {
+		return err
+	}
+	leader := -1
+	err := every(ctx, proofInterval, func() bool {
+		list, err := c.Routers(ctx)
+		if err != nil {
+			return false
+		}
+		leader = slices.IndexFunc(list, func(r client.Router) bool { return r.State == client.Leads })
+		return leader == to || len(list) == 0
+	})
+	if err != nil {
+		return fmt.Errorf("router %d has not taken over in time; router %d led last: %w", to, leader, err)
+	}
+	return nil
 }
 
 func tableRouters(out io.Writer, list []client.Router) {

@@ -49,8 +49,8 @@ type Core interface {
 
 	// Fail reports that the volume has failed. The member is silent from then on.
 	Fail(error)
-	// Serves reports whether this router accepts clients.
-	Serves() bool
+	// Takes reports whether this router leads, and has the port.
+	Takes(port Port) bool
 	// Take accepts a connection that another router proxies.
 	Take(conn net.Conn, port Port)
 	// State returns what the other routers get to know about this one, several times a second.

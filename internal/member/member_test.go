@@ -53,7 +53,7 @@ func (h *host) Confirmed(beat uint64) { h.set(func() { h.mu.beat = beat }) }
 func (h *host) HandOver(int)          {}
 func (h *host) Follow(int)            {}
 func (h *host) Refused(string)        {}
-func (h *host) Serves() bool          { return false }
+func (h *host) Takes(Port) bool       { return false }
 func (h *host) Take(net.Conn, Port)   {}
 func (h *host) State() (s State)      { return s }
 func (h *host) Heard(int, State)      {}

@@ -15,8 +15,8 @@ import (
 // errTaken means that the core has taken over a proxied client's connection.
 var errTaken = errors.New("the connection is a client's")
 
-// errNotTaken means that the other router does not lead, or not yet.
-var errNotTaken = errors.New("the other router takes no clients")
+// errNotTaken means that the other router does not serve, or lacks the port.
+var errNotTaken = errors.New("it takes no clients at this port")
 
 var errNoReply = errors.New("it does not reply")
 
@@ -93,7 +93,7 @@ func (m *Member) takeClient(conn net.Conn, request frame) error {
 	if len(request.body) == 0 || request.body[0] > byte(Probe) {
 		return errFrame
 	}
-	if !m.cfg.Core.Serves() {
+	if !m.cfg.Core.Takes(Port(request.body[0])) {
 		return errNotTaken
 	}
 	if _, err := conn.Write(frame{kind: taken}.append(nil)); err != nil {

@@ -46,13 +46,10 @@ func (s *store) command(n int, line string) (net.Conn, *bufio.Reader, string) {
 	return conn, in, strings.TrimSpace(reply)
 }
 
-func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
-	t.Parallel()
-	s := prepare(t)
-	var hung [group.Members]atomic.Bool
+// startWithHangingDisks starts a store whose routers' writes hang once hung is set, until release is called.
+func startWithHangingDisks(t *testing.T) (s *store, hung *[group.Members]atomic.Bool, release func()) {
+	s, hung = prepare(t), new([group.Members]atomic.Bool)
 	released := make(chan struct{})
-	release := sync.OnceFunc(func() { close(released) })
-	defer release()
 	for n := range s.cfg {
 		s.cfg[n].Router.FS = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if hung[n].Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
@@ -62,6 +59,48 @@ func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
 		}))
 	}
 	s.run()
+	return s, hung, sync.OnceFunc(func() { close(released) })
+}
+
+func TestLeaderReportsThatItCannotCommit(t *testing.T) {
+	t.Parallel()
+	s, hung, release := startWithHangingDisks(t)
+	defer release()
+	lead, a, b := s.awaitServing()
+	s.stop(a)
+	hung[b].Store(true)
+	s.await("the leader reports it", func(ctx context.Context) error {
+		r := s.routers[lead]
+		if err, rep := r.Healthy(), r.Report(ctx, false); !errors.Is(err, errNoCommits) || rep.Level != glance.Failing {
+			return fmt.Errorf("health: %v, status: %s", err, rep.Say)
+		}
+		return r.Serving() // reads go on
+	})
+}
+
+// During a rolling change of --clients, a follower may have a port that the leader lacks.
+func TestLeaderLacksThePort(t *testing.T) {
+	t.Parallel()
+	s := prepare(t)
+	s.cfg[0].Router.Clients = "" // the founder, which leads first
+	for n := range s.cfg {
+		s.start(n)
+	}
+	if lead, _, _ := s.awaitServing(); lead != 0 {
+		t.Skip("another router was elected")
+	}
+	if _, _, reply := s.command(1, "PING"); !strings.Contains(reply, "takes no clients at this port") {
+		t.Errorf("the reply is %q", reply)
+	}
+	if problems := fmt.Sprint(s.routers[1].settingProblems()); !strings.Contains(problems, "clients") {
+		t.Errorf("the difference is not reported: %s", problems)
+	}
+}
+
+func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
+	t.Parallel()
+	s, hung, release := startWithHangingDisks(t)
+	defer release()
 	lead, _, _ := s.awaitServing()
 	s.awaitWrite(lead)
 	hung[lead].Store(true)

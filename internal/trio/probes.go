@@ -5,14 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/group"
 	"github.com/distributedstorage/ds/internal/member"
 	"github.com/distributedstorage/ds/internal/respserver"
 	"github.com/distributedstorage/ds/internal/router"
 )
 
-var errDiskHangs = errors.New("its disk hangs: a write has not ended for 2 s")
+var (
+	errDiskHangs = errors.New("its disk hangs: a write has not ended for 2 s")
+	errNoCommits = errors.New("no follower can sync its disk, so transactions and other writes that need the journal wait")
+)
 
 // fault returns why this router cannot take part in its group at all, or nil.
 func (r *Router) fault() error {
@@ -37,10 +42,24 @@ func (r *Router) problem() error {
 	if err := r.fault(); err != nil {
 		return err
 	}
-	if r.member.View().DiskHangs {
+	view := r.member.View()
+	if view.DiskHangs {
 		return errDiskHangs
 	}
+	if r.Serves() && !slices.ContainsFunc(r.others(), func(n int) bool { return r.canSync(n, view) }) {
+		return errNoCommits
+	}
 	return nil
+}
+
+// others returns the numbers of the other two routers.
+func (r *Router) others() []int {
+	return []int{(r.cfg.Number + 1) % group.Members, (r.cfg.Number + 2) % group.Members}
+}
+
+// canSync reports whether a follower can take part in a commit.
+func (r *Router) canSync(n int, view *member.View) bool {
+	return view.Progress[n].Lacks >= 0 && r.heard(n).Problem != errDiskHangs.Error()
 }
 
 // Answers implements ops.Answerer. Like a client, it waits for an election that is under way.

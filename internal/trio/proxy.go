@@ -125,10 +125,15 @@ func (r *Router) callLeader(ctx context.Context, leader int, changed <-chan stru
 	return remote(ctx, leader)
 }
 
-// Serves implements member.Core.
+// Serves reports whether this router leads and serves clients.
 func (r *Router) Serves() bool {
 	l := r.current()
 	return l != nil && l.serves.Load()
+}
+
+// Takes implements member.Core.
+func (r *Router) Takes(port member.Port) bool {
+	return r.Serves() && (port >= member.Ports || r.ports[port].addr != nil)
 }
 
 // Take implements member.Core.
@@ -138,7 +143,7 @@ func (r *Router) Take(conn net.Conn, port member.Port) {
 		r.tasks.Go(func() { l.serveReport(conn) })
 	case port == member.Probe:
 		r.tasks.Go(func() { l.serveProbe(conn) })
-	case r.ports[port].addr == nil, !l.clients[port].hand(conn):
+	case !l.clients[port].hand(conn):
 		conn.Close()
 	}
 }

@@ -53,7 +53,9 @@ func (l *lead) report(ctx context.Context, past bool) glance.Report {
 		if n == r.cfg.Number {
 			problem = errorText(r.problem())
 		}
-		if problem != "" {
+		if problem == errNoCommits.Error() {
+			rep.Add(glance.Problem{Level: glance.Failing, Say: "Writes wait", About: "The leader reports: " + problem + "."})
+		} else if problem != "" {
 			rep.Add(glance.Problem{Level: glance.Needy, Say: fmt.Sprintf("Router %d needs attention", n), About: "It reports: " + problem + "."})
 		}
 		// The link between the followers matters only when the leader fails, so nothing else would show it.

@@ -35,6 +35,7 @@ type ownSettings struct {
 func readSettings(c *router.Config, secret []byte) *ownSettings {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	s := &ownSettings{values: map[string]string{
+		"clients":           map[bool]string{true: "on", false: "off"}[c.Clients != ""],
 		"databases":         number(int64(c.Core.Geometry.Databases)),
 		"durability":        c.Core.Durability.String(),
 		"max-clients":       strconv.Itoa(c.MaxClients),

@@ -28,6 +28,9 @@ type Keeper struct {
 		config *tls.Config
 		end    time.Time
 		warnAt time.Time // of the next warning about expiry
+
+		issuer     issuer
+		toldIssuer bool // its expiry was reported
 	}
 }
 
@@ -114,13 +117,17 @@ func (k *Keeper) readLocked() error {
 	if k.mu.config != nil && k.now().After(end) {
 		return k.expiryError(end)
 	}
+	if start := pair.Leaf.NotBefore; k.mu.config != nil && k.now().Before(start) {
+		return fmt.Errorf("%s is not valid before %s, and will be used then", k.files.Cert, formatTime(start))
+	}
+	k.mu.issuer, k.mu.toldIssuer = k.files.findExpiringIssuer(pair), false
 	k.mu.config, k.mu.end, k.mu.warnAt = c, end, end.Add(-soon)
 	k.mu.stamp, k.mu.told = stamp, ""
 	return nil
 }
 
 // Expiry returns an error if the certificate expires soon or has expired, and which of the two. A nil Keeper
-// has no certificate and returns nil.
+// has no certificate and returns nil. An issuer's expiry is an error too, but never counts as expired.
 func (k *Keeper) Expiry() (expired bool, err error) {
 	if k == nil {
 		return false, nil
@@ -128,7 +135,9 @@ func (k *Keeper) Expiry() (expired bool, err error) {
 	end := k.End()
 	left := end.Sub(k.now())
 	if left >= soon {
-		return false, nil
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		return false, k.mu.issuer.checkExpiry(k.now())
 	}
 	return left < 0, k.expiryError(end)
 }
@@ -147,7 +156,7 @@ func (k *Keeper) expiryError(end time.Time) error {
 		verb = "ended"
 	}
 	return fmt.Errorf("the TLS certificate %s %s on %s: put a new one in its place, which is read without a restart",
-		k.files.Cert, verb, end.UTC().Format("2006-01-02 15:04 MST"))
+		k.files.Cert, verb, formatTime(end))
 }
 
 // Watch checks the files and the expiry date until stop is closed, also while no client connects.
@@ -170,6 +179,10 @@ func (k *Keeper) Watch(stop <-chan struct{}) {
 // warnLocked reports a certificate that expires soon: once a day, and at the moment of expiry.
 func (k *Keeper) warnLocked() {
 	now := k.now()
+	if err := k.mu.issuer.checkExpiry(now); err != nil && !k.mu.toldIssuer {
+		k.mu.toldIssuer = true
+		k.tell(err)
+	}
 	if !now.After(k.mu.warnAt) {
 		return
 	}

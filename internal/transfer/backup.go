@@ -37,9 +37,30 @@ func Backup(ctx context.Context, a Address, path string, o Options) (Result, err
 	if err != nil {
 		return Result{}, err
 	}
+	removeLeftovers(filepath.Dir(target))
 	return backup(ctx, a, filepath.Dir(target), o, func(s *spool) (keys, size int64, err error) {
 		return s.save(ctx, path, target)
 	})
+}
+
+const (
+	// partPattern names the temporary file of a backup.
+	partPattern = "dsctl-backup-*.part"
+	// abandonedAfter is the time without a write after which such a file belongs to no running backup.
+	abandonedAfter = 12 * time.Hour
+)
+
+// removeLeftovers removes the temporary files of backups that were killed. A failure does not stop the backup.
+func removeLeftovers(dir string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if ours, _ := filepath.Match(partPattern, e.Name()); !ours || !e.Type().IsRegular() {
+			continue
+		}
+		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+			_ = os.Remove(filepath.Join(dir, e.Name()))
+		}
+	}
 }
 
 // followLinks returns the file that path refers to, which need not exist yet.
@@ -148,7 +169,7 @@ func recordBackup(ctx context.Context, a Address, moment time.Time) error {
 // save writes a temporary file beside path, verifies it and renames it. The end of name selects the
 // compression. The temporary name is unique, so that two backups to one path cannot mix.
 func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.part")
+	f, err := os.CreateTemp(filepath.Dir(path), partPattern)
 	if err != nil {
 		return 0, 0, err
 	}

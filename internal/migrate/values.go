@@ -89,7 +89,7 @@ func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, err
 		case expiry.n == -2:
 			r.kind = ""
 		case expiry.n >= 0:
-			r.state.expiry = base + min(expiry.n, maxExpiry)
+			r.state.expiry = min(base+min(expiry.n, maxExpiry), maxExpiry)
 		}
 		store.admit(r)
 	}
@@ -167,7 +167,7 @@ func parseFingerprint(digest, expiry reply) fingerprint {
 		return fingerprint{}
 	}
 	sum, _ := strconv.ParseUint(digest.text, 16, 64)
-	return fingerprint{present: true, digest: sum, expiry: max(expiry.n, 0)}
+	return fingerprint{present: true, digest: sum, expiry: min(max(expiry.n, 0), maxExpiry)}
 }
 
 // addWrite appends the command that gives a key the state of the record. With ifAbsent, its reply is null if

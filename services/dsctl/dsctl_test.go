@@ -183,11 +183,12 @@ func TestMayStop(t *testing.T) {
 		fakerouter.Map{{"number", int64(1)}, {"state", "follows"}, {"lacks", int64(0)}},
 		fakerouter.Map{{"number", int64(2)}, {"state", "away"}, {"lacks", int64(0)}},
 	})
+	three.Answer("DS LEAD 0", "OK")
 	three.Answer("DS LEAD 1", "OK")
 	for args, want := range map[string]string{
 		"may-stop router-2": "router-2 may stop\n", "may-stop router": "router may not stop: router 2 is away\n",
-		"may-stop router-3": "there is no router-3", "routers": "2       away     ?\n", "routers lead 1": "",
-		"routers lead": "Give its number",
+		"may-stop router-3": "there is no router-3", "routers": "2       away     ?\n", "routers lead 0": "",
+		"routers lead 1 --timeout 300ms": "router 1 has not taken over in time", "routers lead": "Give its number",
 	} {
 		out, notes, _ := dsctl(three.Addr(), strings.Fields(args)...)
 		if !strings.Contains(out+notes, want) || want == "" && out+notes != "" {

@@ -182,6 +182,10 @@ func (x *moves) run() error {
 	if err := x.judge(x.w); err != nil {
 		return err
 	}
+	// Commands that were still under way may have left something owed, which a lost journal would take with it.
+	if err := x.converge(); err != nil {
+		return err
+	}
 	r.Cut(4)
 	r.Lose() // the servers remember where the copies are
 	x.w.Config.Adopt = true

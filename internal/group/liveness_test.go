@@ -297,3 +297,13 @@ func (w *world) tickSlowDisks(syncTicks int) {
 		}
 	}
 }
+
+// A follower whose reports arrive may still not hear the leader, and would miss the transfer.
+func TestLeaderHandsOverToFollowerThatHearsIt(t *testing.T) {
+	for _, offset := range []int{1, 2} {
+		w, lead, _, _ := roles(t)
+		w.apart[lead][(lead+offset)%Members] = true // in one direction, and the connection stays open
+		w.mute[lead] = true
+		w.wantNewLeader(lead, maxUnansweredTicks+2)
+	}
+}

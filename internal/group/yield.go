@@ -18,12 +18,14 @@ func (m *Member) yield(to int) {
 	}
 }
 
-// pickSuccessor returns the follower with the longest log, preferring healthy ones, or -1.
+// pickSuccessor returns the follower with the longest log, or -1. It prefers healthy followers that hear
+// this member: the others would miss the transfer.
 func (m *Member) pickSuccessor() int {
 	best, bestMatch, bestHealthy := -1, uint64(0), false
 	for n := range m.peers {
 		p := &m.peers[n]
-		match, healthy := m.confirmed(p.said.ID), m.isHealthy(p)
+		hearsLeader := !p.status.Known || p.status.Reaches[m.life.ID.Number()]
+		match, healthy := m.confirmed(p.said.ID), m.isHealthy(p) && hearsLeader
 		if p.welcome && (healthy && !bestHealthy || healthy == bestHealthy && match >= bestMatch) {
 			best, bestMatch, bestHealthy = n, match, healthy
 		}

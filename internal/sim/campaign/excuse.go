@@ -23,6 +23,10 @@ func (r *run) excuse(change func()) {
 	}
 	change()
 	r.lasting = nil
+	collected := make([]kv.Head, len(r.p.Keys))
+	for i := range r.p.Keys {
+		collected[i] = r.newestCollected(&r.p.Keys[i])
+	}
 	clear(r.forgotten) // nobody knows any more whose word counts
 	for i := range r.p.Keys {
 		k := &r.p.Keys[i]
@@ -35,6 +39,10 @@ func (r *run) excuse(change func()) {
 		gone := had[i].Kind == kv.Tombstone && !left.Exists()
 		if _, already := r.volume.excuses[i]; already || had[i].Newer(left) && !gone {
 			r.volume.excuses[i] = left
+			if left.Kind == kv.Live && collected[i].Newer(left) {
+				// The key was deleted or has expired since, so the adoption may drop the journal's stale value.
+				r.volume.excuses[i] = r.remainsOnServers(k)
+			}
 			r.volume.excused[place{k.DB, k.part()}] = true
 			r.saw(stateOnlyInJournal)
 		}
@@ -63,8 +71,19 @@ func (r *run) journalBest(k *Key) kv.Head {
 }
 
 // remains is the newest of a key that is whole on a disk, the journal's or a server's.
-func (r *run) remains(k *Key) kv.Head {
-	best := newer(r.journalBest(k), r.bestServer(-1, k))
+func (r *run) remains(k *Key) kv.Head { return newer(r.journalBest(k), r.remainsOnServers(k)) }
+
+// newestCollected returns the newest record of a key that a server has collected on its current volume.
+func (r *run) newestCollected(k *Key) (newest kv.Head) {
+	for _, n := range r.w.Holders(k.part()) {
+		newest = newer(newest, r.forgot(int(n), k))
+	}
+	return newest
+}
+
+// remainsOnServers returns the newest record or flush of a key on the servers' disks.
+func (r *run) remainsOnServers(k *Key) kv.Head {
+	best := r.bestServer(-1, k)
 	for _, srv := range r.w.Servers {
 		best = newer(best, flushHead(srv.DurableFlush(k.DB)))
 	}

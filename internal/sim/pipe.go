@@ -157,6 +157,14 @@ func (p *pipe) fly(at int64, frame []byte) {
 	p.flying = append(p.flying, parcel{at, frame})
 }
 
+// clearBacklog lets all frames on the way arrive now. Their arrival times were set by earlier weather.
+func (p *pipe) clearBacklog(now int64) {
+	for i := range p.flying {
+		p.flying[i].at = min(p.flying[i].at, now)
+	}
+	p.last = min(p.last, now)
+}
+
 // draw gives a number below n, other ones for every frame.
 func (p *pipe) draw(n int64) int64 {
 	w := &p.weather

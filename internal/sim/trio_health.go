@@ -110,6 +110,8 @@ func (x *Trio) HealMajority() Suspect {
 		if !s.stands { // it would wait for wire.HandshakeMillis, which allows for slow disks
 			s.HangUp()
 		}
+		s.in.clearBacklog(x.now())
+		s.out.clearBacklog(x.now())
 	}
 	a.clearBacklog(b)
 	b.clearBacklog(a)

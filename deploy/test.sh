@@ -24,8 +24,8 @@ alone+='|account|mixed|payload|report|schedule|soak|timeline)(/|$)'
 # Tests that are about much data, and their packages. The race detector would take ten times as long for them,
 # and others there go the same ways with less.
 bulk='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|Differential'
-bulk+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|RouterThatDoesNotReadIsNotReadFrom)$'
-bulky='./embed/stories ./internal/journal ./internal/server ./internal/respserver'
+bulk+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|RouterThatDoesNotReadIsNotReadFrom)$'
+bulky='./embed/stories ./internal/journal ./internal/member ./internal/server ./internal/respserver'
 
 # The value log has tests of both kinds (//go:build !race). With the race detector there are more packages at
 # a time than cores, since many wait more than they work. pebblegozstd is what Pebble takes without cgo.

@@ -284,17 +284,19 @@ func TestEitherEndDials(t *testing.T) {
 
 // A snapshot with far more rows than any queue holds arrives while writes outrun the log's limit.
 func TestLargeSnapshotUnderWrites(t *testing.T) {
-	const rows = 50_000
+	const rows, rowsPerStep = 50_000, 1000
 	x := newTrio(t)
 	for n := range x.hosts {
 		x.start(n)
 	}
-	batch := x.maker.NewBatch()
-	for i := range rows {
-		x.must(batch.Set(fmt.Appendf([]byte{1}, "row %d", i), make([]byte, 200), nil))
+	for first := 0; first < rows; first += rowsPerStep {
+		batch := x.maker.NewBatch()
+		for i := range rowsPerStep {
+			x.must(batch.Set(fmt.Appendf([]byte{1}, "row %d", first+i), make([]byte, 200), nil))
+		}
+		x.commit(bytes.Clone(batch.Repr()))
+		x.must(batch.Close())
 	}
-	x.commit(bytes.Clone(batch.Repr()))
-	x.must(batch.Close())
 	wiped := (slices.Index(x.hosts[:], x.leader()) + 1) % group.Members
 	x.stop(wiped)
 	x.hosts[wiped].fs = vfs.NewMem()

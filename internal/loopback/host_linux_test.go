@@ -43,7 +43,13 @@ func TestOddHosts(t *testing.T) {
 	tell(t, func(s *story) {
 		s.KillRouter()
 		s.on(strace, s.Router, "io_getevents:error=EPERM", "epoll_ctl:error=ENOSPC:when=20+10", "fdatasync:error=EINTR:when=2+3", noSize)
-		s.startRouter()
+		// strace counts calls per thread, so now and then the injected ENOSPC hits a call that the startup
+		// needs. The router is right to exit then, and a supervisor would restart it.
+		err := s.StartRouter(s.ctx)
+		for retries := 0; retries < 5 && err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()); retries++ {
+			err = s.StartRouter(s.ctx)
+		}
+		must(s.T, err)
 		for _, p := range s.Servers {
 			p.Kill()
 			s.on(strace, p, "fdatasync:error=EINTR:when=2+3", noSize)

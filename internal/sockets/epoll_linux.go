@@ -3,6 +3,7 @@
 package sockets
 
 import (
+	"fmt"
 	"os"
 	"sync"
 	"syscall"
@@ -36,7 +37,20 @@ func (k *kernel) open() (err error) {
 		unix.Close(k.epoll)
 		return os.NewSyscallError("eventfd", err)
 	}
-	return unix.EpollCtl(k.epoll, unix.EPOLL_CTL_ADD, k.bell, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(k.bell)})
+	wakeup := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(k.bell)}
+	if err = unix.EpollCtl(k.epoll, unix.EPOLL_CTL_ADD, k.bell, &wakeup); err != nil {
+		k.release()
+		return epollCtlError(err)
+	}
+	return nil
+}
+
+// epollCtlError names the limit behind ENOSPC, whose own text would send an operator to look at the disk.
+func epollCtlError(err error) error {
+	if err == unix.ENOSPC {
+		return fmt.Errorf("epoll_ctl: %w (the sysctl fs.epoll.max_user_watches is exhausted)", err)
+	}
+	return os.NewSyscallError("epoll_ctl", err)
 }
 
 func (k *kernel) release() {

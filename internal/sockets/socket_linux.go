@@ -96,7 +96,7 @@ func (s *Socket) tell(event uint32, on bool) error {
 		op = unix.EPOLL_CTL_DEL
 	}
 	s.mu.interest = now
-	return unix.EpollCtl(s.loop.epoll, op, s.fd, &unix.EpollEvent{Fd: int32(s.fd), Events: now})
+	return epollCtlError(unix.EpollCtl(s.loop.epoll, op, s.fd, &unix.EpollEvent{Fd: int32(s.fd), Events: now}))
 }
 
 func (s *Socket) unuse() {

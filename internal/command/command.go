@@ -1,6 +1,9 @@
 package command
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Command is one row of the table: what a Redis command does to keys.
 type Command struct {
@@ -105,13 +108,15 @@ const (
 	Each             // OK if every answer is OK
 )
 
-// Table has every command that works on keys, in the order of the source.
+// Table has every command that works on keys, sorted by name. The simulator draws from it by index, so the
+// order must not depend on the names of source files.
 var Table []*Command
 
 func row(c Command) *Command {
 	c.About = Describe(c.Name)
 	c.writes, c.grows = hasWord(c.Flags, "write"), hasWord(c.Flags, "denyoom")
-	Table = append(Table, &c)
+	at, _ := slices.BinarySearchFunc(Table, c.Name, func(c *Command, name string) int { return strings.Compare(c.Name, name) })
+	Table = slices.Insert(Table, at, &c)
 	return &c
 }
 

@@ -26,14 +26,14 @@ test: # Runs every test: vet, unit, embed and, where Docker is, e2e and chaos
 
 redis-suite: # Runs Redis' own tests against stores (1 minute); their sources come as a Debian package
 	@deploy/needs.sh tcl redis-tools
-	DS_REDIS_SOURCE=$$(deploy/redis-source.sh) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/compat
+	DS_REDIS_SOURCE=$$(deploy/redis-source.sh) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
 
 compat: # Holds today's code to every release: volumes, links, Go packages, names
 	@deploy/compat.sh
 
 clients: # Runs applications' jobs with a dozen libraries, against a store and a redis-server
-	@deploy/needs.sh redis-server $$(sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/compat/clients_test.go)
-	DS_CLIENTS=all go test -count=1 -timeout 10m -v -run Clients ./internal/compat
+	@deploy/needs.sh redis-server $$(sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/test/rediscompat/clients_test.go)
+	DS_CLIENTS=all go test -count=1 -timeout 10m -v -run Clients ./internal/test/rediscompat
 
 e2e: images # Runs the stories on real containers (under 5 minutes)
 	E2E_BUILD=0 go test -count=1 -timeout 10m -v ./e2e/...
@@ -48,30 +48,30 @@ soak: # Fails if memory, descriptors, goroutines, disk or p99 grow under steady 
 	go run ./chaos/soak $(if $(DURATION),--duration $(DURATION))
 
 processes: # Breaks real processes on the loopback (2 minutes); DURATION= for each story, RACE=1
-	go test $(if $(RACE),-race) -count=1 -timeout 0 -v ./internal/loopback $(if $(DURATION),-for $(DURATION))
+	go test $(if $(RACE),-race) -count=1 -timeout 0 -v ./internal/test/integration $(if $(DURATION),-for $(DURATION))
 
 sim: # Runs the deterministic simulator; SEEDS=200000 for a long campaign
-	go run ./internal/sim/run -seeds $(SEEDS) $(if $(FIRST),-first $(FIRST))
+	go run ./internal/test/sim/run -seeds $(SEEDS) $(if $(FIRST),-first $(FIRST))
 
 fuzz: # Runs each fuzz target for FUZZTIME (60s); what it finds lies in testdata/fuzz from then on
 	@set -o pipefail; grep -roE '^func Fuzz[A-Za-z]+' --include='*_test.go' internal | sort | while IFS=: read -r file name; do \
 		echo "== $${name#func }"; go test -run '^$$' -fuzz "^$${name#func }$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 5s "./$${file%/*}" </dev/null || exit 1; done
 
 planted: # Demands that the simulator catches every planted bug; rewrites their table
-	overlay=$$(internal/planted/overlay.sh) && \
-		go test -count=1 -v -overlay "$$overlay" -timeout 10m ./internal/sim -run TestPlanted && \
-		go test -count=1 -v -overlay "$$overlay" -timeout 30m ./internal/sim/campaign -run 'TestPlanted$$' -rewrite
+	overlay=$$(internal/test/planted/overlay.sh) && \
+		go test -count=1 -v -overlay "$$overlay" -timeout 10m ./internal/test/sim -run TestPlanted && \
+		go test -count=1 -v -overlay "$$overlay" -timeout 30m ./internal/test/sim/campaign -run 'TestPlanted$$' -rewrite
 
-bench: # Measures the store beside Redis, then runs the benchmarks (under 15 minutes); quick: go run ./internal/bench -quick
+bench: # Measures the store beside Redis, then runs the benchmarks (under 15 minutes); quick: go run ./internal/test/bench -quick
 	@deploy/needs.sh redis-server
-	go run ./internal/bench
+	go run ./internal/test/bench
 	go test -run '^$$' -bench . -benchmem ./internal/...
 
 lint: # Runs gofmt, vet, staticcheck and the repository's own rules
 	@test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo 'gofmt these files' >&2; exit 1; }
 	go vet ./...
 	go run $(STATICCHECK) ./...
-	go test -count=1 ./internal/lint/
+	go test -count=1 ./internal/test/lint/
 
 images: # Builds the images ds-router:local and ds-server:local
 	@deploy/images.sh

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/testbed"
-	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
 // do carries out a step, and notes on the timeline who suffers from when to when.

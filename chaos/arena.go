@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/chaos/account"
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/chaos/schedule"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // The shape of docker-compose.yml.

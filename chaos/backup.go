@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/check"
-	"github.com/distributedstorage/ds/internal/testbed"
-	"github.com/distributedstorage/ds/internal/transfer"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // movers are the clients that move money.

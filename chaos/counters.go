@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // counted are the router's counters that tell what a run has exercised.

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 func TestCountersOutliveTheRouter(t *testing.T) {

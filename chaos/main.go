@@ -15,9 +15,9 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/distributedstorage/ds/chaos/account"
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/chaos/report"
 	"github.com/distributedstorage/ds/chaos/schedule"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // settings are the flags; those with an environment variable are what `make chaos` takes.

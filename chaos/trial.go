@@ -11,12 +11,12 @@ import (
 
 	"github.com/distributedstorage/ds/chaos/account"
 	"github.com/distributedstorage/ds/chaos/audit"
-	"github.com/distributedstorage/ds/chaos/check"
-	"github.com/distributedstorage/ds/chaos/history"
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/chaos/timeline"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // kept is how many keys of each database are written once, before anything breaks: silent losses

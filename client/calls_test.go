@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func TestCallsWithContext(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/distributedstorage/ds/internal/endpoint"
+	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 var errGone = errors.New("the connection was closed")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func TestFailsOverBetweenAddresses(t *testing.T) {

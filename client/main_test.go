@@ -8,7 +8,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func TestClientBeforeRouter(t *testing.T) {

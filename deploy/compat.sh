@@ -66,7 +66,7 @@ check_stories() {
 
 check_processes() {
 	say "programs of $release, beside today's"
-	DS_LAST_RELEASE=$old go test -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/loopback
+	DS_LAST_RELEASE=$old go test -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/test/integration
 }
 
 mkdir -p "$cache"
@@ -76,7 +76,7 @@ trap 'rm -rf "$work"' EXIT
 
 check_samples() {
 	say "sample volumes of each format"
-	go test -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/loopback
+	go test -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/test/integration
 }
 
 [[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "there is no release $1" >&2; exit 1; }

@@ -8,7 +8,7 @@ deploy/base-image.sh
 # A build sees no repository; what is built from an archive without one has no commit to tell.
 commit=$(git describe --always --exclude='*' --abbrev=12 --dirty 2>/dev/null || true)
 date=$(TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd 2>/dev/null || true)
-version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/build/version.go)
+version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/sys/build/version.go)
 # What a build says is of interest when it fails.
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT

@@ -6,8 +6,8 @@ dist=$(realpath -m "${1:-$(dirname "$0")/../dist}")
 cd "$(dirname "$0")/.."
 
 no() { echo "no release: $*" >&2; exit 1; }
-version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/build/version.go)
-[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || no "internal/build/version.go says $version: take -dev away"
+version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/sys/build/version.go)
+[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || no "internal/sys/build/version.go says $version: take -dev away"
 [ -z "$(git status --porcelain)" ] || no "some files are not as in the commit: git status names them"
 git tag --points-at HEAD | grep -qFx "v$version" || no "this commit lacks the tag v$version"
 grep -q "^## $version" CHANGELOG.md || no "CHANGELOG.md has no heading \"## $version\""
@@ -20,7 +20,7 @@ trap 'rm -rf "$work"' EXIT
 umask 022
 export SOURCE_DATE_EPOCH
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
-build=github.com/distributedstorage/ds/internal/build
+build=github.com/distributedstorage/ds/internal/sys/build
 flags="-s -X $build.commit=$(git rev-parse --short=12 HEAD) -X $build.date=$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y-%m-%dT%H:%M:%SZ)"
 
 # pack NAME packs the folder of that name.

@@ -12,25 +12,25 @@ GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
 
 # Packages that start neither containers nor processes. The stories on real processes are told afterwards and alone: they
-# want the programs as they are shipped, and time for themselves. `make lint` has run internal/lint.
-small() { go list ./... | grep -vE '/(e2e|internal/loopback|internal/lint|internal/sim)(/|$)'; }
+# want the programs as they are shipped, and time for themselves. `make lint` has run internal/test/lint.
+small() { go list ./... | grep -vE '/(e2e|internal/test/integration|internal/test/lint|internal/test/sim)(/|$)'; }
 
 # Packages in which nothing runs at the same time, nor in their tests: the race detector would find nothing
-# there. internal/lint keeps the pure ones so.
-alone='/(kv|fault|command|acl|script|ring|coord|replica|digest|pubsub|resp|wire|planted|manual|group|glance|bench'
-alone+='|config|dump|format|hostfs|secret|certs|lograte|blocksum|size|build|arena|directory|model'
+# there. internal/test/lint keeps the pure ones so.
+alone='/(kv|fault|command|acl|script|ring|coord|replica|digest|pubsub|resp|wire|planted|doctest|raftcore|health|bench'
+alone+='|config|dump|diskformat|hostfs|secret|certs|lograte|blocksum|size|build|valuecache|keydir|memstore'
 alone+='|account|mixed|payload|report|schedule|soak|timeline)(/|$)'
 
 # Tests that are about much data, and their packages. The race detector would take ten times as long for them,
 # and others there go the same ways with less.
 bulk='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|Differential'
 bulk+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|RouterThatDoesNotReadIsNotReadFrom)$'
-bulky='./embed/stories ./internal/journal ./internal/member ./internal/server ./internal/respserver'
+bulky='./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver'
 
 # The value log has tests of both kinds (//go:build !race). With the race detector there are more packages at
 # a time than cores, since many wait more than they work. pebblegozstd is what Pebble takes without cgo.
 units() {
-	go test -count=1 -timeout 10m $(small | grep -E "$alone") ./internal/store/valuelog
+	go test -count=1 -timeout 10m $(small | grep -E "$alone") ./internal/server/store/valuelog
 	go test -count=1 -timeout 10m -run "$bulk" $bulky
 	CGO_ENABLED=1 go test -race -tags pebblegozstd -count=1 -timeout 10m -p $((2 * $(nproc))) -skip "$bulk" $(small | grep -vE "$alone")
 }
@@ -38,15 +38,15 @@ units() {
 # The simulator has no clock. So it can have whatever time is left while real programs wait.
 simulator() {
 	nice -n 19 make --no-print-directory sim
-	overlay=$(internal/planted/overlay.sh)
-	nice -n 19 go test -short -count=1 -overlay "$overlay" -timeout 30m -run 'TestPlanted' ./internal/sim ./internal/sim/campaign
-	nice -n 19 go test -count=1 -timeout 30m ./internal/sim/...
+	overlay=$(internal/test/planted/overlay.sh)
+	nice -n 19 go test -short -count=1 -overlay "$overlay" -timeout 30m -run 'TestPlanted' ./internal/test/sim ./internal/test/sim/campaign
+	nice -n 19 go test -count=1 -timeout 30m ./internal/test/sim/...
 }
 
 processes() {
 	say "stories on real processes"
 	deploy/needs.sh strace
-	go test -count=1 -timeout 10m ./internal/loopback
+	go test -count=1 -timeout 10m ./internal/test/integration
 }
 
 mixed() {
@@ -82,7 +82,7 @@ export GOFLAGS
 make --no-print-directory compat
 
 say "sockets as other systems than Linux have them"
-go test -count=1 -tags portable ./internal/sockets
+go test -count=1 -tags portable ./internal/transport/netpoll
 
 wait $images # which ends all if they could not be built
 trap - EXIT

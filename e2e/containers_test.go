@@ -14,7 +14,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/network"
 
 	"github.com/distributedstorage/ds/chaos/schedule"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // The images of docker-compose.yml, as deploy/images.sh builds them.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/chaos/schedule"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // TestEarlyCorrection: a server misses writes, and is given them when it comes back.

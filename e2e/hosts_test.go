@@ -11,8 +11,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/manual"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/doctest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // threeHosts makes them. A host is a folder in home, and a container whose network the programs of that
@@ -49,7 +49,7 @@ PATH=${PATH#*:}
 [ "$1" != compose ] || docker compose version >/dev/null 2>&1 || { shift; exec docker-compose "$@"; }
 exec docker "$@"`,
 	} {
-		must(t, manual.Tool(tools, tool, line))
+		must(t, doctest.Tool(tools, tool, line))
 	}
 	return clients, append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
 }
@@ -58,11 +58,11 @@ exec docker "$@"`,
 // disks of two routers are, the page has the way out.
 func TestSeveralHosts(t *testing.T) {
 	story(t)
-	blocks, err := manual.Blocks("..")
+	blocks, err := doctest.Blocks("..")
 	must(t, err)
 	home := t.TempDir()
 	clients, env := threeHosts(t, home)
-	paste := func(b manual.Block) {
+	paste := func(b doctest.Block) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
 		defer cancel()
@@ -70,7 +70,7 @@ func TestSeveralHosts(t *testing.T) {
 		t.Logf("%s\n%s", b.Place, out)
 		must(t, err)
 	}
-	blocks = slices.DeleteFunc(blocks, func(b manual.Block) bool { return !b.Hosts() })
+	blocks = slices.DeleteFunc(blocks, func(b doctest.Block) bool { return !b.Hosts() })
 	if len(blocks) != 2 {
 		t.Fatalf("%d blocks of commands are for several hosts: which is run when?", len(blocks))
 	}
@@ -91,9 +91,9 @@ func TestSeveralHosts(t *testing.T) {
 		must(t, c.Set(context.Background(), "key", value, 0).Err())
 	}
 	replace(0, "", "first")
-	paste(manual.Block{Place: "a loss", Text: `ssh -n host-0 "cd ds && docker compose kill"`})
+	paste(doctest.Block{Place: "a loss", Text: `ssh -n host-0 "cd ds && docker compose kill"`})
 	replace(1, "first", "second")
-	paste(manual.Block{Place: "two disks are lost", Text: `ssh -n host-0 "cd ds && docker compose start server"
+	paste(doctest.Block{Place: "two disks are lost", Text: `ssh -n host-0 "cd ds && docker compose start server"
 ssh -n host-2 "cd ds && docker compose exec -T router /dsctl --timeout 1m converged --wait"
 for n in 0 1; do ssh -n host-$n 'cd ds && docker compose rm -sf router && docker volume rm ${HOST}_router'; done`})
 	paste(wayOut)

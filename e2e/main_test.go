@@ -11,7 +11,7 @@ import (
 
 	"github.com/testcontainers/testcontainers-go/log"
 
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // absent says why the stories cannot run; "" = they can.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/manual"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/doctest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // typist works with docker-compose.yml as a user does: with the commands of the documents, in a
@@ -31,7 +31,7 @@ type typist struct {
 func TestDocumentedCommands(t *testing.T) {
 	story(t)
 	ctx := context.Background()
-	blocks, err := manual.Blocks("..")
+	blocks, err := doctest.Blocks("..")
 	must(t, err)
 	u := newTypist(t)
 	u.paste("deploy/up.sh")
@@ -69,9 +69,9 @@ func newTypist(t *testing.T) *typist {
 	tools := t.TempDir()
 	cli, err := exec.LookPath("redis-cli")
 	must(t, err)
-	must(t, manual.Tool(tools, "redis-cli", "exec "+cli+" -p "+clients+` "$@"`))
-	must(t, manual.Tool(tools, "make", "")) // the images are there
-	must(t, manual.Tool(filepath.Join(u.dir, "deploy"), "images.sh", ""))
+	must(t, doctest.Tool(tools, "redis-cli", "exec "+cli+" -p "+clients+` "$@"`))
+	must(t, doctest.Tool(tools, "make", "")) // the images are there
+	must(t, doctest.Tool(filepath.Join(u.dir, "deploy"), "images.sh", ""))
 	// docker-compose 1.29.2 gives up after 60 s, which is short on a host that is busy.
 	u.env = append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "COMPOSE_HTTP_TIMEOUT=300")
 	return u
@@ -79,9 +79,9 @@ func newTypist(t *testing.T) *typist {
 
 func port(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 
-func (u *typist) paste(text string) { u.run(manual.Block{Place: "e2e", Text: text}) }
+func (u *typist) paste(text string) { u.run(doctest.Block{Place: "e2e", Text: text}) }
 
-func (u *typist) run(b manual.Block) {
+func (u *typist) run(b doctest.Block) {
 	u.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // A release is refused where it would be none, and has the same bytes each time. Its images with their Compose
@@ -41,7 +41,7 @@ func TestRelease(t *testing.T) {
 	must(t, err)
 	do("git clone -q '" + filepath.Dir(here) + "' source; echo >source/deploy/images.sh") // the images are there
 	for _, step := range []struct{ refusal, mend string }{
-		{"take -dev away", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/build/version.go"},
+		{"take -dev away", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/sys/build/version.go"},
 		{"git status names them", "git commit -qam release"},
 		{"lacks the tag v" + version, "git tag v" + version},
 		{"no heading", "sed -i 's/^## Unreleased/## " + version + "/' CHANGELOG.md; git commit -qam changes; git tag -f v" + version},

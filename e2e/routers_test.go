@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/distributedstorage/ds/chaos/load"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // A store gets two more routers, and then loses each of the three in turn.

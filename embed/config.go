@@ -7,11 +7,11 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/config"
+	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/script"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
 // NoDuplication is the RouterConfig.Duplication of a store with a single copy of each key.
@@ -143,7 +143,7 @@ func (c RouterConfig) large() int64 { return or(c.LargeBudget, 256<<20) }
 
 func (c RouterConfig) core() step.Config {
 	core := step.DefaultConfig()
-	core.Geometry = ring.New(or(c.NumberOfServers, 3), max(or(c.Duplication, 1), 0), or(c.Databases, 16))
+	core.Geometry = placement.New(or(c.NumberOfServers, 3), max(or(c.Duplication, 1), 0), or(c.Databases, 16))
 	core.MaxValue = or(int64(c.MaxValue), core.MaxValue)
 	_, core.LargeBytes = config.Split(c.large())
 	core.DeadlineMillis = or(c.Deadline.Milliseconds(), core.DeadlineMillis)
@@ -164,7 +164,7 @@ func (c RouterConfig) core() step.Config {
 
 func (c ServerConfig) settings() config.Server {
 	return config.Server{
-		Router: c.Router, SecretFile: c.SecretFile, Number: ring.Server(c.Number), Zone: c.Zone, Ops: c.Ops, Data: c.Data, Memory: c.MaxMemory,
+		Router: c.Router, SecretFile: c.SecretFile, Number: placement.Server(c.Number), Zone: c.Zone, Ops: c.Ops, Data: c.Data, Memory: c.MaxMemory,
 	}
 }
 
@@ -210,11 +210,11 @@ func (c ServerConfig) validate() error {
 	if c.Router == "" {
 		faults = append(faults, errors.New("no Router: give the router's address for servers"))
 	}
-	if c.Number < 0 || c.Number >= ring.MaxServers {
+	if c.Number < 0 || c.Number >= placement.MaxServers {
 		faults = append(faults, fmt.Errorf("the Number is %d: set it to 0 … number of servers - 1", c.Number))
 	}
-	if len(c.Zone) > ring.MaxZone {
-		faults = append(faults, fmt.Errorf("the Zone has %d bytes: %d are the most", len(c.Zone), ring.MaxZone))
+	if len(c.Zone) > placement.MaxZone {
+		faults = append(faults, fmt.Errorf("the Zone has %d bytes: %d are the most", len(c.Zone), placement.MaxZone))
 	}
 	return together("server", faults)
 }

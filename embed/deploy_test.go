@@ -20,11 +20,11 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/respserver/difftest"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/router"
-	"github.com/distributedstorage/ds/internal/testbed"
-	"github.com/distributedstorage/ds/internal/trio"
+	"github.com/distributedstorage/ds/internal/router/failover"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // TestAlerts: each alert rings when it should, and is quiet before.
@@ -79,15 +79,15 @@ func TestPrometheus(t *testing.T) {
 
 // threeRouters starts a group, which has metrics of its own, and says where these are.
 func threeRouters(t *testing.T) (addresses []string) {
-	cfg := trio.Config{Router: router.Config{Servers: "127.0.0.1:0", Core: step.DefaultConfig(), SecretFile: filepath.Join(t.TempDir(), "secret")}}
-	cfg.Router.Core.Geometry = ring.New(3, 1, 1)
+	cfg := failover.Config{Router: router.Config{Servers: "127.0.0.1:0", Core: step.DefaultConfig(), SecretFile: filepath.Join(t.TempDir(), "secret")}}
+	cfg.Router.Core.Geometry = placement.New(3, 1, 1)
 	for n := range cfg.Addresses {
 		cfg.Addresses[n] = testbed.FreePort().String()
 	}
 	for cfg.Number = range cfg.Addresses {
 		metrics := prometheus.NewRegistry()
 		cfg.Router.Data, cfg.Router.Metrics = t.TempDir(), metrics
-		r := trio.New(cfg)
+		r := failover.New(cfg)
 		check(t, r.Start(t.Context()))
 		t.Cleanup(r.TurnOff)
 		port := httptest.NewServer(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))

@@ -8,8 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/distributedstorage/ds/embed/internal/killfs"
-	"github.com/distributedstorage/ds/internal/config"
 	"github.com/distributedstorage/ds/internal/ops"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server"
 )
 

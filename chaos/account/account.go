@@ -9,7 +9,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/distributedstorage/ds/chaos/check"
+	"github.com/distributedstorage/ds/internal/test/check"
 )
 
 // Table writes the accounts for people.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/chaos/check"
 	"github.com/distributedstorage/ds/chaos/schedule"
+	"github.com/distributedstorage/ds/internal/test/check"
 )
 
 func good() *Scenario {

@@ -3,9 +3,9 @@ package account
 import (
 	"fmt"
 
-	"github.com/distributedstorage/ds/chaos/check"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/chaos/timeline"
+	"github.com/distributedstorage/ds/internal/test/check"
 )
 
 // Scenario is the account of one scenario.

@@ -12,20 +12,20 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/distributedstorage/ds/chaos/check"
-	"github.com/distributedstorage/ds/chaos/history"
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
-	"github.com/distributedstorage/ds/internal/leftover"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/leakcheck"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 const limit = 30 * time.Second
 
 func TestMain(m *testing.M) {
 	load.Hush()
-	goleak.VerifyTestMain(m, leftover.ClosedPool())
+	goleak.VerifyTestMain(m, leakcheck.ClosedPool())
 }
 
 // inProcess is a store in this process, as a Breaker.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // journalSyncs is the router's counter of the syncs of its journal.

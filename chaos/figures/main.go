@@ -16,7 +16,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // flags are the command line.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/bench/load"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // memoryValue is the size of the values that the figure memory writes, in bytes.

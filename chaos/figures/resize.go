@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/chaos/audit"
-	"github.com/distributedstorage/ds/chaos/check"
-	"github.com/distributedstorage/ds/chaos/history"
-	judged "github.com/distributedstorage/ds/chaos/load"
-	"github.com/distributedstorage/ds/internal/bench/load"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/history"
+	judged "github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // size is one that the store comes to.

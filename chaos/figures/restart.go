@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/history"
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // restart measures what clients with the defaults of go-redis notice of an orderly restart. They

@@ -9,16 +9,16 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/bench/load"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/testbed"
-	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
 // elsewhere is the keys that server 0 has no copy of.
 func elsewhere() (keys []int) {
-	geometry := ring.New(testbed.Servers, testbed.Copies-1, 16)
+	geometry := placement.New(testbed.Servers, testbed.Copies-1, 16)
 	for n := range loadKeys {
 		if p := kv.HashKey(0, []byte(load.Key(n))).Partition(); geometry.Copy(p, 0) < 0 {
 			keys = append(keys, n)

@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/bench/load"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // loadKeys is how many keys the clients draw from, so that their own writes stay few beside what is

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // node is a process of the store, with what the harness currently does to it.

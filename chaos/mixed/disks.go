@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 func runTool(name string, args ...string) error {

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/load"
-	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
 // inject applies a fault, holds it and heals it. An error says why the fault was skipped.

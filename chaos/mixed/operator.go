@@ -14,9 +14,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/chaos/load"
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // Databases beside those of the recorded clients and the accounts.

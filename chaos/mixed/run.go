@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/chaos/audit"
-	"github.com/distributedstorage/ds/chaos/check"
-	"github.com/distributedstorage/ds/chaos/history"
-	"github.com/distributedstorage/ds/chaos/load"
-	"github.com/distributedstorage/ds/internal/testbed"
-	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/chaos/load"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 const (

@@ -1,4 +1,4 @@
-# The proxy between the router and one server, alone in an empty image. internal/testbed builds both.
+# The proxy between the router and one server, alone in an empty image. internal/test/testbed builds both.
 FROM scratch
 COPY proxy /
 USER 10001:10001

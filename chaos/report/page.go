@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/distributedstorage/ds/chaos/account"
-	"github.com/distributedstorage/ds/chaos/check"
+	"github.com/distributedstorage/ds/internal/test/check"
 )
 
 //go:embed page.html

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/chaos/account"
-	"github.com/distributedstorage/ds/chaos/check"
 	"github.com/distributedstorage/ds/chaos/timeline"
+	"github.com/distributedstorage/ds/internal/test/check"
 )
 
 const second = int64(1e9)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/chaos/load"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 const (

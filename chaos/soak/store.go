@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/load"
-	"github.com/distributedstorage/ds/internal/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 const (

@@ -1,6 +1,6 @@
 package timeline
 
-import "github.com/distributedstorage/ds/chaos/history"
+import "github.com/distributedstorage/ds/internal/test/history"
 
 // Width is the time that one Rate covers, in nanoseconds.
 const Width = int64(500_000_000)

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/distributedstorage/ds/chaos/history"
+	"github.com/distributedstorage/ds/internal/test/history"
 )
 
 func TestRates(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/store/valuelog"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
 // Pair is a key of a database with the value it must have; nil: it must not be there.
@@ -18,12 +18,12 @@ type Pair struct {
 	Value    []byte
 }
 
-func (c *Cluster) geometry() ring.Geometry {
+func (c *Cluster) geometry() placement.Geometry {
 	duplication := c.cfg.Duplication
 	if duplication == 0 {
 		duplication = 1
 	}
-	return ring.New(c.cfg.NumberOfServers, max(duplication, 0), 16)
+	return placement.New(c.cfg.NumberOfServers, max(duplication, 0), 16)
 }
 
 // Key is the i-th key of a database whose home is the server.
@@ -31,7 +31,7 @@ func (c *Cluster) Key(database, home, i int) string {
 	g := c.geometry()
 	for n := 0; ; n++ {
 		key := fmt.Sprint("key-", n)
-		if g.Home(kv.HashKey(kv.DB(database), []byte(key)).Partition()) != ring.Server(home) {
+		if g.Home(kv.HashKey(kv.DB(database), []byte(key)).Partition()) != placement.Server(home) {
 			continue
 		}
 		if i == 0 {

@@ -26,7 +26,7 @@ import (
 var sample = flag.String("write", "", "write the volumes of a store as the sample of this release")
 
 // Whatever a release has written must be gone on with by every later one. In testdata/volumes are
-// the files of a store as the first release with each format left them (internal/format). A sample is
+// the files of a store as the first release with each format left them (internal/sys/diskformat). A sample is
 // never written anew: if this fails, volumes that people have can't be used any more.
 func TestVolumesOfAllFormats(t *testing.T) {
 	if *sample != "" {

@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/respserver/difftest"
+	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
 var programs = flag.Int("programs", 8, "random programs of 300 commands to compare with redis-server")

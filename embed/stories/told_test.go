@@ -3,7 +3,7 @@ package stories
 import (
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/respserver/difftest"
+	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
 // Subscribers and caches are told the same by a real redis-server and by the whole store.

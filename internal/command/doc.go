@@ -12,13 +12,13 @@
 //
 // Its cases go into TestCommands. What COMMAND tells of it, such as its arguments, is in redis.go, which is
 // copied from a real Redis (redis-server must be installed); describe what Redis 7.0 does not have in
-// beyond.go. docs/commands.md is made of both:
+// extensions.go. docs/commands.md is made of both:
 //
-//	go test ./internal/respserver -run Descriptions -write
-//	go test ./internal/resp -run Page -write
+//	go test ./internal/frontend/respserver -run Descriptions -write
+//	go test ./internal/frontend/resp -run Page -write
 //
-// If Redis 7.0 has the command, add it to internal/respserver/difftest/generate.go. The test there sends
+// If Redis 7.0 has the command, add it to internal/test/difftest/generate.go. The test there sends
 // random commands to the store and to a real Redis, and compares the answers. The simulator has models of
 // nine commands: GET, GETRANGE, GETDEL, SET, DEL, DELIFEQ, PEXPIRE, APPEND and INCRBY
-// (internal/sim/oracle/cell.go).
+// (internal/test/sim/oracle/cell.go).
 package command

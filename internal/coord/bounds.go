@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/scrub"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // laneExtra is how many requests a lane may have above its limit: the flush of each database, which
@@ -53,7 +53,7 @@ func (c *Core) auditRoom() (err error) {
 
 // Uncollapsed returns the partitions whose notes could be replaced by marks, if the table is over
 // its budget, and the time in steady milliseconds. It is for tests: no partition may be among them
-// for longer than it takes until the next pass (debt.Pass) has come to its end.
+// for longer than it takes until the next pass (hints.Pass) has come to its end.
 func (c *Core) Uncollapsed() (at int64, parts []kv.Partition) {
 	if !c.debt.Crowded() || c.base.Failed {
 		return c.base.Time.Steady, nil

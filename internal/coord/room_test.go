@@ -7,15 +7,15 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // TestTheNextCoreInherits sends a large value to a client while the journal fails. The next core
 // must count the value's memory, and must be told when it is free.
 func TestTheNextCoreInherits(t *testing.T) {
 	cfg := step.DefaultConfig()
-	cfg.Geometry = ring.Geometry{Servers: 2, Duplication: 1, Databases: 1}
+	cfg.Geometry = placement.Geometry{Servers: 2, Duplication: 1, Databases: 1}
 	var e step.Effects
 	first, next := New(cfg), New(cfg)
 	first.Start(step.Now{}, &e)
@@ -40,7 +40,7 @@ func TestTheNextCoreInherits(t *testing.T) {
 // way. The core goes on after that, so none of their memory may stay in use.
 func TestAbandonedOperationsGiveTheirRoomBack(t *testing.T) {
 	cfg := step.DefaultConfig()
-	cfg.Geometry = ring.Geometry{Servers: 2, Duplication: 1, Databases: 1}
+	cfg.Geometry = placement.Geometry{Servers: 2, Duplication: 1, Databases: 1}
 	cfg.LargeBytes = 1 << 20
 	var e step.Effects
 	c := New(cfg)

@@ -8,15 +8,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/cases"
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
+	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/resp/resptest"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/casefile"
 )
 
 // TestRounds runs rounds/testdata/rounds: a case is commands that come at once, and what is read,
@@ -37,7 +37,7 @@ import (
 //	failed    the journal has failed
 //	one       reads ask only one copy, if it vouches (--read one)
 func TestRounds(t *testing.T) {
-	cases.Run(t, "rounds/testdata/rounds", func(t *testing.T, events string) string {
+	casefile.Run(t, "rounds/testdata/rounds", func(t *testing.T, events string) string {
 		s := &stage{t: t, rig: newRig(t, wire.DurabilityAlways), disk: map[string][]byte{}}
 		s.has = [2]map[string]wire.Frame{{"": found("5")}, {"": found("5")}}
 		parts := strings.Split(events, " | ")
@@ -175,7 +175,7 @@ func (s *stage) answers() {
 // servers carries out what the servers were sent. It tells what rounds have sent, but no early correction.
 func (s *stage) servers() {
 	var order []string
-	to := map[string]table.Copies{}
+	to := map[string]reqtable.Copies{}
 	for i := range s.has {
 		for rest := s.e.Lanes[i].Buf; len(rest) > 0; {
 			n := int(binary.LittleEndian.Uint32(rest)) + 4
@@ -199,7 +199,7 @@ func (s *stage) servers() {
 }
 
 // named is the server of a set, behind a word such as "on". If it has both, named is empty.
-func named(word string, set table.Copies) string {
+func named(word string, set reqtable.Copies) string {
 	if set.Count() == 2 {
 		return ""
 	}

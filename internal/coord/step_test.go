@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // rig is a core with sessions to all its servers. The test makes the servers' answers.
@@ -31,7 +31,7 @@ type rig struct {
 func newRig(tb testing.TB, durability wire.Durability) *rig {
 	cfg := step.DefaultConfig()
 	cfg.Durability = durability
-	cfg.Geometry = ring.New(3, 1, 16)
+	cfg.Geometry = placement.New(3, 1, 16)
 	cfg.Cluster, cfg.Journal, cfg.Router, cfg.Epoch = kv.ID{1}, kv.ID{2}, 1, 1
 	r := &rig{core: New(cfg), now: step.Now{Wall: 1_700_000_000_000}, seq: make([]uint32, 3), held: map[kv.Hash]kv.Head{}}
 	r.core.Start(r.now, &r.e)
@@ -58,7 +58,7 @@ func (r *rig) step(in ...step.Input) {
 // join connects server s, and makes its session.
 func (r *rig) join(s int) {
 	hello := wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{
-		Protocol: wire.ProtocolVersion, Lanes: 1, Number: ring.Server(s), Store: kv.ID{9, byte(s)},
+		Protocol: wire.ProtocolVersion, Lanes: 1, Number: placement.Server(s), Store: kv.ID{9, byte(s)},
 	}})
 	r.step(step.Input{Kind: step.InHello, Link: step.LinkID(s + 1), Bytes: hello})
 	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})

@@ -5,14 +5,14 @@ import (
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/scrub"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
-	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
 // Equal digests show that copies were sent the same records, not that their disks still have them. So before
@@ -21,7 +21,7 @@ import (
 
 // toVerify returns the copies that must be intact before the moving copy leaves. A copy that is to leave later
 // counts only if no other stays.
-func (c *Core) toVerify() table.Copies {
+func (c *Core) toVerify() reqtable.Copies {
 	stay := c.without(c.moving.Change)
 	return cmp.Or(stay&c.wanted(c.moving.Partition), stay)
 }
@@ -55,13 +55,13 @@ const corruptRetryMillis = 5000
 // corruptPartitions are those that keep a copy because a copy that stays could not be repaired. They are
 // postponed until no other partition can move.
 type corruptPartitions struct {
-	known     table.PartitionSet // failed their latest check
-	postponed table.PartitionSet // are not to be checked again yet
-	server    ring.Server        // of the latest failure
-	retryAt   int64              // steady milliseconds
+	known     reqtable.PartitionSet // failed their latest check
+	postponed reqtable.PartitionSet // are not to be checked again yet
+	server    placement.Server      // of the latest failure
+	retryAt   int64                 // steady milliseconds
 }
 
-func (s *corruptPartitions) add(p kv.Partition, server ring.Server, now int64) {
+func (s *corruptPartitions) add(p kv.Partition, server placement.Server, now int64) {
 	s.known.Add(p)
 	s.postponed.Add(p)
 	s.server, s.retryAt = server, now+corruptRetryMillis
@@ -70,7 +70,7 @@ func (s *corruptPartitions) add(p kv.Partition, server ring.Server, now int64) {
 // retry ends the postponement if its time is over.
 func (s *corruptPartitions) retry(now int64) {
 	if now >= s.retryAt {
-		s.postponed = table.PartitionSet{}
+		s.postponed = reqtable.PartitionSet{}
 	}
 }
 
@@ -84,7 +84,7 @@ func (s *corruptPartitions) describe() string {
 
 // Moving reports whether this copy is joining or leaving: from the start of the change, which includes the
 // verification, until the change is durable. It is for tests.
-func (c *Core) Moving(p kv.Partition, n ring.Server) bool {
+func (c *Core) Moving(p kv.Partition, n placement.Server) bool {
 	m := &c.moving
 	return (m.on || m.made) && m.Partition == p && m.Server == n
 }

@@ -2,9 +2,9 @@ package coord
 
 import (
 	"github.com/distributedstorage/ds/internal/coord/peers"
-	"github.com/distributedstorage/ds/internal/coord/table"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
 // Vitals is the state of a running core after its latest step. It is for tests.
@@ -48,7 +48,7 @@ type Contact struct {
 }
 
 // Contact returns what the core knows of server n.
-func (c *Core) Contact(n ring.Server) Contact {
+func (c *Core) Contact(n placement.Server) Contact {
 	if int(n) >= len(c.peers.Servers) {
 		return Contact{}
 	}
@@ -58,13 +58,13 @@ func (c *Core) Contact(n ring.Server) Contact {
 
 // Noted reports whether the core has a note of the key. It is for tests.
 func (c *Core) Noted(db kv.DB, key []byte) bool {
-	return c.debt.Table.Find(db, kv.HashKey(db, key), key, new(table.Slot)) != nil
+	return c.debt.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
 }
 
 // Held is the copies that have confirmed the record which is noted of a key; none if there is no
 // note. The core may know of more of them than the journal. It is for tests.
-func (c *Core) Held(db kv.DB, key []byte) table.Copies {
-	var slot table.Slot
+func (c *Core) Held(db kv.DB, key []byte) reqtable.Copies {
+	var slot reqtable.Slot
 	if s := c.debt.Table.Find(db, kv.HashKey(db, key), key, &slot); s != nil {
 		return s.Held
 	}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
-	"github.com/distributedstorage/ds/internal/respserver/difftest"
+	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
 var shots = flag.String("shots", "", "folder for pictures of the page")

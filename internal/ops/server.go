@@ -13,13 +13,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 // Reporter is a Probe that knows how the whole store is. It has a page for people.
 type Reporter interface {
 	// Report says how the store is; if past is true, also how it was in the last minutes.
-	Report(ctx context.Context, past bool) glance.Report
+	Report(ctx context.Context, past bool) health.Report
 }
 
 // Server is the operators' port.

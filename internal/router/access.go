@@ -5,9 +5,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/config"
-	"github.com/distributedstorage/ds/internal/glance"
-	"github.com/distributedstorage/ds/internal/respserver"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 // exposedAddresses returns the client addresses that are not on the loopback and ask for no certificate.
@@ -47,15 +47,15 @@ func (r *Router) logAccessProblems(port *respserver.Server) {
 }
 
 // reportAccess adds the problems of the certificate, the users and the settings to a report.
-func (r *Router) reportAccess(rep *glance.Report) {
+func (r *Router) reportAccess(rep *health.Report) {
 	port := r.clients.Load()
 	if port == nil {
 		return
 	}
 	switch expired, err := r.certs.Expiry(); {
 	case expired:
-		rep.Add(glance.Problem{
-			Level: glance.Failing, Say: "The TLS certificate has expired",
+		rep.Add(health.Problem{
+			Level: health.Failing, Say: "The TLS certificate has expired",
 			About: "Clients can't connect over TLS, because " + err.Error() + ".",
 		})
 	case err != nil:
@@ -63,8 +63,8 @@ func (r *Router) reportAccess(rep *glance.Report) {
 	}
 	if list := port.NotLoaded(); len(list) > 0 {
 		const mostShown = 5
-		rep.Add(glance.Problem{
-			Level: glance.Needy, Say: "A stored user or setting was not loaded",
+		rep.Add(health.Problem{
+			Level: health.Needy, Say: "A stored user or setting was not loaded",
 			About: strings.Join(list[:min(len(list), mostShown)], " "),
 		})
 	}

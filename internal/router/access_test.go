@@ -6,10 +6,10 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/distributedstorage/ds/internal/certs"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/glance"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
 // The client port is never started, so nothing listens on these addresses.
@@ -28,16 +28,16 @@ func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
 	} {
 		core, logs := observer.New(zap.WarnLevel)
 		c.cfg.Log, c.cfg.Core = zap.New(core), step.DefaultConfig()
-		c.cfg.Core.Geometry = ring.New(3, 1, 1)
+		c.cfg.Core.Geometry = placement.New(3, 1, 1)
 		r := New(c.cfg)
 		port := r.newClientPort(nil)
 		r.clients.Store(port)
 		r.logAccessProblems(port)
-		rep := glance.Report{Answer: glance.Answer{Level: glance.Good}}
+		rep := health.Report{Answer: health.Answer{Level: health.Good}}
 		r.reportAccess(&rep)
 		port.TurnOff(t.Context())
 		logged := logs.FilterMessageSnippet("no password").Len()
-		if logged != c.warnings || len(rep.Warnings) != c.warnings || rep.Level != glance.Good {
+		if logged != c.warnings || len(rep.Warnings) != c.warnings || rep.Level != health.Good {
 			t.Errorf("%s: %d warnings in the log, and the report is %+v", name, logged, rep)
 		}
 	}

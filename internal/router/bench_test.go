@@ -7,14 +7,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/sockets"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 // discard is a client's connection that forgets what it is told.
 type discard struct{}
 
 func (discard) Reply(*step.Reply, []byte) {}
-func (discard) Flush(*sockets.Burst)      {}
+func (discard) Flush(*netpoll.Burst)      {}
 
 // startBusy is a router whose core answers each request with a reply and a frame for a server that
 // reads everything.

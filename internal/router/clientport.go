@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/distributedstorage/ds/internal/respserver"
-	"github.com/distributedstorage/ds/internal/script"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
 // newClientPort is the port that clients connect to, not yet listening.

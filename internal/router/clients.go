@@ -2,7 +2,7 @@ package router
 
 import (
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/respserver"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
 var _ respserver.Engine = (*Router)(nil)

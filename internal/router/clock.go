@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/group"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
 // clock reads the machine's clocks for the core.
@@ -50,4 +50,4 @@ func (r *Router) publishExpiry() {
 }
 
 // ownReading stands for this router among the numbers of the routers that report the expiry time.
-const ownReading = group.Members
+const ownReading = raftcore.Members

@@ -7,9 +7,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/certs"
+	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/script"
+	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
 // Config is what a router is told once.

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
-	"github.com/distributedstorage/ds/internal/journal"
-	"github.com/distributedstorage/ds/internal/member"
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
 )
 
 // fenceInterval is the pause between two calls to a former peer. Routers that have just started need longer
@@ -59,7 +59,7 @@ func (r *Router) hasServer(ctx context.Context) bool {
 
 func (r *Router) fencePeer(ctx context.Context, peers *journal.Peers, n int) {
 	for logged := false; ; {
-		sent, _ := member.Fence(ctx, peers, n, r.secret) // an error is the usual case: the router is gone
+		sent, _ := raftnode.Fence(ctx, peers, n, r.secret) // an error is the usual case: the router is gone
 		if sent && !logged {
 			r.log.Warn("a router of the former group runs on a stale volume, and was told not to serve: stop it, and empty its volume",
 				zap.Int("router", n), zap.String("at", peers.Addresses[n]))

@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/journal"
+	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
 // reporter gives the core what became of its journal operations. The journal calls it from one

@@ -9,15 +9,15 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/link"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/sockets"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/transport/link"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 const (
 	// maxLinks bounds the servers' connections, those without a session included; and, apart from
 	// them, strangers'.
-	maxLinks = 4 * ring.MaxServers
+	maxLinks = 4 * placement.MaxServers
 	// proofTimeout is how long a stranger may take to prove that it knows the secret.
 	proofTimeout = 10 * time.Second
 	// helloTimeout is how long a new connection may take to say who it is.
@@ -101,10 +101,10 @@ func (r *Router) admit(conn net.Conn) bool {
 	return true
 }
 
-// Gather implements sockets.Member: it gives the core the frames that have arrived.
-func (l *serverLink) Gather(t *sockets.Turn) {
+// Gather implements netpoll.Member: it gives the core the frames that have arrived.
+func (l *serverLink) Gather(t *netpoll.Turn) {
 	if len(l.frames) == 0 && l.err == nil {
-		if l.frames, l.err = l.in.Next(); l.err == sockets.ErrAgain {
+		if l.frames, l.err = l.in.Next(); l.err == netpoll.ErrAgain {
 			l.err = nil
 		}
 	}
@@ -120,19 +120,19 @@ func (l *serverLink) Gather(t *sockets.Turn) {
 	l.frames = l.frames[n:]
 }
 
-// Settle implements sockets.Member.
-func (l *serverLink) Settle() sockets.Next {
+// Settle implements netpoll.Member.
+func (l *serverLink) Settle() netpoll.Next {
 	if l.admitted.Load() {
 		l.in.Admit()
 	}
 	switch {
 	case len(l.frames) > 0:
-		return sockets.Again
+		return netpoll.Again
 	case l.err != nil:
 		l.over()
-		return sockets.End
+		return netpoll.End
 	}
-	return sockets.Read
+	return netpoll.Read
 }
 
 // over follows the last frame of a link. The core hears of its end once, after the connection is

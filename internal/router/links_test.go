@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/link"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 // dial is a server's connection that has not said hello.

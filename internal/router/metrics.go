@@ -8,12 +8,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/distributedstorage/ds/internal/build"
 	"github.com/distributedstorage/ds/internal/coord/status"
-	"github.com/distributedstorage/ds/internal/fault"
-	"github.com/distributedstorage/ds/internal/resp"
-	"github.com/distributedstorage/ds/internal/respserver"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/build"
 )
 
 // queryTimeout is how long the router's own questions to its core may take.

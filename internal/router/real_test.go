@@ -15,16 +15,16 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/link"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/sockets"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/transport/link"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 // fakeServer keeps records in a map and speaks just enough to be one.
 type fakeServer struct {
 	conn    net.Conn
-	number  ring.Server
+	number  placement.Server
 	records map[string]fakeRecord
 	seq     uint32
 	expired atomic.Uint32 // keys that it has to tell of
@@ -40,7 +40,7 @@ type fakeRecord struct {
 func startServer(t *testing.T, r *Router, number int, records ...map[string]fakeRecord) *fakeServer {
 	t.Helper()
 	conn := dial(t, r)
-	s := &fakeServer{conn: conn, number: ring.Server(number), records: map[string]fakeRecord{}, ended: make(chan struct{})}
+	s := &fakeServer{conn: conn, number: placement.Server(number), records: map[string]fakeRecord{}, ended: make(chan struct{})}
 	if len(records) > 0 {
 		s.records = records[0]
 	}
@@ -135,7 +135,7 @@ func (w *waiter) Reply(r *step.Reply, body []byte) {
 	w.got, w.reply, w.body = true, *r, append(w.body[:0], body...)
 }
 
-func (w *waiter) Flush(*sockets.Burst) {
+func (w *waiter) Flush(*netpoll.Burst) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.got {

@@ -12,9 +12,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/fault"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/sockets"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 func TestStartRestoresAndStopsDurably(t *testing.T) {
@@ -44,7 +44,7 @@ func TestWrongGeometryDoesNotStart(t *testing.T) {
 	fs := vfs.NewMem()
 	startFake(t, testConfig(fs), newFakeCore()).TurnOff()
 	cfg := testConfig(fs)
-	cfg.Core.Geometry = ring.New(3, 1, 4)
+	cfg.Core.Geometry = placement.New(3, 1, 4)
 	r := New(cfg)
 	if err := r.Start(context.Background()); err == nil || !strings.Contains(err.Error(), "databases, and the settings say 4") {
 		t.Errorf("error %v", err)
@@ -96,7 +96,7 @@ func (c *recorder) Reply(r *step.Reply, body []byte) {
 	c.replies = append(c.replies, string(body))
 }
 
-func (c *recorder) Flush(*sockets.Burst) {
+func (c *recorder) Flush(*netpoll.Burst) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.flushes++

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/config"
+	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
 // FromSettings is the configuration of a router with the program's settings.

@@ -11,7 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/server"
 )
 
@@ -29,7 +29,7 @@ func TestSlowDisks(t *testing.T) {
 	var starts sync.WaitGroup
 	for n := range 3 {
 		s := server.New(server.Config{
-			Routers: []string{r.ServersAddr()}, Number: ring.Server(n), Data: string(rune('a' + n)), FS: slow, Log: cfg.Log,
+			Routers: []string{r.ServersAddr()}, Number: placement.Server(n), Data: string(rune('a' + n)), FS: slow, Log: cfg.Log,
 		})
 		t.Cleanup(s.TurnOff)
 		starts.Go(func() {

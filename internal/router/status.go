@@ -6,7 +6,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/sockets"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 var errNotServing = errors.New("the router is not serving yet")
@@ -23,7 +23,7 @@ func (q query) Reply(r *step.Reply, body []byte) {
 	q.answer <- queryAnswer{r.Code, append([]byte(nil), body...)} // there is room for the one answer
 }
 
-func (query) Flush(*sockets.Burst) {}
+func (query) Flush(*netpoll.Burst) {}
 
 func (r *Router) ask(ctx context.Context, op step.Op, arg ...byte) ([]byte, error) {
 	if !r.isServing() {

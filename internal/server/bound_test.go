@@ -7,10 +7,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/distributedstorage/ds/internal/link"
-	"github.com/distributedstorage/ds/internal/replica"
-	"github.com/distributedstorage/ds/internal/store/model"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 // bubble is a session over a pipe whose far end is the test; everything runs in a synctest bubble.
@@ -35,7 +35,7 @@ func bubble(t *testing.T, store replica.Store) (*Server, *peer, func()) {
 // A router that asks and does not read gets no more work done than the limit allows.
 func TestRouterThatDoesNotReadIsNotReadFrom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, p, end := bubble(t, model.New())
+		s, p, end := bubble(t, memstore.New())
 		defer end()
 		const size, reads = 8 << 20, 3 * maxLargeBytes / 2 >> 23
 		p.send(set(1, held[0], strings.Repeat("x", size)))

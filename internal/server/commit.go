@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/replica"
+	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
 // commitUntilOver is the committer: it syncs while answers wait for it, and once an interval if the

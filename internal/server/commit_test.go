@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/store/model"
-	"github.com/distributedstorage/ds/internal/store/valuelog"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
 // While a sync runs, requests are processed, what is durable is answered, and all that waits shares
@@ -112,7 +112,7 @@ func TestAbandonedSaysNothing(t *testing.T) {
 func TestTurnOffWithoutRouter(t *testing.T) {
 	r := newRouter(t)
 	r.listen.Close()
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	await(t, "the first attempt", func() bool { return strings.Contains(s.Ready().Error(), "can't be reached") })
 	s.TurnOff()
 	s.TurnOff()

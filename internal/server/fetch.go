@@ -3,7 +3,7 @@ package server
 import (
 	"sync"
 
-	"github.com/distributedstorage/ds/internal/replica"
+	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
 // fetchers is how many requests read values from the disk at the same time.

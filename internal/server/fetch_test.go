@@ -5,19 +5,19 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/replica"
-	"github.com/distributedstorage/ds/internal/store/model"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
 // hanging is a store whose disk does not give one of the values until it is opened.
 type hanging struct {
-	*model.Store
+	*memstore.Store
 	began, open chan struct{}
 }
 
 func newHanging() *hanging {
-	return &hanging{Store: model.New(), began: make(chan struct{}, 1000), open: make(chan struct{})}
+	return &hanging{Store: memstore.New(), began: make(chan struct{}, 1000), open: make(chan struct{})}
 }
 
 func (h *hanging) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {

@@ -13,11 +13,11 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/link"
-	"github.com/distributedstorage/ds/internal/replica"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/store/model"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -27,7 +27,7 @@ const patience = 30 * time.Second
 
 // disk is a model store whose syncs a test can hold up, fail and count.
 type disk struct {
-	*model.Store
+	*memstore.Store
 	mu    sync.Mutex
 	gate  chan struct{} // nil = open; else a sync waits for a value
 	syncs int
@@ -35,7 +35,7 @@ type disk struct {
 	began chan struct{} // a value for each sync that waits at the gate
 }
 
-func newDisk() *disk { return &disk{Store: model.New(), began: make(chan struct{}, 100)} }
+func newDisk() *disk { return &disk{Store: memstore.New(), began: make(chan struct{}, 100)} }
 
 func (d *disk) Sync() (replica.LSN, error) {
 	d.mu.Lock()
@@ -163,7 +163,7 @@ func (r *router) relaxed(d wire.Durability, syncMillis uint32) *peer {
 	return p
 }
 
-var geometry = ring.New(3, 1, 16)
+var geometry = placement.New(3, 1, 16)
 
 func welcome() *wire.Session {
 	return &wire.Session{Protocol: wire.ProtocolVersion, Geometry: geometry, Cluster: kv.ID{1}, Journal: kv.ID{2},

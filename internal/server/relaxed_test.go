@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 const never = 3_600_000 // ms

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/link"
-	"github.com/distributedstorage/ds/internal/store/model"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 // A server waits for a secret that is not there yet, and says nothing to a router that does not
@@ -19,7 +19,7 @@ func TestSecretOfTheRouter(t *testing.T) {
 	r := newRouter(t)
 	file := filepath.Join(t.TempDir(), "secret")
 	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, RetryFirst: time.Millisecond, RetryMost: 2 * time.Millisecond})
-	s.begin(context.Background(), model.New())
+	s.begin(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
 	await(t, "word of the missing secret", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" is not there") })
 	if err := s.Healthy(); err != nil {

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/store/model"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
 func TestSessionServes(t *testing.T) {
 	r := newRouter(t)
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	p := r.session()
 	if p.hello.Number != 1 || !p.hello.Cluster.IsZero() {
 		t.Errorf("hello %+v", p.hello)
@@ -40,7 +40,7 @@ func TestSessionServes(t *testing.T) {
 
 func TestRedialsAfterTheRouterIsGone(t *testing.T) {
 	r := newRouter(t)
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	first := r.session()
 	first.send(set(1, held[0], "value"))
 	first.answer(wire.ApplyReply, 1)
@@ -81,7 +81,7 @@ func TestSilentRouterIsLeft(t *testing.T) {
 		after time.Duration
 	}{{nil, helloTimeout}, {[]wire.Frame{{Type: wire.Heartbeat}}, patience}} {
 		synctest.Test(t, func(t *testing.T) {
-			_, p, end := bubble(t, model.New())
+			_, p, end := bubble(t, memstore.New())
 			defer end()
 			began := time.Now()
 			p.send(c.said...)
@@ -95,7 +95,7 @@ func TestSilentRouterIsLeft(t *testing.T) {
 
 func TestRefusedByRouterUntilItIsMended(t *testing.T) {
 	r := newRouter(t)
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	for range 2 {
 		p := r.accept()
 		p.send(wire.Frame{Type: wire.Refuse, Code: wire.NumberTaken, Value: []byte("1 is taken")})
@@ -115,7 +115,7 @@ func TestRefusedByRouterUntilItIsMended(t *testing.T) {
 
 func TestRouterThatDoesNotServeYetIsNoFault(t *testing.T) {
 	r := newRouter(t)
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	p := r.accept()
 	p.send(wire.Frame{Type: wire.Refuse, Code: wire.NotServing})
 	p.conn.Close()
@@ -127,7 +127,7 @@ func TestRouterThatDoesNotServeYetIsNoFault(t *testing.T) {
 
 func TestRefusesTheWrongRouter(t *testing.T) {
 	r := newRouter(t)
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	p := r.session()
 	p.conn.Close()
 	p = r.accept()
@@ -146,7 +146,7 @@ func TestRefusesTheWrongRouter(t *testing.T) {
 
 func TestVolumeOfAnotherNumberNeverDials(t *testing.T) {
 	r := newRouter(t)
-	store := model.New()
+	store := memstore.New()
 	id := store.Identity()
 	id.Cluster, id.Number, id.Geometry = kv.ID{1}, 2, geometry
 	if err := store.SetIdentity(id); err != nil {
@@ -165,7 +165,7 @@ func TestVolumeOfAnotherNumberNeverDials(t *testing.T) {
 
 func TestProtocolErrorClosesTheLink(t *testing.T) {
 	r := newRouter(t)
-	s := r.start(model.New())
+	s := r.start(memstore.New())
 	p := r.session()
 	p.send(wire.Frame{Type: wire.Hello, Session: welcome()})
 	p.closed()
@@ -199,7 +199,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 
 func TestFailedApplyIsFinal(t *testing.T) {
 	r := newRouter(t)
-	store := model.New()
+	store := memstore.New()
 	s := r.start(store)
 	p := r.session()
 	broken := errors.New("disk on fire")

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // A volume is opened on a full disk too, and its server takes nothing until there is room. The log

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 // bar shows how far something is, on one line of a terminal. Elsewhere it shows only notes.
@@ -53,13 +53,13 @@ func filled(done, all int64) string {
 }
 
 func (b *bar) text(done, all int64, now time.Time) string {
-	text := glance.Grouped(done) + " " + b.unit
+	text := health.Grouped(done) + " " + b.unit
 	if all > 0 {
 		text += fmt.Sprintf(" · %d %%", done*100/all)
 	}
 	if since, took := done-b.before, now.Sub(b.began); since > 0 && all > 0 && took > 0 {
 		left := time.Duration(float64(took) / float64(since) * float64(all-done))
-		text += fmt.Sprintf(" · %s a second · %s left", glance.Grouped(int64(float64(since)/took.Seconds())), left.Round(time.Second))
+		text += fmt.Sprintf(" · %s a second · %s left", health.Grouped(int64(float64(since)/took.Seconds())), left.Round(time.Second))
 	}
 	return text
 }

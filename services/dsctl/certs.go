@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/certs"
+	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
 type certsCmd struct {

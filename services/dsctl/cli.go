@@ -14,9 +14,9 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/distributedstorage/ds/internal/build"
-	"github.com/distributedstorage/ds/internal/certs"
-	"github.com/distributedstorage/ds/internal/secret"
+	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
 // Exit statuses. Usage errors end with kong's own, 80.

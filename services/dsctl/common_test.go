@@ -18,7 +18,7 @@ import (
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func must(t *testing.T, err error) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/endpoint"
-	"github.com/distributedstorage/ds/internal/transfer"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 const (

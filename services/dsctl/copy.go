@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/migrate"
-	"github.com/distributedstorage/ds/internal/secret"
+	"github.com/distributedstorage/ds/internal/ops/migrate"
+	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
 type copyCmd struct {

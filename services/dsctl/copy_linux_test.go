@@ -15,10 +15,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/certs"
-	"github.com/distributedstorage/ds/internal/respserver/difftest"
-	"github.com/distributedstorage/ds/internal/testbed"
-	"github.com/distributedstorage/ds/internal/testbed/faultproxy"
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
 // TestCopyProcess is dsctl itself when the test below starts it.

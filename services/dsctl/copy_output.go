@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/glance"
-	"github.com/distributedstorage/ds/internal/migrate"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/ops/migrate"
 )
 
 // copyLogInterval is how often the progress is logged where no terminal shows it.
@@ -104,7 +104,7 @@ func describeSource(p *migrate.Plan) string {
 func describeCounts[K cmp.Ordered](counts map[K]int64) string {
 	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(counts)) {
-		parts = append(parts, fmt.Sprintf("%v: %s", k, glance.Grouped(counts[k])))
+		parts = append(parts, fmt.Sprintf("%v: %s", k, health.Grouped(counts[k])))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "none")
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/migrate"
-	"github.com/distributedstorage/ds/internal/respserver/difftest"
+	"github.com/distributedstorage/ds/internal/ops/migrate"
+	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
 // copyUntilFollowing runs dsctl copy, and interrupts it once it tells the operator to switch.

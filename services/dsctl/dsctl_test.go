@@ -15,8 +15,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/build"
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata anew")

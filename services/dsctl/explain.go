@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/endpoint"
-	"github.com/distributedstorage/ds/internal/transfer"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 // explain returns the message for an error: its cause and the remedy, then the error itself.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
-	"github.com/distributedstorage/ds/internal/secret"
+	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
 func main() {

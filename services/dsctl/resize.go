@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/glance"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 type resizeCmd struct {
@@ -138,7 +138,7 @@ func refused(err error) error {
 }
 
 func tellPlan(out io.Writer, size client.Size) {
-	fmt.Fprintf(out, "%s of %s copies would move, about %s\n", glance.Grouped(size.Left), glance.Grouped(kv.Partitions*int64(size.Duplication+1)), sized(size.BytesLeft))
+	fmt.Fprintf(out, "%s of %s copies would move, about %s\n", health.Grouped(size.Left), health.Grouped(kv.Partitions*int64(size.Duplication+1)), sized(size.BytesLeft))
 	if size.Duplication == 0 {
 		fmt.Fprintln(out, "each key would be on one disk only")
 	}
@@ -164,5 +164,5 @@ func tellSize(out io.Writer, size client.Size, pace string) {
 	default:
 		fmt.Fprintln(out, "under way")
 	}
-	fmt.Fprintf(out, "%s; %s to go, about %s\n", pace, glance.Grouped(size.Left), sized(size.BytesLeft))
+	fmt.Fprintf(out, "%s; %s to go, about %s\n", pace, health.Grouped(size.Left), sized(size.BytesLeft))
 }

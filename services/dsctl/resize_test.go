@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func size(stopped, left, done int64, without, waits string) fakerouter.Map {

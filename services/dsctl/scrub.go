@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/glance"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 type scrubCmd struct {
@@ -67,7 +67,7 @@ func (c *scrubCmd) waitForPass(s *session, state *client.Scrub) error {
 
 func printScrub(out io.Writer, s *client.Scrub) {
 	if s.Running {
-		fmt.Fprintf(out, "running: %s of %s copies of partitions, %s\n", glance.Grouped(s.Verified), glance.Grouped(s.Copies), describePass(&s.Current))
+		fmt.Fprintf(out, "running: %s of %s copies of partitions, %s\n", health.Grouped(s.Verified), health.Grouped(s.Copies), describePass(&s.Current))
 		if s.Waits != "" {
 			fmt.Fprintln(out, "it can't complete while "+s.Waits)
 		}
@@ -76,7 +76,7 @@ func printScrub(out io.Writer, s *client.Scrub) {
 		fmt.Fprintln(out, "no complete pass yet")
 	} else {
 		fmt.Fprintf(out, "last complete pass: %s, took %s, %s\n", time.UnixMilli(s.Last.Finished).UTC().Format(time.RFC3339),
-			glance.Span((s.Last.Finished-s.Last.Started)/1000), describePass(&s.Last))
+			health.Span((s.Last.Finished-s.Last.Started)/1000), describePass(&s.Last))
 	}
 	if s.Current.Unrepaired+s.Last.Unrepaired > 0 {
 		fmt.Fprintln(out, "the servers' logs name the corrupt keys: start the servers that are away, or else overwrite or delete the keys; then scrub again")
@@ -85,5 +85,5 @@ func printScrub(out io.Writer, s *client.Scrub) {
 
 func describePass(p *client.ScrubPass) string {
 	return fmt.Sprintf("%s values (%s) verified, %s repaired, %s still corrupt",
-		glance.Grouped(p.Values), sized(p.Bytes), glance.Grouped(p.Repaired), glance.Grouped(p.Unrepaired))
+		health.Grouped(p.Values), sized(p.Bytes), health.Grouped(p.Repaired), health.Grouped(p.Unrepaired))
 }

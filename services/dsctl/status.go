@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/endpoint"
-	"github.com/distributedstorage/ds/internal/glance"
 	"github.com/distributedstorage/ds/internal/ops"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 type statusCmd struct {
@@ -30,7 +30,7 @@ func (c *statusCmd) Run(s *session) error {
 	if err != nil {
 		return fmt.Errorf("the router does not answer at %s: start it, or give the address of its port for operators with --ops or DS_OPS\n  (%w)", c.Ops, err)
 	}
-	if r.Level == glance.Needy || r.Level == glance.Failing {
+	if r.Level == health.Needy || r.Level == health.Failing {
 		s.status = exitNo
 	}
 	return s.show(r, func() { tableStatus(s.out, r) })
@@ -51,7 +51,7 @@ func opsBeside(clients string) (ops string, usual bool) {
 }
 
 // ask returns the report of the first router that answers. The routers share --timeout.
-func (c *statusCmd) ask(s *session) (r *glance.Report, err error) {
+func (c *statusCmd) ask(s *session) (r *health.Report, err error) {
 	addrs := endpoint.Split(c.Ops)
 	for _, addr := range addrs {
 		if r, err = fetchStatus(s.ctx, addr, s.cli.Timeout/time.Duration(len(addrs))); err == nil {
@@ -61,7 +61,7 @@ func (c *statusCmd) ask(s *session) (r *glance.Report, err error) {
 	return r, err
 }
 
-func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *glance.Report, err error) {
+func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *health.Report, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+ops.Local(addr)+"/status", nil)
@@ -76,11 +76,11 @@ func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *gl
 	if answer.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: it is a server, or a router of an earlier release", answer.Status)
 	}
-	r = new(glance.Report)
+	r = new(health.Report)
 	return r, json.NewDecoder(io.LimitReader(answer.Body, 1<<20)).Decode(r)
 }
 
-func tableStatus(out io.Writer, r *glance.Report) {
+func tableStatus(out io.Writer, r *health.Report) {
 	printProblem(out, r.Say, r.About)
 	for _, p := range r.Problems[min(1, len(r.Problems)):] { // the first one is the verdict
 		fmt.Fprintln(out)
@@ -94,8 +94,8 @@ func tableStatus(out io.Writer, r *glance.Report) {
 	if r.P99 > 0 {
 		slowest = fmt.Sprintf(" · p99 %.1f ms", r.P99)
 	}
-	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n", glance.Grouped(r.Keys), glance.Grouped(int64(r.Commands+0.5)), slowest,
-		glance.Grouped(int64(r.Clients)), r.Version, glance.Span(r.Up))
+	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n", health.Grouped(r.Keys), health.Grouped(int64(r.Commands+0.5)), slowest,
+		health.Grouped(int64(r.Clients)), r.Version, health.Span(r.Up))
 	if r.Scrub != nil {
 		fmt.Fprintln(out, r.Scrub.Describe(r.Now))
 	}
@@ -106,9 +106,9 @@ func tableStatus(out io.Writer, r *glance.Report) {
 			s := &r.Servers[i]
 			keys := unknown
 			if s.Keys != nil {
-				keys = glance.Grouped(*s.Keys)
+				keys = health.Grouped(*s.Keys)
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", named(s.Number, s.Zone), s.State, keys, known(s.Memory, " %"), known(s.Disk, " %"), glance.Grouped(s.Owed))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", named(s.Number, s.Zone), s.State, keys, known(s.Memory, " %"), known(s.Disk, " %"), health.Grouped(s.Owed))
 		}
 	})
 }

@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/dump"
-	"github.com/distributedstorage/ds/internal/glance"
-	"github.com/distributedstorage/ds/internal/transfer"
+	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
 )
 
 // stream is the name of standard output or input.
@@ -59,7 +59,7 @@ func (b *backupCmd) Run(s *session) error {
 	}
 	return s.show(res, func() {
 		fmt.Fprintf(s.out, "one moment, %s: %s keys, %s, %s. Writes were held for %s.\n", res.Moment.UTC().Format("2006-01-02 15:04:05 UTC"),
-			glance.Grouped(res.Keys), sized(res.Bytes), time.Since(began).Round(100*time.Millisecond), res.Held.Round(time.Millisecond))
+			health.Grouped(res.Keys), sized(res.Bytes), time.Since(began).Round(100*time.Millisecond), res.Held.Round(time.Millisecond))
 	})
 }
 
@@ -85,7 +85,7 @@ func summarizeRestore(res transfer.Restored) string {
 	for _, n := range res.Skipped.Keys {
 		skipped += n
 	}
-	text := glance.Grouped(res.Keys) + " keys restored"
+	text := health.Grouped(res.Keys) + " keys restored"
 	for _, part := range []struct {
 		n    int64
 		what string
@@ -94,7 +94,7 @@ func summarizeRestore(res transfer.Restored) string {
 		{res.Evicted, "keys evicted meanwhile (maxmemory)"},
 	} {
 		if part.n > 0 {
-			text += ", " + glance.Grouped(part.n) + " " + part.what
+			text += ", " + health.Grouped(part.n) + " " + part.what
 		}
 	}
 	return text

@@ -13,15 +13,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/build"
-	"github.com/distributedstorage/ds/internal/config"
-	"github.com/distributedstorage/ds/internal/group"
-	"github.com/distributedstorage/ds/internal/hostfs"
 	"github.com/distributedstorage/ds/internal/ops"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
-	"github.com/distributedstorage/ds/internal/secret"
-	"github.com/distributedstorage/ds/internal/sockets"
-	"github.com/distributedstorage/ds/internal/trio"
+	"github.com/distributedstorage/ds/internal/router/failover"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/secret"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 func main() {
@@ -51,7 +51,7 @@ func program(settings config.Router, log *zap.Logger, metrics prometheus.Registe
 	if settings.Routers == nil {
 		return router.New(alone)
 	}
-	return trio.New(trio.Config{Router: alone, Addresses: [group.Members]string(settings.Routers), Number: settings.Member, Encrypt: settings.Encrypt})
+	return failover.New(failover.Config{Router: alone, Addresses: [raftcore.Members]string(settings.Routers), Number: settings.Member, Encrypt: settings.Encrypt})
 }
 
 func serve(settings config.Router) error {
@@ -62,7 +62,7 @@ func serve(settings config.Router) error {
 	// 2. Go's memory limit from the container's, unless GOMEMLIMIT says otherwise. Log and metrics.
 	// Collecting garbage less often (GOGC) saves next to nothing.
 	_, _ = memlimit.Set(memlimit.WithRatio(0.8)) // the rest is for the kernel's caches, and for what the collector is late with
-	sockets.Dedicate()
+	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()
 	settings.Tell(log, "router starts")

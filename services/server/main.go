@@ -13,12 +13,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/distributedstorage/ds/internal/build"
-	"github.com/distributedstorage/ds/internal/config"
-	"github.com/distributedstorage/ds/internal/hostfs"
 	"github.com/distributedstorage/ds/internal/ops"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server"
-	"github.com/distributedstorage/ds/internal/sockets"
+	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 func main() {
@@ -47,7 +47,7 @@ func serve(settings config.Server) error {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50) // the memory of keys has no pointers: a collection costs little, and garbage much
 	}
-	sockets.Dedicate()
+	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()
 	settings.Tell(log, "server starts")

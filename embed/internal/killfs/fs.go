@@ -7,7 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/distributedstorage/ds/internal/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 // FS is the operating system's file system until Kill is called. After it, writes seem to succeed

@@ -1,7 +1,7 @@
 package copies
 
 import (
-	"github.com/distributedstorage/ds/internal/coord/table"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -28,10 +28,10 @@ type Record struct {
 	Lost      bool   // it replaces a record that is lost; once it is settled, the key is read again
 	stamp     uint64 // the Seq of its version while it is in the list of Unsettled, or 0
 
-	Confirmed table.Copies // have it
-	Synced    table.Copies // those of Confirmed that have it on disk
-	Noted     table.Copies // are owed it, by a note or a mark
-	Reserved  int64        // bytes of the buffer that are kept free for it
+	Confirmed reqtable.Copies // have it
+	Synced    reqtable.Copies // those of Confirmed that have it on disk
+	Noted     reqtable.Copies // are owed it, by a note or a mark
+	Reserved  int64           // bytes of the buffer that are kept free for it
 }
 
 // Partition is that of the key.
@@ -45,7 +45,7 @@ func (w *Write) Repair() bool { return w.For != 0 }
 func (w *Write) Notes() bool { return !w.Repair() || w.New }
 
 // Confirm notes that a copy has the record, and whether on disk.
-func (w *Write) Confirm(copy table.Copies, synced bool) {
+func (w *Write) Confirm(copy reqtable.Copies, synced bool) {
 	w.Confirmed |= copy
 	if w.Synced &^= copy; synced {
 		w.Synced |= copy

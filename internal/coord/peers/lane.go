@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Call is a request that was sent to a server.
@@ -18,7 +18,7 @@ type Call struct {
 	Copy   uint8     // which copy of the partition the server has
 	Typ    wire.Type // of the request
 	Done   bool      // it was answered, or let go
-	Late   bool      // it counts against the server: see pace.go
+	Late   bool      // it counts against the server: see latency.go
 	bytes  int32     // length
 	// At is when it was sent, on the clock for deadlines (step.Timekeeper.Steady). The deadline
 	// counts from then. For a large value it moves on while chunks do: see LargeCall.
@@ -238,7 +238,7 @@ const (
 	ByPayment                // early correction: healing.Payments
 	ByJob                    // repairs of partitions: healing.Jobs
 	BySweep                  // the comparison of all partitions: healing.Sweep
-	ByFlush                  // flushes: debt.Debt
+	ByFlush                  // flushes: hints.Debt
 	ByProbe                  // see Peers.Probe
 	ByLayout                 // see Peers.SendLayout
 	ByScrub                  // verification of values on disk: scrub.Scrubber

@@ -4,7 +4,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // largeTicket is a bit in the tickets of requests that have a large value, or whose answer has one.

@@ -3,28 +3,28 @@ package peers
 import (
 	"math/bits"
 
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
-	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Members is the servers that belong to the store: they have copies, or are to have some. Others may be
 // connected too: a spare that waits for a wish, or one that was taken out.
 type Members struct {
-	All   uint64                              // one bit each
-	Parts [ring.MaxServers]table.PartitionSet // of which each has a copy
+	All   uint64                                      // one bit each
+	Parts [placement.MaxServers]reqtable.PartitionSet // of which each has a copy
 }
 
 // Held is how many copies a server has.
-func (m *Members) Held(n ring.Server) int { return m.Parts[n].Len() }
+func (m *Members) Held(n placement.Server) int { return m.Parts[n].Len() }
 
 // Has reports whether the server is one of them.
 func (m *Members) Has(s *Server) bool { return m.All>>s.Number&1 == 1 }
 
 // At returns the server with a number. It makes it known if it is not yet.
-func (c *Peers) At(n ring.Server) *Server {
+func (c *Peers) At(n placement.Server) *Server {
 	for i := len(c.Servers); i <= int(n); i++ {
 		c.Servers = c.Servers[:i+1] // there is room for all, so the others stay where they are
 		c.Servers[i] = Server{}
@@ -41,7 +41,7 @@ func (c *Peers) Join() {
 			c.Members.Parts[c.Places.Server(p, copy)].Add(p)
 		}
 	}
-	c.At(ring.Server(bits.Len64(c.Members.All) - 1))
+	c.At(placement.Server(bits.Len64(c.Members.All) - 1))
 }
 
 // PutLayout writes the layout without its places, of which each has a row.

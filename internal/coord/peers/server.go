@@ -4,13 +4,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/slow"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // SessionPhase is how far the session with a server has come. A hello begins the session, which
@@ -29,7 +29,7 @@ const (
 
 // Server is what the router knows of the server with one number.
 type Server struct {
-	Number  ring.Server
+	Number  placement.Server
 	Phase   SessionPhase
 	Link    step.LinkID
 	Lane    Lane
@@ -82,7 +82,7 @@ type Server struct {
 
 // Init prepares a server that the router knows nothing about yet.
 func (s *Server) Init(number int, cfg *step.Config) {
-	s.Number, s.Lane = ring.Server(number), Lane{limit: cfg.LaneOperations, First: 1, Next: 1}
+	s.Number, s.Lane = placement.Server(number), Lane{limit: cfg.LaneOperations, First: 1, Next: 1}
 	s.Pace, s.Dirty = slow.New(cfg.Pace()), new([kv.Partitions]uint64)
 }
 
@@ -166,15 +166,15 @@ const nearlyFull = 800
 // Payer is how far early correction has come with one server. It walks through the table for notes
 // that the server is owed, and pays a limited number at a time.
 type Payer struct {
-	Partition kv.Partition // where the walk is
-	At        table.Cursor // where it is in Partition
-	Active    int          // payments under way
-	Bytes     int64        // of their values
-	Wanted    bool         // go on with the walk at the end of this step
-	Lapped    bool         // the walk has reached the end; a tick begins the next lap
-	Began     int64        // when the lap began, in steady milliseconds
-	Pause     int64        // from the beginning of one lap to that of the next, in milliseconds
-	Progress  bool         // a note has ended in this lap
+	Partition kv.Partition    // where the walk is
+	At        reqtable.Cursor // where it is in Partition
+	Active    int             // payments under way
+	Bytes     int64           // of their values
+	Wanted    bool            // go on with the walk at the end of this step
+	Lapped    bool            // the walk has reached the end; a tick begins the next lap
+	Began     int64           // when the lap began, in steady milliseconds
+	Pause     int64           // from the beginning of one lap to that of the next, in milliseconds
+	Progress  bool            // a note has ended in this lap
 }
 
 // A note that can't be paid is tried again in every lap. After a lap that has paid nothing, the

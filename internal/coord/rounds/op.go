@@ -3,12 +3,12 @@ package rounds
 import (
 	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
-	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Kind is what an operation is for.
@@ -50,7 +50,7 @@ type Op struct {
 	Gen uint32 // rises when answers under way no longer matter: they carry the old number
 	copies.Write
 
-	Waits    Line  // requests for the next round: see rounds/cell.go
+	Waits    Line  // requests for the next round: see key_queue.go
 	NextCell int32 // 1 + ID of the next operation in the same place of Cells; 0: none
 
 	Round
@@ -68,8 +68,8 @@ type Round struct {
 	Fault  fault.Kind // what its requests are answered; OK: their own replies
 	Served Line       // the requests that are answered at its end
 
-	Waiting table.Copies // asked in this phase, and not answered yet
-	Retries uint8        // how often it has begun again
+	Waiting reqtable.Copies // asked in this phase, and not answered yet
+	Retries uint8           // how often it has begun again
 
 	Found kv.Head      // the newest record that copies or the journal have
 	Basis copies.Basis // why it is known to be that
@@ -133,7 +133,7 @@ func (o *Op) assertRefusal() {
 }
 
 // NoneLive reports whether none of the copies has a live record.
-func NoneLive(heads *[ring.MaxCopies]kv.Head, copies table.Copies) bool {
+func NoneLive(heads *[placement.MaxCopies]kv.Head, copies reqtable.Copies) bool {
 	for i := range heads {
 		if copies.Has(i) && heads[i].Kind == kv.Live {
 			return false

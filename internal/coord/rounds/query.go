@@ -5,16 +5,16 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/copies"
-	"github.com/distributedstorage/ds/internal/coord/debt"
-	"github.com/distributedstorage/ds/internal/coord/pages"
+	"github.com/distributedstorage/ds/internal/coord/hints"
+	"github.com/distributedstorage/ds/internal/coord/listmerge"
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
-	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Queries answers what changes nothing and needs no turn at a key: pages of keys, for SCAN, KEYS and
@@ -24,7 +24,7 @@ type Queries struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 	Work    *Work
-	Debt    *debt.Debt
+	Debt    *hints.Debt
 
 	gen uint32 // of the latest question
 }
@@ -35,7 +35,7 @@ type Query struct {
 	gen     uint32 // of its latest question; 0: it has its answer
 	tries   int
 	waitSeq uint64 // it is answered when the journal is synced up to here
-	list    pages.Listing
+	list    listmerge.Listing
 	answer  []byte
 }
 
@@ -199,7 +199,7 @@ func (c *Queries) fail(r *Request, k fault.Kind) {
 // beginPage begins the page that the request asks for, from r.Hash on.
 func (c *Queries) beginPage(r *Request) {
 	r.Hash = max(r.Hash, r.Partition.First())
-	r.Query.list = pages.Listing{Want: r.N}
+	r.Query.list = listmerge.Listing{Want: r.N}
 	r.Query.list.Walk.Restart(kv.Cursor{DB: r.DB, Hash: r.Hash})
 	c.addNotes(r)
 }
@@ -221,7 +221,7 @@ func (c *Queries) addNotes(r *Request) {
 
 // list merges the pages of some copies with the entries of the table, and answers with the keys that
 // clients can see. Reply.N is the hash to go on from, or 0 at the partition's end.
-func (c *Queries) list(r *Request, from table.Copies) {
+func (c *Queries) list(r *Request, from reqtable.Copies) {
 	q, l := r.Query, &r.Query.list
 	c.addNotes(r)
 	l.Sort()
@@ -263,7 +263,7 @@ func (c *Queries) list(r *Request, from table.Copies) {
 func (c *Queries) why(r *Request) {
 	c.Peers.RefreshStates()
 	var w status.Why
-	var slot table.Slot
+	var slot reqtable.Slot
 	entry := c.Debt.Table.Find(r.DB, r.Hash, r.Key, &slot)
 	w.Buffered = entry != nil && entry.Held == 0
 	for i := range c.AllCopies(r.Partition).All() {

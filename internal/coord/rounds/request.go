@@ -3,11 +3,11 @@ package rounds
 import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
-	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Request is what a client asks for, from its arrival to its answer.
@@ -35,7 +35,7 @@ type Request struct {
 	Tells  Told       // what it has done to keys, if somebody wants to know
 	For    peers.From // of a repair: who asks for it
 
-	Corrupt table.Copies // of a repair: see copies.Seen
+	Corrupt reqtable.Copies // of a repair: see copies.Seen
 
 	Together *Together // the step over several keys that it is, or that it claims its key for
 	Place    int32     // the key in Together.Keys

@@ -3,8 +3,8 @@ package rounds
 import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
 // A script is a command of a step over several keys (EVAL). It runs other commands on the records

@@ -6,8 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
 
-	"github.com/distributedstorage/ds/internal/fault"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
 // Work is what is under way: the requests of clients, and the operations that carry them out.

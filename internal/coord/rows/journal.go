@@ -5,7 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Journal is the core's side of the journal. It writes rows by adding them to the step's effects,

@@ -13,8 +13,8 @@ import (
 //	                                 sequence u64, apart i64 if not 0
 //	t                                mark i64, if it is newer than the one in m
 //	a  server u16                    store id [16], apply sequence u64
-//	b                                the layout, if copies have ever moved: ring.Layout.AppendHead
-//	c  partition u16                 where its copies are, if they have moved: ring.Place
+//	b                                the layout, if copies have ever moved: placement.Layout.AppendHead
+//	c  partition u16                 where its copies are, if they have moved: placement.Place
 //	d  server u16, partition u16     a dirty mark: generation u64
 //	e  partition u16, db u16, hash u64, key
 //	                                 a note: head, owed u8, held u8, record u8

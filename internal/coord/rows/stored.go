@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/distributedstorage/ds/internal/coord/table"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
 // Stored looks up a row on the journal's disk. Its methods say what the rows mean. Everything in
@@ -15,9 +15,9 @@ type Stored func(key []byte) (row []byte, there bool)
 
 // Note is what the journal's disk says about a key.
 type Note struct {
-	Head       kv.Head      // of the record that is owed; zero if there is no note
-	Owed, Held table.Copies // those that lack the record, and those that have confirmed it
-	Record     bool         // the journal has the value too
+	Head       kv.Head         // of the record that is owed; zero if there is no note
+	Owed, Held reqtable.Copies // those that lack the record, and those that have confirmed it
+	Record     bool            // the journal has the value too
 	Value      []byte
 	Flushed    kv.Version // the key's database was emptied up to this version
 }
@@ -47,13 +47,13 @@ func (rows Stored) Note(db kv.DB, key []byte) (n Note) {
 }
 
 // Dirty reports whether the server's copy of the partition is marked.
-func (rows Stored) Dirty(n ring.Server, p kv.Partition) bool {
+func (rows Stored) Dirty(n placement.Server, p kv.Partition) bool {
 	_, ok := rows(appendNumbers([]byte{DirtyRows}, uint16(n), uint16(p)))
 	return ok
 }
 
 // Applied is the highest apply sequence that the disk knows of a server; 0 if it knows none.
-func (rows Stored) Applied(n ring.Server) uint64 {
+func (rows Stored) Applied(n placement.Server) uint64 {
 	if row, ok := rows(appendNumbers([]byte{AppliedRows}, uint16(n))); ok {
 		return binary.LittleEndian.Uint64(row[16:])
 	}
@@ -104,7 +104,7 @@ func ReadRow(key, value []byte) Row {
 		r.Partition, r.DB, r.Key = kv.Partition(binary.BigEndian.Uint16(key[1:])), kv.DB(binary.BigEndian.Uint16(key[3:])), key[13:]
 		if r.Kind == RowNote && len(value) > 0 {
 			r.Note.Head = kv.DecodeHead(value)
-			r.Note.Owed, r.Note.Held = table.Copies(value[kv.HeadSize]), table.Copies(value[kv.HeadSize+1])
+			r.Note.Owed, r.Note.Held = reqtable.Copies(value[kv.HeadSize]), reqtable.Copies(value[kv.HeadSize+1])
 		}
 	case RowFlush:
 		r.DB = kv.DB(binary.BigEndian.Uint16(key[1:]))

@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 const (
@@ -26,12 +26,12 @@ const (
 // pass is the progress of the scrub. The journal keeps it, so a pass continues after a restart or failover.
 // A pass is complete only when every copy was verified. Copies on unavailable servers are left until last.
 type pass struct {
-	status.Scrub                             // its times are expiry times
-	verified     [kv.Partitions]table.Copies // in the running pass
-	next         kv.Partition                // where the search for an unverified copy continues
-	dueMicros    int64                       // steady time before which the pass sends nothing
-	savedAt      int64                       // steady milliseconds
-	startSeq     uint64                      // journal sequence of the row that has the start of the pass
+	status.Scrub                                // its times are expiry times
+	verified     [kv.Partitions]reqtable.Copies // in the running pass
+	next         kv.Partition                   // where the search for an unverified copy continues
+	dueMicros    int64                          // steady time before which the pass sends nothing
+	savedAt      int64                          // steady milliseconds
+	startSeq     uint64                         // journal sequence of the row that has the start of the pass
 }
 
 // Start begins an unthrottled pass. It replaces a running one, whose verified copies may have changed since.
@@ -187,6 +187,6 @@ func (c *Scrubber) Restore(row []byte) {
 	c.pass.Scrub = saved
 	c.pass.Running = saved.Running && (saved.Requested || c.Config.ScrubMillis > 0)
 	for p, copies := range row[head:] {
-		c.pass.verified[p] = table.Copies(copies)
+		c.pass.verified[p] = reqtable.Copies(copies)
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // pageBytes is how many bytes of values one request verifies, unless a single value is longer.
@@ -29,7 +29,7 @@ const (
 type scan struct {
 	phase     phase
 	partition kv.Partition
-	server    ring.Server
+	server    placement.Server
 	gen       uint32    // responses to requests of another generation are ignored
 	cursor    kv.Cursor // where the current page begins
 	corrupt   []byte    // wire entries of the page that still await their repair
@@ -40,7 +40,7 @@ type scan struct {
 
 func (s *scan) reset() { *s = scan{gen: s.gen + 1, repairing: s.repairing} }
 
-func (s *scan) begin(p kv.Partition, server ring.Server) {
+func (s *scan) begin(p kv.Partition, server placement.Server) {
 	s.reset()
 	s.phase, s.partition, s.server, s.cursor = ready, p, server, kv.Cursor{Hash: p.First()}
 }

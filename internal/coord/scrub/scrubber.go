@@ -2,16 +2,16 @@ package scrub
 
 import (
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/coord/table"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
 const (
 	// passScan is the number of the pass's scan. The scans before it belong to the check, one for each copy.
-	passScan = ring.MaxCopies
+	passScan = placement.MaxCopies
 	// MaxRepairs is how many keys the scrubber has under repair at most: one for each scan.
 	MaxRepairs = passScan + 1
 )
@@ -24,7 +24,7 @@ type Scrubber struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 	// Repair starts the repair of a key, which rewrites the corrupt copies. Call Repaired when it has ended.
-	Repair func(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt table.Copies)
+	Repair func(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt reqtable.Copies)
 
 	scans  [MaxRepairs]scan
 	pass   pass
@@ -69,7 +69,7 @@ const (
 )
 
 // BeginCheck starts to verify these copies of a partition, in parallel and unthrottled.
-func (c *Scrubber) BeginCheck(p kv.Partition, copies table.Copies) {
+func (c *Scrubber) BeginCheck(p kv.Partition, copies reqtable.Copies) {
 	c.CancelCheck()
 	for copy := range copies.All() {
 		c.scans[copy].begin(p, c.Places.Server(p, copy))
@@ -85,7 +85,7 @@ func (c *Scrubber) CancelCheck() {
 }
 
 // CheckResult returns the worst result of the check's copies, and the server of that copy.
-func (c *Scrubber) CheckResult() (worst Result, server ring.Server) {
+func (c *Scrubber) CheckResult() (worst Result, server placement.Server) {
 	for number := range passScan {
 		if s := &c.scans[number]; s.result() > worst {
 			worst, server = s.result(), s.server

@@ -1,15 +1,15 @@
 package sessions
 
 import (
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // GeometryMismatch lists the servers that are refused because their volumes belong to a store that was
 // created with another geometry than the router's.
 type GeometryMismatch struct {
-	Servers  uint64        // one bit per server
-	Geometry ring.Geometry // of the server that was refused last
+	Servers  uint64             // one bit per server
+	Geometry placement.Geometry // of the server that was refused last
 }
 
 // record notes the outcome of checkSettings for a server's hello.

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // State is how a server stands with the router.
@@ -32,7 +32,7 @@ func (s State) String() string {
 
 // ServerStatus is what DS SERVERS says about one server.
 type ServerStatus struct {
-	Number ring.Server
+	Number placement.Server
 	State  State
 	Owed   uint64 // notes: keys of which it lacks the newest record
 	Dirty  uint32 // marked partitions, in which it may lack anything
@@ -66,7 +66,7 @@ type Convergence struct {
 
 // CopyStatus is what DS WHY says about one copy of a key.
 type CopyStatus struct {
-	Server ring.Server
+	Server placement.Server
 	Zone   string // of the server; empty: one of its own
 	State  State
 	Known  bool    // the copy has answered; otherwise Head means nothing
@@ -76,8 +76,8 @@ type CopyStatus struct {
 
 // Why is the answer to DS WHY: what each copy has of a key.
 type Why struct {
-	Home     ring.Server // the server of the first copy
-	Buffered bool        // no server has confirmed the newest record: the journal has it
+	Home     placement.Server // the server of the first copy
+	Buffered bool             // no server has confirmed the newest record: the journal has it
 	Copies   []CopyStatus
 }
 
@@ -113,7 +113,7 @@ func DecodeServers(b []byte) ([]ServerStatus, error) {
 			return nil, errShort
 		}
 		s := ServerStatus{
-			Number: ring.Server(binary.LittleEndian.Uint16(b)), State: State(b[2]), Owed: binary.LittleEndian.Uint64(b[3:]),
+			Number: placement.Server(binary.LittleEndian.Uint16(b)), State: State(b[2]), Owed: binary.LittleEndian.Uint64(b[3:]),
 			Dirty: binary.LittleEndian.Uint32(b[11:]), Keys: binary.LittleEndian.Uint64(b[15:]), Since: int64(binary.LittleEndian.Uint64(b[39:])), Slow: b[47] == 1,
 			Room: wire.Room(b[48]), Memory: binary.LittleEndian.Uint16(b[49:]), Disk: binary.LittleEndian.Uint16(b[51:]),
 			StopAfter: binary.LittleEndian.Uint64(b[53:]), Spare: b[61] == 1, Zone: zone,
@@ -166,14 +166,14 @@ func DecodeWhy(b []byte) (Why, error) {
 	if len(b) < 3 {
 		return Why{}, errShort
 	}
-	w := Why{Home: ring.Server(binary.LittleEndian.Uint16(b)), Buffered: b[2] == 1}
+	w := Why{Home: placement.Server(binary.LittleEndian.Uint16(b)), Buffered: b[2] == 1}
 	for b = b[3:]; len(b) > 0; {
 		zone, rest, ok := cutText(b, size)
 		if !ok {
 			return Why{}, errShort
 		}
 		w.Copies = append(w.Copies, CopyStatus{
-			Server: ring.Server(binary.LittleEndian.Uint16(b)), State: State(b[2]), Known: b[3] == 1, Owed: b[4] == 1,
+			Server: placement.Server(binary.LittleEndian.Uint16(b)), State: State(b[2]), Known: b[3] == 1, Owed: b[4] == 1,
 			Head: kv.DecodeHead(b[5:]), Zone: zone,
 		})
 		b = rest

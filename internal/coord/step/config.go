@@ -5,8 +5,8 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/slow"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // TickInterval is the time between two ticks while anything is under way, in milliseconds.
@@ -15,7 +15,7 @@ const TickInterval = 20
 // Config has the settings of the core. They do not change while it runs, with one exception: an
 // adoption replaces Cluster, Journal, Router and Epoch.
 type Config struct {
-	Geometry ring.Geometry
+	Geometry placement.Geometry
 	Cluster  kv.ID
 	Journal  kv.ID
 	Router   uint16 // the router's id, which is part of every version that it makes

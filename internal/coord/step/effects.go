@@ -2,11 +2,11 @@ package step
 
 import (
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/coord/table"
-	"github.com/distributedstorage/ds/internal/fault"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/ring"
-	"github.com/distributedstorage/ds/internal/wire"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // ReplyCode says what a Reply holds: the answer of a command, or one of the constants below.
@@ -152,7 +152,7 @@ type Event struct {
 	Kind      EventKind
 	DB        kv.DB
 	Partition kv.Partition
-	Server    ring.Server
+	Server    placement.Server
 	N         int64
 	Version   kv.Version
 }
@@ -240,12 +240,12 @@ func (e *Effects) Reset() {
 // under way. All parts share one.
 type Base struct {
 	Config  Config
-	Layout  *ring.Layout // where the copies are
-	Places  *ring.Places // of Layout
-	Effects *Effects     // of the step under way; nil between steps
+	Layout  *placement.Layout // where the copies are
+	Places  *placement.Places // of Layout
+	Effects *Effects          // of the step under way; nil between steps
 	Time    Timekeeper
 	Serves  bool // requests and servers may be let in
-	Failed  bool // the journal failed and takes nothing any more: see internal/coord/failed.go
+	Failed  bool // the journal failed and takes nothing any more: see internal/coord/journal_failure.go
 }
 
 // Event adds an event to the effects of the step.
@@ -259,4 +259,4 @@ func (c *Base) Env() command.Env {
 }
 
 // AllCopies is the set of all copies of a partition.
-func (c *Base) AllCopies(p kv.Partition) table.Copies { return table.Copies(c.Places[p].Used) }
+func (c *Base) AllCopies(p kv.Partition) reqtable.Copies { return reqtable.Copies(c.Places[p].Used) }

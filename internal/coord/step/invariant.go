@@ -5,7 +5,7 @@ import (
 )
 
 // These invariants are always checked. If one is broken, a promise is about to be broken too, and
-// the process stops. Servers check 6, 7 and 8 (internal/replica/invariant.go).
+// the process stops. Servers check 6, 7 and 8 (internal/server/replica/invariant.go).
 //
 //  1. A write is answered OK only if each copy has it on disk, or the journal has on disk that the
 //     copy is owed it: by a note, or by a mark of its partition.
@@ -16,7 +16,7 @@ import (
 //     has this version or a newer one on disk. A mark ends only by a comparison that began after it
 //     was made. Neither ends by an answer that was not synced. Both end when the copy leaves.
 //  9. Nothing is forgotten that is not settled, or has not expired for good.
-//  10. A note ends only as paid, flushed or collapsed, and each end is counted (debt.Counts). A
+//  10. A note ends only as paid, flushed or collapsed, and each end is counted (hints.Counts). A
 //     client is told that nothing was done only if no frame of its write was sent.
 
 // Broken stops the process, because the invariant with this number does not hold.

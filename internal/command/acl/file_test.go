@@ -1,0 +1,144 @@
+package acl
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+)
+
+// randomWord returns a name or pattern, often with a character that means something in a file.
+func randomWord(r *rand.Rand) (word string) {
+	parts := []string{"a", "b", "*", "*", "名", "(", ")", "#", "|", "~", "on", "\xff", "\u00a0", "\u3000", "\u0085", "\ufeff", " ", "\n"}
+	for range r.IntN(3) {
+		word += parts[r.IntN(len(parts))]
+	}
+	return word
+}
+
+func randomRule(r *rand.Rand) string {
+	pick := func(words string) string { list := strings.Fields(words); return list[r.IntN(len(list))] }
+	switch r.IntN(8) {
+	case 0:
+		return "(" + randomRule(r) + ")"
+	case 1, 2, 3:
+		return pick("~ %R~ %W~ %RW~ & > +select|") + randomWord(r)
+	case 4, 5, 6:
+		return pick("+ -") + pick("@all @read @admin @hash get select select|0 config config|get debug script|debug")
+	}
+	return pick("on off nopass reset resetkeys resetchannels allchannels clearselectors ( )")
+}
+
+// After any sequence of ACL SETUSER, the saved users load again with the same permissions.
+func TestSaveAndLoadAreInverse(t *testing.T) {
+	accepted := 0
+	for seed := range uint64(300) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		us, name := New(""), "u"
+		us.AllChannels = r.IntN(2) == 0
+		for range 20 {
+			if r.IntN(8) == 0 {
+				name = randomWord(r)
+			}
+			if us.Set(name, []string{randomRule(r), randomRule(r)}) == "" {
+				accepted++
+			}
+		}
+		text, _ := us.Text()
+		fromFile, fromJournal := New(""), New("")
+		if err := fromFile.Load("f", text); err != nil {
+			t.Fatalf("seed %d: %v\n%s", seed, err, text)
+		}
+		fromJournal.Take(us.Lines())
+		for _, loaded := range []*Users{fromFile, fromJournal} {
+			for _, u := range us.All() {
+				if got := loaded.Find(u.Name); got == nil || !got.equal(u) || len(loaded.byName) != len(us.byName) {
+					t.Fatalf("seed %d: %q was loaded as %q", seed, u, loaded.Lines())
+				}
+			}
+		}
+	}
+	if accepted < 2000 {
+		t.Errorf("only %d of 6000 changes were accepted", accepted)
+	}
+}
+
+func TestSetRefusesOnlyUsersThatDoNotLoad(t *testing.T) {
+	for rule, accepted := range map[string]bool{
+		"~a\u00a0b*": true, "~名\u3000前:*": true, "(~名\u3000前:*)": true, "~bar)": true, "(~(bar)*)": true,
+		"(~bar))": false, "~a\u00a0+@all": false, "+select|0 +@all": false,
+	} {
+		if text := New("").Set("u", []string{rule}); (text == "") != accepted {
+			t.Errorf("%q: %q", rule, text)
+		}
+	}
+}
+
+// Release 0.2.0 stored these lines for ACL SETUSER bad "(~bar))" and for a name with a Unicode space.
+func TestUnreadableStoredUserIsDenied(t *testing.T) {
+	const rules = " on nopass ~* &* +@all"
+	const bad = rules + " (~bar) resetchannels -@all)\n"
+	us := New("")
+	us.Take("user a\u00a0b" + rules + "\nuser bad" + bad + "user default" + bad)
+	if us.Authenticate("a\u00a0b", "") == nil || us.Authenticate("bad", "") != nil || us.Open() || len(us.Rejected()) != 2 {
+		t.Fatal(us.Lines(), us.Rejected())
+	}
+	if !strings.Contains(us.Lines(), "user bad"+bad) {
+		t.Errorf("the rejected line is not saved again: %q", us.Lines())
+	}
+	us.Require("new")
+	if u := us.Authenticate(Default, "new"); u == nil || u.Limited() != nil || !us.Delete("bad") || len(us.Rejected()) != 0 {
+		t.Error(us.Lines(), us.Rejected())
+	}
+
+	us = New("")
+	if err := us.LoadAtStart("f", "user bad"+bad+"user good"+rules); err != nil || us.Find("good") == nil || us.Find("bad") != nil {
+		t.Error(err, us.Lines())
+	}
+	if err := us.LoadAtStart("f", "usr default on >password"); err == nil {
+		t.Error("a line that may be meant for default was skipped")
+	}
+}
+
+func TestFileOfRedisLoads(t *testing.T) {
+	us := New("p")
+	err := us.Load("f", "# the shop\n  # indented\nuser default on nopass sanitize-payload ~* &* +@all\n"+
+		"user app on >pw ~* +@all -debug -shutdown -replicaof -@search\nuser monitor on >pw -@all +info +xinfo +cluster|info\n"+
+		"user shards on >pw +cluster|myshardid\n"+
+		"user pasted\u00a0on\u00a0>pw\n")
+	if err != nil || us.Open() || us.Authenticate(Default, "p") == nil || us.Authenticate("pasted", "pw") == nil {
+		t.Error(err, us.Lines())
+	}
+}
+
+// Appending to a string would allocate once for each user, and copy the whole text each time.
+func TestSavingIsLinear(t *testing.T) {
+	us := New("")
+	for i := range 1000 {
+		us.Set(fmt.Sprint("u", i), nil)
+	}
+	if allocations := testing.AllocsPerRun(1, func() { _, _ = us.Text() }); allocations > 100 {
+		t.Errorf("saving 1000 users takes %v allocations", allocations)
+	}
+}
+
+// Client libraries send PING, SELECT and MULTI by themselves, so the manual's example must allow them.
+func TestExampleUserOfTheManual(t *testing.T) {
+	manual, err := os.ReadFile("../../../docs/security.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, example, _ := strings.Cut(string(manual), "acl setuser app on '>a long password'")
+	example, _, _ = strings.Cut(example, "```")
+	us := New("")
+	expect(t, example, us.Set("app", strings.Fields(strings.NewReplacer("'", "", "\\", "").Replace(example))), "")
+	for name, want := range map[string]bool{
+		"ping": true, "select": true, "multi": true, "exec": true, "publish": true, "eval": true, "set": true,
+		"flushall": false, "config|set": false, "acl|setuser": false, "client|kill": false,
+	} {
+		if got := us.Find("app").Selectors[0].commands[name]; got != want {
+			t.Errorf("%s is allowed: %v", name, got)
+		}
+	}
+}

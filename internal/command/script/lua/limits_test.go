@@ -1,0 +1,101 @@
+package lua
+
+import (
+	"strings"
+	"testing"
+)
+
+// longRuns take long in different ways. None may take much longer than the others until it has
+// reached a limit, for nobody else is served meanwhile.
+var longRuns = map[string]string{
+	"empty loop":         `while true do end`,
+	"sum":                `local s = 0 for i = 1, 1e9 do s = s + i % 7 end`,
+	"calls":              `local function f(x) return x end while true do f(1) end`,
+	"recursion":          `local function f(n) if n == 0 then return 0 end return 1 + f(n - 1) end while true do f(100) end`,
+	"strings":            `local s = '' for i = 1, 1e9 do s = 'x' .. i end`,
+	"growing string":     `local s = 'x' while true do s = s .. 'x' end`,
+	"doubled string":     `local s = 'x' while true do s = s .. s end`,
+	"array":              `local t = {} for i = 1, 1e9 do t[i] = i end`,
+	"sparse array":       `while true do local t = {} t[60000000] = 1 end`,
+	"stack":              `local t = {} for i = 1, 10000 do t[i] = i end while true do t[#t] = nil t[#t + 1] = 1 end`,
+	"map":                `local t = {} for i = 1, 1e9 do t['k' .. i] = i end`,
+	"closures":           `while true do local x = function() return x end end`,
+	"insert in front":    `local t = {} while true do table.insert(t, 1, 1) end`,
+	"remove in front":    `local t = {} for i = 1, 1e5 do t[i] = i end while true do t[#t + 1] = table.remove(t, 1) end`,
+	"patterns":           `while true do ('aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa'):find('a-a-a-a-a-a-a-a-a-a-b') end`,
+	"long pattern set":   `local s, p = ('a'):rep(1e5), '[' .. ('b'):rep(1e5) .. ']' while true do s:find(p) end`,
+	"replacement":        `local s = ('a'):rep(1e5) while true do s:gsub('a', s) end`,
+	"repeated":           `while true do local s = ('x'):rep(1e9) end`,
+	"formats":            `while true do local s = ('%99d'):format(1) end`,
+	"sort":               `local t = {} for i = 1, 1e4 do t[i] = (i * 7919) % 10007 end while true do table.sort(t, function(a, b) return a > b end) end`,
+	"unpack":             `local t = {} for i = 1, 7000 do t[i] = i end while true do select('#', unpack(t)) end`,
+	"caught errors":      `while true do pcall(error, 'x') end`,
+	"caught limit":       `while true do pcall(function() while true do end end) end`,
+	"long statement":     `while true do local x = 1` + strings.Repeat(" + 1", 100) + ` end`,
+	"next over removed":  `local t = {} for i = 1, 1e4 do t['k' .. i] = i end for i = 1, 1e4 - 1 do t['k' .. i] = nil end while true do next(t) end`,
+	"loading":            `while true do loadstring('') end`,
+	"loading much":       `local s = ('x()'):rep(1e4) while true do loadstring(s) end`,
+	"errors of a long":   `local f = loadstring(('x()'):rep(1e4)) while true do pcall(f) end`,
+	"loading for ever":   `load(function() return 5 end)`,
+	"concatenated table": `local t = {} for i = 1, 1e4 do t[i] = 'abc' end while true do table.concat(t) end`,
+}
+
+func execute(t testing.TB, source string, limits Limits) (results []Value, err *Error, limit string) {
+	t.Helper()
+	p, fault := Compile(source, "=test", Globals())
+	if fault != nil {
+		t.Fatal(fault)
+	}
+	limit = Within(func() { results, err = NewVM(limits, 1).Run(p) })
+	return results, err, limit
+}
+
+func TestLimits(t *testing.T) {
+	for name, source := range longRuns {
+		if _, err, limit := execute(t, source, Limits{100_000, 8 << 20}); limit == "" {
+			t.Errorf("%s: ended with %v, without reaching a limit", name, err)
+		}
+	}
+}
+
+// TestNesting runs what would fill Go's stack, which ends the process.
+func TestNesting(t *testing.T) {
+	for name, source := range map[string]string{
+		"recursion":        `local function f() return 1 + f() end return f()`,
+		"called table":     `local t = {} setmetatable(t, {__call = t}) t()`,
+		"indexed table":    `local t = {} setmetatable(t, {__index = t}) return t.x`,
+		"index function":   `local t t = setmetatable({}, {__index = function(_, k) return t[k] end}) return t.x`,
+		"pcall of pcall":   `local function f() return pcall(f) end local ok, e = f() error('stack overflow')`,
+		"replacing caller": `local function f(s) return (s:gsub('.', f)) end return f('a')`,
+		"sorting caller":   `local function f() table.sort({1, 2}, f) end f()`,
+		"text of a table":  `local t t = setmetatable({}, {__tostring = function() return tostring(t) end}) return tostring(t)`,
+	} {
+		if _, err, limit := execute(t, source, Limits{1_000_000, 64 << 20}); err == nil && limit == "" {
+			t.Errorf("%s: no error", name)
+		}
+	}
+	for _, source := range []string{
+		"return " + strings.Repeat("(", 100_000) + "1" + strings.Repeat(")", 100_000),
+		"return " + strings.Repeat("-", 1) + strings.Repeat("not ", 100_000) + "1",
+		"return " + strings.Repeat("{", 100_000) + strings.Repeat("}", 100_000),
+		"return 1" + strings.Repeat("..1", 100_000),
+		strings.Repeat("do ", 100_000) + strings.Repeat("end ", 100_000),
+	} {
+		if p, err := Compile(source, "test", Globals()); err == nil {
+			Within(func() { NewVM(Limits{1_000_000, 64 << 20}, 1).Run(p) })
+		}
+	}
+}
+
+// go test -bench Limit ./internal/command/script/lua
+//
+// BenchmarkLimit shows how long runs take that reach the default limit.
+func BenchmarkLimit(b *testing.B) {
+	for name, source := range longRuns {
+		b.Run(strings.ReplaceAll(name, " ", "-"), func(b *testing.B) {
+			for b.Loop() {
+				execute(b, source, Limits{500_000, 32 << 20})
+			}
+		})
+	}
+}

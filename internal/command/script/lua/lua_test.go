@@ -1,0 +1,63 @@
+package lua
+
+import "testing"
+
+// TestLanguage has what the comparison with a real Redis does not reach by chance:
+// internal/test/difftest.
+func TestLanguage(t *testing.T) {
+	for source, want := range map[string]Value{
+		`return 2^53`:                            9007199254740992.0,
+		`return 'a' .. 2^53 .. 0.1 .. 1e14 .. 5`: "a9.007199254741e+150.11e+145",
+		`return -7 % 3`:                          2.0,
+		`local a, b = 1 return b == nil and a`:   1.0,
+		`local f = {} for i = 1, 2 do f[i] = function() i = i + 1 return i end end f[1]() return f[1]() .. f[2]()`: "33",
+		`local s = '' for k, v in pairs({'a', 'b', x = 1, y = 2}) do s = s .. k .. v end return s`:                 "1a2bx1y2",
+		`local t = {1, 2, 3, x = 1, y = 2} for k in pairs(t) do t[k] = nil end return next(t)`:                     nil,
+		`local t = {} t[3] = 3 t[2] = 2 t[1] = 1 return #t`:                                                        3.0,
+		`local t = {1, 2, 3} t[2] = nil t[3] = nil return #t`:                                                      1.0,
+		`local n = 0 repeat local done = n > 2 n = n + 1 until done return n`:                                      4.0,
+		`local ok, e = pcall(function() local x = nil return x.y end) return e`:                                    "test:1: attempt to index local 'x' (a nil value)",
+		`local t = setmetatable({}, {__index = function(_, k) return k .. '!' end}) return t.a`:                    "a!",
+		`return (('a,b,,c'):gsub(',', ';', 2))`:                                                                    "a;b;,c",
+		`return ('%5.1f|%-4s|%03d|%x'):format(3.14159, 'ab', 7, 255)`:                                              "  3.1|ab  |007|ff",
+		`return select('#', ('k=v'):match('(%w)=(%w)'))`:                                                           2.0,
+		`local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return table.concat(t)`:                "321",
+		`local i = 0 return load(function() i = i + 1 return ({'return ', '...'})[i] end)(7)`:                      7.0,
+		`return select(2, load(function() return {} end))`:                                                         "reader function must return a string",
+		`return select(2, load(function() error('x', 0) end))`:                                                     "x",
+		`return select(2, loadstring('\nx = =', '=mine'))`:                                                         "mine:2: syntax error near '='",
+		`return select(2, loadstring('return (\nnext'))`:                                                           `[string "return (..."]:2: syntax error near '<eof>'`,
+		`return select(2, pcall(loadstring('x()')))`:                                                               `[string "x()"]:1: Script attempted to access nonexistent global variable 'x'`,
+		`return loadstring(string.dump(function() end))`:                                                           nil,
+		`return tostring({}) == tostring({})`:                                                                      true,
+	} {
+		results, err, limit := execute(t, source, Limits{100_000, 1 << 20})
+		if err != nil || limit != "" {
+			t.Errorf("%s: error %v, limit %q", source, err, limit)
+		} else if got := at(results, 0); got != want {
+			t.Errorf("%s: %v, want %v", source, got, want)
+		}
+	}
+}
+
+// TestSameEachTime: a script may be run again, and must do the same.
+func TestSameEachTime(t *testing.T) {
+	const source = `math.randomseed(5) local s = '' for i = 1, 5 do s = s .. math.random(100) .. ' ' end return s .. math.random()`
+	first, _, _ := execute(t, source, Limits{1000, 10_000})
+	want := first[0]
+	if second, _, _ := execute(t, source, Limits{1000, 10_000}); second[0] != want {
+		t.Errorf("%v, and then %v", want, second[0])
+	}
+}
+
+// TestSharedIsFixed: all programs share the libraries, so none may change them.
+func TestSharedIsFixed(t *testing.T) {
+	for _, source := range []string{
+		`string.len = 1`, `table.insert(string, 1)`, `table.insert(table, 1, 1)`, `rawset(math, 'pi', 3)`, `setmetatable(string, {})`, `table.sort(string)`,
+		`table.remove(string)`, `getmetatable('').__index = {}`, `getmetatable('').__add = 1`, `x = 1`, `loadstring('x = 1')()`, `function x() end`, `string.x.y = 1`,
+	} {
+		if _, err, _ := execute(t, source, Limits{1000, 10_000}); err == nil && source != `table.remove(string)` {
+			t.Errorf("%s is allowed", source)
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package script
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// counter is a store that answers every command with the number of those before it.
+type counter struct{ calls int64 }
+
+func (s *counter) Do(*command.Command, [][]byte, kv.DB) (command.Reply, int) {
+	s.calls++
+	return command.Reply{Kind: command.Int, N: s.calls - 1}, 0
+}
+
+func (s *counter) Empty(kv.DB)    {}
+func (s *counter) Databases() int { return 16 }
+func (s *counter) Wall() int64    { return 1_700_000_000_123 }
+
+func answer(t *testing.T, source string) (command.Reply, string) {
+	t.Helper()
+	code, text := Compile([]byte(source))
+	if text != "" {
+		t.Fatal(text)
+	}
+	return (&Call{Script: code, Keys: []string{"k"}, Args: []string{"a", "b"}, Limits: DefaultLimits}).Run(&counter{})
+}
+
+// TestAnswers has some of what internal/test/difftest compares with a real Redis.
+func TestAnswers(t *testing.T) {
+	for source, want := range map[string]command.Reply{
+		"return redis.call('get', 'x') + redis.call('get', 'x')":                                                         {Kind: command.Int, N: 1},
+		"return KEYS[1] .. ARGV[2] .. #ARGV":                                                                             {Kind: command.Bulk, Bytes: []byte("kb2")},
+		"return redis.call('time')[1]":                                                                                   {Kind: command.Bulk, Bytes: []byte("1700000000")},
+		"cjson.encode_max_depth(1) return cjson.encode({1}) .. tostring(pcall(cjson.encode, {{}}))":                      {Kind: command.Bulk, Bytes: []byte("[1]false")},
+		"cjson.decode_max_depth(1) return tostring(pcall(cjson.decode, '[[1]]'))":                                        {Kind: command.Bulk, Bytes: []byte("false")},
+		"return tostring(pcall(cjson.encode, 0/0)) .. tostring(cjson.encode_invalid_numbers(true)) .. cjson.encode(1/0)": {Kind: command.Bulk, Bytes: []byte("falsetrueinf")},
+		"return 3.99":                          {Kind: command.Int, N: 3},
+		"return":                               {Kind: command.Nil},
+		"return redis.error_reply('BUSY now')": {Kind: command.Error, Text: "BUSY now"},
+		"\nreturn redis.call('nope')": {Kind: command.Error, Text: "ERR Unknown Redis command called from script (this store has strings only) script: " +
+			SHA([]byte("\nreturn redis.call('nope')")) + ", on @user_script:2."},
+		`return loadstring("return KEYS[1] .. redis.call('get', 'x')")()`: {Kind: command.Bulk, Bytes: []byte("k0")},
+		`return loadstring("error('oh')")()`: {Kind: command.Error, Text: `ERR [string "error('oh')"]:1: oh script: ` +
+			SHA([]byte(`return loadstring("error('oh')")()`)) + ", on error('oh'):1."},
+	} {
+		got, refusal := answer(t, source)
+		if refusal != "" || got.Kind != want.Kind || got.N != want.N || got.Text+string(got.Bytes) != want.Text+string(want.Bytes) {
+			t.Errorf("%s: %+v, want %+v", source, got, want)
+		}
+	}
+}
+
+// TestAnswerPastTheLimit: a small table can make a long answer.
+func TestAnswerPastTheLimit(t *testing.T) {
+	for _, source := range []string{
+		"local t = {'x'} for i = 1, 60 do t = {t, t} end return t",
+		"local t = {} t[1] = t return t",
+		"local t = {'x'} for i = 1, 60 do t = {t, t} end return cjson.encode(t)",
+		"local s = ('x'):rep(1e6) return {s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s}",
+	} {
+		if got, refusal := answer(t, source); refusal == "" && got.Kind != command.Array {
+			t.Errorf("%s: %.100v", source, got)
+		}
+	}
+}
+
+func TestCache(t *testing.T) {
+	c := NewCache(100)
+	var codes []*Script
+	for i := range 5 {
+		code, text := Compile([]byte(fmt.Sprintf("return %-23d", i))) // 30 bytes
+		if text != "" {
+			t.Fatal(text)
+		}
+		codes = append(codes, code)
+		c.Add(code)
+		c.Find(codes[0].SHA) // so it is never the oldest
+	}
+	for i, want := range []bool{true, false, false, true, true} {
+		if got := c.Find(codes[i].SHA) != nil; got != want {
+			t.Errorf("script %d is there: %v", i, got)
+		}
+	}
+	for i, want := range []bool{true, true, true, false} {
+		if got := c.Load(codes[i]); got != want {
+			t.Errorf("script %d may stay: %v", i, got)
+		}
+	}
+	for i, want := range []bool{true, true, true, true, false} { // the latest one is there too
+		if got := c.Find(codes[i].SHA) != nil; got != want {
+			t.Errorf("after those that stay, script %d is there: %v", i, got)
+		}
+	}
+	c.Flush()
+	if c.Find(codes[0].SHA) != nil || c.size != 0 || !c.Load(codes[3]) {
+		t.Error("a flush leaves something")
+	}
+}
+
+func TestCompile(t *testing.T) {
+	for source, want := range map[string]string{
+		"#!lua flags=no-writes\nreturn 1":           "",
+		"#!lua name=x\nreturn 1":                    "ERR Unknown lua shebang option: name=x",
+		"return (":                                  "ERR Error compiling script (new function): user_script:1: ",
+		"return '" + strings.Repeat("x", maxSource): "ERR the script is longer than 256 KiB, the limit",
+	} {
+		if _, text := Compile([]byte(source)); !strings.HasPrefix(text, want) || (text == "") != (want == "") {
+			t.Errorf("%.50s: %q, want %q", source, text, want)
+		}
+	}
+}

@@ -1,0 +1,241 @@
+package script
+
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/command/script/lua"
+)
+
+var structLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
+	"pack": packStruct, "unpack": unpackStruct, "size": sizeOfStruct,
+}, nil)
+
+// structFormat reads the options of a format one after the other.
+type structFormat struct {
+	c     lua.Call
+	text  string
+	big   bool
+	align int
+	at    int // bytes so far
+}
+
+const maxIntBytes = 32
+
+func newStructFormat(c lua.Call) *structFormat {
+	return &structFormat{c: c, text: c.Str(1), align: 1}
+}
+
+// next returns the next option that stands for bytes, their number, and how many zeros come before
+// them. At the end the option is 0.
+func (f *structFormat) next() (option byte, size, zeros int) {
+	for f.text != "" {
+		f.c.Spend(1)
+		option, f.text = f.text[0], f.text[1:]
+		switch option {
+		case 'b', 'B', 'x':
+			size = 1
+		case 'h', 'H':
+			size = 2
+		case 'l', 'L', 'T', 'd':
+			size = 8
+		case 'f':
+			size = 4
+		case 's':
+			return option, 0, 0
+		case 'c':
+			return option, f.number(1), 0
+		case 'i', 'I':
+			if size = f.number(4); size > maxIntBytes {
+				f.c.Fail("integral size %d is larger than limit of %d", size, maxIntBytes)
+			}
+		default:
+			f.control(option)
+			continue
+		}
+		if to := min(size, f.align); to > 1 {
+			zeros = (to - f.at&(to-1)) & (to - 1)
+		}
+		return option, size, zeros
+	}
+	return 0, 0, 0
+}
+
+// number reads the number behind an option.
+func (f *structFormat) number(otherwise int) int {
+	rest := strings.TrimLeft(f.text, "0123456789")
+	if len(rest) == len(f.text) {
+		return otherwise
+	}
+	n := 0
+	for _, d := range f.text[:len(f.text)-len(rest)] {
+		if n = 10*n + int(d-'0'); n > math.MaxInt32 {
+			f.c.Fail("integral size overflow")
+		}
+	}
+	f.text = rest
+	return n
+}
+
+func (f *structFormat) control(option byte) {
+	switch option {
+	case ' ':
+	case '>', '<':
+		f.big = option == '>'
+	case '!':
+		if f.align = f.number(8); bits.OnesCount(uint(f.align)) != 1 {
+			f.c.Fail("alignment %d is not a power of 2", f.align)
+		}
+	default:
+		f.c.Bad(1, "invalid format option '%c'", option)
+	}
+}
+
+func packStruct(c lua.Call) []lua.Value {
+	f := newStructFormat(c)
+	var b []byte
+	arg := 2
+	for {
+		option, size, zeros := f.next()
+		if option == 0 {
+			return c.One(c.String(string(b)))
+		}
+		c.Take(zeros + size)
+		b = append(b, make([]byte, zeros)...)
+		switch option {
+		case 'x':
+			b = append(b, 0)
+			arg--
+		case 'f':
+			b = append(b, f.order(binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(c.Num(arg)))))...)
+		case 'd':
+			b = append(b, f.order(binary.LittleEndian.AppendUint64(nil, math.Float64bits(c.Num(arg))))...)
+		case 'c', 's':
+			s := c.Str(arg)
+			if size == 0 {
+				size = len(s)
+			}
+			if len(s) < size {
+				c.Bad(arg+1, "string too short")
+			}
+			c.Take(size)
+			if b = append(b, s[:size]...); option == 's' {
+				b = append(b, 0)
+			}
+		default:
+			b = append(b, f.order(integer(c.Num(arg), size))...)
+		}
+		arg++
+		f.at = len(b)
+	}
+}
+
+// integer is a whole number in so many bytes, the lowest first.
+func integer(n float64, size int) []byte {
+	v := int64(lua.Whole(n))
+	if n >= 1<<63 && n < 1<<64 {
+		v = int64(uint64(n))
+	}
+	b := make([]byte, size)
+	for i := range b {
+		b[i] = byte(v)
+		v >>= 8
+	}
+	return b
+}
+
+// order turns bytes from the lowest first into the order of the format, and back.
+func (f *structFormat) order(b []byte) []byte {
+	if f.big {
+		slices.Reverse(b)
+	}
+	return b
+}
+
+func unpackStruct(c lua.Call) []lua.Value {
+	f, data := newStructFormat(c), c.Str(2)
+	if f.at = c.IntOr(3, 1) - 1; f.at < 0 {
+		c.Bad(3, "offset must be 1 or greater")
+	}
+	var list []lua.Value
+	for {
+		option, size, zeros := f.next()
+		if option == 0 {
+			return append(list, float64(f.at+1))
+		}
+		f.at += zeros
+		if f.at > len(data) || size > len(data)-f.at {
+			c.Bad(2, "data string too short")
+		}
+		switch option {
+		case 'x':
+			f.at++
+			continue
+		case 's':
+			if size = strings.IndexByte(data[f.at:], 0); size < 0 {
+				c.Fail("unfinished string in data")
+			}
+			list = append(list, c.String(data[f.at:f.at+size]))
+			f.at += size + 1
+			continue
+		case 'c':
+			if size == 0 {
+				n, ok := lua.Value(nil), false
+				if len(list) > 0 {
+					n = list[len(list)-1]
+				}
+				var before float64
+				if before, ok = n.(float64); !ok {
+					c.Fail("format 'c0' needs a previous size")
+				}
+				list = list[:len(list)-1]
+				if size = lua.Whole(before); size < 0 || size > len(data)-f.at {
+					c.Bad(2, "data string too short")
+				}
+			}
+			list = append(list, c.String(data[f.at:f.at+size]))
+		default:
+			list = append(list, f.number64(option, []byte(data[f.at:f.at+size])))
+		}
+		f.at += size
+	}
+}
+
+// number64 decodes a number.
+func (f *structFormat) number64(option byte, b []byte) float64 {
+	b = f.order(b)
+	switch option {
+	case 'f':
+		return float64(math.Float32frombits(binary.LittleEndian.Uint32(b)))
+	case 'd':
+		return math.Float64frombits(binary.LittleEndian.Uint64(b))
+	}
+	var v uint64
+	for i := len(b) - 1; i >= 0; i-- {
+		v = v<<8 | uint64(b[i])
+	}
+	if signed := option >= 'a'; signed {
+		unused := 64 - 8*min(len(b), 8)
+		return float64(int64(v<<unused) >> unused)
+	}
+	return float64(v)
+}
+
+func sizeOfStruct(c lua.Call) []lua.Value {
+	f := newStructFormat(c)
+	for {
+		option, size, zeros := f.next()
+		switch {
+		case option == 0:
+			return c.One(float64(f.at))
+		case option == 's':
+			c.Bad(1, "variable-size format in 'size'")
+		case option == 'c' && size == 0:
+			c.Bad(1, "variable-length format in 'size'")
+		}
+		f.at += zeros + size
+	}
+}

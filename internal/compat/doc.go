@@ -1,2 +1,0 @@
-// Package compat owns the proof that programs written for Redis run on a store as they are.
-package compat

@@ -1,0 +1,31 @@
+package hints
+
+import (
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// DropStaleNotes removes the notes of values that one of the given servers has confirmed (one bit per
+// server). An adoption calls it for the servers that have outlived this journal on an intact volume, and
+// then marks all copies.
+//
+// Such a server has the value, or a newer record, or nothing because the key was deleted and the tombstone
+// was collected. In the last case, replaying the note would resurrect the key. In the others, anti-entropy
+// repairs the remaining copies. Notes of deletes stay, because they may be the only trace of the delete, and
+// so do values that none of these servers has confirmed, because they may be the only copy.
+func (c *Debt) DropStaleNotes(servers uint64) {
+	for p := range kv.Partition(kv.Partitions) {
+		var newer reqtable.Copies
+		for i := range c.AllCopies(p).All() {
+			if servers>>c.Peers.ServerOf(p, i).Number&1 == 1 {
+				newer |= 1 << i
+			}
+		}
+		for e := range c.Table.All(p) {
+			if e.Head.Kind == kv.Live && e.Held&newer != 0 {
+				c.dropEntry(e)
+				c.Counts.Collapsed++
+			}
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package reqtable
+
+import (
+	"encoding/binary"
+	"math/bits"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// PartitionSet is a set of partitions, with one bit for each.
+type PartitionSet [kv.Partitions / 64]uint64
+
+// Has reports whether the partition is in the set.
+func (s *PartitionSet) Has(p kv.Partition) bool { return s[p/64]>>(p%64)&1 == 1 }
+
+// Add puts a partition into the set.
+func (s *PartitionSet) Add(p kv.Partition) { s[p/64] |= 1 << (p % 64) }
+
+// Remove takes a partition out of the set.
+func (s *PartitionSet) Remove(p kv.Partition) { s[p/64] &^= 1 << (p % 64) }
+
+// Empty reports whether no partition is in the set.
+func (s *PartitionSet) Empty() bool { return *s == PartitionSet{} }
+
+// Len is how many partitions are in the set.
+func (s *PartitionSet) Len() (n int) {
+	for _, word := range s {
+		n += bits.OnesCount64(word)
+	}
+	return n
+}
+
+// Append encodes the set as frames have it: a bit for each partition, the lowest first.
+func (s *PartitionSet) Append(b []byte) []byte {
+	for _, word := range s {
+		b = binary.LittleEndian.AppendUint64(b, word)
+	}
+	return b
+}

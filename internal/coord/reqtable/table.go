@@ -1,0 +1,237 @@
+package reqtable
+
+import (
+	"iter"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// Table has the entries of all partitions. The zero value is an empty table. Each partition has
+// memory of its own, so that Drop can free all of it at once.
+type Table struct {
+	parts [kv.Partitions]partition
+	count int   // entries
+	bytes int64 // of all parts
+}
+
+// Cursor is a position in a partition: see Next. The zero value is the beginning.
+type Cursor struct {
+	at  uint32 // in the arena
+	gen uint32 // part.gen when the cursor was returned
+}
+
+// Len is the number of entries.
+func (t *Table) Len() int { return t.count }
+
+// Bytes is the memory that the entries take, in bytes.
+func (t *Table) Bytes() int64 { return t.bytes }
+
+// PartLen is the number of entries in a partition.
+func (t *Table) PartLen(p kv.Partition) int { return t.parts[p].live }
+
+// PartHeld is the number of entries in a partition that some copy has confirmed.
+func (t *Table) PartHeld(p kv.Partition) int { return t.parts[p].held }
+
+// Owed is the number of entries in a partition that the copy is owed.
+func (t *Table) Owed(p kv.Partition, copy int) uint32 { return t.parts[p].owed[copy] }
+
+// Find unpacks the entry of a key into the slot, and returns the slot. It returns nil if there is
+// no entry.
+func (t *Table) Find(db kv.DB, hash kv.Hash, key []byte, into *Slot) *Slot {
+	if t.count == 0 {
+		return nil
+	}
+	pt := &t.parts[hash.Partition()]
+	if pt.live == 0 {
+		return nil
+	}
+	i := pt.lookup(db, hash, key)
+	if i < 0 {
+		return nil
+	}
+	into.unpack(pt.arena, pt.index[i], hash)
+	into.gen = pt.gen
+	return into
+}
+
+// Insert adds an entry for a key that has none. Hash, DB, Head, Held and Record are those of the
+// slot. The entry is owed to nobody yet: see SetOwed.
+func (t *Table) Insert(s *Slot, key []byte) {
+	pt := &t.parts[s.Hash.Partition()]
+	before := pt.bytes()
+	s.Owed, s.Busy = 0, false
+	t.append(pt, s, key)
+	pt.live++
+	pt.held += one(s.Held)
+	t.count++
+	t.bytes += pt.bytes() - before
+}
+
+// one is 1 if c is not empty, to count the entries that are held.
+func one(c Copies) int {
+	if c != 0 {
+		return 1
+	}
+	return 0
+}
+
+// append adds the slot's entry at the end of the arena, and enters it into the index.
+func (t *Table) append(pt *partition, s *Slot, key []byte) {
+	pt.makeRoom(packedSize(len(key), s.Head.Expiry))
+	s.at, s.gen = uint32(len(pt.arena)), pt.gen
+	pt.arena = s.pack(pt.arena, key)
+	s.key, _ = keyOf(pt.arena[s.at:])
+	pt.place(s.at, s.Hash)
+}
+
+// of is the partition of the slot. It panics if entries have moved since the slot was unpacked, for
+// a write would hit another entry.
+func (t *Table) of(s *Slot) *partition {
+	pt := &t.parts[s.Hash.Partition()]
+	if s.gen != pt.gen {
+		panic("table: a slot is used after its partition's entries moved")
+	}
+	return pt
+}
+
+// SetHead replaces the entry's head. Other slots of the partition may become invalid, for entries
+// can move.
+func (t *Table) SetHead(s *Slot, h kv.Head) {
+	pt := t.of(s)
+	resized := (h.Expiry != 0) != (s.Head.Expiry != 0)
+	key := s.key
+	s.Head = h
+	if !resized {
+		s.pack(pt.arena[:s.at], key) // the length is the same, so it fits into its old place
+		return
+	}
+	before := pt.bytes()
+	pt.displace(pt.lookup(s.DB, s.Hash, key))
+	pt.bury(s.at)
+	pt.live-- // append may rebuild the index, which must not count this entry twice
+	t.append(pt, s, key)
+	pt.live++
+	t.bytes += pt.bytes() - before
+}
+
+// bury marks the entry at this place in the arena as removed.
+func (pt *partition) bury(at uint32) {
+	_, end := keyOf(pt.arena[at:])
+	le.PutUint16(pt.arena[at+offState:], stateOf(pt.arena[at:])&^flagUsed)
+	pt.dead += end
+}
+
+// store writes the slot's state to the entry.
+func (t *Table) store(s *Slot) { le.PutUint16(t.of(s).arena[s.at+offState:], s.state()) }
+
+// SetOwed replaces the set of copies that are owed the entry.
+func (t *Table) SetOwed(s *Slot, owed Copies) {
+	pt := t.of(s)
+	for i := range pt.owed {
+		bit := Copies(1) << i
+		switch {
+		case owed&bit != 0 && s.Owed&bit == 0:
+			pt.owed[i]++
+		case owed&bit == 0 && s.Owed&bit != 0:
+			pt.owed[i]--
+		}
+	}
+	s.Owed = owed
+	t.store(s)
+}
+
+// SetHeld replaces the set of copies that have confirmed the entry.
+func (t *Table) SetHeld(s *Slot, held Copies) {
+	t.of(s).held += one(held) - one(s.Held)
+	s.Held = held
+	t.store(s)
+}
+
+// SetRecord sets whether the journal has the value.
+func (t *Table) SetRecord(s *Slot, record bool) {
+	s.Record = record
+	t.store(s)
+}
+
+// SetBusy sets whether the entry is being paid.
+func (t *Table) SetBusy(s *Slot, busy bool) {
+	s.Busy = busy
+	t.store(s)
+}
+
+// Remove removes an entry. Its memory is freed by a later Compact or Insert, or with the
+// partition's last entry.
+func (t *Table) Remove(s *Slot) {
+	t.SetOwed(s, 0)
+	pt := t.of(s)
+	pt.displace(pt.lookup(s.DB, s.Hash, s.key))
+	pt.bury(s.at)
+	pt.live--
+	pt.held -= one(s.Held)
+	t.count--
+	if pt.live == 0 {
+		t.free(pt)
+	}
+}
+
+// Drop removes all entries of a partition and frees their memory.
+func (t *Table) Drop(p kv.Partition) {
+	t.count -= t.parts[p].live
+	t.free(&t.parts[p])
+}
+
+// Compact frees the memory of removed entries in a partition.
+func (t *Table) Compact(p kv.Partition) {
+	pt := &t.parts[p]
+	if pt.live == 0 {
+		return // it has none
+	}
+	before := pt.bytes()
+	pt.compact()
+	t.bytes += pt.bytes() - before
+}
+
+// free frees all memory of a partition.
+func (t *Table) free(pt *partition) {
+	t.bytes -= pt.bytes()
+	*pt = partition{gen: pt.gen + 1}
+}
+
+// Key is the entry's key. It is valid until the next Insert, SetHead or Remove.
+func (t *Table) Key(s *Slot) []byte { return s.key }
+
+// All goes through the entries of a partition. Each is valid until the loop goes on. An entry may
+// come twice if others are inserted meanwhile.
+func (t *Table) All(p kv.Partition) iter.Seq[*Slot] {
+	return func(yield func(*Slot) bool) {
+		var slot Slot
+		for s, at := t.Next(p, Cursor{}, &slot); s != nil; s, at = t.Next(p, at, &slot) {
+			if !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// Next unpacks the first entry at or after the cursor into the slot. It returns the slot, and the
+// cursor for the next call. At the end of the partition the slot is nil.
+//
+// If entries have moved in between, the walk begins again. So it can return an entry twice, but it
+// misses none that stays in the table.
+func (t *Table) Next(p kv.Partition, c Cursor, into *Slot) (*Slot, Cursor) {
+	pt := &t.parts[p]
+	if c.gen != pt.gen {
+		c = Cursor{gen: pt.gen}
+	}
+	for int(c.at) < len(pt.arena) {
+		at := c.at
+		key, end := keyOf(pt.arena[at:])
+		c.at += uint32(end)
+		if stateOf(pt.arena[at:])&flagUsed != 0 {
+			into.unpack(pt.arena, at, kv.HashKey(dbOf(pt.arena[at:]), key))
+			into.gen = pt.gen
+			return into, c
+		}
+	}
+	return nil, c
+}

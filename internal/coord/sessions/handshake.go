@@ -1,0 +1,97 @@
+package sessions
+
+import (
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// Hello takes the first frame of a connection. It refuses the server, or begins its session. If the
+// server still has an older connection, that is closed first, and the session waits for its end.
+func (c *Fencing) Hello(in *step.Input) {
+	f := &c.Peers.FrameIn
+	if err := wire.Decode(in.Bytes, f); err != nil || f.Type != wire.Hello {
+		c.Effects.Closes = append(c.Effects.Closes, step.Close{Link: in.Link, Reason: "the first frame is not a hello"})
+		return
+	}
+	ses := *f.Session
+	c.hear(&ses)
+	code, text := c.checkSettings(&ses)
+	c.Mismatch.record(&ses, code)
+	if code != 0 {
+		c.Peers.RefuseLink(in.Link, ses.Number, code, text)
+		return
+	}
+	s := c.Peers.At(ses.Number)
+	if why := c.compareRouter(s, &ses); why != Unfenced && c.Fenced == Unfenced && !c.Adoption.Asking {
+		c.halt(why, ses.Number)
+	}
+	if code, text := c.refusal(s, &ses); code != 0 {
+		c.Peers.RefuseLink(in.Link, ses.Number, code, text)
+		return
+	}
+	if !ses.Journal.IsZero() && ses.Journal != c.Config.Journal {
+		c.Debt.MergeFlushes(ses.Flushes)
+		s.Former = true
+	}
+	if s.Phase == peers.SessionNone {
+		c.Sessions.beginSession(s, in.Link, ses)
+		return
+	}
+	if s.Store != ses.Store {
+		c.Peers.RefuseLink(in.Link, ses.Number, wire.NumberTaken,
+			"number taken: another server with this number has a live link; give one of them another --number, or stop it")
+		return
+	}
+	if s.Next.Link != 0 {
+		c.Effects.Closes = append(c.Effects.Closes, step.Close{Link: s.Next.Link, Reason: "superseded by a newer link"})
+	}
+	ses.Flushes = nil // it points into the input, and is not needed any more
+	s.Next.Link, s.Next.Session = in.Link, ses
+	c.Sessions.CloseLink(s, "superseded by a newer link of the same store")
+}
+
+// checkSettings checks whether a server fits this cluster's settings. It returns 0 if so, else why
+// the server is refused, with a text for people.
+func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
+	switch {
+	case c.Failed:
+		return wire.NotServing, "the router's journal failed: it takes no session until it was opened again"
+	case !c.Serves:
+		return wire.NotServing, "the router is not serving yet"
+	case ses.Agreed() == 0:
+		return wire.WrongProtocol, "router and server have no link protocol in common: start the later of their releases on both"
+	case ses.Number >= placement.MaxServers, ses.Agreed() < wire.PlacesProtocol && uint16(ses.Number) >= c.Config.Geometry.Servers:
+		return wire.WrongNumber, "number out of range: give it another one; a server that is added needs the router's release"
+	case ses.Agreed() < wire.PlacesProtocol && !c.Places.Usual(c.Config.Geometry, ses.Number):
+		return wire.WrongProtocol, "other partitions have moved to this server than its release can take: start the router's release on it"
+	case ses.Geometry != (placement.Geometry{}) && ses.Geometry != c.Config.Geometry:
+		return wire.WrongGeometry, fmt.Sprintf("the volume is of a store that began with --number-of-servers %d --duplication %d --databases %d: "+
+			"mount the right volume, or give these to a router that adopts the servers, on an empty volume",
+			ses.Geometry.Servers, ses.Geometry.Duplication, ses.Geometry.Databases)
+	}
+	return 0, ""
+}
+
+// refusal checks whether a server may have a session now, by what it knows of its router. It
+// returns what checkSettings does. While servers are being asked, it takes the server's report.
+func (c *Fencing) refusal(s *peers.Server, ses *wire.Session) (wire.Refusal, string) {
+	if c.Fenced != Unfenced {
+		return wire.WrongJournal, c.Fenced.String()
+	}
+	if c.Adoption.Asking { // with the last report, the asking ends
+		c.listen(ses, c.compareRouter(s, ses))
+	}
+	switch {
+	case c.Adoption.Asking:
+		return wire.NotServing, "the router asks all servers who they are, before it serves: its health check says whom it misses"
+	case !c.Peers.Members.Has(s) && c.History.Virgin(): // a spare must not make an empty volume pass for the right one
+		return wire.NotServing, "the router waits for a server that has copies, and this one has none"
+	case ses.Cluster != c.Config.Cluster && !ses.Cluster.IsZero():
+		return wire.WrongCluster, "the volume belongs to another cluster: mount the right volume; an empty one joins too, without what this one holds"
+	}
+	return 0, ""
+}

@@ -1,0 +1,181 @@
+package resp
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// INFO counts as Redis does, but for this:
+//
+//   - the time of a command (commandstats) is the time until its answer, not that of the processor. What
+//     a script calls takes none: the time is the script's. One that returns an error inside an array has
+//     not failed
+//   - used_memory is what maxmemory limits, as of the latest heartbeat; used_memory_peak and
+//     used_memory_rss are those of the router's process
+//   - expired_keys counts a key when the servers remove it, up to a minute after its time is over. It does
+//     not count one that was written again or deleted before that
+
+// notDefault are the sections that INFO shows only if asked for.
+var notDefault = []string{"commandstats"}
+
+func (s *Session) doInfo(c *row, argv [][]byte) {
+	s.publish()
+	f := s.host.Facts()
+	var wanted []string
+	for _, a := range argv[1:] {
+		wanted = append(wanted, strings.ToLower(string(a)))
+	}
+	all := slices.Contains(wanted, "all") || slices.Contains(wanted, "everything")
+	usual := len(wanted) == 0 || slices.Contains(wanted, "default")
+	picks := func(name string) bool {
+		return all || slices.Contains(wanted, name) || usual && !slices.Contains(notDefault, name)
+	}
+	var b []byte
+	for _, sec := range f.sections() {
+		if picks(sec.name) {
+			b = sec.append(b)
+		}
+	}
+	if !picks("keyspace") {
+		s.answer(appendText(s.begin(), b, s.state.Resp3))
+		return
+	}
+	s.request(c, joinInfo, 1).buf = b
+	s.part(0, step.OpKeyspace, nil)
+}
+
+// appendKeyspace appends the last section of INFO: how many keys the servers hold. It is empty if
+// no server can tell.
+func appendKeyspace(b, body []byte) []byte {
+	sec := section{name: "keyspace"}
+	var k wire.Keyspace
+	for rest, ok := wire.NextKeyspace(body, &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
+		sec.fields = append(sec.fields, Setting{fmt.Sprintf("db%d", k.DB), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", k.Keys, k.Expires)})
+	}
+	return sec.append(b)
+}
+
+// section is one section of INFO.
+type section struct {
+	name   string // lower case
+	fields []Setting
+}
+
+func (sec *section) append(b []byte) []byte {
+	if len(b) > 0 {
+		b = append(b, "\r\n"...)
+	}
+	title := strings.ToUpper(sec.name[:1]) + sec.name[1:]
+	if len(sec.name) <= 3 {
+		title = strings.ToUpper(sec.name)
+	}
+	b = append(append(append(b, "# "...), title...), "\r\n"...)
+	for _, f := range sec.fields {
+		b = append(append(append(append(b, f.Name...), ':'), f.Value...), "\r\n"...)
+	}
+	return b
+}
+
+// sections are those of INFO, in the order of Redis, with the fields that clients and tools look
+// for.
+func (f *Facts) sections() []section {
+	c := f.Counters
+	n := func(v int64) string { return strconv.FormatInt(v, 10) }
+	loading := "0"
+	if f.Loading {
+		loading = "1"
+	}
+	return []section{
+		{"server", []Setting{
+			{"redis_version", serverVersion}, {"redis_git_sha1", "00000000"}, {"redis_git_dirty", "0"},
+			{"redis_mode", "standalone"}, {"os", "Linux"}, {"arch_bits", strconv.Itoa(strconv.IntSize)},
+			{"process_id", strconv.Itoa(f.ProcessID)}, {"run_id", f.RunID}, {"tcp_port", strconv.Itoa(f.TCPPort)},
+			{"uptime_in_seconds", n(f.UptimeSeconds)}, {"uptime_in_days", n(f.UptimeSeconds / 86400)},
+			{"hz", "10"}, {"configured_hz", "10"}, {"executable", "router"}, {"config_file", ""},
+		}},
+		{"clients", []Setting{
+			{"connected_clients", n(f.ConnectedClients)}, {"cluster_connections", "0"},
+			{"maxclients", n(f.MaxClients)}, {"blocked_clients", n(f.PausedClients)}, {"tracking_clients", n(f.Trackers)},
+		}},
+		{"memory", []Setting{
+			{"used_memory", n(f.Held)}, {"used_memory_human", human(f.Held)},
+			{"used_memory_rss", n(f.Resident)}, {"used_memory_rss_human", human(f.Resident)},
+			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", human(f.PeakResident)},
+			{"total_system_memory", n(f.Memory)}, {"total_system_memory_human", human(f.Memory)},
+			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", human(f.Limit.Bytes)},
+			{"maxmemory_policy", f.Limit.Policy.String()}, {"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(f.Resident)/float64(max(f.UsedMemory, 1)))}, {"mem_allocator", "go"},
+			{"number_of_cached_scripts", n(f.CachedScripts)},
+		}},
+		{"persistence", []Setting{
+			{"loading", loading}, {"async_loading", "0"}, {"rdb_changes_since_last_save", "0"},
+			{"rdb_bgsave_in_progress", "0"}, {"rdb_last_bgsave_status", "ok"}, {"aof_enabled", "1"},
+			{"aof_rewrite_in_progress", "0"}, {"aof_last_bgrewrite_status", "ok"}, {"aof_last_write_status", "ok"},
+		}},
+		{"stats", []Setting{
+			{"total_connections_received", n(f.TotalConnections)}, {"total_commands_processed", n(c.Calls())},
+			{"instantaneous_ops_per_sec", n(f.OpsPerSecond)}, {"total_net_input_bytes", n(f.NetInput)},
+			{"total_net_output_bytes", n(f.NetOutput)}, {"instantaneous_input_kbps", kilobytes(f.InputPerSecond)},
+			{"instantaneous_output_kbps", kilobytes(f.OutputPerSecond)}, {"rejected_connections", n(f.RejectedConnections)},
+			{"expired_keys", n(f.ExpiredKeys)}, {"evicted_keys", n(f.EvictedKeys)}, {"keyspace_hits", n(c.hits)},
+			{"keyspace_misses", n(c.misses)}, {"pubsub_channels", n(f.Channels)}, {"pubsub_patterns", n(f.Patterns)},
+			{"pubsubshard_channels", n(f.ShardChannels)}, {"tracking_total_keys", n(f.TrackedKeys)},
+			{"tracking_total_items", n(f.TrackedReaders)}, {"tracking_total_prefixes", n(f.TrackedPrefixes)},
+			{"total_error_replies", n(c.totalErrors())},
+		}},
+		{"replication", []Setting{
+			{"role", "master"}, {"connected_slaves", "0"}, {"master_replid", f.RunID}, {"master_repl_offset", "0"},
+		}},
+		{"cpu", []Setting{{"used_cpu_sys", fmt.Sprintf("%.6f", f.SystemCPU)}, {"used_cpu_user", fmt.Sprintf("%.6f", f.UserCPU)}}},
+		{"commandstats", c.commandStats()},
+		{"errorstats", c.errorStats()},
+		{"cluster", []Setting{{"cluster_enabled", "0"}}},
+	}
+}
+
+func kilobytes(bytes int64) string { return fmt.Sprintf("%.2f", float64(bytes)/1024) }
+
+// commandStats lists the commands that were used, by name. Their time runs from taking up the
+// command to its answer.
+func (c *Counters) commandStats() (fields []Setting) {
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		if n := &c.commands[commands[name].index]; n.calls+n.rejected > 0 {
+			fields = append(fields, Setting{"cmdstat_" + name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+				n.calls, n.micros, float64(n.micros)/float64(max(n.calls, 1)), n.rejected, n.failed)})
+		}
+	}
+	return fields
+}
+
+// errorStats counts the errors that were answered, by their first word.
+func (c *Counters) errorStats() (fields []Setting) {
+	for _, prefix := range slices.Sorted(maps.Keys(c.errors)) {
+		fields = append(fields, Setting{"errorstat_" + prefix, "count=" + strconv.FormatInt(c.errors[prefix], 10)})
+	}
+	return fields
+}
+
+func (c *Counters) totalErrors() (n int64) {
+	for _, prefix := range slices.Sorted(maps.Keys(c.errors)) {
+		n += c.errors[prefix]
+	}
+	return n
+}
+
+// human writes a number of bytes as Redis does: 1.50M.
+func human(n int64) string {
+	if n < 1024 {
+		return strconv.FormatInt(n, 10) + "B"
+	}
+	v, units := float64(n), "BKMGTP"
+	i := 0
+	for v >= 1024 && i < len(units)-1 {
+		v, i = v/1024, i+1
+	}
+	return fmt.Sprintf("%.2f%c", v, units[i])
+}

@@ -1,0 +1,63 @@
+package resptest
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// These are the constant answers that every Core gives to questions about its servers, a key's
+// copies and convergence.
+var (
+	Servers = []status.ServerStatus{
+		{Number: 0, State: status.InSync, Keys: 7, Store: kv.ID{0xab}, Since: 1000, Room: wire.Tight, Memory: 1004, Disk: 129, Spare: true, Zone: "rack-1"},
+		{Number: 1, State: status.Away, Owed: 3, StopAfter: 0b101},
+	}
+	Why = status.Why{Home: 1, Buffered: true, Copies: []status.CopyStatus{
+		{Server: 1, State: status.Behind, Known: true, Owed: true, Head: kv.Head{
+			Kind: kv.Live, Version: kv.Version{Seq: kv.First(5) + 2, Router: 9}, Checksum: 0xbeef}},
+		{Server: 2, State: status.InSync, Known: true, Zone: "rack-1"},
+		{Server: 3, State: status.Away},
+	}}
+	Converged = status.Convergence{Owed: 4, Dirty: 5, Buffered: 6, ProvedAt: 77}
+)
+
+func (c *Core) status(in *step.Input, r *step.Reply) {
+	switch in.Op {
+	case step.OpServers:
+		r.Code, c.body = step.ReplyServers, status.AppendServers(c.body, Servers)
+	case step.OpWhy:
+		r.Code, c.body = step.ReplyWhy, status.AppendWhy(c.body, &Why)
+	case step.OpKeyspace:
+		r.Code = step.ReplyKeyspace
+		c.keyspace()
+	default:
+		r.Code, c.body = step.ReplyConverged, status.AppendConvergence(c.body, &Converged)
+	}
+}
+
+func (c *Core) keyspace() {
+	all := map[kv.DB]*wire.Keyspace{}
+	for pl, part := range c.parts {
+		for k := range part {
+			e, ok := c.get(pl, []byte(k))
+			if !ok {
+				continue
+			}
+			if all[pl.db] == nil {
+				all[pl.db] = &wire.Keyspace{DB: pl.db}
+			}
+			all[pl.db].Keys++
+			if e.expiry != 0 {
+				all[pl.db].Expires++
+			}
+		}
+	}
+	for _, db := range slices.Sorted(maps.Keys(all)) {
+		c.body = wire.AppendKeyspace(c.body, all[db])
+	}
+}

@@ -1,0 +1,270 @@
+package resp
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"math/rand"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
+)
+
+// testHost is the process around a session. Its clock stands still unless a test sets it.
+type testHost struct {
+	now      int64
+	users    *acl.Users
+	settings []Setting
+	clients  []Client
+	killed   []step.ConnID
+	resets   int
+	counters *Counters
+	suspects []Suspicion
+	full     bool // see HeedFull
+	pause    Heed // see HeedPauseWrites
+
+	slowerThan int64
+	spikesFrom int64 // 0: never
+	spikes     Spikes
+	slow       []SlowCommand
+	scripts    *script.Cache
+	board      *pubsub.Board
+	posted     []*pubsub.Message
+}
+
+func (h *testHost) Now() int64    { return h.now }
+func (h *testHost) Micros() int64 { return h.now * 1000 }
+func (h *testHost) Addr(step.ConnID) string {
+	return "1.1.1.1:1"
+}
+func (h *testHost) Mail(step.ConnID) []*pubsub.Message {
+	list := h.posted
+	h.posted = nil
+	return list
+}
+func (h *testHost) Board(f func(*pubsub.Board)) { f(h.board) }
+func (h *testHost) Begin() (int64, Heed) {
+	heed := Heed(0)
+	if h.board != nil && h.board.Monitored() {
+		heed = HeedMonitors
+	}
+	if h.full {
+		heed |= HeedFull
+	}
+	if h.users.Limited() {
+		heed |= HeedUsers
+	}
+	return h.Micros(), heed | h.pause
+}
+func (h *testHost) Count(n *Counts) { h.counters.Add(n) }
+func (h *testHost) Users(f func(*acl.Users)) {
+	if h.users == nil {
+		h.users = acl.New("")
+	}
+	f(h.users)
+}
+func (h *testHost) LoadUsers() (bool, error) { return false, nil }
+func (h *testHost) SaveUsers() (bool, error) { return false, nil }
+func (h *testHost) Random(b []byte)          { copy(b, "random") }
+func (h *testHost) Settings() []Setting      { return h.settings }
+func (h *testHost) ResetStat()               { h.resets++ }
+func (h *testHost) Clients() []Client        { return slices.Clone(h.clients) }
+func (h *testHost) SlowerThan() int64        { return h.slowerThan }
+func (h *testHost) NoteSlow(c SlowCommand) {
+	h.slow = append([]SlowCommand{c}, h.slow...)
+}
+func (h *testHost) SlowLog() []SlowCommand { return h.slow }
+func (h *testHost) ResetSlowLog()          { h.slow = nil }
+func (h *testHost) SpikesFrom() int64      { return cmp.Or(h.spikesFrom, math.MaxInt64) }
+func (h *testHost) Spikes(f func(*Spikes)) { f(&h.spikes) }
+func (h *testHost) Facts() Facts {
+	return Facts{Counters: h.counters, RunID: "abc", TCPPort: 7}
+}
+
+func (h *testHost) Replicated() bool { return false }
+
+func (h *testHost) AwaitCommit(step.ConnID) {}
+
+func (h *testHost) Configure(changes []Setting) *SettingError {
+	for _, c := range changes {
+		i := slices.IndexFunc(h.settings, func(s Setting) bool { return s.Name == c.Name })
+		if i < 0 {
+			return &SettingError{Name: c.Name}
+		}
+		if c.Value == "bad" {
+			return &SettingError{c.Name, "is bad"}
+		}
+		h.settings[i].Value = c.Value
+	}
+	return nil
+}
+
+func (h *testHost) Kill(id step.ConnID) bool {
+	h.killed = append(h.killed, id)
+	return true
+}
+
+func (h *testHost) Routers() []Router {
+	return []Router{{State: "leads"}, {State: "behind", Lacks: 7, Syncs: 9, Reaches: 1}}
+}
+
+func (h *testHost) Lead(router int) string { return []string{"", "it is behind"}[router] }
+
+func (h *testHost) Pause(_ int64, all bool) {
+	if h.pause |= HeedPauseWrites; all {
+		h.pause |= HeedPauseAll
+	}
+}
+
+func (h *testHost) Unpause() { h.pause = 0 }
+
+func (h *testHost) Scripts(use func(c *script.Cache)) { use(h.scripts) }
+
+func (h *testHost) Suspect(_ step.ConnID, of Suspicion) { h.suspects = append(h.suspects, of) }
+
+const testNow = 1_700_000_000_000
+
+// rig is a session on top of a map.
+type rig struct {
+	s       *Session
+	host    *testHost
+	limits  *Limits
+	core    *resptest.Core
+	out     []byte
+	batch   []step.Input
+	hold    bool
+	held    []answered
+	shuffle *rand.Rand // puts answers in random order; nil: they keep theirs
+}
+
+type answered struct {
+	r    step.Reply
+	body []byte
+}
+
+func newRig(adjust func(*Limits)) *rig {
+	l := DefaultLimits()
+	if adjust != nil {
+		adjust(&l)
+	}
+	h := &testHost{now: testNow, slowerThan: -1, counters: NewCounters(), scripts: script.NewCache(1000), settings: []Setting{{"maxmemory", "0"}, {"save", ""}}, clients: []Client{
+		{ID: 1, Addr: "1.1.1.1:1", LocalAddr: "9.9.9.9:9"}, {ID: 2, Addr: "2.2.2.2:2", LocalAddr: "9.9.9.9:9", Name: "two"},
+	}}
+	r := &rig{host: h, limits: &l, core: resptest.New(h.Now)}
+	r.s = New(1, &l, h)
+	h.board = pubsub.New(0, func(to step.ConnID, m *pubsub.Message) bool {
+		h.posted = append(h.posted, m)
+		return true
+	})
+	return r
+}
+
+// feed gives bytes to the session, and lets it run until it waits for more.
+func (r *rig) feed(data []byte) {
+	if len(data) > 0 {
+		r.batch = r.s.Feed(data, r.batch[:0])
+		r.answer()
+		r.collect()
+	}
+	r.resume()
+}
+
+// resume lets the session go on with what it has.
+func (r *rig) resume() {
+	for r.s.Runnable() {
+		r.batch = r.s.Resume(r.batch[:0])
+		r.answer()
+		r.collect()
+	}
+}
+
+// answer executes the requests in order. Their answers reach the session at once, or at release if
+// hold is set.
+func (r *rig) answer() {
+	for i := range r.batch {
+		reply, body := r.core.Answer(&r.batch[i])
+		r.held = append(r.held, answered{reply, bytes.Clone(body)})
+	}
+	for i := range r.batch { // the session may now reuse the memory of keys and values
+		scribble(r.batch[i].Key)
+		scribble(r.batch[i].Value)
+	}
+	if !r.hold {
+		r.release()
+	}
+}
+
+// scribble overwrites b and puts it back. If somebody were reading b at the same time, the race
+// detector would notice. The old bytes must come back because a command of several rounds still
+// uses its arguments.
+func scribble(b []byte) {
+	for i := range b {
+		b[i] ^= 0xff
+	}
+	for i := range b {
+		b[i] ^= 0xff
+	}
+}
+
+// release gives the session the answers that were held.
+func (r *rig) release() {
+	held := r.held
+	r.held = nil
+	if r.shuffle != nil {
+		r.shuffle.Shuffle(len(held), func(i, j int) { held[i], held[j] = held[j], held[i] })
+	}
+	for i := range held {
+		r.s.Complete(&held[i].r, held[i].body)
+	}
+	r.collect()
+}
+
+func (r *rig) collect() {
+	r.s.Deliver(r.host.Mail(1))
+	out, from := r.s.Out(), 0
+	for _, sh := range r.s.Shares() {
+		r.out = append(append(r.out, out[from:sh.At]...), sh.Value...)
+		from = sh.At
+	}
+	r.out = append(r.out, out[from:]...)
+	r.s.Sent()
+}
+
+// take returns what the session has answered since the last take.
+func (r *rig) take() string {
+	out := string(r.out)
+	r.out = r.out[:0]
+	return out
+}
+
+// call sends one command, given as words, and returns the answer.
+func (r *rig) call(words ...string) string {
+	r.feed(command3(words...))
+	return r.take()
+}
+
+// command3 encodes a command as an array of bulk strings.
+func command3(words ...string) []byte {
+	b := []byte("*" + strconv.Itoa(len(words)) + "\r\n")
+	for _, w := range words {
+		b = append(b, "$"+strconv.Itoa(len(w))+"\r\n"+w+"\r\n"...)
+	}
+	return b
+}
+
+// short writes an answer on one line.
+func short(out string) string { return strings.TrimRight(strings.ReplaceAll(out, "\r\n", " "), " ") }
+
+func expect(t *testing.T, got, want string) {
+	t.Helper()
+	if got != want {
+		t.Errorf("got  %.300q\nwant %.300q", got, want)
+	}
+}

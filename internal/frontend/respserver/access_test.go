@@ -1,0 +1,96 @@
+package respserver
+
+import (
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
+
+// newAccessServer returns a port that has users and settings, and no sockets.
+func newAccessServer(t *testing.T, cfg Config) *Server {
+	t.Helper()
+	cfg.complete()
+	s := &Server{cfg: cfg}
+	s.users.mu.Users = acl.New(cfg.Password)
+	s.settings.init(&s.cfg, &s.users)
+	if err := s.users.start(&s.cfg); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// connFrom is a connection that reports another remote address.
+type connFrom struct {
+	net.Conn
+	ip string
+}
+
+func (c connFrom) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.ip), Port: 1} }
+
+func TestProtectedMode(t *testing.T) {
+	s := newAccessServer(t, Config{ProtectedMode: true})
+	expect := func(ip string, want bool) {
+		t.Helper()
+		client, server := net.Pipe()
+		defer client.Close()
+		go func() { _, _ = io.Copy(io.Discard, client) }()
+		if denied := s.denyUnprotected(connFrom{server, ip}); denied != want {
+			t.Errorf("a client at %s is denied: %v", ip, denied)
+		}
+		s.secure.clients.Wait()
+	}
+	set := func(name, value string) {
+		t.Helper()
+		if err := s.settings.set([]resp.Setting{{Name: name, Value: value}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	expect("127.0.0.1", false)
+	expect("::1", false)
+	expect("192.0.2.1", true)
+	set("requirepass", "password")
+	expect("192.0.2.1", false)
+	set("requirepass", "")
+	expect("2001:db8::1", true)
+	if s.Open() {
+		t.Error("a protected port counts as open")
+	}
+	set("protected-mode", "no")
+	if expect("192.0.2.1", false); !s.Open() {
+		t.Error("a port without a password does not count as open")
+	}
+}
+
+// A journal of release 0.2.0 may hold a user that can't be parsed, and another host may have allowed a value.
+func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
+	from := checksum(acl.New("").Lines()) + checksum("")
+	s := newAccessServer(t, Config{Changed: []Change{
+		{usersRow, from, "user app on nopass -@all (~bar) resetchannels -@all)\nuser default on nopass ~* &* +@all\n"},
+		{"timeout", "0", "never"}, {"slowlog-max-len", "128", "7"},
+	}})
+	list := s.NotLoaded()
+	if len(list) != 2 || !strings.Contains(list[0], `"app"`) || !strings.Contains(list[1], "timeout") || s.settings.slowMax.Load() != 7 {
+		t.Fatalf("%q", list)
+	}
+	s.users.use(func(us *acl.Users) { us.Delete("app") })
+	if err := s.settings.set([]resp.Setting{{Name: "timeout", Value: "1"}}); err != nil || len(s.NotLoaded()) != 0 {
+		t.Errorf("after the repair: %q, %v", s.NotLoaded(), err)
+	}
+}
+
+// The value that CONFIG SET stores is accepted again, unchanged, by the next leader.
+func TestStoredSettingsLoadAgain(t *testing.T) {
+	values := strings.Fields("0 1 +7 007 -1 64 1kb 1.5gb 8191pb 9223372036854775807 KEA Ag$ Em K x YES no ALLKEYS-LRU AllChannels")
+	for _, s := range newAccessServer(t, Config{}).settings.mu.list {
+		for _, given := range append(values, "", " a\x00\n") {
+			stored, fault := s.check(given)
+			if again, faultAgain := s.check(stored); fault == "" && (faultAgain != "" || again != stored) {
+				t.Errorf("%s %q is stored as %q and loaded as %q: %s", s.name, given, stored, again, faultAgain)
+			}
+		}
+	}
+}

@@ -1,0 +1,206 @@
+package respserver
+
+import (
+	"os"
+	"runtime/metrics"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
+
+// host is the server as its sessions see it. They call it with their connection's lock held: it
+// takes only locks under which none of those is taken.
+type host Server
+
+func (h *host) server() *Server { return (*Server)(h) }
+
+// Routers implements resp.Host.
+func (h *host) Routers() []resp.Router { return h.cfg.Routers() }
+
+// Lead implements resp.Host.
+func (h *host) Lead(router int) string { return h.cfg.Lead(router) }
+
+// Now implements resp.Host.
+func (h *host) Now() int64 { return h.cfg.Wall().UnixMilli() }
+
+// Micros implements resp.Host.
+func (h *host) Micros() int64 { return time.Since(born).Microseconds() }
+
+var born = time.Now()
+
+// Count implements resp.Host.
+func (h *host) Count(n *resp.Counts) {
+	h.counters.Lock()
+	h.counters.Add(n)
+	h.counters.Unlock()
+}
+
+// Settings implements resp.Host.
+func (h *host) Settings() []resp.Setting { return h.settings.list() }
+
+// Configure implements resp.Host.
+func (h *host) Configure(changes []resp.Setting) *resp.SettingError {
+	if err := h.settings.set(changes); err != nil {
+		return err
+	}
+	h.configureBoard(changes)
+	return nil
+}
+
+// configureBoard applies those of the settings that belong to the pub/sub board.
+func (h *host) configureBoard(settings []resp.Setting) {
+	for _, c := range settings {
+		switch c.Name {
+		case "notify-keyspace-events":
+			e, _ := pubsub.ParseEvents(c.Value)
+			h.Board(func(b *pubsub.Board) { b.SetEvents(e) })
+		case "tracking-table-max-keys":
+			n, _ := strconv.Atoi(c.Value)
+			h.Board(func(b *pubsub.Board) { b.SetLimit(n) })
+		}
+	}
+}
+
+// Board implements resp.Host.
+func (h *host) Board(f func(*pubsub.Board)) { h.server().onBoard(f) }
+
+// Begin implements resp.Host.
+func (h *host) Begin() (micros int64, heed resp.Heed) {
+	heed = resp.Heed(h.hub.heeds.Load() | h.pause.heeds.Load() | h.users.heeds.Load())
+	if limit := h.settings.limit.Load(); limit.Refuses(h.held.Load()) {
+		heed |= resp.HeedFull
+	}
+	return h.Micros(), heed
+}
+
+// Mail implements resp.Host.
+func (h *host) Mail(id step.ConnID) []*pubsub.Message {
+	if c := h.server().find(id); c != nil {
+		return c.takeMail()
+	}
+	return nil
+}
+
+// Addr implements resp.Host.
+func (h *host) Addr(id step.ConnID) string {
+	if c := h.server().find(id); c != nil {
+		return c.addr
+	}
+	return ""
+}
+
+// ResetStat implements resp.Host.
+func (h *host) ResetStat() {
+	h.counters.Lock()
+	h.counters.Counters = resp.NewCounters()
+	h.counters.Unlock()
+	st := &h.stats
+	st.opened.Store(0)
+	st.rejected.Store(0)
+	st.denied.Store(0)
+	st.expired.Store(0)
+	st.evicted.Store(0)
+	st.in.Store(0)
+	st.out.Store(0)
+}
+
+// Kill implements resp.Host.
+func (h *host) Kill(id step.ConnID) bool {
+	c := h.server().find(id)
+	if c == nil {
+		return false
+	}
+	c.close(reasonKilled)
+	return true
+}
+
+// Scripts implements resp.Host.
+func (h *host) Scripts(use func(c *script.Cache)) {
+	h.scripts.Lock()
+	defer h.scripts.Unlock()
+	use(h.scripts.Cache)
+}
+
+// Suspect implements resp.Host.
+func (h *host) Suspect(id step.ConnID, of resp.Suspicion) {
+	c := h.server().find(id)
+	if c == nil {
+		return
+	}
+	e := Event{Kind: EventSuspect, Conn: id, Addr: c.addr, Reason: suspectPassword}
+	if of == resp.SpeaksHTTP {
+		e.Reason = suspectHTTP
+		c.close("")
+	} else {
+		h.stats.denied.Add(1)
+	}
+	h.cfg.Observe(e)
+}
+
+// Clients implements resp.Host.
+func (h *host) Clients() []resp.Client {
+	now := h.server().seconds()
+	var list []resp.Client
+	for _, c := range h.server().list() {
+		if !c.cut.Load() {
+			list = append(list, c.describe(now))
+		}
+	}
+	slices.SortFunc(list, func(a, b resp.Client) int { return int(int64(a.ID) - int64(b.ID)) })
+	return list
+}
+
+func (c *Conn) describe(now int64) resp.Client {
+	c.status.Lock()
+	st := c.status.State
+	c.status.Unlock()
+	return resp.Client{
+		ID: c.id, Addr: c.addr, LocalAddr: c.local, Name: st.Name, User: st.User, LibName: st.LibName, LibVersion: st.LibVersion,
+		Command: st.Command, AgeSeconds: now - c.opened, IdleSeconds: max(0, now-c.active.Load()),
+		DB: st.DB, Resp3: st.Resp3, NoEvict: st.NoEvict, NoTouch: st.NoTouch, Paused: st.Paused,
+		Told:       st.Told,
+		InputBytes: st.InputBytes, OutputBytes: c.out.Pending(),
+	}
+}
+
+// Facts implements resp.Host.
+func (h *host) Facts() resp.Facts {
+	s := h.server()
+	f := resp.Facts{
+		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(),
+		UptimeSeconds: s.seconds() - s.started, ConnectedClients: int64(s.count()), PausedClients: s.paused(),
+		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), Memory: s.cfg.Memory,
+		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
+		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), Held: int64(s.held.Load().Bytes),
+		NetInput: s.stats.in.Load(), NetOutput: s.stats.out.Load(),
+		OpsPerSecond: s.pace.ops.perSecond.Load(), InputPerSecond: s.pace.in.perSecond.Load(), OutputPerSecond: s.pace.out.perSecond.Load(),
+	}
+	s.onBoard(func(b *pubsub.Board) {
+		f.Channels, f.Patterns, f.ShardChannels = int64(b.Count(pubsub.Channel)), int64(b.Count(pubsub.Pattern)), int64(b.Count(pubsub.Shard))
+		keys, readers := b.Tracked()
+		f.Trackers, f.TrackedKeys, f.TrackedReaders, f.TrackedPrefixes = int64(b.Trackers()), int64(keys), int64(readers), int64(b.Prefixes())
+	})
+	h.Scripts(func(c *script.Cache) { f.CachedScripts = int64(c.Len()) })
+	s.counters.Lock()
+	f.Counters = s.counters.Clone()
+	s.counters.Unlock()
+	f.UsedMemory, f.Resident = usedMemory()
+	f.SystemCPU, f.UserCPU, f.PeakResident = usage()
+	f.PeakResident = max(f.PeakResident, f.Resident)
+	return f
+}
+
+// usedMemory is what the objects of the process take, and what it has of the system, in bytes.
+func usedMemory() (objects, resident int64) {
+	samples := []metrics.Sample{
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(samples)
+	bytes := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
+	return bytes(0), bytes(1) - bytes(2)
+}

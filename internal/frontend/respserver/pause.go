@@ -1,0 +1,74 @@
+package respserver
+
+import (
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
+
+// pause is that of CLIENT PAUSE.
+type pause struct {
+	heeds atomic.Uint32 // resp.Heed
+	mu    struct {
+		sync.Mutex
+		end   int64 // in milliseconds since born
+		alarm *time.Timer
+	}
+}
+
+func (s *Server) initPause() {
+	s.pause.mu.alarm = time.AfterFunc(time.Hour, func() { s.unpause(millis()) })
+	s.pause.mu.alarm.Stop()
+}
+
+// Pause implements resp.Host.
+func (h *host) Pause(wait int64, all bool) {
+	p, kind := &h.pause, resp.HeedPauseWrites
+	if all {
+		kind |= resp.HeedPauseAll
+	}
+	now := millis()
+	wait = min(wait, math.MaxInt64/int64(time.Millisecond)) // three hundred years
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.heeds.Or(uint32(kind))
+	p.mu.end = max(p.mu.end, now+wait)
+	p.mu.alarm.Reset(time.Duration(p.mu.end-now) * time.Millisecond)
+}
+
+// Unpause implements resp.Host.
+func (h *host) Unpause() { h.server().unpause(math.MaxInt64) }
+
+// unpause ends the pause if its time has come.
+func (s *Server) unpause(now int64) {
+	p := &s.pause
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now < p.mu.end {
+		return
+	}
+	p.mu.end = 0
+	p.mu.alarm.Stop()
+	p.heeds.Store(0)
+	for _, c := range s.list() {
+		c.socket.Wake()
+	}
+}
+
+// paused is how many clients wait for the end of the pause.
+func (s *Server) paused() (n int64) {
+	if s.pause.heeds.Load() == 0 {
+		return 0
+	}
+	for _, c := range s.list() {
+		c.status.Lock()
+		if c.status.Paused {
+			n++
+		}
+		c.status.Unlock()
+	}
+	return n
+}

@@ -1,0 +1,82 @@
+package respserver
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"net"
+
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
+)
+
+var errStopped = errors.New("the port for clients is stopping")
+
+// Probe sends a PING the way a client does, and waits for the reply. The command passes a new socket, the
+// event loop, the parser, a step of the core and, with three routers, a ReadIndex round. It needs no server.
+//
+// Probe may block beyond ctx if the core is stuck.
+func (s *Server) Probe(ctx context.Context) error {
+	near, far, err := netpoll.Pair()
+	if err != nil {
+		return err
+	}
+	defer near.Close()
+	c, err := s.openProbe(far)
+	if err != nil {
+		return err
+	}
+	defer s.helpers.Done()
+	defer c.close(reasonStopped)
+	result := make(chan error, 1)
+	go func() { result <- Ping(near) }()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.done:
+		return errStopped
+	}
+}
+
+// Ping sends a PING and waits for any reply. NOAUTH proves as much as PONG.
+func Ping(conn net.Conn) error {
+	if _, err := conn.Write([]byte("PING\r\n")); err != nil {
+		return err
+	}
+	_, err := bufio.NewReaderSize(conn, 256).ReadSlice('\n')
+	return err
+}
+
+// openProbe serves a probe's connection. On success the caller must call s.helpers.Done.
+func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
+	s.mu.Lock()
+	stopped := s.mu.stopped
+	if !stopped {
+		s.helpers.Add(1) // the loops outlive the helpers
+	}
+	s.mu.Unlock()
+	if stopped {
+		return nil, errors.Join(errStopped, conn.Close())
+	}
+	socket, err := s.cfg.Loops[int(s.probes.Add(1))%len(s.cfg.Loops)].Take(conn)
+	if err != nil {
+		s.helpers.Done()
+		return nil, err
+	}
+	c := newConn(s, socket, probeHost{(*host)(s)})
+	c.probe = true
+	socket.Serve(c, false)
+	return c, nil
+}
+
+// probeHost keeps probes out of the users' sight and control: they need no password, ignore CLIENT PAUSE, and
+// appear in no statistics of commands, slow log or MONITOR.
+type probeHost struct{ *host }
+
+func (h probeHost) Begin() (int64, resp.Heed) { return h.Micros(), 0 }
+func (probeHost) Users(use func(*acl.Users))  { use(acl.New("")) }
+func (probeHost) Count(n *resp.Counts)        {}
+func (probeHost) NoteSlow(resp.SlowCommand)   {}

@@ -1,0 +1,264 @@
+package respserver
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/size"
+)
+
+// settingKind tells what a setting of CONFIG takes.
+type settingKind uint8
+
+const (
+	settingText     settingKind = iota
+	settingInt                  // from … to
+	settingClients              // likewise, and no more than RoomForClients
+	settingBytes                // likewise, with a unit
+	settingEvents               // see pubsub.ParseEvents
+	settingPolicy               // see wire.Policy
+	settingChannels             // one of channelDefaults
+	settingYesNo
+)
+
+// setting is a setting of CONFIG. What it shows is so. CONFIG SET takes another value only where
+// that changes something.
+type setting struct {
+	name     string
+	value    string
+	first    string // what it was when the port began
+	fixed    string // why it can't be changed; empty = it can
+	kind     settingKind
+	from, to int64
+}
+
+// channelDefaults say which channels new users have.
+var channelDefaults = []string{"resetchannels", "allchannels"}
+
+// aclLogMost is the largest acllog-max-len. An entry takes less than 1 KB.
+const aclLogMost = 100_000
+
+// settings are those of one port.
+type settings struct {
+	users     *users
+	clients   atomic.Int64
+	idle      atomic.Int64 // seconds
+	slower    atomic.Int64 // microseconds that a command may take; negative = any number
+	slowMax   atomic.Int64 // entries of the slow log
+	backup    atomic.Int64 // Unix seconds: the moment of the latest backup; 0 = none is known
+	spikes    atomic.Int64 // milliseconds from which LATENCY notes a command; 0 = never
+	limit     atomic.Pointer[step.Limit]
+	protected atomic.Bool // protected-mode
+	change    func(Change)
+	mu        struct {
+		sync.Mutex
+		list []setting // by name
+		// rejected has the reason for each stored setting that could not be applied at the start.
+		rejected map[string]string
+	}
+}
+
+func (t *settings) init(cfg *Config, us *users) {
+	t.users, t.mu.rejected = us, map[string]string{}
+	t.limit.Store(&cfg.Limit)
+	number := func(n int) string { return strconv.Itoa(n) }
+	const always = "the store always writes to its disks, and has no snapshots"
+	t.mu.list = []setting{
+		{name: "acl-pubsub-default", value: channelDefaults[0], kind: settingChannels},
+		{name: "aclfile", value: cfg.UsersFile, fixed: "--users-file sets it"},
+		{name: "acllog-max-len", value: "128", kind: settingInt, to: aclLogMost},
+		{name: "appendfsync", value: cfg.AppendFsync, fixed: "--durability sets it"},
+		{name: "appendonly", value: "yes", fixed: always},
+		{name: "backup-time", value: "0", kind: settingInt, to: math.MaxInt64}, // dsctl backup sets it
+		{name: "client-output-buffer-limit", value: "normal " + number(cfg.MaxOutput) + " 0 0 pubsub " + number(cfg.MaxMail) + " 0 0", fixed: "--max-value and --answer-budget set it"},
+		{name: "client-query-buffer-limit", value: number(cfg.Limits.MaxCommand), fixed: "--max-key and --max-value set it", kind: settingBytes},
+		{name: "daemonize", value: "no", fixed: "it is immutable"},
+		{name: "databases", value: number(cfg.Limits.Databases), fixed: "it is kept in every volume"},
+		{name: "latency-monitor-threshold", value: "0", kind: settingInt, to: math.MaxInt64},
+		{name: "loglevel", value: cfg.LogLevel, fixed: "--log-level sets it"},
+		{name: "maxclients", value: number(cfg.MaxClients), kind: settingClients, from: 1, to: math.MaxUint32},
+		{name: "maxmemory", value: strconv.FormatInt(cfg.Limit.Bytes, 10), kind: settingBytes},
+		{name: "maxmemory-policy", value: cfg.Limit.Policy.String(), kind: settingPolicy},
+		{name: "maxmemory-samples", value: number(cfg.Limit.Samples), kind: settingInt, from: 1, to: 64},
+		{name: "notify-keyspace-events", kind: settingEvents},
+		{name: "port", value: "0", fixed: "--clients sets it"},
+		{name: "protected-mode", value: yesNo(cfg.ProtectedMode), kind: settingYesNo},
+		{name: "proto-max-bulk-len", value: number(cfg.Limits.MaxValue), fixed: "--max-value sets it", kind: settingBytes},
+		{name: "requirepass", value: cfg.Password},
+		{name: "save", fixed: always},
+		{name: "slowlog-log-slower-than", value: "10000", kind: settingInt, from: -1, to: math.MaxInt64},
+		{name: "slowlog-max-len", value: "128", kind: settingInt, to: slowLogMost},
+		{name: "timeout", value: "0", kind: settingInt, to: math.MaxInt32},
+		{name: "tracking-table-max-keys", value: number(cfg.TrackedKeys), kind: settingInt, to: math.MaxInt64},
+	}
+	for i := range t.mu.list {
+		t.mu.list[i].first = t.mu.list[i].value
+		t.applyLocked(&t.mu.list[i])
+	}
+	for _, c := range cfg.Changed {
+		switch s := t.findLocked(c.Name); {
+		case s == nil:
+		case s.first == c.From:
+			if err := t.set([]resp.Setting{{Name: c.Name, Value: c.To}}); err != nil { // another host may allow less
+				t.mu.rejected[c.Name] = err.Text
+			}
+		case cfg.Change != nil: // it is over, and does not come back with the earlier setting
+			cfg.Change(Change{c.Name, s.first, s.first})
+		}
+	}
+	t.change = cfg.Change
+}
+
+// Change is a setting that clients have changed. It holds as long as the program's own setting is From:
+// who gives it another one means that.
+type Change struct{ Name, From, To string }
+
+func (t *settings) maxClients() int { return min(int(t.clients.Load()), RoomForClients()) }
+func (t *settings) timeout() int64  { return t.idle.Load() }
+
+func (t *settings) setPort(port int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.findLocked("port").value = strconv.Itoa(port)
+}
+
+func (t *settings) findLocked(name string) *setting {
+	for i := range t.mu.list {
+		if t.mu.list[i].name == name {
+			return &t.mu.list[i]
+		}
+	}
+	return nil
+}
+
+func (t *settings) list() []resp.Setting {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	list := make([]resp.Setting, len(t.mu.list))
+	for i, s := range t.mu.list {
+		list[i] = resp.Setting{Name: s.name, Value: s.value}
+		if s.kind == settingClients {
+			list[i].Value = strconv.Itoa(t.maxClients())
+		}
+	}
+	return list
+}
+
+// set changes all or none.
+func (t *settings) set(changes []resp.Setting) *resp.SettingError {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	values := make([]string, len(changes))
+	for i, c := range changes {
+		s := t.findLocked(c.Name)
+		if s == nil {
+			return &resp.SettingError{Name: c.Name}
+		}
+		var text string
+		if values[i], text = s.check(c.Value); text != "" {
+			return &resp.SettingError{Name: c.Name, Text: text}
+		}
+	}
+	for i, c := range changes {
+		s := t.findLocked(c.Name)
+		s.value = values[i]
+		delete(t.mu.rejected, s.name)
+		t.applyLocked(s)
+		if t.change != nil {
+			t.change(Change{c.Name, s.first, s.value})
+		}
+	}
+	return nil
+}
+
+func (t *settings) applyLocked(s *setting) {
+	n, _ := strconv.ParseInt(s.value, 10, 64)
+	limit := *t.limit.Load()
+	switch s.name {
+	case "maxmemory":
+		limit.Bytes = n
+	case "maxmemory-policy":
+		limit.Policy, _ = wire.ParsePolicy(s.value)
+	case "maxmemory-samples":
+		limit.Samples = int(n)
+	case "requirepass":
+		t.users.use(func(us *acl.Users) { us.Require(s.value) })
+	case "acl-pubsub-default":
+		t.users.use(func(us *acl.Users) { us.AllChannels = s.value != channelDefaults[0] })
+	case "acllog-max-len":
+		t.users.use(func(us *acl.Users) { us.Log.Keep(int(n)) })
+	case "protected-mode":
+		t.protected.Store(s.value == "yes")
+	case "backup-time":
+		t.backup.Store(n)
+	case "maxclients":
+		t.clients.Store(n)
+	case "timeout":
+		t.idle.Store(n)
+	case "slowlog-log-slower-than":
+		t.slower.Store(n)
+	case "slowlog-max-len":
+		t.slowMax.Store(n)
+	case "latency-monitor-threshold":
+		t.spikes.Store(n)
+	}
+	t.limit.Store(&limit)
+}
+
+// check gives the value in the form that CONFIG GET shows, or what is wrong with it.
+func (s *setting) check(v string) (value, fault string) {
+	switch s.kind {
+	case settingInt, settingClients:
+		n, err := strconv.ParseInt(v, 10, 64)
+		if err != nil {
+			return "", "argument couldn't be parsed into an integer"
+		}
+		if n < s.from || n > s.to {
+			return "", fmt.Sprintf("argument must be between %d and %d inclusive", s.from, s.to)
+		}
+		if most := RoomForClients(); s.kind == settingClients && n > int64(most) {
+			return "", fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most)
+		}
+		v = strconv.FormatInt(n, 10)
+	case settingEvents:
+		e, ok := pubsub.ParseEvents(v)
+		if !ok {
+			return "", "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+		}
+		v = e.String()
+	case settingPolicy:
+		p, ok := wire.ParsePolicy(v)
+		if !ok {
+			return "", "argument must be one of the following: " + strings.Join(wire.PolicyNames(), ", ")
+		}
+		v = p.String()
+	case settingChannels:
+		if v = strings.ToLower(v); !slices.Contains(channelDefaults, v) {
+			return "", "argument must be one of the following: " + strings.Join(channelDefaults, ", ")
+		}
+	case settingYesNo:
+		if v = strings.ToLower(v); v != "yes" && v != "no" {
+			return "", "argument must be 'yes' or 'no'"
+		}
+	case settingBytes:
+		n, ok := size.Parse(v)
+		if !ok {
+			return "", "argument must be a memory value"
+		}
+		v = strconv.FormatInt(n, 10)
+	}
+	if s.fixed != "" && v != s.value {
+		return "", "it is '" + s.value + "': " + s.fixed
+	}
+	return v, ""
+}

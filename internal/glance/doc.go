@@ -1,4 +1,0 @@
-// Package glance owns the answer to how a store is.
-//
-// The page of the ops port, dsctl status, /healthz and /readyz give it, so they never differ.
-package glance

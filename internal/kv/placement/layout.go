@@ -1,0 +1,118 @@
+package placement
+
+import (
+	"encoding/binary"
+	"math/bits"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// Layout is where the copies are, and where they are to be. The journal has it, and servers remember it
+// for a router that has lost its journal.
+type Layout struct {
+	Version kv.Version // of the latest change; zero: all is as in a new store
+	Wish    Wish
+	Course  Course
+	Moved   uint32 // copies since the wish was made: see Places.Moves
+	Places  Places
+}
+
+// Course is what has become of a wish. Copies move only while it is UnderWay.
+type Course uint8
+
+// The courses.
+const (
+	Fulfilled Course = iota
+	Stopped
+	UnderWay
+)
+
+// Make makes a change, and counts it if it brings the number of copies nearer to the wish. So a copy that
+// joins and the one that leaves for it count once.
+func (l *Layout) Make(c Change) {
+	if surplus := l.Places.surplus(l.Wish); surplus != 0 && c.Leaves == (surplus > 0) {
+		l.Moved++
+	}
+	l.Places.Make(c)
+}
+
+// NewLayout is that of a new store.
+func NewLayout(g Geometry) *Layout {
+	return &Layout{Wish: Wish{Servers: 1<<g.Servers - 1, Copies: g.Copies()}, Places: *NewPlaces(g)}
+}
+
+// Servers is those that have copies or are to have some, one bit each.
+func (l *Layout) Servers() uint64 {
+	all := l.Wish.Servers
+	for p := range l.Places {
+		for i, n := range l.Places[p].Servers {
+			all |= uint64(l.Places[p].Used>>i&1) << n
+		}
+	}
+	return all
+}
+
+// HeadSize is the length of a layout without its places, in bytes.
+const HeadSize = kv.VersionSize + 8 + 1 + 1 + 4 + MaxServers
+
+// AppendHead encodes the layout without its places.
+func (l *Layout) AppendHead(b []byte) []byte {
+	b = binary.LittleEndian.AppendUint64(l.Version.Append(b), l.Wish.Servers)
+	b = binary.LittleEndian.AppendUint32(append(b, byte(l.Wish.Copies), byte(l.Course)), l.Moved)
+	return append(b, l.Wish.Zones[:]...)
+}
+
+// DecodeHead decodes what AppendHead made, and reports whether that is valid.
+func (l *Layout) DecodeHead(b []byte) bool {
+	if len(b) != HeadSize {
+		return false
+	}
+	l.Version, b = kv.DecodeVersion(b), b[kv.VersionSize:]
+	l.Wish = Wish{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8]), Zones: [MaxServers]uint8(b[14:])}
+	l.Course, l.Moved = Course(b[9]), binary.LittleEndian.Uint32(b[10:])
+	return !l.Version.IsZero() && l.Wish.Valid() && l.Course <= UnderWay
+}
+
+// placeSize is the length of a place in bytes.
+const placeSize = 1 + MaxCopies
+
+// Append encodes a place.
+func (p *Place) Append(b []byte) []byte { return append(append(b, p.Used), p.Servers[:]...) }
+
+// Decode decodes what Append made, and reports whether that is valid.
+func (p *Place) Decode(b []byte) bool {
+	if len(b) != placeSize {
+		return false
+	}
+	p.Used, p.Servers = b[0], [MaxCopies]uint8(b[1:])
+	return p.valid()
+}
+
+// Append encodes the whole layout.
+func (l *Layout) Append(b []byte) []byte {
+	b = l.AppendHead(slices.Grow(b, HeadSize+kv.Partitions*placeSize))
+	for p := range l.Places {
+		b = l.Places[p].Append(b)
+	}
+	return b
+}
+
+// Decode decodes what Append made, and reports whether that is valid.
+func (l *Layout) Decode(b []byte) bool {
+	if len(b) != HeadSize+kv.Partitions*placeSize || !l.DecodeHead(b[:HeadSize]) {
+		return false
+	}
+	b = b[HeadSize:]
+	for p := range l.Places {
+		if !l.Places[p].Decode(b[p*placeSize : (p+1)*placeSize]) {
+			return false
+		}
+	}
+	return true
+}
+
+// Valid reports whether there are enough servers for the copies.
+func (w Wish) Valid() bool {
+	return 0 < w.Copies && w.Copies <= min(MaxCopies, bits.OnesCount64(w.Servers))
+}

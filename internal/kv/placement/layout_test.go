@@ -1,0 +1,33 @@
+package placement
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+func TestLayoutsAreRemembered(t *testing.T) {
+	l := NewLayout(New(3, 1, 1))
+	l.Version, l.Course, l.Moved = kv.Version{Seq: 7, Router: 1}, Stopped, 5
+	l.Wish.Servers |= 1 << 63
+	l.Wish.Zones[63] = 9
+	l.Places.Make(Change{Partition: 9, Server: 63})
+	if l.Servers() != 7|1<<63 {
+		t.Errorf("servers %b", l.Servers())
+	}
+	b, again := l.Append(nil), Layout{}
+	if !again.Decode(b) || again != *l {
+		t.Errorf("%+v came back as %+v", l, again)
+	}
+	for what, bad := range map[string][]byte{
+		"cut":              b[:len(b)-1],
+		"no version":       append(make([]byte, kv.VersionSize), b[kv.VersionSize:]...),
+		"nowhere":          append(bytes.Clone(b[:HeadSize]), make([]byte, len(b)-HeadSize)...),
+		"no copies wished": append(append(bytes.Clone(b[:kv.VersionSize+8]), 0), b[kv.VersionSize+9:]...),
+	} {
+		if again.Decode(bad) {
+			t.Errorf("%s: it is taken", what)
+		}
+	}
+}

@@ -1,0 +1,250 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+)
+
+// errTruncated means that a body is shorter than frames of its type are.
+var errTruncated = errors.New("frame body is truncated")
+
+// Split cuts the first frame off buf, and checks its length, checksum and sequence number. An empty
+// frame means that more bytes are needed. After an error the connection must be closed.
+func Split(buf []byte, want uint32) (frame []byte, err error) {
+	if len(buf) < lengthField {
+		return nil, nil
+	}
+	n := int(le.Uint32(buf)) + lengthField
+	if n < HeaderSize || n > MaxFrame {
+		return nil, fmt.Errorf("frame length %d is outside %d … %d", n, HeaderSize, MaxFrame)
+	}
+	if len(buf) < n {
+		return nil, nil
+	}
+	frame = buf[:n:n]
+	if sum := crc32.Checksum(frame[checksumFrom:], castagnoli); sum != le.Uint32(frame[4:]) {
+		return nil, errors.New("frame checksum does not match")
+	}
+	if frame[ownAt] != 0 {
+		return nil, errors.New("frame has a mark that is not sent")
+	}
+	if seq := le.Uint32(frame[8:]); seq != want {
+		return nil, fmt.Errorf("frame sequence is %d, expected %d", seq, want)
+	}
+	return frame, nil
+}
+
+// Decode reads a frame that Split returned. The slices in f point into frame.
+func Decode(frame []byte, f *Frame) error {
+	if len(frame) < HeaderSize {
+		return errTruncated
+	}
+	*f = Frame{} // it is cleared in its place, and not copied there
+	f.Seq, f.Type, f.Code, f.Ticket = le.Uint32(frame[8:]), Type(frame[12]), frame[13], le.Uint64(frame[16:])
+	f.Relaxed, f.Uses, f.Own = frame[14]&flagRelaxed != 0, frame[14]&flagUses != 0, frame[ownAt] == 1
+	return decodeBody(frame[HeaderSize:], f)
+}
+
+func decodeBody(b []byte, f *Frame) error {
+	if len(b) < bodySize(f.Type) {
+		return errTruncated
+	}
+	switch f.Type {
+	case Hello, Welcome, Ready:
+		f.Session = new(Session)
+		decodeSession(b, f.Session)
+		switch f.Type {
+		case Hello:
+			splitLayout(f.Session)
+		case Ready:
+			f.Session.Zone, f.Session.Flushes = string(f.Session.Flushes), nil
+		}
+	case Refuse, DigestReply, VictimsReply, Layout:
+		f.Value = b
+	case Heartbeat:
+		f.Sequence, f.Value = le.Uint64(b), b[8:]
+	case ProbeReply:
+		f.Sequence = le.Uint64(b)
+	case HeartbeatReply:
+		f.Sequence, f.Count = le.Uint64(b), le.Uint32(b[8:])
+		f.Memory, f.Disk, f.Value = le.Uint16(b[12:]), le.Uint16(b[14:]), b[16:]
+	case Apply:
+		f.DB = kv.DB(le.Uint16(b))
+		f.Head = kv.DecodeHead(b[2:])
+		return decodeKeyValue(b[2+kv.HeadSize:], f)
+	case ApplyReply:
+		f.Sequence, f.Head, f.Count = le.Uint64(b), kv.DecodeHead(b[8:]), le.Uint32(b[8+kv.HeadSize:])
+	case Read:
+		f.DB, f.Key = kv.DB(le.Uint16(b)), b[2:]
+	case ReadReply:
+		f.Head, f.Used, f.Value = kv.DecodeHead(b), kv.DecodeUsed(b[kv.HeadSize:]), b[kv.HeadSize+kv.UsedSize:]
+	case List, Verify:
+		f.Partition, f.DB = kv.Partition(le.Uint16(b)), kv.DB(le.Uint16(b[2:]))
+		f.Hash, f.Limit, f.Key = kv.Hash(le.Uint64(b[4:])), le.Uint32(b[12:]), b[16:]
+	case ListReply:
+		f.Partition, f.More, f.Value = kv.Partition(le.Uint16(b)), b[2] == 1, b[3:]
+	case VerifyReply:
+		f.More, f.Count, f.Limit = b[0] == 1, le.Uint32(b[1:]), le.Uint32(b[5:])
+		f.DB, f.Hash = kv.DB(le.Uint16(b[9:])), kv.Hash(le.Uint64(b[11:]))
+		return decodeKeyValue(b[19:], f)
+	case Digest:
+		f.Partition, f.Count = kv.Partition(le.Uint16(b)), le.Uint32(b[2:])
+	case Flush, FlushReply:
+		f.DB, f.Version = kv.DB(le.Uint16(b)), kv.DecodeVersion(b[2:])
+	case Fill:
+		f.Partition, f.Value = kv.Partition(le.Uint16(b)), b[2:]
+	case FillReply:
+		f.Sequence, f.Count = le.Uint64(b), le.Uint32(b[8:])
+	case Forget:
+		f.Partition = kv.Partition(le.Uint16(b))
+		f.Past = kv.Past{From: le.Uint64(b[2:]), Through: le.Uint64(b[10:]), Expired: int64(le.Uint64(b[18:]))}
+	case Victims:
+		f.Count, f.Limit, f.Value = le.Uint32(b), le.Uint32(b[4:]), b[8:]
+	case Chunk:
+		f.Piece = Piece{Type: Type(b[0]), Code: b[1], Flags: b[2], Total: le.Uint32(b[4:]), Offset: le.Uint32(b[8:])}
+		f.Value = b[chunkFixed:]
+	case Goodbye, Probe, LayoutReply:
+	default:
+		return fmt.Errorf("frame type %d is unknown", f.Type)
+	}
+	return nil
+}
+
+// Asks gives the key that a frame is about, if it is a Read, and whole. value tells that its value will be
+// read.
+func Asks(frame []byte) (db kv.DB, key []byte, value, ok bool) {
+	if len(frame) < HeaderSize+2 || Type(frame[12]) != Read {
+		return 0, nil, false, false
+	}
+	return kv.DB(le.Uint16(frame[HeaderSize:])), frame[HeaderSize+2:], frame[13] != ReadHead, true
+}
+
+// bodySize is the length of the fixed part of a body.
+func bodySize(t Type) int {
+	switch t {
+	case Hello, Welcome, Ready:
+		return sessionSize
+	case Heartbeat, ProbeReply, Victims:
+		return 8
+	case HeartbeatReply:
+		return 16
+	case Apply:
+		return 2 + kv.HeadSize + 4
+	case ApplyReply:
+		return 8 + kv.HeadSize + 4
+	case Read:
+		return 2
+	case ReadReply:
+		return kv.HeadSize + kv.UsedSize
+	case List, Verify:
+		return 16
+	case ListReply:
+		return 3
+	case VerifyReply:
+		return 1 + 4 + 4 + 2 + 8 + 4
+	case Digest:
+		return 6
+	case Flush, FlushReply:
+		return 2 + kv.VersionSize
+	case Fill:
+		return 2
+	case FillReply:
+		return 12
+	case Forget:
+		return 2 + 3*8
+	case Chunk:
+		return chunkFixed
+	}
+	return 0
+}
+
+func decodeKeyValue(b []byte, f *Frame) error {
+	n := int(le.Uint32(b))
+	if n > len(b)-4 {
+		return errTruncated
+	}
+	f.Key, f.Value = b[4:4+n:4+n], b[4+n:]
+	return nil
+}
+
+const sessionSize = 2 + 6 + 5*2 + 3*16 + 3*8 + kv.VersionSize + 2*4
+
+func decodeSession(b []byte, s *Session) {
+	s.Protocol = le.Uint16(b)
+	s.Lanes, s.Lane, s.Durability = b[2], b[3], Durability(b[4])
+	s.Geometry.Hash, s.Geometry.Duplication, s.Later = b[5], b[6], b[7]
+	s.Number, s.Router = placement.Server(le.Uint16(b[8:])), le.Uint16(b[10:])
+	s.Geometry.Servers, s.Geometry.Databases = le.Uint16(b[12:]), le.Uint16(b[14:])
+	s.Geometry.Partitions = le.Uint16(b[16:])
+	copy(s.Cluster[:], b[18:])
+	copy(s.Store[:], b[34:])
+	copy(s.Journal[:], b[50:])
+	s.JournalSequence, s.Epoch = le.Uint64(b[66:]), le.Uint64(b[74:])
+	s.ApplySequence, s.Highest = le.Uint64(b[82:]), kv.DecodeVersion(b[90:])
+	s.SilenceMillis, s.SyncMillis = le.Uint32(b[100:]), le.Uint32(b[104:])
+	s.Flushes = b[sessionSize:]
+}
+
+// splitLayout takes the layout from behind the flush table.
+func splitLayout(s *Session) {
+	const flush = 2 + kv.VersionSize
+	for from := 0; from+flush <= len(s.Flushes); from += flush {
+		if le.Uint16(s.Flushes[from:]) == noDatabase {
+			s.Flushes, s.Layout = s.Flushes[:from:from], s.Flushes[from+flush:]
+			return
+		}
+	}
+}
+
+// NextFlush reads the first database and version of an encoded flush table and returns the rest.
+func NextFlush(b []byte) (db kv.DB, v kv.Version, rest []byte, ok bool) {
+	if len(b) < 2+kv.VersionSize {
+		return 0, kv.Version{}, nil, false
+	}
+	return kv.DB(le.Uint16(b)), kv.DecodeVersion(b[2:]), b[2+kv.VersionSize:], true
+}
+
+// NextEntry reads the first entry of a listing into e and returns the rest.
+func NextEntry(b []byte, e *Entry) (rest []byte, ok bool) {
+	const fixed = 2 + kv.HeadSize + 4
+	if len(b) < fixed {
+		return nil, false
+	}
+	n := int(le.Uint32(b[2+kv.HeadSize:]))
+	if n > len(b)-fixed {
+		return nil, false
+	}
+	e.DB, e.Head, e.Key = kv.DB(le.Uint16(b)), kv.DecodeHead(b[2:]), b[fixed:fixed+n:fixed+n]
+	return b[fixed+n:], true
+}
+
+// NextRecord reads the first record of a ListReply or Fill into e, and returns its value and the
+// rest. The value is missing (has is false) if it is too long for a page, or can't be read.
+func NextRecord(b []byte, e *Entry) (value, rest []byte, has, ok bool) {
+	b, ok = NextEntry(b, e)
+	if !ok || len(b) == 0 {
+		return nil, nil, false, false
+	}
+	if b[0] == 0 {
+		return nil, b[1:], false, true
+	}
+	n := 1 + int(e.Head.Length)
+	if n > len(b) {
+		return nil, nil, false, false
+	}
+	return b[1:n:n], b[n:], true, true
+}
+
+// NextDigest reads the first digest of a DigestReply into d and returns the rest.
+func NextDigest(b []byte, d *PartitionDigest) (rest []byte, ok bool) {
+	if len(b) < DigestSize {
+		return nil, false
+	}
+	d.Partition, d.Sum = kv.Partition(le.Uint16(b)), le.Uint64(b[2:])
+	d.Records, d.Live, d.Soonest = le.Uint32(b[10:]), le.Uint32(b[14:]), int64(le.Uint64(b[18:]))
+	return b[DigestSize:], true
+}

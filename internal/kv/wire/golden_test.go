@@ -1,0 +1,54 @@
+package wire
+
+import (
+	"encoding/hex"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write testdata/frames anew")
+
+// TestFrames: testdata/frames has a sample of each type of frame. If this test fails, the code writes other
+// bytes. Those of protocol 5 may not change: servers and routers of release 0.1.0 would not understand them.
+// For what is new raise ProtocolVersion, and send it only in sessions of that protocol. Then correct the
+// tables in docs/protocol.md, and run
+//
+//	go test ./internal/kv/wire -run Frames -rewrite
+func TestFrames(t *testing.T) {
+	const path = "testdata/frames"
+	var b strings.Builder
+	for _, f := range samples() {
+		fmt.Fprintf(&b, "%s\n%s", typeNames[f.Type], dump(Append(nil, &f)))
+	}
+	if *rewrite {
+		if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want, err := os.ReadFile(path); err != nil || string(want) != b.String() {
+		t.Errorf("%s has (%v)\n%s\nthe code writes\n%s", path, err, want, b.String())
+	}
+}
+
+// dump shows a frame in lines of 24 bytes, each behind its offset. The first line is the header.
+func dump(frame []byte) string {
+	var b strings.Builder
+	for from := 0; from < len(frame); from += HeaderSize {
+		line := frame[from:min(from+HeaderSize, len(frame))]
+		fmt.Fprintf(&b, "  %3d  %s\n", from, spaced(line))
+	}
+	return b.String()
+}
+
+func spaced(line []byte) string {
+	var words []string
+	for len(line) > 0 {
+		n := min(4, len(line))
+		words = append(words, hex.EncodeToString(line[:n]))
+		line = line[n:]
+	}
+	return strings.Join(words, " ")
+}

@@ -1,0 +1,95 @@
+package wire
+
+import (
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+)
+
+// These samples are in testdata/frames, byte for byte. There is one for every type of frame, with
+// every field set.
+
+func id(first byte) (id kv.ID) {
+	for i := range id {
+		id[i] = first + byte(i)
+	}
+	return id
+}
+
+var (
+	sampleVersion = kv.Version{Seq: 0x0102030405060708, Router: 0x0910}
+	sampleFlush   = kv.Version{Seq: 0x2122232425262728, Router: 0x292a}
+	sampleKey     = []byte("key")
+	sampleValue   = []byte("value")
+	sampleHead    = kv.Head{Version: sampleVersion, Expiry: 0x1112131415161718,
+		Checksum: 0x3132333435363738, Length: 5, Kind: kv.Live}
+	sampleSession = &Session{
+		Protocol: 5, Later: 1, Lanes: 1, Lane: 0, Durability: DurabilityInterval, Number: 2, Router: 0x0102,
+		Geometry: placement.Geometry{Servers: 3, Duplication: 1, Databases: 16, Partitions: 1024, Hash: placement.HashXXH3},
+		Cluster:  id(0x40), Store: id(0x50), Journal: id(0x60), JournalSequence: 0x7172737475767778,
+		Epoch: 0x8182838485868788, ApplySequence: 0x9192939495969798, Highest: sampleVersion, SilenceMillis: 2000,
+		SyncMillis: 1000,
+		Flushes:    AppendFlush(nil, 3, sampleFlush),
+	}
+)
+
+// sampleReady has a zone where the others have a flush table.
+func sampleReady() *Session {
+	s := *sampleSession
+	s.Flushes, s.Zone = nil, "rack-1"
+	return &s
+}
+
+const sampleTicket = 0xa1a2a3a4a5a6a7a8
+
+// samples are one frame of each type, numbered from 1.
+func samples() []Frame {
+	all := []Frame{
+		{Type: Hello, Session: sampleSession},
+		{Type: Welcome, Session: sampleSession},
+		{Type: Refuse, Code: NumberTaken, Value: sampleValue},
+		{Type: Ready, Session: sampleReady()},
+		{Type: Goodbye},
+		{Type: Heartbeat, Ticket: sampleTicket, Sequence: 0x7172737475767778, Value: []byte{}},
+		{Type: HeartbeatReply, Code: uint8(Tight), Ticket: sampleTicket, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4, Memory: 1000, Disk: 250,
+			Value: AppendKeyspace(nil, &Keyspace{DB: 3, Keys: 7, Expires: 6, Bytes: 0xf1f2f3})},
+		{Type: Apply, Relaxed: true, Ticket: sampleTicket, DB: 3, Head: sampleHead, Key: sampleKey, Value: sampleValue},
+		{Type: ApplyReply, Code: Newer, Relaxed: true, Ticket: sampleTicket, Sequence: 0x9192939495969798, Head: sampleHead},
+		{Type: Read, Code: ReadFull, Relaxed: true, Uses: true, Ticket: sampleTicket, DB: 3, Key: sampleKey},
+		{Type: ReadReply, Code: StatusOK, Relaxed: true, Ticket: sampleTicket, Head: sampleHead, Used: kv.Used{Idle: 0xb1b2b3b4, Often: 9}, Value: sampleValue},
+		{Type: List, Code: ListDB, Relaxed: true, Ticket: sampleTicket, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
+		{Type: ListReply, Relaxed: true, Ticket: sampleTicket, Partition: 1023, More: true,
+			Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
+		{Type: Digest, Relaxed: true, Ticket: sampleTicket, Partition: 1, Count: 1024},
+		{Type: DigestReply, Relaxed: true, Ticket: sampleTicket,
+			Value: AppendDigest(nil, &PartitionDigest{Partition: 1, Sum: 0xe1e2e3e4e5e6e7e8, Records: 7, Live: 6, Soonest: 0x1112131415161718})},
+		{Type: Flush, Ticket: sampleTicket, DB: 3, Version: sampleVersion},
+		{Type: FlushReply, Ticket: sampleTicket, DB: 3, Version: sampleVersion},
+		{Type: Probe, Ticket: sampleTicket},
+		{Type: ProbeReply, Ticket: sampleTicket, Sequence: 0x9192939495969798},
+		{Type: Chunk, Ticket: sampleTicket, Value: sampleValue,
+			Piece: Piece{Type: ReadReply, Code: StatusOK, Flags: flagRelaxed, Total: 0x00f1f2f3, Offset: 0x00010000}},
+		{Type: Fill, Relaxed: true, Ticket: sampleTicket, Partition: 1023, Value: append(AppendRecord(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey}), sampleValue...)},
+		{Type: FillReply, Code: FillWhole, Relaxed: true, Ticket: sampleTicket, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4},
+		{Type: Forget, Code: ForgetCounting, Partition: 1023, Past: kv.Past{From: 0x2122232425262728, Through: 0x0102030405060708, Expired: 0x1112131415161718}},
+		{Type: Victims, Code: uint8(OnlyVolatile | LeastRecent), Ticket: sampleTicket, Count: 5, Limit: 0xd1d2d3d4, Value: AppendPartitions(nil, func(p kv.Partition) bool { return p == 1023 })},
+		{Type: VictimsReply, Ticket: sampleTicket, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
+		{Type: Layout, Ticket: sampleTicket, Value: sampleValue},
+		{Type: LayoutReply, Ticket: sampleTicket},
+		{Type: Verify, Ticket: sampleTicket, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
+		{Type: VerifyReply, Ticket: sampleTicket, More: true, Count: 0xb1b2b3b4, Limit: 0xd1d2d3d4, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8,
+			Key: sampleKey, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
+	}
+	for i := range all {
+		all[i].Seq = uint32(i) + 1
+	}
+	return all
+}
+
+var typeNames = map[Type]string{
+	Hello: "Hello", Welcome: "Welcome", Refuse: "Refuse", Ready: "Ready", Goodbye: "Goodbye", Heartbeat: "Heartbeat",
+	HeartbeatReply: "HeartbeatReply", Apply: "Apply", ApplyReply: "ApplyReply", Read: "Read", ReadReply: "ReadReply", List: "List",
+	ListReply: "ListReply", Digest: "Digest", DigestReply: "DigestReply", Flush: "Flush", FlushReply: "FlushReply",
+	Probe: "Probe", ProbeReply: "ProbeReply", Chunk: "Chunk", Forget: "Forget", Fill: "Fill", FillReply: "FillReply",
+	Victims: "Victims", VictimsReply: "VictimsReply", Layout: "Layout", LayoutReply: "LayoutReply",
+	Verify: "Verify", VerifyReply: "VerifyReply",
+}

@@ -1,5 +1,0 @@
-//go:build !race
-
-package loopback
-
-const raceEnabled = false

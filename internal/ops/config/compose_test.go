@@ -1,0 +1,56 @@
+package config
+
+import (
+	"os"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+)
+
+// TestComposePassesSettingsOn: what .env says reaches the programs. docker-compose.yml itself decides
+// where in a container things are.
+func TestComposePassesSettingsOn(t *testing.T) {
+	file, err := os.ReadFile("../../../docker-compose.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	others, err := os.ReadFile("../../../deploy/three-routers.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile(`(?m)^ +- (DS_\w+)$`).FindAllSubmatch(file, -1) {
+		if name := string(m[1]); name != "DS_ALONE" && !strings.Contains(string(others), "\n  "+name+":\n") {
+			t.Errorf("deploy/three-routers.yml does not pass on %s", name)
+		}
+	}
+	places := []string{"DS_SERVERS", "DS_CLIENTS", "DS_OPS", "DS_DATA", "DS_SECRET_FILE", "DS_REQUIREPASS_FILE", "DS_ROUTER", "DS_NUMBER", "DS_ZONE", "DS_ROUTERS", "DS_MEMBER"}
+	for _, c := range []struct {
+		flags   any
+		list    string // a place where docker-compose.yml names one
+		repeats int
+	}{
+		{new(routerFlags), `(?m)^ +- (DS_\w+)$`, 1}, {new(serverFlags), `, (DS_\w+)\b`, 3},
+	} {
+		var passed, want []string
+		for _, m := range regexp.MustCompile(c.list).FindAllSubmatch(file, -1) {
+			passed = append(passed, string(m[1]))
+		}
+		for _, flag := range kong.Must(c.flags, kong.DefaultEnvars("DS")).Model.Flags {
+			for _, name := range flag.Envs {
+				if !slices.Contains(places, name) {
+					want = append(want, slices.Repeat([]string{name}, c.repeats)...)
+				}
+			}
+		}
+		slices.Sort(passed)
+		slices.Sort(want)
+		passed = slices.DeleteFunc(passed, func(name string) bool { return slices.Contains(places, name) })
+		if !slices.Equal(passed, want) {
+			t.Errorf("%v: docker-compose.yml passes on\n%v\nand there are\n%v", reflect.TypeOf(c.flags), passed, want)
+		}
+	}
+}

@@ -1,0 +1,56 @@
+package config
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+)
+
+var write = flag.Bool("write", false, "renew docs/settings.md")
+
+const pageHead = `# Settings
+
+Each is a flag and an environment variable: ` + "`--max-key` is `DS_MAX_KEY`" + `. Sizes are written as in
+Redis, or with binary units: 1gb and 1GiB are 2^30 bytes, 1g is 10^9. In brackets stands the default.
+A program reports all wrong or missing settings at once, and starts nothing. It warns of a variable
+` + "`DS_…`" + ` that is no setting.
+
+This page is made of what ` + "`--help`" + ` says, by ` + "`go test ./internal/ops/config -write`" + `.
+`
+
+// TestPageOfSettings: the page says what the flags say.
+func TestPageOfSettings(t *testing.T) {
+	const path = "../../../docs/settings.md"
+	router, server := listOf(new(routerFlags)), listOf(new(serverFlags))
+	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
+	page := pageHead + "\n## Router\n\n" + strings.Join(router, "") + "\n## Server\n\nWhat the router has too is left out, such as `--ops` and `--log`.\n\n" + strings.Join(server, "")
+	if *write {
+		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(path); err != nil || string(got) != page {
+		t.Errorf("%s is not what the flags say (%v): run this test with -write", path, err)
+	}
+}
+
+// listOf gives a line for each flag.
+func listOf(flags any) (lines []string) {
+	core := coreDefaults()
+	for _, f := range kong.Must(flags).Model.Flags {
+		standard := f.Default + core[f.Name]
+		switch {
+		case f.Name == "help":
+			continue
+		case standard != "":
+			standard = " (" + standard + ")"
+		}
+		lines = append(lines, fmt.Sprintf("- `--%s`%s: %s\n", f.Name, standard, f.Help))
+	}
+	return lines
+}

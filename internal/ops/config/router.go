@@ -1,0 +1,204 @@
+package config
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/sys/size"
+)
+
+// Router is the settings of the router program.
+type Router struct {
+	Servers, Clients, Ops string   // addresses to listen on
+	Routers               []string // addresses, for each other; nil = there is one router
+	Member                int      // which of them this one is
+	Encrypt               bool     // the connections to other routers
+	Alone                 bool     // the volume may be of a group, which it then leaves
+	Data                  string
+	SecretFile            string // empty = none
+	Password              string // of the user default; empty = none
+	UsersFile             string // empty = none
+	ProtectedMode         bool
+	TLSPort               string // address to listen on; empty = none
+	TLS                   certs.Files
+	MaxKey                int // bytes
+	MaxClients            int
+	RequestBytes          int64 // of requests, received and not answered
+	AnswerBytes           int64 // of answers, asked for and not taken
+	Script                script.Limits
+	Limit                 step.Limit
+	Core                  step.Config // without identity
+	Log                   Log
+	Summary
+}
+
+const routerAbout = "The router of a DistributedStorage: clients speak the Redis protocol to it, numbered servers dial in. " +
+	"Each setting is a flag and an environment variable: --max-key is DS_MAX_KEY."
+
+// ParseRouter reads the settings of the router from the command line and the environment. The error
+// lists every fault. With Done and Healthcheck only Ops is meaningful.
+func ParseRouter(args []string, version string, out io.Writer) (Router, Command, error) {
+	var flags struct {
+		commands
+		routerFlags
+	}
+	var f faults
+	command, summary, err := program{"router", routerAbout, version, &flags}.parse(args, out, &f)
+	if err != nil || command == Done {
+		return Router{}, command, err
+	}
+	if command == Healthcheck {
+		return Router{Ops: f.listen("ops", flags.Ops)}, command, f.result("router")
+	}
+	r := flags.routerFlags.read(&f)
+	r.Summary = summary
+	r.Warnings = strings.Join(f.warnings, "\n")
+	return r, command, f.result("router")
+}
+
+func (r *routerFlags) read(f *faults) Router {
+	servers := r.servers(f)
+	f.different(map[string]string{"servers": servers, "clients": r.Clients, "ops": r.Ops})
+	s := Router{
+		Servers:    servers,
+		Clients:    r.clients(f),
+		Ops:        f.listen("ops", r.Ops),
+		Data:       f.folder("data", r.Data),
+		SecretFile: f.madeSecret(r.SecretFile),
+		Password:   r.password(f),
+		MaxKey:     int(f.size("max-key", r.MaxKey, 1, 1<<20)),
+		MaxClients: f.number("max-clients", r.MaxClients, 1, 1_000_000),
+		Script: script.Limits{
+			Steps: int64(f.number("script-operations", r.ScriptOperations, 1000, 100_000_000)),
+			Bytes: f.size("script-bytes", r.ScriptBytes, 1<<20, 4<<30),
+		},
+		Core:  r.core(f),
+		Limit: r.limit(f),
+		Log:   r.logFlags.read(f),
+	}
+	s.Routers, s.Member = r.group(f)
+	s.Alone, s.Encrypt = r.Alone, r.TLSLinks
+	s.TLSPort, s.TLS = r.tls(f)
+	s.UsersFile, s.ProtectedMode = f.users(r.UsersFile, s.Password), r.ProtectedMode
+	s.RequestBytes = r.large(f, &s.Core)
+	s.AnswerBytes = r.answers(f)
+	return s
+}
+
+// group reads where the routers are, if there are several.
+func (r *routerFlags) group(f *faults) (routers []string, member int) {
+	if r.Routers == "" {
+		if r.Member != "" {
+			f.add("member", "is given without --routers: give both, or none")
+		}
+		return nil, 0
+	}
+	if routers = Addresses(f.dial("routers", r.Routers)); len(routers) != raftcore.Members {
+		f.add("routers", "has %d addresses: give all three; with two, the loss of either would stop the store", len(routers))
+	}
+	if r.Alone {
+		f.add("alone", "is given with --routers: give one of them")
+	}
+	if r.SecretFile == "" {
+		f.add("secret-file", "is missing: without it anybody could be a router")
+	}
+	return routers, f.number("member", r.Member, 0, raftcore.Members-1)
+}
+
+func (r *routerFlags) limit(f *faults) step.Limit {
+	policy, _ := wire.ParsePolicy(f.choice("maxmemory-policy", r.MaxmemoryPolicy, wire.PolicyNames()...))
+	return step.Limit{Bytes: f.size("maxmemory", r.Maxmemory, 0, 1<<50), Policy: policy}
+}
+
+// coreDefaults has the defaults of the core, by flag.
+func coreDefaults() map[string]string {
+	c := step.DefaultConfig()
+	millis := func(n int64) string { return (time.Duration(n) * time.Millisecond).String() }
+	return map[string]string{
+		"sync-interval": millis(c.SyncMillis), "deadline": millis(c.DeadlineMillis), "heartbeat": millis(c.HeartbeatMillis),
+		"away-after": millis(c.AwayMillis), "slow-after": strconv.Itoa(c.SlowMisses), "slow-clean": millis(c.SlowCleanMillis),
+		"sweep-interval": millis(c.SweepMillis), "scrub-interval": millis(c.ScrubMillis), "scrub-rate": size.Format(c.ScrubRate),
+		"journal-budget": size.Format(c.JournalBudget), "buffer-cap": size.Format(c.BufferCap),
+	}
+}
+
+func (r *routerFlags) core(f *faults) step.Config {
+	c := step.DefaultConfig()
+	c.Geometry = r.geometry(f)
+	c.MaxValue = r.longest(f)
+	r.durability(f, &c)
+	c.ReadOne = f.choice("read", r.Read, "all", "one") == "one"
+	r.times(f, &c)
+	r.journal(f, &c)
+	c.Adopt = r.Adopt
+	c.GiveUp = f.servers("give-up", r.GiveUp)
+	sweep := f.choice("sweep", r.Sweep, "repair", "compare", "off")
+	c.SweepRepair = sweep == "repair"
+	c.SweepMillis = f.duration("sweep-interval", r.SweepInterval, 100*time.Millisecond, 24*time.Hour).Milliseconds()
+	if sweep == "off" {
+		c.SweepMillis = 0
+	}
+	c.ScrubMillis, c.ScrubRate = 0, f.size("scrub-rate", r.ScrubRate, 64<<10, 64<<30)
+	if !strings.EqualFold(r.ScrubInterval, "off") {
+		c.ScrubMillis = f.duration("scrub-interval", r.ScrubInterval, time.Second, 365*24*time.Hour).Milliseconds()
+	}
+	return c
+}
+
+func (r *routerFlags) geometry(f *faults) placement.Geometry {
+	before := f.count()
+	g := placement.New(
+		f.number("number-of-servers", r.NumberOfServers, 1, placement.MaxServers),
+		f.number("duplication", r.Duplication, 0, placement.MaxCopies-1),
+		f.number("databases", r.Databases, 1, placement.MaxDatabases))
+	if f.count() > before {
+		return g // their combination means nothing
+	}
+	if fault := errors.Join(g.Validate()...); fault != nil {
+		f.add("duplication", "%v", fault)
+	}
+	return g
+}
+
+func (r *routerFlags) times(f *faults, c *step.Config) {
+	const least, most = 10 * time.Millisecond, time.Minute
+	c.DeadlineMillis = f.duration("deadline", r.Deadline, least, most).Milliseconds()
+	heartbeat := f.duration("heartbeat", r.Heartbeat, least, most)
+	away := f.duration("away-after", r.AwayAfter, least, 10*time.Minute)
+	if away < 2*heartbeat {
+		f.add("away-after", "%s is below twice the heartbeat of %s: one late heartbeat would make a server away", away, heartbeat)
+	}
+	c.HeartbeatMillis, c.AwayMillis = heartbeat.Milliseconds(), away.Milliseconds()
+	c.SlowMisses = f.number("slow-after", r.SlowAfter, 1, 1000)
+	c.SlowCleanMillis = f.duration("slow-clean", r.SlowClean, 100*time.Millisecond, 10*time.Minute).Milliseconds()
+}
+
+func (r *routerFlags) journal(f *faults, c *step.Config) {
+	const least, most = 1 << 20, 64 << 30
+	c.JournalBudget = f.size("journal-budget", r.JournalBudget, least, most)
+	c.TableBudget = f.share("table-budget", r.TableBudget, 4, least, most)
+	c.BufferCap = f.size("buffer-cap", r.BufferCap, least, most)
+	if c.BufferCap < c.MaxValue {
+		f.add("buffer-cap", "%s is below --max-value (%s): raise it, so that every write fits",
+			size.Format(c.BufferCap), size.Format(c.MaxValue))
+	}
+}
+
+func (r *routerFlags) durability(f *faults, c *step.Config) {
+	names := make([]string, 0, 3)
+	for d := wire.DurabilityAlways; d.Known(); d++ {
+		names = append(names, d.String())
+	}
+	c.Durability = wire.Durability(max(0, slices.Index(names, f.choice("durability", r.Durability, names...))))
+	c.SyncMillis = f.duration("sync-interval", r.SyncInterval, 10*time.Millisecond, time.Hour).Milliseconds()
+}

@@ -1,0 +1,66 @@
+package config
+
+import (
+	"io"
+
+	"github.com/distributedstorage/ds/internal/kv/placement"
+)
+
+// Server is the settings of the server program.
+type Server struct {
+	Router     string // host:port; several with commas between, see Addresses
+	SecretFile string // may not be there yet; empty = none
+	Encrypt    bool   // the connection to the router
+	Number     placement.Server
+	Zone       string // empty = one of its own
+	Ops        string // address to listen on
+	Data       string
+	Memory     int64 // bytes that the process may use
+	Log        Log
+	Summary
+}
+
+const serverAbout = "A numbered server of a DistributedStorage: it keeps copies of keys in its volume and dials the router. " +
+	"Each setting is a flag and an environment variable: --number is DS_NUMBER."
+
+// ParseServer reads the settings of a server from the command line and the environment. The error
+// lists every fault. With Done and Healthcheck only Ops is meaningful.
+func ParseServer(args []string, version string, out io.Writer) (Server, Command, error) {
+	var flags struct {
+		commands
+		serverFlags
+	}
+	var f faults
+	command, summary, err := program{"server", serverAbout, version, &flags}.parse(args, out, &f)
+	if err != nil || command == Done {
+		return Server{}, command, err
+	}
+	if command == Healthcheck {
+		return Server{Ops: f.listen("ops", flags.Ops)}, command, f.result("server")
+	}
+	s := flags.serverFlags.read(&f)
+	s.Summary = summary
+	return s, command, f.result("server")
+}
+
+func (s *serverFlags) read(f *faults) Server {
+	return Server{
+		Router:     f.dial("router", s.Router),
+		SecretFile: f.secretFile(s.SecretFile),
+		Encrypt:    s.TLSLinks,
+		Number:     s.number(f),
+		Zone:       f.zone(s.Zone),
+		Ops:        f.listen("ops", s.Ops),
+		Data:       f.folder("data", s.Data),
+		Memory:     f.share("max-memory", s.MaxMemory, 1, 32<<20, 1<<40),
+		Log:        s.logFlags.read(f),
+	}
+}
+
+func (s *serverFlags) number(f *faults) placement.Server {
+	if s.Number == "" {
+		f.add("number", "is missing: give this server's number, 0 … number of servers - 1")
+		return 0
+	}
+	return placement.Server(f.number("number", s.Number, 0, placement.MaxServers-1))
+}

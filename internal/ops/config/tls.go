@@ -1,0 +1,50 @@
+package config
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/sys/certs"
+)
+
+// off closes a port.
+const off = "off"
+
+// clients is the address for clients; empty if they all have to use TLS.
+func (r *routerFlags) clients(f *faults) string {
+	if r.Clients != off {
+		return f.listen("clients", r.Clients)
+	}
+	if r.TLSPort == "" {
+		f.add("clients", "there is no --tls-port either: nobody could reach the store")
+	}
+	return ""
+}
+
+// tls is the port for encrypted connections.
+func (r *routerFlags) tls(f *faults) (address string, files certs.Files) {
+	files = certs.Files{Cert: r.TLSCertFile, Key: r.TLSKeyFile}
+	auth := f.choice("tls-auth-clients", cmp.Or(r.TLSAuthClients, "yes"), "yes", "no", "optional")
+	if auth != "no" {
+		files.CA, files.Optional = r.TLSCACertFile, auth == "optional"
+	}
+	if r.TLSPort == "" {
+		if files.Cert+files.Key+r.TLSCACertFile != "" {
+			f.add("tls-port", "is missing: without it the certificate is of no use")
+		}
+		return "", files
+	}
+	if strings.EqualFold(strings.TrimSpace(r.TLSAuthClients), "yes") && files.CA == "" {
+		f.add("tls-auth-clients", "is yes, but no client certificate can be verified without a --tls-ca-cert-file: give one")
+	}
+	address = r.TLSPort
+	if !strings.Contains(address, ":") {
+		address = ":" + address // as in Redis
+	}
+	if files.Cert == "" || files.Key == "" {
+		f.add("tls-port", "it needs a --tls-cert-file and a --tls-key-file: dsctl certs makes them")
+	} else if _, err := certs.Keep(files, func(error) {}); err != nil {
+		f.add("tls-cert-file", "%v", err)
+	}
+	return f.listen("tls-port", address), files
+}

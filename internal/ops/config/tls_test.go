@@ -1,0 +1,43 @@
+package config
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/sys/certs"
+)
+
+func TestClientCertificatesNeedAuthority(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := certs.Make(dir, []string{"localhost"}); err != nil {
+		t.Fatal(err)
+	}
+	parse := func(more ...string) (Router, error) {
+		return router(t, append(more, "--tls-port=6380",
+			"--tls-cert-file", filepath.Join(dir, certs.CertFile), "--tls-key-file", filepath.Join(dir, certs.KeyFile))...)
+	}
+	if _, err := parse(); err != nil {
+		t.Errorf("TLS without the flag and without a CA: %v", err)
+	}
+	if r, err := parse("--tls-ca-cert-file", filepath.Join(dir, certs.CAFile)); err != nil || r.TLS.CA == "" || r.TLS.Optional {
+		t.Errorf("a CA alone does not require certificates: %+v, %v", r.TLS, err)
+	}
+	_, err := parse("--tls-auth-clients", "yes")
+	wantFaults(t, err, []string{"without a --tls-ca-cert-file"})
+	t.Setenv("DS_TLS_AUTH_CLIENTS", "YES")
+	_, err = parse()
+	wantFaults(t, err, []string{"without a --tls-ca-cert-file"})
+}
+
+func TestProtectedModeFlag(t *testing.T) {
+	for want, forms := range map[bool][][]string{
+		true:  {{"--protected-mode"}, {"--protected-mode", "yes"}, {"--protected-mode=true"}},
+		false: {nil, {"--protected-mode", "no"}},
+	} {
+		for _, args := range forms {
+			if r, err := router(t, args...); err != nil || r.ProtectedMode != want {
+				t.Errorf("%q: %v, %v", args, r.ProtectedMode, err)
+			}
+		}
+	}
+}

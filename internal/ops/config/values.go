@@ -1,0 +1,174 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/size"
+)
+
+// Each method reads one setting and notes what is wrong with it.
+
+func (f *faults) number(setting, text string, low, high int) int {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < low || n > high {
+		f.add(setting, "%q is not a whole number from %d to %d", text, low, high)
+		return low
+	}
+	return n
+}
+
+// servers reads a list of server numbers: one bit each.
+func (f *faults) servers(setting, text string) (set uint64) {
+	for part := range strings.SplitSeq(text, ",") {
+		if part = strings.TrimSpace(part); part == "" {
+			continue
+		}
+		n, err := strconv.Atoi(part)
+		if err != nil || n < 0 || n >= placement.MaxServers {
+			f.add(setting, "%q is not a list of servers from 0 to %d, such as 1,2", text, placement.MaxServers-1)
+			return 0
+		}
+		set |= 1 << n
+	}
+	return set
+}
+
+// zone reads the name of a zone.
+func (f *faults) zone(name string) string {
+	if len(name) > placement.MaxZone || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		f.add("zone", "%q is not a name such as rack-1: at most %d letters, digits and signs", name, placement.MaxZone)
+	}
+	return name
+}
+
+func (f *faults) duration(setting, text string, low, high time.Duration) time.Duration {
+	d, err := time.ParseDuration(text)
+	if err != nil || d < low || d > high {
+		f.add(setting, "%q is not a time from %s to %s, such as 500ms", text, low, high)
+		return low
+	}
+	return d
+}
+
+func (f *faults) size(setting, text string, low, high int64) int64 {
+	n, ok := size.Parse(text)
+	if !ok || n < low || n > high {
+		f.add(setting, "%q is not a size from %s to %s, such as 4MiB", text, size.Format(low), size.Format(high))
+		return low
+	}
+	return n
+}
+
+func (f *faults) choice(setting, text string, choices ...string) string {
+	i := slices.IndexFunc(choices, func(c string) bool { return strings.EqualFold(c, text) })
+	if i < 0 {
+		f.add(setting, "%q is unknown: use %s", text, strings.Join(choices, ", "))
+		return text
+	}
+	return choices[i]
+}
+
+// listen reads an address to listen on; port 0 lets the kernel choose.
+func (f *faults) listen(setting, text string) string {
+	if _, err := splitAddress(text); err != nil {
+		f.add(setting, "%q is not an address such as :6379 or 127.0.0.1:6379: %v", text, err)
+	}
+	return text
+}
+
+// dial reads addresses to connect to.
+func (f *faults) dial(setting, text string) string {
+	if text == "" {
+		f.add(setting, "is missing: give the router's host and port for servers, such as router:7400")
+		return text
+	}
+	for _, address := range Addresses(text) {
+		host, _, _ := net.SplitHostPort(address)
+		if port, err := splitAddress(address); err != nil || host == "" || port == 0 {
+			f.add(setting, "%q is not a host and port such as router:7400", address)
+		}
+	}
+	return text
+}
+
+// Addresses takes a list with commas apart.
+func Addresses(text string) []string {
+	list := strings.Split(text, ",")
+	for i := range list {
+		list[i] = strings.TrimSpace(list[i])
+	}
+	return list
+}
+
+func splitAddress(text string) (port int, err error) {
+	host, portText, err := net.SplitHostPort(text)
+	if err != nil {
+		return 0, err
+	}
+	if strings.ContainsAny(host, " /") {
+		return 0, fmt.Errorf("%q is not a host", host)
+	}
+	port, err = strconv.Atoi(portText)
+	if err != nil || port < 0 || port > math.MaxUint16 {
+		return 0, fmt.Errorf("port %q is not 0 … %d", portText, math.MaxUint16)
+	}
+	return port, nil
+}
+
+// different notes settings that name the same port of the same host.
+func (f *faults) different(addresses map[string]string) {
+	seen := map[string]string{}
+	for _, setting := range sortedKeys(addresses) {
+		port, err := splitAddress(addresses[setting])
+		if err != nil || port == 0 {
+			continue
+		}
+		key := addresses[setting]
+		if other, ok := seen[key]; ok {
+			f.add(setting, "%s is also the address of --%s: give each its own", key, other)
+		}
+		seen[key] = setting
+	}
+}
+
+func sortedKeys(m map[string]string) []string {
+	keys := make([]string, 0, len(m))
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	return keys
+}
+
+// folder reads a folder that must be writable; it is made if it is absent.
+func (f *faults) folder(setting, path string) string {
+	if path == "" {
+		f.add(setting, "is empty: give a folder")
+		return path
+	}
+	if err := os.MkdirAll(path, 0o755); err != nil {
+		f.add(setting, "%q can't be made: %v; give a folder that this user (uid %d) may write", path, err, os.Getuid())
+		return path
+	}
+	probe, err := os.CreateTemp(path, ".writable-")
+	if hostfs.IsFull(err) {
+		return filepath.Clean(path) // whoever owns it makes room
+	}
+	if err != nil {
+		f.add(setting, "%q can't be written: %v; give a folder that this user (uid %d) may write", path, err, os.Getuid())
+		return path
+	}
+	probe.Close()
+	os.Remove(probe.Name())
+	return filepath.Clean(path)
+}

@@ -1,0 +1,178 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"math/bits"
+	"strconv"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/coord"
+	"github.com/distributedstorage/ds/internal/coord/sessions"
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+)
+
+// Facts are what a router knows of its store.
+type Facts struct {
+	Fault    error // of the router itself, with what to do; nil = none
+	Starting bool  // the fault ends by itself
+	Standing sessions.Standing
+	Ready    coord.Readiness
+	Servers  []status.ServerStatus
+	Copies   status.Convergence
+	Resizing status.Resizing
+	Now      int64 // Unix milliseconds
+
+	RoutersAway, RoutersBehind uint64 // of three, one bit each
+}
+
+// Level is how much a store needs a person.
+type Level string
+
+// The levels.
+const (
+	Good    Level = "good"
+	Healing Level = "healing" // it gets well by itself
+	Needy   Level = "needy"   // clients notice nothing yet
+	Failing Level = "failing" // clients get errors
+)
+
+// Answer says how a store is.
+type Answer struct {
+	Level Level  `json:"level"`
+	Say   string `json:"say"`   // what matters, in a few words
+	About string `json:"about"` // more of it, and what to do
+
+	// Problems lists all problems, the most severe first. The fields above repeat the first one. See Add.
+	Problems []Problem `json:"problems,omitempty"`
+
+	Unhealthy error `json:"-"` // why the router does not do its work; nil if it does
+	Unready   error `json:"-"` // why not every key can be read and written; nil if it can
+}
+
+// Look answers.
+func Look(f *Facts) Answer {
+	a := Answer{Unhealthy: f.Fault}
+	if a.Unhealthy == nil {
+		a.Unhealthy = standing(&f.Standing)
+	}
+	if a.Unready = a.Unhealthy; a.Unready == nil {
+		a.Unready = unready(&f.Ready)
+	}
+	switch {
+	case f.Starting:
+		a.Add(Problem{Healing, "The store is starting", sentence(f.Fault.Error())})
+	case a.Unhealthy != nil:
+		a.Add(Problem{Failing, "Clients get errors", sentence(a.Unhealthy.Error())})
+	case a.Unready != nil:
+		say, about, _ := strings.Cut(a.Unready.Error(), ": ")
+		a.Add(Problem{Failing, capital(say), sentence(about)})
+	}
+	f.addComponentProblems(&a)
+	switch {
+	case len(a.Problems) > 0:
+	case !f.Copies.Converged:
+		a.Add(Problem{Healing, "Copies are being compared", "Every key can be read and written."})
+	case f.Resizing.Stopped:
+		a.Level, a.Say, a.About = Good, "All copies are equal", "Resizing was stopped: \"dsctl resize\" with a number goes on, or back."
+	default:
+		a.Level, a.Say, a.About = Good, "All copies are equal", "Last compared "+Span((f.Now-f.Copies.ProvedAt)/1000)+" ago."
+	}
+	return a
+}
+
+// standing says why clients are not served; nil if they are.
+func standing(s *sessions.Standing) error {
+	switch {
+	case s.Fenced != sessions.Unfenced:
+		return errors.New(s.Fenced.String())
+	case s.Conflict:
+		return errors.New("adoption: the servers belong to different clusters; give up those that are wrong here, by number, with --give-up")
+	case s.Asking && s.Missing&s.Mismatch.Servers != 0:
+		return fmt.Errorf("adoption: servers %s belong to a store that began with %s; start the router with these values, even if the "+
+			"store was resized since; if their volumes are the wrong ones, give them up by number with --give-up",
+			numbers(s.Missing&s.Mismatch.Servers), geometryFlags(s.Mismatch.Geometry))
+	case s.Asking && s.Missing != 0:
+		return fmt.Errorf("adoption: servers %s have not said who they are; start them, or give them up by number with --give-up; "+
+			"or start the router without --adopt, if its volume is the latest", numbers(s.Missing))
+	case s.Asking:
+		return errors.New("adoption: it is being written to the journal")
+	}
+	return nil
+}
+
+// geometryFlags returns the router's flags that select a geometry.
+func geometryFlags(g placement.Geometry) string {
+	return fmt.Sprintf("--number-of-servers %d --duplication %d --databases %d", g.Servers, g.Duplication, g.Databases)
+}
+
+// unready says which keys can't be read or written.
+func unready(r *coord.Readiness) error {
+	switch {
+	case r.Unread == 0 && r.Unwritten == 0:
+		return nil
+	case r.Unread == 0 && r.Full == "":
+		return fmt.Errorf("writes of %d %% of the keys fail: their servers are away, and the router's disk has no room for what they miss", percent(r.Unwritten))
+	case r.Unread == 0:
+		return fmt.Errorf("writes of %d %% of the keys fail: %s; delete keys, or give it more room", percent(r.Unwritten), r.Full)
+	}
+	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until what others missed is paid", percent(r.Unread), numbers(r.Missing))
+}
+
+// percent is the share of all keys that lie in so many partitions, rounded up.
+func percent(partitions int) int { return (partitions*100 + kv.Partitions - 1) / kv.Partitions }
+
+// numbers lists the servers of a set.
+func numbers(set uint64) string {
+	var list []string
+	for ; set != 0; set &= set - 1 {
+		list = append(list, strconv.Itoa(bits.TrailingZeros64(set)))
+	}
+	return strings.Join(list, ", ")
+}
+
+// who says what servers or routers are.
+func who(kind string, set uint64, what string) string {
+	if bits.OnesCount64(set) == 1 {
+		return kind + " " + numbers(set) + " is " + what
+	}
+	return kind + "s " + numbers(set) + " are " + what
+}
+
+func capital(text string) string {
+	if text == "" {
+		return ""
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
+}
+
+func sentence(text string) string { return capital(text) + "." }
+
+// Grouped writes 1234567 as 1,234,567.
+func Grouped(n int64) string {
+	text := strconv.FormatInt(n, 10)
+	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// Span writes a time for people, with its largest unit.
+func Span(seconds int64) string {
+	seconds = max(seconds, 0)
+	n, unit := seconds, "second"
+	for _, u := range []struct {
+		name string
+		of   int64
+	}{{"minute", 60}, {"hour", 3600}, {"day", 24 * 3600}} {
+		if seconds >= 2*u.of {
+			n, unit = seconds/u.of, u.name
+		}
+	}
+	if n != 1 {
+		unit += "s"
+	}
+	return Grouped(n) + " " + unit
+}

@@ -1,0 +1,83 @@
+package health
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/coord"
+	"github.com/distributedstorage/ds/internal/coord/sessions"
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+func TestLook(t *testing.T) {
+	const now = 1_800_000_000_000
+	for want, spoil := range map[string]func(*Facts){
+		"good: All copies are equal. Last compared 2 seconds ago.": func(*Facts) {},
+		"healing: Copies are being compared. Every key can be read and written.": func(f *Facts) {
+			f.Copies = status.Convergence{}
+		},
+		"healing: Server 2 is catching up. It is sent what it missed: 12,345 keys are left.": func(f *Facts) {
+			f.Servers[2].State, f.Copies = status.Behind, status.Convergence{Owed: 12345}
+		},
+		"needy: Server 1 is away. Reads and writes go on. 7 keys are kept for it. Start it: it has been away for 4 minutes.": func(f *Facts) {
+			f.Servers[1] = status.ServerStatus{Number: 1, Since: now - 250_000}
+			f.Servers[2].Slow, f.Copies = true, status.Convergence{Owed: 7}
+		},
+		"needy: Router 2 is away. Reads and writes go on, until": func(f *Facts) { f.RoutersAway = 1 << 2 },
+		"healing: Router 0 is catching up.":                      func(f *Facts) { f.RoutersBehind = 1 << 0 },
+		"needy: Servers 0, 2 are nearly full. Delete keys": func(f *Facts) {
+			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.Tight
+		},
+		"needy: Server 0 is slow. Nobody waits for it.": func(f *Facts) { f.Servers[0].Slow, f.Servers[0].State = true, status.Behind },
+		"failing: Reads of 34 % of the keys fail. Start servers 0, 1, or wait": func(f *Facts) {
+			f.Ready = coord.Readiness{Unread: 341, Missing: 3}
+		},
+		"failing: Writes of 100 % of the keys fail. The disk of server 0 is full; delete keys": func(f *Facts) {
+			f.Ready = coord.Readiness{Unwritten: 1024, Full: "the disk of server 0 is full"}
+		},
+		"failing: Clients get errors. Adoption: it is being written": func(f *Facts) { f.Standing = sessions.Standing{Asking: true} },
+		"failing: Clients get errors. The disk is dead.":             func(f *Facts) { f.Fault = errors.New("the disk is dead") },
+		"healing: The store is starting. It reads.":                  func(f *Facts) { f.Fault, f.Starting = errors.New("it reads"), true },
+	} {
+		f := &Facts{Now: now, Copies: status.Convergence{Converged: true, ProvedAt: now - 2000}}
+		for n := range 3 {
+			f.Servers = append(f.Servers, status.ServerStatus{Number: placement.Server(n), State: status.InSync})
+		}
+		spoil(f)
+		a := Look(f)
+		if got := string(a.Level) + ": " + a.Say + ". " + a.About; !strings.HasPrefix(got, want) {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+		if serves := a.Level == Good || a.Level == Needy || a.Level == Healing && !f.Starting; serves != (a.Unready == nil) || a.Unhealthy != nil && a.Unready == nil {
+			t.Errorf("%s, but healthy %v, ready %v", want, a.Unhealthy, a.Unready)
+		}
+	}
+}
+
+func TestWords(t *testing.T) {
+	for n, want := range map[int64]string{0: "0 seconds", 1: "1 second", 119: "119 seconds", 120: "2 minutes", 7199: "119 minutes", 7200: "2 hours", 41 * 86400: "41 days"} {
+		if got := Span(n); got != want {
+			t.Errorf("%d is %s", n, got)
+		}
+	}
+	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -123456: "-123,456"} {
+		if got := Grouped(n); got != want {
+			t.Errorf("%d is %s", n, got)
+		}
+	}
+}
+
+func TestResizingIsTold(t *testing.T) {
+	for say, r := range map[string]status.Resizing{
+		"Copies are moving":       {Left: 5},
+		"Resizing is held up":     {Left: 5, Waits: "server 3 is too small"},
+		"Server 3 is catching up": {Left: 5, Stopped: true},
+	} {
+		if a := Look(&Facts{Resizing: r, Servers: []status.ServerStatus{{Number: 3, State: status.Behind}}}); a.Say != say {
+			t.Errorf("%+v: %+v", r, a)
+		}
+	}
+}

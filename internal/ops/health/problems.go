@@ -1,0 +1,106 @@
+package health
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// Problem is one thing that is wrong with a store, or that the store is recovering from.
+type Problem struct {
+	Level Level  `json:"level"`
+	Say   string `json:"say"`   // a headline without a final period: "Server 1 is away"
+	About string `json:"about"` // whole sentences: the consequence and the remedy
+}
+
+// severity orders the levels. An unknown level, from a later release, sorts last.
+func (l Level) severity() int { return slices.Index([]Level{Good, Healing, Needy, Failing}, l) }
+
+// Add inserts problems into the list, each behind those that are at least as severe, and makes the most
+// severe one the verdict. A problem that is already listed is skipped. Add does not affect the probes.
+func (a *Answer) Add(problems ...Problem) {
+	for _, p := range problems {
+		if len(a.Problems) == 0 && a.Level.severity() > Good.severity() {
+			a.Problems = []Problem{{a.Level, a.Say, a.About}} // a verdict that was set directly
+		}
+		if slices.Contains(a.Problems, p) {
+			continue
+		}
+		at := 0
+		for at < len(a.Problems) && a.Problems[at].Level.severity() >= p.Level.severity() {
+			at++
+		}
+		a.Problems = slices.Insert(a.Problems, at, p)
+		a.Level, a.Say, a.About = a.Problems[0].Level, a.Problems[0].Say, a.Problems[0].About
+	}
+}
+
+// crowded is the used part of a disk or of memory, in thousandths, from which a server is nearly full.
+const crowded = 900
+
+// serverSets groups the servers by their trouble, one bit per server. A server may be in several sets.
+type serverSets struct {
+	away, full, slow, behind uint64
+	awaySince                int64 // of the server that has been away longest, in Unix milliseconds
+}
+
+func (f *Facts) groupServers() serverSets {
+	sets := serverSets{awaySince: f.Now}
+	for i := range f.Servers {
+		s := &f.Servers[i]
+		bit := uint64(1) << s.Number
+		if s.State == status.Away {
+			sets.away |= bit
+			sets.awaySince = min(sets.awaySince, s.Since)
+			continue
+		}
+		if s.Room != wire.Roomy || s.Disk >= crowded || s.Memory >= crowded {
+			sets.full |= bit
+		}
+		if s.Slow {
+			sets.slow |= bit
+		}
+		if s.State == status.Behind {
+			sets.behind |= bit
+		}
+	}
+	return sets
+}
+
+// addComponentProblems lists the problems of servers, routers and resizing.
+func (f *Facts) addComponentProblems(a *Answer) {
+	sets := f.groupServers()
+	add := func(applies bool, level Level, say, about string) {
+		if applies {
+			a.Add(Problem{level, say, about})
+		}
+	}
+	owed := "Nothing was written to its keys since."
+	if f.Copies.Owed > 0 || f.Copies.Dirty > 0 {
+		owed = Grouped(int64(f.Copies.Owed)) + " keys are kept for it."
+	}
+	quorum := "The store can't lose another router."
+	if a.Unready == nil {
+		owed, quorum = "Reads and writes go on. "+owed, "Reads and writes go on, until another router is lost."
+	}
+	moves := f.Resizing.Left > 0 && !f.Resizing.Stopped
+	mismatch := &f.Standing.Mismatch
+	add(mismatch.Servers&sets.away != 0 && !f.Standing.Asking, Needy, who("Server", mismatch.Servers&sets.away, "refused"),
+		"The volume belongs to a store that began with "+geometryFlags(mismatch.Geometry)+". Mount the right volume. "+
+			"If the router's volume was lost, start the router with these values and --adopt.")
+	add(sets.away != 0, Needy, who("Server", sets.away, "away"),
+		owed+" Start it: it has been away for "+Span((f.Now-sets.awaySince)/1000)+".")
+	add(f.RoutersAway != 0, Needy, who("Router", f.RoutersAway, "away"),
+		quorum+" Start it, or look in its log why it takes no part.")
+	add(sets.full != 0, Needy, who("Server", sets.full, "nearly full"),
+		"Delete keys, or give it more room. When it is full, writes that need room there fail.")
+	add(sets.slow != 0, Needy, who("Server", sets.slow, "slow"), "Nobody waits for it. Look at its disk and its log.")
+	add(moves && f.Resizing.Waits != "", Needy, "Resizing is held up", sentence(f.Resizing.Waits))
+	add(moves && f.Resizing.Waits == "", Healing, "Copies are moving",
+		Grouped(int64(f.Resizing.Left))+" are left: \"dsctl resize\" says how long that takes.")
+	add(sets.behind != 0, Healing, who("Server", sets.behind, "catching up"),
+		"It is sent what it missed: "+Grouped(int64(f.Copies.Owed))+" keys are left.")
+	add(f.RoutersBehind != 0, Healing, who("Router", f.RoutersBehind, "catching up"),
+		"Until it has all, the others must not stop.")
+}

@@ -1,0 +1,59 @@
+package health
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/coord"
+	"github.com/distributedstorage/ds/internal/coord/status"
+)
+
+func headlines(a *Answer) (list []string) {
+	for _, p := range a.Problems {
+		list = append(list, p.Say)
+	}
+	return list
+}
+
+func TestEveryProblemIsListed(t *testing.T) {
+	a := Look(&Facts{
+		Ready:       coord.Readiness{Unread: 341, Missing: 1},
+		RoutersAway: 1 << 0, RoutersBehind: 1 << 2,
+		Servers: []status.ServerStatus{
+			{Number: 0, State: status.Away},
+			{Number: 1, State: status.Behind, Slow: true, Disk: 950},
+		},
+		Resizing: status.Resizing{Left: 5, Waits: "server 0 is away"},
+	})
+	want := []string{
+		"Reads of 34 % of the keys fail", "Server 0 is away", "Router 0 is away", "Server 1 is nearly full",
+		"Server 1 is slow", "Resizing is held up", "Server 1 is catching up", "Router 2 is catching up",
+	}
+	if got := headlines(&a); !slices.Equal(got, want) || a.Say != want[0] || a.Level != Failing {
+		t.Errorf("verdict %s: %s, problems %q\nwant %q", a.Level, a.Say, got, want)
+	}
+	for _, p := range a.Problems {
+		if strings.Contains(p.About, "Reads and writes go on") {
+			t.Errorf("while reads fail: %+v", p)
+		}
+	}
+}
+
+func TestAddKeepsTheMostSevereVerdict(t *testing.T) {
+	a := Look(&Facts{Copies: status.Convergence{Converged: true}})
+	if a.Level != Good || len(a.Problems) != 0 {
+		t.Fatalf("a healthy store: %+v", a)
+	}
+	a.Add(Problem{Healing, "a", ""}, Problem{Needy, "b", "remedy"}, Problem{Needy, "c", ""}, Problem{Needy, "c", ""})
+	if got := headlines(&a); !slices.Equal(got, []string{"b", "c", "a"}) || a.Level != Needy || a.About != "remedy" {
+		t.Errorf("%+v", a)
+	}
+
+	// A leader of release 0.2.0 sends a verdict without a list.
+	a = Answer{Level: Failing, Say: "old"}
+	a.Add(Problem{Needy, "new", ""})
+	if got := headlines(&a); !slices.Equal(got, []string{"old", "new"}) || a.Level != Failing {
+		t.Errorf("%+v", a)
+	}
+}

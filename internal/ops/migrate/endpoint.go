@@ -1,0 +1,114 @@
+package migrate
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/transport/endpoint"
+)
+
+// Endpoint is the address of a server, with the credentials for it.
+type Endpoint struct {
+	Addr     string // host:port, or the path of a Unix socket
+	User     string
+	Password string
+	TLS      *tls.Config // nil: no encryption
+}
+
+// ParseURL parses redis://user:password@host:port, rediss:// for TLS, or unix:///path. Its errors never
+// quote the URL, which may contain a password.
+func ParseURL(text string) (Endpoint, error) {
+	const escape = "percent-encode special characters of the password (/ is %2F, ? is %3F, # is %23, % is %25)"
+	u, err := url.Parse(text)
+	if strings.Contains(text, "@") && (err != nil || u.Host != "" && strings.Contains(u.Path+u.RawQuery+u.Fragment, "@")) {
+		return Endpoint{}, errors.New("it is not a valid URL: " + escape + ", or use --from-password-file")
+	} else if err != nil {
+		return Endpoint{}, errors.New("it is not a valid URL: the form is redis://host:port")
+	}
+	e := Endpoint{User: u.User.Username()}
+	e.Password, _ = u.User.Password()
+	switch u.Scheme {
+	case "unix":
+		e.Addr = u.Path
+	case "rediss", "valkeys":
+		e.TLS = &tls.Config{}
+		fallthrough
+	case "redis", "valkey":
+		if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
+			return Endpoint{}, errors.New("it must end behind the port, without a database or options: all databases are copied")
+		}
+		if u.Hostname() != "" {
+			e.Addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379"))
+		}
+	}
+	if e.Addr == "" {
+		return Endpoint{}, errors.New("it must have the form redis://host:port, rediss://host:port or unix:///path")
+	}
+	return e, nil
+}
+
+// side describes the source or the store in errors, with the advice that fits each common cause.
+type side struct {
+	name                                 string
+	unreachable, password, useTLS, noTLS string
+	certificate                          string
+}
+
+var sourceSide = &side{
+	name:        "the source",
+	unreachable: "check --from. In a container, 127.0.0.1 is the container itself",
+	password:    "give the password as redis://:password@host, or with --from-password-file",
+	useTLS:      "use rediss://",
+	noTLS:       "use redis://",
+	certificate: "--cacert names its authority, --from-sni the name in it; --from-insecure skips the check",
+}
+
+var storeSide = &side{
+	name:        "the store",
+	unreachable: "start a router, or give its address with --addr or DS_ADDR",
+	password:    "give the password with --password-file or DS_PASSWORD",
+	useTLS:      "use --tls",
+	noTLS:       "leave out --tls",
+	certificate: "--cacert names its authority",
+}
+
+// transientError is a failure that a new connection may cure.
+type transientError struct{ error }
+
+// Unwrap returns the cause.
+func (t transientError) Unwrap() error { return t.error }
+
+func isTransient(err error) bool { return errors.As(err, new(transientError)) }
+
+// explainDial names the cause of a failure to connect, and says what to change.
+func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Duration) error {
+	name, err := s.name+" at "+failure.Addr, failure.Err
+	switch {
+	case !failure.Accepted:
+		return transientError{fmt.Errorf("%s is unreachable (%w): %s", name, err, s.unreachable)}
+	case errors.Is(err, endpoint.ErrTLSRequired):
+		return fmt.Errorf("%s requires TLS: %s", name, s.useTLS)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("the certificate of %s is not trusted (%w): %s", name, err, s.certificate)
+	case errors.Is(err, endpoint.ErrPlainPort):
+		return fmt.Errorf("%s does not use TLS: %s", name, s.noTLS)
+	case endpoint.IsTLS(err):
+		return fmt.Errorf("%s rejects the TLS handshake (%w): if it requires a client certificate, give --cert and --key", name, err)
+	case errors.As(err, new(loginError)), isTransient(err):
+		return err
+	case endpoint.IsTimeout(err) && e.TLS != nil: // a Redis without TLS waits for the end of the line
+		return transientError{fmt.Errorf("%s does not answer within %s (--timeout): if that port has no TLS, %s", name, timeout, s.noTLS)}
+	case endpoint.IsTimeout(err):
+		return transientError{fmt.Errorf("%s does not answer within %s (--timeout)", name, timeout)}
+	}
+	return transientError{fmt.Errorf("the connection to %s failed: %w", name, err)}
+}
+
+// loginError is a server's refusal to let the client in.
+type loginError struct{ error }

@@ -1,0 +1,148 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/dump"
+)
+
+// input is a file of keys that can be read more than once.
+type input struct {
+	name  string
+	file  *os.File
+	start int64 // standard input may be a file that is partly read
+}
+
+// openInput opens a file, or standard input for "-". A pipe is first copied to a temporary file.
+func openInput(ctx context.Context, path string) (*input, error) {
+	if path == "-" {
+		return adoptInput(ctx, "standard input", os.Stdin)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	return adoptInput(ctx, path, f)
+}
+
+func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
+	info, err := f.Stat()
+	if err == nil && info.Mode().IsRegular() {
+		start, _ := f.Seek(0, io.SeekCurrent)
+		return &input{name, f, start}, nil
+	}
+	defer f.Close()
+	if err != nil {
+		return nil, err
+	}
+	if info.IsDir() {
+		return nil, fmt.Errorf("%s: it is a folder. Of Redis' append-only files, restore the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe", name)
+	}
+	s, err := newScratch("")
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = f.SetReadDeadline(time.Now()) })()
+	if _, err = io.Copy(s, contextReader{ctx, f}); err != nil {
+		_ = s.Close()
+		if ctx.Err() != nil {
+			return nil, errInterrupted
+		}
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return &input{name, s.File, 0}, nil
+}
+
+func (in *input) close() { _ = in.file.Close() }
+
+// each calls take for every record, from the beginning of the input.
+func (in *input) each(ctx context.Context, take func(*dump.Record) error) (dump.Skipped, error) {
+	runtime.GC() // so that a large value of this pass can use the memory of the last one
+	return each(ctx, io.NewSectionReader(in.file, in.start, 1<<62), take)
+}
+
+// contextReader fails once its context has ended.
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (c contextReader) Read(p []byte) (int, error) {
+	if c.ctx.Err() != nil {
+		return 0, errInterrupted
+	}
+	return c.r.Read(p)
+}
+
+// each calls take for every record of a file. It succeeds only if the file is complete.
+func each(ctx context.Context, f io.Reader, take func(*dump.Record) error) (dump.Skipped, error) {
+	from, err := dump.Open(contextReader{ctx, f})
+	for err == nil {
+		var r *dump.Record
+		if r, err = from.Next(); err == io.EOF {
+			return from.Skipped(), nil
+		} else if err == nil {
+			err = take(r)
+		}
+	}
+	if ctx.Err() != nil {
+		err = errInterrupted
+	}
+	return dump.Skipped{}, err
+}
+
+// verify reads the input to its end, calls take for every record, and reports what the store has no place for.
+func (in *input) verify(ctx context.Context, o Options, take func(*dump.Record) error) (dump.Skipped, error) {
+	skipped, err := in.each(ctx, take)
+	if errors.Is(err, errInterrupted) {
+		return skipped, err
+	} else if err != nil {
+		return skipped, fmt.Errorf("%s: %w", in.name, err)
+	}
+	if len(skipped.Keys) > 0 {
+		var kinds []string
+		for _, name := range slices.Sorted(maps.Keys(skipped.Keys)) {
+			kinds = append(kinds, fmt.Sprintf("%s: %d", name, skipped.Keys[name]))
+		}
+		others := "it has keys that are not strings (" + strings.Join(kinds, ", ") + ")"
+		if !o.StringsOnly {
+			return skipped, fmt.Errorf("%s: %s: --strings-only leaves them out", in.name, others)
+		}
+		o.Note(others + ", which are left out")
+	}
+	if skipped.Functions > 0 {
+		o.Note(fmt.Sprintf("it has function libraries (%d), which are left out: the store has no FUNCTION or FCALL", skipped.Functions))
+	}
+	if skipped.ModuleData > 0 {
+		o.Note(fmt.Sprintf("it has data of modules beside the keys (%d), which is left out", skipped.ModuleData))
+	}
+	return skipped, nil
+}
+
+// Export writes the records of a file in another format. It verifies the whole file first.
+func Export(ctx context.Context, path string, to dump.Writer, o Options) error {
+	in, err := openInput(ctx, path)
+	if err == nil {
+		defer in.close()
+		_, err = in.verify(ctx, o, func(*dump.Record) error { return nil })
+	}
+	if err != nil {
+		return fmt.Errorf("%w. Nothing was written", err)
+	}
+	if _, err = in.each(ctx, to.Write); err == nil {
+		err = to.Close()
+	}
+	if err != nil {
+		return fmt.Errorf("%w. The output is incomplete", err)
+	}
+	return nil
+}

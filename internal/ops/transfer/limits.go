@@ -1,0 +1,206 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/dump"
+)
+
+// content is what a file asks of a store.
+type content struct {
+	records    int64
+	bytes      int64 // of keys and values that have not expired, as maxmemory counts them
+	lastDB     int
+	longestKey []byte
+	largest    int64 // value, in bytes
+	largestKey []byte
+}
+
+// secondsBelow separates Unix times in seconds from those in milliseconds: it is the year 5138, or 1973.
+const secondsBelow = 100_000_000_000
+
+// measure adds a record to r.content.
+func (r *restoration) measure(record *dump.Record) error {
+	if e := record.Expiry; e > 0 && e < secondsBelow && e*1000 > r.now() {
+		return fmt.Errorf("the key %.60q expires at %d, which looks like seconds, so it would count as expired: give milliseconds", record.Key, e)
+	}
+	c := &r.content
+	c.records++
+	c.lastDB = max(c.lastDB, record.DB)
+	if !r.hasExpired(record) {
+		c.bytes += int64(len(record.Key)) + record.Size
+	}
+	if len(record.Key) > len(c.longestKey) {
+		c.longestKey = slices.Clone(record.Key)
+	}
+	if record.Size > c.largest {
+		c.largest, c.largestKey = record.Size, slices.Clone(record.Key)
+	}
+	return nil
+}
+
+// checkLimits fails if the store cannot take the whole file.
+func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
+	has := &r.content
+	if _, err := c.do("SELECT", strconv.Itoa(has.lastDB)); replied(err, noSuchDatabase) {
+		return fmt.Errorf("the file has keys in database %d, which the store does not have (--databases): %w", has.lastDB, err)
+	} else if err != nil {
+		return err
+	}
+	if _, err := c.do("EXISTS", string(has.longestKey)); refused(err) {
+		return fmt.Errorf("the file has the key %.60q: %w", has.longestKey, err)
+	} else if err != nil {
+		return err
+	}
+	settings, err := c.readSettings("proto-max-bulk-len", "maxmemory", "maxmemory-policy")
+	if err != nil {
+		return err
+	}
+	if n, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64); err == nil && has.largest > n {
+		return fmt.Errorf("the value of %.60q has %d bytes, and the store takes %d (--max-value)", has.largestKey, has.largest, n)
+	}
+	if !r.replace {
+		if err := c.checkEmpty(); err != nil {
+			return err
+		}
+	}
+	r.memory.limit, _ = strconv.ParseInt(settings["maxmemory"], 10, 64)
+	if r.memory.limit == 0 {
+		return nil
+	}
+	return r.checkMemory(ctx, c, settings["maxmemory-policy"])
+}
+
+func (c *conn) readSettings(names ...string) (map[string]string, error) {
+	reply, err := c.do(append([]string{"CONFIG", "GET"}, names...)...)
+	settings := map[string]string{}
+	for ; len(reply) >= 2; reply = reply[2:] {
+		settings[string(reply[0])] = string(reply[1])
+	}
+	return settings, err
+}
+
+// checkEmpty fails if the store has keys.
+func (c *conn) checkEmpty() error {
+	for db := 0; ; db++ {
+		if _, err := c.do("SELECT", strconv.Itoa(db)); replied(err, noSuchDatabase) && db > 0 {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		key, err := c.do("RANDOMKEY")
+		if err != nil {
+			return err
+		}
+		if len(key) > 0 && key[0] != nil {
+			return fmt.Errorf("the store has keys already, such as %.60q in database %d. --replace overwrites those that are in the file; FLUSHALL empties the store", key[0], db)
+		}
+	}
+}
+
+// memory is the store's account of maxmemory.
+type memory struct {
+	limit, used int64 // bytes
+	evicted     int64 // keys
+}
+
+// memoryLag is more than the time by which INFO lags behind the writes: a heartbeat, then a round of eviction.
+const memoryLag = time.Second
+
+// awaitMemory polls INFO until done accepts it, or the wait is over.
+func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(memory) bool) (m memory, err error) {
+	for end := time.Now().Add(wait); ; {
+		reply, err := c.do("INFO", "memory", "stats")
+		if err != nil {
+			return m, err
+		}
+		for line := range strings.Lines(string(slices.Concat(reply...))) {
+			_, _ = fmt.Sscanf(line, "used_memory:%d", &m.used)
+			_, _ = fmt.Sscanf(line, "evicted_keys:%d", &m.evicted)
+		}
+		if done(m) || !time.Now().Before(end) {
+			return m, nil
+		}
+		if err := rest(ctx, memoryLag/10); err != nil {
+			return m, err
+		}
+	}
+}
+
+// checkMemory fails if the file does not fit into maxmemory. A store that may evict any key needs room only
+// for the file; every other one for the keys that stay as well.
+func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) error {
+	need, limit := r.content.bytes, r.memory.limit
+	if need > limit {
+		return fmt.Errorf("the file has %d bytes of keys and values, and maxmemory is %d: raise it", need, limit)
+	}
+	fits := func(m memory) bool { return m.used+need <= limit }
+	m, err := c.awaitMemory(ctx, memoryLag, fits) // a FLUSHALL may not show yet
+	r.memory.evicted = m.evicted
+	if err != nil || !r.replace || fits(m) {
+		return err
+	}
+	freed, err := r.measureOverwritten(ctx, c)
+	m.used -= freed
+	if r.evicts = !fits(m); err == nil && r.evicts && !strings.HasPrefix(policy, "allkeys") {
+		return fmt.Errorf("the file has %d bytes of keys and values, the store keeps %d of others, and maxmemory is %d: raise it", need, m.used, limit)
+	}
+	return err
+}
+
+// measureOverwritten returns how many bytes the store holds under the keys of the file.
+func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes int64, err error) {
+	var keyBytes []int // for each reply that is due; -1 for that of SELECT
+	collect := func() error {
+		if err := c.flush(); err != nil {
+			return err
+		}
+		for _, key := range keyBytes {
+			value, err := c.head()
+			if err != nil {
+				return err
+			}
+			if key >= 0 && value.n > 0 {
+				bytes += int64(key) + value.n
+			}
+		}
+		keyBytes = keyBytes[:0]
+		return nil
+	}
+	db := -1
+	_, err = r.in.each(ctx, func(record *dump.Record) error {
+		if record.DB != db {
+			db = record.DB
+			c.send("SELECT", strconv.Itoa(db))
+			keyBytes = append(keyBytes, -1)
+		}
+		c.send("STRLEN", string(record.Key))
+		if keyBytes = append(keyBytes, len(record.Key)); len(keyBytes) < pageKeys {
+			return nil
+		}
+		return collect()
+	})
+	if err == nil {
+		err = collect()
+	}
+	return bytes, err
+}
+
+// countEvictions sets r.result.Evicted, once the store is back within maxmemory.
+func (r *restoration) countEvictions(ctx context.Context, c *conn) error {
+	if r.evicts {
+		if err := rest(ctx, memoryLag); err != nil {
+			return err
+		}
+	}
+	m, err := c.awaitMemory(ctx, 10*memoryLag, func(m memory) bool {
+		return m.used <= r.memory.limit && (!r.evicts || m.evicted != r.memory.evicted)
+	})
+	r.result.Evicted = max(0, m.evicted-r.memory.evicted) // a new leader counts from 0
+	return err
+}

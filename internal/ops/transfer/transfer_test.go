@@ -1,0 +1,326 @@
+package transfer_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+)
+
+func backup(t *testing.T, a transfer.Address) map[string]string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "b.rdb.zst")
+	if _, err := transfer.Backup(t.Context(), a, path, quiet()); err != nil {
+		t.Fatal(err)
+	}
+	return contents(t, path)
+}
+
+// TestToAnotherStore: several databases, all kinds of keys, and a value that is longer than any buffer come
+// to a store with another number of servers.
+func TestToAnotherStore(t *testing.T) {
+	from := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, from).Conn()
+	defer db.Close()
+	ctx := t.Context()
+	for n, key := range []string{"", "a", "a b\r\n\x00\xff", strings.Repeat("k", 60_000), "large"} {
+		value := strings.Repeat("v", n)
+		if key == "large" {
+			value = strings.Repeat("0123456789", 400_000)
+		}
+		db.Select(ctx, n*3)
+		if err := db.Set(ctx, key, value, time.Duration(n)*time.Hour).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	path := filepath.Join(t.TempDir(), "b.rdb.gz")
+	if res, err := transfer.Backup(ctx, at(from), path, quiet()); err != nil || res.Keys != 5 {
+		t.Fatal(res, err)
+	}
+	to := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
+	if n, err := transfer.Restore(ctx, at(to), path, false, quiet()); err != nil || n.Keys != 5 {
+		t.Fatal(n, err)
+	}
+	if was, is := contents(t, path), backup(t, at(to)); !maps.Equal(was, is) {
+		t.Errorf("%d keys came of %d", len(is), len(was))
+	}
+}
+
+// TestRefusals: nothing is restored of what is not whole, or does not fit.
+func TestRefusals(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{Databases: 4, MaxValue: 1000})
+	dir := t.TempDir()
+	file := func(text string) string {
+		path := filepath.Join(dir, "f")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	var whole bytes.Buffer
+	w := dump.NewRDB(&whole)
+	if err := w.Write(&dump.Record{Key: []byte("k"), Size: 1, Value: strings.NewReader("v")}); err != nil {
+		t.Fatal(err)
+	}
+	_ = w.Close()
+	torn := whole.String()[:whole.Len()-9]
+	for _, r := range []struct{ text, want string }{
+		{torn, "it ends too early"},
+		{torn + "\xff12345678", "its checksum is wrong"},
+		{"hello\n", "it is neither"},
+		{"REDIS0003\x01\x01a\x01\x01b\xff", "it has keys that are not strings (list: 1): --strings-only"},
+		{`{"key":"a","value":"b"}` + "\n" + `{"db":4,"key":"a","value":"b"}`, "the file has keys in database 4, which the store does not have"},
+		{`{"key":"` + strings.Repeat("k", 100_000) + `","value":"b"}`, `the file has the key "kkk`},
+		{`{"key":"long","value":"` + strings.Repeat("v", 1001) + `"}`, `the value of "long" has 1001 bytes, and the store takes 1000 (--max-value)`},
+	} {
+		if _, err := transfer.Restore(t.Context(), at(c), file(r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
+			t.Errorf("%.50q: %v, want %s", r.text, err, r.want)
+		}
+	}
+	if n := len(backup(t, at(c))); n != 0 {
+		t.Errorf("%d keys were restored", n)
+	}
+	one := file(`{"key":"a","value":"b"}`)
+	if _, err := transfer.Restore(t.Context(), at(c), one, false, quiet()); err != nil {
+		t.Error(err)
+	}
+	if _, err := transfer.Restore(t.Context(), at(c), one, false, quiet()); err == nil || !strings.Contains(err.Error(), `the store has keys already, such as "a" in database 0`) {
+		t.Error(err)
+	}
+	if _, err := transfer.Restore(t.Context(), at(c), one, true, quiet()); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestEmptiedMeanwhile: a backup begins anew when a database is emptied, and has nothing from before.
+func TestEmptiedMeanwhile(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	fill(t, db, 2000, "old")
+	o, anew := quiet(), 0
+	var once sync.Once
+	o.Progress = func(int64, int64) {
+		once.Do(func() {
+			if err := db.FlushAll(t.Context()).Err(); err != nil {
+				t.Error(err)
+			}
+			fill(t, db, 10, "new")
+		})
+	}
+	o.Note = func(string) { anew++ }
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	if _, err := transfer.Backup(t.Context(), at(c), path, o); err != nil {
+		t.Fatal(err)
+	}
+	if all := contents(t, path); len(all) != 10 || all["0 k1"] != "new" || anew != 1 {
+		t.Errorf("it has %d keys, and began anew %d times", len(all), anew)
+	}
+}
+
+func fill(t *testing.T, db *redis.Client, keys int, value string) {
+	t.Helper()
+	_, err := db.Pipelined(t.Context(), func(p redis.Pipeliner) error {
+		for i := range keys {
+			p.Set(t.Context(), fmt.Sprint("k", i), value, 0)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestUnderPressure: clients write large values to a store that is full, so that others are evicted. A
+// backup ends all the same, and each value in it is whole.
+func TestUnderPressure(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	for name, value := range map[string]string{"maxmemory": "5mb", "maxmemory-policy": "allkeys-lru"} {
+		if err := db.ConfigSet(t.Context(), name, value).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	for seed := range 4 {
+		clients.Go(func() {
+			draw := rand.New(rand.NewPCG(uint64(seed), 0))
+			for ctx.Err() == nil {
+				_ = db.Set(ctx, fmt.Sprint(draw.IntN(1000)), strings.Repeat(fmt.Sprint(draw.IntN(10)), 1<<draw.IntN(19)), 0).Err()
+			}
+		})
+	}
+	c.AwaitCount("evicted_keys", 1)
+	for range 2 {
+		all := backup(t, at(c))
+		for name, value := range all {
+			if strings.Trim(value, value[:1]) != "" || len(value)&(len(value)-1) != 0 {
+				t.Errorf("%s has %d bytes of two values", name, len(value))
+			}
+		}
+	}
+	stop()
+	clients.Wait()
+}
+
+// TestWithoutServers: what can't be read is no backup, and the old file stays.
+func TestWithoutServers(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	fill(t, connect(t, c), 10, "v")
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	if _, err := transfer.Backup(t.Context(), at(c), path, quiet()); err != nil {
+		t.Fatal(err)
+	}
+	c.KillServer(0, 1)
+	if _, err := transfer.Backup(t.Context(), at(c), path, quiet()); err == nil || !strings.Contains(err.Error(), "NOSERVER") {
+		t.Error(err)
+	}
+	if n := len(contents(t, path)); n != 10 {
+		t.Errorf("the old file has %d keys", n)
+	}
+	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*")); len(left) != 1 {
+		t.Errorf("there is %q", left)
+	}
+}
+
+// TestBackupOfRedis: the error names the tool that does it.
+func TestBackupOfRedis(t *testing.T) {
+	from := transfer.Address{Host: difftest.StartRedis(t)}
+	if _, err := transfer.Backup(t.Context(), from, filepath.Join(t.TempDir(), "b.rdb"), quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
+		t.Errorf("a backup of a Redis: %v", err)
+	}
+}
+
+// TestAppendOnlyFiles: what a Redis 7 keeps comes over in the way that the refusal names.
+func TestAppendOnlyFiles(t *testing.T) {
+	cli := difftest.Need(t, "redis-cli", "redis-tools")
+	socket := difftest.StartRedis(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
+	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	defer old.Close()
+	fill(t, old, 1000, "old")
+	if err := old.BgRewriteAOF(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	for strings.Contains(old.Info(t.Context(), "persistence").Val(), "aof_rewrite_in_progress:1") {
+		runtime.Gosched()
+	}
+	scribble(old.Conn(), 1)
+	was := everything(t, old)
+	_ = old.ShutdownSave(t.Context())
+
+	c := embedtest.New(t, embed.RouterConfig{})
+	folder := filepath.Join(filepath.Dir(socket), "appendonlydir")
+	for _, name := range []string{"", "*.manifest", "*.incr.aof"} {
+		file, _ := filepath.Glob(filepath.Join(folder, name))
+		if _, err := transfer.Restore(t.Context(), at(c), file[len(file)-1], false, quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --pipe") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	base, _ := filepath.Glob(filepath.Join(folder, "*.base.rdb"))
+	if _, err := transfer.Restore(t.Context(), at(c), base[0], false, quiet()); err != nil {
+		t.Fatal(err)
+	}
+	changes, _ := filepath.Glob(filepath.Join(folder, "*.incr.aof"))
+	host, port, _ := net.SplitHostPort(at(c).Host)
+	// Redis writes a line with the time whenever a second begins. It is no command, there as here, and does no harm.
+	out, err := exec.Command("sh", "-c", `printf '#TS:1\r\n' | cat - "$3" | "$0" -h "$1" -p "$2" --pipe`, cli, host, port, changes[0]).CombinedOutput()
+	onlyTimes := strings.Contains(string(out), fmt.Sprintf("errors: %d,", strings.Count(string(out), "unknown command '#TS:")))
+	if is := everything(t, connect(t, c)); !onlyTimes || !maps.Equal(was, is) {
+		t.Errorf("the one has %d keys, the other %d, %v: %s", len(was), len(is), err, out)
+	}
+}
+
+// everything reads all keys of the first databases, with their values and when they expire.
+func everything(t *testing.T, db *redis.Client) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	conn := db.Conn()
+	defer conn.Close()
+	for n := range 16 {
+		if err := conn.Select(t.Context(), n).Err(); err != nil {
+			t.Fatal(err)
+		}
+		for keys := conn.Scan(t.Context(), 0, "", 1000).Iterator(); keys.Next(t.Context()); {
+			key := keys.Val()
+			value, err := conn.Get(t.Context(), key).Result()
+			if err != nil {
+				t.Fatal(err)
+			}
+			all[fmt.Sprint(n, " ", key)] = fmt.Sprint(value, " ", conn.PExpireTime(t.Context(), key).Val())
+		}
+	}
+	return all
+}
+
+// scribble changes keys in all ways that strings have.
+func scribble(db *redis.Conn, seed int) {
+	defer db.Close()
+	ctx := context.Background()
+	draw := rand.New(rand.NewPCG(uint64(seed), 0))
+	for i := range 3000 {
+		key, other := fmt.Sprint("k", draw.IntN(6000)), fmt.Sprint("k", draw.IntN(6000))
+		switch draw.IntN(7) {
+		case 0:
+			db.Del(ctx, key)
+		case 1:
+			db.Append(ctx, key, "x")
+		case 2:
+			db.Rename(ctx, key, other)
+		case 3:
+			db.Select(ctx, draw.IntN(3))
+		case 4:
+			db.Move(ctx, key, draw.IntN(3))
+		case 5:
+			db.PExpire(ctx, key, time.Duration(draw.IntN(2))*time.Hour)
+		default:
+			db.Set(ctx, key, i, 0)
+		}
+	}
+}
+
+// TestOtherTypes: a dump of Redis with all its types is read to its end.
+func TestOtherTypes(t *testing.T) {
+	socket := difftest.StartRedis(t)
+	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	defer db.Close()
+	for _, line := range []string{
+		"SET k v", "RPUSH l 1 a", "SADD s 1 2", "SADD s2 a b", "ZADD z 1.5 a", "HSET h a b", "XADD x 1-1 a b", "XGROUP CREATE x g 0 ENTRIESREAD 1",
+		"XREADGROUP GROUP g c STREAMS x >", "CONFIG SET list-max-listpack-size 1", "CONFIG SET hash-max-listpack-entries 1", "CONFIG SET zset-max-listpack-entries 0",
+		"RPUSH l2 " + strings.Repeat("long", 5000) + " b", "HSET h2 a b c d", "ZADD z2 1 a inf b", "FUNCTION LOAD #!lua\u00a0name=f\nredis.register_function('f',function()\u00a0return\u00a01\u00a0end)", "SAVE",
+	} {
+		var words []any
+		for _, w := range strings.Split(line, " ") {
+			words = append(words, strings.ReplaceAll(w, "\u00a0", " "))
+		}
+		if err := db.Do(t.Context(), words...).Err(); err != nil {
+			t.Fatalf("%.40s: %v", line, err)
+		}
+	}
+	c := embedtest.New(t, embed.RouterConfig{})
+	o := quiet()
+	o.StringsOnly = true
+	var told string
+	o.Note = func(text string) { told += text }
+	n, err := transfer.Restore(t.Context(), at(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), false, o)
+	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are left out"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(told, want) || !strings.Contains(told, "function") {
+		t.Errorf("%+v: %v, %s", n, err, told)
+	}
+}

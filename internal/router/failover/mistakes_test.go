@@ -1,0 +1,59 @@
+package failover
+
+import (
+	"context"
+	"os"
+	"testing"
+
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// A router that was given something else than the others is not overlooked.
+func TestMistakesAreLogged(t *testing.T) {
+	for says, mistake := range map[string]func(s *store){
+		"another router has no password": func(s *store) { s.cfg[2].Router.Password = "secret" },
+		"a router has an unexpected number": func(s *store) {
+			list := &s.cfg[2].Addresses
+			list[0], list[1] = list[1], list[0]
+		},
+		"this router takes no part in its group": func(s *store) { // it comes with a store of its own
+			s.run()
+			s.leader()
+			for n := range s.routers {
+				s.stop(n)
+			}
+			must(t, os.RemoveAll(s.cfg[2].Router.Data))
+			cfg := s.cfg[2].Router
+			cfg.Metrics = nil
+			alone := router.New(cfg)
+			must(t, alone.Start(t.Context()))
+			alone.TurnOff()
+		},
+	} {
+		t.Run(says, func(t *testing.T) {
+			s := prepare(t)
+			mistake(s)
+			log, seen := observer.New(zap.ErrorLevel)
+			s.cfg[2].Router.Log = zap.New(log)
+			for n := range s.routers {
+				s.start(n)
+			}
+			must(t, testbed.Until(t.Context(), patience, "router 2 says so", func(context.Context) (bool, string) {
+				return seen.FilterMessageSnippet(says).Len() > 0, "it does not"
+			}))
+		})
+	}
+}
+
+// A leader that was lost counts as there for a while. One that never was does not.
+func TestNotReadyWithoutALeader(t *testing.T) {
+	s := prepare(t)
+	s.start(0)
+	if s.routers[0].Ready() == nil {
+		t.Error("a router that knows no other one is ready")
+	}
+}

@@ -1,0 +1,120 @@
+package failover
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
+)
+
+// acceptPause follows a failed accept, for example without file descriptors.
+const acceptPause = 50 * time.Millisecond
+
+// clientPort is a port for clients. It is closed while the router is isolated, because client libraries and
+// load balancers move on to another address only if a connection is refused.
+type clientPort struct {
+	addr     net.Addr     // nil: the router has no such port
+	listener net.Listener // nil while it is closed; after Start only runPorts accesses it
+}
+
+// openPorts opens the configured ports for clients.
+func (r *Router) openPorts() error {
+	c := &r.cfg.Router
+	for port, address := range [raftnode.Ports]string{c.Clients, c.TLSPort} {
+		if address == "" {
+			continue
+		}
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			flag := [raftnode.Ports]string{"clients", "tls-port"}[port]
+			return fmt.Errorf("the port for clients can't be opened: %w; choose another --%s", err, flag)
+		}
+		r.ports[port] = clientPort{l.Addr(), l}
+	}
+	return nil
+}
+
+func (r *Router) closePorts() {
+	for port := range r.ports {
+		if p := &r.ports[port]; p.listener != nil {
+			p.listener.Close()
+			p.listener = nil
+		}
+	}
+}
+
+// runPorts accepts clients whenever the router is not isolated, until it starts to turn off.
+func (r *Router) runPorts() {
+	defer r.closePorts()
+	for port := range r.ports {
+		r.acceptClients(raftnode.Port(port))
+	}
+	ticker := time.NewTicker(raftcore.TickMillis * time.Millisecond)
+	defer ticker.Stop()
+	for wasIsolated := false; ; {
+		_, _, changed := r.standing()
+		isolated := r.member.View().Isolated
+		if !isolated {
+			r.reopenPorts()
+		} else if !wasIsolated {
+			r.log.Warn("this router reaches no leader, and closes its ports for clients so that they try another")
+			r.closePorts()
+		}
+		wasIsolated = isolated
+		select {
+		case <-ticker.C:
+		case <-changed:
+		case <-r.closing:
+			return
+		}
+	}
+}
+
+func (r *Router) reopenPorts() {
+	var failed error
+	for port := range r.ports {
+		p := &r.ports[port]
+		if p.addr == nil || p.listener != nil {
+			continue
+		}
+		l, err := net.Listen("tcp", p.addr.String())
+		if err != nil {
+			failed = fmt.Errorf("the port for clients can't be opened again: %w", err)
+			r.log.Error("the port for clients can't be opened again", zap.Error(err))
+			continue
+		}
+		p.listener = l
+		r.acceptClients(raftnode.Port(port))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.portErr = failed
+}
+
+// acceptClients starts the accept loop of an open port.
+func (r *Router) acceptClients(port raftnode.Port) {
+	if l := r.ports[port].listener; l != nil {
+		r.tasks.Go(func() { r.accept(l, func(conn net.Conn) { r.admitClient(conn.(*net.TCPConn), port) }) })
+	}
+}
+
+// accept passes each new connection to take, until the listener is closed.
+func (r *Router) accept(from net.Listener, take func(net.Conn)) {
+	for {
+		conn, err := from.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			r.log.Warn("a port cannot accept a connection", zap.Error(err))
+			time.Sleep(acceptPause)
+		default:
+			take(conn)
+		}
+	}
+}

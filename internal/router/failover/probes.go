@@ -1,0 +1,167 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
+)
+
+var (
+	errDiskHangs = errors.New("its disk hangs: a write has not ended for 2 s")
+	errNoCommits = errors.New("no follower can sync its disk, so transactions and other writes that need the journal wait")
+)
+
+// fault returns why this router cannot take part in its group at all, or nil.
+func (r *Router) fault() error {
+	select {
+	case <-r.failed:
+		return r.failure
+	default:
+	}
+	if err := r.opening.Err(); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.refused != "" {
+		return errors.New(r.mu.refused)
+	}
+	return r.mu.portErr
+}
+
+// problem returns why this router cannot do its part in the group now, or nil.
+func (r *Router) problem() error {
+	if err := r.fault(); err != nil {
+		return err
+	}
+	view := r.member.View()
+	if view.DiskHangs {
+		return errDiskHangs
+	}
+	if r.Serves() && !slices.ContainsFunc(r.others(), func(n int) bool { return r.canSync(n, view) }) {
+		return errNoCommits
+	}
+	return nil
+}
+
+// others returns the numbers of the other two routers.
+func (r *Router) others() []int {
+	return []int{(r.cfg.Number + 1) % raftcore.Members, (r.cfg.Number + 2) % raftcore.Members}
+}
+
+// canSync reports whether a follower can take part in a commit.
+func (r *Router) canSync(n int, view *raftnode.View) bool {
+	return view.Progress[n].Lacks >= 0 && r.heard(n).Problem != errDiskHangs.Error()
+}
+
+// Answers implements ops.Answerer. Like a client, it waits for an election that is under way.
+func (r *Router) Answers(ctx context.Context) error {
+	if err := r.fault(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, router.ProbeTimeout)
+	defer cancel()
+	return r.withLeader(ctx, func(l *lead) error { return l.core.Answers(ctx) }, r.probeLeader)
+}
+
+// probeLeader sends a PING to the leader over a proxy connection.
+func (r *Router) probeLeader(ctx context.Context, leader int) error {
+	if err := r.refuseProxy(leader); err != nil {
+		return err
+	}
+	conn, err := r.member.Pass(ctx, leader, raftnode.Probe, nil)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if respserver.Ping(conn) != nil {
+		return errors.New("it does not answer a PING")
+	}
+	return nil
+}
+
+// serveProbe is the leader's side of probeLeader.
+func (l *lead) serveProbe(conn net.Conn) {
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(router.ProbeTimeout))
+	if _, err := conn.Read(make([]byte, 64)); err == nil && l.core.Answers(l.stay) == nil {
+		_, _ = conn.Write([]byte("+PONG\r\n"))
+	}
+}
+
+// Healthy implements ops.Probe. It says nothing about the other routers: Answers does.
+func (r *Router) Healthy() error {
+	if err := r.problem(); err != nil {
+		return err
+	}
+	if r.Serves() {
+		return r.current().core.Healthy()
+	}
+	return nil
+}
+
+// CertificateErr implements ops.Answerer.
+func (r *Router) CertificateErr() error {
+	if r.opening.Err() != nil { // r.certs is set during the start
+		return nil
+	}
+	return r.certs.Err()
+}
+
+// Leads implements ops.Answerer.
+func (r *Router) Leads() error {
+	if r.Serves() {
+		return nil
+	}
+	return errors.New("another router leads, or none")
+}
+
+// Serving implements ops.Answerer. A leader that answers is serving whatever its disk does, so that hung
+// disks on all routers do not take the reads down too.
+func (r *Router) Serving() error {
+	if r.Serves() {
+		return nil
+	}
+	if err := r.problem(); err != nil {
+		return err
+	}
+	if !r.member.View().Votes {
+		return errors.New("this router has no vote yet: it is receiving the leader's journal")
+	}
+	return nil
+}
+
+// Ready implements ops.Probe: every key can be read and written, through this router too.
+func (r *Router) Ready() error {
+	if err := r.Healthy(); err != nil {
+		return err
+	}
+	if r.Serves() {
+		return r.current().core.Ready()
+	}
+	_, leader, _ := r.standing()
+	if leader < 0 {
+		return errors.New(r.leaderless())
+	}
+	if trouble := r.heard(leader).Trouble; trouble != "" {
+		return fmt.Errorf("router %d, which leads: %s", leader, trouble)
+	}
+	return nil
+}
+
+// leaderless says what keeps the routers from electing a leader, and the way out.
+func (r *Router) leaderless() string {
+	if left := r.member.View().Left; left >= 0 {
+		return fmt.Sprintf("no router leads: only router %d still has its volume. Stop all three, and start that one with --alone --adopt, without --routers and --member", left)
+	}
+	return "no router leads: two of the three must reach each other, and all three at their first start"
+}

@@ -1,0 +1,234 @@
+package failover
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
+)
+
+const (
+	// leaderRetryDelay is how soon a leader that takes no clients yet is tried again.
+	leaderRetryDelay = 20 * time.Millisecond
+	// failoverDrain is how long a former leader's replies may still be on their way to a client.
+	failoverDrain = 200 * time.Millisecond
+	// stopDrain is how long proxied clients get for their replies when this router stops.
+	stopDrain = 5 * time.Second
+)
+
+var errStopping = errors.New("the router is stopping")
+
+// admitClient routes a new client, unless this router has run out of file descriptors for clients. A proxied
+// client takes two. The leader enforces maxclients for all clients together.
+func (r *Router) admitClient(conn *net.TCPConn, port raftnode.Port) {
+	if int(r.routing.Add(1)) <= max(1, respserver.RoomForClients()/2) {
+		r.tasks.Go(func() {
+			defer r.routing.Add(-1)
+			r.routeClient(conn, port)
+		})
+		return
+	}
+	r.routing.Add(-1)
+	r.log.Warn("a client's connection was refused: raise the limit of open files (ulimit -n)", zap.Stringer("from", conn.RemoteAddr()))
+	if port == raftnode.Clear {
+		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n")) // a new socket always takes it
+	}
+	conn.Close()
+}
+
+// routeClient gives a client to the leader. Without a leader the client waits for a while: an immediate error
+// would use up the retries of client libraries.
+func (r *Router) routeClient(conn *net.TCPConn, port raftnode.Port) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(r.cfg.Router.Core.AwayMillis)*time.Millisecond)
+	defer cancel()
+	err := r.withLeader(ctx, func(l *lead) error {
+		if !l.clients[port].hand(conn) {
+			return errors.New("this router's leadership has ended")
+		}
+		return nil
+	}, func(ctx context.Context, leader int) error {
+		if err := r.refuseProxy(leader); err != nil {
+			return err
+		}
+		to, err := r.member.Pass(ctx, leader, port, conn)
+		if err == nil {
+			r.proxy(conn, to, leader)
+		}
+		return err
+	})
+	switch {
+	case err == nil:
+	case errors.Is(err, errStopping), r.member.View().Isolated:
+		conn.Close()
+	case port == raftnode.TLS:
+		refuse(tls.Server(conn, r.certs.Config()), "LOADING "+err.Error())
+	default:
+		refuse(conn, "LOADING "+err.Error())
+	}
+}
+
+// withLeader calls local if this router serves, or remote if another one leads, until a call succeeds or ctx
+// ends. ctx must have a deadline. The error says why no leader was reached.
+func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote func(context.Context, int) error) (err error) {
+	deadline, _ := ctx.Deadline()
+	for {
+		l, leader, changed := r.standing()
+		switch {
+		case l != nil && l.serves.Load():
+			err = local(l)
+		case leader == r.cfg.Number:
+			err = fmt.Errorf("router %d is elected, and does not serve yet", leader)
+		case leader >= 0:
+			if err = r.callLeader(ctx, leader, changed, remote); err != nil {
+				err = fmt.Errorf("router %d leads, but can't be used through this router: %w", leader, err)
+			}
+		default:
+			err = errors.New(r.leaderless())
+		}
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-time.After(leaderRetryDelay):
+		case <-ctx.Done():
+		case <-r.stop:
+			return errStopping
+		}
+		if time.Until(deadline) < leaderRetryDelay || ctx.Err() != nil { // another attempt could only time out
+			return err
+		}
+	}
+}
+
+// callLeader calls remote with a context that also ends when the leader changes: a paused leader accepts
+// connections and never replies.
+func (r *Router) callLeader(ctx context.Context, leader int, changed <-chan struct{}, remote func(context.Context, int) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-changed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return remote(ctx, leader)
+}
+
+// Serves reports whether this router leads and serves clients.
+func (r *Router) Serves() bool {
+	l := r.current()
+	return l != nil && l.serves.Load()
+}
+
+// Takes implements raftnode.Core.
+func (r *Router) Takes(port raftnode.Port) bool {
+	return r.Serves() && (port >= raftnode.Ports || r.ports[port].addr != nil)
+}
+
+// Take implements raftnode.Core.
+func (r *Router) Take(conn net.Conn, port raftnode.Port) {
+	switch l := r.current(); {
+	case port == raftnode.Report:
+		r.tasks.Go(func() { l.serveReport(conn) })
+	case port == raftnode.Probe:
+		r.tasks.Go(func() { l.serveProbe(conn) })
+	case !l.clients[port].hand(conn):
+		conn.Close()
+	}
+}
+
+// proxy copies bytes between a client and the leader, until one of them closes or the leader changes.
+func (r *Router) proxy(conn *net.TCPConn, to raftnode.Way, leader int) {
+	defer conn.Close()
+	defer to.Close()
+	if !r.addProxied(proxied{conn, to, leader}) {
+		return
+	}
+	defer r.removeProxied(conn)
+	r.tasks.Go(func() {
+		err := copyStream(to, conn)
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) || to.CloseWrite() != nil {
+			to.Close()
+		}
+	})
+	_ = copyStream(conn, to)
+}
+
+// copyStream is io.Copy with a small buffer that is replaced by a large one only while data streams.
+// Rejected: io.Copy, whose splice holds a pipe, and so two file descriptors, for each direction.
+func copyStream(to io.Writer, from io.Reader) error {
+	const smallBytes, largeBytes = 4 << 10, 64 << 10
+	small := make([]byte, smallBytes)
+	for buf := small; ; {
+		n, err := from.Read(buf)
+		if n > 0 {
+			if _, err := to.Write(buf[:n]); err != nil {
+				return err
+			}
+		}
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case n < smallBytes:
+			buf = small
+		case len(buf) == smallBytes:
+			buf = make([]byte, largeBytes)
+		}
+	}
+}
+
+// proxied is a client's connection, with its connection to the leader.
+type proxied struct {
+	conn   *net.TCPConn
+	to     raftnode.Way
+	leader int
+}
+
+// drain stops forwarding commands, and forwards replies until the timeout: a client that retries a command
+// whose reply it lost executes it twice.
+func (p *proxied) drain(timeout time.Duration) {
+	deadline := time.Now().Add(timeout)
+	_ = p.to.SetDeadline(deadline)
+	_ = p.conn.SetWriteDeadline(deadline)
+	_ = p.conn.SetReadDeadline(time.Unix(1, 0))
+}
+
+func (r *Router) addProxied(p proxied) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.leader != p.leader || r.mu.closing {
+		return false
+	}
+	r.mu.proxied[p.conn] = p
+	r.proxying.Add(1)
+	return true
+}
+
+func (r *Router) removeProxied(conn net.Conn) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.mu.proxied, conn)
+	r.proxying.Done()
+}
+
+// drainProxiedLocked drains the connections that go to another router than the leader.
+func (r *Router) drainProxiedLocked(leader int, timeout time.Duration) {
+	for _, p := range r.mu.proxied {
+		if p.leader != leader {
+			p.drain(timeout)
+		}
+	}
+}

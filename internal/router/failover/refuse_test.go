@@ -1,0 +1,36 @@
+package failover
+
+import (
+	"crypto/tls"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// A router whose group has no leader tells clients so, over TLS as in the clear.
+func TestClientsHearThatNobodyLeads(t *testing.T) {
+	dir := t.TempDir()
+	in := func(name string) string { return filepath.Join(dir, name) }
+	_, err := certs.Make(dir, []string{"127.0.0.1"})
+	must(t, err)
+	secure, err := certs.Client(in(certs.CAFile), "", "")
+	must(t, err)
+	s := prepare(t)
+	c := &s.cfg[1].Router
+	c.TLSPort, c.TLS = testbed.FreePort().String(), certs.Files{Cert: in(certs.CertFile), Key: in(certs.KeyFile)}
+	c.Core.AwayMillis = 10 // for which clients wait
+	s.start(1)
+	for address, encrypt := range map[string]*tls.Config{c.Clients: nil, c.TLSPort: secure} {
+		client := redis.NewClient(&redis.Options{Addr: address, TLSConfig: encrypt, MaxRetries: -1})
+		err := client.Ping(t.Context()).Err()
+		if err == nil || !strings.HasPrefix(err.Error(), "LOADING no router leads") {
+			t.Errorf("%s says %v", address, err)
+		}
+		must(t, client.Close())
+	}
+}

@@ -1,0 +1,102 @@
+package failover
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
+	"github.com/distributedstorage/ds/internal/sys/build"
+)
+
+// reportTimeout is how long a router waits for the leader's report.
+const reportTimeout = 2 * time.Second
+
+// Report implements ops.Reporter. A follower gets the report from the leader, so all three say the same.
+func (r *Router) Report(ctx context.Context, past bool) (rep health.Report) {
+	err := r.fault()
+	if err == nil {
+		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+		defer cancel()
+		err = r.withLeader(ctx, func(l *lead) error {
+			rep = l.report(ctx, past)
+			return nil
+		}, func(ctx context.Context, leader int) (err error) {
+			if err := r.refuseProxy(leader); err != nil {
+				return err
+			}
+			rep, err = r.fetchReport(ctx, leader, past)
+			return err
+		})
+	}
+	if err != nil {
+		rep = health.Report{Version: build.Release, Now: time.Now().UnixMilli()}
+		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get errors", About: err.Error()})
+	}
+	if r.opening.Err() == nil {
+		rep.Add(r.settingProblems()...) // this router's own view, which it has even without a leader
+	}
+	return rep
+}
+
+// report is the core's report, with the problems of the routers.
+func (l *lead) report(ctx context.Context, past bool) health.Report {
+	r := l.r
+	rep := l.core.Report(ctx, past)
+	progress := r.member.View().Progress
+	for n := range raftcore.Members {
+		problem := r.heard(n).Problem
+		if n == r.cfg.Number {
+			problem = errorText(r.problem())
+		}
+		if problem == errNoCommits.Error() {
+			rep.Add(health.Problem{Level: health.Failing, Say: "Writes wait", About: "The leader reports: " + problem + "."})
+		} else if problem != "" {
+			rep.Add(health.Problem{Level: health.Needy, Say: fmt.Sprintf("Router %d needs attention", n), About: "It reports: " + problem + "."})
+		}
+		// The link between the followers matters only when the leader fails, so nothing else would show it.
+		for o := n + 1; o < raftcore.Members; o++ {
+			if a, b := progress[n].Status, progress[o].Status; a.Known && b.Known && !a.Reaches[o] && !b.Reaches[n] {
+				rep.Add(health.Problem{
+					Level: health.Needy, Say: fmt.Sprintf("Routers %d and %d do not reach each other", n, o),
+					About: "They cannot elect a leader if the third router fails.",
+				})
+			}
+		}
+	}
+	return rep
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func (r *Router) fetchReport(ctx context.Context, leader int, past bool) (rep health.Report, err error) {
+	conn, err := r.member.Pass(ctx, leader, raftnode.Report, nil)
+	if err != nil {
+		return rep, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	if err = json.NewEncoder(conn).Encode(past); err == nil {
+		err = json.NewDecoder(conn).Decode(&rep)
+	}
+	return rep, err
+}
+
+// serveReport is the leader's side of fetchReport.
+func (l *lead) serveReport(conn net.Conn) {
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(reportTimeout))
+	var past bool
+	if json.NewDecoder(conn).Decode(&past) == nil {
+		_ = json.NewEncoder(conn).Encode(l.report(l.stay, past))
+	}
+}

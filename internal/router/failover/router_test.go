@@ -1,0 +1,321 @@
+package failover
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/server"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// patience is how long a test waits for what must come; only a failing test gets there.
+const patience = 60 * time.Second
+
+// store is three routers and three servers in this process.
+type store struct {
+	t       *testing.T
+	dir     string
+	cfg     [raftcore.Members]Config
+	routers [raftcore.Members]*Router // nil: it is off
+}
+
+// start has them all run.
+func start(t *testing.T) *store {
+	s := prepare(t)
+	s.run()
+	return s
+}
+
+func (s *store) run() {
+	var dial []string
+	for n := range s.cfg {
+		dial = append(dial, s.cfg[n].Router.Servers)
+		s.start(n)
+	}
+	for n := range 3 {
+		r := server.New(server.Config{Routers: dial, SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))})
+		must(s.t, r.Start(s.t.Context()))
+		s.t.Cleanup(r.TurnOff)
+	}
+}
+
+func prepare(t *testing.T) *store {
+	s := &store{t: t, dir: t.TempDir()}
+	core := step.DefaultConfig()
+	core.Geometry = placement.New(3, 1, 16)
+	secret := filepath.Join(s.dir, "secret")
+	var addresses [raftcore.Members]string
+	for n := range s.cfg {
+		addresses[n] = testbed.FreePort().String()
+		s.cfg[n] = Config{Number: n, Router: router.Config{
+			Servers: testbed.FreePort().String(), Clients: testbed.FreePort().String(), SecretFile: secret, Data: filepath.Join(s.dir, fmt.Sprint("router", n)),
+			Core: core, MaxKey: 1000, MaxClients: 100,
+		}}
+	}
+	for n := range s.cfg {
+		s.cfg[n].Addresses = addresses
+	}
+	return s
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (s *store) start(n int) {
+	s.cfg[n].Router.Metrics = prometheus.NewRegistry()
+	r := New(s.cfg[n])
+	must(s.t, r.Start(s.t.Context()))
+	s.routers[n] = r
+	s.t.Cleanup(r.TurnOff)
+}
+
+// restart stops all routers, and starts them again.
+func (s *store) restart() {
+	for n := range s.routers {
+		s.stop(n)
+	}
+	for n := range s.routers {
+		s.start(n)
+	}
+}
+
+func (s *store) stop(n int) {
+	s.routers[n].TurnOff()
+	s.routers[n] = nil
+}
+
+// leader is the router that serves.
+func (s *store) leader() int { return s.leaderAfter(-1) }
+
+// leaderAfter is that, once it is another one.
+func (s *store) leaderAfter(last int) int {
+	s.t.Helper()
+	for end := time.After(patience); ; {
+		var changed [raftcore.Members]<-chan struct{}
+		for n, r := range s.routers {
+			if r == nil {
+				continue
+			}
+			if _, _, changed[n] = r.standing(); r.Serves() && n != last {
+				return n
+			}
+		}
+		select {
+		case <-changed[0]:
+		case <-changed[1]:
+		case <-changed[2]:
+		case <-end:
+			s.t.Fatal("nobody leads")
+		}
+	}
+}
+
+// client speaks to one of the routers.
+func (s *store) client(n int) *redis.Client {
+	c := redis.NewClient(&redis.Options{Addr: s.cfg[n].Router.Clients, Password: s.cfg[n].Router.Password, DisableIdentity: true})
+	s.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// An operator says who is to lead.
+func TestLeadIsHandedOver(t *testing.T) {
+	s := start(t)
+	lead := s.leader()
+	to := (lead + 1) % raftcore.Members
+	must(t, s.client(lead).Do(t.Context(), "DS", "LEAD", to).Err())
+	if next := s.leaderAfter(lead); next != to {
+		t.Errorf("router %d leads, not %d", next, to)
+	}
+}
+
+// The leader's metrics tell which router is away.
+func TestLackingIsMeasured(t *testing.T) {
+	s := start(t)
+	lead := s.leader()
+	away := (lead + 1) % raftcore.Members
+	s.stop(away)
+	must(t, testbed.Until(t.Context(), patience, "the one that was stopped is away", func(context.Context) (bool, string) {
+		n := s.lacks(lead, away)
+		return n == -1, fmt.Sprint("it lacks ", n)
+	}))
+	if n := s.lacks(lead, lead); n != 0 {
+		t.Errorf("the leader lacks %v entries", n)
+	}
+}
+
+// lacks is what a router's metrics say of another.
+func (s *store) lacks(lead, of int) float64 {
+	s.t.Helper()
+	families, err := s.cfg[lead].Router.Metrics.(*prometheus.Registry).Gather()
+	must(s.t, err)
+	for _, f := range families {
+		if f.GetName() == "ds_router_lacks_entries" {
+			return f.GetMetric()[of].GetGauge().GetValue()
+		}
+	}
+	s.t.Fatal("the leader does not say what others lack")
+	return 0
+}
+
+// A core that is abandoned since another router leads may notice it before all else. That is no failure.
+func TestAbandonedCoreIsNoFailure(t *testing.T) {
+	s := start(t)
+	r := s.routers[s.leader()]
+	l := r.current()
+	l.core.Abandon()
+	<-l.ended
+	select {
+	case <-r.failed:
+		t.Error(r.failure)
+	default:
+	}
+}
+
+func TestSettingsGoWithTheLead(t *testing.T) {
+	s := start(t)
+	lead := s.leader()
+	must(t, s.client(lead).ConfigSet(t.Context(), "timeout", "1000").Err())
+	must(t, s.client(lead).Set(t.Context(), "written", "later", 0).Err())
+	s.stop(lead)
+	if got, err := s.client(s.leader()).ConfigGet(t.Context(), "timeout").Result(); got["timeout"] != "1000" || err != nil {
+		t.Errorf("the next router has %v, %v", got, err)
+	}
+}
+
+// What an operator has overruled by a flag does not come back when he takes that away.
+func TestOverruledSettingIsGone(t *testing.T) {
+	s := start(t)
+	must(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
+	for _, flag := range []int{200, 100} {
+		for n := range s.cfg {
+			s.cfg[n].Router.MaxClients = flag
+		}
+		s.restart()
+		if got, err := s.client(s.leader()).ConfigGet(t.Context(), "maxclients").Result(); got["maxclients"] != fmt.Sprint(flag) {
+			t.Errorf("started with %d it has %v, %v", flag, got, err)
+		}
+	}
+}
+
+// While no router runs, the clock counts, as with one. The last steps in the log say nothing of how long
+// that was.
+func TestKeysExpireWhileAllAreOff(t *testing.T) {
+	var ahead atomic.Int64
+	s := prepare(t)
+	for n := range s.cfg {
+		s.cfg[n].Router.Wall = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	}
+	s.run()
+	lead := s.leader()
+	must(t, s.client(lead).Set(t.Context(), "session", "value", 3*time.Hour).Err())
+	other := (lead + 1) % raftcore.Members
+	for _, n := range []int{other, (lead + 2) % raftcore.Members, lead} { // its last step stays in its log
+		s.stop(n)
+	}
+	ahead.Store(int64(2 * time.Hour))
+	s.start(lead)
+	s.start(other)
+	s.has(lead, "session", "value")
+	if left, err := s.client(lead).TTL(t.Context(), "session").Result(); err != nil || left > time.Hour {
+		t.Errorf("after two of its three hours it has %v: %v", left, err)
+	}
+}
+
+// Two routers with empty volumes make no empty store beside the one that was. The third has it, and takes it
+// back alone. Then there are three again.
+func TestTwoVolumesAreLost(t *testing.T) {
+	s := start(t)
+	c := s.client(s.leader())
+	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
+	must(t, c.Set(t.Context(), "key", "value", 0).Err())
+	for n := range s.routers {
+		s.stop(n)
+	}
+	for n := range 2 {
+		must(t, os.RemoveAll(s.cfg[n].Router.Data))
+	}
+	for n := range s.routers {
+		s.start(n)
+	}
+	if err := s.client(0).Get(t.Context(), "key").Err(); err == nil || !strings.HasPrefix(err.Error(), "LOADING") {
+		t.Errorf("a router without a volume answers %v", err)
+	}
+	for n := range s.routers {
+		s.stop(n)
+	}
+
+	cfg := s.cfg[2].Router
+	cfg.Alone, cfg.Core.Adopt = true, true
+	alone := router.New(cfg)
+	must(t, alone.Start(t.Context()))
+	t.Cleanup(alone.TurnOff)
+	s.has(2, "key", "value")
+	if users, err := s.client(2).Do(t.Context(), "ACL", "USERS").StringSlice(); len(users) != 2 {
+		t.Errorf("alone it has the users %v: %v", users, err)
+	}
+	alone.TurnOff()
+	for n := range s.routers {
+		s.start(n)
+	}
+	for n := range s.routers {
+		s.has(n, "key", "value")
+	}
+}
+
+// has demands that a router answers so, once it serves.
+func (s *store) has(n int, key, value string) {
+	s.t.Helper()
+	c := s.client(n)
+	must(s.t, testbed.Until(s.t.Context(), patience, "it has the key", func(ctx context.Context) (bool, string) {
+		got, err := c.Get(ctx, key).Result()
+		if err == nil && got != value {
+			s.t.Errorf("router %d has %q", n, got)
+		}
+		return err == nil, fmt.Sprint(err)
+	}))
+}
+
+// Every router serves clients, whoever leads, and one after the other may be stopped.
+func TestEachRouterIsStoppedInTurn(t *testing.T) {
+	s := start(t)
+	for round := range 3 {
+		lead := s.leader()
+		key := fmt.Sprint("key", round)
+		for n := range s.routers {
+			must(t, s.client(n).Set(t.Context(), key, n, 0).Err())
+		}
+		s.stop(lead)
+		began := time.Now()
+		next := s.leader()
+		t.Logf("another one leads after %s", time.Since(began))
+		for n, r := range s.routers {
+			if r == nil {
+				continue
+			}
+			if got, err := s.client(n).Get(t.Context(), key).Result(); got != "2" || err != nil {
+				t.Errorf("router %d, with %d leading, has %q, %v", n, next, got, err)
+			}
+		}
+		s.start(lead)
+	}
+}

@@ -1,0 +1,148 @@
+package failover
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
+)
+
+// Values of the settings that are compared without being disclosed.
+const (
+	unset        = "none"
+	unreadable   = "an unreadable file"
+	digestPrefix = "hmac:"
+)
+
+// ownSettings is a router's configuration as the other routers learn it.
+type ownSettings struct {
+	values map[string]string // by flag name: those that clients would notice after a failover
+	open   bool              // a client needs no password
+}
+
+// readSettings describes a configuration. It reads the users file, as the next leadership would.
+func readSettings(c *router.Config, secret []byte) *ownSettings {
+	number := func(n int64) string { return strconv.FormatInt(n, 10) }
+	s := &ownSettings{values: map[string]string{
+		"clients":           map[bool]string{true: "on", false: "off"}[c.Clients != ""],
+		"databases":         number(int64(c.Core.Geometry.Databases)),
+		"durability":        c.Core.Durability.String(),
+		"max-clients":       strconv.Itoa(c.MaxClients),
+		"max-key":           strconv.Itoa(c.MaxKey),
+		"max-value":         number(c.Core.MaxValue),
+		"maxmemory":         number(c.Limit.Bytes),
+		"maxmemory-policy":  c.Limit.Policy.String(),
+		"script-bytes":      fmt.Sprint(c.Script.Bytes),
+		"script-operations": fmt.Sprint(c.Script.Steps),
+		"protected-mode":    strconv.FormatBool(c.ProtectedMode),
+		"tls-auth-clients":  clientAuth(c),
+		"requirepass":       unset,
+		"users-file":        unset,
+	}}
+	if c.Password != "" {
+		s.values["requirepass"] = keyedDigest(secret, "requirepass", c.Password)
+	}
+	users := acl.New("")
+	if c.UsersFile != "" {
+		text, err := os.ReadFile(c.UsersFile)
+		if err != nil || users.LoadAtStart(c.UsersFile, string(text)) != nil {
+			s.values["users-file"] = unreadable // it could not lead, so it lets no client in
+			return s
+		}
+		s.values["users-file"] = keyedDigest(secret, "users-file", users.Lines())
+	}
+	s.open = c.Password == "" && users.Open()
+	return s
+}
+
+// clientAuth returns the effective --tls-auth-clients. The leader terminates TLS for proxied clients too.
+func clientAuth(c *router.Config) string {
+	switch {
+	case c.TLSPort == "":
+		return "no --tls-port"
+	case c.TLS.CA == "":
+		return "no"
+	case c.TLS.Optional:
+		return "optional"
+	}
+	return "yes"
+}
+
+// keyedDigest lets routers compare a confidential value. Without the cluster's secret, the digest is of no use
+// for guessing the value. A store without a secret only learns that the value is set.
+func keyedDigest(secret []byte, name, value string) string {
+	if len(secret) == 0 {
+		return digestPrefix
+	}
+	mac := hmac.New(sha256.New, secret)
+	mac.Write([]byte("router setting " + name + "\x00" + value))
+	return digestPrefix + hex.EncodeToString(mac.Sum(nil)[:16])
+}
+
+// compareSettings returns a problem for each setting in which the routers differ. A nil state is that of a
+// router that is away. A setting that a router's release does not report is not compared with it.
+func compareSettings(states [raftcore.Members]*raftnode.State) (problems []health.Problem) {
+	names := map[string]bool{}
+	var open []int
+	protected := false
+	for n, s := range states {
+		if s == nil {
+			continue
+		}
+		for name := range s.Settings {
+			names[name] = true
+		}
+		if protected = protected || !s.Open; s.Open {
+			open = append(open, n)
+		}
+	}
+	for _, n := range open {
+		if protected {
+			problems = append(problems, health.Problem{
+				Level: health.Needy, Say: fmt.Sprintf("Router %d has no password", n),
+				About: "While it leads, any client that reaches it is let in, and the routers with a password serve no " +
+					"clients. Give all three the same --requirepass and --users-file.",
+			})
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if text, differ := describeValues(states, name); differ {
+			problems = append(problems, health.Problem{
+				Level: health.Needy, Say: "The routers differ in --" + name,
+				About: "The leader's value counts, so a failover changes it: " + text + ". Give all three the same value.",
+			})
+		}
+	}
+	return problems
+}
+
+// describeValues lists each router's value of a setting. Digests are replaced by letters, because the status
+// page needs no password.
+func describeValues(states [raftcore.Members]*raftnode.State, name string) (text string, differ bool) {
+	var distinct, parts []string
+	for n, s := range states {
+		if s == nil || s.Settings[name] == "" {
+			continue
+		}
+		value := s.Settings[name]
+		if !slices.Contains(distinct, value) {
+			distinct = append(distinct, value)
+		}
+		if strings.HasPrefix(value, digestPrefix) {
+			value = fmt.Sprintf("value %c", 'A'+slices.Index(distinct, value))
+		}
+		parts = append(parts, fmt.Sprintf("router %d has %s", n, value))
+	}
+	return strings.Join(parts, ", "), len(distinct) > 1
+}

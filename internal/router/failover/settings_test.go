@@ -1,0 +1,123 @@
+package failover
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/router/raftnode"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+func stateOf(c router.Config, secret string) *raftnode.State {
+	own := readSettings(&c, []byte(secret))
+	return &raftnode.State{Open: own.open, Settings: own.values}
+}
+
+func TestCompareSettings(t *testing.T) {
+	withUsers := func(text string) *raftnode.State {
+		path := filepath.Join(t.TempDir(), "users")
+		must(t, os.WriteFile(path, []byte(text), 0o600))
+		return stateOf(router.Config{UsersFile: path}, "secret")
+	}
+	password := func(p string) *raftnode.State { return stateOf(router.Config{Password: p}, "secret") }
+	for _, c := range []struct {
+		states [raftcore.Members]*raftnode.State
+		want   string // a part of the problems; empty: there are none
+	}{
+		{[...]*raftnode.State{password("a"), password("a"), nil}, ""},
+		{[...]*raftnode.State{password(""), {Open: true}, password("")}, ""}, // release 0.2.0 reports no settings
+		{[...]*raftnode.State{password("a"), {Open: true}, password("a")}, "Router 1 has no password"},
+		{[...]*raftnode.State{password("a"), password("b"), password("a")}, "router 0 has value A, router 1 has value B, router 2 has value A"},
+		{[...]*raftnode.State{withUsers("user a\nuser b\n"), withUsers("user  b\r\nuser a"), nil}, ""},
+		{[...]*raftnode.State{withUsers("user a\n"), withUsers("user b\n"), nil}, "differ in --users-file"},
+		{[...]*raftnode.State{withUsers("user default off\n"), withUsers("user a on >b\n"), nil}, "Router 1 has no password"},
+		{[...]*raftnode.State{password("a"), stateOf(router.Config{UsersFile: t.TempDir()}, ""), nil}, "router 1 has an unreadable file"},
+	} {
+		problems := compareSettings(c.states)
+		got := fmt.Sprint(problems)
+		if !strings.Contains(got, c.want) || c.want == "" && len(problems) > 0 || strings.Contains(got, digestPrefix) {
+			t.Errorf("%s\nwant %q", got, c.want)
+		}
+	}
+}
+
+func TestPasswordIsNotDisclosed(t *testing.T) {
+	sent := func(password, secret string) string {
+		text, err := json.Marshal(stateOf(router.Config{Password: password}, secret))
+		must(t, err)
+		return string(text)
+	}
+	if a := sent("hunter2", "one"); strings.Contains(a, "hunter2") || a == sent("hunter2", "two") {
+		t.Errorf("the password can be guessed without the secret: %s", a)
+	}
+	if sent("a", "") != sent("b", "") {
+		t.Error("without a secret, the state depends on the password")
+	}
+}
+
+// await waits until check returns no error.
+func (s *store) await(what string, check func(context.Context) error) {
+	s.t.Helper()
+	must(s.t, testbed.Until(s.t.Context(), patience, what, func(ctx context.Context) (bool, string) {
+		err := check(ctx)
+		return err == nil, fmt.Sprint(err)
+	}))
+}
+
+// handOver makes router n the leader.
+func (s *store) handOver(n int) {
+	s.t.Helper()
+	s.await("the router leads", func(ctx context.Context) error {
+		if lead := s.leader(); lead != n {
+			return fmt.Errorf("router %d leads: %v", lead, s.client(lead).Do(ctx, "DS", "LEAD", n).Err())
+		}
+		return nil
+	})
+}
+
+func TestDifferentSettingsAreReported(t *testing.T) {
+	s := prepare(t)
+	log, seen := observer.New(zap.WarnLevel)
+	s.cfg[0].Router.Log, s.cfg[0].Router.Password = zap.New(log), "secret"
+	s.cfg[2].Router.Limit.Bytes = 1 << 20
+	s.run()
+	s.handOver(1)
+	for _, r := range s.routers {
+		s.await("each router reports the differences", func(ctx context.Context) error {
+			rep := r.Report(ctx, false)
+			if text := fmt.Sprint(rep.Problems); rep.Level == health.Good || !strings.Contains(text, "Router 1 has no password") ||
+				!strings.Contains(text, "--maxmemory The leader's value counts") || !strings.Contains(text, "router 2 has 1048576") {
+				return fmt.Errorf("%s: %s", rep.Level, text)
+			}
+			return nil
+		})
+	}
+	s.await("the differences are logged", func(context.Context) error {
+		if text := fmt.Sprint(seen.FilterMessageSnippet("different settings").All()); !strings.Contains(text, "--maxmemory") {
+			return fmt.Errorf("the log has %s", text)
+		}
+		return nil
+	})
+
+	anonymous := redis.NewClient(&redis.Options{Addr: s.cfg[0].Router.Clients, MaxRetries: -1, DisableIdentity: true})
+	defer anonymous.Close()
+	if err := anonymous.Ping(t.Context()).Err(); err == nil {
+		t.Error("a client without a password is served through the router that has one")
+	}
+	s.await("the leader's password is set", func(ctx context.Context) error {
+		return s.client(1).ConfigSet(ctx, "requirepass", "secret").Err()
+	})
+	s.awaitWrite(0) // as in a rolling restart that introduces a password
+}

@@ -1,0 +1,35 @@
+package router
+
+import (
+	"errors"
+	"net"
+
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/transport/link"
+)
+
+// Knock finds out which server is at the port of a router that does not lead, and sends it away.
+func Knock(conn net.Conn, secret []byte) (placement.Server, error) {
+	open, err := prove(conn, secret)
+	if err != nil {
+		conn.Close()
+		return 0, err
+	}
+	defer open.Close()
+	in := link.NewReader(open)
+	in.SetSilence(helloTimeout)
+	frames, err := in.Next()
+	if err != nil {
+		return 0, err
+	}
+	var hello wire.Frame
+	if err := wire.Decode(frames[0], &hello); err != nil {
+		return 0, err
+	}
+	if hello.Type != wire.Hello || hello.Session.Number >= placement.MaxServers {
+		return 0, errors.New("it does not say which server it is")
+	}
+	_, err = open.Write(wire.Append(nil, &wire.Frame{Type: wire.Refuse, Seq: 1, Code: wire.NotServing, Value: []byte("another router leads")}))
+	return hello.Session.Number, err
+}

@@ -1,0 +1,54 @@
+package router
+
+import (
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/transport/link"
+)
+
+// A server that knocks at a router which follows is told why it is sent away.
+func TestKnock(t *testing.T) {
+	l, err := Listen("127.0.0.1:0")
+	must(t, err)
+	defer l.Close()
+	secret := []byte("known to both")
+	who := make(chan placement.Server, 1)
+	go func() {
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		server, err := Knock(conn, secret)
+		if err != nil {
+			t.Error(err)
+		}
+		who <- server
+	}()
+	conn, err := net.Dial("tcp", l.Addr().String())
+	must(t, err)
+	defer conn.Close()
+	must(t, link.Prove(conn, link.Server, secret, proofTimeout))
+	_, err = conn.Write(wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{Number: 2}}))
+	must(t, err)
+	frames, err := link.NewReader(conn).Next()
+	must(t, err)
+	var answer wire.Frame
+	must(t, wire.Decode(frames[0], &answer))
+	if answer.Type != wire.Refuse || answer.Code != wire.NotServing || !strings.Contains(string(answer.Value), "another router leads") {
+		t.Errorf("the server is told %+v", answer)
+	}
+	if n := <-who; n != 2 {
+		t.Errorf("it was server %d", n)
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

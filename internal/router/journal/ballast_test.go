@@ -1,0 +1,394 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+)
+
+// smallDisk is a disk in memory on which so many bytes fit. Others take some of them.
+type smallDisk struct {
+	vfs.FS
+	mu     sync.Mutex
+	total  int64
+	taken  int64 // by others
+	greedy bool  // others take what a removed file leaves
+	files  int   // that can be made
+}
+
+func newSmallDisk(total int64) *smallDisk {
+	return &smallDisk{FS: vfs.NewMem(), total: total, files: math.MaxInt}
+}
+
+func (d *smallDisk) freeLocked() int64 {
+	free := d.total - d.taken
+	names, _ := d.FS.List("j")
+	for _, name := range names {
+		if info, err := d.FS.Stat("j/" + name); err == nil {
+			free -= info.Size()
+		}
+	}
+	return free
+}
+
+// crowd has others take all that is free, but for so much.
+func (d *smallDisk) crowd(but int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.taken += d.freeLocked() - but
+}
+
+func (d *smallDisk) Remove(name string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	before := d.freeLocked()
+	err := d.FS.Remove(name)
+	if err == nil && d.files < math.MaxInt {
+		d.files++
+	}
+	if d.greedy {
+		d.taken += d.freeLocked() - before
+	}
+	return err
+}
+
+func (d *smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return vfs.DiskUsage{AvailBytes: uint64(max(0, d.freeLocked())), TotalBytes: uint64(d.total)}, nil
+}
+
+func (d *smallDisk) Truncate(name string, size int64) error {
+	f, err := d.FS.Create(name, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	if _, err := f.Write(make([]byte, size)); err != nil {
+		return err
+	}
+	return f.Close()
+}
+
+func (d *smallDisk) file(f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &smallFile{f, d}, nil
+}
+
+func (d *smallDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, err := d.FS.Stat(name); err != nil && d.files < math.MaxInt {
+		if d.files == 0 {
+			return nil, syscall.ENOSPC
+		}
+		d.files--
+	}
+	return d.file(d.FS.Create(name, c))
+}
+
+func (d *smallDisk) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+	return d.file(d.FS.OpenReadWrite(name, c, o...))
+}
+
+func (d *smallDisk) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	return d.file(d.FS.ReuseForWrite(old, name, c))
+}
+
+type smallFile struct {
+	vfs.File
+	disk *smallDisk
+}
+
+// put writes as much as fits.
+func (f *smallFile) put(b []byte, write func([]byte) (int, error)) (int, error) {
+	f.disk.mu.Lock()
+	defer f.disk.mu.Unlock()
+	n, err := write(b[:max(0, min(int64(len(b)), f.disk.freeLocked()))])
+	if err == nil && n < len(b) {
+		err = syscall.ENOSPC
+	}
+	return n, err
+}
+
+func (f *smallFile) Write(b []byte) (int, error) { return f.put(b, f.File.Write) }
+
+func (f *smallFile) WriteAt(b []byte, at int64) (int, error) {
+	return f.put(b, func(b []byte) (int, error) { return f.File.WriteAt(b, at) })
+}
+
+// write has the journal sync one more row.
+func (s *script) write(t *testing.T, j *Journal, seq uint64, value string) {
+	t.Helper()
+	reports, _ := watch(j)
+	s.set(seq, fmt.Sprint("row", seq), value)
+	s.send(j)
+	for r := range reports {
+		if r.Err != nil {
+			t.Fatalf("row %d: %v", seq, r.Err)
+		}
+		if r.Synced >= seq {
+			return
+		}
+	}
+}
+
+// A disk without a free byte ends no journal and keeps none from being opened, however often it is killed,
+// and although others take whatever gets free at once.
+func TestJournalOnADiskWithoutAFreeByte(t *testing.T) {
+	d := newSmallDisk(8 << 20)
+	staysOpen(t, d, func() { d.crowd(0) })
+}
+
+// The same where others have made as many files as the disk takes.
+func TestJournalOnADiskWithoutAFreeFile(t *testing.T) {
+	d := newSmallDisk(16 << 20)
+	staysOpen(t, d, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.files = 0
+	})
+}
+
+func staysOpen(t *testing.T, d *smallDisk, crowd func()) {
+	t.Helper()
+	j := openMem(t, d)
+	if j.CheckRoom() == 0 {
+		t.Fatal("no room on an empty disk")
+	}
+	var s script
+	const rounds = 40
+	for i := range uint64(rounds) {
+		crowd()
+		if _, err := j.NextEpoch(); err != nil {
+			t.Fatal(err)
+		}
+		s.write(t, j, i+1, strings.Repeat("v", 5000))
+		if room := j.CheckRoom(); room != 0 && d.files != 0 {
+			t.Fatal("a full disk has room for rows that can be refused")
+		}
+		closeNow(t, j)
+		crowd()
+		j = openMem(t, d)
+	}
+	if rows := strings.Fields(contents(t, j)); len(rows) != rounds || j.Identity().Epoch != rounds {
+		t.Errorf("%d rows and epoch %d are there", len(rows), j.Identity().Epoch)
+	}
+	d.taken, d.files = 0, math.MaxInt
+	if j.CheckRoom() == 0 || j.reserve.held != j.reserve.whole {
+		t.Error("no room though others have left")
+	}
+	closeNow(t, j)
+}
+
+// Rows that can be refused leave room for a compaction of all rows. When others take that, compactions wait,
+// and what must be written still is.
+func TestCompactionsLeaveRoomOnAFullDisk(t *testing.T) {
+	d := newSmallDisk(40 << 20)
+	j := openMem(t, d)
+	reports, until := watch(j)
+	var s script
+	seq, value := uint64(0), strings.Repeat("v", 50_000)
+	fill := func(left int64) {
+		for j.CheckRoom() > left {
+			seq++
+			s.set(seq, fmt.Sprint("row", seq), value)
+			s.send(j)
+			until(seq)
+		}
+	}
+	compact := func() error { return j.db.Compact(t.Context(), []byte{corePrefix}, []byte{endPrefix}, false) }
+	fill(1 << 20)
+	if err := compact(); err != nil {
+		t.Errorf("the rows can't be compacted: %v", err)
+	}
+	fill(int64(len(value)))
+	if bytes := seq * uint64(len(value)); bytes < 8<<20 || bytes > 14<<20 {
+		t.Errorf("%d bytes of rows were taken on a disk of %d", bytes, d.total)
+	}
+	note := func(key string) {
+		seq++
+		s.set(seq, key, "a note")
+		s.send(j)
+		until(seq)
+	}
+	d.mu.Lock()
+	d.greedy = true // Pebble may still remove files, beside this test
+	d.mu.Unlock()
+	note("row")
+	note("row~")
+	d.crowd(0)
+	if err := compact(); !hostfs.IsFull(err) {
+		t.Errorf("compacted without room: %v", err)
+	}
+	for range 100 {
+		note("another")
+	}
+	select {
+	case r := <-reports:
+		t.Errorf("reported %+v", r)
+	default:
+	}
+	closeNow(t, j)
+	closeNow(t, openMem(t, d))
+}
+
+// An opening that lacks room takes none from the next one: what it left behind is removed first.
+func TestOpeningsWithoutRoom(t *testing.T) {
+	d := newSmallDisk(64 << 20)
+	j := openMem(t, d)
+	var s script
+	s.write(t, j, 1, strings.Repeat("v", 500_000))
+	closeNow(t, j)
+	if err := d.Remove("j/ballast"); err != nil {
+		t.Fatal(err)
+	}
+	d.crowd(0)
+	for free := int64(100 << 10); ; free += 100 << 10 {
+		d.taken -= 100 << 10 // bit by bit
+		j, err := Open("j", Options{Geometry: testGeometry, FS: d})
+		if err != nil {
+			wantError(t, err, "no space left on device", "free 1 MiB there")
+			continue
+		}
+		if got := contents(t, j); len(got) != len("row1=")+500_000 || free < 400<<10 || free > 1<<20 {
+			t.Errorf("it has %d bytes, and was opened once %d were free", len(got), free)
+		}
+		closeNow(t, j)
+		return
+	}
+}
+
+// Logs whose rows are in sorted files make room for an opening: they lie there until they are written over.
+func TestOpeningTakesTheRoomOfOldLogs(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	j := openMem(t, mem)
+	_, until := watch(j)
+	var s script
+	const rows, size = 100, 20_000
+	for i := range uint64(rows) {
+		s.set(i+1, fmt.Sprint("row", i), strings.Repeat("v", size))
+		s.send(j)
+		until(i + 1)
+		if i == rows/2 {
+			if err := j.db.Flush(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	d := newSmallDisk(64 << 20)
+	d.FS = mem.CrashClone(percent(0))
+	closeNow(t, j)
+	d.crowd(300 << 10) // and no ballast
+	j = openMem(t, d)
+	if got := len(strings.Fields(contents(t, j))); got != rows {
+		t.Errorf("%d of %d rows are there", got, rows)
+	}
+	closeNow(t, j)
+}
+
+// forgetful is a file system that, once told so, does not sync what tells which files belong to the journal.
+type forgetful struct {
+	vfs.FS
+	forgets *atomic.Bool
+}
+
+func (f forgetful) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := f.FS.Create(name, c)
+	if err == nil && strings.Contains(name, manifestPrefix) {
+		file = forgetfulFile{file, f.forgets}
+	}
+	return file, err
+}
+
+type forgetfulFile struct {
+	vfs.File
+	forgets *atomic.Bool
+}
+
+func (f forgetfulFile) Sync() error {
+	if f.forgets.Load() {
+		return nil
+	}
+	return f.File.Sync()
+}
+
+// What makes room may crash too: it removes nothing that the disk still counts on.
+func TestCrashWhileRoomIsMade(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	var forgets atomic.Bool
+	j := openMem(t, forgetful{mem, &forgets})
+	forgets.Store(true)
+	_, until := watch(j)
+	var s script
+	for i := range uint64(100) {
+		s.set(i+1, fmt.Sprint("row", i), strings.Repeat("v", 20_000))
+		s.send(j)
+		until(i + 1)
+		if i == 50 {
+			if err := j.db.Flush(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	d := newSmallDisk(64 << 20)
+	d.FS = mem
+	d.crowd(300 << 10)
+	v := &volume{dir: "j", fs: d, geometry: testGeometry, memTable: leastMemTable}
+	v.reserve, v.memTable = newReserve(d, "j", leastMemTable)
+	if _, err := v.needs(); err != nil {
+		t.Fatal(err)
+	}
+	if err := hostfs.SyncDir(mem, "j"); err != nil {
+		t.Fatal(err)
+	}
+	after := openMem(t, mem.CrashClone(percent(0)))
+	if got := len(strings.Fields(contents(t, after))); got != 100 {
+		t.Errorf("%d of 100 rows are there", got)
+	}
+	closeNow(t, after)
+	closeNow(t, j)
+}
+
+// What can't be shortened at once, or measured, has no ballast, and room until a write fails.
+func TestDiskWithoutABallast(t *testing.T) {
+	mem := vfs.NewMem()
+	j := openMem(t, mem)
+	if j.CheckRoom() == 0 {
+		t.Error("no room on a disk without a size")
+	}
+	if _, err := mem.Stat("j/ballast"); err == nil {
+		t.Error("there is a ballast")
+	}
+	closeNow(t, j)
+}
+
+// What the journal has borrowed it gives back when it removes a file, before others can take it.
+func TestRemovedFilesGoToTheReserve(t *testing.T) {
+	d := newSmallDisk(16 << 20)
+	if err := d.MkdirAll("j", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	r, _ := newReserve(d, "j", leastMemTable)
+	r.restore()
+	for i := range 2 * spareFiles {
+		d.files = 0
+		f, err := r.Create("j/file", vfs.WriteCategoryUnspecified)
+		if err == nil {
+			err = errors.Join(f.Close(), r.Remove("j/file"))
+		}
+		if err != nil {
+			t.Fatalf("file %d: %v", i, err)
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package journal
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/sys/diskformat"
+)
+
+// Identity is what the volume says of itself. All but the epoch is made once, when it is first
+// opened.
+type Identity struct {
+	Format   diskformat.Format // of all rows, the core's too
+	Cluster  kv.ID
+	Journal  kv.ID
+	Router   uint16 // id of the router whose clock stamps versions
+	Geometry placement.Geometry
+	Epoch    uint64 // of the last start; see NextEpoch
+}
+
+const (
+	identitySize = 1 + 16 + 16 + 2 + 8 + 8 + 8 // format … epoch, checksum
+	firstRouter  = 1
+)
+
+// The formats of a volume: of a router alone, and of one in a group. The file says the latter of every volume
+// that release 0.1.0 can't read.
+var alone, grouped = diskformat.Router.Formats[0], diskformat.Router.Formats[1]
+
+// Rows of the core and the journal's own live under different first bytes, so that no key of the
+// core can be taken for the identity.
+const (
+	ownPrefix  byte = 0
+	corePrefix byte = 1
+	endPrefix  byte = 2
+)
+
+var identityKey = []byte{ownPrefix, 'i', 'd'}
+
+var le = binary.LittleEndian
+
+func (id *Identity) append(dst []byte) []byte {
+	dst = append(dst, byte(id.Format.Number))
+	dst = append(dst, id.Cluster[:]...)
+	dst = append(dst, id.Journal[:]...)
+	dst = le.AppendUint16(dst, id.Router)
+	dst = le.AppendUint16(dst, id.Geometry.Servers)
+	dst = append(dst, id.Geometry.Duplication, id.Geometry.Hash)
+	dst = le.AppendUint16(dst, id.Geometry.Databases)
+	dst = le.AppendUint16(dst, id.Geometry.Partitions)
+	dst = le.AppendUint64(dst, id.Epoch)
+	return le.AppendUint64(dst, xxh3.Hash(dst))
+}
+
+func decodeIdentity(b []byte) (id Identity, err error) {
+	if oldest := diskformat.Router.Formats[0]; len(b) > 0 && int(b[0]) < oldest.Number {
+		return id, fmt.Errorf("it is from before release %s, which none reads: have the router that wrote it run until the store has converged, "+
+			"then start this one on an empty volume with --adopt", oldest.Release)
+	}
+	if len(b) > 0 && int(b[0]) > diskformat.Router.Newest().Number {
+		return id, errors.New("a later release wrote it: start that")
+	}
+	if len(b) != identitySize || xxh3.Hash(b[:identitySize-8]) != le.Uint64(b[identitySize-8:]) {
+		return id, errors.New("its identity is damaged; restore the router's volume")
+	}
+	id.Format = diskformat.Router.Formats[int(b[0])-diskformat.Router.Formats[0].Number]
+	copy(id.Cluster[:], b[1:])
+	copy(id.Journal[:], b[17:])
+	id.Router = le.Uint16(b[33:])
+	id.Geometry.Servers = le.Uint16(b[35:])
+	id.Geometry.Duplication, id.Geometry.Hash = b[37], b[38]
+	id.Geometry.Databases = le.Uint16(b[39:])
+	id.Geometry.Partitions = le.Uint16(b[41:])
+	id.Epoch = le.Uint64(b[43:])
+	return id, nil
+}
+
+// loadIdentity reads the identity of an opened volume, or makes it if the volume is empty.
+func loadIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Identity, error) {
+	value, closer, err := db.Get(identityKey)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return makeIdentity(db, dir, geometry)
+	}
+	if err != nil {
+		return Identity{}, fmt.Errorf("journal %s: reading its identity: %w", dir, err)
+	}
+	defer closer.Close()
+	id, err := decodeIdentity(value)
+	if err != nil {
+		return Identity{}, fmt.Errorf("journal %s: %w", dir, err)
+	}
+	if id.Geometry.Databases != geometry.Databases {
+		return Identity{}, fmt.Errorf("journal %s is of a store with %d databases, and the settings say %d; "+
+			"start with the settings of the volume, or give the router an empty --data for a new store", dir, id.Geometry.Databases, geometry.Databases)
+	}
+	return id, nil
+}
+
+func makeIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Identity, error) {
+	empty, err := isEmpty(db)
+	if err != nil {
+		return Identity{}, fmt.Errorf("journal %s: reading it: %w", dir, err)
+	}
+	if !empty {
+		return Identity{}, fmt.Errorf("journal %s has rows and no identity: it is damaged or not a router's; restore the router's volume", dir)
+	}
+	id := Identity{Format: alone, Cluster: newID(), Journal: newID(), Router: firstRouter, Geometry: geometry}
+	if err := db.Set(identityKey, id.append(nil), pebble.Sync); err != nil {
+		return Identity{}, fmt.Errorf("journal %s: writing its identity: %w", dir, err)
+	}
+	return id, nil
+}
+
+func isEmpty(db *pebble.DB) (bool, error) {
+	it, err := db.NewIter(nil)
+	if err != nil {
+		return false, err
+	}
+	empty := !it.First()
+	return empty, errors.Join(it.Error(), it.Close())
+}
+
+func newID() (id kv.ID) {
+	rand.Read(id[:]) // never fails
+	return id
+}

@@ -1,0 +1,253 @@
+package journal
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+// A volume of a group of routers has more rows of its own. The position of the rows and the log come
+// right behind the rows of the core, for all of that is replaced together when a member is sent all
+// rows. What is the volume's own for ever comes last.
+const (
+	logPrefix    = endPrefix
+	memberPrefix = endPrefix + 1
+)
+
+var (
+	positionKey = []byte{logPrefix, 'a'}
+	entriesFrom = []byte{logPrefix, 'e'}
+	entriesTo   = []byte{logPrefix, 'e' + 1}
+
+	lifeKey = []byte{memberPrefix, 'l'}
+	hardKey = []byte{memberPrefix, 'h'}
+	seenKey = []byte{memberPrefix, 's'}
+)
+
+func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(entriesFrom[:2:2], index) }
+
+const lifeSize = 3 * 8
+
+func appendLife(dst []byte, l routers.Life) []byte {
+	dst = le.AppendUint64(dst, uint64(l.ID))
+	return le.AppendUint64(le.AppendUint64(dst, l.Starts), l.Random)
+}
+
+func decodeLife(b []byte) (l routers.Life) {
+	if len(b) >= lifeSize {
+		l = routers.Life{ID: routers.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
+	}
+	return l
+}
+
+func appendPosition(dst []byte, at *routers.Position) ([]byte, error) {
+	dst = le.AppendUint64(le.AppendUint64(dst, at.Index), at.Term)
+	return proto.MarshalOptions{}.MarshalAppend(le.AppendUint64(dst, uint64(at.Group)), at.Conf)
+}
+
+func decodePosition(b []byte) (at routers.Position, err error) {
+	if len(b) == 0 {
+		return at, nil
+	}
+	if len(b) < 3*8 {
+		return at, errors.New("it is truncated")
+	}
+	at = routers.Position{Index: le.Uint64(b), Term: le.Uint64(b[8:]), Group: routers.ID(le.Uint64(b[16:])), Conf: &pb.ConfState{}}
+	return at, proto.Unmarshal(b[24:], at.Conf)
+}
+
+// Join begins a life of a member on the volume, and returns what it has of its group. random is
+// another number each time.
+func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) {
+	err = j.guard(func() error {
+		if s, err = j.stored(); err != nil {
+			return err
+		}
+		if s.ID == 0 {
+			s.ID = routers.NewID(random, number)
+		}
+		if s.ID.Number() != number {
+			return fmt.Errorf("it is of router %d, and --member says %d", s.ID.Number(), number)
+		}
+		j.removeStaged()
+		if j.seen = s.Seen; len(s.Log) > 0 {
+			j.logStart, j.logEnd = s.Log[0].GetIndex(), s.Log[len(s.Log)-1].GetIndex()+1
+		}
+		s.Starts++
+		s.Random = random
+		return j.db.Set(lifeKey, appendLife(nil, s.Life), j.sync)
+	})
+	if err != nil {
+		err = fmt.Errorf("journal %s: joining the group: %w", j.dir, err)
+	}
+	return s, err
+}
+
+// stored reads what the volume has of its group.
+func (j *Journal) stored() (s routers.Stored, err error) {
+	it, err := j.db.NewIter(&pebble.IterOptions{LowerBound: []byte{corePrefix}})
+	if err != nil {
+		return s, err
+	}
+	defer it.Close()
+	s.Epoch = j.identity.Epoch
+	s.Rows = it.First() && it.Key()[0] == corePrefix
+	for ok := it.SeekGE([]byte{logPrefix}); ok && err == nil; ok = it.Next() {
+		err = readMember(&s, it.Key(), it.Value())
+	}
+	return s, errors.Join(err, it.Error())
+}
+
+func readMember(s *routers.Stored, key, value []byte) (err error) {
+	switch string(key[:2]) {
+	case string(positionKey):
+		s.At, err = decodePosition(value)
+	case string(entriesFrom):
+		entry := &pb.Entry{}
+		err = proto.Unmarshal(value, entry)
+		if entry.GetIndex() <= s.At.Index { // the position's key comes first
+			entry = routers.Stub(entry.GetIndex(), entry.GetTerm(), len(entry.GetData()))
+		}
+		s.Log = append(s.Log, entry)
+	case string(lifeKey):
+		s.Life = decodeLife(value)
+	case string(hardKey):
+		s.Hard = &pb.HardState{}
+		err = proto.Unmarshal(value, s.Hard)
+	case string(seenKey):
+		for n := range s.Seen {
+			s.Seen[n] = decodeLife(value[min(n*lifeSize, len(value)):])
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("row %x: %w", key, err)
+	}
+	return err
+}
+
+// Write performs a job of the group's state machine, except for its outgoing snapshots.
+func (j *Journal) Write(w *routers.Write) error {
+	return j.guard(func() error {
+		for _, staged := range w.Discard {
+			_ = j.fence.Remove(j.stagedPath(staged)) // else the next start removes it
+		}
+		if w.Install != nil {
+			if err := j.installSnapshot(w.Install); err != nil {
+				return err
+			}
+		}
+		if err := j.save(&w.Save); err != nil {
+			return err
+		}
+		for i := range w.Applied {
+			if err := errors.Join(j.enter(), j.applyStep(&w.Applied[i])); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// save writes raft's persistent state.
+//
+// Range deletions are written only where there are entries, and never overlap in the normal course. Pebble
+// splits overlapping ones into fragments, whose number grows with the square of theirs.
+func (j *Journal) save(s *routers.Save) (err error) {
+	batch := j.db.NewBatch()
+	defer batch.Close()
+	if s.Hard != nil {
+		err = setMessage(batch, hardKey, s.Hard)
+	}
+	if n := len(s.Entries); n > 0 {
+		if first := s.Entries[0].GetIndex(); first < j.logEnd {
+			err = errors.Join(err, batch.DeleteRange(entryKey(first), entryKey(j.logEnd), nil))
+		}
+		j.logEnd = s.Entries[n-1].GetIndex() + 1
+	}
+	for _, entry := range s.Entries {
+		err = errors.Join(err, setMessage(batch, entryKey(entry.GetIndex()), entry))
+	}
+	if s.Cut > j.logStart {
+		err = errors.Join(err, batch.DeleteRange(entryKey(j.logStart), entryKey(s.Cut), nil))
+		j.logStart = s.Cut
+	}
+	if s.Seen != j.seen || s.Sync && batch.Empty() { // Pebble does not sync an empty batch
+		var seen []byte
+		for _, l := range s.Seen {
+			seen = appendLife(seen, l)
+		}
+		err = errors.Join(err, batch.Set(seenKey, seen, nil))
+	}
+	if err != nil || batch.Empty() {
+		return err
+	}
+	j.seen = s.Seen
+	return j.db.Apply(batch, j.durability(s.Sync))
+}
+
+// LoadEntries returns consecutive entries with their stubs replaced by the entries on disk. found is false if
+// the log no longer has one of them.
+func (j *Journal) LoadEntries(entries []*pb.Entry) (_ []*pb.Entry, found bool, _ error) {
+	if !slices.ContainsFunc(entries, routers.IsStub) {
+		return entries, true, nil
+	}
+	var loaded []*pb.Entry
+	err := j.guard(func() error {
+		bounds := pebble.IterOptions{LowerBound: entryKey(entries[0].GetIndex()), UpperBound: entriesTo}
+		it, err := j.db.NewIter(&bounds)
+		if err != nil {
+			return err
+		}
+		defer it.Close()
+		it.First()
+		for _, entry := range entries {
+			if routers.IsStub(entry) {
+				stored := &pb.Entry{}
+				if !it.Valid() {
+					return it.Error()
+				}
+				err := proto.Unmarshal(it.Value(), stored)
+				// The first entry of a log that follows a snapshot has no data, and so differs from the stub.
+				if err != nil || !proto.Equal(routers.Stub(stored.GetIndex(), stored.GetTerm(), len(stored.GetData())), entry) {
+					return err
+				}
+				entry = stored
+				it.Next()
+			}
+			loaded = append(loaded, entry)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	return loaded, len(loaded) == len(entries), nil
+}
+
+func setMessage(batch *pebble.Batch, key []byte, m proto.Message) error {
+	value, err := proto.Marshal(m)
+	return errors.Join(err, batch.Set(key, value, nil))
+}
+
+// applyStep writes a step to the rows. It is in the log already, so it needs no sync.
+func (j *Journal) applyStep(a *routers.Applied) error {
+	batch := j.db.NewBatch()
+	defer batch.Close()
+	if a.Step != nil {
+		if err := batch.SetRepr(a.Step); err != nil {
+			return fmt.Errorf("a step of the log: %w", err)
+		}
+	}
+	if a.Live {
+		j.noteTimes(batch)
+	}
+	at, err := appendPosition(nil, &a.At)
+	return errors.Join(err, batch.Set(positionKey, at, nil), j.db.Apply(batch, pebble.NoSync))
+}

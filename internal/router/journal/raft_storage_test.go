@@ -1,0 +1,347 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+// trio is three routers without a core, each with a disk of its own. What is sent arrives at once.
+type trio struct {
+	t       *testing.T
+	disks   [routers.Members]*vfs.MemFS
+	rows    [routers.Members]*Journal
+	members [routers.Members]*routers.Member // nil: down
+	post    [routers.Members][]parcel
+	leads   [routers.Members]uint64
+	synced  uint64
+	random  uint64
+	copies  int
+}
+
+// parcel is an input on its way, with the rows that go with it.
+type parcel struct {
+	in   routers.Input
+	rows *pebble.Iterator
+}
+
+func newTrio(t *testing.T) *trio {
+	x := &trio{t: t, random: 1}
+	for n := range x.disks {
+		x.disks[n] = vfs.NewCrashableMem()
+	}
+	t.Cleanup(func() {
+		for n := range x.members {
+			x.kill(n)
+		}
+	})
+	return x
+}
+
+func (x *trio) start(n int) {
+	x.random += 2
+	x.rows[n] = openWith(x.t, Options{FS: x.disks[n], Group: true})
+	stored, err := x.rows[n].Join(n, x.random)
+	x.must(err)
+	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1, PieceBytes: 40}, stored)
+	for o, other := range x.members {
+		if o != n && other != nil {
+			x.post[o] = append(x.post[o], parcel{in: routers.Input{Kind: routers.InHello, From: n, Hello: x.members[n].Hello()}})
+			x.post[n] = append(x.post[n], parcel{in: routers.Input{Kind: routers.InHello, From: o, Hello: other.Hello()}})
+		}
+	}
+}
+
+// kill ends a router as a power loss does.
+func (x *trio) kill(n int) {
+	if x.members[n] == nil {
+		return
+	}
+	x.drop(n, func(parcel) bool { return true })
+	after := x.disks[n].CrashClone(vfs.CrashCloneCfg{})
+	x.must(x.rows[n].Close())
+	x.disks[n], x.members[n], x.leads[n] = after, nil, 0
+	for o := range x.members {
+		x.drop(o, func(p parcel) bool { return p.in.From == n })
+		x.post[o] = append(x.post[o], parcel{in: routers.Input{Kind: routers.InDown, From: n}})
+	}
+}
+
+func (x *trio) drop(n int, which func(parcel) bool) {
+	x.post[n] = slices.DeleteFunc(x.post[n], func(p parcel) bool {
+		if which(p) && p.rows != nil {
+			x.must(p.rows.Close())
+		}
+		return which(p)
+	})
+}
+
+func (x *trio) must(err error) {
+	x.t.Helper()
+	if err != nil {
+		x.t.Fatal(err)
+	}
+}
+
+func (x *trio) step(n int, p parcel) {
+	if p.rows != nil {
+		x.stage(n, &p)
+	}
+	for inputs := []routers.Input{p.in}; x.members[n] != nil && len(inputs) > 0; {
+		var e routers.Effects
+		x.members[n].Step(inputs, &e)
+		inputs = x.carryOut(n, &e)
+	}
+}
+
+// stage puts the rows of a snapshot on the receiver's disk.
+func (x *trio) stage(n int, p *parcel) {
+	x.copies++
+	p.in.N = uint64(x.copies)
+	valid, at := p.rows.First(), routers.PositionOf(p.in.Message.GetSnapshot())
+	x.must(x.rows[n].StageSnapshot(p.in.N, &at, func() (key, value []byte, err error) {
+		if !valid {
+			return nil, nil, p.rows.Error()
+		}
+		key, value = slices.Clone(p.rows.Key()), slices.Clone(p.rows.Value())
+		valid = p.rows.Next()
+		return key, value, nil
+	}))
+	x.must(p.rows.Close())
+}
+
+// carryOut carries out the effects, and returns the inputs that follow.
+func (x *trio) carryOut(n int, e *routers.Effects) []routers.Input {
+	j := x.rows[n]
+	if e.Lost {
+		x.leads[n] = 0
+	}
+	x.send(n, e.Messages)
+	if e.Leads != 0 {
+		x.must(j.Led(e.Leads))
+		x.leads[n] = e.Leads
+	}
+	x.synced = max(x.synced, e.Synced)
+	if e.Write == nil {
+		return nil
+	}
+	x.must(j.Write(e.Write))
+	x.send(n, e.Write.Snapshots)
+	return []routers.Input{{Kind: routers.InWritten}}
+}
+
+func (x *trio) send(n int, messages []*pb.Message) {
+	for _, msg := range messages {
+		to := routers.ID(msg.GetTo()).Number()
+		if x.members[to] == nil {
+			continue
+		}
+		entries, found, err := x.rows[n].LoadEntries(msg.GetEntries())
+		if x.must(err); !found {
+			x.t.Fatalf("member %d lacks entries after %d", n, msg.GetIndex())
+		}
+		msg.Entries = entries
+		p := parcel{in: routers.Input{Kind: routers.InMessage, From: n, Message: msg}}
+		if msg.GetType() == pb.MsgSnap {
+			p.rows, err = x.rows[n].OpenSnapshot()
+			x.must(err)
+		}
+		x.post[to] = append(x.post[to], p)
+	}
+}
+
+// leader lets time go by until a member leads that all others follow.
+func (x *trio) leader() int {
+	x.t.Helper()
+	for range 100 {
+		for n := range x.members {
+			x.step(n, parcel{in: routers.Input{Kind: routers.InTick}})
+		}
+		for moved := true; moved; {
+			moved = false
+			for n := range x.members {
+				for len(x.post[n]) > 0 {
+					p := x.post[n][0]
+					x.post[n], moved = x.post[n][1:], true
+					x.step(n, p)
+				}
+			}
+		}
+		if n := slices.IndexFunc(x.leads[:], func(epoch uint64) bool { return epoch != 0 }); n >= 0 {
+			return n
+		}
+	}
+	x.t.Fatal("nobody leads")
+	return -1
+}
+
+// write sets a row, and demands that two members have it on disk.
+func (x *trio) write(key, value string) {
+	x.t.Helper()
+	lead := x.leader()
+	batch := x.rows[lead].db.NewBatch()
+	x.must(batch.Set(append([]byte{corePrefix}, key...), []byte(value), nil))
+	x.random++
+	x.step(lead, parcel{in: routers.Input{Kind: routers.InPropose, Epoch: x.leads[lead], N: x.random, Step: slices.Clone(batch.Repr())}})
+	x.must(batch.Close())
+	for range 3 {
+		x.leader()
+	}
+	if x.synced != x.random {
+		x.t.Fatalf("%s is not synced", key)
+	}
+}
+
+// same demands that all members have so many rows, and are one store.
+func (x *trio) same(count int) {
+	x.t.Helper()
+	for n, j := range x.rows {
+		got := 0
+		x.must(j.Load(func(key, value []byte) error {
+			if got++; string(value) != "value of "+string(key) {
+				return errors.New("another value")
+			}
+			return nil
+		}))
+		if got != count || j.Identity().Cluster != x.rows[0].Identity().Cluster {
+			x.t.Errorf("member %d has %d rows of cluster %v", n, got, j.Identity().Cluster)
+		}
+	}
+}
+
+// Three volumes become one store. Each of them may lose its power, or all, and one of them may be lost.
+func TestGroupOnDisk(t *testing.T) {
+	x := newTrio(t)
+	for n := range x.members {
+		x.start(n)
+	}
+	rows := 0
+	write := func(n int) {
+		for range n {
+			key := fmt.Sprintf("row %d", rows)
+			x.write(key, "value of "+key)
+			rows++
+		}
+	}
+	write(5)
+	x.same(rows)
+
+	lead := x.leader()
+	x.kill(lead)
+	write(2) // which it gets from the log on disk
+	x.start(lead)
+	write(1)
+	x.same(rows)
+
+	lead = x.leader()
+	x.kill(lead)
+	write(40) // more than the log keeps
+	x.start(lead)
+	write(1)
+	x.same(rows)
+
+	for n := range x.members {
+		x.kill(n)
+	}
+	for n := range x.members {
+		x.start(n)
+	}
+	write(1)
+	x.same(rows)
+
+	copies, lost := x.copies, (x.leader()+1)%routers.Members
+	x.kill(lost)
+	x.disks[lost] = vfs.NewCrashableMem()
+	x.start(lost)
+	write(3)
+	x.same(rows)
+	if x.copies == copies {
+		t.Error("an empty volume was sent no rows")
+	}
+}
+
+// The router that led last can have the store to itself again, with all that was written.
+func TestAloneAgain(t *testing.T) {
+	x := newTrio(t)
+	for n := range x.members {
+		x.start(n)
+	}
+	x.write("a", "value of a")
+	x.kill(x.leader())
+	x.write("b", "value of b")
+	last := x.leader()
+	follower := slices.IndexFunc(x.members[:], func(m *routers.Member) bool { return m != nil && m != x.members[last] })
+	epoch := x.leads[last]
+	for n := range x.members {
+		x.kill(n)
+	}
+	open := func(n int, o Options) (*Journal, error) {
+		o.FS, o.Geometry = x.disks[n], testGeometry
+		return Open("j", o)
+	}
+	_, err := open(last, Options{})
+	wantError(t, err, "--routers", "--alone")
+	_, err = open(follower, Options{Alone: true})
+	wantError(t, err, "another router has led")
+	for _, o := range []Options{{Alone: true}, {}} {
+		j, err := open(last, o)
+		x.must(err)
+		rows := 0
+		x.must(j.Load(func(_, _ []byte) error { rows++; return nil }))
+		if next, err := j.NextEpoch(); rows != 2 || next <= epoch || err != nil {
+			t.Errorf("there are %d rows, and epoch %d follows %d, %v", rows, next, epoch, err)
+		}
+		closeNow(t, j)
+	}
+	j, err := open(follower, Options{Alone: true, Adopt: true})
+	x.must(err)
+	closeNow(t, j)
+}
+
+func TestMemberHasItsOwnVolume(t *testing.T) {
+	fs := vfs.NewMem()
+	j := openMem(t, fs)
+	first, err := j.Join(1, 77)
+	if err != nil || first.Starts != 1 {
+		t.Fatal(first, err)
+	}
+	again, err := j.Join(1, 78)
+	if err != nil || again.ID != first.ID || again.Starts != 2 || again.Random != 78 {
+		t.Error(again, err)
+	}
+	if _, err := j.Join(2, 79); err == nil {
+		t.Error("the volume of router 1 is taken for that of router 2")
+	}
+	closeNow(t, j)
+}
+
+// Appends write no range deletions, and compactions write ones that do not overlap. Pebble's memory grows with
+// the square of the number of overlapping ones.
+func TestRangeDeletionsDoNotOverlap(t *testing.T) {
+	j := openMem(t, vfs.NewMem())
+	defer closeNow(t, j)
+	const appends, perCut = 1000, 100
+	for index := uint64(1); index <= appends; index++ {
+		save := routers.Save{Entries: []*pb.Entry{{Index: &index}}, Cut: index / perCut * perCut}
+		if err := j.Write(&routers.Write{Save: save}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := j.db.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	levels, err := j.db.SSTables(pebble.WithProperties())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := slices.Concat(levels...)[0].Properties.NumRangeDeletions; n != appends/perCut {
+		t.Errorf("%d range deletions for %d compactions", n, appends/perCut)
+	}
+}

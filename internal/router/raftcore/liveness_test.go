@@ -1,0 +1,309 @@
+package raftcore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// roles returns a founded group with its leader and followers.
+func roles(t *testing.T) (w *world, lead, a, b int) {
+	w = founded(t)
+	w.pass(5)
+	lead = w.leader()
+	return w, lead, (lead + 1) % Members, (lead + 2) % Members
+}
+
+// wantNewLeader requires that another member than old commits a step after the ticks.
+func (w *world) wantNewLeader(old, ticks int) {
+	w.t.Helper()
+	w.pass(ticks)
+	if next := w.serving(); next < 0 || next == old || w.cores[old] != 0 || !w.write(next, "x") {
+		w.t.Fatalf("member %d was not replaced within %d ticks: %s", old, ticks, w.state())
+	}
+}
+
+// wantSameLeader requires that the leader keeps its core, and confirms reads, for 10 s.
+func (w *world) wantSameLeader(lead int) {
+	w.t.Helper()
+	epoch := w.cores[lead]
+	w.pass(100)
+	if w.cores[lead] != epoch || !w.ask(lead) {
+		w.t.Fatalf("member %d has stopped serving: %s", lead, w.state())
+	}
+}
+
+func TestLeaderWithHungDiskStepsDown(t *testing.T) {
+	w, lead, _, _ := roles(t)
+	w.hung[lead] = true // in an idle store
+	w.wantNewLeader(lead, idleSyncTicks+hungTicks+2)
+	if p := w.members[w.serving()].Progress()[lead]; !p.Behind || !w.members[lead].DiskHangs() {
+		t.Errorf("the hung disk is not reported: %+v", p)
+	}
+	w.hung[lead] = false
+	w.finishWrite(lead)
+	w.same("x", 0, 1, 2)
+}
+
+// Reads need no disk, and the remaining follower could not be elected without the leader's.
+func TestIrreplaceableLeaderKeepsServingReads(t *testing.T) {
+	for name, fault := range map[string]func(w *world, a, b int){
+		"dead follower":    func(w *world, a, _ int) { w.kill(a) },
+		"two hung disks":   func(w *world, a, _ int) { w.hung[a] = true },
+		"followers parted": func(w *world, a, b int) { w.apart[a][b], w.apart[b][a] = true, true; w.cut(a, b) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, lead, a, b := roles(t)
+			w.hung[lead] = true
+			fault(w, a, b)
+			w.wantSameLeader(lead)
+		})
+	}
+}
+
+func TestLeaderWithHungDiskStepsDownWhileCutOffFromOneFollower(t *testing.T) {
+	for _, offset := range []int{1, 2} {
+		w, lead, _, _ := roles(t)
+		far := (lead + offset) % Members
+		w.apart[lead][far], w.apart[far][lead] = true, true
+		w.cut(lead, far)
+		w.hung[lead] = true
+		w.wantNewLeader(lead, idleSyncTicks+hungTicks+2)
+	}
+}
+
+func TestSlowLeaderHandsOver(t *testing.T) {
+	w, lead, _, _ := roles(t)
+	w.syncMicros = [Members]uint64{200_000, 200_000, 200_000}
+	w.wantSameLeader(lead)
+	w.syncMicros = [Members]uint64{1000, 1000, 1000}
+	w.syncMicros[lead] = 200_000
+	w.wantNewLeader(lead, 3*idleSyncTicks+slowTicks+5)
+	w.wantSameLeader(w.serving())
+}
+
+func TestUnresponsiveLeaderStepsDown(t *testing.T) {
+	w, lead, _, _ := roles(t)
+	w.mute[lead] = true
+	w.wantNewLeader(lead, maxUnansweredTicks+2)
+}
+
+func TestOneSyncForEachStep(t *testing.T) {
+	w, lead, _, _ := roles(t)
+	w.syncs = [Members]int{}
+	for range 10 {
+		w.write(lead, "a")
+	}
+	if w.syncs != [Members]int{10, 10, 10} {
+		t.Errorf("10 steps took %v syncs", w.syncs)
+	}
+}
+
+// Data on a slow link costs neither the leadership nor reads, and is not sent again for each heartbeat.
+func TestHeartbeatsOvertakeData(t *testing.T) {
+	w, lead, a, b := roles(t)
+	w.kill(a)
+	w.slowData = [Members]bool{true, true, true}
+	w.start(a) // raft probes it
+	w.settle()
+	if w.write(lead, "large") {
+		t.Fatal("a step was committed without a follower")
+	}
+	for range 1000 {
+		w.ask(lead)
+	}
+	w.wantSameLeader(lead)
+	if n := max(len(w.data[a]), len(w.data[b])); n > 2+100/resendTicks {
+		t.Errorf("%d appends wait for a slow link", n)
+	}
+	w.releaseData(a)
+	w.releaseData(b)
+	w.same("large", 0, 1, 2)
+}
+
+// startSnapshot returns a group whose leader is sending a snapshot to an empty volume over a slow link.
+func startSnapshot(t *testing.T) (w *world, lead, wiped int) {
+	w = newWorld(t)
+	w.cfg.LogBytes = 20 * entryOverhead
+	w.start(0, 1, 2)
+	w.settle()
+	lead = w.leader()
+	wiped = (lead + 1) % Members
+	w.kill(wiped)
+	w.wipe(wiped)
+	w.start(wiped)
+	for w.sent = 0; w.sent == 0; w.pass(1) {
+		w.post[wiped], w.data[wiped], w.slowData[wiped] = append(w.post[wiped], w.data[wiped]...), nil, true
+	}
+	return w, lead, wiped
+}
+
+func TestLogIsRetainedForASnapshot(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		sent      uint64 // bytes of the snapshot for each step
+		room      uint64
+		snapshots int
+	}{
+		{"the link is faster than the writes", 2 * entryOverhead, 1 << 30, 1},
+		{"the link is slower", entryOverhead / 10, 1 << 30, 2},
+		{"the leader's disk is full", 2 * entryOverhead, 0, 2},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			w, lead, wiped := startSnapshot(t)
+			w.step(lead, Input{Kind: InRoom, N: c.room})
+			var rows []string
+			for i := range 500 {
+				rows = append(rows, fmt.Sprint(i))
+				w.step(lead, Input{Kind: InSnapshotSent, From: wiped, N: c.sent})
+				w.write(lead, rows[i])
+			}
+			if l := w.members[lead].log; l.last()-l.evicted > 1 {
+				t.Errorf("%d entries are in memory", l.last()-l.evicted)
+			}
+			w.releaseData(wiped)
+			w.pass(snapshotAckTicks + 10)
+			w.same(strings.Join(rows, " "), 0, 1, 2)
+			if p := w.members[lead].Progress()[wiped]; w.sent != c.snapshots || p.Joins || p.Behind {
+				t.Errorf("%d snapshots were sent, want %d; progress %+v", w.sent, c.snapshots, p)
+			}
+			if n := len(w.disks[lead].Log); n > 21 {
+				t.Errorf("the log still has %d entries", n)
+			}
+		})
+	}
+}
+
+// A vote tells /serving and may-stop that the group can rely on the member, so it has to catch up first.
+func TestNoVoteWhileCatchingUp(t *testing.T) {
+	w, lead, wiped := startSnapshot(t)
+	w.step(lead, Input{Kind: InSnapshotSent, From: wiped, N: 1 << 20})
+	for range 100 {
+		w.write(lead, "x")
+	}
+	w.pass(maxLagTicks)
+	w.post[wiped], w.data[wiped] = w.data[wiped], nil // the snapshot arrives, the log after it does not
+	w.pass(10)
+	if w.members[lead].votes(w.disks[wiped].ID) {
+		t.Error("a member that lacks the log after its snapshot has a vote")
+	}
+	w.releaseData(wiped)
+	w.pass(10)
+	if !w.members[wiped].Votes() {
+		t.Errorf("it has caught up, and has no vote: %s", w.state())
+	}
+}
+
+func TestRoomIsThatOfTheSmallestDisk(t *testing.T) {
+	w, lead, a, _ := roles(t)
+	w.step(lead, Input{Kind: InRoom, N: 9000})
+	w.step(a, Input{Kind: InRoom, N: 500})
+	w.pass(1)
+	if room := w.members[lead].Room(); room != 500 {
+		t.Errorf("room is %d", room)
+	}
+	w.kill(a)
+	w.settle()
+	if room := w.members[lead].Room(); room != 9000 {
+		t.Errorf("without that follower, room is %d", room)
+	}
+}
+
+func TestIsolation(t *testing.T) {
+	w, lead, a, b := roles(t)
+	want := func(when string, isolated int) {
+		t.Helper()
+		w.pass(2*electionTicks + isolatedTicks)
+		for n, m := range w.members {
+			if m != nil && m.Isolated() != (n == isolated) {
+				t.Errorf("%s: member %d is isolated: %v", when, n, m.Isolated())
+			}
+		}
+	}
+	w.apart[a][lead], w.apart[lead][a] = true, true
+	w.cut(a, lead)
+	want("cut off from the leader", a)
+	w.isolate(a, true)
+	want("cut off from both", a)
+	w.isolate(a, false)
+	want("connected again", -1)
+	w.kill(lead)
+	w.hung[b] = true
+	want("during an endless election", -1)
+}
+
+// A member whose disk has lost the end of its log can win an election with a member that was away. The third
+// member has applied the lost entries: it reports the loss, and keeps them.
+func TestLostCommitsAreReported(t *testing.T) {
+	w, lead, a, b := roles(t)
+	w.kill(b)
+	before := w.disks[a].clone()
+	w.write(lead, "acknowledged")
+	w.kill(a)
+	w.kill(lead)
+	w.disks[a] = before
+	w.start(a, b)
+	w.settle()
+	w.write(w.leader(), "later")
+	w.start(lead)
+	w.settle()
+	w.same("acknowledged", lead)
+	if why := w.members[lead].Refused(); why != lostCommits {
+		t.Errorf("the intact member says %q", why)
+	}
+}
+
+// While a follower's window is full, further commits and reads queue nothing more for it.
+func TestFullWindowBoundsAppends(t *testing.T) {
+	w, lead, a, _ := roles(t)
+	w.slowData[a] = true
+	for range 500 {
+		w.write(lead, "x")
+		w.ask(lead)
+	}
+	if n := len(w.data[a]); n > 150 {
+		t.Errorf("%d appends wait for a slow link", n)
+	}
+}
+
+func TestElectionWithSlowDisks(t *testing.T) {
+	for _, c := range []struct{ syncTicks, within int }{{1, 10}, {3, 30}, {9, 100}} {
+		w, lead, _, _ := roles(t)
+		w.hung = [Members]bool{true, true, true}
+		micros := uint64(c.syncTicks * TickMillis * 1000)
+		w.syncMicros = [Members]uint64{micros, micros, micros}
+		for range 60 {
+			w.tickSlowDisks(c.syncTicks)
+		}
+		w.kill(lead)
+		for ticks := 0; w.serving() < 0; ticks++ {
+			if w.tickSlowDisks(c.syncTicks); ticks > c.within {
+				t.Fatalf("syncs of %d ticks: no leader after %d", c.syncTicks, ticks)
+			}
+		}
+	}
+}
+
+// tickSlowDisks lets one tick pass, and ends the writes that need no sync or are syncTicks old.
+func (w *world) tickSlowDisks(syncTicks int) {
+	w.pass(1)
+	for again := true; again; w.settle() {
+		again = false
+		for n, m := range w.members {
+			if job := w.writes[n]; m != nil && job != nil && (!job.Save.Sync || m.disk.age >= syncTicks) {
+				w.finishWrite(n)
+				again = true
+			}
+		}
+	}
+}
+
+// A follower whose reports arrive may still not hear the leader, and would miss the transfer.
+func TestLeaderHandsOverToFollowerThatHearsIt(t *testing.T) {
+	for _, offset := range []int{1, 2} {
+		w, lead, _, _ := roles(t)
+		w.apart[lead][(lead+offset)%Members] = true // in one direction, and the connection stays open
+		w.mute[lead] = true
+		w.wantNewLeader(lead, maxUnansweredTicks+2)
+	}
+}

@@ -1,0 +1,105 @@
+package raftcore
+
+const (
+	// StatusTicks is how often the driver sends a member's Status to the others.
+	StatusTicks = 2
+	// silentTicks is how long a connected member may send no status before it counts as away.
+	silentTicks = 10
+	// isolatedTicks is how long a member is without a leader before it can count as isolated.
+	isolatedTicks = 15
+)
+
+// Status is a member's report to the others.
+type Status struct {
+	Known      bool          // false for release 0.2.0, which reports none of the following
+	Leader     int           // -1: none is known
+	Reaches    [Members]bool // the members that it has heard from recently
+	Healthy    [Members]bool // those of them that can vote and sync
+	Room       int64         // bytes of rows that its disk can still take
+	Syncs      uint64        // completed since its start
+	SyncMicros int64         // the recent latency of its syncs
+	Stalled    bool          // its current write is overdue, or its volume was refused
+}
+
+// Status returns this member's report.
+func (m *Member) Status() Status {
+	s := Status{
+		Known: true, Leader: m.Leads(), Room: m.disk.room, Syncs: m.disk.syncs, SyncMicros: m.disk.syncMicros(),
+		Stalled: m.disk.isStalled() || m.refused != "",
+	}
+	for n := range m.peers {
+		s.Reaches[n] = m.peers[n].isPresent() && m.refused == ""
+		s.Healthy[n] = s.Reaches[n] && m.isHealthy(&m.peers[n])
+	}
+	return s
+}
+
+func (p *peer) isPresent() bool { return p.welcome && p.silent < silentTicks }
+
+// Room returns the room on the smallest disk among this member and its followers. Every step is written
+// to all of them.
+func (m *Member) Room() int64 {
+	room := m.disk.room
+	for n := range m.peers {
+		if p := &m.peers[n]; p.welcome && p.status.Known && m.has(p.said.ID) {
+			room = min(room, p.status.Room)
+		}
+	}
+	return room
+}
+
+// Isolated reports whether clients are better off at another router: this member has no leader, and it is
+// cut off from the others, or they have one. While the members that it reaches have no leader either,
+// clients wait here for the election.
+func (m *Member) Isolated() bool {
+	if m.refused != "" || m.leaderless < isolatedTicks || m.Leads() >= 0 {
+		return m.refused != ""
+	}
+	alone := m.at.Group != 0
+	for n := range m.peers {
+		if p := &m.peers[n]; p.isPresent() {
+			if p.status.Known && p.status.Leader >= 0 {
+				return m.at.Group != 0
+			}
+			alone = false
+		}
+	}
+	return alone
+}
+
+// Votes reports whether this member's volume has its vote.
+func (m *Member) Votes() bool { return m.refused == "" && m.votes(m.life.ID) }
+
+// DiskHangs reports whether this member's current write is long overdue.
+func (m *Member) DiskHangs() bool { return m.disk.overdue() >= hungTicks }
+
+// LastIndex returns the index of the last entry of this member's log.
+func (m *Member) LastIndex() uint64 { return m.log.last() }
+
+// Progress is the leader's view of a member.
+type Progress struct {
+	Lacks  int64 // entries of the log; -1: the member is away
+	Joins  bool  // its volume is new and has no vote yet, so both others are needed
+	Behind bool  // it is catching up, or its disk is stalled
+	Status Status
+}
+
+// Progress returns the leader's view of all members.
+func (m *Member) Progress() (list [Members]Progress) {
+	last := m.log.last()
+	for n := range m.peers {
+		switch p := &m.peers[n]; {
+		case n == m.life.ID.Number():
+			list[n].Status = m.Status()
+		case !p.isPresent():
+			list[n].Lacks = -1
+		default:
+			match := min(m.confirmed(p.said.ID), last)
+			list[n] = Progress{
+				Lacks: int64(last - match), Joins: !m.votes(p.said.ID), Status: p.status,
+				Behind: p.status.Stalled || match < last && p.isLagging(),
+			}
+		}
+	}
+	return list
+}

@@ -1,0 +1,85 @@
+package raftcore
+
+const (
+	// maxUnansweredTicks is how long a core may leave probes unanswered. It is longer than the election
+	// timeout, which handles a lost quorum, and than any single command may block the core.
+	maxUnansweredTicks = 35
+	// hungTicks is how long a leader's write may be overdue.
+	hungTicks = 2 * stallTicks
+
+	// A leader's disk is slow if for slowTicks its syncs take at least minSlowMicros, and slowFactor times
+	// as long as those of both followers. A failover closes all connections, so small gains don't justify it.
+	slowTicks     = 20
+	slowFactor    = 4
+	minSlowMicros = 50_000
+)
+
+// watchdog makes a leader serve or step down. It counts ticks, so it depends neither on the core nor on
+// the disk, and a pause of the whole process does not trigger it.
+type watchdog struct {
+	probed     bool // the core has answered a probe; before that it is still loading its rows
+	unanswered int  // ticks since then
+	slow       int  // ticks for which the disk has been slow
+}
+
+func (m *Member) tickWatchdog(e *Effects) {
+	if m.yields != 0 {
+		return
+	}
+	if m.probed {
+		m.unanswered++
+	}
+	// Without this member's disk the followers need each other. If they can't replace it, it keeps
+	// leading: reads need no disk.
+	replaceable := m.followersFormQuorum()
+	if m.slow++; !replaceable || !m.isDiskSlow() {
+		m.slow = 0
+	}
+	switch {
+	case m.unanswered >= maxUnansweredTicks:
+		m.stepDown("it does not answer commands", e)
+	case replaceable && m.disk.overdue() >= hungTicks:
+		m.stepDown("its disk hangs", e)
+	case m.slow >= slowTicks && m.probed:
+		m.slow = 0
+		e.StepDown, e.Successor = "its disk is much slower than those of the other routers", m.pickSuccessor()
+	}
+}
+
+// stepDown ends the core at once, and transfers leadership.
+func (m *Member) stepDown(reason string, e *Effects) {
+	e.Lost, e.StepDown = true, reason
+	e.Leads, e.Synced, e.Beat = 0, 0, 0
+	m.yield(m.life.ID.Number())
+}
+
+// followersFormQuorum reports whether both followers are healthy and connected to each other. If this
+// member is cut off from one of them, the other's report about it counts.
+func (m *Member) followersFormQuorum() bool {
+	a, b := m.others()
+	if m.peers[b].isPresent() {
+		a, b = b, a
+	}
+	if !m.peers[b].isPresent() {
+		return m.isHealthy(&m.peers[a]) && m.peers[a].status.Healthy[b]
+	}
+	reach := func(from, to int) bool { return !m.peers[from].status.Known || m.peers[from].status.Reaches[to] }
+	return m.isHealthy(&m.peers[a]) && m.isHealthy(&m.peers[b]) && reach(a, b) && reach(b, a)
+}
+
+func (m *Member) isDiskSlow() bool {
+	a, b := m.others()
+	sa, sb := &m.peers[a].status, &m.peers[b].status
+	return sa.Known && sb.Known && m.disk.syncMicros() >= max(minSlowMicros, slowFactor*max(sa.SyncMicros, sb.SyncMicros))
+}
+
+// others returns the numbers of the other two members.
+func (m *Member) others() (a, b int) {
+	own := m.life.ID.Number()
+	return (own + 1) % Members, (own + 2) % Members
+}
+
+// isHealthy reports whether a member can vote and sync now.
+func (m *Member) isHealthy(p *peer) bool {
+	return p.isPresent() && m.votes(p.said.ID) && !p.status.Stalled
+}

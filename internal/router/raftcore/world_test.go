@@ -1,0 +1,345 @@
+package raftcore
+
+import (
+	crand "crypto/rand"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// volume is a disk on which everything is at once.
+type volume struct {
+	Stored
+	rows []string // the steps of cores, in order
+}
+
+func (v *volume) clone() *volume {
+	c := *v
+	c.rows, c.Log = slices.Clone(v.rows), slices.Clone(v.Log)
+	c.Hard = &pb.HardState{}
+	if v.Hard != nil {
+		c.Hard = proto.Clone(v.Hard).(*pb.HardState)
+	}
+	return &c
+}
+
+// save does what Effects.Save asks for.
+func (v *volume) save(s *Save) {
+	if s.Hard != nil {
+		v.Hard = s.Hard
+	}
+	if len(s.Entries) > 0 {
+		from := s.Entries[0].GetIndex()
+		v.Log = slices.DeleteFunc(slices.Clone(v.Log), func(e *pb.Entry) bool { return e.GetIndex() >= from })
+		v.Log = append(v.Log, s.Entries...)
+	}
+	v.Log = slices.DeleteFunc(slices.Clone(v.Log), func(e *pb.Entry) bool { return e.GetIndex() < s.Cut })
+	v.Seen = s.Seen
+}
+
+// letter is a message on its way, with the rows that go with it.
+type letter struct {
+	from int
+	msg  *pb.Message
+	rows []string
+	in   *Input
+}
+
+// world is a group whose network and disks do what the test says.
+type world struct {
+	t        testing.TB
+	cfg      Config
+	rng      *rand.Rand
+	disks    [Members]*volume
+	members  [Members]*Member // nil: down
+	post     [Members][]letter
+	apart    [Members][Members]bool // no connection
+	cores    [Members]uint64        // epochs; 0: none
+	synced   [Members]uint64
+	beats    [Members]uint64
+	n        uint64
+	refusals string
+	staged   [][]string // rows of the snapshots that have arrived
+	sent     int        // snapshots
+
+	writes     [Members]*Write // under way
+	hung       [Members]bool   // writes do not end
+	syncMicros [Members]uint64
+	syncs      [Members]int
+	slowData   [Members]bool // appends and snapshots for a member wait in data
+	data       [Members][]letter
+	mute       [Members]bool // its core answers no probe
+}
+
+func newWorld(t testing.TB) *world {
+	crand.Reader = io.Reader(rand.NewChaCha8([32]byte{1})) // raft draws its time-outs from it
+	w := &world{t: t, cfg: Config{LogBytes: 1 << 20, CacheBytes: 1}, rng: rand.New(rand.NewPCG(1, 1))}
+	for n := range w.disks {
+		w.wipe(n)
+	}
+	return w
+}
+
+// wipe puts an empty volume in the place of a member's.
+func (w *world) wipe(n int) {
+	w.disks[n] = &volume{Stored: Stored{Life: Life{ID: NewID(w.rng.Uint64(), n)}}}
+}
+
+func (w *world) start(numbers ...int) {
+	for _, n := range numbers {
+		v := w.disks[n]
+		v.Starts++
+		v.Random = w.rng.Uint64()
+		w.members[n] = New(w.cfg, v.clone().Stored)
+		for o := range w.members {
+			w.connect(n, o)
+		}
+	}
+}
+
+// connect makes a connection, if both are up.
+func (w *world) connect(n, o int) {
+	if n == o || w.members[n] == nil || w.members[o] == nil || w.apart[n][o] {
+		return
+	}
+	w.post[o] = append(w.post[o], letter{from: n, in: &Input{Kind: InHello, From: n, Hello: w.members[n].Hello()}})
+	w.post[n] = append(w.post[n], letter{from: o, in: &Input{Kind: InHello, From: o, Hello: w.members[o].Hello()}})
+}
+
+// cut ends the connection of two members. What is on the way is lost.
+func (w *world) cut(n, o int) {
+	for _, x := range [][2]int{{n, o}, {o, n}} {
+		at, from := x[0], x[1]
+		w.post[at] = slices.DeleteFunc(w.post[at], func(l letter) bool { return l.from == from })
+		w.post[at] = append(w.post[at], letter{from: from, in: &Input{Kind: InDown, From: from}})
+	}
+}
+
+func (w *world) kill(n int) {
+	w.members[n], w.cores[n] = nil, 0
+	for o := range w.members {
+		if o != n {
+			w.cut(n, o)
+		}
+	}
+	w.post[n] = nil
+}
+
+// isolate cuts a member off from the others, or ends that.
+func (w *world) isolate(n int, off bool) {
+	for o := range w.members {
+		if o == n {
+			continue
+		}
+		w.apart[n][o], w.apart[o][n] = off, off
+		if off {
+			w.cut(n, o)
+		} else {
+			w.connect(n, o)
+		}
+	}
+}
+
+// step gives a member inputs, and carries out its effects.
+func (w *world) step(n int, inputs ...Input) {
+	m := w.members[n]
+	if m == nil {
+		return
+	}
+	var e Effects
+	m.Step(inputs, &e)
+	if e.Lost {
+		w.cores[n] = 0
+	}
+	w.send(n, e.Messages)
+	for _, r := range e.Refusals {
+		w.refusals += r.Text + "; "
+		if r.Ends {
+			w.post[r.To] = append(w.post[r.To], letter{from: n, in: &Input{Kind: InRefused, From: n, Text: r.Text}})
+		}
+	}
+	if e.Leads != 0 {
+		w.cores[n] = e.Leads
+	}
+	w.synced[n], w.beats[n] = max(w.synced[n], e.Synced), max(w.beats[n], e.Beat)
+	if e.Write != nil {
+		if w.writes[n] = e.Write; !w.hung[n] {
+			w.finishWrite(n)
+		}
+	}
+	if e.StepDown != "" && !e.Lost {
+		w.cores[n] = 0
+		w.step(n, Input{Kind: InYield, From: e.Successor})
+	}
+}
+
+// finishWrite performs the write that a member waits for.
+func (w *world) finishWrite(n int) {
+	v, job := w.disks[n], w.writes[n]
+	w.writes[n] = nil
+	if job.Install != nil {
+		v.At, v.rows = job.Install.At, slices.Clone(w.staged[job.Install.Staged-1])
+	}
+	v.save(&job.Save)
+	if job.Save.Sync {
+		w.syncs[n]++
+	}
+	for _, a := range job.Applied {
+		if a.Step != nil {
+			v.rows = append(v.rows, string(a.Step))
+		}
+		v.At = a.At
+	}
+	w.send(n, job.Snapshots)
+	w.step(n, Input{Kind: InWritten, N: w.syncMicros[n]})
+}
+
+func (w *world) send(n int, messages []*pb.Message) {
+	for _, msg := range messages {
+		to := ID(msg.GetTo()).Number()
+		l := letter{from: n, msg: msg}
+		if msg.GetType() == pb.MsgSnap {
+			l.rows = slices.Clone(w.disks[n].rows)
+			w.sent++
+		}
+		for i, entry := range msg.GetEntries() {
+			if log := w.disks[n].Log; IsStub(entry) {
+				msg.Entries[i] = log[entry.GetIndex()-log[0].GetIndex()]
+			}
+		}
+		switch bulk := msg.GetType() == pb.MsgApp || msg.GetType() == pb.MsgSnap; {
+		case w.members[to] == nil || w.apart[n][to]:
+		case bulk && w.slowData[to]:
+			w.data[to] = append(w.data[to], l)
+		default:
+			w.post[to] = append(w.post[to], l)
+		}
+	}
+}
+
+// releaseData lets the appends and snapshots arrive that slowData has held up.
+func (w *world) releaseData(n int) {
+	w.post[n], w.data[n], w.slowData[n] = append(w.post[n], w.data[n]...), nil, false
+	w.settle()
+}
+
+// settle delivers what is on the way.
+func (w *world) settle() {
+	for moved := true; moved; {
+		moved = false
+		for n := range w.members {
+			moved = w.deliver(n) || moved
+		}
+	}
+}
+
+// deliver gives a member what is on the way to it.
+func (w *world) deliver(n int) bool {
+	letters := w.post[n]
+	w.post[n] = nil
+	for _, l := range letters {
+		in := Input{Kind: InMessage, From: l.from, Message: l.msg}
+		if l.in != nil {
+			in = *l.in
+		}
+		if l.msg.GetType() == pb.MsgSnap {
+			w.staged = append(w.staged, l.rows)
+			in.N = uint64(len(w.staged))
+			w.step(l.from, Input{Kind: InSnapshotDone, From: n})
+		}
+		w.step(n, in)
+	}
+	return len(letters) > 0
+}
+
+// pass lets so many ticks go by.
+func (w *world) pass(ticks int) {
+	for range ticks {
+		for n := range w.members {
+			w.step(n, Input{Kind: InTick})
+			w.report(n)
+		}
+		w.settle()
+	}
+}
+
+// report sends a member's status to the others, and has its core answer a probe.
+func (w *world) report(n int) {
+	m := w.members[n]
+	for o := range w.members {
+		if m != nil && o != n && w.members[o] != nil && !w.apart[n][o] {
+			w.post[o] = append(w.post[o], letter{from: n, in: &Input{Kind: InStatus, From: n, Status: m.Status()}})
+		}
+	}
+	if w.cores[n] != 0 && !w.mute[n] {
+		w.step(n, Input{Kind: InProbed, Epoch: w.cores[n]})
+	}
+}
+
+// leader is the member that serves, which comes about within 5 s.
+func (w *world) leader() int {
+	w.t.Helper()
+	for range 50 {
+		if n := w.serving(); n >= 0 {
+			return n
+		}
+		w.pass(1)
+	}
+	w.t.Fatalf("nobody leads: %s", w.state())
+	return -1
+}
+
+func (w *world) serving() int {
+	latest := -1
+	for n, epoch := range w.cores {
+		if epoch != 0 && (latest < 0 || epoch > w.cores[latest]) {
+			latest = n
+		}
+	}
+	return latest
+}
+
+func (w *world) state() string {
+	var b strings.Builder
+	for n, m := range w.members {
+		if m == nil {
+			fmt.Fprintf(&b, "%d down; ", n)
+			continue
+		}
+		fmt.Fprintf(&b, "%d: leader %d, at %d of term %d, %v, refused %q; ", n, m.Leads(), m.at.Index, m.at.Term, m.at.Conf, m.Refused())
+	}
+	return b.String()
+}
+
+// write gives the log a step, and reports whether it was synced.
+func (w *world) write(n int, step string) bool {
+	w.n++
+	w.step(n, Input{Kind: InPropose, Epoch: w.cores[n], Step: []byte(step), N: w.n})
+	w.settle()
+	return w.synced[n] == w.n
+}
+
+// ask reports whether a member finds out that it leads.
+func (w *world) ask(n int) bool {
+	w.n++
+	w.step(n, Input{Kind: InAsk, Epoch: w.cores[n], N: w.n})
+	w.settle()
+	return w.beats[n] == w.n
+}
+
+// same demands that the members have these rows.
+func (w *world) same(rows string, numbers ...int) {
+	w.t.Helper()
+	w.pass(2) // followers hear what is committed
+	for _, n := range numbers {
+		if got := strings.Join(w.disks[n].rows, " "); got != rows {
+			w.t.Errorf("member %d has %q, want %q", n, got, rows)
+		}
+	}
+}

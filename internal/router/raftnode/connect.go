@@ -1,0 +1,190 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/transport/link"
+)
+
+const (
+	dialTimeout      = time.Second
+	handshakeTimeout = 2 * time.Second
+	// maxRetryDelay is the longest pause between attempts to dial or to accept.
+	maxRetryDelay = 200 * time.Millisecond
+	// callBackDelay is how long the router with the lower number leaves the first call to the other one.
+	// Both dial, since DNS may be stale in one direction, but simultaneous sessions would replace each other.
+	callBackDelay = 2 * maxRetryDelay
+)
+
+// errNumber means that the routers disagree on their numbers.
+var errNumber = errors.New("give all three the same --routers, in the same order, and each its own --member")
+
+// dialPeer dials a member whenever there is no session with it. It also dials until the address has led to that
+// member once, since proxied clients need it even if the session was dialed from the other end.
+func (m *Member) dialPeer(n int) {
+	verified := false
+	for delay := time.Duration(0); m.sleep(delay); delay = rand.N(maxRetryDelay) {
+		if verified && m.currentSession(n) != nil {
+			continue
+		}
+		conn, err := net.DialTimeout("tcp", m.cfg.Addresses[n], dialTimeout)
+		if err != nil {
+			continue
+		}
+		m.serveConn(conn, func() error {
+			s, err := m.call(conn, n)
+			if verified = verified || err == nil; s != nil {
+				return s.run(true)
+			}
+			return err
+		})
+	}
+}
+
+// acceptPeers accepts connections until the listener is closed. Other errors, such as a lack of file
+// descriptors, are temporary.
+func (m *Member) acceptPeers() {
+	for {
+		conn, err := m.cfg.Listener.Accept()
+		switch {
+		case err == nil:
+			m.tasks.Go(func() { m.serveConn(conn, func() error { return m.answer(conn) }) })
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			m.cfg.Log.Warn("the port for routers cannot accept a connection", zap.Error(err))
+			m.sleep(maxRetryDelay)
+		}
+	}
+}
+
+// serveConn runs serve, and then closes the connection unless the core has taken it. TurnOff closes it too.
+func (m *Member) serveConn(conn net.Conn, serve func() error) {
+	m.mu.Lock()
+	m.mu.conns[conn] = true
+	silent := m.mu.silent
+	m.mu.Unlock()
+	var err error
+	if !silent {
+		err = serve()
+	}
+	m.mu.Lock()
+	delete(m.mu.conns, conn)
+	m.mu.Unlock()
+	if errors.Is(err, errTaken) {
+		return
+	}
+	conn.Close()
+	if errors.Is(err, link.ErrSecret) {
+		m.cfg.Log.Warn("a router does not know the secret: give all three the same --secret-file", zap.Stringer("at", conn.RemoteAddr()))
+	} else if errors.Is(err, errNumber) {
+		m.cfg.Log.Error("a router has an unexpected number", zap.Stringer("at", conn.RemoteAddr()), zap.Error(err))
+	}
+}
+
+func (m *Member) currentSession(n int) *session {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.sessions[n]
+}
+
+// exchange sends the first frame of a connection, and reads the other end's. It reads nothing beyond that,
+// since a client's bytes may follow.
+func exchange(open net.Conn, first frame, deadline time.Time) (frame, error) {
+	if err := open.SetDeadline(deadline); err != nil {
+		return frame{}, err
+	}
+	if _, err := open.Write(first.append(nil)); err != nil {
+		return frame{}, err
+	}
+	return read(open)
+}
+
+// call checks that a dialed connection leads to member n. It returns a new session, unless there is one.
+func (m *Member) call(conn net.Conn, n int) (*session, error) {
+	open, err := link.Open(conn, link.Caller, m.cfg.Secret, m.cfg.Encrypt, handshakeTimeout)
+	if err != nil {
+		return nil, err
+	}
+	if m.cfg.Number < n {
+		m.sleep(callBackDelay)
+	}
+	own := helloFrame(*m.hello.Load())
+	if m.currentSession(n) != nil {
+		own = frame{kind: attach} // to no session, so the other end just closes
+	}
+	first, err := exchange(open, own, time.Now().Add(handshakeTimeout))
+	if err != nil {
+		return nil, err
+	}
+	h, err := m.checkHello(first)
+	if err == nil && h.ID.Number() != n {
+		err = fmt.Errorf("it says that it is router %d: %w", h.ID.Number(), errNumber)
+	}
+	if err != nil || own.kind != hello {
+		return nil, err
+	}
+	return m.newSession(conn, open, h), nil
+}
+
+// answer serves an accepted connection. Its first frame says what it is for.
+func (m *Member) answer(conn net.Conn) error {
+	open, err := link.Accept(conn, link.Called, m.cfg.Secret, handshakeTimeout)
+	if err != nil {
+		return err
+	}
+	first, err := exchange(open, helloFrame(*m.hello.Load()), time.Now().Add(handshakeTimeout))
+	if err != nil {
+		return err
+	}
+	switch first.kind {
+	case client:
+		return m.takeClient(open, first)
+	case attach:
+		for n := range raftcore.Members {
+			if s := m.currentSession(n); s != nil && string(first.body) == s.token {
+				return s.runData(conn, open)
+			}
+		}
+		return nil // the session has ended
+	}
+	h, err := m.checkHello(first)
+	if err != nil {
+		return err
+	}
+	return m.newSession(conn, open, h).run(false)
+}
+
+func (m *Member) checkHello(f frame) (raftcore.Hello, error) {
+	h, err := decodeHello(f)
+	if n := h.ID.Number(); err == nil && (n >= raftcore.Members || n == m.cfg.Number) {
+		err = fmt.Errorf("it says that it is router %d: %w", n, errNumber)
+	}
+	return h, err
+}
+
+// dialData opens the data connection of a session, and ends the session with it.
+func (s *session) dialData(token []byte) {
+	defer s.close()
+	conn, err := net.DialTimeout("tcp", s.control.RemoteAddr().String(), handshakeTimeout)
+	if err != nil {
+		return
+	}
+	s.m.serveConn(conn, func() error {
+		open, err := link.Open(conn, link.Caller, s.m.cfg.Secret, s.m.cfg.Encrypt, handshakeTimeout)
+		if err == nil {
+			_, err = exchange(open, frame{attach, token}, time.Now().Add(handshakeTimeout))
+		}
+		if err != nil {
+			return err
+		}
+		return s.runData(conn, open)
+	})
+}

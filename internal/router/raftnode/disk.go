@@ -1,0 +1,69 @@
+package raftnode
+
+import (
+	"time"
+
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+// roomInterval is the time between two measurements of the room on the disk.
+const roomInterval = 250 * time.Millisecond
+
+// diskJob is a write, with the session for each of its snapshots; nil if that has ended.
+type diskJob struct {
+	*raftcore.Write
+	sessions []*session
+}
+
+// startWrite never blocks: the state machine has one write under way at most.
+func (m *Member) startWrite(w *raftcore.Write) {
+	job := diskJob{Write: w}
+	for _, msg := range w.Snapshots {
+		s := m.sessionFor(msg)
+		if s != nil {
+			s.snapshotsDue.Add(1)
+		}
+		job.sessions = append(job.sessions, s)
+	}
+	m.writes <- job
+}
+
+// runDisk performs the state machine's writes until TurnOff, or until one fails.
+func (m *Member) runDisk() {
+	for {
+		select {
+		case <-m.stop:
+			return
+		case job := <-m.writes:
+			began := time.Now()
+			if err := m.write(job); err != nil {
+				m.cfg.Core.Fail(err)
+				m.hangUp() // so that the others need not wait for a timeout
+				return
+			}
+			m.post(nil, raftcore.Input{Kind: raftcore.InWritten, N: uint64(time.Since(began).Microseconds())})
+		}
+	}
+}
+
+func (m *Member) write(job diskJob) error {
+	if err := m.cfg.Journal.Write(job.Write); err != nil {
+		return err
+	}
+	for i, s := range job.sessions {
+		if s == nil {
+			continue
+		}
+		rows, err := m.cfg.Journal.OpenSnapshot()
+		if err != nil {
+			return err
+		}
+		m.tasks.Go(func() { s.queueSnapshot(outgoingSnapshot{job.Snapshots[i], rows}) })
+	}
+	return nil
+}
+
+// checkRoom tells the state machine the room on the disk. That also maintains the journal's ballast.
+func (m *Member) checkRoom() {
+	m.post(nil, raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.cfg.Journal.CheckRoom())})
+}

@@ -1,0 +1,49 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/transport/link"
+)
+
+// fenceTimeout bounds one call of Fence.
+const fenceTimeout = 2 * time.Second
+
+// Fence sends a refusal to router n of the group that this volume has left. A refused router takes no part in
+// its group any more, also after a restart. Fence reports whether it sent the refusal: it leaves a router
+// alone whose volume is empty or belongs to another group. peers.Left must not be nil.
+func Fence(ctx context.Context, peers *journal.Peers, n int, secret []byte) (sent bool, err error) {
+	deadline := time.Now().Add(fenceTimeout)
+	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", peers.Addresses[n])
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	open, err := link.Open(conn, link.Caller, secret, peers.Encrypt, time.Until(deadline))
+	if err == nil {
+		err = open.SetDeadline(deadline)
+	}
+	if err != nil {
+		return false, err
+	}
+	first, err := read(open)
+	if err != nil {
+		return false, err
+	}
+	if h, err := decodeHello(first); err != nil || h.Group == 0 || h.Group != peers.Left.Group {
+		return false, err
+	}
+	why := fmt.Sprintf("this volume is stale: router %d has continued the store with --alone. "+
+		"Stop this router, and empty its volume before it joins the others again", peers.Left.ID.Number())
+	if _, err := open.Write(frame{refusal, []byte(why)}.append(helloFrame(*peers.Left).append(nil))); err != nil {
+		return false, err
+	}
+	_, _ = io.Copy(io.Discard, open) // closing with unread input would reset the connection, and might drop the refusal
+	return true, nil
+}

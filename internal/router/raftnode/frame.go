@@ -1,0 +1,158 @@
+package raftnode
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+// frame is the unit that members exchange: the length of the rest (4 bytes, little-endian), its kind, and
+// a body. docs/protocol.md describes the kinds.
+type frame struct {
+	kind byte
+	body []byte
+}
+
+// The kinds of frames. Release 0.2.0 knows those up to taken, and closes the connection at any other.
+const (
+	hello     byte = iota + 1 // raftcore.Hello
+	refusal                   // text: the receiver is refused for good
+	message                   // a raft message
+	begins                    // a MsgSnap, whose rows follow
+	row                       // length of the key (4), key, value
+	ends                      // of the rows
+	alive                     // Seeking (8), Open (1), Trouble: the status for release 0.2.0
+	client                    // Port, then the client's addresses: the caller proxies a client
+	taken                     // the reply to client; the client's bytes follow
+	status                    // a report, as JSON
+	attach                    // a session's token: this is its data connection
+	keepalive                 // empty
+)
+
+// longest is the most that a frame may have: a row has a key and a value as long as any.
+const longest = 80 << 20
+
+var (
+	le       = binary.LittleEndian
+	errFrame = errors.New("the other router sent what is no frame")
+)
+
+func (f frame) appendHeader(dst []byte) []byte {
+	return append(le.AppendUint32(dst, uint32(len(f.body)+1)), f.kind)
+}
+
+func (f frame) append(dst []byte) []byte { return append(f.appendHeader(dst), f.body...) }
+
+func read(r io.Reader) (frame, error) {
+	var head [5]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return frame{}, err
+	}
+	n := le.Uint32(head[:])
+	if n == 0 || n > longest {
+		return frame{}, fmt.Errorf("%w: its length is %d", errFrame, n)
+	}
+	body := make([]byte, n-1)
+	_, err := io.ReadFull(r, body)
+	return frame{head[4], body}, err
+}
+
+func helloFrame(h raftcore.Hello) frame {
+	b := le.AppendUint64(nil, uint64(h.ID))
+	for _, n := range []uint64{h.Starts, h.Random, uint64(h.Group), h.Last} {
+		b = le.AppendUint64(b, n)
+	}
+	if h.Rows {
+		return frame{hello, append(b, 1)}
+	}
+	return frame{hello, append(b, 0)}
+}
+
+func decodeHello(f frame) (h raftcore.Hello, err error) {
+	if f.kind != hello || len(f.body) != 5*8+1 {
+		return h, fmt.Errorf("%w: it does not say who it is", errFrame)
+	}
+	b := f.body
+	h.Life = raftcore.Life{ID: raftcore.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
+	h.Group, h.Last, h.Rows = raftcore.ID(le.Uint64(b[24:])), le.Uint64(b[32:]), b[40] == 1
+	return h, nil
+}
+
+// offerFrame follows the hello. It announces that the sender knows the kinds after taken, and carries the
+// token for the data connection. It is a raft message without a recipient, which release 0.2.0 ignores.
+func offerFrame(token string) frame {
+	return messageFrame(message, &pb.Message{Context: []byte(token)})
+}
+
+func decodeOffer(f frame) (token []byte, ok bool) {
+	if f.kind != message {
+		return nil, false
+	}
+	msg, err := decodeMessage(f)
+	return msg.GetContext(), err == nil && msg.GetTo() == 0
+}
+
+// report is the body of a status frame.
+type report struct {
+	Status raftcore.Status
+	State  State
+}
+
+func statusFrame(r report) frame {
+	body, _ := json.Marshal(r) // all its types can be marshaled
+	return frame{status, body}
+}
+
+func aliveFrame(s State) frame {
+	body := append(le.AppendUint64(nil, s.Seeking), 0)
+	if s.Open {
+		body[8] = 1
+	}
+	return frame{alive, append(body, s.Trouble...)}
+}
+
+// decodeReport decodes a status frame or an alive frame.
+func decodeReport(f frame) (r report, err error) {
+	switch {
+	case f.kind == status:
+		err = json.Unmarshal(f.body, &r)
+	case len(f.body) < 9:
+		err = fmt.Errorf("%w: its status is truncated", errFrame)
+	default:
+		r.Status.Leader = -1
+		r.State = State{Seeking: le.Uint64(f.body), Open: f.body[8] == 1, Trouble: string(f.body[9:])}
+	}
+	return r, err
+}
+
+func messageFrame(kind byte, msg *pb.Message) frame {
+	body, err := proto.Marshal(msg)
+	if err != nil {
+		panic(err) // raft's messages have no required fields or strings
+	}
+	return frame{kind, body}
+}
+
+func decodeMessage(f frame) (*pb.Message, error) {
+	m := &pb.Message{}
+	return m, proto.Unmarshal(f.body, m)
+}
+
+func rowFrame(key, value []byte) frame {
+	return frame{row, append(append(le.AppendUint32(nil, uint32(len(key))), key...), value...)}
+}
+
+func decodeRow(f frame) (key, value []byte, err error) {
+	if len(f.body) < 4 || uint64(le.Uint32(f.body)) > uint64(len(f.body)-4) {
+		return nil, nil, fmt.Errorf("%w: a row is truncated", errFrame)
+	}
+	n := 4 + le.Uint32(f.body)
+	return f.body[4:n], f.body[n:], nil
+}

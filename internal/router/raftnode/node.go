@@ -1,0 +1,339 @@
+package raftnode
+
+import (
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+// Config holds a member's constant settings.
+type Config struct {
+	Number    int                      // this router's index in Addresses
+	Addresses [raftcore.Members]string // host:port
+	Listener  net.Listener             // at this router's address
+	Secret    []byte                   // that all members know
+	Encrypt   bool                     // the connections that this router dials
+	Journal   *journal.Journal         // opened, and not started
+	LogBytes  int                      // see raftcore.Config
+	Log       *zap.Logger
+	Core      Core
+}
+
+// Core is the router that a member works for.
+type Core interface {
+	// The goroutine that steps the state machine makes these calls, so they must not block.
+
+	// Lead starts a core on the journal's rows.
+	Lead(epoch uint64)
+	// Lose ends the core at once, with all client connections.
+	Lose()
+	// HandOver drains the clients, ends the core and calls Yield.
+	HandOver(to int)
+	// Synced reports that the steps up to this one are durable on two members.
+	Synced(step uint64)
+	// Confirmed reports that a quorum has confirmed this ReadIndex round.
+	Confirmed(round uint64)
+	// Follow reports a change of the leader: its number, or -1.
+	Follow(leader int)
+	// Refused reports why the volume cannot take part in the group.
+	Refused(why string)
+
+	// Any goroutine makes these calls.
+
+	// Fail reports that the volume has failed. The member is silent from then on.
+	Fail(error)
+	// Takes reports whether this router leads, and has the port.
+	Takes(port Port) bool
+	// Take accepts a connection that another router proxies.
+	Take(conn net.Conn, port Port)
+	// State returns what the other routers get to know about this one, several times a second.
+	State() State
+	// Heard delivers another router's state.
+	Heard(from int, state State)
+}
+
+// State is what a router reports to the others, beside its raftcore.Status.
+type State struct {
+	Seeking uint64 // servers that look for a leader at this router, one bit each
+	Open    bool   // it was started without a password or users
+	Trouble string // why clients of the store get errors
+
+	// Release 0.2.0 sends none of the following.
+
+	Settings     map[string]string // that must be the same on all routers
+	AsksPassword bool              // it leads, and its clients need a password now, even if it is Open
+	Wall         int64             // the store's expiry time, in Unix milliseconds; 0: unknown
+	Problem      string            // why this router cannot do its part in the group
+
+	taken time.Time // when Core.State returned it
+}
+
+// View is the state machine's state as of the latest tick or change of the leader.
+type View struct {
+	Status    raftcore.Status
+	Progress  [raftcore.Members]raftcore.Progress // valid on the leader
+	Left      int                                 // see raftcore.Member.Left
+	Room      int64                               // bytes, on the smallest disk
+	Isolated  bool
+	Votes     bool
+	DiskHangs bool
+	LastIndex uint64
+}
+
+// Member is a router's part in a group. It runs until TurnOff.
+type Member struct {
+	cfg    Config
+	hello  atomic.Pointer[raftcore.Hello]
+	view   atomic.Pointer[View]
+	state  atomic.Pointer[State] // the latest of Core.State
+	staged atomic.Uint64         // counts received snapshots
+	writes chan diskJob
+
+	// Only the run goroutine accesses these.
+	machine         *raftcore.Member
+	peers           [raftcore.Members]*session // as the state machine knows them
+	lastLeader      int                        // as reported to Core
+	refusalReported bool
+
+	stop  chan struct{}
+	wake  chan struct{}
+	tasks sync.WaitGroup
+
+	mu struct {
+		sync.Mutex
+		queue    []event
+		conns    map[net.Conn]bool
+		sessions [raftcore.Members]*session // the latest with each member; nil: it has ended
+		silent   bool                       // no more connections are made
+	}
+}
+
+// event is an input, and the session that it came from, if any.
+type event struct {
+	raftcore.Input
+	session *session
+}
+
+// New returns a member that does not run yet. random is a new number for each start.
+func New(cfg Config, random uint64) (*Member, error) {
+	stored, err := cfg.Journal.Join(cfg.Number, random)
+	if err != nil {
+		return nil, err
+	}
+	m := &Member{
+		cfg: cfg, machine: raftcore.New(raftcore.Config{LogBytes: cfg.LogBytes}, stored), lastLeader: -1,
+		writes: make(chan diskJob, 1), stop: make(chan struct{}), wake: make(chan struct{}, 1),
+	}
+	m.mu.conns = map[net.Conn]bool{}
+	m.state.Store(new(State))
+	m.hello.Store(new(m.machine.Hello()))
+	m.publishView()
+	return m, nil
+}
+
+// Run starts the member's goroutines. From then on it calls Core.
+func (m *Member) Run() {
+	m.refreshState()
+	m.checkRoom()
+	m.tasks.Go(m.run)
+	m.tasks.Go(m.runDisk)
+	m.tasks.Go(m.acceptPeers)
+	m.tasks.Go(func() { m.repeat(statusInterval, m.refreshState) })
+	m.tasks.Go(func() { m.repeat(roomInterval, m.checkRoom) })
+	for n := range raftcore.Members {
+		if n != m.cfg.Number {
+			m.tasks.Go(func() { m.dialPeer(n) })
+		}
+	}
+}
+
+// TurnOff ends the member as the end of its process would.
+func (m *Member) TurnOff() {
+	close(m.stop)
+	m.hangUp()
+	m.tasks.Wait()
+}
+
+// hangUp closes all connections, and accepts no more.
+func (m *Member) hangUp() {
+	m.cfg.Listener.Close()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.silent = true
+	for conn := range m.mu.conns {
+		conn.Close()
+	}
+}
+
+// repeat calls f now and at each interval until TurnOff.
+func (m *Member) repeat(interval time.Duration, f func()) {
+	for f(); m.sleep(interval); {
+		f()
+	}
+}
+
+// sleep waits for the duration, and reports false if TurnOff came first.
+func (m *Member) sleep(d time.Duration) bool {
+	select {
+	case <-m.stop:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// Propose appends a step of the core with this epoch to the log: a batch of the journal's rows.
+func (m *Member) Propose(epoch, n uint64, step []byte) {
+	m.post(nil, raftcore.Input{Kind: raftcore.InPropose, Epoch: epoch, N: n, Step: step})
+}
+
+// Ask requests a ReadIndex round, which confirms that this member still leads.
+func (m *Member) Ask(epoch, round uint64) {
+	m.post(nil, raftcore.Input{Kind: raftcore.InAsk, Epoch: epoch, N: round})
+}
+
+// Probed tells the watchdog that the core with this epoch has answered a probe.
+func (m *Member) Probed(epoch uint64) {
+	m.post(nil, raftcore.Input{Kind: raftcore.InProbed, Epoch: epoch})
+}
+
+// Yield transfers leadership to a member or, given this member's own number, to any. The core has ended.
+func (m *Member) Yield(to int) { m.post(nil, raftcore.Input{Kind: raftcore.InYield, From: to}) }
+
+func (m *Member) refreshState() {
+	state := m.cfg.Core.State()
+	state.taken = time.Now()
+	m.state.Store(&state)
+}
+
+// View returns the state machine's recent state.
+func (m *Member) View() *View { return m.view.Load() }
+
+func (m *Member) publishView() {
+	g := m.machine
+	m.view.Store(&View{
+		Status: g.Status(), Progress: g.Progress(), Left: g.Left(), Room: g.Room(),
+		Isolated: g.Isolated(), Votes: g.Votes(), DiskHangs: g.DiskHangs(), LastIndex: g.LastIndex(),
+	})
+}
+
+func (m *Member) post(from *session, in raftcore.Input) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.postLocked(from, in)
+}
+
+func (m *Member) postLocked(from *session, in raftcore.Input) {
+	m.mu.queue = append(m.mu.queue, event{in, from})
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run steps the state machine until TurnOff.
+func (m *Member) run() {
+	ticker := time.NewTicker(raftcore.TickMillis * time.Millisecond)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-m.stop:
+			return
+		case <-ticker.C:
+			// Queued events come first: after a pause they may show that nothing has timed out.
+			m.step(append(m.takeInputs(), raftcore.Input{Kind: raftcore.InTick}))
+			m.publishView()
+		case <-m.wake:
+			m.step(m.takeInputs())
+		}
+	}
+}
+
+// takeInputs empties the queue, and tracks the current sessions. Events of a replaced session are dropped,
+// except snapshots, whose staged rows the state machine has to dispose of.
+func (m *Member) takeInputs() (inputs []raftcore.Input) {
+	m.mu.Lock()
+	events := m.mu.queue
+	m.mu.queue = nil
+	m.mu.Unlock()
+	for _, e := range events {
+		switch current := &m.peers[e.From]; {
+		case e.session == nil, e.Message.GetType() == pb.MsgSnap:
+		case e.Kind == raftcore.InHello:
+			*current = e.session
+		case *current != e.session:
+			continue
+		case e.Kind == raftcore.InDown:
+			*current = nil
+		}
+		inputs = append(inputs, e.Input)
+	}
+	return inputs
+}
+
+// step carries out the effects of the inputs, in the order of raftcore.Effects.
+func (m *Member) step(inputs []raftcore.Input) {
+	var e raftcore.Effects
+	m.machine.Step(inputs, &e)
+	if h := m.machine.Hello(); h != *m.hello.Load() {
+		m.hello.Store(new(h))
+	}
+	if e.Lost {
+		m.cfg.Core.Lose()
+	}
+	if e.StepDown != "" {
+		m.cfg.Log.Warn("the leader steps down", zap.String("reason", e.StepDown))
+		if !e.Lost {
+			m.cfg.Core.HandOver(e.Successor)
+		}
+	}
+	for _, msg := range e.Messages {
+		if s := m.sessionFor(msg); s != nil {
+			s.queueMessage(msg)
+		}
+	}
+	for _, r := range e.Refusals {
+		m.cfg.Log.Error("a router can't take part in the group", zap.Int("router", r.To), zap.String("why", r.Text))
+		if s := m.peers[r.To]; s != nil && r.Ends {
+			s.queueControl(frame{refusal, []byte(r.Text)})
+		}
+	}
+	if e.Write != nil {
+		m.startWrite(e.Write)
+	}
+	m.notifyCore(&e)
+}
+
+func (m *Member) sessionFor(msg *pb.Message) *session {
+	return m.peers[raftcore.ID(msg.GetTo()).Number()]
+}
+
+func (m *Member) notifyCore(e *raftcore.Effects) {
+	if leader := m.machine.Leads(); leader != m.lastLeader {
+		m.lastLeader = leader
+		m.cancelSnapshots()
+		m.publishView()
+		m.cfg.Core.Follow(leader)
+	}
+	if why := m.machine.Refused(); why != "" && !m.refusalReported {
+		m.refusalReported = true
+		m.cfg.Core.Refused(why)
+	}
+	if e.Leads != 0 {
+		m.publishView()
+		m.cfg.Core.Lead(e.Leads)
+	}
+	if e.Synced != 0 {
+		m.cfg.Core.Synced(e.Synced)
+	}
+	if e.Beat != 0 {
+		m.cfg.Core.Confirmed(e.Beat)
+	}
+}

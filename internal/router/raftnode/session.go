@@ -1,0 +1,265 @@
+package raftnode
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+const (
+	// statusInterval is the time between two status frames, and between two keepalives.
+	statusInterval = raftcore.StatusTicks * raftcore.TickMillis * time.Millisecond
+	// controlTimeout is how long the control connection may make no progress.
+	controlTimeout = 3 * time.Second
+	// dataTimeout is the same for the data connection, whose ends also wait for their disks.
+	dataTimeout = 10 * time.Second
+	// queueLength is the number of messages that may wait for a connection. Raft's flow control stays far
+	// below it, and bounds the bytes.
+	queueLength = 1024
+)
+
+var errQueueFull = errors.New("the other router takes no messages")
+
+// session is the link to another member. It has a control connection for heartbeats, votes, responses and
+// status, and a data connection for appends and snapshots. It ends when either one does. With a router of
+// release 0.2.0 there is only the control connection, which then carries everything.
+type session struct {
+	m       *Member
+	from    int // the other member's number
+	hello   raftcore.Hello
+	token   string   // by which the other end attaches the data connection
+	control net.Conn // the socket below stream
+	stream  *stream
+	legacy  atomic.Bool // the other end is of release 0.2.0
+
+	controlQueue chan frame
+	appendQueue  chan *pb.Message
+	snapshots    chan outgoingSnapshot
+	snapshotsDue atomic.Int32 // queued or being sent
+	attached     atomic.Bool  // the data connection is there
+
+	ctx context.Context // ends with the session
+	end context.CancelCauseFunc
+}
+
+func (m *Member) newSession(conn, open net.Conn, h raftcore.Hello) *session {
+	s := &session{
+		m: m, from: h.ID.Number(), hello: h, token: rand.Text(), control: conn, stream: newStream(open, controlTimeout),
+		controlQueue: make(chan frame, queueLength), appendQueue: make(chan *pb.Message, queueLength),
+		snapshots: make(chan outgoingSnapshot),
+	}
+	s.ctx, s.end = context.WithCancelCause(context.Background())
+	return s
+}
+
+func (s *session) close() { s.end(net.ErrClosed) }
+
+func (s *session) post(in raftcore.Input) {
+	in.From = s.from
+	s.m.post(s, in)
+}
+
+// run serves the control connection until the session ends.
+func (s *session) run(dialed bool) error {
+	context.AfterFunc(s.ctx, func() { s.control.Close() })
+	s.register()
+	s.end(s.serveControl(dialed))
+	s.unregister()
+	err := context.Cause(s.ctx)
+	s.m.cfg.Log.Info("the connection to a router has ended", zap.Int("router", s.from), zap.Error(err))
+	return err
+}
+
+// register makes this the member's current session, and ends the one before it.
+func (s *session) register() {
+	m := s.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if before := m.mu.sessions[s.from]; before != nil {
+		before.close()
+	}
+	m.mu.sessions[s.from] = s
+	m.postLocked(s, raftcore.Input{Kind: raftcore.InHello, From: s.from, Hello: s.hello})
+}
+
+func (s *session) unregister() {
+	m := s.m
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.sessions[s.from] == s {
+		m.mu.sessions[s.from] = nil
+	}
+	m.postLocked(s, raftcore.Input{Kind: raftcore.InDown, From: s.from})
+}
+
+func (s *session) serveControl(dialed bool) error {
+	if err := s.stream.write(offerFrame(s.token), true); err != nil {
+		return err
+	}
+	f, err := s.stream.read()
+	if err != nil {
+		return err
+	}
+	token, offered := decodeOffer(f)
+	s.legacy.Store(!offered)
+	s.m.tasks.Go(func() { s.end(s.writeControl()) })
+	switch {
+	case !offered:
+		s.m.tasks.Go(func() { s.end(s.writeData(s.stream)) })
+		if err := s.handle(s.stream, f); err != nil {
+			return err
+		}
+	case dialed:
+		s.m.tasks.Go(func() { s.dialData(token) })
+	default:
+		timer := time.AfterFunc(dataTimeout, func() {
+			if !s.attached.Load() {
+				s.end(errors.New("the other router has opened no data connection"))
+			}
+		})
+		defer timer.Stop()
+	}
+	return s.readFrames(s.stream)
+}
+
+// runData serves the data connection until the session ends.
+func (s *session) runData(conn, open net.Conn) error {
+	if s.attached.Swap(true) {
+		return errFrame
+	}
+	context.AfterFunc(s.ctx, func() { conn.Close() })
+	data := newStream(open, dataTimeout)
+	s.m.tasks.Go(func() { s.end(s.writeData(data)) })
+	s.end(s.readFrames(data))
+	return nil
+}
+
+func (s *session) readFrames(in *stream) error {
+	for {
+		f, err := in.read()
+		if err == nil {
+			err = s.handle(in, f)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// handle processes a frame. For the start of a snapshot, that includes reading the rows.
+func (s *session) handle(in *stream, f frame) error {
+	switch f.kind {
+	case message, begins:
+		msg, err := decodeMessage(f)
+		switch {
+		case err != nil:
+			return err
+		case f.kind == begins:
+			return s.receiveSnapshot(in, msg)
+		}
+		s.post(raftcore.Input{Kind: raftcore.InMessage, Message: msg})
+	case alive, status:
+		r, err := decodeReport(f)
+		if err != nil {
+			return err
+		}
+		s.post(raftcore.Input{Kind: raftcore.InStatus, Status: r.Status})
+		s.m.cfg.Core.Heard(s.from, r.State)
+	case refusal:
+		s.post(raftcore.Input{Kind: raftcore.InRefused, Text: string(f.body)})
+	case keepalive:
+	default:
+		return errFrame
+	}
+	return nil
+}
+
+// queueMessage queues a raft message for the connection that it belongs on. It never blocks.
+func (s *session) queueMessage(msg *pb.Message) {
+	if msg.GetType() != pb.MsgApp {
+		s.queueControl(messageFrame(message, msg))
+		return
+	}
+	select {
+	case s.appendQueue <- msg:
+	default:
+		s.end(errQueueFull)
+	}
+}
+
+func (s *session) queueControl(f frame) {
+	select {
+	case s.controlQueue <- f:
+	default:
+		s.end(errQueueFull)
+	}
+}
+
+// writeControl sends queued frames, and this router's status, until the session ends.
+func (s *session) writeControl() error {
+	ticker := time.NewTicker(statusInterval)
+	defer ticker.Stop()
+	for f := s.reportFrame(); ; {
+		if err := s.stream.write(f, len(s.controlQueue) == 0); err != nil {
+			return err
+		}
+		select {
+		case f = <-s.controlQueue:
+		case <-ticker.C:
+			f = s.reportFrame()
+		case <-s.ctx.Done():
+			return nil
+		}
+	}
+}
+
+func (s *session) reportFrame() frame {
+	state := *s.m.state.Load()
+	if s.legacy.Load() {
+		return aliveFrame(state)
+	}
+	if state.Wall != 0 {
+		state.Wall += time.Since(state.taken).Milliseconds()
+	}
+	return statusFrame(report{s.m.View().Status, state})
+}
+
+// writeData sends appends and snapshots until the session ends.
+func (s *session) writeData(out *stream) (err error) {
+	ticker := time.NewTicker(statusInterval)
+	defer ticker.Stop()
+	for err == nil {
+		select {
+		case msg := <-s.appendQueue:
+			err = s.sendAppend(out, msg)
+		case snapshot := <-s.snapshots:
+			err = s.sendSnapshot(out, snapshot)
+		case <-ticker.C:
+			if !s.legacy.Load() {
+				err = out.write(frame{kind: keepalive}, true)
+			}
+		case <-s.ctx.Done():
+			return nil
+		}
+	}
+	return err
+}
+
+// sendAppend sends a MsgApp, with its stubs replaced by the entries on disk. If the log was compacted
+// meanwhile, the message is dropped: the follower rejects the next one, and raft sends a snapshot.
+func (s *session) sendAppend(out *stream, msg *pb.Message) error {
+	entries, found, err := s.m.cfg.Journal.LoadEntries(msg.GetEntries())
+	if err != nil || !found {
+		return err
+	}
+	msg.Entries = entries
+	return out.write(messageFrame(message, msg), true)
+}

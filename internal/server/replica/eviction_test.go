@@ -1,0 +1,75 @@
+package replica_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+func everywhere(kv.Partition) bool { return true }
+
+// victims asks for keys to free so many bytes.
+func victims(p *peer, policy wire.Policy, samples, bytes uint32) (keys []string) {
+	p.send(wire.Frame{Type: wire.Victims, Code: uint8(policy), Count: samples, Limit: bytes, Value: wire.AppendPartitions(nil, everywhere)})
+	var e wire.Entry
+	for rest, ok := wire.NextEntry(p.answer().Value, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
+		keys = append(keys, string(e.Key))
+	}
+	return keys
+}
+
+// TestVictims: of all keys the server names the one that the policy goes by.
+func TestVictims(t *testing.T) {
+	p := admitted(t)
+	keys := keysIn(1, 0, 10)
+	for i, key := range keys {
+		f := set(key, uint64(10+i), "value")
+		if i != 2 { // the only one that does not expire
+			f.Head.Expiry = int64(1000 - i)
+			f.Head.Checksum = kv.Checksum(kv.Live, f.Head.Expiry, f.Value)
+		}
+		p.send(f)
+	}
+	p.handle()
+	p.sync()
+	read := func(i int) { p.send(wire.Frame{Type: wire.Read, Uses: true, Key: keys[i]}).answer() }
+	for round := range 3 {
+		for i := range keys {
+			if i != 5 {
+				p.store.Clock(uint32(10*round + i))
+				read(i)
+			}
+		}
+	}
+	read(5) // most recent, and least often
+	for range 5 {
+		p.send(wire.Frame{Type: wire.Read, Key: keys[0]}).answer() // no use
+	}
+	for policy, want := range map[wire.Policy]int{
+		wire.LeastRecent: 0, wire.LeastOften: 5, wire.OnlyVolatile | wire.FirstExpires: 9,
+	} {
+		if got := victims(p, policy, 10, 1); len(got) != 1 || got[0] != string(keys[want]) {
+			t.Errorf("%v: %v, want %s", policy, got, keys[want])
+		}
+	}
+	for range 5 {
+		if got := victims(p, wire.OnlyVolatile|wire.AnyKey, 1, 1000); len(got) < 8 || fmt.Sprint(got) != fmt.Sprint(without(got, string(keys[2]))) {
+			t.Errorf("of the keys that expire go %v", got)
+		}
+	}
+	p.send(wire.Frame{Type: wire.Victims, Code: uint8(wire.AnyKey), Limit: 1, Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return p != 1 })})
+	if got := p.answer(); len(got.Value) > 0 {
+		t.Errorf("keys of a partition that was not asked for: %q", got.Value)
+	}
+}
+
+func without(keys []string, key string) (rest []string) {
+	for _, k := range keys {
+		if k != key {
+			rest = append(rest, k)
+		}
+	}
+	return rest
+}

@@ -1,0 +1,130 @@
+package replica_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+)
+
+// distant is a store that has no value in memory.
+type distant struct{ *memstore.Store }
+
+func (d distant) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+	head, lsn := d.Head(db, key)
+	if _, found, _ := from.Get(uint64(lsn)); !found && head.Length > 0 {
+		from.Want(uint64(lsn), func() ([]byte, error) { return nil, nil })
+		return head, dst, lsn, replica.StatusLater
+	}
+	return d.Read(db, key, dst)
+}
+
+func admittedBy(t testing.TB, s replica.Store) *peer {
+	p := &peer{t: t, replica: replica.New(replica.Config{Number: number}, s)}
+	if d, ok := s.(distant); ok {
+		p.store = d.Store
+	} else {
+		p.store = s.(*memstore.Store)
+	}
+	p.begin()
+	if err := p.welcome(welcome()); err != nil {
+		t.Fatal(err)
+	}
+	p.sync()
+	return p
+}
+
+// again handles the requests that wait for the disk, until none does.
+func (p *peer) again(late []*replica.Late) string {
+	p.t.Helper()
+	for rounds := 0; len(late) > 0; rounds++ {
+		if rounds > 2 {
+			p.t.Fatal("a request waits again and again")
+		}
+		for _, l := range late {
+			l.Run()
+			p.session.Again(l, &p.out)
+		}
+		late = p.session.Late()
+	}
+	return p.release()
+}
+
+// TestLateReads: requests behind a read that waits for the disk are answered before it. Its answer tells
+// what the record is by then.
+func TestLateReads(t *testing.T) {
+	gone := wire.Frame{Type: wire.Apply, Key: keyA, Head: kv.Head{
+		Version: kv.Version{Seq: 6, Router: 1}, Kind: kv.Tombstone, Checksum: kv.Checksum(kv.Tombstone, 0, nil),
+	}}
+	for _, c := range []struct {
+		name    string
+		between wire.Frame
+		answer  string
+	}{
+		{"nothing", head(keyB), `3 read status=0 v5 "a"`},
+		{"a write", set(keyA, 6, "b"), `3 read status=0 v6 "b"`},
+		{"a delete", gone, `3 read status=0 v6 ""`},
+		{"a flush", wire.Frame{Type: wire.Flush, Version: kv.Version{Seq: 7, Router: 1}}, `3 read status=1 v0 ""`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p := admittedBy(t, distant{memstore.New()})
+			p.send(set(keyA, 5, "a")).send(set(keyB, 5, "b")).handle()
+			p.sync()
+			expect(t, "what need not wait", p.send(get(keyA)).send(head(keyB)).handle(), `4 read status=0 v5 ""`)
+			late := p.session.Late()
+			p.send(c.between).handle()
+			p.sync()
+			expect(t, "the late one", p.again(late), c.answer)
+		})
+	}
+}
+
+// TestLatePages: pages of records are the same whether their values have to come from the disk or not.
+func TestLatePages(t *testing.T) {
+	near, far := memstore.New(), memstore.New()
+	var got [2][]string
+	for i, p := range []*peer{admittedBy(t, near), admittedBy(t, distant{far})} {
+		for n, key := range keysIn(1, 0, 600) {
+			p.send(set(key, uint64(n+1), fmt.Sprint("value ", n)))
+		}
+		p.handle()
+		p.sync()
+		f := wire.Frame{Type: wire.List, Code: wire.ListRecords, Partition: 1, Limit: 1 << 20}
+		for more := true; more; {
+			p.send(f)
+			if n, err := p.session.Handle(p.frames(), p.durable, &p.out); n != 1 || err != nil {
+				t.Fatal(n, err)
+			}
+			page := p.late()
+			var e wire.Entry
+			for value, rest, has, ok := wire.NextRecord(page.Value, &e); ok; value, rest, has, ok = wire.NextRecord(rest, &e) {
+				got[i] = append(got[i], fmt.Sprintf("%s=%s %v", e.Key, value, has))
+				f.DB, f.Hash, f.Key = e.DB, kv.HashKey(e.DB, e.Key), bytes.Clone(e.Key)
+			}
+			more = page.More
+		}
+	}
+	if len(got[0]) != 600 || !slices.Equal(got[0], got[1]) {
+		t.Errorf("%d records and %d, or they differ", len(got[0]), len(got[1]))
+	}
+}
+
+// late gives the only answer, once the disk has what it waits for.
+func (p *peer) late() wire.Frame {
+	p.t.Helper()
+	for _, l := range p.session.Late() {
+		l.Run()
+		p.session.Again(l, &p.out)
+	}
+	p.session.Queue.Add(&p.out)
+	all := p.decode(p.session.Queue.Release(p.durable, nil))
+	if len(all) != 1 {
+		p.t.Fatalf("%d answers", len(all))
+	}
+	return all[0]
+}

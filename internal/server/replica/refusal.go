@@ -1,0 +1,70 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// ErrGoodbye means that the router has ended the session in order.
+var ErrGoodbye = errors.New("the router said goodbye")
+
+// Refused means that this server and a router must not work together, and says what to do about it.
+// The server stays up, reports itself unhealthy, and tries again.
+type Refused struct {
+	Code     wire.Refusal
+	Reason   string // what is wrong, with both sides' values
+	ByRouter bool   // false: by this server
+}
+
+// Error gives the reason and what to do.
+func (r *Refused) Error() string {
+	by := "this server refuses the session"
+	if r.ByRouter {
+		by = "the router refuses this server"
+	}
+	return fmt.Sprintf("%s: %s; %s", by, r.Reason, r.mend())
+}
+
+// mend says what a person can do about it.
+func (r *Refused) mend() string {
+	switch r.Code {
+	case wire.WrongProtocol:
+		return "start the later of the two releases on both sides"
+	case wire.WrongCluster:
+		return "point --router at this volume's own router; an empty volume would join the other cluster, without what this one holds"
+	case wire.WrongGeometry:
+		return "dsctl resize changes the numbers of a store, the router's flags do not"
+	case wire.WrongNumber:
+		return "set --number to the number of this volume, or mount the volume of that number"
+	case wire.NumberTaken:
+		return "stop the other server with this number, or set another --number"
+	case wire.StaleEpoch:
+		return "stop this router: another one has taken over since"
+	case wire.NotServing:
+		return "wait for the router, or see why it does not serve in its log"
+	}
+	return "see the log of the other side"
+}
+
+// ProtocolError means that a router has broken the protocol. The connection must be closed.
+type ProtocolError struct{ Reason string }
+
+// Error gives the reason.
+func (e *ProtocolError) Error() string { return "the router broke the protocol: " + e.Reason }
+
+func broken(format string, args ...any) error {
+	return &ProtocolError{Reason: fmt.Sprintf(format, args...)}
+}
+
+// StoreError means that the store failed. It must be closed, opened again and verified.
+type StoreError struct{ Err error }
+
+// Error says what must be done.
+func (e *StoreError) Error() string {
+	return fmt.Sprintf("the volume failed and must be reopened: %v", e.Err)
+}
+
+// Unwrap returns the store's own error.
+func (e *StoreError) Unwrap() error { return e.Err }

@@ -1,0 +1,49 @@
+package replica
+
+import (
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// verify checks the next values of a partition on the disk, and responds with the records whose value is
+// corrupt or unreadable. One request covers headsBytes of entries, which is about a hundred values.
+//
+// f.Sequence is the store's LSN when the request arrived. Values written since then are skipped: Apply has
+// just checked them, and a key that clients keep overwriting would otherwise delay the response for ever.
+//
+// The response waits until the records are synced. Otherwise a power loss could bring back the corrupt
+// predecessor of a repaired value after the router has dropped another copy.
+func (s *Session) verify(f *wire.Frame, out *Answers) error {
+	if err := partition(f.Partition); err != nil {
+		return err
+	}
+	reply := wire.Frame{Type: wire.VerifyReply, Ticket: f.Ticket}
+	s.page, reply.More, _ = s.r.store.Scan(f.Partition, kv.Cursor{DB: f.DB, Hash: f.Hash, Key: f.Key}, s.page[:0], headsBytes)
+	var next kv.Cursor
+	var newest LSN
+	var e wire.Entry
+	for rest, ok := wire.NextEntry(s.page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
+		if reply.Limit >= min(max(f.Limit, 1), maxPage) {
+			reply.More = true
+			break
+		}
+		next.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+		_, lsn := s.r.store.Head(e.DB, e.Key)
+		if newest = max(newest, lsn); e.Head.Length == 0 || lsn > LSN(f.Sequence) {
+			continue
+		}
+		reply.Count++
+		reply.Limit += e.Head.Length
+		if status := s.r.store.Verify(e.DB, e.Key, &s.fetch); status == wire.StatusRotten || status == wire.StatusFailed {
+			reply.Value = wire.AppendEntry(reply.Value, &e)
+		}
+	}
+	if s.fetch.missing > 0 {
+		s.later(f)
+		return nil
+	}
+	reply.DB, reply.Hash, reply.Key = next.DB, next.Hash, next.Key
+	s.reply = reply
+	s.add(out, newest)
+	return nil
+}

@@ -1,0 +1,42 @@
+package replica_test
+
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+)
+
+func (d distant) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
+	_, _, _, status := d.ReadNow(db, key, nil, from)
+	return status
+}
+
+func verifyPartitionOf(key []byte) wire.Frame {
+	p := kv.HashKey(0, key).Partition()
+	return wire.Frame{Type: wire.Verify, Partition: p, Hash: p.First(), Limit: 1 << 20}
+}
+
+// A repaired value counts as intact only when it is synced, even if the repair itself was relaxed.
+func TestVerifyWaitsForTheRepairsSync(t *testing.T) {
+	p := admitted(t)
+	p.send(set(keyA, 5, "a")).handle()
+	p.sync()
+	p.store.Rot(0, keyA)
+	expect(t, "a corrupt value", p.send(verifyPartitionOf(keyA)).handle(), "2 verify more=false values=1 0/key-a")
+	repair := set(keyA, 5, "a")
+	repair.Relaxed = true
+	p.send(repair).handle()
+	expect(t, "before the sync", p.send(verifyPartitionOf(keyA)).handle(), "")
+	expect(t, "after the sync", p.sync(), "4 verify more=false values=1")
+}
+
+// A key that is overwritten during each read of the disk must not hold the verification up.
+func TestVerifySkipsValuesWrittenMeanwhile(t *testing.T) {
+	p := admittedBy(t, distant{memstore.New()})
+	p.send(set(keyA, 5, "a")).send(verifyPartitionOf(keyA)).send(set(keyA, 6, "b")).handle()
+	p.sync()
+	expect(t, "the response", p.again(p.session.Late()), "2 verify more=false values=0")
+}

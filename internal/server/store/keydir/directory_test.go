@@ -1,0 +1,216 @@
+package keydir
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/digest"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/hashtable"
+)
+
+// one is a key with its head in the twin: a map, sorted when asked.
+type one struct {
+	db   kv.DB
+	key  string
+	head kv.Head
+}
+
+func (o one) hash() kv.Hash { return kv.HashKey(o.db, []byte(o.key)) }
+
+func compareOnes(a, b one) int {
+	switch x, y := a.hash(), b.hash(); {
+	case a.db != b.db:
+		return int(a.db) - int(b.db)
+	case x < y:
+		return -1
+	case x > y:
+		return 1
+	}
+	return bytes.Compare([]byte(a.key), []byte(b.key))
+}
+
+// keysIn are n keys of a database that fall into a partition, of 8 to 72 bytes.
+func keysIn(p kv.Partition, db kv.DB, n int) []string {
+	var keys []string
+	var key [72]byte
+	for i := uint64(0); len(keys) < n; i++ {
+		binary.BigEndian.PutUint64(key[:], i)
+		if k := key[:8+i%65]; kv.HashKey(db, k).Partition() == p {
+			keys = append(keys, string(k))
+		}
+	}
+	return keys
+}
+
+// TestTwin compares the directory with a sorted map, while one partition grows to thousands of keys,
+// shrinks and grows again. Some keys are longer than a chunk.
+func TestTwin(t *testing.T) {
+	rng := rand.New(rand.NewPCG(3, 3))
+	const p = kv.Partition(77)
+	var keys []one
+	for db := range kv.DB(3) {
+		for i, key := range keysIn(p, db, 1000) {
+			keys = append(keys, one{db: db, key: key})
+			if long := key + strings.Repeat("x", chunkSize+i); kv.HashKey(db, []byte(long)).Partition() == p {
+				keys = append(keys, one{db: db, key: long})
+			}
+		}
+	}
+	var d Directory
+	twin := map[one]kv.Head{}
+	for round := range 6 {
+		for i := range 8000 {
+			o := keys[rng.IntN(len(keys))]
+			if rng.IntN(10) < 3+4*(round%2) {
+				_, had := twin[o]
+				if removed := d.Remove(o.db, o.hash(), []byte(o.key)); removed != had {
+					t.Fatalf("Remove(%q) = %v, want %v", o.key, removed, had)
+				}
+				delete(twin, o)
+				continue
+			}
+			h := kv.Head{Version: kv.Version{Seq: rng.Uint64N(1000), Router: uint16(i)}, Kind: kv.Kind(1 + rng.IntN(2)),
+				Expiry: rng.Int64() * rng.Int64N(2), Checksum: rng.Uint64(), Length: rng.Uint32N(wire.MaxValue + 1)}
+			at := Place{Segment: uint16(rng.Uint32()), Offset: rng.Uint32()}
+			d.Put(o.db, o.hash(), []byte(o.key), h, replica.LSN(i), Place{})
+			d.Move(o.db, o.hash(), []byte(o.key), at)
+			if e, ok := d.Get(o.db, o.hash(), []byte(o.key)); !ok || e != (Entry{Head: h, LSN: replica.LSN(i), At: at}) {
+				t.Fatalf("Get(%q) = %+v, %v", o.key, e, ok)
+			}
+			twin[o] = h
+		}
+		compareTwin(t, rng, &d, p, twin)
+	}
+}
+
+func compareTwin(t *testing.T, rng *rand.Rand, d *Directory, p kv.Partition, twin map[one]kv.Head) {
+	t.Helper()
+	var want []one
+	var sum digest.Digest
+	for o, h := range twin {
+		sum.Add(o.db, o.hash(), h)
+		o.head = h
+		want = append(want, o)
+	}
+	slices.SortFunc(want, compareOnes)
+	if got := d.Digest(p); got != sum || d.Live() != uint64(sum.Live) {
+		t.Fatalf("digest %+v, %d live; want %+v", got, d.Live(), sum)
+	}
+	walk(t, d.Seek(p, kv.Cursor{}), want)
+	for range 50 {
+		at := rng.IntN(len(want))
+		o := want[at]
+		walk(t, d.Seek(p, kv.Cursor{DB: o.db, Hash: o.hash()}), want[at:])
+		walk(t, d.Seek(p, kv.Cursor{DB: o.db, Hash: o.hash(), Key: []byte(o.key)}), want[at+1:])
+		walk(t, d.Seek(p, kv.Cursor{DB: o.db, Hash: o.hash() - 1}), want[at:])
+	}
+}
+
+func walk(t *testing.T, it Iterator, want []one) {
+	t.Helper()
+	for i, o := range want {
+		if !it.Next() || it.DB() != o.db || string(it.Key()) != o.key || it.Head() != o.head {
+			t.Fatalf("entry %d of %d is not %q of %d", i, len(want), o.key, o.db)
+		}
+	}
+	if it.Next() {
+		t.Fatalf("an entry too many: %q", it.Key())
+	}
+}
+
+func TestEmptyTablesGo(t *testing.T) {
+	var d Directory
+	hash := kv.HashKey(4, []byte("a"))
+	d.Put(4, hash, []byte("a"), kv.Head{Kind: kv.Live}, 1, Place{})
+	if d.Count(hash.Partition(), 4) != 1 || !d.Mark(4, hash, []byte("a"), true) {
+		t.Fatal("a is not there")
+	}
+	if e, _ := d.Get(4, hash, []byte("a")); !e.Rotten {
+		t.Error("the mark is not there")
+	}
+	d.Remove(4, hash, []byte("a"))
+	if n := len(d.parts[hash.Partition()]); n != 0 {
+		t.Errorf("%d tables are left", n)
+	}
+	if d.Mark(4, hash, []byte("a"), true) || d.Remove(4, hash, []byte("a")) {
+		t.Error("a is still there")
+	}
+}
+
+// TestSize: what a key is said to take is what it takes, within a fifth. docs/operations.md has the
+// figure.
+func TestSize(t *testing.T) {
+	const records = 400_000
+	var d Directory
+	before := heap()
+	for i := range records {
+		key := fmt.Appendf(nil, "key:%012d", i)
+		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Place{})
+	}
+	took := heap() - before
+	if said := d.Size(); took > said*11/10 || took < said*8/10 {
+		t.Errorf("%d records of 16 bytes take %d bytes, said are %d", records, took, said)
+	}
+	t.Logf("%d bytes a key", took/records)
+	runtime.KeepAlive(&d)
+}
+
+func heap() int64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// TestKeysDoNotPileUp: the room of removed keys and slots is used again.
+func TestKeysDoNotPileUp(t *testing.T) {
+	var d Directory
+	keys := keysIn(9, 0, 300)
+	for i := range 20_000 {
+		key := []byte(keys[i%len(keys)])
+		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Place{})
+		if i >= 100 {
+			old := []byte(keys[(i-100)%len(keys)])
+			if !d.Remove(0, kv.HashKey(0, old), old) {
+				t.Fatalf("%x is not there", old)
+			}
+		}
+	}
+	in := d.table(9, 0)
+	if in.count != 100 || len(in.Cells) > 200 || in.size > 20_000 {
+		t.Errorf("%d cells and %d bytes for %d records", len(in.Cells), in.size, in.count)
+	}
+}
+
+// TestHashesThatAreClose: where many hashes choose the same cell, the last one of a table, their
+// records take those behind it.
+func TestHashesThatAreClose(t *testing.T) {
+	const records = 50
+	hash := func(i int) kv.Hash { return kv.Hash(1<<(64-10) - 1 - i<<hashtable.TagShift) }
+	key := func(i int) []byte { return fmt.Append(nil, i) }
+	var d Directory
+	rng := rand.New(rand.NewPCG(1, 1))
+	for n, i := range rng.Perm(records) {
+		d.Put(0, hash(i), key(i), kv.Head{Kind: kv.Live, Length: uint32(i)}, 1, Place{})
+		if d.Count(0, 0) != n+1 {
+			t.Fatalf("%d records, want %d", d.Count(0, 0), n+1)
+		}
+	}
+	for n, i := range rng.Perm(records) {
+		if e, ok := d.Get(0, hash(i), key(i)); !ok || e.Head.Length != uint32(i) {
+			t.Fatalf("without %d others, %d is %+v, %v", n, i, e, ok)
+		}
+		if !d.Remove(0, hash(i), key(i)) || d.Count(0, 0) != records-n-1 {
+			t.Fatalf("%d can't be removed", i)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+package keydir
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// Keyspace is how many live records each database has that has some, by database. It counts in a set of
+// partitions: see wire.Counts.
+func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
+	for p := range kv.Partition(kv.Partitions) {
+		if len(d.parts[p]) == 0 || !wire.Counts(partitions, p) {
+			continue
+		}
+		for i := range d.parts[p] {
+			t := &d.parts[p][i]
+			for len(list) <= int(t.db) {
+				list = append(list, wire.Keyspace{DB: kv.DB(len(list))})
+			}
+			list[t.db].Add(&t.keyspace)
+		}
+	}
+	return slices.DeleteFunc(list, func(k wire.Keyspace) bool { return k.Keys == 0 })
+}
+
+// tally counts the head of a key in (1) or out (-1).
+func (t *table) tally(key []byte, h kv.Head, n int64) {
+	if h.Kind != kv.Live {
+		t.deletes += n
+		return
+	}
+	t.keyspace.Keys += uint64(n)
+	t.keyspace.Bytes += uint64(n * (int64(len(key)) + int64(h.Length)))
+	if h.Expiry != 0 {
+		t.keyspace.Expires += uint64(n)
+		t.soonest = min(t.soonest, h.Expiry)
+	}
+}

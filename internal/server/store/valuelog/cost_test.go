@@ -1,0 +1,69 @@
+//go:build !race
+
+package valuelog_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/keydir"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+)
+
+var costs = regexp.MustCompile(`A key takes (\d+) bytes of memory and (\d+) of disk`)
+
+// TestManualTellsWhatAKeyCosts: docs/operations.md has the figures that are so. That the memory is
+// what the heap has, internal/server/store/keydir tests.
+func TestManualTellsWhatAKeyCosts(t *testing.T) {
+	manual, err := os.ReadFile("../../../../docs/operations.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	said := costs.FindSubmatch(manual)
+	if said == nil {
+		t.Fatalf("docs/operations.md says nothing like %s", costs)
+	}
+	if memory, _ := strconv.Atoi(string(said[1])); memory != keydir.KeyOverhead {
+		t.Errorf("the manual says %d bytes of memory, they are %d", memory, keydir.KeyOverhead)
+	}
+	disk, _ := strconv.Atoi(string(said[2]))
+	if took := diskOverhead(t); took > disk || took < disk*8/10 {
+		t.Errorf("the manual says %d bytes of disk, they are %d", disk, took)
+	}
+}
+
+// diskOverhead is what a record takes on the disk beside its key and value. The segments are small, as
+// those that are made ahead are no cost of a record.
+func diskOverhead(t *testing.T) int {
+	const records, length = 200_000, 100
+	fs := vfs.NewMem()
+	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Manual: true, Segment: 64 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rng := rand.New(rand.NewPCG(1, 2))
+	batch, out := make([]replica.Write, 100), make([]replica.Outcome, 100)
+	for i := 0; i < records; i += len(batch) {
+		for j := range batch {
+			value := make([]byte, length)
+			for k := range value {
+				value[k] = byte(rng.Uint32())
+			}
+			batch[j] = live(fmt.Sprintf("key:%012d", i+j), value, uint64(1_790_000_000_000+i+j)<<16)
+		}
+		if _, err := s.Apply(batch, out); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	return int(size(t, fs))/records - length - len("key:000000000000")
+}

@@ -1,0 +1,301 @@
+package valuelog_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store"
+	"github.com/distributedstorage/ds/internal/server/store/storetest"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
+)
+
+func isSync(op errorfs.Op) bool {
+	return op.Kind == errorfs.OpFileSyncData && strings.HasSuffix(op.Path, ".log")
+}
+
+func isWrite(op errorfs.Op) bool {
+	return op.Kind == errorfs.OpFileWriteAt && strings.HasSuffix(op.Path, ".log")
+}
+
+var errDisk = errors.New("the disk is broken")
+
+// breakable is a file system that breaks on command.
+type breakable struct {
+	which  func(errorfs.Op) bool
+	with   error
+	broken atomic.Bool
+}
+
+func (b *breakable) String() string { return "breakable" }
+
+func (b *breakable) MaybeError(op errorfs.Op) error {
+	if b.broken.Load() && b.which(op) {
+		return b.with
+	}
+	return nil
+}
+
+// TestDiskErrorIsFinal: after a failed write or fsync of the log nothing is taken any more, and the
+// volume, opened again, has what was synced before.
+func TestDiskErrorIsFinal(t *testing.T) {
+	for name, which := range map[string]func(errorfs.Op) bool{"fsync": isSync, "write": isWrite} {
+		t.Run(name, func(t *testing.T) {
+			mem := vfs.NewCrashableMem()
+			disk := &breakable{which: which, with: errDisk}
+			s := open(t, errorfs.Wrap(mem, disk))
+			apply(t, s, live("a", []byte("synced"), 1))
+			if _, err := s.Sync(); err != nil {
+				t.Fatal(err)
+			}
+			disk.broken.Store(true)
+			_, err := s.Apply([]replica.Write{live("a", []byte("lost"), 2)}, make([]replica.Outcome, 1))
+			if err == nil {
+				_, err = s.Sync()
+			}
+			if err == nil || !strings.Contains(err.Error(), errDisk.Error()) {
+				t.Fatalf("a broken disk: %v", err)
+			}
+			disk.broken.Store(false) // too late
+			if _, err := s.Sync(); err == nil {
+				t.Fatal("the second Sync succeeds")
+			}
+			if _, err := s.Apply([]replica.Write{live("b", nil, 3)}, make([]replica.Outcome, 1)); err == nil {
+				t.Fatal("Apply succeeds after a failed Sync")
+			}
+			if err := s.SetIdentity(s.Identity()); err == nil {
+				t.Fatal("SetIdentity succeeds after a failed Sync")
+			}
+			if _, _, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusFailed {
+				t.Fatalf("Read: status %d", status)
+			}
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			again := open(t, crashfs.Synced(mem))
+			if _, value, _, status := again.Read(0, []byte("a"), nil); status != wire.StatusOK || string(value) != "synced" {
+				t.Fatalf("after reopening: %q, status %d", value, status)
+			}
+			if err := again.Close(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+func TestLocked(t *testing.T) {
+	for name, fs := range map[string]vfs.FS{"memory": vfs.NewMem(), "disk": nil} {
+		t.Run(name, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "volume")
+			s, err := valuelog.Open(dir, valuelog.Options{FS: fs})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := valuelog.Open(dir, valuelog.Options{FS: fs}); !errors.Is(err, store.ErrLocked) || !strings.Contains(err.Error(), dir) {
+				t.Errorf("the second Open: %v", err)
+			}
+			id := s.Identity()
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if s, err = valuelog.Open(dir, valuelog.Options{FS: fs}); err != nil {
+				t.Fatal(err)
+			}
+			if s.Identity() != id {
+				t.Errorf("identity %+v, want %+v", s.Identity(), id)
+			}
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+func TestOpenWhereItCannot(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(file, []byte("not a folder"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := valuelog.Open(filepath.Join(file, "volume"), valuelog.Options{}); err == nil || !strings.Contains(err.Error(), "mount") {
+		t.Errorf("Open below a file: %v", err)
+	}
+	mem := vfs.NewMem()
+	db, err := pebble.Open("volume", &pebble.Options{FS: mem})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(db.Set([]byte("x"), nil, pebble.Sync), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err = valuelog.Open("volume", valuelog.Options{FS: mem}); err == nil || !strings.Contains(err.Error(), "before release 0.1.0") || !strings.Contains(err.Error(), "in sync (DS SERVERS), empty it") {
+		t.Errorf("Open of an older volume: %v", err)
+	}
+}
+
+// TestDamage flips bits of a volume that is not open: a value is rotten and can be written again,
+// whatever else is damaged is found when the volume is opened, if it was synced.
+func TestDamage(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		pattern string
+		refused bool
+	}{{"value", "the value of a", false}, {"head", "the key of a", true}} {
+		t.Run(c.name, func(t *testing.T) {
+			mem := vfs.NewMem()
+			s := open(t, mem)
+			good := live("the key of a", []byte("the value of a"), 1)
+			apply(t, s, good)
+			if _, err := s.Sync(); err != nil {
+				t.Fatal(err)
+			}
+			apply(t, s, live("b", nil, 1))
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			flip(t, mem, c.pattern)
+			o := small
+			o.FS = mem
+			s, err := valuelog.Open("volume", o)
+			if c.refused {
+				if !errors.Is(err, store.ErrDamaged) || !strings.Contains(err.Error(), "in sync (DS SERVERS), empty it") {
+					t.Fatalf("Open: %v", err)
+				}
+				return
+			} else if err != nil {
+				t.Fatal(err)
+			}
+			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusRotten || len(got) != 0 || s.Rotten() != 1 {
+				t.Fatalf("status %d, %d bytes, %d rotten", status, len(got), s.Rotten())
+			}
+			out := make([]replica.Outcome, 1)
+			if _, err := s.Apply([]replica.Write{good}, out); err != nil || out[0].Code != wire.Applied {
+				t.Fatalf("outcome %+v, %v", out[0], err)
+			}
+			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusOK || !bytes.Equal(got, good.Value) || s.Rotten() != 0 {
+				t.Fatalf("after mending: status %d, %d rotten", status, s.Rotten())
+			}
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
+// TestLogWithoutItsEnd cuts off the record that was synced last. The volume is refused then, or tells
+// that it is older. Once it did not: the heads had just been listed. So the apply sequence was that of
+// the listing, while the rest of the log had an older record of the key.
+func TestLogWithoutItsEnd(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	s := open(t, mem)
+	defer s.Close()
+	version := uint64(0)
+	write := func(key string, size int) replica.LSN {
+		version++
+		return apply(t, s, live(key, make([]byte, size), version))
+	}
+	for i := range 20 {
+		write("large", int(small.Segment)) // so the next one begins a segment, and every now and then a listing
+		write("a", 1)
+		lsn, newest := write("a", 1), version
+		if _, err := s.Sync(); err != nil {
+			t.Fatal(err)
+		}
+		write("b", 1) // ends the listing
+		left := crashfs.Synced(mem)
+		name, at := s.Where(0, []byte("a"))
+		if err := crashfs.Replace(left, "volume", name, crashfs.Content(left, name)[:at]); err != nil {
+			t.Fatal(err)
+		}
+		o := small
+		o.FS = left
+		cut, err := valuelog.Open("volume", o)
+		if errors.Is(err, store.ErrDamaged) {
+			continue
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		if h, _ := cut.Head(0, []byte("a")); cut.LSN() >= lsn && h.Version.Seq != newest {
+			t.Errorf("%d: apply sequence %d without the record of %d", i, cut.LSN(), lsn)
+		}
+		if err := cut.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// flip flips a bit behind the beginning of a pattern, in the only segment that has it.
+func flip(t *testing.T, mem *vfs.MemFS, pattern string) {
+	t.Helper()
+	names, err := mem.List("volume")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		name = mem.PathJoin("volume", name)
+		if data := crashfs.Content(mem, name); crashfs.IsLog(name) && bytes.Contains(data, []byte(pattern)) {
+			data[bytes.Index(data, []byte(pattern))+1] ^= 4
+			if err := crashfs.Replace(mem, "volume", name, data); err != nil {
+				t.Fatal(err)
+			}
+			return
+		}
+	}
+	t.Fatalf("%q is in no segment", pattern)
+}
+
+// TestFullDiskIsEmptied: while the disk has no room for another segment, new records are refused,
+// and what was deleted makes room by and by: segments are emptied and used again without the disk
+// having any.
+func TestFullDiskIsEmptied(t *testing.T) {
+	disk := &breakable{with: syscall.ENOSPC, which: func(op errorfs.Op) bool {
+		return op.Kind == errorfs.OpFilePreallocate || op.Kind == errorfs.OpCreate
+	}}
+	s := open(t, errorfs.Wrap(vfs.NewMem(), disk))
+	value := noise(1000, 1)
+	out := make([]replica.Outcome, 1)
+	write := func(i, version int) wire.Outcome {
+		if _, err := s.Apply([]replica.Write{live(fmt.Sprint(i), value, uint64(version))}, out); err != nil {
+			t.Fatal(err)
+		}
+		return out[0].Code
+	}
+	for i := range 200 {
+		write(i, 1+i%2)
+	}
+	disk.broken.Store(true)
+	taken := 0
+	for ; write(1000+taken, 2) == wire.Applied; taken++ {
+		if taken > 100 {
+			t.Fatal("the disk has no room, and takes everything")
+		}
+	}
+	await(t, "room for deletes", func() bool { return s.Room().For == wire.Tight })
+	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // every other record
+		t.Fatal(err)
+	}
+	for i := range 50 {
+		for n := 0; write(2000+i, 2) != wire.Applied; n++ {
+			if s.Room(); n > 100 {
+				t.Fatalf("what was deleted makes no room for record %d", i)
+			}
+		}
+	}
+	storetest.Check(t, s)
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,235 @@
+//go:build !race
+
+package valuelog_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/storetest"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+)
+
+// fullDisk is a store on a shared disk, and what was written to it.
+type fullDisk struct {
+	*testing.T
+	disk    *shared
+	volume  string
+	store   *valuelog.Store
+	version uint64
+	keys    int
+}
+
+func newFullDisk(t *testing.T, size int64) *fullDisk {
+	return (&shared{MemFS: vfs.NewMem(), size: size}).store(t, "volume")
+}
+
+// store makes a volume on the disk.
+func (d *shared) store(t *testing.T, volume string) *fullDisk {
+	s := &fullDisk{T: t, disk: d, volume: volume}
+	s.open()
+	t.Cleanup(func() {
+		if err := s.store.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	return s
+}
+
+func (d *fullDisk) open() {
+	d.Helper()
+	s, err := valuelog.Open(d.volume, valuelog.Options{FS: d.disk, Manual: true})
+	if err != nil {
+		d.Fatal(err)
+	}
+	d.store = s
+}
+
+func (d *fullDisk) restart() {
+	d.Helper()
+	if err := d.store.Close(); err != nil {
+		d.Fatal(err)
+	}
+	d.open()
+}
+
+// set writes a value of so many bytes, and del deletes it.
+func (d *fullDisk) set(key, length int) wire.Outcome {
+	d.Helper()
+	return d.write(live(fmt.Sprint(key), noise(length, byte(key)), 0))
+}
+
+func (d *fullDisk) del(key int) wire.Outcome {
+	d.Helper()
+	return d.write(replica.Write{Key: fmt.Append(nil, key), Head: kv.Head{Kind: kv.Tombstone, Checksum: kv.Checksum(kv.Tombstone, 0, nil)}})
+}
+
+func (d *fullDisk) write(w replica.Write) wire.Outcome {
+	d.Helper()
+	d.version++
+	w.Head.Version.Seq = d.version
+	out := make([]replica.Outcome, 1)
+	if _, err := d.store.Apply([]replica.Write{w}, out); err != nil {
+		d.Fatal(err)
+	}
+	return out[0].Code
+}
+
+// crowd has others take what is free of the disk.
+func (d *fullDisk) crowd() { d.disk.others += d.disk.free() }
+
+// roomy waits until there is room for everything, though nobody asks for anything.
+func (d *fullDisk) roomy() {
+	d.Helper()
+	await(d.T, "the room that was freed", func() bool {
+		for d.store.Tidy() != replica.NoChores {
+		}
+		return d.store.Room().For == wire.Roomy
+	})
+	storetest.Check(d, d.store)
+	if code := d.set(-1, 1000); code != wire.Applied {
+		d.Errorf("outcome %d with room again", code)
+	}
+}
+
+// deleteAll deletes every key that a part of them has, in an order that has nothing to do with their
+// age.
+func (d *fullDisk) deleteAll(part int) {
+	d.Helper()
+	for i := range d.keys * part / 100 {
+		if code := d.del(i * 7919 % d.keys); code != wire.Applied {
+			d.Fatalf("delete %d of %d: outcome %d, %+v", i, d.keys, code, d.store.Room())
+		}
+	}
+}
+
+// TestDeletesMakeRoom: a store that has filled its disk takes new records again after a few deletes,
+// though it tolerates more than that elsewhere, and though nothing is written.
+func TestDeletesMakeRoom(t *testing.T) {
+	for _, length := range []int{100, 1000, 10_000} {
+		t.Run(fmt.Sprint(length), func(t *testing.T) {
+			d := newFullDisk(t, 4<<20)
+			for ; d.set(d.keys, length) == wire.Applied; d.keys++ {
+			}
+			d.deleteAll(20)
+			d.roomy()
+		})
+	}
+}
+
+// TestDeletesOnASharedDisk: servers that have filled a disk together take new records again once a few
+// of their keys are deleted.
+func TestDeletesOnASharedDisk(t *testing.T) {
+	disk := &shared{MemFS: vfs.NewMem(), size: 64 << 20}
+	stores := []*fullDisk{disk.store(t, "a"), disk.store(t, "b"), disk.store(t, "c")}
+	for taken := true; taken; {
+		taken = false
+		for _, d := range stores {
+			if d.set(d.keys, 2000) == wire.Applied {
+				d.keys++
+				taken = true
+			}
+		}
+	}
+	for _, d := range stores {
+		d.deleteAll(5)
+	}
+	await(t, "room for all", func() bool {
+		for _, d := range stores {
+			for d.store.Tidy() != replica.NoChores {
+			}
+		}
+		return !slices.ContainsFunc(stores, func(d *fullDisk) bool { return d.store.Room().For != wire.Roomy })
+	})
+}
+
+// TestDeletesOnACrowdedDisk: every key can be deleted though others have filled the disk. Then there
+// is as much room as the values had.
+func TestDeletesOnACrowdedDisk(t *testing.T) {
+	for _, length := range []int{0, 10, 100, 1000, 10_000} {
+		size := int64(4 << 20)
+		if length < 100 { // else there are many
+			size = 2 << 20
+		}
+		for _, part := range []int64{30, 90} { // of the disk, which the keys take
+			t.Run(fmt.Sprint(length, "B/", part), func(t *testing.T) {
+				d := newFullDisk(t, size)
+				for ; d.disk.free() > size*(100-part)/100 && d.set(d.keys, length) == wire.Applied; d.keys++ {
+				}
+				d.crowd()
+				d.deleteAll(100)
+				if length > 0 {
+					d.roomy()
+				}
+			})
+		}
+	}
+}
+
+// TestCrowdedDisk: a store on a disk that others have filled replaces records, is started again and
+// again, and is flushed. It takes everything once the others have left.
+func TestCrowdedDisk(t *testing.T) {
+	d := newFullDisk(t, 4<<20)
+	for ; d.keys < 100; d.keys++ {
+		d.set(d.keys, 1000)
+	}
+	d.crowd()
+	await(t, "the lack of room", func() bool { return d.store.Room().For == wire.Tight })
+	for i := range 10 {
+		if code := d.set(i, 1000); code != wire.Applied {
+			t.Errorf("outcome %d of a record in the place of another", code)
+		}
+		if code := d.set(d.keys+i, 1000); code != wire.NoRoom {
+			t.Errorf("outcome %d of a new record", code)
+		}
+		d.restart()
+		d.crowd()
+	}
+	d.version++
+	if _, err := d.store.Flush(0, kv.Version{Seq: d.version}); err != nil {
+		t.Fatal(err)
+	}
+	d.restart()
+	if n, _ := d.store.Totals(); n != 0 {
+		t.Errorf("%d keys after a flush", n)
+	}
+	d.disk.others = 0
+	d.roomy()
+}
+
+// scarce is a disk that is soon full. There an opened volume goes on in its latest segment.
+type scarce struct{ *vfs.MemFS }
+
+func (scarce) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: 20 << 20, TotalBytes: 256 << 20}, nil
+}
+
+// scarceVolume is a volume on one.
+type scarceVolume struct{ volume }
+
+func (v *scarceVolume) Open(t testing.TB) replica.Store {
+	t.Helper()
+	o := small
+	o.FS = scarce{v.fs}
+	s, err := valuelog.Open("volume", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func (v *scarceVolume) Crash(t testing.TB, unsynced bool) storetest.CrashVolume {
+	return &scarceVolume{*v.volume.Crash(t, unsynced).(*volume)}
+}
+
+func TestScarceDisk(t *testing.T) {
+	fresh := func(testing.TB) storetest.Volume { return &scarceVolume{volume{fs: vfs.NewCrashableMem()}} }
+	storetest.Run(t, fresh)
+	storetest.RunCrashes(t, func(t testing.TB) storetest.CrashVolume { return fresh(t).(storetest.CrashVolume) })
+}

@@ -1,0 +1,68 @@
+package valuelog
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/server/replica"
+)
+
+// TestCountsOfSegments: they are what the directory says, also after the volume was opened again.
+func TestCountsOfSegments(t *testing.T) {
+	fs, rng, version, emptied := vfs.NewMem(), rand.New(rand.NewPCG(1, 2)), uint64(0), false
+	for range 5 {
+		s, err := Open("volume", Options{FS: fs, Manual: true, Segment: 16 << 10})
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkCounts(t, s)
+		for range 2000 {
+			version++
+			w := replica.Write{Key: fmt.Append(nil, rng.IntN(200)), Value: make([]byte, rng.IntN(300))}
+			w.Head = kv.Head{Version: kv.Version{Seq: version}, Kind: kv.Live, Length: uint32(len(w.Value))}
+			w.Head.Checksum = kv.Checksum(kv.Live, 0, w.Value)
+			if _, err := s.Apply([]replica.Write{w}, make([]replica.Outcome, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := s.Remove(0, fmt.Append(nil, rng.IntN(2000))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		checkCounts(t, s)
+		emptied = emptied || s.log.files.generation > uint32(len(s.log.segments))
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !emptied {
+		t.Error("no segment was emptied")
+	}
+}
+
+func checkCounts(t *testing.T, s *Store) {
+	t.Helper()
+	live, blocks := make([]int64, len(s.log.segments)), make([][]uint16, len(s.log.segments))
+	for i, g := range s.log.segments {
+		if g != nil {
+			blocks[i] = make([]uint16, len(g.blocks))
+		}
+	}
+	for p := range kv.Partition(kv.Partitions) {
+		for it := s.heads.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
+			if at := it.At(); at.Segment != 0 {
+				live[at.Segment] += weight(it.Key(), it.Head())
+				blocks[at.Segment][at.Offset/blockSize]++
+			}
+		}
+	}
+	for i, g := range s.log.segments {
+		if g != nil && (g.live != live[i] || !slices.Equal(g.blocks, blocks[i])) {
+			t.Errorf("segment %d counts %d bytes, it has %d; by block %v, it has %v", g.generation, g.live, live[i], g.blocks, blocks[i])
+		}
+	}
+}

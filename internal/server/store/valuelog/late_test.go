@@ -1,0 +1,185 @@
+package valuelog_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/server/store/storetest"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+)
+
+// distant is a file system that can't tell what is in the cache, as some can't.
+type distant struct{ vfs.FS }
+
+type distantFile struct{ vfs.File }
+
+func (d distant) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+	f, err := d.FS.OpenReadWrite(name, c, o...)
+	return distantFile{f}, err
+}
+
+func (distantFile) Fd() uintptr { return 1 << 30 } // there is no such one
+
+// TestLateReads has values read beside the store while it goes on: they are replaced, deleted, and moved to
+// other segments. What comes of it is what the model says at the end of a read.
+func TestLateReads(t *testing.T) {
+	for _, values := range []int64{-1, 256 << 10} {
+		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Segment: 16 << 10, Manual: true, Values: values})
+		if err != nil {
+			t.Fatal(err)
+		}
+		twin, r := memstore.New(), rand.New(rand.NewPCG(5, 6))
+		type read struct {
+			key  []byte
+			from *replica.Fetch
+		}
+		var under []read
+		late, again := 0, 0
+		for version := range uint64(6000) {
+			key := fmt.Append(nil, r.IntN(1000))
+			w := live(string(key), noise(r.IntN(1000), byte(version)), version+1)
+			var a, b [1]replica.Outcome
+			_, err := s.Apply([]replica.Write{w}, a[:])
+			if _, twinErr := twin.Apply([]replica.Write{w}, b[:]); err != nil || twinErr != nil || a != b {
+				t.Fatal(err, twinErr, a, b)
+			}
+			under = append(under, read{fmt.Append(nil, r.IntN(1000)), &replica.Fetch{}})
+			i := r.IntN(len(under))
+			next := under[i]
+			head, got, _, status := s.ReadNow(0, next.key, []byte("before"), next.from)
+			if status == replica.StatusLater {
+				late++
+				if version%3 == 0 {
+					next.from.Run()
+					again++
+				}
+				continue
+			}
+			under[i] = under[len(under)-1]
+			under = under[:len(under)-1]
+			wantHead, want, _, wantStatus := twin.Read(0, next.key, []byte("before"))
+			if status != wantStatus || head != wantHead || !bytes.Equal(got, want) {
+				t.Fatalf("version %d: key %s has status %d, %d bytes; want %d, %d bytes", version, next.key, status, len(got), wantStatus, len(want))
+			}
+		}
+		if late < 500 || again < 500 {
+			t.Errorf("%d reads were late, %d values were read", late, again)
+		}
+		if err := s.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// TestRecall: after an opening the values are in memory, but for those that are damaged. A store that does
+// nothing by itself copies them beside what is asked for.
+func TestRecall(t *testing.T) {
+	for _, manual := range []bool{true, false} {
+		t.Run(fmt.Sprint("manual=", manual), func(t *testing.T) { recalls(t, manual) })
+	}
+}
+
+func recalls(t *testing.T, manual bool) {
+	dir, o := t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Segment: 16 << 10, Manual: true}
+	s, err := valuelog.Open(dir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const keys = 3000
+	for i := range keys * 2 {
+		w := live(fmt.Sprint(i%keys), noise(1+i%500, byte(i)), uint64(i+1))
+		if _, err := s.Apply([]replica.Write{w}, make([]replica.Outcome, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	file, at := s.Where(0, []byte("7"))
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := storetest.Damage(vfs.Default, file, int(at), []byte("rot")); err != nil {
+		t.Fatal(err)
+	}
+	o.Manual = manual
+	if s, err = valuelog.Open(dir, o); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for manual && s.Tidy() != replica.NoChores {
+	}
+	for i := range keys {
+		want := wire.StatusOK
+		if i == 7 {
+			want = replica.StatusLater
+		}
+		if _, _, _, status := s.ReadNow(0, fmt.Append(nil, i), nil, &replica.Fetch{}); status != want {
+			t.Fatalf("key %d has status %d, want %d", i, status, want)
+		}
+	}
+}
+
+// TestFileThatIsCutOff: a value behind the end of its file is rotten.
+func TestFileThatIsCutOff(t *testing.T) {
+	dir := t.TempDir()
+	s, err := valuelog.Open(dir, valuelog.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	apply(t, s, live("a", make([]byte, 100), 1))
+	if _, _, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusOK {
+		t.Fatalf("status %d", status)
+	}
+	file, _ := s.Where(0, []byte("a"))
+	if filepath.Dir(file) != dir {
+		t.Fatalf("the value is in %q", file)
+	}
+	if err := os.Truncate(file, 0); err != nil {
+		t.Fatal(err)
+	}
+	from := &replica.Fetch{}
+	if _, _, _, status := s.ReadNow(0, []byte("a"), nil, from); status != replica.StatusLater {
+		t.Errorf("status %d before the disk was asked", status)
+	}
+	from.Run()
+	if _, _, _, status := s.ReadNow(0, []byte("a"), nil, from); status != wire.StatusRotten || s.Rotten() != 1 {
+		t.Errorf("status %d of a value that is gone", status)
+	}
+}
+
+// What was written is in memory, whatever is written behind it before anybody calls Keep.
+func TestWrittenValuesAreKept(t *testing.T) {
+	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Manual: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var small []replica.Write
+	for round := range 6 {
+		var batch []replica.Write
+		for range 40 {
+			w := live(fmt.Sprint(len(small)), noise(1+len(small), byte(len(small))), uint64(len(small)+1))
+			small, batch = append(small, w), append(batch, w)
+		}
+		if round%2 == 1 { // these are written from where they are
+			batch = slices.Insert(batch, 20, live(fmt.Sprint("long", round), noise(100_000, 1), 1))
+		}
+		if _, err := s.Apply(batch, make([]replica.Outcome, len(batch))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, w := range slices.Backward(small) {
+		if _, got, _, status := s.ReadNow(0, w.Key, nil, &replica.Fetch{}); status != wire.StatusOK || !bytes.Equal(got, w.Value) {
+			t.Fatalf("key %s has status %d", w.Key, status)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package valuelog_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+)
+
+// Tests of one goroutine lie in files that the race detector leaves out (//go:build !race): it would find
+// nothing there, and takes minutes.
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func open(t testing.TB, fs vfs.FS) *valuelog.Store {
+	t.Helper()
+	o := small
+	o.FS = fs
+	s, err := valuelog.Open("volume", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func live(key string, value []byte, version uint64) replica.Write {
+	return replica.Write{Key: []byte(key), Value: value, Head: kv.Head{
+		Version: kv.Version{Seq: version}, Kind: kv.Live, Length: uint32(len(value)),
+		Checksum: kv.Checksum(kv.Live, 0, value),
+	}}
+}
+
+func apply(t testing.TB, s *valuelog.Store, writes ...replica.Write) replica.LSN {
+	t.Helper()
+	lsn, err := s.Apply(writes, make([]replica.Outcome, len(writes)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lsn
+}
+
+// noise is n bytes that no compression makes small.
+func noise(n int, seed byte) []byte {
+	b := make([]byte, n)
+	_, _ = rand.NewChaCha8([32]byte{seed}).Read(b)
+	return b
+}

@@ -1,0 +1,36 @@
+package valuelog_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+)
+
+// TestOpeningTellsHowFarItIs: keys are read in the order of their partitions.
+func TestOpeningTellsHowFarItIs(t *testing.T) {
+	fs := vfs.NewMem()
+	s := open(t, fs)
+	for i := range 100 {
+		apply(t, s, live(fmt.Sprint("k", i), make([]byte, 1000), 1))
+	}
+	for range 10 { // the heads are listed by now, or soon
+		s.Room()
+	}
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	var reached []kv.Partition
+	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Loaded: func(p kv.Partition) { reached = append(reached, p) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if len(reached) < 30 || !slices.IsSorted(reached) || reached[len(reached)-1] < kv.Partitions/2 {
+		t.Errorf("it was told of %v", reached)
+	}
+}

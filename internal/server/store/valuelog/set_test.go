@@ -1,0 +1,80 @@
+package valuelog_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"syscall"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+)
+
+// BenchmarkSet is what a server computes for a write that replaces another, from the request to the
+// answer. Upkeep is part of it, so there should be millions: -benchtime 5000000x. Judge by user-ns:
+// other programs disturb the processor time the least.
+func BenchmarkSet(b *testing.B) {
+	for _, size := range []int{100, 1024} {
+		b.Run(fmt.Sprintf("%dB", size), func(b *testing.B) { benchSet(b, size) })
+	}
+}
+
+func benchSet(b *testing.B, size int) {
+	const keys, each, turns = 100_000, 100, 64
+	store, err := valuelog.Open(b.TempDir(), valuelog.Options{Manual: true})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer store.Close()
+	session, answers := replica.New(replica.Config{}, store).Begin(), replica.Answers{}
+	hello := wire.Frame{Type: wire.Welcome, Seq: 1, Session: &wire.Session{
+		Protocol: wire.ProtocolVersion, Geometry: placement.New(2, 1, 16), Cluster: kv.ID{1}, Epoch: 1, Router: 1,
+	}}
+	session.Hello(nil)
+	if _, err := session.Welcome(wire.Append(nil, &hello), &answers); err != nil {
+		b.Fatal(err)
+	}
+	rng, value := rand.New(rand.NewPCG(1, 2)), make([]byte, size)
+	var buf, sent []byte
+	var frames [][]byte
+	version, user := kv.First(1), int64(0)
+	for done := -2 * keys; done < b.N; done += each * turns {
+		b.StopTimer()
+		buf, frames = buf[:0], frames[:0]
+		for range each * turns {
+			version++
+			value[version%uint64(size)]++
+			f := wire.Frame{Type: wire.Apply, Ticket: version, Key: fmt.Appendf(nil, "key:%012d", rng.IntN(keys)), Value: value}
+			f.Head = kv.Head{Version: kv.Version{Seq: version, Router: 1}, Kind: kv.Live, Length: uint32(size)}
+			f.Head.Checksum = kv.Checksum(kv.Live, 0, value)
+			start := len(buf)
+			buf = wire.Append(buf, &f)
+			frames = append(frames, buf[start:])
+		}
+		before := userTime(b)
+		b.StartTimer()
+		for range turns {
+			if n, err := session.Handle(frames[:each], store.LSN(), &answers); n != each || err != nil {
+				b.Fatal(n, err)
+			}
+			session.Queue.Add(&answers)
+			sent = session.Queue.Release(store.LSN(), sent[:0])
+			frames = frames[each:]
+		}
+		if done >= 0 {
+			user += userTime(b) - before
+		}
+	}
+	b.ReportMetric(float64(user)/float64(b.N), "user-ns/op")
+}
+
+func userTime(b *testing.B) int64 {
+	var u syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
+		b.Fatal(err)
+	}
+	return u.Utime.Nano()
+}

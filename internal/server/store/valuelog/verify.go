@@ -1,0 +1,136 @@
+package valuelog
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+)
+
+var errChecksum = errors.New("wrong checksum")
+
+// Verify checks a value as it is on the disk. The read is always left to from.
+//
+// A cached copy of a corrupt value stays in memory: it may be the last intact one, and the repair can read it.
+// For the same reason only Verify or a write clears a record's rotten flag, and an intact Read does not.
+func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
+	if s.err() != nil {
+		return wire.StatusFailed
+	}
+	hash := kv.HashKey(db, key)
+	held, ok := s.heads.Get(db, hash, key)
+	switch {
+	case !ok:
+		return wire.StatusNone
+	case held.Head.Length == 0:
+		return wire.StatusOK
+	}
+	g, offset := s.log.segments[held.At.Segment], int64(held.At.Offset)
+	place := uint64(at(g.generation, offset))
+	result, found, err := from.Get(place)
+	if !found {
+		from.Want(place, s.planCheck(g, offset, held.Head))
+		return replica.StatusLater
+	}
+	if result != nil {
+		s.compared.add(g.generation, offset, int(held.Head.Length))
+	}
+	if corrupt := err != nil; corrupt != held.Rotten {
+		s.mark(db, hash, key, corrupt)
+		if corrupt {
+			s.logf("volume %s: record %q of database %d is corrupt on disk: %v", s.dir, key, db, err)
+		}
+	}
+	switch {
+	case err == nil:
+		return wire.StatusOK
+	case errors.Is(err, errChecksum), errors.Is(err, io.EOF):
+		return wire.StatusRotten
+	}
+	return wire.StatusFailed
+}
+
+// planCheck returns the function that reads a value beside the store and compares its checksum. The function's
+// result is not nil if it has also found the value's blocks equal on the device and in the page cache.
+func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, error) {
+	file := g.file
+	buffered := func() ([]byte, error) {
+		value := make([]byte, h.Length)
+		if _, err := file.ReadAt(value, offset); err != nil {
+			return nil, err
+		}
+		return nil, checkValue(h, value)
+	}
+	if file.Fd() == vfs.InvalidFd || s.compared.has(g.generation, offset, int(h.Length), time.Now()) {
+		return buffered
+	}
+	name := s.log.files.name(g.generation)
+	return func() ([]byte, error) {
+		skip := int(offset % blockBytes)
+		start, end := offset-int64(skip), skip+int(h.Length)
+		blocks, err := readDirect(name, start, end)
+		if errors.Is(err, errors.ErrUnsupported) {
+			return buffered()
+		} else if err != nil {
+			return nil, err
+		}
+		if err := checkValue(h, blocks[skip:end]); err != nil || h.Length > blockBytes/4 {
+			return nil, err // the blocks of a longer value have too few others to be worth a comparison
+		}
+		cached := make([]byte, len(blocks))
+		if _, err := file.ReadAt(cached, start); err != nil || !bytes.Equal(cached, blocks) {
+			return nil, nil
+		}
+		return []byte{}, nil
+	}
+}
+
+func checkValue(h kv.Head, value []byte) error {
+	if !intact(h, value) {
+		return errChecksum
+	}
+	return nil
+}
+
+const (
+	// blockBytes is the unit of direct reads: O_DIRECT needs memory, offset and length aligned to it.
+	blockBytes = 4096
+	// A comparison counts for comparedMaxAge, and only while verifications follow within comparedMaxIdle. So a
+	// scrub that starts later relies on nothing from an earlier one.
+	comparedMaxAge  = time.Minute
+	comparedMaxIdle = time.Second
+)
+
+// comparedBlocks are the blocks that were recently equal on the device and in the page cache. A block holds
+// dozens of small values, of different partitions. All but the first are verified in the page cache: a direct
+// read for each would use up the disk's I/O operations, and slow a resize down as many times.
+type comparedBlocks struct {
+	bits        map[[2]uint32]uint64 // by generation and block/64: a bit for each block
+	began, used time.Time
+}
+
+func (c *comparedBlocks) add(generation uint32, offset int64, length int) {
+	for block := offset / blockBytes; block*blockBytes < offset+int64(length); block++ {
+		c.bits[[2]uint32{generation, uint32(block / 64)}] |= 1 << (block % 64)
+	}
+}
+
+// has reports whether all blocks of a value were compared. It first forgets comparisons that are too old.
+func (c *comparedBlocks) has(generation uint32, offset int64, length int, now time.Time) bool {
+	if now.Sub(c.began) > comparedMaxAge || now.Sub(c.used) > comparedMaxIdle {
+		c.bits, c.began = map[[2]uint32]uint64{}, now
+	}
+	c.used = now
+	for block := offset / blockBytes; block*blockBytes < offset+int64(length); block++ {
+		if c.bits[[2]uint32{generation, uint32(block / 64)}]>>(block%64)&1 == 0 {
+			return false
+		}
+	}
+	return true
+}

@@ -1,6 +1,0 @@
-//go:build !linux || portable
-
-package sockets
-
-// Unconfirmed is not known here.
-func (s *Socket) Unconfirmed() int { return 0 }

@@ -1,2 +1,0 @@
-// Package pages owns memory that the garbage collector does not know of.
-package pages

@@ -1,2 +1,0 @@
-// Package room owns the limits of a volume: how much more its memory, or its disk, can take.
-package room

@@ -1,0 +1,78 @@
+package diskformat
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/sys/build"
+)
+
+func folder(t *testing.T, content string) vfs.FS {
+	t.Helper()
+	fs := vfs.NewMem()
+	err := fs.MkdirAll("v", 0o755)
+	if err == nil && content != "" {
+		err = write(fs, "v/"+name, content)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fs
+}
+
+func TestCheck(t *testing.T) {
+	own := text("server", Server.Formats[0])
+	for content, want := range map[string]string{
+		"":  "",
+		own: "",
+		text("server", Format{Server.Newest().Number + 1, "7.8.9"}): "written by release 7.8.9 or later: start that",
+		text("router", Router.Formats[0]):                           "the volume of a router",
+		text("server", Format{1, ""}):                               "damaged",
+		strings.Replace(own, "1", "3", 1):                           "damaged",
+		own[:len(own)-1]:                                            "damaged",
+		own + "x":                                                   "damaged",
+		"\n":                                                        "damaged",
+	} {
+		err := Server.Check(folder(t, content), "v")
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", content, err, want)
+		}
+		if errors.Is(err, ErrDamaged) != (want == "damaged") {
+			t.Errorf("%q: %v is damage, or is not", content, err)
+		}
+	}
+}
+
+// The text is on the disks of others: it never changes.
+func TestMark(t *testing.T) {
+	fs := folder(t, "")
+	for range 2 {
+		if err := errors.Join(Router.Mark(fs, "v", Router.Formats[0]), Router.Check(fs, "v")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := Server.Check(fs, "v"); err == nil {
+		t.Error("a server takes a router's volume")
+	}
+	for kind, want := range map[*Kind]string{&Server: "server 1 0.1.0 ", &Router: "router 2 0.1.0 "} {
+		if got := text(kind.Of, kind.Formats[0]); !strings.HasPrefix(got, want) {
+			t.Errorf("%q", got)
+		}
+	}
+}
+
+// What a release has written is opened in embed/stories. One that is not out has written nothing yet.
+func TestEachFormatHasASample(t *testing.T) {
+	for _, f := range append(Server.Formats, Router.Formats...) {
+		if f.Release+"-dev" == build.Release {
+			continue
+		}
+		if _, err := os.Stat("../../../embed/stories/testdata/volumes/" + f.Release + ".tar.zst"); err != nil {
+			t.Errorf("format %d: have the test of those samples write one: %v", f.Number, err)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	clients "github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// absent is the process that is killed. Its number is 1.
+const absent = "server-1"
+
+// healer measures how fast one server of two is healed, without any other load.
+type healer struct {
+	keys  int
+	store *targets.Party
+	admin *redis.Client
+}
+
+func healing(ctx context.Context, args []string) (err error) {
+	s := &settings{}
+	f := flag.NewFlagSet("bench healing", flag.ContinueOnError)
+	f.IntVar(&s.keys, "keys", 1_000_000, "keys that the server has missed")
+	f.IntVar(&s.connections, "connections", 50, "clients that write them")
+	value := f.Int("value", 100, "`bytes` of a value")
+	f.StringVar(&s.store.Router, "router", "", "measure this `program` in place of the router built from here")
+	f.StringVar(&s.store.Server, "server", "", "measure this `program` in place of the server built from here")
+	if err := f.Parse(args); err != nil {
+		return err
+	}
+	if f.NArg() > 0 || min(s.keys, s.connections, *value) < 1 {
+		return errors.New("keys, connections and value must be above 0, and there are no arguments")
+	}
+	load.Hush()
+	folder, err := os.MkdirTemp("", "bench-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(folder)
+	s.parties, s.reference = "store", "store"
+	kinds, err := s.kinds(folder)
+	if err != nil {
+		return err
+	}
+	h := healer{keys: s.keys}
+	if h.store, err = kinds[0].Start(ctx, folder); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, h.store.Stop()) }()
+	h.admin = redis.NewClient(&redis.Options{Addr: h.store.Addr.String(), DisableIdentity: true})
+	defer h.admin.Close()
+
+	h.store.Kill(absent)
+	work := row{"SET", *value, 16}.work(s, "")
+	if _, err := clients.Run(clients.Plan{Addr: h.store.Addr, Connections: s.connections, Work: work}); err != nil {
+		return err
+	}
+	fmt.Printf("%-34s %10s %12s %12s\n", "", "keys/s", "router µs", "server µs")
+	for _, step := range []struct {
+		name  string
+		wiped bool
+	}{{"sent what it has missed", false}, {"restarted with all keys", false}, {"refilled after a loss of its disk", true}} {
+		if err := h.heal(ctx, step.name, step.wiped); err != nil {
+			return fmt.Errorf("%s: %w", step.name, err)
+		}
+		h.store.Kill(absent)
+	}
+	return nil
+}
+
+// heal starts the absent server, and prints how many keys a second it has got until nothing was
+// owed. The time counts from its connection. Of a server that has all keys, it is that before.
+func (h *healer) heal(ctx context.Context, name string, wiped bool) error {
+	router, err := h.store.CPUOf("router")
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := h.store.Again(absent, wiped); err != nil {
+		return err
+	}
+	if err := h.until(ctx, func(state string) bool { return state != "away" }); err != nil {
+		return err
+	}
+	connected := time.Now()
+	if err := h.until(ctx, func(state string) bool { return state == "in-sync" }); err != nil {
+		return err
+	}
+	took := time.Since(connected)
+	if name == "restarted with all keys" {
+		took = connected.Sub(began)
+	}
+	routerNow, err := h.store.CPUOf("router")
+	if err != nil {
+		return err
+	}
+	server, err := h.store.CPUOf(absent)
+	each := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e3 / float64(h.keys) }
+	fmt.Printf("%-34s %10.0f %12.2f %12.2f\n", name, float64(h.keys)/took.Seconds(), each(routerNow-router), each(server))
+	return err
+}
+
+// until waits until the absent server is in a state.
+func (h *healer) until(ctx context.Context, is func(state string) bool) error {
+	for {
+		servers, err := testbed.AskServers(ctx, h.admin)
+		if err != nil {
+			return err
+		}
+		if is(servers[1].State) {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}

@@ -1,0 +1,120 @@
+package results
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// Table writes the medians of all rounds, as a table of Markdown.
+func (r *Run) Table(w io.Writer) {
+	t := table{{"row", "party", "ratio", "lowest … highest", "commands/s", "p50 ms", "p99 ms", "CPU µs", "memory B/key", "disk B/key"}}
+	for _, l := range r.lines() {
+		ratios := r.ratios(l)
+		t.add(l.row, l.party, fmt.Sprintf("%.2f", Median(ratios)),
+			fmt.Sprintf("%.2f … %.2f", slices.Min(ratios), slices.Max(ratios)),
+			r.Median(l, "%.0f", perSecond),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Most99 / 1000 }),
+			r.Median(l, "%.1f", cpu),
+			r.Median(l, "%.0f", func(t Turn) float64 { return t.Memory }),
+			r.Median(l, "%.0f", func(t Turn) float64 { return t.Disk }))
+	}
+	t.write(w)
+	r.circumstances(w)
+}
+
+// Latencies writes how long requests took. The longest is that of all rounds, the others are
+// medians.
+func (r *Run) Latencies(w io.Writer) {
+	t := table{{"row", "party", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "longest ms"}}
+	for _, l := range r.lines() {
+		t.add(l.row, l.party, r.Median(l, "%.0f", perSecond),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Most99 / 1000 }),
+			r.Median(l, "%.2f", func(t Turn) float64 { return t.Most999 / 1000 }),
+			fmt.Sprintf("%.2f", slices.Max(r.each(l, func(t Turn) float64 { return t.Longest / 1000 }))))
+	}
+	t.write(w)
+	r.circumstances(w)
+}
+
+// circumstances tell how far the figures can be trusted.
+func (r *Run) circumstances(w io.Writer) {
+	var others []float64
+	for _, t := range r.Turns {
+		others = append(others, t.Others)
+	}
+	fmt.Fprintf(w, "\n%s, %s. Other programs took %.0f %% of the processors (median).\n",
+		r.Began.Format(time.DateOnly), r.Machine, 100*Median(others))
+}
+
+func (r *Run) Median(l line, format string, figure func(Turn) float64) string {
+	return fmt.Sprintf(format, Median(r.each(l, figure)))
+}
+
+// beyond is the chance below which a difference is held for one.
+const beyond = 0.05
+
+// Compare writes what changed from one run to another, where both have a party with a row.
+func Compare(w io.Writer, before, after *Run) {
+	t := table{{"row", "party", "ratio before", "after", "change", "", "CPU µs before", "after", "change", ""}}
+	for _, l := range after.lines() {
+		if !slices.Contains(before.lines(), l) {
+			continue
+		}
+		cells := []string{l.row, l.party}
+		cells = append(cells, change("%.2f", before.ratios(l), after.ratios(l))...)
+		t.add(append(cells, change("%.1f", before.each(l, cpu), after.each(l, cpu))...)...)
+	}
+	t.write(w)
+}
+
+// change tells the medians, by how much they differ, and whether that is more than chance.
+func change(format string, before, after []float64) []string {
+	old, new := Median(before), Median(after)
+	verdict := "within the spread"
+	if chance(before, after) < beyond {
+		verdict = "beyond the spread"
+	}
+	return []string{fmt.Sprintf(format, old), fmt.Sprintf(format, new), fmt.Sprintf("%+.1f %%", 100*(new/old-1)), verdict}
+}
+
+// table is lines of cells, the heads first.
+type table [][]string
+
+func (t *table) add(cells ...string) { *t = append(*t, cells) }
+
+// write aligns the cells: text to the left, numbers to the right.
+func (t table) write(w io.Writer) {
+	widths := make([]int, len(t[0]))
+	for _, cells := range t {
+		for i, c := range cells {
+			widths[i] = max(widths[i], utf8.RuneCountInString(c))
+		}
+	}
+	for n, cells := range t {
+		for i, c := range cells {
+			pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(c))
+			if i < 2 {
+				fmt.Fprintf(w, "| %s%s ", c, pad)
+			} else {
+				fmt.Fprintf(w, "| %s%s ", pad, c)
+			}
+		}
+		fmt.Fprintln(w, "|")
+		if n == 0 {
+			for i, width := range widths {
+				if i < 2 {
+					fmt.Fprintf(w, "|%s", strings.Repeat("-", width+2))
+				} else {
+					fmt.Fprintf(w, "|%s:", strings.Repeat("-", width+1))
+				}
+			}
+			fmt.Fprintln(w, "|")
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package results
+
+import (
+	"math"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMedian(t *testing.T) {
+	for want, of := range map[float64][]float64{3: {9, 3, 1}, 2.5: {4, 1, 2, 3}, 7: {7}} {
+		if got := Median(of); got != want {
+			t.Errorf("median of %v is %v, want %v", of, got, want)
+		}
+	}
+}
+
+// The chances are those of published tables of the U test.
+func TestChance(t *testing.T) {
+	for _, c := range []struct {
+		a, b []float64
+		want float64
+	}{
+		{[]float64{1, 2, 3, 4, 5}, []float64{6, 7, 8, 9, 10}, 2.0 / 252},
+		{[]float64{6, 7, 8, 9, 10}, []float64{1, 2, 3, 4, 5}, 2.0 / 252},
+		{[]float64{1, 2, 3}, []float64{4, 5, 6}, 0.1},
+		{[]float64{1, 2, 3, 4, 7}, []float64{5, 6, 8, 9, 10}, 8.0 / 252},
+		{[]float64{1, 4}, []float64{2, 3}, 1},
+		{[]float64{1, 1, 1}, []float64{1, 1, 1}, 1},
+	} {
+		if got := chance(c.a, c.b); math.Abs(got-c.want) > 1e-9 {
+			t.Errorf("%v and %v: %v, want %v", c.a, c.b, got, c.want)
+		}
+	}
+}
+
+// example has two parties in three rounds. In each the machine is slower, and the store half as
+// fast as the reference.
+func example(cpu float64) *Run {
+	r := &Run{Machine: "one", Began: time.Unix(0, 0).UTC(), Reference: "redis"}
+	for round, speed := range []float64{1000, 500, 100, 50} {
+		r.Turns = append(r.Turns,
+			Turn{Row: "SET/100/P1", Party: "store", Round: round, PerSecond: speed / 2, CPU: cpu + float64(round)/100, Others: 0.5},
+			Turn{Row: "SET/100/P1", Party: "redis", Round: round, PerSecond: speed, CPU: 5, Others: 0.5})
+	}
+	return r
+}
+
+func TestTable(t *testing.T) {
+	var out strings.Builder
+	example(20).Table(&out)
+	lines := strings.Split(out.String(), "\n")
+	if got := strings.Fields(strings.ReplaceAll(lines[3], "|", "")); !reflect.DeepEqual(got[:8],
+		[]string{"SET/100/P1", "store", "0.50", "0.50", "…", "0.50", "150", "0.00"}) {
+		t.Errorf("%q", got)
+	}
+	if !strings.Contains(out.String(), "1970-01-01, one. Other programs took 50 %") {
+		t.Error(out.String())
+	}
+}
+
+func TestCompareReadsWhatWasWritten(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "run.json")
+	if err := example(20).Write(name); err != nil {
+		t.Fatal(err)
+	}
+	before, err := Read(name)
+	if err != nil || !reflect.DeepEqual(before, example(20)) {
+		t.Fatalf("read %+v, %v", before, err)
+	}
+	var out strings.Builder
+	Compare(&out, before, example(10))
+	want := "+0.0 % | within the spread | 20.0 | 10.0 | -50.0 % | beyond the spread"
+	if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+		t.Errorf("%q is missing in\n%s", want, out.String())
+	}
+}

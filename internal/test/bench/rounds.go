@@ -1,0 +1,133 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/results"
+	"github.com/distributedstorage/ds/internal/test/bench/targets"
+)
+
+// run measures all rows. The parties of a size begin empty. If it fails, the rounds that were
+// finished are in the result.
+func (s *settings) run(ctx context.Context, kinds []targets.Kind, folder string) (*results.Run, error) {
+	result := &results.Run{Machine: machine(folder), Began: time.Now(), Reference: s.reference}
+	for _, size := range sizes {
+		rows := rowsOf(size, s.rows)
+		if len(rows) == 0 {
+			continue
+		}
+		if err := s.size(ctx, result, kinds, rows, folder); err != nil {
+			return result, err
+		}
+	}
+	if len(result.Turns) == 0 {
+		return result, fmt.Errorf("no row is named %q", s.rows)
+	}
+	return result, nil
+}
+
+// contestant is a party with what a key takes of it.
+type contestant struct {
+	*targets.Party
+	memory, disk float64 // bytes
+}
+
+func (s *settings) size(ctx context.Context, result *results.Run, kinds []targets.Kind, rows []row, folder string) (err error) {
+	var all []*contestant
+	defer func() {
+		for _, c := range all {
+			err = errors.Join(err, c.Stop())
+		}
+	}()
+	for _, k := range kinds {
+		p, err := k.Start(ctx, folder)
+		if err != nil {
+			return err
+		}
+		c := &contestant{Party: p}
+		all = append(all, c)
+		if s.away {
+			p.Lose(absent)
+		}
+		if err := s.fill(c, rows[0].value); err != nil {
+			return fmt.Errorf("filling %s: %w", k.Name, err)
+		}
+	}
+	for round := range s.rounds {
+		var finished []results.Turn
+		order := rand.New(rand.NewPCG(uint64(round), 0)) // another one each round, the same in each run
+		for _, r := range rows {
+			fmt.Fprintf(os.Stderr, "\rround %d of %d: %-12v", round+1, s.rounds, r)
+			for _, i := range order.Perm(len(all)) {
+				if ctx.Err() != nil {
+					return ctx.Err()
+				}
+				t, err := s.turn(all[i], r)
+				if err != nil {
+					return fmt.Errorf("%s, %v: %w", all[i].Name, r, err)
+				}
+				t.Round = round
+				finished = append(finished, t)
+			}
+		}
+		result.Turns = append(result.Turns, finished...)
+	}
+	fmt.Fprintln(os.Stderr)
+	return nil
+}
+
+// fill writes each key once, and sees what that takes.
+func (s *settings) fill(c *contestant, size int) error {
+	memory, err := c.Memory()
+	if err != nil {
+		return err
+	}
+	disk, err := c.Disk()
+	if err != nil {
+		return err
+	}
+	if _, err := load.Run(load.Plan{Addr: c.Addr, Connections: s.connections, Work: row{"SET", size, 16}.work(s, c.Confirm)}); err != nil {
+		return err
+	}
+	memoryFull, err := c.Memory()
+	if err != nil {
+		return err
+	}
+	diskFull, err := c.Disk()
+	c.memory, c.disk = float64(memoryFull-memory)/float64(s.keys), float64(diskFull-disk)/float64(s.keys)
+	return err
+}
+
+// turn loads one party, for a tenth of the time before anything counts.
+func (s *settings) turn(c *contestant, r row) (t results.Turn, err error) {
+	length := time.Duration(s.seconds * float64(time.Second))
+	plan := load.Plan{Addr: c.Addr, Connections: s.connections, Work: r.work(s, c.Confirm), For: length / 10, Rate: s.rate}
+	if _, err := load.Run(plan); err != nil {
+		return t, err
+	}
+	before, err := read(c.Party)
+	if err != nil {
+		return t, err
+	}
+	plan.For = length
+	o, err := load.Run(plan)
+	if err != nil {
+		return t, err
+	}
+	after, err := read(c.Party)
+	micros := func(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
+	return results.Turn{
+		Row: r.String(), Party: c.Name,
+		PerSecond: float64(o.Commands) / o.Took.Seconds(), CPU: micros(after.party-before.party) / float64(o.Commands),
+		Half: micros(o.Quantile(0.5)), Most99: micros(o.Quantile(0.99)), Most999: micros(o.Quantile(0.999)), Longest: micros(o.Quantile(1)),
+		Memory: c.memory, Disk: c.disk, Others: after.others(before),
+	}, err
+}

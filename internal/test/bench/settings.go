@@ -1,0 +1,99 @@
+//go:build linux
+
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// settings are the command line of a measurement.
+type settings struct {
+	rows, parties string // patterns
+	reference     string
+	rounds        int
+	seconds       float64
+	connections   int
+	keys          int
+	skew          float64 // of Zipf's law; 0 = all keys alike
+	rate          float64 // 0 = as fast as answers come
+	value         int     // bytes, for much
+	away          bool    // one server of the store is killed before the keys are written
+	json          string
+	store         testbed.Binaries
+	also          []build
+}
+
+// build is another build of the store.
+type build struct {
+	name string
+	testbed.Binaries
+}
+
+// speedFlags are those of the table.
+func speedFlags(s *settings) *flag.FlagSet {
+	f := flag.NewFlagSet("bench", flag.ContinueOnError)
+	f.StringVar(&s.rows, "rows", "*/*/*", "`patterns` of the rows, as in SET/100/P1,GET/*/*")
+	f.StringVar(&s.parties, "parties", "*", "`patterns` of the parties, as in store,redis*; the reference is always there")
+	f.StringVar(&s.reference, "reference", "redis", "the `party` whose speed is 1")
+	f.IntVar(&s.rounds, "rounds", 5, "turns of each party with each row")
+	f.Float64Var(&s.seconds, "seconds", 2, "length of a turn")
+	f.IntVar(&s.connections, "connections", 50, "clients")
+	f.IntVar(&s.keys, "keys", 100_000, "keys that the clients use")
+	f.Float64Var(&s.skew, "skew", 0, "draw some keys far more often than others: the `exponent` of Zipf's law, above 1")
+	f.StringVar(&s.json, "json", "", "`file` for all turns: bench compare OLD NEW tells the changes")
+	f.StringVar(&s.store.Router, "router", "", "measure this `program` in place of the router built from here")
+	f.StringVar(&s.store.Server, "server", "", "measure this `program` in place of the server built from here")
+	f.Func("also", "measure another build too, as in `old=DIR`: the folder has its router and server", s.addBuild)
+	f.BoolFunc("quick", "3 short rounds, to see whether anything is far off; flags behind this one change it", func(string) error {
+		s.rounds, s.seconds = 3, 0.4
+		return nil
+	})
+	return f
+}
+
+// latencyFlags are those of the command latency.
+func latencyFlags(s *settings) *flag.FlagSet {
+	f := speedFlags(s)
+	f.Float64Var(&s.rate, "rate", 2000, "requests that are due each second, whether earlier ones were answered or not")
+	f.BoolVar(&s.away, "away", false, "kill one server of the store first, so that it is owed all keys")
+	s.rows = "*/100/P1"
+	return f
+}
+
+func (s *settings) addBuild(text string) error {
+	name, dir, ok := strings.Cut(text, "=")
+	if !ok {
+		return fmt.Errorf("%q is not NAME=DIR", text)
+	}
+	s.also = append(s.also, build{name, testbed.BinariesIn(dir)})
+	return nil
+}
+
+// kinds are the parties that were chosen. Programs that were not given are built into the folder.
+func (s *settings) kinds(folder string) (kinds []targets.Kind, err error) {
+	if s.store.Router == "" || s.store.Server == "" {
+		built, err := testbed.Build(folder, false)
+		if err != nil {
+			return nil, err
+		}
+		s.store = testbed.Binaries{Router: cmp.Or(s.store.Router, built.Router), Server: cmp.Or(s.store.Server, built.Server)}
+	}
+	all := []targets.Kind{targets.Control(), targets.Redis(), targets.RedisReplica(), targets.Trio(s.store)}
+	for _, b := range append([]build{{"store", s.store}}, s.also...) {
+		all = append(all, targets.Store(b.name, b.Binaries),
+			targets.Store(b.name+"-relaxed", b.Binaries, "--durability", "none", "--read", "one"))
+	}
+	if !slices.ContainsFunc(all, func(k targets.Kind) bool { return k.Name == s.reference }) {
+		return nil, fmt.Errorf("there is no party %q to compare with", s.reference)
+	}
+	return slices.DeleteFunc(all, func(k targets.Kind) bool {
+		return k.Name != s.reference && !chosen(s.parties, k.Name)
+	}), nil
+}

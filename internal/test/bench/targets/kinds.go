@@ -1,0 +1,119 @@
+package targets
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// servers is the least number that has two copies of each key.
+const servers = 2
+
+// Redis is a redis-server that keeps nothing on disk. The settings are further flags of it.
+func Redis(settings ...string) Kind {
+	return Kind{Name: "redis", start: func(ctx context.Context, p *Party) error {
+		if err := p.redis("server", p.Addr.Port(), append([]string{"--appendonly", "no"}, settings...)...); err != nil {
+			return err
+		}
+		return p.answers(ctx, "PING")
+	}}
+}
+
+// RedisReplica is a redis-server with a replica. Both sync each write, and a client waits for both.
+func RedisReplica() Kind {
+	return Kind{Name: "redis-replica", Confirm: "WAIT 1 0", start: func(ctx context.Context, p *Party) error {
+		synced := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
+		if err := p.redis("master", p.Addr.Port(), synced...); err != nil {
+			return err
+		}
+		if err := p.answers(ctx, "PING"); err != nil {
+			return err
+		}
+		of := []string{"--replicaof", "127.0.0.1 " + strconv.Itoa(int(p.Addr.Port()))}
+		if err := p.redis("replica", testbed.FreePort().Port(), append(of, synced...)...); err != nil {
+			return err
+		}
+		return p.answers(ctx, "WAIT", 1, 0)
+	}}
+}
+
+func (p *Party) redis(name string, port uint16, args ...string) error {
+	dir := filepath.Join(p.folder, name)
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return err
+	}
+	return p.run(&testbed.Program{Name: name, Binary: "redis-server", Args: append([]string{
+		"--bind", "127.0.0.1", "--port", strconv.Itoa(int(port)), "--dir", dir, "--save", "",
+	}, args...)})
+}
+
+// Store is a router with two servers. The settings are further flags of the router.
+func Store(name string, b testbed.Binaries, settings ...string) Kind {
+	return Kind{Name: name, start: func(ctx context.Context, p *Party) error {
+		links := testbed.FreePort().String()
+		args := append([]string{
+			"--clients", p.Addr.String(), "--servers", links, "--number-of-servers", strconv.Itoa(servers), "--duplication", "1",
+		}, settings...)
+		if err := p.program("router", b.Router, args...); err != nil {
+			return err
+		}
+		return p.servers(ctx, b, "--router", links)
+	}}
+}
+
+// servers starts those of a store, and waits until they are in sync.
+func (p *Party) servers(ctx context.Context, b testbed.Binaries, args ...string) error {
+	for n := range servers {
+		if err := p.program(fmt.Sprint("server-", n), b.Server, append(args, "--number", strconv.Itoa(n))...); err != nil {
+			return err
+		}
+	}
+	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true})
+	defer client.Close()
+	return testbed.AllInSync(ctx, client, servers, startTimeout)
+}
+
+// Trio is Store with three routers. Clients ask router 0, which founds the group and so leads it.
+func Trio(b testbed.Binaries) Kind {
+	return Kind{Name: "trio", start: func(ctx context.Context, p *Party) error {
+		free := func() string { return testbed.FreePort().String() }
+		routers, links := []string{free(), free(), free()}, []string{free(), free(), free()}
+		secret := filepath.Join(p.folder, "secret")
+		for n, clients := range []string{p.Addr.String(), free(), free()} {
+			err := p.program(fmt.Sprint("router-", n), b.Router, "--routers", strings.Join(routers, ","), "--member", strconv.Itoa(n),
+				"--secret-file", secret, "--clients", clients, "--servers", links[n], "--number-of-servers", strconv.Itoa(servers))
+			if err != nil {
+				return err
+			}
+		}
+		return p.servers(ctx, b, "--router", strings.Join(links, ","), "--secret-file", secret)
+	}}
+}
+
+func (p *Party) program(name, binary string, args ...string) error {
+	return p.run(&testbed.Program{
+		Name: name, Binary: binary, Dir: filepath.Join(p.folder, name), Args: append([]string{"--ops", "127.0.0.1:0"}, args...),
+	})
+}
+
+// Control is a program that never changes: see Serve. By it the figures of two machines can be
+// compared.
+func Control() Kind {
+	return Kind{Name: "control", start: func(ctx context.Context, p *Party) error {
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		if err := p.run(&testbed.Program{Name: "control", Binary: self, Args: []string{"control", p.Addr.String()}}); err != nil {
+			return err
+		}
+		return p.answers(ctx, "GET", "key")
+	}}
+}

@@ -1,0 +1,51 @@
+package casefile
+
+import (
+	"flag"
+	"os"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write what follows from each case into its table")
+
+const arrow = "→"
+
+// Run demands that each case of a file has the result that it says. With -rewrite it writes the results
+// into the file instead.
+func Run(t *testing.T, file string, follows func(t *testing.T, events string) string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var after strings.Builder
+	for block := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
+		lines, width := strings.Split(block, "\n"), 0
+		for _, line := range lines {
+			if events, _, _ := strings.Cut(line, arrow); !strings.HasPrefix(line, "#") {
+				width = max(width, utf8.RuneCountInString(strings.TrimSpace(events)))
+			}
+		}
+		for _, line := range lines {
+			if strings.HasPrefix(line, "#") {
+				after.WriteString(line + "\n")
+				continue
+			}
+			events, want, _ := strings.Cut(line, arrow)
+			events, want = strings.TrimSpace(events), strings.TrimSpace(want)
+			got := follows(t, events)
+			if got != want && !*rewrite {
+				t.Errorf("%s:\n%s\n%s %s\nnot %s", file, events, arrow, got, want)
+			}
+			after.WriteString(events + strings.Repeat(" ", width-utf8.RuneCountInString(events)) + "  " + arrow + " " + got + "\n")
+		}
+		after.WriteString("\n")
+	}
+	if *rewrite {
+		if err := os.WriteFile(file, []byte(strings.TrimSpace(after.String())+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package doctest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+)
+
+// Block is one or more shell commands in a document.
+type Block struct {
+	Place string // file:line
+	Text  string
+}
+
+// told finds them: blocks, also within a list, where every line has the indentation of the first; and
+// commands in the text.
+var told = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```$|`((?:DS_\\w+=\\S+ )?(?:make|go|redis-cli|dsctl|openssl|docker|deploy/\\w+) [^`]+)`")
+
+// Blocks lists those of the README and of docs, in this order. Commands in the text count where people are
+// told to type them, in the README and the handbook; each once.
+func Blocks(root string) (list []Block, err error) {
+	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
+	if err != nil {
+		return nil, err
+	}
+	known := map[string]bool{}
+	for _, path := range append([]string{filepath.Join(root, "README.md")}, files...) {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		name := filepath.Base(path)
+		for _, m := range told.FindAllStringSubmatchIndex(string(text), -1) {
+			b := Block{Place: fmt.Sprintf("%s:%d", name, 1+strings.Count(string(text[:m[0]]), "\n"))}
+			if m[2] >= 0 {
+				indent, body := string(text[m[2]:m[3]]), string(text[m[4]:m[5]])
+				b.Text = strings.ReplaceAll("\n"+body, "\n"+indent, "\n")[1:]
+			} else if b.Text = string(text[m[6]:m[7]]) + "\n"; known[b.Text] || name != "README.md" && name != "operations.md" {
+				continue
+			}
+			known[b.Text] = true
+			list = append(list, b)
+		}
+	}
+	return list, nil
+}
+
+// Hosts reports whether the commands need several hosts.
+func (b Block) Hosts() bool { return strings.Contains(b.Text, "ssh ") }
+
+// Containers reports whether the commands need containers, on this host.
+func (b Block) Containers() bool {
+	return !b.Hosts() && (strings.Contains(b.Text, "deploy/") || strings.Contains(b.Text, "docker"))
+}
+
+// end is printed behind the last command.
+const end = "that was all of it"
+
+// Paste runs the commands as if they were pasted into a terminal: a command that reads its input
+// gets those behind it. It gives what they print. A command that fails is an error, and so are
+// commands that were swallowed. When the context ends, so do the commands, as by Ctrl-C.
+func (b Block) Paste(ctx context.Context, dir string, env []string) (string, error) {
+	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail")
+	cmd.Dir, cmd.Env = dir, env
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	cmd.Stdin = strings.NewReader(b.Text + "\necho '" + end + "'\n")
+	printed, err := cmd.CombinedOutput()
+	out, all := strings.CutSuffix(string(printed), end+"\n")
+	if err == nil && !all {
+		err = fmt.Errorf("a command has swallowed those behind it")
+	}
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s\n%s", b.Place, err, b.Text, out)
+	}
+	return out, err
+}
+
+// Tool puts a program into a folder for PATH, which runs a line of shell in the place of the real one.
+func Tool(dir, name, line string) error {
+	return os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+line+"\n"), 0o755)
+}

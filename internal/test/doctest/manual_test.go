@@ -1,0 +1,259 @@
+package doctest
+
+import (
+	"context"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// patience is for a block of commands; some are compiled first.
+const patience = 3 * time.Minute
+
+// elsewhere says who runs what make would do: here it is only looked up.
+var elsewhere = map[string]string{
+	"up":      "e2e runs deploy/up.sh",
+	"down":    "e2e runs deploy/compose down",
+	"images":  "deploy/test.sh builds them before e2e",
+	"demo":    "it is make chaos, with files",
+	"chaos":   "deploy/test.sh has a short run",
+	"test":    "it runs this test",
+	"release": "e2e runs deploy/release.sh",
+}
+
+// TestMake: each target of make that people are told to type is run by somebody.
+func TestMake(t *testing.T) {
+	blocks, err := Blocks("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range blocks {
+		for _, m := range regexp.MustCompile(`(?m)^ *make ([a-z-]+)`).FindAllStringSubmatch(b.Text, -1) {
+			if elsewhere[m[1]] == "" {
+				t.Errorf("%s: who runs make %s?", b.Place, m[1])
+			}
+		}
+	}
+}
+
+// TestBlocks runs every block that needs no containers, in their order, on a store that the README's
+// own command starts.
+func TestBlocks(t *testing.T) {
+	cli := difftest.Need(t, "redis-cli", "redis-tools")
+	blocks, err := Blocks("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	host, port, _ := net.SplitHostPort(testbed.FreePort().String())
+	address, tools, programs := net.JoinHostPort(host, port), t.TempDir(), t.TempDir()
+	env := append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "GOBIN="+programs, "DS_CLIENTS="+address, "DS_ADDR="+address, "DS_DATA="+t.TempDir())
+	for name, line := range map[string]string{
+		"make":      `PATH=${PATH#*:} exec make -n "$@"`,
+		"redis-cli": "exec " + cli + " -p " + port + ` "$@"`,
+		// As go install made it. Its files are not for the repository, and who restores has an empty store.
+		"dsctl": "cd " + t.TempDir() + `; [ "$1" != restore ] || redis-cli flushall; exec ` + programs + `/dsctl "$@"`,
+	} {
+		if err := Tool(tools, name, line); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ran := 0
+	for _, b := range blocks {
+		switch {
+		case b.Containers(), b.Hosts(), strings.Contains(b.Text, anyHost): // see TestModuleFromAGitURL, TestHostsOfTheirOwn
+		case strings.Contains(b.Text, "dsctl copy"): // goes on until Ctrl-C: internal/ops/migrate tests it with a Redis
+		case strings.Contains(b.Text, "dsctl dev"):
+			background(t, b, env, address)
+		default:
+			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			out, err := b.Paste(ctx, "../../..", env)
+			cancel()
+			if err != nil {
+				t.Error(err)
+			}
+			t.Logf("%s\n%s", b.Place, out)
+			ran++
+		}
+	}
+	if ran < 5 {
+		t.Errorf("%d blocks ran, of %d", ran, len(blocks))
+	}
+}
+
+// anyHost ends the names of hosts in the manual.
+const anyHost = ".example.com"
+
+// TestModuleFromAGitURL: a program gets the module as README says. The host is a folder here, so nobody is
+// asked for it, and the user's settings of Go stay as they are.
+func TestModuleFromAGitURL(t *testing.T) {
+	block := blockWith(t, "git"+anyHost)
+	dir, host := t.TempDir(), t.TempDir()
+	program := "package main\n\nimport _ \"github.com/distributedstorage/ds/client\"\n\nfunc main() {}\n"
+	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	prepare := Block{Place: "before it", Text: `repository=$(git rev-parse --show-toplevel)
+git clone -q --bare "$repository" "$HOST/ds.git"
+git -C "$HOST/ds.git" update-ref refs/heads/main "$(git rev-parse HEAD)"
+cp "$(go env GOENV)" "$GOENV_COPY" 2>/dev/null || true
+cd "$PROGRAM"
+go mod init program`}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	settings := filepath.Join(host, "goenv")
+	if _, err := prepare.Paste(ctx, "../../..", append(os.Environ(), "HOST="+host, "PROGRAM="+dir, "GOENV_COPY="+settings)); err != nil {
+		t.Fatal(err)
+	}
+	env := append(os.Environ(), "GOENV="+settings, "GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+host+"/.insteadOf", "GIT_CONFIG_VALUE_0=https://git"+anyHost+"/")
+	if out, err := block.Paste(ctx, dir, env); err != nil {
+		t.Fatal(err)
+	} else if build, err := (Block{Text: "go build ./..."}).Paste(ctx, dir, env); err != nil {
+		t.Fatalf("%v\n%s%s", err, out, build)
+	}
+}
+
+// TestHostsOfTheirOwn: a router and a server that are started as the manual says find each other. Here they
+// are on one host, so each looks for ports of its own; and both are ended, which nobody does in the manual.
+func TestHostsOfTheirOwn(t *testing.T) {
+	home, tools := t.TempDir(), t.TempDir()
+	for name, line := range map[string]string{
+		"router": `exec $GOBIN/router "$@" --ops 127.0.0.1:0 --clients 127.0.0.1:0 --servers 127.0.0.1:0`,
+		"server": `until to=$(` + serves("servers") + `); do sleep 0.05; done
+exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
+	} {
+		if err := Tool(tools, name, "("+line+") >~/"+name+".log 2>&1 & echo $! >>~/pids"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	env := append(os.Environ(), "HOME="+home, "GOBIN="+home, "PATH="+tools+":"+os.Getenv("PATH"))
+	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV"} {
+		value, err := exec.Command("go", "env", name).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		env = append(env, name+"="+strings.TrimSpace(string(value)))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	defer Block{Text: "kill $(cat ~/pids)"}.Paste(context.Background(), home, env)
+	if _, err := blockWith(t, "router"+anyHost).Paste(ctx, "../../..", env); err != nil {
+		t.Fatal(err)
+	}
+	clients, err := Block{Text: "until " + serves("clients") + "; do sleep 0.05; done"}.Paste(ctx, home, env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := client.New(strings.TrimSpace(clients))
+	defer c.TurnOff()
+	if err := c.Start(ctx); err != nil {
+		t.Fatal(err)
+	}
+	look := time.NewTicker(50 * time.Millisecond)
+	defer look.Stop()
+	for ; ; <-look.C {
+		list, err := c.Servers(ctx)
+		if err != nil {
+			log, _ := Block{Text: "tail ~/*.log"}.Paste(context.Background(), home, env)
+			t.Fatalf("%v\n%s", err, log)
+		}
+		if list[0].State == client.InSync {
+			return
+		}
+	}
+}
+
+// serves prints the port that the router has found for somebody, once it serves.
+func serves(whom string) string {
+	return `grep -so '"` + whom + `":"[^"]*"' ~/router.log | cut -d'"' -f4 | grep .`
+}
+
+// blockWith is the first block that has the text.
+func blockWith(t *testing.T, text string) Block {
+	t.Helper()
+	blocks, err := Blocks("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := slices.IndexFunc(blocks, func(b Block) bool { return strings.Contains(b.Text, text) })
+	if at < 0 {
+		t.Fatalf("the manual has no commands with %s", text)
+	}
+	return blocks[at]
+}
+
+// background runs a block until the test ends, and waits until the store answers.
+func background(t *testing.T, b Block, env []string, address string) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		if out, err := b.Paste(ctx, "../../..", env); ctx.Err() == nil {
+			t.Errorf("it ended by itself: %v\n%s", err, out)
+		}
+	}()
+	t.Cleanup(func() { cancel(); <-ended })
+	first, stop := context.WithTimeout(ctx, patience)
+	defer stop()
+	c := client.New(address)
+	defer c.TurnOff()
+	if err := c.Start(first); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestPaste: what a terminal would swallow is noticed.
+func TestPaste(t *testing.T) {
+	for text, want := range map[string]string{"echo a\necho b": "", "cat\necho b": "swallowed", "cat </dev/null\necho b": "", "false\ntrue": "exit status 1"} {
+		_, err := Block{Text: text}.Paste(context.Background(), ".", os.Environ())
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}
+
+// TestBlocksStop: where the manual waits for the copies to be equal, and that fails, nothing else is
+// done. Servers would be taken away while others are behind.
+func TestBlocksStop(t *testing.T) {
+	blocks, err := Blocks("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	waits := 0
+	for _, b := range blocks {
+		if !strings.Contains(b.Text, "deploy/dsctl") {
+			continue
+		}
+		waits++
+		dir := t.TempDir()
+		deploy := filepath.Join(dir, "deploy")
+		if err := os.Mkdir(deploy, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		for name, line := range map[string]string{"compose": `echo "compose $@" >>log`, "dsctl": "echo dsctl >>log; exit 1", "make": "", "docker": ""} {
+			if err := Tool(deploy, name, line); err != nil {
+				t.Fatal(err)
+			}
+		}
+		cmd := exec.Command("bash") // which goes on after a failure, as a terminal's does
+		cmd.Dir, cmd.Env, cmd.Stdin = dir, append(os.Environ(), "PATH="+deploy+":"+os.Getenv("PATH")), strings.NewReader("for n in server-{0,1,2}.tar monday.rdb.zst; do echo >$n; done\n"+b.Text)
+		out, _ := cmd.CombinedOutput()
+		log, err := os.ReadFile(filepath.Join(dir, "log"))
+		if err != nil || !strings.HasSuffix("\n"+string(log), "\ndsctl\n") {
+			t.Errorf("%s did %q, %v\n%s", b.Place, log, err, out)
+		}
+	}
+	if waits == 0 {
+		t.Error("the manual waits nowhere")
+	}
+}

@@ -1,0 +1,82 @@
+package integration
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/x509"
+	"encoding/pem"
+	"io"
+	"math/big"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// writeExpiredCertificate returns a file with an expired certificate and its key.
+func writeExpiredCertificate(t *testing.T) string {
+	t.Helper()
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(-time.Hour)}
+	cert, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
+	must(t, err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "expired.pem")
+	must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
+	return file
+}
+
+// An expired certificate fails /healthz, but no probe on which a router is restarted or loses its clients.
+func TestExpiredCertificateIsReported(t *testing.T) {
+	t.Parallel()
+	file := writeExpiredCertificate(t)
+	flags := []string{"--tls-port", "127.0.0.1:0", "--tls-cert-file", file, "--tls-key-file", file}
+	for _, create := range []func(testbed.Binaries, string, ...string) (*testbed.Processes, error){
+		testbed.NewProcesses, testbed.NewGroup,
+	} {
+		store, err := create(binaries, t.TempDir(), flags...)
+		must(t, err)
+		defer store.Close()
+		store.Servers = nil
+		s := &story{T: t, Processes: store, ctx: t.Context()}
+		must(t, s.Start(s.ctx))
+		for _, p := range s.Routers {
+			s.says(p, "ended on")
+			ops := p.Args[len(p.Args)-1]
+			for route, want := range map[string]string{"/healthz": "ended on", "/livez": "ok\n", "/serving": "ok\n"} {
+				s.until(route+" says "+want, func(context.Context) (bool, string) {
+					body := fetchBody("http://" + ops + route)
+					return strings.Contains(body, want), body
+				})
+			}
+			s.until("the health check passes", func(ctx context.Context) (bool, string) {
+				out, err := exec.CommandContext(ctx, binaries.Router, "healthcheck", "--ops", ops).CombinedOutput()
+				return err == nil, string(out)
+			})
+			s.until("status names it", func(ctx context.Context) (bool, string) {
+				out, _ := exec.CommandContext(ctx, binaries.Dsctl, "status", "--ops", ops).CombinedOutput()
+				return strings.Contains(string(out), "certificate has expired"), string(out)
+			})
+		}
+		must(t, s.Stop())
+	}
+}
+
+// fetchBody returns the body of an HTTP response, or the error.
+func fetchBody(url string) string {
+	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := client.Get(url)
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return string(body)
+}

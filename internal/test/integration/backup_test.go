@@ -1,0 +1,69 @@
+package integration
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// TestBackupsWhileAllAreKilled: clients move money, servers and the router die, and backups are made all the
+// time. Each that ends is of one moment.
+func TestBackupsWhileAllAreKilled(t *testing.T) {
+	difftest.Need(t, "redis-check-rdb", "redis-tools")
+	tell(t, func(s *story) {
+		must(t, testbed.OpenAccounts(s.ctx, s.Clients()))
+		ctx, stop := context.WithCancel(s.ctx)
+		defer stop()
+		var clients sync.WaitGroup
+		for seed := range 4 {
+			clients.Go(func() { testbed.MoveMoney(ctx, s.Clients(), seed) })
+		}
+		path, made := filepath.Join(t.TempDir(), "b.rdb"), make(chan struct{})
+		clients.Go(func() {
+			defer close(made)
+			for ctx.Err() == nil {
+				_, err := transfer.Backup(ctx, transfer.Address{Host: s.Clients()}, path, transfer.Options{Progress: func(int64, int64) {}, Note: func(string) {}})
+				if err != nil {
+					t.Log(err)
+					continue
+				}
+				if err := testbed.CheckBackup(path); err != nil {
+					t.Error(err)
+				}
+				select {
+				case made <- struct{}{}:
+				case <-ctx.Done():
+				}
+			}
+		})
+		for i := range s.Servers {
+			s.Servers[i].Kill()
+			<-made
+			<-made // began without it
+			s.start(i)
+			s.inSync()
+		}
+		s.KillRouter()
+		s.startRouter()
+		<-made
+		<-made
+		stop()
+		clients.Wait()
+
+		five := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
+		to := transfer.Address{Host: five.Router().ClientsAddr()}
+		quiet := transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
+		_, err := transfer.Restore(s.ctx, to, path, false, quiet)
+		must(t, err)
+		_, err = transfer.Backup(s.ctx, to, path, quiet)
+		must(t, err)
+		must(t, testbed.CheckBackup(path))
+	})
+}

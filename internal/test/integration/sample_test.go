@@ -1,0 +1,112 @@
+package integration
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// With the programs of a release in $DS_LAST_RELEASE/bin:
+//
+//	go test ./internal/test/integration -run TestSampleOfThreeRouters -write 1.2.3
+var sampleRelease = flag.String("write", "", "write the volumes of three routers as the sample of this release")
+
+const sampleKeys = 200
+
+// The samples in testdata/volumes are the volumes of three routers and four servers, as a release left them:
+// resized, with writes pending for one server, with a changed setting and with users. A sample is never
+// written again: if this test fails, existing stores can't be opened.
+func TestSampleOfThreeRouters(t *testing.T) {
+	t.Parallel()
+	if *sampleRelease != "" {
+		writeGroupSample(t, filepath.Join("testdata", "volumes", *sampleRelease+".tar.xz"))
+	}
+	files, _ := filepath.Glob("testdata/volumes/*.tar.xz")
+	if len(files) == 0 {
+		t.Fatal("there is no sample")
+	}
+	for _, file := range files {
+		dir := t.TempDir()
+		runTar(t, "-xJf", file, "-C", dir)
+		s := startSampleStore(t, binaries, dir)
+		must(t, testbed.Converged(s.ctx, s.client, time.Now(), patience))
+		for i := range sampleKeys {
+			want := fmt.Sprint("value ", i)
+			if i == 0 {
+				want = "" // deleted
+			}
+			if got, err := s.client.Get(s.ctx, fmt.Sprint("key-", i)).Result(); got != want || err != nil && err != redis.Nil {
+				t.Fatalf("%s: key %d is %q, %v", file, i, got, err)
+			}
+		}
+		for want, command := range map[string][]any{
+			"[app default]":            {"ACL", "USERS"},
+			"OK":                       {"ACL", "DRYRUN", "app", "GET", "app:1"},
+			"map[timeout:86400]":       {"CONFIG", "GET", "timeout"},
+			"4102444800":               {"EXPIRETIME", "key-1"},
+			fmt.Sprint(sampleKeys - 1): {"DBSIZE"},
+		} {
+			if got, err := s.client.Do(s.ctx, command...).Result(); fmt.Sprint(got) != want {
+				t.Errorf("%s: %v gives %v, %v, want %s", file, command, got, err, want)
+			}
+		}
+		s.says(s.leader(), "a stored user or setting was not loaded")
+		must(t, s.Stop())
+	}
+}
+
+func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *story {
+	t.Helper()
+	store, err := testbed.NewGroup(b, dir, timings...)
+	must(t, err)
+	s := &story{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
+	t.Cleanup(func() { s.explain(); s.client.Close(); store.Close() })
+	must(t, store.Start(s.ctx))
+	must(t, store.Grow(4))
+	must(t, testbed.AllInSync(s.ctx, s.client, 4, patience))
+	return s
+}
+
+func writeGroupSample(t *testing.T, file string) {
+	if _, err := os.Stat(file); err == nil {
+		t.Fatalf("%s exists", file)
+	}
+	dir := t.TempDir()
+	s := startSampleStore(t, programsOf(lastRelease(t)), dir)
+	do := func(args ...any) { t.Helper(); must(t, s.client.Do(s.ctx, args...).Err()) }
+	for i := range sampleKeys {
+		if i == sampleKeys/2 {
+			do("DS", "RESIZE", 4)
+			must(t, testbed.Moved(s.ctx, s.client, 0, 2*patience))
+			must(t, s.Servers[1].Stop())
+			do("CONFIG", "SET", "timeout", 86400)
+			do("ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read")
+			do("ACL", "SETUSER", "unreadable", "on", "(~bar))") // release 0.2.0 stores it, and can't load it
+			do("DEL", "key-0")
+			do("EXPIREAT", "key-1", 4102444800)
+		}
+		do("SET", fmt.Sprint("key-", i), fmt.Sprint("value ", i))
+	}
+	s.routersCaughtUp()
+	s.Close()
+	must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	// The router's ballast is incompressible and never read.
+	runTar(t, "-cJf", file, "--exclude=ballast", "--exclude=secret", "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")
+}
+
+func runTar(t *testing.T, args ...string) {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), "tar", args...).CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v: %s", err, out)
+	}
+}

@@ -1,0 +1,60 @@
+package integration
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+)
+
+// Clients that stop in the middle of a large value give way to others. Who publishes to subscribers
+// that do not read is not cut off.
+func TestStalledClientsGiveWay(t *testing.T) {
+	tell(t, func(s *story) {
+		value := bytes.Repeat([]byte("v"), 8<<20)
+		command := func(words ...string) []byte {
+			b := fmt.Appendf(nil, "SELECT %d\r\n*%d\r\n", flushed, len(words))
+			for _, w := range words {
+				b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(w), w)
+			}
+			return b
+		}
+		for i := range 8 {
+			conn := s.dial()
+			defer conn.Close()
+			half := command("SET", fmt.Sprint("half-", i), string(value))[:len(value)*3/4]
+			go func() { _, _ = conn.Write(half) }() // it may be read no further
+		}
+		for range 20 {
+			conn := s.dial()
+			defer conn.Close()
+			_, err := conn.Write(command("SUBSCRIBE", "c"))
+			must(s.T, err)
+			_, err = io.CopyN(io.Discard, conn, int64(len("+OK\r\n*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n")))
+			must(s.T, err)
+		}
+		other := s.dial()
+		defer other.Close()
+		in := bufio.NewReader(other)
+		ask := func(words ...string) string {
+			_, err := other.Write(command(words...))
+			must(s.T, err)
+			_, err = in.ReadString('\n') // of SELECT
+			must(s.T, err)
+			answer, err := in.ReadString('\n')
+			must(s.T, err)
+			return strings.TrimSpace(answer)
+		}
+		for range 4 {
+			ask("PUBLISH", "c", string(value))
+		}
+		s.until("a large value is written", func(context.Context) (bool, string) {
+			answer := ask("SET", "whole", string(value))
+			return answer == "+OK", answer
+		})
+		s.says(s.Router, "left a command unfinished, and others need the memory")
+	}, "--large-budget", "64MiB", "--answer-budget", "16MiB", "--max-value", "8MiB")
+}

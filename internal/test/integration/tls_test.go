@@ -1,0 +1,161 @@
+package integration
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// TestTLS: clients in several languages connect over TLS with a certificate of theirs, links are
+// encrypted, and new certificates need no restart.
+func TestTLS(t *testing.T) {
+	dir, other := t.TempDir(), t.TempDir()
+	in := func(name string) string { return filepath.Join(dir, name) }
+	_, err := certs.Make(dir, []string{"localhost", "127.0.0.1"})
+	must(t, err)
+	_, err = certs.Make(other, []string{"localhost"})
+	must(t, err)
+	s, err := testbed.NewProcesses(binaries, dir, "--tls-port", "127.0.0.1:0",
+		"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile))
+	must(t, err)
+	defer s.Close()
+	for _, p := range s.Servers {
+		p.Args = append(p.Args, "--tls-links")
+	}
+	must(t, s.Start(t.Context()))
+	plain := redis.NewClient(&redis.Options{Addr: s.Clients()})
+	defer plain.Close()
+	must(t, testbed.Converged(t.Context(), plain, time.Now(), converges))
+	line, err := s.Router.Says(t.Context(), "router serves")
+	must(t, err)
+	var at struct{ TLS string }
+	must(t, json.Unmarshal([]byte(line), &at))
+
+	config, err := certs.Client(in(certs.CAFile), in(certs.ClientFile), in(certs.ClientKey))
+	must(t, err)
+	db := redis.NewClient(&redis.Options{Addr: at.TLS, TLSConfig: config, MaxRetries: -1})
+	defer db.Close()
+	large := strings.Repeat("0123456789", 300_000)
+	must(t, db.Set(t.Context(), "large", large, 0).Err())
+	if got, err := db.Get(t.Context(), "large").Result(); got != large || err != nil {
+		t.Errorf("of %d bytes %d came back, %v", len(large), len(got), err)
+	}
+	if list := db.ClientList(t.Context()).Val(); !strings.Contains(list, "addr=127.0.0.1:") {
+		t.Errorf("who is it? %s", list)
+	}
+	applications(t, at.TLS, dir)
+	strangers(t, at.TLS, in(certs.CAFile), other)
+	renewed(t, at.TLS, dir, config)
+	must(t, db.Set(t.Context(), "still", "here", 0).Err()) // on its old connection
+	must(t, s.Stop())
+}
+
+// Each of three routers takes clients over TLS, whoever leads.
+func TestTLSOfThreeRouters(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	in := func(name string) string { return filepath.Join(dir, name) }
+	_, err := certs.Make(dir, []string{"127.0.0.1"})
+	must(t, err)
+	s, err := testbed.NewGroup(binaries, dir, append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))...)
+	must(t, err)
+	defer s.Close()
+	var clients []*redis.Client
+	for _, p := range s.Routers {
+		port := testbed.FreePort().String()
+		p.Args = append([]string{"--tls-port", port}, p.Args...)
+		config, err := certs.Client(in(certs.CAFile), "", "")
+		must(t, err)
+		db := redis.NewClient(&redis.Options{Addr: port, TLSConfig: config})
+		defer db.Close()
+		clients = append(clients, db)
+	}
+	must(t, s.Start(t.Context()))
+	large := strings.Repeat("0123456789", 300_000)
+	for n, db := range clients {
+		must(t, testbed.Until(t.Context(), patience, "it serves", func(ctx context.Context) (bool, string) {
+			err := db.Set(ctx, fmt.Sprint("key", n), large, 0).Err()
+			return err == nil, fmt.Sprint(err)
+		}))
+	}
+	for n, db := range clients {
+		if got, err := db.Get(t.Context(), fmt.Sprint("key", (n+1)%len(clients))).Result(); got != large || err != nil {
+			t.Errorf("through router %d %d bytes came back, %v", n, len(got), err)
+		}
+	}
+	must(t, s.Stop())
+}
+
+// applications connect with a certificate.
+func applications(t *testing.T, address, dir string) {
+	host, port, _ := net.SplitHostPort(address)
+	python := `import redis,sys
+r = redis.Redis(host=sys.argv[1], port=int(sys.argv[2]), ssl=True, ssl_ca_certs=sys.argv[3], ssl_certfile=sys.argv[4], ssl_keyfile=sys.argv[5])
+print(r.set("k", "v"), r.get("k"))`
+	php := `$r = new Redis(); $r->connect("tls://" . $argv[1], (int)$argv[2], 5, null, 0, 0, ["stream" => ["cafile" => $argv[3], "local_cert" => $argv[4], "local_pk" => $argv[5]]]); $r->set("k", "v"); echo $r->get("k");`
+	files := []string{host, port, filepath.Join(dir, certs.CAFile), filepath.Join(dir, certs.ClientFile), filepath.Join(dir, certs.ClientKey)}
+	for _, c := range [][]string{
+		{difftest.Need(t, "redis-cli", "redis-tools"), "-h", host, "-p", port, "--tls", "--cacert", files[2], "--cert", files[3], "--key", files[4], "set", "k", "v"},
+		append([]string{"/usr/bin/python3", "-c", python}, files...),
+		append([]string{difftest.Need(t, "php", "php-cli"), "-r", php, "--"}, files...),
+	} {
+		if out, err := exec.Command(c[0], c[1:]...).CombinedOutput(); err != nil || !strings.Contains(string(out), "OK") && !strings.Contains(string(out), "v") {
+			t.Errorf("%s: %v: %s", c[0], err, out)
+		}
+	}
+}
+
+// strangers are not served: they have no certificate, or one of somebody else.
+func strangers(t *testing.T, address, ca, other string) {
+	for name, cert := range map[string]string{"none": "", "foreign": other} {
+		c, err := certs.Client(ca, "", "")
+		must(t, err)
+		if cert != "" {
+			c, err = certs.Client(ca, filepath.Join(cert, certs.ClientFile), filepath.Join(cert, certs.ClientKey))
+			must(t, err)
+		}
+		stranger := redis.NewClient(&redis.Options{Addr: address, TLSConfig: c, MaxRetries: -1})
+		if stranger.Ping(t.Context()).Err() == nil {
+			t.Errorf("a client with the certificate %q is served", name)
+		}
+		_ = stranger.Close()
+	}
+}
+
+// renewed makes new certificates, and waits until they are shown.
+func renewed(t *testing.T, address, dir string, config *tls.Config) {
+	file := filepath.Join(dir, certs.CertFile)
+	before, err := os.ReadFile(file)
+	must(t, err)
+	_, err = certs.Make(dir, []string{"renewed", "127.0.0.1"})
+	must(t, err)
+	if now, _ := os.ReadFile(file); string(now) == string(before) {
+		t.Error("it is no new one")
+	}
+	for end := time.Now().Add(patience); ; {
+		conn, err := tls.Dial("tcp", address, config)
+		must(t, err)
+		names := conn.ConnectionState().PeerCertificates[0].DNSNames
+		_ = conn.Close()
+		if names[0] == "renewed" {
+			break
+		} else if time.Now().After(end) {
+			t.Fatal("the old certificate is still shown")
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package planted
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Enabled reports whether this build has the bugs. Only a build with the patch does.
+const Enabled = false
+
+var active Bug
+
+// On reports whether the bug is active.
+func On(b Bug) bool { return b == active }
+
+// Plant makes one bug active, an empty name takes it out. No world may run meanwhile.
+func Plant(b Bug) error {
+	for _, about := range slices.Concat(List, Moving) {
+		if about.Bug == b && Enabled || b == "" {
+			active = b
+			return nil
+		}
+	}
+	return fmt.Errorf("this build has no bug %q: go doc ./internal/test/planted tells how to plant one", b)
+}

@@ -1,0 +1,38 @@
+package planted_test
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/planted"
+)
+
+// TestPatch demands that the patch fits the code, and that every bug has a switch in it, and only
+// those.
+func TestPatch(t *testing.T) {
+	if out, err := exec.Command("./overlay.sh", t.TempDir()).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+	patch, err := os.ReadFile("bugs.patch")
+	if err != nil {
+		t.Fatal(err)
+	}
+	switches := map[planted.Bug]bool{}
+	for _, s := range regexp.MustCompile(`(?m)^\+.*`).FindAllString(string(patch), -1) {
+		for _, on := range regexp.MustCompile(`planted\.On\("(\w+)"\)`).FindAllStringSubmatch(s, -1) {
+			switches[planted.Bug(on[1])] = true
+		}
+	}
+	for _, about := range slices.Concat(planted.List, planted.Moving) {
+		if !switches[about.Bug] {
+			t.Errorf("%s has no switch: plant it (go doc ./internal/test/planted), or take it out of bugs.go", about.Bug)
+		}
+		delete(switches, about.Bug)
+	}
+	for name := range switches {
+		t.Errorf("bugs.go does not list %s, which has a switch", name)
+	}
+}

@@ -1,0 +1,38 @@
+package rediscompat
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/embed"
+)
+
+// start starts a store of two servers that has no clients of its own, and gives its address. It
+// ends with the test.
+func start(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	router := embed.Router(embed.RouterConfig{
+		Data: filepath.Join(dir, "router"), NumberOfServers: 2, Durability: embed.DurabilityNone,
+		Deadline: 20 * time.Second, AwayAfter: time.Minute, // no server is away, however busy the machine is
+		ScriptOperations: 50_000_000, ScriptBytes: 1 << 30, // a test of scripts packs 200,000 numbers
+	})
+	check(t, router.Start())
+	t.Cleanup(router.TurnOff)
+	for n := range 2 {
+		server := embed.Server(embed.ServerConfig{Router: router.ServersAddr(), Number: n, Data: filepath.Join(dir, fmt.Sprint("server-", n))})
+		check(t, server.Start())
+		t.Cleanup(server.TurnOff)
+	}
+	check(t, router.AwaitInSync(t.Context()))
+	return router.ClientsAddr()
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,205 @@
+package rediscompat
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/difftest"
+)
+
+// units are the files of Redis' own tests that have anything for a store of strings. The slowest
+// come first.
+var units = []string{
+	"unit/maxmemory", "unit/type/string", "unit/scripting", "unit/bitfield", "unit/other", "unit/bitops", "unit/expire", "integration/redis-cli", "unit/keyspace",
+	"unit/scan", "unit/querybuf", "unit/multi",
+	"unit/introspection", "unit/introspection-2", "unit/protocol", "unit/type/incr", "unit/info-command", "unit/quit",
+	"unit/acl", "unit/acl-v2", "unit/slowlog", "unit/pubsub", "unit/tracking", "unit/latency-monitor", "unit/pause",
+}
+
+// TestRedisSuite runs Redis' own tests, each file of them on a store of its own:
+//
+//	make redis-suite
+//
+// testdata/left-out names the tests that are left out, and why.
+func TestRedisSuite(t *testing.T) {
+	sources := os.Getenv("DS_REDIS_SOURCE")
+	if sources == "" {
+		t.Skip("skipped: DS_REDIS_SOURCE names no sources of Redis")
+	}
+	difftest.Need(t, "tclsh", "tcl")
+	out := readLeftOut(t)
+	var sum tally
+	t.Run("units", func(t *testing.T) {
+		for n, unit := range units {
+			t.Run(unit, func(t *testing.T) {
+				t.Parallel()
+				sum.add(runUnit(t, sources, unit, 21000+100*n))
+			})
+		}
+	})
+	sum.report(t, out)
+}
+
+// runUnit gives what the tests of a file said.
+func runUnit(t *testing.T, sources, unit string, ports int) []line {
+	host, port, err := net.SplitHostPort(start(t))
+	check(t, err)
+	dir := unpack(t, sources)
+	list, err := filepath.Abs(leftOutFile)
+	check(t, err)
+	cmd := exec.CommandContext(t.Context(), "./runtest", "--single", unit, "--host", host, "--port", port, "--baseport", fmt.Sprint(ports),
+		"--portcount", "100", "--durable", "--ignore-encoding", "--ignore-digest", "--no-latency", "--timeout", "600", "--skipfile", list,
+		"--tags", "-needs:debug -needs:repl")
+	cmd.Dir = dir
+	text, err := cmd.CombinedOutput()
+	lines, complete := parse(string(text))
+	for _, l := range lines {
+		if l.verdict != "ok" && l.verdict != "skip" && l.verdict != "ignore" {
+			t.Errorf("%s", l.text)
+		}
+	}
+	if !complete {
+		t.Errorf("the tests did not end: %v\n%s", err, text)
+	}
+	return lines
+}
+
+// unpack lays out the tests for one run, with the tools that they call.
+func unpack(t *testing.T, sources string) string {
+	t.Helper()
+	dir := t.TempDir()
+	text, err := exec.Command("tar", "xzf", sources, "-C", dir, "--strip-components=1", "--wildcards", "*/runtest", "*/tests").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	check(t, os.Mkdir(filepath.Join(dir, "src"), 0o755))
+	for _, tool := range []string{"redis-cli", "redis-benchmark"} {
+		check(t, os.Symlink(difftest.Need(t, tool, "redis-tools"), filepath.Join(dir, "src", tool)))
+	}
+	edit := func(unit, from, to string) {
+		path := filepath.Join(dir, "tests/unit", unit+".tcl")
+		code, err := os.ReadFile(path)
+		check(t, err)
+		if !strings.Contains(string(code), from) {
+			t.Fatalf("%s has no %q", path, from)
+		}
+		check(t, os.WriteFile(path, []byte(strings.ReplaceAll(string(code), from, to)), 0o644))
+	}
+	// The tests of scripts run twice. The first time they are functions, which the store does not have.
+	edit("scripting", "foreach is_eval {0 1}", "foreach is_eval {1}")
+	// The end of this test is about places on a map, which are values of another type.
+	edit("scripting", "# make sure geoadd will failed\n", "if {0} {\n")
+	edit("scripting", "[cmdrstat geoadd r]\n        assert_match {calls=1*rejected_calls=0,failed_calls=1*} [cmdrstat eval r]",
+		"[cmdrstat geoadd r]\n        }")
+	// These leave themselves out where they have not started the server, which does not matter here.
+	edit("maxmemory", "\nstart_server {tags {\"maxmemory external:skip\"}}", "\nstart_server {tags {maxmemory}}")
+	edit("acl", "start_server {tags {\"acl external:skip\"}}", "start_server {tags {acl}}")
+	edit("acl-v2", "start_server {tags {\"acl external:skip\"}}", "start_server {tags {acl}}")
+	// Two parts of this test are about commands of other types.
+	edit("acl-v2", "# Test migrate, which is marked with incomplete keys\n", "if {0} {\n")
+	edit("acl-v2", "# Test EVAL, which uses", "}\n# ")
+	edit("acl-v2", "# Test GEORADIUS which uses the last type of keyspec, keyword\n", "if {0} {\n")
+	edit("acl-v2", "M STORE write2]\n", "M STORE write2]\n}\n")
+	// A key goes some round trips after the write that needs its room.
+	edit("maxmemory", "assert {[s used_memory] < ($limit+4096)}",
+		"wait_for_condition 50 100 {[s used_memory] < ($limit+4096)} else {fail \"used_memory is [s used_memory], the limit $limit\"}")
+	edit("maxmemory", "100*1024", "10*1024") // a tenth of the keys is enough, and takes seconds
+	return dir
+}
+
+// line is what the suite said of a test: ok, err, skip (by name) or ignore (by the suite's own
+// tags). exception and TIMEOUT end the whole file.
+type line struct{ verdict, text string }
+
+var verdict = regexp.MustCompile(`^\[(ok|err|skip|ignore|exception|TIMEOUT)\]: (.*)`)
+
+// parse reads what the suite printed, up to its summary. An error goes on for several lines.
+func parse(text string) (lines []line, complete bool) {
+	text = regexp.MustCompile("\x1b\\[[0-9;]*m").ReplaceAllString(text, "")
+	text, _, complete = strings.Cut(text, "The End\n")
+	for l := range strings.Lines(text) {
+		l = strings.TrimSuffix(l, "\n")
+		if m := verdict.FindStringSubmatch(l); m != nil {
+			lines = append(lines, line{m[1], m[2]})
+		} else if last := len(lines) - 1; last >= 0 && lines[last].verdict == "err" && !strings.HasPrefix(l, "[") {
+			lines[last].text += "\n" + l
+		}
+	}
+	return lines, complete
+}
+
+const leftOutFile = "testdata/left-out"
+
+// leftOut is one line of the list: a test's name or, behind a slash, a regular expression.
+type leftOut struct {
+	name, reason string
+	met          bool
+}
+
+func (l *leftOut) covers(name string) bool {
+	expr, ok := strings.CutPrefix(l.name, "/")
+	return l.name == name || ok && regexp.MustCompile(expr).MatchString(name)
+}
+
+// readLeftOut reads the list. A line that begins with "# " is the reason for those below it. One that leaves
+// nothing out is an error. Redis itself leaves out some more where it has not started the server.
+func readLeftOut(t *testing.T) (list []*leftOut) {
+	t.Helper()
+	text, err := os.ReadFile(leftOutFile)
+	check(t, err)
+	reason := ""
+	for l := range strings.Lines(string(text)) {
+		l = strings.TrimSuffix(l, "\n")
+		if heading, ok := strings.CutPrefix(l, "# "); ok {
+			reason = heading
+		} else if l != "" {
+			list = append(list, &leftOut{name: l, reason: reason})
+		}
+	}
+	return list
+}
+
+// tally counts what all files said.
+type tally struct {
+	sync.Mutex
+	files int
+	lines []line
+}
+
+func (s *tally) add(lines []line) {
+	s.Lock()
+	defer s.Unlock()
+	s.files++
+	s.lines = append(s.lines, lines...)
+}
+
+// report tells how many tests ran and were left out. If all files ran, a line in the list that
+// leaves out nothing is an error.
+func (s *tally) report(t *testing.T, list []*leftOut) {
+	verdicts, reasons := map[string]int{}, map[string]int{}
+	for _, l := range s.lines {
+		verdicts[l.verdict]++
+		if i := slices.IndexFunc(list, func(o *leftOut) bool { return o.covers(l.text) }); l.verdict == "skip" && i >= 0 {
+			list[i].met = true
+			reasons[list[i].reason]++
+		}
+	}
+	t.Logf("%d tests passed, %d failed, %d were left out, %d by their own tags", verdicts["ok"], verdicts["err"], verdicts["skip"], verdicts["ignore"])
+	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
+		t.Logf("left out, %s: %d", reason, reasons[reason])
+	}
+	for _, l := range list {
+		if !l.met && s.files == len(units) {
+			t.Errorf("%s: no test is named %q", leftOutFile, l.name)
+		}
+	}
+}

@@ -1,0 +1,221 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// one asks for a command on one key, and reports whether it found the key.
+func (s *steps) one(do *command.Command, key string, value []byte, a command.Args) bool {
+	s.tag++
+	s.Router.Step(step.Input{
+		Kind: step.InRequest, Op: step.OpCommand, Do: do, Conn: 1, Tag: s.tag, Key: []byte(key), Value: value, Flags: a.Flags, N: a.N,
+	})
+	s.Settle()
+	return s.answers[s.tag] != "nil"
+}
+
+func (s *steps) held() int64 { return int64(s.Router.effects.Stored.Bytes) }
+
+// TestEviction: with each policy the store stays at its limit while it is written to, also while a
+// server is away. Copies stay equal.
+func TestEviction(t *testing.T) {
+	const limit = 100_000
+	value := make([]byte, 990)
+	for _, name := range wire.PolicyNames() {
+		policy, _ := wire.ParsePolicy(name)
+		if policy == wire.NoEviction {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSteps(t, nil)
+			s.Limit = step.Limit{Bytes: limit, Policy: policy, Samples: 5}
+			for i := range 500 {
+				switch i {
+				case 150:
+					s.Servers[1].Kill()
+				case 350:
+					if err := s.Servers[1].Start(); err != nil {
+						t.Fatal(err)
+					}
+				}
+				s.one(command.Set, fmt.Sprintf("key:%06d", i), value, command.Args{Flags: command.PX, N: 1e6 + int64(i)})
+				if i%10 == 0 {
+					s.Pass(step.TickInterval)
+				}
+				if held := s.held(); held > limit+limit/10 || i > 200 && held < limit*3/4 {
+					t.Fatalf("after %d writes the store holds %d bytes, the limit is %d", i+1, held, limit)
+				}
+			}
+			s.Pass(1000)
+			s.Router.Step(step.Input{Kind: step.InSweep})
+			s.Pass(1000)
+			if c := s.Router.Convergence(); !c.Converged {
+				t.Errorf("the copies are not equal: %+v", c)
+			}
+			if held := s.held(); held > limit {
+				t.Errorf("the store holds %d bytes at last", held)
+			}
+		})
+	}
+}
+
+// TestExpiredKeysMakeRoom: with each policy, what has expired goes before any live key, and within a
+// second.
+func TestExpiredKeysMakeRoom(t *testing.T) {
+	const limit = 100_000
+	value := make([]byte, 990)
+	for _, name := range wire.PolicyNames() {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			policy, _ := wire.ParsePolicy(name)
+			s := newSteps(t, nil)
+			s.Limit = step.Limit{Bytes: limit, Policy: policy, Samples: 5}
+			for i := range 99 {
+				s.one(command.Set, fmt.Sprintf("old:%06d", i), value, command.Args{Flags: command.PX, N: 2000})
+			}
+			s.Pass(3000)
+			for i := range 60 {
+				s.one(command.Set, fmt.Sprintf("new:%06d", i), value, command.Args{Flags: command.PX, N: 1e6})
+			}
+			s.Pass(1000)
+			if held := s.held(); held > limit {
+				t.Errorf("the store is full: it holds %d bytes", held)
+			}
+			for i := range 60 {
+				if !s.one(command.Get, fmt.Sprintf("new:%06d", i), nil, command.Args{}) {
+					t.Fatalf("new:%06d is gone, and expired keys could have made room", i)
+				}
+			}
+		})
+	}
+}
+
+// TestEvictionAmidWrites: the store stays at its limit although it is written to without a pause.
+func TestEvictionAmidWrites(t *testing.T) {
+	const limit, writers, writes = 100_000, 4, 3000
+	s := newSteps(t, nil)
+	s.Limit = step.Limit{Bytes: limit, Policy: wire.AnyKey, Samples: 5}
+	sent, most := 0, int64(0)
+	write := func() {
+		if sent++; sent <= writes {
+			s.Router.queue = append(s.Router.queue, step.Input{
+				Kind: step.InRequest, Do: command.Set, Conn: 1, Tag: uint64(sent), Key: fmt.Appendf(nil, "key:%06d", sent), Value: make([]byte, 90),
+			})
+		}
+	}
+	s.Router.OnReply = func(step.Reply, []byte) {
+		most = max(most, s.held())
+		write()
+	}
+	for range writers {
+		write()
+	}
+	s.Settle()
+	if most > limit+limit/10 {
+		t.Errorf("the store held %d bytes, the limit is %d", most, limit)
+	}
+}
+
+// TestEvictionKeepsWhatIsUsed: a cache has the keys that clients use most far more often if the
+// policy goes by use.
+func TestEvictionKeepsWhatIsUsed(t *testing.T) {
+	value := make([]byte, 90)
+	hits := func(policy wire.Policy) (hits int) {
+		s := newSteps(t, nil)
+		s.Limit = step.Limit{Bytes: 20_000, Policy: policy, Samples: 5} // 200 keys
+		rng := rand.New(rand.NewPCG(1, 2))
+		for i := range 5000 {
+			key := fmt.Sprintf("key:%06d", rng.IntN(100))
+			if i%3 == 0 {
+				key = fmt.Sprintf("key:%06d", 100+rng.IntN(1000))
+			}
+			found := s.one(command.Get, key, nil, command.Args{})
+			if !found {
+				s.one(command.Set, key, value, command.Args{})
+			}
+			if i >= 1000 && found {
+				hits++
+			}
+		}
+		return hits
+	}
+	random := hits(wire.AnyKey)
+	for _, policy := range []wire.Policy{wire.LeastRecent, wire.LeastOften} {
+		if n := hits(policy); n < random*21/20 {
+			t.Errorf("%v finds %d of 4000 keys, %v %d", policy, n, wire.AnyKey, random)
+		}
+	}
+}
+
+// TestUse: OBJECT tells when a key was last used, and how often it is. To ask for that is no use, nor
+// is a look at the key without its value.
+func TestUse(t *testing.T) {
+	s := newSteps(t, nil)
+	ask := func(do *command.Command) string {
+		s.one(do, "key", []byte("value"), command.Args{})
+		return s.answers[s.tag]
+	}
+	ask(command.Set)
+	s.Pass(3000)
+	for _, peek := range []*command.Command{command.TTL, command.Type, command.Exists, command.Encoding, command.Watch} {
+		if ask(peek); ask(command.IdleTime) != "3" {
+			t.Errorf("after %s the key was not used for %s seconds, want 3", peek.Name, ask(command.IdleTime))
+		}
+	}
+	for _, use := range []*command.Command{command.Touch, command.Get, command.Append} {
+		if ask(use); ask(command.IdleTime) != "0" {
+			t.Errorf("after %s the key was not used for %s seconds", use.Name, ask(command.IdleTime))
+		}
+		s.Pass(1000)
+	}
+	if text := ask(command.Frequency); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is not selected") {
+		t.Errorf("without a policy that needs it: %s", text)
+	}
+	s.Limit.Policy = wire.LeastOften
+	before := ask(command.Frequency)
+	for range 100 {
+		ask(command.Get)
+	}
+	if after := ask(command.Frequency); before != "5" || after != "105" {
+		t.Errorf("used %s often, after 100 reads %s", before, after)
+	}
+	if text := ask(command.IdleTime); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is selected") {
+		t.Errorf("with such a policy: %s", text)
+	}
+}
+
+// TestEvictionOfVolatileKeys: those without an expiry stay, and when no other is left the store is
+// full.
+func TestEvictionOfVolatileKeys(t *testing.T) {
+	s := newSteps(t, nil)
+	s.Limit = step.Limit{Bytes: 10_000, Policy: wire.OnlyVolatile | wire.LeastRecent, Samples: 5}
+	value := make([]byte, 90)
+	for i := range 60 {
+		s.one(command.Set, fmt.Sprintf("stays%d", i), value, command.Args{})
+		s.one(command.Set, fmt.Sprintf("goes%d", i), value, command.Args{Flags: command.PX, N: 1e6})
+	}
+	s.Pass(1000)
+	for i := range 60 {
+		if !s.one(command.Get, fmt.Sprintf("stays%d", i), nil, command.Args{}) {
+			t.Errorf("stays%d is gone", i)
+		}
+	}
+	if s.Limit.Refuses(&s.Router.effects.Stored) {
+		t.Error("the store refuses writes although there are keys that can go")
+	}
+	for i := range 60 {
+		s.one(command.Set, fmt.Sprintf("stays%d", 60+i), value, command.Args{})
+	}
+	s.Pass(1000)
+	if held := s.Router.effects.Stored; !s.Limit.Refuses(&held) || held.Expires > 0 {
+		t.Errorf("the store holds %+v, and would take more", held)
+	}
+}

@@ -1,0 +1,188 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// add is a script that changes the key k, which all share, and one of its own.
+func add(own string) string {
+	return "eval k " + own + " : redis.call('append', KEYS[2], 'x') return redis.call('incr', KEYS[1])"
+}
+
+// atOnce asks for steps, and returns their answers. Each line is a step; one with " ; " is a transaction,
+// and one that begins with "watched" belongs to a client whose keys were written.
+func (s *steps) atOnce(lines ...string) (answers []string) {
+	var tags []uint64
+	for _, line := range lines {
+		line, watched := strings.CutPrefix(line, "watched ")
+		tags = append(tags, s.send(watched, strings.Split(line, " ; ")...))
+	}
+	for range 100 {
+		s.Pass(100)
+	}
+	for _, tag := range tags {
+		answers = append(answers, s.answers[tag])
+	}
+	return answers
+}
+
+// TestJoinedStepsFailAlone: whatever is wrong with a step, those that are written with it are answered as
+// if each had run by itself.
+func TestJoinedStepsFailAlone(t *testing.T) {
+	long := strings.Repeat("v", 2*wire.LargeValue)
+	for name, c := range map[string]struct {
+		joined int // how many are written with another one
+		odd    string
+		answer string // of the odd one
+	}{
+		"nothing is wrong":        {3, add("c"), "3"},
+		"an error":                {3, "eval k : redis.call('append', KEYS[1], '') return redis.error_reply('ERR no')", "ERR no"},
+		"an error after a write":  {3, "eval k c : redis.call('incr', KEYS[1]) redis.call('set', KEYS[2], 'c') return redis.call('incr', KEYS[2])", ""},
+		"it only reads":           {3, "mget k", "[2]"},
+		"it reaches a limit":      {1, "eval k : redis.call('set', KEYS[1], 'lost') while true do end", ""},
+		"it needs another key":    {2, "eval k : redis.call('append', 'other', 'o') return redis.call('incr', KEYS[1])", "5"}, // behind the others
+		"it empties the database": {1, "eval k : redis.call('incr', KEYS[1]) redis.call('flushdb') return 7", "7"},
+		"flushdb":                 {1, "incr k ; flushdb ; incr k", "[3 OK 1]"},
+		"a large value":           {3, "mset c " + long + " k 7", "OK"},
+		"it makes a large value":  {2, "setrange c 100000 x ; incr k", "[100001 3]"},
+		"a failed watch":          {3, "watched set k 9 ; set c 9", "nil"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			lines := []string{add("a"), add("b"), c.odd, add("d"), add("e")}
+			alone, together := newSteps(t, nil), newSteps(t, nil)
+			got := together.atOnce(lines...)
+			if c.answer == "5" {
+				lines = []string{lines[0], lines[1], lines[3], lines[4], lines[2]}
+			}
+			var want []string
+			for _, line := range lines {
+				want = append(want, alone.atOnce(line)...)
+			}
+			if c.answer == "5" {
+				want = []string{want[0], want[1], want[4], want[2], want[3]}
+			}
+			if !slices.Equal(got, want) || c.answer != "" && got[2] != c.answer {
+				t.Errorf("at once they answer %.200q, one by one %.200q", got, want)
+			}
+			const all = "mget k a b c d e other"
+			if got, want := together.atOnce(all), alone.atOnce(all); !slices.Equal(got, want) {
+				t.Errorf("at once they leave %.200q, one by one %.200q", got, want)
+			}
+			if n := together.Router.Vitals().Joined; n != c.joined {
+				t.Errorf("%d steps were written with another one, want %d", n, c.joined)
+			}
+			alone.rest()
+			together.rest()
+		})
+	}
+}
+
+// TestJoinedWithoutRoom: the servers have room for deletes only. The steps that need more are refused,
+// and no other.
+func TestJoinedWithoutRoom(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset k 1 a long")
+	for _, srv := range s.Servers {
+		srv.Disk.Room = wire.Tight
+	}
+	s.Pass(5000)
+	got := s.atOnce("set k 2 ; get a", "set k 3 ; append a er", "set k 4 ; mget a", "set k 5 ; del a")
+	if want := []string{"[OK long]", "OOM", "[OK [long]]", "[OK 1]"}; !slices.Equal(got, want) {
+		t.Errorf("answers %q, want %q", got, want)
+	}
+	s.want("[5 nil]", "mget k a")
+	s.rest()
+}
+
+// TestJoinedSurviveACrash: after a crash all that was written together is there, or nothing.
+func TestJoinedSurviveACrash(t *testing.T) {
+	for _, synced := range []bool{false, true} {
+		s := newSteps(t, nil)
+		s.Router.HoldSync = true
+		tags := []uint64{s.send(false, add("a")), s.send(false, add("a")), s.send(false, add("a"))}
+		s.Settle()
+		if n := s.Router.Vitals().Joined; n != 2 {
+			t.Fatalf("%d steps were written with the first", n)
+		}
+		for _, tag := range tags {
+			if got := s.answers[tag]; got != "" {
+				t.Errorf("answered %q before anything was on a disk", got)
+			}
+		}
+		s.Router.HoldSync = false
+		s.crash(synced)
+		s.want(map[bool]string{false: "[nil nil]", true: "[3 xxx]"}[synced], "mget k a")
+		s.rest()
+	}
+}
+
+// TestJoinedWhenTheJournalFails: nobody knows what became of the steps that have written. One that has
+// only read does not share that.
+func TestJoinedWhenTheJournalFails(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset k 1 read 1")
+	s.Router.HoldSync = true
+	const write = "eval k a read : redis.call('append', KEYS[2], 'x') return redis.call('incrby', KEYS[1], redis.call('get', KEYS[3]))"
+	writes, reads, more := s.send(false, write), s.send(false, "mget read"), s.send(false, write)
+	s.Settle()
+	if n := s.Router.Vitals().Joined; n != 2 {
+		t.Fatalf("%d steps were written with the first", n)
+	}
+	s.Router.Fail(0)
+	s.Settle()
+	for tag, want := range map[uint64]string{writes: "UNKNOWN", more: "UNKNOWN", reads: "[1]"} {
+		if got := s.answers[tag]; got != want {
+			t.Errorf("step %d is answered %q, want %q", tag, got, want)
+		}
+	}
+}
+
+// TestReadsWaitForNoJoinedWrite: a step that only reads is answered while the journal can't sync.
+func TestReadsWaitForNoJoinedWrite(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset k 1 a 1")
+	s.Router.HoldSync = true
+	first, second, write := s.send(false, "mget k a"), s.send(false, "mget a k"), s.send(false, add("a"))
+	s.Settle()
+	if got := s.answers[first] + s.answers[second] + s.answers[write]; got != "[1 1][1 1]" {
+		t.Errorf("answers %q", got)
+	}
+	s.Router.HoldSync = false
+	s.Router.Sync()
+	s.rest()
+}
+
+// TestJoinedAreBounded: steps that wait for one key are written in several groups, so that others are
+// served in between.
+func TestJoinedAreBounded(t *testing.T) {
+	for _, c := range []struct {
+		step                string
+		steps, fewest, most int // groups
+	}{
+		{add("a"), 1000, 5, 10},
+		{"eval k : for i = 1, 40000 do end return redis.call('incr', KEYS[1])", 40, 4, 10},
+		{"mset k v OWN " + strings.Repeat("v", 512<<10), 150, 3, 6},
+	} {
+		s := newSteps(t, nil)
+		var tags []uint64
+		for i := range c.steps {
+			tags = append(tags, s.send(false, strings.Replace(c.step, "OWN", fmt.Sprint(i), 1)))
+		}
+		s.Settle()
+		s.Pass(5000)
+		for i, tag := range tags {
+			if got := s.answers[tag]; got != fmt.Sprint(i+1) && got != "OK" {
+				t.Fatalf("step %d is answered %q", i, got)
+			}
+		}
+		if groups := c.steps - s.Router.Vitals().Joined; groups < c.fewest || groups > c.most {
+			t.Errorf("%d steps like %.40q are written in %d groups", c.steps, c.step, groups)
+		}
+		s.rest()
+	}
+}

@@ -1,0 +1,273 @@
+package sim
+
+import (
+	"fmt"
+	"math/bits"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/planted"
+)
+
+// moves is a world in which copies join partitions and leave them all the time, while servers and the
+// router are killed, and disks hang.
+type moves struct {
+	workload
+	w             *World
+	joins, leaves int
+	latest        placement.Change
+	crashes       int // of the router
+	doomed        int // after so many acts it is killed, in the middle of a change; 0: it is not
+}
+
+func newMoves(seed uint64) *moves {
+	x := &moves{w: hasty(5, 1)}
+	x.rng = rand.New(rand.NewPCG(seed, 26))
+	x.w.Config.ReadOne = seed%2 == 1
+	if seed/2%4 == 1 {
+		x.w.Config.TableBudget = 300 // notes become marks
+	}
+	x.w.Router.OnReply = x.recordReply
+	must(x.w.Router.Start())
+	for _, s := range x.w.Servers {
+		must(s.Start())
+	}
+	for n := range placement.Server(3) {
+		x.keys = append(x.keys, x.w.KeyAt("k", 0, n))
+	}
+	x.w.Settle()
+	return x
+}
+
+// move has a copy of a key join or leave.
+func (x *moves) move() {
+	r := x.w.Router
+	if !r.Up() {
+		return
+	}
+	c := placement.Change{Partition: kv.HashKey(0, x.keys[x.rng.IntN(len(x.keys))]).Partition(), Server: placement.Server(x.rng.IntN(5))}
+	places := r.core.Places()
+	copies := bits.OnesCount8(places[c.Partition].Used)
+	c.Leaves = places.Copy(c.Partition, c.Server) >= 0
+	if few := copies < 2+x.rng.IntN(2); c.Leaves == few {
+		return
+	}
+	if r.Move(c) {
+		x.latest = c
+		if c.Leaves && x.rng.IntN(8) == 0 {
+			x.back()
+		}
+	}
+}
+
+// back lets the router die before its disk has it that a copy has left. Its server is the first to be
+// back.
+func (x *moves) back() {
+	r := x.w.Router
+	r.HoldSync = true
+	for range 10 {
+		x.ask(r)
+	}
+	x.w.Settle()
+	r.Cut(0)
+	x.crashes++
+	r.HoldSync = false
+	for _, s := range x.w.Servers {
+		s.Unplugged = s.number != x.latest.Server
+	}
+	must(r.Start())
+	x.w.Settle()
+	for range 10 {
+		x.ask(r)
+	}
+	x.w.Pass(400)
+	for _, s := range x.w.Servers {
+		s.Unplugged = false
+	}
+}
+
+// act lets one thing happen, or everything for some time.
+func (x *moves) act() {
+	r := x.w.Router
+	s := x.w.Servers[x.rng.IntN(len(x.w.Servers))]
+	switch n := x.rng.IntN(1000); {
+	case n < 120:
+		if r.Up() {
+			x.ask(r)
+		}
+	case n < 360:
+		s.ReceiveSome(1 + x.rng.IntN(6))
+	case n < 500:
+		s.Sync()
+	case n < 700:
+		s.DeliverSome(1 + x.rng.IntN(6))
+	case n < 800:
+		r.Sync()
+	case n < 880:
+		x.w.tick(r)
+	case n < 883:
+		s.HangUp()
+	case n < 893:
+		s.HoldSync = !s.HoldSync && x.rng.IntN(8) == 0
+	case n < 898:
+		if s.store == nil {
+			must(s.Start())
+		} else if x.rng.IntN(8) == 0 {
+			s.KillTorn(x.rng.IntN(5))
+		}
+	case n < 910:
+		s.TryAgain()
+		s.Connect()
+	case n < 920:
+		if r.core == nil {
+			must(r.Start())
+			r.HoldSync = false
+		}
+	case n < 930:
+		x.w.Pass(20 * x.rng.Int64N(20))
+	default:
+		x.move()
+	}
+}
+
+func (x *moves) run() error {
+	r := x.w.Router
+	for range 400 + x.rng.IntN(1200) {
+		core, was := r.core, placement.Places{}
+		if core != nil {
+			was = *core.Places()
+		}
+		x.act()
+		if x.doomed--; x.doomed == 0 && r.core != nil {
+			r.Cut(x.rng.IntN(5))
+			x.crashes++
+		}
+		if core == nil || r.core != core || !x.count(&was, core.Places()) {
+			continue
+		}
+		if err := r.Audit(); err != nil {
+			return err
+		}
+		switch n := x.rng.IntN(8); {
+		case n == 0 && x.latest.Leaves:
+			x.back()
+		case n < 2:
+			x.doomed = 1 + x.rng.IntN(100)
+		}
+	}
+	r.HoldSync = false
+	for _, s := range x.w.Servers {
+		s.HoldSync = false
+		s.TryAgain()
+		if s.store == nil {
+			must(s.Start())
+		}
+	}
+	if r.core == nil {
+		must(r.Start())
+	}
+	if err := x.converge(); err != nil {
+		return err
+	}
+	for _, k := range x.keys {
+		p := kv.HashKey(0, k).Partition()
+		for _, s := range x.w.Servers {
+			if d := s.store.Digest(p); r.core.Places().Copy(p, s.number) < 0 && d.Records > 0 {
+				return fmt.Errorf("server %d has left partition %d, and keeps %d records", s.number, p, d.Records)
+			}
+		}
+	}
+	if err := x.judge(x.w); err != nil {
+		return err
+	}
+	// Commands that were still under way may have left something owed, which a lost journal would take with it.
+	if err := x.converge(); err != nil {
+		return err
+	}
+	r.Cut(4)
+	r.Lose() // the servers remember where the copies are
+	x.w.Config.Adopt = true
+	must(r.Start())
+	if err := x.converge(); err != nil {
+		return err
+	}
+	return x.judge(x.w)
+}
+
+func (x *moves) converge() error {
+	for i := 0; !x.w.Router.Convergence().Converged; i++ {
+		if x.w.Pass(100); i == 600 {
+			return fmt.Errorf("it does not converge: %+v", x.w.Router.Convergence())
+		}
+		for _, s := range x.w.Servers {
+			s.TryAgain() // who was refused waits for a while
+		}
+	}
+	x.w.Pass(1000)
+	return nil
+}
+
+// count reports whether a copy has joined or left meanwhile.
+func (x *moves) count(was, is *placement.Places) bool {
+	joins, leaves := x.joins, x.leaves
+	for _, k := range x.keys {
+		p := kv.HashKey(0, k).Partition()
+		switch before, now := bits.OnesCount8(was[p].Used), bits.OnesCount8(is[p].Used); {
+		case before < now:
+			x.joins++
+		case before > now:
+			x.leaves++
+		}
+	}
+	return x.joins+x.leaves > joins+leaves
+}
+
+func TestCopiesMove(t *testing.T) {
+	joins, leaves, crashes := 0, 0, 0
+	for seed := range uint64(200) {
+		x := newMoves(seed)
+		if err := x.run(); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+		joins, leaves, crashes = joins+x.joins, leaves+x.leaves, crashes+x.crashes
+	}
+	if t.Logf("%d copies have joined, %d have left, and the router was killed %d times", joins, leaves, crashes); joins < 300 || leaves < 300 {
+		t.Error("that is too few to show anything")
+	}
+}
+
+// TestPlantedMoves demands that these histories catch each planted bug that is about them.
+func TestPlantedMoves(t *testing.T) {
+	if !planted.Enabled {
+		t.Skip("no bugs are planted in this build: make planted")
+	}
+	defer planted.Plant("")
+	for _, about := range planted.Moving {
+		must(planted.Plant(about.Bug))
+		seed, caught := uint64(0), error(nil)
+		if about.Bug == "CountedWhole" { // only a limit shows it
+			if evictedByResize(t) == 0 {
+				t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
+			}
+			continue
+		}
+		for ; caught == nil && seed < 1000; seed++ {
+			caught = newMoves(seed).tryRun()
+		}
+		if t.Logf("%s: seed %d: %.200v", about.Bug, seed-1, caught); caught == nil {
+			t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
+		}
+	}
+}
+
+// tryRun is run, but for assertions that break: they are errors too.
+func (x *moves) tryRun() (err error) {
+	defer func() {
+		if broken := recover(); broken != nil {
+			err = fmt.Errorf("panic: %v", broken)
+		}
+	}()
+	return x.run()
+}

@@ -1,0 +1,316 @@
+package sim
+
+import (
+	crand "crypto/rand"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
+)
+
+// Trio runs three routers in a World. Every member that believes it is the leader has a core, so there may
+// be several. World.Router is the newest core that is not paused, or a router that is down.
+//
+// Trio panics when an invariant of the group is violated.
+type Trio struct {
+	World *World
+	Counts
+	// OnReply is called when a reply reaches its client, OnCoreEnd just before a core is discarded. During
+	// both, World.Router is the core concerned.
+	OnReply   func(step.Reply, []byte)
+	OnCoreEnd func()
+
+	rng     *rand.Rand
+	members [raftcore.Members]*member
+	victim  *member                                 // of the latest fault
+	noCore  *Router                                 // World.Router while no core runs
+	apart   [raftcore.Members]uint64                // the servers that each member cannot reach, one bit each
+	links   [raftcore.Members][raftcore.Members]int // the connections that stand; 0: none
+	link    int                                     // the latest
+	turns   map[uint64]turn                         // by the number that stands in the log
+	clock   int64                                   // orders requests and the starts of cores
+	ledBy   map[uint64]raftcore.ID                  // by the term
+	latest  int64                                   // the most that expiry time may be ahead of the steady clock
+}
+
+// Counts is what has happened in a Trio.
+type Counts struct {
+	Both      int // commands of which one core was asked after another one, while both ran
+	Takeovers int
+	StepDowns int // by the watchdog
+	Snapshots int
+	Wiped     int // volumes
+	Refused   int // older copies of volumes
+}
+
+// turn is what a core gave its journal at a time.
+type turn struct {
+	by    *Router
+	steps []journaldisk.Step
+}
+
+// evenly is raft's chance: members wait equally long for a leader. That they differ comes from when their
+// clocks tick, so a world's history follows from its seed, whatever other worlds do beside it.
+type evenly struct{}
+
+func (evenly) Read(b []byte) (int, error) {
+	for i := range b {
+		b[i] = 5
+	}
+	return len(b), nil
+}
+
+func init() { crand.Reader = evenly{} }
+
+// NewTrio replaces the router of a world that has not started by three members with empty volumes.
+func NewTrio(w *World, seed uint64) *Trio {
+	x := &Trio{World: w, noCore: w.Router, turns: map[uint64]turn{}, ledBy: map[uint64]raftcore.ID{}}
+	w.trio = x
+	x.Draw(seed, 9)
+	skewed := x.rng.IntN(2) == 0
+	for n := range x.members {
+		m := &member{x: x, n: n, volume: volume{rows: journaldisk.NewModel()}}
+		m.disk.ID = m.newID()
+		if skewed {
+			m.ahead = x.rng.Int64N(2*3600_000) - 3600_000
+		}
+		x.members[n], x.victim = m, m
+	}
+	return x
+}
+
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// Draw has chance begin anew, so that what follows does not depend on what was drawn before.
+func (x *Trio) Draw(a, b uint64) { x.rng = rand.New(rand.NewPCG(a, b)) }
+
+// now returns the steady time in milliseconds.
+func (x *Trio) now() int64 { return x.World.now.Mono / 1e6 }
+
+// any is a member.
+func (x *Trio) any() *member { return x.members[x.rng.IntN(len(x.members))] }
+
+// Cores returns all running cores, including those of paused members.
+func (x *Trio) Cores() (cores []*Router) {
+	for _, m := range x.members {
+		if m.r != nil {
+			cores = append(cores, m.r)
+		}
+	}
+	return cores
+}
+
+// Accepts reports whether the router would read a request now.
+func (r *Router) Accepts() bool { return r.Up() && (r.member == nil || r.member.coreRuns()) }
+
+// AnyLeader returns a random core that accepts requests, or nil. It may have been deposed without knowing.
+func (x *Trio) AnyLeader() *Router {
+	cores := slices.DeleteFunc(x.Cores(), func(r *Router) bool { return !r.Accepts() })
+	if len(cores) == 0 {
+		return nil
+	}
+	return cores[x.rng.IntN(len(cores))]
+}
+
+// leader is the latest member that serves, or nil.
+func (x *Trio) leader() (latest *member) {
+	for _, m := range x.members {
+		if m.r != nil && m.r.Up() && (latest == nil || m.epoch > latest.epoch) {
+			latest = m
+		}
+	}
+	return latest
+}
+
+// focus updates World.Router. It must not be called within World.As.
+func (x *Trio) focus() {
+	w, r, epoch := x.World, x.noCore, uint64(0)
+	for _, m := range x.members {
+		if m.coreRuns() && m.epoch > epoch {
+			r, epoch = m.r, m.epoch
+		}
+	}
+	w.now.Wall += r.ahead - w.Router.ahead
+	if w.Router = r; r.core != nil {
+		r.noteLayout()
+	}
+}
+
+// Act runs n random events, each as small as possible. The members' clocks drift freely meanwhile.
+func (x *Trio) Act(n int) {
+	for range n {
+		m := x.any()
+		switch n := x.rng.IntN(100); {
+		case m.still:
+		case n < 36:
+			m.deliver()
+		case n < 50:
+			m.pump()
+		case n < 96:
+			x.serve(x.World.Servers[x.rng.IntN(len(x.World.Servers))])
+		case n < 98:
+			x.advanceClock()
+		default:
+			m.tick()
+		}
+		m.releaseReplies()
+	}
+	x.focus()
+}
+
+// reaches reports whether frames pass between a server and a core, which may have ended.
+func (x *Trio) reaches(s *Server, r *Router) bool {
+	return x.apart[r.member.n]>>s.number&1 == 0 && (r.core == nil || r.member.coreRuns())
+}
+
+// dial lets a server without a link try a random leader.
+func (x *Trio) dial(s *Server) (connected bool) {
+	if r := x.AnyLeader(); r != nil && x.reaches(s, r) {
+		x.World.As(r, func() { connected = s.Connect() })
+	}
+	return connected
+}
+
+// serve lets one thing happen between a server and its router.
+func (x *Trio) serve(s *Server) {
+	n := x.rng.IntN(7)
+	if s.link == 0 && n < 2 {
+		s.TryAgain()
+		x.dial(s)
+		return
+	}
+	if s.link == 0 || !x.reaches(s, s.router) {
+		return
+	}
+	x.World.As(s.router, func() {
+		switch n {
+		case 0, 1, 2:
+			s.leave()
+			s.ReceiveSome(1 + x.rng.IntN(4))
+		case 3, 4:
+			s.Sync()
+		default:
+			s.DeliverSome(1 + x.rng.IntN(4))
+		}
+	})
+}
+
+// advanceClock lets one tick of the cores go by.
+func (x *Trio) advanceClock() {
+	var due [raftcore.Members]*Router
+	for n, m := range x.members {
+		if m.coreRuns() && x.World.now.Mono+step.TickInterval*1e6 >= m.r.effects.TickAt {
+			due[n] = m.r
+		}
+	}
+	x.World.tick(due[:]...)
+}
+
+// pass implements World.Pass. The members' clocks keep time, except for some jitter: without it they would
+// start their elections at the same moment, again and again.
+func (x *Trio) pass(millis int64) {
+	for ; millis > 0; millis -= step.TickInterval {
+		x.advanceClock()
+		for _, m := range x.members {
+			if x.now() >= m.nextTick {
+				m.nextTick = x.now() + raftcore.TickMillis + step.TickInterval*(x.rng.Int64N(3)-1)
+				m.tick()
+				x.settleMembers()
+			}
+		}
+		x.settle()
+	}
+}
+
+// settleMembers runs the members until none has anything to do, and reports whether any had.
+func (x *Trio) settleMembers() (moved bool) {
+	for again, events := true, 0; again; {
+		again = false
+		for _, m := range x.members {
+			for ; m.deliver() || m.pump(); events++ {
+				if again, moved = true, true; events > 10*maxRounds {
+					panic("sim: the members do not settle")
+				}
+			}
+			m.releaseReplies()
+		}
+	}
+	return moved
+}
+
+// settle implements World.Settle.
+func (x *Trio) settle() {
+	for moved, rounds := true, 0; moved; rounds++ {
+		if rounds > maxRounds {
+			panic("sim: the world does not settle")
+		}
+		moved = x.settleMembers()
+		for _, s := range x.World.Servers {
+			moved = s.link == 0 && x.dial(s) || moved
+			if s.link != 0 && x.reaches(s, s.router) {
+				x.World.As(s.router, func() {
+					moved = s.leave() || moved
+					moved = s.receive() || moved
+					moved = s.Sync() || moved
+					moved = s.deliver() || moved
+				})
+			}
+		}
+	}
+	x.focus()
+}
+
+// StartMembers starts the members that are down, and empties the volumes that the group has refused, as an
+// operator would.
+func (x *Trio) StartMembers() {
+	for _, m := range x.members {
+		switch {
+		case m.core == nil:
+			m.start()
+		case m.core.Refused() != "":
+			m.wipe()
+		}
+	}
+}
+
+// InSync reports whether all members vote, only one has a core, and all have applied the same entries.
+func (x *Trio) InSync() bool {
+	lead := x.leader()
+	return lead != nil && len(x.Cores()) == 1 && x.complete() &&
+		!slices.ContainsFunc(x.members[:], func(m *member) bool { return m.disk.At.Index != lead.disk.At.Index })
+}
+
+// CompareRows returns an error if a member's rows differ from the leader's. InSync must hold.
+func (x *Trio) CompareRows() error {
+	lead := x.leader()
+	for _, m := range x.members {
+		for _, key := range append(m.rows.Keys(), lead.rows.Keys()...) {
+			got, has := m.rows.Row(key)
+			want, leaderHas := lead.rows.Row(key)
+			if has != leaderHas || !slices.Equal(got, want) {
+				return fmt.Errorf("member %d and the leader differ in row %q", m.n, key)
+			}
+		}
+	}
+	return nil
+}
+
+// String shows how the members stand.
+func (x *Trio) String() (s string) {
+	for _, m := range x.members {
+		if m.core == nil {
+			s += fmt.Sprintf("%d is down; ", m.n)
+			continue
+		}
+		s += fmt.Sprintf("%d follows %d, at %d in term %d, voter %t, refused %q; ",
+			m.n, m.core.Leads(), m.disk.At.Index, m.disk.At.Term, m.isVoter(), m.core.Refused())
+	}
+	return s
+}

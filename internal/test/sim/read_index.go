@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
+)
+
+// gate models the reply gate of internal/frontend/respserver for one core. A reply leaves once a quorum has
+// confirmed the leadership in a round that started after the request arrived. Nothing overtakes it.
+type gate struct {
+	requests    map[uint64]gatedRequest // unanswered, by tag
+	queue       []gatedReply
+	queued      int             // entries of the queue so far
+	invalidated map[kv.Hash]int // by key: the position of the latest invalidation that has left
+}
+
+type gatedRequest struct {
+	beat          uint64
+	key           kv.Hash
+	reads, writes bool // a command on that key
+}
+
+// gatedReply is a reply, or an invalidation for the caches of clients.
+type gatedReply struct {
+	gatedRequest
+	position     int
+	invalidation bool
+	reply        step.Reply
+	body         []byte
+}
+
+// Request gives the router the requests that it reads from clients in one turn.
+func (r *Router) Request(requests ...step.Input) {
+	m := r.member
+	if m == nil {
+		r.Step(requests...)
+		return
+	}
+	x := m.x
+	x.clock++
+	m.step(raftcore.Input{Kind: raftcore.InAsk, Epoch: m.epoch, N: uint64(x.clock)})
+	if m.r != r {
+		return
+	}
+	for _, o := range x.members {
+		if o != m && o.r != nil && o.asked > max(o.began, m.began) {
+			x.Both++
+		}
+	}
+	m.asked = x.clock
+	for i := range requests {
+		in, q := &requests[i], gatedRequest{beat: uint64(m.asked)}
+		if in.Op == step.OpCommand {
+			q.key, q.reads, q.writes = kv.HashKey(in.DB, in.Key), !in.Do.Writes(), in.Do.Writes()
+		}
+		m.gate.requests[in.Tag] = q
+	}
+	x.World.Printf("member %d gets %d requests", m.n, len(requests))
+	x.World.As(r, func() { r.Step(requests...) })
+}
+
+// holdReply queues a reply of the member's core. A refusal needs no confirmation, only its position.
+func (m *member) holdReply(rp step.Reply, body []byte) {
+	q := m.gate.requests[rp.Tag]
+	delete(m.gate.requests, rp.Tag)
+	if rp.Code == step.ReplyFault && rp.Fault != fault.Unknown {
+		q = gatedRequest{}
+	}
+	if q.writes {
+		m.enqueue(gatedReply{gatedRequest: gatedRequest{key: q.key}, invalidation: true})
+	}
+	m.enqueue(gatedReply{gatedRequest: q, reply: rp, body: bytes.Clone(body)})
+}
+
+func (m *member) enqueue(h gatedReply) {
+	m.gate.queued++
+	h.position = m.gate.queued
+	m.gate.queue = append(m.gate.queue, h)
+}
+
+// releaseReplies sends the replies at the front of the queue whose round is confirmed.
+func (m *member) releaseReplies() {
+	for g := &m.gate; len(g.queue) > 0 && g.queue[0].beat <= m.beat && m.coreRuns(); {
+		h := &g.queue[0]
+		g.queue = g.queue[1:]
+		m.sendReply(h)
+	}
+}
+
+// sendReply delivers a reply or an invalidation. A client caches a value until it is invalidated.
+func (m *member) sendReply(h *gatedReply) {
+	switch {
+	case h.invalidation:
+		m.gate.invalidated[h.key] = h.position
+	case h.reads && m.gate.invalidated[h.key] > h.position:
+		panic(fmt.Sprintf("a client of member %d gets an old value after its invalidation", m.n))
+	default:
+		m.x.World.As(m.r, func() { m.x.OnReply(h.reply, h.body) })
+	}
+}

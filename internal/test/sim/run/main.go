@@ -1,0 +1,162 @@
+// Command run owns a campaign of random histories at the terminal.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"runtime/pprof"
+	"sync"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/planted"
+	"github.com/distributedstorage/ds/internal/test/sim/campaign"
+)
+
+var (
+	seeds   = flag.Uint64("seeds", 2000, "how many seeds to run")
+	first   = flag.Uint64("first", 1, "the first of them")
+	trio    = flag.Bool("trio", false, "run only seeds with three routers")
+	seed    = flag.Uint64("seed", 0, "run this seed alone and print all that happened")
+	steps   = flag.String("steps", "", "with -seed: only these steps of its plan, for example 3-5,9")
+	clients = flag.String("without-clients", "", "with -seed: these clients ask nothing, for example 0,2")
+	keys    = flag.String("without-keys", "", "with -seed: nobody asks for these keys")
+	workers = flag.Int("workers", runtime.GOMAXPROCS(0), "worlds at a time")
+	stop    = flag.Int("failures", 3, "after how many failing seeds to give up")
+	quiet   = flag.Bool("quiet", false, "no progress line")
+	hashes  = flag.Bool("hashes", false, "print the hash of each seed's trace: two builds that decide alike print the same")
+	profile = flag.String("cpuprofile", "", "write a profile of the campaign to this file")
+	bug     = flag.String("bug", "", "with this planted bug, in a build that has them (go doc ./internal/test/planted)")
+)
+
+// judged is how many seeds a campaign needs before a missing rare state or fault counts against it.
+const judged = 2000
+
+func main() {
+	flag.Parse()
+	if err := planted.Plant(planted.Bug(*bug)); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(2)
+	}
+	if *seed != 0 {
+		os.Exit(one())
+	}
+	// Worlds are small and die young. The ballast is never touched: it makes collections rare, and keeps the
+	// heap's size steady, so that the runtime does not return pages that it needs again at once.
+	ballast := make([]byte, 200<<20)
+	debug.SetMemoryLimit(1 << 30)
+	if *hashes {
+		printHashes()
+	} else if status := all(); status != 0 {
+		os.Exit(status)
+	}
+	runtime.KeepAlive(ballast)
+}
+
+// one replays a seed.
+func one() int {
+	plan := campaign.Draw(*seed)
+	skip, err := leaveOut(plan)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 2
+	}
+	fmt.Println(plan.Params)
+	out := campaign.Run(plan, skip, true)
+	fmt.Print(out.Trace)
+	fmt.Printf("trace hash %016x\n", out.Hash)
+	if out.Failure != nil {
+		fmt.Println(out.Failure)
+		return 1
+	}
+	return 0
+}
+
+// leaveOut takes out of a plan what the flags name, and returns the steps to skip.
+func leaveOut(plan *campaign.Plan) (skip []bool, err error) {
+	if *steps != "" {
+		if skip, err = campaign.ParseKept(*steps, len(plan.List)); err != nil {
+			return nil, err
+		}
+	}
+	if plan.Silent.Clients, err = campaign.ParseNumbers(*clients); err != nil {
+		return nil, err
+	}
+	plan.Silent.Keys, err = campaign.ParseNumbers(*keys)
+	return skip, err
+}
+
+// printHashes runs every seed with its trace, and prints a line for each, in their order.
+func printHashes() {
+	lines := make([]string, *seeds)
+	var wg sync.WaitGroup
+	for w := range *workers {
+		wg.Go(func() {
+			for i := w; i < len(lines); i += *workers {
+				out := campaign.Run(campaign.Draw(*first+uint64(i)), nil, true)
+				lines[i] = fmt.Sprintf("%d %016x %t", *first+uint64(i), out.Hash, out.Failure == nil)
+			}
+		})
+	}
+	wg.Wait()
+	for _, line := range lines {
+		fmt.Println(line)
+	}
+}
+
+func all() int {
+	if *profile != "" {
+		f, err := os.Create(*profile)
+		if err == nil {
+			err = pprof.StartCPUProfile(f)
+		}
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			return 2
+		}
+		defer pprof.StopCPUProfile()
+	}
+	began, said, told := time.Now(), time.Time{}, 0
+	o := campaign.Options{First: *first, Seeds: *seeds, TrioOnly: *trio, Workers: *workers, Stop: *stop}
+	o.Progress = func(t *campaign.Totals) {
+		for ; told < len(t.Failures); told++ {
+			fmt.Printf("\nseed %d: %v\n", t.Failures[told].Seed, t.Failures[told].Failure)
+		}
+		if now := time.Now(); !*quiet && now.Sub(said) > time.Second {
+			said = now
+			progress(t, now.Sub(began))
+		}
+	}
+	t := o.Run()
+	progress(t, time.Since(began))
+	fmt.Println()
+	campaign.PrintTotals(os.Stdout, t)
+	for _, f := range t.Failures { // shrinking takes its time
+		fmt.Printf("\n%s\n", campaign.Report(f))
+	}
+	complete := t.Seeds >= judged && !*trio
+	if rare := t.Faults.RarelyApplied(t.Seeds); len(rare) > 0 && complete {
+		fmt.Printf("\nfaults applied less than once in %d seeds: %q\n", campaign.SeedsPerFault, rare)
+		return 1
+	}
+	if missing := t.Missing(); len(missing) > 0 && complete {
+		fmt.Printf("\nnever reached: %q\n", missing)
+		return 1
+	}
+	if *seeds >= judged && t.Both*10 < t.Trios {
+		fmt.Println("\nwith three routers, two cores were hardly ever asked at once")
+		return 1
+	}
+	if len(t.Failures) > 0 || t.Hollow*10 > t.Seeds {
+		return 1
+	}
+	return 0
+}
+
+func progress(t *campaign.Totals, took time.Duration) {
+	faults := t.Faults.Sum()
+	fmt.Printf("\r%d of %d seeds, %.0f/s, %d faults applied, %d skipped, %d of %d rare states, %d violations ",
+		t.Seeds, *seeds, float64(t.Seeds)/took.Seconds(), faults.Applied, faults.Skipped, t.Reached(), len(t.Seen), len(t.Failures))
+}

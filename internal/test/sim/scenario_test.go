@@ -1,0 +1,464 @@
+package sim
+
+import (
+	"bytes"
+	"flag"
+	"math"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
+)
+
+// TestScenarios runs testdata/*: each file is one world, and what the store promises in it: answers
+// to requests, in the order in which they were asked, states of servers, records. All that happens
+// on the way, frame by frame, is in testdata/trace. Where the protocol changes, the traces do:
+//
+//	go test ./internal/test/sim -run TestScenarios -rewrite
+//
+// That leaves the promises alone, and fails where one is not kept. Those change with
+// -rewrite-promises.
+//
+// Commands, each followed by its input lines, if any:
+//
+//	world      a new one, all started but those that are down:
+//	           [servers=3] [duplication=1] [budget=B] [table=B] [cap=B] [sweep=compare]
+//	           [read=one] [down=N] [lane=N] [large=B] [pages=N] [memory=B (maxmemory)] [durability=D] [hot=B]
+//	do         one request a line: set|get|del|incr|append|expire|head|getdel|keys|flush|why …
+//	           (keys KEY lists the partition of that key alone)
+//	send       like do, without letting anything happen afterwards
+//	router     start [budget=B] [table=B] | stop | kill | hold-sync | release-sync
+//	router     commit STEPS | pause MS | fail [STEPS] | reopen | rot KEY
+//	router     lose (its volume) | snapshot | restore
+//	router     fork (pause it; another takes a copy of its volume) | swap (with the paused one)
+//	router     adopt [GIVEN-UP-NUMBER …]   from the next start on
+//	server N   start | stop | sync | kill | wipe | pause | resume | redial (after a refusal)
+//	server N   hold-in | hold-out | hold-large | hold-sync | unplug, or release
+//	server N   tight (room for deletes only) | full (for nothing)
+//	server N   unreadable (its disk fails reads), or readable
+//	server N lose KEY | rot KEY | foreign KEY VALUE | snapshot | restore
+//	server N deaf   frames that it is sent are lost, until it is given a distance (0)
+//	server N far MS   away: what it is sent and what it sends takes that long, from now on
+//	server N lose-large   what hold-large holds leaves and never arrives
+//	server N moves   its link takes and gives a few bytes of large values
+//	settle     deliver everything that is not held
+//	pass MS    let time go by
+//	wall MS    move the wall clock alone
+//	compare    compare all digests now
+//	scrub      run a scrub pass, and report what it has found
+//	drop KEY N have server N's copy of the key's partition leave, and report which servers keep one
+//	state      servers and convergence
+//	stored     what each server's volume holds, one key a line
+//
+// language_test.go has the words of each. A key NAME@N is the first of NAME, NAME1, NAME2 … whose
+// home is server N. A value TEXT*N is TEXT, N times.
+func TestScenarios(t *testing.T) {
+	rewrite := flag.Lookup("rewrite").Value // datadriven's, which writes the promises
+	rewriteTraces := *rewritePromises || rewrite.String() == "true"
+	if err := rewrite.Set(strconv.FormatBool(*rewritePromises)); err != nil {
+		t.Fatal(err)
+	}
+	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		if strings.HasPrefix(path, "testdata/fuzz/") || strings.HasPrefix(path, traces) {
+			return // seeds of FuzzScenario, and the traces
+		}
+		s := &scenario{t: t}
+		datadriven.RunTest(t, path, s.run)
+		s.checkTrace(filepath.Join(traces, filepath.Base(path)), rewriteTraces)
+	})
+	names, err := os.ReadDir(traces)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, trace := range names {
+		if _, err := os.Stat(filepath.Join("testdata", trace.Name())); err != nil {
+			t.Errorf("remove %s/%s: there is no such scenario", traces, trace.Name())
+		}
+	}
+}
+
+// traces is the folder of what happens in each scenario.
+const traces = "testdata/trace"
+
+type scenario struct {
+	t    *testing.T
+	w    *World
+	asks map[uint64]string
+	tag  uint64
+	told []answer // by the command that runs
+	log  strings.Builder
+	snap map[placement.Server]func()
+
+	volume func(*Router) // restores the router's
+}
+
+// run carries a command out and returns what came of it that is promised.
+func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
+	s.told = nil
+	result := s.carryOut(t, d)
+	s.log.WriteString(heading(d) + s.w.Trace())
+	promised := answers(s.told) + result
+	if promised != d.Expected && !*rewritePromises {
+		d.Fatalf(t, "a promise is not kept.\nPromised:\n%sNow:\n%s"+
+			"If the promise itself is to change: go test ./internal/test/sim -run TestScenarios -rewrite-promises", d.Expected, promised)
+	}
+	return promised
+}
+
+func (s *scenario) carryOut(t *testing.T, d *datadriven.TestData) (result string) {
+	requests, err := understand(d.Cmd, d.CmdArgs, d.Input)
+	if err != nil {
+		d.Fatalf(t, "%v", err)
+	}
+	switch d.Cmd {
+	case "world":
+		s.newWorld(d)
+	case "do":
+		for i := range requests {
+			s.request(&requests[i])
+			s.w.Settle()
+		}
+	case "send":
+		for i := range requests {
+			s.request(&requests[i])
+		}
+	case "router":
+		s.router(d.CmdArgs)
+	case "server":
+		s.server(d.CmdArgs)
+	case "settle":
+		s.w.Settle()
+	case "pass":
+		s.w.Pass(number(d.CmdArgs[0].Key))
+	case "wall":
+		s.w.JumpWall(number(d.CmdArgs[0].Key))
+	case "compare":
+		s.w.Router.Step(step.Input{Kind: step.InSweep})
+		s.w.Settle()
+	case "scrub":
+		return s.scrub()
+	case "drop":
+		return s.drop(d.CmdArgs[0].Key, number(d.CmdArgs[1].Key))
+	case "state":
+		return s.state()
+	case "stored":
+		return s.stored(d.Input)
+	default:
+		d.Fatalf(t, "unknown command %s", d.Cmd)
+	}
+	return ""
+}
+
+func number(s string) int64 {
+	n, err := strconv.ParseInt(s, 10, 64)
+	if err != nil {
+		panic(err)
+	}
+	return n
+}
+
+func (s *scenario) newWorld(d *datadriven.TestData) {
+	servers, duplication, budget, tableBudget, limit, down, lane, large, pages, memory, hot, sweep := 3, 1, 0, 0, 0, -1, 0, 0, 0, 0, 0, ""
+	d.MaybeScanArgs(s.t, "servers", &servers)
+	d.MaybeScanArgs(s.t, "duplication", &duplication)
+	d.MaybeScanArgs(s.t, "budget", &budget)
+	d.MaybeScanArgs(s.t, "cap", &limit)
+	d.MaybeScanArgs(s.t, "table", &tableBudget)
+	d.MaybeScanArgs(s.t, "down", &down)
+	d.MaybeScanArgs(s.t, "lane", &lane)
+	d.MaybeScanArgs(s.t, "large", &large)
+	d.MaybeScanArgs(s.t, "pages", &pages)
+	d.MaybeScanArgs(s.t, "memory", &memory)
+	d.MaybeScanArgs(s.t, "hot", &hot)
+	d.MaybeScanArgs(s.t, "sweep", &sweep)
+	s.w, s.asks, s.snap = New(servers, duplication), map[uint64]string{}, map[placement.Server]func(){}
+	if budget > 0 {
+		s.w.Config.JournalBudget = int64(budget)
+	}
+	if tableBudget > 0 {
+		s.w.Config.TableBudget = int64(tableBudget)
+	}
+	if lane > 0 {
+		s.w.Config.LaneOperations = lane
+	}
+	if large > 0 {
+		s.w.Config.LargeBytes = int64(large)
+	}
+	if pages > 0 {
+		s.w.Config.PageNotes = uint32(pages)
+	}
+	if limit > 0 {
+		s.w.Config.BufferCap = int64(limit)
+	}
+	s.w.Limit = step.Limit{Bytes: int64(memory), Policy: wire.NoEviction}
+	s.w.Config.HotBytes = int64(hot)
+	s.w.Config.Durability = durability(s.t, d)
+	s.w.Config.SweepRepair = sweep != "compare"
+	s.w.Config.ReadOne = d.HasArg("read")
+	s.w.Router.OnReply = s.reply
+	s.w.Quiet = true
+	if err := s.w.Router.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	for n, srv := range s.w.Servers {
+		if n == down {
+			continue
+		}
+		if err := srv.Start(); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	s.w.Settle()
+	s.w.Pass(200)
+	s.w.Trace()
+	s.w.Quiet = false
+}
+
+func durability(t *testing.T, d *datadriven.TestData) wire.Durability {
+	name := wire.DurabilityAlways.String()
+	d.MaybeScanArgs(t, "durability", &name)
+	for v := wire.DurabilityAlways; v.Known(); v++ {
+		if v.String() == name {
+			return v
+		}
+	}
+	d.Fatalf(t, "unknown durability %s", name)
+	return 0
+}
+
+func (s *scenario) key(word string, db kv.DB) []byte {
+	name, home, ok := strings.Cut(word, "@")
+	if !ok {
+		return []byte(word)
+	}
+	if number(home) >= int64(s.w.Geometry.Servers) {
+		s.t.Fatalf("the world has no server for %s", word)
+	}
+	return s.w.KeyAt(name, db, placement.Server(number(home)))
+}
+
+func value(word string) []byte {
+	if text, times, ok := strings.Cut(word, "*"); ok {
+		return bytes.Repeat([]byte(text), int(number(times)))
+	}
+	return []byte(word)
+}
+
+func (s *scenario) request(r *request) {
+	in := step.Input{Kind: step.InRequest, Op: r.op, Do: r.do, Conn: 1, DB: r.db, Flags: r.flags, N: r.n}
+	if r.key != "" {
+		in.Key = s.key(r.key, r.db)
+	}
+	if r.value != "" {
+		in.Value = value(r.value)
+	}
+	if r.flags&command.PXAT != 0 {
+		in.N += baseWall
+	}
+	s.tag++
+	in.Tag = s.tag
+	s.asks[s.tag] = r.line
+	if in.Op != step.OpList {
+		s.w.Router.Step(in)
+		return
+	}
+	in.N = 1000
+	if len(in.Key) > 0 {
+		in.Partition = kv.HashKey(in.DB, in.Key).Partition()
+		s.w.Router.Step(in)
+		return
+	}
+	for p := range kv.Partition(kv.Partitions) {
+		in.Partition = p
+		s.w.Router.Step(in)
+	}
+}
+
+func (s *scenario) router(args []datadriven.CmdArg) {
+	r := s.w.Router
+	switch args[0].Key {
+	case "start":
+		s.budgets(args[1:])
+		if err := r.Start(); err != nil {
+			s.t.Fatal(err)
+		}
+	case "stop":
+		r.Stop()
+	case "kill":
+		r.Kill()
+	case "hold-sync":
+		r.HoldSync = true
+	case "release-sync":
+		r.HoldSync = false
+	case "pause":
+		s.w.Pause(number(args[1].Key))
+		return
+	case "commit":
+		r.CommitSteps(int(number(args[1].Key)))
+		return
+	case "fail":
+		steps := 0
+		if len(args) > 1 {
+			steps = int(number(args[1].Key))
+		}
+		r.Fail(steps)
+	case "lose":
+		r.Lose()
+	case "snapshot":
+		s.volume = r.Snapshot()
+	case "restore":
+		s.volume(r)
+	case "fork":
+		s.w.Fork()
+	case "swap":
+		s.w.Swap()
+	case "adopt":
+		s.w.Config.Adopt = true
+		for _, a := range args[1:] {
+			s.w.Config.GiveUp |= 1 << number(a.Key)
+		}
+	case "rot":
+		if key := s.key(args[1].Key, 0); !r.Rot(0, key) {
+			s.t.Fatalf("the journal has no value of %s", key)
+		}
+	case "reopen":
+		if err := r.Reopen(); err != nil {
+			s.t.Fatal(err)
+		}
+	default:
+		s.t.Fatalf("router %s", args[0].Key)
+	}
+	s.w.Settle()
+}
+
+// budgets changes those of a router that is about to start.
+func (s *scenario) budgets(args []datadriven.CmdArg) {
+	for _, a := range args {
+		switch a.Key {
+		case "table":
+			s.w.Config.TableBudget = number(a.Vals[0])
+		case "budget":
+			s.w.Config.JournalBudget = number(a.Vals[0])
+		default:
+			s.t.Fatalf("router start %s", a.Key)
+		}
+	}
+}
+
+func (s *scenario) server(args []datadriven.CmdArg) {
+	if number(args[0].Key) >= int64(len(s.w.Servers)) {
+		s.t.Fatalf("the world has no server %s", args[0].Key)
+	}
+	srv := s.w.Servers[number(args[0].Key)]
+	if s.serverWith(srv, args[1].Key, args[2:]) {
+		return
+	}
+	for _, a := range args[1:] {
+		switch a.Key {
+		case "start":
+			if err := srv.Start(); err != nil {
+				s.t.Fatal(err)
+			}
+		case "kill":
+			srv.Kill()
+		case "stop":
+			srv.Stop()
+		case "sync":
+			srv.syncNow()
+		case "wipe":
+			srv.Wipe()
+		case "hold-in":
+			srv.HoldIn = true
+		case "hold-out":
+			srv.HoldOut = true
+		case "hold-sync":
+			srv.HoldSync = true
+		case "tight":
+			srv.Disk.Room = wire.Tight
+		case "full":
+			srv.Disk.Room = wire.Full
+		case "unreadable", "readable":
+			srv.Disk.ReadFails = a.Key == "unreadable"
+		case "unplug":
+			srv.Unplugged = true
+			srv.HangUp()
+		case "release":
+			srv.HoldIn, srv.HoldOut, srv.HoldSync, srv.HoldLarge, srv.Unplugged = false, false, false, false, false
+			srv.Disk.Room = wire.Roomy
+		case "hold-large":
+			srv.HoldLarge = true
+		case "lose-large":
+			for _, l := range srv.held {
+				srv.in.chunks++
+				srv.router.queue = append(srv.router.queue, step.Input{Kind: step.InLeft, Link: srv.link, Tag: l.ticket()})
+			}
+			srv.held, srv.heldOut = nil, nil
+		case "deaf":
+			srv.SetWeather(Weather{Until: math.MaxInt64, Lost: 1000}, Weather{})
+		case "moves":
+			s.w.Router.Step(step.Input{Kind: step.InMoved, Link: srv.link, N: step.MovedIn | step.MovedOut})
+		case "pause":
+			srv.Paused = true
+		case "resume":
+			srv.Paused = false
+		case "redial":
+			srv.refused = ""
+		case "snapshot":
+			v := srv.volume.Snapshot()
+			s.snap[srv.number] = func() { srv.volume = v }
+		case "restore":
+			s.snap[srv.number]()
+		default:
+			s.t.Fatalf("server %s", a.Key)
+		}
+	}
+	s.w.Settle()
+}
+
+// serverWith carries out a word that has arguments; it stands alone.
+func (s *scenario) serverWith(srv *Server, word string, args []datadriven.CmdArg) bool {
+	switch word {
+	case "foreign":
+		s.foreign(srv, args[0].Key, args[1].Key)
+	case "far":
+		w := Weather{Until: math.MaxInt64, Delay: max(0, number(args[0].Key))}
+		srv.SetWeather(w, w)
+	case "lose", "rot":
+		s.damage(srv, word, args[0].Key)
+	default:
+		return false
+	}
+	return true
+}
+
+// foreign puts a record of another router, of an earlier release, into a server's volume.
+func (s *scenario) foreign(srv *Server, word, value string) {
+	key, v := s.key(word, 0), []byte(value)
+	h := kv.Head{
+		Version: kv.Version{Seq: 1, Router: 9}, Kind: kv.Live,
+		Length: uint32(len(v)), Checksum: kv.Checksum(kv.Live, 0, v),
+	}
+	if _, err := srv.store.Apply([]replica.Write{{Head: h, Key: key, Value: v}}, make([]replica.Outcome, 1)); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *scenario) damage(srv *Server, how, word string) {
+	if how == "rot" {
+		srv.store.Rot(0, s.key(word, 0))
+		return
+	}
+	if _, err := srv.store.Remove(0, s.key(word, 0)); err != nil {
+		s.t.Fatal(err)
+	}
+}

@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+func (s *steps) script(source string, keys []string) step.Statement {
+	code, text := script.Compile([]byte(source))
+	if text != "" {
+		s.t.Fatal(text)
+	}
+	p := step.Statement{Script: &script.Call{Script: code, Keys: keys, Limits: script.DefaultLimits}, DBs: make([]kv.DB, len(keys))}
+	for _, k := range keys {
+		p.Keys = append(p.Keys, []byte(k))
+	}
+	return p
+}
+
+func TestScript(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset a 1 b 2")
+	s.want("3", "eval a b : return redis.call('get', KEYS[1]) + redis.call('get', KEYS[2])")
+	s.want("[OK 7 8 [7 8]]", "set a 5", "eval a : return redis.call('incrby', KEYS[1], 2)", "incr a",
+		"eval a : return {7, tonumber(redis.call('get', KEYS[1]))}")
+	s.want("OK", "eval : redis.call('flushdb') return redis.call('set', 'after', 1)")
+	s.want("[nil 1]", "mget a after")
+	s.rest()
+}
+
+// TestScriptNeedsMoreKeys runs scripts that do not declare their keys. Each is run again until all
+// its keys are held, and only the last run counts.
+func TestScriptNeedsMoreKeys(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset n 10 next n next2 next")
+	s.want("11", "eval : return redis.call('incr', 'n')")
+	s.want("12", "eval : local k = redis.call('get', redis.call('get', 'next2') or '') return redis.call('incr', k or 'wrong')")
+	s.want("0", "exists wrong")
+	s.want("100", "eval : local sum = 0 for i = 1, 100 do sum = sum + redis.call('incr', 'k' .. i) end return sum")
+	s.want("[1 5 1]", "incr x", "eval : return redis.call('append', 'y', redis.call('incr', 'x') .. '1234')", "del y")
+	s.want("nil", "eval : for i = 1, 99 do redis.call('set', 'c' .. i, 'c' .. i + 1) end")
+	s.want("c51", "eval : local k = 'c1' for i = 1, 50 do k = redis.call('get', k) or k end return k")
+	s.want("ERR the script asks for other keys each time it runs: declare them all in KEYS",
+		"eval : local k = 'c1' for i = 1, 90 do k = redis.call('get', k) or k end return k")
+	s.rest()
+}
+
+// TestScriptPastItsLimit: nothing of the step may stay, also not what other commands have done.
+func TestScriptPastItsLimit(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "set a 1")
+	text := fmt.Sprintf("ERR the script takes more than %d operations, the limit (--script-operations): nothing was done", script.DefaultLimits.Steps)
+	s.want(text, "incr a", "eval a : redis.call('set', KEYS[1], 2) while true do end")
+	s.want("1", "get a")
+	s.rest()
+}
+
+// TestScriptSurvivesACrash: the router dies while a script writes two keys, of which it has declared
+// one. After the crash both are written or none.
+func TestScriptSurvivesACrash(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset a old b old")
+	for _, synced := range []bool{false, true} {
+		s.Router.HoldSync = true
+		s.send(false, "eval a : redis.call('set', KEYS[1], 'new') redis.call('set', 'b', 'new')")
+		s.Settle()
+		s.Router.HoldSync = false
+		s.crash(synced)
+		want := map[bool]string{false: "[old old]", true: "[new new]"}[synced]
+		s.want(want, "mget a b")
+	}
+	s.rest()
+}

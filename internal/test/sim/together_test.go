@@ -1,0 +1,320 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// steps asks a world for steps over several keys, and keeps the answers.
+type steps struct {
+	*World
+	t       *testing.T
+	answers map[uint64]string
+	tag     uint64
+}
+
+// crash ends the router, after or before its journal has synced, and starts it again.
+func (s *steps) crash(synced bool) {
+	s.t.Helper()
+	if synced {
+		s.Router.Sync()
+	}
+	s.Router.Kill()
+	if err := s.Router.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.Pass(5000)
+}
+
+func newSteps(t *testing.T, change func(*step.Config)) *steps {
+	cfg := Config()
+	cfg.Geometry = placement.New(3, 1, 4)
+	if change != nil {
+		change(&cfg)
+	}
+	s := &steps{World: NewWorld(cfg), t: t, answers: map[uint64]string{}}
+	s.Quiet = true
+	s.Router.OnReply = func(r step.Reply, b []byte) {
+		if r.Code == step.ReplyFault {
+			s.answers[r.Tag] = r.Fault.Prefix()
+			return
+		}
+		s.answers[r.Tag] = resptest.Shown(&r, b)
+	}
+	if err := s.Router.Start(); err != nil {
+		t.Fatal(err)
+	}
+	for _, srv := range s.Servers {
+		if err := srv.Start(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Settle()
+	s.Pass(200)
+	return s
+}
+
+// part reads a command as a client would send it. "eval KEYS : SCRIPT" runs a script.
+func (s *steps) part(line string) step.Statement {
+	if words, source, ok := strings.Cut(strings.TrimPrefix(line, "eval"), " : "); ok {
+		return s.script(source, strings.Fields(words))
+	}
+	argv := bytes.Split([]byte(line), []byte(" "))
+	if line == "flushdb" {
+		return step.Statement{}
+	}
+	for _, c := range command.Table {
+		if c.Name != string(argv[0]) {
+			continue
+		}
+		var a command.Args
+		if text := c.Read(argv, &a, 1); text != "" {
+			s.t.Fatal(text)
+		}
+		p, _ := step.NewStatement(c, argv, &a, 0)
+		return p
+	}
+	s.t.Fatalf("there is no %s", argv[0])
+	return step.Statement{}
+}
+
+// send asks for the commands in one step: EXEC if there are several.
+func (s *steps) send(watched bool, lines ...string) uint64 {
+	s.tag++
+	in := step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1, Tag: s.tag, Found: watched}
+	if len(lines) > 1 || watched {
+		in.Op = step.OpExec
+	}
+	for _, l := range lines {
+		in.Statements = append(in.Statements, s.part(l))
+	}
+	s.Router.Step(in)
+	return s.tag
+}
+
+func (s *steps) want(answer string, lines ...string) {
+	s.t.Helper()
+	tag := s.send(false, lines...)
+	s.Settle()
+	if got := s.answers[tag]; got != answer {
+		s.t.Errorf("%.80q is answered %.80q, want %q", lines, got, answer)
+	}
+}
+
+func (s *steps) rest() {
+	s.t.Helper()
+	for range 100 {
+		s.Pass(100)
+	}
+	if err := s.Router.Idle(); err != nil {
+		s.t.Error(err)
+	}
+	if err := s.Router.Audit(); err != nil {
+		s.t.Error(err)
+	}
+}
+
+func TestTogether(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset a 1 b 2 c 3")
+	s.want("[1 2 3 nil]", "mget a b c d")
+	s.want("[2 OK [2 nil 3] 1 0]", "incr a", "rename a b", "mget b a c", "del b a", "exists a b")
+	s.want("0", "msetnx c 4 d 4")
+	s.want("1", "msetnx d 4 e 4")
+	s.want("[OK OK 1 OK 0]", "set x 1", "flushdb", "incr x", "set y 2", "exists c d e")
+	s.want("[1 2 nil]", "mget x y c")
+	s.rest()
+}
+
+// TestTogetherLarge: values that go in chunks, of which there is room for one at a time.
+func TestTogetherLarge(t *testing.T) {
+	s := newSteps(t, func(c *step.Config) { c.LargeBytes = 100_000 })
+	a, b := strings.Repeat("a", 3*wire.LargeValue), strings.Repeat("b", 3*wire.LargeValue)
+	s.want("OK", "mset a "+a+" b "+b)
+	n := fmt.Sprint(len(a))
+	first, second := s.send(false, "mget a b"), s.send(false, "mget b a")
+	s.Settle()
+	if x, y := s.answers[first], s.answers[second]; x != "["+n+" bytes of a "+n+" bytes of b]" || y != "["+n+" bytes of b "+n+" bytes of a]" {
+		t.Errorf("answers %q and %q", x, y)
+	}
+	s.want("["+fmt.Sprint(len(a)+1)+" OK nil]", "append a x", "rename a b", "get a")
+	s.rest()
+}
+
+// TestMadeOutOfLittle: a short command can make a long value. Those of many keys take no more
+// memory at a time than there is for large values.
+func TestMadeOutOfLittle(t *testing.T) {
+	const room, length, keys = 10 * wire.LargeValue, 3 * wire.LargeValue, 50
+	s := newSteps(t, func(c *step.Config) { c.LargeBytes = room })
+	for i := range s.Servers {
+		s.Servers[i].HoldIn = true
+	}
+	var tags []uint64
+	for i := range keys {
+		line := fmt.Sprintf("setrange k%d %d x", i, length-1)
+		if i%2 == 0 {
+			tags = append(tags, s.send(false, line))
+			continue
+		}
+		s.tag++
+		p := s.part(line)
+		s.Router.Step(step.Input{Kind: step.InRequest, Do: p.Do, Conn: 1, Tag: s.tag, Key: p.Keys[0], N: p.Args[0].N, Value: p.Args[0].Value})
+		tags = append(tags, s.tag)
+	}
+	s.Settle()
+	if err := s.Router.Audit(); err != nil {
+		t.Error(err)
+	}
+	for i := range s.Servers {
+		s.Servers[i].HoldIn = false
+	}
+	for range 100 {
+		s.Pass(100)
+	}
+	for _, tag := range tags {
+		if got := s.answers[tag]; got != fmt.Sprint(length) {
+			t.Errorf("SETRANGE answers %.80q", got)
+		}
+	}
+	var all []string
+	for i := range 2 * maxStep / length {
+		all = append(all, fmt.Sprintf("setrange n%d %d x", i, length-1))
+	}
+	s.want("ERR the values are longer than 64 MiB together, the limit of one step: nothing was done", all...)
+	s.want("nil", "get n0")
+	s.rest()
+}
+
+const maxStep = 64 << 20
+
+func TestTogetherWatched(t *testing.T) {
+	s := newSteps(t, nil)
+	for _, c := range []struct{ key, before, answer string }{
+		{"k", "get k", "[OK]"}, {"k", "set k 2", "nil"}, {"k", "set other 2", "[OK]"}, {"k", "flushdb", "nil"}, {"k", "expire k 1", "nil"},
+		{"none", "eval none : redis.call('incr', KEYS[1]) redis.call('del', KEYS[1]) return redis.status_reply('OK')", "nil"},
+		{"none", "eval none : redis.call('incr', KEYS[1]) redis.call('flushdb') return redis.status_reply('OK')", "nil"},
+	} {
+		s.want("OK", "set k 1")
+		watch := s.part("watch " + c.key)
+		watch.Args[0].N = 1
+		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1, Statements: []step.Statement{watch}})
+		s.Settle()
+		s.want(s.alone(c.before), c.before)
+		tag := s.send(true, "set done 1")
+		s.Settle()
+		if got := s.answers[tag]; got != c.answer {
+			t.Errorf("after %q EXEC answers %q, want %q", c.before, got, c.answer)
+		}
+	}
+	tag := s.send(true, "set done 1") // nothing is known of what the client watched
+	s.Settle()
+	if got := s.answers[tag]; got != "nil" {
+		t.Errorf("without a watch EXEC answers %q", got)
+	}
+	s.rest()
+}
+
+// alone is the usual answer of a command.
+func (s *steps) alone(line string) string {
+	return map[string]string{"get k": "1", "expire k 1": "1"}[line] + map[bool]string{true: "OK"}[line != "get k" && line != "expire k 1"]
+}
+
+// TestTogetherSurvivesACrash: the router dies right after the journal has the step, before any
+// server is sent anything.
+func TestTogetherSurvivesACrash(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset a old b old")
+	for _, synced := range []bool{false, true} {
+		s.send(false, "mset a new b new")
+		s.crash(synced)
+		want := map[bool]string{false: "[old old]", true: "[new new]"}[synced]
+		s.want(want, "mget a b")
+	}
+	s.rest()
+}
+
+// TestTogetherIsRefusedWhole: one of the keys can't be read, or there is no room for one.
+func TestTogetherIsRefusedWhole(t *testing.T) {
+	s := newSteps(t, func(c *step.Config) { c.BufferCap = 300 })
+	at0, at1 := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 1)
+	s.want("OK", fmt.Sprintf("mset %s 1 %s 1", at0, at1))
+	s.Servers[0].Kill()
+	s.Servers[1].Kill()
+	s.Pass(5000)
+	s.want("NOSERVER", fmt.Sprintf("mget %s %s", at0, at1))
+	s.want("NOSERVER", fmt.Sprintf("incr %s", at0), fmt.Sprintf("set %s 2", at1))
+	s.want("BUSY", fmt.Sprintf("mset %s %s %s 2", at0, strings.Repeat("x", 400), at1))
+	s.want("1", "get "+string(at1))
+	for _, srv := range s.Servers[:2] {
+		if err := srv.Start(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.Pass(3000)
+	s.want("[1 1]", fmt.Sprintf("mget %s %s", at0, at1))
+	s.rest()
+}
+
+// TestTogetherFailsAlone: a step finds that there is no room to settle what it has read. The next
+// in line, which takes over the keys in that moment, is not answered in its place.
+func TestTogetherFailsAlone(t *testing.T) {
+	s := newSteps(t, func(c *step.Config) { c.BufferCap = 200 })
+	k, l := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 0)
+	leave := func(n int) {
+		s.Servers[n].Unplugged = true
+		s.Servers[n].HangUp()
+		s.Settle()
+	}
+	leave(0)
+	s.want("OK", fmt.Sprintf("set %s v", k))
+	leave(1)
+	s.want("OK", fmt.Sprintf("set %s v", l))
+	s.Router.Kill()
+	if err := s.Router.Start(); err != nil {
+		t.Fatal(err)
+	}
+	s.Pass(5000)
+	first := s.send(false, fmt.Sprintf("mget %s %s", k, l))
+	s.want("BUSY", fmt.Sprintf("del %s %s", k, l))
+	if got := s.answers[first]; got != "BUSY" {
+		t.Errorf("the first is answered %s", got)
+	}
+	for n := range 2 {
+		s.Servers[n].Release()
+	}
+	s.Pass(3000)
+	s.want("[v v]", fmt.Sprintf("mget %s %s", k, l))
+	s.rest()
+}
+
+// TestCopyOutlivesItsSource: what COPY writes is sent when the journal has it. By then its source has
+// long been let go of, and others read into the same memory.
+func TestCopyOutlivesItsSource(t *testing.T) {
+	s := newSteps(t, nil)
+	s.want("OK", "mset a value c other d other e other")
+	s.Router.HoldSync = true
+	tag := s.send(false, "copy a b", "set f 1", "get c")
+	s.Settle()
+	s.want("[other other other]", "mget c d e")
+	s.OnEvent = func(ev step.Event) {
+		if ev.Kind == step.EventPaid {
+			t.Error("a copy was sent something else first")
+		}
+	}
+	s.Router.HoldSync = false
+	s.Router.Sync()
+	s.Settle()
+	if got := s.answers[tag]; got != "[1 OK other]" {
+		t.Errorf("COPY answers %q", got)
+	}
+	s.want("value", "eval b : return redis.call('get', KEYS[1])")
+	s.rest()
+}

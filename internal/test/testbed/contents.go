@@ -1,0 +1,139 @@
+package testbed
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/digest"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/payload"
+)
+
+// Contents reads the volumes of a stopped store from their disks. The keys, by database, are in it
+// even if no copy has a record of them. An error tells where two copies of a partition are not the
+// same to the byte: records, tombstones, values, digests; or that a server holds what is not its
+// own.
+func (s *Processes) Contents(keys map[int][]string) (check.Final, error) {
+	volumes := make([]*valuelog.Store, len(s.Servers))
+	for i, p := range s.Servers {
+		v, err := valuelog.Open(p.Dir, valuelog.Options{})
+		if err != nil {
+			return nil, err
+		}
+		defer v.Close()
+		volumes[i] = v
+	}
+	places := placesOf(volumes)
+	final := check.Final{}
+	for p := range kv.Partition(kv.Partitions) {
+		if err := compare(volumes, places, p, final); err != nil {
+			return nil, fmt.Errorf("partition %d: %w", p, err)
+		}
+	}
+	for db, list := range keys {
+		for _, key := range list {
+			if name := load.Name(db, key); len(final[name].Copies) == 0 {
+				final[name] = absent(places, db, key)
+			}
+		}
+	}
+	return final, nil
+}
+
+// absent is a key of which no copy has a record.
+func absent(places *placement.Places, db int, key string) (k check.Key) {
+	p := kv.HashKey(kv.DB(db), []byte(key)).Partition()
+	for i := range placement.MaxServers {
+		if places.Copy(p, placement.Server(i)) >= 0 {
+			k.Copies = append(k.Copies, check.Copy{Server: i, Known: true, Kind: kv.None.String()})
+		}
+	}
+	return k
+}
+
+// placesOf is where the copies are, as far as the servers remember.
+func placesOf(volumes []*valuelog.Store) *placement.Places {
+	latest := placement.NewLayout(placement.New(Servers, Copies-1, placement.MaxDatabases))
+	for _, v := range volumes {
+		if l := new(placement.Layout); l.Decode(v.Layout()) && latest.Version.Less(l.Version) {
+			latest = l
+		}
+	}
+	return &latest.Places
+}
+
+// partition is what a server holds of one.
+type partition struct {
+	heads  []byte // the listing
+	values []byte // of the live records, in its order
+}
+
+func compare(volumes []*valuelog.Store, places *placement.Places, p kv.Partition, final check.Final) error {
+	var first *partition
+	for i, v := range volumes {
+		held, err := holds(v, p, i, final)
+		switch {
+		case err != nil:
+			return fmt.Errorf("server %d: %w", i, err)
+		case places.Copy(p, placement.Server(i)) < 0 && len(held.heads) > 0:
+			return fmt.Errorf("server %d holds records of it, and is no copy", i)
+		case places.Copy(p, placement.Server(i)) < 0:
+		case first == nil:
+			first = held
+		case !bytes.Equal(first.heads, held.heads):
+			return fmt.Errorf("the records of server %d are not those of the other copy", i)
+		case !bytes.Equal(first.values, held.values):
+			return fmt.Errorf("the values of server %d are not those of the other copy", i)
+		}
+	}
+	return nil
+}
+
+const wholePartition = 64 << 20 // bytes of a listing: more than any test writes
+
+// holds lists a partition with its values, and enters them into final.
+func holds(v *valuelog.Store, p kv.Partition, server int, final check.Final) (*partition, error) {
+	page, _, _ := v.Scan(p, kv.Cursor{Hash: p.First()}, nil, wholePartition)
+	held := &partition{heads: page}
+	sum := digest.Digest{}
+	for rest := page; len(rest) > 0; {
+		var e wire.Entry
+		var ok bool
+		if rest, ok = wire.NextEntry(rest, &e); !ok {
+			return nil, fmt.Errorf("the listing is cut off")
+		}
+		sum.Add(e.DB, kv.HashKey(e.DB, e.Key), e.Head)
+		var value []byte
+		if e.Head.Kind == kv.Live {
+			var status wire.Status
+			if _, value, _, status = v.Read(e.DB, e.Key, nil); status != wire.StatusOK {
+				return nil, fmt.Errorf("key %q reads with status %d", e.Key, status)
+			}
+		}
+		held.values = append(held.values, value...)
+		enter(final, server, &e, value)
+	}
+	if sum != v.Digest(p) {
+		return nil, fmt.Errorf("the digest is not that of the records")
+	}
+	return held, nil
+}
+
+func enter(final check.Final, server int, e *wire.Entry, value []byte) {
+	name := load.Name(int(e.DB), string(e.Key))
+	k := final[name]
+	c := check.Copy{
+		Server: server, Known: true, Version: e.Head.Version.String(), Kind: e.Head.Kind.String(),
+		Checksum: fmt.Sprintf("%016x", e.Head.Checksum),
+	}
+	if e.Head.Kind == kv.Live {
+		c.Value = payload.Read(string(value))
+	}
+	k.Copies = append(k.Copies, c)
+	final[name] = k
+}

@@ -1,0 +1,51 @@
+package testbed
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
+)
+
+// NewProxied names a project in which the link of server 2 goes through a proxy.
+func NewProxied(ctx context.Context, dir, prefix string) (*Containers, error) {
+	s, err := NewContainers(ctx, dir, prefix, "chaos/proxy/compose.yml")
+	if err != nil {
+		return nil, err
+	}
+	control := FreePort()
+	s.Proxy = control.String()
+	s.Set(fmt.Sprintf("DS_CHAOS_PROXY_PORT=%d", control.Port()))
+	return s, nil
+}
+
+// BuildProxy makes the proxy's image.
+func (s *Containers) BuildProxy(ctx context.Context) error {
+	program, err := s.program(ctx, "proxy")
+	if err != nil {
+		return err
+	}
+	_, err = run(ctx, s.dir, s.env, "docker", "build", "-t", "ds-chaos-proxy:local", "-f", "chaos/proxy/Dockerfile", filepath.Dir(program))
+	return err
+}
+
+// Spoil sets what befalls both directions of the link. It waits for the proxy to be there.
+func (s *Containers) Spoil(ctx context.Context, rules faultproxy.Rules) error {
+	text, err := json.Marshal(rules)
+	if err != nil {
+		return err
+	}
+	return Until(ctx, 30*time.Second, "the proxy takes its rules", func(context.Context) (bool, string) {
+		response, err := http.Post("http://"+s.Proxy, "application/json", bytes.NewReader(text))
+		if err != nil {
+			return false, err.Error()
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK, response.Status
+	})
+}

@@ -1,0 +1,117 @@
+package testbed
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Wipe empties the volume of a container that is stopped.
+func (s *Containers) Wipe(ctx context.Context, service string) error {
+	volume, err := s.volume(ctx, service)
+	if err != nil {
+		return err
+	}
+	return s.work(ctx, service, []string{volume + ":/data"}, "empty", "/data")
+}
+
+// Save copies the volume of a container that is stopped into one that Destroy removes.
+func (s *Containers) Save(ctx context.Context, service string) error {
+	volume, err := s.volume(ctx, service)
+	if err != nil {
+		return err
+	}
+	saved := s.Project + "_saved-" + service
+	s.saved[service] = saved
+	// On the image's own folder a new volume takes its owner from it.
+	if err := s.work(ctx, service, []string{saved + ":/data"}, "empty", "/data"); err != nil {
+		return err
+	}
+	return s.work(ctx, service, []string{volume + ":/data", saved + ":/saved"}, "copy", "/data", "/saved")
+}
+
+// Restore puts what was saved in the place of what is on the volume.
+func (s *Containers) Restore(ctx context.Context, service string) error {
+	volume, err := s.volume(ctx, service)
+	if err != nil {
+		return err
+	}
+	saved := s.saved[service]
+	if saved == "" {
+		return fmt.Errorf("no volume of %s was saved", service)
+	}
+	return s.work(ctx, service, []string{volume + ":/data", saved + ":/saved"}, "copy", "/saved", "/data")
+}
+
+// Lose removes keys of a database from the volume of a stopped server, without the store's
+// knowledge.
+func (s *Containers) Lose(ctx context.Context, service string, database int, keys []string) error {
+	volume, err := s.volume(ctx, service)
+	if err != nil {
+		return err
+	}
+	return s.work(ctx, service, []string{volume + ":/data"}, append([]string{"lose", "/data", fmt.Sprint(database)}, keys...)...)
+}
+
+// volume is the name of the volume on a container's /data.
+func (s *Containers) volume(ctx context.Context, service string) (string, error) {
+	name, err := s.inspect(ctx, service, `{{range .Mounts}}{{if eq .Destination "/data"}}{{.Name}}{{end}}{{end}}`)
+	if err == nil && name == "" {
+		err = fmt.Errorf("%s has no volume on /data", service)
+	}
+	return name, err
+}
+
+// work runs internal/test/testbed/volume in the service's image, as its user, on the volumes. The image has no
+// shell, and this host may not see the volumes' files.
+func (s *Containers) work(ctx context.Context, service string, volumes []string, args ...string) error {
+	program, err := s.program(ctx, "volume")
+	if err != nil {
+		return err
+	}
+	image, err := s.inspect(ctx, service, "{{.Config.Image}}")
+	if err != nil {
+		return err
+	}
+	create := []string{"create", "--network=none", "--no-healthcheck", "--entrypoint", "/volume"}
+	for _, v := range volumes {
+		create = append(create, "-v", v)
+	}
+	out, err := docker(ctx, append(append(create, image), args...)...)
+	if err != nil {
+		return err
+	}
+	id := strings.TrimSpace(out)
+	defer docker(context.WithoutCancel(ctx), "rm", "-f", id)
+	if _, err := docker(ctx, "cp", program, id+":/volume"); err != nil {
+		return err
+	}
+	_, err = docker(ctx, "start", "-a", id)
+	return err
+}
+
+// BuildTool builds the program that works on volumes. That can take a while.
+func (s *Containers) BuildTool(ctx context.Context) error {
+	_, err := s.program(ctx, "volume")
+	return err
+}
+
+// program builds one of the programs below this package for an empty image, once.
+func (s *Containers) program(ctx context.Context, name string) (string, error) {
+	if s.tools == "" {
+		folder, err := os.MkdirTemp("", "ds-testbed-")
+		if err != nil {
+			return "", err
+		}
+		s.tools = folder
+	}
+	program := filepath.Join(s.tools, name)
+	if _, err := os.Stat(program); err == nil {
+		return program, nil
+	}
+	_, err := run(ctx, s.dir, append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux"), "go", "build", "-o", program,
+		"github.com/distributedstorage/ds/internal/test/testbed/"+name)
+	return program, err
+}

@@ -1,0 +1,141 @@
+//go:build !portable
+
+package netpoll
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"testing"
+	"time"
+)
+
+// patientPair is a patient connection, and its other end.
+func patientPair(t *testing.T) (near net.Conn, far *net.TCPConn) {
+	t.Helper()
+	patience = 5 * time.Millisecond
+	t.Cleanup(func() { patience = 0 })
+	port, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer port.Close()
+	conn, err := net.Dial("tcp", port.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	other, err := port.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	near, err = Patient(conn.(*net.TCPConn))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		near.Close()
+		other.Close()
+	})
+	return near, other.(*net.TCPConn)
+}
+
+// reading is what a Read gives that has to wait.
+func reading(conn net.Conn) <-chan error {
+	got := make(chan error, 1)
+	go func() {
+		_, err := conn.Read(make([]byte, 1))
+		got <- err
+	}()
+	return got
+}
+
+func TestPatientCarriesBytes(t *testing.T) {
+	near, far := patientPair(t)
+	sent := bytes.Repeat([]byte("0123456789"), 1<<20) // more than the sockets hold
+	go func() {
+		_, _ = io.Copy(far, far)
+		_ = far.CloseWrite()
+	}()
+	wrote := make(chan error, 1)
+	go func() {
+		_, err := near.Write(sent)
+		wrote <- err
+	}()
+	got := make([]byte, len(sent))
+	if _, err := io.ReadFull(near, got); err != nil || !bytes.Equal(got, sent) {
+		t.Fatalf("%v, equal: %v", err, bytes.Equal(got, sent))
+	}
+	if err := <-wrote; err != nil {
+		t.Fatal(err)
+	}
+	end := reading(near)
+	far.Close()
+	if err := <-end; err != io.EOF {
+		t.Fatalf("after the other end was closed: %v", err)
+	}
+}
+
+func TestPatientReadIsInterrupted(t *testing.T) {
+	near, far := patientPair(t)
+	time.AfterFunc(10*time.Millisecond, func() { _ = near.SetReadDeadline(time.Unix(1, 0)) }) // past its patience
+	if err := <-reading(near); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatal(err)
+	}
+	_ = near.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
+	if err := <-reading(near); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatal(err)
+	}
+	_ = near.SetReadDeadline(time.Time{})
+	got := reading(near)
+	if _, err := far.Write([]byte("x")); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-got; err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestPatientClose(t *testing.T) {
+	near, _ := patientPair(t)
+	got, wrote := reading(near), make(chan error, 1)
+	go func() {
+		_, err := near.Write(make([]byte, 64<<20)) // more than the sockets hold
+		wrote <- err
+	}()
+	near.Close()
+	if err := <-got; !errors.Is(err, net.ErrClosed) {
+		t.Fatal(err)
+	}
+	if err := <-wrote; err == nil {
+		t.Fatal("a write that nobody takes succeeded")
+	}
+	if _, err := near.Write([]byte("x")); !errors.Is(err, net.ErrClosed) {
+		t.Fatal(err)
+	}
+}
+
+func TestPatientWriteDeadline(t *testing.T) {
+	near, far := patientPair(t)
+	wrote := make(chan error, 1)
+	go func() {
+		_, err := near.Write(make([]byte, 64<<20)) // more than the sockets hold
+		wrote <- err
+	}()
+	_, _ = far.Read(make([]byte, 1)) // it writes
+	_ = near.SetWriteDeadline(time.Now())
+	if err := <-wrote; !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatal(err)
+	}
+}
+
+// How many processors there are is the host's to say, or GOMAXPROCS'.
+func TestDedicateLeavesTheProcessors(t *testing.T) {
+	defer func() { patience = 0 }()
+	was := runtime.GOMAXPROCS(0)
+	if Dedicate(); runtime.GOMAXPROCS(0) != was {
+		t.Errorf("there were %d processors, now %d", was, runtime.GOMAXPROCS(0))
+	}
+}

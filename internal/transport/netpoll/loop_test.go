@@ -1,0 +1,360 @@
+package netpoll
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// run starts a loop, which ends with the test.
+func run(t *testing.T, submit func([]step.Input)) *Loop {
+	t.Helper()
+	l, err := New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { l.Run(submit) })
+	t.Cleanup(func() {
+		l.Close()
+		running.Wait()
+	})
+	return l
+}
+
+var listen = sync.OnceValues(func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") })
+
+// connect gives both ends of a connection.
+func connect(t *testing.T) (near, far *net.TCPConn) {
+	t.Helper()
+	port, err := listen()
+	if err != nil {
+		t.Fatal(err)
+	}
+	client, err := net.Dial("tcp", port.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { client.Close() })
+	server, err := port.Accept()
+	for err == nil && server.RemoteAddr().String() != client.LocalAddr().String() {
+		server.Close() // a stranger, who looks for somebody that had this port before
+		server, err = port.Accept()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return server.(*net.TCPConn), client.(*net.TCPConn)
+}
+
+// pair is a connection: a socket of the loop, and its other end.
+func pair(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
+	t.Helper()
+	near, far := connect(t)
+	s, err := l.Take(near)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	return s, far
+}
+
+// echo is a member that gives the core what it reads.
+type echo struct {
+	*Socket
+	each bool         // each byte by itself
+	next atomic.Int32 // what Settle says
+	err  error
+	over chan struct{}
+}
+
+func serveEcho(s *Socket) *echo {
+	e := &echo{Socket: s, over: make(chan struct{})}
+	s.Serve(e, false)
+	return e
+}
+
+func (e *echo) Gather(t *Turn) {
+	b, err := t.Read(e.Socket)
+	if e.each {
+		for range b {
+			t.Batch = append(t.Batch, step.Input{})
+		}
+	} else if len(b) > 0 {
+		t.Batch = append(t.Batch, step.Input{Key: b, Tag: uint64(e.fdForTest())})
+	} else if err != ErrAgain {
+		e.err = err
+	}
+}
+
+func (e *echo) Settle() Next {
+	if e.err != nil {
+		e.Close()
+		close(e.over)
+		return End
+	}
+	return Next(e.next.Load())
+}
+
+func (e *echo) fdForTest() int { return e.RemoteAddr().(*net.TCPAddr).Port }
+
+// Whatever many connections send arrives whole and in order, and several share a step.
+func TestManySockets(t *testing.T) {
+	const clients, size = 40, 1 << 20
+	got := map[uint64]*bytes.Buffer{}
+	var most int
+	done := make(chan struct{})
+	left := clients
+	l := run(t, func(batch []step.Input) {
+		most = max(most, len(batch))
+		for _, in := range batch {
+			b := got[in.Tag]
+			if b == nil {
+				b = new(bytes.Buffer)
+				got[in.Tag] = b
+			}
+			if b.Write(in.Key); b.Len() == size {
+				if left--; left == 0 {
+					close(done)
+				}
+			}
+		}
+	})
+	want := map[uint64][]byte{}
+	for i := range clients {
+		s, far := pair(t, l)
+		body := bytes.Repeat([]byte{byte(i), byte(i + 1), byte(i + 3)}, size/3+1)[:size]
+		want[uint64(far.LocalAddr().(*net.TCPAddr).Port)] = body
+		serveEcho(s)
+		go func() { _, _ = far.Write(body) }()
+	}
+	<-done
+	for port, body := range want {
+		if !bytes.Equal(got[port].Bytes(), body) {
+			t.Errorf("what port %d sent arrived otherwise", port)
+		}
+	}
+	if most < 2 {
+		t.Error("no two connections ever shared a step")
+	}
+}
+
+// chatty asks much of the core with little, and sometimes wants to go on before it reads.
+type chatty struct {
+	*Socket
+	got   []byte
+	turn  int
+	again bool
+	ended bool
+	over  chan struct{}
+}
+
+func (c *chatty) Gather(t *Turn) {
+	if c.again {
+		return
+	}
+	b, err := t.Read(c.Socket)
+	c.got = append(c.got, b...)
+	for range b {
+		t.Batch = append(t.Batch, step.Input{})
+	}
+	c.ended = err == io.EOF
+}
+
+func (c *chatty) Settle() Next {
+	if c.ended {
+		c.Close()
+		close(c.over)
+		return End
+	}
+	c.turn++
+	if c.again = c.turn%3 == 0; c.again {
+		return Again
+	}
+	return Read
+}
+
+// What was read for a member reaches it, also if the turn was full before it.
+func TestFullTurns(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	text := bytes.Repeat([]byte("0123456789abcdef"), 1000)
+	var members []*chatty
+	for range 60 {
+		s, far := pair(t, l)
+		c := &chatty{Socket: s, over: make(chan struct{})}
+		members = append(members, c)
+		s.Serve(c, false)
+		go func() {
+			for rest, n := text, 0; len(rest) > 0; rest = rest[n:] {
+				n = min(len(rest), 1+(n+211)%256)
+				_, _ = far.Write(rest[:n])
+			}
+			_ = far.CloseWrite()
+		}()
+	}
+	for i, c := range members {
+		if <-c.over; !bytes.Equal(c.got, text) {
+			t.Fatalf("socket %d got other bytes than were sent", i)
+		}
+	}
+}
+
+// A member may end while it waits for its turn.
+func TestEndBeforeTheTurn(t *testing.T) {
+	var talker, quiet *echo
+	var far, other *net.TCPConn
+	turns, over := 0, make(chan struct{})
+	l := run(t, func(batch []step.Input) {
+		switch turns++; turns {
+		case 1: // the next turn will be full before the second socket
+			_, _ = far.Write(make([]byte, turnInputs))
+			_, _ = other.Write([]byte("x"))
+		case 2:
+			quiet.err = io.EOF
+			quiet.Wake()
+			_, _ = far.Write([]byte("x"))
+		case 3:
+			close(over)
+		}
+	})
+	s, f := pair(t, l)
+	talker, far = &echo{Socket: s, each: true, over: make(chan struct{})}, f
+	s, other = pair(t, l)
+	quiet = serveEcho(s)
+	talker.Serve(talker, false)
+	_, _ = far.Write(make([]byte, turnInputs))
+	<-over
+	<-quiet.over
+}
+
+// A member that waits is told of nothing until it is woken, also if its connection breaks.
+func TestWait(t *testing.T) {
+	arrived := make(chan string, 10)
+	l := run(t, func(batch []step.Input) { arrived <- string(batch[0].Key) })
+	s, far := pair(t, l)
+	e := serveEcho(s)
+	_, _ = io.WriteString(far, "one")
+	if got := <-arrived; got != "one" {
+		t.Fatalf("got %q", got)
+	}
+	e.next.Store(int32(Wait))
+	s.Wake()
+	other, otherFar := pair(t, l) // served behind it: the loop has heard of the wait
+	serveEcho(other)
+	_, _ = io.WriteString(otherFar, "other")
+	if got := <-arrived; got != "other" {
+		t.Fatalf("got %q", got)
+	}
+	_, _ = io.WriteString(far, "two")
+	_, _ = io.WriteString(otherFar, "more")
+	if got := <-arrived; got != "more" {
+		t.Fatalf("got %q from one that waits", got)
+	}
+	e.next.Store(int32(Read))
+	s.Wake()
+	if got := <-arrived; got != "two" {
+		t.Fatalf("got %q", got)
+	}
+	far.Close()
+	<-e.over
+	if e.err != io.EOF {
+		t.Errorf("it ended with %v", e.err)
+	}
+}
+
+// Whoever closes a socket ends its member, even one that waits.
+func TestCloseFromOutside(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	for _, next := range []Next{Read, Wait} {
+		s, far := pair(t, l)
+		e := serveEcho(s)
+		e.next.Store(int32(next))
+		s.Wake()
+		s.Close()
+		<-e.over
+		if _, err := far.Read(make([]byte, 1)); err != io.EOF {
+			t.Errorf("the other end reads %v", err)
+		}
+		if _, err := s.Write([]byte("x")); err == nil {
+			t.Error("a closed socket takes bytes")
+		}
+	}
+}
+
+// Write waits for a slow reader, but not past the deadline.
+func TestWriteWaits(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	s, far := pair(t, l)
+	serveEcho(s)
+	const size = 32 << 20 // more than the kernel's buffers
+	wrote := make(chan error, 1)
+	go func() {
+		_, err := s.Write(make([]byte, size))
+		wrote <- err
+	}()
+	if n, err := io.CopyN(io.Discard, far, size); err != nil {
+		t.Fatalf("%d bytes came: %v", n, err)
+	}
+	if err := <-wrote; err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_, err := s.Write(make([]byte, size))
+		wrote <- err
+	}()
+	_, _ = far.Read(make([]byte, 1)) // it writes
+	_ = s.SetWriteDeadline(time.Now())
+	if err := <-wrote; !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("past the deadline: %v", err)
+	}
+}
+
+// Who sends more than a turn takes holds up neither the first nor the others.
+func TestTurnsAreShared(t *testing.T) {
+	var turns atomic.Int64
+	arrived := make(chan int64, 100)
+	l := run(t, func(batch []step.Input) {
+		turns.Add(1)
+		for _, in := range batch {
+			if string(in.Key) == "small" {
+				arrived <- turns.Load()
+			}
+		}
+	})
+	stop := make(chan struct{})
+	var greedy sync.WaitGroup
+	for range 16 {
+		s, far := pair(t, l)
+		serveEcho(s)
+		greedy.Go(func() {
+			for b := make([]byte, readBytes); ; {
+				select {
+				case <-stop:
+					return
+				default:
+					_, _ = far.Write(b)
+				}
+			}
+		})
+	}
+	s, far := pair(t, l)
+	serveEcho(s)
+	for range 20 {
+		_, _ = io.WriteString(far, "small")
+		<-arrived
+	}
+	close(stop)
+	greedy.Wait()
+}

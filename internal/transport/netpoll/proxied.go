@@ -1,0 +1,16 @@
+package netpoll
+
+import "net"
+
+// Proxied is a connection from a proxy that has the addresses of the proxy's client. A loop can take it,
+// above or below TLS.
+type Proxied struct {
+	net.Conn
+	Remote, Local net.Addr
+}
+
+// RemoteAddr returns the client's address.
+func (p *Proxied) RemoteAddr() net.Addr { return p.Remote }
+
+// LocalAddr returns the address that the client has connected to.
+func (p *Proxied) LocalAddr() net.Addr { return p.Local }

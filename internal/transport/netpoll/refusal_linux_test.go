@@ -1,0 +1,63 @@
+//go:build !portable
+
+package netpoll
+
+import (
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"syscall"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+// unwatchable has the kernel refuse to watch a socket: it does so already, for somebody else.
+func unwatchable(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
+	t.Helper()
+	s, far := pair(t, l)
+	if err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, s.fd, &unix.EpollEvent{Fd: int32(s.fd)}); err != nil {
+		t.Fatal(err)
+	}
+	return s, far
+}
+
+// A socket that the kernel can't watch is closed, and the others are served.
+func TestUnwatchableSocket(t *testing.T) {
+	arrived := make(chan string, 1)
+	l := run(t, func(batch []step.Input) { arrived <- string(batch[0].Key) })
+	s, far := unwatchable(t, l)
+	e := serveEcho(s)
+	<-e.over
+	if !errors.Is(e.err, net.ErrClosed) {
+		t.Errorf("it ended with %v", e.err)
+	}
+	if _, err := far.Read(make([]byte, 1)); err != io.EOF {
+		t.Errorf("the other end reads %v", err)
+	}
+	s, _ = unwatchable(t, l)
+	if _, err := s.Write(make([]byte, 64<<20)); !errors.Is(err, net.ErrClosed) { // more than it holds
+		t.Errorf("a write that has to wait: %v", err)
+	}
+	s, far = pair(t, l)
+	serveEcho(s)
+	_, _ = io.WriteString(far, "hello")
+	if got := <-arrived; got != "hello" {
+		t.Errorf("another got %q", got)
+	}
+}
+
+// Where the system keeps results back, each call has failed, and the next ones are made alone.
+func TestResultsKeptBack(t *testing.T) {
+	a := takeAIO()
+	was := a.context
+	defer func() { a.context = was; a.done() }()
+	a.context = 1 // is none
+	a.collect(2)
+	if failed := -int64(syscall.EIO); !slices.Equal(a.results[:2], []int64{failed, failed}) || a.context != 0 {
+		t.Errorf("results %d, context %d", a.results[:2], a.context)
+	}
+}

@@ -1,0 +1,112 @@
+package netpoll
+
+import (
+	"bytes"
+	"crypto/tls"
+	"io"
+	"math/rand/v2"
+	"net/http/httptest"
+	"sync"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+// certificate is that of a server for tests of HTTP.
+var certificate = sync.OnceValue(func() tls.Certificate {
+	s := httptest.NewTLSServer(nil)
+	defer s.Close()
+	return s.TLS.Certificates[0]
+})
+
+// securePair is pair with TLS. The client may say something together with the end of its handshake.
+func securePair(t *testing.T, l *Loop, first string) (*Socket, *tls.Conn) {
+	t.Helper()
+	near, far := connect(t)
+	client := tls.Client(far, &tls.Config{InsecureSkipVerify: true})
+	said := make(chan error)
+	go func() {
+		_, err := client.Write([]byte(first))
+		said <- err
+	}()
+	server := tls.Server(Carry(near), &tls.Config{Certificates: []tls.Certificate{certificate()}})
+	if err := server.Handshake(); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-said; err != nil {
+		t.Fatal(err)
+	}
+	s, err := l.Take(server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	return s, client
+}
+
+// parrot writes what it reads, and in the end what it was asked to keep.
+type parrot struct {
+	*Socket
+	says  chan []byte
+	ended bool
+}
+
+func (p *parrot) Gather(t *Turn) {
+	b, err := t.Read(p.Socket)
+	if len(b) > 0 {
+		p.says <- bytes.Clone(b)
+	} else if err != ErrAgain {
+		p.ended = true
+	}
+}
+
+func (p *parrot) Settle() Next {
+	if p.ended {
+		close(p.says)
+		return End
+	}
+	return Read
+}
+
+// What clients say over TLS arrives whole and in order, and so does what they are told, whoever writes
+// how. Both ends tell that nothing more comes.
+func TestTLS(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	var clients sync.WaitGroup
+	for i := range 8 {
+		s, client := securePair(t, l, "first")
+		p := &parrot{Socket: s, says: make(chan []byte, 1000)}
+		s.Serve(p, false)
+		go func() {
+			for b := range p.says {
+				if _, err := s.Write(b); err != nil {
+					t.Error(err)
+				}
+			}
+			s.Close()
+		}()
+		clients.Go(func() {
+			r := rand.New(rand.NewPCG(1, uint64(i)))
+			all := make([]byte, 1<<20)
+			for i := range all {
+				all[i] = byte(r.Uint32())
+			}
+			go func() {
+				for rest := all; len(rest) > 0; {
+					n := min(len(rest), 1+r.IntN(1<<(5+r.IntN(12))))
+					if _, err := client.Write(rest[:n]); err != nil {
+						t.Error(err)
+						return
+					}
+					rest = rest[n:]
+				}
+				_ = client.CloseWrite()
+			}()
+			got, err := io.ReadAll(client)
+			if err != nil || !bytes.Equal(got, append([]byte("first"), all...)) {
+				t.Errorf("client %d got %d bytes, which are not what it had said; %v", i, len(got), err)
+			}
+		})
+	}
+	clients.Wait()
+}

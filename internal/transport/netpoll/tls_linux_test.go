@@ -1,0 +1,56 @@
+//go:build linux && !portable
+
+package netpoll
+
+import (
+	"bytes"
+	"crypto/tls"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+// A burst to clients that take nothing tells so, and goes on with the same bytes.
+func TestTLSBurst(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	var conns []*tls.Conn
+	var outs []*stubborn
+	for range 3 {
+		s, client := securePair(t, l, "first")
+		conns, outs = append(conns, client), append(outs, &stubborn{socket: s, rest: bytes.Repeat([]byte("0123456789"), 1<<20)})
+	}
+	var u Burst
+	for took := true; took; {
+		took = false
+		for _, o := range outs {
+			u.Add(o.socket, o.rest, o)
+		}
+		u.Write()
+		for _, o := range outs {
+			if o.err != nil {
+				t.Fatal(o.err)
+			}
+			took = took || o.n > 0
+		}
+	}
+	for i, client := range conns {
+		go func() { _, _ = outs[i].socket.Write(outs[i].rest) }()
+		_ = client.SetReadDeadline(time.Now().Add(time.Minute))
+		got := make([]byte, 10<<20)
+		if _, err := io.ReadFull(client, got); err != nil || !bytes.Equal(got, bytes.Repeat([]byte("0123456789"), 1<<20)) {
+			t.Errorf("something else arrived; %v", err)
+		}
+	}
+}
+
+// stubborn writes until everything is written.
+type stubborn struct {
+	socket *Socket
+	rest   []byte
+	n      int // the latest write's
+	err    error
+}
+
+func (s *stubborn) Wrote(n int, err error) { s.rest, s.n, s.err = s.rest[n:], n, err }

@@ -43,12 +43,12 @@ type Policy = wire.Policy
 // The policies, by their names in Redis' setting maxmemory-policy.
 const (
 	NoEviction     = wire.NoEviction
-	AllKeysLRU     = wire.LeastRecent
-	AllKeysLFU     = wire.LeastOften
-	AllKeysRandom  = wire.AnyKey
-	VolatileLRU    = wire.OnlyVolatile | wire.LeastRecent
-	VolatileLFU    = wire.OnlyVolatile | wire.LeastOften
-	VolatileRandom = wire.OnlyVolatile | wire.AnyKey
+	AllKeysLRU     = wire.LRU
+	AllKeysLFU     = wire.LFU
+	AllKeysRandom  = wire.Random
+	VolatileLRU    = wire.OnlyVolatile | wire.LRU
+	VolatileLFU    = wire.OnlyVolatile | wire.LFU
+	VolatileRandom = wire.OnlyVolatile | wire.Random
 	VolatileTTL    = wire.OnlyVolatile | wire.FirstExpires
 )
 

@@ -7,8 +7,8 @@ import (
 
 // BITFIELD reads and changes numbers of any width inside a value.
 var (
-	_ = row(Command{Name: "bitfield", Event: "setbit", Needs: Value, Parse: fieldArgs, Run: bitField, End: fieldEnd})
-	_ = row(Command{Name: "bitfield_ro", Needs: Value, Parse: readFieldArgs, Run: bitField})
+	_ = register(Command{Name: "bitfield", Event: "setbit", Needs: Value, Parse: fieldArgs, Run: bitField, End: fieldEnd})
+	_ = register(Command{Name: "bitfield_ro", Needs: Value, Parse: readFieldArgs, Run: bitField})
 )
 
 // fieldOp is one operation of BITFIELD. Args.Value has all of them, Args.N the end of those that
@@ -145,7 +145,7 @@ func bitField(r *Record, a *Args, e *Env) Reply {
 	if a.N > 0 {
 		b = r.reach(int(a.N))
 	} else {
-		seen = r.tell(0)
+		seen = r.replyInt(0)
 	}
 	var answers []Reply
 	for rest := a.Value; len(rest) > 0; rest = rest[fieldOpSize:] {

@@ -8,19 +8,19 @@ import (
 // behind the end is 0.
 
 // SetBit sets or clears one bit.
-var SetBit = row(Command{Name: "setbit", Event: "setbit", Needs: Value, Parse: setbitArgs, Run: setBit, End: setBitEnd})
+var SetBit = register(Command{Name: "setbit", Event: "setbit", Needs: Value, Parse: setbitArgs, Run: setBit, End: setBitEnd})
 
 // GetBit answers one bit.
-var GetBit = row(Command{Name: "getbit", Needs: Value, Parse: bitOffset, Run: getBit})
+var GetBit = register(Command{Name: "getbit", Needs: Value, Parse: bitOffset, Run: getBit})
 
 // BitCount counts the bits that are set.
-var BitCount = row(Command{Name: "bitcount", Needs: Value, Parse: bitcountArgs, Run: bitCount})
+var BitCount = register(Command{Name: "bitcount", Needs: Value, Parse: bitcountArgs, Run: bitCount})
 
 // BitPos finds the first bit that is set, or clear.
-var BitPos = row(Command{Name: "bitpos", Needs: Value, Parse: bitposArgs, Run: bitPos})
+var BitPos = register(Command{Name: "bitpos", Needs: Value, Parse: bitposArgs, Run: bitPos})
 
 // BitOp combines values bit by bit, into the first key.
-var BitOp = row(Command{Name: "bitop", Event: "set", Needs: Value, Parse: bitopArgs, All: bitOp})
+var BitOp = register(Command{Name: "bitop", Event: "set", Needs: Value, Parse: bitopArgs, All: bitOp})
 
 // bitsMost is how many bits the longest value has that Redis can be told to take, 512 MiB.
 const bitsMost = 1 << 32
@@ -75,7 +75,7 @@ func setBit(r *Record, a *Args, e *Env) Reply {
 	return number(old)
 }
 
-func getBit(r *Record, a *Args, _ *Env) Reply { return r.tell(bitAt(r.Value, a.N)) }
+func getBit(r *Record, a *Args, _ *Env) Reply { return r.replyInt(bitAt(r.Value, a.N)) }
 
 // bitcountArgs leaves what is wrong with the range to the command: without a key nobody looks at
 // it.
@@ -140,12 +140,12 @@ func bitCount(r *Record, a *Args, _ *Env) Reply {
 	for ; from < to; from++ {
 		n += int(bitAt(r.Value, from))
 	}
-	return r.tell(int64(n))
+	return r.replyInt(int64(n))
 }
 
 // refuse answers that the arguments are wrong; without a key that does not matter.
 func (r *Record) refuse(a *Args, without int64) Reply {
-	answer := r.tell(without)
+	answer := r.replyInt(without)
 	if r.Live {
 		answer.Kind, answer.Text = Error, a.Refusal
 	}
@@ -185,20 +185,20 @@ func bitPos(r *Record, a *Args, _ *Env) Reply {
 	}
 	from, to := a.bitsOf(r.Value)
 	if from >= to {
-		return r.tell(-1)
+		return r.replyInt(-1)
 	}
 	for none := byte(-bit) ^ 0xff; from < to; from++ {
 		for from&7 == 0 && from+8 <= to && r.Value[from>>3] == none {
 			from += 8
 		}
 		if from < to && bitAt(r.Value, from) == bit {
-			return r.tell(from)
+			return r.replyInt(from)
 		}
 	}
 	if bit == 0 && a.Flags&Ended == 0 { // there are zeros behind the value
-		return r.tell(to)
+		return r.replyInt(to)
 	}
-	return r.tell(-1)
+	return r.replyInt(-1)
 }
 
 // The operations of BITOP.
@@ -233,7 +233,7 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	var answer Reply
 	longest := 0
 	for _, r := range from {
-		seen := r.tell(0)
+		seen := r.replyInt(0)
 		answer.Hits, answer.Misses = answer.Hits+seen.Hits, answer.Misses+seen.Misses
 		longest = max(longest, len(r.Value))
 	}

@@ -112,7 +112,7 @@ const (
 // order must not depend on the names of source files.
 var Table []*Command
 
-func row(c Command) *Command {
+func register(c Command) *Command {
 	c.About = Describe(c.Name)
 	c.writes, c.grows = hasWord(c.Flags, "write"), hasWord(c.Flags, "denyoom")
 	at, _ := slices.BinarySearchFunc(Table, c.Name, func(c *Command, name string) int { return strings.Compare(c.Name, name) })
@@ -174,7 +174,7 @@ const (
 	Digest                   // compare with the digest of the value
 	Bits                     // N and M count bits, not bytes
 	Ended                    // M was given
-	Told                     // somebody is told what the command changes: see Change
+	Notify                   // somebody is told what the command changes: see Change
 	Looked                   // likewise, and must know whether the key was new
 )
 

@@ -11,13 +11,13 @@ import (
 // Valkey's, the others are those of Redis 8.4.
 
 // DelEX deletes a key if its value, or the digest of that, is the given one or another.
-var DelEX = row(Command{Name: "delex", Differs: "as in Redis 8.4.", Needs: Head, Parse: delexArgs, Run: delIf})
+var DelEX = register(Command{Name: "delex", Differs: "as in Redis 8.4.", Needs: Head, Parse: delexArgs, Run: delIf})
 
 // DelIfEQ is DELEX with IFEQ.
-var DelIfEQ = row(Command{Name: "delifeq", Differs: "as in Valkey 9.", Needs: Value, Parse: with(IfEQ), Run: delIf})
+var DelIfEQ = register(Command{Name: "delifeq", Differs: "as in Valkey 9.", Needs: Value, Parse: with(IfEQ), Run: delIf})
 
 // DigestOf tells the hash by which IFDEQ and IFDNE compare.
-var DigestOf = row(Command{Name: "digest", Differs: "as in Redis 8.4.", Needs: Value, Run: digestOf})
+var DigestOf = register(Command{Name: "digest", Differs: "as in Redis 8.4.", Needs: Value, Run: digestOf})
 
 // digestLength is that of a digest's text.
 const digestLength = 16

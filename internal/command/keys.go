@@ -1,32 +1,32 @@
 package command
 
-var Del = row(Command{Name: "del", Needs: Head, Run: del, Fold: Sum})
+var Del = register(Command{Name: "del", Needs: Head, Run: del, Fold: Sum})
 
-var Unlink = row(Command{Name: "unlink", Needs: Head, Run: del, Fold: Sum})
+var Unlink = register(Command{Name: "unlink", Needs: Head, Run: del, Fold: Sum})
 
-var Exists = row(Command{Name: "exists", Needs: Head, Peeks: true, Run: exists, Fold: Sum})
+var Exists = register(Command{Name: "exists", Needs: Head, Peeks: true, Run: exists, Fold: Sum})
 
-var Touch = row(Command{Name: "touch", Needs: Head, Run: exists, Fold: Sum})
+var Touch = register(Command{Name: "touch", Needs: Head, Run: exists, Fold: Sum})
 
-var Type = row(Command{Name: "type", Needs: Head, Peeks: true, Run: typeOf})
+var Type = register(Command{Name: "type", Needs: Head, Peeks: true, Run: typeOf})
 
-var TTL = row(Command{Name: "ttl", Needs: Head, Peeks: true, Run: ttl})
+var TTL = register(Command{Name: "ttl", Needs: Head, Peeks: true, Run: ttl})
 
-var PTTL = row(Command{Name: "pttl", Needs: Head, Peeks: true, Run: pttl})
+var PTTL = register(Command{Name: "pttl", Needs: Head, Peeks: true, Run: pttl})
 
-var ExpireTime = row(Command{Name: "expiretime", Needs: Head, Peeks: true, Run: expireTime})
+var ExpireTime = register(Command{Name: "expiretime", Needs: Head, Peeks: true, Run: expireTime})
 
-var PExpireTime = row(Command{Name: "pexpiretime", Needs: Head, Peeks: true, Run: pexpireTime})
+var PExpireTime = register(Command{Name: "pexpiretime", Needs: Head, Peeks: true, Run: pexpireTime})
 
-var Expire = row(Command{Name: "expire", Needs: Value, Parse: expireArgs(PX, true), Run: expire})
+var Expire = register(Command{Name: "expire", Needs: Value, Parse: expireArgs(PX, true), Run: expire})
 
-var PExpire = row(Command{Name: "pexpire", Needs: Value, Parse: expireArgs(PX, false), Run: expire})
+var PExpire = register(Command{Name: "pexpire", Needs: Value, Parse: expireArgs(PX, false), Run: expire})
 
-var ExpireAt = row(Command{Name: "expireat", Needs: Value, Parse: expireArgs(PXAT, true), Run: expire})
+var ExpireAt = register(Command{Name: "expireat", Needs: Value, Parse: expireArgs(PXAT, true), Run: expire})
 
-var PExpireAt = row(Command{Name: "pexpireat", Needs: Value, Parse: expireArgs(PXAT, false), Run: expire})
+var PExpireAt = register(Command{Name: "pexpireat", Needs: Value, Parse: expireArgs(PXAT, false), Run: expire})
 
-var Persist = row(Command{Name: "persist", Needs: Value, Parse: with0(Forever), Run: expire})
+var Persist = register(Command{Name: "persist", Needs: Value, Parse: with0(Forever), Run: expire})
 
 func del(r *Record, _ *Args, _ *Env) Reply {
 	found := b2i(r.Live)
@@ -45,7 +45,7 @@ func evict(r *Record, a *Args, e *Env) Reply {
 	return del(r, a, e)
 }
 
-func exists(r *Record, _ *Args, _ *Env) Reply { return r.tell(b2i(r.Live)) }
+func exists(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(b2i(r.Live)) }
 
 func typeOf(r *Record, _ *Args, _ *Env) Reply {
 	if r.Live {
@@ -67,11 +67,11 @@ func pexpireTime(r *Record, _ *Args, e *Env) Reply { return r.until(e.ToWall(r.E
 func (r *Record) until(n int64) Reply {
 	switch {
 	case !r.Live:
-		return r.tell(-2)
+		return r.replyInt(-2)
 	case r.Expiry == 0:
-		return r.tell(-1)
+		return r.replyInt(-1)
 	}
-	return r.tell(n)
+	return r.replyInt(n)
 }
 
 // inSeconds turns milliseconds into seconds, rounded as Redis does.
@@ -115,4 +115,4 @@ func b2i(b bool) int64 {
 }
 
 // Watch only looks the keys up. The core remembers which connection watches them.
-var Watch = row(Command{Name: "watch", Needs: Head, Peeks: true, Run: func(*Record, *Args, *Env) Reply { return Reply{Kind: OK} }, Fold: Each})
+var Watch = register(Command{Name: "watch", Needs: Head, Peeks: true, Run: func(*Record, *Args, *Env) Reply { return Reply{Kind: OK} }, Fold: Each})

@@ -1,7 +1,7 @@
 package command
 
 // LCS finds the longest common subsequence of two values.
-var _ = row(Command{Name: "lcs", Differs: "two values together may have a table of `--max-value` bytes, for instance 1,000 bytes each with 4 MiB.", Needs: Value, Parse: lcsArgs, All: lcs})
+var _ = register(Command{Name: "lcs", Differs: "two values together may have a table of `--max-value` bytes, for instance 1,000 bytes each with 4 MiB.", Needs: Value, Parse: lcsArgs, All: lcs})
 
 // The options of LCS, in Args.M. Args.N is the length below which a match is left out.
 const (
@@ -34,7 +34,7 @@ func lcsArgs(_ *Command, argv [][]byte, a *Args) string {
 }
 
 func lcs(rs []*Record, as []Args, e *Env) Reply {
-	one, other, a := rs[0].tell(0), rs[1].tell(0), &as[0]
+	one, other, a := rs[0].replyInt(0), rs[1].replyInt(0), &as[0]
 	answer := lcsOf(rs[0].Value, rs[1].Value, a, e)
 	answer.Hits, answer.Misses = one.Hits+other.Hits, one.Misses+other.Misses
 	return answer

@@ -9,11 +9,11 @@ import (
 // What tools ask about a key's value. What OBJECT ENCODING and REFCOUNT say follows from the value:
 // nobody notes how it came to be.
 var (
-	Encoding  = row(Command{Name: "object|encoding", Differs: "it follows from the value, not from how it was made.", Needs: Value, Peeks: true, Run: encoding})
-	_         = row(Command{Name: "object|refcount", Differs: "it follows from the value, not from how it was made.", Needs: Value, Peeks: true, Run: references})
-	IdleTime  = row(Command{Name: "object|idletime", Differs: "it counts from the start of the key's server at most.", Needs: Head, Peeks: true, Run: idleTime})
-	Frequency = row(Command{Name: "object|freq", Needs: Head, Peeks: true, Run: frequency})
-	_         = row(Command{Name: "memory|usage", Differs: "the bytes of key, value and version in one copy.", Needs: Head, Peeks: true, Parse: usageArgs, Run: usage})
+	Encoding  = register(Command{Name: "object|encoding", Differs: "it follows from the value, not from how it was made.", Needs: Value, Peeks: true, Run: encoding})
+	_         = register(Command{Name: "object|refcount", Differs: "it follows from the value, not from how it was made.", Needs: Value, Peeks: true, Run: references})
+	IdleTime  = register(Command{Name: "object|idletime", Differs: "it counts from the start of the key's server at most.", Needs: Head, Peeks: true, Run: idleTime})
+	Frequency = register(Command{Name: "object|freq", Needs: Head, Peeks: true, Run: frequency})
+	_         = register(Command{Name: "memory|usage", Differs: "the bytes of key, value and version in one copy.", Needs: Head, Peeks: true, Parse: usageArgs, Run: usage})
 )
 
 // about answers with something about a value, or Nil if there is none.

@@ -134,8 +134,8 @@ func (r *Record) lend() Reply {
 	return Reply{Kind: Bulk, Hits: 1, Bytes: r.Value}
 }
 
-// tell answers with a number that says something about the record.
-func (r *Record) tell(n int64) Reply {
+// replyInt answers with a number that says something about the record.
+func (r *Record) replyInt(n int64) Reply {
 	if r.Live {
 		return Reply{Kind: Int, Hits: 1, N: n}
 	}

@@ -3,19 +3,19 @@ package command
 // The commands in this file must see several records at once.
 
 // MSetNX sets all keys, or none if one of them exists.
-var MSetNX = row(Command{Name: "msetnx", Event: "set", Needs: Head, All: msetNX})
+var MSetNX = register(Command{Name: "msetnx", Event: "set", Needs: Head, All: msetNX})
 
 // Rename moves a record to another key.
-var Rename = row(Command{Name: "rename", Event: "rename_to", Gone: "rename_from", Needs: Value, All: rename})
+var Rename = register(Command{Name: "rename", Event: "rename_to", Gone: "rename_from", Needs: Value, All: rename})
 
 // RenameNX is RENAME, but only if the new key does not exist.
-var RenameNX = row(Command{Name: "renamenx", Event: "rename_to", Gone: "rename_from", Needs: Value, Parse: with0(NX), All: rename})
+var RenameNX = register(Command{Name: "renamenx", Event: "rename_to", Gone: "rename_from", Needs: Value, Parse: with0(NX), All: rename})
 
 // Copy copies a record to another key, perhaps in another database.
-var Copy = row(Command{Name: "copy", Event: "copy_to", Needs: Value, Parse: copyArgs, All: copyRecord})
+var Copy = register(Command{Name: "copy", Event: "copy_to", Needs: Value, Parse: copyArgs, All: copyRecord})
 
 // Move moves a record to the same key of another database.
-var Move = row(Command{Name: "move", Event: "move_to", Gone: "move_from", Needs: Value, Parse: moveArgs, All: move})
+var Move = register(Command{Name: "move", Event: "move_to", Gone: "move_from", Needs: Value, Parse: moveArgs, All: move})
 
 func with0(f Flag) func(*Command, [][]byte, *Args) string {
 	return func(_ *Command, _ [][]byte, a *Args) string {
@@ -97,10 +97,10 @@ func copyRecord(rs []*Record, as []Args, e *Env) Reply {
 	case from == to:
 		return fails(ErrSameObject)
 	case !from.Live, to.Live && as[0].Flags&XX == 0:
-		return from.tell(0)
+		return from.replyInt(0)
 	}
 	from.give(to, e)
-	return from.tell(1)
+	return from.replyInt(1)
 }
 
 func move(rs []*Record, _ []Args, e *Env) Reply {

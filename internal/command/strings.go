@@ -2,45 +2,45 @@ package command
 
 import "strconv"
 
-var Get = row(Command{Name: "get", Values: 2, Needs: Value, Run: get})
+var Get = register(Command{Name: "get", Values: 2, Needs: Value, Run: get})
 
-var Set = row(Command{Name: "set", Event: "set", Differs: "has the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4 too.", Values: 4, Parse: setArgs, Run: set})
+var Set = register(Command{Name: "set", Event: "set", Differs: "has the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4 too.", Values: 4, Parse: setArgs, Run: set})
 
-var SetEX = row(Command{Name: "setex", Event: "set", Parse: expiring(true), Run: set})
+var SetEX = register(Command{Name: "setex", Event: "set", Parse: expiring(true), Run: set})
 
-var PSetEX = row(Command{Name: "psetex", Event: "set", Parse: expiring(false), Run: set})
+var PSetEX = register(Command{Name: "psetex", Event: "set", Parse: expiring(false), Run: set})
 
-var SetNX = row(Command{Name: "setnx", Event: "set", Parse: with(NX), Run: setNX})
+var SetNX = register(Command{Name: "setnx", Event: "set", Parse: with(NX), Run: setNX})
 
-var GetSet = row(Command{Name: "getset", Event: "set", Values: 2, Parse: with(GetOld), Run: set})
+var GetSet = register(Command{Name: "getset", Event: "set", Values: 2, Parse: with(GetOld), Run: set})
 
-var GetDel = row(Command{Name: "getdel", Values: 2, Needs: Value, Run: getDel})
+var GetDel = register(Command{Name: "getdel", Values: 2, Needs: Value, Run: getDel})
 
-var GetEX = row(Command{Name: "getex", Values: 2, Needs: Value, Parse: getexArgs, Run: getEX})
+var GetEX = register(Command{Name: "getex", Values: 2, Needs: Value, Parse: getexArgs, Run: getEX})
 
-var MGet = row(Command{Name: "mget", Values: 2, Needs: Value, Run: get, Fold: List})
+var MGet = register(Command{Name: "mget", Values: 2, Needs: Value, Run: get, Fold: List})
 
-var MSet = row(Command{Name: "mset", Event: "set", Run: set, Fold: Each})
+var MSet = register(Command{Name: "mset", Event: "set", Run: set, Fold: Each})
 
-var Strlen = row(Command{Name: "strlen", Needs: Head, Run: strlen})
+var Strlen = register(Command{Name: "strlen", Needs: Head, Run: strlen})
 
-var Append = row(Command{Name: "append", Event: "append", Needs: Value, Parse: value, Run: appendValue})
+var Append = register(Command{Name: "append", Event: "append", Needs: Value, Parse: value, Run: appendValue})
 
-var GetRange = row(Command{Name: "getrange", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+var GetRange = register(Command{Name: "getrange", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
 
-var Substr = row(Command{Name: "substr", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+var Substr = register(Command{Name: "substr", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
 
-var SetRange = row(Command{Name: "setrange", Event: "setrange", Needs: Value, Parse: setrangeArgs, Run: setRange, End: setRangeEnd})
+var SetRange = register(Command{Name: "setrange", Event: "setrange", Needs: Value, Parse: setrangeArgs, Run: setRange, End: setRangeEnd})
 
-var Incr = row(Command{Name: "incr", Event: "incrby", Needs: Value, Parse: by(1), Run: incrBy})
+var Incr = register(Command{Name: "incr", Event: "incrby", Needs: Value, Parse: by(1), Run: incrBy})
 
-var IncrBy = row(Command{Name: "incrby", Event: "incrby", Needs: Value, Parse: oneNumber, Run: incrBy})
+var IncrBy = register(Command{Name: "incrby", Event: "incrby", Needs: Value, Parse: oneNumber, Run: incrBy})
 
-var Decr = row(Command{Name: "decr", Event: "incrby", Needs: Value, Parse: by(-1), Run: incrBy})
+var Decr = register(Command{Name: "decr", Event: "incrby", Needs: Value, Parse: by(-1), Run: incrBy})
 
-var DecrBy = row(Command{Name: "decrby", Event: "incrby", Needs: Value, Parse: decrArgs, Run: incrBy})
+var DecrBy = register(Command{Name: "decrby", Event: "incrby", Needs: Value, Parse: decrArgs, Run: incrBy})
 
-var IncrByFloat = row(Command{Name: "incrbyfloat", Event: "incrbyfloat", Needs: Value, Parse: floatArgs, Run: incrByFloat})
+var IncrByFloat = register(Command{Name: "incrbyfloat", Event: "incrbyfloat", Needs: Value, Parse: floatArgs, Run: incrByFloat})
 
 func get(r *Record, _ *Args, _ *Env) Reply { return r.lend() }
 
@@ -109,7 +109,7 @@ func getEX(r *Record, a *Args, e *Env) Reply {
 	return answer
 }
 
-func strlen(r *Record, _ *Args, _ *Env) Reply { return r.tell(int64(r.Length)) }
+func strlen(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(int64(r.Length)) }
 
 func appendValue(r *Record, a *Args, e *Env) Reply {
 	n := len(r.Value) + len(a.Value)

@@ -12,7 +12,7 @@ import (
 
 // laneExtra is how many requests a lane may have above its limit: the flush of each database, which
 // is sent however full the lane is, and a few others.
-func (c *Core) laneExtra() int { return len(c.debt.Flushes) + 8 }
+func (c *Core) laneExtra() int { return len(c.hints.Flushes) + 8 }
 
 // AuditBounds returns an error for the first limit that is exceeded, or nil. It is for tests. The
 // table of notes may be above its budget for a while: see Uncollapsed.
@@ -44,7 +44,7 @@ func (c *Core) AuditBounds() error {
 func (c *Core) auditRoom() (err error) {
 	most := int64(0)
 	c.work.Ops.Each(func(o *rounds.Op) { most = max(most, o.Charged) })
-	most = max(most, c.payments.Audit().Room)
+	most = max(most, c.earlyCorrection.Audit().Room)
 	if r := &c.work.Memory; r.Used-r.Handed > max(r.Limit, most) {
 		err = fmt.Errorf("%d bytes of large values are held, the limit is %d", r.Used-r.Handed, r.Limit)
 	}
@@ -55,13 +55,13 @@ func (c *Core) auditRoom() (err error) {
 // its budget, and the time in steady milliseconds. It is for tests: no partition may be among them
 // for longer than it takes until the next pass (hints.Pass) has come to its end.
 func (c *Core) Uncollapsed() (at int64, parts []kv.Partition) {
-	if !c.debt.Crowded() || c.base.Failed {
-		return c.base.Time.Steady, nil
+	if !c.hints.OverBudget() || c.base.Failed {
+		return c.base.Time.MonoMillis, nil
 	}
 	for p := range kv.Partition(kv.Partitions) {
-		if c.debt.Table.PartLen(p) > 0 && c.debt.HasCollapsible(p) {
+		if c.hints.Table.PartLen(p) > 0 && c.hints.HasCollapsible(p) {
 			parts = append(parts, p)
 		}
 	}
-	return c.base.Time.Steady, parts
+	return c.base.Time.MonoMillis, parts
 }

@@ -20,7 +20,7 @@ func TestCollapseIsGradual(t *testing.T) {
 	var m runtime.MemStats
 	for n := 0; n < 300_000; n += len(batch) {
 		for i := range batch {
-			batch[i] = step.Input{Kind: step.InRequest, Do: command.Set, Conn: 1, Key: fmt.Appendf(nil, "debt:%011d", n+i), Value: value[:100]}
+			batch[i] = step.Input{Kind: step.InRequest, Cmd: command.Set, Conn: 1, Key: fmt.Appendf(nil, "debt:%011d", n+i), Value: value[:100]}
 		}
 		runtime.ReadMemStats(&m)
 		before := m.TotalAlloc
@@ -33,11 +33,11 @@ func TestCollapseIsGradual(t *testing.T) {
 		if grown := m.TotalAlloc - before; grown > mostAllocated {
 			t.Fatalf("after %d keys a step took %d KiB", n, grown>>10)
 		}
-		if size := r.core.debt.Table.Bytes(); size > budget+budget/8 {
+		if size := r.core.hints.Table.Bytes(); size > budget+budget/8 {
 			t.Fatalf("after %d keys the table has %d KiB", n, size>>10)
 		}
 	}
-	if err := r.core.Audit(); err != nil || r.core.debt.Counts.Collapsed == 0 {
-		t.Errorf("%v; %+v", err, r.core.debt.Counts)
+	if err := r.core.Audit(); err != nil || r.core.hints.Counts.Collapsed == 0 {
+		t.Errorf("%v; %+v", err, r.core.hints.Counts)
 	}
 }

@@ -77,7 +77,7 @@ func (c *Core) evict(limit *step.Limit) {
 func (c *Core) askHeld() {
 	e := &c.eviction
 	e.sent, e.acted = 0, false
-	e.asked, e.askedAt = c.peers.Beats+1, c.base.Time.Steady
+	e.asked, e.askedAt = c.peers.Heartbeats+1, c.base.Time.MonoMillis
 	for i := range c.peers.Servers {
 		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady {
 			c.peers.Beat(s)
@@ -98,7 +98,7 @@ func (c *Core) expiredGo(keys uint64) bool {
 // awaitsAnswer reports whether a server is still to answer the latest question. Nobody waits for it
 // longer than its deadline. After that, and when no server knows of a victim, there is a pause.
 func (c *Core) awaitsAnswer() bool {
-	e, since := &c.eviction, c.base.Time.Steady-c.eviction.askedAt
+	e, since := &c.eviction, c.base.Time.MonoMillis-c.eviction.askedAt
 	if e.vain >= len(c.peers.Servers) && since < c.base.Config.HeartbeatMillis {
 		return true
 	}
@@ -120,7 +120,7 @@ func (c *Core) askVictims(limit *step.Limit, bytes int64) {
 			continue
 		}
 		e.vain++ // until it names one
-		e.askedAt = c.base.Time.Steady
+		e.askedAt = c.base.Time.MonoMillis
 		e.asked = c.peers.AskVictims(s, &wire.Frame{
 			Type: wire.Victims, Code: uint8(limit.Policy), Count: uint32(limit.Samples), Limit: uint32(min(bytes, math.MaxUint32)),
 			Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return c.proposer(p) == s }),
@@ -129,7 +129,7 @@ func (c *Core) askVictims(limit *step.Limit, bytes int64) {
 	}
 }
 
-func (c *Core) proposes(s *peers.Server) bool { return c.peers.TakesRepairs(s) && !s.Pace.Slow() }
+func (c *Core) proposes(s *peers.Server) bool { return c.peers.TakesRepairs(s) && !s.Latency.Slow() }
 
 // proposer is the server that proposes keys of a partition; nil: none can.
 func (c *Core) proposer(p kv.Partition) *peers.Server {
@@ -147,6 +147,6 @@ func (c *Core) evictVictims() {
 	list := c.peers.TakeVictims()
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(list, &e); ok && c.work.Requests.Live < c.base.Config.MaxOperations; rest, ok = wire.NextEntry(rest, &e) {
-		c.request(&step.Input{Op: step.OpCommand, Do: command.Evict, DB: e.DB, Key: e.Key, N: int64(e.Head.Version.Seq)})
+		c.request(&step.Input{Op: step.OpCommand, Cmd: command.Evict, DB: e.DB, Key: e.Key, N: int64(e.Head.Version.Seq)})
 	}
 }

@@ -20,11 +20,11 @@ func (c *Core) journalFailed() {
 	if c.base.Failed {
 		return
 	}
-	c.debt.JournalFailed()
+	c.hints.JournalFailed()
 	c.base.Failed = true
 	c.base.Event(step.Event{Kind: step.EventJournalFailed})
 	c.rounds.JournalFailed()
-	c.payments.JournalFailed()
+	c.earlyCorrection.JournalFailed()
 	for i := range c.peers.Servers {
 		if s := &c.peers.Servers[i]; s.Phase != peers.SessionReady {
 			c.sessions.CloseLink(s, "the journal failed before the session stood")

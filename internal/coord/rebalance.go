@@ -83,7 +83,7 @@ func (c *Core) movable(m placement.Change) bool {
 		return false
 	case m.Leaves:
 		stay := c.without(m)
-		return stay != 0 && stay&^c.debt.Abreast(m.Partition) == 0
+		return stay != 0 && stay&^c.hints.Abreast(m.Partition) == 0
 	}
 	s := &c.peers.Servers[m.Server]
 	return !c.base.Places.Full(m.Partition) && s.Phase == peers.SessionReady && s.Protocol >= wire.PlacesProtocol
@@ -92,13 +92,13 @@ func (c *Core) movable(m placement.Change) bool {
 // without is the copies on which all rests when one leaves. Another one that is to leave too is not waited
 // for: its server may be gone for good.
 func (c *Core) without(m placement.Change) reqtable.Copies {
-	return (c.wanted(m.Partition) | c.debt.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
+	return (c.wanted(m.Partition) | c.hints.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
 }
 
 // wanted is the copies of a partition that are on servers of the wish.
 func (c *Core) wanted(p kv.Partition) (wanted reqtable.Copies) {
 	for copy := range c.base.AllCopies(p).All() {
-		if c.base.Layout.Wish.Has(c.base.Places.Server(p, copy)) {
+		if c.base.Layout.Target.Has(c.base.Places.Server(p, copy)) {
 			wanted |= 1 << copy
 		}
 	}
@@ -116,15 +116,15 @@ func (c *Core) goOnMoving() {
 	}
 	s := &c.peers.Servers[m.Server]
 	switch {
-	case m.until != 0 && c.base.Time.Steady >= m.until:
+	case m.until != 0 && c.base.Time.MonoMillis >= m.until:
 		m.longer = min(m.longer+holdMillis, max(0, 2*c.base.Config.DeadlineMillis-holdMillis))
 		c.endMoving()
 	case !c.movable(m.Change), m.Leaves && c.toVerify()&^m.verified != 0:
 		c.endMoving()
-	case m.Leaves && c.without(m.Change)&^c.debt.CleanCopies(m.Partition) != 0:
+	case m.Leaves && c.without(m.Change)&^c.hints.CleanCopies(m.Partition) != 0:
 		c.hold() // until they have confirmed what is under way
 	case m.Leaves && !s.IsDirty(m.Partition):
-		c.debt.Mark(s, m.Partition)
+		c.hints.MarkDirty(s, m.Partition)
 		m.marked, m.made, m.told = c.journal.Seq, true, 0 // what the others have confirmed must be on their disks
 	case m.Leaves && m.marked > c.journal.Synced:
 	case c.busyWith(m.Partition, s):
@@ -139,24 +139,24 @@ func (c *Core) goOnMoving() {
 // hold has new requests for the partition wait.
 func (c *Core) hold() {
 	if m := &c.moving; m.until == 0 {
-		m.until = c.base.Time.Steady + holdMillis + m.longer
-		c.door.Hold(m.Partition)
+		m.until = c.base.Time.MonoMillis + holdMillis + m.longer
+		c.admission.Hold(m.Partition)
 	}
 }
 
 func (c *Core) endMoving() {
 	c.moving.on = false
 	c.scrubber.CancelCheck()
-	c.door.Release(c.moving.Partition)
+	c.admission.Release(c.moving.Partition)
 }
 
 // busyWith reports whether anybody counts on the partition's copies as they are. s is to get a copy, or to
 // lose it: a large value may still be on its way there.
 func (c *Core) busyWith(p kv.Partition, s *peers.Server) bool {
 	c.healing.Interrupt(p)
-	busy := c.payments.To(p) || s.Lane.Large.Sending(p)
+	busy := c.earlyCorrection.To(p) || s.Lane.Large.Sending(p)
 	c.work.Ops.Each(func(o *rounds.Op) {
-		busy = busy || o.Kind != rounds.KindNone && o.Kind != rounds.KindTogether && o.Partition() == p
+		busy = busy || o.Kind != rounds.KindNone && o.Kind != rounds.KindTxn && o.Partition() == p
 	})
 	c.work.Requests.Each(func(r *rounds.Request) { busy = busy || r.Query != nil && r.Partition == p })
 	return busy
@@ -168,27 +168,27 @@ func (c *Core) move(s *peers.Server) {
 	if m.Leaves {
 		stay := c.without(m)
 		for copy := range stay.All() {
-			c.debt.NoteInstead(m.Partition, copy) // what the journal alone has, they must get first
+			c.hints.NoteInstead(m.Partition, copy) // what the journal alone has, they must get first
 		}
-		if stay&^c.debt.CleanCopies(m.Partition) != 0 {
+		if stay&^c.hints.CleanCopies(m.Partition) != 0 {
 			return
 		}
-		c.debt.Release(s, m.Partition, stay)
+		c.hints.Release(s, m.Partition, stay)
 	}
 	c.base.Layout.Make(m)
 	c.scrubber.CopiesChanged(m.Partition)
 	if !m.Leaves {
-		c.debt.Mark(s, m.Partition)
+		c.hints.MarkDirty(s, m.Partition)
 	}
 	c.journal.Put(c.journal.NumberedKey(rows.PlaceRows, uint16(m.Partition)), c.base.Places[m.Partition].Append(c.journal.RowBuf[:0]))
 	c.layOut()
-	c.debt.Partitions.Unprove(m.Partition)
+	c.hints.Partitions.Unprove(m.Partition)
 	c.healing.CompareSoon()
 }
 
 // layOut writes that the layout has changed, and has the servers told.
 func (c *Core) layOut() {
-	c.base.Layout.Version = c.debt.Stamp()
+	c.base.Layout.Version = c.hints.NextVersion()
 	c.peers.PutLayout()
 	c.peers.Join()
 	c.moving.made = true
@@ -231,7 +231,7 @@ func (c *Core) writtenDown() bool {
 	}
 	m.made = false
 	if s := &c.peers.Servers[m.Server]; m.Leaves && c.base.Places.Copy(m.Partition, m.Server) < 0 && c.peers.TakesRepairs(s) {
-		c.peers.Append(s, &wire.Frame{Type: wire.Forget, Partition: m.Partition, Past: kv.Everything})
+		c.peers.Append(s, &wire.Frame{Type: wire.Forget, Partition: m.Partition, GCHorizon: kv.Everything})
 	}
 	return true
 }

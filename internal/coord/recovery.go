@@ -31,16 +31,16 @@ func (c *Core) Restore(key, value []byte) error {
 	case rows.PlaceRows:
 		ok = c.restorePlace(k, value)
 	case rows.DirtyRows:
-		ok = c.debt.RestoreDirty(k, value)
+		ok = c.hints.RestoreDirty(k, value)
 	case rows.EntryRows:
-		ok = c.debt.RestoreEntry(k, value)
+		ok = c.hints.RestoreEntry(k, value)
 	case rows.ValueRows:
 		ok = true // read when it is needed
 		if bytes.Equal(key, rows.ScrubKey) {
 			c.scrubber.Restore(value)
 		}
 	case rows.FlushRows:
-		ok = c.debt.RestoreFlush(k, value)
+		ok = c.hints.RestoreFlush(k, value)
 	case rows.SuspectRows:
 		ok = c.history.Suspect.Restore(k, value)
 	case rows.LifeRows:
@@ -64,8 +64,8 @@ func (c *Core) restoreMeta(b []byte) bool {
 		return false
 	}
 	c.journal.Restore(m)
-	c.base.Time.Expiry, c.base.Time.Apart = max(c.base.Time.Expiry, m.Mark), m.Apart
-	c.debt.Partitions.Restore(m.Generation)
+	c.base.Time.Expiry, c.base.Time.WallOffset = max(c.base.Time.Expiry, m.Mark), m.Apart
+	c.hints.Partitions.Restore(m.Generation)
 	return true
 }
 
@@ -77,15 +77,15 @@ func (c *Core) Start(now step.Now, e *step.Effects) {
 	m := c.journal.Durable
 	c.history.Assume()
 	c.base.Config.Epoch += c.history.Adopted.Shift
-	c.debt.Begin(c.base.Config.Epoch)
+	c.hints.Begin(c.base.Config.Epoch)
 	// After a crash the ceiling is unknown (rows.Running). But no earlier start made a version of
 	// this epoch.
-	m.Ceiling = min(m.Ceiling, c.debt.Last)
+	m.Ceiling = min(m.Ceiling, c.hints.Last)
 	c.history.Start(m.Settled, m.Ceiling)
 	c.lives.EndLives(m)
 	c.history.SettleRestored(m.Settled, c.healing.Forgets.Restored.Add)
 	c.history.WriteMeta(rows.Running, m.Ceiling)
-	c.door.ShutDoor()
+	c.admission.HoldAll()
 	c.fencing.BeginAsking()
 	c.fencing.Condemn()
 	c.end()

@@ -28,23 +28,23 @@ func (c *Core) resize(r *rounds.Request) {
 		c.work.Reply(r, fault.NotServing) // its layout may not be the store's
 		return
 	}
-	wish, refused := l.Wish, ""
+	wish, refused := l.Target, ""
 	if ask.Do == status.ResizeBegin || ask.Do == status.ResizePlan {
 		wish = c.wished(&ask)
 		refused = c.refuses(wish)
 	}
 	switch {
 	case refused != "":
-		wish = l.Wish
-	case ask.Do == status.ResizeShow, ask.Do == status.ResizePlan, wish == l.Wish && l.Course == placement.Fulfilled:
+		wish = l.Target
+	case ask.Do == status.ResizeShow, ask.Do == status.ResizePlan, wish == l.Target && l.Status == placement.Fulfilled:
 	case c.base.Failed:
 		c.work.Reply(r, fault.NoJournal)
 		return
 	case ask.Do == status.ResizeStop:
 		c.setCourse(placement.Stopped)
 	default:
-		if wish != l.Wish {
-			l.Wish, l.Moved = wish, 0
+		if wish != l.Target {
+			l.Target, l.Moved = wish, 0
 		}
 		c.setCourse(placement.UnderWay)
 		c.look()
@@ -60,13 +60,13 @@ func (c *Core) setCourse(course placement.Course) {
 		c.endMoving()
 	}
 	c.moving.corrupt = corruptPartitions{}
-	c.base.Layout.Course, c.moving.wish = course, true
+	c.base.Layout.Status, c.moving.wish = course, true
 	c.layOut()
 }
 
 // wished is the wish that a request comes to.
-func (c *Core) wished(ask *status.Resize) placement.Wish {
-	wish := c.base.Layout.Wish
+func (c *Core) wished(ask *status.Resize) placement.Target {
+	wish := c.base.Layout.Target
 	if ask.Servers > 0 {
 		wish.Servers = (1<<ask.Servers - 1) &^ ask.Without
 	}
@@ -78,7 +78,7 @@ func (c *Core) wished(ask *status.Resize) placement.Wish {
 
 // zoned is a wish with the zones of its servers, once all of them have said theirs. The number of a zone is
 // that of its first server, from 1 on. A server that is alone in its zone needs none.
-func (c *Core) zoned(w placement.Wish) placement.Wish {
+func (c *Core) zoned(w placement.Target) placement.Target {
 	var zones [placement.MaxServers]uint8
 	for n := range w.All() {
 		s := c.connected(n)
@@ -96,10 +96,10 @@ func (c *Core) zoned(w placement.Wish) placement.Wish {
 }
 
 // resized says how far a wish has come, or what it would come to.
-func (c *Core) resized(w placement.Wish) status.Resizing {
+func (c *Core) resized(w placement.Target) status.Resizing {
 	l, a := c.base.Layout, status.Resizing{Wish: w}
-	if w == l.Wish {
-		if a.Moved, a.Stopped = l.Moved, l.Course == placement.Stopped; l.Course == placement.Fulfilled {
+	if w == l.Target {
+		if a.Moved, a.Stopped = l.Moved, l.Status == placement.Stopped; l.Status == placement.Fulfilled {
 			return a
 		}
 		a.Left = 1 // the last copies may have to be filled
@@ -113,15 +113,15 @@ func (c *Core) resized(w placement.Wish) status.Resizing {
 // look begins the next change, if there is one and nothing else is under way. Other zones are another wish.
 func (c *Core) look() {
 	l := c.base.Layout
-	if l.Course == placement.Stopped || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed {
+	if l.Status == placement.Stopped || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed {
 		return
 	}
-	if zoned := c.zoned(l.Wish); zoned != l.Wish {
-		l.Wish, l.Moved = zoned, 0
+	if zoned := c.zoned(l.Target); zoned != l.Target {
+		l.Target, l.Moved = zoned, 0
 		c.setCourse(placement.UnderWay)
 		return
 	}
-	if l.Course == placement.Fulfilled || c.missing(l.Wish) != "" {
+	if l.Status == placement.Fulfilled || c.missing(l.Target) != "" {
 		return
 	}
 	var waiting reqtable.PartitionSet
@@ -131,25 +131,25 @@ func (c *Core) look() {
 		}
 	}
 	corrupt := &c.moving.corrupt
-	switch next, ok := l.Places.Next(l.Wish, func(p kv.Partition) bool { return waiting.Has(p) || corrupt.postponed.Has(p) }); {
+	switch next, ok := l.Places.Next(l.Target, func(p kv.Partition) bool { return waiting.Has(p) || corrupt.postponed.Has(p) }); {
 	case !ok && !corrupt.postponed.Empty():
-		corrupt.retry(c.base.Time.Steady)
+		corrupt.retry(c.base.Time.MonoMillis)
 	case !ok && waiting.Empty():
 		c.setCourse(placement.Fulfilled)
 		c.base.Event(step.Event{Kind: step.EventResized, N: int64(l.Moved)})
 	case !ok:
-	case next.Leaves, waiting.Len() < mostFilling && c.measured(l.Wish) && c.cramped(l.Wish) == "":
+	case next.Leaves, waiting.Len() < mostFilling && c.measured(l.Target) && c.cramped(l.Target) == "":
 		c.beginMoving(next)
 	}
 }
 
 // Moves reports whether copies are still to move.
 func (c *Core) Moves() bool {
-	return c.moving.on || c.moving.made || c.base.Layout.Course == placement.UnderWay
+	return c.moving.on || c.moving.made || c.base.Layout.Status == placement.UnderWay
 }
 
 // unlike reports whether a copy of the partition that is to stay has yet to get something.
 func (c *Core) unlike(p kv.Partition) bool {
-	abreast := c.debt.Abreast(p)
+	abreast := c.hints.Abreast(p)
 	return abreast != c.base.AllCopies(p) && (abreast == 0 || c.wanted(p)&^abreast != 0)
 }

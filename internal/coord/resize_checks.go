@@ -14,7 +14,7 @@ import (
 // What stands in the way of a wish, in words for the operator. Each is empty if nothing does.
 
 // refuses says why a wish is not taken. A server that is not there is no reason: it may be starting.
-func (c *Core) refuses(w placement.Wish) string {
+func (c *Core) refuses(w placement.Target) string {
 	if !w.Valid() {
 		return fmt.Sprintf("%d copies of each key need as many servers, and there would be %d", w.Copies, bits.OnesCount64(w.Servers))
 	}
@@ -30,7 +30,7 @@ func (c *Core) connected(n placement.Server) *peers.Server {
 }
 
 // missing names a server that is to have copies, and can't take part.
-func (c *Core) missing(w placement.Wish) string {
+func (c *Core) missing(w placement.Target) string {
 	for n := range w.All() {
 		switch s := c.connected(n); {
 		case s == nil:
@@ -43,7 +43,7 @@ func (c *Core) missing(w placement.Wish) string {
 }
 
 // measured reports whether all servers of a wish have said how much room they have. None is missing.
-func (c *Core) measured(w placement.Wish) bool {
+func (c *Core) measured(w placement.Target) bool {
 	for n := range w.All() {
 		if !c.peers.Servers[n].Measured {
 			return false
@@ -54,7 +54,7 @@ func (c *Core) measured(w placement.Wish) bool {
 
 // cramped names a server that has no room for the copies that it is to get. One that only gives copies up may
 // be full: that is why stores grow.
-func (c *Core) cramped(w placement.Wish) string {
+func (c *Core) cramped(w placement.Target) string {
 	shares, keeps := w.Shares(), c.base.Places.Keeps(w)
 	for n := range w.All() {
 		s, gets := c.connected(n), max(0, shares[n]-c.peers.Members.Held(n))
@@ -63,7 +63,7 @@ func (c *Core) cramped(w placement.Wish) string {
 		}
 		const tooSmall = "server %d is too small: it needs %d MiB more of %s, and has %d MiB free"
 		switch memory, disk := c.peers.Needs(gets); {
-		case s.Room != wire.Roomy:
+		case s.Room != wire.RoomAvailable:
 			return fmt.Sprintf("server %d is full", n)
 		case memory > s.Space.Memory:
 			return fmt.Sprintf(tooSmall, n, memory>>20+1, "memory for keys (half of --max-memory)", s.Space.Memory>>20)
@@ -90,10 +90,10 @@ func (c *Core) needed() string {
 }
 
 // slow names a server that every change has to wait for.
-func (c *Core) slow(w placement.Wish) string {
+func (c *Core) slow(w placement.Target) string {
 	for i := range c.peers.Servers {
 		switch s := &c.peers.Servers[i]; {
-		case s.Phase != peers.SessionReady || !s.Pace.Slow():
+		case s.Phase != peers.SessionReady || !s.Latency.Slow():
 		case w.Has(s.Number):
 			return fmt.Sprintf("server %d is slow", i)
 		case c.peers.Members.Has(s):

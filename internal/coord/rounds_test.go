@@ -127,7 +127,7 @@ func (s *stage) play(commands []string) {
 
 // request is a command, or a transaction of several.
 func (s *stage) request(lines []string) step.Input {
-	in := step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1}
+	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1}
 	if lines[0] == "settled" {
 		in.Op = step.OpSettled
 		return in
@@ -146,7 +146,7 @@ func (s *stage) request(lines []string) step.Input {
 		in.Op = step.OpExec
 	} else if len(p.Keys) == 1 {
 		a := &p.Args[0]
-		in.Op, in.Do, in.Key, in.Flags, in.N, in.M, in.Value = step.OpCommand, p.Do, p.Keys[0], a.Flags, a.N, a.M, a.Value
+		in.Op, in.Cmd, in.Key, in.Flags, in.N, in.M, in.Value = step.OpCommand, p.Cmd, p.Keys[0], a.Flags, a.N, a.M, a.Value
 	}
 	return in
 }
@@ -185,7 +185,7 @@ func (s *stage) servers() {
 			}
 			rest = rest[n:]
 			what := s.serve(i, &f)
-			if what != "" && s.core.peers.Servers[i].Lane.From(f.Ticket).From.Asker() == peers.ByRound {
+			if what != "" && s.core.peers.Servers[i].Lane.From(f.RequestID).From.Asker() == peers.ByRound {
 				if to[what] == 0 {
 					order = append(order, what)
 				}
@@ -229,7 +229,7 @@ func (s *stage) serve(i int, f *wire.Frame) (what string) {
 		out = wire.Frame{Head: f.Head, Value: bytes.Clone(f.Value)}
 		s.has[i][key] = out
 	}
-	if out.Type, out.Ticket = f.Type+1, f.Ticket; !s.late[i] {
+	if out.Type, out.RequestID = f.Type+1, f.RequestID; !s.late[i] {
 		s.next = append(s.next, step.Input{Kind: step.InFrame, Link: step.LinkID(i + 1), Bytes: wire.Append(nil, &out)})
 	}
 	return what
@@ -242,9 +242,9 @@ func (s *stage) journal() {
 	for _, op := range s.e.Journal {
 		key, value := at(op.Key), at(op.Value)
 		row, before := rows.ReadRow(key, value), rows.ReadRow(key, s.disk[string(key)])
-		more := row.Note.Owed
-		if row.Note.Head == before.Note.Head {
-			more &^= before.Note.Owed
+		more := row.Hint.Owed
+		if row.Hint.Head == before.Hint.Head {
+			more &^= before.Hint.Owed
 		}
 		if more != 0 {
 			s.tell("owe " + string(row.Key) + named("to", more))

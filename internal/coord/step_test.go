@@ -85,7 +85,7 @@ func (r *rig) reply(s int, frame []byte) {
 	if err := wire.Decode(frame, &f); err != nil {
 		panic(err)
 	}
-	out := wire.Frame{Type: f.Type + 1, Relaxed: f.Relaxed, Ticket: f.Ticket}
+	out := wire.Frame{Type: f.Type + 1, NoSync: f.NoSync, RequestID: f.RequestID}
 	switch f.Type {
 	case wire.Apply:
 		out.Head = f.Head
@@ -133,7 +133,7 @@ func (r *rig) replies(tb testing.TB, code step.ReplyCode) int {
 func batchOf(do *command.Command, n int) []step.Input {
 	batch := make([]step.Input, n)
 	for i := range batch {
-		batch[i] = step.Input{Kind: step.InRequest, Do: do, Conn: 1, Tag: uint64(i), Key: fmt.Appendf(nil, "key:%012d", i)}
+		batch[i] = step.Input{Kind: step.InRequest, Cmd: do, Conn: 1, Tag: uint64(i), Key: fmt.Appendf(nil, "key:%012d", i)}
 		if do == command.Set {
 			batch[i].Value = value[:100]
 		}

@@ -13,7 +13,7 @@ import (
 // A change is told when its write is settled, not before, and before the command is answered.
 func TestChangesAreToldOnceSettled(t *testing.T) {
 	r := newRig(t, wire.DurabilityAlways)
-	r.e.Tells = command.Told
+	r.e.NotifyFlags = command.Notify
 	batch := batchOf(command.Set, 2)
 	r.step(batch...)
 	if len(r.e.Changes) != 0 {
@@ -35,7 +35,7 @@ func TestChangesAreToldOnceSettled(t *testing.T) {
 			t.Errorf("%s is told before the answer for %s", key, want)
 		}
 	}
-	r.e.Tells = 0
+	r.e.NotifyFlags = 0
 	r.run(t, batchOf(command.Set, 2), command.OK)
 	if len(r.e.Changes) != 0 {
 		t.Error("a change is told that nobody wants to know")
@@ -56,12 +56,12 @@ func TestCachesForgetWhenTheCoreGivesUp(t *testing.T) {
 // Of steps that are written together, each is told before its own answer, in the order in which they ran.
 func TestChangesOfJoinedSteps(t *testing.T) {
 	r := newRig(t, wire.DurabilityAlways)
-	r.e.Tells = command.Told
+	r.e.NotifyFlags = command.Notify
 	var batch []step.Input
 	for i := range 3 {
 		argv := bytes.Fields(fmt.Appendf(nil, "mset shared 1 own%d 1", i))
 		s, _ := step.NewStatement(command.MSet, argv, &command.Args{}, 0)
-		batch = append(batch, step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1, Tag: uint64(i), Statements: []step.Statement{s}})
+		batch = append(batch, step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: uint64(i), Statements: []step.Statement{s}})
 	}
 	r.step(batch...)
 	told := ""

@@ -41,7 +41,7 @@ func (c *Core) finishVerifying() bool {
 		m.verifying = false
 		m.corrupt.known.Remove(m.Partition)
 	case scrub.Corrupt:
-		m.corrupt.add(m.Partition, server, c.base.Time.Steady)
+		m.corrupt.add(m.Partition, server, c.base.Time.MonoMillis)
 		c.endMoving()
 	case scrub.Interrupted:
 		c.endMoving()

@@ -34,7 +34,7 @@ func (c *Core) Vitals() Vitals {
 	return Vitals{
 		Expiry: c.base.Time.Expiry, Epoch: c.base.Config.Epoch, Sequence: c.journal.Durable.Seq,
 		Converged: converged, ProvedAt: proved,
-		Buffered: c.debt.Counts.Waiting, Reserved: c.debt.Counts.Reserved, Shrunk: c.debt.Counts.Shrunk,
+		Buffered: c.hints.Counts.Waiting, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
 		Queued: c.work.Memory.Waiting(), Joined: c.rounds.Joined, Hot: c.work.Hot.Answers,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 	}
@@ -53,20 +53,20 @@ func (c *Core) Contact(n placement.Server) Contact {
 		return Contact{}
 	}
 	s := &c.peers.Servers[n]
-	return Contact{s.Phase == peers.SessionReady, s.Pace.Slow(), s.DirtyCount > 0}
+	return Contact{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0}
 }
 
 // Noted reports whether the core has a note of the key. It is for tests.
 func (c *Core) Noted(db kv.DB, key []byte) bool {
-	return c.debt.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
+	return c.hints.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
 }
 
 // Held is the copies that have confirmed the record which is noted of a key; none if there is no
 // note. The core may know of more of them than the journal. It is for tests.
 func (c *Core) Held(db kv.DB, key []byte) reqtable.Copies {
 	var slot reqtable.Slot
-	if s := c.debt.Table.Find(db, kv.HashKey(db, key), key, &slot); s != nil {
-		return s.Held
+	if s := c.hints.Table.Find(db, kv.HashKey(db, key), key, &slot); s != nil {
+		return s.Acked
 	}
 	return 0
 }

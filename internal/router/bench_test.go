@@ -14,7 +14,7 @@ import (
 type discard struct{}
 
 func (discard) Reply(*step.Reply, []byte) {}
-func (discard) Flush(*netpoll.Burst)      {}
+func (discard) Flush(*netpoll.WriteBatch) {}
 
 // startBusy is a router whose core answers each request with a reply and a frame for a server that
 // reads everything.

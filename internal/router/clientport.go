@@ -22,7 +22,7 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	cfg.AppendFsync = [...]string{"always", "everysec", "no"}[r.cfg.Core.Durability]
 	cfg.Wall, cfg.Limit = r.cfg.Wall, r.cfg.Limit
 	if r.cfg.Lead != nil {
-		cfg.Listener, cfg.TLSListener, cfg.Beat = r.cfg.Lead.Clients, r.cfg.Lead.Secured, r.cfg.Lead.Beat
+		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Lead.Clients, r.cfg.Lead.Secured, r.cfg.Lead.Beat
 		cfg.Routers, cfg.Lead = r.cfg.Lead.Routers, r.cfg.Lead.Yield
 		cfg.Changed, cfg.Change = changes, r.cfg.Lead.keep
 		cfg.Commit = r.cfg.Lead.Journal.SettingsCommit
@@ -47,7 +47,7 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	}
 	l.MaxReply = max(l.MaxReply, l.MaxValue+1<<20)
 	cfg.MaxOutput += l.MaxValue // two values: one is being taken while another has come
-	cfg.MaxMail += l.MaxValue
+	cfg.MaxPubSubBytes += l.MaxValue
 	l.MaxCommand = max(l.MaxCommand, 2*(l.MaxKey+l.MaxValue)) // any one pair fits
 	cfg.ValueBytes = r.cfg.Core.LargeBytes
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {

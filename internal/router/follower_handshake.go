@@ -9,8 +9,8 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
-// Knock finds out which server is at the port of a router that does not lead, and sends it away.
-func Knock(conn net.Conn, secret []byte) (placement.Server, error) {
+// RejectServer finds out which server is at the port of a router that does not lead, and sends it away.
+func RejectServer(conn net.Conn, secret []byte) (placement.Server, error) {
 	open, err := prove(conn, secret)
 	if err != nil {
 		conn.Close()

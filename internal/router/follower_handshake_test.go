@@ -22,7 +22,7 @@ func TestKnock(t *testing.T) {
 		if err != nil {
 			return
 		}
-		server, err := Knock(conn, secret)
+		server, err := RejectServer(conn, secret)
 		if err != nil {
 			t.Error(err)
 		}
@@ -31,7 +31,7 @@ func TestKnock(t *testing.T) {
 	conn, err := net.Dial("tcp", l.Addr().String())
 	must(t, err)
 	defer conn.Close()
-	must(t, link.Prove(conn, link.Server, secret, proofTimeout))
+	must(t, link.Authenticate(conn, link.Server, secret, proofTimeout))
 	_, err = conn.Write(wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{Number: 2}}))
 	must(t, err)
 	frames, err := link.NewReader(conn).Next()

@@ -19,11 +19,11 @@ func (r *Router) greet(conn net.Conn) {
 		conn.Close()
 		return
 	}
-	if len(r.mu.strangers) == maxLinks {
-		r.mu.strangers[0].Close()
-		r.mu.strangers = slices.Delete(r.mu.strangers, 0, 1)
+	if len(r.mu.handshaking) == maxLinks {
+		r.mu.handshaking[0].Close()
+		r.mu.handshaking = slices.Delete(r.mu.handshaking, 0, 1)
 	}
-	r.mu.strangers = append(r.mu.strangers, conn)
+	r.mu.handshaking = append(r.mu.handshaking, conn)
 	r.running.Add(1)
 	go r.meet(conn)
 }
@@ -33,8 +33,8 @@ func (r *Router) meet(conn net.Conn) {
 	defer r.running.Done()
 	open, err := prove(conn, r.secret)
 	r.mu.Lock()
-	if i := slices.Index(r.mu.strangers, conn); i >= 0 {
-		r.mu.strangers = slices.Delete(r.mu.strangers, i, i+1)
+	if i := slices.Index(r.mu.handshaking, conn); i >= 0 {
+		r.mu.handshaking = slices.Delete(r.mu.handshaking, i, i+1)
 	}
 	r.mu.Unlock()
 	if err != nil {
@@ -63,7 +63,7 @@ func (r *Router) turnAway(conn net.Conn, err error) {
 func (r *Router) closeStrangers() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, conn := range r.mu.strangers {
+	for _, conn := range r.mu.handshaking {
 		conn.Close()
 	}
 }

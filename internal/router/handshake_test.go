@@ -28,7 +28,7 @@ func TestStrangersAreTurnedAway(t *testing.T) {
 	const strangers = 20
 	for range strangers {
 		conn := approach(t, r)
-		if err := link.Prove(conn, link.Server, []byte("a guess"), proofTimeout); err != link.ErrSecret {
+		if err := link.Authenticate(conn, link.Server, []byte("a guess"), proofTimeout); err != link.ErrSecret {
 			t.Fatalf("a stranger finds %v", err)
 		}
 		conn.Write(frame(1, "hello")) // it is closed, now or soon
@@ -49,7 +49,7 @@ func TestStrangersAreTurnedAway(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := approach(t, r)
-	if err := link.Prove(conn, link.Server, known[:len(known)-1], proofTimeout); err != nil {
+	if err := link.Authenticate(conn, link.Server, known[:len(known)-1], proofTimeout); err != nil {
 		t.Fatal(err)
 	}
 	write(t, conn, frame(1, "hello"))

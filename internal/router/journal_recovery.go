@@ -37,14 +37,14 @@ func (r *Router) journalFailed(j *journal.Journal, err error) {
 	switch {
 	case mends:
 		r.log.Error("the journal failed: writes are refused until it is open again", zap.Error(err))
-		go r.mend(j)
+		go r.reopenJournal(j)
 	case !served:
 		r.fail(err)
 	}
 }
 
-// mend opens the journal again, however often that takes, and lets a new core take over.
-func (r *Router) mend(failed *journal.Journal) {
+// reopenJournal opens the journal again, however often that takes, and lets a new core take over.
+func (r *Router) reopenJournal(failed *journal.Journal) {
 	defer r.mending.Done()
 	began := time.Now()
 	for delay := mendFirst; ; delay = min(2*delay, mendMost) {

@@ -74,7 +74,7 @@ func await(t *testing.T, what string, holds func() bool) {
 
 func do(t *testing.T, w *waiter, do *command.Command, key, value, want string) {
 	t.Helper()
-	reply, body := w.do(t, step.Input{Do: do, Key: []byte(key), Value: []byte(value)})
+	reply, body := w.do(t, step.Input{Cmd: do, Key: []byte(key), Value: []byte(value)})
 	got := body
 	switch reply.Code {
 	case command.OK:
@@ -111,7 +111,7 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	await(t, "the failure, with the mend", func() bool { return r.broken() != nil })
 	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "opened again")
 	do(t, w, command.Get, "k", "", "v")
-	reply, _ := w.do(t, step.Input{Do: command.Set, Key: []byte("k"), Value: []byte("refused")})
+	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("refused")})
 	if reply.Fault != fault.NoJournal {
 		t.Errorf("a write is answered %+v", reply)
 	}

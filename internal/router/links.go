@@ -101,8 +101,8 @@ func (r *Router) admit(conn net.Conn) bool {
 	return true
 }
 
-// Gather implements netpoll.Member: it gives the core the frames that have arrived.
-func (l *serverLink) Gather(t *netpoll.Turn) {
+// Gather implements netpoll.Handler: it gives the core the frames that have arrived.
+func (l *serverLink) Gather(t *netpoll.Batch) {
 	if len(l.frames) == 0 && l.err == nil {
 		if l.frames, l.err = l.in.Next(); l.err == netpoll.ErrAgain {
 			l.err = nil
@@ -115,12 +115,12 @@ func (l *serverLink) Gather(t *netpoll.Turn) {
 			kind, l.spoke = step.InHello, true
 			l.silence.Stop() // from here on the core judges silence
 		}
-		t.Batch = append(t.Batch, step.Input{Kind: kind, Link: l.id, Bytes: frame})
+		t.Inputs = append(t.Inputs, step.Input{Kind: kind, Link: l.id, Bytes: frame})
 	}
 	l.frames = l.frames[n:]
 }
 
-// Settle implements netpoll.Member.
+// Settle implements netpoll.Handler.
 func (l *serverLink) Settle() netpoll.Next {
 	if l.admitted.Load() {
 		l.in.Admit()

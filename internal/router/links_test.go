@@ -21,7 +21,7 @@ import (
 func dial(t *testing.T, r *Router) net.Conn {
 	t.Helper()
 	conn := approach(t, r)
-	if err := link.Prove(conn, link.Server, nil, proofTimeout); err != nil {
+	if err := link.Authenticate(conn, link.Server, nil, proofTimeout); err != nil {
 		t.Fatal(err)
 	}
 	return conn

@@ -197,7 +197,7 @@ func giveServers(to chan<- prometheus.Metric, servers []status.ServerStatus) {
 		give(to, serverDirty, prometheus.GaugeValue, float64(s.Dirty), label)
 		if s.State != status.Away {
 			give(to, serverKeys, prometheus.GaugeValue, float64(s.Keys), label)
-			give(to, serverFull, prometheus.GaugeValue, float64(min(s.Room, wire.Tight)), label)
+			give(to, serverFull, prometheus.GaugeValue, float64(min(s.Room, wire.RoomLow)), label)
 			give(to, serverMem, prometheus.GaugeValue, float64(s.Memory)/1000, label)
 			give(to, serverDisk, prometheus.GaugeValue, float64(s.Disk)/1000, label)
 		}

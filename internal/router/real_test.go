@@ -84,7 +84,7 @@ func (s *fakeServer) run() {
 }
 
 func (s *fakeServer) answer(f *wire.Frame) {
-	a := wire.Frame{Ticket: f.Ticket, DB: f.DB, Version: f.Version, Partition: f.Partition}
+	a := wire.Frame{RequestID: f.RequestID, DB: f.DB, Version: f.Version, Partition: f.Partition}
 	switch f.Type {
 	case wire.Welcome:
 		a.Type, a.Session = wire.Ready, f.Session
@@ -135,7 +135,7 @@ func (w *waiter) Reply(r *step.Reply, body []byte) {
 	w.got, w.reply, w.body = true, *r, append(w.body[:0], body...)
 }
 
-func (w *waiter) Flush(*netpoll.Burst) {
+func (w *waiter) Flush(*netpoll.WriteBatch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.got {
@@ -212,10 +212,10 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 		t.Error(err)
 	}
 	w := newWaiter(r)
-	if reply, _ := w.do(t, step.Input{Do: command.Set, Key: []byte("k"), Value: []byte("v")}); reply.Code != command.OK {
+	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("v")}); reply.Code != command.OK {
 		t.Fatalf("set: %+v", reply)
 	}
-	if reply, body := w.do(t, step.Input{Do: command.Get, Key: []byte("k")}); reply.Code != command.Bulk || body != "v" {
+	if reply, body := w.do(t, step.Input{Cmd: command.Get, Key: []byte("k")}); reply.Code != command.Bulk || body != "v" {
 		t.Fatalf("get: %+v %q", reply, body)
 	}
 
@@ -231,14 +231,14 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 	if err := r.Healthy(); err != nil {
 		t.Errorf("a router that buffers needs nobody, and says %v", err)
 	}
-	if reply, _ := w.do(t, step.Input{Do: command.Set, Key: []byte("b"), Value: []byte("buffered")}); reply.Code != command.OK {
+	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("b"), Value: []byte("buffered")}); reply.Code != command.OK {
 		t.Fatalf("set while all are away: %+v", reply)
 	}
 	r.TurnOff()
 
 	r = startReal(t, testConfig(fs))
 	w = newWaiter(r)
-	if reply, body := w.do(t, step.Input{Do: command.Get, Key: []byte("b")}); reply.Code != command.Bulk || body != "buffered" {
+	if reply, body := w.do(t, step.Input{Cmd: command.Get, Key: []byte("b")}); reply.Code != command.Bulk || body != "buffered" {
 		t.Fatalf("get from the journal after a restart: %+v %q", reply, body)
 	}
 }

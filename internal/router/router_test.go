@@ -96,7 +96,7 @@ func (c *recorder) Reply(r *step.Reply, body []byte) {
 	c.replies = append(c.replies, string(body))
 }
 
-func (c *recorder) Flush(*netpoll.Burst) {
+func (c *recorder) Flush(*netpoll.WriteBatch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.flushes++
@@ -110,7 +110,7 @@ func echo(in *step.Input, e *step.Effects) {
 	from := uint32(len(e.Bytes))
 	e.Bytes = append(e.Bytes, in.Value...)
 	reply := step.Reply{Code: command.Bulk, Conn: in.Conn, Tag: in.Tag, Bytes: step.Range{From: from, To: uint32(len(e.Bytes))}}
-	if len(in.Value) == 0 && in.Op == step.OpCommand && in.Do == nil {
+	if len(in.Value) == 0 && in.Op == step.OpCommand && in.Cmd == nil {
 		reply.Code, reply.Fault = step.ReplyFault, fault.Busy
 		e.Events = append(e.Events, step.Event{Kind: step.EventOwed, Server: 1}, step.Event{Kind: step.EventServerAway})
 	}

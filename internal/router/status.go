@@ -23,7 +23,7 @@ func (q query) Reply(r *step.Reply, body []byte) {
 	q.answer <- queryAnswer{r.Code, append([]byte(nil), body...)} // there is room for the one answer
 }
 
-func (query) Flush(*netpoll.Burst) {}
+func (query) Flush(*netpoll.WriteBatch) {}
 
 func (r *Router) ask(ctx context.Context, op step.Op, arg ...byte) ([]byte, error) {
 	if !r.isServing() {

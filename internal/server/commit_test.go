@@ -49,7 +49,7 @@ func TestNothingToSyncNoSync(t *testing.T) {
 	p.answer(wire.ApplyReply, 1)
 	before := d.count()
 	for ticket := uint64(2); ticket < 20; ticket++ {
-		p.send(get(ticket, held[0]), wire.Frame{Type: wire.Heartbeat, Ticket: ticket})
+		p.send(get(ticket, held[0]), wire.Frame{Type: wire.Heartbeat, RequestID: ticket})
 		p.next()
 		p.next()
 	}
@@ -72,7 +72,7 @@ func syncing(t *testing.T) (*Server, *disk, *peer) {
 // An orderly stop says goodbye, answers until the router hangs up, and leaves everything durable.
 func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
 	s, d, p := syncing(t)
-	p.send(set(2, held[1], "value"), wire.Frame{Type: wire.Heartbeat, Ticket: 3})
+	p.send(set(2, held[1], "value"), wire.Frame{Type: wire.Heartbeat, RequestID: 3})
 	p.answer(wire.HeartbeatReply, 3)
 	off := make(chan struct{})
 	go func() {

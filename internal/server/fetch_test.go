@@ -54,7 +54,7 @@ func stuck(t *testing.T) (*router, *Server, *hanging, *peer) {
 func TestNobodyElseWaitsForTheDisk(t *testing.T) {
 	_, _, h, p := stuck(t)
 	for ticket := uint64(3); ticket < 20; ticket += 3 {
-		p.send(get(ticket, held[1]), wire.Frame{Type: wire.Heartbeat, Ticket: ticket + 1}, set(ticket+2, held[1], "near"))
+		p.send(get(ticket, held[1]), wire.Frame{Type: wire.Heartbeat, RequestID: ticket + 1}, set(ticket+2, held[1], "near"))
 		if f := p.answer(wire.ReadReply, ticket); string(f.Value) != "near" {
 			t.Fatalf("read %q", f.Value)
 		}
@@ -65,10 +65,10 @@ func TestNobodyElseWaitsForTheDisk(t *testing.T) {
 	seen := map[uint64]bool{}
 	for range 3 * fetchers {
 		f := p.next()
-		if seen[f.Ticket] || f.Type != wire.ReadReply || string(f.Value) != "distant" {
-			t.Fatalf("a frame of type %d with ticket %d and %q", f.Type, f.Ticket, f.Value)
+		if seen[f.RequestID] || f.Type != wire.ReadReply || string(f.Value) != "distant" {
+			t.Fatalf("a frame of type %d with ticket %d and %q", f.Type, f.RequestID, f.Value)
 		}
-		seen[f.Ticket] = true
+		seen[f.RequestID] = true
 	}
 }
 

@@ -140,7 +140,7 @@ func (r *router) proved() net.Conn {
 			r.t.Fatal(err)
 		}
 		r.t.Cleanup(func() { conn.Close() })
-		if err = link.Prove(conn, link.Router, r.secret, patience); err == nil {
+		if err = link.Authenticate(conn, link.Router, r.secret, patience); err == nil {
 			return conn
 		}
 		r.t.Log(err)
@@ -221,8 +221,8 @@ func (p *peer) next() wire.Frame {
 func (p *peer) answer(typ wire.Type, ticket uint64) wire.Frame {
 	p.t.Helper()
 	f := p.next()
-	if f.Type != typ || f.Ticket != ticket {
-		p.t.Fatalf("a frame of type %d with ticket %d, want %d with %d", f.Type, f.Ticket, typ, ticket)
+	if f.Type != typ || f.RequestID != ticket {
+		p.t.Fatalf("a frame of type %d with ticket %d, want %d with %d", f.Type, f.RequestID, typ, ticket)
 	}
 	return f
 }
@@ -263,17 +263,17 @@ var held = func() (keys [][]byte) {
 }()
 
 func set(ticket uint64, key []byte, value string) wire.Frame {
-	return wire.Frame{Type: wire.Apply, Ticket: ticket, Key: key, Value: []byte(value), Head: kv.Head{
+	return wire.Frame{Type: wire.Apply, RequestID: ticket, Key: key, Value: []byte(value), Head: kv.Head{
 		Version: kv.Version{Seq: ticket, Router: 1}, Kind: kv.Live, Length: uint32(len(value)),
 		Checksum: kv.Checksum(kv.Live, 0, []byte(value)),
 	}}
 }
 
 func relaxed(f wire.Frame) wire.Frame {
-	f.Relaxed = true
+	f.NoSync = true
 	return f
 }
 
 func get(ticket uint64, key []byte) wire.Frame {
-	return wire.Frame{Type: wire.Read, Code: wire.ReadFull, Ticket: ticket, Key: key}
+	return wire.Frame{Type: wire.Read, Code: wire.ReadFull, RequestID: ticket, Key: key}
 }

@@ -39,7 +39,7 @@ func (s *Server) tidy(ctx context.Context) {
 }
 
 // tidyRest is the pause behind a step, before which so many requests have come.
-func tidyRest(left replica.Chores, took time.Duration, requests uint64) time.Duration {
+func tidyRest(left replica.Maintenance, took time.Duration, requests uint64) time.Duration {
 	switch yield := min(time.Duration(requests)*yieldEach, yieldMost); {
 	case left == replica.NoChores:
 		return tidyEvery

@@ -10,7 +10,7 @@ import (
 // Copies of values give way to requests. Room on the disk does not.
 func TestTidyRest(t *testing.T) {
 	for _, c := range []struct {
-		left     replica.Chores
+		left     replica.Maintenance
 		took     time.Duration
 		requests uint64
 		rest     time.Duration

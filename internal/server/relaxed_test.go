@@ -18,16 +18,16 @@ func TestRelaxedAnswersWaitForNoSync(t *testing.T) {
 	p.send(set(1, held[0], "strict"))
 	<-d.began
 	p.send(relaxed(set(2, held[1], "value")), relaxed(get(3, held[1])), relaxed(get(4, held[0])))
-	if f := p.answer(wire.ApplyReply, 2); !f.Relaxed || f.Code != wire.Applied || f.Sequence != uint64(d.LSN()) {
+	if f := p.answer(wire.ApplyReply, 2); !f.NoSync || f.Code != wire.Applied || f.Sequence != uint64(d.LSN()) {
 		t.Errorf("answer %+v", f)
 	}
 	for i, want := range []string{"value", "strict"} {
-		if f := p.answer(wire.ReadReply, 3+uint64(i)); !f.Relaxed || string(f.Value) != want {
+		if f := p.answer(wire.ReadReply, 3+uint64(i)); !f.NoSync || string(f.Value) != want {
 			t.Errorf("answer %+v", f)
 		}
 	}
 	gate <- struct{}{}
-	if f := p.answer(wire.ApplyReply, 1); f.Relaxed {
+	if f := p.answer(wire.ApplyReply, 1); f.NoSync {
 		t.Errorf("answer %+v", f)
 	}
 	d.open()

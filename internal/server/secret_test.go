@@ -35,7 +35,7 @@ func TestSecretOfTheRouter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := link.Prove(conn, link.Router, []byte("a guess"), patience); err != link.ErrSecret {
+	if err := link.Authenticate(conn, link.Router, []byte("a guess"), patience); err != link.ErrSecret {
 		t.Errorf("a false router finds %v", err)
 	}
 	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
@@ -47,6 +47,6 @@ func TestSecretOfTheRouter(t *testing.T) {
 	}
 
 	r.secret = []byte(secret)
-	r.session().send(wire.Frame{Type: wire.Heartbeat, Ticket: 1})
+	r.session().send(wire.Frame{Type: wire.Heartbeat, RequestID: 1})
 	await(t, "the session", func() bool { return s.Connected() == nil })
 }

@@ -30,7 +30,7 @@ func TestSessionServes(t *testing.T) {
 	if err := s.Ready(); err != errBehind || s.Connected() != nil {
 		t.Errorf("before the router has said that it is in sync: %v", err)
 	}
-	p.send(wire.Frame{Type: wire.Heartbeat, Code: wire.Synced, Ticket: 3})
+	p.send(wire.Frame{Type: wire.Heartbeat, Code: wire.Synced, RequestID: 3})
 	p.answer(wire.HeartbeatReply, 3)
 	if !s.volumeOpen() || !s.hasSession() || s.Refused() != nil || s.Healthy() != nil || s.Ready() != nil {
 		t.Errorf("open %v, session %v, refused %v, healthy %v, ready %v",
@@ -70,7 +70,7 @@ func TestWaitingAnswersDieWithTheirSession(t *testing.T) {
 	}
 	d.open()
 	second := r.session()
-	second.send(wire.Frame{Type: wire.Heartbeat, Ticket: 9})
+	second.send(wire.Frame{Type: wire.Heartbeat, RequestID: 9})
 	second.answer(wire.HeartbeatReply, 9)
 }
 

@@ -30,7 +30,7 @@ type Record struct {
 
 	Confirmed reqtable.Copies // have it
 	Synced    reqtable.Copies // those of Confirmed that have it on disk
-	Noted     reqtable.Copies // are owed it, by a note or a mark
+	Hinted    reqtable.Copies // are owed it, by a note or a mark
 	Reserved  int64           // bytes of the buffer that are kept free for it
 }
 

@@ -11,9 +11,9 @@ type PaymentsAudit struct {
 }
 
 // Audit is for tests.
-func (c *Payments) Audit() *PaymentsAudit {
+func (c *EarlyCorrection) Audit() *PaymentsAudit {
 	n := &PaymentsAudit{Servers: make([]peers.Payer, len(c.Peers.Servers))}
-	c.each(func(p *payment) {
+	c.each(func(p *replay) {
 		n.Servers[p.to.Number].Begin(int64(p.Head.Length))
 		n.Room += p.room
 		switch p.waits {

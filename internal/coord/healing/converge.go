@@ -19,10 +19,10 @@ const tellMillis = 100
 // TickConvergence emits an event if the store has converged since the latest look, or has diverged.
 func (c *Healing) TickConvergence() {
 	v := &c.Conv
-	if c.Time.Steady-v.at < tellMillis {
+	if c.Time.MonoMillis-v.at < tellMillis {
 		return
 	}
-	v.at = c.Time.Steady
+	v.at = c.Time.MonoMillis
 	now, at := c.Converged()
 	if now == v.Told {
 		return
@@ -42,8 +42,8 @@ func (c *Healing) TickConvergence() {
 // It also returns the latest moment at which all copies were proved equal, in expiry time (Unix
 // milliseconds), or 0 if there was none since the start.
 func (c *Healing) Converged() (bool, int64) {
-	oldest := c.Debt.Partitions.ProvedAt[0]
-	for _, at := range c.Debt.Partitions.ProvedAt {
+	oldest := c.Hints.Partitions.ProvedAt[0]
+	for _, at := range c.Hints.Partitions.ProvedAt {
 		if oldest = min(oldest, at); oldest == 0 {
 			break
 		}
@@ -51,7 +51,7 @@ func (c *Healing) Converged() (bool, int64) {
 	if oldest != 0 {
 		c.Conv.last = oldest
 	}
-	ok := oldest != 0 && c.Debt.Table.Len() == 0 && !c.Failed && !c.Peers.Doubt.On
+	ok := oldest != 0 && c.Hints.Table.Len() == 0 && !c.Failed && !c.Peers.Doubt.On
 	for i := range c.Peers.Servers {
 		s := &c.Peers.Servers[i]
 		ok = ok && (s.Phase == peers.SessionReady && s.DirtyCount == 0 && s.FlushOwed == 0 || !c.Peers.Members.Has(s))
@@ -62,7 +62,7 @@ func (c *Healing) Converged() (bool, int64) {
 // ConvergedNow is the answer to DS CONVERGED.
 func (c *Healing) ConvergedNow() status.Convergence {
 	ok, at := c.Converged()
-	v := status.Convergence{Converged: ok, Owed: uint64(c.Debt.Table.Len()), Buffered: c.Debt.Counts.Buffered, Shrunk: c.Debt.Counts.Shrunk, Table: uint64(c.Debt.Table.Bytes()), ProvedAt: c.Time.ToWall(at)}
+	v := status.Convergence{Converged: ok, Owed: uint64(c.Hints.Table.Len()), Buffered: c.Hints.Counts.Buffered, Shrunk: c.Hints.Counts.Shrunk, Table: uint64(c.Hints.Table.Bytes()), ProvedAt: c.Time.ToWall(at)}
 	for i := range c.Peers.Servers {
 		v.Dirty += c.Peers.Servers[i].DirtyCount
 	}

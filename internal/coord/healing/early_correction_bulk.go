@@ -20,12 +20,12 @@ const listedPerOwed = 8
 // PayInPages chooses the partitions in which a server that has just come back is paid in pages.
 func (c *Healing) PayInPages(s *peers.Server) {
 	for p, copy := range c.Places.PartitionsOf(s.Number) {
-		n, most := c.Debt.Table.Owed(p, copy), uint32(0)
+		n, most := c.Hints.Table.Owed(p, copy), uint32(0)
 		for _, records := range c.Sweep.parts[p].records {
 			most = max(most, records)
 		}
 		if n >= max(1, c.Config.PageNotes) && most <= listedPerOwed*n {
-			c.Debt.Partitions.Owing.Add(p) // the next tick begins with them
+			c.Hints.Partitions.Owing.Add(p) // the next tick begins with them
 		}
 	}
 }
@@ -37,18 +37,18 @@ func (c *Healing) PayInPages(s *peers.Server) {
 func (c *Healing) nextPaid(jb *job, p kv.Partition) bool {
 	f, ready := filling{from: -1, at: kv.Cursor{Hash: p.First()}, more: true, pays: true}, true
 	for i := range c.AllCopies(p).All() {
-		if s := c.Peers.ServerOf(p, i); c.Peers.TakesRepairs(s) && !s.Hangs() && (f.from < 0 || c.Debt.Table.Owed(p, i) < c.Debt.Table.Owed(p, f.from)) {
+		if s := c.Peers.ServerOf(p, i); c.Peers.TakesRepairs(s) && !s.Hangs() && (f.from < 0 || c.Hints.Table.Owed(p, i) < c.Hints.Table.Owed(p, f.from)) {
 			f.from = i
 		}
 	}
 	for i := range c.AllCopies(p).All() {
-		if s := c.Peers.ServerOf(p, i); i != f.from && c.Debt.Table.Owed(p, i) > 0 && s.Phase == peers.SessionReady && !s.Leaves && !s.Hangs() && s.Room == wire.Roomy {
+		if s := c.Peers.ServerOf(p, i); i != f.from && c.Hints.Table.Owed(p, i) > 0 && s.Phase == peers.SessionReady && !s.Leaves && !s.Hangs() && s.Room == wire.RoomAvailable {
 			f.to |= 1 << i
 			ready = ready && c.Peers.Takes(s)
 		}
 	}
 	if f.from < 0 || f.to == 0 {
-		c.Debt.Partitions.Owing.Remove(p)
+		c.Hints.Partitions.Owing.Remove(p)
 		return false
 	}
 	if !ready {
@@ -62,7 +62,7 @@ func (c *Healing) nextPaid(jb *job, p kv.Partition) bool {
 // endFilling ends the filling of a job, if it has one.
 func (c *Healing) endFilling(jb *job) {
 	if jb.fill.pays {
-		c.Debt.Partitions.Owing.Remove(jb.partition)
+		c.Hints.Partitions.Owing.Remove(jb.partition)
 	}
 	jb.fill = filling{}
 }
@@ -75,7 +75,7 @@ func (c *Healing) owedOf(jb *job, page []byte) []byte {
 	var e wire.Entry
 	var slot reqtable.Slot
 	for value, rest, has, ok := wire.NextRecord(page, &e); ok; value, rest, has, ok = wire.NextRecord(rest, &e) {
-		n := c.Debt.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
+		n := c.Hints.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
 		if has && n != nil && n.Owed&jb.fill.to != 0 && n.Head == e.Head && !c.Payments.unsent(n) {
 			jb.page = append(wire.AppendRecord(jb.page, &e), value...)
 		}

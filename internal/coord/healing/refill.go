@@ -51,12 +51,12 @@ func (m *comparison) sparse() (few reqtable.Copies) {
 // a marked copy is sparse, and there is an unmarked copy that is not.
 func (c *Healing) fillingOf(jb *job) (f filling) {
 	sparse := c.Jobs.sparse[jb.partition]
-	from := jb.copies & c.Debt.Models(jb.partition) &^ sparse
+	from := jb.copies & c.Hints.RepairSources(jb.partition) &^ sparse
 	if from == 0 {
 		return filling{}
 	}
 	for i := range c.AllCopies(jb.partition).All() {
-		if (jb.copies & sparse & c.Peers.DirtyCopies(jb.partition)).Has(i) && c.Peers.ServerOf(jb.partition, i).Room == wire.Roomy {
+		if (jb.copies & sparse & c.Peers.DirtyCopies(jb.partition)).Has(i) && c.Peers.ServerOf(jb.partition, i).Room == wire.RoomAvailable {
 			f.to |= 1 << i
 		}
 	}
@@ -84,7 +84,7 @@ func (c *Healing) fillJob(number int, jb *job) {
 	}
 	limit := min(fillBytes*c.jobEffort(), fillMost)
 	c.askCopies(number, jb, 1<<f.from, wire.Frame{
-		Type: wire.List, Code: wire.ListRecords, Relaxed: true, Partition: jb.partition, Limit: uint32(limit),
+		Type: wire.List, Code: wire.ListRecords, NoSync: true, Partition: jb.partition, Limit: uint32(limit),
 		DB: f.at.DB, Hash: f.at.Hash, Key: f.at.Key,
 	})
 }
@@ -102,7 +102,7 @@ func (c *Healing) fillListed(number int, jb *job, page *wire.Frame) {
 			records = c.owedOf(jb, records)
 		}
 		if len(records) > 0 {
-			c.askCopies(number, jb, f.to, wire.Frame{Type: wire.Fill, Relaxed: !f.pays, Partition: jb.partition, Value: records})
+			c.askCopies(number, jb, f.to, wire.Frame{Type: wire.Fill, NoSync: !f.pays, Partition: jb.partition, Value: records})
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (c *Healing) filled(jb *job, copy int, s *peers.Server, f *wire.Frame) {
 	switch {
 	case !jb.fill.pays:
 		c.Event(step.Event{Kind: step.EventFilled, Server: s.Number, Partition: jb.partition, N: int64(f.Count)})
-	case f.Code == wire.FillWhole && !f.Relaxed:
-		c.Debt.ConfirmPage(jb.partition, copy, jb.page)
+	case f.Code == wire.FillWhole && !f.NoSync:
+		c.Hints.ConfirmPage(jb.partition, copy, jb.page)
 	}
 }

@@ -56,7 +56,7 @@ type job struct {
 // wait for a slow server don't count.
 func (c *Healing) RunJobs() {
 	j := &c.Jobs
-	c.Debt.Partitions.BeginRepairs()
+	c.Hints.Partitions.BeginRepairs()
 	for i, left := 0, c.jobsAtATime(); i < len(j.list) && left > 0; i++ {
 		jb := &j.list[i]
 		if !jb.active && !c.nextJob(jb) {
@@ -106,17 +106,17 @@ func (c *Healing) isSlow(jb *job) bool {
 // copies connected. It reports whether there is one.
 func (c *Healing) nextJob(jb *job) bool {
 	j := &c.Jobs
-	if c.Debt.Partitions.Queued.Empty() && c.Debt.Partitions.Owing.Empty() {
+	if c.Hints.Partitions.Queued.Empty() && c.Hints.Partitions.Owing.Empty() {
 		return false
 	}
 	noSlow := c.slowJobs() >= maxSlowJobs
 	for range kv.Partitions {
 		p := j.next
 		j.next = (j.next + 1) % kv.Partitions
-		if c.Debt.Partitions.Owing.Has(p) && !c.underWay(p) && c.nextPaid(jb, p) {
+		if c.Hints.Partitions.Owing.Has(p) && !c.underWay(p) && c.nextPaid(jb, p) {
 			return true
 		}
-		if !c.Debt.Partitions.Queued.Has(p) {
+		if !c.Hints.Partitions.Queued.Has(p) {
 			continue
 		}
 		copies, slow := c.Peers.Up(p)
@@ -129,7 +129,7 @@ func (c *Healing) nextJob(jb *job) bool {
 			c.missJob()
 			continue
 		}
-		c.Debt.Partitions.Queued.Remove(p)
+		c.Hints.Partitions.Queued.Remove(p)
 		if copies.Count() >= 2 && !c.underWay(p) {
 			*jb = job{active: true, partition: p, gen: jb.gen, copies: copies, more: true, walk: listmerge.Walk{Pages: jb.walk.Pages}, keys: jb.keys[:0], page: jb.page}
 			jb.walk.Restart(kv.Cursor{Hash: p.First()})
@@ -207,7 +207,7 @@ func (c *Healing) askCopies(number int, jb *job, copies reqtable.Copies, f wire.
 func (c *Healing) listJob(number int, jb *job) {
 	jb.walk.Restart(jb.walk.At)
 	c.ask(number, jb, wire.Frame{
-		Type: wire.List, Code: wire.ListAll, Relaxed: c.Config.Durability.Relaxed(), Partition: jb.partition, Limit: jobPageBytes,
+		Type: wire.List, Code: wire.ListAll, NoSync: c.Config.Durability.Relaxed(), Partition: jb.partition, Limit: jobPageBytes,
 		DB: jb.walk.At.DB, Hash: jb.walk.At.Hash, Key: jb.walk.At.Key,
 	})
 }
@@ -216,17 +216,17 @@ func (c *Healing) listJob(number int, jb *job) {
 func (c *Healing) checkJob(number int, jb *job) {
 	if jb.checks++; jb.checks > 1 {
 		jb.active = false // it was aborted, and the next sweep finds what is left
-		c.Debt.Partitions.GoOn()
+		c.Hints.Partitions.GoOn()
 		return
 	}
-	jb.check.answered, jb.check.models, jb.check.endSeq = 0, c.Debt.Models(jb.partition), c.Debt.Partitions.EndSeq[jb.partition]
-	jb.cut, jb.began = c.Debt.Partitions.Generation, c.Time.Expiry
-	jb.check.relaxed, jb.check.moved = 0, c.Debt.Partitions.Moved[jb.partition]
+	jb.check.answered, jb.check.models, jb.check.endSeq = 0, c.Hints.RepairSources(jb.partition), c.Hints.Partitions.EndSeq[jb.partition]
+	jb.cut, jb.began = c.Hints.Partitions.Generation, c.Time.Expiry
+	jb.check.relaxed, jb.check.moved = 0, c.Hints.Partitions.Moved[jb.partition]
 	// If no key differed, the digests differ by what is past: a copy was not told to forget it.
 	if !jb.repairs {
 		c.forgetPast(jb.partition, jb.copies, wire.ForgetSilently) // expired keys were counted before
 	}
-	c.ask(number, jb, wire.Frame{Type: wire.Digest, Relaxed: c.History.RelaxesDigests(), Partition: jb.partition, Count: 1})
+	c.ask(number, jb, wire.Frame{Type: wire.Digest, NoSync: c.History.RelaxesDigests(), Partition: jb.partition, Count: 1})
 }
 
 // abortJob gives up a job, because a copy can't answer it.
@@ -238,7 +238,7 @@ func (c *Healing) abortJob(number int) {
 	jb.active = jb.under > 0 // its repairs still report to its number
 	jb.keys, jb.more, jb.checks = jb.keys[:0], false, 1
 	c.endFilling(jb)
-	c.Debt.Partitions.GoOn()
+	c.Hints.Partitions.GoOn()
 }
 
 // Interrupt ends the job of a partition, if it has one. Repairs of its keys may still be under way.
@@ -253,7 +253,7 @@ func (c *Healing) Interrupt(p kv.Partition) {
 // missJob asks for another sweep soon, because copies could not take part in a job. If they still
 // differ, the sweep asks for the job again.
 func (c *Healing) missJob() {
-	c.Debt.Partitions.CompareSoon()
+	c.Hints.Partitions.CompareSoon()
 	c.Sweep.spaceOut(false)
 }
 
@@ -290,13 +290,13 @@ func (c *Healing) jobListed(jb *job) {
 
 // differ reports whether the copies have different records of a key. Records that were flushed or
 // are past count as none: differ clears them in heads, up to the first difference.
-func (c *Healing) differ(db kv.DB, heads *[placement.MaxCopies]kv.Head, copies reqtable.Copies, past kv.Past) bool {
+func (c *Healing) differ(db kv.DB, heads *[placement.MaxCopies]kv.Head, copies reqtable.Copies, past kv.GCHorizon) bool {
 	first := -1
 	for i := range heads {
 		if !copies.Has(i) {
 			continue
 		}
-		if c.Debt.Flushed(db, heads[i].Version) || past.Has(heads[i]) {
+		if c.Hints.Flushed(db, heads[i].Version) || past.Has(heads[i]) {
 			heads[i] = kv.Head{}
 		}
 		if first < 0 {
@@ -312,7 +312,7 @@ func (c *Healing) differ(db kv.DB, heads *[placement.MaxCopies]kv.Head, copies r
 func (c *Healing) checkReply(jb *job, copy int, f *wire.Frame) {
 	var d wire.PartitionDigest
 	if _, ok := wire.NextDigest(f.Value, &d); ok && d.Partition == jb.partition {
-		jb.check.take(copy, &d, f.Relaxed)
+		jb.check.take(copy, &d, f.NoSync)
 	}
 	if jb.waiting != 0 {
 		return
@@ -320,11 +320,11 @@ func (c *Healing) checkReply(jb *job, copy int, f *wire.Frame) {
 	equal := c.compare(jb.partition, &jb.check, jb.cut, jb.began)
 	c.Sweep.spaceOut(equal)
 	if !equal && !jb.repairs && c.Peers.AnyTight(jb.partition) {
-		c.Debt.Partitions.Vain.Add(jb.partition)
+		c.Hints.Partitions.Vain.Add(jb.partition)
 	}
-	c.Debt.Partitions.Queued.Remove(jb.partition) // if they still differ, the next sweep asks for a job again
-	if c.Debt.Partitions.Queued.Empty() {
-		c.Debt.Partitions.CompareSoon()
+	c.Hints.Partitions.Queued.Remove(jb.partition) // if they still differ, the next sweep asks for a job again
+	if c.Hints.Partitions.Queued.Empty() {
+		c.Hints.Partitions.CompareSoon()
 	}
 	jb.active = false
 }
@@ -339,7 +339,7 @@ func (c *Healing) mendable(p kv.Partition, heads *[placement.MaxCopies]kv.Head, 
 	}
 	// If no unmarked copy has the key, it was deleted. A delete needs less room.
 	clean := copies &^ c.Peers.DirtyCopies(p)
-	if clean != 0 && rounds.NoneLive(heads, clean) && newest.Exists() && newest.Version.Seq <= c.Debt.SettledThrough() {
+	if clean != 0 && rounds.NoneLive(heads, clean) && newest.Exists() && newest.Version.Seq <= c.Hints.SettledThrough() {
 		newest = newest.Deleted()
 	}
 	for i := range heads {
@@ -350,7 +350,7 @@ func (c *Healing) mendable(p kv.Partition, heads *[placement.MaxCopies]kv.Head, 
 	return false
 }
 
-// TickEffort shares out how many keys may be under repair (rounds.Effort). Each server that is being
+// TickEffort shares out how many keys may be under repair (rounds.RepairThrottle). Each server that is being
 // paid has an equal part, and all jobs together have one.
 func (c *Healing) TickEffort() {
 	parties, repairing := 0, false
@@ -359,14 +359,14 @@ func (c *Healing) TickEffort() {
 		if s.Phase == peers.SessionReady && s.Owed > 0 {
 			parties++
 		}
-		repairing = repairing || s.Pay.Active > 0
+		repairing = repairing || s.Replay.Active > 0
 	}
 	if c.Jobs.Active() {
 		parties++
 		repairing = true
 	}
-	if !c.Debt.Partitions.Owing.Empty() {
-		c.Debt.Partitions.GoOn()
+	if !c.Hints.Partitions.Owing.Empty() {
+		c.Hints.Partitions.GoOn()
 	}
-	c.Work.Effort.Divide(c.Time.Steady, repairing, parties)
+	c.Work.Effort.Divide(c.Time.MonoMillis, repairing, parties)
 }

@@ -13,7 +13,7 @@ import (
 // such a copy has nothing, this means that the key was deleted: a version 1 that another copy still
 // has does not count (Seen.Decide in internal/coord/copies). Therefore at least one copy of each
 // partition must stay unmarked (keeper in internal/coord/hints/dirty.go). Expired records are
-// forgotten in the same way. What can be forgotten is called past (kv.Past).
+// forgotten in the same way. What can be forgotten is called past (kv.GCHorizon).
 //
 // All copies are told in one step. So the request has the same place among the writes in each lane,
 // and the copies stay equal. A copy that is away, or whose connection loses the request, keeps what
@@ -42,11 +42,11 @@ type Forgetting struct {
 // loss could give it back version 1, after everybody has forgotten the delete.
 func (c *Healing) beginForgetting() {
 	f := &c.Forgets
-	full, usual := f.began < f.full, f.Due.Empty() && c.Time.Steady-f.began >= c.Config.ForgetMillis
+	full, usual := f.began < f.full, f.Due.Empty() && c.Time.MonoMillis-f.began >= c.Config.ForgetMillis
 	if f.collects = full || usual; !f.collects {
 		return
 	}
-	f.began, f.through = c.Time.Steady, c.Journal.Expired()
+	f.began, f.through = c.Time.MonoMillis, c.Journal.Expired()
 	if full { // the journal may be ten seconds behind, which is too long now
 		f.through = c.Time.Expiry
 	}
@@ -55,7 +55,7 @@ func (c *Healing) beginForgetting() {
 // collectPast is called when a sweep is over. If its answers were synced, everything that was
 // settled or had expired when it began is past from now on.
 func (c *Healing) collectPast() {
-	if w := &c.Sweep; w.past != (kv.Past{}) {
+	if w := &c.Sweep; w.past != (kv.GCHorizon{}) {
 		c.History.LetForget(w.past)
 		c.Forgets.heard = w.heard
 	}
@@ -103,14 +103,14 @@ func (c *Healing) forgetPast(p kv.Partition, copies reqtable.Copies, count uint8
 	// would bring version 1 back. So nothing is forgotten before all notes of the partition have
 	// ended.
 	if c.Forgets.Restored.Has(p) {
-		if c.Debt.Table.PartLen(p) > 0 {
+		if c.Hints.Table.PartLen(p) > 0 {
 			return
 		}
 		c.Forgets.Restored.Remove(p)
 	}
 	// The same could happen if the journal has not synced the end of a note yet, and a restart
 	// brings the note back.
-	if copies == 0 || c.Jobs.filling(p) || c.Debt.Partitions.EndSeq[p] > c.Journal.Synced {
+	if copies == 0 || c.Jobs.filling(p) || c.Hints.Partitions.EndSeq[p] > c.Journal.Synced {
 		return
 	}
 	for i := range c.AllCopies(p).All() {
@@ -122,13 +122,13 @@ func (c *Healing) forgetPast(p kv.Partition, copies reqtable.Copies, count uint8
 	c.assertPast(p, past)
 	for i := range c.AllCopies(p).All() {
 		if copies.Has(i) {
-			c.Peers.Append(c.Peers.ServerOf(p, i), &wire.Frame{Type: wire.Forget, Code: count, Partition: p, Past: past})
+			c.Peers.Append(c.Peers.ServerOf(p, i), &wire.Frame{Type: wire.Forget, Code: count, Partition: p, GCHorizon: past})
 			count = wire.ForgetSilently
 		}
 	}
 	// A copy that was not told, such as one that has just come back, is to be compared soon.
 	if c.Peers.ReadyCopies(p)&^copies != 0 {
-		c.Debt.Partitions.Unprove(p)
-		c.Debt.Partitions.CompareSoon()
+		c.Hints.Partitions.Unprove(p)
+		c.Hints.Partitions.CompareSoon()
 	}
 }

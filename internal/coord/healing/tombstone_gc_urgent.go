@@ -24,7 +24,7 @@ const (
 // It reports whether the round is still going on. If servers were told something (told), call it
 // again when they have answered how much they still hold.
 func (c *Healing) MakeRoom(keys uint64) (goes, told bool) {
-	f, now := &c.Forgets, c.Time.Steady
+	f, now := &c.Forgets, c.Time.MonoMillis
 	if c.Sweep.Active && f.collects {
 		return true, false
 	}

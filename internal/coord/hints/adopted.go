@@ -42,7 +42,7 @@ func (c *History) Doubtful(p kv.Partition, v kv.Version) bool {
 func (c *History) Adopt(a Adopted) {
 	c.Adopted = a
 	c.Assume()
-	c.Debt.Begin(a.Epoch)
+	c.Hints.Begin(a.Epoch)
 	c.Journal.Put(rows.AdoptedKey, a.Append(c.Journal.RowBuf[:0]))
 }
 

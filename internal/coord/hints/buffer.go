@@ -49,7 +49,7 @@ func EntrySize(s *reqtable.Slot, keyLen int) int64 {
 // There can be somewhat more than these limits allow. A copy that was relied on may go away before
 // it has confirmed a write. And a write that was sent already is not refused when it gets a new
 // version. Repairs are not refused either, because they make room.
-func (c *Debt) Reserve(o *copies.Write, full reqtable.Copies) bool {
+func (c *Hints) Reserve(o *copies.Write, full reqtable.Copies) bool {
 	if c.Failed {
 		return false
 	}
@@ -67,24 +67,24 @@ func (c *Debt) Reserve(o *copies.Write, full reqtable.Copies) bool {
 }
 
 // Buffers reports whether the journal takes records that no server has.
-func (c *Debt) Buffers() bool {
+func (c *Hints) Buffers() bool {
 	n := &c.Counts
 	return n.Waiting+n.Reserved < c.Config.BufferCap && c.Journal.Room > n.Reserved
 }
 
 // Unreserve gives back what Reserve has set aside for o.
-func (c *Debt) Unreserve(o *copies.Write) {
+func (c *Hints) Unreserve(o *copies.Write) {
 	c.Counts.Reserved -= o.Reserved
 	o.Reserved = 0
 }
 
-// Roomless returns the copies that are connected and have no room for a record like h. If o has
+// FullCopies returns the copies that are connected and have no room for a record like h. If o has
 // read what a copy has of the key, that counts too: a server that is nearly full has room for a
 // record that is not longer than the one it replaces.
-func (c *Debt) Roomless(p kv.Partition, seen *copies.Seen, h kv.Head) (full reqtable.Copies) {
+func (c *Hints) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
 	for i := range c.AllCopies(p).All() {
 		s := c.Peers.ServerOf(p, i)
-		if s.Phase == peers.SessionReady && s.Room != wire.Roomy && !s.Room.Takes(h, seen.Copies[i].Head) {
+		if s.Phase == peers.SessionReady && s.Room != wire.RoomAvailable && !s.Room.Takes(h, seen.Copies[i].Head) {
 			full |= 1 << i
 		}
 	}
@@ -98,8 +98,8 @@ func (c *Debt) Roomless(p kv.Partition, seen *copies.Seen, h kv.Head) (full reqt
 //
 // It returns fault.OK, fault.NoRoom if the servers are full, or fault.NoBuffer or fault.NoJournal if the
 // journal can't take the write.
-func (c *Debt) Fits(o *copies.Write, seen *copies.Seen, found, h kv.Head) fault.Kind {
-	full, grows := c.Roomless(o.Partition(), seen, h), !wire.Tight.Takes(h, found)
+func (c *Hints) Fits(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
+	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.RoomLow.Takes(h, found)
 	switch {
 	case (full != c.AllCopies(o.Partition()) || !grows || o.MaybeSent) && c.Reserve(o, full):
 		return fault.OK
@@ -114,22 +114,22 @@ func (c *Debt) Fits(o *copies.Write, seen *copies.Seen, found, h kv.Head) fault.
 // shrink lets go of the value of an entry, and keeps the entry itself. It does so only if the
 // journal is past its budget, and a server that is connected holds the record. One that is away
 // does not count, for it may come back with another volume: when it is back, see ShrinkHeld.
-func (c *Debt) shrink(s *reqtable.Slot) {
-	if !s.Record || s.Busy || c.Counts.Used < c.Journal.Budget() || s.Held&c.Peers.ReadyCopies(s.Hash.Partition()) == 0 {
+func (c *Hints) shrink(s *reqtable.Slot) {
+	if !s.Record || s.Busy || c.Counts.Used < c.Journal.Budget() || s.Acked&c.Peers.ReadyCopies(s.Hash.Partition()) == 0 {
 		return
 	}
 	c.DropRecord(s)
 }
 
 // DropRecord lets go of an entry's value. The entry itself stays.
-func (c *Debt) DropRecord(s *reqtable.Slot) {
+func (c *Hints) DropRecord(s *reqtable.Slot) {
 	c.Counts.Used -= int64(s.Head.Length)
 	c.setRecord(s, false)
 	c.Journal.Del(c.ValueKey(s))
 }
 
 // setRecord changes whether the journal has an entry's record.
-func (c *Debt) setRecord(s *reqtable.Slot, record bool) {
+func (c *Hints) setRecord(s *reqtable.Slot, record bool) {
 	c.Count(s, -1)
 	c.Table.SetRecord(s, record)
 	c.Count(s, +1)
@@ -142,7 +142,7 @@ func (c *Debt) setRecord(s *reqtable.Slot, record bool) {
 // While a holder is connected, that happens at once, entry by entry. So there is something left to
 // do only after a restart of the router, or if a payment needed the value until the holder had
 // gone.
-func (c *Debt) ShrinkHeld(s *peers.Server) {
+func (c *Hints) ShrinkHeld(s *peers.Server) {
 	if c.Counts.Spare <= c.Journal.Budget() || c.Failed {
 		return
 	}
@@ -161,10 +161,10 @@ func (c *Debt) ShrinkHeld(s *peers.Server) {
 //
 // The journal had let go of the value because a server held it, and that server has lost it.
 // Without keepAgain, the client could be answered OK for a record that nobody has.
-func (c *Debt) keepAgain(o *copies.Write) {
+func (c *Hints) keepAgain(o *copies.Write) {
 	var slot reqtable.Slot
 	s := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
-	if c.Failed || s == nil || s.Head != o.Head || s.Head.Kind != kv.Live || s.Record || s.Held != 0 {
+	if c.Failed || s == nil || s.Head != o.Head || s.Head.Kind != kv.Live || s.Record || s.Acked != 0 {
 		return
 	}
 	// o may have read something else into the record's place since.
@@ -179,7 +179,7 @@ func (c *Debt) keepAgain(o *copies.Write) {
 // FreeEntry is called when the payment of a note has ended or is late. From then on the note can be
 // paid to other copies. During the payment the value had to stay in the journal. Now it may go, if a
 // copy has it.
-func (c *Debt) FreeEntry(w *copies.Write) {
+func (c *Hints) FreeEntry(w *copies.Write) {
 	var slot reqtable.Slot
 	if n := c.Table.Find(w.DB, w.Hash, w.Key, &slot); n != nil {
 		c.Table.SetBusy(n, false)
@@ -189,9 +189,9 @@ func (c *Debt) FreeEntry(w *copies.Write) {
 	}
 }
 
-// Crowded reports whether notes have to become marks. That is so if the table takes more memory
+// OverBudget reports whether notes have to become marks. That is so if the table takes more memory
 // than Config.TableBudget (--table-budget). It is also so if the journal's disk is nearly full and
 // the table has any entry at all: a mark takes less of the disk than the rows that it replaces.
-func (c *Debt) Crowded() bool {
+func (c *Hints) OverBudget() bool {
 	return c.Table.Bytes() > c.Config.TableBudget || c.Journal.Tight() && c.Table.Len() > 0
 }

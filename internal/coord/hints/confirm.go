@@ -19,7 +19,7 @@ import (
 //
 // If the entry is newer than h, nothing changes: a copy that has version 1 is still owed version 2.
 // The word must come from the server's present session (invariant 5).
-func (c *Debt) ConfirmEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (paid bool) {
+func (c *Hints) ConfirmEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (paid bool) {
 	var slot reqtable.Slot
 	s := c.Table.Find(db, hash, key, &slot)
 	paid, over := c.confirm(s, copy, h)
@@ -30,13 +30,13 @@ func (c *Debt) ConfirmEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.H
 }
 
 // confirm is ConfirmEntry without the end of the entry. over means that no copy is owed it any more.
-func (c *Debt) confirm(s *reqtable.Slot, copy int, h kv.Head) (paid, over bool) {
+func (c *Hints) confirm(s *reqtable.Slot, copy int, h kv.Head) (paid, over bool) {
 	if s == nil || s.Head.Newer(h) || c.Failed {
 		return false, false
 	}
 	bit, srv := reqtable.Copies(1)<<copy, c.Peers.ServerOf(s.Hash.Partition(), copy)
-	if s.Held&bit == 0 {
-		c.setHeld(s, s.Held|bit)
+	if s.Acked&bit == 0 {
+		c.setHeld(s, s.Acked|bit)
 		c.Pass.retry(s.Hash.Partition())
 	}
 	if paid = c.setOwed(s, s.Owed&^bit); paid {
@@ -57,7 +57,7 @@ func (c *Debt) confirm(s *reqtable.Slot, copy int, h kv.Head) (paid, over bool) 
 //
 // Rows of the journal have the same order. So those of the notes are deleted as a range, which
 // costs the journal next to nothing.
-func (c *Debt) ConfirmPage(p kv.Partition, copy int, page []byte) {
+func (c *Hints) ConfirmPage(p kv.Partition, copy int, page []byte) {
 	var e wire.Entry
 	var slot reqtable.Slot
 	var first, last []byte
@@ -66,7 +66,7 @@ func (c *Debt) ConfirmPage(p kv.Partition, copy int, page []byte) {
 		s := c.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
 		paid, over := c.confirm(s, copy, e.Head)
 		if paid {
-			c.Event(step.Event{Kind: step.EventPaid, Server: c.Peers.ServerOf(p, copy).Number, DB: e.DB, Partition: p})
+			c.Event(step.Event{Kind: step.EventEarlyCorrection, Server: c.Peers.ServerOf(p, copy).Number, DB: e.DB, Partition: p})
 		}
 		if over {
 			if last = append(last[:0], c.EntryKey(s)[1:]...); first == nil {
@@ -86,7 +86,7 @@ func (c *Debt) ConfirmPage(p kv.Partition, copy int, page []byte) {
 // dropRows deletes the rows of these kinds from one key up to another, except those of entries that
 // are still in the table. The keys lack the first byte. It deletes the ranges between the rows that
 // stay: one delete for each row could be too much for one step.
-func (c *Debt) dropRows(kinds []byte, p kv.Partition, from, end []byte) {
+func (c *Hints) dropRows(kinds []byte, p kv.Partition, from, end []byte) {
 	var kept [][]byte
 	for e := range c.Table.All(p) {
 		if key := c.EntryKey(e)[1:]; bytes.Compare(key, from) >= 0 && bytes.Compare(key, end) < 0 {
@@ -101,13 +101,13 @@ func (c *Debt) dropRows(kinds []byte, p kv.Partition, from, end []byte) {
 }
 
 // dropAllRows is dropRows for a whole partition.
-func (c *Debt) dropAllRows(p kv.Partition) {
+func (c *Hints) dropAllRows(p kv.Partition) {
 	c.dropRows([]byte{rows.EntryRows, rows.ValueRows}, p, rows.FirstOf(p), rows.FirstOf(p+1))
 }
 
 // dropEntry removes an entry from the table and the journal: no copy is owed it any more, or its
 // database was flushed. The caller counts which of the two it was.
-func (c *Debt) dropEntry(s *reqtable.Slot) {
+func (c *Hints) dropEntry(s *reqtable.Slot) {
 	c.Journal.Del(c.EntryKey(s))
 	if s.Record {
 		c.Journal.Del(c.ValueKey(s))
@@ -117,7 +117,7 @@ func (c *Debt) dropEntry(s *reqtable.Slot) {
 }
 
 // remove removes an entry from the table, but not from the journal.
-func (c *Debt) remove(s *reqtable.Slot) {
+func (c *Hints) remove(s *reqtable.Slot) {
 	c.uncount(s)
 	// a payment may have brought a copy what the others have forgotten, such as a delete
 	c.Partitions.Unprove(s.Hash.Partition())
@@ -126,7 +126,7 @@ func (c *Debt) remove(s *reqtable.Slot) {
 }
 
 // uncount takes an entry that ends out of every count that it is in.
-func (c *Debt) uncount(s *reqtable.Slot) {
+func (c *Hints) uncount(s *reqtable.Slot) {
 	c.Counts.Used -= EntrySize(s, len(c.Table.Key(s)))
 	c.Count(s, -1)
 	c.setOwed(s, 0)
@@ -139,17 +139,17 @@ func (c *Debt) uncount(s *reqtable.Slot) {
 // must not stay as it is either. Say that the note is of version 1 and the copy has confirmed
 // version 2. An entry has to be the newest version that was acknowledged. So the caller notes
 // version 2 in its place.
-func (c *Debt) OwedStill(o *copies.Write, copy int, held kv.Head) bool {
+func (c *Hints) OwedStill(o *copies.Write, copy int, held kv.Head) bool {
 	var slot reqtable.Slot
 	e := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
 	return e != nil && e.Owed.Has(copy) && !e.Head.Newer(held)
 }
 
 // assertPaid checks invariant 5 when a note ends as paid.
-func (c *Debt) assertPaid(e *reqtable.Slot, s *peers.Server) {
+func (c *Hints) assertPaid(e *reqtable.Slot, s *peers.Server) {
 	f := &c.Peers.FrameIn
 	held := f.Type == wire.ApplyReply && (f.Code == wire.Flushed || !e.Head.Newer(f.Head)) || f.Type == wire.FillReply && f.Code == wire.FillWhole
-	if c.Peers.Speaker != s || f.Relaxed || s.Phase != peers.SessionReady || !held {
-		step.Broken(5, "the note of version %v ends on frame %d with version %v", e.Head.Version, f.Type, f.Head.Version)
+	if c.Peers.Speaker != s || f.NoSync || s.Phase != peers.SessionReady || !held {
+		step.InvariantViolated(5, "the note of version %v ends on frame %d with version %v", e.Head.Version, f.Type, f.Head.Version)
 	}
 }

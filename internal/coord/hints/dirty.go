@@ -27,7 +27,7 @@ type Pass struct {
 
 // SearchAnew begins the search for notes that can become marks from the front, and at once: keys that
 // waited for a server are free, or a server that holds records is back.
-func (c *Debt) SearchAnew() { c.Pass = Pass{} }
+func (c *Hints) SearchAnew() { c.Pass = Pass{} }
 
 // retry has the search look at a partition again, and at once: some of its notes may be able to
 // become a mark now.
@@ -53,19 +53,19 @@ const (
 // Entries that stay can't fill the memory. If a connected and unmarked copy takes the write, the
 // entry can become a mark once that copy has confirmed it. If there is no such copy, Reserve
 // refuses writes when the table is too large.
-func (c *Debt) CollapseLargest() {
-	if c.Time.Steady < c.Pass.at || c.Failed {
+func (c *Hints) CollapseLargest() {
+	if c.Time.MonoMillis < c.Pass.at || c.Failed {
 		return
 	}
 	for n := 0; n < maxCollapses; n++ {
 		p, found := c.largestUntried()
 		if !found {
-			c.Pass = Pass{at: c.Time.Steady + passMillis}
+			c.Pass = Pass{at: c.Time.MonoMillis + passMillis}
 			return
 		}
 		c.Pass.tried.Add(p)
 		c.collapse(p)
-		if !c.Crowded() {
+		if !c.OverBudget() {
 			c.Pass = Pass{}
 			return
 		}
@@ -74,7 +74,7 @@ func (c *Debt) CollapseLargest() {
 
 // largestUntried returns the partition with the most entries that some copy holds, among those that
 // this search has not tried and that have a keeper.
-func (c *Debt) largestUntried() (p kv.Partition, found bool) {
+func (c *Hints) largestUntried() (p kv.Partition, found bool) {
 	most := 0
 	for i := range kv.Partition(kv.Partitions) {
 		if n := c.Table.PartHeld(i); n > most && !c.Pass.tried.Has(i) && c.keeper(i) != 0 {
@@ -88,7 +88,7 @@ func (c *Debt) largestUntried() (p kv.Partition, found bool) {
 // one. Of the copies that are connected and unmarked it is the one that is owed the fewest entries.
 // If there is none, the set is empty, and the notes must stay: without an unmarked copy, nobody
 // could tell what was deleted from what a copy has missed.
-func (c *Debt) keeper(p kv.Partition) reqtable.Copies {
+func (c *Hints) keeper(p kv.Partition) reqtable.Copies {
 	clean, least := c.Peers.CleanReady(p), -1
 	for i := range c.AllCopies(p).All() {
 		if clean.Has(i) && (least < 0 || c.Table.Owed(p, i) < c.Table.Owed(p, least)) {
@@ -104,7 +104,7 @@ func (c *Debt) keeper(p kv.Partition) reqtable.Copies {
 // collapse ends the partition's entries that its keeper holds, and marks the copies that are owed
 // them. Both happen in one step of the journal. So after a crash it has either the notes or the
 // marks.
-func (c *Debt) collapse(p kv.Partition) {
+func (c *Hints) collapse(p kv.Partition) {
 	keeper, owed, n := c.keeper(p), reqtable.Copies(0), 0
 	for e := range c.Table.All(p) {
 		if c.collapses(e, keeper) {
@@ -134,12 +134,12 @@ func (c *Debt) collapse(p kv.Partition) {
 
 // collapses reports whether a mark can take the entry's place. The keeper has to hold the record.
 // And nobody may be busy with the key: what is under way could leave a note of an older version.
-func (c *Debt) collapses(e *reqtable.Slot, keeper reqtable.Copies) bool {
-	return e.Held&keeper != 0 && !c.Busy(e.Hash)
+func (c *Hints) collapses(e *reqtable.Slot, keeper reqtable.Copies) bool {
+	return e.Acked&keeper != 0 && !c.Busy(e.Hash)
 }
 
 // dropPartition ends all entries of a partition.
-func (c *Debt) dropPartition(p kv.Partition) {
+func (c *Hints) dropPartition(p kv.Partition) {
 	for e := range c.Table.All(p) {
 		c.uncount(e)
 	}
@@ -148,7 +148,7 @@ func (c *Debt) dropPartition(p kv.Partition) {
 }
 
 // dropHeld ends those entries of a partition that marks take the place of.
-func (c *Debt) dropHeld(p kv.Partition, keeper reqtable.Copies) {
+func (c *Hints) dropHeld(p kv.Partition, keeper reqtable.Copies) {
 	for e := range c.Table.All(p) {
 		if c.collapses(e, keeper) {
 			c.uncount(e)
@@ -160,24 +160,24 @@ func (c *Debt) dropHeld(p kv.Partition, keeper reqtable.Copies) {
 }
 
 // mark makes the copy on server s dirty in a partition, with the present generation.
-func (c *Debt) mark(s *peers.Server, p kv.Partition) {
+func (c *Hints) mark(s *peers.Server, p kv.Partition) {
 	s.SetDirty(p, c.Partitions.Generation)
 	c.Partitions.Vain.Remove(p)
 	c.Journal.Put(c.Journal.NumberedKey(rows.DirtyRows, uint16(s.Number), uint16(p)), binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], c.Partitions.Generation))
 }
 
-// Mark marks one copy: it may lack anything from now on.
-func (c *Debt) Mark(s *peers.Server, p kv.Partition) {
+// MarkDirty marks one copy: it may lack anything from now on.
+func (c *Hints) MarkDirty(s *peers.Server, p kv.Partition) {
 	c.Partitions.Generation++
 	c.mark(s, p)
 }
 
 // Release forgets what a copy is owed that leaves the partition. Those that stay are owed nothing. Any
 // others are marked in the place of their notes.
-func (c *Debt) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
+func (c *Hints) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
 	if n := c.Table.PartLen(p); n > 0 {
 		for copy := range (c.AllCopies(p) &^ stay).All() {
-			c.Mark(c.Peers.ServerOf(p, copy), p)
+			c.MarkDirty(c.Peers.ServerOf(p, copy), p)
 		}
 		c.dropPartition(p)
 		c.Counts.Collapsed += uint64(n)
@@ -186,7 +186,7 @@ func (c *Debt) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
 }
 
 // HasCollapsible reports whether some notes of a partition could become marks. It is for tests.
-func (c *Debt) HasCollapsible(p kv.Partition) bool {
+func (c *Hints) HasCollapsible(p kv.Partition) bool {
 	keeper := c.keeper(p)
 	for e := range c.Table.All(p) {
 		if c.collapses(e, keeper) {
@@ -196,10 +196,10 @@ func (c *Debt) HasCollapsible(p kv.Partition) bool {
 	return false
 }
 
-// MarkAll marks all partitions of a server, because nothing is known of its volume: it is another
+// MarkAllDirty marks all partitions of a server, because nothing is known of its volume: it is another
 // one, or an older state of it, or the router has just adopted the server. It returns the number of
 // partitions that have lost their last unmarked copy by that.
-func (c *Debt) MarkAll(s *peers.Server) (lost int) {
+func (c *Hints) MarkAllDirty(s *peers.Server) (lost int) {
 	c.Partitions.Generation++
 	n := 0
 	for p, copy := range c.Places.PartitionsOf(s.Number) {
@@ -218,7 +218,7 @@ func (c *Debt) MarkAll(s *peers.Server) (lost int) {
 
 // RestoreDirty takes a mark as the journal had it at the router's start. k is the row's key without
 // its first byte. It reports whether the row is valid.
-func (c *Debt) RestoreDirty(k, b []byte) bool {
+func (c *Hints) RestoreDirty(k, b []byte) bool {
 	if len(k) != 4 || len(b) != 8 || binary.BigEndian.Uint16(k) >= placement.MaxServers || binary.BigEndian.Uint16(k[2:]) >= kv.Partitions {
 		return false
 	}

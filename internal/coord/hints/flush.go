@@ -22,12 +22,12 @@ type Flush struct {
 
 // Flush empties a database for the operation o, which has to wait for the journal. After that,
 // TellFlush tells the servers.
-func (c *Debt) Flush(o *copies.Write, db kv.DB) {
-	c.flushTo(db, c.Stamp())
+func (c *Hints) Flush(o *copies.Write, db kv.DB) {
+	c.flushTo(db, c.NextVersion())
 	o.WaitSeq = c.Journal.Seq
 }
 
-func (c *Debt) flushTo(db kv.DB, v kv.Version) {
+func (c *Hints) flushTo(db kv.DB, v kv.Version) {
 	f := &c.Flushes[db]
 	f.Version = v
 	c.Journal.Put(c.Journal.NumberedKey(rows.FlushRows, uint16(db)), v.Append(c.Journal.RowBuf[:0]))
@@ -40,7 +40,7 @@ func (c *Debt) flushTo(db kv.DB, v kv.Version) {
 // TellFlush sends a database's flush to all servers that are connected, if the journal has synced
 // it. Before that they must not know: a crash could make the router forget a flush that some of
 // them have carried out.
-func (c *Debt) TellFlush(db kv.DB) {
+func (c *Hints) TellFlush(db kv.DB) {
 	if !c.Flushes[db].Durable(c.Journal.Synced) {
 		return // another one has followed, and will be told when it is durable
 	}
@@ -60,7 +60,7 @@ func (f *Flush) Durable(synced uint64) bool {
 
 // dropFlushed ends all entries of a database that has just been flushed. In the journal their
 // deletes come after the flush, so a crash can't leave it with neither.
-func (c *Debt) dropFlushed(db kv.DB) {
+func (c *Hints) dropFlushed(db kv.DB) {
 	for p := range kv.Partition(kv.Partitions) {
 		for s := range c.Table.All(p) {
 			if s.DB == db {
@@ -71,21 +71,21 @@ func (c *Debt) dropFlushed(db kv.DB) {
 }
 
 // endFlushed ends the note of a record that was flushed.
-func (c *Debt) endFlushed(s *reqtable.Slot) {
+func (c *Hints) endFlushed(s *reqtable.Slot) {
 	c.dropEntry(s)
 	c.Counts.Flushed++
 }
 
 // SendFlush sends a database's flush to one server. It does so even if the server's lane is full: a
 // server that was not told would not be in sync.
-func (c *Debt) SendFlush(s *peers.Server, db kv.DB) {
+func (c *Hints) SendFlush(s *peers.Server, db kv.DB) {
 	c.Peers.Send(s, &wire.Frame{Type: wire.Flush, DB: db, Version: c.Flushes[db].Version}, peers.Call{From: peers.ByFlush.Number(0)})
 	s.FlushOwed++
 }
 
 // MergeFlushes takes over flushes that this journal does not have and servers know of, because
 // another journal had them that was lost. table is encoded by wire.AppendFlush.
-func (c *Debt) MergeFlushes(table []byte) {
+func (c *Hints) MergeFlushes(table []byte) {
 	for rest := table; len(rest) > 0; {
 		db, v, tail, ok := wire.NextFlush(rest)
 		if !ok || int(db) >= len(c.Flushes) {
@@ -100,7 +100,7 @@ func (c *Debt) MergeFlushes(table []byte) {
 
 // RestoreFlush takes a flush's row as the journal had it at the router's start. k is the row's key
 // without its first byte. It reports whether the row is valid.
-func (c *Debt) RestoreFlush(k, b []byte) bool {
+func (c *Hints) RestoreFlush(k, b []byte) bool {
 	if len(k) != 2 || len(b) != kv.VersionSize || int(binary.BigEndian.Uint16(k)) >= len(c.Flushes) {
 		return false
 	}

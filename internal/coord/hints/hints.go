@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Debt is the table of notes (hinted handoff): which copies are owed the newest record of which
+// Hints is the table of notes (hinted handoff): which copies are owed the newest record of which
 // key.
 //
 // A note is an entry of the table. Each key that some copy is owed has one, even if several copies
@@ -19,7 +19,7 @@ import (
 //
 // Each entry has a row in the journal, and a second one with the value while there is room for
 // that.
-type Debt struct {
+type Hints struct {
 	*step.Base
 	Journal *rows.Journal
 	Peers   *peers.Peers
@@ -55,17 +55,17 @@ type Counts struct {
 	Reserved int64 // bytes set aside for writes under way, see Reserve
 }
 
-// Note writes down that the copies in owed lack o's record. o is answered only after the journal
+// AddHint writes down that the copies in owed lack o's record. o is answered only after the journal
 // has synced that.
 //
 // The key may have an entry already. If that is older, o's record takes its place. If it is newer,
 // it stays, and the copies are owed the newer record.
-func (c *Debt) Note(o *copies.Write, owed, heard reqtable.Copies) {
+func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 	if c.Failed {
 		o.WaitSeq = rows.Never
 		return
 	}
-	o.Noted |= owed
+	o.Hinted |= owed
 	if c.Flushed(o.DB, o.Head.Version) {
 		o.WaitSeq = max(o.WaitSeq, c.Flushes[o.DB].Seq)
 		return
@@ -80,7 +80,7 @@ func (c *Debt) Note(o *copies.Write, owed, heard reqtable.Copies) {
 		// version 2, or is owed it, needs no note of version 1. But a copy that was sent version 2
 		// and has not answered yet does: it is owed version 2 from now on.
 		before := s.Owed
-		if c.setOwed(s, s.Owed|owed&^(s.Held|o.Confirmed)) {
+		if c.setOwed(s, s.Owed|owed&^(s.Acked|o.Confirmed)) {
 			c.putEntry(s)
 			c.tellOwed(s, before)
 		}
@@ -104,13 +104,13 @@ func (c *Debt) Note(o *copies.Write, owed, heard reqtable.Copies) {
 // insertNote makes an entry of o's record, in the place of the key's older entry s if there is one.
 // The value goes to the journal as well if no copy has it on disk, or if the journal is within its
 // budget.
-func (c *Debt) insertNote(o *copies.Write, s *reqtable.Slot, owed reqtable.Copies) {
+func (c *Hints) insertNote(o *copies.Write, s *reqtable.Slot, owed reqtable.Copies) {
 	c.Unreserve(o)
 	held := o.Synced
 	record := o.Head.Kind == kv.Live && (held == 0 || c.Counts.Used < c.Journal.Budget())
 	had := s != nil && s.Record // of an older version
 	if s == nil {
-		s = &reqtable.Slot{Hash: o.Hash, DB: o.DB, Head: o.Head, Held: held, Record: record}
+		s = &reqtable.Slot{Hash: o.Hash, DB: o.DB, Head: o.Head, Acked: held, Record: record}
 		c.Table.Insert(s, o.Key)
 		c.Counts.made++
 	} else {
@@ -133,28 +133,28 @@ func (c *Debt) insertNote(o *copies.Write, s *reqtable.Slot, owed reqtable.Copie
 
 // holdsNoMore takes copies out of the entry's Held. They had confirmed the record. But they have
 // been asked since, and the record was damaged there, or gone. So nothing may rely on them.
-func (c *Debt) holdsNoMore(s *reqtable.Slot, owed reqtable.Copies) {
-	if s.Held&owed != 0 {
-		c.setHeld(s, s.Held&^owed)
+func (c *Hints) holdsNoMore(s *reqtable.Slot, owed reqtable.Copies) {
+	if s.Acked&owed != 0 {
+		c.setHeld(s, s.Acked&^owed)
 	}
 }
 
 // setHeld changes which copies have confirmed an entry, with the counts that hang on it.
-func (c *Debt) setHeld(s *reqtable.Slot, held reqtable.Copies) {
+func (c *Hints) setHeld(s *reqtable.Slot, held reqtable.Copies) {
 	c.Count(s, -1)
 	c.Table.SetHeld(s, held)
 	c.Count(s, +1)
 }
 
 // tellOwed emits an event for each copy that is owed the entry now and was not before.
-func (c *Debt) tellOwed(s *reqtable.Slot, before reqtable.Copies) {
+func (c *Hints) tellOwed(s *reqtable.Slot, before reqtable.Copies) {
 	p := s.Hash.Partition()
 	for i := range c.AllCopies(p).All() {
 		if (s.Owed &^ before).Has(i) {
 			c.Event(step.Event{Kind: step.EventOwed, Server: c.Peers.ServerOf(p, i).Number, DB: s.DB, Partition: p})
 		}
 	}
-	if s.Held == 0 && s.Owed == c.AllCopies(p) {
+	if s.Acked == 0 && s.Owed == c.AllCopies(p) {
 		c.Event(step.Event{Kind: step.EventBuffered, DB: s.DB, Partition: p})
 	}
 	c.Partitions.Unprove(p)
@@ -162,7 +162,7 @@ func (c *Debt) tellOwed(s *reqtable.Slot, before reqtable.Copies) {
 
 // setOwed replaces the set of copies that are owed an entry, and updates the counts that depend on
 // it. It reports whether the set has changed.
-func (c *Debt) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
+func (c *Hints) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 	if owed == s.Owed {
 		return false
 	}
@@ -173,11 +173,11 @@ func (c *Debt) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 		switch {
 		case owed&bit != 0 && s.Owed&bit == 0:
 			srv.Owed++
-			srv.Pay.Hurry()
+			srv.Replay.Hurry()
 			c.Counts.Owed++
 		case owed&bit == 0 && s.Owed&bit != 0:
 			srv.Owed--
-			srv.Pay.Progress = true
+			srv.Replay.Progress = true
 			c.Counts.Owed--
 		}
 	}
@@ -187,23 +187,23 @@ func (c *Debt) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 
 // Count adds an entry to the counts that depend on its Held and Record (by = +1), or takes it out
 // of them (by = -1). Call it with -1 before you change one of these fields, and with +1 after that.
-func (c *Debt) Count(s *reqtable.Slot, by int64) {
-	if s.Held == 0 {
+func (c *Hints) Count(s *reqtable.Slot, by int64) {
+	if s.Acked == 0 {
 		c.Counts.Buffered = uint64(int64(c.Counts.Buffered) + by)
 		c.Counts.Waiting += by * EntrySize(s, len(c.Table.Key(s)))
 	}
 	if s.Head.Kind == kv.Live && !s.Record {
 		c.Counts.Shrunk = uint64(int64(c.Counts.Shrunk) + by)
 	}
-	if s.Held != 0 && s.Record {
+	if s.Acked != 0 && s.Record {
 		c.Counts.Spare += by * int64(s.Head.Length)
 	}
 }
 
 // owe makes the copies owed an entry, except those that are known to hold it.
-func (c *Debt) owe(e *reqtable.Slot, copies reqtable.Copies) {
+func (c *Hints) owe(e *reqtable.Slot, copies reqtable.Copies) {
 	before := e.Owed
-	if c.setOwed(e, e.Owed|copies&^e.Held) {
+	if c.setOwed(e, e.Owed|copies&^e.Acked) {
 		c.putEntry(e)
 		c.tellOwed(e, before)
 	}
@@ -215,7 +215,7 @@ func (c *Debt) owe(e *reqtable.Slot, copies reqtable.Copies) {
 // The mark has covered these so far, for example records that the copy had confirmed and then lost
 // with its volume. The comparison that ends the mark says nothing of them: copies can be equal
 // because all of them lack what only the journal has.
-func (c *Debt) NoteInstead(p kv.Partition, copy int) {
+func (c *Hints) NoteInstead(p kv.Partition, copy int) {
 	for e := range c.Table.All(p) {
 		c.owe(e, 1<<copy)
 	}
@@ -223,21 +223,21 @@ func (c *Debt) NoteInstead(p kv.Partition, copy int) {
 
 // distrustNotes takes a copy out of the Held of all entries of a partition: its server came with
 // another volume, or with an older state of it.
-func (c *Debt) distrustNotes(p kv.Partition, copy int) {
+func (c *Hints) distrustNotes(p kv.Partition, copy int) {
 	for e := range c.Table.All(p) {
-		c.setHeld(e, e.Held&^(1<<copy))
+		c.setHeld(e, e.Acked&^(1<<copy))
 	}
 }
 
 // Forget corrects an operation under way when server s came with another volume, or with an older
 // state of it: what s has confirmed or answered so far counts no more.
-func (c *Debt) Forget(o *copies.Write, seen *copies.Seen, s *peers.Server) {
+func (c *Hints) Forget(o *copies.Write, seen *copies.Responses, s *peers.Server) {
 	copy := c.Places.Copy(o.Partition(), s.Number)
 	if copy < 0 {
 		return
 	}
 	if bit := reqtable.Copies(1) << copy; o.Confirmed&bit != 0 { // the mark of s covers it
-		o.Noted |= bit
+		o.Hinted |= bit
 		c.keepAgain(o)
 		o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 	}
@@ -248,7 +248,7 @@ func (c *Debt) Forget(o *copies.Write, seen *copies.Seen, s *peers.Server) {
 
 // CleanCopies returns the copies of a partition that are connected, not marked, and owed none of
 // its entries.
-func (c *Debt) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
+func (c *Hints) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
 	owes := c.Table.PartLen(p) > 0
 	for i := range c.AllCopies(p).All() {
 		s := c.Peers.ServerOf(p, i)
@@ -262,7 +262,7 @@ func (c *Debt) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
 // Relaxes reports whether copies may confirm o's record before they have synced it. That needs a
 // relaxed durability. It also needs that no note and no mark depends on the confirmation: these end
 // only by what is synced. owed are the copies that o's record is noted for.
-func (c *Debt) Relaxes(o *copies.Write, owed reqtable.Copies) bool {
+func (c *Hints) Relaxes(o *copies.Write, owed reqtable.Copies) bool {
 	if !c.Config.Durability.Relaxed() {
 		return false
 	}
@@ -274,7 +274,7 @@ func (c *Debt) Relaxes(o *copies.Write, owed reqtable.Copies) bool {
 // entry. Copies may confirm o's record, but the entry can't end without the journal. Say that it is
 // of version 1, and o wrote version 2. If no server can be asked after the next start, the entry
 // would be taken for the newest version.
-func (c *Debt) WithholdIfFailed(o *copies.Write) {
+func (c *Hints) WithholdIfFailed(o *copies.Write) {
 	var slot reqtable.Slot
 	if c.Failed && c.Table.Find(o.DB, o.Hash, o.Key, &slot) != nil {
 		o.WaitSeq = rows.Never
@@ -283,16 +283,16 @@ func (c *Debt) WithholdIfFailed(o *copies.Write) {
 
 // Flushed reports whether the database was flushed at this version or a later one. If so, a record
 // of this version counts as absent, whoever still has it.
-func (c *Debt) Flushed(db kv.DB, v kv.Version) bool {
+func (c *Hints) Flushed(db kv.DB, v kv.Version) bool {
 	f := c.Flushes[db].Version
 	return !f.IsZero() && v.Compare(f) <= 0
 }
 
 // AssertCounts checks invariant 10 for entries, and other counts, as far as that is possible
 // without a walk through the table.
-func (c *Debt) AssertCounts() {
+func (c *Hints) AssertCounts() {
 	n := &c.Counts
 	if n.made != n.paid+n.Flushed+n.Collapsed+uint64(c.Table.Len()) || n.Used < 0 || n.Waiting < 0 || n.Waiting > n.Used || n.Reserved < 0 {
-		step.Broken(10, "notes: %+v, and %d are left", *n, c.Table.Len())
+		step.InvariantViolated(10, "notes: %+v, and %d are left", *n, c.Table.Len())
 	}
 }

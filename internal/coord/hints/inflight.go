@@ -10,14 +10,14 @@ import (
 // pause, no copy of these partitions is ever clean. Marks must end all the same, and copies move.
 
 // Abreast is the copies that are clean, or will be once they have confirmed what is under way.
-func (c *Debt) Abreast(p kv.Partition) reqtable.Copies {
+func (c *Hints) Abreast(p kv.Partition) reqtable.Copies {
 	clean := c.CleanCopies(p)
 	if c.Table.PartLen(p) == 0 {
 		return clean
 	}
 	owed := c.Peers.CleanReady(p) &^ clean
 	for copy := range owed.All() {
-		if s := c.Peers.ServerOf(p, copy); s.Pace.Slow() || s.Room != wire.Roomy {
+		if s := c.Peers.ServerOf(p, copy); s.Latency.Slow() || s.Room != wire.RoomAvailable {
 			owed &^= 1 << copy
 		}
 	}
@@ -32,9 +32,9 @@ func (c *Debt) Abreast(p kv.Partition) reqtable.Copies {
 	return clean | owed
 }
 
-// Models is the copies by which marks can end: a marked copy that equals one of them lacks only what notes
+// RepairSources is the copies by which marks can end: a marked copy that equals one of them lacks only what notes
 // say. They are connected and not marked, and whatever they are owed, the marked ones have or are owed too.
-func (c *Debt) Models(p kv.Partition) reqtable.Copies {
+func (c *Hints) RepairSources(p kv.Partition) reqtable.Copies {
 	if c.Table.PartLen(p) == 0 {
 		return c.CleanCopies(p)
 	}
@@ -45,7 +45,7 @@ func (c *Debt) Models(p kv.Partition) reqtable.Copies {
 		return clean
 	}
 	for e := range c.Table.All(p) {
-		if marked&^(e.Owed|e.Held) != 0 || !c.Busy(e.Hash) {
+		if marked&^(e.Owed|e.Acked) != 0 || !c.Busy(e.Hash) {
 			if owed &^= e.Owed; owed == 0 {
 				break
 			}

@@ -11,7 +11,7 @@ import (
 
 // Settle puts the copies where servers remember them, in the place of an older or empty journal's layout.
 // Which copy has what is unknown then: the caller marks them all.
-func (c *Debt) Settle(l *placement.Layout) {
+func (c *Hints) Settle(l *placement.Layout) {
 	c.Peers.At(placement.Server(bits.Len64(l.Servers()) - 1))
 	for p := range kv.Partition(kv.Partitions) {
 		if c.Places[p] == l.Places[p] {
@@ -38,7 +38,7 @@ func (c *Debt) Settle(l *placement.Layout) {
 }
 
 // unmark ends the mark of a copy that the server has no more.
-func (c *Debt) unmark(s *peers.Server, p kv.Partition) {
+func (c *Hints) unmark(s *peers.Server, p kv.Partition) {
 	s.SetDirty(p, 0)
 	c.Journal.Del(c.Journal.NumberedKey(rows.DirtyRows, uint16(s.Number), uint16(p)))
 }

@@ -60,7 +60,7 @@ func TestOwed(t *testing.T) {
 
 // key is the key, with all that its notes hang on.
 type key struct {
-	*Debt
+	*Hints
 	hash  kv.Hash
 	write *copies.Write // the one under way
 	disk  map[string][]byte
@@ -78,10 +78,10 @@ func newKey() *key {
 		p.Servers[i].Phase = peers.SessionReady
 	}
 	k := &key{hash: kv.HashKey(0, name), write: &copies.Write{}, disk: map[string][]byte{}}
-	k.Debt = &Debt{
+	k.Hints = &Hints{
 		Base: b, Journal: j, Peers: p, Flushes: make([]Flush, 1), Emptied: func(kv.DB) {},
 		Busy:       func(h kv.Hash) bool { return k.write.Hash == h },
-		Distrusted: func(s *peers.Server) { k.Forget(k.write, &copies.Seen{}, s) },
+		Distrusted: func(s *peers.Server) { k.Forget(k.write, &copies.Responses{}, s) },
 	}
 	k.Begin(b.Config.Epoch)
 	return k
@@ -102,14 +102,14 @@ func (k *key) happens(t *testing.T, words []string) (answer string) {
 	switch words[0] {
 	case "write":
 		for k.Last < head.Version.Seq {
-			k.Stamp()
+			k.NextVersion()
 		}
 		k.write = &copies.Write{Hash: k.hash, Key: name, Record: record(words[1])}
 		k.SetHead(k.write, kv.Version{}, head.Version)
 	case "note":
-		k.Note(k.write, set, 0)
+		k.AddHint(k.write, set, 0)
 	case "rotten":
-		k.Note(k.write, set, set)
+		k.AddHint(k.write, set, set)
 	case "answered":
 		k.write = &copies.Write{}
 	case "flush":
@@ -168,14 +168,14 @@ func (k *key) copyIs(copy int, what string, head kv.Head) bool {
 		k.SearchAnew()
 		k.ShrinkHeld(s)
 	case "slow":
-		s.Pace = slow.New(slow.Config{Misses: 1})
-		s.Pace.Tick(0, true)
+		s.Latency = slow.New(slow.Config{Misses: 1})
+		s.Latency.Tick(0, true)
 	case "tight":
-		s.Room = wire.Tight
+		s.Room = wire.RoomLow
 	case "full":
 		s.Room = wire.Full
 	case "wiped":
-		k.MarkAll(s)
+		k.MarkAllDirty(s)
 	default:
 		return false
 	}
@@ -192,7 +192,7 @@ func (k *key) room(what string) string {
 	case 1:
 		next.Kind = kv.Live
 	}
-	o, seen := &copies.Write{Hash: k.hash, Key: name}, &copies.Seen{}
+	o, seen := &copies.Write{Hash: k.hash, Key: name}, &copies.Responses{}
 	seen.Copies[0].Head, seen.Copies[1].Head = old, old
 	switch f := k.Fits(o, seen, old, next); {
 	case f != fault.OK:
@@ -226,7 +226,7 @@ func (k *key) state() string {
 	disk := rows.Stored(func(row []byte) ([]byte, bool) { v, ok := k.disk[string(row)]; return v, ok })
 	note := disk.Note(0, name)
 	if s := k.Table.Find(0, k.hash, name, &slot); s != nil {
-		holders := list(s.Held)
+		holders := list(s.Acked)
 		if note.Whole() == s.Head {
 			holders = append(holders, "the journal")
 		}

@@ -65,7 +65,7 @@ func (s *Partitions) QueueRepair(p kv.Partition) {
 }
 
 // Abandon forgets the writes under way, the payments, and all repairs.
-func (c *Debt) Abandon() {
+func (c *Hints) Abandon() {
 	c.Stamped, c.Counts.Reserved = copies.Unsettled{}, 0
 	p := &c.Partitions
 	p.Queued, p.Owing, p.Vain = reqtable.PartitionSet{}, reqtable.PartitionSet{}, reqtable.PartitionSet{}

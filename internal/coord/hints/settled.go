@@ -17,13 +17,13 @@ type History struct {
 	*step.Base
 	Journal *rows.Journal
 	Peers   *peers.Peers
-	Debt    *Debt
+	Hints   *Hints
 
-	Suspect Suspects
-	Adopted Adopted
-	Began   uint64  // Seq: versions up to it were made before this start of the router
-	Past    kv.Past // what copies may forget, as of the latest synced comparison; see PastOf
-	lag     lag
+	Suspect   Suspects
+	Adopted   Adopted
+	Began     uint64       // Seq: versions up to it were made before this start of the router
+	GCHorizon kv.GCHorizon // what copies may forget, as of the latest synced comparison; see PastOf
+	lag       lag
 }
 
 // lag is what the journal's disk does not know yet because the meta row is written only now and then.
@@ -38,7 +38,7 @@ type lag struct {
 // Of tells what is known of a partition's versions.
 func (c *History) Of(p kv.Partition, h *copies.History) {
 	*h = copies.History{
-		Through: c.Debt.SettledThrough(), Suspect: h.Suspect[:0], Began: c.Began, Router: c.Config.Router, Adopted: c.Adopted.Through, Failed: c.Failed,
+		Through: c.Hints.SettledThrough(), Suspect: h.Suspect[:0], Began: c.Began, Router: c.Config.Router, Adopted: c.Adopted.Through, Failed: c.Failed,
 	}
 	for i := range c.Suspect.List {
 		if iv := &c.Suspect.List[i]; iv.doubted.Has(p) {
@@ -54,7 +54,7 @@ func (c *History) Of(p kv.Partition, h *copies.History) {
 // did not answer, and has version 2. If copy 1 could still answer for the key by itself, a client
 // might see version 2, and then version 3, which knows nothing of version 2. A copy that is owed
 // the key can't.
-func (c *History) Unseen(p kv.Partition, seen *copies.Seen, found kv.Head) reqtable.Copies {
+func (c *History) Unseen(p kv.Partition, seen *copies.Responses, found kv.Head) reqtable.Copies {
 	if seen.Of == 0 || !c.Suspect.Any(p) {
 		return 0
 	}
@@ -64,11 +64,11 @@ func (c *History) Unseen(p kv.Partition, seen *copies.Seen, found kv.Head) reqta
 // PastOf returns which records the copies of a partition may forget: deletes that are settled, and
 // records that have expired. Nothing that is suspect is among them. If all copies are marked, there
 // are none: no copy could say afterwards that a key was deleted.
-func (c *History) PastOf(p kv.Partition) kv.Past {
-	past := c.Past
+func (c *History) PastOf(p kv.Partition) kv.GCHorizon {
+	past := c.GCHorizon
 	past.Expired = c.Journal.Expired() // more may have expired since
 	if c.Peers.AnyMarked() && c.Peers.DirtyCopies(p) == c.AllCopies(p) {
-		return kv.Past{}
+		return kv.GCHorizon{}
 	}
 	for i := range c.Suspect.List {
 		if iv := &c.Suspect.List[i]; iv.doubted.Has(p) {
@@ -82,9 +82,9 @@ func (c *History) PastOf(p kv.Partition) kv.Past {
 // once in metaMillis.
 func (c *History) TickJournal() {
 	l := &c.lag
-	moved := c.Debt.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= markMillis
-	if c.Time.Steady-l.at >= metaMillis && moved {
-		c.WriteMeta(rows.Running, c.Debt.SettledThrough())
+	moved := c.Hints.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= markMillis
+	if c.Time.MonoMillis-l.at >= metaMillis && moved {
+		c.WriteMeta(rows.Running, c.Hints.SettledThrough())
 	}
 }
 
@@ -100,11 +100,11 @@ func (c *History) WriteMeta(ceiling, settled uint64) {
 	if l.seq != 0 || c.Failed {
 		return
 	}
-	l.pending = rows.Meta{Ceiling: ceiling, Settled: settled, Mark: c.Time.Expiry, Generation: c.Debt.Partitions.Generation, Apart: c.Time.Apart}
+	l.pending = rows.Meta{Ceiling: ceiling, Settled: settled, Mark: c.Time.Expiry, Generation: c.Hints.Partitions.Generation, Apart: c.Time.WallOffset}
 	c.writeLagging()
 	l.pending.Seq = c.Journal.Seq + 1
 	c.Journal.Put(rows.MetaKey, l.pending.Append(c.Journal.RowBuf[:0]))
-	l.seq, l.at, l.settled, l.changed = c.Journal.Seq, c.Time.Steady, settled, false
+	l.seq, l.at, l.settled, l.changed = c.Journal.Seq, c.Time.MonoMillis, settled, false
 }
 
 // Changed has the meta row written soon.
@@ -123,7 +123,7 @@ func (c *History) MetaSynced() bool {
 // Start begins with what the journal had of earlier starts. Versions up to settled were settled, and none
 // was made above ceiling.
 func (c *History) Start(settled, ceiling uint64) {
-	c.Began = c.Debt.Last
+	c.Began = c.Hints.Last
 	if settled < ceiling { // an unclean end: nobody knows what became of those versions
 		c.addSuspect(settled, ceiling)
 	}
@@ -132,7 +132,7 @@ func (c *History) Start(settled, ceiling uint64) {
 // End writes down the highest version that was made, and up to which version writes are settled.
 func (c *History) End() {
 	c.lag.seq = 0
-	c.WriteMeta(c.Debt.Last, c.Debt.SettledThrough())
+	c.WriteMeta(c.Hints.Last, c.Hints.SettledThrough())
 }
 
 // SettleRestored works out which copies have the records that are noted in the restored table. If a write
@@ -142,15 +142,15 @@ func (c *History) End() {
 func (c *History) SettleRestored(settled uint64, noted func(kv.Partition)) {
 	for p := range kv.Partition(kv.Partitions) {
 		dirty := c.Peers.DirtyCopies(p)
-		for s := range c.Debt.Table.All(p) {
-			held := s.Held
+		for s := range c.Hints.Table.All(p) {
+			held := s.Acked
 			if s.Head.Version.Seq <= settled && !c.Suspect.Has(p, s.Head.Version) {
 				held |= c.AllCopies(p) &^ s.Owed
 			}
-			c.Debt.Table.SetHeld(s, held&^dirty)
-			c.Debt.Count(s, +1)
-			if c.Debt.Flushed(s.DB, s.Head.Version) { // the journal has the flush, but not the end of this note
-				c.Debt.endFlushed(s)
+			c.Hints.Table.SetHeld(s, held&^dirty)
+			c.Hints.Count(s, +1)
+			if c.Hints.Flushed(s.DB, s.Head.Version) { // the journal has the flush, but not the end of this note
+				c.Hints.endFlushed(s)
 				continue
 			}
 			noted(p)
@@ -159,7 +159,7 @@ func (c *History) SettleRestored(settled uint64, noted func(kv.Partition)) {
 }
 
 // LetForget says what copies may forget from now on.
-func (c *History) LetForget(past kv.Past) { c.Past = past }
+func (c *History) LetForget(past kv.GCHorizon) { c.GCHorizon = past }
 
 // Lasts reports whether the journal has on disk that a moment of expiry time has come (see
 // rows.Journal.Expired). If not, it writes that.
@@ -167,7 +167,7 @@ func (c *History) Lasts(at int64) bool {
 	if at <= c.Journal.Expired() {
 		return true
 	}
-	c.WriteMeta(rows.Running, c.Debt.SettledThrough())
+	c.WriteMeta(rows.Running, c.Hints.SettledThrough())
 	return false
 }
 
@@ -179,7 +179,7 @@ func (c *History) ObserveExpired(o *copies.Write, expiry int64) {
 		return
 	}
 	if c.lag.seq == 0 {
-		c.WriteMeta(rows.Running, c.Debt.SettledThrough())
+		c.WriteMeta(rows.Running, c.Hints.SettledThrough())
 	}
 	if c.lag.pending.Mark < expiry { // the one on its way is too early: write the time alone
 		c.Journal.Put(rows.MarkKey, binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], uint64(c.Time.Expiry)))
@@ -199,8 +199,8 @@ func (c *History) writeLagging() {
 	c.saveSuspects()
 }
 
-// Virgin reports whether no server ever had a session with this journal, and none was adopted.
-func (c *History) Virgin() bool {
+// NeverServed reports whether no server ever had a session with this journal, and none was adopted.
+func (c *History) NeverServed() bool {
 	for i := range c.Peers.Servers {
 		if !c.Peers.Servers[i].Store.IsZero() {
 			return false
@@ -229,7 +229,7 @@ const (
 // the copies whose digest may not have been synced.
 func AssertSynced(relaxed reqtable.Copies) {
 	if relaxed != 0 {
-		step.Broken(5, "a mark or a doubt ends by equal copies, of which %b are not synced", relaxed)
+		step.InvariantViolated(5, "a mark or a doubt ends by equal copies, of which %b are not synced", relaxed)
 	}
 }
 
@@ -242,7 +242,7 @@ type Versions struct {
 
 // SettledThrough is the highest Seq up to which all versions are settled: each copy has them, is
 // owed them, or is marked.
-func (c *Debt) SettledThrough() uint64 {
+func (c *Hints) SettledThrough() uint64 {
 	if c.Failed { // notes made since then are not on disk
 		return c.failed
 	}
@@ -253,14 +253,14 @@ func (c *Debt) SettledThrough() uint64 {
 }
 
 // Begin lets versions begin with those of an epoch.
-func (c *Debt) Begin(epoch uint64) { c.Last = kv.First(epoch) }
+func (c *Hints) Begin(epoch uint64) { c.Last = kv.First(epoch) }
 
 // JournalFailed is called before Base.Failed is set.
-func (c *Debt) JournalFailed() { c.failed = c.SettledThrough() }
+func (c *Hints) JournalFailed() { c.failed = c.SettledThrough() }
 
-// Stamp makes the next version. It is higher than all versions that any router has made before: see
+// NextVersion makes the next version. It is higher than all versions that any router has made before: see
 // kv.Version.
-func (c *Debt) Stamp() kv.Version {
+func (c *Hints) NextVersion() kv.Version {
 	if c.Last++; c.Last == kv.First(c.Config.Epoch+1) {
 		panic("coord: this start of the router has used up its versions: start it again")
 	}
@@ -269,12 +269,12 @@ func (c *Debt) Stamp() kv.Version {
 
 // SetHead gives a new record the version v, which must be above that of the record that was found
 // (invariant 3, see step/invariant.go). Value, and Kind and Expiry in Head, are set already.
-func (c *Debt) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
+func (c *Hints) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
 	c.Stamped.Remove(w)
 	if !found.IsZero() && !found.Less(v) {
-		step.Broken(3, "stamped %v above %v", v, found)
+		step.InvariantViolated(3, "stamped %v above %v", v, found)
 	}
-	w.New, w.Confirmed, w.Synced, w.Noted = true, 0, 0, 0
+	w.New, w.Confirmed, w.Synced, w.Hinted = true, 0, 0, 0
 	w.Head.Version, w.Head.Length = v, uint32(len(w.Value))
 	w.Head.Checksum = kv.Checksum(w.Head.Kind, w.Head.Expiry, w.Value)
 	c.Stamped.Push(w)

@@ -13,7 +13,7 @@ import (
 // was collected. In the last case, replaying the note would resurrect the key. In the others, anti-entropy
 // repairs the remaining copies. Notes of deletes stay, because they may be the only trace of the delete, and
 // so do values that none of these servers has confirmed, because they may be the only copy.
-func (c *Debt) DropStaleNotes(servers uint64) {
+func (c *Hints) DropStaleNotes(servers uint64) {
 	for p := range kv.Partition(kv.Partitions) {
 		var newer reqtable.Copies
 		for i := range c.AllCopies(p).All() {
@@ -22,7 +22,7 @@ func (c *Debt) DropStaleNotes(servers uint64) {
 			}
 		}
 		for e := range c.Table.All(p) {
-			if e.Head.Kind == kv.Live && e.Held&newer != 0 {
+			if e.Head.Kind == kv.Live && e.Acked&newer != 0 {
 				c.dropEntry(e)
 				c.Counts.Collapsed++
 			}

@@ -120,7 +120,7 @@ func (c *History) ProveSuspects(p kv.Partition, relaxed reqtable.Copies) {
 	c.noteSuspects(p)
 	for i := range c.Suspect.List {
 		iv := &c.Suspect.List[i]
-		if iv.low == 0 && c.Adopted.Epoch != 0 && c.Debt.Table.PartLen(p) > 0 {
+		if iv.low == 0 && c.Adopted.Epoch != 0 && c.Hints.Table.PartLen(p) > 0 {
 			continue // its entries are from before the adoption, and may be older than the copies
 		}
 		if iv.doubted.Has(p) {
@@ -153,9 +153,9 @@ func (c *History) saveSuspects() {
 // noteSuspects has every copy owed the partition's entries with suspect versions, unless it is
 // known to hold them.
 func (c *History) noteSuspects(p kv.Partition) {
-	for e := range c.Debt.Table.All(p) {
+	for e := range c.Hints.Table.All(p) {
 		if c.Suspect.Has(p, e.Head.Version) {
-			c.Debt.owe(e, c.AllCopies(p))
+			c.Hints.owe(e, c.AllCopies(p))
 		}
 	}
 }

@@ -2,9 +2,9 @@ package peers
 
 import "github.com/distributedstorage/ds/internal/kv/wire"
 
-// Asker is a part of the core that asks servers. What it asks is a Call, and comes back to it in one
+// Caller is a part of the core that asks servers. What it asks is a Call, and comes back to it in one
 // of these ways.
-type Asker interface {
+type Caller interface {
 	// Answered takes the answer. It may come after Late, but not after GiveUp or Gone.
 	Answered(t *Call, s *Server, f *wire.Frame)
 	// Late says that the call is past its deadline, or that its server has just become slow

@@ -12,14 +12,14 @@ import (
 
 // Call is a request that was sent to a server.
 type Call struct {
-	Ticket uint64    // its number in the lane, which the answer repeats
-	From   From      // who waits for the answer
-	Gen    uint32    // of the question: an answer to an earlier one is ignored
-	Copy   uint8     // which copy of the partition the server has
-	Typ    wire.Type // of the request
-	Done   bool      // it was answered, or let go
-	Late   bool      // it counts against the server: see latency.go
-	bytes  int32     // length
+	RequestID uint64    // its number in the lane, which the answer repeats
+	From      From      // who waits for the answer
+	Gen       uint32    // of the question: an answer to an earlier one is ignored
+	Copy      uint8     // which copy of the partition the server has
+	Typ       wire.Type // of the request
+	Done      bool      // it was answered, or let go
+	Late      bool      // it counts against the server: see latency.go
+	bytes     int32     // length
 	// At is when it was sent, on the clock for deadlines (step.Timekeeper.Steady). The deadline
 	// counts from then. For a large value it moves on while chunks do: see LargeCall.
 	At int64
@@ -68,11 +68,11 @@ func (l *Lane) push(t Call) uint64 {
 	if len(l.calls) == cap(l.calls) {
 		l.compact()
 	}
-	t.Ticket = l.Next
+	t.RequestID = l.Next
 	l.Next++
 	l.calls = append(l.calls, t)
 	l.Bytes += int64(t.bytes)
-	return t.Ticket
+	return t.RequestID
 }
 
 // compact removes the calls that are done. If that does not free half of the memory, it asks for
@@ -92,15 +92,15 @@ func (l *Lane) compact() {
 
 // place is where the first call is in calls that has this ticket or a higher one.
 func (l *Lane) place(ticket uint64) int {
-	if len(l.calls) == 0 || ticket <= l.calls[0].Ticket {
+	if len(l.calls) == 0 || ticket <= l.calls[0].RequestID {
 		return 0
 	}
 	// Nearly always no call before it was removed, and this is its place. Otherwise it is lower.
-	guess := int(min(ticket-l.calls[0].Ticket, uint64(len(l.calls))))
-	if guess < len(l.calls) && l.calls[guess].Ticket == ticket {
+	guess := int(min(ticket-l.calls[0].RequestID, uint64(len(l.calls))))
+	if guess < len(l.calls) && l.calls[guess].RequestID == ticket {
 		return guess
 	}
-	i, _ := slices.BinarySearchFunc(l.calls[:guess], ticket, func(t Call, ticket uint64) int { return cmp.Compare(t.Ticket, ticket) })
+	i, _ := slices.BinarySearchFunc(l.calls[:guess], ticket, func(t Call, ticket uint64) int { return cmp.Compare(t.RequestID, ticket) })
 	return i
 }
 
@@ -122,7 +122,7 @@ func (l *Lane) take(ticket uint64) *Call {
 		return l.Large.take(ticket)
 	}
 	i := l.place(ticket)
-	if i == len(l.calls) || l.calls[i].Ticket != ticket || l.calls[i].Done {
+	if i == len(l.calls) || l.calls[i].RequestID != ticket || l.calls[i].Done {
 		return nil
 	}
 	t := &l.calls[i]
@@ -142,7 +142,7 @@ func (l *Lane) passFirst(i int) {
 	}
 	l.First = l.Next
 	if i < len(l.calls) {
-		l.First = l.calls[i].Ticket
+		l.First = l.calls[i].RequestID
 	}
 }
 
@@ -155,15 +155,15 @@ func (l *Lane) Expire(now, deadline int64) (Call, bool) {
 	}
 	l.Missed(t)
 	l.late++
-	l.passFirst(l.place(t.Ticket))
+	l.passFirst(l.place(t.RequestID))
 	return *t, true
 }
 
 // Send sends a request to the server. The caller sets From, Gen and Copy of the call.
 func (c *Peers) Send(s *Server, f *wire.Frame, t Call) {
-	t.Typ, t.At = f.Type, c.Time.Steady
+	t.Typ, t.At = f.Type, c.Time.MonoMillis
 	t.bytes = int32(wire.HeaderSize + len(f.Key) + len(f.Value))
-	f.Ticket = s.Lane.push(t)
+	f.RequestID = s.Lane.push(t)
 	c.Append(s, f)
 }
 
@@ -198,7 +198,7 @@ func (c *Peers) TakesRepairs(s *Server) bool { return c.Takes(s) && !s.Leaves }
 // ApplyFrame is the request to take the operation's record. relaxed lets the server confirm it before
 // it is on disk.
 func ApplyFrame(o *copies.Write, relaxed bool) wire.Frame {
-	return wire.Frame{Type: wire.Apply, Relaxed: relaxed, DB: o.DB, Head: o.Head, Key: o.Key, Value: o.Value}
+	return wire.Frame{Type: wire.Apply, NoSync: relaxed, DB: o.DB, Head: o.Head, Key: o.Key, Value: o.Value}
 }
 
 // SendApply sends an ApplyFrame of the partition to the server.
@@ -213,13 +213,13 @@ func (c *Peers) SendApply(f *wire.Frame, p kv.Partition, t Call, s *Server) {
 // SendRead asks the server for a key. code says for how much of the record: see
 // wire.ReadHead.
 func (c *Peers) SendRead(db kv.DB, key []byte, t Call, s *Server, code uint8, uses bool) {
-	f := &wire.Frame{Type: wire.Read, Code: code, Uses: uses, Relaxed: c.Config.Durability.Relaxed(), DB: db, Key: key}
+	f := &wire.Frame{Type: wire.Read, Code: code, Uses: uses, NoSync: c.Config.Durability.Relaxed(), DB: db, Key: key}
 	c.Send(s, f, t)
 }
 
 // Audit counts the bytes and the flushes under way anew, for tests.
 func (l *Lane) Audit() (bytes int64, flushes int) {
-	for t := l.From(0); t != nil; t = l.From(t.Ticket + 1) {
+	for t := l.From(0); t != nil; t = l.From(t.RequestID + 1) {
 		bytes += int64(t.bytes)
 		if t.From.Asker() == ByFlush {
 			flushes++
@@ -233,16 +233,16 @@ type AskerID int32
 
 // The askers.
 const (
-	ByRound   AskerID = iota // rounds and repairs of keys: rounds.Rounds
-	ByQuery                  // listings and DS WHY: rounds.Queries
-	ByPayment                // early correction: healing.Payments
-	ByJob                    // repairs of partitions: healing.Jobs
-	BySweep                  // the comparison of all partitions: healing.Sweep
-	ByFlush                  // flushes: hints.Debt
-	ByProbe                  // see Peers.Probe
-	ByLayout                 // see Peers.SendLayout
-	ByScrub                  // verification of values on disk: scrub.Scrubber
-	askers                   // how many there are
+	ByRound           AskerID = iota // rounds and repairs of keys: rounds.Rounds
+	ByQuery                          // listings and DS WHY: rounds.Queries
+	ByEarlyCorrection                // early correction: healing.EarlyCorrection
+	ByJob                            // repairs of partitions: healing.Jobs
+	BySweep                          // the comparison of all partitions: healing.Sweep
+	ByFlush                          // flushes: hints.Hints
+	ByProbe                          // see Peers.Probe
+	ByLayout                         // see Peers.SendLayout
+	ByScrub                          // verification of values on disk: scrub.Scrubber
+	askers                           // how many there are
 )
 
 // From is who waits for an answer: an asker, and its own number for what it is doing.

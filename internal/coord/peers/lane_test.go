@@ -31,11 +31,11 @@ func TestLane(t *testing.T) {
 			}
 		}
 	}
-	for c := l.From(0); c != nil; c = l.From(c.Ticket + 1) {
-		if !hangs[c.Ticket] {
-			t.Errorf("ticket %d is still there", c.Ticket)
+	for c := l.From(0); c != nil; c = l.From(c.RequestID + 1) {
+		if !hangs[c.RequestID] {
+			t.Errorf("ticket %d is still there", c.RequestID)
 		}
-		delete(hangs, c.Ticket)
+		delete(hangs, c.RequestID)
 	}
 	if len(hangs) > 0 || cap(l.calls) > 64 || l.late != 10 || l.Bytes != 10 {
 		t.Errorf("%d were lost, %d are late, %d places, %d bytes", len(hangs), l.late, cap(l.calls), l.Bytes)

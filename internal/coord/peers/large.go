@@ -48,20 +48,20 @@ type LargeCall struct {
 
 // push adds a request and returns its ticket.
 func (l *LargeCalls) push(t LargeCall) uint64 {
-	t.Ticket, t.began, t.before = l.next|largeTicket, t.At, l.pushed
+	t.RequestID, t.began, t.before = l.next|largeTicket, t.At, l.pushed
 	for i := range l.List {
 		t.before -= int64(l.List[i].bytes)
 	}
 	l.pushed += int64(t.bytes)
 	l.next++
 	l.List = append(l.List, t)
-	return t.Ticket
+	return t.RequestID
 }
 
 // Find returns where a ticket is in List, or -1.
 func (l *LargeCalls) Find(ticket uint64) int {
 	for i := range l.List {
-		if l.List[i].Ticket == ticket {
+		if l.List[i].RequestID == ticket {
 			return i
 		}
 	}
@@ -141,9 +141,9 @@ func (l *LargeCalls) Forget(i int) {
 // sendLarge sends a write whose value goes in chunks. The value is not copied.
 func (c *Peers) sendLarge(s *Server, f wire.Frame, part kv.Partition, t Call) {
 	value := f.Value
-	t.Typ, t.At = f.Type, c.Time.Steady
+	t.Typ, t.At = f.Type, c.Time.MonoMillis
 	t.bytes = int32(wire.HeaderSize + len(f.Key) + len(value))
-	f.Ticket, f.Value = s.Lane.Large.push(LargeCall{Call: t, part: part}), nil
+	f.RequestID, f.Value = s.Lane.Large.push(LargeCall{Call: t, part: part}), nil
 	out := c.laneOf(s)
 	from := uint32(len(out.Heads))
 	out.Heads = wire.AppendUnsealed(out.Heads, &f)
@@ -183,16 +183,16 @@ func (c *Peers) SendFetch(o *copies.Write, length uint32, t Call, s *Server) {
 		c.SendRead(o.DB, o.Key, t, s, wire.ReadFull, false)
 		return
 	}
-	f := wire.Frame{Type: wire.Read, Code: wire.ReadFull, Relaxed: c.Config.Durability.Relaxed(), DB: o.DB, Key: o.Key}
-	t.Typ, t.At, t.bytes = wire.Read, c.Time.Steady, int32(length)
-	f.Ticket = s.Lane.Large.push(LargeCall{Sent: true, Call: t})
+	f := wire.Frame{Type: wire.Read, Code: wire.ReadFull, NoSync: c.Config.Durability.Relaxed(), DB: o.DB, Key: o.Key}
+	t.Typ, t.At, t.bytes = wire.Read, c.Time.MonoMillis, int32(length)
+	f.RequestID = s.Lane.Large.push(LargeCall{Sent: true, Call: t})
 	c.Append(s, &f)
 }
 
 // Crawls reports whether a value has been under way for longer than any usable link takes. It
 // shares the link with the other large values that are under way, so their bytes count too.
 func (c *Peers) Crawls(l *LargeCalls, t *LargeCall) bool {
-	return c.Time.Steady-t.began > max(c.Config.AwayMillis, c.Config.DeadlineMillis)+(l.pushed-t.before)>>crawlShift
+	return c.Time.MonoMillis-t.began > max(c.Config.AwayMillis, c.Config.DeadlineMillis)+(l.pushed-t.before)>>crawlShift
 }
 
 // Left notes that the last chunk of a large write has left (step.InLeft). Its deadline counts from
@@ -208,7 +208,7 @@ func (c *Peers) Left(link step.LinkID, ticket uint64) {
 		return
 	}
 	t := &l.List[j]
-	t.Sent, t.At = true, c.Time.Steady
+	t.Sent, t.At = true, c.Time.MonoMillis
 	if t.let {
 		l.leaves(j)
 	}

@@ -24,7 +24,7 @@ func TestCrawls(t *testing.T) {
 				l.take(ticket)
 			}
 		}
-		c.Time.Steady = millis
+		c.Time.MonoMillis = millis
 		return c.Crawls(&l, &l.List[l.Find(mine)])
 	}
 	for _, x := range []struct {

@@ -61,20 +61,20 @@ type answers struct {
 // Answered ends the call that the server has answered, and returns it, or nil if nobody waits for
 // the answer any more. The call is valid until the next one is sent. now is in steady milliseconds.
 func (s *Server) Answered(f *wire.Frame, now int64) *Call {
-	t := s.Lane.take(f.Ticket)
+	t := s.Lane.take(f.RequestID)
 	switch {
 	case t == nil || t.Late:
 		s.Lane.Came()
 	case t.paces():
-		s.Pace.Kept()
+		s.Latency.Kept()
 		a := &s.Lane.answers
 		a.bytes += int64(t.bytes) + int64(len(f.Value))
-		if f.Ticket&largeTicket == 0 {
+		if f.RequestID&largeTicket == 0 {
 			a.count++
 			a.millis += now - t.At
 		}
 	}
-	if t == nil && f.Ticket&largeTicket != 0 {
+	if t == nil && f.RequestID&largeTicket != 0 {
 		s.Lane.Large.came(f.Type)
 	}
 	return t
@@ -84,22 +84,22 @@ func (s *Server) Answered(f *wire.Frame, now int64) *Call {
 func (s *Server) overdue() bool { return s.Lane.overdue > 0 }
 
 // Hangs reports whether the server is slow and has not answered lately. Then it is sent no repairs.
-func (s *Server) Hangs() bool { return s.Pace.Slow() && s.overdue() }
+func (s *Server) Hangs() bool { return s.Latency.Slow() && s.overdue() }
 
 // Judge decides anew whether the server is slow, and reports whether that has changed.
 func (c *Peers) Judge(s *Server) (changed bool) {
-	now := c.Time.Steady
-	if lags, known := c.lags(s); known && s.Pace.Compared(now, lags) {
+	now := c.Time.MonoMillis
+	if lags, known := c.lags(s); known && s.Latency.Compared(now, lags) {
 		return true
 	}
-	return s.Pace.Tick(now, s.overdue())
+	return s.Latency.Tick(now, s.overdue())
 }
 
 // lags reports whether the server lags far behind at least half of all servers. So at most half of
 // them can. It is not known if too few answers have come, or if no other server has answered at the
 // same time.
 func (c *Peers) lags(s *Server) (lags, known bool) {
-	a, now := &s.Lane.answers, c.Time.Steady
+	a, now := &s.Lane.answers, c.Time.MonoMillis
 	if a.count < fewAnswers || now-a.to < c.Config.Pace().Spaced() {
 		return false, false
 	}

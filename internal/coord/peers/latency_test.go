@@ -29,7 +29,7 @@ func TestLags(t *testing.T) {
 			p := Peers{Base: &step.Base{Config: step.DefaultConfig()}, Servers: make([]Server, len(c.took))}
 			lags := false
 			for range 2 { // the first time some have nobody to be compared with
-				p.Time.Steady += p.Config.DeadlineMillis
+				p.Time.MonoMillis += p.Config.DeadlineMillis
 				for i, took := range c.took {
 					p.Servers[i].Lane.answers.count, p.Servers[i].Lane.answers.millis = 10, 10*took
 				}

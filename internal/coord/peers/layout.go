@@ -47,7 +47,7 @@ func (c *Peers) Join() {
 // PutLayout writes the layout without its places, of which each has a row.
 func (c *Peers) PutLayout() {
 	c.Journal.Put(rows.LayoutKey, c.Layout.AppendHead(c.Journal.RowBuf[:0]))
-	c.Laid, c.Effects.Laid = c.Journal.Seq, true
+	c.Laid, c.Effects.LayoutChanged = c.Journal.Seq, true
 }
 
 // SendLayout has a server remember where the copies are, if the journal has that on disk. A new store

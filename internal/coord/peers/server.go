@@ -76,21 +76,21 @@ type Server struct {
 		Link    step.LinkID
 		Session wire.Session
 	}
-	Pay  Payer
-	Pace slow.Detector
+	Replay  Payer
+	Latency slow.Detector
 }
 
 // Init prepares a server that the router knows nothing about yet.
 func (s *Server) Init(number int, cfg *step.Config) {
 	s.Number, s.Lane = placement.Server(number), Lane{limit: cfg.LaneOperations, First: 1, Next: 1}
-	s.Pace, s.Dirty = slow.New(cfg.Pace()), new([kv.Partitions]uint64)
+	s.Latency, s.Dirty = slow.New(cfg.Pace()), new([kv.Partitions]uint64)
 }
 
 // Abandon forgets what is under way to the server: who has asked is gone. It returns the connection
 // whose session waits for the end of this one, or 0.
 func (s *Server) Abandon() (next step.LinkID) {
 	s.Lane.Empty()
-	s.Pay, s.FlushOwed = Payer{}, 0
+	s.Replay, s.FlushOwed = Payer{}, 0
 	next, s.Next.Link = s.Next.Link, 0
 	return next
 }
@@ -114,7 +114,7 @@ func (s *Server) state() status.State {
 	switch {
 	case s.Phase != SessionReady:
 		return status.Away
-	case s.Owed > 0 || s.DirtyCount > 0 || s.FlushOwed > 0 || s.Pace.Slow():
+	case s.Owed > 0 || s.DirtyCount > 0 || s.FlushOwed > 0 || s.Latency.Slow():
 		return status.Behind
 	}
 	return status.InSync
@@ -142,7 +142,7 @@ func (c *Peers) FullOf(p kv.Partition) string {
 }
 
 func (s *Server) appendFull(list []string) []string {
-	if s.Phase != SessionReady || s.Room == wire.Roomy {
+	if s.Phase != SessionReady || s.Room == wire.RoomAvailable {
 		return list
 	}
 	return append(list, s.full())

@@ -45,7 +45,7 @@ type Slot struct {
 	Head   kv.Head // the newest version that was acknowledged or is being written
 	DB     kv.DB
 	Owed   Copies // those that lack Head, or may lack it
-	Held   Copies // those that have confirmed Head or something newer
+	Acked  Copies // those that have confirmed Head or something newer
 	Record bool   // the journal has the value
 	Busy   bool   // it is being paid: early correction is sending the record
 
@@ -106,7 +106,7 @@ func packedSize(keyLen int, expiry int64) int {
 
 // state packs the fields that are in the state of an entry.
 func (s *Slot) state() uint16 {
-	f := uint16(s.Head.Kind)&kindMask | flagUsed | uint16(s.Owed)<<owedShift | uint16(s.Held)<<heldShift
+	f := uint16(s.Head.Kind)&kindMask | flagUsed | uint16(s.Owed)<<owedShift | uint16(s.Acked)<<heldShift
 	if s.Record {
 		f |= flagRecord
 	}
@@ -158,7 +158,7 @@ func (s *Slot) unpack(arena []byte, at uint32, hash kv.Hash) {
 	f := stateOf(b)
 	key, end := keyOf(b)
 	*s = Slot{
-		Hash: hash, DB: dbOf(b), Owed: Copies(f >> owedShift & copiesMask), Held: Copies(f >> heldShift & copiesMask),
+		Hash: hash, DB: dbOf(b), Owed: Copies(f >> owedShift & copiesMask), Acked: Copies(f >> heldShift & copiesMask),
 		Record: f&flagRecord != 0, Busy: f&flagBusy != 0, key: key, at: at,
 		Head: kv.Head{
 			Version:  kv.Version{Seq: le.Uint64(b), Router: le.Uint16(b[offRouter:])},

@@ -62,7 +62,7 @@ func (t *Table) Insert(s *Slot, key []byte) {
 	s.Owed, s.Busy = 0, false
 	t.append(pt, s, key)
 	pt.live++
-	pt.held += one(s.Held)
+	pt.held += one(s.Acked)
 	t.count++
 	t.bytes += pt.bytes() - before
 }
@@ -142,8 +142,8 @@ func (t *Table) SetOwed(s *Slot, owed Copies) {
 
 // SetHeld replaces the set of copies that have confirmed the entry.
 func (t *Table) SetHeld(s *Slot, held Copies) {
-	t.of(s).held += one(held) - one(s.Held)
-	s.Held = held
+	t.of(s).held += one(held) - one(s.Acked)
+	s.Acked = held
 	t.store(s)
 }
 
@@ -167,7 +167,7 @@ func (t *Table) Remove(s *Slot) {
 	pt.displace(pt.lookup(s.DB, s.Hash, s.key))
 	pt.bury(s.at)
 	pt.live--
-	pt.held -= one(s.Held)
+	pt.held -= one(s.Acked)
 	t.count--
 	if pt.live == 0 {
 		t.free(pt)

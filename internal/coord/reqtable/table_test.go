@@ -57,12 +57,12 @@ func TestAgainstMap(t *testing.T) {
 		}
 		if !there {
 			want = entry{head: randomHead(rng), held: Copies(rng.IntN(4)), record: rng.IntN(2) == 0}
-			slot = &Slot{Hash: hash, DB: 3, Head: want.head, Held: want.held, Record: want.record}
+			slot = &Slot{Hash: hash, DB: 3, Head: want.head, Acked: want.held, Record: want.record}
 			table.Insert(slot, key)
 			twin[string(key)] = want
 			continue
 		}
-		if got := (entry{slot.Head, slot.Owed, slot.Held, slot.Record, slot.Busy}); got != want || string(table.Key(slot)) != string(key) {
+		if got := (entry{slot.Head, slot.Owed, slot.Acked, slot.Record, slot.Busy}); got != want || string(table.Key(slot)) != string(key) {
 			t.Fatalf("step %d: %s: %+v, want %+v", step, key, got, want)
 		}
 		change(rng, &table, slot, &want)
@@ -107,7 +107,7 @@ func checkWalk(t *testing.T, table *Table, twin map[string]entry) {
 	var buf Slot
 	for s, c := table.Next(5, Cursor{}, &buf); s != nil; s, c = table.Next(5, c, &buf) {
 		seen++
-		held += one(s.Held)
+		held += one(s.Acked)
 		if want := twin[string(table.Key(s))]; want.owed != s.Owed || want.head != s.Head {
 			t.Errorf("%s: owed %b", table.Key(s), s.Owed)
 		}

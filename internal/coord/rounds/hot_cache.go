@@ -79,19 +79,19 @@ func (h *Hot) of(place, way int) *hotValue { return &h.values[(place*hotWays+way
 
 // keepHot is called when o's cell ends.
 func (c *Rounds) keepHot(o *Op) {
-	place, m := c.Work.Cells.at(o.Hash), markOf(o.Hash)
+	place, m := c.Work.KeyQueues.at(o.Hash), markOf(o.Hash)
 	if place.latest != m {
 		place.latest = m
 		return
 	}
 	h, n := &c.Work.Hot, len(o.Key)+len(o.ReadValue)
 	switch {
-	case o.Kind != KindRound || o.Fault != fault.OK || o.New || o.Found.Kind != kv.Live || o.Seen.Value != o.Found:
+	case o.Kind != KindRound || o.Fault != fault.OK || o.New || o.Found.Kind != kv.Live || o.Responses.Value != o.Found:
 		return
-	case n > hotLargest || int64(n) >= c.Config.HotBytes, c.Effects.Limit.Policy.By() == wire.LeastOften:
+	case n > hotLargest || int64(n) >= c.Config.HotBytes, c.Effects.Limit.Policy.By() == wire.LFU:
 		return // to count how often a key is read, its server must hear of it
 	case h.values == nil:
-		h.values = make([]hotValue, min(len(c.Work.Cells.places)*hotWays, 1+int(c.Config.HotBytes)/hotLeast))
+		h.values = make([]hotValue, min(len(c.Work.KeyQueues.places)*hotWays, 1+int(c.Config.HotBytes)/hotLeast))
 		h.ring = make([]byte, c.Config.HotBytes)
 	}
 	way := place.way(0)
@@ -104,7 +104,7 @@ func (c *Rounds) keepHot(o *Op) {
 	if rest := size - h.given%size; rest < uint64(n) {
 		h.given += rest
 	}
-	*h.of(c.Work.Cells.number(o.Hash), way) = hotValue{
+	*h.of(c.Work.KeyQueues.number(o.Hash), way) = hotValue{
 		head: o.Found, at: h.given, key: uint16(len(o.Key)), db: o.DB,
 		ends: c.Time.LastMono + min(hotMillis, c.Config.Silence()/2)*1e6,
 	}
@@ -115,24 +115,24 @@ func (c *Rounds) keepHot(o *Op) {
 
 // answerHot answers a request that only reads, if Hot has the value. Nobody is busy with its key.
 func (c *Rounds) answerHot(r *Request) bool {
-	way := c.Work.Cells.at(r.Hash).way(markOf(r.Hash))
-	if way < 0 || r.Do == nil || r.Do.Writes() || r.Do.Peeks {
+	way := c.Work.KeyQueues.at(r.Hash).way(markOf(r.Hash))
+	if way < 0 || r.Cmd == nil || r.Cmd.Writes() || r.Cmd.Peeks {
 		return false
 	}
 	h := &c.Work.Hot
-	v := h.of(c.Work.Cells.number(r.Hash), way)
+	v := h.of(c.Work.KeyQueues.number(r.Hash), way)
 	if v.db != r.DB || v.ends <= c.Time.LastMono || h.given-v.at > uint64(len(h.ring)) {
 		return false
 	}
 	b := h.ring[v.at%uint64(len(h.ring)):]
-	if string(b[:v.key]) != string(r.Key) || !v.head.LiveAt(c.Time.Expiry) || c.Debt.Flushed(r.DB, v.head.Version) {
+	if string(b[:v.key]) != string(r.Key) || !v.head.LiveAt(c.Time.Expiry) || c.Hints.Flushed(r.DB, v.head.Version) {
 		return false
 	}
 	rec := &c.record
 	c.env = c.Env()
 	rec.Begin(&v.head, b[v.key:][:v.head.Length])
 	was := rec.Before()
-	r.Reply = r.Do.Run(rec, &r.Args, &c.env)
+	r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
 	r.hasDone(was, rec)
 	c.RememberAnswer(r, &v.head)
 	h.Answers++

@@ -19,7 +19,7 @@ type Rounds struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 	Work    *Work
-	Debt    *hints.Debt
+	Hints   *hints.Hints
 	History *hints.History
 	// Repaired tells who has asked for the repair of a key that it has ended.
 	Repaired func(peers.From)
@@ -51,7 +51,7 @@ type Rounds struct {
 func (c *Rounds) Join(r *Request) {
 	o := c.Work.Cell(r.DB, r.Hash, r.Key)
 	if o != nil {
-		o.Waits.Push(r)
+		o.Pending.Push(r)
 		return
 	}
 	if c.answerHot(r) {
@@ -59,7 +59,7 @@ func (c *Rounds) Join(r *Request) {
 	}
 	o = c.Work.Ops.Alloc()
 	o.DB, o.Hash, o.Key = r.DB, r.Hash, append(o.Key[:0], r.Key...)
-	o.Waits = Line{First: r, Last: r}
+	o.Pending = Queue{First: r, Last: r}
 	c.Work.enter(o)
 	c.beginRound(o)
 }
@@ -67,20 +67,20 @@ func (c *Rounds) Join(r *Request) {
 // beginRound begins a round with the request that is first in line. A repair, or a key of a step
 // over several keys, has a round to itself. Commands share one.
 func (c *Rounds) beginRound(o *Op) {
-	r := o.Waits.First
-	if t, place := r.Together, r.Place; t != nil {
-		c.Work.Requests.Release(o.Waits.Pop())
+	r := o.Pending.First
+	if t, place := r.Txn, r.Place; t != nil {
+		c.Work.Requests.Release(o.Pending.Pop())
 		c.lock(o, t, place)
 		return
 	}
-	if r.Do == nil {
-		o.Kind, o.For, o.Seen.Corrupt = KindRepair, int32(r.For), r.Corrupt
-		c.Work.Requests.Release(o.Waits.Pop())
+	if r.Cmd == nil {
+		o.Kind, o.For, o.Responses.Corrupt = KindRepair, int32(r.For), r.Corrupt
+		c.Work.Requests.Release(o.Pending.Pop())
 		c.startRead(o)
 		return
 	}
 	o.Kind = KindRound
-	if r.Do.NeedsOf(&r.Args) == command.Nothing {
+	if r.Cmd.NeedsOf(&r.Args) == command.Nothing {
 		c.run(o)
 		return
 	}
@@ -97,7 +97,7 @@ func (c *Rounds) run(o *Op) {
 	var found *kv.Head
 	switch seen := o.Found.LiveAt(c.Time.Expiry); {
 	case !o.Read():
-	case !seen, o.Seen.Value == o.Found:
+	case !seen, o.Responses.Value == o.Found:
 		known = command.Value
 	default:
 		known = command.Head
@@ -107,11 +107,11 @@ func (c *Rounds) run(o *Op) {
 	}
 	rec.Buf = Emptied(o.MadeValue)
 	rec.Begin(found, o.ReadValue)
-	rec.Unread, rec.Used = !o.Read(), o.Seen.Used
+	rec.Unread, rec.Used = !o.Read(), o.Responses.Used
 	large := false // the next command makes a value that there is no room for yet
-	for lent := int64(0); !o.Waits.Empty(); {
-		r := o.Waits.First
-		if r.Do == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Do.NeedsOf(&r.Args) > known {
+	for lent := int64(0); !o.Pending.Empty(); {
+		r := o.Pending.First
+		if r.Cmd == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
 			break
 		}
 		if large = c.Work.makes(r) > o.Charged; large {
@@ -123,18 +123,18 @@ func (c *Rounds) run(o *Op) {
 			}
 		}
 		was := rec.Before()
-		r.Reply = r.Do.Run(rec, &r.Args, &c.env)
+		r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
 		if r.Wrote = was.Written(rec); r.Wrote && (was.Live || rec.Live) {
 			c.Work.Watches.Touch(o.DB, o.Hash, o.Key)
 		}
 		r.hasDone(was, rec)
-		if r.Do == command.Watch {
+		if r.Cmd == command.Watch {
 			if r.Args.N == 1 { // the client's first WATCH since its last transaction
 				c.Work.Watches.Drop(r.Conn)
 			}
 			c.Work.Watches.Add(r.Conn, o.DB, o.Hash, o.Key, rec)
 		}
-		o.Served.Push(o.Waits.Pop())
+		o.Served.Push(o.Pending.Pop())
 	}
 	o.MadeValue = rec.Buf
 	live, expiry, value, wrote := rec.Live, rec.Expiry, rec.Value, rec.Writes > 0
@@ -158,7 +158,7 @@ func (c *Rounds) run(o *Op) {
 // endRound answers the requests that the round has served. If it has failed and there was a write
 // among them, those that only read are put back, for the next round to serve.
 func (c *Rounds) endRound(o *Op) {
-	again, wrote := Line{}, false
+	again, wrote := Queue{}, false
 	for r := o.Served.First; r != nil && o.Fault != fault.OK; r = r.Next {
 		wrote = wrote || r.Wrote
 	}
@@ -173,7 +173,7 @@ func (c *Rounds) endRound(o *Op) {
 		}
 		c.Work.Reply(r, o.Fault)
 	}
-	o.Waits.putFirst(again)
+	o.Pending.putFirst(again)
 }
 
 // refuseWaiting is called when a round has failed before it ran any command. It answers the requests in
@@ -181,23 +181,23 @@ func (c *Rounds) endRound(o *Op) {
 // begins the next round. If there is no room for new records, commands such as SET are refused too. A
 // journal that has failed is no lack of room.
 func (c *Rounds) refuseWaiting(o *Op, k fault.Kind) {
-	blind := func(r *Request) bool { return r.Do != nil && r.Do.NeedsOf(&r.Args) == command.Nothing }
-	noRoom := !o.Waits.Empty() && blind(o.Waits.First) // else it would not have been read for
-	for !o.Waits.Empty() {
-		r, why := o.Waits.First, k
+	blind := func(r *Request) bool { return r.Cmd != nil && r.Cmd.NeedsOf(&r.Args) == command.Nothing }
+	noRoom := !o.Pending.Empty() && blind(o.Pending.First) // else it would not have been read for
+	for !o.Pending.Empty() {
+		r, why := o.Pending.First, k
 		switch {
-		case r.Do == nil, blind(r) && !noRoom:
+		case r.Cmd == nil, blind(r) && !noRoom:
 			return
-		case blind(r) && !c.Debt.Failed:
+		case blind(r) && !c.Hints.Failed:
 			why = fault.NoRoom
 		}
-		c.Work.Reply(o.Waits.Pop(), why)
+		c.Work.Reply(o.Pending.Pop(), why)
 	}
 }
 
 // next begins the next round of a key. If nobody waits for one, the cell ends.
 func (c *Rounds) next(o *Op) {
-	if o.Waits.Empty() {
+	if o.Pending.Empty() {
 		c.keepHot(o)
 		c.Work.leave(o)
 		return
@@ -208,7 +208,7 @@ func (c *Rounds) next(o *Op) {
 
 // Cell returns the operation that is busy with a key, or nil.
 func (c *Work) Cell(db kv.DB, hash kv.Hash, key []byte) *Op {
-	for at := c.Cells.at(hash).first; at != 0; {
+	for at := c.KeyQueues.at(hash).first; at != 0; {
 		o := c.Ops.Get(OpID(at - 1))
 		if o.Hash == hash && o.DB == db && string(o.Key) == string(key) {
 			return o
@@ -220,26 +220,26 @@ func (c *Work) Cell(db kv.DB, hash kv.Hash, key []byte) *Op {
 
 // enter makes an operation the one that is busy with its key.
 func (c *Work) enter(o *Op) {
-	place := c.Cells.at(o.Hash)
+	place := c.KeyQueues.at(o.Hash)
 	o.NextCell, place.first = place.first, int32(o.ID)+1
 	place.forget(markOf(o.Hash))
-	c.Cells.Live++
+	c.KeyQueues.Live++
 }
 
 // leave ends the operation that is busy with its key. Nobody may wait for the key any more.
 func (c *Work) leave(o *Op) {
-	at := &c.Cells.at(o.Hash).first
+	at := &c.KeyQueues.at(o.Hash).first
 	for *at != int32(o.ID)+1 {
 		at = &c.Ops.Get(OpID(*at - 1)).NextCell
 	}
 	*at = o.NextCell
-	c.Cells.Live--
+	c.KeyQueues.Live--
 	c.Ops.Release(o)
 }
 
-// Cells finds the operation that is busy with a key. It is a hash table whose places have lists,
+// KeyQueues finds the operation that is busy with a key. It is a hash table whose places have lists,
 // linked by Op.NextCell.
-type Cells struct {
+type KeyQueues struct {
 	places [1 << 14]place
 	Live   int // keys that an operation is busy with
 }
@@ -251,9 +251,9 @@ type place struct {
 	hot    [hotWays]mark // of the keys whose values count in Hot; 0: none
 }
 
-func (s *Cells) number(h kv.Hash) int { return int(h % kv.Hash(len(s.places))) }
+func (s *KeyQueues) number(h kv.Hash) int { return int(h % kv.Hash(len(s.places))) }
 
-func (s *Cells) at(h kv.Hash) *place { return &s.places[s.number(h)] }
+func (s *KeyQueues) at(h kv.Hash) *place { return &s.places[s.number(h)] }
 
 // Busy reports whether an operation may be busy with a key of this hash. If not, none is.
-func (s *Cells) Busy(h kv.Hash) bool { return s.at(h).first != 0 }
+func (s *KeyQueues) Busy(h kv.Hash) bool { return s.at(h).first != 0 }

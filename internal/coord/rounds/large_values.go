@@ -100,20 +100,20 @@ func Keep(buf, b []byte, shared bool) []byte {
 // the old one and the new one.
 func (c *Work) memoryFor(o *Op) int64 {
 	switch o.Kind {
-	case KindTogether:
-		return o.Together.Large
+	case KindTxn:
+		return o.Txn.Large
 	case KindLocked:
 		return 0 // its step takes the room for all keys
 	}
 	n, made := int64(o.Found.Length), int64(0)
-	if o.Kind == KindRound && !o.Waits.Empty() {
-		made = c.makes(o.Waits.First)
+	if o.Kind == KindRound && !o.Pending.Empty() {
+		made = c.makes(o.Pending.First)
 	}
 	if n <= wire.LargeValue {
 		return made
 	}
-	for r := o.Waits.First; o.Kind == KindRound && r != nil; r = r.Next {
-		if r.Do != nil && r.Do.Changes() {
+	for r := o.Pending.First; o.Kind == KindRound && r != nil; r = r.Next {
+		if r.Cmd != nil && r.Cmd.Changes() {
 			made = max(made, n+int64(len(r.Arg)))
 			break
 		}
@@ -138,7 +138,7 @@ func (c *Work) FreeMemory(o *Op) {
 		return
 	}
 	c.Memory.free(o.Charged)
-	o.Charged, o.ReadValue, o.Seen.Value = 0, nil, kv.Head{}
+	o.Charged, o.ReadValue, o.Responses.Value = 0, nil, kv.Head{}
 }
 
 // Lend takes room for a value that a client is being sent, even above the limit. Freed gives it
@@ -151,10 +151,10 @@ func (r *LargeMemory) Lend(n int64) {
 // makes is the length of the large value that a command makes out of a short argument, such as
 // SETRANGE with a high offset; 0 if it makes none.
 func (c *Work) makes(r *Request) int64 {
-	if r.Do == nil {
+	if r.Cmd == nil {
 		return 0
 	}
-	if n := r.Do.Makes(&r.Args, c.Config.MaxValue); n > wire.LargeValue {
+	if n := r.Cmd.Makes(&r.Args, c.Config.MaxValue); n > wire.LargeValue {
 		return n
 	}
 	return 0

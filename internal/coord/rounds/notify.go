@@ -7,9 +7,9 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Told is what a request has done to keys. It is kept until the request is answered: before that
+// Notification is what a request has done to keys. It is kept until the request is answered: before that
 // the write is not settled, and nobody may hear of it.
-type Told []told
+type Notification []told
 
 type told struct {
 	command.Change
@@ -19,7 +19,7 @@ type told struct {
 }
 
 // Add notes what a command has done to a key.
-func (t *Told) Add(db kv.DB, key []byte, c command.Change) {
+func (t *Notification) Add(db kv.DB, key []byte, c command.Change) {
 	if c.Matters() {
 		*t = append(*t, told{Change: c, db: db, key: key})
 	}
@@ -27,19 +27,19 @@ func (t *Told) Add(db kv.DB, key []byte, c command.Change) {
 
 // hasDone notes what the request's command has done, if somebody wants to know.
 func (r *Request) hasDone(was command.Before, rec *command.Record) {
-	if r.Args.Flags&command.Told != 0 {
-		r.Tells = r.Tells[:0] // it may have run before
-		r.Tells.Add(r.DB, r.Key, r.Do.Change(&r.Args, was, rec, r.Reply.Misses > 0))
+	if r.Args.Flags&command.Notify != 0 {
+		r.Notifications = r.Notifications[:0] // it may have run before
+		r.Notifications.Add(r.DB, r.Key, r.Cmd.Change(&r.Args, was, rec, r.Reply.Misses > 0))
 	}
 }
 
 // Empty notes that a database was emptied.
-func (t *Told) Empty(db kv.DB) { *t = append(*t, told{db: db, all: true}) }
+func (t *Notification) Empty(db kv.DB) { *t = append(*t, told{db: db, all: true}) }
 
 // tell adds to the effects what a request has done. k is what it is answered.
 func (c *Work) tell(r *Request, k fault.Kind) {
-	for i := range r.Tells {
-		t := &r.Tells[i]
+	for i := range r.Notifications {
+		t := &r.Notifications[i]
 		if k != fault.OK && !t.all && !(k == fault.Unknown && t.Wrote) {
 			continue // it has not happened
 		}
@@ -49,7 +49,7 @@ func (c *Work) tell(r *Request, k fault.Kind) {
 		}
 		c.Effects.Changes = append(c.Effects.Changes, step.Change{
 			Change: t.Change, Before: len(c.Effects.Replies), Conn: r.Conn, DB: t.db, Key: c.bytes(t.key), TTL: ttl, Doubtful: k != fault.OK,
-			All: t.all, More: t.all && i+1 < len(r.Tells) && r.Tells[i+1].all,
+			All: t.all, More: t.all && i+1 < len(r.Notifications) && r.Notifications[i+1].all,
 		})
 	}
 }

@@ -16,26 +16,26 @@ type Kind uint8
 
 // The kinds.
 const (
-	KindNone     Kind = iota // a free place
-	KindRound                // run the commands that wait for a key
-	KindLocked               // hold a key for a step over several keys
-	KindTogether             // the step that holds those keys, such as MSET or a transaction
-	KindRepair               // make the copies of a key equal; no client waits
+	KindNone   Kind = iota // a free place
+	KindRound              // run the commands that wait for a key
+	KindLocked             // hold a key for a step over several keys
+	KindTxn                // the step that holds those keys, such as MSET or a transaction
+	KindRepair             // make the copies of a key equal; no client waits
 )
 
 // Phase is what an operation waits for.
 type Phase uint8
 
 const (
-	phaseIdle    Phase = iota
-	PhaseRead          // what copies have of the key
-	PhaseFetch         // the whole record, from one copy
-	PhaseMemory        // room for a large value
-	PhaseRow           // the value of a noted record, from the journal
-	PhaseSettle        // copies that are to confirm the record
-	PhaseNote          // the journal's sync of a note; only then the record is sent
-	PhaseJournal       // the journal's sync of what the answer rests on
-	PhaseLocked        // the other keys of its step
+	phaseIdle     Phase = iota
+	PhaseRead           // what copies have of the key
+	PhaseFetch          // the whole record, from one copy
+	PhaseMemory         // room for a large value
+	PhaseRow            // the value of a noted record, from the journal
+	PhaseSettle         // copies that are to confirm the record
+	PhaseHintSync       // the journal's sync of a note; only then the record is sent
+	PhaseJournal        // the journal's sync of what the answer rests on
+	PhaseLocked         // the other keys of its step
 )
 
 // OpID is the number of an operation's place in the Slab. The next operation there has it too.
@@ -50,7 +50,7 @@ type Op struct {
 	Gen uint32 // rises when answers under way no longer matter: they carry the old number
 	copies.Write
 
-	Waits    Line  // requests for the next round: see key_queue.go
+	Pending  Queue // requests for the next round: see key_queue.go
 	NextCell int32 // 1 + ID of the next operation in the same place of Cells; 0: none
 
 	Round
@@ -58,7 +58,7 @@ type Op struct {
 	ReadValue []byte // the value that was read
 	MadeValue []byte // the value that commands have made
 
-	Seen copies.Seen // what the copies have answered
+	Responses copies.Responses // what the copies have answered
 }
 
 // Round is what an operation knows and does from its reading to its answer.
@@ -66,7 +66,7 @@ type Round struct {
 	Kind   Kind
 	Phase  Phase
 	Fault  fault.Kind // what its requests are answered; OK: their own replies
-	Served Line       // the requests that are answered at its end
+	Served Queue      // the requests that are answered at its end
 
 	Waiting reqtable.Copies // asked in this phase, and not answered yet
 	Retries uint8           // how often it has begun again
@@ -74,13 +74,13 @@ type Round struct {
 	Found kv.Head      // the newest record that copies or the journal have
 	Basis copies.Basis // why it is known to be that
 
-	Charged  int64     // its part of LargeMemory, in bytes
-	Together *Together // of KindTogether and KindLocked
-	Place    int32     // of KindLocked: its key in Together.Keys
+	Charged int64 // its part of LargeMemory, in bytes
+	Txn     *Txn  // of KindTxn and KindLocked
+	Place   int32 // of KindLocked: its key in Together.Keys
 }
 
 // Read reports whether the copies were asked what they have.
-func (o *Op) Read() bool { return o.Seen.Of != 0 }
+func (o *Op) Read() bool { return o.Responses.Of != 0 }
 
 // answered is the record that o's requests were answered with.
 func (o *Op) answered() *kv.Head {
@@ -99,17 +99,17 @@ func (o *Op) call(copy int) peers.Call {
 func (o *Op) Reset() {
 	o.Gen++
 	o.Round, o.Record = Round{}, copies.Record{}
-	if o.Seen.Of != 0 {
-		o.Seen = copies.Seen{}
+	if o.Responses.Of != 0 {
+		o.Responses = copies.Responses{}
 	}
 	o.ReadValue, o.MadeValue = kept(o.ReadValue), kept(o.MadeValue)
 }
 
 // Slab has all operations.
-type Slab struct{ Places[Op] }
+type Slab struct{ Pool[Op] }
 
 // Get returns the operation in a place.
-func (s *Slab) Get(id OpID) *Op { return s.Places.Get(int32(id)) }
+func (s *Slab) Get(id OpID) *Op { return s.Pool.Get(int32(id)) }
 
 // Alloc returns an operation in a free place. The caller sets Kind and what it is about.
 func (s *Slab) Alloc() *Op {
@@ -128,7 +128,7 @@ func (s *Slab) Release(o *Op) {
 // assertRefusal checks the part of invariant 10 that is about clients.
 func (o *Op) assertRefusal() {
 	if o.MaybeSent && o.Fault != fault.OK && o.Fault != fault.Unknown {
-		step.Broken(10, "%s after a write frame has left", o.Fault.Prefix())
+		step.InvariantViolated(10, "%s after a write frame has left", o.Fault.Prefix())
 	}
 }
 
@@ -150,7 +150,7 @@ func (c *Rounds) asks(t *peers.Call) *Op {
 	return nil
 }
 
-// Answered implements peers.Asker.
+// Answered implements peers.Caller.
 func (c *Rounds) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	o := c.asks(t)
 	switch {

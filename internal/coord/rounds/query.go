@@ -24,14 +24,14 @@ type Queries struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 	Work    *Work
-	Debt    *hints.Debt
+	Hints   *hints.Hints
 
 	gen uint32 // of the latest question
 }
 
 // Query is what the copies have answered to such a request.
 type Query struct {
-	copies.Seen
+	copies.Responses
 	gen     uint32 // of its latest question; 0: it has its answer
 	tries   int
 	waitSeq uint64 // it is answered when the journal is synced up to here
@@ -75,7 +75,7 @@ func (c *Queries) ask(r *Request) {
 			continue
 		}
 		c.Peers.Send(s, &wire.Frame{
-			Type: wire.List, Code: wire.ListDB, Relaxed: c.Config.Durability.Relaxed(), Partition: r.Partition, DB: r.DB,
+			Type: wire.List, Code: wire.ListDB, NoSync: c.Config.Durability.Relaxed(), Partition: r.Partition, DB: r.DB,
 			Hash: q.list.Walk.At.Hash, Limit: uint32(min(max(r.N, 1)*64, 256<<10)) + 4096,
 		}, t)
 	}
@@ -92,7 +92,7 @@ func (c *Queries) asks(t *peers.Call) *Request {
 	return nil
 }
 
-// Answered implements peers.Asker.
+// Answered implements peers.Caller.
 func (c *Queries) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	r := c.asks(t)
 	if r == nil {
@@ -104,34 +104,34 @@ func (c *Queries) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 		q.Copies[copy].State = copies.Mute
 	case f.Type == wire.ListReply:
 		q.list.Walk.Fill(copy, f)
-		q.Answer(copy, kv.Head{}, f.Relaxed, false)
+		q.Answer(copy, kv.Head{}, f.NoSync, false)
 	case f.Code == wire.StatusOK, f.Code == wire.StatusNone:
-		q.Answer(copy, f.Head, f.Relaxed, false)
+		q.Answer(copy, f.Head, f.NoSync, false)
 	default:
-		q.Spoilt(copy, f.Head, f.Relaxed)
+		q.Spoilt(copy, f.Head, f.NoSync)
 		c.Event(step.Event{Kind: step.EventRotten, Server: s.Number, DB: r.DB, Partition: r.Partition})
 	}
 	c.goOn(r)
 }
 
-// Late implements peers.Asker.
+// Late implements peers.Caller.
 func (c *Queries) Late(t *peers.Call, s *peers.Server, _ bool) {
 	r := c.asks(t)
 	if r == nil {
-		c.Peers.LetGo(s, t.Ticket)
+		c.Peers.LetGo(s, t.RequestID)
 		return
 	}
 	r.Query.Copies[t.Copy].State = copies.Late
 	c.goOn(r)
 }
 
-// GiveUp implements peers.Asker.
+// GiveUp implements peers.Caller.
 func (c *Queries) GiveUp(t *peers.Call, s *peers.Server) {
-	c.Peers.LetGo(s, t.Ticket)
+	c.Peers.LetGo(s, t.RequestID)
 	c.Gone(t, s)
 }
 
-// Gone implements peers.Asker.
+// Gone implements peers.Caller.
 func (c *Queries) Gone(t *peers.Call, _ *peers.Server) {
 	if r := c.asks(t); r != nil {
 		r.Query.Copies[t.Copy].State = copies.Mute
@@ -165,7 +165,7 @@ func (c *Queries) goOn(r *Request) {
 		return
 	}
 	c.list(r, from)
-	q.waitSeq = max(q.waitSeq, c.Debt.Partitions.EndSeq[r.Partition])
+	q.waitSeq = max(q.waitSeq, c.Hints.Partitions.EndSeq[r.Partition])
 	c.finish(r)
 }
 
@@ -209,9 +209,9 @@ func (c *Queries) beginPage(r *Request) {
 // could be missing in both.
 func (c *Queries) addNotes(r *Request) {
 	q := r.Query
-	for s := range c.Debt.Table.All(r.Partition) {
+	for s := range c.Hints.Table.All(r.Partition) {
 		if s.DB == r.DB && s.Hash >= r.Hash {
-			q.list.Add(wire.Entry{DB: s.DB, Head: s.Head, Key: bytes.Clone(c.Debt.Table.Key(s))})
+			q.list.Add(wire.Entry{DB: s.DB, Head: s.Head, Key: bytes.Clone(c.Hints.Table.Key(s))})
 		}
 	}
 	if len(q.list.Entries) > 0 { // what clients see because of them must be durable
@@ -226,12 +226,12 @@ func (c *Queries) list(r *Request, from reqtable.Copies) {
 	c.addNotes(r)
 	l.Sort()
 	r.Reply = command.Reply{Kind: step.ReplyList}
-	if f := &c.Debt.Flushes[r.DB]; f.Seq > c.Journal.Synced {
+	if f := &c.Hints.Flushes[r.DB]; f.Seq > c.Journal.Synced {
 		q.waitSeq = max(q.waitSeq, f.Seq)
 	}
 	group, groupAt, found := r.Hash, 0, int64(0)
 	for {
-		e, ok := l.Merge(from, c.Debt.Flushes[r.DB].Version)
+		e, ok := l.Merge(from, c.Hints.Flushes[r.DB].Version)
 		if !ok {
 			break
 		}
@@ -264,12 +264,12 @@ func (c *Queries) why(r *Request) {
 	c.Peers.RefreshStates()
 	var w status.Why
 	var slot reqtable.Slot
-	entry := c.Debt.Table.Find(r.DB, r.Hash, r.Key, &slot)
-	w.Buffered = entry != nil && entry.Held == 0
+	entry := c.Hints.Table.Find(r.DB, r.Hash, r.Key, &slot)
+	w.Buffered = entry != nil && entry.Acked == 0
 	for i := range c.AllCopies(r.Partition).All() {
 		s := c.Peers.ServerOf(r.Partition, i)
 		head, known := r.Query.Copies[i].Head, r.Query.Copies[i].State >= copies.None
-		if c.Debt.Flushed(r.DB, head.Version) {
+		if c.Hints.Flushed(r.DB, head.Version) {
 			head = kv.Head{}
 		}
 		w.Copies = append(w.Copies, status.CopyStatus{

@@ -17,7 +17,7 @@ import (
 type Request struct {
 	used      bool // it is under way and not answered
 	Op        step.Op
-	Do        *command.Command // of OpCommand
+	Cmd       *command.Command // of OpCommand
 	Args      command.Args
 	DB        kv.DB
 	Partition kv.Partition
@@ -26,20 +26,20 @@ type Request struct {
 	Arg       []byte // Args.Value
 	N         int64  // of OpList: how many keys are asked for
 
-	Conn   step.ConnID
-	Tag    uint64
-	Born   int64      // when it was let in, as Now.Mono
-	Before kv.Version // the newest version of the key that clients had been answered by then
-	Reply  command.Reply
-	Wrote  bool       // its command has changed the record
-	Tells  Told       // what it has done to keys, if somebody wants to know
-	For    peers.From // of a repair: who asks for it
+	Conn          step.ConnID
+	Tag           uint64
+	Born          int64      // when it was let in, as Now.Mono
+	Before        kv.Version // the newest version of the key that clients had been answered by then
+	Reply         command.Reply
+	Wrote         bool         // its command has changed the record
+	Notifications Notification // what it has done to keys, if somebody wants to know
+	For           peers.From   // of a repair: who asks for it
 
-	Corrupt reqtable.Copies // of a repair: see copies.Seen
+	Corrupt reqtable.Copies // of a repair: see copies.Responses
 
-	Together *Together // the step over several keys that it is, or that it claims its key for
-	Place    int32     // the key in Together.Keys
-	Query    *Query    // of OpList and OpWhy: what copies have answered
+	Txn   *Txn   // the step over several keys that it is, or that it claims its key for
+	Place int32  // the key in Together.Keys
+	Query *Query // of OpList and OpWhy: what copies have answered
 
 	settler *Request // of OpSettled: the first that waits for it
 	awaits  int      // of OpSettled: how many requests it waits for
@@ -48,14 +48,14 @@ type Request struct {
 	id   int32    // of its place
 }
 
-// Line is requests that wait, the first to come first. They are linked by Request.Next.
-type Line struct{ First, Last *Request }
+// Queue is requests that wait, the first to come first. They are linked by Request.Next.
+type Queue struct{ First, Last *Request }
 
 // Empty reports whether nobody waits in the line.
-func (l *Line) Empty() bool { return l.First == nil }
+func (l *Queue) Empty() bool { return l.First == nil }
 
 // Push puts a request at the end of the line.
-func (l *Line) Push(r *Request) {
+func (l *Queue) Push(r *Request) {
 	r.Next = nil
 	if l.Empty() {
 		l.First = r
@@ -66,7 +66,7 @@ func (l *Line) Push(r *Request) {
 }
 
 // Pop takes the first request out of the line, which must not be empty.
-func (l *Line) Pop() *Request {
+func (l *Queue) Pop() *Request {
 	r := l.First
 	if l.First = r.Next; l.Empty() {
 		l.Last = nil
@@ -75,7 +75,7 @@ func (l *Line) Pop() *Request {
 }
 
 // popLast takes the last request out of the line, which must have several.
-func (l *Line) popLast() *Request {
+func (l *Queue) popLast() *Request {
 	r := l.First
 	for r.Next != l.Last {
 		r = r.Next
@@ -86,7 +86,7 @@ func (l *Line) popLast() *Request {
 }
 
 // putFirst puts the requests of before in front of those of the line.
-func (l *Line) putFirst(before Line) {
+func (l *Queue) putFirst(before Queue) {
 	switch {
 	case before.Empty():
 	case l.Empty():
@@ -99,16 +99,16 @@ func (l *Line) putFirst(before Line) {
 
 // Requests has all requests that are under way.
 type Requests struct {
-	Places[Request]
-	Evicting int  // how many of them evict a key: see command.Evict
-	settling Line // of OpSettled, oldest first
+	Pool[Request]
+	Evicting int   // how many of them evict a key: see command.Evict
+	settling Queue // of OpSettled, oldest first
 }
 
 // Settle has r, of OpSettled, wait for all clients' requests that are under way. Those that an earlier
 // one waits for are left to it, for r is answered after it.
 func (rs *Requests) Settle(r *Request) {
 	rs.Each(func(o *Request) {
-		if o.used && o.settler == nil && o.Op < step.OpServers && (o.Op != step.OpCommand || o.Do != nil) {
+		if o.used && o.settler == nil && o.Op < step.OpServers && (o.Op != step.OpCommand || o.Cmd != nil) {
 			o.settler = r
 			r.awaits++
 		}
@@ -144,14 +144,14 @@ func (rs *Requests) Release(r *Request) {
 // Take makes an input a request.
 func (c *Work) Take(in *step.Input) *Request {
 	r := c.Requests.Alloc()
-	r.Op, r.Do, r.DB, r.Conn, r.Tag, r.N = in.Op, in.Do, in.DB, in.Conn, in.Tag, in.N
+	r.Op, r.Cmd, r.DB, r.Conn, r.Tag, r.N = in.Op, in.Cmd, in.DB, in.Conn, in.Tag, in.N
 	r.Key, r.Arg = append(r.Key[:0], in.Key...), Keep(r.Arg, in.Value, in.Shared)
-	r.Args = command.Args{Flags: in.Flags | c.Effects.Tells, N: in.N, M: in.M, Value: r.Arg, Refusal: in.Refusal}
+	r.Args = command.Args{Flags: in.Flags | c.Effects.NotifyFlags, N: in.N, M: in.M, Value: r.Arg, Refusal: in.Refusal}
 	r.Hash = kv.HashKey(r.DB, r.Key)
 	r.Partition = r.Hash.Partition()
 	r.Born = c.Time.LastMono
 	c.Latest.Begins(r)
-	if r.Do == command.Evict {
+	if r.Cmd == command.Evict {
 		c.Requests.Evicting++
 	}
 	return r
@@ -165,10 +165,10 @@ func (c *Work) Refuse(in *step.Input, k fault.Kind) {
 // Reply answers a request and ends it. The answer is r.Reply if k is fault.OK, else the error k. A
 // large value is not copied, and takes room until the client has it.
 func (c *Work) Reply(r *Request, k fault.Kind) {
-	if len(r.Tells) > 0 {
+	if len(r.Notifications) > 0 {
 		c.tell(r, k)
 	}
-	if r.Do == command.Evict { // nobody waits for an answer
+	if r.Cmd == command.Evict { // nobody waits for an answer
 		if k == fault.OK {
 			c.Effects.Evicted += r.Reply.N
 		}
@@ -183,7 +183,7 @@ func (c *Work) Reply(r *Request, k fault.Kind) {
 		out = step.Reply{Code: step.ReplyFault, Fault: k, Conn: r.Conn, Tag: r.Tag}
 		if k == fault.NoRoom {
 			full := c.Peers.FullOf(r.Partition)
-			if r.Together != nil { // it has several keys
+			if r.Txn != nil { // it has several keys
 				full = c.Peers.Full()
 			}
 			if full != "" {

@@ -23,11 +23,11 @@ const errNewKeys = "ERR the script asks for other keys each time it runs: declar
 // scripted is the store as a script sees it. It implements command.Store.
 type scripted struct {
 	c       *Rounds
-	t       *Together
+	t       *Txn
 	refusal string
 }
 
-func (c *Rounds) runScript(t *Together, script command.Script) (answer command.Reply, refusal string) {
+func (c *Rounds) runScript(t *Txn, script command.Script) (answer command.Reply, refusal string) {
 	s := scripted{c: c, t: t}
 	makes := t.Makes
 	answer, refusal = script.Run(&s)
@@ -64,13 +64,13 @@ func (s *scripted) Do(do *command.Command, argv [][]byte, db kv.DB) (answer comm
 func (s *scripted) Empty(db kv.DB) { s.t.Empty(db) }
 
 // Databases implements command.Store.
-func (s *scripted) Databases() int { return len(s.c.Debt.Flushes) }
+func (s *scripted) Databases() int { return len(s.c.Hints.Flushes) }
 
 // Wall implements command.Store.
 func (s *scripted) Wall() int64 { return s.t.Env.ToWall(s.t.Env.Now) }
 
 // startOver begins a step again that has found out that it needs more keys.
-func (c *Rounds) startOver(t *Together, lead *Op) {
+func (c *Rounds) startOver(t *Txn, lead *Op) {
 	t.Emptied = nil
 	switch {
 	case t.Runs >= maxRuns, len(t.Keys) > step.MaxKeys:

@@ -1,8 +1,8 @@
 package rounds
 
-// Places has records that are used again and again. They never move, so pointers to them stay
+// Pool has records that are used again and again. They never move, so pointers to them stay
 // valid.
-type Places[T any] struct {
+type Pool[T any] struct {
 	chunks []*[chunkSize]T
 	free   []int32 // numbers of free places
 	Live   int     // how many are in use
@@ -11,11 +11,11 @@ type Places[T any] struct {
 const chunkSize = 64 // places
 
 // Get returns the record in a place.
-func (p *Places[T]) Get(id int32) *T { return &p.chunks[uint32(id)/chunkSize][uint32(id)%chunkSize] }
+func (p *Pool[T]) Get(id int32) *T { return &p.chunks[uint32(id)/chunkSize][uint32(id)%chunkSize] }
 
 // Take returns a free place and its number. The record still says what it did when the place was
 // freed.
-func (p *Places[T]) Take() (int32, *T) {
+func (p *Pool[T]) Take() (int32, *T) {
 	if len(p.free) == 0 {
 		from := int32(len(p.chunks) * chunkSize)
 		p.chunks = append(p.chunks, new([chunkSize]T))
@@ -30,13 +30,13 @@ func (p *Places[T]) Take() (int32, *T) {
 }
 
 // Put frees a place.
-func (p *Places[T]) Put(id int32) {
+func (p *Pool[T]) Put(id int32) {
 	p.free = append(p.free, id)
 	p.Live--
 }
 
 // Each calls f for every place, also for free ones. That takes time, so it is for rare events only.
-func (p *Places[T]) Each(f func(*T)) {
+func (p *Pool[T]) Each(f func(*T)) {
 	for _, chunk := range p.chunks {
 		for i := range chunk {
 			f(&chunk[i])

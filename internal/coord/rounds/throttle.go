@@ -95,18 +95,20 @@ func (t *Throttle) suffer(mean int64) bool {
 	return mean > max(timesFloor*t.floor, t.floor+aboveFloor)
 }
 
-// Effort is how many keys may be under repair. Each server that is being paid gets an equal part,
+// RepairThrottle is how many keys may be under repair. Each server that is being paid gets an equal part,
 // and all jobs of the sweep together get one. So a server that hangs takes up only its own part.
-type Effort struct {
+type RepairThrottle struct {
 	Throttle Throttle // limits all parts together
 	Share    int      // keys that one may have
 }
 
 // NewEffort returns an Effort that never allows more than so many keys.
-func NewEffort(most int) Effort { return Effort{Throttle: newThrottle(most), Share: most} }
+func NewEffort(most int) RepairThrottle {
+	return RepairThrottle{Throttle: newThrottle(most), Share: most}
+}
 
 // Divide divides what may be under repair now among so many parties. now is in steady milliseconds.
-func (e *Effort) Divide(now int64, repairing bool, parties int) {
+func (e *RepairThrottle) Divide(now int64, repairing bool, parties int) {
 	e.Throttle.Tick(now, repairing)
 	e.Share = max(1, e.Throttle.Limit()/max(1, parties))
 }

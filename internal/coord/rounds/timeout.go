@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Late implements peers.Asker. A write goes on, and the copy is owed the record. But if its server
+// Late implements peers.Caller. A write goes on, and the copy is owed the record. But if its server
 // has just become slow, it goes on only if another copy takes the record. A read goes on if the other
 // copies are enough; otherwise it still waits. Clients wait for a key under repair, so the repair
 // ends, and is tried again later.
@@ -14,12 +14,12 @@ func (c *Rounds) Late(t *peers.Call, s *peers.Server, expired bool) {
 	o := c.asks(t)
 	switch {
 	case o == nil:
-		c.Peers.LetGo(s, t.Ticket)
+		c.Peers.LetGo(s, t.RequestID)
 	case !expired && o.Phase == PhaseSettle && !c.othersTake(o, int(t.Copy)):
 	case o.Repair():
 		c.GiveUp(t, s)
 	case o.Phase == PhaseSettle:
-		c.Peers.LetGo(s, t.Ticket)
+		c.Peers.LetGo(s, t.RequestID)
 		c.applyGone(o, int(t.Copy))
 	default:
 		c.readLate(o, int(t.Copy))
@@ -34,16 +34,16 @@ func (c *Rounds) othersTake(o *Op, copy int) bool {
 	return c.Peers.AnyFast(o.Partition(), o.Waiting&^(1<<copy))
 }
 
-// GiveUp implements peers.Asker: the operation goes on as if the server had gone.
+// GiveUp implements peers.Caller: the operation goes on as if the server had gone.
 func (c *Rounds) GiveUp(t *peers.Call, s *peers.Server) {
-	c.Peers.LetGo(s, t.Ticket)
+	c.Peers.LetGo(s, t.RequestID)
 	if o := c.asks(t); o != nil && o.Phase == PhaseFetch {
-		o.Seen.Copies[t.Copy].Hung = true
+		o.Responses.Copies[t.Copy].Hung = true
 	}
 	c.Gone(t, s)
 }
 
-// Gone implements peers.Asker.
+// Gone implements peers.Caller.
 func (c *Rounds) Gone(t *peers.Call, _ *peers.Server) {
 	o := c.asks(t)
 	switch {
@@ -95,10 +95,10 @@ func (c *Rounds) wake(from peers.From, k fault.Kind) {
 		return
 	}
 	o := c.Work.Ops.Get(OpID(from.Number()))
-	switch goesOn := k == fault.Doubt && (o.Repair() || o.Phase == PhaseNote); {
+	switch goesOn := k == fault.Doubt && (o.Repair() || o.Phase == PhaseHintSync); {
 	case k != fault.OK && !goesOn:
 		c.Fail(o, k)
-	case o.Phase == PhaseNote:
+	case o.Phase == PhaseHintSync:
 		c.Settle(o, c.AllCopies(o.Partition()), 0)
 	default:
 		c.complete(o)

@@ -31,8 +31,8 @@ import (
 const maxTogether = 64 << 20
 
 // StartTogether lets a step wait in the lines of all its keys, which it enters at once.
-func (c *Rounds) StartTogether(lead *Op, t *Together) {
-	t.Lead, lead.Together, t.Left = lead.ID, t, len(t.Keys)
+func (c *Rounds) StartTogether(lead *Op, t *Txn) {
+	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
 	if t.Left == 0 {
 		c.runTogether(t)
 		return
@@ -42,15 +42,15 @@ func (c *Rounds) StartTogether(lead *Op, t *Together) {
 		r := c.Work.Requests.Alloc()
 		r.Op, r.DB, r.Hash, r.Partition = step.OpCommand, h.DB, h.Hash, h.Hash.Partition()
 		r.Key = append(r.Key[:0], h.Key...)
-		r.Together, r.Place = t, int32(i)
+		r.Txn, r.Place = t, int32(i)
 		c.Join(r)
 	}
 }
 
 // lock is called when a key of step t is first in the key's line. It reads the record, if the
 // commands need that. place is the key's number in t.Keys.
-func (c *Rounds) lock(o *Op, t *Together, place int32) {
-	o.Kind, o.Together, o.Place = KindLocked, t, place
+func (c *Rounds) lock(o *Op, t *Txn, place int32) {
+	o.Kind, o.Txn, o.Place = KindLocked, t, place
 	h := &t.Keys[place]
 	h.Op = o.ID
 	switch {
@@ -69,7 +69,7 @@ func (c *Rounds) lock(o *Op, t *Together, place int32) {
 // A key may be read once more after that: if its record had to be written back to a copy, and a newer
 // one came in between.
 func (c *Rounds) locked(o *Op) {
-	t := o.Together
+	t := o.Txn
 	if t.Ran && t.Lead != noOp {
 		c.answerRead(o)
 		return
@@ -87,7 +87,7 @@ func (c *Rounds) locked(o *Op) {
 
 // runTogether runs the commands of a step whose keys are all held, and writes what they have
 // changed. If large values are needed, it has them read first, and is called again.
-func (c *Rounds) runTogether(t *Together) {
+func (c *Rounds) runTogether(t *Txn) {
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.Phase = PhaseLocked
 	r := lead.Served.First
@@ -117,22 +117,22 @@ func (c *Rounds) runTogether(t *Together) {
 		c.Finish(lead)
 		return
 	}
-	r.Reply, r.Tells = answer, t.Told
+	r.Reply, r.Notifications = answer, t.Told
 	c.writeTogether(t, lead)
 }
 
 // beginRecord sets the record of a key to what was read of it.
 func (c *Rounds) beginRecord(h *LockedKey) {
 	o := c.Work.Ops.Get(h.Op)
-	if o.Found.Exists() && c.Debt.Flushed(o.DB, o.Found.Version) {
-		o.Found, o.WaitSeq = kv.Head{}, max(o.WaitSeq, c.Debt.Flushes[o.DB].Seq)
+	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
+		o.Found, o.WaitSeq = kv.Head{}, max(o.WaitSeq, c.Hints.Flushes[o.DB].Seq)
 	}
 	var found *kv.Head
 	if o.Found.LiveAt(c.Time.Expiry) {
 		found = &o.Found
 	}
 	h.Record.Begin(found, o.ReadValue)
-	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Seen.Used, false
+	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Responses.Used, false
 }
 
 const errMakesTooMuch = "ERR the values are longer than 64 MiB together, the limit of one step: nothing was done"
@@ -142,7 +142,7 @@ const errAnswerTooLong = "ERR the answer is longer than 64 MiB, the limit of one
 // runStatements executes the commands of a step in their order. A transaction is answered with an array
 // of their answers, or with nil if a key was written that its client watches. If there is a refusal,
 // the client gets that, and nothing may be written.
-func (c *Rounds) runStatements(t *Together, r *Request) (answer command.Reply, refusal string) {
+func (c *Rounds) runStatements(t *Txn, r *Request) (answer command.Reply, refusal string) {
 	if t.Runs == 0 {
 		t.Env = c.Env()
 	}
@@ -157,7 +157,7 @@ func (c *Rounds) runStatements(t *Together, r *Request) (answer command.Reply, r
 	return answer, refusal
 }
 
-func (c *Rounds) runEach(t *Together, r *Request) (answer command.Reply, refusal string) {
+func (c *Rounds) runEach(t *Txn, r *Request) (answer command.Reply, refusal string) {
 	var all command.Folded
 	for i := range t.Statements {
 		p := &t.Statements[i]
@@ -170,7 +170,7 @@ func (c *Rounds) runEach(t *Together, r *Request) (answer command.Reply, refusal
 				c.watch(t, p, r.Conn)
 			}
 		case p.DB == step.AllDatabases:
-			for db := range c.Debt.Flushes {
+			for db := range c.Hints.Flushes {
 				t.Empty(kv.DB(db))
 			}
 		default:
@@ -186,7 +186,7 @@ func (c *Rounds) runEach(t *Together, r *Request) (answer command.Reply, refusal
 	return all.Reply, ""
 }
 
-func (c *Rounds) watch(t *Together, p *Statement, conn step.ConnID) {
+func (c *Rounds) watch(t *Txn, p *Statement, conn step.ConnID) {
 	if p.Args[0].N == 1 { // the client's first WATCH since its last transaction
 		c.Work.Watches.Drop(conn)
 	}
@@ -210,14 +210,14 @@ func made(rec *command.Record) kv.Head {
 }
 
 // fits finds out whether there is room for all that a step has changed, and reserves it.
-func (c *Rounds) fits(t *Together) fault.Kind {
+func (c *Rounds) fits(t *Txn) fault.Kind {
 	for i := range t.Keys {
 		rec, o := &t.Keys[i].Record, c.holder(&t.Keys[i])
 		if !c.changed(o, rec) {
 			continue
 		}
 		o.Value = rec.Value
-		if k := c.Debt.Fits(&o.Write, &o.Seen, o.Found, made(rec)); k != fault.OK {
+		if k := c.Hints.Fits(&o.Write, &o.Responses, o.Found, made(rec)); k != fault.OK {
 			return k
 		}
 	}
@@ -225,7 +225,7 @@ func (c *Rounds) fits(t *Together) fault.Kind {
 }
 
 // touch tells those who watch the keys that a step has written, even if they are as before in the end.
-func (c *Rounds) touch(t *Together) {
+func (c *Rounds) touch(t *Txn) {
 	for i := range t.Keys {
 		if h := &t.Keys[i]; h.Undone || h.Record.Writes > 0 {
 			c.Work.Watches.Touch(h.DB, h.Hash, h.Key)
@@ -236,7 +236,7 @@ func (c *Rounds) touch(t *Together) {
 // writeTogether writes all records that a step has changed, and those of the steps that join it,
 // under one version. If the step involves several keys, its records are first noted as owed to all copies,
 // in one step of the journal. So after a crash all are there, or none.
-func (c *Rounds) writeTogether(t *Together, lead *Op) {
+func (c *Rounds) writeTogether(t *Txn, lead *Op) {
 	k := c.fits(t)
 	if len(t.Emptied) > 0 && c.Failed {
 		k = fault.Busy
@@ -263,7 +263,7 @@ func (c *Rounds) writeTogether(t *Together, lead *Op) {
 		o.MaybeSent = lead.MaybeSent && next.wrote()
 	}
 	for _, db := range flushes {
-		c.Debt.Flush(&lead.Write, db)
+		c.Hints.Flush(&lead.Write, db)
 		for i := range t.Keys {
 			if o := c.Work.Ops.Get(t.Keys[i].Op); o.DB == db {
 				o.Found = kv.Head{}
@@ -271,9 +271,9 @@ func (c *Rounds) writeTogether(t *Together, lead *Op) {
 		}
 	}
 	if len(writes) > 0 {
-		v := c.Debt.Stamp()
+		v := c.Hints.NextVersion()
 		for _, o := range writes {
-			c.Debt.SetHead(&o.Write, o.Found.Version, v)
+			c.Hints.SetHead(&o.Write, o.Found.Version, v)
 		}
 	}
 	for _, o := range writes {
@@ -301,8 +301,8 @@ func (c *Rounds) writeTogether(t *Together, lead *Op) {
 //
 // Even a single record of such a step must be in the journal before it is sent. Otherwise a crash could leave
 // it on one server, from which it would appear after the keys that it depends on have changed.
-func (c *Rounds) involvesOtherKeys(t *Together) bool {
-	watchesOthers := func(s *Together) bool {
+func (c *Rounds) involvesOtherKeys(t *Txn) bool {
+	watchesOthers := func(s *Txn) bool {
 		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, &t.Keys[0])
 	}
 	return len(t.Keys) > 1 || watchesOthers(t) || slices.ContainsFunc(t.Joined, watchesOthers)
@@ -311,7 +311,7 @@ func (c *Rounds) involvesOtherKeys(t *Together) bool {
 // fetchTogether reads the large values that a step needs, and reports whether there are any. It
 // begins only when there is memory for all of them. If two steps each held some while they waited
 // for more, both could wait for ever.
-func (c *Rounds) fetchTogether(t *Together, lead *Op) (waits bool) {
+func (c *Rounds) fetchTogether(t *Txn, lead *Op) (waits bool) {
 	var missing []*Op
 	t.Large = t.Makes
 	for i := range t.Keys {
@@ -339,7 +339,7 @@ func (c *Rounds) fetchTogether(t *Together, lead *Op) (waits bool) {
 // endLocked ends the step's work on one key. If it has failed before the step wrote anything, the
 // whole step fails. With the last key the step is answered.
 func (c *Rounds) endLocked(o *Op) {
-	t := o.Together
+	t := o.Txn
 	if t.Lead == noOp {
 		return
 	}
@@ -371,11 +371,11 @@ func (c *Rounds) freeKey(o *Op) {
 
 // endTogether answers a step, and lets go of the keys that it still holds.
 func (c *Rounds) endTogether(lead *Op) {
-	t := lead.Together
+	t := lead.Txn
 	t.Lead = noOp
 	if lead.Fault == fault.OK {
 		for _, db := range t.Emptied {
-			c.Debt.TellFlush(db)
+			c.Hints.TellFlush(db)
 		}
 	}
 	if r := lead.Served.First; r.Op == step.OpExec {
@@ -387,7 +387,7 @@ func (c *Rounds) endTogether(lead *Op) {
 }
 
 // freeKeys lets go of the keys that a step still holds.
-func (c *Rounds) freeKeys(t *Together) {
+func (c *Rounds) freeKeys(t *Txn) {
 	for i := range t.Keys {
 		if id := t.Keys[i].Op; id != noOp && c.Work.Ops.Get(id).Phase == PhaseLocked {
 			c.freeKey(c.Work.Ops.Get(id))

@@ -32,16 +32,16 @@ import (
 const maxJoined = 500_000
 
 // weight is how long a step keeps the core busy, as Statement.busy says it, with its answer.
-func (t *Together) weight(answer *command.Reply) int64 {
+func (t *Txn) weight(answer *command.Reply) int64 {
 	return 1_000 + t.busy + t.Env.Took + int64(len(answer.Bytes))/128
 }
 
 // joinAll lets steps join t, whose commands have run. Whoever comes to the front of a line by that may
 // follow.
-func (c *Rounds) joinAll(t *Together) {
+func (c *Rounds) joinAll(t *Txn) {
 	var look []OpID // at whose lines to look
 	for i := range t.Keys {
-		if r := c.Work.Ops.Get(t.Keys[i].Op).Waits.First; r != nil && r.Together != nil {
+		if r := c.Work.Ops.Get(t.Keys[i].Op).Pending.First; r != nil && r.Txn != nil {
 			look = append(look, t.Keys[i].Op)
 		}
 	}
@@ -50,11 +50,11 @@ func (c *Rounds) joinAll(t *Together) {
 	}
 	left := maxJoined - t.weight(&c.request(t).Reply)
 	for ; len(look) > 0; look = look[1:] {
-		r := c.Work.Ops.Get(look[0]).Waits.First
-		if r == nil || r.Together == nil || !c.ready(t, r.Together, left) {
+		r := c.Work.Ops.Get(look[0]).Pending.First
+		if r == nil || r.Txn == nil || !c.ready(t, r.Txn, left) {
 			continue
 		}
-		next := r.Together
+		next := r.Txn
 		joins := c.join(t, next)
 		left -= next.weight(&c.request(next).Reply)
 		for i := 0; joins && i < len(next.Keys); i++ {
@@ -64,7 +64,7 @@ func (c *Rounds) joinAll(t *Together) {
 }
 
 // request is what the client of a step has asked for.
-func (c *Rounds) request(t *Together) *Request { return c.Work.Ops.Get(t.Lead).Served.First }
+func (c *Rounds) request(t *Txn) *Request { return c.Work.Ops.Get(t.Lead).Served.First }
 
 // holder returns the operation that is busy with a key: for the key's step, or for one that it waits
 // for. There may be none if the step has not asked for the key yet.
@@ -76,7 +76,7 @@ func (c *Rounds) holder(h *LockedKey) *Op {
 }
 
 // joinable reports whether others may join t: it can no longer fail by itself.
-func (c *Rounds) joinable(t *Together) bool {
+func (c *Rounds) joinable(t *Txn) bool {
 	if len(t.Emptied) > 0 || c.Failed {
 		return false
 	}
@@ -90,7 +90,7 @@ func (c *Rounds) joinable(t *Together) bool {
 
 // ready reports whether the step next waits for nothing but keys of t, has read enough of all records,
 // and weighs no more than is left.
-func (c *Rounds) ready(t, next *Together, left int64) bool {
+func (c *Rounds) ready(t, next *Txn, left int64) bool {
 	if next.Lead == noOp || next.Makes > 0 || next.weight(&command.Reply{}) > left {
 		return false
 	}
@@ -100,11 +100,11 @@ func (c *Rounds) ready(t, next *Together, left int64) bool {
 		switch {
 		case o == nil:
 			return false
-		case o.Together == next:
+		case o.Txn == next:
 			if o.Phase != PhaseLocked || o.Read() && (c.lacksValue(o) || c.lacking(o) != 0) {
 				return false
 			}
-		case o.Together != t || o.Waits.Empty() || o.Waits.First.Together != next:
+		case o.Txn != t || o.Pending.Empty() || o.Pending.First.Txn != next:
 			return false
 		default:
 			k := &t.Keys[o.Place]
@@ -118,7 +118,7 @@ func (c *Rounds) ready(t, next *Together, left int64) bool {
 
 // join runs the step next after t. It reports whether next is written with t. If not, nothing has
 // happened.
-func (c *Rounds) join(t, next *Together) bool {
+func (c *Rounds) join(t, next *Txn) bool {
 	n, r := len(next.Keys), c.request(next)
 	for i := range next.Keys {
 		if h := &next.Keys[i]; h.Op != noOp {
@@ -132,18 +132,18 @@ func (c *Rounds) join(t, next *Together) bool {
 		next.Emptied = nil
 		return false
 	}
-	r.Reply, r.Tells = answer, next.Told
+	r.Reply, r.Notifications = answer, next.Told
 	c.touch(next)
 	for i := range next.Keys {
 		h := &next.Keys[i]
 		o := c.holder(h)
 		if h.Op != noOp {
-			o.Together, o.Place = t, int32(len(t.Keys))
+			o.Txn, o.Place = t, int32(len(t.Keys))
 			t.Keys = append(t.Keys, *h)
 			h.Op = noOp
 			continue
 		}
-		c.Work.Requests.Release(o.Waits.Pop())
+		c.Work.Requests.Release(o.Pending.Pop())
 		if h.Record.Writes > 0 {
 			t.Keys[o.Place].Record = h.Record
 		}
@@ -155,11 +155,11 @@ func (c *Rounds) join(t, next *Together) bool {
 
 // fitsUnreserved reports whether there is room for what a step has changed, without any that has to be
 // reserved.
-func (c *Rounds) fitsUnreserved(t *Together) bool {
+func (c *Rounds) fitsUnreserved(t *Txn) bool {
 	fits := c.fits(t) == fault.OK
 	for i := range t.Keys {
 		if o := c.holder(&t.Keys[i]); o.Reserved > 0 {
-			c.Debt.Unreserve(&o.Write)
+			c.Hints.Unreserve(&o.Write)
 			fits = false
 		}
 	}
@@ -167,7 +167,7 @@ func (c *Rounds) fitsUnreserved(t *Together) bool {
 }
 
 // endJoined answers the steps that were written with t, which has ended with the fault k.
-func (c *Rounds) endJoined(t *Together, k fault.Kind) {
+func (c *Rounds) endJoined(t *Txn, k fault.Kind) {
 	joined := t.Joined
 	t.Joined = nil
 	for _, next := range joined {

@@ -10,8 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Together is a step over several keys that is under way.
-type Together struct {
+// Txn is a step over several keys that is under way.
+type Txn struct {
 	Lead       OpID        // the operation that answers; noOp: the step has ended, or not begun
 	Watched    bool        // the client watches keys: see Watches
 	Statements []Statement // its commands
@@ -22,14 +22,14 @@ type Together struct {
 	Large      int64       // bytes of room that its large values need
 	Admitted   bool        // it has that room
 
-	Ran     bool        // its commands have run for good: what is left is to write
-	Env     command.Env // the time when its commands first ran; if they run again, it is the same
-	Runs    int         // how often they ran
-	Emptied []kv.DB     // databases that they have emptied
-	Told    Told        // what they have done to keys, if somebody wants to know
+	Ran     bool         // its commands have run for good: what is left is to write
+	Env     command.Env  // the time when its commands first ran; if they run again, it is the same
+	Runs    int          // how often they ran
+	Emptied []kv.DB      // databases that they have emptied
+	Told    Notification // what they have done to keys, if somebody wants to know
 
-	Joined []*Together // the steps that are written with it
-	busy   int64       // what Statement.busy says of its commands
+	Joined []*Txn // the steps that are written with it
+	busy   int64  // what Statement.busy says of its commands
 
 	needs    command.Needs  // the least that is read of every key
 	places   map[string]int // where a key is in Keys: see place
@@ -70,9 +70,9 @@ type LockedKey struct {
 }
 
 // NewTogether returns the step that a client asks for. It copies the input, which is valid only
-// during the call. tells is Effects.Tells.
-func NewTogether(in *step.Input, tells command.Flag, maxValue int64) *Together {
-	t := &Together{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), places: map[string]int{}, maxValue: maxValue, tells: tells}
+// during the call. tells is Effects.NotifyFlags.
+func NewTogether(in *step.Input, tells command.Flag, maxValue int64) *Txn {
+	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), places: map[string]int{}, maxValue: maxValue, tells: tells}
 	if slices.ContainsFunc(in.Statements, func(p step.Statement) bool { return p.Script != nil }) {
 		t.needs = command.Value // nobody knows what a script does, and to which keys
 	}
@@ -88,32 +88,32 @@ func NewTogether(in *step.Input, tells command.Flag, maxValue int64) *Together {
 
 // Add adds the keys of a command to those of the step. It copies values, unless shared says that
 // nobody changes them any more.
-func (t *Together) Add(from *step.Statement, shared bool) Statement {
-	p := Statement{Do: from.Do, DB: from.DB, Script: from.Script}
+func (t *Txn) Add(from *step.Statement, shared bool) Statement {
+	p := Statement{Do: from.Cmd, DB: from.DB, Script: from.Script}
 	for i, key := range from.Keys {
 		at := t.place(from.DBs[i], key)
 		p.Keys = append(p.Keys, at)
 		h := &t.Keys[at]
-		h.Uses = h.Uses || from.Do == nil || !from.Do.Peeks
-		if from.Do == nil {
+		h.Uses = h.Uses || from.Cmd == nil || !from.Cmd.Peeks
+		if from.Cmd == nil {
 			continue
 		}
 		a := from.Args[i]
 		a.Flags |= t.tells
 		a.Value = Keep(nil, a.Value, shared)
 		p.Args = append(p.Args, a)
-		t.Makes += from.Do.Makes(&a, t.maxValue)
-		needs := from.Do.NeedsOf(&a)
+		t.Makes += from.Cmd.Makes(&a, t.maxValue)
+		needs := from.Cmd.NeedsOf(&a)
 		if !h.set {
 			h.Needs = max(h.Needs, needs)
 		}
-		h.set = h.set || from.Do.All == nil && needs == command.Nothing
+		h.set = h.set || from.Cmd.All == nil && needs == command.Nothing
 	}
 	return p
 }
 
 // place returns where a key is in Keys. It adds the key if the step does not have it.
-func (t *Together) place(db kv.DB, key []byte) int {
+func (t *Txn) place(db kv.DB, key []byte) int {
 	name := string(append([]byte{byte(db), byte(db >> 8)}, key...))
 	at, known := t.places[name]
 	if !known {
@@ -126,7 +126,7 @@ func (t *Together) place(db kv.DB, key []byte) int {
 
 // Empty removes the records of a database from the keys of the step, as a FLUSHDB among its
 // commands does.
-func (t *Together) Empty(db kv.DB) {
+func (t *Txn) Empty(db kv.DB) {
 	if !slices.Contains(t.Emptied, db) {
 		t.Emptied = append(t.Emptied, db)
 	}
@@ -140,7 +140,7 @@ func (t *Together) Empty(db kv.DB) {
 }
 
 // Do runs a command on the records of its keys.
-func (t *Together) Do(p *Statement, rs []*command.Record) command.Reply {
+func (t *Txn) Do(p *Statement, rs []*command.Record) command.Reply {
 	if t.tells == 0 {
 		return p.Do.Do(rs, p.Args, &t.Env, nil)
 	}
@@ -151,7 +151,7 @@ func (t *Together) Do(p *Statement, rs []*command.Record) command.Reply {
 }
 
 // records returns the records of a command's keys. They are valid until a key is added.
-func (t *Together) records(p *Statement) []*command.Record {
+func (t *Txn) records(p *Statement) []*command.Record {
 	rs := make([]*command.Record, len(p.Keys))
 	for i, k := range p.Keys {
 		rs[i] = &t.Keys[k].Record
@@ -161,18 +161,18 @@ func (t *Together) records(p *Statement) []*command.Record {
 
 // lacksKeys reports whether the commands have asked for keys that the step does not hold. They are the
 // last in Keys. It must hold all others.
-func (t *Together) lacksKeys() bool {
+func (t *Txn) lacksKeys() bool {
 	n := len(t.Keys)
 	return n > 0 && t.Keys[n-1].Op == noOp
 }
 
 // wrote reports whether the commands have written a record.
-func (t *Together) wrote() bool {
+func (t *Txn) wrote() bool {
 	return slices.ContainsFunc(t.Keys, func(h LockedKey) bool { return h.Record.Writes > 0 })
 }
 
 // Release forgets what the step has read of its keys, which it holds no longer.
-func (t *Together) Release() {
+func (t *Txn) Release() {
 	t.Admitted, t.Large = false, 0
 	for i := range t.Keys {
 		t.Keys[i].Op, t.Keys[i].Record = noOp, command.Record{}

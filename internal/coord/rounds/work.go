@@ -16,16 +16,16 @@ type Work struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 
-	Requests Requests
-	Ops      Slab
-	Cells    Cells
-	Watches  Watches
-	Latest   Latest
-	Hot      Hot
+	Requests  Requests
+	Ops       Slab
+	KeyQueues KeyQueues
+	Watches   Watches
+	Latest    Latest
+	Hot       Hot
 
 	Parked Parked
 	Memory LargeMemory
-	Effort Effort
+	Effort RepairThrottle
 }
 
 // ForgetAnswers is called when the newest record of a key may have been lost. So an older answer does not
@@ -40,16 +40,16 @@ func (c *Work) ForgetAnswers() {
 func (c *Work) wantsValue(o *Op) bool {
 	switch o.Kind {
 	case KindRound:
-		for r := o.Waits.First; r != nil; r = r.Next {
-			if r.Do == nil {
+		for r := o.Pending.First; r != nil; r = r.Next {
+			if r.Cmd == nil {
 				return false
-			} else if r.Do.NeedsOf(&r.Args) == command.Value {
+			} else if r.Cmd.NeedsOf(&r.Args) == command.Value {
 				return true
 			}
 		}
 		return false
 	case KindLocked:
-		return o.Together.Keys[o.Place].Needs == command.Value
+		return o.Txn.Keys[o.Place].Needs == command.Value
 	}
 	return false
 }
@@ -58,13 +58,13 @@ func (c *Work) wantsValue(o *Op) bool {
 func (c *Work) uses(o *Op) bool {
 	switch o.Kind {
 	case KindRound:
-		for r := o.Waits.First; r != nil && r.Do != nil; r = r.Next {
-			if !r.Do.Peeks {
+		for r := o.Pending.First; r != nil && r.Cmd != nil; r = r.Next {
+			if !r.Cmd.Peeks {
 				return true
 			}
 		}
 	case KindLocked:
-		return o.Together.Keys[o.Place].Uses
+		return o.Txn.Keys[o.Place].Uses
 	}
 	return false
 }
@@ -72,8 +72,8 @@ func (c *Work) uses(o *Op) bool {
 // putBack puts the requests that the round has served in front of those that wait. Their commands
 // will run again.
 func (c *Work) putBack(o *Op) {
-	o.Waits.putFirst(o.Served)
-	o.Served = Line{}
+	o.Pending.putFirst(o.Served)
+	o.Served = Queue{}
 }
 
 // GiveUpAll answers every request with the error k. If its write may have been sent, or its flush
@@ -87,7 +87,7 @@ func (c *Work) GiveUpAll(k fault.Kind) {
 		}
 	})
 	c.Requests.Each(func(r *Request) {
-		if !r.used || r.Op == step.OpCommand && (r.Do == nil || r.Do == command.Evict) {
+		if !r.used || r.Op == step.OpCommand && (r.Cmd == nil || r.Cmd == command.Evict) {
 			return
 		}
 		why := k
@@ -106,7 +106,7 @@ func (c *Work) Abandon(k fault.Kind) {
 	c.GiveUpAll(k)
 	c.Ops.Each(func(o *Op) {
 		if o.Kind != KindNone {
-			o.Waits = Line{}
+			o.Pending = Queue{}
 			c.Ops.Release(o)
 		}
 	})

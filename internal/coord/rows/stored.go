@@ -13,8 +13,8 @@ import (
 // this file is for tests, so that they need not know the layout.
 type Stored func(key []byte) (row []byte, there bool)
 
-// Note is what the journal's disk says about a key.
-type Note struct {
+// Hint is what the journal's disk says about a key.
+type Hint struct {
 	Head       kv.Head         // of the record that is owed; zero if there is no note
 	Owed, Held reqtable.Copies // those that lack the record, and those that have confirmed it
 	Record     bool            // the journal has the value too
@@ -24,7 +24,7 @@ type Note struct {
 
 // Whole is the head of the noted record if the journal can give the whole record: it is a delete,
 // or its value is there and undamaged. Otherwise Whole is zero.
-func (n *Note) Whole() kv.Head {
+func (n *Hint) Whole() kv.Head {
 	h := n.Head
 	if h.Kind == kv.Tombstone || n.Record && kv.Checksum(h.Kind, h.Expiry, n.Value) == h.Checksum {
 		return h
@@ -33,15 +33,15 @@ func (n *Note) Whole() kv.Head {
 }
 
 // Note is what the disk says about a key.
-func (rows Stored) Note(db kv.DB, key []byte) (n Note) {
+func (rows Stored) Note(db kv.DB, key []byte) (n Hint) {
 	at := appendNoteKey(nil, EntryRows, db, kv.HashKey(db, key), key)
 	if row, ok := rows(at); ok {
-		n = ReadRow(at, row).Note
+		n = ReadRow(at, row).Hint
 		n.Value, n.Record = rows(RecordKey(db, key))
 	}
 	at = appendNumbers([]byte{FlushRows}, uint16(db))
 	if row, ok := rows(at); ok {
-		n.Flushed = ReadRow(at, row).Note.Flushed
+		n.Flushed = ReadRow(at, row).Hint.Flushed
 	}
 	return n
 }
@@ -74,7 +74,7 @@ func RecordKey(db kv.DB, key []byte) []byte {
 
 // The kinds of rows that tests can tell from each other.
 const (
-	RowNote    = EntryRows
+	RowHint    = EntryRows
 	RowRecord  = ValueRows   // the value of a noted record
 	RowDirty   = DirtyRows   // a mark
 	RowFlush   = FlushRows   // up to which version a database was emptied
@@ -84,10 +84,10 @@ const (
 // Row is one row, decoded.
 type Row struct {
 	Kind      byte
-	Partition kv.Partition // of RowNote and RowRecord
-	DB        kv.DB        // of RowNote, RowRecord and RowFlush
-	Key       []byte       // the client's key, of RowNote and RowRecord
-	Note      Note         // RowNote sets Head, Owed and Held; RowFlush sets Flushed
+	Partition kv.Partition // of RowHint and RowRecord
+	DB        kv.DB        // of RowHint, RowRecord and RowFlush
+	Key       []byte       // the client's key, of RowHint and RowRecord
+	Hint      Hint         // RowHint sets Head, Owed and Held; RowFlush sets Flushed
 }
 
 // ReadRow decodes a row. Without a value, it returns what the key alone says.
@@ -97,19 +97,19 @@ func ReadRow(key, value []byte) Row {
 	}
 	r := Row{Kind: key[0]}
 	switch r.Kind {
-	case RowNote, RowRecord:
+	case RowHint, RowRecord:
 		if len(key) < 13 { // no row, but the end of a range
 			return r
 		}
 		r.Partition, r.DB, r.Key = kv.Partition(binary.BigEndian.Uint16(key[1:])), kv.DB(binary.BigEndian.Uint16(key[3:])), key[13:]
-		if r.Kind == RowNote && len(value) > 0 {
-			r.Note.Head = kv.DecodeHead(value)
-			r.Note.Owed, r.Note.Held = reqtable.Copies(value[kv.HeadSize]), reqtable.Copies(value[kv.HeadSize+1])
+		if r.Kind == RowHint && len(value) > 0 {
+			r.Hint.Head = kv.DecodeHead(value)
+			r.Hint.Owed, r.Hint.Held = reqtable.Copies(value[kv.HeadSize]), reqtable.Copies(value[kv.HeadSize+1])
 		}
 	case RowFlush:
 		r.DB = kv.DB(binary.BigEndian.Uint16(key[1:]))
 		if len(value) > 0 {
-			r.Note.Flushed = kv.DecodeVersion(value)
+			r.Hint.Flushed = kv.DecodeVersion(value)
 		}
 	}
 	return r

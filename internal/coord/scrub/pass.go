@@ -51,7 +51,7 @@ func (c *Scrubber) beginPass(requested bool) {
 // schedulePass starts a throttled pass if one is due.
 func (c *Scrubber) schedulePass() {
 	interval := c.Config.ScrubMillis
-	if interval == 0 || c.pass.Running || c.Failed || c.Time.Steady < min(interval, firstPassMillis) {
+	if interval == 0 || c.pass.Running || c.Failed || c.Time.MonoMillis < min(interval, firstPassMillis) {
 		return
 	}
 	for i := range c.Peers.Servers { // a router that must not serve has no sessions
@@ -74,11 +74,11 @@ func (c *Scrubber) advancePass() {
 		}
 		p.Current.Add(s.counts)
 		s.reset()
-		if c.Time.Steady-p.savedAt >= saveMillis {
+		if c.Time.MonoMillis-p.savedAt >= saveMillis {
 			c.savePass()
 		}
 	}
-	if wait := p.dueMicros/1000 - c.Time.Steady; wait > 0 {
+	if wait := p.dueMicros/1000 - c.Time.MonoMillis; wait > 0 {
 		c.Time.TickWithin(max(wait, step.TickInterval))
 		return
 	}
@@ -87,7 +87,7 @@ func (c *Scrubber) advancePass() {
 		return
 	}
 	if done, all := c.countCopies(); done < all {
-		p.dueMicros = (c.Time.Steady + retryMillis) * 1000
+		p.dueMicros = (c.Time.MonoMillis + retryMillis) * 1000
 		return
 	}
 	p.Current.Finished = c.Time.Expiry
@@ -102,7 +102,7 @@ func (c *Scrubber) beginNextScan() bool {
 	p := &c.pass
 	for range kv.Partitions {
 		for copy := range (c.AllCopies(p.next) &^ p.verified[p.next]).All() {
-			if s := c.Peers.ServerOf(p.next, copy); canVerify(s) && !s.Pace.Slow() {
+			if s := c.Peers.ServerOf(p.next, copy); canVerify(s) && !s.Latency.Slow() {
 				c.scans[passScan].begin(p.next, s.Number)
 				return true
 			}
@@ -117,7 +117,7 @@ func (c *Scrubber) beginNextScan() bool {
 func (c *Scrubber) throttlePass(f *wire.Frame) {
 	if p := &c.pass; !p.Requested {
 		cost := max(int64(f.Limit), int64(max(f.Count, 1))*minReadBytes)
-		p.dueMicros = max(p.dueMicros, (c.Time.Steady-step.TickInterval)*1000) + cost*1e6/c.Config.ScrubRate
+		p.dueMicros = max(p.dueMicros, (c.Time.MonoMillis-step.TickInterval)*1000) + cost*1e6/c.Config.ScrubRate
 	}
 }
 
@@ -160,7 +160,7 @@ func (c *Scrubber) obstacle() string {
 				return fmt.Sprintf("server %d is not connected", s.Number)
 			case !canVerify(s):
 				return fmt.Sprintf("server %d runs an earlier release", s.Number)
-			case s.Pace.Slow():
+			case s.Latency.Slow():
 				return fmt.Sprintf("server %d is slow", s.Number)
 			}
 		}
@@ -174,7 +174,7 @@ func (c *Scrubber) savePass() {
 		row = append(row, byte(copies))
 	}
 	c.Journal.Put(rows.ScrubKey, row)
-	c.pass.savedAt = c.Time.Steady
+	c.pass.savedAt = c.Time.MonoMillis
 }
 
 // Restore loads the journal's row at the start. A malformed row is ignored: the next pass replaces it.

@@ -99,7 +99,7 @@ func (c *Scrubber) Repaired(from peers.From) {
 	c.scans[from.Number()].repairing, c.wanted = false, true
 }
 
-// Gone implements peers.Asker.
+// Gone implements peers.Caller.
 func (c *Scrubber) Gone(t *peers.Call, _ *peers.Server) {
 	if s := &c.scans[t.From.Number()]; s.gen == t.Gen {
 		s.interrupt()
@@ -107,7 +107,7 @@ func (c *Scrubber) Gone(t *peers.Call, _ *peers.Server) {
 	}
 }
 
-// Answered implements peers.Asker.
+// Answered implements peers.Caller.
 func (c *Scrubber) Answered(t *peers.Call, _ *peers.Server, f *wire.Frame) {
 	s := &c.scans[t.From.Number()]
 	if s.gen != t.Gen {

@@ -16,7 +16,7 @@ const (
 	MaxRepairs = passScan + 1
 )
 
-// Scrubber runs the pass and the check. As a peers.Asker it waits as long as the connection lasts, because a
+// Scrubber runs the pass and the check. As a peers.Caller it waits as long as the connection lasts, because a
 // second request would only queue behind the first on a slow disk.
 type Scrubber struct {
 	*step.Base

@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Door lets requests wait in the order in which they came. There are four reasons:
+// Admission lets requests wait in the order in which they came. There are four reasons:
 //
 //  1. No server has ever connected to a router with this journal. So it may be an empty volume that
 //     was mounted in place of the right one.
@@ -27,7 +27,7 @@ import (
 // answered.
 //
 // Rejected: NOSERVER at once, after which no client library tries again.
-type Door struct {
+type Admission struct {
 	*step.Base
 	Journal *rows.Journal
 	Peers   *peers.Peers
@@ -42,39 +42,39 @@ type Door struct {
 	// too, so that they don't overtake the step.
 	Crossing reqtable.PartitionSet
 	until    int64             // when the waiting ends, in steady milliseconds
-	Line     []*rounds.Request // requests that wait, oldest first
+	Queue    []*rounds.Request // requests that wait, oldest first
 }
 
-// ShutDoor lets all requests wait for servers, from now on for --away-after at most.
-func (c *Door) ShutDoor() {
+// HoldAll lets all requests wait for servers, from now on for --away-after at most.
+func (c *Admission) HoldAll() {
 	for i := range c.shut {
 		c.shut[i] = ^uint64(0)
 	}
-	c.until = c.Time.Steady + c.Config.AwayMillis
+	c.until = c.Time.MonoMillis + c.Config.AwayMillis
 }
 
 // Hold lets the requests for a partition wait until Release.
-func (c *Door) Hold(p kv.Partition) {
+func (c *Admission) Hold(p kv.Partition) {
 	c.shut.Add(p)
 	c.held.Add(p)
 }
 
 // Release ends that.
-func (c *Door) Release(p kv.Partition) {
+func (c *Admission) Release(p kv.Partition) {
 	if c.held.Has(p) {
 		c.held.Remove(p)
-		c.OpenDoor()
+		c.Admit()
 	}
 }
 
 // Enter begins a request or lets it wait. If it has to wait and the time for that is over, it gets
 // an error.
-func (c *Door) Enter(r *rounds.Request) {
+func (c *Admission) Enter(r *rounds.Request) {
 	if !c.waitsOutside(r) {
 		c.start(r)
 		return
 	}
-	if why := c.barred(); why != fault.OK && c.Time.Steady >= c.until {
+	if why := c.barred(); why != fault.OK && c.Time.MonoMillis >= c.until {
 		c.Work.Reply(r, why)
 		return
 	}
@@ -82,12 +82,12 @@ func (c *Door) Enter(r *rounds.Request) {
 }
 
 // abandon forgets all requests that wait.
-func (c *Door) abandon() { c.Line, c.Crossing = c.Line[:0], reqtable.PartitionSet{} }
+func (c *Admission) abandon() { c.Queue, c.Crossing = c.Queue[:0], reqtable.PartitionSet{} }
 
 // wait puts a request at the end of the line.
-func (c *Door) wait(r *rounds.Request) {
-	c.Line = append(c.Line, r)
-	if t := r.Together; t != nil {
+func (c *Admission) wait(r *rounds.Request) {
+	c.Queue = append(c.Queue, r)
+	if t := r.Txn; t != nil {
 		for i := range t.Keys {
 			c.Crossing.Add(t.Keys[i].Hash.Partition())
 		}
@@ -96,8 +96,8 @@ func (c *Door) wait(r *rounds.Request) {
 
 // waitsOutside reports whether the request must not begin yet. A flush needs no server, so it waits
 // only while nobody may be served. DS WHY never waits: it says what is known now.
-func (c *Door) waitsOutside(r *rounds.Request) bool {
-	switch t := r.Together; {
+func (c *Admission) waitsOutside(r *rounds.Request) bool {
+	switch t := r.Txn; {
 	case t != nil && len(t.Keys) == 0:
 		return c.barred() != fault.OK
 	case r.Op == step.OpWhy:
@@ -111,32 +111,32 @@ func (c *Door) waitsOutside(r *rounds.Request) bool {
 }
 
 // barred returns the reason why nobody may be served yet, or fault.OK if there is none.
-func (c *Door) barred() fault.Kind {
+func (c *Admission) barred() fault.Kind {
 	switch {
 	case !c.Serves:
 		return fault.Busy
 	case c.Peers.Doubt.On:
 		return fault.Doubt
-	case c.History.Virgin():
+	case c.History.NeverServed():
 		return fault.Stranger
 	}
 	return fault.OK
 }
 
-// OpenDoor begins the requests that need not wait any longer. Those that have waited for too long
+// Admit begins the requests that need not wait any longer. Those that have waited for too long
 // get an error.
-func (c *Door) OpenDoor() {
+func (c *Admission) Admit() {
 	if c.shut.Empty() {
 		return
 	}
-	why, over := c.barred(), c.Time.Steady >= c.until
+	why, over := c.barred(), c.Time.MonoMillis >= c.until
 	for p := range kv.Partition(kv.Partitions) {
 		if why == fault.OK && !c.held.Has(p) && (over || c.spokenFor(p)) {
 			c.shut.Remove(p)
 		}
 	}
-	line := c.Line
-	c.Line, c.Crossing = c.Line[:0], reqtable.PartitionSet{}
+	line := c.Queue
+	c.Queue, c.Crossing = c.Queue[:0], reqtable.PartitionSet{}
 	for _, r := range line {
 		r.Born = c.Time.LastMono // the wait is not latency
 		switch {
@@ -152,7 +152,7 @@ func (c *Door) OpenDoor() {
 
 // spokenFor reports whether the partition can be read: one of its servers is connected and owed
 // nothing at all, or all of them are connected.
-func (c *Door) spokenFor(p kv.Partition) bool {
+func (c *Admission) spokenFor(p kv.Partition) bool {
 	for i := range c.AllCopies(p).All() {
 		if s := c.Peers.ServerOf(p, i); s.Phase == peers.SessionReady && s.Owed == 0 && s.DirtyCount == 0 {
 			return true
@@ -162,24 +162,24 @@ func (c *Door) spokenFor(p kv.Partition) bool {
 }
 
 // start begins a request. A command joins the queue of its key.
-func (c *Door) start(r *rounds.Request) {
+func (c *Admission) start(r *rounds.Request) {
 	if r.Op == step.OpCommand {
 		c.Rounds.Join(r)
 		return
 	}
-	if r.Together == nil {
+	if r.Txn == nil {
 		c.Queries.Start(r)
 		return
 	}
 	o := c.Work.Ops.Alloc()
-	o.Kind, o.Served = rounds.KindTogether, rounds.Line{First: r, Last: r}
-	c.Rounds.StartTogether(o, r.Together)
+	o.Kind, o.Served = rounds.KindTxn, rounds.Queue{First: r, Last: r}
+	c.Rounds.StartTogether(o, r.Txn)
 }
 
 // TickDoubt ends the wait of those that are finished but held back, while the router may have been
 // replaced (peers.Doubt). If no server has answered within --away-after, their clients are told.
-func (c *Door) TickDoubt() {
-	if c.Peers.Doubt.On && c.Time.Steady >= c.until {
+func (c *Admission) TickDoubt() {
+	if c.Peers.Doubt.On && c.Time.MonoMillis >= c.until {
 		c.Rounds.WakeDoubted()
 	}
 }

@@ -19,11 +19,11 @@ type Fencing struct {
 	Journal  *rows.Journal
 	Peers    *peers.Peers
 	Work     *rounds.Work
-	Debt     *hints.Debt
+	Hints    *hints.Hints
 	History  *hints.History
 	Healing  *healing.Healing
-	Lives    *Lives
-	Door     *Door
+	Lives    *Incarnations
+	Door     *Admission
 	Sessions *Sessions
 	Scrubber *scrub.Scrubber
 
@@ -63,8 +63,8 @@ func (u Fenced) String() string {
 	return "fit to serve"
 }
 
-// Standing says whether the router may serve, and what it waits for.
-type Standing struct {
+// FencingState says whether the router may serve, and what it waits for.
+type FencingState struct {
 	Fenced   Fenced
 	Asking   bool   // it asks all servers what they know, and serves nobody before
 	Missing  uint64 // while asking: servers that have not reported yet, one bit each
@@ -84,7 +84,7 @@ func (c *Fencing) compareRouter(s *peers.Server, ses *wire.Session) Fenced {
 	case ses.Cluster.IsZero():
 		return Unfenced
 	case ses.Cluster != c.Config.Cluster:
-		if s.Store.IsZero() && c.History.Adopted.Epoch == 0 && (c.Peers.Members.Held(s.Number) > 0 || c.History.Virgin()) {
+		if s.Store.IsZero() && c.History.Adopted.Epoch == 0 && (c.Peers.Members.Held(s.Number) > 0 || c.History.NeverServed()) {
 			return FencedLost
 		}
 		return Unfenced // the server is wrong, not the router: refusal tells it so
@@ -122,10 +122,10 @@ func (c *Fencing) unknownVersion(ses *wire.Session, ceiling uint64) bool {
 func (c *Fencing) unknownFlush(table []byte) bool {
 	for rest := table; len(rest) > 0; {
 		db, v, tail, ok := wire.NextFlush(rest)
-		if !ok || int(db) >= len(c.Debt.Flushes) {
+		if !ok || int(db) >= len(c.Hints.Flushes) {
 			return false
 		}
-		if v.Compare(c.Debt.Flushes[db].Version) > 0 {
+		if v.Compare(c.Hints.Flushes[db].Version) > 0 {
 			return true
 		}
 		rest = tail
@@ -188,7 +188,7 @@ func (c *Fencing) Condemn() {
 func (c *Fencing) Abandon() {
 	c.Work.Abandon(fault.NotServing)
 	c.Door.abandon()
-	c.Debt.Abandon()
+	c.Hints.Abandon()
 	c.Healing.Abandon()
 	c.Scrubber.Abandon()
 	for i := range c.Peers.Servers {
@@ -212,15 +212,15 @@ func (c *Fencing) Frame(in *step.Input) {
 		c.Sessions.CloseLink(s, "a frame could not be decoded")
 		return
 	}
-	s.Heard = c.Time.Steady
+	s.Heard = c.Time.MonoMillis
 	switch f.Type {
 	case wire.Ready:
 		c.Sessions.welcomeReply(s, f)
 	case wire.HeartbeatReply:
-		if f.Ticket > c.Peers.Doubt.Beat {
+		if f.RequestID > c.Peers.Doubt.Beat {
 			c.Sessions.trust()
 		}
-		s.Told = max(s.Told, f.Ticket)
+		s.Told = max(s.Told, f.RequestID)
 		c.Effects.Expired += int64(f.Count)
 		c.Peers.Count(s, f)
 		c.Sessions.roomChanged(s, wire.Room(f.Code))
@@ -236,13 +236,13 @@ func (c *Fencing) Frame(in *step.Input) {
 		}
 		c.Sessions.CloseLink(s, "the server refused the session")
 	case wire.ApplyReply:
-		if f.Count > 0 && f.Ticket+uint64(f.Count) >= s.Lane.Next {
+		if f.Count > 0 && f.RequestID+uint64(f.Count) >= s.Lane.Next {
 			c.Sessions.CloseLink(s, "writes were confirmed that were not sent")
 			return
 		}
 		for range uint64(f.Count) + 1 {
 			c.Sessions.answer(s, f)
-			f.Ticket++
+			f.RequestID++
 		}
 	case wire.ReadReply, wire.ListReply, wire.DigestReply, wire.FlushReply, wire.ProbeReply, wire.FillReply, wire.LayoutReply,
 		wire.VerifyReply:

@@ -34,7 +34,7 @@ func (c *Fencing) Hello(in *step.Input) {
 		return
 	}
 	if !ses.Journal.IsZero() && ses.Journal != c.Config.Journal {
-		c.Debt.MergeFlushes(ses.Flushes)
+		c.Hints.MergeFlushes(ses.Flushes)
 		s.Former = true
 	}
 	if s.Phase == peers.SessionNone {
@@ -88,7 +88,7 @@ func (c *Fencing) refusal(s *peers.Server, ses *wire.Session) (wire.Refusal, str
 	switch {
 	case c.Adoption.Asking:
 		return wire.NotServing, "the router asks all servers who they are, before it serves: its health check says whom it misses"
-	case !c.Peers.Members.Has(s) && c.History.Virgin(): // a spare must not make an empty volume pass for the right one
+	case !c.Peers.Members.Has(s) && c.History.NeverServed(): // a spare must not make an empty volume pass for the right one
 		return wire.NotServing, "the router waits for a server that has copies, and this one has none"
 	case ses.Cluster != c.Config.Cluster && !ses.Cluster.IsZero():
 		return wire.WrongCluster, "the volume belongs to another cluster: mount the right volume; an empty one joins too, without what this one holds"

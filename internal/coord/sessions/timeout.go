@@ -11,11 +11,11 @@ import (
 // slow, or fast again.
 func (c *Sessions) checkDeadlines(s *peers.Server) {
 	l := &s.Lane
-	for t, ok := l.Expire(c.Time.Steady, c.Config.DeadlineMillis); ok; t, ok = l.Expire(c.Time.Steady, c.Config.DeadlineMillis) {
+	for t, ok := l.Expire(c.Time.MonoMillis, c.Config.DeadlineMillis); ok; t, ok = l.Expire(c.Time.MonoMillis, c.Config.DeadlineMillis) {
 		c.release(s, t, true)
 	}
-	for t := l.From(l.GivenUp); t != nil && c.Time.Steady-t.At >= c.patience(); t = l.From(l.GivenUp) {
-		l.GivenUp = t.Ticket + 1
+	for t := l.From(l.GivenUp); t != nil && c.Time.MonoMillis-t.At >= c.patience(); t = l.From(l.GivenUp) {
+		l.GivenUp = t.RequestID + 1
 		c.giveUp(s, *t)
 	}
 	c.checkLargeDeadlines(s)
@@ -40,15 +40,15 @@ func (c *Sessions) giveUp(s *peers.Server, t peers.Call) { c.Peers.Asked[t.From.
 // paceChanged is called when a server has become slow, or fast again. For a slow one nothing waits
 // that can go on without it.
 func (c *Sessions) paceChanged(s *peers.Server) {
-	if !s.Pace.Slow() {
+	if !s.Latency.Slow() {
 		c.Event(step.Event{Kind: step.EventServerKeepsUp, Server: s.Number})
 		return
 	}
 	c.Event(step.Event{Kind: step.EventServerSlow, Server: s.Number, N: s.Lag()})
 	l := &s.Lane
 	next, end := uint64(0), l.Next
-	for t := l.From(l.First); t != nil && t.Ticket < end; t = l.From(next) {
-		next = t.Ticket + 1
+	for t := l.From(l.First); t != nil && t.RequestID < end; t = l.From(next) {
+		next = t.RequestID + 1
 		c.release(s, *t, false)
 	}
 	for i := len(l.Large.List) - 1; i >= 0; i-- {
@@ -79,7 +79,7 @@ func (c *Sessions) checkLargeDeadlines(s *peers.Server) {
 	l := &s.Lane.Large
 	for i := len(l.List) - 1; i >= 0; i-- {
 		t := &l.List[i]
-		switch now := c.Time.Steady; {
+		switch now := c.Time.MonoMillis; {
 		case !t.Late && t.Due(now, c.Config.DeadlineMillis):
 			s.Lane.Missed(&t.Call)
 			c.release(s, t.Call, true)
@@ -112,7 +112,7 @@ func (c *Sessions) Moved(link step.LinkID, way int64) {
 	}
 	l := &c.Peers.Servers[i].Lane.Large
 	if way&step.MovedIn != 0 {
-		l.UnreadAt = c.Time.Steady
+		l.UnreadAt = c.Time.MonoMillis
 	}
 	for j := range l.List {
 		t := &l.List[j]
@@ -120,7 +120,7 @@ func (c *Sessions) Moved(link step.LinkID, way int64) {
 			continue
 		}
 		if way&step.MovedOut != 0 && !t.Sent || way&step.MovedIn != 0 && t.Typ == wire.Read {
-			t.At = c.Time.Steady
+			t.At = c.Time.MonoMillis
 		}
 	}
 }

@@ -41,7 +41,7 @@ func DecodeResize(b []byte) Resize {
 
 // Resizing is the answer to DS RESIZE.
 type Resizing struct {
-	Wish    placement.Wish
+	Wish    placement.Target
 	Stopped bool
 	Left    uint32 // copies that have still to move; at least 1 while anything is to be done
 	Moved   uint32 // copies that have moved since the wish was made
@@ -68,7 +68,7 @@ func DecodeResizing(b []byte) (r Resizing, err error) {
 	}
 	waits := fixed + int(b[fixed-1])
 	return Resizing{
-		Wish:    placement.Wish{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8])},
+		Wish:    placement.Target{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8])},
 		Stopped: b[9] == 1, Left: binary.LittleEndian.Uint32(b[10:]), Moved: binary.LittleEndian.Uint32(b[14:]),
 		Bytes: binary.LittleEndian.Uint64(b[18:]), Waits: string(b[fixed:waits]), Refused: string(b[waits:]),
 	}, nil

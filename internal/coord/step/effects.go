@@ -109,14 +109,14 @@ const (
 	EventServerRolledBack                  // Server, N = batches that its volume has lost
 	EventOwed                              // Server, DB, Partition: the server is owed a write
 	EventBuffered                          // DB, Partition: only the journal has a write
-	// EventPaid uses Server, DB and Partition: early correction or the sweep has sent the server a
+	// EventEarlyCorrection uses Server, DB and Partition: early correction or the sweep has sent the server a
 	// record that it was owed. It has confirmed that, so the note has ended for it. If the sweep
 	// has written the record there, N is the length of the value in bytes, else 0.
-	EventPaid
+	EventEarlyCorrection
 	// EventLateCorrection uses Server, DB and Partition: the server lacked the newest record of a
 	// key, and has it now. A read or the sweep has written it there, and N is the length of the
 	// value in bytes. Or early correction has, although the server was not owed it: then N is 0. If
-	// the sweep has ended a note by that, there is an EventPaid instead.
+	// the sweep has ended a note by that, there is an EventEarlyCorrection instead.
 	EventLateCorrection
 	EventFilled          // Server, Partition, N = bytes: the server was sent records in pages
 	EventLost            // DB, Partition, Version: no copy has the record that was owed
@@ -159,7 +159,7 @@ type Event struct {
 
 // Change is what a client's command has done to a key. It is told once the write is settled, and
 // before the command is answered. Commands that somebody wants to know of have the flag
-// command.Told: see Effects.Tells.
+// command.Notify: see Effects.NotifyFlags.
 type Change struct {
 	command.Change
 	Before int // it is told before this reply, by its place in Effects.Replies
@@ -178,28 +178,28 @@ type Change struct {
 
 // Effects is what a step asks its driver to do. The caller owns it and reuses it: Reset, then Step.
 type Effects struct {
-	Replies      []Reply
-	Bytes        []byte // of replies and handshakes
-	Lanes        []Lane // by server number
-	Handshakes   []Handshake
-	Closes       []Close
-	Journal      []JournalOp
-	JournalReads []JournalRead
-	JournalBytes []byte // keys and values of Journal, keys of JournalReads
-	JournalSeq   uint64 // sequence number of the last JournalOp; 0: this step has none
-	Laid         bool   // among them is where the copies are, which release 0.1.0 can't read
-	Events       []Event
-	Changes      []Change
-	Expired      int64 // keys that servers have removed because they had expired
-	Evicted      int64 // keys that were deleted because of Limit
+	Replies       []Reply
+	Bytes         []byte // of replies and handshakes
+	Lanes         []Lane // by server number
+	Handshakes    []Handshake
+	Closes        []Close
+	Journal       []JournalOp
+	JournalReads  []JournalRead
+	JournalBytes  []byte // keys and values of Journal, keys of JournalReads
+	JournalSeq    uint64 // sequence number of the last JournalOp; 0: this step has none
+	LayoutChanged bool   // among them is where the copies are, which release 0.1.0 can't read
+	Events        []Event
+	Changes       []Change
+	Expired       int64 // keys that servers have removed because they had expired
+	Evicted       int64 // keys that were deleted because of Limit
 	// Held counts one copy of the live keys of all databases, as of the servers' last heartbeats.
 	Stored wire.Keyspace
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it
 
-	// Tells is set by the driver before a step: command.Told if somebody wants to know what clients
+	// NotifyFlags is set by the driver before a step: command.Notify if somebody wants to know what clients
 	// change, with command.Looked if it matters whether a key is new. The requests of the step get
 	// these flags.
-	Tells command.Flag
+	NotifyFlags command.Flag
 	// Limit is set by the driver before a step too.
 	Limit Limit
 }
@@ -232,7 +232,7 @@ func (e *Effects) Reset() {
 	}
 	e.Handshakes, e.Closes = e.Handshakes[:0], e.Closes[:0]
 	e.Journal, e.JournalReads = e.Journal[:0], e.JournalReads[:0]
-	e.JournalBytes, e.JournalSeq, e.Laid = e.JournalBytes[:0], 0, false
+	e.JournalBytes, e.JournalSeq, e.LayoutChanged = e.JournalBytes[:0], 0, false
 	e.Events, e.Changes, e.Expired, e.Evicted = e.Events[:0], e.Changes[:0], 0, 0
 }
 
@@ -254,7 +254,7 @@ func (c *Base) Event(ev Event) { c.Effects.Events = append(c.Effects.Events, ev)
 // Env is what commands are told besides the record and their arguments.
 func (c *Base) Env() command.Env {
 	return command.Env{
-		Now: c.Time.Expiry, Apart: c.Time.offset(), MaxValue: c.Config.MaxValue, LFU: c.Effects.Limit.Policy.By() == wire.LeastOften,
+		Now: c.Time.Expiry, Apart: c.Time.offset(), MaxValue: c.Config.MaxValue, LFU: c.Effects.Limit.Policy.By() == wire.LFU,
 	}
 }
 

@@ -83,9 +83,9 @@ const (
 	// OpWhy shows what each copy has of Key. The answer is ReplyWhy: Bytes is an encoded
 	// status.Why.
 	OpWhy
-	// OpTogether runs a command on several keys in one step. Statements has only that command, and the
+	// OpMultiKey runs a command on several keys in one step. Statements has only that command, and the
 	// answer is the command's.
-	OpTogether
+	OpMultiKey
 	// OpExec runs the commands of Statements, a transaction, in one step. The answer is command.Array.
 	// Found says that the client watches keys. If one of them has changed, nothing is done, and the
 	// answer is command.Nil.
@@ -106,7 +106,7 @@ const (
 	// database that is not empty.
 	OpKeyspace
 	// OpSettled is answered, with command.OK, once all requests that came before it have been. So whoever
-	// begins to be told of changes (Effects.Tells) knows from when on he is told of all.
+	// begins to be told of changes (Effects.NotifyFlags) knows from when on he is told of all.
 	OpSettled
 )
 
@@ -114,7 +114,7 @@ const (
 type Input struct {
 	Kind  InputKind
 	Op    Op
-	Do    *command.Command // what OpCommand runs
+	Cmd   *command.Command // what OpCommand runs
 	Flags command.Flag
 	Found bool // see InJournalRow and OpExec
 	// Shared means that nobody changes Value (InRequest) or Bytes (InJournalRow) any more. So the

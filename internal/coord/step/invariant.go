@@ -21,6 +21,6 @@ import (
 
 // Broken stops the process, because the invariant with this number does not hold.
 
-func Broken(invariant int, format string, args ...any) {
+func InvariantViolated(invariant int, format string, args ...any) {
 	panic(fmt.Sprintf("coord: broken invariant %d: ", invariant) + fmt.Sprintf(format, args...))
 }

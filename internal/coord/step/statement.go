@@ -9,7 +9,7 @@ import (
 
 // Statement is one command of a step over several keys. It runs Do or Script, or else empties DB.
 type Statement struct {
-	Do   *command.Command
+	Cmd  *command.Command
 	Keys [][]byte
 	DBs  []kv.DB        // for each key, its database
 	Args []command.Args // for each key
@@ -33,7 +33,7 @@ const ErrTooManyKeys = "ERR too many keys: one step may have 65536"
 // NewStatement makes a command a statement of a step. a has its arguments, as Command.Read has read
 // them. text is the error for the client, or "".
 func NewStatement(do *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement, text string) {
-	p.Do = do
+	p.Cmd = do
 	for i := do.First; i <= do.LastKey(len(argv)); i += do.Step {
 		if do.Step == 2 {
 			a.Value = argv[i+1]

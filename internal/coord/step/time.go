@@ -26,16 +26,16 @@ type Timekeeper struct {
 	started  bool
 	LastMono int64 // Now.Mono of the latest step
 	TickAt   int64 // when the next tick is due, as Now.Mono; 0: not decided yet
-	// Steady counts the milliseconds by which deadlines are judged. It never jumps, and it stands
+	// MonoMillis counts the milliseconds by which deadlines are judged. It never jumps, and it stands
 	// still while the router does.
-	Steady     int64
+	MonoMillis int64
 	steadyRest int64 // nanoseconds that are not in Steady yet
 	// Expiry is expiry time, the only clock by which records expire: Unix milliseconds that never
 	// go back. While the router runs, it follows the monotonic clock. If the wall clock is set to
 	// another time, it approaches that only slowly: see slewPart.
 	Expiry     int64
 	expiryRest int64 // nanoseconds that are not in Expiry yet
-	Apart      int64 // how far the wall clock is ahead of expiry time, in milliseconds
+	WallOffset int64 // how far the wall clock is ahead of expiry time, in milliseconds
 }
 
 // Advance sets the clocks to the time of a step. If the step comes much later than the next tick
@@ -45,7 +45,7 @@ func (t *Timekeeper) Advance(now Now) (pause int64) {
 	if !t.started {
 		t.started, t.LastMono = true, now.Mono
 		// Only the wall clock knows how long no router was running.
-		t.Expiry = max(t.Expiry, now.Wall-t.Apart)
+		t.Expiry = max(t.Expiry, now.Wall-t.WallOffset)
 	}
 	delta := max(now.Mono-t.LastMono, 0)
 	late := now.Mono - max(t.TickAt, t.LastMono)
@@ -53,13 +53,13 @@ func (t *Timekeeper) Advance(now Now) (pause int64) {
 	t.expiryRest += delta + t.slew(delta)
 	t.Expiry += t.expiryRest / 1e6
 	t.expiryRest %= 1e6
-	t.Apart = now.Wall - t.Expiry
+	t.WallOffset = now.Wall - t.Expiry
 	if late > lateTick*1e6 {
 		pause = late / 1e6
 		delta -= late
 	}
 	t.steadyRest += delta
-	t.Steady += t.steadyRest / 1e6
+	t.MonoMillis += t.steadyRest / 1e6
 	t.steadyRest %= 1e6
 	return pause
 }
@@ -75,16 +75,16 @@ func (t *Timekeeper) TickWithin(millis int64) {
 // pass. A difference of more than a day counts as a day, so that nothing overflows.
 func (t *Timekeeper) slew(delta int64) int64 {
 	most := delta / slewPart
-	return max(-most, min(most, max(-dayMillis, min(dayMillis, t.Apart))*1e6))
+	return max(-most, min(most, max(-dayMillis, min(dayMillis, t.WallOffset))*1e6))
 }
 
 // offset is how far the wall clock is ahead of expiry time, in milliseconds. A small difference
 // counts as 0.
 func (t *Timekeeper) offset() int64 {
-	if -sameMillis <= t.Apart && t.Apart <= sameMillis {
+	if -sameMillis <= t.WallOffset && t.WallOffset <= sameMillis {
 		return 0
 	}
-	return t.Apart
+	return t.WallOffset
 }
 
 // ToWall converts a moment of expiry time to the wall clock, for an answer to a client. 0 stays 0:

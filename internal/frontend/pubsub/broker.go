@@ -41,8 +41,8 @@ func (m *Message) Joins(other *Message) bool {
 	return m.Broadcast && other.Broadcast && m.Pattern == other.Pattern && m.Client == other.Client
 }
 
-// Board knows what each client wants to be told. It is not safe for concurrent use.
-type Board struct {
+// Broker knows what each client wants to be told. It is not safe for concurrent use.
+type Broker struct {
 	// Post hands a message on to a client. It returns false if there is no such client. It must not
 	// call the board.
 	Post func(to step.ConnID, m *Message) bool
@@ -66,8 +66,8 @@ type client struct {
 }
 
 // New returns an empty board. Up to limit keys are tracked; 0 = no limit.
-func New(limit int, post func(to step.ConnID, m *Message) bool) *Board {
-	b := &Board{Post: post, clients: map[step.ConnID]*client{}}
+func New(limit int, post func(to step.ConnID, m *Message) bool) *Broker {
+	b := &Broker{Post: post, clients: map[step.ConnID]*client{}}
 	for k := range b.members {
 		b.members[k] = map[string]map[step.ConnID]struct{}{}
 	}
@@ -76,7 +76,7 @@ func New(limit int, post func(to step.ConnID, m *Message) bool) *Board {
 	return b
 }
 
-func (b *Board) client(id step.ConnID) *client {
+func (b *Broker) client(id step.ConnID) *client {
 	c := b.clients[id]
 	if c == nil {
 		c = &client{}
@@ -86,7 +86,7 @@ func (b *Board) client(id step.ConnID) *client {
 }
 
 // Leave forgets a client.
-func (b *Board) Leave(id step.ConnID) {
+func (b *Broker) Leave(id step.ConnID) {
 	c := b.clients[id]
 	if c == nil {
 		return
@@ -110,7 +110,7 @@ const (
 
 // Subscribe adds a client to a channel or pattern. It returns false if the subscriptions of all
 // clients take too much memory already.
-func (b *Board) Subscribe(id step.ConnID, k Kind, name string) bool {
+func (b *Broker) Subscribe(id step.ConnID, k Kind, name string) bool {
 	c := b.client(id)
 	if _, there := c.rooms[k][name]; there {
 		return true
@@ -130,7 +130,7 @@ func (b *Board) Subscribe(id step.ConnID, k Kind, name string) bool {
 }
 
 // Unsubscribe takes a client out of a channel or pattern, if it is there.
-func (b *Board) Unsubscribe(id step.ConnID, k Kind, name string) {
+func (b *Broker) Unsubscribe(id step.ConnID, k Kind, name string) {
 	c := b.clients[id]
 	if c == nil {
 		return
@@ -147,7 +147,7 @@ func (b *Board) Unsubscribe(id step.ConnID, k Kind, name string) {
 }
 
 // Subscriptions is how many channels or patterns a client has subscribed to.
-func (b *Board) Subscriptions(id step.ConnID, k Kind) int {
+func (b *Broker) Subscriptions(id step.ConnID, k Kind) int {
 	if c := b.clients[id]; c != nil {
 		return len(c.rooms[k])
 	}
@@ -155,7 +155,7 @@ func (b *Board) Subscriptions(id step.ConnID, k Kind) int {
 }
 
 // Rooms lists a client's channels or patterns, in alphabetical order.
-func (b *Board) Rooms(id step.ConnID, k Kind) []string {
+func (b *Broker) Rooms(id step.ConnID, k Kind) []string {
 	if c := b.clients[id]; c != nil {
 		return sorted(c.rooms[k])
 	}
@@ -163,7 +163,7 @@ func (b *Board) Rooms(id step.ConnID, k Kind) []string {
 }
 
 // Receivers is what Publish would return.
-func (b *Board) Receivers(k Kind, name []byte) int {
+func (b *Broker) Receivers(k Kind, name []byte) int {
 	n := len(b.members[k][string(name)])
 	if k == Shard {
 		return n
@@ -178,7 +178,7 @@ func (b *Board) Receivers(k Kind, name []byte) int {
 
 // Publish sends a message to a channel. k is Channel or Shard. It returns how often the message was
 // sent. The text is copied if somebody gets it.
-func (b *Board) Publish(k Kind, name, text []byte) (sent int) {
+func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 	if len(b.members[k])+len(b.members[Pattern]) == 0 {
 		return 0
 	}
@@ -210,7 +210,7 @@ func (b *Board) Publish(k Kind, name, text []byte) (sent int) {
 
 // Channels lists the channels that have subscribers and match the pattern, in alphabetical order.
 // nil matches all. k is Channel or Shard.
-func (b *Board) Channels(k Kind, pattern []byte) []string {
+func (b *Broker) Channels(k Kind, pattern []byte) []string {
 	list := sorted(b.members[k])
 	if pattern == nil {
 		return list
@@ -222,13 +222,13 @@ func (b *Board) Channels(k Kind, pattern []byte) []string {
 }
 
 // Members is how many clients have subscribed to a channel or pattern.
-func (b *Board) Members(k Kind, name string) int { return len(b.members[k][name]) }
+func (b *Broker) Members(k Kind, name string) int { return len(b.members[k][name]) }
 
 // Count is how many channels or patterns have subscribers.
-func (b *Board) Count(k Kind) int { return len(b.members[k]) }
+func (b *Broker) Count(k Kind) int { return len(b.members[k]) }
 
 // Monitor begins or ends to show a client the commands of all.
-func (b *Board) Monitor(id step.ConnID, on bool) {
+func (b *Broker) Monitor(id step.ConnID, on bool) {
 	if c := b.client(id); c.monitors != on {
 		c.monitors = on
 		if on {
@@ -240,16 +240,16 @@ func (b *Board) Monitor(id step.ConnID, on bool) {
 }
 
 // Monitored reports whether somebody wants to see all commands.
-func (b *Board) Monitored() bool { return b.monitors > 0 }
+func (b *Broker) Monitored() bool { return b.monitors > 0 }
 
 // Tells reports whether somebody wants to know what commands change.
-func (b *Board) Tells() bool { return b.tracking.trackers > 0 || b.events.any() }
+func (b *Broker) Tells() bool { return b.tracking.trackers > 0 || b.events.any() }
 
 // TellsNew reports whether it matters too if a key is new.
-func (b *Board) TellsNew() bool { return b.events.any() && b.events.has('n') }
+func (b *Broker) TellsNew() bool { return b.events.any() && b.events.has('n') }
 
 // Show tells those who monitor of a command.
-func (b *Board) Show(line []byte) {
+func (b *Broker) Show(line []byte) {
 	m := &Message{Kind: Line, Text: line}
 	for id, c := range b.clients {
 		if c.monitors {

@@ -13,14 +13,14 @@ import (
 
 // rig is a board whose messages are kept, a line each.
 type rig struct {
-	*Board
+	*Broker
 	heard []string
 	gone  step.ConnID // to whom nothing can be posted
 }
 
 func newRig(limit int) *rig {
 	r := &rig{}
-	r.Board = New(limit, func(to step.ConnID, m *Message) bool {
+	r.Broker = New(limit, func(to step.ConnID, m *Message) bool {
 		if to == r.gone {
 			return false
 		}

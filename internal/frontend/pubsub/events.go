@@ -61,10 +61,10 @@ func (e Events) any() bool {
 }
 
 // SetEvents changes which notifications are sent.
-func (b *Board) SetEvents(e Events) { b.events = e }
+func (b *Broker) SetEvents(e Events) { b.events = e }
 
 // notify sends what happened to a key, to those who have subscribed to the key or to the event.
-func (b *Board) notify(db kv.DB, key []byte, e command.Event) {
+func (b *Broker) notify(db kv.DB, key []byte, e command.Event) {
 	if !b.events.has(e.Class) {
 		return
 	}

@@ -35,7 +35,7 @@ type alarms struct {
 }
 
 // Next is when Ring has something to do, in milliseconds; math.MaxInt64: never.
-func (b *Board) Next() int64 {
+func (b *Broker) Next() int64 {
 	if len(b.alarms.next) == 0 {
 		return math.MaxInt64
 	}
@@ -43,7 +43,7 @@ func (b *Board) Next() int64 {
 }
 
 // Ring tells of the keys that have expired.
-func (b *Board) Ring(now int64) {
+func (b *Broker) Ring(now int64) {
 	for b.Next() <= now {
 		a := heap.Pop(&b.alarms.next).(*alarm)
 		b.dropped(a)
@@ -54,7 +54,7 @@ func (b *Board) Ring(now int64) {
 
 // Changed tells of what a client's command has done to a key. now is in milliseconds, by a clock
 // that never goes back.
-func (b *Board) Changed(c *step.Change, key []byte, now int64) {
+func (b *Broker) Changed(c *step.Change, key []byte, now int64) {
 	switch {
 	case c.All:
 		b.unsetAll(c.DB)
@@ -82,7 +82,7 @@ func (b *Board) Changed(c *step.Change, key []byte, now int64) {
 }
 
 // set sets the alarm of a key, if anybody wants to know when it expires.
-func (b *Board) set(p place, at int64) {
+func (b *Broker) set(p place, at int64) {
 	_, tracked := b.tracking.keys[p.key]
 	if !tracked && b.tracking.broadcast == 0 && !(b.events.any() && b.events.has('x')) {
 		b.unset(p)
@@ -104,20 +104,20 @@ func (b *Board) set(p place, at int64) {
 	heap.Push(&b.alarms.next, a)
 }
 
-func (b *Board) unset(p place) {
+func (b *Broker) unset(p place) {
 	if a := b.alarms.at[p]; a != nil {
 		heap.Remove(&b.alarms.next, a.index)
 		b.dropped(a)
 	}
 }
 
-func (b *Board) dropped(a *alarm) {
+func (b *Broker) dropped(a *alarm) {
 	delete(b.alarms.at, a.place)
 	b.alarms.bytes -= len(a.key) + overhead
 }
 
 // unsetAll forgets the alarms of a database, or of all.
-func (b *Board) unsetAll(db kv.DB) {
+func (b *Broker) unsetAll(db kv.DB) {
 	for p := range b.alarms.at {
 		if db == step.AllDatabases || p.db == db {
 			b.unset(p)

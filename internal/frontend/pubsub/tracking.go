@@ -32,7 +32,7 @@ type tracking struct {
 func size(key string, readers []step.ConnID) int { return len(key) + overhead + 8*len(readers) }
 
 // Track lets a client be told what to forget.
-func (b *Board) Track(id step.ConnID, t Tracker) {
+func (b *Broker) Track(id step.ConnID, t Tracker) {
 	b.Untrack(id)
 	b.client(id).tracker = &t
 	b.tracking.trackers++
@@ -43,7 +43,7 @@ func (b *Board) Track(id step.ConnID, t Tracker) {
 
 // Untrack ends that. What the client has read is forgotten once it is written, or with the last
 // tracker.
-func (b *Board) Untrack(id step.ConnID) {
+func (b *Broker) Untrack(id step.ConnID) {
 	c := b.clients[id]
 	if c == nil || c.tracker == nil {
 		return
@@ -58,13 +58,13 @@ func (b *Board) Untrack(id step.ConnID) {
 }
 
 // Trackers is how many clients are told what to forget.
-func (b *Board) Trackers() int { return b.tracking.trackers }
+func (b *Broker) Trackers() int { return b.tracking.trackers }
 
 // Tracked is how many keys are tracked, and how many readers they have together.
-func (b *Board) Tracked() (keys, readers int) { return len(b.tracking.keys), b.tracking.readers }
+func (b *Broker) Tracked() (keys, readers int) { return len(b.tracking.keys), b.tracking.readers }
 
 // Prefixes is how many different beginnings of keys clients want to be told of.
-func (b *Board) Prefixes() int {
+func (b *Broker) Prefixes() int {
 	all := map[string]struct{}{}
 	for _, c := range b.clients {
 		if c.tracker != nil {
@@ -77,7 +77,7 @@ func (b *Board) Prefixes() int {
 }
 
 // SetLimit changes how many keys may be tracked; 0: any number.
-func (b *Board) SetLimit(keys int) {
+func (b *Broker) SetLimit(keys int) {
 	b.tracking.limit = keys
 	b.evict()
 }
@@ -86,7 +86,7 @@ func (b *Board) SetLimit(keys int) {
 // Then nobody can change the key between the two without the client being told.
 //
 // It returns whether that was not noted before.
-func (b *Board) Remember(id step.ConnID, key []byte) bool {
+func (b *Broker) Remember(id step.ConnID, key []byte) bool {
 	t := &b.tracking
 	readers, known := t.keys[string(key)]
 	if slices.Contains(readers, id) {
@@ -102,7 +102,7 @@ func (b *Board) Remember(id step.ConnID, key []byte) bool {
 }
 
 // Unread takes back what Remember has noted: the client did not read the key after all.
-func (b *Board) Unread(id step.ConnID, key string) {
+func (b *Broker) Unread(id step.ConnID, key string) {
 	t := &b.tracking
 	readers := t.keys[key]
 	at := slices.Index(readers, id)
@@ -121,7 +121,7 @@ func (b *Board) Unread(id step.ConnID, key string) {
 
 // evict lets go of keys past the limits. Their readers must forget them, since they would not be
 // told of changes any more.
-func (b *Board) evict() {
+func (b *Broker) evict() {
 	t := &b.tracking
 	for key := range t.keys {
 		if (t.limit == 0 || len(t.keys) <= t.limit) && t.bytes <= trackedBytes {
@@ -133,7 +133,7 @@ func (b *Board) evict() {
 
 // forget tells those who may have the key in their caches to forget it. by is who has changed it;
 // 0: nobody.
-func (b *Board) forget(by step.ConnID, key []byte) {
+func (b *Broker) forget(by step.ConnID, key []byte) {
 	t := &b.tracking
 	if t.trackers == 0 {
 		return
@@ -163,7 +163,7 @@ func (b *Board) forget(by step.ConnID, key []byte) {
 }
 
 // ForgetAll tells all caches to forget everything.
-func (b *Board) ForgetAll() {
+func (b *Broker) ForgetAll() {
 	if b.tracking.trackers == 0 {
 		return
 	}
@@ -176,12 +176,12 @@ func (b *Board) ForgetAll() {
 	}
 }
 
-func (b *Board) forgetAll() {
+func (b *Broker) forgetAll() {
 	clear(b.tracking.keys)
 	b.tracking.bytes, b.tracking.readers = 0, 0
 }
 
-func (b *Board) invalidate(id step.ConnID, t *Tracker, by step.ConnID, m *Message) {
+func (b *Broker) invalidate(id step.ConnID, t *Tracker, by step.ConnID, m *Message) {
 	switch {
 	case t.NoLoop && id == by:
 	case t.Redirect == 0:

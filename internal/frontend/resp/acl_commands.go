@@ -11,38 +11,40 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
-func (s *Session) doACLWhoAmI(*row, [][]byte) { s.answer(appendBulkString(s.begin(), s.state.User)) }
+func (s *Session) doACLWhoAmI(*commandSpec, [][]byte) {
+	s.answer(appendBulkString(s.replyBuffer(), s.state.User))
+}
 
 func (s *Session) users() (list []*acl.User) {
 	s.host.Users(func(us *acl.Users) { list = us.All() })
 	return list
 }
 
-func (s *Session) doACLUsers(*row, [][]byte) {
+func (s *Session) doACLUsers(*commandSpec, [][]byte) {
 	var names []string
 	for _, u := range s.users() {
 		names = append(names, u.Name)
 	}
-	s.answer(appendStrings(s.begin(), names))
+	s.answer(appendStrings(s.replyBuffer(), names))
 }
 
-func (s *Session) doACLList(*row, [][]byte) {
+func (s *Session) doACLList(*commandSpec, [][]byte) {
 	var lines []string
 	for _, u := range s.users() {
 		lines = append(lines, u.String())
 	}
-	s.answer(appendStrings(s.begin(), lines))
+	s.answer(appendStrings(s.replyBuffer(), lines))
 }
 
-func (s *Session) doACLGetUser(_ *row, argv [][]byte) {
+func (s *Session) doACLGetUser(_ *commandSpec, argv [][]byte) {
 	r3 := s.state.Resp3
 	u := s.find(argv[2])
 	if u == nil {
-		s.answer(appendNull(s.begin(), r3))
+		s.answer(appendNull(s.replyBuffer(), r3))
 		return
 	}
 	flags := u.Flags()
-	b := appendSet(appendBulkString(appendMap(s.begin(), 6, r3), "flags"), len(flags), r3)
+	b := appendSet(appendBulkString(appendMap(s.replyBuffer(), 6, r3), "flags"), len(flags), r3)
 	for _, f := range flags {
 		b = appendBulkString(b, f)
 	}
@@ -68,7 +70,7 @@ func (s *Session) find(name []byte) (u *acl.User) {
 	return u
 }
 
-func (s *Session) doACLSetUser(_ *row, argv [][]byte) {
+func (s *Session) doACLSetUser(_ *commandSpec, argv [][]byte) {
 	text := ""
 	s.host.Users(func(us *acl.Users) { text = us.Set(string(argv[2]), texts(argv[3:])) })
 	if text != "" {
@@ -79,7 +81,7 @@ func (s *Session) doACLSetUser(_ *row, argv [][]byte) {
 	s.cutOff()
 }
 
-func (s *Session) doACLDelUser(_ *row, argv [][]byte) {
+func (s *Session) doACLDelUser(_ *commandSpec, argv [][]byte) {
 	n := int64(0)
 	if slices.ContainsFunc(argv[2:], func(name []byte) bool { return string(name) == acl.Default }) {
 		s.fail("ERR The 'default' user cannot be removed")
@@ -90,7 +92,7 @@ func (s *Session) doACLDelUser(_ *row, argv [][]byte) {
 			n += b2i(us.Delete(string(name)))
 		}
 	})
-	s.answer(appendInt(s.begin(), n))
+	s.answer(appendInt(s.replyBuffer(), n))
 	s.cutOff()
 }
 
@@ -101,13 +103,13 @@ func (s *Session) cutOff() {
 		u := s.find([]byte(c.User))
 		return u == nil || u.Limited() != nil && !s.mayHear(u, c)
 	}})
-	s.recognise()
+	s.reloadACL()
 }
 
 // mayHear reports whether a user may have all subscriptions of a client.
 func (s *Session) mayHear(u *acl.User, c *Client) (may bool) {
 	may = true
-	s.host.Board(func(b *pubsub.Board) {
+	s.host.WithBroker(func(b *pubsub.Broker) {
 		for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
 			for _, name := range b.Rooms(c.ID, k) {
 				may = may && u.Hears(name, k == pubsub.Pattern)
@@ -119,9 +121,9 @@ func (s *Session) mayHear(u *acl.User, c *Client) (may bool) {
 
 const errNoUsersFile = "ERR This Redis instance is not configured to use an ACL file. Start the router with --users-file."
 
-func (s *Session) doACLLoad(*row, [][]byte) { s.file(s.host.LoadUsers()) }
+func (s *Session) doACLLoad(*commandSpec, [][]byte) { s.file(s.host.LoadUsers()) }
 
-func (s *Session) doACLSave(*row, [][]byte) { s.file(s.host.SaveUsers()) }
+func (s *Session) doACLSave(*commandSpec, [][]byte) { s.file(s.host.SaveUsers()) }
 
 // file answers what came of the users' file.
 func (s *Session) file(there bool, err error) {
@@ -136,9 +138,9 @@ func (s *Session) file(there bool, err error) {
 	}
 }
 
-func (s *Session) doACLCat(_ *row, argv [][]byte) {
+func (s *Session) doACLCat(_ *commandSpec, argv [][]byte) {
 	if len(argv) == 2 {
-		s.answer(appendStrings(s.begin(), acl.Categories))
+		s.answer(appendStrings(s.replyBuffer(), acl.Categories))
 		return
 	}
 	category := strings.ToLower(string(argv[2]))
@@ -148,7 +150,7 @@ func (s *Session) doACLCat(_ *row, argv [][]byte) {
 	case !slices.Contains(acl.Categories, category):
 		s.fail("ERR Unknown category '" + command.Clip(argv[2], textBytes) + "'")
 	default:
-		s.answer(appendStrings(s.begin(), names(inCategory(category))))
+		s.answer(appendStrings(s.replyBuffer(), names(inCategory(category))))
 	}
 }
 
@@ -157,7 +159,7 @@ func wrongUse(argv [][]byte) string {
 	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], textBytes) + "'. Try ACL HELP."
 }
 
-func (s *Session) doACLGenPass(_ *row, argv [][]byte) {
+func (s *Session) doACLGenPass(_ *commandSpec, argv [][]byte) {
 	const most = 4096
 	bits, ok := int64(256), true
 	if len(argv) > 2 {
@@ -173,11 +175,11 @@ func (s *Session) doACLGenPass(_ *row, argv [][]byte) {
 	default:
 		random := make([]byte, (bits+7)/8)
 		s.host.Random(random)
-		s.answer(appendBulkString(s.begin(), hex.EncodeToString(random)[:(bits+3)/4]))
+		s.answer(appendBulkString(s.replyBuffer(), hex.EncodeToString(random)[:(bits+3)/4]))
 	}
 }
 
-func (s *Session) doACLLog(_ *row, argv [][]byte) {
+func (s *Session) doACLLog(_ *commandSpec, argv [][]byte) {
 	n, ok := int64(10), true
 	switch {
 	case len(argv) > 3:
@@ -195,7 +197,7 @@ func (s *Session) doACLLog(_ *row, argv [][]byte) {
 	}
 	var list []acl.Denial
 	s.host.Users(func(us *acl.Users) { list = us.Log.Latest(n) })
-	b, r3 := appendArray(s.begin(), len(list)), s.state.Resp3
+	b, r3 := appendArray(s.replyBuffer(), len(list)), s.state.Resp3
 	for i := range list {
 		d := &list[i]
 		b = appendInt(appendBulkString(appendMap(b, 10, r3), "count"), d.Count)
@@ -211,7 +213,7 @@ func (s *Session) doACLLog(_ *row, argv [][]byte) {
 	s.answer(b)
 }
 
-func (s *Session) doACLDryRun(_ *row, argv [][]byte) {
+func (s *Session) doACLDryRun(_ *commandSpec, argv [][]byte) {
 	u, args := s.find(argv[2]), argv[3:]
 	c := lookup(args[0])
 	if c != nil && len(c.subs) > 0 && len(args) > 1 {
@@ -232,8 +234,8 @@ func (s *Session) doACLDryRun(_ *row, argv [][]byte) {
 	case acl.Allowed:
 		s.ok()
 	case acl.DeniedCommand:
-		s.answer(appendBulkString(s.begin(), "This user has no permissions to run the '"+object+"' command"))
+		s.answer(appendBulkString(s.replyBuffer(), "This user has no permissions to run the '"+object+"' command"))
 	default:
-		s.answer(appendBulkString(s.begin(), "This user has no permissions to access the '"+object+"' "+why.String()))
+		s.answer(appendBulkString(s.replyBuffer(), "This user has no permissions to access the '"+object+"' "+why.String()))
 	}
 }

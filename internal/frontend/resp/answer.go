@@ -4,13 +4,13 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// begin returns the buffer to which a command appends an answer that is known at once. Hand the
+// replyBuffer returns the buffer to which a command appends an answer that is known at once. Hand the
 // longer buffer to answer.
-func (s *Session) begin() []byte {
+func (s *Session) replyBuffer() []byte {
 	if s.capturing {
 		return s.captured
 	}
-	if s.local = s.ring.len() == 0; s.local {
+	if s.local = s.replies.len() == 0; s.local {
 		return s.out
 	}
 	return s.buffer()
@@ -40,14 +40,14 @@ func (s *Session) answer(b []byte) {
 		s.release(b)
 		return
 	}
-	sl := s.ring.push()
+	sl := s.replies.push()
 	sl.done, sl.buf = true, b
 	s.behind += len(b)
 }
 
-func (s *Session) fail(text string) { s.answer(appendError(s.begin(), text)) }
+func (s *Session) fail(text string) { s.answer(appendError(s.replyBuffer(), text)) }
 
-func (s *Session) ok() { s.answer(append(s.begin(), "+OK\r\n"...)) }
+func (s *Session) ok() { s.answer(append(s.replyBuffer(), "+OK\r\n"...)) }
 
 // buffer returns an empty buffer for an answer that must wait for earlier ones.
 func (s *Session) buffer() []byte {
@@ -66,14 +66,14 @@ func (s *Session) release(b []byte) {
 }
 
 // request makes a slot for a command that asks the core. part adds its requests.
-func (s *Session) request(c *row, j join, parts int) *slot {
-	sl := s.ring.push()
+func (s *Session) request(c *commandSpec, j join, parts int) *slot {
+	sl := s.replies.push()
 	sl.join, sl.cmd, sl.resp3, sl.write, sl.began = j, c, s.state.Resp3, c.write, s.began
 	sl.mute = s.mute.next()
 	sl.parts, sl.left = int32(parts), int32(parts)
 	sl.size = int32(s.parser.total)
 	sl.sent.take(s.argv)
-	s.ring.bytes += s.parser.total
+	s.replies.bytes += s.parser.total
 	if c.values > 0 && len(s.argv) >= c.values {
 		sl.value = int32((c.LastKey(len(s.argv))-c.First)/c.Step + 1)
 		s.values += int(sl.value)
@@ -86,13 +86,13 @@ func (s *Session) request(c *row, j join, parts int) *slot {
 func (s *Session) part(i int, op step.Op, key []byte) *step.Input {
 	s.batch = append(s.batch, step.Input{
 		Kind: step.InRequest, Op: op, DB: s.state.DB, Conn: s.id,
-		Tag: (s.ring.tail-1)<<partBits | uint64(i), Key: key,
+		Tag: (s.replies.tail-1)<<partBits | uint64(i), Key: key,
 	})
 	return &s.batch[len(s.batch)-1]
 }
 
 // one asks the core with a single request.
-func (s *Session) one(c *row, j join, op step.Op, key []byte) *step.Input {
+func (s *Session) one(c *commandSpec, j join, op step.Op, key []byte) *step.Input {
 	s.request(c, j, 1)
 	return s.part(0, op, key)
 }

@@ -42,7 +42,7 @@ func (p *pipeline) answer() {
 		r := &p.reply
 		*r = step.Reply{Conn: in.Conn, Tag: in.Tag}
 		var body []byte
-		switch in.Do {
+		switch in.Cmd {
 		case command.Get:
 			r.Code, body = command.Bulk, p.value
 		case command.TTL, command.Incr:

@@ -11,17 +11,19 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-func (s *Session) doClientID(*row, [][]byte) { s.answer(appendInt(s.begin(), int64(s.id))) }
-
-func (s *Session) doClientGetName(*row, [][]byte) {
-	if s.state.Name == "" {
-		s.answer(appendNull(s.begin(), s.state.Resp3))
-		return
-	}
-	s.answer(appendBulkString(s.begin(), s.state.Name))
+func (s *Session) doClientID(*commandSpec, [][]byte) {
+	s.answer(appendInt(s.replyBuffer(), int64(s.id)))
 }
 
-func (s *Session) doClientSetName(_ *row, argv [][]byte) {
+func (s *Session) doClientGetName(*commandSpec, [][]byte) {
+	if s.state.Name == "" {
+		s.answer(appendNull(s.replyBuffer(), s.state.Resp3))
+		return
+	}
+	s.answer(appendBulkString(s.replyBuffer(), s.state.Name))
+}
+
+func (s *Session) doClientSetName(_ *commandSpec, argv [][]byte) {
 	if !printable(argv[2]) {
 		s.fail(errName)
 		return
@@ -30,7 +32,7 @@ func (s *Session) doClientSetName(_ *row, argv [][]byte) {
 	s.ok()
 }
 
-func (s *Session) doClientSetInfo(_ *row, argv [][]byte) {
+func (s *Session) doClientSetInfo(_ *commandSpec, argv [][]byte) {
 	name, field := "lib-name", &s.state.LibName
 	switch {
 	case command.EqualFold(argv[2], "lib-name"):
@@ -48,9 +50,9 @@ func (s *Session) doClientSetInfo(_ *row, argv [][]byte) {
 	s.ok()
 }
 
-func (s *Session) doClientNoEvict(_ *row, argv [][]byte) { s.onOff(argv[2], &s.state.NoEvict) }
+func (s *Session) doClientNoEvict(_ *commandSpec, argv [][]byte) { s.onOff(argv[2], &s.state.NoEvict) }
 
-func (s *Session) doClientNoTouch(_ *row, argv [][]byte) { s.onOff(argv[2], &s.state.NoTouch) }
+func (s *Session) doClientNoTouch(_ *commandSpec, argv [][]byte) { s.onOff(argv[2], &s.state.NoTouch) }
 
 func (s *Session) onOff(word []byte, v *bool) {
 	on := command.EqualFold(word, "on")
@@ -66,7 +68,7 @@ func (s *Session) onOff(word []byte, v *bool) {
 func (s *Session) self(c *Client) {
 	st := s.State()
 	c.Name, c.User, c.LibName, c.LibVersion, c.Command = st.Name, st.User, st.LibName, st.LibVersion, st.Command
-	c.DB, c.Resp3, c.NoEvict, c.NoTouch, c.Told = st.DB, st.Resp3, st.NoEvict, st.NoTouch, st.Told
+	c.DB, c.Resp3, c.NoEvict, c.NoTouch, c.Subscriptions = st.DB, st.Resp3, st.NoEvict, st.NoTouch, st.Subscriptions
 	c.InputBytes, c.OutputBytes, c.IdleSeconds = s.parsing, st.OutputBytes, 0
 }
 
@@ -80,17 +82,17 @@ func (s *Session) clients() []Client {
 	return list
 }
 
-func (s *Session) doClientInfo(*row, [][]byte) {
+func (s *Session) doClientInfo(*commandSpec, [][]byte) {
 	for _, c := range s.clients() {
 		if c.ID == s.id {
-			s.answer(appendText(s.begin(), c.appendLine(nil), s.state.Resp3))
+			s.answer(appendText(s.replyBuffer(), c.appendLine(nil), s.state.Resp3))
 			return
 		}
 	}
-	s.answer(appendText(s.begin(), nil, s.state.Resp3))
+	s.answer(appendText(s.replyBuffer(), nil, s.state.Resp3))
 }
 
-func (s *Session) doClientList(_ *row, argv [][]byte) {
+func (s *Session) doClientList(_ *commandSpec, argv [][]byte) {
 	list := s.clients()
 	switch {
 	case len(argv) == 4 && command.EqualFold(argv[2], "type"):
@@ -114,7 +116,7 @@ func (s *Session) doClientList(_ *row, argv [][]byte) {
 	for i := range list {
 		text = list[i].appendLine(text)
 	}
-	s.answer(appendText(s.begin(), text, s.state.Resp3))
+	s.answer(appendText(s.replyBuffer(), text, s.state.Resp3))
 }
 
 // pickClients returns the connections with these ids, in the order of the ids. ok is false if an id
@@ -140,7 +142,7 @@ func (c *Client) flags() string {
 		set    bool
 		letter byte
 	}{
-		{c.Told.Monitors, 'O'}, {c.Told.subscribed(), 'P'}, {c.Paused, 'b'}, {c.Told.Caches, 't'}, {c.Told.Broken, 'R'}, {c.Told.Broadcast, 'B'},
+		{c.Subscriptions.Monitors, 'O'}, {c.Subscriptions.subscribed(), 'P'}, {c.Paused, 'b'}, {c.Subscriptions.Caches, 't'}, {c.Subscriptions.Broken, 'R'}, {c.Subscriptions.Broadcast, 'B'},
 		{c.NoEvict, 'e'}, {c.NoTouch, 'T'},
 	} {
 		if f.set {
@@ -164,14 +166,14 @@ func (c *Client) appendLine(b []byte) []byte {
 		command = "NULL"
 	}
 	redirect := int64(-1)
-	if c.Told.Caches {
-		redirect = c.Told.Redirect
+	if c.Subscriptions.Caches {
+		redirect = c.Subscriptions.Redirect
 	}
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	fields := []Setting{
 		{"id", number(int64(c.ID))}, {"addr", c.Addr}, {"laddr", c.LocalAddr}, {"fd", "0"}, {"name", c.Name},
 		{"age", number(c.AgeSeconds)}, {"idle", number(c.IdleSeconds)}, {"flags", c.flags()}, {"db", number(int64(c.DB))},
-		{"sub", number(int64(c.Told.Channels))}, {"psub", number(int64(c.Told.Patterns))}, {"ssub", number(int64(c.Told.Shards))}, {"multi", "-1"}, {"qbuf", number(int64(c.InputBytes))},
+		{"sub", number(int64(c.Subscriptions.Channels))}, {"psub", number(int64(c.Subscriptions.Patterns))}, {"ssub", number(int64(c.Subscriptions.Shards))}, {"multi", "-1"}, {"qbuf", number(int64(c.InputBytes))},
 		{"qbuf-free", "0"}, {"argv-mem", "0"}, {"multi-mem", "0"}, {"rbs", "0"}, {"rbp", "0"}, {"obl", "0"},
 		{"oll", "0"}, {"omem", number(int64(c.OutputBytes))}, {"tot-mem", number(int64(c.InputBytes + c.OutputBytes))},
 		{"events", "r"}, {"cmd", command}, {"user", c.User}, {"redir", number(redirect)}, {"resp", proto},

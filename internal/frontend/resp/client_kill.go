@@ -34,7 +34,7 @@ func (f *clientFilter) matches(c *Client) bool {
 
 // kind is the type of the client, in Redis' words.
 func (c *Client) kind() string {
-	if c.Told.subscribed() {
+	if c.Subscriptions.subscribed() {
 		return "pubsub"
 	}
 	return "normal"
@@ -48,7 +48,7 @@ func knownType(t string) bool {
 	return false
 }
 
-func (s *Session) doClientKill(_ *row, argv [][]byte) {
+func (s *Session) doClientKill(_ *commandSpec, argv [][]byte) {
 	if len(argv) == 3 {
 		if s.kill(&clientFilter{addr: string(argv[2])}) == 0 {
 			s.fail("ERR No such client")
@@ -66,7 +66,7 @@ func (s *Session) doClientKill(_ *row, argv [][]byte) {
 		s.fail(text)
 		return
 	}
-	s.answer(appendInt(s.begin(), int64(s.kill(&f))))
+	s.answer(appendInt(s.replyBuffer(), int64(s.kill(&f))))
 }
 
 // parse reads the pairs of CLIENT KILL. As in Redis, they are checked in order: an error in the

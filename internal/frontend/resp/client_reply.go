@@ -20,7 +20,7 @@ func (m *mute) next() bool {
 	return was != muteNone
 }
 
-func (s *Session) doReply(_ *row, argv [][]byte) {
+func (s *Session) doReply(_ *commandSpec, argv [][]byte) {
 	switch {
 	case s.capturing: // a transaction has an answer for each of its commands
 		s.fail("ERR CLIENT REPLY can't be part of a transaction")

@@ -6,50 +6,50 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// row is a row of the command table. It drives the checks of arguments, the search for keys, and
+// commandSpec is a row of the command table. It drives the checks of arguments, the search for keys, and
 // the answers of COMMAND.
-type row struct {
+type commandSpec struct {
 	index         int    // in Counters.commands
 	name          string // lower case; a subcommand's is "client|setname"
 	differs       string // how it differs from Redis, for docs/commands.md
 	command.About        // found by the name
 	// run executes the command. argv is valid until the core has been given the requests that run
 	// made.
-	run func(s *Session, c *row, argv [][]byte)
+	run func(s *Session, c *commandSpec, argv [][]byte)
 
-	asks    bool // it asks the core, but not about keys: not allowed in a transaction
-	direct  bool // it is executed at once even between MULTI and EXEC
-	alone   bool // it begins when nothing is pending, and later commands wait for it
-	values  int  // with at least so many arguments its answer carries values; 0: never
-	noAuth  bool
-	commits bool // it changes users or settings: see commit.go
-	write   bool // it changes keys, or tells other clients something
-	reads   bool // it reads keys, and writes none
+	asks      bool // it asks the core, but not about keys: not allowed in a transaction
+	direct    bool // it is executed at once even between MULTI and EXEC
+	exclusive bool // it begins when nothing is pending, and later commands wait for it
+	values    int  // with at least so many arguments its answer carries values; 0: never
+	noAuth    bool
+	commits   bool // it changes users or settings: see commit.go
+	write     bool // it changes keys, or tells other clients something
+	reads     bool // it reads keys, and writes none
 
 	script bool // it runs a script: EVAL and its kin
 	secret bool // its arguments may have a password, so the slow log must not show them
 
 	do   *command.Command // what it does to keys; nil: it is not about keys
-	subs []*row
+	subs []*commandSpec
 }
 
 // commands is the table by name, in lower case. ordered has the same rows without subcommands, in
 // the order of the source.
 var (
-	commands = map[string]*row{}
-	ordered  []*row
+	commands = map[string]*commandSpec{}
+	ordered  []*commandSpec
 )
 
 // A plain initialiser is not possible: the table names functions that read the table.
 func init() {
-	for _, rows := range [][]row{connectionCommands(), clientCommands(), serverCommands(), toolCommands(), keyedCommands(), transactionCommands(), scriptCommands(), keyspaceCommands(), pubsubCommands(), storeCommands()} {
+	for _, rows := range [][]commandSpec{connectionCommands(), clientCommands(), serverCommands(), toolCommands(), keyedCommands(), transactionCommands(), scriptCommands(), keyspaceCommands(), pubsubCommands(), storeCommands()} {
 		for i := range rows {
 			addCommand(&rows[i])
 		}
 	}
 }
 
-func addCommand(c *row) {
+func addCommand(c *commandSpec) {
 	c.About = command.Describe(c.name)
 	c.noAuth, c.write = hasWord(c.Flags, "no_auth"), hasWord(c.Flags, "write") || c.name == "publish" || c.name == "spublish"
 	c.reads = c.do != nil && hasWord(c.Flags, "readonly")
@@ -75,7 +75,7 @@ func hasWord(words, word string) bool {
 const longestName = 32
 
 // lookup finds a command by name, but no subcommand.
-func lookup(name []byte) *row {
+func lookup(name []byte) *commandSpec {
 	var b [longestName]byte
 	if len(name) > longestName {
 		return nil
@@ -90,7 +90,7 @@ func lookup(name []byte) *row {
 }
 
 // sub finds a subcommand.
-func (c *row) sub(name []byte) *row {
+func (c *commandSpec) sub(name []byte) *commandSpec {
 	for _, s := range c.subs {
 		if word := s.name[len(c.name)+1:]; len(name) == len(word) && command.EqualFold(name, word) {
 			return s
@@ -100,6 +100,6 @@ func (c *row) sub(name []byte) *row {
 }
 
 // isKey reports whether argument i of n is a key.
-func (c *row) isKey(i, n int) bool {
+func (c *commandSpec) isKey(i, n int) bool {
 	return c.First > 0 && i >= c.First && i <= c.LastKey(n) && (i-c.First)%c.Step == 0
 }

@@ -6,24 +6,24 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-func (s *Session) doCommand(*row, [][]byte) {
-	b := appendArray(s.begin(), len(ordered))
+func (s *Session) doCommand(*commandSpec, [][]byte) {
+	b := appendArray(s.replyBuffer(), len(ordered))
 	for _, c := range ordered {
 		b = c.appendInfo(b, s.state.Resp3)
 	}
 	s.answer(b)
 }
 
-func (s *Session) doCommandCount(*row, [][]byte) {
-	s.answer(appendInt(s.begin(), int64(len(ordered))))
+func (s *Session) doCommandCount(*commandSpec, [][]byte) {
+	s.answer(appendInt(s.replyBuffer(), int64(len(ordered))))
 }
 
-func (s *Session) doCommandInfo(c *row, argv [][]byte) {
+func (s *Session) doCommandInfo(c *commandSpec, argv [][]byte) {
 	if len(argv) == 2 {
 		s.doCommand(c, argv)
 		return
 	}
-	b := appendArray(s.begin(), len(argv)-2)
+	b := appendArray(s.replyBuffer(), len(argv)-2)
 	for _, name := range argv[2:] {
 		if c := find(name); c != nil {
 			b = c.appendInfo(b, s.state.Resp3)
@@ -35,15 +35,15 @@ func (s *Session) doCommandInfo(c *row, argv [][]byte) {
 }
 
 // find looks up a command, or a subcommand by a name like "client|list".
-func find(name []byte) *row {
+func find(name []byte) *commandSpec {
 	if len(name) > longestName {
 		return nil
 	}
 	return commands[strings.ToLower(string(name))]
 }
 
-func (s *Session) doCommandDocs(_ *row, argv [][]byte) {
-	var list []*row
+func (s *Session) doCommandDocs(_ *commandSpec, argv [][]byte) {
+	var list []*commandSpec
 	for _, name := range argv[2:] {
 		if c := find(name); c != nil {
 			list = append(list, c)
@@ -52,15 +52,15 @@ func (s *Session) doCommandDocs(_ *row, argv [][]byte) {
 	if len(argv) == 2 {
 		list = ordered
 	}
-	b := appendMap(s.begin(), len(list), s.state.Resp3)
+	b := appendMap(s.replyBuffer(), len(list), s.state.Resp3)
 	for _, c := range list {
 		b = c.appendDocs(appendBulkString(b, c.name), s.state.Resp3)
 	}
 	s.answer(b)
 }
 
-func (s *Session) doCommandList(_ *row, argv [][]byte) {
-	pick := func(*row) bool { return true }
+func (s *Session) doCommandList(_ *commandSpec, argv [][]byte) {
+	pick := func(*commandSpec) bool { return true }
 	if len(argv) > 2 {
 		if len(argv) != 5 || !command.EqualFold(argv[2], "filterby") {
 			s.fail(command.ErrSyntax)
@@ -69,11 +69,11 @@ func (s *Session) doCommandList(_ *row, argv [][]byte) {
 		value := strings.ToLower(string(argv[4]))
 		switch {
 		case command.EqualFold(argv[3], "module"):
-			pick = func(*row) bool { return false }
+			pick = func(*commandSpec) bool { return false }
 		case command.EqualFold(argv[3], "aclcat"):
 			pick = inCategory(value)
 		case command.EqualFold(argv[3], "pattern"):
-			pick = func(c *row) bool {
+			pick = func(c *commandSpec) bool {
 				match, _ := command.Match([]byte(value), []byte(c.name))
 				return match
 			}
@@ -82,13 +82,13 @@ func (s *Session) doCommandList(_ *row, argv [][]byte) {
 			return
 		}
 	}
-	s.answer(appendStrings(s.begin(), names(pick)))
+	s.answer(appendStrings(s.replyBuffer(), names(pick)))
 }
 
 // names lists the commands and subcommands that pick wants.
-func names(pick func(*row) bool) (list []string) {
+func names(pick func(*commandSpec) bool) (list []string) {
 	for _, c := range ordered {
-		for _, c := range append([]*row{c}, c.subs...) {
+		for _, c := range append([]*commandSpec{c}, c.subs...) {
 			if pick(c) {
 				list = append(list, c.name)
 			}
@@ -97,11 +97,11 @@ func names(pick func(*row) bool) (list []string) {
 	return list
 }
 
-func inCategory(name string) func(*row) bool {
-	return func(c *row) bool { return hasWord(c.ACL, name) }
+func inCategory(name string) func(*commandSpec) bool {
+	return func(c *commandSpec) bool { return hasWord(c.ACL, name) }
 }
 
-func (s *Session) doCommandGetKeys(_ *row, argv [][]byte) {
+func (s *Session) doCommandGetKeys(_ *commandSpec, argv [][]byte) {
 	args := argv[2:]
 	c := lookup(args[0])
 	if c != nil && len(c.subs) > 0 && len(args) > 1 {
@@ -126,14 +126,14 @@ func (s *Session) doCommandGetKeys(_ *row, argv [][]byte) {
 		}
 		first, last, step = 3, int(n)+2, 1
 	}
-	b := appendArray(s.begin(), (last-first)/step+1)
+	b := appendArray(s.replyBuffer(), (last-first)/step+1)
 	for i := first; i <= last; i += step {
 		b = appendBulk(b, args[i])
 	}
 	s.answer(b)
 }
 
-func (s *Session) doHelp(c *row, _ [][]byte) {
+func (s *Session) doHelp(c *commandSpec, _ [][]byte) {
 	parent, _, _ := strings.Cut(c.name, "|")
 	name := strings.ToUpper(parent)
 	lines := []string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
@@ -141,7 +141,7 @@ func (s *Session) doHelp(c *row, _ [][]byte) {
 		_, word, _ := strings.Cut(sub.name, "|")
 		lines = append(lines, strings.ToUpper(word), "    "+sub.Summary)
 	}
-	b := appendArray(s.begin(), len(lines))
+	b := appendArray(s.replyBuffer(), len(lines))
 	for _, l := range lines {
 		b = appendSimple(b, l)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // appendInfo writes the command's entry in COMMAND INFO.
-func (c *row) appendInfo(b []byte, resp3 bool) []byte {
+func (c *commandSpec) appendInfo(b []byte, resp3 bool) []byte {
 	b = appendArray(b, 10)
 	b = appendBulkString(b, c.name)
 	b = appendInt(b, int64(c.Arity))
@@ -44,7 +44,7 @@ func appendTips(b []byte, words string, resp3 bool) []byte {
 	return b
 }
 
-func (c *row) appendKeySpecs(b []byte, resp3 bool) []byte {
+func (c *commandSpec) appendKeySpecs(b []byte, resp3 bool) []byte {
 	switch {
 	case c.script:
 		return c.appendKeySpec(appendSet(b, 1, resp3), c.Spec, 2, 0, resp3)
@@ -67,7 +67,7 @@ func (c *row) appendKeySpecs(b []byte, resp3 bool) []byte {
 	return b
 }
 
-func (c *row) appendKeySpec(b []byte, flags string, first, last int, resp3 bool) []byte {
+func (c *commandSpec) appendKeySpec(b []byte, flags string, first, last int, resp3 bool) []byte {
 	if c.Notes == "" {
 		b = appendMap(b, 3, resp3)
 	} else {
@@ -95,7 +95,7 @@ func (c *row) appendKeySpec(b []byte, flags string, first, last int, resp3 bool)
 }
 
 // appendDocs writes the command's entry in COMMAND DOCS.
-func (c *row) appendDocs(b []byte, resp3 bool) []byte {
+func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 	fields := []Setting{{"summary", c.Summary}, {"since", c.Since}, {"group", c.Group}}
 	if c.Complexity != "" {
 		fields = append(fields, Setting{"complexity", c.Complexity})

@@ -8,7 +8,7 @@ import "slices"
 // barrier.
 
 // needsBarrier reports whether the reply of the command has to wait for a commit.
-func (s *Session) needsBarrier(c *row) bool {
+func (s *Session) needsBarrier(c *commandSpec) bool {
 	if c.name == "exec" && s.multi.open && !s.multi.failed {
 		return slices.ContainsFunc(s.multi.items, func(it item) bool { return it.cmd.commits }) && s.host.Replicated()
 	}
@@ -16,9 +16,9 @@ func (s *Session) needsBarrier(c *row) bool {
 }
 
 // runBehindBarrier executes a command and holds its reply back.
-func (s *Session) runBehindBarrier(c *row) {
-	s.barrier = s.ring.tail
-	s.ring.push().join = joinBarrier
+func (s *Session) runBehindBarrier(c *commandSpec) {
+	s.barrier = s.replies.tail
+	s.replies.push().join = joinBarrier
 	c.run(s, c, s.argv)
 	s.wait = waitDrained
 	if c.commits { // the commands of a transaction run when the core has answered: see Complete
@@ -28,14 +28,14 @@ func (s *Session) runBehindBarrier(c *row) {
 
 // barrierPending reports whether the session has a barrier that has not ended.
 func (s *Session) barrierPending() bool {
-	return s.barrier >= s.ring.head && s.barrier < s.ring.tail && s.ring.at(s.barrier).join == joinBarrier &&
-		!s.ring.at(s.barrier).done
+	return s.barrier >= s.replies.head && s.barrier < s.replies.tail && s.replies.at(s.barrier).join == joinBarrier &&
+		!s.replies.at(s.barrier).done
 }
 
 // Committed releases the reply that waits for Host.AwaitCommit.
 func (s *Session) Committed() {
 	if s.barrierPending() {
-		s.ring.at(s.barrier).done = true
+		s.replies.at(s.barrier).done = true
 		s.sendFinished()
 	}
 }

@@ -18,15 +18,15 @@ import (
 // the core from reading the value of that answer.
 func (s *Session) Complete(r *step.Reply, body []byte) (counts bool) {
 	seq, part := r.Tag>>partBits, int(r.Tag&partMask)
-	if seq < s.ring.head || seq >= s.ring.tail {
+	if seq < s.replies.head || seq >= s.replies.tail {
 		return false
 	}
-	sl := s.ring.at(seq)
+	sl := s.replies.at(seq)
 	if sl.done {
 		return false
 	}
 	if sl.join == joinFan {
-		if s.fan.reply(s, r, part, body) {
+		if s.fanout.reply(s, r, part, body) {
 			s.finish(seq, sl, r, body)
 		}
 		return false
@@ -74,7 +74,7 @@ func (s *Session) finish(seq uint64, sl *slot, r *step.Reply, body []byte) (coun
 	if counts {
 		sl.shared = body
 	}
-	if seq != s.ring.head {
+	if seq != s.replies.head {
 		sl.buf = s.render(s.buffer(), sl, r, body)
 		s.count(sl.cmd, sl.buf, sl.began)
 		if sl.done = true; sl.mute {
@@ -100,8 +100,8 @@ func (s *Session) finish(seq uint64, sl *slot, r *step.Reply, body []byte) (coun
 
 // sendFinished moves the finished answers at the head of the ring to the output.
 func (s *Session) sendFinished() {
-	for s.ring.len() > 0 {
-		next := s.ring.at(s.ring.head)
+	for s.replies.len() > 0 {
+		next := s.replies.at(s.replies.head)
 		if !next.done {
 			return
 		}
@@ -116,10 +116,10 @@ func (s *Session) sendFinished() {
 // pop drops the command that was answered last. The first since the last publish has taken longest.
 func (s *Session) pop() {
 	if s.longest.cmd == nil {
-		sl := s.ring.at(s.ring.head)
+		sl := s.replies.at(s.replies.head)
 		s.longest = longest{sl.cmd, sl.began, sl.sent}
 	}
-	s.ring.pop()
+	s.replies.pop()
 }
 
 // render appends the answer. r and body are the last reply of the command.

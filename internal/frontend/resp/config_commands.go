@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-func (s *Session) doConfigGet(_ *row, argv [][]byte) {
+func (s *Session) doConfigGet(_ *commandSpec, argv [][]byte) {
 	var hits []Setting
 	for _, set := range s.host.Settings() {
 		for _, pattern := range argv[2:] {
@@ -16,14 +16,14 @@ func (s *Session) doConfigGet(_ *row, argv [][]byte) {
 			}
 		}
 	}
-	b := appendMap(s.begin(), len(hits), s.state.Resp3)
+	b := appendMap(s.replyBuffer(), len(hits), s.state.Resp3)
 	for _, h := range hits {
 		b = appendBulkString(appendBulkString(b, h.Name), h.Value)
 	}
 	s.answer(b)
 }
 
-func (s *Session) doConfigSet(_ *row, argv [][]byte) {
+func (s *Session) doConfigSet(_ *commandSpec, argv [][]byte) {
 	args := argv[2:]
 	if len(args)%2 != 0 {
 		s.fail(command.ErrSyntax)
@@ -68,7 +68,7 @@ func duplicate(changes []Setting) *SettingError {
 	return nil
 }
 
-func (s *Session) doConfigResetStat(*row, [][]byte) {
+func (s *Session) doConfigResetStat(*commandSpec, [][]byte) {
 	s.publish()
 	s.host.ResetStat()
 	s.ok()

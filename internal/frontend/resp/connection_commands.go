@@ -21,37 +21,39 @@ const (
 	errName      = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
-func (s *Session) doPing(c *row, argv [][]byte) {
+func (s *Session) doPing(c *commandSpec, argv [][]byte) {
 	switch {
-	case len(argv) <= 2 && s.heed&heedConfined != 0: // so that it looks like a message
-		b := appendBulkString(appendArray(s.begin(), 2), "pong")
+	case len(argv) <= 2 && s.checks&heedConfined != 0: // so that it looks like a message
+		b := appendBulkString(appendArray(s.replyBuffer(), 2), "pong")
 		s.answer(appendBulk(b, slices.Concat(argv[1:]...)))
 	case len(argv) == 1:
-		s.answer(append(s.begin(), "+PONG\r\n"...))
+		s.answer(append(s.replyBuffer(), "+PONG\r\n"...))
 	case len(argv) == 2:
-		s.answer(appendBulk(s.begin(), argv[1]))
+		s.answer(appendBulk(s.replyBuffer(), argv[1]))
 	default:
 		s.fail(arityText(c))
 	}
 }
 
-func (s *Session) doEcho(_ *row, argv [][]byte) { s.answer(appendBulk(s.begin(), argv[1])) }
+func (s *Session) doEcho(_ *commandSpec, argv [][]byte) {
+	s.answer(appendBulk(s.replyBuffer(), argv[1]))
+}
 
-func (s *Session) doQuit(*row, [][]byte) {
+func (s *Session) doQuit(*commandSpec, [][]byte) {
 	s.ok()
 	s.quitting = true
 }
 
-func (s *Session) doReset(*row, [][]byte) {
+func (s *Session) doReset(*commandSpec, [][]byte) {
 	s.leaveBoard()
 	s.state.DB, s.state.Resp3 = 0, false
 	s.state.Name, s.state.NoEvict, s.state.NoTouch = "", false, false
 	s.welcome()
 	s.multi, s.watching, s.mute = transaction{}, false, muteNone
-	s.answer(append(s.begin(), "+RESET\r\n"...))
+	s.answer(append(s.replyBuffer(), "+RESET\r\n"...))
 }
 
-func (s *Session) doSelect(_ *row, argv [][]byte) {
+func (s *Session) doSelect(_ *commandSpec, argv [][]byte) {
 	n, ok := command.ParseInt(argv[1])
 	switch {
 	case !ok:
@@ -66,7 +68,7 @@ func (s *Session) doSelect(_ *row, argv [][]byte) {
 	}
 }
 
-func (s *Session) doAuth(_ *row, argv [][]byte) {
+func (s *Session) doAuth(_ *commandSpec, argv [][]byte) {
 	switch {
 	case len(argv) > 3:
 		s.fail(command.ErrSyntax)
@@ -86,7 +88,7 @@ func (s *Session) doAuth(_ *row, argv [][]byte) {
 	s.ok()
 }
 
-func (s *Session) doHello(_ *row, argv [][]byte) {
+func (s *Session) doHello(_ *commandSpec, argv [][]byte) {
 	resp3 := s.state.Resp3
 	rest := argv[1:]
 	if len(rest) > 0 {
@@ -106,8 +108,8 @@ func (s *Session) doHello(_ *row, argv [][]byte) {
 		return
 	}
 	s.state.Resp3 = resp3
-	s.reheed()
-	s.answer(s.appendHello(s.begin()))
+	s.updateChecks()
+	s.answer(s.appendHello(s.replyBuffer()))
 }
 
 // greet carries out the options of HELLO. It does one after the other: those before a bad one have
@@ -165,9 +167,9 @@ func printable(b []byte) bool {
 	return true
 }
 
-func (s *Session) doTime(*row, [][]byte) {
+func (s *Session) doTime(*commandSpec, [][]byte) {
 	ms := s.host.Now()
-	b := appendArray(s.begin(), 2)
+	b := appendArray(s.replyBuffer(), 2)
 	b = appendBulkString(b, strconv.FormatInt(ms/1000, 10))
 	s.answer(appendBulkString(b, strconv.FormatInt(ms%1000*1000, 10)))
 }

@@ -68,7 +68,7 @@ func (c *Counters) Calls() (n int64) {
 
 // tally is what was counted for one command.
 type tally struct {
-	cmd                     *row
+	cmd                     *commandSpec
 	calls, failed, rejected int64
 	// micros is the time between taking commands up and answering them, summed up. In a session it
 	// holds only the negative sum of the starting times: publish adds the end.
@@ -84,7 +84,7 @@ type Counts struct {
 	errors       map[string]int64 // error answers by their first word
 }
 
-func (n *Counts) of(c *row) *tally {
+func (n *Counts) of(c *commandSpec) *tally {
 	if n.last < len(n.tallies) && n.tallies[n.last].cmd == c {
 		return &n.tallies[n.last]
 	}
@@ -99,7 +99,7 @@ func (n *Counts) of(c *row) *tally {
 }
 
 // count counts an answer and its command. c is nil if the answer belongs to no command.
-func (s *Session) count(c *row, answer []byte, began int64) {
+func (s *Session) count(c *commandSpec, answer []byte, began int64) {
 	if answer[0] == '-' {
 		s.countError(c, answer)
 	}
@@ -132,7 +132,7 @@ func (s *Session) countCalls(c *script.Counts) {
 	}
 }
 
-func (s *Session) countError(c *row, answer []byte) {
+func (s *Session) countError(c *commandSpec, answer []byte) {
 	word, _, _ := bytes.Cut(bytes.TrimRight(answer[1:], "\r\n"), []byte{' '})
 	s.counts.addErrors(string(word), 1)
 	if c != nil {

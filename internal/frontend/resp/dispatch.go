@@ -45,7 +45,7 @@ func (s *Session) dispatch() bool {
 		s.fail(text)
 		return true
 	}
-	if s.heed&HeedPauseWrites != 0 && s.pauses(c) {
+	if s.checks&HeedPauseWrites != 0 && s.pauses(c) {
 		return false
 	}
 	if s.multi.open && !c.direct && c.name != "quit" && c.name != "reset" {
@@ -55,7 +55,7 @@ func (s *Session) dispatch() bool {
 	if s.mustWait(c) {
 		return false
 	}
-	if s.heed != 0 && !s.attend(c) {
+	if s.checks != 0 && !s.precheck(c) {
 		return true
 	}
 	s.state.Command, s.running = c.name, c
@@ -65,7 +65,7 @@ func (s *Session) dispatch() bool {
 		c.run(s, c, s.argv)
 	}
 	s.running = nil
-	if c.alone {
+	if c.exclusive {
 		s.wait = waitDrained
 	}
 	return true
@@ -79,7 +79,7 @@ func isHTTP(word []byte) bool {
 }
 
 // reject returns the error for a command that can't be executed whatever the store holds, or "".
-func (s *Session) reject(c *row) string {
+func (s *Session) reject(c *commandSpec) string {
 	switch {
 	case c == nil:
 		return unknownText(s.argv)
@@ -95,7 +95,7 @@ func (s *Session) reject(c *row) string {
 			return denialText(why, c)
 		}
 	}
-	if s.heed&HeedFull != 0 && s.grows(c) {
+	if s.checks&HeedFull != 0 && s.grows(c) {
 		return fault.MaxMemory
 	}
 	for i, a := range s.argv {
@@ -114,7 +114,7 @@ func (s *Session) reject(c *row) string {
 }
 
 // grows reports whether a command may take memory: that of keys, or of a transaction.
-func (s *Session) grows(c *row) bool {
+func (s *Session) grows(c *commandSpec) bool {
 	switch {
 	case c.do != nil && c.do.Grows():
 		return true
@@ -128,8 +128,8 @@ func (s *Session) grows(c *row) bool {
 
 // mustWait reports whether the command can't begin while others are pending. It notes in s.wait
 // what the command waits for.
-func (s *Session) mustWait(c *row) bool {
-	if c.alone && s.ring.len() > 0 {
+func (s *Session) mustWait(c *commandSpec) bool {
+	if c.exclusive && s.replies.len() > 0 {
 		s.wait = waitDrained
 		return true
 	}
@@ -142,7 +142,7 @@ func (s *Session) mustWait(c *row) bool {
 	return false
 }
 
-func arityText(c *row) string { return command.ArityText(c.name) }
+func arityText(c *commandSpec) string { return command.ArityText(c.name) }
 
 const textBytes = 128 // how many bytes of what a client sent an error text repeats
 

@@ -19,15 +19,15 @@ type fan interface {
 }
 
 // start begins a fan for the current command.
-func (s *Session) start(c *row, f fan) {
+func (s *Session) start(c *commandSpec, f fan) {
 	s.request(c, joinFan, 0)
-	s.fan = f
+	s.fanout = f
 	f.issue(s)
 }
 
 func (s *Session) endFan(b []byte, sl *slot, r *step.Reply, body []byte) []byte {
-	f := s.fan
-	s.fan, s.gathered = nil, 0 // no other command was under way
+	f := s.fanout
+	s.fanout, s.gathered = nil, 0 // no other command was under way
 	return f.render(s, b, sl, r, body)
 }
 

@@ -31,7 +31,7 @@ func FuzzFeed(f *testing.F) {
 		odd := newRig(small)
 		odd.host.clients = nil
 		odd.hold, odd.shuffle = true, rng
-		for rest := data; len(rest) > 0 || odd.s.ring.len() > 0 || odd.s.Runnable(); {
+		for rest := data; len(rest) > 0 || odd.s.replies.len() > 0 || odd.s.Runnable(); {
 			if odd.s.Closing() {
 				break
 			}
@@ -43,7 +43,7 @@ func FuzzFeed(f *testing.F) {
 			n := min(len(rest), 1+rng.Intn(30))
 			odd.feed(append([]byte(nil), rest[:n]...))
 			rest = rest[n:]
-			if held := len(odd.s.held) - odd.s.heldFrom; held > 1000 {
+			if held := len(odd.s.input) - odd.s.heldFrom; held > 1000 {
 				t.Fatalf("%d bytes are held", held)
 			}
 		}

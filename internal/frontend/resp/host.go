@@ -15,9 +15,9 @@ type Host interface {
 	Now() int64
 	// Begin is called once for all commands that have arrived together. It returns Micros, and what
 	// the host says about these commands: see ofHost.
-	Begin() (micros int64, heed Heed)
-	// Board lets f use the board of the port. f must not call the host.
-	Board(f func(*pubsub.Board))
+	Begin() (micros int64, heed Checks)
+	// WithBroker lets f use the board of the port. f must not call the host.
+	WithBroker(f func(*pubsub.Broker))
 	// Mail takes what the board has posted to a client and Deliver was not given yet.
 	Mail(id step.ConnID) []*pubsub.Message
 	// Addr is the address of a client.
@@ -27,7 +27,7 @@ type Host interface {
 	// Count adds what a session has counted to the Counters.
 	Count(n *Counts)
 	// Facts is what INFO shows about the process.
-	Facts() Facts
+	Facts() ServerInfo
 	// Users lets a function use the users of the port. All sessions share them.
 	Users(use func(us *acl.Users))
 	// LoadUsers reads their file, or says what is wrong with it. there is false if the port has none.
@@ -59,7 +59,7 @@ type Host interface {
 	// SpikesFrom is how long a command takes that Spikes notes, in milliseconds.
 	SpikesFrom() int64
 	// Spikes lets a function use the spikes of the port.
-	Spikes(use func(l *Spikes))
+	Spikes(use func(l *LatencyMonitor))
 	// Clients returns the connections, ordered by id.
 	Clients() []Client
 	// Routers returns the routers of the group, by number; none if there is one router.
@@ -125,14 +125,14 @@ type Client struct {
 	NoEvict       bool
 	NoTouch       bool
 	Paused        bool
-	Told          Told
+	Subscriptions Subscriptions
 	InputBytes    int
 	OutputBytes   int
 	Authenticated bool
 }
 
-// Facts is what INFO shows about the process.
-type Facts struct {
+// ServerInfo is what INFO shows about the process.
+type ServerInfo struct {
 	Counters            *Counters
 	RunID               string
 	TCPPort             int

@@ -24,7 +24,7 @@ import (
 // notDefault are the sections that INFO shows only if asked for.
 var notDefault = []string{"commandstats"}
 
-func (s *Session) doInfo(c *row, argv [][]byte) {
+func (s *Session) doInfo(c *commandSpec, argv [][]byte) {
 	s.publish()
 	f := s.host.Facts()
 	var wanted []string
@@ -43,7 +43,7 @@ func (s *Session) doInfo(c *row, argv [][]byte) {
 		}
 	}
 	if !picks("keyspace") {
-		s.answer(appendText(s.begin(), b, s.state.Resp3))
+		s.answer(appendText(s.replyBuffer(), b, s.state.Resp3))
 		return
 	}
 	s.request(c, joinInfo, 1).buf = b
@@ -84,7 +84,7 @@ func (sec *section) append(b []byte) []byte {
 
 // sections are those of INFO, in the order of Redis, with the fields that clients and tools look
 // for.
-func (f *Facts) sections() []section {
+func (f *ServerInfo) sections() []section {
 	c := f.Counters
 	n := func(v int64) string { return strconv.FormatInt(v, 10) }
 	loading := "0"

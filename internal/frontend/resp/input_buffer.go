@@ -11,16 +11,16 @@ import (
 // the argument that is arriving. So memory grows with what has arrived, not with the length that
 // the client announced, and the whole argument just fits.
 func (s *Session) hold(data []byte) {
-	if need := len(s.held) + len(data); need > cap(s.held) {
+	if need := len(s.input) + len(data); need > cap(s.input) {
 		room := 2 * need
 		if end := s.parser.argumentEnd(); end > 0 && s.heldFrom+end >= need {
 			room = min(room, s.heldFrom+end)
 		}
-		bigger := make([]byte, len(s.held), max(need, room))
-		copy(bigger, s.held)
-		s.held = bigger
+		bigger := make([]byte, len(s.input), max(need, room))
+		copy(bigger, s.input)
+		s.input = bigger
 	}
-	s.held = append(s.held, data...)
+	s.input = append(s.input, data...)
 }
 
 // giveAway lets the core keep the large values of these requests without copying them. They lie in
@@ -37,8 +37,8 @@ func (s *Session) giveAway(batch []step.Input) {
 	if large == 0 {
 		return
 	}
-	if rest := s.held[s.heldFrom:]; len(rest) <= large {
-		s.held, s.heldFrom = append([]byte(nil), rest...), 0
+	if rest := s.input[s.heldFrom:]; len(rest) <= large {
+		s.input, s.heldFrom = append([]byte(nil), rest...), 0
 		return
 	}
 	for i := range batch {

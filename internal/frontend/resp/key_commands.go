@@ -6,16 +6,16 @@ import (
 )
 
 // keyedCommands makes rows of the commands in package command.
-func keyedCommands() []row {
-	rows := make([]row, len(command.Table))
+func keyedCommands() []commandSpec {
+	rows := make([]commandSpec, len(command.Table))
 	for i, c := range command.Table {
-		rows[i] = row{name: c.Name, differs: c.Differs, values: c.Values, do: c, run: (*Session).doKeyed, alone: c == command.Watch}
+		rows[i] = commandSpec{name: c.Name, differs: c.Differs, values: c.Values, do: c, run: (*Session).doKeyed, exclusive: c == command.Watch}
 	}
 	return rows
 }
 
 // doKeyed hands a command on keys to the core.
-func (s *Session) doKeyed(c *row, argv [][]byte) {
+func (s *Session) doKeyed(c *commandSpec, argv [][]byte) {
 	a := &s.args
 	if text := c.do.Read(argv, a, s.limits.Databases); text != "" {
 		s.fail(text)
@@ -27,7 +27,7 @@ func (s *Session) doKeyed(c *row, argv [][]byte) {
 	}
 	if c.do.All == nil && c.LastKey(len(argv)) == c.First && c.do.Fold != command.List {
 		in := s.one(c, joinReply, step.OpCommand, argv[c.First])
-		in.Do, in.Flags, in.N, in.M, in.Value, in.Refusal = c.do, a.Flags, a.N, a.M, a.Value, a.Refusal
+		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = c.do, a.Flags, a.N, a.M, a.Value, a.Refusal
 		return
 	}
 	p, text := step.NewStatement(c.do, argv, a, s.state.DB)
@@ -35,7 +35,7 @@ func (s *Session) doKeyed(c *row, argv [][]byte) {
 		s.fail(text)
 		return
 	}
-	s.one(c, joinReply, step.OpTogether, nil).Statements = []step.Statement{p}
+	s.one(c, joinReply, step.OpMultiKey, nil).Statements = []step.Statement{p}
 }
 
 func b2i(b bool) int64 {

@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-func (s *Session) doKeys(c *row, argv [][]byte) {
+func (s *Session) doKeys(c *commandSpec, argv [][]byte) {
 	l := &listing{kind: listKeys}
 	if string(argv[1]) != "*" {
 		l.match = append([]byte{}, argv[1]...)
@@ -14,9 +14,9 @@ func (s *Session) doKeys(c *row, argv [][]byte) {
 	s.start(c, l)
 }
 
-func (s *Session) doDBSize(c *row, _ [][]byte) { s.start(c, &listing{kind: listCount}) }
+func (s *Session) doDBSize(c *commandSpec, _ [][]byte) { s.start(c, &listing{kind: listCount}) }
 
-func (s *Session) doScan(c *row, argv [][]byte) {
+func (s *Session) doScan(c *commandSpec, argv [][]byte) {
 	cursor, ok := parseCursor(argv[1])
 	if !ok {
 		s.fail("ERR invalid cursor")
@@ -29,7 +29,7 @@ func (s *Session) doScan(c *row, argv [][]byte) {
 	}
 	if cursor>>cursorBits != 0 {
 		// No cursor that was given out is so large. It means the end of the key space.
-		s.answer(append(s.begin(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
+		s.answer(append(s.replyBuffer(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
 		return
 	}
 	f.from = kv.Hash(cursor << cursorShift)
@@ -62,17 +62,17 @@ func (c *scan) options(args [][]byte) string {
 	return ""
 }
 
-func (s *Session) doFlushDB(c *row, argv [][]byte) {
+func (s *Session) doFlushDB(c *commandSpec, argv [][]byte) {
 	if s.flushFits(argv) {
 		s.one(c, joinReply, step.OpFlush, nil)
 	}
 }
 
-func (s *Session) doFlushAll(c *row, argv [][]byte) {
+func (s *Session) doFlushAll(c *commandSpec, argv [][]byte) {
 	if !s.flushFits(argv) {
 		return
 	}
-	s.one(c, joinReply, step.OpTogether, nil).Statements = []step.Statement{{DB: step.AllDatabases}}
+	s.one(c, joinReply, step.OpMultiKey, nil).Statements = []step.Statement{{DB: step.AllDatabases}}
 }
 
 func (s *Session) flushFits(argv [][]byte) bool {

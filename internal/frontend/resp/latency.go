@@ -65,28 +65,28 @@ func (t *times) append(b []byte, resp3 bool) []byte {
 
 // doLatencyHistogram shows the named commands with their subcommands, or all, as far as they were
 // called.
-func (s *Session) doLatencyHistogram(_ *row, argv [][]byte) {
+func (s *Session) doLatencyHistogram(_ *commandSpec, argv [][]byte) {
 	c := s.host.Facts().Counters
-	var list []*row
+	var list []*commandSpec
 	if len(argv) == 2 {
-		list = slices.SortedFunc(maps.Values(commands), func(a, b *row) int { return cmp.Compare(a.name, b.name) })
+		list = slices.SortedFunc(maps.Values(commands), func(a, b *commandSpec) int { return cmp.Compare(a.name, b.name) })
 	}
 	for _, name := range argv[2:] {
 		if r := find(name); r != nil {
 			list = append(append(list, r), r.subs...)
 		}
 	}
-	list = slices.DeleteFunc(list, func(r *row) bool { return c.commands[r.index].calls == 0 })
-	b := appendMap(s.begin(), len(list), s.state.Resp3)
+	list = slices.DeleteFunc(list, func(r *commandSpec) bool { return c.commands[r.index].calls == 0 })
+	b := appendMap(s.replyBuffer(), len(list), s.state.Resp3)
 	for _, r := range list {
 		b = c.commands[r.index].took.append(appendBulkString(b, r.name), s.state.Resp3)
 	}
 	s.answer(b)
 }
 
-// Spikes has the commands that took longer than the setting latency-monitor-threshold, for LATENCY.
+// LatencyMonitor has the commands that took longer than the setting latency-monitor-threshold, for LATENCY.
 // The store has one event of those of Redis, "command".
-type Spikes struct {
+type LatencyMonitor struct {
 	list    []spike // the latest at the end
 	longest int64
 }
@@ -99,7 +99,7 @@ const (
 )
 
 // Add notes a command. Of one second only the longest is kept.
-func (l *Spikes) Add(at, millis int64) {
+func (l *LatencyMonitor) Add(at, millis int64) {
 	l.longest = max(l.longest, millis)
 	if last := len(l.list) - 1; last >= 0 && l.list[last].at == at {
 		l.list[last].millis = max(l.list[last].millis, millis)
@@ -111,34 +111,34 @@ func (l *Spikes) Add(at, millis int64) {
 }
 
 // spikes returns a copy of those of an event.
-func (s *Session) spikes(event []byte) (copied Spikes) {
+func (s *Session) spikes(event []byte) (copied LatencyMonitor) {
 	if command.EqualFold(event, commandEvent) {
-		s.host.Spikes(func(l *Spikes) { copied = Spikes{slices.Clone(l.list), l.longest} })
+		s.host.Spikes(func(l *LatencyMonitor) { copied = LatencyMonitor{slices.Clone(l.list), l.longest} })
 	}
 	return copied
 }
 
-func (s *Session) doLatencyHistory(_ *row, argv [][]byte) {
+func (s *Session) doLatencyHistory(_ *commandSpec, argv [][]byte) {
 	l := s.spikes(argv[2])
-	b := appendArray(s.begin(), len(l.list))
+	b := appendArray(s.replyBuffer(), len(l.list))
 	for _, p := range l.list {
 		b = appendInt(appendInt(appendArray(b, 2), p.at), p.millis)
 	}
 	s.answer(b)
 }
 
-func (s *Session) doLatencyLatest(*row, [][]byte) {
+func (s *Session) doLatencyLatest(*commandSpec, [][]byte) {
 	l := s.spikes([]byte(commandEvent))
 	if len(l.list) == 0 {
-		s.answer(appendArray(s.begin(), 0))
+		s.answer(appendArray(s.replyBuffer(), 0))
 		return
 	}
 	last := l.list[len(l.list)-1]
-	b := appendBulkString(appendArray(appendArray(s.begin(), 1), 4), commandEvent)
+	b := appendBulkString(appendArray(appendArray(s.replyBuffer(), 1), 4), commandEvent)
 	s.answer(appendInt(appendInt(appendInt(b, last.at), last.millis), l.longest))
 }
 
-func (s *Session) doLatencyGraph(_ *row, argv [][]byte) {
+func (s *Session) doLatencyGraph(_ *commandSpec, argv [][]byte) {
 	l := s.spikes(argv[2])
 	if len(l.list) == 0 {
 		s.fail("ERR No samples available for event '" + command.Clip(argv[2], textBytes) + "'")
@@ -153,17 +153,17 @@ func (s *Session) doLatencyGraph(_ *row, argv [][]byte) {
 	for _, p := range l.list {
 		text = fmt.Appendf(text, "%ds ago: %d ms\n", now-p.at, p.millis)
 	}
-	s.answer(appendText(s.begin(), text, s.state.Resp3))
+	s.answer(appendText(s.replyBuffer(), text, s.state.Resp3))
 }
 
 // doLatencyReset forgets the events that are named, or all, and tells how many there were.
-func (s *Session) doLatencyReset(_ *row, argv [][]byte) {
+func (s *Session) doLatencyReset(_ *commandSpec, argv [][]byte) {
 	n := int64(0)
 	if len(argv) == 2 || slices.ContainsFunc(argv[2:], func(a []byte) bool { return command.EqualFold(a, commandEvent) }) {
-		s.host.Spikes(func(l *Spikes) {
+		s.host.Spikes(func(l *LatencyMonitor) {
 			n = b2i(len(l.list) > 0)
-			*l = Spikes{}
+			*l = LatencyMonitor{}
 		})
 	}
-	s.answer(appendInt(s.begin(), n))
+	s.answer(appendInt(s.replyBuffer(), n))
 }

@@ -29,7 +29,7 @@ func TestLatency(t *testing.T) {
 }
 
 func TestSpikes(t *testing.T) {
-	var l Spikes
+	var l LatencyMonitor
 	for i := range int64(200) {
 		l.Add(i, 300-i)
 		l.Add(i, 1)

@@ -39,7 +39,7 @@ func TestPageOfCommands(t *testing.T) {
 func pageOfCommands() string {
 	type lists struct{ same, other []string } // as in Redis, or not
 	groups := map[string]*lists{}
-	list := names(func(c *row) bool {
+	list := names(func(c *commandSpec) bool {
 		return c.run != nil && c.Group != "" && !strings.HasPrefix(c.name, "cluster|") && !strings.HasSuffix(c.name, "|help")
 	})
 	slices.Sort(list)

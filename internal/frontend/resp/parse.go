@@ -241,7 +241,7 @@ func (p *parser) arguments(b []byte, argv [][]byte) [][]byte {
 }
 
 // refusalText is the error that names the limit.
-func (p *parser) refusalText(c *row) string {
+func (p *parser) refusalText(c *commandSpec) string {
 	r := &p.refusal
 	if r.text != "" {
 		return r.text

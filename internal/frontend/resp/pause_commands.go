@@ -4,9 +4,9 @@ import "github.com/distributedstorage/ds/internal/command"
 
 // pauses reports whether the clients' pause holds up the command. It notes in s.wait what the
 // command waits for.
-func (s *Session) pauses(c *row) bool {
+func (s *Session) pauses(c *commandSpec) bool {
 	switch {
-	case s.heed&HeedPauseAll != 0:
+	case s.checks&HeedPauseAll != 0:
 		s.pause = HeedPauseAll
 	case s.writes(c):
 		s.pause = HeedPauseWrites
@@ -19,7 +19,7 @@ func (s *Session) pauses(c *row) bool {
 
 // writes reports whether the command that was parsed may change a key, or tell other clients
 // something.
-func (s *Session) writes(c *row) bool {
+func (s *Session) writes(c *commandSpec) bool {
 	it := item{cmd: c}
 	if c.name == "exec" {
 		return s.multi.writes
@@ -31,7 +31,7 @@ func (s *Session) writes(c *row) bool {
 	return it.writes()
 }
 
-func (s *Session) doPause(_ *row, argv [][]byte) {
+func (s *Session) doPause(_ *commandSpec, argv [][]byte) {
 	millis, ok := command.ParseInt(argv[2])
 	all := len(argv) == 3 || command.EqualFold(argv[3], "all")
 	switch {
@@ -50,7 +50,7 @@ func (s *Session) doPause(_ *row, argv [][]byte) {
 	}
 }
 
-func (s *Session) doUnpause(*row, [][]byte) {
+func (s *Session) doUnpause(*commandSpec, [][]byte) {
 	s.host.Unpause()
 	s.listen()
 	s.ok()

@@ -9,26 +9,26 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Heed says why a command can't just run. It is 0 for nearly all sessions, so that this costs them
+// Checks says why a command can't just run. It is 0 for nearly all sessions, so that this costs them
 // nothing.
-type Heed uint8
+type Checks uint8
 
 // The reasons.
 const (
-	HeedMonitors    Heed = 1 << iota // somebody wants to see all commands
-	HeedFull                         // nothing may be written that takes memory: see step.Limit
-	HeedPauseWrites                  // commands that write wait for the end of a pause
-	HeedPauseAll                     // so do all others
-	HeedUsers                        // what the client may do may have changed
-	heedCache                        // the client has a cache, which must be told of changes
-	heedConfined                     // the client has subscribed with RESP2: few commands are allowed
+	HeedMonitors    Checks = 1 << iota // somebody wants to see all commands
+	HeedFull                           // nothing may be written that takes memory: see step.Limit
+	HeedPauseWrites                    // commands that write wait for the end of a pause
+	HeedPauseAll                       // so do all others
+	HeedUsers                          // what the client may do may have changed
+	heedCache                          // the client has a cache, which must be told of changes
+	heedConfined                       // the client has subscribed with RESP2: few commands are allowed
 )
 
 // ofHost has the reasons that Host.Begin may give.
 const ofHost = HeedMonitors | HeedFull | HeedPauseWrites | HeedPauseAll | HeedUsers
 
-// Told is what a client is told besides its answers, as CLIENT LIST shows it.
-type Told struct {
+// Subscriptions is what a client is told besides its answers, as CLIENT LIST shows it.
+type Subscriptions struct {
 	Channels, Patterns, Shards int // that it has subscribed to
 	Monitors                   bool
 	Caches                     bool // it has a cache
@@ -38,11 +38,11 @@ type Told struct {
 }
 
 // subscribed reports whether the client may be sent messages of channels.
-func (t *Told) subscribed() bool { return t.Channels+t.Patterns+t.Shards > 0 }
+func (t *Subscriptions) subscribed() bool { return t.Channels+t.Patterns+t.Shards > 0 }
 
-// attend does what a command needs before it runs. It returns false if the command was refused.
-func (s *Session) attend(c *row) bool {
-	if s.heed&heedConfined != 0 && !strings.Contains(confined, " "+c.name+" ") {
+// precheck does what a command needs before it runs. It returns false if the command was refused.
+func (s *Session) precheck(c *commandSpec) bool {
+	if s.checks&heedConfined != 0 && !strings.Contains(confined, " "+c.name+" ") {
 		s.counts.of(c).rejected++
 		text := "Can't execute '" + c.name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 		if c.name == "exec" {
@@ -52,10 +52,10 @@ func (s *Session) attend(c *row) bool {
 		}
 		return false
 	}
-	if s.heed&HeedMonitors != 0 {
-		s.show(c)
+	if s.checks&HeedMonitors != 0 {
+		s.feedMonitors(c)
 	}
-	if s.heed&heedCache != 0 {
+	if s.checks&heedCache != 0 {
 		s.remember(c)
 	}
 	return true
@@ -66,37 +66,37 @@ const confined = " subscribe unsubscribe psubscribe punsubscribe ssubscribe suns
 
 // listen takes what the host says about the commands that follow.
 func (s *Session) listen() {
-	var others Heed
+	var others Checks
 	s.began, others = s.host.Begin()
-	s.heed = s.heed&^ofHost | others
+	s.checks = s.checks&^ofHost | others
 	if others&HeedUsers != 0 {
-		s.recognise()
+		s.reloadACL()
 	}
 }
 
-// reheed sets s.heed after something about the client has changed.
-func (s *Session) reheed() {
-	t := &s.state.Told
-	s.heed &= ofHost
+// updateChecks sets s.heed after something about the client has changed.
+func (s *Session) updateChecks() {
+	t := &s.state.Subscriptions
+	s.checks &= ofHost
 	if t.subscribed() && !s.state.Resp3 {
-		s.heed |= heedConfined
+		s.checks |= heedConfined
 	}
 	if t.Caches {
-		s.heed |= heedCache
+		s.checks |= heedCache
 	}
 }
 
-func (s *Session) doMonitor(*row, [][]byte) {
-	if !s.state.Told.Monitors {
-		s.state.Told.Monitors = true
-		s.host.Board(func(b *pubsub.Board) { b.Monitor(s.id, true) })
+func (s *Session) doMonitor(*commandSpec, [][]byte) {
+	if !s.state.Subscriptions.Monitors {
+		s.state.Subscriptions.Monitors = true
+		s.host.WithBroker(func(b *pubsub.Broker) { b.Monitor(s.id, true) })
 	}
 	s.ok()
 }
 
-// show shows the command to those who monitor. As in Redis, they see no commands of administrators
+// feedMonitors shows the command to those who monitor. As in Redis, they see no commands of administrators
 // and no passwords.
-func (s *Session) show(c *row) {
+func (s *Session) feedMonitors(c *commandSpec) {
 	if hasWord(c.Flags, "admin") {
 		return
 	}
@@ -118,7 +118,7 @@ func (s *Session) show(c *row) {
 			hide = 2
 		}
 	}
-	s.host.Board(func(b *pubsub.Board) { b.Show(line) })
+	s.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
 }
 
 // showing begins a line for those who monitor. by is whose command it is.

@@ -7,7 +7,7 @@ import (
 )
 
 // kindOf is what a command of subscriptions is about, by its first letter, or that of its word.
-func kindOf(c *row) pubsub.Kind {
+func kindOf(c *commandSpec) pubsub.Kind {
 	name := c.name
 	if _, word, sub := strings.Cut(name, "|"); sub {
 		name = word
@@ -23,11 +23,11 @@ func kindOf(c *row) pubsub.Kind {
 
 const errSubscriptions = "ERR the names of all clients' subscriptions take more than the limit of 64 MiB"
 
-func (s *Session) doSubscribe(c *row, argv [][]byte) {
-	k, b := kindOf(c), s.begin()
+func (s *Session) doSubscribe(c *commandSpec, argv [][]byte) {
+	k, b := kindOf(c), s.replyBuffer()
 	for _, name := range argv[1:] {
 		room := false
-		s.host.Board(func(board *pubsub.Board) {
+		s.host.WithBroker(func(board *pubsub.Broker) {
 			room = board.Subscribe(s.id, k, string(name))
 			s.countRooms(board)
 		})
@@ -40,17 +40,17 @@ func (s *Session) doSubscribe(c *row, argv [][]byte) {
 	s.notify(b)
 }
 
-func (s *Session) doUnsubscribe(c *row, argv [][]byte) {
-	k, b, names := kindOf(c), s.begin(), argv[1:]
+func (s *Session) doUnsubscribe(c *commandSpec, argv [][]byte) {
+	k, b, names := kindOf(c), s.replyBuffer(), argv[1:]
 	if len(names) == 0 {
-		s.host.Board(func(board *pubsub.Board) {
+		s.host.WithBroker(func(board *pubsub.Broker) {
 			for _, name := range board.Rooms(s.id, k) {
 				names = append(names, []byte(name))
 			}
 		})
 	}
 	for _, name := range names {
-		s.host.Board(func(board *pubsub.Board) {
+		s.host.WithBroker(func(board *pubsub.Broker) {
 			board.Unsubscribe(s.id, k, string(name))
 			s.countRooms(board)
 		})
@@ -62,16 +62,16 @@ func (s *Session) doUnsubscribe(c *row, argv [][]byte) {
 	s.notify(b)
 }
 
-func (s *Session) countRooms(b *pubsub.Board) {
-	t := &s.state.Told
+func (s *Session) countRooms(b *pubsub.Broker) {
+	t := &s.state.Subscriptions
 	t.Channels, t.Patterns, t.Shards = b.Subscriptions(s.id, pubsub.Channel), b.Subscriptions(s.id, pubsub.Pattern), b.Subscriptions(s.id, pubsub.Shard)
-	s.reheed()
+	s.updateChecks()
 }
 
 // appendRoom confirms a subscription, or its end. It tells how many there are now. Channels and
 // patterns are counted together.
-func (s *Session) appendRoom(b []byte, c *row, k pubsub.Kind, name []byte) []byte {
-	t := &s.state.Told
+func (s *Session) appendRoom(b []byte, c *commandSpec, k pubsub.Kind, name []byte) []byte {
+	t := &s.state.Subscriptions
 	b = appendBulkString(appendPush(b, 3, s.state.Resp3), c.name)
 	if name == nil {
 		b = appendNull(b, s.state.Resp3)
@@ -84,16 +84,16 @@ func (s *Session) appendRoom(b []byte, c *row, k pubsub.Kind, name []byte) []byt
 	return appendInt(b, int64(t.Channels+t.Patterns))
 }
 
-func (s *Session) doPublish(c *row, argv [][]byte) {
+func (s *Session) doPublish(c *commandSpec, argv [][]byte) {
 	sent := 0
-	s.host.Board(func(b *pubsub.Board) { sent = b.Publish(kindOf(c), argv[1], argv[2]) })
-	s.answer(appendInt(s.begin(), int64(sent)))
-	if s.state.Told.subscribed() && !s.capturing { // its own message comes before later answers
+	s.host.WithBroker(func(b *pubsub.Broker) { sent = b.Publish(kindOf(c), argv[1], argv[2]) })
+	s.answer(appendInt(s.replyBuffer(), int64(sent)))
+	if s.state.Subscriptions.subscribed() && !s.capturing { // its own message comes before later answers
 		s.Deliver(s.host.Mail(s.id))
 	}
 }
 
-func (s *Session) doChannels(c *row, argv [][]byte) {
+func (s *Session) doChannels(c *commandSpec, argv [][]byte) {
 	var pattern []byte
 	switch len(argv) {
 	case 2:
@@ -104,17 +104,17 @@ func (s *Session) doChannels(c *row, argv [][]byte) {
 		return
 	}
 	var list []string
-	s.host.Board(func(b *pubsub.Board) { list = b.Channels(kindOf(c), pattern) })
-	b := appendArray(s.begin(), len(list))
+	s.host.WithBroker(func(b *pubsub.Broker) { list = b.Channels(kindOf(c), pattern) })
+	b := appendArray(s.replyBuffer(), len(list))
 	for _, name := range list {
 		b = appendBulkString(b, name)
 	}
 	s.answer(b)
 }
 
-func (s *Session) doNumSub(c *row, argv [][]byte) {
-	out := appendArray(s.begin(), 2*(len(argv)-2))
-	s.host.Board(func(b *pubsub.Board) {
+func (s *Session) doNumSub(c *commandSpec, argv [][]byte) {
+	out := appendArray(s.replyBuffer(), 2*(len(argv)-2))
+	s.host.WithBroker(func(b *pubsub.Broker) {
 		for _, name := range argv[2:] {
 			out = appendInt(appendBulk(out, name), int64(b.Members(kindOf(c), string(name))))
 		}
@@ -122,10 +122,10 @@ func (s *Session) doNumSub(c *row, argv [][]byte) {
 	s.answer(out)
 }
 
-func (s *Session) doNumPat(*row, [][]byte) {
+func (s *Session) doNumPat(*commandSpec, [][]byte) {
 	n := 0
-	s.host.Board(func(b *pubsub.Board) { n = b.Count(pubsub.Pattern) })
-	s.answer(appendInt(s.begin(), int64(n)))
+	s.host.WithBroker(func(b *pubsub.Broker) { n = b.Count(pubsub.Pattern) })
+	s.answer(appendInt(s.replyBuffer(), int64(n)))
 }
 
 // Deliver takes messages from the board of the port. They are sent at once, between the answers.
@@ -150,12 +150,12 @@ func (s *Session) deliver(list []*pubsub.Message) {
 	if apart(m) {
 		s.share(m.Text, false)
 	}
-	if m.Kind != pubsub.Invalidate || m.Redirected || s.ring.len() == 0 {
+	if m.Kind != pubsub.Invalidate || m.Redirected || s.replies.len() == 0 {
 		return
 	}
-	sl := s.ring.at(s.ring.tail - 1)
+	sl := s.replies.at(s.replies.tail - 1)
 	if !sl.done || sl.shared != nil {
-		sl = s.ring.push()
+		sl = s.replies.push()
 		sl.done, sl.buf = true, s.buffer()
 	}
 	before := len(sl.buf)
@@ -180,7 +180,7 @@ func (s *Session) appendMessage(b []byte, list []*pubsub.Message) []byte {
 		}
 		return append(append(append(b, '+'), m.Text...), "\r\n"...)
 	case pubsub.Unreachable:
-		s.state.Told.Broken = true
+		s.state.Subscriptions.Broken = true
 		if !r3 {
 			return b
 		}
@@ -189,7 +189,7 @@ func (s *Session) appendMessage(b []byte, list []*pubsub.Message) []byte {
 		switch {
 		case r3:
 			b = appendBulkString(appendPush(b, 2, r3), "invalidate")
-		case m.Redirected && s.state.Told.subscribed():
+		case m.Redirected && s.state.Subscriptions.subscribed():
 			b = appendBulkString(appendBulkString(appendPush(b, 3, r3), "message"), invalidations)
 		default:
 			return b
@@ -218,10 +218,10 @@ func (s *Session) appendMessage(b []byte, list []*pubsub.Message) []byte {
 
 // leaveBoard ends all that the client is told besides its answers, for RESET.
 func (s *Session) leaveBoard() {
-	if s.state.Told == (Told{}) {
+	if s.state.Subscriptions == (Subscriptions{}) {
 		return
 	}
-	s.host.Board(func(b *pubsub.Board) { b.Leave(s.id) })
-	s.state.Told, s.tracking = Told{}, tracking{}
-	s.reheed()
+	s.host.WithBroker(func(b *pubsub.Broker) { b.Leave(s.id) })
+	s.state.Subscriptions, s.tracking = Subscriptions{}, tracking{}
+	s.updateChecks()
 }

@@ -24,7 +24,7 @@ func TestCacheForgetsWhatIsOnItsWay(t *testing.T) {
 	}
 	r.collect()
 	expect(t, r.take(), told+told+told)
-	if n := r.s.ring.len(); n != 2 {
+	if n := r.s.replies.len(); n != 2 {
 		t.Errorf("%d slots are taken by one command and what comes behind it", n)
 	}
 	r.release()

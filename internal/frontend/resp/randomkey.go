@@ -21,7 +21,7 @@ type random struct {
 // randomCount is how many keys one is drawn from, if there are so many.
 const randomCount = 8
 
-func (s *Session) doRandomKey(c *row, _ [][]byte) {
+func (s *Session) doRandomKey(c *commandSpec, _ [][]byte) {
 	f := &random{scan: scan{count: randomCount, width: 1}}
 	f.from = kv.HashKey(s.state.DB, strconv.AppendInt(nil, s.host.Micros(), 10))
 	f.draw = uint64(f.from)

@@ -32,7 +32,7 @@ type slot struct {
 	parts int32
 	size  int32 // bytes of the request
 	value int32 // values that its answer is expected to carry
-	cmd   *row
+	cmd   *commandSpec
 	began int64  // when it was taken up, microseconds
 	buf   []byte // the answer, if it is ready before its turn; for INFO, the sections known so far
 	// shared is a large value that follows buf, kept without copying it.

@@ -14,7 +14,7 @@ import (
 // doResize asks for another number of servers or copies, or how far that has come:
 //
 //	DS RESIZE [STOP | servers [DUPLICATION copies] [WITHOUT number[,number …]] [PLAN]]
-func (s *Session) doResize(c *row, argv [][]byte) {
+func (s *Session) doResize(c *commandSpec, argv [][]byte) {
 	ask, wrong := parseResize(argv[2:])
 	if wrong != "" {
 		s.fail(wrong)

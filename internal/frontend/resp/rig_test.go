@@ -27,15 +27,15 @@ type testHost struct {
 	resets   int
 	counters *Counters
 	suspects []Suspicion
-	full     bool // see HeedFull
-	pause    Heed // see HeedPauseWrites
+	full     bool   // see HeedFull
+	pause    Checks // see HeedPauseWrites
 
 	slowerThan int64
 	spikesFrom int64 // 0: never
-	spikes     Spikes
+	spikes     LatencyMonitor
 	slow       []SlowCommand
 	scripts    *script.Cache
-	board      *pubsub.Board
+	board      *pubsub.Broker
 	posted     []*pubsub.Message
 }
 
@@ -49,9 +49,9 @@ func (h *testHost) Mail(step.ConnID) []*pubsub.Message {
 	h.posted = nil
 	return list
 }
-func (h *testHost) Board(f func(*pubsub.Board)) { f(h.board) }
-func (h *testHost) Begin() (int64, Heed) {
-	heed := Heed(0)
+func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.board) }
+func (h *testHost) Begin() (int64, Checks) {
+	heed := Checks(0)
 	if h.board != nil && h.board.Monitored() {
 		heed = HeedMonitors
 	}
@@ -80,12 +80,12 @@ func (h *testHost) SlowerThan() int64        { return h.slowerThan }
 func (h *testHost) NoteSlow(c SlowCommand) {
 	h.slow = append([]SlowCommand{c}, h.slow...)
 }
-func (h *testHost) SlowLog() []SlowCommand { return h.slow }
-func (h *testHost) ResetSlowLog()          { h.slow = nil }
-func (h *testHost) SpikesFrom() int64      { return cmp.Or(h.spikesFrom, math.MaxInt64) }
-func (h *testHost) Spikes(f func(*Spikes)) { f(&h.spikes) }
-func (h *testHost) Facts() Facts {
-	return Facts{Counters: h.counters, RunID: "abc", TCPPort: 7}
+func (h *testHost) SlowLog() []SlowCommand         { return h.slow }
+func (h *testHost) ResetSlowLog()                  { h.slow = nil }
+func (h *testHost) SpikesFrom() int64              { return cmp.Or(h.spikesFrom, math.MaxInt64) }
+func (h *testHost) Spikes(f func(*LatencyMonitor)) { f(&h.spikes) }
+func (h *testHost) Facts() ServerInfo {
+	return ServerInfo{Counters: h.counters, RunID: "abc", TCPPort: 7}
 }
 
 func (h *testHost) Replicated() bool { return false }

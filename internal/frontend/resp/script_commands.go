@@ -13,15 +13,15 @@ import (
 const errManyScripts = "ERR there is no room for the script: those of SCRIPT LOAD may have 4 MiB together, until SCRIPT FLUSH"
 
 // doEval runs a script as one step. Keys that it does not declare are found out while it runs, so
-// the order of its client's commands is kept by letting none begin meanwhile (row.alone).
-func (s *Session) doEval(c *row, argv [][]byte) {
+// the order of its client's commands is kept by letting none begin meanwhile (row.exclusive).
+func (s *Session) doEval(c *commandSpec, argv [][]byte) {
 	p, text := s.scriptPart(c, argv, s.state.DB)
 	if text != "" {
 		s.fail(text)
 		return
 	}
 	s.called = p.Script.(*script.Call)
-	s.one(c, joinReply, step.OpTogether, nil).Statements = []step.Statement{p}
+	s.one(c, joinReply, step.OpMultiKey, nil).Statements = []step.Statement{p}
 }
 
 // finishScript sends the messages of a script that has ended. It counts its commands, and shows them
@@ -36,10 +36,10 @@ func (s *Session) finishScript(c *script.Call) {
 		for _, a := range d.Argv {
 			line = appendQuoted(append(line, ' '), a)
 		}
-		s.host.Board(func(b *pubsub.Board) { b.Show(line) })
+		s.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
 	}
 	for _, argv := range c.Messages {
-		s.host.Board(func(b *pubsub.Board) { b.Publish(kindOf(lookup(argv[0])), argv[1], argv[2]) })
+		s.host.WithBroker(func(b *pubsub.Broker) { b.Publish(kindOf(lookup(argv[0])), argv[1], argv[2]) })
 	}
 }
 
@@ -49,12 +49,12 @@ func (s *Session) receivers(shard bool, channel []byte) (n int) {
 	if shard {
 		k = pubsub.Shard
 	}
-	s.host.Board(func(b *pubsub.Board) { n = b.Receivers(k, channel) })
+	s.host.WithBroker(func(b *pubsub.Broker) { n = b.Receivers(k, channel) })
 	return n
 }
 
 // scriptPart makes a script a part of a step. text is the error for the client, or "".
-func (s *Session) scriptPart(c *row, argv [][]byte, db kv.DB) (p step.Statement, text string) {
+func (s *Session) scriptPart(c *commandSpec, argv [][]byte, db kv.DB) (p step.Statement, text string) {
 	n, ok := command.ParseInt(argv[2])
 	switch {
 	case !ok:
@@ -78,8 +78,8 @@ func (s *Session) scriptPart(c *row, argv [][]byte, db kv.DB) (p step.Statement,
 	keys, args := argv[3:3+n], argv[3+n:]
 	p.Script = &script.Call{
 		Script: code, Keys: texts(keys), Args: texts(args), DB: db, ReadOnly: strings.HasSuffix(c.name, "_ro"),
-		User: s.user, Seed: uint64(s.host.Micros()), Limits: s.limits.Script, Full: s.heed&HeedFull != 0,
-		Receivers: s.receivers, Watched: s.heed&HeedMonitors != 0,
+		User: s.user, Seed: uint64(s.host.Micros()), Limits: s.limits.Script, Full: s.checks&HeedFull != 0,
+		Receivers: s.receivers, Watched: s.checks&HeedMonitors != 0,
 	}
 	for _, k := range keys {
 		p.Keys, p.DBs = append(p.Keys, k), append(p.DBs, db)
@@ -114,13 +114,13 @@ func (s *Session) compile(source []byte) (code *script.Script, text string) {
 	return code, text
 }
 
-func (s *Session) doScriptLoad(_ *row, argv [][]byte) {
+func (s *Session) doScriptLoad(_ *commandSpec, argv [][]byte) {
 	code, text := s.load(argv[2])
 	if text != "" {
 		s.fail(text)
 		return
 	}
-	s.answer(appendBulkString(s.begin(), code.SHA))
+	s.answer(appendBulkString(s.replyBuffer(), code.SHA))
 }
 
 // load is compile for a script that EVALSHA must find until SCRIPT FLUSH.
@@ -136,8 +136,8 @@ func (s *Session) load(source []byte) (code *script.Script, text string) {
 	return code, text
 }
 
-func (s *Session) doScriptExists(_ *row, argv [][]byte) {
-	b := appendArray(s.begin(), len(argv)-2)
+func (s *Session) doScriptExists(_ *commandSpec, argv [][]byte) {
+	b := appendArray(s.replyBuffer(), len(argv)-2)
 	for _, sha := range argv[2:] {
 		code, _ := s.known(sha)
 		b = appendBool(b, code != nil)
@@ -145,7 +145,7 @@ func (s *Session) doScriptExists(_ *row, argv [][]byte) {
 	s.answer(b)
 }
 
-func (s *Session) doScriptFlush(_ *row, argv [][]byte) {
+func (s *Session) doScriptFlush(_ *commandSpec, argv [][]byte) {
 	if !flushMode(argv[2:]) {
 		s.fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
@@ -155,12 +155,12 @@ func (s *Session) doScriptFlush(_ *row, argv [][]byte) {
 }
 
 // doScriptKill has nothing to end: while a script runs, no other command does.
-func (s *Session) doScriptKill(*row, [][]byte) {
+func (s *Session) doScriptKill(*commandSpec, [][]byte) {
 	s.fail("NOTBUSY No scripts in execution right now.")
 }
 
 // doFunctionFlush deletes no function, for there are none. Test suites begin with it.
-func (s *Session) doFunctionFlush(_ *row, argv [][]byte) {
+func (s *Session) doFunctionFlush(_ *commandSpec, argv [][]byte) {
 	if !flushMode(argv[2:]) {
 		s.fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 		return

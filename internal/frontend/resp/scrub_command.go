@@ -9,7 +9,7 @@ import (
 // doScrub reports the progress of the scrub. With START it first begins an unthrottled pass.
 //
 //	DS SCRUB [START]
-func (s *Session) doScrub(c *row, argv [][]byte) {
+func (s *Session) doScrub(c *commandSpec, argv [][]byte) {
 	switch {
 	case len(argv) == 2:
 		s.one(c, joinScrub, step.OpScrub, nil)

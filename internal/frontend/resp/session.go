@@ -24,24 +24,24 @@ type Session struct {
 	id     step.ConnID
 
 	parser   parser
-	held     []byte // received bytes, of which some are not parsed yet
+	input    []byte // received bytes, of which some are not parsed yet
 	heldFrom int    // where the bytes that are not parsed begin
 	parked   bool   // parsing stopped before the end of the received bytes
 	parsing  int    // length of the input when parsing began
 	wait     waitFor
-	pause    Heed // why the next command waits, if wait is waitPause
+	pause    Checks // why the next command waits, if wait is waitPause
 	argv     [][]byte
 	args     command.Args
 	batch    []step.Input // requests made during Feed or Resume
 
-	ring    ring
+	replies ring
 	barrier uint64 // position in ring of the latest barrier: see commit.go
 	out     []byte // answers to send
 	shares  []Share
 	behind  int // bytes of answers that wait for an earlier answer
 	spare   [][]byte
 	local   bool // the answer being made goes straight to out
-	fan     fan
+	fanout  fan
 
 	expected int // estimated length of a value: see roomFor
 	values   int // values that were asked for and have not arrived
@@ -50,9 +50,9 @@ type Session struct {
 	gathered int // bytes collected so far for the answer of a fan
 
 	state    State
-	heed     Heed // why the next command needs a second look
+	checks   Checks // why the next command needs a second look
 	tracking tracking
-	running  *row         // the command that is being executed
+	running  *commandSpec // the command that is being executed
 	called   *script.Call // the script that was called last, outside of a transaction
 	began    int64        // when the commands being executed were taken up, microseconds
 	counts   Counts
@@ -71,20 +71,20 @@ type Session struct {
 
 // State is what CLIENT LIST shows of a session.
 type State struct {
-	DB          kv.DB
-	Resp3       bool
-	Name        string
-	User        string
-	LibName     string
-	LibVersion  string
-	Command     string
-	NoEvict     bool
-	NoTouch     bool
-	Paused      bool // a command waits for the end of a pause
-	Told        Told
-	InputBytes  int // received and not parsed yet
-	Unanswered  int // length of the commands that wait for an answer
-	OutputBytes int // answered and not sent yet
+	DB            kv.DB
+	Resp3         bool
+	Name          string
+	User          string
+	LibName       string
+	LibVersion    string
+	Command       string
+	NoEvict       bool
+	NoTouch       bool
+	Paused        bool // a command waits for the end of a pause
+	Subscriptions Subscriptions
+	InputBytes    int // received and not parsed yet
+	Unanswered    int // length of the commands that wait for an answer
+	OutputBytes   int // answered and not sent yet
 }
 
 type waitFor uint8
@@ -109,16 +109,16 @@ func New(id step.ConnID, limits *Limits, host Host) *Session {
 // while the session is Full.
 func (s *Session) Feed(data []byte, in []step.Input) []step.Input {
 	s.batch = in
-	if s.heldFrom < len(s.held) {
+	if s.heldFrom < len(s.input) {
 		s.compact()
 		s.hold(data)
 		s.parseHeld()
 	} else {
-		if cap(s.held) > keepBuffer {
-			s.held = nil
+		if cap(s.input) > keepBuffer {
+			s.input = nil
 		}
 		n := s.parse(data)
-		s.held, s.heldFrom = append(s.held[:0], data[n:]...), 0
+		s.input, s.heldFrom = append(s.input[:0], data[n:]...), 0
 	}
 	in, s.batch = s.batch, nil
 	return in
@@ -136,8 +136,8 @@ func (s *Session) Keep(data []byte) {
 // needs several. Call it when the session is Runnable.
 func (s *Session) Resume(in []step.Input) []step.Input {
 	s.batch = in
-	if s.fan != nil {
-		s.fan.issue(s)
+	if s.fanout != nil {
+		s.fanout.issue(s)
 	} else {
 		s.compact()
 		s.parseHeld()
@@ -151,14 +151,14 @@ func (s *Session) Full() bool { return s.parked || s.blocked() }
 
 // Runnable reports whether Resume has something to do.
 func (s *Session) Runnable() bool {
-	if s.fan != nil {
-		return s.fan.runnable()
+	if s.fanout != nil {
+		return s.fanout.runnable()
 	}
 	return s.parked && !s.blocked()
 }
 
 // Midway reports whether a command that needs several rounds is under way.
-func (s *Session) Midway() bool { return s.fan != nil }
+func (s *Session) Midway() bool { return s.fanout != nil }
 
 // Out returns the answers that are ready to be sent, in order. Call Sent afterwards.
 func (s *Session) Out() []byte { return s.out }
@@ -197,7 +197,7 @@ func (s *Session) Sent() {
 
 // Closing reports whether the connection is to be closed once Out is sent.
 func (s *Session) Closing() bool {
-	return s.ring.len() == 0 && (s.quitting || s.ended && !s.parked)
+	return s.replies.len() == 0 && (s.quitting || s.ended && !s.parked)
 }
 
 // Quit makes the session answer what is pending and read no more.
@@ -209,17 +209,17 @@ func (s *Session) End() { s.ended = true }
 
 // Partial reports whether a command has arrived only in part.
 func (s *Session) Partial() bool {
-	return !s.parked && (s.heldFrom < len(s.held) || s.parser.skipping)
+	return !s.parked && (s.heldFrom < len(s.input) || s.parser.skipping)
 }
 
 // Holds is how many bytes of memory the session needs for commands that are not answered, and for
 // answers that wait for an earlier one.
 func (s *Session) Holds() int {
-	held := len(s.held) - s.heldFrom
+	held := len(s.input) - s.heldFrom
 	if held > keepBuffer {
-		held = cap(s.held)
+		held = cap(s.input)
 	}
-	return held + s.ring.bytes + s.behind
+	return held + s.replies.bytes + s.behind
 }
 
 // SetWindow limits the bytes of values that may be under way. It can only lower Limits.ValueWindow.
@@ -243,26 +243,26 @@ func (s *Session) Answers() int { return len(s.out) + s.behind + s.gathered }
 
 // Waits reports whether the client waits for an answer, or to be told something.
 func (s *Session) Waits() bool {
-	return s.ring.len() > 0 || s.Full() || s.state.Told.subscribed() || s.state.Told.Monitors
+	return s.replies.len() > 0 || s.Full() || s.state.Subscriptions.subscribed() || s.state.Subscriptions.Monitors
 }
 
 // State is what CLIENT LIST shows.
 func (s *Session) State() State {
 	st := s.state
 	st.Paused = s.wait == waitPause
-	st.InputBytes = len(s.held) - s.heldFrom
-	st.Unanswered, st.OutputBytes = s.ring.bytes, len(s.out)+s.behind
+	st.InputBytes = len(s.input) - s.heldFrom
+	st.Unanswered, st.OutputBytes = s.replies.bytes, len(s.out)+s.behind
 	return st
 }
 
 // Shrink frees the memory that an idle session does not need.
 func (s *Session) Shrink() {
-	if s.ring.len() > 0 || s.fan != nil {
+	if s.replies.len() > 0 || s.fanout != nil {
 		return
 	}
-	s.ring.slots, s.spare, s.argv, s.counts = nil, nil, nil, Counts{}
-	if s.heldFrom == len(s.held) {
-		s.held, s.heldFrom = nil, 0
+	s.replies.slots, s.spare, s.argv, s.counts = nil, nil, nil, Counts{}
+	if s.heldFrom == len(s.input) {
+		s.input, s.heldFrom = nil, 0
 	}
 	if len(s.out) == 0 {
 		s.out = nil
@@ -272,29 +272,29 @@ func (s *Session) Shrink() {
 // compact moves the bytes that are not parsed to the front of their buffer, if they fit into the
 // space before them. No request refers to that space any more.
 func (s *Session) compact() {
-	if s.heldFrom == 0 || s.heldFrom < len(s.held)-s.heldFrom {
+	if s.heldFrom == 0 || s.heldFrom < len(s.input)-s.heldFrom {
 		return
 	}
-	n := copy(s.held, s.held[s.heldFrom:])
-	s.held, s.heldFrom = s.held[:n], 0
-	if n == 0 && cap(s.held) > keepBuffer {
-		s.held = nil
+	n := copy(s.input, s.input[s.heldFrom:])
+	s.input, s.heldFrom = s.input[:n], 0
+	if n == 0 && cap(s.input) > keepBuffer {
+		s.input = nil
 	}
 }
 
 func (s *Session) parseHeld() {
 	before := len(s.batch)
-	s.heldFrom += s.parse(s.held[s.heldFrom:])
+	s.heldFrom += s.parse(s.input[s.heldFrom:])
 	s.giveAway(s.batch[before:])
 }
 
 // blocked reports whether no command can be taken now.
 func (s *Session) blocked() bool {
 	switch {
-	case s.quitting, s.fan != nil, s.ring.len() >= s.limits.MaxPending, len(s.out)+s.behind > s.limits.MaxOut:
+	case s.quitting, s.fanout != nil, s.replies.len() >= s.limits.MaxPending, len(s.out)+s.behind > s.limits.MaxOut:
 		return true
 	case s.wait == waitDrained:
-		return s.ring.len() > 0
+		return s.replies.len() > 0
 	case s.wait == waitValues:
 		return !s.roomFor(s.wanted)
 	case s.wait == waitPause:
@@ -338,9 +338,9 @@ func (s *Session) parse(b []byte) int {
 func (s *Session) settle(o outcome) {
 	switch o {
 	case refused:
-		s.answer(appendError(s.begin(), s.parser.refusalText(lookup(s.parser.refusal.name))))
+		s.answer(appendError(s.replyBuffer(), s.parser.refusalText(lookup(s.parser.refusal.name))))
 	case failed:
-		s.answer(appendError(s.begin(), s.parser.failure))
+		s.answer(appendError(s.replyBuffer(), s.parser.failure))
 		s.quitting = true
 	}
 }

@@ -69,7 +69,7 @@ func TestAnswersDoNotDependOnPiecesOrTiming(t *testing.T) {
 
 		odd := newRig(small)
 		odd.hold, odd.shuffle = true, rng
-		for len(all) > 0 || odd.s.ring.len() > 0 || odd.s.Runnable() {
+		for len(all) > 0 || odd.s.replies.len() > 0 || odd.s.Runnable() {
 			switch {
 			case odd.s.Full() || len(all) == 0 || rng.Intn(3) == 0:
 				odd.release()
@@ -151,7 +151,7 @@ func TestValueWindow(t *testing.T) {
 		t.Fatalf("%d values under way after a large one, not 8", len(r.held))
 	}
 	most := 0
-	for r.s.ring.len() > 0 {
+	for r.s.replies.len() > 0 {
 		r.release()
 		r.feed(nil)
 		most = max(most, len(r.held))
@@ -190,7 +190,7 @@ func TestListingsAreAlone(t *testing.T) {
 	if len(r.held) != 1 || r.held[0].r.Code != command.OK {
 		t.Fatalf("%d requests before the first answer, not the SET alone", len(r.held))
 	}
-	for i := 0; r.s.ring.len() > 0; i++ {
+	for i := 0; r.s.replies.len() > 0; i++ {
 		if len(r.held) > waveParts {
 			t.Fatalf("%d requests at a time", len(r.held))
 		}
@@ -241,7 +241,7 @@ func TestWideCommands(t *testing.T) {
 		r.feed([]byte("PING\r\n"))
 		r.feed(command3(words...))
 		r.feed(nil)
-		for r.s.ring.len() > 0 {
+		for r.s.replies.len() > 0 {
 			if len(r.held) > waveParts {
 				t.Fatalf("%d parts at a time", len(r.held))
 			}
@@ -260,7 +260,7 @@ func TestWideCommands(t *testing.T) {
 func TestPiecesDoNotPileUp(t *testing.T) {
 	r := newRig(nil)
 	all := strings.Repeat(string(command3("SET", "key", strings.Repeat("v", 990))), 3000)
-	for most := 0; len(all) > 0; most = max(most, cap(r.s.held)) {
+	for most := 0; len(all) > 0; most = max(most, cap(r.s.input)) {
 		n := min(1000, len(all))
 		r.feed([]byte(all[:n]))
 		all = all[n:]
@@ -291,7 +291,7 @@ func TestShrinkGivesMemoryBack(t *testing.T) {
 	r.call("GET", "a")
 	r.feed([]byte("*2\r\n$3\r\nGE"))
 	r.s.Shrink()
-	if r.s.ring.slots != nil || r.s.out != nil {
+	if r.s.replies.slots != nil || r.s.out != nil {
 		t.Fatal("an idle session keeps its buffers")
 	}
 	r.feed([]byte("T\r\n$1\r\nz\r\n"))

@@ -55,7 +55,7 @@ func (b *beginning) words() (words []string) {
 // longest is the command that took longest of those answered together. They are answered in the
 // order in which they were taken up, so it is the first.
 type longest struct {
-	cmd   *row // nil: none was answered
+	cmd   *commandSpec // nil: none was answered
 	began int64
 	sent  beginning
 }
@@ -73,12 +73,12 @@ func (s *Session) noteSlow(now int64) {
 		})
 	}
 	if millis := took / 1000; millis >= s.host.SpikesFrom() {
-		s.host.Spikes(func(l *Spikes) { l.Add(s.host.Now()/1000, millis) })
+		s.host.Spikes(func(l *LatencyMonitor) { l.Add(s.host.Now()/1000, millis) })
 	}
 	s.longest.cmd = nil
 }
 
-func (s *Session) doSlowLogGet(c *row, argv [][]byte) {
+func (s *Session) doSlowLogGet(c *commandSpec, argv [][]byte) {
 	list, n := s.host.SlowLog(), int64(10)
 	switch {
 	case len(argv) > 3:
@@ -94,7 +94,7 @@ func (s *Session) doSlowLogGet(c *row, argv [][]byte) {
 	if n >= 0 {
 		list = list[:min(n, int64(len(list)))]
 	}
-	b := appendArray(s.begin(), len(list))
+	b := appendArray(s.replyBuffer(), len(list))
 	for i := range list {
 		e := &list[i]
 		b = appendInt(appendInt(appendInt(appendArray(b, 6), e.ID), e.At), e.Micros)
@@ -107,11 +107,11 @@ func (s *Session) doSlowLogGet(c *row, argv [][]byte) {
 	s.answer(b)
 }
 
-func (s *Session) doSlowLogLen(*row, [][]byte) {
-	s.answer(appendInt(s.begin(), int64(len(s.host.SlowLog()))))
+func (s *Session) doSlowLogLen(*commandSpec, [][]byte) {
+	s.answer(appendInt(s.replyBuffer(), int64(len(s.host.SlowLog()))))
 }
 
-func (s *Session) doSlowLogReset(*row, [][]byte) {
+func (s *Session) doSlowLogReset(*commandSpec, [][]byte) {
 	s.host.ResetSlowLog()
 	s.ok()
 }

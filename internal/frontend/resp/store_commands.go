@@ -11,15 +11,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-func (s *Session) doServers(c *row, _ [][]byte) { s.one(c, joinServers, step.OpServers, nil) }
+func (s *Session) doServers(c *commandSpec, _ [][]byte) { s.one(c, joinServers, step.OpServers, nil) }
 
-func (s *Session) doWhy(c *row, argv [][]byte) { s.one(c, joinWhy, step.OpWhy, argv[2]) }
+func (s *Session) doWhy(c *commandSpec, argv [][]byte) { s.one(c, joinWhy, step.OpWhy, argv[2]) }
 
-func (s *Session) doConverged(c *row, _ [][]byte) {
+func (s *Session) doConverged(c *commandSpec, _ [][]byte) {
 	s.one(c, joinConverged, step.OpConverged, nil)
 }
 
-func (s *Session) doVisible(c *row, _ [][]byte) { s.start(c, &listing{kind: listVisible}) }
+func (s *Session) doVisible(c *commandSpec, _ [][]byte) { s.start(c, &listing{kind: listVisible}) }
 
 // renderStatus answers DS SERVERS, DS WHY, DS CONVERGED and WAIT from what the core tells.
 func (s *Session) renderStatus(b []byte, sl *slot, body []byte) []byte {
@@ -74,7 +74,7 @@ func appendServers(b []byte, list []status.ServerStatus, r3 bool) []byte {
 		}
 		b = appendKnown(appendBulkString(b, "since"), st.Since, st.Since != 0, r3)
 		b = appendBool(appendBulkString(b, "slow"), st.Slow)
-		b = appendBool(appendBulkString(b, "full"), st.Room != wire.Roomy)
+		b = appendBool(appendBulkString(b, "full"), st.Room != wire.RoomAvailable)
 		b = appendKnown(appendBulkString(b, "memory"), int64(st.Memory/10), st.State != status.Away, r3)
 		b = appendKnown(appendBulkString(b, "disk"), int64(st.Disk/10), st.State != status.Away, r3)
 		b = appendArray(appendBulkString(b, "stop-after"), bits.OnesCount64(st.StopAfter))
@@ -140,9 +140,9 @@ func appendKnownText(b []byte, text string, r3 bool) []byte {
 	return appendBulkString(b, text)
 }
 
-func (s *Session) doRouters(_ *row, _ [][]byte) {
+func (s *Session) doRouters(_ *commandSpec, _ [][]byte) {
 	list := s.host.Routers()
-	b := appendArray(s.begin(), len(list))
+	b := appendArray(s.replyBuffer(), len(list))
 	for number, r := range list {
 		b = appendMap(b, 5, s.state.Resp3)
 		b = appendInt(appendBulkString(b, "number"), int64(number))
@@ -154,7 +154,7 @@ func (s *Session) doRouters(_ *row, _ [][]byte) {
 	s.answer(b)
 }
 
-func (s *Session) doLead(_ *row, argv [][]byte) {
+func (s *Session) doLead(_ *commandSpec, argv [][]byte) {
 	n, err := strconv.ParseUint(string(argv[2]), 10, 8)
 	if err != nil || int(n) >= max(1, len(s.host.Routers())) {
 		s.fail("ERR that is no router's number: DS ROUTERS lists them")

@@ -1,8 +1,8 @@
 package resp
 
 // clientCommands are CLIENT and its subcommands.
-func clientCommands() []row {
-	return []row{
+func clientCommands() []commandSpec {
+	return []commandSpec{
 		{name: "client"},
 		{name: "client|info", run: (*Session).doClientInfo},
 		{name: "client|setname", run: (*Session).doClientSetName},

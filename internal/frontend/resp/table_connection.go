@@ -1,8 +1,8 @@
 package resp
 
 // connectionCommands are about the client's own connection.
-func connectionCommands() []row {
-	return []row{
+func connectionCommands() []commandSpec {
+	return []commandSpec{
 		{name: "ping", run: (*Session).doPing},
 		{name: "echo", run: (*Session).doEcho},
 		{name: "quit", run: (*Session).doQuit},

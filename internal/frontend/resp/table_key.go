@@ -1,10 +1,10 @@
 package resp
 
 // keyspaceCommands go over all keys.
-func keyspaceCommands() []row {
-	return []row{
-		{name: "randomkey", differs: "a key after a large gap between hashes is drawn more often.", alone: true, asks: true, run: (*Session).doRandomKey},
-		{name: "scan", differs: "keys come in the order of their hashes, and a cursor stays good for ever.", alone: true, asks: true, run: (*Session).doScan},
-		{name: "keys", differs: "an answer above 32 MiB is an error that names SCAN.", alone: true, asks: true, run: (*Session).doKeys},
+func keyspaceCommands() []commandSpec {
+	return []commandSpec{
+		{name: "randomkey", differs: "a key after a large gap between hashes is drawn more often.", exclusive: true, asks: true, run: (*Session).doRandomKey},
+		{name: "scan", differs: "keys come in the order of their hashes, and a cursor stays good for ever.", exclusive: true, asks: true, run: (*Session).doScan},
+		{name: "keys", differs: "an answer above 32 MiB is an error that names SCAN.", exclusive: true, asks: true, run: (*Session).doKeys},
 	}
 }

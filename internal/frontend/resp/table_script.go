@@ -1,12 +1,12 @@
 package resp
 
 // scriptCommands run and keep scripts.
-func scriptCommands() []row {
-	return []row{
-		{name: "eval", differs: scriptsDiffer, script: true, alone: true, run: (*Session).doEval},
-		{name: "evalsha", differs: scriptsDiffer, script: true, alone: true, run: (*Session).doEval},
-		{name: "eval_ro", differs: scriptsDiffer, script: true, alone: true, run: (*Session).doEval},
-		{name: "evalsha_ro", differs: scriptsDiffer, script: true, alone: true, run: (*Session).doEval},
+func scriptCommands() []commandSpec {
+	return []commandSpec{
+		{name: "eval", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
+		{name: "evalsha", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
+		{name: "eval_ro", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
+		{name: "evalsha_ro", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
 		{name: "script"},
 		{name: "script|exists", run: (*Session).doScriptExists},
 		{name: "script|flush", run: (*Session).doScriptFlush},

@@ -1,8 +1,8 @@
 package resp
 
 // serverCommands are about the server and about whole databases.
-func serverCommands() []row {
-	return []row{
+func serverCommands() []commandSpec {
+	return []commandSpec{
 		{name: "command", run: (*Session).doCommand},
 		{name: "command|getkeys", run: (*Session).doCommandGetKeys},
 		{name: "command|count", run: (*Session).doCommandCount},
@@ -15,9 +15,9 @@ func serverCommands() []row {
 		{name: "config|resetstat", run: (*Session).doConfigResetStat},
 		{name: "config|rewrite", run: refuses("ERR The server is running without a config file")},
 		{name: "config|set", commits: true, secret: true, differs: "only some settings change, see [CONFIG and INFO](redis.md#config-and-info).", run: (*Session).doConfigSet},
-		{name: "dbsize", alone: true, asks: true, run: (*Session).doDBSize},
-		{name: "flushdb", differs: "ASYNC and SYNC are the same.", alone: true, run: (*Session).doFlushDB},
-		{name: "flushall", differs: "ASYNC and SYNC are the same.", alone: true, run: (*Session).doFlushAll},
+		{name: "dbsize", exclusive: true, asks: true, run: (*Session).doDBSize},
+		{name: "flushdb", differs: "ASYNC and SYNC are the same.", exclusive: true, run: (*Session).doFlushDB},
+		{name: "flushall", differs: "ASYNC and SYNC are the same.", exclusive: true, run: (*Session).doFlushAll},
 		{name: "time", run: (*Session).doTime},
 		{name: "command|help", run: (*Session).doHelp},
 		{name: "config|help", run: (*Session).doHelp},

@@ -3,8 +3,8 @@ package resp
 import "strings"
 
 // toolCommands are what tools and libraries ask about the server.
-func toolCommands() []row {
-	rows := []row{
+func toolCommands() []commandSpec {
+	rows := []commandSpec{
 		{name: "object"},
 		{name: "object|help", run: (*Session).doHelp},
 		{name: "memory"},
@@ -56,7 +56,7 @@ func toolCommands() []row {
 		{name: "waitaof", differs: "answers at once, as WAIT does; the first number is 1 if writes are on disk before they are acknowledged.", asks: true, run: (*Session).doWait},
 	}
 	for _, word := range strings.Fields(clusterCommands) {
-		rows = append(rows, row{name: "cluster|" + word, run: refuses(errNoCluster)})
+		rows = append(rows, commandSpec{name: "cluster|" + word, run: refuses(errNoCluster)})
 	}
 	return rows
 }

@@ -11,54 +11,60 @@ import (
 
 const errNoCluster = "ERR This instance has cluster support disabled"
 
-type execute = func(*Session, *row, [][]byte)
+type execute = func(*Session, *commandSpec, [][]byte)
 
 // refuses answers every call with an error.
-func refuses(text string) execute { return func(s *Session, _ *row, _ [][]byte) { s.fail(text) } }
+func refuses(text string) execute {
+	return func(s *Session, _ *commandSpec, _ [][]byte) { s.fail(text) }
+}
 
 // tells answers every call with a status.
 func tells(text string) execute {
-	return func(s *Session, _ *row, _ [][]byte) { s.answer(appendSimple(s.begin(), text)) }
+	return func(s *Session, _ *commandSpec, _ [][]byte) { s.answer(appendSimple(s.replyBuffer(), text)) }
 }
 
 // says answers every call with text for people.
 func says(text string) execute {
-	return func(s *Session, _ *row, _ [][]byte) { s.answer(appendText(s.begin(), []byte(text), s.state.Resp3)) }
+	return func(s *Session, _ *commandSpec, _ [][]byte) {
+		s.answer(appendText(s.replyBuffer(), []byte(text), s.state.Resp3))
+	}
 }
 
 // doNothing is for what the store does by itself.
-func (s *Session) doNothing(*row, [][]byte) { s.ok() }
+func (s *Session) doNothing(*commandSpec, [][]byte) { s.ok() }
 
-func (s *Session) doEmptyList(*row, [][]byte) { s.answer(appendArray(s.begin(), 0)) }
+func (s *Session) doEmptyList(*commandSpec, [][]byte) { s.answer(appendArray(s.replyBuffer(), 0)) }
 
-func (s *Session) doMemoryStats(*row, [][]byte) {
+func (s *Session) doMemoryStats(*commandSpec, [][]byte) {
 	f := s.host.Facts()
-	b := appendMap(s.begin(), 3, s.state.Resp3)
+	b := appendMap(s.replyBuffer(), 3, s.state.Resp3)
 	b = appendInt(appendBulkString(b, "peak.allocated"), f.PeakResident)
 	b = appendInt(appendBulkString(b, "total.allocated"), f.UsedMemory)
 	s.answer(appendInt(appendBulkString(b, "allocator.resident"), f.Resident))
 }
 
-func (s *Session) doRole(*row, [][]byte) {
-	b := appendBulkString(appendArray(s.begin(), 3), "master")
+func (s *Session) doRole(*commandSpec, [][]byte) {
+	b := appendBulkString(appendArray(s.replyBuffer(), 3), "master")
 	s.answer(appendArray(appendInt(b, 0), 0))
 }
 
 // doLastSave answers with the present: everything that was acknowledged is saved.
-func (s *Session) doLastSave(*row, [][]byte) { s.answer(appendInt(s.begin(), s.host.Now()/1000)) }
+func (s *Session) doLastSave(*commandSpec, [][]byte) {
+	s.answer(appendInt(s.replyBuffer(), s.host.Now()/1000))
+}
 
-func (s *Session) doBGSave(_ *row, argv [][]byte) {
+func (s *Session) doBGSave(_ *commandSpec, argv [][]byte) {
 	switch {
 	case len(argv) > 2 || len(argv) == 2 && !command.EqualFold(argv[1], "schedule"):
 		s.fail(command.ErrSyntax)
 	case s.capturing:
-		s.answer(appendSimple(s.begin(), "Background saving scheduled"))
+		s.answer(appendSimple(s.replyBuffer(), "Background saving scheduled"))
 	default:
-		s.answer(appendSimple(s.begin(), "Background saving started"))
+		s.answer(appendSimple(s.replyBuffer(), "Background saving started"))
 	}
 }
 
-func (s *Session) doShutdown(_ *row, argv [][]byte) {
+func (s *Session) doShutdown(_ *commandSpec, argv [][]byte) {
 	abort, saves := false, ""
 	for _, a := range argv[1:] {
 		word := strings.ToLower(string(command.CString(a)))
@@ -89,7 +95,7 @@ func (s *Session) doShutdown(_ *row, argv [][]byte) {
 
 // doWait answers WAIT and WAITAOF at once. Writes were acknowledged only when they were safe, so
 // nobody has to wait for anything.
-func (s *Session) doWait(c *row, argv [][]byte) {
+func (s *Session) doWait(c *commandSpec, argv [][]byte) {
 	for i, a := range argv[1:] {
 		n, ok := command.ParseInt(a)
 		timeout := i == len(argv)-2

@@ -24,7 +24,7 @@ type tracking struct {
 
 const errSwitch = " mode before disabling tracking for this client, and then re-enabling it with a different mode."
 
-func (s *Session) doTracking(c *row, argv [][]byte) {
+func (s *Session) doTracking(c *commandSpec, argv [][]byte) {
 	var t tracking
 	if text := s.trackingOptions(argv[3:], &t); text != "" {
 		s.fail(text)
@@ -33,7 +33,7 @@ func (s *Session) doTracking(c *row, argv [][]byte) {
 	switch {
 	case command.EqualFold(argv[2], "off"):
 		if s.tracking.on {
-			s.host.Board(func(b *pubsub.Board) { b.Untrack(s.id) })
+			s.host.WithBroker(func(b *pubsub.Broker) { b.Untrack(s.id) })
 		}
 		s.setTracking(tracking{})
 	case !command.EqualFold(argv[2], "on"):
@@ -50,7 +50,7 @@ func (s *Session) doTracking(c *row, argv [][]byte) {
 				t.prefixes = []string{""}
 			}
 		}
-		s.host.Board(func(b *pubsub.Board) {
+		s.host.WithBroker(func(b *pubsub.Broker) {
 			b.Track(s.id, pubsub.Tracker{Redirect: t.redirect, NoLoop: t.noLoop, Prefixes: t.prefixes})
 		})
 		s.setTracking(t)
@@ -66,9 +66,9 @@ func (s *Session) doTracking(c *row, argv [][]byte) {
 
 func (s *Session) setTracking(t tracking) {
 	s.tracking = t
-	told := &s.state.Told
+	told := &s.state.Subscriptions
 	told.Caches, told.Broadcast, told.Broken, told.Redirect = t.on, t.broadcast, false, int64(t.redirect)
-	s.reheed()
+	s.updateChecks()
 }
 
 func (s *Session) trackingOptions(args [][]byte, t *tracking) string {
@@ -139,7 +139,7 @@ func (t *tracking) conflict(old *tracking) string {
 
 func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
-func (s *Session) doCaching(_ *row, argv [][]byte) {
+func (s *Session) doCaching(_ *commandSpec, argv [][]byte) {
 	t, yes := &s.tracking, command.EqualFold(argv[2], "yes")
 	switch {
 	case !t.optIn && !t.optOut:
@@ -156,8 +156,8 @@ func (s *Session) doCaching(_ *row, argv [][]byte) {
 	}
 }
 
-func (s *Session) doGetRedir(*row, [][]byte) {
-	s.answer(appendInt(s.begin(), s.redirect()))
+func (s *Session) doGetRedir(*commandSpec, [][]byte) {
+	s.answer(appendInt(s.replyBuffer(), s.redirect()))
 }
 
 // redirect is the client that is told in place of this one. 0: none, -1: neither is.
@@ -168,7 +168,7 @@ func (s *Session) redirect() int64 {
 	return int64(s.tracking.redirect)
 }
 
-func (s *Session) doTrackingInfo(*row, [][]byte) {
+func (s *Session) doTrackingInfo(*commandSpec, [][]byte) {
 	t, r3 := &s.tracking, s.state.Resp3
 	var flags []string
 	for _, f := range []struct {
@@ -176,13 +176,13 @@ func (s *Session) doTrackingInfo(*row, [][]byte) {
 		name string
 	}{
 		{!t.on, "off"}, {t.on, "on"}, {t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.except, "caching-yes"},
-		{t.optOut, "optout"}, {t.optOut && t.except, "caching-no"}, {t.noLoop, "noloop"}, {s.state.Told.Broken, "broken_redirect"},
+		{t.optOut, "optout"}, {t.optOut && t.except, "caching-no"}, {t.noLoop, "noloop"}, {s.state.Subscriptions.Broken, "broken_redirect"},
 	} {
 		if f.set {
 			flags = append(flags, f.name)
 		}
 	}
-	b := appendSet(appendBulkString(appendMap(s.begin(), 3, r3), "flags"), len(flags), r3)
+	b := appendSet(appendBulkString(appendMap(s.replyBuffer(), 3, r3), "flags"), len(flags), r3)
 	for _, f := range flags {
 		b = appendBulkString(b, f)
 	}
@@ -197,7 +197,7 @@ func (s *Session) doTrackingInfo(*row, [][]byte) {
 // remember notes the keys that the command is about to read, for the client may keep their values.
 // A transaction reads when it is executed. Of a script the keys are noted that it declares, until it
 // has ended and read nothing.
-func (s *Session) remember(c *row) {
+func (s *Session) remember(c *commandSpec) {
 	t := &s.tracking
 	cached := !t.broadcast && t.except == t.optIn
 	if c.name == "multi" || strings.HasPrefix(c.name, "client") {
@@ -218,7 +218,7 @@ func (s *Session) remember(c *row) {
 		}
 	}
 	t.declared = nil
-	s.host.Board(func(b *pubsub.Board) {
+	s.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range keys {
 			if b.Remember(s.id, key) && c.script {
 				t.declared = append(t.declared, string(key))
@@ -236,7 +236,7 @@ func (s *Session) remember(c *row) {
 
 // unread forgets the keys of a script that has read nothing.
 func (s *Session) unread() {
-	s.host.Board(func(b *pubsub.Board) {
+	s.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range s.tracking.declared {
 			b.Unread(s.id, key)
 		}

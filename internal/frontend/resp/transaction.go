@@ -29,7 +29,7 @@ type transaction struct {
 // session answers it after that step.
 type item struct {
 	part    *step.Statement
-	cmd     *row
+	cmd     *commandSpec
 	argv    [][]byte
 	refusal string // why it can't be executed any more
 }
@@ -44,7 +44,7 @@ func (it *item) writes() bool {
 	return it.cmd.write || it.cmd.script
 }
 
-func (s *Session) doMulti(*row, [][]byte) {
+func (s *Session) doMulti(*commandSpec, [][]byte) {
 	if s.multi.open {
 		s.fail("ERR MULTI calls can not be nested")
 		return
@@ -54,11 +54,11 @@ func (s *Session) doMulti(*row, [][]byte) {
 }
 
 // queue adds a command to the transaction.
-func (s *Session) queue(c *row, argv [][]byte) {
+func (s *Session) queue(c *commandSpec, argv [][]byte) {
 	m := &s.multi
 	it := item{cmd: c}
-	if s.heed&HeedMonitors != 0 {
-		s.show(c)
+	if s.checks&HeedMonitors != 0 {
+		s.feedMonitors(c)
 	}
 	for _, a := range argv {
 		m.bytes += len(a)
@@ -109,7 +109,7 @@ func (s *Session) queue(c *row, argv [][]byte) {
 	}
 	m.writes = m.writes || it.writes()
 	m.items = append(m.items, it)
-	s.answer(append(s.begin(), "+QUEUED\r\n"...))
+	s.answer(append(s.replyBuffer(), "+QUEUED\r\n"...))
 }
 
 // refuse answers a command that is not allowed in a transaction.
@@ -118,7 +118,7 @@ func (s *Session) refuse(text string) {
 	s.fail(text)
 }
 
-func (s *Session) doExec(c *row, _ [][]byte) {
+func (s *Session) doExec(c *commandSpec, _ [][]byte) {
 	m := &s.multi
 	switch {
 	case !m.open:
@@ -159,7 +159,7 @@ func (s *Session) mayStill(it *item) bool {
 	return it.refusal == ""
 }
 
-func (s *Session) doDiscard(*row, [][]byte) {
+func (s *Session) doDiscard(*commandSpec, [][]byte) {
 	if !s.multi.open {
 		s.fail("ERR DISCARD without MULTI")
 		return
@@ -169,7 +169,7 @@ func (s *Session) doDiscard(*row, [][]byte) {
 	s.ok()
 }
 
-func (s *Session) doUnwatch(*row, [][]byte) {
+func (s *Session) doUnwatch(*commandSpec, [][]byte) {
 	s.watching = false
 	s.ok()
 }

@@ -17,7 +17,7 @@ var (
 	}
 )
 
-func denialText(why acl.Reason, c *row) string {
+func denialText(why acl.Reason, c *commandSpec) string {
 	if why == acl.DeniedCommand {
 		return "NOPERM this user has no permissions to run the '" + c.name + "' command"
 	}
@@ -46,8 +46,8 @@ func (s *Session) authenticate(name, password []byte) bool {
 	return true
 }
 
-// recognise looks up what the user may do by now. The connection of one who is gone is closed.
-func (s *Session) recognise() {
+// reloadACL looks up what the user may do by now. The connection of one who is gone is closed.
+func (s *Session) reloadACL() {
 	s.host.Users(func(us *acl.Users) {
 		if u := us.Find(s.state.User); u != nil {
 			s.user = u.Limited()
@@ -58,7 +58,7 @@ func (s *Session) recognise() {
 }
 
 // denied compares a command with the rights of the user, who is not nil, and notes what he lacks.
-func (s *Session) denied(c *row, argv [][]byte) acl.Reason {
+func (s *Session) denied(c *commandSpec, argv [][]byte) acl.Reason {
 	why, object := s.user.Check(c.name, &c.About, argv)
 	if why != acl.Allowed {
 		s.noteDenial(why, object, s.state.User, s.context())

@@ -23,7 +23,7 @@ func (h *host) AwaitCommit(id step.ConnID) {
 		c.mu.Lock()
 		c.mu.session.Committed()
 		c.mu.Unlock()
-		var burst netpoll.Burst
+		var burst netpoll.WriteBatch
 		c.Flush(&burst)
 		burst.Write()
 	}()

@@ -33,18 +33,18 @@ type Config struct {
 	AppendFsync string
 	LogLevel    string // that CONFIG tells, likewise: debug, notice or warning
 
-	MaxClients    int           // connections; past it a new one gets an error and is closed
-	RequestBytes  int64         // received and not answered, of all clients; past it those that cause it are not read
-	AnswerBytes   int64         // under way to all clients or not taken by them; past it those that hold most are not read
-	ValueBytes    int64         // of large values that the engine lends at a time
-	MaxMail       int           // bytes of messages that one client has not taken; past it the connection is closed
-	TrackedKeys   int           // keys that caches of clients may hold; past it they are told to forget some
-	MaxOutput     int           // bytes answered and not taken by one client; past it the connection is closed
-	PauseOutput   int           // likewise; past it what the client sends is kept and not executed
-	ReadAhead     int           // bytes kept so; past it the client is served up to half of MaxOutput, then not read
-	Patience      time.Duration // with a client that takes no answers or leaves a command unfinished
-	NeedPatience  time.Duration // likewise if others need the memory that it holds
-	FinishTimeout time.Duration // for the last answers of a connection that is being closed
+	MaxClients                int           // connections; past it a new one gets an error and is closed
+	RequestBytes              int64         // received and not answered, of all clients; past it those that cause it are not read
+	AnswerBytes               int64         // under way to all clients or not taken by them; past it those that hold most are not read
+	ValueBytes                int64         // of large values that the engine lends at a time
+	MaxPubSubBytes            int           // bytes of messages that one client has not taken; past it the connection is closed
+	TrackedKeys               int           // keys that caches of clients may hold; past it they are told to forget some
+	MaxOutput                 int           // bytes answered and not taken by one client; past it the connection is closed
+	PauseOutput               int           // likewise; past it what the client sends is kept and not executed
+	ReadAhead                 int           // bytes kept so; past it the client is served up to half of MaxOutput, then not read
+	StallTimeout              time.Duration // with a client that takes no answers or leaves a command unfinished
+	StallTimeoutUnderPressure time.Duration // likewise if others need the memory that it holds
+	FinishTimeout             time.Duration // for the last answers of a connection that is being closed
 
 	// Wall is the wall clock, which TIME tells; nil = the machine's.
 	Wall func() time.Time
@@ -62,9 +62,9 @@ type Config struct {
 	Lead    func(router int) (why string)
 	// Memory is what INFO tells of the process' memory limit in bytes; 0 = none.
 	Memory int64
-	// Beat asks the other routers whether this one still leads, and calls yes if so, from another
+	// ConfirmLeadership asks the other routers whether this one still leads, and calls yes if so, from another
 	// goroutine. It must not block. nil: there are no others, and no answer waits.
-	Beat func(yes func())
+	ConfirmLeadership func(yes func())
 	// Observe is told what happens; nil = nobody. It must not block.
 	Observe func(Event)
 
@@ -76,9 +76,9 @@ func DefaultConfig(addr string, engine Engine, loops []*netpoll.Loop) Config {
 	return Config{
 		Addr: addr, Engine: engine, Loops: loops, Limits: resp.DefaultLimits(), AppendFsync: "always", LogLevel: "notice",
 		MaxClients: 10000, RequestBytes: 256 << 20, AnswerBytes: 64 << 20, ValueBytes: 128 << 20,
-		MaxMail: 32 << 20, TrackedKeys: 1_000_000,
+		MaxPubSubBytes: 32 << 20, TrackedKeys: 1_000_000,
 		MaxOutput: 64 << 20, PauseOutput: 1 << 20, ReadAhead: 64 << 20,
-		Patience: time.Minute, NeedPatience: time.Second, FinishTimeout: 5 * time.Second, watch: watchInterval,
+		StallTimeout: time.Minute, StallTimeoutUnderPressure: time.Second, FinishTimeout: 5 * time.Second, watch: watchInterval,
 	}
 }
 
@@ -94,14 +94,14 @@ func (c *Config) complete() {
 	setDefault(&c.RequestBytes, d.RequestBytes)
 	setDefault(&c.AnswerBytes, d.AnswerBytes)
 	setDefault(&c.ValueBytes, d.ValueBytes)
-	setDefault(&c.MaxMail, d.MaxMail)
+	setDefault(&c.MaxPubSubBytes, d.MaxPubSubBytes)
 	setDefault(&c.Limit.Samples, defaultSamples)
 	setDefault(&c.TrackedKeys, d.TrackedKeys)
 	setDefault(&c.MaxOutput, d.MaxOutput)
 	setDefault(&c.PauseOutput, d.PauseOutput)
 	setDefault(&c.ReadAhead, d.ReadAhead)
-	setDefault(&c.Patience, d.Patience)
-	setDefault(&c.NeedPatience, d.NeedPatience)
+	setDefault(&c.StallTimeout, d.StallTimeout)
+	setDefault(&c.StallTimeoutUnderPressure, d.StallTimeoutUnderPressure)
 	setDefault(&c.watch, d.watch)
 	setDefault(&c.FinishTimeout, d.FinishTimeout)
 	if c.Wall == nil {

@@ -69,9 +69,9 @@ func newConn(s *Server, socket *netpoll.Socket, h resp.Host) *Conn {
 		addr: socket.RemoteAddr().String(), local: socket.LocalAddr().String(), opened: s.seconds(),
 	}
 	c.active.Store(c.opened)
-	c.out = link.NewOutbox(socket, func(error) { c.deaf() })
+	c.out = link.NewOutbox(socket, func(error) { c.discardOutput() })
 	c.out.LeaveReading()
-	if s.cfg.Beat != nil {
+	if s.cfg.ConfirmLeadership != nil {
 		c.out.Hold()
 	}
 	c.out.OnDrained(c.wakeWaiting)
@@ -151,7 +151,7 @@ func (c *Conn) Reply(r *step.Reply, body []byte) {
 }
 
 // Flush implements Replies.
-func (c *Conn) Flush(b *netpoll.Burst) {
+func (c *Conn) Flush(b *netpoll.WriteBatch) {
 	c.server.Deliver()
 	c.collect()
 	if c.server.gate.pass(c) {
@@ -168,7 +168,7 @@ func (c *Conn) collect() {
 		c.finishLocked()
 	}
 	c.mu.Unlock()
-	c.server.relieve()
+	c.server.enforceReplyLimit()
 }
 
 func (c *Conn) write() {
@@ -197,8 +197,8 @@ func (c *Conn) finishLocked() {
 	c.out.Finish(c.server.cfg.FinishTimeout)
 }
 
-// deaf follows a write error. What the client has sent is still executed, if it comes soon.
-func (c *Conn) deaf() {
+// discardOutput follows a write error. What the client has sent is still executed, if it comes soon.
+func (c *Conn) discardOutput() {
 	reason := reasonWrite
 	c.reason.CompareAndSwap(nil, &reason)
 	time.AfterFunc(c.server.cfg.FinishTimeout, func() {
@@ -219,7 +219,7 @@ func (c *Conn) close(reason string) {
 // end lets go of the connection.
 func (c *Conn) end() {
 	c.server.cfg.Engine.Detach(c.id)
-	c.server.onBoard(func(b *pubsub.Board) { b.Leave(c.id) })
+	c.server.onBoard(func(b *pubsub.Broker) { b.Leave(c.id) })
 	c.out.Close()
 	c.mu.Lock()
 	c.appendLocked() // the outbox drops it, and says so

@@ -2,14 +2,14 @@ package respserver
 
 import "github.com/distributedstorage/ds/internal/transport/netpoll"
 
-// Gather implements netpoll.Member: it reads what the client has sent, or goes on with what was
+// Gather implements netpoll.Handler: it reads what the client has sent, or goes on with what was
 // received before.
-func (c *Conn) Gather(t *netpoll.Turn) {
+func (c *Conn) Gather(t *netpoll.Batch) {
 	if c.resume {
 		c.server.gate.arrived(c) // a paused command came long ago
 		c.mu.Lock()
 		c.deliverLocked()
-		t.Batch = c.mu.session.Resume(t.Batch)
+		t.Inputs = c.mu.session.Resume(t.Inputs)
 		c.gatheredLocked()
 		return
 	}
@@ -25,7 +25,7 @@ func (c *Conn) Gather(t *netpoll.Turn) {
 			c.mu.session.Keep(b)
 		} else {
 			c.windowLocked()
-			t.Batch = c.mu.session.Feed(b, t.Batch)
+			t.Inputs = c.mu.session.Feed(b, t.Inputs)
 		}
 		c.gatheredLocked()
 	} else if err != netpoll.ErrAgain {
@@ -37,7 +37,7 @@ func (c *Conn) gatheredLocked() {
 	c.collectLocked()
 	c.publishLocked()
 	c.mu.Unlock()
-	c.server.relieve()
+	c.server.enforceReplyLimit()
 }
 
 // endInput takes the end of what the client sends, which need not be the end of the connection:
@@ -49,7 +49,7 @@ func (c *Conn) endInput() {
 	c.mu.Unlock()
 }
 
-// Settle implements netpoll.Member.
+// Settle implements netpoll.Handler.
 func (c *Conn) Settle() netpoll.Next {
 	c.server.Deliver() // what the session has posted
 	if c.out.Pending() > 0 && c.server.gate.pass(c) {

@@ -41,5 +41,5 @@ type Replies interface {
 	// leaves what is ready to the burst, which the driver has written then. Several goroutines may
 	// be in Flush of one connection at a time; a slow client must not hold up the caller, which may
 	// be any other's.
-	Flush(b *netpoll.Burst)
+	Flush(b *netpoll.WriteBatch)
 }

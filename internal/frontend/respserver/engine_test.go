@@ -75,7 +75,7 @@ func (e *mapEngine) Submit(batch []step.Input) {
 }
 
 func flushAll(flush map[Replies]bool) {
-	var b netpoll.Burst
+	var b netpoll.WriteBatch
 	for to := range flush {
 		to.Flush(&b)
 	}

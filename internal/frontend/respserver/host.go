@@ -58,20 +58,20 @@ func (h *host) configureBoard(settings []resp.Setting) {
 		switch c.Name {
 		case "notify-keyspace-events":
 			e, _ := pubsub.ParseEvents(c.Value)
-			h.Board(func(b *pubsub.Board) { b.SetEvents(e) })
+			h.WithBroker(func(b *pubsub.Broker) { b.SetEvents(e) })
 		case "tracking-table-max-keys":
 			n, _ := strconv.Atoi(c.Value)
-			h.Board(func(b *pubsub.Board) { b.SetLimit(n) })
+			h.WithBroker(func(b *pubsub.Broker) { b.SetLimit(n) })
 		}
 	}
 }
 
-// Board implements resp.Host.
-func (h *host) Board(f func(*pubsub.Board)) { h.server().onBoard(f) }
+// WithBroker implements resp.Host.
+func (h *host) WithBroker(f func(*pubsub.Broker)) { h.server().onBoard(f) }
 
 // Begin implements resp.Host.
-func (h *host) Begin() (micros int64, heed resp.Heed) {
-	heed = resp.Heed(h.hub.heeds.Load() | h.pause.heeds.Load() | h.users.heeds.Load())
+func (h *host) Begin() (micros int64, heed resp.Checks) {
+	heed = resp.Checks(h.hub.heeds.Load() | h.pause.heeds.Load() | h.users.heeds.Load())
 	if limit := h.settings.limit.Load(); limit.Refuses(h.held.Load()) {
 		heed |= resp.HeedFull
 	}
@@ -163,15 +163,15 @@ func (c *Conn) describe(now int64) resp.Client {
 		ID: c.id, Addr: c.addr, LocalAddr: c.local, Name: st.Name, User: st.User, LibName: st.LibName, LibVersion: st.LibVersion,
 		Command: st.Command, AgeSeconds: now - c.opened, IdleSeconds: max(0, now-c.active.Load()),
 		DB: st.DB, Resp3: st.Resp3, NoEvict: st.NoEvict, NoTouch: st.NoTouch, Paused: st.Paused,
-		Told:       st.Told,
-		InputBytes: st.InputBytes, OutputBytes: c.out.Pending(),
+		Subscriptions: st.Subscriptions,
+		InputBytes:    st.InputBytes, OutputBytes: c.out.Pending(),
 	}
 }
 
 // Facts implements resp.Host.
-func (h *host) Facts() resp.Facts {
+func (h *host) Facts() resp.ServerInfo {
 	s := h.server()
-	f := resp.Facts{
+	f := resp.ServerInfo{
 		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(),
 		UptimeSeconds: s.seconds() - s.started, ConnectedClients: int64(s.count()), PausedClients: s.paused(),
 		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), Memory: s.cfg.Memory,
@@ -180,7 +180,7 @@ func (h *host) Facts() resp.Facts {
 		NetInput: s.stats.in.Load(), NetOutput: s.stats.out.Load(),
 		OpsPerSecond: s.pace.ops.perSecond.Load(), InputPerSecond: s.pace.in.perSecond.Load(), OutputPerSecond: s.pace.out.perSecond.Load(),
 	}
-	s.onBoard(func(b *pubsub.Board) {
+	s.onBoard(func(b *pubsub.Broker) {
 		f.Channels, f.Patterns, f.ShardChannels = int64(b.Count(pubsub.Channel)), int64(b.Count(pubsub.Pattern)), int64(b.Count(pubsub.Shard))
 		keys, readers := b.Tracked()
 		f.Trackers, f.TrackedKeys, f.TrackedReaders, f.TrackedPrefixes = int64(b.Trackers()), int64(keys), int64(readers), int64(b.Prefixes())

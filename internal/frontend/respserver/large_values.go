@@ -5,7 +5,7 @@ import "sync"
 // values are the large values and messages that clients are being sent without copying them. What
 // several clients are sent is in memory once, and counts once.
 type values struct {
-	answers *answers
+	answers *replyBudget
 	freed   func(bytes int) // Engine.Freed
 	mu      struct {
 		sync.Mutex
@@ -13,7 +13,7 @@ type values struct {
 	}
 }
 
-func (v *values) init(a *answers, freed func(bytes int)) {
+func (v *values) init(a *replyBudget, freed func(bytes int)) {
 	v.answers, v.freed, v.mu.held = a, freed, map[place]*value{}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // pause is that of CLIENT PAUSE.
 type pause struct {
-	heeds atomic.Uint32 // resp.Heed
+	heeds atomic.Uint32 // resp.Checks
 	mu    struct {
 		sync.Mutex
 		end   int64 // in milliseconds since born

@@ -169,7 +169,7 @@ func TestSlowReaders(t *testing.T) {
 				now := millis()
 				waitFor(t, func() bool { // the kernels may move some bytes yet
 					now += c.wait.Milliseconds()
-					s.lookWhoStalls(now)
+					s.closeStalled(now)
 					return conn.cut.Load()
 				})
 			}
@@ -259,7 +259,7 @@ func TestBudgetOfRequestBytes(t *testing.T) {
 }
 
 func TestBudgetStopsThoseThatCauseIt(t *testing.T) {
-	var b budget
+	var b requestBudget
 	b.init(100_000)
 	big, other, small := &Conn{}, &Conn{}, &Conn{}
 	b.charge(big, 0, 90_000)

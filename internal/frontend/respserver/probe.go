@@ -76,7 +76,7 @@ func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
 // appear in no statistics of commands, slow log or MONITOR.
 type probeHost struct{ *host }
 
-func (h probeHost) Begin() (int64, resp.Heed) { return h.Micros(), 0 }
-func (probeHost) Users(use func(*acl.Users))  { use(acl.New("")) }
-func (probeHost) Count(n *resp.Counts)        {}
-func (probeHost) NoteSlow(resp.SlowCommand)   {}
+func (h probeHost) Begin() (int64, resp.Checks) { return h.Micros(), 0 }
+func (probeHost) Users(use func(*acl.Users))    { use(acl.New("")) }
+func (probeHost) Count(n *resp.Counts)          {}
+func (probeHost) NoteSlow(resp.SlowCommand)     {}

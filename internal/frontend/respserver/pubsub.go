@@ -19,10 +19,10 @@ import (
 // sender is answered.
 type hub struct {
 	tells atomic.Uint32 // command.Flag: see step.Effects.Tells
-	heeds atomic.Uint32 // resp.Heed
+	heeds atomic.Uint32 // resp.Checks
 	mu    struct {
 		sync.Mutex
-		board *pubsub.Board
+		board *pubsub.Broker
 		alarm *time.Timer // for the keys that expire next
 		at    int64       // when it rings, in milliseconds since born
 	}
@@ -45,7 +45,7 @@ func (s *Server) initHub() {
 func millis() int64 { return time.Since(born).Milliseconds() }
 
 // onBoard lets f use the board.
-func (s *Server) onBoard(f func(*pubsub.Board)) {
+func (s *Server) onBoard(f func(*pubsub.Broker)) {
 	h := &s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -53,9 +53,9 @@ func (s *Server) onBoard(f func(*pubsub.Board)) {
 	b := h.mu.board // f may have put another there
 	var tells command.Flag
 	if b.Tells() {
-		tells = command.Told
+		tells = command.Notify
 	}
-	var heeds resp.Heed
+	var heeds resp.Checks
 	if b.Monitored() {
 		heeds = resp.HeedMonitors
 	}
@@ -76,7 +76,7 @@ func (s *Server) onBoard(f func(*pubsub.Board)) {
 
 // ring tells of keys that have expired.
 func (s *Server) ring() {
-	s.onBoard(func(b *pubsub.Board) {
+	s.onBoard(func(b *pubsub.Broker) {
 		s.hub.mu.at = 0
 		b.Ring(millis())
 	})
@@ -89,12 +89,12 @@ func (s *Server) Tells() command.Flag { return command.Flag(s.hub.tells.Load()) 
 // Changed takes a change from a step. The driver calls it with its lock held, before it passes on
 // the reply to the command that has made the change, and Deliver later.
 func (s *Server) Changed(c *step.Change, key []byte) {
-	s.onBoard(func(b *pubsub.Board) { b.Changed(c, key, millis()) })
+	s.onBoard(func(b *pubsub.Broker) { b.Changed(c, key, millis()) })
 }
 
 // closeHub forgets everybody who wants to be told something.
 func (s *Server) closeHub() {
-	s.onBoard(func(*pubsub.Board) { s.hub.mu.board = pubsub.New(0, s.post) })
+	s.onBoard(func(*pubsub.Broker) { s.hub.mu.board = pubsub.New(0, s.post) })
 }
 
 // post puts a message into a client's mail. One that has too much of it is cut off.
@@ -106,7 +106,7 @@ func (s *Server) post(to step.ConnID, m *pubsub.Message) bool {
 	c.mail.Lock()
 	c.mail.list = append(c.mail.list, m)
 	c.mail.bytes += len(m.Text)
-	first, much := len(c.mail.list) == 1, c.mail.bytes+c.out.Pending() > s.cfg.MaxMail
+	first, much := len(c.mail.list) == 1, c.mail.bytes+c.out.Pending() > s.cfg.MaxPubSubBytes
 	c.mail.waits.Store(true)
 	c.mail.Unlock()
 	if much {

@@ -14,7 +14,7 @@ func TestSubscriberThatTakesNothing(t *testing.T) {
 	events := make(chan Event, 100)
 	s, _ := startPort(t, func(c *Config) {
 		closings(events)(c)
-		c.MaxMail = 1 << 20
+		c.MaxPubSubBytes = 1 << 20
 	})
 	deaf := dial(t, s)
 	_ = deaf.conn.(*net.TCPConn).SetReadBuffer(4 << 10) // else the kernel takes several MiB
@@ -67,7 +67,7 @@ func TestMailBeforeAnswer(t *testing.T) {
 	k.send("HELLO 3\r\nSUBSCRIBE c\r\nECHO ready\r\n")
 	for k.line() != "ready" {
 	}
-	s.onBoard(func(b *pubsub.Board) { b.Publish(pubsub.Channel, []byte("c"), []byte("x")) })
+	s.onBoard(func(b *pubsub.Broker) { b.Publish(pubsub.Channel, []byte("c"), []byte("x")) })
 	k.send("PING\r\n")
 	k.want(">3", "$7", "message", "$1", "c", "$1", "x", "+PONG")
 }

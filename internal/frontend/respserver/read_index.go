@@ -8,7 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// gate delays each reply until a quorum has confirmed this router's leadership in a round (a beat) that
+// readIndexGate delays each reply until a quorum has confirmed this router's leadership in a round (a beat) that
 // started after the command arrived: raft's ReadIndex. So a deposed leader serves no stale reads. It is one
 // queue for all clients, which keeps the order of replies across connections.
 //
@@ -16,7 +16,7 @@ import (
 // it this port.
 //
 // Locks are taken in this order: connection, gate, outbox.
-type gate struct {
+type readIndexGate struct {
 	ask    func(yes func()) // nil: nothing waits
 	begun  atomic.Uint64    // beats
 	wanted atomic.Uint64    // the beat that the latest command needs
@@ -29,7 +29,7 @@ type gate struct {
 		releasing bool // somebody writes what has left the queue
 	}
 	batch []held // of who is releasing
-	burst netpoll.Burst
+	burst netpoll.WriteBatch
 }
 
 // held is what a connection may write after a beat.
@@ -39,10 +39,10 @@ type held struct {
 	beat uint64
 }
 
-func (g *gate) init(s *Server) { g.ask = s.cfg.Beat }
+func (g *readIndexGate) init(s *Server) { g.ask = s.cfg.ConfirmLeadership }
 
 // arrived notes that the connection was read. The beat that it needs has not begun.
-func (g *gate) arrived(c *Conn) {
+func (g *readIndexGate) arrived(c *Conn) {
 	if g.ask != nil {
 		n := g.begun.Load() + 1
 		c.beat.Store(n)
@@ -62,18 +62,18 @@ func (s *Server) Ask() {
 	g.mu.Unlock()
 }
 
-func (g *gate) beginLocked() {
+func (g *readIndexGate) beginLocked() {
 	if g.mu.underWay || max(g.wanted.Load(), g.mu.last) <= g.begun.Load() {
 		return
 	}
 	g.mu.underWay = true
 	g.begun.Add(1)
-	g.ask(g.yes)
+	g.ask(g.onConfirmed)
 }
 
 // pass puts what the connection has to write at the end of the queue. It reports whether the caller
 // may write it at once.
-func (g *gate) pass(c *Conn) bool {
+func (g *readIndexGate) pass(c *Conn) bool {
 	if g.ask == nil {
 		return true
 	}
@@ -94,8 +94,8 @@ func (g *gate) pass(c *Conn) bool {
 	return false
 }
 
-// yes follows a beat that has come back.
-func (g *gate) yes() {
+// onConfirmed follows a beat that has come back.
+func (g *readIndexGate) onConfirmed() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mu.came, g.mu.underWay = g.begun.Load(), false
@@ -121,7 +121,7 @@ func (g *gate) yes() {
 }
 
 // takeLocked moves what may leave from the queue to the batch.
-func (g *gate) takeLocked() bool {
+func (g *readIndexGate) takeLocked() bool {
 	n := 0
 	for n < len(g.mu.queue) && g.mu.queue[n].beat <= g.mu.came {
 		n++

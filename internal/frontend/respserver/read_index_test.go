@@ -16,7 +16,7 @@ import (
 func startGated(t *testing.T, adjust func(*Config)) (*Server, chan func()) {
 	beats := make(chan func(), 1)
 	s, _ := startPort(t, func(c *Config) {
-		c.Beat = func(yes func()) { beats <- yes }
+		c.ConfirmLeadership = func(yes func()) { beats <- yes }
 		if adjust != nil {
 			adjust(c)
 		}
@@ -159,7 +159,7 @@ func TestPausedCommandNeedsALaterBeat(t *testing.T) {
 // push stands behind an answer that needs a later beat.
 func TestWriterIsAnsweredAfterThePush(t *testing.T) {
 	beats := make(chan func(), 1)
-	s, e := startPort(t, func(c *Config) { c.Beat = func(yes func()) { beats <- yes } })
+	s, e := startPort(t, func(c *Config) { c.ConfirmLeadership = func(yes func()) { beats <- yes } })
 	x, y := dial(t, s), dial(t, s)
 	x.send("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n")
 	(<-beats)()

@@ -17,7 +17,7 @@ func (s *Server) watch() {
 			return
 		case now := <-t.C:
 			s.look(now.Unix())
-			s.lookWhoStalls(millis())
+			s.closeStalled(millis())
 		}
 	}
 }

@@ -2,7 +2,7 @@ package respserver
 
 import "sync/atomic"
 
-// answers bounds the bytes of answers that are under way to clients or wait for them, of all
+// replyBudget bounds the bytes of answers that are under way to clients or wait for them, of all
 // connections together.
 //
 // A connection may ask for more values only as long as what it holds is below its share: a part of
@@ -12,7 +12,7 @@ import "sync/atomic"
 //
 // What is asked for is a guess, and one command alone may be longer than it. So the sum may pass the
 // limit, and those who hold it up give way: see stall_timeout.go.
-type answers struct {
+type replyBudget struct {
 	limit, hard int64
 	used        atomic.Int64
 
@@ -20,7 +20,7 @@ type answers struct {
 	lent     atomic.Int64 // the part of used that the core counts so
 }
 
-func (a *answers) init(cfg *Config) {
+func (a *replyBudget) init(cfg *Config) {
 	a.limit, a.lendable = cfg.AnswerBytes, cfg.ValueBytes
 	a.hard = a.limit + a.lendable + int64(cfg.Limits.MaxReply) // one answer may be longer than both
 }
@@ -29,11 +29,11 @@ func (a *answers) init(cfg *Config) {
 const shareOf = 16
 
 // share is how many bytes of answers a connection may hold now.
-func (a *answers) share() int64 { return max(freeBytes, (a.limit-a.used.Load())/shareOf) }
+func (a *replyBudget) share() int64 { return max(freeBytes, (a.limit-a.used.Load())/shareOf) }
 
 // raise lets a connection that is charged so much hold up to want, within its share. It gives what
 // it is charged now.
-func (a *answers) raise(charged, want int64) int64 {
+func (a *replyBudget) raise(charged, want int64) int64 {
 	for {
 		used := a.used.Load()
 		now := min(want, (a.limit-used)/shareOf)
@@ -47,7 +47,7 @@ func (a *answers) raise(charged, want int64) int64 {
 }
 
 // due is what a connection is to be charged with for what it holds now and may come to hold.
-func (a *answers) due(charged, holds, may int64) int64 {
+func (a *replyBudget) due(charged, holds, may int64) int64 {
 	switch {
 	case holds > charged && holds > freeBytes:
 		return holds
@@ -64,7 +64,7 @@ func (a *answers) due(charged, holds, may int64) int64 {
 const keepCharge = 256 << 10
 
 // kept is what a connection that needs little stays charged with.
-func (a *answers) kept(charged int64) int64 {
+func (a *replyBudget) kept(charged int64) int64 {
 	if a.pressed() {
 		return 0
 	}
@@ -72,10 +72,10 @@ func (a *answers) kept(charged int64) int64 {
 }
 
 // pressed reports whether more than half of the budget is taken.
-func (a *answers) pressed() bool { return a.used.Load() > a.limit/2 }
+func (a *replyBudget) pressed() bool { return a.used.Load() > a.limit/2 }
 
 // needed reports whether others need the room of those who take nothing.
-func (a *answers) needed() bool {
+func (a *replyBudget) needed() bool {
 	return a.used.Load() > a.limit/4*3 || a.lent.Load() > a.lendable/4*3
 }
 

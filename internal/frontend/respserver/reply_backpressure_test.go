@@ -12,7 +12,7 @@ import (
 // some.
 func TestSharesOfTheAnswers(t *testing.T) {
 	for _, n := range []int{1, 4, 20, 1000} {
-		a := answers{limit: 64 << 20}
+		a := replyBudget{limit: 64 << 20}
 		var sum int64
 		for range n {
 			sum += a.raise(0, 1<<30)
@@ -40,7 +40,7 @@ func TestWhatIsDueForAnswers(t *testing.T) {
 		{"who is busy keeps a little", 0, 8 << 20, 0, 0, keepCharge},
 		{"but not if memory is short", 10 << 20, 8 << 20, 0, 0, 0},
 	} {
-		a := answers{limit: 20 << 20}
+		a := replyBudget{limit: 20 << 20}
 		a.used.Store(c.others + c.charged)
 		if to := a.due(c.charged, c.holds, c.may); to != c.to {
 			t.Errorf("%s: charged %d, want %d", c.name, to, c.to)
@@ -120,14 +120,14 @@ func TestClientsThatTakeNothingAreCutOff(t *testing.T) {
 		t.Fatalf("%d bytes are counted", s.answers.used.Load())
 	}
 	now := millis()
-	s.lookWhoStalls(now)
-	s.lookWhoStalls(now + second - 1)
+	s.closeStalled(now)
+	s.closeStalled(now + second - 1)
 	if s.count() != clients+1 {
 		t.Fatal("cut off too early")
 	}
 	waitFor(t, func() bool { // the kernels may move some bytes yet
 		now += second
-		s.lookWhoStalls(now)
+		s.closeStalled(now)
 		return !s.answers.needed()
 	})
 	wantClosed(t, events, reasonDrain+reasonNeeded)
@@ -153,7 +153,7 @@ func TestHardLimitOfAnswers(t *testing.T) {
 	now := millis() - second
 	waitFor(t, func() bool { // a look finds that it has not got on since the one before
 		now++
-		s.lookWhoStalls(now)
+		s.closeStalled(now)
 		for _, c := range s.list() {
 			if c.out.Pending() > 0 && c.pace.since < now {
 				return true

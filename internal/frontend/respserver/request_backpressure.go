@@ -5,11 +5,11 @@ import "sync"
 // freeBytes is what any connection may hold whatever the others do.
 const freeBytes = 16 << 10
 
-// budget bounds the bytes that all connections together hold of requests: received and not
+// requestBudget bounds the bytes that all connections together hold of requests: received and not
 // answered. A connection that holds more than freeBytes waits while the budget is spent. One of
 // them at a time may go on nevertheless: several commands that each arrived in part could otherwise
 // wait for each other for ever.
-type budget struct {
+type requestBudget struct {
 	mu struct {
 		sync.Mutex
 		limit   int64
@@ -19,12 +19,12 @@ type budget struct {
 	}
 }
 
-func (b *budget) init(limit int64) {
+func (b *requestBudget) init(limit int64) {
 	b.mu.limit, b.mu.waiting = limit, map[*Conn]struct{}{}
 }
 
 // charge sets what c holds. It gives the connections that may go on now.
-func (b *budget) charge(c *Conn, before, now int64) []*Conn {
+func (b *requestBudget) charge(c *Conn, before, now int64) []*Conn {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.used += now - before
@@ -47,7 +47,7 @@ func (b *budget) charge(c *Conn, before, now int64) []*Conn {
 
 // admits reports whether c, which holds so many bytes, may be read. If not, c is among those that
 // charge gives.
-func (b *budget) admits(c *Conn, holds int64) bool {
+func (b *requestBudget) admits(c *Conn, holds int64) bool {
 	if holds <= freeBytes {
 		return true
 	}
@@ -65,20 +65,20 @@ func (b *budget) admits(c *Conn, holds int64) bool {
 }
 
 // needed reports whether somebody waits.
-func (b *budget) needed() bool {
+func (b *requestBudget) needed() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.mu.waiting) > 0
 }
 
 // half reports whether less than half of the budget is used.
-func (b *budget) half() bool {
+func (b *requestBudget) half() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.used < b.mu.limit/2
 }
 
-func (b *budget) used() int64 {
+func (b *requestBudget) used() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.used

@@ -22,11 +22,11 @@ import (
 type Server struct {
 	cfg    Config
 	pace   pace
-	budget budget
+	budget requestBudget
 	stats  stats
 	runID  string
 
-	answers answers
+	answers replyBudget
 	values  values
 	stalls  struct { // see stall_timeout.go
 		sync.Mutex
@@ -36,7 +36,7 @@ type Server struct {
 	clock    atomic.Int64 // Unix seconds, as of the last look
 	started  int64
 	listener net.Listener
-	secure   secure
+	secure   tlsPort
 	done     chan struct{} // closed when the port stops
 	helpers  sync.WaitGroup
 
@@ -64,7 +64,7 @@ type Server struct {
 	slow     slowLog
 	hub      hub
 	pause    pause
-	gate     gate
+	gate     readIndexGate
 }
 
 // stats are counted since the start, or since CONFIG RESETSTAT.
@@ -141,7 +141,7 @@ func (s *Server) Start() error {
 		s.helpers.Go(func() { s.accept(s.listener, s.take) })
 	}
 	if s.secure.listener != nil {
-		s.helpers.Go(func() { s.accept(s.secure.listener, s.takeSecure) })
+		s.helpers.Go(func() { s.accept(s.secure.listener, s.acceptTLS) })
 	}
 	return nil
 }

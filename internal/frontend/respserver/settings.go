@@ -80,7 +80,7 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "appendfsync", value: cfg.AppendFsync, fixed: "--durability sets it"},
 		{name: "appendonly", value: "yes", fixed: always},
 		{name: "backup-time", value: "0", kind: settingInt, to: math.MaxInt64}, // dsctl backup sets it
-		{name: "client-output-buffer-limit", value: "normal " + number(cfg.MaxOutput) + " 0 0 pubsub " + number(cfg.MaxMail) + " 0 0", fixed: "--max-value and --answer-budget set it"},
+		{name: "client-output-buffer-limit", value: "normal " + number(cfg.MaxOutput) + " 0 0 pubsub " + number(cfg.MaxPubSubBytes) + " 0 0", fixed: "--max-value and --answer-budget set it"},
 		{name: "client-query-buffer-limit", value: number(cfg.Limits.MaxCommand), fixed: "--max-key and --max-value set it", kind: settingBytes},
 		{name: "daemonize", value: "no", fixed: "it is immutable"},
 		{name: "databases", value: number(cfg.Limits.Databases), fixed: "it is kept in every volume"},

@@ -16,7 +16,7 @@ type slowLog struct {
 	sync.Mutex
 	next   int64
 	list   []resp.SlowCommand
-	spikes resp.Spikes
+	spikes resp.LatencyMonitor
 }
 
 // SpikesFrom implements resp.Host.
@@ -28,7 +28,7 @@ func (h *host) SpikesFrom() int64 {
 }
 
 // Spikes implements resp.Host.
-func (h *host) Spikes(use func(l *resp.Spikes)) {
+func (h *host) Spikes(use func(l *resp.LatencyMonitor)) {
 	h.slow.Lock()
 	defer h.slow.Unlock()
 	use(&h.slow.spikes)

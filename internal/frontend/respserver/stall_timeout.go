@@ -6,8 +6,8 @@ import (
 )
 
 // Who holds memory has to get on: to take answers, or to send the rest of a command. Clients have a
-// minute for that (Config.Patience), and only a second once others need the memory
-// (Config.NeedPatience). So nobody has to wait for long because of one that stands still.
+// minute for that (Config.StallTimeout), and only a second once others need the memory
+// (Config.StallTimeoutUnderPressure). So nobody has to wait for long because of one that stands still.
 
 // progress is how a client gets on. Whoever looks holds Server.stalls.
 type progress struct {
@@ -26,9 +26,9 @@ type stall struct {
 	answers  int   // likewise
 }
 
-// lookWhoStalls cuts off those that have stood still for too long. now is in milliseconds since
+// closeStalled cuts off those that have stood still for too long. now is in milliseconds since
 // born.
-func (s *Server) lookWhoStalls(now int64) {
+func (s *Server) closeStalled(now int64) {
 	s.stalls.Lock()
 	defer s.stalls.Unlock()
 	late := now-s.stalls.looked > s.cfg.watch.Milliseconds()*3/2
@@ -40,9 +40,9 @@ func (s *Server) lookWhoStalls(now int64) {
 		}
 		st := c.stall(now)
 		switch {
-		case st.millis >= s.cfg.Patience.Milliseconds():
+		case st.millis >= s.cfg.StallTimeout.Milliseconds():
 			c.close(st.reason)
-		case st.millis < s.cfg.NeedPatience.Milliseconds():
+		case st.millis < s.cfg.StallTimeoutUnderPressure.Milliseconds():
 		case requests && st.requests > 0, answers && st.answers > 0:
 			c.close(st.reason + reasonNeeded)
 		}
@@ -74,9 +74,9 @@ func (c *Conn) stall(now int64) (st stall) {
 	return st
 }
 
-// relieve keeps the hard limit of answers. It cuts off those that hold most, and first those that
+// enforceReplyLimit keeps the hard limit of answers. It cuts off those that hold most, and first those that
 // have not got on since the latest look.
-func (s *Server) relieve() {
+func (s *Server) enforceReplyLimit() {
 	if s.answers.used.Load() <= s.answers.hard || !s.stalls.TryLock() {
 		return
 	}

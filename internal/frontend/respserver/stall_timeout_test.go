@@ -33,15 +33,15 @@ func TestHalfSentValuesGiveWay(t *testing.T) {
 	})
 	halfSent(t, s)
 	now := millis()
-	s.lookWhoStalls(now)
-	s.lookWhoStalls(now + minute - 1)
+	s.closeStalled(now)
+	s.closeStalled(now + minute - 1)
 	if s.count() != 1 {
 		t.Fatal("cut off although nobody needs the memory")
 	}
 	k := dial(t, s)
 	k.send(set("a", 100_000) + strings.Repeat("a", 100_000) + "\r\n")
 	waitFor(t, s.budget.needed)
-	s.lookWhoStalls(now + minute - 1)
+	s.closeStalled(now + minute - 1)
 	k.want("+OK")
 	wantClosed(t, events, reasonStalled+reasonNeeded)
 
@@ -49,8 +49,8 @@ func TestHalfSentValuesGiveWay(t *testing.T) {
 	waitFor(t, func() bool { return s.count() == 0 })
 	<-events
 	halfSent(t, s)
-	s.lookWhoStalls(now + 2*minute)
-	s.lookWhoStalls(now + 3*minute)
+	s.closeStalled(now + 2*minute)
+	s.closeStalled(now + 3*minute)
 	wantClosed(t, events, reasonStalled)
 }
 
@@ -59,8 +59,8 @@ func TestPauseOfTheRouterCountsForNobody(t *testing.T) {
 	s, _ := startPort(t, unwatched)
 	halfSent(t, s)
 	now := millis()
-	s.lookWhoStalls(now)
-	s.lookWhoStalls(now + 2*s.cfg.watch.Milliseconds())
+	s.closeStalled(now)
+	s.closeStalled(now + 2*s.cfg.watch.Milliseconds())
 	if s.list()[0].cut.Load() {
 		t.Error("cut off")
 	}
@@ -68,7 +68,7 @@ func TestPauseOfTheRouterCountsForNobody(t *testing.T) {
 
 // What several clients are sent counts once, here and for the core.
 func TestValuesCountOnce(t *testing.T) {
-	var a answers
+	var a replyBudget
 	var v values
 	freed := 0
 	v.init(&a, func(n int) { freed += n })

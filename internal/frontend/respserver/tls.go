@@ -10,8 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// secure is the port for encrypted connections. Each becomes a client like any other.
-type secure struct {
+// tlsPort is the port for encrypted connections. Each becomes a client like any other.
+type tlsPort struct {
 	listener net.Listener
 	clients  sync.WaitGroup
 	sync.Mutex
@@ -41,8 +41,8 @@ func (s *Server) SecureAddr() net.Addr {
 	return s.secure.listener.Addr()
 }
 
-// takeSecure makes a client of an encrypted connection.
-func (s *Server) takeSecure(nc net.Conn) {
+// acceptTLS makes a client of an encrypted connection.
+func (s *Server) acceptTLS(nc net.Conn) {
 	if !s.secure.enter(nc, s.settings.maxClients()) {
 		s.stats.rejected.Add(1)
 		s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reasonLimit})
@@ -64,7 +64,7 @@ func (s *Server) takeSecure(nc net.Conn) {
 	})
 }
 
-func (s *secure) enter(nc net.Conn, most int) bool {
+func (s *tlsPort) enter(nc net.Conn, most int) bool {
 	s.Lock()
 	defer s.Unlock()
 	if len(s.conns) > most { // one more is told the reason
@@ -74,14 +74,14 @@ func (s *secure) enter(nc net.Conn, most int) bool {
 	return true
 }
 
-func (s *secure) leave(nc net.Conn) {
+func (s *tlsPort) leave(nc net.Conn) {
 	s.Lock()
 	defer s.Unlock()
 	delete(s.conns, nc)
 }
 
 // end lets no handshake go on.
-func (s *secure) end() {
+func (s *tlsPort) end() {
 	s.Lock()
 	for nc := range s.conns {
 		_ = nc.SetDeadline(time.Now())

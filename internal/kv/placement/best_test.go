@@ -9,8 +9,8 @@ import (
 // best says how level the servers can be, as the sum of the squares of how many copies each has, and how many
 // copies must join for that. It is a flow of minimal cost: copies go from sets of partitions that have the
 // same servers, through zones, to servers.
-func best(t *Places, w Wish) (squares, joined int) {
-	s := spread{Places: t, Wish: w}
+func best(t *Places, w Target) (squares, joined int) {
+	s := spread{Places: t, Target: w}
 	s.zone()
 	alike := map[[MaxServers]bool]int{}
 	for p := range kv.Partition(kv.Partitions) {

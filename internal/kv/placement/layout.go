@@ -12,8 +12,8 @@ import (
 // for a router that has lost its journal.
 type Layout struct {
 	Version kv.Version // of the latest change; zero: all is as in a new store
-	Wish    Wish
-	Course  Course
+	Target  Target
+	Status  Course
 	Moved   uint32 // copies since the wish was made: see Places.Moves
 	Places  Places
 }
@@ -31,7 +31,7 @@ const (
 // Make makes a change, and counts it if it brings the number of copies nearer to the wish. So a copy that
 // joins and the one that leaves for it count once.
 func (l *Layout) Make(c Change) {
-	if surplus := l.Places.surplus(l.Wish); surplus != 0 && c.Leaves == (surplus > 0) {
+	if surplus := l.Places.surplus(l.Target); surplus != 0 && c.Leaves == (surplus > 0) {
 		l.Moved++
 	}
 	l.Places.Make(c)
@@ -39,12 +39,12 @@ func (l *Layout) Make(c Change) {
 
 // NewLayout is that of a new store.
 func NewLayout(g Geometry) *Layout {
-	return &Layout{Wish: Wish{Servers: 1<<g.Servers - 1, Copies: g.Copies()}, Places: *NewPlaces(g)}
+	return &Layout{Target: Target{Servers: 1<<g.Servers - 1, Copies: g.Copies()}, Places: *NewPlaces(g)}
 }
 
 // Servers is those that have copies or are to have some, one bit each.
 func (l *Layout) Servers() uint64 {
-	all := l.Wish.Servers
+	all := l.Target.Servers
 	for p := range l.Places {
 		for i, n := range l.Places[p].Servers {
 			all |= uint64(l.Places[p].Used>>i&1) << n
@@ -58,9 +58,9 @@ const HeadSize = kv.VersionSize + 8 + 1 + 1 + 4 + MaxServers
 
 // AppendHead encodes the layout without its places.
 func (l *Layout) AppendHead(b []byte) []byte {
-	b = binary.LittleEndian.AppendUint64(l.Version.Append(b), l.Wish.Servers)
-	b = binary.LittleEndian.AppendUint32(append(b, byte(l.Wish.Copies), byte(l.Course)), l.Moved)
-	return append(b, l.Wish.Zones[:]...)
+	b = binary.LittleEndian.AppendUint64(l.Version.Append(b), l.Target.Servers)
+	b = binary.LittleEndian.AppendUint32(append(b, byte(l.Target.Copies), byte(l.Status)), l.Moved)
+	return append(b, l.Target.Zones[:]...)
 }
 
 // DecodeHead decodes what AppendHead made, and reports whether that is valid.
@@ -69,9 +69,9 @@ func (l *Layout) DecodeHead(b []byte) bool {
 		return false
 	}
 	l.Version, b = kv.DecodeVersion(b), b[kv.VersionSize:]
-	l.Wish = Wish{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8]), Zones: [MaxServers]uint8(b[14:])}
-	l.Course, l.Moved = Course(b[9]), binary.LittleEndian.Uint32(b[10:])
-	return !l.Version.IsZero() && l.Wish.Valid() && l.Course <= UnderWay
+	l.Target = Target{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8]), Zones: [MaxServers]uint8(b[14:])}
+	l.Status, l.Moved = Course(b[9]), binary.LittleEndian.Uint32(b[10:])
+	return !l.Version.IsZero() && l.Target.Valid() && l.Status <= UnderWay
 }
 
 // placeSize is the length of a place in bytes.
@@ -113,6 +113,6 @@ func (l *Layout) Decode(b []byte) bool {
 }
 
 // Valid reports whether there are enough servers for the copies.
-func (w Wish) Valid() bool {
+func (w Target) Valid() bool {
 	return 0 < w.Copies && w.Copies <= min(MaxCopies, bits.OnesCount64(w.Servers))
 }

@@ -9,9 +9,9 @@ import (
 
 func TestLayoutsAreRemembered(t *testing.T) {
 	l := NewLayout(New(3, 1, 1))
-	l.Version, l.Course, l.Moved = kv.Version{Seq: 7, Router: 1}, Stopped, 5
-	l.Wish.Servers |= 1 << 63
-	l.Wish.Zones[63] = 9
+	l.Version, l.Status, l.Moved = kv.Version{Seq: 7, Router: 1}, Stopped, 5
+	l.Target.Servers |= 1 << 63
+	l.Target.Zones[63] = 9
 	l.Places.Make(Change{Partition: 9, Server: 63})
 	if l.Servers() != 7|1<<63 {
 		t.Errorf("servers %b", l.Servers())

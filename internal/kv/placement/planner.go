@@ -8,18 +8,18 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Wish says how the copies are to be spread.
-type Wish struct {
+// Target says how the copies are to be spread.
+type Target struct {
 	Servers uint64            // that are to have copies, one bit each
 	Copies  int               // of each partition: not more than there are servers
 	Zones   [MaxServers]uint8 // servers with the same number fail together; 0: no other does
 }
 
 // Has reports whether the server is to have copies.
-func (w *Wish) Has(n Server) bool { return w.Servers>>n&1 == 1 }
+func (w *Target) Has(n Server) bool { return w.Servers>>n&1 == 1 }
 
 // All yields those that are to have copies.
-func (w *Wish) All() iter.Seq[Server] {
+func (w *Target) All() iter.Seq[Server] {
 	return func(yield func(Server) bool) {
 		for rest := w.Servers; rest != 0 && yield(Server(bits.TrailingZeros64(rest))); rest &= rest - 1 {
 		}
@@ -46,8 +46,8 @@ type Change struct {
 //
 // As few copies join as possible where servers are added or taken away. In a series of random wishes there
 // were 5 in 1,000 more.
-func (t *Places) Next(w Wish, waits func(kv.Partition) bool) (next Change, ok bool) {
-	s := spread{Places: t, Wish: w, waits: waits}
+func (t *Places) Next(w Target, waits func(kv.Partition) bool) (next Change, ok bool) {
+	s := spread{Places: t, Target: w, waits: waits}
 	s.zone()
 	s.choose()
 	for p := range kv.Partition(kv.Partitions) {
@@ -62,8 +62,8 @@ func (t *Places) Next(w Wish, waits func(kv.Partition) bool) (next Change, ok bo
 }
 
 // Lacks is how many copies have still to join for a wish at least. Without zones it is seldom one more.
-func (t *Places) Lacks(w Wish) int {
-	s := spread{Places: t, Wish: w}
+func (t *Places) Lacks(w Target) int {
+	s := spread{Places: t, Target: w}
 	s.zone()
 	s.choose()
 	lacking := 0
@@ -74,10 +74,10 @@ func (t *Places) Lacks(w Wish) int {
 }
 
 // Moves is how many copies have still to move for a wish: those that join, and those that leave without that.
-func (t *Places) Moves(w Wish) int { return t.Lacks(w) + max(0, t.surplus(w)) }
+func (t *Places) Moves(w Target) int { return t.Lacks(w) + max(0, t.surplus(w)) }
 
 // surplus is how many more copies there are than a wish needs.
-func (t *Places) surplus(w Wish) (copies int) {
+func (t *Places) surplus(w Target) (copies int) {
 	for p := range t {
 		copies += bits.OnesCount8(t[p].Used) - w.Copies
 	}
@@ -85,16 +85,16 @@ func (t *Places) surplus(w Wish) (copies int) {
 }
 
 // Keeps is how many of its copies each server can keep at most. Zones may take others, and give it new ones.
-func (t *Places) Keeps(w Wish) [MaxServers]int {
-	s := spread{Places: t, Wish: w}
+func (t *Places) Keeps(w Target) [MaxServers]int {
+	s := spread{Places: t, Target: w}
 	s.zone()
 	s.choose()
 	return s.load
 }
 
 // Shares is how many copies each server has once the wish is fulfilled, or one less.
-func (w Wish) Shares() (of [MaxServers]int) {
-	s := spread{Wish: w}
+func (w Target) Shares() (of [MaxServers]int) {
+	s := spread{Target: w}
 	s.zone()
 	s.levels(func(servers uint64, copies int) {
 		for n := range s.All() {
@@ -109,7 +109,7 @@ func (w Wish) Shares() (of [MaxServers]int) {
 // spread is what a wish means for the places as they are.
 type spread struct {
 	*Places
-	Wish
+	Target
 	waits func(kv.Partition) bool
 	near  [MaxServers]uint64   // the servers in the zone of each
 	share int                  // how many copies of a partition a zone may have: 1 if there are enough zones

@@ -10,7 +10,7 @@ import (
 
 // fulfil makes all changes that a wish needs. Copies that are to leave must often wait, as they do while
 // the new ones are filled. It returns how many have joined, and how many might have done.
-func fulfil(t *testing.T, places *Places, w Wish, rng *rand.Rand) (joined, least int) {
+func fulfil(t *testing.T, places *Places, w Target, rng *rand.Rand) (joined, least int) {
 	squares, least := best(places, w)
 	if lacks := places.Lacks(w); lacks > least || lacks < least-least/100 && w.Zones == [MaxServers]uint8{} {
 		t.Errorf("%+v: Lacks says %d, %d must join", w, lacks, least)
@@ -48,8 +48,8 @@ func fulfil(t *testing.T, places *Places, w Wish, rng *rand.Rand) (joined, least
 
 // checkSpread: each partition has its copies, and no zone more of them than must be. The servers are as level
 // as they can be.
-func checkSpread(t *testing.T, places *Places, w Wish, squares int) {
-	s := spread{Places: places, Wish: w}
+func checkSpread(t *testing.T, places *Places, w Target, squares int) {
+	s := spread{Places: places, Target: w}
 	s.zone()
 	var has [MaxServers]int
 	for p := range places {
@@ -81,7 +81,7 @@ func first(servers int) uint64 { return 1<<servers - 1 }
 
 func TestNextMovesAsFewAsPossible(t *testing.T) {
 	places, rng := NewPlaces(New(3, 1, 1)), rand.New(rand.NewPCG(1, 26))
-	for _, w := range []Wish{
+	for _, w := range []Target{
 		{Servers: first(4), Copies: 2}, {Servers: first(10), Copies: 2}, {Servers: first(3), Copies: 2}, {Servers: first(3), Copies: 3},
 		{Servers: first(3), Copies: 2}, {Servers: first(4) &^ (1 << 2), Copies: 2}, {Servers: first(3), Copies: 2},
 	} {
@@ -101,7 +101,7 @@ func TestNextKeepsCopiesInZonesOfTheirOwn(t *testing.T) {
 	}{
 		{3, "abc", 2, 1}, {3, "abcabc", 2, 1}, {4, "aabb", 2, 1}, {4, "aabb", 3, 2}, {5, "abccc", 2, 1}, {5, "aabbb", 4, 2}, {3, "aaa", 2, 2},
 	} {
-		places, w := NewPlaces(New(c.servers, 1, 1)), Wish{Servers: first(len(c.zones)), Copies: c.copies}
+		places, w := NewPlaces(New(c.servers, 1, 1)), Target{Servers: first(len(c.zones)), Copies: c.copies}
 		for n, zone := range c.zones {
 			w.Zones[n] = uint8(zone)
 		}
@@ -128,7 +128,7 @@ func TestNextFulfilsAnyWish(t *testing.T) {
 	places, rng := NewPlaces(New(3, 1, 1)), rand.New(rand.NewPCG(2, 26))
 	all, might := 0, 0
 	for range 6 {
-		w := Wish{Servers: 1 + rng.Uint64N(1<<9)}
+		w := Target{Servers: 1 + rng.Uint64N(1<<9)}
 		w.Copies = 1 + rng.IntN(min(MaxCopies, bits.OnesCount64(w.Servers)))
 		for n := range w.Zones {
 			w.Zones[n] = uint8(rng.IntN(4))

@@ -80,7 +80,7 @@ func (s *Splitter) chunk(frame []byte) ([]byte, error) {
 		uint64(p.Offset)+uint64(len(f.Value)) > uint64(p.Total) {
 		return nil, fmt.Errorf("chunk of type %d at %d of %d does not fit", p.Type, p.Offset, p.Total)
 	}
-	a, err := s.assembly(f.Ticket, p)
+	a, err := s.assembly(f.RequestID, p)
 	if err != nil {
 		return nil, err
 	}

@@ -11,10 +11,10 @@ import (
 
 // largeApply is a write with a value of n bytes, once as a frame and once ready to be cut into
 // chunks.
-func largeApply(ticket uint64, n int) (Frame, Cutter) {
+func largeApply(ticket uint64, n int) (Frame, Chunker) {
 	value := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{byte(ticket)}).Read(value)
-	f := Frame{Type: Apply, Ticket: ticket, Key: []byte("k"), Value: value, Relaxed: ticket%2 == 0,
+	f := Frame{Type: Apply, RequestID: ticket, Key: []byte("k"), Value: value, NoSync: ticket%2 == 0,
 		Head: kv.Head{Version: kv.Version{Seq: 7}, Kind: kv.Live, Length: uint32(n), Checksum: kv.Checksum(kv.Live, 0, value)}}
 	head := f
 	head.Value = nil
@@ -53,14 +53,14 @@ func TestFramesInChunksInterleave(t *testing.T) {
 		var stream []byte
 		chunks, frames := uint32(0), uint32(0)
 		for a.Left()+b.Left() > 0 {
-			for _, c := range []*Cutter{&a, &b} {
+			for _, c := range []*Chunker{&a, &b} {
 				if c.Left() > 0 {
 					chunks++
 					stream = c.AppendNext(stream, chunks)
 				}
 			}
 			frames++
-			stream = Append(stream, &Frame{Type: Probe, Ticket: small, Seq: frames})
+			stream = Append(stream, &Frame{Type: Probe, RequestID: small, Seq: frames})
 		}
 		got, err := split(stream, piece)
 		if err != nil {
@@ -72,16 +72,16 @@ func TestFramesInChunksInterleave(t *testing.T) {
 			if err := Decode(b, &f); err != nil {
 				t.Fatal(err)
 			}
-			order = append(order, f.Ticket)
+			order = append(order, f.RequestID)
 			want := &first
-			switch f.Ticket {
+			switch f.RequestID {
 			case small:
 				continue
 			case 2:
 				want = &second
 			}
-			if !f.Own || f.Head != want.Head || f.Relaxed != want.Relaxed || !bytes.Equal(f.Value, want.Value) {
-				t.Errorf("frame %d is not what was cut", f.Ticket)
+			if !f.Own || f.Head != want.Head || f.NoSync != want.NoSync || !bytes.Equal(f.Value, want.Value) {
+				t.Errorf("frame %d is not what was cut", f.RequestID)
 			}
 		}
 		// Each large frame comes out where its last chunk was.
@@ -173,7 +173,7 @@ func FuzzSplitter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value []byte, kind byte, total, offset uint32) {
 		var s Splitter
 		large := append(bytes.Repeat([]byte("0123456789abcdef"), LargeValue/16), value...)
-		want := Frame{Type: Apply, Ticket: 7, Head: kv.Head{Kind: kv.Live, Length: uint32(len(large))}, Key: []byte("key")}
+		want := Frame{Type: Apply, RequestID: 7, Head: kv.Head{Kind: kv.Live, Length: uint32(len(large))}, Key: []byte("key")}
 		c := NewCutter(AppendUnsealed(nil, &want), large)
 		var got Frame
 		seq := uint32(0)
@@ -193,7 +193,7 @@ func FuzzSplitter(f *testing.F) {
 		if want.Value = large; !sameBody(&want, &got) {
 			t.Fatalf("%d bytes became %d", len(large), len(got.Value))
 		}
-		odd := Append(nil, &Frame{Type: Chunk, Seq: seq + 1, Ticket: 8, Value: value, Piece: Piece{Type: Type(kind), Total: total, Offset: offset}})
+		odd := Append(nil, &Frame{Type: Chunk, Seq: seq + 1, RequestID: 8, Value: value, Piece: Piece{Type: Type(kind), Total: total, Offset: offset}})
 		if cost := allocs.Of(func() { _, _, _ = s.Next(odd) }); cost > int64(firstRoom+2*len(value)+64<<10) {
 			t.Fatalf("a chunk of %d bytes cost %d", len(value), cost)
 		}

@@ -23,8 +23,8 @@ type Piece struct {
 	Offset uint32 // where this piece begins
 }
 
-// Cutter cuts one large frame into chunks. The zero value has nothing to cut.
-type Cutter struct {
+// Chunker cuts one large frame into chunks. The zero value has nothing to cut.
+type Chunker struct {
 	head  []byte // the frame without its value: see AppendUnsealed
 	value []byte
 	at    int // bytes of the body that are cut already
@@ -32,20 +32,20 @@ type Cutter struct {
 
 // NewCutter cuts the frame that consists of head and value. head is what AppendUnsealed makes of
 // the frame without its value. Neither may change until the last chunk is cut.
-func NewCutter(head, value []byte) Cutter { return Cutter{head: head, value: value} }
+func NewCutter(head, value []byte) Chunker { return Chunker{head: head, value: value} }
 
 // Left is how many bytes of the body are still to be cut.
-func (c *Cutter) Left() int { return len(c.head) - min(len(c.head), HeaderSize) + len(c.value) - c.at }
+func (c *Chunker) Left() int { return len(c.head) - min(len(c.head), HeaderSize) + len(c.value) - c.at }
 
 // Begun reports whether a chunk was cut already.
-func (c *Cutter) Begun() bool { return c.at > 0 }
+func (c *Chunker) Begun() bool { return c.at > 0 }
 
 // Ticket is the ticket of the frame.
-func (c *Cutter) Ticket() uint64 { return le.Uint64(c.head[16:]) }
+func (c *Chunker) Ticket() uint64 { return le.Uint64(c.head[16:]) }
 
 // AppendNext appends the next chunk to dst. Chunks have sequence numbers of their own, apart from
 // other frames.
-func (c *Cutter) AppendNext(dst []byte, seq uint32) []byte {
+func (c *Chunker) AppendNext(dst []byte, seq uint32) []byte {
 	body := c.head[HeaderSize:]
 	n := min(c.Left(), ChunkSize)
 	start := len(dst)

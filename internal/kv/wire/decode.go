@@ -44,8 +44,8 @@ func Decode(frame []byte, f *Frame) error {
 		return errTruncated
 	}
 	*f = Frame{} // it is cleared in its place, and not copied there
-	f.Seq, f.Type, f.Code, f.Ticket = le.Uint32(frame[8:]), Type(frame[12]), frame[13], le.Uint64(frame[16:])
-	f.Relaxed, f.Uses, f.Own = frame[14]&flagRelaxed != 0, frame[14]&flagUses != 0, frame[ownAt] == 1
+	f.Seq, f.Type, f.Code, f.RequestID = le.Uint32(frame[8:]), Type(frame[12]), frame[13], le.Uint64(frame[16:])
+	f.NoSync, f.Uses, f.Own = frame[14]&flagRelaxed != 0, frame[14]&flagUses != 0, frame[ownAt] == 1
 	return decodeBody(frame[HeaderSize:], f)
 }
 
@@ -101,7 +101,7 @@ func decodeBody(b []byte, f *Frame) error {
 		f.Sequence, f.Count = le.Uint64(b), le.Uint32(b[8:])
 	case Forget:
 		f.Partition = kv.Partition(le.Uint16(b))
-		f.Past = kv.Past{From: le.Uint64(b[2:]), Through: le.Uint64(b[10:]), Expired: int64(le.Uint64(b[18:]))}
+		f.GCHorizon = kv.GCHorizon{From: le.Uint64(b[2:]), Through: le.Uint64(b[10:]), Expired: int64(le.Uint64(b[18:]))}
 	case Victims:
 		f.Count, f.Limit, f.Value = le.Uint32(b), le.Uint32(b[4:]), b[8:]
 	case Chunk:

@@ -24,14 +24,14 @@ func Append(dst []byte, f *Frame) []byte {
 // is known which frame of the connection this will be.
 func AppendUnsealed(dst []byte, f *Frame) []byte {
 	flags := byte(0)
-	if f.Relaxed {
+	if f.NoSync {
 		flags = flagRelaxed
 	}
 	if f.Uses {
 		flags |= flagUses
 	}
 	dst = append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, byte(f.Type), f.Code, flags, 0)
-	dst = le.AppendUint64(dst, f.Ticket)
+	dst = le.AppendUint64(dst, f.RequestID)
 	return appendBody(dst, f)
 }
 
@@ -106,9 +106,9 @@ func appendBody(dst []byte, f *Frame) []byte {
 		return le.AppendUint32(dst, f.Count)
 	case Forget:
 		dst = le.AppendUint16(dst, uint16(f.Partition))
-		dst = le.AppendUint64(dst, f.Past.From)
-		dst = le.AppendUint64(dst, f.Past.Through)
-		return le.AppendUint64(dst, uint64(f.Past.Expired))
+		dst = le.AppendUint64(dst, f.GCHorizon.From)
+		dst = le.AppendUint64(dst, f.GCHorizon.Through)
+		return le.AppendUint64(dst, uint64(f.GCHorizon.Expired))
 	case Chunk:
 		dst = append(dst, byte(f.Piece.Type), f.Piece.Code, f.Piece.Flags, 0)
 		dst = le.AppendUint32(dst, f.Piece.Total)

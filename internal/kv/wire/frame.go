@@ -215,9 +215,9 @@ type Frame struct {
 	Type Type
 	Code uint8
 	More bool // ListReply, VerifyReply: there are more records
-	// Relaxed in a request says that the answer need not wait for a sync. In an answer, it says
+	// NoSync in a request says that the answer need not wait for a sync. In an answer, it says
 	// that what it tells may not be synced.
-	Relaxed   bool
+	NoSync    bool
 	Uses      bool // Read: a client uses the record, which the server remembers
 	Own       bool // came in chunks: Key and Value can be kept, nobody else uses their memory
 	DB        kv.DB
@@ -227,11 +227,11 @@ type Frame struct {
 	Limit     uint32
 	Memory    uint16 // HeartbeatReply: memory used, in thousandths of the limit
 	Disk      uint16 // HeartbeatReply: disk space used, in thousandths of the limit
-	Ticket    uint64
+	RequestID uint64
 	Sequence  uint64 // the server's apply sequence; HeartbeatReply: as far as it is synced
 	Hash      kv.Hash
 	Version   kv.Version
-	Past      kv.Past
+	GCHorizon kv.GCHorizon
 	Head      kv.Head
 	Used      kv.Used // ReadReply
 	Key       []byte

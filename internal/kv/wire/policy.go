@@ -9,9 +9,9 @@ type Policy uint8
 // What a Policy goes by.
 const (
 	NoEviction   Policy = 0 // no key goes: writes are refused
-	LeastRecent  Policy = 1 // the one that was used longest ago
-	LeastOften   Policy = 2 // the one that is used least often
-	AnyKey       Policy = 3
+	LRU          Policy = 1 // the one that was used longest ago
+	LFU          Policy = 2 // the one that is used least often
+	Random       Policy = 3
 	FirstExpires Policy = 4 // the one that expires first
 
 	// OnlyVolatile is added if only keys that have an expiry may go.
@@ -19,9 +19,9 @@ const (
 )
 
 var policyNames = [...]string{
-	NoEviction: "noeviction", LeastRecent: "allkeys-lru", LeastOften: "allkeys-lfu", AnyKey: "allkeys-random",
-	OnlyVolatile | LeastRecent: "volatile-lru", OnlyVolatile | LeastOften: "volatile-lfu",
-	OnlyVolatile | AnyKey: "volatile-random", OnlyVolatile | FirstExpires: "volatile-ttl",
+	NoEviction: "noeviction", LRU: "allkeys-lru", LFU: "allkeys-lfu", Random: "allkeys-random",
+	OnlyVolatile | LRU: "volatile-lru", OnlyVolatile | LFU: "volatile-lfu",
+	OnlyVolatile | Random: "volatile-random", OnlyVolatile | FirstExpires: "volatile-ttl",
 }
 
 // ParsePolicy reads a name, in upper or lower case.

@@ -7,15 +7,15 @@ type Room uint8
 
 // The levels of Room.
 const (
-	Roomy Room = 0 // for all records
-	Tight Room = 1 // for deletes, and for records not longer than those they replace
-	Full  Room = 2 // for none
+	RoomAvailable Room = 0 // for all records
+	RoomLow       Room = 1 // for deletes, and for records not longer than those they replace
+	Full          Room = 2 // for none
 )
 
 // Takes reports whether there is room for the record next, which would replace held.
 func (r Room) Takes(next, held kv.Head) bool {
-	if r == Tight {
+	if r == RoomLow {
 		return next.Kind == kv.Tombstone || held.Exists() && next.Length <= held.Length
 	}
-	return r == Roomy
+	return r == RoomAvailable
 }

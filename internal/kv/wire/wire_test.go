@@ -104,7 +104,7 @@ func TestSplitRefuses(t *testing.T) {
 
 func TestSealAfterwards(t *testing.T) {
 	f := samples()[ReadReply-1]
-	late := Frame{Type: ReadReply, Relaxed: f.Relaxed, Ticket: f.Ticket, Used: f.Used}
+	late := Frame{Type: ReadReply, NoSync: f.NoSync, RequestID: f.RequestID, Used: f.Used}
 	b := append(AppendUnsealed(nil, &late), f.Value...)
 	SetReadReply(b, f.Code, f.Head)
 	Seal(b, f.Seq)
@@ -166,7 +166,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func sameBody(a, b *Frame) bool {
-	return a.Type == b.Type && a.Ticket == b.Ticket && a.Head == b.Head && a.Past == b.Past && a.Version == b.Version &&
+	return a.Type == b.Type && a.RequestID == b.RequestID && a.Head == b.Head && a.GCHorizon == b.GCHorizon && a.Version == b.Version &&
 		a.Sequence == b.Sequence && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) &&
 		reflect.DeepEqual(a.Session, b.Session)
 }

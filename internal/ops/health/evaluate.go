@@ -18,7 +18,7 @@ import (
 type Facts struct {
 	Fault    error // of the router itself, with what to do; nil = none
 	Starting bool  // the fault ends by itself
-	Standing sessions.Standing
+	Standing sessions.FencingState
 	Ready    coord.Readiness
 	Servers  []status.ServerStatus
 	Copies   status.Convergence
@@ -84,7 +84,7 @@ func Look(f *Facts) Answer {
 }
 
 // standing says why clients are not served; nil if they are.
-func standing(s *sessions.Standing) error {
+func standing(s *sessions.FencingState) error {
 	switch {
 	case s.Fenced != sessions.Unfenced:
 		return errors.New(s.Fenced.String())

@@ -29,7 +29,7 @@ func TestLook(t *testing.T) {
 		"needy: Router 2 is away. Reads and writes go on, until": func(f *Facts) { f.RoutersAway = 1 << 2 },
 		"healing: Router 0 is catching up.":                      func(f *Facts) { f.RoutersBehind = 1 << 0 },
 		"needy: Servers 0, 2 are nearly full. Delete keys": func(f *Facts) {
-			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.Tight
+			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.RoomLow
 		},
 		"needy: Server 0 is slow. Nobody waits for it.": func(f *Facts) { f.Servers[0].Slow, f.Servers[0].State = true, status.Behind },
 		"failing: Reads of 34 % of the keys fail. Start servers 0, 1, or wait": func(f *Facts) {
@@ -38,7 +38,7 @@ func TestLook(t *testing.T) {
 		"failing: Writes of 100 % of the keys fail. The disk of server 0 is full; delete keys": func(f *Facts) {
 			f.Ready = coord.Readiness{Unwritten: 1024, Full: "the disk of server 0 is full"}
 		},
-		"failing: Clients get errors. Adoption: it is being written": func(f *Facts) { f.Standing = sessions.Standing{Asking: true} },
+		"failing: Clients get errors. Adoption: it is being written": func(f *Facts) { f.Standing = sessions.FencingState{Asking: true} },
 		"failing: Clients get errors. The disk is dead.":             func(f *Facts) { f.Fault = errors.New("the disk is dead") },
 		"healing: The store is starting. It reads.":                  func(f *Facts) { f.Fault, f.Starting = errors.New("it reads"), true },
 	} {

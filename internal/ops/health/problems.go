@@ -55,7 +55,7 @@ func (f *Facts) groupServers() serverSets {
 			sets.awaySince = min(sets.awaySince, s.Since)
 			continue
 		}
-		if s.Room != wire.Roomy || s.Disk >= crowded || s.Memory >= crowded {
+		if s.Room != wire.RoomAvailable || s.Disk >= crowded || s.Memory >= crowded {
 			sets.full |= bit
 		}
 		if s.Slow {

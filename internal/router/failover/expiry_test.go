@@ -40,7 +40,7 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 		return nil
 	})
 	s.routers[lead].Lose() // an orderly handover would write the current time to the log
-	s.routers[lead].member.Yield(next)
+	s.routers[lead].member.TransferLeadership(next)
 	s.handOver(next)
 	s.has(next, "key", "value")
 	most := ttl - time.Since(set)

@@ -20,8 +20,8 @@ type lead struct {
 	epoch    uint64
 	core     *router.Router
 	registry *prometheus.Registry // of the core
-	servers  *handed
-	clients  [raftnode.Ports]*handed
+	servers  *chanListener
+	clients  [raftnode.Ports]*chanListener
 	serves   atomic.Bool
 	since    time.Time // it serves
 
@@ -131,7 +131,7 @@ func (l *lead) awaitEnd(before *lead) error {
 func (l *lead) resign() {
 	if l.over.Err() == nil {
 		l.r.Lose()
-		l.r.member.Yield(l.r.cfg.Number)
+		l.r.member.TransferLeadership(l.r.cfg.Number)
 	}
 }
 
@@ -191,7 +191,7 @@ func (l *lead) finish(to int) {
 	if l.r.current() != l {
 		return
 	}
-	l.r.member.Yield(to)
+	l.r.member.TransferLeadership(to)
 	for limit := time.After(yieldTimeout); ; {
 		_, leader, changed := l.r.standing()
 		if leader != l.r.cfg.Number {
@@ -224,7 +224,7 @@ func (r *Router) Synced(uint64) { r.current().synced <- 0 }
 func (l *lead) beat(yes func()) {
 	l.beats++
 	l.asked.Store(&beat{l.beats, time.Now(), yes})
-	l.r.member.Ask(l.epoch, l.beats)
+	l.r.member.ReadIndex(l.epoch, l.beats)
 }
 
 // Confirmed implements raftnode.Core.

@@ -4,19 +4,19 @@ import (
 	"net"
 )
 
-// handed is a listener whose connections somebody else has accepted.
-type handed struct {
+// chanListener is a listener whose connections somebody else has accepted.
+type chanListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	addr   net.Addr
 }
 
-func newHanded(addr net.Addr) *handed {
-	return &handed{make(chan net.Conn), make(chan struct{}), addr}
+func newHanded(addr net.Addr) *chanListener {
+	return &chanListener{make(chan net.Conn), make(chan struct{}), addr}
 }
 
 // Accept implements net.Listener.
-func (h *handed) Accept() (net.Conn, error) {
+func (h *chanListener) Accept() (net.Conn, error) {
 	select {
 	case conn := <-h.conns:
 		return conn, nil
@@ -26,16 +26,16 @@ func (h *handed) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener. It is called once.
-func (h *handed) Close() error {
+func (h *chanListener) Close() error {
 	close(h.closed)
 	return nil
 }
 
 // Addr implements net.Listener.
-func (h *handed) Addr() net.Addr { return h.addr }
+func (h *chanListener) Addr() net.Addr { return h.addr }
 
 // hand gives it a connection, and reports whether it was still open.
-func (h *handed) hand(conn net.Conn) bool {
+func (h *chanListener) hand(conn net.Conn) bool {
 	select {
 	case h.conns <- conn:
 		return true

@@ -77,7 +77,7 @@ func (r *Router) probeLeader(ctx context.Context, leader int) error {
 	if err := r.refuseProxy(leader); err != nil {
 		return err
 	}
-	conn, err := r.member.Pass(ctx, leader, raftnode.Probe, nil)
+	conn, err := r.member.DialProxy(ctx, leader, raftnode.Probe, nil)
 	if err != nil {
 		return err
 	}

@@ -59,7 +59,7 @@ func (r *Router) routeClient(conn *net.TCPConn, port raftnode.Port) {
 		if err := r.refuseProxy(leader); err != nil {
 			return err
 		}
-		to, err := r.member.Pass(ctx, leader, port, conn)
+		to, err := r.member.DialProxy(ctx, leader, port, conn)
 		if err == nil {
 			r.proxy(conn, to, leader)
 		}

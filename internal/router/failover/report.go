@@ -79,7 +79,7 @@ func errorText(err error) string {
 }
 
 func (r *Router) fetchReport(ctx context.Context, leader int, past bool) (rep health.Report, err error) {
-	conn, err := r.member.Pass(ctx, leader, raftnode.Report, nil)
+	conn, err := r.member.DialProxy(ctx, leader, raftnode.Report, nil)
 	if err != nil {
 		return rep, err
 	}

@@ -45,7 +45,7 @@ type Router struct {
 	member   *raftnode.Member
 	ports    [raftnode.Ports]clientPort
 	certs    *certs.Keeper // for clients over TLS
-	door     door          // for servers
+	door     serverPort    // for servers
 	tasks    sync.WaitGroup
 	routing  atomic.Int32   // clients that wait for a leader or are proxied
 	proxying sync.WaitGroup // proxied clients

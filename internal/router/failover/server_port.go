@@ -24,75 +24,75 @@ const (
 	mostKnocks = 64
 )
 
-// door is the port for servers. While this router follows, it notes who knocks: if a leader has lost its
+// serverPort is the port for servers. While this router follows, it notes who knocks: if a leader has lost its
 // servers and they are here, this router had better lead.
-type door struct {
+type serverPort struct {
 	net.Listener
 	secret []byte
 
 	mu struct {
 		sync.Mutex
-		knocks map[placement.Server]knocks
-		guests map[net.Conn]bool // who has knocked and is not known yet
-		shut   bool
+		dials       map[placement.Server]knocks
+		handshaking map[net.Conn]bool // who has knocked and is not known yet
+		shut        bool
 	}
 }
 
 // knocks are those of a server, without a long pause.
 type knocks struct{ first, last time.Time }
 
-func (d *door) open(address string, secret []byte) (err error) {
-	d.secret, d.mu.knocks, d.mu.guests = secret, map[placement.Server]knocks{}, map[net.Conn]bool{}
+func (d *serverPort) open(address string, secret []byte) (err error) {
+	d.secret, d.mu.dials, d.mu.handshaking = secret, map[placement.Server]knocks{}, map[net.Conn]bool{}
 	d.Listener, err = router.Listen(address)
 	return err
 }
 
 // shut closes the port, and sends away who is there.
-func (d *door) shut() {
+func (d *serverPort) shut() {
 	d.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.shut = true
-	for conn := range d.mu.guests {
+	for conn := range d.mu.handshaking {
 		conn.Close()
 	}
 }
 
 // greet notes which server it is.
-func (d *door) greet(conn net.Conn) {
+func (d *serverPort) greet(conn net.Conn) {
 	if !d.guest(conn) {
 		conn.Close()
 		return
 	}
-	server, err := router.Knock(conn, d.secret)
+	server, err := router.RejectServer(conn, d.secret)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	delete(d.mu.guests, conn)
+	delete(d.mu.handshaking, conn)
 	if err == nil {
-		now, k := time.Now(), d.mu.knocks[server]
+		now, k := time.Now(), d.mu.dials[server]
 		if now.Sub(k.last) > stillSeeks {
 			k.first = now
 		}
 		k.last = now
-		d.mu.knocks[server] = k
+		d.mu.dials[server] = k
 	}
 }
 
-func (d *door) guest(conn net.Conn) bool {
+func (d *serverPort) guest(conn net.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.mu.shut || len(d.mu.guests) == mostKnocks {
+	if d.mu.shut || len(d.mu.handshaking) == mostKnocks {
 		return false
 	}
-	d.mu.guests[conn] = true
+	d.mu.handshaking[conn] = true
 	return true
 }
 
 // seeking is the servers that look for a router here, one bit each.
-func (d *door) seeking(now time.Time) (set uint64) {
+func (d *serverPort) seeking(now time.Time) (set uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for server, k := range d.mu.knocks {
+	for server, k := range d.mu.dials {
 		if now.Sub(k.last) < stillSeeks && k.last.Sub(k.first) > seeksAfter {
 			set |= 1 << server
 		}

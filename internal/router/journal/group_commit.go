@@ -57,7 +57,7 @@ func (t *group) add(db *pebble.DB, e *step.Effects) {
 			write(s.batch, &e.Journal[i], e.JournalBytes)
 		}
 	}
-	t.seq, t.laid = max(t.seq, e.JournalSeq), t.laid || e.Laid
+	t.seq, t.laid = max(t.seq, e.JournalSeq), t.laid || e.LayoutChanged
 	if len(e.JournalReads) > 0 {
 		s := t.last(db)
 		for i := range e.JournalReads {

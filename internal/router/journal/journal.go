@@ -29,9 +29,9 @@ type Journal struct {
 	fence    *fence
 	counted  bool // among the volume's abandoned
 	identity Identity
-	seen     [routers.Members]routers.Life // as the disk has it
-	logStart uint64                        // the group's log has no entry before this index
-	logEnd   uint64                        // nor from this one on; only Write changes the two
+	seen     [routers.Members]routers.Incarnation // as the disk has it
+	logStart uint64                               // the group's log has no entry before this index
+	logEnd   uint64                               // nor from this one on; only Write changes the two
 	sync     *pebble.WriteOptions
 	report   func(*Report)
 	log      func(step []byte) error    // of a group: see StartThrough; nil: this journal is the only one

@@ -73,7 +73,7 @@ func (j *Journal) recordLeaving(batch *pebble.Batch, s *routers.Stored) error {
 	if err != nil || p == (Peers{}) {
 		return err
 	}
-	p.Left = &routers.Hello{Life: s.Life, Group: s.At.Group, Rows: true, Last: s.At.Index}
+	p.Left = &routers.Hello{Incarnation: s.Incarnation, Group: s.At.Group, Rows: true, Last: s.At.Index}
 	if n := len(s.Log); n > 0 {
 		p.Left.Last = s.Log[n-1].GetIndex()
 	}

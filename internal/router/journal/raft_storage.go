@@ -35,14 +35,14 @@ func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(entrie
 
 const lifeSize = 3 * 8
 
-func appendLife(dst []byte, l routers.Life) []byte {
+func appendLife(dst []byte, l routers.Incarnation) []byte {
 	dst = le.AppendUint64(dst, uint64(l.ID))
 	return le.AppendUint64(le.AppendUint64(dst, l.Starts), l.Random)
 }
 
-func decodeLife(b []byte) (l routers.Life) {
+func decodeLife(b []byte) (l routers.Incarnation) {
 	if len(b) >= lifeSize {
-		l = routers.Life{ID: routers.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
+		l = routers.Incarnation{ID: routers.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
 	}
 	return l
 }
@@ -82,7 +82,7 @@ func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) 
 		}
 		s.Starts++
 		s.Random = random
-		return j.db.Set(lifeKey, appendLife(nil, s.Life), j.sync)
+		return j.db.Set(lifeKey, appendLife(nil, s.Incarnation), j.sync)
 	})
 	if err != nil {
 		err = fmt.Errorf("journal %s: joining the group: %w", j.dir, err)
@@ -117,7 +117,7 @@ func readMember(s *routers.Stored, key, value []byte) (err error) {
 		}
 		s.Log = append(s.Log, entry)
 	case string(lifeKey):
-		s.Life = decodeLife(value)
+		s.Incarnation = decodeLife(value)
 	case string(hardKey):
 		s.Hard = &pb.HardState{}
 		err = proto.Unmarshal(value, s.Hard)

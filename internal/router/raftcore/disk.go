@@ -27,11 +27,11 @@ type disk struct {
 	age     int    // ticks since current started
 	idle    int    // ticks since the last sync ended
 
-	seen    [Members]Life // as of the last write that started
-	applied uint64        // the rows' index, as of the last write that ended
-	room    int64         // bytes; see InRoom
-	syncs   uint64        // that have ended
-	latency [5]int64      // of the last small syncs, in microseconds, newest first
+	seen    [Members]Incarnation // as of the last write that started
+	applied uint64               // the rows' index, as of the last write that ended
+	room    int64                // bytes; see InRoom
+	syncs   uint64               // that have ended
+	latency [5]int64             // of the last small syncs, in microseconds, newest first
 }
 
 // write is a job for the disk, with the work that depends on it.
@@ -166,7 +166,7 @@ func (m *Member) completeWrite(w *write, e *Effects) {
 		return
 	}
 	for _, msg := range w.then {
-		if msg.GetTo() == uint64(m.life.ID) {
+		if msg.GetTo() == uint64(m.incarnation.ID) {
 			_ = m.node.Step(msg)
 		} else {
 			m.send(msg, e)

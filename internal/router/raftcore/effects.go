@@ -29,25 +29,27 @@ type Position struct {
 
 // Stored is what a volume has of the group when its router starts.
 type Stored struct {
-	Life         // on disk already
-	Rows  bool   // it holds rows, of a router without a group
-	Epoch uint64 // the latest that the rows know
-	At    Position
-	Hard  *pb.HardState
-	Log   []*pb.Entry // without a gap; of the first one only index and term count
-	Seen  [Members]Life
+	Incarnation        // on disk already
+	Rows        bool   // it holds rows, of a router without a group
+	Epoch       uint64 // the latest that the rows know
+	At          Position
+	Hard        *pb.HardState
+	Log         []*pb.Entry // without a gap; of the first one only index and term count
+	Seen        [Members]Incarnation
 }
 
-// Life is a start of a router on a volume. Members remember the latest of each other, and so know an
+// Incarnation is a start of a router on a volume. Members remember the latest of each other, and so know an
 // older copy of a volume.
-type Life struct {
+type Incarnation struct {
 	ID     ID
 	Starts uint64 // of routers on this volume, this one included
 	Random uint64 // another number for each start
 }
 
 // follows reports whether this life can come after the other one, or is the same.
-func (l Life) follows(o Life) bool { return l.ID != o.ID || l.Starts > o.Starts || l == o }
+func (l Incarnation) follows(o Incarnation) bool {
+	return l.ID != o.ID || l.Starts > o.Starts || l == o
+}
 
 // InputKind identifies an event.
 type InputKind uint8
@@ -61,15 +63,15 @@ const (
 	// InMessage delivers a raft Message of From. A MsgSnap is delivered once all its rows are staged on
 	// disk, and N identifies the staged rows.
 	InMessage
-	InPropose      // the core of Epoch proposes Step, number N; Effects.Synced acknowledges it
-	InAsk          // the core of Epoch requests ReadIndex round N; Effects.Beat confirms it
-	InYield        // the core has ended: transfer leadership to From or, if that is this member, to any
-	InWritten      // Effects.Write is complete, and took N microseconds
-	InStatus       // From has reported its Status, as it does every StatusTicks
-	InRoom         // this member's disk has room for N more bytes of rows
-	InSnapshotSent // N more bytes of the snapshot for From were sent
-	InSnapshotDone // the last byte of the snapshot for From was sent
-	InProbed       // the core of Epoch has answered a probe through its client path
+	InPropose            // the core of Epoch proposes Step, number N; Effects.Synced acknowledges it
+	InReadIndex          // the core of Epoch requests ReadIndex round N; Effects.ReadIndexConfirmed confirms it
+	InTransferLeadership // the core has ended: transfer leadership to From or, if that is this member, to any
+	InWritten            // Effects.Write is complete, and took N microseconds
+	InStatus             // From has reported its Status, as it does every StatusTicks
+	InRoom               // this member's disk has room for N more bytes of rows
+	InSnapshotSent       // N more bytes of the snapshot for From were sent
+	InSnapshotDone       // the last byte of the snapshot for From was sent
+	InProbed             // the core of Epoch has answered a probe through its client path
 )
 
 // Input is an event.
@@ -90,7 +92,7 @@ type Effects struct {
 	// Lost ends the core and closes all client connections, as a crash would.
 	Lost bool
 	// StepDown is the reason for which the watchdog gives up leadership, for the log. Unless Lost is set
-	// too, the driver drains its clients, ends the core and reports InYield to Successor.
+	// too, the driver drains its clients, ends the core and reports InTransferLeadership to Successor.
 	StepDown  string
 	Successor int
 	// Messages go to other members. Messages of type MsgApp must stay in order, and may be overtaken by
@@ -104,7 +106,7 @@ type Effects struct {
 	Leads uint64
 	// Synced is the last step that is durable on two members and applied on this one. Beat is the last
 	// ReadIndex round that a quorum has confirmed. 0 means no change.
-	Synced, Beat uint64
+	Synced, ReadIndexConfirmed uint64
 }
 
 // Write is a job for the disk, in the order of the fields.
@@ -132,7 +134,7 @@ type Save struct {
 	Hard    *pb.HardState // nil: unchanged
 	Entries []*pb.Entry   // replace the log from the first one's index on
 	Cut     uint64        // entries before this index are deleted
-	Seen    [Members]Life
+	Seen    [Members]Incarnation
 	// Sync requires a sync of the disk, even if nothing has changed. Without it a crash may lose this
 	// write, but only together with all later ones.
 	Sync bool

@@ -10,7 +10,7 @@ func (m *Member) yield(to int) {
 		return
 	}
 	m.yields = electionTicks
-	if to == m.life.ID.Number() {
+	if to == m.incarnation.ID.Number() {
 		to = m.pickSuccessor()
 	}
 	if to >= 0 && m.peers[to].welcome {
@@ -24,7 +24,7 @@ func (m *Member) pickSuccessor() int {
 	best, bestMatch, bestHealthy := -1, uint64(0), false
 	for n := range m.peers {
 		p := &m.peers[n]
-		hearsLeader := !p.status.Known || p.status.Reaches[m.life.ID.Number()]
+		hearsLeader := !p.status.Known || p.status.Reaches[m.incarnation.ID.Number()]
 		match, healthy := m.confirmed(p.said.ID), m.isHealthy(p) && hearsLeader
 		if p.welcome && (healthy && !bestHealthy || healthy == bestHealthy && match >= bestMatch) {
 			best, bestMatch, bestHealthy = n, match, healthy
@@ -42,8 +42,8 @@ func (m *Member) tickYield() {
 		return
 	}
 	for _, id := range m.at.Conf.GetVoters() {
-		if id != uint64(m.life.ID) { // to hear of a later term is how a leader learns that it leads no more
-			_ = m.node.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &id, To: new(uint64(m.life.ID)), Term: new(m.term + 1)})
+		if id != uint64(m.incarnation.ID) { // to hear of a later term is how a leader learns that it leads no more
+			_ = m.node.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &id, To: new(uint64(m.incarnation.ID)), Term: new(m.term + 1)})
 			return
 		}
 	}

@@ -24,11 +24,11 @@ type Config struct {
 
 // Member is one router of a group.
 type Member struct {
-	cfg   Config
-	life  Life
-	rows  bool
-	epoch uint64
-	at    Position // of the rows, once all queued writes are complete
+	cfg         Config
+	incarnation Incarnation
+	rows        bool
+	epoch       uint64
+	at          Position // of the rows, once all queued writes are complete
 
 	log   *log
 	node  *raft.RawNode
@@ -36,7 +36,7 @@ type Member struct {
 	whole whole
 
 	peers      [Members]peer
-	seen       [Members]Life
+	seen       [Members]Incarnation
 	refused    string
 	hurry      int // ticks in which to campaign without waiting for the election timeout
 	leaderless int // ticks since a leader was known
@@ -59,7 +59,7 @@ type leadership struct {
 // New returns a member with the state on its volume.
 func New(cfg Config, s Stored) *Member {
 	cfg.PieceBytes, cfg.CacheBytes = cmp.Or(cfg.PieceBytes, pieceBytes), cmp.Or(cfg.CacheBytes, 4<<20)
-	m := &Member{cfg: cfg, life: s.Life, rows: s.Rows, epoch: s.Epoch, at: s.At, seen: s.Seen}
+	m := &Member{cfg: cfg, incarnation: s.Incarnation, rows: s.Rows, epoch: s.Epoch, at: s.At, seen: s.Seen}
 	m.disk = disk{seen: s.Seen, applied: s.At.Index, room: math.MaxInt64}
 	if s.Seen[s.ID.Number()].ID == s.ID {
 		m.refused = wasRefused
@@ -74,7 +74,7 @@ const electionTicks = 10
 func (m *Member) begin(s *Stored) {
 	m.log = newLog(s, &m.at)
 	node, err := raft.NewRawNode(&raft.Config{
-		ID: uint64(m.life.ID), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: m.log, Applied: m.at.Index,
+		ID: uint64(m.incarnation.ID), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: m.log, Applied: m.at.Index,
 		MaxSizePerMsg: pieceBytes, MaxInflightMsgs: 64, MaxInflightBytes: 16 * pieceBytes,
 		MaxCommittedSizePerReady: 16 * pieceBytes, AsyncStorageWrites: true,
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true, Logger: silent{},
@@ -131,12 +131,12 @@ func (m *Member) input(in *Input, e *Effects) {
 		m.receive(in.From, in.Message)
 	case InPropose:
 		m.propose(in)
-	case InAsk:
+	case InReadIndex:
 		if in.Epoch == m.term {
 			m.asked = in.N
 			m.ask()
 		}
-	case InYield:
+	case InTransferLeadership:
 		m.yield(in.From)
 	case InStatus:
 		m.peers[in.From].status, m.peers[in.From].silent = in.Status, 0
@@ -164,10 +164,10 @@ func (m *Member) tick(e *Effects) {
 		m.node.Tick()
 	}
 	if m.at.Group == 0 {
-		m.found()
+		m.bootstrap()
 	}
 	if m.term != 0 {
-		m.invite()
+		m.addMember()
 		m.tickReplication()
 		m.tickYield()
 		m.tickWatchdog(e)
@@ -185,7 +185,7 @@ func (m *Member) tick(e *Effects) {
 // receive gives raft a message of an admitted member.
 func (m *Member) receive(from int, msg *pb.Message) {
 	p := &m.peers[from]
-	if !p.welcome || uint64(p.said.ID) != msg.GetFrom() || msg.GetTo() != uint64(m.life.ID) {
+	if !p.welcome || uint64(p.said.ID) != msg.GetFrom() || msg.GetTo() != uint64(m.incarnation.ID) {
 		return
 	}
 	if msg.GetTerm() >= m.node.BasicStatus().GetTerm() && m.log.contradictsApplied(msg) {
@@ -253,7 +253,7 @@ func (m *Member) handleReady(staged uint64, e *Effects) {
 		}
 		for _, state := range r.ReadStates {
 			if n := binary.LittleEndian.Uint64(state.RequestCtx); n == m.asking {
-				e.Beat, m.asking = n, 0
+				e.ReadIndexConfirmed, m.asking = n, 0
 				m.ask()
 			}
 		}
@@ -295,7 +295,7 @@ func (m *Member) send(msg *pb.Message, e *Effects) {
 // endLeadership ends the core, and withdraws the effects that this Step had for it.
 func (m *Member) endLeadership(e *Effects) {
 	e.Lost = e.Lost || m.core
-	e.Leads, e.Synced, e.Beat = 0, 0, 0
+	e.Leads, e.Synced, e.ReadIndexConfirmed = 0, 0, 0
 	m.leadership = leadership{}
 	m.disk.next.synced, m.disk.next.Snapshots = 0, nil
 }
@@ -341,5 +341,5 @@ func full(conf *pb.ConfState) bool {
 
 // first reports whether no connected member has a lower number.
 func (m *Member) first() bool {
-	return !slices.ContainsFunc(m.peers[:m.life.ID.Number()], func(p peer) bool { return p.welcome })
+	return !slices.ContainsFunc(m.peers[:m.incarnation.ID.Number()], func(p peer) bool { return p.welcome })
 }

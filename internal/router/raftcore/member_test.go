@@ -76,7 +76,7 @@ func TestYields(t *testing.T) {
 	first := w.leader()
 	w.write(first, "a")
 	to := (first + 1) % Members
-	w.step(first, Input{Kind: InYield, From: to})
+	w.step(first, Input{Kind: InTransferLeadership, From: to})
 	w.settle()
 	if w.cores[first] != 0 || w.serving() != to {
 		t.Errorf("the lead went from %d to %d, not %d: %s", first, w.serving(), to, w.state())
@@ -84,7 +84,7 @@ func TestYields(t *testing.T) {
 	epoch := w.cores[to]
 	w.isolate(first, true)
 	w.apart[to][3-first-to] = true // it hears of the other one, which does not hear it
-	w.step(to, Input{Kind: InYield, From: to})
+	w.step(to, Input{Kind: InTransferLeadership, From: to})
 	for range electionTicks {
 		w.step(to, Input{Kind: InTick})
 	}
@@ -102,8 +102,8 @@ func TestYields(t *testing.T) {
 func TestBeatIsNotFromBefore(t *testing.T) {
 	w := founded(t)
 	lead := w.leader()
-	w.step(lead, Input{Kind: InAsk, Epoch: w.cores[lead], N: 1000})
-	w.step(lead, Input{Kind: InAsk, Epoch: w.cores[lead], N: 1001}) // while that is on its way
+	w.step(lead, Input{Kind: InReadIndex, Epoch: w.cores[lead], N: 1000})
+	w.step(lead, Input{Kind: InReadIndex, Epoch: w.cores[lead], N: 1001}) // while that is on its way
 	for n := range w.members {
 		if n != lead {
 			w.isolate(n, true)
@@ -209,7 +209,7 @@ func TestVolumesThatAreRefused(t *testing.T) {
 	for text, put := range map[string]func(before *volume) *volume{
 		"taken the place": func(before *volume) *volume { return before },
 		"store of its own": func(before *volume) *volume {
-			return &volume{Stored: Stored{Life: Life{ID: NewID(99, before.ID.Number())}, Rows: true}}
+			return &volume{Stored: Stored{Incarnation: Incarnation{ID: NewID(99, before.ID.Number())}, Rows: true}}
 		},
 		"different groups": func(before *volume) *volume {
 			other := before.clone()

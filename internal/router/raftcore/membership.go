@@ -11,7 +11,7 @@ import (
 
 // Hello is what a member says first on a connection to another one.
 type Hello struct {
-	Life
+	Incarnation
 	Group ID     // 0: it was never in one
 	Rows  bool   // its volume holds rows
 	Last  uint64 // entry of its log
@@ -31,7 +31,7 @@ type peer struct {
 // Hello is what this member says.
 func (m *Member) Hello() Hello {
 	last, _ := m.log.LastIndex()
-	return Hello{Life: m.life, Group: m.at.Group, Rows: m.rows, Last: last}
+	return Hello{Incarnation: m.incarnation, Group: m.at.Group, Rows: m.rows, Last: last}
 }
 
 // The reasons for refusals.
@@ -58,22 +58,22 @@ func (m *Member) meet(from int, h Hello, e *Effects) {
 	m.peers[from] = peer{}
 	seen := &m.seen[from]
 	switch {
-	case h.ID.Number() != from || from == m.life.ID.Number():
+	case h.ID.Number() != from || from == m.incarnation.ID.Number():
 		refuse(wrongNumber, false)
 	case h.Group != 0 && m.at.Group != 0 && h.Group != m.at.Group:
 		refuse(otherGroup, false)
 	// A process cannot lose entries while it runs, and its hello may be older than its acknowledgements on
 	// another connection. So only a restarted member is held to the index that it had confirmed.
-	case !h.follows(*seen) || h.Life != *seen && m.confirmed(h.ID) > h.Last:
+	case !h.follows(*seen) || h.Incarnation != *seen && m.confirmed(h.ID) > h.Last:
 		refuse(olderCopy, true)
-		*seen = Life{ID: h.ID, Starts: math.MaxUint64} // no later start of it will do, though it may not hear of this
+		*seen = Incarnation{ID: h.ID, Starts: math.MaxUint64} // no later start of it will do, though it may not hear of this
 	case h.Group != 0 && m.own && !m.has(h.ID): // it has applied all changes of members
 		refuse(wasReplaced, true)
 	case h.Group == 0 && m.at.Group != 0 && h.Rows:
 		refuse(rowsOfIts, true)
 	default:
 		m.peers[from] = peer{said: h, welcome: true, status: Status{Leader: -1}, replication: replication{lag: maxLagTicks}}
-		*seen = h.Life
+		*seen = h.Incarnation
 		m.node.ReportUnreachable(uint64(h.ID))
 		m.node.ReportSnapshot(uint64(h.ID), raft.SnapshotFailure)
 	}
@@ -84,7 +84,7 @@ func (m *Member) meet(from int, h Hello, e *Effects) {
 // life.
 func (m *Member) refuse(text string) {
 	if m.refused = text; m.at.Group != 0 {
-		m.seen[m.life.ID.Number()] = m.life
+		m.seen[m.incarnation.ID.Number()] = m.incarnation
 	}
 }
 
@@ -118,8 +118,8 @@ func (m *Member) Left() int {
 		p := &m.peers[n]
 		belongs := p.said.Group != 0
 		switch {
-		case n == m.life.ID.Number():
-			belongs = m.votes(m.life.ID)
+		case n == m.incarnation.ID.Number():
+			belongs = m.votes(m.incarnation.ID)
 		case !p.welcome:
 			return -1
 		case m.at.Group != 0: // it may have been let in since it said so
@@ -134,14 +134,14 @@ func (m *Member) Left() int {
 	return left
 }
 
-// found begins a group. That needs the word of all members that none was ever in one: two volumes
+// bootstrap begins a group. That needs the word of all members that none was ever in one: two volumes
 // that were not mounted must not make an empty store beside the real one. The founder is the one that
 // has rows, else the first. It lets the others in as it does later with those that were replaced.
-func (m *Member) found() {
+func (m *Member) bootstrap() {
 	founder, rows := 0, 0
 	for n := range m.peers {
 		said, here := m.peers[n].said, m.peers[n].welcome
-		if n == m.life.ID.Number() {
+		if n == m.incarnation.ID.Number() {
 			said, here = m.Hello(), true
 		}
 		if !here || said.Group != 0 {
@@ -155,11 +155,11 @@ func (m *Member) found() {
 		m.refused = "several routers have a volume with a store: empty those that are not to be kept"
 		return
 	}
-	if founder != m.life.ID.Number() {
+	if founder != m.incarnation.ID.Number() {
 		return
 	}
 	// Terms are epochs, and go on from those of the rows.
-	m.at = Position{Index: 1, Term: max(m.epoch, 1), Group: m.life.ID, Conf: &pb.ConfState{Voters: []uint64{uint64(m.life.ID)}}}
+	m.at = Position{Index: 1, Term: max(m.epoch, 1), Group: m.incarnation.ID, Conf: &pb.ConfState{Voters: []uint64{uint64(m.incarnation.ID)}}}
 	hard := &pb.HardState{Term: new(m.at.Term), Commit: new(m.at.Index)}
 	m.begin(&Stored{Hard: hard})
 	w := &m.disk.next
@@ -168,9 +168,9 @@ func (m *Member) found() {
 	_ = m.node.Campaign()
 }
 
-// invite lets the next volume in that is no member yet: first to be given all rows, then to take the
+// addMember lets the next volume in that is no member yet: first to be given all rows, then to take the
 // place of the one that had its number.
-func (m *Member) invite() {
+func (m *Member) addMember() {
 	if len(m.at.Conf.GetVotersOutgoing()) > 0 {
 		return
 	}

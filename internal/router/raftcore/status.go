@@ -68,7 +68,7 @@ func (m *Member) Isolated() bool {
 }
 
 // Votes reports whether this member's volume has its vote.
-func (m *Member) Votes() bool { return m.refused == "" && m.votes(m.life.ID) }
+func (m *Member) Votes() bool { return m.refused == "" && m.votes(m.incarnation.ID) }
 
 // DiskHangs reports whether this member's current write is long overdue.
 func (m *Member) DiskHangs() bool { return m.disk.overdue() >= hungTicks }
@@ -89,7 +89,7 @@ func (m *Member) Progress() (list [Members]Progress) {
 	last := m.log.last()
 	for n := range m.peers {
 		switch p := &m.peers[n]; {
-		case n == m.life.ID.Number():
+		case n == m.incarnation.ID.Number():
 			list[n].Status = m.Status()
 		case !p.isPresent():
 			list[n].Lacks = -1

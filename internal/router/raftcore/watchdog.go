@@ -49,8 +49,8 @@ func (m *Member) tickWatchdog(e *Effects) {
 // stepDown ends the core at once, and transfers leadership.
 func (m *Member) stepDown(reason string, e *Effects) {
 	e.Lost, e.StepDown = true, reason
-	e.Leads, e.Synced, e.Beat = 0, 0, 0
-	m.yield(m.life.ID.Number())
+	e.Leads, e.Synced, e.ReadIndexConfirmed = 0, 0, 0
+	m.yield(m.incarnation.ID.Number())
 }
 
 // followersFormQuorum reports whether both followers are healthy and connected to each other. If this
@@ -75,7 +75,7 @@ func (m *Member) isDiskSlow() bool {
 
 // others returns the numbers of the other two members.
 func (m *Member) others() (a, b int) {
-	own := m.life.ID.Number()
+	own := m.incarnation.ID.Number()
 	return (own + 1) % Members, (own + 2) % Members
 }
 

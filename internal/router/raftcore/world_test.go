@@ -88,7 +88,7 @@ func newWorld(t testing.TB) *world {
 
 // wipe puts an empty volume in the place of a member's.
 func (w *world) wipe(n int) {
-	w.disks[n] = &volume{Stored: Stored{Life: Life{ID: NewID(w.rng.Uint64(), n)}}}
+	w.disks[n] = &volume{Stored: Stored{Incarnation: Incarnation{ID: NewID(w.rng.Uint64(), n)}}}
 }
 
 func (w *world) start(numbers ...int) {
@@ -167,7 +167,7 @@ func (w *world) step(n int, inputs ...Input) {
 	if e.Leads != 0 {
 		w.cores[n] = e.Leads
 	}
-	w.synced[n], w.beats[n] = max(w.synced[n], e.Synced), max(w.beats[n], e.Beat)
+	w.synced[n], w.beats[n] = max(w.synced[n], e.Synced), max(w.beats[n], e.ReadIndexConfirmed)
 	if e.Write != nil {
 		if w.writes[n] = e.Write; !w.hung[n] {
 			w.finishWrite(n)
@@ -175,7 +175,7 @@ func (w *world) step(n int, inputs ...Input) {
 	}
 	if e.StepDown != "" && !e.Lost {
 		w.cores[n] = 0
-		w.step(n, Input{Kind: InYield, From: e.Successor})
+		w.step(n, Input{Kind: InTransferLeadership, From: e.Successor})
 	}
 }
 
@@ -328,7 +328,7 @@ func (w *world) write(n int, step string) bool {
 // ask reports whether a member finds out that it leads.
 func (w *world) ask(n int) bool {
 	w.n++
-	w.step(n, Input{Kind: InAsk, Epoch: w.cores[n], N: w.n})
+	w.step(n, Input{Kind: InReadIndex, Epoch: w.cores[n], N: w.n})
 	w.settle()
 	return w.beats[n] == w.n
 }

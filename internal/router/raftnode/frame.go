@@ -80,7 +80,7 @@ func decodeHello(f frame) (h raftcore.Hello, err error) {
 		return h, fmt.Errorf("%w: it does not say who it is", errFrame)
 	}
 	b := f.body
-	h.Life = raftcore.Life{ID: raftcore.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
+	h.Incarnation = raftcore.Incarnation{ID: raftcore.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
 	h.Group, h.Last, h.Rows = raftcore.ID(le.Uint64(b[24:])), le.Uint64(b[32:]), b[40] == 1
 	return h, nil
 }

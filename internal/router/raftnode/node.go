@@ -194,9 +194,9 @@ func (m *Member) Propose(epoch, n uint64, step []byte) {
 	m.post(nil, raftcore.Input{Kind: raftcore.InPropose, Epoch: epoch, N: n, Step: step})
 }
 
-// Ask requests a ReadIndex round, which confirms that this member still leads.
-func (m *Member) Ask(epoch, round uint64) {
-	m.post(nil, raftcore.Input{Kind: raftcore.InAsk, Epoch: epoch, N: round})
+// ReadIndex requests a ReadIndex round, which confirms that this member still leads.
+func (m *Member) ReadIndex(epoch, round uint64) {
+	m.post(nil, raftcore.Input{Kind: raftcore.InReadIndex, Epoch: epoch, N: round})
 }
 
 // Probed tells the watchdog that the core with this epoch has answered a probe.
@@ -204,8 +204,10 @@ func (m *Member) Probed(epoch uint64) {
 	m.post(nil, raftcore.Input{Kind: raftcore.InProbed, Epoch: epoch})
 }
 
-// Yield transfers leadership to a member or, given this member's own number, to any. The core has ended.
-func (m *Member) Yield(to int) { m.post(nil, raftcore.Input{Kind: raftcore.InYield, From: to}) }
+// TransferLeadership transfers leadership to a member or, given this member's own number, to any. The core has ended.
+func (m *Member) TransferLeadership(to int) {
+	m.post(nil, raftcore.Input{Kind: raftcore.InTransferLeadership, From: to})
+}
 
 func (m *Member) refreshState() {
 	state := m.cfg.Core.State()
@@ -333,7 +335,7 @@ func (m *Member) notifyCore(e *raftcore.Effects) {
 	if e.Synced != 0 {
 		m.cfg.Core.Synced(e.Synced)
 	}
-	if e.Beat != 0 {
-		m.cfg.Core.Confirmed(e.Beat)
+	if e.ReadIndexConfirmed != 0 {
+		m.cfg.Core.Confirmed(e.ReadIndexConfirmed)
 	}
 }

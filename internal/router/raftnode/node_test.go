@@ -200,7 +200,7 @@ func (x *trio) commit(step []byte) {
 		lead := x.leader()
 		epoch := lead.leads()
 		lead.Propose(epoch, x.n, step)
-		lead.Ask(epoch, x.n)
+		lead.ReadIndex(epoch, x.n)
 		x.await("a commit", func() bool {
 			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.beat) }) == x.n
 			return done || epoch == 0 || lead.leads() != epoch

@@ -41,11 +41,11 @@ type Way interface {
 	CloseWrite() error
 }
 
-// Pass opens a proxy connection to the leader, for a client at a port. from is the client's connection, whose
+// DialProxy opens a proxy connection to the leader, for a client at a port. from is the client's connection, whose
 // addresses the leader shows; nil if there is no client.
 //
 // ctx must have a deadline, and bounds only the handshake.
-func (m *Member) Pass(ctx context.Context, leader int, port Port, from net.Conn) (Way, error) {
+func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.Conn) (Way, error) {
 	s := m.currentSession(leader)
 	if s == nil {
 		return nil, errNotTaken

@@ -23,7 +23,7 @@ func (s *Session) apply(f *wire.Frame, out *Answers) error {
 		return s.damaged(f, out)
 	}
 	s.writes = append(s.writes, Write{DB: f.DB, Head: f.Head, Key: f.Key, Value: f.Value})
-	s.asked = append(s.asked, asked{ticket: f.Ticket, relaxed: f.Relaxed})
+	s.asked = append(s.asked, asked{ticket: f.RequestID, relaxed: f.NoSync})
 	return nil
 }
 
@@ -34,7 +34,7 @@ func (s *Session) damaged(f *wire.Frame, out *Answers) error {
 		return err
 	}
 	head, lsn := s.r.store.Head(f.DB, f.Key)
-	s.reply = wire.Frame{Type: wire.ApplyReply, Code: wire.Failed, Relaxed: f.Relaxed, Ticket: f.Ticket, Head: head, Sequence: uint64(lsn)}
+	s.reply = wire.Frame{Type: wire.ApplyReply, Code: wire.Failed, NoSync: f.NoSync, RequestID: f.RequestID, Head: head, Sequence: uint64(lsn)}
 	s.add(out, 0)
 	return nil
 }
@@ -55,7 +55,7 @@ func (s *Session) applyGroup(out *Answers) error {
 		next = s.alike(i)
 		o := &s.outcomes[i]
 		s.reply = wire.Frame{
-			Type: wire.ApplyReply, Code: o.Code, Relaxed: s.asked[i].relaxed, Ticket: s.asked[i].ticket,
+			Type: wire.ApplyReply, Code: o.Code, NoSync: s.asked[i].relaxed, RequestID: s.asked[i].ticket,
 			Head: o.Head, Sequence: uint64(lsn), Count: uint32(next - i - 1),
 		}
 		wait := lsn
@@ -113,7 +113,7 @@ func (s *Session) fill(f *wire.Frame, out *Answers) error {
 		}
 		s.forgetWrites()
 	}
-	s.reply = wire.Frame{Type: wire.FillReply, Code: code, Relaxed: f.Relaxed, Ticket: f.Ticket, Sequence: uint64(lsn), Count: written}
+	s.reply = wire.Frame{Type: wire.FillReply, Code: code, NoSync: f.NoSync, RequestID: f.RequestID, Sequence: uint64(lsn), Count: written}
 	s.add(out, lsn)
 	return nil
 }

@@ -33,7 +33,7 @@ type victim struct {
 // victims answers with records that should go to free f.Limit bytes. Of the records that it looks
 // at, about one in f.Count goes.
 func (s *Session) victims(f *wire.Frame, out *Answers) error {
-	s.reply = wire.Frame{Type: wire.VictimsReply, Ticket: f.Ticket}
+	s.reply = wire.Frame{Type: wire.VictimsReply, RequestID: f.RequestID}
 	page, list := s.r.candidates(f)
 	slices.SortStableFunc(list, func(a, b victim) int { return cmp.Compare(b.rank, a.rank) })
 	freed := uint64(0)
@@ -51,7 +51,7 @@ func (s *Session) victims(f *wire.Frame, out *Answers) error {
 // candidates moves the hand on until there are enough records to choose from, or it has gone round.
 func (r *Replica) candidates(f *wire.Frame) (page []byte, list []victim) {
 	policy, samples := wire.Policy(f.Code), uint64(max(f.Count, 1))
-	if policy.By() == wire.AnyKey {
+	if policy.By() == wire.Random {
 		samples = 1
 	}
 	sum, looked := uint64(0), 0
@@ -86,14 +86,14 @@ func (r *Replica) candidates(f *wire.Frame) (page []byte, list []victim) {
 // rank is higher for a record that should go sooner.
 func (r *Replica) rank(policy wire.Policy, e *wire.Entry) uint64 {
 	switch policy.By() {
-	case wire.AnyKey:
+	case wire.Random:
 		return 0
 	case wire.FirstExpires:
 		return math.MaxUint64 - uint64(e.Head.Expiry)
 	}
 	_, _, u := r.store.Use(e.DB, e.Key, false)
 	idle, rare := uint64(u.Idle), uint64(math.MaxUint8-u.Often)
-	if policy.By() == wire.LeastOften {
+	if policy.By() == wire.LFU {
 		return rare<<32 | idle
 	}
 	return idle<<8 | rare // many may have been used within the same second

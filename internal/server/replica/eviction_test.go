@@ -48,18 +48,18 @@ func TestVictims(t *testing.T) {
 		p.send(wire.Frame{Type: wire.Read, Key: keys[0]}).answer() // no use
 	}
 	for policy, want := range map[wire.Policy]int{
-		wire.LeastRecent: 0, wire.LeastOften: 5, wire.OnlyVolatile | wire.FirstExpires: 9,
+		wire.LRU: 0, wire.LFU: 5, wire.OnlyVolatile | wire.FirstExpires: 9,
 	} {
 		if got := victims(p, policy, 10, 1); len(got) != 1 || got[0] != string(keys[want]) {
 			t.Errorf("%v: %v, want %s", policy, got, keys[want])
 		}
 	}
 	for range 5 {
-		if got := victims(p, wire.OnlyVolatile|wire.AnyKey, 1, 1000); len(got) < 8 || fmt.Sprint(got) != fmt.Sprint(without(got, string(keys[2]))) {
+		if got := victims(p, wire.OnlyVolatile|wire.Random, 1, 1000); len(got) < 8 || fmt.Sprint(got) != fmt.Sprint(without(got, string(keys[2]))) {
 			t.Errorf("of the keys that expire go %v", got)
 		}
 	}
-	p.send(wire.Frame{Type: wire.Victims, Code: uint8(wire.AnyKey), Limit: 1, Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return p != 1 })})
+	p.send(wire.Frame{Type: wire.Victims, Code: uint8(wire.Random), Limit: 1, Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return p != 1 })})
 	if got := p.answer(); len(got.Value) > 0 {
 		t.Errorf("keys of a partition that was not asked for: %q", got.Value)
 	}

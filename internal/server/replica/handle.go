@@ -104,7 +104,7 @@ func (s *Session) heartbeat(f *wire.Frame, durable LSN, out *Answers) error {
 	room, expired := s.r.store.Room(), uint32(min(s.r.expired, math.MaxUint32))
 	s.r.expired -= uint64(expired)
 	s.reply = wire.Frame{
-		Type: wire.HeartbeatReply, Code: uint8(room.For), Ticket: f.Ticket, Memory: room.Memory, Disk: room.Disk,
+		Type: wire.HeartbeatReply, Code: uint8(room.For), RequestID: f.RequestID, Memory: room.Memory, Disk: room.Disk,
 		Count: expired, Sequence: uint64(durable),
 	}
 	if s.protocol >= wire.PlacesProtocol {
@@ -142,7 +142,7 @@ func (s *Session) probe(f *wire.Frame, out *Answers) error {
 	if err != nil {
 		return &StoreError{Err: err}
 	}
-	s.reply = wire.Frame{Type: wire.ProbeReply, Ticket: f.Ticket, Sequence: uint64(lsn)}
+	s.reply = wire.Frame{Type: wire.ProbeReply, RequestID: f.RequestID, Sequence: uint64(lsn)}
 	out.add(lsn, &s.reply)
 	return nil
 }
@@ -153,7 +153,7 @@ func (s *Session) layout(f *wire.Frame, out *Answers) error {
 	if err != nil {
 		return &StoreError{Err: err}
 	}
-	s.reply = wire.Frame{Type: wire.LayoutReply, Ticket: f.Ticket}
+	s.reply = wire.Frame{Type: wire.LayoutReply, RequestID: f.RequestID}
 	out.add(lsn, &s.reply)
 	return nil
 }

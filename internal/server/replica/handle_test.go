@@ -112,7 +112,7 @@ func TestExpiredKeysAreToldOnce(t *testing.T) {
 	p := admitted(t)
 	forget := func(key []byte, count uint8) {
 		p.send(wire.Frame{
-			Type: wire.Forget, Code: count, Partition: kv.HashKey(0, key).Partition(), Past: kv.Past{Through: 9, Expired: 100},
+			Type: wire.Forget, Code: count, Partition: kv.HashKey(0, key).Partition(), GCHorizon: kv.GCHorizon{Through: 9, Expired: 100},
 		})
 	}
 	for i, key := range [][]byte{keyA, keyB} {

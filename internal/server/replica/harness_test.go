@@ -68,7 +68,7 @@ func admitted(t testing.TB) *peer {
 // send queues a request.
 func (p *peer) send(f wire.Frame) *peer {
 	p.ticket++
-	f.Ticket = p.ticket
+	f.RequestID = p.ticket
 	before := len(p.bytes)
 	p.bytes = wire.Append(p.bytes, &f)
 	p.batch = append(p.batch, len(p.bytes)-before)
@@ -150,25 +150,25 @@ func show(f *wire.Frame) string {
 	case wire.Ready:
 		return strings.TrimSpace(fmt.Sprintf("ready %d %s", f.Session.ApplySequence, f.Session.Zone))
 	case wire.ApplyReply:
-		line := fmt.Sprintf("%d apply outcome=%d v%d lsn=%d", f.Ticket, f.Code, f.Head.Version.Seq, f.Sequence)
+		line := fmt.Sprintf("%d apply outcome=%d v%d lsn=%d", f.RequestID, f.Code, f.Head.Version.Seq, f.Sequence)
 		if f.Count > 0 {
 			line += fmt.Sprintf(" and %d more", f.Count)
 		}
 		return line
 	case wire.ReadReply:
-		return fmt.Sprintf("%d read status=%d v%d %q", f.Ticket, f.Code, f.Head.Version.Seq, f.Value)
+		return fmt.Sprintf("%d read status=%d v%d %q", f.RequestID, f.Code, f.Head.Version.Seq, f.Value)
 	case wire.HeartbeatReply:
-		return fmt.Sprintf("%d heartbeat expired=%d lsn=%d", f.Ticket, f.Count, f.Sequence)
+		return fmt.Sprintf("%d heartbeat expired=%d lsn=%d", f.RequestID, f.Count, f.Sequence)
 	case wire.FlushReply:
-		return fmt.Sprintf("%d flush db%d v%d", f.Ticket, f.DB, f.Version.Seq)
+		return fmt.Sprintf("%d flush db%d v%d", f.RequestID, f.DB, f.Version.Seq)
 	case wire.ProbeReply:
-		return fmt.Sprintf("%d probe lsn=%d", f.Ticket, f.Sequence)
+		return fmt.Sprintf("%d probe lsn=%d", f.RequestID, f.Sequence)
 	case wire.DigestReply:
-		return fmt.Sprintf("%d digest %d", f.Ticket, len(f.Value)/wire.DigestSize)
+		return fmt.Sprintf("%d digest %d", f.RequestID, len(f.Value)/wire.DigestSize)
 	case wire.ListReply, wire.VerifyReply:
-		line := fmt.Sprintf("%d list more=%v", f.Ticket, f.More)
+		line := fmt.Sprintf("%d list more=%v", f.RequestID, f.More)
 		if f.Type == wire.VerifyReply {
-			line = fmt.Sprintf("%d verify more=%v values=%d", f.Ticket, f.More, f.Count)
+			line = fmt.Sprintf("%d verify more=%v values=%d", f.RequestID, f.More, f.Count)
 		}
 		var e wire.Entry
 		for rest := f.Value; len(rest) > 0; {

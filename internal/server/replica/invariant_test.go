@@ -71,7 +71,7 @@ func TestDigestsAreSampled(t *testing.T) {
 	}
 	part := kv.HashKey(0, []byte(keyA)).Partition()
 	compare := func() {
-		frames := p.send(wire.Frame{Type: wire.Digest, Ticket: 9, Count: kv.Partitions}).frames()
+		frames := p.send(wire.Frame{Type: wire.Digest, RequestID: 9, Count: kv.Partitions}).frames()
 		if _, err := p.session.Handle(frames, 0, &p.out); err != nil {
 			t.Fatal(err)
 		}

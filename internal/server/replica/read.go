@@ -15,7 +15,7 @@ func (s *Session) read(f *wire.Frame, out *Answers) error {
 	if err := s.database(f.DB); err != nil {
 		return err
 	}
-	s.reply = wire.Frame{Type: wire.ReadReply, Relaxed: f.Relaxed, Ticket: f.Ticket}
+	s.reply = wire.Frame{Type: wire.ReadReply, NoSync: f.NoSync, RequestID: f.RequestID}
 	head, lsn, used := s.r.store.Use(f.DB, f.Key, f.Uses)
 	s.reply.Used = used
 	large := head.Length > wire.LargeValue
@@ -92,7 +92,7 @@ func (s *Session) list(f *wire.Frame, out *Answers) error {
 		}
 	}
 	s.reply = wire.Frame{
-		Type: wire.ListReply, Relaxed: f.Relaxed, Ticket: f.Ticket, Partition: f.Partition, More: more, Value: page,
+		Type: wire.ListReply, NoSync: f.NoSync, RequestID: f.RequestID, Partition: f.Partition, More: more, Value: page,
 	}
 	s.add(out, lsn)
 	return nil
@@ -142,7 +142,7 @@ func (s *Session) listRecords(f *wire.Frame, out *Answers) {
 		page, more = page[:whole], true
 	}
 	s.reply = wire.Frame{
-		Type: wire.ListReply, Relaxed: f.Relaxed, Ticket: f.Ticket, Partition: f.Partition, More: more, Value: page,
+		Type: wire.ListReply, NoSync: f.NoSync, RequestID: f.RequestID, Partition: f.Partition, More: more, Value: page,
 	}
 	s.add(out, lsn)
 }
@@ -203,7 +203,7 @@ func (s *Session) digest(f *wire.Frame, out *Answers) error {
 		d := s.r.store.Digest(p)
 		s.page = wire.AppendDigest(s.page, &wire.PartitionDigest{Partition: p, Sum: d.Sum, Records: d.Records, Live: d.Live, Soonest: s.r.store.Soonest(p)})
 	}
-	s.reply = wire.Frame{Type: wire.DigestReply, Relaxed: f.Relaxed, Ticket: f.Ticket, Value: s.page}
+	s.reply = wire.Frame{Type: wire.DigestReply, NoSync: f.NoSync, RequestID: f.RequestID, Value: s.page}
 	s.add(out, s.r.store.LSN())
 	return nil
 }
@@ -216,7 +216,7 @@ func (s *Session) forget(f *wire.Frame) error {
 		return err
 	}
 	before, _ := s.r.store.Totals()
-	if _, err := s.r.store.Forget(f.Partition, f.Past); err != nil {
+	if _, err := s.r.store.Forget(f.Partition, f.GCHorizon); err != nil {
 		return &StoreError{Err: err}
 	}
 	if after, _ := s.r.store.Totals(); f.Code == wire.ForgetCounting {
@@ -234,7 +234,7 @@ func (s *Session) flushDB(f *wire.Frame, out *Answers) error {
 	if err != nil {
 		return err
 	}
-	s.reply = wire.Frame{Type: wire.FlushReply, Ticket: f.Ticket, DB: f.DB, Version: f.Version}
+	s.reply = wire.Frame{Type: wire.FlushReply, RequestID: f.RequestID, DB: f.DB, Version: f.Version}
 	out.add(lsn, &s.reply)
 	return nil
 }

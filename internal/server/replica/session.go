@@ -45,7 +45,7 @@ func (s *Session) add(out *Answers, lsn LSN) { out.add(s.wait(lsn), &s.reply) }
 
 // wait is the LSN that the answer must wait for; 0: it need not.
 func (s *Session) wait(lsn LSN) LSN {
-	if s.reply.Relaxed || lsn <= s.durable {
+	if s.reply.NoSync || lsn <= s.durable {
 		return 0
 	}
 	return lsn

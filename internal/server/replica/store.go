@@ -83,7 +83,7 @@ type Store interface {
 	// called.
 	Keep()
 	// Tidy does a piece of what no request waits for, and tells what is left to do.
-	Tidy() Chores
+	Tidy() Maintenance
 	// LSN is that of the latest batch.
 	LSN() LSN
 	// Advance raises the LSN to at least the given one. It is on disk when Sync says so, as with
@@ -92,7 +92,7 @@ type Store interface {
 
 	// Forget removes the partition's records that past describes. It is on disk when Sync says so,
 	// as with Apply.
-	Forget(p kv.Partition, past kv.Past) (LSN, error)
+	Forget(p kv.Partition, past kv.GCHorizon) (LSN, error)
 	// Soonest is a time in Unix milliseconds before which Forget would find nothing in the
 	// partition. It may be earlier than necessary. It is 0 if there are tombstones, and
 	// math.MaxInt64 if no record expires.
@@ -147,12 +147,12 @@ type Outcome struct {
 	Head kv.Head // of the record that is there now
 }
 
-// Chores is what a store has left to do beside requests.
-type Chores uint8
+// Maintenance is what a store has left to do beside requests.
+type Maintenance uint8
 
 // Nothing; what makes reads a little faster; what writes need, for the disk is short of room.
 const (
-	NoChores Chores = iota
+	NoChores Maintenance = iota
 	Optional
 	Urgent
 )

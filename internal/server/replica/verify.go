@@ -17,7 +17,7 @@ func (s *Session) verify(f *wire.Frame, out *Answers) error {
 	if err := partition(f.Partition); err != nil {
 		return err
 	}
-	reply := wire.Frame{Type: wire.VerifyReply, Ticket: f.Ticket}
+	reply := wire.Frame{Type: wire.VerifyReply, RequestID: f.RequestID}
 	s.page, reply.More, _ = s.r.store.Scan(f.Partition, kv.Cursor{DB: f.DB, Hash: f.Hash, Key: f.Key}, s.page[:0], headsBytes)
 	var next kv.Cursor
 	var newest LSN

@@ -27,7 +27,7 @@ func TestVerifyWaitsForTheRepairsSync(t *testing.T) {
 	p.store.Rot(0, keyA)
 	expect(t, "a corrupt value", p.send(verifyPartitionOf(keyA)).handle(), "2 verify more=false values=1 0/key-a")
 	repair := set(keyA, 5, "a")
-	repair.Relaxed = true
+	repair.NoSync = true
 	p.send(repair).handle()
 	expect(t, "before the sync", p.send(verifyPartitionOf(keyA)).handle(), "")
 	expect(t, "after the sync", p.sync(), "4 verify more=false values=1")

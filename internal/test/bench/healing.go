@@ -24,7 +24,7 @@ const absent = "server-1"
 // healer measures how fast one server of two is healed, without any other load.
 type healer struct {
 	keys  int
-	store *targets.Party
+	store *targets.Target
 	admin *redis.Client
 }
 

@@ -42,7 +42,7 @@ func (s *settings) much(ctx context.Context, k targets.Kind, folder string) (err
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Stop()) }()
-	c := &contestant{Party: p}
+	c := &contestant{Target: p}
 	if err := s.fill(c, s.value); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (s *settings) much(ctx context.Context, k targets.Kind, folder string) (err
 }
 
 // restart kills the servers of a store, and prints how long they take to be in sync again.
-func restart(ctx context.Context, p *targets.Party) error {
+func restart(ctx context.Context, p *targets.Target) error {
 	servers := p.Names("server-")
 	if len(servers) == 0 {
 		return nil

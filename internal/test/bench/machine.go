@@ -41,7 +41,7 @@ type reading struct {
 	idle    time.Duration // summed over all processors
 }
 
-func read(p *targets.Party) (r reading, err error) {
+func read(p *targets.Target) (r reading, err error) {
 	r.at = time.Now()
 	if r.party, err = p.CPU(); err != nil {
 		return r, err

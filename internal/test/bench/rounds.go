@@ -36,7 +36,7 @@ func (s *settings) run(ctx context.Context, kinds []targets.Kind, folder string)
 
 // contestant is a party with what a key takes of it.
 type contestant struct {
-	*targets.Party
+	*targets.Target
 	memory, disk float64 // bytes
 }
 
@@ -52,7 +52,7 @@ func (s *settings) size(ctx context.Context, result *results.Run, kinds []target
 		if err != nil {
 			return err
 		}
-		c := &contestant{Party: p}
+		c := &contestant{Target: p}
 		all = append(all, c)
 		if s.away {
 			p.Lose(absent)
@@ -113,7 +113,7 @@ func (s *settings) turn(c *contestant, r row) (t results.Turn, err error) {
 	if _, err := load.Run(plan); err != nil {
 		return t, err
 	}
-	before, err := read(c.Party)
+	before, err := read(c.Target)
 	if err != nil {
 		return t, err
 	}
@@ -122,7 +122,7 @@ func (s *settings) turn(c *contestant, r row) (t results.Turn, err error) {
 	if err != nil {
 		return t, err
 	}
-	after, err := read(c.Party)
+	after, err := read(c.Target)
 	micros := func(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 	return results.Turn{
 		Row: r.String(), Party: c.Name,

@@ -37,24 +37,24 @@ func (g *workload) ask(r *Router) {
 	key, value := g.rng.IntN(len(g.keys)), fmt.Appendf(nil, "v%d.", len(g.byTag))
 	switch n := g.rng.IntN(60); {
 	case n >= 30 || g.openWrites(key) >= 3:
-		r.Step(g.record(key, step.Input{Do: command.Get}))
+		r.Step(g.record(key, step.Input{Cmd: command.Get}))
 	case n == 0:
 		r.Step(g.record(oracle.AllKeys, step.Input{Op: step.OpFlush}))
 	case n == 1:
 		r.Step(g.recordMSet(value))
 	case n < 9:
-		r.Step(g.record(key, step.Input{Do: command.Del}))
+		r.Step(g.record(key, step.Input{Cmd: command.Del}))
 	case n < 16:
-		r.Step(g.record(key, step.Input{Do: command.Append, Value: value}))
+		r.Step(g.record(key, step.Input{Cmd: command.Append, Value: value}))
 	default:
-		r.Step(g.record(key, step.Input{Do: command.Set, Value: value}))
+		r.Step(g.record(key, step.Input{Cmd: command.Set, Value: value}))
 	}
 }
 
 // openWrites counts the writes of a key that may or may not have happened. Each makes the oracle slower.
 func (g *workload) openWrites(key int) (n int) {
 	for _, c := range g.history.Calls {
-		if (c.Key == key || c.Key == oracle.AllKeys) && c.In.Do != command.Get && (c.Pending() || c.Unknown) {
+		if (c.Key == key || c.Key == oracle.AllKeys) && c.In.Cmd != command.Get && (c.Pending() || c.Unknown) {
 			n++
 		}
 	}
@@ -79,13 +79,13 @@ func (g *workload) addCall(key int, in step.Input) step.Input {
 }
 
 func (g *workload) recordMSet(value []byte) step.Input {
-	set := step.Input{Do: command.Set, Value: value}
+	set := step.Input{Cmd: command.Set, Value: value}
 	tag, argv := g.record(0, set).Tag, [][]byte{[]byte("mset"), g.keys[0], value}
 	for key := 1; key < len(g.keys); key++ {
 		argv = append(argv, g.addCall(key, set).Key, value)
 	}
 	statement, _ := step.NewStatement(command.MSet, argv, &command.Args{}, 0)
-	return step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1, Tag: tag, Statements: []step.Statement{statement}}
+	return step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: tag, Statements: []step.Statement{statement}}
 }
 
 // began returns when the request of a reply was sent.
@@ -106,7 +106,7 @@ func (g *workload) recordReply(rp step.Reply, body []byte) {
 // judge reads every key once more, and returns the oracle's verdict on the history.
 func (g *workload) judge(w *World) error {
 	for key := range g.keys {
-		w.Router.Step(g.record(key, step.Input{Do: command.Get}))
+		w.Router.Step(g.record(key, step.Input{Cmd: command.Get}))
 		if w.Settle(); g.history.Calls[len(g.history.Calls)-1].Ended == math.MaxInt64 {
 			return errors.New("the last read has no reply")
 		}

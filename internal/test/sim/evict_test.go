@@ -15,7 +15,7 @@ import (
 func (s *steps) one(do *command.Command, key string, value []byte, a command.Args) bool {
 	s.tag++
 	s.Router.Step(step.Input{
-		Kind: step.InRequest, Op: step.OpCommand, Do: do, Conn: 1, Tag: s.tag, Key: []byte(key), Value: value, Flags: a.Flags, N: a.N,
+		Kind: step.InRequest, Op: step.OpCommand, Cmd: do, Conn: 1, Tag: s.tag, Key: []byte(key), Value: value, Flags: a.Flags, N: a.N,
 	})
 	s.Settle()
 	return s.answers[s.tag] != "nil"
@@ -102,12 +102,12 @@ func TestExpiredKeysMakeRoom(t *testing.T) {
 func TestEvictionAmidWrites(t *testing.T) {
 	const limit, writers, writes = 100_000, 4, 3000
 	s := newSteps(t, nil)
-	s.Limit = step.Limit{Bytes: limit, Policy: wire.AnyKey, Samples: 5}
+	s.Limit = step.Limit{Bytes: limit, Policy: wire.Random, Samples: 5}
 	sent, most := 0, int64(0)
 	write := func() {
 		if sent++; sent <= writes {
 			s.Router.queue = append(s.Router.queue, step.Input{
-				Kind: step.InRequest, Do: command.Set, Conn: 1, Tag: uint64(sent), Key: fmt.Appendf(nil, "key:%06d", sent), Value: make([]byte, 90),
+				Kind: step.InRequest, Cmd: command.Set, Conn: 1, Tag: uint64(sent), Key: fmt.Appendf(nil, "key:%06d", sent), Value: make([]byte, 90),
 			})
 		}
 	}
@@ -147,10 +147,10 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 		}
 		return hits
 	}
-	random := hits(wire.AnyKey)
-	for _, policy := range []wire.Policy{wire.LeastRecent, wire.LeastOften} {
+	random := hits(wire.Random)
+	for _, policy := range []wire.Policy{wire.LRU, wire.LFU} {
 		if n := hits(policy); n < random*21/20 {
-			t.Errorf("%v finds %d of 4000 keys, %v %d", policy, n, wire.AnyKey, random)
+			t.Errorf("%v finds %d of 4000 keys, %v %d", policy, n, wire.Random, random)
 		}
 	}
 }
@@ -179,7 +179,7 @@ func TestUse(t *testing.T) {
 	if text := ask(command.Frequency); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is not selected") {
 		t.Errorf("without a policy that needs it: %s", text)
 	}
-	s.Limit.Policy = wire.LeastOften
+	s.Limit.Policy = wire.LFU
 	before := ask(command.Frequency)
 	for range 100 {
 		ask(command.Get)
@@ -196,7 +196,7 @@ func TestUse(t *testing.T) {
 // full.
 func TestEvictionOfVolatileKeys(t *testing.T) {
 	s := newSteps(t, nil)
-	s.Limit = step.Limit{Bytes: 10_000, Policy: wire.OnlyVolatile | wire.LeastRecent, Samples: 5}
+	s.Limit = step.Limit{Bytes: 10_000, Policy: wire.OnlyVolatile | wire.LRU, Samples: 5}
 	value := make([]byte, 90)
 	for i := range 60 {
 		s.one(command.Set, fmt.Sprintf("stays%d", i), value, command.Args{})

@@ -59,7 +59,7 @@ func (r *Router) stored() rows.Stored {
 }
 
 // Note is what the journal's disk has of a key. The core may know of more copies that hold it.
-func (r *Router) Note(db kv.DB, key []byte) rows.Note {
+func (r *Router) Note(db kv.DB, key []byte) rows.Hint {
 	n := r.stored().Note(db, key)
 	if r.core != nil && n.Head.Exists() {
 		n.Held |= r.core.Held(db, key)
@@ -95,7 +95,7 @@ func (r *Router) Apart() int64 { return r.stored().Apart() }
 func (r *Router) Debts() (left []string) {
 	for _, key := range r.volume.Keys() {
 		switch rows.ReadRow([]byte(key), nil).Kind {
-		case rows.RowNote, rows.RowRecord, rows.RowDirty, rows.RowSuspect:
+		case rows.RowHint, rows.RowRecord, rows.RowDirty, rows.RowSuspect:
 			left = append(left, key)
 		}
 	}

@@ -88,7 +88,7 @@ func TestJoinedWithoutRoom(t *testing.T) {
 	s := newSteps(t, nil)
 	s.want("OK", "mset k 1 a long")
 	for _, srv := range s.Servers {
-		srv.Disk.Room = wire.Tight
+		srv.Disk.Room = wire.RoomLow
 	}
 	s.Pass(5000)
 	got := s.atOnce("set k 2 ; get a", "set k 3 ; append a er", "set k 4 ; mget a", "set k 5 ; del a")

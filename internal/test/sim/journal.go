@@ -102,7 +102,7 @@ func (r *Router) commit(n int) bool {
 func (w *World) journalOp(op *journaldisk.Op) {
 	row := rows.ReadRow([]byte(op.Key), op.Value)
 	switch {
-	case op.End != "" && row.Kind == rows.RowNote:
+	case op.End != "" && row.Kind == rows.RowHint:
 		end := rows.ReadRow([]byte(op.End), nil)
 		if len(row.Key) == 0 && len(end.Key) == 0 {
 			w.Printf("  journal: drop the entries of a partition")
@@ -110,16 +110,16 @@ func (w *World) journalOp(op *journaldisk.Op) {
 		}
 		w.Printf("  journal: drop the entries from %q up to %q", row.Key, end.Key)
 	case op.End != "":
-	case row.Kind == rows.RowNote && op.Delete:
+	case row.Kind == rows.RowHint && op.Delete:
 		w.Printf("  journal: drop entry %s", row.Key)
-	case row.Kind == rows.RowNote:
-		w.Printf("  journal: entry %s %s owed %s", row.Key, w.Head(row.Note.Head), w.copies(row.Partition, row.Note.Owed))
+	case row.Kind == rows.RowHint:
+		w.Printf("  journal: entry %s %s owed %s", row.Key, w.Head(row.Hint.Head), w.copies(row.Partition, row.Hint.Owed))
 	case row.Kind == rows.RowRecord && !op.Delete:
 		w.Printf("  journal: record %s = %s", row.Key, short(op.Value))
 	case row.Kind == rows.RowRecord:
 		w.Printf("  journal: drop record %s", row.Key)
 	case row.Kind == rows.RowFlush:
-		w.Printf("  journal: flush db %d below %s", row.DB, w.version(row.Note.Flushed))
+		w.Printf("  journal: flush db %d below %s", row.DB, w.version(row.Hint.Flushed))
 	case row.Kind == rows.RowSuspect && !op.Delete:
 		w.Printf("  journal: suspect interval")
 	}

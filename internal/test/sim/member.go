@@ -127,14 +127,14 @@ func (m *member) probeCore() {
 	case m.probe == 0 && m.ticks%probeTicks == 0:
 		m.x.clock++
 		m.probe = uint64(m.x.clock)
-		m.step(raftcore.Input{Kind: raftcore.InAsk, Epoch: m.epoch, N: m.probe})
+		m.step(raftcore.Input{Kind: raftcore.InReadIndex, Epoch: m.epoch, N: m.probe})
 	}
 }
 
 // resign ends the core, and transfers leadership to a member or, given this member's own number, to any.
 func (m *member) resign(to int) {
 	m.stop()
-	m.step(raftcore.Input{Kind: raftcore.InYield, From: to})
+	m.step(raftcore.Input{Kind: raftcore.InTransferLeadership, From: to})
 }
 
 // step gives the state machine inputs, and carries out its effects.
@@ -156,7 +156,7 @@ func (m *member) step(inputs ...raftcore.Input) {
 		m.cancelTransfers()
 		m.led()
 	}
-	m.beat = max(m.beat, e.Beat)
+	m.beat = max(m.beat, e.ReadIndexConfirmed)
 	if e.Leads != 0 {
 		m.stop()
 		m.lead(e.Leads)

@@ -89,7 +89,7 @@ func (p *pipe) moves() bool {
 func (p *pipe) pushLarge(now int64, frames []large, left func(ticket uint64, chunks int)) {
 	for len(frames) > 0 {
 		n := min(len(frames), wire.MaxStreams)
-		var cutters [wire.MaxStreams]wire.Cutter
+		var cutters [wire.MaxStreams]wire.Chunker
 		var counts [wire.MaxStreams]int
 		for i, l := range frames[:n] {
 			cutters[i] = wire.NewCutter(l.head, l.value)

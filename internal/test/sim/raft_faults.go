@@ -161,7 +161,7 @@ func (m *member) wipe() {
 		m.kill()
 	}
 	m.x.World.Printf("* member %d is wiped", m.n)
-	m.disk, m.rows, m.older = raftcore.Stored{Life: raftcore.Life{ID: m.newID()}}, journaldisk.NewModel(), false
+	m.disk, m.rows, m.older = raftcore.Stored{Incarnation: raftcore.Incarnation{ID: m.newID()}}, journaldisk.NewModel(), false
 	m.x.Wiped++
 	m.start()
 }
@@ -183,7 +183,7 @@ func (x *Trio) Restore() bool {
 	m.start()
 	x.Act(100 * x.rng.IntN(10))
 	for _, o := range x.members {
-		if o != m && o.syncedSeen(m.n) != m.disk.Life || !x.complete() {
+		if o != m && o.syncedSeen(m.n) != m.disk.Incarnation || !x.complete() {
 			return false
 		}
 	}
@@ -197,7 +197,7 @@ func (x *Trio) Restore() bool {
 }
 
 // syncedSeen returns the life of another member that this one would remember after a crash.
-func (m *member) syncedSeen(n int) raftcore.Life {
+func (m *member) syncedSeen(n int) raftcore.Incarnation {
 	if m.core == nil {
 		return m.disk.Seen[n]
 	}
@@ -223,7 +223,7 @@ func (x *Trio) Unmount() bool {
 			m.kill()
 		}
 		kept[n] = m.clone()
-		m.disk, m.rows = raftcore.Stored{Life: raftcore.Life{ID: m.newID()}}, journaldisk.NewModel()
+		m.disk, m.rows = raftcore.Stored{Incarnation: raftcore.Incarnation{ID: m.newID()}}, journaldisk.NewModel()
 		m.start()
 	}
 	for range 60 {

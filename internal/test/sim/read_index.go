@@ -43,7 +43,7 @@ func (r *Router) Request(requests ...step.Input) {
 	}
 	x := m.x
 	x.clock++
-	m.step(raftcore.Input{Kind: raftcore.InAsk, Epoch: m.epoch, N: uint64(x.clock)})
+	m.step(raftcore.Input{Kind: raftcore.InReadIndex, Epoch: m.epoch, N: uint64(x.clock)})
 	if m.r != r {
 		return
 	}
@@ -56,7 +56,7 @@ func (r *Router) Request(requests ...step.Input) {
 	for i := range requests {
 		in, q := &requests[i], gatedRequest{beat: uint64(m.asked)}
 		if in.Op == step.OpCommand {
-			q.key, q.reads, q.writes = kv.HashKey(in.DB, in.Key), !in.Do.Writes(), in.Do.Writes()
+			q.key, q.reads, q.writes = kv.HashKey(in.DB, in.Key), !in.Cmd.Writes(), in.Cmd.Writes()
 		}
 		m.gate.requests[in.Tag] = q
 	}

@@ -108,13 +108,13 @@ func TestResizeMovesAsFewAsPossible(t *testing.T) {
 func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 	t.Parallel()
 	for says, cramp := range map[string]func(*Server){
-		"server 3 is full": func(s *Server) { s.Disk.Room = wire.Tight },
+		"server 3 is full": func(s *Server) { s.Disk.Room = wire.RoomLow },
 		"server 3 is too small: it needs 1 MiB more of memory":   func(s *Server) { s.Disk.Space = wire.Space{Memory: 7000, Disk: 1 << 30} },
 		"server 3 is too small: it needs 1 MiB more of its disk": func(s *Server) { s.Disk.Space = wire.Space{Memory: 1 << 30, Disk: 10_000} },
 	} {
 		s := stocked(t, 100)
 		for _, old := range s.Servers { // these may be full
-			old.Disk.Room, old.Disk.Space = wire.Tight, wire.Space{Keys: 10_000}
+			old.Disk.Room, old.Disk.Space = wire.RoomLow, wire.Space{Keys: 10_000}
 		}
 		if a := s.resize(to(4, 2)); a.Waits != "server 3 is not connected" {
 			t.Errorf("without the server: %+v", a)
@@ -127,7 +127,7 @@ func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 		if a := s.resize(to(4, 2)); !strings.HasPrefix(a.Refused, says) {
 			t.Errorf("%s, and the wish is taken: %+v", says, a)
 		}
-		s.Servers[3].Disk.Room, s.Servers[3].Disk.Space = wire.Roomy, wire.Space{}
+		s.Servers[3].Disk.Room, s.Servers[3].Disk.Space = wire.RoomAvailable, wire.Space{}
 		s.Pass(1000)
 		if a := s.resize(status.Resize{}); a.Waits != "" || a.Moved == 0 {
 			t.Errorf("%s no more: %+v", says, a)
@@ -140,7 +140,7 @@ func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 func evictedByResize(t *testing.T) int {
 	const keys = 5000
 	s := stocked(t, keys)
-	s.Limit = step.Limit{Bytes: s.held() * 101 / 100, Policy: wire.AnyKey, Samples: 5}
+	s.Limit = step.Limit{Bytes: s.held() * 101 / 100, Policy: wire.Random, Samples: 5}
 	s.spare()
 	s.fulfil(to(4, 2))
 	s.Servers[2].Kill()
@@ -221,7 +221,7 @@ func TestFullServerTradesNoCopies(t *testing.T) {
 		srv.zone = "aabb"[n : n+1]
 		must(srv.Start())
 	}
-	s.Servers[2].Disk.Room = wire.Tight
+	s.Servers[2].Disk.Room = wire.RoomLow
 	s.Pass(3000)
 	if a := s.resize(status.Resize{}); a.Waits != "server 2 is full" || s.Router.Layout().Places != *placement.NewPlaces(s.Geometry) {
 		t.Errorf("%+v", a)

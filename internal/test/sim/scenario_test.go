@@ -255,7 +255,7 @@ func value(word string) []byte {
 }
 
 func (s *scenario) request(r *request) {
-	in := step.Input{Kind: step.InRequest, Op: r.op, Do: r.do, Conn: 1, DB: r.db, Flags: r.flags, N: r.n}
+	in := step.Input{Kind: step.InRequest, Op: r.op, Cmd: r.do, Conn: 1, DB: r.db, Flags: r.flags, N: r.n}
 	if r.key != "" {
 		in.Key = s.key(r.key, r.db)
 	}
@@ -384,7 +384,7 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 		case "hold-sync":
 			srv.HoldSync = true
 		case "tight":
-			srv.Disk.Room = wire.Tight
+			srv.Disk.Room = wire.RoomLow
 		case "full":
 			srv.Disk.Room = wire.Full
 		case "unreadable", "readable":
@@ -394,7 +394,7 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 			srv.HangUp()
 		case "release":
 			srv.HoldIn, srv.HoldOut, srv.HoldSync, srv.HoldLarge, srv.Unplugged = false, false, false, false, false
-			srv.Disk.Room = wire.Roomy
+			srv.Disk.Room = wire.RoomAvailable
 		case "hold-large":
 			srv.HoldLarge = true
 		case "lose-large":

@@ -76,7 +76,7 @@ type forgetful struct {
 	s *Server
 }
 
-func (f forgetful) Forget(p kv.Partition, past kv.Past) (replica.LSN, error) {
+func (f forgetful) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
 	if told := f.s.w.OnForget; told != nil {
 		page, _, _ := f.Scan(p, kv.Cursor{Hash: p.First()}, nil, math.MaxInt)
 		var e wire.Entry

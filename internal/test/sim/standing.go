@@ -9,7 +9,7 @@ import (
 )
 
 // Standing is how a router that runs stands with its servers.
-func (r *Router) Standing() sessions.Standing { return r.core.Standing() }
+func (r *Router) Standing() sessions.FencingState { return r.core.Standing() }
 
 // Serves reports whether the router runs and answers clients: it is neither unfit nor asking its
 // servers.

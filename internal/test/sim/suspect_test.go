@@ -39,7 +39,7 @@ func TestDeleteWaitsForTheEndOfItsNote(t *testing.T) {
 	must(marked.Start())
 	s.Settle()
 	clean.HoldIn = true // so the mark stays
-	s.OnEvent = func(e step.Event) { s.Router.HoldSync = s.Router.HoldSync || e.Kind == step.EventPaid }
+	s.OnEvent = func(e step.Event) { s.Router.HoldSync = s.Router.HoldSync || e.Kind == step.EventEarlyCorrection }
 	s.Pass(200)
 	s.OnEvent = nil
 	s.one(command.Get, key, nil, command.Args{})

@@ -89,7 +89,7 @@ func (s *steps) part(line string) step.Statement {
 // send asks for the commands in one step: EXEC if there are several.
 func (s *steps) send(watched bool, lines ...string) uint64 {
 	s.tag++
-	in := step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1, Tag: s.tag, Found: watched}
+	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: s.tag, Found: watched}
 	if len(lines) > 1 || watched {
 		in.Op = step.OpExec
 	}
@@ -166,7 +166,7 @@ func TestMadeOutOfLittle(t *testing.T) {
 		}
 		s.tag++
 		p := s.part(line)
-		s.Router.Step(step.Input{Kind: step.InRequest, Do: p.Do, Conn: 1, Tag: s.tag, Key: p.Keys[0], N: p.Args[0].N, Value: p.Args[0].Value})
+		s.Router.Step(step.Input{Kind: step.InRequest, Cmd: p.Cmd, Conn: 1, Tag: s.tag, Key: p.Keys[0], N: p.Args[0].N, Value: p.Args[0].Value})
 		tags = append(tags, s.tag)
 	}
 	s.Settle()
@@ -205,7 +205,7 @@ func TestTogetherWatched(t *testing.T) {
 		s.want("OK", "set k 1")
 		watch := s.part("watch " + c.key)
 		watch.Args[0].N = 1
-		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpTogether, Conn: 1, Statements: []step.Statement{watch}})
+		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Statements: []step.Statement{watch}})
 		s.Settle()
 		s.want(s.alone(c.before), c.before)
 		tag := s.send(true, "set done 1")
@@ -305,7 +305,7 @@ func TestCopyOutlivesItsSource(t *testing.T) {
 	s.Settle()
 	s.want("[other other other]", "mget c d e")
 	s.OnEvent = func(ev step.Event) {
-		if ev.Kind == step.EventPaid {
+		if ev.Kind == step.EventEarlyCorrection {
 			t.Error("a copy was sent something else first")
 		}
 	}

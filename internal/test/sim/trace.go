@@ -97,7 +97,7 @@ func (w *World) page(b []byte) (list string) {
 }
 
 func relaxed(f *wire.Frame) string {
-	if f.Relaxed {
+	if f.NoSync {
 		return ", relaxed"
 	}
 	return ""
@@ -116,7 +116,7 @@ func short(b []byte) string {
 var eventNames = map[step.EventKind]string{
 	step.EventServerReady: "ready", step.EventServerAway: "away", step.EventServerInSync: "in sync",
 	step.EventServerBehind: "behind", step.EventServerRefused: "refused", step.EventServerWiped: "wiped",
-	step.EventServerRolledBack: "rolled back", step.EventOwed: "owed", step.EventPaid: "paid by early correction",
+	step.EventServerRolledBack: "rolled back", step.EventOwed: "owed", step.EventEarlyCorrection: "paid by early correction",
 	step.EventLateCorrection: "corrected late", step.EventFilled: "filled", step.EventDirty: "dirty", step.EventClean: "clean",
 	step.EventRotten: "rotten record", step.EventServerSlow: "slow", step.EventServerKeepsUp: "keeps up again",
 	step.EventServerFull: "no room for new records", step.EventServerHasRoom: "has room again",

@@ -44,14 +44,14 @@ var (
 	proofLength = []byte{sha256.Size, 0, 0, 0}
 )
 
-// Prove shows the other end of a new connection that this one knows the secret, and demands the
+// Authenticate shows the other end of a new connection that this one knows the secret, and demands the
 // same of it. It comes before the first frame, and takes no longer than patience. After an error
 // the connection must be closed.
 //
 // Each end sends a random challenge, then a proof: an HMAC over both challenges and over who shows
 // it to whom. So the secret never leaves. A proof is worth nothing on another connection, or for
 // the other end. The empty secret is one too.
-func Prove(conn net.Conn, as Side, secret []byte, patience time.Duration) error {
+func Authenticate(conn net.Conn, as Side, secret []byte, patience time.Duration) error {
 	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
 		return err
 	}

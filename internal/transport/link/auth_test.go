@@ -15,8 +15,8 @@ const testPatience = 20 * time.Second
 // proveBoth has two ends meet, and gives what each makes of the other.
 func proveBoth(a, b net.Conn, as, bs Side, secretA, secretB string) (errA, errB error) {
 	done := make(chan error)
-	go func() { done <- Prove(b, bs, []byte(secretB), testPatience) }()
-	errA = Prove(a, as, []byte(secretA), testPatience)
+	go func() { done <- Authenticate(b, bs, []byte(secretB), testPatience) }()
+	errA = Authenticate(a, as, []byte(secretA), testPatience)
 	return errA, <-done
 }
 
@@ -43,11 +43,11 @@ func TestProveLeavesWhatFollows(t *testing.T) {
 	near, far := tcpPair(t)
 	done := make(chan error)
 	go func() {
-		err := Prove(far, Server, nil, testPatience)
+		err := Authenticate(far, Server, nil, testPatience)
 		_, written := far.Write([]byte("hello"))
 		done <- errors.Join(err, written)
 	}()
-	if err := errors.Join(Prove(near, Router, nil, testPatience), <-done); err != nil {
+	if err := errors.Join(Authenticate(near, Router, nil, testPatience), <-done); err != nil {
 		t.Fatal(err)
 	}
 	got := make([]byte, 5)
@@ -83,7 +83,7 @@ func TestReplayProvesNothing(t *testing.T) {
 		if _, err := far.Write(said); err != nil {
 			t.Fatal(err)
 		}
-		if err := Prove(near, side, []byte(secret), testPatience); err != ErrSecret {
+		if err := Authenticate(near, side, []byte(secret), testPatience); err != ErrSecret {
 			t.Errorf("a %s takes a replay: %v", side, err)
 		}
 	}
@@ -94,7 +94,7 @@ func TestReflectionProvesNothing(t *testing.T) {
 	for _, side := range []Side{Router, Server} {
 		near, far := tcpPair(t)
 		go io.Copy(far, far)
-		if err := Prove(near, side, []byte("secret"), testPatience); err != ErrSecret {
+		if err := Authenticate(near, side, []byte("secret"), testPatience); err != ErrSecret {
 			t.Errorf("a %s takes its own proof: %v", side, err)
 		}
 		near, far = tcpPair(t)
@@ -106,7 +106,7 @@ func TestReflectionProvesNothing(t *testing.T) {
 
 func TestProveIsBounded(t *testing.T) {
 	near, _ := tcpPair(t)
-	if err := Prove(near, Router, nil, time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
+	if err := Authenticate(near, Router, nil, time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("who says nothing is given up with %v", err)
 	}
 	for _, said := range []string{"GET / HTTP/1.1\r\n", string(frames(1, "a hello of an older release"))} {
@@ -114,7 +114,7 @@ func TestProveIsBounded(t *testing.T) {
 		if _, err := io.WriteString(far, said); err != nil {
 			t.Fatal(err)
 		}
-		if err := Prove(near, Router, nil, testPatience); err != errForeign {
+		if err := Authenticate(near, Router, nil, testPatience); err != errForeign {
 			t.Errorf("%q ends with %v", said, err)
 		}
 	}

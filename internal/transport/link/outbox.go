@@ -169,7 +169,7 @@ func (o *Outbox) Flush() {
 }
 
 // FlushBy is Flush, but for the time of it: the burst writes, with what it has for others.
-func (o *Outbox) FlushBy(b *netpoll.Burst) {
+func (o *Outbox) FlushBy(b *netpoll.WriteBatch) {
 	buf, ok := o.acquire()
 	if !ok {
 		return

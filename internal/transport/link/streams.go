@@ -14,7 +14,7 @@ const roundBytes = 2 * wire.ChunkSize
 // chunk by chunk, the rest wait for one of them to end. Rejected: chunks as writes of their own, since half
 // a value would be visible.
 type streams struct {
-	list []wire.Cutter
+	list []wire.Chunker
 	next int
 	seq  uint32 // of the latest chunk
 	left int64  // bytes not yet cut
@@ -22,7 +22,7 @@ type streams struct {
 
 func (s *streams) empty() bool { return len(s.list) == 0 }
 
-func (s *streams) add(c wire.Cutter) {
+func (s *streams) add(c wire.Chunker) {
 	s.list = append(s.list, c)
 	s.left += int64(c.Left())
 }
@@ -30,7 +30,7 @@ func (s *streams) add(c wire.Cutter) {
 // withdraw takes out a frame that has not begun, and tells how many bytes it had; 0 = it has begun,
 // or is not there.
 func (s *streams) withdraw(ticket uint64) (bytes int) {
-	i := slices.IndexFunc(s.list, func(c wire.Cutter) bool { return c.Ticket() == ticket && !c.Begun() })
+	i := slices.IndexFunc(s.list, func(c wire.Chunker) bool { return c.Ticket() == ticket && !c.Begun() })
 	if i < 0 {
 		return 0
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func appendLarge(o *Outbox, ticket uint64, n int) {
-	o.AppendLarge(wire.AppendUnsealed(nil, &wire.Frame{Type: wire.Apply, Ticket: ticket, Key: []byte("k"),
+	o.AppendLarge(wire.AppendUnsealed(nil, &wire.Frame{Type: wire.Apply, RequestID: ticket, Key: []byte("k"),
 		Head: kv.Head{Kind: kv.Live, Length: uint32(n)}}), make([]byte, n))
 }
 
@@ -44,7 +44,7 @@ func (in *incoming) read(t *testing.T, n int) {
 			if err := wire.Decode(f, &frame); err != nil {
 				t.Fatal(err)
 			}
-			ticket = frame.Ticket
+			ticket = frame.RequestID
 		}
 		in.events, in.buf = append(in.events, ticket), in.buf[n:]
 	}
@@ -65,7 +65,7 @@ func TestSmallFramesPassLargeOnes(t *testing.T) {
 	appendLarge(o, 1, 4<<20)
 	o.Flush()
 	in.read(t, 1) // the first round is being written
-	o.Append(wire.Append(nil, &wire.Frame{Type: wire.Probe, Ticket: 2, Seq: 1}))
+	o.Append(wire.Append(nil, &wire.Frame{Type: wire.Probe, RequestID: 2, Seq: 1}))
 	o.Flush()
 	in.until(t, 2)
 	if chunks := len(in.events) - 1; chunks > 4 {

@@ -45,13 +45,13 @@ func Encrypt(conn net.Conn, as Side, secret []byte, patience time.Duration) (*tl
 	if err != nil {
 		return nil, err
 	}
-	return t, Prove(t, as, slices.Concat(bound, secret), patience)
+	return t, Authenticate(t, as, slices.Concat(bound, secret), patience)
 }
 
 // Open makes a link of a connection that this end has made: encrypted, or as it is.
 func Open(conn net.Conn, as Side, secret []byte, encrypt bool, patience time.Duration) (net.Conn, error) {
 	if !encrypt {
-		return conn, Prove(conn, as, secret, patience)
+		return conn, Authenticate(conn, as, secret, patience)
 	}
 	t, err := Encrypt(conn, as, secret, patience)
 	if err != nil {
@@ -74,7 +74,7 @@ func Accept(conn net.Conn, as Side, secret []byte, patience time.Duration) (net.
 	if first[0] == hello {
 		return Open(begun, as, secret, true, patience)
 	}
-	return conn, Prove(begun, as, secret, patience)
+	return conn, Authenticate(begun, as, secret, patience)
 }
 
 // certificate is one that TLS can't do without. Nobody looks at it.

@@ -35,8 +35,8 @@ func Dedicate() {
 // up each time, for the limits of a container can change.
 func spared() bool { return runtime.GOMAXPROCS(0) > 1 }
 
-// patient is a connection with one reader, which waits as Dedicate says.
-type patient struct {
+// blockingConn is a connection with one reader, which waits as Dedicate says.
+type blockingConn struct {
 	descriptor
 	local, remote net.Addr
 	closed        atomic.Bool
@@ -51,7 +51,7 @@ func Patient(conn *net.TCPConn) (net.Conn, error) {
 	if patience == 0 {
 		return conn, nil
 	}
-	p := &patient{local: conn.LocalAddr(), remote: conn.RemoteAddr()}
+	p := &blockingConn{local: conn.LocalAddr(), remote: conn.RemoteAddr()}
 	if err := p.take(conn); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func Patient(conn *net.TCPConn) (net.Conn, error) {
 	return p, nil
 }
 
-func (p *patient) unuse() {
+func (p *blockingConn) unuse() {
 	if p.leave() {
 		unix.Close(p.fd)
 		unix.Close(p.bell)
@@ -71,7 +71,7 @@ func (p *patient) unuse() {
 }
 
 // Read implements net.Conn.
-func (p *patient) Read(b []byte) (int, error) {
+func (p *blockingConn) Read(b []byte) (int, error) {
 	if !p.use() {
 		return 0, net.ErrClosed
 	}
@@ -96,7 +96,7 @@ func (p *patient) Read(b []byte) (int, error) {
 
 // awaitInput waits until there is something to read, or until the bell is rung, the deadline comes,
 // or the patience ends if it is to be brief.
-func (p *patient) awaitInput(brief bool) {
+func (p *blockingConn) awaitInput(brief bool) {
 	files := [...]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}, {Fd: int32(p.bell), Events: unix.POLLIN}}
 	if brief && spared() {
 		limit := unix.NsecToTimespec(int64(patience))
@@ -114,7 +114,7 @@ func (p *patient) awaitInput(brief bool) {
 }
 
 // millisUntil is how long to wait for a deadline, rounded up; -1: for ever.
-func (p *patient) millisUntil(deadline *atomic.Int64) int {
+func (p *blockingConn) millisUntil(deadline *atomic.Int64) int {
 	at := deadline.Load()
 	if at == 0 {
 		return -1
@@ -122,7 +122,7 @@ func (p *patient) millisUntil(deadline *atomic.Int64) int {
 	return int(max(0, min(time.Until(time.Unix(0, at)), time.Hour)/time.Millisecond+1))
 }
 
-func (p *patient) expired(deadline *atomic.Int64) error {
+func (p *blockingConn) expired(deadline *atomic.Int64) error {
 	if at := deadline.Load(); at != 0 && time.Now().UnixNano() >= at {
 		return os.ErrDeadlineExceeded
 	}
@@ -130,7 +130,7 @@ func (p *patient) expired(deadline *atomic.Int64) error {
 }
 
 // TryWrite writes what the socket takes now, which may be nothing.
-func (p *patient) TryWrite(b []byte) (int, error) {
+func (p *blockingConn) TryWrite(b []byte) (int, error) {
 	if !p.use() {
 		return 0, net.ErrClosed
 	}
@@ -143,7 +143,7 @@ func (p *patient) TryWrite(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (p *patient) Write(b []byte) (done int, err error) {
+func (p *blockingConn) Write(b []byte) (done int, err error) {
 	for done < len(b) && err == nil {
 		var n int
 		n, err = p.TryWrite(b[done:])
@@ -157,7 +157,7 @@ func (p *patient) Write(b []byte) (done int, err error) {
 // lookMillis is how often a Write that waits looks whether its deadline was changed.
 const lookMillis = 100
 
-func (p *patient) awaitRoom() error {
+func (p *blockingConn) awaitRoom() error {
 	if !p.use() {
 		return net.ErrClosed
 	}
@@ -171,7 +171,7 @@ func (p *patient) awaitRoom() error {
 }
 
 // Close implements net.Conn.
-func (p *patient) Close() error {
+func (p *blockingConn) Close() error {
 	if p.closed.Swap(true) {
 		return net.ErrClosed
 	}
@@ -181,13 +181,13 @@ func (p *patient) Close() error {
 }
 
 // LocalAddr implements net.Conn.
-func (p *patient) LocalAddr() net.Addr { return p.local }
+func (p *blockingConn) LocalAddr() net.Addr { return p.local }
 
 // RemoteAddr implements net.Conn.
-func (p *patient) RemoteAddr() net.Addr { return p.remote }
+func (p *blockingConn) RemoteAddr() net.Addr { return p.remote }
 
 // SetReadDeadline implements net.Conn. A Read under way takes note of it if the time is over.
-func (p *patient) SetReadDeadline(t time.Time) error {
+func (p *blockingConn) SetReadDeadline(t time.Time) error {
 	p.reads.Store(unixNano(t))
 	if !t.IsZero() && !t.After(time.Now()) && p.use() {
 		one := [8]byte{1}
@@ -198,13 +198,13 @@ func (p *patient) SetReadDeadline(t time.Time) error {
 }
 
 // SetWriteDeadline implements net.Conn.
-func (p *patient) SetWriteDeadline(t time.Time) error {
+func (p *blockingConn) SetWriteDeadline(t time.Time) error {
 	p.writes.Store(unixNano(t))
 	return nil
 }
 
 // SetDeadline implements net.Conn.
-func (p *patient) SetDeadline(t time.Time) error {
+func (p *blockingConn) SetDeadline(t time.Time) error {
 	return errors.Join(p.SetReadDeadline(t), p.SetWriteDeadline(t))
 }
 

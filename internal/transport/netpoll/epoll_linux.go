@@ -17,7 +17,7 @@ import (
 // and costs several switches for each message.
 type kernel struct {
 	epoll  int
-	bell   int  // an eventfd
+	wakeFD int  // an eventfd
 	busy   bool // the latest wait was short
 	events [256]unix.EpollEvent
 	found  [256]*Socket // for each of events
@@ -33,12 +33,12 @@ func (k *kernel) open() (err error) {
 	if k.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return os.NewSyscallError("epoll_create1", err)
 	}
-	if k.bell, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
+	if k.wakeFD, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
 		unix.Close(k.epoll)
 		return os.NewSyscallError("eventfd", err)
 	}
-	wakeup := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(k.bell)}
-	if err = unix.EpollCtl(k.epoll, unix.EPOLL_CTL_ADD, k.bell, &wakeup); err != nil {
+	wakeup := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(k.wakeFD)}
+	if err = unix.EpollCtl(k.epoll, unix.EPOLL_CTL_ADD, k.wakeFD, &wakeup); err != nil {
 		k.release()
 		return epollCtlError(err)
 	}
@@ -55,19 +55,19 @@ func epollCtlError(err error) error {
 
 func (k *kernel) release() {
 	unix.Close(k.epoll)
-	unix.Close(k.bell)
-	k.bell = -1
+	unix.Close(k.wakeFD)
+	k.wakeFD = -1
 }
 
 // wakeUp ends a wait.
 func (k *kernel) wakeUp() {
 	one := [8]byte{1}
-	_, _ = unix.Write(k.bell, one[:])
+	_, _ = unix.Write(k.wakeFD, one[:])
 }
 
 func (k *kernel) hush() {
 	var rings [8]byte
-	_, _ = unix.Read(k.bell, rings[:])
+	_, _ = unix.Read(k.wakeFD, rings[:])
 }
 
 // wait queues the sockets that can be read. If idle, it waits for one, or for the bell.

@@ -7,11 +7,11 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Member is who owns a socket. Its methods are called by the goroutine of the loop.
-type Member interface {
+// Handler is who owns a socket. Its methods are called by the goroutine of the loop.
+type Handler interface {
 	// Gather reads the socket, and appends to the turn what that asks of the core. It is called when
 	// the socket can be read, when it was closed, and after Again.
-	Gather(t *Turn)
+	Gather(t *Batch)
 	// Settle follows the step that Gather's turn led to, and each Wake. It says what is next.
 	Settle() Next
 }
@@ -39,16 +39,16 @@ const (
 	turnBytes = 4 * readBytes
 )
 
-// Turn gathers what a step of the core gets.
-type Turn struct {
-	Batch []step.Input
-	buf   [turnBytes]byte
-	used  int
-	clear []byte // what TLS made of it
+// Batch gathers what a step of the core gets.
+type Batch struct {
+	Inputs []step.Input
+	buf    [turnBytes]byte
+	used   int
+	clear  []byte // what TLS made of it
 }
 
 // Read gives what has arrived at the socket. The bytes stay as they are until the step is over.
-func (t *Turn) Read(s *Socket) ([]byte, error) {
+func (t *Batch) Read(s *Socket) ([]byte, error) {
 	b, err := s.ahead, s.behind
 	if b == nil {
 		var n int
@@ -63,17 +63,17 @@ func (t *Turn) Read(s *Socket) ([]byte, error) {
 // turnInputs is after how many inputs of the core a turn takes no more members.
 const turnInputs = 1024
 
-func (t *Turn) full() bool { return t.used+readBytes > turnBytes || len(t.Batch) >= turnInputs }
+func (t *Batch) full() bool { return t.used+readBytes > turnBytes || len(t.Inputs) >= turnInputs }
 
-func (t *Turn) reset() {
-	if cap(t.Batch) > 16*turnInputs { // one member brought that many
-		t.Batch = nil
+func (t *Batch) reset() {
+	if cap(t.Inputs) > 16*turnInputs { // one member brought that many
+		t.Inputs = nil
 	}
-	clear(t.Batch) // it points into other buffers
+	clear(t.Inputs) // it points into other buffers
 	if cap(t.clear) > 2*turnBytes {
 		t.clear = nil
 	}
-	t.Batch, t.used, t.clear = t.Batch[:0], 0, t.clear[:0]
+	t.Inputs, t.used, t.clear = t.Inputs[:0], 0, t.clear[:0]
 }
 
 // Loop serves sockets. Make one with New, have a goroutine Run it, and Close it when its sockets
@@ -103,9 +103,9 @@ func New() (*Loop, error) {
 
 // Run serves until Close. It gives the core all inputs of a turn at once.
 func (l *Loop) Run(submit func([]step.Input)) {
-	t := new(Turn)
+	t := new(Batch)
 	for {
-		l.look()
+		l.poll()
 		if l.closing.Load() {
 			l.mu.Lock()
 			l.release()
@@ -113,8 +113,8 @@ func (l *Loop) Run(submit func([]step.Input)) {
 			return
 		}
 		l.gather(t)
-		if len(t.Batch) > 0 {
-			submit(t.Batch)
+		if len(t.Inputs) > 0 {
+			submit(t.Inputs)
 		}
 		t.reset()
 		l.settle()
@@ -135,8 +135,8 @@ func (l *Loop) ring() {
 	}
 }
 
-// look finds the sockets that can be read. It sleeps if there is nothing to do.
-func (l *Loop) look() {
+// poll finds the sockets that can be read. It sleeps if there is nothing to do.
+func (l *Loop) poll() {
 	idle := len(l.queue)+len(l.first) == 0
 	if idle {
 		l.asleep.Store(true) // before looking, so that no news is missed
@@ -168,7 +168,7 @@ func (l *Loop) enqueue(s *Socket) {
 }
 
 // gather fills a turn. Who finds no room is the first in the next.
-func (l *Loop) gather(t *Turn) {
+func (l *Loop) gather(t *Batch) {
 	l.mu.Lock()
 	for _, s := range l.mu.closed {
 		l.enqueue(s)
@@ -181,7 +181,7 @@ func (l *Loop) gather(t *Turn) {
 	l.queue = l.gatherFrom(l.queue, t)
 }
 
-func (l *Loop) gatherFrom(queue []*Socket, t *Turn) (rest []*Socket) {
+func (l *Loop) gatherFrom(queue []*Socket, t *Batch) (rest []*Socket) {
 	n := 0
 	for ; n < len(queue) && (!t.full() || queue[n].ahead != nil); n++ {
 		s := queue[n]
@@ -189,9 +189,9 @@ func (l *Loop) gatherFrom(queue []*Socket, t *Turn) (rest []*Socket) {
 		if s.member == nil {
 			continue // it ended while it was queued
 		}
-		before := len(t.Batch)
+		before := len(t.Inputs)
 		s.member.Gather(t)
-		s.inputs = len(t.Batch) - before
+		s.inputs = len(t.Inputs) - before
 		l.taken = append(l.taken, s)
 	}
 	rest = queue[:copy(queue, queue[n:])]
@@ -230,7 +230,7 @@ func (l *Loop) settle() {
 // the goroutine that runs the loop.
 type served struct {
 	loop    *Loop
-	member  Member
+	member  Handler
 	first   bool
 	queued  bool
 	watched bool   // for something to read
@@ -243,7 +243,7 @@ type served struct {
 
 // Serve has the loop call a member for its socket from now on. Those that are first come before
 // the others in each turn.
-func (s *Socket) Serve(m Member, first bool) {
+func (s *Socket) Serve(m Handler, first bool) {
 	s.member, s.first = m, first
 	s.Wake()
 }

@@ -86,14 +86,14 @@ func serveEcho(s *Socket) *echo {
 	return e
 }
 
-func (e *echo) Gather(t *Turn) {
+func (e *echo) Gather(t *Batch) {
 	b, err := t.Read(e.Socket)
 	if e.each {
 		for range b {
-			t.Batch = append(t.Batch, step.Input{})
+			t.Inputs = append(t.Inputs, step.Input{})
 		}
 	} else if len(b) > 0 {
-		t.Batch = append(t.Batch, step.Input{Key: b, Tag: uint64(e.fdForTest())})
+		t.Inputs = append(t.Inputs, step.Input{Key: b, Tag: uint64(e.fdForTest())})
 	} else if err != ErrAgain {
 		e.err = err
 	}
@@ -161,14 +161,14 @@ type chatty struct {
 	over  chan struct{}
 }
 
-func (c *chatty) Gather(t *Turn) {
+func (c *chatty) Gather(t *Batch) {
 	if c.again {
 		return
 	}
 	b, err := t.Read(c.Socket)
 	c.got = append(c.got, b...)
 	for range b {
-		t.Batch = append(t.Batch, step.Input{})
+		t.Inputs = append(t.Inputs, step.Input{})
 	}
 	c.ended = err == io.EOF
 }

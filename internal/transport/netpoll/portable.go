@@ -10,10 +10,10 @@ import (
 
 // kernel does without help of the kernel: each socket has a goroutine that reads ahead, one buffer
 // at most. It is there for those who develop on other systems.
-type kernel struct{ bell chan struct{} }
+type kernel struct{ wakeFD chan struct{} }
 
 func (k *kernel) open() error {
-	k.bell = make(chan struct{}, 1)
+	k.wakeFD = make(chan struct{}, 1)
 	return nil
 }
 
@@ -21,7 +21,7 @@ func (k *kernel) release() {}
 
 func (k *kernel) wakeUp() {
 	select {
-	case k.bell <- struct{}{}:
+	case k.wakeFD <- struct{}{}:
 	default: // it rings
 	}
 }
@@ -29,11 +29,11 @@ func (k *kernel) wakeUp() {
 // wait waits for the bell if idle.
 func (l *Loop) wait(idle bool) {
 	if idle {
-		<-l.bell
+		<-l.wakeFD
 	}
 }
 
-func (l *Loop) readAhead(*Turn) {}
+func (l *Loop) readAhead(*Batch) {}
 
 // Socket is a connection that a loop serves. Read never waits.
 type Socket struct {
@@ -72,16 +72,16 @@ func (s *Socket) readAhead() {
 // receive is Read: the connection is one of TLS itself.
 func (s *Socket) receive(b []byte) (int, error) { return s.Read(b) }
 
-func (*Turn) open(_ *Socket, b []byte, err error) ([]byte, error) { return b, err }
+func (*Batch) open(_ *Socket, b []byte, err error) ([]byte, error) { return b, err }
 
-// Burst is for systems that can write to many sockets at once, which is not done here.
-type Burst struct{}
+// WriteBatch is for systems that can write to many sockets at once, which is not done here.
+type WriteBatch struct{}
 
 // Add writes b at once.
-func (*Burst) Add(s *Socket, b []byte, then Writer) { then.Wrote(s.Conn.Write(b)) }
+func (*WriteBatch) Add(s *Socket, b []byte, then Writer) { then.Wrote(s.Conn.Write(b)) }
 
 // Write does nothing.
-func (*Burst) Write() {}
+func (*WriteBatch) Write() {}
 
 // watch has the socket gathered if there is something to read.
 func (s *Socket) watch(on bool) {

@@ -6,13 +6,13 @@ import "io"
 
 // readAhead reads the first sockets of the queue with one system call: as many as will fill the turn
 // if each has sent as much as the last time. Of one that has sent more, the rest is read in the next.
-func (l *Loop) readAhead(t *Turn) {
+func (l *Loop) readAhead(t *Batch) {
 	if len(l.queue) < 2 {
 		return
 	}
 	a := takeAIO()
 	defer a.done()
-	inputs := len(t.Batch)
+	inputs := len(t.Inputs)
 	for i, s := range l.queue {
 		room := max(2*s.size, 256)
 		if t.used+room+readBytes > turnBytes || inputs >= turnInputs || i == aioMost || !s.told || !s.use() {

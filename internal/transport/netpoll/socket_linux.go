@@ -22,7 +22,7 @@ type Socket struct {
 	descriptor
 	local, remote net.Addr
 	closed        atomic.Bool
-	secret        *secret // nil: without TLS
+	tls           *tlsState // nil: without TLS
 
 	unblocked chan struct{} // the socket may take more
 	mu        struct {
@@ -38,8 +38,8 @@ func (l *Loop) Take(conn net.Conn) (*Socket, error) {
 	s := &Socket{served: served{loop: l}, local: conn.LocalAddr(), remote: conn.RemoteAddr(), unblocked: make(chan struct{}, 1)}
 	conn = unwrapProxied(conn)
 	if t, ok := conn.(*tls.Conn); ok {
-		s.secret = newSecret(t, s.receive)
-		conn = unwrapProxied(s.secret.carrier.Conn)
+		s.tls = newSecret(t, s.receive)
+		conn = unwrapProxied(s.tls.carrier.Conn)
 	}
 	if err := s.take(conn); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (s *Socket) watch(on bool) {
 		s.watched = on
 		s.ask(unix.EPOLLIN, on)
 	}
-	if on && s.secret != nil && s.secret.more {
+	if on && s.tls != nil && s.tls.more {
 		s.loop.enqueue(s)
 	}
 }
@@ -115,8 +115,8 @@ var ErrAgain error = syscall.EAGAIN
 
 // Read reads what is there.
 func (s *Socket) Read(b []byte) (int, error) {
-	if s.secret != nil {
-		return s.secret.read(b)
+	if s.tls != nil {
+		return s.tls.read(b)
 	}
 	return s.receive(b)
 }
@@ -141,16 +141,16 @@ func (s *Socket) TryWrite(b []byte) (int, error) {
 
 // seal gives what the system is to write for b.
 func (s *Socket) seal(b []byte) []byte {
-	if s.secret != nil {
-		return s.secret.seal(b)
+	if s.tls != nil {
+		return s.tls.seal(b)
 	}
 	return b
 }
 
 // took gives how many bytes of b count as written if the system took n of what seal gave.
 func (s *Socket) took(b []byte, n int) int {
-	if s.secret != nil {
-		return s.secret.took(b, n)
+	if s.tls != nil {
+		return s.tls.took(b, n)
 	}
 	return n
 }
@@ -212,7 +212,7 @@ func (s *Socket) Close() error {
 	if s.closed.Swap(true) {
 		return net.ErrClosed
 	}
-	if s.secret != nil {
+	if s.tls != nil {
 		s.farewell()
 	}
 	_ = unix.Shutdown(s.fd, unix.SHUT_RDWR) // whoever uses it is told at once

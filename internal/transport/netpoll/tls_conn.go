@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// Carrier is the connection below TLS, which needs one so that a loop can take it:
+// TLSTransport is the connection below TLS, which needs one so that a loop can take it:
 // tls.Server(Carry(conn), …), then the handshake, then Take. From Take on TLS calculates only. What it
 // reads was read by the loop, and what it writes waits for who writes to the socket.
-type Carrier struct {
+type TLSTransport struct {
 	net.Conn
 	receive func([]byte) (int, error) // reads the socket; nil: no loop has taken it
 	arrived []byte                    // and not read by TLS
@@ -22,9 +22,11 @@ type Carrier struct {
 }
 
 // Carry is the carrier of a connection of which some bytes may have been read.
-func Carry(conn net.Conn, read ...byte) *Carrier { return &Carrier{Conn: conn, arrived: read} }
+func Carry(conn net.Conn, read ...byte) *TLSTransport {
+	return &TLSTransport{Conn: conn, arrived: read}
+}
 
-func (c *Carrier) Read(b []byte) (n int, err error) {
+func (c *TLSTransport) Read(b []byte) (n int, err error) {
 	if len(c.arrived) > 0 {
 		n = copy(b, c.arrived)
 		c.arrived = c.arrived[n:]
@@ -39,7 +41,7 @@ func (c *Carrier) Read(b []byte) (n int, err error) {
 	return c.receive(b)
 }
 
-func (c *Carrier) Write(b []byte) (int, error) {
+func (c *TLSTransport) Write(b []byte) (int, error) {
 	if c.receive == nil {
 		return c.Conn.Write(b)
 	}

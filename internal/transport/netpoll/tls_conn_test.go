@@ -51,7 +51,7 @@ type parrot struct {
 	ended bool
 }
 
-func (p *parrot) Gather(t *Turn) {
+func (p *parrot) Gather(t *Batch) {
 	b, err := t.Read(p.Socket)
 	if len(b) > 0 {
 		p.says <- bytes.Clone(b)

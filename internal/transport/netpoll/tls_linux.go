@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// secret is the part of TLS in a socket. A goroutine for each connection would cost several switches for each
+// tlsState is the part of TLS in a socket. A goroutine for each connection would cost several switches for each
 // message.
-type secret struct {
+type tlsState struct {
 	tls     *tls.Conn
-	carrier *Carrier
+	carrier *TLSTransport
 	more    bool // something may be there to read that the kernel does not tell of; of the loop's goroutine
 	sealed  int  // bytes that were enciphered, and not yet told to be written; of who writes
 }
@@ -28,15 +28,15 @@ const (
 	sealedKept = 32 << 10
 )
 
-func newSecret(t *tls.Conn, receive func([]byte) (int, error)) *secret {
-	s := &secret{tls: t, carrier: t.NetConn().(*Carrier), more: true}
+func newSecret(t *tls.Conn, receive func([]byte) (int, error)) *tlsState {
+	s := &tlsState{tls: t, carrier: t.NetConn().(*TLSTransport), more: true}
 	s.carrier.receive = receive
 	return s
 }
 
 // open gives what was said in the bytes that were read.
-func (t *Turn) open(socket *Socket, b []byte, err error) ([]byte, error) {
-	s := socket.secret
+func (t *Batch) open(socket *Socket, b []byte, err error) ([]byte, error) {
+	s := socket.tls
 	if s == nil {
 		return b, err
 	}
@@ -54,13 +54,13 @@ func (t *Turn) open(socket *Socket, b []byte, err error) ([]byte, error) {
 }
 
 // read is Socket.Read.
-func (s *secret) read(b []byte) (int, error) {
+func (s *tlsState) read(b []byte) (int, error) {
 	s.carrier.end = nil
 	return s.fill(b)
 }
 
 // fill reads until b is full or nothing is left.
-func (s *secret) fill(b []byte) (n int, err error) {
+func (s *tlsState) fill(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var one int
 		one, err = s.tls.Read(b[n:])
@@ -74,7 +74,7 @@ func (s *secret) fill(b []byte) (n int, err error) {
 }
 
 // seal gives what the system is to write for b.
-func (s *secret) seal(b []byte) []byte {
+func (s *tlsState) seal(b []byte) []byte {
 	if s.sealed == 0 && len(b) > 0 {
 		s.sealed, _ = s.tls.Write(b[:min(len(b), sealedMost)])
 	}
@@ -87,7 +87,7 @@ func (s *secret) seal(b []byte) []byte {
 
 // took tells how many bytes of b count as written, if the system took n of what was sealed: none before it
 // took everything. Until then the same b must be written again.
-func (s *secret) took(b []byte, n int) int {
+func (s *tlsState) took(b []byte, n int) int {
 	if !s.carrier.took(n) {
 		return 0
 	}
@@ -97,7 +97,7 @@ func (s *secret) took(b []byte, n int) int {
 }
 
 // took reports whether nothing is left to be written.
-func (c *Carrier) took(n int) bool {
+func (c *TLSTransport) took(n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.lent = false
@@ -112,14 +112,14 @@ func (c *Carrier) took(n int) bool {
 
 // farewell tells the other end that nothing more comes, unless something is being written.
 func (s *Socket) farewell() {
-	c := s.secret.carrier
+	c := s.tls.carrier
 	c.mu.Lock()
 	busy := c.mu.lent || len(c.mu.leaving) > 0
 	c.mu.Unlock()
 	if busy {
 		return
 	}
-	_ = s.secret.tls.CloseWrite()
+	_ = s.tls.tls.CloseWrite()
 	c.mu.Lock()
 	_, _ = s.attempt(unix.SYS_WRITE, c.mu.leaving)
 	c.mu.Unlock()

@@ -21,7 +21,7 @@ func TestTLSBurst(t *testing.T) {
 		s, client := securePair(t, l, "first")
 		conns, outs = append(conns, client), append(outs, &stubborn{socket: s, rest: bytes.Repeat([]byte("0123456789"), 1<<20)})
 	}
-	var u Burst
+	var u WriteBatch
 	for took := true; took; {
 		took = false
 		for _, o := range outs {

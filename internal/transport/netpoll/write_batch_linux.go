@@ -4,12 +4,12 @@ package netpoll
 
 import "net"
 
-// Burst writes to many sockets with one system call. The zero value is empty and ready.
+// WriteBatch writes to many sockets with one system call. The zero value is empty and ready.
 //
 // A call for each costs more than the calls. The first peer that is written to may be woken on this
 // processor, and take it over at once. So the others would wait, and each peer after the other would
 // be told, and answer, while other processors have nothing to do.
-type Burst struct{ writes []burstWrite }
+type WriteBatch struct{ writes []burstWrite }
 
 type burstWrite struct {
 	socket *Socket
@@ -18,12 +18,12 @@ type burstWrite struct {
 }
 
 // Add has b written by the next Write. Nobody may change it before then.
-func (u *Burst) Add(s *Socket, b []byte, then Writer) {
+func (u *WriteBatch) Add(s *Socket, b []byte, then Writer) {
 	u.writes = append(u.writes, burstWrite{s, b, then})
 }
 
 // Write writes what was added, in that order. It does not wait for a socket that is full.
-func (u *Burst) Write() {
+func (u *WriteBatch) Write() {
 	for rest := u.writes; len(rest) > 0; {
 		n := min(len(rest), aioMost)
 		if n == 1 {

@@ -23,7 +23,7 @@ func (w *wrote) Wrote(n int, err error) { w.n, w.err = n, err }
 func TestBurst(t *testing.T) {
 	const many, size = 2*aioMost + 3, 32 << 20
 	l := run(t, func([]step.Input) {})
-	var b Burst
+	var b WriteBatch
 	for round := range 2 {
 		if round == 1 {
 			a := takeAIO() // it is the next to be used

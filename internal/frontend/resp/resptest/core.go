@@ -64,7 +64,7 @@ func (c *Core) Answer(in *step.Input) (r step.Reply, body []byte) {
 		c.list(pl, in, &r)
 	case step.OpFlush:
 		c.part(in.Conn, &step.Statement{DB: in.DB})
-	case step.OpTogether, step.OpExec:
+	case step.OpMultiKey, step.OpExec:
 		c.together(in, &r)
 	case step.OpSettled:
 		r.Code = command.OK
@@ -99,9 +99,9 @@ func (c *Core) put(pl place, key []byte, e entry) {
 // key runs a command on its key.
 func (c *Core) key(pl place, in *step.Input, r *step.Reply) {
 	args := command.Args{Flags: in.Flags, N: in.N, M: in.M, Value: in.Value, Refusal: in.Refusal}
-	c.watch(in.Conn, in.Do, &args, pl, in.Key)
+	c.watch(in.Conn, in.Cmd, &args, pl, in.Key)
 	rec := c.begin(pl, in.Key)
-	c.answer(r, in.Do.Run(rec, &args, &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}))
+	c.answer(r, in.Cmd.Run(rec, &args, &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}))
 	c.end(pl, in.Key, rec)
 }
 
@@ -173,7 +173,7 @@ func (c *Core) together(in *step.Input, r *step.Reply) {
 	var all command.Folded
 	for i := range in.Statements {
 		one := c.part(in.Conn, &in.Statements[i])
-		if in.Op == step.OpTogether {
+		if in.Op == step.OpMultiKey {
 			c.answer(r, one)
 			return
 		}
@@ -191,7 +191,7 @@ func (c *Core) part(conn step.ConnID, p *step.Statement) command.Reply {
 		}
 		return answer
 	}
-	if p.Do == nil {
+	if p.Cmd == nil {
 		for pl := range c.parts {
 			if pl.db == p.DB || p.DB == step.AllDatabases {
 				for key := range c.parts[pl] {
@@ -208,14 +208,14 @@ func (c *Core) part(conn step.ConnID, p *step.Statement) command.Reply {
 	records, by := make([]*command.Record, len(p.Keys)), map[string]*command.Record{}
 	for i, key := range p.Keys {
 		pl := place{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}
-		c.watch(conn, p.Do, &p.Args[i], pl, key)
+		c.watch(conn, p.Cmd, &p.Args[i], pl, key)
 		name := string(rune(p.DBs[i])) + string(key)
 		if by[name] == nil {
 			by[name] = c.begin(pl, key)
 		}
 		records[i] = by[name]
 	}
-	answer := p.Do.Do(records, p.Args, e, nil)
+	answer := p.Cmd.Do(records, p.Args, e, nil)
 	for i, key := range p.Keys {
 		c.end(place{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}, key, records[i])
 	}

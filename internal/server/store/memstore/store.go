@@ -279,7 +279,7 @@ func (s *Store) Room() replica.Room {
 func (s *Store) Keep() {}
 
 // Tidy has nothing to do.
-func (s *Store) Tidy() replica.Chores { return replica.NoChores }
+func (s *Store) Tidy() replica.Maintenance { return replica.NoChores }
 
 // LSN is that of the latest batch.
 func (s *Store) LSN() replica.LSN {

@@ -11,7 +11,7 @@ import (
 // Apply writes each record that is newer than what is held. A batch that changes nothing is no
 // batch: it leaves the LSN where it is.
 func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
-	return s.ApplyInto(wire.Roomy, batch, outcomes)
+	return s.ApplyInto(wire.RoomAvailable, batch, outcomes)
 }
 
 // ApplyInto is Apply with less room.
@@ -112,7 +112,7 @@ func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
 }
 
 // Forget removes what is past of a partition.
-func (s *Store) Forget(p kv.Partition, past kv.Past) (replica.LSN, error) {
+func (s *Store) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {

@@ -163,9 +163,9 @@ func (r *Watch) Filled() { r.free = 0 }
 // What is what there is room for.
 func (r *Watch) What() wire.Room {
 	if r.disk.over || r.memory.over {
-		return wire.Tight
+		return wire.RoomLow
 	}
-	return wire.Roomy
+	return wire.RoomAvailable
 }
 
 // Room is that, and how near the limits are.

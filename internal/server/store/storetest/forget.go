@@ -15,7 +15,7 @@ func forget(b *box) {
 	expiring := func(key string, expiry int64, v uint64) replica.Write {
 		return record(1, key, kv.Live, expiry, []byte(strings.Repeat("e", int(v%2)*300)), version(v))
 	}
-	past := kv.Past{From: 3, Through: 500, Expired: 1000}
+	past := kv.GCHorizon{From: 3, Through: 500, Expired: 1000}
 	gone := []replica.Write{dead(1, keys[0], 4), expiring(keys[1], 1000, 500), dead(2, keysIn(p, 2, 1)[0], 5)}
 	for i, key := range keys[20:] {
 		gone = append(gone, expiring(key, int64(1+i), uint64(10+i)))
@@ -46,7 +46,7 @@ func forget(b *box) {
 		}
 		b.reopen()
 	}
-	if _, err := b.Forget(p, kv.Past{Through: 600, Expired: 1000}); err != nil {
+	if _, err := b.Forget(p, kv.GCHorizon{Through: 600, Expired: 1000}); err != nil {
 		b.Fatal(err)
 	}
 	if at := b.Soonest(p); at != 1001 {

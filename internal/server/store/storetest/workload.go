@@ -93,7 +93,7 @@ func (w *workload) step() step {
 			return fmt.Sprint(lsn, err, s.Flushed(db))
 		}}
 	case n < 78:
-		p, past := kv.Partition(3+w.IntN(2)), kv.Past{Through: w.versions / 2, Expired: int64(w.IntN(2) * 1500)}
+		p, past := kv.Partition(3+w.IntN(2)), kv.GCHorizon{Through: w.versions / 2, Expired: int64(w.IntN(2) * 1500)}
 		return step{fmt.Sprintf("forget %+v of %d", past, p), func(t testing.TB, s replica.Store) string {
 			lsn, err := s.Forget(p, past)
 			return fmt.Sprint(lsn, err)

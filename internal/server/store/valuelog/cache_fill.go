@@ -21,9 +21,9 @@ func (s *Store) Keep() {
 	f := &s.fresh
 	for from := 0; from < len(f.keys); from += applyAtOnce {
 		keys := f.keys[from:min(from+applyAtOnce, len(f.keys))]
-		s.copies.Touch(keys)
+		s.cache.Touch(keys)
 		for i, k := range keys {
-			s.copies.Put(k.Hash, f.values[from+i], false) // nothing goes for what may never be read
+			s.cache.Put(k.Hash, f.values[from+i], false) // nothing goes for what may never be read
 		}
 	}
 	clear(f.values)
@@ -33,5 +33,5 @@ func (s *Store) Keep() {
 // dropCopy forgets the copy of a value, also one that is still to be made.
 func (s *Store) dropCopy(hash kv.Hash) {
 	s.Keep()
-	s.copies.Drop(hash)
+	s.cache.Drop(hash)
 }

@@ -17,14 +17,14 @@ import (
 // was. What older segments hold is needed for values only.
 
 const (
-	listingName = "heads"
-	newSuffix   = ".new"
-	oldSuffix   = ".old"
+	checkpointName = "heads"
+	newSuffix      = ".new"
+	oldSuffix      = ".old"
 )
 
-// listing is one that is being written. The log goes on meanwhile: whatever is listed too early is
+// checkpoint is one that is being written. The log goes on meanwhile: whatever is listed too early is
 // in the part of the log that is read after it.
-type listing struct {
+type checkpoint struct {
 	from uint32       // generation of the segment from which on the log is needed
 	keys int64        // memory that the records took when it was begun
 	part kv.Partition // the next one
@@ -39,7 +39,7 @@ type listing struct {
 // beginListing begins a listing, before which the log is not needed up to the latest segment. What is
 // in that one already will be carried out again. It reports whether there is room.
 func (s *Store) beginListing() bool {
-	name := s.path(listingName + newSuffix)
+	name := s.path(checkpointName + newSuffix)
 	if farLarger(s.listingRoom, s.nextListing()) {
 		_ = s.fs.Remove(name) // else it is only written over
 		s.listingRoom = 0
@@ -52,7 +52,7 @@ func (s *Store) beginListing() bool {
 		s.logf("volume %s: no listing of its heads can be begun: %v", s.dir, err)
 		return false
 	}
-	s.listing = &listing{from: s.log.active.generation, keys: s.heads.Size(), file: file}
+	s.checkpoint = &checkpoint{from: s.log.active.generation, keys: s.keydir.Size(), file: file}
 	var about encoder
 	about.add(&entry{op: opIdentity, identity: &s.identity})
 	for _, db := range slices.Sorted(maps.Keys(s.flushed)) {
@@ -67,7 +67,7 @@ func (s *Store) beginListing() bool {
 
 // nextListing is about how long the next listing will be, in bytes.
 func (s *Store) nextListing() int64 {
-	return int64(s.listedPart * float64(s.heads.Size()))
+	return int64(s.listedPart * float64(s.keydir.Size()))
 }
 
 // farLarger tells that a file is no use for so little.
@@ -83,9 +83,9 @@ func (s *Store) unreserved() bool {
 // one too: the listing after the next is written over it.
 func (s *Store) reserveListing() {
 	size := s.nextListing()*9/8 + 1
-	s.errand.start(func() func() {
+	s.task.start(func() func() {
 		var err error
-		for _, name := range []string{listingName + newSuffix, listingName} {
+		for _, name := range []string{checkpointName + newSuffix, checkpointName} {
 			err = errors.Join(err, s.lengthen(s.path(name), size))
 		}
 		return func() {
@@ -111,9 +111,9 @@ func (s *Store) lengthen(name string, size int64) error {
 	return errors.Join(err, file.Close())
 }
 
-// list makes the next piece of the listing.
-func (s *Store) list() {
-	l := s.listing
+// checkpointStep makes the next piece of the listing.
+func (s *Store) checkpointStep() {
+	l := s.checkpoint
 	l.heads.reset()
 	for ; l.part < kv.Partitions && len(l.heads.buf) < piece; l.part++ {
 		s.addHeads(&l.heads, l.part)
@@ -126,7 +126,7 @@ func (s *Store) list() {
 }
 
 func (s *Store) addHeads(heads *encoder, p kv.Partition) {
-	for it := s.heads.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
+	for it := s.keydir.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
 		e := entry{op: opHead, db: it.DB(), key: it.Key(), head: it.Head()}
 		if place := it.At(); place.Segment != 0 {
 			e.at = at(s.log.segments[place.Segment].generation, int64(place.Offset))
@@ -138,9 +138,9 @@ func (s *Store) addHeads(heads *encoder, p kv.Partition) {
 // writeListing writes a piece, beside the store. The last one makes the listing the one that
 // counts.
 func (s *Store) writeListing(piece []byte, last bool) {
-	l := s.listing
+	l := s.checkpoint
 	h, end := header{lsn: s.lsn.Load(), state: s.sum()}, l.end
-	s.errand.start(func() func() {
+	s.task.start(func() func() {
 		l.buf = pack(append(l.buf[:0], make([]byte, headerSize)...), piece)
 		h.seal(l.buf, l.buf[headerSize:], at(0, end))
 		end += int64(len(l.buf))
@@ -154,7 +154,7 @@ func (s *Store) writeListing(piece []byte, last bool) {
 			l.end = end
 			switch {
 			case err != nil:
-				if s.listing = nil; hostfs.IsFull(err) {
+				if s.checkpoint = nil; hostfs.IsFull(err) {
 					s.room.Filled()
 					s.listedPart = partOf(l.end, float64(l.keys)*float64(l.part)/kv.Partitions)
 				}
@@ -162,7 +162,7 @@ func (s *Store) writeListing(piece []byte, last bool) {
 					s.logf("volume %s: its heads can't be listed: %v", s.dir, err)
 				}
 			case last:
-				s.listed, s.listing = l.from, nil
+				s.listed, s.checkpoint = l.from, nil
 				s.listedSize, s.listedPart = l.end, partOf(l.end, float64(l.keys))
 				if l.alone {
 					s.listingRoom = 0
@@ -177,7 +177,7 @@ func (s *Store) writeListing(piece []byte, last bool) {
 func partOf(length int64, keys float64) float64 { return float64(length) / max(4<<10, keys) }
 
 // write also has the system begin to save it, so that no sync of the log has to wait for all of it.
-func (l *listing) write(b []byte, end int64) error {
+func (l *checkpoint) write(b []byte, end int64) error {
 	if _, err := l.file.WriteAt(b, end-int64(len(b))); err != nil {
 		return err
 	}
@@ -188,16 +188,16 @@ func (l *listing) write(b []byte, end int64) error {
 // useListing puts the listing in the place of the one before, once the log is saved as far as what
 // was listed. The one before is kept: the next is written over it. So there is room for that, however
 // full the disk is.
-func (s *Store) useListing(l *listing) error {
+func (s *Store) useListing(l *checkpoint) error {
 	_, err := s.Sync()
 	if err = errors.Join(err, l.file.Sync(), l.file.Close()); err != nil {
 		return err
 	}
-	before := s.path(listingName + oldSuffix)
+	before := s.path(checkpointName + oldSuffix)
 	_ = s.fs.Remove(before) // a crash may have left it
-	info, err := s.fs.Stat(s.path(listingName))
-	l.alone = err != nil || farLarger(info.Size(), l.end) || s.fs.Link(s.path(listingName), before) != nil // some file systems have no links
-	if err := s.fs.Rename(s.path(listingName+newSuffix), s.path(listingName)); err != nil {
+	info, err := s.fs.Stat(s.path(checkpointName))
+	l.alone = err != nil || farLarger(info.Size(), l.end) || s.fs.Link(s.path(checkpointName), before) != nil // some file systems have no links
+	if err := s.fs.Rename(s.path(checkpointName+newSuffix), s.path(checkpointName)); err != nil {
 		return err
 	}
 	kept, err := hostfs.SyncNames(s.fs, s.dir)
@@ -207,13 +207,13 @@ func (s *Store) useListing(l *listing) error {
 	if l.alone = !kept; l.alone { // after a loss of power the one before may count
 		return s.fs.Remove(before)
 	}
-	return s.fs.Rename(before, s.path(listingName+newSuffix))
+	return s.fs.Rename(before, s.path(checkpointName+newSuffix))
 }
 
 // findListingRoom finds the file for the next listing, if a crash came before it had its name. As long as
 // there is another one with that name, the file before the latest is the latest itself.
 func (s *Store) findListingRoom(names []string) error {
-	before, next := listingName+oldSuffix, listingName+newSuffix
+	before, next := checkpointName+oldSuffix, checkpointName+newSuffix
 	switch {
 	case !slices.Contains(names, before):
 		return nil

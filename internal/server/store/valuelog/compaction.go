@@ -22,14 +22,14 @@ import (
 // piece is about how many bytes a step reads or writes.
 const piece = 256 << 10
 
-// emptying is a segment whose values that are still needed are being written again.
-type emptying struct {
+// compaction is a segment whose values that are still needed are being written again.
+type compaction struct {
 	segment *segment
 	reader  reader
 }
 
-// upkeep is called before each write, and when the router asks for the room.
-func (s *Store) upkeep(written int64) {
+// maintain is called before each write, and when the router asks for the room.
+func (s *Store) maintain(written int64) {
 	if s.err() != nil {
 		return
 	}
@@ -48,9 +48,9 @@ func (s *Store) upkeep(written int64) {
 	cost := min(piece, s.log.files.least)
 	for {
 		late := s.debt > 0 && (s.log.used > s.log.allowed(19) || s.room.Disk() == quota.Critical)
-		s.errand.finish(late)
+		s.task.finish(late)
 		due := late || s.debt >= cost || written == 0 // an idle store need not wait
-		if s.errand.busy || !due || !s.step() {
+		if s.task.busy || !due || !s.step() {
 			return
 		}
 		if s.debt = max(0, s.debt-cost); !late {
@@ -61,16 +61,16 @@ func (s *Store) upkeep(written int64) {
 
 // Tidy does a step of what nobody waits for, and tells what is left to do: upkeep if the disk is
 // short of room, and copies of values after an opening.
-func (s *Store) Tidy() replica.Chores {
+func (s *Store) Tidy() replica.Maintenance {
 	s.look(0)
 	if s.err() != nil {
 		return replica.NoChores
 	}
 	if s.short() {
-		s.upkeep(0)
+		s.maintain(0)
 	}
 	switch {
-	case s.errand.busy && s.short():
+	case s.task.busy && s.short():
 		return replica.Urgent
 	case s.copyMore():
 		return replica.Optional
@@ -99,8 +99,8 @@ func (s *Store) makeRoom(size int64) bool {
 		if s.log.takes(size) {
 			return true
 		}
-		s.errand.finish(true)
-		if s.err() != nil || !s.errand.busy && !s.step() {
+		s.task.finish(true)
+		if s.err() != nil || !s.task.busy && !s.step() {
 			break
 		}
 	}
@@ -112,17 +112,17 @@ func (s *Store) step() bool {
 	turned := s.log.turned
 	s.log.turned = false
 	switch {
-	case s.listing != nil:
-		s.list()
+	case s.checkpoint != nil:
+		s.checkpointStep()
 	case turned && s.grown() > max(s.log.files.loose, min(s.log.live/2, 8*s.listedSize)):
 		s.beginListing()
 	case s.unreserved():
 		s.reserveListing()
-	case s.emptying != nil:
-		s.empty()
-	case s.listedSize > 2*(s.heads.Size()+s.log.files.least) && s.listAnew(): // most of its keys have gone
+	case s.compaction != nil:
+		s.compactStep()
+	case s.listedSize > 2*(s.keydir.Size()+s.log.files.least) && s.listAnew(): // most of its keys have gone
 	case turned || s.tooMuch():
-		return s.choose()
+		return s.pickCompaction()
 	default:
 		return false
 	}
@@ -140,9 +140,9 @@ func (s *Store) grown() (written int64) {
 	return written
 }
 
-// choose begins to empty the segment of which least is needed; false if there is none. Only those
+// pickCompaction begins to empty the segment of which least is needed; false if there is none. Only those
 // before the listing can be: the log from there on is read when the volume is opened.
-func (s *Store) choose() bool {
+func (s *Store) pickCompaction() bool {
 	var from *segment
 	least, behind := s.worth(), int64(0) // behind: bytes that are not needed, and behind the listing
 	for _, g := range s.log.segments {
@@ -157,8 +157,8 @@ func (s *Store) choose() bool {
 	}
 	switch {
 	case from != nil && (from.live == 0 || s.tooMuch() && s.log.fits(from.live)):
-		s.emptying = &emptying{segment: from, reader: reader{file: from.file, generation: from.generation, size: from.size}}
-		s.empty()
+		s.compaction = &compaction{segment: from, reader: reader{file: from.file, generation: from.generation, size: from.size}}
+		s.compactStep()
 		return true
 	case s.tooMuch() && behind > s.worthListing():
 		return s.listAnew()
@@ -234,21 +234,21 @@ func (l *log) left() int64 {
 	return left
 }
 
-// empty reads a piece of the segment beside the store, and then writes again what is needed of it.
-func (s *Store) empty() {
-	e := s.emptying
+// compactStep reads a piece of the segment beside the store, and then writes again what is needed of it.
+func (s *Store) compactStep() {
+	e := s.compaction
 	if e.segment.live == 0 {
 		s.release(e.segment)
 		return
 	}
-	s.errand.start(func() func() {
+	s.task.start(func() func() {
 		err := e.reader.fill(e.reader.at, piece)
 		return func() {
 			if err == nil {
 				err = s.moveRead(e)
 			}
 			if err != nil {
-				s.emptying, e.segment.unreadable = nil, true
+				s.compaction, e.segment.unreadable = nil, true
 				s.logf("volume %s: segment %d can't be read through, and is kept: %v", s.dir, e.segment.generation, err)
 			}
 		}
@@ -266,7 +266,7 @@ type found struct {
 
 // moveRead moves the records of all frames that were read, at least of one. An error is of the
 // segment; one of the log is final.
-func (s *Store) moveRead(e *emptying) (err error) {
+func (s *Store) moveRead(e *compaction) (err error) {
 	s.found, s.touched = s.found[:0], s.touched[:0]
 	for first := true; err == nil && (first || e.reader.hasNext()); first = false {
 		var f frame
@@ -274,7 +274,7 @@ func (s *Store) moveRead(e *emptying) (err error) {
 			s.find(e.segment, &f)
 		}
 	}
-	s.heads.Touch(s.touched)
+	s.keydir.Touch(s.touched)
 	s.move()
 	clear(s.found)
 	if e.segment.live == 0 { // behind its last frame there may be anything
@@ -306,7 +306,7 @@ func (s *Store) move() {
 	s.log.entries.reset()
 	for i := range s.found {
 		r := &s.found[i]
-		if held, _ := s.heads.Get(r.db, r.hash, r.key); held.At != r.place {
+		if held, _ := s.keydir.Get(r.db, r.hash, r.key); held.At != r.place {
 			continue
 		}
 		need := int64(len(r.key)+len(r.value)) + entryMost
@@ -314,7 +314,7 @@ func (s *Store) move() {
 			s.endMove()
 			left = max(need, s.log.files.least/frameParts)
 			if err := s.begin(left); errors.Is(err, errNoSegment) { // it goes on once there is room
-				s.emptying = nil
+				s.compaction = nil
 				return
 			} else if err != nil {
 				_ = s.fail(err)
@@ -324,7 +324,7 @@ func (s *Store) move() {
 		left -= need
 		to := s.log.value(r.value)
 		s.log.entries.add(&r.entry)
-		s.heads.Move(r.db, r.hash, r.key, to)
+		s.keydir.Move(r.db, r.hash, r.key, to)
 		s.log.hold(r.place, -weight(r.key, r.head))
 		s.log.hold(to, weight(r.key, r.head))
 		s.log.active.wrapping -= weight(r.key, r.head)
@@ -345,10 +345,10 @@ func (s *Store) endMove() {
 
 // release gives up a segment of which nothing is needed, once that is so on the disk as well.
 func (s *Store) release(g *segment) {
-	s.errand.start(func() func() {
+	s.task.start(func() func() {
 		_, err := s.Sync()
 		return func() {
-			s.emptying = nil
+			s.compaction = nil
 			if err == nil {
 				s.log.remove(g)
 				s.log.files.spare = append(s.log.files.spare, g)

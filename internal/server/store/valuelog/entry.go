@@ -33,7 +33,7 @@ type entry struct {
 	at       position   // of the value, in a listing
 	version  kv.Version // of a flush
 	part     kv.Partition
-	past     kv.Past
+	past     kv.GCHorizon
 	identity *replica.Identity // hardly any entry has one, and it is long
 	next     uint32
 }
@@ -143,7 +143,7 @@ func (d *entries) next(e *entry) bool {
 		e.version = kv.DecodeVersion(d.take(kv.VersionSize))
 	case opForget:
 		e.part = kv.Partition(d.uvarint() % kv.Partitions)
-		e.past = kv.Past{From: d.uvarint(), Through: d.uvarint(), Expired: int64(d.uvarint())}
+		e.past = kv.GCHorizon{From: d.uvarint(), Through: d.uvarint(), Expired: int64(d.uvarint())}
 	case opIdentity:
 		id := decodeIdentity(d.take(identitySize))
 		e.identity = &id

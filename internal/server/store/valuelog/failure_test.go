@@ -283,7 +283,7 @@ func TestFullDiskIsEmptied(t *testing.T) {
 			t.Fatal("the disk has no room, and takes everything")
 		}
 	}
-	await(t, "room for deletes", func() bool { return s.Room().For == wire.Tight })
+	await(t, "room for deletes", func() bool { return s.Room().For == wire.RoomLow })
 	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // every other record
 		t.Fatal(err)
 	}

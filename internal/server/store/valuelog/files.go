@@ -12,16 +12,18 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// errand is work that is done beside the store, a piece at a time.
-type errand struct {
+// backgroundTask is work that is done beside the store, a piece at a time.
+type backgroundTask struct {
 	inline bool        // it is done at once, so that the same calls leave the same files
 	done   chan func() // what is left to do by the store
 	busy   bool
 }
 
-func newErrand(inline bool) errand { return errand{inline: inline, done: make(chan func(), 1)} }
+func newErrand(inline bool) backgroundTask {
+	return backgroundTask{inline: inline, done: make(chan func(), 1)}
+}
 
-func (e *errand) start(work func() (then func())) {
+func (e *backgroundTask) start(work func() (then func())) {
 	e.busy = true
 	if e.inline {
 		e.done <- work()
@@ -32,7 +34,7 @@ func (e *errand) start(work func() (then func())) {
 }
 
 // finish ends a piece of work that is done, or waits until it is.
-func (e *errand) finish(wait bool) {
+func (e *backgroundTask) finish(wait bool) {
 	if !e.busy {
 		return
 	}
@@ -59,7 +61,7 @@ type files struct {
 	least int64 // size of a segment
 	loose int64 // what segments may have that is not needed, however little is
 
-	errand     errand
+	errand     backgroundTask
 	generation uint32     // of the latest that was made
 	next       *segment   // nil if there is no room for one
 	spare      []*segment // what they hold is not needed

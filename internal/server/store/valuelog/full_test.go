@@ -90,7 +90,7 @@ func (d *fullDisk) roomy() {
 	await(d.T, "the room that was freed", func() bool {
 		for d.store.Tidy() != replica.NoChores {
 		}
-		return d.store.Room().For == wire.Roomy
+		return d.store.Room().For == wire.RoomAvailable
 	})
 	storetest.Check(d, d.store)
 	if code := d.set(-1, 1000); code != wire.Applied {
@@ -145,7 +145,7 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 			for d.store.Tidy() != replica.NoChores {
 			}
 		}
-		return !slices.ContainsFunc(stores, func(d *fullDisk) bool { return d.store.Room().For != wire.Roomy })
+		return !slices.ContainsFunc(stores, func(d *fullDisk) bool { return d.store.Room().For != wire.RoomAvailable })
 	})
 }
 
@@ -180,7 +180,7 @@ func TestCrowdedDisk(t *testing.T) {
 		d.set(d.keys, 1000)
 	}
 	d.crowd()
-	await(t, "the lack of room", func() bool { return d.store.Room().For == wire.Tight })
+	await(t, "the lack of room", func() bool { return d.store.Room().For == wire.RoomLow })
 	for i := range 10 {
 		if code := d.set(i, 1000); code != wire.Applied {
 			t.Errorf("outcome %d of a record in the place of another", code)

@@ -53,7 +53,7 @@ func checkCounts(t *testing.T, s *Store) {
 		}
 	}
 	for p := range kv.Partition(kv.Partitions) {
-		for it := s.heads.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
+		for it := s.keydir.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
 			if at := it.At(); at.Segment != 0 {
 				live[at.Segment] += weight(it.Key(), it.Head())
 				blocks[at.Segment][at.Offset/blockSize]++

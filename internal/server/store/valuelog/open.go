@@ -31,14 +31,14 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, errand: newErrand(o.Manual),
+		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, task: newErrand(o.Manual),
 		room: quota.New(o.FS, dir, o.Memory, o.Logf),
 	}
 	if o.Values == 0 {
 		o.Values = s.room.MostValues()
 	}
-	s.copies = valuecache.New(min(o.Values, s.room.MostValues()))
-	s.recall.errand = newErrand(o.Manual)
+	s.cache = valuecache.New(min(o.Values, s.room.MostValues()))
+	s.warmup.errand = newErrand(o.Manual)
 	s.log.files = &files{fs: o.FS, dir: dir, logf: o.Logf, errand: newErrand(o.Manual)}
 	s.log.files.least, s.log.files.loose = sizes(dir, &o)
 	s.log.segments = make([]*segment, 1)
@@ -46,7 +46,7 @@ func Open(dir string, o Options) (*Store, error) {
 		_ = s.Close() // the first error is the one to tell
 		return nil, explain(dir, err)
 	}
-	s.recall.before = s.log.active.generation
+	s.warmup.before = s.log.active.generation
 	if !o.Manual {
 		s.recallSome()
 	}
@@ -153,7 +153,7 @@ func (s *Store) load(o *Options) error {
 	if err := s.findListingRoom(names); err != nil {
 		return err
 	}
-	fresh := !slices.Contains(names, listingName)
+	fresh := !slices.Contains(names, checkpointName)
 	if fresh {
 		err = s.initialize(o.Random)
 	} else {
@@ -182,12 +182,12 @@ func (s *Store) checkNames(names []string) error {
 			return errForeign
 		}
 	}
-	if slices.Contains(names, listingName) {
+	if slices.Contains(names, checkpointName) {
 		return nil
 	}
 	for _, name := range names {
 		if _, ok := generationOf(name); ok {
-			return damaged("its file %s is missing", listingName)
+			return damaged("its file %s is missing", checkpointName)
 		}
 	}
 	return nil
@@ -207,7 +207,7 @@ func (s *Store) initialize(random io.Reader) error {
 		return fmt.Errorf("no random store id: %w", err)
 	}
 	s.setIdentity(s.identity)
-	file, err := s.fs.Create(s.path(listingName+newSuffix), vfs.WriteCategoryUnspecified)
+	file, err := s.fs.Create(s.path(checkpointName+newSuffix), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (s *Store) initialize(random io.Reader) error {
 		_ = file.Close()
 		return err
 	}
-	return s.useListing(&listing{file: file})
+	return s.useListing(&checkpoint{file: file})
 }
 
 // firstGeneration is that of the first segment, which is made once there is a listing.

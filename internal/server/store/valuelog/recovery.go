@@ -25,7 +25,7 @@ type loader struct {
 
 // readListing reads the heads, and in which segment the log goes on.
 func (l *loader) readListing() error {
-	file, err := l.fs.Open(l.path(listingName))
+	file, err := l.fs.Open(l.path(checkpointName))
 	if err != nil {
 		return err
 	}
@@ -48,8 +48,8 @@ func (l *loader) readListing() error {
 		}
 		l.listed = l.carryOut(nil, &f)
 	}
-	l.listedSize, l.listedPart = r.at, partOf(r.at, float64(l.heads.Size()))
-	if next, err := l.fs.Stat(l.path(listingName + newSuffix)); err == nil {
+	l.listedSize, l.listedPart = r.at, partOf(r.at, float64(l.keydir.Size()))
+	if next, err := l.fs.Stat(l.path(checkpointName + newSuffix)); err == nil {
 		l.listingRoom = min(next.Size(), info.Size())
 	}
 	return nil
@@ -82,7 +82,7 @@ func (l *loader) carryOut(g *segment, f *frame) (next uint32) {
 		}
 	}
 	if g != nil {
-		l.heads.Touch(l.touched)
+		l.keydir.Touch(l.touched)
 	} else {
 		l.reserve(l.touched)
 	}
@@ -97,7 +97,7 @@ func (l *loader) carryOut(g *segment, f *frame) (next uint32) {
 			l.told(kv.HashKey(e.db, e.key).Partition())
 		case opRemove:
 			hash := kv.HashKey(e.db, e.key)
-			if held, ok := l.heads.Get(e.db, hash, e.key); ok {
+			if held, ok := l.keydir.Get(e.db, hash, e.key); ok {
 				l.drop(e.db, hash, e.key, held)
 			}
 		case opFlush:
@@ -124,14 +124,14 @@ func (l *loader) reserve(list []replica.Touched) {
 		for n < len(list) && list[n].DB == first.DB && list[n].Hash.Partition() == first.Hash.Partition() {
 			n++
 		}
-		l.heads.Reserve(first.DB, first.Hash.Partition(), n)
+		l.keydir.Reserve(first.DB, first.Hash.Partition(), n)
 		list = list[n:]
 	}
 }
 
 // hold puts a record into the directory, as long as there is memory for it.
 func (l *loader) hold(e *entry, g *segment, offset uint32) {
-	if l.heads.Size() > l.room.Most() {
+	if l.keydir.Size() > l.room.Most() {
 		l.missing += keydir.SizeOf(e.key)
 		return
 	}
@@ -140,7 +140,7 @@ func (l *loader) hold(e *entry, g *segment, offset uint32) {
 		place = keydir.Place{Segment: g.index, Offset: offset}
 	}
 	hash := kv.HashKey(e.db, e.key)
-	held, _ := l.heads.Get(e.db, hash, e.key)
+	held, _ := l.keydir.Get(e.db, hash, e.key)
 	l.put(hash, e, 0, place, held)
 }
 
@@ -178,7 +178,7 @@ func (l *loader) readLog() error {
 	l.lsn.Store(max(ended, listed))
 	switch {
 	case l.missing > 0:
-		size := l.heads.Size() + l.missing
+		size := l.keydir.Size() + l.missing
 		return fmt.Errorf("%w: its keys take %d MiB, and may take %d; raise --max-memory, or the container's limit, to %d MiB",
 			store.ErrMemory, size>>20, l.room.Most()>>20, 2*size>>20+1)
 	case 0 < ended && ended < listed:
@@ -186,7 +186,7 @@ func (l *loader) readLog() error {
 	case l.state != l.sum():
 		return damaged("its records are not those that it had at apply sequence %d", l.lsn.Load())
 	}
-	l.heads.Settle()
+	l.keydir.Settle()
 	if err := l.writeAgain(chain); err != nil {
 		return err
 	}

@@ -41,7 +41,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Fatalf("outcome %d with half of the disk free", code)
 	}
 	disk.free.Store(40 << 10) // 64 KiB are its reserve
-	await(t, "the lack of room", func() bool { return s.Room().For == wire.Tight && s.Room().Disk > 1000 })
+	await(t, "the lack of room", func() bool { return s.Room().For == wire.RoomLow && s.Room().Disk > 1000 })
 	for _, c := range []struct {
 		key, value string
 		want       wire.Outcome
@@ -65,7 +65,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Error(err)
 	}
 	disk.free.Store(1 << 19)
-	await(t, "the room", func() bool { return s.Room().For == wire.Roomy })
+	await(t, "the room", func() bool { return s.Room().For == wire.RoomAvailable })
 	if code := try("c", "value"); code != wire.Applied {
 		t.Errorf("outcome %d with room again", code)
 	}
@@ -114,7 +114,7 @@ func TestFullMemory(t *testing.T) {
 	if taken := fill("value"); taken < memory/2/100 || taken > memory/2/keydir.KeyOverhead {
 		t.Errorf("%d keys were taken, in %d bytes", taken, memory/2)
 	}
-	if room := s.Room(); room.For != wire.Tight || room.Memory < 1000 || room.Memory > 1001 {
+	if room := s.Room(); room.For != wire.RoomLow || room.Memory < 1000 || room.Memory > 1001 {
 		t.Errorf("%+v, want one without room for keys", room)
 	}
 	if taken := fill(deleted); taken == 0 || taken > memory/8/keydir.KeyOverhead {
@@ -134,7 +134,7 @@ func TestFullMemory(t *testing.T) {
 	if s, err = valuelog.Open("volume", valuelog.Options{FS: fs, Memory: memory}); err != nil {
 		t.Fatal(err)
 	}
-	if s.Room().For != wire.Tight {
+	if s.Room().For != wire.RoomLow {
 		t.Error("there is room after a restart")
 	}
 	for i := range 2000 { // as a collection of tombstones does
@@ -142,7 +142,7 @@ func TestFullMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if s.Room().For != wire.Roomy {
+	if s.Room().For != wire.RoomAvailable {
 		t.Errorf("%+v without 2000 of the keys", s.Room())
 	}
 	if err := s.Close(); err != nil {

@@ -47,7 +47,7 @@ func benchSet(b *testing.B, size int) {
 		for range each * turns {
 			version++
 			value[version%uint64(size)]++
-			f := wire.Frame{Type: wire.Apply, Ticket: version, Key: fmt.Appendf(nil, "key:%012d", rng.IntN(keys)), Value: value}
+			f := wire.Frame{Type: wire.Apply, RequestID: version, Key: fmt.Appendf(nil, "key:%012d", rng.IntN(keys)), Value: value}
 			f.Head = kv.Head{Version: kv.Version{Seq: version, Router: 1}, Kind: kv.Live, Length: uint32(size)}
 			f.Head.Checksum = kv.Checksum(kv.Live, 0, value)
 			start := len(buf)

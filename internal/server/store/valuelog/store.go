@@ -36,9 +36,9 @@ type Store struct {
 	identity replica.Identity
 	flushed  map[kv.DB]kv.Version
 	layout   []byte
-	heads    keydir.Directory
-	copies   *valuecache.Arena // of values
-	recall   recall
+	keydir   keydir.Directory
+	cache    *valuecache.Arena // of values
+	warmup   warmup
 	room     quota.Watch
 	rotten   uint64
 	compared comparedBlocks
@@ -48,10 +48,10 @@ type Store struct {
 	layoutSum   uint64
 
 	log         log
-	errand      errand    // of upkeep
-	listing     *listing  // under way
-	emptying    *emptying // under way
-	listed      uint32    // generation from which on the log is needed after the listing
+	task        backgroundTask // of upkeep
+	checkpoint  *checkpoint    // under way
+	compaction  *compaction    // under way
+	listed      uint32         // generation from which on the log is needed after the listing
 	listedSize  int64
 	listedPart  float64 // of the memory that its records took
 	listingRoom int64   // length of the files of the latest listing and of the next
@@ -97,27 +97,27 @@ func (s *Store) Flushed(db kv.DB) kv.Version { return s.flushed[db] }
 
 // Touch reads the memory in which the heads of some keys are, and the values that will be read.
 func (s *Store) Touch(keys []replica.Touched) {
-	s.heads.Touch(keys)
-	s.copies.Touch(keys)
-	if s.recall.size > 0 {
+	s.keydir.Touch(keys)
+	s.cache.Touch(keys)
+	if s.warmup.size > 0 {
 		s.touchImages(keys)
 	}
 }
 
 // Head is the record's head and the batch that wrote it.
 func (s *Store) Head(db kv.DB, key []byte) (kv.Head, replica.LSN) {
-	e, _ := s.heads.Get(db, kv.HashKey(db, key), key)
+	e, _ := s.keydir.Get(db, kv.HashKey(db, key), key)
 	return e.Head, e.LSN
 }
 
 // Use is Head, and how the record is used. counts says that this is a use itself.
 func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Used) {
-	e, used := s.heads.Use(db, kv.HashKey(db, key), key, counts)
+	e, used := s.keydir.Use(db, kv.HashKey(db, key), key, counts)
 	return e.Head, e.LSN, used
 }
 
 // Clock tells how many seconds ago the store was opened.
-func (s *Store) Clock(seconds uint32) { s.heads.Clock = seconds }
+func (s *Store) Clock(seconds uint32) { s.keydir.Clock = seconds }
 
 // Read appends the value to dst, if it is what was written.
 func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, wire.Status) {
@@ -130,12 +130,12 @@ func (s *Store) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head
 		return kv.Head{}, dst, 0, wire.StatusFailed
 	}
 	hash := kv.HashKey(db, key)
-	held, ok := s.heads.Get(db, hash, key)
+	held, ok := s.keydir.Get(db, hash, key)
 	if !ok {
 		return kv.Head{}, dst, 0, wire.StatusNone
 	}
 	s.Keep()
-	if value := s.copies.Get(hash, int(held.Head.Length)); value != nil && intact(held.Head, value) {
+	if value := s.cache.Get(hash, int(held.Head.Length)); value != nil && intact(held.Head, value) {
 		return held.Head, append(dst, value...), held.LSN, wire.StatusOK
 	}
 	if value := s.imageOf(held.At, int(held.Head.Length)); value != nil && intact(held.Head, value) {
@@ -147,7 +147,7 @@ func (s *Store) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head
 	case err == errLater:
 		return held.Head, dst, held.LSN, replica.StatusLater
 	case err == nil && intact(held.Head, value):
-		s.copies.Put(hash, value, true)
+		s.cache.Put(hash, value, true)
 		return held.Head, out, held.LSN, wire.StatusOK
 	case err == nil || errors.Is(err, io.EOF):
 		if !held.Rotten {
@@ -205,19 +205,19 @@ func (s *Store) value(held keydir.Entry, dst []byte, from *replica.Fetch) ([]byt
 // there is none. There is no copy of it any more.
 func (s *Store) Where(db kv.DB, key []byte) (file string, offset int64) {
 	hash := kv.HashKey(db, key)
-	held, _ := s.heads.Get(db, hash, key)
+	held, _ := s.keydir.Get(db, hash, key)
 	if held.At.Segment == 0 {
 		return "", 0
 	}
 	s.dropCopy(hash)
-	if i := slices.Index(s.recall.images, s.log.segments[held.At.Segment]); i >= 0 {
+	if i := slices.Index(s.warmup.images, s.log.segments[held.At.Segment]); i >= 0 {
 		s.dropImage(i)
 	}
 	return s.log.files.name(s.log.segments[held.At.Segment].generation), int64(held.At.Offset)
 }
 
 func (s *Store) mark(db kv.DB, hash kv.Hash, key []byte, rotten bool) {
-	s.heads.Mark(db, hash, key, rotten)
+	s.keydir.Mark(db, hash, key, rotten)
 	if rotten {
 		s.rotten++
 	} else {
@@ -229,7 +229,7 @@ func (s *Store) mark(db kv.DB, hash kv.Hash, key []byte, rotten bool) {
 func (s *Store) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) ([]byte, bool, replica.LSN) {
 	lsn := s.LSN()
 	start := len(dst)
-	for it := s.heads.Seek(p, after); it.Next(); {
+	for it := s.keydir.Seek(p, after); it.Next(); {
 		if len(dst)-start >= maxBytes && len(dst) > start {
 			return dst, true, lsn
 		}
@@ -239,20 +239,22 @@ func (s *Store) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) 
 }
 
 // Digest is the digest of a partition, kept up to date in memory.
-func (s *Store) Digest(p kv.Partition) digest.Digest { return s.heads.Digest(p) }
+func (s *Store) Digest(p kv.Partition) digest.Digest { return s.keydir.Digest(p) }
 
 // Totals counts live records, and gives the highest version held since the store was opened.
-func (s *Store) Totals() (live uint64, highest kv.Version) { return s.heads.Live(), s.heads.Highest() }
+func (s *Store) Totals() (live uint64, highest kv.Version) {
+	return s.keydir.Live(), s.keydir.Highest()
+}
 
 // Keyspace counts the live records of each database that has some, by database.
-func (s *Store) Keyspace(partitions []byte) []wire.Keyspace { return s.heads.Keyspace(partitions) }
+func (s *Store) Keyspace(partitions []byte) []wire.Keyspace { return s.keydir.Keyspace(partitions) }
 
 // Soonest is a time before which nothing of the partition expires; 0 if it has deletes.
-func (s *Store) Soonest(p kv.Partition) int64 { return s.heads.Soonest(p) }
+func (s *Store) Soonest(p kv.Partition) int64 { return s.keydir.Soonest(p) }
 
 // Room is what there is room for.
 func (s *Store) Room() replica.Room {
-	s.upkeep(0)
+	s.maintain(0)
 	s.look(0)
 	s.log.files.settle(s.log.segmentSize(0))
 	r := s.room.Room()
@@ -264,8 +266,8 @@ func (s *Store) Room() replica.Room {
 
 // look takes note of what is used, before so many bytes are written.
 func (s *Store) look(bytes int64) {
-	s.room.Look(bytes, s.heads.Size(), s.copies.Size()+s.recall.size)
-	s.copies.Limit(s.room.Values() - s.recall.size)
+	s.room.Look(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
+	s.cache.Limit(s.room.Values() - s.warmup.size)
 }
 
 // LSN is that of the latest batch.
@@ -298,23 +300,23 @@ func (s *Store) Close() error {
 	if was := s.failed.Swap(&closed); was != nil && *was == closed {
 		return nil
 	}
-	s.errand.finish(true)
-	s.recall.errand.finish(true)
-	for range len(s.recall.images) {
+	s.task.finish(true)
+	s.warmup.errand.finish(true)
+	for range len(s.warmup.images) {
 		s.dropImage(0)
 	}
 	s.log.files.close()
 	s.syncing.Lock()
 	defer s.syncing.Unlock()
 	var errs []error
-	if s.listing != nil {
-		errs = append(errs, s.listing.file.Close())
+	if s.checkpoint != nil {
+		errs = append(errs, s.checkpoint.file.Close())
 	}
 	for _, g := range s.log.segments {
 		if g != nil && g.file != nil {
 			errs = append(errs, g.file.Close())
 		}
 	}
-	s.copies.Close()
+	s.cache.Close()
 	return errors.Join(append(errs, s.lock.Close())...)
 }

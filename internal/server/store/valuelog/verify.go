@@ -24,7 +24,7 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 		return wire.StatusFailed
 	}
 	hash := kv.HashKey(db, key)
-	held, ok := s.heads.Get(db, hash, key)
+	held, ok := s.keydir.Get(db, hash, key)
 	switch {
 	case !ok:
 		return wire.StatusNone

@@ -10,18 +10,18 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuecache"
 )
 
-// recall brings values into memory after an opening, the latest first, as many as there is room for. Whole
+// warmup brings values into memory after an opening, the latest first, as many as there is room for. Whole
 // segments are read beside the store, which takes a fraction of a second for a gigabyte. So reads need no
 // disk any more, and there is time to copy the values from these images, a few between two requests.
 //
 // Neither the directory nor a checksum is asked whether a value is needed and right, which would take longer
 // than all the rest: a copy need not be.
-type recall struct {
+type warmup struct {
 	before uint32     // generation of the segment whose image was read last
 	images []*segment // that have one, in the order in which they are copied
 	size   int64      // of the images, in bytes, with those that are being read
 	reader reader     // of the first image; it has no file yet if that is to be begun
-	errand errand
+	errand backgroundTask
 }
 
 // recallAtOnce is how many values are copied at a time: less than a tenth of a millisecond, which nobody
@@ -33,7 +33,7 @@ const imagesAtOnce = 64 << 20
 
 // copyMore copies some more values, and tells whether there may be others.
 func (s *Store) copyMore() bool {
-	r := &s.recall
+	r := &s.warmup
 	r.errand.finish(false)
 	for r.size > s.mostValues() && len(r.images) > 0 { // keys need the memory
 		s.dropImage(len(r.images) - 1)
@@ -51,12 +51,12 @@ func (s *Store) copyMore() bool {
 }
 
 // mostValues is how much memory copies and images may take.
-func (s *Store) mostValues() int64 { return min(s.room.Values(), s.copies.Reserved()) }
+func (s *Store) mostValues() int64 { return min(s.room.Values(), s.cache.Reserved()) }
 
 // holdsImage tells that there is memory for the image of a segment, and for as much again: the copies of the
 // first image are made before that goes.
 func (s *Store) holdsImage(g *segment) bool {
-	return s.copies.Size()+s.recall.size+2*g.end <= s.mostValues()
+	return s.cache.Size()+s.warmup.size+2*g.end <= s.mostValues()
 }
 
 // recallFirst is for how long an opening waits for images. While nobody is served they are read several times
@@ -66,13 +66,13 @@ const recallFirst = 4 * time.Second
 // recallSome reads images until the time is over, or the memory full.
 func (s *Store) recallSome() {
 	for end := time.Now().Add(recallFirst); time.Now().Before(end) && s.readImages(); {
-		s.recall.errand.finish(true)
+		s.warmup.errand.finish(true)
 	}
 }
 
 // readImages has the next segments read, and tells whether there are any, and memory for them.
 func (s *Store) readImages() bool {
-	r := &s.recall
+	r := &s.warmup
 	var list []*segment
 	for bytes := int64(0); bytes < imagesAtOnce; {
 		g := s.latestBefore(r.before)
@@ -104,7 +104,7 @@ func (s *Store) readImages() bool {
 }
 
 func (s *Store) dropImage(i int) {
-	r, g := &s.recall, s.recall.images[i]
+	r, g := &s.warmup, s.warmup.images[i]
 	r.images = slices.Delete(r.images, i, i+1)
 	r.size -= g.end
 	offheap.Release(g.image)
@@ -115,7 +115,7 @@ func (s *Store) dropImage(i int) {
 
 // copyFrom copies some values of the first image; false if there are no others, or no room.
 func (s *Store) copyFrom(g *segment) bool {
-	r := &s.recall.reader
+	r := &s.warmup.reader
 	if r.file == nil {
 		*r = reader{file: g.file, generation: g.generation, size: int64(len(g.image)), window: g.image}
 	}
@@ -128,9 +128,9 @@ func (s *Store) copyFrom(g *segment) bool {
 			s.find(g, &f)
 		}
 	}
-	s.copies.Touch(s.touched)
+	s.cache.Touch(s.touched)
 	for _, v := range slices.Backward(s.found) {
-		if len(v.value) <= valuecache.Most && !s.copies.Has(v.hash) && !s.copies.Put(v.hash, v.value, false) {
+		if len(v.value) <= valuecache.Most && !s.cache.Has(v.hash) && !s.cache.Put(v.hash, v.value, false) {
 			return false
 		}
 	}
@@ -160,10 +160,10 @@ func (s *Store) imageOf(at keydir.Place, length int) []byte {
 func (s *Store) touchImages(keys []replica.Touched) {
 	sum := byte(0)
 	for _, k := range keys {
-		if !k.Value || s.copies.Has(k.Hash) {
+		if !k.Value || s.cache.Has(k.Hash) {
 			continue
 		}
-		if at := s.heads.Near(k.DB, k.Hash); at.Segment != 0 {
+		if at := s.keydir.Near(k.DB, k.Hash); at.Segment != 0 {
 			for _, b := range s.imageOf(at, 1) {
 				sum += b
 			}

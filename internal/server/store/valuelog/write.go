@@ -21,10 +21,10 @@ import (
 // calls that Go's scheduler does not hear of would be no faster here.
 func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
 	bytes := sizeOf(batch)
-	s.upkeep(bytes)
+	s.maintain(bytes)
 	s.look(bytes)
 	what := s.what()
-	if what != wire.Roomy {
+	if what != wire.RoomAvailable {
 		bytes = s.sizeOfTaken(what, batch)
 	}
 	takes := bytes > 0 && s.makeRoom(bytes)
@@ -64,10 +64,10 @@ func (s *Store) touchWrites(writes []replica.Write) []replica.Touched {
 	if len(writes) == 1 {
 		return s.touched // it would only do the same twice
 	}
-	s.heads.Touch(s.touched)
+	s.keydir.Touch(s.touched)
 	var before [applyAtOnce]keydir.Place
 	for i, k := range s.touched {
-		before[i] = s.heads.Near(k.DB, k.Hash)
+		before[i] = s.keydir.Near(k.DB, k.Hash)
 	}
 	for _, at := range before[:len(writes)] {
 		if block := s.log.block(at); block != nil {
@@ -102,7 +102,7 @@ func (s *Store) what() wire.Room {
 	case s.room.Disk() == quota.Critical && !s.room.Holds(s.log.files.least):
 		return wire.Full
 	case s.log.files.failed != nil:
-		return wire.Tight
+		return wire.RoomLow
 	}
 	return s.room.What()
 }
@@ -113,7 +113,7 @@ func (s *Store) hasRoom(what wire.Room, w *replica.Write, held kv.Head) bool {
 }
 
 func (s *Store) apply(what wire.Room, lsn replica.LSN, hash kv.Hash, w *replica.Write) replica.Outcome {
-	held, _ := s.heads.Get(w.DB, hash, w.Key)
+	held, _ := s.keydir.Get(w.DB, hash, w.Key)
 	out := replica.Outcome{Code: s.judge(w, held), Prev: held.Head, Head: held.Head}
 	if out.Code == wire.Applied && !s.hasRoom(what, w, held.Head) {
 		out.Code = wire.NoRoom
@@ -154,7 +154,7 @@ func (s *Store) judge(w *replica.Write, held keydir.Entry) wire.Outcome {
 }
 
 func (s *Store) held(w *replica.Write) keydir.Entry {
-	held, _ := s.heads.Get(w.DB, kv.HashKey(w.DB, w.Key), w.Key)
+	held, _ := s.keydir.Get(w.DB, kv.HashKey(w.DB, w.Key), w.Key)
 	return held
 }
 
@@ -173,7 +173,7 @@ func (s *Store) refuse(batch []replica.Write, outcomes []replica.Outcome) (repli
 // put sets what is held of a key.
 func (s *Store) put(hash kv.Hash, e *entry, lsn replica.LSN, place keydir.Place, held keydir.Entry) {
 	s.log.hold(held.At, -weight(e.key, held.Head))
-	s.heads.Put(e.db, hash, e.key, e.head, lsn, place)
+	s.keydir.Put(e.db, hash, e.key, e.head, lsn, place)
 	s.log.hold(place, weight(e.key, e.head))
 }
 
@@ -184,7 +184,7 @@ func (s *Store) drop(db kv.DB, hash kv.Hash, key []byte, held keydir.Entry) {
 	}
 	s.log.hold(held.At, -weight(key, held.Head))
 	s.dropCopy(hash)
-	s.heads.Remove(db, hash, key)
+	s.keydir.Remove(db, hash, key)
 }
 
 // begin begins a frame, in the memory of the one before.
@@ -245,16 +245,16 @@ func flushItem(db kv.DB, version kv.Version) uint64 {
 }
 
 // Forget removes what is past of a partition.
-func (s *Store) Forget(p kv.Partition, past kv.Past) (replica.LSN, error) {
-	s.upkeep(0)
-	if err := s.err(); err != nil || s.heads.Soonest(p) > past.Expired || !s.forget(p, past) {
+func (s *Store) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
+	s.maintain(0)
+	if err := s.err(); err != nil || s.keydir.Soonest(p) > past.Expired || !s.forget(p, past) {
 		return s.LSN(), err
 	}
 	return s.one(&entry{op: opForget, part: p, past: past}, s.LSN()+1)
 }
 
-func (s *Store) forget(p kv.Partition, past kv.Past) (some bool) {
-	for _, db := range s.heads.Databases(p) {
+func (s *Store) forget(p kv.Partition, past kv.GCHorizon) (some bool) {
+	for _, db := range s.keydir.Databases(p) {
 		some = s.removeWhere(p, db, past.Has) || some
 	}
 	return some
@@ -270,26 +270,26 @@ type doomed struct {
 // whether there are some.
 func (s *Store) removeWhere(p kv.Partition, db kv.DB, is func(kv.Head) bool) bool {
 	s.doomed = s.doomed[:0]
-	for it := s.heads.Seek(p, kv.Cursor{DB: db, Hash: p.First()}); it.Next() && it.DB() == db; {
+	for it := s.keydir.Seek(p, kv.Cursor{DB: db, Hash: p.First()}); it.Next() && it.DB() == db; {
 		if is(it.Head()) {
 			s.doomed = append(s.doomed, doomed{hash: kv.HashKey(db, it.Key()), key: it.Key()})
 		}
 	}
 	for _, d := range s.doomed {
-		held, _ := s.heads.Get(db, d.hash, d.key)
+		held, _ := s.keydir.Get(db, d.hash, d.key)
 		s.drop(db, d.hash, d.key, held)
 	}
 	if len(s.doomed) == 0 {
 		return false
 	}
-	s.heads.Tidy(p, db)
+	s.keydir.Tidy(p, db)
 	return true
 }
 
 // Remove takes a record out as if it had never been written.
 func (s *Store) Remove(db kv.DB, key []byte) (replica.LSN, error) {
 	hash := kv.HashKey(db, key)
-	held, ok := s.heads.Get(db, hash, key)
+	held, ok := s.keydir.Get(db, hash, key)
 	if err := s.err(); err != nil || !ok {
 		return s.LSN(), err
 	}
@@ -358,4 +358,4 @@ func (s *Store) format() diskformat.Format {
 }
 
 // sum changes with every head, every flush, the identity and the layout.
-func (s *Store) sum() uint64 { return s.heads.Sum() + s.flushSum + s.identitySum + s.layoutSum }
+func (s *Store) sum() uint64 { return s.keydir.Sum() + s.flushSum + s.identitySum + s.layoutSum }

@@ -18,7 +18,7 @@ const servers = 2
 
 // Redis is a redis-server that keeps nothing on disk. The settings are further flags of it.
 func Redis(settings ...string) Kind {
-	return Kind{Name: "redis", start: func(ctx context.Context, p *Party) error {
+	return Kind{Name: "redis", start: func(ctx context.Context, p *Target) error {
 		if err := p.redis("server", p.Addr.Port(), append([]string{"--appendonly", "no"}, settings...)...); err != nil {
 			return err
 		}
@@ -28,7 +28,7 @@ func Redis(settings ...string) Kind {
 
 // RedisReplica is a redis-server with a replica. Both sync each write, and a client waits for both.
 func RedisReplica() Kind {
-	return Kind{Name: "redis-replica", Confirm: "WAIT 1 0", start: func(ctx context.Context, p *Party) error {
+	return Kind{Name: "redis-replica", Confirm: "WAIT 1 0", start: func(ctx context.Context, p *Target) error {
 		synced := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
 		if err := p.redis("master", p.Addr.Port(), synced...); err != nil {
 			return err
@@ -44,7 +44,7 @@ func RedisReplica() Kind {
 	}}
 }
 
-func (p *Party) redis(name string, port uint16, args ...string) error {
+func (p *Target) redis(name string, port uint16, args ...string) error {
 	dir := filepath.Join(p.folder, name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (p *Party) redis(name string, port uint16, args ...string) error {
 
 // Store is a router with two servers. The settings are further flags of the router.
 func Store(name string, b testbed.Binaries, settings ...string) Kind {
-	return Kind{Name: name, start: func(ctx context.Context, p *Party) error {
+	return Kind{Name: name, start: func(ctx context.Context, p *Target) error {
 		links := testbed.FreePort().String()
 		args := append([]string{
 			"--clients", p.Addr.String(), "--servers", links, "--number-of-servers", strconv.Itoa(servers), "--duplication", "1",
@@ -69,7 +69,7 @@ func Store(name string, b testbed.Binaries, settings ...string) Kind {
 }
 
 // servers starts those of a store, and waits until they are in sync.
-func (p *Party) servers(ctx context.Context, b testbed.Binaries, args ...string) error {
+func (p *Target) servers(ctx context.Context, b testbed.Binaries, args ...string) error {
 	for n := range servers {
 		if err := p.program(fmt.Sprint("server-", n), b.Server, append(args, "--number", strconv.Itoa(n))...); err != nil {
 			return err
@@ -82,7 +82,7 @@ func (p *Party) servers(ctx context.Context, b testbed.Binaries, args ...string)
 
 // Trio is Store with three routers. Clients ask router 0, which founds the group and so leads it.
 func Trio(b testbed.Binaries) Kind {
-	return Kind{Name: "trio", start: func(ctx context.Context, p *Party) error {
+	return Kind{Name: "trio", start: func(ctx context.Context, p *Target) error {
 		free := func() string { return testbed.FreePort().String() }
 		routers, links := []string{free(), free(), free()}, []string{free(), free(), free()}
 		secret := filepath.Join(p.folder, "secret")
@@ -97,7 +97,7 @@ func Trio(b testbed.Binaries) Kind {
 	}}
 }
 
-func (p *Party) program(name, binary string, args ...string) error {
+func (p *Target) program(name, binary string, args ...string) error {
 	return p.run(&testbed.Program{
 		Name: name, Binary: binary, Dir: filepath.Join(p.folder, name), Args: append([]string{"--ops", "127.0.0.1:0"}, args...),
 	})
@@ -106,7 +106,7 @@ func (p *Party) program(name, binary string, args ...string) error {
 // Control is a program that never changes: see Serve. By it the figures of two machines can be
 // compared.
 func Control() Kind {
-	return Kind{Name: "control", start: func(ctx context.Context, p *Party) error {
+	return Kind{Name: "control", start: func(ctx context.Context, p *Target) error {
 		self, err := os.Executable()
 		if err != nil {
 			return err

@@ -26,11 +26,11 @@ type Kind struct {
 	// Confirm is the command by which a client of it makes sure of its writes; empty = it need not.
 	Confirm string
 
-	start func(context.Context, *Party) error
+	start func(context.Context, *Target) error
 }
 
-// Party is a running store.
-type Party struct {
+// Target is a running store.
+type Target struct {
 	Kind
 	Addr      netip.AddrPort // for clients
 	folder    string
@@ -38,8 +38,8 @@ type Party struct {
 }
 
 // Start starts a party whose data are below the folder, and waits until it is ready.
-func (k Kind) Start(ctx context.Context, folder string) (*Party, error) {
-	p := &Party{Kind: k, Addr: testbed.FreePort(), folder: filepath.Join(folder, k.Name), processes: map[string]*testbed.Program{}}
+func (k Kind) Start(ctx context.Context, folder string) (*Target, error) {
+	p := &Target{Kind: k, Addr: testbed.FreePort(), folder: filepath.Join(folder, k.Name), processes: map[string]*testbed.Program{}}
 	if err := os.Mkdir(p.folder, 0o755); err != nil {
 		return nil, err
 	}
@@ -51,13 +51,13 @@ func (k Kind) Start(ctx context.Context, folder string) (*Party, error) {
 }
 
 // run starts one process.
-func (p *Party) run(program *testbed.Program) error {
+func (p *Target) run(program *testbed.Program) error {
 	p.processes[program.Name] = program
 	return program.Start()
 }
 
 // Names gives the processes whose names begin like this.
-func (p *Party) Names(prefix string) (list []string) {
+func (p *Target) Names(prefix string) (list []string) {
 	for name := range p.processes {
 		if strings.HasPrefix(name, prefix) {
 			list = append(list, name)
@@ -68,10 +68,10 @@ func (p *Party) Names(prefix string) (list []string) {
 }
 
 // Kill ends one process at once.
-func (p *Party) Kill(name string) { p.processes[name].Kill() }
+func (p *Target) Kill(name string) { p.processes[name].Kill() }
 
 // Lose kills a process for good. A party that has none of this name is as it was.
-func (p *Party) Lose(name string) {
+func (p *Target) Lose(name string) {
 	if p.processes[name] != nil {
 		p.Kill(name)
 		delete(p.processes, name)
@@ -79,7 +79,7 @@ func (p *Party) Lose(name string) {
 }
 
 // Again starts a process that was killed, with the data it had. If wiped is set, it has none.
-func (p *Party) Again(name string, wiped bool) error {
+func (p *Target) Again(name string, wiped bool) error {
 	if wiped {
 		if err := os.RemoveAll(p.processes[name].Dir); err != nil {
 			return err
@@ -89,7 +89,7 @@ func (p *Party) Again(name string, wiped bool) error {
 }
 
 // answers waits until a client gets an answer that is no error.
-func (p *Party) answers(ctx context.Context, command ...any) error {
+func (p *Target) answers(ctx context.Context, command ...any) error {
 	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true, ReadTimeout: startTimeout, Protocol: 2})
 	defer client.Close()
 	return testbed.Until(ctx, startTimeout, p.Name+" answers", func(ctx context.Context) (bool, string) {
@@ -99,7 +99,7 @@ func (p *Party) answers(ctx context.Context, command ...any) error {
 }
 
 // logs is the end of what its processes said.
-func (p *Party) logs() (text string) {
+func (p *Target) logs() (text string) {
 	for _, program := range p.processes {
 		text += fmt.Sprintf("%s: %s\n", program.Name, program.Tail(5))
 	}
@@ -107,7 +107,7 @@ func (p *Party) logs() (text string) {
 }
 
 // Stop ends its processes at once and removes its data.
-func (p *Party) Stop() error {
+func (p *Target) Stop() error {
 	for name := range p.processes {
 		p.Kill(name)
 	}

@@ -15,7 +15,7 @@ const Tick = 10 * time.Millisecond
 
 // CPU is the processor time that its processes have used, with their ended children (a redis-server
 // rewrites its log in one).
-func (p *Party) CPU() (sum time.Duration, err error) {
+func (p *Target) CPU() (sum time.Duration, err error) {
 	for name := range p.processes {
 		used, err := p.CPUOf(name)
 		if err != nil {
@@ -27,7 +27,7 @@ func (p *Party) CPU() (sum time.Duration, err error) {
 }
 
 // CPUOf is the processor time that one process has used since it was started.
-func (p *Party) CPUOf(name string) (time.Duration, error) {
+func (p *Target) CPUOf(name string) (time.Duration, error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.processes[name].Pid()))
 	if err != nil {
 		return 0, err
@@ -52,7 +52,7 @@ func processorTime(stat []byte) (sum time.Duration, err error) {
 }
 
 // Memory is what its processes hold of the machine's, in bytes, without the pages of files.
-func (p *Party) Memory() (sum int, err error) {
+func (p *Target) Memory() (sum int, err error) {
 	for _, program := range p.processes {
 		_, resident, shared, err := program.Memory()
 		if err != nil {
@@ -64,4 +64,4 @@ func (p *Party) Memory() (sum int, err error) {
 }
 
 // Disk is what its files take, in bytes.
-func (p *Party) Disk() (int, error) { return testbed.Disk(p.folder) }
+func (p *Target) Disk() (int, error) { return testbed.Disk(p.folder) }

@@ -122,7 +122,7 @@ func (r *run) becomes(key int, h kv.Head) {
 	r.clock += 2
 	c.In = step.Input{Op: step.OpFlush, DB: k.DB, Key: k.Name}
 	if h.Kind == kv.Live {
-		c.In.Op, c.In.Do, c.In.Value = step.OpCommand, command.Set, r.recordOf(k, h)
+		c.In.Op, c.In.Cmd, c.In.Value = step.OpCommand, command.Set, r.recordOf(k, h)
 		if h.Expiry != 0 {
 			c.In.Flags, c.In.N = command.PXAT, h.Expiry
 		}
@@ -139,7 +139,7 @@ func (r *run) mayGo(key int) {
 	r.clock++
 	r.history.Calls = append(r.history.Calls, &oracle.Call{
 		Client: oracle.MaxClients - 1, Key: key, Began: r.clock, Ended: math.MaxInt64, High: math.MaxInt64, Unknown: true,
-		In: step.Input{Op: step.OpCommand, Do: command.Del, DB: k.DB, Key: k.Name},
+		In: step.Input{Op: step.OpCommand, Cmd: command.Del, DB: k.DB, Key: k.Name},
 	})
 }
 

@@ -124,7 +124,7 @@ func (r *run) admit(call *oracle.Call) *oracle.Call {
 	if c.In.Flags&command.PXAT != 0 && c.In.N != drawnPast {
 		c.In.N += r.w.Now().Wall
 	}
-	if c.In.Do == command.GetRange {
+	if c.In.Cmd == command.GetRange {
 		c.In.M = -1 // all there is
 	}
 	r.noteApart()
@@ -164,7 +164,7 @@ func (r *run) reply(rp step.Reply, b []byte) {
 		r.out.Answers["answered"]++
 		c.Ended, c.High = r.clock, r.inside().Vitals().Expiry
 		c.Code, c.Text, c.Value, c.N = rp.Code, rp.Text, string(b), rp.N
-		if c.In.Do == command.GetRange && len(b) == 0 {
+		if c.In.Cmd == command.GetRange && len(b) == 0 {
 			c.Code = command.Nil // nobody writes an empty value
 		}
 		r.noteApart()

@@ -238,7 +238,7 @@ var StateNames = [states]string{
 func (r *run) saw(s state) { r.out.Seen[s]++ }
 
 var eventStates = map[step.EventKind]state{
-	step.EventOwed: stateOwed, step.EventBuffered: stateBuffered, step.EventPaid: statePaid,
+	step.EventOwed: stateOwed, step.EventBuffered: stateBuffered, step.EventEarlyCorrection: statePaid,
 	step.EventLateCorrection: stateLateCorrection, step.EventDirty: stateDirty, step.EventClean: stateClean,
 	step.EventServerWiped: stateWiped, step.EventServerRolledBack: stateRolledBack, step.EventServerAway: stateAway,
 	step.EventServerBehind: stateBehind, step.EventFlush: stateFlush, step.EventPause: statePause,
@@ -312,7 +312,7 @@ func (r *run) applied(_ placement.Server, f *wire.Frame) {
 	case wire.NoRoom:
 		r.saw(stateTight)
 	}
-	if f.Relaxed {
+	if f.NoSync {
 		r.saw(stateRelaxed)
 	}
 }

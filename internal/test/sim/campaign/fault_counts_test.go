@@ -21,7 +21,7 @@ func TestSkippedFaultIsNotCountedAsApplied(t *testing.T) {
 	r.finish(func() {
 		r.boot()
 		for _, name := range []string{"gets an old volume", "starts"} {
-			i := slices.IndexFunc(damages, func(m mishap) bool { return m.name == name })
+			i := slices.IndexFunc(damages, func(m faultSpec) bool { return m.name == name })
 			r.happen(targetDownServer, &damages[i], &Step{})
 		}
 	})

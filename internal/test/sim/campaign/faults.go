@@ -7,9 +7,9 @@ import (
 // A mishap is something that a step does to the world. Rows names the lines of the table of faults
 // in tables.md that it is a part of. One without weight is never drawn. do reports whether the fault was
 // applied: false means that a precondition did not hold, and the fault was skipped.
-type mishap struct {
+type faultSpec struct {
 	name   string
-	rows   []row
+	rows   []faultClass
 	weight uint32
 	do     func(r *run, s *Step) (applied bool)
 }
@@ -23,7 +23,7 @@ func always(do func(*run, *Step)) func(*run, *Step) bool {
 }
 
 // choose picks a fault by the step's number.
-func choose(from []mishap, which uint32) *mishap {
+func choose(from []faultSpec, which uint32) *faultSpec {
 	total := uint32(0)
 	for i := range from {
 		total += from[i].weight
@@ -39,12 +39,12 @@ func choose(from []mishap, which uint32) *mishap {
 }
 
 // inject does one of the faults.
-func (r *run) inject(target string, from []mishap, s *Step) {
+func (r *run) inject(target string, from []faultSpec, s *Step) {
 	r.happen(target, choose(from, s.Which), s)
 }
 
 // happen tries a fault, and counts it as applied or skipped.
-func (r *run) happen(target string, f *mishap, s *Step) {
+func (r *run) happen(target string, f *faultSpec, s *Step) {
 	if r.trace {
 		r.notef("fault: %s, server %d, %d ms", f.name, s.Server, s.Millis)
 	}

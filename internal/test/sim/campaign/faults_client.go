@@ -7,16 +7,16 @@ import (
 )
 
 // clientFaults are what clients do beside asking in peace.
-var clientFaults = []mishap{
-	{"vanishes with calls under way", []row{rowClients}, 4, func(r *run, s *Step) bool {
+var clientFaults = []faultSpec{
+	{"vanishes with calls under way", []faultClass{rowClients}, 4, func(r *run, s *Step) bool {
 		return r.vanish(int(s.Roll) % r.p.Clients)
 	}},
-	{"a flush races everything", []row{rowDelete}, 1, func(r *run, s *Step) bool {
+	{"a flush races everything", []faultClass{rowDelete}, 1, func(r *run, s *Step) bool {
 		return r.ask(r.p.flush(r.p.Keys[s.Key].DB))
 	}},
-	{"writes while every copy of a key is away", []row{rowBuffer}, 3, always(func(r *run, s *Step) { r.orphanKey(s) })},
-	{"a long pipeline for one key", []row{rowClients}, 2, (*run).pipeline},
-	{"an expiry races everything", []row{rowDelete}, 2, (*run).expireSoon},
+	{"writes while every copy of a key is away", []faultClass{rowBuffer}, 3, always(func(r *run, s *Step) { r.orphanKey(s) })},
+	{"a long pipeline for one key", []faultClass{rowClients}, 2, (*run).pipeline},
+	{"an expiry races everything", []faultClass{rowDelete}, 2, (*run).expireSoon},
 }
 
 // orphanKey unplugs every copy of a key.
@@ -45,9 +45,9 @@ func (r *run) pipeline(s *Step) bool {
 	}
 	sent := false
 	for i := range depth {
-		in := step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: pipelined(s, i)}
+		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelined(s, i)}
 		if i%5 == 4 {
-			in.Do, in.Value = command.Get, nil
+			in.Cmd, in.Value = command.Get, nil
 		}
 		sent = r.ask(&oracle.Call{Client: client, Key: s.Key, In: in}) || sent
 	}
@@ -64,6 +64,6 @@ func (r *run) expireSoon(s *Step) bool {
 		return false
 	}
 	return r.ask(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{
-		Do: command.PExpire, DB: k.DB, Key: k.Name, Flags: command.PX, N: int64(1 + s.Roll>>8%200),
+		Cmd: command.PExpire, DB: k.DB, Key: k.Name, Flags: command.PX, N: int64(1 + s.Roll>>8%200),
 	}})
 }

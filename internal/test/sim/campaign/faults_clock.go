@@ -21,21 +21,21 @@ const (
 )
 
 // clockFaults move the wall clock. It is the router's; servers have no use for one.
-var clockFaults = []mishap{
-	{"steps", []row{rowClocks}, 6, func(r *run, s *Step) bool {
+var clockFaults = []faultSpec{
+	{"steps", []faultClass{rowClocks}, 6, func(r *run, s *Step) bool {
 		return r.jump([]int64{-hour, -1000, -50, 50, 700, 5000}[s.Roll%6])
 	}},
-	{"is hours or years off", []row{rowClocks}, 2, func(r *run, s *Step) bool {
+	{"is hours or years off", []faultClass{rowClocks}, 2, func(r *run, s *Step) bool {
 		return r.jump([]int64{-10 * year, -5 * hour, 7 * hour, year}[s.Roll%4])
 	}},
-	{"is ahead for a second, and keys are given the moment of their end", []row{rowClocks}, 2, always(func(r *run, s *Step) {
+	{"is ahead for a second, and keys are given the moment of their end", []faultClass{rowClocks}, 2, always(func(r *run, s *Step) {
 		r.jump(600_000)
 		r.endAt(s, 700)
 		r.w.Pass(1000)
 		r.jump(-600_000)
 		r.endAt(s, 700)
 	})},
-	{"strobes", []row{rowClocks}, 1, always(func(r *run, s *Step) {
+	{"strobes", []faultClass{rowClocks}, 1, always(func(r *run, s *Step) {
 		for range 4 {
 			r.jump(hour)
 			r.w.Settle()
@@ -43,7 +43,7 @@ var clockFaults = []mishap{
 			r.w.Settle()
 		}
 	})},
-	{"jumps while the router is down", []row{rowClocks}, 3, func(r *run, s *Step) bool {
+	{"jumps while the router is down", []faultClass{rowClocks}, 3, func(r *run, s *Step) bool {
 		if r.w.Router.Down() || !r.mayEnd() {
 			return false
 		}
@@ -55,7 +55,7 @@ var clockFaults = []mishap{
 }
 
 // clockFaultsHere leaves out the last of clockFaults with three routers: it restarts the only router.
-func (r *run) clockFaultsHere() []mishap {
+func (r *run) clockFaultsHere() []faultSpec {
 	if r.trio != nil {
 		return clockFaults[:len(clockFaults)-1]
 	}
@@ -69,7 +69,7 @@ func (r *run) endAt(s *Step, millis int64) {
 		return
 	}
 	r.ask(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{
-		Do: command.Set, DB: k.DB, Key: k.Name, Value: pipelined(s, int(r.tag)), Flags: command.PXAT, N: millis,
+		Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelined(s, int(r.tag)), Flags: command.PXAT, N: millis,
 	}})
 	r.w.Settle()
 }
@@ -115,7 +115,7 @@ func (r *run) foreign(s *Step) bool {
 	if outcome[0].Code == wire.Applied {
 		r.clock++
 		c := &oracle.Call{Key: s.Key, Began: r.clock, Ended: math.MaxInt64, High: math.MaxInt64, Unknown: true}
-		c.In = step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: value}
+		c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}
 		r.history.Calls = append(r.history.Calls, c)
 		r.saw(stateForeign)
 	}

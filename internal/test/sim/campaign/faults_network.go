@@ -3,42 +3,42 @@ package campaign
 import "github.com/distributedstorage/ds/internal/test/sim"
 
 // networkFaults happen to the link of a server.
-var networkFaults = []mishap{
-	{"breaks", []row{rowPartition}, 2, func(r *run, s *Step) bool { return hangUp(r.w.Servers[s.Server]) }},
-	{"is reset in the middle of a reply", []row{rowSlow}, 2, func(r *run, s *Step) bool {
+var networkFaults = []faultSpec{
+	{"breaks", []faultClass{rowPartition}, 2, func(r *run, s *Step) bool { return hangUp(r.w.Servers[s.Server]) }},
+	{"is reset in the middle of a reply", []faultClass{rowSlow}, 2, func(r *run, s *Step) bool {
 		srv := r.w.Servers[s.Server]
 		srv.DeliverSome(s.Amount)
 		return hangUp(srv)
 	}},
-	{"is unplugged", []row{rowPartition}, 2, onLink(func(r *run, s *Step) {
+	{"is unplugged", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
 		srv := r.holdServer(s)
 		srv.Unplugged = true
 		srv.HangUp()
 	})},
-	{"carries nothing to the server", []row{rowPartition}, 3, onLink(func(r *run, s *Step) { r.holdServer(s).HoldIn = true })},
-	{"carries nothing to the router", []row{rowPartition}, 3, onLink(func(r *run, s *Step) { r.holdServer(s).HoldOut = true })},
-	{"is clogged both ways", []row{rowPartition}, 2, onLink(func(r *run, s *Step) {
+	{"carries nothing to the server", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) { r.holdServer(s).HoldIn = true })},
+	{"carries nothing to the router", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) { r.holdServer(s).HoldOut = true })},
+	{"is clogged both ways", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
 		srv := r.holdServer(s)
 		srv.HoldIn, srv.HoldOut = true, true
 	})},
-	{"is clogged for minutes", []row{rowFrames}, 1, onLink(func(r *run, s *Step) {
+	{"is clogged for minutes", []faultClass{rowFrames}, 1, onLink(func(r *run, s *Step) {
 		srv := r.w.Servers[s.Server]
 		r.hold(s.Server, 60*s.Millis)
 		r.ails(s.Server)
 		srv.HoldIn = true
 	})},
-	{"flaps", []row{rowPartition}, 2, onLink(func(r *run, s *Step) { r.flaps[s.Server] = r.now() + s.Millis })},
-	{"is far away", []row{rowSlow}, 2, onLink(func(r *run, s *Step) {
+	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.flaps[s.Server] = r.now() + s.Millis })},
+	{"is far away", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
 		r.weather(s, sim.Weather{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
 	})},
-	{"carries a few KB/s", []row{rowSlow}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{PerTick: int(20 + s.Roll%100)}) })},
-	{"carries a few MB/s", []row{rowSlow}, 4, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)}) })},
-	{"carries no large values", []row{rowSlow}, 4, onLink(func(r *run, s *Step) { r.holdServer(s).HoldLarge = true })},
-	{"is cut while it carries a large value", []row{rowSlow}, 3, (*run).cutLarge},
-	{"loses frames", []row{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Lost: share(s)}) })},
-	{"repeats frames", []row{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Doubled: share(s)}) })},
-	{"swaps frames", []row{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Delay: 20, Swapped: share(s)}) })},
-	{"flips bits", []row{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Damaged: share(s)}) })},
+	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{PerTick: int(20 + s.Roll%100)}) })},
+	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)}) })},
+	{"carries no large values", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.holdServer(s).HoldLarge = true })},
+	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, (*run).cutLarge},
+	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Lost: share(s)}) })},
+	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Doubled: share(s)}) })},
+	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Delay: 20, Swapped: share(s)}) })},
+	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Damaged: share(s)}) })},
 }
 
 // hangUp closes a server's link, and reports whether it had one.

@@ -6,40 +6,40 @@ import (
 )
 
 // routerFaults happen to a router that runs.
-var routerFaults = []mishap{
-	{"killed", []row{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.killRouter(0, 0) })},
-	{"killed while its journal syncs", []row{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
+var routerFaults = []faultSpec{
+	{"killed", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.killRouter(0, 0) })},
+	{"killed while its journal syncs", []faultClass{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
 		if !r.loadJournal(s) {
 			return false
 		}
 		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
 		return true
 	}},
-	{"stopped", []row{rowRouter}, 2, always(func(r *run, _ *Step) {
+	{"stopped", []faultClass{rowRouter}, 2, always(func(r *run, _ *Step) {
 		r.w.Router.Stop()
 		r.orphan()
 		r.orphanJoint()
 	})},
-	{"its journal fails", []row{rowDisk}, 2, (*run).failJournal},
-	{"its disk stalls", []row{rowDisk}, 6, always(func(r *run, s *Step) {
+	{"its journal fails", []faultClass{rowDisk}, 2, (*run).failJournal},
+	{"its disk stalls", []faultClass{rowDisk}, 6, always(func(r *run, s *Step) {
 		r.hold(len(r.w.Servers), s.Millis)
 		r.w.Router.HoldSync = true
 	})},
-	{"its disk is full", []row{rowDisk}, 2, (*run).tightJournal},
-	{"vanishes without a word", []row{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
+	{"its disk is full", []faultClass{rowDisk}, 2, (*run).tightJournal},
+	{"vanishes without a word", []faultClass{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
 		r.w.Router.Vanish()
 		r.orphan()
 		r.orphanJoint()
 	})},
-	{"ends with all servers", []row{rowRouter}, 1, always(func(r *run, s *Step) {
+	{"ends with all servers", []faultClass{rowRouter}, 1, always(func(r *run, s *Step) {
 		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
 		for n := range r.w.Servers {
 			r.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
 		}
 	})},
-	{"a bit of its journal flips", []row{rowTorn}, 2, (*run).rotJournal},
-	{"paused", []row{rowPause}, 2, always(func(r *run, s *Step) { r.w.PauseRouter(s.Millis) })},
-	{"paused with all servers", []row{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
+	{"a bit of its journal flips", []faultClass{rowTorn}, 2, (*run).rotJournal},
+	{"paused", []faultClass{rowPause}, 2, always(func(r *run, s *Step) { r.w.PauseRouter(s.Millis) })},
+	{"paused with all servers", []faultClass{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
 }
 
 // routerFault starts a router that is down; one that runs has a fault.

@@ -10,65 +10,65 @@ import (
 )
 
 // serverFaults happen to a server that runs, damages to one that is down, before it starts again.
-var serverFaults, damages []mishap
+var serverFaults, damages []faultSpec
 
 func init() {
-	serverFaults = []mishap{
-		{"loses its power", []row{rowKill, rowPower}, 4, always(func(r *run, s *Step) { r.killServer(s, 0) })},
-		{"is killed, a part of its last writes on disk", []row{rowKill, rowTorn}, 3, always(func(r *run, s *Step) { r.killServer(s, s.Amount) })},
-		{"is stopped in order", []row{rowKill}, 3, always(func(r *run, s *Step) {
+	serverFaults = []faultSpec{
+		{"loses its power", []faultClass{rowKill, rowPower}, 4, always(func(r *run, s *Step) { r.killServer(s, 0) })},
+		{"is killed, a part of its last writes on disk", []faultClass{rowKill, rowTorn}, 3, always(func(r *run, s *Step) { r.killServer(s, s.Amount) })},
+		{"is stopped in order", []faultClass{rowKill}, 3, always(func(r *run, s *Step) {
 			r.ails(s.Server)
 			r.w.Servers[s.Server].Stop()
 		})},
-		{"goes without a word", []row{rowPower, rowSlow}, 2, always(func(r *run, s *Step) {
+		{"goes without a word", []faultClass{rowPower, rowSlow}, 2, always(func(r *run, s *Step) {
 			r.ails(s.Server)
 			r.w.Servers[s.Server].Vanish(r.cut(s.Server, 0))
 			r.saw(stateHalfOpen)
 		})},
-		{"is killed with every other", []row{rowKill}, 1, always(func(r *run, s *Step) {
+		{"is killed with every other", []faultClass{rowKill}, 1, always(func(r *run, s *Step) {
 			for n := range r.w.Servers {
 				r.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
 			}
 		})},
-		{"is paused", []row{rowPause}, 3, always(func(r *run, s *Step) { r.holdServer(s).Paused = true })},
-		{"its disk stalls", []row{rowDisk}, 3, always(func(r *run, s *Step) { r.holdServer(s).HoldSync = true })},
-		{"its disk stalls for 10 s", []row{rowDisk}, 1, always(func(r *run, s *Step) {
+		{"is paused", []faultClass{rowPause}, 3, always(func(r *run, s *Step) { r.holdServer(s).Paused = true })},
+		{"its disk stalls", []faultClass{rowDisk}, 3, always(func(r *run, s *Step) { r.holdServer(s).HoldSync = true })},
+		{"its disk stalls for 10 s", []faultClass{rowDisk}, 1, always(func(r *run, s *Step) {
 			r.hold(s.Server, 10_000)
 			r.ails(s.Server)
 			r.w.Servers[s.Server].HoldSync = true
 		})},
-		{"its disk is full", []row{rowDisk}, 2, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{Full: true}) })},
-		{"its disk has no room for records", []row{rowDisk}, 2, always(func(r *run, s *Step) {
-			r.badDisk(s, serverdisk.Faults{Room: wire.Tight + wire.Room(s.Roll%2)})
+		{"its disk is full", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{Full: true}) })},
+		{"its disk has no room for records", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
+			r.badDisk(s, serverdisk.Faults{Room: wire.RoomLow + wire.Room(s.Roll%2)})
 		})},
-		{"loses its power at a sync", []row{rowPower, rowTorn}, 3, (*run).cutPower},
-		{"its next sync fails", []row{rowDisk}, 2, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{SyncFails: true}) })},
-		{"its values can't be read", []row{rowDisk}, 2, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{ReadFails: true}) })},
-		{"its values come late", []row{rowDisk}, 4, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{ReadMillis: 1 << (s.Roll % 12)}) })},
-		{"a bit of a value flips", []row{rowTorn}, 4, func(r *run, s *Step) bool { return r.rot(s.Server, s.Key) }},
-		{"bits flip, elsewhere on every copy", []row{rowTorn}, 2, (*run).rotEverywhere},
-		{"holds a record of another router", []row{rowClocks}, 6, (*run).foreign},
-		{"a backup of its volume is made", []row{rowWiped}, 3, always(func(r *run, s *Step) {
+		{"loses its power at a sync", []faultClass{rowPower, rowTorn}, 3, (*run).cutPower},
+		{"its next sync fails", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{SyncFails: true}) })},
+		{"its values can't be read", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{ReadFails: true}) })},
+		{"its values come late", []faultClass{rowDisk}, 4, always(func(r *run, s *Step) { r.badDisk(s, serverdisk.Faults{ReadMillis: 1 << (s.Roll % 12)}) })},
+		{"a bit of a value flips", []faultClass{rowTorn}, 4, func(r *run, s *Step) bool { return r.rot(s.Server, s.Key) }},
+		{"bits flip, elsewhere on every copy", []faultClass{rowTorn}, 2, (*run).rotEverywhere},
+		{"holds a record of another router", []faultClass{rowClocks}, 6, (*run).foreign},
+		{"a backup of its volume is made", []faultClass{rowWiped}, 3, always(func(r *run, s *Step) {
 			r.backups[s.Server] = &backup{r.w.Servers[s.Server].Snapshot(), r.sessions[s.Server]}
 		})},
 	}
-	damages = []mishap{
-		{"starts", []row{rowKill}, 6, always(func(*run, *Step) {})},
-		{"is wiped", []row{rowWiped}, 3, func(r *run, s *Step) bool {
+	damages = []faultSpec{
+		{"starts", []faultClass{rowKill}, 6, always(func(*run, *Step) {})},
+		{"is wiped", []faultClass{rowWiped}, 3, func(r *run, s *Step) bool {
 			if !r.expendable(s.Server) {
 				return false
 			}
 			r.wipe(s.Server)
 			return true
 		}},
-		{"gets an old volume", []row{rowWiped}, 3, func(r *run, s *Step) bool { return r.restore(s.Server) }},
-		{"gets the volume of another", []row{rowWiped}, 1, (*run).mixUp},
-		{"a file of its volume is damaged, cut off or lost", []row{rowTorn}, 3, (*run).spoil},
+		{"gets an old volume", []faultClass{rowWiped}, 3, func(r *run, s *Step) bool { return r.restore(s.Server) }},
+		{"gets the volume of another", []faultClass{rowWiped}, 1, (*run).mixUp},
+		{"a file of its volume is damaged, cut off or lost", []faultClass{rowTorn}, 3, (*run).spoil},
 	}
 }
 
 // damagesHere are those that can happen to a volume: the last is of files, and the model has none.
-func (r *run) damagesHere() []mishap {
+func (r *run) damagesHere() []faultSpec {
 	if r.p.Engine == engineDurable {
 		return damages
 	}

@@ -14,13 +14,13 @@ import (
 
 // volumeFaults happen to the volume of a router that runs, or make two routers of it, in the runs
 // that are for it.
-var volumeFaults = []mishap{
-	{"its journal is lost", []row{rowJournal}, 2, (*run).loseJournal},
-	{"a copy of its journal is made", []row{rowJournal}, 3, func(r *run, _ *Step) bool { return r.copyJournal() }},
-	{"an older copy of its journal is restored", []row{rowJournal}, 4, (*run).restoreJournal},
-	{"starts on an empty volume by mistake", []row{rowJournal}, 3, (*run).mistakeVolume},
-	{"is paused, and another takes its place", []row{rowTwins}, 3, (*run).replace},
-	{"that was replaced resumes", []row{rowTwins}, 6, (*run).resume},
+var volumeFaults = []faultSpec{
+	{"its journal is lost", []faultClass{rowJournal}, 2, (*run).loseJournal},
+	{"a copy of its journal is made", []faultClass{rowJournal}, 3, func(r *run, _ *Step) bool { return r.copyJournal() }},
+	{"an older copy of its journal is restored", []faultClass{rowJournal}, 4, (*run).restoreJournal},
+	{"starts on an empty volume by mistake", []faultClass{rowJournal}, 3, (*run).mistakeVolume},
+	{"is paused, and another takes its place", []faultClass{rowTwins}, 3, (*run).replace},
+	{"that was replaced resumes", []faultClass{rowTwins}, 6, (*run).resume},
 }
 
 // keeper follows the router's volume: what became of it, and what is excused by that.
@@ -233,7 +233,7 @@ func (r *run) loseSight(s *Step) {
 func (r *run) readKeys(client int) {
 	for i := range r.p.Keys {
 		k := &r.p.Keys[i]
-		r.ask(&oracle.Call{Client: client, Key: i, In: step.Input{Do: command.Get, DB: k.DB, Key: k.Name}})
+		r.ask(&oracle.Call{Client: client, Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
 	}
 }
 
@@ -241,12 +241,12 @@ func (r *run) readKeys(client int) {
 func (r *run) writeAll(s *Step, name string) {
 	for i := range r.p.Keys {
 		k := &r.p.Keys[i]
-		in := step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: fmt.Appendf(nil, "%s%d.", name, s.Roll)}
+		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: fmt.Appendf(nil, "%s%d.", name, s.Roll)}
 		switch roll := s.Roll >> (i % 8); {
 		case roll%4 == 0:
-			in.Do, in.Value = command.Del, nil
+			in.Cmd, in.Value = command.Del, nil
 		case k.Class == counter:
-			in.Do, in.Value, in.N = command.IncrBy, nil, 1
+			in.Cmd, in.Value, in.N = command.IncrBy, nil, 1
 		}
 		r.ask(&oracle.Call{Client: int(s.Roll>>16) % r.p.Clients, Key: i, In: in})
 	}

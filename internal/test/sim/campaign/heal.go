@@ -80,7 +80,7 @@ func (r *run) startServers() {
 func (r *run) readAll() {
 	for i := range r.p.Keys {
 		k := &r.p.Keys[i]
-		r.ask(&oracle.Call{Key: i, In: step.Input{Do: command.Get, DB: k.DB, Key: k.Name}})
+		r.ask(&oracle.Call{Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
 		r.w.Settle()
 		if last := r.history.Calls[len(r.history.Calls)-1]; last.Nothing && r.out.Failure == nil {
 			r.failf("LIVE", string(k.Name), "no answer although everything is healed: %s", last.Fault.Prefix())

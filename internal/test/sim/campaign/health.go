@@ -41,7 +41,7 @@ func (h *health) answered(r *run, c *oracle.Call) {
 		r.saw(stateNoServer)
 	case c.Fault.Prefix() == fault.Starting.Prefix():
 		r.saw(stateLoading)
-	case c.In.Do == command.Set && h.owed > c.Mark:
+	case c.In.Cmd == command.Set && h.owed > c.Mark:
 		r.saw(stateAnsweredAfterOwed)
 	}
 }

@@ -21,7 +21,7 @@ type inside interface {
 	Moving(kv.Partition, placement.Server) bool
 
 	// Of the journal's disk, whether a core runs or not.
-	Note(db kv.DB, key []byte) rows.Note
+	Note(db kv.DB, key []byte) rows.Hint
 	Changing(db kv.DB, key []byte) bool
 	Forgets(db kv.DB, key []byte) bool
 	Dirty(placement.Server, kv.Partition) bool
@@ -33,4 +33,4 @@ type inside interface {
 func (r *run) inside() inside { return r.w.Router }
 
 // note is what the journal's disk has of a key.
-func (r *run) note(k *Key) rows.Note { return r.inside().Note(k.DB, k.Name) }
+func (r *run) note(k *Key) rows.Hint { return r.inside().Note(k.DB, k.Name) }

@@ -173,12 +173,12 @@ func (r *run) judgeJoint() {
 	}
 	for i, h := range r.joint.history {
 		var all step.Statement
-		all.Do = command.MGet
+		all.Cmd = command.MGet
 		for n := range 2 * jointKeys {
 			all.Keys, all.DBs = append(all.Keys, jointKey(n/2)), append(all.DBs, jointDB+kv.DB(2*i+n%2))
 		}
 		all.Args = make([]command.Args, len(all.Keys))
-		r.sendJoint(h, 0, &oracle.Joint{Text: "what is left", In: step.Input{Op: step.OpTogether, Statements: []step.Statement{all}}})
+		r.sendJoint(h, 0, &oracle.Joint{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
 		r.w.Settle()
 		if err := h.Fit(); err != nil {
 			r.failf("ONESTEP", "", "%v", err)
@@ -204,7 +204,7 @@ type jointDrawer struct {
 
 // request draws a command, a transaction or a script. watches tells whether the client watches keys.
 func (d *jointDrawer) request(watches *bool) *oracle.Joint {
-	c := &oracle.Joint{In: step.Input{Op: step.OpTogether}}
+	c := &oracle.Joint{In: step.Input{Op: step.OpMultiKey}}
 	in := &c.In
 	switch d.rng.IntN(8) {
 	case 0:
@@ -228,16 +228,16 @@ func (d *jointDrawer) request(watches *bool) *oracle.Joint {
 	default:
 		p, argv, text := d.part(true)
 		c.Text = text
-		if p.Do == command.Watch {
+		if p.Cmd == command.Watch {
 			p.Args[0].N = 1
 			*watches = true
 		}
-		if one := p.Do.All == nil && p.Do.LastKey(len(argv)) == p.Do.First && p.Do.Fold != command.List; !one {
+		if one := p.Cmd.All == nil && p.Cmd.LastKey(len(argv)) == p.Cmd.First && p.Cmd.Fold != command.List; !one {
 			in.Statements = []step.Statement{p}
 			break
 		}
 		a := &p.Args[0]
-		in.Op, in.Do, in.DB, in.Key = step.OpCommand, p.Do, p.DBs[0], p.Keys[0]
+		in.Op, in.Cmd, in.DB, in.Key = step.OpCommand, p.Cmd, p.DBs[0], p.Keys[0]
 		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.Refusal
 	}
 	return c

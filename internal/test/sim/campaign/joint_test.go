@@ -13,7 +13,7 @@ func TestEveryCommandIsDrawn(t *testing.T) {
 	drawn := map[*command.Command]bool{}
 	for range 5000 {
 		p, _, _ := d.part(true)
-		drawn[p.Do] = true
+		drawn[p.Cmd] = true
 	}
 	for _, c := range command.Table {
 		if !drawn[c] && c != command.IdleTime {

@@ -53,7 +53,7 @@ func (r *run) ghosts(key int) {
 	}
 	lost := map[string]int64{}
 	for _, c := range r.history.Calls {
-		if c.Key == key && c.In.Do == command.Set && c.Lost != 0 {
+		if c.Key == key && c.In.Cmd == command.Set && c.Lost != 0 {
 			lost[string(c.In.Value)] = c.Lost
 		}
 	}
@@ -63,7 +63,7 @@ func (r *run) ghosts(key int) {
 			continue
 		}
 		for _, d := range r.history.Calls {
-			if d.Key == key && d.In.Do == command.Del && done(d) && d.Began > at && d.Ended < c.Began {
+			if d.Key == key && d.In.Cmd == command.Del && done(d) && d.Began > at && d.Ended < c.Began {
 				r.failf("NOGHOST", string(k.Name), "%s, written before %s", c, d)
 			}
 		}
@@ -108,7 +108,7 @@ func (r *run) journalHead(k *Key) kv.Head {
 }
 
 // certain is the record of a note, if it is whole and stays.
-func (r *run) certain(k *Key, note *rows.Note) kv.Head {
+func (r *run) certain(k *Key, note *rows.Hint) kv.Head {
 	if !note.Head.Exists() || r.inside().Changing(k.DB, k.Name) {
 		return kv.Head{}
 	}

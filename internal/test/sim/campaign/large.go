@@ -45,7 +45,7 @@ func (r *run) cutLarge(s *Step) bool {
 	w := sim.Weather{PerTick: 20_000 + int(s.Roll>>8%20_000), Until: r.now() + 200}
 	srv.SetWeather(w, w)
 	value := append(pipelined(s, 0), bytes.Repeat([]byte{'~'}, size-20)...)
-	r.ask(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: value}})
+	r.ask(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}})
 	r.pass(int64(s.Amount) * 20)
 	srv.HangUp()
 	srv.SetWeather(sim.Weather{}, sim.Weather{})

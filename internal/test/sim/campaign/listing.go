@@ -53,7 +53,7 @@ func (d *drawer) manyKeys(s *Step) {
 			op = readOp(d.heads)
 		}
 		if d.rng.IntN(4) > 0 {
-			s.Calls = append(s.Calls, oracle.Call{Client: client, Key: i, In: step.Input{Do: op, DB: k.DB, Key: k.Name}})
+			s.Calls = append(s.Calls, oracle.Call{Client: client, Key: i, In: step.Input{Cmd: op, DB: k.DB, Key: k.Name}})
 		}
 	}
 }

@@ -153,14 +153,14 @@ func (d *drawer) call(client, key int) oracle.Call {
 	case n < 6:
 		d.list(k, &c.In)
 	case n < 36:
-		c.In.Do = readOp(d.heads)
+		c.In.Cmd = readOp(d.heads)
 	case n < 43:
-		c.In.Do = command.Del
+		c.In.Cmd = command.Del
 		if last := d.written[key]; last != "" && d.locks.IntN(3) == 0 {
-			c.In.Do, c.Match = command.DelIfEQ, last
+			c.In.Cmd, c.Match = command.DelIfEQ, last
 		}
 	default:
-		if d.change(k.Class, &c.In); c.In.Do == command.Set && k.Class != counter {
+		if d.change(k.Class, &c.In); c.In.Cmd == command.Set && k.Class != counter {
 			d.written[key] = string(c.In.Value)
 		}
 	}
@@ -175,14 +175,14 @@ func (p *Plan) flush(db kv.DB) *oracle.Call {
 
 func (d *drawer) change(c class, in *step.Input) {
 	n := d.rng.IntN(100)
-	in.Do, in.Value = command.Set, d.value()
+	in.Cmd, in.Value = command.Set, d.value()
 	switch {
 	case c == counter && n < 75:
-		in.Do, in.Value, in.N = command.IncrBy, nil, int64(1+d.rng.IntN(3))
+		in.Cmd, in.Value, in.N = command.IncrBy, nil, int64(1+d.rng.IntN(3))
 	case c == counter:
 		in.Value = strconv.AppendInt(nil, int64(d.calls)*1000, 10)
 	case c == fleeting && n < 25:
-		in.Do, in.Value, in.Flags = command.PExpire, nil, command.PX
+		in.Cmd, in.Value, in.Flags = command.PExpire, nil, command.PX
 		in.N = pick[int64](d.rng, 30, 300, 3000)
 	case c == fleeting && n < 80:
 		in.Flags, in.N = command.PX, pick[int64](d.rng, 30, 300, 3000)
@@ -197,13 +197,13 @@ func (d *drawer) change(c class, in *step.Input) {
 	case n < 75 && c == register:
 		in.Flags = command.GetOld
 	case n < 90 && c == register:
-		in.Do = command.Append
+		in.Cmd = command.Append
 	case n < 92 && c == register:
-		in.Do, in.Value, in.N = command.IncrBy, nil, 1
+		in.Cmd, in.Value, in.N = command.IncrBy, nil, 1
 	case c == register:
-		in.Do, in.Value = command.GetDel, nil
+		in.Cmd, in.Value = command.GetDel, nil
 	}
-	if c == register && in.Do == command.Set && d.rng.IntN(40) == 0 {
+	if c == register && in.Cmd == command.Set && d.rng.IntN(40) == 0 {
 		in.Flags, in.N = in.Flags|command.PXAT, drawnPast // over since 1970: what is stored is its absence
 	}
 }

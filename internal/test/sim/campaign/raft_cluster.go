@@ -14,26 +14,26 @@ import (
 const trioOneIn = 3
 
 // memberFaults happen to routers of a group, and to what is around them.
-var memberFaults = []mishap{
-	{"is cut off from the others, and leads on", []row{rowMembers}, 8, onTrio((*sim.Trio).Split)},
-	{"stands still while another one leads", []row{rowMembers, rowPause}, 4, onTrio((*sim.Trio).Freeze)},
-	{"is replaced unnoticed, and gets reads", []row{rowMembers}, 2, (*run).readAtDeposedLeader},
-	{"any set of them is paused for 0.5 to 5 s", []row{rowMemberHealth, rowPause}, 3, (*run).pauseMembers},
-	{"its disk hangs", []row{rowMemberHealth}, 3, onTrio((*sim.Trio).HangDisk)},
-	{"its disk is slow", []row{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowDisk)},
-	{"its disk is full", []row{rowMemberHealth}, 2, (*run).fillMemberDisk},
-	{"its link is slow", []row{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowLink)},
-	{"its link holds up traffic, one way or both", []row{rowMemberHealth}, 2, onTrio((*sim.Trio).Blackhole)},
-	{"its core is stuck", []row{rowMemberHealth}, 1, onTrio((*sim.Trio).BlockCore)},
-	{"all reach each other again", []row{rowMembers}, 7, always(func(r *run, _ *Step) { r.trio.Mend() })},
-	{"does not reach a server", []row{rowMembers}, 2, onTrio((*sim.Trio).Part)},
-	{"hears another one late", []row{rowMembers}, 4, onTrio((*sim.Trio).Deafen)},
-	{"is killed, or starts", []row{rowMembers, rowPower}, 4, onTrio((*sim.Trio).Kill)},
-	{"hands the lead over", []row{rowMembers}, 2, onTrio((*sim.Trio).HandOver)},
-	{"is wiped", []row{rowMemberVolumes}, 4, onTrio((*sim.Trio).Wipe)},
-	{"an older copy of its volume is restored", []row{rowMemberVolumes}, 3, onTrio((*sim.Trio).Restore)},
-	{"starts on an empty volume, as does another one, by mistake", []row{rowMemberVolumes}, 1, onTrio((*sim.Trio).Unmount)},
-	{"loses its power while it votes", []row{rowMembers, rowPower}, 1, onTrio((*sim.Trio).VoteTwice)},
+var memberFaults = []faultSpec{
+	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onTrio((*sim.Trio).Split)},
+	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onTrio((*sim.Trio).Freeze)},
+	{"is replaced unnoticed, and gets reads", []faultClass{rowMembers}, 2, (*run).readAtDeposedLeader},
+	{"any set of them is paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, (*run).pauseMembers},
+	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onTrio((*sim.Trio).HangDisk)},
+	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowDisk)},
+	{"its disk is full", []faultClass{rowMemberHealth}, 2, (*run).fillMemberDisk},
+	{"its link is slow", []faultClass{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowLink)},
+	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onTrio((*sim.Trio).Blackhole)},
+	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onTrio((*sim.Trio).BlockCore)},
+	{"all reach each other again", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.trio.Mend() })},
+	{"does not reach a server", []faultClass{rowMembers}, 2, onTrio((*sim.Trio).Part)},
+	{"hears another one late", []faultClass{rowMembers}, 4, onTrio((*sim.Trio).Deafen)},
+	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onTrio((*sim.Trio).Kill)},
+	{"hands the lead over", []faultClass{rowMembers}, 2, onTrio((*sim.Trio).HandOver)},
+	{"is wiped", []faultClass{rowMemberVolumes}, 4, onTrio((*sim.Trio).Wipe)},
+	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onTrio((*sim.Trio).Restore)},
+	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onTrio((*sim.Trio).Unmount)},
+	{"loses its power while it votes", []faultClass{rowMembers, rowPower}, 1, onTrio((*sim.Trio).VoteTwice)},
 }
 
 func onTrio(fault func(*sim.Trio) bool) func(*run, *Step) bool {
@@ -101,8 +101,8 @@ func (r *run) trioServerFault(s *Step) {
 		r.must(srv.Start())
 		return
 	}
-	harmless := func(w row) bool { return w == rowKill || w == rowPower || w == rowPause || w == rowDisk }
-	list := slices.DeleteFunc(slices.Clone(serverFaults), func(m mishap) bool { return !slices.ContainsFunc(m.rows, harmless) })
+	harmless := func(w faultClass) bool { return w == rowKill || w == rowPower || w == rowPause || w == rowDisk }
+	list := slices.DeleteFunc(slices.Clone(serverFaults), func(m faultSpec) bool { return !slices.ContainsFunc(m.rows, harmless) })
 	r.inject(targetServer, list, s)
 }
 

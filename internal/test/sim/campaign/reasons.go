@@ -64,7 +64,7 @@ func (r *run) refusedForRoom(c *oracle.Call) {
 		}
 	}
 	small := r.smallBuffer(c)
-	needs := c.In.Do == command.Set || c.In.Do == command.Append || c.In.Do == command.IncrBy
+	needs := c.In.Cmd == command.Set || c.In.Cmd == command.Append || c.In.Cmd == command.IncrBy
 	if needs && r.health.movedAt >= c.At && slices.Max(r.full) != never {
 		return // its servers may have been others
 	}
@@ -78,7 +78,7 @@ func (r *run) refusedForRoom(c *oracle.Call) {
 // neither.
 func (r *run) wasFull(n placement.Server, c *oracle.Call) bool {
 	since := c.At - 2*r.p.Config.AwayMillis - r.p.Config.HeartbeatMillis
-	return r.full[n] >= since || r.full[n] != never && r.unsure >= since || r.w.Servers[n].Disk.Room != wire.Roomy
+	return r.full[n] >= since || r.full[n] != never && r.unsure >= since || r.w.Servers[n].Disk.Room != wire.RoomAvailable
 }
 
 // ailedSince tells that the router or a server of the call's key was not well at some moment since

@@ -65,19 +65,19 @@ func (r *run) spread() {
 	if l.Version.IsZero() {
 		return
 	}
-	if r.saw(stateMoved); l.Course == placement.Stopped || !r.wished {
+	if r.saw(stateMoved); l.Status == placement.Stopped || !r.wished {
 		return
 	}
 	r.saw(stateResized)
 	for p := range kv.Partition(kv.Partitions) {
 		holders := r.w.Holders(p)
 		for _, n := range holders {
-			if l.Wish.Servers>>n&1 == 0 {
-				r.failf("CONV", "", "partition %d still has a copy on server %d, and is to have them on %b", p, n, l.Wish.Servers)
+			if l.Target.Servers>>n&1 == 0 {
+				r.failf("CONV", "", "partition %d still has a copy on server %d, and is to have them on %b", p, n, l.Target.Servers)
 			}
 		}
-		if len(holders) != l.Wish.Copies {
-			r.failf("CONV", "", "partition %d has copies on %v, and is to have %d", p, holders, l.Wish.Copies)
+		if len(holders) != l.Target.Copies {
+			r.failf("CONV", "", "partition %d has copies on %v, and is to have %d", p, holders, l.Target.Copies)
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (r *run) hold(who int, millis int64) { r.hangs[who] = max(r.hangs[who], r.n
 func (r *run) release() {
 	now := r.now()
 	for i, s := range r.w.Servers {
-		if s.Disk.Room != wire.Roomy {
+		if s.Disk.Room != wire.RoomAvailable {
 			r.full[i] = now
 		}
 		if r.hangs[i] <= now {

@@ -16,49 +16,49 @@ import (
 // A story is a step in which several things happen to one key in an order that chance hardly ever
 // finds: each is the shortest history in which a client would notice that some rule is broken. They
 // begin with everything up, and leave behind whatever they leave behind.
-var stories []mishap
+var stories []faultSpec
 
 func init() {
-	stories = []mishap{
-		{"copies take turns in being away", []row{rowKill, rowBuffer, rowPartition}, 4, tell((*tale).turns)},
-		{"a volume that forgot is asked alone", []row{rowWiped}, 2, tell((*tale).forgetful)},
-		{"two volumes that forgot agree", []row{rowWiped}, 4, tell((*tale).agreement)},
-		{"a delete is lost on its way, and its copy asked alone", []row{rowDelete, rowPartition}, 2, tell((*tale).lostDelete)},
-		{"what was read was not synced, and the power goes", []row{rowPower}, 2, tell((*tale).unsynced)},
-		{"bits flip in what a note would pay", []row{rowTorn}, 3, tell((*tale).rottenDebt)},
-		{"an answer comes late, under a newer write", []row{rowFrames, rowSlow}, 2, tell((*tale).lateReply)},
-		{"a write misses a copy under a comparison", []row{rowSlow, rowFrames}, 5, tell((*tale).noteUnderComparison)},
-		{"another router wrote before", []row{rowClocks}, 2, tell((*tale).wroteBefore)},
-		{"a write reached one copy, and the router dies", []row{rowRouter, rowPower}, 5, tell((*tale).loneWrite)},
-		{"a value is computed without a copy that has another, and two routers die", []row{rowRouter, rowPower}, 4, tell((*tale).blindly)},
-		{"a read writes back what is replaced meanwhile", []row{rowRouter, rowPartition}, 4, tell((*tale).writtenBack)},
-		{"a small value is lost before a large one", []row{rowFrames}, 2, tell((*tale).smallLost)},
-		{"the end of a note is not on the disk, and the router dies", []row{rowRouter, rowPower}, 2, tell((*tale).endedNote)},
-		{"a backup from before a payment is restored, and the router dies", []row{rowWiped, rowRouter}, 2, tell((*tale).paidBackup)},
-		{"who holds what another is owed is wiped, and the router dies", []row{rowWiped, rowRouter}, 2, tell((*tale).wipedHolder)},
-		{"a copy confirms a write and loses it with its volume", []row{rowWiped, rowPower}, 2, tell((*tale).confirmedThenGone)},
-		{"who alone has a write under way is wiped", []row{rowWiped, rowRouter}, 3, tell((*tale).wipedUnderWrite)},
-		{"what a note would pay has expired, and nobody holds it", []row{rowWiped, rowDelete}, 4, tell((*tale).expiredDebt)},
-		{"a key was answered as expired, the router dies, and the clock is set back", []row{rowClocks, rowDelete}, 3, tell((*tale).expiredBefore)},
-		{"an older write is missed under a newer one", []row{rowSlow, rowRouter}, 6, tell((*tale).overtaken)},
-		{"copies are equal that lack what only the journal has", []row{rowWiped, rowBuffer}, 8, tell((*tale).onlyJournal)},
-		{"copies are equal that lack what a router had under way", []row{rowRouter, rowBuffer}, 3, tell((*tale).onlyJournalKnows)},
-		{"the router's journal is lost, and with it what servers know", []row{rowJournal, rowDelete, rowClocks}, 6, tell((*tale).onlyServersKnow)},
-		{"a server goes without a word, and comes back empty", []row{rowPower, rowWiped}, 2, tell((*tale).silent)},
-		{"the lanes to the copies are full", []row{rowSlow}, 8, tell((*tale).fullLane)},
-		{"a note collapses under an older write", []row{rowSlow}, 10, tell((*tale).collapseUnderWrite)},
-		{"all disks hang, and more is written than may wait", []row{rowDisk}, 4, tell((*tale).hungDisks)},
-		{"the router stands still while answers wait", []row{rowPause}, 1, tell((*tale).pausedRouter)},
-		{"a pipeline comes after a long silence", []row{rowClients}, 1, tell((*tale).idlePipeline)},
-		{"a key is asked for, and paid before all have answered", []row{rowBuffer}, 4, tell((*tale).paidWhileAsked)},
-		{"a delete is forgotten over a note that a restart brings back", []row{rowRouter, rowDelete}, 3, tell((*tale).forgottenUnderNote)},
-		{"who has forgotten a delete is away, and notes collapse", []row{rowBuffer, rowDelete}, 6, tell((*tale).lastToKnow)},
-		{"a delete is forgotten while an older record is on its way in a page", []row{rowWiped, rowDelete}, 8, tell((*tale).filledLate)},
-		{"a step over several keys reaches some servers, and the router dies", []row{rowRouter, rowPower}, 0, tell((*tale).halfSent)},
-		{"a mark is made under a comparison", []row{rowSlow, rowFrames}, 0, tell((*tale).markUnderComparison)},
-		{"a copy is paid that has no room", []row{rowDisk}, 0, tell((*tale).paidWithoutRoom)},
-		{"of one value a copy is damaged, and another one gone", []row{rowTorn, rowWiped}, 0, tell((*tale).rottenBesideWiped)},
-		{"a throng around one key", []row{rowFrames, rowKill, rowPower}, 6, tell((*tale).throng)},
+	stories = []faultSpec{
+		{"copies take turns in being away", []faultClass{rowKill, rowBuffer, rowPartition}, 4, tell((*storyRun).turns)},
+		{"a volume that forgot is asked alone", []faultClass{rowWiped}, 2, tell((*storyRun).forgetful)},
+		{"two volumes that forgot agree", []faultClass{rowWiped}, 4, tell((*storyRun).agreement)},
+		{"a delete is lost on its way, and its copy asked alone", []faultClass{rowDelete, rowPartition}, 2, tell((*storyRun).lostDelete)},
+		{"what was read was not synced, and the power goes", []faultClass{rowPower}, 2, tell((*storyRun).unsynced)},
+		{"bits flip in what a note would pay", []faultClass{rowTorn}, 3, tell((*storyRun).rottenDebt)},
+		{"an answer comes late, under a newer write", []faultClass{rowFrames, rowSlow}, 2, tell((*storyRun).lateReply)},
+		{"a write misses a copy under a comparison", []faultClass{rowSlow, rowFrames}, 5, tell((*storyRun).noteUnderComparison)},
+		{"another router wrote before", []faultClass{rowClocks}, 2, tell((*storyRun).wroteBefore)},
+		{"a write reached one copy, and the router dies", []faultClass{rowRouter, rowPower}, 5, tell((*storyRun).loneWrite)},
+		{"a value is computed without a copy that has another, and two routers die", []faultClass{rowRouter, rowPower}, 4, tell((*storyRun).blindly)},
+		{"a read writes back what is replaced meanwhile", []faultClass{rowRouter, rowPartition}, 4, tell((*storyRun).writtenBack)},
+		{"a small value is lost before a large one", []faultClass{rowFrames}, 2, tell((*storyRun).smallLost)},
+		{"the end of a note is not on the disk, and the router dies", []faultClass{rowRouter, rowPower}, 2, tell((*storyRun).endedNote)},
+		{"a backup from before a payment is restored, and the router dies", []faultClass{rowWiped, rowRouter}, 2, tell((*storyRun).paidBackup)},
+		{"who holds what another is owed is wiped, and the router dies", []faultClass{rowWiped, rowRouter}, 2, tell((*storyRun).wipedHolder)},
+		{"a copy confirms a write and loses it with its volume", []faultClass{rowWiped, rowPower}, 2, tell((*storyRun).confirmedThenGone)},
+		{"who alone has a write under way is wiped", []faultClass{rowWiped, rowRouter}, 3, tell((*storyRun).wipedUnderWrite)},
+		{"what a note would pay has expired, and nobody holds it", []faultClass{rowWiped, rowDelete}, 4, tell((*storyRun).expiredDebt)},
+		{"a key was answered as expired, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 3, tell((*storyRun).expiredBefore)},
+		{"an older write is missed under a newer one", []faultClass{rowSlow, rowRouter}, 6, tell((*storyRun).overtaken)},
+		{"copies are equal that lack what only the journal has", []faultClass{rowWiped, rowBuffer}, 8, tell((*storyRun).onlyJournal)},
+		{"copies are equal that lack what a router had under way", []faultClass{rowRouter, rowBuffer}, 3, tell((*storyRun).onlyJournalKnows)},
+		{"the router's journal is lost, and with it what servers know", []faultClass{rowJournal, rowDelete, rowClocks}, 6, tell((*storyRun).onlyServersKnow)},
+		{"a server goes without a word, and comes back empty", []faultClass{rowPower, rowWiped}, 2, tell((*storyRun).silent)},
+		{"the lanes to the copies are full", []faultClass{rowSlow}, 8, tell((*storyRun).fullLane)},
+		{"a note collapses under an older write", []faultClass{rowSlow}, 10, tell((*storyRun).collapseUnderWrite)},
+		{"all disks hang, and more is written than may wait", []faultClass{rowDisk}, 4, tell((*storyRun).hungDisks)},
+		{"the router stands still while answers wait", []faultClass{rowPause}, 1, tell((*storyRun).pausedRouter)},
+		{"a pipeline comes after a long silence", []faultClass{rowClients}, 1, tell((*storyRun).idlePipeline)},
+		{"a key is asked for, and paid before all have answered", []faultClass{rowBuffer}, 4, tell((*storyRun).paidWhileAsked)},
+		{"a delete is forgotten over a note that a restart brings back", []faultClass{rowRouter, rowDelete}, 3, tell((*storyRun).forgottenUnderNote)},
+		{"who has forgotten a delete is away, and notes collapse", []faultClass{rowBuffer, rowDelete}, 6, tell((*storyRun).lastToKnow)},
+		{"a delete is forgotten while an older record is on its way in a page", []faultClass{rowWiped, rowDelete}, 8, tell((*storyRun).filledLate)},
+		{"a step over several keys reaches some servers, and the router dies", []faultClass{rowRouter, rowPower}, 0, tell((*storyRun).halfSent)},
+		{"a mark is made under a comparison", []faultClass{rowSlow, rowFrames}, 0, tell((*storyRun).markUnderComparison)},
+		{"a copy is paid that has no room", []faultClass{rowDisk}, 0, tell((*storyRun).paidWithoutRoom)},
+		{"of one value a copy is damaged, and another one gone", []faultClass{rowTorn, rowWiped}, 0, tell((*storyRun).rottenBesideWiped)},
+		{"a throng around one key", []faultClass{rowFrames, rowKill, rowPower}, 6, tell((*storyRun).throng)},
 	}
 }
 
@@ -125,7 +125,7 @@ func fewOperations(p *Params) bool { return p.Config.LaneOperations <= 64 }
 
 // tellStory tells one of those that the run is for.
 func (r *run) tellStory(s *Step) {
-	var list []mishap
+	var list []faultSpec
 	for _, m := range stories {
 		if f := fits[m.name]; f == nil || f(r.p.Params) {
 			list = append(list, m)
@@ -160,8 +160,8 @@ func (p *Plan) drawStories() {
 	}
 }
 
-// tale is a story under way.
-type tale struct {
+// storyRun is a story under way.
+type storyRun struct {
 	r      *run
 	key    int
 	client int
@@ -171,10 +171,10 @@ type tale struct {
 }
 
 // tell begins a story if everything could be brought up. A story counts as applied if it ran to its end.
-func tell(how func(*tale) bool) func(*run, *Step) bool {
+func tell(how func(*storyRun) bool) func(*run, *Step) bool {
 	return func(r *run, s *Step) bool {
 		rng := rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
-		t := &tale{r: r, client: rng.IntN(r.p.Clients), rng: rng, heads: rand.New(rand.NewPCG(uint64(s.Which), uint64(s.Roll)))}
+		t := &storyRun{r: r, client: rng.IntN(r.p.Clients), rng: rng, heads: rand.New(rand.NewPCG(uint64(s.Which), uint64(s.Roll)))}
 		t.turnTo(s.Key)
 		t.trouble()
 		if r.volume.adopting || !r.twin.idle() || !t.calm() || r.inside().Moves() {
@@ -192,14 +192,14 @@ func tell(how func(*tale) bool) func(*run, *Step) bool {
 
 // trouble tells that nobody can be blamed for what is late or refused: what a story holds up is not
 // seen from without.
-func (t *tale) trouble() {
+func (t *storyRun) trouble() {
 	for i := range t.r.sick {
 		t.r.ails(i)
 	}
 }
 
 // turnTo makes a key the story's.
-func (t *tale) turnTo(key int) {
+func (t *storyRun) turnTo(key int) {
 	holders := t.r.w.Holders(t.r.p.Keys[key].part())
 	t.key, t.copies = key, t.copies[:0]
 	for i, first := 0, t.rng.IntN(len(holders)); i < len(holders); i++ {
@@ -208,7 +208,7 @@ func (t *tale) turnTo(key int) {
 }
 
 // needs turns to a key of a class if the story's is of another; false if there is none.
-func (t *tale) needs(c class) bool {
+func (t *storyRun) needs(c class) bool {
 	for i := range t.r.p.Keys {
 		if key := (t.key + i) % len(t.r.p.Keys); t.r.p.Keys[key].Class == c {
 			t.turnTo(key)
@@ -222,7 +222,7 @@ func (t *tale) needs(c class) bool {
 const calmMillis = 1500
 
 // calm ends all faults and waits until every server has a session.
-func (t *tale) calm() bool {
+func (t *storyRun) calm() bool {
 	r := t.r
 	r.endFaults()
 	r.w.Settle()
@@ -240,7 +240,7 @@ func (t *tale) calm() bool {
 
 // unhindered waits until nothing keeps the story's copies from answering, and what the weather has
 // delayed, swapped or damaged has arrived.
-func (t *tale) unhindered() bool {
+func (t *storyRun) unhindered() bool {
 	for range calmMillis / step.TickInterval {
 		if t.well() {
 			return true
@@ -252,12 +252,12 @@ func (t *tale) unhindered() bool {
 }
 
 // well reports whether nothing keeps the story's copies from answering now.
-func (t *tale) well() bool {
+func (t *storyRun) well() bool {
 	return t.present(t.copies...) && !slices.ContainsFunc(t.copies, func(n int) bool { return !t.server(n).Well() })
 }
 
 // linked reports whether the servers have a session, and it is not only the router that thinks so.
-func (t *tale) linked(servers ...int) bool {
+func (t *storyRun) linked(servers ...int) bool {
 	for _, n := range servers {
 		if !t.server(n).LinkedTo(t.r.w.Router) {
 			return false
@@ -267,7 +267,7 @@ func (t *tale) linked(servers ...int) bool {
 }
 
 // present reports whether the servers have sessions.
-func (t *tale) present(servers ...int) bool {
+func (t *storyRun) present(servers ...int) bool {
 	if !t.r.w.Router.Serves() {
 		return false
 	}
@@ -275,12 +275,12 @@ func (t *tale) present(servers ...int) bool {
 }
 
 // pass lets time go by; what the story holds stays held.
-func (t *tale) pass(millis int64) { t.r.w.Pass(millis) }
+func (t *storyRun) pass(millis int64) { t.r.w.Pass(millis) }
 
-func (t *tale) server(n int) *sim.Server { return t.r.w.Servers[n] }
+func (t *storyRun) server(n int) *sim.Server { return t.r.w.Servers[n] }
 
 // others is the copies without one.
-func (t *tale) others(but int) (list []int) {
+func (t *storyRun) others(but int) (list []int) {
 	for _, n := range t.copies {
 		if n != but {
 			list = append(list, n)
@@ -291,7 +291,7 @@ func (t *tale) others(but int) (list []int) {
 
 // leave unplugs servers, return plugs them in, starting those that are down, and waits for their
 // sessions.
-func (t *tale) leave(servers ...int) {
+func (t *storyRun) leave(servers ...int) {
 	for _, n := range servers {
 		t.server(n).Unplugged = true
 		t.server(n).HangUp()
@@ -299,7 +299,7 @@ func (t *tale) leave(servers ...int) {
 	t.r.w.Settle()
 }
 
-func (t *tale) back(servers ...int) bool {
+func (t *storyRun) back(servers ...int) bool {
 	for _, n := range servers {
 		s := t.server(n)
 		if s.Release(); !s.Alive() {
@@ -314,15 +314,15 @@ func (t *tale) back(servers ...int) bool {
 }
 
 // cut takes a server's power away.
-func (t *tale) cut(n int) { t.r.killServer(&Step{Server: n}, 0) }
+func (t *storyRun) cut(n int) { t.r.killServer(&Step{Server: n}, 0) }
 
 // send asks something of the story's key without letting anything happen, do lets it.
-func (t *tale) send(op *command.Command) *oracle.Call {
+func (t *storyRun) send(op *command.Command) *oracle.Call {
 	k := &t.r.p.Keys[t.key]
 	if op == command.Get {
 		op = readOp(t.heads)
 	}
-	in := step.Input{Do: op, DB: k.DB, Key: k.Name}
+	in := step.Input{Cmd: op, DB: k.DB, Key: k.Name}
 	if op == command.Set {
 		in.Value = t.value()
 		if k.Class == counter {
@@ -333,26 +333,26 @@ func (t *tale) send(op *command.Command) *oracle.Call {
 }
 
 // fleeting sends a value with a time to live.
-func (t *tale) fleeting(millis int64) *oracle.Call {
+func (t *storyRun) fleeting(millis int64) *oracle.Call {
 	k := &t.r.p.Keys[t.key]
-	return t.ask(step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: t.value(), Flags: command.PX, N: millis})
+	return t.ask(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: t.value(), Flags: command.PX, N: millis})
 }
 
-func (t *tale) do(op *command.Command) *oracle.Call {
+func (t *storyRun) do(op *command.Command) *oracle.Call {
 	c := t.send(op)
 	t.r.w.Settle()
 	return c
 }
 
 // insist asks, and waits for as long as a request may stand at the door.
-func (t *tale) insist(op *command.Command) {
+func (t *storyRun) insist(op *command.Command) {
 	if c := t.do(op); c != nil && c.Pending() {
 		t.pass(t.r.p.Config.AwayMillis)
 	}
 }
 
 // upset takes a server's power away, or the router's, and starts it.
-func (t *tale) upset(n int) {
+func (t *storyRun) upset(n int) {
 	switch t.rng.IntN(3) {
 	case 0:
 		t.r.w.Router.HoldSync = false

@@ -11,7 +11,7 @@ import (
 // onlyServersKnow is a flush, or a write, that servers alone know of once the
 // router's journal is lost. A router that adopts them must go on from there, though those who told
 // it have gone again.
-func (t *tale) onlyServersKnow() bool {
+func (t *storyRun) onlyServersKnow() bool {
 	if strangers := t.strangers(); len(strangers) > 0 && t.rng.IntN(2) == 0 {
 		return t.flushToldOnce(strangers)
 	}
@@ -19,7 +19,7 @@ func (t *tale) onlyServersKnow() bool {
 }
 
 // strangers is the servers that have nothing to do with the key.
-func (t *tale) strangers() (list []int) {
+func (t *storyRun) strangers() (list []int) {
 	for n := range t.r.w.Servers {
 		if !slices.Contains(t.copies, n) {
 			list = append(list, n)
@@ -29,7 +29,7 @@ func (t *tale) strangers() (list []int) {
 }
 
 // flushToldOnce has only the strangers know of a flush.
-func (t *tale) flushToldOnce(strangers []int) bool {
+func (t *storyRun) flushToldOnce(strangers []int) bool {
 	t.do(command.Set)
 	t.leave(t.copies...)
 	t.r.ask(t.r.p.flush(t.r.p.Keys[t.key].DB))
@@ -46,7 +46,7 @@ func (t *tale) flushToldOnce(strangers []int) bool {
 
 // versionToldOnce has one copy alone know of a write that clients have seen. What comes after the
 // adoption is newer.
-func (t *tale) versionToldOnce() bool {
+func (t *storyRun) versionToldOnce() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.leave(rest...)
 	t.do(command.Set)
@@ -65,7 +65,7 @@ func (t *tale) versionToldOnce() bool {
 
 // adopted loses the router's journal, and lets a router adopt all servers. None of them has a
 // session then.
-func (t *tale) adopted() bool {
+func (t *storyRun) adopted() bool {
 	r := t.r
 	if !r.mayEnd() {
 		return false
@@ -88,7 +88,7 @@ func (t *tale) adopted() bool {
 
 // silent is a server that goes without a word and comes back with an empty volume, which nobody
 // takes for it while its link seems to be there.
-func (t *tale) silent() bool {
+func (t *storyRun) silent() bool {
 	n := t.copies[0]
 	if !t.r.expendable(n) {
 		return false

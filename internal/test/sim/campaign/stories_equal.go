@@ -7,7 +7,7 @@ import (
 
 // onlyJournal compares copies that are equal because they lack what the journal alone has: one was
 // wiped, the others were away. Its mark ends, and a note must stand for what it lacks.
-func (t *tale) onlyJournal() bool {
+func (t *storyRun) onlyJournal() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.leave(rest...)
 	if c := t.do(command.Set); !done(c) {
@@ -31,7 +31,7 @@ func (t *tale) onlyJournal() bool {
 
 // onlyJournalKnows does so with a write under which the router died. Nobody knows then who has it,
 // until the copies are equal.
-func (t *tale) onlyJournalKnows() bool {
+func (t *storyRun) onlyJournalKnows() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.leave(n)
 	for _, o := range rest {
@@ -58,7 +58,7 @@ func (t *tale) onlyJournalKnows() bool {
 
 // compare compares the copies, and pays notes of the key; before the answers of some are there, or
 // after.
-func (t *tale) compare(some ...int) {
+func (t *storyRun) compare(some ...int) {
 	under := t.rng.IntN(2) == 0
 	for _, n := range some {
 		t.server(n).HoldOut = under
@@ -75,12 +75,12 @@ func (t *tale) compare(some ...int) {
 }
 
 // noted reports whether the journal has an entry of the key.
-func (t *tale) noted() bool {
+func (t *storyRun) noted() bool {
 	return t.r.note(&t.r.p.Keys[t.key]).Head.Exists()
 }
 
 // askAlone asks for the key while one copy alone is there.
-func (t *tale) askAlone(n int) {
+func (t *storyRun) askAlone(n int) {
 	t.leave(t.others(n)...)
 	t.back(n)
 	t.do(command.Get)

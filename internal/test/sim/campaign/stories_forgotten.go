@@ -7,7 +7,7 @@ import (
 
 // forget compares the copies until a server has forgotten the delete of the story's key; false if
 // it does not.
-func (t *tale) forget(n int) bool {
+func (t *storyRun) forget(n int) bool {
 	k := &t.r.p.Keys[t.key]
 	for waited := int64(0); waited < t.r.p.Config.ForgetMillis+1500; waited += 2 * step.TickInterval {
 		if !t.server(n).Alive() {
@@ -25,7 +25,7 @@ func (t *tale) forget(n int) bool {
 // forgottenUnderNote is a note that is back after a restart, since its end was not on the disk. A
 // newer delete refuses its payment, and must not be forgotten before the end of the note is on the
 // disk: with the next restart it would be back again, and nobody would have what it says.
-func (t *tale) forgottenUnderNote() bool {
+func (t *storyRun) forgottenUnderNote() bool {
 	n := t.copies[0]
 	t.leave(n)
 	if !done(t.do(command.Set)) {
@@ -52,7 +52,7 @@ func (t *tale) forgottenUnderNote() bool {
 
 // lastToKnow is a delete that one copy has missed and the others have forgotten. While they are
 // away, notes for them collapse.
-func (t *tale) lastToKnow() bool {
+func (t *storyRun) lastToKnow() bool {
 	key, near := t.r.p.neighbours()
 	t.turnTo(key)
 	n, rest := t.copies[0], t.others(t.copies[0])
@@ -77,7 +77,7 @@ func (t *tale) lastToKnow() bool {
 // stopped, and is late with its page: the key was deleted meanwhile. The other copies have the
 // delete and are equal, so the mark ends. If they forgot the delete now, the page would bring the
 // key back.
-func (t *tale) filledLate() bool {
+func (t *storyRun) filledLate() bool {
 	k := &t.r.p.Keys[t.key]
 	n := t.copies[0]
 	holders := t.r.w.Holders(k.part())

@@ -15,7 +15,7 @@ import (
 )
 
 // alone asks a copy while the others are away, after its link was lost with whatever was on it.
-func (t *tale) alone(n int) {
+func (t *storyRun) alone(n int) {
 	t.leave(n)
 	t.leave(t.others(n)...)
 	t.back(n)
@@ -24,7 +24,7 @@ func (t *tale) alone(n int) {
 
 // lateReply lets the answer to a write arrive after its deadline, while a newer write of the key is
 // under way.
-func (t *tale) lateReply() bool {
+func (t *storyRun) lateReply() bool {
 	if len(t.copies) < 2 {
 		return false
 	}
@@ -48,13 +48,13 @@ func (t *tale) lateReply() bool {
 
 // noteUnderComparison makes a write miss a copy after the copy has told its digest, and before the
 // router has heard it.
-func (t *tale) noteUnderComparison() bool {
+func (t *storyRun) noteUnderComparison() bool {
 	t.underComparison(func() {})
 	return true
 }
 
 // markUnderComparison has the note of that collapse into a mark too: notes do when others are made.
-func (t *tale) markUnderComparison() bool {
+func (t *storyRun) markUnderComparison() bool {
 	t.underComparison(func() {
 		key := t.key
 		for i := range t.r.p.Keys {
@@ -67,7 +67,7 @@ func (t *tale) markUnderComparison() bool {
 	return true
 }
 
-func (t *tale) underComparison(also func()) {
+func (t *storyRun) underComparison(also func()) {
 	n := t.copies[0]
 	t.server(n).HoldOut = true
 	t.r.w.Router.Step(step.Input{Kind: step.InSweep})
@@ -83,7 +83,7 @@ func (t *tale) underComparison(also func()) {
 
 // wroteBefore is the volume of every copy having a write of another router, of an earlier release.
 // It was carried out; so a write that comes after it must hide it.
-func (t *tale) wroteBefore() bool {
+func (t *storyRun) wroteBefore() bool {
 	if !t.needs(register) || t.r.waiting[t.key] > 0 || !t.linked(t.copies...) {
 		return false
 	}
@@ -102,7 +102,7 @@ func (t *tale) wroteBefore() bool {
 }
 
 // weather changes what happens to frames to and from servers.
-func (t *tale) weather(servers []int, to, from sim.Weather) {
+func (t *storyRun) weather(servers []int, to, from sim.Weather) {
 	for _, n := range servers {
 		t.server(n).SetWeather(to, from)
 	}
@@ -110,17 +110,17 @@ func (t *tale) weather(servers []int, to, from sim.Weather) {
 
 // smallLost is a small value that got lost on its way, and a large one of the same key after it,
 // which goes another way and arrives.
-func (t *tale) smallLost() bool {
+func (t *storyRun) smallLost() bool {
 	if !t.needs(register) || t.r.waiting[t.key] > 0 {
 		return false
 	}
 	k := &t.r.p.Keys[t.key]
 	t.weather(t.copies, sim.Weather{Until: math.MaxInt64, Lost: 1000}, sim.Weather{})
-	t.ask(step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: t.value()})
+	t.ask(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: t.value()})
 	t.r.w.Settle()
 	t.weather(t.copies, sim.Weather{}, sim.Weather{})
 	large := append(t.value(), bytes.Repeat([]byte{'~'}, wire.LargeValue)...)
-	t.ask(step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: large})
+	t.ask(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: large})
 	t.r.w.Settle()
 	t.do(command.Get) // from which the servers see that they miss a frame
 	t.pass(step.TickInterval)
@@ -130,7 +130,7 @@ func (t *tale) smallLost() bool {
 
 // anotherRouters puts a record of another router into copies; nil if one has something newer, or is
 // owed it, or has just stopped.
-func (t *tale) anotherRouters(k *Key, holders ...int) *oracle.Call {
+func (t *storyRun) anotherRouters(k *Key, holders ...int) *oracle.Call {
 	r := t.r
 	value := fmt.Appendf(nil, "a%d.", r.tag)
 	head := kv.Head{
@@ -160,7 +160,7 @@ func (t *tale) anotherRouters(k *Key, holders ...int) *oracle.Call {
 	}
 	r.clock += 2
 	c := &oracle.Call{Client: oracle.MaxClients - 1, Key: t.key, Began: r.clock - 1, Ended: r.clock, Code: command.OK}
-	c.In = step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: value}
+	c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}
 	r.history.Calls = append(r.history.Calls, c)
 	r.saw(stateForeign)
 	return c

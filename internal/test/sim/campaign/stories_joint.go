@@ -14,7 +14,7 @@ import (
 
 // halfSent is a step over several keys. Before the router dies it reaches every server but those of
 // one key.
-func (t *tale) halfSent() bool {
+func (t *storyRun) halfSent() bool {
 	r := t.r
 	if r.joint.spoilt || len(r.joint.pending) > 0 || !r.turnJoint() {
 		return false
@@ -52,5 +52,5 @@ func together(db kv.DB, do *command.Command, line string) *oracle.Joint {
 	argv, a := bytes.Split([]byte(line), []byte(" ")), command.Args{}
 	do.Read(argv, &a, sim.Databases)
 	p, _ := step.NewStatement(do, argv, &a, db)
-	return &oracle.Joint{Text: fmt.Sprintf("%d:%s", db, line), In: step.Input{Op: step.OpTogether, Statements: []step.Statement{p}}}
+	return &oracle.Joint{Text: fmt.Sprintf("%d:%s", db, line), In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{p}}}
 }

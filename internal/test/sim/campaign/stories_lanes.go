@@ -13,7 +13,7 @@ import (
 )
 
 // fill takes what is left of the room of lanes that are held with reads.
-func (t *tale) fill() {
+func (t *storyRun) fill() {
 	for range t.r.p.Config.LaneOperations {
 		t.send(command.Get)
 	}
@@ -22,7 +22,7 @@ func (t *tale) fill() {
 
 // fullLane asks for what a write under way has changed, while the copies that it is under way to
 // have no room for a question.
-func (t *tale) fullLane() bool {
+func (t *storyRun) fullLane() bool {
 	all := t.rng.IntN(2) == 0
 	if !all {
 		t.needs(counter)
@@ -55,12 +55,12 @@ func (t *tale) fullLane() bool {
 }
 
 // change asks for something that depends on what is stored, if the key is one for that.
-func (t *tale) change(k *Key) {
+func (t *storyRun) change(k *Key) {
 	switch k.Class {
 	case counter:
-		t.ask(step.Input{Do: command.IncrBy, DB: k.DB, Key: k.Name, N: 1})
+		t.ask(step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, N: 1})
 	case register:
-		t.ask(step.Input{Do: command.Append, DB: k.DB, Key: k.Name, Value: t.value()})
+		t.ask(step.Input{Cmd: command.Append, DB: k.DB, Key: k.Name, Value: t.value()})
 	default:
 		t.send(command.Set)
 	}
@@ -68,7 +68,7 @@ func (t *tale) change(k *Key) {
 
 // collapseUnderWrite makes a newer write miss a copy to which an older one is under way, and its
 // note collapse.
-func (t *tale) collapseUnderWrite() bool {
+func (t *storyRun) collapseUnderWrite() bool {
 	n := t.copies[0]
 	t.server(n).HoldIn = true
 	t.send(command.Set)
@@ -83,7 +83,7 @@ func (t *tale) collapseUnderWrite() bool {
 
 // hungDisks writes more than the buffer may hold while nobody's disk answers, though everybody is
 // there.
-func (t *tale) hungDisks() bool {
+func (t *storyRun) hungDisks() bool {
 	cfg := &t.r.p.Config
 	t.needs(register)
 	k := &t.r.p.Keys[t.key]
@@ -105,7 +105,7 @@ func (t *tale) hungDisks() bool {
 		}
 	}
 	before := t.r.inside().Vitals().Buffered
-	t.ask(step.Input{Do: command.Set, DB: k.DB, Key: k.Name, Value: append(t.value(), bytes.Repeat([]byte{'~'}, int(cfg.BufferCap))...)})
+	t.ask(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: append(t.value(), bytes.Repeat([]byte{'~'}, int(cfg.BufferCap))...)})
 	t.r.w.Settle()
 	t.pass(cfg.DeadlineMillis + 2*step.TickInterval)
 	if after := t.r.inside().Vitals().Buffered; after > max(before, cfg.BufferCap) {
@@ -117,7 +117,7 @@ func (t *tale) hungDisks() bool {
 // pausedRouter lets the router stand still while the answers to a write wait for it, which has
 // missed no copy by then: there is no other write of the key, and nothing on its way that an
 // earlier fault has touched.
-func (t *tale) pausedRouter() bool {
+func (t *storyRun) pausedRouter() bool {
 	cfg := &t.r.p.Config
 	pause := cfg.DeadlineMillis + 100
 	if !t.unhindered() || t.r.waiting[t.key] > 0 {
@@ -125,7 +125,7 @@ func (t *tale) pausedRouter() bool {
 	}
 	servers := t.r.w.Router.Servers() // none: the router is too busy to tell
 	full := func(s status.ServerStatus) bool {
-		return s.Room != wire.Roomy && slices.Contains(t.copies, int(s.Number))
+		return s.Room != wire.RoomAvailable && slices.Contains(t.copies, int(s.Number))
 	}
 	if len(servers) == 0 || slices.ContainsFunc(servers, full) {
 		return false
@@ -152,7 +152,7 @@ func (t *tale) pausedRouter() bool {
 }
 
 // idlePipeline sends a pipeline after a time in which the clock went past its ceiling.
-func (t *tale) idlePipeline() bool {
+func (t *storyRun) idlePipeline() bool {
 	k := &t.r.p.Keys[t.key]
 	t.pass(5000)
 	t.r.w.Router.HoldSync = t.rng.IntN(2) == 0
@@ -174,7 +174,7 @@ func (t *tale) idlePipeline() bool {
 // paidWhileAsked is a key that is asked for before its copies are paid what the journal alone has.
 // One of them has no room for it. Before it says so, the others are paid, and the journal lets go
 // of the record: what they answered before does not tell that it is lost.
-func (t *tale) paidWhileAsked() bool {
+func (t *storyRun) paidWhileAsked() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	t.server(n).Disk.Room = wire.Full
 	t.leave(rest...)
@@ -191,7 +191,7 @@ func (t *tale) paidWhileAsked() bool {
 }
 
 // throng is many small things that happen to one key and its copies.
-func (t *tale) throng() bool {
+func (t *storyRun) throng() bool {
 	r, k, rt := t.r, &t.r.p.Keys[t.key], t.r.w.Router
 	for range 15 + t.rng.IntN(30) {
 		n := t.copies[t.rng.IntN(len(t.copies))]
@@ -236,10 +236,10 @@ func (t *tale) throng() bool {
 }
 
 // value is unique in the run.
-func (t *tale) value() []byte { return fmt.Appendf(nil, "s%d.", t.r.tag) }
+func (t *storyRun) value() []byte { return fmt.Appendf(nil, "s%d.", t.r.tag) }
 
 // ask sends a request without letting anything happen; nil if it could not be sent.
-func (t *tale) ask(in step.Input) *oracle.Call {
+func (t *storyRun) ask(in step.Input) *oracle.Call {
 	t.trouble()
 	before := len(t.r.history.Calls)
 	t.r.ask(&oracle.Call{Client: t.client, Key: t.key, In: in})

@@ -8,7 +8,7 @@ import (
 
 // lone has all copies but the rest take a write of which nobody knows: the router dies with its
 // note, if it may.
-func (t *tale) lone(rest []int) bool {
+func (t *storyRun) lone(rest []int) bool {
 	t.leave(rest...)
 	t.r.w.Router.HoldSync = true
 	t.do(command.Set)
@@ -16,7 +16,7 @@ func (t *tale) lone(rest []int) bool {
 }
 
 // loneWrite is a write that one copy has and nobody knows of, because the router died.
-func (t *tale) loneWrite() bool {
+func (t *storyRun) loneWrite() bool {
 	t.needs(register)
 	n, rest := t.copies[0], t.others(t.copies[0])
 	if len(rest) == 0 {
@@ -59,7 +59,7 @@ func (t *tale) loneWrite() bool {
 // blindly is a value that one copy has and nobody knows of, because the router died; the next one
 // computed without that copy, and died too. Who is shown the former can't be shown what was
 // computed without it afterwards.
-func (t *tale) blindly() bool {
+func (t *storyRun) blindly() bool {
 	of := register
 	if t.rng.IntN(2) == 0 {
 		of = counter
@@ -75,9 +75,9 @@ func (t *tale) blindly() bool {
 	t.r.startRouter()
 	t.back(rest...)
 	t.r.w.Router.HoldSync = true
-	in := step.Input{Do: command.IncrBy, DB: k.DB, Key: k.Name, N: 1}
+	in := step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, N: 1}
 	if of == register { // what is written is a tombstone
-		in.Do, in.Value, in.Flags = command.Set, t.value(), command.NX|command.PXAT
+		in.Cmd, in.Value, in.Flags = command.Set, t.value(), command.NX|command.PXAT
 	}
 	for _, o := range rest[1:] { // they are late with what they have, and owed what is written
 		t.server(o).HoldOut = true
@@ -100,7 +100,7 @@ func (t *tale) blindly() bool {
 // writtenBack is a write that one copy has and nobody knows of. A read writes it back to the
 // others, which confirm a newer one meanwhile that was sent before, and go with what the read sent
 // them.
-func (t *tale) writtenBack() bool {
+func (t *storyRun) writtenBack() bool {
 	if !t.needs(register) || t.r.waiting[t.key] > 0 {
 		return false
 	}

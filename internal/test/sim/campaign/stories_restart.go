@@ -8,7 +8,7 @@ import (
 )
 
 // killRouter ends the router, if it may end so, and with it what its disk has not synced.
-func (t *tale) killRouter() bool {
+func (t *storyRun) killRouter() bool {
 	t.r.w.Router.HoldSync = false
 	if !t.r.mayEnd() {
 		t.r.w.Settle()
@@ -19,7 +19,7 @@ func (t *tale) killRouter() bool {
 }
 
 // restart kills the router and starts it; servers that may dial do so.
-func (t *tale) restart() {
+func (t *storyRun) restart() {
 	if t.killRouter() {
 		t.r.startRouter()
 	}
@@ -28,7 +28,7 @@ func (t *tale) restart() {
 
 // wipe empties a server's volume, which is down, if nothing is lost by it but perhaps of the
 // story's key.
-func (t *tale) wipe(n int) bool {
+func (t *storyRun) wipe(n int) bool {
 	if !t.r.expendableBut(n, t.key) {
 		return false
 	}
@@ -37,14 +37,14 @@ func (t *tale) wipe(n int) bool {
 }
 
 // putBack restores a volume under a server that is down.
-func (t *tale) putBack(n int, v serverdisk.Volume) {
+func (t *storyRun) putBack(n int, v serverdisk.Volume) {
 	t.server(n).Restore(v)
 	t.r.lasting = nil
 	t.r.losses.torn[n] = true
 }
 
 // remove deletes the key, or flushes its database.
-func (t *tale) remove() {
+func (t *storyRun) remove() {
 	if t.rng.IntN(2) == 0 {
 		t.do(command.Del)
 	} else {
@@ -58,7 +58,7 @@ func (t *tale) remove() {
 
 // endedNote is a note that is paid, whose end is not on the journal's disk when a newer write is
 // answered and the router dies.
-func (t *tale) endedNote() bool {
+func (t *storyRun) endedNote() bool {
 	n := t.copies[0]
 	t.do(command.Set)
 	t.leave(n)
@@ -78,7 +78,7 @@ func (t *tale) endedNote() bool {
 }
 
 // paidBackup is a volume copied before a payment, and put back after the router was killed.
-func (t *tale) paidBackup() bool {
+func (t *storyRun) paidBackup() bool {
 	n := t.copies[0]
 	if len(t.copies) < 2 || t.r.relaxed() || !t.r.mayEnd() {
 		return false
@@ -107,7 +107,7 @@ func (t *tale) paidBackup() bool {
 
 // wipedHolder is a copy that has confirmed what another is owed, and is wiped; the journal's record
 // must outlive the router's restarts.
-func (t *tale) wipedHolder() bool {
+func (t *storyRun) wipedHolder() bool {
 	n, away := t.copies[0], t.others(t.copies[0])
 	t.leave(away...)
 	t.do(command.Set)
@@ -133,7 +133,7 @@ func (t *tale) wipedHolder() bool {
 
 // confirmedThenGone is a write that a copy has confirmed and lost with its volume, before the
 // others have answered.
-func (t *tale) confirmedThenGone() bool {
+func (t *storyRun) confirmedThenGone() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	if len(rest) == 0 || t.r.relaxed() || !t.r.mayEnd() {
 		return false
@@ -185,7 +185,7 @@ func (t *tale) confirmedThenGone() bool {
 
 // wipedUnderWrite is a copy that alone has a write which is not answered yet, since the journal has
 // to sync that the others are owed it, and which the journal leaves to that copy. Then it is wiped.
-func (t *tale) wipedUnderWrite() bool {
+func (t *storyRun) wipedUnderWrite() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	if t.r.waiting[t.key] > 0 || !t.r.expendable(n) {
 		return false
@@ -208,7 +208,7 @@ func (t *tale) wipedUnderWrite() bool {
 }
 
 // expiredDebt is a note of a record that has expired and that nobody holds any more.
-func (t *tale) expiredDebt() bool {
+func (t *storyRun) expiredDebt() bool {
 	t.needs(fleeting)
 	n, rest := t.copies[0], t.others(t.copies[0])
 	if t.r.waiting[t.key] > 0 {
@@ -244,7 +244,7 @@ func (t *tale) expiredDebt() bool {
 
 // expiredBefore is a key that a client was told to have expired, by a router that dies. The next
 // one is started with the clock set back.
-func (t *tale) expiredBefore() bool {
+func (t *storyRun) expiredBefore() bool {
 	if !t.needs(fleeting) || t.r.waiting[t.key] > 0 {
 		return false
 	}
@@ -264,7 +264,7 @@ func (t *tale) expiredBefore() bool {
 
 // overtaken is an older write that a copy misses while a newer one is under way to it, which the
 // others were paid meanwhile.
-func (t *tale) overtaken() bool {
+func (t *storyRun) overtaken() bool {
 	n, rest := t.copies[0], t.others(t.copies[0])
 	deadline := t.r.p.Config.DeadlineMillis
 	t.server(n).HoldIn = true

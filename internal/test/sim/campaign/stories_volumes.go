@@ -11,7 +11,7 @@ import (
 
 // turns lets copies leave and come back, so that each write finds other ones, and asks after each
 // change.
-func (t *tale) turns() bool {
+func (t *storyRun) turns() bool {
 	for range 3 + t.rng.IntN(4) {
 		stay := t.rng.IntN(len(t.copies))
 		for i, n := range t.copies {
@@ -39,7 +39,7 @@ func (t *tale) turns() bool {
 }
 
 // goAway takes a server away, and sometimes its volume.
-func (t *tale) goAway(n int) {
+func (t *storyRun) goAway(n int) {
 	switch t.rng.IntN(4) {
 	case 0:
 		t.cut(n)
@@ -54,7 +54,7 @@ func (t *tale) goAway(n int) {
 }
 
 // forgetful writes to all copies, and asks one that has forgotten it while the others are away.
-func (t *tale) forgetful() bool {
+func (t *storyRun) forgetful() bool {
 	n := t.copies[0]
 	old := t.rng.IntN(2) == 0
 	if old {
@@ -86,7 +86,7 @@ func (t *tale) forgetful() bool {
 }
 
 // agreement lets all copies but one forget the key, and compares them while that one is away.
-func (t *tale) agreement() bool {
+func (t *storyRun) agreement() bool {
 	truth, rest := t.copies[0], t.others(t.copies[0])
 	if t.rng.IntN(2) == 0 { // else it is a mark that stands for what they missed
 		t.do(command.Set)
@@ -108,7 +108,7 @@ func (t *tale) agreement() bool {
 
 // lostDelete takes a copy away while a delete that others have confirmed is on its way to it, and
 // then the others.
-func (t *tale) lostDelete() bool {
+func (t *storyRun) lostDelete() bool {
 	n := t.copies[0]
 	t.do(command.Set)
 	t.send(command.Del) // first it asks everybody
@@ -124,7 +124,7 @@ func (t *tale) lostDelete() bool {
 }
 
 // unsynced reads what no disk has, and cuts the power of everything.
-func (t *tale) unsynced() bool {
+func (t *storyRun) unsynced() bool {
 	t.do(command.Set)
 	for _, n := range t.copies {
 		t.server(n).HoldSync = true
@@ -150,7 +150,7 @@ func (t *tale) unsynced() bool {
 
 // rottenDebt damages a record on copies whose confirmations were lost, so that the journal alone
 // has it whole.
-func (t *tale) rottenDebt() bool {
+func (t *storyRun) rottenDebt() bool {
 	k := &t.r.p.Keys[t.key]
 	for _, n := range t.copies {
 		t.server(n).HoldOut = true
@@ -170,7 +170,7 @@ func (t *tale) rottenDebt() bool {
 }
 
 // paidWithoutRoom pays a copy whose disk has no room for what it is owed.
-func (t *tale) paidWithoutRoom() bool {
+func (t *storyRun) paidWithoutRoom() bool {
 	n := t.copies[0]
 	t.leave(n)
 	t.do(command.Set)
@@ -182,7 +182,7 @@ func (t *tale) paidWithoutRoom() bool {
 }
 
 // rottenBesideWiped has a copy of a value that is damaged, and one that is gone.
-func (t *tale) rottenBesideWiped() bool {
+func (t *storyRun) rottenBesideWiped() bool {
 	t.do(command.Set)
 	n, rotted := t.copies[0], false
 	if t.cut(n); t.r.expendable(n) {

@@ -6,33 +6,33 @@ import (
 	"strings"
 )
 
-// row is a line of the table of faults in tables.md.
-type row string
+// faultClass is a line of the table of faults in tables.md.
+type faultClass string
 
 // The faults that the store must survive and that can be simulated.
 const (
-	rowKill          row = "kill -9 of one server in the middle of a write, restart; each in turn; all at once"
-	rowBuffer        row = "all servers of a key away while writing (buffer), back in any order"
-	rowRouter        row = "router kill -9 with a non-empty table and buffer; router and servers together; everything down and up"
-	rowPower         row = "power loss: everything not synced is gone, at every sync"
-	rowWiped         row = "wiped volume, same number; volume of another number; old volume restored from a backup"
-	rowPause         row = "pause for less and for much more than every timeout, then resume"
-	rowPartition     row = "partition between router and server, one-way loss, flapping link, links clogged one by one and restored in random order"
-	rowSlow          row = "slow server: latency, bandwidth of a few KB/s, half-open, reset in the middle of a reply"
-	rowFrames        row = "frames lost, duplicated, reordered, delayed by minutes, corrupted"
-	rowDisk          row = "disk full then freed; sync error (never retried as if durable); 10 s stall; read error"
-	rowTorn          row = "torn last record; flipped bits on one copy, and in different places on every copy; truncated or missing files"
-	rowClocks        row = "clock jumps forward, backward, strobes; hours or years ahead; restart behind the last version issued"
-	rowDelete        row = "flush while copies are away; expiry racing every fault above"
-	rowJournal       row = "the router's journal lost, or an older copy of it restored"
-	rowTwins         row = "a paused router resumes beside its replacement"
-	rowMembers       row = "of three routers, the leader is killed, frozen, cut off from the others, in one direction, or from servers; another one leads beside it"
-	rowMemberHealth  row = "of three routers, any are paused; one has a hung, slow or full disk, a slow or one-way link, or a stuck core"
-	rowMemberVolumes row = "of three routers, one is wiped or restored from an older copy; two volumes are not mounted"
-	rowClients       row = "clients: vanish in the middle of a command, deep pipelines"
+	rowKill          faultClass = "kill -9 of one server in the middle of a write, restart; each in turn; all at once"
+	rowBuffer        faultClass = "all servers of a key away while writing (buffer), back in any order"
+	rowRouter        faultClass = "router kill -9 with a non-empty table and buffer; router and servers together; everything down and up"
+	rowPower         faultClass = "power loss: everything not synced is gone, at every sync"
+	rowWiped         faultClass = "wiped volume, same number; volume of another number; old volume restored from a backup"
+	rowPause         faultClass = "pause for less and for much more than every timeout, then resume"
+	rowPartition     faultClass = "partition between router and server, one-way loss, flapping link, links clogged one by one and restored in random order"
+	rowSlow          faultClass = "slow server: latency, bandwidth of a few KB/s, half-open, reset in the middle of a reply"
+	rowFrames        faultClass = "frames lost, duplicated, reordered, delayed by minutes, corrupted"
+	rowDisk          faultClass = "disk full then freed; sync error (never retried as if durable); 10 s stall; read error"
+	rowTorn          faultClass = "torn last record; flipped bits on one copy, and in different places on every copy; truncated or missing files"
+	rowClocks        faultClass = "clock jumps forward, backward, strobes; hours or years ahead; restart behind the last version issued"
+	rowDelete        faultClass = "flush while copies are away; expiry racing every fault above"
+	rowJournal       faultClass = "the router's journal lost, or an older copy of it restored"
+	rowTwins         faultClass = "a paused router resumes beside its replacement"
+	rowMembers       faultClass = "of three routers, the leader is killed, frozen, cut off from the others, in one direction, or from servers; another one leads beside it"
+	rowMemberHealth  faultClass = "of three routers, any are paused; one has a hung, slow or full disk, a slow or one-way link, or a stuck core"
+	rowMemberVolumes faultClass = "of three routers, one is wiped or restored from an older copy; two volumes are not mounted"
+	rowClients       faultClass = "clients: vanish in the middle of a command, deep pipelines"
 )
 
-var faultRows = []row{
+var faultRows = []faultClass{
 	rowKill, rowBuffer, rowRouter, rowPower, rowWiped, rowPause, rowPartition, rowSlow, rowFrames, rowDisk, rowTorn, rowClocks,
 	rowJournal, rowTwins, rowMembers, rowMemberHealth, rowMemberVolumes, rowDelete, rowClients,
 }
@@ -52,7 +52,7 @@ const (
 // tables lists every kind of fault.
 var tables = []struct {
 	target string
-	list   *[]mishap
+	list   *[]faultSpec
 }{
 	{targetServer, &serverFaults}, {targetDownServer, &damages}, {targetRouter, &routerFaults}, {targetRouter, &volumeFaults},
 	{targetMember, &memberFaults}, {targetLink, &networkFaults}, {targetClock, &clockFaults}, {targetClient, &clientFaults},

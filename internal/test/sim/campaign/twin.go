@@ -150,9 +150,9 @@ func (r *run) askReplaced(s *Step, round int) {
 	for i := range 2 {
 		k := (s.Key + i) % len(r.p.Keys)
 		key := &r.p.Keys[k]
-		in := step.Input{Do: command.Get, DB: key.DB, Key: key.Name}
+		in := step.Input{Cmd: command.Get, DB: key.DB, Key: key.Name}
 		if i == 1 && key.Class != counter {
-			in.Do, in.Value = command.Set, fmt.Appendf(nil, "t%d-%d.", s.Roll, round)
+			in.Cmd, in.Value = command.Set, fmt.Appendf(nil, "t%d-%d.", s.Roll, round)
 		}
 		r.ask(&oracle.Call{Client: int(s.Roll>>16) % r.p.Clients, Key: k, In: in})
 	}

@@ -63,13 +63,13 @@ type Call struct {
 // without the value, and with when that ends: N, 0 = never. Who asked it finds out which value it
 // is, and makes a ReplyValue of the answer; where nobody can tell, it stays a ReplyHead.
 func (c *Call) reads() bool {
-	return c.In.Do == command.Get || c.In.Do == command.GetRange || c.In.Do == Head && !c.said
+	return c.In.Cmd == command.Get || c.In.Cmd == command.GetRange || c.In.Cmd == Head && !c.said
 }
 
 // Asked is the request as the router gets it.
 func (c *Call) Asked() step.Input {
 	in := c.In
-	if in.Do == command.DelIfEQ {
+	if in.Cmd == command.DelIfEQ {
 		in.Flags, in.Value = command.IfEQ, []byte(c.Match)
 	}
 	return in
@@ -86,7 +86,7 @@ func (c *Call) Name() string {
 	case step.OpList:
 		return "LIST"
 	}
-	return strings.ToUpper(c.In.Do.Name)
+	return strings.ToUpper(c.In.Cmd.Name)
 }
 
 var flagNames = []string{"NX", "XX", "GT", "LT", "GET", "KEEPTTL", "PX", "PXAT", "PERSIST"}
@@ -128,7 +128,7 @@ func (c *Call) answer() string {
 	case HeadCode:
 		return fmt.Sprintf("something until %d", c.N)
 	case command.Bulk:
-		if c.In.Do == Head && c.N != 0 {
+		if c.In.Cmd == Head && c.N != 0 {
 			return fmt.Sprintf("%s until %d", short(c.Value), c.N)
 		}
 		return short(c.Value)

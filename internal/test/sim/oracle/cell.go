@@ -21,7 +21,7 @@ func (s cell) apply(c *Call, maxValue int) (bool, cell) {
 	in := &c.In
 	written := cell{live: true, value: c.text}
 	switch {
-	case in.Do == command.IncrBy: // N is no expiry
+	case in.Cmd == command.IncrBy: // N is no expiry
 	case in.Flags&command.PX != 0:
 		written.low, written.high = c.Low+in.N, math.MaxInt64
 		if c.High != math.MaxInt64 {
@@ -40,7 +40,7 @@ func (s cell) apply(c *Call, maxValue int) (bool, cell) {
 	if in.Op == step.OpFlush {
 		return true, cell{}
 	}
-	switch in.Do {
+	switch in.Cmd {
 	case command.Get, command.GetRange:
 		return s.read(c, s.found(c))
 	case Head:

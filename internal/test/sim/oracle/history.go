@@ -118,11 +118,11 @@ func (c *Call) pickLane() int {
 		return noLane
 	case !c.Unknown:
 		return c.Client
-	case in.Do == command.Del || in.Do == command.GetDel || in.Op == step.OpFlush:
+	case in.Cmd == command.Del || in.Cmd == command.GetDel || in.Op == step.OpFlush:
 		return laneRemove
-	case in.Do == command.IncrBy && in.N >= 1 && in.N <= 3:
+	case in.Cmd == command.IncrBy && in.N >= 1 && in.N <= 3:
 		return laneCounts + int(in.N) - 1
-	case in.Do == command.PExpire:
+	case in.Cmd == command.PExpire:
 		if i := slices.Index(expires[:], in.N); i >= 0 {
 			return laneExpire + i
 		}
@@ -132,7 +132,7 @@ func (c *Call) pickLane() int {
 
 // counts reports whether a call of unknown outcome is taken into account.
 func (h *History) counts(c *Call, d doubt) bool {
-	if d == all || c.In.Do == command.IncrBy {
+	if d == all || c.In.Cmd == command.IncrBy {
 		return true
 	}
 	if len(c.In.Value) == 0 {

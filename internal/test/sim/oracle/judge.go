@@ -110,7 +110,7 @@ func (s *search) count() {
 	s.waiting, s.again = map[string]int32{}, map[string]bool{}
 	texts := map[string]bool{}
 	for _, c := range s.calls {
-		s.counts = s.counts || c.In.Do == command.IncrBy
+		s.counts = s.counts || c.In.Cmd == command.IncrBy
 		if c.Repeats {
 			s.again[c.text] = true
 		}
@@ -167,13 +167,13 @@ func (s *search) untake(i int32) {
 
 // wait counts an answer among those that were not taken, or out of them.
 func (s *search) wait(c *Call, by int) {
-	if c.In.Do == Head && !c.Unknown && !c.said && c.N != 0 {
+	if c.In.Cmd == Head && !c.Unknown && !c.said && c.N != 0 {
 		s.ends += by
 	}
 	switch {
 	case c.shows():
 		s.waiting[c.Value] += int32(by)
-	case c.In.Do == command.Append && !c.Unknown:
+	case c.In.Cmd == command.Append && !c.Unknown:
 		s.appends += by
 	}
 }
@@ -218,7 +218,7 @@ func (s *search) reads(p *position, taken *[]int32) bool {
 // be taken before it ends anyway, unless another answer tells an earlier end, which a command has
 // put off. One that tells when it ends takes nothing only if that is known.
 func (s *search) takesNothing(state *cell, c *Call) bool {
-	if c.In.Do == Head && c.Code != command.Nil {
+	if c.In.Cmd == Head && c.Code != command.Nil {
 		fits, _ := state.head(c)
 		return fits && state.low == state.high
 	}

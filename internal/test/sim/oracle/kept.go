@@ -79,11 +79,11 @@ func (w *Writes) note(c *Call) {
 	switch {
 	case c.removes() && !c.Unknown && c.Ended != math.MaxInt64:
 		w.gone = append(w.gone, c)
-	case c.In.Do == command.PExpire:
+	case c.In.Cmd == command.PExpire:
 		w.expire = true
-	case c.In.Do == command.IncrBy:
+	case c.In.Cmd == command.IncrBy:
 		w.counts = append(w.counts, c)
-	case c.In.Do == command.Set:
+	case c.In.Cmd == command.Set:
 		if _, err := strconv.ParseInt(string(c.In.Value), 10, 64); err == nil {
 			w.counts = append(w.counts, c)
 		}
@@ -101,12 +101,12 @@ func (w *Writes) sortGone() {
 
 // removes reports whether the call leaves nothing if it takes effect.
 func (c *Call) removes() bool {
-	return c.In.Do == command.Del || c.In.Do == command.GetDel || c.In.Op == step.OpFlush || c.In.Do == command.DelIfEQ && c.changes()
+	return c.In.Cmd == command.Del || c.In.Cmd == command.GetDel || c.In.Op == step.OpFlush || c.In.Cmd == command.DelIfEQ && c.changes()
 }
 
 // changes reports whether the call has, or may have, written or removed a value.
 func (c *Call) changes() bool {
-	switch c.In.Do {
+	switch c.In.Cmd {
 	case command.Del, command.GetDel:
 		return true
 	case command.DelIfEQ:
@@ -193,7 +193,7 @@ func (w *Writes) countable(value string) error {
 	}
 	most := int64(0)
 	for _, c := range w.counts {
-		if c.In.Do == command.IncrBy {
+		if c.In.Cmd == command.IncrBy {
 			most += c.In.N
 		}
 	}
@@ -260,9 +260,9 @@ func (w *Writes) deleted(wrote, read *Call) *Call {
 // ends is the last moment at which what the call wrote may be seen.
 func (c *Call) ends() int64 {
 	switch {
-	case c.In.Do != command.IncrBy && c.In.Flags&command.PXAT != 0:
+	case c.In.Cmd != command.IncrBy && c.In.Flags&command.PXAT != 0:
 		return c.In.N - c.Least
-	case c.In.Do == command.IncrBy, c.High == math.MaxInt64, c.In.Flags&command.PX == 0:
+	case c.In.Cmd == command.IncrBy, c.High == math.MaxInt64, c.In.Flags&command.PX == 0:
 		return math.MaxInt64
 	}
 	return c.High + c.In.N

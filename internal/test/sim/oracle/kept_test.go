@@ -19,7 +19,7 @@ type story struct {
 func (s *story) add(op *command.Command, value string, change func(*Call)) *Call {
 	c := &Call{Began: s.clock + 1, Ended: s.clock + 2, High: math.MaxInt64, Code: command.OK}
 	s.clock += 2
-	c.In.Do, c.In.Value = op, []byte(value)
+	c.In.Cmd, c.In.Value = op, []byte(value)
 	if op == command.Del || op == command.IncrBy {
 		c.Code, c.N = command.Int, 1
 	}

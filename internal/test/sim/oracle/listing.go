@@ -16,7 +16,7 @@ import (
 // different moments.
 func (c *Call) Says(key int, db kv.DB, name []byte, there bool) *Call {
 	said := &Call{
-		Client: c.Client, Key: key, In: step.Input{Do: Head, DB: db, Key: name}, Began: c.Began, Ended: c.Ended,
+		Client: c.Client, Key: key, In: step.Input{Cmd: Head, DB: db, Key: name}, Began: c.Began, Ended: c.Ended,
 		Low: c.Low, High: c.High, Code: command.Int, said: true,
 	}
 	if there {

@@ -12,7 +12,7 @@ import (
 func TestListing(t *testing.T) {
 	call := func(op *command.Command, began, ended int64) *Call {
 		c := &Call{Began: began, Ended: ended, Code: command.OK, Low: 100, High: 200}
-		if c.In.Do = op; op == command.Set {
+		if c.In.Cmd = op; op == command.Set {
 			c.In.Value = []byte("v")
 		} else if op == command.Del {
 			c.Code, c.N = command.Int, 1
@@ -56,10 +56,10 @@ func TestListing(t *testing.T) {
 // deleted.
 func TestListingSettlesNothing(t *testing.T) {
 	set := &Call{Began: 1, Ended: math.MaxInt64, Unknown: true}
-	set.In.Do, set.In.Value = command.Set, []byte("v")
+	set.In.Cmd, set.In.Value = command.Set, []byte("v")
 	list := (&Call{Began: 2, Ended: 3}).Says(0, 0, nil, true)
 	read := &Call{Began: 4, Ended: 5, Code: command.Nil}
-	read.In.Do = command.Get
+	read.In.Cmd = command.Get
 	h := History{MaxValue: 100, Calls: []*Call{set, list, read}}
 	if err := h.Fresh(0, 0); err != nil {
 		t.Error(err)

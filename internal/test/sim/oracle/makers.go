@@ -16,7 +16,7 @@ import (
 func (s *search) countMakers() bool {
 	s.makes, s.makers = make([][]string, len(s.calls)), map[string]int32{}
 	for i, c := range s.calls {
-		switch c.In.Do {
+		switch c.In.Cmd {
 		case command.Set:
 			if s.waiting[c.text] > 0 {
 				s.makes[i] = []string{c.text}
@@ -35,7 +35,7 @@ func (s *search) countMakers() bool {
 
 // mayMake reports whether an APPEND or INCRBY may leave a value.
 func (c *Call) mayMake(value string) bool {
-	if c.In.Do == command.Append {
+	if c.In.Cmd == command.Append {
 		return strings.HasSuffix(value, c.text)
 	}
 	_, err := strconv.ParseInt(value, 10, 64)

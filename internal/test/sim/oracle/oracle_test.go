@@ -117,7 +117,7 @@ func (s turned) step(c *Call, maxValue int) (bool, turned) {
 
 // foundNothing reports whether the answer says that the key was absent, or expired.
 func (c *Call) foundNothing() bool {
-	counts := c.In.Do == command.Del || c.In.Do == command.PExpire
+	counts := c.In.Cmd == command.Del || c.In.Cmd == command.PExpire
 	return !c.Unknown && (c.Code == command.Nil || counts && c.N == 0)
 }
 
@@ -143,29 +143,29 @@ func twin(calls []*Call, maxValue int, steady bool) bool {
 type usage []step.Input
 
 var usages = []usage{
-	{{Do: command.Get}, {Do: command.Get}, {Do: command.Set}, {Do: command.Del}, {Do: command.IncrBy, N: 1}},
+	{{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1}},
 	{
-		{Do: command.Get}, {Do: command.Get}, {Do: command.Set}, {Do: command.Set, Flags: command.GetOld}, {Do: command.Set, Flags: command.NX},
-		{Do: command.Set, Flags: command.XX}, {Do: command.Append}, {Do: command.GetDel}, {Do: command.Del}, {Do: command.IncrBy, N: 1},
+		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.GetOld}, {Cmd: command.Set, Flags: command.NX},
+		{Cmd: command.Set, Flags: command.XX}, {Cmd: command.Append}, {Cmd: command.GetDel}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1},
 	},
 	{
-		{Do: command.Get}, {Do: Head}, {Do: command.Set}, {Do: command.Set}, {Do: command.Set, Flags: command.GetOld}, {Do: command.Set, Flags: command.NX},
-		{Do: command.Set, Flags: command.XX}, {Do: command.Del}, {Do: command.IncrBy, N: 1},
+		{Cmd: command.Get}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.GetOld}, {Cmd: command.Set, Flags: command.NX},
+		{Cmd: command.Set, Flags: command.XX}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1},
 	},
-	{{Do: command.Get}, {Do: Head}, {Do: command.Set}, {Do: command.Append}, {Do: command.Append}, {Do: command.Del}},
-	{{Do: command.Get}, {Do: command.Set}, {Do: command.Set, Flags: command.NX}, {Do: command.DelIfEQ}, {Do: command.DelIfEQ}, {Do: command.Append}},
+	{{Cmd: command.Get}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Append}, {Cmd: command.Append}, {Cmd: command.Del}},
+	{{Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.NX}, {Cmd: command.DelIfEQ}, {Cmd: command.DelIfEQ}, {Cmd: command.Append}},
 	{
-		{Do: command.Get}, {Do: command.Get}, {Do: command.Set}, {Do: command.Set, Flags: command.PX, N: 5},
-		{Do: command.PExpire, Flags: command.PX, N: 3}, {Do: command.PExpire, Flags: command.PX, N: 30}, {Do: command.Del},
+		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.PX, N: 5},
+		{Cmd: command.PExpire, Flags: command.PX, N: 3}, {Cmd: command.PExpire, Flags: command.PX, N: 30}, {Cmd: command.Del},
 	},
 }
 
 // headed are those in which a HEAD is a client's; elsewhere it is what a listing says.
 var headed = []usage{
-	{{Do: command.Get}, {Do: Head}, {Do: Head}, {Do: command.Set}, {Do: command.Set, Flags: command.NX}, {Do: command.Append}, {Do: command.Del}},
+	{{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.NX}, {Cmd: command.Append}, {Cmd: command.Del}},
 	{
-		{Do: command.Get}, {Do: Head}, {Do: Head}, {Do: command.Set}, {Do: command.Set, Flags: command.PX, N: 5},
-		{Do: command.PExpire, Flags: command.PX, N: 3}, {Do: command.PExpire, Flags: command.PX, N: 30}, {Do: command.Del},
+		{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.PX, N: 5},
+		{Cmd: command.PExpire, Flags: command.PX, N: 3}, {Cmd: command.PExpire, Flags: command.PX, N: 30}, {Cmd: command.Del},
 	},
 }
 
@@ -191,20 +191,20 @@ func random(rng *rand.Rand, of []usage) *History {
 		clock++
 		now += rng.Int64N(4)
 		c := &Call{Client: i % 3, Began: clock, Ended: math.MaxInt64, Low: now, High: math.MaxInt64, In: does[rng.IntN(len(does))]}
-		c.said = c.In.Do == Head && &of[0] != &headed[0]
-		if c.In.Do == command.Set || c.In.Do == command.Append {
+		c.said = c.In.Cmd == Head && &of[0] != &headed[0]
+		if c.In.Cmd == command.Set || c.In.Cmd == command.Append {
 			c.text = fmt.Sprintf("%d.", i+10) + strings.Repeat(".", rng.IntN(2))
 			if len(does) == len(usages[0]) {
 				c.text = fmt.Sprint(i + 10)
 			}
-			if i > 0 && c.In.Do == command.Set && rng.IntN(3) == 0 {
+			if i > 0 && c.In.Cmd == command.Set && rng.IntN(3) == 0 {
 				if t := h.Calls[rng.IntN(i)].text; t != "" {
 					c.text, c.Repeats = t, true
 				}
 			}
 			c.In.Value = []byte(c.text)
 		}
-		if c.In.Do == command.DelIfEQ && i > 0 {
+		if c.In.Cmd == command.DelIfEQ && i > 0 {
 			c.Match = h.Calls[rng.IntN(i)].text
 		}
 		state = answer(c, state)
@@ -219,7 +219,7 @@ func random(rng *rand.Rand, of []usage) *History {
 	if rng.IntN(2) == 0 {
 		c := h.Calls[rng.IntN(len(h.Calls))]
 		c.N, c.Value = int64(rng.IntN(3)), h.Calls[rng.IntN(len(h.Calls))].text
-		if rng.IntN(2) == 0 && c.In.Do == command.Get {
+		if rng.IntN(2) == 0 && c.In.Cmd == command.Get {
 			c.Code = command.Nil
 		}
 	}
@@ -260,11 +260,11 @@ func answer(c *Call, s cell) cell {
 func TestPipelined(t *testing.T) {
 	set := func(value string, began int64) *Call {
 		c := &Call{Began: began, Ended: 10, Code: command.OK}
-		c.In.Do, c.In.Value = command.Set, []byte(value)
+		c.In.Cmd, c.In.Value = command.Set, []byte(value)
 		return c
 	}
 	read := &Call{Began: 11, Ended: 12, Code: command.Bulk, Value: "a"}
-	read.In.Do = command.Get
+	read.In.Cmd = command.Get
 	h := History{Calls: []*Call{set("a", 1), set("b", 2), read}, MaxValue: 10}
 	if h.Fresh(0, 0) == nil {
 		t.Error("the earlier of two pipelined writes was taken for the last")
@@ -282,11 +282,11 @@ func TestTooHard(t *testing.T) {
 	h := History{MaxValue: 1000}
 	for i := range 40 {
 		c := &Call{Client: i % MaxClients, Began: int64(i), Ended: math.MaxInt64, Unknown: true}
-		c.In.Do, c.In.Value = command.Append, fmt.Append(nil, i, ";")
+		c.In.Cmd, c.In.Value = command.Append, fmt.Append(nil, i, ";")
 		h.Calls = append(h.Calls, c)
 	}
 	read := &Call{Began: 100, Ended: 101, Code: command.Bulk}
-	read.In.Do = command.Get
+	read.In.Cmd = command.Get
 	h.Calls = append(h.Calls, read)
 	for _, c := range h.Calls {
 		read.Value += string(c.In.Value)
@@ -307,7 +307,7 @@ func TestEarlyMistake(t *testing.T) {
 	h := History{MaxValue: 10_000}
 	add := func(client int, op *command.Command, value string, began, ended int64) *Call {
 		c := &Call{Client: client, Began: began, Ended: ended, Code: command.OK}
-		c.In.Do, c.In.Value = op, []byte(value)
+		c.In.Cmd, c.In.Value = op, []byte(value)
 		h.Calls = append(h.Calls, c)
 		return c
 	}
@@ -352,7 +352,7 @@ func TestEndPutOff(t *testing.T) {
 	h := History{MaxValue: 1000}
 	add := func(client int, op *command.Command, code step.ReplyCode, n, began, ended, low, high int64) *Call {
 		c := &Call{Client: client, Began: began, Ended: ended, Low: low, High: high, Code: code, N: n}
-		c.In.Do = op
+		c.In.Cmd = op
 		h.Calls = append(h.Calls, c)
 		return c
 	}
@@ -374,7 +374,7 @@ func TestOtherExpiries(t *testing.T) {
 	h := History{MaxValue: 1000}
 	add := func(client int, op *command.Command, n, began, ended, low, high int64) *Call {
 		c := &Call{Client: client, Began: began, Ended: ended, Low: low, High: high, Code: command.OK}
-		c.In = step.Input{Do: op, N: n}
+		c.In = step.Input{Cmd: op, N: n}
 		h.Calls = append(h.Calls, c)
 		return c
 	}
@@ -396,9 +396,9 @@ func TestOtherExpiries(t *testing.T) {
 func TestOverWhenItBegan(t *testing.T) {
 	for answered, want := range map[int64]verdict{150: fits, 130: contradicts} {
 		set := &Call{Began: 1, Ended: 2, Low: 100, High: answered, Code: command.OK}
-		set.In = step.Input{Do: command.Set, Value: []byte("v."), Flags: command.PXAT, N: 140}
+		set.In = step.Input{Cmd: command.Set, Value: []byte("v."), Flags: command.PXAT, N: 140}
 		get := &Call{Began: 3, Ended: 4, Low: 120, High: 120, Code: command.Nil}
-		get.In.Do = command.Get
+		get.In.Cmd = command.Get
 		h := History{MaxValue: 1000, Calls: []*Call{set, get}}
 		h.gather(0)
 		if got := judge(h.about(0, 0, all), h.MaxValue); got != want {

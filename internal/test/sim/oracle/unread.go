@@ -50,7 +50,7 @@ func (h *History) unread(c *Call) bool {
 func (h *History) sized(calls []*Call) bool {
 	total := 0
 	for _, c := range calls {
-		if total += len(c.text); !c.Unknown && c.In.Do == command.Append {
+		if total += len(c.text); !c.Unknown && c.In.Cmd == command.Append {
 			return true
 		}
 	}
@@ -67,7 +67,7 @@ type alike struct {
 
 // laneOfUnread is the lane of such a write. A kind past the last lane has none.
 func (c *Call) laneOfUnread(sized bool, kinds *[]alike) int {
-	kind := alike{op: c.In.Do, flags: c.In.Flags}
+	kind := alike{op: c.In.Cmd, flags: c.In.Flags}
 	if kind.flags&command.GetOld != 0 { // it needs nothing of the key then
 		kind.flags &^= command.GetOld | command.NX | command.XX
 	}

@@ -116,7 +116,7 @@ func TestBadDisk(t *testing.T) {
 // TestNoRoom: a write for which there is no room is refused, and nothing else.
 func TestNoRoom(t *testing.T) {
 	for _, v := range []Volume{NewModel(kv.ID{1}), NewDurable(kv.ID{1}, &Reached{})} {
-		s, err := v.Open(&Faults{Room: wire.Tight})
+		s, err := v.Open(&Faults{Room: wire.RoomLow})
 		if err != nil {
 			t.Fatal(err)
 		}

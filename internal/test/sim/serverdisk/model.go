@@ -89,7 +89,7 @@ func (s *modelStore) SetLayout(layout []byte) (replica.LSN, error) {
 	return s.Store.SetLayout(layout)
 }
 
-func (s *modelStore) Forget(p kv.Partition, past kv.Past) (replica.LSN, error) {
+func (s *modelStore) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
 	if err := s.err(); err != nil {
 		return 0, err
 	}

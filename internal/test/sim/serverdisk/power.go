@@ -90,6 +90,6 @@ func (p *power) MaybeError(op errorfs.Op) error {
 func (p *power) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	free := [...]uint64{wire.Roomy: 32, wire.Tight: 1, wire.Full: 0}
+	free := [...]uint64{wire.RoomAvailable: 32, wire.RoomLow: 1, wire.Full: 0}
 	return vfs.DiskUsage{TotalBytes: 32, AvailBytes: free[p.faults.Room]}, nil
 }

@@ -105,7 +105,7 @@ func (s *durableStore) Advance(to replica.LSN) (replica.LSN, error) {
 		func() (replica.LSN, error) { return s.twin.Advance(to) })
 }
 
-func (s *durableStore) Forget(p kv.Partition, past kv.Past) (replica.LSN, error) {
+func (s *durableStore) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
 	return s.both(func() (replica.LSN, error) { return s.Store.Forget(p, past) },
 		func() (replica.LSN, error) { return s.twin.Forget(p, past) })
 }

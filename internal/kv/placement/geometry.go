@@ -16,6 +16,9 @@ type Geometry struct {
 	Hash        uint8  // HashXXH3
 }
 
+// RouterGroupSize is the number of routers in a raft group. Two would be less available than one.
+const RouterGroupSize = 3
+
 // HashXXH3 is XXH3-64 seeded with the database. It is the only hash for placement so far.
 const HashXXH3 uint8 = 1
 

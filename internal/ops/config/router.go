@@ -12,7 +12,6 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
@@ -103,7 +102,7 @@ func (r *routerFlags) group(f *faults) (routers []string, member int) {
 		}
 		return nil, 0
 	}
-	if routers = Addresses(f.dial("routers", r.Routers)); len(routers) != raftcore.Members {
+	if routers = Addresses(f.dial("routers", r.Routers)); len(routers) != placement.RouterGroupSize {
 		f.add("routers", "has %d addresses: give all three; with two, the loss of either would stop the store", len(routers))
 	}
 	if r.Alone {
@@ -112,7 +111,7 @@ func (r *routerFlags) group(f *faults) (routers []string, member int) {
 	if r.SecretFile == "" {
 		f.add("secret-file", "is missing: without it anybody could be a router")
 	}
-	return routers, f.number("member", r.Member, 0, raftcore.Members-1)
+	return routers, f.number("member", r.Member, 0, placement.RouterGroupSize-1)
 }
 
 func (r *routerFlags) limit(f *faults) step.Limit {

@@ -2,10 +2,12 @@ package raftcore
 
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
 // Members is the size of every group. Two would be worse than one.
-const Members = 3
+const Members = placement.RouterGroupSize
 
 // TickMillis is the time between two inputs of kind InTick.
 const TickMillis = 100

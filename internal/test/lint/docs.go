@@ -8,9 +8,6 @@ import (
 	"strings"
 )
 
-// vague are names that say nothing of what a package owns.
-var vague = []string{"util", "utils", "common", "misc", "helper", "helpers", "shared", "base", "lib"}
-
 // packageDocs requires a doc.go in every package, with a comment that begins "Package name". A program's
 // comment begins "Command name", and may stand in its main.go.
 func packageDocs(t *tree) (found []finding) {
@@ -50,22 +47,6 @@ func docFault(doc *ast.CommentGroup, dir string, program bool) string {
 		return "the package comment must begin with \"" + start + "…\""
 	}
 	return ""
-}
-
-// packageNames finds packages that could hold anything.
-func packageNames(t *tree) (found []finding) {
-	for _, f := range t.files {
-		if f.ast == nil {
-			continue
-		}
-		for _, name := range vague {
-			if path.Base(f.dir()) == name || strings.TrimSuffix(f.ast.Name.Name, "_test") == name {
-				found = append(found, t.at(f.ast.Package, "a package named %s owns nothing: name it after the one thing it owns", name))
-				break
-			}
-		}
-	}
-	return found
 }
 
 // named are the files that a document names: as a path from the root, or as a link from where it

@@ -1,67 +1,53 @@
 package lint
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// levels are the repository's packages from the bottom up; a package imports its own level and
-// lower ones. A path covers the packages below it.
-var levels = [][]string{
-	{"internal/kv", "internal/kv/fault", "internal/sys/certs", "internal/ops/dump", "internal/transport/endpoint", "internal/router/journal/blocksum", "internal/sys/hostfs", "internal/sys/build", "internal/sys/diskformat", "internal/sys/lograte", "internal/sys/secret", "internal/sys/size"},
-	{"internal/command"},
-	{"internal/command/acl"},
-	{"internal/command/script"},
-	{"internal/kv/placement", "internal/coord", "internal/ops/health", "internal/router/raftcore", "internal/server/replica", "internal/kv/digest", "internal/frontend/pubsub", "internal/frontend/resp", "internal/kv/wire"},
-	{"internal/server/store", "internal/router/journal", "internal/transport/link", "internal/transport/netpoll", "internal/frontend/respserver", "internal/ops"},
-	{"internal/router/raftnode", "internal/router", "internal/router/failover", "internal/server", "internal/ops/config", "internal/ops/migrate", "internal/ops/transfer"},
+// layers lists the folders from the top down. A package may import its own layer and those after it. The
+// test rigs come first, so product code can't import them.
+var layers = [][]string{
+	{"internal/test", "chaos", "e2e"},
 	{"embed", "client", "services"},
+	{"internal/router"},
+	{"internal/server"},
+	{"internal/frontend"},
+	{"internal/ops"},
+	{"internal/transport"},
+	{"internal/coord"},
+	{"internal/command"},
+	{"internal/kv"},
+	{"internal/sys"},
 }
 
-// proof are the packages that test the others: they import anything, and only tests and each
-// other import them.
-var proof = []string{"internal/test", "chaos", "e2e"}
-
-const proofLevel = 1000
-
-// level of a folder, -1 if it has none.
-func level(dir string) int {
-	for n, group := range levels {
-		if covered(dir, group) {
-			return n
-		}
-	}
-	if covered(dir, proof) {
-		return proofLevel
-	}
-	return -1
+// layerOf returns the index of a folder's layer, or -1 if it has none.
+func layerOf(dir string) int {
+	return slices.IndexFunc(layers, func(layer []string) bool { return isUnder(dir, layer) })
 }
 
-func covered(dir string, group []string) bool {
-	for _, p := range group {
-		if dir == p || strings.HasPrefix(dir, p+"/") {
-			return true
-		}
-	}
-	return false
+// isUnder reports whether dir is one of the paths, or lies below one.
+func isUnder(dir string, paths []string) bool {
+	return slices.ContainsFunc(paths, func(p string) bool { return dir == p || strings.HasPrefix(dir, p+"/") })
 }
 
-// importDirection finds packages without a level, and imports that point upwards.
-func importDirection(t *tree) (found []finding) {
+// checkImportDirection finds packages outside all layers, and imports of a higher layer. Tests are exempt.
+func checkImportDirection(t *tree) (found []finding) {
 	for _, f := range t.files {
 		if !f.isSource() {
 			continue
 		}
-		own := level(f.dir())
+		own := layerOf(f.dir())
 		if own < 0 {
-			found = append(found, t.at(f.ast.Package, "the package has no level: give it one in internal/test/lint/imports.go, or move it below one that has"))
+			found = append(found, t.at(f.ast.Package, "the package is in no layer: move it below a folder that internal/test/lint/imports.go lists"))
 			continue
 		}
 		for _, spec := range f.ast.Imports {
 			name, _ := strconv.Unquote(spec.Path.Value)
 			dir, ours := strings.CutPrefix(name, module+"/")
-			if ours && level(dir) > own {
-				found = append(found, t.at(spec.Pos(), "%s must not import %s, which stands above it: move what both need down, or let the upper one pass it in", f.dir(), dir))
+			if ours && layerOf(dir) < own {
+				found = append(found, t.at(spec.Pos(), "%s must not import %s, which is in a higher layer: move the shared code down, or pass it in", f.dir(), dir))
 			}
 		}
 	}

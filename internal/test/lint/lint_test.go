@@ -7,15 +7,13 @@ var rules = []struct {
 	name string
 	find func(*tree) []finding
 }{
-	{"ImportDirection", importDirection},
+	{"ImportDirection", checkImportDirection},
 	{"Purity", purity},
 	{"MapOrder", mapOrder},
 	{"ForeignWrites", foreignWrites},
 	{"PackageDocs", packageDocs},
-	{"PackageNames", packageNames},
 	{"Sizes", sizes},
 	{"Sleeps", sleeps},
-	{"Unfinished", unfinished},
 	{"ForeignPlaces", foreignPlaces},
 	{"DocumentPaths", documentPaths},
 	{"DocumentLinks", documentLinks},

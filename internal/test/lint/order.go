@@ -19,7 +19,7 @@ const orderMark = "//lint:order "
 func mapOrder(t *tree) (found []finding) {
 	types := newTypes(t)
 	for _, dir := range types.dirs() {
-		if covered(dir, ordered) {
+		if isUnder(dir, ordered) {
 			found = append(found, mapRanges(t, types, dir)...)
 		}
 	}

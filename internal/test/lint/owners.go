@@ -106,7 +106,7 @@ func typesOf(t *tree, dir string) (map[string]*types.Info, error) {
 	})
 	files := map[string][]*ast.File{}
 	for _, f := range t.files {
-		if f.isSource() && covered(f.dir(), []string{dir}) {
+		if f.isSource() && isUnder(f.dir(), []string{dir}) {
 			files[f.dir()] = append(files[f.dir()], f.ast)
 		}
 	}

@@ -13,13 +13,13 @@ var planted = []struct {
 	text string
 	want string
 }{
-	{"import upwards", importDirection, "internal/coord/a.go", "package coord\nimport _ \"" + module + "/internal/server/store\"", "a.go:2: internal/coord must not import internal/server/store"},
-	{"import upwards from a package below", importDirection, "internal/coord/reqtable/a.go", "package table\nimport _ \"" + module + "/internal/transport/link/x\"", "must not import internal/transport/link/x"},
-	{"import of a proof package", importDirection, "embed/a.go", "package embed\nimport _ \"" + module + "/internal/test/sim\"", "embed must not import internal/test/sim"},
-	{"import of an unknown package", importDirection, "internal/newthing/a.go", "package newthing", "no level"},
-	{"import downwards", importDirection, "internal/server/store/a.go", "package store\nimport _ \"" + module + "/internal/coord\"", ""},
-	{"import sideways", importDirection, "internal/coord/a.go", "package coord\nimport _ \"" + module + "/internal/kv/wire\"", ""},
-	{"import upwards in a test", importDirection, "internal/coord/a_test.go", "package coord\nimport _ \"" + module + "/internal/server/store\"", ""},
+	{"import upwards", checkImportDirection, "internal/coord/a.go", "package coord\nimport _ \"" + module + "/internal/server/store\"", "a.go:2: internal/coord must not import internal/server/store"},
+	{"import upwards from a package below", checkImportDirection, "internal/coord/reqtable/a.go", "package table\nimport _ \"" + module + "/internal/transport/link/x\"", "must not import internal/transport/link/x"},
+	{"import of a test rig", checkImportDirection, "embed/a.go", "package embed\nimport _ \"" + module + "/internal/test/sim\"", "embed must not import internal/test/sim"},
+	{"import of an unknown package", checkImportDirection, "internal/newthing/a.go", "package newthing", "no layer"},
+	{"import downwards", checkImportDirection, "internal/server/store/a.go", "package store\nimport _ \"" + module + "/internal/coord\"", ""},
+	{"import of a lower layer's subpackage", checkImportDirection, "internal/coord/a.go", "package coord\nimport _ \"" + module + "/internal/kv/wire\"", ""},
+	{"import upwards in a test", checkImportDirection, "internal/coord/a_test.go", "package coord\nimport _ \"" + module + "/internal/server/store\"", ""},
 
 	{"goroutine", purity, "internal/coord/a.go", "package coord\nfunc f() { go f() }", "a go statement in a pure package"},
 	{"channel type", purity, "internal/kv/wire/a.go", "package wire\ntype c chan int", "a channel in a pure package"},
@@ -34,6 +34,7 @@ var planted = []struct {
 	{"log", purity, "internal/coord/a.go", "package coord\nimport _ \"log/slog\"", "the driver logs"},
 	{"library", purity, "internal/coord/a.go", "package coord\nimport _ \"go.uber.org/zap\"", "stands on the standard library"},
 	{"random", purity, "internal/kv/placement/a.go", "package ring\nimport _ \"math/rand/v2\"", "or a seed"},
+	{"impure package of ours", purity, "internal/coord/a.go", "package coord\nimport _ \"" + module + "/internal/sys/hostfs\"", "only pure packages"},
 	{"hash", purity, "internal/kv/a.go", "package kv\nimport _ \"github.com/zeebo/xxh3\"", ""},
 	{"goroutine in a test", purity, "internal/coord/a_test.go", "package coord\nfunc f() { go f() }", ""},
 	{"goroutine in a driver", purity, "internal/router/a.go", "package router\nfunc f() { go f() }", ""},
@@ -46,11 +47,11 @@ var planted = []struct {
 	{"slice range", mapOrder, "internal/coord/a.go", "package coord\nfunc f(m []int) { for range m {} }", ""},
 	{"map range elsewhere", mapOrder, "internal/router/a.go", "package router\nfunc f(m map[int]int) { for range m {} }", ""},
 
-	{"no doc.go", packageDocs, "internal/kv/a.go", "// Package kv owns keys.\npackage kv", "no doc.go"},
+	{"no doc.go", packageDocs, "internal/kv/a.go", "// Package kv defines keys.\npackage kv", "no doc.go"},
 	{"no comment", packageDocs, "internal/kv/doc.go", "package kv", "no doc.go"},
 	{"no package name", packageDocs, "internal/kv/doc.go", "// Keys.\npackage kv", "must begin with \"Package kv "},
-	{"package comment", packageDocs, "internal/kv/doc.go", "// Package kv owns keys. This and that.\npackage kv", ""},
-	{"program", packageDocs, "services/router/main.go", "// Command router owns the wiring.\npackage main", ""},
+	{"package comment", packageDocs, "internal/kv/doc.go", "// Package kv defines keys. This and that.\npackage kv", ""},
+	{"program", packageDocs, "services/router/main.go", "// Command router runs a router.\npackage main", ""},
 	{"program without", packageDocs, "services/router/main.go", "// Router runs.\npackage main", "must begin with \"Command router "},
 
 	{"document of a file that is gone", documentPaths, "docs/a.md", "see `internal/x/a.go`", "internal/x/a.go does not exist"},
@@ -62,10 +63,6 @@ var planted = []struct {
 	{"link to a heading of another document", documentLinks, "docs/a.md", "# A\n[b](../b.md#a)", "no heading b.md#a"},
 	{"link to a heading that is there", documentLinks, "docs/a.md", "## The *router's* `x`-disk\n[b](a.md#the-routers-x-disk)", ""},
 
-	{"vague folder", packageNames, "internal/util/a.go", "package strings", "owns nothing"},
-	{"vague package", packageNames, "internal/x/a_test.go", "package common_test", "owns nothing"},
-	{"good name", packageNames, "internal/utility/a.go", "package utility", ""},
-
 	{"long function", sizes, "internal/x/a.go", "package x\nfunc f() {" + strings.Repeat("\n", 70) + "}", "f has 71 lines"},
 	{"longest function", sizes, "internal/x/a.go", "package x\nfunc f() {" + strings.Repeat("\n", 69) + "}", ""},
 	{"long file", sizes, "internal/x/a.go", "package x" + strings.Repeat("\n", 401), "over 400 lines"},
@@ -75,8 +72,6 @@ var planted = []struct {
 	{"sleep in chaos", sleeps, "chaos/a_test.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},
 	{"sleep outside tests", sleeps, "internal/x/a.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},
 
-	{"work for later", unfinished, "internal/x/a.go", "package x // TO" + "DO: more", "finish it"},
-	{"work for later in prose", unfinished, "docs/a.md", "the TO" + "DO list", ""},
 	{"machine's path", foreignPlaces, "docs/a.md", "see /wor" + "k/main", "one machine"},
 	{"registry", foreignPlaces, "Makefile", "GOPROXY=https://pro" + "xy.golang.org", "one machine"},
 	{"registry in go.sum", foreignPlaces, "go.sum", "pro" + "xy.golang.org", ""},

@@ -9,8 +9,8 @@ import (
 
 // pure are the packages that compute and do nothing else, so that the simulator can drive them.
 var pure = []string{
-	"internal/kv", "internal/kv/fault", "internal/command", "internal/command/acl", "internal/command/script",
-	"internal/kv/placement", "internal/coord", "internal/ops/health", "internal/router/raftcore", "internal/server/replica", "internal/kv/digest", "internal/frontend/pubsub", "internal/frontend/resp", "internal/kv/wire",
+	"internal/kv", "internal/command", "internal/coord", "internal/ops/health", "internal/router/raftcore",
+	"internal/server/replica", "internal/frontend/pubsub", "internal/frontend/resp",
 }
 
 // impure are the imports that a pure package must do without, with what takes their place.
@@ -38,7 +38,7 @@ var pureLibraries = []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf/p
 // purity finds goroutines, channels and the imports above in the pure packages.
 func purity(t *tree) (found []finding) {
 	for _, f := range t.files {
-		if !f.isSource() || !covered(f.dir(), pure) {
+		if !f.isSource() || !isUnder(f.dir(), pure) {
 			continue
 		}
 		found = append(found, impureImports(t, f)...)
@@ -65,12 +65,18 @@ func impureImports(t *tree, f *file) (found []finding) {
 // impureImport says what takes the place of the import, empty if it may stay.
 func impureImport(name string) string {
 	for banned, instead := range impure {
-		if covered(name, []string{banned}) {
+		if isUnder(name, []string{banned}) {
 			return instead
 		}
 	}
+	if dir, ours := strings.CutPrefix(name, module+"/"); ours {
+		if !isUnder(dir, pure) {
+			return "it may import only pure packages"
+		}
+		return ""
+	}
 	outside := strings.Contains(strings.SplitN(name, "/", 2)[0], ".")
-	if outside && !covered(name, append(pureLibraries, module)) {
+	if outside && !isUnder(name, pureLibraries) {
 		return "a pure package stands on the standard library; a driver or an adapter owns the rest"
 	}
 	return ""

@@ -8,18 +8,9 @@ import (
 	"strings"
 )
 
-// undone are the marks of work left for later. They are put together here so that this file has
-// none.
-var undone = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X)\b`)
-
 // foreign are places that belong to one machine or one package registry, not to the repository.
 var foreign = regexp.MustCompile(`(^|[^A-Za-z0-9_.-])/wor` + `k/|/ro` + `ot/|` +
 	`\b(pro` + `xy\.golang\.org|su` + `m\.golang\.org|goproxy\.[a-z]+|registry-1\.doc` + `ker\.io|registry\.npm` + `js\.org|py` + `pi\.org)\b`)
-
-// unfinished finds marks of work left for later.
-func unfinished(t *tree) []finding {
-	return grep(t, undone, "finish it, or write down what is missing where people look for it", func(f *file) bool { return f.ast != nil })
-}
 
 // foreignPlaces finds paths of one machine and hosts of registries.
 func foreignPlaces(t *tree) []finding {

@@ -1,80 +1,109 @@
-# Everything a person or a script does with this repository. Bare `make` lists it.
+# The commands of this repository. `make` without a target lists them.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help up down demo test redis-suite compat clients e2e chaos mixed soak processes sim fuzz bench lint images release
+.PHONY: help up down demo deps test test-integration test-sim test-compat test-e2e test-all lint vulncheck
+.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench images release
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 SEEDS ?= 2000
 GO_IMAGE ?= golang:1.26-bookworm
 export GO_IMAGE
 FUZZTIME ?= 60s
+# The settings of deploy/test.sh, so that both share the build cache.
+BUILD_ENV = CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
+
+# The Debian packages of the test tiers, and those of all client libraries.
+TIER_PACKAGES := gcc libc6-dev redis-server redis-tools strace tcl python3-redis php-cli php-redis libhiredis-dev \
+	chromium prometheus busybox-static ca-certificates
+CLIENT_PACKAGES = $(shell sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/test/rediscompat/clients_test.go)
 
 help: # Lists the targets
-	@sed -nE 's/^([a-z0-9-]+):[^#]*# (.*)/make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 18
+	@sed -nE 's/^([a-z0-9-]+):[^#]*# (.*)/make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
 
-up: # Builds and starts a router and three servers; waits until all are in sync
+up: # Builds and starts a router and three servers, and waits until all are in sync
 	@deploy/up.sh
 
-down: # Stops the stack and keeps the volumes (VOLUMES=1 removes them)
+down: # Stops the store and keeps its volumes (VOLUMES=1 removes them)
 	@deploy/compose down $(if $(VOLUMES),--volumes)
 
-demo: images # Writes the Go sources through a router while servers die; reads every file back from each copy
+demo: images # Writes the Go sources to a temporary store while servers are killed, then verifies every replica
 	@go run ./chaos --no-build --scenario both --duration 30s --files "$$(go env GOROOT)/src"
 
-test: # Runs every test: vet, unit, embed and, where Docker is, e2e and chaos
-	@deploy/test.sh
+test: # Runs unit tests, in-process stores and simulator scenarios; needs only Go and git
+	@deploy/test.sh unit
 
-redis-suite: # Runs Redis' own tests against stores (1 minute); their sources come as a Debian package
+test-integration: # Runs the race detector, real processes under faults, and the manual's commands
+	@deploy/test.sh integration
+
+test-sim: # Runs 2,000 simulator seeds and the planted bugs
+	@deploy/test.sh sim
+
+test-compat: # Tests against earlier releases, Redis' own suite, client libraries and a browser
+	@deploy/test.sh compat
+
+test-e2e: # Builds the images, and runs a short chaos test and the e2e suite on containers
+	@deploy/test.sh e2e
+
+test-all: lint # Runs the linters and all five tiers
+	@deploy/test.sh unit integration compat sim e2e
+
+deps: # Installs the Debian packages that the tiers need, as root; CLIENTS=1 adds those of make clients
+	@deploy/needs.sh --install $(TIER_PACKAGES) $(if $(CLIENTS),$(CLIENT_PACKAGES))
+
+lint: # Runs gofmt, vet, staticcheck and the repository's own rules
+	@test -z "$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go') | tee /dev/stderr)" || { echo 'run gofmt -w on these files' >&2; exit 1; }
+	$(BUILD_ENV) go vet ./...
+	$(BUILD_ENV) go run $(STATICCHECK) ./...
+	$(BUILD_ENV) go test -count=1 ./internal/test/lint/
+
+vulncheck: # Checks the dependencies against the Go vulnerability database
+	go run $(GOVULNCHECK) ./...
+
+redis-suite: # Runs Redis' own tests, from Debian's source package, against the store
 	@deploy/needs.sh tcl redis-tools
 	DS_REDIS_SOURCE=$$(deploy/redis-source.sh) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
 
-compat: # Holds today's code to every release: volumes, links, Go packages, names
+compat: # Checks compatibility with every release: volumes, link protocol, Go packages, names
 	@deploy/compat.sh
 
-clients: # Runs applications' jobs with a dozen libraries, against a store and a redis-server
-	@deploy/needs.sh redis-server $$(sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/test/rediscompat/clients_test.go)
+clients: # Runs a dozen client libraries against the store and a redis-server (make deps CLIENTS=1)
 	DS_CLIENTS=all go test -count=1 -timeout 10m -v -run Clients ./internal/test/rediscompat
 
-e2e: images # Runs the stories on real containers (under 5 minutes)
-	E2E_BUILD=0 go test -count=1 -timeout 10m -v ./e2e/...
+e2e: images # Runs the e2e suite on containers
+	DS_E2E=1 go test -count=1 -timeout 10m -v ./e2e/...
 
 chaos: images # Kills servers and the router under load; SEED= SCENARIO= DURATION=
 	go run ./chaos --no-build $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(DURATION),--duration $(DURATION))
 
-mixed: # Overlaps faults on real processes; judges safety, liveness and probes; SEED= FAULTS= DURATION= (30m)
+mixed: # Overlaps faults on real processes, and checks safety, liveness and probes; SEED= FAULTS= DURATION= (30m)
 	go run ./chaos/mixed $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(DURATION),--duration $(DURATION))
 
 soak: # Fails if memory, descriptors, goroutines, disk or p99 grow under steady load; DURATION= (60m)
 	go run ./chaos/soak $(if $(DURATION),--duration $(DURATION))
 
-processes: # Breaks real processes on the loopback (2 minutes); DURATION= for each story, RACE=1
+processes: # Injects faults into real processes on this machine; DURATION= for each test, RACE=1
 	go test $(if $(RACE),-race) -count=1 -timeout 0 -v ./internal/test/integration $(if $(DURATION),-for $(DURATION))
 
 sim: # Runs the deterministic simulator; SEEDS=200000 for a long campaign
 	go run ./internal/test/sim/run -seeds $(SEEDS) $(if $(FIRST),-first $(FIRST))
 
-fuzz: # Runs each fuzz target for FUZZTIME (60s); what it finds lies in testdata/fuzz from then on
+fuzz: # Runs each fuzz target for FUZZTIME (60s); failing inputs are saved in testdata/fuzz
 	@set -o pipefail; grep -roE '^func Fuzz[A-Za-z]+' --include='*_test.go' internal | sort | while IFS=: read -r file name; do \
 		echo "== $${name#func }"; go test -run '^$$' -fuzz "^$${name#func }$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 5s "./$${file%/*}" </dev/null || exit 1; done
 
-planted: # Demands that the simulator catches every planted bug; rewrites their table
+planted: # Checks that the simulator catches every planted bug, and regenerates their table
 	overlay=$$(internal/test/planted/overlay.sh) && \
 		go test -count=1 -v -overlay "$$overlay" -timeout 10m ./internal/test/sim -run TestPlanted && \
 		go test -count=1 -v -overlay "$$overlay" -timeout 30m ./internal/test/sim/campaign -run 'TestPlanted$$' -rewrite
 
-bench: # Measures the store beside Redis, then runs the benchmarks (under 15 minutes); quick: go run ./internal/test/bench -quick
+bench: # Benchmarks the store beside Redis (under 15 minutes); for a short run: go run ./internal/test/bench -quick
 	@deploy/needs.sh redis-server
 	go run ./internal/test/bench
 	go test -run '^$$' -bench . -benchmem ./internal/...
 
-lint: # Runs gofmt, vet, staticcheck and the repository's own rules
-	@test -z "$$(gofmt -l . | tee /dev/stderr)" || { echo 'gofmt these files' >&2; exit 1; }
-	go vet ./...
-	go run $(STATICCHECK) ./...
-	go test -count=1 ./internal/test/lint/
-
 images: # Builds the images ds-router:local and ds-server:local
 	@deploy/images.sh
 
-release: # Writes the files of the release that the tag of this commit names to dist
+release: # Writes the release files of the tagged commit to dist
 	@deploy/release.sh

@@ -25,7 +25,7 @@ static_busybox() {
 	done
 	return 1
 }
-"$(dirname "$0")/needs.sh" busybox-static
+"$(dirname "$0")/needs.sh" --install busybox-static || true
 busybox=$(static_busybox) || { say "a static busybox is needed: apt-get install busybox-static"; exit 1; }
 
 root=$(mktemp -d)

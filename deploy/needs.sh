@@ -1,11 +1,17 @@
 #!/usr/bin/env bash
-# Makes sure that what the named Debian packages bring is here: installs it as root with apt, else says
-# what to install. What is still missing fails the call where CI=true.
-# Usage: deploy/needs.sh package...
+# Fails, with the command that installs them, unless the programs of the named Debian packages are available.
+# With --install it first installs the missing ones, which needs root and apt.
+# Usage: deploy/needs.sh [--install] package...
 set -euo pipefail
 
-# Is what the package brings here already, whichever way it came?
-here() {
+install=
+if [ "${1:-}" = --install ]; then
+	install=1
+	shift
+fi
+
+# available reports whether the contents of a package are available, however they were installed.
+available() {
 	case $1 in
 	redis-server) command -v redis-server ;;
 	redis-tools) command -v redis-cli && command -v redis-benchmark ;;
@@ -13,17 +19,17 @@ here() {
 	tcl) command -v tclsh ;;
 	busybox-static) command -v busybox ;;
 	ca-certificates) [ -r /etc/ssl/certs/ca-certificates.crt ] ;;
-	*) command -v "$1" || dpkg-query -W "$1" ;;
+	*) command -v "$1" || dpkg-query -W -f '${Status}' "$1" | grep ' installed$' ;;
 	esac >/dev/null 2>&1
 }
 
 missing=()
 for package in "$@"; do
-	here "$package" || missing+=("$package")
+	available "$package" || missing+=("$package")
 done
 [ ${#missing[@]} -gt 0 ] || exit 0
 
-# Debian starts a daemon it installs; a Redis on 6379 would sit in the router's place.
+# Debian starts the daemons that it installs, and a redis-server on port 6379 would block the router.
 install_quietly() {
 	local policy=/usr/sbin/policy-rc.d
 	if [ ! -e "$policy" ]; then
@@ -34,14 +40,14 @@ install_quietly() {
 	apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 }
 
-if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+if [ -n "$install" ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
 	echo "installing ${missing[*]}" >&2
 	install_quietly "${missing[@]}" >&2 || true
 fi
 left=()
 for package in "${missing[@]}"; do
-	here "$package" || left+=("$package")
+	available "$package" || left+=("$package")
 done
 [ ${#left[@]} -gt 0 ] || exit 0
 echo "missing: ${left[*]}; install with: sudo apt-get install ${left[*]}" >&2
-[ "${CI:-}" != true ]
+exit 1

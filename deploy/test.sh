@@ -1,117 +1,150 @@
 #!/usr/bin/env bash
-# Runs every test there is; `make test` calls it. Without Docker, or with a peer missing, it says what it
-# leaves out; with CI=true it fails instead. The last lines are go test's own.
+# Runs tiers of tests; the Makefile's test targets call it, and docs/testing.md describes the tiers.
+# It installs nothing. A missing tool skips its tests with a message, and fails them when CI=true.
+# Usage: deploy/test.sh unit|integration|sim|compat|e2e...
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-say() { printf '\n== %s (%d:%02d)\n' "$*" $((SECONDS / 60)) $((SECONDS % 60)); }
+section() { printf '\n== %s (%d:%02d)\n' "$*" $((SECONDS / 60)) $((SECONDS % 60)); }
 
-# One way to build, that of the images, so that packages are compiled once, whatever folder the code lies in.
-# The race detector needs the other.
+# skip reports a part that can't run here. In CI that is a failure.
+skip() {
+	echo "SKIPPED: $*" >&2
+	[ "${CI:-}" != true ] || exit 1
+}
+
+# All tiers build as the images do, so that they share the build cache. Only the race detector needs cgo.
+# go test skips vet here, because `make lint` runs it on everything.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
+gotest() { go test -vet=off -count=1 -timeout 10m "$@"; }
 
-# Packages that start neither containers nor processes. The stories on real processes are told afterwards and alone: they
-# want the programs as they are shipped, and time for themselves. `make lint` has run internal/test/lint.
-small() { go list ./... | grep -vE '/(e2e|internal/test/integration|internal/test/lint|internal/test/sim)(/|$)'; }
-
-# Packages in which nothing runs at the same time, nor in their tests: the race detector would find nothing
-# there. internal/test/lint keeps the pure ones so.
-alone='/(kv|fault|command|acl|script|ring|coord|replica|digest|pubsub|resp|wire|planted|doctest|raftcore|health|bench'
-alone+='|config|dump|diskformat|hostfs|secret|certs|lograte|blocksum|size|build|valuecache|keydir|memstore'
-alone+='|account|mixed|payload|report|schedule|soak|timeline)(/|$)'
-
-# Tests that are about much data, and their packages. The race detector would take ten times as long for them,
-# and others there go the same ways with less.
-bulk='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|Differential'
-bulk+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|RouterThatDoesNotReadIsNotReadFrom)$'
-bulky='./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver'
-
-# The value log has tests of both kinds (//go:build !race). With the race detector there are more packages at
-# a time than cores, since many wait more than they work. pebblegozstd is what Pebble takes without cgo.
-units() {
-	go test -count=1 -timeout 10m $(small | grep -E "$alone") ./internal/server/store/valuelog
-	go test -count=1 -timeout 10m -run "$bulk" $bulky
-	CGO_ENABLED=1 go test -race -tags pebblegozstd -count=1 -timeout 10m -p $((2 * $(nproc))) -skip "$bulk" $(small | grep -vE "$alone")
+# racetest is gotest with the race detector. pebblegozstd selects the compressor that Pebble uses without cgo.
+racetest() {
+	if command -v "$(go env CC)" >/dev/null; then
+		CGO_ENABLED=1 gotest -race -tags pebblegozstd "$@"
+	else
+		skip "the race detector needs a C compiler; the tests run without it"
+		gotest "$@"
+	fi
 }
 
-# The simulator has no clock. So it can have whatever time is left while real programs wait.
-simulator() {
-	nice -n 19 make --no-print-directory sim
-	overlay=$(internal/test/planted/overlay.sh)
-	nice -n 19 go test -short -count=1 -overlay "$overlay" -timeout 30m -run 'TestPlanted' ./internal/test/sim ./internal/test/sim/campaign
-	nice -n 19 go test -count=1 -timeout 30m ./internal/test/sim/...
+# Many tests wait more than they compute, so more packages run at a time than there are cores.
+parallel=(-p $((2 * $(getconf _NPROCESSORS_ONLN))))
+
+# packages lists the packages that start no container, browser or store process.
+packages() {
+	go list -find ./... | grep -vE '/(e2e|internal/test/(integration|doctest|rediscompat|browser|bench))$'
 }
 
-processes() {
-	say "stories on real processes"
-	deploy/needs.sh strace
-	go test -count=1 -timeout 10m ./internal/test/integration
+# Packages without concurrency, in which the race detector would find nothing. Add a new one here, or it
+# merely runs twice.
+sequential='/(kv|command|coord|replica|pubsub|resp|raftcore|sys|blocksum|config|dump|health|valuecache|keydir|memstore'
+sequential+='|planted|sim|lint|bench|payload|account|mixed|report|schedule|soak|timeline)(/|$)'
+
+# Tests that move much data, and their packages. They run in the integration tier, without the race detector,
+# which would take ten times as long. Smaller tests cover the same paths under it.
+large='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|Differential'
+large+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|RouterThatDoesNotReadIsNotReadFrom)$'
+large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver)
+
+# Tests in ./embed that need Prometheus. They run in the compat tier.
+prometheus='^Test(Alerts|Prometheus)'
+
+tier_unit() {
+	section "unit tests, in-process stores, simulator scenarios, lint rules"
+	# With DS_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
+	# the tests that need one.
+	DS_TOOLS=off gotest "${parallel[@]}" -skip "$large" $(packages)
 }
 
-mixed() {
-	say "mixed faults on real processes, a short run"
+tier_integration() {
+	section "large data, the manual's commands, portable sockets"
+	gotest -run "$large" "${large_packages[@]}"
+	gotest ./internal/test/doctest ./internal/test/bench
+	gotest -tags portable ./internal/transport/netpoll
+
+	section "race detector"
+	racetest "${parallel[@]}" -skip "$large|$prometheus" $(packages | grep -vE "$sequential")
+
+	start_sim
+	section "mixed faults on real processes, a short run"
 	go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
+
+	section "real processes"
+	gotest ./internal/test/integration
 }
 
-redis_suite() {
-	say "Redis' own tests"
-	make --no-print-directory redis-suite
+run_sim() {
+	go run ./internal/test/sim/run -quiet -seeds 2000
+	overlay=$(internal/test/planted/overlay.sh)
+	gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
 }
 
-say "Redis, and client libraries"
-deploy/needs.sh redis-server redis-tools python3-redis php-cli php-redis gcc libc6-dev libhiredis-dev chromium prometheus
+# start_sim starts the sim tier in the background, if it is due later. The simulator has no clock, so it can
+# use the CPU time that tests on real processes leave over.
+start_sim() {
+	[[ " ${tiers[*]:next} " == *" sim "* ]] || return 0
+	sim_log=$(mktemp)
+	set -m # a process group of its own, which the trap can stop as a whole
+	(renice -n 19 -p "$BASHPID" >/dev/null && run_sim) >"$sim_log" 2>&1 </dev/null &
+	set +m
+	sim_pid=$!
+	trap 'kill -- -"$sim_pid" 2>/dev/null || true; rm -f "$sim_log"' EXIT
+}
 
-if deploy/compose --check; then
-	say "images, beside what follows: they wait for downloads and disks"
-	make --no-print-directory images &
-	images=$! left_out=
-	trap 'kill "$images" 2>/dev/null || true' EXIT
-elif [ "${CI:-}" = true ]; then
-	echo "CI=true and no Docker: nothing is left out here" >&2
-	exit 1
-else
-	images= left_out="; left out for want of Docker: make e2e, make chaos"
-fi
+tier_sim() {
+	section "2,000 simulator seeds, and the planted bugs that a few seeds catch"
+	if [ -z "${sim_pid:-}" ]; then
+		run_sim
+		return
+	fi
+	local status=0
+	wait "$sim_pid" || status=$?
+	trap - EXIT
+	cat "$sim_log"
+	rm "$sim_log"
+	return "$status"
+}
 
-say "gofmt, vet, staticcheck"
-make --no-print-directory lint
-GOFLAGS="$(go env GOFLAGS) -vet=off" # all of it has just run, on everything
-export GOFLAGS
+tier_compat() {
+	section "earlier releases"
+	deploy/compat.sh
 
-make --no-print-directory compat
+	section "client libraries, browser, Prometheus"
+	racetest ./internal/test/rediscompat ./internal/test/browser
+	racetest -run "$prometheus" ./embed
 
-say "sockets as other systems than Linux have them"
-go test -count=1 -tags portable ./internal/transport/netpoll
+	section "Redis' own tests"
+	if deploy/needs.sh tcl redis-tools apt; then
+		DS_REDIS_SOURCE=$(deploy/redis-source.sh)
+		DS_REDIS_SOURCE=$DS_REDIS_SOURCE gotest -parallel 6 -run RedisSuite ./internal/test/rediscompat
+	else
+		skip "Redis' own tests"
+	fi
+}
 
-wait $images # which ends all if they could not be built
-trap - EXIT
+tier_e2e() {
+	if ! deploy/compose --check; then
+		skip "the e2e tier needs Docker"
+		return
+	fi
+	section "images"
+	deploy/images.sh
 
-say "unit tests, in-process stories, race detector$left_out"
-units
-
-said=$(mktemp)
-set -m # in a group of its own, which can be ended as one
-simulator >"$said" 2>&1 </dev/null &
-set +m
-simulating=$!
-trap 'kill -- -"$simulating" 2>/dev/null || true; rm -f "$said"' EXIT
-
-processes
-
-mixed
-
-redis_suite
-
-if [ -n "$images" ]; then
-	say "chaos, a short run"
+	section "chaos on containers, a short run"
 	go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"
-fi
 
-say "the simulator, and the planted bugs that it catches at once"
-wait "$simulating" && failed=0 || failed=$?
-cat "$said"
-[ "$failed" = 0 ] && [ -n "$images" ] || exit "$failed"
+	section "e2e suite"
+	DS_E2E=1 gotest ./e2e/...
+}
 
-say "stories on real containers"
-E2E_BUILD=0 go test -count=1 -timeout 10m ./e2e/...
+tiers=("${@:?name a tier: unit, integration, sim, compat or e2e}")
+for tier in "${tiers[@]}"; do
+	declare -F "tier_$tier" >/dev/null || { echo "unknown tier: $tier" >&2; exit 2; }
+done
+next=0
+for tier in "${tiers[@]}"; do
+	next=$((next + 1))
+	"tier_$tier"
+done

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,27 +13,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-// absent says why the stories cannot run; "" = they can.
-var absent string
-
 func TestMain(m *testing.M) {
-	flag.Parse()
 	load.Hush()
 	log.SetDefault(log.NewNoopLogger())
 	// It would start a container that removes what is left, from an image that may not be had, and take a
 	// host that is itself a container for another one.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
 	os.Setenv("TESTCONTAINERS_HOST_OVERRIDE", "127.0.0.1")
-	if testing.Short() {
-		absent = "stories on containers are left out with -short"
-	} else if err := command(20*time.Second, "docker", "version"); err != nil {
-		absent = "Docker does not answer: " + err.Error()
-	} else if os.Getenv("E2E_BUILD") != "0" { // that takes the images that are there
-		if err := command(20*time.Minute, "../deploy/images.sh"); err != nil {
-			fmt.Fprintln(os.Stderr, "e2e:", err)
-			os.Exit(1)
-		}
-	}
 	os.Exit(m.Run())
 }
 
@@ -54,14 +39,12 @@ func story(t *testing.T) {
 	t.Parallel()
 }
 
-// needDocker begins every test here: where no Docker is, it is left out.
+// needDocker skips the test unless the caller has just built the images, as make test-e2e does. Images that
+// merely exist may be of other code.
 func needDocker(t *testing.T) {
 	t.Helper()
-	if absent != "" && os.Getenv("CI") == "true" && !testing.Short() {
-		t.Fatal(absent)
-	}
-	if absent != "" {
-		t.Skip(absent)
+	if os.Getenv("DS_E2E") != "1" {
+		t.Skip("skipped: make test-e2e builds the images and runs this test")
 	}
 }
 

@@ -24,10 +24,10 @@ const patience = 3 * time.Minute
 var elsewhere = map[string]string{
 	"up":      "e2e runs deploy/up.sh",
 	"down":    "e2e runs deploy/compose down",
-	"images":  "deploy/test.sh builds them before e2e",
+	"images":  "make test-e2e builds them",
 	"demo":    "it is make chaos, with files",
 	"chaos":   "deploy/test.sh has a short run",
-	"test":    "it runs this test",
+	"test":    ".ci/run runs it",
 	"release": "e2e runs deploy/release.sh",
 }
 

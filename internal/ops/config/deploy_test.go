@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-// runDeployScript runs a shell script in a folder that has a copy of deploy. Commands in its folder bin replace
-// those of the host.
+// runDeployScript runs a shell script in a directory with a copy of deploy. Commands in its bin directory
+// shadow those of the host.
 func runDeployScript(t *testing.T, script string) string {
 	t.Helper()
 	deploy, err := filepath.Abs("../../../deploy")
@@ -19,7 +21,7 @@ func runDeployScript(t *testing.T, script string) string {
 	const prologue = `cp -r "$0" .; mkdir bin; PATH=$PWD/bin:$PATH
 		fake() { printf '#!/bin/sh\n%s\n' "$2" >"bin/$1"; chmod +x "bin/$1"; }
 	`
-	cmd := exec.CommandContext(t.Context(), "bash", "-ec", prologue+script, deploy)
+	cmd := exec.CommandContext(t.Context(), difftest.Need(t, "bash", "bash"), "-ec", prologue+script, deploy)
 	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "COMPOSE_FILE=", "DS_OPS=")
 	out, err := cmd.CombinedOutput()
 	if err != nil {

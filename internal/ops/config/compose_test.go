@@ -11,8 +11,8 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// TestComposePassesSettingsOn: what .env says reaches the programs. docker-compose.yml itself decides
-// where in a container things are.
+// TestComposePassesSettingsOn checks that every setting in .env reaches the containers, except for
+// addresses, paths and identities, which docker-compose.yml sets itself.
 func TestComposePassesSettingsOn(t *testing.T) {
 	file, err := os.ReadFile("../../../docker-compose.yml")
 	if err != nil {
@@ -27,10 +27,10 @@ func TestComposePassesSettingsOn(t *testing.T) {
 			t.Errorf("deploy/three-routers.yml does not pass on %s", name)
 		}
 	}
-	places := []string{"DS_SERVERS", "DS_CLIENTS", "DS_OPS", "DS_DATA", "DS_SECRET_FILE", "DS_REQUIREPASS_FILE", "DS_ROUTER", "DS_NUMBER", "DS_ZONE", "DS_ROUTERS", "DS_MEMBER"}
+	fixed := []string{"DS_SERVERS", "DS_CLIENTS", "DS_OPS", "DS_DATA", "DS_SECRET_FILE", "DS_REQUIREPASS_FILE", "DS_ROUTER", "DS_NUMBER", "DS_ZONE", "DS_ROUTERS", "DS_MEMBER"}
 	for _, c := range []struct {
 		flags   any
-		list    string // a place where docker-compose.yml names one
+		list    string // matches a variable in docker-compose.yml
 		repeats int
 	}{
 		{new(routerFlags), `(?m)^ +- (DS_\w+)$`, 1}, {new(serverFlags), `, (DS_\w+)\b`, 3},
@@ -41,14 +41,14 @@ func TestComposePassesSettingsOn(t *testing.T) {
 		}
 		for _, flag := range kong.Must(c.flags, kong.DefaultEnvars("DS")).Model.Flags {
 			for _, name := range flag.Envs {
-				if !slices.Contains(places, name) {
+				if !slices.Contains(fixed, name) {
 					want = append(want, slices.Repeat([]string{name}, c.repeats)...)
 				}
 			}
 		}
 		slices.Sort(passed)
 		slices.Sort(want)
-		passed = slices.DeleteFunc(passed, func(name string) bool { return slices.Contains(places, name) })
+		passed = slices.DeleteFunc(passed, func(name string) bool { return slices.Contains(fixed, name) })
 		if !slices.Equal(passed, want) {
 			t.Errorf("%v: docker-compose.yml passes on\n%v\nand there are\n%v", reflect.TypeOf(c.flags), passed, want)
 		}

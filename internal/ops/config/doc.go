@@ -1,2 +1,3 @@
-// Package config owns the settings of the programs: flags, environment variables, their faults.
+// Package config parses and validates the settings of the router and the server, from flags and environment
+// variables. It reports all errors at once.
 package config

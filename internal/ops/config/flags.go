@@ -1,9 +1,9 @@
 package config
 
-// Settings are read as text, so that every fault can be found before the first is reported. The
-// environment variable of a flag is DS_ and its name: --max-key is DS_MAX_KEY. The log shows what
-// is not the default, but for the values of flags with the tag secret. Settings of the core have
-// their defaults in step.DefaultConfig: see coreDefaults.
+// This file declares the flags and their --help texts. Values are read as strings, so that all errors can
+// be found before the first is reported. A flag's environment variable is its name with the prefix DS_:
+// --max-key is DS_MAX_KEY. Non-default settings are logged at startup, except for the values of flags
+// tagged secret. The defaults of the core's settings are in step.DefaultConfig; see coreDefaults.
 
 type logFlags struct {
 	Log      string `default:"json" help:"Form of the log on standard error: json or console."`

@@ -10,8 +10,8 @@ import (
 
 // go test -fuzz FuzzSettings -fuzztime 60s ./internal/ops/config
 
-// FuzzSettings gives both programs any command line: it is understood, or every fault is told. What
-// was understood is within its limits.
+// FuzzSettings passes arbitrary command lines to both programs. Parsing must either report an error or
+// produce settings within their limits.
 func FuzzSettings(f *testing.F) {
 	for _, line := range []string{
 		"--max-key\n1KiB\n--number-of-servers=5\n--duplication\n2", "--deadline=5\n--colour\nred\nwalk", "--log", "healthcheck\n--ops=:1",
@@ -33,11 +33,11 @@ func FuzzSettings(f *testing.F) {
 				t.Fatal(faults)
 			}
 			if r.MaxKey < 1 || r.MaxClients < 1 || r.Core.MaxValue < 1 || r.Core.DeadlineMillis < 10 || r.Core.AwayMillis < 2*r.Core.HeartbeatMillis {
-				t.Fatalf("%+v was understood from %q", r, args)
+				t.Fatalf("%+v was parsed from %q", r, args)
 			}
 		}
 		if err != nil && err.Error() == "" {
-			t.Fatal("a fault without a word")
+			t.Fatal("an error with an empty message")
 		}
 		_, _, _ = ParseServer(args, "test", io.Discard)
 	})

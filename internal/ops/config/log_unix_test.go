@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestLogThatNobodyReads: whoever logs goes on, and the log does once somebody reads it again.
+// A stalled log reader must not block logging, and output resumes when the reader does.
 func TestLogThatNobodyReads(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -28,7 +28,7 @@ func TestLogThatNobodyReads(t *testing.T) {
 	}
 	in := bufio.NewScanner(r)
 	read := 0
-	for ; read == 0 || !takes(w.Fd()); read++ {
+	for ; read == 0 || !canWrite(w.Fd()); read++ {
 		in.Scan()
 	}
 	log.Info("somebody reads")

@@ -7,13 +7,13 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
-// auto stands for a share of the memory that this process may use.
+// auto is the value that derives a memory budget from the memory limit of the process.
 const auto = "auto"
 
-// fallbackMemory is taken for the limit where none can be found out, in bytes.
+// fallbackMemory is the memory limit to assume if it can't be determined, in bytes.
 const fallbackMemory = 1 << 30
 
-// memoryLimit is the limit of this process's cgroup, else the machine's memory, in bytes.
+// memoryLimit returns the cgroup limit of this process, or else the machine's memory, in bytes.
 var memoryLimit = func() int64 {
 	limit, err := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)()
 	if err != nil || limit == 0 || limit > 1<<50 {
@@ -22,33 +22,32 @@ var memoryLimit = func() int64 {
 	return int64(limit)
 }
 
-// Split divides the memory for large values, in bytes: half for requests that have come, half for
-// values that are read for answers and repairs. In each half one value may pass alone that is
-// longer.
+// Split divides the memory budget for large values, in bytes: half for received requests, half for values
+// read for replies and repairs. Each half admits one value that exceeds it, if that value is alone.
 //
-// Three things are not counted: buffers of values that have come in part, which double as they fill and
-// so may pass the first half by as much again; two values for each server whose link stalls in the middle
-// of them; and what the journal writes, where a record takes up to seven times its length while it is
-// sorted into files.
+// Three things are not counted: buffers of partially received values, which double as they fill and so may
+// exceed the first half by as much again; two values for each server whose link stalls in the middle of
+// them; and journal writes, where a record takes up to seven times its length while it is sorted into
+// files.
 func Split(large int64) (requests, reads int64) { return large - large/2, large / 2 }
 
-// mostValue is the longest value that a router takes by itself, in bytes. With 1 GiB of memory it
-// survives clients who all send such values while a server is away: see e2e/memory_test.go. It does
-// not with twice as much.
-const mostValue = 32 << 20
+// maxAutoValue caps --max-value=auto, in bytes. A router with 1 GiB of memory survives all clients sending
+// such values while a server is down (see e2e/memory_test.go), but not values twice as large.
+const maxAutoValue = 32 << 20
 
-// longest reads the length of the longest value.
-func (r *routerFlags) longest(f *faults) int64 {
-	most := int64(64 << 20)
+// maxValueSize parses --max-value.
+func (r *routerFlags) maxValueSize(f *validator) int64 {
+	high := int64(64 << 20)
 	if r.MaxValue == auto {
-		most = mostValue
+		high = maxAutoValue
 	}
-	return f.share("max-value", r.MaxValue, 32, 1, most)
+	return f.sizeOrAuto("max-value", r.MaxValue, 32, 1, high)
 }
 
-// large reads the memory for large values and gives the part that is for requests.
-func (r *routerFlags) large(f *faults, c *step.Config) (requests int64) {
-	large := f.share("large-budget", r.LargeBudget, 4, 1<<20, 64<<30)
+// largeBudget parses --large-budget. It stores the share for reads in c, and returns the share for
+// requests.
+func (r *routerFlags) largeBudget(f *validator, c *step.Config) (requests int64) {
+	large := f.sizeOrAuto("large-budget", r.LargeBudget, 4, 1<<20, 64<<30)
 	if large < c.MaxValue {
 		if r.LargeBudget != auto {
 			f.add("large-budget", "%s is below --max-value (%s): raise it, so that every value fits",
@@ -60,21 +59,21 @@ func (r *routerFlags) large(f *faults, c *step.Config) (requests int64) {
 	return requests
 }
 
-// mostAnswers is the largest share of the memory that answers get by themselves, in bytes: what
-// clients take at once needs little.
-const mostAnswers = 64 << 20
+// maxAutoReplyBudget caps --answer-budget=auto, in bytes. Replies that clients read promptly need little
+// memory.
+const maxAutoReplyBudget = 64 << 20
 
-// answers reads the memory for answers.
-func (r *routerFlags) answers(f *faults) int64 {
-	most := int64(64 << 30)
+// replyBudget parses --answer-budget.
+func (r *routerFlags) replyBudget(f *validator) int64 {
+	high := int64(64 << 30)
 	if r.AnswerBudget == auto {
-		most = mostAnswers
+		high = maxAutoReplyBudget
 	}
-	return f.share("answer-budget", r.AnswerBudget, 16, 1<<20, most)
+	return f.sizeOrAuto("answer-budget", r.AnswerBudget, 16, 1<<20, high)
 }
 
-// share reads a size, or with auto takes that part of the memory limit, within the same bounds.
-func (f *faults) share(setting, text string, part, low, high int64) int64 {
+// sizeOrAuto parses a size. For auto it returns 1/part of the memory limit, clamped to the same bounds.
+func (f *validator) sizeOrAuto(setting, text string, part, low, high int64) int64 {
 	if text != auto {
 		return f.size(setting, text, low, high)
 	}

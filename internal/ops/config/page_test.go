@@ -23,10 +23,10 @@ A program reports all wrong or missing settings at once, and starts nothing. It 
 This page is made of what ` + "`--help`" + ` says, by ` + "`go test ./internal/ops/config -write`" + `.
 `
 
-// TestPageOfSettings: the page says what the flags say.
+// TestPageOfSettings checks that docs/settings.md matches --help.
 func TestPageOfSettings(t *testing.T) {
 	const path = "../../../docs/settings.md"
-	router, server := listOf(new(routerFlags)), listOf(new(serverFlags))
+	router, server := flagLines(new(routerFlags)), flagLines(new(serverFlags))
 	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
 	page := pageHead + "\n## Router\n\n" + strings.Join(router, "") + "\n## Server\n\nWhat the router has too is left out, such as `--ops` and `--log`.\n\n" + strings.Join(server, "")
 	if *write {
@@ -39,18 +39,18 @@ func TestPageOfSettings(t *testing.T) {
 	}
 }
 
-// listOf gives a line for each flag.
-func listOf(flags any) (lines []string) {
+// flagLines returns one Markdown line per flag.
+func flagLines(flags any) (lines []string) {
 	core := coreDefaults()
 	for _, f := range kong.Must(flags).Model.Flags {
-		standard := f.Default + core[f.Name]
+		defaultValue := f.Default + core[f.Name]
 		switch {
 		case f.Name == "help":
 			continue
-		case standard != "":
-			standard = " (" + standard + ")"
+		case defaultValue != "":
+			defaultValue = " (" + defaultValue + ")"
 		}
-		lines = append(lines, fmt.Sprintf("- `--%s`%s: %s\n", f.Name, standard, f.Help))
+		lines = append(lines, fmt.Sprintf("- `--%s`%s: %s\n", f.Name, defaultValue, f.Help))
 	}
 	return lines
 }

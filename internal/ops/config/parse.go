@@ -13,18 +13,17 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/build"
 )
 
-// Command is what the command line asks for.
+// Command is the action that the command line selects.
 type Command int
 
 // The commands.
 const (
 	Serve       Command = iota
-	Healthcheck         // ask the running program whether it is healthy, tell by the exit status
-	Done                // --help or --version was answered
+	Healthcheck         // query the running process and report its health in the exit status
+	Done                // --help or --version was printed
 )
 
-// commands stand beside the flags of either program. All flags are global, so that
-// healthcheck knows --ops.
+// commands are the subcommands of both programs. All flags are global, so that healthcheck sees --ops.
 type commands struct {
 	Version     kong.VersionFlag `env:"-" help:"Print the version and exit."`
 	Run         struct{}         `cmd:"" default:"1" help:"Run the program (the default)."`
@@ -37,18 +36,18 @@ type program struct {
 	flags                any // pointer to a struct with commands and flags embedded
 }
 
-// Summary is what the log tells of the settings when a program starts.
+// Summary describes the settings for the startup log.
 type Summary struct {
-	Settings string // those that are not the default, as flags, without secrets
-	Unknown  string // environment variables that look like settings
+	Settings string // non-default settings as flags, with secrets redacted
+	Unknown  string // DS_ environment variables that match no setting
 	// Warnings has one line for each setting that is probably a mistake. It is no slice, because the exported
 	// embed.ServerNode contains a Summary and must stay comparable.
 	Warnings string
 }
 
-// Tell begins the log of a program.
-func (s *Summary) Tell(log *zap.Logger, what string) {
-	log.Info(what, zap.String("version", build.Version()), zap.String("settings", s.Settings))
+// LogStart logs message with the version and the settings, followed by any warnings.
+func (s *Summary) Tell(log *zap.Logger, message string) {
+	log.Info(message, zap.String("version", build.Version()), zap.String("settings", s.Settings))
 	if s.Unknown != "" {
 		log.Warn("there are variables in the environment that are no settings of this program", zap.String("unknown", s.Unknown))
 	}
@@ -57,9 +56,9 @@ func (s *Summary) Tell(log *zap.Logger, what string) {
 	}
 }
 
-// settings is the settings that are not the default, as flags, for the log. Those with the tag
-// secret keep their value.
-func settings(k *kong.Kong) string {
+// nonDefaultSettings formats the non-default settings as flags, for the log. The values of flags tagged
+// secret are redacted.
+func nonDefaultSettings(k *kong.Kong) string {
 	var list []string
 	for _, flag := range k.Model.Flags {
 		value := fmt.Sprint(flag.Target)
@@ -74,9 +73,9 @@ func settings(k *kong.Kong) string {
 	return strings.Join(list, " ")
 }
 
-// parse fills the flags. Faults of the command line itself are gathered too: an unknown flag hides
-// no other fault.
-func (p program) parse(args []string, out io.Writer, f *faults) (Command, Summary, error) {
+// parse fills in the flags. Syntax errors of the command line are collected too, so that an unknown flag
+// hides no other error.
+func (p program) parse(args []string, out io.Writer, f *validator) (Command, Summary, error) {
 	done := false
 	k, err := kong.New(p.flags,
 		kong.Name(p.name), kong.Description(p.about), kong.Vars{"version": p.name + " " + p.version},
@@ -89,14 +88,14 @@ func (p program) parse(args []string, out io.Writer, f *faults) (Command, Summar
 	for _, flag := range k.Model.Flags {
 		for _, name := range flag.Envs {
 			if os.Getenv(name) == "" {
-				os.Unsetenv(name) // DS_READ= in a file .env means the default
+				os.Unsetenv(name) // DS_READ= in a .env file selects the default
 			}
 		}
 		if value, ok := core[flag.Name]; ok {
 			flag.Default, flag.HasDefault = value, true
 		}
 	}
-	ctx, err := k.Parse(accepted(k, args, f))
+	ctx, err := k.Parse(filterArgs(k, args, f))
 	switch {
 	case done:
 		return Done, Summary{}, nil
@@ -106,12 +105,12 @@ func (p program) parse(args []string, out io.Writer, f *faults) (Command, Summar
 	case strings.HasPrefix(ctx.Command(), "healthcheck"):
 		return Healthcheck, Summary{}, nil
 	}
-	return Serve, Summary{Settings: settings(k), Unknown: strings.Join(unknownVariables(k), ", ")}, nil
+	return Serve, Summary{Settings: nonDefaultSettings(k), Unknown: strings.Join(unknownVariables(k), ", ")}, nil
 }
 
-// accepted notes and leaves out what kong would stop at: unknown flags and words, and flags
-// without their value.
-func accepted(k *kong.Kong, args []string, f *faults) []string {
+// filterArgs reports and removes the arguments at which kong would stop: unknown flags and words, and flags
+// without a value.
+func filterArgs(k *kong.Kong, args []string, f *validator) []string {
 	var list []string
 	for len(args) > 0 {
 		arg, rest := args[0], args[1:]
@@ -126,7 +125,7 @@ func accepted(k *kong.Kong, args []string, f *faults) []string {
 		}
 		known, alone := findFlag(k, arg)
 		if known && alone && !strings.Contains(arg, "=") && len(rest) > 0 && (rest[0] == "yes" || rest[0] == "no") {
-			list, args = append(list, arg+"="+rest[0]), rest[1:] // a switch as Redis writes it
+			list, args = append(list, arg+"="+rest[0]), rest[1:] // a boolean in Redis' syntax
 			continue
 		}
 		words := args[:1]
@@ -135,7 +134,7 @@ func accepted(k *kong.Kong, args []string, f *faults) []string {
 		}
 		switch {
 		case !known:
-			f.err(fmt.Errorf("%s is unknown%s", arg, meantFlag(k, arg)))
+			f.err(fmt.Errorf("%s is unknown%s", arg, suggestFlag(k, arg)))
 		case !alone && len(words) == 1:
 			f.err(fmt.Errorf("%s lacks its value", arg))
 		default:

@@ -109,7 +109,7 @@ func TestEachSettingIsFlagAndVariable(t *testing.T) {
 	}
 }
 
-// Files such as .env have names without a value.
+// A .env file may list variables without a value.
 func TestEmptyVariableMeansDefault(t *testing.T) {
 	for _, name := range []string{"DS_MAXMEMORY", "DS_READ", "DS_ADOPT", "DS_DEADLINE"} {
 		t.Setenv(name, "")
@@ -127,7 +127,7 @@ func TestFaults(t *testing.T) {
 	cases := []struct {
 		name string
 		args []string
-		want []string // one a fault, in order
+		want []string // one per error, in order
 	}{
 		{"number", []string{"--databases", "many"}, []string{`--databases (DS_DATABASES): "many" is not a whole number from 1 to 1024`}},
 		{"range", []string{"--number-of-servers=65"}, []string{`--number-of-servers (DS_NUMBER_OF_SERVERS): "65" is not a whole number from 1 to 64`}},
@@ -160,23 +160,23 @@ func TestFaults(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := router(t, c.args...)
-			wantFaults(t, err, c.want)
+			wantErrors(t, err, c.want)
 		})
 	}
 }
 
-func wantFaults(t *testing.T, err error, want []string) {
+func wantErrors(t *testing.T, err error, want []string) {
 	t.Helper()
 	list, ok := err.(*multierror.Error)
 	if !ok {
 		t.Fatalf("error %v", err)
 	}
 	if list.Len() != len(want) {
-		t.Fatalf("%d faults, want %d: %v", list.Len(), len(want), err)
+		t.Fatalf("%d errors, want %d: %v", list.Len(), len(want), err)
 	}
 	for i, w := range want {
 		if !strings.Contains(list.Errors[i].Error(), w) {
-			t.Errorf("fault %d is %q, want %q", i, list.Errors[i], w)
+			t.Errorf("error %d is %q, want %q", i, list.Errors[i], w)
 		}
 		if !strings.Contains(err.Error(), w) {
 			t.Errorf("the message does not say %q: %s", w, err)
@@ -191,16 +191,16 @@ func TestServer(t *testing.T) {
 		t.Errorf("settings %+v, command %d, error %v", s, command, err)
 	}
 	_, _, err = ParseServer([]string{"--data=" + dir, "--number=64", "--zone=rack 1"}, "test", &bytes.Buffer{})
-	wantFaults(t, err, []string{"--router (DS_ROUTER): is missing", `--number (DS_NUMBER): "64" is not`, `"rack 1" is not a name`})
+	wantErrors(t, err, []string{"--router (DS_ROUTER): is missing", `--number (DS_NUMBER): "64" is not`, `"rack 1" is not a name`})
 	_, _, err = ParseServer([]string{"--data=" + dir, "--router=:7400"}, "test", &bytes.Buffer{})
-	wantFaults(t, err, []string{`":7400" is not a host and port`, "--number (DS_NUMBER): is missing"})
+	wantErrors(t, err, []string{`":7400" is not a host and port`, "--number (DS_NUMBER): is missing"})
 
 	s, _, err = ParseServer([]string{"--router=r0:7400, r1:7400", "--number=2", "--data=" + dir}, "test", &bytes.Buffer{})
 	if err != nil || !slices.Equal(Addresses(s.Router), []string{"r0:7400", "r1:7400"}) {
 		t.Errorf("routers %q, error %v", s.Router, err)
 	}
 	_, _, err = ParseServer([]string{"--router=r0:7400,,r1", "--number=2", "--data=" + dir}, "test", &bytes.Buffer{})
-	wantFaults(t, err, []string{`"" is not a host and port`, `"r1" is not a host and port`})
+	wantErrors(t, err, []string{`"" is not a host and port`, `"r1" is not a host and port`})
 }
 
 func TestCommands(t *testing.T) {
@@ -230,7 +230,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestSettingsForTheLog: wherever it was set, what is not the default is told, and no password.
+// The log shows non-default settings from both flags and variables, and no password.
 func TestSettingsForTheLog(t *testing.T) {
 	t.Setenv("DS_REQUIREPASS", "hunter2")
 	t.Setenv("DS_MAX_KEY", "1KiB")
@@ -241,7 +241,7 @@ func TestSettingsForTheLog(t *testing.T) {
 	}
 }
 
-// A misspelt variable changes nothing, so the log tells of it.
+// A misspelt variable has no effect, so the log warns about it.
 func TestUnknownVariables(t *testing.T) {
 	for _, name := range []string{"DS_REQUIRPASS", "DS_MAX_MEMORY", "DS_NUM_DATABASES", "DS_ROUTER_PORT_6379_TCP", "DS_MAX_KEY"} {
 		t.Setenv(name, "1")
@@ -259,7 +259,7 @@ func TestUnknownVariables(t *testing.T) {
 	}
 }
 
-// A small machine has room for one of the largest values nevertheless.
+// The budget fits one value of the maximum size even on a small machine.
 func TestLargeBudgetOfASmallMachine(t *testing.T) {
 	before := memoryLimit
 	defer func() { memoryLimit = before }()

@@ -16,24 +16,24 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
-// Router is the settings of the router program.
+// Router holds the settings of the router.
 type Router struct {
-	Servers, Clients, Ops string   // addresses to listen on
-	Routers               []string // addresses, for each other; nil = there is one router
-	Member                int      // which of them this one is
-	Encrypt               bool     // the connections to other routers
-	Alone                 bool     // the volume may be of a group, which it then leaves
+	Servers, Clients, Ops string   // listen addresses
+	Routers               []string // peer addresses of the raft group; nil for a single router
+	Member                int      // index of this router in Routers
+	Encrypt               bool     // use TLS to the other routers
+	Alone                 bool     // if the volume belongs to a raft group, leave the group
 	Data                  string
 	SecretFile            string // empty = none
-	Password              string // of the user default; empty = none
+	Password              string // of the default user; empty = none
 	UsersFile             string // empty = none
 	ProtectedMode         bool
-	TLSPort               string // address to listen on; empty = none
+	TLSPort               string // listen address; empty = none
 	TLS                   certs.Files
 	MaxKey                int // bytes
 	MaxClients            int
-	RequestBytes          int64 // of requests, received and not answered
-	AnswerBytes           int64 // of answers, asked for and not taken
+	RequestBytes          int64 // budget for requests that await their reply
+	AnswerBytes           int64 // budget for replies that clients have not read yet
 	Script                script.Limits
 	Limit                 step.Limit
 	Core                  step.Config // without identity
@@ -44,14 +44,14 @@ type Router struct {
 const routerAbout = "The router of a DistributedStorage: clients speak the Redis protocol to it, numbered servers dial in. " +
 	"Each setting is a flag and an environment variable: --max-key is DS_MAX_KEY."
 
-// ParseRouter reads the settings of the router from the command line and the environment. The error
-// lists every fault. With Done and Healthcheck only Ops is meaningful.
+// ParseRouter reads the router's settings from the command line and the environment. The error lists all
+// invalid settings. For Done and Healthcheck only Ops is meaningful.
 func ParseRouter(args []string, version string, out io.Writer) (Router, Command, error) {
 	var flags struct {
 		commands
 		routerFlags
 	}
-	var f faults
+	var f validator
 	command, summary, err := program{"router", routerAbout, version, &flags}.parse(args, out, &f)
 	if err != nil || command == Done {
 		return Router{}, command, err
@@ -65,15 +65,15 @@ func ParseRouter(args []string, version string, out io.Writer) (Router, Command,
 	return r, command, f.result("router")
 }
 
-func (r *routerFlags) read(f *faults) Router {
+func (r *routerFlags) read(f *validator) Router {
 	servers := r.servers(f)
-	f.different(map[string]string{"servers": servers, "clients": r.Clients, "ops": r.Ops})
+	f.checkDistinct(map[string]string{"servers": servers, "clients": r.Clients, "ops": r.Ops})
 	s := Router{
 		Servers:    servers,
 		Clients:    r.clients(f),
 		Ops:        f.listen("ops", r.Ops),
-		Data:       f.folder("data", r.Data),
-		SecretFile: f.madeSecret(r.SecretFile),
+		Data:       f.directory("data", r.Data),
+		SecretFile: f.ensureSecretFile(r.SecretFile),
 		Password:   r.password(f),
 		MaxKey:     int(f.size("max-key", r.MaxKey, 1, 1<<20)),
 		MaxClients: f.number("max-clients", r.MaxClients, 1, 1_000_000),
@@ -85,17 +85,17 @@ func (r *routerFlags) read(f *faults) Router {
 		Limit: r.limit(f),
 		Log:   r.logFlags.read(f),
 	}
-	s.Routers, s.Member = r.group(f)
+	s.Routers, s.Member = r.raftGroup(f)
 	s.Alone, s.Encrypt = r.Alone, r.TLSLinks
 	s.TLSPort, s.TLS = r.tls(f)
-	s.UsersFile, s.ProtectedMode = f.users(r.UsersFile, s.Password), r.ProtectedMode
-	s.RequestBytes = r.large(f, &s.Core)
-	s.AnswerBytes = r.answers(f)
+	s.UsersFile, s.ProtectedMode = f.usersFile(r.UsersFile, s.Password), r.ProtectedMode
+	s.RequestBytes = r.largeBudget(f, &s.Core)
+	s.AnswerBytes = r.replyBudget(f)
 	return s
 }
 
-// group reads where the routers are, if there are several.
-func (r *routerFlags) group(f *faults) (routers []string, member int) {
+// raftGroup parses --routers and --member.
+func (r *routerFlags) raftGroup(f *validator) (routers []string, member int) {
 	if r.Routers == "" {
 		if r.Member != "" {
 			f.add("member", "is given without --routers: give both, or none")
@@ -114,12 +114,12 @@ func (r *routerFlags) group(f *faults) (routers []string, member int) {
 	return routers, f.number("member", r.Member, 0, placement.RouterGroupSize-1)
 }
 
-func (r *routerFlags) limit(f *faults) step.Limit {
+func (r *routerFlags) limit(f *validator) step.Limit {
 	policy, _ := wire.ParsePolicy(f.choice("maxmemory-policy", r.MaxmemoryPolicy, wire.PolicyNames()...))
 	return step.Limit{Bytes: f.size("maxmemory", r.Maxmemory, 0, 1<<50), Policy: policy}
 }
 
-// coreDefaults has the defaults of the core, by flag.
+// coreDefaults returns the core's defaults by flag name.
 func coreDefaults() map[string]string {
 	c := step.DefaultConfig()
 	millis := func(n int64) string { return (time.Duration(n) * time.Millisecond).String() }
@@ -131,13 +131,13 @@ func coreDefaults() map[string]string {
 	}
 }
 
-func (r *routerFlags) core(f *faults) step.Config {
+func (r *routerFlags) core(f *validator) step.Config {
 	c := step.DefaultConfig()
 	c.Geometry = r.geometry(f)
-	c.MaxValue = r.longest(f)
+	c.MaxValue = r.maxValueSize(f)
 	r.durability(f, &c)
 	c.ReadOne = f.choice("read", r.Read, "all", "one") == "one"
-	r.times(f, &c)
+	r.timeouts(f, &c)
 	r.journal(f, &c)
 	c.Adopt = r.Adopt
 	c.GiveUp = f.servers("give-up", r.GiveUp)
@@ -154,22 +154,22 @@ func (r *routerFlags) core(f *faults) step.Config {
 	return c
 }
 
-func (r *routerFlags) geometry(f *faults) placement.Geometry {
+func (r *routerFlags) geometry(f *validator) placement.Geometry {
 	before := f.count()
 	g := placement.New(
 		f.number("number-of-servers", r.NumberOfServers, 1, placement.MaxServers),
 		f.number("duplication", r.Duplication, 0, placement.MaxCopies-1),
 		f.number("databases", r.Databases, 1, placement.MaxDatabases))
 	if f.count() > before {
-		return g // their combination means nothing
+		return g // checking the combination would only add noise
 	}
-	if fault := errors.Join(g.Validate()...); fault != nil {
-		f.add("duplication", "%v", fault)
+	if err := errors.Join(g.Validate()...); err != nil {
+		f.add("duplication", "%v", err)
 	}
 	return g
 }
 
-func (r *routerFlags) times(f *faults, c *step.Config) {
+func (r *routerFlags) timeouts(f *validator, c *step.Config) {
 	const least, most = 10 * time.Millisecond, time.Minute
 	c.DeadlineMillis = f.duration("deadline", r.Deadline, least, most).Milliseconds()
 	heartbeat := f.duration("heartbeat", r.Heartbeat, least, most)
@@ -182,10 +182,10 @@ func (r *routerFlags) times(f *faults, c *step.Config) {
 	c.SlowCleanMillis = f.duration("slow-clean", r.SlowClean, 100*time.Millisecond, 10*time.Minute).Milliseconds()
 }
 
-func (r *routerFlags) journal(f *faults, c *step.Config) {
+func (r *routerFlags) journal(f *validator, c *step.Config) {
 	const least, most = 1 << 20, 64 << 30
 	c.JournalBudget = f.size("journal-budget", r.JournalBudget, least, most)
-	c.TableBudget = f.share("table-budget", r.TableBudget, 4, least, most)
+	c.TableBudget = f.sizeOrAuto("table-budget", r.TableBudget, 4, least, most)
 	c.BufferCap = f.size("buffer-cap", r.BufferCap, least, most)
 	if c.BufferCap < c.MaxValue {
 		f.add("buffer-cap", "%s is below --max-value (%s): raise it, so that every write fits",
@@ -193,7 +193,7 @@ func (r *routerFlags) journal(f *faults, c *step.Config) {
 	}
 }
 
-func (r *routerFlags) durability(f *faults, c *step.Config) {
+func (r *routerFlags) durability(f *validator, c *step.Config) {
 	names := make([]string, 0, 3)
 	for d := wire.DurabilityAlways; d.Known(); d++ {
 		names = append(names, d.String())

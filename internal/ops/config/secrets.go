@@ -10,8 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
-// servers is the address for servers. Without a secret only this host may reach it.
-func (r *routerFlags) servers(f *faults) string {
+// servers returns the listen address for servers. Without a secret it must be a loopback address.
+func (r *routerFlags) servers(f *validator) string {
 	switch {
 	case r.Servers == "" && r.SecretFile == "":
 		return "127.0.0.1:7400"
@@ -25,15 +25,15 @@ func (r *routerFlags) servers(f *faults) string {
 	return f.listen("servers", r.Servers)
 }
 
-// Loopback reports whether an address to listen on can be reached from this host alone.
+// Loopback reports whether a listen address is reachable only from this host.
 func Loopback(address string) bool {
 	host, _, err := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
 	return err == nil && (host == "localhost" || ip != nil && ip.IsLoopback())
 }
 
-// password returns the password of the user default: from the flag, its file, or the secret's file.
-func (r *routerFlags) password(f *faults) string {
+// password returns the default user's password, from --requirepass, --requirepass-file or --secret-file.
+func (r *routerFlags) password(f *validator) string {
 	switch {
 	case r.RequirepassFile != "":
 		if r.Requirepass != "" {
@@ -51,15 +51,15 @@ func (r *routerFlags) password(f *faults) string {
 }
 
 // checkPassword warns of a password that is probably not the intended one, and returns it.
-func (f *faults) checkPassword(setting, password string) string {
+func (f *validator) checkPassword(setting, password string) string {
 	if err := secret.Check(password); err != nil { // docker run --env-file keeps the quotes
 		f.warn(setting, "the password %v. Clients must send it exactly so", err)
 	}
 	return password
 }
 
-// users is a file of users that can be read now.
-func (f *faults) users(path, password string) string {
+// usersFile checks that the ACL file at path can be loaded, and returns path.
+func (f *validator) usersFile(path, password string) string {
 	if path == "" {
 		return ""
 	}
@@ -73,16 +73,16 @@ func (f *faults) users(path, password string) string {
 	return path
 }
 
-// secretFile is one that may still have to be made.
-func (f *faults) secretFile(path string) string {
+// secretFile checks the secret file, which need not exist yet, and returns path.
+func (f *validator) secretFile(path string) string {
 	if _, err := secret.Shared(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.add("secret-file", "%v", err)
 	}
 	return path
 }
 
-// madeSecret is one that is there now.
-func (f *faults) madeSecret(path string) string {
+// ensureSecretFile creates the secret file if it is missing, and returns path.
+func (f *validator) ensureSecretFile(path string) string {
 	if _, err := secret.Make(path); err != nil {
 		f.add("secret-file", "%v", err)
 	}

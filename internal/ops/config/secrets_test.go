@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Other hosts may reach the port for servers only if they must know a secret there.
+// The port for servers may be reachable from other hosts only if a secret protects it.
 func TestAddressForServers(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	for _, c := range []struct{ servers, file, want string }{
@@ -18,7 +18,7 @@ func TestAddressForServers(t *testing.T) {
 	} {
 		r, err := router(t, "--servers="+c.servers, "--secret-file="+c.file)
 		if c.want == "" {
-			wantFaults(t, err, []string{"--servers (DS_SERVERS): other hosts may reach " + c.servers})
+			wantErrors(t, err, []string{"--servers (DS_SERVERS): other hosts may reach " + c.servers})
 		} else if err != nil || r.Servers != c.want || r.SecretFile != c.file {
 			t.Errorf("%+v is %q with %q, %v", c, r.Servers, r.SecretFile, err)
 		}
@@ -49,9 +49,9 @@ func TestSecretsFromFiles(t *testing.T) {
 		}
 	}
 	_, err = router(t, "--requirepass-file", password, "--requirepass=other", "--secret-file", short)
-	wantFaults(t, err, []string{"is shorter than 16 bytes", "there is a --requirepass too"})
+	wantErrors(t, err, []string{"is shorter than 16 bytes", "there is a --requirepass too"})
 	_, err = router(t, "--requirepass-file", empty, "--secret-file", password+"/file")
-	wantFaults(t, err, []string{"--secret-file (DS_SECRET_FILE): ", "--requirepass-file (DS_REQUIREPASS_FILE): " + empty + " is empty"})
+	wantErrors(t, err, []string{"--secret-file (DS_SECRET_FILE): ", "--requirepass-file (DS_REQUIREPASS_FILE): " + empty + " is empty"})
 
 	server := []string{"--router=router:7400", "--number=2", "--data=" + dir}
 	later := filepath.Join(dir, "later")
@@ -59,5 +59,5 @@ func TestSecretsFromFiles(t *testing.T) {
 		t.Errorf("a secret that will be there later: %+v, %v", s, err)
 	}
 	_, _, err = ParseServer(append(server, "--secret-file="+short), "test", &bytes.Buffer{})
-	wantFaults(t, err, []string{"--secret-file (DS_SECRET_FILE): " + short + " is shorter than 16 bytes"})
+	wantErrors(t, err, []string{"--secret-file (DS_SECRET_FILE): " + short + " is shorter than 16 bytes"})
 }

@@ -6,14 +6,14 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Server is the settings of the server program.
+// Server holds the settings of a server.
 type Server struct {
-	Router     string // host:port; several with commas between, see Addresses
-	SecretFile string // may not be there yet; empty = none
-	Encrypt    bool   // the connection to the router
+	Router     string // comma-separated host:port list, see Addresses
+	SecretFile string // may not exist yet; empty = none
+	Encrypt    bool   // use TLS to the router
 	Number     placement.Server
-	Zone       string // empty = one of its own
-	Ops        string // address to listen on
+	Zone       string // empty = a zone of its own
+	Ops        string // listen address
 	Data       string
 	Memory     int64 // bytes that the process may use
 	Log        Log
@@ -23,14 +23,14 @@ type Server struct {
 const serverAbout = "A numbered server of a DistributedStorage: it keeps copies of keys in its volume and dials the router. " +
 	"Each setting is a flag and an environment variable: --number is DS_NUMBER."
 
-// ParseServer reads the settings of a server from the command line and the environment. The error
-// lists every fault. With Done and Healthcheck only Ops is meaningful.
+// ParseServer reads a server's settings from the command line and the environment. The error lists all
+// invalid settings. For Done and Healthcheck only Ops is meaningful.
 func ParseServer(args []string, version string, out io.Writer) (Server, Command, error) {
 	var flags struct {
 		commands
 		serverFlags
 	}
-	var f faults
+	var f validator
 	command, summary, err := program{"server", serverAbout, version, &flags}.parse(args, out, &f)
 	if err != nil || command == Done {
 		return Server{}, command, err
@@ -43,7 +43,7 @@ func ParseServer(args []string, version string, out io.Writer) (Server, Command,
 	return s, command, f.result("server")
 }
 
-func (s *serverFlags) read(f *faults) Server {
+func (s *serverFlags) read(f *validator) Server {
 	return Server{
 		Router:     f.dial("router", s.Router),
 		SecretFile: f.secretFile(s.SecretFile),
@@ -51,13 +51,13 @@ func (s *serverFlags) read(f *faults) Server {
 		Number:     s.number(f),
 		Zone:       f.zone(s.Zone),
 		Ops:        f.listen("ops", s.Ops),
-		Data:       f.folder("data", s.Data),
-		Memory:     f.share("max-memory", s.MaxMemory, 1, 32<<20, 1<<40),
+		Data:       f.directory("data", s.Data),
+		Memory:     f.sizeOrAuto("max-memory", s.MaxMemory, 1, 32<<20, 1<<40),
 		Log:        s.logFlags.read(f),
 	}
 }
 
-func (s *serverFlags) number(f *faults) placement.Server {
+func (s *serverFlags) number(f *validator) placement.Server {
 	if s.Number == "" {
 		f.add("number", "is missing: give this server's number, 0 … number of servers - 1")
 		return 0

@@ -7,11 +7,11 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
-// off closes a port.
+// off is the address that disables a port.
 const off = "off"
 
-// clients is the address for clients; empty if they all have to use TLS.
-func (r *routerFlags) clients(f *faults) string {
+// clients returns the plaintext client address, or "" if only TLS is allowed.
+func (r *routerFlags) clients(f *validator) string {
 	if r.Clients != off {
 		return f.listen("clients", r.Clients)
 	}
@@ -21,8 +21,8 @@ func (r *routerFlags) clients(f *faults) string {
 	return ""
 }
 
-// tls is the port for encrypted connections.
-func (r *routerFlags) tls(f *faults) (address string, files certs.Files) {
+// tls returns the listen address and the certificate files of the TLS client port.
+func (r *routerFlags) tls(f *validator) (address string, files certs.Files) {
 	files = certs.Files{Cert: r.TLSCertFile, Key: r.TLSKeyFile}
 	auth := f.choice("tls-auth-clients", cmp.Or(r.TLSAuthClients, "yes"), "yes", "no", "optional")
 	if auth != "no" {

@@ -23,10 +23,10 @@ func TestClientCertificatesNeedAuthority(t *testing.T) {
 		t.Errorf("a CA alone does not require certificates: %+v, %v", r.TLS, err)
 	}
 	_, err := parse("--tls-auth-clients", "yes")
-	wantFaults(t, err, []string{"without a --tls-ca-cert-file"})
+	wantErrors(t, err, []string{"without a --tls-ca-cert-file"})
 	t.Setenv("DS_TLS_AUTH_CLIENTS", "YES")
 	_, err = parse()
-	wantFaults(t, err, []string{"without a --tls-ca-cert-file"})
+	wantErrors(t, err, []string{"without a --tls-ca-cert-file"})
 }
 
 func TestProtectedModeFlag(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// unknownVariables lists the environment variables that look like settings and are none, each with
-// the one that may have been meant. They are no faults: others may use such names too. Kubernetes
-// makes DS_ROUTER_PORT for a service ds-router.
+// unknownVariables lists the DS_ environment variables that match no setting, each with a spelling
+// suggestion. They are not errors, because other software may use the prefix: Kubernetes defines
+// DS_ROUTER_PORT for a service ds-router.
 func unknownVariables(k *kong.Kong) (list []string) {
 	var known []string
 	for _, flag := range k.Model.Flags {
@@ -20,19 +20,19 @@ func unknownVariables(k *kong.Kong) (list []string) {
 	for _, pair := range os.Environ() {
 		name, _, _ := strings.Cut(pair, "=")
 		if strings.HasPrefix(name, "DS_") && !slices.Contains(known, name) {
-			list = append(list, name+meant(name, known))
+			list = append(list, name+suggestName(name, known))
 		}
 	}
 	slices.Sort(list)
 	return list
 }
 
-// meant names the nearest of the known names, or nothing if none is near.
-func meant(name string, known []string) string {
-	nearest, least := "", len(name)/3+1 // changes of one letter
+// suggestName returns a "did you mean" suffix with the closest known name, or "" if none is close.
+func suggestName(name string, known []string) string {
+	nearest, minDistance := "", len(name)/3+1 // edit distance
 	for _, k := range known {
-		if n := levenshtein.ComputeDistance(name, k); n < least {
-			nearest, least = k, n
+		if n := levenshtein.ComputeDistance(name, k); n < minDistance {
+			nearest, minDistance = k, n
 		}
 	}
 	if nearest == "" {
@@ -41,12 +41,12 @@ func meant(name string, known []string) string {
 	return " (did you mean " + nearest + "?)"
 }
 
-// meantFlag is meant for a flag of the command line.
-func meantFlag(k *kong.Kong, arg string) string {
+// suggestFlag is suggestName for a command-line flag.
+func suggestFlag(k *kong.Kong, arg string) string {
 	var known []string
 	for _, flag := range k.Model.Flags {
 		known = append(known, "--"+flag.Name)
 	}
 	name, _, _ := strings.Cut(arg, "=")
-	return meant(name, known)
+	return suggestName(name, known)
 }

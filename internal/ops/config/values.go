@@ -16,9 +16,9 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
-// Each method reads one setting and notes what is wrong with it.
+// Each method parses one type of value, and records an error if it is invalid.
 
-func (f *faults) number(setting, text string, low, high int) int {
+func (f *validator) number(setting, text string, low, high int) int {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < low || n > high {
 		f.add(setting, "%q is not a whole number from %d to %d", text, low, high)
@@ -27,8 +27,8 @@ func (f *faults) number(setting, text string, low, high int) int {
 	return n
 }
 
-// servers reads a list of server numbers: one bit each.
-func (f *faults) servers(setting, text string) (set uint64) {
+// servers parses a list of server numbers into a bit set.
+func (f *validator) servers(setting, text string) (set uint64) {
 	for part := range strings.SplitSeq(text, ",") {
 		if part = strings.TrimSpace(part); part == "" {
 			continue
@@ -43,15 +43,15 @@ func (f *faults) servers(setting, text string) (set uint64) {
 	return set
 }
 
-// zone reads the name of a zone.
-func (f *faults) zone(name string) string {
+// zone validates a zone name.
+func (f *validator) zone(name string) string {
 	if len(name) > placement.MaxZone || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		f.add("zone", "%q is not a name such as rack-1: at most %d letters, digits and signs", name, placement.MaxZone)
 	}
 	return name
 }
 
-func (f *faults) duration(setting, text string, low, high time.Duration) time.Duration {
+func (f *validator) duration(setting, text string, low, high time.Duration) time.Duration {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < low || d > high {
 		f.add(setting, "%q is not a time from %s to %s, such as 500ms", text, low, high)
@@ -60,7 +60,7 @@ func (f *faults) duration(setting, text string, low, high time.Duration) time.Du
 	return d
 }
 
-func (f *faults) size(setting, text string, low, high int64) int64 {
+func (f *validator) size(setting, text string, low, high int64) int64 {
 	n, ok := size.Parse(text)
 	if !ok || n < low || n > high {
 		f.add(setting, "%q is not a size from %s to %s, such as 4MiB", text, size.Format(low), size.Format(high))
@@ -69,7 +69,7 @@ func (f *faults) size(setting, text string, low, high int64) int64 {
 	return n
 }
 
-func (f *faults) choice(setting, text string, choices ...string) string {
+func (f *validator) choice(setting, text string, choices ...string) string {
 	i := slices.IndexFunc(choices, func(c string) bool { return strings.EqualFold(c, text) })
 	if i < 0 {
 		f.add(setting, "%q is unknown: use %s", text, strings.Join(choices, ", "))
@@ -78,16 +78,16 @@ func (f *faults) choice(setting, text string, choices ...string) string {
 	return choices[i]
 }
 
-// listen reads an address to listen on; port 0 lets the kernel choose.
-func (f *faults) listen(setting, text string) string {
+// listen validates a listen address. Port 0 lets the kernel choose.
+func (f *validator) listen(setting, text string) string {
 	if _, err := splitAddress(text); err != nil {
 		f.add(setting, "%q is not an address such as :6379 or 127.0.0.1:6379: %v", text, err)
 	}
 	return text
 }
 
-// dial reads addresses to connect to.
-func (f *faults) dial(setting, text string) string {
+// dial validates a list of addresses to connect to.
+func (f *validator) dial(setting, text string) string {
 	if text == "" {
 		f.add(setting, "is missing: give the router's host and port for servers, such as router:7400")
 		return text
@@ -101,7 +101,7 @@ func (f *faults) dial(setting, text string) string {
 	return text
 }
 
-// Addresses takes a list with commas apart.
+// Addresses splits a comma-separated list of addresses.
 func Addresses(text string) []string {
 	list := strings.Split(text, ",")
 	for i := range list {
@@ -125,8 +125,8 @@ func splitAddress(text string) (port int, err error) {
 	return port, nil
 }
 
-// different notes settings that name the same port of the same host.
-func (f *faults) different(addresses map[string]string) {
+// checkDistinct reports settings that have the same listen address.
+func (f *validator) checkDistinct(addresses map[string]string) {
 	seen := map[string]string{}
 	for _, setting := range sortedKeys(addresses) {
 		port, err := splitAddress(addresses[setting])
@@ -150,8 +150,8 @@ func sortedKeys(m map[string]string) []string {
 	return keys
 }
 
-// folder reads a folder that must be writable; it is made if it is absent.
-func (f *faults) folder(setting, path string) string {
+// directory checks that a directory is writable, and creates it if it is missing.
+func (f *validator) directory(setting, path string) string {
 	if path == "" {
 		f.add(setting, "is empty: give a folder")
 		return path
@@ -162,7 +162,7 @@ func (f *faults) folder(setting, path string) string {
 	}
 	probe, err := os.CreateTemp(path, ".writable-")
 	if hostfs.IsFull(err) {
-		return filepath.Clean(path) // whoever owns it makes room
+		return filepath.Clean(path) // a full disk is for the journal or the store to handle
 	}
 	if err != nil {
 		f.add(setting, "%q can't be written: %v; give a folder that this user (uid %d) may write", path, err, os.Getuid())

@@ -2,5 +2,5 @@
 
 package config
 
-// takes is not known on this system.
-func takes(uintptr) bool { return true }
+// canWrite assumes that writes never block, since this platform can't be polled.
+func canWrite(uintptr) bool { return true }

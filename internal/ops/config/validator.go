@@ -7,33 +7,33 @@ import (
 	"github.com/hashicorp/go-multierror"
 )
 
-// faults gathers everything that is wrong with the settings.
-type faults struct {
+// validator parses settings and collects their errors and warnings.
+type validator struct {
 	all      *multierror.Error
-	warnings []string // do not stop the start
+	warnings []string // do not prevent startup
 }
 
-// warn notes a setting that works but is probably a mistake.
-func (f *faults) warn(setting, format string, args ...any) {
+// warn records a setting that is valid but probably a mistake.
+func (f *validator) warn(setting, format string, args ...any) {
 	f.warnings = append(f.warnings, fmt.Sprintf("--%s (%s): %s", setting, envName(setting), fmt.Sprintf(format, args...)))
 }
 
-// add notes a fault of a setting: what is wrong, and what would be right.
-func (f *faults) add(setting, format string, args ...any) {
+// add records an error in a setting. The text should name the problem and the remedy.
+func (f *validator) add(setting, format string, args ...any) {
 	f.err(fmt.Errorf("--%s (%s): %s", setting, envName(setting), fmt.Sprintf(format, args...)))
 }
 
-func (f *faults) err(err error) { f.all = multierror.Append(f.all, err) }
+func (f *validator) err(err error) { f.all = multierror.Append(f.all, err) }
 
-func (f *faults) count() int {
+func (f *validator) count() int {
 	if f.all == nil {
 		return 0
 	}
 	return f.all.Len()
 }
 
-// result is nil, or one error that lists every fault.
-func (f *faults) result(program string) error {
+// result returns nil, or one error that lists all errors.
+func (f *validator) result(program string) error {
 	if f.all == nil {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (f *faults) result(program string) error {
 	return f.all
 }
 
-// envName is the environment variable of a flag.
+// envName returns the environment variable of a flag.
 func envName(flag string) string {
 	return "DS_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }

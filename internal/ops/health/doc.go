@@ -1,4 +1,3 @@
-// Package health owns the answer to how a store is.
-//
-// The page of the ops port, dsctl status, /healthz and /readyz give it, so they never differ.
+// Package health computes the store's health status. The status page, dsctl status, /healthz and /readyz
+// share it, so they always agree.
 package health

@@ -14,10 +14,10 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Facts are what a router knows of its store.
+// Facts is the input of Evaluate: a router's view of its store.
 type Facts struct {
-	Fault    error // of the router itself, with what to do; nil = none
-	Starting bool  // the fault ends by itself
+	Fault    error // the router's own failure, with its remedy; nil = none
+	Starting bool  // Fault is only the startup in progress
 	Standing sessions.FencingState
 	Ready    coord.Readiness
 	Servers  []status.ServerStatus
@@ -25,41 +25,41 @@ type Facts struct {
 	Resizing status.Resizing
 	Now      int64 // Unix milliseconds
 
-	RoutersAway, RoutersBehind uint64 // of three, one bit each
+	RoutersAway, RoutersBehind uint64 // bit sets of the raft group's members
 }
 
-// Level is how much a store needs a person.
+// Level is how urgently a store needs attention.
 type Level string
 
 // The levels.
 const (
 	Good    Level = "good"
-	Healing Level = "healing" // it gets well by itself
-	Needy   Level = "needy"   // clients notice nothing yet
+	Healing Level = "healing" // recovering without intervention
+	Needy   Level = "needy"   // degraded, but clients are not affected yet
 	Failing Level = "failing" // clients get errors
 )
 
-// Answer says how a store is.
+// Verdict is the health status of a store.
 type Answer struct {
 	Level Level  `json:"level"`
-	Say   string `json:"say"`   // what matters, in a few words
-	About string `json:"about"` // more of it, and what to do
+	Say   string `json:"say"`   // headline
+	About string `json:"about"` // details and remedy
 
 	// Problems lists all problems, the most severe first. The fields above repeat the first one. See Add.
 	Problems []Problem `json:"problems,omitempty"`
 
-	Unhealthy error `json:"-"` // why the router does not do its work; nil if it does
-	Unready   error `json:"-"` // why not every key can be read and written; nil if it can
+	Unhealthy error `json:"-"` // why the router can't operate; nil if it can
+	Unready   error `json:"-"` // why some keys can't be read or written; nil if all can
 }
 
-// Look answers.
+// Evaluate computes the verdict for the given facts.
 func Look(f *Facts) Answer {
 	a := Answer{Unhealthy: f.Fault}
 	if a.Unhealthy == nil {
-		a.Unhealthy = standing(&f.Standing)
+		a.Unhealthy = fencingError(&f.Standing)
 	}
 	if a.Unready = a.Unhealthy; a.Unready == nil {
-		a.Unready = unready(&f.Ready)
+		a.Unready = readinessError(&f.Ready)
 	}
 	switch {
 	case f.Starting:
@@ -68,7 +68,7 @@ func Look(f *Facts) Answer {
 		a.Add(Problem{Failing, "Clients get errors", sentence(a.Unhealthy.Error())})
 	case a.Unready != nil:
 		say, about, _ := strings.Cut(a.Unready.Error(), ": ")
-		a.Add(Problem{Failing, capital(say), sentence(about)})
+		a.Add(Problem{Failing, capitalize(say), sentence(about)})
 	}
 	f.addComponentProblems(&a)
 	switch {
@@ -83,8 +83,8 @@ func Look(f *Facts) Answer {
 	return a
 }
 
-// standing says why clients are not served; nil if they are.
-func standing(s *sessions.FencingState) error {
+// fencingError returns why the router is fenced or still adopting servers, or nil if it serves clients.
+func fencingError(s *sessions.FencingState) error {
 	switch {
 	case s.Fenced != sessions.Unfenced:
 		return errors.New(s.Fenced.String())
@@ -93,10 +93,10 @@ func standing(s *sessions.FencingState) error {
 	case s.Asking && s.Missing&s.Mismatch.Servers != 0:
 		return fmt.Errorf("adoption: servers %s belong to a store that began with %s; start the router with these values, even if the "+
 			"store was resized since; if their volumes are the wrong ones, give them up by number with --give-up",
-			numbers(s.Missing&s.Mismatch.Servers), geometryFlags(s.Mismatch.Geometry))
+			formatSet(s.Missing&s.Mismatch.Servers), geometryFlags(s.Mismatch.Geometry))
 	case s.Asking && s.Missing != 0:
 		return fmt.Errorf("adoption: servers %s have not said who they are; start them, or give them up by number with --give-up; "+
-			"or start the router without --adopt, if its volume is the latest", numbers(s.Missing))
+			"or start the router without --adopt, if its volume is the latest", formatSet(s.Missing))
 	case s.Asking:
 		return errors.New("adoption: it is being written to the journal")
 	}
@@ -108,8 +108,8 @@ func geometryFlags(g placement.Geometry) string {
 	return fmt.Sprintf("--number-of-servers %d --duplication %d --databases %d", g.Servers, g.Duplication, g.Databases)
 }
 
-// unready says which keys can't be read or written.
-func unready(r *coord.Readiness) error {
+// readinessError describes the keys that can't be read or written. It returns nil if there are none.
+func readinessError(r *coord.Readiness) error {
 	switch {
 	case r.Unread == 0 && r.Unwritten == 0:
 		return nil
@@ -118,14 +118,14 @@ func unready(r *coord.Readiness) error {
 	case r.Unread == 0:
 		return fmt.Errorf("writes of %d %% of the keys fail: %s; delete keys, or give it more room", percent(r.Unwritten), r.Full)
 	}
-	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until what others missed is paid", percent(r.Unread), numbers(r.Missing))
+	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until what others missed is paid", percent(r.Unread), formatSet(r.Missing))
 }
 
-// percent is the share of all keys that lie in so many partitions, rounded up.
+// percent converts a number of partitions to a percentage of all keys, rounded up.
 func percent(partitions int) int { return (partitions*100 + kv.Partitions - 1) / kv.Partitions }
 
-// numbers lists the servers of a set.
-func numbers(set uint64) string {
+// formatSet formats a bit set as "0, 2".
+func formatSet(set uint64) string {
 	var list []string
 	for ; set != 0; set &= set - 1 {
 		list = append(list, strconv.Itoa(bits.TrailingZeros64(set)))
@@ -133,24 +133,24 @@ func numbers(set uint64) string {
 	return strings.Join(list, ", ")
 }
 
-// who says what servers or routers are.
-func who(kind string, set uint64, what string) string {
+// headline returns a text such as "Server 1 is slow" or "Servers 1, 2 are slow".
+func headline(kind string, set uint64, state string) string {
 	if bits.OnesCount64(set) == 1 {
-		return kind + " " + numbers(set) + " is " + what
+		return kind + " " + formatSet(set) + " is " + state
 	}
-	return kind + "s " + numbers(set) + " are " + what
+	return kind + "s " + formatSet(set) + " are " + state
 }
 
-func capital(text string) string {
+func capitalize(text string) string {
 	if text == "" {
 		return ""
 	}
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-func sentence(text string) string { return capital(text) + "." }
+func sentence(text string) string { return capitalize(text) + "." }
 
-// Grouped writes 1234567 as 1,234,567.
+// Grouped formats 1234567 as 1,234,567.
 func Grouped(n int64) string {
 	text := strconv.FormatInt(n, 10)
 	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
@@ -159,7 +159,7 @@ func Grouped(n int64) string {
 	return text
 }
 
-// Span writes a time for people, with its largest unit.
+// Span formats a duration in the largest unit of which it has at least two.
 func Span(seconds int64) string {
 	seconds = max(seconds, 0)
 	n, unit := seconds, "second"

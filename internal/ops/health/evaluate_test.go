@@ -14,7 +14,7 @@ import (
 
 func TestLook(t *testing.T) {
 	const now = 1_800_000_000_000
-	for want, spoil := range map[string]func(*Facts){
+	for want, modify := range map[string]func(*Facts){
 		"good: All copies are equal. Last compared 2 seconds ago.": func(*Facts) {},
 		"healing: Copies are being compared. Every key can be read and written.": func(f *Facts) {
 			f.Copies = status.Convergence{}
@@ -46,7 +46,7 @@ func TestLook(t *testing.T) {
 		for n := range 3 {
 			f.Servers = append(f.Servers, status.ServerStatus{Number: placement.Server(n), State: status.InSync})
 		}
-		spoil(f)
+		modify(f)
 		a := Look(f)
 		if got := string(a.Level) + ": " + a.Say + ". " + a.About; !strings.HasPrefix(got, want) {
 			t.Errorf("%s\nwant %s", got, want)

@@ -10,7 +10,7 @@ import (
 // Problem is one thing that is wrong with a store, or that the store is recovering from.
 type Problem struct {
 	Level Level  `json:"level"`
-	Say   string `json:"say"`   // a headline without a final period: "Server 1 is away"
+	Say   string `json:"say"`   // a headline without a final period: "Server 1 is slow"
 	About string `json:"about"` // whole sentences: the consequence and the remedy
 }
 
@@ -36,26 +36,26 @@ func (a *Answer) Add(problems ...Problem) {
 	}
 }
 
-// crowded is the used part of a disk or of memory, in thousandths, from which a server is nearly full.
-const crowded = 900
+// nearlyFullPermille is the disk or memory usage, in thousandths, at which a server counts as nearly full.
+const nearlyFullPermille = 900
 
-// serverSets groups the servers by their trouble, one bit per server. A server may be in several sets.
+// serverSets groups the servers by problem, one bit per server. A server may be in several sets.
 type serverSets struct {
-	away, full, slow, behind uint64
-	awaySince                int64 // of the server that has been away longest, in Unix milliseconds
+	down, full, slow, behind uint64
+	downSince                int64 // of the server that has been down longest, in Unix milliseconds
 }
 
 func (f *Facts) groupServers() serverSets {
-	sets := serverSets{awaySince: f.Now}
+	sets := serverSets{downSince: f.Now}
 	for i := range f.Servers {
 		s := &f.Servers[i]
 		bit := uint64(1) << s.Number
 		if s.State == status.Away {
-			sets.away |= bit
-			sets.awaySince = min(sets.awaySince, s.Since)
+			sets.down |= bit
+			sets.downSince = min(sets.downSince, s.Since)
 			continue
 		}
-		if s.Room != wire.RoomAvailable || s.Disk >= crowded || s.Memory >= crowded {
+		if s.Room != wire.RoomAvailable || s.Disk >= nearlyFullPermille || s.Memory >= nearlyFullPermille {
 			sets.full |= bit
 		}
 		if s.Slow {
@@ -76,31 +76,31 @@ func (f *Facts) addComponentProblems(a *Answer) {
 			a.Add(Problem{level, say, about})
 		}
 	}
-	owed := "Nothing was written to its keys since."
+	backlog := "Nothing was written to its keys since."
 	if f.Copies.Owed > 0 || f.Copies.Dirty > 0 {
-		owed = Grouped(int64(f.Copies.Owed)) + " keys are kept for it."
+		backlog = Grouped(int64(f.Copies.Owed)) + " keys are kept for it."
 	}
 	quorum := "The store can't lose another router."
 	if a.Unready == nil {
-		owed, quorum = "Reads and writes go on. "+owed, "Reads and writes go on, until another router is lost."
+		backlog, quorum = "Reads and writes go on. "+backlog, "Reads and writes go on, until another router is lost."
 	}
 	moves := f.Resizing.Left > 0 && !f.Resizing.Stopped
 	mismatch := &f.Standing.Mismatch
-	add(mismatch.Servers&sets.away != 0 && !f.Standing.Asking, Needy, who("Server", mismatch.Servers&sets.away, "refused"),
+	add(mismatch.Servers&sets.down != 0 && !f.Standing.Asking, Needy, headline("Server", mismatch.Servers&sets.down, "refused"),
 		"The volume belongs to a store that began with "+geometryFlags(mismatch.Geometry)+". Mount the right volume. "+
 			"If the router's volume was lost, start the router with these values and --adopt.")
-	add(sets.away != 0, Needy, who("Server", sets.away, "away"),
-		owed+" Start it: it has been away for "+Span((f.Now-sets.awaySince)/1000)+".")
-	add(f.RoutersAway != 0, Needy, who("Router", f.RoutersAway, "away"),
+	add(sets.down != 0, Needy, headline("Server", sets.down, "away"),
+		backlog+" Start it: it has been away for "+Span((f.Now-sets.downSince)/1000)+".")
+	add(f.RoutersAway != 0, Needy, headline("Router", f.RoutersAway, "away"),
 		quorum+" Start it, or look in its log why it takes no part.")
-	add(sets.full != 0, Needy, who("Server", sets.full, "nearly full"),
+	add(sets.full != 0, Needy, headline("Server", sets.full, "nearly full"),
 		"Delete keys, or give it more room. When it is full, writes that need room there fail.")
-	add(sets.slow != 0, Needy, who("Server", sets.slow, "slow"), "Nobody waits for it. Look at its disk and its log.")
+	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"), "Nobody waits for it. Look at its disk and its log.")
 	add(moves && f.Resizing.Waits != "", Needy, "Resizing is held up", sentence(f.Resizing.Waits))
 	add(moves && f.Resizing.Waits == "", Healing, "Copies are moving",
 		Grouped(int64(f.Resizing.Left))+" are left: \"dsctl resize\" says how long that takes.")
-	add(sets.behind != 0, Healing, who("Server", sets.behind, "catching up"),
+	add(sets.behind != 0, Healing, headline("Server", sets.behind, "catching up"),
 		"It is sent what it missed: "+Grouped(int64(f.Copies.Owed))+" keys are left.")
-	add(f.RoutersBehind != 0, Healing, who("Router", f.RoutersBehind, "catching up"),
+	add(f.RoutersBehind != 0, Healing, headline("Router", f.RoutersBehind, "catching up"),
 		"Until it has all, the others must not stop.")
 }

@@ -1,7 +1,7 @@
 package health
 
-// Report is what the page shows, and dsctl status. It has no keys, no values and no clients: whoever
-// reaches the ops port may read it.
+// Report is the data behind the status page and dsctl status. It contains no keys, values or client
+// identities, because the ops port is unauthenticated.
 type Report struct {
 	Answer
 	Version string `json:"version"`
@@ -10,42 +10,42 @@ type Report struct {
 	Keys    int64  `json:"keys"`
 	Point
 	Servers []Server `json:"servers"`
-	// Partitions has a digit for each: 0 = all copies have all, 1 = a copy lacks something, 2 = it can't
-	// be read.
+	// Partitions has one digit per partition: 0 = all replicas are in sync, 1 = a replica is down or
+	// behind, 2 = unreadable.
 	Partitions string  `json:"partitions"`
-	News       []News  `json:"news"`           // the latest first
-	Past       []Point `json:"past,omitempty"` // the latest last
+	News       []News  `json:"news"`           // recent events, newest first
+	Past       []Point `json:"past,omitempty"` // metrics history, oldest first
 	// Warnings are risks that the operator should know of. They do not change the verdict.
 	Warnings []Problem `json:"warnings,omitempty"`
 
-	Scrub *Scrub `json:"scrub,omitempty"` // nil if the router can't tell
+	Scrub *Scrub `json:"scrub,omitempty"` // nil if the router does not know
 }
 
 // Warn adds a warning with a headline and an explanation, as in Problem.
 func (r *Report) Warn(say, about string) { r.Warnings = append(r.Warnings, Problem{Needy, say, about}) }
 
-// Point is what clients did in the time since the point before it.
+// Point is one sample of client traffic, covering the time since the previous sample.
 type Point struct {
 	At       int64   `json:"at"`       // Unix milliseconds
-	Commands float64 `json:"commands"` // a second
-	P99      float64 `json:"p99"`      // milliseconds in which 99 of 100 commands were answered; 0 = there were none
-	Hits     float64 `json:"hits"`     // per cent of the reads that found a key; -1 = there were none
+	Commands float64 `json:"commands"` // per second
+	P99      float64 `json:"p99"`      // latency in milliseconds; 0 = no commands
+	Hits     float64 `json:"hits"`     // hit rate in percent; -1 = no reads
 	Clients  int     `json:"clients"`
 }
 
-// Server is how one server is.
+// Server is the status of one server.
 type Server struct {
 	Number int     `json:"number"`
 	State  string  `json:"state"` // in sync, behind, away, spare, slow, full
 	Zone   *string `json:"zone,omitempty"`
 	Since  int64   `json:"since"` // Unix milliseconds
 	Owed   int64   `json:"owed"`
-	Keys   *int64  `json:"keys"` // of what follows nothing is known while it is away
+	Keys   *int64  `json:"keys"` // Keys, Memory and Disk are nil while the server is down
 	Memory *int64  `json:"memory"`
-	Disk   *int64  `json:"disk"` // both in per cent of what it may take
+	Disk   *int64  `json:"disk"` // Memory and Disk are in percent of capacity
 }
 
-// News is something that happened.
+// Event is an entry in the list of recent events.
 type News struct {
 	At   int64  `json:"at"` // Unix milliseconds
 	Text string `json:"text"`

@@ -30,7 +30,7 @@ func (r *Report) AddScrub(s *status.Scrub) {
 	}
 }
 
-// Describe returns one line for people. now is in Unix milliseconds.
+// Describe returns a one-line summary. now is in Unix milliseconds.
 func (s *Scrub) Describe(now int64) string {
 	text := "scrub: "
 	if s.Running {

@@ -13,7 +13,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Pack compresses what is written to w if the file's name ends in .zst or .gz. Closing it leaves w open.
+// Compress returns a writer that compresses to w if name ends in .zst or .gz, and otherwise passes through.
+// Closing it leaves w open.
 func Pack(name string, w io.Writer) (io.WriteCloser, error) {
 	switch {
 	case strings.HasSuffix(name, ".zst"):
@@ -21,17 +22,18 @@ func Pack(name string, w io.Writer) (io.WriteCloser, error) {
 	case strings.HasSuffix(name, ".gz"):
 		return gzip.NewWriterLevel(w, gzip.BestSpeed)
 	}
-	return open{w}, nil
+	return nopCloser{w}, nil
 }
 
-type open struct{ io.Writer }
+type nopCloser struct{ io.Writer }
 
-func (open) Close() error { return nil }
+func (nopCloser) Close() error { return nil }
 
-// window is the most memory that a compressed file may ask for, in bytes. It is that of the zstd tool.
-const window = 128 << 20
+// maxZstdWindow limits the memory that a compressed file may demand, in bytes. The zstd tool has the same
+// limit.
+const maxZstdWindow = 128 << 20
 
-// Open detects the compression and the format of a file by its first bytes, and begins to read it.
+// Open detects the compression and the format of a file from its first bytes, and returns its Reader.
 func Open(r io.Reader) (Reader, error) {
 	b, err := decompress(bufio.NewReaderSize(r, bufferBytes))
 	if err != nil {
@@ -53,7 +55,7 @@ func Open(r io.Reader) (Reader, error) {
 	return openText(b, head)
 }
 
-// sniffBytes reach past the magic of tar.
+// sniffBytes is enough to include the magic number of tar.
 const sniffBytes = 265
 
 func isRDB(head string) bool {
@@ -66,7 +68,7 @@ func decompress(b *bufio.Reader) (*bufio.Reader, error) {
 	switch {
 	case err != nil && err != io.EOF:
 	case string(head) == "\x28\xb5\x2f\xfd", string(head) == "\x50\x2a\x4d\x18": // pzstd begins with a skippable frame
-		z, err = zstd.NewReader(b, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
+		z, err = zstd.NewReader(b, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxZstdWindow))
 	case strings.HasPrefix(string(head), "\x1f\x8b"):
 		z, err = gzip.NewReader(b)
 	default:
@@ -79,7 +81,7 @@ func compressedBy(format, command string) string {
 	return fmt.Sprintf("it is compressed with %s, and dsctl reads only gzip and zstd: pipe it in, as in %s FILE | dsctl restore -", format, command)
 }
 
-// foreignFormats are files that users may take for a dump.
+// foreignFormats are formats that users may mistake for a dump.
 var foreignFormats = []struct {
 	offset        int
 	magic, advice string
@@ -101,7 +103,7 @@ var foreignFormats = []struct {
 	{0, "Salted__", "it is encrypted with openssl: decrypt it first"},
 	{0, "-----BEGIN PGP", "it is encrypted with PGP: decrypt it first"},
 	{0, "*", adviceCommands},
-	{0, "#TS:", adviceCommands}, // an append-only file may begin with the time
+	{0, "#TS:", adviceCommands}, // an append-only file may start with a timestamp
 	{0, "file ", "it is the list of an append-only file: take the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe"},
 	{0, "\xff\xfe\x00\x00", "it is UTF-32: save it as UTF-8"},
 	{0, "\x00\x00\xfe\xff", "it is UTF-32: save it as UTF-8"},
@@ -115,14 +117,15 @@ const (
 	adviceNoBOM    = "it is UTF-16 or UTF-32 without a byte order mark: save it as UTF-8"
 )
 
-// openText begins to read JSON Lines. Windows saves text in UTF-16, or with a byte order mark.
+// openText returns a Reader for JSON Lines. It accepts UTF-16 and byte order marks, which Windows tools
+// produce.
 func openText(b *bufio.Reader, head string) (Reader, error) {
 	for bom, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
 		if strings.HasPrefix(head, bom) {
 			b = bufio.NewReaderSize(transform.NewReader(b, utf16Decoder{order: order}), bufferBytes)
 		}
 	}
-	j := newJSONLines(b)
+	j := newJSONReader(b)
 	j.skipWord(utf8BOM)
 	switch c, err := j.peek(); {
 	case err == io.EOF:

@@ -1,7 +1,8 @@
-// Package dump owns the files that keys are kept in outside of a store.
+// Package dump reads and writes backup files, in Redis' RDB format or as JSON Lines.
 //
-// The formats are Redis' own (RDB) and JSON Lines. RDB is read and written as a stream; JSON Lines hold one
-// value in memory at a time. A length that a file announces costs nothing before the bytes have come. The
-// library github.com/hdt3213/rdb allocates whatever length a damaged file names, compares no checksum, and
-// holds each value in memory.
+// RDB is streamed in both directions; JSON Lines hold one value in memory at a time. A length that a file
+// declares causes no allocation until the bytes arrive.
+//
+// Rejected: github.com/hdt3213/rdb, which allocates any length that a corrupt file declares, verifies no
+// checksum, and holds each value in memory.
 package dump

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// shown is a record on one line.
-func shown(r *Record) string {
+// formatRecord formats a record on one line.
+func formatRecord(r *Record) string {
 	value, err := io.ReadAll(r.Value)
 	if err != nil || int64(len(value)) != r.Size {
 		return fmt.Sprint(len(value), " of ", r.Size, " bytes: ", err)
@@ -22,13 +22,13 @@ func shown(r *Record) string {
 	return fmt.Sprintf("%d %q %q %d", r.DB, r.Key, value, r.Expiry)
 }
 
-// read gives all records of a file, and the error at its end.
-func read(file []byte) (all []string, err error) {
+// readAll returns all records of a file, and the error that ended the iteration.
+func readAll(file []byte) (all []string, err error) {
 	r, err := Open(bytes.NewReader(file))
 	for err == nil {
 		var one *Record
 		if one, err = r.Next(); err == nil {
-			all = append(all, shown(one))
+			all = append(all, formatRecord(one))
 		}
 	}
 	return all, err
@@ -63,15 +63,15 @@ func write(t *testing.T, name string, begin func(io.Writer) Writer, pairs ...pai
 	return file.Bytes()
 }
 
-// TestRoundTrip: what was written is read, whatever the keys and values are.
+// TestRoundTrip writes and reads back arbitrary keys and values.
 func TestRoundTrip(t *testing.T) {
-	draw := rand.New(rand.NewPCG(1, 0))
+	rng := rand.New(rand.NewPCG(1, 0))
 	text := func() string {
-		b := make([]byte, []int{0, 1, 63, 64, 16383, 16384, draw.IntN(100)}[draw.IntN(7)])
+		b := make([]byte, []int{0, 1, 63, 64, 16383, 16384, rng.IntN(100)}[rng.IntN(7)])
 		for i := range b {
-			b[i] = byte(draw.IntN(256))
+			b[i] = byte(rng.IntN(256))
 		}
-		if draw.IntN(2) == 0 {
+		if rng.IntN(2) == 0 {
 			return fmt.Sprintf("%x", b)
 		}
 		return string(b)
@@ -79,12 +79,12 @@ func TestRoundTrip(t *testing.T) {
 	var pairs []pair
 	var want []string
 	for range 200 {
-		pairs = append(pairs, pair{draw.IntN(3) * 100, text(), text(), int64(draw.IntN(2)) * 1766545927000})
-		want = append(want, shown(pairs[len(pairs)-1].record()))
+		pairs = append(pairs, pair{rng.IntN(3) * 100, text(), text(), int64(rng.IntN(2)) * 1766545927000})
+		want = append(want, formatRecord(pairs[len(pairs)-1].record()))
 	}
 	for _, name := range []string{"a.rdb", "a.rdb.gz", "a.rdb.zst"} {
 		for _, begin := range []func(io.Writer) Writer{NewRDB, NewJSON} {
-			got, err := read(write(t, name, begin, pairs...))
+			got, err := readAll(write(t, name, begin, pairs...))
 			if err != io.EOF || strings.Join(got, "\n") != strings.Join(want, "\n") {
 				t.Errorf("%s: %d of %d records: %v", name, len(got), len(want), err)
 			}
@@ -100,29 +100,29 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestDamage: a file that was cut, or has one wrong bit, is never read to its end.
+// A truncated file, or one with a flipped bit, must not be read successfully with other contents.
 func TestDamage(t *testing.T) {
 	for _, name := range []string{"a.rdb", "a.rdb.gz", "a.rdb.zst"} {
 		file := write(t, name, NewRDB, pair{0, "key", "value", 1766545927000}, pair{3, "other", "", 0})
-		whole, _ := read(file)
+		whole, _ := readAll(file)
 		for i := range file {
-			if _, err := read(file[:i]); err == io.EOF {
-				t.Errorf("%s: cut after %d bytes, and nobody notices", name, i)
+			if _, err := readAll(file[:i]); err == io.EOF {
+				t.Errorf("%s: truncation after %d bytes is not detected", name, i)
 			}
 			file[i] ^= 1 << (i % 8)
-			all, err := read(file)
+			all, err := readAll(file)
 			if file[i] ^= 1 << (i % 8); err == io.EOF && strings.Join(all, "") != strings.Join(whole, "") {
-				t.Errorf("%s: a wrong bit in byte %d, and nobody notices", name, i)
+				t.Errorf("%s: a flipped bit in byte %d is not detected", name, i)
 			}
 		}
 	}
 }
 
-// TestLengthsCostNothing: a file without a checksum names a length that it does not have.
+// A file without a checksum declares a length far beyond its size.
 func TestLengthsCostNothing(t *testing.T) {
 	for _, text := range []string{"\x00\x81\x00\x00\x00\x01\x00\x00\x00\x00", "\x00\x80\x1f\xff\xff\xff", "\x00\xc3\x80\x1f\xff\xff\xff\x80\x1f\xff\xff\xff", "\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff"} {
 		n := testing.AllocsPerRun(1, func() {
-			if _, err := read([]byte("REDIS0003" + text + "abc")); err == nil || err == io.EOF {
+			if _, err := readAll([]byte("REDIS0003" + text + "abc")); err == nil || err == io.EOF {
 				t.Errorf("%q is read", text)
 			}
 		})
@@ -132,7 +132,7 @@ func TestLengthsCostNothing(t *testing.T) {
 	}
 }
 
-// TestForms: what older versions, Windows and people write.
+// TestInputVariants reads files from older Redis versions, from Windows tools, and written by hand.
 func TestForms(t *testing.T) {
 	const line = `{"db":1,"key":"ä","value":"b","expires":5}`
 	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(line + "\r\n")
@@ -179,7 +179,7 @@ func TestForms(t *testing.T) {
 		{"REDIS0003\xff" + strings.Repeat("0f", 21), "there is something behind its end"},
 		{"VALKEY080\x17", "a key has the unknown type 23: the file (Valkey format 80)"},
 	} {
-		got, err := read([]byte(c.file))
+		got, err := readAll([]byte(c.file))
 		if err != io.EOF {
 			got = append(got, err.Error())
 		}

@@ -27,7 +27,7 @@ func TestDialects(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", c.name, err)
 		}
-		if first, err := r.Next(); err != nil || shown(first) != `0 "k" "v" 0` {
+		if first, err := r.Next(); err != nil || formatRecord(first) != `0 "k" "v" 0` {
 			t.Errorf("%s: %v, %v", c.name, first, err)
 		}
 		if _, err := r.Next(); err != io.EOF || fmt.Sprint(r.Skipped()) != c.skipped {
@@ -44,19 +44,19 @@ func lzfDump(packed []byte, size int) []byte {
 
 // TestLZF decompresses random runs, whose references cross the batches of the stream.
 func TestLZF(t *testing.T) {
-	draw := rand.New(rand.NewPCG(1, 0))
+	rng := rand.New(rand.NewPCG(1, 0))
 	var packed, want []byte
 	for len(want) < 5*lzfBatch {
-		if len(want) == 0 || draw.IntN(2) == 0 {
-			n := draw.IntN(32)
+		if len(want) == 0 || rng.IntN(2) == 0 {
+			n := rng.IntN(32)
 			packed = append(packed, byte(n))
 			for range n + 1 {
-				c := byte(draw.Uint32())
+				c := byte(rng.Uint32())
 				packed, want = append(packed, c), append(want, c)
 			}
 			continue
 		}
-		length, back := 1+draw.IntN(262), min(len(want), []int{1, lzfWindow, 1 + draw.IntN(lzfWindow)}[draw.IntN(3)])
+		length, back := 1+rng.IntN(262), min(len(want), []int{1, lzfWindow, 1 + rng.IntN(lzfWindow)}[rng.IntN(3)])
 		packed = append(packed, byte(min(length, 7)<<5|(back-1)>>8))
 		if length >= 7 {
 			packed = append(packed, byte(length-7))
@@ -66,11 +66,11 @@ func TestLZF(t *testing.T) {
 			want = append(want, want[len(want)-back])
 		}
 	}
-	if got, err := read(lzfDump(packed, len(want))); err != io.EOF || got[0] != fmt.Sprintf(`0 "k" %q 0`, want) {
+	if got, err := readAll(lzfDump(packed, len(want))); err != io.EOF || got[0] != fmt.Sprintf(`0 "k" %q 0`, want) {
 		t.Errorf("the value differs: %v", err)
 	}
 	for _, size := range []int{0, len(want) - 1, len(want) + 1} {
-		if _, err := read(lzfDump(packed, size)); !strings.Contains(err.Error(), "a compressed text is damaged") {
+		if _, err := readAll(lzfDump(packed, size)); !strings.Contains(err.Error(), "a compressed text is damaged") {
 			t.Errorf("%d bytes announced for %d: %v", size, len(want), err)
 		}
 	}
@@ -110,16 +110,16 @@ func TestMemoryOfALargeValue(t *testing.T) {
 
 // TestJSONAgreesWithTheStandardLibrary has each side read what the other one writes.
 func TestJSONAgreesWithTheStandardLibrary(t *testing.T) {
-	draw := rand.New(rand.NewPCG(2, 0))
+	rng := rand.New(rand.NewPCG(2, 0))
 	alphabet := []rune("a \"\\/\x00\b\f\n\r\t\x1f\x7f<&ä€\u2028\ufeff\ufffd😀")
 	for _, length := range []int{0, 1, 10, 1000, 3 * chunkBytes} {
 		text := make([]rune, length)
 		for i := range text {
-			text[i] = alphabet[draw.IntN(len(alphabet))]
+			text[i] = alphabet[rng.IntN(len(alphabet))]
 		}
 		p := pair{key: "k", value: string(text)}
 		theirs, _ := json.Marshal(map[string]string{"key": p.key, "value": p.value})
-		if got, err := read(theirs); err != io.EOF || got[0] != shown(p.record()) {
+		if got, err := readAll(theirs); err != io.EOF || got[0] != formatRecord(p.record()) {
 			t.Errorf("%d characters are read wrongly: %v", length, err)
 		}
 		var ours struct{ Value string }

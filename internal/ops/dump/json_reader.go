@@ -10,32 +10,32 @@ import (
 	"strings"
 )
 
-// jsonLines reads JSON Lines. An object may also span several lines.
+// jsonReader reads JSON Lines. An object may also span several lines.
 //
 // It does not use encoding/json, which replaces invalid UTF-8 and unpaired surrogates without an error, and
 // holds a value in memory four times.
-type jsonLines struct {
+type jsonReader struct {
 	jsonScanner
 	name, key, value chunks
 	fields           map[string]bool // of the current object; false = it is null
 	record           Record
 }
 
-func newJSONLines(r *bufio.Reader) *jsonLines {
-	return &jsonLines{jsonScanner: jsonScanner{r: r, line: 1}, fields: map[string]bool{}}
+func newJSONReader(r *bufio.Reader) *jsonReader {
+	return &jsonReader{jsonScanner: jsonScanner{r: r, line: 1}, fields: map[string]bool{}}
 }
 
 // Skipped implements Reader.
-func (j *jsonLines) Skipped() Skipped { return Skipped{} }
+func (j *jsonReader) Skipped() Skipped { return Skipped{} }
 
 // Next implements Reader.
-func (j *jsonLines) Next() (*Record, error) {
+func (j *jsonReader) Next() (*Record, error) {
 	_, err := j.peek()
 	if err == io.EOF {
 		return nil, err
 	}
 	if err == nil {
-		j.skipWord(utf8BOM) // files that were joined have one each
+		j.skipWord(utf8BOM) // concatenated files have one each
 		err = j.readObject()
 	}
 	if err == nil {
@@ -50,7 +50,7 @@ func (j *jsonLines) Next() (*Record, error) {
 	return &j.record, nil
 }
 
-func (j *jsonLines) readObject() error {
+func (j *jsonReader) readObject() error {
 	clear(j.fields)
 	j.record.DB, j.record.Expiry = 0, 0
 	if _, err := j.expect("{"); err != nil {
@@ -69,7 +69,7 @@ func (j *jsonLines) readObject() error {
 	}
 }
 
-func (j *jsonLines) readField() error {
+func (j *jsonReader) readField() error {
 	if err := j.readString(&j.name); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (j *jsonLines) readField() error {
 	return j.readString(text)
 }
 
-func (j *jsonLines) readNumberField(name string) error {
+func (j *jsonReader) readNumberField(name string) error {
 	digits := j.readNumber()
 	n, err := strconv.ParseInt(digits, 10, 64)
 	switch {
@@ -122,7 +122,7 @@ func (j *jsonLines) readNumberField(name string) error {
 	return nil
 }
 
-func (j *jsonLines) finishRecord() error {
+func (j *jsonReader) finishRecord() error {
 	size, key, err := j.decode("key", &j.key)
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func (j *jsonLines) finishRecord() error {
 }
 
 // decode returns the bytes of the field name, or of its base64 twin.
-func (j *jsonLines) decode(name string, text *chunks) (int64, io.Reader, error) {
+func (j *jsonReader) decode(name string, text *chunks) (int64, io.Reader, error) {
 	switch plain, encoded := j.fields[name], j.fields[name+"64"]; {
 	case plain && encoded:
 		return 0, nil, fmt.Errorf("there are %s and %s64", name, name)

@@ -71,7 +71,7 @@ func (s *jsonScanner) readString(to *chunks) error {
 	if _, err := s.expect(`"`); err != nil {
 		return err
 	}
-	for to.size <= longest/3*4+4 { // the longest value in base64
+	for to.size <= maxStringBytes/3*4+4 { // the longest value in base64
 		buffered, _ := s.r.Peek(s.r.Buffered())
 		n := 0
 		for n < len(buffered) && isPlainASCII(buffered[n]) {

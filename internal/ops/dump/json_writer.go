@@ -12,12 +12,12 @@ import (
 // jsonWriter writes JSON Lines. A key or value that is not UTF-8 goes into the field whose name ends in 64.
 // To choose the field it holds each value in memory, once.
 type jsonWriter struct {
-	w      *bufio.Writer // remembers its first error
+	w      *bufio.Writer // errors are sticky
 	value  []byte
 	escape [6]byte
 }
 
-// NewJSON begins a file of JSON Lines, an object for each key.
+// NewJSON returns a Writer for JSON Lines, with one object per key.
 func NewJSON(w io.Writer) Writer {
 	return &jsonWriter{w: bufio.NewWriterSize(w, bufferBytes)}
 }
@@ -60,7 +60,7 @@ func (j *jsonWriter) writeEscaped(text []byte) {
 	plain := 0 // start of the bytes that need no escape
 	for i := 0; i < len(text); {
 		c, size := utf8.DecodeRune(text[i:])
-		// Some readers take U+2028 and U+2029 for the end of a line.
+		// Some readers treat U+2028 and U+2029 as line breaks.
 		if c >= ' ' && c != '"' && c != '\\' && c != '\u2028' && c != '\u2029' {
 			i += size
 			continue

@@ -9,10 +9,10 @@ const (
 	lzfBatch = 64 << 10
 )
 
-// lzfReader decompresses an LZF text of a dump as a stream. Each run begins with a byte: up to 31 it counts
-// the literal bytes that follow, from 32 on it holds the length and distance of a reference.
+// lzfReader decompresses an LZF string of a dump as a stream. Each run starts with a control byte: up to 31
+// it counts the literal bytes that follow, from 32 on it holds the length and distance of a back reference.
 type lzfReader struct {
-	from    *source
+	from    *rdbDecoder
 	packed  int64 // compressed bytes still to decode
 	size    int64 // bytes still to produce
 	in      []byte
@@ -21,8 +21,8 @@ type lzfReader struct {
 	pending int
 }
 
-// reset begins a text of packed bytes that expands to size bytes.
-func (z *lzfReader) reset(from *source, packed, size int64) {
+// reset starts a string of packed bytes that expands to size bytes.
+func (z *lzfReader) reset(from *rdbDecoder, packed, size int64) {
 	*z = lzfReader{from: from, packed: packed, size: size, inBuf: z.inBuf, out: z.out[:0]}
 	if z.inBuf == nil {
 		z.inBuf = make([]byte, 16<<10)
@@ -30,7 +30,7 @@ func (z *lzfReader) reset(from *source, packed, size int64) {
 	z.checkEnd()
 }
 
-// Read implements io.Reader. Errors also stay in the source.
+// Read implements io.Reader. Errors are also recorded in the decoder.
 func (z *lzfReader) Read(p []byte) (int, error) {
 	if z.pending == len(z.out) {
 		z.out = z.out[:copy(z.out, z.out[max(0, len(z.out)-lzfWindow):])]
@@ -93,7 +93,7 @@ func (z *lzfReader) next() byte {
 		}
 		z.in = z.inBuf[:min(z.packed, int64(len(z.inBuf)))]
 		if _, err := io.ReadFull(z.from, z.in); err != nil {
-			z.from.failed(err)
+			z.from.recordError(err)
 		}
 	}
 	c := z.in[0]

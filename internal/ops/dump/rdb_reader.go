@@ -13,14 +13,14 @@ import (
 
 // rdbReader reads a dump of Redis or Valkey. Everything but string keys is skipped and counted.
 type rdbReader struct {
-	source
+	rdbDecoder
 	skipped Skipped
 	valkey  bool // Valkey 9 has its own meanings for the codes that Redis has added since 7.2
 	version int
 	record  Record
 }
 
-// A dump begins with one of these, and digits up to headerBytes.
+// An RDB header is one of these magic strings, followed by version digits up to headerBytes.
 const (
 	redisMagic  = "REDIS"
 	valkeyMagic = "VALKEY"
@@ -28,8 +28,8 @@ const (
 )
 
 func newRDBReader(r *bufio.Reader) (*rdbReader, error) {
-	d := &rdbReader{source: source{r: r}, skipped: Skipped{Keys: map[string]int64{}}}
-	digits, valkey := strings.CutPrefix(strings.TrimPrefix(string(d.take(headerBytes)), redisMagic), valkeyMagic)
+	d := &rdbReader{rdbDecoder: rdbDecoder{r: r}, skipped: Skipped{Keys: map[string]int64{}}}
+	digits, valkey := strings.CutPrefix(strings.TrimPrefix(string(d.readFixed(headerBytes)), redisMagic), valkeyMagic)
 	var err error
 	if d.version, err = strconv.Atoi(digits); err != nil {
 		d.fail("its version is no number")
@@ -45,23 +45,23 @@ func (d *rdbReader) Skipped() Skipped { return d.skipped }
 func (d *rdbReader) Next() (*Record, error) {
 	r := &d.record
 	if r.Value != nil {
-		d.left(io.Copy(io.Discard, r.Value))
+		d.checkDiscard(io.Copy(io.Discard, r.Value))
 	}
 	r.Expiry, r.Value = 0, nil
 	for d.err == nil {
-		switch op := d.byte(); op {
+		switch op := d.readByte(); op {
 		case opSelect:
-			r.DB = int(min(d.count(), 1<<31-1))
+			r.DB = int(min(d.readCount(), 1<<31-1))
 		case opMillis:
-			r.Expiry = max(1, int64(binary.LittleEndian.Uint64(d.take(8)))) // 0 would mean never
+			r.Expiry = max(1, int64(binary.LittleEndian.Uint64(d.readFixed(8)))) // 0 would mean never
 		case opSeconds:
-			r.Expiry = max(1, 1000*int64(binary.LittleEndian.Uint32(d.take(4))))
+			r.Expiry = max(1, 1000*int64(binary.LittleEndian.Uint32(d.readFixed(4))))
 		case opEnd:
-			d.end()
+			d.readTrailer()
 		case 0:
-			_, key := d.text()
-			r.Key = d.key(key)
-			r.Size, r.Value = d.text()
+			_, key := d.readString()
+			r.Key = d.readKey(key)
+			r.Size, r.Value = d.readString()
 			if d.err == nil {
 				return r, nil
 			}
@@ -75,37 +75,37 @@ func (d *rdbReader) Next() (*Record, error) {
 	return nil, d.err
 }
 
-// left takes how many bytes of a value nobody has read.
-func (d *rdbReader) left(_ int64, err error) {
+// checkDiscard records the error of discarding the unread rest of a value.
+func (d *rdbReader) checkDiscard(_ int64, err error) {
 	if err != nil {
-		d.failed(err)
+		d.recordError(err)
 	}
 }
 
-func (d *rdbReader) key(r io.Reader) []byte {
+func (d *rdbReader) readKey(r io.Reader) []byte {
 	b := bytes.NewBuffer(d.record.Key[:0])
 	if _, err := b.ReadFrom(r); err != nil {
-		d.failed(err)
+		d.recordError(err)
 	}
 	return b.Bytes()
 }
 
-// skipMetadata skips what follows an opcode, and reports whether op is one.
+// skipMetadata skips the operands of op, and reports whether op is a metadata opcode.
 func (d *rdbReader) skipMetadata(op byte) bool {
-	form, ok := between[op]
+	operands, ok := metadataLayouts[op]
 	switch {
 	case d.valkey && op == opSlotImport:
-		form = "s(ll)"
+		operands = "s(ll)"
 	case op == opFunction, op == opFunctionRC:
 		d.skipped.Functions++
 	case op == opModuleAux, op == opKeyMeta:
 		d.skipped.ModuleData++
 	}
-	d.skipForm(form)
+	d.skipLayout(operands)
 	return ok
 }
 
-// skipKey skips a key of another type than string.
+// skipKey skips a key whose type is not string.
 func (d *rdbReader) skipKey(code byte) {
 	t, known := types[code]
 	writer := "Redis"
@@ -121,19 +121,20 @@ func (d *rdbReader) skipKey(code byte) {
 	case !known:
 		d.fail("a key has the unknown type %d: the file (%s format %d) is newer than this dsctl, or damaged", code, writer, d.version)
 	default:
-		d.skipText()
-		d.skipForm(t.form)
+		d.skipString()
+		d.skipLayout(t.layout)
 		d.skipped.Keys[t.name]++
 	}
 }
 
 var errCommands = errors.New("commands follow its dump: it is the append-only file of a Redis before version 7. Start that Redis on it, and restore what redis-cli --rdb FILE writes")
 
-// end compares the checksum. Redis can be told to write none, which is 0.
-func (d *rdbReader) end() {
+// readTrailer verifies the checksum and that nothing follows it. A checksum of 0 means that Redis had
+// checksums disabled.
+func (d *rdbReader) readTrailer() {
 	sum := d.sum
 	if d.version >= 5 {
-		if want := binary.LittleEndian.Uint64(d.take(8)); d.err != nil || want != 0 && want != sum {
+		if want := binary.LittleEndian.Uint64(d.readFixed(8)); d.err != nil || want != 0 && want != sum {
 			d.err = cmp.Or(d.err, errors.New("its checksum is wrong"))
 			return
 		}
@@ -147,7 +148,7 @@ func (d *rdbReader) end() {
 	case err == io.EOF:
 		d.err = io.EOF
 	default:
-		d.failed(err)
+		d.recordError(err)
 	}
 }
 
@@ -160,20 +161,20 @@ func (d *rdbReader) skipEndMark() {
 	}
 }
 
-// form says what something consists of: s is a text, l a length, d a number as text, e, f and g are 8, 4
-// and 16 bytes, m is what a module has written. ( is a length, and so many times what follows up to its
-// ).
-type form string
+// layout describes an encoding, one letter per element: s is a string, l a length, b a byte, d a double as
+// text, e, f and g are 8, 4 and 16 bytes, and m is module data. Parentheses stand for a count, followed by
+// that many repetitions of their contents.
+type layout string
 
 // keyType is the name and the encoding of a type of value.
 type keyType struct {
 	name string
-	form
+	layout
 }
 
 const (
 	typeModuleRC   = 6  // has no length and no markers, so it cannot be skipped
-	lastSharedType = 21 // of Redis and Valkey
+	lastSharedType = 21 // highest type code on which Redis and Valkey agree
 )
 
 var valkeyTypes = map[byte]keyType{22: {"hash", "(sse)"}}
@@ -190,45 +191,45 @@ var types = map[byte]keyType{
 	7:  {"module's value", "lm"},
 }
 
-// between are the parts that stand between keys.
-var between = map[byte]form{
+// metadataLayouts has the layout of each opcode that can occur between keys.
+var metadataLayouts = map[byte]layout{
 	opSlotInfo: "lll", opFunction: "s", opModuleAux: "lllm", opIdle: "l", opFrequency: "b", opAux: "ss", opResize: "ll",
 	opFunctionRC: "ss(s)s", opKeyMeta: "(fm)", opRAMLRU: "l", opSlotNumber: "l",
 }
 
-func (d *rdbReader) skipForm(f form) {
+func (d *rdbReader) skipLayout(f layout) {
 	for i := 0; i < len(f) && d.err == nil; i++ {
 		switch f[i] {
 		case 's':
-			d.skipText()
+			d.skipString()
 		case 'l':
-			d.count()
+			d.readCount()
 		case 'b':
-			d.byte()
+			d.readByte()
 		case 'd':
-			if n := d.byte(); n < 253 { // the others are infinite, or no number
+			if n := d.readByte(); n < 253 { // higher values encode NaN and the infinities
 				d.skip(int64(n))
 			}
 		case 'e':
-			d.take(8)
+			d.readFixed(8)
 		case 'f':
-			d.take(4)
+			d.readFixed(4)
 		case 'g':
-			d.take(16)
+			d.readFixed(16)
 		case 'm':
 			d.skipModule()
 		case '(':
-			end := closing(f, i)
-			for n := d.count(); n > 0 && d.err == nil; n-- {
-				d.skipForm(f[i+1 : end])
+			end := matchingParen(f, i)
+			for n := d.readCount(); n > 0 && d.err == nil; n-- {
+				d.skipLayout(f[i+1 : end])
 			}
 			i = end
 		}
 	}
 }
 
-// closing returns where the bracket at i is closed.
-func closing(f form, i int) int {
+// matchingParen returns the index of the parenthesis that closes the one at i.
+func matchingParen(f layout, i int) int {
 	for depth := 0; ; i++ {
 		switch f[i] {
 		case '(':
@@ -241,15 +242,15 @@ func closing(f form, i int) int {
 	}
 }
 
-// skipModule skips parts that say what they are, up to the one that ends them.
+// skipModule skips a module's tagged fields, up to the end marker.
 func (d *rdbReader) skipModule() {
-	parts := [...]form{1: "l", 2: "l", 3: "f", 4: "e", 5: "s"}
+	parts := [...]layout{1: "l", 2: "l", 3: "f", 4: "e", 5: "s"}
 	for d.err == nil {
-		switch n := d.count(); {
+		switch n := d.readCount(); {
 		case n == 0:
 			return
 		case n < uint64(len(parts)):
-			d.skipForm(parts[n])
+			d.skipLayout(parts[n])
 		default:
 			d.fail("a module's value has an unknown part (%d)", n)
 		}

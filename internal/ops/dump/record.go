@@ -2,21 +2,21 @@ package dump
 
 import "io"
 
-// Record is a key and what it has.
+// Record is a key with its value and expiry.
 type Record struct {
 	DB     int
 	Key    []byte
 	Expiry int64     // Unix milliseconds; 0 = it never expires
 	Size   int64     // bytes of Value
-	Value  io.Reader // read it before the next record
+	Value  io.Reader // must be read before the next record
 }
 
-// Reader gives the records of a file.
+// Reader iterates over the records of a file.
 type Reader interface {
-	// Next returns io.EOF behind the last record, once the file was found to be whole. The record is
-	// valid until the next call, which skips what is left of its value.
+	// Next returns the next record, or io.EOF once the whole file has been verified. The record is valid
+	// until the next call, which skips the unread rest of its value.
 	Next() (*Record, error)
-	// Skipped returns what Next has passed over so far.
+	// Skipped returns counts of the entries that Next has skipped so far.
 	Skipped() Skipped
 }
 
@@ -27,9 +27,9 @@ type Skipped struct {
 	ModuleData int64            `json:"skipped-module-data,omitempty"` // modules' global state, and their metadata on keys
 }
 
-// Writer makes a file.
+// Writer writes records to a file.
 type Writer interface {
 	Write(r *Record) error
-	// Close ends the file, and leaves what is below it open.
+	// Close finishes the file. It does not close the underlying writer.
 	Close() error
 }

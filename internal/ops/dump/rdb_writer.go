@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The bytes that RDB has between records.
+// RDB opcodes.
 const (
 	opRAMLRU     = 107  // Redis Enterprise
 	opSlotNumber = 121  // Redis Enterprise
@@ -36,8 +36,8 @@ func checksum(sum uint64, p []byte) uint64 { return ^crc64.Update(^sum, jones, p
 
 const bufferBytes = 256 << 10
 
-// rdb writes RDB, version 9, which Redis reads since 5.0.
-type rdb struct {
+// rdbWriter writes RDB version 9, which Redis reads since 5.0.
+type rdbWriter struct {
 	to  io.Writer
 	sum uint64
 	w   *bufio.Writer
@@ -45,25 +45,25 @@ type rdb struct {
 	b   []byte
 }
 
-// NewRDB begins a dump. Redis starts on it if no key is in it twice.
+// NewRDB returns a Writer for RDB. Redis can load the file provided that no key occurs twice.
 func NewRDB(w io.Writer) Writer {
-	d := &rdb{to: w, db: -1}
-	d.w = bufio.NewWriterSize(summing{d}, bufferBytes)
+	d := &rdbWriter{to: w, db: -1}
+	d.w = bufio.NewWriterSize(checksumWriter{d}, bufferBytes)
 	b := append([]byte("REDIS0009"), opAux)
-	b = appendText(appendText(b, "ctime"), strconv.FormatInt(time.Now().Unix(), 10))
-	_, _ = d.w.Write(b) // the writer remembers its error
+	b = appendString(appendString(b, "ctime"), strconv.FormatInt(time.Now().Unix(), 10))
+	_, _ = d.w.Write(b) // errors are sticky
 	return d
 }
 
-// summing is where the buffer of an rdb goes.
-type summing struct{ *rdb }
+// checksumWriter updates the checksum with the bytes that an rdbWriter flushes.
+type checksumWriter struct{ *rdbWriter }
 
-func (s summing) Write(p []byte) (int, error) {
+func (s checksumWriter) Write(p []byte) (int, error) {
 	s.sum = checksum(s.sum, p)
 	return s.to.Write(p)
 }
 
-func (d *rdb) Write(r *Record) error {
+func (d *rdbWriter) Write(r *Record) error {
 	b := d.b[:0]
 	if r.DB != d.db {
 		d.db = r.DB
@@ -72,7 +72,7 @@ func (d *rdb) Write(r *Record) error {
 	if r.Expiry > 0 {
 		b = binary.LittleEndian.AppendUint64(append(b, opMillis), uint64(r.Expiry))
 	}
-	b = appendLength(appendText(append(b, 0), r.Key), uint64(r.Size)) // 0: a string
+	b = appendLength(appendString(append(b, 0), r.Key), uint64(r.Size)) // 0: a string
 	d.b = b
 	if _, err := d.w.Write(b); err != nil {
 		return err
@@ -81,7 +81,7 @@ func (d *rdb) Write(r *Record) error {
 	return err
 }
 
-func (d *rdb) Close() error {
+func (d *rdbWriter) Close() error {
 	if err := d.w.WriteByte(opEnd); err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (d *rdb) Close() error {
 	return err
 }
 
-func appendText[T string | []byte](b []byte, text T) []byte {
+func appendString[T string | []byte](b []byte, text T) []byte {
 	return append(appendLength(b, uint64(len(text))), text...)
 }
 

@@ -14,16 +14,16 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// Result is what a backup has become.
+// Result describes a completed backup.
 type Result struct {
 	Keys   int64         `json:"keys"`
 	Bytes  int64         `json:"bytes"`
 	Moment time.Time     `json:"moment"`
-	Held   time.Duration `json:"held-ns"` // how long clients' writes had to wait, at most
+	Held   time.Duration `json:"held-ns"` // upper bound on how long client writes were paused
 }
 
-// Backup writes all keys to a file, as they were at one moment. An existing file stays until the new one is
-// complete and has been read back. A symbolic link is followed; a pipe or device is written to directly.
+// Backup writes a point-in-time snapshot of all keys to a file. An existing file is kept until the new one
+// is complete and has been read back. A symbolic link is followed; a pipe or device is written to directly.
 func Backup(ctx context.Context, a Address, path string, o Options) (Result, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		f, err := os.OpenFile(path, os.O_WRONLY, 0)
@@ -83,8 +83,8 @@ func followLinks(path string) (string, error) {
 	return "", &os.PathError{Op: "open", Path: path, Err: syscall.ELOOP}
 }
 
-// BackupTo writes a backup to a stream, compressed by zstd. Until then the keys are kept in the folder for
-// temporary files. After an error the output is not a backup.
+// BackupTo writes a zstd-compressed backup to a stream. The keys are first spooled to the temporary
+// directory. After an error the output is not a valid backup.
 func BackupTo(ctx context.Context, a Address, w io.Writer, o Options) (Result, error) {
 	return backupToStream(ctx, a, ".zst", w, o)
 }
@@ -139,22 +139,22 @@ func backup(ctx context.Context, a Address, dir string, o Options, save func(*sp
 	return res, nil
 }
 
-// readSnapshot gives the spool all keys as of one moment.
+// readSnapshot fills the spool with a point-in-time snapshot of all keys.
 func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Result, err error) {
-	r, err := begin(ctx, a, o, s)
+	r, err := newSnapshotReader(ctx, a, o, s)
 	if err != nil {
 		return res, err
 	}
-	defer r.end()
-	if err = r.pass(ctx); err != nil {
+	defer r.disconnect()
+	if err = r.scanAll(ctx); err != nil {
 		return res, err
 	}
-	res.Held, err = r.settle()
+	res.Held, err = r.converge()
 	res.Moment = time.Now()
 	return res, err
 }
 
-// recordBackup tells the router the time of the backup, for its metrics.
+// recordBackup reports the time of the backup to the router, for its metrics.
 func recordBackup(ctx context.Context, a Address, moment time.Time) error {
 	a.Timeout, a.Waiting = min(a.timeout(), 5*time.Second), nil // the backup itself is complete
 	c, err := dial(ctx, a)
@@ -175,7 +175,7 @@ func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, 
 	}
 	remove := func() { _ = os.Remove(f.Name()) }
 	defer remove()
-	defer context.AfterFunc(ctx, remove)() // the process may end before a slow sync does
+	defer context.AfterFunc(ctx, remove)() // the process may exit before a slow sync returns
 	defer f.Close()
 	to := &countingWriter{ctx: ctx, w: f}
 	if keys, err = s.write(name, to); err != nil {
@@ -185,7 +185,7 @@ func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, 
 		return 0, 0, err
 	}
 	var found int64
-	_, err = each(ctx, io.NewSectionReader(f, 0, to.n), func(*dump.Record) error { found++; return nil })
+	_, err = forEachRecord(ctx, io.NewSectionReader(f, 0, to.n), func(*dump.Record) error { found++; return nil })
 	if ctx.Err() != nil {
 		return 0, 0, errInterrupted
 	} else if err != nil || found != keys {

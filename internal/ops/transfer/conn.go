@@ -18,21 +18,21 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
-// Address is where a store is, and how to connect to it.
+// Address locates a store, with the options for connecting to it.
 type Address struct {
 	Host     string // host:port or the path of a socket; several are separated by commas
 	User     string
 	Password string
 	TLS      *tls.Config // nil = the connection is not encrypted
-	// Timeout is how long the store may be unreachable, or silent while it owes a reply; 0 = 30 s.
+	// Timeout is how long the store may be unreachable, or silent while a reply is due; 0 = 30 s.
 	Timeout time.Duration
-	// Waiting, unless nil, is told why a connection is being retried.
+	// Waiting, unless nil, is called with the reason when a connection is being retried.
 	Waiting func(text string)
 }
 
 func (a Address) timeout() time.Duration { return cmp.Or(a.Timeout, 30*time.Second) }
 
-// conn is a client's connection. Values are read from it as streams.
+// conn is a minimal RESP3 client connection that can stream values.
 type conn struct {
 	socket
 	r       *bufio.Reader
@@ -41,7 +41,7 @@ type conn struct {
 	stop    func() // closes the connection and waits for keepAlive
 }
 
-// ErrSilent means that the store did not reply, or did not take a command, within the timeout.
+// ErrSilent means that the store did not reply, or did not accept a command, within the timeout.
 var ErrSilent = errors.New("the router did not answer in time")
 
 // socket is a connection with a deadline for each read and write.
@@ -49,7 +49,7 @@ type socket struct {
 	net.Conn
 	timeout time.Duration
 	idle    bool  // it is also read while no reply is due, so reads have no deadline
-	broken  error // why it can't be read any more
+	broken  error // the last read error
 }
 
 func (s *socket) Read(p []byte) (int, error) {
@@ -57,7 +57,7 @@ func (s *socket) Read(p []byte) (int, error) {
 	if !s.idle {
 		end = time.Now().Add(s.timeout)
 	}
-	_ = s.SetReadDeadline(end) // also in place of an earlier one
+	_ = s.SetReadDeadline(end) // also clears an earlier deadline
 	n, err := s.Conn.Read(p)
 	if err != nil {
 		s.broken = err
@@ -69,21 +69,21 @@ func (s *socket) Write(p []byte) (int, error) {
 	_ = s.SetWriteDeadline(time.Now().Add(s.timeout))
 	n, err := s.Conn.Write(p)
 	if err != nil {
-		return n, lost{err}
+		return n, connLostError{err}
 	}
 	return n, nil
 }
 
-// Refusal is an error that a store has answered.
+// Refusal is an error reply from the store.
 type Refusal string
 
 func (r Refusal) Error() string { return string(r) }
 
-// refused reports whether err is an error reply.
-func refused(err error) bool { return replied(err, "") }
+// isErrorReply reports whether err is an error reply.
+func isErrorReply(err error) bool { return hasErrorPrefix(err, "") }
 
-// replied reports whether err is an error reply that starts with prefix.
-func replied(err error, prefix string) bool {
+// hasErrorPrefix reports whether err is an error reply that starts with prefix.
+func hasErrorPrefix(err error, prefix string) bool {
 	var r Refusal
 	return errors.As(err, &r) && strings.HasPrefix(string(r), prefix)
 }
@@ -91,10 +91,10 @@ func replied(err error, prefix string) bool {
 // noSuchDatabase is the reply to SELECT beyond the last database.
 const noSuchDatabase = "ERR DB index is out of range"
 
-// lost is the end of a connection.
-type lost struct{ cause error }
+// connLostError reports a broken or timed-out connection.
+type connLostError struct{ cause error }
 
-func (l lost) Error() string {
+func (l connLostError) Error() string {
 	if l.Is(ErrSilent) {
 		return ErrSilent.Error()
 	}
@@ -102,10 +102,12 @@ func (l lost) Error() string {
 }
 
 // Is makes a missed deadline match ErrSilent.
-func (l lost) Is(target error) bool { return target == ErrSilent && endpoint.IsTimeout(l.cause) }
+func (l connLostError) Is(target error) bool {
+	return target == ErrSilent && endpoint.IsTimeout(l.cause)
+}
 
 // Unwrap returns the cause.
-func (l lost) Unwrap() error { return l.cause }
+func (l connLostError) Unwrap() error { return l.cause }
 
 // Unreachable means that no router at an address has served within the timeout.
 type Unreachable struct{ error }
@@ -131,8 +133,8 @@ func (a Address) handshake(_ context.Context, nc net.Conn) (*conn, error) {
 	return c, nil
 }
 
-// keepAliveEvery is well below one second, the least value of the store's setting "timeout".
-const keepAliveEvery = 300 * time.Millisecond
+// keepAliveInterval is well below one second, the minimum of the store's "timeout" setting.
+const keepAliveInterval = 300 * time.Millisecond
 
 // start keeps the connection alive until close is called, and closes it when the context ends.
 func (c *conn) start(ctx context.Context) {
@@ -143,7 +145,7 @@ func (c *conn) start(ctx context.Context) {
 		_ = c.Close()
 	})
 	tasks.Go(func() {
-		for rest(ctx, keepAliveEvery) == nil {
+		for sleep(ctx, keepAliveInterval) == nil {
 			c.keepAlive()
 		}
 	})
@@ -170,8 +172,8 @@ func (c *conn) send(words ...string) {
 	dump.WriteCommand(c.w, words...)
 }
 
-// sendSet sends the command that sets a record's key. After an error the command is incomplete, and whatever
-// followed would become a part of its value: so the connection is closed.
+// sendSet sends the command that sets a record's key. After an error the command is incomplete and any
+// further bytes would become part of its value, so the connection is closed.
 func (c *conn) sendSet(r *dump.Record) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
@@ -188,18 +190,18 @@ func (c *conn) flush() error {
 	return c.w.Flush()
 }
 
-// answer is one of the store's. A text is still to be read: see conn.text.
-type answer struct {
+// replyHeader is the first line of a reply. The body of a bulk string is still unread; see conn.readBulk.
+type replyHeader struct {
 	kind byte
-	n    int64 // a number, or the length of a text or a list; -1 = there is none
+	n    int64 // an integer, or the length of a string or an aggregate; -1 = null
 	line string
 }
 
-// head reads the beginning of an answer.
-func (c *conn) head() (a answer, err error) {
+// readHeader reads the first line of a reply.
+func (c *conn) readHeader() (a replyHeader, err error) {
 	line, err := c.r.ReadSlice('\n')
 	if err != nil {
-		return a, lost{err}
+		return a, connLostError{err}
 	}
 	if len(line) < 3 {
 		return a, fmt.Errorf("%w: %.40q", errProtocol, line)
@@ -222,34 +224,34 @@ func (c *conn) head() (a answer, err error) {
 	return a, nil
 }
 
-// text reads a text whose head was read.
-func (c *conn) text(a answer) ([]byte, error) {
+// readBulk reads the body of a bulk string, after its header.
+func (c *conn) readBulk(a replyHeader) ([]byte, error) {
 	if a.n < 0 {
 		return nil, nil
 	}
 	b := make([]byte, a.n+2)
 	if _, err := io.ReadFull(c.r, b); err != nil {
-		return nil, lost{err}
+		return nil, connLostError{err}
 	}
 	return b[:a.n], nil
 }
 
-// texts reads an answer, and gives all the texts in it.
-func (c *conn) texts(to [][]byte) ([][]byte, error) {
-	a, err := c.head()
+// readStrings reads a reply, and appends all its strings and integers to to.
+func (c *conn) readStrings(to [][]byte) ([][]byte, error) {
+	a, err := c.readHeader()
 	if err != nil {
 		return to, err
 	}
 	switch a.kind {
 	case '$', '=':
-		b, err := c.text(a)
+		b, err := c.readBulk(a)
 		return append(to, b), err
 	case '*', '>', '~', '%':
 		if a.kind == '%' {
 			a.n *= 2
 		}
 		for ; a.n > 0 && err == nil; a.n-- {
-			to, err = c.texts(to)
+			to, err = c.readStrings(to)
 		}
 		return to, err
 	case '+':
@@ -260,11 +262,11 @@ func (c *conn) texts(to [][]byte) ([][]byte, error) {
 	return to, nil
 }
 
-// do sends a command, and gives all the texts of its answer.
+// do sends a command, and returns its reply flattened to strings.
 func (c *conn) do(words ...string) ([][]byte, error) {
 	c.send(words...)
 	if err := c.flush(); err != nil {
 		return nil, err
 	}
-	return c.texts(nil)
+	return c.readStrings(nil)
 }

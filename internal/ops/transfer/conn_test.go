@@ -7,24 +7,24 @@ import (
 	"time"
 )
 
-// noted is a connection that only knows until when it is read.
-type noted struct {
+// deadlineConn is a connection that only records its read deadline.
+type deadlineConn struct {
 	net.Conn
 	until time.Time
 }
 
-func (n *noted) Read([]byte) (int, error)          { return 0, io.EOF }
-func (n *noted) SetReadDeadline(t time.Time) error { n.until = t; return nil }
+func (n *deadlineConn) Read([]byte) (int, error)          { return 0, io.EOF }
+func (n *deadlineConn) SetReadDeadline(t time.Time) error { n.until = t; return nil }
 
-// TestPatience: a connection on which nothing is owed any more may be silent for longer than it was before.
+// A connection that becomes idle must clear its earlier read deadline.
 func TestPatience(t *testing.T) {
-	n := &noted{}
+	n := &deadlineConn{}
 	s := socket{Conn: n}
 	if _, _ = s.Read(nil); n.until.IsZero() {
-		t.Error("an answer may take for ever")
+		t.Error("no read deadline while a reply is due")
 	}
 	s.idle = true
 	if _, _ = s.Read(nil); !n.until.IsZero() {
-		t.Error("silence ends the connection")
+		t.Error("an idle connection has a read deadline")
 	}
 }

@@ -1,9 +1,10 @@
-// Package transfer owns the way of all keys out of a store, or into one.
+// Package transfer implements online backup, restore and export.
 //
-// A store is read while clients write to it. So it tells the name of each key that changes, and these
-// keys are read again, until there are none left. CLIENT PAUSE only makes that end.
+// A backup reads the store while clients write to it. Client tracking reports each key that changes, and
+// those keys are read again until none is left, which yields a point-in-time snapshot. CLIENT PAUSE only
+// forces this loop to converge.
 //
-// Rejected: servers that keep what their log had at a mark. Owed and buffered records would need a second
-// way, and a slow reader would fill the disk. Rejected too: to put the old record aside at a key's first
-// write, which would have to read.
+// Rejected: servers that retain their log as of a given position. Hinted and buffered records would need a
+// second mechanism, and a slow reader would fill the disk. Rejected too: copy-on-write of the old record at
+// a key's first write, which would add a read to that write.
 package transfer

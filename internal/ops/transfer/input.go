@@ -47,7 +47,7 @@ func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("%s: it is a folder. Of Redis' append-only files, restore the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe", name)
 	}
-	s, err := newScratch("")
+	s, err := newScratchFile("")
 	if err != nil {
 		return nil, err
 	}
@@ -64,10 +64,10 @@ func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
 
 func (in *input) close() { _ = in.file.Close() }
 
-// each calls take for every record, from the beginning of the input.
-func (in *input) each(ctx context.Context, take func(*dump.Record) error) (dump.Skipped, error) {
+// forEachRecord calls visit for every record, from the beginning of the input.
+func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) error) (dump.Skipped, error) {
 	runtime.GC() // so that a large value of this pass can use the memory of the last one
-	return each(ctx, io.NewSectionReader(in.file, in.start, 1<<62), take)
+	return forEachRecord(ctx, io.NewSectionReader(in.file, in.start, 1<<62), visit)
 }
 
 // contextReader fails once its context has ended.
@@ -83,15 +83,15 @@ func (c contextReader) Read(p []byte) (int, error) {
 	return c.r.Read(p)
 }
 
-// each calls take for every record of a file. It succeeds only if the file is complete.
-func each(ctx context.Context, f io.Reader, take func(*dump.Record) error) (dump.Skipped, error) {
+// forEachRecord calls visit for every record of a file. It succeeds only if the file is complete.
+func forEachRecord(ctx context.Context, f io.Reader, visit func(*dump.Record) error) (dump.Skipped, error) {
 	from, err := dump.Open(contextReader{ctx, f})
 	for err == nil {
 		var r *dump.Record
 		if r, err = from.Next(); err == io.EOF {
 			return from.Skipped(), nil
 		} else if err == nil {
-			err = take(r)
+			err = visit(r)
 		}
 	}
 	if ctx.Err() != nil {
@@ -100,9 +100,10 @@ func each(ctx context.Context, f io.Reader, take func(*dump.Record) error) (dump
 	return dump.Skipped{}, err
 }
 
-// verify reads the input to its end, calls take for every record, and reports what the store has no place for.
-func (in *input) verify(ctx context.Context, o Options, take func(*dump.Record) error) (dump.Skipped, error) {
-	skipped, err := in.each(ctx, take)
+// verify reads the whole input, calls visit for every record, and reports contents that the store does not
+// support.
+func (in *input) verify(ctx context.Context, o Options, visit func(*dump.Record) error) (dump.Skipped, error) {
+	skipped, err := in.forEachRecord(ctx, visit)
 	if errors.Is(err, errInterrupted) {
 		return skipped, err
 	} else if err != nil {
@@ -138,7 +139,7 @@ func Export(ctx context.Context, path string, to dump.Writer, o Options) error {
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was written", err)
 	}
-	if _, err = in.each(ctx, to.Write); err == nil {
+	if _, err = in.forEachRecord(ctx, to.Write); err == nil {
 		err = to.Close()
 	}
 	if err != nil {

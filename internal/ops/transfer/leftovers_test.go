@@ -27,7 +27,7 @@ func TestBackupRemovesLeftovers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The room is freed before the backup needs it, so no router has to answer.
+	// Leftovers are removed before the backup connects, so no router is needed.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, _ = Backup(ctx, Address{Host: "127.0.0.1:0"}, filepath.Join(dir, "new.rdb"), Options{})

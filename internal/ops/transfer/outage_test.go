@@ -22,7 +22,7 @@ func TestFailover(t *testing.T) {
 	db := connect(t, c)
 	leaderless := fakerouter.Start(t, "127.0.0.1:0")
 	leaderless.AnswerAll(fakerouter.Error("LOADING no router leads"))
-	a := transfer.Address{Host: leaderless.Addr() + ",127.0.0.1:1," + at(c).Host}
+	a := transfer.Address{Host: leaderless.Addr() + ",127.0.0.1:1," + addressOf(c).Host}
 	restarts := 0
 	cutOnce := func() transfer.Options {
 		o, cut := quiet(), sync.OnceFunc(func() { must(t, db.ClientKillByFilter(t.Context(), "TYPE", "normal").Err()) })
@@ -35,7 +35,7 @@ func TestFailover(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	_, err := transfer.Backup(t.Context(), a, path, cutOnce())
 	must(t, err)
-	if n := len(contents(t, path)); n != 1200 || restarts != 2 {
+	if n := len(readBackup(t, path)); n != 1200 || restarts != 2 {
 		t.Errorf("%d keys after %d restarts", n, restarts)
 	}
 }
@@ -69,13 +69,13 @@ func TestIdleTimeout(t *testing.T) {
 	must(t, db.ConfigSet(t.Context(), "timeout", "1").Err())
 	o := quiet()
 	stall := sync.OnceFunc(func() {
-		idle, err := net.Dial("tcp", at(c).Host)
+		idle, err := net.Dial("tcp", addressOf(c).Host)
 		must(t, err)
 		defer idle.Close()
 		_, _ = idle.Read(make([]byte, 1))
 	})
 	o.Progress, o.Note = func(int64, int64) { stall() }, func(text string) { t.Error(text) }
-	_, err := transfer.Backup(t.Context(), at(c), filepath.Join(t.TempDir(), "b"), o)
+	_, err := transfer.Backup(t.Context(), addressOf(c), filepath.Join(t.TempDir(), "b"), o)
 	must(t, err)
 }
 
@@ -97,7 +97,7 @@ func TestBackupWithLimitedPermissions(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 10, "v")
-	a := transfer.Address{Host: at(c).Host, User: "backup", Password: "pw"}
+	a := transfer.Address{Host: addressOf(c).Host, User: "backup", Password: "pw"}
 	must(t, db.ACLSetUser(t.Context(), "backup", "on", ">pw", "~*", "+@read", "+@connection", "-@dangerous").Err())
 	if n := len(backup(t, a)); n != 10 {
 		t.Errorf("%d keys", n)

@@ -24,10 +24,10 @@ type restoration struct {
 	in      *input
 	replace bool
 	ahead   int64 // milliseconds by which the store's clock is ahead of this host's
-	content content
-	memory  memory // before the first write
-	evicts  bool   // the store must evict other keys to make room
-	sent    int64  // the most records that an attempt has sent
+	content fileStats
+	memory  memoryStats // before the first write
+	evicts  bool        // the store must evict other keys to make room
+	sent    int64       // the most records that an attempt has sent
 	result  Restored
 }
 
@@ -81,8 +81,8 @@ func (r *restoration) check(ctx context.Context) (err error) {
 // readClock learns the store's time, which decides when a key expires.
 func (r *restoration) readClock(c *conn) error {
 	reply, err := c.do("TIME")
-	if replied(err, "NOPERM") || err == nil && len(reply) != 2 {
-		return nil // this host's clock must do
+	if hasErrorPrefix(err, "NOPERM") || err == nil && len(reply) != 2 {
+		return nil // fall back to this host's clock
 	} else if err != nil {
 		return err
 	}
@@ -101,13 +101,13 @@ func (r *restoration) hasExpired(record *dump.Record) bool {
 
 // write sends every record and waits for all replies. An expired record is sent too: it deletes the key.
 func (r *restoration) write(ctx context.Context) error {
-	l, err := newLoad(ctx, r.to)
+	l, err := newLoader(ctx, r.to)
 	if err != nil {
 		return err
 	}
-	defer l.end()
+	defer l.close()
 	var sent, expired int64
-	_, err = r.in.each(ctx, func(record *dump.Record) error {
+	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) error {
 		if r.hasExpired(record) {
 			expired++
 		}
@@ -121,5 +121,5 @@ func (r *restoration) write(ctx context.Context) error {
 		return err
 	}
 	r.result.Keys, r.result.Expired = sent-expired, expired
-	return l.settle()
+	return l.drain()
 }

@@ -44,12 +44,12 @@ func TestRestoreReportsExpiredKeys(t *testing.T) {
 		return fmt.Sprintf(`{"key":%q,"value":"v","expires":%d}`, key, expires)
 	}
 	later := time.Now().Add(time.Hour)
-	_, err := transfer.Restore(t.Context(), at(c), writeFile(t, line("a", 0)+line("b", later.Unix())), false, quiet())
+	_, err := transfer.Restore(t.Context(), addressOf(c), writeFile(t, line("a", 0)+line("b", later.Unix())), false, quiet())
 	if err == nil || !strings.Contains(err.Error(), "looks like seconds") {
 		t.Errorf("an expiry in seconds: %v", err)
 	}
-	res, err := transfer.Restore(t.Context(), at(c), writeFile(t, line("a", 0)+line("b", later.UnixMilli())+line("c", 1e12)), false, quiet())
-	if n := len(backup(t, at(c))); err != nil || res.Keys != 2 || res.Expired != 1 || n != 2 {
+	res, err := transfer.Restore(t.Context(), addressOf(c), writeFile(t, line("a", 0)+line("b", later.UnixMilli())+line("c", 1e12)), false, quiet())
+	if n := len(backup(t, addressOf(c))); err != nil || res.Keys != 2 || res.Expired != 1 || n != 2 {
 		t.Errorf("%+v, %v; the store has %d keys", res, err, n)
 	}
 }
@@ -60,18 +60,18 @@ func TestRestoreRespectsMaxmemory(t *testing.T) {
 	must(t, db.ConfigSet(t.Context(), "maxmemory", "100000").Err())
 	restore := func(policy, text string) (transfer.Restored, error) {
 		must(t, db.ConfigSet(t.Context(), "maxmemory-policy", policy).Err())
-		return transfer.Restore(t.Context(), at(c), writeFile(t, text), true, quiet())
+		return transfer.Restore(t.Context(), addressOf(c), writeFile(t, text), true, quiet())
 	}
 	refuses := func(policy, text string, keys int) {
 		t.Helper()
 		_, err := restore(policy, text)
-		if n := len(backup(t, at(c))); err == nil || !strings.Contains(err.Error(), "maxmemory is 100000") || n != keys {
+		if n := len(backup(t, addressOf(c))); err == nil || !strings.Contains(err.Error(), "maxmemory is 100000") || n != keys {
 			t.Errorf("%s: %v; the store has %d keys", policy, err, n)
 		}
 	}
 	refuses("noeviction", kilobytes("a", 101), 0)
 	refuses("allkeys-lru", kilobytes("a", 101), 0)
-	for range 2 { // the second time it takes the room of the keys that it overwrites
+	for range 2 { // the second restore reuses the capacity of the keys that it overwrites
 		if res, err := restore("noeviction", kilobytes("a", 70)); err != nil || res.Keys != 70 || res.Evicted != 0 {
 			t.Fatalf("%+v, %v", res, err)
 		}
@@ -97,19 +97,19 @@ func TestPipesAndLinks(t *testing.T) {
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	written := make(chan error)
 	go func() {
-		_, err := transfer.Backup(t.Context(), at(c), pipe, quiet())
+		_, err := transfer.Backup(t.Context(), addressOf(c), pipe, quiet())
 		written <- err
 	}()
-	if res, err := transfer.Restore(t.Context(), at(c), pipe, true, quiet()); err != nil || res.Keys != 10 {
+	if res, err := transfer.Restore(t.Context(), addressOf(c), pipe, true, quiet()); err != nil || res.Keys != 10 {
 		t.Errorf("%+v, %v", res, err)
 	}
 	must(t, <-written)
 
 	must(t, os.Symlink("target", link))
 	for range 2 { // the target is absent, then present
-		_, err := transfer.Backup(t.Context(), at(c), link, quiet())
+		_, err := transfer.Backup(t.Context(), addressOf(c), link, quiet())
 		must(t, err)
-		if _, err := os.Readlink(link); err != nil || len(contents(t, target)) != 10 {
+		if _, err := os.Readlink(link); err != nil || len(readBackup(t, target)) != 10 {
 			t.Errorf("the link was not followed: %v", err)
 		}
 	}

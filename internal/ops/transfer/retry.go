@@ -22,12 +22,12 @@ func isTransient(err error) bool {
 	if errors.As(err, new(Unreachable)) {
 		return false // dial has already waited for a router
 	}
-	return errors.Is(err, errEmptied) || errors.As(err, new(lost)) || isTransientReply(err)
+	return errors.Is(err, errFlushed) || errors.As(err, new(connLostError)) || isTransientReply(err)
 }
 
 func isTransientReply(err error) bool {
-	return replied(err, "LOADING") || replied(err, "BUSY") || replied(err, "UNKNOWN") ||
-		replied(err, "ERR max number of clients")
+	return hasErrorPrefix(err, "LOADING") || hasErrorPrefix(err, "BUSY") || hasErrorPrefix(err, "UNKNOWN") ||
+		hasErrorPrefix(err, "ERR max number of clients")
 }
 
 // outages decides whether a failed operation starts again. One failover can end several attempts in a row,
@@ -76,7 +76,7 @@ func withRetries(ctx context.Context, a Address, o Options, name string, attempt
 		if first {
 			o.Note(fmt.Sprintf("%v: the %s starts again", err, name))
 		}
-		if rest(ctx, retryPause) != nil {
+		if sleep(ctx, retryPause) != nil {
 			return errInterrupted
 		}
 	}
@@ -84,8 +84,8 @@ func withRetries(ctx context.Context, a Address, o Options, name string, attempt
 
 var errInterrupted = fmt.Errorf("interrupted (%w)", context.Canceled)
 
-// dial connects to a router that serves. While there is none it keeps trying for the address's timeout, and
-// tells a.Waiting so once.
+// dial connects to a router that serves. While there is none it retries for the address's timeout, and
+// calls a.Waiting once.
 func dial(ctx context.Context, a Address) (*conn, error) {
 	limited, cancel := context.WithTimeout(ctx, a.timeout())
 	defer cancel()
@@ -98,17 +98,17 @@ func dial(ctx context.Context, a Address) (*conn, error) {
 			return c, nil
 		case ctx.Err() != nil:
 			return nil, errInterrupted
-		case refused(err) && !isTransientReply(err):
+		case isErrorReply(err) && !isTransientReply(err):
 			return nil, err
 		case isMisconfigured(err):
 			return nil, Unreachable{err}
 		case cause == nil && limited.Err() == nil && a.Waiting != nil:
 			a.Waiting(fmt.Sprintf("%v: trying for %s (--timeout)", err, a.timeout()))
 		}
-		if cause == nil || limited.Err() == nil { // an attempt that was cut short says less
+		if cause == nil || limited.Err() == nil { // the error of an aborted attempt is less informative
 			cause = err
 		}
-		if rest(limited, retryPause) != nil {
+		if sleep(limited, retryPause) != nil {
 			return nil, Unreachable{cause}
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestOutages(t *testing.T) {
-	hangup, silence, loading := lost{io.EOF}, lost{os.ErrDeadlineExceeded}, Refusal("LOADING")
+	hangup, silence, loading := connLostError{io.EOF}, connLostError{os.ErrDeadlineExceeded}, Refusal("LOADING")
 	type failure struct {
 		at  int64 // seconds; the attempt began at the failure before
 		err error

@@ -9,17 +9,17 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// scratch is a file without a name: nothing is left behind, however the program ends.
-type scratch struct {
+// scratchFile is an unlinked temporary file, so nothing is left behind however the process exits.
+type scratchFile struct {
 	*os.File
-	shared bool // its disk has other work: a tenth of it stays free
-	until  int64
-	size   int64
+	shared    bool // in the shared temporary directory, where a tenth of the disk must stay free
+	nextCheck int64
+	size      int64
 }
 
-// newScratch makes one in a folder; "" is the folder for temporary files.
-func newScratch(dir string) (*scratch, error) {
-	s := &scratch{shared: dir == ""}
+// newScratchFile creates a scratchFile in dir; "" selects the temporary directory.
+func newScratchFile(dir string) (*scratchFile, error) {
+	s := &scratchFile{shared: dir == ""}
 	if s.shared {
 		dir = os.TempDir()
 	}
@@ -33,16 +33,16 @@ func newScratch(dir string) (*scratch, error) {
 	return s, os.Remove(f.Name())
 }
 
-// lookEvery is how many bytes are written between two looks at how full the disk is.
-const lookEvery = 16 << 20
+// diskCheckBytes is how many bytes are written between two checks of the free disk space.
+const diskCheckBytes = 16 << 20
 
-var errCrowded = errors.New("there is no room for a copy of all keys: name a folder on another disk in TMPDIR")
+var errNoScratchSpace = errors.New("there is no room for a copy of all keys: name a folder on another disk in TMPDIR")
 
-func (s *scratch) Write(p []byte) (int, error) {
-	if s.size += int64(len(p)); s.shared && s.size > s.until {
-		s.until = s.size + lookEvery
+func (s *scratchFile) Write(p []byte) (int, error) {
+	if s.size += int64(len(p)); s.shared && s.size > s.nextCheck {
+		s.nextCheck = s.size + diskCheckBytes
 		if u, err := hostfs.FS.GetDiskUsage(filepath.Dir(s.Name())); err == nil && u.AvailBytes < u.TotalBytes/10 {
-			return 0, errCrowded
+			return 0, errNoScratchSpace
 		}
 	}
 	return s.File.Write(p)

@@ -10,8 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
-// TestManyChanges: keys that were read again more often than fits into memory are in the file once, with
-// what was read last.
+// With more overrides than fit into memory, each key is still written once, with its last value.
 func TestManyChanges(t *testing.T) {
 	s, err := newSpool(t.TempDir())
 	if err != nil {
@@ -19,19 +18,19 @@ func TestManyChanges(t *testing.T) {
 	}
 	defer s.close()
 	const keys = 10_000
-	s.atOnce = keys
-	read := func(round string, i int, pass bool) {
+	s.maxInMemory = keys
+	read := func(round string, i int, fromScan bool) {
 		r := &dump.Record{DB: i % 3, Key: fmt.Append(nil, i), Size: int64(len(round)), Value: strings.NewReader(round)}
-		if err := s.put(r, pass); err != nil {
+		if err := s.put(r, fromScan); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for i := range keys {
 		read("first", i, true)
 	}
-	for i := range 2 * keys { // each key goes, again and again
+	for i := range 2 * keys { // delete each key twice
 		i %= keys
-		if err := s.gone(i%3, fmt.Append(nil, i)); err != nil {
+		if err := s.putDeleted(i%3, fmt.Append(nil, i)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -46,7 +45,7 @@ func TestManyChanges(t *testing.T) {
 	}
 	_ = to.Close()
 	seen := map[string]bool{}
-	_, err = each(t.Context(), &file, func(r *dump.Record) error {
+	_, err = forEachRecord(t.Context(), &file, func(r *dump.Record) error {
 		value, err := io.ReadAll(r.Value)
 		if string(value) != "last" || seen[string(r.Key)] {
 			return fmt.Errorf("%s is %s", r.Key, value)

@@ -31,11 +31,11 @@ func backup(t *testing.T, a transfer.Address) map[string]string {
 	if _, err := transfer.Backup(t.Context(), a, path, quiet()); err != nil {
 		t.Fatal(err)
 	}
-	return contents(t, path)
+	return readBackup(t, path)
 }
 
-// TestToAnotherStore: several databases, all kinds of keys, and a value that is longer than any buffer come
-// to a store with another number of servers.
+// TestToAnotherStore restores several databases, unusual keys and a value larger than any buffer to a store
+// with a different number of servers.
 func TestToAnotherStore(t *testing.T) {
 	from := embedtest.New(t, embed.RouterConfig{})
 	db := connect(t, from).Conn()
@@ -52,19 +52,19 @@ func TestToAnotherStore(t *testing.T) {
 		}
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb.gz")
-	if res, err := transfer.Backup(ctx, at(from), path, quiet()); err != nil || res.Keys != 5 {
+	if res, err := transfer.Backup(ctx, addressOf(from), path, quiet()); err != nil || res.Keys != 5 {
 		t.Fatal(res, err)
 	}
 	to := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
-	if n, err := transfer.Restore(ctx, at(to), path, false, quiet()); err != nil || n.Keys != 5 {
+	if n, err := transfer.Restore(ctx, addressOf(to), path, false, quiet()); err != nil || n.Keys != 5 {
 		t.Fatal(n, err)
 	}
-	if was, is := contents(t, path), backup(t, at(to)); !maps.Equal(was, is) {
-		t.Errorf("%d keys came of %d", len(is), len(was))
+	if was, is := readBackup(t, path), backup(t, addressOf(to)); !maps.Equal(was, is) {
+		t.Errorf("restored %d of %d keys", len(is), len(was))
 	}
 }
 
-// TestRefusals: nothing is restored of what is not whole, or does not fit.
+// Nothing is restored from a file that is corrupt or exceeds a limit.
 func TestRefusals(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{Databases: 4, MaxValue: 1000})
 	dir := t.TempDir()
@@ -91,31 +91,31 @@ func TestRefusals(t *testing.T) {
 		{`{"key":"` + strings.Repeat("k", 100_000) + `","value":"b"}`, `the file has the key "kkk`},
 		{`{"key":"long","value":"` + strings.Repeat("v", 1001) + `"}`, `the value of "long" has 1001 bytes, and the store takes 1000 (--max-value)`},
 	} {
-		if _, err := transfer.Restore(t.Context(), at(c), file(r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
+		if _, err := transfer.Restore(t.Context(), addressOf(c), file(r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
 			t.Errorf("%.50q: %v, want %s", r.text, err, r.want)
 		}
 	}
-	if n := len(backup(t, at(c))); n != 0 {
+	if n := len(backup(t, addressOf(c))); n != 0 {
 		t.Errorf("%d keys were restored", n)
 	}
 	one := file(`{"key":"a","value":"b"}`)
-	if _, err := transfer.Restore(t.Context(), at(c), one, false, quiet()); err != nil {
+	if _, err := transfer.Restore(t.Context(), addressOf(c), one, false, quiet()); err != nil {
 		t.Error(err)
 	}
-	if _, err := transfer.Restore(t.Context(), at(c), one, false, quiet()); err == nil || !strings.Contains(err.Error(), `the store has keys already, such as "a" in database 0`) {
+	if _, err := transfer.Restore(t.Context(), addressOf(c), one, false, quiet()); err == nil || !strings.Contains(err.Error(), `the store has keys already, such as "a" in database 0`) {
 		t.Error(err)
 	}
-	if _, err := transfer.Restore(t.Context(), at(c), one, true, quiet()); err != nil {
+	if _, err := transfer.Restore(t.Context(), addressOf(c), one, true, quiet()); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestEmptiedMeanwhile: a backup begins anew when a database is emptied, and has nothing from before.
+// A backup restarts when a database is flushed, and contains nothing from before the flush.
 func TestEmptiedMeanwhile(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 2000, "old")
-	o, anew := quiet(), 0
+	o, restarts := quiet(), 0
 	var once sync.Once
 	o.Progress = func(int64, int64) {
 		once.Do(func() {
@@ -125,13 +125,13 @@ func TestEmptiedMeanwhile(t *testing.T) {
 			fill(t, db, 10, "new")
 		})
 	}
-	o.Note = func(string) { anew++ }
+	o.Note = func(string) { restarts++ }
 	path := filepath.Join(t.TempDir(), "b.rdb")
-	if _, err := transfer.Backup(t.Context(), at(c), path, o); err != nil {
+	if _, err := transfer.Backup(t.Context(), addressOf(c), path, o); err != nil {
 		t.Fatal(err)
 	}
-	if all := contents(t, path); len(all) != 10 || all["0 k1"] != "new" || anew != 1 {
-		t.Errorf("it has %d keys, and began anew %d times", len(all), anew)
+	if all := readBackup(t, path); len(all) != 10 || all["0 k1"] != "new" || restarts != 1 {
+		t.Errorf("the backup has %d keys, and restarted %d times", len(all), restarts)
 	}
 }
 
@@ -148,8 +148,8 @@ func fill(t *testing.T, db *redis.Client, keys int, value string) {
 	}
 }
 
-// TestUnderPressure: clients write large values to a store that is full, so that others are evicted. A
-// backup ends all the same, and each value in it is whole.
+// Clients write large values to a full store, causing evictions. A backup still completes, with no torn
+// values.
 func TestUnderPressure(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	db := connect(t, c)
@@ -162,15 +162,15 @@ func TestUnderPressure(t *testing.T) {
 	var clients sync.WaitGroup
 	for seed := range 4 {
 		clients.Go(func() {
-			draw := rand.New(rand.NewPCG(uint64(seed), 0))
+			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			for ctx.Err() == nil {
-				_ = db.Set(ctx, fmt.Sprint(draw.IntN(1000)), strings.Repeat(fmt.Sprint(draw.IntN(10)), 1<<draw.IntN(19)), 0).Err()
+				_ = db.Set(ctx, fmt.Sprint(rng.IntN(1000)), strings.Repeat(fmt.Sprint(rng.IntN(10)), 1<<rng.IntN(19)), 0).Err()
 			}
 		})
 	}
 	c.AwaitCount("evicted_keys", 1)
 	for range 2 {
-		all := backup(t, at(c))
+		all := backup(t, addressOf(c))
 		for name, value := range all {
 			if strings.Trim(value, value[:1]) != "" || len(value)&(len(value)-1) != 0 {
 				t.Errorf("%s has %d bytes of two values", name, len(value))
@@ -181,27 +181,27 @@ func TestUnderPressure(t *testing.T) {
 	clients.Wait()
 }
 
-// TestWithoutServers: what can't be read is no backup, and the old file stays.
+// A backup fails if keys are unreadable, and keeps the old file.
 func TestWithoutServers(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	fill(t, connect(t, c), 10, "v")
 	path := filepath.Join(t.TempDir(), "b.rdb")
-	if _, err := transfer.Backup(t.Context(), at(c), path, quiet()); err != nil {
+	if _, err := transfer.Backup(t.Context(), addressOf(c), path, quiet()); err != nil {
 		t.Fatal(err)
 	}
 	c.KillServer(0, 1)
-	if _, err := transfer.Backup(t.Context(), at(c), path, quiet()); err == nil || !strings.Contains(err.Error(), "NOSERVER") {
+	if _, err := transfer.Backup(t.Context(), addressOf(c), path, quiet()); err == nil || !strings.Contains(err.Error(), "NOSERVER") {
 		t.Error(err)
 	}
-	if n := len(contents(t, path)); n != 10 {
+	if n := len(readBackup(t, path)); n != 10 {
 		t.Errorf("the old file has %d keys", n)
 	}
 	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*")); len(left) != 1 {
-		t.Errorf("there is %q", left)
+		t.Errorf("files left: %q", left)
 	}
 }
 
-// TestBackupOfRedis: the error names the tool that does it.
+// A backup of a Redis fails with an error that names the right tool.
 func TestBackupOfRedis(t *testing.T) {
 	from := transfer.Address{Host: difftest.StartRedis(t)}
 	if _, err := transfer.Backup(t.Context(), from, filepath.Join(t.TempDir(), "b.rdb"), quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
@@ -209,7 +209,8 @@ func TestBackupOfRedis(t *testing.T) {
 	}
 }
 
-// TestAppendOnlyFiles: what a Redis 7 keeps comes over in the way that the refusal names.
+// TestAppendOnlyFiles imports the append-only files of Redis 7 by the procedure that the error message
+// describes.
 func TestAppendOnlyFiles(t *testing.T) {
 	cli := difftest.Need(t, "redis-cli", "redis-tools")
 	socket := difftest.StartRedis(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
@@ -222,34 +223,34 @@ func TestAppendOnlyFiles(t *testing.T) {
 	for strings.Contains(old.Info(t.Context(), "persistence").Val(), "aof_rewrite_in_progress:1") {
 		runtime.Gosched()
 	}
-	scribble(old.Conn(), 1)
-	was := everything(t, old)
+	mutateRandomly(old.Conn(), 1)
+	was := readAllKeys(t, old)
 	_ = old.ShutdownSave(t.Context())
 
 	c := embedtest.New(t, embed.RouterConfig{})
 	folder := filepath.Join(filepath.Dir(socket), "appendonlydir")
 	for _, name := range []string{"", "*.manifest", "*.incr.aof"} {
 		file, _ := filepath.Glob(filepath.Join(folder, name))
-		if _, err := transfer.Restore(t.Context(), at(c), file[len(file)-1], false, quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --pipe") {
+		if _, err := transfer.Restore(t.Context(), addressOf(c), file[len(file)-1], false, quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --pipe") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	base, _ := filepath.Glob(filepath.Join(folder, "*.base.rdb"))
-	if _, err := transfer.Restore(t.Context(), at(c), base[0], false, quiet()); err != nil {
+	if _, err := transfer.Restore(t.Context(), addressOf(c), base[0], false, quiet()); err != nil {
 		t.Fatal(err)
 	}
 	changes, _ := filepath.Glob(filepath.Join(folder, "*.incr.aof"))
-	host, port, _ := net.SplitHostPort(at(c).Host)
-	// Redis writes a line with the time whenever a second begins. It is no command, there as here, and does no harm.
+	host, port, _ := net.SplitHostPort(addressOf(c).Host)
+	// Redis writes a timestamp line each second. It is not a command, so it only causes a harmless error.
 	out, err := exec.Command("sh", "-c", `printf '#TS:1\r\n' | cat - "$3" | "$0" -h "$1" -p "$2" --pipe`, cli, host, port, changes[0]).CombinedOutput()
 	onlyTimes := strings.Contains(string(out), fmt.Sprintf("errors: %d,", strings.Count(string(out), "unknown command '#TS:")))
-	if is := everything(t, connect(t, c)); !onlyTimes || !maps.Equal(was, is) {
-		t.Errorf("the one has %d keys, the other %d, %v: %s", len(was), len(is), err, out)
+	if is := readAllKeys(t, connect(t, c)); !onlyTimes || !maps.Equal(was, is) {
+		t.Errorf("Redis has %d keys, the store %d, %v: %s", len(was), len(is), err, out)
 	}
 }
 
-// everything reads all keys of the first databases, with their values and when they expire.
-func everything(t *testing.T, db *redis.Client) map[string]string {
+// readAllKeys returns all keys of the first 16 databases, with their values and expiry times.
+func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
 	t.Helper()
 	all := map[string]string{}
 	conn := db.Conn()
@@ -270,14 +271,14 @@ func everything(t *testing.T, db *redis.Client) map[string]string {
 	return all
 }
 
-// scribble changes keys in all ways that strings have.
-func scribble(db *redis.Conn, seed int) {
+// mutateRandomly changes string keys with a random mix of commands.
+func mutateRandomly(db *redis.Conn, seed int) {
 	defer db.Close()
 	ctx := context.Background()
-	draw := rand.New(rand.NewPCG(uint64(seed), 0))
+	rng := rand.New(rand.NewPCG(uint64(seed), 0))
 	for i := range 3000 {
-		key, other := fmt.Sprint("k", draw.IntN(6000)), fmt.Sprint("k", draw.IntN(6000))
-		switch draw.IntN(7) {
+		key, other := fmt.Sprint("k", rng.IntN(6000)), fmt.Sprint("k", rng.IntN(6000))
+		switch rng.IntN(7) {
 		case 0:
 			db.Del(ctx, key)
 		case 1:
@@ -285,18 +286,18 @@ func scribble(db *redis.Conn, seed int) {
 		case 2:
 			db.Rename(ctx, key, other)
 		case 3:
-			db.Select(ctx, draw.IntN(3))
+			db.Select(ctx, rng.IntN(3))
 		case 4:
-			db.Move(ctx, key, draw.IntN(3))
+			db.Move(ctx, key, rng.IntN(3))
 		case 5:
-			db.PExpire(ctx, key, time.Duration(draw.IntN(2))*time.Hour)
+			db.PExpire(ctx, key, time.Duration(rng.IntN(2))*time.Hour)
 		default:
 			db.Set(ctx, key, i, 0)
 		}
 	}
 }
 
-// TestOtherTypes: a dump of Redis with all its types is read to its end.
+// TestOtherTypes reads a Redis dump with every type to its end.
 func TestOtherTypes(t *testing.T) {
 	socket := difftest.StartRedis(t)
 	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
@@ -317,10 +318,10 @@ func TestOtherTypes(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	o := quiet()
 	o.StringsOnly = true
-	var told string
-	o.Note = func(text string) { told += text }
-	n, err := transfer.Restore(t.Context(), at(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), false, o)
-	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are left out"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(told, want) || !strings.Contains(told, "function") {
-		t.Errorf("%+v: %v, %s", n, err, told)
+	var parts string
+	o.Note = func(text string) { parts += text }
+	n, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), false, o)
+	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are left out"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(parts, want) || !strings.Contains(parts, "function") {
+		t.Errorf("%+v: %v, %s", n, err, parts)
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
-// content is what a file asks of a store.
-type content struct {
+// fileStats summarizes a file, for comparison with the store's limits.
+type fileStats struct {
 	records    int64
 	bytes      int64 // of keys and values that have not expired, as maxmemory counts them
 	lastDB     int
@@ -44,15 +44,15 @@ func (r *restoration) measure(record *dump.Record) error {
 	return nil
 }
 
-// checkLimits fails if the store cannot take the whole file.
+// checkLimits fails if the store can't hold the whole file.
 func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 	has := &r.content
-	if _, err := c.do("SELECT", strconv.Itoa(has.lastDB)); replied(err, noSuchDatabase) {
+	if _, err := c.do("SELECT", strconv.Itoa(has.lastDB)); hasErrorPrefix(err, noSuchDatabase) {
 		return fmt.Errorf("the file has keys in database %d, which the store does not have (--databases): %w", has.lastDB, err)
 	} else if err != nil {
 		return err
 	}
-	if _, err := c.do("EXISTS", string(has.longestKey)); refused(err) {
+	if _, err := c.do("EXISTS", string(has.longestKey)); isErrorReply(err) {
 		return fmt.Errorf("the file has the key %.60q: %w", has.longestKey, err)
 	} else if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (c *conn) readSettings(names ...string) (map[string]string, error) {
 // checkEmpty fails if the store has keys.
 func (c *conn) checkEmpty() error {
 	for db := 0; ; db++ {
-		if _, err := c.do("SELECT", strconv.Itoa(db)); replied(err, noSuchDatabase) && db > 0 {
+		if _, err := c.do("SELECT", strconv.Itoa(db)); hasErrorPrefix(err, noSuchDatabase) && db > 0 {
 			return nil
 		} else if err != nil {
 			return err
@@ -103,8 +103,8 @@ func (c *conn) checkEmpty() error {
 	}
 }
 
-// memory is the store's account of maxmemory.
-type memory struct {
+// memoryStats is the store's maxmemory accounting.
+type memoryStats struct {
 	limit, used int64 // bytes
 	evicted     int64 // keys
 }
@@ -113,7 +113,7 @@ type memory struct {
 const memoryLag = time.Second
 
 // awaitMemory polls INFO until done accepts it, or the wait is over.
-func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(memory) bool) (m memory, err error) {
+func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(memoryStats) bool) (m memoryStats, err error) {
 	for end := time.Now().Add(wait); ; {
 		reply, err := c.do("INFO", "memory", "stats")
 		if err != nil {
@@ -126,20 +126,20 @@ func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(me
 		if done(m) || !time.Now().Before(end) {
 			return m, nil
 		}
-		if err := rest(ctx, memoryLag/10); err != nil {
+		if err := sleep(ctx, memoryLag/10); err != nil {
 			return m, err
 		}
 	}
 }
 
-// checkMemory fails if the file does not fit into maxmemory. A store that may evict any key needs room only
-// for the file; every other one for the keys that stay as well.
+// checkMemory fails if the file does not fit into maxmemory. With an allkeys eviction policy only the file
+// must fit; with any other, the keys that remain must fit as well.
 func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) error {
 	need, limit := r.content.bytes, r.memory.limit
 	if need > limit {
 		return fmt.Errorf("the file has %d bytes of keys and values, and maxmemory is %d: raise it", need, limit)
 	}
-	fits := func(m memory) bool { return m.used+need <= limit }
+	fits := func(m memoryStats) bool { return m.used+need <= limit }
 	m, err := c.awaitMemory(ctx, memoryLag, fits) // a FLUSHALL may not show yet
 	r.memory.evicted = m.evicted
 	if err != nil || !r.replace || fits(m) {
@@ -161,7 +161,7 @@ func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes in
 			return err
 		}
 		for _, key := range keyBytes {
-			value, err := c.head()
+			value, err := c.readHeader()
 			if err != nil {
 				return err
 			}
@@ -173,7 +173,7 @@ func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes in
 		return nil
 	}
 	db := -1
-	_, err = r.in.each(ctx, func(record *dump.Record) error {
+	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) error {
 		if record.DB != db {
 			db = record.DB
 			c.send("SELECT", strconv.Itoa(db))
@@ -194,11 +194,11 @@ func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes in
 // countEvictions sets r.result.Evicted, once the store is back within maxmemory.
 func (r *restoration) countEvictions(ctx context.Context, c *conn) error {
 	if r.evicts {
-		if err := rest(ctx, memoryLag); err != nil {
+		if err := sleep(ctx, memoryLag); err != nil {
 			return err
 		}
 	}
-	m, err := c.awaitMemory(ctx, 10*memoryLag, func(m memory) bool {
+	m, err := c.awaitMemory(ctx, 10*memoryLag, func(m memoryStats) bool {
 		return m.used <= r.memory.limit && (!r.evicts || m.evicted != r.memory.evicted)
 	})
 	r.result.Evicted = max(0, m.evicted-r.memory.evicted) // a new leader counts from 0

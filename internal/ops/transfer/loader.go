@@ -12,11 +12,11 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
-// load writes keys to a store over several connections. A key always takes the same one, so its latest
-// write counts.
-type load []*lane
+// loader writes keys to a store over several pipelined connections. A key always uses the same connection,
+// so its last write wins.
+type loader []*lane
 
-// lane is one of the connections.
+// lane is one connection of a loader.
 type lane struct {
 	*conn
 	db    int
@@ -27,53 +27,54 @@ type lane struct {
 		answered int64
 		err      error // the first
 	}
-	news *sync.Cond
+	replied *sync.Cond
 }
 
 const lanes = 8
 
-func newLoad(ctx context.Context, a Address) (l load, err error) {
+func newLoader(ctx context.Context, a Address) (l loader, err error) {
 	for range lanes {
 		c, err := dial(ctx, a)
 		if err != nil {
-			l.end()
+			l.close()
 			return nil, err
 		}
 		c.idle = true
 		n := &lane{conn: c}
-		n.news = sync.NewCond(&n.mu)
-		n.ended.Go(n.run)
+		n.replied = sync.NewCond(&n.mu)
+		n.ended.Go(n.readReplies)
 		l = append(l, n)
 	}
 	return l, nil
 }
 
-func (l load) end() {
+func (l loader) close() {
 	for _, n := range l {
 		n.close()
 		n.ended.Wait()
 	}
 }
 
-// run takes the answers.
-func (n *lane) run() {
+// readReplies counts the replies until the connection fails.
+func (n *lane) readReplies() {
 	for {
-		_, err := n.head() // no command that is sent here is answered with a text
+		_, err := n.readHeader() // no command sent here has a bulk reply
 		n.mu.Lock()
 		n.mu.answered++
 		if n.mu.err == nil {
 			n.mu.err = err
 		}
-		n.news.Broadcast()
+		n.replied.Broadcast()
 		n.mu.Unlock()
-		if err != nil && !refused(err) {
+		if err != nil && !isErrorReply(err) {
 			return
 		}
 	}
 }
 
-// of returns the connection that a key takes, with its database selected.
-func (l load) of(db int, key []byte) (*lane, error) {
+// laneFor returns the connection for a key, with its database selected. It counts the command that the
+// caller must then send.
+func (l loader) laneFor(db int, key []byte) (*lane, error) {
 	n := l[xxh3.Hash(key)%lanes]
 	if n.db != db {
 		n.db = db
@@ -86,16 +87,16 @@ func (l load) of(db int, key []byte) (*lane, error) {
 	return n, n.mu.err
 }
 
-func (l load) put(r *dump.Record) error {
-	n, err := l.of(r.DB, r.Key)
+func (l loader) put(r *dump.Record) error {
+	n, err := l.laneFor(r.DB, r.Key)
 	if err != nil {
 		return err
 	}
 	return n.sendSet(r)
 }
 
-// settle waits until all that was sent has been answered.
-func (l load) settle() error {
+// drain waits until every command has its reply.
+func (l loader) drain() error {
 	for _, n := range l {
 		if err := n.flush(); err != nil {
 			return err
@@ -115,9 +116,9 @@ func (n *lane) awaitReplies() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for n.mu.answered < n.sent && n.mu.err == nil {
-		n.news.Wait()
+		n.replied.Wait()
 		if !late.Reset(n.timeout) {
-			n.mu.err = lost{os.ErrDeadlineExceeded}
+			n.mu.err = connLostError{os.ErrDeadlineExceeded}
 		}
 	}
 	late.Stop()

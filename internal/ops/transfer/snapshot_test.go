@@ -27,7 +27,7 @@ func quiet() transfer.Options {
 	return transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
 }
 
-func at(c *embedtest.Cluster) transfer.Address {
+func addressOf(c *embedtest.Cluster) transfer.Address {
 	return transfer.Address{Host: c.Router().ClientsAddr()}
 }
 
@@ -37,8 +37,8 @@ func connect(t *testing.T, c *embedtest.Cluster) *redis.Client {
 	return db
 }
 
-// contents reads a file. The names have the database before them.
-func contents(t *testing.T, path string) map[string]string {
+// readBackup returns the values of a file, keyed by database and key.
+func readBackup(t *testing.T, path string) map[string]string {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
@@ -65,9 +65,9 @@ func contents(t *testing.T, path string) map[string]string {
 	return all
 }
 
-// TestOneMoment: clients move money while backups are made. In each file the sum is right.
+// TestPointInTime takes backups while clients transfer money. The total must be right in each file.
 func TestOneMoment(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8)) // the router has two loops then
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8)) // gives the router two event loops
 	c := embedtest.New(t, embed.RouterConfig{})
 	addr := c.Router().ClientsAddr()
 	if err := testbed.OpenAccounts(t.Context(), addr); err != nil {
@@ -80,7 +80,7 @@ func TestOneMoment(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	for range 3 {
-		res, err := transfer.Backup(t.Context(), at(c), path, quiet())
+		res, err := transfer.Backup(t.Context(), addressOf(c), path, quiet())
 		if err != nil {
 			t.Error(err)
 			break
@@ -95,8 +95,8 @@ func TestOneMoment(t *testing.T) {
 
 	theirs := redis.NewClient(&redis.Options{Network: "unix", Addr: difftest.StartRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")})
 	defer theirs.Close()
-	file := contents(t, path)
-	for name, value := range everything(t, theirs) {
+	file := readBackup(t, path)
+	for name, value := range readAllKeys(t, theirs) {
 		if value != file[name]+" -1ns" {
 			t.Errorf("a redis-server that started on the file has %s of %s, not %s", value, name, file[name])
 		}

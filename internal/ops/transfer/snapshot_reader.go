@@ -1,0 +1,330 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/dump"
+)
+
+// Options configures a backup, restore or export.
+type Options struct {
+	Fast        bool                  // do not pause after each page
+	StringsOnly bool                  // skip keys of other types instead of failing
+	Progress    func(done, all int64) // called after each page with the keys done and the total
+	Note        func(text string)     // called with messages for the user
+}
+
+// snapshotReader reads all keys of a store while clients write.
+//
+// The keys read form a point-in-time snapshot once a round finds no changes (see converge). The store sends
+// each invalidation no later than any reply that shows the change, so it does not matter when a key was
+// read.
+type snapshotReader struct {
+	Options
+	*spool
+	client  *conn
+	changes *changeTracker
+	used    []bool // databases in which a key was seen
+	db      int    // currently selected
+	done    int64
+}
+
+func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*snapshotReader, error) {
+	r := &snapshotReader{Options: o, spool: s}
+	var err error
+	if r.client, err = dial(ctx, a); err != nil {
+		return nil, err
+	}
+	if err = r.prepare(); err == nil {
+		r.changes, err = trackChanges(ctx, a)
+	}
+	if err != nil {
+		r.client.close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// prepare checks that the peer is a DistributedStorage, and counts its databases.
+func (r *snapshotReader) prepare() error {
+	if _, err := r.client.do("DS", "HELP"); hasErrorPrefix(err, "ERR unknown command") {
+		// Redis' SCAN may return a key twice, and Redis refuses to load a dump with duplicate keys.
+		return errors.New("this is another store, such as a Redis, which makes its dumps itself: redis-cli --rdb FILE")
+	} else if err != nil && !hasErrorPrefix(err, "NOPERM") {
+		return err
+	}
+	for {
+		_, err := r.client.do("SELECT", strconv.Itoa(len(r.used)))
+		if hasErrorPrefix(err, noSuchDatabase) && len(r.used) > 0 {
+			return r.selectDB(0)
+		} else if err != nil {
+			return err
+		}
+		r.used = append(r.used, false)
+		r.db = len(r.used) - 1
+	}
+}
+
+func (r *snapshotReader) disconnect() {
+	r.client.close()
+	r.changes.stopTracking()
+}
+
+func (r *snapshotReader) selectDB(db int) error {
+	if r.db == db {
+		return nil
+	}
+	r.db = db
+	_, err := r.client.do("SELECT", strconv.Itoa(db))
+	return err
+}
+
+// pageKeys and pageBytes limit the number of keys in one batch and the total length of their names.
+const (
+	pageKeys  = 500
+	pageBytes = 64 << 10
+)
+
+// batchSize returns how many keys to read next.
+func batchSize(keys [][]byte) (n int) {
+	for bytes := 0; n < min(len(keys), pageKeys) && bytes < pageBytes; n++ {
+		bytes += len(keys[n])
+	}
+	return n
+}
+
+// scanAll reads every key that exists throughout the scan, and most of the others.
+func (r *snapshotReader) scanAll(ctx context.Context) error {
+	all, err := r.estimateKeys()
+	for db := 0; db < len(r.used) && err == nil; db++ {
+		for cursor := "0"; err == nil; {
+			began := time.Now()
+			if cursor, err = r.scanPage(db, cursor); err != nil {
+				return err
+			}
+			if all > 0 {
+				all = max(all, r.done)
+			}
+			r.Progress(r.done, all)
+			if cursor == "0" {
+				break
+			}
+			if r.changes.needsDrain() {
+				if _, err = r.rereadChanged(); err != nil {
+					return err
+				}
+			}
+			took := time.Since(began)
+			if r.Fast {
+				took = 0
+			}
+			err = sleep(ctx, took)
+		}
+	}
+	return err
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
+}
+
+// estimateKeys returns the approximate number of keys.
+func (r *snapshotReader) estimateKeys() (n int64, err error) {
+	info, err := r.client.do("INFO", "keyspace")
+	if hasErrorPrefix(err, "NOPERM") {
+		return 0, nil // only the progress bar needs it
+	} else if err != nil {
+		return 0, err
+	}
+	for line := range strings.Lines(string(slices.Concat(info...))) {
+		var db, keys int64
+		if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
+			n += keys
+		}
+	}
+	return n, nil
+}
+
+func (r *snapshotReader) scanPage(db int, cursor string) (next string, err error) {
+	if err := r.selectDB(db); err != nil {
+		return "", err
+	}
+	list, err := r.client.do("SCAN", cursor, "COUNT", strconv.Itoa(pageKeys))
+	if err != nil {
+		return "", err
+	}
+	if len(list) > 1 {
+		r.used[db] = true
+	}
+	return string(list[0]), r.fetch(db, list[1:], true)
+}
+
+// fetch reads keys and adds them to the spool.
+func (r *snapshotReader) fetch(db int, keys [][]byte, fromScan bool) error {
+	if err := r.selectDB(db); err != nil {
+		return err
+	}
+	for len(keys) > 0 {
+		n := batchSize(keys)
+		for _, key := range keys[:n] {
+			r.client.send("PEXPIRETIME", string(key))
+			r.client.send("GET", string(key))
+		}
+		if err := r.client.flush(); err != nil {
+			return err
+		}
+		for _, key := range keys[:n] {
+			if err := r.readRecord(&dump.Record{DB: db, Key: key}, fromScan); err != nil {
+				return err
+			}
+		}
+		keys = keys[n:]
+	}
+	return nil
+}
+
+// readRecord reads the replies to PEXPIRETIME and GET for one key, and adds the result to the spool.
+func (r *snapshotReader) readRecord(rec *dump.Record, fromScan bool) error {
+	expiry, err := r.client.readHeader()
+	if err != nil {
+		return annotateKey(rec, err)
+	}
+	rec.Expiry = max(0, expiry.n)
+	value, err := r.client.readHeader()
+	if err != nil {
+		return annotateKey(rec, err)
+	}
+	if value.n < 0 {
+		return r.putDeleted(rec.DB, rec.Key)
+	}
+	if fromScan {
+		r.done++
+	}
+	rec.Size, rec.Value = value.n, io.LimitReader(r.client.r, value.n)
+	if err = r.put(rec, fromScan); err == nil {
+		_, err = r.client.r.Discard(2)
+	}
+	if r.client.broken != nil && err != nil {
+		return connLostError{r.client.broken}
+	}
+	return err
+}
+
+// annotateKey adds the key to an error reply.
+func annotateKey(r *dump.Record, err error) error {
+	if isErrorReply(err) {
+		return fmt.Errorf("%q in database %d can't be read: %w", r.Key, r.DB, err)
+	}
+	return err
+}
+
+// rereadChanged reads the changed keys again, and reports whether there were any.
+func (r *snapshotReader) rereadChanged() (changed bool, err error) {
+	keys, err := r.changes.drain()
+	for rest := keys; err == nil && len(rest) > 0; {
+		n := batchSize(rest)
+		err = r.reread(rest[:n])
+		rest = rest[n:]
+	}
+	return len(keys) > 0, err
+}
+
+// reread reads keys from every database that has or had any key.
+func (r *snapshotReader) reread(keys [][]byte) error {
+	if err := r.discoverDatabases(keys); err != nil {
+		return err
+	}
+	for db, used := range r.used {
+		if !used {
+			continue
+		}
+		if err := r.fetch(db, keys, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// discoverDatabases marks as used the databases that were empty and now have one of the keys.
+func (r *snapshotReader) discoverDatabases(keys [][]byte) error {
+	words := []string{"EXISTS"}
+	for _, key := range keys {
+		words = append(words, string(key))
+	}
+	for db, used := range r.used {
+		if !used {
+			r.client.send("SELECT", strconv.Itoa(db))
+			r.client.send(words...)
+			r.db = db
+		}
+	}
+	if err := r.client.flush(); err != nil {
+		return err
+	}
+	for db, used := range r.used {
+		if used {
+			continue
+		}
+		if _, err := r.client.readHeader(); err != nil {
+			return err
+		}
+		found, err := r.client.readHeader()
+		if err != nil {
+			return err
+		}
+		r.used[db] = found.n > 0
+	}
+	return nil
+}
+
+// ErrNotConverged means that clients kept changing keys, so no point-in-time snapshot was reached.
+var ErrRestless = errors.New("clients write faster than keys can be read again: try again when they write less")
+
+// converge rereads changed keys until a round finds none, which makes the snapshot consistent. If the
+// rounds stop getting shorter, it pauses client writes. It returns how long they were paused.
+func (r *snapshotReader) converge() (held time.Duration, err error) {
+	last, holds := time.Duration(math.MaxInt64), false
+	var until time.Time
+	var denied error // of CLIENT PAUSE
+	for range 20 {
+		began := time.Now()
+		changed, err := r.rereadChanged()
+		if !changed || err != nil {
+			return held, err
+		}
+		took := time.Since(began)
+		if holds = holds || took > last/4*3; holds && denied == nil {
+			// The pause expires by itself. CLIENT UNPAUSE would also end a pause by another client.
+			pause := min(max(took, 5*time.Millisecond), time.Second)
+			_, err := r.client.do("CLIENT", "PAUSE", strconv.FormatInt(pause.Milliseconds(), 10), "WRITE")
+			if hasErrorPrefix(err, "NOPERM") {
+				denied = err
+				continue
+			} else if err != nil {
+				return held, err
+			}
+			end := time.Now().Add(pause)
+			held += min(pause, max(0, end.Sub(until)))
+			until = end
+		}
+		last = took
+	}
+	if denied != nil {
+		return held, fmt.Errorf("clients keep writing, and the backup may not pause them: %w", denied)
+	}
+	return held, ErrRestless
+}

@@ -40,8 +40,8 @@ func (s *changeSet) addInvalidation(push reply) {
 	}
 }
 
-// take empties the set and returns its names.
-func (s *changeSet) take() []string {
+// drain empties the set and returns its names.
+func (s *changeSet) drain() []string {
 	s.mu.Lock()
 	set := s.mu.names
 	s.mu.names, s.mu.bytes = nil, 0

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// Plan is what Check found. On a live source its counts are approximate.
+// Plan is the result of Check. On a live source its counts are approximate.
 type Plan struct {
 	Version   string           `json:"version,omitempty"` // of the source
 	Cluster   bool             `json:"cluster"`
@@ -24,7 +24,7 @@ type Plan struct {
 	Fullest  *int64   `json:"fullest"`
 	LeftOut  Groups   `json:"left-out"`
 	Warnings []string `json:"warnings"`
-	Problems []string `json:"problems"` // each of them forbids the copy
+	Problems []string `json:"problems"` // any one of them prevents the copy
 }
 
 // Check inspects the store and every key of the source. It writes nothing.
@@ -58,7 +58,7 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 		p.Problems = append(p.Problems, problem)
 	}
 	slices.Sort(p.Problems)
-	return p, m.checkRoom(t, p, overwritten)
+	return p, m.checkCapacity(t, p, overwritten)
 }
 
 // connectBoth connects to the store and to the source, and makes sure that they are not the same.
@@ -87,7 +87,8 @@ func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
 
 var keyLimit = regexp.MustCompile(`limit of (\d+) bytes`)
 
-// read asks the store for its limits. Those that it does not tell are assumed to be the highest possible.
+// read queries the store's limits. A limit that the store does not report is assumed to be the highest
+// possible.
 func (s *storeFacts) read(c *conn) (err error) {
 	s.maxKey, s.maxValue = 1<<20, maxBulkBytes
 	if s.info, err = c.readInfo("server", "memory", "stats", "commandstats"); err != nil {
@@ -229,11 +230,11 @@ func admittedKeys(records []record) (keys []string) {
 	return keys
 }
 
-func (m *Migration) checkRoom(t *target, p *Plan, overwritten int64) error {
+func (m *Migration) checkCapacity(t *target, p *Plan, overwritten int64) error {
 	if limit := toInt(m.store.info["maxmemory"]); limit > 0 {
-		room := max(0, limit-toInt(m.store.info["used_memory"]))
-		if p.Room = &room; p.Bytes-overwritten > room {
-			p.Problems = append(p.Problems, fmt.Sprintf("the keys need %d bytes, and the store's maxmemory leaves %d", p.Bytes-overwritten, room))
+		free := max(0, limit-toInt(m.store.info["used_memory"]))
+		if p.Room = &free; p.Bytes-overwritten > free {
+			p.Problems = append(p.Problems, fmt.Sprintf("the keys need %d bytes, and the store's maxmemory leaves %d", p.Bytes-overwritten, free))
 		}
 	} else if m.store.info["maxmemory"] == "" {
 		p.Warnings = append(p.Warnings, "the store refuses INFO to this user, so maxmemory and evictions cannot be checked")

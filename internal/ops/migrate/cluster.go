@@ -24,8 +24,9 @@ type clusterNode struct {
 	myself bool     // the node whose view this is
 }
 
-// parseTopology parses the reply to CLUSTER NODES. It fails unless every slot is at rest on a live primary:
-// a key that moves between two scans would be missed by both. viewer is the address that was asked.
+// parseTopology parses the reply to CLUSTER NODES. It fails if a slot is being migrated or has no live
+// primary: a key that moves between two scans would be missed by both. viewer is the address of the node
+// that replied.
 func parseTopology(text, viewer string) (*topology, error) {
 	t := new(topology)
 	var covered [clusterSlots]bool

@@ -62,7 +62,7 @@ func (c *redisCluster) client() *redis.ClusterClient {
 		slots = append(slots, redis.ClusterSlot{Start: 16384 * i / 3, End: 16384*(i+1)/3 - 1, Nodes: []redis.ClusterNode{{Addr: n.addr}}})
 	}
 	client := redis.NewClusterClient(&redis.ClusterOptions{
-		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) { return slots, nil }, ReadTimeout: patience, WriteTimeout: patience,
+		ClusterSlots: func(context.Context) ([]redis.ClusterSlot, error) { return slots, nil }, ReadTimeout: testTimeout, WriteTimeout: testTimeout,
 	})
 	c.t.Cleanup(func() { _ = client.Close() })
 	return client
@@ -124,13 +124,13 @@ func startWrites(t *testing.T, client *redis.ClusterClient) (stop func() int) {
 	writes := 0
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		draw := rand.New(rand.NewPCG(1, 0))
+		rng := rand.New(rand.NewPCG(1, 0))
 		for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick {
 			p := client.Pipeline()
 			for range 4 {
-				key := func() string { return fmt.Sprint("key:", draw.IntN(*clusterKeys)) }
+				key := func() string { return fmt.Sprint("key:", rng.IntN(*clusterKeys)) }
 				p.Set(ctx, key(), writes, 0)
-				p.Set(ctx, fmt.Sprint("new:", draw.IntN(*clusterKeys)), writes, 0)
+				p.Set(ctx, fmt.Sprint("new:", rng.IntN(*clusterKeys)), writes, 0)
 				p.Append(ctx, key(), "x")
 				p.Del(ctx, key())
 				p.Expire(ctx, key(), 48*time.Hour)

@@ -29,11 +29,11 @@ type conn struct {
 	activity atomic.Int64  // when bytes last moved, as time since opened
 	opened   time.Time
 
-	turn    sync.Mutex    // held from sending a pipeline until its last reply
-	replied chan []reply  // the replies of the current pipeline
-	closed  chan struct{} // closed after mu.err is set
-	wg      sync.WaitGroup
-	mu      struct {
+	pipelineMu sync.Mutex    // held from sending a pipeline until its last reply
+	replied    chan []reply  // the replies of the current pipeline
+	closed     chan struct{} // closed after mu.err is set
+	wg         sync.WaitGroup
+	mu         struct {
 		sync.Mutex
 		due     int // replies of the current pipeline; 0: none is in flight
 		replies []reply
@@ -107,8 +107,8 @@ func (c *conn) do(p *pipeline) ([]reply, error) {
 	if p.commands == 0 {
 		return nil, nil
 	}
-	c.turn.Lock()
-	defer c.turn.Unlock()
+	c.pipelineMu.Lock()
+	defer c.pipelineMu.Unlock()
 	replies, err := c.exchange(p)
 	for _, r := range replies {
 		if r.isTransient() {
@@ -181,7 +181,7 @@ func (c *conn) deliver(r reply) error {
 	defer c.mu.Unlock()
 	if c.mu.err != nil {
 		return c.mu.err
-	} else if c.mu.due == 0 && r.isError() { // a server that turns a client away speaks first
+	} else if c.mu.due == 0 && r.isError() { // a server that rejects a connection sends an unsolicited error
 		return errors.New(r.text)
 	} else if c.mu.due == 0 {
 		return errProtocol
@@ -212,17 +212,17 @@ func (c *conn) superviseLoop(ctx context.Context) {
 		silence, timeout := time.Since(c.opened)-time.Duration(c.activity.Load()), time.Duration(c.timeout.Load())
 		if waiting && silence > timeout {
 			c.fail(fmt.Errorf("no reply within %s (--timeout)", timeout))
-		} else if time.Since(lastPing) > keepaliveInterval && c.turn.TryLock() {
+		} else if time.Since(lastPing) > keepaliveInterval && c.pipelineMu.TryLock() {
 			lastPing = time.Now()
 			c.wg.Go(func() {
-				defer c.turn.Unlock()
+				defer c.pipelineMu.Unlock()
 				_, _ = c.exchange(new(pipeline).add("PING"))
 			})
 		}
 	}
 }
 
-// fail ends the connection. The first cause counts.
+// fail closes the connection. Only the first cause is kept.
 func (c *conn) fail(cause error) {
 	c.mu.Lock()
 	first := c.mu.err == nil

@@ -12,14 +12,14 @@ import (
 
 // Result is the outcome of a copy that has cut over.
 type Result struct {
-	Keys        int64  `json:"keys"`          // of the source that were copied, and have not expired
-	OnlyInStore int64  `json:"only-in-store"` // that the store had before, and the source lacks
+	Keys        int64  `json:"keys"`          // source keys that were copied and have not expired
+	OnlyInStore int64  `json:"only-in-store"` // keys that were in the store before and are not in the source
 	LeftOut     Groups `json:"left-out"`
 	Conflicts   Group  `json:"conflicts"` // changed on both sides; the store keeps its own state
 	Vanished    int64  `json:"vanished"`  // copied, but absent from a store that has restarted or failed over
 	Replica     bool   `json:"replica"`   // the source is a replica, which may lag behind its primary
-	// Problems are the reasons for which the store lacks something of the source, other than the keys that
-	// Config.StringsOnly leaves out.
+	// Problems lists the ways in which the copy is incomplete, apart from the keys that Config.StringsOnly
+	// skips.
 	Problems []string `json:"problems"`
 }
 
@@ -27,9 +27,10 @@ type Result struct {
 var ErrStoppedEarly = errors.New("stopped before all keys were copied")
 
 const (
-	// followInterval is the pause between two rounds of following, and so the least lag.
+	// followInterval is the pause between two rounds of following, and so the minimum lag.
 	followInterval = 50 * time.Millisecond
-	// massDeletion is the least number of missing keys that stops a rescan without further evidence of a loss.
+	// massDeletion is the minimum number of missing keys that stops a rescan without further evidence of a
+	// loss.
 	massDeletion = 100
 )
 
@@ -37,7 +38,7 @@ const (
 type copier struct {
 	*Migration
 	ledger lockedLedger
-	warned sync.Map // reasons for leaving out keys that the operator has been told
+	warned sync.Map // reasons for skipping keys that have already been reported
 
 	runIDs      map[string]bool // of the source's servers
 	suspectLoss bool            // the source was flushed or restarted since the last complete scan
@@ -226,8 +227,8 @@ func (s *session) deleteMissing(store *target) error {
 	})
 }
 
-// warnOfOmissions tells the operator once for each reason that a key has appeared which the store cannot
-// take. The copy goes on, because the key may be gone again by the cutover.
+// warnOfOmissions warns, once per reason, that a key has appeared which the store can't hold. The copy
+// continues, because the key may be gone again by the cutover.
 func (c *copier) warnOfOmissions(records []record) {
 	for i := range records {
 		if r := &records[i]; r.leftOut != "" && !c.permits(r.leftOut) {
@@ -258,7 +259,7 @@ func (s *session) summarize(store *target) (Result, error) {
 	})
 	before := s.store.info
 	if err == nil && info["run_id"] != before["run_id"] {
-		before = nil // the counters have begun again, so only the keys themselves can show an earlier loss
+		before = nil // the counters were reset, so only the keys themselves can show an earlier loss
 		r.Vanished, err = s.countVanished(store)
 	}
 	if r.Vanished > 0 {

@@ -45,7 +45,7 @@ func TestLedgerDecisions(t *testing.T) {
 			got = "write"
 			if !l.mayWrite(r, c.store, now, c.retried) {
 				e, _ := l.get(0, "k")
-				got = map[ownership]string{copied: "settled", taken: "taken", conflicting: "conflict"}[e.owner]
+				got = map[ownership]string{copied: "settled", clientOwned: "taken", conflicting: "conflict"}[e.owner]
 			}
 		}
 		if got != c.want {

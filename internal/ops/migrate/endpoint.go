@@ -78,7 +78,7 @@ var storeSide = &side{
 	certificate: "--cacert names its authority",
 }
 
-// transientError is a failure that a new connection may cure.
+// transientError is a failure that may go away after reconnecting.
 type transientError struct{ error }
 
 // Unwrap returns the cause.
@@ -86,7 +86,7 @@ func (t transientError) Unwrap() error { return t.error }
 
 func isTransient(err error) bool { return errors.As(err, new(transientError)) }
 
-// explainDial names the cause of a failure to connect, and says what to change.
+// explainDial returns an error that names the cause of a connection failure and its remedy.
 func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Duration) error {
 	name, err := s.name+" at "+failure.Addr, failure.Err
 	switch {
@@ -110,5 +110,5 @@ func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Dur
 	return transientError{fmt.Errorf("the connection to %s failed: %w", name, err)}
 }
 
-// loginError is a server's refusal to let the client in.
+// loginError reports that a server rejected the authentication or the connection.
 type loginError struct{ error }

@@ -25,7 +25,7 @@ func (f fingerprint) explains(found fingerprint, now int64) bool {
 	return f.equal(found, expiryTolerance) || !found.present && f.expiresBy(now+expiryTolerance)
 }
 
-// keyID stands for a key in a database. A hash bounds the memory for each key, whatever its length.
+// keyID identifies a key in a database. A hash bounds the memory for each key, whatever its length.
 type keyID xxh3.Uint128
 
 func idOf(db int, key string) keyID { return keyID(xxh3.HashString128Seed(key, uint64(db))) }
@@ -36,11 +36,11 @@ type ownership uint8
 const (
 	copied      ownership = iota // the migration
 	preexisting                  // the key was there before; the source has shown no key of that name
-	taken                        // a client of the store; the migration never writes the key again
-	conflicting                  // as taken, and the source has since changed the key to something else
+	clientOwned                  // a client of the store; the migration never writes the key again
+	conflicting                  // like clientOwned, and the source has since changed the key to something else
 )
 
-// entry is what the ledger knows of a key.
+// entry is the ledger's state for one key.
 type entry struct {
 	state fingerprint // as last read from the source; of a preexisting key, as found in the store
 	pass  uint32      // the scan during which the source last had the key
@@ -48,7 +48,7 @@ type entry struct {
 	owner ownership
 }
 
-// omission is a key of the source that the store cannot take.
+// omission is a key of the source that the store can't hold.
 type omission struct {
 	reason, example string // example names the key; it is kept for the first few only
 	pass            uint32
@@ -82,7 +82,7 @@ func (l *ledger) get(db int, key string) (entry, bool) {
 	return e, known
 }
 
-// put stores an entry. One that says no more than the lack of an entry is removed.
+// put stores an entry. An entry for a copied, absent key is equivalent to none, so it is removed.
 func (l *ledger) put(db int, key string, state fingerprint, owner ownership, pass uint32) {
 	slot, id := &l.slots[slotOf(key)], idOf(db, key)
 	if owner == copied && !state.present {
@@ -104,10 +104,10 @@ const (
 	update               // read the key in the store, and call mayWrite
 )
 
-// observe takes a record that was read from the source. tolerance is how much its expiry may vary between
-// two reads of an unchanged key.
+// observe returns the action for a record that was read from the source. tolerance is how much its expiry
+// may vary between two reads of an unchanged key.
 func (l *ledger) observe(r *record, now, tolerance int64) action {
-	l.noteOmission(r)
+	l.recordOmission(r)
 	e, known := l.get(r.db, r.key)
 	gone := !r.state.present
 	switch {
@@ -134,7 +134,7 @@ func (l *ledger) observe(r *record, now, tolerance int64) action {
 	return update
 }
 
-func (l *ledger) noteOmission(r *record) {
+func (l *ledger) recordOmission(r *record) {
 	id := idOf(r.db, r.key)
 	if r.leftOut == "" {
 		delete(l.omissions, id)
@@ -147,8 +147,9 @@ func (l *ledger) noteOmission(r *record) {
 	l.omissions[id] = o
 }
 
-// mayWrite reports whether the record may replace what was found in the store. If not, the record is
-// settled. retried means that an earlier attempt to write this record may have succeeded.
+// mayWrite reports whether the record may replace the state found in the store. If not, the ledger records
+// the outcome and the record needs no further work. retried means that an earlier attempt to write this
+// record may have succeeded.
 func (l *ledger) mayWrite(r *record, found fingerprint, now int64, retried bool) bool {
 	e, _ := l.get(r.db, r.key)
 	ours := e.owner == copied || e.owner == preexisting
@@ -158,7 +159,7 @@ func (l *ledger) mayWrite(r *record, found fingerprint, now int64, retried bool)
 	owner := conflicting
 	switch {
 	case ours && expired && found.present && !found.equal(e.state, 10):
-		owner = taken
+		owner = clientOwned
 	case ours && !r.state.present && !found.present:
 		owner = copied
 	case ours && e.state.explains(found, now):
@@ -166,9 +167,9 @@ func (l *ledger) mayWrite(r *record, found fingerprint, now int64, retried bool)
 	case ours && retried && r.state.explains(found, now):
 		owner = copied
 	case r.state.equal(found, expiryTolerance):
-		owner = taken
+		owner = clientOwned
 	case expired:
-		owner = max(e.owner, taken)
+		owner = max(e.owner, clientOwned)
 	}
 	if id := idOf(r.db, r.key); owner != conflicting {
 		delete(l.conflicts, id)
@@ -179,10 +180,10 @@ func (l *ledger) mayWrite(r *record, found fingerprint, now int64, retried bool)
 	return false
 }
 
-// concede records that a client has written the record's key, although its state may not show that.
-func (l *ledger) concede(r *record) {
+// markClientOwned records that a client has written the record's key, although its state may not show that.
+func (l *ledger) markClientOwned(r *record) {
 	e, _ := l.get(r.db, r.key)
-	l.put(r.db, r.key, e.state, max(e.owner, taken), e.pass)
+	l.put(r.db, r.key, e.state, max(e.owner, clientOwned), e.pass)
 }
 
 // commit records that the store has acknowledged the write of a record.
@@ -249,7 +250,7 @@ func (l *ledger) dropMissing() {
 	}
 }
 
-// summarize counts the keys by what became of them.
+// summarize counts the keys by outcome.
 func (l *ledger) summarize(now int64) (r Result) {
 	for _, entries := range &l.slots {
 		for id, e := range entries {

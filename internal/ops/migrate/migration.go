@@ -52,7 +52,7 @@ func New(cfg Config) *Migration {
 	return &Migration{cfg: cfg}
 }
 
-// Phase is what a migration is doing.
+// Phase is the current step of a migration.
 type Phase string
 
 // The phases.
@@ -160,8 +160,9 @@ const (
 	retryAlways                     // until the cutover is requested, and then for Config.Timeout
 )
 
-// patientTimeout is the least wait for a reply under retryAlways, since a lost connection costs a rescan.
-const patientTimeout = 30 * time.Second
+// minCopyReplyTimeout is the minimum reply timeout under retryAlways, since a lost connection costs a
+// rescan.
+const minCopyReplyTimeout = 30 * time.Second
 
 func (m *Migration) setRetries(p retryPolicy) {
 	m.mu.Lock()
@@ -169,14 +170,14 @@ func (m *Migration) setRetries(p retryPolicy) {
 	m.mu.retries = p
 	m.replyTimeout.Store(int64(m.cfg.Timeout))
 	if p == retryAlways {
-		m.replyTimeout.Store(int64(max(m.cfg.Timeout, patientTimeout)))
+		m.replyTimeout.Store(int64(max(m.cfg.Timeout, minCopyReplyTimeout)))
 	}
 }
 
 // outage is a series of failed attempts.
 type outage struct {
-	began, noted time.Time
-	delay        time.Duration
+	began, reported time.Time
+	delay           time.Duration
 }
 
 // backOff waits before the next attempt. It returns an error if there should be none: the failure is
@@ -197,8 +198,8 @@ func (m *Migration) backOff(ctx context.Context, o *outage, cause error) error {
 	if !stoppedAt.IsZero() && min(time.Since(stoppedAt), time.Since(o.began)) > m.cfg.Timeout {
 		return fmt.Errorf("the cutover failed: %s", cause) // no longer transient
 	}
-	if time.Since(o.noted) > 10*time.Second {
-		o.noted = time.Now()
+	if time.Since(o.reported) > 10*time.Second {
+		o.reported = time.Now()
 		m.cfg.Note(cause.Error() + "; reconnecting")
 	}
 	o.delay = min(max(2*o.delay, 25*time.Millisecond), 400*time.Millisecond)

@@ -34,7 +34,7 @@ func TestAgainstModel(t *testing.T) {
 const modelDatabases = 3
 
 type history struct {
-	draw                  *rand.Rand
+	rng                   *rand.Rand
 	source                *redisServer
 	store                 *server
 	storeProcesses        *embedtest.Cluster
@@ -47,7 +47,7 @@ type history struct {
 
 func runHistory(t *testing.T, seed int) {
 	h := &history{
-		draw: rand.New(rand.NewPCG(uint64(seed), 0)), source: startRedis(t, "--hz", "100"),
+		rng: rand.New(rand.NewPCG(uint64(seed), 0)), source: startRedis(t, "--hz", "100"),
 		storeProcesses: embedtest.New(t, embed.RouterConfig{Killable: true}),
 		written:        map[string]string{}, hourLater: time.Now().Unix() + 3600,
 	}
@@ -64,12 +64,12 @@ func runHistory(t *testing.T, seed int) {
 		h.restartSource, h.restartRouter, h.sourceLink.Cut, h.storeLink.Cut, h.addDatabase,
 		func() { h.source.do(0, "SWAPDB 0 1") },
 		func() {
-			h.sourceLink.Both(faultproxy.Rules{Latency: time.Duration(h.draw.IntN(10)) * time.Millisecond})
+			h.sourceLink.Both(faultproxy.Rules{Latency: time.Duration(h.rng.IntN(10)) * time.Millisecond})
 		},
 		// The store executes writes whose replies are lost.
-		func() { h.storeLink.Down(faultproxy.Rules{ResetAfter: 600 + h.draw.IntN(4000)}) },
+		func() { h.storeLink.Down(faultproxy.Rules{ResetAfter: 600 + h.rng.IntN(4000)}) },
 	}
-	for step, fault := range h.draw.Perm(2 * len(faults)) {
+	for step, fault := range h.rng.Perm(2 * len(faults)) {
 		for range 4 {
 			for range 60 {
 				h.writeSource()
@@ -82,7 +82,7 @@ func runHistory(t *testing.T, seed int) {
 		for range 240 {
 			h.writeSource()
 		}
-		if step == 3 || h.draw.IntN(2) == 0 {
+		if step == 3 || h.rng.IntN(2) == 0 {
 			h.storeLink.Heal()
 			m.awaitSync()
 		}
@@ -143,21 +143,21 @@ func (h *history) restartRouter() {
 
 func (h *history) writeSource() {
 	h.serial++
-	db, key, other := h.draw.IntN(h.databases), h.draw.IntN(200), h.draw.IntN(200)
-	switch h.draw.IntN(10) {
+	db, key, other := h.rng.IntN(h.databases), h.rng.IntN(200), h.rng.IntN(200)
+	switch h.rng.IntN(10) {
 	case 0:
 		h.source.do(db, "DEL k%d", key)
 	case 1:
 		h.source.do(db, "APPEND k%d x", key)
 	case 2:
 		h.source.do(db, "MSET k%d %d k%d %d", key, h.serial, other, h.serial)
-		h.source.do(db, "RENAME k%d k%d", key, h.draw.IntN(200))
+		h.source.do(db, "RENAME k%d k%d", key, h.rng.IntN(200))
 	case 3:
 		h.source.do(db, "MOVE k%d %d", key, (db+1)%h.databases)
 	case 4:
-		h.source.do(db, "SET k%d %d PX %d", key, h.serial, 1+h.draw.IntN(300))
+		h.source.do(db, "SET k%d %d PX %d", key, h.serial, 1+h.rng.IntN(300))
 	case 5:
-		h.source.do(db, "EXPIREAT k%d %d", key, h.hourLater+h.draw.Int64N(100))
+		h.source.do(db, "EXPIREAT k%d %d", key, h.hourLater+h.rng.Int64N(100))
 	case 6:
 		h.source.do(db, "PERSIST k%d", key)
 	case 7:
@@ -170,8 +170,8 @@ func (h *history) writeSource() {
 // writeStore is a client that has switched.
 func (h *history) writeStore() {
 	h.serial++
-	db, key := h.draw.IntN(2), fmt.Sprint("k", h.draw.IntN(200))
-	switch h.draw.IntN(3) {
+	db, key := h.rng.IntN(2), fmt.Sprint("k", h.rng.IntN(200))
+	switch h.rng.IntN(3) {
 	case 0:
 		h.store.do(db, "SET %s client-%d", key, h.serial)
 		h.written[fmt.Sprint(db, " ", key)] = fmt.Sprint("client-", h.serial, " 0")
@@ -181,7 +181,7 @@ func (h *history) writeStore() {
 			h.written[fmt.Sprint(db, " ", key)] = fmt.Sprint(value, " ", at)
 		}
 	case 2:
-		key = fmt.Sprint("d", h.draw.IntN(20))
+		key = fmt.Sprint("d", h.rng.IntN(20))
 		h.store.do(db, "DEL %s", key)
 		h.written[fmt.Sprint(db, " ", key)] = ""
 	}

@@ -48,8 +48,8 @@ func (r reply) hasCode(codes ...string) bool {
 	return r.isError() && slices.Contains(codes, code)
 }
 
-// isTransient reports whether the reply is an error that describes a passing state of the server. Such an
-// error must never be taken to mean that a command is unsupported.
+// isTransient reports whether the reply is an error that describes a temporary state of the server. Such an
+// error must never be interpreted as an unsupported command.
 func (r reply) isTransient() bool {
 	return r.hasCode("LOADING", "BUSY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "MOVED", "ASK", "NOSERVER", "UNKNOWN", "NOTSERVING") ||
 		r.isError() && strings.HasPrefix(r.text, "ERR max number of clients")
@@ -96,7 +96,7 @@ func toInt(text string) int64 {
 var errProtocol = errors.New("the reply is not in the Redis protocol")
 
 const (
-	maxBulkBytes  = 64 << 20 // the largest value that a store can take
+	maxBulkBytes  = 64 << 20 // the largest value that a store accepts
 	maxReplyDepth = 8
 )
 

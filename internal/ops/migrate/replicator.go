@@ -83,7 +83,7 @@ func (r *replicator) catchUp(inspect bool) error {
 	if err := r.checkChangeSet(); err != nil {
 		return err
 	}
-	names := slices.DeleteFunc(r.changes.take(), func(key string) bool { return !r.owns(key) })
+	names := slices.DeleteFunc(r.changes.drain(), func(key string) bool { return !r.owns(key) })
 	for keys := range slices.Chunk(names, batchKeys) {
 		if err := r.discoverDatabases(keys); err != nil {
 			return err

@@ -27,21 +27,21 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// patience bounds every wait. It is reached only by a test that fails.
-const patience = time.Minute
+// testTimeout bounds every wait. Only a failing test reaches it.
+const testTimeout = time.Minute
 
-func await(t *testing.T, what string, condition func() bool) {
+func await(t *testing.T, description string, condition func() bool) {
 	t.Helper()
-	awaitFor(t, patience, what, condition)
+	awaitFor(t, testTimeout, description, condition)
 }
 
-func awaitFor(t *testing.T, limit time.Duration, what string, condition func() bool) {
+func awaitFor(t *testing.T, limit time.Duration, description string, condition func() bool) {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(limit); !condition(); <-tick.C {
 		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", what)
+			t.Fatalf("timed out waiting for %s", description)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func (s *server) disconnect() {
 
 func (s *server) db(n int) *redis.Client {
 	if s.clients[n] == nil {
-		s.clients[n] = redis.NewClient(&redis.Options{Addr: s.addr, DB: n, ReadTimeout: patience, WriteTimeout: patience})
+		s.clients[n] = redis.NewClient(&redis.Options{Addr: s.addr, DB: n, ReadTimeout: testTimeout, WriteTimeout: testTimeout})
 	}
 	return s.clients[n]
 }
@@ -210,7 +210,7 @@ type migration struct {
 func newMigration(t *testing.T, source, store string, changes ...func(*migrate.Config)) *migration {
 	m := &migration{t: t, done: make(chan struct{})}
 	cfg := migrate.Config{
-		Source: migrate.Endpoint{Addr: source}, Store: migrate.Endpoint{Addr: store}, Fast: true, Timeout: patience,
+		Source: migrate.Endpoint{Addr: source}, Store: migrate.Endpoint{Addr: store}, Fast: true, Timeout: testTimeout,
 		Note: func(text string) { t.Log(text); m.notes.Store(text, true) },
 	}
 	for _, change := range changes {
@@ -261,7 +261,7 @@ func (m *migration) ended() bool {
 // awaitSync waits until the store has all changes from before the call.
 func (m *migration) awaitSync() *migration {
 	m.t.Helper()
-	m.awaitSyncFor(patience)
+	m.awaitSyncFor(testTimeout)
 	return m
 }
 

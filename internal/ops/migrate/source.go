@@ -152,7 +152,7 @@ func (n *node) readTopology() (*topology, error) {
 	return t, nil
 }
 
-// prepare finds out what the server supports.
+// prepare probes the server's capabilities and, with track, enables client tracking.
 func (n *node) prepare(storeClockOffset time.Duration, track bool) (err error) {
 	if n.info, err = n.readInfo("server", "replication", "keyspace", "commandstats", "memory"); err != nil {
 		return err

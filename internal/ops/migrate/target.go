@@ -158,8 +158,8 @@ func (t *target) create(l *lockedLedger, records []*record) (existing []*record,
 	})
 	l.Lock()
 	defer l.Unlock()
-	for i, answer := range replies {
-		if answer.isNull() {
+	for i, result := range replies {
+		if result.isNull() {
 			existing = append(existing, records[i])
 		} else {
 			l.commit(records[i])
@@ -172,9 +172,9 @@ func (t *target) create(l *lockedLedger, records []*record) (existing []*record,
 // key. One could be the key's expiry.
 const maxAborts = 3
 
-// update is a compare-and-set: it watches the keys, asks the ledger about what it finds, and writes in a
-// transaction. If a client gets in between, each half is tried on its own, so one hot key holds up no others.
-// aborts counts the failed transactions of a single record.
+// update is a compare-and-set: it watches the keys, checks their states against the ledger, and writes in a
+// transaction. If a client's write aborts it, each half is retried separately, so one hot key delays no
+// others. aborts counts the failed transactions of a single record.
 func (t *target) update(l *lockedLedger, records []*record, retried bool, aborts int) error {
 	if len(records) == 0 {
 		return nil
@@ -192,7 +192,7 @@ func (t *target) update(l *lockedLedger, records []*record, retried bool, aborts
 	l.Lock()
 	for i, r := range records {
 		if aborts == maxAborts {
-			l.concede(r)
+			l.markClientOwned(r)
 		}
 		if l.mayWrite(r, found[i], now, retried) {
 			writes = append(writes, r)

@@ -7,8 +7,8 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// This file has all that depends on the type of a value: how to measure, read, fingerprint and write one.
-// The store has only strings, so keys of other types are left out.
+// This file holds everything that depends on the type of a value: how to measure, read, fingerprint and
+// write one. The store has only strings, so keys of other types are skipped.
 
 // record is a key of the source as it was read.
 type record struct {
@@ -17,9 +17,9 @@ type record struct {
 	kind  string // as TYPE names it; empty if the key does not exist
 	size  int64  // of the value in bytes; 0 for an unsupported type
 	value string
-	// state is what the store should have. It is absent if the key does not exist or is left out.
+	// state is the desired state in the store. It is absent if the key does not exist or is skipped.
 	state   fingerprint
-	leftOut string // the reason, if the store cannot take the key
+	leftOut string // the reason, if the store can't hold the key
 }
 
 func (r *record) String() string { return fmt.Sprintf("%.80q in database %d", r.key, r.db) }
@@ -32,7 +32,7 @@ const (
 	valueReason    = "with a value that is too large (--max-value)"
 )
 
-// admit decides whether the store can take the record.
+// admit decides whether the store can hold the record.
 func (s *storeFacts) admit(r *record) {
 	switch {
 	case r.kind == "":
@@ -99,7 +99,7 @@ func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, err
 // maxExpiry, some 140 million years in milliseconds, keeps sums of times from overflowing.
 const maxExpiry = 1 << 62
 
-// readTypes fills in the types of keys that were no strings a moment ago.
+// readTypes fills in the types of keys for which STRLEN returned WRONGTYPE.
 func (n *node) readTypes(db int, records []*record, store *storeFacts) error {
 	replies, err := n.doInDB(db, func(p *pipeline) {
 		for _, r := range records {

@@ -1,2 +1,3 @@
-// Package ops owns the HTTP port for operators: health, readiness, metrics, profiles.
+// Package ops implements the operations HTTP port: health and readiness probes, Prometheus metrics, pprof,
+// and the status page.
 package ops

@@ -14,10 +14,11 @@ import (
 //go:embed page.html
 var page string
 
-// mostLooks bounds the pages that are open at a time.
-const mostLooks = 32
+// maxEventStreams limits the number of status pages that are open at once.
+const maxEventStreams = 32
 
-// serveReports has the page, what it is told each second, and the same once for dsctl.
+// serveReports adds the status page, its event stream (/events), and the JSON report that dsctl reads
+// (/status).
 func (s *Server) serveReports(mux *http.ServeMux, r Reporter) {
 	_, script, _ := strings.Cut(page, "<script>")
 	script, _, _ = strings.Cut(script, "</script>")
@@ -28,7 +29,7 @@ func (s *Server) serveReports(mux *http.ServeMux, r Reporter) {
 		h := w.Header()
 		h.Set("Content-Type", "text/html; charset=utf-8")
 		h.Set("Content-Security-Policy", policy)
-		h.Set("Cache-Control", "no-cache") // the next release has another one
+		h.Set("Cache-Control", "no-cache") // the page changes with each upgrade
 		fmt.Fprint(w, page)
 	})
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, request *http.Request) {
@@ -36,22 +37,23 @@ func (s *Server) serveReports(mux *http.ServeMux, r Reporter) {
 		_ = json.NewEncoder(w).Encode(r.Report(request.Context(), false))
 	})
 	mux.HandleFunc("GET /events", func(w http.ResponseWriter, request *http.Request) {
-		defer s.looks.Add(-1)
-		if s.looks.Add(1) > mostLooks {
-			http.Error(w, fmt.Sprintf("%d pages are open: close one", mostLooks), http.StatusServiceUnavailable)
+		defer s.eventStreams.Add(-1)
+		if s.eventStreams.Add(1) > maxEventStreams {
+			http.Error(w, fmt.Sprintf("%d pages are open: close one", maxEventStreams), http.StatusServiceUnavailable)
 			return
 		}
-		s.tell(w, request, r)
+		s.streamReports(w, request, r)
 	})
 }
 
-// tell sends a report each second, until whoever looks goes away.
-func (s *Server) tell(w http.ResponseWriter, request *http.Request, r Reporter) {
+// streamReports sends a report every second as server-sent events, until the client disconnects. Only the
+// first report includes the metrics history.
+func (s *Server) streamReports(w http.ResponseWriter, request *http.Request, r Reporter) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	to, tick := http.NewResponseController(w), time.NewTicker(time.Second)
 	defer tick.Stop()
-	for past := true; ; past = false {
-		text, err := json.Marshal(r.Report(request.Context(), past))
+	for history := true; ; history = false {
+		text, err := json.Marshal(r.Report(request.Context(), history))
 		if err != nil {
 			return
 		}

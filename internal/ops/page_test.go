@@ -23,8 +23,8 @@ import (
 
 var shots = flag.String("shots", "", "folder for pictures of the page")
 
-// browser opens a real one, and fails the test for whatever the page complains of.
-func browser(t *testing.T) context.Context {
+// startBrowser starts Chromium. Any exception or security error of the page fails the test.
+func startBrowser(t *testing.T) context.Context {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(difftest.Need(t, "chromium", "chromium")), chromedp.NoSandbox)
 	ctx, end := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(end)
@@ -45,14 +45,14 @@ func browser(t *testing.T) context.Context {
 	return ctx
 }
 
-// sees waits until the page has the text in its heading.
-func sees(text string) chromedp.Action {
+// awaitHeadline waits until the page's heading is text.
+func awaitHeadline(text string) chromedp.Action {
 	return chromedp.Poll(fmt.Sprintf("document.getElementById('say').textContent == %q", text), nil)
 }
 
-// TestPage: whoever looks at the page sees that a server dies, and is back, on any screen.
+// TestPage checks that the page shows a server failing and recovering, at all screen sizes.
 func TestPage(t *testing.T) {
-	ctx := browser(t)
+	ctx := startBrowser(t)
 	c := embedtest.New(t, embed.RouterConfig{Ops: "127.0.0.1:0"})
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})
 	defer db.Close()
@@ -66,36 +66,36 @@ func TestPage(t *testing.T) {
 	}
 	write()
 	c.AwaitConverged()
-	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), sees("All copies are equal")); err != nil {
+	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHeadline("All copies are equal")); err != nil {
 		t.Fatal(err)
 	}
-	look(t, ctx, "good")
+	checkLayout(t, ctx, "good")
 	c.KillServer(1)
 	write()
-	if err := chromedp.Run(ctx, sees("Server 1 is away")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("Server 1 is away")); err != nil {
 		t.Fatal(err)
 	}
-	look(t, ctx, "away")
+	checkLayout(t, ctx, "away")
 	c.KillServer(0, 2)
-	if err := chromedp.Run(ctx, sees("Reads of 100 % of the keys fail")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("Reads of 100 % of the keys fail")); err != nil {
 		t.Fatal(err)
 	}
-	look(t, ctx, "failing")
+	checkLayout(t, ctx, "failing")
 	for n := range 3 {
 		c.StartServer(n)
 	}
-	if err := chromedp.Run(ctx, sees("All copies are equal")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("All copies are equal")); err != nil {
 		t.Fatal(err)
 	}
 	c.StopRouter()
-	if err := chromedp.Run(ctx, sees("The router does not answer")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("The router does not answer")); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// look demands that nothing is cut off or secret, that the keyboard reaches each link, and takes pictures
-// if asked to.
-func look(t *testing.T, ctx context.Context, name string) {
+// checkLayout checks that the page does not overflow, shows no keys or values, and that every link takes
+// keyboard focus. With -shots it saves screenshots.
+func checkLayout(t *testing.T, ctx context.Context, name string) {
 	for _, width := range []int64{1280, 400} {
 		for _, scheme := range []string{"light", "dark"} {
 			var wide, links int

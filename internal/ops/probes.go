@@ -8,33 +8,33 @@ import (
 	"slices"
 )
 
-// Probe is a program's report on itself. Any goroutine calls its methods, at any time after New, also before
-// the program has started.
+// Probe reports the health of a process. Its methods may be called from any goroutine at any time after
+// New, even before the process has started.
 type Probe interface {
-	// Healthy is nil when nothing needs an operator, else the reason. It is a *StartingError while the
-	// volume is opened.
+	// Healthy returns nil if nothing needs an operator's attention. It returns a *StartingError while the
+	// volume is being opened.
 	Healthy() error
-	// Ready is nil when the program serves, else the reason.
+	// Ready returns nil if the process is serving, and otherwise the reason.
 	Ready() error
 }
 
-// Answerer is the Probe of a router.
+// RouterProbe has the additional checks of a router's Probe.
 type Answerer interface {
-	// Answers is nil if a command sent to this router gets a reply from the leader. It needs no server, and
-	// returns within 2 s even if the router is stuck.
+	// Answers returns nil if a command sent to this router gets a reply from the leader. It needs no
+	// server, and returns within 2 s even if the router is stuck.
 	Answers(context.Context) error
-	// Leads is nil if this router is the leader.
+	// Leads returns nil if this router is the leader.
 	Leads() error
-	// Serving is nil if this router has its vote and can use it.
+	// Serving returns nil if this router is a voter and able to vote.
 	Serving() error
-	// CertificateErr is nil unless the TLS certificate for clients has expired.
+	// CertificateErr returns nil unless the TLS certificate of the client port has expired.
 	CertificateErr() error
 }
 
 // check is one condition of a route.
 type check func(*http.Request) error
 
-func plain(f func() error) check { return func(*http.Request) error { return f() } }
+func ignoreRequest(f func() error) check { return func(*http.Request) error { return f() } }
 
 func excludes(r *http.Request, name string) bool {
 	return slices.Contains(r.URL.Query()["exclude"], name)
@@ -45,9 +45,9 @@ func serveProbes(mux *http.ServeMux, probe Probe) {
 	const starting, unavailable = http.StatusAccepted, http.StatusServiceUnavailable
 	router, ok := probe.(Answerer)
 	if !ok {
-		mux.HandleFunc("GET /livez", answer(starting))
-		mux.HandleFunc("GET /healthz", answer(starting, plain(probe.Healthy)))
-		mux.HandleFunc("GET /readyz", answer(unavailable, plain(probe.Ready)))
+		mux.HandleFunc("GET /livez", probeHandler(starting))
+		mux.HandleFunc("GET /healthz", probeHandler(starting, ignoreRequest(probe.Healthy)))
+		mux.HandleFunc("GET /readyz", probeHandler(unavailable, ignoreRequest(probe.Ready)))
 		return
 	}
 	// The command comes first on each route, since the other checks would hang on a stuck core.
@@ -70,16 +70,16 @@ func serveProbes(mux *http.ServeMux, probe Probe) {
 		}
 		return router.CertificateErr()
 	}
-	mux.HandleFunc("GET /livez", answer(starting, answersIfLeader))
-	mux.HandleFunc("GET /healthz", answer(starting, answersUnlessExcluded, plain(probe.Healthy), certificate))
-	mux.HandleFunc("GET /readyz", answer(unavailable, answers, plain(probe.Ready)))
-	mux.HandleFunc("GET /serving", answer(unavailable, answers, plain(router.Serving)))
-	mux.HandleFunc("GET /leads", answer(unavailable, plain(router.Leads), answers))
+	mux.HandleFunc("GET /livez", probeHandler(starting, answersIfLeader))
+	mux.HandleFunc("GET /healthz", probeHandler(starting, answersUnlessExcluded, ignoreRequest(probe.Healthy), certificate))
+	mux.HandleFunc("GET /readyz", probeHandler(unavailable, answers, ignoreRequest(probe.Ready)))
+	mux.HandleFunc("GET /serving", probeHandler(unavailable, answers, ignoreRequest(router.Serving)))
+	mux.HandleFunc("GET /leads", probeHandler(unavailable, ignoreRequest(router.Leads), answers))
 }
 
-// answer replies 200 "ok" if all checks pass. Else it gives the first reason, with the status 503, or with
-// starting while the program opens its volume.
-func answer(starting int, checks ...check) http.HandlerFunc {
+// probeHandler responds with 200 "ok" if all checks pass. Otherwise it responds with the first error and
+// status 503, or with the status starting while the process opens its volume.
+func probeHandler(starting int, checks ...check) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		for _, check := range checks {

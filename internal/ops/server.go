@@ -16,32 +16,33 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-// Reporter is a Probe that knows how the whole store is. It has a page for people.
+// Reporter is implemented by a Probe that knows the status of the whole store. Such a probe gets a status
+// page.
 type Reporter interface {
-	// Report says how the store is; if past is true, also how it was in the last minutes.
-	Report(ctx context.Context, past bool) health.Report
+	// Report returns the store's status, optionally with the metrics of the last few minutes.
+	Report(ctx context.Context, history bool) health.Report
 }
 
-// Server is the operators' port.
+// Server is the HTTP server of the ops port.
 type Server struct {
-	http   http.Server
-	addr   string
-	conns  atomic.Int64
-	listen net.Listener
-	ended  chan struct{}
-	looks  atomic.Int64 // pages that are open
+	http         http.Server
+	addr         string
+	conns        atomic.Int64
+	listener     net.Listener
+	ended        chan struct{}
+	eventStreams atomic.Int64 // open /events streams
 }
 
 const (
 	// readTimeout bounds how long a client may take to send a request.
 	readTimeout = 10 * time.Second
-	// idleTimeout is how long a connection is kept for the next one.
+	// idleTimeout is how long a keep-alive connection may be idle.
 	idleTimeout = time.Minute
-	// mostConns bounds the connections, which else could take the descriptors that the volume needs.
-	mostConns = 100
+	// maxConns limits connections, which could otherwise use up the file descriptors that the volume needs.
+	maxConns = 100
 )
 
-// New is a server for the address, for example ":8400", that is not listening yet.
+// New returns a server for addr, such as ":8400". It does not listen until Start.
 func New(addr string, probe Probe, metrics prometheus.Gatherer) *Server {
 	s := &Server{addr: addr, ended: make(chan struct{})}
 	mux := http.NewServeMux()
@@ -50,25 +51,25 @@ func New(addr string, probe Probe, metrics prometheus.Gatherer) *Server {
 	if r, ok := probe.(Reporter); ok {
 		s.serveReports(mux, r)
 	}
-	// Without cmdline: passwords may stand on the command line.
+	// pprof.Cmdline is omitted because the command line may contain passwords.
 	mux.HandleFunc("/debug/pprof/", onLoopback(pprof.Index))
 	mux.HandleFunc("/debug/pprof/profile", onLoopback(pprof.Profile))
 	mux.HandleFunc("/debug/pprof/symbol", onLoopback(pprof.Symbol))
 	mux.HandleFunc("/debug/pprof/trace", onLoopback(pprof.Trace))
 	ctx, end := context.WithCancel(context.Background())
 	s.http = http.Server{
-		Handler: mux, ReadHeaderTimeout: readTimeout, IdleTimeout: idleTimeout, ConnState: s.count,
+		Handler: mux, ReadHeaderTimeout: readTimeout, IdleTimeout: idleTimeout, ConnState: s.limitConns,
 		BaseContext: func(net.Listener) context.Context { return ctx },
 	}
-	s.http.RegisterOnShutdown(end) // pages that are open would hold it up
+	s.http.RegisterOnShutdown(end) // open event streams would block the shutdown
 	return s
 }
 
-// count closes new connections past the limit.
-func (s *Server) count(conn net.Conn, state http.ConnState) {
+// limitConns counts connections, and closes new ones above maxConns.
+func (s *Server) limitConns(conn net.Conn, state http.ConnState) {
 	switch state {
 	case http.StateNew:
-		if s.conns.Add(1) > mostConns {
+		if s.conns.Add(1) > maxConns {
 			_ = conn.Close()
 		}
 	case http.StateClosed:
@@ -76,9 +77,9 @@ func (s *Server) count(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// onLoopback serves only those who reached the port at a loopback address. It looks at this end of
-// the connection, not at the far one: what comes through a container's published port arrives at
-// the container's own address.
+// onLoopback restricts a handler to requests that arrived at a loopback address. It checks the local end of
+// the connection, not the remote one: traffic through a container's published port arrives at the
+// container's own address.
 func onLoopback(serve http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		at, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
@@ -90,26 +91,26 @@ func onLoopback(serve http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// Start listens. An error is the operator's.
+// Start listens and serves in the background. Its error is worded for the operator.
 func (s *Server) Start() error {
 	l, err := net.Listen("tcp", s.addr)
 	if err != nil {
 		return fmt.Errorf("the ops port can't be opened: %w; choose another --ops", err)
 	}
-	s.listen = l
+	s.listener = l
 	go func() {
 		defer close(s.ended)
-		_ = s.http.Serve(l) // ends with TurnOff
+		_ = s.http.Serve(l) // returns at TurnOff
 	}()
 	return nil
 }
 
-// Addr is the address it listens on, with the port that the kernel gave.
-func (s *Server) Addr() string { return s.listen.Addr().String() }
+// Addr returns the listen address, with the port that the kernel assigned.
+func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// TurnOff stops listening and waits for requests under way until ctx ends.
+// TurnOff stops listening, and waits for in-flight requests until ctx is done.
 func (s *Server) TurnOff(ctx context.Context) {
-	if s.listen == nil {
+	if s.listener == nil {
 		return
 	}
 	if err := s.http.Shutdown(ctx); errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {

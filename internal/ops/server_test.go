@@ -74,7 +74,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// A published port of a container leads to the container's own address.
+// Traffic to a container's published port arrives at the container's own address.
 func TestProfilesStayOnTheLoopback(t *testing.T) {
 	s := New("", &probe{}, prometheus.NewRegistry())
 	for at, want := range map[string]int{"127.0.0.1": 200, "::1": 200, "172.18.0.2": 403, "fd00::2": 403} {
@@ -106,25 +106,24 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// opened is a program whose volume is open once it was asked so often.
-type opened struct {
+// slowStartProbe finishes opening its volume after a given number of health checks.
+type slowStartProbe struct {
 	Opening
 	after int
 }
 
-func (o *opened) Healthy() error {
+func (o *slowStartProbe) Healthy() error {
 	if o.after--; o.after < 0 {
 		o.Done()
 	}
 	return o.Err()
 }
 
-func (o *opened) Ready() error { return o.Err() }
+func (o *slowStartProbe) Ready() error { return o.Err() }
 
-// TestStarting: a container whose volume is being opened is neither healthy nor unhealthy, so the
-// check waits.
+// A container whose volume is being opened is neither healthy nor unhealthy, so Check waits.
 func TestStarting(t *testing.T) {
-	o := &opened{after: 2}
+	o := &slowStartProbe{after: 2}
 	o.Reach(kv.Partitions / 4)
 	s := start(t, o)
 	for path, want := range map[string]int{"/healthz": 202, "/readyz": 503} {
@@ -157,11 +156,11 @@ func TestPortTaken(t *testing.T) {
 	other.TurnOff(context.Background())
 }
 
-// Who keeps connections open takes no descriptors that the volume needs.
+// Idle connections must not use up the file descriptors that the volume needs.
 func TestConnectionsAreLimited(t *testing.T) {
 	s := start(t, &probe{})
 	var idle []net.Conn
-	for range mostConns {
+	for range maxConns {
 		conn, err := net.Dial("tcp", s.Addr())
 		if err != nil {
 			t.Fatal(err)
@@ -169,16 +168,16 @@ func TestConnectionsAreLimited(t *testing.T) {
 		defer conn.Close()
 		idle = append(idle, conn)
 	}
-	past, err := net.Dial("tcp", s.Addr())
+	history, err := net.Dial("tcp", s.Addr())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer past.Close()
-	if n, err := past.Read(make([]byte, 1)); err == nil {
-		t.Errorf("one too many reads %d bytes", n)
+	defer history.Close()
+	if n, err := history.Read(make([]byte, 1)); err == nil {
+		t.Errorf("a connection above the limit read %d bytes", n)
 	}
 	idle[0].Close()
-	for s.conns.Load() >= mostConns { // it hears of that a little later
+	for s.conns.Load() >= maxConns { // the server notices the close asynchronously
 		runtime.Gosched()
 	}
 	if code, body := get(t, s, "/healthz"); code != 200 {

@@ -10,45 +10,45 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// openingEvery is how often the log tells how far the opening of a volume has come.
-const openingEvery = 5 * time.Second
+// progressLogInterval is how often progress is logged while a volume is being opened.
+const progressLogInterval = 5 * time.Second
 
-// StartingError is why a program neither serves nor needs anybody: its volume is being opened.
+// StartingError reports that a process is still opening its volume. It does not serve yet, but needs no
+// attention.
 type StartingError struct {
-	Percent int // of its keys that were read
+	Percent int // share of the keys loaded so far
 }
 
-// Error says how far it has come.
+// Error describes the progress.
 func (e *StartingError) Error() string {
 	return fmt.Sprintf("starting: the volume is being opened, %d %% of its keys are read", e.Percent)
 }
 
-// Opening follows the opening of a program's volume, which takes minutes for tens of millions of
-// keys.
+// Opening tracks the progress of opening a volume, which takes minutes for tens of millions of keys.
 type Opening struct {
-	reached atomic.Int64 // partition
-	over    atomic.Bool
+	reached atomic.Int64 // first partition not loaded yet
+	done    atomic.Bool
 }
 
-// Reach notes that the keys below the partition were read.
+// Reach records that all partitions below p are loaded.
 func (o *Opening) Reach(p kv.Partition) { o.reached.Store(int64(p)) }
 
-// Err is a *StartingError until the volume is open, then nil.
+// Err returns a *StartingError until the volume is open, and then nil.
 func (o *Opening) Err() error {
-	if o.over.Load() {
+	if o.done.Load() {
 		return nil
 	}
 	return &StartingError{int(o.reached.Load() * 100 / kv.Partitions)}
 }
 
-// Done notes that the volume is open.
-func (o *Opening) Done() { o.over.Store(true) }
+// Done records that the volume is open.
+func (o *Opening) Done() { o.done.Store(true) }
 
-// Tell logs how far it has come, every few seconds until stop is called.
+// LogProgress logs the progress every few seconds until stop is called.
 func (o *Opening) Tell(log *zap.Logger) (stop func()) {
 	began, stopped := time.Now(), make(chan struct{})
 	go func() {
-		tick := time.NewTicker(openingEvery)
+		tick := time.NewTicker(progressLogInterval)
 		defer tick.Stop()
 		for {
 			select {

@@ -14,15 +14,15 @@ type certsCmd struct {
 	Names []string `arg:"" optional:"" help:"Names and addresses under which clients reach the router. Default: localhost, 127.0.0.1, ::1 and this host's name."`
 }
 
-// made is what certs tells.
-type made struct {
+// certsResult is the output of dsctl certs.
+type certsResult struct {
 	CA   string    `json:"ca"`
 	Cert string    `json:"cert"`
 	Key  string    `json:"key"`
 	End  time.Time `json:"end"`
 }
 
-// Run makes certificates, or new ones that the same clients trust.
+// Run creates certificates, or renews them under the same CA.
 func (c *certsCmd) Run(s *session) error {
 	if len(c.Names) == 0 {
 		c.Names = []string{"localhost", "127.0.0.1", "::1"}
@@ -41,7 +41,7 @@ func (c *certsCmd) Run(s *session) error {
 		fmt.Fprintf(s.notes, "dsctl: the servers mount %s and can read its private keys; in Compose use /private\n", c.Dir)
 	}
 	in := func(name string) string { return filepath.Join(c.Dir, name) }
-	m := made{CA: in(certs.CAFile), Cert: in(certs.CertFile), Key: in(certs.KeyFile), End: end}
+	m := certsResult{CA: in(certs.CAFile), Cert: in(certs.CertFile), Key: in(certs.KeyFile), End: end}
 	return s.show(m, func() {
 		fmt.Fprintf(s.out, "router --tls-port :6380 --tls-cert-file %s --tls-key-file %s\nredis-cli --tls --cacert %s -p 6380\n", m.Cert, m.Key, m.CA)
 		fmt.Fprintf(s.notes, "dsctl: they end on %s; called again, it makes new ones, which need no restart\n", end.Format(time.DateOnly))

@@ -19,10 +19,10 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
-// Exit statuses. Usage errors end with kong's own, 80.
+// Exit statuses. For usage errors kong exits with 80.
 const (
 	exitOK     = 0
-	exitNo     = 1 // the answer is no
+	exitNo     = 1 // the command ran, and its result is negative
 	exitFailed = 2
 )
 
@@ -57,12 +57,12 @@ type cli struct {
 	Export    exportCmd    `cmd:"" help:"Write a backup as JSON Lines, or as commands."`
 }
 
-// session is what a command runs with.
+// session is the environment in which a command runs.
 type session struct {
 	ctx    context.Context
 	cli    *cli
 	out    io.Writer
-	notes  io.Writer // what is not the answer
+	notes  io.Writer // standard error: progress and diagnostics
 	status int
 	tls    *tls.Config // for connections over TLS
 
@@ -71,7 +71,7 @@ type session struct {
 
 type exit int
 
-// run is the program: it gives the exit status.
+// run executes a command line and returns the exit status.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (status int) {
 	defer func() {
 		switch e := recover().(type) {
@@ -92,7 +92,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (status i
 	parser.FatalIfErrorf(err)
 
 	s := &session{ctx: ctx, cli: &c, out: stdout, notes: stderr, timeoutSet: hasTimeout(chosen)}
-	return runInterruptibly(ctx, graceOf(chosen.Selected().Name), stderr, func() int {
+	return runInterruptibly(ctx, gracePeriod(chosen.Selected().Name), stderr, func() int {
 		err := s.prepare()
 		if err == nil {
 			err = chosen.Run(s)

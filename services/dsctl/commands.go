@@ -8,15 +8,17 @@ import (
 	"github.com/distributedstorage/ds/client"
 )
 
+// This file implements the simple queries: servers, why, keys and converged.
+
 type serversCmd struct{}
 
 func (*serversCmd) Run(s *session) error {
-	return s.connected(0, false, func(ctx context.Context, c *client.Client) error {
+	return s.withClient(0, false, func(ctx context.Context, c *client.Client) error {
 		list, err := c.Servers(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(list, func() { tableServers(s.out, list) })
+		return s.show(list, func() { printServers(s.out, list) })
 	})
 }
 
@@ -26,12 +28,12 @@ type whyCmd struct {
 }
 
 func (w *whyCmd) Run(s *session) error {
-	return s.connected(w.DB, false, func(ctx context.Context, c *client.Client) error {
+	return s.withClient(w.DB, false, func(ctx context.Context, c *client.Client) error {
 		why, err := c.Why(ctx, w.Key)
 		if err != nil {
 			return err
 		}
-		return s.show(why, func() { tableWhy(s.out, w.Key, w.DB, why) })
+		return s.show(why, func() { printWhy(s.out, w.Key, w.DB, why) })
 	})
 }
 
@@ -40,7 +42,7 @@ type keysCmd struct {
 }
 
 func (k *keysCmd) Run(s *session) error {
-	return s.connected(k.DB, false, func(ctx context.Context, c *client.Client) error {
+	return s.withClient(k.DB, false, func(ctx context.Context, c *client.Client) error {
 		keys, err := c.VisibleKeys(ctx)
 		if err != nil {
 			return err
@@ -60,14 +62,14 @@ type convergedCmd struct {
 }
 
 func (v *convergedCmd) Run(s *session) error {
-	return s.connected(0, v.Wait, func(ctx context.Context, c *client.Client) error {
-		got, err := latest(ctx, v.Wait, v.Every, c.Converged, func(c client.Convergence) bool { return c.Converged })
+	return s.withClient(0, v.Wait, func(ctx context.Context, c *client.Client) error {
+		got, err := pollUntil(ctx, v.Wait, v.Every, c.Converged, func(c client.Convergence) bool { return c.Converged })
 		if err != nil {
 			return err
 		}
 		if !got.Converged {
 			s.status = exitNo
 		}
-		return s.show(got, func() { tableConverged(s.out, got) })
+		return s.show(got, func() { printConverged(s.out, got) })
 	})
 }

@@ -39,18 +39,18 @@ func silentAddr(t *testing.T) string {
 func TestSeveralAddresses(t *testing.T) {
 	leaderless := fakerouter.Start(t, "127.0.0.1:0")
 	leaderless.AnswerAll(fakerouter.Error("LOADING no router leads"))
-	list := strings.Join([]string{"127.0.0.1:1", silentAddr(t), leaderless.Addr(), scripted(t).Addr()}, ",")
+	list := strings.Join([]string{"127.0.0.1:1", silentAddr(t), leaderless.Addr(), scriptedRouter(t).Addr()}, ",")
 	if _, notes, status := dsctl(list, "--timeout", "1m", "servers"); status != exitOK {
 		t.Errorf("status %d: %s", status, notes)
 	}
-	if ops, usual := opsBeside("a:6379,b:6379"); ops != "a:8400,b:8400" || !usual {
+	if ops, usual := defaultOpsAddr("a:6379,b:6379"); ops != "a:8400,b:8400" || !usual {
 		t.Errorf("the ops ports are %s", ops)
 	}
 }
 
-// TestInterruptAndTimeout ends commands that would otherwise wait for an hour or for ever.
+// TestInterruptAndTimeout stops commands that would otherwise wait for an hour or forever.
 func TestInterruptAndTimeout(t *testing.T) {
-	frozen, silent := scripted(t), silentAddr(t)
+	frozen, silent := scriptedRouter(t), silentAddr(t)
 	frozen.Answer("DS SERVERS", func() any { <-t.Context().Done(); return fakerouter.Hangup })
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	must(t, syscall.Mkfifo(pipe, 0o600))
@@ -90,9 +90,9 @@ func TestBlockedCommandIsLeftBehind(t *testing.T) {
 }
 
 func TestWaitOutlastsTheDefaultTimeout(t *testing.T) {
-	s := &session{ctx: t.Context(), cli: &cli{Addr: scripted(t).Addr(), Timeout: time.Minute}}
+	s := &session{ctx: t.Context(), cli: &cli{Addr: scriptedRouter(t).Addr(), Timeout: time.Minute}}
 	for _, s.timeoutSet = range []bool{false, true} {
-		must(t, s.connected(0, true, func(ctx context.Context, _ *client.Client) error {
+		must(t, s.withClient(0, true, func(ctx context.Context, _ *client.Client) error {
 			if _, limited := ctx.Deadline(); limited != s.timeoutSet {
 				t.Errorf("--timeout given: %v, but the wait is limited: %v", s.timeoutSet, limited)
 			}
@@ -101,7 +101,7 @@ func TestWaitOutlastsTheDefaultTimeout(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		_, err := latest(t.Context(), true, time.Second, func(context.Context) (bool, error) {
+		_, err := pollUntil(t.Context(), true, time.Second, func(context.Context) (bool, error) {
 			if time.Since(began) < time.Hour {
 				return false, nil
 			}
@@ -158,7 +158,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 }
 
 func TestBytesThatAreNotUTF8(t *testing.T) {
-	r := scripted(t)
+	r := scriptedRouter(t)
 	r.Answer("DS KEYS", fakerouter.Map{{"keys", []any{"a", "k\xfe"}}, {"complete", int64(1)}})
 	r.Answer("DS WHY k\xfe", why(0))
 	if out, _, _ := dsctl(r.Addr(), "--json", "keys"); strings.Join(strings.Fields(out), "") != `{"keys":["a"],"keys64":["a/4="],"complete":true}` {
@@ -172,7 +172,7 @@ func TestBytesThatAreNotUTF8(t *testing.T) {
 func TestOutputThatCannotBeWritten(t *testing.T) {
 	reader, writer := io.Pipe()
 	reader.Close()
-	if status := run(t.Context(), []string{"--addr", scripted(t).Addr(), "servers"}, writer, io.Discard); status != exitFailed {
+	if status := run(t.Context(), []string{"--addr", scriptedRouter(t).Addr(), "servers"}, writer, io.Discard); status != exitFailed {
 		t.Errorf("status %d", status)
 	}
 }

@@ -18,9 +18,9 @@ const (
 	retryRefused = time.Second
 )
 
-// connected calls f with a connected client of the database. The context of f ends after --timeout, except
-// for a command that waits and was not given that flag.
-func (s *session) connected(database int, wait bool, f func(context.Context, *client.Client) error) error {
+// withClient calls f with a client connected to the database. The context of f expires after --timeout,
+// unless wait is set and the flag was not given.
+func (s *session) withClient(database int, wait bool, f func(context.Context, *client.Client) error) error {
 	limited, cancel := context.WithTimeout(s.ctx, s.cli.Timeout)
 	defer cancel()
 	options := []client.Option{client.Database(database), client.User(s.cli.User), client.Password(s.cli.Password)}
@@ -34,7 +34,7 @@ func (s *session) connected(database int, wait bool, f func(context.Context, *cl
 	}
 	c := client.New(s.cli.Addr, options...)
 	defer c.Abort()
-	if err := start(limited, c, wait); err != nil {
+	if err := awaitConnection(limited, c, wait); err != nil {
 		return err
 	}
 	if wait && !s.timeoutSet {
@@ -43,8 +43,8 @@ func (s *session) connected(database int, wait bool, f func(context.Context, *cl
 	return f(limited, c)
 }
 
-// start waits until c is connected, or until further waiting is pointless.
-func start(ctx context.Context, c *client.Client, wait bool) error {
+// awaitConnection waits until c is connected, or until further waiting is pointless.
+func awaitConnection(ctx context.Context, c *client.Client, wait bool) error {
 	began := time.Now()
 	for {
 		step, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
@@ -60,17 +60,17 @@ func start(ctx context.Context, c *client.Client, wait bool) error {
 	}
 }
 
-// latest returns the result of ask. With wait it asks until the result is good, and returns the last result
-// if the context ends first. Under a context without a deadline it fails once ask has been failing for
-// defaultTimeout.
-func latest[T any](ctx context.Context, wait bool, interval time.Duration, ask func(context.Context) (T, error), good func(T) bool) (got T, err error) {
+// pollUntil returns the result of query. With wait it repeats the query until the result is good, and
+// returns the last result if the context expires first. Under a context without a deadline it fails once
+// query has been failing for defaultTimeout.
+func pollUntil[T any](ctx context.Context, wait bool, interval time.Duration, query func(context.Context) (T, error), good func(T) bool) (got T, err error) {
 	if !wait {
-		return ask(ctx)
+		return query(ctx)
 	}
 	_, limited := ctx.Deadline()
 	known, answered := false, time.Now()
-	_ = every(ctx, interval, func() bool {
-		now, failed := ask(ctx)
+	_ = poll(ctx, interval, func() bool {
+		now, failed := query(ctx)
 		if failed == nil {
 			got, err, known, answered = now, nil, true, time.Now()
 			return good(got)
@@ -95,7 +95,7 @@ func isPermanent(err error) bool {
 	return errors.Is(err, client.ErrAuth) || isDenied(err)
 }
 
-// address is where backup, restore and copy find the store.
+// address returns the store's address and credentials for backup and restore.
 func (s *session) address() transfer.Address {
 	a := transfer.Address{Host: s.cli.Addr, User: s.cli.User, Password: s.cli.Password}
 	if s.cli.TLS {

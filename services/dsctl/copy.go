@@ -38,7 +38,7 @@ func (c *copyCmd) Run(s *session) error {
 	if s.cli.TLS {
 		store.TLS = s.tls
 	}
-	p := &copyProgress{bar: newBar(s.notes, "keys")}
+	p := &copyProgress{bar: newProgressBar(s.notes, "keys")}
 	p.migration = migrate.New(migrate.Config{
 		Source: source, Store: store, Replace: c.Replace, StringsOnly: c.StringsOnly, Fast: c.Fast,
 		Timeout: s.cli.Timeout, Note: p.note,
@@ -68,7 +68,7 @@ func (c *copyCmd) Run(s *session) error {
 	for _, warning := range plan.Warnings {
 		p.note("warning: " + warning)
 	}
-	p.note(fmt.Sprintf("copying %s (%s) from %s", migrate.CountKeys(plan.Keys), sized(plan.Bytes), describeSource(plan)))
+	p.note(fmt.Sprintf("copying %s (%s) from %s", migrate.CountKeys(plan.Keys), formatSize(plan.Bytes), describeSource(plan)))
 	return c.copyAndCutOver(s, p)
 }
 
@@ -92,7 +92,7 @@ func (c *copyCmd) source(s *session) (migrate.Endpoint, error) {
 }
 
 func (c *copyCmd) copyAndCutOver(s *session, p *copyProgress) error {
-	// Ctrl-C also ends a program that reads the output, such as tee. The cutover must outlive it.
+	// Ctrl-C also kills a process that reads the output, such as tee. The cutover must outlive it.
 	brokenPipe := make(chan os.Signal, 1)
 	signal.Notify(brokenPipe, syscall.SIGPIPE)
 	defer signal.Stop(brokenPipe)
@@ -147,8 +147,8 @@ func verifyCopy(ctx context.Context, s *session, p *copyProgress) (*migrate.Veri
 	return &v, nil
 }
 
-// copyError returns the text of an error with advice. It wraps nothing: the text already names the side and
-// the cause, and the general explanations would take every failure for the router's.
+// copyError returns the text of an error with advice. It does not wrap err: the text already names the side
+// and the cause, and explain would attribute every failure to the router.
 func copyError(ctx context.Context, err error, step, advice string) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s was interrupted\n  %s", step, advice)

@@ -24,7 +24,7 @@ import (
 // TestCopyProcess is dsctl itself when the test below starts it.
 func TestCopyProcess(*testing.T) {
 	if os.Getenv("DS_TEST_COPY") != "" {
-		os.Args = os.Args[2:] // behind -test.run, "--" stands for the program's name
+		os.Args = os.Args[2:] // after -test.run, "--" stands for the program name
 		main()
 	}
 }
@@ -41,7 +41,7 @@ func TestCopyHidesItsPasswordAndAborts(t *testing.T) {
 		link.Upstream(addr)
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCopyProcess$", "--",
 			"--addr", link.Addr(), "--timeout", "1h", "copy", "--from", "unix://:hunter@"+socket)
-		notes := &note{text: "Switch your clients", passed: make(chan struct{})}
+		notes := &watchWriter{text: "Switch your clients", passed: make(chan struct{})}
 		cmd.Env, cmd.Stderr = append(os.Environ(), "DS_TEST_COPY=1"), struct{ io.Writer }{notes}
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

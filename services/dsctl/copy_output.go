@@ -21,10 +21,10 @@ const copyLogInterval = 10 * time.Second
 type copyProgress struct {
 	migration *migrate.Migration
 	mu        sync.Mutex // guards all below
-	bar       *bar
+	bar       *progressBar
 	phase     migrate.Phase
 	logged    time.Time
-	announced bool // the operator has been told that clients can switch
+	announced bool // the prompt to switch clients has been printed
 }
 
 func (p *copyProgress) note(text string) {
@@ -116,19 +116,19 @@ func printLines(out io.Writer, prefix string, lines []string) {
 }
 
 func printPlan(out io.Writer, p *migrate.Plan) {
-	room := "no maxmemory"
+	capacity := "no maxmemory"
 	if p.Room != nil {
-		room = sized(*p.Room) + " below maxmemory"
+		capacity = formatSize(*p.Room) + " below maxmemory"
 	}
 	if p.Fullest != nil {
-		room += fmt.Sprintf("; the fullest server uses %d %% of its memory or disk", *p.Fullest)
+		capacity += fmt.Sprintf("; the fullest server uses %d %% of its memory or disk", *p.Fullest)
 	}
-	columns(out, func(w io.Writer) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintf(w, "source\t%s\n", describeSource(p))
 		fmt.Fprintf(w, "keys by database\t%s\n", describeCounts(p.Databases))
 		fmt.Fprintf(w, "keys by type\t%s\n", describeCounts(p.Types))
-		fmt.Fprintf(w, "to copy\t%s, %s\n", migrate.CountKeys(p.Keys), sized(p.Bytes))
-		fmt.Fprintf(w, "room\t%s\n", room)
+		fmt.Fprintf(w, "to copy\t%s, %s\n", migrate.CountKeys(p.Keys), formatSize(p.Bytes))
+		fmt.Fprintf(w, "room\t%s\n", capacity)
 	})
 	printLines(out, "warning: ", p.Warnings)
 	if len(p.Problems) > 0 {

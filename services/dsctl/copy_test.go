@@ -19,7 +19,7 @@ func copyUntilFollowing(t *testing.T, args ...string) (output string, status int
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var out bytes.Buffer
-	notes := &note{text: "Switch your clients", passed: make(chan struct{})}
+	notes := &watchWriter{text: "Switch your clients", passed: make(chan struct{})}
 	done := make(chan int, 1)
 	go func() { done <- run(ctx, args, &out, notes) }()
 	select {

@@ -21,21 +21,22 @@ type devCmd struct {
 	Databases       int    `help:"Databases that SELECT takes, 1 … 1024. Kept in every volume." default:"16" env:"DS_DATABASES"`
 }
 
-// stack is a router with its servers.
-type stack struct {
+// devCluster is a router and its servers in this process.
+type devCluster struct {
 	router  *embed.RouterNode
 	servers []*embed.ServerNode
 }
 
-// Run starts the stack, says where it is, and stops it when the context ends or a part fails.
+// Run starts the cluster and prints its addresses. It stops the cluster when the context is canceled or a
+// node fails.
 func (d *devCmd) Run(s *session) error {
-	st := &stack{router: embed.Router(d.router(s.cli.Password))}
+	st := &devCluster{router: embed.Router(d.router(s.cli.Password))}
 	defer st.turnOff()
 	if err := st.start(d); err != nil {
 		return err
 	}
 	at := addresses{Clients: st.router.ClientsAddr(), Servers: st.router.ServersAddr(), Ops: st.router.OpsAddr(), Data: d.Data}
-	if err := s.show(at, func() { tableAddresses(s.out, at, d.NumberOfServers) }); err != nil {
+	if err := s.show(at, func() { printAddresses(s.out, at, d.NumberOfServers) }); err != nil {
 		return err
 	}
 	err := st.wait(s.ctx, func(ctx context.Context) {
@@ -58,7 +59,7 @@ func (d *devCmd) router(password string) embed.RouterConfig {
 	}
 }
 
-func (st *stack) start(d *devCmd) error {
+func (st *devCluster) start(d *devCmd) error {
 	if err := st.router.Start(); err != nil {
 		return err
 	}
@@ -74,9 +75,9 @@ func (st *stack) start(d *devCmd) error {
 	return nil
 }
 
-// wait returns nil when the context ends, or the error of a part that failed. It runs meanwhile
-// beside.
-func (st *stack) wait(ctx context.Context, meanwhile func(context.Context)) error {
+// wait returns nil when the context is canceled, or the error of a node that failed. It runs meanwhile
+// concurrently.
+func (st *devCluster) wait(ctx context.Context, meanwhile func(context.Context)) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		meanwhile(ctx)
@@ -89,15 +90,15 @@ func (st *stack) wait(ctx context.Context, meanwhile func(context.Context)) erro
 	return group.Wait()
 }
 
-// turnOff stops the router first, so that servers answer until no client waits any more.
-func (st *stack) turnOff() {
+// turnOff stops the router first, so that the servers keep responding until no client is waiting.
+func (st *devCluster) turnOff() {
 	st.router.TurnOff()
 	for _, s := range st.servers {
 		s.TurnOff()
 	}
 }
 
-// addresses is where the parts of a stack are.
+// addresses holds the listen addresses and the data directory of a devCluster.
 type addresses struct {
 	Clients string `json:"clients"`
 	Servers string `json:"servers"`
@@ -105,9 +106,9 @@ type addresses struct {
 	Data    string `json:"data"`
 }
 
-func tableAddresses(out io.Writer, a addresses, servers int) {
+func printAddresses(out io.Writer, a addresses, servers int) {
 	fmt.Fprintf(out, "a router with %d servers on %s\n", servers, a.Data)
-	columns(out, func(w io.Writer) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintf(w, "clients\t%s\n", a.Clients)
 		fmt.Fprintf(w, "servers\t%s\n", a.Servers)
 		if a.Ops != "" {

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// dsctl runs the program against a router and gives what it wrote and its exit status.
+// dsctl runs the program against a router, and returns its output and exit status.
 func dsctl(addr string, args ...string) (stdout, stderr string, status int) {
 	var out, notes bytes.Buffer
 	status = run(context.Background(), append([]string{"--addr", addr}, args...), &out, &notes)
@@ -51,7 +51,7 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-func scripted(t *testing.T) *fakerouter.Router {
+func scriptedRouter(t *testing.T) *fakerouter.Router {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	r.Answer("DS SERVERS", []any{
 		server(0, "in-sync", 0, int64(3812), "6f1d8c3b5e2a4f70911c0a7be4d2953a"),
@@ -95,7 +95,7 @@ func converged(yes int64) fakerouter.Map {
 }
 
 func TestRendering(t *testing.T) {
-	r := scripted(t)
+	r := scriptedRouter(t)
 	r.Answer("DS KEYS", fakerouter.Map{{"keys", []any{"b", "a", "not\nprintable", ""}}, {"complete", int64(1)}})
 	for name, args := range map[string][]string{
 		"servers": {"servers"}, "why": {"why", "user:1"}, "why-buffered": {"why", "late"},
@@ -112,7 +112,7 @@ func TestRendering(t *testing.T) {
 }
 
 func TestConvergedExitStatus(t *testing.T) {
-	r := scripted(t)
+	r := scriptedRouter(t)
 	r.Answer("DS CONVERGED", converged(0))
 	out, _, status := dsctl(r.Addr(), "converged")
 	if status != exitNo || !strings.Contains(out, "no") {
@@ -124,7 +124,7 @@ func TestConvergedExitStatus(t *testing.T) {
 }
 
 func TestConvergedWaits(t *testing.T) {
-	r := scripted(t)
+	r := scriptedRouter(t)
 	asked := 0
 	r.Answer("DS CONVERGED", func() any {
 		if asked++; asked < 5 {
@@ -199,14 +199,14 @@ func TestMayStop(t *testing.T) {
 	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but no router leads") {
 		t.Errorf("without a leader: %s", notes)
 	}
-	old := scripted(t)
+	old := scriptedRouter(t)
 	if _, notes, status := dsctl(old.Addr(), "may-stop", "server-0"); status != exitFailed || !strings.Contains(notes, "of a release that does not tell") {
 		t.Errorf("of a router of release 0.1.0: status %d, %s", status, notes)
 	}
 }
 
 func TestKeysTellsThatSomeAreHidden(t *testing.T) {
-	r := scripted(t)
+	r := scriptedRouter(t)
 	r.Answer("DS KEYS", fakerouter.Map{{"keys", []any{"a"}}, {"complete", int64(0)}})
 	out, notes, status := dsctl(r.Addr(), "keys", "--db", "3")
 	if status != exitOK || out != "a\n" || !strings.Contains(notes, "may be more") {
@@ -219,17 +219,17 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobody := l.Addr().String()
+	closedAddr := l.Addr().String()
 	_ = l.Close()
 	protected := fakerouter.StartProtected(t, "127.0.0.1:0", "secret")
-	busy := scripted(t)
+	busy := scriptedRouter(t)
 	busy.Answer("DS SERVERS", fakerouter.Error("BUSY a limit is reached"))
 	for _, c := range []struct {
 		addr, want string
 		args       []string
 	}{
-		{nobody, "no router answers at " + nobody, []string{"--timeout", "50ms", "servers"}},
-		{nobody, "no router answers at " + nobody, []string{"--timeout", "50ms", "converged", "--wait"}},
+		{closedAddr, "no router answers at " + closedAddr, []string{"--timeout", "50ms", "servers"}},
+		{closedAddr, "no router answers at " + closedAddr, []string{"--timeout", "50ms", "converged", "--wait"}},
 		{protected.Addr(), "--password-file", []string{"servers"}},
 		{protected.Addr(), "--password-file", []string{"backup", "-"}},
 		{busy.Addr(), "BUSY a limit is reached", []string{"servers"}},
@@ -251,7 +251,7 @@ func TestPasswordAndEnvironment(t *testing.T) {
 		t.Errorf("status %d: %s", status, notes.String())
 	}
 
-	// In the router's container its own settings tell the password.
+	// In the router's container its own settings provide the password.
 	t.Setenv("DS_PASSWORD", "")
 	t.Setenv("DS_REQUIREPASS", "")
 	file := filepath.Join(t.TempDir(), "password")
@@ -286,14 +286,14 @@ func TestHelpVersionAndUsage(t *testing.T) {
 	}
 }
 
-// A note is a writer that tells when a text has passed.
-type note struct {
+// watchWriter is a buffer that closes passed once text has been written to it.
+type watchWriter struct {
 	bytes.Buffer
 	text   string
 	passed chan struct{}
 }
 
-func (n *note) Write(p []byte) (int, error) {
+func (n *watchWriter) Write(p []byte) (int, error) {
 	before := strings.Contains(n.String(), n.text)
 	_, _ = n.Buffer.Write(p)
 	if !before && strings.Contains(n.String(), n.text) {
@@ -302,13 +302,13 @@ func (n *note) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// dev runs a stack on a folder until f returns.
+// dev runs dsctl dev on a directory until f returns.
 func dev(t *testing.T, dir string, f func(addr string)) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var out bytes.Buffer
-	notes := &note{text: "in sync", passed: make(chan struct{})}
+	notes := &watchWriter{text: "in sync", passed: make(chan struct{})}
 	status := make(chan int)
 	go func() {
 		status <- run(ctx, []string{"dev", "--json", "--data", dir, "--clients", "127.0.0.1:0"}, &out, notes)
@@ -350,7 +350,7 @@ func TestDev(t *testing.T) {
 	})
 	dev(t, dir, func(addr string) {
 		if out, notes, _ := dsctl(addr, "keys"); out != "k\n" {
-			t.Errorf("the second time there is %q %s", out, notes)
+			t.Errorf("keys after a restart: %q %s", out, notes)
 		}
 	})
 }

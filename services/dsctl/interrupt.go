@@ -12,8 +12,8 @@ import (
 // system call such as a read from a pipe or a write to a stalled one does not.
 const stopGrace = time.Second
 
-// graceOf returns how long the command may take to stop. Zero means that it decides itself.
-func graceOf(command string) time.Duration {
+// gracePeriod returns how long the command may take to stop. Zero means no limit.
+func gracePeriod(command string) time.Duration {
 	switch command {
 	case "copy": // the signal starts its cutover
 		return 0
@@ -23,8 +23,8 @@ func graceOf(command string) time.Duration {
 	return stopGrace
 }
 
-// runInterruptibly returns the exit status of command. If the context has ended and command has not returned
-// within grace, it is left behind, and the caller must end the process.
+// runInterruptibly returns the exit status of command. If command has not returned within grace after the
+// context is canceled, it is abandoned, and the caller must exit the process.
 func runInterruptibly(ctx context.Context, grace time.Duration, stderr io.Writer, command func() int) int {
 	if grace == 0 {
 		return command()
@@ -41,20 +41,20 @@ func runInterruptibly(ctx context.Context, grace time.Duration, stderr io.Writer
 		return s
 	case <-time.After(grace):
 	}
-	told := make(chan struct{})
+	written := make(chan struct{})
 	go func() { // standard error may be the stalled pipe
-		defer close(told)
+		defer close(written)
 		fmt.Fprintln(stderr, "dsctl: interrupted")
 	}()
 	select {
-	case <-told:
+	case <-written:
 	case <-time.After(stopGrace):
 	}
 	return exitFailed
 }
 
-// cancelOnHangup returns a context that ends with standard input, if deploy/dsctl has asked for that.
-// "docker exec" does not pass signals on, but it closes the input when it is ended.
+// cancelOnHangup returns a context that is canceled when standard input closes, if deploy/dsctl has
+// requested that. "docker exec" does not forward signals, but it closes the input when it is killed.
 func cancelOnHangup(ctx context.Context) context.Context {
 	if os.Getenv("DS_STOP_WITH_STDIN") == "" {
 		return ctx

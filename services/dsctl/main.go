@@ -1,5 +1,5 @@
-// Command dsctl owns the view into a store from a terminal. It can also run a whole one in a
-// folder.
+// Command dsctl is the command-line tool for operators. It inspects, resizes, backs up and migrates a
+// store, and can run a development cluster in one process.
 package main
 
 import (

@@ -17,10 +17,10 @@ type mayStopCmd struct {
 	Every   time.Duration `help:"How often --wait asks." default:"200ms" hidden:""`
 }
 
-// verdict is the answer.
+// verdict is the output of dsctl may-stop.
 type verdict struct {
 	MayStop bool     `json:"may-stop"`
-	Why     []string `json:"why"` // not
+	Why     []string `json:"why"` // reasons not to stop
 }
 
 func (m *mayStopCmd) Run(s *session) error {
@@ -30,8 +30,8 @@ func (m *mayStopCmd) Run(s *session) error {
 	if !router && (!named || err != nil) {
 		return fmt.Errorf("%q is no program: name router, or a server, such as server-0", m.Program)
 	}
-	return s.connected(0, m.Wait, func(ctx context.Context, c *client.Client) error {
-		v, err := latest(ctx, m.Wait, m.Every, func(ctx context.Context) (verdict, error) {
+	return s.withClient(0, m.Wait, func(ctx context.Context, c *client.Client) error {
+		v, err := pollUntil(ctx, m.Wait, m.Every, func(ctx context.Context) (verdict, error) {
 			if router {
 				return mayStopRouter(ctx, c.Routers, m.Program)
 			}
@@ -39,16 +39,16 @@ func (m *mayStopCmd) Run(s *session) error {
 			if err != nil {
 				return verdict{}, err
 			}
-			return judge(list, number)
+			return mayStopServer(list, number)
 		}, func(v verdict) bool { return v.MayStop })
 		if err != nil {
 			return err
 		}
-		return m.tell(s, v)
+		return m.report(s, v)
 	})
 }
 
-func (m *mayStopCmd) tell(s *session, v verdict) error {
+func (m *mayStopCmd) report(s *session, v verdict) error {
 	if !v.MayStop {
 		s.status = exitNo
 	}
@@ -61,8 +61,8 @@ func (m *mayStopCmd) tell(s *session, v verdict) error {
 	})
 }
 
-// judge says whether the server of that number may stop.
-func judge(list []client.Server, number int) (v verdict, err error) {
+// mayStopServer decides whether the given server can stop without affecting clients.
+func mayStopServer(list []client.Server, number int) (v verdict, err error) {
 	byNumber := map[int]*client.Server{}
 	for i := range list {
 		byNumber[list[i].Number] = &list[i]
@@ -76,13 +76,14 @@ func judge(list []client.Server, number int) (v verdict, err error) {
 	}
 	v = verdict{MayStop: len(*s.StopAfter) == 0, Why: []string{}}
 	for _, n := range *s.StopAfter {
-		v.Why = append(v.Why, lacks(byNumber[n], n == number))
+		v.Why = append(v.Why, describeBlocker(byNumber[n], n == number))
 	}
 	return v, nil
 }
 
-// lacks says why a server can't stand in for another one, or for itself.
-func lacks(s *client.Server, itself bool) string {
+// describeBlocker explains why s can't cover for the stopping server. itself means that s is the stopping
+// server.
+func describeBlocker(s *client.Server, itself bool) string {
 	switch {
 	case itself:
 		return "some of its keys have no other copy"

@@ -15,7 +15,7 @@ import (
 	"github.com/distributedstorage/ds/client"
 )
 
-// unknown is what stands for a thing that only a server that is away could tell.
+// unknown is printed for a value that is unavailable because its server is down.
 const unknown = "?"
 
 // show writes v as JSON, or calls table, which writes to s.out. It fails if the output could not be written.
@@ -53,14 +53,14 @@ func encodeKeys(keys client.Keys) jsonKeys {
 	return j
 }
 
-func columns(out io.Writer, rows func(w io.Writer)) {
+func printTable(out io.Writer, rows func(w io.Writer)) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	rows(w)
 	_ = w.Flush()
 }
 
-func tableServers(out io.Writer, list []client.Server) {
-	columns(out, func(w io.Writer) {
+func printServers(out io.Writer, list []client.Server) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintln(w, "SERVER\tSTATE\tOWED\tKEYS\tMEMORY\tDISK\tSTORE\tSINCE")
 		for _, s := range list {
 			store := "never seen"
@@ -77,41 +77,41 @@ func tableServers(out io.Writer, list []client.Server) {
 			if s.Full {
 				state += ", full"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", named(s.Number, s.Zone), state, s.Owed, known(s.Keys, ""), known(s.Memory, "%"), known(s.Disk, "%"),
-				store, moment(s.Since))
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), state, s.Owed, formatOptional(s.Keys, ""), formatOptional(s.Memory, "%"), formatOptional(s.Disk, "%"),
+				store, formatTime(s.Since))
 		}
 	})
 }
 
-// named is a server's number, with its zone if it has one.
-func named(number int, zone *string) string {
+// serverLabel returns a server's number, with its zone if it has one.
+func serverLabel(number int, zone *string) string {
 	if zone == nil {
 		return strconv.Itoa(number)
 	}
 	return fmt.Sprintf("%d (%s)", number, *zone)
 }
 
-// known is a number with its unit, or unknown.
-func known(n *int64, unit string) string {
+// formatOptional formats a number with its unit, or returns unknown for nil.
+func formatOptional(n *int64, unit string) string {
 	if n == nil {
 		return unknown
 	}
 	return strconv.FormatInt(*n, 10) + unit
 }
 
-func tableWhy(out io.Writer, key string, db int, why client.Why) {
+func printWhy(out io.Writer, key string, db int, why client.Why) {
 	fmt.Fprintf(out, "key %s of database %d, home server %d\n", strconv.Quote(key), db, why.Home)
 	if why.Buffered {
 		fmt.Fprintln(out, "its newest record waits in the router's buffer: no server has confirmed it")
 	}
-	columns(out, func(w io.Writer) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintln(w, "SERVER\tSTATE\tKIND\tVERSION\tCHECKSUM\tOWED")
 		for _, c := range why.Copies {
 			owed := "no"
 			if c.Owed {
 				owed = "yes"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", named(c.Server, c.Zone), c.State, orUnknown(c.Kind), orUnknown(c.Version), orUnknown(c.Checksum), owed)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(c.Server, c.Zone), c.State, orUnknown(c.Kind), orUnknown(c.Version), orUnknown(c.Checksum), owed)
 		}
 	})
 }
@@ -123,18 +123,18 @@ func orUnknown(s *string) string {
 	return *s
 }
 
-func tableConverged(out io.Writer, c client.Convergence) {
+func printConverged(out io.Writer, c client.Convergence) {
 	answer := "no"
 	if c.Converged {
 		answer = "yes"
 	}
-	columns(out, func(w io.Writer) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintln(w, "CONVERGED\tOWED\tDIRTY\tBUFFERED\tPROVED")
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", answer, c.Owed, c.Dirty, c.Buffered, moment(c.ProvedAt))
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", answer, c.Owed, c.Dirty, c.Buffered, formatTime(c.ProvedAt))
 	})
 }
 
-// listKeys writes a key a line, in order, quoted where it would not be readable.
+// listKeys prints the keys sorted, one per line, and quotes those that are empty or need escaping.
 func listKeys(out io.Writer, keys client.Keys) {
 	list := slices.Clone(keys.Keys)
 	slices.Sort(list)
@@ -146,8 +146,8 @@ func listKeys(out io.Writer, keys client.Keys) {
 	}
 }
 
-// moment is a time in UTC, to the second.
-func moment(ms int64) string {
+// formatTime formats Unix milliseconds as RFC 3339 in UTC.
+func formatTime(ms int64) string {
 	if ms == 0 {
 		return "never"
 	}

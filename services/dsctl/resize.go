@@ -25,7 +25,7 @@ type resizeCmd struct {
 	Every       time.Duration `help:"How often it looks." default:"500ms" hidden:""`
 }
 
-// Run wishes for another number of servers or copies, or tells how far the last wish is.
+// Run sets a new target layout, or shows the progress towards the current one.
 func (r *resizeCmd) Run(s *session) error {
 	changes := r.Servers != nil || r.Duplication != nil || r.Without != nil
 	switch {
@@ -37,46 +37,48 @@ func (r *resizeCmd) Run(s *session) error {
 		return errors.New("--plan needs to know what for: a number of servers, --duplication or --without")
 	}
 	var size client.Size
-	err := s.connected(0, false, func(ctx context.Context, c *client.Client) (err error) {
-		var wish []string
+	err := s.withClient(0, false, func(ctx context.Context, c *client.Client) (err error) {
+		var args []string
 		if r.Stop {
-			wish = []string{"STOP"}
+			args = []string{"STOP"}
 		} else if changes {
 			if size, err = c.Resize(ctx); err != nil {
 				return err
 			}
-			wish = r.wish(size)
-			r.noteStrangers(s.notes, size)
+			args = r.targetArgs(size)
+			r.warnUnknownServers(s.notes, size)
 		}
-		size, err = c.Resize(ctx, wish...)
+		size, err = c.Resize(ctx, args...)
 		return err
 	})
 	if err != nil {
-		return refused(err)
+		return unwrapRefusal(err)
 	}
 	if r.Plan {
-		return s.show(size, func() { tellPlan(s.out, size) })
+		return s.show(size, func() { printResizePlan(s.out, size) })
 	}
-	bar := newBar(s.notes, "copies")
+	bar := newProgressBar(s.notes, "copies")
 	bar.before = size.Done
 	if r.Wait {
 		err = r.follow(s, &size, bar, func() bool { return size.Left == 0 || size.Stopped })
-	} else if !changes && size.Left > 0 && !size.Stopped && size.Waits == "" { // its pace shows when something has moved
-		looks := 0
-		err = r.follow(s, &size, bar, func() bool { looks++; return size.Done > bar.before || size.Left == 0 || looks > 5 })
+		// sample briefly to estimate the rate
+	} else if !changes && size.Left > 0 && !size.Stopped && size.Waits == "" {
+		polls := 0
+		err = r.follow(s, &size, bar, func() bool { polls++; return size.Done > bar.before || size.Left == 0 || polls > 5 })
 	}
 	bar.end()
-	if err != nil && s.ctx.Err() == nil { // after Ctrl-C it goes on by itself
-		return refused(err)
+	if err != nil && s.ctx.Err() == nil { // rebalancing continues after Ctrl-C
+		return unwrapRefusal(err)
 	}
 	if r.Wait && size.Left > 0 {
 		s.status = exitNo
 	}
-	return s.show(size, func() { tellSize(s.out, size, bar.text(size.Done, size.Done+size.Left, time.Now())) })
+	return s.show(size, func() { printResizeProgress(s.out, size, bar.text(size.Done, size.Done+size.Left, time.Now())) })
 }
 
-// wish is what the router is asked for. Without a number of servers all else stays as it is.
-func (r *resizeCmd) wish(size client.Size) []string {
+// targetArgs returns the arguments of DS RESIZE. Without a server count, everything not given stays as it
+// is.
+func (r *resizeCmd) targetArgs(size client.Size) []string {
 	servers, without := size.Servers, size.Without
 	if r.Servers != nil {
 		servers, without = *r.Servers, ""
@@ -84,22 +86,22 @@ func (r *resizeCmd) wish(size client.Size) []string {
 	for _, n := range r.Without {
 		without = strings.TrimPrefix(without+","+strconv.Itoa(n), ",")
 	}
-	wish := []string{strconv.Itoa(servers)}
+	args := []string{strconv.Itoa(servers)}
 	if r.Duplication != nil {
-		wish = append(wish, "DUPLICATION", strconv.Itoa(*r.Duplication))
+		args = append(args, "DUPLICATION", strconv.Itoa(*r.Duplication))
 	}
 	if without != "" {
-		wish = append(wish, "WITHOUT", without)
+		args = append(args, "WITHOUT", without)
 	}
 	if r.Plan {
-		wish = append(wish, "PLAN")
+		args = append(args, "PLAN")
 	}
-	return wish
+	return args
 }
 
-// noteStrangers names numbers of --without that may be misspelt. They are no error: the same command must go
-// through twice.
-func (r *resizeCmd) noteStrangers(notes io.Writer, size client.Size) {
+// warnUnknownServers warns about numbers in --without that may be typos. They are not an error, because the
+// command must be idempotent.
+func (r *resizeCmd) warnUnknownServers(notes io.Writer, size client.Size) {
 	for _, n := range r.Without {
 		if n >= size.Servers && (r.Servers == nil || n >= *r.Servers) {
 			fmt.Fprintf(notes, "--without %d changes nothing: the store's servers end at %d\n", n, size.Servers-1)
@@ -107,16 +109,16 @@ func (r *resizeCmd) noteStrangers(notes io.Writer, size client.Size) {
 	}
 }
 
-// follow looks again and again until done says so, and shows how far it is. Each time it connects anew,
-// so that the router may restart meanwhile.
-func (r *resizeCmd) follow(s *session, size *client.Size, bar *bar, done func() bool) (err error) {
-	stopped := every(s.ctx, r.Every, func() bool {
+// follow polls and shows the progress until done returns true. It reconnects for each poll, so the router
+// may restart in between.
+func (r *resizeCmd) follow(s *session, size *client.Size, bar *progressBar, done func() bool) (err error) {
+	stopped := poll(s.ctx, r.Every, func() bool {
 		if done() {
 			return true
 		}
 		bar.show(size.Done, size.Done+size.Left)
-		err = s.connected(0, true, func(ctx context.Context, c *client.Client) (err error) {
-			*size, err = latest(ctx, true, r.Every, func(ctx context.Context) (client.Size, error) { return c.Resize(ctx) },
+		err = s.withClient(0, true, func(ctx context.Context, c *client.Client) (err error) {
+			*size, err = pollUntil(ctx, true, r.Every, func(ctx context.Context) (client.Size, error) { return c.Resize(ctx) },
 				func(client.Size) bool { return true })
 			return err
 		})
@@ -125,8 +127,8 @@ func (r *resizeCmd) follow(s *session, size *client.Size, bar *bar, done func() 
 	return cmp.Or(err, stopped)
 }
 
-// refused is the router's refusal in its own words.
-func refused(err error) error {
+// unwrapRefusal reduces an error reply to the router's own text.
+func unwrapRefusal(err error) error {
 	if !errors.Is(err, client.ErrRefused) {
 		return err
 	}
@@ -137,8 +139,8 @@ func refused(err error) error {
 	return errors.New(cmp.Or(text, err.Error()))
 }
 
-func tellPlan(out io.Writer, size client.Size) {
-	fmt.Fprintf(out, "%s of %s copies would move, about %s\n", health.Grouped(size.Left), health.Grouped(kv.Partitions*int64(size.Duplication+1)), sized(size.BytesLeft))
+func printResizePlan(out io.Writer, size client.Size) {
+	fmt.Fprintf(out, "%s of %s copies would move, about %s\n", health.Grouped(size.Left), health.Grouped(kv.Partitions*int64(size.Duplication+1)), formatSize(size.BytesLeft))
 	if size.Duplication == 0 {
 		fmt.Fprintln(out, "each key would be on one disk only")
 	}
@@ -147,7 +149,7 @@ func tellPlan(out io.Writer, size client.Size) {
 	}
 }
 
-func tellSize(out io.Writer, size client.Size, pace string) {
+func printResizeProgress(out io.Writer, size client.Size, progress string) {
 	fmt.Fprintf(out, "%d servers", size.Servers)
 	if size.Without != "" {
 		fmt.Fprintf(out, " without %s", size.Without)
@@ -164,5 +166,5 @@ func tellSize(out io.Writer, size client.Size, pace string) {
 	default:
 		fmt.Fprintln(out, "under way")
 	}
-	fmt.Fprintf(out, "%s; %s to go, about %s\n", pace, health.Grouped(size.Left), sized(size.BytesLeft))
+	fmt.Fprintf(out, "%s; %s to go, about %s\n", progress, health.Grouped(size.Left), formatSize(size.BytesLeft))
 }

@@ -16,7 +16,7 @@ func size(stopped, left, done int64, without, waits string) fakerouter.Map {
 func TestResize(t *testing.T) {
 	for _, c := range []struct {
 		args   string
-		asked  string // of the router, after it has told how it is
+		asked  string // arguments of the DS RESIZE that follows the status query
 		answer any
 		status int
 		says   string
@@ -55,7 +55,7 @@ func TestResize(t *testing.T) {
 	}
 }
 
-// Who waits sees the end though the router restarts; who only looks sees how fast it goes.
+// --wait survives a restart of the router. Without --wait the command shows the rate.
 func TestResizeIsFollowed(t *testing.T) {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	done := int64(0)

@@ -22,25 +22,26 @@ func (r *routersCmd) Run(s *session) error {
 	if r.Action == "lead" && r.Router < 0 {
 		return errors.New("which router is to lead? Give its number, as in: routers lead 1")
 	}
-	return s.connected(0, false, func(ctx context.Context, c *client.Client) error {
+	return s.withClient(0, false, func(ctx context.Context, c *client.Client) error {
 		if r.Action == "lead" {
-			return handOver(ctx, c, r.Router)
+			return transferLeadership(ctx, c, r.Router)
 		}
 		list, err := c.Routers(ctx)
 		if err != nil {
 			return err
 		}
-		return s.show(list, func() { tableRouters(s.out, list) })
+		return s.show(list, func() { printRouters(s.out, list) })
 	})
 }
 
-// handOver asks for a handover, and returns once that router leads. Connections break meanwhile.
-func handOver(ctx context.Context, c *client.Client, to int) error {
+// transferLeadership requests a leadership transfer, and returns once the given router is the leader.
+// Connections break during the transfer.
+func transferLeadership(ctx context.Context, c *client.Client, to int) error {
 	if err := c.Lead(ctx, to); err != nil {
 		return err
 	}
 	leader := -1
-	err := every(ctx, proofInterval, func() bool {
+	err := poll(ctx, proofInterval, func() bool {
 		list, err := c.Routers(ctx)
 		if err != nil {
 			return false
@@ -54,12 +55,12 @@ func handOver(ctx context.Context, c *client.Client, to int) error {
 	return nil
 }
 
-func tableRouters(out io.Writer, list []client.Router) {
+func printRouters(out io.Writer, list []client.Router) {
 	if len(list) == 0 {
 		fmt.Fprintln(out, "there is one router")
 		return
 	}
-	columns(out, func(w io.Writer) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintln(w, "ROUTER\tSTATE\tLACKS")
 		for _, r := range list {
 			lacks := fmt.Sprint(r.Lacks, " entries")
@@ -71,16 +72,16 @@ func tableRouters(out io.Writer, list []client.Router) {
 	})
 }
 
-// A router syncs at least twice a second. Of two syncs that are reported after a question, at least one has
-// started after it, or has just ended.
+// A router syncs at least twice a second. Of two syncs reported after a query, at least one started after
+// the query or had only just finished.
 const (
 	proofSyncs    = 2
 	proofTimeout  = 3 * time.Second
 	proofInterval = 100 * time.Millisecond
 )
 
-// mayStopRouter judges a router: router-1, or router for the only one and the first. It may stop if the
-// other two prove now that they reach each other and can sync.
+// mayStopRouter decides whether a router can stop. name is such as router-1, or router for the only or the
+// first one. It may stop if the other two prove now that they reach each other and can sync.
 func mayStopRouter(ctx context.Context, routers func(context.Context) ([]client.Router, error), name string) (v verdict, err error) {
 	first, err := routers(ctx)
 	if err != nil && !errors.Is(err, client.ErrRefused) { // release 0.1.0 does not know the command
@@ -99,12 +100,12 @@ func mayStopRouter(ctx context.Context, routers func(context.Context) ([]client.
 	proofCtx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	var failed error
-	_ = every(proofCtx, proofInterval, func() bool { // without the proof, v says what is missing
+	_ = poll(proofCtx, proofInterval, func() bool { // without the proof, v lists the missing conditions
 		var now []client.Router
 		if now, failed = routers(ctx); failed != nil {
 			return true
 		}
-		v.Why = findUnfit(now, number)
+		v.Why = findUnavailable(now, number)
 		if len(v.Why) > 0 {
 			return true
 		}
@@ -118,8 +119,8 @@ func mayStopRouter(ctx context.Context, routers func(context.Context) ([]client.
 	return v, failed
 }
 
-// findUnfit lists the routers other than the stopping one that cannot stand in for it.
-func findUnfit(list []client.Router, stopping int) (why []string) {
+// findUnavailable lists the routers, other than the stopping one, that are neither leader nor follower.
+func findUnavailable(list []client.Router, stopping int) (why []string) {
 	for _, r := range list {
 		if r.Number != stopping && r.State != client.Leads && r.State != client.Follows {
 			why = append(why, fmt.Sprintf("router %d is %s", r.Number, r.State))
@@ -128,8 +129,8 @@ func findUnfit(list []client.Router, stopping int) (why []string) {
 	return why
 }
 
-// findUnproved lists what the remaining routers have not proved between two replies to DS ROUTERS. A router of
-// release 0.2.0 cannot prove anything, and is judged by its state alone.
+// findUnproved lists the conditions that the remaining routers have not proved between two replies to DS
+// ROUTERS. A router of release 0.2.0 can't prove anything, so only its state is checked.
 func findUnproved(first, now []client.Router, stopping int) []string {
 	why := []string{}
 	for n, r := range now {

@@ -19,7 +19,7 @@ type scrubCmd struct {
 // Run starts a scrub pass and waits for it, or shows the state of the scrub.
 func (c *scrubCmd) Run(s *session) error {
 	var state client.Scrub
-	err := s.connected(0, false, func(ctx context.Context, router *client.Client) (err error) {
+	err := s.withClient(0, false, func(ctx context.Context, router *client.Client) (err error) {
 		if c.Status {
 			state, err = router.Scrub(ctx)
 		} else {
@@ -28,7 +28,7 @@ func (c *scrubCmd) Run(s *session) error {
 		return err
 	})
 	if err != nil {
-		return refused(err)
+		return unwrapRefusal(err)
 	}
 	switch pass := state.Current.Number; {
 	case c.NoWait:
@@ -38,7 +38,7 @@ func (c *scrubCmd) Run(s *session) error {
 		}
 	default:
 		if err := c.waitForPass(s, &state); err != nil && s.ctx.Err() == nil { // the pass continues after Ctrl-C
-			return refused(err)
+			return unwrapRefusal(err)
 		}
 		if state.Last.Number < pass || state.Last.Unrepaired > 0 {
 			s.status = exitNo
@@ -50,10 +50,10 @@ func (c *scrubCmd) Run(s *session) error {
 // waitForPass updates state until its current pass or a later one is complete, or --timeout is over.
 func (c *scrubCmd) waitForPass(s *session, state *client.Scrub) error {
 	pass, noted := state.Current.Number, ""
-	bar := newBar(s.notes, "copies")
+	bar := newProgressBar(s.notes, "copies")
 	defer bar.end()
-	return s.connected(0, true, func(ctx context.Context, router *client.Client) error {
-		_, err := latest(ctx, true, c.Every, router.Scrub, func(now client.Scrub) bool {
+	return s.withClient(0, true, func(ctx context.Context, router *client.Client) error {
+		_, err := pollUntil(ctx, true, c.Every, router.Scrub, func(now client.Scrub) bool {
 			if *state = now; now.Waits != "" && now.Waits != noted {
 				bar.note("the pass can't complete while " + now.Waits)
 				noted = now.Waits
@@ -85,5 +85,5 @@ func printScrub(out io.Writer, s *client.Scrub) {
 
 func describePass(p *client.ScrubPass) string {
 	return fmt.Sprintf("%s values (%s) verified, %s repaired, %s still corrupt",
-		health.Grouped(p.Values), sized(p.Bytes), health.Grouped(p.Repaired), health.Grouped(p.Unrepaired))
+		health.Grouped(p.Values), formatSize(p.Bytes), health.Grouped(p.Repaired), health.Grouped(p.Unrepaired))
 }

@@ -18,27 +18,27 @@ type statusCmd struct {
 	Ops string `help:"The router's port for operators (host:port), or several with commas. Without it: 8400 of the host in --addr, if that has port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
 }
 
-// Run says how the store is.
+// Run prints the store's health report.
 func (c *statusCmd) Run(s *session) error {
 	if c.Ops == "" {
 		var usual bool
-		if c.Ops, usual = opsBeside(s.cli.Addr); !usual {
+		if c.Ops, usual = defaultOpsAddr(s.cli.Addr); !usual {
 			return fmt.Errorf("status asks the port for operators of the router at %s: give its address with --ops or DS_OPS", s.cli.Addr)
 		}
 	}
-	r, err := c.ask(s)
+	r, err := c.fetchReport(s)
 	if err != nil {
 		return fmt.Errorf("the router does not answer at %s: start it, or give the address of its port for operators with --ops or DS_OPS\n  (%w)", c.Ops, err)
 	}
 	if r.Level == health.Needy || r.Level == health.Failing {
 		s.status = exitNo
 	}
-	return s.show(r, func() { tableStatus(s.out, r) })
+	return s.show(r, func() { printStatus(s.out, r) })
 }
 
-// opsBeside is the usual port for operators of a router that has the usual one for clients. Beside
-// another one, port 8400 may well be that of another store.
-func opsBeside(clients string) (ops string, usual bool) {
+// defaultOpsAddr derives the ops addresses from client addresses that use the default port. It fails for
+// any other client port, since port 8400 of that host may belong to a different store.
+func defaultOpsAddr(clients string) (ops string, usual bool) {
 	var list []string
 	for _, addr := range endpoint.Split(clients) {
 		host, usual := strings.CutSuffix(addr, ":6379")
@@ -50,8 +50,8 @@ func opsBeside(clients string) (ops string, usual bool) {
 	return strings.Join(list, ","), true
 }
 
-// ask returns the report of the first router that answers. The routers share --timeout.
-func (c *statusCmd) ask(s *session) (r *health.Report, err error) {
+// fetchReport returns the report of the first router that responds. The routers share --timeout.
+func (c *statusCmd) fetchReport(s *session) (r *health.Report, err error) {
 	addrs := endpoint.Split(c.Ops)
 	for _, addr := range addrs {
 		if r, err = fetchStatus(s.ctx, addr, s.cli.Timeout/time.Duration(len(addrs))); err == nil {
@@ -68,19 +68,19 @@ func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *he
 	if err != nil {
 		return nil, err
 	}
-	answer, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
+	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(request)
 	if err != nil {
 		return nil, err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: it is a server, or a router of an earlier release", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: it is a server, or a router of an earlier release", response.Status)
 	}
 	r = new(health.Report)
-	return r, json.NewDecoder(io.LimitReader(answer.Body, 1<<20)).Decode(r)
+	return r, json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(r)
 }
 
-func tableStatus(out io.Writer, r *health.Report) {
+func printStatus(out io.Writer, r *health.Report) {
 	printProblem(out, r.Say, r.About)
 	for _, p := range r.Problems[min(1, len(r.Problems)):] { // the first one is the verdict
 		fmt.Fprintln(out)
@@ -90,17 +90,17 @@ func tableStatus(out io.Writer, r *health.Report) {
 		fmt.Fprintln(out)
 		printProblem(out, "Warning: "+w.Say, w.About)
 	}
-	slowest := ""
+	p99 := ""
 	if r.P99 > 0 {
-		slowest = fmt.Sprintf(" · p99 %.1f ms", r.P99)
+		p99 = fmt.Sprintf(" · p99 %.1f ms", r.P99)
 	}
-	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n", health.Grouped(r.Keys), health.Grouped(int64(r.Commands+0.5)), slowest,
+	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n", health.Grouped(r.Keys), health.Grouped(int64(r.Commands+0.5)), p99,
 		health.Grouped(int64(r.Clients)), r.Version, health.Span(r.Up))
 	if r.Scrub != nil {
 		fmt.Fprintln(out, r.Scrub.Describe(r.Now))
 	}
 	fmt.Fprintln(out)
-	columns(out, func(w io.Writer) {
+	printTable(out, func(w io.Writer) {
 		fmt.Fprintln(w, "SERVER\tSTATE\tKEYS\tMEMORY\tDISK\tOWED")
 		for i := range r.Servers {
 			s := &r.Servers[i]
@@ -108,20 +108,20 @@ func tableStatus(out io.Writer, r *health.Report) {
 			if s.Keys != nil {
 				keys = health.Grouped(*s.Keys)
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", named(s.Number, s.Zone), s.State, keys, known(s.Memory, " %"), known(s.Disk, " %"), health.Grouped(s.Owed))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), s.State, keys, formatOptional(s.Memory, " %"), formatOptional(s.Disk, " %"), health.Grouped(s.Owed))
 		}
 	})
 }
 
 func printProblem(out io.Writer, say, about string) {
 	fmt.Fprintf(out, "%s.\n", say)
-	for _, line := range wrapped(about, 72) {
+	for _, line := range wrapText(about, 72) {
 		fmt.Fprintln(out, line)
 	}
 }
 
-// wrapped breaks a text into lines.
-func wrapped(text string, width int) (lines []string) {
+// wrapText breaks text into lines of at most width bytes.
+func wrapText(text string, width int) (lines []string) {
 	line := ""
 	for word := range strings.FieldsSeq(text) {
 		if line != "" && len(line)+1+len(word) > width {

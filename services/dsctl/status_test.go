@@ -37,10 +37,10 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// Whoever names a router is never told how another one is.
+// Given the address of one router, dsctl must never report on another.
 func TestStatusFollowsTheAddress(t *testing.T) {
-	if ops, usual := opsBeside("db.example.com:6379"); ops != "db.example.com:8400" || !usual {
-		t.Errorf("it asks %s", ops)
+	if ops, usual := defaultOpsAddr("db.example.com:6379"); ops != "db.example.com:8400" || !usual {
+		t.Errorf("ops address is %s", ops)
 	}
 	at := embedtest.New(t, embed.RouterConfig{}).Router().ClientsAddr()
 	if _, notes, status := dsctl(at, "status"); status != exitFailed || !strings.Contains(notes, "at "+at+": give its address with --ops") {

@@ -11,7 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/transfer"
 )
 
-// stream is the name of standard output or input.
+// stream is the file name that stands for standard input or output.
 const stream = "-"
 
 type backupCmd struct {
@@ -21,13 +21,13 @@ type backupCmd struct {
 	Keep  int    `help:"Afterwards remove all but the latest so many files whose names differ in the date; 0 = none."`
 }
 
-// Run writes a backup. Its exit status is 1 if it may work later as it is.
+// Run writes a backup. The exit status is 1 if the same command may succeed later.
 func (b *backupCmd) Run(s *session) error {
 	path, err := b.path(time.Now())
 	if err != nil {
 		return err
 	}
-	bar := newBar(s.notes, "keys")
+	bar := newProgressBar(s.notes, "keys")
 	began := time.Now()
 	o := transfer.Options{Fast: b.Fast, Progress: bar.show, Note: bar.note}
 	var res transfer.Result
@@ -59,7 +59,7 @@ func (b *backupCmd) Run(s *session) error {
 	}
 	return s.show(res, func() {
 		fmt.Fprintf(s.out, "one moment, %s: %s keys, %s, %s. Writes were held for %s.\n", res.Moment.UTC().Format("2006-01-02 15:04:05 UTC"),
-			health.Grouped(res.Keys), sized(res.Bytes), time.Since(began).Round(100*time.Millisecond), res.Held.Round(time.Millisecond))
+			health.Grouped(res.Keys), formatSize(res.Bytes), time.Since(began).Round(100*time.Millisecond), res.Held.Round(time.Millisecond))
 	})
 }
 
@@ -71,7 +71,7 @@ type restoreCmd struct {
 
 // Run restores a file.
 func (r *restoreCmd) Run(s *session) error {
-	bar := newBar(s.notes, "keys")
+	bar := newProgressBar(s.notes, "keys")
 	res, err := transfer.Restore(s.ctx, s.address(), r.File, r.Replace, transfer.Options{StringsOnly: r.StringsOnly, Progress: bar.show, Note: bar.note})
 	bar.end()
 	if err != nil {

@@ -50,13 +50,13 @@ func TestBackupAndRestore(t *testing.T) {
 		}
 		store := redis.NewClient(&redis.Options{Addr: addr})
 		defer store.Close()
-		if told, err := store.ConfigGet(t.Context(), "backup-time").Result(); err != nil || len(told["backup-time"]) != 10 {
-			t.Errorf("the router was told %v, %v", told, err)
+		if setting, err := store.ConfigGet(t.Context(), "backup-time").Result(); err != nil || len(setting["backup-time"]) != 10 {
+			t.Errorf("backup-time is %v, %v", setting, err)
 		}
 	})
 	left, _ := filepath.Glob(in("2026*"))
 	if want := in("2026-01-02.rdb") + in("2026-01-02.txt") + in("2026-01.rdb"); strings.ReplaceAll(strings.Join(left, ""), in(today+".rdb"), "") != want {
-		t.Errorf("there is %q", left)
+		t.Errorf("files left: %q", left)
 	}
 	_, notes, status := dsctl("127.0.0.1:1", "--timeout", "300ms", "backup", in("x"))
 	if status != exitFailed || !strings.Contains(notes, "no router answers at 127.0.0.1:1") {
@@ -75,16 +75,16 @@ func TestProgress(t *testing.T) {
 		{300, 600, 900, "600 keys · 66 % · 10 a second · 30s left"},
 		{0, 999, 999, "999 keys · 100 % · 33 a second · 0s left"},
 	} {
-		b := bar{unit: "keys", before: c.before}
+		b := progressBar{unit: "keys", before: c.before}
 		if got := b.text(c.done, c.all, b.began.Add(30*time.Second)); got != c.want {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
-	if got := filled(1, 4) + filled(5, 4) + filled(1, 0); got != "[####------------] [################] " {
+	if got := drawBar(1, 4) + drawBar(5, 4) + drawBar(1, 0); got != "[####------------] [################] " {
 		t.Errorf("the bars are %q", got)
 	}
 	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1200: "1.2 KB", 1.25e9: "1.2 GB"} {
-		if got := sized(n); got != want {
+		if got := formatSize(n); got != want {
 			t.Errorf("%d: got %s, want %s", n, got, want)
 		}
 	}

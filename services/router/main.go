@@ -1,4 +1,5 @@
-// Command router owns the wiring of the router program.
+// Command router runs a router, alone or as a member of a raft group. It parses the settings, and starts
+// and stops the components in order.
 package main
 
 import (
@@ -40,8 +41,8 @@ func main() {
 	}
 }
 
-// program is a router alone, or one of three.
-func program(settings config.Router, log *zap.Logger, metrics prometheus.Registerer) interface {
+// newNode returns a single router, or a member of a raft group if --routers is set.
+func newNode(settings config.Router, log *zap.Logger, metrics prometheus.Registerer) interface {
 	ops.Probe
 	Start(context.Context) error
 	Wait(context.Context) error
@@ -55,31 +56,31 @@ func program(settings config.Router, log *zap.Logger, metrics prometheus.Registe
 }
 
 func serve(settings config.Router) error {
-	// 1. Signals, so that a stop during the start is orderly too.
+	// 1. Handle signals first, so that a stop during startup is graceful too.
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer cancel()
-	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // who started it, or reads its log, may go away
-	// 2. Go's memory limit from the container's, unless GOMEMLIMIT says otherwise. Log and metrics.
-	// Collecting garbage less often (GOGC) saves next to nothing.
-	_, _ = memlimit.Set(memlimit.WithRatio(0.8)) // the rest is for the kernel's caches, and for what the collector is late with
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // survive the exit of the parent or the log reader
+	// 2. Set Go's memory limit from the container's, unless GOMEMLIMIT is set. Raising GOGC saves almost
+	// nothing. Then set up logging and metrics.
+	_, _ = memlimit.Set(memlimit.WithRatio(0.8)) // the rest is for kernel caches and garbage collector lag
 	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()
 	settings.Tell(log, "router starts")
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	// 3. The operators' port first: it tells why the rest is not there yet. Off last.
-	r := program(settings, log, registry)
+	// 3. Open the ops port first, so that it can report startup progress. It closes last.
+	r := newNode(settings, log, registry)
 	port := ops.New(settings.Ops, r, registry)
 	if err := port.Start(); err != nil {
 		return err
 	}
 	defer port.TurnOff(context.WithoutCancel(ctx))
-	// 4. The journal, the core, the servers' port, the clients' port. Off in the reverse order.
+	// 4. Start the journal, the core, the server port and the client port. They stop in reverse order.
 	if err := r.Start(ctx); err != nil {
 		return err
 	}
 	defer r.TurnOff()
-	// 5. Until a signal, or a failure that only a restart can judge.
+	// 5. Run until a signal, or a failure that needs a restart.
 	return r.Wait(ctx)
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// TestMain is the program itself where the test below starts it.
+// TestMain runs the router itself when TestSecrets starts the test binary.
 func TestMain(m *testing.M) {
 	if os.Getenv("DS_TEST_PROGRAM") != "" {
 		main()
@@ -28,11 +28,11 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// All passwords of the test have this word.
+// Every password in the test contains this word.
 const word = "hunter"
 
-// No password is where others may read it. Each of these places is looked at after passwords of all kinds
-// were given in all ways, right and wrong.
+// TestSecrets checks that passwords don't leak. It sends right and wrong ones in every way, then searches
+// the process list, the log, the files and the replies.
 func TestSecrets(t *testing.T) {
 	dir := t.TempDir()
 	data, users := filepath.Join(dir, "data"), filepath.Join(dir, "users")
@@ -47,7 +47,7 @@ func TestSecrets(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	places := told(t, addr)
+	places := collectOutputs(t, addr)
 	list, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", cmd.Process.Pid))
 	if err != nil || !strings.Contains(string(list), "--requirepass") {
 		t.Errorf("the list of processes has %q, %v", list, err)
@@ -61,15 +61,15 @@ func TestSecrets(t *testing.T) {
 			t.Errorf("%s has a password, or nothing:\n%s", place, text)
 		}
 	}
-	private(t, data)
-	private(t, users)
+	checkPrivate(t, data)
+	checkPrivate(t, users)
 	if text, _ := os.ReadFile(users); strings.Contains(string(text), word) || !strings.Contains(string(text), "user app on #") {
 		t.Errorf("the file of users has\n%s", text)
 	}
 }
 
-// told gives passwords to a router, and collects what it tells its clients.
-func told(t *testing.T, addr string) map[string]string {
+// collectOutputs sends passwords to a router, and returns its replies and MONITOR output by source.
+func collectOutputs(t *testing.T, addr string) map[string]string {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: word + "1", MaxRetries: -1, DisableIdentity: true})
 	defer client.Close()
@@ -123,8 +123,8 @@ func told(t *testing.T, addr string) map[string]string {
 	return places
 }
 
-// private finds files that others may read.
-func private(t *testing.T, folder string) {
+// checkPrivate fails the test for each file that other users can access.
+func checkPrivate(t *testing.T, folder string) {
 	t.Helper()
 	err := filepath.WalkDir(folder, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

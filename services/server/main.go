@@ -1,4 +1,5 @@
-// Command server owns the boot of a server: its settings, its parts, their order.
+// Command server runs a storage server. It parses the settings, and starts and stops the components in
+// order.
 package main
 
 import (
@@ -38,14 +39,17 @@ func main() {
 }
 
 func serve(settings config.Server) error {
-	// 1. Signals, so that a stop during the start is orderly too.
+	// 1. Handle signals first, so that a stop during startup is graceful too.
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer cancel()
-	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // who started it, or reads its log, may go away
-	// 2. Go's memory limit from the server's, unless GOMEMLIMIT says otherwise. Log and metrics.
-	_, _ = memlimit.Set(memlimit.WithProvider(memlimit.Limit(uint64(settings.Memory))), memlimit.WithRatio(0.8)) // the rest is for the kernel's caches, and for what the collector is late with
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // survive the exit of the parent or the log reader
+	// 2. Set Go's memory limit from --max-memory, unless GOMEMLIMIT is set. Then set up logging and
+	// metrics.
+	// the rest is for kernel caches and garbage collector lag
+	_, _ = memlimit.Set(memlimit.WithProvider(memlimit.Limit(uint64(settings.Memory))), memlimit.WithRatio(0.8))
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(50) // the memory of keys has no pointers: a collection costs little, and garbage much
+		// the key index has no pointers, so collections are cheap and garbage is the larger cost
+		debug.SetGCPercent(50)
 	}
 	netpoll.Dedicate()
 	log := settings.Log.Logger()
@@ -53,18 +57,18 @@ func serve(settings config.Server) error {
 	settings.Tell(log, "server starts")
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	// 3. The operators' port first: it tells why the rest is not there yet. Off last.
+	// 3. Open the ops port first, so that it can report startup progress. It closes last.
 	s := server.New(server.FromSettings(settings, log, registry))
 	port := ops.New(settings.Ops, s, registry)
 	if err := port.Start(); err != nil {
 		return err
 	}
 	defer port.TurnOff(context.WithoutCancel(ctx))
-	// 4. The volume, then the link to the router, for ever. Off in the reverse order.
+	// 4. Open the volume, then keep a link to the router. They stop in reverse order.
 	if err := s.Start(ctx); err != nil {
 		return err
 	}
 	defer s.TurnOff()
-	// 5. Until a signal, or a failure of the volume, which only a restart can judge.
+	// 5. Run until a signal, or a volume failure that needs a restart.
 	return s.Wait(ctx)
 }

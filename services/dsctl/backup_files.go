@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// path is the name of the file, with the date in it.
+// path returns the name of the backup file, with %F replaced by the date.
 func (b *backupCmd) path(now time.Time) (string, error) {
 	if b.Keep < 0 || b.Keep > 0 && (strings.Count(b.File, "%F") != 1 || !strings.Contains(filepath.Base(b.File), "%F")) {
 		return "", errors.New("--keep needs a number above 0, and %F for the date once in the name of the file, not of a folder")

@@ -12,18 +12,18 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-// bar shows how far something is, on one line of a terminal. Elsewhere it shows only notes.
-type bar struct {
+// progressBar shows progress on one line of a terminal. On other outputs it prints only notes.
+type progressBar struct {
 	out      io.Writer
 	terminal bool
 	unit     string
-	before   int64 // what was done when it began
+	before   int64 // units that were already done at the start
 	began    time.Time
 	shown    time.Time
 }
 
-func newBar(out io.Writer, unit string) *bar {
-	return &bar{out: out, terminal: isTerminal(out), unit: unit, began: time.Now()}
+func newProgressBar(out io.Writer, unit string) *progressBar {
+	return &progressBar{out: out, terminal: isTerminal(out), unit: unit, began: time.Now()}
 }
 
 func isTerminal(out io.Writer) bool {
@@ -33,17 +33,17 @@ func isTerminal(out io.Writer) bool {
 
 const clearLine = "\r\x1b[K"
 
-func (b *bar) show(done, all int64) {
+func (b *progressBar) show(done, all int64) {
 	now := time.Now()
 	if !b.terminal || now.Sub(b.shown) < 200*time.Millisecond {
 		return
 	}
 	b.shown = now
-	fmt.Fprint(b.out, clearLine, filled(done, all), b.text(done, all, now))
+	fmt.Fprint(b.out, clearLine, drawBar(done, all), b.text(done, all, now))
 }
 
-// filled draws the part that is done. With the longest text behind it, the line has 80 columns.
-func filled(done, all int64) string {
+// drawBar returns the bar itself. With the longest text after it, the line is 80 columns wide.
+func drawBar(done, all int64) string {
 	const width = 16
 	if all <= 0 {
 		return ""
@@ -52,7 +52,7 @@ func filled(done, all int64) string {
 	return "[" + strings.Repeat("#", n) + strings.Repeat("-", width-n) + "] "
 }
 
-func (b *bar) text(done, all int64, now time.Time) string {
+func (b *progressBar) text(done, all int64, now time.Time) string {
 	text := health.Grouped(done) + " " + b.unit
 	if all > 0 {
 		text += fmt.Sprintf(" · %d %%", done*100/all)
@@ -64,19 +64,19 @@ func (b *bar) text(done, all int64, now time.Time) string {
 	return text
 }
 
-func (b *bar) note(text string) {
+func (b *progressBar) note(text string) {
 	b.end()
 	fmt.Fprintln(b.out, "dsctl: "+text)
 }
 
-func (b *bar) end() {
+func (b *progressBar) end() {
 	if b.terminal {
 		fmt.Fprint(b.out, clearLine)
 	}
 }
 
-// sized writes a size for people.
-func sized(n int64) string {
+// formatSize formats a byte count with a decimal unit.
+func formatSize(n int64) string {
 	units := []string{"B", "KB", "MB", "GB", "TB"}
 	size := float64(n)
 	for ; size >= 1000 && len(units) > 1; units = units[1:] {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
 // fakeDocker lists routers 2 and 1 as running. Its exec prints what it was given, and for a command that
@@ -24,6 +26,7 @@ esac
 
 // TestComposeWrapper runs deploy/dsctl while router 0 is down.
 func TestComposeWrapper(t *testing.T) {
+	difftest.Need(t, "bash", "bash")
 	dir := t.TempDir()
 	script, err := filepath.Abs("../../deploy/dsctl")
 	must(t, err)

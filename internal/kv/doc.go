@@ -1,6 +1,6 @@
-// Package kv owns the vocabulary of stored data: keys, versions, records, checksums.
+// Package kv defines the data model: keys, versions, records and checksums.
 //
-// A record is a value, or the mark of a delete (a tombstone), together with a version. Its head has
-// everything except the value. That is enough to say which of two records is newer. If a key has
-// versions 1 and 2, version 2 wins everywhere.
+// A record is a versioned value or tombstone (a delete marker). Its head holds all metadata except the
+// value, which is enough to order two records of a key. The record with the higher version wins on every
+// replica.
 package kv

@@ -2,17 +2,17 @@ package kv
 
 import "math"
 
-// GCHorizon describes records that a partition no longer needs: tombstones and expired records whose
-// writes are settled. A store removes them (Forget in replica.Store).
+// GCHorizon selects the records of a partition that can be garbage-collected: tombstones and expired
+// records whose writes are settled. A server's store removes them when it receives a Forget frame.
 type GCHorizon struct {
-	From, Through uint64 // Seq of the versions: From < Seq <= Through
-	Expired       int64  // Unix milliseconds: records that had expired by then
+	From, Through uint64 // version range: From < Version.Seq <= Through
+	Expired       int64  // Unix milliseconds; selects records that had expired by this time
 }
 
-// Everything is all records, whatever their versions and kinds.
+// Everything selects all records, regardless of version and kind.
 var Everything = GCHorizon{Through: math.MaxUint64, Expired: math.MaxInt64}
 
-// Has reports whether the record is among them.
+// Has reports whether the horizon selects the record.
 func (p GCHorizon) Has(h Head) bool {
 	return h.Exists() && p.From < h.Version.Seq && h.Version.Seq <= p.Through && (!h.LiveAt(p.Expired) || p == Everything)
 }

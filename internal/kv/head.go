@@ -6,18 +6,17 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Kind says whether a record holds a value or marks a delete.
+// Kind distinguishes a live record from a tombstone.
 type Kind uint8
 
-// The kinds, in order: if a tombstone and a live record have the same version, the tombstone wins
-// everywhere.
+// Record kinds, in order of precedence: a tombstone wins over a live record of the same version.
 const (
 	None      Kind = 0 // no record
 	Live      Kind = 1
 	Tombstone Kind = 2
 )
 
-// String is the kind's name in DS WHY, in logs and in traces.
+// String returns the name used in DS WHY, logs and traces.
 func (k Kind) String() string {
 	switch k {
 	case None:
@@ -30,7 +29,7 @@ func (k Kind) String() string {
 	return "invalid"
 }
 
-// Head is a record without its value: enough to order, compare and digest records.
+// Head is a record's metadata without its value. It is sufficient to order, compare and digest records.
 type Head struct {
 	Version  Version
 	Expiry   int64  // Unix milliseconds, 0 = never
@@ -45,8 +44,8 @@ const HeadSize = VersionSize + 8 + 8 + 4 + 1
 // Exists reports whether there is a record, live or tombstone.
 func (h Head) Exists() bool { return h.Kind != None }
 
-// Compare orders records by version, then kind, then checksum. So even two different records of one
-// version have the same winner everywhere. Any record is higher than none.
+// Compare orders records by version, then kind, then checksum, so that all replicas pick the same winner
+// even between different records of the same version. Any record is greater than a missing one.
 func (h Head) Compare(o Head) int {
 	if h.Kind == None || o.Kind == None {
 		switch {
@@ -75,40 +74,40 @@ func (h Head) Compare(o Head) int {
 	return 0
 }
 
-// Newer reports whether h wins over o, as version 2 does over version 1.
+// Newer reports whether h supersedes o.
 func (h Head) Newer(o Head) bool { return h.Compare(o) > 0 }
 
-// LiveAt reports whether clients can see the record at this moment (Unix milliseconds).
+// LiveAt reports whether the record is visible to clients at time ms (Unix milliseconds).
 func (h Head) LiveAt(ms int64) bool {
 	return h.Kind == Live && (h.Expiry == 0 || h.Expiry > ms)
 }
 
-// Deleted is a tombstone of the same version. It wins over the record.
+// Deleted returns a tombstone with the same version, which supersedes h.
 func (h Head) Deleted() Head {
 	return Head{Version: h.Version, Kind: Tombstone, Checksum: Checksum(Tombstone, 0, nil)}
 }
 
-// Used is what a server remembers of the use of a record: that a client read it, or that it was
-// written.
+// Usage holds the access statistics that a server keeps for a record, for LRU and LFU eviction. Client
+// reads and all writes count as accesses.
 type Used struct {
-	Idle  uint32 // seconds since then
-	Often uint8  // higher: more often
+	Idle  uint32 // seconds since the last access
+	Often uint8  // access frequency counter; higher is more frequent
 }
 
-// UsedSize is the length of an encoded Used in bytes.
+// UsageSize is the length of an encoded Usage in bytes.
 const UsedSize = 4 + 1
 
-// Append encodes u in UsedSize bytes.
+// Append encodes u in UsageSize bytes.
 func (u Used) Append(dst []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, u.Idle), u.Often)
 }
 
-// DecodeUsed reads what Append wrote. src must have at least UsedSize bytes.
+// DecodeUsage is the inverse of Usage.Append. src must have at least UsageSize bytes.
 func DecodeUsed(src []byte) Used {
 	return Used{Idle: binary.LittleEndian.Uint32(src), Often: src[4]}
 }
 
-// Checksum is the 64-bit checksum of a record: XXH3 over the value, seeded with kind and expiry.
+// Checksum returns the 64-bit checksum of a record: XXH3 over the value, seeded with kind and expiry.
 func Checksum(kind Kind, expiry int64, value []byte) uint64 {
 	return xxh3.HashSeed(value, uint64(expiry)<<2|uint64(kind))
 }
@@ -122,7 +121,7 @@ func (h Head) Append(dst []byte) []byte {
 	return append(dst, byte(h.Kind))
 }
 
-// DecodeHead reads what Append wrote. src must have at least HeadSize bytes.
+// DecodeHead is the inverse of Head.Append. src must have at least HeadSize bytes.
 func DecodeHead(src []byte) Head {
 	return Head{
 		Version:  DecodeVersion(src),

@@ -26,24 +26,24 @@ func HashKey(db DB, key []byte) Hash {
 	return Hash(xxh3.HashSeed(key, uint64(db)))
 }
 
-// Partition is the partition that the hash belongs to.
+// Partition returns the partition that the hash belongs to.
 func (h Hash) Partition() Partition { return Partition(h >> partitionShift) }
 
-// First is the lowest hash in the partition, where a listing of it begins.
+// First returns the lowest hash in the partition, where a scan of the partition starts.
 func (p Partition) First() Hash { return Hash(p) << partitionShift }
 
-// Cursor is a position in the listing of a partition, which is in the order of database, hash and
-// key. It is just after the key. Without a key it is before the first key of the hash.
+// Cursor is a position in a partition scan, which is ordered by database, hash and key. It points just
+// after Key or, if Key is empty, before the first key with that hash.
 type Cursor struct {
 	DB   DB
 	Hash Hash
 	Key  []byte
 }
 
-// Pass moves the cursor to just after a key. It copies the key.
+// Advance moves the cursor to just after the given key. It copies the key.
 func (c *Cursor) Pass(db DB, hash Hash, key []byte) {
 	if len(key) == 0 {
-		hash++ // a cursor without a key would be before it
+		hash++ // a cursor with an empty key would point before this key
 	}
 	c.DB, c.Hash, c.Key = db, hash, append(c.Key[:0], key...)
 }

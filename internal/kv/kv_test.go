@@ -60,7 +60,7 @@ func TestVersionText(t *testing.T) {
 	}
 }
 
-// With another hash, no key of an existing volume would be found any more.
+// Changing the hash would make every key on an existing volume unreachable.
 func TestPlacementIsFixed(t *testing.T) {
 	for _, c := range []struct {
 		db   DB
@@ -101,7 +101,7 @@ func TestChecksumCoversKindAndExpiry(t *testing.T) {
 		Checksum(Tombstone, 7, []byte("v")), Checksum(Live, 8, []byte("v")), Checksum(Live, 7, []byte("w")),
 	} {
 		if other == base {
-			t.Error("two different records have one checksum")
+			t.Error("two different records have the same checksum")
 		}
 	}
 }

@@ -7,31 +7,31 @@ import (
 
 // Version orders the writes to a key: a later write has a higher version.
 //
-// Versions do not depend on a clock. Each start of a router is an epoch, and its journal has the
-// epoch's number on disk before the router serves anybody. Within an epoch, writes are counted. So
-// no version is given out twice. And whatever an earlier start of the router left behind is older
-// than everything written now: version 3.1 (epoch 3, write 1) is newer than 2.999.
+// Versions do not depend on a clock. Each router start begins a new epoch, whose number is synced to the
+// journal before the router serves any client. Writes are counted within the epoch. Therefore no version is
+// assigned twice, and every record from an earlier epoch is older than any current write: version 3.1
+// (epoch 3, write 1) is newer than 2.999.
 type Version struct {
-	// Seq has the epoch in its upper bits and the count below: see First.
+	// Seq holds the epoch in its upper bits and the write counter in its lower bits. See First.
 	Seq uint64
-	// Router is the id of the router that made the version.
+	// Router is the ID of the router that assigned the version.
 	Router uint16
 }
 
-// countBits is the length of the count. A million writes a second use it up in 101 days.
+// countBits is the width of the write counter. At a million writes per second it lasts 101 days.
 const countBits = 43
 
-// counted is set in all versions of this form. Earlier releases used times, which are lower and so
-// count as older.
-const counted = 1 << 63
+// epochFormatBit is set in all epoch-based versions. Earlier releases used timestamps, which lack this bit
+// and therefore sort as older.
+const epochFormatBit = 1 << 63
 
-// First is the Seq just below the first version of an epoch.
-func First(epoch uint64) uint64 { return counted | epoch<<countBits }
+// First returns the Seq just below the first version of an epoch.
+func First(epoch uint64) uint64 { return epochFormatBit | epoch<<countBits }
 
 // VersionSize is the length of an encoded version in bytes.
 const VersionSize = 10
 
-// IsZero reports whether v is no version at all.
+// IsZero reports whether v is unset.
 func (v Version) IsZero() bool { return v == Version{} }
 
 // Compare orders versions by epoch and count, then by router.
@@ -54,18 +54,18 @@ func (v Version) Compare(w Version) int {
 // Less reports whether v is older than w.
 func (v Version) Less(w Version) bool { return v.Compare(w) < 0 }
 
-// Epoch is the epoch in which v was made; 0 if an earlier release made it.
+// Epoch returns the epoch in which v was assigned, or 0 for a timestamp version from an earlier release.
 func (v Version) Epoch() uint64 {
-	if v.Seq < counted {
+	if v.Seq < epochFormatBit {
 		return 0
 	}
-	return (v.Seq &^ counted) >> countBits
+	return (v.Seq &^ epochFormatBit) >> countBits
 }
 
-// String is the version as DS WHY shows it: epoch.count.router.
+// String formats v as DS WHY shows it: epoch.count.router.
 func (v Version) String() string {
 	count := v.Seq
-	if v.Seq >= counted {
+	if v.Seq >= epochFormatBit {
 		count &= 1<<countBits - 1
 	}
 	return strconv.FormatUint(v.Epoch(), 10) + "." + strconv.FormatUint(count, 10) + "." + strconv.FormatUint(uint64(v.Router), 10)
@@ -77,7 +77,7 @@ func (v Version) Append(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint16(dst, v.Router)
 }
 
-// DecodeVersion reads what Append wrote. src must have at least VersionSize bytes.
+// DecodeVersion is the inverse of Version.Append. src must have at least VersionSize bytes.
 func DecodeVersion(src []byte) Version {
 	return Version{Seq: binary.LittleEndian.Uint64(src), Router: binary.LittleEndian.Uint16(src[8:])}
 }

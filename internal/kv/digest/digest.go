@@ -4,17 +4,18 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Digest is a checksum over the records of one partition. Two copies with equal digests have equal
-// records, except with a chance of 1 in 2^64. It is a sum of hashes, so records can be added and
-// removed in any order. It covers what was written: version, kind, expiry and checksum. A record
-// that expires stays in it until it is removed.
+// Digest is a checksum over the records of one partition. Two replicas with equal digests hold equal
+// records, except with a probability of 1 in 2^64. It is a sum of hashes, so records can be added and
+// removed in any order. It covers version, kind, expiry and checksum. An expired record stays in the digest
+// until it is removed.
 type Digest struct {
 	Sum     uint64
-	Records uint32 // with tombstones (records of deletes)
+	Records uint32 // includes tombstones
 	Live    uint32
 }
 
-// Item is what one record adds to the sum: the XXH3 hash of its hash, database and encoded head.
+// Item returns a record's contribution to the sum: the XXH3 hash of its key hash, database and encoded
+// head.
 func Item(db kv.DB, hash kv.Hash, h kv.Head) uint64 {
 	expiry := uint64(h.Expiry)
 	return hash41(
@@ -27,7 +28,7 @@ func Item(db kv.DB, hash kv.Hash, h kv.Head) uint64 {
 	)
 }
 
-// Add adds a record. If h is no record, it adds nothing.
+// Add adds a record. It does nothing if h denotes a missing record.
 func (d *Digest) Add(db kv.DB, hash kv.Hash, h kv.Head) {
 	if !h.Exists() {
 		return
@@ -39,7 +40,7 @@ func (d *Digest) Add(db kv.DB, hash kv.Hash, h kv.Head) {
 	}
 }
 
-// Remove takes out a record that was added before.
+// Remove subtracts a record that was previously added.
 func (d *Digest) Remove(db kv.DB, hash kv.Hash, h kv.Head) {
 	if !h.Exists() {
 		return

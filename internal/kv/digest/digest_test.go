@@ -32,7 +32,7 @@ func TestOrderDoesNotMatter(t *testing.T) {
 	b.Remove(1, 5, head(500))
 	b.Add(1, 5, head(5))
 	if a != b {
-		t.Error("the way back leads elsewhere")
+		t.Error("undoing the change does not restore the digest")
 	}
 }
 
@@ -54,7 +54,8 @@ func TestEveryFieldCounts(t *testing.T) {
 	}
 }
 
-// TestItemIsXXH3 of the encoded record: volumes and other releases have such sums.
+// Item must equal the XXH3 hash of the encoded record, because existing volumes and other releases use such
+// sums.
 func TestItemIsXXH3(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 1000 {

@@ -1,8 +1,6 @@
-// Package digest owns the digest of a set of records.
+// Package digest implements an order-independent checksum of a set of records. Anti-entropy compares the
+// replicas of a partition by their digests.
 //
-// Equal sets have equal digests, whatever the order of their records. Copies are compared by their
-// digests (anti-entropy).
-//
-// It is a sum of the records' hashes: it is updated in place, and needs no order, as a Merkle tree would.
-// Partitions that differ are repaired key by key, both ways.
+// A digest is the sum of the records' hashes. Unlike a Merkle tree, it is updated in place and needs no key
+// order. Partitions whose digests differ are repaired key by key, in both directions.
 package digest

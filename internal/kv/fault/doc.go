@@ -1,6 +1,6 @@
-// Package fault owns the errors that a client can meet in a healthy store, such as NOSERVER or
+// Package fault defines the operational errors that the store returns to clients, such as NOSERVER and
 // BUSY.
 //
-// Errors in what a client sent, such as a wrong number of arguments, are in internal/command and
+// Errors caused by the request itself, such as a wrong number of arguments, are in internal/command and
 // internal/frontend/resp.
 package fault

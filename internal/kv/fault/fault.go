@@ -1,28 +1,27 @@
 package fault
 
-// Kind is an error that clients must expect in normal operation. Its prefix tells them which one it
-// is.
+// Kind is an error that clients must expect in normal operation. Clients identify it by its prefix.
 type Kind uint8
 
-// The kinds.
+// Error kinds. Except with Unknown, the failed request had no effect.
 const (
 	OK         Kind = iota
-	NoServer        // no server that knows the newest record is up; nothing was written
-	Busy            // a limit is reached; nothing was done; try again
-	Unknown         // nobody knows whether the write happened
-	NoJournal       // the journal's disk failed and the request needs it; nothing was done
-	Rotten          // every copy that could answer found the record damaged
-	NoRoom          // no copy of the key has room for the record; nothing was done
-	NotServing      // the router may not serve, or not yet; nothing was done
-	Starting        // a server of the key has not connected since the router started; nothing was done
-	Stranger        // no server ever connected to this router's volume; nothing was done
-	Doubt           // the router stood still, and another may have replaced it; nothing was done
-	NoBuffer        // a server of the key is away or full, and the router can keep no more for it; nothing was done
+	NoServer        // no authoritative replica of the key is up
+	Busy            // a limit was reached; the client should retry
+	Unknown         // the write may or may not have been applied
+	NoJournal       // the request needs the journal, whose disk failed
+	Rotten          // the record is corrupt on every replica that responded
+	NoRoom          // no replica of the key has space for the record
+	NotServing      // the router is not allowed to serve, or not yet
+	Starting        // a server of the key has not connected since the router started
+	Stranger        // no server has ever connected to this router's volume
+	Doubt           // the router was paused and may have been replaced
+	NoBuffer        // a server of the key is down or full, and the router cannot buffer more for it
 
-	Kinds // how many there are
+	Kinds // number of kinds
 )
 
-// Prefix is the first word of the error reply.
+// Prefix returns the first word of the error reply.
 func (k Kind) Prefix() string {
 	switch k {
 	case NoServer:
@@ -38,15 +37,15 @@ func (k Kind) Prefix() string {
 	case NotServing:
 		return "NOTSERVING"
 	case Starting, Stranger, Doubt:
-		return "LOADING" // client libraries know this prefix and try again
+		return "LOADING" // client libraries retry on this prefix
 	}
 	return "ERR"
 }
 
-// MaxMemory is Redis' error for a command that the setting maxmemory forbids.
+// MaxMemory is Redis' error for a command rejected because of the maxmemory setting.
 const MaxMemory = "OOM command not allowed when used memory > 'maxmemory'."
 
-// Text is the whole error reply, without the leading '-' of RESP.
+// Text returns the complete error reply, without the leading '-' of RESP.
 func (k Kind) Text() string {
 	switch k {
 	case NoServer:
@@ -75,8 +74,8 @@ func (k Kind) Text() string {
 	return "ERR unexpected fault"
 }
 
-// Passes reports whether the same request may succeed soon without anybody's help.
+// Transient reports whether a retry may succeed soon without operator action.
 func (k Kind) Passes() bool { return k.Prefix() == "BUSY" || k.Prefix() == "LOADING" }
 
-// Error makes Kind an error.
+// Error implements the error interface.
 func (k Kind) Error() string { return k.Text() }

@@ -6,11 +6,11 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Geometry has the settings that all volumes of a cluster must agree on. Every volume stores them,
-// the router's too. A process with other settings refuses to start.
+// Geometry holds the settings that all volumes of a cluster must agree on. Every volume stores them,
+// including the router's. A process configured with different settings refuses to start.
 type Geometry struct {
 	Servers     uint16 // number of servers
-	Duplication uint8  // copies in addition to the first
+	Duplication uint8  // replication factor minus one
 	Databases   uint16
 	Partitions  uint16 // kv.Partitions
 	Hash        uint8  // HashXXH3
@@ -23,13 +23,13 @@ const RouterGroupSize = 3
 const HashXXH3 uint8 = 1
 
 const (
-	// MaxServers keeps a set of servers within 64 bits.
+	// MaxServers lets a set of servers fit in a 64-bit mask.
 	MaxServers = 64
-	// MaxCopies keeps a set of copies within a byte.
+	// MaxCopies is the maximum replication factor. It lets a set of replicas fit in a byte.
 	MaxCopies = 5
-	// MaxZone is the length of the longest name of a zone, in bytes.
+	// MaxZone is the maximum length of a zone name in bytes.
 	MaxZone = 64
-	// MaxDatabases is the largest number of databases.
+	// MaxDatabases is the maximum number of databases.
 	MaxDatabases = 1024
 )
 
@@ -44,36 +44,36 @@ func New(servers, duplication, databases int) Geometry {
 	}
 }
 
-// Validate returns everything that is wrong with the geometry.
+// Validate returns one error for each invalid setting.
 func (g Geometry) Validate() []error {
-	var faults []error
+	var errs []error
 	if g.Servers < 1 || g.Servers > MaxServers {
-		faults = append(faults, fmt.Errorf("number of servers is %d: set it to 1 … %d", g.Servers, MaxServers))
+		errs = append(errs, fmt.Errorf("number of servers is %d: set it to 1 … %d", g.Servers, MaxServers))
 	}
 	if g.Duplication+1 > MaxCopies {
-		faults = append(faults, fmt.Errorf("duplication is %d: set it to 0 … %d", g.Duplication, MaxCopies-1))
+		errs = append(errs, fmt.Errorf("duplication is %d: set it to 0 … %d", g.Duplication, MaxCopies-1))
 	} else if int(g.Duplication) >= int(g.Servers) {
-		faults = append(faults, fmt.Errorf("duplication is %d with %d servers: each copy needs a server of its own, set it below the number of servers", g.Duplication, g.Servers))
+		errs = append(errs, fmt.Errorf("duplication is %d with %d servers: each copy needs a server of its own, set it below the number of servers", g.Duplication, g.Servers))
 	}
 	if g.Databases < 1 || g.Databases > MaxDatabases {
-		faults = append(faults, fmt.Errorf("databases is %d: set it to 1 … %d", g.Databases, MaxDatabases))
+		errs = append(errs, fmt.Errorf("databases is %d: set it to 1 … %d", g.Databases, MaxDatabases))
 	}
-	return faults
+	return errs
 }
 
-// String describes the geometry, for error texts.
+// String describes the geometry for error messages.
 func (g Geometry) String() string {
 	return fmt.Sprintf("%d servers, duplication %d, %d databases, %d partitions, hash %d",
 		g.Servers, g.Duplication, g.Databases, g.Partitions, g.Hash)
 }
 
-// Copies is how many copies each partition has.
+// Copies returns the replication factor.
 func (g Geometry) Copies() int { return int(g.Duplication) + 1 }
 
-// Home is the server that holds the first copy of a partition.
+// Home returns the server that holds the partition's first replica in a new store.
 func (g Geometry) Home(p kv.Partition) Server { return Server(uint16(p) % g.Servers) }
 
-// Server is the server that holds copy i (0 … Copies-1) of the partition.
+// Server returns the server that holds replica i (0 … Copies-1) of the partition in a new store.
 func (g Geometry) Server(p kv.Partition, i int) Server {
 	n := uint16(p)%g.Servers + uint16(i)
 	if n >= g.Servers {
@@ -82,7 +82,7 @@ func (g Geometry) Server(p kv.Partition, i int) Server {
 	return Server(n)
 }
 
-// Copy is the index of the server's copy of the partition, or -1 if it holds none.
+// Copy returns the index of the server's replica of the partition in a new store, or -1 if it holds none.
 func (g Geometry) Copy(p kv.Partition, s Server) int {
 	i := int(s) - int(uint16(p)%g.Servers)
 	if i < 0 {

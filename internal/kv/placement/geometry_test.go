@@ -29,14 +29,14 @@ func TestCopiesFollowHome(t *testing.T) {
 }
 
 func TestValidateReportsEveryFault(t *testing.T) {
-	if faults := New(3, 1, 16).Validate(); len(faults) != 0 {
-		t.Errorf("a good geometry: %v", faults)
+	if errs := New(3, 1, 16).Validate(); len(errs) != 0 {
+		t.Errorf("valid geometry: %v", errs)
 	}
-	if faults := New(65, 7, 0).Validate(); len(faults) != 3 {
-		t.Errorf("three faults: %v", faults)
+	if errs := New(65, 7, 0).Validate(); len(errs) != 3 {
+		t.Errorf("want three errors: %v", errs)
 	}
-	if faults := New(2, 2, 1).Validate(); len(faults) != 1 {
-		t.Errorf("more copies than servers: %v", faults)
+	if errs := New(2, 2, 1).Validate(); len(errs) != 1 {
+		t.Errorf("more replicas than servers: %v", errs)
 	}
 }
 func TestPlacesFollowTheFormula(t *testing.T) {

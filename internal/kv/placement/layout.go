@@ -8,28 +8,29 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Layout is where the copies are, and where they are to be. The journal has it, and servers remember it
-// for a router that has lost its journal.
+// Layout holds the current replica placement and the target of rebalancing. It is stored in the journal.
+// Servers keep it too, so that a router that lost its journal can recover it.
 type Layout struct {
-	Version kv.Version // of the latest change; zero: all is as in a new store
+	Version kv.Version // version of the latest change; zero for the initial placement
 	Target  Target
 	Status  Course
-	Moved   uint32 // copies since the wish was made: see Places.Moves
+	Moved   uint32 // replicas moved since the target was set; see Places.RemainingMoves
 	Places  Places
 }
 
-// Course is what has become of a wish. Copies move only while it is UnderWay.
+// RebalanceStatus is the state of the rebalancing toward a target. Replicas move only while it is
+// InProgress.
 type Course uint8
 
-// The courses.
+// Rebalancing states.
 const (
 	Fulfilled Course = iota
 	Stopped
 	UnderWay
 )
 
-// Make makes a change, and counts it if it brings the number of copies nearer to the wish. So a copy that
-// joins and the one that leaves for it count once.
+// Apply applies a change, and counts it in Moved if it brings the total number of replicas closer to the
+// target. A replica that joins and the one that it replaces thus count as one move.
 func (l *Layout) Make(c Change) {
 	if surplus := l.Places.surplus(l.Target); surplus != 0 && c.Leaves == (surplus > 0) {
 		l.Moved++
@@ -37,12 +38,12 @@ func (l *Layout) Make(c Change) {
 	l.Places.Make(c)
 }
 
-// NewLayout is that of a new store.
+// NewLayout returns the layout of a new store.
 func NewLayout(g Geometry) *Layout {
 	return &Layout{Target: Target{Servers: 1<<g.Servers - 1, Copies: g.Copies()}, Places: *NewPlaces(g)}
 }
 
-// Servers is those that have copies or are to have some, one bit each.
+// Servers returns a bitmask of the servers that hold replicas or are part of the target.
 func (l *Layout) Servers() uint64 {
 	all := l.Target.Servers
 	for p := range l.Places {
@@ -63,7 +64,7 @@ func (l *Layout) AppendHead(b []byte) []byte {
 	return append(b, l.Target.Zones[:]...)
 }
 
-// DecodeHead decodes what AppendHead made, and reports whether that is valid.
+// DecodeHead is the inverse of AppendHead. It reports whether b is valid.
 func (l *Layout) DecodeHead(b []byte) bool {
 	if len(b) != HeadSize {
 		return false
@@ -74,13 +75,13 @@ func (l *Layout) DecodeHead(b []byte) bool {
 	return !l.Version.IsZero() && l.Target.Valid() && l.Status <= UnderWay
 }
 
-// placeSize is the length of a place in bytes.
+// placeSize is the length of an encoded Place in bytes.
 const placeSize = 1 + MaxCopies
 
 // Append encodes a place.
 func (p *Place) Append(b []byte) []byte { return append(append(b, p.Used), p.Servers[:]...) }
 
-// Decode decodes what Append made, and reports whether that is valid.
+// Decode is the inverse of Append. It reports whether b is valid.
 func (p *Place) Decode(b []byte) bool {
 	if len(b) != placeSize {
 		return false
@@ -98,7 +99,7 @@ func (l *Layout) Append(b []byte) []byte {
 	return b
 }
 
-// Decode decodes what Append made, and reports whether that is valid.
+// Decode is the inverse of Append. It reports whether b is valid.
 func (l *Layout) Decode(b []byte) bool {
 	if len(b) != HeadSize+kv.Partitions*placeSize || !l.DecodeHead(b[:HeadSize]) {
 		return false
@@ -112,7 +113,7 @@ func (l *Layout) Decode(b []byte) bool {
 	return true
 }
 
-// Valid reports whether there are enough servers for the copies.
+// Valid reports whether the replication factor is in range and the target has enough servers for it.
 func (w Target) Valid() bool {
 	return 0 < w.Copies && w.Copies <= min(MaxCopies, bits.OnesCount64(w.Servers))
 }

@@ -20,14 +20,14 @@ func TestLayoutsAreRemembered(t *testing.T) {
 	if !again.Decode(b) || again != *l {
 		t.Errorf("%+v came back as %+v", l, again)
 	}
-	for what, bad := range map[string][]byte{
-		"cut":              b[:len(b)-1],
-		"no version":       append(make([]byte, kv.VersionSize), b[kv.VersionSize:]...),
-		"nowhere":          append(bytes.Clone(b[:HeadSize]), make([]byte, len(b)-HeadSize)...),
-		"no copies wished": append(append(bytes.Clone(b[:kv.VersionSize+8]), 0), b[kv.VersionSize+9:]...),
+	for name, bad := range map[string][]byte{
+		"truncated":     b[:len(b)-1],
+		"no version":    append(make([]byte, kv.VersionSize), b[kv.VersionSize:]...),
+		"no placement":  append(bytes.Clone(b[:HeadSize]), make([]byte, len(b)-HeadSize)...),
+		"zero replicas": append(append(bytes.Clone(b[:kv.VersionSize+8]), 0), b[kv.VersionSize+9:]...),
 	} {
 		if again.Decode(bad) {
-			t.Errorf("%s: it is taken", what)
+			t.Errorf("%s: invalid layout was accepted", name)
 		}
 	}
 }

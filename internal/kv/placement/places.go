@@ -7,16 +7,17 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Places says which servers have the copies of each partition.
+// Places maps each partition to the servers that hold its replicas.
 type Places [kv.Partitions]Place
 
-// Place is where the copies of one partition are. Copy i is on server Servers[i], if bit i of Used is set.
+// Place holds the replica slots of one partition. Replica i is on server Servers[i] if bit i of Used is
+// set.
 type Place struct {
 	Servers [MaxCopies]uint8
 	Used    uint8
 }
 
-// NewPlaces spreads the copies of a new store: those of partition 0 are on servers 0 and 1, and so on.
+// NewPlaces returns the round-robin placement of a new store: partition 0 on servers 0 and 1, and so on.
 func NewPlaces(g Geometry) *Places {
 	t := &Places{}
 	for p := range t {
@@ -28,10 +29,10 @@ func NewPlaces(g Geometry) *Places {
 	return t
 }
 
-// Server is the server that has copy i of the partition.
+// Server returns the server that holds replica i of the partition.
 func (t *Places) Server(p kv.Partition, i int) Server { return Server(t[p].Servers[i]) }
 
-// Copy is the index of the server's copy of the partition, or -1 if it has none.
+// Copy returns the index of the server's replica of the partition, or -1 if it holds none.
 func (t *Places) Copy(p kv.Partition, s Server) int {
 	for i, n := range t[p].Servers {
 		if Server(n) == s && t[p].Used>>i&1 == 1 {
@@ -41,7 +42,7 @@ func (t *Places) Copy(p kv.Partition, s Server) int {
 	return -1
 }
 
-// PartitionsOf yields the partitions of which the server has a copy, each with the copy's index.
+// PartitionsOf yields each partition that has a replica on the server, with the replica's index.
 func (t *Places) PartitionsOf(s Server) iter.Seq2[kv.Partition, int] {
 	return func(yield func(kv.Partition, int) bool) {
 		for p := range kv.Partition(kv.Partitions) {
@@ -52,7 +53,7 @@ func (t *Places) PartitionsOf(s Server) iter.Seq2[kv.Partition, int] {
 	}
 }
 
-// Usual reports whether the server has no copy but those that a new store gives it.
+// WithinInitial reports whether the server holds only replicas that the initial placement assigns to it.
 func (t *Places) Usual(g Geometry, s Server) bool {
 	for p := range t.PartitionsOf(s) {
 		if g.Copy(p, s) < 0 {
@@ -62,10 +63,10 @@ func (t *Places) Usual(g Geometry, s Server) bool {
 	return true
 }
 
-// Full reports whether the partition has no place for another copy.
+// Full reports whether all replica slots of the partition are in use.
 func (t *Places) Full(p kv.Partition) bool { return t[p].Used == 1<<MaxCopies-1 }
 
-// Make makes a change. A copy that joins gets the first place that is free.
+// Apply applies a change. A joining replica gets the first free slot.
 func (t *Places) Make(c Change) {
 	p := &t[c.Partition]
 	if c.Leaves {
@@ -77,7 +78,7 @@ func (t *Places) Make(c Change) {
 	p.Used |= 1 << free
 }
 
-// valid reports whether there are copies, each on a server of its own.
+// valid reports whether there is at least one replica and all replicas are on distinct servers.
 func (p *Place) valid() bool {
 	on := uint64(0)
 	for i, n := range p.Servers {

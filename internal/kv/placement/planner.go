@@ -8,17 +8,17 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Target says how the copies are to be spread.
+// Target is the desired layout, toward which the planner in this file rebalances the replicas.
 type Target struct {
-	Servers uint64            // that are to have copies, one bit each
-	Copies  int               // of each partition: not more than there are servers
-	Zones   [MaxServers]uint8 // servers with the same number fail together; 0: no other does
+	Servers uint64            // bitmask of the servers that should hold replicas
+	Copies  int               // replication factor; at most the number of servers
+	Zones   [MaxServers]uint8 // failure domain of each server; 0 means a zone of its own
 }
 
-// Has reports whether the server is to have copies.
+// Has reports whether the server is part of the target.
 func (w *Target) Has(n Server) bool { return w.Servers>>n&1 == 1 }
 
-// All yields those that are to have copies.
+// All yields the servers of the target.
 func (w *Target) All() iter.Seq[Server] {
 	return func(yield func(Server) bool) {
 		for rest := w.Servers; rest != 0 && yield(Server(bits.TrailingZeros64(rest))); rest &= rest - 1 {
@@ -26,57 +26,59 @@ func (w *Target) All() iter.Seq[Server] {
 	}
 }
 
-// Change is a copy that joins a partition, or one that leaves it.
+// Change adds one replica to a partition or removes one from it.
 type Change struct {
 	Partition kv.Partition
 	Server    Server
 	Leaves    bool
 }
 
-// Next returns the change to make next, so that each partition gets its copies, in zones of their own, and
-// each server as many as the others. ok is false if there is none. Partitions that can't change now are in
-// waits.
+// NextChange returns the next rebalancing step toward the target, in which each partition has its replicas
+// in distinct zones and all servers hold equally many. ok is false if there is no step to take. blocked
+// reports the partitions that cannot change now.
 //
-// If there are fewer zones than copies, each zone has as few copies of a partition as possible. The servers
-// of a zone that is smaller than others may have more copies.
+// If there are fewer zones than replicas, each zone gets as few replicas of a partition as possible. The
+// servers of a smaller zone may hold more replicas than the others.
 //
-// It goes by the places alone. So who stops in the middle, or wishes for something else, need not say how
-// far the last wish had come. An old copy leaves after the new one has joined. Only if all places are in
-// use, it leaves first.
+// The result depends only on the current placement, so rebalancing can be stopped or retargeted without
+// recording its progress. An old replica leaves after its replacement has joined, unless all slots are in
+// use.
 //
-// As few copies join as possible where servers are added or taken away. In a series of random wishes there
-// were 5 in 1,000 more.
-func (t *Places) Next(w Target, waits func(kv.Partition) bool) (next Change, ok bool) {
-	s := spread{Places: t, Target: w, waits: waits}
-	s.zone()
-	s.choose()
+// Adding or removing servers moves the minimum number of replicas. A series of random targets moved 0.5%
+// more than the minimum.
+func (t *Places) Next(w Target, blocked func(kv.Partition) bool) (next Change, ok bool) {
+	s := planner{Places: t, Target: w, blocked: blocked}
+	s.computeZones()
+	s.chooseStaying()
 	for p := range kv.Partition(kv.Partitions) {
-		if leaving := t[p].Used &^ s.stay[p]; leaving != 0 && !waits(p) && (s.lacks(p) == 0 || t.Full(p)) {
+		if leaving := t[p].Used &^ s.stay[p]; leaving != 0 && !blocked(p) && (s.deficit(p) == 0 || t.Full(p)) {
 			return Change{Partition: p, Server: t.Server(p, bits.TrailingZeros8(leaving)), Leaves: true}, true
 		}
 	}
-	if next, ok = s.missing(); ok {
+	if next, ok = s.addMissing(); ok {
 		return next, true
 	}
-	return s.level()
+	return s.balanceLoad()
 }
 
-// Lacks is how many copies have still to join for a wish at least. Without zones it is seldom one more.
+// MinJoins returns a lower bound on the number of replicas that must still join to reach the target.
+// Without zones, the actual number is rarely higher.
 func (t *Places) Lacks(w Target) int {
-	s := spread{Places: t, Target: w}
-	s.zone()
-	s.choose()
+	s := planner{Places: t, Target: w}
+	s.computeZones()
+	s.chooseStaying()
 	lacking := 0
 	for p := range kv.Partition(kv.Partitions) {
-		lacking += s.lacks(p)
+		lacking += s.deficit(p)
 	}
-	return max(lacking, s.filling())
+	return max(lacking, s.joinsToBalance())
 }
 
-// Moves is how many copies have still to move for a wish: those that join, and those that leave without that.
+// RemainingMoves returns the number of replicas that must still move to reach the target: those that join,
+// plus those that leave without a replacement.
 func (t *Places) Moves(w Target) int { return t.Lacks(w) + max(0, t.surplus(w)) }
 
-// surplus is how many more copies there are than a wish needs.
+// surplus returns the current number of replicas minus the number that the target needs.
 func (t *Places) surplus(w Target) (copies int) {
 	for p := range t {
 		copies += bits.OnesCount8(t[p].Used) - w.Copies
@@ -84,19 +86,20 @@ func (t *Places) surplus(w Target) (copies int) {
 	return copies
 }
 
-// Keeps is how many of its copies each server can keep at most. Zones may take others, and give it new ones.
+// MaxRetained returns, for each server, the maximum number of its current replicas that it can keep. Zone
+// constraints may remove more of them and assign it new ones.
 func (t *Places) Keeps(w Target) [MaxServers]int {
-	s := spread{Places: t, Target: w}
-	s.zone()
-	s.choose()
+	s := planner{Places: t, Target: w}
+	s.computeZones()
+	s.chooseStaying()
 	return s.load
 }
 
-// Shares is how many copies each server has once the wish is fulfilled, or one less.
+// Shares returns the number of replicas on each server once the target is reached, rounded down.
 func (w Target) Shares() (of [MaxServers]int) {
-	s := spread{Target: w}
-	s.zone()
-	s.levels(func(servers uint64, copies int) {
+	s := planner{Target: w}
+	s.computeZones()
+	s.forEachBalanceGroup(func(servers uint64, copies int) {
 		for n := range s.All() {
 			if servers>>n&1 == 1 {
 				of[n] = copies / bits.OnesCount64(servers)
@@ -106,59 +109,61 @@ func (w Target) Shares() (of [MaxServers]int) {
 	return of
 }
 
-// spread is what a wish means for the places as they are.
-type spread struct {
+// planner compares the current placement with a target.
+type planner struct {
 	*Places
 	Target
-	waits func(kv.Partition) bool
-	near  [MaxServers]uint64   // the servers in the zone of each
-	share int                  // how many copies of a partition a zone may have: 1 if there are enough zones
-	stay  [kv.Partitions]uint8 // copies that need not leave
-	load  [MaxServers]int      // how many of those each server has
+	blocked    func(kv.Partition) bool
+	zoneMask   [MaxServers]uint64   // for each server, a bitmask of the servers in its zone
+	maxPerZone int                  // maximum replicas of a partition per zone; 1 if there are enough zones
+	stay       [kv.Partitions]uint8 // for each partition, a bitmask of the replicas that can stay
+	load       [MaxServers]int      // number of staying replicas on each server
 }
 
-// zone finds out which servers are in the same zone, and how few copies of a partition each zone can do with.
-func (s *spread) zone() {
+// computeZones groups the servers by zone and finds the smallest feasible maxPerZone.
+func (s *planner) computeZones() {
 	for n := range s.All() {
 		for m := range s.All() {
 			if n == m || s.Zones[n] != 0 && s.Zones[n] == s.Zones[m] {
-				s.near[n] |= 1 << m
+				s.zoneMask[n] |= 1 << m
 			}
 		}
 	}
-	for s.share = 1; s.share < s.Copies && s.room() < s.Copies; s.share++ {
+	for s.maxPerZone = 1; s.maxPerZone < s.Copies && s.replicaCapacity() < s.Copies; s.maxPerZone++ {
 	}
 }
 
-// room is how many copies a partition may have, with the share that a zone may have of them.
-func (s *spread) room() (copies int) {
+// replicaCapacity returns how many replicas a partition can have under the current maxPerZone.
+func (s *planner) replicaCapacity() (copies int) {
 	for n := range s.All() {
-		if bits.OnesCount64(s.near[n]&(1<<n-1)) < s.share {
+		if bits.OnesCount64(s.zoneMask[n]&(1<<n-1)) < s.maxPerZone {
 			copies++
 		}
 	}
 	return copies
 }
 
-// fits reports whether the partition may have a copy on server n, beside these copies.
-func (s *spread) fits(p kv.Partition, copies uint8, n Server) bool {
-	if s.near[n] == 1<<n {
+// zoneAllows reports whether the zone constraint allows a replica of p on server n in addition to the
+// replicas in the bitmask copies.
+func (s *planner) zoneAllows(p kv.Partition, copies uint8, n Server) bool {
+	if s.zoneMask[n] == 1<<n {
 		return true
 	}
 	same := 0
 	for i, m := range s.Places[p].Servers {
-		if copies>>i&1 == 1 && s.near[n]>>m&1 == 1 {
+		if copies>>i&1 == 1 && s.zoneMask[n]>>m&1 == 1 {
 			same++
 		}
 	}
-	return same < s.share
+	return same < s.maxPerZone
 }
 
-// choose finds the copies that stay. Where there are too many, the fullest servers give theirs up.
-func (s *spread) choose() {
+// chooseStaying selects the replicas that stay. If a partition has too many, those on the most loaded
+// servers leave.
+func (s *planner) chooseStaying() {
 	for p := range s.stay {
 		for i, n := range s.Places[p].Servers {
-			if s.Places[p].Used>>i&1 == 1 && s.Servers>>n&1 == 1 && s.lacks(kv.Partition(p)) > 0 && s.fits(kv.Partition(p), s.stay[p], Server(n)) {
+			if s.Places[p].Used>>i&1 == 1 && s.Servers>>n&1 == 1 && s.deficit(kv.Partition(p)) > 0 && s.zoneAllows(kv.Partition(p), s.stay[p], Server(n)) {
 				s.stay[p] |= 1 << i
 				s.load[n]++
 			}
@@ -167,21 +172,22 @@ func (s *spread) choose() {
 	for better := true; better; {
 		better = false
 		for p := range s.stay {
-			if s.Places[p].Used != s.stay[p] && s.swap(kv.Partition(p)) {
+			if s.Places[p].Used != s.stay[p] && s.swapStaying(kv.Partition(p)) {
 				better = true
 			}
 		}
 	}
 }
 
-// swap lets another copy of the partition stay, if that makes the servers more equal.
-func (s *spread) swap(p kv.Partition) bool {
+// swapStaying exchanges a staying replica of p for a leaving one if that improves the balance, and reports
+// whether it did.
+func (s *planner) swapStaying(p kv.Partition) bool {
 	leaving := s.Places[p].Used &^ s.stay[p]
 	for stay := s.stay[p]; stay != 0; stay &= stay - 1 {
 		for rest := leaving; rest != 0; rest &= rest - 1 {
 			i, j := bits.TrailingZeros8(stay), bits.TrailingZeros8(rest)
 			n, m := s.Places[p].Servers[i], s.Places[p].Servers[j]
-			if s.Servers>>m&1 == 1 && s.load[n] > s.load[m]+1 && s.fits(p, s.stay[p]^1<<i, Server(m)) {
+			if s.Servers>>m&1 == 1 && s.load[n] > s.load[m]+1 && s.zoneAllows(p, s.stay[p]^1<<i, Server(m)) {
 				s.stay[p] ^= 1<<i | 1<<j
 				s.load[n]--
 				s.load[m]++
@@ -192,19 +198,20 @@ func (s *spread) swap(p kv.Partition) bool {
 	return false
 }
 
-// lacks is how many copies the partition needs besides those that stay.
-func (s *spread) lacks(p kv.Partition) int { return s.Copies - bits.OnesCount8(s.stay[p]) }
+// deficit returns how many replicas the partition needs in addition to those that stay.
+func (s *planner) deficit(p kv.Partition) int { return s.Copies - bits.OnesCount8(s.stay[p]) }
 
-// missing gives the emptiest server a copy of a partition that lacks one.
-func (s *spread) missing() (Change, bool) {
+// addMissing returns a change that adds a replica of an under-replicated partition to the least loaded
+// eligible server.
+func (s *planner) addMissing() (Change, bool) {
 	best := Change{}
 	found := false
 	for p := range kv.Partition(kv.Partitions) {
-		if s.lacks(p) == 0 || s.waits(p) {
+		if s.deficit(p) == 0 || s.blocked(p) {
 			continue
 		}
 		for n := range s.All() {
-			if s.Copy(p, n) < 0 && (!found || s.load[n] < s.load[best.Server]) && s.fits(p, s.stay[p], n) {
+			if s.Copy(p, n) < 0 && (!found || s.load[n] < s.load[best.Server]) && s.zoneAllows(p, s.stay[p], n) {
 				best, found = Change{Partition: p, Server: n}, true
 			}
 		}
@@ -212,20 +219,21 @@ func (s *spread) missing() (Change, bool) {
 	return best, found
 }
 
-// level has an emptier server take a copy from a fuller one, if that has at least two more.
-func (s *spread) level() (best Change, found bool) {
-	least := math.MaxInt
+// balanceLoad returns a change that starts moving a replica to a server that holds at least two fewer than
+// its current one.
+func (s *planner) balanceLoad() (best Change, found bool) {
+	minimum := math.MaxInt
 	for n := range s.All() {
-		least = min(least, s.load[n])
+		minimum = min(minimum, s.load[n])
 	}
 	more := 1
 	for p := range kv.Partition(kv.Partitions) {
 		for i, n := range s.Places[p].Servers {
-			if s.stay[p]>>i&1 == 0 || s.load[n]-least <= more || s.waits(p) {
+			if s.stay[p]>>i&1 == 0 || s.load[n]-minimum <= more || s.blocked(p) {
 				continue
 			}
 			for m := range s.All() {
-				if s.load[n]-s.load[m] > more && s.Copy(p, m) < 0 && s.fits(p, s.stay[p]^1<<i, m) {
+				if s.load[n]-s.load[m] > more && s.Copy(p, m) < 0 && s.zoneAllows(p, s.stay[p]^1<<i, m) {
 					more, found = s.load[n]-s.load[m], true
 					if best = (Change{Partition: p, Server: m}); s.Full(p) {
 						best = Change{Partition: p, Server: Server(n), Leaves: true}
@@ -237,33 +245,35 @@ func (s *spread) level() (best Change, found bool) {
 	return best, found
 }
 
-// filling is how many copies must join for the servers to be level.
-func (s *spread) filling() (joins int) {
-	s.levels(func(servers uint64, copies int) { joins += s.short(servers, copies) })
+// joinsToBalance returns how many replicas must join for the load to be even.
+func (s *planner) joinsToBalance() (joins int) {
+	s.forEachBalanceGroup(func(servers uint64, copies int) { joins += s.groupShortfall(servers, copies) })
 	return joins
 }
 
-// levels tells which servers share how many copies evenly. Those of a zone that can't have its part are level
-// among themselves.
-func (s *spread) levels(share func(servers uint64, copies int)) {
+// forEachBalanceGroup calls share for each group of servers that divides a number of replicas evenly. A
+// zone that cannot hold its proportional share is balanced as a group of its own.
+func (s *planner) forEachBalanceGroup(share func(servers uint64, copies int)) {
 	rest, copies := s.Servers, kv.Partitions*s.Copies
 	for small := true; small; {
 		small = false
 		for n := range s.All() {
-			zone := s.near[n]
+			zone := s.zoneMask[n]
 			size := bits.OnesCount64(zone)
-			if room := kv.Partitions * min(size, s.share); zone&rest != 0 && copies*size > room*bits.OnesCount64(rest) {
-				share(zone, room)
-				rest, copies, small = rest&^zone, copies-room, true
+			if capacity := kv.Partitions * min(size, s.maxPerZone); zone&rest != 0 && copies*size > capacity*bits.OnesCount64(rest) {
+				share(zone, capacity)
+				rest, copies, small = rest&^zone, copies-capacity, true
 			}
 		}
 	}
 	share(rest, copies)
 }
 
-// short is how many copies these servers need from others to share so many.
-func (s *spread) short(servers uint64, copies int) (joins int) {
-	each, more := copies/bits.OnesCount64(servers), copies%bits.OnesCount64(servers) // more servers have one more
+// groupShortfall returns how many replicas must join the given servers for them to hold copies replicas,
+// evenly divided.
+func (s *planner) groupShortfall(servers uint64, copies int) (joins int) {
+	// the remainder is the number of servers that hold one extra
+	each, more := copies/bits.OnesCount64(servers), copies%bits.OnesCount64(servers)
 	for n, load := range s.load {
 		if servers>>n&1 == 1 {
 			joins += max(0, each-load)

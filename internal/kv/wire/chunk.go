@@ -1,50 +1,50 @@
 package wire
 
-// An Apply or ReadReply with a value longer than LargeValue is sent as chunks. Its body is cut into
-// pieces of ChunkSize bytes, and each piece travels in a frame of its own. Other frames can go
-// between them. Chunks have the ticket of the frame they belong to.
+// An Apply or ReadReply whose value is longer than LargeValue is sent in chunks. Its body is split into
+// pieces of ChunkSize bytes, each sent in a Chunk frame, so that other frames can be interleaved. Chunks
+// carry the request ID of the frame they belong to.
 
 const (
-	// ChunkSize is how many bytes of a body one chunk carries at most.
+	// ChunkSize is the maximum number of body bytes in one chunk.
 	ChunkSize = 64 << 10
-	// chunkFixed is the length of a chunk's own fields: type, code, flags, zero, total, offset.
+	// chunkFixed is the length of a chunk's fixed fields: type, code, flags, zero, total, offset.
 	chunkFixed = 4 + 4 + 4
-	// ownAt is the position of a header byte that is always zero on the wire. The Splitter sets it
-	// in frames that it has put together.
+	// ownAt is the offset of a header byte that is always zero on the wire. The Splitter sets it in
+	// reassembled frames.
 	ownAt = 15
 )
 
-// Piece says which frame a chunk belongs to, and which part of it the chunk carries.
+// ChunkHeader identifies the frame that a chunk belongs to and the part of its body that the chunk carries.
 type Piece struct {
 	Type   Type // Apply or ReadReply
 	Code   uint8
 	Flags  uint8
 	Total  uint32 // length of the whole body
-	Offset uint32 // where this piece begins
+	Offset uint32 // offset of this chunk in the body
 }
 
-// Chunker cuts one large frame into chunks. The zero value has nothing to cut.
+// Chunker splits one large frame into chunks. The zero value has no chunks.
 type Chunker struct {
 	head  []byte // the frame without its value: see AppendUnsealed
 	value []byte
-	at    int // bytes of the body that are cut already
+	at    int // body bytes already emitted
 }
 
-// NewCutter cuts the frame that consists of head and value. head is what AppendUnsealed makes of
-// the frame without its value. Neither may change until the last chunk is cut.
+// NewChunker returns a Chunker for the frame that consists of head and value. head is the output of
+// AppendUnsealed for the frame without its value. Neither may be modified until the last chunk has been
+// emitted.
 func NewCutter(head, value []byte) Chunker { return Chunker{head: head, value: value} }
 
-// Left is how many bytes of the body are still to be cut.
+// Remaining returns the number of body bytes not yet emitted.
 func (c *Chunker) Left() int { return len(c.head) - min(len(c.head), HeaderSize) + len(c.value) - c.at }
 
-// Begun reports whether a chunk was cut already.
+// Started reports whether a chunk has been emitted.
 func (c *Chunker) Begun() bool { return c.at > 0 }
 
-// Ticket is the ticket of the frame.
+// RequestID returns the frame's request ID.
 func (c *Chunker) Ticket() uint64 { return le.Uint64(c.head[16:]) }
 
-// AppendNext appends the next chunk to dst. Chunks have sequence numbers of their own, apart from
-// other frames.
+// AppendNext appends the next chunk to dst. Chunks are numbered separately from other frames.
 func (c *Chunker) AppendNext(dst []byte, seq uint32) []byte {
 	body := c.head[HeaderSize:]
 	n := min(c.Left(), ChunkSize)

@@ -9,10 +9,10 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// errTruncated means that a body is shorter than frames of its type are.
+// errTruncated means that a body is shorter than its frame type requires.
 var errTruncated = errors.New("frame body is truncated")
 
-// Split cuts the first frame off buf, and checks its length, checksum and sequence number. An empty
+// Split returns the first frame in buf after checking its length, checksum and sequence number. An empty
 // frame means that more bytes are needed. After an error the connection must be closed.
 func Split(buf []byte, want uint32) (frame []byte, err error) {
 	if len(buf) < lengthField {
@@ -38,14 +38,14 @@ func Split(buf []byte, want uint32) (frame []byte, err error) {
 	return frame, nil
 }
 
-// Decode reads a frame that Split returned. The slices in f point into frame.
+// Decode parses a frame returned by Split. The slices in f alias frame.
 func Decode(frame []byte, f *Frame) error {
 	if len(frame) < HeaderSize {
 		return errTruncated
 	}
-	*f = Frame{} // it is cleared in its place, and not copied there
+	*f = Frame{} // zeroes f in place; a literal with fields would be built and then copied
 	f.Seq, f.Type, f.Code, f.RequestID = le.Uint32(frame[8:]), Type(frame[12]), frame[13], le.Uint64(frame[16:])
-	f.NoSync, f.Uses, f.Own = frame[14]&flagRelaxed != 0, frame[14]&flagUses != 0, frame[ownAt] == 1
+	f.NoSync, f.Uses, f.Own = frame[14]&flagNoSync != 0, frame[14]&flagUses != 0, frame[ownAt] == 1
 	return decodeBody(frame[HeaderSize:], f)
 }
 
@@ -114,8 +114,8 @@ func decodeBody(b []byte, f *Frame) error {
 	return nil
 }
 
-// Asks gives the key that a frame is about, if it is a Read, and whole. value tells that its value will be
-// read.
+// PeekRead returns the key of a complete Read frame without decoding it. value reports whether the request
+// asks for the value. ok is false for other frames.
 func Asks(frame []byte) (db kv.DB, key []byte, value, ok bool) {
 	if len(frame) < HeaderSize+2 || Type(frame[12]) != Read {
 		return 0, nil, false, false
@@ -123,7 +123,7 @@ func Asks(frame []byte) (db kv.DB, key []byte, value, ok bool) {
 	return kv.DB(le.Uint16(frame[HeaderSize:])), frame[HeaderSize+2:], frame[13] != ReadHead, true
 }
 
-// bodySize is the length of the fixed part of a body.
+// bodySize returns the length of the fixed part of a body.
 func bodySize(t Type) int {
 	switch t {
 	case Hello, Welcome, Ready:
@@ -189,7 +189,7 @@ func decodeSession(b []byte, s *Session) {
 	s.Flushes = b[sessionSize:]
 }
 
-// splitLayout takes the layout from behind the flush table.
+// splitLayout moves the layout that follows the flush table from s.Flushes to s.Layout.
 func splitLayout(s *Session) {
 	const flush = 2 + kv.VersionSize
 	for from := 0; from+flush <= len(s.Flushes); from += flush {
@@ -208,7 +208,7 @@ func NextFlush(b []byte) (db kv.DB, v kv.Version, rest []byte, ok bool) {
 	return kv.DB(le.Uint16(b)), kv.DecodeVersion(b[2:]), b[2+kv.VersionSize:], true
 }
 
-// NextEntry reads the first entry of a listing into e and returns the rest.
+// NextEntry decodes the first entry of a ListReply into e and returns the rest.
 func NextEntry(b []byte, e *Entry) (rest []byte, ok bool) {
 	const fixed = 2 + kv.HeadSize + 4
 	if len(b) < fixed {
@@ -222,8 +222,8 @@ func NextEntry(b []byte, e *Entry) (rest []byte, ok bool) {
 	return b[fixed+n:], true
 }
 
-// NextRecord reads the first record of a ListReply or Fill into e, and returns its value and the
-// rest. The value is missing (has is false) if it is too long for a page, or can't be read.
+// NextRecord decodes the first record of a ListReply or Fill into e, and returns its value and the rest.
+// has is false if the value was omitted because it is too long for a page or unreadable.
 func NextRecord(b []byte, e *Entry) (value, rest []byte, has, ok bool) {
 	b, ok = NextEntry(b, e)
 	if !ok || len(b) == 0 {

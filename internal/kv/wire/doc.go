@@ -1,6 +1,6 @@
-// Package wire owns the frames of a link, the connection of a server to its router, to the byte.
+// Package wire implements the binary frame format of a link, the connection between a server and its
+// router. docs/protocol.md specifies it.
 //
-// docs/protocol.md describes them. Append encodes a frame. Split cuts it off a stream, and Decode
-// reads it. A value above 32 KiB travels in chunks: a Cutter makes them on one side, and a Splitter
-// puts them together on the other.
+// Append encodes a frame, Split extracts one from a byte stream, and Decode parses it. A value larger than
+// 32 KiB is sent in chunks: a Chunker produces them, and a Splitter reassembles them.
 package wire

@@ -20,12 +20,12 @@ func Append(dst []byte, f *Frame) []byte {
 	return dst
 }
 
-// AppendUnsealed is Append without length, sequence number and checksum. Seal fills them in when it
-// is known which frame of the connection this will be.
+// AppendUnsealed is like Append but leaves length, sequence number and checksum zero. Call Seal once the
+// frame's position in the stream is known.
 func AppendUnsealed(dst []byte, f *Frame) []byte {
 	flags := byte(0)
 	if f.NoSync {
-		flags = flagRelaxed
+		flags = flagNoSync
 	}
 	if f.Uses {
 		flags |= flagUses
@@ -35,16 +35,16 @@ func AppendUnsealed(dst []byte, f *Frame) []byte {
 	return appendBody(dst, f)
 }
 
-// Seal fills in the length, sequence number and checksum of an encoded frame. Frames without checksums would
-// be no faster.
+// Seal fills in the length, sequence number and checksum of an encoded frame. Omitting the checksum would
+// not be measurably faster.
 func Seal(frame []byte, seq uint32) {
 	le.PutUint32(frame, uint32(len(frame)-lengthField))
 	le.PutUint32(frame[8:], seq)
 	le.PutUint32(frame[4:], crc32.Checksum(frame[checksumFrom:], castagnoli))
 }
 
-// SetReadReply sets status and head of an encoded but unsealed ReadReply. So a value can be read
-// from disk straight into the frame, before its head is known.
+// SetReadReply sets the status and head of an encoded but unsealed ReadReply. This allows a value to be
+// read from disk directly into the frame before its head is known.
 func SetReadReply(frame []byte, code Status, head kv.Head) {
 	frame[13] = code
 	head.Append(frame[HeaderSize:HeaderSize])
@@ -132,8 +132,7 @@ func appendVerifyReply(dst []byte, f *Frame) []byte {
 	return appendKeyValue(le.AppendUint64(dst, uint64(f.Hash)), f)
 }
 
-// appendKeyValue appends the key and the value. The key has its length in front, so that Decode finds
-// where it ends.
+// appendKeyValue appends the length-prefixed key, followed by the value.
 func appendKeyValue(dst []byte, f *Frame) []byte {
 	dst = le.AppendUint32(dst, uint32(len(f.Key)))
 	dst = append(dst, f.Key...)
@@ -164,7 +163,7 @@ func appendSession(dst []byte, s *Session) []byte {
 	return dst
 }
 
-// noDatabase ends a flush table behind which the layout follows. Release 0.1.0 reads no further.
+// noDatabase terminates a flush table that is followed by a layout. Release 0.1.0 stops reading there.
 const noDatabase = 1<<16 - 1
 
 // AppendFlush appends a database and its flush version to an encoded flush table.
@@ -172,7 +171,7 @@ func AppendFlush(dst []byte, db kv.DB, v kv.Version) []byte {
 	return v.Append(le.AppendUint16(dst, uint16(db)))
 }
 
-// Entry is one record of a listing.
+// Entry is one record of a ListReply, without its value.
 type Entry struct {
 	DB   kv.DB
 	Head kv.Head
@@ -187,11 +186,11 @@ func AppendEntry(dst []byte, e *Entry) []byte {
 	return append(dst, e.Key...)
 }
 
-// AppendRecord appends a record without its value, which the caller appends behind it.
+// AppendRecord appends the header of a record with a value. The caller appends the value.
 func AppendRecord(dst []byte, e *Entry) []byte { return append(AppendEntry(dst, e), 1) }
 
-// OmitValue turns the record at the end of page into one whose value is missing. The record was just
-// appended, and value is where its value begins.
+// OmitValue marks the record just appended to page as having no value, and truncates the page. value is the
+// offset at which the record's value starts.
 func OmitValue(page []byte, value int) []byte {
 	page[value-1] = 0
 	return page[:value]
@@ -202,9 +201,9 @@ type PartitionDigest struct {
 	Partition     kv.Partition
 	Sum           uint64
 	Records, Live uint32
-	// Soonest is a time in Unix milliseconds. Before it, no record of the partition expires. It is
-	// 0 if the partition has tombstones, and math.MaxInt64 if no record expires. It need not be the
-	// same on equal copies.
+	// Soonest is a lower bound on the expiry times in the partition, in Unix milliseconds. It is 0 if the
+	// partition has tombstones, and math.MaxInt64 if no record expires. It may differ between equal
+	// replicas.
 	Soonest int64
 }
 

@@ -5,26 +5,27 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// The link protocols that this program speaks are those from the oldest to its own. The older ones
-// are never taken away, so that servers and routers of different releases go on working together.
+// Link protocol versions. This release supports OldestProtocol through ProtocolVersion. Old versions are
+// never dropped, so that servers and routers of different releases interoperate.
 const (
-	OldestProtocol  = 5 // of release 0.1.0
-	SyncProtocol    = 6 // a Heartbeat says whether the server is in sync
-	PlacesProtocol  = 7 // copies may move: a server takes any partition, remembers the layout, says its zone and its Census
-	VerifyProtocol  = 8 // a server takes Verify
+	OldestProtocol = 5 // release 0.1.0
+	SyncProtocol   = 6 // a Heartbeat reports whether the server is in sync
+	// rebalancing: a server accepts any partition, stores the layout, and reports its zone and Census
+	PlacesProtocol  = 7
+	VerifyProtocol  = 8 // a server supports Verify
 	ProtocolVersion = VerifyProtocol
 )
 
 // Header layout, little-endian:
 //
-//	0  u32 length   of everything after this field
-//	4  u32 crc32c   (Castagnoli) of everything after this field
-//	8  u32 sequence 1, 2, 3 … in each direction of a connection; chunks have their own
+//	0  u32 length     of everything after this field
+//	4  u32 crc32c     (Castagnoli) of everything after this field
+//	8  u32 sequence   1, 2, 3 … in each direction of a connection; chunks are numbered separately
 //	12 u8  type
-//	13 u8  code     its meaning depends on the type
+//	13 u8  code       meaning depends on the type
 //	14 u8  flags
 //	15 u8  zero
-//	16 u64 ticket   the router's number for a request, repeated in the answer; 0 elsewhere
+//	16 u64 request ID assigned by the router and echoed in the response; otherwise 0
 //	24 … body
 const (
 	HeaderSize   = 24
@@ -33,71 +34,72 @@ const (
 )
 
 const (
-	// MaxFrame is the longest frame, in bytes: the largest page of a listing, with the longest
-	// keys. A connection that announces a longer one is closed.
+	// MaxFrame is the maximum frame length in bytes: the largest ListReply page with the longest keys. A
+	// connection that announces a longer frame is closed.
 	MaxFrame = 4 << 20
-	// LargeValue is the longest value, in bytes, that travels in a single frame. Longer ones travel
+	// LargeValue is the maximum length in bytes of a value sent in a single frame. Longer values are sent
 	// in chunks.
 	LargeValue = 32 << 10
-	// MaxValue is the longest value that can be sent, in bytes.
+	// MaxValue is the maximum length of a value in bytes.
 	MaxValue = 64 << 20
 )
 
 // Type is the type of a frame.
 type Type uint8
 
-// First come the frames of a session, in the order of a handshake. Then come the requests of the
-// router, each followed by the server's answer. Fields are those of Frame.
+// Frame types. The session frames come first, in handshake order. They are followed by the router's
+// requests, each with the server's response. The comments name the Frame fields that each type uses.
 const (
-	Hello          Type = 1  // server → router: who I am, what I hold
+	Hello          Type = 1  // server → router: the server's identity and state
 	Welcome        Type = 2  // router → server: the session is accepted
-	Refuse         Type = 3  // router → server: no session; Code = Refusal, Value = text
-	Ready          Type = 4  // server → router: the session is on disk here, requests may come
-	Goodbye        Type = 5  // router: the session ends; server: please end it
-	Heartbeat      Type = 6  // router → server: Code = Synced or 0; Value = partitions whose keys count
-	HeartbeatReply Type = 7  // server → router: Code = Room, Count = expired keys, Value = Census, Keyspaces
-	Apply          Type = 8  // write if newer than what is there: DB, Key, Head, Value
-	ApplyReply     Type = 9  // on disk unless Relaxed: Code = Outcome, Head = what is there now, Count
+	Refuse         Type = 3  // router → server: rejected; Code = Refusal, Value = message
+	Ready          Type = 4  // server → router: the session is on disk; requests may follow
+	Goodbye        Type = 5  // from the router: ends the session; from a server: asks to end it
+	Heartbeat      Type = 6  // router → server: Code = Synced or 0; Value = partitions whose keys to count
+	HeartbeatReply Type = 7  // server → router: Code = Capacity, Count = expired keys, Value = Census, Keyspaces
+	Apply          Type = 8  // write if newer than the stored record: DB, Key, Head, Value
+	ApplyReply     Type = 9  // synced unless NoSync: Code = Outcome, Head = stored record, Count
 	Read           Type = 10 // DB, Key; Code = ReadHead, ReadFull or ReadSmall
-	ReadReply      Type = 11 // Code = Status, Head, Used, Value (if the code of the Read asks for it)
+	ReadReply      Type = 11 // Code = Status, Head, Used, Value (if the Read requested it)
 	List           Type = 12 // Partition, DB, Hash + Key = cursor, Limit; Code = ListAll or ListDB
 	ListReply      Type = 13 // Partition, Code = Status, More, Value = entries
-	Digest         Type = 14 // Partition = first, Count = how many
-	DigestReply    Type = 15 // Value = their digests
+	Digest         Type = 14 // Partition = first partition, Count = number of partitions
+	DigestReply    Type = 15 // Value = partition digests
 	Flush          Type = 16 // DB, Version: drop the database's records up to this version
-	FlushReply     Type = 17 // on disk: those records are gone
-	Probe          Type = 18 // write something that changes no record, and sync it
-	ProbeReply     Type = 19 // on disk: Sequence
-	Chunk          Type = 20 // a piece of an Apply or ReadReply whose value is large: see chunk.go
-	Forget         Type = 21 // Partition, Past: remove the records that Past describes
-	Fill           Type = 22 // Partition, Value = records: write those that are newer than what is there
-	FillReply      Type = 23 // Code = FillPart or FillWhole, Sequence, Count = bytes of the values that were written
-	Victims        Type = 24 // Code = Policy, Count = samples, Limit = bytes, Value = partitions: which keys should go
-	VictimsReply   Type = 25 // Value = entries
-	Layout         Type = 26 // Value = where the copies of all partitions are: see placement.Layout
-	LayoutReply    Type = 27 // on disk: the server remembers it
-	Verify         Type = 28 // Partition, DB, Hash + Key = cursor, Limit = bytes: check values on the disk
-	VerifyReply    Type = 29 // More, next cursor, Count = values, Limit = bytes, Value = corrupt entries
+	FlushReply     Type = 17 // the flush is on disk
+	Probe          Type = 18 // sync a write that changes no record, to test the disk
+	ProbeReply     Type = 19 // the probe is on disk: Sequence
+	Chunk          Type = 20 // part of an Apply or ReadReply with a large value; see chunk.go
+	Forget         Type = 21 // Partition, GCHorizon: garbage-collect the selected records
+	Fill           Type = 22 // Partition, Value = records: write those newer than the stored ones
+	FillReply      Type = 23 // Code = FillPart or FillWhole, Sequence, Count = value bytes written
+	// request eviction candidates: Code = Policy, Count = samples, Limit = bytes, Value = partitions
+	Victims      Type = 24
+	VictimsReply Type = 25 // Value = entries
+	Layout       Type = 26 // Value = encoded placement.Layout
+	LayoutReply  Type = 27 // the layout is on disk
+	Verify       Type = 28 // Partition, DB, Hash + Key = cursor, Limit = bytes: verify values on disk
+	VerifyReply  Type = 29 // More, next cursor, Count = values, Limit = bytes, Value = corrupt entries
 )
 
 // The bits of the flags byte.
 const (
-	flagRelaxed = 1
-	flagUses    = 2
+	flagNoSync = 1
+	flagUses   = 2
 )
 
-// Durability says what a server does before it confirms a client's write.
+// Durability determines when a server syncs a client's write, relative to acknowledging it.
 type Durability uint8
 
-// The durabilities. With the last two, a confirmed write outlives the server's process, but a power
-// loss can take it.
+// Durability modes. With the last two, an acknowledged write survives a process crash but may be lost in a
+// power failure.
 const (
-	DurabilityAlways   Durability = 0 // it syncs its log
-	DurabilityInterval Durability = 1 // it does not sync; a sync follows within SyncMillis
-	DurabilityNone     Durability = 2 // it syncs only if the router asks for a synced answer
+	DurabilityAlways   Durability = 0 // sync the log before acknowledging
+	DurabilityInterval Durability = 1 // acknowledge first; sync within SyncMillis
+	DurabilityNone     Durability = 2 // sync only when the router requests a synced response
 )
 
-// DefaultSyncMillis is the time between syncs with DurabilityInterval, if the Welcome names none.
+// DefaultSyncMillis is the sync interval for DurabilityInterval if the Welcome specifies none.
 const DefaultSyncMillis = 1000
 
 var durabilityNames = [...]string{"always", "interval", "none"}
@@ -105,7 +107,7 @@ var durabilityNames = [...]string{"always", "interval", "none"}
 // Known reports whether d is one of the constants.
 func (d Durability) Known() bool { return int(d) < len(durabilityNames) }
 
-// String is the name that settings use.
+// String returns the name used in settings.
 func (d Durability) String() string {
 	if !d.Known() {
 		return "unknown"
@@ -113,85 +115,85 @@ func (d Durability) String() string {
 	return durabilityNames[d]
 }
 
-// Relaxed reports whether clients' writes are confirmed before they are synced.
+// Relaxed reports whether client writes are acknowledged before they are synced.
 func (d Durability) Relaxed() bool { return d != DurabilityAlways }
 
-// DefaultSilenceMillis is how long a server waits for a sign of life from the router before it
-// closes the connection, if the Welcome names no time.
+// DefaultSilenceMillis is the idle timeout after which a server closes the connection to a silent router,
+// if the Welcome specifies none.
 const DefaultSilenceMillis = 2000
 
-// HandshakeMillis is how long each side waits for the other during a handshake. Both sync their
-// disks twice in that time, and slow disks must be able to take part.
+// HandshakeMillis is the handshake timeout of each side. It is long because both sides sync their disks
+// twice during a handshake, and slow disks must not be excluded.
 const HandshakeMillis = 20_000
 
-// Synced is the Code of a Heartbeat to a server that is owed nothing and not slow, from SyncProtocol
-// on.
+// Synced is the Code of a Heartbeat to a server that has no pending hints and is not slow. It requires
+// SyncProtocol.
 const Synced uint8 = 1
 
-// Code of a Read: what to answer with.
+// Codes of a Read, which select the contents of the response.
 const (
 	ReadHead  uint8 = 0 // the head only
 	ReadFull  uint8 = 1
-	ReadSmall uint8 = 2 // the value too, unless it is longer than LargeValue
+	ReadSmall uint8 = 2 // the head, and the value unless it is longer than LargeValue
 )
 
-// Code of a Forget.
+// Codes of a Forget.
 const (
 	ForgetSilently uint8 = 0
-	ForgetCounting uint8 = 1 // the next HeartbeatReply says how many expired keys went
+	ForgetCounting uint8 = 1 // the next HeartbeatReply reports how many expired keys were removed
 )
 
-// Code of a List. A listing begins after the key at (DB, Hash, Key).
+// Codes of a List. The scan starts after the key at (DB, Hash, Key).
 const (
-	ListAll     uint8 = 0 // it goes on through the databases that follow
-	ListDB      uint8 = 1 // it ends with the database
-	ListRecords uint8 = 2 // as ListAll, and the ListReply has whole records: see NextRecord
+	ListAll     uint8 = 0 // continue through the following databases
+	ListDB      uint8 = 1 // stop at the end of the database
+	ListRecords uint8 = 2 // like ListAll, but return values too; see NextRecord
 )
 
-// Code of a FillReply.
+// Codes of a FillReply.
 const (
 	FillPart  uint8 = 0 // some of the records could not be written
-	FillWhole uint8 = 1 // each record is there now, or a newer one is
+	FillWhole uint8 = 1 // every record, or a newer version of it, is now stored
 )
 
 // Status is the Code of a ReadReply or ListReply.
 type Status = uint8
 
-// The statuses. With Rotten and Failed the server can't say what the record is.
+// Statuses. With StatusCorrupt and StatusFailed, the server cannot provide the record.
 const (
 	StatusOK     Status = 0
 	StatusNone   Status = 1 // there is no record
-	StatusRotten Status = 2 // the record is damaged: its checksum is wrong
-	StatusFailed Status = 3 // the disk can't be read
+	StatusRotten Status = 2 // the record's checksum does not match
+	StatusFailed Status = 3 // disk read error
 )
 
 // Outcome is the Code of an ApplyReply.
 type Outcome = uint8
 
-// The outcomes. With Failed and NoRoom, the server still needs the record. With all others it does
-// not: it has the record or a newer one, or the database was flushed since.
+// Outcomes. With Failed and NoSpace, the server still needs the record. With all others it has the record
+// or a newer one, or the database has been flushed since.
 const (
 	Applied Outcome = 0
-	Equal   Outcome = 1 // the same record was there already
-	Newer   Outcome = 2 // a newer record was there and stays: see Head
+	Equal   Outcome = 1 // the same record was already stored
+	Newer   Outcome = 2 // a newer record is stored and was kept; see Head
 	Flushed Outcome = 3 // the database was flushed at this version or a later one
-	Failed  Outcome = 5 // the disk can't be written
-	NoRoom  Outcome = 6 // the server has no room for it
+	Failed  Outcome = 5 // disk write error
+	NoRoom  Outcome = 6 // the server is out of memory or disk space
 )
 
 // Refusal is the Code of a Refuse.
 type Refusal = uint8
 
-// The refusals. A refused server stays up, reports itself unhealthy with the reason, and tries
-// again later.
+// Reasons for rejecting a handshake. A rejected server stays up, reports itself unhealthy with the reason,
+// and retries later.
 const (
 	WrongProtocol Refusal = 1
 	WrongCluster  Refusal = 2
 	WrongGeometry Refusal = 3
 	WrongNumber   Refusal = 4
 	NumberTaken   Refusal = 5
-	StaleEpoch    Refusal = 6 // from a server: the router was replaced by another
-	NotServing    Refusal = 7 // the router can't take servers yet
+	StaleEpoch    Refusal = 6 // sent by a server: the router has been replaced
+	NotServing    Refusal = 7 // the router does not accept servers yet
 	WrongJournal  Refusal = 8 // the router's journal is not the one that the servers know
 )
 
@@ -209,26 +211,26 @@ func RefusalText(r Refusal) string {
 	return "unknown"
 }
 
-// Frame is any frame, decoded. Each type uses the fields that are named beside its constant. Byte
-// slices point into the encoded frame.
+// Frame is a decoded frame of any type. Each type uses the fields named in the comment on its constant.
+// Byte slices alias the encoded frame.
 type Frame struct {
 	Type Type
 	Code uint8
 	More bool // ListReply, VerifyReply: there are more records
-	// NoSync in a request says that the answer need not wait for a sync. In an answer, it says
-	// that what it tells may not be synced.
+	// NoSync in a request means that the response need not wait for a sync. In a response, it means that
+	// the reported state may not be synced yet.
 	NoSync    bool
-	Uses      bool // Read: a client uses the record, which the server remembers
-	Own       bool // came in chunks: Key and Value can be kept, nobody else uses their memory
+	Uses      bool // Read: a client access, which updates the record's usage statistics
+	Own       bool // reassembled from chunks: Key and Value are not shared and may be retained
 	DB        kv.DB
 	Partition kv.Partition
 	Seq       uint32
-	Count     uint32 // ApplyReply: so many writes with the tickets that follow were applied as well
+	Count     uint32 // ApplyReply: number of further writes, with consecutive request IDs, that were also applied
 	Limit     uint32
 	Memory    uint16 // HeartbeatReply: memory used, in thousandths of the limit
 	Disk      uint16 // HeartbeatReply: disk space used, in thousandths of the limit
 	RequestID uint64
-	Sequence  uint64 // the server's apply sequence; HeartbeatReply: as far as it is synced
+	Sequence  uint64 // the server's apply sequence; in a HeartbeatReply, the synced part of it
 	Hash      kv.Hash
 	Version   kv.Version
 	GCHorizon kv.GCHorizon
@@ -237,39 +239,40 @@ type Frame struct {
 	Key       []byte
 	Value     []byte
 	Piece     Piece    // Chunk
-	Session   *Session // Hello, Welcome, Ready; nil elsewhere: it is large, and rare
+	Session   *Session // Hello, Welcome, Ready; otherwise nil. A pointer because it is large and rare.
 }
 
-// Session is the part of Hello, Welcome and Ready that introduces the two sides to each other.
+// Session is the handshake payload of Hello, Welcome and Ready.
 //
-// A Hello has everything but Durability and Router. A Welcome has everything but Store, Number,
-// Lanes and Lane. A Ready has only ApplySequence and Zone.
+// A Hello sets all fields except Durability and Router. A Welcome sets all except Store, Number, Lanes and
+// Lane. A Ready sets only ApplySequence and Zone.
 type Session struct {
-	Protocol        uint16 // Hello: the oldest that the server speaks; else that of the session
-	Later           uint8  // Hello: how many protocols after that it speaks too
-	Lanes, Lane     uint8  // number of parallel connections, and which this is
+	Protocol        uint16 // Hello: the oldest version that the server supports; otherwise the negotiated version
+	Later           uint8  // Hello: number of later versions that the server also supports
+	Lanes, Lane     uint8  // number of parallel connections, and the index of this one
 	Durability      Durability
 	Number          placement.Server
-	Router          uint16 // id of the router
+	Router          uint16 // router ID
 	Geometry        placement.Geometry
 	Cluster         kv.ID // zero in the Hello of an empty volume
 	Store           kv.ID
-	Journal         kv.ID      // Hello: the last that the server knew; Welcome: the router's
-	JournalSequence uint64     // Hello: how far that journal was synced, as the server knew it
-	Epoch           uint64     // Hello: the highest that the server knew; Welcome: the router's
-	ApplySequence   uint64     // Hello: the volume's; Welcome: where to begin; Ready: done
+	Journal         kv.ID      // Hello: the last journal known to the server; Welcome: the router's
+	JournalSequence uint64     // Hello: the last synced position of that journal known to the server
+	Epoch           uint64     // Hello: the highest epoch known to the server; Welcome: the router's
+	ApplySequence   uint64     // Hello: the volume's; Welcome: the starting value; Ready: the value now in effect
 	Highest         kv.Version // Hello: highest version of any record held
-	SilenceMillis   uint32     // Welcome: after so much silence the router is gone; 0: default
-	SyncMillis      uint32     // Welcome: between syncs with DurabilityInterval; 0: default
-	Flushes         []byte     // Hello, Welcome: flush table: databases and versions, see AppendFlush
-	Layout          []byte     // Hello: the latest that the server was sent; empty: none
-	Zone            string     // Ready, from PlacesProtocol on: what the server fails together with; at most placement.MaxZone bytes
+	SilenceMillis   uint32     // Welcome: idle timeout after which the router is presumed dead; 0 for the default
+	SyncMillis      uint32     // Welcome: sync interval for DurabilityInterval; 0 for the default
+	Flushes         []byte     // Hello, Welcome: flush table of databases and versions; see AppendFlush
+	Layout          []byte     // Hello: the last layout that the server received, if any
+	Zone            string     // Ready, since PlacesProtocol: the server's failure domain; at most placement.MaxZone bytes
 }
 
-// Agreed is the latest protocol that this program and the sender of a Hello both speak, or 0.
-func (s *Session) Agreed() uint16 { return s.agreed(OldestProtocol, ProtocolVersion) }
+// NegotiateProtocol returns the newest protocol version supported by both this process and the sender of
+// the Hello, or 0 if there is none.
+func (s *Session) Agreed() uint16 { return s.negotiate(OldestProtocol, ProtocolVersion) }
 
-func (s *Session) agreed(oldest, newest uint16) uint16 {
+func (s *Session) negotiate(oldest, newest uint16) uint16 {
 	if p := min(newest, s.Protocol+uint16(s.Later)); p >= max(oldest, s.Protocol) {
 		return p
 	}

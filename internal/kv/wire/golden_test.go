@@ -11,10 +11,10 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write testdata/frames anew")
 
-// TestFrames: testdata/frames has a sample of each type of frame. If this test fails, the code writes other
-// bytes. Those of protocol 5 may not change: servers and routers of release 0.1.0 would not understand them.
-// For what is new raise ProtocolVersion, and send it only in sessions of that protocol. Then correct the
-// tables in docs/protocol.md, and run
+// TestFrames compares the encoding of each frame type with the golden file testdata/frames. The bytes of
+// protocol 5 must not change, or servers and routers of release 0.1.0 could not decode them. To add
+// something, raise ProtocolVersion and send it only in sessions of that version. Then update the tables in
+// docs/protocol.md and run
 //
 //	go test ./internal/kv/wire -run Frames -rewrite
 func TestFrames(t *testing.T) {
@@ -33,7 +33,8 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// dump shows a frame in lines of 24 bytes, each behind its offset. The first line is the header.
+// dump formats a frame as hex lines of 24 bytes, each prefixed with its offset. The first line is the
+// header.
 func dump(frame []byte) string {
 	var b strings.Builder
 	for from := 0; from < len(frame); from += HeaderSize {

@@ -2,8 +2,8 @@ package wire
 
 import "github.com/distributedstorage/ds/internal/kv"
 
-// Keyspace is how many live records a database has, how many of them have an expiry, and how many
-// bytes their keys and values have.
+// Keyspace holds the per-database statistics in a HeartbeatReply: the number of live records, how many of
+// them have an expiry, and the total size of their keys and values.
 type Keyspace struct {
 	DB                   kv.DB
 	Keys, Expires, Bytes uint64
@@ -16,8 +16,8 @@ func (k *Keyspace) Add(o *Keyspace) {
 	k.Bytes += o.Bytes
 }
 
-// AppendPartitions appends a set of partitions to the Value of a Victims or a Heartbeat: a bit for each,
-// the lowest first.
+// AppendPartitions appends a partition set to the Value of a Victims or Heartbeat frame, as a bitmap with
+// the lowest partition first.
 func AppendPartitions(dst []byte, has func(kv.Partition) bool) []byte {
 	from := len(dst)
 	dst = append(dst, make([]byte, kv.Partitions/8)...)
@@ -53,22 +53,23 @@ func NextKeyspace(b []byte, k *Keyspace) (rest []byte, ok bool) {
 	return b[keyspaceSize:], true
 }
 
-// Counts reports whether the keys of a partition count, by the Value of a Heartbeat. Without one all do.
+// CountsPartition reports whether a Heartbeat's Value selects the partition for key counting. An empty
+// Value selects all partitions.
 func Counts(set []byte, p kv.Partition) bool { return len(set) == 0 || HasPartition(set, p) }
 
-// Space is what a server has room for, in bytes.
+// Space is a server's memory use and free capacity, in bytes.
 type Space struct {
-	Keys         uint64 // the memory that its keys take
-	Memory, Disk uint64 // what is free for more keys, and for their records
+	Keys         uint64 // memory used by keys
+	Memory, Disk uint64 // memory free for more keys, and disk space free for their records
 }
 
-// Census is how the Value of a HeartbeatReply begins, from PlacesProtocol on. The databases follow.
+// Census is the start of a HeartbeatReply's Value since PlacesProtocol. The Keyspace entries follow it.
 type Census struct {
 	Space
-	Partitions uint16 // how many the Heartbeat has named; Unnamed: it had no Value
+	Partitions uint16 // number of partitions that the Heartbeat selected, or AllPartitions
 }
 
-// Unnamed means that a server has counted whatever it has.
+// AllPartitions means that the Heartbeat had no partition set, so the server counted all its keys.
 const Unnamed = 1<<16 - 1
 
 const censusSize = 3*8 + 2
@@ -79,7 +80,7 @@ func AppendCensus(dst []byte, c *Census) []byte {
 	return le.AppendUint16(dst, c.Partitions)
 }
 
-// NextCensus reads what AppendCensus wrote into c and returns the rest.
+// NextCensus decodes a Census into c and returns the rest.
 func NextCensus(b []byte, c *Census) (rest []byte, ok bool) {
 	if len(b) < censusSize {
 		return nil, false

@@ -5,8 +5,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// These samples are in testdata/frames, byte for byte. There is one for every type of frame, with
-// every field set.
+// This file defines one sample frame of each type, with every field set. Their encodings are in
+// testdata/frames.
 
 func id(first byte) (id kv.ID) {
 	for i := range id {
@@ -32,16 +32,16 @@ var (
 	}
 )
 
-// sampleReady has a zone where the others have a flush table.
+// sampleReady returns a session with a zone in place of the flush table.
 func sampleReady() *Session {
 	s := *sampleSession
 	s.Flushes, s.Zone = nil, "rack-1"
 	return &s
 }
 
-const sampleTicket = 0xa1a2a3a4a5a6a7a8
+const sampleRequestID = 0xa1a2a3a4a5a6a7a8
 
-// samples are one frame of each type, numbered from 1.
+// samples returns one frame of each type, with sequence numbers from 1.
 func samples() []Frame {
 	all := []Frame{
 		{Type: Hello, Session: sampleSession},
@@ -49,34 +49,34 @@ func samples() []Frame {
 		{Type: Refuse, Code: NumberTaken, Value: sampleValue},
 		{Type: Ready, Session: sampleReady()},
 		{Type: Goodbye},
-		{Type: Heartbeat, RequestID: sampleTicket, Sequence: 0x7172737475767778, Value: []byte{}},
-		{Type: HeartbeatReply, Code: uint8(RoomLow), RequestID: sampleTicket, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4, Memory: 1000, Disk: 250,
+		{Type: Heartbeat, RequestID: sampleRequestID, Sequence: 0x7172737475767778, Value: []byte{}},
+		{Type: HeartbeatReply, Code: uint8(RoomLow), RequestID: sampleRequestID, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4, Memory: 1000, Disk: 250,
 			Value: AppendKeyspace(nil, &Keyspace{DB: 3, Keys: 7, Expires: 6, Bytes: 0xf1f2f3})},
-		{Type: Apply, NoSync: true, RequestID: sampleTicket, DB: 3, Head: sampleHead, Key: sampleKey, Value: sampleValue},
-		{Type: ApplyReply, Code: Newer, NoSync: true, RequestID: sampleTicket, Sequence: 0x9192939495969798, Head: sampleHead},
-		{Type: Read, Code: ReadFull, NoSync: true, Uses: true, RequestID: sampleTicket, DB: 3, Key: sampleKey},
-		{Type: ReadReply, Code: StatusOK, NoSync: true, RequestID: sampleTicket, Head: sampleHead, Used: kv.Used{Idle: 0xb1b2b3b4, Often: 9}, Value: sampleValue},
-		{Type: List, Code: ListDB, NoSync: true, RequestID: sampleTicket, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
-		{Type: ListReply, NoSync: true, RequestID: sampleTicket, Partition: 1023, More: true,
+		{Type: Apply, NoSync: true, RequestID: sampleRequestID, DB: 3, Head: sampleHead, Key: sampleKey, Value: sampleValue},
+		{Type: ApplyReply, Code: Newer, NoSync: true, RequestID: sampleRequestID, Sequence: 0x9192939495969798, Head: sampleHead},
+		{Type: Read, Code: ReadFull, NoSync: true, Uses: true, RequestID: sampleRequestID, DB: 3, Key: sampleKey},
+		{Type: ReadReply, Code: StatusOK, NoSync: true, RequestID: sampleRequestID, Head: sampleHead, Used: kv.Used{Idle: 0xb1b2b3b4, Often: 9}, Value: sampleValue},
+		{Type: List, Code: ListDB, NoSync: true, RequestID: sampleRequestID, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
+		{Type: ListReply, NoSync: true, RequestID: sampleRequestID, Partition: 1023, More: true,
 			Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
-		{Type: Digest, NoSync: true, RequestID: sampleTicket, Partition: 1, Count: 1024},
-		{Type: DigestReply, NoSync: true, RequestID: sampleTicket,
+		{Type: Digest, NoSync: true, RequestID: sampleRequestID, Partition: 1, Count: 1024},
+		{Type: DigestReply, NoSync: true, RequestID: sampleRequestID,
 			Value: AppendDigest(nil, &PartitionDigest{Partition: 1, Sum: 0xe1e2e3e4e5e6e7e8, Records: 7, Live: 6, Soonest: 0x1112131415161718})},
-		{Type: Flush, RequestID: sampleTicket, DB: 3, Version: sampleVersion},
-		{Type: FlushReply, RequestID: sampleTicket, DB: 3, Version: sampleVersion},
-		{Type: Probe, RequestID: sampleTicket},
-		{Type: ProbeReply, RequestID: sampleTicket, Sequence: 0x9192939495969798},
-		{Type: Chunk, RequestID: sampleTicket, Value: sampleValue,
-			Piece: Piece{Type: ReadReply, Code: StatusOK, Flags: flagRelaxed, Total: 0x00f1f2f3, Offset: 0x00010000}},
-		{Type: Fill, NoSync: true, RequestID: sampleTicket, Partition: 1023, Value: append(AppendRecord(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey}), sampleValue...)},
-		{Type: FillReply, Code: FillWhole, NoSync: true, RequestID: sampleTicket, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4},
+		{Type: Flush, RequestID: sampleRequestID, DB: 3, Version: sampleVersion},
+		{Type: FlushReply, RequestID: sampleRequestID, DB: 3, Version: sampleVersion},
+		{Type: Probe, RequestID: sampleRequestID},
+		{Type: ProbeReply, RequestID: sampleRequestID, Sequence: 0x9192939495969798},
+		{Type: Chunk, RequestID: sampleRequestID, Value: sampleValue,
+			Piece: Piece{Type: ReadReply, Code: StatusOK, Flags: flagNoSync, Total: 0x00f1f2f3, Offset: 0x00010000}},
+		{Type: Fill, NoSync: true, RequestID: sampleRequestID, Partition: 1023, Value: append(AppendRecord(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey}), sampleValue...)},
+		{Type: FillReply, Code: FillWhole, NoSync: true, RequestID: sampleRequestID, Sequence: 0x9192939495969798, Count: 0xb1b2b3b4},
 		{Type: Forget, Code: ForgetCounting, Partition: 1023, GCHorizon: kv.GCHorizon{From: 0x2122232425262728, Through: 0x0102030405060708, Expired: 0x1112131415161718}},
-		{Type: Victims, Code: uint8(OnlyVolatile | LRU), RequestID: sampleTicket, Count: 5, Limit: 0xd1d2d3d4, Value: AppendPartitions(nil, func(p kv.Partition) bool { return p == 1023 })},
-		{Type: VictimsReply, RequestID: sampleTicket, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
-		{Type: Layout, RequestID: sampleTicket, Value: sampleValue},
-		{Type: LayoutReply, RequestID: sampleTicket},
-		{Type: Verify, RequestID: sampleTicket, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
-		{Type: VerifyReply, RequestID: sampleTicket, More: true, Count: 0xb1b2b3b4, Limit: 0xd1d2d3d4, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8,
+		{Type: Victims, Code: uint8(OnlyVolatile | LRU), RequestID: sampleRequestID, Count: 5, Limit: 0xd1d2d3d4, Value: AppendPartitions(nil, func(p kv.Partition) bool { return p == 1023 })},
+		{Type: VictimsReply, RequestID: sampleRequestID, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
+		{Type: Layout, RequestID: sampleRequestID, Value: sampleValue},
+		{Type: LayoutReply, RequestID: sampleRequestID},
+		{Type: Verify, RequestID: sampleRequestID, Partition: 1023, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Limit: 0xd1d2d3d4, Key: sampleKey},
+		{Type: VerifyReply, RequestID: sampleRequestID, More: true, Count: 0xb1b2b3b4, Limit: 0xd1d2d3d4, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8,
 			Key: sampleKey, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
 	}
 	for i := range all {

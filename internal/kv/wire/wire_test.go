@@ -57,8 +57,7 @@ func TestSplitWaitsForTheWholeFrame(t *testing.T) {
 	}
 }
 
-// A frame whose body is too short must be refused even if its checksum is right. Decode must not
-// read past its end.
+// Decode must reject a truncated body even if the checksum is valid, and must not read past its end.
 func TestDecodeRefusesTruncatedBodies(t *testing.T) {
 	for _, f := range samples() {
 		whole := Append(nil, &f)
@@ -75,7 +74,7 @@ func TestDecodeRefusesTruncatedBodies(t *testing.T) {
 	whole := Append(nil, &f)
 	cut := whole[:len(whole)-len(f.Value)-1] // the key is one byte shorter than its length says
 	if err := Decode(cut, &Frame{}); !errors.Is(err, errTruncated) {
-		t.Errorf("a cut key: %v", err)
+		t.Errorf("truncated key: %v", err)
 	}
 }
 
@@ -123,7 +122,7 @@ func TestListsEndWhereTheyAreCut(t *testing.T) {
 	}
 	for n := range rest {
 		if _, ok := NextEntry(rest[:n], &e); ok {
-			t.Errorf("an entry cut to %d bytes", n)
+			t.Errorf("entry truncated to %d bytes was accepted", n)
 		}
 	}
 	digest := PartitionDigest{Partition: 9, Sum: 8, Records: 7, Live: 6}
@@ -133,18 +132,18 @@ func TestListsEndWhereTheyAreCut(t *testing.T) {
 		t.Errorf("digest %+v, %v", d, ok)
 	}
 	if _, ok := NextDigest(digests[:DigestSize-1], &d); ok {
-		t.Error("a cut digest")
+		t.Error("truncated digest was accepted")
 	}
 	flushes := AppendFlush(nil, 9, sampleVersion)
 	if db, v, rest, ok := NextFlush(flushes); db != 9 || v != sampleVersion || len(rest) != 0 || !ok {
 		t.Errorf("flush of %d at %v, %v", db, v, ok)
 	}
 	if _, _, _, ok := NextFlush(flushes[:len(flushes)-1]); ok {
-		t.Error("a cut flush")
+		t.Error("truncated flush entry was accepted")
 	}
 }
 
-// FuzzDecode: what is understood means the same once encoded again.
+// FuzzDecode checks that any frame that decodes survives an encode/decode round trip.
 func FuzzDecode(f *testing.F) {
 	for _, s := range samples() {
 		f.Add(Append(nil, &s))
@@ -152,8 +151,8 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var frame Frame
 		var err error
-		if cost := allocs.Of(func() { err = Decode(b, &frame) }); cost > 64<<10 { // it copies nothing
-			t.Fatalf("a frame of %d bytes cost %d", len(b), cost)
+		if cost := allocs.Of(func() { err = Decode(b, &frame) }); cost > 64<<10 { // Decode does not copy
+			t.Fatalf("a frame of %d bytes allocated %d", len(b), cost)
 		}
 		if err != nil {
 			return
@@ -192,23 +191,22 @@ func BenchmarkWire(b *testing.B) {
 	})
 }
 
-// Whoever speaks the protocol of release 0.1.0 is understood by every program, and the latest is
-// used that both ends know.
+// Negotiation picks the newest version that both sides support, and release 0.1.0 is always accepted.
 func TestAgreed(t *testing.T) {
 	for _, c := range []struct {
-		from, to       uint16 // of the server
-		oldest, newest uint16 // of the router
+		from, to       uint16 // the server's range
+		oldest, newest uint16 // the router's range
 		want           uint16
 	}{
 		{5, 5, 5, 5, 5}, {5, 5, 5, 9, 5}, {5, 9, 5, 5, 5}, {5, 7, 5, 6, 6}, {5, 6, 5, 7, 6},
 		{6, 7, 5, 5, 0}, {5, 5, 6, 7, 0}, {4, 4, 5, 5, 0}, {65535, 65535, 5, 5, 0},
 	} {
 		hello := Session{Protocol: c.from, Later: uint8(c.to - c.from)}
-		if got := hello.agreed(c.oldest, c.newest); got != c.want {
+		if got := hello.negotiate(c.oldest, c.newest); got != c.want {
 			t.Errorf("%+v: %d", c, got)
 		}
 	}
 	if first := (Session{Protocol: 5}); first.Agreed() != 5 {
-		t.Error("a server of release 0.1.0 is not understood")
+		t.Error("a server of release 0.1.0 is rejected")
 	}
 }

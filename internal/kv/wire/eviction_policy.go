@@ -2,19 +2,19 @@ package wire
 
 import "strings"
 
-// Policy says which keys go when the store is above its limit of memory. The names are those of
-// Redis' setting maxmemory-policy.
+// Policy is the eviction policy, which selects the keys to remove when the store exceeds its memory limit.
+// The names match Redis' maxmemory-policy setting.
 type Policy uint8
 
-// What a Policy goes by.
+// Eviction criteria.
 const (
-	NoEviction   Policy = 0 // no key goes: writes are refused
-	LRU          Policy = 1 // the one that was used longest ago
-	LFU          Policy = 2 // the one that is used least often
+	NoEviction   Policy = 0 // evict nothing; reject writes
+	LRU          Policy = 1 // least recently used
+	LFU          Policy = 2 // least frequently used
 	Random       Policy = 3
-	FirstExpires Policy = 4 // the one that expires first
+	FirstExpires Policy = 4 // earliest expiry
 
-	// OnlyVolatile is added if only keys that have an expiry may go.
+	// OnlyVolatile is a flag that restricts eviction to keys with an expiry.
 	OnlyVolatile Policy = 8
 )
 
@@ -24,7 +24,7 @@ var policyNames = [...]string{
 	OnlyVolatile | Random: "volatile-random", OnlyVolatile | FirstExpires: "volatile-ttl",
 }
 
-// ParsePolicy reads a name, in upper or lower case.
+// ParsePolicy parses a policy name, ignoring case.
 func ParsePolicy(name string) (p Policy, ok bool) {
 	for i, n := range policyNames {
 		if n != "" && strings.EqualFold(n, name) {
@@ -34,7 +34,7 @@ func ParsePolicy(name string) (p Policy, ok bool) {
 	return 0, false
 }
 
-// PolicyNames lists all names.
+// PolicyNames returns the names of all policies.
 func PolicyNames() (list []string) {
 	for _, n := range policyNames {
 		if n != "" {
@@ -44,10 +44,10 @@ func PolicyNames() (list []string) {
 	return list
 }
 
-// Known reports whether there is a policy with this number.
+// Known reports whether p is a valid policy.
 func (p Policy) Known() bool { return int(p) < len(policyNames) && policyNames[p] != "" }
 
-// String is the name.
+// String returns the policy's name.
 func (p Policy) String() string {
 	if !p.Known() {
 		return "unknown"
@@ -55,5 +55,5 @@ func (p Policy) String() string {
 	return policyNames[p]
 }
 
-// By is what the policy goes by, without OnlyVolatile.
+// By returns the eviction criterion: p without OnlyVolatile.
 func (p Policy) By() Policy { return p &^ OnlyVolatile }

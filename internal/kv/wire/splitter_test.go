@@ -9,12 +9,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
-// largeApply is a write with a value of n bytes, once as a frame and once ready to be cut into
-// chunks.
-func largeApply(ticket uint64, n int) (Frame, Chunker) {
+// largeApply returns an Apply frame with an n-byte value, and a Chunker for it.
+func largeApply(requestID uint64, n int) (Frame, Chunker) {
 	value := make([]byte, n)
-	_, _ = rand.NewChaCha8([32]byte{byte(ticket)}).Read(value)
-	f := Frame{Type: Apply, RequestID: ticket, Key: []byte("k"), Value: value, NoSync: ticket%2 == 0,
+	_, _ = rand.NewChaCha8([32]byte{byte(requestID)}).Read(value)
+	f := Frame{Type: Apply, RequestID: requestID, Key: []byte("k"), Value: value, NoSync: requestID%2 == 0,
 		Head: kv.Head{Version: kv.Version{Seq: 7}, Kind: kv.Live, Length: uint32(n), Checksum: kv.Checksum(kv.Live, 0, value)}}
 	head := f
 	head.Value = nil
@@ -81,10 +80,10 @@ func TestFramesInChunksInterleave(t *testing.T) {
 				want = &second
 			}
 			if !f.Own || f.Head != want.Head || f.NoSync != want.NoSync || !bytes.Equal(f.Value, want.Value) {
-				t.Errorf("frame %d is not what was cut", f.RequestID)
+				t.Errorf("frame %d differs after reassembly", f.RequestID)
 			}
 		}
-		// Each large frame comes out where its last chunk was.
+		// Each chunked frame is delivered at the position of its last chunk.
 		if want := []uint64{small, small, 2, small, small, small, 1, small}; !slicesEqual(order, want) {
 			t.Errorf("order %d, want %d", order, want)
 		}
@@ -100,11 +99,11 @@ func slicesEqual(a, b []uint64) bool {
 	return len(a) == len(b)
 }
 
-// After a chunk that contradicts itself or others, the connection must end.
+// A chunk that is malformed or inconsistent with earlier chunks must be an error.
 func TestSplitterRefuses(t *testing.T) {
 	const typeAt, totalAt, offsetAt = HeaderSize, HeaderSize + 4, HeaderSize + 8
-	chunk := func(ticket uint64, n int) []byte {
-		_, c := largeApply(ticket, 2*ChunkSize)
+	chunk := func(requestID uint64, n int) []byte {
+		_, c := largeApply(requestID, 2*ChunkSize)
 		for range n {
 			c.AppendNext(nil, 0)
 		}
@@ -113,7 +112,7 @@ func TestSplitterRefuses(t *testing.T) {
 	put := func(b []byte, at int, v uint32) []byte { le.PutUint32(b[at:], v); return b }
 	empty := chunk(1, 0)[:HeaderSize+chunkFixed]
 	le.PutUint32(empty, uint32(len(empty)-4))
-	whole, _ := largeApply(1, LargeValue+maxWhole)
+	whole, _ := largeApply(1, LargeValue+maxUnchunked)
 	for name, list := range map[string][][]byte{
 		"a piece is left out":      {chunk(1, 0), chunk(1, 2)},
 		"a piece comes twice":      {chunk(1, 0), chunk(1, 0)},
@@ -133,18 +132,18 @@ func TestSplitterRefuses(t *testing.T) {
 			stream = append(stream, b...)
 		}
 		if _, err := split(stream, 1<<20); err == nil {
-			t.Errorf("%s: taken", name)
+			t.Errorf("%s: accepted", name)
 		}
 	}
 	if _, err := split(Append(nil, &Frame{Type: Apply, Seq: 1, Key: whole.Key, Head: whole.Head, Value: whole.Value}), 1<<20); err == nil {
-		t.Error("a large value outside chunks: taken")
+		t.Error("a large value outside chunks: accepted")
 	}
 	if _, err := split(append(chunk(1, 0), chunk(1, 1)...), 1<<20); err == nil {
-		t.Error("a chunk that was lost: not missed") // both have number 1
+		t.Error("a lost chunk was not detected") // both have sequence number 1
 	}
 }
 
-// Memory grows with what arrives, whatever length was announced.
+// Memory use grows with the bytes received, regardless of the announced length.
 func TestAssemblyGrowsWithWhatArrives(t *testing.T) {
 	_, c := largeApply(1, MaxValue)
 	var s Splitter
@@ -155,8 +154,8 @@ func TestAssemblyGrowsWithWhatArrives(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range s.partial {
-			if a := &s.partial[i]; a.frame != nil && cap(a.frame) > max(firstRoom, 2*len(a.frame)+ChunkSize) {
-				t.Fatalf("room for %d bytes when %d have come", cap(a.frame), len(a.frame))
+			if a := &s.partial[i]; a.frame != nil && cap(a.frame) > max(initialCapacity, 2*len(a.frame)+ChunkSize) {
+				t.Fatalf("buffer capacity is %d after receiving %d bytes", cap(a.frame), len(a.frame))
 			}
 		}
 	}
@@ -164,9 +163,9 @@ func TestAssemblyGrowsWithWhatArrives(t *testing.T) {
 
 // To run: go test -fuzz FuzzSplitter -fuzztime 60s ./internal/kv/wire
 
-// FuzzSplitter cuts a frame into chunks, and the Splitter must give it back. Then it feeds one
-// chunk with arbitrary claims and a right checksum. The Splitter may refuse or keep it, but must
-// not take memory for what the chunk only announces.
+// FuzzSplitter checks that the Splitter reassembles a chunked frame. It then feeds one chunk with an
+// arbitrary header and a valid checksum. The Splitter may reject or buffer it, but must not allocate memory
+// for the announced length.
 func FuzzSplitter(f *testing.F) {
 	f.Add([]byte("value"), byte(Apply), uint32(1<<26), uint32(0))
 	f.Add([]byte{}, byte(ReadReply), uint32(0), uint32(1<<31))
@@ -187,15 +186,15 @@ func FuzzSplitter(f *testing.F) {
 				t.Fatalf("a frame of %d bytes with %d left", len(frame), c.Left())
 			}
 			if len(frame) > 0 && Decode(frame, &got) != nil {
-				t.Fatal("what came in chunks is no frame")
+				t.Fatal("reassembled frame does not decode")
 			}
 		}
 		if want.Value = large; !sameBody(&want, &got) {
 			t.Fatalf("%d bytes became %d", len(large), len(got.Value))
 		}
 		odd := Append(nil, &Frame{Type: Chunk, Seq: seq + 1, RequestID: 8, Value: value, Piece: Piece{Type: Type(kind), Total: total, Offset: offset}})
-		if cost := allocs.Of(func() { _, _, _ = s.Next(odd) }); cost > int64(firstRoom+2*len(value)+64<<10) {
-			t.Fatalf("a chunk of %d bytes cost %d", len(value), cost)
+		if cost := allocs.Of(func() { _, _, _ = s.Next(odd) }); cost > int64(initialCapacity+2*len(value)+64<<10) {
+			t.Fatalf("a chunk of %d bytes allocated %d", len(value), cost)
 		}
 	})
 }

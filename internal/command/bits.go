@@ -4,13 +4,13 @@ import (
 	"math/bits"
 )
 
-// Commands that see a value as an array of bits. Bit 0 is the highest of the first byte. What lies
-// behind the end is 0.
+// This file implements the bitmap commands. Bit 0 is the most significant bit of the first byte. Bits past
+// the end of a value read as 0.
 
 // SetBit sets or clears one bit.
 var SetBit = register(Command{Name: "setbit", Event: "setbit", Needs: Value, Parse: setbitArgs, Run: setBit, End: setBitEnd})
 
-// GetBit answers one bit.
+// GetBit returns one bit.
 var GetBit = register(Command{Name: "getbit", Needs: Value, Parse: bitOffset, Run: getBit})
 
 // BitCount counts the bits that are set.
@@ -19,15 +19,15 @@ var BitCount = register(Command{Name: "bitcount", Needs: Value, Parse: bitcountA
 // BitPos finds the first bit that is set, or clear.
 var BitPos = register(Command{Name: "bitpos", Needs: Value, Parse: bitposArgs, Run: bitPos})
 
-// BitOp combines values bit by bit, into the first key.
+// BitOp combines values bitwise and stores the result in the first key.
 var BitOp = register(Command{Name: "bitop", Event: "set", Needs: Value, Parse: bitopArgs, All: bitOp})
 
-// bitsMost is how many bits the longest value has that Redis can be told to take, 512 MiB.
-const bitsMost = 1 << 32
+// maxBits is the number of bits in a 512 MiB value, the limit in Redis.
+const maxBits = 1 << 32
 
 func bitOffset(_ *Command, argv [][]byte, a *Args) string {
 	var ok bool
-	if a.N, ok = ParseInt(argv[2]); !ok || a.N < 0 || a.N >= bitsMost {
+	if a.N, ok = ParseInt(argv[2]); !ok || a.N < 0 || a.N >= maxBits {
 		return ErrBitOffset
 	}
 	return ""
@@ -44,7 +44,7 @@ func setbitArgs(c *Command, argv [][]byte, a *Args) string {
 	return ""
 }
 
-// bitAt gives a bit; what lies behind the end is 0.
+// bitAt returns the bit at the given offset, or 0 past the end of b.
 func bitAt(b []byte, at int64) int64 {
 	if at>>3 >= int64(len(b)) {
 		return 0
@@ -64,27 +64,26 @@ func setBitEnd(a *Args) int64 { return a.N>>3 + 1 }
 func setBit(r *Record, a *Args, e *Env) Reply {
 	end := setBitEnd(a)
 	if end > e.MaxValue {
-		return fails(ErrBitOffset)
+		return errorReply(ErrBitOffset)
 	}
 	old := bitAt(r.Value, a.N)
 	if old != a.M || int(end) > len(r.Value) {
-		b := r.reach(int(end))
+		b := r.growValue(int(end))
 		putBit(b, a.N, a.M)
-		r.keep(b)
+		r.commitValue(b)
 	}
-	return number(old)
+	return intReply(old)
 }
 
 func getBit(r *Record, a *Args, _ *Env) Reply { return r.replyInt(bitAt(r.Value, a.N)) }
 
-// bitcountArgs leaves what is wrong with the range to the command: without a key nobody looks at
-// it.
+// bitcountArgs defers range errors to execution, because Redis ignores them if the key is missing.
 func bitcountArgs(_ *Command, argv [][]byte, a *Args) string {
 	switch a.M = -1; len(argv) {
 	case 2:
 	case 4, 5:
-		if a.Refusal = numbers(a, argv[2:4]...); a.Refusal == "" && len(argv) == 5 && !a.inverted() {
-			a.Refusal = a.bitUnit(argv[4])
+		if a.Refusal = parseNumbers(a, argv[2:4]...); a.Refusal == "" && len(argv) == 5 && !a.inverted() {
+			a.Refusal = a.parseBitUnit(argv[4])
 		}
 	default:
 		a.Refusal = ErrSyntax
@@ -92,10 +91,10 @@ func bitcountArgs(_ *Command, argv [][]byte, a *Args) string {
 	return ""
 }
 
-// inverted reports whether a range ends before it begins, both counted from the end.
+// inverted reports whether both range indexes are negative and the start is after the end.
 func (a *Args) inverted() bool { return a.N < 0 && a.M < 0 && a.N > a.M }
 
-func (a *Args) bitUnit(word []byte) string {
+func (a *Args) parseBitUnit(word []byte) string {
 	switch {
 	case EqualFold(word, "byte"):
 	case EqualFold(word, "bit"):
@@ -106,8 +105,8 @@ func (a *Args) bitUnit(word []byte) string {
 	return ""
 }
 
-// bitsOf gives the bits that a range means: from … to-1, none if from >= to.
-func (a *Args) bitsOf(value []byte) (from, to int64) {
+// bitRange returns the half-open range of bit offsets that the arguments select. It is empty if from >= to.
+func (a *Args) bitRange(value []byte) (from, to int64) {
 	unit := int64(8)
 	if a.Flags&Bits != 0 {
 		unit = 1
@@ -124,9 +123,9 @@ func (a *Args) bitsOf(value []byte) (from, to int64) {
 
 func bitCount(r *Record, a *Args, _ *Env) Reply {
 	if !r.Live || a.Refusal != "" {
-		return r.refuse(a, 0)
+		return r.replyDeferredError(a, 0)
 	}
-	from, to := a.bitsOf(r.Value)
+	from, to := a.bitRange(r.Value)
 	if a.inverted() {
 		to = from
 	}
@@ -143,13 +142,13 @@ func bitCount(r *Record, a *Args, _ *Env) Reply {
 	return r.replyInt(int64(n))
 }
 
-// refuse answers that the arguments are wrong; without a key that does not matter.
-func (r *Record) refuse(a *Args, without int64) Reply {
-	answer := r.replyInt(without)
+// replyDeferredError returns Args.DeferredError if the key exists, and the integer without otherwise.
+func (r *Record) replyDeferredError(a *Args, without int64) Reply {
+	reply := r.replyInt(without)
 	if r.Live {
-		answer.Kind, answer.Text = Error, a.Refusal
+		reply.Kind, reply.Text = Error, a.Refusal
 	}
-	return answer
+	return reply
 }
 
 func bitposArgs(_ *Command, argv [][]byte, a *Args) string {
@@ -166,14 +165,14 @@ func bitposArgs(_ *Command, argv [][]byte, a *Args) string {
 		return ""
 	}
 	if len(argv) > 3 {
-		a.Refusal = numbers(a, argv[3])
+		a.Refusal = parseNumbers(a, argv[3])
 	}
 	if len(argv) > 5 && a.Refusal == "" {
-		a.Refusal = a.bitUnit(argv[5])
+		a.Refusal = a.parseBitUnit(argv[5])
 	}
 	if len(argv) > 4 && a.Refusal == "" {
 		a.Flags |= Ended
-		a.Refusal = numbers(a, argv[3:5]...)
+		a.Refusal = parseNumbers(a, argv[3:5]...)
 	}
 	return ""
 }
@@ -181,9 +180,9 @@ func bitposArgs(_ *Command, argv [][]byte, a *Args) string {
 func bitPos(r *Record, a *Args, _ *Env) Reply {
 	bit := int64(a.Value[0] - '0')
 	if !r.Live || a.Refusal != "" {
-		return r.refuse(a, -bit)
+		return r.replyDeferredError(a, -bit)
 	}
-	from, to := a.bitsOf(r.Value)
+	from, to := a.bitRange(r.Value)
 	if from >= to {
 		return r.replyInt(-1)
 	}
@@ -195,7 +194,7 @@ func bitPos(r *Record, a *Args, _ *Env) Reply {
 			return r.replyInt(from)
 		}
 	}
-	if bit == 0 && a.Flags&Ended == 0 { // there are zeros behind the value
+	if bit == 0 && a.Flags&Ended == 0 { // the value is treated as padded with zeros
 		return r.replyInt(to)
 	}
 	return r.replyInt(-1)
@@ -230,11 +229,11 @@ func bitopArgs(_ *Command, argv [][]byte, a *Args) string {
 
 func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	to, from := rs[0], rs[1:]
-	var answer Reply
+	var reply Reply
 	longest := 0
 	for _, r := range from {
 		seen := r.replyInt(0)
-		answer.Hits, answer.Misses = answer.Hits+seen.Hits, answer.Misses+seen.Misses
+		reply.Hits, reply.Misses = reply.Hits+seen.Hits, reply.Misses+seen.Misses
 		longest = max(longest, len(r.Value))
 	}
 	out := make([]byte, longest)
@@ -250,11 +249,11 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	} else if to.Live {
 		to.delete()
 	}
-	answer.Kind, answer.N = Int, int64(longest)
-	return answer
+	reply.Kind, reply.N = Int, int64(longest)
+	return reply
 }
 
-// combine changes one value by another, which may be shorter: it goes on with zeros.
+// combine applies op to out and by, in place. If by is shorter, it is padded with zeros.
 func combine(op int64, out, by []byte) {
 	for i, b := range by {
 		switch op {

@@ -5,35 +5,36 @@ import (
 	"strings"
 )
 
-// Command is one row of the table: what a Redis command does to keys.
+// Command defines a Redis command that operates on keys. It is an entry in Table.
 type Command struct {
 	Name    string // lower case
-	Differs string // how it differs from Redis, for docs/commands.md
-	About          // found by the name
-	// Values is the least number of arguments, the name included, with which the answer can carry a
-	// value. 0: it never does. SET has 4, for it answers with the old value only if the option GET
-	// is there. The number is for planning the memory of answers before they are made.
+	Differs string // differences from Redis, for docs/commands.md
+	About          // metadata, looked up by name in register
+	// MinArgsForValue is the minimum number of arguments, including the name, with which the reply can
+	// contain a value, or 0 if it never does. It is 4 for SET, which returns the old value only with the
+	// GET option. It is used to reserve memory for replies in advance.
 	Values int
-	// Event is the keyspace notification for a key that it writes. Empty: it changes no more than the
-	// expiry, or deletes. Gone is that for a key that it takes away; empty: "del".
+	// Event is the keyspace notification for a key that the command writes. It is empty if the command only
+	// deletes or changes the expiry. RemoveEvent is the notification for a key that it removes; the default
+	// is "del".
 	Event, Gone string
 
-	// Parse reads the arguments that are not keys. It returns the error for the client, or "". A
-	// command without Parse has no such arguments, or one value after each key.
+	// Parse parses the non-key arguments. It returns an error reply, or "". If it is nil, the command has
+	// no such arguments, or one value after each key.
 	Parse func(c *Command, argv [][]byte, a *Args) string
-	// Needs is what Run must know about the record.
+	// Needs is how much of the record must be read before Run.
 	Needs Needs
-	// Peeks says that it is no use of the key: OBJECT IDLETIME answers as if it had not run.
+	// NoTouch means that the command does not count as an access for LRU, LFU and OBJECT IDLETIME.
 	Peeks bool
-	// Run executes the command on one key. If the command has several keys, Run is called for each
-	// of them in turn, and Fold makes one answer of theirs.
+	// Run executes the command on one key. For a multi-key command it is called for each key in turn, and
+	// Fold determines how the replies are combined.
 	Run  func(r *Record, a *Args, e *Env) Reply
 	Fold Fold
-	// All takes the place of Run in commands that must see all their keys at once.
+	// RunAll replaces Run in commands that need all their records at once.
 	All func(rs []*Record, as []Args, e *Env) Reply
 
-	// End is where the value that it writes ends, in bytes, whatever was there. nil: a command
-	// makes no more than its argument and the old value.
+	// End returns the end offset in bytes of the range that the command writes, regardless of the old
+	// value. It is nil if the result is never longer than the argument plus the old value.
 	End func(a *Args) int64
 
 	writes, grows bool
@@ -42,14 +43,14 @@ type Command struct {
 // Writes reports whether the command may change records.
 func (c *Command) Writes() bool { return c.writes }
 
-// Grows reports whether the command may take memory. Such commands are refused when the store holds
-// too much.
+// Grows reports whether the command may increase memory use (Redis' denyoom flag). Such commands are
+// rejected while the store is above maxmemory.
 func (c *Command) Grows() bool { return c.grows }
 
-// Do runs the command on the records of its keys, with the arguments for each. tell is called with
-// what it has done to each key; nil: nobody wants to know.
-func (c *Command) Do(rs []*Record, as []Args, e *Env, tell func(key int, ch Change)) Reply {
-	if c.All != nil && tell == nil {
+// Do runs the command on the records of its keys, with one Args for each. If onChange is not nil, it is
+// called with the effect on each key.
+func (c *Command) Do(rs []*Record, as []Args, e *Env, onChange func(key int, ch Change)) Reply {
+	if c.All != nil && onChange == nil {
 		return c.All(rs, as, e)
 	}
 	if c.All != nil {
@@ -57,31 +58,32 @@ func (c *Command) Do(rs []*Record, as []Args, e *Env, tell func(key int, ch Chan
 		for i, r := range rs {
 			was[i] = r.Before()
 		}
-		answer := c.All(rs, as, e)
+		reply := c.All(rs, as, e)
 		for i := range rs {
-			tell(i, c.Change(&as[i], was[i], rs[i], false))
+			onChange(i, c.Change(&as[i], was[i], rs[i], false))
 		}
-		return answer
+		return reply
 	}
-	var answer Folded
+	var reply Folded
 	for i, r := range rs {
 		was := r.Before()
 		one := c.Run(r, &as[i], e)
-		answer.Add(c.Fold, &one)
-		if tell != nil {
-			tell(i, c.Change(&as[i], was, r, one.Misses > 0))
+		reply.Add(c.Fold, &one)
+		if onChange != nil {
+			onChange(i, c.Change(&as[i], was, r, one.Misses > 0))
 		}
 	}
-	return answer.Reply
+	return reply.Reply
 }
 
-// Makes is the length of the value that the command makes out of next to nothing, so that there can
-// be room for it before. Longer values than most are refused, and take none.
-func (c *Command) Makes(a *Args, most int64) int64 {
+// AllocSize returns the length of the value that the command can create from short arguments, as SETRANGE
+// and SETBIT do, so that memory can be reserved in advance. It returns 0 above maxValue, because the command
+// then fails.
+func (c *Command) Makes(a *Args, maxValue int64) int64 {
 	if c.End == nil {
 		return 0
 	}
-	if end := c.End(a); end <= most {
+	if end := c.End(a); end <= maxValue {
 		return end
 	}
 	return 0
@@ -93,23 +95,23 @@ type Needs uint8
 // The levels of Needs. Each includes those before it.
 const (
 	Nothing Needs = iota
-	Head          // whether the record exists, its length and its expiry
+	Head          // existence, length and expiry
 	Value
 )
 
-// Fold is how the answers for several keys become one answer.
+// Fold determines how the per-key replies of a multi-key command are combined.
 type Fold uint8
 
-// The ways to fold.
+// Fold modes.
 const (
-	One  Fold = iota // there is only one key
-	Sum              // the sum of the numbers
-	List             // an array with one answer for each key
-	Each             // OK if every answer is OK
+	One  Fold = iota // single-key command
+	Sum              // sum of the integer replies
+	List             // array with one reply per key
+	Each             // OK if every reply is OK
 )
 
-// Table has every command that works on keys, sorted by name. The simulator draws from it by index, so the
-// order must not depend on the names of source files.
+// Table lists all commands that operate on keys, sorted by name. The simulator picks commands by index, so
+// the order must not depend on source file names.
 var Table []*Command
 
 func register(c Command) *Command {
@@ -129,7 +131,7 @@ func hasWord(words, word string) bool {
 	return false
 }
 
-// NeedsOf is what the command must know about the record when it has these arguments.
+// NeedsOf returns how much of the record must be read to run the command with these arguments.
 func (c *Command) NeedsOf(a *Args) Needs {
 	switch {
 	case c.Needs == Value:
@@ -141,41 +143,41 @@ func (c *Command) NeedsOf(a *Args) Needs {
 	return c.Needs
 }
 
-// Changes reports whether the command computes a new value from the old one.
+// ReadModifyWrite reports whether the command computes a new record from the old value.
 func (c *Command) Changes() bool { return c.Needs == Value && c.writes }
 
-// Args are the arguments of a command without its key.
+// Args holds a command's parsed arguments, excluding the key.
 type Args struct {
 	Flags Flag
-	N, M  int64  // numbers, in the order of the arguments
+	N, M  int64  // numeric arguments, in order
 	Value []byte // the value to write or to append
-	// OtherDB is the database of the second key, plus 1. 0: that of the first key.
+	// OtherDB is the database of the second key plus 1, or 0 if it is the same as for the first key.
 	OtherDB int
-	// Refusal is an error for the client that is only given if the key exists.
+	// DeferredError is an argument error that is reported at execution, usually only if the key exists.
 	Refusal string
 }
 
 // Flag is an option of a command.
 type Flag uint16
 
-// The options.
+// Command options.
 const (
 	NX      Flag = 1 << iota // only if the key is absent (EXPIRE: only if it has no expiry)
 	XX                       // only if the key exists (EXPIRE: only if it has an expiry)
 	GT                       // only if the new expiry is later
 	LT                       // only if the new expiry is earlier
-	GetOld                   // answer with the old value
+	GetOld                   // reply with the old value
 	KeepTTL                  // keep the old expiry
 	PX                       // N is milliseconds from now
-	PXAT                     // N is a time of the wall clock, in Unix milliseconds
+	PXAT                     // N is a wall-clock time in Unix milliseconds
 	Forever                  // remove the expiry
-	IfEQ                     // only if the value is the one to compare with: see Split
-	IfNE                     // only if it is another, or the key is absent
-	Digest                   // compare with the digest of the value
+	IfEQ                     // only if the value equals the comparison value; see Args.splitMatch
+	IfNE                     // only if the value differs, or the key is absent
+	Digest                   // compare the value's digest instead of the value
 	Bits                     // N and M count bits, not bytes
-	Ended                    // M was given
-	Notify                   // somebody is told what the command changes: see Change
-	Looked                   // likewise, and must know whether the key was new
+	Ended                    // the end of the range, M, was given
+	Notify                   // the command's effect is reported; see Change
+	Looked                   // like Notify, but the record is read first to detect a new key
 )
 
 // Kind is the type of a Reply.
@@ -184,37 +186,35 @@ type Kind uint8
 // The kinds of replies, and the fields that each uses.
 const (
 	OK    Kind = iota
-	Nil        // there is no value
-	Bulk       // a value: Bytes
-	Int        // a number: N
-	Word       // a status: Text
+	Nil        // null reply
+	Bulk       // bulk string: Bytes
+	Int        // integer: N
+	Word       // simple string: Text
 	Error      // Text, worded as in Redis
-	Array      // N replies, encoded in Bytes: see Next
-	Map        // likewise, N pairs
+	Array      // N replies, encoded in Bytes; see NextReply
+	Map        // N pairs, encoded as in an Array
 
-	// Only scripts answer with these.
+	// Only scripts return the following kinds.
 
-	Members   // of a set: N replies, as in an Array
+	Members   // set of N replies, encoded as in an Array
 	Bool      // N is 1 or 0
-	Double    // Text, or Bytes if it was encoded
-	BigNumber // likewise
-	Verbatim  // likewise: three letters for the format, a colon, the text
+	Double    // Text, or Bytes after NextReply
+	BigNumber // stored like Double
+	Verbatim  // stored like Double: a three-letter format, a colon and the text
 )
 
-// Reply is the answer of a command, before it is written as RESP2 or RESP3. Bytes may be the memory
-// of the record's value. Nobody changes that memory any more.
+// Reply is a command's result before it is encoded as RESP2 or RESP3. Bytes may alias the record's value,
+// and must not be modified.
 type Reply struct {
 	Kind  Kind
 	N     int64
 	Text  string
 	Bytes []byte
-	// Hits and Misses count the keys that were looked up and found or not found, as INFO shows
-	// them.
+	// Hits and Misses count successful and failed key lookups, for INFO.
 	Hits, Misses uint32
 }
 
-// Errors for clients, worded as in Redis. A text that is needed in one place only may stand there
-// instead.
+// Error replies, worded as in Redis. Errors used in only one place may be defined there instead.
 const (
 	ErrNotInteger = "ERR value is not an integer or out of range"
 	ErrNotFloat   = "ERR value is not a valid float"
@@ -228,7 +228,8 @@ const (
 	ErrBitOffset  = "ERR bit offset is not an integer or out of range"
 )
 
-// StringsOnly is told of every unknown command: most of those that people miss are about other types.
+// StringsOnly is appended to every unknown-command error, because most missing commands belong to other
+// data types.
 const StringsOnly = " (this store has strings only)"
 
-func fails(text string) Reply { return Reply{Kind: Error, Text: text} }
+func errorReply(text string) Reply { return Reply{Kind: Error, Text: text} }

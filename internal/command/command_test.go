@@ -8,13 +8,13 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// run executes commands one after the other on a record with the given value. "-" stands for no
-// record.
-func run(t *testing.T, had string, lines ...string) (answers []string, left string) {
+// run executes commands in sequence on a record with the initial value, and returns their replies and the
+// final value. "-" stands for a missing record.
+func run(t *testing.T, initial string, lines ...string) (replies []string, final string) {
 	t.Helper()
 	var r Record
-	if had != "-" {
-		r.Begin(&kv.Head{Kind: kv.Live, Length: uint32(len(had))}, []byte(had))
+	if initial != "-" {
+		r.Begin(&kv.Head{Kind: kv.Live, Length: uint32(len(initial))}, []byte(initial))
 	}
 	var texts []Reply
 	for _, line := range lines {
@@ -24,13 +24,13 @@ func run(t *testing.T, had string, lines ...string) (answers []string, left stri
 		}
 		texts = append(texts, execute(t, &r, argv))
 	}
-	for _, a := range texts { // later commands must not have changed the bytes of earlier answers
-		answers = append(answers, text(a))
+	for _, a := range texts { // formatted last, to check that later commands did not modify earlier replies
+		replies = append(replies, formatReply(a))
 	}
-	if left = "-"; r.Live {
-		left = string(r.Value)
+	if final = "-"; r.Live {
+		final = string(r.Value)
 	}
-	return answers, left
+	return replies, final
 }
 
 func execute(t *testing.T, r *Record, argv [][]byte) Reply {
@@ -42,16 +42,16 @@ func execute(t *testing.T, r *Record, argv [][]byte) Reply {
 		var a Args
 		if c.Parse != nil {
 			if text := c.Parse(c, argv, &a); text != "" {
-				return fails(text)
+				return errorReply(text)
 			}
 		}
 		return c.Run(r, &a, &Env{Now: 1_000_000, Apart: 500, MaxValue: 100})
 	}
-	t.Fatalf("there is no command %s", argv[0])
+	t.Fatalf("unknown command %s", argv[0])
 	return Reply{}
 }
 
-func text(a Reply) string {
+func formatReply(a Reply) string {
 	switch a.Kind {
 	case OK:
 		return "OK"
@@ -66,7 +66,7 @@ func text(a Reply) string {
 		for b := a.Bytes; len(b) > 0; {
 			var one Reply
 			one, b = Next(b)
-			all = append(all, text(one))
+			all = append(all, formatReply(one))
 		}
 		return "[" + strings.Join(all, " ") + "]"
 	}
@@ -117,14 +117,14 @@ func TestCommands(t *testing.T) {
 		{"-", "getex k ex x|set k v nx xx", "nil|" + ErrSyntax, "-"},
 		{"v", "getex k ex x|set k w nx|set k w xx get|setnx k z", ErrNotInteger + "|nil|v|0", "w"},
 	} {
-		answers, left := run(t, c.had, strings.Split(c.lines, "|")...)
-		if got := strings.Join(answers, "|"); got != c.answers || left != c.left {
-			t.Errorf("%q on %q: answers %q and leaves %q, want %q and %q", c.lines, c.had, got, left, c.answers, c.left)
+		replies, final := run(t, c.had, strings.Split(c.lines, "|")...)
+		if got := strings.Join(replies, "|"); got != c.answers || final != c.left {
+			t.Errorf("%q on %q: got replies %q and value %q, want %q and %q", c.lines, c.had, got, final, c.answers, c.left)
 		}
 	}
 }
 
-// As in Redis, a client that watches the key does not notice a SETBIT that changes nothing.
+// As in Redis, a SETBIT that changes nothing is not a write, so it does not trigger WATCH.
 func TestBitThatStays(t *testing.T) {
 	var r Record
 	r.Begin(&kv.Head{Kind: kv.Live, Length: 1}, []byte("a"))
@@ -142,17 +142,17 @@ func TestBitThatStays(t *testing.T) {
 func TestTimes(t *testing.T) {
 	e := Env{Now: 1000, Apart: -300}
 	if at := e.In(math.MaxInt64); at != math.MaxInt64 {
-		t.Errorf("the end of time is %d", at)
+		t.Errorf("the maximum expiry saturates to %d", at)
 	}
 	if at := e.fromWall(e.ToWall(5000)); at != 5000 {
-		t.Errorf("5000 comes back as %d", at)
+		t.Errorf("round trip of 5000 gives %d", at)
 	}
 	if at := e.fromWall(0); at <= 0 || at > e.Now {
-		t.Errorf("the year 1970 is %d", at)
+		t.Errorf("Unix time 0 converts to %d", at)
 	}
 }
 
-// Thousands of commands may change one value in a row. The value must not be copied for each.
+// Thousands of consecutive commands may modify one value, which must not be copied each time.
 func TestManyChangesOfAValue(t *testing.T) {
 	r := Record{}
 	r.Begin(&kv.Head{Kind: kv.Live, Length: 1000}, make([]byte, 1000))

@@ -7,27 +7,27 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Commands that ask what the value is before they write. They are newer than Redis 7: DELIFEQ is
-// Valkey's, the others are those of Redis 8.4.
+// This file implements conditional (compare-and-set) commands and options. They are newer than Redis 7:
+// DELIFEQ is from Valkey, the others are from Redis 8.4.
 
-// DelEX deletes a key if its value, or the digest of that, is the given one or another.
+// DelEX deletes a key, optionally only if its value or digest does or does not match.
 var DelEX = register(Command{Name: "delex", Differs: "as in Redis 8.4.", Needs: Head, Parse: delexArgs, Run: delIf})
 
 // DelIfEQ is DELEX with IFEQ.
-var DelIfEQ = register(Command{Name: "delifeq", Differs: "as in Valkey 9.", Needs: Value, Parse: with(IfEQ), Run: delIf})
+var DelIfEQ = register(Command{Name: "delifeq", Differs: "as in Valkey 9.", Needs: Value, Parse: valueWithFlags(IfEQ), Run: delIf})
 
-// DigestOf tells the hash by which IFDEQ and IFDNE compare.
+// DigestOf returns the hash that IFDEQ and IFDNE compare.
 var DigestOf = register(Command{Name: "digest", Differs: "as in Redis 8.4.", Needs: Value, Run: digestOf})
 
-// digestLength is that of a digest's text.
+// digestLength is the number of hexadecimal digits in a digest.
 const digestLength = 16
 
 const errDigest = "ERR must be exactly 16 hexadecimal characters"
 
 func digest(value []byte) []byte { return fmt.Appendf(nil, "%016x", xxh3.Hash(value)) }
 
-// condition gives the flags of an option that compares; 0 = it is none.
-func condition(word []byte) Flag {
+// parseCondition returns the flags of a comparison option, or 0 if word is not one.
+func parseCondition(word []byte) Flag {
 	switch {
 	case EqualFold(word, "ifeq"):
 		return IfEQ
@@ -41,23 +41,23 @@ func condition(word []byte) Flag {
 	return 0
 }
 
-// join puts the value to write and the one to compare with into Value. M tells where the second
-// begins.
-func (a *Args) join(match []byte) {
+// packMatch appends the comparison value to Value and stores its offset in M.
+func (a *Args) packMatch(match []byte) {
 	a.M = int64(len(a.Value))
 	a.Value = append(append(make([]byte, 0, len(a.Value)+len(match)), a.Value...), match...)
 }
 
-// split gives what is to be written, and what the old value is compared with.
-func (a *Args) split() (value, match []byte) {
+// splitMatch returns the value to write and the comparison value. It is the inverse of packMatch.
+func (a *Args) splitMatch() (value, match []byte) {
 	if a.Flags&(IfEQ|IfNE) == 0 {
 		return a.Value, nil
 	}
 	return a.Value[:a.M:a.M], a.Value[a.M:]
 }
 
-// meets reports whether the record is as the flags want it. text is what is wrong with the digest.
-func (r *Record) meets(f Flag, match []byte) (ok bool, text string) {
+// meetsCondition reports whether the record satisfies the conditions in f. text is the error reply for a
+// malformed digest.
+func (r *Record) meetsCondition(f Flag, match []byte) (ok bool, text string) {
 	value := r.Value
 	switch {
 	case f&(NX|XX|IfEQ|IfNE) == 0:
@@ -74,7 +74,7 @@ func (r *Record) meets(f Flag, match []byte) (ok bool, text string) {
 	return bytes.Equal(value, match) == (f&IfEQ != 0), ""
 }
 
-// delexArgs leaves an unknown condition to the command: it is no fault if there is no key.
+// delexArgs defers the error for an unknown condition, because Redis ignores it if the key is missing.
 func delexArgs(c *Command, argv [][]byte, a *Args) string {
 	switch len(argv) {
 	case 2:
@@ -83,7 +83,7 @@ func delexArgs(c *Command, argv [][]byte, a *Args) string {
 	default:
 		return "ERR wrong number of arguments for '" + c.Name + "' command"
 	}
-	if a.Flags, a.Value = condition(argv[2]), argv[3]; a.Flags == 0 {
+	if a.Flags, a.Value = parseCondition(argv[2]), argv[3]; a.Flags == 0 {
 		a.Refusal = "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"
 	}
 	return ""
@@ -91,21 +91,21 @@ func delexArgs(c *Command, argv [][]byte, a *Args) string {
 
 func delIf(r *Record, a *Args, e *Env) Reply {
 	if r.Live && a.Refusal != "" {
-		return fails(a.Refusal)
+		return errorReply(a.Refusal)
 	}
-	switch ok, text := r.meets(a.Flags, a.Value); {
+	switch ok, text := r.meetsCondition(a.Flags, a.Value); {
 	case text != "":
-		return fails(text)
+		return errorReply(text)
 	case !ok:
-		return number(0)
+		return intReply(0)
 	}
 	return del(r, a, e)
 }
 
 func digestOf(r *Record, _ *Args, _ *Env) Reply {
-	answer := r.lend()
+	reply := r.replyValue()
 	if r.Live {
-		answer.Bytes = digest(r.Value)
+		reply.Bytes = digest(r.Value)
 	}
-	return answer
+	return reply
 }

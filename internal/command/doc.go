@@ -1,24 +1,25 @@
-// Package command owns what each Redis command does to a key.
+// Package command implements the Redis commands that operate on keys.
 //
-// A command is a row in the table and a function. The function gets the key's record and the
-// arguments. It changes the record and returns an answer. It knows nothing of servers, versions or
-// connections, so a single command and a transaction run the same code.
+// A command is an entry in Table with a handler. The handler receives the key's record and the parsed
+// arguments, modifies the record and returns a reply. It knows nothing about servers, versions or
+// connections, so single commands, transactions and scripts all run the same code.
 //
-// To add a command, write its row and its function:
+// To add a command, register it and write its handler:
 //
-//	var GetRange = row(Command{Name: "getrange", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+//	var GetRange = register(Command{Name: "getrange", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
 //
 //	func getRange(r *Record, a *Args, e *Env) Reply { … }
 //
-// Its cases go into TestCommands. What COMMAND tells of it, such as its arguments, is in redis.go, which is
-// copied from a real Redis (redis-server must be installed); describe what Redis 7.0 does not have in
-// extensions.go. docs/commands.md is made of both:
+// Add test cases to TestCommands and a one-line summary to summaries.go. The rest of its COMMAND metadata
+// (arity, flags, key positions, argument syntax) is in redis.go, which is generated from redis-server. For
+// a command that Redis 7.0 lacks, add the metadata to extensions.go. To regenerate redis.go (redis-server
+// must be installed) and docs/commands.md, run
 //
 //	go test ./internal/frontend/respserver -run Descriptions -write
 //	go test ./internal/frontend/resp -run Page -write
 //
-// If Redis 7.0 has the command, add it to internal/test/difftest/generate.go. The test there sends
-// random commands to the store and to a real Redis, and compares the answers. The simulator has models of
-// nine commands: GET, GETRANGE, GETDEL, SET, DEL, DELIFEQ, PEXPIRE, APPEND and INCRBY
-// (internal/test/sim/oracle/cell.go).
+// If Redis 7.0 has the command, add it to internal/test/difftest/generate.go. That test sends random
+// commands to both the store and a real Redis, and compares the replies. The simulator models nine
+// commands: GET, GETRANGE, GETDEL, SET, DEL, DELIFEQ, PEXPIRE, APPEND and INCRBY (see
+// internal/test/sim/oracle).
 package command

@@ -5,17 +5,18 @@ import (
 	"strings"
 )
 
-// floatDigits is the precision of INCRBYFLOAT, in bits. Redis computes with long double, which has
-// 64 bits of precision on amd64. With fewer, 0.1 + 0.2 would not give 0.3.
-const floatDigits = 64
+// floatPrecision is the precision of INCRBYFLOAT in bits. Redis uses long double, which has a 64-bit
+// mantissa on amd64. With less precision, 0.1 + 0.2 would not yield 0.3.
+const floatPrecision = 64
 
-// longestFloat is how many bytes a number may have as text. The largest has nearly so many digits.
-const longestFloat = 5 << 10
+// maxFloatLength limits the text form of a number, in bytes. The largest long double has almost this many
+// digits.
+const maxFloatLength = 5 << 10
 
-// parseFloat reads a number as C's strtold does, but allows no space around it.
+// parseFloat parses a number as C's strtold does, but rejects surrounding white space.
 func parseFloat(b []byte) (*big.Float, bool) {
 	s := string(b)
-	if len(s) == 0 || len(s) >= longestFloat || strings.ContainsAny(s, "_ \t\n\v\f\r\x00") {
+	if len(s) == 0 || len(s) >= maxFloatLength || strings.ContainsAny(s, "_ \t\n\v\f\r\x00") {
 		return nil, false
 	}
 	number := strings.ToLower(strings.TrimLeft(s, "+-"))
@@ -32,7 +33,7 @@ func parseFloat(b []byte) (*big.Float, bool) {
 	if strings.HasPrefix(number, "0x") {
 		base = 0
 	}
-	f, _, err := big.ParseFloat(s, base, floatDigits, big.ToNearestEven)
+	f, _, err := big.ParseFloat(s, base, floatPrecision, big.ToNearestEven)
 	if err != nil {
 		return nil, false
 	}
@@ -42,7 +43,7 @@ func parseFloat(b []byte) (*big.Float, bool) {
 	return f, true
 }
 
-// appendFloat writes up to 17 digits after the decimal point, without zeros at the end.
+// appendFloat formats f with up to 17 decimal places and no trailing zeros.
 func appendFloat(b []byte, f *big.Float) []byte {
 	from := len(b)
 	b = f.Append(b, 'f', 17)

@@ -1,5 +1,6 @@
 package command
 
+// Generic key commands: deletion, existence checks and expiry.
 var Del = register(Command{Name: "del", Needs: Head, Run: del, Fold: Sum})
 
 var Unlink = register(Command{Name: "unlink", Needs: Head, Run: del, Fold: Sum})
@@ -26,26 +27,26 @@ var ExpireAt = register(Command{Name: "expireat", Needs: Value, Parse: expireArg
 
 var PExpireAt = register(Command{Name: "pexpireat", Needs: Value, Parse: expireArgs(PXAT, false), Run: expire})
 
-var Persist = register(Command{Name: "persist", Needs: Value, Parse: with0(Forever), Run: expire})
+var Persist = register(Command{Name: "persist", Needs: Value, Parse: flagsOnly(Forever), Run: expire})
 
 func del(r *Record, _ *Args, _ *Env) Reply {
-	found := b2i(r.Live)
-	r.delete() // even if no record was found: a copy that was not asked may have one
-	return number(found)
+	found := BoolToInt(r.Live)
+	r.delete() // even if no record was found: a replica that was not read may have one
+	return intReply(found)
 }
 
-// Evict deletes a key because the store holds too much. It is no command of clients. Args.N is the
-// version (kv.Version.Seq) of the record that should go: a newer one stays.
+// Evict is an internal command that deletes a key to enforce maxmemory. Args.N is the version
+// (kv.Version.Seq) of the record to evict. A newer record is kept.
 var Evict = &Command{Name: "evict", Needs: Head, Peeks: true, Run: evict, writes: true}
 
 func evict(r *Record, a *Args, e *Env) Reply {
 	if r.Live && (r.Writes > 0 || r.Found.Version.Seq != uint64(a.N)) {
-		return number(0)
+		return intReply(0)
 	}
 	return del(r, a, e)
 }
 
-func exists(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(b2i(r.Live)) }
+func exists(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(BoolToInt(r.Live)) }
 
 func typeOf(r *Record, _ *Args, _ *Env) Reply {
 	if r.Live {
@@ -56,15 +57,15 @@ func typeOf(r *Record, _ *Args, _ *Env) Reply {
 
 func ttl(r *Record, a *Args, e *Env) Reply { return inSeconds(pttl(r, a, e)) }
 
-func pttl(r *Record, _ *Args, e *Env) Reply { return r.until(max(0, r.Expiry-e.Now)) }
+func pttl(r *Record, _ *Args, e *Env) Reply { return r.replyExpiry(max(0, r.Expiry-e.Now)) }
 
 func expireTime(r *Record, a *Args, e *Env) Reply { return inSeconds(pexpireTime(r, a, e)) }
 
-func pexpireTime(r *Record, _ *Args, e *Env) Reply { return r.until(e.ToWall(r.Expiry)) }
+func pexpireTime(r *Record, _ *Args, e *Env) Reply { return r.replyExpiry(e.ToWall(r.Expiry)) }
 
-// until answers how long the key lives. As in Redis, -1 means that it has no expiry, and -2 that
-// there is no such key.
-func (r *Record) until(n int64) Reply {
+// replyExpiry returns the reply of the TTL family: n, or -1 if the key has no expiry, or -2 if it does not
+// exist.
+func (r *Record) replyExpiry(n int64) Reply {
 	switch {
 	case !r.Live:
 		return r.replyInt(-2)
@@ -74,7 +75,7 @@ func (r *Record) until(n int64) Reply {
 	return r.replyInt(n)
 }
 
-// inSeconds turns milliseconds into seconds, rounded as Redis does.
+// inSeconds converts a reply from milliseconds to seconds, rounding as Redis does.
 func inSeconds(r Reply) Reply {
 	if r.N > 0 {
 		r.N = r.N/1000 + (r.N%1000+500)/1000
@@ -85,10 +86,10 @@ func inSeconds(r Reply) Reply {
 func expire(r *Record, a *Args, e *Env) Reply {
 	at := a.expiry(0, e)
 	if !r.Live || !r.mayExpire(a.Flags, at) {
-		return number(0)
+		return intReply(0)
 	}
-	r.end(at, e)
-	return number(1)
+	r.setExpiry(at, e)
+	return intReply(1)
 }
 
 // mayExpire reports whether the conditions of EXPIRE (NX, XX, GT, LT) allow the new expiry. A key
@@ -107,12 +108,5 @@ func (r *Record) mayExpire(f Flag, at int64) bool {
 	return true
 }
 
-func b2i(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-// Watch only looks the keys up. The core remembers which connection watches them.
+// Watch only looks up the keys. The router's core tracks which connections watch them.
 var Watch = register(Command{Name: "watch", Needs: Head, Peeks: true, Run: func(*Record, *Args, *Env) Reply { return Reply{Kind: OK} }, Fold: Each})

@@ -3,31 +3,31 @@ package command
 // LCS finds the longest common subsequence of two values.
 var _ = register(Command{Name: "lcs", Differs: "two values together may have a table of `--max-value` bytes, for instance 1,000 bytes each with 4 MiB.", Needs: Value, Parse: lcsArgs, All: lcs})
 
-// The options of LCS, in Args.M. Args.N is the length below which a match is left out.
+// LCS options, stored in Args.M. Args.N is MINMATCHLEN.
 const (
 	lcsLength = 1 << iota
-	lcsPlaces
+	lcsIndexes
 	lcsMatchLength
 )
 
-// lcsArgs leaves what is wrong to the command: Redis looks the keys up first.
+// lcsArgs defers its errors to execution, because Redis looks up the keys first.
 func lcsArgs(_ *Command, argv [][]byte, a *Args) string {
 	for i := 3; i < len(argv) && a.Refusal == ""; i++ {
 		switch {
 		case EqualFold(argv[i], "idx"):
-			a.M |= lcsPlaces
+			a.M |= lcsIndexes
 		case EqualFold(argv[i], "len"):
 			a.M |= lcsLength
 		case EqualFold(argv[i], "withmatchlen"):
 			a.M |= lcsMatchLength
 		case EqualFold(argv[i], "minmatchlen") && i+1 < len(argv):
 			i++
-			a.Refusal = numbers(a, argv[i])
+			a.Refusal = parseNumbers(a, argv[i])
 		default:
 			a.Refusal = ErrSyntax
 		}
 	}
-	if a.Refusal == "" && a.M&lcsLength != 0 && a.M&lcsPlaces != 0 {
+	if a.Refusal == "" && a.M&lcsLength != 0 && a.M&lcsIndexes != 0 {
 		a.Refusal = "ERR If you want both the length and indexes, please just use IDX."
 	}
 	return ""
@@ -35,26 +35,26 @@ func lcsArgs(_ *Command, argv [][]byte, a *Args) string {
 
 func lcs(rs []*Record, as []Args, e *Env) Reply {
 	one, other, a := rs[0].replyInt(0), rs[1].replyInt(0), &as[0]
-	answer := lcsOf(rs[0].Value, rs[1].Value, a, e)
-	answer.Hits, answer.Misses = one.Hits+other.Hits, one.Misses+other.Misses
-	return answer
+	reply := lcsOf(rs[0].Value, rs[1].Value, a, e)
+	reply.Hits, reply.Misses = one.Hits+other.Hits, one.Misses+other.Misses
+	return reply
 }
 
 func lcsOf(x, y []byte, a *Args, e *Env) Reply {
 	if a.Refusal != "" {
-		return fails(a.Refusal)
+		return errorReply(a.Refusal)
 	}
 	if int64(len(x)+1)*int64(len(y)+1)*4 > e.MaxValue {
-		return fails("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
+		return errorReply("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 	}
 	e.Took += int64(len(x)) * int64(len(y)) / 32
-	t := newLengths(x, y)
+	t := newLCSTable(x, y)
 	length := int64(t.at(len(x), len(y)))
 	if a.M&lcsLength != 0 {
-		return number(length)
+		return intReply(length)
 	}
-	common, matches := t.walk(int(length))
-	if a.M&lcsPlaces == 0 {
+	common, matches := t.backtrack(int(length))
+	if a.M&lcsIndexes == 0 {
 		return Reply{Kind: Bulk, Bytes: common}
 	}
 	var list []Reply
@@ -62,25 +62,25 @@ func lcsOf(x, y []byte, a *Args, e *Env) Reply {
 		if m.length < a.N {
 			continue
 		}
-		items := []Reply{several(Array, number(m.x), number(m.x+m.length-1)), several(Array, number(m.y), number(m.y+m.length-1))}
+		items := []Reply{aggregateReply(Array, intReply(m.x), intReply(m.x+m.length-1)), aggregateReply(Array, intReply(m.y), intReply(m.y+m.length-1))}
 		if a.M&lcsMatchLength != 0 {
-			items = append(items, number(m.length))
+			items = append(items, intReply(m.length))
 		}
-		list = append(list, several(Array, items...))
+		list = append(list, aggregateReply(Array, items...))
 	}
-	return several(Map, bulk("matches"), several(Array, list...), bulk("len"), number(length))
+	return aggregateReply(Map, bulkReply("matches"), aggregateReply(Array, list...), bulkReply("len"), intReply(length))
 }
 
-// lengths has the length of the longest common subsequence of x[:i] and y[:j], for all i and j.
-type lengths struct {
+// lcsTable is the dynamic programming table: the LCS length of x[:i] and y[:j] for all i and j.
+type lcsTable struct {
 	x, y  []byte
 	table []uint32
 }
 
-func (t *lengths) at(i, j int) uint32 { return t.table[i*(len(t.y)+1)+j] }
+func (t *lcsTable) at(i, j int) uint32 { return t.table[i*(len(t.y)+1)+j] }
 
-func newLengths(x, y []byte) *lengths {
-	t := &lengths{x, y, make([]uint32, (len(x)+1)*(len(y)+1))}
+func newLCSTable(x, y []byte) *lcsTable {
+	t := &lcsTable{x, y, make([]uint32, (len(x)+1)*(len(y)+1))}
 	for i := 1; i <= len(x); i++ {
 		for j := 1; j <= len(y); j++ {
 			n := max(t.at(i-1, j), t.at(i, j-1))
@@ -93,13 +93,13 @@ func newLengths(x, y []byte) *lengths {
 	return t
 }
 
-// match is a run of bytes that stands in both values.
-type match struct{ x, y, length int64 }
+// lcsMatch is a contiguous run of bytes common to both values.
+type lcsMatch struct{ x, y, length int64 }
 
-// walk goes back through the table, and finds the subsequence and its runs, the last first.
-func (t *lengths) walk(length int) (common []byte, matches []match) {
+// backtrack walks the table backwards and returns the subsequence and its runs, last run first.
+func (t *lcsTable) backtrack(length int) (common []byte, matches []lcsMatch) {
 	common = make([]byte, length)
-	joined := false // the next byte may belong to the last run
+	joined := false // whether the next matching byte extends the last run
 	for i, j := len(t.x), len(t.y); i > 0 && j > 0; {
 		if t.x[i-1] != t.y[j-1] {
 			if t.at(i-1, j) > t.at(i, j-1) {
@@ -113,7 +113,7 @@ func (t *lengths) walk(length int) (common []byte, matches []match) {
 		i, j, length = i-1, j-1, length-1
 		common[length] = t.x[i]
 		if !joined {
-			matches = append(matches, match{x: int64(i) + 1, y: int64(j) + 1})
+			matches = append(matches, lcsMatch{x: int64(i) + 1, y: int64(j) + 1})
 		}
 		joined = true
 		m := &matches[len(matches)-1]

@@ -2,25 +2,24 @@ package command
 
 import "math"
 
-// This file reads arguments. That happens before any record is read, so a client with a wrong
-// argument gets its error at once.
+// This file parses command arguments. Parsing happens before any record is read, so an invalid argument is
+// rejected immediately.
 
-// latest is the longest time from now that is accepted, in milliseconds. Added to a clock of up to
-// the year 2039 it does not overflow. Redis has the same limit, but computes it from its present
-// time.
-const latest = math.MaxInt64 - 1<<41
+// maxTTL is the largest accepted relative expiry in milliseconds. Adding it to any time up to the year 2039
+// does not overflow. Redis has the same limit, but computes it from the current time.
+const maxTTL = math.MaxInt64 - 1<<41
 
-// Read reads the arguments of a command. It returns the error for the client, or "". databases is
-// how many there are. Redis looks at a database before it reads what comes behind it.
+// ParseArgs parses a command's arguments into a. It returns an error reply, or "". databases is the number
+// of databases. As in Redis, an out-of-range database takes precedence over errors in later arguments.
 func (c *Command) Read(argv [][]byte, a *Args, databases int) string {
-	text := c.read(argv, a)
+	text := c.parseArgs(argv, a)
 	if a.OtherDB > databases {
 		return ErrDB
 	}
 	return text
 }
 
-func (c *Command) read(argv [][]byte, a *Args) string {
+func (c *Command) parseArgs(argv [][]byte, a *Args) string {
 	*a = Args{}
 	switch {
 	case c.Parse != nil:
@@ -33,24 +32,24 @@ func (c *Command) read(argv [][]byte, a *Args) string {
 	return ""
 }
 
-// ArityText is the error for a wrong number of arguments.
+// ArityError returns the error reply for a wrong number of arguments.
 func ArityText(name string) string {
 	return "ERR wrong number of arguments for '" + name + "' command"
 }
 
-func expiryText(c *Command) string { return "ERR invalid expire time in '" + c.Name + "' command" }
+func expiryError(c *Command) string { return "ERR invalid expire time in '" + c.Name + "' command" }
 
-// oneNumber reads the argument after the key.
+// oneNumber parses the argument after the key into N.
 func oneNumber(_ *Command, argv [][]byte, a *Args) string {
-	return numbers(a, argv[2])
+	return parseNumbers(a, argv[2])
 }
 
-// twoNumbers reads the two arguments after the key.
+// twoNumbers parses the two arguments after the key into N and M.
 func twoNumbers(_ *Command, argv [][]byte, a *Args) string {
-	return numbers(a, argv[2], argv[3])
+	return parseNumbers(a, argv[2], argv[3])
 }
 
-func numbers(a *Args, texts ...[]byte) string {
+func parseNumbers(a *Args, texts ...[]byte) string {
 	for i, text := range texts {
 		n, ok := ParseInt(text)
 		if !ok {
@@ -65,25 +64,25 @@ func numbers(a *Args, texts ...[]byte) string {
 	return ""
 }
 
-// value takes the argument after the key as the value.
-func value(_ *Command, argv [][]byte, a *Args) string {
+// valueArg stores the argument after the key in Value.
+func valueArg(_ *Command, argv [][]byte, a *Args) string {
 	a.Value = argv[2]
 	return ""
 }
 
-// with is like value, for a command whose name implies options: SETNX is SET with NX.
-func with(f Flag) func(*Command, [][]byte, *Args) string {
+// valueWithFlags is like valueArg, for a command whose name implies options: SETNX is SET with NX.
+func valueWithFlags(f Flag) func(*Command, [][]byte, *Args) string {
 	return func(_ *Command, argv [][]byte, a *Args) string {
 		a.Flags, a.Value = f, argv[2]
 		return ""
 	}
 }
 
-// options are those of SET and GETEX, as they are read.
+// options holds the options of SET and GETEX during parsing.
 type options struct {
 	flags   Flag
 	expiry  []byte // the argument of EX, PX, EXAT or PXAT
-	match   []byte // of IFEQ and its kin
+	match   []byte // the argument of IFEQ, IFNE, IFDEQ or IFDNE
 	seconds bool
 	unit    unit
 }
@@ -98,9 +97,9 @@ const (
 	unitPXAT
 )
 
-// read reads the options of SET, or of GETEX if set is false. It reports whether their syntax is
-// right, as Redis judges it.
-func (o *options) read(args [][]byte, set bool) bool {
+// parse parses the options of SET, or of GETEX if set is false. It reports whether Redis would accept the
+// syntax.
+func (o *options) parse(args [][]byte, set bool) bool {
 	for i := 0; i < len(args); i++ {
 		a := args[i]
 		if u := expiryUnit(a); u != unitNone {
@@ -112,12 +111,12 @@ func (o *options) read(args [][]byte, set bool) bool {
 			o.unit, o.expiry, o.seconds = u, args[i], u == unitEX || u == unitEXAT
 			continue
 		}
-		if f := condition(a); set && f != 0 && i+1 < len(args) && (o.only() == 0 || o.only() == f) {
+		if f := parseCondition(a); set && f != 0 && i+1 < len(args) && (o.conditions() == 0 || o.conditions() == f) {
 			i++
 			o.flags, o.match = o.flags|f, args[i]
 			continue
 		}
-		if !o.word(a, set) {
+		if !o.parseFlag(a, set) {
 			return false
 		}
 	}
@@ -130,15 +129,15 @@ func (o *options) read(args [][]byte, set bool) bool {
 	return true
 }
 
-// only is the condition under which SET writes.
-func (o *options) only() Flag { return o.flags & (NX | XX | IfEQ | IfNE | Digest) }
+// conditions returns the flags that make SET conditional.
+func (o *options) conditions() Flag { return o.flags & (NX | XX | IfEQ | IfNE | Digest) }
 
-// word reads an option that has no argument.
-func (o *options) word(a []byte, set bool) bool {
+// parseFlag parses an option that has no argument.
+func (o *options) parseFlag(a []byte, set bool) bool {
 	switch {
-	case set && EqualFold(a, "nx") && o.only()&^NX == 0:
+	case set && EqualFold(a, "nx") && o.conditions()&^NX == 0:
 		o.flags |= NX
-	case set && EqualFold(a, "xx") && o.only()&^XX == 0:
+	case set && EqualFold(a, "xx") && o.conditions()&^XX == 0:
 		o.flags |= XX
 	case set && EqualFold(a, "get"):
 		o.flags |= GetOld
@@ -166,9 +165,9 @@ func expiryUnit(a []byte) unit {
 	return unitNone
 }
 
-// millis is the expiry in milliseconds: from now with PX, a moment of the wall clock with PXAT.
-// text is the error for the client.
-func (o *options) millis(c *Command) (n int64, text string) {
+// expiryMillis returns the expiry in milliseconds: relative with PX, wall-clock time with PXAT. text is an
+// error reply, or "".
+func (o *options) expiryMillis(c *Command) (n int64, text string) {
 	if o.flags&(PX|PXAT) == 0 {
 		return 0, ""
 	}
@@ -177,13 +176,13 @@ func (o *options) millis(c *Command) (n int64, text string) {
 		return 0, ErrNotInteger
 	}
 	if n <= 0 || o.seconds && n > math.MaxInt64/1000 {
-		return 0, expiryText(c)
+		return 0, expiryError(c)
 	}
 	if o.seconds {
 		n *= 1000
 	}
-	if o.flags&PX != 0 && n > latest {
-		return 0, expiryText(c)
+	if o.flags&PX != 0 && n > maxTTL {
+		return 0, expiryError(c)
 	}
 	return n, ""
 }
@@ -194,40 +193,39 @@ func setArgs(c *Command, argv [][]byte, a *Args) (text string) {
 		return ""
 	}
 	var o options
-	if !o.read(argv[3:], true) {
+	if !o.parse(argv[3:], true) {
 		return ErrSyntax
 	}
 	a.Flags = o.flags
 	if o.flags&(IfEQ|IfNE) != 0 {
-		a.join(o.match)
+		a.packMatch(o.match)
 	}
-	a.N, text = o.millis(c)
+	a.N, text = o.expiryMillis(c)
 	return text
 }
 
-// expiring reads the arguments of SETEX (seconds) and PSETEX (milliseconds).
-func expiring(seconds bool) func(*Command, [][]byte, *Args) string {
+// setexArgs returns the parser for SETEX (seconds) or PSETEX (milliseconds).
+func setexArgs(seconds bool) func(*Command, [][]byte, *Args) string {
 	return func(c *Command, argv [][]byte, a *Args) (text string) {
 		a.Flags, a.Value = PX, argv[3]
-		a.N, text = (&options{flags: PX, expiry: argv[2], seconds: seconds}).millis(c)
+		a.N, text = (&options{flags: PX, expiry: argv[2], seconds: seconds}).expiryMillis(c)
 		return text
 	}
 }
 
-// getexArgs does not refuse a bad expiry itself. Redis looks at the key first, and gives no error
-// if there is none.
+// getexArgs defers the error for an invalid expiry, because Redis ignores it if the key is missing.
 func getexArgs(c *Command, argv [][]byte, a *Args) string {
 	var o options
-	if !o.read(argv[2:], false) {
+	if !o.parse(argv[2:], false) {
 		return ErrSyntax
 	}
 	a.Flags = o.flags
-	a.N, a.Refusal = o.millis(c)
+	a.N, a.Refusal = o.expiryMillis(c)
 	return ""
 }
 
-// expireArgs reads the arguments of EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. Unlike SET, they
-// accept times in the past.
+// expireArgs returns the parser for EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT. Unlike SET, they accept times
+// in the past.
 func expireArgs(kind Flag, seconds bool) func(*Command, [][]byte, *Args) string {
 	return func(c *Command, argv [][]byte, a *Args) string {
 		flags, text := expireOptions(argv[3:])
@@ -239,19 +237,19 @@ func expireArgs(kind Flag, seconds bool) func(*Command, [][]byte, *Args) string 
 		case !ok:
 			return ErrNotInteger
 		case seconds && (n > math.MaxInt64/1000 || n < math.MinInt64/1000):
-			return expiryText(c)
+			return expiryError(c)
 		case seconds:
 			n *= 1000
 		}
-		if kind == PX && n > latest {
-			return expiryText(c)
+		if kind == PX && n > maxTTL {
+			return expiryError(c)
 		}
 		a.Flags, a.N = flags|kind, n
 		return ""
 	}
 }
 
-// expireOptions reads NX, XX, GT and LT.
+// expireOptions parses NX, XX, GT and LT.
 func expireOptions(args [][]byte) (f Flag, text string) {
 	for _, a := range args {
 		switch {
@@ -264,7 +262,7 @@ func expireOptions(args [][]byte) (f Flag, text string) {
 		case EqualFold(a, "lt"):
 			f |= LT
 		default:
-			return 0, "ERR Unsupported option " + Clip(a, textBytes)
+			return 0, "ERR Unsupported option " + Clip(a, maxQuotedArg)
 		}
 	}
 	if f&NX != 0 && f&(XX|GT|LT) != 0 {
@@ -288,8 +286,9 @@ func decrArgs(_ *Command, argv [][]byte, a *Args) string {
 	return ""
 }
 
-// by gives the number that a command's name implies: 1 for INCR, -1 for DECR.
-func by(n int64) func(*Command, [][]byte, *Args) string {
+// fixedIncrement returns a parser that sets the increment implied by the command's name: 1 for INCR, -1 for
+// DECR.
+func fixedIncrement(n int64) func(*Command, [][]byte, *Args) string {
 	return func(_ *Command, _ [][]byte, a *Args) string {
 		a.N = n
 		return ""
@@ -298,7 +297,7 @@ func by(n int64) func(*Command, [][]byte, *Args) string {
 
 func setrangeArgs(_ *Command, argv [][]byte, a *Args) string {
 	a.Value = argv[3]
-	if text := numbers(a, argv[2]); text != "" {
+	if text := parseNumbers(a, argv[2]); text != "" {
 		return text
 	}
 	if a.N < 0 {

@@ -7,64 +7,63 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Env is what a command may know besides the record and its arguments.
+// Env is the execution environment of a command: clocks and settings.
 type Env struct {
-	Now      int64 // Unix milliseconds, by the clock that records expire by
-	Apart    int64 // how far the wall clock is ahead of Now, in milliseconds
-	MaxValue int64 // the longest value, in bytes
-	LFU      bool  // keys that are used least often are evicted first
+	Now      int64 // Unix milliseconds on the clock by which records expire
+	Apart    int64 // wall clock minus Now, in milliseconds
+	MaxValue int64 // maximum value length in bytes
+	LFU      bool  // whether an LFU eviction policy is selected
 
-	// Took is how long commands have run that can take long, in operations of a script. They add to it.
+	// Cost accumulates the work of expensive commands such as LCS, measured in script operations.
 	Took int64
 }
 
-// In is the moment so many milliseconds from now. It is never 0, which would mean "no expiry".
-func (e *Env) In(millis int64) int64 { return max(1, plus(e.Now, millis)) }
+// ExpiryAfter returns the time millis from now. It never returns 0, which means "no expiry".
+func (e *Env) In(millis int64) int64 { return max(1, saturatingAdd(e.Now, millis)) }
 
-// fromWall converts a moment of the wall clock, as clients name them, to the clock of Now. It is
-// never 0.
-func (e *Env) fromWall(at int64) int64 { return max(1, plus(max(at, 0), -e.Apart)) }
+// fromWall converts a client's wall-clock time to the clock of Now. It never returns 0.
+func (e *Env) fromWall(at int64) int64 { return max(1, saturatingAdd(max(at, 0), -e.Apart)) }
 
-// ToWall converts a moment to the wall clock, for an answer to a client. 0 stays 0: no expiry.
+// ToWall converts an expiry to wall-clock time for a reply. 0 (no expiry) is returned unchanged.
 func (e *Env) ToWall(at int64) int64 {
 	if at == 0 {
 		return 0
 	}
-	return max(1, plus(at, e.Apart))
+	return max(1, saturatingAdd(at, e.Apart))
 }
 
-// plus adds without overflow: the result is at most the latest moment.
-func plus(at, millis int64) int64 {
+// saturatingAdd returns at+millis, capped at math.MaxInt64.
+func saturatingAdd(at, millis int64) int64 {
 	if millis > 0 && at > math.MaxInt64-millis {
 		return math.MaxInt64
 	}
 	return at + millis
 }
 
-// Record is a key's record as a command sees and changes it. Several commands may run on it one
-// after the other. Each sees what those before it have changed.
+// Record is the working copy of a key's record. Several commands may run on it in sequence, and each sees
+// the changes of the previous ones.
 type Record struct {
 	Live   bool
-	Writes int   // number of writes; a write of an equal value counts, and a delete of nothing
-	Expiry int64 // by the clock of Env.Now; 0: never
+	Writes int   // number of writes, including rewrites of the same value and deletes of a missing key
+	Expiry int64 // on the clock of Env.Now; 0 means no expiry
 	Length int   // of the value
 	Value  []byte
-	Buf    []byte // memory for new values, used again and again
+	Buf    []byte // reusable buffer for new values
 
-	// Unread says that nobody has looked whether there is a record. Set it after Begin.
+	// Unread means that the stored record was not read, so its existence is unknown. Set it after Begin.
 	Unread bool
 
-	// Used is how the record is used, if somebody has looked.
+	// Used holds the record's access statistics, if the record was read.
 	Used kv.Used
 
 	// Found is the head of the record as it was read, before any command changed it.
 	Found kv.Head
 
-	own bool // Value lies in Buf and no answer refers to it, so it can be changed in place
+	ownsValue bool // Value is in Buf and no reply aliases it, so it can be modified in place
 }
 
-// Begin sets r to the record that was read; h is nil if there is none, and value is nil if only the
-// head was read.
+// Begin resets r to the record that was read. h is nil if there is none, and value is nil if only the head
+// was read.
 func (r *Record) Begin(h *kv.Head, value []byte) {
 	*r = Record{Buf: r.Buf}
 	if h != nil {
@@ -72,22 +71,23 @@ func (r *Record) Begin(h *kv.Head, value []byte) {
 	}
 }
 
-// Fork returns the record as r is now, for commands whose work may be thrown away: r stays as it is.
+// Fork returns a copy of the record for speculative execution. Commands that run on the copy do not affect
+// r.
 func (r *Record) Fork() Record {
 	f := *r
-	f.Unread, f.Writes, f.Buf, f.own = r.Unread && r.Writes == 0, 0, nil, false
+	f.Unread, f.Writes, f.Buf, f.ownsValue = r.Unread && r.Writes == 0, 0, nil, false
 	return f
 }
 
-// put writes a value whose memory belongs to somebody else. If the expiry has passed already, the
-// record is deleted.
+// put writes a value without copying it or taking ownership of it. If the expiry has already passed, it
+// deletes the record.
 func (r *Record) put(value []byte, expiry int64, e *Env) {
-	r.Live, r.Value, r.Length, r.own = true, value, len(value), false
-	r.end(expiry, e)
+	r.Live, r.Value, r.Length, r.ownsValue = true, value, len(value), false
+	r.setExpiry(expiry, e)
 }
 
-// end sets the expiry. If that has passed already, the record is deleted.
-func (r *Record) end(at int64, e *Env) {
+// setExpiry sets the expiry, or deletes the record if that time has already passed.
+func (r *Record) setExpiry(at int64, e *Env) {
 	if at != 0 && at <= e.Now {
 		r.delete()
 		return
@@ -96,45 +96,45 @@ func (r *Record) end(at int64, e *Env) {
 }
 
 func (r *Record) delete() {
-	r.Live, r.Writes, r.Value, r.Length, r.Expiry, r.own = false, r.Writes+1, nil, 0, 0, false
+	r.Live, r.Writes, r.Value, r.Length, r.Expiry, r.ownsValue = false, r.Writes+1, nil, 0, 0, false
 }
 
-// edit returns the value in memory that may be changed. Its length is still that of the value, and
-// its capacity is at least n bytes, so it can grow to n in place. Hand the changed value to keep.
-func (r *Record) edit(n int) []byte {
-	if r.own {
+// mutableValue returns the value in a writable buffer with a capacity of at least n bytes, copying it if it
+// is shared. Pass the modified value to commitValue.
+func (r *Record) mutableValue(n int) []byte {
+	if r.ownsValue {
 		return slices.Grow(r.Value, max(0, n-len(r.Value)))
 	}
 	return append(slices.Grow(r.Buf[:0], n), r.Value...)
 }
 
-// reach returns the value to be changed, at least n bytes long. What it gains is zeros.
-func (r *Record) reach(n int) []byte {
-	b, old := r.edit(max(n, len(r.Value))), len(r.Value)
+// growValue is like mutableValue, but also pads the value with zeros to at least n bytes.
+func (r *Record) growValue(n int) []byte {
+	b, old := r.mutableValue(max(n, len(r.Value))), len(r.Value)
 	b = b[:max(n, old)]
 	clear(b[old:])
 	return b
 }
 
-// keep writes the changed value that came from edit. The expiry stays.
-func (r *Record) keep(value []byte) {
-	r.Live, r.Writes, r.own = true, r.Writes+1, true
+// commitValue writes a value obtained from mutableValue. It keeps the expiry.
+func (r *Record) commitValue(value []byte) {
+	r.Live, r.Writes, r.ownsValue = true, r.Writes+1, true
 	r.Value, r.Length, r.Buf = value, len(value), value
 }
 
-// lend answers with the value, or Nil if there is none. The answer shares the value's memory, so
-// edit will make a copy from now on.
-func (r *Record) lend() Reply {
+// replyValue returns the value as a reply, or Nil if there is none. The reply aliases the value, so the
+// next mutableValue makes a copy (copy-on-write).
+func (r *Record) replyValue() Reply {
 	if !r.Live {
 		return Reply{Kind: Nil, Misses: 1}
 	}
-	if r.own {
-		r.own, r.Buf = false, nil
+	if r.ownsValue {
+		r.ownsValue, r.Buf = false, nil
 	}
 	return Reply{Kind: Bulk, Hits: 1, Bytes: r.Value}
 }
 
-// replyInt answers with a number that says something about the record.
+// replyInt returns an integer reply that counts as a hit or a miss, depending on whether the key exists.
 func (r *Record) replyInt(n int64) Reply {
 	if r.Live {
 		return Reply{Kind: Int, Hits: 1, N: n}
@@ -142,4 +142,4 @@ func (r *Record) replyInt(n int64) Reply {
 	return Reply{Kind: Int, Misses: 1, N: n}
 }
 
-func number(n int64) Reply { return Reply{Kind: Int, N: n} }
+func intReply(n int64) Reply { return Reply{Kind: Int, N: n} }

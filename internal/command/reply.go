@@ -2,8 +2,8 @@ package command
 
 import "encoding/binary"
 
-// replyHead is the length of an encoded reply without its text: kind, number, length of the text.
-const replyHead = 1 + 8 + 4
+// replyHeaderSize is the length of an encoded reply without its payload: kind, number and payload length.
+const replyHeaderSize = 1 + 8 + 4
 
 // Append encodes the reply as an element of an Array.
 func (r *Reply) Append(b []byte) []byte {
@@ -12,18 +12,19 @@ func (r *Reply) Append(b []byte) []byte {
 	return append(append(b, r.Text...), r.Bytes...)
 }
 
-// Next decodes the first reply of an Array's Bytes. Its text is in Bytes too.
+// NextReply decodes the first element of an Array's Bytes. The element's text, if any, is returned in
+// Bytes.
 func Next(b []byte) (r Reply, rest []byte) {
 	r.Kind, r.N = Kind(b[0]), int64(binary.LittleEndian.Uint64(b[1:]))
-	end := replyHead + int(binary.LittleEndian.Uint32(b[9:]))
-	r.Bytes = b[replyHead:end]
+	end := replyHeaderSize + int(binary.LittleEndian.Uint32(b[9:]))
+	r.Bytes = b[replyHeaderSize:end]
 	return r, b[end:]
 }
 
-func bulk(s string) Reply { return Reply{Kind: Bulk, Bytes: []byte(s)} }
+func bulkReply(s string) Reply { return Reply{Kind: Bulk, Bytes: []byte(s)} }
 
-// several makes an Array of replies, or a Map of names and values in turn.
-func several(kind Kind, items ...Reply) Reply {
+// aggregateReply returns an Array of the items, or a Map if they are alternating names and values.
+func aggregateReply(kind Kind, items ...Reply) Reply {
 	r := Reply{Kind: kind, N: int64(len(items))}
 	if kind == Map {
 		r.N /= 2
@@ -34,13 +35,13 @@ func several(kind Kind, items ...Reply) Reply {
 	return r
 }
 
-// Folded collects the answers for a command's keys into one answer.
+// Folded accumulates the per-key replies of a command into one reply.
 type Folded struct{ Reply }
 
-// Add adds the answer for the next key.
-func (f *Folded) Add(how Fold, r *Reply) {
+// Add folds in the reply for the next key.
+func (f *Folded) Add(mode Fold, r *Reply) {
 	f.Hits, f.Misses = f.Hits+r.Hits, f.Misses+r.Misses
-	switch how {
+	switch mode {
 	case Sum:
 		f.Kind, f.N = Int, f.N+r.N
 	case List:
@@ -50,4 +51,12 @@ func (f *Folded) Add(how Fold, r *Reply) {
 		f.Reply = *r
 		f.Hits, f.Misses = hits, misses
 	}
+}
+
+// BoolToInt returns 1 for true and 0 for false, as in Redis' integer replies.
+func BoolToInt(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
 }

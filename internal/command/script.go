@@ -2,26 +2,26 @@ package command
 
 import "github.com/distributedstorage/ds/internal/kv"
 
-// Script is a program that runs commands and makes one answer of what they answer, as EVAL does.
-// Package script has those that clients send.
+// Script is a program that runs commands and computes one reply from their results, as EVAL does. Package
+// script implements it for Lua.
 type Script interface {
-	// Run runs the program from its beginning. It does the same each time if the store answers the
-	// same. If refusal is not empty, the program has reached a limit: nothing that it did may stay,
-	// and the client gets this error.
-	Run(store Store) (answer Reply, refusal string)
-	// Took is how many operations the last run took.
+	// Run runs the program from the start. It is deterministic given the store's replies. A non-empty abort
+	// means that the program exceeded a limit: the caller must discard all its effects and send that error
+	// to the client.
+	Run(store Store) (reply Reply, abort string)
+	// Cost returns the number of operations that the last run used.
 	Took() int64
 }
 
-// Store is what a script works on.
+// Store is the view of the data that a script runs against.
 type Store interface {
-	// Do runs a command on the keys that argv names. There are as many arguments as the command
-	// takes. Nobody changes argv any more. size is how long the values are that it had before it.
-	Do(c *Command, argv [][]byte, db kv.DB) (answer Reply, size int)
+	// Do runs a command on the keys in argv. The caller must have checked the arity, and must not modify
+	// argv afterwards. size is the total length of the keys' values before the command.
+	Do(c *Command, argv [][]byte, db kv.DB) (reply Reply, size int)
 	// Empty removes all keys of a database.
 	Empty(db kv.DB)
-	// Databases is how many databases there are.
+	// Databases returns the number of databases.
 	Databases() int
-	// Wall is the time of the wall clock, in Unix milliseconds. It stands still while a script runs.
+	// Wall returns the wall-clock time in Unix milliseconds. It is constant while a script runs.
 	Wall() int64
 }

@@ -2,17 +2,18 @@ package command
 
 import "strconv"
 
+// String commands: GET, SET, APPEND, INCR and their variants.
 var Get = register(Command{Name: "get", Values: 2, Needs: Value, Run: get})
 
 var Set = register(Command{Name: "set", Event: "set", Differs: "has the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4 too.", Values: 4, Parse: setArgs, Run: set})
 
-var SetEX = register(Command{Name: "setex", Event: "set", Parse: expiring(true), Run: set})
+var SetEX = register(Command{Name: "setex", Event: "set", Parse: setexArgs(true), Run: set})
 
-var PSetEX = register(Command{Name: "psetex", Event: "set", Parse: expiring(false), Run: set})
+var PSetEX = register(Command{Name: "psetex", Event: "set", Parse: setexArgs(false), Run: set})
 
-var SetNX = register(Command{Name: "setnx", Event: "set", Parse: with(NX), Run: setNX})
+var SetNX = register(Command{Name: "setnx", Event: "set", Parse: valueWithFlags(NX), Run: setNX})
 
-var GetSet = register(Command{Name: "getset", Event: "set", Values: 2, Parse: with(GetOld), Run: set})
+var GetSet = register(Command{Name: "getset", Event: "set", Values: 2, Parse: valueWithFlags(GetOld), Run: set})
 
 var GetDel = register(Command{Name: "getdel", Values: 2, Needs: Value, Run: getDel})
 
@@ -24,7 +25,7 @@ var MSet = register(Command{Name: "mset", Event: "set", Run: set, Fold: Each})
 
 var Strlen = register(Command{Name: "strlen", Needs: Head, Run: strlen})
 
-var Append = register(Command{Name: "append", Event: "append", Needs: Value, Parse: value, Run: appendValue})
+var Append = register(Command{Name: "append", Event: "append", Needs: Value, Parse: valueArg, Run: appendValue})
 
 var GetRange = register(Command{Name: "getrange", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
 
@@ -32,45 +33,45 @@ var Substr = register(Command{Name: "substr", Values: 2, Needs: Value, Parse: tw
 
 var SetRange = register(Command{Name: "setrange", Event: "setrange", Needs: Value, Parse: setrangeArgs, Run: setRange, End: setRangeEnd})
 
-var Incr = register(Command{Name: "incr", Event: "incrby", Needs: Value, Parse: by(1), Run: incrBy})
+var Incr = register(Command{Name: "incr", Event: "incrby", Needs: Value, Parse: fixedIncrement(1), Run: incrBy})
 
 var IncrBy = register(Command{Name: "incrby", Event: "incrby", Needs: Value, Parse: oneNumber, Run: incrBy})
 
-var Decr = register(Command{Name: "decr", Event: "incrby", Needs: Value, Parse: by(-1), Run: incrBy})
+var Decr = register(Command{Name: "decr", Event: "incrby", Needs: Value, Parse: fixedIncrement(-1), Run: incrBy})
 
 var DecrBy = register(Command{Name: "decrby", Event: "incrby", Needs: Value, Parse: decrArgs, Run: incrBy})
 
 var IncrByFloat = register(Command{Name: "incrbyfloat", Event: "incrbyfloat", Needs: Value, Parse: floatArgs, Run: incrByFloat})
 
-func get(r *Record, _ *Args, _ *Env) Reply { return r.lend() }
+func get(r *Record, _ *Args, _ *Env) Reply { return r.replyValue() }
 
-// set is SET with all its options. SETEX, PSETEX, SETNX, GETSET and MSET are short forms of it.
+// set implements SET with all its options. SETEX, PSETEX, SETNX, GETSET and MSET are special cases of it.
 func set(r *Record, a *Args, e *Env) Reply {
-	answer := Reply{Kind: OK}
+	reply := Reply{Kind: OK}
 	if a.Flags&GetOld != 0 {
-		answer = r.lend()
+		reply = r.replyValue()
 	}
-	value, match := a.split()
-	ok, text := r.meets(a.Flags, match)
+	value, match := a.splitMatch()
+	ok, text := r.meetsCondition(a.Flags, match)
 	if text != "" {
-		return fails(text)
+		return errorReply(text)
 	}
 	if !ok {
 		if a.Flags&GetOld == 0 {
-			answer = Reply{Kind: Nil}
+			reply = Reply{Kind: Nil}
 		}
-		return answer
+		return reply
 	}
 	expiry := int64(0)
 	if a.Flags&KeepTTL != 0 {
 		expiry = r.Expiry
 	}
 	r.put(value, a.expiry(expiry, e), e)
-	return answer
+	return reply
 }
 
-// expiry is the one that the arguments ask for; without one, it is otherwise.
-func (a *Args) expiry(otherwise int64, e *Env) int64 {
+// expiry returns the expiry that the arguments specify, or fallback if they specify none.
+func (a *Args) expiry(fallback int64, e *Env) int64 {
 	switch {
 	case a.Flags&PX != 0:
 		return e.In(a.N)
@@ -79,34 +80,34 @@ func (a *Args) expiry(otherwise int64, e *Env) int64 {
 	case a.Flags&Forever != 0:
 		return 0
 	}
-	return otherwise
+	return fallback
 }
 
 func setNX(r *Record, a *Args, e *Env) Reply {
 	if set(r, a, e).Kind == Nil {
-		return number(0)
+		return intReply(0)
 	}
-	return number(1)
+	return intReply(1)
 }
 
 func getDel(r *Record, _ *Args, _ *Env) Reply {
-	answer := r.lend()
+	reply := r.replyValue()
 	if r.Live {
 		r.delete()
 	}
-	return answer
+	return reply
 }
 
 func getEX(r *Record, a *Args, e *Env) Reply {
-	answer := r.lend()
+	reply := r.replyValue()
 	if a.Refusal != "" && r.Live {
-		answer.Kind, answer.Text, answer.Bytes = Error, a.Refusal, nil
-		return answer
+		reply.Kind, reply.Text, reply.Bytes = Error, a.Refusal, nil
+		return reply
 	}
 	if at := a.expiry(r.Expiry, e); r.Live && at != r.Expiry {
-		r.end(at, e)
+		r.setExpiry(at, e)
 	}
-	return answer
+	return reply
 }
 
 func strlen(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(int64(r.Length)) }
@@ -114,10 +115,10 @@ func strlen(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(int64(r.Length
 func appendValue(r *Record, a *Args, e *Env) Reply {
 	n := len(r.Value) + len(a.Value)
 	if int64(n) > e.MaxValue {
-		return fails(ErrTooLong)
+		return errorReply(ErrTooLong)
 	}
-	r.keep(append(r.edit(n), a.Value...))
-	return number(int64(n))
+	r.commitValue(append(r.mutableValue(n), a.Value...))
+	return intReply(int64(n))
 }
 
 // getRange counts negative positions from the end of the value.
@@ -131,14 +132,14 @@ func getRange(r *Record, a *Args, _ *Env) Reply {
 		to = max(0, length+to)
 	}
 	to = min(to, length-1)
-	answer := r.lend()
-	answer.Kind = Bulk
+	reply := r.replyValue()
+	reply.Kind = Bulk
 	if empty || from > to {
-		answer.Bytes = nil
+		reply.Bytes = nil
 	} else {
-		answer.Bytes = answer.Bytes[from : to+1]
+		reply.Bytes = reply.Bytes[from : to+1]
 	}
-	return answer
+	return reply
 }
 
 func setRangeEnd(a *Args) int64 {
@@ -151,16 +152,16 @@ func setRangeEnd(a *Args) int64 {
 // setRange fills the gap with zeros if the offset lies beyond the end of the value.
 func setRange(r *Record, a *Args, e *Env) Reply {
 	if len(a.Value) == 0 {
-		return number(int64(len(r.Value)))
+		return intReply(int64(len(r.Value)))
 	}
 	end := setRangeEnd(a)
 	if a.N > e.MaxValue || end > e.MaxValue {
-		return fails(ErrTooLong)
+		return errorReply(ErrTooLong)
 	}
-	b := r.reach(int(end))
+	b := r.growValue(int(end))
 	copy(b[a.N:], a.Value)
-	r.keep(b)
-	return number(int64(len(b)))
+	r.commitValue(b)
+	return intReply(int64(len(b)))
 }
 
 func incrBy(r *Record, a *Args, _ *Env) Reply {
@@ -168,15 +169,15 @@ func incrBy(r *Record, a *Args, _ *Env) Reply {
 	if r.Live {
 		var ok bool
 		if n, ok = ParseInt(r.Value); !ok {
-			return fails(ErrNotInteger)
+			return errorReply(ErrNotInteger)
 		}
 	}
 	sum := n + a.N
 	if (sum > n) != (a.N > 0) && a.N != 0 {
-		return fails(ErrOverflow)
+		return errorReply(ErrOverflow)
 	}
-	r.keep(strconv.AppendInt(r.edit(20)[:0], sum, 10))
-	return number(sum)
+	r.commitValue(strconv.AppendInt(r.mutableValue(20)[:0], sum, 10))
+	return intReply(sum)
 }
 
 func incrByFloat(r *Record, a *Args, _ *Env) Reply {
@@ -184,18 +185,18 @@ func incrByFloat(r *Record, a *Args, _ *Env) Reply {
 	if r.Live {
 		n, ok := parseFloat(r.Value)
 		if !ok {
-			return fails(ErrNotFloat)
+			return errorReply(ErrNotFloat)
 		}
 		if n.IsInf() || sum.IsInf() {
-			return fails(ErrNaN)
+			return errorReply(ErrNaN)
 		}
 		sum.Add(n, sum)
 	}
 	if sum.IsInf() {
-		return fails(ErrNaN)
+		return errorReply(ErrNaN)
 	}
-	r.keep(appendFloat(r.edit(32)[:0], sum))
-	answer := r.lend()
-	answer.Hits = 0
-	return answer
+	r.commitValue(appendFloat(r.mutableValue(32)[:0], sum))
+	reply := r.replyValue()
+	reply.Hits = 0
+	return reply
 }

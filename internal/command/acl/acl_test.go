@@ -7,14 +7,14 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-func expect(t *testing.T, what, got, want string) {
+func expect(t *testing.T, name, got, want string) {
 	t.Helper()
 	if got != want {
-		t.Errorf("%s: got %q, want %q", what, got, want)
+		t.Errorf("%s: got %q, want %q", name, got, want)
 	}
 }
 
-// What a user has become is what makes the same user again.
+// Rules are normalized, and the normalized line loads as the same user.
 func TestRules(t *testing.T) {
 	for rules, want := range map[string]string{
 		"":                                              "off resetchannels -@all",
@@ -31,8 +31,8 @@ func TestRules(t *testing.T) {
 		"(~a) clearselectors":                           "off resetchannels -@all",
 		"on nopass ~* reset":                            "off resetchannels -@all",
 		"~a resetkeys ~b &* resetchannels":              "off ~b resetchannels -@all",
-		"nopass #" + hashed("x"):                        "off #" + hashed("x") + " resetchannels -@all",
-		">x >y >x <y":                                   "off #" + hashed("x") + " resetchannels -@all",
+		"nopass #" + hashPassword("x"):                  "off #" + hashPassword("x") + " resetchannels -@all",
+		">x >y >x <y":                                   "off #" + hashPassword("x") + " resetchannels -@all",
 		">x nopass":                                     "off nopass resetchannels -@all",
 		"%R~* ~a %W~*":                                  "off ~* resetchannels -@all",
 		"+@all -DEBUG -@search +xinfo|stream +json.get": "off resetchannels +@all -debug -@search +xinfo|stream +json.get",
@@ -56,8 +56,8 @@ func TestWrongRules(t *testing.T) {
 		"+nope": errUnknown + command.StringsOnly, "-flushal": errUnknown + command.StringsOnly, "+": errUnknown + command.StringsOnly, "+@nope": errUnknown,
 		"+config|nope": errUnknown, "-get|a": errUnknown, "+get|a|b": errUnknown,
 		"+config|get|a": "Allowing first-arg of a subcommand is not supported",
-		"~* ~a":         errAllKeys, "&* &a": errAllChannels, "<gone": errNoPassword, "!" + hashed("x"): errNoPassword,
-		"#abc": errHash, "#" + strings.ToUpper(hashed("x")): errHash,
+		"~* ~a":         errAllKeys, "&* &a": errAllChannels, "<gone": errNoPassword, "!" + hashPassword("x"): errNoPassword,
+		"#abc": errHash, "#" + strings.ToUpper(hashPassword("x")): errHash,
 	} {
 		us := New("")
 		text := us.Set("u", strings.Fields("on "+rules))
@@ -70,7 +70,7 @@ func TestWrongRules(t *testing.T) {
 	expect(t, "name", us.Set("a b", nil), "ERR Usernames can't contain spaces or null characters")
 }
 
-// One who may run a command with these arguments may, whatever he may not do else.
+// TestCheck covers permissions for commands, keys and channels, and users with several selectors.
 func TestCheck(t *testing.T) {
 	for _, c := range []struct{ rules, call, want string }{
 		{"+@all ~a*", "get a1", ""}, {"+@all ~a*", "get b", "key b"}, {"+get ~a*", "set a 1", "command set"},
@@ -97,12 +97,12 @@ func TestCheck(t *testing.T) {
 			argv = append(argv, []byte(word))
 		}
 		about := command.Describe(name)
-		why, object := us.Find("u").Check(name, &about, argv)
-		expect(t, c.rules+": "+c.call, strings.TrimSpace(why.String()+" "+object), c.want)
+		reason, object := us.Find("u").Check(name, &about, argv)
+		expect(t, c.rules+": "+c.call, strings.TrimSpace(reason.String()+" "+object), c.want)
 	}
 }
 
-// A file with a fault changes nothing. The error names all of them, and no password.
+// An invalid file changes nothing. The error lists all invalid lines and contains no password.
 func TestLoad(t *testing.T) {
 	us := New("")
 	if err := us.Load("f", "\ufeffuser a on >x ~* +@all\r\n\n  user b\n"); err != nil || len(us.All()) != 3 || us.Authenticate("a", "x") == nil {
@@ -117,8 +117,8 @@ func TestLoad(t *testing.T) {
 	expect(t, "faults", err.Error(), want)
 }
 
-// The password that the program was started with stays that of default: a file that would contradict it is
-// neither read nor written.
+// The startup password remains the default user's password: a file that contradicts it is neither loaded
+// nor saved.
 func TestPasswordOfDefault(t *testing.T) {
 	us := New("p")
 	if us.Limited() || us.Authenticate(Default, "p") == nil || us.Authenticate(Default, "q") != nil || us.Authenticate("nobody", "p") != nil {
@@ -137,7 +137,7 @@ func TestPasswordOfDefault(t *testing.T) {
 	}
 	us = New("")
 	us.Require("q")
-	if text, err := us.Text(); err != nil || text != "user default on #"+hashed("q")+" ~* &* +@all\n" {
+	if text, err := us.Text(); err != nil || text != "user default on #"+hashPassword("q")+" ~* &* +@all\n" {
 		t.Error(text, err)
 	}
 	if us.Require(""); us.Authenticate(Default, "any") == nil || us.Delete(Default) {
@@ -146,7 +146,7 @@ func TestPasswordOfDefault(t *testing.T) {
 }
 
 func TestLog(t *testing.T) {
-	l := Log{most: 3}
+	l := Log{maxLen: 3}
 	for at, object := range []string{"a", "b", "a", "c", "d", "e"} {
 		l.Add(Denial{Object: object, At: int64(at)})
 	}
@@ -160,7 +160,7 @@ func TestLog(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	l.Add(Denial{Object: strings.Repeat("x", 1000), At: 100_000})
-	if l.Keep(1); len(l.Latest(9)) != 1 || len(l.Latest(1)[0].Object) != longestText {
+	if l.Keep(1); len(l.Latest(9)) != 1 || len(l.Latest(1)[0].Object) != maxNameLength {
 		t.Errorf("%+v", l.list)
 	}
 }

@@ -7,10 +7,11 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// Reason is why something was denied. Of several selectors the greatest counts.
+// Reason is the result of a permission check. If all selectors deny a command, the greatest Reason is
+// reported.
 type Reason uint8
 
-// The reasons.
+// Permission check results.
 const (
 	Allowed Reason = iota
 	DeniedCommand
@@ -21,28 +22,28 @@ const (
 
 func (r Reason) String() string { return [...]string{"", "command", "key", "auth", "channel"}[r] }
 
-// Check compares a command with what the user may do. name is in lower case, that of a subcommand as
-// "config|get"; argv fits what c says of it. object is what was denied: the command, a key or a channel.
-func (u *User) Check(name string, c *command.About, argv [][]byte) (why Reason, object string) {
+// Check checks a command against the user's permissions. name is in lower case, in the form "config|get"
+// for a subcommand. argv must satisfy the arity in c. object is the denied command, key or channel.
+func (u *User) Check(name string, c *command.About, argv [][]byte) (reason Reason, object string) {
 	last := 0
 	for _, s := range u.Selectors {
 		r, at := s.check(name, c, argv)
 		if r == Allowed {
 			return Allowed, ""
 		}
-		if r > why || r == why && at > last {
-			why, last = r, at
+		if r > reason || r == reason && at > last {
+			reason, last = r, at
 		}
 	}
-	if why == DeniedCommand {
-		return why, name
+	if reason == DeniedCommand {
+		return reason, name
 	}
-	return why, string(argv[last])
+	return reason, string(argv[last])
 }
 
-// check also gives the argument that was denied.
-func (s *Selector) check(name string, c *command.About, argv [][]byte) (why Reason, at int) {
-	if !s.commands[name] && !strings.Contains(c.Flags, "no_auth") && !s.firstFits(name, argv) {
+// check checks a command against one selector. at is the index of the denied argument.
+func (s *Selector) check(name string, c *command.About, argv [][]byte) (reason Reason, at int) {
+	if !s.commands[name] && !strings.Contains(c.Flags, "no_auth") && !s.allowsFirstArg(name, argv) {
 		return DeniedCommand, 0
 	}
 	if at := s.deniedKey(name, c, argv); at > 0 {
@@ -54,11 +55,11 @@ func (s *Selector) check(name string, c *command.About, argv [][]byte) (why Reas
 	return Allowed, 0
 }
 
-func (s *Selector) firstFits(name string, argv [][]byte) bool {
-	return len(argv) > 1 && slices.ContainsFunc(s.first[name], func(arg string) bool { return command.EqualFold(argv[1], arg) })
+func (s *Selector) allowsFirstArg(name string, argv [][]byte) bool {
+	return len(argv) > 1 && slices.ContainsFunc(s.firstArgs[name], func(arg string) bool { return command.EqualFold(argv[1], arg) })
 }
 
-// deniedKey is the first argument with a key that is denied; 0: there is none.
+// deniedKey returns the index of the first denied key in argv, or 0 if there is none.
 func (s *Selector) deniedKey(name string, c *command.About, argv [][]byte) int {
 	first, last, step := c.First, c.LastKey(len(argv)), c.Step
 	switch {
@@ -67,27 +68,28 @@ func (s *Selector) deniedKey(name string, c *command.About, argv [][]byte) int {
 	case strings.HasPrefix(name, "eval"):
 		n, ok := command.ParseInt(argv[2])
 		if !ok || n < 1 || n > int64(len(argv)-3) {
-			return 0 // it will be an error
+			return 0 // the command itself rejects an invalid numkeys
 		}
 		first, last, step = 3, int(n)+2, 1
-	case first == 0, c.Spec == "not_key": // it is a channel
+	case first == 0, c.Spec == "not_key": // no keys, or a shard channel in the key position
 		return 0
 	}
 	spec := c.Spec
 	for at := first; at <= last; at += step {
-		flags, others, more := strings.Cut(spec, "|") // one for each key; the last one is for all that follow
+		// one specification per key; the last applies to all remaining keys
+		flags, others, more := strings.Cut(spec, "|")
 		if more {
 			spec = others
 		}
-		if !s.touches(argv[at], access(name, flags, argv)) {
+		if !s.allowsKey(argv[at], requiredAccess(name, flags, argv)) {
 			return at
 		}
 	}
 	return 0
 }
 
-// access is what a command does with a key that has these flags.
-func access(name, flags string, argv [][]byte) (a Access) {
+// requiredAccess returns the access that a command needs to a key with the given key specification flags.
+func requiredAccess(name, flags string, argv [][]byte) (a Access) {
 	if strings.Contains(flags, "access") {
 		a = Read
 	}
@@ -96,9 +98,9 @@ func access(name, flags string, argv [][]byte) (a Access) {
 			a |= Write
 		}
 	}
-	switch name { // what it does depends on its options
+	switch name { // the access of these commands depends on their options
 	case "set":
-		if !has(argv[3:], "get", "ifeq", "ifne", "ifdeq", "ifdne") {
+		if !containsOption(argv[3:], "get", "ifeq", "ifne", "ifdeq", "ifdne") {
 			return Write
 		}
 	case "delex":
@@ -106,27 +108,27 @@ func access(name, flags string, argv [][]byte) (a Access) {
 			return Read | Write
 		}
 	case "bitfield":
-		if !has(argv[2:], "set", "incrby") {
+		if !containsOption(argv[2:], "set", "incrby") {
 			return Read
 		}
 	}
 	return a
 }
 
-func has(args [][]byte, words ...string) bool {
+func containsOption(args [][]byte, words ...string) bool {
 	return slices.ContainsFunc(args, func(arg []byte) bool {
 		return slices.ContainsFunc(words, func(word string) bool { return command.EqualFold(arg, word) })
 	})
 }
 
-func (s *Selector) touches(key []byte, a Access) bool {
-	return slices.ContainsFunc(s.keys, func(k keys) bool {
+func (s *Selector) allowsKey(key []byte, a Access) bool {
+	return slices.ContainsFunc(s.keys, func(k keyPattern) bool {
 		hit, _ := command.Match([]byte(k.pattern), key)
 		return hit && k.access&a == a
 	})
 }
 
-// deniedChannel is like deniedKey.
+// deniedChannel returns the index of the first denied channel in argv, or 0 if there is none.
 func (s *Selector) deniedChannel(name string, argv [][]byte) int {
 	var names [][]byte
 	switch name {
@@ -135,11 +137,12 @@ func (s *Selector) deniedChannel(name string, argv [][]byte) int {
 	case "subscribe", "ssubscribe", "psubscribe":
 		names = argv[1:]
 	}
-	return 1 + slices.IndexFunc(names, func(channel []byte) bool { return !s.hears(string(channel), name == "psubscribe") })
+	return 1 + slices.IndexFunc(names, func(channel []byte) bool { return !s.allowsChannel(string(channel), name == "psubscribe") })
 }
 
-// hears reports whether a channel is allowed. A pattern of channels is if it is one of the rules.
-func (s *Selector) hears(channel string, pattern bool) bool {
+// allowsChannel reports whether a channel is allowed. A channel pattern is allowed only if it is literally
+// one of the rules.
+func (s *Selector) allowsChannel(channel string, pattern bool) bool {
 	return s.allChannels() || slices.ContainsFunc(s.channels, func(rule string) bool {
 		hit := rule == channel
 		if !hit && !pattern {
@@ -149,7 +152,7 @@ func (s *Selector) hears(channel string, pattern bool) bool {
 	})
 }
 
-// Hears reports whether the user may be subscribed to a channel, or to a pattern of channels.
+// AllowsChannel reports whether the user may subscribe to a channel or channel pattern.
 func (u *User) Hears(channel string, pattern bool) bool {
-	return slices.ContainsFunc(u.Selectors, func(s *Selector) bool { return s.hears(channel, pattern) })
+	return slices.ContainsFunc(u.Selectors, func(s *Selector) bool { return s.allowsChannel(channel, pattern) })
 }

@@ -1,12 +1,13 @@
-// Package acl owns what users may do: Redis' access control lists.
+// Package acl implements Redis' access control lists: users, passwords, and permissions for commands, keys
+// and channels.
 //
-// Where to look:
+// Files:
 //
-//   - user.go has a user, and the rules that ACL SETUSER takes
-//   - selector.go has a set of rules: which commands, keys and channels
-//   - check.go compares a command with them
-//   - users.go has all users of a store
-//   - file.go saves and loads them
-//   - absent.go has the commands of Redis that a rule may name although the store lacks them
-//   - log.go has what was denied
+//   - user.go: a user, and the rules of ACL SETUSER
+//   - selector.go: a set of permissions for commands, keys and channels
+//   - check.go: the permission check for a command
+//   - users.go: the user registry and authentication
+//   - file.go: the ACL file format
+//   - unsupported.go: Redis commands that rules may name although the store lacks them
+//   - log.go: the log of denials (ACL LOG)
 package acl

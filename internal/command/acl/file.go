@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Rejected is a stored user that could not be loaded. The user has no access. Its line is saved again
-// unchanged, until ACL SETUSER or ACL DELUSER replaces it.
+// Rejected is a user in the ACL file or journal that could not be loaded. The user has no access.
+// Its line is saved again unchanged, until ACL SETUSER or ACL DELUSER replaces it.
 type Rejected struct {
 	Name   string
 	Reason string // with the file and line number, and without passwords
@@ -28,9 +28,9 @@ func (us *Users) Rejected() (list []Rejected) {
 // Load replaces all users with those of an ACL file; default stays if the file does not define it. The
 // error names every invalid line, but no password, and means that nothing has changed.
 func (us *Users) Load(path, text string) error {
-	next, faults := us.parse(path, text)
-	if len(faults) > 0 {
-		return joinFaults(faults)
+	next, errs := us.parse(path, text)
+	if len(errs) > 0 {
+		return joinErrors(errs)
 	}
 	us.replace(next)
 	return nil
@@ -39,24 +39,25 @@ func (us *Users) Load(path, text string) error {
 // LoadAtStart is like Load, but a user with an invalid rule is Rejected and the others are loaded. A line that
 // can't be attributed to one user is still an error, because it may have been meant to restrict default.
 func (us *Users) LoadAtStart(path, text string) error {
-	next, faults := us.parse(path, text)
-	if len(faults) > len(next.rejected) {
-		return joinFaults(faults)
+	next, errs := us.parse(path, text)
+	if len(errs) > len(next.rejected) {
+		return joinErrors(errs)
 	}
 	us.replace(next)
 	return nil
 }
 
-// Take replaces all users with the result of Lines. It can't fail: a user that does not load is Rejected.
+// Restore replaces all users with the output of Snapshot. It cannot fail: a user that does not load is
+// Rejected.
 func (us *Users) Take(lines string) {
 	next, _ := New("").parse("stored users", lines)
 	if next.byName[Default] == nil {
-		next.byName[Default] = next.fresh(Default)
+		next.byName[Default] = next.newUser(Default)
 	}
 	us.byName, us.rejected = next.byName, next.rejected
 }
 
-func joinFaults(faults []string) error { return errors.New(strings.Join(faults, "; ")) }
+func joinErrors(errs []string) error { return errors.New(strings.Join(errs, "; ")) }
 
 func (us *Users) replace(next *Users) {
 	if next.byName[Default] == nil {
@@ -67,7 +68,7 @@ func (us *Users) replace(next *Users) {
 }
 
 // parse returns the users of a file, and a description of each invalid line.
-func (us *Users) parse(path, text string) (next *Users, faults []string) {
+func (us *Users) parse(path, text string) (next *Users, errs []string) {
 	next = &Users{AllChannels: us.AllChannels, password: us.password}
 	next.byName, next.rejected = map[string]*User{}, map[string]Rejected{}
 	n := 0
@@ -76,27 +77,28 @@ func (us *Users) parse(path, text string) (next *Users, faults []string) {
 		if trimmed := strings.TrimSpace(line); trimmed == "" || trimmed[0] == '#' {
 			continue
 		}
-		name, u, fault := next.parseLine(line)
+		name, u, errText := next.parseLine(line)
 		conflict := next.conflict(name, u)
 		switch where := fmt.Sprintf("%s:%d: ", path, n); {
 		case conflict != "":
-			faults = append(faults, where+conflict)
+			errs = append(errs, where+conflict)
 		case u == nil:
-			faults = append(faults, where+fault)
-			next.rejected[name] = Rejected{Name: name, Reason: where + fault, line: strings.TrimRight(line, "\r\n")}
+			errs = append(errs, where+errText)
+			next.rejected[name] = Rejected{Name: name, Reason: where + errText, line: strings.TrimRight(line, "\r\n")}
 			if name == Default {
-				next.byName[name] = next.fresh(name)
+				next.byName[name] = next.newUser(name)
 			}
 		case name == Default && us.password != "":
-			next.byName[name] = us.first()
+			next.byName[name] = us.initialDefault()
 		default:
 			next.byName[name] = u
 		}
 	}
-	return next, faults
+	return next, errs
 }
 
-// conflict returns why a line can't be added whatever its rules are, or "". u is nil if they are invalid.
+// conflict returns the reason why a line cannot be added regardless of its rules, or "". u is nil if the
+// rules are invalid.
 func (us *Users) conflict(name string, u *User) string {
 	_, rejected := us.rejected[name]
 	switch {
@@ -104,37 +106,40 @@ func (us *Users) conflict(name string, u *User) string {
 		return "a line must begin with \"user\" and a name"
 	case us.byName[name] != nil || rejected:
 		return "Duplicate user '" + name + "' found"
-	case name == Default && us.password != "" && (u == nil || !u.On || !u.NoPass || !u.free):
-		// The unrestricted default, which ACL SAVE writes if there is no password, takes the password.
+	case name == Default && us.password != "" && (u == nil || !u.On || !u.NoPass || !u.unrestricted):
+		// The unrestricted default user, which ACL SAVE writes if there is no password, is not a conflict:
+		// it gets the password.
 		return "the password of the user default is that of --requirepass: leave out one of the two"
 	}
 	return ""
 }
 
-// parseLine returns the user of a line, or nil and the fault. name is empty if the line has none.
+// parseLine returns the user that a line defines, or nil and an error message. name is empty if the line
+// has none.
 //
-// Release 0.2.0 splits a line at every Unicode space, Redis only at those of ASCII. The files of both load.
-func (us *Users) parseLine(line string) (name string, u *User, fault string) {
-	if name, u, fault = us.parseWords(strings.Fields(line)); u == nil {
+// Release 0.2.0 splits a line at every Unicode space, Redis only at ASCII spaces. Files from both must
+// load.
+func (us *Users) parseLine(line string) (name string, u *User, errText string) {
+	if name, u, errText = us.parseWords(strings.Fields(line)); u == nil {
 		if words := splitRules(line); len(words) > 1 && words[0] == "user" {
 			return us.parseWords(words)
 		}
 	}
-	return name, u, fault
+	return name, u, errText
 }
 
-func (us *Users) parseWords(words []string) (name string, u *User, fault string) {
+func (us *Users) parseWords(words []string) (name string, u *User, errText string) {
 	if len(words) < 2 || words[0] != "user" {
 		return "", nil, ""
 	}
-	u, rule, fault := us.fresh(words[1]).with(words[2:], us.AllChannels)
+	u, rule, errText := us.newUser(words[1]).withRules(words[2:], us.AllChannels)
 	switch {
-	case strings.HasPrefix(fault, errUnknown):
-		fault += ": " + rule
-	case fault == "" && rule != "":
-		fault = "Unmatched parenthesis"
+	case strings.HasPrefix(errText, errUnknown):
+		errText += ": " + rule
+	case errText == "" && rule != "":
+		errText = "Unmatched parenthesis"
 	}
-	return words[1], u, fault
+	return words[1], u, errText
 }
 
 // splitRules splits text at ASCII white space.
@@ -150,13 +155,13 @@ func (us *Users) survivesSave(u *User) bool {
 	return !strings.Contains(line, "\n") && loaded != nil && name == u.Name && loaded.equal(u)
 }
 
-// Lines returns all users in the format of the file, for Take.
+// Snapshot returns all users in the ACL file format, for Restore.
 func (us *Users) Lines() string { return us.format(true) }
 
-// Text returns the file for Load. If the program was started with a password, default is left out, and it is
-// an error that default has changed.
+// FileContents returns the ACL file for Load. If the process was started with a password, the default user
+// is omitted, and it is an error if that user has been changed.
 func (us *Users) Text() (text string, err error) {
-	if us.password != "" && !us.byName[Default].equal(us.first()) {
+	if us.password != "" && !us.byName[Default].equal(us.initialDefault()) {
 		return "", errors.New("the user default was changed, but --requirepass defines it, and the router " +
 			"would not start with both. Leave out --requirepass, or undo the change")
 	}

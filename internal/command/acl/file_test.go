@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// randomWord returns a name or pattern, often with a character that means something in a file.
+// randomWord returns a name or pattern, often with characters that are special in an ACL file.
 func randomWord(r *rand.Rand) (word string) {
 	parts := []string{"a", "b", "*", "*", "名", "(", ")", "#", "|", "~", "on", "\xff", "\u00a0", "\u3000", "\u0085", "\ufeff", " ", "\n"}
 	for range r.IntN(3) {

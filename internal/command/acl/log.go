@@ -7,49 +7,49 @@ type Denial struct {
 	ID       int64
 	Reason   Reason
 	Context  string // toplevel, multi or lua
-	Object   string // what was denied
+	Object   string // the denied command, key or channel
 	User     string
-	Client   string // as in CLIENT LIST: the last one
+	Client   string // the most recent client, formatted as in CLIENT LIST
 	Count    int64
-	From, At int64 // when it was noted first and last, Unix milliseconds
+	From, At int64 // times of the first and last occurrence, in Unix milliseconds
 }
 
 const (
-	alike       = 60_000 // milliseconds between denials that make one entry
-	looked      = 10     // of the latest entries are compared
-	longestText = 128    // bytes that are kept of a name
+	mergeWindowMillis = 60_000 // maximum interval between denials that share an entry
+	mergeLookback     = 10     // number of recent entries searched for a match
+	maxNameLength     = 128    // bytes kept of an object or user name
 )
 
-// Log has the latest denials, the last one first.
+// Log holds the most recent denials, newest first.
 type Log struct {
-	most int
-	next int64
-	list []Denial
+	maxLen int
+	nextID int64
+	list   []Denial
 }
 
-// Keep limits the log to so many entries.
-func (l *Log) Keep(most int) { l.most, l.list = most, l.list[:min(len(l.list), most)] }
+// SetMaxLen limits the log to maxLen entries.
+func (l *Log) Keep(maxLen int) { l.maxLen, l.list = maxLen, l.list[:min(len(l.list), maxLen)] }
 
-// Add notes a denial. Those that are alike make one entry, so that a client which tries again and again does
-// not push out all others.
+// Add records a denial. Repeated denials are merged into one entry, so that a retrying client does not push
+// out all others.
 func (l *Log) Add(d Denial) {
-	d.Object, d.User = d.Object[:min(len(d.Object), longestText)], d.User[:min(len(d.User), longestText)]
-	d.ID, d.Count, d.From = l.next, 1, d.At
-	at := slices.IndexFunc(l.list[:min(len(l.list), looked)], func(o Denial) bool {
-		return o.Reason == d.Reason && o.Context == d.Context && o.Object == d.Object && o.User == d.User && d.At-o.At <= alike
+	d.Object, d.User = d.Object[:min(len(d.Object), maxNameLength)], d.User[:min(len(d.User), maxNameLength)]
+	d.ID, d.Count, d.From = l.nextID, 1, d.At
+	at := slices.IndexFunc(l.list[:min(len(l.list), mergeLookback)], func(o Denial) bool {
+		return o.Reason == d.Reason && o.Context == d.Context && o.Object == d.Object && o.User == d.User && d.At-o.At <= mergeWindowMillis
 	})
 	if at >= 0 {
 		old := l.list[at]
 		d.ID, d.Count, d.From = old.ID, old.Count+1, old.From
 		l.list = slices.Delete(l.list, at, at+1)
 	} else {
-		l.next++
+		l.nextID++
 	}
 	l.list = slices.Insert(l.list, 0, d)
-	l.list = l.list[:min(len(l.list), l.most)]
+	l.list = l.list[:min(len(l.list), l.maxLen)]
 }
 
-// Latest gives up to n entries.
+// Latest returns up to n of the newest entries.
 func (l *Log) Latest(n int64) []Denial {
 	return slices.Clone(l.list[:max(0, min(n, int64(len(l.list))))])
 }

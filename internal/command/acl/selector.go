@@ -8,42 +8,42 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// Access is what a command does with a key.
+// Access is a set of permissions on a key.
 type Access uint8
 
-// The kinds of access. A command that asks no more than whether a key exists needs neither.
+// Key permissions. A command that only checks for existence needs neither.
 const (
 	Read Access = 1 << iota
 	Write
 )
 
-// all matches every key, or channel.
+// all is the pattern that matches every key or channel.
 const all = "*"
 
-// keys are those that a pattern matches.
-type keys struct {
+// keyPattern grants access to the keys that match a glob pattern.
+type keyPattern struct {
 	pattern string
 	access  Access
 }
 
-func (k keys) String() string {
+func (k keyPattern) String() string {
 	return [...]string{Read: "%R~", Write: "%W~", Read | Write: "~"}[k.access] + k.pattern
 }
 
-// Selector is a set of rules: it allows a command if all of them do.
+// Selector is a set of permissions. It allows a command if it allows the command's name, keys and channels.
 type Selector struct {
-	keys     []keys
-	channels []string // patterns
-	rules    []string // about commands: the later one counts
+	keys     []keyPattern
+	channels []string // glob patterns
+	rules    []string // command rules in order; later rules override earlier ones
 
-	commands map[string]bool     // that are allowed, as the rules say
-	first    map[string][]string // likewise, if their first argument is one of these
+	commands  map[string]bool     // allowed commands, derived from rules
+	firstArgs map[string][]string // commands allowed only with one of these first arguments
 }
 
-// newSelector allows nothing, but for all channels if the store's setting says so.
+// newSelector returns a selector that allows no commands or keys, and either all channels or none.
 func newSelector(allChannels bool) *Selector {
-	s := &Selector{commands: map[string]bool{}, first: map[string][]string{}}
-	s.apply("-@all")
+	s := &Selector{commands: map[string]bool{}, firstArgs: map[string][]string{}}
+	s.appendCommandRule("-@all")
 	if allChannels {
 		s.channels = []string{all}
 	}
@@ -53,30 +53,31 @@ func newSelector(allChannels bool) *Selector {
 func (s *Selector) clone() *Selector {
 	return &Selector{
 		keys: slices.Clone(s.keys), channels: slices.Clone(s.channels), rules: slices.Clone(s.rules),
-		commands: maps.Clone(s.commands), first: maps.Clone(s.first),
+		commands: maps.Clone(s.commands), firstArgs: maps.Clone(s.firstArgs),
 	}
 }
 
-// equal reports whether both selectors allow the same. Their rules about commands may differ.
+// equal reports whether both selectors grant the same permissions, even if their command rules differ.
 func (s *Selector) equal(o *Selector) bool {
 	return slices.Equal(s.keys, o.keys) && slices.Equal(s.channels, o.channels) &&
-		maps.Equal(s.commands, o.commands) && maps.EqualFunc(s.first, o.first, slices.Equal)
+		maps.Equal(s.commands, o.commands) && maps.EqualFunc(s.firstArgs, o.firstArgs, slices.Equal)
 }
 
 func (s *Selector) allKeys() bool {
-	return len(s.keys) == 1 && s.keys[0] == keys{all, Read | Write}
+	return len(s.keys) == 1 && s.keys[0] == keyPattern{all, Read | Write}
 }
 
 func (s *Selector) allChannels() bool { return len(s.channels) == 1 && s.channels[0] == all }
 
-// allCommands is also true of a selector from which something was taken that is not here.
+// allCommands reports whether every command is allowed. Rules that deny unsupported commands do not affect
+// it.
 func (s *Selector) allCommands() bool { return len(s.commands) == len(command.Names()) }
 
-// set applies a rule. It returns what is wrong with it, or "".
-func (s *Selector) set(rule string) string {
+// applyRule applies a rule. It returns an error message, or "".
+func (s *Selector) applyRule(rule string) string {
 	switch lower := strings.ToLower(rule); {
 	case lower == "allkeys", rule == "~*":
-		s.keys = []keys{{all, Read | Write}}
+		s.keys = []keyPattern{{all, Read | Write}}
 	case lower == "resetkeys":
 		s.keys = nil
 	case lower == "allchannels", rule == "&*":
@@ -85,10 +86,10 @@ func (s *Selector) set(rule string) string {
 		s.channels = nil
 	case lower == "allcommands", lower == "+@all":
 		s.rules = nil
-		s.apply("+@all")
+		s.appendCommandRule("+@all")
 	case lower == "nocommands", lower == "-@all":
 		s.rules = nil
-		s.apply("-@all")
+		s.appendCommandRule("-@all")
 	case rule[0] == '~', rule[0] == '%':
 		return s.addKeys(rule)
 	case rule[0] == '&':
@@ -103,7 +104,7 @@ func (s *Selector) set(rule string) string {
 
 func (s *Selector) addKeys(rule string) string {
 	letters, pattern, found := strings.Cut(rule, "~")
-	k := keys{pattern: pattern}
+	k := keyPattern{pattern: pattern}
 	switch strings.ToUpper(letters) {
 	case "", "%RW", "%WR":
 		k.access = Read | Write
@@ -115,16 +116,16 @@ func (s *Selector) addKeys(rule string) string {
 	switch {
 	case s.allKeys():
 		return errAllKeys
-	case !found, k.access == 0, blank(pattern):
+	case !found, k.access == 0, containsSeparator(pattern):
 		return errSyntax
 	}
-	if i := slices.IndexFunc(s.keys, func(o keys) bool { return o.pattern == pattern }); i >= 0 {
+	if i := slices.IndexFunc(s.keys, func(o keyPattern) bool { return o.pattern == pattern }); i >= 0 {
 		s.keys[i].access |= k.access
 	} else {
 		s.keys = append(s.keys, k)
 	}
-	if every := (keys{all, Read | Write}); slices.Contains(s.keys, every) {
-		s.keys = []keys{every} // no pattern may follow it in a file
+	if every := (keyPattern{all, Read | Write}); slices.Contains(s.keys, every) {
+		s.keys = []keyPattern{every} // no pattern may follow ~* in an ACL file
 	}
 	return ""
 }
@@ -133,7 +134,7 @@ func (s *Selector) addChannels(pattern string) string {
 	switch {
 	case s.allChannels():
 		return errAllChannels
-	case blank(pattern):
+	case containsSeparator(pattern):
 		return errSyntax
 	case !slices.Contains(s.channels, pattern):
 		s.channels = append(s.channels, pattern)
@@ -141,52 +142,52 @@ func (s *Selector) addChannels(pattern string) string {
 	return ""
 }
 
-// addCommands adds a rule such as +get, -@write, +config|get or +select|0. It takes the place of those about
-// the same and its parts.
+// addCommands adds a rule such as +get, -@write, +config|get or +select|0. It replaces earlier rules for
+// the same name and its subcommands.
 func (s *Selector) addCommands(rule string) string {
-	what := rule[1:]
-	if text := fault(rule[0] == '+', what); text != "" {
+	target := rule[1:]
+	if text := validateTarget(rule[0] == '+', target); text != "" {
 		return text
 	}
 	others := slices.DeleteFunc(slices.Clone(s.rules), func(old string) bool {
-		return old[1:] == what || strings.HasPrefix(old[1:], what+"|")
+		return old[1:] == target || strings.HasPrefix(old[1:], target+"|")
 	})
 	if len(others) < len(s.rules) {
 		s.rules = nil
 		for _, old := range others {
-			s.apply(old)
+			s.appendCommandRule(old)
 		}
 	}
-	news := func(name string) bool { return s.commands[name] != (rule[0] == '+') || s.first[name] != nil }
-	if !known(what) || slices.ContainsFunc(covered(what), news) {
-		s.apply(rule)
+	changes := func(name string) bool { return s.commands[name] != (rule[0] == '+') || s.firstArgs[name] != nil }
+	if !isKnownCommand(target) || slices.ContainsFunc(expandTarget(target), changes) {
+		s.appendCommandRule(rule)
 	}
 	return ""
 }
 
-func known(name string) bool { return command.Describe(name).Arity != 0 }
+func isKnownCommand(name string) bool { return command.Describe(name).Arity != 0 }
 
-// fault is what is wrong with the command or category that a rule names, or "".
-func fault(allow bool, what string) string {
-	if isAbsent(what) {
+// validateTarget checks the command or category that a rule names. It returns an error message, or "".
+func validateTarget(allow bool, target string) string {
+	if isUnsupported(target) {
 		return ""
 	}
-	if category, is := strings.CutPrefix(what, "@"); is {
+	if category, is := strings.CutPrefix(target, "@"); is {
 		if !slices.Contains(Categories, category) {
 			return errUnknown
 		}
 		return ""
 	}
-	if known(what) {
+	if isKnownCommand(target) {
 		return ""
 	}
-	name, _, _ := strings.Cut(what, "|")
-	if !known(name) {
+	name, _, _ := strings.Cut(target, "|")
+	if !isKnownCommand(name) {
 		return errUnknown + command.StringsOnly
 	}
-	name, arg := what[:strings.LastIndexByte(what, '|')], what[strings.LastIndexByte(what, '|')+1:]
+	name, arg := target[:strings.LastIndexByte(target, '|')], target[strings.LastIndexByte(target, '|')+1:]
 	switch {
-	case !allow, !known(name), len(command.Parts(name)) > 0:
+	case !allow, !isKnownCommand(name), len(command.Parts(name)) > 0:
 		return errUnknown
 	case strings.Contains(name, "|"):
 		return "Allowing first-arg of a subcommand is not supported"
@@ -196,35 +197,34 @@ func fault(allow bool, what string) string {
 	return ""
 }
 
-// apply adds a rule about commands to those of before.
-func (s *Selector) apply(rule string) {
+// appendCommandRule appends a command rule and updates the allowed commands.
+func (s *Selector) appendCommandRule(rule string) {
 	s.rules = append(s.rules, rule)
-	what := rule[1:]
-	for _, name := range covered(what) {
-		delete(s.first, name)
+	target := rule[1:]
+	for _, name := range expandTarget(target) {
+		delete(s.firstArgs, name)
 		if delete(s.commands, name); rule[0] == '+' {
 			s.commands[name] = true
 		}
 	}
-	if name, arg, is := strings.Cut(what, "|"); is && !known(what) && !isAbsent(what) {
-		s.first[name] = slices.Concat(s.first[name], []string{arg})
+	if name, arg, is := strings.Cut(target, "|"); is && !isKnownCommand(target) && !isUnsupported(target) {
+		s.firstArgs[name] = slices.Concat(s.firstArgs[name], []string{arg})
 	}
 }
 
-// covered are the commands that a rule is about. A command brings its subcommands along.
-func covered(what string) []string {
-	if category, is := strings.CutPrefix(what, "@"); is {
-		return members[category]
+// expandTarget returns the commands that a rule's command or category covers, including subcommands.
+func expandTarget(target string) []string {
+	if category, is := strings.CutPrefix(target, "@"); is {
+		return categoryCommands[category]
 	}
-	if !known(what) {
+	if !isKnownCommand(target) {
 		return nil
 	}
-	return append([]string{what}, command.Parts(what)...)
+	return append([]string{target}, command.Parts(target)...)
 }
 
-// members are the commands of each category. In one, too, a command brings its subcommands along, as in
-// Redis.
-var members = func() map[string][]string {
+// categoryCommands maps each category to its commands. As in Redis, a command includes its subcommands.
+var categoryCommands = func() map[string][]string {
 	m := map[string][]string{"all": command.Names()}
 	for _, name := range command.Names() {
 		for category := range strings.FieldsSeq(command.Describe(name).ACL) {
@@ -234,11 +234,11 @@ var members = func() map[string][]string {
 	return m
 }()
 
-// Categories are those of Redis 7, in its order.
+// Categories lists the ACL categories of Redis 7, in the same order.
 var Categories = strings.Fields("keyspace read write set sortedset list hash string bitmap hyperloglog geo stream " +
 	"pubsub admin fast slow blocking dangerous connection transaction scripting")
 
-// Rules are the fields of ACL GETUSER.
+// Rules returns the selector's fields for ACL GETUSER.
 func (s *Selector) Rules() (commands, keys, channels string) {
 	var keyRules, channelRules []string
 	for _, k := range s.keys {
@@ -250,7 +250,7 @@ func (s *Selector) Rules() (commands, keys, channels string) {
 	return strings.Join(s.rules, " "), strings.Join(keyRules, " "), strings.Join(channelRules, " ")
 }
 
-// String has the rules as ACL LIST shows them.
+// String formats the rules as in ACL LIST.
 func (s *Selector) String() string {
 	commands, keys, channels := s.Rules()
 	if !s.allChannels() {
@@ -261,5 +261,6 @@ func (s *Selector) String() string {
 
 const asciiSpace = " \t\n\v\f\r"
 
-// blank reports whether a text has what would end it in a file.
-func blank(text string) bool { return strings.ContainsAny(text, asciiSpace+"\x00") }
+// containsSeparator reports whether text contains ASCII white space or NUL, which would end it in an ACL
+// file.
+func containsSeparator(text string) bool { return strings.ContainsAny(text, asciiSpace+"\x00") }

@@ -8,19 +8,20 @@ import (
 	"strings"
 )
 
-// User is who a client is, and what he may do. Nobody changes one: a change makes another.
+// User holds a user's credentials and permissions. It is immutable: a change creates a new User.
 type User struct {
 	Name      string
 	On        bool
-	NoPass    bool        // any password will do
-	Passwords []string    // SHA-256, in hexadecimal
-	Selectors []*Selector // one that allows a command suffices; the first has the rules outside of parentheses
+	NoPass    bool     // any password is accepted
+	Passwords []string // SHA-256, in hexadecimal
+	// a command is allowed if any selector allows it; the first holds the rules outside parentheses
+	Selectors []*Selector
 
-	free bool   // he may do everything
-	line string // the result of String
+	unrestricted bool   // all commands, keys and channels are allowed
+	line         string // cached result of String
 }
 
-// What can be wrong with a rule, worded as in Redis.
+// Rule errors, worded as in Redis.
 const (
 	errSyntax      = "Syntax error"
 	errUnknown     = "Unknown command or category name in ACL"
@@ -30,15 +31,15 @@ const (
 	errHash        = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 )
 
-// Limited is the user, or nil if he may do everything: then nothing needs to be compared.
+// IfRestricted returns u, or nil if the user is unrestricted and permission checks can be skipped.
 func (u *User) Limited() *User {
-	if u.free {
+	if u.unrestricted {
 		return nil
 	}
 	return u
 }
 
-// Flags are those of ACL GETUSER.
+// Flags returns the user's flags for ACL GETUSER.
 func (u *User) Flags() []string {
 	flags := []string{"off"}
 	if u.On {
@@ -50,7 +51,7 @@ func (u *User) Flags() []string {
 	return flags
 }
 
-// String has the user as a line of the file, and of ACL LIST.
+// String formats the user as a line of the ACL file and of ACL LIST.
 func (u *User) String() string { return u.line }
 
 // equal reports whether both users have the same credentials and permissions.
@@ -71,23 +72,25 @@ func (u *User) format() string {
 	return strings.Join(words, " ")
 }
 
-// admits reports whether the password is his. It takes the same time for every wrong one.
-func (u *User) admits(password string) bool {
-	hash, right := hashed(password), 0
+// checkPassword reports whether the user is enabled and accepts the password. It takes the same time for
+// every wrong password.
+func (u *User) checkPassword(password string) bool {
+	hash, right := hashPassword(password), 0
 	for _, p := range u.Passwords {
 		right |= subtle.ConstantTimeCompare([]byte(p), []byte(hash))
 	}
 	return u.On && (u.NoPass || right == 1)
 }
 
-func hashed(password string) string {
+func hashPassword(password string) string {
 	sum := sha256.Sum256([]byte(password))
 	return hex.EncodeToString(sum[:])
 }
 
-// with is the user after some rules. text says what is wrong with one of them, at names it.
-func (u *User) with(rules []string, allChannels bool) (changed *User, at, text string) {
-	rules, at = merged(rules)
+// withRules returns a copy of the user with the rules applied. On failure, at is the invalid rule and text
+// is the error message, which is empty for an unmatched parenthesis.
+func (u *User) withRules(rules []string, allChannels bool) (changed *User, at, text string) {
+	rules, at = joinSelectors(rules)
 	if at != "" {
 		return nil, at, ""
 	}
@@ -96,19 +99,19 @@ func (u *User) with(rules []string, allChannels bool) (changed *User, at, text s
 		c.Selectors = append(c.Selectors, s.clone())
 	}
 	for _, rule := range rules {
-		if text := c.set(rule, allChannels); text != "" {
+		if text := c.applyRule(rule, allChannels); text != "" {
 			return nil, rule, text
 		}
 	}
 	s := c.Selectors[0]
-	c.free = s.allCommands() && s.allKeys() && s.allChannels()
+	c.unrestricted = s.allCommands() && s.allKeys() && s.allChannels()
 	c.line = c.format()
 	return c, "", ""
 }
 
-// merged puts rules in parentheses together that came as several words. open is the parenthesis that nobody
-// has closed, or "".
-func merged(words []string) (rules []string, open string) {
+// joinSelectors rejoins parenthesized selectors that were split into several words. open is the word with
+// an unmatched opening parenthesis, or "".
+func joinSelectors(words []string) (rules []string, open string) {
 	for _, w := range words {
 		switch {
 		case open != "":
@@ -126,15 +129,15 @@ func merged(words []string) (rules []string, open string) {
 	return rules, open
 }
 
-// set applies a rule, and returns what is wrong with it, or "".
-func (u *User) set(rule string, allChannels bool) string {
+// applyRule applies a rule. It returns an error message, or "".
+func (u *User) applyRule(rule string, allChannels bool) string {
 	if rule == "" {
 		return ""
 	}
 	switch strings.ToLower(rule) {
 	case "on", "off":
 		u.On = len(rule) == len("on")
-	case "sanitize-payload", "skip-sanitize-payload": // they are about RESTORE, which is not here
+	case "sanitize-payload", "skip-sanitize-payload": // these apply to RESTORE, which is not supported
 	case "nopass", "resetpass":
 		u.NoPass, u.Passwords = len(rule) == len("nopass"), nil
 	case "clearselectors":
@@ -148,14 +151,14 @@ func (u *User) set(rule string, allChannels bool) string {
 		case rule[0] == '(' && strings.HasSuffix(rule, ")"):
 			return u.addSelector(rule[1:len(rule)-1], allChannels)
 		}
-		return u.Selectors[0].set(rule)
+		return u.Selectors[0].applyRule(rule)
 	}
 	return ""
 }
 
 func (u *User) setPassword(sign byte, hash string) string {
 	if sign == '>' || sign == '<' {
-		hash = hashed(hash)
+		hash = hashPassword(hash)
 	} else if _, err := hex.DecodeString(hash); err != nil || len(hash) != 2*sha256.Size || hash != strings.ToLower(hash) {
 		return errHash
 	}
@@ -176,7 +179,7 @@ func (u *User) setPassword(sign byte, hash string) string {
 func (u *User) addSelector(rules string, allChannels bool) string {
 	s := newSelector(allChannels)
 	for _, rule := range splitRules(rules) {
-		if text := s.set(rule); text != "" {
+		if text := s.applyRule(rule); text != "" {
 			return text
 		}
 	}

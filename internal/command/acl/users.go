@@ -6,71 +6,72 @@ import (
 	"strings"
 )
 
-// Default is the user of whoever has not said who he is.
+// Default is the user of connections that have not authenticated as another user.
 const Default = "default"
 
-// Users are those of a store. They are not safe for concurrent use.
+// Users is the registry of a store's users. It is not safe for concurrent use.
 type Users struct {
 	Log Log
-	// AllChannels gives new users all channels: the setting acl-pubsub-default.
+	// AllChannels grants new users all channels. It corresponds to the acl-pubsub-default setting.
 	AllChannels bool
 
-	// Changes is how often somebody has changed them.
+	// Changes counts modifications of the users.
 	Changes int
 
 	byName   map[string]*User
 	rejected map[string]Rejected
-	password string // that the program was started with, for default
+	password string // the default user's password from --requirepass
 }
 
-// New has the user default, who may do everything. He needs the password, if it is not empty.
+// New returns a registry with only the unrestricted default user, which requires password unless it is
+// empty.
 func New(password string) *Users {
-	us := &Users{Log: Log{most: 128}, password: password}
-	us.byName = map[string]*User{Default: us.first()}
+	us := &Users{Log: Log{maxLen: 128}, password: password}
+	us.byName = map[string]*User{Default: us.initialDefault()}
 	return us
 }
 
-// first is the user default if nobody says more about him.
-func (us *Users) first() *User {
+// initialDefault returns the default user as it is before any rules are applied to it.
+func (us *Users) initialDefault() *User {
 	access := "nopass"
 	if us.password != "" {
 		access = ">" + us.password
 	}
-	u, _, _ := us.fresh(Default).with([]string{"on", access, "~*", "&*", "+@all"}, false)
+	u, _, _ := us.newUser(Default).withRules([]string{"on", access, "~*", "&*", "+@all"}, false)
 	return u
 }
 
-func (us *Users) fresh(name string) *User {
+func (us *Users) newUser(name string) *User {
 	u := &User{Name: name, Selectors: []*Selector{newSelector(us.AllChannels)}}
 	u.line = u.format()
 	return u
 }
 
-// Require changes the password of the user default; empty: none is needed. If default was Rejected, a password
-// also gives it all permissions again, so that the operator can get back in.
+// SetDefaultPassword sets the default user's password, or removes it if empty. If default was Rejected, a
+// password also restores all its permissions, so that the operator can regain access.
 func (us *Users) Require(password string) {
 	if _, rejected := us.rejected[Default]; rejected && password != "" {
 		delete(us.rejected, Default)
-		us.byName[Default] = us.first()
+		us.byName[Default] = us.initialDefault()
 	}
 	rules := []string{"resetpass", "nopass"}
 	if password != "" {
 		rules[1] = ">" + password
 	}
-	us.byName[Default], _, _ = us.byName[Default].with(rules, us.AllChannels)
+	us.byName[Default], _, _ = us.byName[Default].withRules(rules, us.AllChannels)
 	us.Changes++
 }
 
-// Limited reports whether there are more users than default, or he may not do everything.
-func (us *Users) Limited() bool { return len(us.byName) > 1 || !us.byName[Default].free }
+// Restricted reports whether there are users besides default, or default is restricted.
+func (us *Users) Limited() bool { return len(us.byName) > 1 || !us.byName[Default].unrestricted }
 
-// Open reports whether a client is let in without a password.
+// NoAuthRequired reports whether clients are accepted without a password.
 func (us *Users) Open() bool { return us.byName[Default].On && us.byName[Default].NoPass }
 
-// Find gives a user, or nil.
+// Find returns the named user, or nil.
 func (us *Users) Find(name string) *User { return us.byName[name] }
 
-// All are the users by name.
+// All returns the users, sorted by name.
 func (us *Users) All() (list []*User) {
 	for _, name := range slices.Sorted(maps.Keys(us.byName)) {
 		list = append(list, us.byName[name])
@@ -78,35 +79,35 @@ func (us *Users) All() (list []*User) {
 	return list
 }
 
-// Authenticate gives the user with this name and password, or nil. Nobody can tell by the time that it takes
-// whether there is such a user.
+// Authenticate returns the user with this name and password, or nil. Its timing does not reveal whether the
+// user exists.
 func (us *Users) Authenticate(name, password string) *User {
 	u := us.byName[name]
 	if u == nil {
-		us.byName[Default].admits(password)
+		us.byName[Default].checkPassword(password)
 		return nil
 	}
-	if !u.admits(password) {
+	if !u.checkPassword(password) {
 		return nil
 	}
 	return u
 }
 
-// Set makes a user, or changes him. It returns the error for the client, or "".
+// Set creates or modifies a user. It returns an error reply, or "".
 func (us *Users) Set(name string, rules []string) string {
-	if blank(name) {
+	if containsSeparator(name) {
 		return "ERR Usernames can't contain spaces or null characters"
 	}
 	u := us.byName[name]
 	if u == nil {
-		u = us.fresh(name)
+		u = us.newUser(name)
 	}
-	u, rule, fault := u.with(rules, us.AllChannels)
+	u, rule, errText := u.withRules(rules, us.AllChannels)
 	switch {
-	case fault != "":
-		return "ERR Error in ACL SETUSER modifier '" + hidden(rule) + "': " + fault
+	case errText != "":
+		return "ERR Error in ACL SETUSER modifier '" + redactRule(rule) + "': " + errText
 	case rule != "":
-		return "ERR Unmatched parenthesis in acl selector starting at '" + hidden(rule) + "'."
+		return "ERR Unmatched parenthesis in acl selector starting at '" + redactRule(rule) + "'."
 	}
 	if !us.survivesSave(u) {
 		return "ERR The user could not be loaded again after ACL SAVE. Its name must not be empty, an argument " +
@@ -118,15 +119,15 @@ func (us *Users) Set(name string, rules []string) string {
 	return ""
 }
 
-// hidden is a rule without the password that it has.
-func hidden(rule string) string {
+// redactRule returns the rule with its password or hash removed.
+func redactRule(rule string) string {
 	if strings.Contains("><#!", rule[:1]) {
 		return rule[:1] + "(redacted)"
 	}
 	return rule
 }
 
-// Delete removes a user, if there is one, but not default.
+// Delete removes a user and reports whether it did. The default user cannot be removed.
 func (us *Users) Delete(name string) bool {
 	if _, rejected := us.rejected[name]; us.byName[name] == nil && !rejected || name == Default {
 		return false

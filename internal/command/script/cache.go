@@ -1,86 +1,85 @@
 package script
 
-// Cache has the scripts that EVALSHA can call. Those of SCRIPT LOAD stay: a client that has loaded
-// them need not expect to do it again. When the sources are longer than the limit together, it
-// forgets the one that was called least recently of the others.
+// Cache holds the compiled scripts for EVALSHA. Scripts added by SCRIPT LOAD are pinned, so a client never
+// has to load them again. The others are evicted in LRU order when the total source size exceeds the limit.
 type Cache struct {
-	limit  int
-	size   int
-	loaded int // the part of size that stays
-	known  map[string]*cached
-	calls  int64
+	limit      int
+	size       int
+	pinnedSize int // the part of size that is pinned
+	entries    map[string]*cacheEntry
+	clock      int64
 }
 
-type cached struct {
-	script *Script
-	called int64 // the number of its latest call
-	loaded bool  // it stays
+type cacheEntry struct {
+	script   *Script
+	lastUsed int64 // value of Cache.clock at the last use
+	pinned   bool  // loaded by SCRIPT LOAD; never evicted
 }
 
-// CacheBytes is how many bytes of sources a Cache keeps. What was compiled takes some 20 times as
+// CacheBytes is the limit on the total source size in a Cache. The compiled scripts use about 20 times as
 // much memory.
 const CacheBytes = 4 << 20
 
-// NewCache returns an empty cache for so many bytes of sources.
-func NewCache(limit int) *Cache { return &Cache{limit: limit, known: map[string]*cached{}} }
+// NewCache returns an empty cache for limit bytes of source code.
+func NewCache(limit int) *Cache { return &Cache{limit: limit, entries: map[string]*cacheEntry{}} }
 
-// Find returns a script by its SHA1 in lower case, or nil.
+// Find returns the script with the given lower-case SHA-1, or nil.
 func (c *Cache) Find(sha string) *Script {
-	k := c.known[sha]
+	k := c.entries[sha]
 	if k == nil {
 		return nil
 	}
-	c.calls++
-	k.called = c.calls
+	c.clock++
+	k.lastUsed = c.clock
 	return k.script
 }
 
-// Add keeps a script for a while.
+// Add caches a script without pinning it.
 func (c *Cache) Add(s *Script) {
 	if c.Find(s.SHA) != nil {
 		return
 	}
-	c.calls++
-	c.known[s.SHA] = &cached{script: s, called: c.calls}
+	c.clock++
+	c.entries[s.SHA] = &cacheEntry{script: s, lastUsed: c.clock}
 	c.size += s.Size
-	for c.size > c.limit && c.forget() {
+	for c.size > c.limit && c.evictOldest() {
 	}
 }
 
-// Load keeps a script until Flush. It is false if there is no room, because those that stay take the
-// whole limit.
+// Load caches a script and pins it until Flush. It returns false if the pinned scripts would exceed the
+// limit.
 func (c *Cache) Load(s *Script) bool {
 	c.Add(s)
-	k := c.known[s.SHA]
-	if !k.loaded && c.loaded+s.Size <= c.limit {
-		k.loaded = true
-		c.loaded += s.Size
+	k := c.entries[s.SHA]
+	if !k.pinned && c.pinnedSize+s.Size <= c.limit {
+		k.pinned = true
+		c.pinnedSize += s.Size
 	}
-	return k.loaded
+	return k.pinned
 }
 
-// forget drops the script that was called least recently, of those that need not stay. The latest
-// one is never dropped. It is false if there is none.
-func (c *Cache) forget() bool {
-	var oldest *cached
-	for _, k := range c.known {
-		if !k.loaded && k.called < c.calls && (oldest == nil || k.called < oldest.called) {
+// evictOldest evicts the least recently used unpinned script, and reports whether there was one. It never
+// evicts the most recently used script.
+func (c *Cache) evictOldest() bool {
+	var oldest *cacheEntry
+	for _, k := range c.entries {
+		if !k.pinned && k.lastUsed < c.clock && (oldest == nil || k.lastUsed < oldest.lastUsed) {
 			oldest = k
 		}
 	}
 	if oldest == nil {
 		return false
 	}
-	delete(c.known, oldest.script.SHA)
+	delete(c.entries, oldest.script.SHA)
 	c.size -= oldest.script.Size
 	return true
 }
 
-// Len returns how many scripts it has.
-func (c *Cache) Len() int { return len(c.known) }
+// Len returns the number of cached scripts.
+func (c *Cache) Len() int { return len(c.entries) }
 
-// Flush forgets all scripts.
+// Flush removes all scripts.
 func (c *Cache) Flush() {
-	clear(c.known)
-	c.size, c.loaded = 0, 0
+	clear(c.entries)
+	c.size, c.pinnedSize = 0, 0
 }

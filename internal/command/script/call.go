@@ -10,118 +10,120 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Limits are what one run of a script may take.
+// Limits bounds the operations and memory of one script run.
 type Limits = lua.Limits
 
-// DefaultLimits are what one run of a script may take. So many operations take at most about 50 ms.
+// DefaultLimits are the default limits. The operation limit corresponds to at most about 50 ms.
 var DefaultLimits = Limits{Steps: 500_000, Bytes: 32 << 20}
 
-// Call is a script with its arguments. It implements command.Script.
+// Call is one invocation of a script, with its arguments. It implements command.Script.
 type Call struct {
 	Script   *Script
 	Keys     []string
 	Args     []string
-	DB       kv.DB     // where its commands begin
-	ReadOnly bool      // it was called by EVAL_RO
-	Full     bool      // the store holds too much: the first command that writes must take no memory
-	User     *acl.User // whose rights count; nil: he may do everything
+	DB       kv.DB     // initially selected database
+	ReadOnly bool      // invoked by EVAL_RO or EVALSHA_RO
+	Full     bool      // the store is above maxmemory: the script's first write must not increase memory use
+	User     *acl.User // whose permissions apply; nil if unrestricted
 	Seed     uint64
 	Limits   Limits
 
-	// Receivers tells a script how many clients PUBLISH and SPUBLISH reach. nil: none.
+	// Receivers returns the number of clients that PUBLISH or SPUBLISH would reach. If it is nil, the
+	// number is 0.
 	Receivers func(shard bool, channel []byte) int
-	// Messages are what the last run wants to be published: the arguments of those commands.
+	// Messages holds the arguments of the last run's PUBLISH and SPUBLISH commands, for the caller to
+	// deliver.
 	Messages [][][]byte
-	// Watched makes a run note all its commands in Done, for MONITOR.
+	// Monitored makes a run record its commands in Executed, for MONITOR.
 	Watched bool
 	Done    []Done
-	// Denied is what the user lacked a right for in the last run.
+	// Denied holds the last run's ACL denials.
 	Denied []Denied
-	// Counts are of the last run.
+	// Counts holds the last run's command statistics.
 	Counts Counts
-	took   int64 // operations, likewise
+	cost   int64 // operations used by the last run
 }
 
-// Took implements command.Script.
-func (c *Call) Took() int64 { return c.took }
+// Cost implements command.Script.
+func (c *Call) Took() int64 { return c.cost }
 
 // Writes reports whether the script may call commands that write.
 func (c *Call) Writes() bool { return !c.ReadOnly && !c.Script.noWrites }
 
-// Done is a command that a script has called.
+// ExecutedCommand is a command that a script called.
 type Done struct {
 	DB   kv.DB
-	Argv [][]byte // nobody changes it
+	Argv [][]byte // must not be modified
 }
 
-// Denied is a command that the user of a script may not run.
+// Denied is an ACL denial of a command that a script called.
 type Denied struct {
 	Why    acl.Reason
 	Object string
 }
 
-// Refused is a script that can't run. Its text is the error for the client.
+// Rejected stands in for a script that cannot run. Its value is the error reply.
 type Refused string
 
 // Run implements command.Script.
-func (r Refused) Run(command.Store) (answer command.Reply, refusal string) {
+func (r Refused) Run(command.Store) (reply command.Reply, rejection string) {
 	return command.Reply{Kind: command.Error, Text: string(r)}, ""
 }
 
-// Took implements command.Script.
+// Cost implements command.Script.
 func (r Refused) Took() int64 { return 0 }
 
-// run is one run of a call.
-type run struct {
+// execution is the state of one run of a Call.
+type execution struct {
 	*lua.VM
-	call  *Call
-	store command.Store
-	db    kv.DB
-	wrote bool // it has run a command that writes
-	resp3 bool // the script has asked for RESP3: see redis.setresp
-	hits  uint32
-	miss  uint32
-	json  jsonSettings
+	call   *Call
+	store  command.Store
+	db     kv.DB
+	wrote  bool // a write command has run
+	resp3  bool // the script selected RESP3 with redis.setresp
+	hits   uint32
+	misses uint32
+	json   jsonSettings
 }
 
-const errFull = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
+const errOOM = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
 
-// Run runs the script from its beginning: see command.Script.
-func (c *Call) Run(store command.Store) (answer command.Reply, refusal string) {
-	r := &run{VM: lua.NewVM(c.Limits, c.Seed), call: c, store: store, db: c.DB}
+// Run implements command.Script.
+func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) {
+	r := &execution{VM: lua.NewVM(c.Limits, c.Seed), call: c, store: store, db: c.DB}
 	r.Host = r
-	c.forget()
+	c.resetResults()
 	r.json.encodeDepth, r.json.decodeDepth = maxJSONDepth, maxJSONDepth
-	r.Keys, r.Argv = list(c.Keys), list(c.Args)
-	if s := c.Script; c.Full && s.flagged && !s.whenFull && c.Writes() {
-		return command.Reply{Kind: command.Error, Text: errFull}, ""
+	r.Keys, r.Argv = stringsToTable(c.Keys), stringsToTable(c.Args)
+	if s := c.Script; c.Full && s.hasShebang && !s.allowOOM && c.Writes() {
+		return command.Reply{Kind: command.Error, Text: errOOM}, ""
 	}
 	limit := lua.Within(func() {
 		results, err := r.Run(c.Script.program)
 		switch {
 		case err != nil:
-			answer = command.Reply{Kind: command.Error, Text: r.errorText(err)}
-			c.Counts.pass(err.Value)
+			reply = command.Reply{Kind: command.Error, Text: r.errorText(err)}
+			c.Counts.uncountReturnedError(err.Value)
 		case len(results) == 0:
-			answer = command.Reply{Kind: command.Nil}
+			reply = command.Reply{Kind: command.Nil}
 		default:
-			answer = r.reply(results[0], 0)
-			c.Counts.pass(results[0])
+			reply = r.toReply(results[0], 0)
+			c.Counts.uncountReturnedError(results[0])
 		}
 	})
-	c.took = c.Limits.Steps - r.Left().Steps
+	c.cost = c.Limits.Steps - r.Left().Steps
 	if limit != "" {
-		c.forget()
-		return command.Reply{}, r.limitText(limit)
+		c.resetResults()
+		return command.Reply{}, r.limitError(limit)
 	}
-	answer.Hits, answer.Misses = r.hits, r.miss
-	return answer, ""
+	reply.Hits, reply.Misses = r.hits, r.misses
+	return reply, ""
 }
 
-// forget drops what the last run wants to be told to others.
-func (c *Call) forget() { c.Messages, c.Done, c.Denied, c.Counts = nil, nil, nil, Counts{} }
+// resetResults discards the messages, commands, denials and statistics of the last run.
+func (c *Call) resetResults() { c.Messages, c.Done, c.Denied, c.Counts = nil, nil, nil, Counts{} }
 
-func list(words []string) *lua.Table {
+func stringsToTable(words []string) *lua.Table {
 	t := &lua.Table{}
 	for _, w := range words {
 		t.Append(w)
@@ -129,7 +131,7 @@ func list(words []string) *lua.Table {
 	return t
 }
 
-func (r *run) limitText(limit string) string {
+func (r *execution) limitError(limit string) string {
 	n, setting := r.call.Limits.Steps, "--script-operations"
 	if limit == "bytes" {
 		n, setting = r.call.Limits.Bytes, "--script-bytes"
@@ -137,8 +139,8 @@ func (r *run) limitText(limit string) string {
 	return fmt.Sprintf("ERR the script takes more than %d %s, the limit (%s): nothing was done", n, limit, setting)
 }
 
-// errorText is the answer to a script that has ended with an error, worded as in Redis.
-func (r *run) errorText(e *lua.Error) string {
+// errorText returns the error reply for an uncaught script error, worded as in Redis.
+func (r *execution) errorText(e *lua.Error) string {
 	text := "ERR unknown error"
 	if s, ok := lua.ToString(e.Value); ok {
 		text = "ERR " + s

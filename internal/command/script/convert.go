@@ -7,16 +7,18 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
-// exact writes a number with all its digits, as a command's argument has it.
-func exact(n float64) string {
+// This file converts between command replies and Lua values.
+
+// formatExact formats a number at full precision, for use as a command argument.
+func formatExact(n float64) string {
 	if i := lua.Whole(n); float64(i) == n && n < 1e17 && n > -1e17 {
 		return strconv.Itoa(i)
 	}
 	return strconv.FormatFloat(n, 'g', 17, 64)
 }
 
-// value turns the answer of a command into what redis.call returns.
-func (r *run) value(a *command.Reply) lua.Value {
+// toLua converts a command's reply to the result of redis.call.
+func (r *execution) toLua(a *command.Reply) lua.Value {
 	switch a.Kind {
 	case command.Nil:
 		if r.resp3 {
@@ -24,9 +26,9 @@ func (r *run) value(a *command.Reply) lua.Value {
 		}
 		return false
 	case command.OK:
-		return field("ok", "OK")
+		return singleFieldTable("ok", "OK")
 	case command.Word:
-		return field("ok", a.Text+string(a.Bytes))
+		return singleFieldTable("ok", a.Text+string(a.Bytes))
 	case command.Int:
 		return float64(a.N)
 	case command.Array:
@@ -35,18 +37,18 @@ func (r *run) value(a *command.Reply) lua.Value {
 		for i, rest := 1.0, a.Bytes; len(rest) > 0; i++ {
 			var one command.Reply
 			one, rest = command.Next(rest)
-			t.Set(i, r.value(&one))
+			t.Set(i, r.toLua(&one))
 		}
 		return t
 	}
 	return a.Text + string(a.Bytes)
 }
 
-// maxReplyDepth is how deep the tables in an answer may be nested.
+// maxReplyDepth is the maximum nesting of tables in a reply.
 const maxReplyDepth = 100
 
-// reply turns what a script returns into its answer, as Redis documents it.
-func (r *run) reply(v lua.Value, depth int) command.Reply {
+// toReply converts a script's return value to a reply, by Redis' conversion rules.
+func (r *execution) toReply(v lua.Value, depth int) command.Reply {
 	r.Spend(1)
 	switch v := v.(type) {
 	case string:
@@ -56,7 +58,7 @@ func (r *run) reply(v lua.Value, depth int) command.Reply {
 	case bool:
 		switch {
 		case r.resp3:
-			return command.Reply{Kind: command.Bool, N: truth(v)}
+			return command.Reply{Kind: command.Bool, N: command.BoolToInt(v)}
 		case v:
 			return command.Reply{Kind: command.Int, N: 1}
 		}
@@ -64,20 +66,14 @@ func (r *run) reply(v lua.Value, depth int) command.Reply {
 		if depth == maxReplyDepth {
 			return command.Reply{Kind: command.Error, Text: "ERR reached lua stack limit"}
 		}
-		return r.table(v, depth+1)
+		return r.tableToReply(v, depth+1)
 	}
 	return command.Reply{Kind: command.Nil}
 }
 
-func truth(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-// table answers with a table. Some names in it make it another type than an array.
-func (r *run) table(t *lua.Table, depth int) command.Reply {
+// tableToReply converts a table to a reply. The result is an array, unless a field such as err, ok or map
+// selects another type.
+func (r *execution) tableToReply(t *lua.Table, depth int) command.Reply {
 	if s, ok := t.Get("err").(string); ok {
 		return command.Reply{Kind: command.Error, Text: s}
 	}
@@ -85,7 +81,7 @@ func (r *run) table(t *lua.Table, depth int) command.Reply {
 		return command.Reply{Kind: command.Word, Text: s}
 	}
 	if n, ok := t.Get("double").(float64); ok {
-		return command.Reply{Kind: command.Double, Text: exact(n)}
+		return command.Reply{Kind: command.Double, Text: formatExact(n)}
 	}
 	if s, ok := t.Get("big_number").(string); ok {
 		return command.Reply{Kind: command.BigNumber, Text: s}
@@ -99,8 +95,9 @@ func (r *run) table(t *lua.Table, depth int) command.Reply {
 	}
 	var all command.Folded
 	add := func(v lua.Value) {
-		one := r.reply(v, depth)
-		r.Take(16 + len(one.Text) + len(one.Bytes)) // a table may be in the answer many times
+		one := r.toReply(v, depth)
+		// charged each time, because a table may appear in the reply many times
+		r.Take(16 + len(one.Text) + len(one.Bytes))
 		all.Add(command.List, &one)
 	}
 	if m, ok := t.Get("map").(*lua.Table); ok {

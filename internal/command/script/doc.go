@@ -1,14 +1,14 @@
-// Package script owns the scripts that clients send with EVAL.
+// Package script implements Redis' Lua scripting (EVAL and EVALSHA).
 //
-// A Script is compiled once. A Call is a script with its keys and arguments; it is a command.Script,
-// so the router's core can run it among the commands of a step.
+// A Script is compiled once. A Call binds a script to its keys and arguments. It implements command.Script,
+// so the router's core can run it like a transaction.
 //
-// Where to look:
+// Files:
 //
-//   - script.go compiles, and cache.go keeps what was compiled
-//   - call.go runs a script and makes its answer
-//   - counts.go has what INFO tells of the commands that scripts call
-//   - redis.go is the library "redis", convert.go turns its values into replies and back
-//   - json.go, msgpack.go, struct.go and bit.go are the other libraries that Redis has
-//   - lua is the language
+//   - script.go, cache.go: compilation and the script cache
+//   - call.go: running a script
+//   - stats.go: INFO statistics for commands called from scripts
+//   - lib_redis.go, convert.go: the "redis" library, and conversion between Lua values and replies
+//   - lib_cjson.go, lib_cmsgpack.go, lib_struct.go, lib_bit.go: the other libraries that Redis provides
+//   - lua/: the interpreter
 package script

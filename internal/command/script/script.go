@@ -11,26 +11,25 @@ import (
 // chunk is the name of every script in error messages.
 const chunk = "@user_script"
 
-// maxSource is the longest script, in bytes. Compiling one of that length takes some 10 ms.
+// maxSource is the maximum script length in bytes. A script of that length compiles in about 10 ms.
 const maxSource = 256 << 10
 
-// Script is a compiled script. Nobody changes it, so any number of calls may share it.
+// Script is a compiled script. It is immutable, so any number of calls may share it.
 type Script struct {
 	SHA     string // of its source, in hexadecimal
 	Size    int    // of its source, in bytes
 	program *lua.Program
-	// What its first line says: that it writes nothing, that it may write even if the store holds too
-	// much, anything at all.
-	noWrites, whenFull, flagged bool
+	// Shebang flags: no-writes, allow-oom, and whether there is a shebang line at all.
+	noWrites, allowOOM, hasShebang bool
 }
 
-// SHA is by what a script is called, in lower case hexadecimal.
+// SHA returns the SHA-1 that identifies a script, in lower-case hexadecimal.
 func SHA(source []byte) string {
 	sum := sha1.Sum(source)
 	return hex.EncodeToString(sum[:])
 }
 
-// Compile compiles a script. text is the error for the client, or "".
+// Compile compiles a script. text is an error reply, or "".
 func Compile(source []byte) (s *Script, text string) {
 	if len(source) > maxSource {
 		return nil, "ERR the script is longer than 256 KiB, the limit"
@@ -39,7 +38,7 @@ func Compile(source []byte) (s *Script, text string) {
 	body := string(source)
 	if strings.HasPrefix(body, "#!") {
 		first, rest, _ := strings.Cut(body, "\n")
-		if text := s.shebang(first); text != "" {
+		if text := s.parseShebang(first); text != "" {
 			return nil, text
 		}
 		body = "\n" + rest
@@ -52,13 +51,13 @@ func Compile(source []byte) (s *Script, text string) {
 	return s, ""
 }
 
-// shebang reads a first line such as "#!lua flags=no-writes".
-func (s *Script) shebang(line string) string {
+// parseShebang parses a first line such as "#!lua flags=no-writes". It returns an error reply, or "".
+func (s *Script) parseShebang(line string) string {
 	words := strings.Fields(line)
 	if words[0] != "#!lua" {
 		return "ERR Unexpected engine in script shebang: " + words[0]
 	}
-	s.flagged = true
+	s.hasShebang = true
 	for _, w := range words[1:] {
 		flags, ok := strings.CutPrefix(w, "flags=")
 		if !ok {
@@ -69,7 +68,7 @@ func (s *Script) shebang(line string) string {
 			case "no-writes":
 				s.noWrites = true
 			case "allow-oom":
-				s.whenFull = true
+				s.allowOOM = true
 			case "allow-stale", "no-cluster", "allow-cross-slot-keys", "":
 			default:
 				return "ERR Unexpected flag in script shebang: " + f

@@ -9,28 +9,28 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// counter is a store that answers every command with the number of those before it.
-type counter struct{ calls int64 }
+// counterStore is a fake store that replies to each command with the number of preceding commands.
+type counterStore struct{ calls int64 }
 
-func (s *counter) Do(*command.Command, [][]byte, kv.DB) (command.Reply, int) {
+func (s *counterStore) Do(*command.Command, [][]byte, kv.DB) (command.Reply, int) {
 	s.calls++
 	return command.Reply{Kind: command.Int, N: s.calls - 1}, 0
 }
 
-func (s *counter) Empty(kv.DB)    {}
-func (s *counter) Databases() int { return 16 }
-func (s *counter) Wall() int64    { return 1_700_000_000_123 }
+func (s *counterStore) Empty(kv.DB)    {}
+func (s *counterStore) Databases() int { return 16 }
+func (s *counterStore) Wall() int64    { return 1_700_000_000_123 }
 
-func answer(t *testing.T, source string) (command.Reply, string) {
+func runScript(t *testing.T, source string) (command.Reply, string) {
 	t.Helper()
 	code, text := Compile([]byte(source))
 	if text != "" {
 		t.Fatal(text)
 	}
-	return (&Call{Script: code, Keys: []string{"k"}, Args: []string{"a", "b"}, Limits: DefaultLimits}).Run(&counter{})
+	return (&Call{Script: code, Keys: []string{"k"}, Args: []string{"a", "b"}, Limits: DefaultLimits}).Run(&counterStore{})
 }
 
-// TestAnswers has some of what internal/test/difftest compares with a real Redis.
+// TestReplies is a small subset of the cases that internal/test/difftest compares with a real Redis.
 func TestAnswers(t *testing.T) {
 	for source, want := range map[string]command.Reply{
 		"return redis.call('get', 'x') + redis.call('get', 'x')":                                                         {Kind: command.Int, N: 1},
@@ -48,14 +48,14 @@ func TestAnswers(t *testing.T) {
 		`return loadstring("error('oh')")()`: {Kind: command.Error, Text: `ERR [string "error('oh')"]:1: oh script: ` +
 			SHA([]byte(`return loadstring("error('oh')")()`)) + ", on error('oh'):1."},
 	} {
-		got, refusal := answer(t, source)
-		if refusal != "" || got.Kind != want.Kind || got.N != want.N || got.Text+string(got.Bytes) != want.Text+string(want.Bytes) {
+		got, rejection := runScript(t, source)
+		if rejection != "" || got.Kind != want.Kind || got.N != want.N || got.Text+string(got.Bytes) != want.Text+string(want.Bytes) {
 			t.Errorf("%s: %+v, want %+v", source, got, want)
 		}
 	}
 }
 
-// TestAnswerPastTheLimit: a small table can make a long answer.
+// A small table can expand into a huge reply, which must count against the limits.
 func TestAnswerPastTheLimit(t *testing.T) {
 	for _, source := range []string{
 		"local t = {'x'} for i = 1, 60 do t = {t, t} end return t",
@@ -63,7 +63,7 @@ func TestAnswerPastTheLimit(t *testing.T) {
 		"local t = {'x'} for i = 1, 60 do t = {t, t} end return cjson.encode(t)",
 		"local s = ('x'):rep(1e6) return {s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s}",
 	} {
-		if got, refusal := answer(t, source); refusal == "" && got.Kind != command.Array {
+		if got, rejection := runScript(t, source); rejection == "" && got.Kind != command.Array {
 			t.Errorf("%s: %.100v", source, got)
 		}
 	}
@@ -79,26 +79,26 @@ func TestCache(t *testing.T) {
 		}
 		codes = append(codes, code)
 		c.Add(code)
-		c.Find(codes[0].SHA) // so it is never the oldest
+		c.Find(codes[0].SHA) // keeps it from being evicted
 	}
 	for i, want := range []bool{true, false, false, true, true} {
 		if got := c.Find(codes[i].SHA) != nil; got != want {
-			t.Errorf("script %d is there: %v", i, got)
+			t.Errorf("script %d is cached: %v", i, got)
 		}
 	}
 	for i, want := range []bool{true, true, true, false} {
 		if got := c.Load(codes[i]); got != want {
-			t.Errorf("script %d may stay: %v", i, got)
+			t.Errorf("script %d is pinned: %v", i, got)
 		}
 	}
-	for i, want := range []bool{true, true, true, true, false} { // the latest one is there too
+	for i, want := range []bool{true, true, true, true, false} { // the most recently used script is kept too
 		if got := c.Find(codes[i].SHA) != nil; got != want {
-			t.Errorf("after those that stay, script %d is there: %v", i, got)
+			t.Errorf("after pinning, script %d is cached: %v", i, got)
 		}
 	}
 	c.Flush()
 	if c.Find(codes[0].SHA) != nil || c.size != 0 || !c.Load(codes[3]) {
-		t.Error("a flush leaves something")
+		t.Error("Flush did not empty the cache")
 	}
 }
 

@@ -11,58 +11,57 @@ import (
 
 // Program is a compiled program. Any number of VMs may run it.
 type Program struct {
-	main    *code
+	main    *prototype
 	globals map[string]Value
 }
 
-// maxDepth is how deep a program's syntax may be nested.
+// maxDepth is the maximum nesting depth of a program's syntax.
 const maxDepth = 200
 
-// code is a compiled function.
-type code struct {
-	chunk    string // the name of the program: see shown
+// prototype is a compiled function, shared by all its closures.
+type prototype struct {
+	chunk    string // chunk name; see chunkID
 	line     int
 	params   int
 	variadic bool
-	locals   int         // places that its variables need
-	vars     []*variable // its parameters
-	depth    int         // how deep its syntax is nested
-	ups      []upvalue   // variables of outer functions that it uses
+	locals   int         // number of local variable slots
+	vars     []*variable // parameters
+	depth    int         // maximum nesting depth of its syntax
+	upvalues []upvalue   // variables captured from enclosing functions
 	body     func(f *frame) signal
 }
 
 // variable is a local variable, as the compiler sees it.
 type variable struct {
-	name   string
-	place  int  // in frame.locals
-	shared bool // an inner function uses it too, so that the place has a *cell
+	name     string
+	slot     int  // index in frame.locals
+	captured bool // captured by an inner function, so the slot holds a *cell
 }
 
-// upvalue says where a new function finds a variable of the function around it.
+// upvalue describes where a new closure finds a captured variable in the enclosing function.
 type upvalue struct {
 	name  string
-	local bool // it is a local variable of that one; else that one has it from further out
+	local bool // true for a local of the enclosing function, false for one of its upvalues
 	index int
 }
 
 // compiler compiles one function.
 type compiler struct {
 	outer  *compiler
-	code   *code
+	code   *prototype
 	global map[string]Value
 	scope  []*variable
 	depth  int
-	loops  int // how many are around the present statement
-	nodes  int // operations that were compiled: see cost
+	loops  int // number of loops around the current statement
+	nodes  int // number of operations compiled so far; see measureCost
 }
 
-// Compile compiles a program. The variables in globals are all that it has besides its own, and it
-// can't change them. A chunk's name begins with @ or =, else it is a piece of the source. The error's
-// text is worded like those of Lua, as far as the parser knows.
+// Compile compiles a program with the given read-only globals. A chunk name starts with @ or =; otherwise
+// it is treated as source text. Errors are worded as in Lua, as far as the parser allows.
 func Compile(source, chunk string, globals map[string]Value) (p *Program, err error) {
 	tree, err := parse.Parse(strings.NewReader(source), "")
 	if err != nil {
-		return nil, syntaxError(err, shown(chunk), strings.Count(source, "\n")+1)
+		return nil, syntaxError(err, chunkID(chunk), strings.Count(source, "\n")+1)
 	}
 	defer func() {
 		switch e := recover().(type) {
@@ -73,13 +72,13 @@ func Compile(source, chunk string, globals map[string]Value) (p *Program, err er
 			panic(e)
 		}
 	}()
-	c := &compiler{code: &code{chunk: chunk, line: 1, variadic: true}, global: globals}
+	c := &compiler{code: &prototype{chunk: chunk, line: 1, variadic: true}, global: globals}
 	c.function(tree)
 	return &Program{c.code, globals}, nil
 }
 
-// shown is how error messages name a chunk: in short, as C does.
-func shown(chunk string) string {
+// chunkID returns the abbreviated chunk name used in error messages, as in the reference implementation.
+func chunkID(chunk string) string {
 	if chunk != "" && (chunk[0] == '@' || chunk[0] == '=') {
 		return chunk[1:min(len(chunk), 60)]
 	}
@@ -107,10 +106,10 @@ func syntaxError(err error, chunk string, last int) error {
 type compileError string
 
 func (c *compiler) fail(n ast.PositionHolder, format string, args ...any) {
-	panic(compileError(fmt.Sprintf("%s:%d: ", shown(c.code.chunk), n.Line()) + fmt.Sprintf(format, args...)))
+	panic(compileError(fmt.Sprintf("%s:%d: ", chunkID(c.code.chunk), n.Line()) + fmt.Sprintf(format, args...)))
 }
 
-// enter goes one level deeper into the syntax. leave goes back.
+// enter descends one level in the syntax tree, and must be paired with leave.
 func (c *compiler) enter(n ast.PositionHolder) {
 	c.nodes++
 	c.depth++
@@ -122,8 +121,8 @@ func (c *compiler) enter(n ast.PositionHolder) {
 
 func (c *compiler) leave() { c.depth-- }
 
-// cost compiles with do, and returns how many operations that were.
-func (c *compiler) cost(do func()) int {
+// measureCost calls do and returns the number of operations that it compiled.
+func (c *compiler) measureCost(do func()) int {
 	before := c.nodes
 	do()
 	return c.nodes - before
@@ -134,9 +133,9 @@ func (c *compiler) function(body []ast.Stmt) {
 	c.code.body = run
 }
 
-// declare makes a local variable. It is known from here to the end of the block.
+// declare adds a local variable, which is in scope until the end of the block.
 func (c *compiler) declare(name string) *variable {
-	v := &variable{name: name, place: len(c.scope)}
+	v := &variable{name: name, slot: len(c.scope)}
 	c.scope = append(c.scope, v)
 	c.code.locals = max(c.code.locals, len(c.scope))
 	return v
@@ -151,9 +150,10 @@ func (c *compiler) local(name string) *variable {
 	return nil
 }
 
-// up returns the index of an outer function's variable in code.ups, or -1 if there is none.
-func (c *compiler) up(name string) int {
-	for i, u := range c.code.ups {
+// resolveUpvalue returns the index in prototype.upvalues of an enclosing function's variable, adding it if
+// needed. It returns -1 if there is no such variable.
+func (c *compiler) resolveUpvalue(name string) int {
+	for i, u := range c.code.upvalues {
 		if u.name == name {
 			return i
 		}
@@ -163,26 +163,26 @@ func (c *compiler) up(name string) int {
 	}
 	u := upvalue{name: name}
 	if v := c.outer.local(name); v != nil {
-		v.shared, u.local, u.index = true, true, v.place
-	} else if u.index = c.outer.up(name); u.index < 0 {
+		v.captured, u.local, u.index = true, true, v.slot
+	} else if u.index = c.outer.resolveUpvalue(name); u.index < 0 {
 		return -1
 	}
-	c.code.ups = append(c.code.ups, u)
-	return len(c.code.ups) - 1
+	c.code.upvalues = append(c.code.upvalues, u)
+	return len(c.code.upvalues) - 1
 }
 
-// set gives a variable its first value.
-func (v *variable) set(f *frame, value Value) {
-	if v.shared {
-		f.locals[v.place] = &cell{value}
+// initialize creates a new instance of the variable with the given value.
+func (v *variable) initialize(f *frame, value Value) {
+	if v.captured {
+		f.locals[v.slot] = &cell{value}
 	} else {
-		f.locals[v.place] = value
+		f.locals[v.slot] = value
 	}
 }
 
-// lambda compiles a function expression.
-func (c *compiler) lambda(n *ast.FunctionExpr, self bool) func(f *frame) Value {
-	inner := &compiler{outer: c, code: &code{chunk: c.code.chunk, line: n.Line(), variadic: n.ParList.HasVargs}, global: c.global, depth: c.depth}
+// functionExpr compiles a function expression.
+func (c *compiler) functionExpr(n *ast.FunctionExpr, self bool) func(f *frame) Value {
+	inner := &compiler{outer: c, code: &prototype{chunk: c.code.chunk, line: n.Line(), variadic: n.ParList.HasVargs}, global: c.global, depth: c.depth}
 	names := n.ParList.Names
 	if self {
 		names = append([]string{"self"}, names...)
@@ -196,12 +196,12 @@ func (c *compiler) lambda(n *ast.FunctionExpr, self bool) func(f *frame) Value {
 	done := inner.code
 	return func(f *frame) Value {
 		f.vm.Take(callBytes)
-		fn := &function{code: done, ups: make([]*cell, len(done.ups))}
-		for i, u := range done.ups {
+		fn := &function{code: done, upvalues: make([]*cell, len(done.upvalues))}
+		for i, u := range done.upvalues {
 			if u.local {
-				fn.ups[i] = f.locals[u.index].(*cell)
+				fn.upvalues[i] = f.locals[u.index].(*cell)
 			} else {
-				fn.ups[i] = f.ups[u.index]
+				fn.upvalues[i] = f.upvalues[u.index]
 			}
 		}
 		return fn

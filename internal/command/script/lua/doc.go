@@ -1,18 +1,18 @@
-// Package lua owns the running of Lua 5.1 programs within limits.
+// Package lua implements a deterministic, sandboxed Lua 5.1 interpreter with limits on operations and
+// memory.
 //
-// A program is a pure function: it has no clock, file or random source, and gives the same result
-// each time. It can't take more than so many operations and bytes. Its globals can't be changed, as
-// in Redis.
+// A program has no access to clocks, files or external randomness, so it gives the same result on every
+// run. As in Redis, its globals are read-only.
 //
-// The syntax comes from the parser of gopher-lua. Its virtual machine is not used, for one of its
-// instructions can take any time and memory: t[60000000] = 1 fills an array of that length.
+// The package uses gopher-lua's parser. Rejected: its virtual machine, in which a single instruction can
+// use unbounded time and memory: t[60000000] = 1 allocates an array of that length.
 //
-// Where to look:
+// Files:
 //
-//   - compile.go, statement.go and expression.go turn the syntax tree into Go functions
-//   - vm.go has the limits, calls and errors
-//   - value.go, table.go and operator.go have the values and what can be done with them
-//   - the lib_*.go files have the standard library
+//   - compile.go, statement.go, loop.go, expression.go: compilation of the syntax tree to Go closures
+//   - vm.go: limits, calls and errors
+//   - value.go, operator.go: values, tables, operators and metamethods
+//   - lib_*.go, pattern.go, format.go, arguments.go: the standard library
 //
-// Coroutines are absent, and the environments of functions.
+// Coroutines and function environments are not supported.
 package lua

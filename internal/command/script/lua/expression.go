@@ -4,7 +4,7 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// expr compiles an expression that has one value.
+// expr compiles an expression to a closure that yields a single value.
 func (c *compiler) expr(n ast.Expr) func(f *frame) Value {
 	c.enter(n)
 	defer c.leave()
@@ -17,20 +17,20 @@ func (c *compiler) expr(n ast.Expr) func(f *frame) Value {
 		call := c.call(n)
 		return func(f *frame) Value { return at(call(f), 0) }
 	case *ast.Comma3Expr:
-		c.wantsVariadic(n)
+		c.requireVariadic(n)
 		return func(f *frame) Value { return at(f.varargs, 0) }
 	case *ast.FunctionExpr:
-		return c.lambda(n, false)
+		return c.functionExpr(n, false)
 	case *ast.TableExpr:
 		return c.table(n)
 	case *ast.UnaryNotOpExpr:
 		x := c.expr(n.Expr)
-		return func(f *frame) Value { return !truth(x(f)) }
+		return func(f *frame) Value { return !isTruthy(x(f)) }
 	case *ast.LogicalOpExpr:
 		a, b := c.expr(n.Lhs), c.expr(n.Rhs)
 		and := n.Operator == "and"
 		return func(f *frame) Value {
-			if v := a(f); truth(v) != and {
+			if v := a(f); isTruthy(v) != and {
 				return v
 			}
 			return b(f)
@@ -60,31 +60,31 @@ func (c *compiler) constant(n ast.Expr) Value {
 	return nil
 }
 
-func (c *compiler) wantsVariadic(n ast.Expr) {
+func (c *compiler) requireVariadic(n ast.Expr) {
 	if !c.code.variadic {
 		c.fail(n, "cannot use '...' outside a vararg function near '...'")
 	}
 }
 
 func (v *variable) write(f *frame, x Value) {
-	if v.shared {
-		f.locals[v.place].(*cell).v = x
+	if v.captured {
+		f.locals[v.slot].(*cell).v = x
 	} else {
-		f.locals[v.place] = x
+		f.locals[v.slot] = x
 	}
 }
 
 func (c *compiler) ident(n *ast.IdentExpr) func(f *frame) Value {
 	if v := c.local(n.Value); v != nil {
 		return func(f *frame) Value {
-			if v.shared {
-				return f.locals[v.place].(*cell).v
+			if v.captured {
+				return f.locals[v.slot].(*cell).v
 			}
-			return f.locals[v.place]
+			return f.locals[v.slot]
 		}
 	}
-	if i := c.up(n.Value); i >= 0 {
-		return func(f *frame) Value { return f.ups[i].v }
+	if i := c.resolveUpvalue(n.Value); i >= 0 {
+		return func(f *frame) Value { return f.upvalues[i].v }
 	}
 	switch n.Value {
 	case "KEYS":
@@ -103,14 +103,14 @@ func (c *compiler) ident(n *ast.IdentExpr) func(f *frame) Value {
 	}
 }
 
-// describe names what an expression refers to, as error messages do; "" if it has no name.
+// describe returns an expression's name for error messages, or "" if it has none.
 func (c *compiler) describe(n ast.Expr) string {
 	switch n := n.(type) {
 	case *ast.IdentExpr:
 		if c.local(n.Value) != nil {
 			return "local '" + n.Value + "'"
 		}
-		if c.up(n.Value) >= 0 {
+		if c.resolveUpvalue(n.Value) >= 0 {
 			return "upvalue '" + n.Value + "'"
 		}
 		return "global '" + n.Value + "'"
@@ -124,7 +124,7 @@ func (c *compiler) describe(n ast.Expr) string {
 }
 
 func (c *compiler) index(n *ast.AttrGetExpr) func(f *frame) Value {
-	object, key, what, line := c.expr(n.Object), c.expr(n.Key), c.describe(n.Object), n.Line()
+	object, key, name, line := c.expr(n.Object), c.expr(n.Key), c.describe(n.Object), n.Line()
 	return func(f *frame) Value {
 		o, k := object(f), key(f)
 		if t, ok := o.(*Table); ok {
@@ -133,12 +133,13 @@ func (c *compiler) index(n *ast.AttrGetExpr) func(f *frame) Value {
 			}
 		}
 		f.line = line
-		return f.vm.index(o, k, what)
+		return f.vm.index(o, k, name)
 	}
 }
 
-// list compiles expressions whose values are a new slice. The last one may have any number.
-func (c *compiler) list(ns []ast.Expr) func(f *frame) []Value {
+// exprList compiles an expression list, which evaluates to a new slice. The last expression may yield any
+// number of values.
+func (c *compiler) exprList(ns []ast.Expr) func(f *frame) []Value {
 	var last func(f *frame) []Value
 	if len(ns) > 0 {
 		switch n := ns[len(ns)-1].(type) {
@@ -147,7 +148,7 @@ func (c *compiler) list(ns []ast.Expr) func(f *frame) []Value {
 				last = c.call(n)
 			}
 		case *ast.Comma3Expr:
-			if c.wantsVariadic(n); !n.AdjustRet {
+			if c.requireVariadic(n); !n.AdjustRet {
 				last = func(f *frame) []Value { return f.varargs }
 			}
 		}
@@ -161,7 +162,7 @@ func (c *compiler) list(ns []ast.Expr) func(f *frame) []Value {
 	}
 	return func(f *frame) []Value {
 		f.vm.Take(16 * len(fixed))
-		values := make([]Value, len(fixed), len(fixed)+count(last != nil))
+		values := make([]Value, len(fixed), len(fixed)+boolToInt(last != nil))
 		for i, x := range fixed {
 			values[i] = x(f)
 		}
@@ -178,30 +179,30 @@ func (c *compiler) list(ns []ast.Expr) func(f *frame) []Value {
 func (c *compiler) call(n *ast.FuncCallExpr) func(f *frame) []Value {
 	c.enter(n)
 	defer c.leave()
-	args, line := c.list(n.Args), n.Line()
+	args, line := c.exprList(n.Args), n.Line()
 	if n.Func != nil {
-		fn, what := c.expr(n.Func), c.describe(n.Func)
+		fn, name := c.expr(n.Func), c.describe(n.Func)
 		return func(f *frame) []Value {
 			called := fn(f)
 			list := args(f)
 			f.line = line
-			return f.vm.callNamed(called, list, what)
+			return f.vm.callNamed(called, list, name)
 		}
 	}
-	object, owner, what := c.expr(n.Receiver), c.describe(n.Receiver), "method '"+n.Method+"'"
+	object, owner, name := c.expr(n.Receiver), c.describe(n.Receiver), "method '"+n.Method+"'"
 	return func(f *frame) []Value {
 		o := object(f)
 		f.line = line
 		called := f.vm.index(o, n.Method, owner)
 		list := append([]Value{o}, args(f)...)
 		f.line = line
-		return f.vm.callNamed(called, list, what)
+		return f.vm.callNamed(called, list, name)
 	}
 }
 
-func (vm *VM) callNamed(fn Value, args []Value, what string) []Value {
+func (vm *VM) callNamed(fn Value, args []Value, name string) []Value {
 	if TypeName(fn) != "function" && TypeName(vm.metamethod(fn, "__call")) != "function" {
-		vm.mismatch("call", what, fn)
+		vm.typeError("call", name, fn)
 	}
 	return vm.call(fn, args)
 }
@@ -217,7 +218,7 @@ func (c *compiler) table(n *ast.TableExpr) func(f *frame) Value {
 			pairs = append(pairs, pair{c.expr(field.Key), c.expr(field.Value)})
 		}
 	}
-	list, line := c.list(elements), n.Line()
+	list, line := c.exprList(elements), n.Line()
 	return func(f *frame) Value {
 		f.vm.Take(tableBytes)
 		t := &Table{}
@@ -227,14 +228,14 @@ func (c *compiler) table(n *ast.TableExpr) func(f *frame) Value {
 			f.vm.setIndex(t, k, v, "")
 		}
 		if values := list(f); len(elements) > 0 {
-			f.vm.fill(t, values)
+			f.vm.initArray(t, values)
 		}
 		return t
 	}
 }
 
-// fill makes values the elements of a table that has none yet. It takes over the slice.
-func (vm *VM) fill(t *Table, values []Value) {
+// initArray makes values the array part of a table that has none yet. It takes ownership of the slice.
+func (vm *VM) initArray(t *Table, values []Value) {
 	for n := len(values); n > 0 && values[n-1] == nil; n-- {
 		values = values[:n-1]
 	}
@@ -243,6 +244,6 @@ func (vm *VM) fill(t *Table, values []Value) {
 		if len(t.hash) == 0 {
 			break
 		}
-		t.forget(float64(i + 1))
+		t.deleteEntry(float64(i + 1))
 	}
 }

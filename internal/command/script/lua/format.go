@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// format is string.format.
+// format implements string.format.
 func format(c Call) []Value {
 	text := c.Str(1)
 	var b strings.Builder
@@ -40,7 +40,7 @@ func format(c Call) []Value {
 		}
 		arg++
 		c.Spend(4)
-		s := c.verb(arg, text[i], flags, width, precision)
+		s := c.formatVerb(arg, text[i], flags, width, precision)
 		c.Take(len(s))
 		b.WriteString(s)
 	}
@@ -55,8 +55,8 @@ func digits(s string, i *int) string {
 	return s[from:*i]
 }
 
-// verb formats one argument, as C's printf does.
-func (c Call) verb(arg int, verb byte, flags, width, precision string) string {
+// formatVerb formats one argument, as C's printf does.
+func (c Call) formatVerb(arg int, verb byte, flags, width, precision string) string {
 	spec := "%" + flags + width + precision
 	switch verb {
 	case 'd', 'i':
@@ -82,11 +82,11 @@ func (c Call) verb(arg int, verb byte, flags, width, precision string) string {
 	case 's':
 		s := c.Str(arg)
 		if precision != "" {
-			most := 0
+			limit := 0
 			for _, d := range precision[1:] {
-				most = 10*most + int(d-'0')
+				limit = 10*limit + int(d-'0')
 			}
-			s = s[:min(most, len(s))]
+			s = s[:min(limit, len(s))]
 		}
 		return pad(s, flags, width)
 	}
@@ -94,7 +94,7 @@ func (c Call) verb(arg int, verb byte, flags, width, precision string) string {
 	return ""
 }
 
-// pad fills up with spaces. The width counts bytes.
+// pad pads s with spaces to width bytes.
 func pad(s, flags, width string) string {
 	n := 0
 	for _, d := range width {
@@ -107,7 +107,7 @@ func pad(s, flags, width string) string {
 	return space + s
 }
 
-// quote writes a string so that Lua can read it.
+// quote returns s as a Lua string literal.
 func quote(s string) string {
 	return `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", "\\\n", "\r", `\r`, "\x00", `\000`).Replace(s) + `"`
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// Globals returns the variables that Lua's own library has, in a new map.
+// Globals returns a new map of the standard library's global variables.
 func Globals() map[string]Value {
 	g := map[string]Value{
 		"_VERSION": "Lua 5.1",
@@ -31,7 +31,7 @@ func init() {
 
 var baseLibrary = map[string]func(c Call) []Value{
 	"assert": func(c Call) []Value {
-		if truth(c.Arg(1)) {
+		if isTruthy(c.Arg(1)) {
 			return c.Args
 		}
 		if !c.Has(2) {
@@ -52,9 +52,9 @@ var baseLibrary = map[string]func(c Call) []Value{
 		if len(c.Args) == 0 {
 			c.Bad(1, "value expected")
 		}
-		return c.protected(c.Args[0], c.Args[1:], nil)
+		return c.protectedCall(c.Args[0], c.Args[1:], nil)
 	},
-	"xpcall": func(c Call) []Value { return c.protected(c.Arg(1), nil, c.Arg(2)) },
+	"xpcall": func(c Call) []Value { return c.protectedCall(c.Arg(1), nil, c.Arg(2)) },
 	"ipairs": func(c Call) []Value { return []Value{nextElement, c.table(1), 0.0} },
 	"pairs":  func(c Call) []Value { return []Value{nextPair, c.table(1), nil} },
 	"next":   next,
@@ -68,7 +68,7 @@ var baseLibrary = map[string]func(c Call) []Value{
 		if len(c.Args) == 0 {
 			c.Bad(1, "value expected")
 		}
-		return c.One(c.text(c.Arg(1)))
+		return c.One(c.toDisplayString(c.Arg(1)))
 	},
 	"tonumber": toNumber,
 	"rawequal": func(c Call) []Value { return c.One(c.Arg(1) == c.Arg(2)) },
@@ -88,7 +88,7 @@ var baseLibrary = map[string]func(c Call) []Value{
 		return c.One(m)
 	},
 	"setmetatable":   setMetatable,
-	"select":         choose,
+	"select":         selectArgs,
 	"unpack":         unpack,
 	"collectgarbage": func(c Call) []Value { return c.One(0.0) },
 }
@@ -117,8 +117,8 @@ func next(c Call) []Value {
 	return []Value{k, v}
 }
 
-// protected calls a function and catches its error. If there is a handler, it gets the error.
-func (c Call) protected(fn Value, args []Value, handler Value) []Value {
+// protectedCall implements pcall and xpcall. If handler is not nil, it is called with the error.
+func (c Call) protectedCall(fn Value, args []Value, handler Value) []Value {
 	results, err := c.try(fn, args)
 	if err == nil {
 		c.Take(16 * len(results))
@@ -127,7 +127,8 @@ func (c Call) protected(fn Value, args []Value, handler Value) []Value {
 	if handler != nil {
 		return append([]Value{false}, c.call(handler, []Value{err.Value})...)
 	}
-	// Redis has made a table of some errors that were strings before, and hides that here.
+	// Redis raises some errors as tables that used to be strings, and its pcall converts them back for
+	// compatibility.
 	if t, ok := err.Value.(*Table); ok {
 		if text, ok := t.Get("err").(string); ok {
 			return []Value{false, text}
@@ -136,9 +137,9 @@ func (c Call) protected(fn Value, args []Value, handler Value) []Value {
 	return []Value{false, err.Value}
 }
 
-// text converts any value, as tostring does. All tables have the same text, for a result must not
-// depend on where they lie in memory.
-func (vm *VM) text(v Value) string {
+// toDisplayString implements tostring. All tables have the same text, because results must not depend on
+// memory addresses.
+func (vm *VM) toDisplayString(v Value) string {
 	if m := vm.metamethod(v, "__tostring"); m != nil {
 		s, _ := ToString(at(vm.call(m, []Value{v}), 0))
 		return s
@@ -193,7 +194,7 @@ func setMetatable(c Call) []Value {
 	case !ok && (c.Arg(2) != nil || len(c.Args) < 2):
 		c.Bad(2, "nil or table expected")
 	case t.Fixed:
-		c.Fail(errFixed)
+		c.Fail(errReadOnly)
 	case t.meta != nil && t.meta.Get("__metatable") != nil:
 		c.Fail("cannot change a protected metatable")
 	}
@@ -201,7 +202,7 @@ func setMetatable(c Call) []Value {
 	return c.One(t)
 }
 
-func choose(c Call) []Value {
+func selectArgs(c Call) []Value {
 	if c.Arg(1) == "#" {
 		return c.One(float64(len(c.Args) - 1))
 	}
@@ -218,7 +219,7 @@ func choose(c Call) []Value {
 	return c.Args[n:]
 }
 
-// maxResults is how many values unpack returns at most, as in C.
+// maxResults limits the number of values that unpack returns, as in the reference implementation.
 const maxResults = 8000
 
 func unpack(c Call) []Value {

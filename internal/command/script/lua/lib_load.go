@@ -2,11 +2,11 @@ package lua
 
 import "strings"
 
-// binaryMark is how compiled chunks begin in C. Nobody can load one, in Redis neither, so
-// string.dump returns no more than that.
-const binaryMark = "\x1bLuaQ"
+// bytecodeSignature is the header of a precompiled Lua chunk. As in Redis, bytecode cannot be loaded, so
+// string.dump returns only this header.
+const bytecodeSignature = "\x1bLuaQ"
 
-// The memory that compiling takes: for any chunk, and for each byte of its source.
+// Memory charged for compilation: per chunk, and per byte of source.
 const (
 	chunkBytes  = 8 << 10
 	sourceBytes = 200
@@ -19,7 +19,7 @@ var loadLibrary = map[string]func(c Call) []Value{
 	},
 	"load": func(c Call) []Value {
 		if TypeName(c.Arg(1)) != "function" {
-			c.wants(1, "function")
+			c.argTypeError(1, "function")
 		}
 		var source strings.Builder
 		for {
@@ -40,8 +40,8 @@ var loadLibrary = map[string]func(c Call) []Value{
 	},
 }
 
-// load compiles a chunk, whose name may be the second argument. It returns a function, or nil and
-// the error.
+// load compiles a chunk for load and loadstring. The optional second argument overrides its name. It
+// returns a function, or nil and the error message.
 func (c Call) load(source, name string) []Value {
 	if c.Has(2) {
 		name = c.Str(2)

@@ -2,16 +2,16 @@ package lua
 
 import "math"
 
-func one(f func(float64) float64) func(c Call) []Value {
+func unaryMath(f func(float64) float64) func(c Call) []Value {
 	return func(c Call) []Value { return c.One(f(c.Num(1))) }
 }
 
-func two(f func(a, b float64) float64) func(c Call) []Value {
+func binaryMath(f func(a, b float64) float64) func(c Call) []Value {
 	return func(c Call) []Value { return c.One(f(c.Num(1), c.Num(2))) }
 }
 
-// best returns the number that is better than all others.
-func best(better func(a, b float64) bool) func(c Call) []Value {
+// extremum returns a builtin that selects the best of its arguments, for math.min and math.max.
+func extremum(better func(a, b float64) bool) func(c Call) []Value {
 	return func(c Call) []Value {
 		n := c.Num(1)
 		for i := 2; i <= len(c.Args); i++ {
@@ -24,17 +24,17 @@ func best(better func(a, b float64) bool) func(c Call) []Value {
 }
 
 var mathLibrary = Library(map[string]func(c Call) []Value{
-	"abs": one(math.Abs), "ceil": one(math.Ceil), "floor": one(math.Floor), "sqrt": one(math.Sqrt),
-	"exp": one(math.Exp), "log": one(math.Log), "log10": one(math.Log10),
-	"sin": one(math.Sin), "cos": one(math.Cos), "tan": one(math.Tan),
-	"asin": one(math.Asin), "acos": one(math.Acos), "atan": one(math.Atan),
-	"sinh": one(math.Sinh), "cosh": one(math.Cosh), "tanh": one(math.Tanh),
-	"deg":   one(func(x float64) float64 { return x / (math.Pi / 180) }),
-	"rad":   one(func(x float64) float64 { return x * (math.Pi / 180) }),
-	"atan2": two(math.Atan2), "pow": two(math.Pow), "fmod": two(math.Mod), "mod": two(math.Mod),
-	"ldexp": two(func(x, e float64) float64 { return math.Ldexp(x, int(e)) }),
-	"max":   best(func(a, b float64) bool { return a > b }),
-	"min":   best(func(a, b float64) bool { return a < b }),
+	"abs": unaryMath(math.Abs), "ceil": unaryMath(math.Ceil), "floor": unaryMath(math.Floor), "sqrt": unaryMath(math.Sqrt),
+	"exp": unaryMath(math.Exp), "log": unaryMath(math.Log), "log10": unaryMath(math.Log10),
+	"sin": unaryMath(math.Sin), "cos": unaryMath(math.Cos), "tan": unaryMath(math.Tan),
+	"asin": unaryMath(math.Asin), "acos": unaryMath(math.Acos), "atan": unaryMath(math.Atan),
+	"sinh": unaryMath(math.Sinh), "cosh": unaryMath(math.Cosh), "tanh": unaryMath(math.Tanh),
+	"deg":   unaryMath(func(x float64) float64 { return x / (math.Pi / 180) }),
+	"rad":   unaryMath(func(x float64) float64 { return x * (math.Pi / 180) }),
+	"atan2": binaryMath(math.Atan2), "pow": binaryMath(math.Pow), "fmod": binaryMath(math.Mod), "mod": binaryMath(math.Mod),
+	"ldexp": binaryMath(func(x, e float64) float64 { return math.Ldexp(x, int(e)) }),
+	"max":   extremum(func(a, b float64) bool { return a > b }),
+	"min":   extremum(func(a, b float64) bool { return a < b }),
 	"modf": func(c Call) []Value {
 		whole, rest := math.Modf(c.Num(1))
 		return []Value{whole, rest}
@@ -50,7 +50,7 @@ var mathLibrary = Library(map[string]func(c Call) []Value{
 	"random": random,
 }, map[string]Value{"pi": math.Pi, "huge": math.Inf(1)})
 
-// random answers with the numbers of a generator that began with the VM's seed (SplitMix64).
+// random implements math.random with a SplitMix64 generator, seeded from the VM's seed.
 func random(c Call) []Value {
 	c.VM.random += 0x9e3779b97f4a7c15
 	z := c.VM.random

@@ -4,11 +4,12 @@ import (
 	"strings"
 )
 
+// stringFunctions returns the builtins of the "string" library.
 func stringFunctions() map[string]func(c Call) []Value {
 	return map[string]func(c Call) []Value{
 		"len":   func(c Call) []Value { return c.One(float64(len(c.Str(1)))) },
-		"lower": func(c Call) []Value { return c.One(c.String(mapBytes(c.Str(1), 'A', 'Z', 'a'-'A'))) },
-		"upper": func(c Call) []Value { return c.One(c.String(mapBytes(c.Str(1), 'a', 'z', 'A'-'a'))) },
+		"lower": func(c Call) []Value { return c.One(c.String(shiftBytes(c.Str(1), 'A', 'Z', 'a'-'A'))) },
+		"upper": func(c Call) []Value { return c.One(c.String(shiftBytes(c.Str(1), 'a', 'z', 'A'-'a'))) },
 		"reverse": func(c Call) []Value {
 			b := []byte(c.String(c.Str(1)))
 			for i, j := 0, len(b)-1; i < j; i, j = i+1, j-1 {
@@ -20,7 +21,7 @@ func stringFunctions() map[string]func(c Call) []Value {
 			if _, ok := c.Arg(1).(*function); !ok {
 				c.Fail("unable to dump given function")
 			}
-			return c.One(binaryMark)
+			return c.One(bytecodeSignature)
 		},
 		"rep": func(c Call) []Value {
 			s, n := c.Str(1), max(0, c.Int(2))
@@ -35,12 +36,12 @@ func stringFunctions() map[string]func(c Call) []Value {
 		},
 		"sub": func(c Call) []Value {
 			s := c.Str(1)
-			from, to := part(len(s), c.Int(2), c.IntOr(3, -1))
+			from, to := sliceBounds(len(s), c.Int(2), c.IntOr(3, -1))
 			return c.One(s[from:to])
 		},
 		"byte": func(c Call) []Value {
 			s, i := c.Str(1), c.IntOr(2, 1)
-			from, to := part(len(s), i, c.IntOr(3, i))
+			from, to := sliceBounds(len(s), i, c.IntOr(3, i))
 			if to-from >= maxResults {
 				c.Fail("string slice too long")
 			}
@@ -69,8 +70,8 @@ func stringFunctions() map[string]func(c Call) []Value {
 	}
 }
 
-// mapBytes adds to every byte between two.
-func mapBytes(s string, from, to byte, add int) string {
+// shiftBytes adds add to every byte of s in the range [from, to].
+func shiftBytes(s string, from, to byte, add int) string {
 	b := []byte(s)
 	for i, c := range b {
 		if c >= from && c <= to {
@@ -80,8 +81,8 @@ func mapBytes(s string, from, to byte, add int) string {
 	return string(b)
 }
 
-// part turns Lua's positions, which count from 1 and may be negative, into a range.
-func part(length, i, j int) (from, to int) {
+// sliceBounds converts Lua positions, which are 1-based, inclusive and possibly negative, to slice bounds.
+func sliceBounds(length, i, j int) (from, to int) {
 	if i < 0 {
 		i = max(i+length+1, 1)
 	}
@@ -95,8 +96,8 @@ func part(length, i, j int) (from, to int) {
 	return i - 1, j
 }
 
-// start is where a search begins, by the argument with that number.
-func start(c Call, i, length int) int {
+// searchStart returns the 0-based start offset given by argument i.
+func searchStart(c Call, i, length int) int {
 	from := c.IntOr(i, 1)
 	if from < 0 {
 		from += length + 1
@@ -104,13 +105,13 @@ func start(c Call, i, length int) int {
 	return min(max(from-1, 0), length)
 }
 
-// special are the characters that have a meaning in a pattern.
-const special = "^$*+?.([%-"
+// patternSpecials are the metacharacters of Lua patterns.
+const patternSpecials = "^$*+?.([%-"
 
 func find(c Call, positions bool) []Value {
 	s, pattern := c.Str(1), c.Str(2)
-	from := start(c, 3, len(s))
-	if positions && (truth(c.Arg(4)) || !strings.ContainsAny(pattern, special)) {
+	from := searchStart(c, 3, len(s))
+	if positions && (isTruthy(c.Arg(4)) || !strings.ContainsAny(pattern, patternSpecials)) {
 		c.Spend((len(s) - from) / 64)
 		at := strings.Index(s[from:], pattern)
 		if at < 0 {
@@ -121,7 +122,7 @@ func find(c Call, positions bool) []Value {
 	m := matcher{vm: c.VM, s: s, p: pattern}
 	anchored := strings.HasPrefix(pattern, "^")
 	for ; from <= len(s); from++ {
-		if end := m.match(from, count(anchored)); end >= 0 {
+		if end := m.match(from, boolToInt(anchored)); end >= 0 {
 			if positions {
 				return append([]Value{float64(from + 1), float64(end)}, m.results(from, end, false)...)
 			}
@@ -141,7 +142,7 @@ func gmatch(c Call) []Value {
 		for ; from <= len(s); from++ {
 			if end := m.match(from, 0); end >= 0 {
 				begin := from
-				from = end + count(end == begin)
+				from = end + boolToInt(end == begin)
 				return m.results(begin, end, true)
 			}
 		}
@@ -156,14 +157,14 @@ func gsub(c Call) []Value {
 	default:
 		c.Bad(3, "string/function/table expected")
 	}
-	most := c.IntOr(4, len(s)+1)
+	limit := c.IntOr(4, len(s)+1)
 	m := matcher{vm: c.VM, s: s, p: pattern}
 	anchored := strings.HasPrefix(pattern, "^")
 	var b strings.Builder
 	c.Take(len(s))
 	from, done := 0, 0
-	for done < most {
-		end := m.match(from, count(anchored))
+	for done < limit {
+		end := m.match(from, boolToInt(anchored))
 		if end >= 0 {
 			done++
 			r := m.replacement(by, from, end)
@@ -186,7 +187,7 @@ func gsub(c Call) []Value {
 	return []Value{b.String(), float64(done)}
 }
 
-// replacement is what gsub puts in the place of a match.
+// replacement returns the text that gsub substitutes for a match.
 func (m *matcher) replacement(by Value, from, end int) string {
 	var v Value
 	switch by := by.(type) {
@@ -198,7 +199,7 @@ func (m *matcher) replacement(by Value, from, end int) string {
 		s, _ := ToString(by)
 		return m.expand(s, from, end)
 	}
-	if !truth(v) {
+	if !isTruthy(v) {
 		return m.s[from:end]
 	}
 	s, ok := ToString(v)
@@ -208,7 +209,7 @@ func (m *matcher) replacement(by Value, from, end int) string {
 	return s
 }
 
-// expand replaces %0 to %9 in the text that replaces a match.
+// expand substitutes %0 to %9 in a replacement string.
 func (m *matcher) expand(text string, from, end int) string {
 	if !strings.Contains(text, "%") {
 		return text

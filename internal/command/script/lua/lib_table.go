@@ -13,14 +13,14 @@ var tableLibrary = Library(map[string]func(c Call) []Value{
 	"getn":   func(c Call) []Value { return c.One(float64(c.table(1).Len())) },
 	"maxn": func(c Call) []Value {
 		t := c.table(1)
-		most := float64(t.Len())
+		limit := float64(t.Len())
 		c.Spend(len(t.entries) / 8)
 		for _, e := range t.entries {
 			if n, ok := e.key.(float64); ok && e.value != nil {
-				most = max(most, n)
+				limit = max(limit, n)
 			}
 		}
-		return c.One(most)
+		return c.One(limit)
 	},
 	"foreach": func(c Call) []Value {
 		t, fn := c.table(1), c.Arg(2)
@@ -43,9 +43,9 @@ var tableLibrary = Library(map[string]func(c Call) []Value{
 }, nil)
 
 func tableConcat(c Call) []Value {
-	t, between := c.table(1), ""
+	t, sep := c.table(1), ""
 	if c.Has(2) {
-		between = c.Str(2)
+		sep = c.Str(2)
 	}
 	from := c.IntOr(3, 1)
 	to := c.IntOr(4, t.Len())
@@ -56,9 +56,9 @@ func tableConcat(c Call) []Value {
 			c.Fail("invalid value (%s) at index %d in table for 'concat'", TypeName(t.Index(i)), i)
 		}
 		c.Spend(1)
-		c.Take(len(s) + len(between))
+		c.Take(len(s) + len(sep))
 		if b.WriteString(s); i < to {
-			b.WriteString(between)
+			b.WriteString(sep)
 		}
 	}
 	return c.One(b.String())
@@ -96,7 +96,7 @@ func tableRemove(c Call) []Value {
 		return nil
 	}
 	if t.Fixed {
-		c.Fail(errFixed)
+		c.Fail(errReadOnly)
 	}
 	c.Spend((n - i) / 64)
 	v := t.array[i-1]
@@ -108,11 +108,11 @@ func tableRemove(c Call) []Value {
 func tableSort(c Call) []Value {
 	t, before := c.table(1), c.Arg(2)
 	if t.Fixed {
-		c.Fail(errFixed)
+		c.Fail(errReadOnly)
 	}
 	less := c.less
 	if before != nil {
-		less = func(a, b Value) bool { return truth(at(c.call(before, []Value{a, b}), 0)) }
+		less = func(a, b Value) bool { return isTruthy(at(c.call(before, []Value{a, b}), 0)) }
 	}
 	list := slices.Clone(t.array) // the function may change the table
 	c.Take(16 * len(list))

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// longRuns take long in different ways. None may take much longer than the others until it has
-// reached a limit, for nobody else is served meanwhile.
+// longRuns are programs that consume time in different ways. All must reach a limit in about the same time,
+// because a running script blocks all other clients.
 var longRuns = map[string]string{
 	"empty loop":         `while true do end`,
 	"sum":                `local s = 0 for i = 1, 1e9 do s = s + i % 7 end`,
@@ -42,9 +42,9 @@ var longRuns = map[string]string{
 
 func execute(t testing.TB, source string, limits Limits) (results []Value, err *Error, limit string) {
 	t.Helper()
-	p, fault := Compile(source, "=test", Globals())
-	if fault != nil {
-		t.Fatal(fault)
+	p, compileErr := Compile(source, "=test", Globals())
+	if compileErr != nil {
+		t.Fatal(compileErr)
 	}
 	limit = Within(func() { results, err = NewVM(limits, 1).Run(p) })
 	return results, err, limit
@@ -58,7 +58,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestNesting runs what would fill Go's stack, which ends the process.
+// TestNesting runs programs that could overflow the Go stack, which would crash the process.
 func TestNesting(t *testing.T) {
 	for name, source := range map[string]string{
 		"recursion":        `local function f() return 1 + f() end return f()`,
@@ -87,9 +87,9 @@ func TestNesting(t *testing.T) {
 	}
 }
 
-// go test -bench Limit ./internal/command/script/lua
+// BenchmarkLimit measures how long programs take to reach the default limits. To run:
 //
-// BenchmarkLimit shows how long runs take that reach the default limit.
+//	go test -bench Limit ./internal/command/script/lua
 func BenchmarkLimit(b *testing.B) {
 	for name, source := range longRuns {
 		b.Run(strings.ReplaceAll(name, " ", "-"), func(b *testing.B) {

@@ -2,9 +2,9 @@ package lua
 
 import "github.com/yuin/gopher-lua/ast"
 
-// body compiles the statements of a loop, which count by themselves each time. Their variables stay
-// in scope.
-func (c *compiler) body(list []ast.Stmt) func(f *frame) signal {
+// loopBody compiles the body of a loop. Its statements are charged on each iteration, so their cost is not
+// added to the loop's. Their variables stay in scope.
+func (c *compiler) loopBody(list []ast.Stmt) func(f *frame) signal {
 	before := c.nodes
 	c.loops++
 	run := c.statements(list)
@@ -13,95 +13,95 @@ func (c *compiler) body(list []ast.Stmt) func(f *frame) signal {
 	return run
 }
 
-func (c *compiler) while(n *ast.WhileStmt) func(f *frame) signal {
+func (c *compiler) whileLoop(n *ast.WhileStmt) func(f *frame) signal {
 	var condition func(f *frame) Value
-	cost := 1 + c.cost(func() { condition = c.expr(n.Condition) })
-	known := len(c.scope)
-	body := c.body(n.Stmts)
-	c.scope = c.scope[:known]
+	cost := 1 + c.measureCost(func() { condition = c.expr(n.Condition) })
+	scopeLen := len(c.scope)
+	body := c.loopBody(n.Stmts)
+	c.scope = c.scope[:scopeLen]
 	return func(f *frame) signal {
-		for truth(condition(f)) {
+		for isTruthy(condition(f)) {
 			f.vm.Spend(cost)
-			if s := body(f); s == breaks {
+			if s := body(f); s == flowBreak {
 				break
-			} else if s == returns {
+			} else if s == flowReturn {
 				return s
 			}
 		}
-		return goOn
+		return flowNext
 	}
 }
 
-// repeat compiles a loop whose condition sees the variables of its body.
-func (c *compiler) repeat(n *ast.RepeatStmt) func(f *frame) signal {
-	known := len(c.scope)
-	body := c.body(n.Stmts)
+// repeatLoop compiles repeat-until, whose condition can see the variables of the body.
+func (c *compiler) repeatLoop(n *ast.RepeatStmt) func(f *frame) signal {
+	scopeLen := len(c.scope)
+	body := c.loopBody(n.Stmts)
 	var condition func(f *frame) Value
-	cost := 1 + c.cost(func() { condition = c.expr(n.Condition) })
-	c.scope = c.scope[:known]
+	cost := 1 + c.measureCost(func() { condition = c.expr(n.Condition) })
+	c.scope = c.scope[:scopeLen]
 	return func(f *frame) signal {
 		for {
 			f.vm.Spend(cost)
-			if s := body(f); s == breaks {
-				return goOn
-			} else if s == returns {
+			if s := body(f); s == flowBreak {
+				return flowNext
+			} else if s == flowReturn {
 				return s
 			}
-			if truth(condition(f)) {
-				return goOn
+			if isTruthy(condition(f)) {
+				return flowNext
 			}
 		}
 	}
 }
 
-// count compiles "for i = from, to, step".
-func (c *compiler) count(n *ast.NumberForStmt) func(f *frame) signal {
+// numericFor compiles "for i = from, to, step".
+func (c *compiler) numericFor(n *ast.NumberForStmt) func(f *frame) signal {
 	from, to, step := c.expr(n.Init), c.expr(n.Limit), func(*frame) Value { return 1.0 }
 	if n.Step != nil {
 		step = c.expr(n.Step)
 	}
-	known := len(c.scope)
+	scopeLen := len(c.scope)
 	v := c.declare(n.Name)
-	body := c.body(n.Stmts)
-	c.scope = c.scope[:known]
+	body := c.loopBody(n.Stmts)
+	c.scope = c.scope[:scopeLen]
 	line := n.Line()
 	return func(f *frame) signal {
 		f.line = line
-		i, last, by := f.bound(from(f), "initial"), f.bound(to(f), "limit"), f.bound(step(f), "step")
+		i, last, by := f.forLoopNumber(from(f), "initial"), f.forLoopNumber(to(f), "limit"), f.forLoopNumber(step(f), "step")
 		for ; by > 0 && i <= last || by <= 0 && i >= last; i += by {
 			f.vm.Spend(1)
-			v.set(f, i)
-			if s := body(f); s == breaks {
+			v.initialize(f, i)
+			if s := body(f); s == flowBreak {
 				break
-			} else if s == returns {
+			} else if s == flowReturn {
 				return s
 			}
 		}
-		return goOn
+		return flowNext
 	}
 }
 
-func (f *frame) bound(v Value, what string) float64 {
+func (f *frame) forLoopNumber(v Value, name string) float64 {
 	n, ok := ToNumber(v)
 	if !ok {
-		if what != "limit" {
-			what += " value"
+		if name != "limit" {
+			name += " value"
 		}
-		f.vm.Fail("'for' %s must be a number", what)
+		f.vm.Fail("'for' %s must be a number", name)
 	}
 	return n
 }
 
-// each compiles "for k, v in f, state, first".
-func (c *compiler) each(n *ast.GenericForStmt) func(f *frame) signal {
-	values := c.list(n.Exprs)
-	known := len(c.scope)
+// genericFor compiles "for k, v in f, state, first".
+func (c *compiler) genericFor(n *ast.GenericForStmt) func(f *frame) signal {
+	values := c.exprList(n.Exprs)
+	scopeLen := len(c.scope)
 	vars := make([]*variable, len(n.Names))
 	for i, name := range n.Names {
 		vars[i] = c.declare(name)
 	}
-	body := c.body(n.Stmts)
-	c.scope = c.scope[:known]
+	body := c.loopBody(n.Stmts)
+	c.scope = c.scope[:scopeLen]
 	line := n.Line()
 	return func(f *frame) signal {
 		list := values(f)
@@ -110,14 +110,14 @@ func (c *compiler) each(n *ast.GenericForStmt) func(f *frame) signal {
 			f.line = line
 			got := f.vm.call(next, []Value{state, key})
 			if key = at(got, 0); key == nil {
-				return goOn
+				return flowNext
 			}
 			for i, v := range vars {
-				v.set(f, at(got, i))
+				v.initialize(f, at(got, i))
 			}
-			if s := body(f); s == breaks {
-				return goOn
-			} else if s == returns {
+			if s := body(f); s == flowBreak {
+				return flowNext
+			} else if s == flowReturn {
 				return s
 			}
 		}

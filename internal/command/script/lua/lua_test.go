@@ -2,8 +2,8 @@ package lua
 
 import "testing"
 
-// TestLanguage has what the comparison with a real Redis does not reach by chance:
-// internal/test/difftest.
+// TestLanguage covers language features that the comparison with a real Redis (internal/test/difftest) is
+// unlikely to reach.
 func TestLanguage(t *testing.T) {
 	for source, want := range map[string]Value{
 		`return 2^53`:                            9007199254740992.0,
@@ -40,7 +40,7 @@ func TestLanguage(t *testing.T) {
 	}
 }
 
-// TestSameEachTime: a script may be run again, and must do the same.
+// A script may be restarted, so it must give the same result on every run.
 func TestSameEachTime(t *testing.T) {
 	const source = `math.randomseed(5) local s = '' for i = 1, 5 do s = s .. math.random(100) .. ' ' end return s .. math.random()`
 	first, _, _ := execute(t, source, Limits{1000, 10_000})
@@ -50,7 +50,7 @@ func TestSameEachTime(t *testing.T) {
 	}
 }
 
-// TestSharedIsFixed: all programs share the libraries, so none may change them.
+// All programs share the libraries, so none may modify them.
 func TestSharedIsFixed(t *testing.T) {
 	for _, source := range []string{
 		`string.len = 1`, `table.insert(string, 1)`, `table.insert(table, 1, 1)`, `rawset(math, 'pi', 3)`, `setmetatable(string, {})`, `table.sort(string)`,

@@ -6,21 +6,22 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-const errFixed = "Attempt to modify a readonly table"
+// This file implements Lua's operators, indexing and metamethods.
 
-// maxChain limits how many metatables are asked one after the other.
-const maxChain = 100
+const errReadOnly = "Attempt to modify a readonly table"
 
-// mismatch throws that a value has the wrong type for an operation. what names the value, or is
-// empty.
-func (vm *VM) mismatch(operation, what string, v Value) {
-	if what == "" {
+// maxMetaChain limits the length of an __index or __newindex chain.
+const maxMetaChain = 100
+
+// typeError raises an error for an operand of the wrong type. name describes the operand and may be empty.
+func (vm *VM) typeError(operation, name string, v Value) {
+	if name == "" {
 		vm.Fail("attempt to %s a %s value", operation, TypeName(v))
 	}
-	vm.Fail("attempt to %s %s (a %s value)", operation, what, TypeName(v))
+	vm.Fail("attempt to %s %s (a %s value)", operation, name, TypeName(v))
 }
 
-// strings is the metatable of all strings.
+// stringMeta is the metatable of all strings.
 var stringMeta = &Table{Fixed: true}
 
 func metaOf(v Value) *Table {
@@ -40,8 +41,8 @@ func (vm *VM) metamethod(v Value, event string) Value {
 	return nil
 }
 
-func (vm *VM) index(o, key Value, what string) Value {
-	for range maxChain {
+func (vm *VM) index(o, key Value, name string) Value {
+	for range maxMetaChain {
 		t, isTable := o.(*Table)
 		if isTable {
 			if v := t.Get(key); v != nil || t.meta == nil {
@@ -51,26 +52,26 @@ func (vm *VM) index(o, key Value, what string) Value {
 		m := vm.metamethod(o, "__index")
 		if m == nil {
 			if !isTable {
-				vm.mismatch("index", what, o)
+				vm.typeError("index", name, o)
 			}
 			return nil
 		}
 		if TypeName(m) == "function" {
 			return at(vm.call(m, []Value{o, key}), 0)
 		}
-		o, what = m, ""
+		o, name = m, ""
 	}
 	vm.Fail("loop in gettable")
 	return nil
 }
 
-func (vm *VM) setIndex(o, key, value Value, what string) {
-	for range maxChain {
+func (vm *VM) setIndex(o, key, value Value, name string) {
+	for range maxMetaChain {
 		t, isTable := o.(*Table)
 		var m Value
 		if !isTable {
 			if m = vm.metamethod(o, "__newindex"); m == nil {
-				vm.mismatch("index", what, o)
+				vm.typeError("index", name, o)
 			}
 		} else if t.meta != nil && t.Get(key) == nil {
 			m = t.meta.Get("__newindex")
@@ -83,7 +84,7 @@ func (vm *VM) setIndex(o, key, value Value, what string) {
 			vm.call(m, []Value{o, key, value})
 			return
 		}
-		o, what = m, ""
+		o, name = m, ""
 	}
 	vm.Fail("loop in settable")
 }
@@ -92,7 +93,7 @@ func (vm *VM) setIndex(o, key, value Value, what string) {
 func (vm *VM) SetRaw(t *Table, key, value Value) {
 	switch n, ok := key.(float64); {
 	case t.Fixed:
-		vm.Fail(errFixed)
+		vm.Fail(errReadOnly)
 	case key == nil:
 		vm.Fail("table index is nil")
 	case ok && n != n:
@@ -107,7 +108,7 @@ func (vm *VM) SetRaw(t *Table, key, value Value) {
 	}
 }
 
-// operation compiles the operators that work on numbers, strings and tables.
+// operation compiles arithmetic, comparison, concatenation and length operators.
 func (c *compiler) operation(n ast.Expr) func(f *frame) Value {
 	line := n.Line()
 	switch n := n.(type) {
@@ -123,17 +124,17 @@ func (c *compiler) operation(n ast.Expr) func(f *frame) Value {
 			return f.vm.concat(x, y, left, right)
 		}
 	case *ast.UnaryMinusOpExpr:
-		x, what := c.expr(n.Expr), c.describe(n.Expr)
+		x, name := c.expr(n.Expr), c.describe(n.Expr)
 		return func(f *frame) Value {
 			v := x(f)
 			if number, ok := ToNumber(v); ok {
 				return -number
 			}
 			f.line = line
-			return f.vm.arithmeticMeta("__unm", v, v, what, what)
+			return f.vm.arithmeticMeta("__unm", v, v, name, name)
 		}
 	case *ast.UnaryLenOpExpr:
-		x, what := c.expr(n.Expr), c.describe(n.Expr)
+		x, name := c.expr(n.Expr), c.describe(n.Expr)
 		return func(f *frame) Value {
 			switch v := x(f).(type) {
 			case string:
@@ -142,7 +143,7 @@ func (c *compiler) operation(n ast.Expr) func(f *frame) Value {
 				return float64(v.Len())
 			default:
 				f.line = line
-				f.vm.mismatch("get length of", what, v)
+				f.vm.typeError("get length of", name, v)
 				return nil
 			}
 		}
@@ -168,12 +169,12 @@ func (vm *VM) concat(a, b Value, left, right string) Value {
 	if ok1 {
 		a, left = b, right
 	}
-	vm.mismatch("concatenate", left, a)
+	vm.typeError("concatenate", left, a)
 	return nil
 }
 
-// The arithmetic operators: their metamethods, and what they do to numbers.
-var arithmetics = map[string]struct {
+// arithmeticOps maps each arithmetic operator to its metamethod and numeric implementation.
+var arithmeticOps = map[string]struct {
 	event string
 	do    func(a, b float64) float64
 }{
@@ -187,7 +188,7 @@ var arithmetics = map[string]struct {
 
 func (c *compiler) arithmetic(n *ast.ArithmeticOpExpr) func(f *frame) Value {
 	a, b, left, right := c.expr(n.Lhs), c.expr(n.Rhs), c.describe(n.Lhs), c.describe(n.Rhs)
-	op, line := arithmetics[n.Operator], n.Line()
+	op, line := arithmeticOps[n.Operator], n.Line()
 	return func(f *frame) Value {
 		x, y := a(f), b(f)
 		if p, ok := ToNumber(x); ok {
@@ -211,7 +212,7 @@ func (vm *VM) arithmeticMeta(event string, a, b Value, left, right string) Value
 	if _, ok := ToNumber(a); ok {
 		a, left = b, right
 	}
-	vm.mismatch("perform arithmetic on", left, a)
+	vm.typeError("perform arithmetic on", left, a)
 	return nil
 }
 
@@ -234,9 +235,9 @@ func (c *compiler) relation(n *ast.RelationalOpExpr) func(f *frame) Value {
 	case ">":
 		return evaluate(func(vm *VM, x, y Value) bool { return vm.less(y, x) })
 	case "<=":
-		return evaluate((*VM).atMost)
+		return evaluate((*VM).lessOrEqual)
 	}
-	return evaluate(func(vm *VM, x, y Value) bool { return vm.atMost(y, x) })
+	return evaluate(func(vm *VM, x, y Value) bool { return vm.lessOrEqual(y, x) })
 }
 
 func (vm *VM) equal(a, b Value) bool {
@@ -249,7 +250,7 @@ func (vm *VM) equal(a, b Value) bool {
 		return false
 	}
 	m := s.meta.Get("__eq")
-	return m != nil && m == t.meta.Get("__eq") && truth(at(vm.call(m, []Value{a, b}), 0))
+	return m != nil && m == t.meta.Get("__eq") && isTruthy(at(vm.call(m, []Value{a, b}), 0))
 }
 
 func (vm *VM) less(a, b Value) bool {
@@ -263,11 +264,11 @@ func (vm *VM) less(a, b Value) bool {
 			return x < y
 		}
 	}
-	m := vm.ordering(a, b, "__lt")
-	return truth(at(vm.call(m, []Value{a, b}), 0))
+	m := vm.orderMetamethod(a, b, "__lt")
+	return isTruthy(at(vm.call(m, []Value{a, b}), 0))
 }
 
-func (vm *VM) atMost(a, b Value) bool {
+func (vm *VM) lessOrEqual(a, b Value) bool {
 	switch x := a.(type) {
 	case float64:
 		if y, ok := b.(float64); ok {
@@ -278,12 +279,12 @@ func (vm *VM) atMost(a, b Value) bool {
 			return x <= y
 		}
 	}
-	m := vm.ordering(a, b, "__le")
-	return truth(at(vm.call(m, []Value{a, b}), 0))
+	m := vm.orderMetamethod(a, b, "__le")
+	return isTruthy(at(vm.call(m, []Value{a, b}), 0))
 }
 
-// ordering returns the metamethod by which both are compared, or throws that they can't be.
-func (vm *VM) ordering(a, b Value, event string) Value {
+// orderMetamethod returns the comparison metamethod shared by a and b, or raises an error if there is none.
+func (vm *VM) orderMetamethod(a, b Value, event string) Value {
 	if m := vm.metamethod(a, event); m != nil && m == vm.metamethod(b, event) {
 		return m
 	}

@@ -2,8 +2,8 @@ package lua
 
 import "strings"
 
-// matcher matches a Lua pattern, which is no regular expression. Every step counts, for some
-// patterns take exponential time.
+// matcher is a backtracking matcher for Lua patterns. Its steps count against the operation limit, because
+// some patterns take exponential time.
 type matcher struct {
 	vm       *VM
 	s, p     string
@@ -12,19 +12,18 @@ type matcher struct {
 	work     int
 }
 
-// capture is what a pair of parentheses has matched.
+// capture is the span matched by a parenthesized subpattern.
 type capture struct{ from, length int }
 
 const (
-	open     = -1 // the length of a capture whose end is not found yet
-	position = -2 // the length of a capture that is only a position
+	captureOpen     = -1 // length of a capture that is not closed yet
+	capturePosition = -2 // length of a position capture, "()"
 
 	maxCaptures     = 32
 	maxPatternDepth = 200
 )
 
-// match matches the pattern from pi on with the string from si on. It returns the end of the match,
-// or -1.
+// match matches p[pi:] against s[si:]. It returns the end of the match, or -1.
 func (m *matcher) match(si, pi int) int {
 	if m.depth == 0 {
 		m.captures = m.captures[:0]
@@ -32,45 +31,45 @@ func (m *matcher) match(si, pi int) int {
 	if m.depth++; m.depth > maxPatternDepth {
 		m.vm.Fail("pattern too complex")
 	}
-	end := m.items(si, pi)
+	end := m.matchItems(si, pi)
 	m.depth--
 	return end
 }
 
-func (m *matcher) tick() {
+func (m *matcher) chargeStep() {
 	if m.work++; m.work%4 == 0 {
 		m.vm.Spend(1)
 	}
 }
 
-func (m *matcher) items(si, pi int) int {
+func (m *matcher) matchItems(si, pi int) int {
 	for pi < len(m.p) {
-		m.tick()
+		m.chargeStep()
 		switch {
 		case m.p[pi] == '(':
-			return m.begin(si, pi)
+			return m.openCapture(si, pi)
 		case m.p[pi] == ')':
-			return m.end(si, pi)
+			return m.closeCapture(si, pi)
 		case m.p[pi] == '$' && pi+1 == len(m.p):
 			if si == len(m.s) {
 				return si
 			}
 			return -1
 		case m.p[pi] == '%' && pi+1 < len(m.p) && m.p[pi+1] == 'b':
-			if si = m.balance(si, pi+2); si < 0 {
+			if si = m.matchBalance(si, pi+2); si < 0 {
 				return -1
 			}
 			pi += 4
 			continue
 		case m.p[pi] == '%' && pi+1 < len(m.p) && m.p[pi+1] == 'f':
 			next := m.classEnd(pi + 2)
-			if !m.frontier(si, pi+2, next) {
+			if !m.matchFrontier(si, pi+2, next) {
 				return -1
 			}
 			pi = next
 			continue
 		case m.p[pi] == '%' && pi+1 < len(m.p) && m.p[pi+1] >= '0' && m.p[pi+1] <= '9':
-			if si = m.again(si, m.p[pi+1]); si < 0 {
+			if si = m.matchBackReference(si, m.p[pi+1]); si < 0 {
 				return -1
 			}
 			pi += 2
@@ -80,7 +79,7 @@ func (m *matcher) items(si, pi int) int {
 		if next < len(m.p) {
 			switch m.p[next] {
 			case '?':
-				if m.fits(si, pi, next) {
+				if m.matchesClass(si, pi, next) {
 					if end := m.match(si+1, next+1); end >= 0 {
 						return end
 					}
@@ -88,17 +87,17 @@ func (m *matcher) items(si, pi int) int {
 				pi = next + 1
 				continue
 			case '*':
-				return m.longest(si, pi, next)
+				return m.matchGreedy(si, pi, next)
 			case '+':
-				if !m.fits(si, pi, next) {
+				if !m.matchesClass(si, pi, next) {
 					return -1
 				}
-				return m.longest(si+1, pi, next)
+				return m.matchGreedy(si+1, pi, next)
 			case '-':
-				return m.shortest(si, pi, next)
+				return m.matchLazy(si, pi, next)
 			}
 		}
-		if !m.fits(si, pi, next) {
+		if !m.matchesClass(si, pi, next) {
 			return -1
 		}
 		si, pi = si+1, next
@@ -106,10 +105,10 @@ func (m *matcher) items(si, pi int) int {
 	return si
 }
 
-func (m *matcher) longest(si, pi, next int) int {
+func (m *matcher) matchGreedy(si, pi, next int) int {
 	n := 0
-	for m.fits(si+n, pi, next) {
-		m.tick()
+	for m.matchesClass(si+n, pi, next) {
+		m.chargeStep()
 		n++
 	}
 	for ; n >= 0; n-- {
@@ -120,25 +119,25 @@ func (m *matcher) longest(si, pi, next int) int {
 	return -1
 }
 
-func (m *matcher) shortest(si, pi, next int) int {
+func (m *matcher) matchLazy(si, pi, next int) int {
 	for {
 		if end := m.match(si, next+1); end >= 0 {
 			return end
 		}
-		if !m.fits(si, pi, next) {
+		if !m.matchesClass(si, pi, next) {
 			return -1
 		}
 		si++
 	}
 }
 
-func (m *matcher) begin(si, pi int) int {
+func (m *matcher) openCapture(si, pi int) int {
 	if len(m.captures) >= maxCaptures {
 		m.vm.Fail("too many captures")
 	}
-	c, next := capture{si, open}, pi+1
+	c, next := capture{si, captureOpen}, pi+1
 	if next < len(m.p) && m.p[next] == ')' {
-		c.length, next = position, next+1
+		c.length, next = capturePosition, next+1
 	}
 	n := len(m.captures)
 	m.captures = append(m.captures, c)
@@ -149,13 +148,13 @@ func (m *matcher) begin(si, pi int) int {
 	return end
 }
 
-func (m *matcher) end(si, pi int) int {
+func (m *matcher) closeCapture(si, pi int) int {
 	for i := len(m.captures) - 1; i >= 0; i-- {
-		if c := &m.captures[i]; c.length == open {
+		if c := &m.captures[i]; c.length == captureOpen {
 			c.length = si - c.from
 			end := m.match(si, pi+1)
 			if end < 0 {
-				m.captures[i].length = open
+				m.captures[i].length = captureOpen
 			}
 			return end
 		}
@@ -164,8 +163,8 @@ func (m *matcher) end(si, pi int) int {
 	return -1
 }
 
-// balance matches %bxy: from an x to the y that belongs to it.
-func (m *matcher) balance(si, pi int) int {
+// matchBalance matches %bxy: text from an x to its balancing y.
+func (m *matcher) matchBalance(si, pi int) int {
 	if pi+1 >= len(m.p) {
 		m.vm.Fail("unbalanced pattern")
 	}
@@ -173,7 +172,7 @@ func (m *matcher) balance(si, pi int) int {
 		return -1
 	}
 	for deep := 1; ; {
-		m.tick()
+		m.chargeStep()
 		if si++; si >= len(m.s) {
 			return -1
 		}
@@ -188,8 +187,8 @@ func (m *matcher) balance(si, pi int) int {
 	}
 }
 
-// frontier matches %f[set]: the place where the set begins.
-func (m *matcher) frontier(si, pi, next int) bool {
+// matchFrontier matches %f[set]: a transition from a character outside the set to one inside it.
+func (m *matcher) matchFrontier(si, pi, next int) bool {
 	if pi >= len(m.p) || m.p[pi] != '[' {
 		m.vm.Fail("missing '[' after '%%f' in pattern")
 	}
@@ -203,10 +202,10 @@ func (m *matcher) frontier(si, pi, next int) bool {
 	return !m.inSet(before, pi, next-1) && m.inSet(here, pi, next-1)
 }
 
-// again matches %1 to %9: what that capture has matched.
-func (m *matcher) again(si int, digit byte) int {
+// matchBackReference matches %1 to %9: a repetition of that capture.
+func (m *matcher) matchBackReference(si int, digit byte) int {
 	i := int(digit) - '1'
-	if i < 0 || i >= len(m.captures) || m.captures[i].length == open {
+	if i < 0 || i >= len(m.captures) || m.captures[i].length == captureOpen {
 		m.vm.Fail("invalid capture index")
 	}
 	c := m.captures[i]
@@ -218,7 +217,7 @@ func (m *matcher) again(si int, digit byte) int {
 	return -1
 }
 
-// classEnd returns where the single character or set at pi ends.
+// classEnd returns the offset just past the character class at pi.
 func (m *matcher) classEnd(pi int) int {
 	if pi >= len(m.p) {
 		return pi
@@ -243,7 +242,7 @@ func (m *matcher) classEnd(pi int) int {
 				pi++
 			}
 			pi++
-			m.tick()
+			m.chargeStep()
 		}
 		if pi >= len(m.p) {
 			m.vm.Fail("malformed pattern (missing ']')")
@@ -253,8 +252,8 @@ func (m *matcher) classEnd(pi int) int {
 	return pi
 }
 
-// fits reports whether the character at si belongs to the class between pi and next.
-func (m *matcher) fits(si, pi, next int) bool {
+// matchesClass reports whether the character at si belongs to the class p[pi:next].
+func (m *matcher) matchesClass(si, pi, next int) bool {
 	if si >= len(m.s) {
 		return false
 	}
@@ -278,7 +277,7 @@ func (m *matcher) inSet(c byte, pi, last int) bool {
 		pi++
 	}
 	for ; pi < last; pi++ {
-		m.tick()
+		m.chargeStep()
 		switch {
 		case m.p[pi] == '%':
 			if pi++; inClass(c, m.p[pi]) {
@@ -296,7 +295,7 @@ func (m *matcher) inSet(c byte, pi, last int) bool {
 	return !inside
 }
 
-// inClass reports whether c belongs to a class such as %a. An upper case letter means all others.
+// inClass reports whether c belongs to a class such as %a. An upper-case letter denotes the complement.
 func inClass(c, class byte) bool {
 	letter := c|0x20 >= 'a' && c|0x20 <= 'z'
 	digit := c >= '0' && c <= '9'
@@ -353,9 +352,9 @@ func (m *matcher) capture(i, from, end int) Value {
 	}
 	c := m.captures[i]
 	switch c.length {
-	case open:
+	case captureOpen:
 		m.vm.Fail("unfinished capture")
-	case position:
+	case capturePosition:
 		return float64(c.from + 1)
 	}
 	return m.s[c.from : c.from+c.length]

@@ -4,17 +4,16 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// signal is how a statement ends.
+// signal is the control flow outcome of a statement.
 type signal uint8
 
 const (
-	goOn    signal = iota
-	breaks         // out of the loop
-	returns        // out of the function; frame.result has the results
+	flowNext   signal = iota
+	flowBreak         // leave the loop
+	flowReturn        // leave the function; the results are in frame.result
 )
 
-// statement is a compiled statement. Its cost is how many operations it has by itself, without
-// those of the statements in it.
+// statement is a compiled statement. Its cost is its own number of operations, excluding nested statements.
 type statement struct {
 	cost int
 	run  func(f *frame) signal
@@ -22,9 +21,9 @@ type statement struct {
 
 // block compiles statements that have a scope of their own.
 func (c *compiler) block(list []ast.Stmt) func(f *frame) signal {
-	known := len(c.scope)
+	scopeLen := len(c.scope)
 	run := c.statements(list)
-	c.scope = c.scope[:known]
+	c.scope = c.scope[:scopeLen]
 	return run
 }
 
@@ -33,17 +32,17 @@ func (c *compiler) statements(list []ast.Stmt) func(f *frame) signal {
 	for i, n := range list {
 		c.enter(n)
 		s := &all[i]
-		s.cost = 1 + c.cost(func() { s.run = c.statement(n) })
+		s.cost = 1 + c.measureCost(func() { s.run = c.statement(n) })
 		c.leave()
 	}
 	return func(f *frame) signal {
 		for i := range all {
 			f.vm.Spend(all[i].cost)
-			if s := all[i].run(f); s != goOn {
+			if s := all[i].run(f); s != flowNext {
 				return s
 			}
 		}
-		return goOn
+		return flowNext
 	}
 }
 
@@ -53,33 +52,33 @@ func (c *compiler) statement(n ast.Stmt) func(f *frame) signal {
 		call := c.call(n.Expr.(*ast.FuncCallExpr))
 		return func(f *frame) signal {
 			call(f)
-			return goOn
+			return flowNext
 		}
 	case *ast.LocalAssignStmt:
 		return c.localAssign(n)
 	case *ast.AssignStmt:
 		return c.assign(n)
 	case *ast.IfStmt:
-		return c.branch(n)
+		return c.ifStatement(n)
 	case *ast.ReturnStmt:
-		return c.returns(n)
+		return c.returnStatement(n)
 	case *ast.DoBlockStmt:
 		return c.block(n.Stmts)
 	case *ast.WhileStmt:
-		return c.while(n)
+		return c.whileLoop(n)
 	case *ast.RepeatStmt:
-		return c.repeat(n)
+		return c.repeatLoop(n)
 	case *ast.NumberForStmt:
-		return c.count(n)
+		return c.numericFor(n)
 	case *ast.GenericForStmt:
-		return c.each(n)
+		return c.genericFor(n)
 	case *ast.FuncDefStmt:
-		return c.define(n)
+		return c.functionDef(n)
 	case *ast.BreakStmt:
 		if c.loops == 0 {
 			c.fail(n, "no loop to break")
 		}
-		return func(*frame) signal { return breaks }
+		return func(*frame) signal { return flowBreak }
 	}
 	c.fail(n, "goto is not part of Lua 5.1")
 	return nil
@@ -87,23 +86,23 @@ func (c *compiler) statement(n ast.Stmt) func(f *frame) signal {
 
 func (c *compiler) localAssign(n *ast.LocalAssignStmt) func(f *frame) signal {
 	if fn, ok := single(n.Exprs).(*ast.FunctionExpr); ok && len(n.Names) == 1 {
-		v := c.declare(n.Names[0]) // known inside, as in "local function"
-		value := c.lambda(fn, false)
+		v := c.declare(n.Names[0]) // in scope inside the function, as with "local function"
+		value := c.functionExpr(fn, false)
 		return func(f *frame) signal {
-			v.set(f, nil)
+			v.initialize(f, nil)
 			v.write(f, value(f))
-			return goOn
+			return flowNext
 		}
 	}
 	if len(n.Names) == 1 && len(n.Exprs) == 1 {
 		value := c.expr(n.Exprs[0])
 		v := c.declare(n.Names[0])
 		return func(f *frame) signal {
-			v.set(f, value(f))
-			return goOn
+			v.initialize(f, value(f))
+			return flowNext
 		}
 	}
-	values := c.list(n.Exprs)
+	values := c.exprList(n.Exprs)
 	vars := make([]*variable, len(n.Names))
 	for i, name := range n.Names {
 		vars[i] = c.declare(name)
@@ -111,9 +110,9 @@ func (c *compiler) localAssign(n *ast.LocalAssignStmt) func(f *frame) signal {
 	return func(f *frame) signal {
 		list := values(f)
 		for i, v := range vars {
-			v.set(f, at(list, i))
+			v.initialize(f, at(list, i))
 		}
-		return goOn
+		return flowNext
 	}
 }
 
@@ -133,17 +132,17 @@ func at(list []Value, i int) Value {
 
 func (c *compiler) assign(n *ast.AssignStmt) func(f *frame) signal {
 	if len(n.Lhs) == 1 && len(n.Rhs) == 1 {
-		to, value := c.target(n.Lhs[0]), c.expr(n.Rhs[0])
+		to, value := c.assignTarget(n.Lhs[0]), c.expr(n.Rhs[0])
 		return func(f *frame) signal {
 			to(f)(value(f))
-			return goOn
+			return flowNext
 		}
 	}
 	targets := make([]func(f *frame) func(Value), len(n.Lhs))
 	for i, l := range n.Lhs {
-		targets[i] = c.target(l)
+		targets[i] = c.assignTarget(l)
 	}
-	values := c.list(n.Rhs)
+	values := c.exprList(n.Rhs)
 	return func(f *frame) signal {
 		to := make([]func(Value), len(targets))
 		for i, t := range targets {
@@ -153,12 +152,12 @@ func (c *compiler) assign(n *ast.AssignStmt) func(f *frame) signal {
 		for i := len(to) - 1; i >= 0; i-- {
 			to[i](at(list, i))
 		}
-		return goOn
+		return flowNext
 	}
 }
 
-// target compiles what stands left of an assignment. It is evaluated before the value is.
-func (c *compiler) target(n ast.Expr) func(f *frame) func(Value) {
+// assignTarget compiles the left-hand side of an assignment, which is evaluated before the value.
+func (c *compiler) assignTarget(n ast.Expr) func(f *frame) func(Value) {
 	c.enter(n)
 	defer c.leave()
 	line := n.Line()
@@ -167,22 +166,22 @@ func (c *compiler) target(n ast.Expr) func(f *frame) func(Value) {
 		if v := c.local(n.Value); v != nil {
 			return func(f *frame) func(Value) { return func(x Value) { v.write(f, x) } }
 		}
-		if i := c.up(n.Value); i >= 0 {
-			return func(f *frame) func(Value) { return func(x Value) { f.ups[i].v = x } }
+		if i := c.resolveUpvalue(n.Value); i >= 0 {
+			return func(f *frame) func(Value) { return func(x Value) { f.upvalues[i].v = x } }
 		}
 		return func(f *frame) func(Value) {
 			return func(Value) {
 				f.line = line
-				f.vm.Fail(errFixed)
+				f.vm.Fail(errReadOnly)
 			}
 		}
 	case *ast.AttrGetExpr:
-		object, key, what := c.expr(n.Object), c.expr(n.Key), c.describe(n.Object)
+		object, key, name := c.expr(n.Object), c.expr(n.Key), c.describe(n.Object)
 		return func(f *frame) func(Value) {
 			o, k := object(f), key(f)
 			return func(x Value) {
 				f.line = line
-				f.vm.setIndex(o, k, x, what)
+				f.vm.setIndex(o, k, x, name)
 			}
 		}
 	}
@@ -190,7 +189,7 @@ func (c *compiler) target(n ast.Expr) func(f *frame) func(Value) {
 	return nil
 }
 
-func (c *compiler) branch(n *ast.IfStmt) func(f *frame) signal {
+func (c *compiler) ifStatement(n *ast.IfStmt) func(f *frame) signal {
 	if n.Condition == nil {
 		return c.block(n.Then)
 	}
@@ -199,14 +198,14 @@ func (c *compiler) branch(n *ast.IfStmt) func(f *frame) signal {
 	then, or := c.block(n.Then), c.block(n.Else)
 	c.nodes = before
 	return func(f *frame) signal {
-		if truth(condition(f)) {
+		if isTruthy(condition(f)) {
 			return then(f)
 		}
 		return or(f)
 	}
 }
 
-func (c *compiler) returns(n *ast.ReturnStmt) func(f *frame) signal {
+func (c *compiler) returnStatement(n *ast.ReturnStmt) func(f *frame) signal {
 	switch last := single(n.Exprs).(type) {
 	case nil:
 	case *ast.FuncCallExpr:
@@ -214,7 +213,7 @@ func (c *compiler) returns(n *ast.ReturnStmt) func(f *frame) signal {
 			call := c.call(last)
 			return func(f *frame) signal {
 				f.result = call(f)
-				return returns
+				return flowReturn
 			}
 		}
 	case *ast.Comma3Expr:
@@ -222,18 +221,18 @@ func (c *compiler) returns(n *ast.ReturnStmt) func(f *frame) signal {
 		value := c.expr(last)
 		return func(f *frame) signal {
 			f.result = f.vm.One(value(f))
-			return returns
+			return flowReturn
 		}
 	}
-	values := c.list(n.Exprs)
+	values := c.exprList(n.Exprs)
 	return func(f *frame) signal {
 		f.result = values(f)
-		return returns
+		return flowReturn
 	}
 }
 
-// define compiles "function a.b.c()" and "function a:b()".
-func (c *compiler) define(n *ast.FuncDefStmt) func(f *frame) signal {
+// functionDef compiles "function a.b.c()" and "function a:b()".
+func (c *compiler) functionDef(n *ast.FuncDefStmt) func(f *frame) signal {
 	var name ast.Expr
 	if name = n.Name.Func; name == nil {
 		key := &ast.StringExpr{Value: n.Name.Method}
@@ -241,9 +240,9 @@ func (c *compiler) define(n *ast.FuncDefStmt) func(f *frame) signal {
 		attr.SetLine(n.Line())
 		name = attr
 	}
-	to, value := c.target(name), c.lambda(n.Func, n.Name.Func == nil)
+	to, value := c.assignTarget(name), c.functionExpr(n.Func, n.Name.Func == nil)
 	return func(f *frame) signal {
 		to(f)(value(f))
-		return goOn
+		return flowNext
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Value is a Lua value: nil, bool, float64, string, *Table, *Function, *Builtin or *Token.
+// Value is a Lua value: nil, bool, float64, string, *Table, *function, *Builtin or *Userdata.
 type Value any
 
-// Token is a value that is only equal to itself, as C's userdata.
+// Userdata is an opaque value that is equal only to itself.
 type Token struct{ Text string }
 
-// TypeName is what Lua's type() answers.
+// TypeName returns the result of Lua's type function.
 func TypeName(v Value) string {
 	switch v.(type) {
 	case nil:
@@ -31,12 +31,12 @@ func TypeName(v Value) string {
 	return "function"
 }
 
-func truth(v Value) bool {
+func isTruthy(v Value) bool {
 	b, isBool := v.(bool)
 	return v != nil && (!isBool || b)
 }
 
-// FormatNumber writes a number as Lua does, with 14 digits.
+// FormatNumber formats a number as Lua does, with 14 significant digits.
 func FormatNumber(n float64) string {
 	if n == math.Trunc(n) && math.Abs(n) < 1e14 {
 		if n == 0 && math.Signbit(n) {
@@ -47,7 +47,7 @@ func FormatNumber(n float64) string {
 	return cFloat(strconv.FormatFloat(n, 'g', 14, 64))
 }
 
-// cFloat turns Go's names of what is no number into those of C.
+// cFloat converts Go's spelling of NaN and infinities to that of C.
 func cFloat(s string) string {
 	switch s {
 	case "NaN":
@@ -71,7 +71,7 @@ func ToString(v Value) (s string, ok bool) {
 	return "", false
 }
 
-// ToNumber converts a number, or a string that looks like one.
+// ToNumber converts a number or a numeric string.
 func ToNumber(v Value) (n float64, ok bool) {
 	switch v := v.(type) {
 	case float64:
@@ -82,7 +82,7 @@ func ToNumber(v Value) (n float64, ok bool) {
 	return 0, false
 }
 
-// parseNumber reads a number as C's strtod does.
+// parseNumber parses a number as C's strtod does.
 func parseNumber(s string) (float64, bool) {
 	s = strings.Trim(s, " \t\n\v\f\r")
 	digits := strings.TrimLeft(s, "+-")
@@ -108,27 +108,27 @@ func parseNumber(s string) (float64, bool) {
 	return n, true
 }
 
-// Table is Lua's only structure: an array and a map in one.
+// Table is a Lua table, with an array part and an insertion-ordered hash part.
 //
 // Invariants:
-//  1. The last element of array is not nil, so its length is a border, as # wants it.
-//  2. hash has no key that is a place in array, or the one after it.
+//  1. The last element of array is not nil, so its length is a border, as the # operator requires.
+//  2. The hash part has no value for an index in array, or for the index just after it.
 type Table struct {
 	array   []Value
-	hash    map[Value]int // where the key is in entries
-	entries []entry       // in the order in which they came, so that pairs is the same each time
-	gone    int           // entries without a value
+	hash    map[Value]int // index of each key in entries
+	entries []entry       // in insertion order, so that pairs is deterministic
+	deleted int           // number of entries with a nil value
 	meta    *Table
-	Fixed   bool // nobody may change it
+	Fixed   bool // scripts cannot modify the table
 }
 
 type entry struct{ key, value Value }
 
-// Len is what the operator # answers.
+// Len returns the result of the # operator.
 func (t *Table) Len() int { return len(t.array) }
 
-// place is the index in array for a key, or -1 if the key can't be there.
-func place(key Value) int {
+// arrayIndex returns the 0-based array index for key, or -1 if key is not a positive integer.
+func arrayIndex(key Value) int {
 	n, ok := key.(float64)
 	if i := int(n); ok && float64(i) == n && i > 0 {
 		return i - 1
@@ -138,7 +138,7 @@ func place(key Value) int {
 
 // Get returns the value of a key, without metatables.
 func (t *Table) Get(key Value) Value {
-	if i := place(key); i >= 0 && i < len(t.array) {
+	if i := arrayIndex(key); i >= 0 && i < len(t.array) {
 		return t.array[i]
 	}
 	if len(t.entries) == 0 {
@@ -150,7 +150,7 @@ func (t *Table) Get(key Value) Value {
 	return nil
 }
 
-// Index returns the element with a number from 1 on.
+// Index returns the element at the 1-based index i.
 func (t *Table) Index(i int) Value {
 	if i >= 1 && i <= len(t.array) {
 		return t.array[i-1]
@@ -161,7 +161,7 @@ func (t *Table) Index(i int) Value {
 // Set sets the value of a key, without metatables. The key must not be nil or NaN. It reports
 // whether the table has grown.
 func (t *Table) Set(key, value Value) (grown bool) {
-	switch i := place(key); {
+	switch i := arrayIndex(key); {
 	case i >= 0 && i < len(t.array):
 		t.array[i] = value
 		for n := len(t.array); n > 0 && t.array[n-1] == nil; n-- {
@@ -174,15 +174,15 @@ func (t *Table) Set(key, value Value) (grown bool) {
 	}
 	if at, ok := t.hash[key]; ok {
 		e := &t.entries[at]
-		t.gone += count(e.value != nil && value == nil) - count(e.value == nil && value != nil)
+		t.deleted += boolToInt(e.value != nil && value == nil) - boolToInt(e.value == nil && value != nil)
 		e.value = value
 		return false
 	}
 	if value == nil {
 		return false
 	}
-	if t.gone > 8 && t.gone > len(t.entries)/2 {
-		t.tidy()
+	if t.deleted > 8 && t.deleted > len(t.entries)/2 {
+		t.compactEntries()
 	}
 	if t.hash == nil {
 		t.hash = map[Value]int{}
@@ -192,20 +192,21 @@ func (t *Table) Set(key, value Value) (grown bool) {
 	return true
 }
 
-func count(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// Append adds an element at the end. It takes over those that come behind it from the map.
+// Append adds an element at the end of the array, and migrates any directly following elements from the
+// hash part.
 func (t *Table) Append(value Value) {
 	t.array = append(t.array, value)
 	if len(t.hash) == 0 {
 		return
 	}
-	t.forget(float64(len(t.array)))
+	t.deleteEntry(float64(len(t.array)))
 	for {
 		key := float64(len(t.array) + 1)
 		at, ok := t.hash[key]
@@ -213,20 +214,21 @@ func (t *Table) Append(value Value) {
 			return
 		}
 		t.array = append(t.array, t.entries[at].value)
-		t.forget(key)
+		t.deleteEntry(key)
 	}
 }
 
-// forget takes a key out of the map. Its entry stays, so that next finds the one behind it.
-func (t *Table) forget(key Value) {
+// deleteEntry removes a key from the hash part. It leaves the entry in place, so that Next can continue
+// from it.
+func (t *Table) deleteEntry(key Value) {
 	if at, ok := t.hash[key]; ok {
-		t.gone += count(t.entries[at].value != nil)
+		t.deleted += boolToInt(t.entries[at].value != nil)
 		t.entries[at].value = nil
 	}
 }
 
-// tidy drops the entries without a value.
-func (t *Table) tidy() {
+// compactEntries drops the deleted entries.
+func (t *Table) compactEntries() {
 	kept := t.entries[:0]
 	clear(t.hash)
 	for _, e := range t.entries {
@@ -236,23 +238,23 @@ func (t *Table) tidy() {
 		}
 	}
 	clear(t.entries[len(kept):])
-	t.entries, t.gone = kept, 0
+	t.entries, t.deleted = kept, 0
 }
 
-// Next returns the pair behind key, or the first if key is nil. At the end next is nil. steps is
-// how many places it has looked at. ok is false if there is no such key.
+// Next returns the pair after key, or the first pair if key is nil. At the end, next is nil. steps is the
+// number of slots examined. ok is false if key is not in the table.
 func (t *Table) Next(key Value) (next, value Value, steps int, ok bool) {
 	at := 0
 	if key != nil {
-		if at = place(key) + 1; at == 0 || at > len(t.array) {
-			e, known := t.hash[key]
+		if at = arrayIndex(key) + 1; at == 0 || at > len(t.array) {
+			e, scopeLen := t.hash[key]
 			switch {
-			case known:
+			case scopeLen:
 				at = len(t.array) + e + 1
 			case at == 0:
 				return nil, nil, 0, false
 			default:
-				at = len(t.array) // it was the last of the array until it was removed
+				at = len(t.array) // key was at the end of the array and has been removed
 			}
 		}
 	}
@@ -269,7 +271,7 @@ func (t *Table) Next(key Value) (next, value Value, steps int, ok bool) {
 	return nil, nil, steps, true
 }
 
-// WithMeta gives the table a metatable, and returns it.
+// WithMeta sets the table's metatable and returns the table.
 func (t *Table) WithMeta(m *Table) *Table {
 	t.meta = m
 	return t
@@ -289,5 +291,5 @@ func (t *Table) Pairs(do func(key, value Value) bool) {
 	}
 }
 
-// Size is how many places Pairs goes over.
+// Size returns the number of slots that Pairs visits.
 func (t *Table) Size() int { return len(t.array) + len(t.entries) }

@@ -5,79 +5,80 @@ import (
 	"strconv"
 )
 
-// Limits are what a run may take.
+// Limits bounds the resources of one run.
 type Limits struct {
 	Steps int64 // operations
-	Bytes int64 // memory that it asks for, whether it still needs that or not
+	Bytes int64 // total bytes allocated, including memory that is no longer in use
 }
 
-// The sizes that are counted for what a program makes, in bytes.
+// Memory charged for each table, hash entry and call frame, in bytes.
 const (
 	tableBytes = 128
 	entryBytes = 192
 	callBytes  = 128
 )
 
-// throwSteps is how many operations an error counts as.
+// throwSteps is the cost of raising an error, in operations.
 const throwSteps = 10
 
-// maxNesting limits how deep calls and expressions may be nested together. Each level takes some
-// hundred bytes of Go's stack.
+// maxNesting limits the combined nesting depth of calls and expressions. Each level uses a few hundred
+// bytes of Go stack.
 const maxNesting = 40_000
 
-// VM is one run of a program.
+// VM holds the state of one run of a program.
 type VM struct {
-	left    Limits
-	frame   *frame // the Lua function that runs
-	nesting int
-	thrown  *Error   // the error that is looking for a Try
-	one     [1]Value // see One
+	remaining Limits
+	frame     *frame // the running Lua function
+	nesting   int
+	thrown    *Error   // the error currently propagating to try
+	one       [1]Value // result buffer of One
 
 	Keys, Argv *Table // the globals KEYS and ARGV
 	globals    map[string]Value
-	Host       any // what builtins of the caller need to know
+	Host       any // context for the embedder's builtins
 	random     uint64
 }
 
-// NewVM returns a VM for one run. seed decides what math.random answers.
-func NewVM(limits Limits, seed uint64) *VM { return &VM{left: limits, random: seed} }
+// NewVM returns a VM for one run. seed seeds math.random.
+func NewVM(limits Limits, seed uint64) *VM { return &VM{remaining: limits, random: seed} }
 
-// Left is what a run may still take.
-func (vm *VM) Left() Limits { return vm.left }
+// Remaining returns the unused part of the limits.
+func (vm *VM) Left() Limits { return vm.remaining }
 
-// Error is an error of a running program. Value is what was thrown, mostly a string.
+// Error is a runtime error. Value is the raised value, usually a string.
 type Error struct {
 	Value Value
-	Chunk string // where it was thrown
+	Chunk string // where it was raised
 	Line  int
 }
 
-// exhausted says which limit was reached. A program can't catch it: see Within.
-type exhausted string
+// limitExceeded is the panic value that names an exceeded limit. Scripts cannot catch it; see CatchLimit.
+type limitExceeded string
 
-// Spend counts operations against the limit.
+// ChargeSteps counts operations against the limit.
 func (vm *VM) Spend(steps int) {
-	if vm.left.Steps -= int64(steps); vm.left.Steps < 0 {
-		panic(exhausted("operations"))
+	if vm.remaining.Steps -= int64(steps); vm.remaining.Steps < 0 {
+		panic(limitExceeded("operations"))
 	}
 }
 
-// Take counts memory against the limit, before it is taken. To fill it takes time too.
+// ChargeBytes counts an allocation against the limit. Call it before allocating. It also charges
+// operations, because filling memory takes time.
 func (vm *VM) Take(bytes int) {
-	if vm.left.Bytes -= int64(bytes); vm.left.Bytes < 0 || bytes < 0 {
-		panic(exhausted("bytes"))
+	if vm.remaining.Bytes -= int64(bytes); vm.remaining.Bytes < 0 || bytes < 0 {
+		panic(limitExceeded("bytes"))
 	}
 	vm.Spend(bytes / 32)
 }
 
-// String counts the bytes of a new string.
+// String charges for the memory of a new string, and returns s.
 func (vm *VM) String(s string) string {
 	vm.Take(len(s) + 16)
 	return s
 }
 
-// where is the place in the program that error messages begin with. Level 1 is the function that
-// runs, level 2 the one that has called it.
+// where returns the source position that prefixes error messages. Level 1 is the running function, level 2
+// its caller.
 func (vm *VM) where(level int) string {
 	f := vm.frame
 	for ; f != nil && level > 1; level-- {
@@ -86,10 +87,10 @@ func (vm *VM) where(level int) string {
 	if f == nil || level < 1 {
 		return ""
 	}
-	return shown(f.code.chunk) + ":" + strconv.Itoa(f.line) + ": "
+	return chunkID(f.code.chunk) + ":" + strconv.Itoa(f.line) + ": "
 }
 
-// Throw ends the program with an error, if it does not catch it.
+// Throw raises v as an error, which ends the program unless it is caught.
 func (vm *VM) Throw(v Value) {
 	vm.Spend(throwSteps)
 	vm.thrown = &Error{Value: v}
@@ -99,58 +100,58 @@ func (vm *VM) Throw(v Value) {
 	panic(vm.thrown)
 }
 
-// Fail throws a message that begins with the place in the program.
+// Fail raises an error message, prefixed with the source position.
 func (vm *VM) Fail(format string, args ...any) {
 	vm.Throw(vm.String(vm.where(1) + fmt.Sprintf(format, args...)))
 }
 
-// One returns a single result. It is valid until the next call of anything.
+// One returns v as a result list without allocating. The list is valid until the next call.
 func (vm *VM) One(v Value) []Value {
 	vm.one[0] = v
 	return vm.one[:]
 }
 
-// Call is how a builtin is called.
+// Call holds the context and arguments of a call to a builtin.
 type Call struct {
 	*VM
 	Name string
 	Args []Value
 }
 
-// Builtin is a function that is written in Go. Its results are valid until the next call.
+// Builtin is a function implemented in Go. Its results are valid until the next call.
 type Builtin struct {
 	Name string
 	Run  func(c Call) []Value
 }
 
-// function is a function of the program.
+// function is a Lua closure.
 type function struct {
-	code *code
-	ups  []*cell
+	code     *prototype
+	upvalues []*cell
 }
 
-// cell is a variable that an inner function uses too.
+// cell holds a variable that is captured by a closure.
 type cell struct{ v Value }
 
-// frame is a call of a Function.
+// frame is the activation record of a Lua function.
 type frame struct {
-	vm      *VM
-	code    *code
-	ups     []*cell
-	locals  []Value
-	varargs []Value
-	result  []Value
-	caller  *frame
-	line    int
+	vm       *VM
+	code     *prototype
+	upvalues []*cell
+	locals   []Value
+	varargs  []Value
+	result   []Value
+	caller   *frame
+	line     int
 }
 
 // call calls a value. The results are valid until the next call.
 func (vm *VM) call(fn Value, args []Value) []Value {
 	switch fn := fn.(type) {
 	case *function:
-		return vm.enter(fn, args)
+		return vm.callClosure(fn, args)
 	case *Builtin:
-		vm.deeper(1)
+		vm.addNesting(1)
 		results := fn.Run(Call{vm, fn.Name, args})
 		vm.nesting--
 		return results
@@ -163,22 +164,22 @@ func (vm *VM) call(fn Value, args []Value) []Value {
 	return vm.call(m, append([]Value{fn}, args...))
 }
 
-// deeper begins a call that is nested so much deeper than the one around it.
-func (vm *VM) deeper(levels int) {
+// addNesting increases the nesting depth for a call, and raises an error on stack overflow.
+func (vm *VM) addNesting(levels int) {
 	vm.Spend(1)
 	if vm.nesting += levels; vm.nesting > maxNesting {
 		vm.Fail("stack overflow")
 	}
 }
 
-func (vm *VM) enter(fn *function, args []Value) []Value {
+func (vm *VM) callClosure(fn *function, args []Value) []Value {
 	code := fn.code
-	vm.deeper(code.depth)
+	vm.addNesting(code.depth)
 	vm.Take(callBytes + 16*code.locals)
-	f := &frame{vm: vm, code: code, ups: fn.ups, locals: make([]Value, code.locals), caller: vm.frame, line: code.line}
+	f := &frame{vm: vm, code: code, upvalues: fn.upvalues, locals: make([]Value, code.locals), caller: vm.frame, line: code.line}
 	copy(f.locals[:code.params], args)
 	for i, v := range code.vars[:code.params] {
-		if v.shared {
+		if v.captured {
 			f.locals[i] = &cell{f.locals[i]}
 		}
 	}
@@ -193,12 +194,12 @@ func (vm *VM) enter(fn *function, args []Value) []Value {
 	return f.result
 }
 
-// try calls a function and catches its error. Nobody can catch that a limit was reached.
+// try calls a function and catches its error. It does not catch an exceeded limit.
 func (vm *VM) try(fn Value, args []Value) (results []Value, err *Error) {
 	at, nesting := vm.frame, vm.nesting
 	defer func() {
 		if vm.thrown == nil {
-			return // nothing was thrown, or what nobody may catch
+			return // normal return, or a panic that must propagate
 		}
 		_ = recover()
 		vm.frame, vm.nesting = at, nesting
@@ -207,19 +208,19 @@ func (vm *VM) try(fn Value, args []Value) (results []Value, err *Error) {
 	return vm.call(fn, args), nil
 }
 
-// Run runs a program from its beginning. It returns what the program returns, or its error.
+// Run runs a program and returns its results or its error.
 func (vm *VM) Run(p *Program) (results []Value, err *Error) {
 	vm.globals = p.globals
 	return vm.try(&function{code: p.main}, nil)
 }
 
-// Within calls a function that runs programs or uses their values. If a limit is reached, the
-// function ends, and Within tells which one that was: "operations" or "bytes".
+// CatchLimit calls do, which may run programs or process their values. If a limit is exceeded, do is
+// aborted and CatchLimit returns the limit's name: "operations" or "bytes".
 func Within(do func()) (limit string) {
 	defer func() {
 		switch e := recover().(type) {
 		case nil:
-		case exhausted:
+		case limitExceeded:
 			limit = string(e)
 		default:
 			panic(e)

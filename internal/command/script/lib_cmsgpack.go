@@ -4,10 +4,13 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
-// maxPackDepth is how deep tables are packed. Those below become nil, as in cmsgpack.
+// This file implements the "cmsgpack" (MessagePack) library for scripts.
+
+// maxPackDepth is the maximum nesting of packed tables. Deeper tables are packed as nil, as in cmsgpack.
 const maxPackDepth = 16
 
 var msgpackLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
@@ -17,25 +20,25 @@ var msgpackLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 		}
 		p := packer{c: c}
 		for _, v := range c.Args {
-			p.value(v, 0)
+			p.packValue(v, 0)
 		}
 		return c.One(c.String(string(p.b)))
 	},
 	"unpack": func(c lua.Call) []lua.Value {
 		u := unpacker{c: c, s: c.Str(1)}
 		var list []lua.Value
-		for u.at < len(u.s) {
-			list = append(list, u.value(0))
+		for u.pos < len(u.s) {
+			list = append(list, u.unpackValue(0))
 		}
 		return list
 	},
-	"unpack_one":   func(c lua.Call) []lua.Value { return unpackSome(c, 1, c.IntOr(2, 0)) },
-	"unpack_limit": func(c lua.Call) []lua.Value { return unpackSome(c, c.Int(2), c.IntOr(3, 0)) },
+	"unpack_one":   func(c lua.Call) []lua.Value { return unpackLimit(c, 1, c.IntOr(2, 0)) },
+	"unpack_limit": func(c lua.Call) []lua.Value { return unpackLimit(c, c.Int(2), c.IntOr(3, 0)) },
 }, nil)
 
-// unpackSome returns where to go on, or -1 at the end, and then so many values.
-func unpackSome(c lua.Call, limit, offset int) []lua.Value {
-	u := unpacker{c: c, s: c.Str(1), at: offset}
+// unpackLimit returns the offset at which to continue (-1 at the end), followed by up to limit values.
+func unpackLimit(c lua.Call, limit, offset int) []lua.Value {
+	u := unpacker{c: c, s: c.Str(1), pos: offset}
 	if offset < 0 || limit < 0 {
 		c.Fail("Invalid request to unpack with offset of %d and limit of %d.", offset, len(u.s))
 	}
@@ -43,11 +46,11 @@ func unpackSome(c lua.Call, limit, offset int) []lua.Value {
 		c.Fail("Start offset %d greater than input length %d.", offset, len(u.s))
 	}
 	list := []lua.Value{-1.0}
-	for n := 0; n < limit && u.at < len(u.s); n++ {
-		list = append(list, u.value(0))
+	for n := 0; n < limit && u.pos < len(u.s); n++ {
+		list = append(list, u.unpackValue(0))
 	}
-	if u.at < len(u.s) {
-		list[0] = float64(u.at)
+	if u.pos < len(u.s) {
+		list[0] = float64(u.pos)
 	}
 	return list
 }
@@ -57,33 +60,33 @@ type packer struct {
 	b []byte
 }
 
-func (p *packer) value(v lua.Value, depth int) {
+func (p *packer) packValue(v lua.Value, depth int) {
 	p.c.Spend(1)
 	p.c.Take(9)
 	switch v := v.(type) {
 	case bool:
-		p.b = append(p.b, 0xc2+byte(truth(v)))
+		p.b = append(p.b, 0xc2+byte(command.BoolToInt(v)))
 	case float64:
-		p.number(v)
+		p.packNumber(v)
 	case string:
 		p.c.Take(len(v))
-		p.size(len(v), 0xa0, 32, 0xd9)
+		p.writeLength(len(v), 0xa0, 32, 0xd9)
 		p.b = append(p.b, v...)
 	case *lua.Table:
 		if depth == maxPackDepth {
 			p.b = append(p.b, 0xc0)
 			return
 		}
-		p.table(v, depth+1)
+		p.packTable(v, depth+1)
 	default:
 		p.b = append(p.b, 0xc0)
 	}
 }
 
-// size writes a length. Below small it is part of the byte fixed. Else it has one byte after long,
-// two after long+1, or four after long+2. Arrays and maps have no form with one byte: their long is
-// one less than that of two bytes.
-func (p *packer) size(n int, fixed byte, small int, long byte) {
+// writeLength writes the type and length header. A length below small is merged into the type byte fixed.
+// Otherwise the type byte is long, long+1 or long+2, followed by a 1-, 2- or 4-byte length. Arrays and maps
+// have no 1-byte form, so for them long is the type byte of the 2-byte form minus one.
+func (p *packer) writeLength(n int, fixed byte, small int, long byte) {
 	switch {
 	case n < small:
 		p.b = append(p.b, fixed|byte(n))
@@ -96,7 +99,7 @@ func (p *packer) size(n int, fixed byte, small int, long byte) {
 	}
 }
 
-func (p *packer) number(n float64) {
+func (p *packer) packNumber(n float64) {
 	i := int64(lua.Whole(n))
 	if float64(i) != n {
 		if f := float32(n); float64(f) == n {
@@ -128,67 +131,67 @@ func (p *packer) number(n float64) {
 	}
 }
 
-func (p *packer) table(t *lua.Table, depth int) {
+func (p *packer) packTable(t *lua.Table, depth int) {
 	p.c.Spend(t.Size() / 8)
-	items, most, array := 0, 0.0, true
+	items, maxIndex, array := 0, 0.0, true
 	t.Pairs(func(k, _ lua.Value) bool {
 		n, ok := k.(float64)
 		array = array && ok && n > 0 && n == math.Floor(n)
-		items, most = items+1, max(most, n)
+		items, maxIndex = items+1, max(maxIndex, n)
 		return true
 	})
-	if array && float64(items) == most {
-		p.size(items, 0x90, 16, 0xdb)
+	if array && float64(items) == maxIndex {
+		p.writeLength(items, 0x90, 16, 0xdb)
 		for i := 1; i <= items; i++ {
-			p.value(t.Index(i), depth)
+			p.packValue(t.Index(i), depth)
 		}
 		return
 	}
-	p.size(items, 0x80, 16, 0xdd)
+	p.writeLength(items, 0x80, 16, 0xdd)
 	t.Pairs(func(k, v lua.Value) bool {
-		p.value(k, depth)
-		p.value(v, depth)
+		p.packValue(k, depth)
+		p.packValue(v, depth)
 		return true
 	})
 }
 
 type unpacker struct {
-	c  lua.Call
-	s  string
-	at int
+	c   lua.Call
+	s   string
+	pos int
 }
 
-// take returns the next n bytes.
-func (u *unpacker) take(n int) string {
-	if n > len(u.s)-u.at {
+// readBytes consumes and returns the next n bytes.
+func (u *unpacker) readBytes(n int) string {
+	if n > len(u.s)-u.pos {
 		u.c.Fail("Missing bytes in input.")
 	}
-	u.at += n
-	return u.s[u.at-n : u.at]
+	u.pos += n
+	return u.s[u.pos-n : u.pos]
 }
 
-// whole reads an unsigned number of n bytes.
-func (u *unpacker) whole(n int) (v uint64) {
-	for _, b := range []byte(u.take(n)) {
+// readUint reads a big-endian unsigned integer of n bytes.
+func (u *unpacker) readUint(n int) (v uint64) {
+	for _, b := range []byte(u.readBytes(n)) {
 		v = v<<8 | uint64(b)
 	}
 	return v
 }
 
-func (u *unpacker) value(depth int) lua.Value {
+func (u *unpacker) unpackValue(depth int) lua.Value {
 	u.c.Spend(1)
 	if depth > maxReplyDepth {
 		u.c.Fail("Bad data format in input.")
 	}
-	switch b := u.take(1)[0]; {
+	switch b := u.readBytes(1)[0]; {
 	case b < 0x80:
 		return float64(b)
 	case b < 0x90:
-		return u.pairs(int(b&15), depth)
+		return u.unpackMap(int(b&15), depth)
 	case b < 0xa0:
-		return u.array(int(b&15), depth)
+		return u.unpackArray(int(b&15), depth)
 	case b < 0xc0:
-		return u.c.String(u.take(int(b & 31)))
+		return u.c.String(u.readBytes(int(b & 31)))
 	case b >= 0xe0:
 		return float64(int8(b))
 	case b == 0xc0:
@@ -196,40 +199,40 @@ func (u *unpacker) value(depth int) lua.Value {
 	case b == 0xc2 || b == 0xc3:
 		return b == 0xc3
 	case b >= 0xc4 && b <= 0xc6:
-		return u.c.String(u.take(int(u.whole(1 << (b - 0xc4)))))
+		return u.c.String(u.readBytes(int(u.readUint(1 << (b - 0xc4)))))
 	case b == 0xca:
-		return float64(math.Float32frombits(uint32(u.whole(4))))
+		return float64(math.Float32frombits(uint32(u.readUint(4))))
 	case b == 0xcb:
-		return math.Float64frombits(u.whole(8))
+		return math.Float64frombits(u.readUint(8))
 	case b >= 0xcc && b <= 0xcf:
-		return float64(u.whole(1 << (b - 0xcc)))
+		return float64(u.readUint(1 << (b - 0xcc)))
 	case b >= 0xd0 && b <= 0xd3:
 		bits := 64 - 8<<(b-0xd0)
-		return float64(int64(u.whole(1<<(b-0xd0))<<bits) >> bits)
+		return float64(int64(u.readUint(1<<(b-0xd0))<<bits) >> bits)
 	case b >= 0xd9 && b <= 0xdb:
-		return u.c.String(u.take(int(u.whole(1 << (b - 0xd9)))))
+		return u.c.String(u.readBytes(int(u.readUint(1 << (b - 0xd9)))))
 	case b == 0xdc || b == 0xdd:
-		return u.array(int(u.whole(2<<(b-0xdc))), depth)
+		return u.unpackArray(int(u.readUint(2<<(b-0xdc))), depth)
 	case b == 0xde || b == 0xdf:
-		return u.pairs(int(u.whole(2<<(b-0xde))), depth)
+		return u.unpackMap(int(u.readUint(2<<(b-0xde))), depth)
 	}
 	u.c.Fail("Bad data format in input.")
 	return nil
 }
 
-func (u *unpacker) array(n, depth int) lua.Value {
+func (u *unpacker) unpackArray(n, depth int) lua.Value {
 	t := u.c.NewTable()
 	for i := range n {
-		u.c.SetRaw(t, float64(i+1), u.value(depth+1))
+		u.c.SetRaw(t, float64(i+1), u.unpackValue(depth+1))
 	}
 	return t
 }
 
-func (u *unpacker) pairs(n, depth int) lua.Value {
+func (u *unpacker) unpackMap(n, depth int) lua.Value {
 	t := u.c.NewTable()
 	for range n {
-		k := u.value(depth + 1)
-		u.c.SetRaw(t, k, u.value(depth+1))
+		k := u.unpackValue(depth + 1)
+		u.c.SetRaw(t, k, u.unpackValue(depth+1))
 	}
 	return t
 }

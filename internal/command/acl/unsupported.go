@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// absentNames are the commands and categories of Redis and Valkey that the store does not implement. A rule
-// may name them, so that the ACL files of those servers load. Any other unknown name is an error: a
+// unsupportedNames are the commands and categories of Redis and Valkey that the store does not implement. A
+// rule may name them, so that the ACL files of those servers load. Any other unknown name is an error: a
 // misspelled "-flushal" must not leave FLUSHALL allowed.
-var absentNames = strings.Fields(`
+var unsupportedNames = strings.Fields(`
 	@bloom @cms @cuckoo @graph @json @search @tdigest @timeseries @topk @vectorset
 	blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin
 	client|capa client|import-source client|unblock cluster|myshardid clusterscan
@@ -32,10 +32,10 @@ var absentNames = strings.Fields(`
 	zunionstore
 	function|delete function|dump function|kill function|list function|load function|restore function|stats`)
 
-// isAbsent reports whether name, in lower case, is a command, subcommand or category that only other servers
-// have. The commands of Redis modules have a dot in their names.
-func isAbsent(name string) bool {
+// isUnsupported reports whether name, in lower case, is a command, subcommand or category that only other
+// servers have. The commands of Redis modules have a dot in their names.
+func isUnsupported(name string) bool {
 	parent, _, _ := strings.Cut(name, "|")
-	return slices.Contains(absentNames, name) || slices.Contains(absentNames, parent) ||
+	return slices.Contains(unsupportedNames, name) || slices.Contains(unsupportedNames, parent) ||
 		strings.Contains(parent, ".") && !strings.HasPrefix(parent, "@")
 }

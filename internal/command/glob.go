@@ -1,15 +1,14 @@
 package command
 
-// globSteps is how many comparisons may be spent on one key. Without a limit, a pattern of many
-// kilobytes could hold up all other clients.
-const globSteps = 1 << 20
+// maxGlobSteps limits the comparisons spent on one key. Without it, a pattern of many kilobytes could stall
+// all other clients.
+const maxGlobSteps = 1 << 20
 
-// Match reports whether text matches a pattern as Redis reads it: * ? [a-z] [^a-z] \x. ok is false
-// if the comparison took more than globSteps.
+// Match reports whether text matches a Redis glob pattern: * ? [a-z] [^a-z] \x. ok is false if matching
+// exceeded maxGlobSteps.
 //
-// After a mismatch, only the last star is tried again with a longer match. That is enough: whatever
-// an earlier star could match in addition, the last one can match as well. So the cost is at most
-// len(pattern) * len(text).
+// After a mismatch, Match backtracks only to the last star. This suffices, because the last star can absorb
+// any extra text that an earlier one could. The cost is therefore at most len(pattern) * len(text).
 //
 // As in Redis, an empty text matches "*" and the empty pattern, but not "**".
 func Match(pattern, text []byte) (match, ok bool) {
@@ -19,7 +18,7 @@ func Match(pattern, text []byte) (match, ok bool) {
 	p, t, steps := 0, 0, 0
 	star, mark := -1, 0
 	for t < len(text) {
-		if steps++; steps > globSteps {
+		if steps++; steps > maxGlobSteps {
 			return false, false
 		}
 		if p < len(pattern) && pattern[p] == '*' {
@@ -64,7 +63,8 @@ func globOne(pattern []byte, c byte) (int, bool) {
 	return 1, pattern[0] == c
 }
 
-// globClass reads a class like [a-z]. One that is not closed ends with the pattern.
+// globClass matches c against a class such as [a-z] and returns the class's length. An unterminated class
+// extends to the end of the pattern.
 func globClass(pattern []byte, c byte) (int, bool) {
 	i := 1
 	not := i < len(pattern) && pattern[i] == '^'

@@ -1,50 +1,50 @@
 package command
 
-// Change is what a command did to one key, for those who are told of it.
+// Change describes a command's effect on one key, for keyspace notifications and client-side cache
+// invalidation.
 type Change struct {
 	Do      *Command
-	Flags   Flag // of its arguments
+	Flags   Flag // the command's options
 	Wrote   bool
-	Missed  bool  // it looked for the key in vain
-	Existed bool  // before the command; also if nobody has looked
-	Exists  bool  // after it
-	Expiry  int64 // after it, by the clock of Env.Now; 0: never
+	Missed  bool  // the command looked up the key and did not find it
+	Existed bool  // the key existed before the command, or was not read
+	Exists  bool  // the key exists after the command
+	Expiry  int64 // expiry after the command, on the clock of Env.Now; 0 means none
 }
 
-// Before is what is remembered of a record, to see what a command does to it.
+// Before is a snapshot of a record's state, from which a Change is computed after the command.
 type Before struct {
 	writes int
-	Live   bool // also if nobody has looked
+	Live   bool // also true if the record was not read
 }
 
-// Before returns what the record is now.
+// Before returns a snapshot of the record's current state.
 func (r *Record) Before() Before { return Before{r.Writes, r.Live || r.Unread && r.Writes == 0} }
 
-// Written reports whether the record was written since.
+// Written reports whether the record has been written since the snapshot.
 func (b Before) Written(r *Record) bool { return r.Writes > b.writes }
 
-// Change returns what the command has done to a record. missed says that it found none.
+// Change returns the command's effect on a record. missed indicates a failed lookup.
 func (c *Command) Change(a *Args, was Before, now *Record, missed bool) Change {
 	return Change{
 		Do: c, Flags: a.Flags, Wrote: was.Written(now), Missed: missed, Existed: was.Live, Exists: now.Live, Expiry: now.Expiry,
 	}
 }
 
-// Matters reports whether anybody can want to know.
+// Notifiable reports whether the change can cause a notification, now or when the key expires.
 func (c *Change) Matters() bool { return c.Wrote || c.Missed || c.Expiry != 0 }
 
-// Changed reports whether the key may have another value or expiry than before. To delete what is
-// not there is a write, but changes nothing.
+// Changed reports whether the key's value or expiry may have changed. Deleting a missing key counts as a
+// write but not as a change.
 func (c *Change) Changed() bool { return c.Wrote && (c.Existed || c.Exists) }
 
-// Event is a keyspace notification. Class is the letter by which notify-keyspace-events turns it
-// on.
+// Event is a keyspace notification. Class is the letter that enables it in notify-keyspace-events.
 type Event struct {
 	Class byte
 	Name  string
 }
 
-// Events of several commands, worded as in Redis. Those of one command are in its row.
+// Events shared by several commands, named as in Redis. Command-specific events are in the Command.
 var (
 	eventNew     = Event{'n', "new"}
 	eventMiss    = Event{'m', "keymiss"}
@@ -52,7 +52,7 @@ var (
 	eventExpire  = Event{'g', "expire"}
 	eventPersist = Event{'g', "persist"}
 	eventEvicted = Event{'e', "evicted"}
-	// EventExpired is what a key has that has expired.
+	// EventExpired is sent when a key expires.
 	EventExpired = Event{'x', "expired"}
 )
 
@@ -78,7 +78,7 @@ func (c *Change) Events(list []Event) []Event {
 		}
 		return append(list, eventDel)
 	}
-	if sets && (!c.Existed || class == 'g') { // RENAME and the like replace the whole key
+	if sets && (!c.Existed || class == 'g') { // RENAME, COPY and MOVE replace the whole key
 		list = append(list, eventNew)
 	}
 	if sets {
@@ -90,7 +90,7 @@ func (c *Change) Events(list []Event) []Event {
 	case c.Flags&Forever != 0:
 		list = append(list, eventPersist)
 	}
-	if !c.Exists { // its time was over already
+	if !c.Exists { // the new expiry was already in the past
 		list = append(list, EventExpired)
 	}
 	return list

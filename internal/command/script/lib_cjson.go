@@ -8,13 +8,15 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
-// null is cjson.null: what stands for null in a decoded text.
+// This file implements the "cjson" library for scripts, except for the decoder.
+
+// null is cjson.null, which represents JSON null in decoded data.
 var null = &lua.Token{Text: "userdata: (nil)"}
 
 const (
 	maxJSONDepth = 1000
-	// A table whose largest index is above sparseFrom, and above sparseRatio times the number of
-	// its elements, is no array.
+	// An array is excessively sparse, and cannot be encoded, if its largest index exceeds both sparseFrom
+	// and sparseRatio times its number of elements.
 	sparseFrom, sparseRatio = 10, 2
 )
 
@@ -24,30 +26,31 @@ var jsonLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 			c.Bad(1, "expected 1 argument")
 		}
 		e := jsonEncoder{c: c}
-		e.value(c.Arg(1), 0)
+		e.encodeValue(c.Arg(1), 0)
 		return c.One(c.String(e.b.String()))
 	},
 	"decode":           decodeJSON,
-	"encode_max_depth": func(c lua.Call) []lua.Value { return depthOf(c, &c.Host.(*run).json.encodeDepth) },
-	"decode_max_depth": func(c lua.Call) []lua.Value { return depthOf(c, &c.Host.(*run).json.decodeDepth) },
+	"encode_max_depth": func(c lua.Call) []lua.Value { return depthSetting(c, &c.Host.(*execution).json.encodeDepth) },
+	"decode_max_depth": func(c lua.Call) []lua.Value { return depthSetting(c, &c.Host.(*execution).json.decodeDepth) },
 	"encode_invalid_numbers": func(c lua.Call) []lua.Value {
-		j := &c.Host.(*run).json
+		j := &c.Host.(*execution).json
 		if len(c.Args) > 0 {
-			j.invalid = c.Arg(1) == true
+			j.allowInvalidNumbers = c.Arg(1) == true
 		}
-		return c.One(j.invalid)
+		return c.One(j.allowInvalidNumbers)
 	},
-	"encode_keep_buffer": func(c lua.Call) []lua.Value { return c.One(c.Arg(1) != false) }, // changes nothing here
+	"encode_keep_buffer": func(c lua.Call) []lua.Value { return c.One(c.Arg(1) != false) }, // no effect
 }, map[string]lua.Value{"null": null})
 
-// jsonSettings are those that a script can change, for itself. In Redis they stay for all.
+// jsonSettings holds the cjson settings. They last for one run, whereas in Redis they persist across
+// scripts.
 type jsonSettings struct {
 	encodeDepth, decodeDepth int
-	invalid                  bool // numbers that JSON does not have are written
+	allowInvalidNumbers      bool // allow encoding NaN and infinities
 }
 
-// depthOf changes the setting if there is an argument, and returns it.
-func depthOf(c lua.Call, depth *int) []lua.Value {
+// depthSetting sets the depth limit if an argument is given, and returns the limit.
+func depthSetting(c lua.Call, depth *int) []lua.Value {
 	if n := c.IntOr(1, *depth); n < 1 || n > maxJSONDepth {
 		c.Bad(1, "expected integer between 1 and %d", maxJSONDepth)
 	} else {
@@ -61,7 +64,7 @@ type jsonEncoder struct {
 	b strings.Builder
 }
 
-func (e *jsonEncoder) value(v lua.Value, depth int) {
+func (e *jsonEncoder) encodeValue(v lua.Value, depth int) {
 	e.c.Spend(1)
 	switch v := v.(type) {
 	case nil:
@@ -69,17 +72,17 @@ func (e *jsonEncoder) value(v lua.Value, depth int) {
 	case bool:
 		e.b.WriteString(strconv.FormatBool(v))
 	case float64:
-		if !e.c.Host.(*run).json.invalid && (math.IsNaN(v) || math.IsInf(v, 0)) {
+		if !e.c.Host.(*execution).json.allowInvalidNumbers && (math.IsNaN(v) || math.IsInf(v, 0)) {
 			e.c.Fail("Cannot serialise number: must not be NaN or Inf")
 		}
 		e.b.WriteString(lua.FormatNumber(v))
 	case string:
-		e.text(v)
+		e.encodeString(v)
 	case *lua.Table:
-		if depth == e.c.Host.(*run).json.encodeDepth {
+		if depth == e.c.Host.(*execution).json.encodeDepth {
 			e.c.Fail("Cannot serialise, excessive depth (%d)", depth+1)
 		}
-		e.table(v, depth+1)
+		e.encodeTable(v, depth+1)
 	default:
 		if v != null {
 			e.c.Fail("Cannot serialise %s: type not supported", lua.TypeName(v))
@@ -88,12 +91,12 @@ func (e *jsonEncoder) value(v lua.Value, depth int) {
 	}
 }
 
-// jsonEscapes are written as cjson does it, with more of them than JSON needs.
+// jsonEscapes matches cjson, which escapes more characters than JSON requires.
 var jsonEscapes = map[byte]string{
 	'"': `\"`, '\\': `\\`, '/': `\/`, '\b': `\b`, '\t': `\t`, '\n': `\n`, '\f': `\f`, '\r': `\r`, 127: `\u007f`,
 }
 
-func (e *jsonEncoder) text(s string) {
+func (e *jsonEncoder) encodeString(s string) {
 	e.c.Take(len(s) + 2)
 	e.c.Spend(len(s) / 16)
 	e.b.WriteByte('"')
@@ -111,15 +114,15 @@ func (e *jsonEncoder) text(s string) {
 	e.b.WriteByte('"')
 }
 
-func (e *jsonEncoder) table(t *lua.Table, depth int) {
+func (e *jsonEncoder) encodeTable(t *lua.Table, depth int) {
 	e.c.Take(2)
-	if n := e.length(t); n > 0 {
+	if n := e.arrayLength(t); n > 0 {
 		e.b.WriteByte('[')
 		for i := 1; i <= n; i++ {
 			if i > 1 {
 				e.b.WriteByte(',')
 			}
-			e.value(t.Index(i), depth)
+			e.encodeValue(t.Index(i), depth)
 		}
 		e.b.WriteByte(']')
 		return
@@ -135,29 +138,29 @@ func (e *jsonEncoder) table(t *lua.Table, depth int) {
 		if !ok {
 			e.c.Fail("Cannot serialise %s: table key must be a number or string", lua.TypeName(k))
 		}
-		e.text(name)
+		e.encodeString(name)
 		e.b.WriteByte(':')
-		e.value(v, depth)
+		e.encodeValue(v, depth)
 		return true
 	})
 	e.b.WriteByte('}')
 }
 
-// length is how many elements the table has if it is an array, else 0.
-func (e *jsonEncoder) length(t *lua.Table) int {
+// arrayLength returns the table's largest index if it is an array, and 0 otherwise.
+func (e *jsonEncoder) arrayLength(t *lua.Table) int {
 	e.c.Spend(t.Size() / 8)
-	most, items := 0, 0
+	maxIndex, items := 0, 0
 	t.Pairs(func(k, _ lua.Value) bool {
 		n, ok := k.(float64)
 		if i := lua.Whole(n); !ok || i < 1 || float64(i) != n {
-			most = 0
+			maxIndex = 0
 			return false
 		}
-		most, items = max(most, lua.Whole(n)), items+1
+		maxIndex, items = max(maxIndex, lua.Whole(n)), items+1
 		return true
 	})
-	if most > sparseFrom && most > items*sparseRatio {
+	if maxIndex > sparseFrom && maxIndex > items*sparseRatio {
 		e.c.Fail("Cannot serialise table: excessively sparse array")
 	}
-	return most
+	return maxIndex
 }

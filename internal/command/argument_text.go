@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// ParseInt reads a 64-bit decimal integer as strictly as Redis does: without a plus sign, spaces,
-// leading zeros or a negative zero.
+// ParseInt parses a 64-bit decimal integer as strictly as Redis does: it rejects a plus sign, spaces,
+// leading zeros and negative zero.
 func ParseInt(b []byte) (int64, bool) {
 	if len(b) == 0 || len(b) > 20 {
 		return 0, false
@@ -28,7 +28,7 @@ func ParseInt(b []byte) (int64, bool) {
 	return int64(u), ok && u <= math.MaxInt64
 }
 
-// Digits reads a number that is nothing but digits.
+// ParseDigits parses an unsigned number that consists only of digits.
 func Digits(b []byte) (u uint64, ok bool) {
 	for _, c := range b {
 		d := uint64(c - '0')
@@ -40,8 +40,8 @@ func Digits(b []byte) (u uint64, ok bool) {
 	return u, true
 }
 
-// EqualFold reports whether b is the word, which must be in lower case. Case does not matter, and b
-// ends at a zero byte as C strings do.
+// EqualFold reports whether b equals word, ignoring ASCII case. word must be lower case. Like a C string, b
+// ends at its first zero byte.
 func EqualFold(b []byte, word string) bool {
 	if len(b) < len(word) || len(b) > len(word) && b[len(word)] != 0 {
 		return false
@@ -54,7 +54,7 @@ func EqualFold(b []byte, word string) bool {
 	return true
 }
 
-// Lower turns an ASCII letter into lower case.
+// Lower converts an ASCII letter to lower case.
 func Lower(c byte) byte {
 	if c >= 'A' && c <= 'Z' {
 		return c + ('a' - 'A')
@@ -62,7 +62,7 @@ func Lower(c byte) byte {
 	return c
 }
 
-// CString cuts b at its first zero byte. Redis reads some arguments as C strings, which end there.
+// CString truncates b at its first zero byte, for arguments that Redis treats as C strings.
 func CString(b []byte) []byte {
 	if zero := bytes.IndexByte(b, 0); zero >= 0 {
 		return b[:zero]
@@ -70,8 +70,8 @@ func CString(b []byte) []byte {
 	return b
 }
 
-// Clip is the beginning of what a client sent, at most n bytes, for an error text.
+// Clip returns at most the first n bytes of a client's argument, for use in an error message.
 func Clip(b []byte, n int) string { return string(CString(b[:min(len(b), max(n, 0))])) }
 
-// textBytes is how many bytes of what a client sent an error text repeats.
-const textBytes = 128
+// maxQuotedArg is the maximum number of bytes of an argument quoted in an error message.
+const maxQuotedArg = 128

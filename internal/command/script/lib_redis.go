@@ -10,16 +10,19 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// globals are the variables that a script finds.
+// This file implements the "redis" library (redis.call and related functions) and the global environment of
+// scripts.
+
+// globals are the global variables available to a script.
 var globals = func() map[string]lua.Value {
 	g := lua.Globals()
 	g["redis"], g["cjson"], g["cmsgpack"], g["struct"], g["bit"] = redisLibrary, jsonLibrary, msgpackLibrary, structLibrary, bitLibrary
-	g["_G"] = everything(g)
+	g["_G"] = globalTable(g)
 	return g
 }()
 
-// everything is the table _G.
-func everything(g map[string]lua.Value) *lua.Table {
+// globalTable builds the _G table.
+func globalTable(g map[string]lua.Value) *lua.Table {
 	all := lua.Library(nil, g)
 	return all.WithMeta(lua.Library(map[string]func(c lua.Call) []lua.Value{
 		"__index": func(c lua.Call) []lua.Value {
@@ -35,37 +38,37 @@ func everything(g map[string]lua.Value) *lua.Table {
 	}, nil))
 }
 
-// version is the release of Redis that scripts are told.
+// version is the Redis version reported to scripts.
 const version, versionNumber = "7.2.5", 0x00070205
 
 var redisLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
-	"call":  func(c lua.Call) []lua.Value { return call(c, true) },
-	"pcall": func(c lua.Call) []lua.Value { return call(c, false) },
+	"call":  func(c lua.Call) []lua.Value { return redisCall(c, true) },
+	"pcall": func(c lua.Call) []lua.Value { return redisCall(c, false) },
 	"acl_check_cmd": func(c lua.Call) []lua.Value {
-		argv, _, text := arguments(c)
-		r := c.Host.(*run)
+		argv, _, text := commandArgs(c)
+		r := c.Host.(*execution)
 		name := ""
 		if text == "" {
-			name, _, _ = find(argv)
+			name, _, _ = lookupCommand(argv)
 		}
 		about := command.Describe(name)
 		if !about.Fits(len(argv)) {
-			fail(c, "ERR Invalid command passed to redis.acl_check_cmd()")
+			raiseError(c, "ERR Invalid command passed to redis.acl_check_cmd()")
 		}
-		why, _ := r.check(name, argv)
-		return c.One(why == acl.Allowed)
+		reason, _ := r.checkACL(name, argv)
+		return c.One(reason == acl.Allowed)
 	},
 	"error_reply": func(c lua.Call) []lua.Value {
-		text := strings.TrimPrefix(text(c), "-")
+		text := strings.TrimPrefix(singleStringArg(c), "-")
 		if !strings.Contains(text, " ") {
 			text = "ERR " + text
 		}
-		return c.One(field("err", text))
+		return c.One(singleFieldTable("err", text))
 	},
-	"status_reply": func(c lua.Call) []lua.Value { return c.One(field("ok", text(c))) },
+	"status_reply": func(c lua.Call) []lua.Value { return c.One(singleFieldTable("ok", singleStringArg(c))) },
 	"sha1hex": func(c lua.Call) []lua.Value {
 		if len(c.Args) != 1 {
-			fail(c, "ERR wrong number of arguments")
+			raiseError(c, "ERR wrong number of arguments")
 		}
 		s := c.Str(1)
 		c.Spend(len(s) / 16)
@@ -73,7 +76,7 @@ var redisLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 	},
 	"log":     logLine,
 	"setresp": setResp,
-	// Nothing depends on these here: a script's writes are always passed on as they are.
+	// These are no-ops: a script's writes are always replicated by their effects, and there is no debugger.
 	"replicate_commands": func(c lua.Call) []lua.Value { return c.One(true) },
 	"set_repl":           func(lua.Call) []lua.Value { return nil },
 	"breakpoint":         func(c lua.Call) []lua.Value { return c.One(false) },
@@ -84,72 +87,72 @@ var redisLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 	"REDIS_VERSION": version, "REDIS_VERSION_NUM": float64(versionNumber),
 })
 
-func field(name, text string) *lua.Table {
+func singleFieldTable(name, text string) *lua.Table {
 	t := &lua.Table{}
 	t.Set(name, text)
 	return t
 }
 
-// fail throws an error of the library itself, which has no place in the script in its text.
-func fail(c lua.Call, text string) { c.Throw(field("err", text)) }
+// raiseError raises a library error, whose text has no source position.
+func raiseError(c lua.Call, text string) { c.Throw(singleFieldTable("err", text)) }
 
-func text(c lua.Call) string {
+func singleStringArg(c lua.Call) string {
 	s, ok := c.Arg(1).(string)
 	if !ok || len(c.Args) != 1 {
-		fail(c, "ERR wrong number or type of arguments")
+		raiseError(c, "ERR wrong number or type of arguments")
 	}
 	return s
 }
 
-// logLine checks the arguments of redis.log and writes nothing: clients must not fill the log.
+// logLine validates the arguments of redis.log but writes nothing, so that clients cannot flood the log.
 func logLine(c lua.Call) []lua.Value {
 	if len(c.Args) < 2 {
-		fail(c, "ERR redis.log() requires two arguments or more.")
+		raiseError(c, "ERR redis.log() requires two arguments or more.")
 	}
 	level, ok := c.Arg(1).(float64)
 	if !ok {
-		fail(c, "ERR First argument must be a number (log level).")
+		raiseError(c, "ERR First argument must be a number (log level).")
 	}
 	if level < 0 || level > 3 {
-		fail(c, "ERR Invalid log level.")
+		raiseError(c, "ERR Invalid log level.")
 	}
 	return nil
 }
 
 func setResp(c lua.Call) []lua.Value {
 	if len(c.Args) != 1 {
-		fail(c, "ERR redis.setresp() requires one argument.")
+		raiseError(c, "ERR redis.setresp() requires one argument.")
 	}
 	n := c.Int(1)
 	if n != 2 && n != 3 {
-		fail(c, "ERR RESP version must be 2 or 3.")
+		raiseError(c, "ERR RESP version must be 2 or 3.")
 	}
-	c.Host.(*run).resp3 = n == 3
+	c.Host.(*execution).resp3 = n == 3
 	return nil
 }
 
-// callSteps is how many operations a command counts as, besides the values that it goes over.
+// callSteps is the base cost of a command in operations, in addition to the cost of the bytes it processes.
 const callSteps = 20
 
-// call is redis.call, which throws errors, or redis.pcall, which returns them.
-func call(c lua.Call, throws bool) []lua.Value {
-	r := c.Host.(*run)
-	argv, bytes, text := arguments(c)
+// redisCall implements redis.call, which raises errors, and redis.pcall, which returns them.
+func redisCall(c lua.Call, throws bool) []lua.Value {
+	r := c.Host.(*execution)
+	argv, bytes, text := commandArgs(c)
 	var v *lua.Table
 	if text != "" {
-		v = field("err", text)
+		v = singleFieldTable("err", text)
 	} else {
 		if r.call.Watched {
 			r.call.Done = append(r.call.Done, Done{r.db, argv})
 		}
-		answer, size := r.do(argv)
+		reply, size := r.runCommand(argv)
 		c.Spend(callSteps + (bytes+size)/64)
-		c.Take(len(answer.Bytes))
-		r.hits, r.miss = r.hits+answer.Hits, r.miss+answer.Misses
-		if answer.Kind != command.Error {
-			return c.One(r.value(&answer))
+		c.Take(len(reply.Bytes))
+		r.hits, r.misses = r.hits+reply.Hits, r.misses+reply.Misses
+		if reply.Kind != command.Error {
+			return c.One(r.toLua(&reply))
 		}
-		v = counted(answer.Text + string(answer.Bytes))
+		v = commandError(reply.Text + string(reply.Bytes))
 	}
 	if throws {
 		c.Throw(v)
@@ -157,15 +160,15 @@ func call(c lua.Call, throws bool) []lua.Value {
 	return c.One(v)
 }
 
-// arguments are those of a command. text says what is wrong with them, or is "".
-func arguments(c lua.Call) (argv [][]byte, bytes int, text string) {
+// commandArgs converts the Lua arguments to command arguments. text is an error reply, or "".
+func commandArgs(c lua.Call) (argv [][]byte, bytes int, text string) {
 	argv = make([][]byte, len(c.Args))
 	for i, v := range c.Args {
 		switch v := v.(type) {
 		case string:
 			argv[i] = []byte(v)
 		case float64:
-			argv[i] = []byte(exact(v))
+			argv[i] = []byte(formatExact(v))
 		default:
 			text = "ERR Lua redis lib command arguments must be strings or integers"
 		}
@@ -186,29 +189,30 @@ var byName = func() map[string]*command.Command {
 	return m
 }()
 
-// do runs a command and counts it. size is how many bytes of values it has gone over.
-func (r *run) do(argv [][]byte) (answer command.Reply, size int) {
-	name, own, c := find(argv)
-	refusal := r.refusal(name, own, c, argv)
+// runCommand runs a command and updates the statistics. size is the number of value bytes that it
+// processed.
+func (r *execution) runCommand(argv [][]byte) (reply command.Reply, size int) {
+	name, own, c := lookupCommand(argv)
+	rejection := r.rejection(name, own, c, argv)
 	switch {
-	case refusal != "":
-		answer = command.Reply{Kind: command.Error, Text: refusal}
+	case rejection != "":
+		reply = command.Reply{Kind: command.Error, Text: rejection}
 	case own != nil:
-		answer = own.run(r, argv)
+		reply = own.run(r, argv)
 	default:
 		r.wrote = r.wrote || c.Writes()
-		answer, size = r.store.Do(c, argv, r.db)
+		reply, size = r.store.Do(c, argv, r.db)
 	}
-	r.call.Counts.add(name, refusal != "", &answer)
-	return answer, size
+	r.call.Counts.add(name, rejection != "", &reply)
+	return reply, size
 }
 
-// find looks up a command, one of which own and c has. Both are nil if scripts can't call it, and
-// name is "" if there is no such command.
-func find(argv [][]byte) (name string, own *ownCommand, c *command.Command) {
+// lookupCommand resolves argv to either a keyless command (own) or a key command (c). Both are nil if
+// scripts cannot call the command, and name is "" if it does not exist.
+func lookupCommand(argv [][]byte) (name string, own *keylessCommand, c *command.Command) {
 	known := func(name string) bool { return command.Describe(name).Arity != 0 }
 	name = strings.ToLower(string(argv[0]))
-	if own, c = ownCommands[name], byName[name]; own != nil || c != nil {
+	if own, c = keylessCommands[name], byName[name]; own != nil || c != nil {
 		return name, own, c
 	}
 	if len(argv) > 1 {
@@ -222,24 +226,25 @@ func find(argv [][]byte) (name string, own *ownCommand, c *command.Command) {
 	return name, nil, nil
 }
 
-// refusal is the error for a command that must not run, or "".
-func (r *run) refusal(name string, own *ownCommand, c *command.Command, argv [][]byte) string {
+// rejection returns the error reply if the command must not run, or "".
+func (r *execution) rejection(name string, own *keylessCommand, c *command.Command, argv [][]byte) string {
 	switch args := len(argv); {
 	case name == "":
 		return "ERR Unknown Redis command called from script" + command.StringsOnly
-	case own == nil && c == nil, c == command.Watch, name == "lcs": // which takes long for short values
+	// LCS is excluded because it is slow even for short values
+	case own == nil && c == nil, c == command.Watch, name == "lcs":
 		return "ERR This Redis command is not allowed from script"
-	case own != nil && (args < own.least || args > own.most), c != nil && !c.Fits(args):
+	case own != nil && (args < own.minArgs || args > own.maxArgs), c != nil && !c.Fits(args):
 		return "ERR Wrong number of args calling Redis command from script"
 	}
-	if why, object := r.check(name, argv); why != acl.Allowed {
-		r.call.Denied = append(r.call.Denied, Denied{why, object})
-		return "ERR The user executing the script " + denials[why]
+	if reason, object := r.checkACL(name, argv); reason != acl.Allowed {
+		r.call.Denied = append(r.call.Denied, Denied{reason, object})
+		return "ERR The user executing the script " + denials[reason]
 	}
 	switch {
 	case (own != nil && own.writes || c != nil && c.Writes()) && !r.call.Writes():
 		return "ERR Write commands are not allowed from read-only scripts."
-	case c != nil && c.Grows() && r.call.Full && !r.call.Script.whenFull && !r.wrote:
+	case c != nil && c.Grows() && r.call.Full && !r.call.Script.allowOOM && !r.wrote:
 		return fault.MaxMemory
 	}
 	return ""
@@ -252,8 +257,8 @@ var denials = [...]string{
 	acl.DeniedChannel: "can't publish to the channel mentioned in the command",
 }
 
-// check compares a command with the rights of the script's user.
-func (r *run) check(name string, argv [][]byte) (why acl.Reason, object string) {
+// checkACL checks a command against the permissions of the script's user.
+func (r *execution) checkACL(name string, argv [][]byte) (reason acl.Reason, object string) {
 	if r.call.User == nil {
 		return acl.Allowed, ""
 	}
@@ -261,15 +266,15 @@ func (r *run) check(name string, argv [][]byte) (why acl.Reason, object string) 
 	return r.call.User.Check(name, &about, argv)
 }
 
-// ownCommand is a command that is not about keys.
-type ownCommand struct {
-	least, most int // arguments, the name included
-	writes      bool
-	run         func(r *run, argv [][]byte) command.Reply
+// keylessCommand is a command without keys, which this package implements itself.
+type keylessCommand struct {
+	minArgs, maxArgs int // argument counts, including the name
+	writes           bool
+	run              func(r *execution, argv [][]byte) command.Reply
 }
 
-var ownCommands = map[string]*ownCommand{
-	"ping": {1, 2, false, func(_ *run, argv [][]byte) command.Reply {
+var keylessCommands = map[string]*keylessCommand{
+	"ping": {1, 2, false, func(_ *execution, argv [][]byte) command.Reply {
 		if len(argv) == 2 {
 			return command.Reply{Kind: command.Bulk, Bytes: argv[1]}
 		}
@@ -277,10 +282,10 @@ var ownCommands = map[string]*ownCommand{
 	}},
 	"publish":  {3, 3, true, publish},
 	"spublish": {3, 3, true, publish},
-	"echo": {2, 2, false, func(_ *run, argv [][]byte) command.Reply {
+	"echo": {2, 2, false, func(_ *execution, argv [][]byte) command.Reply {
 		return command.Reply{Kind: command.Bulk, Bytes: argv[1]}
 	}},
-	"time": {1, 1, false, func(r *run, _ [][]byte) command.Reply {
+	"time": {1, 1, false, func(r *execution, _ [][]byte) command.Reply {
 		var both command.Folded
 		ms := r.store.Wall()
 		for _, n := range []int64{ms / 1000, ms % 1000 * 1000} {
@@ -288,7 +293,7 @@ var ownCommands = map[string]*ownCommand{
 		}
 		return both.Reply
 	}},
-	"select": {2, 2, false, func(r *run, argv [][]byte) command.Reply {
+	"select": {2, 2, false, func(r *execution, argv [][]byte) command.Reply {
 		n, ok := command.ParseInt(argv[1])
 		switch {
 		case !ok:
@@ -299,11 +304,11 @@ var ownCommands = map[string]*ownCommand{
 		r.db = kv.DB(n)
 		return command.Reply{Kind: command.OK}
 	}},
-	"flushdb": {1, 2, true, func(r *run, _ [][]byte) command.Reply {
+	"flushdb": {1, 2, true, func(r *execution, _ [][]byte) command.Reply {
 		r.store.Empty(r.db)
 		return command.Reply{Kind: command.OK}
 	}},
-	"flushall": {1, 2, true, func(r *run, _ [][]byte) command.Reply {
+	"flushall": {1, 2, true, func(r *execution, _ [][]byte) command.Reply {
 		for db := range r.store.Databases() {
 			r.store.Empty(kv.DB(db))
 		}
@@ -311,13 +316,13 @@ var ownCommands = map[string]*ownCommand{
 	}},
 }
 
-// publish notes a message. It is sent once the script has ended: until then it may have to begin
-// again.
-func publish(r *run, argv [][]byte) command.Reply {
-	answer := command.Reply{Kind: command.Int}
+// publish queues a message. Messages are delivered only after the script ends, because the script may have
+// to be restarted.
+func publish(r *execution, argv [][]byte) command.Reply {
+	reply := command.Reply{Kind: command.Int}
 	if r.call.Receivers != nil {
-		answer.N = int64(r.call.Receivers(len(argv[0]) == len("spublish"), argv[1]))
+		reply.N = int64(r.call.Receivers(len(argv[0]) == len("spublish"), argv[1]))
 	}
 	r.call.Messages = append(r.call.Messages, argv)
-	return answer
+	return reply
 }

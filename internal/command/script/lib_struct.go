@@ -10,17 +10,18 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
+// structLibrary is the "struct" library, which packs and unpacks binary data for scripts.
 var structLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 	"pack": packStruct, "unpack": unpackStruct, "size": sizeOfStruct,
 }, nil)
 
-// structFormat reads the options of a format one after the other.
+// structFormat iterates over the options of a format string.
 type structFormat struct {
-	c     lua.Call
-	text  string
-	big   bool
-	align int
-	at    int // bytes so far
+	c         lua.Call
+	text      string
+	bigEndian bool
+	align     int
+	pos       int // current offset in the data
 }
 
 const maxIntBytes = 32
@@ -29,9 +30,9 @@ func newStructFormat(c lua.Call) *structFormat {
 	return &structFormat{c: c, text: c.Str(1), align: 1}
 }
 
-// next returns the next option that stands for bytes, their number, and how many zeros come before
-// them. At the end the option is 0.
-func (f *structFormat) next() (option byte, size, zeros int) {
+// next returns the next data option, its size in bytes, and the alignment padding before it. At the end,
+// option is 0.
+func (f *structFormat) next() (option byte, size, padding int) {
 	for f.text != "" {
 		f.c.Spend(1)
 		option, f.text = f.text[0], f.text[1:]
@@ -47,28 +48,28 @@ func (f *structFormat) next() (option byte, size, zeros int) {
 		case 's':
 			return option, 0, 0
 		case 'c':
-			return option, f.number(1), 0
+			return option, f.parseCount(1), 0
 		case 'i', 'I':
-			if size = f.number(4); size > maxIntBytes {
+			if size = f.parseCount(4); size > maxIntBytes {
 				f.c.Fail("integral size %d is larger than limit of %d", size, maxIntBytes)
 			}
 		default:
-			f.control(option)
+			f.applyControl(option)
 			continue
 		}
 		if to := min(size, f.align); to > 1 {
-			zeros = (to - f.at&(to-1)) & (to - 1)
+			padding = (to - f.pos&(to-1)) & (to - 1)
 		}
-		return option, size, zeros
+		return option, size, padding
 	}
 	return 0, 0, 0
 }
 
-// number reads the number behind an option.
-func (f *structFormat) number(otherwise int) int {
+// parseCount parses the number that follows an option, or returns fallback if there is none.
+func (f *structFormat) parseCount(fallback int) int {
 	rest := strings.TrimLeft(f.text, "0123456789")
 	if len(rest) == len(f.text) {
-		return otherwise
+		return fallback
 	}
 	n := 0
 	for _, d := range f.text[:len(f.text)-len(rest)] {
@@ -80,13 +81,13 @@ func (f *structFormat) number(otherwise int) int {
 	return n
 }
 
-func (f *structFormat) control(option byte) {
+func (f *structFormat) applyControl(option byte) {
 	switch option {
 	case ' ':
 	case '>', '<':
-		f.big = option == '>'
+		f.bigEndian = option == '>'
 	case '!':
-		if f.align = f.number(8); bits.OnesCount(uint(f.align)) != 1 {
+		if f.align = f.parseCount(8); bits.OnesCount(uint(f.align)) != 1 {
 			f.c.Fail("alignment %d is not a power of 2", f.align)
 		}
 	default:
@@ -99,20 +100,20 @@ func packStruct(c lua.Call) []lua.Value {
 	var b []byte
 	arg := 2
 	for {
-		option, size, zeros := f.next()
+		option, size, padding := f.next()
 		if option == 0 {
 			return c.One(c.String(string(b)))
 		}
-		c.Take(zeros + size)
-		b = append(b, make([]byte, zeros)...)
+		c.Take(padding + size)
+		b = append(b, make([]byte, padding)...)
 		switch option {
 		case 'x':
 			b = append(b, 0)
 			arg--
 		case 'f':
-			b = append(b, f.order(binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(c.Num(arg)))))...)
+			b = append(b, f.applyByteOrder(binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(c.Num(arg)))))...)
 		case 'd':
-			b = append(b, f.order(binary.LittleEndian.AppendUint64(nil, math.Float64bits(c.Num(arg))))...)
+			b = append(b, f.applyByteOrder(binary.LittleEndian.AppendUint64(nil, math.Float64bits(c.Num(arg))))...)
 		case 'c', 's':
 			s := c.Str(arg)
 			if size == 0 {
@@ -126,15 +127,15 @@ func packStruct(c lua.Call) []lua.Value {
 				b = append(b, 0)
 			}
 		default:
-			b = append(b, f.order(integer(c.Num(arg), size))...)
+			b = append(b, f.applyByteOrder(encodeInteger(c.Num(arg), size))...)
 		}
 		arg++
-		f.at = len(b)
+		f.pos = len(b)
 	}
 }
 
-// integer is a whole number in so many bytes, the lowest first.
-func integer(n float64, size int) []byte {
+// encodeInteger encodes n as a little-endian integer of size bytes.
+func encodeInteger(n float64, size int) []byte {
 	v := int64(lua.Whole(n))
 	if n >= 1<<63 && n < 1<<64 {
 		v = int64(uint64(n))
@@ -147,9 +148,9 @@ func integer(n float64, size int) []byte {
 	return b
 }
 
-// order turns bytes from the lowest first into the order of the format, and back.
-func (f *structFormat) order(b []byte) []byte {
-	if f.big {
+// applyByteOrder converts b in place between little-endian and the format's byte order.
+func (f *structFormat) applyByteOrder(b []byte) []byte {
+	if f.bigEndian {
 		slices.Reverse(b)
 	}
 	return b
@@ -157,29 +158,29 @@ func (f *structFormat) order(b []byte) []byte {
 
 func unpackStruct(c lua.Call) []lua.Value {
 	f, data := newStructFormat(c), c.Str(2)
-	if f.at = c.IntOr(3, 1) - 1; f.at < 0 {
+	if f.pos = c.IntOr(3, 1) - 1; f.pos < 0 {
 		c.Bad(3, "offset must be 1 or greater")
 	}
 	var list []lua.Value
 	for {
-		option, size, zeros := f.next()
+		option, size, padding := f.next()
 		if option == 0 {
-			return append(list, float64(f.at+1))
+			return append(list, float64(f.pos+1))
 		}
-		f.at += zeros
-		if f.at > len(data) || size > len(data)-f.at {
+		f.pos += padding
+		if f.pos > len(data) || size > len(data)-f.pos {
 			c.Bad(2, "data string too short")
 		}
 		switch option {
 		case 'x':
-			f.at++
+			f.pos++
 			continue
 		case 's':
-			if size = strings.IndexByte(data[f.at:], 0); size < 0 {
+			if size = strings.IndexByte(data[f.pos:], 0); size < 0 {
 				c.Fail("unfinished string in data")
 			}
-			list = append(list, c.String(data[f.at:f.at+size]))
-			f.at += size + 1
+			list = append(list, c.String(data[f.pos:f.pos+size]))
+			f.pos += size + 1
 			continue
 		case 'c':
 			if size == 0 {
@@ -192,21 +193,21 @@ func unpackStruct(c lua.Call) []lua.Value {
 					c.Fail("format 'c0' needs a previous size")
 				}
 				list = list[:len(list)-1]
-				if size = lua.Whole(before); size < 0 || size > len(data)-f.at {
+				if size = lua.Whole(before); size < 0 || size > len(data)-f.pos {
 					c.Bad(2, "data string too short")
 				}
 			}
-			list = append(list, c.String(data[f.at:f.at+size]))
+			list = append(list, c.String(data[f.pos:f.pos+size]))
 		default:
-			list = append(list, f.number64(option, []byte(data[f.at:f.at+size])))
+			list = append(list, f.decodeNumber(option, []byte(data[f.pos:f.pos+size])))
 		}
-		f.at += size
+		f.pos += size
 	}
 }
 
-// number64 decodes a number.
-func (f *structFormat) number64(option byte, b []byte) float64 {
-	b = f.order(b)
+// decodeNumber decodes an integer or floating-point field.
+func (f *structFormat) decodeNumber(option byte, b []byte) float64 {
+	b = f.applyByteOrder(b)
 	switch option {
 	case 'f':
 		return float64(math.Float32frombits(binary.LittleEndian.Uint32(b)))
@@ -227,15 +228,15 @@ func (f *structFormat) number64(option byte, b []byte) float64 {
 func sizeOfStruct(c lua.Call) []lua.Value {
 	f := newStructFormat(c)
 	for {
-		option, size, zeros := f.next()
+		option, size, padding := f.next()
 		switch {
 		case option == 0:
-			return c.One(float64(f.at))
+			return c.One(float64(f.pos))
 		case option == 's':
 			c.Bad(1, "variable-size format in 'size'")
 		case option == 'c' && size == 0:
 			c.Bad(1, "variable-length format in 'size'")
 		}
-		f.at += zeros + size
+		f.pos += padding + size
 	}
 }

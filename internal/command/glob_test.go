@@ -21,7 +21,7 @@ func TestMatch(t *testing.T) {
 	}
 }
 
-// FuzzMatch: the matcher of patterns agrees with its plain twin.
+// FuzzMatch compares Match with referenceMatch.
 func FuzzMatch(f *testing.F) {
 	f.Add([]byte("a*[^b-c]\\?"), []byte("abc?"))
 	f.Add([]byte("[z-a"), []byte("["))
@@ -29,15 +29,15 @@ func FuzzMatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, pattern, text []byte) {
 		match, ok := Match(pattern, text)
 		if len(pattern)*len(text) < 1000 {
-			if want := plainGlob(pattern, text); !ok || match != want {
+			if want := referenceMatch(pattern, text); !ok || match != want {
 				t.Fatalf("%q matches %q: %v %v, want %v", pattern, text, match, ok, want)
 			}
 		}
 	})
 }
 
-// plainGlob is a slow and obviously correct twin of Match. It tries every length for every star.
-func plainGlob(pattern, text []byte) bool {
+// referenceMatch is a slow but obviously correct version of Match. It tries every length for every star.
+func referenceMatch(pattern, text []byte) bool {
 	if len(text) == 0 {
 		return len(pattern) == 0 || string(pattern) == "*"
 	}

@@ -1,0 +1,128 @@
+package command
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Metadata describes a command for COMMAND INFO and COMMAND DOCS. It also drives arity checks and key
+// extraction.
+type About struct {
+	Arity int    // number of arguments, including the name; if negative, the negated minimum
+	Flags string // space-separated
+	First int    // index of the first key; 0: no keys
+	Last  int    // index of the last key; negative: counted from the end
+	Step  int    // distance from one key to the next
+
+	// Spec holds the flags of each key specification: space-separated, with | between specifications. Notes
+	// is an optional remark on them.
+	Spec, Notes                       string
+	ACL, Tips                         string // space-separated ACL categories and command tips
+	Since, Group, Summary, Complexity string
+
+	Args []Arg
+}
+
+// Arg is an argument in the syntax of a command.
+type Arg struct {
+	Name  string
+	Type  string // "oneof" and "block" have nested arguments; a "pure-token" consists only of its token
+	Token string // keyword that precedes the argument
+	Flags string // space-separated: optional, multiple, multiple_token
+	Key   int    // for type "key": index of its key specification
+	Of    []Arg  // nested arguments
+}
+
+// Has reports whether the argument has the flag.
+func (a *Arg) Has(flag string) bool { return hasWord(a.Flags, flag) }
+
+// Describe returns the metadata of a command, or of a subcommand such as "client|list". It returns the zero
+// value for an unknown name.
+func Describe(name string) About {
+	if a, ok := redis[name]; ok {
+		return a
+	}
+	return extensions[name]
+}
+
+// AcceptsArgCount reports whether n arguments, including the name, satisfy the arity. It is false for an
+// unknown command.
+func (a *About) Fits(n int) bool {
+	if a.Arity < 0 {
+		return n >= -a.Arity
+	}
+	return n == a.Arity
+}
+
+// LastKey returns the index of the last key, given n arguments.
+func (a *About) LastKey(n int) int {
+	if a.Last < 0 {
+		return n + a.Last
+	}
+	return a.Last
+}
+
+// Syntax formats the arguments in the notation of Redis' documentation: key value [NX|XX].
+func (a *About) Syntax() string { return syntax(a.Args, " ") }
+
+func syntax(args []Arg, between string) string {
+	text := ""
+	for i := range args {
+		if i > 0 {
+			text += between
+		}
+		text += args[i].syntax()
+	}
+	return text
+}
+
+func (a *Arg) syntax() string {
+	text := a.Name
+	switch a.Type {
+	case "pure-token":
+		text = ""
+	case "oneof":
+		text = syntax(a.Of, "|")
+	case "block":
+		text = syntax(a.Of, " ")
+	}
+	text = strings.TrimSpace(a.Token + " " + text)
+	switch {
+	case !a.Has("multiple"):
+	case strings.Contains(text, "|"):
+		text = "(" + text + ") ..."
+	default:
+		text += " [" + strings.TrimPrefix(text, a.onceOnlyPrefix()) + " ...]"
+	}
+	if a.Has("optional") {
+		return "[" + text + "]"
+	}
+	return text
+}
+
+// onceOnlyPrefix returns the leading token of a repeatable argument if the token itself is not repeated.
+func (a *Arg) onceOnlyPrefix() string {
+	if a.Token == "" || a.Has("multiple_token") {
+		return ""
+	}
+	return a.Token + " "
+}
+
+// Names returns the names of all commands and subcommands, sorted.
+func Names() []string { return names }
+
+// Subcommands returns the full names of a command's subcommands.
+func Parts(name string) []string { return subcommands[name] }
+
+var names, subcommands = func() (names []string, parts map[string][]string) {
+	names = slices.Sorted(maps.Keys(redis))
+	names = slices.Compact(slices.Sorted(slices.Values(append(names, slices.Collect(maps.Keys(extensions))...))))
+	parts = map[string][]string{}
+	for _, name := range names {
+		if parent, _, is := strings.Cut(name, "|"); is {
+			parts[parent] = append(parts[parent], name)
+		}
+	}
+	return names, parts
+}()

@@ -1,0 +1,71 @@
+package script
+
+import (
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/script/lua"
+)
+
+// Stats holds the INFO statistics for the commands that a script called.
+type Counts struct {
+	Commands map[string]Tally // by command name, such as "get" or "client|list"
+	// Errors counts error replies by prefix. An error that the script passes on as its own reply is
+	// excluded, because it is counted with that reply.
+	Errors map[string]int64
+}
+
+// CommandStats counts a command's executions, failed executions and rejections.
+type Tally struct{ Calls, Failed, Rejected int64 }
+
+// add counts a command. name is "" for an unknown command.
+func (c *Counts) add(name string, rejected bool, reply *command.Reply) {
+	if c.Commands == nil {
+		c.Commands = map[string]Tally{}
+	}
+	t := c.Commands[name]
+	switch {
+	case rejected:
+		t.Rejected++
+	case reply.Kind == command.Error:
+		t.Failed++
+		fallthrough
+	default:
+		t.Calls++
+	}
+	c.Commands[name] = t
+	if reply.Kind == command.Error {
+		if c.Errors == nil {
+			c.Errors = map[string]int64{}
+		}
+		c.Errors[firstWord(reply.Text+string(reply.Bytes))]++
+	}
+}
+
+func firstWord(text string) string {
+	word, _, _ := strings.Cut(text, " ")
+	return word
+}
+
+// countedField marks, as in Redis, an error table that came from a command and has already been counted.
+const countedField = "ignore_error_stats_update"
+
+// commandError returns the Lua table for a command's error reply.
+func commandError(text string) *lua.Table {
+	t := singleFieldTable("err", text)
+	t.Set(countedField, true)
+	return t
+}
+
+// uncountReturnedError removes v from the error counts if it is a command's error that the script returns
+// or raises.
+func (c *Counts) uncountReturnedError(v lua.Value) {
+	t, ok := v.(*lua.Table)
+	if !ok || t.Get(countedField) != true {
+		return
+	}
+	text, _ := t.Get("err").(string)
+	if word := firstWord(text); c.Errors[word] > 0 {
+		c.Errors[word]--
+	}
+}

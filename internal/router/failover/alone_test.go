@@ -47,9 +47,9 @@ func TestStalePairIsFenced(t *testing.T) {
 		s.start(n)
 	}
 	for _, n := range []int{a, b} {
-		must(t, testbed.Until(t.Context(), patience, "the stale router is fenced", func(context.Context) (bool, string) {
-			why := fmt.Sprint(s.routers[n].Healthy())
-			return strings.Contains(why, fmt.Sprintf("router %d has continued the store with --alone", last)), why
+		must(t, testbed.Until(t.Context(), waitTimeout, "the stale router is fenced", func(context.Context) (bool, string) {
+			reason := fmt.Sprint(s.routers[n].Healthy())
+			return strings.Contains(reason, fmt.Sprintf("router %d has continued the store with --alone", last)), reason
 		}))
 	}
 	c := redis.NewClient(&redis.Options{Addr: s.cfg[a].Router.Clients, MaxRetries: -1, DialerRetries: 1, DisableIdentity: true})
@@ -59,7 +59,8 @@ func TestStalePairIsFenced(t *testing.T) {
 	}
 }
 
-// A follower is started with --alone --adopt by mistake. No server accepts it, so it leaves the others alone.
+// A follower is started with --alone --adopt by mistake. No server accepts it, so it does not fence the
+// others.
 func TestMistakenAloneFencesNoRouter(t *testing.T) {
 	s := start(t)
 	lead := s.leader()

@@ -1,5 +1,5 @@
-// Package failover owns a router that is one of three.
+// Package failover runs a router as one member of a three-node raft group.
 //
-// While it leads, a router.Router runs on the rows of its volume. While it follows, it passes the bytes
-// of clients on to who leads. A lead is lost as by kill -9: nothing of it is used again.
+// The leader runs a router.Router, the "core", on the replicated journal. Followers proxy client
+// connections to it. Losing leadership discards the core, as kill -9 would: none of its state is reused.
 package failover

@@ -21,7 +21,7 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 	c := s.client(lead)
 	must(t, c.Set(t.Context(), "key", "value", ttl).Err())
 	set := time.Now()
-	must(t, testbed.Until(t.Context(), patience, "the entry is old", func(ctx context.Context) (bool, string) {
+	must(t, testbed.Until(t.Context(), waitTimeout, "the entry is old", func(ctx context.Context) (bool, string) {
 		left := c.PTTL(ctx, "key").Val()
 		return left > 0 && left < ttl-downtime, fmt.Sprint(left)
 	}))
@@ -34,7 +34,7 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 		return nil
 	})
 	s.await("the router follows", func(context.Context) error {
-		if state := s.routers[lead].list()[next].State; state != "follows" {
+		if state := s.routers[lead].listRouters()[next].State; state != "follows" {
 			return fmt.Errorf("it is %s", state)
 		}
 		return nil
@@ -42,9 +42,9 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 	s.routers[lead].Lose() // an orderly handover would write the current time to the log
 	s.routers[lead].member.TransferLeadership(next)
 	s.handOver(next)
-	s.has(next, "key", "value")
-	most := ttl - time.Since(set)
-	if left, err := s.client(next).PTTL(t.Context(), "key").Result(); err != nil || left > most+downtime/4 {
-		t.Errorf("the TTL is %v, want at most %v: %v", left, most, err)
+	s.wantValue(next, "key", "value")
+	maxTTL := ttl - time.Since(set)
+	if left, err := s.client(next).PTTL(t.Context(), "key").Result(); err != nil || left > maxTTL+downtime/4 {
+		t.Errorf("the TTL is %v, want at most %v: %v", left, maxTTL, err)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// list returns the leader's view of the group.
-func (r *Router) list() (list []resp.Router) {
+// listRouters returns the leader's view of the group's members.
+func (r *Router) listRouters() (list []resp.Router) {
 	for n, p := range r.member.View().Progress {
 		one := resp.Router{State: "follows", Lacks: max(0, p.Lacks), Syncs: -1}
 		switch {
@@ -31,13 +31,14 @@ func (r *Router) list() (list []resp.Router) {
 	return list
 }
 
-// yield hands the lead over once clients have their answers.
-func (l *lead) yield(to int) (why string) {
-	switch state := l.r.list()[to].State; state {
+// requestTransfer starts a graceful leadership transfer, in which clients get their pending replies first.
+// It returns the reason if the target cannot become the leader now, or "".
+func (l *leadership) requestTransfer(to int) (reason string) {
+	switch state := l.r.listRouters()[to].State; state {
 	case "leads":
 		return ""
 	case "follows":
-		go l.finish(to)
+		go l.drainAndTransfer(to)
 		return ""
 	default:
 		return fmt.Sprintf("router %d is %s", to, state)

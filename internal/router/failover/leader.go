@@ -14,57 +14,58 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftnode"
 )
 
-// lead is a time in which this router leads.
-type lead struct {
-	r        *Router
-	epoch    uint64
-	core     *router.Router
-	registry *prometheus.Registry // of the core
-	servers  *chanListener
-	clients  [raftnode.Ports]*chanListener
-	serves   atomic.Bool
-	since    time.Time // it serves
+// leadership is one term of this router as leader, with the core that runs in it.
+type leadership struct {
+	r            *Router
+	epoch        uint64
+	core         *router.Router
+	registry     *prometheus.Registry // the core's metrics
+	servers      *chanListener
+	clients      [raftnode.Ports]*chanListener
+	serving      atomic.Bool
+	servingSince time.Time // when the core started serving
 
-	stay  context.Context // ends when the core is to end
-	leave context.CancelFunc
-	over  context.Context // ends when the log takes nothing more
-	lose  context.CancelFunc
-	ended chan struct{} // closed when nothing is left
+	runCtx   context.Context // canceled when the core must stop
+	stopCore context.CancelFunc
+	logCtx   context.Context // canceled when the raft log accepts no more steps of this core
+	closeLog context.CancelFunc
+	ended    chan struct{} // closed when the core has stopped and released everything
 
-	steps  uint64 // of the journal's committer
+	steps  uint64 // number of the last proposed step; owned by the journal's committer
 	synced chan uint64
 
-	beats uint64               // of the port for clients, which asks for one at a time
-	asked atomic.Pointer[beat] // the latest
+	rounds    uint64                         // number of the last ReadIndex round; owned by the client port, which runs one at a time
+	lastRound atomic.Pointer[readIndexRound] // the latest round
 }
 
-// beat is a question to the other routers: does this one still lead?
-type beat struct {
-	n     uint64
-	began time.Time
-	yes   func()
+// readIndexRound is a request for a quorum to confirm that this router is still the leader.
+type readIndexRound struct {
+	n         uint64
+	began     time.Time
+	confirmed func()
 }
 
-// silenceMillis is when servers leave a leader that is silent: the others need as long to elect another one.
+// silenceMillis is how long servers wait for a silent leader before they disconnect. It equals the minimum
+// election timeout.
 const silenceMillis = 1000
 
-// Lead implements raftnode.Core.
+// StartLeading implements raftnode.Core.
 func (r *Router) Lead(epoch uint64) {
-	l := &lead{
-		r: r, epoch: epoch, registry: prometheus.NewRegistry(), servers: newHanded(r.door.Addr()),
+	l := &leadership{
+		r: r, epoch: epoch, registry: prometheus.NewRegistry(), servers: newChanListener(r.serverPort.Addr()),
 		ended: make(chan struct{}), synced: make(chan uint64, 1),
 	}
 	for port := range r.ports {
-		l.clients[port] = newHanded(r.ports[port].addr)
+		l.clients[port] = newChanListener(r.ports[port].addr)
 	}
-	l.over, l.lose = context.WithCancel(context.Background())
-	l.stay, l.leave = context.WithCancel(l.over)
+	l.logCtx, l.closeLog = context.WithCancel(context.Background())
+	l.runCtx, l.stopCore = context.WithCancel(l.logCtx)
 	cfg := r.cfg.Router
-	cfg.Certificates = r.certs               // files that have become unreadable since the start must not prevent a takeover
-	cfg.Metrics, cfg.Log = l.registry, r.log // which limits the lines of all leads together
+	cfg.Certificates = r.certs               // files that have become unreadable since the start must not prevent a failover
+	cfg.Metrics, cfg.Log = l.registry, r.log // one log rate limit covers all leaderships
 	cfg.Core.SilenceMillis = min(cfg.Core.AwayMillis, max(silenceMillis, 2*cfg.Core.HeartbeatMillis))
 	cfg.Lead = &router.Lead{
-		Epoch: epoch, Journal: r.journal, Commit: l.commit, Beat: l.beat, Routers: r.list, Yield: l.yield,
+		Epoch: epoch, Journal: r.journal, Commit: l.commit, Beat: l.startReadIndex, Routers: r.listRouters, Yield: l.requestTransfer,
 		Room:    func() int64 { return r.member.View().Room },
 		Servers: l.servers, Clients: l.clients[raftnode.Clear], Secured: l.clients[raftnode.TLS],
 	}
@@ -73,38 +74,38 @@ func (r *Router) Lead(epoch uint64) {
 	before := r.mu.lead
 	r.mu.lead = l
 	r.mu.Unlock()
-	r.metrics.takeovers.Inc()
+	r.metrics.failovers.Inc()
 	r.log.Info("this router leads", zap.Uint64("epoch", epoch))
 	go l.run(before)
 }
 
-// run has the core serve until the lead is over.
-func (l *lead) run(before *lead) {
+// run starts the core, and serves until the leadership ends.
+func (l *leadership) run(before *leadership) {
 	defer close(l.ended)
-	err := l.awaitEnd(before)
+	err := l.awaitPrevious(before)
 	if err == nil {
 		err = l.r.journal.Led(l.epoch)
 	}
 	if err == nil {
-		err = l.core.Start(l.stay)
+		err = l.core.Start(l.runCtx)
 	}
 	if err == nil {
-		l.since = time.Now()
-		l.serves.Store(true)
-		l.r.tell()
+		l.servingSince = time.Now()
+		l.serving.Store(true)
+		l.r.notifyLeaderChange()
 		l.r.tasks.Go(l.feedWatchdog)
-		err = l.core.Wait(l.stay)
-		l.serves.Store(false)
+		err = l.core.Wait(l.runCtx)
+		l.serving.Store(false)
 	}
 	switch {
-	case l.stay.Err() != nil, errors.Is(err, router.ErrAbandoned): // see Lose
+	case l.runCtx.Err() != nil, errors.Is(err, router.ErrAbandoned): // see StopLeading
 	case errors.Is(err, router.ErrReplaced):
 		l.resign()
-	default: // it can't serve, while the others rely on it
+	default: // the core cannot serve, but the other routers rely on it
 		l.r.Fail(err)
 	}
 	l.core.TurnOff()
-	l.lose()
+	l.closeLog()
 }
 
 const (
@@ -115,37 +116,37 @@ const (
 	endTimeout = 30 * time.Second
 )
 
-// awaitEnd waits until the previous core has released the journal. If that takes long, this router gives up
-// its leadership meanwhile.
-func (l *lead) awaitEnd(before *lead) error {
+// awaitPrevious waits until the previous core has released the journal. If that takes long, this router
+// gives up its leadership meanwhile.
+func (l *leadership) awaitPrevious(before *leadership) error {
 	if before == nil {
 		return nil
 	}
-	timer := time.AfterFunc(yieldTimeout+router.ProbeTimeout, l.resign)
+	timer := time.AfterFunc(transferTimeout+router.ProbeTimeout, l.resign)
 	defer timer.Stop()
 	<-before.ended
-	return l.stay.Err()
+	return l.runCtx.Err()
 }
 
-// resign ends the core at once, and has another router lead.
-func (l *lead) resign() {
-	if l.over.Err() == nil {
+// resign stops the core at once, and transfers leadership to another router.
+func (l *leadership) resign() {
+	if l.logCtx.Err() == nil {
 		l.r.Lose()
 		l.r.member.TransferLeadership(l.r.cfg.Number)
 	}
 }
 
-// feedWatchdog probes the core while it serves, and reports each reply to the group's state machine, which
-// steps down when replies stay out. Afterwards it sees to it that the core ends.
-func (l *lead) feedWatchdog() {
+// feedWatchdog probes the core while it serves, and reports each reply to the raft state machine, which
+// steps down when replies stop. Afterwards it fails the router if the core does not stop within endTimeout.
+func (l *leadership) feedWatchdog() {
 	l.r.member.Probed(l.epoch) // starts the watchdog
-	for l.stay.Err() == nil {
+	for l.runCtx.Err() == nil {
 		select {
 		case <-time.After(watchdogInterval):
-			if l.core.AnswersWithin(l.stay, router.MaxProbeTime) == nil {
+			if l.core.AnswersWithin(l.runCtx, router.MaxProbeTime) == nil {
 				l.r.member.Probed(l.epoch)
 			}
-		case <-l.stay.Done():
+		case <-l.runCtx.Done():
 		}
 	}
 	for {
@@ -161,39 +162,39 @@ func (l *lead) feedWatchdog() {
 }
 
 // HandOver implements raftnode.Core.
-func (r *Router) HandOver(to int) { go r.current().finish(to) }
+func (r *Router) HandOver(to int) { go r.currentLeadership().drainAndTransfer(to) }
 
-// current is the latest lead of this router, or nil.
-func (r *Router) current() *lead {
+// currentLeadership returns this router's latest leadership, which may have ended, or nil.
+func (r *Router) currentLeadership() *leadership {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mu.lead
 }
 
-// Lose implements raftnode.Core: nobody hears anything more of this lead.
+// StopLeading implements raftnode.Core. The core sends nothing more to clients or servers.
 func (r *Router) Lose() {
-	if l := r.current(); l != nil && l.over.Err() == nil {
-		l.serves.Store(false)
+	if l := r.currentLeadership(); l != nil && l.logCtx.Err() == nil {
+		l.serving.Store(false)
 		l.core.Abandon()
-		l.lose()
+		l.closeLog()
 		r.log.Warn("this router leads no more", zap.Uint64("epoch", l.epoch))
 	}
 }
 
-// yieldTimeout is how long another router may take to lead.
-const yieldTimeout = time.Second
+// transferTimeout is how long a leadership transfer is waited for.
+const transferTimeout = time.Second
 
-// finish ends the lead in order: whoever waits for an answer gets it. Then another router leads, a certain
-// one or, if that is this one, any.
-func (l *lead) finish(to int) {
-	l.leave()
+// drainAndTransfer stops the core gracefully, so that pending commands get their replies. It then transfers
+// leadership to router to or, if that is this router, to the best successor.
+func (l *leadership) drainAndTransfer(to int) {
+	l.stopCore()
 	<-l.ended
-	if l.r.current() != l {
+	if l.r.currentLeadership() != l {
 		return
 	}
 	l.r.member.TransferLeadership(to)
-	for limit := time.After(yieldTimeout); ; {
-		_, leader, changed := l.r.standing()
+	for limit := time.After(transferTimeout); ; {
+		_, leader, changed := l.r.watchLeader()
 		if leader != l.r.cfg.Number {
 			return
 		}
@@ -205,32 +206,33 @@ func (l *lead) finish(to int) {
 	}
 }
 
-// commit gives the log a step of the core, and waits until two routers have it on disk.
-func (l *lead) commit(step []byte) error {
+// commit proposes a step of the core, and waits until two routers have it on disk.
+func (l *leadership) commit(step []byte) error {
 	l.steps++
 	l.r.member.Propose(l.epoch, l.steps, step)
 	select {
-	case <-l.synced: // one step is under way at a time
+	case <-l.synced: // one step is in flight at a time
 		return nil
-	case <-l.over.Done():
+	case <-l.logCtx.Done():
 		return journal.ErrOver
 	}
 }
 
 // Synced implements raftnode.Core.
-func (r *Router) Synced(uint64) { r.current().synced <- 0 }
+func (r *Router) Synced(uint64) { r.currentLeadership().synced <- 0 }
 
-// beat asks the other routers whether this one still leads.
-func (l *lead) beat(yes func()) {
-	l.beats++
-	l.asked.Store(&beat{l.beats, time.Now(), yes})
-	l.r.member.ReadIndex(l.epoch, l.beats)
+// startReadIndex starts a ReadIndex round. confirmed is called when a quorum has confirmed this router's
+// leadership.
+func (l *leadership) startReadIndex(confirmed func()) {
+	l.rounds++
+	l.lastRound.Store(&readIndexRound{l.rounds, time.Now(), confirmed})
+	l.r.member.ReadIndex(l.epoch, l.rounds)
 }
 
-// Confirmed implements raftnode.Core.
+// ReadIndexConfirmed implements raftnode.Core.
 func (r *Router) Confirmed(n uint64) {
-	if b := r.current().asked.Load(); b != nil && b.n == n {
-		r.metrics.beats.Observe(time.Since(b.began).Seconds())
-		b.yes()
+	if b := r.currentLeadership().lastRound.Load(); b != nil && b.n == n {
+		r.metrics.readIndexLatency.Observe(time.Since(b.began).Seconds())
+		b.confirmed()
 	}
 }

@@ -4,14 +4,15 @@ import (
 	"net"
 )
 
-// chanListener is a listener whose connections somebody else has accepted.
+// chanListener is a net.Listener that is fed with connections accepted elsewhere. It lets the ports outlive
+// a core.
 type chanListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	addr   net.Addr
 }
 
-func newHanded(addr net.Addr) *chanListener {
+func newChanListener(addr net.Addr) *chanListener {
 	return &chanListener{make(chan net.Conn), make(chan struct{}), addr}
 }
 
@@ -34,8 +35,8 @@ func (h *chanListener) Close() error {
 // Addr implements net.Listener.
 func (h *chanListener) Addr() net.Addr { return h.addr }
 
-// hand gives it a connection, and reports whether it was still open.
-func (h *chanListener) hand(conn net.Conn) bool {
+// deliver passes a connection to Accept. It returns false if the listener is closed.
+func (h *chanListener) deliver(conn net.Conn) bool {
 	select {
 	case h.conns <- conn:
 		return true

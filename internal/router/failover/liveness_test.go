@@ -37,7 +37,7 @@ func (s *store) command(n int, line string) (net.Conn, *bufio.Reader, string) {
 	conn, err := net.Dial("tcp", s.cfg[n].Router.Clients)
 	must(s.t, err)
 	s.t.Cleanup(func() { conn.Close() })
-	must(s.t, conn.SetDeadline(time.Now().Add(patience)))
+	must(s.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	_, err = fmt.Fprint(conn, line, "\r\n")
 	must(s.t, err)
 	in := bufio.NewReader(conn)
@@ -74,7 +74,7 @@ func TestLeaderReportsThatItCannotCommit(t *testing.T) {
 		if err, rep := r.Healthy(), r.Report(ctx, false); !errors.Is(err, errNoCommits) || rep.Level != health.Failing {
 			return fmt.Errorf("health: %v, status: %s", err, rep.Say)
 		}
-		return r.Serving() // reads go on
+		return r.Serving() // reads continue
 	})
 }
 
@@ -105,7 +105,7 @@ func TestLeaderWithHungDiskIsReplaced(t *testing.T) {
 	s.awaitWrite(lead)
 	hung[lead].Store(true)
 	next := s.leaderAfter(lead)
-	s.has(lead, "k", "v") // the servers have moved, and the old leader proxies
+	s.wantValue(lead, "k", "v") // the servers have moved, and the old leader proxies
 	s.await("the hung disk is reported", func(ctx context.Context) error {
 		old, rep := s.routers[lead], s.routers[next].Report(ctx, false)
 		if old.Healthy() == nil || old.Serving() == nil || !strings.Contains(fmt.Sprint(rep.Problems), "disk hangs") {
@@ -191,7 +191,7 @@ func TestStuckClientDoesNotDelayAHandover(t *testing.T) {
 	s.awaitWrite(lead)
 	must(t, s.client(lead).Set(t.Context(), "page", strings.Repeat("v", 20_000), 0).Err())
 	s.command(lead, strings.Repeat("GET page\r\n", 1000)) // and never reads the replies
-	l := s.routers[lead].current()
+	l := s.routers[lead].currentLeadership()
 	began := time.Now()
 	s.routers[lead].HandOver(next)
 	<-l.ended

@@ -6,19 +6,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics are those of the group. The core that leads has its own, which begin at 0 with each lead.
+// metrics holds the metrics of the raft group. The leader's core has its own, which restart at 0 with each
+// leadership.
 type metrics struct {
-	takeovers prometheus.Counter
-	leads     prometheus.GaugeFunc
-	beats     prometheus.Histogram
+	failovers        prometheus.Counter
+	isLeader         prometheus.GaugeFunc
+	readIndexLatency prometheus.Histogram
 }
 
 func newMetrics(r *Router) *metrics {
 	m := &metrics{
-		takeovers: prometheus.NewCounter(prometheus.CounterOpts{
+		failovers: prometheus.NewCounter(prometheus.CounterOpts{
 			Namespace: "ds", Name: "takeovers_total", Help: "Times at which this router began to lead its group.",
 		}),
-		leads: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		isLeader: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Namespace: "ds", Name: "leads", Help: "1 = this router leads its group.",
 		}, func() float64 {
 			if r.Serves() {
@@ -26,7 +27,7 @@ func newMetrics(r *Router) *metrics {
 			}
 			return 0
 		}),
-		beats: prometheus.NewHistogram(prometheus.HistogramOpts{
+		readIndexLatency: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: "ds", Name: "beat_seconds", Buckets: prometheus.ExponentialBuckets(50e-6, 2, 16),
 			Help: "Time until another router has said that this one still leads. Answers wait for it.",
 		}),
@@ -40,27 +41,28 @@ func newMetrics(r *Router) *metrics {
 		return float64(r.member.View().LastIndex)
 	})
 	if to := r.cfg.Router.Metrics; to != nil {
-		to.MustRegister(m.takeovers, m.leads, m.beats, logIndex, ofCore{r})
+		to.MustRegister(m.failovers, m.isLeader, m.readIndexLatency, logIndex, leaderCollector{r})
 	}
 	return m
 }
 
-// ofCore is the metrics of the core that leads, and of the others as it knows them.
-type ofCore struct{ r *Router }
+// leaderCollector collects the core's metrics and the followers' lag, while this router is the leader.
+type leaderCollector struct{ r *Router }
 
-var lacks = prometheus.NewDesc("ds_router_lacks_entries",
+var lagDesc = prometheus.NewDesc("ds_router_lacks_entries",
 	"Entries of the log that a router of the group lacks, as the leader knows. -1 = it is away.", []string{"router"}, nil)
 
-// Describe tells nothing, as those that are there change.
-func (ofCore) Describe(chan<- *prometheus.Desc) {}
+// Describe implements prometheus.Collector. It describes nothing, because the set of metrics changes with
+// leadership.
+func (leaderCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c ofCore) Collect(to chan<- prometheus.Metric) {
+func (c leaderCollector) Collect(to chan<- prometheus.Metric) {
 	if !c.r.Serves() {
 		return
 	}
-	c.r.current().registry.Collect(to)
+	c.r.currentLeadership().registry.Collect(to)
 	for n, p := range c.r.member.View().Progress {
-		to <- prometheus.MustNewConstMetric(lacks, prometheus.GaugeValue, float64(p.Lacks), strconv.Itoa(n))
+		to <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(p.Lacks), strconv.Itoa(n))
 	}
 }

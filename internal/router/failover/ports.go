@@ -57,7 +57,7 @@ func (r *Router) runPorts() {
 	ticker := time.NewTicker(raftcore.TickMillis * time.Millisecond)
 	defer ticker.Stop()
 	for wasIsolated := false; ; {
-		_, _, changed := r.standing()
+		_, _, changed := r.watchLeader()
 		isolated := r.member.View().Isolated
 		if !isolated {
 			r.reopenPorts()
@@ -99,12 +99,12 @@ func (r *Router) reopenPorts() {
 // acceptClients starts the accept loop of an open port.
 func (r *Router) acceptClients(port raftnode.Port) {
 	if l := r.ports[port].listener; l != nil {
-		r.tasks.Go(func() { r.accept(l, func(conn net.Conn) { r.admitClient(conn.(*net.TCPConn), port) }) })
+		r.tasks.Go(func() { r.acceptLoop(l, func(conn net.Conn) { r.admitClient(conn.(*net.TCPConn), port) }) })
 	}
 }
 
-// accept passes each new connection to take, until the listener is closed.
-func (r *Router) accept(from net.Listener, take func(net.Conn)) {
+// acceptLoop passes each new connection to handle, until the listener is closed.
+func (r *Router) acceptLoop(from net.Listener, handle func(net.Conn)) {
 	for {
 		conn, err := from.Accept()
 		switch {
@@ -114,7 +114,7 @@ func (r *Router) accept(from net.Listener, take func(net.Conn)) {
 			r.log.Warn("a port cannot accept a connection", zap.Error(err))
 			time.Sleep(acceptPause)
 		default:
-			take(conn)
+			handle(conn)
 		}
 	}
 }

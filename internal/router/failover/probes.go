@@ -14,13 +14,15 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftnode"
 )
 
+// This file implements the health and readiness probes. The texts of these errors are sent to the other
+// routers, which compare them, so they must not change between releases.
 var (
 	errDiskHangs = errors.New("its disk hangs: a write has not ended for 2 s")
 	errNoCommits = errors.New("no follower can sync its disk, so transactions and other writes that need the journal wait")
 )
 
-// fault returns why this router cannot take part in its group at all, or nil.
-func (r *Router) fault() error {
+// participationErr returns why this router cannot take part in its group at all, or nil.
+func (r *Router) participationErr() error {
 	select {
 	case <-r.failed:
 		return r.failure
@@ -37,9 +39,9 @@ func (r *Router) fault() error {
 	return r.mu.portErr
 }
 
-// problem returns why this router cannot do its part in the group now, or nil.
-func (r *Router) problem() error {
-	if err := r.fault(); err != nil {
+// healthErr returns why this router cannot do its part in the group now, or nil.
+func (r *Router) healthErr() error {
+	if err := r.participationErr(); err != nil {
 		return err
 	}
 	view := r.member.View()
@@ -59,17 +61,17 @@ func (r *Router) others() []int {
 
 // canSync reports whether a follower can take part in a commit.
 func (r *Router) canSync(n int, view *raftnode.View) bool {
-	return view.Progress[n].Lacks >= 0 && r.heard(n).Problem != errDiskHangs.Error()
+	return view.Progress[n].Lacks >= 0 && r.recentStateOrZero(n).Problem != errDiskHangs.Error()
 }
 
 // Answers implements ops.Answerer. Like a client, it waits for an election that is under way.
 func (r *Router) Answers(ctx context.Context) error {
-	if err := r.fault(); err != nil {
+	if err := r.participationErr(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, router.ProbeTimeout)
 	defer cancel()
-	return r.withLeader(ctx, func(l *lead) error { return l.core.Answers(ctx) }, r.probeLeader)
+	return r.withLeader(ctx, func(l *leadership) error { return l.core.Answers(ctx) }, r.probeLeader)
 }
 
 // probeLeader sends a PING to the leader over a proxy connection.
@@ -90,21 +92,21 @@ func (r *Router) probeLeader(ctx context.Context, leader int) error {
 }
 
 // serveProbe is the leader's side of probeLeader.
-func (l *lead) serveProbe(conn net.Conn) {
+func (l *leadership) serveProbe(conn net.Conn) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(router.ProbeTimeout))
-	if _, err := conn.Read(make([]byte, 64)); err == nil && l.core.Answers(l.stay) == nil {
+	if _, err := conn.Read(make([]byte, 64)); err == nil && l.core.Answers(l.runCtx) == nil {
 		_, _ = conn.Write([]byte("+PONG\r\n"))
 	}
 }
 
-// Healthy implements ops.Probe. It says nothing about the other routers: Answers does.
+// Healthy implements ops.Probe. It covers only this router; Answers also checks the path to the leader.
 func (r *Router) Healthy() error {
-	if err := r.problem(); err != nil {
+	if err := r.healthErr(); err != nil {
 		return err
 	}
 	if r.Serves() {
-		return r.current().core.Healthy()
+		return r.currentLeadership().core.Healthy()
 	}
 	return nil
 }
@@ -125,13 +127,13 @@ func (r *Router) Leads() error {
 	return errors.New("another router leads, or none")
 }
 
-// Serving implements ops.Answerer. A leader that answers is serving whatever its disk does, so that hung
+// Serving implements ops.Answerer. A leader that answers is serving even if its disk hangs, so that hung
 // disks on all routers do not take the reads down too.
 func (r *Router) Serving() error {
 	if r.Serves() {
 		return nil
 	}
-	if err := r.problem(); err != nil {
+	if err := r.healthErr(); err != nil {
 		return err
 	}
 	if !r.member.View().Votes {
@@ -146,20 +148,20 @@ func (r *Router) Ready() error {
 		return err
 	}
 	if r.Serves() {
-		return r.current().core.Ready()
+		return r.currentLeadership().core.Ready()
 	}
-	_, leader, _ := r.standing()
+	_, leader, _ := r.watchLeader()
 	if leader < 0 {
-		return errors.New(r.leaderless())
+		return errors.New(r.noLeaderReason())
 	}
-	if trouble := r.heard(leader).Trouble; trouble != "" {
+	if trouble := r.recentStateOrZero(leader).Trouble; trouble != "" {
 		return fmt.Errorf("router %d, which leads: %s", leader, trouble)
 	}
 	return nil
 }
 
-// leaderless says what keeps the routers from electing a leader, and the way out.
-func (r *Router) leaderless() string {
+// noLeaderReason returns why the routers cannot elect a leader, and the remedy.
+func (r *Router) noLeaderReason() string {
 	if left := r.member.View().Left; left >= 0 {
 		return fmt.Sprintf("no router leads: only router %d still has its volume. Stop all three, and start that one with --alone --adopt, without --routers and --member", left)
 	}

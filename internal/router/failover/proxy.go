@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// leaderRetryDelay is how soon a leader that takes no clients yet is tried again.
+	// leaderRetryDelay is the delay before retrying a leader that does not accept clients yet.
 	leaderRetryDelay = 20 * time.Millisecond
 	// failoverDrain is how long a former leader's replies may still be on their way to a client.
 	failoverDrain = 200 * time.Millisecond
@@ -27,8 +27,8 @@ const (
 
 var errStopping = errors.New("the router is stopping")
 
-// admitClient routes a new client, unless this router has run out of file descriptors for clients. A proxied
-// client takes two. The leader enforces maxclients for all clients together.
+// admitClient routes a new client, unless this router has run out of file descriptors for clients. A
+// proxied client needs two. The leader enforces maxclients for all clients together.
 func (r *Router) admitClient(conn *net.TCPConn, port raftnode.Port) {
 	if int(r.routing.Add(1)) <= max(1, respserver.RoomForClients()/2) {
 		r.tasks.Go(func() {
@@ -40,18 +40,19 @@ func (r *Router) admitClient(conn *net.TCPConn, port raftnode.Port) {
 	r.routing.Add(-1)
 	r.log.Warn("a client's connection was refused: raise the limit of open files (ulimit -n)", zap.Stringer("from", conn.RemoteAddr()))
 	if port == raftnode.Clear {
-		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n")) // a new socket always takes it
+		// a new socket has buffer space, so this does not block
+		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
 	}
 	conn.Close()
 }
 
-// routeClient gives a client to the leader. Without a leader the client waits for a while: an immediate error
-// would use up the retries of client libraries.
+// routeClient hands a client to the local core, or proxies it to the leader. Without a leader the client
+// waits for a while: an immediate error would use up the retries of client libraries.
 func (r *Router) routeClient(conn *net.TCPConn, port raftnode.Port) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(r.cfg.Router.Core.AwayMillis)*time.Millisecond)
 	defer cancel()
-	err := r.withLeader(ctx, func(l *lead) error {
-		if !l.clients[port].hand(conn) {
+	err := r.withLeader(ctx, func(l *leadership) error {
+		if !l.clients[port].deliver(conn) {
 			return errors.New("this router's leadership has ended")
 		}
 		return nil
@@ -70,20 +71,20 @@ func (r *Router) routeClient(conn *net.TCPConn, port raftnode.Port) {
 	case errors.Is(err, errStopping), r.member.View().Isolated:
 		conn.Close()
 	case port == raftnode.TLS:
-		refuse(tls.Server(conn, r.certs.Config()), "LOADING "+err.Error())
+		refuseClient(tls.Server(conn, r.certs.Config()), "LOADING "+err.Error())
 	default:
-		refuse(conn, "LOADING "+err.Error())
+		refuseClient(conn, "LOADING "+err.Error())
 	}
 }
 
 // withLeader calls local if this router serves, or remote if another one leads, until a call succeeds or ctx
 // ends. ctx must have a deadline. The error says why no leader was reached.
-func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote func(context.Context, int) error) (err error) {
+func (r *Router) withLeader(ctx context.Context, local func(*leadership) error, remote func(context.Context, int) error) (err error) {
 	deadline, _ := ctx.Deadline()
 	for {
-		l, leader, changed := r.standing()
+		l, leader, changed := r.watchLeader()
 		switch {
-		case l != nil && l.serves.Load():
+		case l != nil && l.serving.Load():
 			err = local(l)
 		case leader == r.cfg.Number:
 			err = fmt.Errorf("router %d is elected, and does not serve yet", leader)
@@ -92,7 +93,7 @@ func (r *Router) withLeader(ctx context.Context, local func(*lead) error, remote
 				err = fmt.Errorf("router %d leads, but can't be used through this router: %w", leader, err)
 			}
 		default:
-			err = errors.New(r.leaderless())
+			err = errors.New(r.noLeaderReason())
 		}
 		if err == nil {
 			return nil
@@ -127,23 +128,23 @@ func (r *Router) callLeader(ctx context.Context, leader int, changed <-chan stru
 
 // Serves reports whether this router leads and serves clients.
 func (r *Router) Serves() bool {
-	l := r.current()
-	return l != nil && l.serves.Load()
+	l := r.currentLeadership()
+	return l != nil && l.serving.Load()
 }
 
-// Takes implements raftnode.Core.
+// AcceptsProxied implements raftnode.Core.
 func (r *Router) Takes(port raftnode.Port) bool {
 	return r.Serves() && (port >= raftnode.Ports || r.ports[port].addr != nil)
 }
 
-// Take implements raftnode.Core.
+// ServeProxied implements raftnode.Core.
 func (r *Router) Take(conn net.Conn, port raftnode.Port) {
-	switch l := r.current(); {
+	switch l := r.currentLeadership(); {
 	case port == raftnode.Report:
 		r.tasks.Go(func() { l.serveReport(conn) })
 	case port == raftnode.Probe:
 		r.tasks.Go(func() { l.serveProbe(conn) })
-	case !l.clients[port].hand(conn):
+	case !l.clients[port].deliver(conn):
 		conn.Close()
 	}
 }
@@ -224,7 +225,7 @@ func (r *Router) removeProxied(conn net.Conn) {
 	r.proxying.Done()
 }
 
-// drainProxiedLocked drains the connections that go to another router than the leader.
+// drainProxiedLocked drains the proxied connections to every router but the given leader.
 func (r *Router) drainProxiedLocked(leader int, timeout time.Duration) {
 	for _, p := range r.mu.proxied {
 		if p.leader != leader {

@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// refuseFor is how long a client is told that it is not served, before it has to connect again.
-const refuseFor = time.Second
+// refuseTimeout is how long a refused client gets error replies before its connection is closed.
+const refuseTimeout = time.Second
 
-// refuse answers each command of a client with an error: libraries begin with some of their own, whose
-// errors they keep to themselves.
-func refuse(conn net.Conn, why string) {
+// refuseClient replies to each command of a client with an error. One reply is not enough: client libraries
+// start with handshake commands of their own, whose errors they hide.
+func refuseClient(conn net.Conn, reason string) {
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(refuseFor))
+	_ = conn.SetDeadline(time.Now().Add(refuseTimeout))
 	in := bufio.NewReader(conn)
-	for skip(in) == nil {
-		if _, err := conn.Write([]byte("-" + why + "\r\n")); err != nil {
+	for skipCommand(in) == nil {
+		if _, err := conn.Write([]byte("-" + reason + "\r\n")); err != nil {
 			return
 		}
 	}
@@ -27,26 +27,27 @@ func refuse(conn net.Conn, why string) {
 
 var errCommand = errors.New("that is no command")
 
-// skip reads a command: words with their lengths, or a line.
-func skip(in *bufio.Reader) error {
-	words, err := head(in, "*")
+// skipCommand reads and discards one command: a RESP array of bulk strings, or an inline command.
+func skipCommand(in *bufio.Reader) error {
+	words, err := readLength(in, "*")
 	for ; words > 0 && err == nil; words-- {
 		var length int
-		if length, err = head(in, "$"); err == nil {
+		if length, err = readLength(in, "$"); err == nil {
 			_, err = in.Discard(length + len("\r\n"))
 		}
 	}
 	return err
 }
 
-// head reads a line with a number behind a sign. A command may also be a line without one.
-func head(in *bufio.Reader, sign string) (n int, err error) {
+// readLength reads a RESP header line, and returns the number after the type prefix. It returns 0 for an
+// inline command, which lacks the "*".
+func readLength(in *bufio.Reader, prefix string) (n int, err error) {
 	line, err := in.ReadSlice('\n')
 	if err != nil {
 		return 0, err
 	}
-	text, found := strings.CutPrefix(strings.TrimSpace(string(line)), sign)
-	if !found && sign == "*" {
+	text, found := strings.CutPrefix(strings.TrimSpace(string(line)), prefix)
+	if !found && prefix == "*" {
 		return 0, nil
 	}
 	if n, err = strconv.Atoi(text); err != nil || n < 0 {

@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// A router whose group has no leader tells clients so, over TLS as in the clear.
+// A router whose group has no leader replies with an error, with and without TLS.
 func TestClientsHearThatNobodyLeads(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
@@ -23,7 +23,7 @@ func TestClientsHearThatNobodyLeads(t *testing.T) {
 	s := prepare(t)
 	c := &s.cfg[1].Router
 	c.TLSPort, c.TLS = testbed.FreePort().String(), certs.Files{Cert: in(certs.CertFile), Key: in(certs.KeyFile)}
-	c.Core.AwayMillis = 10 // for which clients wait
+	c.Core.AwayMillis = 10 // how long clients wait for a leader
 	s.start(1)
 	for address, encrypt := range map[string]*tls.Config{c.Clients: nil, c.TLSPort: secure} {
 		client := redis.NewClient(&redis.Options{Addr: address, TLSConfig: encrypt, MaxRetries: -1})

@@ -16,20 +16,21 @@ import (
 // reportTimeout is how long a router waits for the leader's report.
 const reportTimeout = 2 * time.Second
 
-// Report implements ops.Reporter. A follower gets the report from the leader, so all three say the same.
-func (r *Router) Report(ctx context.Context, past bool) (rep health.Report) {
-	err := r.fault()
+// Report implements ops.Reporter. A follower fetches the report from the leader, so all three routers
+// agree.
+func (r *Router) Report(ctx context.Context, withHistory bool) (rep health.Report) {
+	err := r.participationErr()
 	if err == nil {
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
-		err = r.withLeader(ctx, func(l *lead) error {
-			rep = l.report(ctx, past)
+		err = r.withLeader(ctx, func(l *leadership) error {
+			rep = l.report(ctx, withHistory)
 			return nil
 		}, func(ctx context.Context, leader int) (err error) {
 			if err := r.refuseProxy(leader); err != nil {
 				return err
 			}
-			rep, err = r.fetchReport(ctx, leader, past)
+			rep, err = r.fetchReport(ctx, leader, withHistory)
 			return err
 		})
 	}
@@ -43,15 +44,15 @@ func (r *Router) Report(ctx context.Context, past bool) (rep health.Report) {
 	return rep
 }
 
-// report is the core's report, with the problems of the routers.
-func (l *lead) report(ctx context.Context, past bool) health.Report {
+// report returns the core's report, with the problems of the routers added.
+func (l *leadership) report(ctx context.Context, withHistory bool) health.Report {
 	r := l.r
-	rep := l.core.Report(ctx, past)
+	rep := l.core.Report(ctx, withHistory)
 	progress := r.member.View().Progress
 	for n := range raftcore.Members {
-		problem := r.heard(n).Problem
+		problem := r.recentStateOrZero(n).Problem
 		if n == r.cfg.Number {
-			problem = errorText(r.problem())
+			problem = errorText(r.healthErr())
 		}
 		if problem == errNoCommits.Error() {
 			rep.Add(health.Problem{Level: health.Failing, Say: "Writes wait", About: "The leader reports: " + problem + "."})
@@ -78,25 +79,25 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-func (r *Router) fetchReport(ctx context.Context, leader int, past bool) (rep health.Report, err error) {
+func (r *Router) fetchReport(ctx context.Context, leader int, withHistory bool) (rep health.Report, err error) {
 	conn, err := r.member.DialProxy(ctx, leader, raftnode.Report, nil)
 	if err != nil {
 		return rep, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if err = json.NewEncoder(conn).Encode(past); err == nil {
+	if err = json.NewEncoder(conn).Encode(withHistory); err == nil {
 		err = json.NewDecoder(conn).Decode(&rep)
 	}
 	return rep, err
 }
 
 // serveReport is the leader's side of fetchReport.
-func (l *lead) serveReport(conn net.Conn) {
+func (l *leadership) serveReport(conn net.Conn) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(reportTimeout))
-	var past bool
-	if json.NewDecoder(conn).Decode(&past) == nil {
-		_ = json.NewEncoder(conn).Encode(l.report(l.stay, past))
+	var withHistory bool
+	if json.NewDecoder(conn).Decode(&withHistory) == nil {
+		_ = json.NewEncoder(conn).Encode(l.report(l.runCtx, withHistory))
 	}
 }

@@ -22,18 +22,19 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
-// Config is what a router of a group is told once.
+// Config holds the constant settings of a router in a raft group.
 type Config struct {
-	Router    router.Config            // of each that leads
-	Addresses [raftcore.Members]string // of all routers, for each other
-	Number    int                      // which of them is this one
-	Encrypt   bool                     // what it says to the others
+	Router    router.Config            // the configuration of the core, while this router is the leader
+	Addresses [raftcore.Members]string // the raft addresses of all routers
+	Number    int                      // this router's index in Addresses
+	Encrypt   bool                     // use TLS on connections to the other routers
 }
 
-// logBytes is how much of the log is kept for routers that come back. Who lacks more is sent all rows.
+// logBytes is how much of the raft log is retained for routers that reconnect. A router that lags more gets
+// a snapshot.
 const logBytes = 64 << 20
 
-// Router is one of three routers.
+// Router is one member of a raft group of three routers.
 type Router struct {
 	cfg      Config
 	log      *zap.Logger
@@ -41,17 +42,17 @@ type Router struct {
 	opening  ops.Opening
 	settings atomic.Pointer[ownSettings] // set by Start
 
-	journal  *journal.Journal
-	member   *raftnode.Member
-	ports    [raftnode.Ports]clientPort
-	certs    *certs.Keeper // for clients over TLS
-	door     serverPort    // for servers
-	tasks    sync.WaitGroup
-	routing  atomic.Int32   // clients that wait for a leader or are proxied
-	proxying sync.WaitGroup // proxied clients
-	closing  chan struct{}  // closed when TurnOff begins
-	stop     chan struct{}
-	once     sync.Once
+	journal    *journal.Journal
+	member     *raftnode.Member
+	ports      [raftnode.Ports]clientPort
+	certs      *certs.Keeper // for clients over TLS
+	serverPort serverPort
+	tasks      sync.WaitGroup
+	routing    atomic.Int32   // clients that wait for a leader or are proxied
+	proxying   sync.WaitGroup // proxied clients
+	closing    chan struct{}  // closed when TurnOff begins
+	stop       chan struct{}
+	once       sync.Once
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -59,18 +60,18 @@ type Router struct {
 
 	mu struct {
 		sync.Mutex
-		lead    *lead         // the latest of this router; nil: it never led
-		leader  int           // who leads; -1: nobody is known to
-		changed chan struct{} // closed when any of that changes
-		refused string        // why its volume can't take part
+		lead    *leadership   // this router's latest leadership; nil if it was never the leader
+		leader  int           // the leader's number; -1 if none is known
+		changed chan struct{} // closed and replaced when the leader changes, or the core starts serving
+		refused string        // why this router's volume is fenced
 		portErr error         // why a port for clients is not open although it should be
-		heard   [raftcore.Members]heardState
+		heard   [raftcore.Members]peerState
 		proxied map[net.Conn]proxied
-		closing bool // takes no more clients
+		closing bool // no more clients are proxied
 	}
 }
 
-// New is a router that has not started.
+// New returns a router that is not started.
 func New(cfg Config) *Router {
 	if cfg.Router.Log == nil {
 		cfg.Router.Log = zap.NewNop()
@@ -82,48 +83,48 @@ func New(cfg Config) *Router {
 	return r
 }
 
-// Start opens the volume and the ports, and begins to look for the other routers. After an error, which
-// is the operator's, nothing runs.
+// Start opens the volume and the ports, and starts dialing the other routers. An error needs action by the
+// operator, and leaves nothing running.
 func (r *Router) Start(context.Context) error {
-	known, err := secret.Make(r.cfg.Router.SecretFile)
+	sharedSecret, err := secret.Make(r.cfg.Router.SecretFile)
 	if err != nil {
 		return err
 	}
-	r.settings.Store(readSettings(&r.cfg.Router, known))
+	r.settings.Store(readSettings(&r.cfg.Router, sharedSecret))
 	if r.certs, err = router.Certificates(&r.cfg.Router, r.log); err != nil {
 		return err
 	}
-	own, err := listen(r.cfg.Addresses[r.cfg.Number], "routers")
+	own, err := listenForPeers(r.cfg.Addresses[r.cfg.Number], "routers")
 	if err != nil {
 		return err
 	}
 	if err = r.openPorts(); err == nil {
-		err = r.door.open(r.cfg.Router.Servers, known)
+		err = r.serverPort.open(r.cfg.Router.Servers, sharedSecret)
 	}
 	if err != nil {
 		r.closePorts()
 		return errors.Join(err, own.Close())
 	}
-	if err := r.join(own, known); err != nil {
+	if err := r.joinGroup(own, sharedSecret); err != nil {
 		r.closePorts()
-		return errors.Join(err, own.Close(), r.door.Close())
+		return errors.Join(err, own.Close(), r.serverPort.Close())
 	}
 	r.opening.Done()
 	r.member.Run()
 	r.tasks.Go(r.runPorts)
-	r.tasks.Go(func() { r.watchSettings(known) })
-	r.tasks.Go(func() { r.accept(&r.door, r.admit) })
+	r.tasks.Go(func() { r.watchSettings(sharedSecret) })
+	r.tasks.Go(func() { r.acceptLoop(&r.serverPort, r.admitServer) })
 	r.tasks.Go(func() { r.certs.Watch(r.stop) })
-	if r.open() {
+	if r.isOpen() {
 		r.cfg.Router.WarnOpen(r.log)
 	}
 	r.log.Info("router takes part in its group", zap.Int("member", r.cfg.Number), zap.String("clients", r.cfg.Router.Clients))
 	return nil
 }
 
-// listen opens the port of an address that others know, on all of this host's own addresses: in a
-// container the name may lead elsewhere.
-func listen(address, setting string) (net.Listener, error) {
+// listenForPeers opens the port of an advertised address. Unless the address is a loopback IP it binds all
+// interfaces, because in a container the host name may resolve to an address that is not local.
+func listenForPeers(address, setting string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err == nil && (ip == nil || !ip.IsLoopback()) {
 		address = ":" + port
@@ -135,8 +136,8 @@ func listen(address, setting string) (net.Listener, error) {
 	return l, nil
 }
 
-// join opens the journal, and takes part in the group.
-func (r *Router) join(own net.Listener, known []byte) (err error) {
+// joinGroup opens the journal, and creates the raft node.
+func (r *Router) joinGroup(own net.Listener, sharedSecret []byte) (err error) {
 	c := &r.cfg.Router
 	r.journal, err = journal.Open(c.Data, journal.Options{Group: true, Geometry: c.Core.Geometry, FS: c.FS, MemTable: c.Core.TableBudget / 8})
 	if err != nil {
@@ -146,7 +147,7 @@ func (r *Router) join(own net.Listener, known []byte) (err error) {
 		return errors.Join(err, r.journal.Close())
 	}
 	r.member, err = raftnode.New(raftnode.Config{
-		Number: r.cfg.Number, Addresses: r.cfg.Addresses, Listener: own, Secret: known, Encrypt: r.cfg.Encrypt, Journal: r.journal, LogBytes: logBytes, Log: r.log, Core: r,
+		Number: r.cfg.Number, Addresses: r.cfg.Addresses, Listener: own, Secret: sharedSecret, Encrypt: r.cfg.Encrypt, Journal: r.journal, LogBytes: logBytes, Log: r.log, Core: r,
 	}, rand.Uint64())
 	if err != nil {
 		return errors.Join(err, r.journal.Close())
@@ -154,8 +155,8 @@ func (r *Router) join(own net.Listener, known []byte) (err error) {
 	return nil
 }
 
-// Wait returns nil when ctx ends, or the error that ended the router, which then still has to be turned
-// off.
+// Wait returns nil when ctx ends, or the error with which the router failed. The caller must still call
+// TurnOff.
 func (r *Router) Wait(ctx context.Context) error {
 	select {
 	case <-r.failed:
@@ -165,8 +166,8 @@ func (r *Router) Wait(ctx context.Context) error {
 	}
 }
 
-// Fail implements raftnode.Core. The process is to end: another router leads meanwhile, and a restart finds
-// out what is on the disk.
+// Fail implements raftnode.Core. The process is expected to exit: another router leads meanwhile, and the
+// restart recovers the state from disk.
 func (r *Router) Fail(err error) {
 	r.failOnce.Do(func() {
 		r.log.Error("the router ends", zap.Error(err))
@@ -179,7 +180,8 @@ func (r *Router) Fail(err error) {
 // stopTimeout bounds TurnOff, which a hung disk or a stuck core would block for ever.
 const stopTimeout = 15 * time.Second
 
-// TurnOff ends the router. If it leads, clients get their pending replies, and another router takes over.
+// TurnOff stops the router. If it is the leader, clients get their pending replies, and leadership is
+// transferred.
 func (r *Router) TurnOff() {
 	r.once.Do(func() {
 		done := make(chan struct{})
@@ -207,14 +209,14 @@ func (r *Router) turnOff() {
 	r.mu.Unlock()
 	r.proxying.Wait()
 	if l != nil {
-		l.finish(r.cfg.Number)
+		l.drainAndTransfer(r.cfg.Number)
 	}
 	close(r.stop)
-	r.door.shut()
+	r.serverPort.shutDown()
 	r.member.TurnOff()
 	r.Lose()
-	if l := r.current(); l != nil {
-		<-l.ended // it may have begun meanwhile
+	if l := r.currentLeadership(); l != nil {
+		<-l.ended // this leadership may have started meanwhile
 	}
 	r.tasks.Wait()
 	if err := r.journal.Close(); err != nil {

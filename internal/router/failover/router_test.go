@@ -24,18 +24,18 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come; only a failing test gets there.
-const patience = 60 * time.Second
+// waitTimeout bounds each wait for an expected event. Only a failing test reaches it.
+const waitTimeout = 60 * time.Second
 
 // store is three routers and three servers in this process.
 type store struct {
 	t       *testing.T
 	dir     string
 	cfg     [raftcore.Members]Config
-	routers [raftcore.Members]*Router // nil: it is off
+	routers [raftcore.Members]*Router // nil while stopped
 }
 
-// start has them all run.
+// start returns a store with all routers and servers running.
 func start(t *testing.T) *store {
 	s := prepare(t)
 	s.run()
@@ -104,19 +104,19 @@ func (s *store) stop(n int) {
 	s.routers[n] = nil
 }
 
-// leader is the router that serves.
+// leader waits for a serving leader, and returns its number.
 func (s *store) leader() int { return s.leaderAfter(-1) }
 
-// leaderAfter is that, once it is another one.
+// leaderAfter waits for a serving leader other than last, and returns its number.
 func (s *store) leaderAfter(last int) int {
 	s.t.Helper()
-	for end := time.After(patience); ; {
+	for end := time.After(waitTimeout); ; {
 		var changed [raftcore.Members]<-chan struct{}
 		for n, r := range s.routers {
 			if r == nil {
 				continue
 			}
-			if _, _, changed[n] = r.standing(); r.Serves() && n != last {
+			if _, _, changed[n] = r.watchLeader(); r.Serves() && n != last {
 				return n
 			}
 		}
@@ -125,19 +125,19 @@ func (s *store) leaderAfter(last int) int {
 		case <-changed[1]:
 		case <-changed[2]:
 		case <-end:
-			s.t.Fatal("nobody leads")
+			s.t.Fatal("timed out waiting for a leader")
 		}
 	}
 }
 
-// client speaks to one of the routers.
+// client returns a Redis client that is connected to router n.
 func (s *store) client(n int) *redis.Client {
 	c := redis.NewClient(&redis.Options{Addr: s.cfg[n].Router.Clients, Password: s.cfg[n].Router.Password, DisableIdentity: true})
 	s.t.Cleanup(func() { c.Close() })
 	return c
 }
 
-// An operator says who is to lead.
+// DS LEAD transfers leadership to the given router.
 func TestLeadIsHandedOver(t *testing.T) {
 	s := start(t)
 	lead := s.leader()
@@ -148,23 +148,23 @@ func TestLeadIsHandedOver(t *testing.T) {
 	}
 }
 
-// The leader's metrics tell which router is away.
+// The leader's lag metric shows which router is down.
 func TestLackingIsMeasured(t *testing.T) {
 	s := start(t)
 	lead := s.leader()
-	away := (lead + 1) % raftcore.Members
-	s.stop(away)
-	must(t, testbed.Until(t.Context(), patience, "the one that was stopped is away", func(context.Context) (bool, string) {
-		n := s.lacks(lead, away)
+	down := (lead + 1) % raftcore.Members
+	s.stop(down)
+	must(t, testbed.Until(t.Context(), waitTimeout, "the stopped router is reported as down", func(context.Context) (bool, string) {
+		n := s.lagMetric(lead, down)
 		return n == -1, fmt.Sprint("it lacks ", n)
 	}))
-	if n := s.lacks(lead, lead); n != 0 {
+	if n := s.lagMetric(lead, lead); n != 0 {
 		t.Errorf("the leader lacks %v entries", n)
 	}
 }
 
-// lacks is what a router's metrics say of another.
-func (s *store) lacks(lead, of int) float64 {
+// lagMetric returns the lag of router of, from the leader's metrics.
+func (s *store) lagMetric(lead, of int) float64 {
 	s.t.Helper()
 	families, err := s.cfg[lead].Router.Metrics.(*prometheus.Registry).Gather()
 	must(s.t, err)
@@ -173,15 +173,16 @@ func (s *store) lacks(lead, of int) float64 {
 			return f.GetMetric()[of].GetGauge().GetValue()
 		}
 	}
-	s.t.Fatal("the leader does not say what others lack")
+	s.t.Fatal("the leader has no lag metric")
 	return 0
 }
 
-// A core that is abandoned since another router leads may notice it before all else. That is no failure.
+// After another router is elected, the core may notice that it is abandoned before its context is canceled.
+// That must not fail the router.
 func TestAbandonedCoreIsNoFailure(t *testing.T) {
 	s := start(t)
 	r := s.routers[s.leader()]
-	l := r.current()
+	l := r.currentLeadership()
 	l.core.Abandon()
 	<-l.ended
 	select {
@@ -202,7 +203,7 @@ func TestSettingsGoWithTheLead(t *testing.T) {
 	}
 }
 
-// What an operator has overruled by a flag does not come back when he takes that away.
+// A CONFIG SET value that a changed flag has overridden does not return when the flag is changed back.
 func TestOverruledSettingIsGone(t *testing.T) {
 	s := start(t)
 	must(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
@@ -217,8 +218,8 @@ func TestOverruledSettingIsGone(t *testing.T) {
 	}
 }
 
-// While no router runs, the clock counts, as with one. The last steps in the log say nothing of how long
-// that was.
+// Expiry follows the wall clock while all routers are down, as with a single router. The last steps in the
+// log do not show how long the downtime was.
 func TestKeysExpireWhileAllAreOff(t *testing.T) {
 	var ahead atomic.Int64
 	s := prepare(t)
@@ -235,14 +236,14 @@ func TestKeysExpireWhileAllAreOff(t *testing.T) {
 	ahead.Store(int64(2 * time.Hour))
 	s.start(lead)
 	s.start(other)
-	s.has(lead, "session", "value")
+	s.wantValue(lead, "session", "value")
 	if left, err := s.client(lead).TTL(t.Context(), "session").Result(); err != nil || left > time.Hour {
 		t.Errorf("after two of its three hours it has %v: %v", left, err)
 	}
 }
 
-// Two routers with empty volumes make no empty store beside the one that was. The third has it, and takes it
-// back alone. Then there are three again.
+// Two routers with empty volumes do not bootstrap a second, empty store. The third router recovers the
+// store with --alone --adopt, and the group is then formed again.
 func TestTwoVolumesAreLost(t *testing.T) {
 	s := start(t)
 	c := s.client(s.leader())
@@ -269,7 +270,7 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	alone := router.New(cfg)
 	must(t, alone.Start(t.Context()))
 	t.Cleanup(alone.TurnOff)
-	s.has(2, "key", "value")
+	s.wantValue(2, "key", "value")
 	if users, err := s.client(2).Do(t.Context(), "ACL", "USERS").StringSlice(); len(users) != 2 {
 		t.Errorf("alone it has the users %v: %v", users, err)
 	}
@@ -278,15 +279,15 @@ func TestTwoVolumesAreLost(t *testing.T) {
 		s.start(n)
 	}
 	for n := range s.routers {
-		s.has(n, "key", "value")
+		s.wantValue(n, "key", "value")
 	}
 }
 
-// has demands that a router answers so, once it serves.
-func (s *store) has(n int, key, value string) {
+// wantValue waits until router n serves the key, and requires that it has the value.
+func (s *store) wantValue(n int, key, value string) {
 	s.t.Helper()
 	c := s.client(n)
-	must(s.t, testbed.Until(s.t.Context(), patience, "it has the key", func(ctx context.Context) (bool, string) {
+	must(s.t, testbed.Until(s.t.Context(), waitTimeout, "it has the key", func(ctx context.Context) (bool, string) {
 		got, err := c.Get(ctx, key).Result()
 		if err == nil && got != value {
 			s.t.Errorf("router %d has %q", n, got)
@@ -295,7 +296,7 @@ func (s *store) has(n int, key, value string) {
 	}))
 }
 
-// Every router serves clients, whoever leads, and one after the other may be stopped.
+// Every router serves clients, whichever is the leader, and the routers can be restarted one at a time.
 func TestEachRouterIsStoppedInTurn(t *testing.T) {
 	s := start(t)
 	for round := range 3 {
@@ -307,7 +308,7 @@ func TestEachRouterIsStoppedInTurn(t *testing.T) {
 		s.stop(lead)
 		began := time.Now()
 		next := s.leader()
-		t.Logf("another one leads after %s", time.Since(began))
+		t.Logf("failover took %s", time.Since(began))
 		for n, r := range s.routers {
 			if r == nil {
 				continue

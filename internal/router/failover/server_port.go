@@ -15,40 +15,41 @@ import (
 )
 
 const (
-	// seeksAfter is for how long a server knocks before it counts as looking for a router. Until it has
-	// its session with the one that leads, it knocks everywhere.
+	// seeksAfter is how long a server must keep dialing before it counts as seeking a leader here. Until it
+	// has a session with the leader, a server dials all routers.
 	seeksAfter = 500 * time.Millisecond
-	// stillSeeks is how long it counts after that: servers knock every second.
-	stillSeeks = 1500 * time.Millisecond
-	// mostKnocks is how many strangers may be at the door at a time.
-	mostKnocks = 64
+	// seekExpiry is how long a server still counts as seeking after its last dial. Servers dial every
+	// second.
+	seekExpiry = 1500 * time.Millisecond
+	// maxHandshakes limits the number of unauthenticated connections.
+	maxHandshakes = 64
 )
 
-// serverPort is the port for servers. While this router follows, it notes who knocks: if a leader has lost its
-// servers and they are here, this router had better lead.
+// serverPort is the port for servers. While this router is a follower, it records which servers dial it: if
+// they reach this router but not the leader, leadership should move here.
 type serverPort struct {
 	net.Listener
 	secret []byte
 
 	mu struct {
 		sync.Mutex
-		dials       map[placement.Server]knocks
-		handshaking map[net.Conn]bool // who has knocked and is not known yet
+		dials       map[placement.Server]dialStreak
+		handshaking map[net.Conn]bool // unauthenticated connections
 		shut        bool
 	}
 }
 
-// knocks are those of a server, without a long pause.
-type knocks struct{ first, last time.Time }
+// dialStreak is a series of dials by one server, with no gap longer than seekExpiry.
+type dialStreak struct{ first, last time.Time }
 
 func (d *serverPort) open(address string, secret []byte) (err error) {
-	d.secret, d.mu.dials, d.mu.handshaking = secret, map[placement.Server]knocks{}, map[net.Conn]bool{}
+	d.secret, d.mu.dials, d.mu.handshaking = secret, map[placement.Server]dialStreak{}, map[net.Conn]bool{}
 	d.Listener, err = router.Listen(address)
 	return err
 }
 
-// shut closes the port, and sends away who is there.
-func (d *serverPort) shut() {
+// shutDown closes the port and all unauthenticated connections.
+func (d *serverPort) shutDown() {
 	d.Close()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -58,9 +59,9 @@ func (d *serverPort) shut() {
 	}
 }
 
-// greet notes which server it is.
-func (d *serverPort) greet(conn net.Conn) {
-	if !d.guest(conn) {
+// recordDial authenticates a server, rejects its connection, and records the dial.
+func (d *serverPort) recordDial(conn net.Conn) {
+	if !d.beginHandshake(conn) {
 		conn.Close()
 		return
 	}
@@ -70,7 +71,7 @@ func (d *serverPort) greet(conn net.Conn) {
 	delete(d.mu.handshaking, conn)
 	if err == nil {
 		now, k := time.Now(), d.mu.dials[server]
-		if now.Sub(k.last) > stillSeeks {
+		if now.Sub(k.last) > seekExpiry {
 			k.first = now
 		}
 		k.last = now
@@ -78,56 +79,59 @@ func (d *serverPort) greet(conn net.Conn) {
 	}
 }
 
-func (d *serverPort) guest(conn net.Conn) bool {
+func (d *serverPort) beginHandshake(conn net.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.mu.shut || len(d.mu.handshaking) == mostKnocks {
+	if d.mu.shut || len(d.mu.handshaking) == maxHandshakes {
 		return false
 	}
 	d.mu.handshaking[conn] = true
 	return true
 }
 
-// seeking is the servers that look for a router here, one bit each.
-func (d *serverPort) seeking(now time.Time) (set uint64) {
+// seekingServers returns the bit set of the servers that seek a leader at this router.
+func (d *serverPort) seekingServers(now time.Time) (set uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for server, k := range d.mu.dials {
-		if now.Sub(k.last) < stillSeeks && k.last.Sub(k.first) > seeksAfter {
+		if now.Sub(k.last) < seekExpiry && k.last.Sub(k.first) > seeksAfter {
 			set |= 1 << server
 		}
 	}
 	return set
 }
 
-// admit gives a server to the core that leads, or has it knock.
-func (r *Router) admit(conn net.Conn) {
-	if l := r.current(); l == nil || !l.serves.Load() || !l.servers.hand(conn) {
-		r.tasks.Go(func() { r.door.greet(conn) })
+// admitServer hands a server's connection to the core if this router is serving, and otherwise only records
+// the dial.
+func (r *Router) admitServer(conn net.Conn) {
+	if l := r.currentLeadership(); l == nil || !l.serving.Load() || !l.servers.deliver(conn) {
+		r.tasks.Go(func() { r.serverPort.recordDial(conn) })
 	}
 }
 
-// compare hands the lead over to a router that more servers look for than are here.
-func (l *lead) compare(to int, seeking uint64) {
-	settles := time.Duration(l.r.cfg.Router.Core.AwayMillis) * time.Millisecond // after a takeover servers come one by one
-	if !l.serves.Load() || l.stay.Err() != nil || time.Since(l.since) < settles {
+// transferIfBetterConnected transfers leadership to router to, if more servers seek a leader there, and are
+// down here, than are connected here.
+func (l *leadership) transferIfBetterConnected(to int, seeking uint64) {
+	// after a failover the servers reconnect one by one
+	settleTime := time.Duration(l.r.cfg.Router.Core.AwayMillis) * time.Millisecond
+	if !l.serving.Load() || l.runCtx.Err() != nil || time.Since(l.servingSince) < settleTime {
 		return
 	}
-	ctx, cancel := context.WithTimeout(l.stay, time.Second)
+	ctx, cancel := context.WithTimeout(l.runCtx, time.Second)
 	defer cancel()
 	list, err := l.core.Servers(ctx)
 	if err != nil {
 		return
 	}
-	here := uint64(0)
+	connected := uint64(0)
 	for _, s := range list {
 		if s.State != status.Away {
-			here |= 1 << s.Number
+			connected |= 1 << s.Number
 		}
 	}
-	if bits.OnesCount64(seeking&^here) <= bits.OnesCount64(here) {
+	if bits.OnesCount64(seeking&^connected) <= bits.OnesCount64(connected) {
 		return
 	}
 	l.r.log.Warn("more servers reach another router than this one", zap.Int("router", to))
-	l.yield(to)
+	l.requestTransfer(to)
 }

@@ -15,12 +15,12 @@ import (
 // settingsInterval is how often the users file is read again, and differences are logged.
 const settingsInterval = 2 * time.Second
 
-// open reports whether this router's configuration lets clients in without a password.
-func (r *Router) open() bool { return r.settings.Load().open }
+// isOpen reports whether this router's configuration admits clients without a password.
+func (r *Router) isOpen() bool { return r.settings.Load().open }
 
-// refuseProxy returns why this router must not pass its clients to the leader, or nil.
+// refuseProxy returns why this router must not proxy its clients to the leader, or nil.
 func (r *Router) refuseProxy(leader int) error {
-	if r.open() {
+	if r.isOpen() {
 		return nil
 	}
 	switch state := r.recentState(leader); {

@@ -57,7 +57,7 @@ func readSettings(c *router.Config, secret []byte) *ownSettings {
 	if c.UsersFile != "" {
 		text, err := os.ReadFile(c.UsersFile)
 		if err != nil || users.LoadAtStart(c.UsersFile, string(text)) != nil {
-			s.values["users-file"] = unreadable // it could not lead, so it lets no client in
+			s.values["users-file"] = unreadable // the router could not start a core, so it admits no client
 			return s
 		}
 		s.values["users-file"] = keyedDigest(secret, "users-file", users.Lines())
@@ -91,7 +91,7 @@ func keyedDigest(secret []byte, name, value string) string {
 }
 
 // compareSettings returns a problem for each setting in which the routers differ. A nil state is that of a
-// router that is away. A setting that a router's release does not report is not compared with it.
+// router that is down. A setting that a router's release does not report is not compared with it.
 func compareSettings(states [raftcore.Members]*raftnode.State) (problems []health.Problem) {
 	names := map[string]bool{}
 	var open []int

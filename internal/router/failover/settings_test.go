@@ -34,7 +34,7 @@ func TestCompareSettings(t *testing.T) {
 	password := func(p string) *raftnode.State { return stateOf(router.Config{Password: p}, "secret") }
 	for _, c := range []struct {
 		states [raftcore.Members]*raftnode.State
-		want   string // a part of the problems; empty: there are none
+		want   string // a substring of the problems; empty if none is expected
 	}{
 		{[...]*raftnode.State{password("a"), password("a"), nil}, ""},
 		{[...]*raftnode.State{password(""), {Open: true}, password("")}, ""}, // release 0.2.0 reports no settings
@@ -68,9 +68,9 @@ func TestPasswordIsNotDisclosed(t *testing.T) {
 }
 
 // await waits until check returns no error.
-func (s *store) await(what string, check func(context.Context) error) {
+func (s *store) await(description string, check func(context.Context) error) {
 	s.t.Helper()
-	must(s.t, testbed.Until(s.t.Context(), patience, what, func(ctx context.Context) (bool, string) {
+	must(s.t, testbed.Until(s.t.Context(), waitTimeout, description, func(ctx context.Context) (bool, string) {
 		err := check(ctx)
 		return err == nil, fmt.Sprint(err)
 	}))

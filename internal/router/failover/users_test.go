@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Users that clients have made outlive a takeover and a restart, as long as the file of users is the same.
+// Users that clients have created survive a failover and a restart, as long as the users file is unchanged.
 func TestUsersGoWithTheLead(t *testing.T) {
 	s := prepare(t)
 	file := filepath.Join(s.dir, "users")
@@ -23,22 +23,22 @@ func TestUsersGoWithTheLead(t *testing.T) {
 	must(t, s.client(lead).Do(t.Context(), "ACL", "DELUSER", "reader").Err())
 	must(t, s.client(lead).Do(t.Context(), "ACL", "SAVE").Err())
 	s.stop(lead)
-	s.hasUsers("default", "writer")
+	s.wantUsers("default", "writer")
 	s.start(lead)
 	s.restart()
-	s.hasUsers("default", "writer")
+	s.wantUsers("default", "writer")
 	writer := redis.NewClient(&redis.Options{Addr: s.cfg[lead].Router.Clients, Username: "writer", Password: "secret", DisableIdentity: true})
 	defer writer.Close()
 	if got, err := writer.Do(t.Context(), "ACL", "WHOAMI").Result(); got != "writer" || err != nil {
-		t.Errorf("he is %v, %v", got, err)
+		t.Errorf("ACL WHOAMI returned %v, %v", got, err)
 	}
 
 	must(t, os.WriteFile(file, []byte("user other on nopass ~* +get\n"), 0o600))
 	s.restart()
-	s.hasUsers("default", "other")
+	s.wantUsers("default", "other")
 }
 
-func (s *store) hasUsers(want ...string) {
+func (s *store) wantUsers(want ...string) {
 	s.t.Helper()
 	got, err := s.client(s.leader()).Do(s.t.Context(), "ACL", "USERS").StringSlice()
 	if err != nil || !slices.Equal(got, want) {
@@ -46,26 +46,26 @@ func (s *store) hasUsers(want ...string) {
 	}
 }
 
-// Who changes the password of default as the manual says, in the store and then in its settings, keeps his
-// other users. So does who changes the setting alone.
+// Changing the default user's password keeps the other users. That holds for the documented procedure
+// (CONFIG SET, then the flag), and for a change of the flag alone.
 func TestUsersOutliveThePassword(t *testing.T) {
 	s := prepare(t)
-	s.require("first")
+	s.setPassword("first")
 	s.run()
 	c := s.client(s.leader())
 	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer", "on", ">secret").Err())
 	must(t, c.ConfigSet(t.Context(), "requirepass", "second").Err())
 	for _, password := range []string{"second", "third"} {
-		s.require(password)
+		s.setPassword(password)
 		s.restart()
-		s.hasUsers("default", "writer")
+		s.wantUsers("default", "writer")
 		if err := s.client(s.leader()).Do(t.Context(), "AUTH", "first").Err(); err == nil {
-			t.Errorf("beside %q the first password counts", password)
+			t.Errorf("with password %q, the first password is still accepted", password)
 		}
 	}
 }
 
-func (s *store) require(password string) {
+func (s *store) setPassword(password string) {
 	for n := range s.cfg {
 		s.cfg[n].Router.Password = password
 	}

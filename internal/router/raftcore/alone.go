@@ -2,17 +2,18 @@ package raftcore
 
 import pb "go.etcd.io/raft/v3/raftpb"
 
-// Rest gives the steps in the log that the rows lack. They are for a member that led last and goes on
-// alone: whatever was acknowledged is among them.
+// UnappliedSteps returns the complete steps in the log that are not yet applied to the rows. The last
+// leader applies them when it continues alone (--alone): they include every acknowledged step that the rows
+// lack.
 func (s *Stored) Rest() (steps [][]byte) {
-	var w whole
+	var w stepAssembler
 	for _, entry := range s.Log {
 		switch {
 		case entry.GetIndex() <= s.At.Index || entry.GetType() != pb.EntryNormal:
 		case len(entry.GetData()) == 0:
-			w = whole{}
+			w = stepAssembler{}
 		default:
-			if step, done := w.add(entry.GetData()); done {
+			if step, done := w.addChunk(entry.GetData()); done {
 				steps = append(steps, step)
 			}
 		}

@@ -2,41 +2,42 @@ package raftcore
 
 import "encoding/binary"
 
-// An entry is a piece of a step. Its first byte says whether it is the last one.
+// A step is split into chunks, one per log entry. The first byte of an entry says whether it is the step's
+// last chunk.
 const (
-	pieceMore byte = iota
-	pieceLast
-	pieceStub // never stored or sent: see Stub
+	chunkMore byte = iota
+	chunkLast
+	chunkStub // never stored or sent: see Stub
 )
 
-// pieceBytes is the longest piece. It bounds the size of messages.
-const pieceBytes = 1 << 20
+// maxChunkBytes is the default size limit of a chunk. It bounds the size of messages.
+const maxChunkBytes = 1 << 20
 
-// pieces cuts a step.
-func pieces(step []byte, longest int) (list [][]byte) {
-	for len(step) > longest {
-		list = append(list, append([]byte{pieceMore}, step[:longest]...))
-		step = step[longest:]
+// splitStep splits a step into entry payloads, each with at most maxBytes bytes of the step.
+func splitStep(step []byte, maxBytes int) (list [][]byte) {
+	for len(step) > maxBytes {
+		list = append(list, append([]byte{chunkMore}, step[:maxBytes]...))
+		step = step[maxBytes:]
 	}
-	return append(list, append([]byte{pieceLast}, step...))
+	return append(list, append([]byte{chunkLast}, step...))
 }
 
-// whole puts steps together again.
-type whole struct{ held []byte }
+// stepAssembler reassembles steps from their chunks.
+type stepAssembler struct{ partial []byte }
 
-// add gives the step whose last piece this is.
-func (w *whole) add(piece []byte) (step []byte, done bool) {
-	w.held = append(w.held, piece[1:]...)
-	if piece[0] == pieceMore {
+// addChunk appends a chunk. If it is the last one, addChunk returns the complete step.
+func (w *stepAssembler) addChunk(chunk []byte) (step []byte, done bool) {
+	w.partial = append(w.partial, chunk[1:]...)
+	if chunk[0] == chunkMore {
 		return nil, false
 	}
-	step, w.held = w.held, nil
+	step, w.partial = w.partial, nil
 	return step, true
 }
 
 func (id ID) bytes() []byte { return binary.LittleEndian.AppendUint64(nil, uint64(id)) }
 
-func idOf(b []byte) ID {
+func decodeID(b []byte) ID {
 	if len(b) != 8 {
 		return 0
 	}

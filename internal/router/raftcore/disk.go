@@ -19,32 +19,32 @@ const (
 	maxSampleBytes = 256 << 10
 )
 
-// disk queues a member's writes. One write is under way at a time, and all work that arrives meanwhile
-// is merged into the next one, which therefore needs one sync at most.
+// disk queues a member's asynchronous writes. One write is in flight at a time, and all work that arrives
+// meanwhile is merged into the next one, which therefore needs one sync at most.
 type disk struct {
 	next    write
 	current *write // nil: the disk is idle
 	age     int    // ticks since current started
 	idle    int    // ticks since the last sync ended
 
-	seen    [Members]Incarnation // as of the last write that started
-	applied uint64               // the rows' index, as of the last write that ended
-	room    int64                // bytes; see InRoom
-	syncs   uint64               // that have ended
-	latency [5]int64             // of the last small syncs, in microseconds, newest first
+	seen      [Members]Incarnation // as of the last write that started
+	applied   uint64               // the rows' index, as of the last write that ended
+	freeBytes int64                // free space in bytes; see InFreeBytes
+	syncs     uint64               // number of completed syncs
+	latency   [5]int64             // of the last small syncs, in microseconds, newest first
 }
 
 // write is a job for the disk, with the work that depends on it.
 type write struct {
 	Write
-	then   []*pb.Message // for other members and for this member's raft
-	synced uint64        // the last step of the core among Applied
+	responses []*pb.Message // messages to send after the write, to other members or to the local raft node
+	synced    uint64        // number of the current core's last step in Applied
 
 	// startWrite sets the rest.
 	bytes   int
 	applied uint64
-	term    uint64 // in which this member led; 0: it did not
-	ready   bool   // the rows are complete for a core of that term
+	term    uint64 // the term in which this member was leader; 0 if it was not
+	ready   bool   // a core of that term can start on the rows
 }
 
 func (d *disk) tick() {
@@ -92,7 +92,7 @@ func (m *Member) queueSave(r *raft.Ready, staged uint64) {
 		if w.Install != nil {
 			w.Discard = append(w.Discard, w.Install.Staged)
 		}
-		m.at, m.whole = PositionOf(r.Snapshot), whole{}
+		m.at, m.assembler = PositionOf(r.Snapshot), stepAssembler{}
 		m.log.reset(m.at.Index, m.at.Term)
 		w.Install, w.Applied = &Install{Staged: staged, At: m.at}, nil
 		w.Save.Entries = []*pb.Entry{{Index: new(m.at.Index), Term: new(m.at.Term)}}
@@ -118,12 +118,12 @@ func (m *Member) startWrite(e *Effects) (again bool) {
 	d.next.Save.Cut = max(d.next.Save.Cut, m.compactLog())
 	d.next.Save.Sync = d.next.Save.Sync || m.seen != d.seen
 	needed := d.next.needsDisk()
-	if !needed && len(d.next.then) == 0 {
+	if !needed && len(d.next.responses) == 0 {
 		return false
 	}
 	w := d.next
 	d.next, d.seen = write{}, m.seen
-	w.Save.Seen, w.applied, w.term, w.ready = m.seen, m.at.Index, m.term, m.own && full(m.at.Conf)
+	w.Save.Seen, w.applied, w.term, w.ready = m.seen, m.at.Index, m.term, m.termApplied && hasAllVoters(m.at.Conf)
 	if !needed {
 		m.completeWrite(&w, e)
 		return true
@@ -165,11 +165,11 @@ func (m *Member) completeWrite(w *write, e *Effects) {
 	if m.refused != "" {
 		return
 	}
-	for _, msg := range w.then {
+	for _, msg := range w.responses {
 		if msg.GetTo() == uint64(m.incarnation.ID) {
 			_ = m.node.Step(msg)
 		} else {
-			m.send(msg, e)
+			m.sendMessage(msg, e)
 		}
 	}
 	m.log.evict(w.applied, m.cfg.CacheBytes)
@@ -177,7 +177,7 @@ func (m *Member) completeWrite(w *write, e *Effects) {
 		return
 	}
 	e.Synced = max(e.Synced, w.synced)
-	if w.ready && !m.core && m.yields == 0 {
-		m.core, e.Leads = true, m.term
+	if w.ready && !m.coreStarted && m.transferTicks == 0 {
+		m.coreStarted, e.Leads = true, m.term
 	}
 }

@@ -6,50 +6,50 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Members is the size of every group. Two would be worse than one.
+// Members is the size of every group. A group of two would be less available than a single router.
 const Members = placement.RouterGroupSize
 
-// TickMillis is the time between two inputs of kind InTick.
+// TickMillis is the interval between two inputs of kind InTick.
 const TickMillis = 100
 
-// ID names a volume for ever: a random number, whose last two bits are the member's number.
+// ID identifies a volume permanently. It is random, except that the two low bits are the member's number.
 type ID uint64
 
-// NewID makes the ID of a new volume.
+// NewID returns the ID of a new volume.
 func NewID(random uint64, number int) ID { return ID((random|1)<<2 | uint64(number)) }
 
-// Number is the member's place in the list of routers.
+// Number returns the member's index in the list of routers.
 func (id ID) Number() int { return int(id & 3) }
 
-// Position is up to where in the log a volume's rows go. It is written with the rows, in one step.
-// The zero Position is that of a volume that was never in a group.
+// Position is the last log entry that is applied to a volume's rows. It is written atomically with the
+// rows. A volume that was never in a group has the zero Position.
 type Position struct {
 	Index, Term uint64
-	Group       ID // of who founded the group
+	Group       ID // ID of the member that bootstrapped the group
 	Conf        *pb.ConfState
 }
 
-// Stored is what a volume has of the group when its router starts.
+// Stored is the persistent raft state that a router reads from its volume at startup.
 type Stored struct {
-	Incarnation        // on disk already
-	Rows        bool   // it holds rows, of a router without a group
-	Epoch       uint64 // the latest that the rows know
+	Incarnation        // already written to disk
+	Rows        bool   // the volume has rows written by a standalone router
+	Epoch       uint64 // the highest epoch recorded in the rows
 	At          Position
 	Hard        *pb.HardState
-	Log         []*pb.Entry // without a gap; of the first one only index and term count
+	Log         []*pb.Entry // contiguous; only the index and term of the first entry are valid
 	Seen        [Members]Incarnation
 }
 
-// Incarnation is a start of a router on a volume. Members remember the latest of each other, and so know an
-// older copy of a volume.
+// Incarnation identifies one start of a router on a volume. Members remember each other's latest
+// incarnation, and so detect a volume that was restored from an older backup.
 type Incarnation struct {
 	ID     ID
-	Starts uint64 // of routers on this volume, this one included
-	Random uint64 // another number for each start
+	Starts uint64 // number of starts on this volume, including this one
+	Random uint64 // different for each start
 }
 
-// follows reports whether this life can come after the other one, or is the same.
-func (l Incarnation) follows(o Incarnation) bool {
+// canFollow reports whether this incarnation equals o or can be a later one.
+func (l Incarnation) canFollow(o Incarnation) bool {
 	return l.ID != o.ID || l.Starts > o.Starts || l == o
 }
 
@@ -66,11 +66,11 @@ const (
 	// disk, and N identifies the staged rows.
 	InMessage
 	InPropose            // the core of Epoch proposes Step, number N; Effects.Synced acknowledges it
-	InReadIndex          // the core of Epoch requests ReadIndex round N; Effects.ReadIndexConfirmed confirms it
+	InReadIndex          // the core of Epoch requests ReadIndex round N; see Effects.ReadIndexConfirmed
 	InTransferLeadership // the core has ended: transfer leadership to From or, if that is this member, to any
 	InWritten            // Effects.Write is complete, and took N microseconds
 	InStatus             // From has reported its Status, as it does every StatusTicks
-	InRoom               // this member's disk has room for N more bytes of rows
+	InRoom               // this member's disk has space for N more bytes of rows
 	InSnapshotSent       // N more bytes of the snapshot for From were sent
 	InSnapshotDone       // the last byte of the snapshot for From was sent
 	InProbed             // the core of Epoch has answered a probe through its client path
@@ -93,8 +93,8 @@ type Input struct {
 type Effects struct {
 	// Lost ends the core and closes all client connections, as a crash would.
 	Lost bool
-	// StepDown is the reason for which the watchdog gives up leadership, for the log. Unless Lost is set
-	// too, the driver drains its clients, ends the core and reports InTransferLeadership to Successor.
+	// StepDown is the reason for which the watchdog gives up leadership, for logging. Unless Lost is set
+	// too, the driver drains its clients, stops the core and reports InTransferLeadership to Successor.
 	StepDown  string
 	Successor int
 	// Messages go to other members. Messages of type MsgApp must stay in order, and may be overtaken by
@@ -106,8 +106,8 @@ type Effects struct {
 	Write *Write
 	// Leads, unless 0, starts a core with this epoch on the rows.
 	Leads uint64
-	// Synced is the last step that is durable on two members and applied on this one. Beat is the last
-	// ReadIndex round that a quorum has confirmed. 0 means no change.
+	// Synced is the last step that is durable on two members and applied on this one. ReadIndexConfirmed is
+	// the last ReadIndex round that a quorum has confirmed. 0 means no change.
 	Synced, ReadIndexConfirmed uint64
 }
 
@@ -142,16 +142,18 @@ type Save struct {
 	Sync bool
 }
 
-// Applied is a whole step of a core. If Step is nil, only the position changes.
+// Applied is a complete, committed step of a core. If Step is nil, only the position changes.
 type Applied struct {
 	Step []byte
 	At   Position
-	Live bool // that core still leads. Else the step may be of any age, and so may the time in it
+	// Live is set if the core that proposed the step is still the leader. Otherwise the step, and the
+	// timestamp in it, may be of any age.
+	Live bool
 }
 
-// Refusal tells a member why it cannot take part.
+// Refusal notifies a member of the reason why it cannot join the group.
 type Refusal struct {
 	To   int
 	Text string
-	Ends bool // the refusal is permanent
+	Ends bool // the receiver is fenced for good, and is sent the text
 }

@@ -4,45 +4,47 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// yield transfers leadership to the member with that number or, given this member's own, to the best one.
-func (m *Member) yield(to int) {
+// transferLeadership transfers leadership to the member with that number or, given this member's own
+// number, to the best successor.
+func (m *Member) transferLeadership(to int) {
 	if m.term == 0 {
 		return
 	}
-	m.yields = electionTicks
+	m.transferTicks = electionTicks
 	if to == m.incarnation.ID.Number() {
 		to = m.pickSuccessor()
 	}
-	if to >= 0 && m.peers[to].welcome {
-		m.node.TransferLeader(uint64(m.peers[to].said.ID))
+	if to >= 0 && m.peers[to].admitted {
+		m.node.TransferLeader(uint64(m.peers[to].hello.ID))
 	}
 }
 
-// pickSuccessor returns the follower with the longest log, or -1. It prefers healthy followers that hear
-// this member: the others would miss the transfer.
+// pickSuccessor returns the follower with the longest log, or -1. It prefers healthy followers that receive
+// this member's messages: the others would miss the transfer.
 func (m *Member) pickSuccessor() int {
 	best, bestMatch, bestHealthy := -1, uint64(0), false
 	for n := range m.peers {
 		p := &m.peers[n]
 		hearsLeader := !p.status.Known || p.status.Reaches[m.incarnation.ID.Number()]
-		match, healthy := m.confirmed(p.said.ID), m.isHealthy(p) && hearsLeader
-		if p.welcome && (healthy && !bestHealthy || healthy == bestHealthy && match >= bestMatch) {
+		match, healthy := m.matchIndex(p.hello.ID), m.isHealthy(p) && hearsLeader
+		if p.admitted && (healthy && !bestHealthy || healthy == bestHealthy && match >= bestMatch) {
 			best, bestMatch, bestHealthy = n, match, healthy
 		}
 	}
 	return best
 }
 
-// tickYield ends the lead if nobody has taken it. A member leads once in each term, and its core has ended.
-func (m *Member) tickYield() {
-	if m.yields == 0 {
+// tickTransfer forces this member to step down when a leadership transfer times out. It cannot resume
+// leading: only one core runs in each term, and that core has stopped.
+func (m *Member) tickTransfer() {
+	if m.transferTicks == 0 {
 		return
 	}
-	if m.yields--; m.yields > 0 {
+	if m.transferTicks--; m.transferTicks > 0 {
 		return
 	}
 	for _, id := range m.at.Conf.GetVoters() {
-		if id != uint64(m.incarnation.ID) { // to hear of a later term is how a leader learns that it leads no more
+		if id != uint64(m.incarnation.ID) { // a message with a higher term makes raft step down
 			_ = m.node.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: &id, To: new(uint64(m.incarnation.ID)), Term: new(m.term + 1)})
 			return
 		}

@@ -6,18 +6,18 @@ import (
 	"testing"
 )
 
-// roles returns a founded group with its leader and followers.
-func roles(t *testing.T) (w *world, lead, a, b int) {
-	w = founded(t)
-	w.pass(5)
+// newGroupWithRoles returns a bootstrapped group, with the numbers of its leader and followers.
+func newGroupWithRoles(t *testing.T) (w *world, lead, a, b int) {
+	w = newGroup(t)
+	w.advance(5)
 	lead = w.leader()
 	return w, lead, (lead + 1) % Members, (lead + 2) % Members
 }
 
-// wantNewLeader requires that another member than old commits a step after the ticks.
+// wantNewLeader requires that a member other than old commits a step after the given number of ticks.
 func (w *world) wantNewLeader(old, ticks int) {
 	w.t.Helper()
-	w.pass(ticks)
+	w.advance(ticks)
 	if next := w.serving(); next < 0 || next == old || w.cores[old] != 0 || !w.write(next, "x") {
 		w.t.Fatalf("member %d was not replaced within %d ticks: %s", old, ticks, w.state())
 	}
@@ -27,22 +27,22 @@ func (w *world) wantNewLeader(old, ticks int) {
 func (w *world) wantSameLeader(lead int) {
 	w.t.Helper()
 	epoch := w.cores[lead]
-	w.pass(100)
-	if w.cores[lead] != epoch || !w.ask(lead) {
+	w.advance(100)
+	if w.cores[lead] != epoch || !w.readIndex(lead) {
 		w.t.Fatalf("member %d has stopped serving: %s", lead, w.state())
 	}
 }
 
 func TestLeaderWithHungDiskStepsDown(t *testing.T) {
-	w, lead, _, _ := roles(t)
-	w.hung[lead] = true // in an idle store
+	w, lead, _, _ := newGroupWithRoles(t)
+	w.hung[lead] = true // while the store is idle
 	w.wantNewLeader(lead, idleSyncTicks+hungTicks+2)
 	if p := w.members[w.serving()].Progress()[lead]; !p.Behind || !w.members[lead].DiskHangs() {
 		t.Errorf("the hung disk is not reported: %+v", p)
 	}
 	w.hung[lead] = false
 	w.finishWrite(lead)
-	w.same("x", 0, 1, 2)
+	w.wantRows("x", 0, 1, 2)
 }
 
 // Reads need no disk, and the remaining follower could not be elected without the leader's.
@@ -50,10 +50,10 @@ func TestIrreplaceableLeaderKeepsServingReads(t *testing.T) {
 	for name, fault := range map[string]func(w *world, a, b int){
 		"dead follower":    func(w *world, a, _ int) { w.kill(a) },
 		"two hung disks":   func(w *world, a, _ int) { w.hung[a] = true },
-		"followers parted": func(w *world, a, b int) { w.apart[a][b], w.apart[b][a] = true, true; w.cut(a, b) },
+		"followers parted": func(w *world, a, b int) { w.partitioned[a][b], w.partitioned[b][a] = true, true; w.disconnect(a, b) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w, lead, a, b := roles(t)
+			w, lead, a, b := newGroupWithRoles(t)
 			w.hung[lead] = true
 			fault(w, a, b)
 			w.wantSameLeader(lead)
@@ -63,17 +63,17 @@ func TestIrreplaceableLeaderKeepsServingReads(t *testing.T) {
 
 func TestLeaderWithHungDiskStepsDownWhileCutOffFromOneFollower(t *testing.T) {
 	for _, offset := range []int{1, 2} {
-		w, lead, _, _ := roles(t)
+		w, lead, _, _ := newGroupWithRoles(t)
 		far := (lead + offset) % Members
-		w.apart[lead][far], w.apart[far][lead] = true, true
-		w.cut(lead, far)
+		w.partitioned[lead][far], w.partitioned[far][lead] = true, true
+		w.disconnect(lead, far)
 		w.hung[lead] = true
 		w.wantNewLeader(lead, idleSyncTicks+hungTicks+2)
 	}
 }
 
 func TestSlowLeaderHandsOver(t *testing.T) {
-	w, lead, _, _ := roles(t)
+	w, lead, _, _ := newGroupWithRoles(t)
 	w.syncMicros = [Members]uint64{200_000, 200_000, 200_000}
 	w.wantSameLeader(lead)
 	w.syncMicros = [Members]uint64{1000, 1000, 1000}
@@ -83,13 +83,13 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 }
 
 func TestUnresponsiveLeaderStepsDown(t *testing.T) {
-	w, lead, _, _ := roles(t)
-	w.mute[lead] = true
+	w, lead, _, _ := newGroupWithRoles(t)
+	w.unresponsive[lead] = true
 	w.wantNewLeader(lead, maxUnansweredTicks+2)
 }
 
 func TestOneSyncForEachStep(t *testing.T) {
-	w, lead, _, _ := roles(t)
+	w, lead, _, _ := newGroupWithRoles(t)
 	w.syncs = [Members]int{}
 	for range 10 {
 		w.write(lead, "a")
@@ -101,7 +101,7 @@ func TestOneSyncForEachStep(t *testing.T) {
 
 // Data on a slow link costs neither the leadership nor reads, and is not sent again for each heartbeat.
 func TestHeartbeatsOvertakeData(t *testing.T) {
-	w, lead, a, b := roles(t)
+	w, lead, a, b := newGroupWithRoles(t)
 	w.kill(a)
 	w.slowData = [Members]bool{true, true, true}
 	w.start(a) // raft probes it
@@ -110,7 +110,7 @@ func TestHeartbeatsOvertakeData(t *testing.T) {
 		t.Fatal("a step was committed without a follower")
 	}
 	for range 1000 {
-		w.ask(lead)
+		w.readIndex(lead)
 	}
 	w.wantSameLeader(lead)
 	if n := max(len(w.data[a]), len(w.data[b])); n > 2+100/resendTicks {
@@ -118,7 +118,7 @@ func TestHeartbeatsOvertakeData(t *testing.T) {
 	}
 	w.releaseData(a)
 	w.releaseData(b)
-	w.same("large", 0, 1, 2)
+	w.wantRows("large", 0, 1, 2)
 }
 
 // startSnapshot returns a group whose leader is sending a snapshot to an empty volume over a slow link.
@@ -132,8 +132,8 @@ func startSnapshot(t *testing.T) (w *world, lead, wiped int) {
 	w.kill(wiped)
 	w.wipe(wiped)
 	w.start(wiped)
-	for w.sent = 0; w.sent == 0; w.pass(1) {
-		w.post[wiped], w.data[wiped], w.slowData[wiped] = append(w.post[wiped], w.data[wiped]...), nil, true
+	for w.sent = 0; w.sent == 0; w.advance(1) {
+		w.inbox[wiped], w.data[wiped], w.slowData[wiped] = append(w.inbox[wiped], w.data[wiped]...), nil, true
 	}
 	return w, lead, wiped
 }
@@ -162,8 +162,8 @@ func TestLogIsRetainedForASnapshot(t *testing.T) {
 				t.Errorf("%d entries are in memory", l.last()-l.evicted)
 			}
 			w.releaseData(wiped)
-			w.pass(snapshotAckTicks + 10)
-			w.same(strings.Join(rows, " "), 0, 1, 2)
+			w.advance(snapshotAckTicks + 10)
+			w.wantRows(strings.Join(rows, " "), 0, 1, 2)
 			if p := w.members[lead].Progress()[wiped]; w.sent != c.snapshots || p.Joins || p.Behind {
 				t.Errorf("%d snapshots were sent, want %d; progress %+v", w.sent, c.snapshots, p)
 			}
@@ -174,54 +174,55 @@ func TestLogIsRetainedForASnapshot(t *testing.T) {
 	}
 }
 
-// A vote tells /serving and may-stop that the group can rely on the member, so it has to catch up first.
+// /serving and may-stop take a vote to mean that the group can rely on the member, so it has to catch up
+// first.
 func TestNoVoteWhileCatchingUp(t *testing.T) {
 	w, lead, wiped := startSnapshot(t)
 	w.step(lead, Input{Kind: InSnapshotSent, From: wiped, N: 1 << 20})
 	for range 100 {
 		w.write(lead, "x")
 	}
-	w.pass(maxLagTicks)
-	w.post[wiped], w.data[wiped] = w.data[wiped], nil // the snapshot arrives, the log after it does not
-	w.pass(10)
-	if w.members[lead].votes(w.disks[wiped].ID) {
+	w.advance(maxLagTicks)
+	w.inbox[wiped], w.data[wiped] = w.data[wiped], nil // the snapshot arrives, the log after it does not
+	w.advance(10)
+	if w.members[lead].isVoter(w.disks[wiped].ID) {
 		t.Error("a member that lacks the log after its snapshot has a vote")
 	}
 	w.releaseData(wiped)
-	w.pass(10)
+	w.advance(10)
 	if !w.members[wiped].Votes() {
 		t.Errorf("it has caught up, and has no vote: %s", w.state())
 	}
 }
 
 func TestRoomIsThatOfTheSmallestDisk(t *testing.T) {
-	w, lead, a, _ := roles(t)
+	w, lead, a, _ := newGroupWithRoles(t)
 	w.step(lead, Input{Kind: InRoom, N: 9000})
 	w.step(a, Input{Kind: InRoom, N: 500})
-	w.pass(1)
+	w.advance(1)
 	if room := w.members[lead].Room(); room != 500 {
-		t.Errorf("room is %d", room)
+		t.Errorf("FreeBytes is %d", room)
 	}
 	w.kill(a)
 	w.settle()
 	if room := w.members[lead].Room(); room != 9000 {
-		t.Errorf("without that follower, room is %d", room)
+		t.Errorf("without that follower, FreeBytes is %d", room)
 	}
 }
 
 func TestIsolation(t *testing.T) {
-	w, lead, a, b := roles(t)
+	w, lead, a, b := newGroupWithRoles(t)
 	want := func(when string, isolated int) {
 		t.Helper()
-		w.pass(2*electionTicks + isolatedTicks)
+		w.advance(2*electionTicks + isolatedTicks)
 		for n, m := range w.members {
 			if m != nil && m.Isolated() != (n == isolated) {
 				t.Errorf("%s: member %d is isolated: %v", when, n, m.Isolated())
 			}
 		}
 	}
-	w.apart[a][lead], w.apart[lead][a] = true, true
-	w.cut(a, lead)
+	w.partitioned[a][lead], w.partitioned[lead][a] = true, true
+	w.disconnect(a, lead)
 	want("cut off from the leader", a)
 	w.isolate(a, true)
 	want("cut off from both", a)
@@ -232,10 +233,10 @@ func TestIsolation(t *testing.T) {
 	want("during an endless election", -1)
 }
 
-// A member whose disk has lost the end of its log can win an election with a member that was away. The third
-// member has applied the lost entries: it reports the loss, and keeps them.
+// A member whose disk has lost the tail of its log can win an election with the vote of a member that was
+// down. The third member has applied the lost entries: it reports the loss, and keeps them.
 func TestLostCommitsAreReported(t *testing.T) {
-	w, lead, a, b := roles(t)
+	w, lead, a, b := newGroupWithRoles(t)
 	w.kill(b)
 	before := w.disks[a].clone()
 	w.write(lead, "acknowledged")
@@ -247,7 +248,7 @@ func TestLostCommitsAreReported(t *testing.T) {
 	w.write(w.leader(), "later")
 	w.start(lead)
 	w.settle()
-	w.same("acknowledged", lead)
+	w.wantRows("acknowledged", lead)
 	if why := w.members[lead].Refused(); why != lostCommits {
 		t.Errorf("the intact member says %q", why)
 	}
@@ -255,11 +256,11 @@ func TestLostCommitsAreReported(t *testing.T) {
 
 // While a follower's window is full, further commits and reads queue nothing more for it.
 func TestFullWindowBoundsAppends(t *testing.T) {
-	w, lead, a, _ := roles(t)
+	w, lead, a, _ := newGroupWithRoles(t)
 	w.slowData[a] = true
 	for range 500 {
 		w.write(lead, "x")
-		w.ask(lead)
+		w.readIndex(lead)
 	}
 	if n := len(w.data[a]); n > 150 {
 		t.Errorf("%d appends wait for a slow link", n)
@@ -268,7 +269,7 @@ func TestFullWindowBoundsAppends(t *testing.T) {
 
 func TestElectionWithSlowDisks(t *testing.T) {
 	for _, c := range []struct{ syncTicks, within int }{{1, 10}, {3, 30}, {9, 100}} {
-		w, lead, _, _ := roles(t)
+		w, lead, _, _ := newGroupWithRoles(t)
 		w.hung = [Members]bool{true, true, true}
 		micros := uint64(c.syncTicks * TickMillis * 1000)
 		w.syncMicros = [Members]uint64{micros, micros, micros}
@@ -284,9 +285,9 @@ func TestElectionWithSlowDisks(t *testing.T) {
 	}
 }
 
-// tickSlowDisks lets one tick pass, and ends the writes that need no sync or are syncTicks old.
+// tickSlowDisks advances one tick, and completes the writes that need no sync or are syncTicks old.
 func (w *world) tickSlowDisks(syncTicks int) {
-	w.pass(1)
+	w.advance(1)
 	for again := true; again; w.settle() {
 		again = false
 		for n, m := range w.members {
@@ -298,12 +299,12 @@ func (w *world) tickSlowDisks(syncTicks int) {
 	}
 }
 
-// A follower whose reports arrive may still not hear the leader, and would miss the transfer.
+// A follower whose reports arrive may still not receive the leader's messages, and would miss the transfer.
 func TestLeaderHandsOverToFollowerThatHearsIt(t *testing.T) {
 	for _, offset := range []int{1, 2} {
-		w, lead, _, _ := roles(t)
-		w.apart[lead][(lead+offset)%Members] = true // in one direction, and the connection stays open
-		w.mute[lead] = true
+		w, lead, _, _ := newGroupWithRoles(t)
+		w.partitioned[lead][(lead+offset)%Members] = true // in one direction, and the connection stays open
+		w.unresponsive[lead] = true
 		w.wantNewLeader(lead, maxUnansweredTicks+2)
 	}
 }

@@ -19,7 +19,7 @@ const entryOverhead = 256
 //  1. slots[0] stands for the entry at index base, of which only the term is known.
 //  2. Entries after evicted are in memory. That includes all entries that are not applied.
 type log struct {
-	at      *Position // of the rows, which stand for all entries up to there
+	at      *Position // the applied position; the rows are the snapshot of all entries up to it
 	hard    *pb.HardState
 	base    uint64
 	evicted uint64
@@ -34,12 +34,12 @@ type slot struct {
 
 // Stub returns a placeholder for an applied entry on disk that has size bytes of data.
 func Stub(index, term uint64, size int) *pb.Entry {
-	return &pb.Entry{Index: &index, Term: &term, Data: binary.LittleEndian.AppendUint32([]byte{pieceStub}, uint32(size))}
+	return &pb.Entry{Index: &index, Term: &term, Data: binary.LittleEndian.AppendUint32([]byte{chunkStub}, uint32(size))}
 }
 
 // IsStub reports whether an entry was made by Stub.
 func IsStub(e *pb.Entry) bool {
-	return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 && e.GetData()[0] == pieceStub
+	return e.GetType() == pb.EntryNormal && len(e.GetData()) > 0 && e.GetData()[0] == chunkStub
 }
 
 func sizeOf(e *pb.Entry) int {
@@ -104,7 +104,7 @@ func (l *log) indexLeaving(size int) uint64 {
 	return l.base + uint64(n)
 }
 
-// compact forgets the entries up to an index.
+// compact discards the entries up to an index.
 func (l *log) compact(index uint64) {
 	l.slots = slices.Clone(l.slots[index-l.base:])
 	l.base, l.evicted, l.slots[0].entry = index, max(l.evicted, index), nil
@@ -133,8 +133,8 @@ func (l *log) contradictsApplied(msg *pb.Message) bool {
 
 // PositionOf returns the position of a snapshot's rows.
 func PositionOf(s *pb.Snapshot) Position {
-	about := s.GetMetadata()
-	return Position{Index: about.GetIndex(), Term: about.GetTerm(), Group: idOf(s.GetData()), Conf: about.GetConfState()}
+	metadata := s.GetMetadata()
+	return Position{Index: metadata.GetIndex(), Term: metadata.GetTerm(), Group: decodeID(s.GetData()), Conf: metadata.GetConfState()}
 }
 
 // InitialState implements raft.Storage.
@@ -183,6 +183,6 @@ func (l *log) LastIndex() (uint64, error) { return l.last(), nil }
 
 // Snapshot implements raft.Storage. It returns only the position: the driver streams the rows.
 func (l *log) Snapshot() (*pb.Snapshot, error) {
-	about := &pb.SnapshotMetadata{Index: new(l.at.Index), Term: new(l.at.Term), ConfState: l.at.Conf}
-	return &pb.Snapshot{Metadata: about, Data: l.at.Group.bytes()}, nil
+	metadata := &pb.SnapshotMetadata{Index: new(l.at.Index), Term: new(l.at.Term), ConfState: l.at.Conf}
+	return &pb.Snapshot{Metadata: metadata, Data: l.at.Group.bytes()}, nil
 }

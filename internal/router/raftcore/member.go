@@ -13,71 +13,71 @@ import (
 
 // Config holds a member's constant settings.
 type Config struct {
-	// LogBytes is how much of the log stays on disk for members that come back. A member that lacks
+	// LogBytes is how much of the log is retained on disk for members that reconnect. A member that lacks
 	// earlier entries gets a snapshot. Each entry counts with entryOverhead.
 	LogBytes int
 	// CacheBytes is how much of the applied log stays in memory; 0 means 4 MiB.
 	CacheBytes int
-	// PieceBytes is the size of the longest entry; 0 means 1 MiB.
+	// ChunkBytes is the maximum size of a step's chunk in one entry; 0 means 1 MiB.
 	PieceBytes int
 }
 
-// Member is one router of a group.
+// Member is the raft state machine of one router in a group.
 type Member struct {
 	cfg         Config
 	incarnation Incarnation
-	rows        bool
+	hasRows     bool
 	epoch       uint64
 	at          Position // of the rows, once all queued writes are complete
 
-	log   *log
-	node  *raft.RawNode
-	disk  disk
-	whole whole
+	log       *log
+	node      *raft.RawNode
+	disk      disk
+	assembler stepAssembler
 
-	peers      [Members]peer
-	seen       [Members]Incarnation
-	refused    string
-	hurry      int // ticks in which to campaign without waiting for the election timeout
-	leaderless int // ticks since a leader was known
+	peers             [Members]peer
+	seen              [Members]Incarnation
+	refused           string
+	fastElectionTicks int // ticks in which to campaign without waiting for the election timeout
+	leaderlessTicks   int // ticks since a leader was known
 
 	leadership
 }
 
 // leadership is the state of one term as leader. A follower has the zero value.
 type leadership struct {
-	term   uint64
-	own    bool     // the first entry of the term is applied
-	core   bool     // a core was started
-	steps  []uint64 // proposed and not yet applied
-	asked  uint64   // the latest ReadIndex round that the core wants
-	asking uint64   // the round under way
-	yields int      // ticks until a leadership transfer ends by stepping down; 0: there is none
+	term               uint64
+	termApplied        bool     // the first entry of the term is applied
+	coreStarted        bool     // a core was started
+	pendingSteps       []uint64 // numbers of the steps that are proposed and not yet applied
+	readIndexRequested uint64   // the latest ReadIndex round that the core has requested, if it has not started
+	readIndexInFlight  uint64   // the ReadIndex round in flight
+	transferTicks      int      // ticks until a leadership transfer times out; 0 if there is none
 	watchdog
 }
 
 // New returns a member with the state on its volume.
 func New(cfg Config, s Stored) *Member {
-	cfg.PieceBytes, cfg.CacheBytes = cmp.Or(cfg.PieceBytes, pieceBytes), cmp.Or(cfg.CacheBytes, 4<<20)
-	m := &Member{cfg: cfg, incarnation: s.Incarnation, rows: s.Rows, epoch: s.Epoch, at: s.At, seen: s.Seen}
-	m.disk = disk{seen: s.Seen, applied: s.At.Index, room: math.MaxInt64}
+	cfg.PieceBytes, cfg.CacheBytes = cmp.Or(cfg.PieceBytes, maxChunkBytes), cmp.Or(cfg.CacheBytes, 4<<20)
+	m := &Member{cfg: cfg, incarnation: s.Incarnation, hasRows: s.Rows, epoch: s.Epoch, at: s.At, seen: s.Seen}
+	m.disk = disk{seen: s.Seen, applied: s.At.Index, freeBytes: math.MaxInt64}
 	if s.Seen[s.ID.Number()].ID == s.ID {
 		m.refused = wasRefused
 	}
-	m.begin(&s)
+	m.initRaft(&s)
 	return m
 }
 
 // electionTicks is the minimum election timeout. The maximum is twice as long.
 const electionTicks = 10
 
-func (m *Member) begin(s *Stored) {
+func (m *Member) initRaft(s *Stored) {
 	m.log = newLog(s, &m.at)
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(m.incarnation.ID), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: m.log, Applied: m.at.Index,
-		MaxSizePerMsg: pieceBytes, MaxInflightMsgs: 64, MaxInflightBytes: 16 * pieceBytes,
-		MaxCommittedSizePerReady: 16 * pieceBytes, AsyncStorageWrites: true,
-		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true, Logger: silent{},
+		MaxSizePerMsg: maxChunkBytes, MaxInflightMsgs: 64, MaxInflightBytes: 16 * maxChunkBytes,
+		MaxCommittedSizePerReady: 16 * maxChunkBytes, AsyncStorageWrites: true,
+		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true, Logger: discardLogger{},
 	})
 	if err != nil {
 		panic(err) // the settings are constants
@@ -85,7 +85,7 @@ func (m *Member) begin(s *Stored) {
 	m.node = node
 }
 
-// Leads returns the leader's number, or -1.
+// Leader returns the leader's number, or -1 if none is known.
 func (m *Member) Leads() int {
 	if lead := m.node.BasicStatus().Lead; lead != raft.None && m.refused == "" {
 		return ID(lead).Number()
@@ -93,7 +93,7 @@ func (m *Member) Leads() int {
 	return -1
 }
 
-// Refused returns the reason for which this volume cannot take part, or "".
+// Refused returns the reason why this volume is fenced from the group, or "".
 func (m *Member) Refused() string { return m.refused }
 
 // Step processes inputs, and overwrites e with the resulting effects.
@@ -106,7 +106,7 @@ func (m *Member) Step(inputs []Input, e *Effects) {
 		case in.Kind == InMessage && in.Message.GetType() == pb.MsgSnap:
 			m.receiveSnapshot(in, e)
 		case m.refused == "":
-			m.input(in, e)
+			m.handleInput(in, e)
 		}
 	}
 	if m.refused != "" {
@@ -117,31 +117,31 @@ func (m *Member) Step(inputs []Input, e *Effects) {
 	}
 }
 
-func (m *Member) input(in *Input, e *Effects) {
+func (m *Member) handleInput(in *Input, e *Effects) {
 	switch in.Kind {
 	case InTick:
 		m.tick(e)
 	case InHello:
-		m.meet(in.From, in.Hello, e)
+		m.admitPeer(in.From, in.Hello, e)
 	case InDown:
-		m.part(in.From)
+		m.handleDisconnect(in.From)
 	case InRefused:
-		m.refuse(in.Text)
+		m.fence(in.Text)
 	case InMessage:
-		m.receive(in.From, in.Message)
+		m.receiveMessage(in.From, in.Message)
 	case InPropose:
 		m.propose(in)
 	case InReadIndex:
 		if in.Epoch == m.term {
-			m.asked = in.N
-			m.ask()
+			m.readIndexRequested = in.N
+			m.startReadIndex()
 		}
 	case InTransferLeadership:
-		m.yield(in.From)
+		m.transferLeadership(in.From)
 	case InStatus:
-		m.peers[in.From].status, m.peers[in.From].silent = in.Status, 0
+		m.peers[in.From].status, m.peers[in.From].statusAge = in.Status, 0
 	case InRoom:
-		m.disk.room = int64(in.N)
+		m.disk.freeBytes = int64(in.N)
 	case InSnapshotSent:
 		m.peers[in.From].snapshot.sent += int(in.N)
 	case InSnapshotDone:
@@ -156,11 +156,11 @@ func (m *Member) input(in *Input, e *Effects) {
 func (m *Member) tick(e *Effects) {
 	m.disk.tick()
 	for n := range m.peers {
-		m.peers[n].silent++
+		m.peers[n].statusAge++
 	}
 	// A follower with a stalled disk could not serve as leader, so its election timer stops.
 	eligible := m.term != 0 || !m.disk.isStalled()
-	if eligible && (m.Leads() >= 0 || m.leaderless%m.disk.electionSlowdown() == 0) {
+	if eligible && (m.Leads() >= 0 || m.leaderlessTicks%m.disk.electionSlowdown() == 0) {
 		m.node.Tick()
 	}
 	if m.at.Group == 0 {
@@ -169,23 +169,23 @@ func (m *Member) tick(e *Effects) {
 	if m.term != 0 {
 		m.addMember()
 		m.tickReplication()
-		m.tickYield()
+		m.tickTransfer()
 		m.tickWatchdog(e)
 	}
-	if m.leaderless++; m.Leads() >= 0 {
-		m.leaderless, m.hurry = 0, 0
+	if m.leaderlessTicks++; m.Leads() >= 0 {
+		m.leaderlessTicks, m.fastElectionTicks = 0, 0
 	}
-	if m.hurry > 0 {
-		if m.hurry--; m.first() && eligible && m.node.BasicStatus().RaftState != raft.StateCandidate {
+	if m.fastElectionTicks > 0 {
+		if m.fastElectionTicks--; m.hasLowestNumber() && eligible && m.node.BasicStatus().RaftState != raft.StateCandidate {
 			_ = m.node.Campaign()
 		}
 	}
 }
 
-// receive gives raft a message of an admitted member.
-func (m *Member) receive(from int, msg *pb.Message) {
+// receiveMessage passes a message from an admitted member to raft.
+func (m *Member) receiveMessage(from int, msg *pb.Message) {
 	p := &m.peers[from]
-	if !p.welcome || uint64(p.said.ID) != msg.GetFrom() || msg.GetTo() != uint64(m.incarnation.ID) {
+	if !p.admitted || uint64(p.hello.ID) != msg.GetFrom() || msg.GetTo() != uint64(m.incarnation.ID) {
 		return
 	}
 	if msg.GetTerm() >= m.node.BasicStatus().GetTerm() && m.log.contradictsApplied(msg) {
@@ -201,7 +201,7 @@ func (m *Member) receive(from int, msg *pb.Message) {
 // receiveSnapshot gives raft a snapshot, and has the staged rows installed or discarded.
 func (m *Member) receiveSnapshot(in *Input, e *Effects) {
 	if m.refused == "" {
-		m.receive(in.From, in.Message)
+		m.receiveMessage(in.From, in.Message)
 		m.handleReady(in.N, e)
 	}
 	if w := &m.disk.next; w.Install == nil || w.Install.Staged != in.N {
@@ -211,21 +211,21 @@ func (m *Member) receiveSnapshot(in *Input, e *Effects) {
 
 // propose appends a step of the current core to the log.
 func (m *Member) propose(in *Input) {
-	if in.Epoch != m.term || !m.core || m.yields != 0 {
+	if in.Epoch != m.term || !m.coreStarted || m.transferTicks != 0 {
 		return
 	}
-	m.steps = append(m.steps, in.N)
-	for _, piece := range pieces(in.Step, m.cfg.PieceBytes) {
-		_ = m.node.Propose(piece) // fails only if leadership is lost, which ends the core in this Step
+	m.pendingSteps = append(m.pendingSteps, in.N)
+	for _, chunk := range splitStep(in.Step, m.cfg.PieceBytes) {
+		_ = m.node.Propose(chunk) // fails only if leadership is lost, which ends the core in this Step
 	}
 }
 
-// ask starts a ReadIndex round. A round that is under way may have started before the latest command, so
-// it cannot be shared: the next round starts when it ends.
-func (m *Member) ask() {
-	if m.asking == 0 && m.asked != 0 {
-		m.asking, m.asked = m.asked, 0
-		m.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, m.asking))
+// startReadIndex starts the requested ReadIndex round. A round in flight may have started before the latest
+// command, so it cannot be shared: the next round starts when it ends.
+func (m *Member) startReadIndex() {
+	if m.readIndexInFlight == 0 && m.readIndexRequested != 0 {
+		m.readIndexInFlight, m.readIndexRequested = m.readIndexRequested, 0
+		m.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, m.readIndexInFlight))
 	}
 }
 
@@ -246,47 +246,47 @@ func (m *Member) handleReady(staged uint64, e *Effects) {
 		}
 		m.queueSave(&r, staged)
 		for _, entry := range r.CommittedEntries {
-			m.apply(entry)
+			m.applyEntry(entry)
 		}
 		for _, msg := range r.Messages {
-			m.route(msg, e)
+			m.routeMessage(msg, e)
 		}
 		for _, state := range r.ReadStates {
-			if n := binary.LittleEndian.Uint64(state.RequestCtx); n == m.asking {
-				e.ReadIndexConfirmed, m.asking = n, 0
-				m.ask()
+			if n := binary.LittleEndian.Uint64(state.RequestCtx); n == m.readIndexInFlight {
+				e.ReadIndexConfirmed, m.readIndexInFlight = n, 0
+				m.startReadIndex()
 			}
 		}
 	}
 }
 
-// route sends a message of raft now, or queues it behind the next write.
+// routeMessage sends a raft message now, or queues it behind the next write.
 //
 // A leader's messages, heartbeat responses and pre-votes promise nothing about this member's disk. All
-// others wait, vote requests too: otherwise a member could win a term that its disk does not know.
-func (m *Member) route(msg *pb.Message, e *Effects) {
+// others wait, vote requests too: otherwise a member could win a term that is not on its disk.
+func (m *Member) routeMessage(msg *pb.Message, e *Effects) {
 	w := &m.disk.next
 	switch {
 	case raft.IsLocalMsgTarget(msg.GetTo()):
-		w.then = append(w.then, msg.GetResponses()...)
+		w.responses = append(w.responses, msg.GetResponses()...)
 	case msg.GetType() == pb.MsgSnap:
 		m.queueSnapshot(msg)
 	case m.term != 0 || msg.GetType() == pb.MsgHeartbeatResp || msg.GetType() == pb.MsgPreVote:
-		m.send(msg, e)
+		m.sendMessage(msg, e)
 	default:
-		w.then = append(w.then, msg)
+		w.responses = append(w.responses, msg)
 	}
 }
 
 // recipient returns the connected member that a message is for, or nil.
 func (m *Member) recipient(msg *pb.Message) *peer {
-	if p := &m.peers[ID(msg.GetTo()).Number()%Members]; p.welcome && uint64(p.said.ID) == msg.GetTo() {
+	if p := &m.peers[ID(msg.GetTo()).Number()%Members]; p.admitted && uint64(p.hello.ID) == msg.GetTo() {
 		return p
 	}
 	return nil
 }
 
-func (m *Member) send(msg *pb.Message, e *Effects) {
+func (m *Member) sendMessage(msg *pb.Message, e *Effects) {
 	if p := m.recipient(msg); p != nil && !m.repeatsAppend(p, msg) {
 		e.Messages = append(e.Messages, msg)
 	}
@@ -294,30 +294,30 @@ func (m *Member) send(msg *pb.Message, e *Effects) {
 
 // endLeadership ends the core, and withdraws the effects that this Step had for it.
 func (m *Member) endLeadership(e *Effects) {
-	e.Lost = e.Lost || m.core
+	e.Lost = e.Lost || m.coreStarted
 	e.Leads, e.Synced, e.ReadIndexConfirmed = 0, 0, 0
 	m.leadership = leadership{}
 	m.disk.next.synced, m.disk.next.Snapshots = 0, nil
 }
 
-// apply queues a committed entry for the rows.
-func (m *Member) apply(entry *pb.Entry) {
+// applyEntry queues a committed entry to be applied to the rows.
+func (m *Member) applyEntry(entry *pb.Entry) {
 	w := &m.disk.next
 	var step []byte
 	switch {
 	case entry.GetType() != pb.EntryNormal:
-		m.at.Conf = m.node.ApplyConfChange(change(entry))
+		m.at.Conf = m.node.ApplyConfChange(decodeConfChange(entry))
 		w.Save.Sync = true // after a crash the member must not fall back by two configurations
 	case len(entry.GetData()) == 0: // a leader's first entry, which voids an incomplete step before it
-		m.whole = whole{}
-		m.own = m.own || entry.GetTerm() == m.term
+		m.assembler = stepAssembler{}
+		m.termApplied = m.termApplied || entry.GetTerm() == m.term
 	default:
 		var done bool
-		if step, done = m.whole.add(entry.GetData()); !done {
+		if step, done = m.assembler.addChunk(entry.GetData()); !done {
 			return
 		}
 		if entry.GetTerm() == m.term {
-			w.synced, m.steps = m.steps[0], m.steps[1:]
+			w.synced, m.pendingSteps = m.pendingSteps[0], m.pendingSteps[1:]
 		}
 	}
 	m.at.Index, m.at.Term = entry.GetIndex(), entry.GetTerm()
@@ -325,7 +325,7 @@ func (m *Member) apply(entry *pb.Entry) {
 	w.Applied = append(w.Applied, Applied{Step: step, At: m.at, Live: s.Lead != raft.None && s.GetTerm() == entry.GetTerm()})
 }
 
-func change(entry *pb.Entry) pb.ConfChangeI {
+func decodeConfChange(entry *pb.Entry) pb.ConfChangeI {
 	change := &pb.ConfChangeV2{}
 	if err := proto.Unmarshal(entry.GetData(), change); err != nil {
 		panic(err) // a member has marshaled it
@@ -333,13 +333,13 @@ func change(entry *pb.Entry) pb.ConfChangeI {
 	return change
 }
 
-// full reports whether a group has three voters. No core starts before that: an acknowledged write could
-// be on a volume that the others do not know.
-func full(conf *pb.ConfState) bool {
+// hasAllVoters reports whether a group has three voters. No core starts before that: an acknowledged write
+// could be on a volume that is unknown to the others.
+func hasAllVoters(conf *pb.ConfState) bool {
 	return conf != nil && len(conf.GetVoters()) == Members && len(conf.GetVotersOutgoing()) == 0
 }
 
-// first reports whether no connected member has a lower number.
-func (m *Member) first() bool {
-	return !slices.ContainsFunc(m.peers[:m.incarnation.ID.Number()], func(p peer) bool { return p.welcome })
+// hasLowestNumber reports whether no connected member has a lower number.
+func (m *Member) hasLowestNumber() bool {
+	return !slices.ContainsFunc(m.peers[:m.incarnation.ID.Number()], func(p peer) bool { return p.admitted })
 }

@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-func founded(t *testing.T) *world {
+func newGroup(t *testing.T) *world {
 	w := newWorld(t)
 	w.start(0, 1, 2)
 	w.settle()
@@ -19,21 +19,21 @@ func TestFoundsOnceAllAreThere(t *testing.T) {
 	w := newWorld(t)
 	w.start(0, 1)
 	w.settle()
-	w.pass(100)
+	w.advance(100)
 	if w.serving() >= 0 || w.disks[0].At.Group != 0 {
-		t.Fatalf("two of three have founded a group: %s", w.state())
+		t.Fatalf("two of three members bootstrapped a group: %s", w.state())
 	}
 	w.start(2)
 	w.settle()
 	lead := w.leader()
-	if !w.write(lead, "a") || !w.ask(lead) {
-		t.Error("the leader gets no answers")
+	if !w.write(lead, "a") || !w.readIndex(lead) {
+		t.Error("the leader cannot commit or confirm reads")
 	}
-	w.same("a", 0, 1, 2)
+	w.wantRows("a", 0, 1, 2)
 }
 
 func TestNextLeaderHasAll(t *testing.T) {
-	w := founded(t)
+	w := newGroup(t)
 	first := w.leader()
 	epoch := w.cores[first]
 	w.write(first, "a")
@@ -43,47 +43,48 @@ func TestNextLeaderHasAll(t *testing.T) {
 		t.Errorf("epoch %d follows %d", w.cores[second], epoch)
 	}
 	if !w.write(second, "b") {
-		t.Error("two of three don't do")
+		t.Error("two of three members cannot commit")
 	}
 	w.start(first)
 	w.settle()
-	w.same("a b", 0, 1, 2)
+	w.wantRows("a b", 0, 1, 2)
 }
 
-// A leader that is cut off confirms nothing, and another one takes over.
+// A partitioned leader confirms neither writes nor reads, and another member is elected.
 func TestLeaderThatIsCutOff(t *testing.T) {
-	w := founded(t)
+	w := newGroup(t)
 	first := w.leader()
 	w.isolate(first, true)
-	if w.write(first, "lost") || w.ask(first) {
-		t.Error("a leader that is cut off goes on")
+	if w.write(first, "lost") || w.readIndex(first) {
+		t.Error("a partitioned leader still commits or confirms reads")
 	}
-	w.pass(50)
+	w.advance(50)
 	second := w.leader()
 	if second == first || w.cores[first] != 0 {
-		t.Errorf("the lead went from %d to %d: %s", first, second, w.state())
+		t.Errorf("leadership moved from %d to %d: %s", first, second, w.state())
 	}
 	w.write(second, "a")
 	w.isolate(first, false)
 	w.settle()
-	w.same("a", 0, 1, 2)
+	w.wantRows("a", 0, 1, 2)
 }
 
-// Who stops hands the lead over. If nobody can take it, the member leads no more all the same, for it has
-// no core.
+// A leader transfers leadership on request. If the transfer fails it steps down anyway, because its core
+// has stopped.
 func TestYields(t *testing.T) {
-	w := founded(t)
+	w := newGroup(t)
 	first := w.leader()
 	w.write(first, "a")
 	to := (first + 1) % Members
 	w.step(first, Input{Kind: InTransferLeadership, From: to})
 	w.settle()
 	if w.cores[first] != 0 || w.serving() != to {
-		t.Errorf("the lead went from %d to %d, not %d: %s", first, w.serving(), to, w.state())
+		t.Errorf("leadership moved from %d to %d, not %d: %s", first, w.serving(), to, w.state())
 	}
 	epoch := w.cores[to]
 	w.isolate(first, true)
-	w.apart[to][3-first-to] = true // it hears of the other one, which does not hear it
+	// one-way partition: the leader's messages to the remaining follower are lost
+	w.partitioned[to][3-first-to] = true
 	w.step(to, Input{Kind: InTransferLeadership, From: to})
 	for range electionTicks {
 		w.step(to, Input{Kind: InTick})
@@ -91,31 +92,31 @@ func TestYields(t *testing.T) {
 	if w.cores[to] != 0 {
 		t.Errorf("it still leads: %s", w.state())
 	}
-	w.apart[to][3-first-to] = false
+	w.partitioned[to][3-first-to] = false
 	w.isolate(first, false)
 	if next := w.leader(); w.cores[next] <= epoch {
 		t.Errorf("epoch %d follows %d", w.cores[next], epoch)
 	}
 }
 
-// A beat answers only those who asked before it began.
+// A ReadIndex round confirms only the requests that were made before it started.
 func TestBeatIsNotFromBefore(t *testing.T) {
-	w := founded(t)
+	w := newGroup(t)
 	lead := w.leader()
 	w.step(lead, Input{Kind: InReadIndex, Epoch: w.cores[lead], N: 1000})
-	w.step(lead, Input{Kind: InReadIndex, Epoch: w.cores[lead], N: 1001}) // while that is on its way
+	w.step(lead, Input{Kind: InReadIndex, Epoch: w.cores[lead], N: 1001}) // while the first round is in flight
 	for n := range w.members {
 		if n != lead {
 			w.isolate(n, true)
 		}
 	}
 	w.settle()
-	if w.beats[lead] != 0 {
-		t.Errorf("beat %d came back from nobody", w.beats[lead])
+	if w.readIndexes[lead] != 0 {
+		t.Errorf("ReadIndex round %d was confirmed without a quorum", w.readIndexes[lead])
 	}
 }
 
-// Half a step never happened.
+// A step of which only some chunks were replicated is never applied.
 func TestStepsAreWhole(t *testing.T) {
 	w := newWorld(t)
 	w.cfg.PieceBytes = 4
@@ -123,54 +124,54 @@ func TestStepsAreWhole(t *testing.T) {
 	w.settle()
 	first := w.leader()
 	w.write(first, "0123456789")
-	// The next step's first piece alone reaches the others.
+	// Only the first chunk of the next step reaches another member.
 	other := (first + 1) % Members
 	w.n++
 	w.step(first, Input{Kind: InPropose, Epoch: w.cores[first], Step: []byte("abcdefghij"), N: w.n})
 	for n := range w.members {
-		for i := range w.post[n] {
-			if msg := w.post[n][i].msg; msg != nil && len(msg.GetEntries()) > 1 {
+		for i := range w.inbox[n] {
+			if msg := w.inbox[n][i].msg; msg != nil && len(msg.GetEntries()) > 1 {
 				msg.Entries = msg.Entries[:1]
 			}
 		}
 	}
-	var kept []letter
-	for _, l := range w.post[other] {
+	var kept []envelope
+	for _, l := range w.inbox[other] {
 		if l.from == first && len(kept) == 0 && l.msg != nil && len(l.msg.GetEntries()) > 0 {
 			kept = append(kept, l)
 		}
 	}
-	w.post[other] = kept
-	w.post[(first+2)%Members] = nil
+	w.inbox[other] = kept
+	w.inbox[(first+2)%Members] = nil
 	w.members[first], w.cores[first] = nil, 0
 	w.settle()
 	w.start(first)
 	second := w.leader()
 	w.write(second, "k")
-	w.same("0123456789 k", 0, 1, 2)
+	w.wantRows("0123456789 k", 0, 1, 2)
 }
 
-// Who was away for long is sent all rows.
+// A follower that was down until the log was compacted receives a snapshot.
 func TestAllRows(t *testing.T) {
 	w := newWorld(t)
 	w.cfg.LogBytes = 10
 	w.start(0, 1, 2)
 	w.settle()
 	lead := w.leader()
-	away := (lead + 1) % Members
+	down := (lead + 1) % Members
 	w.write(lead, "before")
-	w.kill(away)
+	w.kill(down)
 	var rows []string
 	for _, r := range strings.Split("a b c d e f g h i j k l m n o p q r s t", " ") {
 		w.write(lead, r)
 		rows = append(rows, r)
 	}
 	sent := w.sent
-	w.start(away)
+	w.start(down)
 	w.settle()
-	w.same("before "+strings.Join(rows, " "), 0, 1, 2)
+	w.wantRows("before "+strings.Join(rows, " "), 0, 1, 2)
 	if w.sent == sent {
-		t.Error("the log was not cut")
+		t.Error("no snapshot was sent")
 	}
 	if n := len(w.disks[lead].Log); n > 30 {
 		t.Errorf("the log has %d entries", n)
@@ -179,12 +180,12 @@ func TestAllRows(t *testing.T) {
 	w.write(w.leader(), "u")
 	w.start(lead)
 	w.settle()
-	w.same("before "+strings.Join(rows, " ")+" u", 0, 1, 2)
+	w.wantRows("before "+strings.Join(rows, " ")+" u", 0, 1, 2)
 }
 
-// An empty volume is somebody else, and takes part once it has all rows.
+// An empty volume has a new ID, and becomes a voter once it has all rows.
 func TestWipedMemberIsLetIn(t *testing.T) {
-	w := founded(t)
+	w := newGroup(t)
 	lead := w.leader()
 	w.write(lead, "a")
 	wiped := (lead + 1) % Members
@@ -192,19 +193,19 @@ func TestWipedMemberIsLetIn(t *testing.T) {
 	w.wipe(wiped)
 	w.start(wiped)
 	w.settle()
-	w.pass(20)
-	w.same("a", 0, 1, 2)
-	if conf := w.disks[lead].At.Conf; !full(conf) || !w.members[lead].has(w.disks[wiped].ID) {
-		t.Fatalf("it is no member: %v", conf)
+	w.advance(20)
+	w.wantRows("a", 0, 1, 2)
+	if conf := w.disks[lead].At.Conf; !hasAllVoters(conf) || !w.members[lead].isMember(w.disks[wiped].ID) {
+		t.Fatalf("the new volume is not a voter: %v", conf)
 	}
-	w.kill(lead) // now it counts
+	w.kill(lead) // the quorum now needs the new volume
 	if next := w.leader(); !w.write(next, "b") {
-		t.Error("it does not confirm")
+		t.Error("the new volume does not acknowledge entries")
 	}
 }
 
-// A volume whose place was taken does not come back as a member, and one with a store of its own does
-// not become one.
+// A volume that was replaced cannot rejoin. A volume with its own store, or from another group, cannot
+// join.
 func TestVolumesThatAreRefused(t *testing.T) {
 	for text, put := range map[string]func(before *volume) *volume{
 		"taken the place": func(before *volume) *volume { return before },
@@ -217,7 +218,7 @@ func TestVolumesThatAreRefused(t *testing.T) {
 			return other
 		},
 	} {
-		w := founded(t)
+		w := newGroup(t)
 		lead := w.leader()
 		n := (lead + 1) % Members
 		before := w.disks[n]
@@ -225,28 +226,28 @@ func TestVolumesThatAreRefused(t *testing.T) {
 		w.wipe(n)
 		w.start(n)
 		w.settle()
-		w.pass(20)
+		w.advance(20)
 		w.kill(n)
 		w.disks[n] = put(before)
 		w.start(n)
 		w.settle()
-		w.pass(20)
-		if !strings.Contains(w.refusals, text) || w.disks[n].ID == w.disks[lead].ID || w.members[lead].has(w.disks[n].ID) {
+		w.advance(20)
+		if !strings.Contains(w.refusals, text) || w.disks[n].ID == w.disks[lead].ID || w.members[lead].isMember(w.disks[n].ID) {
 			t.Errorf("want %q: %s, refused: %s", text, w.state(), w.refusals)
 		}
 		if !w.write(w.leader(), "a") {
-			t.Error("the others don't go on")
+			t.Error("the other members cannot commit")
 		}
 	}
 }
 
-// Two empty volumes make no store beside the one that is left.
+// Two empty volumes do not bootstrap a second store beside the surviving volume.
 func TestTwoWipedMembersFoundNothing(t *testing.T) {
-	for _, up := range []bool{true, false} { // whether the third can tell
-		w := founded(t)
+	for _, up := range []bool{true, false} { // whether the surviving member runs
+		w := newGroup(t)
 		lead := w.leader()
 		w.write(lead, "a")
-		w.pass(2)
+		w.advance(2)
 		for n := range Members {
 			w.kill(n)
 		}
@@ -258,25 +259,25 @@ func TestTwoWipedMembersFoundNothing(t *testing.T) {
 			w.start(lead)
 		}
 		w.settle()
-		w.pass(200)
+		w.advance(200)
 		if n := w.serving(); n >= 0 {
 			t.Errorf("member %d leads an empty store", n)
 		}
 		for n, m := range w.members {
 			if m != nil && (m.Left() == lead) != up {
-				t.Errorf("the third is up: %v; member %d finds that only %d is left", up, n, m.Left())
+				t.Errorf("the third is up: %v; member %d reports %d as the sole voter", up, n, m.Left())
 			}
 		}
 	}
 }
 
-// Volumes that were let in since their members have met count as those of the group.
+// Volumes that were admitted after their handshake count as voters.
 func TestMembersAreNotLeftAlone(t *testing.T) {
-	w := founded(t)
+	w := newGroup(t)
 	lead := w.leader()
 	for n := range Members {
 		if left := w.members[n].Left(); left != -1 {
-			t.Errorf("member %d finds that only %d is left", n, left)
+			t.Errorf("member %d reports %d as the sole voter", n, left)
 		}
 	}
 	w.kill(lead)
@@ -285,23 +286,23 @@ func TestMembersAreNotLeftAlone(t *testing.T) {
 	w.settle()
 	for n := range Members {
 		if left := w.members[n].Left(); left != -1 {
-			t.Errorf("one was wiped: member %d finds that only %d is left", n, left)
+			t.Errorf("one was wiped: member %d reports %d as the sole voter", n, left)
 		}
 	}
 }
 
-// A volume that was restored from a copy has forgotten what it had confirmed.
+// A volume that was restored from a backup has lost entries that it had acknowledged.
 func TestOlderCopyIsRefused(t *testing.T) {
-	for restarts := range 3 { // since the copy was made
-		restored(t, restarts, true)
+	for restarts := range 3 { // restarts since the backup
+		checkRestoredBackup(t, restarts, true)
 	}
-	restored(t, 1, false)
+	checkRestoredBackup(t, 1, false)
 }
 
-// restored has a member start on an older copy, and again and again, as whoever watches over it would do. It
-// may not hear at first that it is refused.
-func restored(t *testing.T, restarts int, hears bool) {
-	w := founded(t)
+// checkRestoredBackup starts a member on a stale backup, and restarts it repeatedly as a supervisor would.
+// Unless getsRefusal is set, the member misses the first refusal.
+func checkRestoredBackup(t *testing.T, restarts int, getsRefusal bool) {
+	w := newGroup(t)
 	lead := w.leader()
 	old := (lead + 1) % Members
 	backup := w.disks[old].clone()
@@ -314,7 +315,7 @@ func restored(t *testing.T, restarts int, hears bool) {
 	w.kill(old)
 	w.disks[old] = backup
 	w.start(old)
-	if hears {
+	if getsRefusal {
 		w.settle()
 		if text := w.members[old].Refused(); !strings.Contains(text, "older copy") {
 			t.Errorf("%d restarts since: refused %q", restarts, text)
@@ -328,45 +329,44 @@ func restored(t *testing.T, restarts int, hears bool) {
 		w.start(old)
 		w.settle()
 	}
-	w.pass(100)
+	w.advance(100)
 	if n := w.serving(); n >= 0 {
-		t.Errorf("member %d leads without what was confirmed", n)
+		t.Errorf("member %d leads without the acknowledged entries", n)
 	}
 }
 
-// Whoever has voted for one member votes for no other one in the same term, also after a restart. If
-// it did, both would lead.
+// A member votes once in a term, even across a restart. Otherwise two leaders could be elected.
 func TestVotesOnce(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
-		if got := ledTwice(t, forgets); got != forgets {
+		if got := electsTwoLeaders(t, forgets); got != forgets {
 			t.Errorf("a vote is forgotten: %v; two members were elected in a term: %v", forgets, got)
 		}
 	}
 }
 
-func ledTwice(t *testing.T, forgets bool) bool {
-	w := founded(t)
+func electsTwoLeaders(t *testing.T, forgets bool) bool {
+	w := newGroup(t)
 	for n := range Members {
 		w.kill(n)
 	}
 	w.start(0, 1, 2)
-	for n := range Members { // they meet, and nobody is heard of by both
-		w.apart[0][2], w.apart[2][0] = true, true
+	for n := range Members { // members 0 and 2 are connected only to member 1
+		w.partitioned[0][2], w.partitioned[2][0] = true, true
 		w.step(n)
 	}
-	w.cut(0, 2)
+	w.disconnect(0, 2)
 	w.settle()
 	if err := w.members[0].node.Campaign(); err != nil {
 		t.Fatal(err)
 	}
 	w.step(0)
-	for range 2 { // the vote before the vote, then the vote; the answer is held up
+	for range 2 { // the pre-vote, then the vote; the response to the vote is held back
 		w.deliver(1)
 		if w.disks[1].Hard.GetVote() == 0 {
 			w.deliver(0)
 		}
 	}
-	term, answer := w.disks[1].Hard.GetTerm(), w.post[0]
+	term, answer := w.disks[1].Hard.GetTerm(), w.inbox[0]
 	if ID(w.disks[1].Hard.GetVote()).Number() != 0 {
 		t.Fatalf("member 1 has not voted for 0: %v", w.disks[1].Hard)
 	}
@@ -374,19 +374,19 @@ func ledTwice(t *testing.T, forgets bool) bool {
 	if forgets {
 		w.disks[1].Hard.Vote = nil
 	}
-	w.post = [Members][]letter{}
+	w.inbox = [Members][]envelope{}
 	w.start(1)
 	w.settle()
 	w.members[2].node.Step(&pb.Message{Type: pb.MsgTimeoutNow.Enum(), From: new(uint64(w.disks[1].ID)), To: new(uint64(w.disks[2].ID)), Term: new(term - 1)})
 	w.step(2)
 	w.settle()
-	w.post[0] = answer
+	w.inbox[0] = answer
 	w.settle()
 	leads := func(n int) bool { return w.disks[n].Hard.GetTerm() == term && w.members[n].Leads() == n }
 	return leads(0) && leads(2)
 }
 
-// A store of one router becomes that of the group.
+// A group takes over the store of a standalone router.
 func TestRowsOfOneAreTaken(t *testing.T) {
 	w := newWorld(t)
 	w.disks[2].Rows, w.disks[2].rows, w.disks[2].Epoch = true, []string{"old"}, 7
@@ -394,7 +394,7 @@ func TestRowsOfOneAreTaken(t *testing.T) {
 	w.settle()
 	lead := w.leader()
 	w.write(lead, "new")
-	w.same("old new", 0, 1, 2)
+	w.wantRows("old new", 0, 1, 2)
 	if w.cores[lead] <= 7 {
 		t.Errorf("epoch %d follows 7", w.cores[lead])
 	}
@@ -403,18 +403,18 @@ func TestRowsOfOneAreTaken(t *testing.T) {
 	w.disks[1].Rows, w.disks[2].Rows = true, true
 	w.start(0, 1, 2)
 	w.settle()
-	w.pass(100)
+	w.advance(100)
 	if w.serving() >= 0 || !strings.Contains(w.members[1].Refused(), "several routers") {
-		t.Errorf("two stores became one: %s", w.state())
+		t.Errorf("two standalone stores formed a group: %s", w.state())
 	}
 }
 
-// Until the leader says that a new volume has joined, it does not follow: whoever stops another member
-// earlier leaves the group without a majority. The one that is left is named then.
+// A new volume does not count towards the quorum until the leader reports that it has joined. Wiping
+// another member earlier leaves the group without a quorum, and SoleVoter then names the survivor.
 func TestWhoJoinsDoesNotCountYet(t *testing.T) {
 	seen := map[bool]bool{}
 	for deliveries := range 60 {
-		w := founded(t)
+		w := newGroup(t)
 		lead := w.leader()
 		first, second := (lead+1)%Members, (lead+2)%Members
 		w.kill(first)
@@ -431,12 +431,12 @@ func TestWhoJoinsDoesNotCountYet(t *testing.T) {
 		w.wipe(second)
 		w.start(second)
 		w.settle()
-		w.pass(100)
+		w.advance(100)
 		if n := w.serving(); n < 0 && (p.Lacks >= 0 && !p.Joins || w.members[lead].Left() != lead) {
 			t.Errorf("after %d deliveries the first was %+v, and %d is left: %s", deliveries, p, w.members[lead].Left(), w.state())
 		}
 	}
 	if len(seen) != 2 {
-		t.Errorf("it joins: %v", seen)
+		t.Errorf("want both values of Joining, got %v", seen)
 	}
 }

@@ -44,8 +44,8 @@ type snapshotTransfer struct {
 	sent  int    // bytes
 }
 
-// tracked returns raft's progress for a member. It is zero unless this member leads.
-func (m *Member) tracked(id ID) (found tracker.Progress) {
+// raftProgress returns raft's progress for a member. It is zero unless this member is the leader.
+func (m *Member) raftProgress(id ID) (found tracker.Progress) {
 	if m.term != 0 {
 		m.node.WithProgress(func(of uint64, _ raft.ProgressType, p tracker.Progress) {
 			if of == uint64(id) {
@@ -56,24 +56,24 @@ func (m *Member) tracked(id ID) (found tracker.Progress) {
 	return found
 }
 
-// confirmed returns the last index that a member has acknowledged to this leader.
-func (m *Member) confirmed(id ID) uint64 { return m.tracked(id).Match }
+// matchIndex returns the last index that a member has acknowledged to this leader.
+func (m *Member) matchIndex(id ID) uint64 { return m.raftProgress(id).Match }
 
 func (m *Member) tickReplication() {
 	for n := range m.peers {
 		p := &m.peers[n]
-		if !p.welcome {
+		if !p.admitted {
 			continue
 		}
 		p.lastAppend.ticks = max(0, p.lastAppend.ticks-1)
 		if p.snapshotWait == 1 { // raft ignores this if the acknowledgement has let replication resume
-			m.node.ReportSnapshot(uint64(p.said.ID), raft.SnapshotFinish)
+			m.node.ReportSnapshot(uint64(p.hello.ID), raft.SnapshotFinish)
 		}
 		p.snapshotWait = max(0, p.snapshotWait-1)
 		if p.goal == 0 {
 			p.goal = m.log.last()
 		}
-		match := m.confirmed(p.said.ID)
+		match := m.matchIndex(p.hello.ID)
 		if p.lag++; match >= p.goal {
 			p.goal, p.lag, p.late = m.log.last(), 0, p.lag >= maxLagTicks
 		}
@@ -95,12 +95,12 @@ func (m *Member) repeatsAppend(p *peer, msg *pb.Message) bool {
 	before := p.lastAppend
 	now := sentAppend{msg.GetIndex(), msg.GetIndex() + uint64(len(msg.GetEntries())), msg.GetCommit(), resendTicks}
 	// With a full window raft sends an empty append instead, whose commit index is of no use to the follower yet.
-	if before.ticks > 0 && now.last == now.after && m.tracked(p.said.ID).MsgAppFlowPaused {
+	if before.ticks > 0 && now.last == now.after && m.raftProgress(p.hello.ID).MsgAppFlowPaused {
 		return true
 	}
 	if before.ticks > 0 && before.after == now.after {
 		same := before.last == now.last && before.commit == now.commit
-		if same || m.tracked(p.said.ID).State == tracker.StateProbe {
+		if same || m.raftProgress(p.hello.ID).State == tracker.StateProbe {
 			return true
 		}
 	}
@@ -118,9 +118,9 @@ func (m *Member) queueSnapshot(msg *pb.Message) {
 }
 
 // logLimit returns the size at which the log is compacted. On a small disk the log gets a quarter of the
-// room, so that most of it is left to the rows.
+// free space, so that most of it is left to the rows.
 func (m *Member) logLimit() int {
-	return int(min(int64(m.cfg.LogBytes), m.disk.room/4+int64(m.log.bytesAfter(0))/4+pieceBytes))
+	return int(min(int64(m.cfg.LogBytes), m.disk.freeBytes/4+int64(m.log.bytesAfter(0))/4+maxChunkBytes))
 }
 
 // compactLog shortens a log that is over its limit to half of it. It returns the first index that stays on
@@ -141,8 +141,8 @@ func (m *Member) compactLog() (cut uint64) {
 		if p.snapshot.index == 0 || m.term == 0 {
 			continue
 		}
-		needed := min(max(p.snapshot.index, m.confirmed(p.said.ID)), m.log.last())
-		if m.disk.room > 0 && m.log.bytesAfter(needed) <= limit+2*p.snapshot.sent {
+		needed := min(max(p.snapshot.index, m.matchIndex(p.hello.ID)), m.log.last())
+		if m.disk.freeBytes > 0 && m.log.bytesAfter(needed) <= limit+2*p.snapshot.sent {
 			cut = min(cut, needed)
 		}
 	}

@@ -3,19 +3,19 @@ package raftcore
 const (
 	// StatusTicks is how often the driver sends a member's Status to the others.
 	StatusTicks = 2
-	// silentTicks is how long a connected member may send no status before it counts as away.
+	// silentTicks is how long a connected member may send no status before it counts as down.
 	silentTicks = 10
 	// isolatedTicks is how long a member is without a leader before it can count as isolated.
 	isolatedTicks = 15
 )
 
-// Status is a member's report to the others.
+// Status is a member's periodic health report to the others.
 type Status struct {
 	Known      bool          // false for release 0.2.0, which reports none of the following
 	Leader     int           // -1: none is known
 	Reaches    [Members]bool // the members that it has heard from recently
 	Healthy    [Members]bool // those of them that can vote and sync
-	Room       int64         // bytes of rows that its disk can still take
+	Room       int64         // space left for rows on its disk
 	Syncs      uint64        // completed since its start
 	SyncMicros int64         // the recent latency of its syncs
 	Stalled    bool          // its current write is overdue, or its volume was refused
@@ -24,7 +24,7 @@ type Status struct {
 // Status returns this member's report.
 func (m *Member) Status() Status {
 	s := Status{
-		Known: true, Leader: m.Leads(), Room: m.disk.room, Syncs: m.disk.syncs, SyncMicros: m.disk.syncMicros(),
+		Known: true, Leader: m.Leads(), Room: m.disk.freeBytes, Syncs: m.disk.syncs, SyncMicros: m.disk.syncMicros(),
 		Stalled: m.disk.isStalled() || m.refused != "",
 	}
 	for n := range m.peers {
@@ -34,25 +34,25 @@ func (m *Member) Status() Status {
 	return s
 }
 
-func (p *peer) isPresent() bool { return p.welcome && p.silent < silentTicks }
+func (p *peer) isPresent() bool { return p.admitted && p.statusAge < silentTicks }
 
-// Room returns the room on the smallest disk among this member and its followers. Every step is written
-// to all of them.
+// FreeBytes returns the lowest free space among the disks of this member and its followers. Every step is
+// written to all of them.
 func (m *Member) Room() int64 {
-	room := m.disk.room
+	room := m.disk.freeBytes
 	for n := range m.peers {
-		if p := &m.peers[n]; p.welcome && p.status.Known && m.has(p.said.ID) {
+		if p := &m.peers[n]; p.admitted && p.status.Known && m.isMember(p.hello.ID) {
 			room = min(room, p.status.Room)
 		}
 	}
 	return room
 }
 
-// Isolated reports whether clients are better off at another router: this member has no leader, and it is
-// cut off from the others, or they have one. While the members that it reaches have no leader either,
-// clients wait here for the election.
+// Isolated reports whether clients should try another router: this member has no leader, and either it is
+// partitioned from the others or they have a leader. While the members that it reaches have no leader
+// either, clients wait here for the election.
 func (m *Member) Isolated() bool {
-	if m.refused != "" || m.leaderless < isolatedTicks || m.Leads() >= 0 {
+	if m.refused != "" || m.leaderlessTicks < isolatedTicks || m.Leads() >= 0 {
 		return m.refused != ""
 	}
 	alone := m.at.Group != 0
@@ -67,8 +67,8 @@ func (m *Member) Isolated() bool {
 	return alone
 }
 
-// Votes reports whether this member's volume has its vote.
-func (m *Member) Votes() bool { return m.refused == "" && m.votes(m.incarnation.ID) }
+// IsVoter reports whether this member's volume is a voter and is not fenced.
+func (m *Member) Votes() bool { return m.refused == "" && m.isVoter(m.incarnation.ID) }
 
 // DiskHangs reports whether this member's current write is long overdue.
 func (m *Member) DiskHangs() bool { return m.disk.overdue() >= hungTicks }
@@ -78,8 +78,8 @@ func (m *Member) LastIndex() uint64 { return m.log.last() }
 
 // Progress is the leader's view of a member.
 type Progress struct {
-	Lacks  int64 // entries of the log; -1: the member is away
-	Joins  bool  // its volume is new and has no vote yet, so both others are needed
+	Lacks  int64 // number of log entries that the member lacks; -1 if it is down
+	Joins  bool  // its volume is new and not yet a voter, so a quorum needs both others
 	Behind bool  // it is catching up, or its disk is stalled
 	Status Status
 }
@@ -94,9 +94,9 @@ func (m *Member) Progress() (list [Members]Progress) {
 		case !p.isPresent():
 			list[n].Lacks = -1
 		default:
-			match := min(m.confirmed(p.said.ID), last)
+			match := min(m.matchIndex(p.hello.ID), last)
 			list[n] = Progress{
-				Lacks: int64(last - match), Joins: !m.votes(p.said.ID), Status: p.status,
+				Lacks: int64(last - match), Joins: !m.isVoter(p.hello.ID), Status: p.status,
 				Behind: p.status.Stalled || match < last && p.isLagging(),
 			}
 		}

@@ -18,12 +18,12 @@ const (
 // the disk, and a pause of the whole process does not trigger it.
 type watchdog struct {
 	probed     bool // the core has answered a probe; before that it is still loading its rows
-	unanswered int  // ticks since then
+	unanswered int  // ticks since the last answered probe
 	slow       int  // ticks for which the disk has been slow
 }
 
 func (m *Member) tickWatchdog(e *Effects) {
-	if m.yields != 0 {
+	if m.transferTicks != 0 {
 		return
 	}
 	if m.probed {
@@ -50,11 +50,11 @@ func (m *Member) tickWatchdog(e *Effects) {
 func (m *Member) stepDown(reason string, e *Effects) {
 	e.Lost, e.StepDown = true, reason
 	e.Leads, e.Synced, e.ReadIndexConfirmed = 0, 0, 0
-	m.yield(m.incarnation.ID.Number())
+	m.transferLeadership(m.incarnation.ID.Number())
 }
 
 // followersFormQuorum reports whether both followers are healthy and connected to each other. If this
-// member is cut off from one of them, the other's report about it counts.
+// member is partitioned from one of them, it relies on the other's report about that one.
 func (m *Member) followersFormQuorum() bool {
 	a, b := m.others()
 	if m.peers[b].isPresent() {
@@ -81,5 +81,5 @@ func (m *Member) others() (a, b int) {
 
 // isHealthy reports whether a member can vote and sync now.
 func (m *Member) isHealthy(p *peer) bool {
-	return p.isPresent() && m.votes(p.said.ID) && !p.status.Stalled
+	return p.isPresent() && m.isVoter(p.hello.ID) && !p.status.Stalled
 }

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// volume is a disk on which everything is at once.
+// volume is a member's disk in the test harness, world. Every write is durable at once.
 type volume struct {
 	Stored
-	rows []string // the steps of cores, in order
+	rows []string // the applied steps, in order
 }
 
 func (v *volume) clone() *volume {
@@ -29,7 +29,7 @@ func (v *volume) clone() *volume {
 	return &c
 }
 
-// save does what Effects.Save asks for.
+// save applies a Write.Save.
 func (v *volume) save(s *Save) {
 	if s.Hard != nil {
 		v.Hard = s.Hard
@@ -43,42 +43,42 @@ func (v *volume) save(s *Save) {
 	v.Seen = s.Seen
 }
 
-// letter is a message on its way, with the rows that go with it.
-type letter struct {
+// envelope is a message in flight, with the rows if it is a snapshot.
+type envelope struct {
 	from int
 	msg  *pb.Message
 	rows []string
 	in   *Input
 }
 
-// world is a group whose network and disks do what the test says.
+// world is a raft group whose network and disks are controlled by the test.
 type world struct {
-	t        testing.TB
-	cfg      Config
-	rng      *rand.Rand
-	disks    [Members]*volume
-	members  [Members]*Member // nil: down
-	post     [Members][]letter
-	apart    [Members][Members]bool // no connection
-	cores    [Members]uint64        // epochs; 0: none
-	synced   [Members]uint64
-	beats    [Members]uint64
-	n        uint64
-	refusals string
-	staged   [][]string // rows of the snapshots that have arrived
-	sent     int        // snapshots
+	t           testing.TB
+	cfg         Config
+	rng         *rand.Rand
+	disks       [Members]*volume
+	members     [Members]*Member // nil: down
+	inbox       [Members][]envelope
+	partitioned [Members][Members]bool // messages from the first member to the second are lost
+	cores       [Members]uint64        // epoch of each member's running core; 0: none
+	synced      [Members]uint64
+	readIndexes [Members]uint64
+	n           uint64
+	refusals    string
+	staged      [][]string // rows of the snapshots that have arrived
+	sent        int        // number of snapshots sent
 
-	writes     [Members]*Write // under way
-	hung       [Members]bool   // writes do not end
-	syncMicros [Members]uint64
-	syncs      [Members]int
-	slowData   [Members]bool // appends and snapshots for a member wait in data
-	data       [Members][]letter
-	mute       [Members]bool // its core answers no probe
+	writes       [Members]*Write // in flight
+	hung         [Members]bool   // writes do not complete
+	syncMicros   [Members]uint64
+	syncs        [Members]int
+	slowData     [Members]bool // appends and snapshots for a member wait in data
+	data         [Members][]envelope
+	unresponsive [Members]bool // its core answers no probe
 }
 
 func newWorld(t testing.TB) *world {
-	crand.Reader = io.Reader(rand.NewChaCha8([32]byte{1})) // raft draws its time-outs from it
+	crand.Reader = io.Reader(rand.NewChaCha8([32]byte{1})) // raft draws its election timeouts from it
 	w := &world{t: t, cfg: Config{LogBytes: 1 << 20, CacheBytes: 1}, rng: rand.New(rand.NewPCG(1, 1))}
 	for n := range w.disks {
 		w.wipe(n)
@@ -86,7 +86,7 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-// wipe puts an empty volume in the place of a member's.
+// wipe replaces a member's volume with an empty one.
 func (w *world) wipe(n int) {
 	w.disks[n] = &volume{Stored: Stored{Incarnation: Incarnation{ID: NewID(w.rng.Uint64(), n)}}}
 }
@@ -103,21 +103,21 @@ func (w *world) start(numbers ...int) {
 	}
 }
 
-// connect makes a connection, if both are up.
+// connect exchanges Hellos between two members, if both are up and not partitioned.
 func (w *world) connect(n, o int) {
-	if n == o || w.members[n] == nil || w.members[o] == nil || w.apart[n][o] {
+	if n == o || w.members[n] == nil || w.members[o] == nil || w.partitioned[n][o] {
 		return
 	}
-	w.post[o] = append(w.post[o], letter{from: n, in: &Input{Kind: InHello, From: n, Hello: w.members[n].Hello()}})
-	w.post[n] = append(w.post[n], letter{from: o, in: &Input{Kind: InHello, From: o, Hello: w.members[o].Hello()}})
+	w.inbox[o] = append(w.inbox[o], envelope{from: n, in: &Input{Kind: InHello, From: n, Hello: w.members[n].Hello()}})
+	w.inbox[n] = append(w.inbox[n], envelope{from: o, in: &Input{Kind: InHello, From: o, Hello: w.members[o].Hello()}})
 }
 
-// cut ends the connection of two members. What is on the way is lost.
-func (w *world) cut(n, o int) {
+// disconnect ends the connection between two members. Messages in flight are lost.
+func (w *world) disconnect(n, o int) {
 	for _, x := range [][2]int{{n, o}, {o, n}} {
 		at, from := x[0], x[1]
-		w.post[at] = slices.DeleteFunc(w.post[at], func(l letter) bool { return l.from == from })
-		w.post[at] = append(w.post[at], letter{from: from, in: &Input{Kind: InDown, From: from}})
+		w.inbox[at] = slices.DeleteFunc(w.inbox[at], func(l envelope) bool { return l.from == from })
+		w.inbox[at] = append(w.inbox[at], envelope{from: from, in: &Input{Kind: InDown, From: from}})
 	}
 }
 
@@ -125,21 +125,21 @@ func (w *world) kill(n int) {
 	w.members[n], w.cores[n] = nil, 0
 	for o := range w.members {
 		if o != n {
-			w.cut(n, o)
+			w.disconnect(n, o)
 		}
 	}
-	w.post[n] = nil
+	w.inbox[n] = nil
 }
 
-// isolate cuts a member off from the others, or ends that.
+// isolate partitions a member from the others, or heals that partition.
 func (w *world) isolate(n int, off bool) {
 	for o := range w.members {
 		if o == n {
 			continue
 		}
-		w.apart[n][o], w.apart[o][n] = off, off
+		w.partitioned[n][o], w.partitioned[o][n] = off, off
 		if off {
-			w.cut(n, o)
+			w.disconnect(n, o)
 		} else {
 			w.connect(n, o)
 		}
@@ -161,13 +161,13 @@ func (w *world) step(n int, inputs ...Input) {
 	for _, r := range e.Refusals {
 		w.refusals += r.Text + "; "
 		if r.Ends {
-			w.post[r.To] = append(w.post[r.To], letter{from: n, in: &Input{Kind: InRefused, From: n, Text: r.Text}})
+			w.inbox[r.To] = append(w.inbox[r.To], envelope{from: n, in: &Input{Kind: InRefused, From: n, Text: r.Text}})
 		}
 	}
 	if e.Leads != 0 {
 		w.cores[n] = e.Leads
 	}
-	w.synced[n], w.beats[n] = max(w.synced[n], e.Synced), max(w.beats[n], e.ReadIndexConfirmed)
+	w.synced[n], w.readIndexes[n] = max(w.synced[n], e.Synced), max(w.readIndexes[n], e.ReadIndexConfirmed)
 	if e.Write != nil {
 		if w.writes[n] = e.Write; !w.hung[n] {
 			w.finishWrite(n)
@@ -203,7 +203,7 @@ func (w *world) finishWrite(n int) {
 func (w *world) send(n int, messages []*pb.Message) {
 	for _, msg := range messages {
 		to := ID(msg.GetTo()).Number()
-		l := letter{from: n, msg: msg}
+		l := envelope{from: n, msg: msg}
 		if msg.GetType() == pb.MsgSnap {
 			l.rows = slices.Clone(w.disks[n].rows)
 			w.sent++
@@ -214,22 +214,22 @@ func (w *world) send(n int, messages []*pb.Message) {
 			}
 		}
 		switch bulk := msg.GetType() == pb.MsgApp || msg.GetType() == pb.MsgSnap; {
-		case w.members[to] == nil || w.apart[n][to]:
+		case w.members[to] == nil || w.partitioned[n][to]:
 		case bulk && w.slowData[to]:
 			w.data[to] = append(w.data[to], l)
 		default:
-			w.post[to] = append(w.post[to], l)
+			w.inbox[to] = append(w.inbox[to], l)
 		}
 	}
 }
 
-// releaseData lets the appends and snapshots arrive that slowData has held up.
+// releaseData delivers the appends and snapshots that slowData has held back.
 func (w *world) releaseData(n int) {
-	w.post[n], w.data[n], w.slowData[n] = append(w.post[n], w.data[n]...), nil, false
+	w.inbox[n], w.data[n], w.slowData[n] = append(w.inbox[n], w.data[n]...), nil, false
 	w.settle()
 }
 
-// settle delivers what is on the way.
+// settle delivers messages until none is in flight.
 func (w *world) settle() {
 	for moved := true; moved; {
 		moved = false
@@ -239,11 +239,11 @@ func (w *world) settle() {
 	}
 }
 
-// deliver gives a member what is on the way to it.
+// deliver delivers a member's pending messages, and reports whether there were any.
 func (w *world) deliver(n int) bool {
-	letters := w.post[n]
-	w.post[n] = nil
-	for _, l := range letters {
+	envelopes := w.inbox[n]
+	w.inbox[n] = nil
+	for _, l := range envelopes {
 		in := Input{Kind: InMessage, From: l.from, Message: l.msg}
 		if l.in != nil {
 			in = *l.in
@@ -255,11 +255,11 @@ func (w *world) deliver(n int) bool {
 		}
 		w.step(n, in)
 	}
-	return len(letters) > 0
+	return len(envelopes) > 0
 }
 
-// pass lets so many ticks go by.
-func (w *world) pass(ticks int) {
+// advance runs the given number of ticks.
+func (w *world) advance(ticks int) {
 	for range ticks {
 		for n := range w.members {
 			w.step(n, Input{Kind: InTick})
@@ -273,25 +273,25 @@ func (w *world) pass(ticks int) {
 func (w *world) report(n int) {
 	m := w.members[n]
 	for o := range w.members {
-		if m != nil && o != n && w.members[o] != nil && !w.apart[n][o] {
-			w.post[o] = append(w.post[o], letter{from: n, in: &Input{Kind: InStatus, From: n, Status: m.Status()}})
+		if m != nil && o != n && w.members[o] != nil && !w.partitioned[n][o] {
+			w.inbox[o] = append(w.inbox[o], envelope{from: n, in: &Input{Kind: InStatus, From: n, Status: m.Status()}})
 		}
 	}
-	if w.cores[n] != 0 && !w.mute[n] {
+	if w.cores[n] != 0 && !w.unresponsive[n] {
 		w.step(n, Input{Kind: InProbed, Epoch: w.cores[n]})
 	}
 }
 
-// leader is the member that serves, which comes about within 5 s.
+// leader waits up to 5 s of simulated time for a serving leader, and returns its number.
 func (w *world) leader() int {
 	w.t.Helper()
 	for range 50 {
 		if n := w.serving(); n >= 0 {
 			return n
 		}
-		w.pass(1)
+		w.advance(1)
 	}
-	w.t.Fatalf("nobody leads: %s", w.state())
+	w.t.Fatalf("no leader: %s", w.state())
 	return -1
 }
 
@@ -317,7 +317,7 @@ func (w *world) state() string {
 	return b.String()
 }
 
-// write gives the log a step, and reports whether it was synced.
+// write proposes a step, and reports whether it was committed.
 func (w *world) write(n int, step string) bool {
 	w.n++
 	w.step(n, Input{Kind: InPropose, Epoch: w.cores[n], Step: []byte(step), N: w.n})
@@ -325,18 +325,18 @@ func (w *world) write(n int, step string) bool {
 	return w.synced[n] == w.n
 }
 
-// ask reports whether a member finds out that it leads.
-func (w *world) ask(n int) bool {
+// readIndex runs a ReadIndex round, and reports whether a quorum confirmed the member's leadership.
+func (w *world) readIndex(n int) bool {
 	w.n++
 	w.step(n, Input{Kind: InReadIndex, Epoch: w.cores[n], N: w.n})
 	w.settle()
-	return w.beats[n] == w.n
+	return w.readIndexes[n] == w.n
 }
 
-// same demands that the members have these rows.
-func (w *world) same(rows string, numbers ...int) {
+// wantRows requires that the members have exactly these rows.
+func (w *world) wantRows(rows string, numbers ...int) {
 	w.t.Helper()
-	w.pass(2) // followers hear what is committed
+	w.advance(2) // followers learn the commit index
 	for _, n := range numbers {
 		if got := strings.Join(w.disks[n].rows, " "); got != rows {
 			w.t.Errorf("member %d has %q, want %q", n, got, rows)

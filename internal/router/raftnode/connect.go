@@ -18,13 +18,14 @@ const (
 	handshakeTimeout = 2 * time.Second
 	// maxRetryDelay is the longest pause between attempts to dial or to accept.
 	maxRetryDelay = 200 * time.Millisecond
-	// callBackDelay is how long the router with the lower number leaves the first call to the other one.
-	// Both dial, since DNS may be stale in one direction, but simultaneous sessions would replace each other.
+	// callBackDelay is how long the router with the lower number waits for the other one to open the
+	// session. Both dial, since DNS may be stale in one direction, but simultaneous sessions would replace
+	// each other.
 	callBackDelay = 2 * maxRetryDelay
 )
 
-// errNumber means that the routers disagree on their numbers.
-var errNumber = errors.New("give all three the same --routers, in the same order, and each its own --member")
+// errMemberNumber means that the routers disagree on their numbers.
+var errMemberNumber = errors.New("give all three the same --routers, in the same order, and each its own --member")
 
 // dialPeer dials a member whenever there is no session with it. It also dials until the address has led to that
 // member once, since proxied clients need it even if the session was dialed from the other end.
@@ -39,7 +40,7 @@ func (m *Member) dialPeer(n int) {
 			continue
 		}
 		m.serveConn(conn, func() error {
-			s, err := m.call(conn, n)
+			s, err := m.handshakeOutbound(conn, n)
 			if verified = verified || err == nil; s != nil {
 				return s.run(true)
 			}
@@ -55,7 +56,7 @@ func (m *Member) acceptPeers() {
 		conn, err := m.cfg.Listener.Accept()
 		switch {
 		case err == nil:
-			m.tasks.Go(func() { m.serveConn(conn, func() error { return m.answer(conn) }) })
+			m.tasks.Go(func() { m.serveConn(conn, func() error { return m.serveInbound(conn) }) })
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
@@ -65,26 +66,27 @@ func (m *Member) acceptPeers() {
 	}
 }
 
-// serveConn runs serve, and then closes the connection unless the core has taken it. TurnOff closes it too.
+// serveConn runs serve, and then closes the connection unless it was handed to the core. TurnOff closes it
+// too.
 func (m *Member) serveConn(conn net.Conn, serve func() error) {
 	m.mu.Lock()
 	m.mu.conns[conn] = true
-	silent := m.mu.silent
+	closed := m.mu.silent
 	m.mu.Unlock()
 	var err error
-	if !silent {
+	if !closed {
 		err = serve()
 	}
 	m.mu.Lock()
 	delete(m.mu.conns, conn)
 	m.mu.Unlock()
-	if errors.Is(err, errTaken) {
+	if errors.Is(err, errHandedOff) {
 		return
 	}
 	conn.Close()
 	if errors.Is(err, link.ErrSecret) {
 		m.cfg.Log.Warn("a router does not know the secret: give all three the same --secret-file", zap.Stringer("at", conn.RemoteAddr()))
-	} else if errors.Is(err, errNumber) {
+	} else if errors.Is(err, errMemberNumber) {
 		m.cfg.Log.Error("a router has an unexpected number", zap.Stringer("at", conn.RemoteAddr()), zap.Error(err))
 	}
 }
@@ -95,20 +97,21 @@ func (m *Member) currentSession(n int) *session {
 	return m.mu.sessions[n]
 }
 
-// exchange sends the first frame of a connection, and reads the other end's. It reads nothing beyond that,
-// since a client's bytes may follow.
-func exchange(open net.Conn, first frame, deadline time.Time) (frame, error) {
+// exchangeFirstFrames sends the first frame of a connection, and reads the other end's. It reads nothing
+// beyond that, since a client's bytes may follow.
+func exchangeFirstFrames(open net.Conn, first frame, deadline time.Time) (frame, error) {
 	if err := open.SetDeadline(deadline); err != nil {
 		return frame{}, err
 	}
 	if _, err := open.Write(first.append(nil)); err != nil {
 		return frame{}, err
 	}
-	return read(open)
+	return readFrame(open)
 }
 
-// call checks that a dialed connection leads to member n. It returns a new session, unless there is one.
-func (m *Member) call(conn net.Conn, n int) (*session, error) {
+// handshakeOutbound checks that a dialed connection leads to member n. It returns a new session, or nil if
+// one exists already.
+func (m *Member) handshakeOutbound(conn net.Conn, n int) (*session, error) {
 	open, err := link.Open(conn, link.Caller, m.cfg.Secret, m.cfg.Encrypt, handshakeTimeout)
 	if err != nil {
 		return nil, err
@@ -118,36 +121,37 @@ func (m *Member) call(conn net.Conn, n int) (*session, error) {
 	}
 	own := helloFrame(*m.hello.Load())
 	if m.currentSession(n) != nil {
-		own = frame{kind: attach} // to no session, so the other end just closes
+		own = frame{kind: kindAttach} // names no session, so the other end just closes
 	}
-	first, err := exchange(open, own, time.Now().Add(handshakeTimeout))
+	first, err := exchangeFirstFrames(open, own, time.Now().Add(handshakeTimeout))
 	if err != nil {
 		return nil, err
 	}
 	h, err := m.checkHello(first)
 	if err == nil && h.ID.Number() != n {
-		err = fmt.Errorf("it says that it is router %d: %w", h.ID.Number(), errNumber)
+		err = fmt.Errorf("it says that it is router %d: %w", h.ID.Number(), errMemberNumber)
 	}
-	if err != nil || own.kind != hello {
+	if err != nil || own.kind != kindHello {
 		return nil, err
 	}
 	return m.newSession(conn, open, h), nil
 }
 
-// answer serves an accepted connection. Its first frame says what it is for.
-func (m *Member) answer(conn net.Conn) error {
+// serveInbound serves an accepted connection. Its first frame selects a session, a data connection or a
+// proxied client.
+func (m *Member) serveInbound(conn net.Conn) error {
 	open, err := link.Accept(conn, link.Called, m.cfg.Secret, handshakeTimeout)
 	if err != nil {
 		return err
 	}
-	first, err := exchange(open, helloFrame(*m.hello.Load()), time.Now().Add(handshakeTimeout))
+	first, err := exchangeFirstFrames(open, helloFrame(*m.hello.Load()), time.Now().Add(handshakeTimeout))
 	if err != nil {
 		return err
 	}
 	switch first.kind {
-	case client:
-		return m.takeClient(open, first)
-	case attach:
+	case kindProxyRequest:
+		return m.acceptProxied(open, first)
+	case kindAttach:
 		for n := range raftcore.Members {
 			if s := m.currentSession(n); s != nil && string(first.body) == s.token {
 				return s.runData(conn, open)
@@ -165,7 +169,7 @@ func (m *Member) answer(conn net.Conn) error {
 func (m *Member) checkHello(f frame) (raftcore.Hello, error) {
 	h, err := decodeHello(f)
 	if n := h.ID.Number(); err == nil && (n >= raftcore.Members || n == m.cfg.Number) {
-		err = fmt.Errorf("it says that it is router %d: %w", n, errNumber)
+		err = fmt.Errorf("it says that it is router %d: %w", n, errMemberNumber)
 	}
 	return h, err
 }
@@ -180,7 +184,7 @@ func (s *session) dialData(token []byte) {
 	s.m.serveConn(conn, func() error {
 		open, err := link.Open(conn, link.Caller, s.m.cfg.Secret, s.m.cfg.Encrypt, handshakeTimeout)
 		if err == nil {
-			_, err = exchange(open, frame{attach, token}, time.Now().Add(handshakeTimeout))
+			_, err = exchangeFirstFrames(open, frame{kindAttach, token}, time.Now().Add(handshakeTimeout))
 		}
 		if err != nil {
 			return err

@@ -6,16 +6,18 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// roomInterval is the time between two measurements of the room on the disk.
-const roomInterval = 250 * time.Millisecond
+// freeSpaceInterval is the time between two measurements of the disk's free space.
+const freeSpaceInterval = 250 * time.Millisecond
 
-// diskJob is a write, with the session for each of its snapshots; nil if that has ended.
+// diskJob is an asynchronous write of the state machine, with the session for each of its snapshots (nil if
+// that session has ended).
 type diskJob struct {
 	*raftcore.Write
 	sessions []*session
 }
 
-// startWrite never blocks: the state machine has one write under way at most.
+// startWrite queues a write for runDisk. It never blocks: the state machine has at most one write in
+// flight.
 func (m *Member) startWrite(w *raftcore.Write) {
 	job := diskJob{Write: w}
 	for _, msg := range w.Snapshots {
@@ -38,10 +40,10 @@ func (m *Member) runDisk() {
 			began := time.Now()
 			if err := m.write(job); err != nil {
 				m.cfg.Core.Fail(err)
-				m.hangUp() // so that the others need not wait for a timeout
+				m.closeConns() // so that the others need not wait for a timeout
 				return
 			}
-			m.post(nil, raftcore.Input{Kind: raftcore.InWritten, N: uint64(time.Since(began).Microseconds())})
+			m.postInput(nil, raftcore.Input{Kind: raftcore.InWritten, N: uint64(time.Since(began).Microseconds())})
 		}
 	}
 }
@@ -63,7 +65,8 @@ func (m *Member) write(job diskJob) error {
 	return nil
 }
 
-// checkRoom tells the state machine the room on the disk. That also maintains the journal's ballast.
-func (m *Member) checkRoom() {
-	m.post(nil, raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.cfg.Journal.CheckRoom())})
+// checkFreeSpace reports the disk's free space to the state machine. Measuring it also maintains the
+// journal's ballast.
+func (m *Member) checkFreeSpace() {
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.cfg.Journal.CheckRoom())})
 }

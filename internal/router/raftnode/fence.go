@@ -14,9 +14,9 @@ import (
 // fenceTimeout bounds one call of Fence.
 const fenceTimeout = 2 * time.Second
 
-// Fence sends a refusal to router n of the group that this volume has left. A refused router takes no part in
-// its group any more, also after a restart. Fence reports whether it sent the refusal: it leaves a router
-// alone whose volume is empty or belongs to another group. peers.Left must not be nil.
+// Fence sends a refusal to router n of the group that this volume has left. A refused router no longer
+// takes part in its group, even after a restart. Fence reports whether it sent the refusal: it skips a
+// router whose volume is empty or belongs to another group. peers.Left must not be nil.
 func Fence(ctx context.Context, peers *journal.Peers, n int, secret []byte) (sent bool, err error) {
 	deadline := time.Now().Add(fenceTimeout)
 	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", peers.Addresses[n])
@@ -32,16 +32,16 @@ func Fence(ctx context.Context, peers *journal.Peers, n int, secret []byte) (sen
 	if err != nil {
 		return false, err
 	}
-	first, err := read(open)
+	first, err := readFrame(open)
 	if err != nil {
 		return false, err
 	}
 	if h, err := decodeHello(first); err != nil || h.Group == 0 || h.Group != peers.Left.Group {
 		return false, err
 	}
-	why := fmt.Sprintf("this volume is stale: router %d has continued the store with --alone. "+
+	reason := fmt.Sprintf("this volume is stale: router %d has continued the store with --alone. "+
 		"Stop this router, and empty its volume before it joins the others again", peers.Left.ID.Number())
-	if _, err := open.Write(frame{refusal, []byte(why)}.append(helloFrame(*peers.Left).append(nil))); err != nil {
+	if _, err := open.Write(frame{kindRefusal, []byte(reason)}.append(helloFrame(*peers.Left).append(nil))); err != nil {
 		return false, err
 	}
 	_, _ = io.Copy(io.Discard, open) // closing with unread input would reset the connection, and might drop the refusal

@@ -20,24 +20,25 @@ type frame struct {
 	body []byte
 }
 
-// The kinds of frames. Release 0.2.0 knows those up to taken, and closes the connection at any other.
+// The kinds of frames. Release 0.2.0 knows those up to kindProxyAccept, and closes the connection at any
+// other.
 const (
-	hello     byte = iota + 1 // raftcore.Hello
-	refusal                   // text: the receiver is refused for good
-	message                   // a raft message
-	begins                    // a MsgSnap, whose rows follow
-	row                       // length of the key (4), key, value
-	ends                      // of the rows
-	alive                     // Seeking (8), Open (1), Trouble: the status for release 0.2.0
-	client                    // Port, then the client's addresses: the caller proxies a client
-	taken                     // the reply to client; the client's bytes follow
-	status                    // a report, as JSON
-	attach                    // a session's token: this is its data connection
-	keepalive                 // empty
+	kindHello         byte = iota + 1 // raftcore.Hello
+	kindRefusal                       // text: the receiver is refused permanently
+	kindMessage                       // a raft message
+	kindSnapshotStart                 // a MsgSnap, whose rows follow
+	kindSnapshotRow                   // length of the key (4), key, value
+	kindSnapshotEnd                   // the end of a snapshot's rows
+	kindLegacyStatus                  // Seeking (8), Open (1), Trouble: the status for release 0.2.0
+	kindProxyRequest                  // Port, then the client's addresses: the caller proxies a client
+	kindProxyAccept                   // the reply to kindProxyRequest; the client's bytes follow
+	kindStatus                        // a report, as JSON
+	kindAttach                        // a session's token: this is its data connection
+	kindKeepalive                     // empty
 )
 
-// longest is the most that a frame may have: a row has a key and a value as long as any.
-const longest = 80 << 20
+// maxFrameBytes limits a frame. It fits a row with the longest key and the longest value.
+const maxFrameBytes = 80 << 20
 
 var (
 	le       = binary.LittleEndian
@@ -50,13 +51,13 @@ func (f frame) appendHeader(dst []byte) []byte {
 
 func (f frame) append(dst []byte) []byte { return append(f.appendHeader(dst), f.body...) }
 
-func read(r io.Reader) (frame, error) {
+func readFrame(r io.Reader) (frame, error) {
 	var head [5]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return frame{}, err
 	}
 	n := le.Uint32(head[:])
-	if n == 0 || n > longest {
+	if n == 0 || n > maxFrameBytes {
 		return frame{}, fmt.Errorf("%w: its length is %d", errFrame, n)
 	}
 	body := make([]byte, n-1)
@@ -70,13 +71,13 @@ func helloFrame(h raftcore.Hello) frame {
 		b = le.AppendUint64(b, n)
 	}
 	if h.Rows {
-		return frame{hello, append(b, 1)}
+		return frame{kindHello, append(b, 1)}
 	}
-	return frame{hello, append(b, 0)}
+	return frame{kindHello, append(b, 0)}
 }
 
 func decodeHello(f frame) (h raftcore.Hello, err error) {
-	if f.kind != hello || len(f.body) != 5*8+1 {
+	if f.kind != kindHello || len(f.body) != 5*8+1 {
 		return h, fmt.Errorf("%w: it does not say who it is", errFrame)
 	}
 	b := f.body
@@ -85,14 +86,15 @@ func decodeHello(f frame) (h raftcore.Hello, err error) {
 	return h, nil
 }
 
-// offerFrame follows the hello. It announces that the sender knows the kinds after taken, and carries the
-// token for the data connection. It is a raft message without a recipient, which release 0.2.0 ignores.
+// offerFrame follows the hello. It announces that the sender knows the kinds after kindProxyAccept, and
+// carries the token for the data connection. It is a raft message without a recipient, which release 0.2.0
+// ignores.
 func offerFrame(token string) frame {
-	return messageFrame(message, &pb.Message{Context: []byte(token)})
+	return messageFrame(kindMessage, &pb.Message{Context: []byte(token)})
 }
 
 func decodeOffer(f frame) (token []byte, ok bool) {
-	if f.kind != message {
+	if f.kind != kindMessage {
 		return nil, false
 	}
 	msg, err := decodeMessage(f)
@@ -107,7 +109,7 @@ type report struct {
 
 func statusFrame(r report) frame {
 	body, _ := json.Marshal(r) // all its types can be marshaled
-	return frame{status, body}
+	return frame{kindStatus, body}
 }
 
 func aliveFrame(s State) frame {
@@ -115,13 +117,13 @@ func aliveFrame(s State) frame {
 	if s.Open {
 		body[8] = 1
 	}
-	return frame{alive, append(body, s.Trouble...)}
+	return frame{kindLegacyStatus, append(body, s.Trouble...)}
 }
 
 // decodeReport decodes a status frame or an alive frame.
 func decodeReport(f frame) (r report, err error) {
 	switch {
-	case f.kind == status:
+	case f.kind == kindStatus:
 		err = json.Unmarshal(f.body, &r)
 	case len(f.body) < 9:
 		err = fmt.Errorf("%w: its status is truncated", errFrame)
@@ -146,7 +148,7 @@ func decodeMessage(f frame) (*pb.Message, error) {
 }
 
 func rowFrame(key, value []byte) frame {
-	return frame{row, append(append(le.AppendUint32(nil, uint32(len(key))), key...), value...)}
+	return frame{kindSnapshotRow, append(append(le.AppendUint32(nil, uint32(len(key))), key...), value...)}
 }
 
 func decodeRow(f frame) (key, value []byte, err error) {

@@ -18,61 +18,62 @@ type Config struct {
 	Number    int                      // this router's index in Addresses
 	Addresses [raftcore.Members]string // host:port
 	Listener  net.Listener             // at this router's address
-	Secret    []byte                   // that all members know
-	Encrypt   bool                     // the connections that this router dials
+	Secret    []byte                   // shared by all members
+	Encrypt   bool                     // use TLS on the connections that this router dials
 	Journal   *journal.Journal         // opened, and not started
 	LogBytes  int                      // see raftcore.Config
 	Log       *zap.Logger
 	Core      Core
 }
 
-// Core is the router that a member works for.
+// Core is the interface through which a member notifies and queries its router.
 type Core interface {
 	// The goroutine that steps the state machine makes these calls, so they must not block.
 
-	// Lead starts a core on the journal's rows.
+	// StartLeading starts a core on the journal's rows.
 	Lead(epoch uint64)
-	// Lose ends the core at once, with all client connections.
+	// StopLeading stops the core at once, and closes all client connections.
 	Lose()
-	// HandOver drains the clients, ends the core and calls Yield.
+	// HandOver drains the clients, stops the core and calls TransferLeadership.
 	HandOver(to int)
 	// Synced reports that the steps up to this one are durable on two members.
 	Synced(step uint64)
-	// Confirmed reports that a quorum has confirmed this ReadIndex round.
+	// ReadIndexConfirmed reports that a quorum has confirmed this ReadIndex round.
 	Confirmed(round uint64)
-	// Follow reports a change of the leader: its number, or -1.
+	// LeaderChanged reports the new leader's number, or -1 if none is known.
 	Follow(leader int)
 	// Refused reports why the volume cannot take part in the group.
-	Refused(why string)
+	Refused(reason string)
 
 	// Any goroutine makes these calls.
 
-	// Fail reports that the volume has failed. The member is silent from then on.
+	// Fail reports that the volume has failed. The member closes its connections and makes no new ones.
 	Fail(error)
-	// Takes reports whether this router leads, and has the port.
+	// AcceptsProxied reports whether this router is the serving leader, and has the port.
 	Takes(port Port) bool
-	// Take accepts a connection that another router proxies.
+	// ServeProxied takes ownership of a connection that another router proxies.
 	Take(conn net.Conn, port Port)
-	// State returns what the other routers get to know about this one, several times a second.
+	// State returns the state that is sent to the other routers, several times a second.
 	State() State
-	// Heard delivers another router's state.
+	// UpdatePeerState delivers the state that another router has sent.
 	Heard(from int, state State)
 }
 
-// State is what a router reports to the others, beside its raftcore.Status.
+// State is a router's periodic report to the others, beside its raftcore.Status. It is sent as JSON, so the
+// field names are part of the protocol.
 type State struct {
-	Seeking uint64 // servers that look for a leader at this router, one bit each
+	Seeking uint64 // bit set of the servers that keep dialing this router in search of a leader
 	Open    bool   // it was started without a password or users
 	Trouble string // why clients of the store get errors
 
 	// Release 0.2.0 sends none of the following.
 
-	Settings     map[string]string // that must be the same on all routers
+	Settings     map[string]string // the settings that must be the same on all routers
 	AsksPassword bool              // it leads, and its clients need a password now, even if it is Open
 	Wall         int64             // the store's expiry time, in Unix milliseconds; 0: unknown
 	Problem      string            // why this router cannot do its part in the group
 
-	taken time.Time // when Core.State returned it
+	sampledAt time.Time // when Core.State returned it
 }
 
 // View is the state machine's state as of the latest tick or change of the leader.
@@ -87,7 +88,7 @@ type View struct {
 	LastIndex uint64
 }
 
-// Member is a router's part in a group. It runs until TurnOff.
+// Member runs a router's node of the raft group until TurnOff.
 type Member struct {
 	cfg    Config
 	hello  atomic.Pointer[raftcore.Hello]
@@ -111,7 +112,7 @@ type Member struct {
 		queue    []event
 		conns    map[net.Conn]bool
 		sessions [raftcore.Members]*session // the latest with each member; nil: it has ended
-		silent   bool                       // no more connections are made
+		silent   bool                       // no more connections are made or accepted
 	}
 }
 
@@ -141,12 +142,12 @@ func New(cfg Config, random uint64) (*Member, error) {
 // Run starts the member's goroutines. From then on it calls Core.
 func (m *Member) Run() {
 	m.refreshState()
-	m.checkRoom()
+	m.checkFreeSpace()
 	m.tasks.Go(m.run)
 	m.tasks.Go(m.runDisk)
 	m.tasks.Go(m.acceptPeers)
 	m.tasks.Go(func() { m.repeat(statusInterval, m.refreshState) })
-	m.tasks.Go(func() { m.repeat(roomInterval, m.checkRoom) })
+	m.tasks.Go(func() { m.repeat(freeSpaceInterval, m.checkFreeSpace) })
 	for n := range raftcore.Members {
 		if n != m.cfg.Number {
 			m.tasks.Go(func() { m.dialPeer(n) })
@@ -154,15 +155,15 @@ func (m *Member) Run() {
 	}
 }
 
-// TurnOff ends the member as the end of its process would.
+// TurnOff stops the member abruptly, as the exit of its process would.
 func (m *Member) TurnOff() {
 	close(m.stop)
-	m.hangUp()
+	m.closeConns()
 	m.tasks.Wait()
 }
 
-// hangUp closes all connections, and accepts no more.
-func (m *Member) hangUp() {
+// closeConns closes the listener and all connections, and prevents new ones.
+func (m *Member) closeConns() {
 	m.cfg.Listener.Close()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -191,27 +192,28 @@ func (m *Member) sleep(d time.Duration) bool {
 
 // Propose appends a step of the core with this epoch to the log: a batch of the journal's rows.
 func (m *Member) Propose(epoch, n uint64, step []byte) {
-	m.post(nil, raftcore.Input{Kind: raftcore.InPropose, Epoch: epoch, N: n, Step: step})
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InPropose, Epoch: epoch, N: n, Step: step})
 }
 
 // ReadIndex requests a ReadIndex round, which confirms that this member still leads.
 func (m *Member) ReadIndex(epoch, round uint64) {
-	m.post(nil, raftcore.Input{Kind: raftcore.InReadIndex, Epoch: epoch, N: round})
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InReadIndex, Epoch: epoch, N: round})
 }
 
-// Probed tells the watchdog that the core with this epoch has answered a probe.
+// Probed notifies the watchdog that the core with this epoch has answered a probe.
 func (m *Member) Probed(epoch uint64) {
-	m.post(nil, raftcore.Input{Kind: raftcore.InProbed, Epoch: epoch})
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InProbed, Epoch: epoch})
 }
 
-// TransferLeadership transfers leadership to a member or, given this member's own number, to any. The core has ended.
+// TransferLeadership transfers leadership to a member or, given this member's own number, to the best
+// successor. The core must have stopped.
 func (m *Member) TransferLeadership(to int) {
-	m.post(nil, raftcore.Input{Kind: raftcore.InTransferLeadership, From: to})
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InTransferLeadership, From: to})
 }
 
 func (m *Member) refreshState() {
 	state := m.cfg.Core.State()
-	state.taken = time.Now()
+	state.sampledAt = time.Now()
 	m.state.Store(&state)
 }
 
@@ -226,13 +228,13 @@ func (m *Member) publishView() {
 	})
 }
 
-func (m *Member) post(from *session, in raftcore.Input) {
+func (m *Member) postInput(from *session, in raftcore.Input) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.postLocked(from, in)
+	m.postInputLocked(from, in)
 }
 
-func (m *Member) postLocked(from *session, in raftcore.Input) {
+func (m *Member) postInputLocked(from *session, in raftcore.Input) {
 	m.mu.queue = append(m.mu.queue, event{in, from})
 	select {
 	case m.wake <- struct{}{}:
@@ -250,17 +252,17 @@ func (m *Member) run() {
 			return
 		case <-ticker.C:
 			// Queued events come first: after a pause they may show that nothing has timed out.
-			m.step(append(m.takeInputs(), raftcore.Input{Kind: raftcore.InTick}))
+			m.step(append(m.drainInputs(), raftcore.Input{Kind: raftcore.InTick}))
 			m.publishView()
 		case <-m.wake:
-			m.step(m.takeInputs())
+			m.step(m.drainInputs())
 		}
 	}
 }
 
-// takeInputs empties the queue, and tracks the current sessions. Events of a replaced session are dropped,
+// drainInputs empties the queue, and tracks the current sessions. Events of a replaced session are dropped,
 // except snapshots, whose staged rows the state machine has to dispose of.
-func (m *Member) takeInputs() (inputs []raftcore.Input) {
+func (m *Member) drainInputs() (inputs []raftcore.Input) {
 	m.mu.Lock()
 	events := m.mu.queue
 	m.mu.queue = nil
@@ -304,7 +306,7 @@ func (m *Member) step(inputs []raftcore.Input) {
 	for _, r := range e.Refusals {
 		m.cfg.Log.Error("a router can't take part in the group", zap.Int("router", r.To), zap.String("why", r.Text))
 		if s := m.peers[r.To]; s != nil && r.Ends {
-			s.queueControl(frame{refusal, []byte(r.Text)})
+			s.queueControl(frame{kindRefusal, []byte(r.Text)})
 		}
 	}
 	if e.Write != nil {
@@ -324,9 +326,9 @@ func (m *Member) notifyCore(e *raftcore.Effects) {
 		m.publishView()
 		m.cfg.Core.Follow(leader)
 	}
-	if why := m.machine.Refused(); why != "" && !m.refusalReported {
+	if reason := m.machine.Refused(); reason != "" && !m.refusalReported {
 		m.refusalReported = true
-		m.cfg.Core.Refused(why)
+		m.cfg.Core.Refused(reason)
 	}
 	if e.Leads != 0 {
 		m.publishView()

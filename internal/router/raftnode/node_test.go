@@ -24,12 +24,12 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come; only a failing test gets there.
-const patience = 30 * time.Second
+// waitTimeout bounds each wait for an expected event. Only a failing test reaches it.
+const waitTimeout = 30 * time.Second
 
-// host is a router without a core.
-type host struct {
-	*Member // nil: it is off
+// stubRouter implements Core and only records the calls.
+type stubRouter struct {
+	*Member // nil while stopped
 	fs      vfs.FS
 	journal *journal.Journal
 
@@ -40,61 +40,61 @@ type host struct {
 	}
 }
 
-func (h *host) set(f func()) {
+func (h *stubRouter) set(f func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f()
 }
 
-func (h *host) Lead(epoch uint64)     { h.set(func() { h.mu.epoch = epoch }) }
-func (h *host) Lose()                 { h.set(func() { h.mu.epoch = 0 }) }
-func (h *host) Synced(step uint64)    { h.set(func() { h.mu.synced = step }) }
-func (h *host) Confirmed(beat uint64) { h.set(func() { h.mu.beat = beat }) }
-func (h *host) HandOver(int)          {}
-func (h *host) Follow(int)            {}
-func (h *host) Refused(string)        {}
-func (h *host) Takes(Port) bool       { return false }
-func (h *host) Take(net.Conn, Port)   {}
-func (h *host) State() (s State)      { return s }
-func (h *host) Heard(int, State)      {}
-func (h *host) Fail(err error)        { h.set(func() { h.mu.err = err }) }
+func (h *stubRouter) Lead(epoch uint64)      { h.set(func() { h.mu.epoch = epoch }) }
+func (h *stubRouter) Lose()                  { h.set(func() { h.mu.epoch = 0 }) }
+func (h *stubRouter) Synced(step uint64)     { h.set(func() { h.mu.synced = step }) }
+func (h *stubRouter) Confirmed(round uint64) { h.set(func() { h.mu.beat = round }) }
+func (h *stubRouter) HandOver(int)           {}
+func (h *stubRouter) Follow(int)             {}
+func (h *stubRouter) Refused(string)         {}
+func (h *stubRouter) Takes(Port) bool        { return false }
+func (h *stubRouter) Take(net.Conn, Port)    {}
+func (h *stubRouter) State() (s State)       { return s }
+func (h *stubRouter) Heard(int, State)       {}
+func (h *stubRouter) Fail(err error)         { h.set(func() { h.mu.err = err }) }
 
-func (h *host) get(f func() uint64) uint64 {
+func (h *stubRouter) get(f func() uint64) uint64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return f()
 }
 
-func (h *host) leads() uint64 { return h.get(func() uint64 { return h.mu.epoch }) }
+func (h *stubRouter) epoch() uint64 { return h.get(func() uint64 { return h.mu.epoch }) }
 
-type quiet struct{ pebble.Logger }
+type quietLogger struct{ pebble.Logger }
 
-func (quiet) Infof(string, ...any) {}
+func (quietLogger) Infof(string, ...any) {}
 
-type trio struct {
+type testGroup struct {
 	t         *testing.T
-	hosts     [raftcore.Members]*host
+	hosts     [raftcore.Members]*stubRouter
 	addresses [raftcore.Members]string
 	n         uint64
-	maker     *pebble.DB // of batches
+	batchDB   *pebble.DB // only used to build batches
 	encrypt   bool
-	clear     atomic.Bool // a connection was not encrypted
+	plaintext atomic.Bool // a connection was not encrypted
 }
 
-func newTrio(t *testing.T) *trio {
-	x := &trio{t: t}
+func newTestGroup(t *testing.T) *testGroup {
+	x := &testGroup{t: t}
 	for n := range x.hosts {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		x.must(err)
 		x.addresses[n] = l.Addr().String()
 		x.must(l.Close())
-		x.hosts[n] = &host{fs: vfs.NewMem()}
+		x.hosts[n] = &stubRouter{fs: vfs.NewMem()}
 	}
 	var err error
-	x.maker, err = pebble.Open("", &pebble.Options{FS: vfs.NewMem(), Logger: quiet{}})
+	x.batchDB, err = pebble.Open("", &pebble.Options{FS: vfs.NewMem(), Logger: quietLogger{}})
 	x.must(err)
 	t.Cleanup(func() {
-		x.must(x.maker.Close())
+		x.must(x.batchDB.Close())
 		for n := range x.hosts {
 			x.stop(n)
 		}
@@ -102,58 +102,58 @@ func newTrio(t *testing.T) *trio {
 	return x
 }
 
-func (x *trio) must(err error) {
+func (x *testGroup) must(err error) {
 	x.t.Helper()
 	if err != nil {
 		x.t.Fatal(err)
 	}
 }
 
-func (x *trio) start(n int) {
+func (x *testGroup) start(n int) {
 	h := x.hosts[n]
 	l, err := net.Listen("tcp", x.addresses[n])
 	x.must(err)
 	h.journal, err = journal.Open("j", journal.Options{Group: true, Geometry: placement.New(3, 1, 16), FS: h.fs})
 	x.must(err)
 	h.Member, err = New(Config{
-		Number: n, Addresses: x.addresses, Listener: listener{l, &x.clear, new(atomic.Int32)}, Secret: []byte("known to all routers"), Encrypt: x.encrypt, Journal: h.journal, LogBytes: 1000, Log: zaptest.NewLogger(x.t), Core: h,
+		Number: n, Addresses: x.addresses, Listener: listener{l, &x.plaintext, new(atomic.Int32)}, Secret: []byte("known to all routers"), Encrypt: x.encrypt, Journal: h.journal, LogBytes: 1000, Log: zaptest.NewLogger(x.t), Core: h,
 	}, rand.Uint64())
 	x.must(err)
 	h.Run()
 }
 
-// listener notes whether connections begin in the clear.
+// listener records whether any connection starts without TLS.
 type listener struct {
 	net.Listener
-	clear *atomic.Bool
-	calls *atomic.Int32
+	plaintext *atomic.Bool
+	calls     *atomic.Int32
 }
 
-// Accept fails now and then, as it does without file descriptors.
+// Accept fails on every fourth call, as it does when file descriptors run out.
 func (l listener) Accept() (net.Conn, error) {
 	if l.calls.Add(1)%4 == 1 {
 		return nil, syscall.EMFILE
 	}
 	conn, err := l.Listener.Accept()
-	return &heard{Conn: conn, clear: l.clear}, err
+	return &sniffingConn{Conn: conn, plaintext: l.plaintext}, err
 }
 
-type heard struct {
+type sniffingConn struct {
 	net.Conn
-	clear *atomic.Bool
-	begun bool
+	plaintext *atomic.Bool
+	begun     bool
 }
 
-func (h *heard) Read(b []byte) (int, error) {
+func (h *sniffingConn) Read(b []byte) (int, error) {
 	n, err := h.Conn.Read(b)
-	if !h.begun && n > 0 && b[0] != 0x16 { // what TLS begins with
-		h.clear.Store(true)
+	if !h.begun && n > 0 && b[0] != 0x16 { // the first byte of a TLS handshake
+		h.plaintext.Store(true)
 	}
 	h.begun = true
 	return n, err
 }
 
-func (x *trio) stop(n int) {
+func (x *testGroup) stop(n int) {
 	if h := x.hosts[n]; h.Member != nil {
 		h.TurnOff()
 		x.must(h.journal.Close())
@@ -162,22 +162,22 @@ func (x *trio) stop(n int) {
 	}
 }
 
-func (x *trio) await(what string, holds func() bool) {
+func (x *testGroup) await(description string, holds func() bool) {
 	x.t.Helper()
 	poll := time.NewTicker(time.Millisecond)
 	defer poll.Stop()
-	for end := time.Now().Add(patience); !holds(); <-poll.C {
+	for end := time.Now().Add(waitTimeout); !holds(); <-poll.C {
 		if time.Now().After(end) {
-			x.t.Fatalf("%s did not come about", what)
+			x.t.Fatalf("timed out waiting for: %s", description)
 		}
 	}
 }
 
-func (x *trio) leader() (lead *host) {
+func (x *testGroup) leader() (lead *stubRouter) {
 	x.t.Helper()
 	x.await("a leader", func() bool {
 		for _, h := range x.hosts {
-			if epoch := h.leads(); epoch != 0 && (lead == nil || epoch > lead.leads()) {
+			if epoch := h.epoch(); epoch != 0 && (lead == nil || epoch > lead.epoch()) {
 				lead = h
 			}
 		}
@@ -186,38 +186,38 @@ func (x *trio) leader() (lead *host) {
 	return lead
 }
 
-// write sets a row, which two members then have on disk.
-func (x *trio) write(key string) {
+// write commits a step that sets one row.
+func (x *testGroup) write(key string) {
 	x.t.Helper()
-	x.commit(x.set(key))
+	x.commit(x.encodeStep(key))
 }
 
-// commit proposes a step and a ReadIndex round, again if the leader changes meanwhile.
-func (x *trio) commit(step []byte) {
+// commit proposes a step and a ReadIndex round, and retries if the leader changes meanwhile.
+func (x *testGroup) commit(step []byte) {
 	x.t.Helper()
 	for done := false; !done; {
 		x.n++
 		lead := x.leader()
-		epoch := lead.leads()
+		epoch := lead.epoch()
 		lead.Propose(epoch, x.n, step)
 		lead.ReadIndex(epoch, x.n)
 		x.await("a commit", func() bool {
 			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.beat) }) == x.n
-			return done || epoch == 0 || lead.leads() != epoch
+			return done || epoch == 0 || lead.epoch() != epoch
 		})
 	}
 }
 
-// set is a step of a core that sets a row.
-func (x *trio) set(key string) []byte {
-	batch := x.maker.NewBatch()
+// encodeStep returns a step that sets one row.
+func (x *testGroup) encodeStep(key string) []byte {
+	batch := x.batchDB.NewBatch()
 	x.must(batch.Set(append([]byte{1}, key...), []byte("value"), nil))
 	step := bytes.Clone(batch.Repr())
 	x.must(batch.Close())
 	return step
 }
 
-func (x *trio) awaitRows(count int) {
+func (x *testGroup) awaitRows(count int) {
 	x.t.Helper()
 	for n, h := range x.hosts {
 		x.await(fmt.Sprintf("%d rows on member %d", count, n), func() bool {
@@ -228,21 +228,22 @@ func (x *trio) awaitRows(count int) {
 	}
 }
 
-// Routers find each other, and go on when one is gone. One whose volume was lost is given all rows.
+// Routers connect to each other, and continue when one stops. A router that lost its volume receives a
+// snapshot.
 func TestThreeMembers(t *testing.T) {
 	for _, encrypt := range []bool{false, true} {
 		t.Run(fmt.Sprint("encrypt=", encrypt), func(t *testing.T) {
-			x := newTrio(t)
+			x := newTestGroup(t)
 			x.encrypt = encrypt
-			x.goOn()
-			if x.clear.Load() == encrypt {
-				t.Errorf("some are in the clear: %v", !encrypt)
+			x.runFailoverScenario()
+			if x.plaintext.Load() == encrypt {
+				t.Errorf("saw plaintext connections: %v", !encrypt)
 			}
 		})
 	}
 }
 
-func (x *trio) goOn() {
+func (x *testGroup) runFailoverScenario() {
 	t := x.t
 	for n := range x.hosts {
 		x.start(n)
@@ -257,7 +258,7 @@ func (x *trio) goOn() {
 	x.stop(lost)
 	began := time.Now()
 	x.leader()
-	t.Logf("another one leads after %s", time.Since(began))
+	t.Logf("failover took %s", time.Since(began))
 	for n := range 50 {
 		x.write(fmt.Sprint("b", n))
 	}
@@ -270,7 +271,7 @@ func (x *trio) goOn() {
 
 // Router 2 has stale addresses for the others, which therefore have to dial it.
 func TestEitherEndDials(t *testing.T) {
-	x := newTrio(t)
+	x := newTestGroup(t)
 	x.start(0)
 	x.start(1)
 	stale, err := net.Listen("tcp", "127.0.0.1:0") // accepts nothing
@@ -285,12 +286,12 @@ func TestEitherEndDials(t *testing.T) {
 // A snapshot with far more rows than any queue holds arrives while writes outrun the log's limit.
 func TestLargeSnapshotUnderWrites(t *testing.T) {
 	const rows, rowsPerStep = 50_000, 1000
-	x := newTrio(t)
+	x := newTestGroup(t)
 	for n := range x.hosts {
 		x.start(n)
 	}
 	for first := 0; first < rows; first += rowsPerStep {
-		batch := x.maker.NewBatch()
+		batch := x.batchDB.NewBatch()
 		for i := range rowsPerStep {
 			x.must(batch.Set(fmt.Appendf([]byte{1}, "row %d", first+i), make([]byte, 200), nil))
 		}

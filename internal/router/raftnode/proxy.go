@@ -12,45 +12,45 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// errTaken means that the core has taken over a proxied client's connection.
-var errTaken = errors.New("the connection is a client's")
+// errHandedOff means that the core now owns a proxied client's connection, so it must stay open.
+var errHandedOff = errors.New("the connection is a client's")
 
-// errNotTaken means that the other router does not serve, or lacks the port.
-var errNotTaken = errors.New("it takes no clients at this port")
+// errProxyRefused means that the other router is not serving, or lacks the port.
+var errProxyRefused = errors.New("it takes no clients at this port")
 
 var errNoReply = errors.New("it does not reply")
 
-// Port says what a proxied connection is for.
+// Port identifies the purpose of a proxy connection from a follower to the leader.
 type Port uint8
 
 // The ports for clients come first.
 const (
 	Clear Port = iota
-	TLS        // its bytes are passed on as they are
+	TLS        // the client's TLS bytes are forwarded unchanged
 	Ports
 
-	// Report asks the leader for the store's status.
+	// Report requests the store's status from the leader.
 	Report = Ports
-	// Probe asks the leader to probe its client path. The reply is PONG, as it is to a PING at Clear.
+	// Probe makes the leader probe its client path. The reply is PONG, as it is to a PING at Plaintext.
 	Probe = Ports + 1
 )
 
-// Way is a connection to the leader that can be half-closed.
+// ProxyConn is a connection to the leader that can be half-closed.
 type Way interface {
 	net.Conn
 	CloseWrite() error
 }
 
-// DialProxy opens a proxy connection to the leader, for a client at a port. from is the client's connection, whose
-// addresses the leader shows; nil if there is no client.
+// DialProxy opens a proxy connection to the leader, for a client at a port. from is the client's
+// connection, whose addresses the leader reports as the client's; it is nil if there is no client.
 //
 // ctx must have a deadline, and bounds only the handshake.
 func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.Conn) (Way, error) {
 	s := m.currentSession(leader)
 	if s == nil {
-		return nil, errNotTaken
+		return nil, errProxyRefused
 	}
-	request := frame{client, []byte{byte(port)}}
+	request := frame{kindProxyRequest, []byte{byte(port)}}
 	switch legacy := s.legacy.Load(); {
 	case legacy && port == Probe:
 		request.body[0] = byte(Clear)
@@ -79,24 +79,24 @@ func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.
 }
 
 func requestProxy(open net.Conn, request frame, deadline time.Time) error {
-	if _, err := exchange(open, request, deadline); err != nil {
+	if _, err := exchangeFirstFrames(open, request, deadline); err != nil {
 		return err
 	}
-	if reply, err := read(open); err != nil || reply.kind != taken {
-		return errNotTaken
+	if reply, err := readFrame(open); err != nil || reply.kind != kindProxyAccept {
+		return errProxyRefused
 	}
 	return open.SetDeadline(time.Time{})
 }
 
-// takeClient gives the core a connection that another router proxies.
-func (m *Member) takeClient(conn net.Conn, request frame) error {
+// acceptProxied confirms a proxy request, and hands the connection to the core.
+func (m *Member) acceptProxied(conn net.Conn, request frame) error {
 	if len(request.body) == 0 || request.body[0] > byte(Probe) {
 		return errFrame
 	}
 	if !m.cfg.Core.Takes(Port(request.body[0])) {
-		return errNotTaken
+		return errProxyRefused
 	}
-	if _, err := conn.Write(frame{kind: taken}.append(nil)); err != nil {
+	if _, err := conn.Write(frame{kind: kindProxyAccept}.append(nil)); err != nil {
 		return err
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
@@ -106,7 +106,7 @@ func (m *Member) takeClient(conn net.Conn, request frame) error {
 		conn = &netpoll.Proxied{Conn: conn, Remote: parseAddr(remote), Local: parseAddr(local)}
 	}
 	m.cfg.Core.Take(conn, Port(request.body[0]))
-	return errTaken
+	return errHandedOff
 }
 
 func parseAddr(text string) net.Addr {

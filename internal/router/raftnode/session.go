@@ -44,7 +44,7 @@ type session struct {
 	appendQueue  chan *pb.Message
 	snapshots    chan outgoingSnapshot
 	snapshotsDue atomic.Int32 // queued or being sent
-	attached     atomic.Bool  // the data connection is there
+	attached     atomic.Bool  // the data connection is open
 
 	ctx context.Context // ends with the session
 	end context.CancelCauseFunc
@@ -62,9 +62,9 @@ func (m *Member) newSession(conn, open net.Conn, h raftcore.Hello) *session {
 
 func (s *session) close() { s.end(net.ErrClosed) }
 
-func (s *session) post(in raftcore.Input) {
+func (s *session) postInput(in raftcore.Input) {
 	in.From = s.from
-	s.m.post(s, in)
+	s.m.postInput(s, in)
 }
 
 // run serves the control connection until the session ends.
@@ -87,7 +87,7 @@ func (s *session) register() {
 		before.close()
 	}
 	m.mu.sessions[s.from] = s
-	m.postLocked(s, raftcore.Input{Kind: raftcore.InHello, From: s.from, Hello: s.hello})
+	m.postInputLocked(s, raftcore.Input{Kind: raftcore.InHello, From: s.from, Hello: s.hello})
 }
 
 func (s *session) unregister() {
@@ -97,7 +97,7 @@ func (s *session) unregister() {
 	if m.mu.sessions[s.from] == s {
 		m.mu.sessions[s.from] = nil
 	}
-	m.postLocked(s, raftcore.Input{Kind: raftcore.InDown, From: s.from})
+	m.postInputLocked(s, raftcore.Input{Kind: raftcore.InDown, From: s.from})
 }
 
 func (s *session) serveControl(dialed bool) error {
@@ -114,7 +114,7 @@ func (s *session) serveControl(dialed bool) error {
 	switch {
 	case !offered:
 		s.m.tasks.Go(func() { s.end(s.writeData(s.stream)) })
-		if err := s.handle(s.stream, f); err != nil {
+		if err := s.handleFrame(s.stream, f); err != nil {
 			return err
 		}
 	case dialed:
@@ -146,7 +146,7 @@ func (s *session) readFrames(in *stream) error {
 	for {
 		f, err := in.read()
 		if err == nil {
-			err = s.handle(in, f)
+			err = s.handleFrame(in, f)
 		}
 		if err != nil {
 			return err
@@ -154,28 +154,28 @@ func (s *session) readFrames(in *stream) error {
 	}
 }
 
-// handle processes a frame. For the start of a snapshot, that includes reading the rows.
-func (s *session) handle(in *stream, f frame) error {
+// handleFrame processes a frame. For the start of a snapshot, that includes reading the rows.
+func (s *session) handleFrame(in *stream, f frame) error {
 	switch f.kind {
-	case message, begins:
+	case kindMessage, kindSnapshotStart:
 		msg, err := decodeMessage(f)
 		switch {
 		case err != nil:
 			return err
-		case f.kind == begins:
+		case f.kind == kindSnapshotStart:
 			return s.receiveSnapshot(in, msg)
 		}
-		s.post(raftcore.Input{Kind: raftcore.InMessage, Message: msg})
-	case alive, status:
+		s.postInput(raftcore.Input{Kind: raftcore.InMessage, Message: msg})
+	case kindLegacyStatus, kindStatus:
 		r, err := decodeReport(f)
 		if err != nil {
 			return err
 		}
-		s.post(raftcore.Input{Kind: raftcore.InStatus, Status: r.Status})
+		s.postInput(raftcore.Input{Kind: raftcore.InStatus, Status: r.Status})
 		s.m.cfg.Core.Heard(s.from, r.State)
-	case refusal:
-		s.post(raftcore.Input{Kind: raftcore.InRefused, Text: string(f.body)})
-	case keepalive:
+	case kindRefusal:
+		s.postInput(raftcore.Input{Kind: raftcore.InRefused, Text: string(f.body)})
+	case kindKeepalive:
 	default:
 		return errFrame
 	}
@@ -185,7 +185,7 @@ func (s *session) handle(in *stream, f frame) error {
 // queueMessage queues a raft message for the connection that it belongs on. It never blocks.
 func (s *session) queueMessage(msg *pb.Message) {
 	if msg.GetType() != pb.MsgApp {
-		s.queueControl(messageFrame(message, msg))
+		s.queueControl(messageFrame(kindMessage, msg))
 		return
 	}
 	select {
@@ -227,7 +227,7 @@ func (s *session) reportFrame() frame {
 		return aliveFrame(state)
 	}
 	if state.Wall != 0 {
-		state.Wall += time.Since(state.taken).Milliseconds()
+		state.Wall += time.Since(state.sampledAt).Milliseconds()
 	}
 	return statusFrame(report{s.m.View().Status, state})
 }
@@ -244,7 +244,7 @@ func (s *session) writeData(out *stream) (err error) {
 			err = s.sendSnapshot(out, snapshot)
 		case <-ticker.C:
 			if !s.legacy.Load() {
-				err = out.write(frame{kind: keepalive}, true)
+				err = out.write(frame{kind: kindKeepalive}, true)
 			}
 		case <-s.ctx.Done():
 			return nil
@@ -261,5 +261,5 @@ func (s *session) sendAppend(out *stream, msg *pb.Message) error {
 		return err
 	}
 	msg.Entries = entries
-	return out.write(messageFrame(message, msg), true)
+	return out.write(messageFrame(kindMessage, msg), true)
 }

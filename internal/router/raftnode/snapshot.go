@@ -49,7 +49,7 @@ func (s *session) sendSnapshot(out *stream, snapshot outgoingSnapshot) error {
 	defer rows.Close()
 	defer s.snapshotsDue.Add(-1)
 	began, total, reported := time.Now(), 0, 0
-	if err := out.write(messageFrame(begins, snapshot.message), true); err != nil {
+	if err := out.write(messageFrame(kindSnapshotStart, snapshot.message), true); err != nil {
 		return err
 	}
 	for ok := rows.First(); ok; ok = rows.Next() {
@@ -58,22 +58,22 @@ func (s *session) sendSnapshot(out *stream, snapshot outgoingSnapshot) error {
 			return err
 		}
 		if total += len(f.body); total-reported >= progressBytes {
-			s.post(raftcore.Input{Kind: raftcore.InSnapshotSent, N: uint64(total - reported)})
+			s.postInput(raftcore.Input{Kind: raftcore.InSnapshotSent, N: uint64(total - reported)})
 			reported = total
 		}
 	}
 	if err := rows.Error(); err != nil {
 		return err
 	}
-	if err := out.write(frame{kind: ends}, true); err != nil {
+	if err := out.write(frame{kind: kindSnapshotEnd}, true); err != nil {
 		return err
 	}
-	s.post(raftcore.Input{Kind: raftcore.InSnapshotDone})
+	s.postInput(raftcore.Input{Kind: raftcore.InSnapshotDone})
 	s.m.cfg.Log.Info("a snapshot was sent", zap.Int("router", s.from), zap.Int("bytes", total), zap.Duration("took", time.Since(began)))
 	return nil
 }
 
-// receiveSnapshot streams rows from the socket to a file, and then gives raft the message.
+// receiveSnapshot streams rows from the socket to a file, and then passes the message to raft.
 func (s *session) receiveSnapshot(in *stream, msg *pb.Message) error {
 	if s.m.View().DiskHangs { // each attempt would leave a goroutine behind in the hung disk
 		s.m.sleep(badDiskDelay)
@@ -88,7 +88,7 @@ func (s *session) receiveSnapshot(in *stream, msg *pb.Message) error {
 	if err != nil {
 		return err
 	}
-	s.post(raftcore.Input{Kind: raftcore.InMessage, Message: msg, N: staged})
+	s.postInput(raftcore.Input{Kind: raftcore.InMessage, Message: msg, N: staged})
 	return nil
 }
 
@@ -98,14 +98,14 @@ func (s *session) readRow(in *stream) (key, value []byte, err error) {
 	for err == nil {
 		var f frame
 		switch f, err = in.read(); {
-		case err != nil, f.kind == ends:
+		case err != nil, f.kind == kindSnapshotEnd:
 			return nil, nil, err
-		case f.kind == row:
+		case f.kind == kindSnapshotRow:
 			return decodeRow(f)
-		case f.kind == begins:
+		case f.kind == kindSnapshotStart:
 			return nil, nil, errFrame
 		}
-		err = s.handle(in, f)
+		err = s.handleFrame(in, f)
 	}
 	return nil, nil, err
 }

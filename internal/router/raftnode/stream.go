@@ -26,7 +26,7 @@ func newStream(conn net.Conn, timeout time.Duration) *stream {
 	return s
 }
 
-func (s *stream) read() (frame, error) { return read(s.in) }
+func (s *stream) read() (frame, error) { return readFrame(s.in) }
 
 func (s *stream) write(f frame, flush bool) error {
 	s.mu.Lock()
@@ -39,7 +39,8 @@ func (s *stream) write(f frame, flush bool) error {
 	return out.Flush()
 }
 
-// timedConn renews its deadlines with each piece, so a large frame on a slow link does not time out.
+// timedConn renews its deadline for each read and each written chunk, so a large frame on a slow link does
+// not time out.
 type timedConn struct {
 	conn    net.Conn
 	timeout time.Duration

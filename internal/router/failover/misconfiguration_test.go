@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// A router that was given something else than the others is not overlooked.
+// A router whose configuration or volume conflicts with the others logs an error.
 func TestMistakesAreLogged(t *testing.T) {
 	for says, mistake := range map[string]func(s *store){
 		"another router has no password": func(s *store) { s.cfg[2].Router.Password = "secret" },
@@ -20,7 +20,7 @@ func TestMistakesAreLogged(t *testing.T) {
 			list := &s.cfg[2].Addresses
 			list[0], list[1] = list[1], list[0]
 		},
-		"this router takes no part in its group": func(s *store) { // it comes with a store of its own
+		"this router takes no part in its group": func(s *store) { // its volume has a separate store
 			s.run()
 			s.leader()
 			for n := range s.routers {
@@ -42,14 +42,14 @@ func TestMistakesAreLogged(t *testing.T) {
 			for n := range s.routers {
 				s.start(n)
 			}
-			must(t, testbed.Until(t.Context(), patience, "router 2 says so", func(context.Context) (bool, string) {
+			must(t, testbed.Until(t.Context(), waitTimeout, "router 2 says so", func(context.Context) (bool, string) {
 				return seen.FilterMessageSnippet(says).Len() > 0, "it does not"
 			}))
 		})
 	}
 }
 
-// A leader that was lost counts as there for a while. One that never was does not.
+// A router that has never seen a leader is not ready.
 func TestNotReadyWithoutALeader(t *testing.T) {
 	s := prepare(t)
 	s.start(0)

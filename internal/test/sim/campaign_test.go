@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/campaign"
 )
 
-// TestHistories is a short campaign beside the scenarios.
+// TestHistories runs a short campaign of random histories.
 func TestHistories(t *testing.T) {
 	totals := campaign.Options{First: 10_000, Seeds: 100, Workers: runtime.GOMAXPROCS(0)}.Run()
 	for _, f := range totals.Failures {

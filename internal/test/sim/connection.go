@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// HangUp closes the server's connection; the router learns of it when it runs.
+// Disconnect closes the server's connection to the router. A running router is notified.
 func (s *Server) HangUp() {
 	if s.link == 0 {
 		return
@@ -20,51 +20,50 @@ func (s *Server) HangUp() {
 	if !s.orphan {
 		s.router.linkDown(s.link)
 	}
-	s.drop()
-	if s.leaves {
-		s.off()
+	s.resetLink()
+	if s.stopping {
+		s.closeStore()
 	}
 }
 
-// drop forgets the server's end of its link.
-func (s *Server) drop() {
-	if s.in.midway() || s.out.midway() {
+// resetLink clears the server's end of its link.
+func (s *Server) resetLink() {
+	if s.in.hasPartialFrame() || s.out.hasPartialFrame() {
 		s.w.Transfers.CutOff++
 	}
-	s.link, s.session, s.orphan, s.late, s.held, s.heldOut = 0, nil, false, nil, nil, nil
+	s.link, s.session, s.orphan, s.deferred, s.held, s.heldOut = 0, nil, false, nil, nil, nil
 	s.in.close()
 	s.out.close()
 }
 
-// lose takes the router's end of the link away. What is on the way to the server still arrives;
-// only then does it learn.
-func (s *Server) lose() {
+// orphanLink closes the router's end of the link. Frames in flight to the server still arrive, and only
+// then does the server notice.
+func (s *Server) orphanLink() {
 	s.orphan = true
 	s.out.close()
 }
 
-// leaveTimeout is how long a server that is being stopped waits for the router to hang up, in
-// milliseconds.
-const leaveTimeout = 2000
+// shutdownTimeoutMillis is how long a stopping server waits for the router to close the connection.
+const shutdownTimeoutMillis = 2000
 
-// tick gives up a link on which nothing came for too long.
+// tick does the server's periodic work, and closes a link that has been silent for too long.
 func (s *Server) tick() {
 	s.syncInterval()
-	s.fetch()
-	if s.leaves && !s.Paused && s.w.now.Mono/1e6-s.left > leaveTimeout {
+	s.completeReads()
+	if s.stopping && !s.Paused && s.w.now.Mono/1e6-s.stoppingSince > shutdownTimeoutMillis {
 		s.HangUp()
 	}
-	patience := cmp.Or(s.w.Config.SilenceMillis, s.w.Config.AwayMillis)
-	if !s.stands {
-		patience = wire.HandshakeMillis
+	timeout := cmp.Or(s.w.Config.SilenceMillis, s.w.Config.AwayMillis)
+	if !s.established {
+		timeout = wire.HandshakeMillis
 	}
-	if s.link != 0 && !s.Paused && s.w.now.Mono/1e6-s.heard > patience {
+	if s.link != 0 && !s.Paused && s.w.now.Mono/1e6-s.lastReceived > timeout {
 		s.w.Printf("server %d: nothing came for too long", s.number)
 		s.HangUp()
 	}
 }
 
-// syncInterval syncs the disk now and then though no answer waits for it.
+// syncInterval does the periodic sync of wire.DurabilityInterval, for which no response waits.
 func (s *Server) syncInterval() {
 	now := s.w.now.Mono / 1e6
 	if s.w.Config.Durability != wire.DurabilityInterval || s.session == nil || s.Paused || s.HoldSync || now-s.synced < s.w.Config.SyncMillis {
@@ -78,11 +77,12 @@ func (s *Server) syncInterval() {
 	}
 }
 
-// mostDials is how often a server dials at one moment: the program pauses between attempts, and a
-// network that spoils every link within a few frames would have it go on for ever.
-const mostDials = 100
+// maxDials limits how often a server dials at one instant of virtual time. The real server pauses between
+// attempts. Without a limit, a network that breaks every link within a few frames would cause an endless
+// loop.
+const maxDials = 100
 
-// Connect dials a router that is up.
+// Connect dials the router if it is up, and reports whether a link was opened.
 func (s *Server) Connect() bool {
 	if s.store == nil || s.link != 0 || s.Unplugged || s.Paused || s.refused != "" || !s.w.Router.Up() || s.w.Router.failed {
 		return false
@@ -90,29 +90,30 @@ func (s *Server) Connect() bool {
 	if s.dials.at != s.w.now.Mono {
 		s.dials.at, s.dials.count = s.w.now.Mono, 0
 	}
-	if s.dials.count++; s.dials.count > mostDials {
+	if s.dials.count++; s.dials.count > maxDials {
 		return false
 	}
 	s.w.nextLink++
-	s.link, s.router, s.welcome, s.stands = s.w.nextLink, s.w.Router, false, false
-	s.heard = s.w.now.Mono / 1e6
+	s.link, s.router, s.welcomed, s.established = s.w.nextLink, s.w.Router, false, false
+	s.lastReceived = s.w.now.Mono / 1e6
 	s.session = s.replica.Begin()
-	s.out.push(s.heard, s.session.Hello(nil))
+	s.out.push(s.lastReceived, s.session.Hello(nil))
 	return true
 }
 
-// receive lets the server handle what has arrived.
+// receive lets the server handle all frames that have arrived.
 func (s *Server) receive() bool { return s.ReceiveSome(math.MaxInt) }
 
-// ReceiveSome lets the server handle the first frames of what has arrived.
-func (s *Server) ReceiveSome(most int) bool {
+// ReceiveSome lets the server handle up to limit frames that have arrived. It reports whether anything
+// happened.
+func (s *Server) ReceiveSome(limit int) bool {
 	if s.link == 0 || s.HoldIn || s.Paused {
 		return false
 	}
-	s.in.land(s.w.now.Mono / 1e6)
-	frames, err := s.in.take(most)
+	s.in.deliverDue(s.w.now.Mono / 1e6)
+	frames, err := s.in.readFrames(limit)
 	if err != nil {
-		s.w.broken("router → %d", s.number, err)
+		s.w.reportBrokenLink("router → %d", s.number, err)
 		s.HangUp()
 		return true
 	}
@@ -123,21 +124,21 @@ func (s *Server) ReceiveSome(most int) bool {
 		}
 		return false
 	}
-	s.heard = s.w.now.Mono / 1e6
-	s.stands = s.welcome // and something came behind it
+	s.lastReceived = s.w.now.Mono / 1e6
+	s.established = s.welcomed // a frame after the welcome establishes the session
 	if !s.w.Quiet {
 		s.w.traceFrames("router → %d", s.number, frames)
 	}
-	if err := s.handle(frames); err != nil {
-		s.ended(err)
+	if err := s.handleFrames(frames); err != nil {
+		s.handleSessionError(err)
 	}
 	return true
 }
 
-func (s *Server) handle(frames [][]byte) error {
+func (s *Server) handleFrames(frames [][]byte) error {
 	s.store.Clock(uint32((s.w.now.Mono - s.opened) / 1e9))
-	if !s.welcome {
-		s.welcome = true
+	if !s.welcomed {
+		s.welcomed = true
 		if _, err := s.session.Welcome(frames[0], &s.answers); err != nil {
 			s.refused = err.Error()
 			return err
@@ -147,7 +148,7 @@ func (s *Server) handle(frames [][]byte) error {
 	s.session.Queue.Add(&s.answers)
 	for len(frames) > 0 {
 		n, err := s.session.Handle(frames, s.durable, &s.answers)
-		s.leaveForLater()
+		s.deferReads()
 		s.session.Queue.Add(&s.answers)
 		if err != nil {
 			return err
@@ -157,39 +158,39 @@ func (s *Server) handle(frames [][]byte) error {
 	return nil
 }
 
-// late is a request that waits for values from the disk.
-type late struct {
+// deferredRead is a request that waits for values from the disk.
+type deferredRead struct {
 	*replica.Late
-	due int64 // steady milliseconds
+	due int64 // monotonic milliseconds
 }
 
-func (s *Server) leaveForLater() {
+func (s *Server) deferReads() {
 	for _, l := range s.session.Late() {
-		s.late = append(s.late, late{l, s.w.now.Mono/1e6 + s.Disk.ReadMillis})
+		s.deferred = append(s.deferred, deferredRead{l, s.w.now.Mono/1e6 + s.Disk.ReadMillis})
 	}
 }
 
-// fetch handles those requests again whose values have come.
-func (s *Server) fetch() {
-	if len(s.late) == 0 || s.Paused {
+// completeReads retries the deferred requests whose values have been read.
+func (s *Server) completeReads() {
+	if len(s.deferred) == 0 || s.Paused {
 		return
 	}
-	list := s.late
-	s.late = nil
+	list := s.deferred
+	s.deferred = nil
 	for _, l := range list {
 		if s.Disk.ReadMillis > 0 && s.w.now.Mono/1e6 < l.due {
-			s.late = append(s.late, l)
+			s.deferred = append(s.deferred, l)
 			continue
 		}
 		l.Run()
 		s.session.Again(l.Late, &s.answers)
-		s.leaveForLater()
+		s.deferReads()
 	}
 	s.session.Queue.Add(&s.answers)
 }
 
-// ended draws the conclusion from the end of a session.
-func (s *Server) ended(err error) {
+// handleSessionError stops the server after a store error, and disconnects it after any other.
+func (s *Server) handleSessionError(err error) {
 	var broken *replica.StoreError
 	if errors.As(err, &broken) {
 		s.refused = ""
@@ -200,7 +201,8 @@ func (s *Server) ended(err error) {
 	s.HangUp()
 }
 
-// Sync makes the server's disk durable and lets answers leave.
+// Sync syncs the server's disk if a response waits for that, and sends the responses that are ready. It
+// reports whether anything happened.
 func (s *Server) Sync() bool {
 	if s.link == 0 || s.session == nil || s.Paused {
 		return false
@@ -215,40 +217,41 @@ func (s *Server) Sync() bool {
 	}
 	s.buf = s.session.Queue.Release(s.durable, s.buf[:0])
 	for _, l := range s.session.Queue.TakeLarge() {
-		s.heldOut = append(s.heldOut, large{l.Head, l.Value})
+		s.heldOut = append(s.heldOut, largeFrame{l.Head, l.Value})
 	}
 	if len(s.buf) == 0 && (len(s.heldOut) == 0 || s.HoldLarge) {
 		return false
 	}
 	if s.orphan {
-		s.heldOut = nil // what it says reaches nobody
+		s.heldOut = nil // the router's end is closed
 		return true
 	}
 	s.out.push(s.w.now.Mono/1e6, s.buf)
 	if !s.HoldLarge {
-		s.out.pushLarge(s.w.now.Mono/1e6, s.heldOut, s.w.Transfers.left)
+		s.out.pushLarge(s.w.now.Mono/1e6, s.heldOut, s.w.Transfers.recordSent)
 		s.heldOut = nil
 	}
 	return true
 }
 
-// syncNow makes the server's disk durable though no answer waits for it.
+// syncNow syncs the server's disk even though no response waits for it.
 func (s *Server) syncNow() { s.durable, _ = s.store.Sync() }
 
-// deliver hands the server's frames to the router.
+// deliver passes all of the server's frames that have arrived to the router.
 func (s *Server) deliver() bool { return s.DeliverSome(math.MaxInt) }
 
-// DeliverSome hands the first of the server's frames to the router.
-func (s *Server) DeliverSome(most int) bool {
+// DeliverSome passes up to limit of the server's frames to the router. It reports whether anything
+// happened.
+func (s *Server) DeliverSome(limit int) bool {
 	r := s.w.Router
 	if s.link == 0 || s.HoldOut || s.orphan || r.core == nil || s.router != r {
 		return false
 	}
-	s.out.land(s.w.now.Mono / 1e6)
+	s.out.deliverDue(s.w.now.Mono / 1e6)
 	first := s.out.frames.Frames()
-	frames, err := s.out.take(most)
+	frames, err := s.out.readFrames(limit)
 	if err != nil {
-		s.w.broken("%d → router", s.number, err)
+		s.w.reportBrokenLink("%d → router", s.number, err)
 		s.HangUp()
 		return true
 	}
@@ -264,14 +267,14 @@ func (s *Server) DeliverSome(most int) bool {
 		first++
 		inputs = append(inputs, step.Input{Kind: kind, Link: s.link, Bytes: f})
 	}
-	s.w.sawFrames(s.number, frames)
+	s.w.observeFrames(s.number, frames)
 	s.inputs = inputs
 	r.Step(inputs...)
 	return true
 }
 
-// toServer puts bytes on the way to whoever has the link.
-func (w *World) toServer(link step.LinkID, b []byte) {
+// sendToServer sends bytes to the server at the other end of the link.
+func (w *World) sendToServer(link step.LinkID, b []byte) {
 	for _, s := range w.Servers {
 		if s.link == link && !s.orphan {
 			s.in.push(w.now.Mono/1e6, b)
@@ -279,8 +282,8 @@ func (w *World) toServer(link step.LinkID, b []byte) {
 	}
 }
 
-// largeToServer puts a large frame on the way behind everything else of its step.
-func (w *World) largeToServer(link step.LinkID, l large) {
+// sendLargeToServer queues a large frame behind all other frames of its step.
+func (w *World) sendLargeToServer(link step.LinkID, l largeFrame) {
 	for _, s := range w.Servers {
 		if s.link == link && !s.orphan {
 			s.held = append(s.held, l)
@@ -288,36 +291,37 @@ func (w *World) largeToServer(link step.LinkID, l large) {
 	}
 }
 
-// withdraw takes a held large frame out.
-func (r *Router) withdraw(link step.LinkID, ticket uint64) {
+// withdrawLarge removes a large frame that is not yet sent, and notifies the core.
+func (r *Router) withdrawLarge(link step.LinkID, requestID uint64) {
 	for _, s := range r.w.Servers {
-		i := slices.IndexFunc(s.held, func(l large) bool { return l.ticket() == ticket })
+		i := slices.IndexFunc(s.held, func(l largeFrame) bool { return l.requestID() == requestID })
 		if s.link != link || i < 0 {
 			continue
 		}
 		s.held = slices.Delete(s.held, i, i+1)
 		r.w.Transfers.Withdrawn++
-		r.queue = append(r.queue, step.Input{Kind: step.InWithdrawn, Link: link, Tag: ticket})
+		r.queue = append(r.queue, step.Input{Kind: step.InWithdrawn, Link: link, Tag: requestID})
 	}
 }
 
-// leave lets large frames leave the router, unless they are held.
-func (s *Server) leave() bool {
+// sendLargeFrames sends the large frames that the router has queued for the server, unless HoldLarge is
+// set.
+func (s *Server) sendLargeFrames() bool {
 	if s.link == 0 || s.HoldLarge || len(s.held) == 0 {
 		return false
 	}
-	s.in.pushLarge(s.w.now.Mono/1e6, s.held, func(ticket uint64, chunks int) {
-		s.w.Transfers.left(ticket, chunks)
-		s.router.queue = append(s.router.queue, step.Input{Kind: step.InLeft, Link: s.link, Tag: ticket})
+	s.in.pushLarge(s.w.now.Mono/1e6, s.held, func(requestID uint64, chunks int) {
+		s.w.Transfers.recordSent(requestID, chunks)
+		s.router.queue = append(s.router.queue, step.Input{Kind: step.InLeft, Link: s.link, Tag: requestID})
 	})
 	s.held = nil
 	return true
 }
 
-// closed ends a link from the router's side.
-func (r *Router) closed(link step.LinkID) {
-	if i := slices.Index(r.ghosts, link); i >= 0 {
-		r.ghosts = slices.Delete(r.ghosts, i, i+1)
+// closeLink closes a link from the router's side.
+func (r *Router) closeLink(link step.LinkID) {
+	if i := slices.Index(r.halfOpenLinks, link); i >= 0 {
+		r.halfOpenLinks = slices.Delete(r.halfOpenLinks, i, i+1)
 		r.linkDown(link)
 		return
 	}
@@ -332,21 +336,21 @@ func (r *Router) closed(link step.LinkID) {
 			s.HangUp()
 		default:
 			r.linkDown(link)
-			s.lose()
+			s.orphanLink()
 		}
 		return
 	}
 }
 
-// broken tells that what the network did to a frame closes its link.
-func (w *World) broken(way string, n placement.Server, err error) {
-	w.Printf(way+": %v", n, err)
+// reportBrokenLink reports that a network fault has broken the framing, which closes the link.
+func (w *World) reportBrokenLink(direction string, n placement.Server, err error) {
+	w.Printf(direction+": %v", n, err)
 	if w.OnBroken != nil {
 		w.OnBroken(err)
 	}
 }
 
-// receiveAll lets what was sent before a close arrive, unless the server is held.
+// receiveAll delivers the frames that were sent before a close, unless HoldIn or Paused is set.
 func (s *Server) receiveAll() {
 	for s.receive() {
 	}

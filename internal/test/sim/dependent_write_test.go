@@ -9,12 +9,12 @@ import (
 // A step writes one key, and depends on another. Its record reaches one server, and the router crashes. If
 // the other key then changes while the write is invisible, the write must never appear.
 func TestWriteThatDependsOnAnotherKeyDoesNotAppearLate(t *testing.T) {
-	for name, send := range map[string]func(*steps){
-		"read":    func(s *steps) { s.send(false, "copy a b") },
-		"watched": func(s *steps) { s.want("OK", "watch a"); s.send(true, "set b 1") },
+	for name, send := range map[string]func(*harness){
+		"read":    func(s *harness) { s.send(false, "copy a b") },
+		"watched": func(s *harness) { s.want("OK", "watch a"); s.send(true, "set b 1") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSteps(t, nil)
+			s := newHarness(t, nil)
 			s.want("OK", "mset a 1")
 			holders := s.Holders(kv.HashKey(0, []byte("b")).Partition())
 			ahead, behind := s.Servers[holders[0]], s.Servers[holders[1]]
@@ -28,7 +28,7 @@ func TestWriteThatDependsOnAnotherKeyDoesNotAppearLate(t *testing.T) {
 			s.crash(false)
 			s.want("[1 nil]", "del a", "get b")
 			ahead.Unplugged = false
-			s.rest()
+			s.requireIdle()
 			s.want("[nil]", "mget b")
 		})
 	}

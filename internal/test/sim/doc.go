@@ -1,31 +1,32 @@
-// Package sim owns a simulated store: the real core of the router with the real rules of the
-// servers.
+// Package sim implements a deterministic simulation of the store. It runs the router's real core and the
+// servers' real replica logic over a simulated network, disks and clock.
 //
-// It runs in one goroutine, in virtual time. So the same commands always have the same outcome,
-// frame by frame. Scenarios in testdata say what the store promises; package campaign plays random
-// histories.
+// Everything runs in one goroutine, in virtual time, so the same commands always have the same outcome,
+// frame by frame. The scenarios in testdata specify the store's guarantees (see TestScenarios). Package
+// campaign runs random histories with injected faults.
 //
 // # What is not checked, here or elsewhere
 //
-//   - No value is corrupted if its only other intact copy is joining or leaving at that moment, or may be: the
-//     copy is marked, or the router is down after a move. A disk can fail right after it was verified.
-//   - A key whose only whole copy is damaged is answered ROTTEN until somebody writes it, and the store does
-//     not converge. The campaign damages nothing that is whole nowhere else.
-//   - A read that shows what its own client wrote after it would pass the oracle. The core keeps the order of
-//     a key's commands.
-//   - The Redis protocol, and most commands, are not simulated: the oracle has models of nine. They are
+//   - Values are corrupted before, during and after replica moves, but never if the only other intact replica
+//     may not stay: it is joining or leaving, its partition is dirty, or the router is not serving after a move
+//     or resize request. A real disk can fail right after it was verified.
+//   - A key whose only up-to-date replica is corrupt gets the error ROTTEN until a client overwrites it, and the
+//     store does not converge. The campaign never corrupts the last intact replica of a value.
+//   - A read that returns a later write of its own client would pass the oracle. The core keeps the order of a
+//     key's commands.
+//   - The Redis protocol and most commands are not simulated: the oracle has models of nine. The commands are
 //     compared with a real Redis.
-//   - A loss of power while the journal is opened, or during a write of more than 64 KiB, is tested in
-//     internal/router/journal only; a disk without room for another file of the log in internal/server/store/valuelog only.
-//     A disk that can't be read while a volume is opened is not tried.
-//   - An older copy of the router's disk that looks like the latest: it was started as often, a server knows
-//     no better, and the power goes before another server has been heard. No known seed does it.
-//   - With three routers, no server loses its volume or has a corrupt value, durability is never relaxed,
-//     the disks are models, and no stories are played. No reply has a deadline, except in the checks of
-//     liveness. The transport between routers and the reply gate are models; the real ones and the client
-//     proxy are tested with real processes.
+//   - A power loss while the journal is opened, or during a write of more than 64 KiB, is tested only in
+//     internal/router/journal. A disk without space for another log segment is tested only in
+//     internal/server/store/valuelog. Read errors while a volume is opened are not tested.
+//   - A stale backup of the router's disk that looks current: it was started equally often, one server has no
+//     later information, and the power fails before another server has connected. No known seed does this.
+//   - With three routers, no server loses its volume or has a corrupt value, durability is never relaxed, the
+//     disks are models, and the campaign's scripted scenarios are not run. No reply has a deadline, except in
+//     the liveness checks. The transport between routers and the ReadIndex gate are models; the real ones and
+//     the client proxy are tested with real processes.
 //   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a
 //     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
-//   - A server that was given up in an adoption, and comes back with its data: docs/operations.md tells what
-//     becomes of writes that only it has, but it is not judged.
+//   - A server that was given up during --adopt, and returns with its data: docs/operations.md describes what
+//     happens to writes that only it has, but that is not checked.
 package sim

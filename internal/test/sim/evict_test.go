@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// one asks for a command on one key, and reports whether it found the key.
-func (s *steps) one(do *command.Command, key string, value []byte, a command.Args) bool {
+// runCommand runs a command on one key, and reports whether it found the key.
+func (s *harness) runCommand(do *command.Command, key string, value []byte, a command.Args) bool {
 	s.tag++
 	s.Router.Step(step.Input{
 		Kind: step.InRequest, Op: step.OpCommand, Cmd: do, Conn: 1, Tag: s.tag, Key: []byte(key), Value: value, Flags: a.Flags, N: a.N,
@@ -21,10 +21,10 @@ func (s *steps) one(do *command.Command, key string, value []byte, a command.Arg
 	return s.answers[s.tag] != "nil"
 }
 
-func (s *steps) held() int64 { return int64(s.Router.effects.Stored.Bytes) }
+func (s *harness) storedBytes() int64 { return int64(s.Router.effects.Stored.Bytes) }
 
-// TestEviction: with each policy the store stays at its limit while it is written to, also while a
-// server is away. Copies stay equal.
+// TestEviction checks that each policy keeps the store at its limit under writes, also while a server is
+// down, and that the replicas converge.
 func TestEviction(t *testing.T) {
 	const limit = 100_000
 	value := make([]byte, 990)
@@ -35,7 +35,7 @@ func TestEviction(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSteps(t, nil)
+			s := newHarness(t, nil)
 			s.Limit = step.Limit{Bytes: limit, Policy: policy, Samples: 5}
 			for i := range 500 {
 				switch i {
@@ -46,11 +46,11 @@ func TestEviction(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				s.one(command.Set, fmt.Sprintf("key:%06d", i), value, command.Args{Flags: command.PX, N: 1e6 + int64(i)})
+				s.runCommand(command.Set, fmt.Sprintf("key:%06d", i), value, command.Args{Flags: command.PX, N: 1e6 + int64(i)})
 				if i%10 == 0 {
 					s.Pass(step.TickInterval)
 				}
-				if held := s.held(); held > limit+limit/10 || i > 200 && held < limit*3/4 {
+				if held := s.storedBytes(); held > limit+limit/10 || i > 200 && held < limit*3/4 {
 					t.Fatalf("after %d writes the store holds %d bytes, the limit is %d", i+1, held, limit)
 				}
 			}
@@ -60,15 +60,15 @@ func TestEviction(t *testing.T) {
 			if c := s.Router.Convergence(); !c.Converged {
 				t.Errorf("the copies are not equal: %+v", c)
 			}
-			if held := s.held(); held > limit {
+			if held := s.storedBytes(); held > limit {
 				t.Errorf("the store holds %d bytes at last", held)
 			}
 		})
 	}
 }
 
-// TestExpiredKeysMakeRoom: with each policy, what has expired goes before any live key, and within a
-// second.
+// TestExpiredKeysFreeMemory checks that, with each policy, expired keys are removed within a second, and
+// before any live key.
 func TestExpiredKeysMakeRoom(t *testing.T) {
 	const limit = 100_000
 	value := make([]byte, 990)
@@ -76,21 +76,21 @@ func TestExpiredKeysMakeRoom(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			policy, _ := wire.ParsePolicy(name)
-			s := newSteps(t, nil)
+			s := newHarness(t, nil)
 			s.Limit = step.Limit{Bytes: limit, Policy: policy, Samples: 5}
 			for i := range 99 {
-				s.one(command.Set, fmt.Sprintf("old:%06d", i), value, command.Args{Flags: command.PX, N: 2000})
+				s.runCommand(command.Set, fmt.Sprintf("old:%06d", i), value, command.Args{Flags: command.PX, N: 2000})
 			}
 			s.Pass(3000)
 			for i := range 60 {
-				s.one(command.Set, fmt.Sprintf("new:%06d", i), value, command.Args{Flags: command.PX, N: 1e6})
+				s.runCommand(command.Set, fmt.Sprintf("new:%06d", i), value, command.Args{Flags: command.PX, N: 1e6})
 			}
 			s.Pass(1000)
-			if held := s.held(); held > limit {
+			if held := s.storedBytes(); held > limit {
 				t.Errorf("the store is full: it holds %d bytes", held)
 			}
 			for i := range 60 {
-				if !s.one(command.Get, fmt.Sprintf("new:%06d", i), nil, command.Args{}) {
+				if !s.runCommand(command.Get, fmt.Sprintf("new:%06d", i), nil, command.Args{}) {
 					t.Fatalf("new:%06d is gone, and expired keys could have made room", i)
 				}
 			}
@@ -98,12 +98,12 @@ func TestExpiredKeysMakeRoom(t *testing.T) {
 	}
 }
 
-// TestEvictionAmidWrites: the store stays at its limit although it is written to without a pause.
+// TestEvictionAmidWrites checks that the store stays at its limit under continuous writes.
 func TestEvictionAmidWrites(t *testing.T) {
 	const limit, writers, writes = 100_000, 4, 3000
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.Limit = step.Limit{Bytes: limit, Policy: wire.Random, Samples: 5}
-	sent, most := 0, int64(0)
+	sent, peak := 0, int64(0)
 	write := func() {
 		if sent++; sent <= writes {
 			s.Router.queue = append(s.Router.queue, step.Input{
@@ -112,24 +112,23 @@ func TestEvictionAmidWrites(t *testing.T) {
 		}
 	}
 	s.Router.OnReply = func(step.Reply, []byte) {
-		most = max(most, s.held())
+		peak = max(peak, s.storedBytes())
 		write()
 	}
 	for range writers {
 		write()
 	}
 	s.Settle()
-	if most > limit+limit/10 {
-		t.Errorf("the store held %d bytes, the limit is %d", most, limit)
+	if peak > limit+limit/10 {
+		t.Errorf("the store held %d bytes, the limit is %d", peak, limit)
 	}
 }
 
-// TestEvictionKeepsWhatIsUsed: a cache has the keys that clients use most far more often if the
-// policy goes by use.
+// TestEvictionKeepsHotKeys checks that LRU and LFU have a better hit rate than random eviction.
 func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 	value := make([]byte, 90)
 	hits := func(policy wire.Policy) (hits int) {
-		s := newSteps(t, nil)
+		s := newHarness(t, nil)
 		s.Limit = step.Limit{Bytes: 20_000, Policy: policy, Samples: 5} // 200 keys
 		rng := rand.New(rand.NewPCG(1, 2))
 		for i := range 5000 {
@@ -137,9 +136,9 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 			if i%3 == 0 {
 				key = fmt.Sprintf("key:%06d", 100+rng.IntN(1000))
 			}
-			found := s.one(command.Get, key, nil, command.Args{})
+			found := s.runCommand(command.Get, key, nil, command.Args{})
 			if !found {
-				s.one(command.Set, key, value, command.Args{})
+				s.runCommand(command.Set, key, value, command.Args{})
 			}
 			if i >= 1000 && found {
 				hits++
@@ -155,12 +154,12 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 	}
 }
 
-// TestUse: OBJECT tells when a key was last used, and how often it is. To ask for that is no use, nor
-// is a look at the key without its value.
+// TestAccessTracking checks OBJECT IDLETIME and OBJECT FREQ. Neither they nor commands that read only a
+// key's metadata count as an access.
 func TestUse(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	ask := func(do *command.Command) string {
-		s.one(do, "key", []byte("value"), command.Args{})
+		s.runCommand(do, "key", []byte("value"), command.Args{})
 		return s.answers[s.tag]
 	}
 	ask(command.Set)
@@ -192,19 +191,19 @@ func TestUse(t *testing.T) {
 	}
 }
 
-// TestEvictionOfVolatileKeys: those without an expiry stay, and when no other is left the store is
-// full.
+// TestEvictionOfVolatileKeys checks that keys without an expiry stay, and that the store refuses writes
+// when only such keys are left.
 func TestEvictionOfVolatileKeys(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.Limit = step.Limit{Bytes: 10_000, Policy: wire.OnlyVolatile | wire.LRU, Samples: 5}
 	value := make([]byte, 90)
 	for i := range 60 {
-		s.one(command.Set, fmt.Sprintf("stays%d", i), value, command.Args{})
-		s.one(command.Set, fmt.Sprintf("goes%d", i), value, command.Args{Flags: command.PX, N: 1e6})
+		s.runCommand(command.Set, fmt.Sprintf("stays%d", i), value, command.Args{})
+		s.runCommand(command.Set, fmt.Sprintf("goes%d", i), value, command.Args{Flags: command.PX, N: 1e6})
 	}
 	s.Pass(1000)
 	for i := range 60 {
-		if !s.one(command.Get, fmt.Sprintf("stays%d", i), nil, command.Args{}) {
+		if !s.runCommand(command.Get, fmt.Sprintf("stays%d", i), nil, command.Args{}) {
 			t.Errorf("stays%d is gone", i)
 		}
 	}
@@ -212,7 +211,7 @@ func TestEvictionOfVolatileKeys(t *testing.T) {
 		t.Error("the store refuses writes although there are keys that can go")
 	}
 	for i := range 60 {
-		s.one(command.Set, fmt.Sprintf("stays%d", 60+i), value, command.Args{})
+		s.runCommand(command.Set, fmt.Sprintf("stays%d", 60+i), value, command.Args{})
 	}
 	s.Pass(1000)
 	if held := s.Router.effects.Stored; !s.Limit.Refuses(&held) || held.Expires > 0 {

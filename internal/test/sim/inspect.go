@@ -11,17 +11,17 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// Down reports whether no core runs.
+// Down reports whether the router has no running core.
 func (r *Router) Down() bool { return r.core == nil }
 
-// Life tells cores apart: which start of a router in this world the one that runs has had.
-func (r *Router) Life() int { return r.life }
+// Incarnation identifies the running core. It counts the starts of all routers in the world.
+func (r *Router) Life() int { return r.incarnation }
 
-// SteppedAt is the steady milliseconds of the core's latest step.
+// SteppedAt returns the monotonic time of the core's latest step, in milliseconds.
 func (r *Router) SteppedAt() int64 { return r.stepped }
 
-// Pending is how many operations the journal has not synced, and how many reads it has not
-// answered.
+// Pending returns the number of journal operations that are not yet synced, plus the journal reads that are
+// not yet answered.
 func (r *Router) Pending() int {
 	n := len(r.answers)
 	for i := range r.steps {
@@ -33,7 +33,7 @@ func (r *Router) Pending() int {
 // Failed reports whether the journal has failed and was not reopened.
 func (r *Router) Failed() bool { return r.failed }
 
-// Slow reports whether the router has found a server slow.
+// Slow reports whether the router considers any server slow.
 func (r *Router) Slow() bool {
 	for _, s := range r.Servers() {
 		if s.Slow {
@@ -43,26 +43,26 @@ func (r *Router) Slow() bool {
 	return false
 }
 
-// Servers is what DS SERVERS would tell: nothing if the router is too busy.
+// Servers returns the reply to DS SERVERS. It is empty if the router is too busy.
 func (r *Router) Servers() []status.ServerStatus {
-	list, err := status.DecodeServers(r.ask(step.OpServers))
+	list, err := status.DecodeServers(r.query(step.OpServers))
 	if err != nil {
 		panic(err)
 	}
 	return list
 }
 
-// Convergence is what DS CONVERGED would tell.
+// Convergence returns the reply to DS CONVERGED.
 func (r *Router) Convergence() status.Convergence {
-	c, err := status.DecodeConvergence(r.ask(step.OpConverged))
+	c, err := status.DecodeConvergence(r.query(step.OpConverged))
 	if err != nil {
 		panic(err)
 	}
 	return c
 }
 
-// ask runs an operation that the core answers at once.
-func (r *Router) ask(op step.Op) (answer []byte) {
+// query runs an operation to which the core replies at once, and returns the reply.
+func (r *Router) query(op step.Op) (answer []byte) {
 	then := r.OnReply
 	defer func() { r.OnReply = then }()
 	r.OnReply = func(_ step.Reply, b []byte) { answer = append(answer, b...) }
@@ -70,8 +70,8 @@ func (r *Router) ask(op step.Op) (answer []byte) {
 	return answer
 }
 
-// compares reports whether one of the frames asks for the digests of all partitions.
-func compares(frames []byte) bool {
+// requestsAllDigests reports whether one of the frames requests the digests of all partitions.
+func requestsAllDigests(frames []byte) bool {
 	var f wire.Frame
 	for len(frames) >= wire.HeaderSize {
 		n := 4 + int(binary.LittleEndian.Uint32(frames))
@@ -83,7 +83,7 @@ func compares(frames []byte) bool {
 	return false
 }
 
-// Number is the server's.
+// Number returns the server's number.
 func (s *Server) Number() placement.Server { return s.number }
 
 // Alive reports whether the server runs.
@@ -92,50 +92,51 @@ func (s *Server) Alive() bool { return s.store != nil }
 // Connected reports whether the server has a link.
 func (s *Server) Connected() bool { return s.link != 0 }
 
-// Well reports whether nothing keeps the server from answering the router that runs.
+// Healthy reports whether the server is connected to the current router, and no fault delays its responses.
 func (s *Server) Well() bool {
 	now := s.w.now.Mono / 1e6
-	return s.store != nil && s.LinkedTo(s.w.Router) && s.welcome && !s.leaves && !s.orphan && !s.HoldIn && !s.HoldOut && !s.HoldSync && !s.HoldLarge && !s.Paused &&
-		s.Disk == serverdisk.Faults{} && s.in.calm(now) && s.out.calm(now)
+	return s.store != nil && s.LinkedTo(s.w.Router) && s.welcomed && !s.stopping && !s.orphan && !s.HoldIn && !s.HoldOut && !s.HoldSync && !s.HoldLarge && !s.Paused &&
+		s.Disk == serverdisk.Faults{} && s.in.isHealthy(now) && s.out.isHealthy(now)
 }
 
-// SetWeather makes the weather of the server's link, in each direction.
-func (s *Server) SetWeather(in, out Weather) { s.in.weather, s.out.weather = in, out }
+// SetNetworkFaults sets the faults of the server's link, in each direction.
+func (s *Server) SetWeather(in, out Weather) { s.in.faults, s.out.faults = in, out }
 
-// Store is the open volume, or nil.
+// Store returns the open store, or nil if the server is down.
 func (s *Server) Store() serverdisk.Store { return s.store }
 
-// Unsynced reports whether the server holds what its disk does not.
+// Unsynced reports whether the server has writes that are not yet durable.
 func (s *Server) Unsynced() bool { return s.store != nil && s.store.LSN() > s.durable }
 
-// Snapshot is a backup of the volume.
+// Snapshot returns a backup of the volume.
 func (s *Server) Snapshot() serverdisk.Volume { return s.volume.Snapshot() }
 
-// Restore puts another volume in the place of the server's, which is down.
+// Restore replaces the server's volume. The server must be down.
 func (s *Server) Restore(v serverdisk.Volume) { s.volume = v }
 
-// Swap puts another volume in the place of the server's, which is down, and gives its own.
+// Swap replaces the server's volume, and returns the previous one. The server must be down.
 func (s *Server) Swap(v serverdisk.Volume) serverdisk.Volume {
 	own := s.volume
 	s.volume = v
 	return own
 }
 
-// Spoil damages a file of the volume of a server that is down. It returns what it did; "" if
-// nothing.
+// CorruptFile damages a file of the server's volume, and returns a description, or "" if it did nothing.
+// The server must be down.
 func (s *Server) Spoil(roll uint32) string { return s.volume.Spoil(roll) }
 
-// DurableHead is what the server's disk holds of a key; none if it is damaged.
+// DurableHead returns the head of a key's record on the server's disk, or the zero Head if the record is
+// corrupt.
 func (s *Server) DurableHead(db kv.DB, key []byte) kv.Head { return s.volume.Head(db, key) }
 
-// Rotten reports whether what the server's disk holds of a key is damaged.
+// IsCorrupt reports whether a key's record on the server's disk is corrupt.
 func (s *Server) Rotten(db kv.DB, key []byte) bool { return s.volume.Rotten(db, key) }
 
-// Release ends what holds the server up.
+// Release ends the server's disk faults, holds and pause.
 func (s *Server) Release() {
 	s.Disk = serverdisk.Faults{}
 	s.HoldIn, s.HoldOut, s.HoldSync, s.HoldLarge, s.Unplugged, s.Paused = false, false, false, false, false, false
 }
 
-// TryAgain lets a server that was refused dial again.
+// ClearRefusal lets a server that the router has refused dial again.
 func (s *Server) TryAgain() { s.refused = "" }

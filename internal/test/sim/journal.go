@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
 )
 
-// journal gives the journal its part of a step.
-func (r *Router) journal() {
+// queueJournalStep queues the journal operations and reads of the core's latest step.
+func (r *Router) queueJournalStep() {
 	e := &r.effects
 	step := journaldisk.Step{}
 	for _, op := range e.Journal {
@@ -23,7 +23,7 @@ func (r *Router) journal() {
 		step.Seq = e.JournalSeq
 		put := &step.Ops[len(step.Ops)-1]
 		if !r.w.Quiet {
-			r.w.journalOp(put)
+			r.w.traceJournalOp(put)
 		}
 	}
 	for _, rd := range e.JournalReads {
@@ -36,7 +36,8 @@ func (r *Router) journal() {
 
 func (r *Router) bytes(b step.Range) string { return string(r.effects.JournalBytes[b.From:b.To]) }
 
-// Sync makes the journal durable, answers reads and hands queued inputs to the core.
+// Sync makes one kind of progress: it gives the core its queued inputs, or else syncs the journal, or else
+// answers one journal read. It reports whether it did any of these.
 func (r *Router) Sync() bool {
 	if r.core == nil {
 		return false
@@ -61,16 +62,17 @@ func (r *Router) Sync() bool {
 	return false
 }
 
-// CommitSteps makes the operations of the first n pending steps durable and reports it.
+// CommitSteps makes the first n pending steps with operations durable, and notifies the core. It does
+// nothing if there are fewer.
 func (r *Router) CommitSteps(n int) {
-	if n, enough := r.first(n); enough && !r.failed {
+	if n, enough := r.pendingPrefix(n); enough && !r.failed {
 		r.commit(n)
 	}
 }
 
-// first is how many of the pending steps are the first n that have operations, and tells if there
-// are so many.
-func (r *Router) first(n int) (steps int, enough bool) {
+// pendingPrefix returns the length of the shortest prefix of the pending steps in which n steps have
+// operations, and whether there are that many.
+func (r *Router) pendingPrefix(n int) (steps int, enough bool) {
 	for i := range r.steps {
 		if n == 0 {
 			return i, true
@@ -82,8 +84,8 @@ func (r *Router) first(n int) (steps int, enough bool) {
 	return len(r.steps), n == 0
 }
 
-// commit makes the first n pending steps durable. It tells whether there were operations, which is
-// reported then.
+// commit makes the first n pending steps durable. If they had operations, it notifies the core and returns
+// true.
 func (r *Router) commit(n int) bool {
 	steps := r.steps[:n]
 	r.steps = append([]journaldisk.Step(nil), r.steps[n:]...)
@@ -98,8 +100,8 @@ func (r *Router) commit(n int) bool {
 	return seq > 0
 }
 
-// journalOp traces what the journal is told of notes and records.
-func (w *World) journalOp(op *journaldisk.Op) {
+// traceJournalOp traces a journal operation on a hint or record.
+func (w *World) traceJournalOp(op *journaldisk.Op) {
 	row := rows.ReadRow([]byte(op.Key), op.Value)
 	switch {
 	case op.End != "" && row.Kind == rows.RowHint:
@@ -113,20 +115,20 @@ func (w *World) journalOp(op *journaldisk.Op) {
 	case row.Kind == rows.RowHint && op.Delete:
 		w.Printf("  journal: drop entry %s", row.Key)
 	case row.Kind == rows.RowHint:
-		w.Printf("  journal: entry %s %s owed %s", row.Key, w.Head(row.Hint.Head), w.copies(row.Partition, row.Hint.Owed))
+		w.Printf("  journal: entry %s %s owed %s", row.Key, w.Head(row.Hint.Head), w.formatReplicas(row.Partition, row.Hint.Owed))
 	case row.Kind == rows.RowRecord && !op.Delete:
-		w.Printf("  journal: record %s = %s", row.Key, short(op.Value))
+		w.Printf("  journal: record %s = %s", row.Key, formatValue(op.Value))
 	case row.Kind == rows.RowRecord:
 		w.Printf("  journal: drop record %s", row.Key)
 	case row.Kind == rows.RowFlush:
-		w.Printf("  journal: flush db %d below %s", row.DB, w.version(row.Hint.Flushed))
+		w.Printf("  journal: flush db %d below %s", row.DB, w.formatVersion(row.Hint.Flushed))
 	case row.Kind == rows.RowSuspect && !op.Delete:
 		w.Printf("  journal: suspect interval")
 	}
 }
 
-// copies names the servers of a set of copies.
-func (w *World) copies(p kv.Partition, set reqtable.Copies) string {
+// formatReplicas lists the servers of a set of replicas.
+func (w *World) formatReplicas(p kv.Partition, set reqtable.Copies) string {
 	var names []string
 	for i := range w.Geometry.Copies() {
 		if set>>i&1 == 1 {

@@ -16,16 +16,16 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// form is what a command takes. An argument is a number (#), a server (N), a key (k), a value (v);
-// the last may be left out (?) or repeated (*).
-type form struct {
+// syntax describes the arguments of a scenario command. An argument is a number (#), a server (N), a key
+// (k) or a value (v). The last one may be optional (?) or repeated (*).
+type syntax struct {
 	args    string
-	options string // names, each = a number
-	input   byte   // what its lines are: requests (r), keys (k); 0 = it has none
+	options string // names of its options, each of the form name=number
+	input   byte   // its input lines are requests (r) or keys (k); 0: it has none
 }
 
-// forms are the language; what each does is told at TestScenarios.
-var forms = map[string]form{
+// commandSyntax defines the scenario language. TestScenarios documents the commands.
+var commandSyntax = map[string]syntax{
 	"world": {options: "servers duplication budget table cap down lane large pages memory hot"},
 	"do":    {input: 'r'}, "send": {input: 'r'}, "stored": {input: 'k'},
 	"scrub": {}, "drop": {args: "kN"},
@@ -38,17 +38,17 @@ var forms = map[string]form{
 	"server lose": {args: "k"}, "server rot": {args: "k"}, "server foreign": {args: "kv"}, "server far": {args: "#"},
 }
 
-// serverWords may follow each other.
+// serverWords are the subcommands of "server" that can be combined on one line.
 var serverWords = []string{"start", "stop", "sync", "kill", "wipe", "hold-in", "hold-out", "hold-large", "lose-large", "hold-sync", "tight", "full", "unplug", "release", "unreadable", "readable",
 	"moves", "deaf", "pause", "resume", "redial", "snapshot", "restore"}
 
 const (
-	mostNumber = 1 << 50 // in a scenario, either sign
-	mostValue  = 8 << 20 // bytes
+	maxNumber     = 1 << 50 // absolute value, in a scenario
+	maxValueBytes = 8 << 20 // bytes
 )
 
-// understand tells what is wrong with a command, and gives its requests.
-func understand(cmd string, args []datadriven.CmdArg, input string) ([]request, error) {
+// parseCommand validates a scenario command, and returns its requests.
+func parseCommand(cmd string, args []datadriven.CmdArg, input string) ([]request, error) {
 	verb, rest := cmd, args
 	switch {
 	case cmd == "router" && len(args) > 0:
@@ -62,14 +62,14 @@ func understand(cmd string, args []datadriven.CmdArg, input string) ([]request, 
 			return nil, checkServerWords(args, input)
 		}
 	}
-	f, ok := forms[verb]
+	f, ok := commandSyntax[verb]
 	if !ok {
 		return nil, fmt.Errorf("there is no command %s", verb)
 	}
 	if err := f.check(rest); err != nil {
 		return nil, fmt.Errorf("%s: %w", verb, err)
 	}
-	return f.lines(input)
+	return f.parseLines(input)
 }
 
 func checkServerWords(args []datadriven.CmdArg, input string) error {
@@ -83,11 +83,11 @@ func checkServerWords(args []datadriven.CmdArg, input string) error {
 			return fmt.Errorf("server: there is no %s", a.Key)
 		}
 	}
-	_, err := form{}.lines(input)
+	_, err := syntax{}.parseLines(input)
 	return err
 }
 
-func (f form) check(args []datadriven.CmdArg) error {
+func (f syntax) check(args []datadriven.CmdArg) error {
 	kinds := f.args
 	for _, a := range args {
 		switch {
@@ -112,7 +112,7 @@ func (f form) check(args []datadriven.CmdArg) error {
 	return nil
 }
 
-func (f form) option(a datadriven.CmdArg) error {
+func (f syntax) option(a datadriven.CmdArg) error {
 	if len(a.Vals) != 1 {
 		return fmt.Errorf("%s has several values", a.Key)
 	}
@@ -126,8 +126,8 @@ func (f form) option(a datadriven.CmdArg) error {
 		return fmt.Errorf("there is no option %s", a.Key)
 	}
 	n, err := toNumber(a.Vals[0])
-	if most := map[string]int64{"servers": placement.MaxServers, "down": placement.MaxServers - 1, "duplication": placement.MaxCopies - 1}[a.Key]; err == nil &&
-		(n < 0 || most > 0 && n > most) {
+	if limit := map[string]int64{"servers": placement.MaxServers, "down": placement.MaxServers - 1, "duplication": placement.MaxCopies - 1}[a.Key]; err == nil &&
+		(n < 0 || limit > 0 && n > limit) {
 		return fmt.Errorf("%s is out of range", a.Key)
 	}
 	return err
@@ -149,7 +149,7 @@ func isKind(kind byte, word string) (err error) {
 
 func toNumber(word string) (int64, error) {
 	n, err := strconv.ParseInt(word, 10, 64)
-	if err != nil || n > mostNumber || n < -mostNumber {
+	if err != nil || n > maxNumber || n < -maxNumber {
 		return 0, fmt.Errorf("%q is no number", word)
 	}
 	return n, nil
@@ -174,13 +174,13 @@ func isValue(word string) error {
 	if !ok {
 		return nil
 	}
-	if n, err := toNumber(times); err != nil || n < 0 || n*int64(len(text)) > mostValue || n > mostValue {
+	if n, err := toNumber(times); err != nil || n < 0 || n*int64(len(text)) > maxValueBytes || n > maxValueBytes {
 		return fmt.Errorf("%q is no value", word)
 	}
 	return nil
 }
 
-func (f form) lines(input string) (requests []request, err error) {
+func (f syntax) parseLines(input string) (requests []request, err error) {
 	for line := range strings.Lines(input) {
 		line = strings.TrimSpace(line)
 		switch f.input {
@@ -192,7 +192,7 @@ func (f form) lines(input string) (requests []request, err error) {
 			}
 			continue
 		}
-		r, err := understandRequest(line)
+		r, err := parseRequest(line)
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", line, err)
 		}
@@ -222,7 +222,7 @@ var ops = map[string]step.Op{"keys": step.OpList, "flush": step.OpFlush, "why": 
 
 var flags = map[string]command.Flag{"nx": command.NX, "xx": command.XX, "get": command.GetOld, "keepttl": command.KeepTTL}
 
-func understandRequest(line string) (request, error) {
+func parseRequest(line string) (request, error) {
 	words := strings.Fields(line)
 	if len(words) == 0 {
 		return request{}, fmt.Errorf("an empty request")
@@ -233,7 +233,7 @@ func understandRequest(line string) (request, error) {
 	}
 	var plain []string
 	for _, w := range words[1:] {
-		if err := r.word(w, &plain); err != nil {
+		if err := r.parseWord(w, &plain); err != nil {
 			return request{}, err
 		}
 	}
@@ -251,7 +251,7 @@ func understandRequest(line string) (request, error) {
 	return r, isValue(r.value)
 }
 
-func (r *request) word(w string, plain *[]string) error {
+func (r *request) parseWord(w string, plain *[]string) error {
 	name, value, given := strings.Cut(w, "=")
 	if flag := flags[w]; flag != 0 {
 		r.flags |= flag
@@ -280,8 +280,8 @@ func (r *request) word(w string, plain *[]string) error {
 	return err
 }
 
-// again is the request in the language.
-func (r *request) again() string {
+// format returns the request in the scenario language.
+func (r *request) format() string {
 	words := []string{"", r.key, r.value}
 	for name, op := range ops {
 		if op == r.op {
@@ -311,9 +311,8 @@ func (r *request) again() string {
 
 // go test -fuzz FuzzScenario -fuzztime 60s ./internal/test/sim
 
-// FuzzScenario gives any command of a scenario to what reads it: it is understood or refused. What
-// was understood means the same once written again, names what a world can have, and is no longer
-// than its bounds.
+// FuzzScenario fuzzes the parser of scenario commands. A command is either parsed or rejected. A parsed
+// request survives a round trip through format, and its value is within the size limit.
 func FuzzScenario(f *testing.F) {
 	f.Add("do", "set a@1 v*100 px=50 nx\nget a\nkeys\n")
 	f.Add("do", "set a b pxat=50")
@@ -326,7 +325,7 @@ func FuzzScenario(f *testing.F) {
 		if err != nil {
 			return
 		}
-		requests, err := understand(cmd, args, input)
+		requests, err := parseCommand(cmd, args, input)
 		if err != nil {
 			if requests != nil {
 				t.Fatal("refused, and understood")
@@ -334,10 +333,10 @@ func FuzzScenario(f *testing.F) {
 			return
 		}
 		for _, r := range requests {
-			if n := len(value(r.value)); n > max(mostValue, len(input)) {
+			if n := len(value(r.value)); n > max(maxValueBytes, len(input)) {
 				t.Fatalf("a value of %d bytes", n)
 			}
-			twin, err := understandRequest(r.again())
+			twin, err := parseRequest(r.format())
 			if r.line = twin.line; err != nil || r != twin {
 				t.Fatalf("%+v became %+v: %v", r, twin, err)
 			}

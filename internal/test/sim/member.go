@@ -14,47 +14,47 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
 )
 
-// member is a router of a Trio, and its disk. It drives raftcore.Member as internal/router/raftnode does, and the core
-// as internal/router/failover.
+// member is one router of a RaftGroup, with its disk. It drives raftcore.Member as internal/router/raftnode
+// does, and the core as internal/router/failover does.
 type member struct {
-	x      *Trio
+	group  *Trio
 	n      int
-	volume // as the process sees it, with writes that are not synced
+	volume // as the process sees it, including unsynced writes
 	diskState
-	times rows.Times
-	ahead int64            // milliseconds that its wall clock is
-	core  *raftcore.Member // nil: down
+	times      rows.Times
+	wallOffset int64            // offset of its wall clock, in milliseconds
+	raft       *raftcore.Member // nil: down
 
 	inbox      [raftcore.Members]inbox
-	link       [raftcore.Members]int // the connections that the state machine knows of; 0: none
+	link       [raftcore.Members]int // the connection to each member, as known to the state machine; 0: none
 	sending    [raftcore.Members]transfer
 	lastLeader int
 	ticks      int
-	nextTick   int64 // steady milliseconds, while its clock keeps time
+	nextTick   int64 // monotonic milliseconds; used by RaftGroup.pass
 
-	faults  diskFaults
-	network linkFaults
-	cut     [raftcore.Members]bool // no connection
-	deaf    [raftcore.Members]bool // their letters are held up
-	torn    bool                   // it is killed when it next writes to its log
-	frozen  bool                   // its clock stands, so it does not find out that nobody hears it
-	still   bool                   // the process is paused
-	stuck   bool                   // its core is blocked, while the state machine runs
-	older   bool                   // its volume was restored from a copy, and nobody has noticed yet
+	faults       diskFaults
+	network      linkFaults
+	partitioned  [raftcore.Members]bool // no connection to these members is possible
+	holdFrom     [raftcore.Members]bool // messages from these members are held back
+	crashOnWrite bool                   // it is killed during its next write to the raft log
+	ticksStopped bool                   // it gets no ticks, so it does not notice that it has lost its quorum
+	paused       bool                   // the process is paused
+	stuck        bool                   // its core is blocked, while the state machine runs
+	staleBackup  bool                   // its volume was restored from a stale backup, and is not yet wiped
 
-	r        *Router // nil: it does not serve
-	epoch    uint64
-	turn     uint64 // the step of the journal that is under way; 0: none
-	beat     uint64 // the latest that came back
-	probe    uint64 // the beat that the watchdog's probe waits for; 0: none
-	roomTold int64  // to the core
-	began    int64  // the moment at which its core did
-	asked    int64  // and at which that was last asked
-	gate     gate
+	r                 *Router // its core; nil unless it is a leader
+	epoch             uint64
+	proposal          uint64 // number of the proposal in flight; 0: none
+	confirmedRound    uint64 // the latest confirmed ReadIndex round
+	probe             uint64 // the ReadIndex round that the watchdog's probe waits for; 0: none
+	reportedFreeBytes int64  // the free space last reported to the core
+	began             int64  // RaftGroup.clock when its core started
+	lastRequest       int64  // RaftGroup.clock when its core last got requests
+	gate              readIndexGate
 }
 
-// memberConfig is so small that each step has several entries, and that a short absence needs stubs or a
-// snapshot.
+// memberConfig has limits so small that each step takes several entries, and that a short downtime needs
+// stubs or a snapshot.
 var memberConfig = raftcore.Config{LogBytes: 8000, CacheBytes: 1500, PieceBytes: 5}
 
 // probeTicks is the time between two probes for the watchdog.
@@ -62,87 +62,87 @@ const probeTicks = 5
 
 func (m *member) start() {
 	m.disk.Starts++
-	m.disk.Random = m.x.rng.Uint64()
+	m.disk.Random = m.group.rng.Uint64()
 	m.diskState = diskState{synced: m.clone(), staged: map[uint64]journaldisk.Volume{}}
-	m.core, m.times, m.lastLeader = raftcore.New(memberConfig, m.disk), rows.Times{}, -1
+	m.raft, m.times, m.lastLeader = raftcore.New(memberConfig, m.disk), rows.Times{}, -1
 	m.inbox, m.link, m.sending = [raftcore.Members]inbox{}, [raftcore.Members]int{}, [raftcore.Members]transfer{}
-	m.x.World.Printf("* member %d starts", m.n)
-	for _, o := range m.x.members {
+	m.group.World.Printf("* member %d starts", m.n)
+	for _, o := range m.group.members {
 		m.connect(o)
 	}
 }
 
-// kill ends the member as a power loss does: any number of its last unsynced writes are lost.
+// kill stops the member as a power loss does: any number of its last unsynced writes are lost.
 func (m *member) kill() {
-	m.x.World.Printf("* member %d is killed", m.n)
-	m.stop()
-	m.flush(m.x.rng.IntN(len(m.unsynced) + 1))
-	m.core, m.volume, m.diskState, m.still = nil, *m.synced, diskState{}, false
-	for _, o := range m.x.members {
-		o.hangUp(m)
+	m.group.World.Printf("* member %d is killed", m.n)
+	m.stopCore()
+	m.flush(m.group.rng.IntN(len(m.unsynced) + 1))
+	m.raft, m.volume, m.diskState, m.paused = nil, *m.synced, diskState{}, false
+	for _, o := range m.group.members {
+		o.notifyDown(m)
 	}
 }
 
 // coreRuns reports whether the member has a core that can take a step.
-func (m *member) coreRuns() bool { return m.r != nil && !m.still && !m.stuck }
+func (m *member) coreRuns() bool { return m.r != nil && !m.paused && !m.stuck }
 
-// tick tells the member that time has gone by.
+// tick gives the member's state machine one tick, and does the driver's periodic work.
 func (m *member) tick() {
-	if m.core == nil || m.frozen || m.still {
+	if m.raft == nil || m.ticksStopped || m.paused {
 		return
 	}
-	if m.coreRuns() && m.r.core.Standing().Fenced != sessions.Unfenced { // a server knows a later leader
+	if m.coreRuns() && m.r.core.Standing().Fenced != sessions.Unfenced { // a server has seen a later leader
 		m.resign(m.n)
 	}
 	m.ticks++
-	m.step(raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.room())}, raftcore.Input{Kind: raftcore.InTick})
-	for _, o := range m.x.members {
+	m.step(raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.freeBytes())}, raftcore.Input{Kind: raftcore.InTick})
+	for _, o := range m.group.members {
 		if o != m {
 			m.tickSession(o)
 		}
 	}
-	if why := m.core.Refused(); why != "" && !m.older {
-		panic(fmt.Sprintf("member %d refuses to take part, though no volume has lost anything: %s", m.n, why))
+	if reason := m.raft.Refused(); reason != "" && !m.staleBackup {
+		panic(fmt.Sprintf("member %d refuses to take part, though no volume has lost anything: %s", m.n, reason))
 	}
 	if m.coreRuns() {
-		m.reportRoom()
+		m.reportFreeSpace()
 		m.probeCore()
 	}
 }
 
-// reportRoom tells the core about a change of the room on the smallest disk.
-func (m *member) reportRoom() {
-	if room := m.core.Room(); room != m.roomTold {
-		m.roomTold = room
-		m.x.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalRoom, N: room}) })
+// reportFreeSpace notifies the core when the free space on the fullest disk changes.
+func (m *member) reportFreeSpace() {
+	if budget := m.raft.Room(); budget != m.reportedFreeBytes {
+		m.reportedFreeBytes = budget
+		m.group.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalRoom, N: budget}) })
 	}
 }
 
-// probeCore feeds the watchdog. A probe passes the reply gate, as every command does.
+// probeCore feeds the watchdog. A probe passes the ReadIndex gate, as every command does.
 func (m *member) probeCore() {
 	switch {
-	case m.probe != 0 && m.probe <= m.beat:
+	case m.probe != 0 && m.probe <= m.confirmedRound:
 		m.probe = 0
 		m.step(raftcore.Input{Kind: raftcore.InProbed, Epoch: m.epoch})
 	case m.probe == 0 && m.ticks%probeTicks == 0:
-		m.x.clock++
-		m.probe = uint64(m.x.clock)
+		m.group.clock++
+		m.probe = uint64(m.group.clock)
 		m.step(raftcore.Input{Kind: raftcore.InReadIndex, Epoch: m.epoch, N: m.probe})
 	}
 }
 
-// resign ends the core, and transfers leadership to a member or, given this member's own number, to any.
+// resign stops the core, and transfers leadership to a member or, given this member's own number, to any.
 func (m *member) resign(to int) {
-	m.stop()
+	m.stopCore()
 	m.step(raftcore.Input{Kind: raftcore.InTransferLeadership, From: to})
 }
 
 // step gives the state machine inputs, and carries out its effects.
 func (m *member) step(inputs ...raftcore.Input) {
 	var e raftcore.Effects
-	m.core.Step(inputs, &e)
+	m.raft.Step(inputs, &e)
 	if e.Lost {
-		m.stop()
+		m.stopCore()
 	}
 	m.send(e.Messages)
 	for _, r := range e.Refusals {
@@ -151,62 +151,63 @@ func (m *member) step(inputs ...raftcore.Input) {
 	if e.Write != nil {
 		m.startWrite(e.Write)
 	}
-	if leader := m.core.Leads(); leader != m.lastLeader {
+	if leader := m.raft.Leads(); leader != m.lastLeader {
 		m.lastLeader = leader
 		m.cancelTransfers()
-		m.led()
+		m.checkSingleLeader()
 	}
-	m.beat = max(m.beat, e.ReadIndexConfirmed)
+	m.confirmedRound = max(m.confirmedRound, e.ReadIndexConfirmed)
 	if e.Leads != 0 {
-		m.stop()
-		m.lead(e.Leads)
+		m.stopCore()
+		m.startCore(e.Leads)
 		m.step(raftcore.Input{Kind: raftcore.InProbed, Epoch: m.epoch})
 	}
-	if e.Synced != 0 && e.Synced == m.turn {
-		m.turnSynced()
+	if e.Synced != 0 && e.Synced == m.proposal {
+		m.finishProposal()
 	}
 	if e.StepDown != "" {
-		m.x.World.Printf("* member %d steps down: %s", m.n, e.StepDown)
-		if m.x.StepDowns++; !e.Lost {
+		m.group.World.Printf("* member %d steps down: %s", m.n, e.StepDown)
+		if m.group.StepDowns++; !e.Lost {
 			m.resign(e.Successor)
 		}
 	}
 }
 
-// led demands that one member leads in a term.
-func (m *member) led() {
+// checkSingleLeader panics if two members are leaders in the same term.
+func (m *member) checkSingleLeader() {
 	if m.lastLeader != m.n || m.disk.Hard == nil {
 		return
 	}
 	term := m.disk.Hard.GetTerm()
-	if by, ok := m.x.ledBy[term]; ok && by != m.disk.ID {
+	if by, ok := m.group.leaderOfTerm[term]; ok && by != m.disk.ID {
 		panic(fmt.Sprintf("members %d and %d lead in term %d", by.Number(), m.n, term))
 	}
-	m.x.ledBy[term] = m.disk.ID
+	m.group.leaderOfTerm[term] = m.disk.ID
 }
 
 func (m *member) refuse(r *raftcore.Refusal) {
 	if !r.Ends {
 		panic(fmt.Sprintf("member %d is refused: %s", r.To, r.Text))
 	}
-	o := m.x.members[r.To]
-	if !m.hears(o) {
-		return // that was an earlier life of it
+	o := m.group.members[r.To]
+	if !m.hasSession(o) {
+		return // the refusal is for an earlier incarnation
 	}
-	if !o.older {
+	if !o.staleBackup {
 		panic(fmt.Sprintf("member %d is refused, with all that it ever had: %s", r.To, r.Text))
 	}
-	m.x.Refused++
-	m.x.World.Printf("* member %d is refused: %s", r.To, r.Text)
-	m.post(o, raftcore.Input{Kind: raftcore.InRefused, Text: r.Text})
+	m.group.Refused++
+	m.group.World.Printf("* member %d is refused: %s", r.To, r.Text)
+	m.postControl(o, raftcore.Input{Kind: raftcore.InRefused, Text: r.Text})
 }
 
-// applied follows a step of a core that has reached the member's rows.
-func (m *member) applied(t *turn, live bool, reads []journaldisk.Answer) {
+// noteApplied handles a proposal that was applied to the member's rows: it records the timestamps of a live
+// step, and returns the read results to the core that proposed it.
+func (m *member) noteApplied(t *proposal, live bool, reads []journaldisk.Answer) {
 	for _, s := range t.steps {
 		for _, op := range s.Ops {
 			if live {
-				m.times.Note([]byte(op.Key), op.Value, m.x.now())
+				m.times.Note([]byte(op.Key), op.Value, m.group.now())
 			}
 		}
 	}
@@ -215,20 +216,20 @@ func (m *member) applied(t *turn, live bool, reads []journaldisk.Answer) {
 	}
 }
 
-// lead begins a core on the rows.
-func (m *member) lead(epoch uint64) {
-	x, w := m.x, m.x.World
+// startCore starts a core on the rows.
+func (m *member) startCore(epoch uint64) {
+	x, w := m.group, m.group.World
 	w.starts++
-	x.Takeovers += min(1, len(x.ledBy)-1) // the founder's lead is none
+	x.Takeovers += min(1, len(x.leaderOfTerm)-1) // the founder's first term is not a failover
 	x.clock++
 	w.Printf("* member %d leads, epoch %d", m.n, epoch)
-	r := &Router{w: w, volume: m.rows, member: m, life: w.starts, ahead: m.ahead}
+	r := &Router{w: w, volume: m.rows, member: m, incarnation: w.starts, wallOffset: m.wallOffset}
 	r.OnReply = m.holdReply
-	m.r, m.epoch, m.turn, m.began, m.asked = r, epoch, 0, x.clock, 0
-	m.gate = gate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
+	m.r, m.epoch, m.proposal, m.began, m.lastRequest = r, epoch, 0, x.clock, 0
+	m.gate = readIndexGate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
 	cfg := w.Config
-	m.roomTold = m.core.Room()
-	cfg.JournalRoom = m.roomTold
+	m.reportedFreeBytes = m.raft.Room()
+	cfg.JournalRoom = m.reportedFreeBytes
 	cfg.Epoch, cfg.Fresh = epoch, kv.ID{0x1f, byte(w.starts)}
 	w.As(r, func() {
 		r.core = coord.New(cfg)
@@ -240,45 +241,46 @@ func (m *member) lead(epoch uint64) {
 			now.Wall = wall
 		}
 		r.core.Start(now, &r.effects)
-		m.expires()
-		r.noteLayout()
-		r.carryOut()
+		m.checkExpiryClock()
+		r.recordLayout()
+		r.applyEffects()
 	})
 }
 
-// expires demands that a takeover lets no key expire early. Only a machine that has just started asks its
-// wall clock how long nobody ran.
-func (m *member) expires() {
-	x := m.x
+// checkExpiryClock panics if a failover would make keys expire early. Only a router that has just restarted
+// may take the length of the downtime from its wall clock.
+func (m *member) checkExpiryClock() {
+	x := m.group
 	ahead := m.r.core.Vitals().Expiry - m.r.stepped
-	if m.times != (rows.Times{}) && ahead > x.latest+step.TickInterval {
-		panic(fmt.Sprintf("keys expire %d ms early once member %d leads", ahead-x.latest, m.n))
+	if m.times != (rows.Times{}) && ahead > x.maxExpiryOffset+step.TickInterval {
+		panic(fmt.Sprintf("keys expire %d ms early once member %d leads", ahead-x.maxExpiryOffset, m.n))
 	}
-	x.latest = max(x.latest, ahead)
+	x.maxExpiryOffset = max(x.maxExpiryOffset, ahead)
 }
 
-// stop ends the core as kill -9 would.
-func (m *member) stop() {
+// stopCore discards the core, as kill -9 would.
+func (m *member) stopCore() {
 	if r := m.r; r != nil {
-		m.x.World.As(r, m.x.OnCoreEnd)
-		m.r, m.turn, m.gate, m.probe, m.stuck = nil, 0, gate{}, 0, false
+		m.group.World.As(r, m.group.OnCoreEnd)
+		m.r, m.proposal, m.gate, m.probe, m.stuck = nil, 0, readIndexGate{}, 0, false
 		r.core = nil
-		m.x.World.As(r, r.lose)
+		m.group.World.As(r, r.dropVolatile)
 	}
 }
 
-// turnSynced tells the core that the step under way is on the disks.
-func (m *member) turnSynced() {
+// finishProposal notifies the core that its proposal is committed.
+func (m *member) finishProposal() {
 	r, seq := m.r, uint64(0)
-	for _, s := range m.x.turns[m.turn].steps {
+	for _, s := range m.group.proposals[m.proposal].steps {
 		seq = max(seq, s.Seq)
 	}
-	m.turn, r.doubtful = 0, nil
+	m.proposal, r.inDoubt = 0, nil
 	r.queue = append(r.queue, step.Input{Kind: step.InJournalSynced, Seq: seq})
 }
 
-// pump gives the log what the core has for its journal, and the core what came back.
-func (m *member) pump() bool {
+// pumpCore does one piece of the core's pending work: it delivers inputs, proposes journal steps, or
+// answers a read. It reports whether there was any.
+func (m *member) pumpCore() bool {
 	r := m.r
 	switch {
 	case !m.coreRuns():
@@ -286,8 +288,8 @@ func (m *member) pump() bool {
 	case len(r.queue) > 0:
 		q := r.queue
 		r.queue = nil
-		m.x.World.As(r, func() { r.Step(q...) })
-	case m.turn != 0:
+		m.group.World.As(r, func() { r.Step(q...) })
+	case m.proposal != 0:
 		return false
 	case len(r.steps) > 0:
 		steps := r.steps
@@ -297,14 +299,14 @@ func (m *member) pump() bool {
 			return true
 		}
 		// The core slews its clock towards its machine's wall clock, and the next core continues from there.
-		m.x.latest = max(m.x.latest, r.core.Vitals().Expiry-r.stepped)
-		m.turn, r.doubtful = uint64(len(m.x.turns)+1), steps
-		m.x.turns[m.turn] = turn{r, steps}
-		m.step(raftcore.Input{Kind: raftcore.InPropose, Epoch: m.epoch, N: m.turn, Step: binary.LittleEndian.AppendUint64(nil, m.turn)})
+		m.group.maxExpiryOffset = max(m.group.maxExpiryOffset, r.core.Vitals().Expiry-r.stepped)
+		m.proposal, r.inDoubt = uint64(len(m.group.proposals)+1), steps
+		m.group.proposals[m.proposal] = proposal{r, steps}
+		m.step(raftcore.Input{Kind: raftcore.InPropose, Epoch: m.epoch, N: m.proposal, Step: binary.LittleEndian.AppendUint64(nil, m.proposal)})
 	case len(r.answers) > 0:
 		a := r.answers[0]
 		r.answers = r.answers[1:]
-		m.x.World.As(r, func() { r.Step(step.Input{Kind: step.InJournalRow, Token: a.Token, Found: a.Found, Bytes: a.Value}) })
+		m.group.World.As(r, func() { r.Step(step.Input{Kind: step.InJournalRow, Token: a.Token, Found: a.Found, Bytes: a.Value}) })
 	default:
 		return false
 	}

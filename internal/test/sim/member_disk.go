@@ -27,7 +27,7 @@ func (v *volume) clone() *volume {
 
 // diskState is the part of a running member that a crash discards.
 type diskState struct {
-	job      *diskJob   // under way; nil: the disk is idle
+	job      *diskJob   // in flight; nil if the disk is idle
 	synced   *volume    // as of the last sync
 	unsynced []*diskJob // completed since
 	staged   map[uint64]journaldisk.Volume
@@ -44,7 +44,7 @@ type diskFaults struct {
 // diskJob is a write of the state machine.
 type diskJob struct {
 	*raftcore.Write
-	began     int64                 // steady milliseconds
+	began     int64                 // monotonic milliseconds
 	links     [raftcore.Members]int // the connections that its snapshots are for
 	installed journaldisk.Volume
 }
@@ -52,7 +52,7 @@ type diskJob struct {
 // fastSyncMicros is the latency of a healthy disk.
 const fastSyncMicros = 500
 
-func (m *member) room() int64 {
+func (m *member) freeBytes() int64 {
 	if m.faults.full {
 		return 0
 	}
@@ -63,31 +63,31 @@ func (m *member) startWrite(w *raftcore.Write) {
 	if m.job != nil {
 		panic(fmt.Sprintf("member %d starts a write while another is under way", m.n))
 	}
-	m.job = &diskJob{Write: w, began: m.x.now(), links: m.link}
+	m.job = &diskJob{Write: w, began: m.group.now(), links: m.link}
 }
 
-// finishWrite completes the write under way if the disk is ready, and reports whether anything happened.
+// finishWrite completes the write in flight if the disk is ready, and reports whether anything happened.
 func (m *member) finishWrite() bool {
 	job := m.job
-	if job == nil || m.still || m.faults.hung || job.Save.Sync && m.x.now() < job.began+m.faults.syncMillis {
+	if job == nil || m.paused || m.faults.hung || job.Save.Sync && m.group.now() < job.began+m.faults.syncMillis {
 		return false
 	}
 	m.job = nil
-	crashes := m.torn && (len(job.Save.Entries) > 0 || job.Save.Hard != nil)
-	if !crashes || m.x.rng.IntN(4) == 0 {
+	crashes := m.crashOnWrite && (len(job.Save.Entries) > 0 || job.Save.Hard != nil)
+	if !crashes || m.group.rng.IntN(4) == 0 {
 		m.write(job)
 	}
 	if crashes {
-		m.torn = false
+		m.crashOnWrite = false
 		m.kill()
 		return true
 	}
 	for _, msg := range job.Snapshots {
 		if to := raftcore.ID(msg.GetTo()).Number(); job.links[to] == m.link[to] {
-			m.sendSnapshot(m.x.members[to], msg)
+			m.sendSnapshot(m.group.members[to], msg)
 		}
 	}
-	m.step(raftcore.Input{Kind: raftcore.InWritten, N: uint64(m.x.now()-job.began)*1000 + fastSyncMicros})
+	m.step(raftcore.Input{Kind: raftcore.InWritten, N: uint64(m.group.now()-job.began)*1000 + fastSyncMicros})
 	return true
 }
 
@@ -100,7 +100,7 @@ func (m *member) write(job *diskJob) {
 		job.installed = m.takeStaged(job.Install.Staged)
 		for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
 			if value, found := job.installed.Row(string(key)); found {
-				m.times.Note(key, value, m.x.now())
+				m.times.Note(key, value, m.group.now())
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (m *member) takeStaged(id uint64) journaldisk.Volume {
 	return staged
 }
 
-// flush makes the first n unsynced jobs durable, and forgets the others.
+// flush makes the first n unsynced jobs durable, and drops the others.
 func (m *member) flush(n int) {
 	for _, job := range m.unsynced[:n] {
 		m.replay(m.synced, job)
@@ -138,12 +138,12 @@ func (m *member) replay(v *volume, job *diskJob) {
 		if v.disk.At = a.At; a.Step == nil {
 			continue
 		}
-		t, ok := m.x.turns[binary.LittleEndian.Uint64(a.Step)]
+		t, ok := m.group.proposals[binary.LittleEndian.Uint64(a.Step)]
 		if !ok {
 			panic(fmt.Sprintf("member %d applies what no core has made", m.n))
 		}
 		if reads := v.rows.Commit(t.steps); v == &m.volume {
-			m.applied(&t, a.Live, reads)
+			m.noteApplied(&t, a.Live, reads)
 		}
 	}
 }

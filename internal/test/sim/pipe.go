@@ -7,55 +7,59 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Weather is what happens to the frames of one direction of a link. Shares are per mille of the
-// frames.
+// NetworkFaults describes the faults of one direction of a link. Lost, Doubled, Swapped and Damaged are
+// probabilities per frame, in thousandths.
 type Weather struct {
-	Until    int64 // steady milliseconds
+	Until    int64 // when the faults end, in monotonic milliseconds
 	Delay    int64 // milliseconds
-	Jitter   int64 // milliseconds, added or not
-	PerTick  int   // bytes that pass in a tick; 0 = all
+	Jitter   int64 // maximum random extra delay, in milliseconds
+	PerTick  int   // bandwidth in bytes per tick; 0: unlimited
 	Lost     int
 	Doubled  int
-	Swapped  int // with the one before
+	Swapped  int // with the previous frame
 	Damaged  int // one bit is flipped
 	Sequence uint64
 }
 
-// pipe is one direction of a link: a stream of bytes, in order unless the weather says otherwise.
+// pipe is one direction of a link: a byte stream that is reliable and ordered, except for its faults.
 type pipe struct {
-	weather Weather
-	flying  []parcel
-	arrived []byte // not read yet
-	room    []byte // to be used again once all was read: what was cut out of it is handled by then
-	cut     [][]byte
-	last    int64 // when the latest parcel arrives
-	sent    int   // bytes of it that share its tick
+	faults   Weather
+	inFlight []packet
+	arrived  []byte // not read yet
+	readBuf  []byte // reused once all bytes are read; the frames that alias it are handled by then
+	frameBuf [][]byte
+	last     int64 // arrival time of the latest packet
+	sent     int   // bytes that already arrive in that tick
 
-	frames wire.Splitter // of what was read
-	chunks uint32        // put on the way
-	landed uint32        // chunks that have arrived
-	before uint32        // of landed, those before the last ask whether it moves
-	part   bool          // the last chunk that was read ends no frame
-	misled bool          // a frame was lost, or a length damaged: its reader waits for what never comes, until the next frame or the silence ends the link
+	frames         wire.Splitter // splits the bytes that are read
+	chunks         uint32        // chunks sent
+	chunksArrived  uint32        // chunks that have arrived
+	chunksReported uint32        // chunksArrived at the last call of madeProgress
+	partial        bool          // the last chunk that was read did not complete its frame
+	// A frame was lost or its length was corrupted, so the reader waits for bytes that never come, until
+	// the next frame or the silence timeout ends the link.
+	desynced bool
 }
 
-type parcel struct {
+type packet struct {
 	at    int64
 	bytes []byte
 }
 
-// close empties the pipe for another connection; the weather stays.
-func (p *pipe) close() { *p = pipe{weather: p.weather} }
+// close empties the pipe for the next connection. The faults stay.
+func (p *pipe) close() { *p = pipe{faults: p.faults} }
 
-// calm reports whether nothing is delayed, now or by the weather, and nothing was made to wait.
-func (p *pipe) calm(now int64) bool { return len(p.flying) == 0 && p.weather.Until <= now && !p.misled }
+// isHealthy reports whether no frame is delayed or lost, and no fault is active.
+func (p *pipe) isHealthy(now int64) bool {
+	return len(p.inFlight) == 0 && p.faults.Until <= now && !p.desynced
+}
 
-// empty reports whether nothing is on the way.
-func (p *pipe) empty() bool { return len(p.flying) == 0 && len(p.arrived) == 0 }
+// empty reports whether no bytes are in flight or unread.
+func (p *pipe) empty() bool { return len(p.inFlight) == 0 && len(p.arrived) == 0 }
 
-// push puts whole frames on the way.
+// push sends complete frames.
 func (p *pipe) push(now int64, b []byte) {
-	if p.weather.Until <= now && len(p.flying) == 0 {
+	if p.faults.Until <= now && len(p.inFlight) == 0 {
 		p.arrive(b)
 		return
 	}
@@ -66,27 +70,27 @@ func (p *pipe) push(now int64, b []byte) {
 	}
 }
 
-// large is a frame that travels in chunks.
-type large struct{ head, value []byte }
+// largeFrame is a frame that is sent in chunks.
+type largeFrame struct{ head, value []byte }
 
-func (l *large) ticket() uint64 {
+func (l *largeFrame) requestID() uint64 {
 	c := wire.NewCutter(l.head, l.value)
 	return c.Ticket()
 }
 
-// midway reports whether a large frame has arrived in part.
-func (p *pipe) midway() bool { return p.part }
+// hasPartialFrame reports whether a large frame has arrived only in part.
+func (p *pipe) hasPartialFrame() bool { return p.partial }
 
-// moves reports whether chunks have arrived since the last time that it was asked.
-func (p *pipe) moves() bool {
-	was := p.before
-	p.before = p.landed
-	return p.landed != was
+// madeProgress reports whether chunks have arrived since the previous call.
+func (p *pipe) madeProgress() bool {
+	was := p.chunksReported
+	p.chunksReported = p.chunksArrived
+	return p.chunksArrived != was
 }
 
-// pushLarge puts large frames on the way, in chunks, as many at a time as a connection carries, one
-// chunk of each in turn. It calls left for each.
-func (p *pipe) pushLarge(now int64, frames []large, left func(ticket uint64, chunks int)) {
+// pushLarge sends large frames in chunks. It interleaves the chunks of up to wire.MaxStreams frames, as a
+// connection does, and calls onSent for each frame.
+func (p *pipe) pushLarge(now int64, frames []largeFrame, onSent func(requestID uint64, chunks int)) {
 	for len(frames) > 0 {
 		n := min(len(frames), wire.MaxStreams)
 		var cutters [wire.MaxStreams]wire.Chunker
@@ -106,83 +110,83 @@ func (p *pipe) pushLarge(now int64, frames []large, left func(ticket uint64, chu
 			}
 		}
 		for i := range frames[:n] {
-			left(cutters[i].Ticket(), counts[i])
+			onSent(cutters[i].Ticket(), counts[i])
 		}
 		frames = frames[n:]
 	}
 }
 
-// send decides the fate of one frame.
+// send applies the faults to one frame, and schedules its arrival.
 func (p *pipe) send(now int64, frame []byte) {
-	w := &p.weather
+	w := &p.faults
 	frame = append([]byte(nil), frame...)
 	if w.Until <= now {
-		p.fly(max(now, p.last), frame)
+		p.schedule(max(now, p.last), frame)
 		return
 	}
-	at := max(p.last, now+w.Delay+p.draw(w.Jitter+1))
-	switch fate := int(p.draw(1000)); {
+	at := max(p.last, now+w.Delay+p.randN(w.Jitter+1))
+	switch fate := int(p.randN(1000)); {
 	case fate < w.Lost:
-		p.misled = true
+		p.desynced = true
 		return
 	case fate < w.Lost+w.Doubled:
-		p.fly(at, frame)
+		p.schedule(at, frame)
 	case fate < w.Lost+w.Doubled+w.Damaged:
-		bit := p.draw(int64(8 * len(frame)))
+		bit := p.randN(int64(8 * len(frame)))
 		frame[bit/8] ^= 1 << (bit % 8)
-		p.misled = p.misled || bit/8 < 4
-	case fate < w.Lost+w.Doubled+w.Damaged+w.Swapped && len(p.flying) > 0:
-		before := &p.flying[len(p.flying)-1].bytes
+		p.desynced = p.desynced || bit/8 < 4
+	case fate < w.Lost+w.Doubled+w.Damaged+w.Swapped && len(p.inFlight) > 0:
+		before := &p.inFlight[len(p.inFlight)-1].bytes
 		*before, frame = frame, *before
 	}
-	p.fly(p.throttle(at, len(frame)), frame)
+	p.schedule(p.throttle(at, len(frame)), frame)
 }
 
-// throttle lets only so many bytes pass in a tick.
+// throttle returns a frame's arrival time under the bandwidth limit.
 func (p *pipe) throttle(at int64, size int) int64 {
-	if p.weather.PerTick == 0 {
+	if p.faults.PerTick == 0 {
 		return at
 	}
 	if at > p.last {
 		p.sent = 0
 	}
 	p.sent += size
-	ticks := int64(p.sent / p.weather.PerTick)
-	p.sent %= p.weather.PerTick
+	ticks := int64(p.sent / p.faults.PerTick)
+	p.sent %= p.faults.PerTick
 	return at + ticks*step.TickInterval
 }
 
-func (p *pipe) fly(at int64, frame []byte) {
+func (p *pipe) schedule(at int64, frame []byte) {
 	p.last = at
-	p.flying = append(p.flying, parcel{at, frame})
+	p.inFlight = append(p.inFlight, packet{at, frame})
 }
 
-// clearBacklog lets all frames on the way arrive now. Their arrival times were set by earlier weather.
+// clearBacklog lets all frames in flight arrive now. Their arrival times were set by earlier faults.
 func (p *pipe) clearBacklog(now int64) {
-	for i := range p.flying {
-		p.flying[i].at = min(p.flying[i].at, now)
+	for i := range p.inFlight {
+		p.inFlight[i].at = min(p.inFlight[i].at, now)
 	}
 	p.last = min(p.last, now)
 }
 
-// draw gives a number below n, other ones for every frame.
-func (p *pipe) draw(n int64) int64 {
-	w := &p.weather
+// randN returns the next pseudo-random number below n.
+func (p *pipe) randN(n int64) int64 {
+	w := &p.faults
 	w.Sequence = w.Sequence*6364136223846793005 + 1442695040888963407
 	return int64(w.Sequence>>33) % n
 }
 
-// land moves what has arrived by now to where it is read.
-func (p *pipe) land(now int64) {
+// deliverDue makes the frames that have arrived by now readable.
+func (p *pipe) deliverDue(now int64) {
 	n := 0
-	for n < len(p.flying) && p.flying[n].at <= now {
-		p.arrive(p.flying[n].bytes)
-		if wire.Chunked(p.flying[n].bytes) {
-			p.landed++
+	for n < len(p.inFlight) && p.inFlight[n].at <= now {
+		p.arrive(p.inFlight[n].bytes)
+		if wire.Chunked(p.inFlight[n].bytes) {
+			p.chunksArrived++
 		}
 		n++
 	}
-	p.flying = p.flying[n:]
+	p.inFlight = p.inFlight[n:]
 }
 
 func (p *pipe) arrive(b []byte) {
@@ -190,16 +194,16 @@ func (p *pipe) arrive(b []byte) {
 		p.arrived = append(p.arrived, b...)
 		return
 	}
-	p.arrived = append(p.room[:0], b...)
-	p.room = p.arrived[:0]
+	p.arrived = append(p.readBuf[:0], b...)
+	p.readBuf = p.arrived[:0]
 }
 
-// take cuts the first frames off what has arrived, as the programs do: an error means that the link
-// must be closed.
-func (p *pipe) take(most int) (frames [][]byte, err error) {
-	frames = p.cut[:0]
-	defer func() { p.cut = frames[:0] }()
-	for len(frames) < most {
+// readFrames splits up to limit frames off the bytes that have arrived, with the real framing code. After
+// an error the link must be closed.
+func (p *pipe) readFrames(limit int) (frames [][]byte, err error) {
+	frames = p.frameBuf[:0]
+	defer func() { p.frameBuf = frames[:0] }()
+	for len(frames) < limit {
 		f, n, err := p.frames.Next(p.arrived)
 		if err != nil && len(frames) == 0 {
 			return nil, err
@@ -208,7 +212,7 @@ func (p *pipe) take(most int) (frames [][]byte, err error) {
 			break
 		}
 		if wire.Chunked(p.arrived) {
-			p.part = f == nil
+			p.partial = f == nil
 		}
 		if p.arrived = p.arrived[n:]; f != nil {
 			frames = append(frames, f)

@@ -11,10 +11,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
 )
 
-// Trio runs three routers in a World. Every member that believes it is the leader has a core, so there may
-// be several. World.Router is the newest core that is not paused, or a router that is down.
+// RaftGroup runs three routers in a World. Every member that believes it is the leader has a core, so there
+// may be several. World.Router is the newest core that is not paused, or a router that is down.
 //
-// Trio panics when an invariant of the group is violated.
+// RaftGroup panics when an invariant of the group is violated.
 type Trio struct {
 	World *World
 	Counts
@@ -23,59 +23,60 @@ type Trio struct {
 	OnReply   func(step.Reply, []byte)
 	OnCoreEnd func()
 
-	rng     *rand.Rand
-	members [raftcore.Members]*member
-	victim  *member                                 // of the latest fault
-	noCore  *Router                                 // World.Router while no core runs
-	apart   [raftcore.Members]uint64                // the servers that each member cannot reach, one bit each
-	links   [raftcore.Members][raftcore.Members]int // the connections that stand; 0: none
-	link    int                                     // the latest
-	turns   map[uint64]turn                         // by the number that stands in the log
-	clock   int64                                   // orders requests and the starts of cores
-	ledBy   map[uint64]raftcore.ID                  // by the term
-	latest  int64                                   // the most that expiry time may be ahead of the steady clock
+	rng             *rand.Rand
+	members         [raftcore.Members]*member
+	victim          *member                                 // target of the latest fault
+	noCore          *Router                                 // World.Router while no core runs
+	unreachable     [raftcore.Members]uint64                // the servers that each member cannot reach, one bit each
+	links           [raftcore.Members][raftcore.Members]int // the open connection between each pair of members; 0: none
+	link            int                                     // ID of the latest connection
+	proposals       map[uint64]proposal                     // by number; the raft log holds only the number
+	clock           int64                                   // orders requests and the starts of cores
+	leaderOfTerm    map[uint64]raftcore.ID                  // the leader of each term
+	maxExpiryOffset int64                                   // how far expiry time may be ahead of the monotonic clock, in milliseconds
 }
 
-// Counts is what has happened in a Trio.
+// Counts holds the event counts of a RaftGroup.
 type Counts struct {
-	Both      int // commands of which one core was asked after another one, while both ran
+	Both      int // requests to one core after a request to another one, while both ran
 	Takeovers int
 	StepDowns int // by the watchdog
 	Snapshots int
 	Wiped     int // volumes
-	Refused   int // older copies of volumes
+	Refused   int // stale backups of volumes
 }
 
-// turn is what a core gave its journal at a time.
-type turn struct {
+// proposal is a batch of journal steps that a core proposed together.
+type proposal struct {
 	by    *Router
 	steps []journaldisk.Step
 }
 
-// evenly is raft's chance: members wait equally long for a leader. That they differ comes from when their
-// clocks tick, so a world's history follows from its seed, whatever other worlds do beside it.
-type evenly struct{}
+// constantReader replaces the source of raft's randomness, so that all members have the same election
+// timeout. They differ only in when their clocks tick. A world's history thus depends only on its seed, not
+// on worlds that run in parallel.
+type constantReader struct{}
 
-func (evenly) Read(b []byte) (int, error) {
+func (constantReader) Read(b []byte) (int, error) {
 	for i := range b {
 		b[i] = 5
 	}
 	return len(b), nil
 }
 
-func init() { crand.Reader = evenly{} }
+func init() { crand.Reader = constantReader{} }
 
-// NewTrio replaces the router of a world that has not started by three members with empty volumes.
+// NewRaftGroup replaces the router of a world that has not started by three members with empty volumes.
 func NewTrio(w *World, seed uint64) *Trio {
-	x := &Trio{World: w, noCore: w.Router, turns: map[uint64]turn{}, ledBy: map[uint64]raftcore.ID{}}
-	w.trio = x
+	x := &Trio{World: w, noCore: w.Router, proposals: map[uint64]proposal{}, leaderOfTerm: map[uint64]raftcore.ID{}}
+	w.group = x
 	x.Draw(seed, 9)
 	skewed := x.rng.IntN(2) == 0
 	for n := range x.members {
-		m := &member{x: x, n: n, volume: volume{rows: journaldisk.NewModel()}}
+		m := &member{group: x, n: n, volume: volume{rows: journaldisk.NewModel()}}
 		m.disk.ID = m.newID()
 		if skewed {
-			m.ahead = x.rng.Int64N(2*3600_000) - 3600_000
+			m.wallOffset = x.rng.Int64N(2*3600_000) - 3600_000
 		}
 		x.members[n], x.victim = m, m
 	}
@@ -88,14 +89,14 @@ func must(err error) {
 	}
 }
 
-// Draw has chance begin anew, so that what follows does not depend on what was drawn before.
+// Reseed restarts the random number generator, so that later events do not depend on earlier draws.
 func (x *Trio) Draw(a, b uint64) { x.rng = rand.New(rand.NewPCG(a, b)) }
 
-// now returns the steady time in milliseconds.
+// now returns the monotonic time in milliseconds.
 func (x *Trio) now() int64 { return x.World.now.Mono / 1e6 }
 
-// any is a member.
-func (x *Trio) any() *member { return x.members[x.rng.IntN(len(x.members))] }
+// randomMember returns any of the members.
+func (x *Trio) randomMember() *member { return x.members[x.rng.IntN(len(x.members))] }
 
 // Cores returns all running cores, including those of paused members.
 func (x *Trio) Cores() (cores []*Router) {
@@ -119,7 +120,7 @@ func (x *Trio) AnyLeader() *Router {
 	return cores[x.rng.IntN(len(cores))]
 }
 
-// leader is the latest member that serves, or nil.
+// leader returns the serving member with the highest epoch, or nil.
 func (x *Trio) leader() (latest *member) {
 	for _, m := range x.members {
 		if m.r != nil && m.r.Up() && (latest == nil || m.epoch > latest.epoch) {
@@ -129,32 +130,32 @@ func (x *Trio) leader() (latest *member) {
 	return latest
 }
 
-// focus updates World.Router. It must not be called within World.As.
-func (x *Trio) focus() {
+// selectRouter updates World.Router. It must not be called within World.As.
+func (x *Trio) selectRouter() {
 	w, r, epoch := x.World, x.noCore, uint64(0)
 	for _, m := range x.members {
 		if m.coreRuns() && m.epoch > epoch {
 			r, epoch = m.r, m.epoch
 		}
 	}
-	w.now.Wall += r.ahead - w.Router.ahead
+	w.now.Wall += r.wallOffset - w.Router.wallOffset
 	if w.Router = r; r.core != nil {
-		r.noteLayout()
+		r.recordLayout()
 	}
 }
 
 // Act runs n random events, each as small as possible. The members' clocks drift freely meanwhile.
 func (x *Trio) Act(n int) {
 	for range n {
-		m := x.any()
+		m := x.randomMember()
 		switch n := x.rng.IntN(100); {
-		case m.still:
+		case m.paused:
 		case n < 36:
 			m.deliver()
 		case n < 50:
-			m.pump()
+			m.pumpCore()
 		case n < 96:
-			x.serve(x.World.Servers[x.rng.IntN(len(x.World.Servers))])
+			x.stepServer(x.World.Servers[x.rng.IntN(len(x.World.Servers))])
 		case n < 98:
 			x.advanceClock()
 		default:
@@ -162,12 +163,12 @@ func (x *Trio) Act(n int) {
 		}
 		m.releaseReplies()
 	}
-	x.focus()
+	x.selectRouter()
 }
 
-// reaches reports whether frames pass between a server and a core, which may have ended.
+// reaches reports whether frames pass between a server and a core, which may have stopped.
 func (x *Trio) reaches(s *Server, r *Router) bool {
-	return x.apart[r.member.n]>>s.number&1 == 0 && (r.core == nil || r.member.coreRuns())
+	return x.unreachable[r.member.n]>>s.number&1 == 0 && (r.core == nil || r.member.coreRuns())
 }
 
 // dial lets a server without a link try a random leader.
@@ -178,8 +179,8 @@ func (x *Trio) dial(s *Server) (connected bool) {
 	return connected
 }
 
-// serve lets one thing happen between a server and its router.
-func (x *Trio) serve(s *Server) {
+// stepServer runs one random event between a server and its router.
+func (x *Trio) stepServer(s *Server) {
 	n := x.rng.IntN(7)
 	if s.link == 0 && n < 2 {
 		s.TryAgain()
@@ -192,7 +193,7 @@ func (x *Trio) serve(s *Server) {
 	x.World.As(s.router, func() {
 		switch n {
 		case 0, 1, 2:
-			s.leave()
+			s.sendLargeFrames()
 			s.ReceiveSome(1 + x.rng.IntN(4))
 		case 3, 4:
 			s.Sync()
@@ -202,7 +203,7 @@ func (x *Trio) serve(s *Server) {
 	})
 }
 
-// advanceClock lets one tick of the cores go by.
+// advanceClock advances the time by one tick of the cores.
 func (x *Trio) advanceClock() {
 	var due [raftcore.Members]*Router
 	for n, m := range x.members {
@@ -213,7 +214,7 @@ func (x *Trio) advanceClock() {
 	x.World.tick(due[:]...)
 }
 
-// pass implements World.Pass. The members' clocks keep time, except for some jitter: without it they would
+// pass implements World.Pass. The members tick at the nominal rate, with some jitter: without it they would
 // start their elections at the same moment, again and again.
 func (x *Trio) pass(millis int64) {
 	for ; millis > 0; millis -= step.TickInterval {
@@ -234,7 +235,7 @@ func (x *Trio) settleMembers() (moved bool) {
 	for again, events := true, 0; again; {
 		again = false
 		for _, m := range x.members {
-			for ; m.deliver() || m.pump(); events++ {
+			for ; m.deliver() || m.pumpCore(); events++ {
 				if again, moved = true, true; events > 10*maxRounds {
 					panic("sim: the members do not settle")
 				}
@@ -256,7 +257,7 @@ func (x *Trio) settle() {
 			moved = s.link == 0 && x.dial(s) || moved
 			if s.link != 0 && x.reaches(s, s.router) {
 				x.World.As(s.router, func() {
-					moved = s.leave() || moved
+					moved = s.sendLargeFrames() || moved
 					moved = s.receive() || moved
 					moved = s.Sync() || moved
 					moved = s.deliver() || moved
@@ -264,7 +265,7 @@ func (x *Trio) settle() {
 			}
 		}
 	}
-	x.focus()
+	x.selectRouter()
 }
 
 // StartMembers starts the members that are down, and empties the volumes that the group has refused, as an
@@ -272,9 +273,9 @@ func (x *Trio) settle() {
 func (x *Trio) StartMembers() {
 	for _, m := range x.members {
 		switch {
-		case m.core == nil:
+		case m.raft == nil:
 			m.start()
-		case m.core.Refused() != "":
+		case m.raft.Refused() != "":
 			m.wipe()
 		}
 	}
@@ -283,7 +284,7 @@ func (x *Trio) StartMembers() {
 // InSync reports whether all members vote, only one has a core, and all have applied the same entries.
 func (x *Trio) InSync() bool {
 	lead := x.leader()
-	return lead != nil && len(x.Cores()) == 1 && x.complete() &&
+	return lead != nil && len(x.Cores()) == 1 && x.allVoters() &&
 		!slices.ContainsFunc(x.members[:], func(m *member) bool { return m.disk.At.Index != lead.disk.At.Index })
 }
 
@@ -302,15 +303,15 @@ func (x *Trio) CompareRows() error {
 	return nil
 }
 
-// String shows how the members stand.
+// String describes the state of each member.
 func (x *Trio) String() (s string) {
 	for _, m := range x.members {
-		if m.core == nil {
+		if m.raft == nil {
 			s += fmt.Sprintf("%d is down; ", m.n)
 			continue
 		}
 		s += fmt.Sprintf("%d follows %d, at %d in term %d, voter %t, refused %q; ",
-			m.n, m.core.Leads(), m.disk.At.Index, m.disk.At.Term, m.isVoter(), m.core.Refused())
+			m.n, m.raft.Leads(), m.disk.At.Index, m.disk.At.Term, m.isVoter(), m.raft.Refused())
 	}
 	return s
 }

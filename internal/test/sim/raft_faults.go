@@ -7,24 +7,25 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
 )
 
-// Mend ends everything that keeps members and servers from hearing each other.
+// HealAll ends all network partitions, and the faults of all members. It does not restart members that are
+// down.
 func (x *Trio) Mend() {
-	x.apart = [raftcore.Members]uint64{}
+	x.unreachable = [raftcore.Members]uint64{}
 	for _, m := range x.members {
 		m.heal()
-		m.deaf = [raftcore.Members]bool{}
+		m.holdFrom = [raftcore.Members]bool{}
 		for _, o := range x.members {
-			m.part(o, false)
+			m.setPartition(o, false)
 		}
 	}
 }
 
-// part cuts two members off from each other, or ends that.
-func (m *member) part(o *member, off bool) {
-	if m == o || m.cut[o.n] == off {
+// setPartition partitions two members from each other, or heals that partition.
+func (m *member) setPartition(o *member, off bool) {
+	if m == o || m.partitioned[o.n] == off {
 		return
 	}
-	m.cut[o.n], o.cut[m.n] = off, off
+	m.partitioned[o.n], o.partitioned[m.n] = off, off
 	if off {
 		m.disconnect(o)
 	} else {
@@ -32,108 +33,109 @@ func (m *member) part(o *member, off bool) {
 	}
 }
 
-// Split cuts the leader off from the other members, who elect another one. The leader does not learn
-// of it. Each server reaches one of the two, or both.
+// SplitBrain partitions the leader from the other members, which elect a new one. The old leader does not
+// notice. Each server reaches one of the two sides, or both.
 func (x *Trio) Split() bool {
 	x.Mend()
 	lead := x.leader()
 	if lead == nil {
 		return false
 	}
-	lead.frozen, x.victim = true, lead
+	lead.ticksStopped, x.victim = true, lead
 	for _, o := range x.members {
-		if o.core == nil {
+		if o.raft == nil {
 			o.start()
 		}
-		lead.part(o, true)
+		lead.setPartition(o, true)
 	}
 	for _, s := range x.World.Servers {
 		to := x.rng.IntN(3)
 		for n := range x.members {
 			if to == 0 && n == lead.n || to == 1 && n != lead.n {
-				x.apart[n] |= 1 << s.number
+				x.unreachable[n] |= 1 << s.number
 			}
 		}
 		if to == 0 && s.link != 0 && x.rng.IntN(4) > 0 {
 			s.HangUp()
 		}
 	}
-	x.passWithout(lead)
+	x.runWithout(lead)
 	return true
 }
 
-// Freeze has the leader's machine stand still until Mend, while the others elect another one.
+// PauseLeader pauses the leader's process until HealAll, while the others elect a new leader.
 func (x *Trio) Freeze() bool {
 	lead := x.leader()
 	if lead == nil {
 		return false
 	}
-	lead.still, x.victim = true, lead
-	x.passWithout(lead)
+	lead.paused, x.victim = true, lead
+	x.runWithout(lead)
 	return true
 }
 
-// passWithout lets time go by for all members but one.
-func (x *Trio) passWithout(out *member) {
+// runWithout runs a random number of events on all members except one.
+func (x *Trio) runWithout(out *member) {
 	for range 40 * x.rng.IntN(20) {
-		if m := x.any(); m != out && !m.deliver() && !m.pump() && x.rng.IntN(10) == 0 {
+		if m := x.randomMember(); m != out && !m.deliver() && !m.pumpCore() && x.rng.IntN(10) == 0 {
 			m.tick()
 		}
 	}
 }
 
-// Part keeps a member and a server from reaching each other.
+// PartitionServer partitions a random member from a random server.
 func (x *Trio) Part() bool {
-	x.apart[x.any().n] |= 1 << x.rng.IntN(len(x.World.Servers))
+	x.unreachable[x.randomMember().n] |= 1 << x.rng.IntN(len(x.World.Servers))
 	return true
 }
 
-// Deafen has a member hear another one late.
+// DelayMessages holds back the messages from one random member to another.
 func (x *Trio) Deafen() bool {
-	m, from := x.any(), x.rng.IntN(len(x.members))
-	m.deaf[from] = true
+	m, from := x.randomMember(), x.rng.IntN(len(x.members))
+	m.holdFrom[from] = true
 	return from != m.n
 }
 
-// Kill ends a member, perhaps in the middle of a write, or starts it again. The others are up.
+// Kill kills a member, possibly in the middle of a write, or restarts one that is down. It kills only if
+// all members are up.
 func (x *Trio) Kill() bool {
-	m := x.target()
+	m := x.pickTarget()
 	switch {
-	case m.core == nil:
+	case m.raft == nil:
 		m.start()
-	case slices.ContainsFunc(x.members[:], func(o *member) bool { return o.core == nil }):
+	case slices.ContainsFunc(x.members[:], func(o *member) bool { return o.raft == nil }):
 		return false
 	default:
-		if m.torn = x.rng.IntN(2) == 0; !m.torn {
+		if m.crashOnWrite = x.rng.IntN(2) == 0; !m.crashOnWrite {
 			m.kill()
 		}
 	}
 	return true
 }
 
-// HandOver has the leader's core end, and another member lead.
+// HandOver stops the leader's core, and transfers leadership to a random member.
 func (x *Trio) HandOver() bool {
 	lead := x.leader()
 	if lead == nil {
 		return false
 	}
-	lead.resign(x.any().n)
+	lead.resign(x.randomMember().n)
 	return true
 }
 
-// complete reports whether every volume belongs to the group, as all of them have it.
-func (x *Trio) complete() bool {
+// allVoters reports whether every volume is a voter in the configuration on every disk.
+func (x *Trio) allVoters() bool {
 	return !slices.ContainsFunc(x.members[:], func(m *member) bool { return !m.isVoter() })
 }
 
-// isVoter reports whether the member's volume has its vote, in the configuration on every disk of the group.
+// isVoter reports whether the member's volume is a voter, in the configuration on every disk of the group.
 func (m *member) isVoter() bool {
-	if m.older || m.disk.At.Conf == nil {
+	if m.staleBackup || m.disk.At.Conf == nil {
 		return false
 	}
-	for _, o := range m.x.members {
+	for _, o := range m.group.members {
 		conf, id := o.disk.At.Conf, uint64(m.disk.ID)
-		if conf == nil || o.older {
+		if conf == nil || o.staleBackup {
 			continue
 		}
 		outgoing := conf.GetVotersOutgoing()
@@ -144,12 +146,12 @@ func (m *member) isVoter() bool {
 	return true
 }
 
-// Wipe puts an empty volume in the place of a member's. One at a time may be lost.
+// Wipe replaces a member's volume with an empty one. Only one volume may be lost at a time.
 func (x *Trio) Wipe() bool {
-	if !x.complete() {
+	if !x.allVoters() {
 		return false
 	}
-	m := x.any()
+	m := x.randomMember()
 	if m.wipe(); x.rng.IntN(2) == 0 {
 		x.slowLink(m) // so that the log grows during the snapshot
 	}
@@ -157,69 +159,69 @@ func (x *Trio) Wipe() bool {
 }
 
 func (m *member) wipe() {
-	if m.core != nil {
+	if m.raft != nil {
 		m.kill()
 	}
-	m.x.World.Printf("* member %d is wiped", m.n)
-	m.disk, m.rows, m.older = raftcore.Stored{Incarnation: raftcore.Incarnation{ID: m.newID()}}, journaldisk.NewModel(), false
-	m.x.Wiped++
+	m.group.World.Printf("* member %d is wiped", m.n)
+	m.disk, m.rows, m.staleBackup = raftcore.Stored{Incarnation: raftcore.Incarnation{ID: m.newID()}}, journaldisk.NewModel(), false
+	m.group.Wiped++
 	m.start()
 }
 
-// newID names an empty volume.
-func (m *member) newID() raftcore.ID { return raftcore.NewID(m.x.rng.Uint64(), m.n) }
+// newID returns the ID for an empty volume.
+func (m *member) newID() raftcore.ID { return raftcore.NewID(m.group.rng.Uint64(), m.n) }
 
-// Restore puts an older copy in the place of a member's volume. The others have met that since, in a later
-// life: what else can happen is told at package raftcore.
+// Restore replaces a member's volume with a stale backup. It does so only after the others have recorded a
+// later incarnation of that volume; package raftcore documents the cases that go undetected.
 func (x *Trio) Restore() bool {
-	m := x.any()
-	if !x.complete() {
+	m := x.randomMember()
+	if !x.allVoters() {
 		return false
 	}
-	if m.core != nil {
+	if m.raft != nil {
 		m.kill()
 	}
 	old := m.clone()
 	m.start()
 	x.Act(100 * x.rng.IntN(10))
 	for _, o := range x.members {
-		if o != m && o.syncedSeen(m.n) != m.disk.Incarnation || !x.complete() {
+		if o != m && o.syncedSeen(m.n) != m.disk.Incarnation || !x.allVoters() {
 			return false
 		}
 	}
-	if m.core != nil {
+	if m.raft != nil {
 		m.kill()
 	}
 	x.World.Printf("* member %d has an older copy of its volume", m.n)
-	m.disk, m.rows, m.older = old.disk, old.rows, true
+	m.disk, m.rows, m.staleBackup = old.disk, old.rows, true
 	m.start()
 	return true
 }
 
-// syncedSeen returns the life of another member that this one would remember after a crash.
+// syncedSeen returns the incarnation of another member that this one would remember after a crash.
 func (m *member) syncedSeen(n int) raftcore.Incarnation {
-	if m.core == nil {
+	if m.raft == nil {
 		return m.disk.Seen[n]
 	}
 	return m.synced.disk.Seen[n]
 }
 
-// Unmount has two members start on empty volumes, since theirs are not mounted. The third one is down, or
-// can tell them. Then the volumes are back.
+// Unmount starts two members on empty volumes, as if theirs were not mounted. The third member is either
+// down or running. Afterwards the real volumes return.
 func (x *Trio) Unmount() bool {
 	x.Mend()
-	if !x.complete() {
+	if !x.allVoters() {
 		return false
 	}
-	third, kept := x.any(), [raftcore.Members]*volume{}
-	if x.rng.IntN(2) == 0 && third.core != nil {
+	third, kept := x.randomMember(), [raftcore.Members]*volume{}
+	if x.rng.IntN(2) == 0 && third.raft != nil {
 		third.kill()
 	}
 	for n, m := range x.members {
 		if m == third {
 			continue
 		}
-		if m.core != nil {
+		if m.raft != nil {
 			m.kill()
 		}
 		kept[n] = m.clone()
@@ -227,7 +229,7 @@ func (x *Trio) Unmount() bool {
 		m.start()
 	}
 	for range 60 {
-		x.passWithout(nil)
+		x.runWithout(nil)
 		x.Act(10)
 	}
 	for n, m := range x.members {
@@ -240,25 +242,26 @@ func (x *Trio) Unmount() bool {
 	return true
 }
 
-// VoteTwice has a member lose its power while it votes. Back again it is asked by another one.
+// VoteTwice makes a member lose power while it votes. After its restart another candidate requests its
+// vote.
 func (x *Trio) VoteTwice() bool {
 	x.Mend()
-	if !x.complete() {
+	if !x.allVoters() {
 		return false
 	}
 	order := x.rng.Perm(raftcore.Members)
 	first, voter, second := x.members[order[0]], x.members[order[1]], x.members[order[2]]
 	for _, m := range x.members {
-		if m.core != nil {
+		if m.raft != nil {
 			m.kill()
 		}
 	}
 	for _, m := range x.members {
 		m.start()
 	}
-	first.part(second, true)
-	voter.torn = true
-	stand := func(m *member) { // for election; the voter hears of it
+	first.setPartition(second, true)
+	voter.crashOnWrite = true
+	campaign := func(m *member) { // runs m for election, with the voter as its only peer
 		for range 30 {
 			m.tick()
 			for voter.deliver() || m.deliver() {
@@ -266,15 +269,15 @@ func (x *Trio) VoteTwice() bool {
 		}
 	}
 	for range 30 {
-		if stand(first); voter.core == nil {
+		if campaign(first); voter.raft == nil {
 			break
 		}
 	}
-	first.part(voter, true)
-	if voter.core == nil {
+	first.setPartition(voter, true)
+	if voter.raft == nil {
 		voter.start()
 	}
-	stand(second)
+	campaign(second)
 	x.Mend()
 	return true
 }

@@ -6,22 +6,22 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// target returns the member that a fault hits: the leader half of the time, otherwise any.
-func (x *Trio) target() *member {
+// pickTarget returns the member that a fault hits: the leader half of the time, otherwise any.
+func (x *Trio) pickTarget() *member {
 	if lead := x.leader(); lead != nil && x.rng.IntN(2) == 0 {
 		x.victim = lead
 	} else {
-		x.victim = x.any()
+		x.victim = x.randomMember()
 	}
 	return x.victim
 }
 
-// Pause pauses the members of a set, one bit each, until Resume or Mend. It reports whether any was running.
+// Pause pauses the members in a bit set, until Resume or HealAll. It reports whether any was running.
 func (x *Trio) Pause(set uint32) (paused bool) {
 	for n, m := range x.members {
-		if set>>n&1 == 1 && m.core != nil && !m.still {
+		if set>>n&1 == 1 && m.raft != nil && !m.paused {
 			x.World.Printf("* member %d is paused", n)
-			m.still, x.victim, paused = true, m, true
+			m.paused, x.victim, paused = true, m, true
 		}
 	}
 	return paused
@@ -30,7 +30,7 @@ func (x *Trio) Pause(set uint32) (paused bool) {
 // Resume ends the pause of all members.
 func (x *Trio) Resume() {
 	for _, m := range x.members {
-		m.still = false
+		m.paused = false
 	}
 }
 
@@ -44,31 +44,31 @@ func (x *Trio) SlowDisk() bool { return x.breakDisk(diskFaults{syncMillis: 100 +
 func (x *Trio) FillDisk() bool { return x.breakDisk(diskFaults{full: true}) }
 
 func (x *Trio) breakDisk(f diskFaults) bool {
-	m := x.target()
+	m := x.pickTarget()
 	m.faults = f
 	x.World.Printf("* the disk of member %d: %+v", m.n, f)
-	return m.core != nil
+	return m.raft != nil
 }
 
 // SlowLink gives a member's connections up to 200 ms of latency, and so little bandwidth that a snapshot
 // takes one to three seconds.
-func (x *Trio) SlowLink() bool { return x.slowLink(x.target()) }
+func (x *Trio) SlowLink() bool { return x.slowLink(x.pickTarget()) }
 
 func (x *Trio) slowLink(m *member) bool {
 	m.network = linkFaults{delayMillis: x.rng.Int64N(200), bytesPerMilli: snapshotBytes / (1000 + x.rng.Int64N(2000))}
 	x.World.Printf("* the link of member %d: %+v", m.n, m.network)
-	return m.core != nil
+	return m.raft != nil
 }
 
-// Blackhole holds up the traffic to a member, from it, or both, without closing a connection.
+// Blackhole holds back the traffic to a member, from it, or both, without closing a connection.
 func (x *Trio) Blackhole() bool {
-	m, directions := x.target(), 1+x.rng.IntN(3)
+	m, directions := x.pickTarget(), 1+x.rng.IntN(3)
 	x.World.Printf("* the link of member %d holds up traffic, directions %02b", m.n, directions)
 	for _, o := range x.members {
-		m.deaf[o.n] = m.deaf[o.n] || directions&1 != 0
-		o.deaf[m.n] = o.deaf[m.n] || directions&2 != 0
+		m.holdFrom[o.n] = m.holdFrom[o.n] || directions&1 != 0
+		o.holdFrom[m.n] = o.holdFrom[m.n] || directions&2 != 0
 	}
-	return m.core != nil
+	return m.raft != nil
 }
 
 // BlockCore blocks the leader's core, while its state machine keeps sending heartbeats.
@@ -83,7 +83,7 @@ func (x *Trio) BlockCore() bool {
 
 // heal ends the faults of the member's process, disk and network interface.
 func (m *member) heal() {
-	m.frozen, m.still, m.stuck, m.torn = false, false, false, false
+	m.ticksStopped, m.paused, m.stuck, m.crashOnWrite = false, false, false, false
 	m.faults, m.network = diskFaults{}, linkFaults{}
 }
 
@@ -99,15 +99,16 @@ func (x *Trio) HealMajority() Suspect {
 	}
 	a, b := x.members[(suspect.n+1)%raftcore.Members], x.members[(suspect.n+2)%raftcore.Members]
 	x.World.Printf("* members %d and %d are healthy", a.n, b.n)
-	// A frozen clock is no real fault. A leader that reaches too few servers is replaced by internal/router/failover.
-	suspect.frozen, x.apart = false, [raftcore.Members]uint64{}
+	// Missing ticks are not a real fault. A leader that reaches too few servers is replaced by
+	// internal/router/failover.
+	suspect.ticksStopped, x.unreachable = false, [raftcore.Members]uint64{}
 	for _, m := range []*member{a, b} {
-		if m.heal(); m.core == nil {
+		if m.heal(); m.raft == nil {
 			m.start()
 		}
 	}
 	for _, s := range x.World.Servers {
-		if !s.stands { // it would wait for wire.HandshakeMillis, which allows for slow disks
+		if !s.established { // it would wait for wire.HandshakeMillis, which allows for slow disks
 			s.HangUp()
 		}
 		s.in.clearBacklog(x.now())
@@ -115,15 +116,15 @@ func (x *Trio) HealMajority() Suspect {
 	}
 	a.clearBacklog(b)
 	b.clearBacklog(a)
-	a.part(b, false)
+	a.setPartition(b, false)
 	return Suspect{suspect}
 }
 
 // isConnected reports whether the suspect runs, and reaches both other members, however slowly.
 func (s Suspect) isConnected() bool {
 	m := s.m
-	return m.core != nil && !m.still && !m.torn && !m.older && !slices.ContainsFunc(m.x.members[:], func(o *member) bool {
-		return o != m && (m.cut[o.n] || m.deaf[o.n] || o.deaf[m.n])
+	return m.raft != nil && !m.paused && !m.crashOnWrite && !m.staleBackup && !slices.ContainsFunc(m.group.members[:], func(o *member) bool {
+		return o != m && (m.partitioned[o.n] || m.holdFrom[o.n] || o.holdFrom[m.n])
 	})
 }
 
@@ -137,12 +138,12 @@ func (s Suspect) AwaitsVote() bool {
 	return s.isConnected() && s.m.faults == diskFaults{} && !s.m.isVoter()
 }
 
-// KeepsClientsInVain reports whether the suspect hears no other member, and does not know yet that it is
-// isolated.
+// MissesIsolation reports whether the suspect receives nothing from the other members, but does not yet
+// report itself as isolated.
 func (s Suspect) KeepsClientsInVain() bool {
 	m := s.m
-	hears := func(o *member) bool { return o != m && !m.cut[o.n] && !m.deaf[o.n] }
-	return m.core != nil && !m.still && m.isVoter() && !slices.ContainsFunc(m.x.members[:], hears) && !m.core.Isolated()
+	hears := func(o *member) bool { return o != m && !m.partitioned[o.n] && !m.holdFrom[o.n] }
+	return m.raft != nil && !m.paused && m.isVoter() && !slices.ContainsFunc(m.group.members[:], hears) && !m.raft.Isolated()
 }
 
 // IsFull reports whether the suspect's disk is full.
@@ -151,8 +152,9 @@ func (s Suspect) IsFull() bool { return s.m.faults.full }
 // LimitsGroup reports whether the suspect's disk is full, and the leader can know it.
 func (s Suspect) LimitsGroup() bool { return s.isConnected() && s.IsFull() && s.m.isVoter() }
 
-// IsOverrun reports whether the suspect limits the group while the leader's core believes it has room.
+// IsOverrun reports whether the suspect limits the group while the leader's core believes it has free
+// space.
 func (s Suspect) IsOverrun() bool {
-	lead := s.m.x.leader()
-	return s.LimitsGroup() && (lead == nil || lead.roomTold > 0)
+	lead := s.m.group.leader()
+	return s.LimitsGroup() && (lead == nil || lead.reportedFreeBytes > 0)
 }

@@ -10,17 +10,18 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// gate models the reply gate of internal/frontend/respserver for one core. A reply leaves once a quorum has
-// confirmed the leadership in a round that started after the request arrived. Nothing overtakes it.
-type gate struct {
+// readIndexGate models the gate of internal/frontend/respserver for one core. A reply is sent once a quorum
+// has confirmed the leadership in a ReadIndex round that started after the request arrived. Nothing
+// overtakes it.
+type readIndexGate struct {
 	requests    map[uint64]gatedRequest // unanswered, by tag
 	queue       []gatedReply
-	queued      int             // entries of the queue so far
-	invalidated map[kv.Hash]int // by key: the position of the latest invalidation that has left
+	queued      int             // number of entries ever queued
+	invalidated map[kv.Hash]int // by key: the position of the latest invalidation that was sent
 }
 
 type gatedRequest struct {
-	beat          uint64
+	round         uint64
 	key           kv.Hash
 	reads, writes bool // a command on that key
 }
@@ -34,27 +35,27 @@ type gatedReply struct {
 	body         []byte
 }
 
-// Request gives the router the requests that it reads from clients in one turn.
+// Request gives the router a batch of client requests, as read in one turn of its event loop.
 func (r *Router) Request(requests ...step.Input) {
 	m := r.member
 	if m == nil {
 		r.Step(requests...)
 		return
 	}
-	x := m.x
+	x := m.group
 	x.clock++
 	m.step(raftcore.Input{Kind: raftcore.InReadIndex, Epoch: m.epoch, N: uint64(x.clock)})
 	if m.r != r {
 		return
 	}
 	for _, o := range x.members {
-		if o != m && o.r != nil && o.asked > max(o.began, m.began) {
+		if o != m && o.r != nil && o.lastRequest > max(o.began, m.began) {
 			x.Both++
 		}
 	}
-	m.asked = x.clock
+	m.lastRequest = x.clock
 	for i := range requests {
-		in, q := &requests[i], gatedRequest{beat: uint64(m.asked)}
+		in, q := &requests[i], gatedRequest{round: uint64(m.lastRequest)}
 		if in.Op == step.OpCommand {
 			q.key, q.reads, q.writes = kv.HashKey(in.DB, in.Key), !in.Cmd.Writes(), in.Cmd.Writes()
 		}
@@ -85,7 +86,7 @@ func (m *member) enqueue(h gatedReply) {
 
 // releaseReplies sends the replies at the front of the queue whose round is confirmed.
 func (m *member) releaseReplies() {
-	for g := &m.gate; len(g.queue) > 0 && g.queue[0].beat <= m.beat && m.coreRuns(); {
+	for g := &m.gate; len(g.queue) > 0 && g.queue[0].round <= m.confirmedRound && m.coreRuns(); {
 		h := &g.queue[0]
 		g.queue = g.queue[1:]
 		m.sendReply(h)
@@ -100,6 +101,6 @@ func (m *member) sendReply(h *gatedReply) {
 	case h.reads && m.gate.invalidated[h.key] > h.position:
 		panic(fmt.Sprintf("a client of member %d gets an old value after its invalidation", m.n))
 	default:
-		m.x.World.As(m.r, func() { m.x.OnReply(h.reply, h.body) })
+		m.group.World.As(m.r, func() { m.group.OnReply(h.reply, h.body) })
 	}
 }

@@ -14,26 +14,26 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// stocked is a store of three servers with so many keys of 100 bytes.
-func stocked(t *testing.T, keys int) *steps {
-	s := newSteps(t, nil)
+// newFilledStore returns a store of three servers with the given number of keys, of 100 bytes each.
+func newFilledStore(t *testing.T, keys int) *harness {
+	s := newHarness(t, nil)
 	for i := range keys {
-		s.one(command.Set, fmt.Sprintf("key:%06d", i), make([]byte, 90), command.Args{})
+		s.runCommand(command.Set, fmt.Sprintf("key:%06d", i), make([]byte, 90), command.Args{})
 	}
 	s.Pass(1000)
 	return s
 }
 
-// spare starts one more server.
-func (s *steps) spare() *Server {
+// addStandby starts one more server.
+func (s *harness) addStandby() *Server {
 	srv := newServer(s.World, placement.Server(len(s.Servers)))
 	s.Servers = append(s.Servers, srv)
 	must(srv.Start())
 	return srv
 }
 
-// resize asks DS RESIZE.
-func (s *steps) resize(w status.Resize) (a status.Resizing) {
+// resize sends DS RESIZE, and returns the reply.
+func (s *harness) resize(w status.Resize) (a status.Resizing) {
 	others := s.Router.OnReply
 	defer func() { s.Router.OnReply = others }()
 	s.Router.OnReply = func(r step.Reply, b []byte) {
@@ -50,8 +50,8 @@ func (s *steps) resize(w status.Resize) (a status.Resizing) {
 	return a
 }
 
-// to is the wish for so many servers and copies.
-func to(servers, copies uint8, without ...int) status.Resize {
+// resizeTo returns a request for the given numbers of servers and replicas.
+func resizeTo(servers, copies uint8, without ...int) status.Resize {
 	w := status.Resize{Do: status.ResizeBegin, Servers: servers, Duplication: copies - 1}
 	for _, n := range without {
 		w.Without |= 1 << n
@@ -59,8 +59,8 @@ func to(servers, copies uint8, without ...int) status.Resize {
 	return w
 }
 
-// fulfil waits until all has moved, and says how many copies that were.
-func (s *steps) fulfil(w status.Resize) uint32 {
+// completeResize requests a resize, waits until it is done, and returns the number of replicas that moved.
+func (s *harness) completeResize(w status.Resize) uint32 {
 	s.t.Helper()
 	first := s.resize(w)
 	for i := 0; s.Router.Moves(); i++ {
@@ -75,9 +75,9 @@ func (s *steps) fulfil(w status.Resize) uint32 {
 	return last.Moved
 }
 
-func (s *steps) missingKeys(keys int) (missing int) {
+func (s *harness) missingKeys(keys int) (missing int) {
 	for i := range keys {
-		if s.one(command.Get, fmt.Sprintf("key:%06d", i), nil, command.Args{}); len(s.answers[s.tag]) < 90 {
+		if s.runCommand(command.Get, fmt.Sprintf("key:%06d", i), nil, command.Args{}); len(s.answers[s.tag]) < 90 {
 			missing++
 		}
 	}
@@ -86,15 +86,15 @@ func (s *steps) missingKeys(keys int) (missing int) {
 
 func TestResizeMovesAsFewAsPossible(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 500)
+	s := newFilledStore(t, 500)
 	for range 7 {
-		s.spare()
+		s.addStandby()
 	}
 	for _, c := range []struct {
 		wish  status.Resize
 		moves uint32
-	}{{to(4, 2), 512}, {to(10, 2), 1228}, {to(3, 2), 1433}, {to(3, 3), 1024}, {to(3, 2), 1024}} {
-		if moved := s.fulfil(c.wish); moved < c.moves || moved > c.moves+c.moves/200 {
+	}{{resizeTo(4, 2), 512}, {resizeTo(10, 2), 1228}, {resizeTo(3, 2), 1433}, {resizeTo(3, 3), 1024}, {resizeTo(3, 2), 1024}} {
+		if moved := s.completeResize(c.wish); moved < c.moves || moved > c.moves+c.moves/200 {
 			t.Errorf("%+v: %d copies have moved, want %d", c.wish, moved, c.moves)
 		}
 	}
@@ -103,29 +103,29 @@ func TestResizeMovesAsFewAsPossible(t *testing.T) {
 	}
 }
 
-// A server that can't take its part is named before anything moves, whether it comes before the wish or
-// after.
+// A server without enough capacity is reported before anything moves, whether it connects before or after
+// the resize request.
 func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 	t.Parallel()
-	for says, cramp := range map[string]func(*Server){
+	for says, restrict := range map[string]func(*Server){
 		"server 3 is full": func(s *Server) { s.Disk.Room = wire.RoomLow },
 		"server 3 is too small: it needs 1 MiB more of memory":   func(s *Server) { s.Disk.Space = wire.Space{Memory: 7000, Disk: 1 << 30} },
 		"server 3 is too small: it needs 1 MiB more of its disk": func(s *Server) { s.Disk.Space = wire.Space{Memory: 1 << 30, Disk: 10_000} },
 	} {
-		s := stocked(t, 100)
+		s := newFilledStore(t, 100)
 		for _, old := range s.Servers { // these may be full
 			old.Disk.Room, old.Disk.Space = wire.RoomLow, wire.Space{Keys: 10_000}
 		}
-		if a := s.resize(to(4, 2)); a.Waits != "server 3 is not connected" {
+		if a := s.resize(resizeTo(4, 2)); a.Waits != "server 3 is not connected" {
 			t.Errorf("without the server: %+v", a)
 		}
-		cramp(s.spare())
+		restrict(s.addStandby())
 		s.Pass(2000)
 		if a := s.resize(status.Resize{}); !strings.HasPrefix(a.Waits, says) || s.Router.Layout().Places != *placement.NewPlaces(s.Geometry) {
 			t.Errorf("%s: %+v", says, a)
 		}
-		if a := s.resize(to(4, 2)); !strings.HasPrefix(a.Refused, says) {
-			t.Errorf("%s, and the wish is taken: %+v", says, a)
+		if a := s.resize(resizeTo(4, 2)); !strings.HasPrefix(a.Refused, says) {
+			t.Errorf("%s, but the resize is accepted: %+v", says, a)
 		}
 		s.Servers[3].Disk.Room, s.Servers[3].Disk.Space = wire.RoomAvailable, wire.Space{}
 		s.Pass(1000)
@@ -135,16 +135,16 @@ func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 	}
 }
 
-// evictedByResize is how many keys a store at 99 % of its limit loses while it gets a fourth server, and
-// while one comes back that was taken out with all that it held.
+// evictedByResize returns how many keys a store at 99% of its limit loses while it gets a fourth server,
+// and while a removed server returns with all its old data.
 func evictedByResize(t *testing.T) int {
 	const keys = 5000
-	s := stocked(t, keys)
-	s.Limit = step.Limit{Bytes: s.held() * 101 / 100, Policy: wire.Random, Samples: 5}
-	s.spare()
-	s.fulfil(to(4, 2))
+	s := newFilledStore(t, keys)
+	s.Limit = step.Limit{Bytes: s.storedBytes() * 101 / 100, Policy: wire.Random, Samples: 5}
+	s.addStandby()
+	s.completeResize(resizeTo(4, 2))
 	s.Servers[2].Kill()
-	s.fulfil(to(4, 2, 2))
+	s.completeResize(resizeTo(4, 2, 2))
 	must(s.Servers[2].Start())
 	s.Pass(2000)
 	return s.missingKeys(keys)
@@ -157,44 +157,44 @@ func TestResizeEvictsNothing(t *testing.T) {
 	}
 }
 
-// Neither waits for the other, though some partitions have copies on both.
+// Neither removal waits for the other, although some partitions have replicas on both servers.
 func TestTwoBrokenServersAreTakenOut(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 0)
-	s.spare()
-	s.fulfil(to(4, 3))
+	s := newFilledStore(t, 0)
+	s.addStandby()
+	s.completeResize(resizeTo(4, 3))
 	s.Servers[2].Kill()
 	s.Servers[3].HoldSync = true
 	for i := range 100 {
-		s.one(command.Set, fmt.Sprintf("key:%06d", i), make([]byte, 90), command.Args{})
+		s.runCommand(command.Set, fmt.Sprintf("key:%06d", i), make([]byte, 90), command.Args{})
 	}
-	s.resize(to(4, 2, 2, 3))
+	s.resize(resizeTo(4, 2, 2, 3))
 	s.Pass(5000)
 	if a := s.resize(status.Resize{}); !strings.HasPrefix(a.Waits, "server 3 is slow") {
 		t.Errorf("while its disk hangs: %+v", a)
 	}
 	s.Servers[3].Kill()
-	s.fulfil(to(4, 2, 2, 3))
+	s.completeResize(resizeTo(4, 2, 2, 3))
 	if n := s.missingKeys(100); n > 0 {
 		t.Errorf("%d keys are missing", n)
 	}
 }
 
-// Who takes both servers of some keys out is told that either will do.
+// Removing both servers of some keys waits, and the status says that starting either one is enough.
 func TestLastCopiesAreNotTakenOut(t *testing.T) {
-	s := stocked(t, 0)
+	s := newFilledStore(t, 0)
 	s.Servers[0].Kill()
 	s.Servers[1].Kill()
 	s.Settle()
-	if a := s.resize(to(3, 1, 0, 1)); !strings.Contains(a.Waits, "start server 0 or 1") {
+	if a := s.resize(resizeTo(3, 1, 0, 1)); !strings.Contains(a.Waits, "start server 0 or 1") {
 		t.Errorf("%+v", a)
 	}
 }
 
-// Copies follow the zones by themselves. Zones of one server each change nothing.
+// Replicas move to match the zones automatically. Zones of one server each change nothing.
 func TestCopiesFollowZones(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 0)
+	s := newFilledStore(t, 0)
 	for _, zones := range []string{"abc", "aab"} {
 		if !s.Router.Layout().Version.IsZero() {
 			t.Error("the layout has changed without a need")
@@ -213,9 +213,10 @@ func TestCopiesFollowZones(t *testing.T) {
 	}
 }
 
-// Zones may give a server other copies, and not more. One that is full is named then, too.
+// Zones may change which replicas a server has without adding any. A full server is reported in that case
+// too.
 func TestFullServerTradesNoCopies(t *testing.T) {
-	s := newSteps(t, func(c *step.Config) { c.Geometry = placement.New(4, 1, 4) })
+	s := newHarness(t, func(c *step.Config) { c.Geometry = placement.New(4, 1, 4) })
 	for n, srv := range s.Servers {
 		srv.Kill()
 		srv.zone = "aabb"[n : n+1]
@@ -228,12 +229,12 @@ func TestFullServerTradesNoCopies(t *testing.T) {
 	}
 }
 
-// A wish that was fulfilled stays so, whoever is away after the router's next start.
+// A completed resize stays complete after a router restart, even if a server is down.
 func TestFulfilledWishIsRemembered(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 0)
-	s.spare()
-	s.fulfil(to(4, 2))
+	s := newFilledStore(t, 0)
+	s.addStandby()
+	s.completeResize(resizeTo(4, 2))
 	s.Router.Kill()
 	s.Servers[1].Kill()
 	must(s.Router.Start())
@@ -243,16 +244,16 @@ func TestFulfilledWishIsRemembered(t *testing.T) {
 	}
 }
 
-// A spare with a volume of another store is refused. The router does not doubt its own for that.
+// A standby with a volume of another store is refused, and the router does not fence itself because of it.
 func TestSpareOfAnotherStore(t *testing.T) {
-	other := newSteps(t, func(c *step.Config) { c.Cluster = kv.ID{0xc2} })
-	foreign := other.spare()
+	other := newHarness(t, func(c *step.Config) { c.Cluster = kv.ID{0xc2} })
+	foreign := other.addStandby()
 	other.Pass(100)
 	foreign.Kill()
 
-	s := stocked(t, 1)
-	s.resize(to(4, 2))
-	srv := s.spare()
+	s := newFilledStore(t, 1)
+	s.resize(resizeTo(4, 2))
+	srv := s.addStandby()
 	srv.Kill()
 	srv.Restore(foreign.Snapshot())
 	must(srv.Start())
@@ -261,29 +262,29 @@ func TestSpareOfAnotherStore(t *testing.T) {
 	}
 }
 
-// A router on an empty volume does not take itself for the right one because a new spare has come.
+// A router on an empty volume does not start a new store just because an empty standby has connected.
 func TestSpareFoundsNothing(t *testing.T) {
-	s := stocked(t, 1)
+	s := newFilledStore(t, 1)
 	s.Router.Kill()
 	s.Router.Lose()
 	for _, srv := range s.Servers {
 		srv.Kill()
 	}
 	must(s.Router.Start())
-	s.spare()
+	s.addStandby()
 	s.Pass(3000)
-	if s.one(command.Set, "k", []byte("v"), command.Args{}); s.answers[s.tag] == "OK" {
+	if s.runCommand(command.Set, "k", []byte("v"), command.Args{}); s.answers[s.tag] == "OK" {
 		t.Error("a write was acknowledged")
 	}
 }
 
-// amidTransactions has clients change two keys in one step, so that there is always a note of them, until
-// done says so.
-func (s *steps) amidTransactions(what string, done func() bool) {
+// amidTransactions keeps changing two keys in one step, so that they always have hints, until done returns
+// true.
+func (s *harness) amidTransactions(description string, done func() bool) {
 	s.t.Helper()
 	for round := 0; !done(); round++ {
 		if round == 30_000 {
-			s.t.Fatalf("%s does not end", what)
+			s.t.Fatalf("%s does not end", description)
 		}
 		s.send(false, fmt.Sprintf("mset a %d b %d", round, round))
 		s.Router.Sync()
@@ -300,14 +301,14 @@ func (s *steps) amidTransactions(what string, done func() bool) {
 	s.Settle()
 	for tag, answer := range s.answers {
 		if answer != "OK" {
-			s.t.Fatalf("%s: request %d is answered %s", what, tag, answer)
+			s.t.Fatalf("%s: request %d is answered %s", description, tag, answer)
 		}
 	}
 }
 
-// Copies move although each sync takes 200 ms, and a client never leaves one key alone.
+// Replicas move although each sync takes 200 ms, and a client writes one key continuously.
 func TestSlowDisksHoldNothingUp(t *testing.T) {
-	s := stocked(t, 0)
+	s := newFilledStore(t, 0)
 	p := kv.HashKey(0, []byte("a")).Partition()
 	n := s.Holders(p)[0]
 	for _, slow := range []struct {
@@ -322,10 +323,10 @@ func TestSlowDisksHoldNothingUp(t *testing.T) {
 				t.Fatalf("%+v does not happen", slow.change)
 			}
 			*slow.disk = true
-			s.one(command.Set, "a", []byte("v"), command.Args{})
+			s.runCommand(command.Set, "a", []byte("v"), command.Args{})
 			s.Router.Move(slow.change)
 			s.Pass(step.TickInterval)
-			if *slow.disk = false; tick%10 == 9 { // one sync, and not those that follow from it
+			if *slow.disk = false; tick%10 == 9 { // one sync, without those that it triggers
 				s.Router.Sync()
 				s.Servers[s.Holders(p)[0]].Sync()
 			}
@@ -334,23 +335,24 @@ func TestSlowDisksHoldNothingUp(t *testing.T) {
 	}
 }
 
-// Keys that transactions never leave alone are healed, and move, like others.
+// Keys under continuous transactions are repaired and moved like any others.
 func TestTransactionsHoldNothingUp(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 0)
+	s := newFilledStore(t, 0)
 	n := s.Holders(kv.HashKey(0, []byte("a")).Partition())[0]
 	s.Servers[n].Kill()
 	s.Servers[n].Wipe()
 	must(s.Servers[n].Start())
 	s.amidTransactions("filling a server", func() bool { c := s.Router.Contact(n); return c.Connected && !c.Dirty })
-	s.resize(to(3, 2, int(n)))
+	s.resize(resizeTo(3, 2, int(n)))
 	s.amidTransactions("taking it out", func() bool { return !s.Router.Moves() })
 }
 
-// Nobody waits for a server that only gives copies up. So nothing may pile up for one that hangs.
+// The router does not wait for a server that only gives up replicas, so requests must not pile up for one
+// that hangs.
 func TestNothingPilesUpForWhoLeaves(t *testing.T) {
 	t.Parallel()
-	s := newSteps(t, func(c *step.Config) { c.Geometry, c.LaneOperations = placement.New(3, 2, 4), 4 })
+	s := newHarness(t, func(c *step.Config) { c.Geometry, c.LaneOperations = placement.New(3, 2, 4), 4 })
 	s.Servers[2].HoldSync = true
 	for p := range kv.Partition(100) {
 		if !s.Router.Move(placement.Change{Partition: p, Server: 2, Leaves: true}) {
@@ -363,18 +365,18 @@ func TestNothingPilesUpForWhoLeaves(t *testing.T) {
 	}
 }
 
-// A server that was taken out is a spare, and no key's home.
+// A removed server is shown as a standby, and is not the home of any key.
 func TestWhoWasTakenOutIsShownSo(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 0)
+	s := newFilledStore(t, 0)
 	key := s.KeyAt("k", 0, 2)
-	s.fulfil(to(2, 2))
+	s.completeResize(resizeTo(2, 2))
 	var body []byte
 	s.Router.OnReply = func(_ step.Reply, b []byte) { body = slices.Clone(b) }
 	s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpWhy, Key: key})
 	s.Settle()
-	if why, err := status.DecodeWhy(body); err != nil || why.Home == 2 {
-		t.Errorf("%+v, %v", why, err)
+	if reason, err := status.DecodeWhy(body); err != nil || reason.Home == 2 {
+		t.Errorf("%+v, %v", reason, err)
 	}
 	s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpServers})
 	s.Settle()
@@ -383,9 +385,10 @@ func TestWhoWasTakenOutIsShownSo(t *testing.T) {
 	}
 }
 
-// Who adopts a store that was resized may give the router today's numbers. He is told the right ones.
+// An operator who adopts a resized store may pass its current geometry. The error names the original one,
+// which is required.
 func TestAdoptionNamesTheFirstNumbers(t *testing.T) {
-	s := stocked(t, 0)
+	s := newFilledStore(t, 0)
 	s.Router.Kill()
 	s.Router.Lose()
 	s.Geometry = placement.New(4, 1, int(s.Geometry.Databases))
@@ -396,16 +399,16 @@ func TestAdoptionNamesTheFirstNumbers(t *testing.T) {
 	}
 }
 
-// A lane is as long as from its oldest request on. While that waits for a disk, moving waits too.
+// A lane's length counts from its oldest request. While that request waits for a disk, moves wait too.
 func TestNothingPilesUpBehindALateRead(t *testing.T) {
 	t.Parallel()
-	s := newSteps(t, func(c *step.Config) { c.Geometry, c.LaneOperations = placement.New(2, 1, 4), 4 })
-	s.one(command.Set, "k", []byte("v"), command.Args{})
+	s := newHarness(t, func(c *step.Config) { c.Geometry, c.LaneOperations = placement.New(2, 1, 4), 4 })
+	s.runCommand(command.Set, "k", []byte("v"), command.Args{})
 	s.Pass(1000)
 	for _, srv := range s.Servers {
 		srv.Disk.ReadMillis = 500
 	}
-	s.one(command.Get, "k", nil, command.Args{})
+	s.runCommand(command.Get, "k", nil, command.Args{})
 	for p := range kv.Partition(100) {
 		s.Router.Move(placement.Change{Partition: p, Server: placement.Server(p % 2), Leaves: true})
 		s.Settle()

@@ -20,50 +20,51 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// TestScenarios runs testdata/*: each file is one world, and what the store promises in it: answers
-// to requests, in the order in which they were asked, states of servers, records. All that happens
-// on the way, frame by frame, is in testdata/trace. Where the protocol changes, the traces do:
+// TestScenarios runs the data-driven scenarios in testdata. Each file describes one world and its expected
+// output, the store's "promises": replies in the order of their requests, server states, and stored
+// records. The frame-by-frame trace of each scenario is in testdata/trace. After a protocol change, update
+// the traces with
 //
 //	go test ./internal/test/sim -run TestScenarios -rewrite
 //
-// That leaves the promises alone, and fails where one is not kept. Those change with
+// That leaves the expected output unchanged, and fails where it differs. To change the expected output, use
 // -rewrite-promises.
 //
 // Commands, each followed by its input lines, if any:
 //
-//	world      a new one, all started but those that are down:
+//	world      create a world, and start the router and all servers except down:
 //	           [servers=3] [duplication=1] [budget=B] [table=B] [cap=B] [sweep=compare]
 //	           [read=one] [down=N] [lane=N] [large=B] [pages=N] [memory=B (maxmemory)] [durability=D] [hot=B]
-//	do         one request a line: set|get|del|incr|append|expire|head|getdel|keys|flush|why …
-//	           (keys KEY lists the partition of that key alone)
-//	send       like do, without letting anything happen afterwards
+//	do         one request per line: set|get|del|incr|append|expire|head|getdel|keys|flush|why …
+//	           (keys KEY lists only the partition of that key)
+//	send       like do, but without settling the world afterwards
 //	router     start [budget=B] [table=B] | stop | kill | hold-sync | release-sync
-//	router     commit STEPS | pause MS | fail [STEPS] | reopen | rot KEY
-//	router     lose (its volume) | snapshot | restore
-//	router     fork (pause it; another takes a copy of its volume) | swap (with the paused one)
-//	router     adopt [GIVEN-UP-NUMBER …]   from the next start on
+//	router     commit STEPS | pause MS | fail [STEPS] | reopen | rot KEY (corrupt its value)
+//	router     lose (wipe its volume) | snapshot | restore
+//	router     fork (pause it; a new router gets a copy of its volume) | swap (with the paused one)
+//	router     adopt [GIVEN-UP-NUMBER …]   applies from the next start
 //	server N   start | stop | sync | kill | wipe | pause | resume | redial (after a refusal)
 //	server N   hold-in | hold-out | hold-large | hold-sync | unplug, or release
-//	server N   tight (room for deletes only) | full (for nothing)
+//	server N   tight (disk space for deletes only) | full (no disk space)
 //	server N   unreadable (its disk fails reads), or readable
 //	server N lose KEY | rot KEY | foreign KEY VALUE | snapshot | restore
-//	server N deaf   frames that it is sent are lost, until it is given a distance (0)
-//	server N far MS   away: what it is sent and what it sends takes that long, from now on
-//	server N lose-large   what hold-large holds leaves and never arrives
-//	server N moves   its link takes and gives a few bytes of large values
+//	server N deaf   drop the frames to it, until "far" resets the link (far 0)
+//	server N far MS   delay the frames to and from it by that long
+//	server N lose-large   the frames held by hold-large are sent and lost
+//	server N moves   its link sends and receives a few bytes of large values
 //	settle     deliver everything that is not held
-//	pass MS    let time go by
-//	wall MS    move the wall clock alone
+//	pass MS    advance the time
+//	wall MS    move only the wall clock
 //	compare    compare all digests now
-//	scrub      run a scrub pass, and report what it has found
-//	drop KEY N have server N's copy of the key's partition leave, and report which servers keep one
-//	state      servers and convergence
-//	stored     what each server's volume holds, one key a line
+//	scrub      run a scrub pass, and report its result
+//	drop KEY N remove server N's replica of the key's partition, and report which servers keep one
+//	state      report the servers' states and convergence
+//	stored     report each server's record of the keys, one key per line
 //
-// language_test.go has the words of each. A key NAME@N is the first of NAME, NAME1, NAME2 … whose
-// home is server N. A value TEXT*N is TEXT, N times.
+// language_test.go defines the syntax. A key NAME@N is the first of NAME, NAME1, NAME2 … whose home is
+// server N. A value TEXT*N is TEXT, repeated N times.
 func TestScenarios(t *testing.T) {
-	rewrite := flag.Lookup("rewrite").Value // datadriven's, which writes the promises
+	rewrite := flag.Lookup("rewrite").Value // datadriven's flag, which rewrites the expected output
 	rewriteTraces := *rewritePromises || rewrite.String() == "true"
 	if err := rewrite.Set(strconv.FormatBool(*rewritePromises)); err != nil {
 		t.Fatal(err)
@@ -87,36 +88,36 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// traces is the folder of what happens in each scenario.
+// traces is the directory of the scenarios' golden traces.
 const traces = "testdata/trace"
 
 type scenario struct {
-	t    *testing.T
-	w    *World
-	asks map[uint64]string
-	tag  uint64
-	told []answer // by the command that runs
-	log  strings.Builder
-	snap map[placement.Server]func()
+	t        *testing.T
+	w        *World
+	requests map[uint64]string
+	tag      uint64
+	replies  []answer // replies during the current command
+	log      strings.Builder
+	snap     map[placement.Server]func()
 
-	volume func(*Router) // restores the router's
+	volume func(*Router) // restores the router's snapshot
 }
 
-// run carries a command out and returns what came of it that is promised.
+// run executes a command, and returns its output.
 func (s *scenario) run(t *testing.T, d *datadriven.TestData) string {
-	s.told = nil
-	result := s.carryOut(t, d)
+	s.replies = nil
+	result := s.execute(t, d)
 	s.log.WriteString(heading(d) + s.w.Trace())
-	promised := answers(s.told) + result
+	promised := formatAnswers(s.replies) + result
 	if promised != d.Expected && !*rewritePromises {
-		d.Fatalf(t, "a promise is not kept.\nPromised:\n%sNow:\n%s"+
-			"If the promise itself is to change: go test ./internal/test/sim -run TestScenarios -rewrite-promises", d.Expected, promised)
+		d.Fatalf(t, "unexpected output.\nWant:\n%sGot:\n%s"+
+			"To change the expected output: go test ./internal/test/sim -run TestScenarios -rewrite-promises", d.Expected, promised)
 	}
 	return promised
 }
 
-func (s *scenario) carryOut(t *testing.T, d *datadriven.TestData) (result string) {
-	requests, err := understand(d.Cmd, d.CmdArgs, d.Input)
+func (s *scenario) execute(t *testing.T, d *datadriven.TestData) (result string) {
+	requests, err := parseCommand(d.Cmd, d.CmdArgs, d.Input)
 	if err != nil {
 		d.Fatalf(t, "%v", err)
 	}
@@ -181,7 +182,7 @@ func (s *scenario) newWorld(d *datadriven.TestData) {
 	d.MaybeScanArgs(s.t, "memory", &memory)
 	d.MaybeScanArgs(s.t, "hot", &hot)
 	d.MaybeScanArgs(s.t, "sweep", &sweep)
-	s.w, s.asks, s.snap = New(servers, duplication), map[uint64]string{}, map[placement.Server]func(){}
+	s.w, s.requests, s.snap = New(servers, duplication), map[uint64]string{}, map[placement.Server]func(){}
 	if budget > 0 {
 		s.w.Config.JournalBudget = int64(budget)
 	}
@@ -267,7 +268,7 @@ func (s *scenario) request(r *request) {
 	}
 	s.tag++
 	in.Tag = s.tag
-	s.asks[s.tag] = r.line
+	s.requests[s.tag] = r.line
 	if in.Op != step.OpList {
 		s.w.Router.Step(in)
 		return
@@ -288,7 +289,7 @@ func (s *scenario) router(args []datadriven.CmdArg) {
 	r := s.w.Router
 	switch args[0].Key {
 	case "start":
-		s.budgets(args[1:])
+		s.setBudgets(args[1:])
 		if err := r.Start(); err != nil {
 			s.t.Fatal(err)
 		}
@@ -341,8 +342,8 @@ func (s *scenario) router(args []datadriven.CmdArg) {
 	s.w.Settle()
 }
 
-// budgets changes those of a router that is about to start.
-func (s *scenario) budgets(args []datadriven.CmdArg) {
+// setBudgets changes the budgets of a router that is about to start.
+func (s *scenario) setBudgets(args []datadriven.CmdArg) {
 	for _, a := range args {
 		switch a.Key {
 		case "table":
@@ -360,7 +361,7 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 		s.t.Fatalf("the world has no server %s", args[0].Key)
 	}
 	srv := s.w.Servers[number(args[0].Key)]
-	if s.serverWith(srv, args[1].Key, args[2:]) {
+	if s.serverCommandWithArgs(srv, args[1].Key, args[2:]) {
 		return
 	}
 	for _, a := range args[1:] {
@@ -400,7 +401,7 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 		case "lose-large":
 			for _, l := range srv.held {
 				srv.in.chunks++
-				srv.router.queue = append(srv.router.queue, step.Input{Kind: step.InLeft, Link: srv.link, Tag: l.ticket()})
+				srv.router.queue = append(srv.router.queue, step.Input{Kind: step.InLeft, Link: srv.link, Tag: l.requestID()})
 			}
 			srv.held, srv.heldOut = nil, nil
 		case "deaf":
@@ -425,8 +426,9 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 	s.w.Settle()
 }
 
-// serverWith carries out a word that has arguments; it stands alone.
-func (s *scenario) serverWith(srv *Server, word string, args []datadriven.CmdArg) bool {
+// serverCommandWithArgs executes a server subcommand that has arguments, and reports whether word is one.
+// Such a subcommand cannot be combined with others.
+func (s *scenario) serverCommandWithArgs(srv *Server, word string, args []datadriven.CmdArg) bool {
 	switch word {
 	case "foreign":
 		s.foreign(srv, args[0].Key, args[1].Key)
@@ -441,7 +443,7 @@ func (s *scenario) serverWith(srv *Server, word string, args []datadriven.CmdArg
 	return true
 }
 
-// foreign puts a record of another router, of an earlier release, into a server's volume.
+// foreign writes a record from another router, of an earlier release, into a server's volume.
 func (s *scenario) foreign(srv *Server, word, value string) {
 	key, v := s.key(word, 0), []byte(value)
 	h := kv.Head{

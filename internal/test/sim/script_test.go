@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-func (s *steps) script(source string, keys []string) step.Statement {
+func (s *harness) script(source string, keys []string) step.Statement {
 	code, text := script.Compile([]byte(source))
 	if text != "" {
 		s.t.Fatal(text)
@@ -22,20 +22,20 @@ func (s *steps) script(source string, keys []string) step.Statement {
 }
 
 func TestScript(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset a 1 b 2")
 	s.want("3", "eval a b : return redis.call('get', KEYS[1]) + redis.call('get', KEYS[2])")
 	s.want("[OK 7 8 [7 8]]", "set a 5", "eval a : return redis.call('incrby', KEYS[1], 2)", "incr a",
 		"eval a : return {7, tonumber(redis.call('get', KEYS[1]))}")
 	s.want("OK", "eval : redis.call('flushdb') return redis.call('set', 'after', 1)")
 	s.want("[nil 1]", "mget a after")
-	s.rest()
+	s.requireIdle()
 }
 
-// TestScriptNeedsMoreKeys runs scripts that do not declare their keys. Each is run again until all
-// its keys are held, and only the last run counts.
+// TestScriptNeedsMoreKeys runs scripts that do not declare their keys. Each is rerun until all its keys are
+// held, and only the last run takes effect.
 func TestScriptNeedsMoreKeys(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset n 10 next n next2 next")
 	s.want("11", "eval : return redis.call('incr', 'n')")
 	s.want("12", "eval : local k = redis.call('get', redis.call('get', 'next2') or '') return redis.call('incr', k or 'wrong')")
@@ -46,23 +46,24 @@ func TestScriptNeedsMoreKeys(t *testing.T) {
 	s.want("c51", "eval : local k = 'c1' for i = 1, 50 do k = redis.call('get', k) or k end return k")
 	s.want("ERR the script asks for other keys each time it runs: declare them all in KEYS",
 		"eval : local k = 'c1' for i = 1, 90 do k = redis.call('get', k) or k end return k")
-	s.rest()
+	s.requireIdle()
 }
 
-// TestScriptPastItsLimit: nothing of the step may stay, also not what other commands have done.
+// TestScriptPastItsLimit checks that the whole step is discarded, including the writes of its other
+// commands.
 func TestScriptPastItsLimit(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "set a 1")
 	text := fmt.Sprintf("ERR the script takes more than %d operations, the limit (--script-operations): nothing was done", script.DefaultLimits.Steps)
 	s.want(text, "incr a", "eval a : redis.call('set', KEYS[1], 2) while true do end")
 	s.want("1", "get a")
-	s.rest()
+	s.requireIdle()
 }
 
-// TestScriptSurvivesACrash: the router dies while a script writes two keys, of which it has declared
-// one. After the crash both are written or none.
+// TestScriptSurvivesACrash kills the router while a script writes two keys, of which it has declared one.
+// After the crash both are written, or neither.
 func TestScriptSurvivesACrash(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset a old b old")
 	for _, synced := range []bool{false, true} {
 		s.Router.HoldSync = true
@@ -73,5 +74,5 @@ func TestScriptSurvivesACrash(t *testing.T) {
 		want := map[bool]string{false: "[old old]", true: "[new new]"}[synced]
 		s.want(want, "mget a b")
 	}
-	s.rest()
+	s.requireIdle()
 }

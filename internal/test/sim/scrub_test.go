@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// scrub carries out the scenario command of that name.
+// scrub executes the scenario command "scrub".
 func (s *scenario) scrub() string {
 	if !s.w.Router.Up() {
 		s.t.Fatal("the router is down")
@@ -34,7 +34,7 @@ func (s *scenario) scrub() string {
 	return fmt.Sprintf("%d values verified, %d repaired, %d not repaired\n", last.Values, last.Repaired, last.Unrepaired)
 }
 
-// drop carries out the scenario command of that name.
+// drop executes the scenario command "drop".
 func (s *scenario) drop(word string, server int64) string {
 	if !s.w.Router.Up() || server >= int64(len(s.w.Servers)) {
 		s.t.Fatal("the router is down, or the world has no such server")
@@ -45,42 +45,42 @@ func (s *scenario) drop(word string, server int64) string {
 	return fmt.Sprintf("copies on servers %v\n", s.w.Holders(p))
 }
 
-func stockedKey(i int) []byte { return fmt.Appendf(nil, "key:%06d", i) }
+func filledKey(i int) []byte { return fmt.Appendf(nil, "key:%06d", i) }
 
-// corrupt flips a bit of a key's value in one of its copies.
-func (s *steps) corrupt(key []byte, copy int) {
+// corrupt flips a bit of a key's value in one of its replicas.
+func (s *harness) corrupt(key []byte, copy int) {
 	s.Servers[s.Holders(kv.HashKey(0, key).Partition())[copy]].store.Rot(0, key)
 }
 
-// passUntil lets time pass until the condition holds, and returns how many milliseconds that took.
-func (s *steps) passUntil(what string, holds func() bool) (millis int) {
+// passUntil advances the time until the condition holds, and returns how many milliseconds that took.
+func (s *harness) passUntil(description string, holds func() bool) (millis int) {
 	s.t.Helper()
 	for ; !holds(); millis += 100 {
 		if s.Pass(100); millis > 120_000 {
-			s.t.Fatalf("timed out waiting until %s; scrub: %+v", what, s.Router.Scrub())
+			s.t.Fatalf("timed out waiting until %s; scrub: %+v", description, s.Router.Scrub())
 		}
 	}
 	return millis
 }
 
-// Whichever copy is dropped, the intact one is read first. A key without an intact copy holds up only its own
-// partition, and only until it is overwritten.
+// Whichever replica is dropped, the intact one is read first. A key without an intact replica blocks only
+// its own partition, and only until it is overwritten.
 func TestLoweringTheDuplicationKeepsIntactValues(t *testing.T) {
 	t.Parallel()
 	const keys = 200
-	s := stocked(t, keys)
+	s := newFilledStore(t, keys)
 	for i := range keys {
-		s.corrupt(stockedKey(i), i%2)
+		s.corrupt(filledKey(i), i%2)
 	}
-	s.corrupt(stockedKey(0), 1)
-	s.resize(to(3, 1))
+	s.corrupt(filledKey(0), 1)
+	s.resize(resizeTo(3, 1))
 	s.passUntil("one copy is left to drop", func() bool { return s.resize(status.Resize{}).Left == 1 })
 	s.Pass(12_000)
 	if now := s.resize(status.Resize{}); now.Left != 1 || !strings.Contains(now.Waits, "corrupt values") {
 		t.Fatalf("with both copies of a key corrupt: %+v", now)
 	}
-	s.one(command.Set, string(stockedKey(0)), make([]byte, 90), command.Args{})
-	s.fulfil(to(3, 1))
+	s.runCommand(command.Set, string(filledKey(0)), make([]byte, 90), command.Args{})
+	s.completeResize(resizeTo(3, 1))
 	if n := s.missingKeys(keys); n > 0 {
 		t.Errorf("%d keys are lost", n)
 	}
@@ -89,11 +89,11 @@ func TestLoweringTheDuplicationKeepsIntactValues(t *testing.T) {
 // A resize that is stopped during a verification drops nothing afterwards.
 func TestStopCancelsTheVerification(t *testing.T) {
 	t.Parallel()
-	s := stocked(t, 3000)
+	s := newFilledStore(t, 3000)
 	for _, srv := range s.Servers {
 		srv.Disk.ReadMillis = 60_000
 	}
-	s.resize(to(3, 1))
+	s.resize(resizeTo(3, 1))
 	s.Pass(1000)
 	before := s.resize(status.Resize{Do: status.ResizeStop})
 	for _, srv := range s.Servers {
@@ -110,8 +110,8 @@ func TestStopCancelsTheVerification(t *testing.T) {
 func TestScheduledScrub(t *testing.T) {
 	t.Parallel()
 	const keys, interval = 500, 30_000
-	s := stocked(t, keys)
-	s.corrupt(stockedKey(7), 1)
+	s := newFilledStore(t, keys)
+	s.corrupt(filledKey(7), 1)
 	restart := func() {
 		s.Router.Kill()
 		must(s.Router.Start())
@@ -135,7 +135,7 @@ func TestScheduledScrub(t *testing.T) {
 		t.Fatalf("the last pass: %+v", last)
 	}
 	for _, srv := range s.Servers {
-		if srv.Rotten(0, stockedKey(7)) {
+		if srv.Rotten(0, filledKey(7)) {
 			t.Errorf("server %d still has the corrupt value", srv.number)
 		}
 	}

@@ -13,99 +13,100 @@ import (
 
 // Server drives a replica as internal/server does, over a volume of internal/test/sim/serverdisk.
 type Server struct {
-	w       *World
-	number  placement.Server
-	volume  serverdisk.Volume
-	store   serverdisk.Store // nil = down
-	opened  int64            // nanoseconds, when it was
-	replica *replica.Replica
-	session *replica.Session
-	link    step.LinkID // 0 = not connected
-	router  *Router     // at the other end of it
-	orphan  bool        // the router's end of the link is gone
-	welcome bool        // the hello was answered
-	stands  bool        // the session did
-	heard   int64       // steady milliseconds when something last arrived
-	refused string
-	leaves  bool  // it is being stopped, and waits for the router to hang up
-	left    int64 // steady milliseconds when it said so
-	dials   struct {
-		at    int64 // the moment of the latest, and how many there were at it
+	w             *World
+	number        placement.Server
+	volume        serverdisk.Volume
+	store         serverdisk.Store // nil while down
+	opened        int64            // when the store was opened, in monotonic nanoseconds
+	replica       *replica.Replica
+	session       *replica.Session
+	link          step.LinkID // 0 while not connected
+	router        *Router     // the other end of the link
+	orphan        bool        // the router's end of the link is closed
+	welcomed      bool        // the router has answered the hello
+	established   bool        // the handshake is complete
+	lastReceived  int64       // when a frame last arrived, in monotonic milliseconds
+	refused       string
+	stopping      bool  // it is shutting down, and waits for the router to close the link
+	stoppingSince int64 // when it sent its goodbye, in monotonic milliseconds
+	dials         struct {
+		at    int64 // time of the latest dial; count is the number of dials at that instant
 		count int
 	}
 	durable replica.LSN
-	synced  int64 // steady milliseconds of the latest sync of an interval
+	synced  int64 // time of the latest periodic sync, in monotonic milliseconds
 	wiped   byte
-	zone    string // at its next start
+	zone    string // takes effect at its next start
 
-	// HoldIn keeps frames of the router from arriving, HoldOut those of the server, HoldSync its
-	// disk from becoming durable. Unplugged keeps it from dialling, Paused from doing anything.
-	// HoldLarge keeps frames that travel in chunks from leaving either side, while others pass
-	// them.
+	// HoldIn holds back frames from the router, HoldOut frames from the server, and HoldSync the syncs of
+	// its disk. Unplugged prevents dialing, and Paused all activity. HoldLarge holds back chunked frames on
+	// both sides, while other frames overtake them.
 	HoldIn, HoldOut, HoldSync, HoldLarge, Unplugged, Paused bool
-	// Disk is what is wrong with its disk. An error ends the server, as it does the program.
+	// Disk holds the faults of its disk. A disk error stops the server, as it does the real process.
 	Disk serverdisk.Faults
 
-	in, out pipe
-	late    []late  // requests that wait for values from the disk
-	held    []large // frames that HoldLarge keeps from leaving the router
-	heldOut []large // and the server
-	answers replica.Answers
-	inputs  []step.Input
-	buf     []byte
+	in, out  pipe
+	deferred []deferredRead // requests that wait for values from the disk
+	held     []largeFrame   // large frames that are not yet sent by the router
+	heldOut  []largeFrame   // large frames that are not yet sent by the server
+	answers  replica.Answers
+	inputs   []step.Input
+	buf      []byte
 }
 
 func newServer(w *World, n placement.Server) *Server {
 	return &Server{w: w, number: n, volume: serverdisk.NewModel(kv.ID{0x50, byte(n)})}
 }
 
-// Start boots the server on its volume.
+// Start starts the server on its volume.
 func (s *Server) Start() error {
 	st, err := s.volume.Open(&s.Disk)
 	if err != nil {
 		return err
 	}
-	s.store, s.opened, s.durable = forgetful{st, s}, s.w.now.Mono, st.LSN()
+	s.store, s.opened, s.durable = gcObserver{st, s}, s.w.now.Mono, st.LSN()
 	s.replica = replica.New(replica.Config{Number: s.number, Zone: s.zone}, s.store)
 	return s.replica.Check()
 }
 
-// forgetful calls the world's hook with what its server is about to forget.
-type forgetful struct {
+// gcObserver wraps a store, and calls World.OnForget with each record that is about to be garbage
+// collected.
+type gcObserver struct {
 	serverdisk.Store
 	s *Server
 }
 
-func (f forgetful) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
-	if told := f.s.w.OnForget; told != nil {
+func (f gcObserver) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN, error) {
+	if onForget := f.s.w.OnForget; onForget != nil {
 		page, _, _ := f.Scan(p, kv.Cursor{Hash: p.First()}, nil, math.MaxInt)
 		var e wire.Entry
 		for rest, ok := wire.NextEntry(page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
-			if past.Has(e.Head) {
-				told(f.s.number, &e)
+			if horizon.Has(e.Head) {
+				onForget(f.s.number, &e)
 			}
 		}
 	}
-	return f.Store.Forget(p, past)
+	return f.Store.Forget(p, horizon)
 }
 
-// Kill ends the server as kill -9 with a power loss does.
+// Kill stops the server as kill -9 with a power loss does.
 func (s *Server) Kill() { s.KillTorn(0) }
 
-// Stop ends the server in order, once the router has hung up.
+// Stop shuts the server down gracefully. If it is connected, it first waits for the router to close the
+// link.
 func (s *Server) Stop() {
-	if s.link == 0 || !s.stands || s.orphan {
+	if s.link == 0 || !s.established || s.orphan {
 		s.HangUp()
-		s.off()
+		s.closeStore()
 		return
 	}
-	s.leaves, s.left = true, s.w.now.Mono/1e6
+	s.stopping, s.stoppingSince = true, s.w.now.Mono/1e6
 	s.out.push(s.w.now.Mono/1e6, s.session.AppendGoodbye(nil))
 }
 
-// off closes the volume of a server that has no link: all that it holds is durable.
-func (s *Server) off() {
-	s.leaves = false
+// closeStore syncs and closes the store of a server that has no link.
+func (s *Server) closeStore() {
+	s.stopping = false
 	if s.store == nil {
 		return
 	}
@@ -117,9 +118,9 @@ func (s *Server) off() {
 	}
 }
 
-// KillTorn ends the server when some of what it had not synced has reached the disk: n of 4 parts.
+// KillTorn stops the server after n fourths of its unsynced writes have reached the disk.
 func (s *Server) KillTorn(n int) {
-	s.leaves = false
+	s.stopping = false
 	s.HangUp()
 	if s.store != nil {
 		s.store.Crash(n)
@@ -127,17 +128,17 @@ func (s *Server) KillTorn(n int) {
 	}
 }
 
-// Vanish ends the server as a power loss of its machine does: the router is not told. Of what it
-// had not synced, n of 4 parts have reached the disk.
+// Vanish stops the server as a power loss of its machine does: the router is not notified. n fourths of its
+// unsynced writes reach the disk.
 func (s *Server) Vanish(n int) {
 	if s.link != 0 && !s.orphan && s.router.core != nil {
-		s.router.ghosts = append(s.router.ghosts, s.link)
+		s.router.halfOpenLinks = append(s.router.halfOpenLinks, s.link)
 	}
-	s.drop()
+	s.resetLink()
 	s.KillTorn(n)
 }
 
-// fail ends the server for an error of its disk.
+// fail stops the server because of a disk error.
 func (s *Server) fail(err error) {
 	s.w.Printf("server %d ends: %v", s.number, err)
 	if s.w.OnDiskError != nil {

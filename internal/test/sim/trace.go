@@ -9,8 +9,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// sawFrames traces what a server tells, and calls the hooks.
-func (w *World) sawFrames(n placement.Server, frames [][]byte) {
+// observeFrames traces the frames that a server sends, and calls the hooks.
+func (w *World) observeFrames(n placement.Server, frames [][]byte) {
 	if !w.Quiet {
 		w.traceFrames("%d → router", n, frames)
 	}
@@ -33,15 +33,15 @@ func (w *World) sawFrames(n placement.Server, frames [][]byte) {
 	}
 }
 
-func (w *World) traceFrames(way string, n placement.Server, frames [][]byte) {
+func (w *World) traceFrames(direction string, n placement.Server, frames [][]byte) {
 	for _, b := range frames {
 		var f wire.Frame
 		if err := wire.Decode(b, &f); err != nil {
-			w.Printf(way+": %v", n, err)
+			w.Printf(direction+": %v", n, err)
 			continue
 		}
-		if s := w.frame(&f); s != "" {
-			w.Printf("  "+way+": %s", n, s)
+		if s := w.formatFrame(&f); s != "" {
+			w.Printf("  "+direction+": %s", n, s)
 		}
 	}
 }
@@ -54,9 +54,9 @@ var frameNames = map[wire.Type]string{
 
 var outcomeNames = []string{"applied", "equal", "newer", "flushed", "", "failed", "no room"}
 
-// frame shows a frame; heartbeats, probes, digests and listings, which come in crowds, show as
-// nothing.
-func (w *World) frame(f *wire.Frame) string {
+// formatFrame formats a frame for the trace. It returns "" for heartbeats, probes, digests and listings,
+// which are too frequent.
+func (w *World) formatFrame(f *wire.Frame) string {
 	name := frameNames[f.Type]
 	switch f.Type {
 	case wire.Hello, wire.Welcome, wire.Ready:
@@ -64,7 +64,7 @@ func (w *World) frame(f *wire.Frame) string {
 	case wire.Refuse:
 		return fmt.Sprintf("refuse: %s", f.Value)
 	case wire.Apply:
-		return fmt.Sprintf("apply %s %s %s%s", f.Key, w.Head(f.Head), short(f.Value), relaxed(f))
+		return fmt.Sprintf("apply %s %s %s%s", f.Key, w.Head(f.Head), formatValue(f.Value), relaxed(f))
 	case wire.ApplyReply:
 		more := ""
 		if f.Count > 0 {
@@ -74,21 +74,21 @@ func (w *World) frame(f *wire.Frame) string {
 	case wire.Read:
 		return fmt.Sprintf("read %s %s", f.Key, []string{wire.ReadHead: "head", wire.ReadFull: "full", wire.ReadSmall: "full"}[f.Code])
 	case wire.ReadReply:
-		return fmt.Sprintf("record %s %s", w.Head(f.Head), short(f.Value))
+		return fmt.Sprintf("record %s %s", w.Head(f.Head), formatValue(f.Value))
 	case wire.Fill:
-		return "a page:" + w.page(f.Value) + relaxed(f)
+		return "a page:" + w.formatPage(f.Value) + relaxed(f)
 	case wire.FillReply:
 		return []string{wire.FillPart: "has a part of the page", wire.FillWhole: "has the page"}[f.Code] + relaxed(f)
 	case wire.FlushReply:
 		return name
 	case wire.Flush:
-		return fmt.Sprintf("flush db %d below %s", f.DB, w.version(f.Version))
+		return fmt.Sprintf("flush db %d below %s", f.DB, w.formatVersion(f.Version))
 	}
 	return name
 }
 
-// page shows the records of a Fill.
-func (w *World) page(b []byte) (list string) {
+// formatPage formats the records of a Fill.
+func (w *World) formatPage(b []byte) (list string) {
 	var e wire.Entry
 	for _, rest, _, ok := wire.NextRecord(b, &e); ok; _, rest, _, ok = wire.NextRecord(rest, &e) {
 		list += fmt.Sprintf(" %s %s", e.Key, w.Head(e.Head))
@@ -103,15 +103,15 @@ func relaxed(f *wire.Frame) string {
 	return ""
 }
 
-// short shows a value, or how long it is.
-func short(b []byte) string {
+// formatValue quotes a value, or abbreviates a long one.
+func formatValue(b []byte) string {
 	if len(b) > 100 {
 		return fmt.Sprintf("%.3q… of %d bytes", b, len(b))
 	}
 	return fmt.Sprintf("%q", b)
 }
 
-// eventNames are the words of a trace. "Paid by early correction" also stands for a note that has
+// eventNames are the names of events in a trace. "Paid by early correction" also covers a hint that has
 // ended because the sweep wrote the record.
 var eventNames = map[step.EventKind]string{
 	step.EventServerReady: "ready", step.EventServerAway: "away", step.EventServerInSync: "in sync",
@@ -122,12 +122,12 @@ var eventNames = map[step.EventKind]string{
 	step.EventServerFull: "no room for new records", step.EventServerHasRoom: "has room again",
 }
 
-func (w *World) event(ev step.Event) {
+func (w *World) traceEvent(ev step.Event) {
 	switch ev.Kind {
 	case step.EventBuffered:
 		w.Printf("* buffered")
 	case step.EventLost:
-		w.Printf("* lost %s", w.version(ev.Version))
+		w.Printf("* lost %s", w.formatVersion(ev.Version))
 	case step.EventFenced:
 		w.Printf("* unfit, by server %d: %s", ev.Server, sessions.Fenced(ev.N))
 	case step.EventRottenRow:

@@ -1,2 +1,3 @@
-// Package crashfs owns what a loss of power leaves of a file system in memory.
+// Package crashfs simulates power loss on an in-memory file system: unsynced data is dropped, torn, or
+// partly written.
 package crashfs

@@ -2,11 +2,11 @@ package crashfs
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-// TwoStepReuse reuses files in two steps: MemFS's own call takes its lock against clones twice, and
-// waits for ever if a clone is made in between.
+// TwoStepReuse implements ReuseForWrite as a rename and an open. MemFS's own method takes its clone lock
+// twice, and deadlocks if a clone starts in between.
 type TwoStepReuse struct{ *vfs.MemFS }
 
-// ReuseForWrite is that of vfs.FS.
+// ReuseForWrite implements vfs.FS.
 func (t TwoStepReuse) ReuseForWrite(old, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if err := t.Rename(old, to); err != nil {
 		return nil, err

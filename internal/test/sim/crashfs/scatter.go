@@ -7,31 +7,31 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// sector is what a disk writes whole, in bytes.
+// sector is the unit that a disk writes atomically, in bytes.
 const sector = 512
 
-// Scatter makes what a loss of power left of the logs in a folder if the system was writing them:
-// of what was not synced about so many fourths of the sectors are there, in no order.
+// Scatter returns the file system after a power loss during out-of-order writeback of the logs in dir.
+// About the given number of fourths of the unsynced sectors survive, chosen at random.
 func Scatter(mem *vfs.MemFS, dir string, fourths int, rng *rand.Rand) *vfs.MemFS {
-	left := Synced(mem)
-	names, err := left.List(dir)
-	if err != nil { // not even the folder
-		return left
+	survived := Synced(mem)
+	names, err := survived.List(dir)
+	if err != nil { // not even the directory was synced
+		return survived
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		name = left.PathJoin(dir, name)
+		name = survived.PathJoin(dir, name)
 		if _, err := mem.Stat(name); err != nil || !IsLog(name) {
 			continue
 		}
-		was, is := Content(left, name), Content(mem, name)
+		was, is := Content(survived, name), Content(mem, name)
 		mixed := append(was, make([]byte, max(0, len(is)-len(was)))...)
 		for at := 0; at < len(is); at += sector {
 			if rng.IntN(4) < fourths {
 				copy(mixed[at:], is[at:min(at+sector, len(is))])
 			}
 		}
-		must(Replace(left, dir, name, mixed))
+		must(Replace(survived, dir, name, mixed))
 	}
-	return left
+	return survived
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// Tear is what a loss of power leaves of a store in dir, if it comes in the middle of a write to
-// the newest log. Of what was written since the last sync, so many fourths are there; behind them
-// is what the file had before. push writes to the file what the process still holds.
+// Tear returns the file system after a power loss in the middle of a write to the newest log in dir. The
+// given number of fourths of the bytes written since the last sync survive, followed by the file's previous
+// content. push must write the data that the process still buffers.
 func Tear(mem *vfs.MemFS, dir string, fourths int, push func()) *vfs.MemFS {
-	left := Synced(mem)
+	survived := Synced(mem)
 	push()
-	name := newest(left, dir, "*.log")
+	name := newestFile(survived, dir, "*.log")
 	if name == "" {
-		return left
+		return survived
 	}
-	was, is := Content(left, name), Content(mem, name)
+	was, is := Content(survived, name), Content(mem, name)
 	from := 0
 	for from < len(was) && from < len(is) && was[from] == is[from] {
 		from++
@@ -31,23 +31,23 @@ func Tear(mem *vfs.MemFS, dir string, fourths int, push func()) *vfs.MemFS {
 	if at < len(was) {
 		torn = append(torn, was[at:]...)
 	}
-	must(Replace(left, dir, name, torn))
-	return left
+	must(Replace(survived, dir, name, torn))
+	return survived
 }
 
-// Synced is what a loss of power leaves: nothing but what was synced.
+// Synced returns a clone of the file system that has only the synced data.
 func Synced(mem *vfs.MemFS) *vfs.MemFS { return mem.CrashClone(vfs.CrashCloneCfg{}) }
 
-// IsLog reports whether a file is a log of Pebble.
+// IsLog reports whether a file is a Pebble write-ahead log or a value log segment.
 func IsLog(path string) bool { return strings.HasSuffix(path, ".log") }
 
-// newest is the file of a kind in a folder that was begun last, or "". The names of files begin
-// with their numbers, all of one length.
-func newest(fs vfs.FS, dir, kind string) (newest string) {
+// newestFile returns the latest file in dir that matches the pattern, or "". File names start with sequence
+// numbers of equal length.
+func newestFile(fs vfs.FS, dir, pattern string) (newest string) {
 	names, err := fs.List(dir)
 	must(err)
 	for _, name := range names {
-		ok, err := path.Match(kind, name)
+		ok, err := path.Match(pattern, name)
 		must(err)
 		if file := fs.PathJoin(dir, name); ok && file > newest {
 			newest = file
@@ -56,7 +56,7 @@ func newest(fs vfs.FS, dir, kind string) (newest string) {
 	return newest
 }
 
-// Content is that of a file.
+// Content returns the content of a file.
 func Content(fs vfs.FS, name string) []byte {
 	f, err := fs.Open(name)
 	must(err)
@@ -65,7 +65,7 @@ func Content(fs vfs.FS, name string) []byte {
 	return b
 }
 
-// Replace gives a file of a folder another content, durably.
+// Replace durably replaces the content of a file in dir.
 func Replace(fs vfs.FS, dir, name string, content []byte) error {
 	f, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -78,7 +78,7 @@ func Replace(fs vfs.FS, dir, name string, content []byte) error {
 	return hostfs.SyncDir(fs, dir)
 }
 
-// must: a file system in memory does what it is asked.
+// must panics on an error, which an in-memory file system never returns.
 func must(err error) {
 	if err != nil {
 		panic(err)

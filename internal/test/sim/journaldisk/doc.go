@@ -1,6 +1,6 @@
-// Package journaldisk owns the disk of a simulated router's journal.
+// Package journaldisk implements the journal disk of a simulated router, with fault injection.
 //
-// It is a simple model of rows. Or it is the real journal, on a file system that forgets or tears
-// what was not synced, with the model beside it. Then whatever the journal reports, and whatever it
-// brings back after a crash, must be what the model says (twin.go).
+// A disk is either a simple in-memory model of rows, or the real journal on a file system that drops or
+// tears unsynced data in a crash. The real journal runs side by side with the model: every report, and the
+// rows recovered after a crash, must match the model's (model_check.go).
 package journaldisk

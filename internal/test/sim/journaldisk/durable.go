@@ -13,58 +13,59 @@ import (
 )
 
 const (
-	// dir is the folder of every durable volume, on a file system of its own.
+	// dir is the directory of every durable volume. Each has a file system of its own.
 	dir = "volume"
-	// turnBytes is after how many bytes in its memtable the journal is closed and opened again: far
-	// below the 256 KiB of Pebble's first one, so that Pebble turns no log by itself; it would do
-	// so a little earlier or later each time, since its skip lists are random. Nor does it survive
-	// that it fails while it turns a log.
-	turnBytes = 64 << 10
+	// rotateBytes is the memtable size at which the journal is closed and reopened. It is far below the 256
+	// KiB of Pebble's first memtable, so that Pebble never rotates its log by itself. It would do so at a
+	// slightly different point in each run, since its skip lists are random. Pebble also does not survive a
+	// disk error during a log rotation.
+	rotateBytes = 64 << 10
 )
 
-// Durables are the durable volumes of a world, and what they have been through.
+// Durables creates and tracks the durable volumes of a world, and counts the rare events that they have
+// gone through.
 type Durables struct {
 	Geometry placement.Geometry
-	Cut      int // the power went while steps were on their way, and a part of them was there
+	Cut      int // a power loss kept only some of the steps in flight
 	Torn     int // a log ended in the middle of a step
-	Reopened int // a failed journal was opened again
-	Cached   int // and had steps that only the system's memory had shown
-	Full     int // its disk was full
-	Spent    int // it had failed so often that the process was replaced
+	Reopened int // a failed journal was reopened
+	Cached   int // and recovered steps that were only in the page cache
+	Full     int // a reopen failed on a full disk
+	Spent    int // the journal had failed so often that the process was replaced
 
-	Ways uint32 // of the failures that come: which is the first
+	Ways uint32 // selects the next entry of failureModes
 	open map[*durable]bool
 }
 
-// New is an empty volume with a real journal.
+// New returns an empty volume with a real journal.
 func (d *Durables) New() Volume {
-	return &durable{all: d, fs: vfs.NewCrashableMem(), twin: newModel()}
+	return &durable{all: d, fs: vfs.NewCrashableMem(), model: newModel()}
 }
 
-// Close ends the journals that are open.
+// Close closes all open journals.
 func (d *Durables) Close() {
 	for v := range d.open {
-		v.end()
+		v.closeJournal()
 	}
 }
 
-// durable is a volume of the real journal, and the model's twin of it.
+// durable is a volume of the real journal, together with a model that mirrors it.
 type durable struct {
 	all     *Durables
 	fs      *vfs.MemFS
-	twin    *model
+	model   *model
 	disk    *disk
-	journal *journal.Journal // nil = no router runs on it
+	journal *journal.Journal // nil while no router runs on it
 	inbox   *inbox
 	written int // bytes since the journal was opened
 
-	failed bool
-	full   bool   // because its disk is
-	under  []Step // by then perhaps on the disk
-	sure   bool   // certainly, as far as the system's memory shows
+	failed      bool
+	full        bool   // the failure was a full disk
+	inDoubt     []Step // in flight at the failure, and possibly on the disk
+	inPageCache bool   // those steps are in the page cache, so a reopen must find them
 }
 
-// Open opens the journal, or the one that failed again.
+// Open opens the journal, or reopens it after a failure.
 func (v *durable) Open() (uint64, error) {
 	open := v.open
 	if v.failed {
@@ -77,22 +78,22 @@ func (v *durable) Open() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	want, _ := v.twin.Open() // never fails
-	equal("the epoch", epoch, want)
+	want, _ := v.model.Open() // never fails
+	assertEqual("the epoch", epoch, want)
 	return epoch, nil
 }
 
 func (v *durable) open() (err error) {
 	v.disk = newDisk(v.fs)
-	return v.opened(v.openOn(v.disk))
+	return v.setJournal(v.openOn(v.disk))
 }
 
 func (v *durable) openOn(d *disk) (*journal.Journal, error) {
 	return journal.Open(dir, journal.Options{Geometry: v.all.Geometry, FS: d, MemTable: 1})
 }
 
-// opened takes a journal that was opened.
-func (v *durable) opened(j *journal.Journal, err error) error {
+// setJournal takes ownership of a journal that was just opened.
+func (v *durable) setJournal(j *journal.Journal, err error) error {
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,8 @@ func (v *durable) opened(j *journal.Journal, err error) error {
 	return nil
 }
 
-// reopen opens a journal again that failed. If its disk is full it can't be, and is then.
+// reopen reopens a failed journal. On a full disk it first checks that reopening fails, and then frees the
+// space.
 func (v *durable) reopen() error {
 	old := v.journal
 	if v.full {
@@ -113,50 +115,50 @@ func (v *durable) reopen() error {
 		}
 		v.all.Full++
 	}
-	v.disk.set(faults{})
+	v.disk.setFaults(faults{})
 	j, err := old.Reopen()
 	for ; errors.Is(err, journal.ErrHangs); j, err = old.Reopen() {
-		runtime.Gosched() // what Pebble does beside it is about to return
+		runtime.Gosched() // Pebble's background work is about to return
 	}
 	if errors.Is(err, journal.ErrSpent) {
 		v.all.Spent++
-		_ = old.Close() // with what it failed
+		_ = old.Close() // returns the error with which it failed
 		j, err = v.openOn(v.disk)
 	}
 	old.Dismantle()
 	v.failed, v.full = false, false
 	v.all.Reopened++
-	return v.opened(j, err)
+	return v.setJournal(j, err)
 }
 
-// Load compares the rows with those of the model beside it. First the model is told which of the
-// steps under way at a failure of the journal are on the disk.
+// Load compares the rows with the model's. It first updates the model with those steps, of the ones in
+// flight at a journal failure, that reached the disk.
 func (v *durable) Load(row func(key, value []byte) error) error {
-	found := load(v.journal)
-	if n := v.takeOver(found, v.under); v.sure && n < len(v.under) {
-		panic(fmt.Sprintf("rowdisk: %d of %d steps are there that were written", n, len(v.under)))
-	} else if v.sure {
+	found := loadRows(v.journal)
+	if n := v.reconcileModel(found, v.inDoubt); v.inPageCache && n < len(v.inDoubt) {
+		panic(fmt.Sprintf("rowdisk: %d of %d steps are there that were written", n, len(v.inDoubt)))
+	} else if v.inPageCache {
 		v.all.Cached++
 	}
-	v.under, v.sure = nil, false
+	v.inDoubt, v.inPageCache = nil, false
 	err := v.journal.Load(row)
 	v.journal.Start(v.inbox.report)
 	return err
 }
 
-// turn closes the journal and opens it again once much was written, so that what comes goes to a
-// new log.
-func (v *durable) turn() {
-	if v.written < turnBytes {
+// rotateLog closes and reopens the journal once rotateBytes are written, so that later steps go to a new
+// log.
+func (v *durable) rotateLog() {
+	if v.written < rotateBytes {
 		return
 	}
 	must(v.journal.Close())
 	must(v.open())
-	v.takeOver(load(v.journal), nil)
+	v.reconcileModel(loadRows(v.journal), nil)
 	v.journal.Start(v.inbox.report)
 }
 
-// Stop has the journal write the steps while it is closed.
+// Stop enqueues the steps and closes the journal, which must write them first.
 func (v *durable) Stop(steps []Step) {
 	if v.failed {
 		v.Cut(nil, 0)
@@ -165,28 +167,28 @@ func (v *durable) Stop(steps []Step) {
 	for i := range steps {
 		v.enqueue(&steps[i])
 	}
-	v.end()
+	v.closeJournal()
 	v.fs = crashfs.Synced(v.fs)
-	v.compare(steps, v.inbox.take())
+	v.compareWithModel(steps, v.inbox.drain())
 }
 
-// Cut tears the newest log.
+// CutPower tears the newest log.
 func (v *durable) Cut(steps []Step, fourths int) {
 	if v.journal == nil {
 		return
 	}
-	steps = apart(steps)
-	if v.failed || len(steps) == 0 || fourths == 0 || sum(steps, cost) > turnBytes && fourths < 4 {
+	steps = separateRecords(steps)
+	if v.failed || len(steps) == 0 || fourths == 0 || sum(steps, memtableSize) > rotateBytes && fourths < 4 {
 		left := crashfs.Synced(v.fs)
-		v.end()
-		v.fs, v.under, v.sure = left, nil, false
+		v.closeJournal()
+		v.fs, v.inDoubt, v.inPageCache = left, nil, false
 		return
 	}
-	v.turn()
+	v.rotateLog()
 	left := crashfs.Tear(v.fs, dir, fourths, func() { v.send(steps); v.inbox.await(steps) })
-	v.end()
+	v.closeJournal()
 	v.fs = left
-	n := v.takeOver(v.probe(), steps)
+	n := v.reconcileModel(v.recoveredRows(), steps)
 	if fourths < 4 {
 		v.all.Torn++
 	}
@@ -195,18 +197,18 @@ func (v *durable) Cut(steps []Step, fourths int) {
 	}
 }
 
-// probe is the rows that the disk would bring back.
-func (v *durable) probe() map[string][]byte {
+// recoveredRows returns the rows that a journal would recover from the disk.
+func (v *durable) recoveredRows() map[string][]byte {
 	j, err := v.openOn(newDisk(crashfs.Synced(v.fs)))
 	if err != nil {
 		panic(fmt.Sprintf("rowdisk: what the crash left can't be opened: %v", err))
 	}
 	defer func() { must(j.Close()) }()
-	return load(j)
+	return loadRows(j)
 }
 
-// end closes the journal, whatever state it is in.
-func (v *durable) end() {
+// closeJournal closes the journal in any state.
+func (v *durable) closeJournal() {
 	if v.journal == nil {
 		return
 	}
@@ -220,20 +222,21 @@ func (v *durable) end() {
 	delete(v.all.open, v)
 }
 
-// Snapshot copies the disk as a loss of power would leave it.
+// Snapshot copies the disk as a power loss would leave it.
 func (v *durable) Snapshot() Volume {
-	return &durable{all: v.all, fs: crashfs.Synced(v.fs), twin: v.twin.clone()}
+	return &durable{all: v.all, fs: crashfs.Synced(v.fs), model: v.model.clone()}
 }
 
 func (v *durable) Empty() Volume { return v.all.New() }
 
-func (v *durable) Keys() []string                { return v.twin.Keys() }
-func (v *durable) Row(key string) ([]byte, bool) { return v.twin.Row(key) }
+func (v *durable) Keys() []string                { return v.model.Keys() }
+func (v *durable) Row(key string) ([]byte, bool) { return v.model.Row(key) }
 
-// Rot writes the row anew: a bit that flips in a file of Pebble may damage more than one.
+// CorruptRow overwrites the row with a bit flipped. Flipping a bit in a Pebble file could damage several
+// rows.
 func (v *durable) Rot(key string) {
 	if v.journal == nil || v.failed {
 		return
 	}
-	v.Commit([]Step{{Ops: []Op{{Key: key, Value: flipped(v.twin.rows[key])}}, Reads: []Read{{Token: marker, Key: key}}}})
+	v.Commit([]Step{{Ops: []Op{{Key: key, Value: flipBit(v.model.rows[key])}}, Reads: []Read{{Token: marker, Key: key}}}})
 }

@@ -1,43 +1,44 @@
 package journaldisk
 
-// way is how a disk fails.
-type way uint8
+// failureMode is a way in which a disk fails.
+type failureMode uint8
 
 const (
-	cached way = iota // a sync fails, and what was written is in the system's memory only
-	lies              // and it is on the disk
-	full              // there is no room for all that is written
+	failInPageCache failureMode = iota // a sync fails, and the data is only in the page cache
+	failAfterSync                      // a sync fails, but the data is on the disk
+	failDiskFull                       // the disk has no space for all the data
 )
 
-// ways is the order in which disks fail. One is full too where nothing is on its way.
-var ways = [...]way{cached, lies, cached, full}
+// failureModes is the order in which the modes are used. With no steps in flight, the mode is always
+// failDiskFull.
+var failureModes = [...]failureMode{failInPageCache, failAfterSync, failInPageCache, failDiskFull}
 
-// Fail has the journal's disk fail, in another way each time.
+// Fail makes the journal's disk fail, in the next of the failureModes.
 func (v *durable) Fail(steps []Step) {
-	v.turn()
-	how := ways[v.all.Ways%4]
+	v.rotateLog()
+	how := failureModes[v.all.Ways%4]
 	v.all.Ways++
-	if steps = apart(steps); sum(steps, cost) > turnBytes { // it would turn the log in the midst of them
+	if steps = separateRecords(steps); sum(steps, memtableSize) > rotateBytes { // the log would rotate in the middle of the steps
 		v.Commit(steps)
-		v.turn()
+		v.rotateLog()
 		steps = nil
 	}
-	f := faults{syncFails: how == cached, syncLies: how == lies, full: how == full}
+	f := faults{syncFails: how == failInPageCache, syncLies: how == failAfterSync, full: how == failDiskFull}
 	if len(steps) == 0 {
-		how, f = full, faults{full: true}
-		steps = []Step{{Seq: 1, Ops: []Op{{Delete: true, Key: nowhere}}}}
-	} else if how == full {
-		f.room = sum(steps, size) * int(v.all.Ways>>2%4) / 4
+		how, f = failDiskFull, faults{full: true}
+		steps = []Step{{Seq: 1, Ops: []Op{{Delete: true, Key: absentKey}}}}
+	} else if how == failDiskFull {
+		f.freeBytes = sum(steps, logSize) * int(v.all.Ways>>2%4) / 4
 	}
-	v.disk.set(f)
+	v.disk.setFaults(f)
 	v.send(steps)
 	v.inbox.awaitFailure()
-	v.failed, v.full, v.sure, v.under = true, how == full, how == cached, steps
-	if how == lies {
-		v.twin.Commit(steps)
-		v.under = nil
+	v.failed, v.full, v.inPageCache, v.inDoubt = true, how == failDiskFull, how == failInPageCache, steps
+	if how == failAfterSync {
+		v.model.Commit(steps)
+		v.inDoubt = nil
 	}
 }
 
-// nowhere is the key of a row that is never there.
-const nowhere = "\xff"
+// absentKey is the key of a row that never exists.
+const absentKey = "\xff"

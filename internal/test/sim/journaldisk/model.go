@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// model is a volume that does what a journal is to do.
+// model is an in-memory volume that specifies the journal's behavior.
 type model struct {
 	rows  map[string][]byte
 	epoch uint64
 }
 
-// NewModel is an empty volume of the model.
+// NewModel returns an empty volume of the in-memory model.
 func NewModel() Volume { return newModel() }
 
 func newModel() *model { return &model{rows: map[string][]byte{}} }
@@ -33,7 +33,7 @@ func (m *model) Load(row func(key, value []byte) error) error {
 
 func (m *model) Commit(steps []Step) (answers []Answer) {
 	for i := range steps {
-		m.keep(&steps[i])
+		m.applyStep(&steps[i])
 		for _, r := range steps[i].Reads {
 			v, found := m.rows[r.Key]
 			answers = append(answers, Answer{r.Token, found, v})
@@ -46,11 +46,11 @@ func (m *model) Stop(steps []Step) { m.Commit(steps) }
 
 func (m *model) Cut(steps []Step, fourths int) { m.Commit(steps[:len(steps)*fourths/4]) }
 
-// Fail has the steps reach the disk nevertheless.
+// Fail keeps the steps despite the failure.
 func (m *model) Fail(steps []Step) { m.Commit(steps) }
 
-// keep makes a step durable.
-func (m *model) keep(s *Step) {
+// applyStep makes a step durable.
+func (m *model) applyStep(s *Step) {
 	for i := range s.Ops {
 		switch op := &s.Ops[i]; {
 		case op.End != "":
@@ -76,10 +76,10 @@ func (m *model) Row(key string) ([]byte, bool) {
 	return v, ok
 }
 
-func (m *model) Rot(key string) { m.rows[key] = flipped(m.rows[key]) }
+func (m *model) Rot(key string) { m.rows[key] = flipBit(m.rows[key]) }
 
-// flipped is a value with a bit of it flipped.
-func flipped(v []byte) []byte {
+// flipBit returns a copy of a value with one bit flipped.
+func flipBit(v []byte) []byte {
 	v = bytes.Clone(v)
 	v[0] ^= 1
 	return v

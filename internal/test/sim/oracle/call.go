@@ -10,63 +10,62 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// MaxClients bounds the clients of a history.
+// MaxClients is the maximum number of clients in a history.
 const MaxClients = 8
 
 // AllKeys is the Key of a call that concerns every key of its database.
 const AllKeys = -1
 
-// Call is one request and its answer. Times of the clock by which records expire bound when it took
-// effect.
+// Call is one request and its reply. Low and High bound the expiry clock at the time it took effect.
 type Call struct {
 	Client    int
-	Key       int // its number in the history, or AllKeys
+	Key       int // the key's index in the history, or AllKeys
 	In        step.Input
-	Began     int64 // in the order of all requests and answers
+	Began     int64 // logical time, which orders all requests and replies
 	Ended     int64
-	Low, High int64 // expiry time when it was asked and answered, Unix milliseconds
+	Low, High int64 // expiry time at the request and at the reply, in Unix milliseconds
 
-	// Least and Most are what the wall clock was ahead of expiry time while the call may have taken
-	// effect, in milliseconds. A moment that the client names (PXAT) is one of the wall clock.
+	// MinSkew and MaxSkew bound how far the wall clock was ahead of expiry time while the call may have
+	// taken effect, in milliseconds. An absolute time from the client (PXAT) refers to the wall clock.
 	Least, Most int64
 
-	At   int64 // steady milliseconds when it was asked
-	Lost int64 // in the order of all requests and answers, when its router died with it; 0 = that did not happen
-	Mark int   // the simulator's own
+	At   int64 // time of the request, in monotonic milliseconds
+	Lost int64 // logical time at which its router died with the call pending; 0 if it did not
+	Mark int   // reserved for the simulator
 
-	Ahead  int // calls of its key under way when it was asked
-	Before int // calls of its key asked by then, itself too
-	Linked int // sessions that the servers of its key had had by then; 0 = one had none at that moment
+	Ahead  int // calls on its key that were in flight at the request
+	Before int // calls on its key sent by then, including this one
+	Linked int // sessions that its key's servers had had by then; 0 if one of them was disconnected
 
-	Repeats bool // it writes what the key may have held before; what others write is unique
+	Repeats bool // it writes a value that the key may have had before; all other written values are unique
 
-	Match string // what a DELIFEQ compares with; In.Value is what a call writes
+	Match string // the value that a DELIFEQ compares with; In.Value is the value that a call writes
 
-	Unknown bool       // nobody knows what became of it
-	Nothing bool       // certainly nothing was done
-	Fault   fault.Kind // why nothing was done
+	Unknown bool       // the outcome is unknown
+	Nothing bool       // the call certainly had no effect
+	Fault   fault.Kind // why it had no effect
 	Code    step.ReplyCode
 	Text    string // of an error
 	Value   string
 	N       int64
 
-	said   bool   // by a listing
-	text   string // what it writes or appends
-	unread bool   // no answer shows it
-	// The call takes effect as the turn-th of its lane: writes whose outcome is known in the order
-	// in which their client sent them, those of unknown outcome that are interchangeable in any one
-	// order. Reads wait for their client's.
+	fromListing bool   // the call is a listing's statement about one key; see ListingEntry
+	text        string // the value that it writes or appends
+	unread      bool   // no reply shows that value
+	// The call takes effect as the turn-th of its lane. Writes with a known outcome keep the order in which
+	// their client sent them. Interchangeable writes with an unknown outcome are put in one arbitrary
+	// order. Reads wait for their client's earlier writes.
 	lane, turn int
 }
 
-// reads reports whether the call changes nothing and is answered with what is there. A HEAD is so
-// without the value, and with when that ends: N, 0 = never. Who asked it finds out which value it
-// is, and makes a ReplyValue of the answer; where nobody can tell, it stays a ReplyHead.
-func (c *Call) reads() bool {
-	return c.In.Cmd == command.Get || c.In.Cmd == command.GetRange || c.In.Cmd == Head && !c.said
+// isRead reports whether the call changes nothing and returns the key's state. A HEAD returns the expiry
+// (N; 0 means never) without the value. The caller works out the value, and changes the reply to
+// command.Bulk; if it cannot, the reply stays HeadCode.
+func (c *Call) isRead() bool {
+	return c.In.Cmd == command.Get || c.In.Cmd == command.GetRange || c.In.Cmd == Head && !c.fromListing
 }
 
-// Asked is the request as the router gets it.
+// Request returns the request as the router receives it.
 func (c *Call) Asked() step.Input {
 	in := c.In
 	if in.Cmd == command.DelIfEQ {
@@ -75,10 +74,10 @@ func (c *Call) Asked() step.Input {
 	return in
 }
 
-// Pending reports whether an answer may still come.
+// Pending reports whether a reply may still arrive.
 func (c *Call) Pending() bool { return c.Ended == math.MaxInt64 && !c.Unknown && !c.Nothing }
 
-// Name is what the call asks for.
+// Name returns the name of the call's command.
 func (c *Call) Name() string {
 	switch c.In.Op {
 	case step.OpFlush:
@@ -91,14 +90,14 @@ func (c *Call) Name() string {
 
 var flagNames = []string{"NX", "XX", "GT", "LT", "GET", "KEEPTTL", "PX", "PXAT", "PERSIST"}
 
-// String shows the call with its answer.
+// String formats the call with its reply.
 func (c *Call) String() string {
 	s := fmt.Sprintf("client %d: %s %s", c.Client, c.Name(), c.In.Key)
 	if len(c.In.Value) > 0 {
-		s += " " + short(string(c.In.Value))
+		s += " " + abbreviate(string(c.In.Value))
 	}
 	if c.Match != "" {
-		s += " " + short(c.Match)
+		s += " " + abbreviate(c.Match)
 	}
 	for i, name := range flagNames {
 		if c.In.Flags>>i&1 == 1 {
@@ -116,10 +115,10 @@ func (c *Call) String() string {
 	case c.Pending():
 		return s
 	}
-	return fmt.Sprintf("%s → %s [%d-%d]", s, c.answer(), c.Began, c.Ended)
+	return fmt.Sprintf("%s → %s [%d-%d]", s, c.formatReply(), c.Began, c.Ended)
 }
 
-func (c *Call) answer() string {
+func (c *Call) formatReply() string {
 	switch c.Code {
 	case command.OK:
 		return "OK"
@@ -129,16 +128,16 @@ func (c *Call) answer() string {
 		return fmt.Sprintf("something until %d", c.N)
 	case command.Bulk:
 		if c.In.Cmd == Head && c.N != 0 {
-			return fmt.Sprintf("%s until %d", short(c.Value), c.N)
+			return fmt.Sprintf("%s until %d", abbreviate(c.Value), c.N)
 		}
-		return short(c.Value)
+		return abbreviate(c.Value)
 	case command.Error:
 		return c.Text
 	}
 	return fmt.Sprint(c.N)
 }
 
-func short(s string) string {
+func abbreviate(s string) string {
 	s = strings.ReplaceAll(s, "~", "")
 	if len(s) > 60 {
 		s = s[:28] + "…" + s[len(s)-28:]

@@ -8,30 +8,33 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// cell is the state of one key: live until a moment between low and high (0 = for ever).
+// cell is the model of one key. If it is live, it expires at some time between low and high (0 means
+// never).
 type cell struct {
 	live      bool
 	value     string
 	low, high int64
 }
 
-// apply runs a call on the state. Where its outcome is unknown, the state becomes the widest it may
-// be.
+// apply runs a call on the state, and returns whether the reply is consistent with it, and the next state.
+// For an unknown outcome, the next state has the widest possible expiry interval.
 func (s cell) apply(c *Call, maxValue int) (bool, cell) {
 	in := &c.In
 	written := cell{live: true, value: c.text}
 	switch {
-	case in.Cmd == command.IncrBy: // N is no expiry
+	case in.Cmd == command.IncrBy: // N is not an expiry
 	case in.Flags&command.PX != 0:
 		written.low, written.high = c.Low+in.N, math.MaxInt64
 		if c.High != math.MaxInt64 {
 			written.high = c.High + in.N
 		}
 	case in.Flags&command.PXAT != 0 && in.N-c.Least <= c.Low:
-		written = cell{} // it is over before it begins
+		written = cell{} // already expired when written
 	case in.Flags&command.PXAT != 0:
 		written.low, written.high = in.N-c.Most, in.N-c.Least
-		if written.low <= c.High { // it may have been over when it took effect: it stays so, though a restart may set expiry time back a little
+		// It may have been expired when it took effect. It then stays expired, although a restart may set
+		// expiry time back a little.
+		if written.low <= c.High {
 			written.low = 1
 		}
 	case in.Flags&command.KeepTTL != 0 && s.live:
@@ -42,13 +45,13 @@ func (s cell) apply(c *Call, maxValue int) (bool, cell) {
 	}
 	switch in.Cmd {
 	case command.Get, command.GetRange:
-		return s.read(c, s.found(c))
+		return s.read(c, s.observedLive(c))
 	case Head:
 		return s.head(c)
 	case command.GetDel:
 		return s.read(c, cell{})
 	case command.Del:
-		return c.Unknown || c.N == 1 && s.mayLive(c) || c.N == 0 && s.mayNot(c), cell{}
+		return c.Unknown || c.N == 1 && s.mayBeLive(c) || c.N == 0 && s.mayBeAbsent(c), cell{}
 	case command.DelIfEQ:
 		return s.delIf(c)
 	case command.Set:
@@ -63,37 +66,37 @@ func (s cell) apply(c *Call, maxValue int) (bool, cell) {
 	panic("oracle: no model of the operation")
 }
 
-// mayLive and mayNot tell what the call could have found.
-func (s cell) mayLive(c *Call) bool { return s.live && (s.low == 0 || c.Low < s.high) }
-func (s cell) mayNot(c *Call) bool  { return !s.live || s.low != 0 && c.High >= s.low }
+// mayBeLive and mayBeAbsent report whether the call could have found the key live, or absent or expired.
+func (s cell) mayBeLive(c *Call) bool   { return s.live && (s.low == 0 || c.Low < s.high) }
+func (s cell) mayBeAbsent(c *Call) bool { return !s.live || s.low != 0 && c.High >= s.low }
 
-// found is the state once the call has seen it alive.
-func (s cell) found(c *Call) cell {
+// observedLive returns the state after the call has seen the key live.
+func (s cell) observedLive(c *Call) cell {
 	if s.low != 0 {
 		s.low = max(s.low, c.Low+1)
 	}
 	return s
 }
 
-// read judges an answer that tells the old value; then is the state after one was found.
+// read checks a reply that returns the old value. then is the next state if a value was found.
 func (s cell) read(c *Call, then cell) (bool, cell) {
 	switch {
 	case c.Unknown:
 		return true, then
 	case c.Code == command.Bulk:
-		return s.mayLive(c) && c.Value == s.value, then
+		return s.mayBeLive(c) && c.Value == s.value, then
 	}
-	return c.Code == command.Nil && s.mayNot(c), cell{}
+	return c.Code == command.Nil && s.mayBeAbsent(c), cell{}
 }
 
-// head judges an answer that tells what is there and when it ends; then that is known.
+// head checks a reply that returns the key's existence and expiry. Afterwards the expiry is known exactly.
 func (s cell) head(c *Call) (bool, cell) {
 	switch {
-	case c.said:
-		return s.says(c), s
+	case c.fromListing:
+		return s.matchesListing(c), s
 	case c.Code != command.Bulk && c.Code != HeadCode:
-		return s.read(c, s.found(c))
-	case !s.mayLive(c) || c.Code == command.Bulk && c.Value != s.value:
+		return s.read(c, s.observedLive(c))
+	case !s.mayBeLive(c) || c.Code == command.Bulk && c.Value != s.value:
 		return false, s
 	case s.low == 0 || c.N == 0:
 		return s.low == c.N, s
@@ -108,7 +111,7 @@ func (s cell) delIf(c *Call) (bool, cell) {
 	if !s.live || s.value != c.Match {
 		return c.Unknown || c.N == 0, s
 	}
-	return c.Unknown || c.N == 1 && s.mayLive(c) || c.N == 0 && s.mayNot(c), cell{}
+	return c.Unknown || c.N == 1 && s.mayBeLive(c) || c.N == 0 && s.mayBeAbsent(c), cell{}
 }
 
 func (s cell) set(c *Call, written cell) (bool, cell) {
@@ -136,12 +139,12 @@ func (s cell) expire(c *Call, written cell) (bool, cell) {
 		}
 		return true, written
 	case c.N == 1:
-		return s.mayLive(c), written
+		return s.mayBeLive(c), written
 	}
-	return s.mayNot(c), cell{}
+	return s.mayBeAbsent(c), cell{}
 }
 
-// append and incr keep the expiry. They are asked of keys without one only.
+// append and incr keep the expiry. They are only used on keys without one.
 func (s cell) append(c *Call, maxValue int) (bool, cell) {
 	if len(s.value)+len(c.text) > maxValue {
 		return c.Unknown || c.Text == command.ErrTooLong, s

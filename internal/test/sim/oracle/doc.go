@@ -1,15 +1,14 @@
-// Package oracle owns the verdict on what clients were told.
+// Package oracle implements the simulator's linearizability checker for the replies that clients received.
 //
-// It has a model of its own for each command that it judges on single keys (cell.go). The models
-// use the names, options and error texts of internal/command, but do not run its functions: a
-// mistake there would otherwise be in the verdict too. They know nothing of versions, copies or
-// repairs.
+// It has its own model of each single-key command that it checks (cell.go). The models use the names,
+// options and error texts of internal/command, but do not run its functions: a bug there would otherwise be
+// in the checker too. They know nothing of versions, replicas or repairs.
 //
-// The answers about a key must be those of one register. The search for an order is the oracle's own
-// (judge.go); a test cross-checks it with porcupine. Writes that a client pipelined must take effect in their
-// order, and its reads must show the writes that it sent before.
+// The replies for a key must be those of a single register. The oracle has its own search for a
+// linearization (search.go); porcupine is used only in a test, to cross-check that search. Writes that a
+// client pipelined must take effect in their order, and its reads must see the writes that it sent before.
 //
-// All other commands, transactions and scripts are judged together (joint.go): there the store's
-// functions tell what a command does, and the question is whether each took effect whole, in some
-// order, and stayed.
+// All other commands, transactions and scripts are checked together (multi_key.go). There the store's own
+// functions define the effect of a command, and the check is that each took effect atomically, in some
+// order, and was not lost.
 package oracle

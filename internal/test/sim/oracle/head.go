@@ -7,18 +7,18 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Headed is what Head answers: enough to find out which value the key has.
+// HeadReply is the reply to Head. It is enough to identify the key's value.
 type Headed struct {
 	kv.Head
-	Until int64  // when it ends by the wall clock, Unix milliseconds; 0 = never
+	Until int64  // expiry by the wall clock, in Unix milliseconds; 0: never
 	Left  int64  // milliseconds until then
-	Value []byte // if it was written in the same round; else nil, and Head is that of the copies
+	Value []byte // set if written in the same round; otherwise nil, and Head comes from the replicas
 }
 
-// HeadCode is the answer of Head while nobody has found out which value it is.
+// HeadCode is the kind of a reply to Head whose value is not identified.
 const HeadCode command.Kind = 63
 
-// Head is a command of the simulator's own, which asks for no more than EXISTS, TTL and STRLEN do.
+// Head is a simulator-only command that reads only a key's metadata, as EXISTS, TTL and STRLEN do.
 var Head = &command.Command{Name: "head", Needs: command.Head, Run: func(r *command.Record, _ *command.Args, e *command.Env) command.Reply {
 	if !r.Live {
 		return command.Reply{Kind: command.Nil}
@@ -33,7 +33,7 @@ var Head = &command.Command{Name: "head", Needs: command.Head, Run: func(r *comm
 	return command.Reply{Kind: HeadCode, Hits: 1, Bytes: append(b, written...)}
 }}
 
-// DecodeHead reads the answer.
+// DecodeHead decodes a reply to Head.
 func DecodeHead(b []byte) Headed {
 	h := Headed{Head: kv.DecodeHead(b)}
 	b = b[kv.HeadSize:]

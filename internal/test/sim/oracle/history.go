@@ -11,83 +11,86 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// History is all that was asked and answered.
+// History is the list of all requests and replies of a run.
 type History struct {
 	Calls    []*Call
-	MaxValue int // bytes, past which an APPEND is answered as too long
+	MaxValue int // length in bytes beyond which an APPEND fails
 
-	shown []byte // by the answers about the key that is judged
+	observed []byte // the values in the replies for the key being checked
 }
 
-// doubt is how many of the calls of unknown outcome are taken into account: those that perhaps
-// never happened make a history hard to judge, and most histories can do without them.
-type doubt uint8
+// unknownLevel selects which calls with an unknown outcome are included in a search. Calls that may never
+// have happened make a history hard to check, and most histories are linearizable without them.
+type unknownLevel uint8
 
 const (
-	onlySeen  doubt = iota // whose value an answer shows
-	valueless              // and those that write no value, such as DEL
-	all
+	unknownObserved  unknownLevel = iota // those whose value appears in a reply
+	unknownValueless                     // also those that write no value, such as DEL
+	unknownAll
 )
 
-// ErrTooHard is the verdict on a history that could not be judged.
+// ErrTooHard is returned for a history on which the search exceeds its budget.
 var ErrTooHard = errors.New("the history is too hard to judge")
 
-// Fresh demands that the key's history is that of one register, and that listings fit it. db is the
-// key's database.
+// CheckLinearizable returns an error unless the key's history is that of a single register, and the
+// listings are consistent with it. db is the key's database.
 func (h *History) Fresh(key int, db kv.DB) error {
-	err := h.register(key, db)
+	err := h.checkRegister(key, db)
 	if err == nil {
 		return nil
 	}
 	rest, listings := h.withoutListings(key)
-	if len(listings) == 0 || rest.register(key, db) != nil {
+	if len(listings) == 0 || rest.checkRegister(key, db) != nil {
 		return err
 	}
-	for _, l := range listings { // a listing does not settle what it shows: each is judged by what came before its answer
-		if rest.asOf(l).register(key, db) != nil {
+	// A listing does not make the writes that it shows durable, so each is checked only against the calls
+	// before its reply.
+	for _, l := range listings {
+		if rest.asOf(l).checkRegister(key, db) != nil {
 			return fmt.Errorf("a listing says what it may not: %s", l)
 		}
 	}
 	return nil
 }
 
-// register demands that the key's history is that of one register, of which listings are reads.
-func (h *History) register(key int, db kv.DB) error {
+// checkRegister returns an error unless the key's history is that of a single register. Listings count as
+// reads.
+func (h *History) checkRegister(key int, db kv.DB) error {
 	verdict, n := tooHard, 0
-	h.gather(key)
-	for d := onlySeen; d <= all; d++ {
-		calls := h.about(key, db, d)
+	h.collectObserved(key)
+	for d := unknownObserved; d <= unknownAll; d++ {
+		calls := h.callsOnKey(key, db, d)
 		n = len(calls)
-		if verdict = judge(calls, h.MaxValue); verdict == fits {
+		if verdict = linearize(calls, h.MaxValue); verdict == linearizable {
 			return nil
 		}
 	}
-	if verdict == contradicts {
+	if verdict == notLinearizable {
 		return errors.New("what was answered about the key can't be one register")
 	}
 	return fmt.Errorf("%w: %d calls", ErrTooHard, n)
 }
 
-// about is the calls that concern a key, in the order in which they began, each with its turn.
-func (h *History) about(key int, db kv.DB, d doubt) (calls []*Call) {
+// callsOnKey returns the calls that affect a key, sorted by their start, and assigns their lanes and turns.
+func (h *History) callsOnKey(key int, db kv.DB, d unknownLevel) (calls []*Call) {
 	var turns [lanes]int
 	doubts := false
 	for _, c := range h.Calls {
 		mine := c.Key == key || c.Key == AllKeys && c.In.DB == db
-		if !mine || c.Nothing || c.In.Op == step.OpList || c.Unknown && (c.reads() || !h.counts(c, d)) {
+		if !mine || c.Nothing || c.In.Op == step.OpList || c.Unknown && (c.isRead() || !h.includes(c, d)) {
 			continue
 		}
 		c.lane, c.text = c.pickLane(), string(c.In.Value)
 		doubts = doubts || c.Unknown
 		calls = append(calls, c)
 	}
-	sized, kinds := h.sized(calls), []alike(nil)
+	sized, kinds := h.lengthMatters(calls), []writeClass(nil)
 	for _, c := range calls {
-		if c.unread = doubts && h.unread(c); c.unread && c.Unknown {
+		if c.unread = doubts && h.isUnobserved(c); c.unread && c.Unknown {
 			c.lane = c.laneOfUnread(sized, &kinds)
 		}
 		c.turn = turns[c.lane] + 1
-		if !c.reads() {
+		if !c.isRead() {
 			turns[c.lane]++
 		}
 	}
@@ -95,26 +98,26 @@ func (h *History) about(key int, db kv.DB, d doubt) (calls []*Call) {
 	return calls
 }
 
-// Lanes 0 … MaxClients-1 are the clients'.
+// A lane is a sequence of calls with a fixed order. Lanes 0 … MaxClients-1 belong to the clients.
 const (
 	noLane = MaxClients + iota
 	laneRemove
-	laneCounts                             // INCR by 1, 2, 3
-	laneExpire = laneCounts + 3            // one each of expires
-	laneUnread = laneExpire + len(expires) // a kind each
+	laneCounts                                // INCR by 1, 2, 3
+	laneExpire = laneCounts + 3               // one for each of commonTTLs
+	laneUnread = laneExpire + len(commonTTLs) // one for each writeClass
 	lanes      = laneUnread + 16
 )
 
-// expires are the times, in milliseconds, that many commands give a key: those that give it the
-// same are interchangeable.
-var expires = [...]int64{30, 300, 3000}
+// commonTTLs are the TTLs that the workload often sets, in milliseconds. Calls that set the same one are
+// interchangeable.
+var commonTTLs = [...]int64{30, 300, 3000}
 
-// pickLane gives the order in which the call stands. Removals of unknown outcome are all the same,
-// and so are increments of one size; of two such expiries the earlier may end at any time at which
-// the later may.
+// pickLane returns the call's lane. Removals with an unknown outcome are interchangeable, and so are
+// increments of the same size. Of two such PEXPIREs with the same TTL, the earlier may expire at any time
+// at which the later may.
 func (c *Call) pickLane() int {
 	switch in := &c.In; {
-	case c.Key == AllKeys && !c.Unknown || c.listed():
+	case c.Key == AllKeys && !c.Unknown || c.isListing():
 		return noLane
 	case !c.Unknown:
 		return c.Client
@@ -123,37 +126,37 @@ func (c *Call) pickLane() int {
 	case in.Cmd == command.IncrBy && in.N >= 1 && in.N <= 3:
 		return laneCounts + int(in.N) - 1
 	case in.Cmd == command.PExpire:
-		if i := slices.Index(expires[:], in.N); i >= 0 {
+		if i := slices.Index(commonTTLs[:], in.N); i >= 0 {
 			return laneExpire + i
 		}
 	}
 	return noLane
 }
 
-// counts reports whether a call of unknown outcome is taken into account.
-func (h *History) counts(c *Call, d doubt) bool {
-	if d == all || c.In.Cmd == command.IncrBy {
+// includes reports whether a call with an unknown outcome is included at this level.
+func (h *History) includes(c *Call, d unknownLevel) bool {
+	if d == unknownAll || c.In.Cmd == command.IncrBy {
 		return true
 	}
 	if len(c.In.Value) == 0 {
-		return d >= valueless
+		return d >= unknownValueless
 	}
-	return h.seen(c)
+	return h.isObserved(c)
 }
 
-// seen reports whether an answer shows the value that the call wrote.
-func (h *History) seen(c *Call) bool { return bytes.Contains(h.shown, c.In.Value) }
+// isObserved reports whether a reply shows the value that the call wrote.
+func (h *History) isObserved(c *Call) bool { return bytes.Contains(h.observed, c.In.Value) }
 
-// gather collects what the answers about a key show. That of a DELIFEQ depends on the value which it
-// names.
-func (h *History) gather(key int) {
-	h.shown = h.shown[:0]
+// collectObserved collects the values that the replies for a key show. The reply to a DELIFEQ depends on
+// the value that it names, so that counts too.
+func (h *History) collectObserved(key int) {
+	h.observed = h.observed[:0]
 	for _, c := range h.Calls {
 		if c.Key == key && c.Value != "" {
-			h.shown = append(append(h.shown, c.Value...), 0)
+			h.observed = append(append(h.observed, c.Value...), 0)
 		}
 		if c.Key == key && c.Match != "" {
-			h.shown = append(append(h.shown, c.Match...), 0)
+			h.observed = append(append(h.observed, c.Match...), 0)
 		}
 	}
 }

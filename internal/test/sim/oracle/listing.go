@@ -8,16 +8,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Says is what a listing says of a key that falls into its page: that it was there at some moment
-// of the call, or that it was not.
+// ListingEntry returns a call that represents a listing's statement about one key in its page: the key
+// existed at some moment during the listing, or it did not.
 //
-// A key that was there through the whole call must be listed. One that was not there through the
-// whole call must not be. Of any other key nothing is demanded. Two keys may be shown as of
-// different moments.
+// A key that existed throughout the call must be listed, and one that was absent throughout must not be.
+// Any other key may be listed or not. Two keys may be shown as of different moments.
 func (c *Call) Says(key int, db kv.DB, name []byte, there bool) *Call {
 	said := &Call{
 		Client: c.Client, Key: key, In: step.Input{Cmd: Head, DB: db, Key: name}, Began: c.Began, Ended: c.Ended,
-		Low: c.Low, High: c.High, Code: command.Int, said: true,
+		Low: c.Low, High: c.High, Code: command.Int, fromListing: true,
 	}
 	if there {
 		said.N = 1
@@ -25,24 +24,25 @@ func (c *Call) Says(key int, db kv.DB, name []byte, there bool) *Call {
 	return said
 }
 
-// listed reports whether the call is what a listing says of a key. It may take effect whenever it
+// isListing reports whether the call is a listing's statement about a key. It may take effect whenever it
 // is true, and changes nothing.
-func (c *Call) listed() bool { return c.said }
+func (c *Call) isListing() bool { return c.fromListing }
 
-// says reports whether the listing may say so of the key in this state.
-func (s cell) says(c *Call) bool {
+// matchesListing reports whether the listing's statement about the key is possible in this state.
+func (s cell) matchesListing(c *Call) bool {
 	if c.N == 1 {
-		return s.mayLive(c)
+		return s.mayBeLive(c)
 	}
-	return s.mayNot(c)
+	return s.mayBeAbsent(c)
 }
 
-// withoutListings is the history without what listings say, and what they say of a key.
+// withoutListings returns the history without any listings, and separately the listings' statements about
+// one key.
 func (h *History) withoutListings(key int) (rest *History, listings []*Call) {
 	rest = &History{MaxValue: h.MaxValue}
 	for _, c := range h.Calls {
 		switch {
-		case !c.listed():
+		case !c.isListing():
 			rest.Calls = append(rest.Calls, c)
 		case c.Key == key:
 			listings = append(listings, c)
@@ -51,8 +51,8 @@ func (h *History) withoutListings(key int) (rest *History, listings []*Call) {
 	return rest, listings
 }
 
-// asOf is the history up to the answer of a listing, and what that says: what was under way then
-// has an unknown outcome.
+// asOf returns the history up to a listing's reply, with that listing. Calls that were in flight at that
+// time get an unknown outcome.
 func (h *History) asOf(listing *Call) *History {
 	then := &History{MaxValue: h.MaxValue, Calls: []*Call{listing}}
 	for _, c := range h.Calls {

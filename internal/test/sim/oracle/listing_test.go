@@ -7,8 +7,8 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// TestListing: a listing must show what was there throughout, must not show what was not, and may
-// do either in between.
+// TestListing checks that a listing must show a key that existed throughout, must not show one that was
+// absent throughout, and may do either otherwise.
 func TestListing(t *testing.T) {
 	call := func(op *command.Command, began, ended int64) *Call {
 		c := &Call{Began: began, Ended: ended, Code: command.OK, Low: 100, High: 200}
@@ -51,9 +51,8 @@ func TestListing(t *testing.T) {
 	}
 }
 
-// TestListingSettlesNothing: what a listing shows of a write that nobody knows the outcome of may
-// be gone again; what it shows of one that was answered may not, nor may what it shows have been
-// deleted.
+// TestListingDoesNotCommitWrites checks that a listed write with an unknown outcome may disappear again. An
+// acknowledged write may not, and no write may be listed before it was sent.
 func TestListingSettlesNothing(t *testing.T) {
 	set := &Call{Began: 1, Ended: math.MaxInt64, Unknown: true}
 	set.In.Cmd, set.In.Value = command.Set, []byte("v")

@@ -17,88 +17,89 @@ import (
 )
 
 var (
-	histories = flag.Uint64("histories", 12_000, "how many random histories TestTwin compares")
-	stream    = flag.Uint64("stream", 1, "of which random stream")
+	histories = flag.Uint64("histories", 12_000, "how many random histories TestAgainstPorcupine compares")
+	stream    = flag.Uint64("stream", 1, "the random stream of those histories")
 )
 
-// TestTwin compares judge with porcupine on small histories, right ones and wrong ones. What
-// porcupine accepts only because nobody told it that the expiry clock never steps back, judge may
-// accept or not.
+// TestAgainstPorcupine compares linearize with porcupine on small histories, both valid and invalid. If
+// porcupine accepts a history only when its model lets the expiry clock step back, linearize may accept it
+// or not.
 func TestTwin(t *testing.T) {
 	verdicts := map[verdict]int{}
 	for seed := range *histories {
-		rng, does := rand.New(rand.NewPCG(seed, *stream)), usages
+		rng, does := rand.New(rand.NewPCG(seed, *stream)), commandMixes
 		if seed%3 == 2 {
-			does = headed
+			does = headMixes
 		}
-		h := random(rng, does)
-		h.gather(0)
-		calls := h.about(0, 0, all)
-		got := judge(calls, h.MaxValue)
-		most := twin(calls, h.MaxValue, false)
-		least := most
-		if got != asVerdict(most) {
-			least = twin(calls, h.MaxValue, true)
+		h := randomHistory(rng, does)
+		h.collectObserved(0)
+		calls := h.callsOnKey(0, 0, unknownAll)
+		got := linearize(calls, h.MaxValue)
+		lenient := checkWithPorcupine(calls, h.MaxValue, false)
+		strict := lenient
+		if got != asVerdict(lenient) {
+			strict = checkWithPorcupine(calls, h.MaxValue, true)
 		}
-		if got != asVerdict(most) && got != asVerdict(least) {
+		if got != asVerdict(lenient) && got != asVerdict(strict) {
 			for _, c := range calls {
 				t.Log(c)
 			}
-			t.Fatalf("seed %d: judged %d, porcupine %v", seed, got, most)
+			t.Fatalf("seed %d: verdict %d, porcupine %v", seed, got, lenient)
 		}
-		if by := orders[seed%uint64(len(orders))]; judgeBy([]order{by}, calls, h.MaxValue) != got {
-			t.Fatalf("seed %d: judged otherwise than %d by order %+v", seed, got, by)
+		if by := orders[seed%uint64(len(orders))]; linearizeWith([]order{by}, calls, h.MaxValue) != got {
+			t.Fatalf("seed %d: the verdict is not %d with order %+v", seed, got, by)
 		}
-		for d := range all { // what is left out may be what makes it fit, but nothing fits that does not with all
-			if got := judge(h.about(0, 0, d), h.MaxValue); got == fits && !most {
-				t.Fatalf("seed %d: fits in doubt %d, but not with all", seed, d)
+		// Omitting calls may make a valid history fail, but must not make an invalid one pass.
+		for d := range unknownAll {
+			if got := linearize(h.callsOnKey(0, 0, d), h.MaxValue); got == linearizable && !lenient {
+				t.Fatalf("seed %d: linearizable at level %d, but not with all calls", seed, d)
 			}
 		}
 		verdicts[got]++
 	}
-	if few := int(*histories / 24); verdicts[fits] < few || verdicts[contradicts] < few {
+	if few := int(*histories / 24); verdicts[linearizable] < few || verdicts[notLinearizable] < few {
 		t.Errorf("one-sided histories prove little: %v", verdicts)
 	}
 }
 
 func asVerdict(ok bool) verdict {
 	if ok {
-		return fits
+		return linearizable
 	}
-	return contradicts
+	return notLinearizable
 }
 
-// TestSteadyClock: a value whose time one call found to be over is not within it for a later one.
-// Porcupine accepts these histories unless it knows of the clock.
+// TestMonotonicClock checks that a value that one call found expired is not live for a later call.
+// Porcupine accepts these histories unless its model includes the clock.
 func TestSteadyClock(t *testing.T) {
 	for _, seeds := range [][2]uint64{{39808, 77}, {24253, 78}, {101004, 78}} {
-		h := random(rand.New(rand.NewPCG(seeds[0], seeds[1])), usages)
-		h.gather(0)
-		calls := h.about(0, 0, all)
-		if !twin(calls, h.MaxValue, false) {
+		h := randomHistory(rand.New(rand.NewPCG(seeds[0], seeds[1])), commandMixes)
+		h.collectObserved(0)
+		calls := h.callsOnKey(0, 0, unknownAll)
+		if !checkWithPorcupine(calls, h.MaxValue, false) {
 			t.Errorf("seeds %d: it is not the clock that these contradict", seeds)
 		}
-		if got := judge(calls, h.MaxValue); got != contradicts || twin(calls, h.MaxValue, true) {
-			t.Errorf("seeds %d: judged %d", seeds, got)
+		if got := linearize(calls, h.MaxValue); got != notLinearizable || checkWithPorcupine(calls, h.MaxValue, true) {
+			t.Errorf("seeds %d: verdict %d", seeds, got)
 		}
 	}
 }
 
-// turned is a state with the calls of each client that have taken effect. Of what is
-// interchangeable it knows nothing.
-type turned struct {
+// porcupineState is a key's state, with the number of each client's calls that have taken effect. It does
+// not use the lanes of interchangeable calls.
+type porcupineState struct {
 	cell
 	turns [noLane]int
-	clock int64 // the expiry clock is not before this any more
+	clock int64 // lower bound of the expiry clock
 }
 
-// step runs a call on the state, if it is its turn, and the expiry clock need not step back for it.
-func (s turned) step(c *Call, maxValue int) (bool, turned) {
+// step runs a call on the state, if it is the call's turn and the expiry clock need not step back for it.
+func (s porcupineState) step(c *Call, maxValue int) (bool, porcupineState) {
 	switch {
 	case s.clock > c.High:
 		return false, s
 	case c.lane >= noLane:
-	case c.reads():
+	case c.isRead():
 		if s.turns[c.lane] < c.turn-1 {
 			return false, s
 		}
@@ -115,23 +116,23 @@ func (s turned) step(c *Call, maxValue int) (bool, turned) {
 	return ok && s.clock <= c.High, s
 }
 
-// foundNothing reports whether the answer says that the key was absent, or expired.
+// foundNothing reports whether the reply says that the key was absent or expired.
 func (c *Call) foundNothing() bool {
 	counts := c.In.Cmd == command.Del || c.In.Cmd == command.PExpire
 	return !c.Unknown && (c.Code == command.Nil || counts && c.N == 0)
 }
 
-// twin is porcupine's verdict; with steady, it knows that the expiry clock never steps back.
-func twin(calls []*Call, maxValue int, steady bool) bool {
+// checkWithPorcupine returns porcupine's verdict. If monotonic is set, the expiry clock never steps back.
+func checkWithPorcupine(calls []*Call, maxValue int, monotonic bool) bool {
 	var ops []porcupine.Operation
 	for i, c := range calls {
 		ops = append(ops, porcupine.Operation{ClientId: i, Input: c, Output: c, Call: c.Began, Return: c.Ended})
 	}
 	return porcupine.CheckOperations(porcupine.Model{
-		Init: func() any { return turned{} },
+		Init: func() any { return porcupineState{} },
 		Step: func(state, input, _ any) (bool, any) {
-			ok, next := state.(turned).step(input.(*Call), maxValue)
-			if !steady {
+			ok, next := state.(porcupineState).step(input.(*Call), maxValue)
+			if !monotonic {
 				next.clock = 0
 			}
 			return ok, next
@@ -139,10 +140,10 @@ func twin(calls []*Call, maxValue int, steady bool) bool {
 	}, ops)
 }
 
-// usage is what a random history does to its key.
-type usage []step.Input
+// commandMix is the set of commands that a random history uses.
+type commandMix []step.Input
 
-var usages = []usage{
+var commandMixes = []commandMix{
 	{{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1}},
 	{
 		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.GetOld}, {Cmd: command.Set, Flags: command.NX},
@@ -160,8 +161,8 @@ var usages = []usage{
 	},
 }
 
-// headed are those in which a HEAD is a client's; elsewhere it is what a listing says.
-var headed = []usage{
+// headMixes are the mixes in which HEAD is a client's command. In the others it stands for a listing.
+var headMixes = []commandMix{
 	{{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.NX}, {Cmd: command.Append}, {Cmd: command.Del}},
 	{
 		{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.PX, N: 5},
@@ -169,9 +170,9 @@ var headed = []usage{
 	},
 }
 
-// random is what a register answered to three clients, some of whose calls overlap; in every second
-// history one answer is wrong. Its expiry clock goes on by up to 3 a call.
-func random(rng *rand.Rand, of []usage) *History {
+// randomHistory returns a register's replies to three clients with overlapping calls. In every second
+// history one reply is falsified. The expiry clock advances by up to 3 per call.
+func randomHistory(rng *rand.Rand, of []commandMix) *History {
 	h := &History{MaxValue: 1000}
 	does := of[rng.IntN(len(of))]
 	state, clock, now, open := cell{}, int64(0), int64(1), []*Call{}
@@ -181,7 +182,7 @@ func random(rng *rand.Rand, of []usage) *History {
 		c := open[i]
 		open = slices.Delete(open, i, i+1)
 		clock++
-		if c.listed() || rng.IntN(5) < known {
+		if c.isListing() || rng.IntN(5) < known {
 			c.Ended, c.High = clock, now
 		} else {
 			c.Unknown = true
@@ -191,10 +192,10 @@ func random(rng *rand.Rand, of []usage) *History {
 		clock++
 		now += rng.Int64N(4)
 		c := &Call{Client: i % 3, Began: clock, Ended: math.MaxInt64, Low: now, High: math.MaxInt64, In: does[rng.IntN(len(does))]}
-		c.said = c.In.Cmd == Head && &of[0] != &headed[0]
+		c.fromListing = c.In.Cmd == Head && &of[0] != &headMixes[0]
 		if c.In.Cmd == command.Set || c.In.Cmd == command.Append {
 			c.text = fmt.Sprintf("%d.", i+10) + strings.Repeat(".", rng.IntN(2))
-			if len(does) == len(usages[0]) {
+			if len(does) == len(commandMixes[0]) {
 				c.text = fmt.Sprint(i + 10)
 			}
 			if i > 0 && c.In.Cmd == command.Set && rng.IntN(3) == 0 {
@@ -207,7 +208,7 @@ func random(rng *rand.Rand, of []usage) *History {
 		if c.In.Cmd == command.DelIfEQ && i > 0 {
 			c.Match = h.Calls[rng.IntN(i)].text
 		}
-		state = answer(c, state)
+		state = execute(c, state)
 		h.Calls, open = append(h.Calls, c), append(open, c)
 		if len(open) > 2 || rng.IntN(2) == 0 {
 			end()
@@ -226,26 +227,26 @@ func random(rng *rand.Rand, of []usage) *History {
 	return h
 }
 
-// answer gives the call the answer of a register that executes it at its beginning, and the
-// register after it.
-func answer(c *Call, s cell) cell {
+// execute gives the call the reply of a register that runs it at its start, and returns the register's next
+// state.
+func execute(c *Call, s cell) cell {
 	if s.low != 0 && s.low <= c.Low {
 		s = cell{}
 	}
-	asked := *c
-	asked.High = c.Low
+	trial := *c
+	trial.High = c.Low
 	for _, code := range []step.ReplyCode{command.Int, command.Bulk, HeadCode, command.Nil, command.OK, command.Error} {
-		asked.Code, asked.Value, asked.Text = code, "", ""
+		trial.Code, trial.Value, trial.Text = code, "", ""
 		if code == command.Error {
-			asked.Text = command.ErrNotInteger
+			trial.Text = command.ErrNotInteger
 		}
 		if code == command.Bulk {
-			asked.Value = s.value
+			trial.Value = s.value
 		}
 		for n := range int64(200) {
-			asked.N = n
-			if ok, next := s.apply(&asked, 1000); ok {
-				c.Code, c.Value, c.Text, c.N = code, asked.Value, asked.Text, n
+			trial.N = n
+			if ok, next := s.apply(&trial, 1000); ok {
+				c.Code, c.Value, c.Text, c.N = code, trial.Value, trial.Text, n
 				if next.low != 0 {
 					next.high = next.low
 				}
@@ -256,7 +257,7 @@ func answer(c *Call, s cell) cell {
 	panic("no answer fits")
 }
 
-// TestPipelined: what one client wrote first can't hide what it wrote later.
+// TestPipelined checks that a client's earlier write cannot overwrite its later one.
 func TestPipelined(t *testing.T) {
 	set := func(value string, began int64) *Call {
 		c := &Call{Began: began, Ended: 10, Code: command.OK}
@@ -275,7 +276,7 @@ func TestPipelined(t *testing.T) {
 	}
 }
 
-// TestTooHard: what could not be judged is a failure.
+// TestTooHard checks that a history that exceeds the search budget is a failure.
 func TestTooHard(t *testing.T) {
 	defer func(all []order) { orders = all }(orders)
 	orders = orders[1:3]
@@ -301,8 +302,8 @@ func TestTooHard(t *testing.T) {
 	}
 }
 
-// TestEarlyMistake: of two calls that were answered one after the other the later took effect
-// first, which shows hundreds of calls later.
+// TestEarlyMistake checks two calls that took effect in the opposite order of their replies, which shows
+// only hundreds of calls later.
 func TestEarlyMistake(t *testing.T) {
 	h := History{MaxValue: 10_000}
 	add := func(client int, op *command.Command, value string, began, ended int64) *Call {
@@ -311,7 +312,7 @@ func TestEarlyMistake(t *testing.T) {
 		h.Calls = append(h.Calls, c)
 		return c
 	}
-	finds := func(c *Call, value string) { // what was there before
+	finds := func(c *Call, value string) { // the previous value
 		c.In.Flags, c.Code, c.Value = c.In.Flags|command.GetOld, command.Bulk, value
 		if value == "" {
 			c.Code = command.Nil
@@ -320,7 +321,7 @@ func TestEarlyMistake(t *testing.T) {
 	flushes := func(c *Call) { c.In.Op, c.Key = step.OpFlush, AllKeys }
 	add(3, command.Set, "a.", 1, 424)
 	finds(add(3, command.Set, "b.", 2, 425), "")
-	add(0, command.Set, "c.", 3, 428) // before the second flush, which was answered before
+	add(0, command.Set, "c.", 3, 428) // takes effect before the second flush, whose reply came earlier
 	finds(add(3, command.Set, "d.", 4, 467), "")
 	flushes(add(0, nil, "", 5, 6))
 	for i := range 14 {
@@ -334,20 +335,20 @@ func TestEarlyMistake(t *testing.T) {
 	add(2, command.Del, "", 430, 890).Code, h.Calls[len(h.Calls)-1].N = command.Int, 1
 	finds(add(3, command.Set, "e.", 440, 891), "")
 	finds(add(3, command.Set, "f.", 441, 892), "e.")
-	c := add(3, command.Append, "g.", 442, 893) // to what nobody saw
+	c := add(3, command.Append, "g.", 442, 893) // appends to an unobserved value
 	c.Code, c.N = command.Int, 6
 	if err := h.Fresh(0, 0); err != nil {
 		t.Error(err)
 	}
-	defer func(some, all []order) { sparing, orders = some, all }(sparing, orders)
-	sparing, orders = nil, slices.DeleteFunc(slices.Clone(orders), func(o order) bool { return o.shift > 0 })
+	defer func(some, all []order) { limitedOrders, orders = some, all }(limitedOrders, orders)
+	limitedOrders, orders = nil, slices.DeleteFunc(slices.Clone(orders), func(o order) bool { return o.shift > 0 })
 	if err := h.Fresh(0, 0); !errors.Is(err, ErrTooHard) {
 		t.Errorf("found in the first orders alone: %v", err)
 	}
 }
 
-// TestEndPutOff: a value is told to end at 7, is there at 7, and both are right, because a command
-// in between gave it more time.
+// TestExtendedExpiry checks a value that is reported to expire at 7, and is live at 7. Both replies are
+// right, because a command in between extended its TTL.
 func TestEndPutOff(t *testing.T) {
 	h := History{MaxValue: 1000}
 	add := func(client int, op *command.Command, code step.ReplyCode, n, began, ended, low, high int64) *Call {
@@ -362,14 +363,14 @@ func TestEndPutOff(t *testing.T) {
 	more := add(2, command.PExpire, command.Int, 1, 4, 11, 4, 7)
 	more.In.Flags, more.In.N = command.PX, 30
 	add(0, command.Get, command.Bulk, 0, 5, 6, 7, 7).Value = "v."
-	h.gather(0)
-	if got := judge(h.about(0, 0, all), h.MaxValue); got != fits {
-		t.Errorf("judged %d", got)
+	h.collectObserved(0)
+	if got := linearize(h.callsOnKey(0, 0, unknownAll), h.MaxValue); got != linearizable {
+		t.Errorf("verdict %d", got)
 	}
 }
 
-// TestOtherExpiries: of expiries that nobody knows the outcome of, one that gives another time is
-// not as good.
+// TestOtherExpiries checks that PEXPIREs with an unknown outcome are not interchangeable if their TTLs
+// differ.
 func TestOtherExpiries(t *testing.T) {
 	h := History{MaxValue: 1000}
 	add := func(client int, op *command.Command, n, began, ended, low, high int64) *Call {
@@ -384,25 +385,25 @@ func TestOtherExpiries(t *testing.T) {
 		c.In.Flags, c.Unknown = command.PX, true
 	}
 	add(0, command.Get, 0, 11, 12, 12, 12).Code = command.Nil
-	h.gather(0)
-	if got := judge(h.about(0, 0, all), h.MaxValue); got != fits {
-		t.Errorf("judged %d", got)
+	h.collectObserved(0)
+	if got := linearize(h.callsOnKey(0, 0, unknownAll), h.MaxValue); got != linearizable {
+		t.Errorf("verdict %d", got)
 	}
 }
 
-// TestOverWhenItBegan: a value is given a moment that comes while the command waits. Nobody sees
-// it, though expiry time steps back behind that moment with a restart. Of one whose moment was yet
-// to come when it was answered, that would be a mistake.
+// TestExpiredWhenWritten checks a value whose PXAT time passes while the command waits. It is never
+// visible, even though a restart sets expiry time back before that time. If the time was still in the
+// future at the reply, its absence is a violation.
 func TestOverWhenItBegan(t *testing.T) {
-	for answered, want := range map[int64]verdict{150: fits, 130: contradicts} {
+	for answered, want := range map[int64]verdict{150: linearizable, 130: notLinearizable} {
 		set := &Call{Began: 1, Ended: 2, Low: 100, High: answered, Code: command.OK}
 		set.In = step.Input{Cmd: command.Set, Value: []byte("v."), Flags: command.PXAT, N: 140}
 		get := &Call{Began: 3, Ended: 4, Low: 120, High: 120, Code: command.Nil}
 		get.In.Cmd = command.Get
 		h := History{MaxValue: 1000, Calls: []*Call{set, get}}
-		h.gather(0)
-		if got := judge(h.about(0, 0, all), h.MaxValue); got != want {
-			t.Errorf("answered at %d: judged %d", answered, got)
+		h.collectObserved(0)
+		if got := linearize(h.callsOnKey(0, 0, unknownAll), h.MaxValue); got != want {
+			t.Errorf("answered at %d: verdict %d", answered, got)
 		}
 	}
 }

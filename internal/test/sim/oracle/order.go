@@ -6,24 +6,23 @@ import (
 	"slices"
 )
 
-// order is in which order a search tries calls that may take effect next, and how many states it
-// may take.
+// order is a search strategy: the order in which candidate calls are tried, and a budget of states.
 type order struct {
-	compare func(a, b *Call) int // nil = shuffled
+	compare func(a, b *Call) int // nil: shuffled
 	shuffle uint64
-	shift   int64 // each call is moved by so many ends of others, at most
+	shift   int64 // each call is moved by at most this many positions
 	states  int
-	unread  int // of the writes of unknown outcome that no answer shows, the most that may take effect; 0 = all
+	unread  int // how many unobserved writes with an unknown outcome may take effect; 0: all
 }
 
-// A history that needs more in each order is too hard, which is a failure, not a pass.
+// State budgets. A history that exceeds them in every order is too hard, which counts as a failure.
 const (
-	firstStates = 250_000 // most contradictions are found in fewer
-	otherStates = 50_000  // if there is a way, many short searches find one sooner than few long ones
+	firstStates = 250_000 // most violations are found in fewer
+	otherStates = 50_000  // if a linearization exists, many short searches find it sooner than a few long ones
 )
 
-// orders are tried in turn. The first, in which calls were answered, is mostly that in which they
-// took effect. Where that leads astray early, another one mostly does not.
+// orders are tried in turn. The first is the order of the replies, which is usually the order in which the
+// calls took effect. Where it makes an early wrong choice, another order usually does not.
 var orders = append(append([]order{
 	{states: firstStates, compare: byEnd},
 	{states: otherStates, compare: func(a, b *Call) int { return cmp.Compare(a.Began, b.Began) }},
@@ -31,17 +30,18 @@ var orders = append(append([]order{
 	{states: otherStates, compare: func(a, b *Call) int { return cmp.Compare(b.Ended, a.Ended) }},
 }, shifts(16, 0)...), shuffles(32)...)
 
-// sparing come before orders, where there are such writes: most ways need few of them, and all that
-// many may do need not be tried first. That they find no way proves nothing.
-var sparing = append([]order{
+// limitedOrders are tried before orders if there are unobserved writes with an unknown outcome. Most
+// linearizations need few of those, so the combinations of many need not be tried first. A failure of these
+// orders proves nothing.
+var limitedOrders = append([]order{
 	{states: otherStates, compare: byEnd, unread: 1},
 	{states: otherStates, compare: byEnd, unread: 4},
 }, shifts(16, 2)...)
 
-func byEnd(a, b *Call) int { return cmp.Compare(a.Ended, b.Ended) } // those of unknown outcome last
+func byEnd(a, b *Call) int { return cmp.Compare(a.Ended, b.Ended) } // calls with an unknown outcome come last
 
-// shifts are like the first order, but that calls which were answered at nearly the same time
-// change places.
+// shifts returns variants of the first order, in which calls with nearly simultaneous replies change
+// places.
 func shifts(n, unread int) []order {
 	list := make([]order, n)
 	for i := range list {
@@ -58,7 +58,7 @@ func shuffles(n int) []order {
 	return list
 }
 
-// rank gives each call its place.
+// rank returns each call's position in the order.
 func (o *order) rank(calls []*Call) []int32 {
 	list := make([]int32, len(calls))
 	for i := range list {

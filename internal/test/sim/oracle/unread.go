@@ -8,46 +8,46 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// A value that no answer shows, nor anything that came of appending to it, is like any other such
-// value: of it answers tell that it is there, that it is no integer and, if it is appended to, its
-// length. A search that kept them apart would try every order of writes whose order nobody can
-// tell.
+// This file merges unobserved values. A value that no reply shows, even with more appended, is equivalent
+// to any other such value: replies reveal only that it exists, that it is not an integer and, after an
+// APPEND, its length. A search that distinguished them would try every order of writes whose order cannot
+// be observed.
 
-// fadedByte fills what stands for such a value, as long as that. Clients write none.
-const fadedByte = "\x00"
+// placeholderByte fills the placeholder for such a value. Clients never write it.
+const placeholderByte = "\x00"
 
-var longFaded = strings.Repeat(fadedByte, 64<<10)
+var longPlaceholder = strings.Repeat(placeholderByte, 64<<10)
 
-// fadedText is what stands for a value of n bytes that no answer shows.
-func fadedText(n int) string {
-	if n <= len(longFaded) {
-		return longFaded[:n]
+// placeholder returns the placeholder for an unobserved value of n bytes.
+func placeholder(n int) string {
+	if n <= len(longPlaceholder) {
+		return longPlaceholder[:n]
 	}
-	return strings.Repeat(fadedByte, n)
+	return strings.Repeat(placeholderByte, n)
 }
 
-func (s *cell) faded() bool { return strings.HasPrefix(s.value, fadedByte) }
+func (s *cell) isPlaceholder() bool { return strings.HasPrefix(s.value, placeholderByte) }
 
-// fade takes what no answer shows out of a state that a call left.
-func (s *search) fade(state *cell, by *Call) {
-	if !state.live || !state.faded() && !(by.unread && strings.HasSuffix(state.value, by.text)) {
+// maskUnobserved replaces an unobserved value in the state after a call with a placeholder.
+func (s *search) maskUnobserved(state *cell, by *Call) {
+	if !state.live || !state.isPlaceholder() && !(by.unread && strings.HasSuffix(state.value, by.text)) {
 		return
 	}
 	n := 1
 	if s.appends > 0 {
 		n = len(state.value)
 	}
-	state.value = fadedText(n)
+	state.value = placeholder(n)
 }
 
-// unread reports whether no answer shows what the call writes, and that it makes no integer of what
-// it is appended to.
-func (h *History) unread(c *Call) bool {
-	return bytes.ContainsFunc(c.In.Value, func(r rune) bool { return (r < '0' || r > '9') && r != '-' && r != '+' }) && !h.seen(c)
+// isUnobserved reports whether no reply shows the value that the call writes, and appending it cannot
+// result in an integer.
+func (h *History) isUnobserved(c *Call) bool {
+	return bytes.ContainsFunc(c.In.Value, func(r rune) bool { return (r < '0' || r > '9') && r != '-' && r != '+' }) && !h.isObserved(c)
 }
 
-// sized reports whether answers may tell values apart that they do not show: by their length.
-func (h *History) sized(calls []*Call) bool {
+// lengthMatters reports whether replies may distinguish unobserved values by their length.
+func (h *History) lengthMatters(calls []*Call) bool {
 	total := 0
 	for _, c := range calls {
 		if total += len(c.text); !c.Unknown && c.In.Cmd == command.Append {
@@ -57,18 +57,18 @@ func (h *History) sized(calls []*Call) bool {
 	return total > h.MaxValue
 }
 
-// alike is a kind of write of unknown outcome whose value nobody saw: of those that need the same
-// of the key, and are as long if that may tell, one is as good as another.
-type alike struct {
+// writeClass is an equivalence class of unobserved writes with an unknown outcome. Writes with the same
+// precondition, and the same length if that matters, are interchangeable.
+type writeClass struct {
 	op    *command.Command
 	flags command.Flag
 	size  int
 }
 
-// laneOfUnread is the lane of such a write. A kind past the last lane has none.
-func (c *Call) laneOfUnread(sized bool, kinds *[]alike) int {
-	kind := alike{op: c.In.Cmd, flags: c.In.Flags}
-	if kind.flags&command.GetOld != 0 { // it needs nothing of the key then
+// laneOfUnread returns the lane of such a write's class. Once all lanes are used, the write keeps its lane.
+func (c *Call) laneOfUnread(sized bool, kinds *[]writeClass) int {
+	kind := writeClass{op: c.In.Cmd, flags: c.In.Flags}
+	if kind.flags&command.GetOld != 0 { // the model treats it as unconditional
 		kind.flags &^= command.GetOld | command.NX | command.XX
 	}
 	if sized {

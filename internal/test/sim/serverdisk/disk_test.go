@@ -16,7 +16,8 @@ func write(key, value string, version uint64) replica.Write {
 	}}
 }
 
-// fill writes until the store fails, and tells how many records are certainly there.
+// fill writes up to n records, until the store fails. It returns the number of the last one that is
+// certainly durable.
 func fill(t *testing.T, s Store, from, n uint64) (synced uint64, err error) {
 	t.Helper()
 	for i := from; i < from+n; i++ {
@@ -34,12 +35,12 @@ func fill(t *testing.T, s Store, from, n uint64) (synced uint64, err error) {
 	return synced, nil
 }
 
-// TestPowerGoesAnywhere: wherever the power goes, what was synced is there, and no more than was
-// written. That it is what was written, the twin sees to.
+// TestPowerLossAtEveryPoint checks that all synced records survive a power loss. The comparison with the
+// model checks their content, and that there are no others.
 func TestPowerGoesAnywhere(t *testing.T) {
-	reached := &Reached{}
+	coverage := &Reached{}
 	for at := range 60 {
-		v := NewDurable(kv.ID{1}, reached)
+		v := NewDurable(kv.ID{1}, coverage)
 		f := &Faults{PowerAt: at}
 		s, err := v.Open(f)
 		if err != nil {
@@ -64,12 +65,12 @@ func TestPowerGoesAnywhere(t *testing.T) {
 		}
 		s.Crash(0)
 	}
-	if reached.Listed == 0 || reached.Reused == 0 || reached.CutInside < 10 || reached.CutOpen < 10 || reached.Torn < 10 {
-		t.Errorf("too little was reached to prove anything: %+v", *reached)
+	if coverage.Listed == 0 || coverage.Reused == 0 || coverage.CutInside < 10 || coverage.CutOpen < 10 || coverage.Torn < 10 {
+		t.Errorf("too few rare events were covered: %+v", *coverage)
 	}
 }
 
-// TestProcessEnds: what was written outlives the process though nothing was synced.
+// TestUnsyncedWritesSurviveProcessExit checks that kill -9 loses no write, even without a sync.
 func TestProcessEnds(t *testing.T) {
 	v := NewDurable(kv.ID{1}, &Reached{})
 	s, err := v.Open(&Faults{})
@@ -89,7 +90,8 @@ func TestProcessEnds(t *testing.T) {
 	s.Crash(0)
 }
 
-// TestBadDisk: what fails says why, and no record is written that is not there afterwards.
+// TestBadDisk checks that a failing disk returns its error, and that the store recovers a state that
+// matches the model.
 func TestBadDisk(t *testing.T) {
 	for want, f := range map[string]Faults{"no space": {Full: true}, "the sync failed": {SyncFails: true}} {
 		v := NewDurable(kv.ID{1}, &Reached{})
@@ -113,7 +115,7 @@ func TestBadDisk(t *testing.T) {
 	}
 }
 
-// TestNoRoom: a write for which there is no room is refused, and nothing else.
+// TestNoSpace checks that a disk that is low on space refuses records, but still accepts a flush.
 func TestNoRoom(t *testing.T) {
 	for _, v := range []Volume{NewModel(kv.ID{1}), NewDurable(kv.ID{1}, &Reached{})} {
 		s, err := v.Open(&Faults{Room: wire.RoomLow})
@@ -131,12 +133,12 @@ func TestNoRoom(t *testing.T) {
 	}
 }
 
-// TestRot: a value that is damaged is rotten, also after a restart, and nothing else is. That
-// nothing else changes, the twin sees to.
+// TestCorruption checks that a corrupted value is reported as corrupt, also after a restart. The comparison
+// with the model checks that nothing else changes.
 func TestRot(t *testing.T) {
-	reached := &Reached{}
+	coverage := &Reached{}
 	for i := range 30 {
-		v := NewDurable(kv.ID{1}, reached)
+		v := NewDurable(kv.ID{1}, coverage)
 		s, err := v.Open(&Faults{})
 		if err != nil {
 			t.Fatal(err)
@@ -156,7 +158,7 @@ func TestRot(t *testing.T) {
 		}
 		s.Crash(0)
 	}
-	if reached.Rotted < 10 {
-		t.Errorf("too little was reached to prove anything: %+v", *reached)
+	if coverage.Rotted < 10 {
+		t.Errorf("too few rare events were covered: %+v", *coverage)
 	}
 }

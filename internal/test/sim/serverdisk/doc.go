@@ -1,7 +1,7 @@
-// Package serverdisk owns the disks of simulated servers.
+// Package serverdisk implements the disks of simulated servers, with fault injection.
 //
-// A disk is a volume of the simple model. Or it is one as servers have it, on a file system that
-// forgets what was not synced, or any part of it, with the model beside it. Then whatever the store
-// answers, and whatever it brings back after a crash, must be what the model says (twin.go). The
-// store does its upkeep in the calls that make it due, so that the same calls leave the same bytes.
+// A disk is either the in-memory model (memstore), or the real value log on a file system that loses any
+// part of the unsynced data in a crash. The real engine runs side by side with the model: every result, and
+// the state recovered after a crash, must match the model's (model_check.go). The engine compacts
+// synchronously, in the calls that make compaction due, so the same calls always leave the same bytes.
 package serverdisk

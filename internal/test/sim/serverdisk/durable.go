@@ -14,108 +14,107 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
-// dir is the folder of every durable volume, on a file system of its own.
+// dir is the directory of every durable volume. Each has a file system of its own.
 const dir = "volume"
 
-// segment is how large the files of the log are, in bytes: so small that they are turned, listed
-// and emptied in any run.
-const segment = 4 << 10
+// segmentBytes is the size of a log segment. It is so small that every run rotates, checkpoints and
+// compacts segments.
+const segmentBytes = 4 << 10
 
-// Reached is what the durable volumes of a world have been through.
+// Coverage counts the rare events that the durable volumes of a world have gone through.
 type Reached struct {
-	Listed    int // a listing took the place of the one before
-	Reused    int // a segment was emptied, and used again
-	CutInside int // the power went in the middle of a call
-	CutOpen   int // and in the middle of an opening
-	Rotted    int // a value was damaged
-	Unread    int // a value could not be read, since the file system failed
-	Torn      int // any part of what was not synced was there after a loss of power
+	Listed    int // a checkpoint replaced the previous one
+	Reused    int // a segment was compacted and reused
+	CutInside int // the power failed in the middle of a call
+	CutOpen   int // the power failed while the volume was opened
+	Rotted    int // a value was corrupted
+	Unread    int // a read of a value failed in the file system
+	Torn      int // a random part of the unsynced data survived a power loss
 }
 
-// durableVolume is a volume of the servers' own store, and the model's twin of it.
+// durableVolume is a volume of the real storage engine, together with a model that mirrors it.
 type durableVolume struct {
-	fs      *vfs.MemFS
-	id      kv.ID // of the store, if it is empty
-	twin    *memstore.Volume
-	maybe   replica.Identity // whose sync failed: it may have reached the disk
-	spoiled bool             // a file was damaged since it was open
-	reached *Reached
+	fs               *vfs.MemFS
+	id               kv.ID // the store ID that an empty volume gets
+	model            *memstore.Volume
+	unsyncedIdentity replica.Identity // an identity whose sync failed, and which may have reached the disk
+	damaged          bool             // a file was damaged since the volume was last open
+	coverage         *Reached
 }
 
-// NewDurable is an empty volume as servers have it, whose store id will be id.
-func NewDurable(id kv.ID, reached *Reached) Volume {
-	v := &durableVolume{reached: reached}
-	v.twin = memstore.NewVolume(id)
+// NewDurable returns an empty volume of the real storage engine, whose store ID will be id.
+func NewDurable(id kv.ID, coverage *Reached) Volume {
+	v := &durableVolume{coverage: coverage}
+	v.model = memstore.NewVolume(id)
 	v.Wipe(id)
 	return v
 }
 
 func (v *durableVolume) Wipe(id kv.ID) {
-	v.fs, v.id, v.spoiled = vfs.NewCrashableMem(), id, false
-	v.twin.Wipe(id)
+	v.fs, v.id, v.damaged = vfs.NewCrashableMem(), id, false
+	v.model.Wipe(id)
 }
 
 func (v *durableVolume) Snapshot() Volume {
-	return &durableVolume{fs: crashfs.Synced(v.fs), id: v.id, twin: v.twin.Snapshot(), maybe: v.maybe, spoiled: v.spoiled, reached: v.reached}
+	return &durableVolume{fs: crashfs.Synced(v.fs), id: v.id, model: v.model.Snapshot(), unsyncedIdentity: v.unsyncedIdentity, damaged: v.damaged, coverage: v.coverage}
 }
 
-func (v *durableVolume) Claimed() bool                     { return v.twin.Claimed() }
-func (v *durableVolume) Head(db kv.DB, key []byte) kv.Head { return v.twin.Head(db, key) }
-func (v *durableVolume) Rotten(db kv.DB, key []byte) bool  { return v.twin.Rotten(db, key) }
-func (v *durableVolume) Flushed(db kv.DB) kv.Version       { return v.twin.Flushed(db) }
+func (v *durableVolume) Claimed() bool                     { return v.model.Claimed() }
+func (v *durableVolume) Head(db kv.DB, key []byte) kv.Head { return v.model.Head(db, key) }
+func (v *durableVolume) Rotten(db kv.DB, key []byte) bool  { return v.model.Rotten(db, key) }
+func (v *durableVolume) Flushed(db kv.DB) kv.Version       { return v.model.Flushed(db) }
 func (v *durableVolume) Value(db kv.DB, key []byte) (kv.Head, []byte, bool) {
-	return value(v.twin, db, key)
+	return readValue(v.model, db, key)
 }
 
-func (v *durableVolume) open(p *power) (*valuelog.Store, error) {
-	o := valuelog.Options{FS: p, Segment: segment, Manual: true, Random: bytes.NewReader(v.id[:])}
-	if v.id[1]%2 == 0 { // every other server keeps no values in memory
+func (v *durableVolume) open(p *faultFS) (*valuelog.Store, error) {
+	o := valuelog.Options{FS: p, Segment: segmentBytes, Manual: true, Random: bytes.NewReader(v.id[:])}
+	if v.id[1]%2 == 0 { // every other server runs without a value cache
 		o.Values = -1
 	}
 	return valuelog.Open(dir, o)
 }
 
-// Open opens the volume. If the power goes meanwhile, or the disk fails, it is opened again on what
-// is left.
+// Open opens the volume. After a power loss or sync error during that, it opens the surviving state again.
 func (v *durableVolume) Open(f *Faults) (Store, error) {
-	p := newPower(v.fs, Faults{PowerAt: f.PowerAt, SyncFails: f.SyncFails}, v.reached)
+	p := newFaultFS(v.fs, Faults{PowerAt: f.PowerAt, SyncFails: f.SyncFails}, v.coverage)
 	s, err := v.open(p)
-	at, dark := p.left()
+	at, crashed := p.powerState()
 	f.PowerAt = at
-	if dark != nil || errors.Is(err, errSync) {
-		v.reached.CutOpen++
-		if p.set(Faults{}); s != nil {
-			_ = s.Close() // nobody will see what it does
+	if crashed != nil || errors.Is(err, errSync) {
+		v.coverage.CutOpen++
+		if p.setFaults(Faults{}); s != nil {
+			_ = s.Close() // its writes are discarded
 		}
-		if v.fs = dark; dark == nil {
+		if v.fs = crashed; crashed == nil {
 			v.fs = crashfs.Synced(p.mem)
 		}
-		p = newPower(v.fs, Faults{}, v.reached)
+		p = newFaultFS(v.fs, Faults{}, v.coverage)
 		s, err = v.open(p)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return v.begin(s, p, f)
+	return v.checkRecovery(s, p, f)
 }
 
-// begin demands that what the store brings back is a state that it was in, and nothing that was
-// synced is missing.
-func (v *durableVolume) begin(s *valuelog.Store, p *power, f *Faults) (Store, error) {
-	if v.spoiled {
-		v.learn(s)
-		v.spoiled = false
+// checkRecovery checks that the recovered store is in a state that it was in before, with all synced
+// writes. It returns the store, wrapped for comparison with the model.
+func (v *durableVolume) checkRecovery(s *valuelog.Store, p *faultFS, f *Faults) (Store, error) {
+	if v.damaged {
+		v.resyncModel(s)
+		v.damaged = false
 	}
-	twin, err := v.twin.Open()
+	model, err := v.model.Open()
 	must(err)
-	d := &durableStore{Store: s, twin: twin, volume: v, power: p, faults: f}
-	d.compare()
+	d := &durableStore{Store: s, model: model, volume: v, fs: p, faults: f}
+	d.compareWithModel()
 	return d, nil
 }
 
-// probe is the LSN that a file system would bring back.
-func (v *durableVolume) probe(fs *vfs.MemFS) replica.LSN {
-	s, err := v.open(newPower(crashfs.Synced(fs), Faults{}, &Reached{}))
+// recoveredLSN returns the LSN that a store would recover from the file system.
+func (v *durableVolume) recoveredLSN(fs *vfs.MemFS) replica.LSN {
+	s, err := v.open(newFaultFS(crashfs.Synced(fs), Faults{}, &Reached{}))
 	if err != nil {
 		panic(fmt.Sprintf("disk: what the crash left can't be opened: %v", err))
 	}

@@ -7,15 +7,15 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
-// modelVolume is a volume of the model.
+// modelVolume is a volume of the in-memory model.
 type modelVolume struct{ *memstore.Volume }
 
-// NewModel is an empty volume of the model, whose store id will be id.
+// NewModel returns an empty volume of the in-memory model, whose store ID will be id.
 func NewModel(id kv.ID) Volume { return modelVolume{memstore.NewVolume(id)} }
 
 func (v modelVolume) Snapshot() Volume { return modelVolume{v.Volume.Snapshot()} }
 
-// Spoil does nothing: the model has no files.
+// CorruptFile does nothing: the model has no files.
 func (v modelVolume) Spoil(uint32) string { return "" }
 
 func (v modelVolume) Open(f *Faults) (Store, error) {
@@ -27,11 +27,11 @@ func (v modelVolume) Open(f *Faults) (Store, error) {
 }
 
 func (v modelVolume) Value(db kv.DB, key []byte) (kv.Head, []byte, bool) {
-	return value(v.Volume, db, key)
+	return readValue(v.Volume, db, key)
 }
 
-// value reads from a volume that is not open.
-func value(v *memstore.Volume, db kv.DB, key []byte) (kv.Head, []byte, bool) {
+// readValue reads a key from a volume that is not open.
+func readValue(v *memstore.Volume, db kv.DB, key []byte) (kv.Head, []byte, bool) {
 	s, err := v.Open()
 	if err != nil {
 		return kv.Head{}, nil, false
@@ -44,14 +44,14 @@ func value(v *memstore.Volume, db kv.DB, key []byte) (kv.Head, []byte, bool) {
 // modelStore is a store of the model on a disk with faults.
 type modelStore struct {
 	*memstore.Store
-	faults  *Faults
-	durable replica.LSN
-	dark    bool // the power has gone
+	faults    *Faults
+	durable   replica.LSN
+	powerLost bool // the power has failed
 }
 
 func (s *modelStore) err() error {
 	switch {
-	case s.dark:
+	case s.powerLost:
 		return ErrPower
 	case s.faults.Full:
 		return errFull
@@ -73,7 +73,7 @@ func (s *modelStore) Apply(batch []replica.Write, outcomes []replica.Outcome) (r
 	return s.ApplyInto(s.faults.Room, batch, outcomes)
 }
 
-func (s *modelStore) Room() replica.Room { return s.faults.room() }
+func (s *modelStore) Room() replica.Room { return s.faults.capacity() }
 
 func (s *modelStore) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	if err := s.err(); err != nil {
@@ -89,11 +89,11 @@ func (s *modelStore) SetLayout(layout []byte) (replica.LSN, error) {
 	return s.Store.SetLayout(layout)
 }
 
-func (s *modelStore) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
+func (s *modelStore) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN, error) {
 	if err := s.err(); err != nil {
 		return 0, err
 	}
-	return s.Store.Forget(p, past)
+	return s.Store.Forget(p, horizon)
 }
 
 func (s *modelStore) Advance(to replica.LSN) (replica.LSN, error) {
@@ -105,11 +105,11 @@ func (s *modelStore) Advance(to replica.LSN) (replica.LSN, error) {
 
 func (s *modelStore) Sync() (replica.LSN, error) {
 	if s.faults.PowerAt == 1 {
-		s.dark = true
+		s.powerLost = true
 	}
 	s.faults.PowerAt = max(0, s.faults.PowerAt-1)
 	switch {
-	case s.dark:
+	case s.powerLost:
 		return 0, ErrPower
 	case s.faults.SyncFails:
 		return 0, errSync
@@ -147,8 +147,8 @@ func (s *modelStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Stat
 }
 
 func (s *modelStore) Crash(fourths int) {
-	if !s.dark {
+	if !s.powerLost {
 		_, _ = s.SyncTo(s.durable + (s.LSN()-s.durable)*replica.LSN(fourths)/4)
 	}
-	_ = s.Close() // a store of the model always closes
+	_ = s.Close() // closing the model never fails
 }

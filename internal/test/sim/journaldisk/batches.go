@@ -9,21 +9,22 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
-// marker is the token of reads for whose rows nobody asks, and below it as many as there are steps.
+// marker is the token of a dummy read, whose result is ignored. Where each step needs one, the tokens count
+// down from it.
 const marker = math.MaxUint64
 
-// inbox takes the journal's reports, which its goroutines make.
+// inbox collects the reports that the journal's goroutines deliver.
 type inbox struct {
 	mu struct {
 		sync.Mutex
 		came    *sync.Cond
 		err     error
 		reports []report
-		then    func() // called once, when the marker comes
+		then    func() // called once, when the marker read is reported
 	}
 }
 
-// report is a copy of one.
+// report is a copy of a journal.Report.
 type report struct {
 	synced uint64
 	rows   []Answer
@@ -55,9 +56,9 @@ func (b *inbox) report(r *journal.Report) {
 	b.mu.came.Signal()
 }
 
-// await gives the reports of steps once there is nothing more to come.
+// await waits until the steps are completely reported, and returns the reports.
 func (b *inbox) await(steps []Step) []report {
-	seq, reads := last(steps), 0
+	seq, reads := lastSeq(steps), 0
 	for i := range steps {
 		reads += len(steps[i].Reads)
 	}
@@ -67,7 +68,7 @@ func (b *inbox) await(steps []Step) []report {
 		must(b.mu.err)
 		b.mu.came.Wait()
 	}
-	return b.takeLocked()
+	return b.drainLocked()
 }
 
 func (b *inbox) hasLocked(seq uint64, reads int) bool {
@@ -79,14 +80,14 @@ func (b *inbox) hasLocked(seq uint64, reads int) bool {
 	return synced >= seq && reads <= 0
 }
 
-// take gives the reports that have come.
-func (b *inbox) take() []report {
+// drain removes and returns the reports that have arrived.
+func (b *inbox) drain() []report {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.takeLocked()
+	return b.drainLocked()
 }
 
-func (b *inbox) takeLocked() []report {
+func (b *inbox) drainLocked() []report {
 	reports := b.mu.reports
 	b.mu.reports = nil
 	return reports
@@ -101,8 +102,8 @@ func (b *inbox) awaitFailure() {
 	}
 }
 
-// send gives the journal steps in such a way that its committer takes them at once: it gets them
-// while it reports something else.
+// send enqueues steps so that the journal's committer takes them in one batch: they are enqueued from
+// within its callback for a dummy read.
 func (v *durable) send(steps []Step) {
 	enqueue := func() {
 		for i := range steps {
@@ -139,12 +140,12 @@ func (v *durable) enqueue(s *Step) {
 	for _, r := range s.Reads {
 		e.JournalReads = append(e.JournalReads, step.JournalRead{Token: r.Token, Key: put(r.Key)})
 	}
-	v.written += cost(s)
+	v.written += memtableSize(s)
 	v.journal.Enqueue(&e)
 }
 
-// size is about how many bytes a step takes in the log, and not more.
-func size(s *Step) (bytes int) {
+// logSize returns a lower bound of the bytes that a step takes in the log.
+func logSize(s *Step) (bytes int) {
 	for i := range s.Ops {
 		op := &s.Ops[i]
 		bytes += len(op.Key) + len(op.End) + len(op.Value)
@@ -152,15 +153,15 @@ func size(s *Step) (bytes int) {
 	return bytes
 }
 
-// nodeBytes is more than Pebble's memtable takes for an operation beside its key and value.
+// nodeBytes is an upper bound of the memtable overhead of one operation in Pebble.
 const nodeBytes = 160
 
-// cost is about how many bytes a step takes in a memtable, and not less.
-func cost(s *Step) int { return size(s) + nodeBytes*len(s.Ops) }
+// memtableSize returns an upper bound of the bytes that a step takes in a memtable.
+func memtableSize(s *Step) int { return logSize(s) + nodeBytes*len(s.Ops) }
 
-// apart is the steps with operations, each with a read behind it: then each goes into a record of
-// its own of the log, and a part of them may be there after a crash.
-func apart(steps []Step) (list []Step) {
+// separateRecords returns the steps that have operations, each followed by a dummy read. That puts each
+// into its own log record, so a crash can keep some of them.
+func separateRecords(steps []Step) (list []Step) {
 	for i := range steps {
 		if s := steps[i]; len(s.Ops) > 0 {
 			s.Reads = []Read{{Token: marker - uint64(i)}}
@@ -170,7 +171,7 @@ func apart(steps []Step) (list []Step) {
 	return list
 }
 
-// sum adds up what is told of each step.
+// sum adds up a measure over the steps.
 func sum(steps []Step, of func(*Step) int) (n int) {
 	for i := range steps {
 		n += of(&steps[i])

@@ -10,7 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
-// disk is the file system of a volume, with faults.
+// disk is the file system of a volume. It injects faults.
 type disk struct {
 	crashfs.TwoStepReuse
 
@@ -18,26 +18,26 @@ type disk struct {
 	faults faults
 }
 
-// faults is what is wrong with a disk.
+// faults are the injected faults of a disk.
 type faults struct {
-	syncFails bool // a log is not synced
-	syncLies  bool // a log is synced, and the call fails nevertheless
-	full      bool // nothing can be written but so many bytes of logs
-	room      int
+	syncFails bool // a log sync fails without syncing
+	syncLies  bool // a log sync succeeds, but returns an error
+	full      bool // writes fail, except for freeBytes more bytes of logs
+	freeBytes int
 }
 
 var errSync = errors.New("sim: the sync failed")
 
 func newDisk(mem *vfs.MemFS) *disk { return &disk{TwoStepReuse: crashfs.TwoStepReuse{MemFS: mem}} }
 
-func (d *disk) set(f faults) {
+func (d *disk) setFaults(f faults) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.faults = f
 }
 
-// fits is how many of n bytes a file still takes.
-func (d *disk) fits(log bool, n int) int {
+// reserve returns how many of n bytes can be written to a file, and deducts them from the free space.
+func (d *disk) reserve(log bool, n int) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch f := &d.faults; {
@@ -46,13 +46,13 @@ func (d *disk) fits(log bool, n int) int {
 	case !log:
 		return 0
 	default:
-		n = min(n, f.room)
-		f.room -= n
+		n = min(n, f.freeBytes)
+		f.freeBytes -= n
 		return n
 	}
 }
 
-// sync makes a call that syncs a log.
+// sync runs a log sync under the current faults.
 func (d *disk) sync(call func() error) error {
 	d.mu.Lock()
 	f := d.faults
@@ -76,17 +76,17 @@ func (d *disk) file(name string) func(vfs.File, error) (vfs.File, error) {
 	}
 }
 
-// Create is that of vfs.FS.
+// Create implements vfs.FS.
 func (d *disk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return d.file(name)(d.TwoStepReuse.Create(name, c))
 }
 
-// OpenReadWrite is that of vfs.FS.
+// OpenReadWrite implements vfs.FS.
 func (d *disk) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	return d.file(name)(d.TwoStepReuse.OpenReadWrite(name, c, o...))
 }
 
-// ReuseForWrite is that of vfs.FS.
+// ReuseForWrite implements vfs.FS.
 func (d *disk) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return d.file(name)(d.TwoStepReuse.ReuseForWrite(old, name, c))
 }
@@ -97,11 +97,11 @@ type file struct {
 	disk *disk
 
 	log   bool
-	probe bool // nobody reads it: it is written to see whether there is room
+	probe bool // the journal writes it only to test for free space, so its content is dropped
 }
 
 func (f *file) Write(b []byte) (int, error) {
-	fits := f.disk.fits(f.log, len(b))
+	fits := f.disk.reserve(f.log, len(b))
 	n, err := fits, error(nil)
 	if !f.probe {
 		n, err = f.File.Write(b[:fits])

@@ -9,20 +9,20 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Move has a copy join or leave a partition, and reports whether that begins.
+// Move makes a replica join or leave a partition, and reports whether the change has started.
 func (r *Router) Move(c placement.Change) (begins bool) {
 	r.effects.Reset()
 	r.stepped = r.w.now.Mono / 1e6
 	if begins = r.core.Move(r.w.now, c, &r.effects); begins {
 		r.w.Printf("* %+v", c)
 	}
-	r.noteLayout()
-	r.carryOut()
+	r.recordLayout()
+	r.applyEffects()
 	return begins
 }
 
-// Shift has another server get a copy of the partition. If there is one more than usual, or all servers have
-// one, a copy leaves. roll chooses the server.
+// MoveAnyReplica adds a replica of the partition on another server. If the partition has an extra replica
+// already, or cannot have more, it removes one instead. roll chooses the server.
 func (r *Router) Shift(p kv.Partition, roll int) {
 	places, servers := r.core.Places(), len(r.w.Servers)
 	copies := bits.OnesCount8(places[p].Used)
@@ -34,13 +34,13 @@ func (r *Router) Shift(p kv.Partition, roll int) {
 	}
 }
 
-// Wish is DS RESIZE. The answer has the tag.
+// Resize sends DS RESIZE. The reply has the tag.
 func (r *Router) Wish(tag uint64, w status.Resize) {
 	r.w.Printf("* resize %+v", w)
 	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Value: status.AppendResize(nil, w)})
 }
 
-// StartScrub is DS SCRUB START. The reply has the tag.
+// StartScrub sends DS SCRUB START. The reply has the tag.
 func (r *Router) StartScrub(tag uint64) {
 	r.w.Printf("* scrub")
 	r.Step(step.Input{Kind: step.InRequest, Op: step.OpScrub, Tag: tag, Value: []byte{1}})

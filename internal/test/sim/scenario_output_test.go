@@ -19,43 +19,42 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-var rewritePromises = flag.Bool("rewrite-promises", false, "write anew what scenarios promise, and their traces")
+var rewritePromises = flag.Bool("rewrite-promises", false, "rewrite the expected output of scenarios, and their traces")
 
-// answer is what a client was told, as a scenario promises it.
+// answer is a reply to a client, in the form in which a scenario file expects it.
 type answer struct {
 	tag  uint64
 	text string
 }
 
-// answers puts answers into the order in which they were asked for: which of them is there first is
-// no promise.
-func answers(told []answer) (text string) {
-	slices.SortStableFunc(told, func(a, b answer) int {
+// formatAnswers joins replies in the order of their requests. The order of arrival is not guaranteed.
+func formatAnswers(onForget []answer) (text string) {
+	slices.SortStableFunc(onForget, func(a, b answer) int {
 		return cmp.Or(cmp.Compare(a.tag, b.tag), cmp.Compare(a.text, b.text))
 	})
-	for _, a := range told {
+	for _, a := range onForget {
 		text += a.text
 	}
 	return text
 }
 
 func (s *scenario) reply(r step.Reply, b []byte) {
-	for _, key := range listed(r, b) {
-		s.tell(r.Tag, string(key), string(key))
+	for _, key := range listedKeys(r, b) {
+		s.recordReply(r.Tag, string(key), string(key))
 	}
 	if r.Code != step.ReplyList {
-		s.tell(r.Tag, s.text(r, b, s.w.Head), s.text(r, b, s.w.record))
+		s.recordReply(r.Tag, s.text(r, b, s.w.Head), s.text(r, b, s.w.formatRecord))
 	}
 }
 
-// tell notes an answer, once as it is and once as it is promised.
-func (s *scenario) tell(tag uint64, text, promised string) {
-	s.w.Printf("%s → %s", s.asks[tag], text)
-	s.told = append(s.told, answer{tag, fmt.Sprintf("%s → %s\n", s.asks[tag], promised)})
+// recordReply records a reply: in full for the trace, and without versions for the expected output.
+func (s *scenario) recordReply(tag uint64, text, promised string) {
+	s.w.Printf("%s → %s", s.requests[tag], text)
+	s.replies = append(s.replies, answer{tag, fmt.Sprintf("%s → %s\n", s.requests[tag], promised)})
 }
 
-// listed is the keys of an answer that lists some.
-func listed(r step.Reply, b []byte) (keys [][]byte) {
+// listedKeys returns the keys in a reply of kind ReplyList.
+func listedKeys(r step.Reply, b []byte) (keys [][]byte) {
 	var e wire.Entry
 	if r.Code == step.ReplyList {
 		for rest, ok := wire.NextEntry(b, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
@@ -72,7 +71,7 @@ func (s *scenario) text(r step.Reply, b []byte, head func(kv.Head) string) (text
 	case command.Nil:
 		text = "nil"
 	case command.Bulk:
-		text = short(b)
+		text = formatValue(b)
 	case command.Int:
 		text = strconv.FormatInt(r.N, 10)
 	case command.Error:
@@ -119,8 +118,9 @@ func (s *scenario) why(b []byte, head func(kv.Head) string) string {
 	return text
 }
 
-// record shows a record as it is promised: its version is the store's own affair.
-func (w *World) record(h kv.Head) string {
+// formatRecord formats a record for the expected output. It omits the version, which is an implementation
+// detail.
+func (w *World) formatRecord(h kv.Head) string {
 	name, _, _ := strings.Cut(w.Head(h), "@")
 	if h.Exists() && h.Expiry != 0 {
 		name += fmt.Sprintf(" until %+d", h.Expiry-baseWall)
@@ -145,7 +145,7 @@ func (s *scenario) state() string {
 	return b.String()
 }
 
-// stored tells what each volume holds: that one is older than another too, but not its version.
+// stored lists each server's record of the keys. It shows which records are older, but not their versions.
 func (s *scenario) stored(input string) string {
 	var b strings.Builder
 	for word := range strings.Lines(input) {
@@ -165,7 +165,7 @@ func (s *scenario) stored(input string) string {
 			}
 			h, v, _, _ := srv.store.Read(0, key, nil)
 			if h.Exists() {
-				fmt.Fprintf(&b, " %d %s %s%s", srv.number, s.w.record(h), short(v), older(h, newest))
+				fmt.Fprintf(&b, " %d %s %s%s", srv.number, s.w.formatRecord(h), formatValue(v), older(h, newest))
 			}
 		}
 		b.WriteString("\n")
@@ -173,7 +173,7 @@ func (s *scenario) stored(input string) string {
 	return b.String()
 }
 
-// heading is a command as the trace has it.
+// heading formats a command for the trace.
 func heading(d *datadriven.TestData) string {
 	text := "\n> " + d.Cmd
 	for _, a := range d.CmdArgs {
@@ -185,7 +185,7 @@ func heading(d *datadriven.TestData) string {
 	return text + "\n"
 }
 
-// checkTrace compares all that happened in a scenario with its file, or writes that.
+// checkTrace compares a scenario's trace with its golden file, or rewrites the file.
 func (s *scenario) checkTrace(name string, rewrite bool) {
 	now := strings.TrimPrefix(s.log.String(), "\n")
 	if rewrite {
@@ -204,8 +204,8 @@ func (s *scenario) checkTrace(name string, rewrite bool) {
 			continue
 		}
 		part := func(lines []string) string { return strings.Join(lines[min(i, len(lines)):min(i+5, len(lines))], "") }
-		s.t.Errorf("All promises are kept, but in another way: from line %d on %s had\n%s\nand has\n%s\n"+
-			"If that is meant: go test ./internal/test/sim -run TestScenarios -rewrite", i+1, name, part(was), part(is))
+		s.t.Errorf("The output is as expected, but the trace differs: from line %d on %s had\n%s\nand has\n%s\n"+
+			"If that is intended: go test ./internal/test/sim -run TestScenarios -rewrite", i+1, name, part(was), part(is))
 		return
 	}
 }

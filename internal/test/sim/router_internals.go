@@ -12,10 +12,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
 )
 
-// What a router tells nobody, and the campaign asks nevertheless (internal/test/sim/campaign/inside.go).
-// Of a router that is down only the disk knows something.
+// This file exposes internal state of a router, which no client can see, to the campaign's invariant
+// checks. For a router that is down, only the state on disk is available.
 
-// Vitals are those of the core that runs.
+// Vitals returns the running core's counters, or the zero value.
 func (r *Router) Vitals() (v coord.Vitals) {
 	if r.core != nil {
 		v = r.core.Vitals()
@@ -23,7 +23,7 @@ func (r *Router) Vitals() (v coord.Vitals) {
 	return v
 }
 
-// Contact is how a server stands with the core that runs.
+// Contact returns the running core's view of a server, or the zero value.
 func (r *Router) Contact(n placement.Server) (c coord.Contact) {
 	if r.core != nil {
 		c = r.core.Contact(n)
@@ -31,19 +31,20 @@ func (r *Router) Contact(n placement.Server) (c coord.Contact) {
 	return c
 }
 
-// Uncollapsed is the partitions that could collapse and should, and the core's time.
+// Uncollapsed returns the core's time, and the partitions whose hints can and should be collapsed into a
+// dirty flag.
 func (r *Router) Uncollapsed() (at int64, parts []kv.Partition) { return r.core.Uncollapsed() }
 
-// Audit tells what the core has miscounted, and which budget it exceeds.
+// Audit returns an error if the core's accounting is wrong, or a budget is exceeded.
 func (r *Router) Audit() error { return cmp.Or(r.core.Audit(), r.core.AuditBounds()) }
 
-// Idle tells what the core has under way.
+// Idle returns an error that describes the core's work in progress, or nil if there is none.
 func (r *Router) Idle() error { return r.core.Idle() }
 
-// Moves reports whether copies have yet to move.
+// Moves reports whether any replicas still have to move.
 func (r *Router) Moves() bool { return r.core != nil && r.core.Moves() }
 
-// Moving reports whether the server's copy of the partition is joining or leaving right now.
+// Moving reports whether the server's replica of the partition is joining or leaving right now.
 func (r *Router) Moving(p kv.Partition, n placement.Server) bool {
 	return r.core != nil && r.core.Moving(p, n)
 }
@@ -51,14 +52,15 @@ func (r *Router) Moving(p kv.Partition, n placement.Server) bool {
 // Scrub returns the progress of the running core's scrub.
 func (r *Router) Scrub() status.Scrub { return r.core.Scrub() }
 
-// Layout is where the core has its copies.
+// Layout returns the core's placement of replicas.
 func (r *Router) Layout() *placement.Layout { return r.core.Layout() }
 
 func (r *Router) stored() rows.Stored {
 	return func(key []byte) ([]byte, bool) { return r.volume.Row(string(key)) }
 }
 
-// Note is what the journal's disk has of a key. The core may know of more copies that hold it.
+// Note returns the hint for a key on the journal's disk. Its Held set also includes the replicas that only
+// the running core knows about.
 func (r *Router) Note(db kv.DB, key []byte) rows.Hint {
 	n := r.stored().Note(db, key)
 	if r.core != nil && n.Head.Exists() {
@@ -67,31 +69,30 @@ func (r *Router) Note(db kv.DB, key []byte) rows.Hint {
 	return n
 }
 
-// Changing reports whether the note of a key is about to change: the disk may have that, or not
-// yet.
+// Changing reports whether a change to a key's hint is in flight, so that the disk may or may not have it.
 func (r *Router) Changing(db kv.DB, key []byte) bool {
 	record := string(rows.RecordKey(db, key))
 	changes := func(s journaldisk.Step) bool { return s.Changes(record[1:]) }
-	return slices.ContainsFunc(r.steps, changes) || slices.ContainsFunc(r.doubtful, changes)
+	return slices.ContainsFunc(r.steps, changes) || slices.ContainsFunc(r.inDoubt, changes)
 }
 
-// Forgets reports whether the core has a note of a key that the journal's disk lacks, or the other
-// way round, and no change to it is on its way there.
+// Forgets reports whether the core and the journal's disk disagree on whether a key has a hint, although no
+// change to it is in flight.
 func (r *Router) Forgets(db kv.DB, key []byte) bool {
 	return r.Up() && !r.failed && r.core.Noted(db, key) != r.stored().Note(db, key).Head.Exists() && !r.Changing(db, key)
 }
 
-// Dirty reports whether a server is owed a whole partition, as the journal's disk has it.
+// Dirty reports whether a server's replica of a partition is dirty, according to the journal's disk.
 func (r *Router) Dirty(n placement.Server, p kv.Partition) bool { return r.stored().Dirty(n, p) }
 
-// Applied is the highest apply sequence that the journal's disk knows of a server.
+// Applied returns a server's highest apply sequence, according to the journal's disk.
 func (r *Router) Applied(n placement.Server) uint64 { return r.stored().Applied(n) }
 
-// Apart is how far the wall clock was ahead of expiry time, as the journal's disk has it.
+// Apart returns how far the wall clock was ahead of expiry time, according to the journal's disk.
 func (r *Router) Apart() int64 { return r.stored().Apart() }
 
-// Debts is the rows of the journal's disk that are there only as long as something is owed or in
-// doubt.
+// Debts returns the keys of the journal rows that exist only while replication is pending or in doubt:
+// hints, their records, dirty flags and suspect intervals.
 func (r *Router) Debts() (left []string) {
 	for _, key := range r.volume.Keys() {
 		switch rows.ReadRow([]byte(key), nil).Kind {
@@ -102,8 +103,8 @@ func (r *Router) Debts() (left []string) {
 	return left
 }
 
-// Rot flips a bit of the value that the journal's disk has of a key. It reports whether there is
-// one.
+// CorruptRecord flips a bit of a key's value in the journal. It reports whether the journal has such a
+// value.
 func (r *Router) Rot(db kv.DB, key []byte) bool {
 	row := string(rows.RecordKey(db, key))
 	_, there := r.volume.Row(row)

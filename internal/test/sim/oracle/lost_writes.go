@@ -11,35 +11,36 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Writes is what was asked of one key, to be compared with what its copies hold and what was
-// answered. It needs no search for a register. The times of the calls alone tell what is certainly
-// gone, and what was certainly never there.
+// Writes summarizes the calls on one key, for checks of lost, stale and phantom values in its replicas and
+// replies. These checks need no search: the times of the calls alone show which values are certainly gone,
+// and which never existed.
 //
-// A value is a text that is unique to its call, perhaps appended to others. Or it is an integer,
-// perhaps with such texts behind it.
+// A value is a text that is unique to its call, possibly appended to others. Or it is an integer, possibly
+// followed by such texts.
 type Writes struct {
-	key    string
-	texts  map[string]*Call // by what they write; refused ones too
-	left   []*Call          // of which one was the last: acknowledged and certainly not replaced, or of unknown outcome
-	gone   []*Call          // that removed the key, acknowledged, in the order in which they were answered
-	began  []int64          // of gone: the latest beginning up to each
-	counts []*Call          // INCRBY that may have taken effect, and SET of an integer
-	expire bool             // an expiry was set by other means than a write
-	last   *Call            // acknowledged, that began last
-	reads  []*Call
+	key   string
+	texts map[string]*Call // by the value that they write, including refused calls
+	// candidates for the last write: acknowledged and not certainly overwritten, or with an unknown outcome
+	lastCandidates []*Call
+	removals       []*Call // acknowledged removals, sorted by their end
+	began          []int64 // for each removal, the latest start among the removals up to it
+	counts         []*Call // INCRBY that may have taken effect, and SET of an integer
+	expire         bool    // an expiry was set other than by a write
+	last           *Call   // the acknowledged write that started last
+	reads          []*Call
 }
 
-// Writes gathers the calls about a key, whose database is given.
+// Writes collects the calls on a key in the given database.
 func (h *History) Writes(key int, db kv.DB, name string) *Writes {
 	w := &Writes{key: name, texts: map[string]*Call{}}
-	var known [MaxClients]int64 // by client: when its last acknowledged write began
+	var known [MaxClients]int64 // by client: the start of its last acknowledged write
 	latest := int64(-1)
 	var all []*Call
 	for _, c := range h.Calls {
 		if c.Key != key && (c.Key != AllKeys || c.In.DB != db) {
 			continue
 		}
-		w.note(c)
+		w.classify(c)
 		if c.Nothing || !c.changes() {
 			continue
 		}
@@ -56,15 +57,15 @@ func (h *History) Writes(key int, db kv.DB, name string) *Writes {
 	}
 	for _, c := range all {
 		if c.Unknown || c.Ended >= latest && (c.Key == AllKeys || c.Began >= known[c.Client]) {
-			w.left = append(w.left, c)
+			w.lastCandidates = append(w.lastCandidates, c)
 		}
 	}
-	w.sortGone()
+	w.sortRemovals()
 	return w
 }
 
-// note files a call under what it does.
-func (w *Writes) note(c *Call) {
+// classify adds a call to the lists that it belongs in.
+func (w *Writes) classify(c *Call) {
 	if len(c.In.Value) > 0 {
 		if had := w.texts[string(c.In.Value)]; had == nil || had.Nothing || c.Repeats {
 			w.texts[string(c.In.Value)] = c
@@ -78,7 +79,7 @@ func (w *Writes) note(c *Call) {
 	}
 	switch {
 	case c.removes() && !c.Unknown && c.Ended != math.MaxInt64:
-		w.gone = append(w.gone, c)
+		w.removals = append(w.removals, c)
 	case c.In.Cmd == command.PExpire:
 		w.expire = true
 	case c.In.Cmd == command.IncrBy:
@@ -90,16 +91,16 @@ func (w *Writes) note(c *Call) {
 	}
 }
 
-func (w *Writes) sortGone() {
-	slices.SortFunc(w.gone, func(a, b *Call) int { return int(a.Ended - b.Ended) })
+func (w *Writes) sortRemovals() {
+	slices.SortFunc(w.removals, func(a, b *Call) int { return int(a.Ended - b.Ended) })
 	latest := int64(-1)
-	for _, c := range w.gone {
+	for _, c := range w.removals {
 		latest = max(latest, c.Began)
 		w.began = append(w.began, latest)
 	}
 }
 
-// removes reports whether the call leaves nothing if it takes effect.
+// removes reports whether the call deletes the key if it takes effect.
 func (c *Call) removes() bool {
 	return c.In.Cmd == command.Del || c.In.Cmd == command.GetDel || c.In.Op == step.OpFlush || c.In.Cmd == command.DelIfEQ && c.changes()
 }
@@ -119,8 +120,8 @@ func (c *Call) changes() bool {
 	return c.In.Op == step.OpFlush
 }
 
-// split cuts the last text off a value.
-func split(value string) (rest, text string) {
+// splitLastText splits the last appended text off a value.
+func splitLastText(value string) (rest, text string) {
 	for i := len(value) - 1; i >= 0; i-- {
 		if 'a' <= value[i] && value[i] <= 'z' {
 			return value[:i], value[i:]
@@ -129,10 +130,10 @@ func split(value string) (rest, text string) {
 	return value, ""
 }
 
-// Lost is for a key that no copy holds in the end. It fails if a write was acknowledged that
-// nothing later can have removed.
+// CheckLost checks a key that no replica has in the end. It returns an error if a write was acknowledged
+// that nothing later can have removed.
 func (w *Writes) Lost() error {
-	for _, c := range w.left {
+	for _, c := range w.lastCandidates {
 		if c.removes() || c.In.Flags&(command.PX|command.PXAT|command.KeepTTL) != 0 {
 			return nil
 		}
@@ -143,10 +144,11 @@ func (w *Writes) Lost() error {
 	return fmt.Errorf("no copy holds %s, although this was acknowledged and nothing came after it: %s", w.key, w.last)
 }
 
-// Stale is for the value that a copy holds in the end. It fails if a newer one was acknowledged.
+// CheckStale checks the value that a replica has in the end. It returns an error if a newer one was
+// acknowledged.
 func (w *Writes) Stale(value string) error {
-	_, text := split(value)
-	for _, c := range w.left {
+	_, text := splitLastText(value)
+	for _, c := range w.lastCandidates {
 		switch {
 		case c.Repeats && string(c.In.Value) == value, text != "" && string(c.In.Value) == text:
 			return nil
@@ -157,99 +159,99 @@ func (w *Writes) Stale(value string) error {
 	if w.last == nil {
 		return nil
 	}
-	return fmt.Errorf("%s is still %s, although this was acknowledged later: %s", w.key, short(value), w.last)
+	return fmt.Errorf("%s is still %s, although this was acknowledged later: %s", w.key, abbreviate(value), w.last)
 }
 
 func (w *Writes) isCount(c *Call) bool { return slices.Contains(w.counts, c) || len(c.In.Value) == 0 }
 
-// Ghost is for a value that a copy holds or an answer shows. It fails if nobody wrote that, or if
-// the writer was told that nothing was done.
+// CheckPhantom checks a value in a replica or a reply. It returns an error if no client wrote it, or if the
+// write was refused.
 func (w *Writes) Ghost(value string) error {
 	rest := value
 	for rest != "" {
 		if c := w.texts[rest]; c != nil && !c.Nothing {
 			return nil
 		}
-		before, text := split(rest)
+		before, text := splitLastText(rest)
 		if text == "" {
-			return w.countable(rest)
+			return w.checkCounter(rest)
 		}
 		switch c := w.texts[text]; {
 		case c == nil:
-			return fmt.Errorf("%s is %s, which nobody wrote", w.key, short(value))
+			return fmt.Errorf("%s is %s, which nobody wrote", w.key, abbreviate(value))
 		case c.Nothing:
-			return fmt.Errorf("%s is %s, although its client was told %s: nothing was done", w.key, short(value), c.Fault.Prefix())
+			return fmt.Errorf("%s is %s, although its client was told %s: nothing was done", w.key, abbreviate(value), c.Fault.Prefix())
 		}
 		rest = before
 	}
 	return nil
 }
 
-// countable tells whether an integer can have come of the increments, in whatever order.
-func (w *Writes) countable(value string) error {
+// checkCounter returns an error unless the increments can produce the integer, in any order.
+func (w *Writes) checkCounter(value string) error {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || len(w.counts) == 0 {
-		return fmt.Errorf("%s is %s, which nobody wrote", w.key, short(value))
+		return fmt.Errorf("%s is %s, which nobody wrote", w.key, abbreviate(value))
 	}
-	most := int64(0)
+	total := int64(0)
 	for _, c := range w.counts {
 		if c.In.Cmd == command.IncrBy {
-			most += c.In.N
+			total += c.In.N
 		}
 	}
-	if n >= 0 && n <= most {
+	if n >= 0 && n <= total {
 		return nil
 	}
 	for _, c := range w.counts {
-		if base, err := strconv.ParseInt(string(c.In.Value), 10, 64); err == nil && base <= n && n <= base+most {
+		if base, err := strconv.ParseInt(string(c.In.Value), 10, 64); err == nil && base <= n && n <= base+total {
 			return nil
 		}
 	}
 	return fmt.Errorf("%s is %d, which nobody counted to", w.key, n)
 }
 
-// Ghosts fails if an answer shows a value that nobody had written by then, or one that was
-// certainly deleted or expired before it was asked for.
+// CheckReads returns an error if a reply shows a value that was not yet written, or one that was certainly
+// deleted or expired before the request.
 func (w *Writes) Ghosts() error {
 	for _, c := range w.reads {
 		if err := w.Ghost(c.Value); err != nil {
 			return fmt.Errorf("%w: %s", err, c)
 		}
-		_, text := split(c.Value)
-		if text == "" { // an integer: two may have counted to it
+		_, text := splitLastText(c.Value)
+		if text == "" { // an integer, which several calls may have produced
 			continue
 		}
 		wrote := w.texts[c.Value]
 		if wrote == nil {
 			wrote = w.texts[text]
 		}
-		if wrote == nil || wrote.Repeats { // what came back after a loss that is excused
+		if wrote == nil || wrote.Repeats { // a repeated value, which may return after a permitted loss
 			continue
 		}
 		if wrote.Began > c.Ended {
-			return fmt.Errorf("%s was answered before it was written: %s", short(c.Value), c)
+			return fmt.Errorf("%s was answered before it was written: %s", abbreviate(c.Value), c)
 		}
-		if d := w.deleted(wrote, c); d != nil {
+		if d := w.deleteBetween(wrote, c); d != nil {
 			return fmt.Errorf("%s, although %s came between", c, d)
 		}
-		if e := wrote.ends(); e < c.Low && !w.expire {
+		if e := wrote.latestExpiry(); e < c.Low && !w.expire {
 			return fmt.Errorf("%s, although it had expired at %d, %d ms before it was asked for", c, e, c.Low-e)
 		}
 	}
 	return nil
 }
 
-// deleted is a delete that came after the write was answered, and was answered before the read was
-// asked.
-func (w *Writes) deleted(wrote, read *Call) *Call {
+// deleteBetween returns a delete that started after the write's reply and ended before the read's request,
+// or nil.
+func (w *Writes) deleteBetween(wrote, read *Call) *Call {
 	if wrote.Unknown {
 		return nil
 	}
-	n, _ := slices.BinarySearchFunc(w.gone, read.Began, func(d *Call, t int64) int { return int(d.Ended - t) })
+	n, _ := slices.BinarySearchFunc(w.removals, read.Began, func(d *Call, t int64) int { return int(d.Ended - t) })
 	if n == 0 || w.began[n-1] <= wrote.Ended {
 		return nil
 	}
-	for _, d := range w.gone[:n] {
+	for _, d := range w.removals[:n] {
 		if d.Began > wrote.Ended {
 			return d
 		}
@@ -257,8 +259,8 @@ func (w *Writes) deleted(wrote, read *Call) *Call {
 	return nil
 }
 
-// ends is the last moment at which what the call wrote may be seen.
-func (c *Call) ends() int64 {
+// latestExpiry returns the last time at which the value that the call wrote may be visible.
+func (c *Call) latestExpiry() int64 {
 	switch {
 	case c.In.Cmd != command.IncrBy && c.In.Flags&command.PXAT != 0:
 		return c.In.N - c.Least

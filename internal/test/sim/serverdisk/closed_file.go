@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// closable is a file that answers a read after Close with an error, as those of a host do. One in memory
-// would panic. A late read may come after its segment has gone.
+// closable is a file that returns an error for a read after Close, as a real file does. An in-memory file
+// would panic. A deferred read may run after its segment was removed.
 type closable struct {
 	vfs.File
 	closed bool
@@ -32,14 +32,14 @@ func (f *closable) ReadAt(b []byte, offset int64) (int, error) {
 	return f.File.ReadAt(b, offset)
 }
 
-func (p *power) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (p *faultFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return opened(p.FS.Create(name, c))
 }
 
-func (p *power) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+func (p *faultFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return opened(p.FS.Open(name, o...))
 }
 
-func (p *power) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+func (p *faultFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	return opened(p.FS.OpenReadWrite(name, c, o...))
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
-// Commit compares what the journal reports with what the model says.
+// Commit commits the steps, and compares the journal's reports with the model.
 func (v *durable) Commit(steps []Step) []Answer {
-	v.turn()
+	v.rotateLog()
 	v.send(steps)
-	return v.compare(steps, v.inbox.await(steps))
+	return v.compareWithModel(steps, v.inbox.await(steps))
 }
 
-// compare has the twin take steps, and compares its answers with the journal's reports of them.
-func (v *durable) compare(steps []Step, reports []report) []Answer {
+// compareWithModel applies steps to the model, and compares its results with the journal's reports.
+func (v *durable) compareWithModel(steps []Step, reports []report) []Answer {
 	read, synced := map[uint64]Answer{}, uint64(0)
-	after := map[uint64]uint64{} // which sequence must be reported before a row
+	after := map[uint64]uint64{} // by read token: the sequence that must be reported as synced first
 	for i, seq := 0, uint64(0); i < len(steps); i++ {
 		seq = max(seq, steps[i].Seq)
 		for _, r := range steps[i].Reads {
@@ -28,22 +28,22 @@ func (v *durable) compare(steps []Step, reports []report) []Answer {
 	}
 	for _, r := range reports {
 		if r.synced != 0 {
-			equal("the order of what is synced", r.synced > synced && hasEnd(steps, r.synced), true)
+			assertEqual("the order of what is synced", r.synced > synced && hasEnd(steps, r.synced), true)
 			synced = r.synced
 		}
 		for _, a := range r.rows {
-			least, asked := after[a.Token]
-			equal("a row that was asked for once", asked, true)
-			equal("a row before the steps that it shows are synced", synced < least, false)
+			minSynced, requested := after[a.Token]
+			assertEqual("a row that was asked for once", requested, true)
+			assertEqual("a row before the steps that it shows are synced", synced < minSynced, false)
 			delete(after, a.Token)
 			read[a.Token] = a
 		}
 	}
-	equal("what is synced", synced, last(steps))
-	want := v.twin.Commit(steps)
+	assertEqual("what is synced", synced, lastSeq(steps))
+	want := v.model.Commit(steps)
 	for _, w := range want {
 		got := read[w.Token]
-		equal("a row's being there", got.Found, w.Found)
+		assertEqual("a row's being there", got.Found, w.Found)
 		if !bytes.Equal(got.Value, w.Value) {
 			panic(fmt.Sprintf("rowdisk: row %d is %q, the model's %q", w.Token, got.Value, w.Value))
 		}
@@ -51,8 +51,8 @@ func (v *durable) compare(steps []Step, reports []report) []Answer {
 	return want
 }
 
-// last is the sequence of the last operation.
-func last(steps []Step) (seq uint64) {
+// lastSeq returns the sequence number of the last operation.
+func lastSeq(steps []Step) (seq uint64) {
 	for i := range steps {
 		seq = max(seq, steps[i].Seq)
 	}
@@ -64,10 +64,10 @@ func hasEnd(steps []Step, seq uint64) bool {
 	return slices.ContainsFunc(steps, func(s Step) bool { return s.Seq == seq })
 }
 
-// takeOver demands that the rows are those of the twin, once that has some of the steps: whole
-// ones, in order. It gives them to it, and tells how many.
-func (v *durable) takeOver(found map[string][]byte, steps []Step) int {
-	trial, there := v.twin.clone(), -1
+// reconcileModel checks that the recovered rows equal the model's after some prefix of the steps. It
+// applies that prefix to the model, and returns its length.
+func (v *durable) reconcileModel(found map[string][]byte, steps []Step) int {
+	trial, there := v.model.clone(), -1
 	for n := 0; ; n++ {
 		if maps.EqualFunc(trial.rows, found, bytes.Equal) {
 			there = n
@@ -75,17 +75,17 @@ func (v *durable) takeOver(found map[string][]byte, steps []Step) int {
 		if n == len(steps) {
 			break
 		}
-		trial.keep(&steps[n])
+		trial.applyStep(&steps[n])
 	}
 	if there < 0 {
 		panic(fmt.Sprintf("rowdisk: the journal brings back what is not what it had synced, nor that with any first of the %d steps behind: %s; the model has %s",
-			len(steps), list(found), list(v.twin.rows)))
+			len(steps), formatRows(found), formatRows(v.model.rows)))
 	}
-	v.twin.Commit(steps[:there])
+	v.model.Commit(steps[:there])
 	return there
 }
 
-func list(rows map[string][]byte) string {
+func formatRows(rows map[string][]byte) string {
 	var b bytes.Buffer
 	for _, k := range slices.Sorted(maps.Keys(rows)) {
 		fmt.Fprintf(&b, " %q=%.20q", k, rows[k])
@@ -93,7 +93,7 @@ func list(rows map[string][]byte) string {
 	return fmt.Sprintf("%d rows%s", len(rows), b.Bytes())
 }
 
-func load(j *journal.Journal) map[string][]byte {
+func loadRows(j *journal.Journal) map[string][]byte {
 	found := map[string][]byte{}
 	must(j.Load(func(key, value []byte) error {
 		found[string(key)] = bytes.Clone(value)
@@ -102,13 +102,13 @@ func load(j *journal.Journal) map[string][]byte {
 	return found
 }
 
-func equal[T comparable](what string, got, want T) {
+func assertEqual[T comparable](name string, got, want T) {
 	if got != want {
-		panic(fmt.Sprintf("rowdisk: %s is %v, the model's %v", what, got, want))
+		panic(fmt.Sprintf("rowdisk: %s is %v, the model's %v", name, got, want))
 	}
 }
 
-// must: nothing is wrong with the file system.
+// must panics on an error where no fault is injected.
 func must(err error) {
 	if err != nil {
 		panic(fmt.Sprintf("rowdisk: %v", err))

@@ -8,11 +8,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// Standing is how a router that runs stands with its servers.
+// FencingState returns the fencing state of a running router.
 func (r *Router) Standing() sessions.FencingState { return r.core.Standing() }
 
-// Serves reports whether the router runs and answers clients: it is neither unfit nor asking its
-// servers.
+// Serves reports whether the router is running and serves clients: it is neither fenced nor checking with
+// its servers whether it was replaced.
 func (r *Router) Serves() bool {
 	if !r.Up() {
 		return false
@@ -21,23 +21,23 @@ func (r *Router) Serves() bool {
 	return st.Fenced == sessions.Unfenced && !st.Asking
 }
 
-// Knowledge is what a server that runs knows of its router: who it was, and the highest sequence of
-// its journal.
+// KnownRouter returns the identity that a running server has stored, and the highest journal sequence that
+// it has seen from its router.
 func (s *Server) Knowledge() (id replica.Identity, sequence uint64) {
 	return s.replica.Identity(), s.replica.Learned()
 }
 
-// Reachable reports whether the server would dial at once, and what it says would arrive.
+// Reachable reports whether the server would dial at once, and its frames would arrive.
 func (s *Server) Reachable() bool {
 	now := s.w.now.Mono / 1e6
-	return s.store != nil && !s.leaves && (s.Disk == serverdisk.Faults{}) && !s.Unplugged && !s.Paused && !s.HoldIn && !s.HoldOut && !s.orphan &&
-		s.in.calm(now) && s.out.calm(now) && (s.dials.at != s.w.now.Mono || s.dials.count < mostDials)
+	return s.store != nil && !s.stopping && (s.Disk == serverdisk.Faults{}) && !s.Unplugged && !s.Paused && !s.HoldIn && !s.HoldOut && !s.orphan &&
+		s.in.isHealthy(now) && s.out.isHealthy(now) && (s.dials.at != s.w.now.Mono || s.dials.count < maxDials)
 }
 
-// LinkedTo reports whether the server's link is the router's.
+// LinkedTo reports whether the server is connected to the given router.
 func (s *Server) LinkedTo(r *Router) bool { return s.link != 0 && s.router == r }
 
-// Persist makes all that the server holds durable, whatever its disk does.
+// Persist makes all of the server's writes durable, regardless of its disk faults.
 func (s *Server) Persist() {
 	if s.store == nil {
 		return
@@ -50,21 +50,21 @@ func (s *Server) Persist() {
 	s.Disk = faults
 }
 
-// Durable is up to which apply sequence the server's disk is known to have all.
+// Durable returns the apply sequence up to which the server's writes are known to be durable.
 func (s *Server) Durable() uint64 { return uint64(s.durable) }
 
-// DurableFlush is up to which version the server's disk holds a database to be emptied.
+// DurableFlush returns the version up to which a database is flushed, according to the server's disk.
 func (s *Server) DurableFlush(db kv.DB) kv.Version { return s.volume.Flushed(db) }
 
-// Value is the value of a record that the server has, if it is there and whole. Of a server that is
-// down it is what its disk has.
+// Value returns the value of the record with head h, if the server has it intact. For a server that is down
+// it reads the disk.
 func (s *Server) Value(db kv.DB, key []byte, h kv.Head) ([]byte, bool) {
 	if s.store == nil {
 		head, v, whole := s.volume.Value(db, key)
 		return v, whole && head == h
 	}
 	faults := s.Disk
-	s.Disk = serverdisk.Faults{} // what can't be read now is not lost
+	s.Disk = serverdisk.Faults{} // a value that is only unreadable for now is not lost
 	head, v, _, status := s.store.Read(db, key, nil)
 	s.Disk = faults
 	return v, status == wire.StatusOK && head == h

@@ -11,23 +11,23 @@ import (
 	"github.com/distributedstorage/ds/internal/test/planted"
 )
 
-// moves is a world in which copies join partitions and leave them all the time, while servers and the
-// router are killed, and disks hang.
-type moves struct {
+// moveTest is a world in which replicas constantly join and leave partitions, while servers and the router
+// are killed and disks hang.
+type moveTest struct {
 	workload
-	w             *World
-	joins, leaves int
-	latest        placement.Change
-	crashes       int // of the router
-	doomed        int // after so many acts it is killed, in the middle of a change; 0: it is not
+	w              *World
+	joins, leaves  int
+	latest         placement.Change
+	crashes        int // of the router
+	crashCountdown int // number of events until the router is killed in the middle of a change; 0: none is planned
 }
 
-func newMoves(seed uint64) *moves {
-	x := &moves{w: hasty(5, 1)}
+func newMoveTest(seed uint64) *moveTest {
+	x := &moveTest{w: newFastWorld(5, 1)}
 	x.rng = rand.New(rand.NewPCG(seed, 26))
 	x.w.Config.ReadOne = seed%2 == 1
 	if seed/2%4 == 1 {
-		x.w.Config.TableBudget = 300 // notes become marks
+		x.w.Config.TableBudget = 300 // hints collapse into dirty partitions
 	}
 	x.w.Router.OnReply = x.recordReply
 	must(x.w.Router.Start())
@@ -41,8 +41,8 @@ func newMoves(seed uint64) *moves {
 	return x
 }
 
-// move has a copy of a key join or leave.
-func (x *moves) move() {
+// move makes a replica of a random key join or leave.
+func (x *moveTest) move() {
 	r := x.w.Router
 	if !r.Up() {
 		return
@@ -57,18 +57,18 @@ func (x *moves) move() {
 	if r.Move(c) {
 		x.latest = c
 		if c.Leaves && x.rng.IntN(8) == 0 {
-			x.back()
+			x.crashDuringLeave()
 		}
 	}
 }
 
-// back lets the router die before its disk has it that a copy has left. Its server is the first to be
-// back.
-func (x *moves) back() {
+// crashDuringLeave kills the router before it has synced that a replica has left. That replica's server is
+// the first to reconnect.
+func (x *moveTest) crashDuringLeave() {
 	r := x.w.Router
 	r.HoldSync = true
 	for range 10 {
-		x.ask(r)
+		x.sendCommand(r)
 	}
 	x.w.Settle()
 	r.Cut(0)
@@ -80,7 +80,7 @@ func (x *moves) back() {
 	must(r.Start())
 	x.w.Settle()
 	for range 10 {
-		x.ask(r)
+		x.sendCommand(r)
 	}
 	x.w.Pass(400)
 	for _, s := range x.w.Servers {
@@ -88,14 +88,14 @@ func (x *moves) back() {
 	}
 }
 
-// act lets one thing happen, or everything for some time.
-func (x *moves) act() {
+// act runs one random event, or lets some time pass.
+func (x *moveTest) act() {
 	r := x.w.Router
 	s := x.w.Servers[x.rng.IntN(len(x.w.Servers))]
 	switch n := x.rng.IntN(1000); {
 	case n < 120:
 		if r.Up() {
-			x.ask(r)
+			x.sendCommand(r)
 		}
 	case n < 360:
 		s.ReceiveSome(1 + x.rng.IntN(6))
@@ -132,7 +132,7 @@ func (x *moves) act() {
 	}
 }
 
-func (x *moves) run() error {
+func (x *moveTest) run() error {
 	r := x.w.Router
 	for range 400 + x.rng.IntN(1200) {
 		core, was := r.core, placement.Places{}
@@ -140,11 +140,11 @@ func (x *moves) run() error {
 			was = *core.Places()
 		}
 		x.act()
-		if x.doomed--; x.doomed == 0 && r.core != nil {
+		if x.crashCountdown--; x.crashCountdown == 0 && r.core != nil {
 			r.Cut(x.rng.IntN(5))
 			x.crashes++
 		}
-		if core == nil || r.core != core || !x.count(&was, core.Places()) {
+		if core == nil || r.core != core || !x.countMoves(&was, core.Places()) {
 			continue
 		}
 		if err := r.Audit(); err != nil {
@@ -152,9 +152,9 @@ func (x *moves) run() error {
 		}
 		switch n := x.rng.IntN(8); {
 		case n == 0 && x.latest.Leaves:
-			x.back()
+			x.crashDuringLeave()
 		case n < 2:
-			x.doomed = 1 + x.rng.IntN(100)
+			x.crashCountdown = 1 + x.rng.IntN(100)
 		}
 	}
 	r.HoldSync = false
@@ -179,38 +179,39 @@ func (x *moves) run() error {
 			}
 		}
 	}
-	if err := x.judge(x.w); err != nil {
+	if err := x.checkHistory(x.w); err != nil {
 		return err
 	}
-	// Commands that were still under way may have left something owed, which a lost journal would take with it.
+	// Commands that were still in flight may have left hints, which would be lost with the journal.
 	if err := x.converge(); err != nil {
 		return err
 	}
 	r.Cut(4)
-	r.Lose() // the servers remember where the copies are
+	r.Lose() // the servers remember the layout
 	x.w.Config.Adopt = true
 	must(r.Start())
 	if err := x.converge(); err != nil {
 		return err
 	}
-	return x.judge(x.w)
+	return x.checkHistory(x.w)
 }
 
-func (x *moves) converge() error {
+func (x *moveTest) converge() error {
 	for i := 0; !x.w.Router.Convergence().Converged; i++ {
 		if x.w.Pass(100); i == 600 {
 			return fmt.Errorf("it does not converge: %+v", x.w.Router.Convergence())
 		}
 		for _, s := range x.w.Servers {
-			s.TryAgain() // who was refused waits for a while
+			s.TryAgain() // a refused server waits before it dials again
 		}
 	}
 	x.w.Pass(1000)
 	return nil
 }
 
-// count reports whether a copy has joined or left meanwhile.
-func (x *moves) count(was, is *placement.Places) bool {
+// countMoves counts the replicas that have joined or left between two placements, and reports whether any
+// has.
+func (x *moveTest) countMoves(was, is *placement.Places) bool {
 	joins, leaves := x.joins, x.leaves
 	for _, k := range x.keys {
 		p := kv.HashKey(0, k).Partition()
@@ -227,18 +228,18 @@ func (x *moves) count(was, is *placement.Places) bool {
 func TestCopiesMove(t *testing.T) {
 	joins, leaves, crashes := 0, 0, 0
 	for seed := range uint64(200) {
-		x := newMoves(seed)
+		x := newMoveTest(seed)
 		if err := x.run(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 		joins, leaves, crashes = joins+x.joins, leaves+x.leaves, crashes+x.crashes
 	}
 	if t.Logf("%d copies have joined, %d have left, and the router was killed %d times", joins, leaves, crashes); joins < 300 || leaves < 300 {
-		t.Error("that is too few to show anything")
+		t.Error("too few moves were covered")
 	}
 }
 
-// TestPlantedMoves demands that these histories catch each planted bug that is about them.
+// TestPlantedMoves requires that these histories catch each planted bug in replica moves.
 func TestPlantedMoves(t *testing.T) {
 	if !planted.Enabled {
 		t.Skip("no bugs are planted in this build: make planted")
@@ -247,14 +248,14 @@ func TestPlantedMoves(t *testing.T) {
 	for _, about := range planted.Moving {
 		must(planted.Plant(about.Bug))
 		seed, caught := uint64(0), error(nil)
-		if about.Bug == "CountedWhole" { // only a limit shows it
+		if about.Bug == "CountedWhole" { // only a data limit exposes it
 			if evictedByResize(t) == 0 {
 				t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
 			}
 			continue
 		}
 		for ; caught == nil && seed < 1000; seed++ {
-			caught = newMoves(seed).tryRun()
+			caught = newMoveTest(seed).tryRun()
 		}
 		if t.Logf("%s: seed %d: %.200v", about.Bug, seed-1, caught); caught == nil {
 			t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
@@ -262,8 +263,8 @@ func TestPlantedMoves(t *testing.T) {
 	}
 }
 
-// tryRun is run, but for assertions that break: they are errors too.
-func (x *moves) tryRun() (err error) {
+// tryRun is like run, but also returns a failed assertion as an error.
+func (x *moveTest) tryRun() (err error) {
 	defer func() {
 		if broken := recover(); broken != nil {
 			err = fmt.Errorf("panic: %v", broken)

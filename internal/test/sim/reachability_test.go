@@ -2,8 +2,8 @@ package sim
 
 import "testing"
 
-// TestWhoAnswers: a server that is about to stop dials nobody any more, and one that is linked to a
-// router which was replaced does not answer the other.
+// TestServerReachability checks that a stopping server does not count as reachable, and that a server
+// linked to a replaced router does not count as healthy for the new one.
 func TestWhoAnswers(t *testing.T) {
 	w := New(2, 1)
 	if err := w.Router.Start(); err != nil {
@@ -18,11 +18,11 @@ func TestWhoAnswers(t *testing.T) {
 	w.Pass(200)
 	stops, stays := w.Servers[0], w.Servers[1]
 	if !stops.Reachable() || !stays.Well() {
-		t.Fatal("the servers are not well")
+		t.Fatal("the servers are not healthy")
 	}
 	stops.Stop()
 	if stops.Reachable() {
-		t.Error("a server that stops counts as one that would dial")
+		t.Error("a stopping server counts as reachable")
 	}
 	w.Fork()
 	if err := w.Router.Start(); err != nil {
@@ -30,6 +30,6 @@ func TestWhoAnswers(t *testing.T) {
 	}
 	w.Settle()
 	if stays.Well() {
-		t.Error("a server of the router that stands still counts as one that answers the other")
+		t.Error("a server linked to the paused router counts as healthy for the new one")
 	}
 }

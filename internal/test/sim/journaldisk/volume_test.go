@@ -13,13 +13,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// life makes steps of one life of a router.
-type life struct {
+// incarnation generates the random steps of one run of a router.
+type incarnation struct {
 	rng *rand.Rand
 	seq uint64
 }
 
-func (l *life) steps(n int) (steps []Step) {
+func (l *incarnation) steps(n int) (steps []Step) {
 	for range n {
 		s := Step{}
 		for range 1 + l.rng.IntN(4) {
@@ -45,8 +45,8 @@ func (l *life) steps(n int) (steps []Step) {
 	return steps
 }
 
-// begin opens a volume, and the journal gives the rows that the volume says it has.
-func begin(t *testing.T, v Volume) {
+// openAndCheck opens a volume, and checks that Load returns the same rows as Keys and Row.
+func openAndCheck(t *testing.T, v Volume) {
 	t.Helper()
 	if _, err := v.Open(); err != nil {
 		t.Fatal(err)
@@ -64,16 +64,16 @@ func begin(t *testing.T, v Volume) {
 	}
 }
 
-// everything has a volume go through all that can happen to it, and tells what it held after each
-// life. That nothing is wrong with it, the twin sees to.
-func everything(t *testing.T, seed uint64, d *Durables) (held string) {
+// runRandomFaults puts a volume through all kinds of stops and faults, and returns its rows after each
+// incarnation. The comparison with the model checks that they are correct.
+func runRandomFaults(t *testing.T, seed uint64, d *Durables) (held string) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	v := d.New()
 	defer d.Close()
 	for range 40 {
-		begin(t, v)
-		l := &life{rng: rng}
+		openAndCheck(t, v)
+		l := &incarnation{rng: rng}
 		for range rng.IntN(4) {
 			v.Commit(l.steps(1 + rng.IntN(4)))
 		}
@@ -89,7 +89,7 @@ func everything(t *testing.T, seed uint64, d *Durables) (held string) {
 		case 3:
 			v.Fail(steps)
 			v.Cut(nil, 0)
-		default: // and is opened again
+		default: // it is reopened in the next round
 			v.Fail(steps)
 		}
 		for _, k := range v.Keys() {
@@ -101,35 +101,36 @@ func everything(t *testing.T, seed uint64, d *Durables) (held string) {
 	return held
 }
 
-// TestEverything: whatever happens to it, a volume is what the model says, and the same each time.
+// TestRandomFaults checks that a volume matches the model after any fault, and that runs are deterministic.
 func TestEverything(t *testing.T) {
 	d := &Durables{Geometry: placement.New(3, 1, 16)}
 	for seed := range uint64(20) {
 		d.Ways = uint32(seed)
-		held := everything(t, seed, d)
+		held := runRandomFaults(t, seed, d)
 		again := &Durables{Geometry: d.Geometry, Ways: uint32(seed)}
-		if got := everything(t, seed, again); got != held {
+		if got := runRandomFaults(t, seed, again); got != held {
 			t.Fatalf("seed %d: a volume held\n%s\nand then\n%s", seed, held, got)
 		}
 	}
 	if d.Cut < 10 || d.Torn < 10 || d.Reopened < 10 || d.Cached < 10 || d.Full < 10 || d.Spent < 2 {
-		t.Errorf("too little was reached to prove anything: %+v", d)
+		t.Errorf("too few rare events were covered: %+v", d)
 	}
 }
 
-// TestTwinSees: a row that the journal has lost, or changed, is noticed.
+// TestModelCheckDetectsLostRow checks that the comparison with the model notices a row that the journal
+// lacks.
 func TestTwinSees(t *testing.T) {
 	d := &Durables{Geometry: placement.New(3, 1, 16)}
 	defer d.Close()
 	v := d.New().(*durable)
-	begin(t, v)
-	v.Commit((&life{rng: rand.New(rand.NewPCG(1, 1))}).steps(5))
-	v.twin.rows["k"] = []byte("more")
+	openAndCheck(t, v)
+	v.Commit((&incarnation{rng: rand.New(rand.NewPCG(1, 1))}).steps(5))
+	v.model.rows["k"] = []byte("more")
 	defer func() {
 		if recover() == nil {
-			t.Error("nobody noticed that a row is missing")
+			t.Error("the missing row was not detected")
 		}
 	}()
 	v.Stop(nil)
-	begin(t, v)
+	openAndCheck(t, v)
 }

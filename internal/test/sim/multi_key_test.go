@@ -13,16 +13,16 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// steps asks a world for steps over several keys, and keeps the answers.
-type steps struct {
+// harness sends single-key and multi-key commands to a world, and records the replies.
+type harness struct {
 	*World
 	t       *testing.T
 	answers map[uint64]string
 	tag     uint64
 }
 
-// crash ends the router, after or before its journal has synced, and starts it again.
-func (s *steps) crash(synced bool) {
+// crash kills the router, after or before a sync of its journal, and restarts it.
+func (s *harness) crash(synced bool) {
 	s.t.Helper()
 	if synced {
 		s.Router.Sync()
@@ -34,13 +34,13 @@ func (s *steps) crash(synced bool) {
 	s.Pass(5000)
 }
 
-func newSteps(t *testing.T, change func(*step.Config)) *steps {
+func newHarness(t *testing.T, change func(*step.Config)) *harness {
 	cfg := Config()
 	cfg.Geometry = placement.New(3, 1, 4)
 	if change != nil {
 		change(&cfg)
 	}
-	s := &steps{World: NewWorld(cfg), t: t, answers: map[uint64]string{}}
+	s := &harness{World: NewWorld(cfg), t: t, answers: map[uint64]string{}}
 	s.Quiet = true
 	s.Router.OnReply = func(r step.Reply, b []byte) {
 		if r.Code == step.ReplyFault {
@@ -62,8 +62,8 @@ func newSteps(t *testing.T, change func(*step.Config)) *steps {
 	return s
 }
 
-// part reads a command as a client would send it. "eval KEYS : SCRIPT" runs a script.
-func (s *steps) part(line string) step.Statement {
+// parseStatement parses a command as a client would send it. "eval KEYS : SCRIPT" runs a script.
+func (s *harness) parseStatement(line string) step.Statement {
 	if words, source, ok := strings.Cut(strings.TrimPrefix(line, "eval"), " : "); ok {
 		return s.script(source, strings.Fields(words))
 	}
@@ -86,21 +86,21 @@ func (s *steps) part(line string) step.Statement {
 	return step.Statement{}
 }
 
-// send asks for the commands in one step: EXEC if there are several.
-func (s *steps) send(watched bool, lines ...string) uint64 {
+// send sends the commands as one step, with EXEC if there are several, and returns the tag.
+func (s *harness) send(watched bool, lines ...string) uint64 {
 	s.tag++
 	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: s.tag, Found: watched}
 	if len(lines) > 1 || watched {
 		in.Op = step.OpExec
 	}
 	for _, l := range lines {
-		in.Statements = append(in.Statements, s.part(l))
+		in.Statements = append(in.Statements, s.parseStatement(l))
 	}
 	s.Router.Step(in)
 	return s.tag
 }
 
-func (s *steps) want(answer string, lines ...string) {
+func (s *harness) want(answer string, lines ...string) {
 	s.t.Helper()
 	tag := s.send(false, lines...)
 	s.Settle()
@@ -109,7 +109,7 @@ func (s *steps) want(answer string, lines ...string) {
 	}
 }
 
-func (s *steps) rest() {
+func (s *harness) requireIdle() {
 	s.t.Helper()
 	for range 100 {
 		s.Pass(100)
@@ -123,7 +123,7 @@ func (s *steps) rest() {
 }
 
 func TestTogether(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset a 1 b 2 c 3")
 	s.want("[1 2 3 nil]", "mget a b c d")
 	s.want("[2 OK [2 nil 3] 1 0]", "incr a", "rename a b", "mget b a c", "del b a", "exists a b")
@@ -131,12 +131,12 @@ func TestTogether(t *testing.T) {
 	s.want("1", "msetnx d 4 e 4")
 	s.want("[OK OK 1 OK 0]", "set x 1", "flushdb", "incr x", "set y 2", "exists c d e")
 	s.want("[1 2 nil]", "mget x y c")
-	s.rest()
+	s.requireIdle()
 }
 
-// TestTogetherLarge: values that go in chunks, of which there is room for one at a time.
+// TestMultiKeyLargeValues uses values that are sent in chunks, with a memory budget for only one at a time.
 func TestTogetherLarge(t *testing.T) {
-	s := newSteps(t, func(c *step.Config) { c.LargeBytes = 100_000 })
+	s := newHarness(t, func(c *step.Config) { c.LargeBytes = 100_000 })
 	a, b := strings.Repeat("a", 3*wire.LargeValue), strings.Repeat("b", 3*wire.LargeValue)
 	s.want("OK", "mset a "+a+" b "+b)
 	n := fmt.Sprint(len(a))
@@ -146,14 +146,14 @@ func TestTogetherLarge(t *testing.T) {
 		t.Errorf("answers %q and %q", x, y)
 	}
 	s.want("["+fmt.Sprint(len(a)+1)+" OK nil]", "append a x", "rename a b", "get a")
-	s.rest()
+	s.requireIdle()
 }
 
-// TestMadeOutOfLittle: a short command can make a long value. Those of many keys take no more
-// memory at a time than there is for large values.
+// TestSetRangeRespectsLargeBudget checks short commands that create long values. Many of them together stay
+// within the memory budget for large values.
 func TestMadeOutOfLittle(t *testing.T) {
 	const room, length, keys = 10 * wire.LargeValue, 3 * wire.LargeValue, 50
-	s := newSteps(t, func(c *step.Config) { c.LargeBytes = room })
+	s := newHarness(t, func(c *step.Config) { c.LargeBytes = room })
 	for i := range s.Servers {
 		s.Servers[i].HoldIn = true
 	}
@@ -165,7 +165,7 @@ func TestMadeOutOfLittle(t *testing.T) {
 			continue
 		}
 		s.tag++
-		p := s.part(line)
+		p := s.parseStatement(line)
 		s.Router.Step(step.Input{Kind: step.InRequest, Cmd: p.Cmd, Conn: 1, Tag: s.tag, Key: p.Keys[0], N: p.Args[0].N, Value: p.Args[0].Value})
 		tags = append(tags, s.tag)
 	}
@@ -190,47 +190,47 @@ func TestMadeOutOfLittle(t *testing.T) {
 	}
 	s.want("ERR the values are longer than 64 MiB together, the limit of one step: nothing was done", all...)
 	s.want("nil", "get n0")
-	s.rest()
+	s.requireIdle()
 }
 
 const maxStep = 64 << 20
 
 func TestTogetherWatched(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	for _, c := range []struct{ key, before, answer string }{
 		{"k", "get k", "[OK]"}, {"k", "set k 2", "nil"}, {"k", "set other 2", "[OK]"}, {"k", "flushdb", "nil"}, {"k", "expire k 1", "nil"},
 		{"none", "eval none : redis.call('incr', KEYS[1]) redis.call('del', KEYS[1]) return redis.status_reply('OK')", "nil"},
 		{"none", "eval none : redis.call('incr', KEYS[1]) redis.call('flushdb') return redis.status_reply('OK')", "nil"},
 	} {
 		s.want("OK", "set k 1")
-		watch := s.part("watch " + c.key)
+		watch := s.parseStatement("watch " + c.key)
 		watch.Args[0].N = 1
 		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Statements: []step.Statement{watch}})
 		s.Settle()
-		s.want(s.alone(c.before), c.before)
+		s.want(s.usualReply(c.before), c.before)
 		tag := s.send(true, "set done 1")
 		s.Settle()
 		if got := s.answers[tag]; got != c.answer {
 			t.Errorf("after %q EXEC answers %q, want %q", c.before, got, c.answer)
 		}
 	}
-	tag := s.send(true, "set done 1") // nothing is known of what the client watched
+	tag := s.send(true, "set done 1") // the router has no record of the client's watch
 	s.Settle()
 	if got := s.answers[tag]; got != "nil" {
 		t.Errorf("without a watch EXEC answers %q", got)
 	}
-	s.rest()
+	s.requireIdle()
 }
 
-// alone is the usual answer of a command.
-func (s *steps) alone(line string) string {
+// usualReply returns the reply to a command of TestMultiKeyWatch.
+func (s *harness) usualReply(line string) string {
 	return map[string]string{"get k": "1", "expire k 1": "1"}[line] + map[bool]string{true: "OK"}[line != "get k" && line != "expire k 1"]
 }
 
-// TestTogetherSurvivesACrash: the router dies right after the journal has the step, before any
-// server is sent anything.
+// TestMultiKeyIsAtomicAcrossCrash kills the router right after the step is in the journal, before any
+// server has received it.
 func TestTogetherSurvivesACrash(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset a old b old")
 	for _, synced := range []bool{false, true} {
 		s.send(false, "mset a new b new")
@@ -238,12 +238,13 @@ func TestTogetherSurvivesACrash(t *testing.T) {
 		want := map[bool]string{false: "[old old]", true: "[new new]"}[synced]
 		s.want(want, "mget a b")
 	}
-	s.rest()
+	s.requireIdle()
 }
 
-// TestTogetherIsRefusedWhole: one of the keys can't be read, or there is no room for one.
+// TestMultiKeyIsRefusedAtomically checks that a step has no effect if one of its keys cannot be read, or
+// does not fit into the buffer.
 func TestTogetherIsRefusedWhole(t *testing.T) {
-	s := newSteps(t, func(c *step.Config) { c.BufferCap = 300 })
+	s := newHarness(t, func(c *step.Config) { c.BufferCap = 300 })
 	at0, at1 := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 1)
 	s.want("OK", fmt.Sprintf("mset %s 1 %s 1", at0, at1))
 	s.Servers[0].Kill()
@@ -260,13 +261,14 @@ func TestTogetherIsRefusedWhole(t *testing.T) {
 	}
 	s.Pass(3000)
 	s.want("[1 1]", fmt.Sprintf("mget %s %s", at0, at1))
-	s.rest()
+	s.requireIdle()
 }
 
-// TestTogetherFailsAlone: a step finds that there is no room to settle what it has read. The next
-// in line, which takes over the keys in that moment, is not answered in its place.
+// TestMultiKeyFailureIsNotShared has a step fail because there is no buffer space to write back the records
+// that it read. The next step, which takes over the keys at that moment, must not get the first one's
+// reply.
 func TestTogetherFailsAlone(t *testing.T) {
-	s := newSteps(t, func(c *step.Config) { c.BufferCap = 200 })
+	s := newHarness(t, func(c *step.Config) { c.BufferCap = 200 })
 	k, l := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 0)
 	leave := func(n int) {
 		s.Servers[n].Unplugged = true
@@ -292,13 +294,13 @@ func TestTogetherFailsAlone(t *testing.T) {
 	}
 	s.Pass(3000)
 	s.want("[v v]", fmt.Sprintf("mget %s %s", k, l))
-	s.rest()
+	s.requireIdle()
 }
 
-// TestCopyOutlivesItsSource: what COPY writes is sent when the journal has it. By then its source has
-// long been let go of, and others read into the same memory.
+// TestCopyOutlivesItsSource checks the value that COPY writes, which is sent only after the journal sync.
+// By then the source key is released, and other reads reuse its memory.
 func TestCopyOutlivesItsSource(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset a value c other d other e other")
 	s.Router.HoldSync = true
 	tag := s.send(false, "copy a b", "set f 1", "get c")
@@ -316,5 +318,5 @@ func TestCopyOutlivesItsSource(t *testing.T) {
 		t.Errorf("COPY answers %q", got)
 	}
 	s.want("value", "eval b : return redis.call('get', KEYS[1])")
-	s.rest()
+	s.requireIdle()
 }

@@ -9,14 +9,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// add is a script that changes the key k, which all share, and one of its own.
+// add returns a script that changes the shared key k, and one key of its own.
 func add(own string) string {
 	return "eval k " + own + " : redis.call('append', KEYS[2], 'x') return redis.call('incr', KEYS[1])"
 }
 
-// atOnce asks for steps, and returns their answers. Each line is a step; one with " ; " is a transaction,
-// and one that begins with "watched" belongs to a client whose keys were written.
-func (s *steps) atOnce(lines ...string) (answers []string) {
+// runConcurrently sends all steps before any of them runs, and returns their replies. Each line is a step.
+// A line with " ; " is a transaction, and one that starts with "watched" is from a client whose watched
+// keys were written.
+func (s *harness) runConcurrently(lines ...string) (answers []string) {
 	var tags []uint64
 	for _, line := range lines {
 		line, watched := strings.CutPrefix(line, "watched ")
@@ -31,21 +32,22 @@ func (s *steps) atOnce(lines ...string) (answers []string) {
 	return answers
 }
 
-// TestJoinedStepsFailAlone: whatever is wrong with a step, those that are written with it are answered as
-// if each had run by itself.
+// TestBatchedStepsFailIndependently checks that a failing step does not affect the steps that are written
+// in the same batch: each gets the same reply as if it had run alone.
 func TestJoinedStepsFailAlone(t *testing.T) {
 	long := strings.Repeat("v", 2*wire.LargeValue)
 	for name, c := range map[string]struct {
-		joined int // how many are written with another one
+		joined int // number of steps that join another step's batch
 		odd    string
-		answer string // of the odd one
+		answer string // reply to the odd step
 	}{
-		"nothing is wrong":        {3, add("c"), "3"},
-		"an error":                {3, "eval k : redis.call('append', KEYS[1], '') return redis.error_reply('ERR no')", "ERR no"},
-		"an error after a write":  {3, "eval k c : redis.call('incr', KEYS[1]) redis.call('set', KEYS[2], 'c') return redis.call('incr', KEYS[2])", ""},
-		"it only reads":           {3, "mget k", "[2]"},
-		"it reaches a limit":      {1, "eval k : redis.call('set', KEYS[1], 'lost') while true do end", ""},
-		"it needs another key":    {2, "eval k : redis.call('append', 'other', 'o') return redis.call('incr', KEYS[1])", "5"}, // behind the others
+		"nothing is wrong":       {3, add("c"), "3"},
+		"an error":               {3, "eval k : redis.call('append', KEYS[1], '') return redis.error_reply('ERR no')", "ERR no"},
+		"an error after a write": {3, "eval k c : redis.call('incr', KEYS[1]) redis.call('set', KEYS[2], 'c') return redis.call('incr', KEYS[2])", ""},
+		"it only reads":          {3, "mget k", "[2]"},
+		"it reaches a limit":     {1, "eval k : redis.call('set', KEYS[1], 'lost') while true do end", ""},
+		// runs after the others
+		"it needs another key":    {2, "eval k : redis.call('append', 'other', 'o') return redis.call('incr', KEYS[1])", "5"},
 		"it empties the database": {1, "eval k : redis.call('incr', KEYS[1]) redis.call('flushdb') return 7", "7"},
 		"flushdb":                 {1, "incr k ; flushdb ; incr k", "[3 OK 1]"},
 		"a large value":           {3, "mset c " + long + " k 7", "OK"},
@@ -54,14 +56,14 @@ func TestJoinedStepsFailAlone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			lines := []string{add("a"), add("b"), c.odd, add("d"), add("e")}
-			alone, together := newSteps(t, nil), newSteps(t, nil)
-			got := together.atOnce(lines...)
+			alone, batched := newHarness(t, nil), newHarness(t, nil)
+			got := batched.runConcurrently(lines...)
 			if c.answer == "5" {
 				lines = []string{lines[0], lines[1], lines[3], lines[4], lines[2]}
 			}
 			var want []string
 			for _, line := range lines {
-				want = append(want, alone.atOnce(line)...)
+				want = append(want, alone.runConcurrently(line)...)
 			}
 			if c.answer == "5" {
 				want = []string{want[0], want[1], want[4], want[2], want[3]}
@@ -70,39 +72,39 @@ func TestJoinedStepsFailAlone(t *testing.T) {
 				t.Errorf("at once they answer %.200q, one by one %.200q", got, want)
 			}
 			const all = "mget k a b c d e other"
-			if got, want := together.atOnce(all), alone.atOnce(all); !slices.Equal(got, want) {
+			if got, want := batched.runConcurrently(all), alone.runConcurrently(all); !slices.Equal(got, want) {
 				t.Errorf("at once they leave %.200q, one by one %.200q", got, want)
 			}
-			if n := together.Router.Vitals().Joined; n != c.joined {
+			if n := batched.Router.Vitals().Joined; n != c.joined {
 				t.Errorf("%d steps were written with another one, want %d", n, c.joined)
 			}
-			alone.rest()
-			together.rest()
+			alone.requireIdle()
+			batched.requireIdle()
 		})
 	}
 }
 
-// TestJoinedWithoutRoom: the servers have room for deletes only. The steps that need more are refused,
-// and no other.
+// TestBatchOnFullServers checks that, when the servers have space only for deletes, exactly the steps that
+// need more are refused.
 func TestJoinedWithoutRoom(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 a long")
 	for _, srv := range s.Servers {
 		srv.Disk.Room = wire.RoomLow
 	}
 	s.Pass(5000)
-	got := s.atOnce("set k 2 ; get a", "set k 3 ; append a er", "set k 4 ; mget a", "set k 5 ; del a")
+	got := s.runConcurrently("set k 2 ; get a", "set k 3 ; append a er", "set k 4 ; mget a", "set k 5 ; del a")
 	if want := []string{"[OK long]", "OOM", "[OK [long]]", "[OK 1]"}; !slices.Equal(got, want) {
 		t.Errorf("answers %q, want %q", got, want)
 	}
 	s.want("[5 nil]", "mget k a")
-	s.rest()
+	s.requireIdle()
 }
 
-// TestJoinedSurviveACrash: after a crash all that was written together is there, or nothing.
+// TestBatchIsAtomicAcrossCrash checks that a crash leaves all steps of a batch, or none.
 func TestJoinedSurviveACrash(t *testing.T) {
 	for _, synced := range []bool{false, true} {
-		s := newSteps(t, nil)
+		s := newHarness(t, nil)
 		s.Router.HoldSync = true
 		tags := []uint64{s.send(false, add("a")), s.send(false, add("a")), s.send(false, add("a"))}
 		s.Settle()
@@ -117,14 +119,14 @@ func TestJoinedSurviveACrash(t *testing.T) {
 		s.Router.HoldSync = false
 		s.crash(synced)
 		s.want(map[bool]string{false: "[nil nil]", true: "[3 xxx]"}[synced], "mget k a")
-		s.rest()
+		s.requireIdle()
 	}
 }
 
-// TestJoinedWhenTheJournalFails: nobody knows what became of the steps that have written. One that has
-// only read does not share that.
+// TestBatchWhenJournalFails checks that the steps that wrote have an unknown outcome, while a read-only
+// step in the same batch succeeds.
 func TestJoinedWhenTheJournalFails(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 read 1")
 	s.Router.HoldSync = true
 	const write = "eval k a read : redis.call('append', KEYS[2], 'x') return redis.call('incrby', KEYS[1], redis.call('get', KEYS[3]))"
@@ -142,9 +144,10 @@ func TestJoinedWhenTheJournalFails(t *testing.T) {
 	}
 }
 
-// TestReadsWaitForNoJoinedWrite: a step that only reads is answered while the journal can't sync.
+// TestReadsDoNotWaitForBatchedWrite checks that a read-only step gets its reply while the journal cannot
+// sync.
 func TestReadsWaitForNoJoinedWrite(t *testing.T) {
-	s := newSteps(t, nil)
+	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 a 1")
 	s.Router.HoldSync = true
 	first, second, write := s.send(false, "mget k a"), s.send(false, "mget a k"), s.send(false, add("a"))
@@ -154,21 +157,21 @@ func TestReadsWaitForNoJoinedWrite(t *testing.T) {
 	}
 	s.Router.HoldSync = false
 	s.Router.Sync()
-	s.rest()
+	s.requireIdle()
 }
 
-// TestJoinedAreBounded: steps that wait for one key are written in several groups, so that others are
-// served in between.
+// TestBatchesAreBounded checks that steps that wait for one key are written in several batches, so that
+// other clients are served in between.
 func TestJoinedAreBounded(t *testing.T) {
 	for _, c := range []struct {
 		step                string
-		steps, fewest, most int // groups
+		steps, fewest, most int // the bounds are on the number of batches
 	}{
 		{add("a"), 1000, 5, 10},
 		{"eval k : for i = 1, 40000 do end return redis.call('incr', KEYS[1])", 40, 4, 10},
 		{"mset k v OWN " + strings.Repeat("v", 512<<10), 150, 3, 6},
 	} {
-		s := newSteps(t, nil)
+		s := newHarness(t, nil)
 		var tags []uint64
 		for i := range c.steps {
 			tags = append(tags, s.send(false, strings.Replace(c.step, "OWN", fmt.Sprint(i), 1)))
@@ -183,6 +186,6 @@ func TestJoinedAreBounded(t *testing.T) {
 		if groups := c.steps - s.Router.Vitals().Joined; groups < c.fewest || groups > c.most {
 			t.Errorf("%d steps like %.40q are written in %d groups", c.steps, c.step, groups)
 		}
-		s.rest()
+		s.requireIdle()
 	}
 }

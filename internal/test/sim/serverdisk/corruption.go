@@ -16,13 +16,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
-// Rot flips a bit of a value where it lies.
+// Rot flips a bit of a value in its segment file.
 func (s *durableStore) Rot(db kv.DB, key []byte) bool {
-	if _, dark := s.power.left(); dark != nil || *s.faults != (Faults{}) || s.twin.Damaged(db, key) {
+	if _, crashed := s.fs.powerState(); crashed != nil || *s.faults != (Faults{}) || s.model.Damaged(db, key) {
 		return false
 	}
-	// The log goes on behind it and says that it was synced, as that of any store does which is
-	// idle for a moment: without that it would end there when it is read again.
+	// Make the log continue past the value and record that it was synced, as any store does when it is idle
+	// for a moment. Otherwise recovery would take the corruption for the end of the log.
 	for range 2 {
 		if _, err := s.Sync(); err != nil {
 			return false
@@ -35,14 +35,14 @@ func (s *durableStore) Rot(db kv.DB, key []byte) bool {
 	if file == "" {
 		return false
 	}
-	flip(s.power.mem, file, at)
-	s.twin.Rot(db, key)
-	s.volume.reached.Rotted++
+	flipBit(s.fs.mem, file, at)
+	s.model.Rot(db, key)
+	s.volume.coverage.Rotted++
 	return true
 }
 
-// flip flips a bit of a file where it lies, durably.
-func flip(mem *vfs.MemFS, file string, at int64) {
+// flipBit durably flips a bit of a file, in place.
+func flipBit(mem *vfs.MemFS, file string, at int64) {
 	f, err := mem.OpenReadWrite(file, vfs.WriteCategoryUnspecified)
 	must(err)
 	b := make([]byte, 1)
@@ -53,11 +53,11 @@ func flip(mem *vfs.MemFS, file string, at int64) {
 	must(errors.Join(err, f.Sync(), f.Close()))
 }
 
-// Spoil damages a file of the volume, durably.
+// CorruptFile durably damages a file of the volume.
 func (v *durableVolume) Spoil(roll uint32) string {
 	files, err := v.fs.List(dir)
 	files = slices.DeleteFunc(files, func(name string) bool { return name == "LOCK" })
-	if err != nil || len(files) == 0 { // it was never open
+	if err != nil || len(files) == 0 { // it was never opened
 		return ""
 	}
 	slices.Sort(files)
@@ -67,8 +67,8 @@ func (v *durableVolume) Spoil(roll uint32) string {
 	if len(data) > 0 {
 		at = int(roll>>8) % len(data)
 	}
-	v.spoiled = true
-	v.id[15]++ // if nothing of it is found, it is an empty volume, with a store id of its own
+	v.damaged = true
+	v.id[15]++ // if nothing is recovered, the volume is empty and gets a new store ID
 	switch how := roll >> 4 % 4; {
 	case how == 0:
 		must(v.fs.Remove(name))
@@ -78,56 +78,56 @@ func (v *durableVolume) Spoil(roll uint32) string {
 		must(crashfs.Replace(v.fs, dir, name, data[:at]))
 		return fmt.Sprintf("%s is cut off at %d of %d", name, at, len(data))
 	default:
-		flip(v.fs, name, int64(at))
+		flipBit(v.fs, name, int64(at))
 		return fmt.Sprintf("a bit of %s flips at %d of %d", name, at, len(data))
 	}
 }
 
-// learn has the twin hold what the store brought back of a volume that was damaged: the same but
-// for values that are rotten now, or else an older state of it. That it is not a state which never
-// was, the judges see to, as with any older volume.
-func (v *durableVolume) learn(s *valuelog.Store) {
-	twin, err := v.twin.Open()
+// resyncModel updates the model to the state that the store recovered from a damaged volume: either the
+// same state with some corrupt values, or an older one. The campaign's checks verify that an older state
+// once existed, as for any stale volume.
+func (v *durableVolume) resyncModel(s *valuelog.Store) {
+	model, err := v.model.Open()
 	must(err)
-	was, id := twin.LSN(), twin.Identity()
+	was, id := model.LSN(), model.Identity()
 	if s.LSN() > was {
 		panic(fmt.Sprintf("disk: apply sequence %d on a damaged volume, which never had more than %d", s.LSN(), was))
 	}
-	if s.LSN() < was || s.Identity() != id && s.Identity() != v.maybe {
-		must(twin.Close())
-		v.twin = copied(s)
+	if s.LSN() < was || s.Identity() != id && s.Identity() != v.unsyncedIdentity {
+		must(model.Close())
+		v.model = copyToModel(s)
 		return
 	}
-	for _, r := range v.rotten() {
-		if !twin.Damaged(r.db, r.key) {
-			twin.Rot(r.db, r.key)
+	for _, r := range v.corruptRecords() {
+		if !model.Damaged(r.db, r.key) {
+			model.Rot(r.db, r.key)
 		}
 	}
-	must(twin.Close())
+	must(model.Close())
 }
 
-// record is one of a volume.
-type record struct {
+// recordKey identifies a record on a volume.
+type recordKey struct {
 	db  kv.DB
 	key []byte
 }
 
-// rotten lists the records whose values can't be read. It looks at a copy, so that nobody has
-// noticed it.
-func (v *durableVolume) rotten() (list []record) {
-	s, err := v.open(newPower(crashfs.Synced(v.fs), Faults{}, &Reached{}))
+// corruptRecords lists the records whose values cannot be read. It reads a clone, so that the real store
+// does not detect the corruption yet.
+func (v *durableVolume) corruptRecords() (list []recordKey) {
+	s, err := v.open(newFaultFS(crashfs.Synced(v.fs), Faults{}, &Reached{}))
 	must(err)
-	each(s, func(e *wire.Entry) {
+	forEachRecord(s, func(e *wire.Entry) {
 		if _, _, _, status := s.Read(e.DB, e.Key, nil); status != wire.StatusOK {
-			list = append(list, record{e.DB, slices.Clone(e.Key)})
+			list = append(list, recordKey{e.DB, slices.Clone(e.Key)})
 		}
 	})
 	must(s.Close())
 	return list
 }
 
-// copied is a volume of the model that holds what a store does.
-func copied(s *valuelog.Store) *memstore.Volume {
+// copyToModel returns a model volume with the content of a store.
+func copyToModel(s *valuelog.Store) *memstore.Volume {
 	v := memstore.NewVolume(s.Identity().Store)
 	m, err := v.Open()
 	must(err)
@@ -139,10 +139,10 @@ func copied(s *valuelog.Store) *memstore.Volume {
 		must(err)
 	}
 	var all []replica.Write
-	each(s, func(e *wire.Entry) {
+	forEachRecord(s, func(e *wire.Entry) {
 		_, value, _, status := s.Read(e.DB, e.Key, nil)
 		if status != wire.StatusOK {
-			value = make([]byte, e.Head.Length) // another one
+			value = make([]byte, e.Head.Length) // a value that does not match the checksum
 		}
 		all = append(all, replica.Write{DB: e.DB, Head: e.Head, Key: slices.Clone(e.Key), Value: value})
 	})
@@ -152,13 +152,13 @@ func copied(s *valuelog.Store) *memstore.Volume {
 	must(err)
 	_, err = m.Sync()
 	must(err)
-	equal("the apply sequence of what was damaged", m.LSN(), s.LSN())
+	assertEqual("the apply sequence of what was damaged", m.LSN(), s.LSN())
 	must(m.Close())
 	return v
 }
 
-// each calls f with every record that a store lists.
-func each(s replica.Store, f func(*wire.Entry)) {
+// forEachRecord calls f with every record that a store lists.
+func forEachRecord(s replica.Store, f func(*wire.Entry)) {
 	var e wire.Entry
 	for p := range kv.Partition(kv.Partitions) {
 		if s.Digest(p).Records == 0 {

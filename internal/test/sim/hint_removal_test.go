@@ -7,14 +7,15 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// A crash leaves a write in the journal alone, owed to a copy that is marked. That is paid. The other copy
-// vouches that there is no key, so the write is deleted: nobody was told of it. The router crashes again
-// before it has synced the end of the note. If it answers from that note then, the key must stay.
+// A crash leaves an unacknowledged write only in the journal, with a hint for a dirty replica. The hint is
+// replayed. The other replica is authoritative and lacks the key, so the write is deleted. The router
+// crashes again before it has synced the removal of the hint. If it then serves the key from that hint, the
+// key must stay.
 func TestDeleteWaitsForTheEndOfItsNote(t *testing.T) {
-	s := newSteps(t, nil)
-	key, clean, marked := string(s.KeyAt("k", 0, 0)), s.Servers[0], s.Servers[1]
+	s := newHarness(t, nil)
+	key, clean, dirty := string(s.KeyAt("k", 0, 0)), s.Servers[0], s.Servers[1]
 	get := func() string {
-		s.one(command.Get, key, nil, command.Args{})
+		s.runCommand(command.Get, key, nil, command.Args{})
 		tag := s.tag
 		s.Pass(3000)
 		return s.answers[tag]
@@ -22,34 +23,34 @@ func TestDeleteWaitsForTheEndOfItsNote(t *testing.T) {
 	crash := func() {
 		s.Router.Kill()
 		clean.Kill()
-		marked.Kill()
+		dirty.Kill()
 		clean.Release()
 		s.Router.HoldSync = false
 		must(s.Router.Start())
 	}
-	marked.Kill()
-	marked.Wipe()
+	dirty.Kill()
+	dirty.Wipe()
 	clean.HoldIn = true
 	s.Settle()
-	s.one(command.Set, key, []byte("v"), command.Args{})
+	s.runCommand(command.Set, key, []byte("v"), command.Args{})
 	crash()
 
 	must(clean.Start())
 	s.Pass(3000)
-	must(marked.Start())
+	must(dirty.Start())
 	s.Settle()
-	clean.HoldIn = true // so the mark stays
+	clean.HoldIn = true // so the partition stays dirty
 	s.OnEvent = func(e step.Event) { s.Router.HoldSync = s.Router.HoldSync || e.Kind == step.EventEarlyCorrection }
 	s.Pass(200)
 	s.OnEvent = nil
-	s.one(command.Get, key, nil, command.Args{})
+	s.runCommand(command.Get, key, nil, command.Args{})
 	clean.Release()
 	get()
 	crash()
 
 	first := get()
 	must(clean.Start())
-	must(marked.Start())
+	must(dirty.Start())
 	s.Pass(3000)
 	if then := get(); then != first {
 		t.Errorf("the key is %s, and then %s", first, then)

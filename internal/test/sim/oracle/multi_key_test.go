@@ -10,8 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// joint is a request for commands in one step, and its answer as Answered shows it.
-func joint(began, ended int64, answer string, lines ...string) *Joint {
+// newMultiKeyCall returns a transaction of the commands, with its reply in the form of FormatReply.
+func newMultiKeyCall(began, ended int64, answer string, lines ...string) *Joint {
 	c := &Joint{Text: strings.Join(lines, "; "), Began: began, Ended: ended, Answer: answer, Unknown: ended == math.MaxInt64}
 	c.In.Op = step.OpExec
 	for _, line := range lines {
@@ -34,10 +34,10 @@ func joint(began, ended int64, answer string, lines ...string) *Joint {
 func TestJoints(t *testing.T) {
 	const never = math.MaxInt64
 	both := func(began, ended int64, value string) *Joint {
-		return joint(began, ended, "[OK ]", "mset a "+value+" b "+value)
+		return newMultiKeyCall(began, ended, "[OK ]", "mset a "+value+" b "+value)
 	}
 	finds := func(began, ended int64, a, b string) *Joint {
-		return joint(began, ended, "[[2:\""+a+"\" 2:\""+b+"\" ] ]", "mget a b")
+		return newMultiKeyCall(began, ended, "[[2:\""+a+"\" 2:\""+b+"\" ] ]", "mget a b")
 	}
 	for name, c := range map[string]struct {
 		fits  bool
@@ -51,10 +51,10 @@ func TestJoints(t *testing.T) {
 		"what may have been, late":      {true, []*Joint{both(1, 2, "x"), both(3, never, "y"), finds(4, 5, "x", "x"), finds(6, 7, "y", "y")}},
 		"and is taken back":             {false, []*Joint{both(1, 2, "x"), both(3, never, "y"), finds(4, 5, "y", "y"), finds(6, 7, "x", "x")}},
 		"it happened twice": {false, []*Joint{
-			both(1, 2, "1"), joint(3, never, "", "incr a"), joint(4, 5, "[3 ]", "incr a"), joint(6, 7, "[5 ]", "incr a"),
+			both(1, 2, "1"), newMultiKeyCall(3, never, "", "incr a"), newMultiKeyCall(4, 5, "[3 ]", "incr a"), newMultiKeyCall(6, 7, "[5 ]", "incr a"),
 		}},
 		"a time that goes by": {true, []*Joint{
-			both(1, 2, "x"), joint(3, 4, "[1 30000000000000 ]", "expire a 30000000000", "pttl a"), joint(5, 6, "[30000000000 ]", "ttl a"),
+			both(1, 2, "x"), newMultiKeyCall(3, 4, "[1 30000000000000 ]", "expire a 30000000000", "pttl a"), newMultiKeyCall(5, 6, "[30000000000 ]", "ttl a"),
 		}},
 	} {
 		h := Joints{Calls: c.calls, MaxValue: 100}

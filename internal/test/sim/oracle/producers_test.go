@@ -7,14 +7,15 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// TestShownLate: what late answers show may have had to come early, between overlapping calls.
+// TestValuesObservedLate checks a history whose late replies show values that had to be written early,
+// among overlapping calls.
 func TestShownLate(t *testing.T) {
-	var s story
+	var s historyBuilder
 	s.MaxValue = 1_000_000
 	by := func(client int) func(*Call) {
 		return func(c *Call) { c.Client, c.Ended = client, 10_000+c.Began }
 	}
-	for i := range 8 { // each must come while the key is not there
+	for i := range 8 { // each must take effect while the key is absent
 		value := fmt.Sprintf("a%d.", i)
 		s.add(command.Append, value, unknown)
 		s.add(command.Get, "", func(c *Call) { shows(value)(c); by(MaxClients - 1)(c) })

@@ -12,8 +12,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// hasty returns a world with short timeouts.
-func hasty(servers, duplication int) *World {
+// newFastWorld returns a world with short timeouts.
+func newFastWorld(servers, duplication int) *World {
 	w := New(servers, duplication)
 	w.Quiet = true
 	w.Config.SweepMillis, w.Config.ForgetMillis, w.Config.HotBytes = 300, 300, 10_000
@@ -32,8 +32,8 @@ type workload struct {
 	clock   int64            // orders requests and replies
 }
 
-// ask sends a random command to a router.
-func (g *workload) ask(r *Router) {
+// sendCommand sends a random command to a router.
+func (g *workload) sendCommand(r *Router) {
 	key, value := g.rng.IntN(len(g.keys)), fmt.Appendf(nil, "v%d.", len(g.byTag))
 	switch n := g.rng.IntN(60); {
 	case n >= 30 || g.openWrites(key) >= 3:
@@ -91,7 +91,7 @@ func (g *workload) recordMSet(value []byte) step.Input {
 // began returns when the request of a reply was sent.
 func (g *workload) began(rp *step.Reply) int64 { return g.byTag[rp.Tag-1][0].Began }
 
-// recordReply ends the calls that a reply answers.
+// recordReply completes the calls that a reply answers.
 func (g *workload) recordReply(rp step.Reply, body []byte) {
 	g.clock++
 	for _, c := range g.byTag[rp.Tag-1] {
@@ -103,8 +103,8 @@ func (g *workload) recordReply(rp step.Reply, body []byte) {
 	}
 }
 
-// judge reads every key once more, and returns the oracle's verdict on the history.
-func (g *workload) judge(w *World) error {
+// checkHistory reads every key once more, and has the oracle check the history.
+func (g *workload) checkHistory(w *World) error {
 	for key := range g.keys {
 		w.Router.Step(g.record(key, step.Input{Cmd: command.Get}))
 		if w.Settle(); g.history.Calls[len(g.history.Calls)-1].Ended == math.MaxInt64 {

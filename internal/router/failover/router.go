@@ -60,14 +60,14 @@ type Router struct {
 
 	mu struct {
 		sync.Mutex
-		lead    *leadership   // this router's latest leadership; nil if it was never the leader
-		leader  int           // the leader's number; -1 if none is known
-		changed chan struct{} // closed and replaced when the leader changes, or the core starts serving
-		refused string        // why this router's volume is fenced
-		portErr error         // why a port for clients is not open although it should be
-		heard   [raftcore.Members]peerState
-		proxied map[net.Conn]proxied
-		closing bool // no more clients are proxied
+		lead       *leadership   // this router's latest leadership; nil if it was never the leader
+		leader     int           // the leader's number; -1 if none is known
+		changed    chan struct{} // closed and replaced when the leader changes, or the core starts serving
+		refused    string        // why this router's volume is fenced
+		portErr    error         // why a port for clients is not open although it should be
+		peerStates [raftcore.Members]peerState
+		proxied    map[net.Conn]proxied
+		closing    bool // no more clients are proxied
 	}
 }
 

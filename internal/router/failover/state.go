@@ -72,7 +72,7 @@ func (r *Router) State() raftnode.State {
 // UpdatePeerState implements raftnode.Core.
 func (r *Router) Heard(from int, state raftnode.State) {
 	r.mu.Lock()
-	r.mu.heard[from] = peerState{state, time.Now()}
+	r.mu.peerStates[from] = peerState{state, time.Now()}
 	leads := from == r.mu.leader
 	if leads && admitsAnyClient(&state) && !r.isOpen() { // a client has removed the leader's password
 		r.drainProxiedLocked(-1, failoverDrain)
@@ -99,7 +99,7 @@ func (r *Router) recentStateOrZero(n int) raftnode.State {
 func (r *Router) recentState(n int) *raftnode.State {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h := r.mu.heard[n]; time.Since(h.at) < stateLifetime {
+	if h := r.mu.peerStates[n]; time.Since(h.at) < stateLifetime {
 		return &h.state
 	}
 	return nil

@@ -200,13 +200,13 @@ func TestRoomIsThatOfTheSmallestDisk(t *testing.T) {
 	w.step(lead, Input{Kind: InRoom, N: 9000})
 	w.step(a, Input{Kind: InRoom, N: 500})
 	w.advance(1)
-	if room := w.members[lead].Room(); room != 500 {
-		t.Errorf("FreeBytes is %d", room)
+	if freeBytes := w.members[lead].Room(); freeBytes != 500 {
+		t.Errorf("FreeBytes is %d", freeBytes)
 	}
 	w.kill(a)
 	w.settle()
-	if room := w.members[lead].Room(); room != 9000 {
-		t.Errorf("without that follower, FreeBytes is %d", room)
+	if freeBytes := w.members[lead].Room(); freeBytes != 9000 {
+		t.Errorf("without that follower, FreeBytes is %d", freeBytes)
 	}
 }
 

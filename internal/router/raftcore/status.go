@@ -39,13 +39,13 @@ func (p *peer) isPresent() bool { return p.admitted && p.statusAge < silentTicks
 // FreeBytes returns the lowest free space among the disks of this member and its followers. Every step is
 // written to all of them.
 func (m *Member) Room() int64 {
-	room := m.disk.freeBytes
+	freeBytes := m.disk.freeBytes
 	for n := range m.peers {
 		if p := &m.peers[n]; p.admitted && p.status.Known && m.isMember(p.hello.ID) {
-			room = min(room, p.status.Room)
+			freeBytes = min(freeBytes, p.status.Room)
 		}
 	}
-	return room
+	return freeBytes
 }
 
 // Isolated reports whether clients should try another router: this member has no leader, and either it is

@@ -35,8 +35,8 @@ type stubRouter struct {
 
 	mu struct {
 		sync.Mutex
-		epoch, synced, beat uint64
-		err                 error
+		epoch, synced, round uint64
+		err                  error
 	}
 }
 
@@ -49,7 +49,7 @@ func (h *stubRouter) set(f func()) {
 func (h *stubRouter) Lead(epoch uint64)      { h.set(func() { h.mu.epoch = epoch }) }
 func (h *stubRouter) Lose()                  { h.set(func() { h.mu.epoch = 0 }) }
 func (h *stubRouter) Synced(step uint64)     { h.set(func() { h.mu.synced = step }) }
-func (h *stubRouter) Confirmed(round uint64) { h.set(func() { h.mu.beat = round }) }
+func (h *stubRouter) Confirmed(round uint64) { h.set(func() { h.mu.round = round }) }
 func (h *stubRouter) HandOver(int)           {}
 func (h *stubRouter) Follow(int)             {}
 func (h *stubRouter) Refused(string)         {}
@@ -202,7 +202,7 @@ func (x *testGroup) commit(step []byte) {
 		lead.Propose(epoch, x.n, step)
 		lead.ReadIndex(epoch, x.n)
 		x.await("a commit", func() bool {
-			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.beat) }) == x.n
+			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.round) }) == x.n
 			return done || epoch == 0 || lead.epoch() != epoch
 		})
 	}

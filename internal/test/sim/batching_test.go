@@ -164,8 +164,8 @@ func TestReadsWaitForNoJoinedWrite(t *testing.T) {
 // other clients are served in between.
 func TestJoinedAreBounded(t *testing.T) {
 	for _, c := range []struct {
-		step                string
-		steps, fewest, most int // the bounds are on the number of batches
+		step                          string
+		steps, minBatches, maxBatches int // the bounds are on the number of batches
 	}{
 		{add("a"), 1000, 5, 10},
 		{"eval k : for i = 1, 40000 do end return redis.call('incr', KEYS[1])", 40, 4, 10},
@@ -183,7 +183,7 @@ func TestJoinedAreBounded(t *testing.T) {
 				t.Fatalf("step %d is answered %q", i, got)
 			}
 		}
-		if groups := c.steps - s.Router.Vitals().Joined; groups < c.fewest || groups > c.most {
+		if groups := c.steps - s.Router.Vitals().Joined; groups < c.minBatches || groups > c.maxBatches {
 			t.Errorf("%d steps like %.40q are written in %d groups", c.steps, c.step, groups)
 		}
 		s.requireIdle()

@@ -158,35 +158,35 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 // key's metadata count as an access.
 func TestUse(t *testing.T) {
 	s := newHarness(t, nil)
-	ask := func(do *command.Command) string {
+	run := func(do *command.Command) string {
 		s.runCommand(do, "key", []byte("value"), command.Args{})
 		return s.answers[s.tag]
 	}
-	ask(command.Set)
+	run(command.Set)
 	s.Pass(3000)
 	for _, peek := range []*command.Command{command.TTL, command.Type, command.Exists, command.Encoding, command.Watch} {
-		if ask(peek); ask(command.IdleTime) != "3" {
-			t.Errorf("after %s the key was not used for %s seconds, want 3", peek.Name, ask(command.IdleTime))
+		if run(peek); run(command.IdleTime) != "3" {
+			t.Errorf("after %s the key was not used for %s seconds, want 3", peek.Name, run(command.IdleTime))
 		}
 	}
 	for _, use := range []*command.Command{command.Touch, command.Get, command.Append} {
-		if ask(use); ask(command.IdleTime) != "0" {
-			t.Errorf("after %s the key was not used for %s seconds", use.Name, ask(command.IdleTime))
+		if run(use); run(command.IdleTime) != "0" {
+			t.Errorf("after %s the key was not used for %s seconds", use.Name, run(command.IdleTime))
 		}
 		s.Pass(1000)
 	}
-	if text := ask(command.Frequency); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is not selected") {
+	if text := run(command.Frequency); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is not selected") {
 		t.Errorf("without a policy that needs it: %s", text)
 	}
 	s.Limit.Policy = wire.LFU
-	before := ask(command.Frequency)
+	before := run(command.Frequency)
 	for range 100 {
-		ask(command.Get)
+		run(command.Get)
 	}
-	if after := ask(command.Frequency); before != "5" || after != "105" {
+	if after := run(command.Frequency); before != "5" || after != "105" {
 		t.Errorf("used %s often, after 100 reads %s", before, after)
 	}
-	if text := ask(command.IdleTime); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is selected") {
+	if text := run(command.IdleTime); !strings.HasPrefix(text, "ERR An LFU maxmemory policy is selected") {
 		t.Errorf("with such a policy: %s", text)
 	}
 }

@@ -336,9 +336,9 @@ func FuzzScenario(f *testing.F) {
 			if n := len(value(r.value)); n > max(maxValueBytes, len(input)) {
 				t.Fatalf("a value of %d bytes", n)
 			}
-			twin, err := parseRequest(r.format())
-			if r.line = twin.line; err != nil || r != twin {
-				t.Fatalf("%+v became %+v: %v", r, twin, err)
+			reparsed, err := parseRequest(r.format())
+			if r.line = reparsed.line; err != nil || r != reparsed {
+				t.Fatalf("%+v became %+v: %v", r, reparsed, err)
 			}
 		}
 	})

@@ -152,8 +152,8 @@ func TestTogetherLarge(t *testing.T) {
 // TestSetRangeRespectsLargeBudget checks short commands that create long values. Many of them together stay
 // within the memory budget for large values.
 func TestMadeOutOfLittle(t *testing.T) {
-	const room, length, keys = 10 * wire.LargeValue, 3 * wire.LargeValue, 50
-	s := newHarness(t, func(c *step.Config) { c.LargeBytes = room })
+	const budget, length, keys = 10 * wire.LargeValue, 3 * wire.LargeValue, 50
+	s := newHarness(t, func(c *step.Config) { c.LargeBytes = budget })
 	for i := range s.Servers {
 		s.Servers[i].HoldIn = true
 	}

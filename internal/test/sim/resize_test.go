@@ -91,11 +91,11 @@ func TestResizeMovesAsFewAsPossible(t *testing.T) {
 		s.addStandby()
 	}
 	for _, c := range []struct {
-		wish  status.Resize
-		moves uint32
+		request status.Resize
+		moves   uint32
 	}{{resizeTo(4, 2), 512}, {resizeTo(10, 2), 1228}, {resizeTo(3, 2), 1433}, {resizeTo(3, 3), 1024}, {resizeTo(3, 2), 1024}} {
-		if moved := s.completeResize(c.wish); moved < c.moves || moved > c.moves+c.moves/200 {
-			t.Errorf("%+v: %d copies have moved, want %d", c.wish, moved, c.moves)
+		if moved := s.completeResize(c.request); moved < c.moves || moved > c.moves+c.moves/200 {
+			t.Errorf("%+v: %d copies have moved, want %d", c.request, moved, c.moves)
 		}
 	}
 	if n := s.missingKeys(500); n > 0 {

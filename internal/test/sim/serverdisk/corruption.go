@@ -16,7 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
-// Rot flips a bit of a value in its segment file.
+// Corrupt flips a bit of a value in its segment file.
 func (s *durableStore) Rot(db kv.DB, key []byte) bool {
 	if _, crashed := s.fs.powerState(); crashed != nil || *s.faults != (Faults{}) || s.model.Damaged(db, key) {
 		return false

@@ -110,7 +110,7 @@ func (s *durableStore) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN
 		func() (replica.LSN, error) { return s.model.Forget(p, horizon) })
 }
 
-// Soonest returns the model's value. The engine's may be earlier after records were replaced.
+// EarliestExpiry returns the model's value. The engine's may be earlier after records were replaced.
 func (s *durableStore) Soonest(p kv.Partition) int64 { return s.model.Soonest(p) }
 
 func (s *durableStore) Remove(db kv.DB, key []byte) (replica.LSN, error) {

@@ -29,14 +29,14 @@ type Volume interface {
 	Value(kv.DB, []byte) (kv.Head, []byte, bool)
 	// Flushed returns the version up to which a database is durably flushed.
 	Flushed(kv.DB) kv.Version
-	// Rotten reports whether a key's record on the volume is corrupt.
+	// IsCorrupt reports whether a key's record on the volume is corrupt.
 	Rotten(kv.DB, []byte) bool
 }
 
 // Store is an open volume.
 type Store interface {
 	replica.Store
-	// Rot flips a bit of a value on the disk. It reports false if there is no such value.
+	// Corrupt flips a bit of a value on the disk. It reports false if there is no such value.
 	Rot(kv.DB, []byte) bool
 	// Crash closes the store as a power loss does. The given number of fourths of the unsynced writes reach
 	// the disk.

@@ -1,2 +1,2 @@
-// Package build owns the name of the build that runs.
+// Package build reports the version of the running binary.
 package build

@@ -5,18 +5,18 @@ import (
 	"strings"
 )
 
-// Release is the release that this is, or with -dev the one that it becomes. It stands nowhere else:
-// the commit that makes a release takes -dev away, and has the tag v and this.
+// Release is the current release, or the upcoming one with the suffix -dev. It is defined only here. A
+// release commit removes -dev, and is tagged "v" + Release.
 const Release = "0.3.0-dev"
 
-// Set by the linker where the compiler sees no repository, as in the build of an image.
+// Set by the linker when the build has no VCS information, as in an image build.
 var commit, date string
 
-// Version names the release, and the commit with its time where that is known:
-// "1.2.0 (commit 0123456789ab, 2026-12-17T18:45:12Z)".
+// Version returns the release, with the commit and its time if known: "1.2.0 (commit 0123456789ab,
+// 2026-12-17T18:45:12Z)".
 func Version() string {
 	if commit != "" {
-		return name(commit, date)
+		return formatVersion(commit, date)
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -25,11 +25,11 @@ func Version() string {
 	return fromInfo(info)
 }
 
-// commitLength is what Go shows of a commit.
+// commitLength is the length of an abbreviated commit hash, as in Go pseudo-versions.
 const commitLength = 12
 
-// fromInfo reads what the go command noted: the repository's state after go build, the module's
-// version after go install …@version, which of a commit has its time and name.
+// fromInfo formats the go command's build information: the VCS state after go build, or the module's
+// pseudo-version after go install of a commit.
 func fromInfo(info *debug.BuildInfo) string {
 	settings := map[string]string{}
 	for _, s := range info.Settings {
@@ -46,7 +46,9 @@ func fromInfo(info *debug.BuildInfo) string {
 	if settings["vcs.modified"] == "true" {
 		revision += "-dirty"
 	}
-	return name(revision, settings["vcs.time"])
+	return formatVersion(revision, settings["vcs.time"])
 }
 
-func name(commit, date string) string { return Release + " (commit " + commit + ", " + date + ")" }
+func formatVersion(commit, date string) string {
+	return Release + " (commit " + commit + ", " + date + ")"
+}

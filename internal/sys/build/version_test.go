@@ -26,7 +26,7 @@ func TestFromInfo(t *testing.T) {
 	}
 }
 
-// The changelog begins with this release, or with what becomes one.
+// The changelog's first heading is this release, or "Unreleased" for a -dev version.
 func TestChangelogAgrees(t *testing.T) {
 	text, err := os.ReadFile("../../../CHANGELOG.md")
 	if err != nil {

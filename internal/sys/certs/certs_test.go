@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestWrongFiles: what can't be used is refused at the start. Later the old certificate stays, and it is
-// told once.
+// Invalid files are rejected at startup. On a reload, the old certificate stays in use and the error is
+// reported once.
 func TestWrongFiles(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	for _, d := range []string{dir, other} {
@@ -32,23 +32,23 @@ func TestWrongFiles(t *testing.T) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
-	var told []error
-	k, err := Keep(good, func(err error) { told = append(told, err) })
+	var warnings []error
+	k, err := Keep(good, func(err error) { warnings = append(warnings, err) })
 	if err != nil || time.Until(k.End()) < 300*24*time.Hour {
 		t.Fatal(k.End(), err)
 	}
-	before := k.latest()
+	before := k.currentConfig()
 	if err := os.WriteFile(good.Cert, []byte("half of a"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		k.mu.looked = time.Time{}
-		if k.latest() != before {
+		k.mu.checkedAt = time.Time{}
+		if k.currentConfig() != before {
 			t.Error("a broken file took the certificate's place")
 		}
 	}
-	if len(told) != 1 {
-		t.Errorf("told %v", told)
+	if len(warnings) != 1 {
+		t.Errorf("told %v", warnings)
 	}
 	if info, err := os.Stat(good.Key); err != nil || info.Mode() != 0o600 {
 		t.Errorf("others may read the key: %v, %v", info.Mode(), err)

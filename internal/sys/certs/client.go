@@ -6,11 +6,12 @@ import (
 	"net"
 )
 
-// Client is how a client connects. Each file may be empty: without ca it trusts whom its host does.
+// Client returns a client TLS configuration from PEM files. Each path may be empty. Without ca, the
+// system's roots are trusted.
 func Client(ca, cert, key string) (c *tls.Config, err error) {
 	c = &tls.Config{}
 	if ca != "" {
-		if c.RootCAs, err = pool(ca); err != nil {
+		if c.RootCAs, err = loadCAPool(ca); err != nil {
 			return nil, err
 		}
 	}
@@ -24,7 +25,7 @@ func Client(ca, cert, key string) (c *tls.Config, err error) {
 	return c, nil
 }
 
-// Shake puts TLS on a new connection to an address. It is closed if that fails.
+// Handshake performs a TLS client handshake on a new connection to address. It closes conn on failure.
 func Shake(ctx context.Context, conn net.Conn, c *tls.Config, address string) (net.Conn, error) {
 	if c.ServerName == "" {
 		c = c.Clone()

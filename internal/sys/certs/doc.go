@@ -1,3 +1,3 @@
-// Package certs owns the certificates of encrypted connections. It makes them, and reads them again when
-// they change.
+// Package certs generates and loads TLS certificates, reloads them when their files change, and warns
+// before they expire.
 package certs

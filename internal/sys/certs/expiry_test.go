@@ -31,7 +31,7 @@ func TestExpiryIsReportedWhileRunning(t *testing.T) {
 	for _, c := range []struct {
 		left     time.Duration
 		warnings int
-	}{{soon + time.Hour, 0}, {soon - time.Hour, 1}, {soon - 2*time.Hour, 1}, {time.Hour, 2}, {-time.Second, 3}, {-time.Hour, 3}} {
+	}{{expiryWarning + time.Hour, 0}, {expiryWarning - time.Hour, 1}, {expiryWarning - 2*time.Hour, 1}, {time.Hour, 2}, {-time.Second, 3}, {-time.Hour, 3}} {
 		k.now = func() time.Time { return end.Add(-c.left) }
 		if k.Watch(stopped); warnings != c.warnings || (k.Err() != nil) != (c.left < 0) {
 			t.Errorf("%v before the end: %d warnings, want %d; health %v", c.left, warnings, c.warnings, k.Err())
@@ -91,15 +91,15 @@ func TestRejectedFilesAreReadAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := k.latest()
+	old := k.currentConfig()
 	key, err := os.ReadFile(f.Key)
 	for _, text := range [][]byte{make([]byte, len(key)), make([]byte, len(key)), key} {
 		at := time.Unix(1, 0)
 		if err = errors.Join(err, os.WriteFile(f.Key, text, 0o600), os.Chtimes(f.Key, at, at)); err != nil {
 			t.Fatal(err)
 		}
-		k.mu.looked = time.Time{}
-		if loaded := k.latest() != old; loaded != bytes.Equal(text, key) || warnings != 1 {
+		k.mu.checkedAt = time.Time{}
+		if loaded := k.currentConfig() != old; loaded != bytes.Equal(text, key) || warnings != 1 {
 			t.Errorf("loaded: %t, with %d warnings", loaded, warnings)
 		}
 	}

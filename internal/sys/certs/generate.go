@@ -18,27 +18,27 @@ import (
 	"time"
 )
 
-// The files that Make writes.
+// Names of the files that Generate writes.
 const (
 	CAFile, caKey         = "ca.pem", "ca-key.pem"
-	CertFile, KeyFile     = "cert.pem", "key.pem"               // of the router
-	ClientFile, ClientKey = "client-cert.pem", "client-key.pem" // of a client, where it needs one
+	CertFile, KeyFile     = "cert.pem", "key.pem"               // for the router
+	ClientFile, ClientKey = "client-cert.pem", "client-key.pem" // for clients, with mutual TLS
 )
 
 const (
-	caLife   = 10 * 365 * 24 * time.Hour
-	certLife = 365 * 24 * time.Hour
+	caValidity   = 10 * 365 * 24 * time.Hour
+	certValidity = 365 * 24 * time.Hour
 )
 
-// Make writes certificates for a router that has the names, and for its clients. What signs them is made
-// once: those that trusted it trust the new ones.
+// Generate writes a router certificate for names and a client certificate to dir, and returns their expiry.
+// It reuses the directory's CA, so existing clients trust the new certificates.
 func Make(dir string, names []string) (end time.Time, err error) {
 	in := func(name string) string { return filepath.Join(dir, name) }
-	signer, err := loadAuthority(dir)
+	signer, err := loadOrCreateCA(dir)
 	if err != nil {
 		return end, err
 	}
-	if end = time.Now().Add(certLife); signer.Leaf.NotAfter.Before(end) {
+	if end = time.Now().Add(certValidity); signer.Leaf.NotAfter.Before(end) {
 		end = signer.Leaf.NotAfter
 	}
 	router := &x509.Certificate{Subject: pkix.Name{CommonName: names[0]}, NotAfter: end, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
@@ -50,12 +50,12 @@ func Make(dir string, names []string) (end time.Time, err error) {
 		}
 	}
 	client := &x509.Certificate{Subject: pkix.Name{CommonName: "client"}, NotAfter: end, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-	return end, errors.Join(write(router, &signer, in(CertFile), in(KeyFile)), write(client, &signer, in(ClientFile), in(ClientKey)))
+	return end, errors.Join(issue(router, &signer, in(CertFile), in(KeyFile)), issue(client, &signer, in(ClientFile), in(ClientKey)))
 }
 
-// loadAuthority returns the CA of a folder. It creates one only if the folder has no certificate: clients
-// that trust the existing one would not trust a new CA.
-func loadAuthority(dir string) (tls.Certificate, error) {
+// loadOrCreateCA returns the CA in dir. It creates one only if dir has no certificate, because clients that
+// trust the existing CA would not trust a new one.
+func loadOrCreateCA(dir string) (tls.Certificate, error) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	exists := func(name string) bool {
 		_, err := os.Lstat(in(name))
@@ -69,10 +69,10 @@ func loadAuthority(dir string) (tls.Certificate, error) {
 		return tls.Certificate{}, fmt.Errorf("%s has certificate files but no %s: put it there; %s", dir, CAFile, remedy)
 	case !exists(CAFile):
 		ca := &x509.Certificate{
-			Subject: pkix.Name{CommonName: "DistributedStorage"}, NotAfter: time.Now().Add(caLife),
+			Subject: pkix.Name{CommonName: "DistributedStorage"}, NotAfter: time.Now().Add(caValidity),
 			IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 		}
-		if err := write(ca, nil, in(CAFile), in(caKey)); err != nil {
+		if err := issue(ca, nil, in(CAFile), in(caKey)); err != nil {
 			return tls.Certificate{}, err
 		}
 	}
@@ -83,13 +83,13 @@ func loadAuthority(dir string) (tls.Certificate, error) {
 	return signer, err
 }
 
-// write makes a key and its certificate; without a signer it signs itself.
-func write(c *x509.Certificate, signer *tls.Certificate, certFile, keyFile string) error {
+// issue generates a key and its certificate, and writes both. A nil signer makes it self-signed.
+func issue(c *x509.Certificate, signer *tls.Certificate, certFile, keyFile string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	c.NotBefore = time.Now().Add(-time.Hour) // other hosts' clocks may be late
+	c.NotBefore = time.Now().Add(-time.Hour) // allow for clock skew
 	if c.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120)); err != nil {
 		return err
 	}
@@ -105,13 +105,13 @@ func write(c *x509.Certificate, signer *tls.Certificate, certFile, keyFile strin
 	if err != nil {
 		return err
 	}
-	return errors.Join(replace(keyFile, "PRIVATE KEY", private, 0o600), replace(certFile, "CERTIFICATE", cert, 0o644))
+	return errors.Join(writePEM(keyFile, "PRIVATE KEY", private, 0o600), writePEM(certFile, "CERTIFICATE", cert, 0o644))
 }
 
-// replace writes a file under another name first: whoever reads it meanwhile has the old one.
-func replace(path, kind string, body []byte, mode os.FileMode) error {
+// writePEM replaces a file atomically, so that a concurrent reader never sees partial contents.
+func writePEM(path, kind string, body []byte, mode os.FileMode) error {
 	part := path + ".part"
-	_ = os.Remove(part) // it may have another mode
+	_ = os.Remove(part) // a leftover file may have a different mode
 	if err := os.WriteFile(part, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: body}), mode); err != nil {
 		return err
 	}

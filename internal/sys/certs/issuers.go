@@ -38,7 +38,7 @@ func (f *Files) findExpiringIssuer(pair tls.Certificate) (first issuer) {
 
 // checkExpiry returns an error if the issuer expires soon or has expired.
 func (i issuer) checkExpiry(now time.Time) error {
-	if i.cert == nil || i.cert.NotAfter.Sub(now) >= soon {
+	if i.cert == nil || i.cert.NotAfter.Sub(now) >= expiryWarning {
 		return nil
 	}
 	return fmt.Errorf("the CA certificate %q in %s is valid only until %s: replace it",

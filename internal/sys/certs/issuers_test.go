@@ -16,13 +16,13 @@ func TestRenewalWaitsUntilItIsValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := k.latest()
+	old := k.currentConfig()
 	if _, err := Make(filepath.Dir(f.Cert), []string{"localhost", "renewed.example.com"}); err != nil {
 		t.Fatal(err)
 	}
 	for _, offset := range []time.Duration{-2 * time.Hour, -2 * time.Hour, 0} {
-		k.now, k.mu.looked = func() time.Time { return time.Now().Add(offset) }, time.Time{}
-		if loaded := k.latest() != old; loaded != (offset == 0) || warnings != 1 {
+		k.now, k.mu.checkedAt = func() time.Time { return time.Now().Add(offset) }, time.Time{}
+		if loaded := k.currentConfig() != old; loaded != (offset == 0) || warnings != 1 {
 			t.Errorf("at %v: loaded %t, with %d warnings", offset, loaded, warnings)
 		}
 	}
@@ -32,7 +32,7 @@ func TestExpiredIssuerIsAWarning(t *testing.T) {
 	dir := t.TempDir()
 	expired := filepath.Join(dir, "expired.pem")
 	ca := &x509.Certificate{NotAfter: time.Now().Add(-time.Minute), IsCA: true, BasicConstraintsValid: true}
-	if err := write(ca, nil, expired, filepath.Join(dir, "key")); err != nil {
+	if err := issue(ca, nil, expired, filepath.Join(dir, "key")); err != nil {
 		t.Fatal(err)
 	}
 	appendExpired := func(path string) {

@@ -45,8 +45,8 @@ func loadPair(certFile, keyFile string) (tls.Certificate, error) {
 	return pair, fmt.Errorf("%s and %s: %w", certFile, keyFile, err)
 }
 
-// pool reads the certificates of the trusted authorities.
-func pool(path string) (*x509.CertPool, error) {
+// loadCAPool reads the trusted CA certificates.
+func loadCAPool(path string) (*x509.CertPool, error) {
 	text, err := readPEM(path)
 	if err != nil {
 		return nil, err

@@ -8,80 +8,81 @@ import (
 	"time"
 )
 
-// Files name what a port shows, and whom it lets in.
+// Files names the certificate files of a TLS listener.
 type Files struct {
 	Cert, Key string
-	CA        string // that signs clients' certificates; empty = they are asked for none
-	Optional  bool   // a client may have none
+	CA        string // CA of client certificates; empty = none are requested
+	Optional  bool   // a client may connect without a certificate
 }
 
-// Keeper has the latest certificates. New files are read without a restart.
+// Reloader serves a listener's current certificate, and reloads the files without a restart when they
+// change.
 type Keeper struct {
 	files Files
-	tell  func(error)
-	now   func() time.Time // the clock for expiry
+	warn  func(error)
+	now   func() time.Time // clock for expiry checks
 	mu    struct {
 		sync.Mutex
-		looked time.Time
-		stamp  string // of the files in use
-		told   string // the stamp and the error of the files that were last rejected
-		config *tls.Config
-		end    time.Time
-		warnAt time.Time // of the next warning about expiry
+		checkedAt time.Time
+		stamp     string // stamp of the files in use
+		rejected  string // stamp and error of the files that were last rejected
+		config    *tls.Config
+		end       time.Time
+		warnAt    time.Time // time of the next expiry warning
 
-		issuer     issuer
-		toldIssuer bool // its expiry was reported
+		issuer       issuer
+		issuerWarned bool // the issuer's expiry was reported
 	}
 }
 
 const (
-	// lookEvery is the least time between two looks at the files.
-	lookEvery = time.Second
-	// soon is how long before its end a certificate is complained of.
-	soon = 14 * 24 * time.Hour
-	// warnEvery is the time between two warnings about the same certificate.
-	warnEvery = 24 * time.Hour
-	// watchEvery is the time between two checks of Watch.
-	watchEvery = 10 * time.Second
+	// minCheckInterval is the minimum time between two checks of the files.
+	minCheckInterval = time.Second
+	// expiryWarning is how long before its expiry a certificate causes warnings.
+	expiryWarning = 14 * 24 * time.Hour
+	// warnInterval is the time between two warnings about the same certificate.
+	warnInterval = 24 * time.Hour
+	// watchInterval is the time between two checks by Watch.
+	watchInterval = 10 * time.Second
 )
 
-// Keep reads the files. From then on tell is told what is wrong with new ones, which are not used then,
-// and of a certificate that ends soon. An expired certificate is loaded, so that the router starts and its
-// other ports work; Err reports it.
-func Keep(files Files, tell func(error)) (*Keeper, error) {
-	k := &Keeper{files: files, tell: tell, now: time.Now}
+// NewReloader loads the files. Later it calls warn if changed files are invalid, in which case they are
+// ignored, and if the certificate expires soon. It loads an expired certificate, so that the router starts
+// and its other ports work. Err reports the expiry.
+func Keep(files Files, warn func(error)) (*Keeper, error) {
+	k := &Keeper{files: files, warn: warn, now: time.Now}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k, k.readLocked()
+	return k, k.reloadLocked()
 }
 
-// Config is for a server. It follows the files.
+// Config returns a server TLS configuration that always uses the current certificate.
 func (k *Keeper) Config() *tls.Config {
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return k.latest(), nil }}
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return k.currentConfig(), nil }}
 }
 
-// End is when the certificate ends.
+// NotAfter returns the current certificate's expiry.
 func (k *Keeper) End() time.Time {
-	k.latest()
+	k.currentConfig()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.mu.end
 }
 
-func (k *Keeper) latest() *tls.Config {
+func (k *Keeper) currentConfig() *tls.Config {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if time.Since(k.mu.looked) > lookEvery {
-		if err := k.readLocked(); err != nil && k.mu.told != k.files.stamp()+err.Error() {
-			k.mu.told = k.files.stamp() + err.Error()
-			k.tell(fmt.Errorf("the certificate stays as it was: %w", err))
+	if time.Since(k.mu.checkedAt) > minCheckInterval {
+		if err := k.reloadLocked(); err != nil && k.mu.rejected != k.files.stamp()+err.Error() {
+			k.mu.rejected = k.files.stamp() + err.Error()
+			k.warn(fmt.Errorf("the certificate stays as it was: %w", err))
 		}
 	}
 	k.warnLocked()
 	return k.mu.config
 }
 
-// stamp changes with the files.
+// stamp returns a fingerprint of the files' modification times and sizes.
 func (f *Files) stamp() (stamp string) {
 	for _, name := range []string{f.Cert, f.Key, f.CA} {
 		if info, err := os.Stat(name); err == nil {
@@ -91,10 +92,10 @@ func (f *Files) stamp() (stamp string) {
 	return stamp
 }
 
-// readLocked loads the files if they have changed. After an error the previous certificate stays in use, and
-// the next call tries again: a repair such as chown does not change the stamp.
-func (k *Keeper) readLocked() error {
-	k.mu.looked = time.Now()
+// reloadLocked loads the files if they have changed. After an error the previous certificate stays in use,
+// and the next call tries again, because a repair such as chown does not change the stamp.
+func (k *Keeper) reloadLocked() error {
+	k.mu.checkedAt = time.Now()
 	stamp := k.files.stamp()
 	if stamp == k.mu.stamp && k.mu.config != nil {
 		return nil
@@ -105,7 +106,7 @@ func (k *Keeper) readLocked() error {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}
 	if k.files.CA != "" {
-		if c.ClientCAs, err = pool(k.files.CA); err != nil {
+		if c.ClientCAs, err = loadCAPool(k.files.CA); err != nil {
 			return err
 		}
 		c.ClientAuth = tls.RequireAndVerifyClientCert
@@ -120,21 +121,22 @@ func (k *Keeper) readLocked() error {
 	if start := pair.Leaf.NotBefore; k.mu.config != nil && k.now().Before(start) {
 		return fmt.Errorf("%s is not valid before %s, and will be used then", k.files.Cert, formatTime(start))
 	}
-	k.mu.issuer, k.mu.toldIssuer = k.files.findExpiringIssuer(pair), false
-	k.mu.config, k.mu.end, k.mu.warnAt = c, end, end.Add(-soon)
-	k.mu.stamp, k.mu.told = stamp, ""
+	k.mu.issuer, k.mu.issuerWarned = k.files.findExpiringIssuer(pair), false
+	k.mu.config, k.mu.end, k.mu.warnAt = c, end, end.Add(-expiryWarning)
+	k.mu.stamp, k.mu.rejected = stamp, ""
 	return nil
 }
 
-// Expiry returns an error if the certificate expires soon or has expired, and which of the two. A nil Keeper
-// has no certificate and returns nil. An issuer's expiry is an error too, but never counts as expired.
+// Expiry returns an error if the certificate expires soon or has expired, and which of the two. A nil
+// Reloader has no certificate and returns nil. An issuer's expiry is an error too, but never counts as
+// expired.
 func (k *Keeper) Expiry() (expired bool, err error) {
 	if k == nil {
 		return false, nil
 	}
 	end := k.End()
 	left := end.Sub(k.now())
-	if left >= soon {
+	if left >= expiryWarning {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		return false, k.mu.issuer.checkExpiry(k.now())
@@ -164,10 +166,10 @@ func (k *Keeper) Watch(stop <-chan struct{}) {
 	if k == nil {
 		return
 	}
-	tick := time.NewTicker(watchEvery)
+	tick := time.NewTicker(watchInterval)
 	defer tick.Stop()
 	for {
-		k.latest()
+		k.currentConfig()
 		select {
 		case <-tick.C:
 		case <-stop:
@@ -179,15 +181,15 @@ func (k *Keeper) Watch(stop <-chan struct{}) {
 // warnLocked reports a certificate that expires soon: once a day, and at the moment of expiry.
 func (k *Keeper) warnLocked() {
 	now := k.now()
-	if err := k.mu.issuer.checkExpiry(now); err != nil && !k.mu.toldIssuer {
-		k.mu.toldIssuer = true
-		k.tell(err)
+	if err := k.mu.issuer.checkExpiry(now); err != nil && !k.mu.issuerWarned {
+		k.mu.issuerWarned = true
+		k.warn(err)
 	}
 	if !now.After(k.mu.warnAt) {
 		return
 	}
-	k.tell(k.expiryError(k.mu.end))
-	if k.mu.warnAt = now.Add(warnEvery); now.Before(k.mu.end) && k.mu.warnAt.After(k.mu.end) {
+	k.warn(k.expiryError(k.mu.end))
+	if k.mu.warnAt = now.Add(warnInterval); now.Before(k.mu.end) && k.mu.warnAt.After(k.mu.end) {
 		k.mu.warnAt = k.mu.end
 	}
 }

@@ -1,6 +1,7 @@
-// Package diskformat owns the file in each volume that says which releases can read it.
+// Package diskformat reads and writes a volume's format marker, the file that records which releases can
+// read the volume.
 //
-// A new format gets a row in [Server] or [Router], and a sample of its volumes, which is never written anew:
+// A new format needs an entry in [Server] or [Router], and a sample volume, which is never regenerated:
 //
 //	TMPDIR=/a/disk/of/32/MiB go test ./embed/stories -run TestVolumesOfAllFormats -write 1.2.3
 package diskformat

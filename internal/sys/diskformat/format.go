@@ -12,47 +12,48 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// Format is a way in which volumes are written.
+// Format is a version of the on-disk format.
 type Format struct {
 	Number  int
-	Release string // the first that reads it
+	Release string // first release that reads it
 }
 
-// Kind is one of the two kinds of volumes.
+// Kind is a kind of volume: a server's or a router's.
 type Kind struct {
 	Of string
-	// Formats are those that this program can read, the oldest first. None is ever taken away. A
-	// volume that has no file is in the first of them, or empty.
+	// Formats lists the formats that this binary reads, oldest first. None is ever removed. A volume
+	// without a marker is empty or has the first format.
 	//
-	// A new one is for what an earlier release would misread. Its file has to be on the disk before
-	// anything else of it is. embed/stories has a sample of each.
+	// Add a format for any data that an earlier release would misread. The marker must be durable before
+	// any such data is written. embed/stories has a sample of each format.
 	Formats []Format
 }
 
-// The kinds.
+// The kinds of volumes.
 var (
-	Server = Kind{"server", []Format{{1, "0.1.0"}, {2, "0.2.0"}}} // the latter: its copies have moved once
-	Router = Kind{"router", []Format{{2, "0.1.0"}, {3, "0.2.0"}}} // the latter: likewise, or one of three routers
+	Server = Kind{"server", []Format{{1, "0.1.0"}, {2, "0.2.0"}}} // 2: replicas have been rebalanced
+	Router = Kind{"router", []Format{{2, "0.1.0"}, {3, "0.2.0"}}} // 3: rebalanced, or a member of a raft group
 )
 
-// ErrDamaged means that the file can't be understood.
-var ErrDamaged = errors.New("its file " + name + " is damaged: delete that file, unless a later release has run here")
+// ErrDamaged means that the format marker is corrupt.
+var ErrDamaged = errors.New("its file " + markerName + " is damaged: delete that file, unless a later release has run here")
 
-const name = "format"
+const markerName = "format"
 
-// Newest is the last one that this program reads.
+// Newest returns the latest format that this binary reads.
 func (k *Kind) Newest() Format { return k.Formats[len(k.Formats)-1] }
 
-// text is what the file says. The checksum tells damage from a format that is not known yet.
-func text(of string, f Format) string {
+// encodeMarker returns the marker's contents. The checksum distinguishes corruption from an unknown future
+// format.
+func encodeMarker(of string, f Format) string {
 	line := fmt.Sprintf("%s %d %s", of, f.Number, f.Release)
 	return fmt.Sprintf("%s %08x\n", line, crc32.ChecksumIEEE([]byte(line)))
 }
 
-// Check comes before anything else of a volume is read. An error says what to do, but for
-// ErrDamaged and those of the disk.
+// Check verifies that this binary can read the volume. Call it before reading any other file. Its errors
+// name the remedy, except for I/O errors.
 func (k *Kind) Check(files vfs.FS, dir string) error {
-	found, err := read(files, files.PathJoin(dir, name))
+	found, err := read(files, files.PathJoin(dir, markerName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -61,9 +62,9 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 	}
 	var of string
 	var f Format
-	_, _ = fmt.Sscan(found, &of, &f.Number, &f.Release) // what is missing shows in the text
+	_, _ = fmt.Sscan(found, &of, &f.Number, &f.Release) // a parse error fails the comparison below
 	switch {
-	case text(of, f) != found:
+	case encodeMarker(of, f) != found:
 		return ErrDamaged
 	case of != k.Of:
 		return fmt.Errorf("it is the volume of a %s: mount that of this %s", of, k.Of)
@@ -73,15 +74,15 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 	return nil
 }
 
-// Mark has the file of a volume that was opened say its format. On a full disk it does so another
-// time.
+// WriteMarker durably records the format of an open volume. On a full disk it returns nil without writing,
+// and a later call does so.
 func (k *Kind) Mark(files vfs.FS, dir string, f Format) error {
-	path := files.PathJoin(dir, name)
+	path := files.PathJoin(dir, markerName)
 	found, err := read(files, path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || found == text(k.Of, f) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || found == encodeMarker(k.Of, f) {
 		return err
 	}
-	err = write(files, path+".new", text(k.Of, f))
+	err = write(files, path+".new", encodeMarker(k.Of, f))
 	if err == nil {
 		err = files.Rename(path+".new", path)
 	}

@@ -11,12 +11,12 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/build"
 )
 
-func folder(t *testing.T, content string) vfs.FS {
+func newVolume(t *testing.T, content string) vfs.FS {
 	t.Helper()
 	fs := vfs.NewMem()
 	err := fs.MkdirAll("v", 0o755)
 	if err == nil && content != "" {
-		err = write(fs, "v/"+name, content)
+		err = write(fs, "v/"+markerName, content)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -25,19 +25,19 @@ func folder(t *testing.T, content string) vfs.FS {
 }
 
 func TestCheck(t *testing.T) {
-	own := text("server", Server.Formats[0])
+	own := encodeMarker("server", Server.Formats[0])
 	for content, want := range map[string]string{
 		"":  "",
 		own: "",
-		text("server", Format{Server.Newest().Number + 1, "7.8.9"}): "written by release 7.8.9 or later: start that",
-		text("router", Router.Formats[0]):                           "the volume of a router",
-		text("server", Format{1, ""}):                               "damaged",
-		strings.Replace(own, "1", "3", 1):                           "damaged",
-		own[:len(own)-1]:                                            "damaged",
-		own + "x":                                                   "damaged",
-		"\n":                                                        "damaged",
+		encodeMarker("server", Format{Server.Newest().Number + 1, "7.8.9"}): "written by release 7.8.9 or later: start that",
+		encodeMarker("router", Router.Formats[0]):                           "the volume of a router",
+		encodeMarker("server", Format{1, ""}):                               "damaged",
+		strings.Replace(own, "1", "3", 1):                                   "damaged",
+		own[:len(own)-1]:                                                    "damaged",
+		own + "x":                                                           "damaged",
+		"\n":                                                                "damaged",
 	} {
-		err := Server.Check(folder(t, content), "v")
+		err := Server.Check(newVolume(t, content), "v")
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
@@ -47,9 +47,9 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// The text is on the disks of others: it never changes.
+// The marker's text is a stored format, and must never change.
 func TestMark(t *testing.T) {
-	fs := folder(t, "")
+	fs := newVolume(t, "")
 	for range 2 {
 		if err := errors.Join(Router.Mark(fs, "v", Router.Formats[0]), Router.Check(fs, "v")); err != nil {
 			t.Fatal(err)
@@ -59,13 +59,13 @@ func TestMark(t *testing.T) {
 		t.Error("a server takes a router's volume")
 	}
 	for kind, want := range map[*Kind]string{&Server: "server 1 0.1.0 ", &Router: "router 2 0.1.0 "} {
-		if got := text(kind.Of, kind.Formats[0]); !strings.HasPrefix(got, want) {
+		if got := encodeMarker(kind.Of, kind.Formats[0]); !strings.HasPrefix(got, want) {
 			t.Errorf("%q", got)
 		}
 	}
 }
 
-// What a release has written is opened in embed/stories. One that is not out has written nothing yet.
+// embed/stories opens a sample volume of each format. An unreleased format has none yet.
 func TestEachFormatHasASample(t *testing.T) {
 	for _, f := range append(Server.Formats, Router.Formats...) {
 		if f.Release+"-dev" == build.Release {

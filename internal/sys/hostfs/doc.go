@@ -1,6 +1,6 @@
-// Package hostfs owns the host's files as volumes need them.
+// Package hostfs wraps the host's file system to handle the quirks of network and other unusual file
+// systems.
 //
-// Not every host does what a local disk does. A network's file system interrupts calls, and may have
-// no locks; others tell no size, or can't sync folders. Here a call is made until it was carried out,
-// and an error says what is wrong.
+// Those may interrupt system calls, lack locks, report no size, or not support syncing a directory. This
+// package retries interrupted calls, and returns errors that name the cause.
 package hostfs

@@ -12,14 +12,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// odd is a file system whose calls meet the given errors first.
-type odd struct {
+// faultyFS is a file system whose calls return the queued errors first.
+type faultyFS struct {
 	vfs.FS
 	errs []error
 	size uint64
 }
 
-func (o *odd) next() error {
+func (o *faultyFS) next() error {
 	if len(o.errs) == 0 {
 		return nil
 	}
@@ -28,36 +28,36 @@ func (o *odd) next() error {
 	return err
 }
 
-func (o *odd) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (o *faultyFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := o.FS.Create(name, c)
-	return &oddFile{f, o}, err
+	return &faultyFile{f, o}, err
 }
 
-func (o *odd) OpenDir(name string) (vfs.File, error) {
+func (o *faultyFS) OpenDir(name string) (vfs.File, error) {
 	f, err := o.FS.OpenDir(name)
-	return &oddFile{f, o}, err
+	return &faultyFile{f, o}, err
 }
 
-func (o *odd) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (o *faultyFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{TotalBytes: o.size}, o.next()
 }
 
-func (o *odd) Lock(string) (io.Closer, error) { return io.NopCloser(nil), o.next() }
+func (o *faultyFS) Lock(string) (io.Closer, error) { return io.NopCloser(nil), o.next() }
 
-type oddFile struct {
+type faultyFile struct {
 	vfs.File
-	odd *odd
+	fs *faultyFS
 }
 
-func (f *oddFile) Preallocate(int64, int64) error { return f.odd.next() }
-func (f *oddFile) Sync() error                    { return f.odd.next() }
-func (f *oddFile) SyncData() error                { return f.odd.next() }
-func (f *oddFile) SyncTo(int64) (bool, error)     { return false, f.odd.next() }
-func (f *oddFile) Close() error                   { return errors.Join(f.File.Close(), f.odd.next()) }
+func (f *faultyFile) Preallocate(int64, int64) error { return f.fs.next() }
+func (f *faultyFile) Sync() error                    { return f.fs.next() }
+func (f *faultyFile) SyncData() error                { return f.fs.next() }
+func (f *faultyFile) SyncTo(int64) (bool, error)     { return false, f.fs.next() }
+func (f *faultyFile) Close() error                   { return errors.Join(f.File.Close(), f.fs.next()) }
 
-// An interrupted call is made again, and any other error is told.
+// Interrupted calls are retried, and other errors are returned.
 func TestInterruptedCalls(t *testing.T) {
-	o := &odd{FS: vfs.NewMem(), size: 1}
+	o := &faultyFS{FS: vfs.NewMem(), size: 1}
 	s := fileSystem{o}
 	f, err := s.Create("file", vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -92,7 +92,7 @@ func TestInterruptedCalls(t *testing.T) {
 }
 
 func TestWhatSomeHostsLack(t *testing.T) {
-	o := &odd{FS: vfs.NewMem()}
+	o := &faultyFS{FS: vfs.NewMem()}
 	s := fileSystem{o}
 	if u, err := s.GetDiskUsage(""); err == nil {
 		t.Errorf("a disk without a size has %+v", u)
@@ -116,7 +116,7 @@ func TestWhatSomeHostsLack(t *testing.T) {
 	}
 }
 
-// The real thing passes through.
+// The wrapper works on the real file system.
 func TestHost(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file")
 	f, err := FS.Create(name, vfs.WriteCategoryUnspecified)

@@ -1,2 +1,2 @@
-// Package lograte owns how often a log says the same thing, so that no fault fills a disk.
+// Package lograte rate limits repeated log messages, so that a persistent fault cannot fill a disk.
 package lograte

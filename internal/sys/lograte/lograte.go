@@ -10,23 +10,23 @@ import (
 )
 
 const (
-	// burst is how many lines of one cause are written at once.
+	// burst is the number of lines per cause that may be written at once.
 	burst = 5
-	// refill is the time until one more may be written.
+	// refill is the time after which one more line may be written.
 	refill = time.Minute
-	// refillDebug is the same for what is said of single keys, to those who ask for it.
+	// refillDebug replaces refill for debug lines, which are opt-in and concern single keys.
 	refillDebug = 50 * time.Millisecond
 )
 
-// Limit makes a log write five lines of one cause, then one a minute as long as it goes on. The
-// field left_out counts the lines that were not written before this one. The cause is the message,
-// together with the server that the line is about. For a line of Printf it is the format.
+// Limit returns a logger that writes a burst of five lines per cause, and then one per minute (a token
+// bucket). The field left_out counts the lines suppressed since the previous one. A cause is the level, the
+// message and the server field. For lines from Printf, the format string replaces the message.
 func Limit(log *zap.Logger) *zap.Logger {
-	l := &limiter{causes: map[cause]*state{}}
+	l := &limiter{causes: map[cause]*bucket{}}
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core { return &core{c, l} }))
 }
 
-// Printf logs warnings that are made from a format.
+// Printf returns a function that logs formatted warnings.
 func Printf(log *zap.Logger) func(format string, args ...any) {
 	return func(format string, args ...any) {
 		log.Warn(fmt.Sprintf(format, args...), zap.Field{Key: formatKey, Type: zapcore.SkipType, String: format})
@@ -35,11 +35,11 @@ func Printf(log *zap.Logger) func(format string, args ...any) {
 
 const (
 	serverKey = "server"
-	formatKey = "format" // never shown
+	formatKey = "format" // never written to the log
 )
 
-// cause is what lines have in common that are counted together. There are few: messages and formats
-// are constant.
+// cause is the key by which lines are rate limited. There are few causes, because messages and formats are
+// constants.
 type cause struct {
 	level  zapcore.Level
 	text   string
@@ -59,19 +59,19 @@ func causeOf(e *zapcore.Entry, fields []zapcore.Field) cause {
 	return c
 }
 
-// state is that of a cause.
-type state struct {
-	paid    time.Time // up to when the lines that were written have used up the time
-	leftOut int
+// bucket is the token bucket of one cause.
+type bucket struct {
+	spentUntil time.Time // each written line advances this by the refill time
+	suppressed int
 }
 
 type limiter struct {
 	sync.Mutex
-	causes map[cause]*state
+	causes map[cause]*bucket
 }
 
-// admits tells whether a line may be written at that time, and how many were left out before it.
-func (l *limiter) admits(c cause, at time.Time) (ok bool, leftOut int) {
+// allow reports whether a line may be written at the given time, and how many were suppressed before it.
+func (l *limiter) allow(c cause, at time.Time) (ok bool, suppressed int) {
 	each := refill
 	if c.level == zapcore.DebugLevel {
 		each = refillDebug
@@ -80,22 +80,22 @@ func (l *limiter) admits(c cause, at time.Time) (ok bool, leftOut int) {
 	defer l.Unlock()
 	s := l.causes[c]
 	if s == nil {
-		s = new(state)
+		s = new(bucket)
 		l.causes[c] = s
 	}
-	if oldest := at.Add(-burst * each); s.paid.Before(oldest) {
-		s.paid = oldest
+	if oldest := at.Add(-burst * each); s.spentUntil.Before(oldest) {
+		s.spentUntil = oldest
 	}
-	if s.paid.Add(each).After(at) {
-		s.leftOut++
+	if s.spentUntil.Add(each).After(at) {
+		s.suppressed++
 		return false, 0
 	}
-	leftOut, s.leftOut = s.leftOut, 0
-	s.paid = s.paid.Add(each)
-	return true, leftOut
+	suppressed, s.suppressed = s.suppressed, 0
+	s.spentUntil = s.spentUntil.Add(each)
+	return true, suppressed
 }
 
-// core decides when a line is written: its fields are known then.
+// core applies the limit in Write, where the fields are known.
 type core struct {
 	zapcore.Core
 	limiter *limiter
@@ -113,12 +113,12 @@ func (c *core) Check(e zapcore.Entry, to *zapcore.CheckedEntry) *zapcore.Checked
 }
 
 func (c *core) Write(e zapcore.Entry, fields []zapcore.Field) error {
-	ok, leftOut := c.limiter.admits(causeOf(&e, fields), e.Time)
+	ok, suppressed := c.limiter.allow(causeOf(&e, fields), e.Time)
 	if !ok {
 		return nil
 	}
-	if leftOut > 0 {
-		fields = append(fields[:len(fields):len(fields)], zap.Int("left_out", leftOut))
+	if suppressed > 0 {
+		fields = append(fields[:len(fields):len(fields)], zap.Int("left_out", suppressed))
 	}
 	c.Core.Check(e, nil).Write(fields...)
 	return nil

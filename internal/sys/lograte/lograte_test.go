@@ -10,13 +10,13 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// clock is moved by a test.
+// clock is a manually advanced clock.
 type clock struct{ now time.Time }
 
 func (c *clock) Now() time.Time                     { return c.now }
 func (*clock) NewTicker(time.Duration) *time.Ticker { panic("nobody asks for one") }
 
-// TestAFaultThatLasts: a few lines at once, then one a minute, and none is forgotten.
+// A persistent fault logs a burst, then one line per minute, and every suppressed line is counted.
 func TestAFaultThatLasts(t *testing.T) {
 	const each, tries = 50 * time.Millisecond, 12_000 // ten minutes
 	to, seen := observer.New(zapcore.InfoLevel)
@@ -30,17 +30,17 @@ func TestAFaultThatLasts(t *testing.T) {
 	if len(lines) < burst+9 || len(lines) > burst+10 {
 		t.Errorf("%d lines", len(lines))
 	}
-	told := len(lines)
+	counted := len(lines)
 	for _, line := range lines {
 		n, _ := line.ContextMap()["left_out"].(int64)
-		told += int(n)
+		counted += int(n)
 	}
-	if told < tries-int(refill/each) {
-		t.Errorf("the lines tell of %d", told)
+	if counted < tries-int(refill/each) {
+		t.Errorf("the lines tell of %d", counted)
 	}
 }
 
-// TestCauses: what is about another server, or of another kind, is not held back by the rest.
+// Different servers and different messages are limited independently.
 func TestCauses(t *testing.T) {
 	to, seen := observer.New(zapcore.InfoLevel)
 	log := Limit(zap.New(to))

@@ -1,2 +1,3 @@
-// Package secret owns the files that secrets are read from.
+// Package secret reads and creates password and shared secret files, and hides passwords from the process
+// list.
 package secret

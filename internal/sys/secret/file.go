@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	lineEnds = "\r\n"
-	longest  = 4 << 10 // bytes of a file
-	// shortest is for what proves that others know it too, in bytes: who sees a proof can try out
-	// short ones.
-	shortest = 16
+	lineEnds    = "\r\n"
+	maxFileSize = 4 << 10 // bytes
+	// minSharedLength is the minimum length of a shared secret, in bytes. An eavesdropper could brute-force
+	// a shorter one from the authentication handshake.
+	minSharedLength = 16
 )
 
-// inCompose names the lines that a Compose file of before lacks.
-const inCompose = "in a Compose file add the line \"- secret:/secret\" to the volumes of the router and of each server, and \"secret:\" to those of the file"
+// composeAdvice names the lines that older Compose files lack.
+const composeAdvice = "in a Compose file add the line \"- secret:/secret\" to the volumes of the router and of each server, and \"secret:\" to those of the file"
 
 // Read returns the password or secret that a file holds. An empty file is an error: without a password the
 // store would be open.
@@ -47,12 +47,12 @@ func readContent(path string) (string, error) {
 		return "", fmt.Errorf("%w; give a file that this user (uid %d) may read", err, os.Getuid())
 	}
 	defer file.Close()
-	b, err := io.ReadAll(io.LimitReader(file, longest+1))
+	b, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
 	switch {
 	case err != nil:
 		return "", err
-	case len(b) > longest:
-		return "", fmt.Errorf("%s is longer than %d bytes", path, longest)
+	case len(b) > maxFileSize:
+		return "", fmt.Errorf("%s is longer than %d bytes", path, maxFileSize)
 	case strings.TrimRight(string(b), lineEnds) == "":
 		return "", fmt.Errorf("%s is empty", path)
 	}
@@ -71,26 +71,26 @@ func decode(content string, minLength int) string {
 	return strings.TrimRight(content, lineEnds)
 }
 
-// Shared reads the secret that a router and its servers share. Without a path it is empty. The
-// error is fs.ErrNotExist if there is no such file.
+// Shared reads the secret shared by a router and its servers. It returns nil for an empty path. The error
+// wraps fs.ErrNotExist if the file is missing.
 func Shared(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil
 	}
 	content, err := readContent(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("the secret %s is not there (yet): a router makes it at its first start; on another host, copy the router's; %s: %w", path, inCompose, fs.ErrNotExist)
+		return nil, fmt.Errorf("the secret %s is not there (yet): a router makes it at its first start; on another host, copy the router's; %s: %w", path, composeAdvice, fs.ErrNotExist)
 	}
 	content, _ = cutPassword(content)
-	text := decode(content, shortest)
-	if err == nil && len(text) < shortest {
-		err = fmt.Errorf("%s is shorter than %d bytes: make one with openssl rand -hex 32", path, shortest)
+	text := decode(content, minSharedLength)
+	if err == nil && len(text) < minSharedLength {
+		err = fmt.Errorf("%s is shorter than %d bytes: make one with openssl rand -hex 32", path, minSharedLength)
 	}
 	return []byte(text), err
 }
 
-// Password returns the password for clients from the file of the shared secret, or "". Shared reports a file
-// that can't be read.
+// Password returns the client password from the shared secret's file, or "". It ignores read errors, which
+// Shared reports.
 func Password(path string) string {
 	content, _ := readContent(path)
 	_, password := cutPassword(content)
@@ -107,48 +107,48 @@ func cutPassword(content string) (shared, password string) {
 	return shared, password
 }
 
-// Make is Shared, and makes the file if it is not there.
+// LoadOrCreate is like Shared, but generates the file if it is missing.
 func Make(path string) ([]byte, error) {
 	text, err := Shared(path)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return text, err
 	}
 	if err := create(path); err != nil {
-		return nil, fmt.Errorf("the secret can't be made: %w; give a file in a folder that this user (uid %d) may write; %s", err, os.Getuid(), inCompose)
+		return nil, fmt.Errorf("the secret can't be made: %w; give a file in a folder that this user (uid %d) may write; %s", err, os.Getuid(), composeAdvice)
 	}
 	return Shared(path)
 }
 
-// create writes a new secret, unless there is one by then. It is there whole or not at all: servers
-// may look for it at any time.
+// create writes a new random secret, unless the file exists by then. The write is atomic, because servers
+// may read the file at any time.
 func create(path string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
 	random := make([]byte, 32)
 	rand.Read(random) // never fails
-	return writeWhole(path, hex.EncodeToString(random)+"\n", func(made, path string) error {
-		// A link replaces nothing, unlike a renaming: another program may have been quicker.
+	return writeAtomically(path, hex.EncodeToString(random)+"\n", func(made, path string) error {
+		// Unlike a rename, a link does not replace a file that another process created first.
 		err := os.Link(made, path)
 		if err == nil || errors.Is(err, fs.ErrExist) {
 			return nil
 		}
-		return os.Rename(made, path) // a file system without links
+		return os.Rename(made, path) // the file system has no hard links
 	})
 }
 
-// Replace puts a file that only this user may read in the place of an older one. It is there whole or not at
-// all. A symbolic link stays, and its target is replaced.
+// Replace atomically replaces a file with one that only this user can read. If path is a symbolic link, its
+// target is replaced.
 func Replace(path, text string) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
-	return writeWhole(path, text, os.Rename)
+	return writeAtomically(path, text, os.Rename)
 }
 
-// writeWhole makes a file beside the path, and has it placed there once it is on the disk.
-func writeWhole(path, text string, place func(made, path string) error) error {
-	file, err := os.CreateTemp(filepath.Dir(path), ".new-") // which only this user may read
+// writeAtomically writes and syncs a temporary file next to path, and calls place to move it there.
+func writeAtomically(path, text string, place func(made, path string) error) error {
+	file, err := os.CreateTemp(filepath.Dir(path), ".new-") // mode 0600
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func writeWhole(path, text string, place func(made, path string) error) error {
 		return err
 	}
 	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = dir.Sync() // some file systems can't sync a folder
+		_ = dir.Sync() // some file systems cannot sync a directory
 		dir.Close()
 	}
 	return nil

@@ -37,7 +37,7 @@ func TestRead(t *testing.T) {
 			t.Errorf("%q reads %q, %v", text, got, err)
 		}
 	}
-	// Release 0.1.0 started with each of these.
+	// Release 0.1.0 accepted each of these.
 	for _, text := range []string{
 		"word ", " word", " ", "word\u00a0", "word\u200b", `"word"`, "'word'", "“word”", "word\nother", "word\r\nother",
 		"p\xe4ss", "\xff\xfe\x00\xd8\x01", encoded("word", binary.LittleEndian), "wo\trd",
@@ -125,14 +125,14 @@ func TestMake(t *testing.T) {
 	}
 }
 
-// Of several programs that start together one makes the secret, and the others read it.
+// When several processes start together, one creates the secret and the others read it.
 func TestMakeReplacesNothing(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	made, err := Make(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := create(path); err != nil { // by one that had looked before it was there
+	if err := create(path); err != nil { // as by a process that found no file earlier
 		t.Fatal(err)
 	}
 	if now, err := Make(path); err != nil || string(now) != string(made) {

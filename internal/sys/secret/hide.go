@@ -5,9 +5,9 @@ import (
 	"unsafe"
 )
 
-// Hide gives a copy of the process' own arguments, and blanks the values of flags in the list of
-// processes, as a Redis does: the system shows everybody the memory in which Go leaves them. args must be
-// of os.Args.
+// Hide returns a copy of args, and masks the values of the given flags in the process list, as Redis does.
+// It overwrites the original argument memory, which the OS shows to all users, so args must be a slice of
+// os.Args.
 func Hide(args []string, flags ...string) []string {
 	own := make([]string, len(args))
 	for i, a := range args {
@@ -15,14 +15,14 @@ func Hide(args []string, flags ...string) []string {
 		for _, flag := range flags {
 			value, joined := strings.CutPrefix(a, flag+"=")
 			if joined || i > 0 && own[i-1] == flag {
-				blank(value)
+				mask(value)
 			}
 		}
 	}
 	return own
 }
 
-func blank(text string) {
+func mask(text string) {
 	for i := range len(text) {
 		unsafe.Slice(unsafe.StringData(text), len(text))[i] = '*'
 	}

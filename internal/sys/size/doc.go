@@ -1,2 +1,2 @@
-// Package size owns how numbers of bytes are written.
+// Package size parses and formats byte sizes such as 512mb or 4GiB.
 package size

@@ -10,12 +10,12 @@ var units = []struct {
 	name   string
 	factor int64
 }{
-	{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}, // those that Format uses
+	{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}, // used by Format
 	{"GB", 1 << 30}, {"MB", 1 << 20}, {"KB", 1 << 10}, {"G", 1e9}, {"M", 1e6}, {"K", 1e3}, {"", 1},
 }
 
-// Parse reads a number of bytes with a unit, in upper or lower case, as in Redis: 1gb is 2^30 bytes,
-// 1g is 10^9. 1GiB is 2^30 bytes too. It is false if the text is no size, or one above MaxInt64.
+// Parse parses a byte size with an optional, case-insensitive unit, as Redis does: 1gb is 2^30 bytes and 1g
+// is 10^9. 1GiB is 2^30 bytes too. It returns false for invalid text or a size above MaxInt64.
 func Parse(text string) (int64, bool) {
 	digits := strings.TrimRight(text, "bBgGiIkKmM")
 	n, err := strconv.ParseUint(digits, 10, 63)
@@ -27,7 +27,7 @@ func Parse(text string) (int64, bool) {
 	return 0, false
 }
 
-// Format writes a number of bytes with the largest unit that leaves it whole.
+// Format formats n with the largest unit that divides it.
 func Format(n int64) string {
 	for _, u := range units {
 		if n >= u.factor && n%u.factor == 0 {

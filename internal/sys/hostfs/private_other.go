@@ -1,6 +1,0 @@
-//go:build !unix
-
-package hostfs
-
-// Private does nothing where files have no such rights.
-func Private() {}

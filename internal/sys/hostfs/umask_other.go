@@ -1,0 +1,6 @@
+//go:build !unix
+
+package hostfs
+
+// SetPrivateUmask does nothing on platforms without a umask.
+func Private() {}

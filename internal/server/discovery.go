@@ -11,67 +11,67 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// search looks for a router that takes this server, at all addresses at once: one that is frozen
-// accepts a connection and then says nothing, and must hold up no other. The routers that have
-// proved who they are get the server's hello one after the other, so the volume knows one session
-// at a time, and two addresses of the same router do no harm.
-type search struct {
+// discovery looks for a router that accepts this server. It dials all addresses concurrently, because a
+// frozen router accepts the connection and then stays silent, and must not delay the others. Authenticated
+// routers get the Hello one at a time, so the volume has at most one session, and two addresses of the same
+// router are harmless.
+type discovery struct {
 	s    *Server
-	ctx  context.Context // ends when there is a session
+	ctx  context.Context // canceled once a session is established
 	stop context.CancelFunc
 
-	busy  map[string]bool // addresses that are looked up or dialled
-	news  chan found
-	tasks sync.WaitGroup
+	inFlight map[string]bool // addresses with a lookup or dial in flight
+	results  chan discoveryResult
+	tasks    sync.WaitGroup
 }
 
-// found is what has come of an address.
-type found struct {
+// discoveryResult is the result of resolving or dialing one address.
+type discoveryResult struct {
 	address string
-	hosts   []string // it is a name, and these are its addresses
-	conn    net.Conn // a router that has proved who it is
+	hosts   []string // of a lookup: the resolved addresses
+	conn    net.Conn // of a dial: the authenticated connection
 	err     error
 }
 
-// nextSession returns when a session has ended, or ctx, or the volume has failed, which is the only
-// error.
-func (s *Server) nextSession(ctx context.Context) error {
-	f := &search{s: s, busy: map[string]bool{}, news: make(chan found)}
+// runNextSession finds a router and serves one session. It returns when the session ends, ctx is done, or
+// the volume fails. Only the last case is an error.
+func (s *Server) runNextSession(ctx context.Context) error {
+	f := &discovery{s: s, inFlight: map[string]bool{}, results: make(chan discoveryResult)}
 	f.ctx, f.stop = context.WithCancel(ctx)
 	defer f.tasks.Wait()
 	defer f.stop()
-	delay, again := s.cfg.RetryFirst, time.NewTimer(0)
-	defer again.Stop()
+	delay, retry := s.cfg.RetryFirst, time.NewTimer(0)
+	defer retry.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-again.C:
-			f.begin(f.lookUp, s.cfg.Routers...)
-			again.Reset(jitter(delay))
+		case <-retry.C:
+			f.startTasks(f.resolve, s.cfg.Routers...)
+			retry.Reset(jitter(delay))
 			delay = min(2*delay, s.cfg.RetryMost)
-		case n := <-f.news:
-			delete(f.busy, n.address)
-			f.begin(f.dial, n.hosts...)
-			if over, err := f.take(ctx, n); over {
+		case n := <-f.results:
+			delete(f.inFlight, n.address)
+			f.startTasks(f.dial, n.hosts...)
+			if over, err := f.handleResult(ctx, n); over {
 				return err
 			}
 		}
 	}
 }
 
-// begin starts a task for those of the addresses that have none.
-func (f *search) begin(task func(address string) found, addresses ...string) {
+// startTasks runs task for each address that has no task in flight.
+func (f *discovery) startTasks(task func(address string) discoveryResult, addresses ...string) {
 	for _, a := range addresses {
-		if f.busy[a] {
+		if f.inFlight[a] {
 			continue
 		}
-		f.busy[a] = true
+		f.inFlight[a] = true
 		f.tasks.Go(func() {
 			n := task(a)
 			n.address = a
 			select {
-			case f.news <- n:
+			case f.results <- n:
 			case <-f.ctx.Done():
 				if n.conn != nil {
 					n.conn.Close()
@@ -81,41 +81,41 @@ func (f *search) begin(task func(address string) found, addresses ...string) {
 	}
 }
 
-// lookUp finds the addresses behind a name, each time anew: the router may have moved.
-func (f *search) lookUp(address string) found {
+// resolve looks up the addresses of a name. Results are not cached, because the router may have moved.
+func (f *discovery) resolve(address string) discoveryResult {
 	host, port, err := net.SplitHostPort(address)
-	if err != nil || host == "" { // the latter is this host
-		return found{hosts: []string{address}, err: err}
+	if err != nil || host == "" { // an empty host means this machine
+		return discoveryResult{hosts: []string{address}, err: err}
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, dialTimeout)
 	defer cancel()
 	hosts, err := f.s.cfg.LookUp(ctx, host)
 	if err != nil {
-		return found{err: fmt.Errorf("the router can't be found: %w", err)}
+		return discoveryResult{err: fmt.Errorf("the router can't be found: %w", err)}
 	}
 	for i := range hosts {
 		hosts[i] = net.JoinHostPort(hosts[i], port)
 	}
-	return found{hosts: hosts}
+	return discoveryResult{hosts: hosts}
 }
 
-func (f *search) dial(address string) found {
-	conn, err := f.s.reach(f.ctx, address)
-	return found{conn: conn, err: err}
+func (f *discovery) dial(address string) discoveryResult {
+	conn, err := f.s.dialRouter(f.ctx, address)
+	return discoveryResult{conn: conn, err: err}
 }
 
-// take has a session with a router that was found, if that wants one. The search is over after a
-// session, and when the volume has failed.
-func (f *search) take(ctx context.Context, n found) (over bool, err error) {
-	stood := false
+// handleResult serves a session on the result's connection, if it has one and the router accepts. It
+// reports whether discovery is over, which is the case after a session or a volume failure.
+func (f *discovery) handleResult(ctx context.Context, n discoveryResult) (over bool, err error) {
+	established := false
 	if err = n.err; n.conn != nil {
-		stood, err = f.s.serve(ctx, n.conn, f.stop)
+		established, err = f.s.serve(ctx, n.conn, f.stop)
 	}
 	if failed := (*replica.StoreError)(nil); errors.As(err, &failed) {
 		return true, err
 	}
 	if err != nil && ctx.Err() == nil {
-		f.s.lacks(err)
+		f.s.recordSessionError(err)
 	}
-	return stood, nil
+	return established, nil
 }

@@ -12,34 +12,35 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
-// searching runs a server that knows several routers until the test's end.
-func searching(t *testing.T, cfg Config) *Server {
+// startDiscovering runs a server with the router addresses in cfg until the test ends.
+func startDiscovering(t *testing.T, cfg Config) *Server {
 	cfg.Number, cfg.RetryFirst, cfg.RetryMost = 1, time.Millisecond, 2*time.Millisecond
 	s := New(cfg)
-	s.begin(context.Background(), memstore.New())
+	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
 	return s
 }
 
-// refuse answers the next hello as a router does that does not serve.
+// refuse rejects the next Hello, like a router that is not serving.
 func (r *router) refuse() {
 	r.t.Helper()
 	p := r.accept()
 	p.send(wire.Frame{Type: wire.Refuse, Code: wire.NotServing})
-	p.closed()
+	p.readUntilClosed()
 }
 
-// A session begins where the server is welcome, whatever becomes of the other addresses. When the
-// router moves, so does the session.
+// The server finds the router that accepts it, regardless of how the other addresses behave, and follows a
+// failover.
 func TestFindsTheRouterThatServes(t *testing.T) {
-	frozen, first, second := newRouter(t), newRouter(t), newRouter(t) // of the frozen one only the kernel answers
+	// only the kernel accepts connections for frozen
+	frozen, first, second := newRouter(t), newRouter(t), newRouter(t)
 	gone := newRouter(t)
 	gone.listen.Close()
 	var addresses []string
 	for _, r := range []*router{frozen, gone, first, second} {
 		addresses = append(addresses, r.listen.Addr().String())
 	}
-	s := searching(t, Config{Routers: addresses})
+	s := startDiscovering(t, Config{Routers: addresses})
 	first.refuse()
 	p := second.session()
 	p.send(wire.Frame{Type: wire.Heartbeat})
@@ -55,19 +56,19 @@ func TestFindsTheRouterThatServes(t *testing.T) {
 	}
 }
 
-// A name may stand for several addresses, and for others later.
+// A name may resolve to several addresses, and the result may change.
 func TestFindsTheRouterBehindAName(t *testing.T) {
 	r := newRouter(t)
 	_, port, _ := net.SplitHostPort(r.listen.Addr().String())
-	var known atomic.Bool
-	s := searching(t, Config{Routers: []string{"routers:" + port}, LookUp: func(_ context.Context, host string) ([]string, error) {
-		if !known.Load() {
+	var sharedSecret atomic.Bool
+	s := startDiscovering(t, Config{Routers: []string{"routers:" + port}, LookUp: func(_ context.Context, host string) ([]string, error) {
+		if !sharedSecret.Load() {
 			return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 		}
 		return []string{"::1", "127.0.0.1"}, nil
 	}})
 	await(t, "word of the missing name", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), "lookup routers") })
-	known.Store(true)
+	sharedSecret.Store(true)
 	r.session().send(wire.Frame{Type: wire.Heartbeat})
 	await(t, "a session", s.hasSession)
 }

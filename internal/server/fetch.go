@@ -6,84 +6,84 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// fetchers is how many requests read values from the disk at the same time.
-const fetchers = 32
+// maxFetchers is the maximum number of requests that read values from disk concurrently.
+const maxFetchers = 32
 
-// fetching is the requests of a connection that wait for values from the disk. They are read beside the
-// reader, so that nobody waits for them but who asked.
-type fetching struct {
-	waiting   []*replica.Late // for a fetcher
-	fetched   []*replica.Late // to be handled again
-	count     int             // of all that have no answer yet
-	running   int             // fetchers
-	answering sync.WaitGroup  // those that are not reading
-	over      bool            // nobody waits any more
+// fetchQueue holds a connection's requests that wait for values from disk. Separate goroutines read the
+// values, so a cache miss delays only its own request.
+type fetchQueue struct {
+	waiting  []*replica.Late // waiting for a fetcher
+	fetched  []*replica.Late // read, and ready to be resumed
+	count    int             // all deferred requests without a response
+	running  int             // number of fetcher goroutines
+	resuming sync.WaitGroup  // fetchers that are resuming requests
+	closed   bool            // the connection has ended
 }
 
-// fetch has the values read that some requests wait for.
-func (c *connection) fetch(late []*replica.Late) {
-	if len(late) == 0 {
+// startFetches queues deferred requests and starts fetchers for them.
+func (c *connection) startFetches(deferred []*replica.Late) {
+	if len(deferred) == 0 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f := &c.mu.fetching
-	f.waiting = append(f.waiting, late...)
-	f.count += len(late)
-	for ; f.running < min(fetchers, f.count); f.running++ {
-		go c.fetcher()
+	f := &c.mu.fetches
+	f.waiting = append(f.waiting, deferred...)
+	f.count += len(deferred)
+	for ; f.running < min(maxFetchers, f.count); f.running++ {
+		go c.runFetcher()
 	}
 }
 
-// fetcher reads values until none are waited for.
-func (c *connection) fetcher() {
+// runFetcher reads values until the queue is empty.
+func (c *connection) runFetcher() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f := &c.mu.fetching
-	for len(f.waiting) > 0 && !f.over {
+	f := &c.mu.fetches
+	for len(f.waiting) > 0 && !f.closed {
 		l := f.waiting[0]
 		f.waiting = f.waiting[1:]
 		c.mu.Unlock()
 		l.Run()
 		c.mu.Lock()
 		f.fetched = append(f.fetched, l)
-		if len(f.fetched) > 1 || f.over {
-			continue // whoever was first answers this one too
+		if len(f.fetched) > 1 || f.closed {
+			continue // the fetcher that appended first resumes this request too
 		}
-		f.answering.Add(1)
+		f.resuming.Add(1)
 		c.mu.Unlock()
-		c.answerFetched()
-		f.answering.Done()
+		c.resumeFetched()
+		f.resuming.Done()
 		c.mu.Lock()
 	}
 	f.running--
 }
 
-// answerFetched handles those requests again whose values were read by the time that it can.
-func (c *connection) answerFetched() {
-	var answers replica.Answers
-	c.s.using.Lock()
+// resumeFetched resumes all requests whose values have been read by the time it acquires the store lock.
+func (c *connection) resumeFetched() {
+	var responses replica.Answers
+	c.s.storeMu.Lock()
 	c.mu.Lock()
-	f := &c.mu.fetching
+	f := &c.mu.fetches
 	list := f.fetched
 	f.fetched = nil
 	f.count -= len(list)
 	c.mu.Unlock()
 	for _, l := range list {
-		c.session.Again(l, &answers)
+		c.session.Again(l, &responses)
 	}
-	late := c.session.Late()
-	c.s.using.Unlock()
-	c.fetch(late)
-	c.pass(&answers)
+	deferred := c.session.Late()
+	c.s.storeMu.Unlock()
+	c.startFetches(deferred)
+	c.submitResponses(&responses)
 }
 
-// endFetching is called when the reader has ended. Values that are still being read are not waited for:
-// that may take for ever.
-func (c *connection) endFetching() {
+// stopFetchers is called after the reader exits. It does not wait for disk reads in progress, which may
+// hang forever.
+func (c *connection) stopFetchers() {
 	c.mu.Lock()
-	f := &c.mu.fetching
-	f.over = true
+	f := &c.mu.fetches
+	f.closed = true
 	c.mu.Unlock()
-	f.answering.Wait()
+	f.resuming.Wait()
 }

@@ -9,22 +9,22 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// commitUntilOver is the committer: it syncs while answers wait for it, and once an interval if the
-// session has one. An error is a *replica.StoreError; the connection is closed then, which ends the
-// reader.
-func (c *connection) commitUntilOver() error {
-	err := c.commit()
+// runCommitter runs the group commit loop until the connection ends. It syncs while responses wait for
+// durability, and periodically if the session has a sync interval. Any error is a *replica.StoreError and
+// closes the connection, which stops the reader.
+func (c *connection) runCommitter() error {
+	err := c.commitLoop()
 	if err != nil {
 		c.mu.Lock()
 		c.mu.failed = true
-		c.room.Broadcast()
+		c.released.Broadcast()
 		c.mu.Unlock()
 		c.out.Close()
 	}
 	return err
 }
 
-func (c *connection) commit() error {
+func (c *connection) commitLoop() error {
 	var interval <-chan time.Time
 	for {
 		var err error
@@ -32,13 +32,13 @@ func (c *connection) commit() error {
 		case _, open := <-c.wake:
 			switch {
 			case open:
-				err = c.sync()
-			case interval != nil: // the next session may be far away
+				err = c.groupCommit()
+			case interval != nil: // the next session may not start for a long time
 				return c.syncOnce()
 			default:
 				return nil
 			}
-		case every := <-c.every:
+		case every := <-c.syncInterval:
 			ticker := time.NewTicker(every)
 			defer ticker.Stop()
 			interval = ticker.C
@@ -51,15 +51,16 @@ func (c *connection) commit() error {
 	}
 }
 
-// sync makes durable whatever an answer waits for. Requests go on while the disk works: all that
-// are applied meanwhile share the next sync. To wait 100 … 600 µs before it, so that more share it, gives
-// fewer syncs, but as much idle time more.
-func (c *connection) sync() error {
+// groupCommit syncs until no response waits for durability. Requests are still handled during a sync, and
+// all writes applied meanwhile share the next one.
+//
+// Rejected: delaying each sync by 100-600 µs to grow the group. It saves syncs, but adds as much idle time.
+func (c *connection) groupCommit() error {
 	for {
 		c.mu.Lock()
-		waits := c.waitsLocked()
+		needsSync := c.needsSyncLocked()
 		c.mu.Unlock()
-		if !waits {
+		if !needsSync {
 			return nil
 		}
 		if err := c.syncOnce(); err != nil {
@@ -68,7 +69,7 @@ func (c *connection) sync() error {
 	}
 }
 
-// syncOnce makes durable whatever is applied by now, and lets the answers leave that waited for it.
+// syncOnce makes all writes applied so far durable, and releases the responses that waited for them.
 func (c *connection) syncOnce() error {
 	c.mu.Lock()
 	target := c.session.Queue.Waits()
@@ -88,8 +89,8 @@ func (c *connection) syncOnce() error {
 	}
 	c.mu.Lock()
 	c.s.durable.Store(max(uint64(durable), c.s.durable.Load()))
-	c.leaveLocked()
-	c.room.Broadcast()
+	c.releaseLocked()
+	c.released.Broadcast()
 	c.mu.Unlock()
 	c.out.Flush()
 	return nil

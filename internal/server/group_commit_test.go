@@ -9,33 +9,33 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// While a sync runs, requests are processed, what is durable is answered, and all that waits shares
-// the next sync.
+// Group commit: during a sync, requests are still handled, reads of durable data get responses, and all
+// waiting writes share the next sync.
 func TestWorkGoesOnDuringASync(t *testing.T) {
 	r := newRouter(t)
 	d := newDisk()
 	r.start(d)
 	p := r.session()
-	p.send(set(1, held[0], "old"))
-	p.answer(wire.ApplyReply, 1)
-	gate := d.hold()
-	p.send(set(2, held[1], "two"))
+	p.send(set(1, ownedKeys[0], "old"))
+	p.expectResponse(wire.ApplyReply, 1)
+	gate := d.blockSyncs()
+	p.send(set(2, ownedKeys[1], "two"))
 	<-d.began
-	before := d.count()
-	for ticket := uint64(3); ticket < 23; ticket++ {
-		p.send(set(ticket, held[1], "more"), get(100+ticket, held[0]))
-		if f := p.answer(wire.ReadReply, 100+ticket); string(f.Value) != "old" {
+	before := d.syncCount()
+	for requestID := uint64(3); requestID < 23; requestID++ {
+		p.send(set(requestID, ownedKeys[1], "more"), get(100+requestID, ownedKeys[0]))
+		if f := p.expectResponse(wire.ReadReply, 100+requestID); string(f.Value) != "old" {
 			t.Fatalf("read %q", f.Value)
 		}
 	}
 	gate <- struct{}{}
-	p.answer(wire.ApplyReply, 2)
+	p.expectResponse(wire.ApplyReply, 2)
 	<-d.began
-	d.open()
-	for ticket := uint64(3); ticket < 23; ticket++ {
-		p.answer(wire.ApplyReply, ticket)
+	d.unblockSyncs()
+	for requestID := uint64(3); requestID < 23; requestID++ {
+		p.expectResponse(wire.ApplyReply, requestID)
 	}
-	if n := d.count() - before; n != 1 {
+	if n := d.syncCount() - before; n != 1 {
 		t.Errorf("%d syncs for what waited during one", n)
 	}
 }
@@ -45,35 +45,35 @@ func TestNothingToSyncNoSync(t *testing.T) {
 	d := newDisk()
 	r.start(d)
 	p := r.session()
-	p.send(set(1, held[0], "old"))
-	p.answer(wire.ApplyReply, 1)
-	before := d.count()
-	for ticket := uint64(2); ticket < 20; ticket++ {
-		p.send(get(ticket, held[0]), wire.Frame{Type: wire.Heartbeat, RequestID: ticket})
+	p.send(set(1, ownedKeys[0], "old"))
+	p.expectResponse(wire.ApplyReply, 1)
+	before := d.syncCount()
+	for requestID := uint64(2); requestID < 20; requestID++ {
+		p.send(get(requestID, ownedKeys[0]), wire.Frame{Type: wire.Heartbeat, RequestID: requestID})
 		p.next()
 		p.next()
 	}
-	if n := d.count() - before; n != 0 {
+	if n := d.syncCount() - before; n != 0 {
 		t.Errorf("%d syncs without a write", n)
 	}
 }
 
-// syncing is a server whose disk is busy with the sync of a write, until it is opened.
-func syncing(t *testing.T) (*Server, *disk, *peer) {
+// blockedInSync returns a server whose disk blocks in the sync of a write until unblockSyncs is called.
+func blockedInSync(t *testing.T) (*Server, *disk, *peer) {
 	r, d := newRouter(t), newDisk()
 	s := r.start(d)
 	p := r.session()
-	d.hold()
-	p.send(set(1, held[0], "value"))
+	d.blockSyncs()
+	p.send(set(1, ownedKeys[0], "value"))
 	<-d.began
 	return s, d, p
 }
 
-// An orderly stop says goodbye, answers until the router hangs up, and leaves everything durable.
+// A graceful shutdown sends Goodbye, responds until the router hangs up, and leaves all writes durable.
 func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
-	s, d, p := syncing(t)
-	p.send(set(2, held[1], "value"), wire.Frame{Type: wire.Heartbeat, RequestID: 3})
-	p.answer(wire.HeartbeatReply, 3)
+	s, d, p := blockedInSync(t)
+	p.send(set(2, ownedKeys[1], "value"), wire.Frame{Type: wire.Heartbeat, RequestID: 3})
+	p.expectResponse(wire.HeartbeatReply, 3)
 	off := make(chan struct{})
 	go func() {
 		s.TurnOff()
@@ -82,15 +82,15 @@ func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
 	if f := p.next(); f.Type != wire.Goodbye {
 		t.Errorf("a frame of type %d instead of goodbye", f.Type)
 	}
-	p.send(get(4, held[2]))
-	p.answer(wire.ReadReply, 4)
-	d.open()
-	p.answer(wire.ApplyReply, 1)
-	p.answer(wire.ApplyReply, 2)
+	p.send(get(4, ownedKeys[2]))
+	p.expectResponse(wire.ReadReply, 4)
+	d.unblockSyncs()
+	p.expectResponse(wire.ApplyReply, 1)
+	p.expectResponse(wire.ApplyReply, 2)
 	p.conn.Close()
 	<-off
 	after := d.Crash()
-	if h, _ := after.Head(0, held[1]); !h.Exists() {
+	if h, _ := after.Head(0, ownedKeys[1]); !h.Exists() {
 		t.Error("the second write is not durable")
 	}
 	if s.volumeOpen() || s.hasSession() || s.Healthy() == nil {
@@ -98,11 +98,11 @@ func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
 	}
 }
 
-// A server that is abandoned says nothing more, also if its disk says afterwards that all is durable.
+// An abandoned server sends nothing more, even if its sync completes afterwards.
 func TestAbandonedSaysNothing(t *testing.T) {
-	s, d, p := syncing(t)
+	s, d, p := blockedInSync(t)
 	s.Abandon()
-	d.open()
+	d.unblockSyncs()
 	s.TurnOff()
 	if f, err := p.read(); err == nil {
 		t.Errorf("it says a frame of type %d", f.Type)
@@ -118,7 +118,7 @@ func TestTurnOffWithoutRouter(t *testing.T) {
 	s.TurnOff()
 }
 
-// The program's own volume, closed in order and opened again.
+// A real volume keeps its data across a graceful shutdown and a restart.
 func TestVolumeOnDisk(t *testing.T) {
 	r := newRouter(t)
 	data := t.TempDir()
@@ -130,13 +130,13 @@ func TestVolumeOnDisk(t *testing.T) {
 		}
 		p := r.session()
 		if round == 1 {
-			p.send(get(1, held[0]))
-			if f := p.answer(wire.ReadReply, 1); string(f.Value) != "value" {
+			p.send(get(1, ownedKeys[0]))
+			if f := p.expectResponse(wire.ReadReply, 1); string(f.Value) != "value" {
 				t.Errorf("read %q, status %d", f.Value, f.Code)
 			}
 		}
-		p.send(set(2+round, held[0], "value"))
-		p.answer(wire.ApplyReply, 2+round)
+		p.send(set(2+round, ownedKeys[0], "value"))
+		p.expectResponse(wire.ApplyReply, 2+round)
 		if round == 0 {
 			if _, err := valuelog.Open(data, valuelog.Options{}); err == nil {
 				t.Error("the volume is not locked")

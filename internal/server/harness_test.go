@@ -22,17 +22,17 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come; only a failing test gets there.
-const patience = 30 * time.Second
+// testTimeout bounds every wait. Only a failing test reaches it.
+const testTimeout = 30 * time.Second
 
-// disk is a model store whose syncs a test can hold up, fail and count.
+// disk is an in-memory store whose syncs a test can block, fail and count.
 type disk struct {
 	*memstore.Store
 	mu    sync.Mutex
-	gate  chan struct{} // nil = open; else a sync waits for a value
+	gate  chan struct{} // if not nil, each sync waits to receive from it
 	syncs int
 	err   error
-	began chan struct{} // a value for each sync that waits at the gate
+	began chan struct{} // receives a value whenever a sync blocks on gate
 }
 
 func newDisk() *disk { return &disk{Store: memstore.New(), began: make(chan struct{}, 100)} }
@@ -53,14 +53,14 @@ func (d *disk) Sync() (replica.LSN, error) {
 	return d.SyncTo(covered)
 }
 
-func (d *disk) hold() chan struct{} {
+func (d *disk) blockSyncs() chan struct{} {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.gate = make(chan struct{})
 	return d.gate
 }
 
-func (d *disk) open() {
+func (d *disk) unblockSyncs() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	close(d.gate)
@@ -73,13 +73,13 @@ func (d *disk) fail(err error) {
 	d.err = err
 }
 
-func (d *disk) count() int {
+func (d *disk) syncCount() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.syncs
 }
 
-// router is the far side of a test.
+// router is a fake router that the test controls.
 type router struct {
 	t      testing.TB
 	listen net.Listener
@@ -95,10 +95,10 @@ func newRouter(t testing.TB) *router {
 	return &router{t: t, listen: l}
 }
 
-// start runs a server on the store until the test's end.
+// start runs a server on store until the test ends.
 func (r *router) start(store replica.Store) *Server {
 	s := New(Config{Routers: []string{r.listen.Addr().String()}, Number: 1, RetryFirst: time.Millisecond, RetryMost: 2 * time.Millisecond})
-	s.begin(context.Background(), store)
+	s.startWithStore(context.Background(), store)
 	r.t.Cleanup(s.TurnOff)
 	return s
 }
@@ -114,13 +114,13 @@ type peer struct {
 	hello   *wire.Session
 }
 
-// accept takes the next connection and its hello.
+// accept accepts the next connection and reads its Hello.
 func (r *router) accept() *peer {
 	r.t.Helper()
-	_ = r.listen.(*net.TCPListener).SetDeadline(time.Now().Add(patience))
-	conn := r.proved()
+	_ = r.listen.(*net.TCPListener).SetDeadline(time.Now().Add(testTimeout))
+	conn := r.acceptAuthenticated()
 	p := &peer{t: r.t, conn: conn, in: link.NewReader(conn)}
-	p.in.SetSilence(patience)
+	p.in.SetSilence(testTimeout)
 	p.in.Admit()
 	f := p.next()
 	if f.Type != wire.Hello {
@@ -130,9 +130,9 @@ func (r *router) accept() *peer {
 	return p
 }
 
-// proved takes the next connection on which both ends prove to know the secret. A server that has
-// found another router leaves some behind that are closed.
-func (r *router) proved() net.Conn {
+// acceptAuthenticated returns the next connection that authenticates. It skips the closed connections that
+// a server leaves behind when it finds another router.
+func (r *router) acceptAuthenticated() net.Conn {
 	r.t.Helper()
 	for {
 		conn, err := r.listen.Accept()
@@ -140,18 +140,18 @@ func (r *router) proved() net.Conn {
 			r.t.Fatal(err)
 		}
 		r.t.Cleanup(func() { conn.Close() })
-		if err = link.Authenticate(conn, link.Router, r.secret, patience); err == nil {
+		if err = link.Authenticate(conn, link.Router, r.secret, testTimeout); err == nil {
 			return conn
 		}
 		r.t.Log(err)
 	}
 }
 
-// session accepts a connection and welcomes it.
-func (r *router) session() *peer { return r.relaxed(wire.DurabilityAlways, 0) }
+// session accepts a connection and completes the handshake.
+func (r *router) session() *peer { return r.sessionWith(wire.DurabilityAlways, 0) }
 
-// relaxed is session with a durability.
-func (r *router) relaxed(d wire.Durability, syncMillis uint32) *peer {
+// sessionWith is like session, with the given durability and sync interval.
+func (r *router) sessionWith(d wire.Durability, syncMillis uint32) *peer {
 	r.t.Helper()
 	p := r.accept()
 	w := welcome()
@@ -167,7 +167,7 @@ var geometry = placement.New(3, 1, 16)
 
 func welcome() *wire.Session {
 	return &wire.Session{Protocol: wire.ProtocolVersion, Geometry: geometry, Cluster: kv.ID{1}, Journal: kv.ID{2},
-		Epoch: 4, ApplySequence: 10, SilenceMillis: uint32(patience.Milliseconds())}
+		Epoch: 4, ApplySequence: 10, SilenceMillis: uint32(testTimeout.Milliseconds())}
 }
 
 func (p *peer) send(frames ...wire.Frame) {
@@ -192,7 +192,7 @@ func (p *peer) send(frames ...wire.Frame) {
 	}
 }
 
-// read gives the next frame; its slices are its own.
+// read returns the next frame, with a copy of its value.
 func (p *peer) read() (f wire.Frame, err error) {
 	if len(p.pending) == 0 {
 		if p.pending, err = p.in.Next(); err != nil {
@@ -217,18 +217,18 @@ func (p *peer) next() wire.Frame {
 	return f
 }
 
-// answer is the next frame, which must have the type and ticket.
-func (p *peer) answer(typ wire.Type, ticket uint64) wire.Frame {
+// expectResponse returns the next frame, which must have the given type and request ID.
+func (p *peer) expectResponse(typ wire.Type, requestID uint64) wire.Frame {
 	p.t.Helper()
 	f := p.next()
-	if f.Type != typ || f.RequestID != ticket {
-		p.t.Fatalf("a frame of type %d with ticket %d, want %d with %d", f.Type, f.RequestID, typ, ticket)
+	if f.Type != typ || f.RequestID != requestID {
+		p.t.Fatalf("a frame of type %d with ticket %d, want %d with %d", f.Type, f.RequestID, typ, requestID)
 	}
 	return f
 }
 
-// closed waits for the end of the connection and gives the frames before it.
-func (p *peer) closed() (before []wire.Frame) {
+// readUntilClosed returns all frames up to the end of the connection.
+func (p *peer) readUntilClosed() (before []wire.Frame) {
 	p.t.Helper()
 	for {
 		f, err := p.read()
@@ -242,18 +242,18 @@ func (p *peer) closed() (before []wire.Frame) {
 	}
 }
 
-// await waits for a condition.
+// await polls until a condition holds.
 func await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !holds(); runtime.Gosched() {
+	for end := time.Now().Add(testTimeout); !holds(); runtime.Gosched() {
 		if time.Now().After(end) {
 			t.Fatalf("%s did not come about", what)
 		}
 	}
 }
 
-// held are keys of database 0 of which server 1 is a copy.
-var held = func() (keys [][]byte) {
+// ownedKeys are keys of database 0 that have a replica on server 1.
+var ownedKeys = func() (keys [][]byte) {
 	for i := byte('a'); len(keys) < 4; i++ {
 		if geometry.Copy(kv.HashKey(0, []byte{i}).Partition(), 1) >= 0 {
 			keys = append(keys, []byte{i})
@@ -262,18 +262,18 @@ var held = func() (keys [][]byte) {
 	return keys
 }()
 
-func set(ticket uint64, key []byte, value string) wire.Frame {
-	return wire.Frame{Type: wire.Apply, RequestID: ticket, Key: key, Value: []byte(value), Head: kv.Head{
-		Version: kv.Version{Seq: ticket, Router: 1}, Kind: kv.Live, Length: uint32(len(value)),
+func set(requestID uint64, key []byte, value string) wire.Frame {
+	return wire.Frame{Type: wire.Apply, RequestID: requestID, Key: key, Value: []byte(value), Head: kv.Head{
+		Version: kv.Version{Seq: requestID, Router: 1}, Kind: kv.Live, Length: uint32(len(value)),
 		Checksum: kv.Checksum(kv.Live, 0, []byte(value)),
 	}}
 }
 
-func relaxed(f wire.Frame) wire.Frame {
+func noSync(f wire.Frame) wire.Frame {
 	f.NoSync = true
 	return f
 }
 
-func get(ticket uint64, key []byte) wire.Frame {
-	return wire.Frame{Type: wire.Read, Code: wire.ReadFull, RequestID: ticket, Key: key}
+func get(requestID uint64, key []byte) wire.Frame {
+	return wire.Frame{Type: wire.Read, Code: wire.ReadFull, RequestID: requestID, Key: key}
 }

@@ -14,7 +14,7 @@ import (
 var (
 	errNotOpen   = errors.New("the volume is closed")
 	errNoSession = errors.New("no session with the router yet")
-	errBehind    = errors.New("not in sync: the router still sends it what it missed, or finds it slow")
+	errNotInSync = errors.New("not in sync: the router still sends it what it missed, or finds it slow")
 )
 
 // volumeOpen reports whether the volume is open and has not failed.
@@ -36,14 +36,16 @@ func (s *Server) hasSession() bool {
 	return s.mu.session
 }
 
-// Refused is nil, or why there can be no session until somebody changes something, with what to do.
+// Refused returns nil, or an error that prevents any session until an operator intervenes. The error names
+// the remedy.
 func (s *Server) Refused() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.refused
 }
 
-// Healthy implements ops.Probe: the volume is open and takes writes, and nobody refuses it.
+// Healthy implements ops.Probe. It returns nil if the volume is open and has not failed, and neither side
+// has refused the session.
 func (s *Server) Healthy() error {
 	select {
 	case <-s.failed:
@@ -59,18 +61,18 @@ func (s *Server) Healthy() error {
 	return s.Refused()
 }
 
-// Ready implements ops.Probe: the server is in sync.
+// Ready implements ops.Probe. It returns nil if the server is in sync.
 func (s *Server) Ready() error {
 	if err := s.Connected(); err != nil {
 		return err
 	}
-	if !s.synced.Load() {
-		return errBehind
+	if !s.inSync.Load() {
+		return errNotInSync
 	}
 	return nil
 }
 
-// Connected is nil when there is a session with the router, else the reason.
+// Connected returns nil if the server has a session with the router, and otherwise the reason.
 func (s *Server) Connected() error {
 	if err := s.Healthy(); err != nil {
 		return err
@@ -80,32 +82,32 @@ func (s *Server) Connected() error {
 	switch {
 	case s.mu.session:
 		return nil
-	case s.mu.trouble != nil:
-		return fmt.Errorf("no session with the router: %w", s.mu.trouble)
+	case s.mu.lastErr != nil:
+		return fmt.Errorf("no session with the router: %w", s.mu.lastErr)
 	}
 	return errNoSession
 }
 
-// stands notes that a session came about.
-func (s *Server) stands() {
+// recordEstablished records that a session was established.
+func (s *Server) recordEstablished() {
 	s.mu.Lock()
-	s.mu.session, s.mu.refused, s.mu.trouble = true, nil, nil
+	s.mu.session, s.mu.refused, s.mu.lastErr = true, nil, nil
 	s.mu.Unlock()
 	s.metrics.session.Set(1)
 }
 
-// lacks notes why there is no session, or none any more.
-func (s *Server) lacks(err error) {
+// recordSessionError records why a session ended or could not be established.
+func (s *Server) recordSessionError(err error) {
 	var refused *replica.Refused
 	if errors.As(err, &refused) && refused.Code != wire.NotServing || errors.Is(err, link.ErrSecret) {
-		s.refuse(err)
+		s.recordRefusal(err)
 	} else {
-		s.ends(err)
+		s.recordDisconnect(err)
 	}
 }
 
-// refuse notes that there can be no session until somebody changes something.
-func (s *Server) refuse(err error) {
+// recordRefusal records an error that prevents any session until an operator intervenes.
+func (s *Server) recordRefusal(err error) {
 	s.mu.Lock()
 	s.mu.session, s.mu.refused = false, err
 	s.mu.Unlock()
@@ -113,11 +115,11 @@ func (s *Server) refuse(err error) {
 	s.log.Error("no session until this is mended", zap.Error(err))
 }
 
-// ends notes how a link ended, or that none came about.
-func (s *Server) ends(err error) {
+// recordDisconnect records a transient error that ended or prevented a connection.
+func (s *Server) recordDisconnect(err error) {
 	s.mu.Lock()
 	had := s.mu.session
-	s.mu.session, s.mu.trouble = false, err
+	s.mu.session, s.mu.lastErr = false, err
 	s.mu.Unlock()
 	s.metrics.session.Set(0)
 	if had {

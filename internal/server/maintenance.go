@@ -9,28 +9,29 @@ import (
 )
 
 const (
-	// tidyEvery is how often the store is asked whether there is something to do.
-	tidyEvery = 250 * time.Millisecond
-	// tidyPause is how long the store is left alone when a step took less than that: it waits for the disk.
-	tidyPause = 200 * time.Microsecond
-	// What is optional rests so long for each request that has come since its last step, up to yieldMost. So
-	// it hardly slows down below 100,000 requests a second. Above that, steps without rest would cost a third
-	// of the speed: each holds requests up for as long as it waits for a processor.
-	yieldEach, yieldMost = 10 * time.Microsecond, 16 * time.Millisecond
+	// maintenanceInterval is how often an idle store is polled for maintenance work.
+	maintenanceInterval = 250 * time.Millisecond
+	// minStepTime is the pause after a step that took less than this. Such a step is waiting for the disk.
+	minStepTime = 200 * time.Microsecond
+	// Optional maintenance pauses yieldPerRequest for each request handled since its last step, up to
+	// maxYield. It therefore barely slows down below 100,000 requests per second. Above that rate,
+	// unthrottled steps would cost a third of the throughput, because each one blocks requests while it
+	// waits for a CPU.
+	yieldPerRequest, maxYield = 10 * time.Microsecond, 16 * time.Millisecond
 )
 
-// tidy has the store make room while its disk is short of it, and copy values into memory after an
-// opening. Requests that wait come between two steps.
-func (s *Server) tidy(ctx context.Context) {
+// maintenanceLoop drives the store's background work: compaction while disk space is low, and cache warm-up
+// after opening. Waiting requests run between steps.
+func (s *Server) maintenanceLoop(ctx context.Context) {
 	for before := uint64(0); ctx.Err() == nil; {
-		s.using.Lock()
+		s.storeMu.Lock()
 		began := time.Now()
 		left := s.store.Tidy()
 		took := time.Since(began)
-		s.using.Unlock()
+		s.storeMu.Unlock()
 		handled := s.metrics.handled.Load()
-		if rest := tidyRest(left, took, handled-before); rest > 0 {
-			pause(ctx, rest)
+		if rest := maintenanceDelay(left, took, handled-before); rest > 0 {
+			sleep(ctx, rest)
 		} else {
 			runtime.Gosched()
 		}
@@ -38,15 +39,16 @@ func (s *Server) tidy(ctx context.Context) {
 	}
 }
 
-// tidyRest is the pause behind a step, before which so many requests have come.
-func tidyRest(left replica.Maintenance, took time.Duration, requests uint64) time.Duration {
-	switch yield := min(time.Duration(requests)*yieldEach, yieldMost); {
+// maintenanceDelay returns the pause after a maintenance step, given the work left, the step's duration,
+// and the number of requests handled since the previous step.
+func maintenanceDelay(left replica.Maintenance, took time.Duration, requests uint64) time.Duration {
+	switch yield := min(time.Duration(requests)*yieldPerRequest, maxYield); {
 	case left == replica.NoChores:
-		return tidyEvery
-	case left == replica.Optional && yield > tidyPause:
+		return maintenanceInterval
+	case left == replica.Optional && yield > minStepTime:
 		return yield
-	case took < tidyPause:
-		return tidyPause
+	case took < minStepTime:
+		return minStepTime
 	}
 	return 0
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// Copies of values give way to requests. Room on the disk does not.
+// Cache warm-up yields to requests. Freeing disk space does not.
 func TestTidyRest(t *testing.T) {
 	for _, c := range []struct {
 		left     replica.Maintenance
@@ -15,14 +15,14 @@ func TestTidyRest(t *testing.T) {
 		requests uint64
 		rest     time.Duration
 	}{
-		{replica.NoChores, 0, 0, tidyEvery},
+		{replica.NoChores, 0, 0, maintenanceInterval},
 		{replica.Optional, time.Millisecond, 1, 0},
 		{replica.Optional, time.Millisecond, 100, time.Millisecond},
-		{replica.Optional, time.Millisecond, 1_000_000, yieldMost},
+		{replica.Optional, time.Millisecond, 1_000_000, maxYield},
 		{replica.Urgent, time.Millisecond, 1_000_000, 0},
-		{replica.Urgent, 0, 1_000_000, tidyPause},
+		{replica.Urgent, 0, 1_000_000, minStepTime},
 	} {
-		if rest := tidyRest(c.left, c.took, c.requests); rest != c.rest {
+		if rest := maintenanceDelay(c.left, c.took, c.requests); rest != c.rest {
 			t.Errorf("%+v: it rests %v", c, rest)
 		}
 	}

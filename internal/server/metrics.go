@@ -8,10 +8,10 @@ import (
 
 const namespace = "ds"
 
-// metrics are the counters of one server.
+// metrics holds the Prometheus metrics of one server.
 type metrics struct {
 	session prometheus.Gauge
-	handled atomic.Uint64 // requests of the router
+	handled atomic.Uint64 // requests from the router
 	syncs   prometheus.Histogram
 }
 

@@ -13,13 +13,12 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
-// A server waits for a secret that is not there yet, and says nothing to a router that does not
-// know it.
+// A server waits for a missing secret file, and reveals nothing to a router with the wrong secret.
 func TestSecretOfTheRouter(t *testing.T) {
 	r := newRouter(t)
 	file := filepath.Join(t.TempDir(), "secret")
 	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, RetryFirst: time.Millisecond, RetryMost: 2 * time.Millisecond})
-	s.begin(context.Background(), memstore.New())
+	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
 	await(t, "word of the missing secret", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" is not there") })
 	if err := s.Healthy(); err != nil {
@@ -35,7 +34,7 @@ func TestSecretOfTheRouter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := link.Authenticate(conn, link.Router, []byte("a guess"), patience); err != link.ErrSecret {
+	if err := link.Authenticate(conn, link.Router, []byte("a guess"), testTimeout); err != link.ErrSecret {
 		t.Errorf("a false router finds %v", err)
 	}
 	if n, _ := conn.Read(make([]byte, 1)); n > 0 {

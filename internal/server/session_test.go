@@ -19,19 +19,19 @@ func TestSessionServes(t *testing.T) {
 	if p.hello.Number != 1 || !p.hello.Cluster.IsZero() {
 		t.Errorf("hello %+v", p.hello)
 	}
-	p.send(set(1, held[0], "value"))
-	if f := p.answer(wire.ApplyReply, 1); f.Code != wire.Applied {
+	p.send(set(1, ownedKeys[0], "value"))
+	if f := p.expectResponse(wire.ApplyReply, 1); f.Code != wire.Applied {
 		t.Errorf("outcome %d", f.Code)
 	}
-	p.send(get(2, held[0]))
-	if f := p.answer(wire.ReadReply, 2); string(f.Value) != "value" {
+	p.send(get(2, ownedKeys[0]))
+	if f := p.expectResponse(wire.ReadReply, 2); string(f.Value) != "value" {
 		t.Errorf("read %q", f.Value)
 	}
-	if err := s.Ready(); err != errBehind || s.Connected() != nil {
+	if err := s.Ready(); err != errNotInSync || s.Connected() != nil {
 		t.Errorf("before the router has said that it is in sync: %v", err)
 	}
 	p.send(wire.Frame{Type: wire.Heartbeat, Code: wire.Synced, RequestID: 3})
-	p.answer(wire.HeartbeatReply, 3)
+	p.expectResponse(wire.HeartbeatReply, 3)
 	if !s.volumeOpen() || !s.hasSession() || s.Refused() != nil || s.Healthy() != nil || s.Ready() != nil {
 		t.Errorf("open %v, session %v, refused %v, healthy %v, ready %v",
 			s.volumeOpen(), s.hasSession(), s.Refused(), s.Healthy(), s.Ready())
@@ -42,50 +42,50 @@ func TestRedialsAfterTheRouterIsGone(t *testing.T) {
 	r := newRouter(t)
 	s := r.start(memstore.New())
 	first := r.session()
-	first.send(set(1, held[0], "value"))
-	first.answer(wire.ApplyReply, 1)
+	first.send(set(1, ownedKeys[0], "value"))
+	first.expectResponse(wire.ApplyReply, 1)
 	first.conn.Close()
 	await(t, "the end of the session", func() bool { return !s.hasSession() && s.Ready() != nil })
 	second := r.session()
 	if second.hello.Cluster != (kv.ID{1}) || second.hello.Epoch != 4 || second.hello.Highest.Seq != 1 {
 		t.Errorf("hello %+v", second.hello)
 	}
-	second.send(get(1, held[0]))
-	second.answer(wire.ReadReply, 1)
+	second.send(get(1, ownedKeys[0]))
+	second.expectResponse(wire.ReadReply, 1)
 	await(t, "the new session", func() bool { return s.Connected() == nil })
 }
 
-// A session's answers never reach the next one, even if they were waiting for the disk.
+// Responses that wait for a sync never leak into the next session.
 func TestWaitingAnswersDieWithTheirSession(t *testing.T) {
 	r := newRouter(t)
 	d := newDisk()
 	r.start(d)
 	first := r.session()
-	d.hold()
-	first.send(set(1, held[0], "value"))
+	d.blockSyncs()
+	first.send(set(1, ownedKeys[0], "value"))
 	<-d.began
 	first.send(wire.Frame{Type: wire.Goodbye})
-	if got := first.closed(); len(got) != 0 {
+	if got := first.readUntilClosed(); len(got) != 0 {
 		t.Errorf("%d answers before the sync ended", len(got))
 	}
-	d.open()
+	d.unblockSyncs()
 	second := r.session()
 	second.send(wire.Frame{Type: wire.Heartbeat, RequestID: 9})
-	second.answer(wire.HeartbeatReply, 9)
+	second.expectResponse(wire.HeartbeatReply, 9)
 }
 
-// A router that falls silent is left, also one that says nothing after its welcome.
+// The server disconnects from an idle router, including one that sends nothing after its Welcome.
 func TestSilentRouterIsLeft(t *testing.T) {
 	for _, c := range []struct {
 		said  []wire.Frame
 		after time.Duration
-	}{{nil, helloTimeout}, {[]wire.Frame{{Type: wire.Heartbeat}}, patience}} {
+	}{{nil, helloTimeout}, {[]wire.Frame{{Type: wire.Heartbeat}}, testTimeout}} {
 		synctest.Test(t, func(t *testing.T) {
-			_, p, end := bubble(t, memstore.New())
+			_, p, end := pipeSession(t, memstore.New())
 			defer end()
 			began := time.Now()
 			p.send(c.said...)
-			p.closed()
+			p.readUntilClosed()
 			if took := time.Since(began); took != c.after {
 				t.Errorf("left after %v, want %v", took, c.after)
 			}
@@ -134,7 +134,7 @@ func TestRefusesTheWrongRouter(t *testing.T) {
 	w := welcome()
 	w.Epoch = 3
 	p.send(wire.Frame{Type: wire.Welcome, Session: w})
-	before := p.closed()
+	before := p.readUntilClosed()
 	if len(before) != 1 || before[0].Type != wire.Refuse || before[0].Code != wire.StaleEpoch {
 		t.Errorf("the router is told %+v", before)
 	}
@@ -168,7 +168,7 @@ func TestProtocolErrorClosesTheLink(t *testing.T) {
 	s := r.start(memstore.New())
 	p := r.session()
 	p.send(wire.Frame{Type: wire.Hello, Session: welcome()})
-	p.closed()
+	p.readUntilClosed()
 	r.session()
 	if err := s.Healthy(); err != nil {
 		t.Error(err)
@@ -181,10 +181,10 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	s := r.start(d)
 	p := r.session()
 	broken := errors.New("disk on fire")
-	before := d.count()
+	before := d.syncCount()
 	d.fail(broken)
-	p.send(set(1, held[0], "value"))
-	if got := p.closed(); len(got) != 0 {
+	p.send(set(1, ownedKeys[0], "value"))
+	if got := p.readUntilClosed(); len(got) != 0 {
 		t.Errorf("%d answers though nothing is durable", len(got))
 	}
 	err := s.Wait(t.Context())
@@ -192,7 +192,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		t.Errorf("ended with %v, healthy %v, open %v", err, s.Healthy(), s.volumeOpen())
 	}
 	s.TurnOff()
-	if n := d.count() - before; n != 1 {
+	if n := d.syncCount() - before; n != 1 {
 		t.Errorf("%d syncs, the first of which failed", n)
 	}
 }
@@ -204,8 +204,8 @@ func TestFailedApplyIsFinal(t *testing.T) {
 	p := r.session()
 	broken := errors.New("disk on fire")
 	store.Fail(broken)
-	p.send(set(1, held[0], "value"))
-	p.closed()
+	p.send(set(1, ownedKeys[0], "value"))
+	p.readUntilClosed()
 	if err := s.Wait(t.Context()); !errors.Is(err, broken) {
 		t.Errorf("ended with %v", err)
 	}

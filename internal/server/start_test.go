@@ -15,10 +15,10 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// A volume is opened on a full disk too, and its server takes nothing until there is room. The log
-// says so a few times, however often that is tried.
+// A volume opens on a full disk, and the server refuses writes until there is free space. The log messages
+// about it are rate limited.
 func TestStartsOnAFullDisk(t *testing.T) {
-	const mostLines = 6 // of one cause within a minute
+	const maxLines = 6 // per cause and minute
 	var full atomic.Bool
 	disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if full.Load() && op.Kind == errorfs.OpFilePreallocate {
@@ -42,12 +42,12 @@ func TestStartsOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, "the lack of room", func() bool {
-		second.using.Lock()
-		defer second.using.Unlock()
+		second.storeMu.Lock()
+		defer second.storeMu.Unlock()
 		return second.store.Room().For == wire.Full
 	})
 	second.TurnOff()
-	if n := seen.Filter(func(e observer.LoggedEntry) bool { return strings.Contains(e.Message, "no space left") }).Len(); n == 0 || n > mostLines {
+	if n := seen.Filter(func(e observer.LoggedEntry) bool { return strings.Contains(e.Message, "no space left") }).Len(); n == 0 || n > maxLines {
 		t.Errorf("%d lines say that there is no room, %d of all", n, seen.Len())
 	}
 }

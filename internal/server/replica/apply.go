@@ -5,42 +5,42 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// apply checks a write and adds it to the group that the store will get as one batch.
-func (s *Session) apply(f *wire.Frame, out *Answers) error {
-	if err := s.database(f.DB); err != nil {
+// handleApply validates a write and adds it to the pending batch.
+func (s *Session) handleApply(f *wire.Frame, out *Answers) error {
+	if err := s.checkDatabase(f.DB); err != nil {
 		return err
 	}
 	h := &f.Head
 	switch {
 	case h.Kind != kv.Live && (h.Kind != kv.Tombstone || len(f.Value) > 0):
-		return broken("a write of kind %d with %d bytes", h.Kind, len(f.Value))
+		return protocolErrorf("a write of kind %d with %d bytes", h.Kind, len(f.Value))
 	case h.Version.IsZero():
-		return broken("a write without a version")
+		return protocolErrorf("a write without a version")
 	case int(h.Length) != len(f.Value):
-		return broken("a write of length %d with %d bytes", h.Length, len(f.Value))
+		return protocolErrorf("a write of length %d with %d bytes", h.Length, len(f.Value))
 	}
 	if kv.Checksum(h.Kind, h.Expiry, f.Value) != h.Checksum {
-		return s.damaged(f, out)
+		return s.rejectCorruptWrite(f, out)
 	}
 	s.writes = append(s.writes, Write{DB: f.DB, Head: f.Head, Key: f.Key, Value: f.Value})
-	s.asked = append(s.asked, asked{ticket: f.RequestID, relaxed: f.NoSync})
+	s.requests = append(s.requests, writeRequest{id: f.RequestID, noSync: f.NoSync})
 	return nil
 }
 
-// damaged answers a write whose record has a wrong checksum. The frame's own checksum was right, so
-// the record was damaged before it was sent.
-func (s *Session) damaged(f *wire.Frame, out *Answers) error {
-	if err := s.applyGroup(out); err != nil {
+// rejectCorruptWrite responds to a write whose record checksum is wrong. The frame checksum was right, so
+// the record was corrupt before it was sent.
+func (s *Session) rejectCorruptWrite(f *wire.Frame, out *Answers) error {
+	if err := s.applyPending(out); err != nil {
 		return err
 	}
 	head, lsn := s.r.store.Head(f.DB, f.Key)
 	s.reply = wire.Frame{Type: wire.ApplyReply, Code: wire.Failed, NoSync: f.NoSync, RequestID: f.RequestID, Head: head, Sequence: uint64(lsn)}
-	s.add(out, 0)
+	s.addResponse(out, 0)
 	return nil
 }
 
-// applyGroup gives the store all writes gathered so far, as one batch.
-func (s *Session) applyGroup(out *Answers) error {
+// applyPending applies the pending writes as one batch, and adds their responses to out.
+func (s *Session) applyPending(out *Answers) error {
 	if len(s.writes) == 0 {
 		return nil
 	}
@@ -52,40 +52,41 @@ func (s *Session) applyGroup(out *Answers) error {
 		assertOutcome(&s.writes[i], &s.outcomes[i])
 	}
 	for i, next := 0, 0; i < len(s.writes); i = next {
-		next = s.alike(i)
+		next = s.coalescedEnd(i)
 		o := &s.outcomes[i]
 		s.reply = wire.Frame{
-			Type: wire.ApplyReply, Code: o.Code, NoSync: s.asked[i].relaxed, RequestID: s.asked[i].ticket,
+			Type: wire.ApplyReply, Code: o.Code, NoSync: s.requests[i].noSync, RequestID: s.requests[i].id,
 			Head: o.Head, Sequence: uint64(lsn), Count: uint32(next - i - 1),
 		}
 		wait := lsn
-		// A refused write waits for no sync. If it did, the answer to a later read could overtake
+		// A refused write does not wait for a sync. Otherwise the response to a later read could overtake
 		// it.
 		if refused(o.Code) {
 			wait = 0
 		}
-		s.add(out, wait)
+		s.addResponse(out, wait)
 	}
-	s.forgetWrites()
+	s.resetWrites()
 	return nil
 }
 
-// alike is where the writes end that one answer confirms: of those from i on, the ones that were
-// applied, and that the router has numbered in a row. Those with large values are numbered apart.
-func (s *Session) alike(i int) int {
+// coalescedEnd returns the end of the run of writes, starting at i, that one response acknowledges. A run
+// consists of applied writes with consecutive request IDs and the same NoSync flag. Large values are
+// excluded, because their IDs are assigned separately.
+func (s *Session) coalescedEnd(i int) int {
 	simple := func(i int) bool {
 		return s.outcomes[i].Code == wire.Applied && len(s.writes[i].Value) <= wire.LargeValue
 	}
 	next := i + 1
-	for simple(i) && next < len(s.writes) && simple(next) && s.asked[next] == (asked{s.asked[next-1].ticket + 1, s.asked[i].relaxed}) {
+	for simple(i) && next < len(s.writes) && simple(next) && s.requests[next] == (writeRequest{s.requests[next-1].id + 1, s.requests[i].noSync}) {
 		next++
 	}
 	return next
 }
 
-// fill writes a page of another copy's records, as one batch.
-func (s *Session) fill(f *wire.Frame, out *Answers) error {
-	if err := partition(f.Partition); err != nil {
+// handleFill writes a page of records from another replica as one batch.
+func (s *Session) handleFill(f *wire.Frame, out *Answers) error {
+	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
 	var e wire.Entry
@@ -111,15 +112,14 @@ func (s *Session) fill(f *wire.Frame, out *Answers) error {
 				code = wire.FillPart
 			}
 		}
-		s.forgetWrites()
+		s.resetWrites()
 	}
 	s.reply = wire.Frame{Type: wire.FillReply, Code: code, NoSync: f.NoSync, RequestID: f.RequestID, Sequence: uint64(lsn), Count: written}
-	s.add(out, lsn)
+	s.addResponse(out, lsn)
 	return nil
 }
 
-// applyWrites gives the store the writes that were gathered, as one batch. What became of them is in
-// outcomes.
+// applyWrites passes the pending writes to the store as one batch, and leaves the results in s.outcomes.
 func (s *Session) applyWrites() (LSN, error) {
 	n := len(s.writes)
 	for len(s.outcomes) < n {
@@ -127,7 +127,7 @@ func (s *Session) applyWrites() (LSN, error) {
 	}
 	lsn, err := s.r.store.Apply(s.writes, s.outcomes[:n])
 	if err == nil {
-		lsn, err = s.mend(lsn)
+		lsn, err = s.rewriteCorrupt(lsn)
 	}
 	if err != nil {
 		return 0, &StoreError{Err: err}
@@ -135,27 +135,26 @@ func (s *Session) applyWrites() (LSN, error) {
 	return lsn, nil
 }
 
-// forgetWrites empties the batch.
-func (s *Session) forgetWrites() {
+// resetWrites empties the pending batch.
+func (s *Session) resetWrites() {
 	clear(s.writes) // their slices point into the connection's buffer
-	s.writes, s.asked = s.writes[:0], s.asked[:0]
+	s.writes, s.requests = s.writes[:0], s.requests[:0]
 }
 
-// refused reports whether the write changed nothing because it could not be carried out.
+// refused reports whether the store could not perform the write.
 func refused(o wire.Outcome) bool { return o == wire.Failed || o == wire.NoRoom }
 
-// mend looks after writes of records that the store says it has already. It reads those records,
-// and writes the damaged ones again. Otherwise this server would confirm a record that it can't
-// read, and others would then drop their copies of it. Such writes are rare, so the reads cost
-// little.
-func (s *Session) mend(lsn LSN) (LSN, error) {
+// rewriteCorrupt reads back each record that the store reported as already present, and rewrites it if it
+// is corrupt. Otherwise this server would acknowledge a record that it cannot read, and the other holders
+// might then drop it. Duplicate writes are rare, so the reads cost little.
+func (s *Session) rewriteCorrupt(lsn LSN) (LSN, error) {
 	for i := range s.writes {
 		w, o := &s.writes[i], &s.outcomes[i]
 		if o.Code != wire.Equal || len(w.Value) == 0 {
 			continue
 		}
 		_, page, _, status := s.r.store.Read(w.DB, w.Key, s.page[:0])
-		if cap(page) <= keepBytes {
+		if cap(page) <= maxRetainedBytes {
 			s.page = page
 		}
 		switch status {

@@ -6,29 +6,30 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// sampleRecords is the largest partition that is checked. A larger one would hold up requests for
-// too long.
-const sampleRecords = 1 << 16
+// maxCheckedRecords is the size of the largest partition whose digest is checked. A larger one would block
+// requests for too long.
+const maxCheckedRecords = 1 << 16
 
-// sample checks invariant 8 for one partition, the next one each time. It computes the digest from
-// the partition's records again. If the result is not the digest that is kept, comparisons with
-// other copies say nothing about what is stored here, so the process stops.
-func (r *Replica) sample() {
-	p, kept := r.nextSample()
-	if kept.Records > sampleRecords {
+// checkNextDigest checks invariant 8 for one partition, round robin, by recomputing its digest from the
+// records. A mismatch panics, because comparisons with other replicas would then say nothing about the
+// stored data.
+func (r *Replica) checkNextDigest() {
+	p, kept := r.nextDigestToCheck()
+	if kept.Records > maxCheckedRecords {
 		return
 	}
-	if made := r.listed(p); made != kept {
-		broke(8, "partition %d has digest %+v, its records %+v", p, kept, made)
+	if made := r.computeDigest(p); made != kept {
+		panicInvariant(8, "partition %d has digest %+v, its records %+v", p, kept, made)
 	}
 }
 
-// nextSample is the partition whose turn it is. It skips empty ones, but not more than 256.
-func (r *Replica) nextSample() (p kv.Partition, kept digest.Digest) {
+// nextDigestToCheck returns the next partition and its maintained digest. It skips up to 256 empty
+// partitions.
+func (r *Replica) nextDigestToCheck() (p kv.Partition, kept digest.Digest) {
 	const near = 256
 	for range near {
-		p = r.sampled
-		r.sampled = (r.sampled + 1) % kv.Partitions
+		p = r.nextCheck
+		r.nextCheck = (r.nextCheck + 1) % kv.Partitions
 		if kept = r.store.Digest(p); kept != (digest.Digest{}) {
 			break
 		}
@@ -36,8 +37,8 @@ func (r *Replica) nextSample() (p kv.Partition, kept digest.Digest) {
 	return p, kept
 }
 
-// listed computes a digest from the partition's records.
-func (r *Replica) listed(p kv.Partition) (d digest.Digest) {
+// computeDigest computes a partition's digest from its records.
+func (r *Replica) computeDigest(p kv.Partition) (d digest.Digest) {
 	at := kv.Cursor{Hash: p.First()}
 	for {
 		page, more, _ := r.store.Scan(p, at, r.samplePage[:0], maxPage)

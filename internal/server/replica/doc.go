@@ -1,13 +1,14 @@
-// Package replica owns the rules that a server keeps.
+// Package replica implements a server's state machine, which handles the router's requests.
 //
-// They are few:
+// It enforces three rules:
 //
-//   - A record is written only if it is newer than the one that is there. Version 2 replaces
-//     version 1. If version 1 comes late, it changes nothing.
-//   - An answer is sent only when what it says is on disk.
-//   - A router that was replaced is refused (fencing): its epoch is lower than the highest that the
-//     server knows.
+//   - A record is written only if it is newer than the stored one. Version 2 replaces version 1,
+//     and a late version 1 changes nothing.
+//   - A response is sent only once the state that it reports is durable, unless the request is
+//     flagged NoSync.
+//   - A replaced router is refused (fencing): its epoch is lower than the highest that the server
+//     has seen.
 //
-// The package does no I/O. The disk is behind the interface Store (store.go), and internal/server
-// owns the connection to the router. So the simulator runs the same code.
+// The package does no I/O. The disk is behind the Store interface, and internal/server handles the
+// connection to the router, so the simulator runs the same code.
 package replica

@@ -7,28 +7,28 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// ErrGoodbye means that the router has ended the session in order.
+// ErrGoodbye means that the router ended the session gracefully.
 var ErrGoodbye = errors.New("the router said goodbye")
 
-// Refused means that this server and a router must not work together, and says what to do about it.
-// The server stays up, reports itself unhealthy, and tries again.
+// RefusedError means that this server and a router must not work together. The server stays up, reports
+// itself unhealthy, and retries.
 type Refused struct {
 	Code     wire.Refusal
-	Reason   string // what is wrong, with both sides' values
-	ByRouter bool   // false: by this server
+	Reason   string // the mismatch, with both sides' values
+	ByRouter bool   // false if this server refused
 }
 
-// Error gives the reason and what to do.
+// Error returns the reason and the remedy.
 func (r *Refused) Error() string {
 	by := "this server refuses the session"
 	if r.ByRouter {
 		by = "the router refuses this server"
 	}
-	return fmt.Sprintf("%s: %s; %s", by, r.Reason, r.mend())
+	return fmt.Sprintf("%s: %s; %s", by, r.Reason, r.remedy())
 }
 
-// mend says what a person can do about it.
-func (r *Refused) mend() string {
+// remedy returns the action that an operator should take.
+func (r *Refused) remedy() string {
 	switch r.Code {
 	case wire.WrongProtocol:
 		return "start the later of the two releases on both sides"
@@ -48,23 +48,23 @@ func (r *Refused) mend() string {
 	return "see the log of the other side"
 }
 
-// ProtocolError means that a router has broken the protocol. The connection must be closed.
+// ProtocolError means that the router violated the protocol. The connection must be closed.
 type ProtocolError struct{ Reason string }
 
-// Error gives the reason.
+// Error implements the error interface.
 func (e *ProtocolError) Error() string { return "the router broke the protocol: " + e.Reason }
 
-func broken(format string, args ...any) error {
+func protocolErrorf(format string, args ...any) error {
 	return &ProtocolError{Reason: fmt.Sprintf(format, args...)}
 }
 
-// StoreError means that the store failed. It must be closed, opened again and verified.
+// StoreError means that the store failed. It must be closed, reopened and verified.
 type StoreError struct{ Err error }
 
-// Error says what must be done.
+// Error implements the error interface.
 func (e *StoreError) Error() string {
 	return fmt.Sprintf("the volume failed and must be reopened: %v", e.Err)
 }
 
-// Unwrap returns the store's own error.
+// Unwrap returns the store's error.
 func (e *StoreError) Unwrap() error { return e.Err }

@@ -9,36 +9,38 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
+// This file selects eviction candidates by sampling (approximate LRU and LFU, TTL, or random). The router
+// decides when to evict, and deletes the keys.
 const (
-	victimsMost = 512     // records in an answer
-	looksMost   = 1 << 14 // records that are looked at for it
-	looksBytes  = 4 << 10 // of records that are listed at a time
+	maxVictims        = 512     // records per response
+	maxExamined       = 1 << 14 // records examined per request
+	evictionScanBytes = 4 << 10 // bytes of entries per Scan
 )
 
-// hand is where the search for victims goes on. Records lie in the order of their hashes, which has
-// nothing to do with their use. So the next few are as good a sample as any, and none comes again
-// before all others had their turn.
-type hand struct {
+// evictionCursor is where the search for eviction candidates resumes. Records are in hash order, which is
+// independent of their use. The next few are therefore a random sample, and no record is sampled twice
+// before all others have been.
+type evictionCursor struct {
 	part kv.Partition
 	at   kv.Cursor
 }
 
-// victim is a record that may have to go, and how much it deserves that.
+// victim is an eviction candidate with its rank.
 type victim struct {
-	from, to int // where its entry is
+	from, to int // range of its entry in the page
 	rank     uint64
 	bytes    uint64
 }
 
-// victims answers with records that should go to free f.Limit bytes. Of the records that it looks
-// at, about one in f.Count goes.
-func (s *Session) victims(f *wire.Frame, out *Answers) error {
+// handleEviction responds with the records to evict in order to free f.Limit bytes. It picks about one in
+// f.Count of the sampled records.
+func (s *Session) handleEviction(f *wire.Frame, out *Answers) error {
 	s.reply = wire.Frame{Type: wire.VictimsReply, RequestID: f.RequestID}
-	page, list := s.r.candidates(f)
+	page, list := s.r.sampleCandidates(f)
 	slices.SortStableFunc(list, func(a, b victim) int { return cmp.Compare(b.rank, a.rank) })
 	freed := uint64(0)
 	for i, v := range list {
-		if freed >= uint64(f.Limit) || i == victimsMost {
+		if freed >= uint64(f.Limit) || i == maxVictims {
 			break
 		}
 		s.reply.Value = append(s.reply.Value, page[v.from:v.to]...)
@@ -48,43 +50,43 @@ func (s *Session) victims(f *wire.Frame, out *Answers) error {
 	return nil
 }
 
-// candidates moves the hand on until there are enough records to choose from, or it has gone round.
-func (r *Replica) candidates(f *wire.Frame) (page []byte, list []victim) {
+// sampleCandidates advances the eviction cursor until it has enough candidates or has wrapped around.
+func (r *Replica) sampleCandidates(f *wire.Frame) (page []byte, list []victim) {
 	policy, samples := wire.Policy(f.Code), uint64(max(f.Count, 1))
 	if policy.By() == wire.Random {
 		samples = 1
 	}
-	sum, looked := uint64(0), 0
-	// At last come the records of the first partition that lie before the hand.
+	sum, examined := uint64(0), 0
+	// The extra iteration covers the records of the first partition that precede the cursor.
 	for n := 0; n < kv.Partitions || n == kv.Partitions && len(list) == 0; n++ {
-		for more := wire.HasPartition(f.Value, r.hand.part); more; {
+		for more := wire.HasPartition(f.Value, r.evictionCursor.part); more; {
 			var heads []byte
-			heads, more, _ = r.store.Scan(r.hand.part, r.hand.at, r.samplePage[:0], looksBytes)
+			heads, more, _ = r.store.Scan(r.evictionCursor.part, r.evictionCursor.at, r.samplePage[:0], evictionScanBytes)
 			r.samplePage = heads
 			var e wire.Entry
 			for rest, ok := wire.NextEntry(heads, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
-				r.hand.at.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
-				looked++
+				r.evictionCursor.at.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+				examined++
 				if e.Head.Kind == kv.Live && (policy&wire.OnlyVolatile == 0 || e.Head.Expiry != 0) {
-					v := victim{from: len(page), rank: r.rank(policy, &e), bytes: uint64(len(e.Key)) + uint64(e.Head.Length)}
+					v := victim{from: len(page), rank: r.evictionRank(policy, &e), bytes: uint64(len(e.Key)) + uint64(e.Head.Length)}
 					page = wire.AppendEntry(page, &e)
 					v.to = len(page)
 					list, sum = append(list, v), sum+v.bytes
 				}
 				enough := sum >= samples*uint64(f.Limit) && uint64(len(list)) >= samples
-				if enough || uint64(len(list)) >= samples*victimsMost || len(page) >= maxPage || looked >= looksMost {
+				if enough || uint64(len(list)) >= samples*maxVictims || len(page) >= maxPage || examined >= maxExamined {
 					return page, list
 				}
 			}
 		}
-		p := (r.hand.part + 1) % kv.Partitions
-		r.hand = hand{part: p, at: kv.Cursor{Hash: p.First()}}
+		p := (r.evictionCursor.part + 1) % kv.Partitions
+		r.evictionCursor = evictionCursor{part: p, at: kv.Cursor{Hash: p.First()}}
 	}
 	return page, list
 }
 
-// rank is higher for a record that should go sooner.
-func (r *Replica) rank(policy wire.Policy, e *wire.Entry) uint64 {
+// evictionRank returns a higher rank for a record that should be evicted sooner.
+func (r *Replica) evictionRank(policy wire.Policy, e *wire.Entry) uint64 {
 	switch policy.By() {
 	case wire.Random:
 		return 0
@@ -96,5 +98,5 @@ func (r *Replica) rank(policy wire.Policy, e *wire.Entry) uint64 {
 	if policy.By() == wire.LFU {
 		return rare<<32 | idle
 	}
-	return idle<<8 | rare // many may have been used within the same second
+	return idle<<8 | rare // frequency breaks ties between keys used in the same second
 }

@@ -10,23 +10,23 @@ import (
 
 func everywhere(kv.Partition) bool { return true }
 
-// victims asks for keys to free so many bytes.
+// victims requests eviction candidates that free the given number of bytes.
 func victims(p *peer, policy wire.Policy, samples, bytes uint32) (keys []string) {
 	p.send(wire.Frame{Type: wire.Victims, Code: uint8(policy), Count: samples, Limit: bytes, Value: wire.AppendPartitions(nil, everywhere)})
 	var e wire.Entry
-	for rest, ok := wire.NextEntry(p.answer().Value, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
+	for rest, ok := wire.NextEntry(p.response().Value, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
 		keys = append(keys, string(e.Key))
 	}
 	return keys
 }
 
-// TestVictims: of all keys the server names the one that the policy goes by.
+// Each eviction policy selects the key that it ranks first.
 func TestVictims(t *testing.T) {
 	p := admitted(t)
 	keys := keysIn(1, 0, 10)
 	for i, key := range keys {
 		f := set(key, uint64(10+i), "value")
-		if i != 2 { // the only one that does not expire
+		if i != 2 { // the only key without a TTL
 			f.Head.Expiry = int64(1000 - i)
 			f.Head.Checksum = kv.Checksum(kv.Live, f.Head.Expiry, f.Value)
 		}
@@ -34,7 +34,7 @@ func TestVictims(t *testing.T) {
 	}
 	p.handle()
 	p.sync()
-	read := func(i int) { p.send(wire.Frame{Type: wire.Read, Uses: true, Key: keys[i]}).answer() }
+	read := func(i int) { p.send(wire.Frame{Type: wire.Read, Uses: true, Key: keys[i]}).response() }
 	for round := range 3 {
 		for i := range keys {
 			if i != 5 {
@@ -43,9 +43,9 @@ func TestVictims(t *testing.T) {
 			}
 		}
 	}
-	read(5) // most recent, and least often
+	read(5) // most recently and least frequently used
 	for range 5 {
-		p.send(wire.Frame{Type: wire.Read, Key: keys[0]}).answer() // no use
+		p.send(wire.Frame{Type: wire.Read, Key: keys[0]}).response() // does not count as an access
 	}
 	for policy, want := range map[wire.Policy]int{
 		wire.LRU: 0, wire.LFU: 5, wire.OnlyVolatile | wire.FirstExpires: 9,
@@ -60,7 +60,7 @@ func TestVictims(t *testing.T) {
 		}
 	}
 	p.send(wire.Frame{Type: wire.Victims, Code: uint8(wire.Random), Limit: 1, Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return p != 1 })})
-	if got := p.answer(); len(got.Value) > 0 {
+	if got := p.response(); len(got.Value) > 0 {
 		t.Errorf("keys of a partition that was not asked for: %q", got.Value)
 	}
 }

@@ -6,30 +6,30 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Fetch is the values that a request needs from the disk. A store that finds one missing in memory says
-// how to read it. That is done beside the store, so that nobody waits but who asked.
+// Fetch collects the disk reads that a request needs. On a cache miss the store adds a read function, which
+// runs outside the store lock, so that the miss delays only its own request.
 type Fetch struct {
-	values  []fetched
-	missing int // how many of them were not read
+	values  []fetchedValue
+	missing int // number of values not read yet
 }
 
-type fetched struct {
+type fetchedValue struct {
 	at    uint64
-	read  func() ([]byte, error) // nil once it was
+	read  func() ([]byte, error) // nil once it has run
 	value []byte
 	err   error
 }
 
-// Want adds a value. at tells it from all others that the store ever had.
+// Add registers a read. at must identify the value uniquely over the store's lifetime.
 func (f *Fetch) Want(at uint64, read func() ([]byte, error)) {
-	f.values = append(f.values, fetched{at: at, read: read})
+	f.values = append(f.values, fetchedValue{at: at, read: read})
 	f.missing++
 }
 
-// Ran tells that values were read, at some time before.
+// HasRun reports whether any value has been read.
 func (f *Fetch) Ran() bool { return len(f.values) > f.missing }
 
-// Get gives what reading a value came to; false if it was not read.
+// Get returns the result of the read registered under at. found is false if no such read has run.
 func (f *Fetch) Get(at uint64) (value []byte, found bool, err error) {
 	for i := range f.values {
 		if v := &f.values[i]; v.at == at && v.read == nil {
@@ -39,7 +39,7 @@ func (f *Fetch) Get(at uint64) (value []byte, found bool, err error) {
 	return nil, false, nil
 }
 
-// Run reads what is wanted. It may run beside all other calls.
+// Run performs the pending reads. It may run concurrently with calls to the store and the session.
 func (f *Fetch) Run() {
 	for i := range f.values {
 		if v := &f.values[i]; v.read != nil {
@@ -50,39 +50,40 @@ func (f *Fetch) Run() {
 	f.missing = 0
 }
 
-// Late is a request that waits for values from the disk. Run it, beside the session, and then give it
-// to Again.
+// DeferredRequest is a request that waits for values from disk. Call Run on another goroutine, then pass
+// the request to Session.Resume.
 type Late struct {
 	Fetch
 	frame wire.Frame
 }
 
-// later leaves a request to be handled again. There is no answer yet.
-func (s *Session) later(f *wire.Frame) {
+// deferRequest sets a request aside, without a response, until its values have been read.
+func (s *Session) deferRequest(f *wire.Frame) {
 	l := &Late{Fetch: s.fetch, frame: *f}
 	l.frame.Key, l.frame.Value, l.frame.Uses = bytes.Clone(f.Key), nil, false
-	s.late, s.fetch = append(s.late, l), Fetch{}
+	s.deferred, s.fetch = append(s.deferred, l), Fetch{}
 }
 
-// Late gives the requests since the last call that wait for the disk. Others are answered before them.
+// TakeDeferred returns the requests deferred since the last call. Later requests may get their responses
+// first.
 func (s *Session) Late() []*Late {
-	l := s.late
-	s.late = nil
+	l := s.deferred
+	s.deferred = nil
 	return l
 }
 
-// Again handles a request from the beginning, with the values that were read. So its answer tells what
-// the records are now, as if the request had come later. If a value has moved meanwhile, the request is
-// late once more.
+// Resume handles a deferred request from the start, using the fetched values. The response therefore
+// reflects the current records, as if the request had arrived later. If a value has moved meanwhile, the
+// request is deferred again.
 func (s *Session) Again(l *Late, out *Answers) {
 	s.assertCurrent()
 	s.fetch = l.Fetch
-	again := s.read
+	again := s.handleRead
 	switch l.frame.Type {
 	case wire.List:
-		again = s.list
+		again = s.handleList
 	case wire.Verify:
-		again = s.verify
+		again = s.handleVerify
 	}
 	if err := again(&l.frame, out); err != nil {
 		panic("replica: a request was right, and is not any more: " + err.Error())

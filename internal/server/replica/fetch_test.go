@@ -12,10 +12,10 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
-// distant is a store that has no value in memory.
-type distant struct{ *memstore.Store }
+// coldStore is a store that must fetch every value from disk.
+type coldStore struct{ *memstore.Store }
 
-func (d distant) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (d coldStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	head, lsn := d.Head(db, key)
 	if _, found, _ := from.Get(uint64(lsn)); !found && head.Length > 0 {
 		from.Want(uint64(lsn), func() ([]byte, error) { return nil, nil })
@@ -26,7 +26,7 @@ func (d distant) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Hea
 
 func admittedBy(t testing.TB, s replica.Store) *peer {
 	p := &peer{t: t, replica: replica.New(replica.Config{Number: number}, s)}
-	if d, ok := s.(distant); ok {
+	if d, ok := s.(coldStore); ok {
 		p.store = d.Store
 	} else {
 		p.store = s.(*memstore.Store)
@@ -39,8 +39,8 @@ func admittedBy(t testing.TB, s replica.Store) *peer {
 	return p
 }
 
-// again handles the requests that wait for the disk, until none does.
-func (p *peer) again(late []*replica.Late) string {
+// resumeAll fetches and resumes deferred requests until none is left.
+func (p *peer) resumeAll(late []*replica.Late) string {
 	p.t.Helper()
 	for rounds := 0; len(late) > 0; rounds++ {
 		if rounds > 2 {
@@ -55,8 +55,8 @@ func (p *peer) again(late []*replica.Late) string {
 	return p.release()
 }
 
-// TestLateReads: requests behind a read that waits for the disk are answered before it. Its answer tells
-// what the record is by then.
+// Later requests overtake a read that waits for the disk. Its response reflects the record at the time it
+// resumes.
 func TestLateReads(t *testing.T) {
 	gone := wire.Frame{Type: wire.Apply, Key: keyA, Head: kv.Head{
 		Version: kv.Version{Seq: 6, Router: 1}, Kind: kv.Tombstone, Checksum: kv.Checksum(kv.Tombstone, 0, nil),
@@ -72,23 +72,23 @@ func TestLateReads(t *testing.T) {
 		{"a flush", wire.Frame{Type: wire.Flush, Version: kv.Version{Seq: 7, Router: 1}}, `3 read status=1 v0 ""`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := admittedBy(t, distant{memstore.New()})
+			p := admittedBy(t, coldStore{memstore.New()})
 			p.send(set(keyA, 5, "a")).send(set(keyB, 5, "b")).handle()
 			p.sync()
 			expect(t, "what need not wait", p.send(get(keyA)).send(head(keyB)).handle(), `4 read status=0 v5 ""`)
 			late := p.session.Late()
 			p.send(c.between).handle()
 			p.sync()
-			expect(t, "the late one", p.again(late), c.answer)
+			expect(t, "the late one", p.resumeAll(late), c.answer)
 		})
 	}
 }
 
-// TestLatePages: pages of records are the same whether their values have to come from the disk or not.
+// Pages of records are the same whether the values are cached or fetched from disk.
 func TestLatePages(t *testing.T) {
 	near, far := memstore.New(), memstore.New()
 	var got [2][]string
-	for i, p := range []*peer{admittedBy(t, near), admittedBy(t, distant{far})} {
+	for i, p := range []*peer{admittedBy(t, near), admittedBy(t, coldStore{far})} {
 		for n, key := range keysIn(1, 0, 600) {
 			p.send(set(key, uint64(n+1), fmt.Sprint("value ", n)))
 		}
@@ -100,7 +100,7 @@ func TestLatePages(t *testing.T) {
 			if n, err := p.session.Handle(p.frames(), p.durable, &p.out); n != 1 || err != nil {
 				t.Fatal(n, err)
 			}
-			page := p.late()
+			page := p.deferredResponse()
 			var e wire.Entry
 			for value, rest, has, ok := wire.NextRecord(page.Value, &e); ok; value, rest, has, ok = wire.NextRecord(rest, &e) {
 				got[i] = append(got[i], fmt.Sprintf("%s=%s %v", e.Key, value, has))
@@ -114,8 +114,8 @@ func TestLatePages(t *testing.T) {
 	}
 }
 
-// late gives the only answer, once the disk has what it waits for.
-func (p *peer) late() wire.Frame {
+// deferredResponse resumes the deferred requests, and returns the single response.
+func (p *peer) deferredResponse() wire.Frame {
 	p.t.Helper()
 	for _, l := range p.session.Late() {
 		l.Run()

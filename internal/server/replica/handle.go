@@ -11,14 +11,14 @@ import (
 
 const ringHash = placement.HashXXH3
 
-// Handle carries out requests in their order and adds the answers to out. durable is what the
-// latest Sync returned.
+// Handle executes requests in order and adds their responses to out. durable is the result of the latest
+// Sync.
 //
-// It stops early when out has reached Config.BatchBytes. Then only the first n frames are done.
-// Send the answers, and pass the other frames again.
+// It stops early when out reaches Config.BatchBytes, having handled only the first n frames. The caller
+// should then send the responses and pass the remaining frames again.
 //
-// After an error the session has ended. With *ProtocolError and ErrGoodbye, the answers in out can
-// still be sent. After *StoreError the store must be opened anew.
+// Any error ends the session. After *ProtocolError or ErrGoodbye, the responses in out can still be sent.
+// After *StoreError the store must be reopened.
 func (s *Session) Handle(frames [][]byte, durable LSN, out *Answers) (n int, err error) {
 	s.assertCurrent()
 	s.durable = max(s.durable, durable)
@@ -26,106 +26,107 @@ func (s *Session) Handle(frames [][]byte, durable LSN, out *Answers) (n int, err
 		panic("replica: requests before the welcome")
 	}
 	for n < len(frames) && err == nil && out.Bytes() < s.r.cfg.BatchBytes {
-		if n%touchAhead == 0 {
-			s.touch(frames[n:min(n+touchAhead, len(frames))])
+		if n%prefetchBatch == 0 {
+			s.prefetch(frames[n:min(n+prefetchBatch, len(frames))])
 		}
-		err = s.request(frames[n], durable, out)
+		err = s.handleRequest(frames[n], durable, out)
 		n++
 	}
-	if applied := s.applyGroup(out); applied != nil {
+	if applied := s.applyPending(out); applied != nil {
 		return n, applied
 	}
 	return n, err
 }
 
-// touchAhead is for how many requests the store reads its memory at a time.
-const touchAhead = 64
+// prefetchBatch is the number of requests whose memory is prefetched together.
+const prefetchBatch = 64
 
-// touch tells the store which keys these requests will read. It sees to writes by itself.
-func (s *Session) touch(frames [][]byte) {
+// prefetch has the store prefetch the keys that these requests read. Apply does its own prefetching for
+// writes.
+func (s *Session) prefetch(frames [][]byte) {
 	if len(frames) == 1 {
-		return // it would only do the same twice
+		return // nothing to overlap with
 	}
-	s.touched = s.touched[:0]
+	s.prefetchKeys = s.prefetchKeys[:0]
 	for _, frame := range frames {
 		if db, key, value, ok := wire.Asks(frame); ok {
-			s.touched = append(s.touched, Touched{DB: db, Hash: kv.HashKey(db, key), Value: value})
+			s.prefetchKeys = append(s.prefetchKeys, Touched{DB: db, Hash: kv.HashKey(db, key), Value: value})
 		}
 	}
-	s.r.store.Touch(s.touched)
+	s.r.store.Touch(s.prefetchKeys)
 }
 
-func (s *Session) request(frame []byte, durable LSN, out *Answers) error {
+func (s *Session) handleRequest(frame []byte, durable LSN, out *Answers) error {
 	f := &s.frame
 	if err := wire.Decode(frame, f); err != nil {
-		return broken("%v", err)
+		return protocolErrorf("%v", err)
 	}
 	if f.Type == wire.Apply {
-		return s.apply(f, out)
+		return s.handleApply(f, out)
 	}
-	// Requests after the writes must see them.
-	if err := s.applyGroup(out); err != nil {
+	// Later requests must see the pending writes.
+	if err := s.applyPending(out); err != nil {
 		return err
 	}
 	switch f.Type {
 	case wire.Read:
-		return s.read(f, out)
+		return s.handleRead(f, out)
 	case wire.Heartbeat:
-		return s.heartbeat(f, durable, out)
+		return s.handleHeartbeat(f, durable, out)
 	case wire.List:
-		return s.list(f, out)
+		return s.handleList(f, out)
 	case wire.Verify:
 		f.Sequence = uint64(s.r.store.LSN())
-		return s.verify(f, out)
+		return s.handleVerify(f, out)
 	case wire.Fill:
-		return s.fill(f, out)
+		return s.handleFill(f, out)
 	case wire.Digest:
-		return s.digest(f, out)
+		return s.handleDigest(f, out)
 	case wire.Flush:
-		return s.flushDB(f, out)
+		return s.handleFlush(f, out)
 	case wire.Probe:
-		return s.probe(f, out)
+		return s.handleProbe(f, out)
 	case wire.Forget:
-		return s.forget(f)
+		return s.handleForget(f)
 	case wire.Layout:
-		return s.layout(f, out)
+		return s.handleLayout(f, out)
 	case wire.Victims:
-		return s.victims(f, out)
+		return s.handleEviction(f, out)
 	case wire.Goodbye:
 		return ErrGoodbye
 	}
-	return broken("a frame of type %d during the session", f.Type)
+	return protocolErrorf("a frame of type %d during the session", f.Type)
 }
 
-// heartbeat answers with how much the server holds and has room for. The answer waits for no sync:
-// it shows that the server is alive.
-func (s *Session) heartbeat(f *wire.Frame, durable LSN, out *Answers) error {
-	s.synced = f.Code == wire.Synced
-	room, expired := s.r.store.Room(), uint32(min(s.r.expired, math.MaxUint32))
+// handleHeartbeat responds with the server's key counts and free capacity. The response only shows
+// liveness, so it does not wait for a sync.
+func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Answers) error {
+	s.inSync = f.Code == wire.Synced
+	capacity, expired := s.r.store.Room(), uint32(min(s.r.expired, math.MaxUint32))
 	s.r.expired -= uint64(expired)
 	s.reply = wire.Frame{
-		Type: wire.HeartbeatReply, Code: uint8(room.For), RequestID: f.RequestID, Memory: room.Memory, Disk: room.Disk,
+		Type: wire.HeartbeatReply, Code: uint8(capacity.For), RequestID: f.RequestID, Memory: capacity.Memory, Disk: capacity.Disk,
 		Count: expired, Sequence: uint64(durable),
 	}
 	if s.protocol >= wire.PlacesProtocol {
-		s.reply.Value = wire.AppendCensus(nil, &wire.Census{Space: room.Space, Partitions: named(f.Value)})
+		s.reply.Value = wire.AppendCensus(nil, &wire.Census{Space: capacity.Space, Partitions: countPartitions(f.Value)})
 	}
 	for _, k := range s.r.store.Keyspace(f.Value) {
 		s.reply.Value = wire.AppendKeyspace(s.reply.Value, &k)
 	}
 	out.add(0, &s.reply)
-	if f.Sequence <= s.r.learned {
+	if f.Sequence <= s.r.journalSequence {
 		return nil
 	}
-	s.r.learned = f.Sequence
-	if s.r.heard++; s.r.heard < rememberEvery {
+	s.r.journalSequence = f.Sequence
+	if s.r.unpersisted++; s.r.unpersisted < persistEvery {
 		return nil
 	}
 	return s.r.Remember()
 }
 
-// named is how many partitions a heartbeat names.
-func named(set []byte) (n uint16) {
+// countPartitions returns the number of partitions in a heartbeat's bit set.
+func countPartitions(set []byte) (n uint16) {
 	if len(set) == 0 {
 		return wire.Unnamed
 	}
@@ -135,9 +136,8 @@ func named(set []byte) (n uint16) {
 	return n
 }
 
-// probe shows that the disk can be written. It raises the apply sequence, changes nothing else, and
-// is answered after a sync.
-func (s *Session) probe(f *wire.Frame, out *Answers) error {
+// handleProbe proves that the disk is writable. It only increments the LSN, and responds after a sync.
+func (s *Session) handleProbe(f *wire.Frame, out *Answers) error {
 	lsn, err := s.r.store.Advance(s.r.store.LSN() + 1)
 	if err != nil {
 		return &StoreError{Err: err}
@@ -147,8 +147,8 @@ func (s *Session) probe(f *wire.Frame, out *Answers) error {
 	return nil
 }
 
-// layout remembers where the router's copies are.
-func (s *Session) layout(f *wire.Frame, out *Answers) error {
+// handleLayout persists the router's replica layout.
+func (s *Session) handleLayout(f *wire.Frame, out *Answers) error {
 	lsn, err := s.r.store.SetLayout(f.Value)
 	if err != nil {
 		return &StoreError{Err: err}
@@ -158,19 +158,19 @@ func (s *Session) layout(f *wire.Frame, out *Answers) error {
 	return nil
 }
 
-// The router alone knows which server has which partition. So a server checks only that there is such a
-// database, or partition.
+// Only the router knows which server holds which partition, so a server checks only that database and
+// partition numbers are in range.
 
-func (s *Session) database(db kv.DB) error {
+func (s *Session) checkDatabase(db kv.DB) error {
 	if uint16(db) >= s.r.identity.Geometry.Databases {
-		return broken("database %d of %d", db, s.r.identity.Geometry.Databases)
+		return protocolErrorf("database %d of %d", db, s.r.identity.Geometry.Databases)
 	}
 	return nil
 }
 
-func partition(p kv.Partition) error {
+func checkPartition(p kv.Partition) error {
 	if p >= kv.Partitions {
-		return broken("partition %d of %d", p, kv.Partitions)
+		return protocolErrorf("partition %d of %d", p, kv.Partitions)
 	}
 	return nil
 }

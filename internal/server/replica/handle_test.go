@@ -20,7 +20,7 @@ func TestApplyIsAnsweredOnceDurable(t *testing.T) {
 		3 apply outcome=1 v5 lsn=101`)
 }
 
-// One answer confirms writes that follow each other, unless something else became of one of them.
+// One response acknowledges a run of consecutive writes that were all applied.
 func TestOneAnswerForManyWrites(t *testing.T) {
 	p := admitted(t)
 	for v := range uint64(4) {
@@ -51,7 +51,7 @@ func TestReadGivesOutWhatIsDurable(t *testing.T) {
 		5 read status=0 v6 ""`)
 }
 
-// Each sync releases the answers to the writes it covers, whatever order they were asked for in.
+// Each sync releases the responses that it covers, regardless of request order.
 func TestAnswersLeaveInTheOrderOfDurability(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "a")).handle()
@@ -89,7 +89,8 @@ func TestHeartbeatWaitsForNothing(t *testing.T) {
 	expect(t, "unsynced", p.handle(), "2 heartbeat expired=0 lsn=100")
 }
 
-// Heartbeats say whether the server is in sync. Those of release 0.1.0 don't: then the session counts.
+// Heartbeats report whether the server is in sync. With a router of release 0.1.0, any session counts as in
+// sync.
 func TestHeartbeatsTellWhoIsInSync(t *testing.T) {
 	p := admitted(t)
 	for _, code := range []uint8{0, wire.Synced, 0} {
@@ -106,8 +107,8 @@ func TestHeartbeatsTellWhoIsInSync(t *testing.T) {
 	}
 }
 
-// A heartbeat reports expired keys only once. It reports only those that the router wants counted,
-// and no deletes.
+// A heartbeat reports each expired key once, and only if the router asked to count it. Tombstones are not
+// counted.
 func TestExpiredKeysAreToldOnce(t *testing.T) {
 	p := admitted(t)
 	forget := func(key []byte, count uint8) {
@@ -134,7 +135,7 @@ func TestExpiredKeysAreToldOnce(t *testing.T) {
 		8 heartbeat expired=0 lsn=101`)
 }
 
-// A probe is answered only after a write of its own is synced.
+// A probe gets its response only after its own write is synced.
 func TestProbeWaitsForTheDisk(t *testing.T) {
 	p := admitted(t)
 	p.send(wire.Frame{Type: wire.Probe})
@@ -186,7 +187,7 @@ func TestBrokenRequestsCloseTheLink(t *testing.T) {
 			p := admitted(t)
 			p.send(set(keyB, 3, "before")).send(c.frame).send(set(keyB, 4, "after"))
 			var broken *replica.ProtocolError
-			if err := p.fails(); !errors.As(err, &broken) || !strings.Contains(err.Error(), c.says) {
+			if err := p.handleExpectingError(); !errors.As(err, &broken) || !strings.Contains(err.Error(), c.says) {
 				t.Fatalf("error %v", err)
 			}
 			expect(t, "what came before it counts", p.sync(), "1 apply outcome=0 v3 lsn=101")
@@ -197,7 +198,7 @@ func TestBrokenRequestsCloseTheLink(t *testing.T) {
 func TestGoodbyeEndsTheSession(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "a")).send(wire.Frame{Type: wire.Goodbye})
-	if err := p.fails(); !errors.Is(err, replica.ErrGoodbye) {
+	if err := p.handleExpectingError(); !errors.Is(err, replica.ErrGoodbye) {
 		t.Errorf("error %v", err)
 	}
 	expect(t, "what came before it counts", p.sync(), "1 apply outcome=0 v5 lsn=101")
@@ -212,7 +213,7 @@ func TestStoreErrorIsFinal(t *testing.T) {
 		p := admitted(t)
 		p.store.Fail(disk)
 		var fatal *replica.StoreError
-		if err := p.send(f).fails(); !errors.As(err, &fatal) || !errors.Is(err, disk) {
+		if err := p.send(f).handleExpectingError(); !errors.As(err, &fatal) || !errors.Is(err, disk) {
 			t.Errorf("%s: error %v", name, err)
 		}
 		if p.out.Len() != 0 {

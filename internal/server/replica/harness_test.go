@@ -20,18 +20,18 @@ var (
 
 const number placement.Server = 1
 
-// peer plays the router. It talks to a replica with the model store through one session.
+// peer acts as the router in one session with a Replica on an in-memory store.
 type peer struct {
-	t       testing.TB
-	store   *memstore.Store
-	replica *replica.Replica
-	session *replica.Session
-	out     replica.Answers
-	durable replica.LSN
-	ticket  uint64
-	seen    uint32 // sequence number of the latest frame from the server
-	bytes   []byte // requests not handled yet
-	batch   []int  // length of each request
+	t         testing.TB
+	store     *memstore.Store
+	replica   *replica.Replica
+	session   *replica.Session
+	out       replica.Answers
+	durable   replica.LSN
+	requestID uint64
+	seen      uint32 // sequence number of the latest frame from the server
+	bytes     []byte // requests not handled yet
+	batch     []int  // length of each request
 }
 
 func newPeer(t testing.TB, store *memstore.Store) *peer {
@@ -67,8 +67,8 @@ func admitted(t testing.TB) *peer {
 
 // send queues a request.
 func (p *peer) send(f wire.Frame) *peer {
-	p.ticket++
-	f.RequestID = p.ticket
+	p.requestID++
+	f.RequestID = p.requestID
 	before := len(p.bytes)
 	p.bytes = wire.Append(p.bytes, &f)
 	p.batch = append(p.batch, len(p.bytes)-before)
@@ -84,7 +84,7 @@ func (p *peer) frames() (all [][]byte) {
 	return all
 }
 
-// handle processes all queued requests and returns the answers that need no sync.
+// handle processes all queued requests and returns the responses that need no sync.
 func (p *peer) handle() string {
 	p.t.Helper()
 	frames := p.frames()
@@ -94,8 +94,8 @@ func (p *peer) handle() string {
 	return p.release()
 }
 
-// fails processes all queued requests, and expects an error.
-func (p *peer) fails() error {
+// handleExpectingError processes all queued requests and returns the error that must result.
+func (p *peer) handleExpectingError() error {
 	p.t.Helper()
 	frames := p.frames()
 	_, err := p.session.Handle(frames, p.durable, &p.out)
@@ -105,7 +105,7 @@ func (p *peer) fails() error {
 	return err
 }
 
-// sync syncs the store and returns the answers that this releases.
+// sync syncs the store and returns the responses that this releases.
 func (p *peer) sync() string { return p.syncTo(p.store.LSN()) }
 
 func (p *peer) syncTo(lsn replica.LSN) string {
@@ -120,7 +120,7 @@ func (p *peer) release() string {
 	p.session.Queue.Add(&p.out)
 	var lines []string
 	for _, f := range p.decode(p.session.Queue.Release(p.durable, nil)) {
-		lines = append(lines, show(&f))
+		lines = append(lines, formatResponse(&f))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -144,8 +144,8 @@ func (p *peer) decode(b []byte) (all []wire.Frame) {
 	return all
 }
 
-// show describes an answer in one line.
-func show(f *wire.Frame) string {
+// formatResponse describes a response in one line.
+func formatResponse(f *wire.Frame) string {
 	switch f.Type {
 	case wire.Ready:
 		return strings.TrimSpace(fmt.Sprintf("ready %d %s", f.Session.ApplySequence, f.Session.Zone))

@@ -6,15 +6,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// These invariants are always checked, and a process that breaks one stops. Their numbers continue
-// those of internal/coord/step/invariant.go.
+// These invariants are always checked, and a violation panics. The numbering continues that of
+// internal/coord/step/invariant.go.
 //
 //  6. The version of a key never decreases. Of two records with the same version, the higher one
 //     stays.
-//  7. Only the current session may write, and only with the epoch that the volume has stored.
-//  8. The digest that is kept for a partition matches its records.
+//  7. Only the current session may write, and only with the epoch stored on the volume.
+//  8. A partition's incrementally maintained digest matches its records.
 
-func broke(invariant int, format string, args ...any) {
+func panicInvariant(invariant int, format string, args ...any) {
 	panic(fmt.Sprintf("replica: broken invariant %d: ", invariant) + fmt.Sprintf(format, args...))
 }
 
@@ -30,7 +30,7 @@ func assertOutcome(w *Write, o *Outcome) {
 		ok = ok && o.Head.Newer(w.Head) && o.Prev == o.Head
 	}
 	if !ok {
-		broke(6, "apply of %v %v to %v %v gave %v %v (outcome %d)", w.Head.Version, w.Head.Kind,
+		panicInvariant(6, "apply of %v %v to %v %v gave %v %v (outcome %d)", w.Head.Version, w.Head.Kind,
 			o.Prev.Version, o.Prev.Kind, o.Head.Version, o.Head.Kind, o.Code)
 	}
 }
@@ -38,9 +38,9 @@ func assertOutcome(w *Write, o *Outcome) {
 // assertCurrent checks invariant 7.
 func (s *Session) assertCurrent() {
 	if s.r.session != s {
-		broke(7, "a session is used after another one began")
+		panicInvariant(7, "a session is used after another one began")
 	}
 	if s.admitted && s.epoch != s.r.identity.Epoch {
-		broke(7, "a session of epoch %d at a volume of epoch %d", s.epoch, s.r.identity.Epoch)
+		panicInvariant(7, "a session of epoch %d at a volume of epoch %d", s.epoch, s.r.identity.Epoch)
 	}
 }

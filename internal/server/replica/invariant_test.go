@@ -9,13 +9,13 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// liar is a store whose Apply returns whatever the test wants.
-type liar struct {
+// fixedOutcomeStore is a store whose Apply always reports the given outcome.
+type fixedOutcomeStore struct {
 	replica.Store
 	outcome replica.Outcome
 }
 
-func (l *liar) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
+func (l *fixedOutcomeStore) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
 	for i := range batch {
 		outcomes[i] = l.outcome
 	}
@@ -37,7 +37,7 @@ func TestBrokenStoreStopsTheProcess(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := admitted(t)
-			p.replica = replica.New(replica.Config{Number: number}, &liar{Store: p.store, outcome: o})
+			p.replica = replica.New(replica.Config{Number: number}, &fixedOutcomeStore{Store: p.store, outcome: o})
 			p.begin()
 			if err := p.welcome(welcome()); err != nil {
 				t.Fatal(err)
@@ -48,13 +48,13 @@ func TestBrokenStoreStopsTheProcess(t *testing.T) {
 	}
 }
 
-// forger is a store that gives a wrong digest for one partition.
-type forger struct {
+// badDigestStore is a store that returns a wrong digest for one partition.
+type badDigestStore struct {
 	replica.Store
 	part kv.Partition
 }
 
-func (f *forger) Digest(p kv.Partition) digest.Digest {
+func (f *badDigestStore) Digest(p kv.Partition) digest.Digest {
 	d := f.Store.Digest(p)
 	if p == f.part {
 		d.Sum++
@@ -62,8 +62,7 @@ func (f *forger) Digest(p kv.Partition) digest.Digest {
 	return d
 }
 
-// Each comparison with other copies also checks one partition's digest against its records. Each
-// partition gets its turn.
+// Each request for all digests also checks one partition's digest against its records, round robin.
 func TestDigestsAreSampled(t *testing.T) {
 	p := admitted(t)
 	if _, err := p.session.Handle(p.send(set(keyA, 5, "value")).frames(), 0, &p.out); err != nil {
@@ -80,7 +79,7 @@ func TestDigestsAreSampled(t *testing.T) {
 	for range kv.Partitions {
 		compare()
 	}
-	p.replica = replica.New(replica.Config{Number: number}, &forger{Store: p.store, part: part})
+	p.replica = replica.New(replica.Config{Number: number}, &badDigestStore{Store: p.store, part: part})
 	p.begin()
 	if err := p.welcome(welcome()); err != nil {
 		t.Fatal(err)

@@ -44,7 +44,7 @@ func pages(t *testing.T, p *peer, f wire.Frame) (all []string, frames int) {
 			t.Fatal("the listing does not end")
 		}
 		p.send(f)
-		reply := p.answer()
+		reply := p.response()
 		if reply.Type != wire.ListReply || reply.Code != wire.StatusOK || reply.Partition != 1 {
 			t.Fatalf("answer %+v", reply)
 		}
@@ -59,8 +59,8 @@ func pages(t *testing.T, p *peer, f wire.Frame) (all []string, frames int) {
 	return all, frames
 }
 
-// answer returns the answer to the single request that was sent.
-func (p *peer) answer() wire.Frame {
+// response handles the single queued request and returns its response.
+func (p *peer) response() wire.Frame {
 	p.t.Helper()
 	if n, err := p.session.Handle(p.frames(), p.durable, &p.out); n != 1 || err != nil {
 		p.t.Fatal(n, err)
@@ -117,7 +117,7 @@ func TestListAndDigestWaitForTheLatestBatch(t *testing.T) {
 func TestDigestsOfAllPartitions(t *testing.T) {
 	p := filled(t)
 	p.send(wire.Frame{Type: wire.Digest, Partition: 0, Count: kv.Partitions})
-	reply := p.answer()
+	reply := p.response()
 	next, total := 0, digest.Digest{}
 	var d wire.PartitionDigest
 	for rest := reply.Value; len(rest) > 0; {

@@ -8,11 +8,11 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// read answers with a record. The answer waits until the record is on disk, unless the request is
-// relaxed. If there is no record, a flush may have removed it, so the answer waits for the latest
-// flush.
-func (s *Session) read(f *wire.Frame, out *Answers) error {
-	if err := s.database(f.DB); err != nil {
+// handleRead responds with a record. Unless the request is flagged NoSync, the response waits until the
+// record is durable. A missing record may have been removed by a flush, so that response waits for the
+// latest flush.
+func (s *Session) handleRead(f *wire.Frame, out *Answers) error {
+	if err := s.checkDatabase(f.DB); err != nil {
 		return err
 	}
 	s.reply = wire.Frame{Type: wire.ReadReply, NoSync: f.NoSync, RequestID: f.RequestID}
@@ -29,13 +29,13 @@ func (s *Session) read(f *wire.Frame, out *Answers) error {
 	}
 	s.reply.Head = head
 	if !head.Exists() {
-		s.reply.Code, lsn = wire.StatusNone, max(lsn, s.r.lastGone)
+		s.reply.Code, lsn = wire.StatusNone, max(lsn, s.r.lastFlush)
 	}
-	s.add(out, lsn)
+	s.addResponse(out, lsn)
 	return nil
 }
 
-// readFull lets the store read the value straight into the answer, behind the encoded head.
+// readFull has the store read the value directly into the response buffer, after the encoded head.
 func (s *Session) readFull(f *wire.Frame, out *Answers) {
 	start := len(out.buf)
 	out.buf = wire.AppendUnsealed(out.buf, &s.reply)
@@ -43,38 +43,38 @@ func (s *Session) readFull(f *wire.Frame, out *Answers) {
 	head, buf, lsn, status := s.r.store.ReadNow(f.DB, f.Key, out.buf, &s.fetch)
 	if status == StatusLater {
 		out.buf = buf[:start]
-		s.later(f)
+		s.deferRequest(f)
 		return
 	}
 	if status != wire.StatusOK {
 		buf = buf[:fixed]
 	}
 	if status == wire.StatusNone {
-		lsn = max(lsn, s.r.lastGone)
+		lsn = max(lsn, s.r.lastFlush)
 	}
 	wire.SetReadReply(buf[start:], status, head)
 	out.buf = buf
-	out.close(s.wait(lsn))
+	out.finishResponse(s.requiredLSN(lsn))
 }
 
-// readLarge reads the value into memory of its own, which the answer keeps.
+// readLarge reads the value into a separate buffer, which the response retains.
 func (s *Session) readLarge(f *wire.Frame, out *Answers) {
 	head, value, lsn, status := s.r.store.ReadNow(f.DB, f.Key, nil, &s.fetch)
 	if status == StatusLater {
-		s.later(f)
+		s.deferRequest(f)
 		return
 	}
 	s.reply.Code, s.reply.Head = status, head
 	if status == wire.StatusOK {
-		out.addLarge(s.wait(lsn), &s.reply, value)
+		out.addLarge(s.requiredLSN(lsn), &s.reply, value)
 	} else {
-		s.add(out, lsn)
+		s.addResponse(out, lsn)
 	}
 }
 
-// list answers with a page of a partition's records.
-func (s *Session) list(f *wire.Frame, out *Answers) error {
-	if err := partition(f.Partition); err != nil {
+// handleList responds with a page of a partition's records.
+func (s *Session) handleList(f *wire.Frame, out *Answers) error {
+	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
 	if f.Code == wire.ListRecords {
@@ -83,7 +83,7 @@ func (s *Session) list(f *wire.Frame, out *Answers) error {
 	}
 	limit := int(min(max(f.Limit, 1), maxPage))
 	page, more, lsn := s.r.store.Scan(f.Partition, kv.Cursor{DB: f.DB, Hash: f.Hash, Key: f.Key}, s.page[:0], limit)
-	if cap(page) <= keepBytes {
+	if cap(page) <= maxRetainedBytes {
 		s.page = page
 	}
 	if f.Code == wire.ListDB {
@@ -94,31 +94,31 @@ func (s *Session) list(f *wire.Frame, out *Answers) error {
 	s.reply = wire.Frame{
 		Type: wire.ListReply, NoSync: f.NoSync, RequestID: f.RequestID, Partition: f.Partition, More: more, Value: page,
 	}
-	s.add(out, lsn)
+	s.addResponse(out, lsn)
 	return nil
 }
 
-// headsBytes is how much listRecords lists before it reads the values, in bytes.
-const headsBytes = 4 << 10
+// scanBytes is how many bytes of entries are scanned at a time before their values are read.
+const scanBytes = 4 << 10
 
-// missingMost is how many values a page of records waits for. That takes less than a deadline, even from
-// a slow disk.
-const missingMost = 256
+// maxPageFetches is the maximum number of disk reads that one page waits for. They finish within the
+// router's deadline even on a slow disk.
+const maxPageFetches = 256
 
-// listRecords answers with a page of records and their values. It leaves out values that need
-// chunks, and those that can't be read. If some have to come from the disk, it waits for those first,
-// and then ends where the next one is missing.
+// listRecords responds with a page of records and their values, omitting large and unreadable values. If
+// values must come from disk, the request is deferred. When it resumes, the page ends at the first value
+// that is still missing.
 func (s *Session) listRecords(f *wire.Frame, out *Answers) {
 	at := kv.Cursor{DB: f.DB, Hash: f.Hash, Key: bytes.Clone(f.Key)}
 	limit, page, more := int(min(max(f.Limit, 1), maxPage)), s.records[:0], true
-	missing, whole := missingMost, 0
+	missing, whole := maxPageFetches, 0
 	if s.fetch.Ran() {
 		missing = 1
 	}
 	var lsn LSN
 	for more && len(page) < limit && s.fetch.missing < missing {
-		s.page, more, lsn = s.r.store.Scan(f.Partition, at, s.page[:0], headsBytes)
-		s.touchRecords()
+		s.page, more, lsn = s.r.store.Scan(f.Partition, at, s.page[:0], scanBytes)
+		s.prefetchPage()
 		var e wire.Entry
 		for rest, ok := wire.NextEntry(s.page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
 			if len(page) >= limit || s.fetch.missing >= missing {
@@ -131,12 +131,12 @@ func (s *Session) listRecords(f *wire.Frame, out *Answers) {
 			}
 		}
 	}
-	if cap(page) <= keepBytes {
+	if cap(page) <= maxRetainedBytes {
 		s.records = page
 	}
 	if s.fetch.missing > 0 {
 		if missing > 1 || whole == 0 {
-			s.later(f)
+			s.deferRequest(f)
 			return
 		}
 		page, more = page[:whole], true
@@ -144,17 +144,17 @@ func (s *Session) listRecords(f *wire.Frame, out *Answers) {
 	s.reply = wire.Frame{
 		Type: wire.ListReply, NoSync: f.NoSync, RequestID: f.RequestID, Partition: f.Partition, More: more, Value: page,
 	}
-	s.add(out, lsn)
+	s.addResponse(out, lsn)
 }
 
-// touchRecords tells the store that the values of the records in the page will be read.
-func (s *Session) touchRecords() {
-	s.touched = s.touched[:0]
+// prefetchPage has the store prefetch the values of the records in s.page.
+func (s *Session) prefetchPage() {
+	s.prefetchKeys = s.prefetchKeys[:0]
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(s.page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
-		s.touched = append(s.touched, Touched{DB: e.DB, Hash: kv.HashKey(e.DB, e.Key), Value: true})
+		s.prefetchKeys = append(s.prefetchKeys, Touched{DB: e.DB, Hash: kv.HashKey(e.DB, e.Key), Value: true})
 	}
-	s.r.store.Touch(s.touched)
+	s.r.store.Touch(s.prefetchKeys)
 }
 
 func (s *Session) appendRecord(page []byte, e *wire.Entry) []byte {
@@ -173,7 +173,7 @@ func (s *Session) appendRecord(page []byte, e *wire.Entry) []byte {
 	return page
 }
 
-// databaseEnd is where the records of the database end in a page that begins with them.
+// databaseEnd returns the offset at which the records of db end, in a page that starts with them.
 func databaseEnd(page []byte, db kv.DB) int {
 	var e wire.Entry
 	for rest := page; len(rest) > 0; {
@@ -189,14 +189,14 @@ func databaseEnd(page []byte, db kv.DB) int {
 	return len(page)
 }
 
-// digest answers with the digests of a range of partitions.
-func (s *Session) digest(f *wire.Frame, out *Answers) error {
+// handleDigest responds with the digests of a range of partitions.
+func (s *Session) handleDigest(f *wire.Frame, out *Answers) error {
 	first := int(f.Partition)
 	if uint64(first)+uint64(f.Count) > kv.Partitions {
-		return broken("digests of %d partitions from %d", f.Count, first)
+		return protocolErrorf("digests of %d partitions from %d", f.Count, first)
 	}
 	if f.Count == kv.Partitions {
-		s.r.sample()
+		s.r.checkNextDigest()
 	}
 	s.page = slices.Grow(s.page[:0], int(f.Count)*wire.DigestSize)
 	for p := f.Partition; int(p) < first+int(f.Count); p++ {
@@ -204,15 +204,15 @@ func (s *Session) digest(f *wire.Frame, out *Answers) error {
 		s.page = wire.AppendDigest(s.page, &wire.PartitionDigest{Partition: p, Sum: d.Sum, Records: d.Records, Live: d.Live, Soonest: s.r.store.Soonest(p)})
 	}
 	s.reply = wire.Frame{Type: wire.DigestReply, NoSync: f.NoSync, RequestID: f.RequestID, Value: s.page}
-	s.add(out, s.r.store.LSN())
+	s.addResponse(out, s.r.store.LSN())
 	return nil
 }
 
-// forget removes records that are no longer needed. There is no answer: if the request is lost, the
-// router will send another one. All live records that it removes had expired, or the partition has
-// left this server (kv.Everything).
-func (s *Session) forget(f *wire.Frame) error {
-	if err := partition(f.Partition); err != nil {
+// handleForget purges records behind the GC horizon. It sends no response, because the router repeats a
+// lost request. Any live record that it removes has expired, or belongs to a partition that has left this
+// server (kv.Everything).
+func (s *Session) handleForget(f *wire.Frame) error {
+	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
 	before, _ := s.r.store.Totals()
@@ -225,10 +225,10 @@ func (s *Session) forget(f *wire.Frame) error {
 	return nil
 }
 
-// flushDB removes all records of a database up to a version.
-func (s *Session) flushDB(f *wire.Frame, out *Answers) error {
+// handleFlush removes all records of a database up to a version.
+func (s *Session) handleFlush(f *wire.Frame, out *Answers) error {
 	if uint16(f.DB) >= s.r.identity.Geometry.Databases || f.Version.IsZero() {
-		return broken("a flush of database %d at version %v", f.DB, f.Version)
+		return protocolErrorf("a flush of database %d at version %v", f.DB, f.Version)
 	}
 	lsn, err := s.flush(f.DB, f.Version)
 	if err != nil {
@@ -244,6 +244,6 @@ func (s *Session) flush(db kv.DB, v kv.Version) (LSN, error) {
 	if err != nil {
 		return 0, &StoreError{Err: err}
 	}
-	s.r.lastGone = max(s.r.lastGone, lsn)
+	s.r.lastFlush = max(s.r.lastFlush, lsn)
 	return lsn, nil
 }

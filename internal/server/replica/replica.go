@@ -9,40 +9,38 @@ import (
 )
 
 const (
-	// DefaultBatchBytes is how many bytes of answers Handle collects before it stops to have them
-	// sent.
+	// DefaultBatchBytes is the default of Config.BatchBytes.
 	DefaultBatchBytes = 1 << 20
-	// maxPage is the longest list of records in a ListReply, in bytes, whatever the request asks
-	// for.
+	// maxPage caps the bytes of records in a ListReply, regardless of the requested limit.
 	maxPage = 1 << 20
-	// rememberEvery is how many heartbeats with news about the journal may come before the news is
-	// written to disk. That is 5 s at the default interval. If the server stops before, it only
-	// knows less exactly how long the journal was.
-	rememberEvery = 25
+	// persistEvery is the number of heartbeats with a higher journal sequence after which that sequence is
+	// persisted. That is 5 s at the default interval. A crash in between only leaves the server with a
+	// weaker lower bound on the journal's length.
+	persistEvery = 25
 )
 
-// Config has the settings of a replica.
+// Config holds the settings of a Replica.
 type Config struct {
 	Number     placement.Server
 	Zone       string
-	BatchBytes int // answers after which Handle stops, in bytes; 0: DefaultBatchBytes
+	BatchBytes int // response bytes after which Handle stops early; 0 = DefaultBatchBytes
 }
 
-// Replica applies the rules of a server to its volume. It has no goroutine, lock, clock or socket.
-// Only one goroutine at a time may call it and its sessions.
+// Replica is the state machine of one server. It has no goroutine, lock, clock or socket. Calls to it and
+// to its sessions must be serialized.
 type Replica struct {
-	cfg      Config
-	store    Store
-	identity Identity
-	session  *Session // the current one; earlier ones must not be used any more
-	learned  uint64   // highest sequence of the router's journal that a heartbeat has named
-	heard    int      // heartbeats with news since the identity was written
-	lastGone LSN      // LSN of the latest flush: it may be why a record is absent
-	expired  uint64   // expired keys that were removed and not reported yet
+	cfg             Config
+	store           Store
+	identity        Identity
+	session         *Session // the current session; earlier ones must not be used
+	journalSequence uint64   // highest journal sequence reported by the router
+	unpersisted     int      // heartbeats that raised journalSequence since the identity was persisted
+	lastFlush       LSN      // LSN of the latest flush, which may be why a record is absent
+	expired         uint64   // expired keys removed but not yet reported
 
-	hand       hand         // of the search for victims
-	sampled    kv.Partition // the partition whose digest is checked next
-	samplePage []byte
+	evictionCursor evictionCursor
+	nextCheck      kv.Partition // partition whose digest is checked next
+	samplePage     []byte
 }
 
 // New returns the replica of an open volume.
@@ -51,17 +49,16 @@ func New(cfg Config, store Store) *Replica {
 		cfg.BatchBytes = DefaultBatchBytes
 	}
 	id := store.Identity()
-	return &Replica{cfg: cfg, store: store, identity: id, learned: id.JournalSequence}
+	return &Replica{cfg: cfg, store: store, identity: id, journalSequence: id.JournalSequence}
 }
 
-// Identity is what the volume has stored about itself.
+// Identity returns the volume's stored identity.
 func (r *Replica) Identity() Identity { return r.identity }
 
-// Learned is the highest sequence of the router's journal that this server has heard of.
-func (r *Replica) Learned() uint64 { return r.learned }
+// JournalSequence returns the highest sequence of the router's journal that this server has seen.
+func (r *Replica) Learned() uint64 { return r.journalSequence }
 
-// Check returns nil if the volume belongs to this server's number. Otherwise it returns a *Refused,
-// which says what to do.
+// CheckNumber returns a *RefusedError if the volume belongs to a server with a different number.
 func (r *Replica) Check() error {
 	if r.identity.Cluster.IsZero() || r.identity.Number == r.cfg.Number {
 		return nil
@@ -70,13 +67,13 @@ func (r *Replica) Check() error {
 		"the volume is that of server %d, --number is %d", r.identity.Number, r.cfg.Number)}
 }
 
-// Remember writes to disk what was heard about the router's journal. An error is a *StoreError.
+// PersistJournalSequence stores the highest journal sequence seen. Any error is a *StoreError.
 func (r *Replica) Remember() error {
-	if r.learned == r.identity.JournalSequence {
+	if r.journalSequence == r.identity.JournalSequence {
 		return nil
 	}
 	id := r.identity
-	id.JournalSequence = r.learned
+	id.JournalSequence = r.journalSequence
 	return r.setIdentity(id)
 }
 
@@ -85,11 +82,11 @@ func (r *Replica) setIdentity(id Identity) error {
 		return nil
 	}
 	if id.Epoch < r.identity.Epoch {
-		broke(7, "the epoch would go back from %d to %d", r.identity.Epoch, id.Epoch)
+		panicInvariant(7, "the epoch would go back from %d to %d", r.identity.Epoch, id.Epoch)
 	}
 	if err := r.store.SetIdentity(id); err != nil {
 		return &StoreError{Err: err}
 	}
-	r.identity, r.heard = id, 0
+	r.identity, r.unpersisted = id, 0
 	return nil
 }

@@ -7,27 +7,27 @@ import (
 )
 
 const (
-	keepBytes  = 1 << 20 // larger buffers are not kept for reuse
-	keepGroups = 64
+	maxRetainedBytes = 1 << 20 // larger buffers are not kept for reuse
+	maxFreeGroups    = 64
 )
 
-// Queue holds the answers of a session until they may be sent. It also numbers the frames of the
-// session in the order in which they are sent.
+// Queue holds a session's responses until their LSN is durable, so that one group commit releases many. It
+// also assigns the session's frame sequence numbers in send order.
 //
 // Invariants:
-//  1. Each group has a higher LSN than the one before it, and none is empty.
-//  2. Release lets an answer go only if the LSN that it waits for is on disk.
+//  1. Groups are in strictly increasing LSN order, and none is empty.
+//  2. Release returns a response only if its LSN is durable.
 type Queue struct {
-	seq    uint32 // sequence number of the latest frame
-	groups []*group
-	free   []*group
-	large  []LargeAnswer // answers that may be sent: see TakeLarge
-	count  int
-	bytes  int
-	larges int // length of the large values
+	seq        uint32 // sequence number of the latest frame
+	groups     []*group
+	free       []*group
+	large      []LargeAnswer // released, waiting for TakeLarge
+	count      int
+	bytes      int
+	largeBytes int // total length of the large values
 }
 
-// group has the answers that wait for the same LSN, in the order in which they were added.
+// group holds the responses that wait for the same LSN, in insertion order.
 type group struct {
 	lsn  LSN
 	buf  []byte
@@ -36,17 +36,17 @@ type group struct {
 	large []LargeAnswer
 }
 
-// Len is the number of answers in the queue.
+// Len returns the number of queued responses.
 func (q *Queue) Len() int { return q.count }
 
-// Bytes is the length of the answers without large values. The router limits those itself: it asks
-// for no more than it has room for.
+// Bytes returns the length of the queued responses, excluding large values. The router limits those itself,
+// by requesting no more than it has memory for.
 func (q *Queue) Bytes() int { return q.bytes }
 
-// Large is the length of the large values.
-func (q *Queue) Large() int { return q.larges }
+// LargeBytes returns the length of the queued large values.
+func (q *Queue) Large() int { return q.largeBytes }
 
-// Waits is the highest LSN that an answer waits for; 0 if none waits.
+// PendingLSN returns the highest LSN that a response waits for, or 0 if none waits.
 func (q *Queue) Waits() LSN {
 	if len(q.groups) == 0 {
 		return 0
@@ -54,27 +54,27 @@ func (q *Queue) Waits() LSN {
 	return q.groups[len(q.groups)-1].lsn
 }
 
-// Add moves the answers into the queue and empties a.
+// Add moves the responses into the queue and empties a.
 func (q *Queue) Add(a *Answers) {
 	from := 0
 	for _, item := range a.items {
-		g := q.group(item.lsn)
+		g := q.groupFor(item.lsn)
 		g.buf = append(g.buf, a.buf[from:item.end]...)
 		g.ends = append(g.ends, len(g.buf))
 		from = item.end
 	}
 	for _, l := range a.large {
-		g := q.group(l.lsn)
+		g := q.groupFor(l.lsn)
 		g.large = append(g.large, l.LargeAnswer)
-		q.larges += len(l.Value)
+		q.largeBytes += len(l.Value)
 	}
 	q.count += len(a.items) + len(a.large)
 	q.bytes += len(a.buf)
 	a.Reset()
 }
 
-// Release appends the answers that wait for nothing above durable to dst. TakeLarge returns those
-// with large values.
+// Release appends to dst the responses whose LSN is at most durable. Those with large values are returned
+// by TakeLarge instead.
 func (q *Queue) Release(durable LSN, dst []byte) []byte {
 	n := 0
 	for _, g := range q.groups {
@@ -84,7 +84,7 @@ func (q *Queue) Release(durable LSN, dst []byte) []byte {
 		dst = q.seal(g, dst)
 		for _, l := range g.large {
 			q.large = append(q.large, l)
-			q.larges -= len(l.Value)
+			q.largeBytes -= len(l.Value)
 		}
 		q.count -= len(g.ends) + len(g.large)
 		q.bytes -= len(g.buf)
@@ -95,15 +95,15 @@ func (q *Queue) Release(durable LSN, dst []byte) []byte {
 	return dst
 }
 
-// TakeLarge returns the large answers that Release has let go, in that order.
+// TakeLarge returns the released large responses, in order.
 func (q *Queue) TakeLarge() []LargeAnswer {
 	l := q.large
 	q.large = nil
 	return l
 }
 
-// next is the sequence number for a frame that is sent now.
-func (q *Queue) next() uint32 {
+// nextSeq allocates the sequence number for a frame that is sent now.
+func (q *Queue) nextSeq() uint32 {
 	q.seq++
 	return q.seq
 }
@@ -113,14 +113,14 @@ func (q *Queue) seal(g *group, dst []byte) []byte {
 	dst = append(dst, g.buf...)
 	from := start
 	for _, end := range g.ends {
-		wire.Seal(dst[from:start+end], q.next())
+		wire.Seal(dst[from:start+end], q.nextSeq())
 		from = start + end
 	}
 	return dst
 }
 
-// group returns the group of an LSN, and makes it if necessary. It is nearly always the last one.
-func (q *Queue) group(lsn LSN) *group {
+// groupFor returns the group for an LSN, creating it if necessary. It is nearly always the last one.
+func (q *Queue) groupFor(lsn LSN) *group {
 	i := len(q.groups)
 	for i > 0 && q.groups[i-1].lsn > lsn {
 		i--
@@ -128,13 +128,13 @@ func (q *Queue) group(lsn LSN) *group {
 	if i > 0 && q.groups[i-1].lsn == lsn {
 		return q.groups[i-1]
 	}
-	g := q.spare()
+	g := q.allocGroup()
 	g.lsn = lsn
 	q.groups = slices.Insert(q.groups, i, g)
 	return g
 }
 
-func (q *Queue) spare() *group {
+func (q *Queue) allocGroup() *group {
 	n := len(q.free)
 	if n == 0 {
 		return &group{}
@@ -145,7 +145,7 @@ func (q *Queue) spare() *group {
 }
 
 func (q *Queue) recycle(g *group) {
-	if cap(g.buf) > keepBytes || len(q.free) == keepGroups {
+	if cap(g.buf) > maxRetainedBytes || len(q.free) == maxFreeGroups {
 		return
 	}
 	g.buf, g.ends, g.large = g.buf[:0], g.ends[:0], nil

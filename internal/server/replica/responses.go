@@ -2,37 +2,37 @@ package replica
 
 import "github.com/distributedstorage/ds/internal/kv/wire"
 
-// Answers is a batch of encoded answers. Each may be sent only once a certain LSN is on disk. The
+// Responses is a batch of encoded responses, each of which may be sent only once its LSN is durable. The
 // caller of Handle owns the batch and reuses it.
 type Answers struct {
-	buf   []byte // encoded frames, still without sequence numbers
-	items []answer
-	large []largeAnswer
-	bytes int // length of the values in large
+	buf   []byte // encoded frames, without sequence numbers yet
+	items []response
+	large []queuedLargeResponse
+	bytes int // total length of the values in large
 }
 
-// LargeAnswer is an answer that travels in chunks. Head is its encoded frame without the value.
+// LargeResponse is a response that is sent in chunks. Head is its encoded frame without the value.
 type LargeAnswer struct{ Head, Value []byte }
 
-type largeAnswer struct {
+type queuedLargeResponse struct {
 	LargeAnswer
 	lsn LSN
 }
 
-type answer struct {
-	lsn LSN // must be on disk before the answer is sent; 0: no need to wait
-	end int // where the answer ends in buf
+type response struct {
+	lsn LSN // must be durable before the response is sent; 0 = no wait
+	end int // end offset in buf
 }
 
-// Bytes is the length of all answers.
+// Bytes returns the total length of the responses.
 func (a *Answers) Bytes() int { return len(a.buf) + a.bytes }
 
-// Len is the number of answers.
+// Len returns the number of responses.
 func (a *Answers) Len() int { return len(a.items) + len(a.large) }
 
-// Reset empties a. It keeps the memory for reuse, unless that has grown large.
+// Reset empties the batch. It keeps the buffer for reuse, unless that has grown large.
 func (a *Answers) Reset() {
-	if cap(a.buf) > keepBytes {
+	if cap(a.buf) > maxRetainedBytes {
 		a.buf = nil
 	}
 	clear(a.large)
@@ -41,15 +41,16 @@ func (a *Answers) Reset() {
 
 func (a *Answers) add(lsn LSN, f *wire.Frame) {
 	a.buf = wire.AppendUnsealed(a.buf, f)
-	a.close(lsn)
+	a.finishResponse(lsn)
 }
 
-// addLarge adds an answer with a large value, which is not copied. Nobody may change the value any
-// more.
+// addLarge adds a response with a large value. The value is not copied and must not be modified afterwards.
 func (a *Answers) addLarge(lsn LSN, f *wire.Frame, value []byte) {
-	a.large = append(a.large, largeAnswer{LargeAnswer{wire.AppendUnsealed(nil, f), value}, lsn})
+	a.large = append(a.large, queuedLargeResponse{LargeAnswer{wire.AppendUnsealed(nil, f), value}, lsn})
 	a.bytes += len(value)
 }
 
-// close ends the answer that was just appended to buf.
-func (a *Answers) close(lsn LSN) { a.items = append(a.items, answer{lsn: lsn, end: len(a.buf)}) }
+// finishResponse completes the response that was just appended to buf.
+func (a *Answers) finishResponse(lsn LSN) {
+	a.items = append(a.items, response{lsn: lsn, end: len(a.buf)})
+}

@@ -7,65 +7,65 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Session is the state of one connection to a router. Begin makes a new one. Before that, the
-// previous connection must be closed and its reader must have ended.
+// Session is the state of one connection to a router. Before NewSession creates one, the previous
+// connection must be closed and its reader must have exited.
 //
-// The goroutine that reads the connection calls all methods. Only Queue is also used by the
-// goroutine that syncs the store. The two share a lock, which internal/server owns.
+// Calls to its methods must be serialized. Queue is also used by the goroutine that syncs the store, under
+// a lock in internal/server.
 type Session struct {
-	// Queue has the answers that can't be sent yet.
+	// Queue holds the responses that cannot be sent yet.
 	Queue Queue
 
-	r        *Replica
-	epoch    uint64
-	admitted bool
-	protocol uint16
-	synced   bool // as the last heartbeat said
-	durable  LSN  // is on disk
-	frame    wire.Frame
-	reply    wire.Frame
-	writes   []Write
-	asked    []asked // for each of writes
-	outcomes []Outcome
-	page     []byte // of heads
-	records  []byte // a page with their values
-	touched  []Touched
-	fetch    Fetch // of the request that is being handled
-	late     []*Late
+	r            *Replica
+	epoch        uint64
+	admitted     bool
+	protocol     uint16
+	inSync       bool // in sync, according to the last heartbeat
+	durable      LSN  // highest LSN known to be durable
+	frame        wire.Frame
+	reply        wire.Frame
+	writes       []Write
+	requests     []writeRequest // parallel to writes
+	outcomes     []Outcome
+	page         []byte // scratch page of entries without values
+	records      []byte // scratch page of entries with values
+	prefetchKeys []Touched
+	fetch        Fetch // disk reads of the current request
+	deferred     []*Late
 }
 
-// asked has what the answer to a write repeats from the request.
-type asked struct {
-	ticket  uint64
-	relaxed bool
+// writeRequest holds the fields that a write's response echoes from its request.
+type writeRequest struct {
+	id     uint64
+	noSync bool
 }
 
-// add adds an answer. It is sent when lsn is on disk, or at once if the request is relaxed.
-func (s *Session) add(out *Answers, lsn LSN) { out.add(s.wait(lsn), &s.reply) }
+// addResponse adds s.reply to out. It is sent once lsn is durable, or immediately for a NoSync request.
+func (s *Session) addResponse(out *Answers, lsn LSN) { out.add(s.requiredLSN(lsn), &s.reply) }
 
-// wait is the LSN that the answer must wait for; 0: it need not.
-func (s *Session) wait(lsn LSN) LSN {
+// requiredLSN returns the LSN that s.reply must wait for, or 0 if it need not wait.
+func (s *Session) requiredLSN(lsn LSN) LSN {
 	if s.reply.NoSync || lsn <= s.durable {
 		return 0
 	}
 	return lsn
 }
 
-// Begin starts a new session. The previous one must not be used any more.
+// NewSession starts a session and invalidates the previous one.
 func (r *Replica) Begin() *Session {
 	r.session = &Session{r: r}
 	return r.session
 }
 
-// Hello appends the first frame of the session.
+// AppendHello appends the first frame of the session to dst.
 func (s *Session) Hello(dst []byte) []byte {
 	s.assertCurrent()
 	id := &s.r.identity
 	_, highest := s.r.store.Totals()
-	f := wire.Frame{Type: wire.Hello, Seq: s.Queue.next(), Session: &wire.Session{
+	f := wire.Frame{Type: wire.Hello, Seq: s.Queue.nextSeq(), Session: &wire.Session{
 		Protocol: wire.OldestProtocol, Later: wire.ProtocolVersion - wire.OldestProtocol,
 		Lanes: 1, Number: s.r.cfg.Number, Geometry: id.Geometry,
-		Cluster: id.Cluster, Store: id.Store, Journal: id.Journal, JournalSequence: s.r.learned,
+		Cluster: id.Cluster, Store: id.Store, Journal: id.Journal, JournalSequence: s.r.journalSequence,
 		Epoch: id.Epoch, ApplySequence: uint64(s.r.store.LSN()), Highest: highest,
 	}}
 	for db := range kv.DB(id.Geometry.Databases) {
@@ -77,16 +77,16 @@ func (s *Session) Hello(dst []byte) []byte {
 	return wire.Append(dst, &f)
 }
 
-// Welcome handles the router's answer to the Hello, and returns what it says. It adds a Ready to
-// out, which is sent when the session is on disk. Errors are *Refused (by this server or the
-// router), *ProtocolError, ErrGoodbye or *StoreError.
+// HandleWelcome handles the router's response to the Hello, and returns the session parameters. It adds a
+// Ready to out, which is sent once the session is durable. Errors are *RefusedError (from either side),
+// *ProtocolError, ErrGoodbye or *StoreError.
 func (s *Session) Welcome(frame []byte, out *Answers) (wire.Session, error) {
 	s.assertCurrent()
 	f := &s.frame
 	if err := wire.Decode(frame, f); err != nil {
-		return wire.Session{}, broken("the answer to the hello: %v", err)
+		return wire.Session{}, protocolErrorf("the answer to the hello: %v", err)
 	}
-	if err := s.answered(f, out); err != nil {
+	if err := s.handleHelloResponse(f, out); err != nil {
 		return wire.Session{}, err
 	}
 	welcome := *f.Session
@@ -94,10 +94,10 @@ func (s *Session) Welcome(frame []byte, out *Answers) (wire.Session, error) {
 	return welcome, nil
 }
 
-func (s *Session) answered(f *wire.Frame, out *Answers) error {
+func (s *Session) handleHelloResponse(f *wire.Frame, out *Answers) error {
 	switch f.Type {
 	case wire.Welcome:
-		if err := s.r.judge(f.Session); err != nil {
+		if err := s.r.checkRouter(f.Session); err != nil {
 			return err
 		}
 		return s.admit(f.Session, out)
@@ -106,29 +106,29 @@ func (s *Session) answered(f *wire.Frame, out *Answers) error {
 	case wire.Goodbye:
 		return ErrGoodbye
 	}
-	return broken("a frame of type %d answers the hello", f.Type)
+	return protocolErrorf("a frame of type %d answers the hello", f.Type)
 }
 
-// InSync reports whether the server is owed nothing and keeps up, as of the last heartbeat. A router
-// of release 0.1.0 does not tell: with it, whoever has a session counts.
-func (s *Session) InSync() bool { return s.synced || s.protocol < wire.SyncProtocol }
+// InSync reports whether, as of the last heartbeat, the server has no pending hints and is not slow. A
+// router of release 0.1.0 does not report this, so any session with it counts as in sync.
+func (s *Session) InSync() bool { return s.inSync || s.protocol < wire.SyncProtocol }
 
-// AppendRefuse appends a frame that tells the router why this server refuses it.
+// AppendRefuse appends a frame that carries this server's reason for refusing the router.
 func (s *Session) AppendRefuse(dst []byte, r *Refused) []byte {
-	f := wire.Frame{Type: wire.Refuse, Code: r.Code, Seq: s.Queue.next(), Value: []byte(r.Error())}
+	f := wire.Frame{Type: wire.Refuse, Code: r.Code, Seq: s.Queue.nextSeq(), Value: []byte(r.Error())}
 	return wire.Append(dst, &f)
 }
 
-// AppendGoodbye appends a frame that asks the router to end the session. The router does so once it
-// has all the answers that it waits for.
+// AppendGoodbye appends a frame that asks the router to end the session. The router does so once it has all
+// outstanding responses.
 func (s *Session) AppendGoodbye(dst []byte) []byte {
-	f := wire.Frame{Type: wire.Goodbye, Seq: s.Queue.next()}
+	f := wire.Frame{Type: wire.Goodbye, Seq: s.Queue.nextSeq()}
 	return wire.Append(dst, &f)
 }
 
-// judge decides whether this server may work with the router. It compares what the router says with
-// what the volume has stored.
-func (r *Replica) judge(w *wire.Session) error {
+// checkRouter compares the router's Welcome with the volume's identity, and returns an error if the two are
+// incompatible. The epoch check fences off replaced routers.
+func (r *Replica) checkRouter(w *wire.Session) error {
 	id := &r.identity
 	refuse := func(code wire.Refusal, format string, args ...any) error {
 		return &Refused{Code: code, Reason: fmt.Sprintf(format, args...)}
@@ -140,7 +140,7 @@ func (r *Replica) judge(w *wire.Session) error {
 		return refuse(wire.WrongProtocol, "it asks for durability %d, which this server does not know", w.Durability)
 	}
 	if w.Cluster.IsZero() {
-		return broken("a welcome without a cluster id")
+		return protocolErrorf("a welcome without a cluster id")
 	}
 	if faults := w.Geometry.Validate(); len(faults) > 0 {
 		return refuse(wire.WrongGeometry, "its geometry is invalid: %v", faults[0])
@@ -165,11 +165,11 @@ func (r *Replica) judge(w *wire.Session) error {
 	return nil
 }
 
-// admit stores the session on the volume: the identity, the apply sequence and the flush table.
+// admit writes the session to the volume: the identity, the LSN and the flush table.
 func (s *Session) admit(w *wire.Session, out *Answers) error {
 	r := s.r
 	if s.admitted {
-		return broken("a second welcome")
+		return protocolErrorf("a second welcome")
 	}
 	id := r.identity
 	id.Cluster, id.Geometry, id.Number, id.Epoch = w.Cluster, w.Geometry, r.cfg.Number, w.Epoch
@@ -177,7 +177,7 @@ func (s *Session) admit(w *wire.Session, out *Answers) error {
 	if err := r.setIdentity(id); err != nil {
 		return err
 	}
-	r.learned = w.JournalSequence
+	r.journalSequence = w.JournalSequence
 	lsn, err := r.store.Advance(LSN(w.ApplySequence))
 	if err != nil {
 		return &StoreError{Err: err}
@@ -185,7 +185,7 @@ func (s *Session) admit(w *wire.Session, out *Answers) error {
 	for rest := w.Flushes; len(rest) > 0; {
 		db, v, tail, ok := wire.NextFlush(rest)
 		if !ok || uint16(db) >= w.Geometry.Databases {
-			return broken("the flush table of the welcome is malformed")
+			return protocolErrorf("the flush table of the welcome is malformed")
 		}
 		if lsn, err = s.flush(db, v); err != nil {
 			return err

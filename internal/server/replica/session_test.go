@@ -50,7 +50,7 @@ func TestReadyLeavesOnceTheSessionIsDurable(t *testing.T) {
 	}
 }
 
-// A router that does not know zones gets the Ready that it knows.
+// The Ready frame omits the zone for a router whose protocol predates zones.
 func TestZoneIsToldSinceProtocol7(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	w := welcome()
@@ -101,7 +101,7 @@ func TestRefusals(t *testing.T) {
 func TestNumberOutsideTheClusterIsRefused(t *testing.T) {
 	r := replica.New(replica.Config{Number: 3}, memstore.New())
 	ses := welcome()
-	ses.Protocol = wire.SyncProtocol // whose routers know of no other servers
+	ses.Protocol = wire.SyncProtocol // in this protocol, the geometry lists all servers
 	w := wire.Append(nil, &wire.Frame{Type: wire.Welcome, Seq: 1, Session: ses})
 	var refused *replica.Refused
 	if _, err := r.Begin().Welcome(w, &replica.Answers{}); !errors.As(err, &refused) || refused.Code != wire.WrongNumber {

@@ -5,20 +5,21 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// verify checks the next values of a partition on the disk, and responds with the records whose value is
-// corrupt or unreadable. One request covers headsBytes of entries, which is about a hundred values.
+// handleVerify checks the next values of a partition on disk for the scrub, and responds with the records
+// whose value is corrupt or unreadable. One request covers scanBytes of entries, which is about a hundred
+// values.
 //
 // f.Sequence is the store's LSN when the request arrived. Values written since then are skipped: Apply has
-// just checked them, and a key that clients keep overwriting would otherwise delay the response for ever.
+// just checked them, and a key that clients keep overwriting would otherwise delay the response forever.
 //
 // The response waits until the records are synced. Otherwise a power loss could bring back the corrupt
-// predecessor of a repaired value after the router has dropped another copy.
-func (s *Session) verify(f *wire.Frame, out *Answers) error {
-	if err := partition(f.Partition); err != nil {
+// predecessor of a repaired value after the router has dropped another replica.
+func (s *Session) handleVerify(f *wire.Frame, out *Answers) error {
+	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
 	reply := wire.Frame{Type: wire.VerifyReply, RequestID: f.RequestID}
-	s.page, reply.More, _ = s.r.store.Scan(f.Partition, kv.Cursor{DB: f.DB, Hash: f.Hash, Key: f.Key}, s.page[:0], headsBytes)
+	s.page, reply.More, _ = s.r.store.Scan(f.Partition, kv.Cursor{DB: f.DB, Hash: f.Hash, Key: f.Key}, s.page[:0], scanBytes)
 	var next kv.Cursor
 	var newest LSN
 	var e wire.Entry
@@ -39,11 +40,11 @@ func (s *Session) verify(f *wire.Frame, out *Answers) error {
 		}
 	}
 	if s.fetch.missing > 0 {
-		s.later(f)
+		s.deferRequest(f)
 		return nil
 	}
 	reply.DB, reply.Hash, reply.Key = next.DB, next.Hash, next.Key
 	s.reply = reply
-	s.add(out, newest)
+	s.addResponse(out, newest)
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
-func (d distant) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
+func (d coldStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	_, _, _, status := d.ReadNow(db, key, nil, from)
 	return status
 }
@@ -19,7 +19,7 @@ func verifyPartitionOf(key []byte) wire.Frame {
 	return wire.Frame{Type: wire.Verify, Partition: p, Hash: p.First(), Limit: 1 << 20}
 }
 
-// A repaired value counts as intact only when it is synced, even if the repair itself was relaxed.
+// A repaired value counts as intact only once it is synced, even if the repair was a NoSync write.
 func TestVerifyWaitsForTheRepairsSync(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "a")).handle()
@@ -33,10 +33,10 @@ func TestVerifyWaitsForTheRepairsSync(t *testing.T) {
 	expect(t, "after the sync", p.sync(), "4 verify more=false values=1")
 }
 
-// A key that is overwritten during each read of the disk must not hold the verification up.
+// A key that is overwritten during every disk read must not stall verification.
 func TestVerifySkipsValuesWrittenMeanwhile(t *testing.T) {
-	p := admittedBy(t, distant{memstore.New()})
+	p := admittedBy(t, coldStore{memstore.New()})
 	p.send(set(keyA, 5, "a")).send(verifyPartitionOf(keyA)).send(set(keyA, 6, "b")).handle()
 	p.sync()
-	expect(t, "the response", p.again(p.session.Late()), "2 verify more=false values=0")
+	expect(t, "the response", p.resumeAll(p.session.Late()), "2 verify more=false values=0")
 }

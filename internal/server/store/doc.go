@@ -1,2 +1,3 @@
-// Package store owns the errors that every implementation of a volume answers with.
+// Package store defines the errors shared by all implementations of replica.Store. Its subpackages
+// implement the storage engine.
 package store

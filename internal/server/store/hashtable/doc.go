@@ -1,6 +1,6 @@
-// Package hashtable owns the tables that find records by their keys' hashes.
+// Package hashtable implements the ordered, open-addressing hash table behind keydir and valuecache.
 //
-// Cells are in the order of the tags, with gaps between them. A tag chooses a cell by its leading
-// bits. If that one is taken, the record has one of those behind it, without a gap before it. So a
-// search reads a few cells that lie together.
+// Slots are sorted by tag, which is a part of the key's hash, with gaps between them. The leading bits of a
+// tag select its home slot. On a collision the entry goes into a later slot, with no gap between it and its
+// home (linear probing). A lookup therefore reads a few adjacent slots.
 package hashtable

@@ -3,40 +3,41 @@ package hashtable
 import "github.com/distributedstorage/ds/internal/kv"
 
 const (
-	// TagShift leaves the 32 bits of a hash below those that choose the partition.
+	// TagShift selects the 32 hash bits below the partition bits.
 	TagShift = 64 - 10 - 32
 
-	// Tail is how many cells are free behind those that tags choose.
+	// Tail is the number of overflow slots after the last home slot.
 	Tail = 8
-	// A table gets more cells when so many of those that tags choose are taken.
-	fullPart, fullOf = 5, 6
+	// The table grows at a load factor of maxLoadNum/maxLoadDen.
+	maxLoadNum, maxLoadDen = 5, 6
 )
 
-// Cell has the tag of a record, above where the record is, plus one; 0 is none.
+// Slot holds an entry's tag in its upper 32 bits, and its position plus one in the lower 32. Zero means
+// empty.
 type Cell uint64
 
-// TagOf is the tag of a hash: what tells it from most others of its partition.
+// TagOf returns the tag of a hash, which distinguishes it from most other hashes in its partition.
 func TagOf(hash kv.Hash) uint32 { return uint32(hash >> TagShift) }
 
-// Of is the cell of a record.
+// MakeSlot returns the slot for an entry with the given tag and position.
 func Of(tag uint32, at int) Cell { return Cell(tag)<<32 | Cell(at+1) }
 
-// Tag is that of the record.
+// Tag returns the entry's tag.
 func (c Cell) Tag() uint32 { return uint32(c >> 32) }
 
-// At is where the record is.
+// At returns the entry's position.
 func (c Cell) At() int { return int(uint32(c)) - 1 }
 
-// Table is the cells. The zero value has none: it has to be spread first.
+// Table is a hash table. Call Resize before using the zero value.
 type Table struct {
 	Cells []Cell
-	span  uint32 // cells that tags choose; behind them are some more, of which the last is free
+	span  uint32 // number of home slots; overflow slots follow, and the last one is always empty
 }
 
-// Home is the cell that a tag chooses.
+// Home returns the index of a tag's home slot.
 func (t *Table) Home(tag uint32) int { return int(uint64(tag) * uint64(t.span) >> 32) }
 
-// Find gives the first cell with a tag, or where it would have to be.
+// Find returns the index of the first slot with the tag, or the index at which to insert it.
 func (t *Table) Find(tag uint32) (i int, found bool) {
 	i = t.Home(tag)
 	for t.Cells[i] != 0 && t.Cells[i].Tag() < tag {
@@ -46,10 +47,10 @@ func (t *Table) Find(tag uint32) (i int, found bool) {
 	return i, c != 0 && c.Tag() == tag
 }
 
-// Full tells that so many records need more cells.
-func (t *Table) Full(count int) bool { return count*fullOf >= int(t.span)*fullPart }
+// Full reports whether a table with count entries must grow.
+func (t *Table) Full(count int) bool { return count*maxLoadDen >= int(t.span)*maxLoadNum }
 
-// Spread makes the cells anew for so many records, a third of them free.
+// Resize rebuilds the table for count entries, leaving a third of the slots empty.
 func (t *Table) Spread(count int) {
 	old := t.Cells
 	t.span = uint32(max(count+count/2, Tail))
@@ -60,13 +61,13 @@ func (t *Table) Spread(count int) {
 			continue
 		}
 		next = max(next, t.Home(c.Tag()))
-		t.keepLast(next)
+		t.keepLastEmpty(next)
 		t.Cells[next] = c
 		next++
 	}
 }
 
-// Insert puts a cell in a place, and moves those there up to the next gap.
+// Insert stores c at index i, shifting the slots up to the next gap.
 func (t *Table) Insert(i int, c Cell) {
 	end := i
 	for t.Cells[end] != 0 {
@@ -74,17 +75,17 @@ func (t *Table) Insert(i int, c Cell) {
 	}
 	copy(t.Cells[i+1:end+1], t.Cells[i:end])
 	t.Cells[i] = c
-	t.keepLast(end)
+	t.keepLastEmpty(end)
 }
 
-// keepLast keeps the last cell free when one is taken.
-func (t *Table) keepLast(taken int) {
+// keepLastEmpty appends overflow slots if taken is the last index.
+func (t *Table) keepLastEmpty(taken int) {
 	if taken == len(t.Cells)-1 {
 		t.Cells = append(t.Cells, make([]Cell, Tail)...)
 	}
 }
 
-// Remove frees a cell, and moves those behind it that it had kept from theirs.
+// Remove empties slot i, and shifts back the following entries that were displaced from their home slots.
 func (t *Table) Remove(i int) {
 	end := i + 1
 	for t.Cells[end] != 0 && t.Home(t.Cells[end].Tag()) < end {

@@ -9,40 +9,40 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
 )
 
-// Directory maps keys to heads, and keeps the digests and totals of what it holds. The zero value
-// is empty. It is not safe for use by several goroutines.
+// Directory maps keys to heads, and maintains their digests and totals. The zero value is empty. It is not
+// safe for concurrent use.
 //
 // Invariants:
 //  1. The tables of a partition are sorted by database, and none is empty.
-//  2. The cells of a table are sorted by hash, then key. Between a record's cell and the one that its
-//     tag chooses is no free one.
-//  3. digests[p] is the digest of the heads held in p, live the number of live ones in all, sum the
-//     sum of all digests.
+//  2. The slots of a table are sorted by hash, then key. There is no empty slot between a record's
+//     slot and its home slot.
+//  3. digests[p] is the digest of the heads in p, live is the total number of live records, and
+//     sum is the sum of all digests.
 type Directory struct {
-	Clock uint32 // seconds, for Use
+	Clock uint32 // current time in seconds, for access statistics
 
-	parts   [kv.Partitions][]table
-	digests [kv.Partitions]digest.Digest
-	sum     uint64
-	live    uint64
-	size    int64
-	highest kv.Version
-	lsn     replica.LSN // the highest
-	touched uint64      // makes sure that Touch reads
-	draw    uint64      // the latest random number: see use.go
+	parts        [kv.Partitions][]table
+	digests      [kv.Partitions]digest.Digest
+	sum          uint64
+	live         uint64
+	size         int64
+	highest      kv.Version
+	lsn          replica.LSN // highest LSN passed to Put
+	prefetchSink uint64      // keeps the compiler from eliminating the loads in Prefetch
+	rng          uint64      // PRNG state: see recordAccess
 }
 
-// Entry is what the directory knows of a record.
+// Entry is the directory's metadata for one record.
 type Entry struct {
 	Head kv.Head
-	// LSN is of the batch that wrote it. Its lower 32 bits are kept: of what was written four
-	// billion batches ago it is too high, but not above the latest.
+	// LSN identifies the batch that wrote the record. Only the low 32 bits are stored, so for a record
+	// older than four billion batches it is too high, but never above the latest LSN.
 	LSN    replica.LSN
 	At     Place
-	Rotten bool // its value was found damaged
+	Rotten bool // the value was found corrupt
 }
 
-// Place is where a value lies, as the store tells it: in which of its files, and where in that one.
+// Location is the position of a value in the store: a segment index and an offset in that segment.
 type Place struct {
 	Segment uint16
 	Offset  uint32
@@ -58,7 +58,7 @@ func (d *Directory) table(p kv.Partition, db kv.DB) *table {
 	return nil
 }
 
-// lookup gives the record of a key; nil if it has none.
+// lookup returns the record of a key, or nil.
 func (d *Directory) lookup(db kv.DB, hash kv.Hash, key []byte) record {
 	if t := d.table(hash.Partition(), db); t != nil {
 		if i, found := t.find(hash, key); found {
@@ -68,7 +68,7 @@ func (d *Directory) lookup(db kv.DB, hash kv.Hash, key []byte) record {
 	return nil
 }
 
-// Get is the entry of a key; false if it has none.
+// Get returns the entry of a key, and whether it exists.
 func (d *Directory) Get(db kv.DB, hash kv.Hash, key []byte) (Entry, bool) {
 	return d.entry(d.lookup(db, hash, key))
 }
@@ -78,36 +78,37 @@ func (d *Directory) entry(r record) (Entry, bool) {
 		return Entry{}, false
 	}
 	lsn := d.lsn - replica.LSN(uint32(d.lsn)-r.lsn())
-	return Entry{Head: r.head(), LSN: lsn, At: r.place(), Rotten: r.rotten()}, true
+	return Entry{Head: r.head(), LSN: lsn, At: r.location(), Rotten: r.corrupt()}, true
 }
 
-// Touch reads the memory in which the entries of some keys are. That is most of what Get costs, and
-// takes little longer for many keys than for one: no read has to wait for the one before.
+// Prefetch loads the keys' entries into the CPU cache. Cache misses dominate the cost of Get, and here they
+// overlap because the loads are independent.
 func (d *Directory) Touch(keys []replica.Touched) {
 	for _, k := range keys {
 		if t := d.table(k.Hash.Partition(), k.DB); t != nil {
-			d.touched += t.touch(hashtable.TagOf(k.Hash))
+			d.prefetchSink += t.prefetch(hashtable.TagOf(k.Hash))
 		}
 	}
 	for _, k := range keys {
 		if t := d.table(k.Hash.Partition(), k.DB); t != nil {
-			d.touched += t.near(hashtable.TagOf(k.Hash)).touch()
+			d.prefetchSink += t.firstWithTag(hashtable.TagOf(k.Hash)).prefetch()
 		}
 	}
 }
 
-// Near is where the value of a key lies, or that of another one with much the same hash.
+// ApproxLocation returns the location of a key's value, or that of another key with the same tag. It is
+// meant for prefetching.
 func (d *Directory) Near(db kv.DB, hash kv.Hash) (at Place) {
 	if t := d.table(hash.Partition(), db); t != nil {
-		if r := t.near(hashtable.TagOf(hash)); r != nil {
-			at = r.place()
+		if r := t.firstWithTag(hashtable.TagOf(hash)); r != nil {
+			at = r.location()
 		}
 	}
 	return at
 }
 
-// Reserve makes room for the cells of so many more records of a database in a partition. Records that come
-// in the order of their hashes need it: in a smaller table all of them choose the first cells.
+// Reserve sizes a table for the given number of additional records. Call it before inserting records in
+// hash order, which would otherwise all collide in the first slots of a small table.
 func (d *Directory) Reserve(db kv.DB, p kv.Partition, records int) {
 	t := d.table(p, db)
 	if t == nil {
@@ -116,8 +117,7 @@ func (d *Directory) Reserve(db kv.DB, p kv.Partition, records int) {
 	t.Spread(t.count + records)
 }
 
-// Put sets the head of a key, which is copied, and where its value lies. The record is no longer
-// rotten.
+// Put sets a key's head and value location, and clears its corrupt flag. It copies the key.
 func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn replica.LSN, at Place) {
 	p := hash.Partition()
 	t := d.table(p, db)
@@ -125,19 +125,19 @@ func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn re
 		t = d.addTable(p, db)
 	}
 	i, found := t.find(hash, key)
-	used := kv.Used{Often: newOften - 1}
+	used := kv.Used{Often: initialFrequency - 1}
 	if found {
-		used = d.usedOf(t.record(t.Cells[i]))
-		d.countOut(t, hash, key, t.record(t.Cells[i]).head())
-		if head.Expiry != 0 && !t.record(t.Cells[i]).expires() {
-			t.expand(i)
+		used = d.accessStats(t.record(t.Cells[i]))
+		d.subtractRecord(t, hash, key, t.record(t.Cells[i]).head())
+		if head.Expiry != 0 && !t.record(t.Cells[i]).hasExpiryField() {
+			t.addExpiryField(i)
 		}
 	} else {
 		i = t.insert(i, hash, key, head.Expiry != 0)
 		d.size += SizeOf(key)
 	}
 	t.record(t.Cells[i]).set(head, uint32(lsn), at)
-	d.noteUse(t.record(t.Cells[i]), used)
+	d.recordAccess(t.record(t.Cells[i]), used)
 	d.lsn = max(d.lsn, lsn)
 	before := d.digests[p].Sum
 	d.digests[p].Add(db, hash, head)
@@ -145,7 +145,7 @@ func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn re
 	if head.Kind == kv.Live {
 		d.live++
 	}
-	t.tally(key, head, 1)
+	t.updateCounts(key, head, 1)
 	if d.highest.Less(head.Version) {
 		d.highest = head.Version
 	}
@@ -157,19 +157,19 @@ func (d *Directory) addTable(p kv.Partition, db kv.DB) *table {
 	return &d.parts[p][at]
 }
 
-func (d *Directory) countOut(t *table, hash kv.Hash, key []byte, head kv.Head) {
+func (d *Directory) subtractRecord(t *table, hash kv.Hash, key []byte, head kv.Head) {
 	of := &d.digests[hash.Partition()]
 	before := of.Sum
 	of.Remove(t.db, hash, head)
 	d.sum += of.Sum - before
-	t.tally(key, head, -1)
+	t.updateCounts(key, head, -1)
 	if head.Kind == kv.Live {
 		d.live--
 	}
 }
 
-// Remove takes a key out, and reports whether it was there. Keys that an Iterator gave stay valid
-// until the next Put, also that of the removed entry.
+// Remove deletes a key and reports whether it existed. Keys returned by an Iterator, including the removed
+// one, stay valid until the next Put.
 func (d *Directory) Remove(db kv.DB, hash kv.Hash, key []byte) bool {
 	p := hash.Partition()
 	t := d.table(p, db)
@@ -180,29 +180,29 @@ func (d *Directory) Remove(db kv.DB, hash kv.Hash, key []byte) bool {
 	if !found {
 		return false
 	}
-	d.countOut(t, hash, key, t.record(t.Cells[i]).head())
+	d.subtractRecord(t, hash, key, t.record(t.Cells[i]).head())
 	d.size -= SizeOf(key)
-	if t.takeOut(i); t.count == 0 {
+	if t.removeAt(i); t.count == 0 {
 		d.parts[p] = slices.DeleteFunc(d.parts[p], func(o table) bool { return o.db == db })
 	}
 	return true
 }
 
-// Mark remembers whether a record is rotten; false if there is no such record.
-func (d *Directory) Mark(db kv.DB, hash kv.Hash, key []byte, rotten bool) bool {
+// SetCorrupt sets or clears a record's corrupt flag. It returns false if the record does not exist.
+func (d *Directory) Mark(db kv.DB, hash kv.Hash, key []byte, corrupt bool) bool {
 	r := d.lookup(db, hash, key)
 	if r != nil {
-		r.rot(rotten)
+		r.setCorrupt(corrupt)
 	}
 	return r != nil
 }
 
-// Move notes that the value of a key, which has a record, lies somewhere else now.
+// Move updates the value location of a key, which must exist.
 func (d *Directory) Move(db kv.DB, hash kv.Hash, key []byte, to Place) {
 	d.lookup(db, hash, key).move(to)
 }
 
-// Databases is those that have records in a partition.
+// Databases returns the databases that have records in a partition.
 func (d *Directory) Databases(p kv.Partition) (list []kv.DB) {
 	for i := range d.parts[p] {
 		list = append(list, d.parts[p][i].db)
@@ -210,7 +210,7 @@ func (d *Directory) Databases(p kv.Partition) (list []kv.DB) {
 	return list
 }
 
-// Count is the number of records of a database in a partition.
+// Count returns the number of records of a database in a partition.
 func (d *Directory) Count(p kv.Partition, db kv.DB) int {
 	if t := d.table(p, db); t != nil {
 		return t.count
@@ -218,31 +218,29 @@ func (d *Directory) Count(p kv.Partition, db kv.DB) int {
 	return 0
 }
 
-// Digest is the digest of a partition.
+// Digest returns the digest of a partition.
 func (d *Directory) Digest(p kv.Partition) digest.Digest { return d.digests[p] }
 
-// Sum is that of the digests of all partitions.
+// Sum returns the sum of all partition digests.
 func (d *Directory) Sum() uint64 { return d.sum }
 
-// Live is the number of live records.
+// Live returns the number of live records.
 func (d *Directory) Live() uint64 { return d.live }
 
-// Size is about the memory that the records take, in bytes. Places that are free again do not
-// count.
+// Size estimates the memory used by the records, in bytes. It excludes the space of removed records.
 func (d *Directory) Size() int64 { return d.size }
 
-// KeyOverhead is the memory that a key takes beside its own bytes: the rest of its record, a share
-// of the cells, and of the room that is kept for more.
+// KeyOverhead is the memory that a key needs in addition to its own bytes: the rest of its record, and its
+// share of the slots and of spare capacity.
 const KeyOverhead = 52
 
-// SizeOf is the part of Size that a key has.
+// SizeOf returns a key's contribution to Size.
 func SizeOf(key []byte) int64 { return KeyOverhead + int64(len(key)) }
 
-// Highest is the highest version that was ever held.
+// Highest returns the highest version ever stored.
 func (d *Directory) Highest() kv.Version { return d.highest }
 
-// Settle makes Highest that of the records which are held now. It is called when a volume was
-// opened.
+// RecomputeHighest resets Highest to the highest version among the current records. Call it after recovery.
 func (d *Directory) Settle() {
 	d.highest = kv.Version{}
 	for p := range kv.Partition(kv.Partitions) {

@@ -17,16 +17,16 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
 )
 
-// one is a key with its head in the twin: a map, sorted when asked.
-type one struct {
+// modelEntry is a key and its head in the reference model, which is a map sorted on demand.
+type modelEntry struct {
 	db   kv.DB
 	key  string
 	head kv.Head
 }
 
-func (o one) hash() kv.Hash { return kv.HashKey(o.db, []byte(o.key)) }
+func (o modelEntry) hash() kv.Hash { return kv.HashKey(o.db, []byte(o.key)) }
 
-func compareOnes(a, b one) int {
+func compareEntries(a, b modelEntry) int {
 	switch x, y := a.hash(), b.hash(); {
 	case a.db != b.db:
 		return int(a.db) - int(b.db)
@@ -38,7 +38,7 @@ func compareOnes(a, b one) int {
 	return bytes.Compare([]byte(a.key), []byte(b.key))
 }
 
-// keysIn are n keys of a database that fall into a partition, of 8 to 72 bytes.
+// keysIn returns n keys of 8 to 72 bytes that hash to the partition.
 func keysIn(p kv.Partition, db kv.DB, n int) []string {
 	var keys []string
 	var key [72]byte
@@ -51,31 +51,31 @@ func keysIn(p kv.Partition, db kv.DB, n int) []string {
 	return keys
 }
 
-// TestTwin compares the directory with a sorted map, while one partition grows to thousands of keys,
+// TestAgainstModel compares the directory with a sorted map while one partition grows to thousands of keys,
 // shrinks and grows again. Some keys are longer than a chunk.
 func TestTwin(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	const p = kv.Partition(77)
-	var keys []one
+	var keys []modelEntry
 	for db := range kv.DB(3) {
 		for i, key := range keysIn(p, db, 1000) {
-			keys = append(keys, one{db: db, key: key})
+			keys = append(keys, modelEntry{db: db, key: key})
 			if long := key + strings.Repeat("x", chunkSize+i); kv.HashKey(db, []byte(long)).Partition() == p {
-				keys = append(keys, one{db: db, key: long})
+				keys = append(keys, modelEntry{db: db, key: long})
 			}
 		}
 	}
 	var d Directory
-	twin := map[one]kv.Head{}
+	model := map[modelEntry]kv.Head{}
 	for round := range 6 {
 		for i := range 8000 {
 			o := keys[rng.IntN(len(keys))]
 			if rng.IntN(10) < 3+4*(round%2) {
-				_, had := twin[o]
+				_, had := model[o]
 				if removed := d.Remove(o.db, o.hash(), []byte(o.key)); removed != had {
 					t.Fatalf("Remove(%q) = %v, want %v", o.key, removed, had)
 				}
-				delete(twin, o)
+				delete(model, o)
 				continue
 			}
 			h := kv.Head{Version: kv.Version{Seq: rng.Uint64N(1000), Router: uint16(i)}, Kind: kv.Kind(1 + rng.IntN(2)),
@@ -86,22 +86,22 @@ func TestTwin(t *testing.T) {
 			if e, ok := d.Get(o.db, o.hash(), []byte(o.key)); !ok || e != (Entry{Head: h, LSN: replica.LSN(i), At: at}) {
 				t.Fatalf("Get(%q) = %+v, %v", o.key, e, ok)
 			}
-			twin[o] = h
+			model[o] = h
 		}
-		compareTwin(t, rng, &d, p, twin)
+		compareWithModel(t, rng, &d, p, model)
 	}
 }
 
-func compareTwin(t *testing.T, rng *rand.Rand, d *Directory, p kv.Partition, twin map[one]kv.Head) {
+func compareWithModel(t *testing.T, rng *rand.Rand, d *Directory, p kv.Partition, model map[modelEntry]kv.Head) {
 	t.Helper()
-	var want []one
+	var want []modelEntry
 	var sum digest.Digest
-	for o, h := range twin {
+	for o, h := range model {
 		sum.Add(o.db, o.hash(), h)
 		o.head = h
 		want = append(want, o)
 	}
-	slices.SortFunc(want, compareOnes)
+	slices.SortFunc(want, compareEntries)
 	if got := d.Digest(p); got != sum || d.Live() != uint64(sum.Live) {
 		t.Fatalf("digest %+v, %d live; want %+v", got, d.Live(), sum)
 	}
@@ -115,7 +115,7 @@ func compareTwin(t *testing.T, rng *rand.Rand, d *Directory, p kv.Partition, twi
 	}
 }
 
-func walk(t *testing.T, it Iterator, want []one) {
+func walk(t *testing.T, it Iterator, want []modelEntry) {
 	t.Helper()
 	for i, o := range want {
 		if !it.Next() || it.DB() != o.db || string(it.Key()) != o.key || it.Head() != o.head {
@@ -146,8 +146,7 @@ func TestEmptyTablesGo(t *testing.T) {
 	}
 }
 
-// TestSize: what a key is said to take is what it takes, within a fifth. docs/operations.md has the
-// figure.
+// TestSize checks that Size is within 20% of the real heap usage. docs/operations.md quotes the figure.
 func TestSize(t *testing.T) {
 	const records = 400_000
 	var d Directory
@@ -157,8 +156,8 @@ func TestSize(t *testing.T) {
 		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Place{})
 	}
 	took := heap() - before
-	if said := d.Size(); took > said*11/10 || took < said*8/10 {
-		t.Errorf("%d records of 16 bytes take %d bytes, said are %d", records, took, said)
+	if reported := d.Size(); took > reported*11/10 || took < reported*8/10 {
+		t.Errorf("%d records of 16 bytes take %d bytes, said are %d", records, took, reported)
 	}
 	t.Logf("%d bytes a key", took/records)
 	runtime.KeepAlive(&d)
@@ -171,7 +170,7 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// TestKeysDoNotPileUp: the room of removed keys and slots is used again.
+// The memory of removed keys and their slots is reused.
 func TestKeysDoNotPileUp(t *testing.T) {
 	var d Directory
 	keys := keysIn(9, 0, 300)
@@ -191,8 +190,7 @@ func TestKeysDoNotPileUp(t *testing.T) {
 	}
 }
 
-// TestHashesThatAreClose: where many hashes choose the same cell, the last one of a table, their
-// records take those behind it.
+// Many hashes whose home is the table's last slot spill into the overflow slots.
 func TestHashesThatAreClose(t *testing.T) {
 	const records = 50
 	hash := func(i int) kv.Hash { return kv.Hash(1<<(64-10) - 1 - i<<hashtable.TagShift) }

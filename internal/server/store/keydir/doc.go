@@ -1,9 +1,9 @@
-// Package keydir owns the heads of a store's records in memory, in the order of a listing.
+// Package keydir implements a store's in-memory index, as in Bitcask. It maps each key to its record's head
+// (version, checksum, length, expiry) and to the location of its value.
 //
-// A directory has a short list of tables for each partition, one a database. A table is a hash
-// table whose places are chosen by the leading bits of the hash. So to walk it is to walk the
-// records in the order of their hashes: a listing needs no sort, and no read from the disk.
+// A Directory has one hash table per partition and database. The leading bits of the hash select the slot,
+// so walking a table yields the records in hash order, and a scan needs neither a sort nor a disk read.
 //
-// Records are bytes without pointers, which the garbage collector does not look into. A table grows
-// alone: there is never a rehash of everything.
+// Records are stored as plain bytes without pointers, so the garbage collector does not scan them. Each
+// table grows independently, so there is never a global rehash.
 package keydir

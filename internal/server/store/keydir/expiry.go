@@ -7,41 +7,41 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
 )
 
-// sparse is how many cells a table may have for each record before it is made anew: what was
-// removed gives its memory back.
-const sparse = 4
+// maxSlotsPerRecord is the ratio above which Shrink rebuilds a table to release the memory of removed
+// records.
+const maxSlotsPerRecord = 4
 
-// Soonest is a time, in Unix milliseconds, before which no record of the partition expires. It is 0
-// if there are deletes, and math.MaxInt64 if nothing expires. It may be too early: the record that
-// was the first to expire may have been replaced.
+// EarliestExpiry returns a lower bound, in Unix milliseconds, on the expiry of the partition's records. It
+// is 0 if there are tombstones, and math.MaxInt64 if no record expires. The bound is not tight if the
+// record that expired first has been replaced.
 func (d *Directory) Soonest(p kv.Partition) int64 {
-	soonest := int64(math.MaxInt64)
+	earliest := int64(math.MaxInt64)
 	for i := range d.parts[p] {
 		t := &d.parts[p][i]
-		if t.deletes > 0 {
+		if t.tombstones > 0 {
 			return 0
 		}
-		soonest = min(soonest, t.soonest)
+		earliest = min(earliest, t.earliestExpiry)
 	}
-	return soonest
+	return earliest
 }
 
-// Tidy is called after records of a database were removed from a partition. It makes Soonest exact
-// again for them, and gives back the memory of many. Iterators are not valid after it.
+// Shrink releases the memory of a sparse table and makes its EarliestExpiry exact. Call it after removing
+// records in bulk. It invalidates iterators.
 func (d *Directory) Tidy(p kv.Partition, db kv.DB) {
 	t := d.table(p, db)
 	if t == nil {
 		return
 	}
-	if len(t.Cells) > sparse*(t.count+hashtable.Tail) {
+	if len(t.Cells) > maxSlotsPerRecord*(t.count+hashtable.Tail) {
 		t.Spread(t.count)
 		t.compact(0)
 	}
-	t.soonest = math.MaxInt64
+	t.earliestExpiry = math.MaxInt64
 	for _, c := range t.Cells {
 		if c != 0 {
 			if r := t.record(c); r.kind() == kv.Live && r.expiry() != 0 {
-				t.soonest = min(t.soonest, r.expiry())
+				t.earliestExpiry = min(t.earliestExpiry, r.expiry())
 			}
 		}
 	}

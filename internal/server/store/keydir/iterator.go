@@ -4,15 +4,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Iterator walks the entries of a partition in the order database, hash, key. A Put or a Remove ends
-// its validity.
+// Iterator walks the entries of a partition, ordered by database, hash and key. Put and Remove invalidate
+// it.
 type Iterator struct {
-	tables []table // the current one first
-	at     int     // the current cell of it
+	tables []table // remaining tables, starting with the current one
+	at     int     // current slot in tables[0]
 }
 
-// Seek is an iterator that stands before the first entry after the cursor, or, if the cursor's
-// key is empty, at or after its hash.
+// Seek returns an iterator positioned before the first entry after the cursor. If the cursor's key is
+// empty, entries with the cursor's hash are included.
 func (d *Directory) Seek(p kv.Partition, after kv.Cursor) Iterator {
 	it := Iterator{tables: d.parts[p], at: -1}
 	for len(it.tables) > 0 && it.tables[0].db < after.DB {
@@ -27,19 +27,19 @@ func (d *Directory) Seek(p kv.Partition, after kv.Cursor) Iterator {
 	case from == p:
 		at, found := it.tables[0].find(after.Hash, after.Key)
 		if !found || len(after.Key) == 0 && kv.HashKey(after.DB, nil) >= after.Hash {
-			at-- // this entry is the first; the empty key is one as well
+			at-- // include this entry, which may be the empty key
 		}
 		it.at = at
 	}
 	return it
 }
 
-// Next moves to the next entry; false if there is none.
+// Next advances to the next entry, and reports whether there is one.
 func (it *Iterator) Next() bool {
 	for len(it.tables) > 0 {
-		cells := it.tables[0].Cells
-		for it.at++; it.at < len(cells); it.at++ {
-			if cells[it.at] != 0 {
+		slots := it.tables[0].Cells
+		for it.at++; it.at < len(slots); it.at++ {
+			if slots[it.at] != 0 {
 				return true
 			}
 		}
@@ -50,14 +50,14 @@ func (it *Iterator) Next() bool {
 
 func (it *Iterator) record() record { return it.tables[0].record(it.tables[0].Cells[it.at]) }
 
-// DB is the database of the current entry.
+// DB returns the database of the current entry.
 func (it *Iterator) DB() kv.DB { return it.tables[0].db }
 
-// Key is the key of the current entry. It stays as it is, whatever becomes of the entry.
+// Key returns the key of the current entry. The bytes stay valid even if the entry changes.
 func (it *Iterator) Key() []byte { return it.record().key() }
 
-// Head is the head of the current entry.
+// Head returns the head of the current entry.
 func (it *Iterator) Head() kv.Head { return it.record().head() }
 
-// At is where the value of the current entry lies.
-func (it *Iterator) At() Place { return it.record().place() }
+// At returns the value location of the current entry.
+func (it *Iterator) At() Place { return it.record().location() }

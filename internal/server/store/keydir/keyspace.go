@@ -7,8 +7,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Keyspace is how many live records each database has that has some, by database. It counts in a set of
-// partitions: see wire.Counts.
+// Keyspace returns the live record counts of each non-empty database, in database order. It covers only the
+// given set of partitions: see wire.Counts.
 func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	for p := range kv.Partition(kv.Partitions) {
 		if len(d.parts[p]) == 0 || !wire.Counts(partitions, p) {
@@ -25,16 +25,16 @@ func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	return slices.DeleteFunc(list, func(k wire.Keyspace) bool { return k.Keys == 0 })
 }
 
-// tally counts the head of a key in (1) or out (-1).
-func (t *table) tally(key []byte, h kv.Head, n int64) {
+// updateCounts adds a record to the table's counters (n = 1) or subtracts it (n = -1).
+func (t *table) updateCounts(key []byte, h kv.Head, n int64) {
 	if h.Kind != kv.Live {
-		t.deletes += n
+		t.tombstones += n
 		return
 	}
 	t.keyspace.Keys += uint64(n)
 	t.keyspace.Bytes += uint64(n * (int64(len(key)) + int64(h.Length)))
 	if h.Expiry != 0 {
 		t.keyspace.Expires += uint64(n)
-		t.soonest = min(t.soonest, h.Expiry)
+		t.earliestExpiry = min(t.earliestExpiry, h.Expiry)
 	}
 }

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// spare is the part of what records take that is made free when there is no room for another. As much
-	// may be taken by records that are not needed.
-	spare = 8
-	// chunkSize is how much of the records lies in one piece, in bytes. Where there are several, a table
-	// grows without copying any.
+	// A full table grows by 1/slackDivisor of its size. Dead records may take up the same fraction before
+	// the table is compacted.
+	slackDivisor = 8
+	// chunkSize is the size of one allocation of records, in bytes. A table with several chunks grows
+	// without copying.
 	chunkSize = 1 << chunkBits
 	chunkBits = 15
 )
@@ -24,19 +24,19 @@ const (
 // table holds the records of one database in one partition.
 type table struct {
 	hashtable.Table
-	chunks [][]byte // of records, each as record describes, in any order
+	chunks [][]byte // encoded records, in any order
 	db     kv.DB
 	count  int
-	size   int // bytes in chunks
-	dead   int // of them in records that no cell refers to
+	size   int // bytes used in chunks
+	dead   int // bytes of records that no slot refers to
 
-	keyspace wire.Keyspace // its live records
-	deletes  int64         // tombstones
-	soonest  int64         // no record expires before, Unix milliseconds
+	keyspace       wire.Keyspace // counts of live records
+	tombstones     int64
+	earliestExpiry int64 // lower bound on the records' expiry, in Unix milliseconds
 }
 
 func newTable(db kv.DB) table {
-	t := table{db: db, soonest: math.MaxInt64}
+	t := table{db: db, earliestExpiry: math.MaxInt64}
 	t.Spread(0)
 	return t
 }
@@ -46,7 +46,7 @@ func (t *table) record(c hashtable.Cell) record {
 	return record(t.chunks[at>>chunkBits][at%chunkSize:])
 }
 
-// find gives the cell of a key, or where it would have to be.
+// find returns the index of a key's slot, or the index at which to insert it.
 func (t *table) find(hash kv.Hash, key []byte) (i int, found bool) {
 	tag := hashtable.TagOf(hash)
 	for i = t.Home(tag); ; i++ {
@@ -61,57 +61,58 @@ func (t *table) find(hash kv.Hash, key []byte) (i int, found bool) {
 		if bytes.Equal(mine, key) {
 			return i, true
 		}
-		// The whole hash of a record is computed from its key, which hardly ever is needed.
+		// The full hash is not stored. It is needed only on a tag collision, which is rare.
 		if h := kv.HashKey(t.db, mine); h > hash || h == hash && bytes.Compare(mine, key) > 0 {
 			return i, false
 		}
 	}
 }
 
-// touch reads the cell that a tag chooses.
-func (t *table) touch(tag uint32) uint64 { return uint64(t.Cells[t.Home(tag)]) }
+// prefetch loads the home slot of a tag.
+func (t *table) prefetch(tag uint32) uint64 { return uint64(t.Cells[t.Home(tag)]) }
 
-// near gives the first record with a tag; nil if there is none.
-func (t *table) near(tag uint32) record {
+// firstWithTag returns the first record with the tag, or nil.
+func (t *table) firstWithTag(tag uint32) record {
 	if i, found := t.Find(tag); found {
 		return t.record(t.Cells[i])
 	}
 	return nil
 }
 
-// insert adds a record for a key that has none, where find says that its cell would have to be, and gives
-// that cell.
+// insert adds a record for a new key at index i, as returned by find. It returns the final slot index,
+// which differs if the table grew.
 func (t *table) insert(i int, hash kv.Hash, key []byte, expires bool) int {
 	if t.Full(t.count) {
 		t.Spread(t.count)
 		i, _ = t.find(hash, key)
 	}
-	t.Insert(i, hashtable.Of(hashtable.TagOf(hash), t.store(key, expires)))
+	t.Insert(i, hashtable.Of(hashtable.TagOf(hash), t.addRecord(key, expires)))
 	t.count++
 	return i
 }
 
-// store adds a record that has its key only.
-func (t *table) store(key []byte, expires bool) int {
+// addRecord appends a record with only its key set, and returns its position.
+func (t *table) addRecord(key []byte, expires bool) int {
 	need := recordSize(key)
-	if !t.fits(need) && (t.size < chunkSize || t.dead > t.size/spare) {
+	if !t.fits(need) && (t.size < chunkSize || t.dead > t.size/slackDivisor) {
 		t.compact(need)
 	}
-	at := t.room(need, t.size/spare)
+	at := t.allocate(need, t.size/slackDivisor)
 	last := &t.chunks[at>>chunkBits]
 	*last = appendRecord(*last, key, expires)
 	t.size += len(*last) - at%chunkSize
 	return at
 }
 
-// fits tells that there is room for so many bytes.
+// fits reports whether the last chunk has need bytes free.
 func (t *table) fits(need int) bool {
 	n := len(t.chunks)
 	return n > 0 && len(t.chunks[n-1]) < chunkSize && len(t.chunks[n-1])+need <= cap(t.chunks[n-1])
 }
 
-// room is where the next record of so many bytes goes. If there is no room for it, there will be for more.
-func (t *table) room(need, more int) int {
+// allocate returns the position for a record of need bytes. If it must add a chunk, it sizes that for up to
+// more bytes.
+func (t *table) allocate(need, more int) int {
 	if !t.fits(need) {
 		t.chunks = append(t.chunks, slices.Grow([]byte(nil), max(need, min(more, chunkSize))))
 	}
@@ -122,116 +123,117 @@ func (t *table) room(need, more int) int {
 	return last<<chunkBits | len(t.chunks[last])
 }
 
-// compact copies the records that are in use to new memory, with room for some more.
+// compact copies the live records into new chunks, leaving some spare capacity.
 func (t *table) compact(need int) {
 	old := *t
-	most := t.size - t.dead
-	most += most/spare + 2*need
+	capacity := t.size - t.dead
+	capacity += capacity/slackDivisor + 2*need
 	t.chunks, t.size, t.dead = nil, 0, 0
 	for i, c := range t.Cells {
 		if c == 0 {
 			continue
 		}
-		r := old.record(c).whole()
-		at := t.room(len(r), most-t.size)
+		r := old.record(c).encoded()
+		at := t.allocate(len(r), capacity-t.size)
 		t.chunks[at>>chunkBits] = append(t.chunks[at>>chunkBits], r...)
 		t.size += len(r)
 		t.Cells[i] = hashtable.Of(c.Tag(), at)
 	}
 }
 
-// takeOut takes the record of a cell out.
-func (t *table) takeOut(i int) {
-	t.dead += len(t.record(t.Cells[i]).whole())
+// removeAt removes the record in slot i.
+func (t *table) removeAt(i int) {
+	t.dead += len(t.record(t.Cells[i]).encoded())
 	t.Remove(i)
 	t.count--
 }
 
-// expand puts a record with room for an expiry in the place of one without, and with its key only.
-func (t *table) expand(i int) {
-	old := t.record(t.Cells[i]).whole()
-	t.Cells[i] = hashtable.Of(t.Cells[i].Tag(), t.store(record(old).key(), true))
+// addExpiryField replaces the record in slot i by one with an expiry field. Only the key and the access
+// statistics are carried over.
+func (t *table) addExpiryField(i int) {
+	old := t.record(t.Cells[i]).encoded()
+	t.Cells[i] = hashtable.Of(t.Cells[i].Tag(), t.addRecord(record(old).key(), true))
 	t.dead += len(old)
-	copy(t.record(t.Cells[i])[usedAt:fixed], old[usedAt:fixed])
+	copy(t.record(t.Cells[i])[accessOffset:fixedSize], old[accessOffset:fixedSize])
 }
 
-// record is the bytes of one, and whatever follows:
+// record is a slice that starts with an encoded record:
 //
-//	0  u64 sequence of the version   24 u32 offset of the value
-//	8  u64 checksum                  28 u16 its segment
-//	16 u32 LSN, its low bits         30 u16 router of the version
-//	20 u32 length, kind, rotten,     32 u32 when and how often it was used: see use.go
-//	       room for an expiry        36 i64 expiry, if there is room for one
-//	                                 …  the key's length, as a varint, and the key
+//	0  u64 version sequence          24 u32 value offset
+//	8  u64 checksum                  28 u16 value segment
+//	16 u32 low bits of the LSN       30 u16 version router
+//	20 u32 length, kind, corruptBit, 32 u32 access time and frequency: see access_stats.go
+//	       expiresBit                36 i64 expiry, if expiresBit is set
+//	                                 …  key length as a varint, then the key
 type record []byte
 
 const (
-	aboutAt = 20
-	usedAt  = 32
-	fixed   = 36
+	metaOffset   = 20
+	accessOffset = 32
+	fixedSize    = 36
 
-	// A record has a value's length, its kind and two flags in 32 bits: more than the longest value
-	// that a link carries needs.
+	// The value length, the kind and two flags share 32 bits. lengthBits covers the longest value that a
+	// link carries.
 	lengthBits = 28
 	kindBits   = 2
-	rottenBit  = 1 << (lengthBits + kindBits)
-	expiresBit = rottenBit << 1
+	corruptBit = 1 << (lengthBits + kindBits)
+	expiresBit = corruptBit << 1
 )
 
 var le = binary.LittleEndian
 
 func appendRecord(dst, key []byte, expires bool) []byte {
-	var head [fixed + 8]byte
-	size := fixed
+	var head [fixedSize + 8]byte
+	size := fixedSize
 	if expires {
-		le.PutUint32(head[aboutAt:], expiresBit)
+		le.PutUint32(head[metaOffset:], expiresBit)
 		size += 8
 	}
 	dst = binary.AppendUvarint(append(dst, head[:size]...), uint64(len(key)))
 	return append(dst, key...)
 }
 
-// recordSize is the most that a record of a key takes, in bytes.
-func recordSize(key []byte) int { return fixed + 8 + binary.MaxVarintLen32 + len(key) }
+// recordSize returns the maximum encoded size of a key's record.
+func recordSize(key []byte) int { return fixedSize + 8 + binary.MaxVarintLen32 + len(key) }
 
-// touch reads the record, which may lie in two lines of the cache.
-func (r record) touch() uint64 {
+// prefetch loads the record, which may span two cache lines.
+func (r record) prefetch() uint64 {
 	if r == nil {
 		return 0
 	}
-	return uint64(r[0]) + uint64(r[min(fixed+16, len(r)-1)])
+	return uint64(r[0]) + uint64(r[min(fixedSize+16, len(r)-1)])
 }
 
-func (r record) about() uint32 { return le.Uint32(r[aboutAt:]) }
+func (r record) meta() uint32 { return le.Uint32(r[metaOffset:]) }
 
-func (r record) length() uint32 { return r.about() & (1<<lengthBits - 1) }
+func (r record) length() uint32 { return r.meta() & (1<<lengthBits - 1) }
 
-func (r record) kind() kv.Kind { return kv.Kind(r.about() >> lengthBits & (1<<kindBits - 1)) }
+func (r record) kind() kv.Kind { return kv.Kind(r.meta() >> lengthBits & (1<<kindBits - 1)) }
 
-func (r record) rotten() bool { return r.about()&rottenBit != 0 }
+func (r record) corrupt() bool { return r.meta()&corruptBit != 0 }
 
-func (r record) rot(is bool) {
-	about := r.about() &^ rottenBit
+func (r record) setCorrupt(is bool) {
+	meta := r.meta() &^ corruptBit
 	if is {
-		about |= rottenBit
+		meta |= corruptBit
 	}
-	le.PutUint32(r[aboutAt:], about)
+	le.PutUint32(r[metaOffset:], meta)
 }
 
-// expires tells whether there is room for an expiry.
-func (r record) expires() bool { return r.about()&expiresBit != 0 }
+// hasExpiryField reports whether the record has space for an expiry.
+func (r record) hasExpiryField() bool { return r.meta()&expiresBit != 0 }
 
 func (r record) expiry() int64 {
-	if !r.expires() {
+	if !r.hasExpiryField() {
 		return 0
 	}
-	return int64(le.Uint64(r[fixed:]))
+	return int64(le.Uint64(r[fixedSize:]))
 }
 
-// keyAt is where the key begins, and its length.
+// keyAt returns the offset and length of the key.
 func (r record) keyAt() (at, length int) {
-	at = fixed
-	if r.expires() {
+	at = fixedSize
+	if r.hasExpiryField() {
 		at += 8
 	}
 	if b := r[at]; b < 0x80 {
@@ -246,41 +248,42 @@ func (r record) key() []byte {
 	return r[at : at+length : at+length]
 }
 
-// whole is the record without what follows.
-func (r record) whole() []byte {
+// encoded returns the record's bytes without the rest of the chunk.
+func (r record) encoded() []byte {
 	at, length := r.keyAt()
 	return r[:at+length]
 }
 
 func (r record) head() kv.Head {
-	_ = r[fixed-1]
+	_ = r[fixedSize-1]
 	return kv.Head{
 		Version: kv.Version{Seq: le.Uint64(r), Router: le.Uint16(r[30:])},
 		Expiry:  r.expiry(), Checksum: le.Uint64(r[8:]), Length: r.length(), Kind: r.kind(),
 	}
 }
 
-// set writes all but the key. There must be room for the expiry.
+// set writes all fields except the key and the access statistics. If h expires, the record must have an
+// expiry field.
 func (r record) set(h kv.Head, lsn uint32, at Place) {
 	if h.Length >= 1<<lengthBits || h.Kind >= 1<<kindBits {
 		panic("directory: a head that no record has")
 	}
-	_ = r[fixed-1]
+	_ = r[fixedSize-1]
 	le.PutUint64(r, h.Version.Seq)
 	le.PutUint64(r[8:], h.Checksum)
 	le.PutUint32(r[16:], lsn)
-	room := r.about() & expiresBit
-	le.PutUint32(r[aboutAt:], room|h.Length|uint32(h.Kind)<<lengthBits)
+	expiryFlag := r.meta() & expiresBit
+	le.PutUint32(r[metaOffset:], expiryFlag|h.Length|uint32(h.Kind)<<lengthBits)
 	le.PutUint16(r[30:], h.Version.Router)
-	if room != 0 {
-		le.PutUint64(r[fixed:], uint64(h.Expiry))
+	if expiryFlag != 0 {
+		le.PutUint64(r[fixedSize:], uint64(h.Expiry))
 	}
 	r.move(at)
 }
 
 func (r record) lsn() uint32 { return le.Uint32(r[16:]) }
 
-func (r record) place() Place { return Place{Segment: le.Uint16(r[28:]), Offset: le.Uint32(r[24:])} }
+func (r record) location() Place { return Place{Segment: le.Uint16(r[28:]), Offset: le.Uint32(r[24:])} }
 
 func (r record) move(to Place) {
 	le.PutUint32(r[24:], to.Offset)

@@ -1,5 +1,5 @@
-// Package memstore owns the store as a few maps in memory, with a durability that a test controls.
+// Package memstore implements replica.Store with in-memory maps, and lets tests control durability.
 //
-// It is the obviously correct twin of the engine: what was applied lives in the store, what was
-// synced lives in its Volume, and a crash keeps the volume only.
+// It is the reference model for valuelog. Applied state lives in the Store, synced state lives in its
+// Volume, and a crash keeps only the Volume.
 package memstore

@@ -14,69 +14,70 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store"
 )
 
-// Store is an open volume. All its methods may be called at the same time.
+// Store is an open volume. It is safe for concurrent use.
 type Store struct {
 	mu      sync.Mutex
 	volume  *Volume
-	now     state       // what was applied
-	durable replica.LSN // up to here, now is on the volume
-	pending []change    // what is not, in order
-	rotten  map[place]bool
+	applied state       // applied state
+	durable replica.LSN // highest LSN that is on the volume
+	pending []change    // unsynced changes, in order
+	corrupt map[recordKey]bool
 	clock   uint32
-	usage   map[place]kv.Used // Idle is when the latest use was
-	highest kv.Version        // ever held since the store was opened
-	failed  error             // final
+	usage   map[recordKey]kv.Used // Idle holds the time of the last access
+	highest kv.Version            // highest version held since the store was opened
+	failed  error                 // permanent error
 
-	digests [kv.Partitions]digest.Digest      // of now
-	used    [kv.Partitions / 64]atomic.Uint64 // partitions that ever held a record
+	digests [kv.Partitions]digest.Digest      // digests of the applied state
+	used    [kv.Partitions / 64]atomic.Uint64 // bitmap of partitions that ever held a record
 }
 
 var _ replica.Store = (*Store)(nil)
 
-// Volume is the disk under the store.
+// Volume returns the store's volume.
 func (s *Store) Volume() *Volume { return s.volume }
 
-// Identity is what the volume says of itself.
+// Identity returns the volume's stored identity.
 func (s *Store) Identity() replica.Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now.identity
+	return s.applied.identity
 }
 
-// SetIdentity replaces the identity, durably. The store id can't be changed.
+// SetIdentity durably replaces the identity. It panics if the store ID differs.
 func (s *Store) SetIdentity(id replica.Identity) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return s.failed
 	}
-	if id.Store != s.now.identity.Store {
-		panic(fmt.Sprintf("store: the store id is %v for ever, not %v", s.now.identity.Store, id.Store))
+	if id.Store != s.applied.identity.Store {
+		panic(fmt.Sprintf("store: the store id is %v for ever, not %v", s.applied.identity.Store, id.Store))
 	}
-	s.now.identity = id
+	s.applied.identity = id
 	s.volume.disk.identity = id
 	return nil
 }
 
-// Flushed is the flush version of a database.
+// Flushed returns the flush version of a database.
 func (s *Store) Flushed(db kv.DB) kv.Version {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now.flushed[db]
+	return s.applied.flushed[db]
 }
 
-// Touch does nothing: a model need not be fast.
+// Prefetch does nothing.
 func (s *Store) Touch([]replica.Touched) {}
 
-// Head is the record's head and the batch that wrote it.
+// Head returns a record's head and the LSN of the batch that wrote it.
 func (s *Store) Head(db kv.DB, key []byte) (kv.Head, replica.LSN) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := s.now.get(place{db, string(key)})
+	r := s.applied.get(recordKey{db, string(key)})
 	return r.head, r.lsn
 }
 
-// Use is Head, and how the record is used. counts says that this is a use itself.
+// Access is like Head, and also returns the record's access statistics. If counts is true, this call counts
+// as an access.
 func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Used) {
 	head, lsn := s.Head(db, key)
 	s.mu.Lock()
@@ -84,49 +85,49 @@ func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv
 	if !head.Exists() {
 		return head, lsn, kv.Used{}
 	}
-	at := place{db, string(key)}
+	at := recordKey{db, string(key)}
 	if counts {
-		s.use(at)
+		s.recordAccess(at)
 	}
 	u := s.usage[at]
 	u.Idle = s.clock - u.Idle
 	return head, lsn, u
 }
 
-func (s *Store) use(at place) {
+func (s *Store) recordAccess(at recordKey) {
 	if s.usage == nil {
-		s.usage = map[place]kv.Used{}
+		s.usage = map[recordKey]kv.Used{}
 	}
 	s.usage[at] = kv.Used{Idle: s.clock, Often: min(s.usage[at].Often, 254) + 1}
 }
 
-// Clock tells how many seconds ago the store was opened.
+// SetClock sets the time used by Access, in seconds since the store was opened.
 func (s *Store) Clock(seconds uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clock = seconds
 }
 
-// Read appends the value to dst, if it is what was written.
+// Read appends the value to dst if its checksum matches.
 func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, wire.Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return kv.Head{}, dst, 0, wire.StatusFailed
 	}
-	at := place{db, string(key)}
-	r := s.now.get(at)
+	at := recordKey{db, string(key)}
+	r := s.applied.get(at)
 	if !r.head.Exists() {
 		return kv.Head{}, dst, 0, wire.StatusNone
 	}
 	if !r.intact() {
-		s.setRotten(at, true)
+		s.setCorrupt(at, true)
 		return r.head, dst, r.lsn, wire.StatusRotten
 	}
 	return r.head, append(dst, r.value...), r.lsn, wire.StatusOK
 }
 
-// ReadNow is Read: there is no disk to wait for.
+// TryRead is the same as Read, because the model has no disk to wait for.
 func (s *Store) ReadNow(db kv.DB, key, dst []byte, _ *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	return s.Read(db, key, dst)
 }
@@ -140,22 +141,22 @@ func (s *Store) Verify(db kv.DB, key []byte, _ *replica.Fetch) wire.Status {
 	return status
 }
 
-// SetRotten sets whether Apply accepts the record's version again, as a verification of it would.
-func (s *Store) SetRotten(db kv.DB, key []byte, rotten bool) {
+// SetCorrupt sets or clears the flag that makes Apply accept the record's version again, as Verify would.
+func (s *Store) SetRotten(db kv.DB, key []byte, corrupt bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.setRotten(place{db, string(key)}, rotten)
+	s.setCorrupt(recordKey{db, string(key)}, corrupt)
 }
 
-func (s *Store) setRotten(at place, rotten bool) {
-	if !rotten {
-		delete(s.rotten, at)
+func (s *Store) setCorrupt(at recordKey, corrupt bool) {
+	if !corrupt {
+		delete(s.corrupt, at)
 		return
 	}
-	if s.rotten == nil {
-		s.rotten = map[place]bool{}
+	if s.corrupt == nil {
+		s.corrupt = map[recordKey]bool{}
 	}
-	s.rotten[at] = true
+	s.corrupt[at] = true
 }
 
 // Scan appends a page of the partition's records, in the order database, hash, key.
@@ -164,31 +165,31 @@ func (s *Store) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) 
 	defer s.mu.Unlock()
 	start := len(dst)
 	for _, e := range s.sorted(p) {
-		from := entry{hash: after.Hash, place: place{after.DB, string(after.Key)}}
+		from := entry{hash: after.Hash, recordKey: recordKey{after.DB, string(after.Key)}}
 		if c := e.compare(from); c < 0 || c == 0 && len(after.Key) > 0 {
 			continue
 		}
 		if len(dst)-start >= maxBytes && len(dst) > start {
-			return dst, true, s.now.lsn
+			return dst, true, s.applied.lsn
 		}
 		dst = wire.AppendEntry(dst, &wire.Entry{DB: e.db, Head: e.head, Key: []byte(e.key)})
 	}
-	return dst, false, s.now.lsn
+	return dst, false, s.applied.lsn
 }
 
 func (s *Store) sorted(p kv.Partition) []entry {
 	var all []entry
-	for at, r := range s.now.records[p] {
-		all = append(all, entry{hash: at.hash(), place: at, head: r.head})
+	for at, r := range s.applied.records[p] {
+		all = append(all, entry{hash: at.hash(), recordKey: at, head: r.head})
 	}
 	slices.SortFunc(all, entry.compare)
 	return all
 }
 
-// Digest is kept with each change, as the engine keeps it. So simulated servers can compare it with
-// their records.
+// Digest returns a partition's digest. It is maintained incrementally, as in valuelog, so that simulated
+// servers can check it against their records.
 func (s *Store) Digest(p kv.Partition) digest.Digest {
-	if s.used[p/64].Load()>>(p%64)&1 == 0 { // nearly always, in a simulation
+	if s.used[p/64].Load()>>(p%64)&1 == 0 { // nearly always true in a simulation
 		return digest.Digest{}
 	}
 	s.mu.Lock()
@@ -196,27 +197,27 @@ func (s *Store) Digest(p kv.Partition) digest.Digest {
 	return s.digests[p]
 }
 
-// Soonest is when the first record of the partition expires; 0 if it has deletes.
+// EarliestExpiry returns the earliest expiry in the partition, or 0 if it has tombstones.
 func (s *Store) Soonest(p kv.Partition) int64 {
 	if s.used[p/64].Load()>>(p%64)&1 == 0 {
 		return math.MaxInt64
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	soonest := int64(math.MaxInt64)
-	for _, r := range s.now.records[p] {
+	earliest := int64(math.MaxInt64)
+	for _, r := range s.applied.records[p] {
 		switch {
 		case r.head.Kind != kv.Live:
 			return 0
 		case r.head.Expiry != 0:
-			soonest = min(soonest, r.head.Expiry)
+			earliest = min(earliest, r.head.Expiry)
 		}
 	}
-	return soonest
+	return earliest
 }
 
-// count counts a record in, in place of the one that was held.
-func (s *Store) count(at place, was, is kv.Head) {
+// updateDigest replaces the head was by the head is in the partition's digest.
+func (s *Store) updateDigest(at recordKey, was, is kv.Head) {
 	hash := at.hash()
 	p := hash.Partition()
 	s.used[p/64].Or(1 << (p % 64))
@@ -224,20 +225,20 @@ func (s *Store) count(at place, was, is kv.Head) {
 	s.digests[p].Add(at.db, hash, is)
 }
 
-// countAll counts all that is held.
-func (s *Store) countAll() {
-	for _, part := range s.now.records {
+// computeDigests adds all records to the digests.
+func (s *Store) computeDigests() {
+	for _, part := range s.applied.records {
 		for at, r := range part {
-			s.count(at, kv.Head{}, r.head)
+			s.updateDigest(at, kv.Head{}, r.head)
 		}
 	}
 }
 
-// Totals counts live records, and gives the highest version held since the store was opened.
+// Totals returns the number of live records, and the highest version held since the store was opened.
 func (s *Store) Totals() (live uint64, highest kv.Version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, part := range s.now.records {
+	for _, part := range s.applied.records {
 		for _, r := range part {
 			if r.head.Kind == kv.Live {
 				live++
@@ -247,11 +248,11 @@ func (s *Store) Totals() (live uint64, highest kv.Version) {
 	return live, s.highest
 }
 
-// Keyspace counts the live records of each database that has some, by database.
+// Keyspace returns the live record counts of each non-empty database, in database order.
 func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for p, part := range s.now.records {
+	for p, part := range s.applied.records {
 		for at, r := range part {
 			if r.head.Kind != kv.Live || !wire.Counts(partitions, p) {
 				continue
@@ -270,38 +271,38 @@ func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	return list
 }
 
-// Room is without end.
+// Capacity reports unlimited capacity.
 func (s *Store) Room() replica.Room {
 	return replica.Room{Space: wire.Space{Memory: math.MaxInt64, Disk: math.MaxInt64}}
 }
 
-// Keep has nothing to do.
+// FillCache does nothing.
 func (s *Store) Keep() {}
 
-// Tidy has nothing to do.
+// Maintain does nothing.
 func (s *Store) Tidy() replica.Maintenance { return replica.NoChores }
 
-// LSN is that of the latest batch.
+// LSN returns the LSN of the latest batch.
 func (s *Store) LSN() replica.LSN {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.now.lsn
+	return s.applied.lsn
 }
 
-// Rotten counts the records found rotten and not yet replaced.
+// CorruptCount returns the number of records found corrupt and not yet replaced.
 func (s *Store) Rotten() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return uint64(len(s.rotten))
+	return uint64(len(s.corrupt))
 }
 
-func (s *Store) note(v kv.Version) {
+func (s *Store) observeVersion(v kv.Version) {
 	if s.highest.Less(v) {
 		s.highest = v
 	}
 }
 
-// Close releases the volume. What was not synced is lost: the port promises no more.
+// Close releases the volume and discards unsynced writes, as replica.Store allows.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,21 +12,20 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store"
 )
 
-// Volume is a disk: what outlives the store that had it open.
+// Volume models a disk: the durable state that outlives a Store.
 type Volume struct {
 	disk state
 	open bool
 }
 
-// NewVolume is an empty volume whose store id will be id.
+// NewVolume returns an empty volume with the given store ID.
 func NewVolume(id kv.ID) *Volume {
 	v := &Volume{}
 	v.Wipe(id)
 	return v
 }
 
-// Wipe empties the volume. It becomes another one, with another store id. The volume must not be
-// open.
+// Wipe empties the volume and gives it a new store ID. The volume must not be open.
 func (v *Volume) Wipe(id kv.ID) {
 	if v.open {
 		panic("model: wipe of a volume in use")
@@ -35,28 +34,27 @@ func (v *Volume) Wipe(id kv.ID) {
 	v.disk.identity.Store = id
 }
 
-// Snapshot is a copy of what is durable now, the store id included: a backup, to be opened in the
-// volume's place later.
+// Snapshot returns a backup of the durable state, including the store ID.
 func (v *Volume) Snapshot() *Volume { return &Volume{disk: v.disk.clone()} }
 
-// Rotten reports whether what the volume holds of a key is damaged.
+// IsCorrupt reports whether the key's durable record fails its checksum.
 func (v *Volume) Rotten(db kv.DB, key []byte) bool {
-	r := v.disk.get(place{db, string(key)})
+	r := v.disk.get(recordKey{db, string(key)})
 	return r.head.Exists() && !r.intact()
 }
 
-// Claimed reports whether the volume has belonged to a server of a cluster.
+// Claimed reports whether the volume has joined a cluster.
 func (v *Volume) Claimed() bool { return !v.disk.identity.Cluster.IsZero() }
 
-// Head is what the volume holds of a key, durably; none if its value is damaged.
+// Head returns the key's durable head, or the zero Head if the record is missing or corrupt.
 func (v *Volume) Head(db kv.DB, key []byte) kv.Head {
-	if r := v.disk.get(place{db, string(key)}); r.head.Exists() && r.intact() {
+	if r := v.disk.get(recordKey{db, string(key)}); r.head.Exists() && r.intact() {
 		return r.head
 	}
 	return kv.Head{}
 }
 
-// Flushed is the flush version of a database that the volume holds, durably.
+// Flushed returns the durable flush version of a database.
 func (v *Volume) Flushed(db kv.DB) kv.Version { return v.disk.flushed[db] }
 
 // Open opens the volume, or fails with store.ErrLocked.
@@ -65,23 +63,23 @@ func (v *Volume) Open() (*Store, error) {
 		return nil, fmt.Errorf("model: %w", store.ErrLocked)
 	}
 	v.open = true
-	s := &Store{volume: v, now: v.disk.clone()}
-	s.durable = s.now.lsn
-	for _, part := range s.now.records {
+	s := &Store{volume: v, applied: v.disk.clone()}
+	s.durable = s.applied.lsn
+	for _, part := range s.applied.records {
 		for at, r := range part {
 			r.lsn = 0
 			part[at] = r
-			s.note(r.head.Version)
+			s.observeVersion(r.head.Version)
 		}
 	}
-	s.countAll()
+	s.computeDigests()
 	return s, nil
 }
 
 var ids atomic.Uint64
 
-// New opens an empty volume of its own. Store ids made here count up from 1 in a process;
-// a test that needs the same ids every time makes its volumes with NewVolume.
+// New opens a store on a new volume. Store IDs count up from 1 per process, so a test that needs
+// reproducible IDs should use NewVolume.
 func New() *Store {
 	var id kv.ID
 	binary.BigEndian.PutUint64(id[8:], ids.Add(1))
@@ -92,46 +90,46 @@ func New() *Store {
 	return s
 }
 
-// place is where a record belongs.
-type place struct {
+// recordKey identifies a record.
+type recordKey struct {
 	db  kv.DB
 	key string
 }
 
-func (at place) hash() kv.Hash { return kv.HashKey(at.db, []byte(at.key)) }
+func (at recordKey) hash() kv.Hash { return kv.HashKey(at.db, []byte(at.key)) }
 
-// record is never changed once stored, so that states may share values.
+// record is immutable once stored, so that states can share values.
 type record struct {
 	head  kv.Head
 	value []byte
-	lsn   replica.LSN // of the batch that wrote it, 0 if it was there when the store was opened
+	lsn   replica.LSN // batch that wrote it; 0 if it existed when the store was opened
 }
 
-// intact reports whether the value is the one that the head was made for.
+// intact reports whether the value matches the head's checksum and length.
 func (r record) intact() bool {
 	return kv.Checksum(r.head.Kind, r.head.Expiry, r.value) == r.head.Checksum &&
 		int(r.head.Length) == len(r.value)
 }
 
-// state is everything a volume holds.
+// state is the full contents of a volume.
 type state struct {
 	identity replica.Identity
 	lsn      replica.LSN
 	flushed  map[kv.DB]kv.Version
 	layout   string
-	records  map[kv.Partition]map[place]record
+	records  map[kv.Partition]map[recordKey]record
 }
 
 func newState() state {
-	return state{flushed: map[kv.DB]kv.Version{}, records: map[kv.Partition]map[place]record{}}
+	return state{flushed: map[kv.DB]kv.Version{}, records: map[kv.Partition]map[recordKey]record{}}
 }
 
-func (s *state) get(at place) record { return s.records[at.hash().Partition()][at] }
+func (s *state) get(at recordKey) record { return s.records[at.hash().Partition()][at] }
 
-func (s *state) put(at place, r record) {
+func (s *state) put(at recordKey, r record) {
 	p := at.hash().Partition()
 	if s.records[p] == nil {
-		s.records[p] = map[place]record{}
+		s.records[p] = map[recordKey]record{}
 	}
 	s.records[p][at] = r
 }
@@ -139,23 +137,23 @@ func (s *state) put(at place, r record) {
 func (s *state) clone() state {
 	c := *s
 	c.flushed = maps.Clone(s.flushed)
-	c.records = make(map[kv.Partition]map[place]record, len(s.records))
+	c.records = make(map[kv.Partition]map[recordKey]record, len(s.records))
 	for p, part := range s.records {
 		c.records[p] = maps.Clone(part)
 	}
 	return c
 }
 
-// change is what one batch did to one record; a record that does not exist after it is taken out.
+// change is one batch's effect on one record. A zero record means removal.
 type change struct {
 	lsn    replica.LSN
-	place  place
+	place  recordKey
 	record record
-	flush  bool   // place.db was flushed at record.head.Version instead
-	layout string // if not empty, it was set instead
+	flush  bool   // instead, the database was flushed at record.head.Version
+	layout string // if not empty, the layout was set instead
 }
 
-func (s *state) do(c change) {
+func (s *state) applyChange(c change) {
 	s.lsn = max(s.lsn, c.lsn)
 	switch {
 	case c.layout != "":
@@ -169,10 +167,10 @@ func (s *state) do(c change) {
 	}
 }
 
-// entry is a record with its place in the order of a listing.
+// entry is a record with its sort key for Scan.
 type entry struct {
 	hash kv.Hash
-	place
+	recordKey
 	head kv.Head
 }
 

@@ -8,166 +8,166 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// Apply writes each record that is newer than what is held. A batch that changes nothing is no
-// batch: it leaves the LSN where it is.
+// Apply writes each record that is newer than the stored one. A batch that changes nothing does not advance
+// the LSN.
 func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
 	return s.ApplyInto(wire.RoomAvailable, batch, outcomes)
 }
 
-// ApplyInto is Apply with less room.
-func (s *Store) ApplyInto(room wire.Room, batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
+// ApplyWithCapacity is like Apply on a store with limited capacity.
+func (s *Store) ApplyInto(capacity wire.Room, batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	lsn, before := s.now.lsn+1, len(s.pending)
+	lsn, before := s.applied.lsn+1, len(s.pending)
 	for i := range batch {
-		outcomes[i] = s.apply(room, lsn, &batch[i])
+		outcomes[i] = s.apply(capacity, lsn, &batch[i])
 	}
 	if len(s.pending) == before {
-		return s.now.lsn, nil
+		return s.applied.lsn, nil
 	}
 	return lsn, nil
 }
 
-func (s *Store) apply(room wire.Room, lsn replica.LSN, w *replica.Write) replica.Outcome {
+func (s *Store) apply(capacity wire.Room, lsn replica.LSN, w *replica.Write) replica.Outcome {
 	if !w.Head.Exists() || int(w.Head.Length) != len(w.Value) {
 		panic("store: a write without a kind, or whose length is not that of its value")
 	}
-	at := place{w.DB, string(w.Key)}
-	held := s.now.get(at).head
-	out := replica.Outcome{Prev: held, Head: held}
-	mend := s.rotten[at] && w.Head.Version == held.Version
+	at := recordKey{w.DB, string(w.Key)}
+	stored := s.applied.get(at).head
+	out := replica.Outcome{Prev: stored, Head: stored}
+	repair := s.corrupt[at] && w.Head.Version == stored.Version
 	switch {
-	case !s.now.flushed[w.DB].Less(w.Head.Version):
+	case !s.applied.flushed[w.DB].Less(w.Head.Version):
 		out.Code = wire.Flushed
-	case !mend && !w.Head.Newer(held):
+	case !repair && !w.Head.Newer(stored):
 		out.Code = wire.Equal
-		if held.Newer(w.Head) {
+		if stored.Newer(w.Head) {
 			out.Code = wire.Newer
 		}
-	case !room.Takes(w.Head, held):
+	case !capacity.Takes(w.Head, stored):
 		out.Code = wire.NoRoom
 	default:
 		out.Code, out.Head = wire.Applied, w.Head
-		s.do(change{lsn: lsn, place: at, record: record{head: w.Head, value: slices.Clone(w.Value), lsn: lsn}})
-		s.note(w.Head.Version)
-		s.use(at)
+		s.applyChange(change{lsn: lsn, place: at, record: record{head: w.Head, value: slices.Clone(w.Value), lsn: lsn}})
+		s.observeVersion(w.Head.Version)
+		s.recordAccess(at)
 	}
 	return out
 }
 
-// do changes what is applied, and remembers to change what is durable.
-func (s *Store) do(c change) {
+// applyChange updates the applied state, and queues the change for the next sync.
+func (s *Store) applyChange(c change) {
 	if !c.flush && c.layout == "" {
-		s.count(c.place, s.now.get(c.place).head, c.record.head)
-		delete(s.rotten, c.place)
+		s.updateDigest(c.place, s.applied.get(c.place).head, c.record.head)
+		delete(s.corrupt, c.place)
 	}
-	s.now.do(c)
+	s.applied.applyChange(c)
 	s.pending = append(s.pending, c)
 }
 
-// Flush removes the database's records at or below the version. A version that is not above the
-// last one changes nothing.
+// Flush removes the database's records at or below version. It does nothing unless version is above the
+// previous flush version.
 func (s *Store) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	if !s.now.flushed[db].Less(version) {
-		return s.now.lsn, nil
+	if !s.applied.flushed[db].Less(version) {
+		return s.applied.lsn, nil
 	}
-	lsn := s.now.lsn + 1
-	s.do(change{lsn: lsn, place: place{db: db}, flush: true, record: record{head: kv.Head{Version: version}}})
-	for _, part := range s.now.records {
+	lsn := s.applied.lsn + 1
+	s.applyChange(change{lsn: lsn, place: recordKey{db: db}, flush: true, record: record{head: kv.Head{Version: version}}})
+	for _, part := range s.applied.records {
 		for at, r := range part {
 			if at.db == db && !version.Less(r.head.Version) {
-				s.do(change{lsn: lsn, place: at})
+				s.applyChange(change{lsn: lsn, place: at})
 			}
 		}
 	}
 	return lsn, nil
 }
 
-// Layout is what SetLayout was last given.
+// Layout returns the last value passed to SetLayout.
 func (s *Store) Layout() []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return []byte(s.now.layout)
+	return []byte(s.applied.layout)
 }
 
-// SetLayout remembers where copies are. What is remembered already is no batch.
+// SetLayout stores the replica layout. An unchanged layout does not advance the LSN.
 func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	if string(layout) != s.now.layout {
-		s.do(change{lsn: s.now.lsn + 1, layout: string(layout)})
+	if string(layout) != s.applied.layout {
+		s.applyChange(change{lsn: s.applied.lsn + 1, layout: string(layout)})
 	}
-	return s.now.lsn, nil
+	return s.applied.lsn, nil
 }
 
-// Forget removes what is past of a partition.
-func (s *Store) Forget(p kv.Partition, past kv.GCHorizon) (replica.LSN, error) {
+// Forget purges the partition's records that are behind the GC horizon.
+func (s *Store) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	lsn := s.now.lsn + 1
+	lsn := s.applied.lsn + 1
 	for _, e := range s.sorted(p) {
-		if past.Has(e.head) {
-			s.do(change{lsn: lsn, place: e.place})
+		if horizon.Has(e.head) {
+			s.applyChange(change{lsn: lsn, place: e.recordKey})
 		}
 	}
-	return s.now.lsn, nil
+	return s.applied.lsn, nil
 }
 
-// Remove takes a record out as if it had never been written.
+// Remove drops a record without leaving a tombstone.
 func (s *Store) Remove(db kv.DB, key []byte) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	at := place{db, string(key)}
-	if !s.now.get(at).head.Exists() {
-		return s.now.lsn, nil
+	at := recordKey{db, string(key)}
+	if !s.applied.get(at).head.Exists() {
+		return s.applied.lsn, nil
 	}
-	s.do(change{lsn: s.now.lsn + 1, place: at})
-	return s.now.lsn, nil
+	s.applyChange(change{lsn: s.applied.lsn + 1, place: at})
+	return s.applied.lsn, nil
 }
 
-// Advance lifts the LSN.
+// Advance raises the LSN to at least to.
 func (s *Store) Advance(to replica.LSN) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	s.now.lsn = max(s.now.lsn, to)
-	return s.now.lsn, nil
+	s.applied.lsn = max(s.applied.lsn, to)
+	return s.applied.lsn, nil
 }
 
 // Sync makes everything applied durable.
 func (s *Store) Sync() (replica.LSN, error) { return s.SyncTo(s.LSN()) }
 
-// SyncTo makes what was applied up to an LSN durable, and nothing above it: a sync that began at
-// that LSN and ends now. It returns the highest durable LSN.
+// SyncTo makes exactly the batches up to lsn durable, like a sync that started at that LSN and completes
+// now. It returns the highest durable LSN.
 func (s *Store) SyncTo(lsn replica.LSN) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
 		return 0, s.failed
 	}
-	lsn = min(lsn, s.now.lsn)
+	lsn = min(lsn, s.applied.lsn)
 	n := 0
 	for n < len(s.pending) && s.pending[n].lsn <= lsn {
-		s.volume.disk.do(s.pending[n])
+		s.volume.disk.applyChange(s.pending[n])
 		n++
 	}
 	s.pending = slices.Delete(s.pending, 0, n)

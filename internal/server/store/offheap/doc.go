@@ -1,2 +1,2 @@
-// Package offheap owns memory that the garbage collector does not know of.
+// Package offheap allocates memory outside the Go heap, invisible to the garbage collector.
 package offheap

@@ -2,9 +2,8 @@ package offheap
 
 import "golang.org/x/sys/unix"
 
-// Reserve gives so many bytes, in large pages if the system has some: the processor knows where most of
-// those are, and does not have to look that up. They take memory once they are used. Where the system has
-// none, there are none.
+// Reserve maps size bytes of anonymous memory, or returns nil on failure. Pages use physical memory only
+// once touched. It requests transparent huge pages, which reduce TLB misses.
 func Reserve(size int64) []byte {
 	if size <= 0 {
 		return nil
@@ -13,16 +12,16 @@ func Reserve(size int64) []byte {
 	if err != nil {
 		return nil
 	}
-	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // not every kernel has them
+	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // not every kernel supports huge pages
 	return b
 }
 
-// Release ends what Reserve gave.
+// Release unmaps memory returned by Reserve.
 func Release(b []byte) {
 	if b != nil {
-		_ = unix.Munmap(b) // it fails for what is no mapping
+		_ = unix.Munmap(b) // fails only if b is not a mapping
 	}
 }
 
-// GiveBack returns the memory of a part to the system. The addresses stay reserved.
+// Decommit returns the physical memory of b to the OS. The address range stays reserved.
 func GiveBack(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }

@@ -2,11 +2,11 @@
 
 package offheap
 
-// Reserve gives nothing.
+// Reserve returns nil: off-heap memory is supported only on Linux.
 func Reserve(int64) []byte { return nil }
 
-// Release ends what Reserve gave.
+// Release does nothing on this platform.
 func Release([]byte) {}
 
-// GiveBack returns the memory of a part to the system.
+// Decommit does nothing on this platform.
 func GiveBack([]byte) {}

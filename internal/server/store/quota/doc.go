@@ -1,2 +1,3 @@
-// Package quota owns the limits of a volume: how much more its memory, or its disk, can take.
+// Package quota tracks a volume's memory and disk usage, and decides when writes must be refused and how
+// much memory the value cache may use.
 package quota

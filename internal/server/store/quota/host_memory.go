@@ -8,35 +8,36 @@ import (
 	"time"
 )
 
-// machine watches the memory that the system has left for everybody.
-type machine struct {
-	asked time.Time
-	most  int64 // that copies may take, so that others have some
+// hostMemory tracks the memory available on the whole machine.
+type hostMemory struct {
+	polledAt time.Time
+	limit    int64 // cache size limit that leaves memory for other processes, in bytes
 }
 
-// ask is told what copies take now.
-func (m *machine) ask(copies int64) {
-	if time.Since(m.asked) < askEvery {
+// poll updates the limit from /proc/meminfo, at most once per pollInterval. cacheBytes is the current size
+// of the value cache.
+func (m *hostMemory) poll(cacheBytes int64) {
+	if time.Since(m.polledAt) < pollInterval {
 		return
 	}
-	m.asked, m.most = time.Now(), math.MaxInt64
+	m.polledAt, m.limit = time.Now(), math.MaxInt64
 	info, err := os.ReadFile("/proc/meminfo")
 	if err != nil {
-		return // not every system has it
+		return // not every OS has this file
 	}
-	if total, available := field(info, "MemTotal:"), field(info, "MemAvailable:"); available > 0 {
-		m.most = max(0, copies+available-total/leftPart)
+	if total, available := meminfoField(info, "MemTotal:"), meminfoField(info, "MemAvailable:"); available > 0 {
+		m.limit = max(0, cacheBytes+available-total/hostReserveDivisor)
 	}
 }
 
-// leftPart is the part of the machine's memory that copies leave to others: several servers may share it,
-// each of which thinks it has all.
-const leftPart = 8
+// The value cache leaves 1/hostReserveDivisor of the machine's memory free. Several servers may share a
+// machine, each assuming that it has all the memory.
+const hostReserveDivisor = 8
 
-// field reads a line of /proc/meminfo, in bytes; 0 if it is not there.
-func field(info []byte, name string) (bytesOf int64) {
+// meminfoField returns a field of /proc/meminfo in bytes, or 0 if it is missing.
+func meminfoField(info []byte, name string) (kib int64) {
 	if _, rest, found := bytes.Cut(info, []byte(name)); found {
-		_, _ = fmt.Sscan(string(rest[:min(len(rest), 40)]), &bytesOf)
+		_, _ = fmt.Sscan(string(rest[:min(len(rest), 40)]), &kib)
 	}
-	return bytesOf << 10
+	return kib << 10
 }

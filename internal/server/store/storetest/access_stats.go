@@ -4,9 +4,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// used: the store knows since when a record was not used, and what is used most is so the most
-// often.
-func used(b *box) {
+// accessStats checks the idle times and access frequencies that eviction relies on.
+func accessStats(b *fixture) {
 	b.apply(live(0, "old", "v", 1), live(0, "often", "v", 2), live(0, "new", "v", 3))
 	of := func(key string) kv.Used {
 		_, _, u := b.Use(0, []byte(key), false)
@@ -20,7 +19,7 @@ func used(b *box) {
 		b.Use(0, []byte("new"), true)
 	}
 	b.Clock(5)
-	for range 2 { // to ask is no use
+	for range 2 { // querying does not count as an access
 		if old, often, recent := of("old").Idle, of("often").Idle, of("new").Idle; old != 5 || often != 5 || recent != 2 {
 			b.Errorf("not used for %d, %d and %d seconds, want 5, 5 and 2", old, often, recent)
 		}

@@ -9,27 +9,28 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-func applyNew(b *box) {
-	b.lacks(0, "a")
+// Conformance cases for Apply.
+func applyNew(b *fixture) {
+	b.mustLack(0, "a")
 	w := live(0, "a", "1", 5)
-	out := b.want(wire.Applied, w)
+	out := b.mustApply(wire.Applied, w)
 	if out.Prev.Exists() || out.Head != w.Head {
 		b.Fatalf("outcome %+v", out)
 	}
-	b.holds(w)
-	b.lacks(1, "a")
-	gone := dead(0, "a", 6)
-	if out := b.want(wire.Applied, gone); out.Prev != w.Head || out.Head != gone.Head {
+	b.mustHold(w)
+	b.mustLack(1, "a")
+	gone := tombstone(0, "a", 6)
+	if out := b.mustApply(wire.Applied, gone); out.Prev != w.Head || out.Head != gone.Head {
 		b.Fatalf("outcome of the delete: %+v", out)
 	}
-	b.holds(gone)
-	absent := dead(2, "never there", 7)
-	b.want(wire.Applied, absent)
-	b.holds(absent)
+	b.mustHold(gone)
+	absent := tombstone(2, "never there", 7)
+	b.mustApply(wire.Applied, absent)
+	b.mustHold(absent)
 }
 
-// rivals differ in version, kind, checksum, expiry and length.
-func rivals(key string) []replica.Write {
+// conflictingWrites returns writes to one key that differ in version, kind, checksum, expiry and length.
+func conflictingWrites(key string) []replica.Write {
 	low, high := version(7), kv.Version{Seq: 7, Router: 2}
 	return []replica.Write{
 		live(0, key, "old", 6),
@@ -41,29 +42,29 @@ func rivals(key string) []replica.Write {
 	}
 }
 
-// applyAllOrders: whatever the order of arrival, the winner is the same, and each outcome follows
-// from comparing.
-func applyAllOrders(b *box) {
+// applyAllOrders checks that the same write wins in every arrival order, and that each outcome agrees with
+// Head.Newer.
+func applyAllOrders(b *fixture) {
 	n := 0
-	permute(rivals(""), 0, func(order []replica.Write) {
+	permute(conflictingWrites(""), 0, func(order []replica.Write) {
 		n++
 		key := fmt.Sprintf("key %d", n)
-		var held kv.Head
+		var stored kv.Head
 		var winner replica.Write
 		for _, w := range order {
 			w.Key = []byte(key)
 			code := wire.Newer
-			if w.Head.Newer(held) {
+			if w.Head.Newer(stored) {
 				code = wire.Applied
 				winner = w
 			}
-			out := b.want(code, w)
-			if out.Prev != held || out.Head != winner.Head {
-				b.Fatalf("%s: outcome %+v, held %+v, winner %+v", key, out, held, winner.Head)
+			out := b.mustApply(code, w)
+			if out.Prev != stored || out.Head != winner.Head {
+				b.Fatalf("%s: outcome %+v, held %+v, winner %+v", key, out, stored, winner.Head)
 			}
-			held = winner.Head
+			stored = winner.Head
 		}
-		b.holds(winner)
+		b.mustHold(winner)
 	})
 	if n != 720 {
 		b.Fatalf("%d orders", n)
@@ -82,7 +83,7 @@ func permute(list []replica.Write, from int, visit func([]replica.Write)) {
 	}
 }
 
-func applyEqual(b *box) {
+func applyEqual(b *fixture) {
 	w := live(0, "a", "1", 5)
 	_, lsn := b.apply(w)
 	out, again := b.apply(w)
@@ -100,9 +101,9 @@ func applyEqual(b *box) {
 	}
 }
 
-func applyTwice(b *box) {
+func applyTwice(b *fixture) {
 	long := live(0, "a", strings.Repeat("long", 200), 2)
-	out, _ := b.apply(live(0, "a", "1", 1), long, live(0, "a", "3", 3), dead(0, "b", 9), live(0, "b", "8", 8))
+	out, _ := b.apply(live(0, "a", "1", 1), long, live(0, "a", "3", 3), tombstone(0, "b", 9), live(0, "b", "8", 8))
 	codes := []wire.Outcome{wire.Applied, wire.Applied, wire.Applied, wire.Applied, wire.Newer}
 	for i, code := range codes {
 		if out[i].Code != code {
@@ -112,77 +113,77 @@ func applyTwice(b *box) {
 	if out[1].Prev.Version != version(1) || out[2].Prev != long.Head {
 		b.Fatalf("outcomes %+v", out)
 	}
-	b.holds(live(0, "a", "3", 3))
-	b.holds(dead(0, "b", 9))
+	b.mustHold(live(0, "a", "3", 3))
+	b.mustHold(tombstone(0, "b", 9))
 	b.reopen()
-	b.holds(live(0, "a", "3", 3))
+	b.mustHold(live(0, "a", "3", 3))
 }
 
-// applySizes: values and keys around every boundary an implementation may have.
-func applySizes(b *box) {
+// applySizes checks key and value sizes around the boundaries that an implementation may have.
+func applySizes(b *fixture) {
 	var writes []replica.Write
 	sizes := []int{0, 1, 255, 256, 257, 1024, 4095, 4096, 32 << 10, 1 << 20, 4 << 20}
 	for i, n := range sizes {
-		writes = append(writes, live(0, fmt.Sprintf("value of %d", n), string(bytesOf(uint64(i), n)), 1))
+		writes = append(writes, live(0, fmt.Sprintf("value of %d", n), string(randomBytes(uint64(i), n)), 1))
 	}
 	for i, key := range []string{"", "\x00", "\xff\xff", "\x00\x00", strings.Repeat("k", 64<<10)} {
 		writes = append(writes, live(1, key, fmt.Sprintf("value %d", i), 2))
 	}
 	for _, w := range writes {
-		b.want(wire.Applied, w)
+		b.mustApply(wire.Applied, w)
 	}
 	for _, w := range writes {
-		b.holds(w)
+		b.mustHold(w)
 	}
 	b.reopen()
 	for _, w := range writes {
-		b.holds(w)
+		b.mustHold(w)
 	}
 	resize(b, sizes)
 }
 
-// resize gives one key a value of each size after one of each size.
-func resize(b *box, sizes []int) {
+// resize overwrites one key with every pair of value sizes.
+func resize(b *fixture, sizes []int) {
 	v := uint64(0)
 	for _, first := range sizes[:6] {
 		for _, second := range sizes[:6] {
 			v += 2
-			b.want(wire.Applied, live(2, "resized", string(bytesOf(v, first)), v))
-			next := live(2, "resized", string(bytesOf(v+1, second)), v+1)
-			b.want(wire.Applied, next)
-			b.holds(next)
+			b.mustApply(wire.Applied, live(2, "resized", string(randomBytes(v, first)), v))
+			next := live(2, "resized", string(randomBytes(v+1, second)), v+1)
+			b.mustApply(wire.Applied, next)
+			b.mustHold(next)
 		}
 	}
 }
 
-func applyCopies(b *box) {
+func applyCopies(b *fixture) {
 	small, large := live(0, "small", "value", 1), live(0, "large", strings.Repeat("v", 1000), 1)
 	for _, w := range []replica.Write{small, large} {
 		w.Key, w.Value = append([]byte(nil), w.Key...), append([]byte(nil), w.Value...)
-		b.want(wire.Applied, w)
+		b.mustApply(wire.Applied, w)
 		clear(w.Key)
 		clear(w.Value)
 	}
-	b.holds(small)
-	b.holds(large)
+	b.mustHold(small)
+	b.mustHold(large)
 }
 
-// rottenCounter is what a store may have beyond the port.
-type rottenCounter interface{ Rotten() uint64 }
+// corruptCounter is an optional extension of replica.Store.
+type corruptCounter interface{ Rotten() uint64 }
 
-func (b *box) rotten(want uint64) {
+func (b *fixture) mustCountCorrupt(want uint64) {
 	b.Helper()
-	if c, ok := b.Store.(rottenCounter); ok && c.Rotten() != want {
+	if c, ok := b.Store.(corruptCounter); ok && c.Rotten() != want {
 		b.Fatalf("%d rotten records counted, want %d", c.Rotten(), want)
 	}
 }
 
-// applyRotten: from the moment a record was found rotten, the same version is taken again.
-func applyRotten(b *box) {
+// applyCorrupt checks that Apply accepts the same version again once a read has found the record corrupt.
+func applyCorrupt(b *fixture) {
 	for _, value := range []string{"small", strings.Repeat("large", 100)} {
 		good := live(0, value, value, 7)
-		bad := damaged(good)
-		b.want(wire.Applied, bad)
+		bad := withBadChecksum(good)
+		b.mustApply(wire.Applied, bad)
 		if out, _ := b.apply(bad); out[0].Code != wire.Equal {
 			b.Fatalf("before it was found out: outcome %d", out[0].Code)
 		}
@@ -190,15 +191,15 @@ func applyRotten(b *box) {
 		if status != wire.StatusRotten || head != bad.Head || string(got) != "before" {
 			b.Fatalf("status %d, head %+v, value %q", status, head, got)
 		}
-		b.rotten(1)
-		b.want(wire.Newer, live(0, value, "older", 6))
-		if out := b.want(wire.Applied, good); out.Prev != bad.Head || out.Head != good.Head {
+		b.mustCountCorrupt(1)
+		b.mustApply(wire.Newer, live(0, value, "older", 6))
+		if out := b.mustApply(wire.Applied, good); out.Prev != bad.Head || out.Head != good.Head {
 			b.Fatalf("outcome %+v", out)
 		}
-		b.rotten(0)
-		b.holds(good)
-		b.want(wire.Equal, good)
+		b.mustCountCorrupt(0)
+		b.mustHold(good)
+		b.mustApply(wire.Equal, good)
 		b.reopen()
-		b.holds(good)
+		b.mustHold(good)
 	}
 }

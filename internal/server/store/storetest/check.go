@@ -11,24 +11,24 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// databases is how many databases the suite uses.
+// databases is the number of databases that the suite uses.
 const databases = 3
 
-// Held is one record of a store.
+// Record is one record of a store.
 type Held struct {
 	Head  kv.Head
 	Value string
-	// Status is that of reading it.
+	// Status is the result of reading the record.
 	Status wire.Status
 }
 
-// Place is where a record belongs.
+// RecordKey identifies a record.
 type Place struct {
 	DB  kv.DB
 	Key string
 }
 
-// State is all that a store says.
+// State is the full observable state of a store.
 type State struct {
 	Identity replica.Identity
 	LSN      replica.LSN
@@ -37,8 +37,8 @@ type State struct {
 	Records  map[Place]Held
 }
 
-// Check demands that listings, digests, totals, heads and reads of a store agree with one
-// another, and returns what it holds.
+// Check verifies that a store's scans, digests, totals, heads and reads agree with each other, and returns
+// its state.
 func Check(t testing.TB, s replica.Store) State {
 	t.Helper()
 	state := State{Identity: s.Identity(), LSN: s.LSN(), Layout: string(s.Layout()), Records: map[Place]Held{}}
@@ -91,12 +91,12 @@ func checkPartition(t testing.TB, s replica.Store, p kv.Partition, records map[P
 	var sum digest.Digest
 	var highest kv.Version
 	var last *wire.Entry
-	for _, e := range list(t, s, p, 1<<30) {
+	for _, e := range scanAll(t, s, p, 1<<30) {
 		hash := kv.HashKey(e.DB, e.Key)
 		if hash.Partition() != p {
 			t.Fatalf("partition %d lists %q, which belongs to %d", p, e.Key, hash.Partition())
 		}
-		if last != nil && order(last, &e) >= 0 {
+		if last != nil && compareEntries(last, &e) >= 0 {
 			t.Fatalf("partition %d lists %q of %d before %q of %d", p, last.Key, last.DB, e.Key, e.DB)
 		}
 		last = &e
@@ -122,8 +122,8 @@ func checkRecord(t testing.TB, s replica.Store, e *wire.Entry) Held {
 	return Held{Head: head, Value: string(value), Status: status}
 }
 
-// list is a whole partition, page by page.
-func list(t testing.TB, s replica.Store, p kv.Partition, maxBytes int) []wire.Entry {
+// scanAll returns all entries of a partition, scanning page by page.
+func scanAll(t testing.TB, s replica.Store, p kv.Partition, maxBytes int) []wire.Entry {
 	t.Helper()
 	var all []wire.Entry
 	cursor := kv.Cursor{Hash: p.First()}
@@ -141,15 +141,15 @@ func list(t testing.TB, s replica.Store, p kv.Partition, maxBytes int) []wire.En
 			}
 			page = rest
 			all = append(all, e)
-			cursor = after(&e)
+			cursor = cursorAfter(&e)
 		}
 	}
 	return all
 }
 
-// after is the cursor that stands behind an entry. An empty key in a cursor means from its hash
-// on, so that what follows an empty key begins at the next hash.
-func after(e *wire.Entry) kv.Cursor {
+// cursorAfter returns the cursor just past an entry. A cursor with an empty key includes its hash, so the
+// cursor after the empty key uses the next hash.
+func cursorAfter(e *wire.Entry) kv.Cursor {
 	hash := kv.HashKey(e.DB, e.Key)
 	if len(e.Key) == 0 {
 		hash++
@@ -157,8 +157,8 @@ func after(e *wire.Entry) kv.Cursor {
 	return kv.Cursor{DB: e.DB, Hash: hash, Key: e.Key}
 }
 
-// order compares two entries by database, hash and key.
-func order(a, b *wire.Entry) int {
+// compareEntries orders entries by database, hash and key.
+func compareEntries(a, b *wire.Entry) int {
 	x, y := kv.HashKey(a.DB, a.Key), kv.HashKey(b.DB, b.Key)
 	switch {
 	case a.DB != b.DB:

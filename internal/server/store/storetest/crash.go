@@ -8,22 +8,21 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// CrashVolume is a volume whose power can be cut.
+// CrashVolume is a Volume that can simulate a crash.
 type CrashVolume interface {
 	Volume
-	// Crash is what the disk holds at this moment, as a volume of its own: what was not synced is
-	// lost, or, with unsynced, whatever was written is there. The store that is open goes on
-	// undisturbed.
+	// Crash returns an independent copy of the disk as a crash would leave it. Unsynced data is kept if
+	// unsynced is true (a process kill), and lost otherwise (a power loss). The open store is not affected.
 	Crash(t testing.TB, unsynced bool) CrashVolume
 }
 
-// RunCrashes cuts the power after each operation of seeded workloads. The store that is opened then
-// must hold what one of the batches left, whole, and no older one than was synced; and a process
-// that was killed must have lost nothing.
+// RunCrashes simulates crashes after each operation of seeded workloads. After a power loss, recovery must
+// yield exactly the state after some batch, no older than the last sync. After a process kill, nothing may
+// be lost.
 func RunCrashes(t *testing.T, fresh func(t testing.TB) CrashVolume) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			c := &crasher{T: t, volume: fresh(t), workload: newWorkload(seed)}
+			c := &crashTest{T: t, volume: fresh(t), workload: newWorkload(seed)}
 			c.open()
 			for i := range 120 {
 				c.step(i)
@@ -38,47 +37,47 @@ func RunCrashes(t *testing.T, fresh func(t testing.TB) CrashVolume) {
 	}
 }
 
-// crasher is a workload under way, and what may be found after a crash.
-type crasher struct {
+// crashTest is a running workload, with the states that recovery may yield.
+type crashTest struct {
 	*testing.T
 	*workload
 	volume  CrashVolume
 	store   replica.Store
-	history map[replica.LSN]State // what each batch left
+	history map[replica.LSN]State // state after each batch
 	synced  replica.LSN
-	lossy   int // crashes that lost something
+	lossy   int // number of crashes that lost a batch
 }
 
-func (c *crasher) open() {
+func (c *crashTest) open() {
 	c.store = c.volume.Open(c.T)
 	c.history = map[replica.LSN]State{}
-	c.synced = c.store.LSN() // what is shown after a start is durable
-	c.remember()
+	c.synced = c.store.LSN() // the recovered state is durable
+	c.recordState()
 }
 
-func (c *crasher) remember() State {
+func (c *crashTest) recordState() State {
 	c.Helper()
 	state := Check(c.T, c.store)
 	c.history[state.LSN] = state
 	return state
 }
 
-func (c *crasher) step(i int) {
+func (c *crashTest) step(i int) {
 	c.Helper()
 	next := c.workload.step()
 	next.do(c.T, c.store)
 	if next.name == "sync" {
 		c.synced = c.store.LSN()
 	}
-	now := c.remember()
+	now := c.recordState()
 	lost := c.volume.Crash(c.T, false)
-	c.recovered(fmt.Sprintf("step %d, %s, power cut", i, next.name), lost, now)
+	c.checkRecovery(fmt.Sprintf("step %d, %s, power cut", i, next.name), lost, now)
 	kept := c.volume.Crash(c.T, true)
-	lsn := c.recovered(fmt.Sprintf("step %d, %s, killed", i, next.name), kept, now)
+	lsn := c.checkRecovery(fmt.Sprintf("step %d, %s, killed", i, next.name), kept, now)
 	if lsn != now.LSN {
 		c.Fatalf("step %d, %s: killed, LSN %d of %d is left", i, next.name, lsn, now.LSN)
 	}
-	if c.IntN(30) == 0 { // life goes on after a crash
+	if c.IntN(30) == 0 { // continue the workload on the crashed volume
 		if err := c.store.Close(); err != nil {
 			c.Fatal(err)
 		}
@@ -87,8 +86,8 @@ func (c *crasher) step(i int) {
 	}
 }
 
-// recovered opens what a crash left and compares it with history.
-func (c *crasher) recovered(what string, v CrashVolume, now State) replica.LSN {
+// checkRecovery opens a crashed volume, compares it with the history, and returns its LSN.
+func (c *crashTest) checkRecovery(what string, v CrashVolume, now State) replica.LSN {
 	c.Helper()
 	s := v.Open(c.T)
 	state := Check(c.T, s)
@@ -105,7 +104,7 @@ func (c *crasher) recovered(what string, v CrashVolume, now State) replica.LSN {
 	if !ok {
 		c.Fatalf("%s: LSN %d after the crash was never that of a batch", what, state.LSN)
 	}
-	want.Identity = now.Identity // durable at once
+	want.Identity = now.Identity // SetIdentity syncs immediately
 	if !reflect.DeepEqual(state, want) {
 		c.Fatalf("%s: what is held is not what batch %d left: %d records, want %d", what, state.LSN, len(state.Records), len(want.Records))
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Damage spoils a file of a volume: it writes bytes over the file's at a place. Without bytes it
-// cuts the file off there, or removes it if it is shorter.
+// Damage corrupts a file by overwriting it at offset at. If with is empty, it truncates the file there
+// instead, or removes a file that is shorter.
 func Damage(fs vfs.FS, name string, at int, with []byte) error {
 	in, err := fs.Open(name)
 	if err != nil {

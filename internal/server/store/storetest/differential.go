@@ -6,20 +6,21 @@ import (
 	"testing"
 )
 
-// RunTwins does the same seeded operations to two volumes, and demands the same answers.
-func RunTwins(t *testing.T, fresh, twin func(t testing.TB) Volume) {
+// RunDifferential applies the same seeded operations to two implementations, and requires identical
+// results.
+func RunTwins(t *testing.T, fresh, reference func(t testing.TB) Volume) {
 	for seed := range uint64(4) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runTwins(t, seed, fresh(t), twin(t)) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runDifferential(t, seed, fresh(t), reference(t)) })
 	}
 }
 
-func runTwins(t *testing.T, seed uint64, v, u Volume) {
-	a, b := &box{T: t, Store: v.Open(t), volume: v}, &box{T: t, Store: u.Open(t), volume: u}
+func runDifferential(t *testing.T, seed uint64, v, u Volume) {
+	a, b := &fixture{T: t, Store: v.Open(t), volume: v}, &fixture{T: t, Store: u.Open(t), volume: u}
 	w := newWorkload(seed)
 	for i := range 1000 {
 		next := w.step()
 		if w.IntN(3) == 0 {
-			next = w.look()
+			next = w.readStep()
 		}
 		if x, y := next.do(t, a.Store), next.do(t, b.Store); x != y {
 			t.Fatalf("step %d, %s:\n%s\n%s", i, next.name, x, y)
@@ -29,15 +30,15 @@ func runTwins(t *testing.T, seed uint64, v, u Volume) {
 			b.reopen()
 		}
 		if w.IntN(50) == 0 {
-			alike(t, i, a, b)
+			mustMatch(t, i, a, b)
 		}
 	}
-	alike(t, 1000, a, b)
+	mustMatch(t, 1000, a, b)
 	a.close()
 	b.close()
 }
 
-func alike(t *testing.T, step int, a, b *box) {
+func mustMatch(t *testing.T, step int, a, b *fixture) {
 	t.Helper()
 	x, y := Check(t, a.Store), Check(t, b.Store)
 	x.Identity.Store = y.Identity.Store

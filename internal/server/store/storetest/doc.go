@@ -1,2 +1,3 @@
-// Package storetest owns the conformance suite that every implementation of the store port passes.
+// Package storetest provides the conformance, crash and differential tests that every implementation of
+// replica.Store must pass.
 package storetest

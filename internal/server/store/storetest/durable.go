@@ -12,17 +12,18 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// digestEqual: digests depend on the records, not on the way they came.
-func digestEqual(b *box) {
+// Conformance cases for digests, totals, LSNs, the identity, Sync and reopening.
+// digestEqual checks that digests depend only on the records, not on their history.
+func digestEqual(b *fixture) {
 	keys := keysIn(7, 0, 20)
 	for i, key := range keys {
-		b.want(wire.Applied, live(0, key, "old", uint64(i+1)))
+		b.mustApply(wire.Applied, live(0, key, "old", uint64(i+1)))
 	}
 	for i, key := range keys {
-		b.want(wire.Applied, live(0, key, "new", uint64(i+100)))
+		b.mustApply(wire.Applied, live(0, key, "new", uint64(i+100)))
 	}
 	extra := keysIn(7, 1, 1)[0]
-	b.want(wire.Applied, dead(1, extra, 1000))
+	b.mustApply(wire.Applied, tombstone(1, extra, 1000))
 	with := b.Digest(7)
 	if _, err := b.Remove(1, []byte(extra)); err != nil {
 		b.Fatal(err)
@@ -43,7 +44,7 @@ func digestEqual(b *box) {
 	}
 }
 
-func totals(b *box) {
+func totals(b *fixture) {
 	want := func(live uint64, v uint64) {
 		b.Helper()
 		if n, highest := b.Totals(); n != live || v != 0 && highest != version(v) {
@@ -51,9 +52,9 @@ func totals(b *box) {
 		}
 	}
 	want(0, 0)
-	b.apply(live(0, "a", "1", 3), live(1, "b", "1", 4), dead(2, "c", 5))
+	b.apply(live(0, "a", "1", 3), live(1, "b", "1", 4), tombstone(2, "c", 5))
 	want(2, 5)
-	b.apply(dead(0, "a", 4), live(2, "c", "1", 6))
+	b.apply(tombstone(0, "a", 4), live(2, "c", "1", 6))
 	want(2, 6)
 	b.apply(live(0, "a", "older", 2))
 	want(2, 6)
@@ -65,7 +66,7 @@ func totals(b *box) {
 	want(1, 4)
 }
 
-func lsnRises(b *box) {
+func lsnRises(b *fixture) {
 	start := b.LSN()
 	for i := range uint64(10) {
 		_, lsn := b.apply(live(0, "a", "1", i+1), live(0, "b", "1", i+1))
@@ -89,7 +90,7 @@ func lsnRises(b *box) {
 	}
 }
 
-func lsnOfRecords(b *box) {
+func lsnOfRecords(b *fixture) {
 	_, first := b.apply(live(0, "a", "1", 1), live(0, "b", "1", 1))
 	_, second := b.apply(live(0, "b", "2", 2))
 	if _, lsn := b.Head(0, []byte("a")); lsn != first {
@@ -108,7 +109,7 @@ func lsnOfRecords(b *box) {
 	}
 }
 
-func lsnAdvance(b *box) {
+func lsnAdvance(b *fixture) {
 	b.apply(live(0, "a", "1", 1))
 	for _, step := range []struct{ to, want replica.LSN }{{100, 100}, {100, 100}, {50, 100}, {1 << 40, 1 << 40}} {
 		lsn, err := b.Advance(step.to)
@@ -128,7 +129,7 @@ func lsnAdvance(b *box) {
 	}
 }
 
-func identity(b *box) {
+func identity(b *fixture) {
 	id := b.Identity()
 	if id.Store.IsZero() || id != (replica.Identity{Store: id.Store}) {
 		b.Fatalf("identity of an empty volume: %+v", id)
@@ -149,14 +150,14 @@ func identity(b *box) {
 	}
 }
 
-// reopen: everything is there again, several times.
-func reopen(b *box) {
+// reopen checks that the whole state survives several reopens.
+func reopen(b *fixture) {
 	var before State
 	for round := range uint64(4) {
 		for i := range uint64(50) {
 			v := round*100 + i + 1
-			b.apply(live(kv.DB(i%databases), fmt.Sprint("key ", i), string(bytesOf(v, int(i)*20)), v),
-				dead(0, fmt.Sprint("dead ", i), v))
+			b.apply(live(kv.DB(i%databases), fmt.Sprint("key ", i), string(randomBytes(v, int(i)*20)), v),
+				tombstone(0, fmt.Sprint("dead ", i), v))
 		}
 		before = Check(b, b.Store)
 		b.reopen()
@@ -169,8 +170,9 @@ func reopen(b *box) {
 	}
 }
 
-// syncBesideApply: the committer never sees its LSN fall, nor one above what was applied.
-func syncBesideApply(b *box) {
+// syncDuringApply checks that concurrent Syncs return LSNs that never decrease and never exceed the applied
+// one.
+func syncDuringApply(b *fixture) {
 	const batches = 300
 	var committer sync.WaitGroup
 	done := make(chan struct{})
@@ -200,7 +202,7 @@ func syncBesideApply(b *box) {
 	}
 }
 
-func closed(b *box) {
+func closed(b *fixture) {
 	b.apply(live(0, "a", "1", 1))
 	b.sync()
 	old := b.Store
@@ -221,5 +223,5 @@ func closed(b *box) {
 		b.Fatalf("Read after Close: status %d", status)
 	}
 	b.Store = b.volume.Open(b.T)
-	b.holds(live(0, "a", "1", 1))
+	b.mustHold(live(0, "a", "1", 1))
 }

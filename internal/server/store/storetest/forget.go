@@ -8,21 +8,21 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// forget fills a partition with records that end or not, and removes those that are past.
-func forget(b *box) {
+// forget checks that Forget purges exactly the tombstones and expired records behind the GC horizon.
+func forget(b *fixture) {
 	const p = kv.Partition(9)
 	keys := keysIn(p, 1, 200)
 	expiring := func(key string, expiry int64, v uint64) replica.Write {
 		return record(1, key, kv.Live, expiry, []byte(strings.Repeat("e", int(v%2)*300)), version(v))
 	}
-	past := kv.GCHorizon{From: 3, Through: 500, Expired: 1000}
-	gone := []replica.Write{dead(1, keys[0], 4), expiring(keys[1], 1000, 500), dead(2, keysIn(p, 2, 1)[0], 5)}
+	horizon := kv.GCHorizon{From: 3, Through: 500, Expired: 1000}
+	gone := []replica.Write{tombstone(1, keys[0], 4), expiring(keys[1], 1000, 500), tombstone(2, keysIn(p, 2, 1)[0], 5)}
 	for i, key := range keys[20:] {
 		gone = append(gone, expiring(key, int64(1+i), uint64(10+i)))
 	}
 	stay := []replica.Write{
-		dead(1, keys[2], 3), dead(1, keys[3], 501), // below and above what is settled
-		expiring(keys[4], 1001, 9), live(1, keys[5], "no expiry", 9), dead(1, keysIn(p+1, 1, 1)[0], 9),
+		tombstone(1, keys[2], 3), tombstone(1, keys[3], 501), // just outside the horizon's version range
+		expiring(keys[4], 1001, 9), live(1, keys[5], "no expiry", 9), tombstone(1, keysIn(p+1, 1, 1)[0], 9),
 	}
 	if at := b.Soonest(p); at != math.MaxInt64 {
 		b.Fatalf("something ends at %d where nothing is", at)
@@ -32,17 +32,17 @@ func forget(b *box) {
 		b.Fatalf("there are deletes, but nothing ends before %d", at)
 	}
 	before := b.LSN()
-	for range 2 { // the second time there is nothing left to do
-		if lsn, err := b.Forget(p, past); err != nil || lsn != before+1 {
+	for range 2 { // the second call has nothing to do
+		if lsn, err := b.Forget(p, horizon); err != nil || lsn != before+1 {
 			b.Fatalf("Forget: LSN %d after %d, %v", lsn, before, err)
 		}
 	}
 	for range 2 {
 		for _, w := range gone {
-			b.lacks(w.DB, string(w.Key))
+			b.mustLack(w.DB, string(w.Key))
 		}
 		for _, w := range stay {
-			b.holds(w)
+			b.mustHold(w)
 		}
 		b.reopen()
 	}
@@ -53,5 +53,5 @@ func forget(b *box) {
 		b.Fatalf("the first record expires at 1001, not %d", at)
 	}
 	b.apply(gone[0])
-	b.holds(gone[0]) // as if it had never been there
+	b.mustHold(gone[0]) // a purged version is accepted again
 }

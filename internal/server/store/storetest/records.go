@@ -8,15 +8,16 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
+// Constructors for test records and keys.
 func version(time uint64) kv.Version { return kv.Version{Seq: time, Router: 1} }
 
-// live is a write of a value.
+// live returns a write of a value.
 func live(db kv.DB, key, value string, v uint64) replica.Write {
 	return record(db, key, kv.Live, 0, []byte(value), version(v))
 }
 
-// dead is a write of a tombstone.
-func dead(db kv.DB, key string, v uint64) replica.Write {
+// tombstone returns a write of a tombstone.
+func tombstone(db kv.DB, key string, v uint64) replica.Write {
 	return record(db, key, kv.Tombstone, 0, nil, version(v))
 }
 
@@ -27,14 +28,14 @@ func record(db kv.DB, key string, kind kv.Kind, expiry int64, value []byte, v kv
 	}}
 }
 
-// damaged is a write whose value is not the one that its checksum was made for.
-func damaged(w replica.Write) replica.Write {
+// withBadChecksum returns w with a checksum that does not match its value.
+func withBadChecksum(w replica.Write) replica.Write {
 	w.Head.Checksum ^= 1 << 40
 	return w
 }
 
-// bytesOf is a value that does not compress.
-func bytesOf(seed uint64, n int) []byte {
+// randomBytes returns n incompressible bytes.
+func randomBytes(seed uint64, n int) []byte {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	b := make([]byte, 0, n+8)
 	for len(b) < n {
@@ -43,7 +44,7 @@ func bytesOf(seed uint64, n int) []byte {
 	return b[:n]
 }
 
-// keysIn are n keys of a database that fall into a partition.
+// keysIn returns n keys of a database that hash to the partition.
 func keysIn(p kv.Partition, db kv.DB, n int) []string {
 	var keys []string
 	for i := uint64(0); len(keys) < n; i++ {

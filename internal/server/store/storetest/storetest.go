@@ -8,17 +8,17 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// Volume is a disk of its own, on which a store is opened again and again.
+// Volume is a disk on which a store can be opened repeatedly.
 type Volume interface {
-	// Open opens it, or ends the test.
+	// Open opens the store, or fails the test.
 	Open(t testing.TB) replica.Store
 }
 
-// Run runs the suite. fresh makes an empty volume.
+// Run runs the conformance suite. fresh must return an empty volume.
 func Run(t *testing.T, fresh func(t testing.TB) Volume) {
 	for _, c := range []struct {
 		name string
-		test func(*box)
+		test func(*fixture)
 	}{
 		{"Apply/New", applyNew},
 		{"Apply/AllOrders", applyAllOrders},
@@ -26,7 +26,7 @@ func Run(t *testing.T, fresh func(t testing.TB) Volume) {
 		{"Apply/SameKeyTwiceInABatch", applyTwice},
 		{"Apply/Sizes", applySizes},
 		{"Apply/KeepsNothingOfTheCaller", applyCopies},
-		{"Apply/Rotten", applyRotten},
+		{"Apply/Rotten", applyCorrupt},
 		{"Flush/RemovesUpToTheVersion", flushRemoves},
 		{"Flush/RefusesWhatIsBelow", flushRefuses},
 		{"Flush/OlderChangesNothing", flushOlder},
@@ -39,17 +39,17 @@ func Run(t *testing.T, fresh func(t testing.TB) Volume) {
 		{"Scan/EmptyKey", scanEmptyKey},
 		{"Digest/EqualForEqualRecords", digestEqual},
 		{"Totals", totals},
-		{"Used", used},
+		{"Used", accessStats},
 		{"LSN/RisesByOne", lsnRises},
 		{"LSN/OfRecords", lsnOfRecords},
 		{"LSN/Advance", lsnAdvance},
 		{"Identity", identity},
 		{"Reopen", reopen},
-		{"Sync/BesideApply", syncBesideApply},
+		{"Sync/BesideApply", syncDuringApply},
 		{"Close", closed},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := &box{T: t, volume: fresh(t)}
+			b := &fixture{T: t, volume: fresh(t)}
 			b.Store = b.volume.Open(t)
 			c.test(b)
 			Check(t, b.Store)
@@ -58,15 +58,15 @@ func Run(t *testing.T, fresh func(t testing.TB) Volume) {
 	}
 }
 
-// box is a test with a store to work on.
-type box struct {
+// fixture is a test case with its store.
+type fixture struct {
 	*testing.T
 	replica.Store
 	volume Volume
 	shut   bool
 }
 
-func (b *box) close() {
+func (b *fixture) close() {
 	b.Helper()
 	if b.shut {
 		return
@@ -76,15 +76,15 @@ func (b *box) close() {
 	}
 }
 
-// reopen closes the store after a sync, and opens it again.
-func (b *box) reopen() {
+// reopen syncs, closes and reopens the store.
+func (b *fixture) reopen() {
 	b.Helper()
 	b.sync()
 	b.close()
 	b.Store = b.volume.Open(b.T)
 }
 
-func (b *box) sync() replica.LSN {
+func (b *fixture) sync() replica.LSN {
 	b.Helper()
 	lsn, err := b.Sync()
 	if err != nil {
@@ -94,7 +94,7 @@ func (b *box) sync() replica.LSN {
 }
 
 // apply applies writes as one batch.
-func (b *box) apply(writes ...replica.Write) ([]replica.Outcome, replica.LSN) {
+func (b *fixture) apply(writes ...replica.Write) ([]replica.Outcome, replica.LSN) {
 	b.Helper()
 	outcomes := make([]replica.Outcome, len(writes))
 	lsn, err := b.Apply(writes, outcomes)
@@ -104,8 +104,8 @@ func (b *box) apply(writes ...replica.Write) ([]replica.Outcome, replica.LSN) {
 	return outcomes, lsn
 }
 
-// want applies one write, and demands an outcome.
-func (b *box) want(code wire.Outcome, w replica.Write) replica.Outcome {
+// mustApply applies one write and checks its outcome.
+func (b *fixture) mustApply(code wire.Outcome, w replica.Write) replica.Outcome {
 	b.Helper()
 	out, _ := b.apply(w)
 	if out[0].Code != code {
@@ -114,8 +114,8 @@ func (b *box) want(code wire.Outcome, w replica.Write) replica.Outcome {
 	return out[0]
 }
 
-// holds demands that exactly this record is held.
-func (b *box) holds(w replica.Write) {
+// mustHold checks that the store holds exactly this record.
+func (b *fixture) mustHold(w replica.Write) {
 	b.Helper()
 	head, value, _, status := b.Read(w.DB, w.Key, []byte("before "))
 	if status != wire.StatusOK || head != w.Head || string(value) != "before "+string(w.Value) {
@@ -126,8 +126,8 @@ func (b *box) holds(w replica.Write) {
 	}
 }
 
-// lacks demands that there is no record, not even a tombstone.
-func (b *box) lacks(db kv.DB, key string) {
+// mustLack checks that the store has no record for the key, not even a tombstone.
+func (b *fixture) mustLack(db kv.DB, key string) {
 	b.Helper()
 	head, value, lsn, status := b.Read(db, []byte(key), nil)
 	if status != wire.StatusNone || head.Exists() || len(value) != 0 || lsn != 0 {

@@ -10,30 +10,30 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// workload draws operations from a seed.
+// workload generates random operations from a seed.
 type workload struct {
 	*rand.Rand
 	keys     [databases][]string
-	versions uint64 // the highest drawn so far
-	writes   int    // of the largest batch
+	versions uint64 // highest version generated so far
+	writes   int    // maximum batch size
 }
 
 func newWorkload(seed uint64) *workload {
 	w := &workload{Rand: rand.New(rand.NewPCG(seed, 2)), writes: 8}
 	for db := range kv.DB(databases) {
-		// Two partitions, so that listings have something to order, and keys from anywhere.
+		// Two dense partitions exercise the scan order. The other keys hash anywhere.
 		w.keys[db] = append(keysIn(3, db, 12), keysIn(4, db, 4)...)
 		w.keys[db] = append(w.keys[db], "", "a", "b", "c")
 	}
 	return w
 }
 
-func (w *workload) place() (kv.DB, string) {
+func (w *workload) randomKey() (kv.DB, string) {
 	db := kv.DB(w.IntN(databases))
 	return db, w.keys[db][w.IntN(len(w.keys[db]))]
 }
 
-// version is mostly new, often a tie or older than what is there.
+// version returns a version that is usually new, but often equal to or older than a stored one.
 func (w *workload) version() kv.Version {
 	if w.IntN(3) > 0 {
 		w.versions++
@@ -45,17 +45,17 @@ func (w *workload) version() kv.Version {
 var sizes = []int{0, 1, 30, 255, 256, 257, 300, 2000}
 
 func (w *workload) record() replica.Write {
-	db, key := w.place()
+	db, key := w.randomKey()
 	kind, value := kv.Live, []byte(nil)
 	if w.IntN(5) == 0 {
 		kind = kv.Tombstone
 	} else {
-		// Few distinct values, so that equal records and ties of every kind come up.
-		value = bytesOf(uint64(w.IntN(3)), sizes[w.IntN(len(sizes))])
+		// Few distinct values, so that duplicates and every kind of tie occur.
+		value = randomBytes(uint64(w.IntN(3)), sizes[w.IntN(len(sizes))])
 	}
 	r := record(db, key, kind, int64(w.IntN(2)*1000), value, w.version())
 	if w.IntN(20) == 0 {
-		r = damaged(r)
+		r = withBadChecksum(r)
 	}
 	return r
 }
@@ -68,10 +68,10 @@ func (w *workload) batch() []replica.Write {
 	return batch
 }
 
-// step is one operation that changes a store, drawn once and done to one store or several.
+// step is one generated operation, which can be applied to several stores.
 type step struct {
 	name string
-	do   func(t testing.TB, s replica.Store) string // what the store answered
+	do   func(t testing.TB, s replica.Store) string // returns the formatted result
 }
 
 func (w *workload) step() step {
@@ -93,13 +93,13 @@ func (w *workload) step() step {
 			return fmt.Sprint(lsn, err, s.Flushed(db))
 		}}
 	case n < 78:
-		p, past := kv.Partition(3+w.IntN(2)), kv.GCHorizon{Through: w.versions / 2, Expired: int64(w.IntN(2) * 1500)}
-		return step{fmt.Sprintf("forget %+v of %d", past, p), func(t testing.TB, s replica.Store) string {
-			lsn, err := s.Forget(p, past)
+		p, horizon := kv.Partition(3+w.IntN(2)), kv.GCHorizon{Through: w.versions / 2, Expired: int64(w.IntN(2) * 1500)}
+		return step{fmt.Sprintf("forget %+v of %d", horizon, p), func(t testing.TB, s replica.Store) string {
+			lsn, err := s.Forget(p, horizon)
 			return fmt.Sprint(lsn, err)
 		}}
 	case n < 82:
-		db, key := w.place()
+		db, key := w.randomKey()
 		return step{fmt.Sprintf("remove %q of %d", key, db), func(t testing.TB, s replica.Store) string {
 			return fmt.Sprint(s.Remove(db, []byte(key)))
 		}}
@@ -109,7 +109,7 @@ func (w *workload) step() step {
 			return fmt.Sprint(s.Advance(s.LSN() + jump))
 		}}
 	case n < 86:
-		layout := bytesOf(w.Uint64(), 1+w.IntN(7000))
+		layout := randomBytes(w.Uint64(), 1+w.IntN(7000))
 		return step{"set layout", func(t testing.TB, s replica.Store) string { return fmt.Sprint(s.SetLayout(layout)) }}
 	case n < 88:
 		epoch := w.Uint64()
@@ -125,9 +125,9 @@ func (w *workload) step() step {
 
 func syncStep(t testing.TB, s replica.Store) string { return fmt.Sprint(s.Sync()) }
 
-// look is an operation that changes nothing but what is known of rotten records.
-func (w *workload) look() step {
-	db, key := w.place()
+// readStep returns a read or scan. Its only side effect is to flag corrupt records.
+func (w *workload) readStep() step {
+	db, key := w.randomKey()
 	if w.IntN(2) == 0 {
 		return step{fmt.Sprintf("read %q of %d", key, db), func(t testing.TB, s replica.Store) string {
 			head, value, lsn, status := s.Read(db, []byte(key), []byte("dst"))
@@ -137,7 +137,7 @@ func (w *workload) look() step {
 	p := kv.Partition(3 + w.IntN(2))
 	cursor := kv.Cursor{DB: db, Hash: p.First()}
 	if w.IntN(2) == 0 {
-		cursor = after(&wire.Entry{DB: db, Key: []byte(key)})
+		cursor = cursorAfter(&wire.Entry{DB: db, Key: []byte(key)})
 	}
 	maxBytes := w.IntN(500)
 	return step{fmt.Sprintf("scan %d from %v", p, cursor), func(t testing.TB, s replica.Store) string {

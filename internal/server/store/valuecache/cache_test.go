@@ -13,59 +13,59 @@ import (
 
 func hashOf(key int) kv.Hash { return kv.HashKey(0, fmt.Append(nil, key)) }
 
-// TestTwin does the same to an arena and to a map, in less memory than the values need, which changes.
-// What the arena has of a value is what the map has.
+// TestAgainstModel applies the same operations to a cache and a map, under a changing memory limit that is
+// too small for all values. Every hit must match the map.
 func TestTwin(t *testing.T) {
 	a := New(2 << 20)
 	defer a.Close()
-	if a.most == 0 {
+	if a.maxBlocks == 0 {
 		t.Skip("this system keeps no copies")
 	}
 	r := rand.New(rand.NewPCG(1, 2))
-	twin := map[kv.Hash][]byte{}
-	most, hits := int64(2<<20), 0
+	model := map[kv.Hash][]byte{}
+	limit, hits := int64(2<<20), 0
 	for i := range 100_000 {
 		hash := hashOf(r.IntN(5000))
 		switch r.IntN(8) {
 		case 0, 1, 2:
 			value := bytes.Repeat([]byte{byte(i)}, 1+r.IntN(1+r.IntN(3000)))
-			had := a.Get(hash, len(twin[hash])) != nil
+			had := a.Get(hash, len(model[hash])) != nil
 			kept := a.Put(hash, value, i%2 == 0)
-			if !kept && most > blockSize && (had || i%2 == 0) {
+			if !kept && limit > blockSize && (had || i%2 == 0) {
 				t.Fatalf("step %d: a value is not kept", i)
 			}
-			twin[hash] = value
+			model[hash] = value
 		case 3:
 			a.Drop(hash)
-			delete(twin, hash)
+			delete(model, hash)
 		default:
-			if got := a.Get(hash, len(twin[hash])); got != nil {
+			if got := a.Get(hash, len(model[hash])); got != nil {
 				hits++
-				if !bytes.Equal(got, twin[hash]) {
+				if !bytes.Equal(got, model[hash]) {
 					t.Fatalf("step %d: another value", i)
 				}
 			}
 		}
 		if i%10_000 == 0 {
-			most = int64(r.IntN(9)) << 18
-			check(t, a)
+			limit = int64(r.IntN(9)) << 18
+			checkInvariants(t, a)
 		}
 		if i%10 == 0 {
-			if a.Limit(most); a.Size() > most+givenAtOnce*blockSize {
-				t.Fatalf("step %d: %d bytes in place of %d", i, a.Size(), most)
+			if a.Limit(limit); a.Size() > limit+maxReleasedBlocks*blockSize {
+				t.Fatalf("step %d: %d bytes in place of %d", i, a.Size(), limit)
 			}
 		}
 	}
-	check(t, a)
+	checkInvariants(t, a)
 	if hits < 5000 {
 		t.Errorf("only %d reads found a copy", hits)
 	}
 }
 
-// check demands the invariants.
-func check(t *testing.T, a *Arena) {
+// checkInvariants verifies the invariants of Cache.
+func checkInvariants(t *testing.T, a *Arena) {
 	t.Helper()
-	live, all, held := make([]int, len(a.blocks)), 0, 0
+	live, all, written := make([]int, len(a.blocks)), 0, 0
 	for p := range a.index {
 		count, last := 0, hashtable.Cell(0)
 		for _, c := range a.index[p].Cells {
@@ -75,11 +75,11 @@ func check(t *testing.T, a *Arena) {
 			if last != 0 && c.Tag() <= last.Tag() {
 				t.Fatalf("partition %d: tag %x comes after %x", p, c.Tag(), last.Tag())
 			}
-			head := kv.Hash(binary.LittleEndian.Uint64(a.mem[c.At()*unit:]))
+			head := kv.Hash(binary.LittleEndian.Uint64(a.mem[c.At()*alignment:]))
 			if int(head.Partition()) != p || hashtable.TagOf(head) != c.Tag() {
 				t.Fatalf("partition %d: tag %x leads to hash %x", p, c.Tag(), head)
 			}
-			live[c.At()*unit/blockSize]++
+			live[c.At()*alignment/blockSize]++
 			count, last = count+1, c
 		}
 		if all += count; a.counts[p] != count {
@@ -87,21 +87,21 @@ func check(t *testing.T, a *Arena) {
 		}
 	}
 	for i, b := range a.blocks {
-		if held += b.held; b.live != live[i] {
+		if written += b.written; b.live != live[i] {
 			t.Fatalf("block %d: %d copies, counted %d", i, live[i], b.live)
 		}
 	}
-	if a.live != all || a.held != held {
-		t.Fatalf("%d copies of %d, counted %d of %d", all, held, a.live, a.held)
+	if a.live != all || a.written != written {
+		t.Fatalf("%d copies of %d, counted %d of %d", all, written, a.live, a.written)
 	}
 }
 
-// TestWhatIsReadStays: with memory for a fifth, and keys drawn by Zipf's law, most reads find a copy.
+// With memory for a fifth of the values and Zipf-distributed keys, most reads hit.
 func TestWhatIsReadStays(t *testing.T) {
 	const keys, length = 50_000, 100
 	a := New(keys * length / 5)
 	defer a.Close()
-	if a.most == 0 {
+	if a.maxBlocks == 0 {
 		t.Skip("this system keeps no copies")
 	}
 	z := rand.NewZipf(rand.New(rand.NewPCG(3, 4)), 1.1, 1, keys-1)

@@ -1,10 +1,9 @@
-// Package valuecache owns copies of values in memory outside Go's heap: a read of one needs neither the system
-// nor the disk.
+// Package valuecache caches values outside the Go heap, so that a read needs no system call or disk access.
 //
-// No copy is the only one, and none has to be right: whoever asks for one knows the checksum of the
-// value. So a copy may go at any time, and who changes a value need not be here first.
+// An entry is never the only copy of a value, and may be stale: the caller verifies it against the record's
+// checksum. Entries can therefore be evicted at any time, and a writer need not invalidate them first.
 //
-// The memory is cut into blocks that are filled one after the other. When there is no free one, a block
-// is filled anew, and what is worth it stays. So lengths may change as they like: there are no classes
-// of sizes that could run dry.
+// The memory is divided into blocks that are filled sequentially. When no block is free, eviction recycles
+// the next one and keeps its recently read entries (the CLOCK algorithm). There are no size classes, so the
+// cache adapts to any distribution of value lengths.
 package valuecache

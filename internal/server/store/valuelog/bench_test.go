@@ -2,7 +2,7 @@ package valuelog_test
 
 // go test ./internal/server/store/valuelog -run '^$' -bench . -benchmem
 //
-// One operation is one record, on a volume below $TMPDIR. Nothing is synced but where it says so.
+// One op is one record, on a volume under $TMPDIR. Only the benchmarks named Synced sync.
 
 import (
 	"fmt"
@@ -31,7 +31,7 @@ func bench(b *testing.B) *valuelog.Store {
 	return s
 }
 
-// writer makes batches of writes to keys 0 … keys-1 in turn.
+// writer generates batches that write the keys 0 to keys-1 round robin.
 type writer struct {
 	batch    []replica.Write
 	outcomes []replica.Outcome
@@ -153,7 +153,7 @@ func BenchmarkStoreDigest(b *testing.B) {
 	_ = sum
 }
 
-// BenchmarkStoreOpen tells what a record costs when the volume is opened.
+// BenchmarkStoreOpen measures recovery time per record.
 func BenchmarkStoreOpen(b *testing.B) {
 	const records = 200_000
 	dir := b.TempDir()

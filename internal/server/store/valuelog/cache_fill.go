@@ -5,33 +5,33 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// fresh is the values of the latest batch that have no copy in memory yet. Made before the sync, these
-// cost SET a tenth of its speed. So they are made while the disk works, and the answers wait anyway.
-type fresh struct {
+// pendingFill holds the values of the latest batch that are not cached yet. Caching them before the sync
+// costs SET a tenth of its throughput, so they are cached during the sync, while the responses wait anyway.
+type pendingFill struct {
 	keys   []replica.Touched
-	values [][]byte // in the frame that was written last
+	values [][]byte // slices of the last frame's buffer
 }
 
-func (f *fresh) add(hash kv.Hash, value []byte) {
+func (f *pendingFill) add(hash kv.Hash, value []byte) {
 	f.keys, f.values = append(f.keys, replica.Touched{Hash: hash, Value: true}), append(f.values, value)
 }
 
-// Keep copies the values of the latest batch into memory. If nobody calls it, the next use of the store does.
+// FillCache caches the values of the latest batch. If it is not called, the next read or write does so.
 func (s *Store) Keep() {
-	f := &s.fresh
-	for from := 0; from < len(f.keys); from += applyAtOnce {
-		keys := f.keys[from:min(from+applyAtOnce, len(f.keys))]
+	f := &s.pendingFill
+	for from := 0; from < len(f.keys); from += prefetchBatch {
+		keys := f.keys[from:min(from+prefetchBatch, len(f.keys))]
 		s.cache.Touch(keys)
 		for i, k := range keys {
-			s.cache.Put(k.Hash, f.values[from+i], false) // nothing goes for what may never be read
+			s.cache.Put(k.Hash, f.values[from+i], false) // evict nothing for a value that may never be read
 		}
 	}
 	clear(f.values)
 	f.keys, f.values = f.keys[:0], f.values[:0]
 }
 
-// dropCopy forgets the copy of a value, also one that is still to be made.
-func (s *Store) dropCopy(hash kv.Hash) {
+// dropCached removes a value from the cache, even if it is still pending.
+func (s *Store) dropCached(hash kv.Hash) {
 	s.Keep()
 	s.cache.Drop(hash)
 }

@@ -18,29 +18,28 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// narrow is a disk of 1 MiB with so much free.
-type narrow struct {
+// smallDisk reports a size of 1 MiB and adjustable free space.
+type smallDisk struct {
 	vfs.FS
 	free atomic.Uint64
 }
 
-func (s *narrow) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (s *smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: s.free.Load(), TotalBytes: 1 << 20}, nil
 }
 
-// TestFullDiskRefusesWrites: a volume whose disk is about full answers reads and refuses new
-// records, but not what makes it emptier, also when others have filled the disk. It takes everything
-// again once there is room.
+// On a nearly full disk, a volume serves reads and accepts writes that free space, but refuses new records.
+// That holds even if other processes fill the disk completely. It accepts all writes once space is freed.
 func TestFullDiskRefusesWrites(t *testing.T) {
-	disk := &narrow{FS: vfs.NewMem()}
+	disk := &smallDisk{FS: vfs.NewMem()}
 	disk.free.Store(1 << 19)
 	s := open(t, disk)
 	defer s.Close()
-	try := tries(t, s)
+	try := newSetter(t, s)
 	if code := try("a", "value"); code != wire.Applied {
 		t.Fatalf("outcome %d with half of the disk free", code)
 	}
-	disk.free.Store(40 << 10) // 64 KiB are its reserve
+	disk.free.Store(40 << 10) // the reserve is 64 KiB
 	await(t, "the lack of room", func() bool { return s.Room().For == wire.RoomLow && s.Room().Disk > 1000 })
 	for _, c := range []struct {
 		key, value string
@@ -73,8 +72,8 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 
 const deleted = "\x00deleted"
 
-// tries writes keys, each time newer, and gives the outcomes.
-func tries(t *testing.T, s *valuelog.Store) func(key, value string) wire.Outcome {
+// newSetter returns a function that writes a key with an increasing version, and returns the outcome.
+func newSetter(t *testing.T, s *valuelog.Store) func(key, value string) wire.Outcome {
 	out, version := make([]replica.Outcome, 1), uint64(0)
 	return func(key, value string) wire.Outcome {
 		t.Helper()
@@ -83,20 +82,20 @@ func tries(t *testing.T, s *valuelog.Store) func(key, value string) wire.Outcome
 		if value == deleted {
 			w.Value, w.Head = nil, kv.Head{Version: w.Head.Version, Kind: kv.Tombstone, Checksum: kv.Checksum(kv.Tombstone, 0, nil)}
 		}
-		held, _ := s.Head(0, w.Key)
+		stored, _ := s.Head(0, w.Key)
 		if _, err := s.Apply([]replica.Write{w}, out); err != nil {
 			t.Fatal(err)
 		}
-		if out[0].Code == wire.NoRoom && out[0].Head != held {
-			t.Fatalf("%+v, and %+v was held", out[0], held)
+		if out[0].Code == wire.NoRoom && out[0].Head != stored {
+			t.Fatalf("%+v, and %+v was held", out[0], stored)
 		}
 		return out[0].Code
 	}
 }
 
-// TestFullMemory: past the memory for keys new ones are refused, deletes of what is not held a
-// little later; what is held is read, replaced and deleted. With far less memory the volume is not
-// opened, and the error says what it needs.
+// At the key memory limit, new keys are refused, and tombstones for absent keys a little later. Stored keys
+// can still be replaced and deleted. With far less memory Open fails, and the error states how much is
+// needed.
 func TestFullMemory(t *testing.T) {
 	const memory = 1 << 20
 	fs := vfs.NewMem()
@@ -104,21 +103,21 @@ func TestFullMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	try, n := tries(t, s), 0
-	fill := func(value string) (taken int) {
+	try, n := newSetter(t, s), 0
+	fill := func(value string) (accepted int) {
 		for ; try(fmt.Sprintf("key%06d", n), value) == wire.Applied; n++ {
-			taken++
+			accepted++
 		}
-		return taken
+		return accepted
 	}
-	if taken := fill("value"); taken < memory/2/100 || taken > memory/2/keydir.KeyOverhead {
-		t.Errorf("%d keys were taken, in %d bytes", taken, memory/2)
+	if accepted := fill("value"); accepted < memory/2/100 || accepted > memory/2/keydir.KeyOverhead {
+		t.Errorf("%d keys were taken, in %d bytes", accepted, memory/2)
 	}
-	if room := s.Room(); room.For != wire.RoomLow || room.Memory < 1000 || room.Memory > 1001 {
-		t.Errorf("%+v, want one without room for keys", room)
+	if capacity := s.Room(); capacity.For != wire.RoomLow || capacity.Memory < 1000 || capacity.Memory > 1001 {
+		t.Errorf("%+v, want one without room for keys", capacity)
 	}
-	if taken := fill(deleted); taken == 0 || taken > memory/8/keydir.KeyOverhead {
-		t.Errorf("%d deletes of other keys were taken", taken)
+	if accepted := fill(deleted); accepted == 0 || accepted > memory/8/keydir.KeyOverhead {
+		t.Errorf("%d deletes of other keys were taken", accepted)
 	}
 	for _, value := range []string{"small", deleted} {
 		if code := try("key000000", value); code != wire.Applied {
@@ -137,7 +136,7 @@ func TestFullMemory(t *testing.T) {
 	if s.Room().For != wire.RoomLow {
 		t.Error("there is room after a restart")
 	}
-	for i := range 2000 { // as a collection of tombstones does
+	for i := range 2000 { // as tombstone GC would
 		if _, err := s.Remove(0, fmt.Appendf(nil, "key%06d", i)); err != nil {
 			t.Fatal(err)
 		}

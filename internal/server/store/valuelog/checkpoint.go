@@ -12,9 +12,9 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// The listing has the heads of all records, in the order of their hashes, and where their values
-// lie. An opening reads it, and then the log from the segment on that was begun when the listing
-// was. What older segments hold is needed for values only.
+// A checkpoint lists the heads of all records in hash order, with the locations of their values. Recovery
+// loads it, and replays the log from the segment that was active when the checkpoint began. Older segments
+// are needed only for their values.
 
 const (
 	checkpointName = "heads"
@@ -22,29 +22,29 @@ const (
 	oldSuffix      = ".old"
 )
 
-// checkpoint is one that is being written. The log goes on meanwhile: whatever is listed too early is
-// in the part of the log that is read after it.
+// checkpoint is a checkpoint in progress. It is fuzzy: writes continue meanwhile, and recovery replays them
+// from the log.
 type checkpoint struct {
-	from uint32       // generation of the segment from which on the log is needed
-	keys int64        // memory that the records took when it was begun
-	part kv.Partition // the next one
+	from uint32       // generation of the first segment to replay
+	keys int64        // key memory at the start, in bytes
+	part kv.Partition // next partition to write
 	file vfs.File
 	end  int64
 
-	heads encoder // of a piece
-	buf   []byte  // the piece as it is written
-	alone bool    // the file of the one before is gone
+	heads           encoder // entries of the current chunk
+	buf             []byte  // the current chunk, compressed and framed
+	previousDropped bool    // the previous checkpoint's file was not kept for reuse
 }
 
-// beginListing begins a listing, before which the log is not needed up to the latest segment. What is
-// in that one already will be carried out again. It reports whether there is room.
-func (s *Store) beginListing() bool {
+// beginCheckpoint starts a checkpoint, and returns false if there is no space for it or its file cannot be
+// opened. Recovery will replay the whole active segment, including the entries already in it.
+func (s *Store) beginCheckpoint() bool {
 	name := s.path(checkpointName + newSuffix)
-	if farLarger(s.listingRoom, s.nextListing()) {
-		_ = s.fs.Remove(name) // else it is only written over
-		s.listingRoom = 0
+	if oversized(s.checkpointReserved, s.estimateCheckpointSize()) {
+		_ = s.fs.Remove(name) // on failure, the file is simply overwritten
+		s.checkpointReserved = 0
 	}
-	if s.nextListing()-s.listingRoom > s.room.Free() {
+	if s.estimateCheckpointSize()-s.checkpointReserved > s.quota.Free() {
 		return false
 	}
 	file, err := s.fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
@@ -53,53 +53,54 @@ func (s *Store) beginListing() bool {
 		return false
 	}
 	s.checkpoint = &checkpoint{from: s.log.active.generation, keys: s.keydir.Size(), file: file}
-	var about encoder
-	about.add(&entry{op: opIdentity, identity: &s.identity})
+	var meta encoder
+	meta.add(&entry{op: opIdentity, identity: &s.identity})
 	for _, db := range slices.Sorted(maps.Keys(s.flushed)) {
-		about.add(&entry{op: opFlush, db: db, version: s.flushed[db]})
+		meta.add(&entry{op: opFlush, db: db, version: s.flushed[db]})
 	}
 	if len(s.layout) > 0 {
-		about.add(&entry{op: opLayout, key: s.layout})
+		meta.add(&entry{op: opLayout, key: s.layout})
 	}
-	s.writeListing(about.buf, false)
+	s.writeCheckpointChunk(meta.buf, false)
 	return true
 }
 
-// nextListing is about how long the next listing will be, in bytes.
-func (s *Store) nextListing() int64 {
-	return int64(s.listedPart * float64(s.keydir.Size()))
+// estimateCheckpointSize returns the approximate size of the next checkpoint, in bytes.
+func (s *Store) estimateCheckpointSize() int64 {
+	return int64(s.checkpointRatio * float64(s.keydir.Size()))
 }
 
-// farLarger tells that a file is no use for so little.
-func farLarger(file, content int64) bool { return file > 4*content+piece }
+// oversized reports whether a file is too large to be worth keeping for the given content size.
+func oversized(file, content int64) bool { return file > 4*content+stepBytes }
 
-// unreserved tells that the next listing has too little room, and that the disk has plenty.
-func (s *Store) unreserved() bool {
-	lacks := s.nextListing() - s.listingRoom
-	return lacks > 0 && s.log.files.failed == nil && s.room.Disk() < quota.Short && s.room.Free()/4 > lacks
+// shouldReserveCheckpoint reports whether the space reserved for the next checkpoint is too small, and the
+// disk has plenty.
+func (s *Store) shouldReserveCheckpoint() bool {
+	shortfall := s.estimateCheckpointSize() - s.checkpointReserved
+	return shortfall > 0 && s.log.pool.failed == nil && s.quota.Disk() < quota.Short && s.quota.Free()/4 > shortfall
 }
 
-// reserveListing makes the file of the next listing as large as that will be, and that of the latest
-// one too: the listing after the next is written over it.
-func (s *Store) reserveListing() {
-	size := s.nextListing()*9/8 + 1
+// reserveCheckpoint extends the next checkpoint's file to its expected size. It also extends the current
+// file, which the checkpoint after next will overwrite.
+func (s *Store) reserveCheckpoint() {
+	size := s.estimateCheckpointSize()*9/8 + 1
 	s.task.start(func() func() {
 		var err error
 		for _, name := range []string{checkpointName + newSuffix, checkpointName} {
-			err = errors.Join(err, s.lengthen(s.path(name), size))
+			err = errors.Join(err, s.extendFile(s.path(name), size))
 		}
 		return func() {
 			if err != nil {
-				s.room.Filled() // it is tried again when the disk has been asked
+				s.quota.Filled() // retried after the next poll of the disk
 				return
 			}
-			s.listingRoom = size
+			s.checkpointReserved = size
 		}
 	})
 }
 
-// lengthen makes a file longer if need be. What it has may count.
-func (s *Store) lengthen(name string, size int64) error {
+// extendFile grows a file to at least size bytes, preserving its contents.
+func (s *Store) extendFile(name string, size int64) error {
 	file, err := s.fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
@@ -111,72 +112,72 @@ func (s *Store) lengthen(name string, size int64) error {
 	return errors.Join(err, file.Close())
 }
 
-// checkpointStep makes the next piece of the listing.
+// checkpointStep encodes and writes the next chunk of the checkpoint.
 func (s *Store) checkpointStep() {
 	l := s.checkpoint
 	l.heads.reset()
-	for ; l.part < kv.Partitions && len(l.heads.buf) < piece; l.part++ {
+	for ; l.part < kv.Partitions && len(l.heads.buf) < stepBytes; l.part++ {
 		s.addHeads(&l.heads, l.part)
 	}
 	last := l.part == kv.Partitions
 	if last {
 		l.heads.add(&entry{op: opNext, next: l.from})
 	}
-	s.writeListing(l.heads.buf, last)
+	s.writeCheckpointChunk(l.heads.buf, last)
 }
 
 func (s *Store) addHeads(heads *encoder, p kv.Partition) {
 	for it := s.keydir.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
 		e := entry{op: opHead, db: it.DB(), key: it.Key(), head: it.Head()}
 		if place := it.At(); place.Segment != 0 {
-			e.at = at(s.log.segments[place.Segment].generation, int64(place.Offset))
+			e.at = makePosition(s.log.segments[place.Segment].generation, int64(place.Offset))
 		}
 		heads.add(&e)
 	}
 }
 
-// writeListing writes a piece, beside the store. The last one makes the listing the one that
-// counts.
-func (s *Store) writeListing(piece []byte, last bool) {
+// writeCheckpointChunk writes a chunk in the background. After the last chunk it installs the checkpoint.
+func (s *Store) writeCheckpointChunk(chunk []byte, last bool) {
 	l := s.checkpoint
-	h, end := header{lsn: s.lsn.Load(), state: s.sum()}, l.end
+	h, end := header{lsn: s.lsn.Load(), state: s.stateSum()}, l.end
 	s.task.start(func() func() {
-		l.buf = pack(append(l.buf[:0], make([]byte, headerSize)...), piece)
-		h.seal(l.buf, l.buf[headerSize:], at(0, end))
+		l.buf = compressChunk(append(l.buf[:0], make([]byte, headerSize)...), chunk)
+		h.seal(l.buf, l.buf[headerSize:], makePosition(0, end))
 		end += int64(len(l.buf))
 		err := l.write(l.buf, end)
 		if err == nil && last {
-			err = s.useListing(l)
+			err = s.installCheckpoint(l)
 		} else if err != nil {
-			_ = l.file.Close() // the first error is the one to tell
+			_ = l.file.Close() // report only the first error
 		}
 		return func() {
 			l.end = end
 			switch {
 			case err != nil:
 				if s.checkpoint = nil; hostfs.IsFull(err) {
-					s.room.Filled()
-					s.listedPart = partOf(l.end, float64(l.keys)*float64(l.part)/kv.Partitions)
+					s.quota.Filled()
+					s.checkpointRatio = sizeRatio(l.end, float64(l.keys)*float64(l.part)/kv.Partitions)
 				}
 				if s.err() == nil {
 					s.logf("volume %s: its heads can't be listed: %v", s.dir, err)
 				}
 			case last:
-				s.listed, s.checkpoint = l.from, nil
-				s.listedSize, s.listedPart = l.end, partOf(l.end, float64(l.keys))
-				if l.alone {
-					s.listingRoom = 0
+				s.replayFrom, s.checkpoint = l.from, nil
+				s.checkpointSize, s.checkpointRatio = l.end, sizeRatio(l.end, float64(l.keys))
+				if l.previousDropped {
+					s.checkpointReserved = 0
 				}
 			}
 		}
 	})
 }
 
-// partOf is how long a listing is, as a part of the memory that its records take. What it has
-// besides counts little.
-func partOf(length int64, keys float64) float64 { return float64(length) / max(4<<10, keys) }
+// sizeRatio returns the ratio of a checkpoint's length to the memory of its records. The checkpoint's other
+// entries are negligible.
+func sizeRatio(length int64, keys float64) float64 { return float64(length) / max(4<<10, keys) }
 
-// write also has the system begin to save it, so that no sync of the log has to wait for all of it.
+// write writes b so that it ends at offset end. It also starts writeback, so that no log sync has to wait
+// for the whole checkpoint.
 func (l *checkpoint) write(b []byte, end int64) error {
 	if _, err := l.file.WriteAt(b, end-int64(len(b))); err != nil {
 		return err
@@ -185,34 +186,36 @@ func (l *checkpoint) write(b []byte, end int64) error {
 	return err
 }
 
-// useListing puts the listing in the place of the one before, once the log is saved as far as what
-// was listed. The one before is kept: the next is written over it. So there is room for that, however
-// full the disk is.
-func (s *Store) useListing(l *checkpoint) error {
+// installCheckpoint atomically replaces the previous checkpoint, after syncing the log up to the
+// checkpointed state. It keeps the previous file for the next checkpoint to overwrite, which then has space
+// even on a full disk.
+func (s *Store) installCheckpoint(l *checkpoint) error {
 	_, err := s.Sync()
 	if err = errors.Join(err, l.file.Sync(), l.file.Close()); err != nil {
 		return err
 	}
 	before := s.path(checkpointName + oldSuffix)
-	_ = s.fs.Remove(before) // a crash may have left it
+	_ = s.fs.Remove(before) // may be left over from a crash
 	info, err := s.fs.Stat(s.path(checkpointName))
-	l.alone = err != nil || farLarger(info.Size(), l.end) || s.fs.Link(s.path(checkpointName), before) != nil // some file systems have no links
+	// some file systems have no hard links
+	l.previousDropped = err != nil || oversized(info.Size(), l.end) || s.fs.Link(s.path(checkpointName), before) != nil
 	if err := s.fs.Rename(s.path(checkpointName+newSuffix), s.path(checkpointName)); err != nil {
 		return err
 	}
 	kept, err := hostfs.SyncNames(s.fs, s.dir)
-	if err != nil || l.alone {
+	if err != nil || l.previousDropped {
 		return err
 	}
-	if l.alone = !kept; l.alone { // after a loss of power the one before may count
+	// the rename may not survive a power loss, so the old file must not be overwritten
+	if l.previousDropped = !kept; l.previousDropped {
 		return s.fs.Remove(before)
 	}
 	return s.fs.Rename(before, s.path(checkpointName+newSuffix))
 }
 
-// findListingRoom finds the file for the next listing, if a crash came before it had its name. As long as
-// there is another one with that name, the file before the latest is the latest itself.
-func (s *Store) findListingRoom(names []string) error {
+// recoverCheckpointFiles completes the renames of an installCheckpoint that a crash interrupted. If
+// heads.new still exists, heads.old is only a link to the current checkpoint.
+func (s *Store) recoverCheckpointFiles(names []string) error {
 	before, next := checkpointName+oldSuffix, checkpointName+newSuffix
 	switch {
 	case !slices.Contains(names, before):

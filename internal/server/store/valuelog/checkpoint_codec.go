@@ -6,20 +6,21 @@ import (
 	"github.com/klauspost/compress/s2"
 )
 
-// A piece of the listing is compressed: keys are much alike, and so are versions and places. That
-// takes a third off. Zstandard would take off a tenth more, in six times the time.
+// Checkpoint chunks are compressed with S2. Keys, versions and locations are similar, so this saves a
+// third. Rejected: Zstandard, which saves another tenth but takes six times as long.
 
-// pack appends entries as a piece.
-func pack(dst, entries []byte) []byte {
-	dst = slices.Grow(append(dst, byte(opPacked)), s2.MaxEncodedLen(len(entries)))
-	packed := s2.Encode(dst[len(dst):cap(dst)], entries) // which has room for the result
+// compressChunk appends the compressed entries to dst.
+func compressChunk(dst, entries []byte) []byte {
+	dst = slices.Grow(append(dst, byte(opCompressed)), s2.MaxEncodedLen(len(entries)))
+	packed := s2.Encode(dst[len(dst):cap(dst)], entries) // dst has enough capacity, so this encodes in place
 	return dst[:len(dst)+len(packed)]
 }
 
-// unpack returns the entries of a piece. The first listing of a volume is too short to be packed.
-func unpack(piece []byte) ([]byte, error) {
-	if len(piece) == 0 || op(piece[0]) != opPacked {
-		return piece, nil
+// decompressChunk returns the entries of a chunk. A volume's first checkpoint is too short to be
+// compressed.
+func decompressChunk(chunk []byte) ([]byte, error) {
+	if len(chunk) == 0 || op(chunk[0]) != opCompressed {
+		return chunk, nil
 	}
-	return s2.Decode(nil, piece[1:])
+	return s2.Decode(nil, chunk[1:])
 }

@@ -12,26 +12,26 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// These are about the room that a volume keeps for the next listing of its heads.
+// Tests of the disk space that a volume reserves for its next checkpoint.
 
-// unallocated is a file system that can't allocate, such as ZFS or NFS before 4.2.
-type unallocated struct{ vfs.FS }
+// noFallocateFS is a file system without fallocate, such as ZFS or NFS before 4.2.
+type noFallocateFS struct{ vfs.FS }
 
-type unallocatedFile struct{ vfs.File }
+type noFallocateFile struct{ vfs.File }
 
-func (unallocatedFile) Preallocate(int64, int64) error { return syscall.EOPNOTSUPP }
+func (noFallocateFile) Preallocate(int64, int64) error { return syscall.EOPNOTSUPP }
 
-func (s unallocated) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+func (s noFallocateFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := s.FS.OpenReadWrite(name, c, o...)
 	if err != nil {
 		return nil, err
 	}
-	return unallocatedFile{f}, nil
+	return noFallocateFile{f}, nil
 }
 
-// TestReserveKeepsTheListing: the file of the latest listing is made longer, and stays what it is.
+// Extending the current checkpoint's file preserves its contents.
 func TestReserveKeepsTheListing(t *testing.T) {
-	fs := unallocated{vfs.NewMem()}
+	fs := noFallocateFS{vfs.NewMem()}
 	s := open(t, fs)
 	for i := range 2000 {
 		apply(t, s, live(fmt.Sprint(i), make([]byte, 100), uint64(i+1)))
@@ -51,8 +51,8 @@ func TestReserveKeepsTheListing(t *testing.T) {
 	}
 }
 
-// TestReserveAfterPowerLoss: the last rename of a listing is not synced. What its file was called before is
-// found too.
+// The last rename of a checkpoint is not synced, so recovery must find the reserved file under its previous
+// name too.
 func TestReserveAfterPowerLoss(t *testing.T) {
 	d := newFullDisk(t, 2<<20)
 	for ; d.disk.free() > d.disk.size/10 && d.set(d.keys, 10) == wire.Applied; d.keys++ {
@@ -63,14 +63,14 @@ func TestReserveAfterPowerLoss(t *testing.T) {
 	if err := d.disk.Rename("volume/heads.new", "volume/heads.old"); err != nil {
 		t.Fatal(err)
 	}
-	d.crowd()
+	d.fillDisk()
 	d.open()
-	d.crowd()
-	d.deleteAll(100)
-	d.roomy()
+	d.fillDisk()
+	d.deleteKeys(100)
+	d.awaitCapacity()
 }
 
-// TestFailedReserve: others fill the disk just before the room would have grown. What there was still
+// If other processes fill the disk just before the reservation grows, the existing reservation still
 // counts.
 func TestFailedReserve(t *testing.T) {
 	for _, part := range []int64{10, 13} {
@@ -79,23 +79,23 @@ func TestFailedReserve(t *testing.T) {
 		}
 		crowded := false
 		d.disk.before = func(length int64) {
-			if length%(64<<10) != 0 && !crowded { // it is no segment
+			if length%(64<<10) != 0 && !crowded { // not a segment
 				crowded = true
-				d.crowd()
+				d.fillDisk()
 			}
 		}
 		for ; !crowded && d.set(d.keys, 10) == wire.Applied; d.keys++ {
 		}
-		d.deleteAll(100)
-		d.roomy()
+		d.deleteKeys(100)
+		d.awaitCapacity()
 	}
 }
 
-// TestUntoldSize: every key can be deleted on a full disk whose size nobody can tell.
+// Every key can be deleted on a full disk that does not report its size.
 func TestUntoldSize(t *testing.T) {
-	d := (&shared{MemFS: vfs.NewMem(), size: 20 << 20, untold: true}).store(t, "volume")
+	d := (&sharedDisk{MemFS: vfs.NewMem(), size: 20 << 20, unknownSize: true}).store(t, "volume")
 	for ; d.set(d.keys, 100) == wire.Applied; d.keys++ {
 	}
-	d.deleteAll(100)
-	d.roomy()
+	d.deleteKeys(100)
+	d.awaitCapacity()
 }

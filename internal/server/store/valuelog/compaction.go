@@ -11,117 +11,122 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// Upkeep is listing the heads, and emptying segments of which little is needed any more. It comes
-// in steps of a millisecond, and what takes longer is done beside the store. For each byte that is
-// written there are four of upkeep, so that the disk is never busy with upkeep alone. Calls wait for
-// it only when the log would become too large.
+// This file implements compaction, which rewrites the live values of mostly dead segments, and schedules it
+// together with checkpoints. Both run in steps of about a millisecond, with slow I/O in the background.
+// Each byte written earns four bytes of maintenance, so maintenance never monopolizes the disk. Writes
+// stall for it only when the log would grow too large.
 //
-// What is not needed is tolerated only while the disk has ample room. On a disk that is short of it,
-// Tidy goes on with upkeep whether anything is written or not.
+// Garbage is tolerated only while the disk has ample space. Otherwise Maintain keeps compacting even
+// without writes.
 
-// piece is about how many bytes a step reads or writes.
-const piece = 256 << 10
+// stepBytes is about how many bytes one maintenance step reads or writes.
+const stepBytes = 256 << 10
 
-// compaction is a segment whose values that are still needed are being written again.
+// compaction is a compaction in progress: the live values of segment are being rewritten.
 type compaction struct {
 	segment *segment
-	reader  reader
+	reader  frameReader
 }
 
-// maintain is called before each write, and when the router asks for the room.
-func (s *Store) maintain(written int64) {
+// paceMaintenance runs the checkpoint and compaction steps that are due. It is called before each write,
+// with the write's size, and with 0 when the router polls the capacity.
+func (s *Store) paceMaintenance(written int64) {
 	if s.err() != nil {
 		return
 	}
-	s.log.files.upkeep(s.log.segmentSize(0))
-	if err := s.log.files.failed; err != nil && !hostfs.IsFull(err) {
+	s.log.pool.replenish(s.log.segmentSize(0))
+	if err := s.log.pool.failed; err != nil && !hostfs.IsFull(err) {
 		_ = s.fail(fmt.Errorf("making a segment: %w", err))
 		return
 	}
 	if written == 0 {
-		if err := s.log.tell(); err != nil && !errors.Is(err, errNoSegment) {
+		if err := s.log.writeSyncMarker(); err != nil && !errors.Is(err, errNoSegment) {
 			_ = s.fail(err)
 			return
 		}
 	}
-	s.debt = min(min(s.debt, piece)+4*written, segmentMost) // what calls before left to do is no reason to wait long
-	cost := min(piece, s.log.files.least)
+	// cap the backlog of earlier calls, so that it cannot stall this one for long
+	s.backlog = min(min(s.backlog, stepBytes)+4*written, maxSegmentSize)
+	cost := min(stepBytes, s.log.pool.minSize)
 	for {
-		late := s.debt > 0 && (s.log.used > s.log.allowed(19) || s.room.Disk() == quota.Critical)
-		s.task.finish(late)
-		due := late || s.debt >= cost || written == 0 // an idle store need not wait
-		if s.task.busy || !due || !s.step() {
+		stall := s.backlog > 0 && (s.log.used > s.log.sizeLimit(19) || s.quota.Disk() == quota.Critical)
+		s.task.finish(stall)
+		due := stall || s.backlog >= cost || written == 0 // an idle store need not pace itself
+		if s.task.busy || !due || !s.maintenanceStep() {
 			return
 		}
-		if s.debt = max(0, s.debt-cost); !late {
+		if s.backlog = max(0, s.backlog-cost); !stall {
 			return
 		}
 	}
 }
 
-// Tidy does a step of what nobody waits for, and tells what is left to do: upkeep if the disk is
-// short of room, and copies of values after an opening.
+// Maintain performs one step of background work: compaction if disk space is low, and otherwise cache
+// warm-up. It returns the urgency of the remaining work.
 func (s *Store) Tidy() replica.Maintenance {
-	s.look(0)
+	s.updateQuota(0)
 	if s.err() != nil {
 		return replica.NoChores
 	}
-	if s.short() {
-		s.maintain(0)
+	if s.lowOnSpace() {
+		s.paceMaintenance(0)
 	}
 	switch {
-	case s.task.busy && s.short():
+	case s.task.busy && s.lowOnSpace():
 		return replica.Urgent
-	case s.copyMore():
+	case s.warmupStep():
 		return replica.Optional
 	}
 	return replica.NoChores
 }
 
-// short tells that the disk has no room for what is not needed.
-func (s *Store) short() bool { return s.room.Disk() != quota.Ample || s.log.files.failed != nil }
+// lowOnSpace reports whether the disk is too full to tolerate garbage.
+func (s *Store) lowOnSpace() bool { return s.quota.Disk() != quota.Ample || s.log.pool.failed != nil }
 
-// tooMuch tells that more is written to the segments that there are than may be.
-func (s *Store) tooMuch() bool { return s.short() || s.log.used > s.log.allowed(16) }
+// needsCompaction reports whether the segments hold more garbage than is tolerated.
+func (s *Store) needsCompaction() bool { return s.lowOnSpace() || s.log.used > s.log.sizeLimit(16) }
 
-// allowed is how much may have been written to the segments that there are, in tenths of what is
-// live.
-func (l *log) allowed(tenths int64) int64 { return l.live*tenths/10 + l.files.loose }
+// sizeLimit returns the limit on the bytes written to all segments, for a space amplification given in
+// tenths.
+func (l *log) sizeLimit(tenths int64) int64 { return l.live*tenths/10 + l.pool.slack }
 
-// patience is how many steps of upkeep a call waits for at most. On a slow disk that is half a second.
-const patience = 200
+// maxStallSteps is the maximum number of maintenance steps that one call waits for. On a slow disk they
+// take half a second.
+const maxStallSteps = 200
 
-// makeRoom reports whether so many bytes can be written to the log. If the disk has no room for
-// another segment, it first does the upkeep that brings some.
-func (s *Store) makeRoom(size int64) bool {
-	for range patience {
-		s.log.files.settle(s.log.segmentSize(0))
-		if s.log.takes(size) {
+// ensureSpace reports whether size bytes can be appended to the log. If the disk has no space for another
+// segment, it first runs maintenance to free some.
+func (s *Store) ensureSpace(size int64) bool {
+	for range maxStallSteps {
+		s.log.pool.replenishIfFailed(s.log.segmentSize(0))
+		if s.log.canAppend(size) {
 			return true
 		}
 		s.task.finish(true)
-		if s.err() != nil || !s.task.busy && !s.step() {
+		if s.err() != nil || !s.task.busy && !s.maintenanceStep() {
 			break
 		}
 	}
 	return false
 }
 
-// step does the next thing that there is to do; false if there is none.
-func (s *Store) step() bool {
-	turned := s.log.turned
-	s.log.turned = false
+// maintenanceStep starts the next step of a checkpoint or compaction, and returns false if there is no
+// work.
+func (s *Store) maintenanceStep() bool {
+	rotated := s.log.rotated
+	s.log.rotated = false
 	switch {
 	case s.checkpoint != nil:
 		s.checkpointStep()
-	case turned && s.grown() > max(s.log.files.loose, min(s.log.live/2, 8*s.listedSize)):
-		s.beginListing()
-	case s.unreserved():
-		s.reserveListing()
+	case rotated && s.replayBytes() > max(s.log.pool.slack, min(s.log.live/2, 8*s.checkpointSize)):
+		s.beginCheckpoint()
+	case s.shouldReserveCheckpoint():
+		s.reserveCheckpoint()
 	case s.compaction != nil:
 		s.compactStep()
-	case s.listedSize > 2*(s.keydir.Size()+s.log.files.least) && s.listAnew(): // most of its keys have gone
-	case turned || s.tooMuch():
+	// most of the checkpointed keys are gone
+	case s.checkpointSize > 2*(s.keydir.Size()+s.log.pool.minSize) && s.forceCheckpoint():
+	case rotated || s.needsCompaction():
 		return s.pickCompaction()
 	default:
 		return false
@@ -129,123 +134,124 @@ func (s *Store) step() bool {
 	return true
 }
 
-// grown is how much was written to segments that are read when the volume is opened, without the
-// latest.
-func (s *Store) grown() (written int64) {
+// replayBytes returns the bytes that recovery would replay, excluding the active segment.
+func (s *Store) replayBytes() (written int64) {
 	for _, g := range s.log.segments {
-		if g != nil && g.generation >= s.listed && g != s.log.active {
+		if g != nil && g.generation >= s.replayFrom && g != s.log.active {
 			written += g.end
 		}
 	}
 	return written
 }
 
-// pickCompaction begins to empty the segment of which least is needed; false if there is none. Only those
-// before the listing can be: the log from there on is read when the volume is opened.
+// pickCompaction starts compacting the segment with the lowest share of live data, and reports whether it
+// started any work. Only segments older than the checkpoint qualify, because recovery replays the newer
+// ones. If those hold enough garbage, it starts a checkpoint instead.
 func (s *Store) pickCompaction() bool {
 	var from *segment
-	least, behind := s.worth(), int64(0) // behind: bytes that are not needed, and behind the listing
+	lowest, newerGarbage := s.compactionThreshold(), int64(0) // newerGarbage: dead bytes in segments that recovery replays
 	for _, g := range s.log.segments {
 		switch {
 		case g == nil || g.unreadable && g.live > 0:
 		case g == s.log.active:
-		case g.generation >= s.listed:
-			behind += max(0, g.end-g.live)
-		case g.needed() < least:
-			from, least = g, g.needed()
+		case g.generation >= s.replayFrom:
+			newerGarbage += max(0, g.end-g.live)
+		case g.liveShare() < lowest:
+			from, lowest = g, g.liveShare()
 		}
 	}
 	switch {
-	case from != nil && (from.live == 0 || s.tooMuch() && s.log.fits(from.live)):
-		s.compaction = &compaction{segment: from, reader: reader{file: from.file, generation: from.generation, size: from.size}}
+	case from != nil && (from.live == 0 || s.needsCompaction() && s.log.canRewrite(from.live)):
+		s.compaction = &compaction{segment: from, reader: frameReader{file: from.file, generation: from.generation, size: from.size}}
 		s.compactStep()
 		return true
-	case s.tooMuch() && behind > s.worthListing():
-		return s.listAnew()
+	case s.needsCompaction() && newerGarbage > s.checkpointThreshold():
+		return s.forceCheckpoint()
 	}
 	return false
 }
 
-// worthListing is how much that is not needed must lie behind the listing for another one.
-func (s *Store) worthListing() int64 {
+// checkpointThreshold returns how many dead bytes in the replayed segments justify a new checkpoint.
+func (s *Store) checkpointThreshold() int64 {
 	switch {
-	case !s.log.takes(s.log.files.least / 2): // else nothing can be deleted any more
+	case !s.log.canAppend(s.log.pool.minSize / 2): // otherwise even deletes would soon be refused
 		return 0
-	case s.room.Disk() >= quota.Short:
-		return max(s.log.files.least/2, s.listedSize/32)
+	case s.quota.Disk() >= quota.Short:
+		return max(s.log.pool.minSize/2, s.checkpointSize/32)
 	}
-	return max(s.log.files.least/2, s.listedSize/8)
+	return max(s.log.pool.minSize/2, s.checkpointSize/8)
 }
 
-// needed is how much of a segment is needed, in thousandths.
-func (g *segment) needed() int64 { return g.live * 1000 / max(g.end-g.wrapping, 1) }
+// liveShare returns the segment's share of live data, in thousandths.
+func (g *segment) liveShare() int64 { return g.live * 1000 / max(g.end-g.overhead, 1) }
 
-// worth is how much of a segment may be needed, in thousandths, for it to be worth emptying. The more
-// room the disk is short of, the more work for a little. What is written again takes some more in a
-// small segment: there are fewer values in a frame.
-func (s *Store) worth() int64 {
+// compactionThreshold returns the live share, in thousandths, below which a segment is worth compacting. It
+// rises with disk pressure. It allows for frame headers, which weigh more in small segments, whose frames
+// hold fewer values.
+func (s *Store) compactionThreshold() int64 {
 	switch {
-	case s.log.files.failed != nil:
-		return 995 - 2*headerSize*1000/(s.log.files.least/frameParts)
-	case s.room.Disk() >= quota.Short:
+	case s.log.pool.failed != nil:
+		return 995 - 2*headerSize*1000/(s.log.pool.minSize/minFramesPerSegment)
+	case s.quota.Disk() >= quota.Short:
 		return 985
 	}
 	return 900
 }
 
-// frameParts is how many frames at least a segment has after others were emptied into it.
-const frameParts = 16
+// minFramesPerSegment is the minimum number of frames into which compaction divides a segment's worth of
+// output.
+const minFramesPerSegment = 16
 
-// listAnew begins a listing. If the disk has room, it begins a segment too, so that the latest one
-// can be emptied as well. It reports whether there is room for the listing.
-func (s *Store) listAnew() bool {
-	if !s.short() {
-		if err := s.log.turn(0); errors.Is(err, errNoSegment) {
+// forceCheckpoint starts a checkpoint, and reports whether there was space for it. If the disk has space,
+// it first rotates the log, so that the current segment becomes eligible for compaction too.
+func (s *Store) forceCheckpoint() bool {
+	if !s.lowOnSpace() {
+		if err := s.log.rotate(0); errors.Is(err, errNoSegment) {
 			return false
 		} else if err != nil {
 			_ = s.fail(err)
 			return false
 		}
 	}
-	return s.beginListing()
+	return s.beginCheckpoint()
 }
 
-// fits tells that so much can be written again, also on a full disk. It leaves room for entries
-// without a record.
-func (l *log) fits(size int64) bool {
-	return l.files.failed == nil || l.left() > size+size/64+2*l.files.least/frameParts
+// canRewrite reports whether compaction can rewrite size bytes, even on a full disk. It leaves space for
+// entries that carry no record.
+func (l *log) canRewrite(size int64) bool {
+	return l.pool.failed == nil || l.preallocatedBytes() > size+size/64+2*l.pool.minSize/minFramesPerSegment
 }
 
-// takes tells that so much can be written that is new. On a full disk a segment is left to empty
-// others into.
-func (l *log) takes(size int64) bool {
-	return l.files.failed == nil || l.left() > size+l.segmentSize(0)*5/4
+// canAppend reports whether size bytes of new data can be appended. On a full disk it keeps one segment for
+// compaction.
+func (l *log) canAppend(size int64) bool {
+	return l.pool.failed == nil || l.preallocatedBytes() > size+l.segmentSize(0)*5/4
 }
 
-// left is how much can be written to the log if the disk has no room, in bytes.
-func (l *log) left() int64 {
+// preallocatedBytes returns how much can be appended without allocating disk space.
+func (l *log) preallocatedBytes() int64 {
 	left := l.active.size - l.active.end
-	if l.files.next != nil {
-		left += l.files.next.size
+	if l.pool.next != nil {
+		left += l.pool.next.size
 	}
-	for _, s := range l.files.spare {
+	for _, s := range l.pool.spare {
 		left += s.size
 	}
 	return left
 }
 
-// compactStep reads a piece of the segment beside the store, and then writes again what is needed of it.
+// compactStep reads a chunk of the segment in the background, and then rewrites its live records.
 func (s *Store) compactStep() {
 	e := s.compaction
 	if e.segment.live == 0 {
-		s.release(e.segment)
+		s.releaseSegment(e.segment)
 		return
 	}
 	s.task.start(func() func() {
-		err := e.reader.fill(e.reader.at, piece)
+		err := e.reader.fill(e.reader.at, stepBytes)
 		return func() {
 			if err == nil {
-				err = s.moveRead(e)
+				err = s.compactBuffered(e)
 			}
 			if err != nil {
 				s.compaction, e.segment.unreadable = nil, true
@@ -255,65 +261,64 @@ func (s *Store) compactStep() {
 	})
 }
 
-// found is a record that was read of a segment, and may be held there. It is valid until more is
-// read.
-type found struct {
+// scannedRecord is a record read from a segment, which may be live. It is valid until the next read.
+type scannedRecord struct {
 	entry
 	hash  kv.Hash
 	value []byte
 	place keydir.Place
 }
 
-// moveRead moves the records of all frames that were read, at least of one. An error is of the
-// segment; one of the log is final.
-func (s *Store) moveRead(e *compaction) (err error) {
-	s.found, s.touched = s.found[:0], s.touched[:0]
+// compactBuffered rewrites the live records of all buffered frames, and of at least one frame. It returns
+// errors of reading the segment. An error of writing the log fails the store.
+func (s *Store) compactBuffered(e *compaction) (err error) {
+	s.scanned, s.prefetchKeys = s.scanned[:0], s.prefetchKeys[:0]
 	for first := true; err == nil && (first || e.reader.hasNext()); first = false {
 		var f frame
 		if err = e.reader.next(&f); err == nil {
-			s.find(e.segment, &f)
+			s.collectRecords(e.segment, &f)
 		}
 	}
-	s.keydir.Touch(s.touched)
-	s.move()
-	clear(s.found)
-	if e.segment.live == 0 { // behind its last frame there may be anything
+	s.keydir.Touch(s.prefetchKeys)
+	s.rewriteLive()
+	clear(s.scanned)
+	if e.segment.live == 0 { // the bytes after the last frame are arbitrary, so ignore errors there
 		return nil
 	}
 	return err
 }
 
-// find adds those records of a frame that may be held.
-func (s *Store) find(from *segment, f *frame) {
+// collectRecords appends the frame's possibly live records to s.scanned.
+func (s *Store) collectRecords(from *segment, f *frame) {
 	values, offset, list := f.values(), uint32(f.valuesAt()), f.entries()
 	for e := (entry{}); list.next(&e); {
 		if e.op != opRecord || e.head.Length == 0 || int(e.head.Length) > len(values) {
 			continue
 		}
-		if from.mayHold(offset) {
-			r := found{entry: e, hash: kv.HashKey(e.db, e.key), value: values[:e.head.Length]}
+		if from.mayBeLive(offset) {
+			r := scannedRecord{entry: e, hash: kv.HashKey(e.db, e.key), value: values[:e.head.Length]}
 			r.place = keydir.Place{Segment: from.index, Offset: offset}
-			s.found = append(s.found, r)
-			s.touched = append(s.touched, replica.Touched{DB: e.db, Hash: r.hash})
+			s.scanned = append(s.scanned, r)
+			s.prefetchKeys = append(s.prefetchKeys, replica.Touched{DB: e.db, Hash: r.hash})
 		}
 		values, offset = values[e.head.Length:], offset+e.head.Length
 	}
 }
 
-// move writes those again that the directory finds where they were read.
-func (s *Store) move() {
-	left := int64(0) // of the frame that is being written
+// rewriteLive appends to the log the scanned records that the keydir still locates in the old segment.
+func (s *Store) rewriteLive() {
+	left := int64(0) // bytes left in the current frame
 	s.log.entries.reset()
-	for i := range s.found {
-		r := &s.found[i]
-		if held, _ := s.keydir.Get(r.db, r.hash, r.key); held.At != r.place {
+	for i := range s.scanned {
+		r := &s.scanned[i]
+		if stored, _ := s.keydir.Get(r.db, r.hash, r.key); stored.At != r.place {
 			continue
 		}
-		need := int64(len(r.key)+len(r.value)) + entryMost
+		need := int64(len(r.key)+len(r.value)) + maxEntryOverhead
 		if need > left {
-			s.endMove()
-			left = max(need, s.log.files.least/frameParts)
-			if err := s.begin(left); errors.Is(err, errNoSegment) { // it goes on once there is room
+			s.commitRewrite()
+			left = max(need, s.log.pool.minSize/minFramesPerSegment)
+			if err := s.beginFrame(left); errors.Is(err, errNoSegment) { // compaction resumes once there is space
 				s.compaction = nil
 				return
 			} else if err != nil {
@@ -322,36 +327,36 @@ func (s *Store) move() {
 			}
 		}
 		left -= need
-		to := s.log.value(r.value)
+		to := s.log.appendValue(r.value)
 		s.log.entries.add(&r.entry)
 		s.keydir.Move(r.db, r.hash, r.key, to)
-		s.log.hold(r.place, -weight(r.key, r.head))
-		s.log.hold(to, weight(r.key, r.head))
-		s.log.active.wrapping -= weight(r.key, r.head)
+		s.log.addLive(r.place, -recordSize(r.key, r.head))
+		s.log.addLive(to, recordSize(r.key, r.head))
+		s.log.active.overhead -= recordSize(r.key, r.head)
 	}
-	s.endMove()
+	s.commitRewrite()
 }
 
-func (s *Store) endMove() {
+func (s *Store) commitRewrite() {
 	if len(s.log.entries.buf) == 0 {
 		return
 	}
-	if err := s.log.commit(s.lsn.Load(), s.sum()); err != nil {
+	if err := s.log.commitFrame(s.lsn.Load(), s.stateSum()); err != nil {
 		_ = s.fail(err)
 	}
-	s.log.active.wrapping += s.log.active.end - s.log.frame.start
+	s.log.active.overhead += s.log.active.end - s.log.frame.start
 	s.log.entries.reset()
 }
 
-// release gives up a segment of which nothing is needed, once that is so on the disk as well.
-func (s *Store) release(g *segment) {
+// releaseSegment recycles a segment without live data, after syncing the records that superseded it.
+func (s *Store) releaseSegment(g *segment) {
 	s.task.start(func() func() {
 		_, err := s.Sync()
 		return func() {
 			s.compaction = nil
 			if err == nil {
-				s.log.remove(g)
-				s.log.files.spare = append(s.log.files.spare, g)
+				s.log.removeSegment(g)
+				s.log.pool.spare = append(s.log.pool.spare, g)
 			}
 		}
 	})

@@ -14,16 +14,16 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// volume is a folder on a file system in memory.
+// volume is a directory on an in-memory file system.
 type volume struct {
-	fs     *vfs.MemFS
-	beside bool // upkeep is done beside the store
+	fs    *vfs.MemFS
+	async bool // run maintenance asynchronously
 }
 
 func (v *volume) Open(t testing.TB) replica.Store {
 	t.Helper()
 	o := small
-	o.FS, o.Manual = v.fs, !v.beside
+	o.FS, o.Manual = v.fs, !v.async
 	s, err := valuelog.Open("volume", o)
 	if err != nil {
 		t.Fatal(err)
@@ -31,8 +31,8 @@ func (v *volume) Open(t testing.TB) replica.Store {
 	return s
 }
 
-// Crash: with anything between 0 and 100 % MemFS draws in the order of a map, and a seed would not
-// give the same crash twice.
+// Crash keeps either none or all of the unsynced data. For percentages in between, MemFS draws in map
+// order, so a seed would not reproduce the crash.
 func (v *volume) Crash(t testing.TB, unsynced bool) storetest.CrashVolume {
 	t.Helper()
 	cfg := vfs.CrashCloneCfg{}
@@ -42,17 +42,17 @@ func (v *volume) Crash(t testing.TB, unsynced bool) storetest.CrashVolume {
 	return &volume{fs: v.fs.CrashClone(cfg)}
 }
 
-// small are options that turn, list and empty segments in a test of any size.
+// small makes even short tests rotate the log, checkpoint and compact.
 var small = valuelog.Options{Segment: 16 << 10, Manual: true}
 
 func fresh(testing.TB) storetest.Volume { return &volume{fs: vfs.NewCrashableMem()} }
 
 func TestConformance(t *testing.T) { storetest.Run(t, fresh) }
 
-// TestUpkeepBeside: what is done beside the store disturbs nobody.
+// The store conforms while maintenance and syncs run concurrently.
 func TestUpkeepBeside(t *testing.T) {
-	storetest.Run(t, func(testing.TB) storetest.Volume { return &volume{fs: vfs.NewMem(), beside: true} })
-	s := (&volume{fs: vfs.NewMem(), beside: true}).Open(t)
+	storetest.Run(t, func(testing.TB) storetest.Volume { return &volume{fs: vfs.NewMem(), async: true} })
+	s := (&volume{fs: vfs.NewMem(), async: true}).Open(t)
 	var committer sync.WaitGroup
 	done := make(chan struct{})
 	committer.Go(func() {
@@ -82,10 +82,10 @@ func TestUpkeepBeside(t *testing.T) {
 	}
 }
 
-// twin is a volume of the model.
-type twin struct{ *memstore.Volume }
+// modelVolume is a volume of the reference model.
+type modelVolume struct{ *memstore.Volume }
 
-func (v twin) Open(t testing.TB) replica.Store {
+func (v modelVolume) Open(t testing.TB) replica.Store {
 	t.Helper()
 	s, err := v.Volume.Open()
 	if err != nil {
@@ -96,6 +96,6 @@ func (v twin) Open(t testing.TB) replica.Store {
 
 func TestTwins(t *testing.T) {
 	storetest.RunTwins(t, fresh, func(testing.TB) storetest.Volume {
-		return twin{memstore.NewVolume([16]byte{1})}
+		return modelVolume{memstore.NewVolume([16]byte{1})}
 	})
 }

@@ -19,14 +19,14 @@ import (
 
 var costs = regexp.MustCompile(`A key takes (\d+) bytes of memory and (\d+) of disk`)
 
-// TestManualTellsWhatAKeyCosts: docs/operations.md has the figures that are so. That the memory is
-// what the heap has, internal/server/store/keydir tests.
+// The per-key overheads in docs/operations.md match the implementation. Package keydir tests KeyOverhead
+// against the real heap.
 func TestManualTellsWhatAKeyCosts(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/operations.md")
+	doc, err := os.ReadFile("../../../../docs/operations.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := costs.FindSubmatch(manual)
+	said := costs.FindSubmatch(doc)
 	if said == nil {
 		t.Fatalf("docs/operations.md says nothing like %s", costs)
 	}
@@ -39,8 +39,8 @@ func TestManualTellsWhatAKeyCosts(t *testing.T) {
 	}
 }
 
-// diskOverhead is what a record takes on the disk beside its key and value. The segments are small, as
-// those that are made ahead are no cost of a record.
+// diskOverhead measures the disk bytes per record beyond its key and value. It uses small segments, so that
+// preallocation does not distort the result.
 func diskOverhead(t *testing.T) int {
 	const records, length = 200_000, 100
 	fs := vfs.NewMem()

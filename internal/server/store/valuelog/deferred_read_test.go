@@ -18,62 +18,62 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// distant is a file system that can't tell what is in the cache, as some can't.
-type distant struct{ vfs.FS }
+// noCacheFS is a file system on which RWF_NOWAIT reads always fail, as on some real ones.
+type noCacheFS struct{ vfs.FS }
 
-type distantFile struct{ vfs.File }
+type noCacheFile struct{ vfs.File }
 
-func (d distant) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+func (d noCacheFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	f, err := d.FS.OpenReadWrite(name, c, o...)
-	return distantFile{f}, err
+	return noCacheFile{f}, err
 }
 
-func (distantFile) Fd() uintptr { return 1 << 30 } // there is no such one
+func (noCacheFile) Fd() uintptr { return 1 << 30 } // an invalid descriptor
 
-// TestLateReads has values read beside the store while it goes on: they are replaced, deleted, and moved to
-// other segments. What comes of it is what the model says at the end of a read.
+// TestDeferredReads interleaves deferred reads with overwrites and compaction. Each result must match the
+// model at the time the read completes.
 func TestLateReads(t *testing.T) {
 	for _, values := range []int64{-1, 256 << 10} {
-		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Segment: 16 << 10, Manual: true, Values: values})
+		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Segment: 16 << 10, Manual: true, Values: values})
 		if err != nil {
 			t.Fatal(err)
 		}
-		twin, r := memstore.New(), rand.New(rand.NewPCG(5, 6))
+		model, r := memstore.New(), rand.New(rand.NewPCG(5, 6))
 		type read struct {
 			key  []byte
 			from *replica.Fetch
 		}
-		var under []read
-		late, again := 0, 0
+		var pending []read
+		deferred, again := 0, 0
 		for version := range uint64(6000) {
 			key := fmt.Append(nil, r.IntN(1000))
 			w := live(string(key), noise(r.IntN(1000), byte(version)), version+1)
 			var a, b [1]replica.Outcome
 			_, err := s.Apply([]replica.Write{w}, a[:])
-			if _, twinErr := twin.Apply([]replica.Write{w}, b[:]); err != nil || twinErr != nil || a != b {
-				t.Fatal(err, twinErr, a, b)
+			if _, modelErr := model.Apply([]replica.Write{w}, b[:]); err != nil || modelErr != nil || a != b {
+				t.Fatal(err, modelErr, a, b)
 			}
-			under = append(under, read{fmt.Append(nil, r.IntN(1000)), &replica.Fetch{}})
-			i := r.IntN(len(under))
-			next := under[i]
+			pending = append(pending, read{fmt.Append(nil, r.IntN(1000)), &replica.Fetch{}})
+			i := r.IntN(len(pending))
+			next := pending[i]
 			head, got, _, status := s.ReadNow(0, next.key, []byte("before"), next.from)
 			if status == replica.StatusLater {
-				late++
+				deferred++
 				if version%3 == 0 {
 					next.from.Run()
 					again++
 				}
 				continue
 			}
-			under[i] = under[len(under)-1]
-			under = under[:len(under)-1]
-			wantHead, want, _, wantStatus := twin.Read(0, next.key, []byte("before"))
+			pending[i] = pending[len(pending)-1]
+			pending = pending[:len(pending)-1]
+			wantHead, want, _, wantStatus := model.Read(0, next.key, []byte("before"))
 			if status != wantStatus || head != wantHead || !bytes.Equal(got, want) {
 				t.Fatalf("version %d: key %s has status %d, %d bytes; want %d, %d bytes", version, next.key, status, len(got), wantStatus, len(want))
 			}
 		}
-		if late < 500 || again < 500 {
-			t.Errorf("%d reads were late, %d values were read", late, again)
+		if deferred < 500 || again < 500 {
+			t.Errorf("%d reads were late, %d values were read", deferred, again)
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
@@ -81,16 +81,15 @@ func TestLateReads(t *testing.T) {
 	}
 }
 
-// TestRecall: after an opening the values are in memory, but for those that are damaged. A store that does
-// nothing by itself copies them beside what is asked for.
+// After Open, warm-up has all intact values in memory. A synchronous store warms up through Maintain.
 func TestRecall(t *testing.T) {
-	for _, manual := range []bool{true, false} {
-		t.Run(fmt.Sprint("manual=", manual), func(t *testing.T) { recalls(t, manual) })
+	for _, synchronous := range []bool{true, false} {
+		t.Run(fmt.Sprint("manual=", synchronous), func(t *testing.T) { testWarmup(t, synchronous) })
 	}
 }
 
-func recalls(t *testing.T, manual bool) {
-	dir, o := t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Segment: 16 << 10, Manual: true}
+func testWarmup(t *testing.T, synchronous bool) {
+	dir, o := t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Segment: 16 << 10, Manual: true}
 	s, err := valuelog.Open(dir, o)
 	if err != nil {
 		t.Fatal(err)
@@ -109,12 +108,12 @@ func recalls(t *testing.T, manual bool) {
 	if err := storetest.Damage(vfs.Default, file, int(at), []byte("rot")); err != nil {
 		t.Fatal(err)
 	}
-	o.Manual = manual
+	o.Manual = synchronous
 	if s, err = valuelog.Open(dir, o); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for manual && s.Tidy() != replica.NoChores {
+	for synchronous && s.Tidy() != replica.NoChores {
 	}
 	for i := range keys {
 		want := wire.StatusOK
@@ -127,7 +126,7 @@ func recalls(t *testing.T, manual bool) {
 	}
 }
 
-// TestFileThatIsCutOff: a value behind the end of its file is rotten.
+// A value beyond the end of a truncated file is reported as corrupt.
 func TestFileThatIsCutOff(t *testing.T) {
 	dir := t.TempDir()
 	s, err := valuelog.Open(dir, valuelog.Options{})
@@ -156,9 +155,9 @@ func TestFileThatIsCutOff(t *testing.T) {
 	}
 }
 
-// What was written is in memory, whatever is written behind it before anybody calls Keep.
+// Written values get cached even if more writes follow before FillCache is called.
 func TestWrittenValuesAreKept(t *testing.T) {
-	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: distant{vfs.Default}, Manual: true})
+	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Manual: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,7 +169,7 @@ func TestWrittenValuesAreKept(t *testing.T) {
 			w := live(fmt.Sprint(len(small)), noise(1+len(small), byte(len(small))), uint64(len(small)+1))
 			small, batch = append(small, w), append(batch, w)
 		}
-		if round%2 == 1 { // these are written from where they are
+		if round%2 == 1 { // large values bypass the frame buffer
 			batch = slices.Insert(batch, 20, live(fmt.Sprint("long", round), noise(100_000, 1), 1))
 		}
 		if _, err := s.Apply(batch, make([]replica.Outcome, len(batch))); err != nil {

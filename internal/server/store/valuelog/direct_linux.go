@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readDirect reads at least length bytes from the device with O_DIRECT, bypassing the page cache. offset must be
-// a multiple of blockBytes. It returns whole blocks, unless the file ends before, and errors.ErrUnsupported if
-// the file can't be read in this way.
+// readDirect reads at least length bytes from the device with O_DIRECT, bypassing the page cache. offset
+// must be a multiple of blockBytes. It returns whole blocks, unless the file ends first, and
+// errors.ErrUnsupported if the file does not support direct I/O.
 func readDirect(name string, offset int64, length int) ([]byte, error) {
 	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -1,45 +1,55 @@
-// Package valuelog owns a server's volume: the store port on a log of its own.
+// Package valuelog implements replica.Store as a log-structured storage engine in the style of Bitcask.
 //
-// All heads are in memory (package keydir), with the place of each value, and as many values as there
-// is room for (package valuecache). Others are asked of the system's cache. What is not there either is read
-// beside the store: nobody waits for that but who asked. Writing is appending to the log. A volume is a
-// folder of
+// All heads are in memory with the location of each value (package keydir), as are as many values as fit
+// (package valuecache). Other values are read from the OS page cache, or else asynchronously from disk, so
+// that a miss delays only its own request. Every write appends to the log. A volume is a directory with
+// these files:
 //
-//	0000000007.log  segments of the log, numbered by their generation, of a fixed size each
-//	heads           the listing: the heads of all records, in the order of their hashes
-//	heads.new       where the next one is written: the file of the one before, so that there is room
-//	format          which releases can read it (package diskformat)
+//	0000000007.log  fixed-size log segments, named by generation
+//	heads           the checkpoint: the heads of all records, in hash order
+//	heads.new       the previous checkpoint's file, which reserves space for the next one
+//	format          which releases can read the volume (package diskformat)
 //
-// A segment is frames, one after the other, and a frame is a batch. It counts as a whole or not at
-// all:
+// A segment is a sequence of frames. Each frame is one atomic batch:
 //
 //	frame    | header | value | value | … | entry | entry | … |
-//	entry    a record (key and head), the removal of one, a flush, what is forgotten,
-//	         the identity, where the store's copies are, or which segment is next
-//	header   a checksum of the rest of it and of the entries, and one of the values;
-//	         a mark of the segment's generation; the lengths; the apply sequence; up to
-//	         where the log was synced; a sum of all that the volume holds
+//	entry    a record (key and head), a removal, a flush, a GC horizon, the identity,
+//	         the replica layout, or a link to the next segment
+//	header   a checksum of the header and entries, and one of the values; the segment
+//	         generation's magic number; the lengths; the LSN; the position up to which
+//	         the log was synced; a checksum of the volume's whole state
 //
-// Opening reads the listing, and then the log from the segment on that was begun with it:
+// # Checkpoint and recovery
 //
-//	older segments                   | the log since the listing
-//	0003  0005  0006  0009           | 0010 → 0011 → 0012 → (0013, made before it is needed)
-//	only their values are needed     | entries are carried out again
+// Recovery (recovery.go) loads the checkpoint (checkpoint.go), and replays the log from the segment that
+// was active when the checkpoint began:
 //
-// Many rules follow from that. A delete need not outlive the older segments that hold its key:
-// their entries are never read. A segment before the listing can be emptied: values that the
-// directory still finds there are written again, as records; once that is synced the file becomes a
-// later segment. Emptying begins when more than 1.6 times what is needed has been written to the
-// segments that there are, and writes wait for it from 1.9 times on. Up to 128 MiB more are allowed.
+//	older segments                   | the log since the checkpoint
+//	0003  0005  0006  0009           | 0010 → 0011 → 0012 → (0013, preallocated)
+//	only their values are needed     | entries are replayed
 //
-// While the disk is short of room, nothing of that is: whatever is not needed is given back. Where the
-// disk has none left at all, the log goes on in segments that were made ahead. One of them is always
-// left to empty others into. So what makes room can be written as long as it does make room.
+// The entries of older segments are never replayed, so a tombstone need not outlive the older segments that
+// contain its key.
 //
-// After a loss of power any part of what was not synced may be missing. Where a frame is damaged
-// the log ends, if nothing behind says that this place was synced, and goes on in a new segment. If
-// something does, it is the disk: a value is then rotten, until it is written again; a damaged
-// entry or listing is the end of the volume, as what it said is not known. To end the log at
-// the first damage would take acknowledged writes for one bad sector. Of a segment that was
-// used before, the old frames have another mark.
+// # Compaction
+//
+// Compaction (compaction.go) rewrites the live values of a segment older than the checkpoint as new
+// records. Once those are synced, the file is reused for a later segment. Compaction starts when the
+// segments hold more than 1.6 times the live data, and writes stall for it from 1.9 times. Both thresholds
+// have a slack of up to 128 MiB.
+//
+// While disk space is low, the thresholds do not apply and all garbage is reclaimed. On a full disk the log
+// continues in preallocated segments, one of which is always kept for compaction. Writes that free space
+// therefore succeed as long as they do free space.
+//
+// # Torn writes and corruption
+//
+// After a power loss, any part of the unsynced data may be missing. If a frame is invalid and no later
+// frame records that its position was synced, it is a torn write: the log ends there, and continues in a
+// new segment. Otherwise the disk has corrupted it. A bad value is then reported as corrupt until it is
+// rewritten. A bad entry or checkpoint makes the volume unusable, because its contents are unknown. Stale
+// frames in a recycled segment are recognized by their different magic number.
+//
+// Rejected: truncating the log at the first invalid frame, which would lose acknowledged writes to one bad
+// sector.
 package valuelog

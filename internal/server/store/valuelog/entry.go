@@ -8,40 +8,40 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// op is what an entry does to the directory, whenever it is read again.
+// op is the type of a log entry. It determines the entry's effect on replay.
 type op byte
 
 const (
-	opRecord   op = 1 + iota // a record is what is held of its key; its value is in the frame
-	opHead                   // the same, in a listing: its value is in the log already
-	opRemove                 // nothing is held of a key
-	opFlush                  // nothing of a database up to a version is held
-	opForget                 // nothing of a partition that is past is held
-	opIdentity               // the volume is this one
-	opNext                   // the log, or the listing, goes on in the segment of this generation
-	_                        // another compression, which no release has written
-	opPacked                 // begins a piece of the listing that is compressed: see pack
-	opLayout                 // the copies of the store are where this says, from format 2 on
+	opRecord     op = 1 + iota // stores a record whose value is in this frame
+	opHead                     // stores a record in a checkpoint; its value is in the log
+	opRemove                   // removes a key
+	opFlush                    // removes a database's records up to a version
+	opForget                   // purges a partition's records behind a GC horizon
+	opIdentity                 // sets the volume's identity
+	opNext                     // names the generation of the segment to replay next
+	_                          // reserved for a compression that no release has written
+	opCompressed               // starts a compressed checkpoint chunk: see compressChunk
+	opLayout                   // sets the replica layout; since format 2
 )
 
-// entry is a step of the log. Which fields it has, its op says.
+// entry is one operation in the log. Its op determines which fields are set.
 type entry struct {
 	op       op
 	db       kv.DB
-	key      []byte // of a layout: all of it
+	key      []byte // for opLayout, the encoded layout
 	head     kv.Head
-	at       position   // of the value, in a listing
-	version  kv.Version // of a flush
+	at       position   // for opHead, the position of the value
+	version  kv.Version // for opFlush
 	part     kv.Partition
-	past     kv.GCHorizon
-	identity *replica.Identity // hardly any entry has one, and it is long
+	horizon  kv.GCHorizon
+	identity *replica.Identity // a pointer, because it is large and rare
 	next     uint32
 }
 
-// encoder encodes the entries of a frame, which entries decodes.
+// encoder encodes the entries of a frame.
 type encoder struct {
 	buf  []byte
-	last uint64 // Seq of the latest version
+	last uint64 // Seq of the previous version, for delta encoding
 }
 
 func (d *encoder) reset() { d.buf, d.last = d.buf[:0], 0 }
@@ -61,9 +61,9 @@ func (d *encoder) add(e *entry) {
 		dst = e.version.Append(binary.AppendUvarint(dst, uint64(e.db)))
 	case opForget:
 		dst = binary.AppendUvarint(dst, uint64(e.part))
-		dst = binary.AppendUvarint(dst, e.past.From)
-		dst = binary.AppendUvarint(dst, e.past.Through)
-		dst = binary.AppendUvarint(dst, uint64(e.past.Expired))
+		dst = binary.AppendUvarint(dst, e.horizon.From)
+		dst = binary.AppendUvarint(dst, e.horizon.Through)
+		dst = binary.AppendUvarint(dst, uint64(e.horizon.Expired))
 	case opIdentity:
 		dst = appendIdentity(dst, e.identity)
 	case opNext:
@@ -74,35 +74,35 @@ func (d *encoder) add(e *entry) {
 	d.buf = dst
 }
 
-// entryMost is more than an entry takes beside its key.
-const entryMost = 128
+// maxEntryOverhead bounds the encoded size of an entry without its key.
+const maxEntryOverhead = 128
 
 func appendKey(dst []byte, db kv.DB, key []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(db))
 	return append(binary.AppendUvarint(dst, uint64(len(key))), key...)
 }
 
-// longest is the length of a value above which it is none.
-const longest = wire.MaxValue
+// maxValueLength is the longest valid value.
+const maxValueLength = wire.MaxValue
 
-// These are added to the kind of a head.
+// Flags that are combined with a head's kind.
 const (
 	hasExpiry = 0x80
-	isNear    = 0x40 // instead of Seq there is how far it is from the last one
+	isDelta   = 0x40 // Seq is encoded as a delta from the previous one
 )
 
-// near is how far two versions may be apart for that to be shorter.
-const near = 1 << 40
+// maxDelta is the distance between versions up to which a delta is shorter than the full Seq.
+const maxDelta = 1 << 40
 
-// appendHead is shorter than kv.Head.Append: most records never expire, are not long, and were made
-// right after the one before.
+// appendHead encodes a head more compactly than kv.Head.Append. Most records have no expiry, a short value,
+// and a version close to the previous one.
 func appendHead(dst []byte, h kv.Head, last uint64) []byte {
 	kind, step := byte(h.Kind), int64(h.Version.Seq-last)
 	if h.Expiry != 0 {
 		kind |= hasExpiry
 	}
-	if -near < step && step < near {
-		dst = binary.AppendVarint(append(dst, kind|isNear), step)
+	if -maxDelta < step && step < maxDelta {
+		dst = binary.AppendVarint(append(dst, kind|isDelta), step)
 	} else {
 		dst = binary.LittleEndian.AppendUint64(append(dst, kind), h.Version.Seq)
 	}
@@ -115,20 +115,21 @@ func appendHead(dst []byte, h kv.Head, last uint64) []byte {
 	return dst
 }
 
-// entries decodes what an encoder wrote. Their checksum was right, so that bad comes of another
-// program only.
-type entries struct {
+// decoder decodes the output of an encoder. The checksum has been verified already, so bad is set only for
+// data written by a different program.
+type decoder struct {
 	rest []byte
-	last uint64 // Seq of the latest version
+	last uint64 // Seq of the previous version, for delta decoding
 	bad  bool
 }
 
-// next decodes an entry, whose key is valid as long as the bytes are; false if there is none.
-func (d *entries) next(e *entry) bool {
+// next decodes the next entry into e, and returns false at the end or on malformed input. e.key aliases the
+// input.
+func (d *decoder) next(e *entry) bool {
 	if len(d.rest) == 0 || d.bad {
 		return false
 	}
-	*e = entry{op: op(d.take(1)[0])}
+	*e = entry{op: op(d.readBytes(1)[0])}
 	switch e.op {
 	case opRecord, opHead:
 		d.key(e)
@@ -140,30 +141,30 @@ func (d *entries) next(e *entry) bool {
 		d.key(e)
 	case opFlush:
 		e.db = kv.DB(d.uvarint())
-		e.version = kv.DecodeVersion(d.take(kv.VersionSize))
+		e.version = kv.DecodeVersion(d.readBytes(kv.VersionSize))
 	case opForget:
 		e.part = kv.Partition(d.uvarint() % kv.Partitions)
-		e.past = kv.GCHorizon{From: d.uvarint(), Through: d.uvarint(), Expired: int64(d.uvarint())}
+		e.horizon = kv.GCHorizon{From: d.uvarint(), Through: d.uvarint(), Expired: int64(d.uvarint())}
 	case opIdentity:
-		id := decodeIdentity(d.take(identitySize))
+		id := decodeIdentity(d.readBytes(identitySize))
 		e.identity = &id
 	case opNext:
 		e.next = uint32(d.uvarint())
 	case opLayout:
-		e.key = d.take(int(min(d.uvarint(), 1<<30)))
+		e.key = d.readBytes(int(min(d.uvarint(), 1<<30)))
 	default:
 		d.bad = true
 	}
 	return !d.bad
 }
 
-// varint decodes a number with a sign, which is the lowest bit.
-func (d *entries) varint() int64 {
+// varint decodes a zigzag-encoded integer.
+func (d *decoder) varint() int64 {
 	v := d.uvarint()
 	return int64(v>>1) ^ -int64(v&1)
 }
 
-func (d *entries) uvarint() uint64 {
+func (d *decoder) uvarint() uint64 {
 	v, n := binary.Uvarint(d.rest)
 	if n <= 0 {
 		d.bad, d.rest = true, nil
@@ -173,38 +174,38 @@ func (d *entries) uvarint() uint64 {
 	return v
 }
 
-// take gives the next bytes; zeros if there are too few.
-func (d *entries) take(n int) []byte {
+// readBytes consumes n bytes. If the input is too short, it sets bad and returns zeros.
+func (d *decoder) readBytes(n int) []byte {
 	if len(d.rest) < n {
 		d.bad, d.rest = true, nil
-		return make([]byte, min(n, entryMost))
+		return make([]byte, min(n, maxEntryOverhead))
 	}
 	b := d.rest[:n:n]
 	d.rest = d.rest[n:]
 	return b
 }
 
-func (d *entries) key(e *entry) {
+func (d *decoder) key(e *entry) {
 	e.db = kv.DB(d.uvarint())
 	length := d.uvarint()
-	e.key = d.take(int(min(length, 1<<30)))
+	e.key = d.readBytes(int(min(length, 1<<30)))
 }
 
-func (d *entries) head() (h kv.Head) {
-	kind := d.take(1)[0]
-	h.Kind = kv.Kind(kind &^ (hasExpiry | isNear))
-	if kind&isNear != 0 {
+func (d *decoder) head() (h kv.Head) {
+	kind := d.readBytes(1)[0]
+	h.Kind = kv.Kind(kind &^ (hasExpiry | isDelta))
+	if kind&isDelta != 0 {
 		h.Version.Seq = d.last + uint64(d.varint())
 	} else {
-		h.Version.Seq = binary.LittleEndian.Uint64(d.take(8))
+		h.Version.Seq = binary.LittleEndian.Uint64(d.readBytes(8))
 	}
 	d.last = h.Version.Seq
-	h.Checksum = binary.LittleEndian.Uint64(d.take(8))
+	h.Checksum = binary.LittleEndian.Uint64(d.readBytes(8))
 	h.Version.Router = uint16(d.uvarint())
 	h.Length = uint32(d.uvarint())
 	if kind&hasExpiry != 0 {
-		h.Expiry = int64(binary.LittleEndian.Uint64(d.take(8)))
+		h.Expiry = int64(binary.LittleEndian.Uint64(d.readBytes(8)))
 	}
-	d.bad = d.bad || h.Kind != kv.Live && h.Kind != kv.Tombstone || h.Length > longest
+	d.bad = d.bad || h.Kind != kv.Live && h.Kind != kv.Tombstone || h.Length > maxValueLength
 	return h
 }

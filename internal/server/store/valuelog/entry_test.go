@@ -6,7 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// The first version is far from the one before, so it is written whole; the second is near.
+// Entries survive encoding and compression. The first version is encoded in full, and the second as a
+// delta.
 func TestPiece(t *testing.T) {
 	head := kv.Head{Version: kv.Version{Seq: 5<<48 + 7, Router: 300}, Kind: kv.Live, Expiry: 1_700_000_000_000, Length: 100, Checksum: 42}
 	next := head
@@ -15,12 +16,12 @@ func TestPiece(t *testing.T) {
 	for _, h := range []kv.Head{head, next} {
 		both.add(&entry{op: opRecord, db: 3, key: []byte("ab"), head: h})
 	}
-	whole, err := unpack(pack(nil, both.buf))
+	whole, err := decompressChunk(compressChunk(nil, both.buf))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var e entry
-	list := entries{rest: whole}
+	list := decoder{rest: whole}
 	for _, want := range []kv.Head{head, next} {
 		if !list.next(&e) || e.head != want || e.db != 3 || string(e.key) != "ab" {
 			t.Fatalf("read %+v, want %+v", e, want)

@@ -34,29 +34,29 @@ func isWrite(op errorfs.Op) bool {
 
 var errDisk = errors.New("the disk is broken")
 
-// breakable is a file system that breaks on command.
-type breakable struct {
+// faultInjector fails the selected file operations while broken is set.
+type faultInjector struct {
 	which  func(errorfs.Op) bool
 	with   error
 	broken atomic.Bool
 }
 
-func (b *breakable) String() string { return "breakable" }
+func (b *faultInjector) String() string { return "breakable" }
 
-func (b *breakable) MaybeError(op errorfs.Op) error {
+func (b *faultInjector) MaybeError(op errorfs.Op) error {
 	if b.broken.Load() && b.which(op) {
 		return b.with
 	}
 	return nil
 }
 
-// TestDiskErrorIsFinal: after a failed write or fsync of the log nothing is taken any more, and the
-// volume, opened again, has what was synced before.
+// After a failed write or fsync of the log, the store rejects all calls. Reopened, it has everything that
+// was synced before.
 func TestDiskErrorIsFinal(t *testing.T) {
 	for name, which := range map[string]func(errorfs.Op) bool{"fsync": isSync, "write": isWrite} {
 		t.Run(name, func(t *testing.T) {
 			mem := vfs.NewCrashableMem()
-			disk := &breakable{which: which, with: errDisk}
+			disk := &faultInjector{which: which, with: errDisk}
 			s := open(t, errorfs.Wrap(mem, disk))
 			apply(t, s, live("a", []byte("synced"), 1))
 			if _, err := s.Sync(); err != nil {
@@ -70,7 +70,7 @@ func TestDiskErrorIsFinal(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), errDisk.Error()) {
 				t.Fatalf("a broken disk: %v", err)
 			}
-			disk.broken.Store(false) // too late
+			disk.broken.Store(false) // the error is permanent
 			if _, err := s.Sync(); err == nil {
 				t.Fatal("the second Sync succeeds")
 			}
@@ -146,8 +146,8 @@ func TestOpenWhereItCannot(t *testing.T) {
 	}
 }
 
-// TestDamage flips bits of a volume that is not open: a value is rotten and can be written again,
-// whatever else is damaged is found when the volume is opened, if it was synced.
+// TestBitFlips corrupts synced data in a closed volume. A corrupt value is detected on read and can be
+// rewritten. Corrupt metadata makes Open fail.
 func TestDamage(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -195,9 +195,8 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// TestLogWithoutItsEnd cuts off the record that was synced last. The volume is refused then, or tells
-// that it is older. Once it did not: the heads had just been listed. So the apply sequence was that of
-// the listing, while the rest of the log had an older record of the key.
+// TestTruncatedLog cuts off the last synced record. Open must fail, or report an older LSN. In particular,
+// it must not report the LSN of a fresh checkpoint while replay restores an older record of the key.
 func TestLogWithoutItsEnd(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s := open(t, mem)
@@ -208,13 +207,13 @@ func TestLogWithoutItsEnd(t *testing.T) {
 		return apply(t, s, live(key, make([]byte, size), version))
 	}
 	for i := range 20 {
-		write("large", int(small.Segment)) // so the next one begins a segment, and every now and then a listing
+		write("large", int(small.Segment)) // the next write rotates the log, and sometimes starts a checkpoint
 		write("a", 1)
 		lsn, newest := write("a", 1), version
 		if _, err := s.Sync(); err != nil {
 			t.Fatal(err)
 		}
-		write("b", 1) // ends the listing
+		write("b", 1) // completes the checkpoint
 		left := crashfs.Synced(mem)
 		name, at := s.Where(0, []byte("a"))
 		if err := crashfs.Replace(left, "volume", name, crashfs.Content(left, name)[:at]); err != nil {
@@ -237,7 +236,7 @@ func TestLogWithoutItsEnd(t *testing.T) {
 	}
 }
 
-// flip flips a bit behind the beginning of a pattern, in the only segment that has it.
+// flip flips a bit in the second byte of pattern, in the segment that contains it.
 func flip(t *testing.T, mem *vfs.MemFS, pattern string) {
 	t.Helper()
 	names, err := mem.List("volume")
@@ -257,11 +256,10 @@ func flip(t *testing.T, mem *vfs.MemFS, pattern string) {
 	t.Fatalf("%q is in no segment", pattern)
 }
 
-// TestFullDiskIsEmptied: while the disk has no room for another segment, new records are refused,
-// and what was deleted makes room by and by: segments are emptied and used again without the disk
-// having any.
+// While no segment can be allocated, new records are refused. Deleting records gradually frees space,
+// because compaction recycles segments without allocating.
 func TestFullDiskIsEmptied(t *testing.T) {
-	disk := &breakable{with: syscall.ENOSPC, which: func(op errorfs.Op) bool {
+	disk := &faultInjector{with: syscall.ENOSPC, which: func(op errorfs.Op) bool {
 		return op.Kind == errorfs.OpFilePreallocate || op.Kind == errorfs.OpCreate
 	}}
 	s := open(t, errorfs.Wrap(vfs.NewMem(), disk))
@@ -277,14 +275,14 @@ func TestFullDiskIsEmptied(t *testing.T) {
 		write(i, 1+i%2)
 	}
 	disk.broken.Store(true)
-	taken := 0
-	for ; write(1000+taken, 2) == wire.Applied; taken++ {
-		if taken > 100 {
+	accepted := 0
+	for ; write(1000+accepted, 2) == wire.Applied; accepted++ {
+		if accepted > 100 {
 			t.Fatal("the disk has no room, and takes everything")
 		}
 	}
 	await(t, "room for deletes", func() bool { return s.Room().For == wire.RoomLow })
-	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // every other record
+	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // removes every other record
 		t.Fatal(err)
 	}
 	for i := range 50 {

@@ -9,51 +9,52 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// position is a place in the log: the generation of a segment above the offset in it.
+// This file defines the on-disk format of frames, and a buffered reader for them.
+// position is a log position: a segment's generation in the upper 32 bits, and an offset in the lower 32.
 type position uint64
 
-func at(generation uint32, offset int64) position {
+func makePosition(generation uint32, offset int64) position {
 	return position(generation)<<32 | position(offset)
 }
 
 func (p position) generation() uint32 { return uint32(p >> 32) }
 func (p position) offset() uint32     { return uint32(p) }
 
-// header begins a frame.
+// header is the header of a frame.
 type header struct {
-	values    uint32   // bytes
-	entries   uint32   // bytes
-	valuesSum uint64   // the hash of each value, seeded with that of the one before
-	lsn       uint64   // the apply sequence that the frame leaves
-	synced    position // everything before was on the disk when the frame was written
-	state     uint64   // sum of all that the volume holds then
+	values    uint32   // length of the values, in bytes
+	entries   uint32   // length of the entries, in bytes
+	valuesSum uint64   // chained hash of the values: each is seeded with the previous result
+	lsn       uint64   // LSN after this frame
+	synced    position // the log was durable up to here when the frame was written
+	state     uint64   // checksum of the volume's state after this frame
 }
 
-// A header has the checksum of what follows of it and of the entries, a mark of the segment's
-// generation, and the fields.
+// An encoded header consists of a checksum over the rest of the header and the entries, the generation's
+// magic number, and the fields.
 const headerSize = 8 + 4 + 4 + 4 + 8 + 8 + 8 + 8
 
-// mark tells the frames of a generation from anything else that a file has: it is looked for behind
-// a damaged one.
-func mark(generation uint32) uint32 {
+// frameMagic returns the number that distinguishes a generation's frames from any other bytes in the file.
+// Recovery searches for it after an invalid frame.
+func frameMagic(generation uint32) uint32 {
 	return uint32(xxh3.HashSeed(nil, uint64(generation)+0x76616c7565)) | 1
 }
 
-// seal writes the header, for entries that begin a frame at a position.
+// seal encodes the header into dst, for a frame at position p with the given entries.
 func (h *header) seal(dst, entries []byte, p position) {
 	h.entries = uint32(len(entries))
 	le := binary.LittleEndian
-	le.PutUint32(dst[8:], mark(p.generation()))
+	le.PutUint32(dst[8:], frameMagic(p.generation()))
 	le.PutUint32(dst[12:], h.values)
 	le.PutUint32(dst[16:], h.entries)
 	le.PutUint64(dst[20:], h.valuesSum)
 	le.PutUint64(dst[28:], h.lsn)
 	le.PutUint64(dst[36:], uint64(h.synced))
 	le.PutUint64(dst[44:], h.state)
-	le.PutUint64(dst, sumOf(dst, entries, p))
+	le.PutUint64(dst, frameChecksum(dst, entries, p))
 }
 
-func sumOf(head, entries []byte, p position) uint64 {
+func frameChecksum(head, entries []byte, p position) uint64 {
 	return xxh3.HashSeed(entries, xxh3.HashSeed(head[8:headerSize], uint64(p)))
 }
 
@@ -65,39 +66,39 @@ func decodeHeader(b []byte) header {
 	}
 }
 
-// frame is one that was read. What it refers to is valid until the next one is.
+// frame is a decoded frame. Its body is valid until the next read.
 type frame struct {
 	header
 	start int64
 	body  []byte // the values, then the entries
 }
 
-// values are those of the records, one after the other; valuesAt is where they begin in the file.
+// values returns the concatenated values of the frame's records. They start at file offset valuesAt.
 func (f *frame) values() []byte { return f.body[:f.header.values] }
 
 func (f *frame) valuesAt() int64 { return f.start + headerSize }
 
-func (f *frame) entries() entries { return entries{rest: f.body[f.header.values:]} }
+func (f *frame) entries() decoder { return decoder{rest: f.body[f.header.values:]} }
 
-// reader reads the frames of a file.
-type reader struct {
+// frameReader reads the frames of a file.
+type frameReader struct {
 	file       vfs.File
 	generation uint32
 	size       int64
-	at         int64 // of the next frame
+	at         int64 // offset of the next frame
 
-	window []byte // of the file
-	from   int64  // where it begins
+	window []byte // buffered part of the file
+	from   int64  // file offset of window
 }
 
-// windowSize is how much of a file is read at a time, in bytes.
+// windowSize is the read buffer size, in bytes.
 const windowSize = 1 << 20
 
-// errNoFrame: there is none, or only a part of one.
+// errNoFrame means that there is no complete, valid frame at an offset.
 var errNoFrame = errors.New("no frame")
 
-// bytes gives a piece of the file, valid until the next call.
-func (r *reader) bytes(from, length int64) ([]byte, error) {
+// bytes returns a range of the file, valid until the next call.
+func (r *frameReader) bytes(from, length int64) ([]byte, error) {
 	if from < 0 || length < 0 || from+length > r.size {
 		return nil, errNoFrame
 	}
@@ -106,13 +107,13 @@ func (r *reader) bytes(from, length int64) ([]byte, error) {
 			return nil, err
 		}
 	}
-	if from+length > r.from+int64(len(r.window)) { // the file is shorter than it was
+	if from+length > r.from+int64(len(r.window)) { // the file has shrunk
 		return nil, errNoFrame
 	}
 	return r.window[from-r.from : from-r.from+length], nil
 }
 
-func (r *reader) fill(from, length int64) error {
+func (r *frameReader) fill(from, length int64) error {
 	length = min(length, r.size-from)
 	if int64(cap(r.window)) < length {
 		r.window = make([]byte, length)
@@ -126,8 +127,8 @@ func (r *reader) fill(from, length int64) error {
 	return err
 }
 
-// hasNext reports whether the next frame is in the window already.
-func (r *reader) hasNext() bool {
+// hasNext reports whether the next frame is fully buffered.
+func (r *frameReader) hasNext() bool {
 	left := r.window[min(max(r.at-r.from, 0), int64(len(r.window))):]
 	if len(left) < headerSize {
 		return false
@@ -136,13 +137,14 @@ func (r *reader) hasNext() bool {
 	return headerSize+int64(h.values)+int64(h.entries) <= int64(len(left))
 }
 
-// next reads the frame at r.at. Whether its values are whole, valuesSum tells.
-func (r *reader) next(f *frame) error {
+// next reads the frame at r.at and verifies its header and entries. The caller can verify the values
+// against valuesSum.
+func (r *frameReader) next(f *frame) error {
 	b, err := r.bytes(r.at, headerSize)
 	if err != nil {
 		return err
 	}
-	if binary.LittleEndian.Uint32(b[8:]) != mark(r.generation) {
+	if binary.LittleEndian.Uint32(b[8:]) != frameMagic(r.generation) {
 		return errNoFrame
 	}
 	head := [headerSize]byte(b)
@@ -151,7 +153,7 @@ func (r *reader) next(f *frame) error {
 	if f.body, err = r.bytes(r.at+headerSize, length); err != nil {
 		return err
 	}
-	if sumOf(head[:], f.body[f.header.values:], at(r.generation, r.at)) != binary.LittleEndian.Uint64(head[:]) {
+	if frameChecksum(head[:], f.body[f.header.values:], makePosition(r.generation, r.at)) != binary.LittleEndian.Uint64(head[:]) {
 		return errNoFrame
 	}
 	r.at += headerSize + length

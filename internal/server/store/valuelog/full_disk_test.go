@@ -16,10 +16,10 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// fullDisk is a store on a shared disk, and what was written to it.
+// fullDisk is a test fixture: a store on a disk of limited size.
 type fullDisk struct {
 	*testing.T
-	disk    *shared
+	disk    *sharedDisk
 	volume  string
 	store   *valuelog.Store
 	version uint64
@@ -27,11 +27,11 @@ type fullDisk struct {
 }
 
 func newFullDisk(t *testing.T, size int64) *fullDisk {
-	return (&shared{MemFS: vfs.NewMem(), size: size}).store(t, "volume")
+	return (&sharedDisk{MemFS: vfs.NewMem(), size: size}).store(t, "volume")
 }
 
-// store makes a volume on the disk.
-func (d *shared) store(t *testing.T, volume string) *fullDisk {
+// store creates a volume on the disk.
+func (d *sharedDisk) store(t *testing.T, volume string) *fullDisk {
 	s := &fullDisk{T: t, disk: d, volume: volume}
 	s.open()
 	t.Cleanup(func() {
@@ -59,7 +59,7 @@ func (d *fullDisk) restart() {
 	d.open()
 }
 
-// set writes a value of so many bytes, and del deletes it.
+// set writes a value of the given length.
 func (d *fullDisk) set(key, length int) wire.Outcome {
 	d.Helper()
 	return d.write(live(fmt.Sprint(key), noise(length, byte(key)), 0))
@@ -81,11 +81,11 @@ func (d *fullDisk) write(w replica.Write) wire.Outcome {
 	return out[0].Code
 }
 
-// crowd has others take what is free of the disk.
-func (d *fullDisk) crowd() { d.disk.others += d.disk.free() }
+// fillDisk simulates other processes using all free space.
+func (d *fullDisk) fillDisk() { d.disk.others += d.disk.free() }
 
-// roomy waits until there is room for everything, though nobody asks for anything.
-func (d *fullDisk) roomy() {
+// awaitCapacity waits until background maintenance alone has freed enough space for new records.
+func (d *fullDisk) awaitCapacity() {
 	d.Helper()
 	await(d.T, "the room that was freed", func() bool {
 		for d.store.Tidy() != replica.NoChores {
@@ -98,9 +98,8 @@ func (d *fullDisk) roomy() {
 	}
 }
 
-// deleteAll deletes every key that a part of them has, in an order that has nothing to do with their
-// age.
-func (d *fullDisk) deleteAll(part int) {
+// deleteKeys deletes the given percentage of the keys, in an order unrelated to their age.
+func (d *fullDisk) deleteKeys(part int) {
 	d.Helper()
 	for i := range d.keys * part / 100 {
 		if code := d.del(i * 7919 % d.keys); code != wire.Applied {
@@ -109,36 +108,35 @@ func (d *fullDisk) deleteAll(part int) {
 	}
 }
 
-// TestDeletesMakeRoom: a store that has filled its disk takes new records again after a few deletes,
-// though it tolerates more than that elsewhere, and though nothing is written.
+// A store that filled its disk accepts new records after a few deletes, without further writes, although it
+// would tolerate that much garbage on a larger disk.
 func TestDeletesMakeRoom(t *testing.T) {
 	for _, length := range []int{100, 1000, 10_000} {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
 			d := newFullDisk(t, 4<<20)
 			for ; d.set(d.keys, length) == wire.Applied; d.keys++ {
 			}
-			d.deleteAll(20)
-			d.roomy()
+			d.deleteKeys(20)
+			d.awaitCapacity()
 		})
 	}
 }
 
-// TestDeletesOnASharedDisk: servers that have filled a disk together take new records again once a few
-// of their keys are deleted.
+// Stores that filled a disk together accept new records after a few of their keys are deleted.
 func TestDeletesOnASharedDisk(t *testing.T) {
-	disk := &shared{MemFS: vfs.NewMem(), size: 64 << 20}
+	disk := &sharedDisk{MemFS: vfs.NewMem(), size: 64 << 20}
 	stores := []*fullDisk{disk.store(t, "a"), disk.store(t, "b"), disk.store(t, "c")}
-	for taken := true; taken; {
-		taken = false
+	for accepted := true; accepted; {
+		accepted = false
 		for _, d := range stores {
 			if d.set(d.keys, 2000) == wire.Applied {
 				d.keys++
-				taken = true
+				accepted = true
 			}
 		}
 	}
 	for _, d := range stores {
-		d.deleteAll(5)
+		d.deleteKeys(5)
 	}
 	await(t, "room for all", func() bool {
 		for _, d := range stores {
@@ -149,37 +147,37 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 	})
 }
 
-// TestDeletesOnACrowdedDisk: every key can be deleted though others have filled the disk. Then there
-// is as much room as the values had.
+// Every key can be deleted after other processes have filled the disk, and the values' space becomes
+// available.
 func TestDeletesOnACrowdedDisk(t *testing.T) {
 	for _, length := range []int{0, 10, 100, 1000, 10_000} {
 		size := int64(4 << 20)
-		if length < 100 { // else there are many
+		if length < 100 { // keeps the number of keys down
 			size = 2 << 20
 		}
-		for _, part := range []int64{30, 90} { // of the disk, which the keys take
+		for _, part := range []int64{30, 90} { // percentage of the disk used by the store
 			t.Run(fmt.Sprint(length, "B/", part), func(t *testing.T) {
 				d := newFullDisk(t, size)
 				for ; d.disk.free() > size*(100-part)/100 && d.set(d.keys, length) == wire.Applied; d.keys++ {
 				}
-				d.crowd()
-				d.deleteAll(100)
+				d.fillDisk()
+				d.deleteKeys(100)
 				if length > 0 {
-					d.roomy()
+					d.awaitCapacity()
 				}
 			})
 		}
 	}
 }
 
-// TestCrowdedDisk: a store on a disk that others have filled replaces records, is started again and
-// again, and is flushed. It takes everything once the others have left.
+// On a disk that other processes have filled, a store can overwrite records, restart repeatedly and flush.
+// It accepts all writes once space is freed.
 func TestCrowdedDisk(t *testing.T) {
 	d := newFullDisk(t, 4<<20)
 	for ; d.keys < 100; d.keys++ {
 		d.set(d.keys, 1000)
 	}
-	d.crowd()
+	d.fillDisk()
 	await(t, "the lack of room", func() bool { return d.store.Room().For == wire.RoomLow })
 	for i := range 10 {
 		if code := d.set(i, 1000); code != wire.Applied {
@@ -189,7 +187,7 @@ func TestCrowdedDisk(t *testing.T) {
 			t.Errorf("outcome %d of a new record", code)
 		}
 		d.restart()
-		d.crowd()
+		d.fillDisk()
 	}
 	d.version++
 	if _, err := d.store.Flush(0, kv.Version{Seq: d.version}); err != nil {
@@ -200,23 +198,23 @@ func TestCrowdedDisk(t *testing.T) {
 		t.Errorf("%d keys after a flush", n)
 	}
 	d.disk.others = 0
-	d.roomy()
+	d.awaitCapacity()
 }
 
-// scarce is a disk that is soon full. There an opened volume goes on in its latest segment.
-type scarce struct{ *vfs.MemFS }
+// lowSpaceFS reports a nearly full disk, on which recovery continues in the last segment.
+type lowSpaceFS struct{ *vfs.MemFS }
 
-func (scarce) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (lowSpaceFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	return vfs.DiskUsage{AvailBytes: 20 << 20, TotalBytes: 256 << 20}, nil
 }
 
-// scarceVolume is a volume on one.
-type scarceVolume struct{ volume }
+// lowSpaceVolume is a volume on a lowSpaceFS.
+type lowSpaceVolume struct{ volume }
 
-func (v *scarceVolume) Open(t testing.TB) replica.Store {
+func (v *lowSpaceVolume) Open(t testing.TB) replica.Store {
 	t.Helper()
 	o := small
-	o.FS = scarce{v.fs}
+	o.FS = lowSpaceFS{v.fs}
 	s, err := valuelog.Open("volume", o)
 	if err != nil {
 		t.Fatal(err)
@@ -224,12 +222,12 @@ func (v *scarceVolume) Open(t testing.TB) replica.Store {
 	return s
 }
 
-func (v *scarceVolume) Crash(t testing.TB, unsynced bool) storetest.CrashVolume {
-	return &scarceVolume{*v.volume.Crash(t, unsynced).(*volume)}
+func (v *lowSpaceVolume) Crash(t testing.TB, unsynced bool) storetest.CrashVolume {
+	return &lowSpaceVolume{*v.volume.Crash(t, unsynced).(*volume)}
 }
 
 func TestScarceDisk(t *testing.T) {
-	fresh := func(testing.TB) storetest.Volume { return &scarceVolume{volume{fs: vfs.NewCrashableMem()}} }
+	fresh := func(testing.TB) storetest.Volume { return &lowSpaceVolume{volume{fs: vfs.NewCrashableMem()}} }
 	storetest.Run(t, fresh)
 	storetest.RunCrashes(t, func(t testing.TB) storetest.CrashVolume { return fresh(t).(storetest.CrashVolume) })
 }

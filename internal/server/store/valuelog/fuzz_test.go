@@ -18,12 +18,13 @@ import (
 
 const fuzzKeys = 40
 
-// openCost is what opening a small volume may allocate, in bytes, whatever lengths its files tell.
-const openCost = 64 << 20
+// maxOpenAlloc is how many bytes opening a small volume may allocate, regardless of the lengths in its
+// files.
+const maxOpenAlloc = 64 << 20
 
 func fuzzValue(i int) []byte { return bytes.Repeat([]byte{byte(i + 1)}, 10+i*97) }
 
-// fuzzVolume is a volume with a listing, old segments and a log.
+// fuzzVolume returns a volume with a checkpoint, older segments and a log to replay.
 func fuzzVolume(f *testing.F) *vfs.MemFS {
 	fs := vfs.NewMem()
 	for half := range 2 {
@@ -44,8 +45,8 @@ func fuzzVolume(f *testing.F) *vfs.MemFS {
 	return fs
 }
 
-// FuzzDamagedVolume opens a volume of which one file was damaged: that fails with an error, or
-// every record that is there reads as it was written or is told to be rotten. Nothing panics.
+// FuzzDamagedVolume opens a volume with one corrupt file. Either Open fails, or every successful read
+// returns the value that was written. Nothing may panic.
 func FuzzDamagedVolume(f *testing.F) {
 	base := fuzzVolume(f)
 	files, err := base.List("volume")
@@ -55,8 +56,8 @@ func FuzzDamagedVolume(f *testing.F) {
 	sort.Strings(files)
 	for file := range files {
 		f.Add(uint8(file), uint16(9000), []byte{})   // removed
-		f.Add(uint8(file), uint16(0), []byte("abc")) // written over
-		f.Add(uint8(file), uint16(30), []byte{})     // cut off
+		f.Add(uint8(file), uint16(0), []byte("abc")) // overwritten
+		f.Add(uint8(file), uint16(30), []byte{})     // truncated
 		f.Add(uint8(file), uint16(200), []byte{0xff})
 	}
 	f.Fuzz(func(t *testing.T, file uint8, at uint16, with []byte) {
@@ -71,7 +72,7 @@ func FuzzDamagedVolume(f *testing.F) {
 		var err error
 		if cost := allocs.Of(func() {
 			s, err = valuelog.Open("volume", valuelog.Options{FS: fs, Segment: small.Segment, Manual: true})
-		}); cost > openCost {
+		}); cost > maxOpenAlloc {
 			t.Fatalf("opening cost %d bytes", cost)
 		}
 		if err != nil {

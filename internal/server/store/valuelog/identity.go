@@ -8,7 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// identitySize: three ids, number, geometry, epoch, journal sequence.
+// identitySize is the encoded size of a replica.Identity: three IDs, number, geometry, epoch and journal
+// sequence.
 const identitySize = 3*16 + 2 + 8 + 8 + 8
 
 func appendIdentity(b []byte, id *replica.Identity) []byte {
@@ -24,7 +25,7 @@ func appendIdentity(b []byte, id *replica.Identity) []byte {
 	return binary.BigEndian.AppendUint64(b, id.JournalSequence)
 }
 
-// decodeIdentity reads what appendIdentity wrote; b has identitySize bytes.
+// decodeIdentity decodes the output of appendIdentity. b must have identitySize bytes.
 func decodeIdentity(b []byte) replica.Identity {
 	return replica.Identity{
 		Cluster: kv.ID(b[0:16]),

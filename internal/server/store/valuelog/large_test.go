@@ -17,28 +17,28 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
-// there tells which of several records a volume holds, whole; anything else fails.
-func there(t *testing.T, s *valuelog.Store, what string, writes []replica.Write) (held []bool) {
+// presence reports which of the records the store holds. A record that is neither intact nor absent fails
+// the test.
+func presence(t *testing.T, s *valuelog.Store, what string, writes []replica.Write) (stored []bool) {
 	t.Helper()
 	for i := range writes {
 		w := &writes[i]
 		h, value, _, status := s.Read(0, w.Key, nil)
 		switch {
 		case status == wire.StatusNone:
-			held = append(held, false)
+			stored = append(stored, false)
 		case status == wire.StatusOK && h == w.Head && bytes.Equal(value, w.Value):
-			held = append(held, true)
+			stored = append(stored, true)
 		default:
 			t.Fatalf("%s: %q is neither there nor absent: status %d, %d bytes", what, w.Key, status, len(value))
 		}
 	}
-	return held
+	return stored
 }
 
-// TestPowerCutInsideALargeBatch: a batch far above a segment is written piece by piece. Of one that
-// was not synced everything is there after a power cut, or nothing.
+// A batch much larger than a segment takes several writes. It is still atomic across a power loss.
 func TestPowerCutInsideALargeBatch(t *testing.T) {
-	c, fs := newCutter(1)
+	c, fs := newCrashRecorder(1)
 	c.arm(false)
 	s := open(t, fs)
 	batch := []replica.Write{live("a", noise(400<<10, 1), 1), live("b", noise(300<<10, 2), 1), live("c", []byte("c"), 1)}
@@ -47,7 +47,7 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 	if synced, err := s.Sync(); err != nil || synced != lsn {
 		t.Fatal(synced, err)
 	}
-	c.promised(lsn)
+	c.setSynced(lsn)
 	for i := range uint64(20) {
 		apply(t, s, live("small", make([]byte, 3000), i+2))
 	}
@@ -58,14 +58,14 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 	before, after := 0, 0
 	for _, cut := range c.cuts {
 		s := open(t, cut.fs)
-		held := there(t, s, cut.what, batch)
+		stored := presence(t, s, cut.what, batch)
 		storetest.Check(t, s)
 		switch {
-		case held[0] != held[1] || held[0] != held[2]:
-			t.Fatalf("%s: %v of the batch are there", cut.what, held)
-		case !held[0] && cut.synced >= lsn:
+		case stored[0] != stored[1] || stored[0] != stored[2]:
+			t.Fatalf("%s: %v of the batch are there", cut.what, stored)
+		case !stored[0] && cut.synced >= lsn:
 			t.Fatalf("%s: it was synced, and is gone", cut.what)
-		case held[0]:
+		case stored[0]:
 			after++
 		default:
 			before++
@@ -79,7 +79,7 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 	}
 }
 
-// TestLargestValue: it is written, moved and read as any other.
+// A value of the maximum size survives a power loss if and only if it was synced.
 func TestLargestValue(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s, err := valuelog.Open("volume", valuelog.Options{FS: mem, Manual: true})
@@ -98,8 +98,8 @@ func TestLargestValue(t *testing.T) {
 	}
 	for i, fs := range []vfs.FS{lost, kept} {
 		s := open(t, fs)
-		if held := there(t, s, "after a power cut", batch); held[0] != held[1] || held[0] != (i == 1) {
-			t.Errorf("%d: %v of the batch are there", i, held)
+		if stored := presence(t, s, "after a power cut", batch); stored[0] != stored[1] || stored[0] != (i == 1) {
+			t.Errorf("%d: %v of the batch are there", i, stored)
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
@@ -107,8 +107,7 @@ func TestLargestValue(t *testing.T) {
 	}
 }
 
-// TestSizeFollowsWhatIsLive: whatever is written over or deleted, the files take no more than twice
-// what is needed of them, and a few segments.
+// Under overwrites and deletes, the files stay within twice the live data plus a few segments.
 func TestSizeFollowsWhatIsLive(t *testing.T) {
 	for _, keys := range []int{1, 50, 1000} {
 		for _, length := range []int{10, 1000, 9000} {
@@ -132,7 +131,8 @@ func TestSizeFollowsWhatIsLive(t *testing.T) {
 			for range 5000 {
 				s.Room()
 			}
-			// Segments were larger when more was live: the latest, the next and a spare one stay.
+			// Segments were larger while more data was live. The active, the next and one spare segment
+			// remain.
 			if took := size(t, fs); took > 16*small.Segment+int64(8*length)+int64(3*keys*length/16) {
 				t.Errorf("%d records of %d bytes take %d once they are gone", keys, length, took)
 			}
@@ -143,12 +143,11 @@ func TestSizeFollowsWhatIsLive(t *testing.T) {
 	}
 }
 
-// TestListingShrinks: the list of all keys gives its room back when they are gone, though nothing
-// is written any more.
+// The checkpoint shrinks after its keys are removed, even without further writes.
 func TestListingShrinks(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
-	listed := func() int64 {
+	checkpointSize := func() int64 {
 		s.Room()
 		info, err := fs.Stat("volume/heads")
 		if err != nil {
@@ -156,15 +155,15 @@ func TestListingShrinks(t *testing.T) {
 		}
 		return info.Size()
 	}
-	n, was := 0, listed()
-	for ; was < 16*small.Segment || listed() == was; n++ { // until it has just been written
-		was = listed()
+	n, was := 0, checkpointSize()
+	for ; was < 16*small.Segment || checkpointSize() == was; n++ { // until a checkpoint has just completed
+		was = checkpointSize()
 		apply(t, s, live(fmt.Sprint("a key of some length ", n), noise(200, byte(n)), uint64(n+1)))
 	}
 	if _, err := s.Flush(0, live("", nil, uint64(n+1)).Head.Version); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "a short listing", func() bool { return listed() < 2*small.Segment })
+	await(t, "a short listing", func() bool { return checkpointSize() < 2*small.Segment })
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// TestCountsOfSegments: they are what the directory says, also after the volume was opened again.
+// The segments' live counters match the keydir, including after recovery.
 func TestCountsOfSegments(t *testing.T) {
-	fs, rng, version, emptied := vfs.NewMem(), rand.New(rand.NewPCG(1, 2)), uint64(0), false
+	fs, rng, version, compacted := vfs.NewMem(), rand.New(rand.NewPCG(1, 2)), uint64(0), false
 	for range 5 {
 		s, err := Open("volume", Options{FS: fs, Manual: true, Segment: 16 << 10})
 		if err != nil {
@@ -34,12 +34,12 @@ func TestCountsOfSegments(t *testing.T) {
 			}
 		}
 		checkCounts(t, s)
-		emptied = emptied || s.log.files.generation > uint32(len(s.log.segments))
+		compacted = compacted || s.log.pool.generation > uint32(len(s.log.segments))
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if !emptied {
+	if !compacted {
 		t.Error("no segment was emptied")
 	}
 }
@@ -55,7 +55,7 @@ func checkCounts(t *testing.T, s *Store) {
 	for p := range kv.Partition(kv.Partitions) {
 		for it := s.keydir.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
 			if at := it.At(); at.Segment != 0 {
-				live[at.Segment] += weight(it.Key(), it.Head())
+				live[at.Segment] += recordSize(it.Key(), it.Head())
 				blocks[at.Segment][at.Offset/blockSize]++
 			}
 		}

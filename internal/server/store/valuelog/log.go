@@ -16,64 +16,67 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// segment is a file of the log.
+// segment is one file of the log.
 type segment struct {
 	generation uint32
-	index      uint16 // in the places of values
+	index      uint16 // index in log.segments, as stored in keydir.Location
 	file       vfs.File
 	size       int64
-	end        int64    // of what is written
-	live       int64    // bytes of what is held of it
-	wrapping   int64    // bytes that are no use, and that writing all of it again would not save
-	unreadable bool     // it can't be emptied
-	blocks     []uint16 // how many values begin in each that are held: see mayHold
-	image      []byte   // all of it in memory: see recall
+	end        int64    // bytes written
+	live       int64    // bytes of live records
+	overhead   int64    // framing bytes that compacting the segment again would not reclaim
+	unreadable bool     // compaction failed to read it
+	blocks     []uint16 // number of live values that start in each block: see mayBeLive
+	image      []byte   // in-memory image of the file: see warmup
 }
 
-// log is the segments of a volume. One goroutine appends; sync may run beside it.
+// log is the append-only sequence of a volume's segments. One goroutine appends, and sync may run
+// concurrently.
 //
 // Invariants:
-//  1. active is the segment of the highest generation.
-//  2. live of a segment is the sum of weight over what the directory has there, and blocks counts
-//     where that begins; used and live of the log are the sums over its segments.
+//  1. active is the segment with the highest generation.
+//  2. A segment's live is the sum of recordSize over the keydir's records in it, and its blocks
+//     count where they start. The log's used and live are the sums over its segments.
 type log struct {
-	files    *files
-	segments []*segment // by index; the first is never one, for values that have no length
+	pool     *segmentPool
+	segments []*segment // index 0 is always nil, and stands for empty values
 	active   *segment
-	used     int64 // bytes written to them
+	used     int64 // bytes written to all segments
 	live     int64
 
-	frame   writing
-	entries encoder
-	lsn     uint64 // of the latest frame
-	state   uint64
-	turned  bool // a segment was begun since the last upkeep
-	told    bool // the latest frame is one of tell
+	frame         frameWriter
+	entries       encoder
+	lsn           uint64 // LSN of the latest frame
+	state         uint64
+	rotated       bool // a segment was started since the last maintenance step
+	markerWritten bool // the latest frame is a sync marker
 
-	mu      sync.Mutex
-	unsaved []*segment // written since they were synced
-	end     position   // of what is written
-	synced  atomic.Uint64
+	mu       sync.Mutex
+	unsynced []*segment // segments written since their last sync
+	end      position   // end of the written data
+	synced   atomic.Uint64
 }
 
-// writing is a frame that is being made. Its values come first, so that their places are known at
-// once.
-type writing struct {
+// frameWriter is a frame under construction. Values precede entries, so that their locations are known
+// immediately.
+type frameWriter struct {
 	header
 	start int64
-	buf   []byte // what is not in the file yet
-	from  int64  // where that belongs
+	buf   []byte // bytes not yet written to the file
+	from  int64  // file offset of buf
 	err   error
 }
 
-// direct is from which length on a value, in bytes, is written from where it is.
-const direct = 32 << 10
+// unbufferedSize is the length, in bytes, from which a value is written without being copied into the frame
+// buffer.
+const unbufferedSize = 32 << 10
 
-// nextSize is what is left free of each segment for the frame that leads to the next one.
-const nextSize = headerSize + 16
+// linkFrameSize is the space reserved in each segment for the frame that links to the next segment.
+const linkFrameSize = headerSize + 16
 
-// weight is what a record takes of a segment at least, in bytes, as long as its value is needed there.
-func weight(key []byte, h kv.Head) int64 {
+// recordSize returns the minimum bytes that a live record occupies in a segment. Records without a value
+// count as 0.
+func recordSize(key []byte, h kv.Head) int64 {
 	if h.Length == 0 {
 		return 0
 	}
@@ -84,11 +87,11 @@ func weight(key []byte, h kv.Head) int64 {
 	return w
 }
 
-// begin begins a frame of at most so many bytes.
-func (l *log) begin(most int64) error {
-	most += headerSize
-	if l.active.end+most+nextSize > l.active.size {
-		if err := l.turn(most + nextSize); err != nil {
+// beginFrame starts a frame with a body of at most limit bytes, rotating the log if necessary.
+func (l *log) beginFrame(limit int64) error {
+	limit += headerSize
+	if l.active.end+limit+linkFrameSize > l.active.size {
+		if err := l.rotate(limit + linkFrameSize); err != nil {
 			return err
 		}
 	}
@@ -99,8 +102,8 @@ func (l *log) begin(most int64) error {
 	return nil
 }
 
-// value adds a value to the frame, and tells where it lies.
-func (l *log) value(v []byte) keydir.Place {
+// appendValue adds a value to the frame and returns its location.
+func (l *log) appendValue(v []byte) keydir.Place {
 	f := &l.frame
 	if len(v) == 0 {
 		return keydir.Place{}
@@ -108,7 +111,7 @@ func (l *log) value(v []byte) keydir.Place {
 	place := keydir.Place{Segment: l.active.index, Offset: uint32(f.from) + uint32(len(f.buf))}
 	f.valuesSum = xxh3.HashSeed(v, f.valuesSum)
 	f.values += uint32(len(v))
-	if len(v) < direct {
+	if len(v) < unbufferedSize {
 		f.buf = append(f.buf, v...)
 		return place
 	}
@@ -118,16 +121,16 @@ func (l *log) value(v []byte) keydir.Place {
 	return place
 }
 
-// latest is the value of this length that was added last; nil if it was written from where it is. It
-// stays as it is until the next frame is begun, or such a value is added.
-func (l *log) latest(length int) []byte {
-	if length >= direct {
+// lastValue returns the buffered bytes of the value that was added last, given its length, or nil if that
+// value was unbuffered. They are valid until the next frame starts or an unbuffered value is added.
+func (l *log) lastValue(length int) []byte {
+	if length >= unbufferedSize {
 		return nil
 	}
 	return l.frame.buf[len(l.frame.buf)-length:]
 }
 
-// write adds to what is in the file.
+// write appends b to the file, and records any error in the frame.
 func (l *log) write(b []byte) {
 	if l.frame.err == nil {
 		_, l.frame.err = l.active.file.WriteAt(b, l.frame.from)
@@ -135,12 +138,12 @@ func (l *log) write(b []byte) {
 	l.frame.from += int64(len(b))
 }
 
-// commit ends the frame: from here on it outlives the process.
-func (l *log) commit(lsn, state uint64) error {
+// commitFrame completes the frame and writes it to the OS, after which it survives a process crash.
+func (l *log) commitFrame(lsn, state uint64) error {
 	f := &l.frame
 	f.lsn, f.state, f.synced = lsn, state, position(l.synced.Load())
-	l.lsn, l.state, l.told = lsn, state, false
-	p := at(l.active.generation, f.start)
+	l.lsn, l.state, l.markerWritten = lsn, state, false
+	p := makePosition(l.active.generation, f.start)
 	if f.from == f.start {
 		f.seal(f.buf, l.entries.buf, p)
 		f.buf = append(f.buf, l.entries.buf...)
@@ -161,46 +164,46 @@ func (l *log) commit(lsn, state uint64) error {
 	if f.err != nil {
 		return fmt.Errorf("writing segment %d: %w", l.active.generation, f.err)
 	}
-	l.wrote(l.active, f.from)
+	l.recordWrite(l.active, f.from)
 	return nil
 }
 
-// tell writes an empty frame behind what was synced last, if none came since. It says so: else
-// damage to the latest batch of a store that is idle would be taken for the end of the log.
-func (l *log) tell() error {
+// writeSyncMarker appends an empty frame that records the synced position, if nothing was written since the
+// last sync. Without it, recovery would mistake corruption in an idle store's last batch for a torn write.
+func (l *log) writeSyncMarker() error {
 	l.mu.Lock()
 	synced := uint64(l.end) == l.synced.Load()
 	l.mu.Unlock()
-	if !synced || l.told {
+	if !synced || l.markerWritten {
 		return nil
 	}
-	err := l.begin(0)
+	err := l.beginFrame(0)
 	if err == nil {
-		err = l.commit(l.lsn, l.state)
+		err = l.commitFrame(l.lsn, l.state)
 	}
-	l.told = true
+	l.markerWritten = true
 	return err
 }
 
-// wrote notes what the next sync has to do.
-func (l *log) wrote(s *segment, end int64) {
+// recordWrite advances a segment's end and registers the segment for the next sync.
+func (l *log) recordWrite(s *segment, end int64) {
 	l.used += end - s.end
 	s.end = end
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.end = at(s.generation, end)
-	if n := len(l.unsaved); n == 0 || l.unsaved[n-1] != s {
-		l.unsaved = append(l.unsaved, s)
+	l.end = makePosition(s.generation, end)
+	if n := len(l.unsynced); n == 0 || l.unsynced[n-1] != s {
+		l.unsynced = append(l.unsynced, s)
 	}
 }
 
-// sync makes durable what was written before. One at a time.
+// sync makes all earlier writes durable. Calls must be serialized.
 func (l *log) sync() error {
 	l.mu.Lock()
-	list, end := l.unsaved, l.end
-	l.unsaved = nil
+	list, end := l.unsynced, l.end
+	l.unsynced = nil
 	l.mu.Unlock()
-	l.files.syncs.Add(1)
+	l.pool.syncs.Add(1)
 	for _, s := range list {
 		if err := s.file.SyncData(); err != nil {
 			return fmt.Errorf("syncing segment %d: %w", s.generation, err)
@@ -210,47 +213,47 @@ func (l *log) sync() error {
 	return nil
 }
 
-// errNoSegment: nothing was written, for there is no room for the next segment.
+// errNoSegment means that nothing was written, because there is no space for the next segment.
 var errNoSegment = errors.New("there is no room for another segment")
 
-// turn goes on in the next segment, which has room for so many bytes.
-func (l *log) turn(room int64) error {
-	if room > math.MaxUint32/2 {
-		return fmt.Errorf("a batch of %d bytes is too large", room)
+// rotate continues the log in the next segment, which has at least need bytes.
+func (l *log) rotate(need int64) error {
+	if need > math.MaxUint32/2 {
+		return fmt.Errorf("a batch of %d bytes is too large", need)
 	}
-	next, err := l.files.take(l.segmentSize(room), room)
+	next, err := l.pool.takeNext(l.segmentSize(need), need)
 	if hostfs.IsFull(err) {
 		return fmt.Errorf("%w: %w", errNoSegment, err)
 	} else if err != nil {
 		return err
 	}
 	if l.active != nil {
-		if err := l.lead(next.generation); err != nil {
+		if err := l.writeLink(next.generation); err != nil {
 			return err
 		}
 	}
-	l.add(next)
-	l.active, l.turned = next, true
-	l.files.prepare(l.segmentSize(room), 0)
+	l.addSegment(next)
+	l.active, l.rotated = next, true
+	l.pool.prepareNext(l.segmentSize(need), 0)
 	return nil
 }
 
-// lead ends the active segment with a frame that tells which one is next.
-func (l *log) lead(next uint32) error {
+// writeLink ends the active segment with a frame that names the next generation.
+func (l *log) writeLink(next uint32) error {
 	s, entries := l.active, encoder{}
 	entries.add(&entry{op: opNext, next: next})
 	h := header{lsn: l.lsn, state: l.state, synced: position(l.synced.Load())}
 	buf := make([]byte, headerSize)
-	h.seal(buf, entries.buf, at(s.generation, s.end))
+	h.seal(buf, entries.buf, makePosition(s.generation, s.end))
 	if _, err := s.file.WriteAt(append(buf, entries.buf...), s.end); err != nil {
 		return fmt.Errorf("ending segment %d: %w", s.generation, err)
 	}
-	l.wrote(s, s.end+headerSize+int64(len(entries.buf)))
+	l.recordWrite(s, s.end+headerSize+int64(len(entries.buf)))
 	return nil
 }
 
-// add gives a segment an index.
-func (l *log) add(s *segment) {
+// addSegment adds a segment to the log and assigns its index.
+func (l *log) addSegment(s *segment) {
 	i := 1 + slices.Index(l.segments[1:], nil)
 	if i == 0 {
 		i = len(l.segments)
@@ -264,51 +267,51 @@ func (l *log) add(s *segment) {
 	l.used += s.end
 }
 
-// remove takes a segment out of the log.
-func (l *log) remove(s *segment) {
+// removeSegment removes a segment from the log.
+func (l *log) removeSegment(s *segment) {
 	l.segments[s.index] = nil
 	l.used -= s.end
 }
 
-// hold counts what is held of a segment, or, if the weight is negative, not any more.
-func (l *log) hold(p keydir.Place, weight int64) {
+// addLive accounts for a record at p that became live, or dead if size is negative.
+func (l *log) addLive(p keydir.Place, size int64) {
 	if p.Segment == 0 {
 		return
 	}
 	s := l.segments[p.Segment]
-	s.live += weight
-	l.live += weight
-	if count := l.block(p); count != nil {
-		*count += uint16(weight>>63 | 1)
+	s.live += size
+	l.live += size
+	if count := l.blockCounter(p); count != nil {
+		*count += uint16(size>>63 | 1)
 	}
 }
 
-// block is the count of the block in which a value begins; nil if there is none, or its file is gone or
-// cut off.
-func (l *log) block(p keydir.Place) *uint16 {
+// blockCounter returns the live value counter of the block that contains p. It returns nil for an empty
+// value, and if the file is missing or truncated.
+func (l *log) blockCounter(p keydir.Place) *uint16 {
 	if s, i := l.segments[p.Segment], int(p.Offset/blockSize); s != nil && i < len(s.blocks) {
 		return &s.blocks[i]
 	}
 	return nil
 }
 
-// blockSize is that of a segment's blocks, in bytes. Their counts take a 500th of the segment.
+// blockSize is the granularity of segment.blocks, in bytes. The counters take 1/500 of the segment's size.
 const blockSize = 1 << 10
 
-// mayHold tells whether a value that begins there may be held. Most were replaced when a segment is
-// emptied: the count spares a look into the directory for each.
-func (s *segment) mayHold(offset uint32) bool { return s.blocks[offset/blockSize] > 0 }
+// mayBeLive reports whether the value at offset may be live. Most values are dead by the time their segment
+// is compacted, and this check saves a keydir lookup for each.
+func (s *segment) mayBeLive(offset uint32) bool { return s.blocks[offset/blockSize] > 0 }
 
-// segmentMost is how large a segment becomes, in bytes, but for a batch that needs more.
-const segmentMost = 128 << 20
+// maxSegmentSize limits a segment, in bytes, unless a single batch needs more.
+const maxSegmentSize = 128 << 20
 
-// segmentSize is that of the next segment, if batches are of so many bytes: a 128th of what is live,
-// for there are always one or two with room that is not used yet. A batch that would leave half of
-// it empty has one of its own.
-func (l *log) segmentSize(room int64) int64 {
-	size := max(l.files.least, min(l.live/128, segmentMost))
-	if 2*room > size {
-		return room
+// segmentSize returns the size of the next segment, for batches of need bytes. It is 1/128 of the live
+// data, because one or two segments are always partly unused. A batch larger than half of that gets a
+// segment of its own.
+func (l *log) segmentSize(need int64) int64 {
+	size := max(l.pool.minSize, min(l.live/128, maxSegmentSize))
+	if 2*need > size {
+		return need
 	}
 	return size
 }

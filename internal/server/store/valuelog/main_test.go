@@ -12,8 +12,8 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// Tests of one goroutine lie in files that the race detector leaves out (//go:build !race): it would find
-// nothing there, and takes minutes.
+// Single-goroutine tests are in files tagged !race. The race detector would find nothing there, and would
+// take minutes.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t testing.TB, fs vfs.FS) *valuelog.Store {
@@ -43,7 +43,7 @@ func apply(t testing.TB, s *valuelog.Store, writes ...replica.Write) replica.LSN
 	return lsn
 }
 
-// noise is n bytes that no compression makes small.
+// noise returns n incompressible bytes.
 func noise(n int, seed byte) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{seed}).Read(b)

@@ -5,11 +5,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readNow reads what the system has in its cache, or else nothing. It tells whether that was all. Some
-// file systems never tell.
-func readNow(file vfs.File, dst []byte, at int64) bool {
+// readNoWait reads from the page cache without blocking (RWF_NOWAIT), and reports whether it filled dst. On
+// some file systems it always fails.
+func readNoWait(file vfs.File, dst []byte, at int64) bool {
 	fd := file.Fd()
-	if fd == vfs.InvalidFd { // a file in memory
+	if fd == vfs.InvalidFd { // an in-memory file
 		_, err := file.ReadAt(dst, at)
 		return err == nil
 	}

@@ -4,4 +4,4 @@ package valuelog
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 
-func readNow(vfs.File, []byte, int64) bool { return false }
+func readNoWait(vfs.File, []byte, int64) bool { return false }

@@ -21,9 +21,9 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// Open opens the volume in a directory, which is made if need be. An empty volume gets its store
-// id before Open returns, durably. The errors are for an operator: they say what is wrong
-// and what to do; a volume in use is store.ErrLocked, a damaged one store.ErrDamaged.
+// Open opens the volume in dir, creating the directory if necessary, and runs recovery. A new volume's
+// store ID is durable before Open returns. Errors are worded for an operator and name the remedy. A volume
+// in use yields store.ErrLocked, and a corrupt one store.ErrDamaged.
 func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
 	lock, err := lockVolume(dir, o.FS)
@@ -31,42 +31,41 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, task: newErrand(o.Manual),
-		room: quota.New(o.FS, dir, o.Memory, o.Logf),
+		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, task: newBackgroundTask(o.Manual),
+		quota: quota.New(o.FS, dir, o.Memory, o.Logf),
 	}
 	if o.Values == 0 {
-		o.Values = s.room.MostValues()
+		o.Values = s.quota.MostValues()
 	}
-	s.cache = valuecache.New(min(o.Values, s.room.MostValues()))
-	s.warmup.errand = newErrand(o.Manual)
-	s.log.files = &files{fs: o.FS, dir: dir, logf: o.Logf, errand: newErrand(o.Manual)}
-	s.log.files.least, s.log.files.loose = sizes(dir, &o)
+	s.cache = valuecache.New(min(o.Values, s.quota.MostValues()))
+	s.warmup.task = newBackgroundTask(o.Manual)
+	s.log.pool = &segmentPool{fs: o.FS, dir: dir, logf: o.Logf, task: newBackgroundTask(o.Manual)}
+	s.log.pool.minSize, s.log.pool.slack = segmentLimits(dir, &o)
 	s.log.segments = make([]*segment, 1)
 	if err := s.load(&o); err != nil {
-		_ = s.Close() // the first error is the one to tell
-		return nil, explain(dir, err)
+		_ = s.Close() // report only the first error
+		return nil, wrapOpenError(dir, err)
 	}
 	s.warmup.before = s.log.active.generation
 	if !o.Manual {
-		s.recallSome()
+		s.preloadImages()
 	}
 	return s, nil
 }
 
-// sizes is how large the segments of a small volume are, and what they may have that is not needed.
-// The less that is, the more often the same records are written again, and the heads listed. On a
-// small disk both are smaller.
-func sizes(dir string, o *Options) (segment, loose int64) {
-	const most, least, parts = 4 << 20, 64 << 10, 1024
+// segmentLimits returns the minimum segment size and the garbage that is always tolerated, in bytes. Less
+// slack means more frequent compactions and checkpoints. Both values shrink on a small disk.
+func segmentLimits(dir string, o *Options) (segment, slack int64) {
+	const maxSize, minSize, parts = 4 << 20, 64 << 10, 1024
 	if o.Segment != 0 {
 		return o.Segment, 4 * o.Segment
 	}
 	disk, err := o.FS.GetDiskUsage(dir)
-	if err != nil { // not every file system can tell
-		return most, 4 * most
+	if err != nil { // not every file system reports usage
+		return maxSize, 4 * maxSize
 	}
-	segment = min(most, max(least, int64(disk.TotalBytes/parts)))
-	return segment, max(4*segment, min(32*most, int64(disk.TotalBytes/16)))
+	segment = min(maxSize, max(minSize, int64(disk.TotalBytes/parts)))
+	return segment, max(4*segment, min(32*maxSize, int64(disk.TotalBytes/16)))
 }
 
 const lockName = "LOCK"
@@ -79,8 +78,8 @@ func lockVolume(dir string, files vfs.FS) (io.Closer, error) {
 	if err == nil {
 		return lock, nil
 	}
-	// The lock itself being held is a bare errno or text; a path in the error means that the
-	// lock file can't be opened.
+	// A held lock yields a bare errno or text. A path in the error means that the lock file cannot be
+	// opened.
 	var path *fs.PathError
 	if errors.As(err, &path) {
 		return nil, fmt.Errorf("volume %s: can't be written: %w; mount it writable for this user", dir, err)
@@ -88,8 +87,8 @@ func lockVolume(dir string, files vfs.FS) (io.Closer, error) {
 	return nil, fmt.Errorf("volume %s: %w by another process; stop that one, or choose another directory (%w)", dir, store.ErrLocked, err)
 }
 
-// makeDir makes a directory that is not there, and syncs those above it: else it could be gone with
-// all that is synced in it.
+// makeDir creates a missing directory and syncs its ancestors. Otherwise a power loss could remove it with
+// all its synced files.
 func makeDir(dir string, files vfs.FS) error {
 	if _, err := files.Stat(dir); err == nil {
 		return nil
@@ -109,35 +108,36 @@ func makeDir(dir string, files vfs.FS) error {
 	}
 }
 
-// emptyIt names its condition: whoever does so on all servers has an empty store.
-const emptyIt = "if all other servers are in sync (DS SERVERS), empty it: they bring back what it held; else put a backup there"
+// wipeAdvice states its precondition, because wiping all servers would lose the data.
+const wipeAdvice = "if all other servers are in sync (DS SERVERS), empty it: they bring back what it held; else put a backup there"
 
-// explain tells what to do.
-func explain(dir string, err error) error {
-	if errors.Is(err, errDamaged) || errors.Is(err, diskformat.ErrDamaged) {
-		return fmt.Errorf("volume %s: %w (%w); %s", dir, store.ErrDamaged, err, emptyIt)
+// wrapOpenError adds the directory to err, and the remedy if the volume is corrupt.
+func wrapOpenError(dir string, err error) error {
+	if errors.Is(err, errCorrupt) || errors.Is(err, diskformat.ErrDamaged) {
+		return fmt.Errorf("volume %s: %w (%w); %s", dir, store.ErrDamaged, err, wipeAdvice)
 	}
 	return fmt.Errorf("volume %s: %w", dir, err)
 }
 
-// errDamaged marks what is wrong with the files of a volume.
-var errDamaged = errors.New("can't be read")
+// errCorrupt is wrapped by all errors about invalid volume files.
+var errCorrupt = errors.New("can't be read")
 
-func damaged(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", errDamaged, fmt.Sprintf(format, args...))
+func corruptf(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", errCorrupt, fmt.Sprintf(format, args...))
 }
 
-// unreadable is what reading a file that must be whole came to.
-func unreadable(what string, err error) error {
+// classifyReadError wraps an error from reading a file that must be intact. Anything but an OS error counts
+// as corruption.
+func classifyReadError(what string, err error) error {
 	var errno syscall.Errno
 	var path *os.PathError
 	if errors.As(err, &errno) || errors.As(err, &path) {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	return damaged("%s: %v", what, err)
+	return corruptf("%s: %v", what, err)
 }
 
-// load reads the listing, then the log behind it, and begins a segment.
+// load initializes a new volume or opens an existing one, and then runs recovery.
 func (s *Store) load(o *Options) error {
 	if err := diskformat.Server.Check(s.fs, s.dir); err != nil {
 		return err
@@ -147,10 +147,10 @@ func (s *Store) load(o *Options) error {
 		return err
 	}
 	slices.Sort(names)
-	if err := s.checkNames(names); err != nil {
+	if err := s.checkFiles(names); err != nil {
 		return err
 	}
-	if err := s.findListingRoom(names); err != nil {
+	if err := s.recoverCheckpointFiles(names); err != nil {
 		return err
 	}
 	fresh := !slices.Contains(names, checkpointName)
@@ -162,21 +162,22 @@ func (s *Store) load(o *Options) error {
 	if err != nil {
 		return err
 	}
-	l := loader{Store: s, told: o.Loaded, at: map[uint32]*segment{}}
+	l := recovery{Store: s, onProgress: o.Loaded, byGeneration: map[uint32]*segment{}}
 	for _, g := range s.log.segments[1:] {
-		l.at[g.generation] = g
+		l.byGeneration[g.generation] = g
 	}
-	if err := l.readListing(); err != nil {
+	if err := l.loadCheckpoint(); err != nil {
 		return err
 	}
-	if err := l.readLog(); err != nil {
+	if err := l.replayLog(); err != nil {
 		return err
 	}
 	return diskformat.Server.Mark(s.fs, s.dir, s.format())
 }
 
-// checkNames tells whose volume it is. Files of any other name are left alone.
-func (s *Store) checkNames(names []string) error {
+// checkFiles rejects a directory that holds a Pebble database, or segments without a checkpoint. It ignores
+// unknown files.
+func (s *Store) checkFiles(names []string) error {
 	for _, name := range names {
 		if strings.HasPrefix(name, "MANIFEST-") || strings.HasPrefix(name, "marker.") {
 			return errForeign
@@ -187,13 +188,13 @@ func (s *Store) checkNames(names []string) error {
 	}
 	for _, name := range names {
 		if _, ok := generationOf(name); ok {
-			return damaged("its file %s is missing", checkpointName)
+			return corruptf("its file %s is missing", checkpointName)
 		}
 	}
 	return nil
 }
 
-var errForeign = errors.New("it is a router's, or a server's from before release 0.1.0, which none reads: mount that of this server; " + emptyIt)
+var errForeign = errors.New("it is a router's, or a server's from before release 0.1.0, which none reads: mount that of this server; " + wipeAdvice)
 
 func generationOf(name string) (uint32, bool) {
 	digits, ok := strings.CutSuffix(name, logSuffix)
@@ -201,7 +202,7 @@ func generationOf(name string) (uint32, bool) {
 	return uint32(n), ok && err == nil
 }
 
-// initialize makes an empty volume: a listing of nothing.
+// initialize creates a new volume by writing an empty checkpoint.
 func (s *Store) initialize(random io.Reader) error {
 	if _, err := io.ReadFull(random, s.identity.Store[:]); err != nil {
 		return fmt.Errorf("no random store id: %w", err)
@@ -211,22 +212,22 @@ func (s *Store) initialize(random io.Reader) error {
 	if err != nil {
 		return err
 	}
-	var about encoder
-	about.add(&entry{op: opIdentity, identity: &s.identity})
-	about.add(&entry{op: opNext, next: firstGeneration})
-	h, b := header{state: s.sum()}, make([]byte, headerSize)
-	h.seal(b, about.buf, at(0, 0))
-	if _, err = file.Write(append(b, about.buf...)); err != nil {
+	var meta encoder
+	meta.add(&entry{op: opIdentity, identity: &s.identity})
+	meta.add(&entry{op: opNext, next: firstGeneration})
+	h, b := header{state: s.stateSum()}, make([]byte, headerSize)
+	h.seal(b, meta.buf, makePosition(0, 0))
+	if _, err = file.Write(append(b, meta.buf...)); err != nil {
 		_ = file.Close()
 		return err
 	}
-	return s.useListing(&checkpoint{file: file})
+	return s.installCheckpoint(&checkpoint{file: file})
 }
 
-// firstGeneration is that of the first segment, which is made once there is a listing.
+// firstGeneration is the generation of the first segment, which is created after the first checkpoint.
 const firstGeneration = 1
 
-// openSegments opens all of them.
+// openSegments opens all segment files among names.
 func (s *Store) openSegments(names []string) error {
 	for _, name := range names {
 		generation, ok := generationOf(name)
@@ -242,11 +243,11 @@ func (s *Store) openSegments(names []string) error {
 		if err == nil {
 			g.size, g.end = info.Size(), info.Size()
 		}
-		s.log.add(g) // so that it is closed
+		s.log.addSegment(g) // even on error, so that Close closes it
 		if err != nil {
 			return err
 		}
-		s.log.files.generation = max(s.log.files.generation, generation)
+		s.log.pool.generation = max(s.log.pool.generation, generation)
 	}
 	return nil
 }

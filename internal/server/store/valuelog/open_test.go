@@ -11,14 +11,14 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// TestOpeningTellsHowFarItIs: keys are read in the order of their partitions.
+// Open reports its progress in partition order.
 func TestOpeningTellsHowFarItIs(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	for i := range 100 {
 		apply(t, s, live(fmt.Sprint("k", i), make([]byte, 1000), 1))
 	}
-	for range 10 { // the heads are listed by now, or soon
+	for range 10 { // lets the checkpoint complete
 		s.Room()
 	}
 	if err := s.Close(); err != nil {

@@ -10,31 +10,30 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Options of a volume; the zero value is good.
+// Options configures Open. The zero value is valid.
 type Options struct {
 	// FS is the file system; nil is the operating system's.
 	FS vfs.FS
-	// Memory is what the process may use, in bytes: half of it is for keys. Past that only deletes,
-	// and records that replace longer ones, are taken. A volume whose keys need far more is not
-	// opened. Default: no limit.
+	// Memory is the process's memory limit in bytes, half of which is for keys. Beyond that, only deletes
+	// and records that replace longer ones are accepted. Open fails if the keys need far more. Default: no
+	// limit.
 	Memory int64
-	// Values is how much memory copies of values may take at most, in bytes, outside Go's heap. They give
-	// it back when keys need it. Below 0 there are none. Default: what keys leave of Memory, or 64 MiB if
-	// that has no limit.
+	// CacheBytes limits the off-heap value cache, which shrinks when keys need the memory. A negative value
+	// disables the cache. Default: the part of Memory that keys leave free, or 64 MiB if Memory is
+	// unlimited.
 	Values int64
-	// Segment is how large the files of a small volume are, in bytes. Default 4 MiB, or less on a
-	// disk below 4 GiB.
+	// SegmentSize is the minimum size of a segment file, in bytes. Default: 4 MiB, or less on a disk below
+	// 4 GiB.
 	Segment int64
-	// Logf takes what an operator should know. It is called by several goroutines, again and again
-	// while a fault lasts. Default: nowhere.
+	// Logf receives messages for the operator. It is called concurrently, and repeatedly while a fault
+	// lasts. Default: discard.
 	Logf func(format string, args ...any)
-	// Loaded is told while the volume is opened up to which partition its keys were read. Default:
-	// nobody is.
+	// OnProgress, if set, is called during recovery with the partition whose keys are being loaded.
 	Loaded func(kv.Partition)
-	// Manual does upkeep in the call that makes it due, so that what is on the disk follows from
-	// the calls alone. Default: beside them.
+	// Synchronous runs background work inside the call that triggers it, which makes the files a
+	// deterministic function of the calls.
 	Manual bool
-	// Random makes the store id of an empty volume. Default crypto/rand.
+	// Random generates the store ID of a new volume. Default: crypto/rand.
 	Random io.Reader
 }
 

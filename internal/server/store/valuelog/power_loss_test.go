@@ -20,13 +20,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
-// cutter is a file system that keeps what a power cut would leave before each operation that
-// changes it: what was synced, or that and any sectors of the rest.
-type cutter struct {
+// crashRecorder snapshots the state that a power loss would leave before each mutating file operation: the
+// synced data, with or without random sectors of the rest.
+type crashRecorder struct {
 	mem *vfs.MemFS
 	rng *rand.Rand
 	mu  sync.Mutex
-	// armed is off while nothing is to be cut; synced is what the store had promised.
+	// Snapshots are taken only while armed. synced is the highest LSN that the store reported durable.
 	armed  bool
 	synced replica.LSN
 	cuts   []cut
@@ -38,7 +38,7 @@ type cut struct {
 	synced replica.LSN
 }
 
-func (c *cutter) MaybeError(op errorfs.Op) error {
+func (c *crashRecorder) MaybeError(op errorfs.Op) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.armed || op.Kind.ReadOrWrite() != errorfs.OpIsWrite || op.Kind == errorfs.OpFileClose {
@@ -53,22 +53,22 @@ func (c *cutter) MaybeError(op errorfs.Op) error {
 	return nil
 }
 
-func (c *cutter) String() string { return "cutter" }
+func (c *crashRecorder) String() string { return "cutter" }
 
-func (c *cutter) arm(on bool) {
+func (c *crashRecorder) arm(on bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.armed = on
 }
 
-func (c *cutter) promised(lsn replica.LSN) {
+func (c *crashRecorder) setSynced(lsn replica.LSN) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.synced = lsn
 }
 
-func newCutter(seed uint64) (*cutter, vfs.FS) {
-	c := &cutter{mem: vfs.NewCrashableMem(), armed: true, rng: rand.New(rand.NewPCG(seed, 9))}
+func newCrashRecorder(seed uint64) (*crashRecorder, vfs.FS) {
+	c := &crashRecorder{mem: vfs.NewCrashableMem(), armed: true, rng: rand.New(rand.NewPCG(seed, 9))}
 	return c, errorfs.Wrap(c.mem, c)
 }
 
@@ -76,8 +76,8 @@ func TestCrashes(t *testing.T) {
 	storetest.RunCrashes(t, func(t testing.TB) storetest.CrashVolume { return fresh(t).(storetest.CrashVolume) })
 }
 
-// TestPowerCutInside cuts the power inside of operations, before every change of a file or a
-// folder: also while the heads are listed, and segments are emptied, made and used again.
+// TestPowerCutInside simulates a power loss before every file or directory change, including those of
+// checkpoints, compaction, and segment creation and recycling.
 func TestPowerCutInside(t *testing.T) {
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { powerCutInside(t, seed) })
@@ -85,7 +85,7 @@ func TestPowerCutInside(t *testing.T) {
 }
 
 func powerCutInside(t *testing.T, seed uint64) {
-	c, fs := newCutter(seed)
+	c, fs := newCrashRecorder(seed)
 	s := open(t, fs)
 	opened, id := len(c.cuts), s.Identity().Store
 	history := map[replica.LSN]storetest.State{}
@@ -117,7 +117,7 @@ func powerCutInside(t *testing.T, seed uint64) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.promised(lsn)
+			c.setSynced(lsn)
 		}
 	}
 	c.arm(false)
@@ -130,14 +130,14 @@ func powerCutInside(t *testing.T, seed uint64) {
 		}
 	}
 	for i, cut := range c.cuts {
-		for range 2 { // the second opening finds what the first made of it
+		for range 2 { // the second Open sees the result of the first recovery
 			s := open(t, cut.fs)
 			state := storetest.Check(t, s)
 			if err := s.Close(); err != nil {
 				t.Fatalf("%s: %v", cut.what, err)
 			}
 			if i < opened {
-				continue // it can be opened, as an empty volume or as this one
+				continue // during the first Open, it only has to open
 			}
 			if state.Identity.Store != id || state.LSN < cut.synced {
 				t.Fatalf("%s: store %v, LSN %d; want %v, at least %d", cut.what, state.Identity.Store, state.LSN, id, cut.synced)
@@ -149,27 +149,26 @@ func powerCutInside(t *testing.T, seed uint64) {
 	}
 }
 
-// TestShownIsWrittenAgain: what no sync is known to have saved may be in the system's memory alone,
-// which does not try again once a sync has failed. So an opening writes it again before it counts
-// as saved.
+// Data not known to be synced may exist only in the page cache, and the OS does not retry after a failed
+// fsync. Recovery must therefore rewrite it before treating it as durable.
 func TestShownIsWrittenAgain(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s := open(t, mem)
 	apply(t, s, live("a", []byte("never synced"), 1))
 	file, offset := s.Where(0, []byte("a"))
-	if err := s.Close(); err != nil { // which does not sync
+	if err := s.Close(); err != nil { // Close does not sync
 		t.Fatal(err)
 	}
-	var again, saved bool
+	var again, synced bool
 	s = open(t, errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Path == file {
 			again = again || op.Kind == errorfs.OpFileWriteAt && op.Offset <= offset
-			saved = saved || op.Kind == errorfs.OpFileSyncData && again
+			synced = synced || op.Kind == errorfs.OpFileSyncData && again
 		}
 		return nil
 	})))
-	if !saved {
-		t.Errorf("%s was written again: %v, and synced: %v", file, again, saved)
+	if !synced {
+		t.Errorf("%s was written again: %v, and synced: %v", file, again, synced)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

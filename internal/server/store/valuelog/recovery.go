@@ -12,19 +12,20 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 )
 
-// loader brings the directory back from the listing and the log.
-type loader struct {
+// recovery holds the state of crash recovery, which rebuilds the keydir by loading the checkpoint and
+// replaying the log.
+type recovery struct {
 	*Store
-	told    func(kv.Partition)
-	at      map[uint32]*segment // by generation
-	list    []entry             // of the latest frame
-	state   uint64              // that the latest frame left
-	synced  position            // the highest that a frame tells of
-	missing int64               // memory for the keys that there is none for
+	onProgress   func(kv.Partition)
+	byGeneration map[uint32]*segment // segments by generation
+	entries      []entry             // decoded entries of the current frame
+	state        uint64              // state checksum of the latest frame
+	synced       position            // highest synced position recorded in any frame
+	missing      int64               // memory needed by the keys that exceeded the limit, in bytes
 }
 
-// readListing reads the heads, and in which segment the log goes on.
-func (l *loader) readListing() error {
+// loadCheckpoint loads the heads, and the generation at which replay starts.
+func (l *recovery) loadCheckpoint() error {
 	file, err := l.fs.Open(l.path(checkpointName))
 	if err != nil {
 		return err
@@ -34,32 +35,32 @@ func (l *loader) readListing() error {
 	if err != nil {
 		return err
 	}
-	r := reader{file: file, size: info.Size()}
-	for l.listed == 0 {
+	r := frameReader{file: file, size: info.Size()}
+	for l.replayFrom == 0 {
 		var f frame
 		if err := r.next(&f); err != nil {
-			return unreadable("the listing of its heads", err)
+			return classifyReadError("the listing of its heads", err)
 		}
-		if f.body, err = unpack(f.body); err != nil {
-			return damaged("the listing of its heads can't be unpacked: %v", err)
+		if f.body, err = decompressChunk(f.body); err != nil {
+			return corruptf("the listing of its heads can't be unpacked: %v", err)
 		}
-		if !l.decode(&f) {
-			return damaged("the listing of its heads has other values")
+		if !l.decodeFrame(&f) {
+			return corruptf("the listing of its heads has other values")
 		}
-		l.listed = l.carryOut(nil, &f)
+		l.replayFrom = l.replayFrame(nil, &f)
 	}
-	l.listedSize, l.listedPart = r.at, partOf(r.at, float64(l.keydir.Size()))
+	l.checkpointSize, l.checkpointRatio = r.at, sizeRatio(r.at, float64(l.keydir.Size()))
 	if next, err := l.fs.Stat(l.path(checkpointName + newSuffix)); err == nil {
-		l.listingRoom = min(next.Size(), info.Size())
+		l.checkpointReserved = min(next.Size(), info.Size())
 	}
 	return nil
 }
 
-// decode decodes the entries of a frame. It tells whether the values in it are whole.
-func (l *loader) decode(f *frame) bool {
-	l.list = l.list[:0]
+// decodeFrame decodes a frame's entries, and reports whether they and the values are intact.
+func (l *recovery) decodeFrame(f *frame) bool {
+	l.entries = l.entries[:0]
 	values, sum, from := f.values(), uint64(0), f.entries()
-	for e := (entry{}); from.next(&e); l.list = append(l.list, e) {
+	for e := (entry{}); from.next(&e); l.entries = append(l.entries, e) {
 		if e.op != opRecord || e.head.Length == 0 {
 			continue
 		}
@@ -72,38 +73,38 @@ func (l *loader) decode(f *frame) bool {
 	return !from.bad && len(values) == 0 && sum == f.valuesSum
 }
 
-// carryOut does to the directory what the decoded entries of a frame say, and gives the generation
-// that the log goes on with, if it is told.
-func (l *loader) carryOut(g *segment, f *frame) (next uint32) {
-	l.touched = l.touched[:0]
-	for i := range l.list {
-		if e := &l.list[i]; e.op == opRecord || e.op == opHead {
-			l.touched = append(l.touched, replica.Touched{DB: e.db, Hash: kv.HashKey(e.db, e.key)})
+// replayFrame applies a frame's decoded entries to the store. It returns the next segment's generation if
+// the frame names one, and otherwise 0. g is nil for a checkpoint frame.
+func (l *recovery) replayFrame(g *segment, f *frame) (next uint32) {
+	l.prefetchKeys = l.prefetchKeys[:0]
+	for i := range l.entries {
+		if e := &l.entries[i]; e.op == opRecord || e.op == opHead {
+			l.prefetchKeys = append(l.prefetchKeys, replica.Touched{DB: e.db, Hash: kv.HashKey(e.db, e.key)})
 		}
 	}
 	if g != nil {
-		l.keydir.Touch(l.touched)
+		l.keydir.Touch(l.prefetchKeys)
 	} else {
-		l.reserve(l.touched)
+		l.reserveSlots(l.prefetchKeys)
 	}
 	offset := uint32(f.valuesAt())
-	for i := range l.list {
-		switch e := &l.list[i]; e.op {
+	for i := range l.entries {
+		switch e := &l.entries[i]; e.op {
 		case opRecord:
-			l.hold(e, g, offset)
+			l.restoreRecord(e, g, offset)
 			offset += e.head.Length
 		case opHead:
-			l.hold(e, l.segment(e.at.generation()), e.at.offset())
-			l.told(kv.HashKey(e.db, e.key).Partition())
+			l.restoreRecord(e, l.segment(e.at.generation()), e.at.offset())
+			l.onProgress(kv.HashKey(e.db, e.key).Partition())
 		case opRemove:
 			hash := kv.HashKey(e.db, e.key)
-			if held, ok := l.keydir.Get(e.db, hash, e.key); ok {
-				l.drop(e.db, hash, e.key, held)
+			if stored, ok := l.keydir.Get(e.db, hash, e.key); ok {
+				l.dropRecord(e.db, hash, e.key, stored)
 			}
 		case opFlush:
 			l.flush(e.db, e.version)
 		case opForget:
-			l.forget(e.part, e.past)
+			l.forget(e.part, e.horizon)
 		case opIdentity:
 			l.setIdentity(*e.identity)
 		case opLayout:
@@ -117,8 +118,8 @@ func (l *loader) carryOut(g *segment, f *frame) (next uint32) {
 	return next
 }
 
-// reserve makes room for records of a listing.
-func (l *loader) reserve(list []replica.Touched) {
+// reserveSlots presizes the keydir for the records of a checkpoint chunk.
+func (l *recovery) reserveSlots(list []replica.Touched) {
 	for len(list) > 0 {
 		first, n := list[0], 1
 		for n < len(list) && list[n].DB == first.DB && list[n].Hash.Partition() == first.Hash.Partition() {
@@ -129,9 +130,9 @@ func (l *loader) reserve(list []replica.Touched) {
 	}
 }
 
-// hold puts a record into the directory, as long as there is memory for it.
-func (l *loader) hold(e *entry, g *segment, offset uint32) {
-	if l.keydir.Size() > l.room.Most() {
+// restoreRecord puts a record into the keydir. Beyond the memory limit it only counts the shortfall.
+func (l *recovery) restoreRecord(e *entry, g *segment, offset uint32) {
+	if l.keydir.Size() > l.quota.Most() {
 		l.missing += keydir.SizeOf(e.key)
 		return
 	}
@@ -140,90 +141,91 @@ func (l *loader) hold(e *entry, g *segment, offset uint32) {
 		place = keydir.Place{Segment: g.index, Offset: offset}
 	}
 	hash := kv.HashKey(e.db, e.key)
-	held, _ := l.keydir.Get(e.db, hash, e.key)
-	l.put(hash, e, 0, place, held)
+	stored, _ := l.keydir.Get(e.db, hash, e.key)
+	l.putRecord(hash, e, 0, place, stored)
 }
 
-// segment is that of a generation. The listing may name one that was emptied since: then the log
-// tells where its values are.
-func (l *loader) segment(generation uint32) *segment {
-	g := l.at[generation]
+// segment returns the segment of a generation, or a placeholder without a file. The checkpoint may name a
+// segment that has since been compacted, and replay then relocates its values.
+func (l *recovery) segment(generation uint32) *segment {
+	g := l.byGeneration[generation]
 	if g == nil {
 		g = &segment{generation: generation}
-		l.log.add(g)
-		l.at[generation] = g
+		l.log.addSegment(g)
+		l.byGeneration[generation] = g
 	}
 	return g
 }
 
-// readLog reads the log behind the listing, and has it go on in a new segment.
-func (l *loader) readLog() error {
-	listed := l.lsn.Swap(0)
+// replayLog replays the segments after the checkpoint, verifies the result, and prepares the log for
+// appending.
+func (l *recovery) replayLog() error {
+	checkpointLSN := l.lsn.Swap(0)
 	var chain []*segment
-	for next := l.listed; next != 0; {
-		g := l.at[next]
-		if next == firstGeneration && len(l.at) == 0 {
-			break // it is to be made
+	for next := l.replayFrom; next != 0; {
+		g := l.byGeneration[next]
+		if next == firstGeneration && len(l.byGeneration) == 0 {
+			break // a new volume has no segment yet
 		}
 		if g == nil || g.file == nil {
-			return damaged("segment %d is missing", next)
+			return corruptf("segment %d is missing", next)
 		}
 		chain = append(chain, g)
 		var err error
-		if next, err = l.readSegment(g); err != nil {
+		if next, err = l.replaySegment(g); err != nil {
 			return err
 		}
 	}
-	ended := l.lsn.Load() // 0: the log is empty
-	l.lsn.Store(max(ended, listed))
+	ended := l.lsn.Load() // 0 if the log is empty
+	l.lsn.Store(max(ended, checkpointLSN))
 	switch {
 	case l.missing > 0:
 		size := l.keydir.Size() + l.missing
 		return fmt.Errorf("%w: its keys take %d MiB, and may take %d; raise --max-memory, or the container's limit, to %d MiB",
-			store.ErrMemory, size>>20, l.room.Most()>>20, 2*size>>20+1)
-	case 0 < ended && ended < listed:
-		return damaged("its log ends at apply sequence %d, its listing at %d", ended, listed)
-	case l.state != l.sum():
-		return damaged("its records are not those that it had at apply sequence %d", l.lsn.Load())
+			store.ErrMemory, size>>20, l.quota.Most()>>20, 2*size>>20+1)
+	case 0 < ended && ended < checkpointLSN:
+		return corruptf("its log ends at apply sequence %d, its listing at %d", ended, checkpointLSN)
+	case l.state != l.stateSum():
+		return corruptf("its records are not those that it had at apply sequence %d", l.lsn.Load())
 	}
 	l.keydir.Settle()
-	if err := l.writeAgain(chain); err != nil {
+	if err := l.rewriteUnsynced(chain); err != nil {
 		return err
 	}
-	return l.goOn(chain)
+	return l.resumeLog(chain)
 }
 
-// readSegment reads a segment to its end, or to where what is left of it ends.
-func (l *loader) readSegment(g *segment) (next uint32, _ error) {
-	r := reader{file: g.file, generation: g.generation, size: g.size}
+// replaySegment replays a segment. It returns the next generation, or 0 if the log ends in this segment.
+func (l *recovery) replaySegment(g *segment) (next uint32, _ error) {
+	r := frameReader{file: g.file, generation: g.generation, size: g.size}
 	for {
 		var f frame
 		g.end = r.at
 		err := r.next(&f)
 		if err != nil && err != errNoFrame {
-			return 0, unreadable(fmt.Sprintf("segment %d", g.generation), err)
+			return 0, classifyReadError(fmt.Sprintf("segment %d", g.generation), err)
 		}
-		if err == errNoFrame || !l.decode(&f) {
-			saved, errLater := l.savedBehind(at(g.generation, g.end))
+		if err == errNoFrame || !l.decodeFrame(&f) {
+			synced, scanErr := l.wasSynced(makePosition(g.generation, g.end))
 			switch {
-			case errLater != nil:
-				return 0, errLater
-			case !saved: // what follows was not synced when the power went
+			case scanErr != nil:
+				return 0, scanErr
+			case !synced: // a torn write: the rest was never synced
 				return 0, nil
 			case err != nil:
-				return 0, damaged("segment %d at %d", g.generation, g.end)
-			} // else it is a value that is damaged, which a read will tell
+				return 0, corruptf("segment %d at %d", g.generation, g.end)
+			} // otherwise only a value is corrupt, which a read will detect
 		}
-		if next = l.carryOut(g, &f); next != 0 {
+		if next = l.replayFrame(g, &f); next != 0 {
 			g.end = r.at
 			return next, nil
 		}
 	}
 }
 
-// goOn begins a segment: behind the end of the one before there may be frames of which something is
-// missing. If the disk is short of room, they are cleared instead.
-func (l *loader) goOn(chain []*segment) error {
+// resumeLog starts a new segment, because partial frames may follow the end of the last one. If disk space
+// is low, it zeroes that tail and keeps the segment instead.
+func (l *recovery) resumeLog(chain []*segment) error {
 	used := map[*segment]bool{}
 	for _, g := range chain {
 		used[g] = true
@@ -231,13 +233,13 @@ func (l *loader) goOn(chain []*segment) error {
 	for _, g := range l.log.segments {
 		switch {
 		case g == nil:
-		case g.live > 0 && (g.file == nil || g.generation >= l.listed && !used[g]):
-			return damaged("segment %d is missing", g.generation)
+		case g.live > 0 && (g.file == nil || g.generation >= l.replayFrom && !used[g]):
+			return corruptf("segment %d is missing", g.generation)
 		case g.file == nil:
-			l.log.remove(g)
-		case g.generation >= l.listed && !used[g]:
-			l.log.remove(g)
-			l.log.files.spare = append(l.log.files.spare, g)
+			l.log.removeSegment(g)
+		case g.generation >= l.replayFrom && !used[g]:
+			l.log.removeSegment(g)
+			l.log.pool.spare = append(l.log.pool.spare, g)
 		}
 	}
 	if len(chain) > 0 {
@@ -249,15 +251,15 @@ func (l *loader) goOn(chain []*segment) error {
 			l.log.used += g.end
 		}
 	}
-	l.log.lsn, l.log.state = l.lsn.Load(), l.sum()
-	l.look(0)
+	l.log.lsn, l.log.state = l.lsn.Load(), l.stateSum()
+	l.updateQuota(0)
 	g, err := l.log.active, errNoSegment
-	if g == nil || !l.short() || g.size-g.end < l.log.files.least/4 {
-		err = l.log.turn(0)
+	if g == nil || !l.lowOnSpace() || g.size-g.end < l.log.pool.minSize/4 {
+		err = l.log.rotate(0)
 	}
 	if g != nil && errors.Is(err, errNoSegment) {
-		err = g.clear()
-		l.log.wrote(g, g.end)
+		err = g.zeroTail()
+		l.log.recordWrite(g, g.end)
 	}
 	if err == nil {
 		_, err = l.Sync()
@@ -265,8 +267,8 @@ func (l *loader) goOn(chain []*segment) error {
 	return err
 }
 
-// clear leaves nothing behind the end of a segment.
-func (s *segment) clear() error {
+// zeroTail overwrites everything after the segment's end with zeros.
+func (s *segment) zeroTail() error {
 	for at := s.end; at < s.size; at += hugePage {
 		if _, err := s.file.WriteAt(zeros[:min(s.size-at, hugePage)], at); err != nil {
 			return err

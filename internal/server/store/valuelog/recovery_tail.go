@@ -6,10 +6,11 @@ import (
 	"errors"
 )
 
-// savedBehind tells that a frame behind a position says that what is there was synced: then it was
-// damaged since. Without such a frame it was being written when the power went, which takes any
-// part of what was not synced.
-func (l *loader) savedBehind(lost position) (bool, error) {
+// This file holds the parts of recovery that deal with the log's unsynced tail.
+// wasSynced reports whether a later frame records that the position lost was synced. If so, the invalid
+// frame there is corruption. If not, it is a torn write, since a power loss can drop any part of the
+// unsynced data.
+func (l *recovery) wasSynced(lost position) (bool, error) {
 	for _, g := range l.log.segments {
 		if g == nil || g.file == nil || g.generation < lost.generation() {
 			continue
@@ -18,33 +19,34 @@ func (l *loader) savedBehind(lost position) (bool, error) {
 		if g.generation == lost.generation() {
 			from = int64(lost.offset()) + 1
 		}
-		if saved, err := savedIn(g, from, lost); saved || err != nil {
-			return saved, err
+		if synced, err := findSyncEvidence(g, from, lost); synced || err != nil {
+			return synced, err
 		}
 	}
 	return false, nil
 }
 
-// savedIn looks for such a frame in a segment, at any place.
-func savedIn(g *segment, from int64, lost position) (bool, error) {
-	const markAt = 8
-	sign := binary.LittleEndian.AppendUint32(nil, mark(g.generation))
-	r := reader{file: g.file, generation: g.generation, size: g.size}
-	frames := r // with a window of its own
+// findSyncEvidence searches a segment, at every byte offset starting at from, for a frame that records lost
+// as synced.
+func findSyncEvidence(g *segment, from int64, lost position) (bool, error) {
+	const magicOffset = 8
+	magic := binary.LittleEndian.AppendUint32(nil, frameMagic(g.generation))
+	r := frameReader{file: g.file, generation: g.generation, size: g.size}
+	frames := r // a second reader with its own buffer
 	for from+headerSize <= g.size {
 		b, err := r.bytes(from, min(windowSize, g.size-from))
-		if err == errNoFrame { // it is shorter by now
+		if err == errNoFrame { // the file has shrunk
 			return false, nil
 		} else if err != nil {
 			return false, err
 		}
-		i := bytes.Index(b, sign)
+		i := bytes.Index(b, magic)
 		if i < 0 {
-			from += int64(len(b)) - int64(len(sign)) + 1
+			from += int64(len(b)) - int64(len(magic)) + 1
 			continue
 		}
 		var f frame
-		frames.at = from + int64(i) - markAt
+		frames.at = from + int64(i) - magicOffset
 		err = frames.next(&f)
 		if err == nil && f.synced > lost {
 			return true, nil
@@ -57,9 +59,9 @@ func savedIn(g *segment, from int64, lost position) (bool, error) {
 	return false, nil
 }
 
-// writeAgain writes what no frame says to be synced where it is, and syncs it: a system that failed
-// to save it may show it all the same, and would not try again.
-func (l *loader) writeAgain(chain []*segment) error {
+// rewriteUnsynced rewrites and syncs the replayed data that no frame records as synced. After a failed
+// fsync, the OS may still serve such data from its cache, but never retries writing it.
+func (l *recovery) rewriteUnsynced(chain []*segment) error {
 	for _, g := range chain {
 		from := int64(0)
 		switch {
@@ -68,7 +70,7 @@ func (l *loader) writeAgain(chain []*segment) error {
 		case g.generation == l.synced.generation():
 			from = int64(l.synced.offset())
 		}
-		r := reader{file: g.file, size: g.size}
+		r := frameReader{file: g.file, size: g.size}
 		for from < g.end {
 			b, err := r.bytes(from, min(windowSize, g.end-from))
 			if err != nil {

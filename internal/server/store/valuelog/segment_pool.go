@@ -12,14 +12,17 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// backgroundTask is work that is done beside the store, a piece at a time.
+// This file preallocates, recycles and deletes segment files in the background, and keeps a reserve of them
+// for a full disk.
+// backgroundTask runs one piece of I/O at a time off the store's goroutine. The work returns a completion
+// function, which the store runs in finish.
 type backgroundTask struct {
-	inline bool        // it is done at once, so that the same calls leave the same files
-	done   chan func() // what is left to do by the store
+	inline bool        // run synchronously, so that the same calls produce the same files
+	done   chan func() // carries the completion function
 	busy   bool
 }
 
-func newErrand(inline bool) backgroundTask {
+func newBackgroundTask(inline bool) backgroundTask {
 	return backgroundTask{inline: inline, done: make(chan func(), 1)}
 }
 
@@ -29,11 +32,11 @@ func (e *backgroundTask) start(work func() (then func())) {
 		e.done <- work()
 		return
 	}
-	done := e.done // e may move meanwhile
+	done := e.done // e may be copied meanwhile
 	go func() { done <- work() }()
 }
 
-// finish ends a piece of work that is done, or waits until it is.
+// finish runs the completion function if the work is done. If wait is true, it blocks until then.
 func (e *backgroundTask) finish(wait bool) {
 	if !e.busy {
 		return
@@ -52,111 +55,110 @@ func (e *backgroundTask) finish(wait bool) {
 	then()
 }
 
-// files makes the files of segments before they are needed, and removes those that are not any
-// more.
-type files struct {
-	fs    vfs.FS
-	dir   string
-	logf  func(format string, args ...any)
-	least int64 // size of a segment
-	loose int64 // what segments may have that is not needed, however little is
+// segmentPool creates segment files before they are needed, and recycles or deletes obsolete ones.
+type segmentPool struct {
+	fs      vfs.FS
+	dir     string
+	logf    func(format string, args ...any)
+	minSize int64 // minimum segment size, in bytes
+	slack   int64 // garbage that is tolerated however little data is live, in bytes
 
-	errand     backgroundTask
-	generation uint32     // of the latest that was made
-	next       *segment   // nil if there is no room for one
-	spare      []*segment // what they hold is not needed
-	failed     error      // why there is no next one, or no reserve
+	task       backgroundTask
+	generation uint32     // generation of the newest segment created
+	next       *segment   // nil if there is no space for one
+	spare      []*segment // segments without live data
+	failed     error      // why the next segment or the reserve could not be created
 	tried      time.Time
-	syncs      atomic.Int32 // of the log, since a new file was begun
+	syncs      atomic.Int32 // log syncs since the last new file was started
 }
 
-// retryPause is from one attempt to make a segment to the next, on a disk that has no room.
-const retryPause = 250 * time.Millisecond
+// retryDelay is the time between attempts to create a segment on a full disk.
+const retryDelay = 250 * time.Millisecond
 
-// reserve is how many spare segments are for a disk without room. There the log needs one for what is
-// deleted or replaced, and one to empty others.
-const reserve = 2
+// reservedSegments is the number of spare segments kept for a full disk: one for deletes and overwrites,
+// and one for compaction.
+const reservedSegments = 2
 
-// upkeep makes the next segment if that failed, and sees to it that there is the reserve. It removes
-// what else is spare, but for one to use again.
-func (f *files) upkeep(size int64) {
-	f.errand.finish(false)
-	if f.next != nil && len(f.spare) >= reserve && hostfs.IsFull(f.failed) {
+// replenish creates the next segment if it is missing, and refills the reserve. It deletes surplus spare
+// segments, except one for reuse.
+func (f *segmentPool) replenish(size int64) {
+	f.task.finish(false)
+	if f.next != nil && len(f.spare) >= reservedSegments && hostfs.IsFull(f.failed) {
 		f.failed = nil
 	}
-	again := f.failed == nil || f.errand.inline || time.Since(f.tried) > retryPause
+	again := f.failed == nil || f.task.inline || time.Since(f.tried) > retryDelay
 	switch n := len(f.spare); {
-	case f.errand.busy:
-	case f.next == nil && (again || f.reusable(size, 0) >= 0):
-		f.prepare(size, 0)
-	case n < reserve && again:
-		f.begin(size, nil, func(made *segment) { f.spare = append(f.spare, made) })
-	case n > reserve+1 || n > 0 && !f.suits(f.spare[0], size):
+	case f.task.busy:
+	case f.next == nil && (again || f.findReusable(size, 0) >= 0):
+		f.prepareNext(size, 0)
+	case n < reservedSegments && again:
+		f.startCreate(size, nil, func(made *segment) { f.spare = append(f.spare, made) })
+	case n > reservedSegments+1 || n > 0 && !f.suitable(f.spare[0], size):
 		gone := f.spare[0]
 		f.spare = f.spare[1:]
-		f.errand.start(func() func() {
+		f.task.start(func() func() {
 			_ = gone.file.Close()
-			_ = f.fs.Remove(f.name(gone.generation)) // else the next opening does
+			_ = f.fs.Remove(f.name(gone.generation)) // on failure, the file is found again by the next Open
 			return func() {}
 		})
 	}
 }
 
-// settle waits for what is under way, and for what a full disk has left.
-func (f *files) settle(size int64) {
+// replenishIfFailed retries synchronously after a segment could not be created.
+func (f *segmentPool) replenishIfFailed(size int64) {
 	if f.failed != nil {
-		f.errand.finish(true)
-		f.upkeep(size)
-		f.errand.finish(true)
+		f.task.finish(true)
+		f.replenish(size)
+		f.task.finish(true)
 	}
 }
 
-// suits tells whether a spare segment can become the next one, if that is to be of about such a size.
-// On a disk without room any can.
-func (f *files) suits(s *segment, size int64) bool {
+// suitable reports whether a spare segment is close enough to size to be reused. On a full disk any segment
+// is.
+func (f *segmentPool) suitable(s *segment, size int64) bool {
 	return f.failed != nil || s.size >= size/2 && s.size <= 2*size
 }
 
-// reusable is the index of a spare segment that can become the next one, with no less than room; -1
-// if there is none. The reserve is not touched unless a segment could not be made.
-func (f *files) reusable(size, room int64) int {
-	if len(f.spare) <= reserve && f.failed == nil {
+// findReusable returns the index of a suitable spare segment of at least need bytes, or -1. It uses the
+// reserve only after creating a segment has failed.
+func (f *segmentPool) findReusable(size, need int64) int {
+	if len(f.spare) <= reservedSegments && f.failed == nil {
 		return -1
 	}
-	return slices.IndexFunc(f.spare, func(s *segment) bool { return s.size >= room && f.suits(s, size) })
+	return slices.IndexFunc(f.spare, func(s *segment) bool { return s.size >= need && f.suitable(s, size) })
 }
 
-func (f *files) name(generation uint32) string {
+func (f *segmentPool) name(generation uint32) string {
 	return f.fs.PathJoin(f.dir, fmt.Sprintf("%010d%s", generation, logSuffix))
 }
 
-// logSuffix is that of the names of segments.
+// logSuffix is the file name extension of segments.
 const logSuffix = ".log"
 
-// prepare makes the next segment. One that is spare is used again: its blocks are in place, and a sync
-// of them writes nothing but them.
-func (f *files) prepare(size, room int64) {
+// prepareNext starts creating the next segment. It prefers to recycle a spare one, whose blocks are already
+// allocated, so that syncs write no file system metadata.
+func (f *segmentPool) prepareNext(size, need int64) {
 	var reuse *segment
-	if i := f.reusable(size, room); i >= 0 {
+	if i := f.findReusable(size, need); i >= 0 {
 		reuse = f.spare[i]
 		f.spare = slices.Delete(f.spare, i, i+1)
 	}
-	f.begin(size, reuse, func(made *segment) { f.next = made })
+	f.startCreate(size, reuse, func(made *segment) { f.next = made })
 }
 
-// begin begins to make a segment, and has it put where it belongs.
-func (f *files) begin(size int64, reuse *segment, put func(*segment)) {
+// startCreate creates or recycles a segment in the background, and passes it to put.
+func (f *segmentPool) startCreate(size int64, reuse *segment, put func(*segment)) {
 	f.tried = time.Now()
 	f.generation++
-	generation, filled := f.generation, reuse == nil && f.syncs.Swap(0) >= syncsWorthFilling
-	f.errand.start(func() func() {
-		made, err := f.make(generation, size, reuse, filled)
+	generation, zeroFill := f.generation, reuse == nil && f.syncs.Swap(0) >= minSyncsForZeroFill
+	f.task.start(func() func() {
+		made, err := f.createSegment(generation, size, reuse, zeroFill)
 		if hostfs.IsFull(err) {
 			f.logf("volume %s: new records are refused until there is room for another segment: %v", f.dir, err)
 		}
 		return func() {
 			if f.failed = err; err != nil {
-				f.generation-- // it was not made: the first segment of a volume is that of firstGeneration
+				f.generation-- // reuse the number: a volume's first segment must have firstGeneration
 				return
 			}
 			put(made)
@@ -164,9 +166,9 @@ func (f *files) begin(size int64, reuse *segment, put func(*segment)) {
 	})
 }
 
-// make leaves a name in the folder before anything is written under it: what is there later and was
-// not once is lost.
-func (f *files) make(generation uint32, size int64, reuse *segment, filled bool) (*segment, error) {
+// createSegment creates or renames a segment's file. It syncs the directory before any data is written, so
+// that a power loss cannot lose the file of synced data.
+func (f *segmentPool) createSegment(generation uint32, size int64, reuse *segment, zeroFill bool) (*segment, error) {
 	name := f.name(generation)
 	if reuse != nil {
 		_ = reuse.file.Close()
@@ -180,40 +182,40 @@ func (f *files) make(generation uint32, size int64, reuse *segment, filled bool)
 		return nil, err
 	}
 	if reuse == nil {
-		err = allocate(file, 0, size, filled)
+		err = allocate(file, 0, size, zeroFill)
 	}
 	if err = errors.Join(err, hostfs.SyncDir(f.fs, f.dir)); err != nil {
 		_ = file.Close()
-		_ = f.fs.Remove(name) // the first error is the one to tell
+		_ = f.fs.Remove(name) // report only the first error
 		return nil, err
 	}
 	return &segment{generation: generation, file: file, size: size}, nil
 }
 
-// syncsWorthFilling is how often the log must have been synced while a segment was written, for the
-// next one to be filled.
-const syncsWorthFilling = 16
+// minSyncsForZeroFill is how many syncs the log must have had during one segment for the next one to be
+// zero-filled.
+const minSyncsForZeroFill = 16
 
-// hugePage is the size of a large page of memory, in bytes. What is written at once, and begins where
-// one would, Linux keeps in one, which takes it the least time.
+// hugePage is the size of a huge page, in bytes. Linux caches an aligned write of this size in one huge
+// page, which is fastest.
 const hugePage = 2 << 20
 
 var zeros [hugePage]byte
 
-// allocate gives a file its blocks. Filled, they are written with zeros, and saved: a sync of blocks
-// that were written before writes nothing but them, one of new blocks has to wait for the file
-// system's own journal. The system begins to save them at once, so that no sync of the log has to
-// wait for all. A log that is hardly ever synced would only be written twice.
+// allocate allocates a file's blocks between the offsets from and size, leaving earlier data intact.
 //
-// What the file has up to from stays as it is.
-func allocate(file vfs.File, from, size int64, filled bool) error {
+// With zeroFill, it also writes zeros to them. Syncing blocks that were written before writes only data,
+// whereas syncing new blocks waits for the file system's journal. Writeback starts immediately, so that no
+// log sync has to wait for all the zeros. For a log that is rarely synced, zero-filling would only double
+// the writes.
+func allocate(file vfs.File, from, size int64, zeroFill bool) error {
 	err := file.Preallocate(from, size-from)
 	if hostfs.IsFull(err) {
 		return err
 	}
 	at := from
-	if err == nil && !filled {
-		at = size - 1 // the last byte gives the file its size
+	if err == nil && !zeroFill {
+		at = size - 1 // writing the last byte sets the file size
 	}
 	for ; at < size; at += hugePage {
 		if _, err := file.WriteAt(zeros[:min(size-at, hugePage)], at); err != nil {
@@ -226,20 +228,20 @@ func allocate(file vfs.File, from, size int64, filled bool) error {
 	return file.Sync()
 }
 
-// take gives the next segment, and waits for it if need be. One that is smaller than room is of no
-// use.
-func (f *files) take(size, room int64) (*segment, error) {
-	f.errand.finish(true)
-	if f.next != nil && f.next.size < room {
+// takeNext returns the next segment, which has at least need bytes. It waits for the segment to be created
+// if necessary.
+func (f *segmentPool) takeNext(size, need int64) (*segment, error) {
+	f.task.finish(true)
+	if f.next != nil && f.next.size < need {
 		f.spare, f.next = append(f.spare, f.next), nil
 	}
 	if f.next == nil {
-		f.prepare(size, room)
-		f.errand.finish(true)
+		f.prepareNext(size, need)
+		f.task.finish(true)
 	}
-	if f.next == nil && hostfs.IsFull(f.failed) { // there may be something spare
-		f.prepare(size, room)
-		f.errand.finish(true)
+	if f.next == nil && hostfs.IsFull(f.failed) { // now the reserve may be used
+		f.prepareNext(size, need)
+		f.task.finish(true)
 	}
 	next := f.next
 	f.next = nil
@@ -249,12 +251,12 @@ func (f *files) take(size, room int64) (*segment, error) {
 	return next, nil
 }
 
-// close ends what is under way, and closes the files.
-func (f *files) close() {
-	f.errand.finish(true)
+// close waits for background work and closes the unused segment files.
+func (f *segmentPool) close() {
+	f.task.finish(true)
 	for _, s := range append(f.spare, f.next) {
 		if s != nil {
-			_ = s.file.Close() // nothing of it is needed
+			_ = s.file.Close() // the file has no live data
 		}
 	}
 }

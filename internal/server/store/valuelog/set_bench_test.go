@@ -13,9 +13,9 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// BenchmarkSet is what a server computes for a write that replaces another, from the request to the
-// answer. Upkeep is part of it, so there should be millions: -benchtime 5000000x. Judge by user-ns:
-// other programs disturb the processor time the least.
+// BenchmarkSet measures a server's CPU cost for an overwrite, from request to response. It includes
+// compaction, so run millions of iterations: -benchtime 5000000x. Compare user-ns, which other processes
+// disturb least.
 func BenchmarkSet(b *testing.B) {
 	for _, size := range []int{100, 1024} {
 		b.Run(fmt.Sprintf("%dB", size), func(b *testing.B) { benchSet(b, size) })
@@ -29,12 +29,12 @@ func benchSet(b *testing.B, size int) {
 		b.Fatal(err)
 	}
 	defer store.Close()
-	session, answers := replica.New(replica.Config{}, store).Begin(), replica.Answers{}
+	session, responses := replica.New(replica.Config{}, store).Begin(), replica.Answers{}
 	hello := wire.Frame{Type: wire.Welcome, Seq: 1, Session: &wire.Session{
 		Protocol: wire.ProtocolVersion, Geometry: placement.New(2, 1, 16), Cluster: kv.ID{1}, Epoch: 1, Router: 1,
 	}}
 	session.Hello(nil)
-	if _, err := session.Welcome(wire.Append(nil, &hello), &answers); err != nil {
+	if _, err := session.Welcome(wire.Append(nil, &hello), &responses); err != nil {
 		b.Fatal(err)
 	}
 	rng, value := rand.New(rand.NewPCG(1, 2)), make([]byte, size)
@@ -57,10 +57,10 @@ func benchSet(b *testing.B, size int) {
 		before := userTime(b)
 		b.StartTimer()
 		for range turns {
-			if n, err := session.Handle(frames[:each], store.LSN(), &answers); n != each || err != nil {
+			if n, err := session.Handle(frames[:each], store.LSN(), &responses); n != each || err != nil {
 				b.Fatal(n, err)
 			}
-			session.Queue.Add(&answers)
+			session.Queue.Add(&responses)
 			sent = session.Queue.Release(store.LSN(), sent[:0])
 			frames = frames[each:]
 		}

@@ -8,20 +8,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// shared is a disk of a fixed size, of which others have a part.
-type shared struct {
+// sharedDisk is an in-memory disk of fixed size, part of which other processes use.
+type sharedDisk struct {
 	*vfs.MemFS
-	size   int64
-	used   int64 // by files; one of two names counts twice
-	others int64
-	untold bool        // nobody can tell its size
-	before func(int64) // is called before room is allocated: for so many bytes
+	size        int64
+	used        int64 // bytes in files; a hard link counts again
+	others      int64
+	unknownSize bool        // GetDiskUsage fails
+	before      func(int64) // called with the length before each preallocation
 }
 
-func (d *shared) free() int64 { return max(0, d.size-d.others-d.used) }
+func (d *sharedDisk) free() int64 { return max(0, d.size-d.others-d.used) }
 
-// length is that of a file; 0 if there is none.
-func (d *shared) length(name string) int64 {
+// length returns a file's size, or 0 if it does not exist.
+func (d *sharedDisk) length(name string) int64 {
 	info, err := d.Stat(name)
 	if err != nil {
 		return 0
@@ -29,20 +29,20 @@ func (d *shared) length(name string) int64 {
 	return info.Size()
 }
 
-// Remove is that of vfs.FS.
-func (d *shared) Remove(name string) error {
+// Remove implements vfs.FS.
+func (d *sharedDisk) Remove(name string) error {
 	d.used -= d.length(name)
 	return d.MemFS.Remove(name)
 }
 
-// Rename is that of vfs.FS.
-func (d *shared) Rename(from, to string) error {
+// Rename implements vfs.FS.
+func (d *sharedDisk) Rename(from, to string) error {
 	d.used -= d.length(to)
 	return d.MemFS.Rename(from, to)
 }
 
-// Link is that of vfs.FS.
-func (d *shared) Link(from, to string) error {
+// Link implements vfs.FS.
+func (d *sharedDisk) Link(from, to string) error {
 	err := d.MemFS.Link(from, to)
 	if err == nil {
 		d.used += d.length(to)
@@ -50,22 +50,22 @@ func (d *shared) Link(from, to string) error {
 	return err
 }
 
-func (d *shared) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	if d.untold {
+func (d *sharedDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	if d.unknownSize {
 		return vfs.DiskUsage{}, syscall.ENOSYS
 	}
 	return vfs.DiskUsage{AvailBytes: uint64(d.free()), TotalBytes: uint64(d.size)}, nil
 }
 
-// Create makes a file that takes room only as it is written.
-func (d *shared) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+// Create creates a file that uses space only as it is written.
+func (d *sharedDisk) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	d.used -= d.length(name)
 	f, err := d.MemFS.Create(name, category)
 	return &sharedFile{f, d}, err
 }
 
-// OpenReadWrite is that of vfs.FS.
-func (d *shared) OpenReadWrite(name string, category vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
+// OpenReadWrite implements vfs.FS.
+func (d *sharedDisk) OpenReadWrite(name string, category vfs.DiskWriteCategory, options ...vfs.OpenOption) (vfs.File, error) {
 	f, err := d.MemFS.OpenReadWrite(name, category, options...)
 	if err != nil {
 		return nil, err
@@ -75,10 +75,10 @@ func (d *shared) OpenReadWrite(name string, category vfs.DiskWriteCategory, opti
 
 type sharedFile struct {
 	vfs.File
-	disk *shared
+	disk *sharedDisk
 }
 
-// grow fails if the disk has no room for a file of such a length.
+// grow returns the space needed to extend the file to length, and ENOSPC if that is not available.
 func (f *sharedFile) grow(length int64) (by int64, err error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -90,7 +90,7 @@ func (f *sharedFile) grow(length int64) (by int64, err error) {
 	return by, err
 }
 
-// Preallocate only tells whether there is room: a write follows that takes it.
+// Preallocate only checks for space. The write that follows accounts for it.
 func (f *sharedFile) Preallocate(offset, length int64) error {
 	if f.disk.before != nil {
 		f.disk.before(length)
@@ -99,7 +99,7 @@ func (f *sharedFile) Preallocate(offset, length int64) error {
 	return err
 }
 
-// WriteAt is that of vfs.File.
+// WriteAt implements vfs.File.
 func (f *sharedFile) WriteAt(p []byte, offset int64) (int, error) {
 	by, err := f.grow(offset + int64(len(p)))
 	if err != nil {

@@ -20,53 +20,54 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuecache"
 )
 
-// Store is an open volume. Sync may run beside the other methods, which one goroutine at a time
-// calls.
+// Store is an open volume. Calls must be serialized, except that Sync may run concurrently with the other
+// methods.
 //
 // Invariants:
-//  1. heads is what listing and log give when they are read again, digests and totals included.
-//  2. synced <= lsn; everything up to synced is on the disk.
-//  3. Once failed is set, nothing is written to the log any more.
+//  1. keydir equals the result of recovery from the checkpoint and the log, including digests and
+//     totals.
+//  2. synced <= lsn, and everything up to synced is durable.
+//  3. Once failed is set, nothing more is written to the log.
 type Store struct {
 	dir  string
 	fs   vfs.FS
 	logf func(format string, args ...any)
 	lock io.Closer
 
-	identity replica.Identity
-	flushed  map[kv.DB]kv.Version
-	layout   []byte
-	keydir   keydir.Directory
-	cache    *valuecache.Arena // of values
-	warmup   warmup
-	room     quota.Watch
-	rotten   uint64
-	compared comparedBlocks
+	identity     replica.Identity
+	flushed      map[kv.DB]kv.Version
+	layout       []byte
+	keydir       keydir.Directory
+	cache        *valuecache.Arena
+	warmup       warmup
+	quota        quota.Watch
+	corruptCount uint64
+	compared     comparedBlocks
 
-	flushSum    uint64 // of flushed, for the state in each frame
+	flushSum    uint64 // checksum of flushed: see stateSum
 	identitySum uint64
 	layoutSum   uint64
 
-	log         log
-	task        backgroundTask // of upkeep
-	checkpoint  *checkpoint    // under way
-	compaction  *compaction    // under way
-	listed      uint32         // generation from which on the log is needed after the listing
-	listedSize  int64
-	listedPart  float64 // of the memory that its records took
-	listingRoom int64   // length of the files of the latest listing and of the next
-	debt        int64   // bytes of upkeep that are due if the log is too large
+	log                log
+	task               backgroundTask // runs checkpoint and compaction I/O
+	checkpoint         *checkpoint    // in progress, or nil
+	compaction         *compaction    // in progress, or nil
+	replayFrom         uint32         // generation of the first segment that recovery replays
+	checkpointSize     int64
+	checkpointRatio    float64 // checkpoint size divided by the memory of its records
+	checkpointReserved int64   // length of the current and the next checkpoint file, in bytes
+	backlog            int64   // bytes of maintenance that are due if the log is too large
 
-	lsn     atomic.Uint64 // of the latest batch
-	synced  atomic.Uint64
-	failed  atomic.Pointer[error]
-	syncing sync.Mutex // held by one sync at a time, and by Close
+	lsn    atomic.Uint64 // LSN of the latest batch
+	synced atomic.Uint64
+	failed atomic.Pointer[error]
+	syncMu sync.Mutex // held by Sync and Close
 
-	doomed  []doomed          // being removed, reused
-	touched []replica.Touched // reused
-	fresh   fresh
-	found   []found // reused
-	seen    byte    // makes sure that what is touched is read
+	removed      []removedKey      // scratch
+	prefetchKeys []replica.Touched // scratch
+	pendingFill  pendingFill
+	scanned      []scannedRecord // scratch
+	prefetchSink byte            // keeps the compiler from eliminating prefetch loads
 }
 
 var _ replica.Store = (*Store)(nil)
@@ -80,7 +81,7 @@ func (s *Store) err() error {
 	return nil
 }
 
-// fail makes an error final. The first one stays if there are several.
+// fail puts the store into a permanent error state. The first error wins.
 func (s *Store) fail(err error) error {
 	err = fmt.Errorf("volume %s: %w; it must be reopened and verified", s.dir, err)
 	if s.failed.CompareAndSwap(nil, &err) {
@@ -89,92 +90,93 @@ func (s *Store) fail(err error) error {
 	return s.err()
 }
 
-// Identity is what the volume says of itself.
+// Identity returns the volume's stored identity.
 func (s *Store) Identity() replica.Identity { return s.identity }
 
-// Flushed is the flush version of a database.
+// Flushed returns the flush version of a database.
 func (s *Store) Flushed(db kv.DB) kv.Version { return s.flushed[db] }
 
-// Touch reads the memory in which the heads of some keys are, and the values that will be read.
+// Prefetch loads the keys' heads, and the values that will be read, into the CPU cache.
 func (s *Store) Touch(keys []replica.Touched) {
 	s.keydir.Touch(keys)
 	s.cache.Touch(keys)
 	if s.warmup.size > 0 {
-		s.touchImages(keys)
+		s.prefetchImages(keys)
 	}
 }
 
-// Head is the record's head and the batch that wrote it.
+// Head returns a record's head and the LSN of the batch that wrote it.
 func (s *Store) Head(db kv.DB, key []byte) (kv.Head, replica.LSN) {
 	e, _ := s.keydir.Get(db, kv.HashKey(db, key), key)
 	return e.Head, e.LSN
 }
 
-// Use is Head, and how the record is used. counts says that this is a use itself.
+// Access is like Head, and also returns the record's access statistics. If counts is true, this call counts
+// as an access.
 func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Used) {
 	e, used := s.keydir.Use(db, kv.HashKey(db, key), key, counts)
 	return e.Head, e.LSN, used
 }
 
-// Clock tells how many seconds ago the store was opened.
+// SetClock sets the time used by Access, in seconds since the store was opened.
 func (s *Store) Clock(seconds uint32) { s.keydir.Clock = seconds }
 
-// Read appends the value to dst, if it is what was written.
+// Read appends the value to dst if its checksum matches.
 func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, wire.Status) {
 	return s.ReadNow(db, key, dst, nil)
 }
 
-// ReadNow is Read. With a Fetch it does not wait for the disk.
+// TryRead is like Read, but defers any disk read to from. It blocks only if from is nil.
 func (s *Store) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	if s.err() != nil {
 		return kv.Head{}, dst, 0, wire.StatusFailed
 	}
 	hash := kv.HashKey(db, key)
-	held, ok := s.keydir.Get(db, hash, key)
+	stored, ok := s.keydir.Get(db, hash, key)
 	if !ok {
 		return kv.Head{}, dst, 0, wire.StatusNone
 	}
 	s.Keep()
-	if value := s.cache.Get(hash, int(held.Head.Length)); value != nil && intact(held.Head, value) {
-		return held.Head, append(dst, value...), held.LSN, wire.StatusOK
+	if value := s.cache.Get(hash, int(stored.Head.Length)); value != nil && intact(stored.Head, value) {
+		return stored.Head, append(dst, value...), stored.LSN, wire.StatusOK
 	}
-	if value := s.imageOf(held.At, int(held.Head.Length)); value != nil && intact(held.Head, value) {
-		return held.Head, append(dst, value...), held.LSN, wire.StatusOK
+	if value := s.valueFromImage(stored.At, int(stored.Head.Length)); value != nil && intact(stored.Head, value) {
+		return stored.Head, append(dst, value...), stored.LSN, wire.StatusOK
 	}
-	out, err := s.value(held, dst, from)
+	out, err := s.readValue(stored, dst, from)
 	value := out[len(dst):]
 	switch {
-	case err == errLater:
-		return held.Head, dst, held.LSN, replica.StatusLater
-	case err == nil && intact(held.Head, value):
+	case err == errDeferred:
+		return stored.Head, dst, stored.LSN, replica.StatusLater
+	case err == nil && intact(stored.Head, value):
 		s.cache.Put(hash, value, true)
-		return held.Head, out, held.LSN, wire.StatusOK
+		return stored.Head, out, stored.LSN, wire.StatusOK
 	case err == nil || errors.Is(err, io.EOF):
-		if !held.Rotten {
+		if !stored.Rotten {
 			s.logf("volume %s: record %q of database %d is rotten", s.dir, key, db)
-			s.mark(db, hash, key, true)
+			s.setCorrupt(db, hash, key, true)
 		}
-		return held.Head, dst, held.LSN, wire.StatusRotten
+		return stored.Head, dst, stored.LSN, wire.StatusRotten
 	}
 	s.logf("volume %s: record %q of database %d can't be read: %v", s.dir, key, db, err)
-	return held.Head, dst, held.LSN, wire.StatusFailed
+	return stored.Head, dst, stored.LSN, wire.StatusFailed
 }
 
 func intact(h kv.Head, value []byte) bool {
 	return kv.Checksum(h.Kind, h.Expiry, value) == h.Checksum
 }
 
-// errLater: the value has to come from the disk.
-var errLater = errors.New("not in memory")
+// errDeferred means that the value must be fetched from disk.
+var errDeferred = errors.New("not in memory")
 
-// value appends what lies where the value should.
-func (s *Store) value(held keydir.Entry, dst []byte, from *replica.Fetch) ([]byte, error) {
-	length := int(held.Head.Length)
+// readValue appends the bytes at the value's location to dst, without verifying them.
+func (s *Store) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) ([]byte, error) {
+	length := int(stored.Head.Length)
 	if length == 0 {
 		return dst, nil
 	}
-	g, offset := s.log.segments[held.At.Segment], int64(held.At.Offset)
-	file, place := g.file, uint64(at(g.generation, offset))
+	g, offset := s.log.segments[stored.At.Segment], int64(stored.At.Offset)
+	file, place := g.file, uint64(makePosition(g.generation, offset))
 	if from != nil {
 		if value, found, err := from.Get(place); found && dst == nil {
 			return value, err
@@ -190,7 +192,7 @@ func (s *Store) value(held keydir.Entry, dst []byte, from *replica.Fetch) ([]byt
 		_, err := file.ReadAt(out[len(dst):], offset)
 		return out, err
 	}
-	if readNow(file, out[len(dst):], offset) {
+	if readNoWait(file, out[len(dst):], offset) {
 		return out, nil
 	}
 	from.Want(place, func() ([]byte, error) {
@@ -198,34 +200,34 @@ func (s *Store) value(held keydir.Entry, dst []byte, from *replica.Fetch) ([]byt
 		_, err := file.ReadAt(value, offset)
 		return value, err
 	})
-	return dst, errLater
+	return dst, errDeferred
 }
 
-// Where is the file and the offset at which a value lies, for a test that damages it; no file if
-// there is none. There is no copy of it any more.
+// Locate returns the file and offset of a value, so that a test can corrupt it, and drops the value from
+// the caches. file is empty if there is no value.
 func (s *Store) Where(db kv.DB, key []byte) (file string, offset int64) {
 	hash := kv.HashKey(db, key)
-	held, _ := s.keydir.Get(db, hash, key)
-	if held.At.Segment == 0 {
+	stored, _ := s.keydir.Get(db, hash, key)
+	if stored.At.Segment == 0 {
 		return "", 0
 	}
-	s.dropCopy(hash)
-	if i := slices.Index(s.warmup.images, s.log.segments[held.At.Segment]); i >= 0 {
+	s.dropCached(hash)
+	if i := slices.Index(s.warmup.images, s.log.segments[stored.At.Segment]); i >= 0 {
 		s.dropImage(i)
 	}
-	return s.log.files.name(s.log.segments[held.At.Segment].generation), int64(held.At.Offset)
+	return s.log.pool.name(s.log.segments[stored.At.Segment].generation), int64(stored.At.Offset)
 }
 
-func (s *Store) mark(db kv.DB, hash kv.Hash, key []byte, rotten bool) {
-	s.keydir.Mark(db, hash, key, rotten)
-	if rotten {
-		s.rotten++
+func (s *Store) setCorrupt(db kv.DB, hash kv.Hash, key []byte, corrupt bool) {
+	s.keydir.Mark(db, hash, key, corrupt)
+	if corrupt {
+		s.corruptCount++
 	} else {
-		s.rotten--
+		s.corruptCount--
 	}
 }
 
-// Scan appends a page of the partition's records. It reads no disk.
+// Scan appends a page of the partition's records to dst. It does not read the disk.
 func (s *Store) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) ([]byte, bool, replica.LSN) {
 	lsn := s.LSN()
 	start := len(dst)
@@ -238,55 +240,57 @@ func (s *Store) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) 
 	return dst, false, lsn
 }
 
-// Digest is the digest of a partition, kept up to date in memory.
+// Digest returns the digest of a partition, which is maintained in memory.
 func (s *Store) Digest(p kv.Partition) digest.Digest { return s.keydir.Digest(p) }
 
-// Totals counts live records, and gives the highest version held since the store was opened.
+// Totals returns the number of live records, and the highest version held since the store was opened.
 func (s *Store) Totals() (live uint64, highest kv.Version) {
 	return s.keydir.Live(), s.keydir.Highest()
 }
 
-// Keyspace counts the live records of each database that has some, by database.
+// Keyspace returns the live record counts of each non-empty database, in database order.
 func (s *Store) Keyspace(partitions []byte) []wire.Keyspace { return s.keydir.Keyspace(partitions) }
 
-// Soonest is a time before which nothing of the partition expires; 0 if it has deletes.
+// EarliestExpiry returns a lower bound on the expiry of the partition's records, or 0 if it has tombstones.
 func (s *Store) Soonest(p kv.Partition) int64 { return s.keydir.Soonest(p) }
 
-// Room is what there is room for.
+// Capacity reports which writes the store accepts, and its memory and disk usage. It also runs maintenance
+// that is due.
 func (s *Store) Room() replica.Room {
-	s.maintain(0)
-	s.look(0)
-	s.log.files.settle(s.log.segmentSize(0))
-	r := s.room.Room()
-	if r.For = s.what(); !s.log.takes(0) {
+	s.paceMaintenance(0)
+	s.updateQuota(0)
+	s.log.pool.replenishIfFailed(s.log.segmentSize(0))
+	r := s.quota.Room()
+	if r.For = s.accepts(); !s.log.canAppend(0) {
 		r.For = wire.Full
 	}
 	return r
 }
 
-// look takes note of what is used, before so many bytes are written.
-func (s *Store) look(bytes int64) {
-	s.room.Look(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
-	s.cache.Limit(s.room.Values() - s.warmup.size)
+// updateQuota refreshes the usage figures and the cache limit, before bytes are written.
+func (s *Store) updateQuota(bytes int64) {
+	s.quota.Look(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
+	s.cache.Limit(s.quota.Values() - s.warmup.size)
 }
 
-// LSN is that of the latest batch.
+// LSN returns the LSN of the latest batch.
 func (s *Store) LSN() replica.LSN { return replica.LSN(s.lsn.Load()) }
 
-// Synced is up to which batch the disk certainly has everything: upkeep syncs as well.
+// Synced returns the highest LSN known to be durable. Maintenance also syncs, so it can advance without a
+// call to Sync.
 func (s *Store) Synced() replica.LSN { return replica.LSN(s.synced.Load()) }
 
-// Rotten counts the records found rotten and not yet replaced.
-func (s *Store) Rotten() uint64 { return s.rotten }
+// CorruptCount returns the number of records found corrupt and not yet replaced.
+func (s *Store) Rotten() uint64 { return s.corruptCount }
 
-// Sync makes durable what was applied before it was called.
+// Sync makes all batches applied before the call durable, and returns the LSN of the last one.
 func (s *Store) Sync() (replica.LSN, error) {
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
+	s.syncMu.Lock()
+	defer s.syncMu.Unlock()
 	if err := s.err(); err != nil {
 		return 0, err
 	}
-	lsn := s.lsn.Load() // before the sync begins: what is applied during it may miss it
+	lsn := s.lsn.Load() // read first: the sync may miss batches applied while it runs
 	if err := s.log.sync(); err != nil {
 		return 0, s.fail(err)
 	}
@@ -301,13 +305,13 @@ func (s *Store) Close() error {
 		return nil
 	}
 	s.task.finish(true)
-	s.warmup.errand.finish(true)
+	s.warmup.task.finish(true)
 	for range len(s.warmup.images) {
 		s.dropImage(0)
 	}
-	s.log.files.close()
-	s.syncing.Lock()
-	defer s.syncing.Unlock()
+	s.log.pool.close()
+	s.syncMu.Lock()
+	defer s.syncMu.Unlock()
 	var errs []error
 	if s.checkpoint != nil {
 		errs = append(errs, s.checkpoint.file.Close())

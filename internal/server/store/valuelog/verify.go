@@ -15,34 +15,35 @@ import (
 
 var errChecksum = errors.New("wrong checksum")
 
-// Verify checks a value as it is on the disk. The read is always left to from.
+// Verify checks a value on the disk, for the scrub. It always defers the read to from.
 //
-// A cached copy of a corrupt value stays in memory: it may be the last intact one, and the repair can read it.
-// For the same reason only Verify or a write clears a record's rotten flag, and an intact Read does not.
+// The cache entry of a corrupt value is kept: it may be the last intact copy, and the repair can read it.
+// For the same reason only Verify or a write clears a record's corrupt flag, and a successful Read does
+// not.
 func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	if s.err() != nil {
 		return wire.StatusFailed
 	}
 	hash := kv.HashKey(db, key)
-	held, ok := s.keydir.Get(db, hash, key)
+	stored, ok := s.keydir.Get(db, hash, key)
 	switch {
 	case !ok:
 		return wire.StatusNone
-	case held.Head.Length == 0:
+	case stored.Head.Length == 0:
 		return wire.StatusOK
 	}
-	g, offset := s.log.segments[held.At.Segment], int64(held.At.Offset)
-	place := uint64(at(g.generation, offset))
+	g, offset := s.log.segments[stored.At.Segment], int64(stored.At.Offset)
+	place := uint64(makePosition(g.generation, offset))
 	result, found, err := from.Get(place)
 	if !found {
-		from.Want(place, s.planCheck(g, offset, held.Head))
+		from.Want(place, s.planCheck(g, offset, stored.Head))
 		return replica.StatusLater
 	}
 	if result != nil {
-		s.compared.add(g.generation, offset, int(held.Head.Length))
+		s.compared.add(g.generation, offset, int(stored.Head.Length))
 	}
-	if corrupt := err != nil; corrupt != held.Rotten {
-		s.mark(db, hash, key, corrupt)
+	if corrupt := err != nil; corrupt != stored.Rotten {
+		s.setCorrupt(db, hash, key, corrupt)
 		if corrupt {
 			s.logf("volume %s: record %q of database %d is corrupt on disk: %v", s.dir, key, db, err)
 		}
@@ -56,8 +57,9 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	return wire.StatusFailed
 }
 
-// planCheck returns the function that reads a value beside the store and compares its checksum. The function's
-// result is not nil if it has also found the value's blocks equal on the device and in the page cache.
+// planCheck returns a function that reads a value in the background and verifies its checksum. The
+// function's result is not nil if it also found the value's blocks equal on the device and in the page
+// cache.
 func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, error) {
 	file := g.file
 	buffered := func() ([]byte, error) {
@@ -70,7 +72,7 @@ func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, e
 	if file.Fd() == vfs.InvalidFd || s.compared.has(g.generation, offset, int(h.Length), time.Now()) {
 		return buffered
 	}
-	name := s.log.files.name(g.generation)
+	name := s.log.pool.name(g.generation)
 	return func() ([]byte, error) {
 		skip := int(offset % blockBytes)
 		start, end := offset-int64(skip), skip+int(h.Length)
@@ -81,7 +83,7 @@ func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, e
 			return nil, err
 		}
 		if err := checkValue(h, blocks[skip:end]); err != nil || h.Length > blockBytes/4 {
-			return nil, err // the blocks of a longer value have too few others to be worth a comparison
+			return nil, err // a long value shares its blocks with too few others to be worth a comparison
 		}
 		cached := make([]byte, len(blocks))
 		if _, err := file.ReadAt(cached, start); err != nil || !bytes.Equal(cached, blocks) {
@@ -101,17 +103,18 @@ func checkValue(h kv.Head, value []byte) error {
 const (
 	// blockBytes is the unit of direct reads: O_DIRECT needs memory, offset and length aligned to it.
 	blockBytes = 4096
-	// A comparison counts for comparedMaxAge, and only while verifications follow within comparedMaxIdle. So a
-	// scrub that starts later relies on nothing from an earlier one.
+	// A comparison is valid for comparedMaxAge, and only while verifications follow within comparedMaxIdle.
+	// A later scrub therefore relies on nothing from an earlier one.
 	comparedMaxAge  = time.Minute
 	comparedMaxIdle = time.Second
 )
 
-// comparedBlocks are the blocks that were recently equal on the device and in the page cache. A block holds
-// dozens of small values, of different partitions. All but the first are verified in the page cache: a direct
-// read for each would use up the disk's I/O operations, and slow a resize down as many times.
+// comparedBlocks is the set of blocks that were recently equal on the device and in the page cache. A block
+// holds dozens of small values from different partitions, and all but the first are verified in the page
+// cache. A direct read for each would exhaust the disk's IOPS, and slow rebalancing down by the same
+// factor.
 type comparedBlocks struct {
-	bits        map[[2]uint32]uint64 // by generation and block/64: a bit for each block
+	bits        map[[2]uint32]uint64 // bitmap of blocks, keyed by generation and block/64
 	began, used time.Time
 }
 

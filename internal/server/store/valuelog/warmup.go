@@ -10,73 +10,73 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuecache"
 )
 
-// warmup brings values into memory after an opening, the latest first, as many as there is room for. Whole
-// segments are read beside the store, which takes a fraction of a second for a gigabyte. So reads need no
-// disk any more, and there is time to copy the values from these images, a few between two requests.
+// warmup fills the value cache after Open, newest segment first, until memory is full. It reads whole
+// segments into in-memory images in the background, which takes a fraction of a second per gigabyte. Reads
+// are served from the images while their values are copied into the cache, a few between requests.
 //
-// Neither the directory nor a checksum is asked whether a value is needed and right, which would take longer
-// than all the rest: a copy need not be.
+// Warm-up checks neither the keydir nor checksums, which would take longer than all the rest. The cache
+// tolerates stale entries.
 type warmup struct {
-	before uint32     // generation of the segment whose image was read last
-	images []*segment // that have one, in the order in which they are copied
-	size   int64      // of the images, in bytes, with those that are being read
-	reader reader     // of the first image; it has no file yet if that is to be begun
-	errand backgroundTask
+	before uint32      // generation of the segment read last
+	images []*segment  // segments that have an image, in copy order
+	size   int64       // bytes of all images, including those being read
+	reader frameReader // reads images[0]; its file is nil until that starts
+	task   backgroundTask
 }
 
-// recallAtOnce is how many values are copied at a time: less than a tenth of a millisecond, which nobody
-// notices who asks for something meanwhile.
-const recallAtOnce = 256
+// warmupBatch is the number of values cached per step. A step takes under 0.1 ms, which concurrent requests
+// do not notice.
+const warmupBatch = 256
 
-// imagesAtOnce is about how much of the log is read before its images are used, in bytes.
-const imagesAtOnce = 64 << 20
+// imageBatchBytes is about how much of the log is read before the images are used.
+const imageBatchBytes = 64 << 20
 
-// copyMore copies some more values, and tells whether there may be others.
-func (s *Store) copyMore() bool {
+// warmupStep caches some more values, and reports whether work may remain.
+func (s *Store) warmupStep() bool {
 	r := &s.warmup
-	r.errand.finish(false)
-	for r.size > s.mostValues() && len(r.images) > 0 { // keys need the memory
+	r.task.finish(false)
+	for r.size > s.cacheBudget() && len(r.images) > 0 { // keys need the memory
 		s.dropImage(len(r.images) - 1)
 	}
-	if !r.errand.busy {
+	if !r.task.busy {
 		s.readImages()
 	}
 	if len(r.images) == 0 {
-		return r.errand.busy
+		return r.task.busy
 	}
-	if g := r.images[0]; s.log.segments[g.index] != g || !s.copyFrom(g) {
+	if g := r.images[0]; s.log.segments[g.index] != g || !s.cacheFromImage(g) {
 		s.dropImage(0)
 	}
 	return true
 }
 
-// mostValues is how much memory copies and images may take.
-func (s *Store) mostValues() int64 { return min(s.room.Values(), s.cache.Reserved()) }
+// cacheBudget returns the memory available to the cache and the images together, in bytes.
+func (s *Store) cacheBudget() int64 { return min(s.quota.Values(), s.cache.Reserved()) }
 
-// holdsImage tells that there is memory for the image of a segment, and for as much again: the copies of the
-// first image are made before that goes.
-func (s *Store) holdsImage(g *segment) bool {
-	return s.cache.Size()+s.warmup.size+2*g.end <= s.mostValues()
+// imageFits reports whether there is memory for twice a segment's image. An image's values are cached
+// before the image is freed.
+func (s *Store) imageFits(g *segment) bool {
+	return s.cache.Size()+s.warmup.size+2*g.end <= s.cacheBudget()
 }
 
-// recallFirst is for how long an opening waits for images. While nobody is served they are read several times
-// as fast as later.
-const recallFirst = 4 * time.Second
+// preloadTimeout is how long Open spends reading images. They load several times faster before the server
+// handles requests.
+const preloadTimeout = 4 * time.Second
 
-// recallSome reads images until the time is over, or the memory full.
-func (s *Store) recallSome() {
-	for end := time.Now().Add(recallFirst); time.Now().Before(end) && s.readImages(); {
-		s.warmup.errand.finish(true)
+// preloadImages reads images until preloadTimeout passes or memory is full.
+func (s *Store) preloadImages() {
+	for end := time.Now().Add(preloadTimeout); time.Now().Before(end) && s.readImages(); {
+		s.warmup.task.finish(true)
 	}
 }
 
-// readImages has the next segments read, and tells whether there are any, and memory for them.
+// readImages starts reading the next segments. It returns false if none is left or none fits.
 func (s *Store) readImages() bool {
 	r := &s.warmup
 	var list []*segment
-	for bytes := int64(0); bytes < imagesAtOnce; {
+	for bytes := int64(0); bytes < imageBatchBytes; {
 		g := s.latestBefore(r.before)
-		if g == nil || !s.holdsImage(g) {
+		if g == nil || !s.imageFits(g) {
 			break
 		}
 		list, r.before = append(list, g), g.generation
@@ -85,11 +85,12 @@ func (s *Store) readImages() bool {
 	if len(list) == 0 {
 		return false
 	}
-	r.errand.start(func() func() {
+	r.task.start(func() func() {
 		images := make([][]byte, len(list))
 		for i, g := range list {
 			images[i] = offheap.Reserve(g.end)
-			if _, err := g.file.ReadAt(images[i], 0); err != nil { // whoever needs a value from there will be told
+			// a later read of the value will report the error
+			if _, err := g.file.ReadAt(images[i], 0); err != nil {
 				offheap.Release(images[i])
 				images[i] = nil
 			}
@@ -109,27 +110,28 @@ func (s *Store) dropImage(i int) {
 	r.size -= g.end
 	offheap.Release(g.image)
 	if g.image = nil; i == 0 {
-		r.reader = reader{}
+		r.reader = frameReader{}
 	}
 }
 
-// copyFrom copies some values of the first image; false if there are no others, or no room.
-func (s *Store) copyFrom(g *segment) bool {
+// cacheFromImage caches some values from the first image. It returns false if the image is exhausted or the
+// cache is full.
+func (s *Store) cacheFromImage(g *segment) bool {
 	r := &s.warmup.reader
 	if r.file == nil {
-		*r = reader{file: g.file, generation: g.generation, size: int64(len(g.image)), window: g.image}
+		*r = frameReader{file: g.file, generation: g.generation, size: int64(len(g.image)), window: g.image}
 	}
-	s.found, s.touched = s.found[:0], s.touched[:0]
-	defer clear(s.found)
+	s.scanned, s.prefetchKeys = s.scanned[:0], s.prefetchKeys[:0]
+	defer clear(s.scanned)
 	more := true
-	for more && len(s.found) < recallAtOnce {
+	for more && len(s.scanned) < warmupBatch {
 		var f frame
-		if more = r.next(&f) == nil; more { // else it is the end, or the rest is damaged
-			s.find(g, &f)
+		if more = r.next(&f) == nil; more { // an error means the end of the segment, or corruption
+			s.collectRecords(g, &f)
 		}
 	}
-	s.cache.Touch(s.touched)
-	for _, v := range slices.Backward(s.found) {
+	s.cache.Touch(s.prefetchKeys)
+	for _, v := range slices.Backward(s.scanned) {
 		if len(v.value) <= valuecache.Most && !s.cache.Has(v.hash) && !s.cache.Put(v.hash, v.value, false) {
 			return false
 		}
@@ -137,7 +139,7 @@ func (s *Store) copyFrom(g *segment) bool {
 	return more
 }
 
-// latestBefore gives the segment of the highest generation below this one; nil if there is none.
+// latestBefore returns the newest segment older than generation, or nil.
 func (s *Store) latestBefore(generation uint32) (latest *segment) {
 	for _, g := range s.log.segments {
 		if g != nil && g.generation < generation && (latest == nil || g.generation > latest.generation) {
@@ -147,8 +149,8 @@ func (s *Store) latestBefore(generation uint32) (latest *segment) {
 	return latest
 }
 
-// imageOf is what the image of a segment has in a place; nil if there is none.
-func (s *Store) imageOf(at keydir.Place, length int) []byte {
+// valueFromImage returns the bytes at a location from its segment's image, or nil if there is no image.
+func (s *Store) valueFromImage(at keydir.Place, length int) []byte {
 	from := int(at.Offset)
 	if g := s.log.segments[at.Segment]; length > 0 && from+length <= len(g.image) {
 		return g.image[from : from+length]
@@ -156,18 +158,18 @@ func (s *Store) imageOf(at keydir.Place, length int) []byte {
 	return nil
 }
 
-// touchImages reads the memory of images that the next reads will need, for all keys at once.
-func (s *Store) touchImages(keys []replica.Touched) {
+// prefetchImages prefetches the uncached values of the keys from the images.
+func (s *Store) prefetchImages(keys []replica.Touched) {
 	sum := byte(0)
 	for _, k := range keys {
 		if !k.Value || s.cache.Has(k.Hash) {
 			continue
 		}
 		if at := s.keydir.Near(k.DB, k.Hash); at.Segment != 0 {
-			for _, b := range s.imageOf(at, 1) {
+			for _, b := range s.valueFromImage(at, 1) {
 				sum += b
 			}
 		}
 	}
-	s.seen = sum
+	s.prefetchSink = sum
 }

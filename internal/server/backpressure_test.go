@@ -49,7 +49,7 @@ func TestRouterThatDoesNotReadIsNotReadFrom(t *testing.T) {
 		go p.send(requests...)
 		synctest.Wait()
 		if made := s.metrics.handled.Load() - before; made < 1 || made > maxLargeBytes/size+1 {
-			t.Errorf("%d answers of 8 MiB were made", made)
+			t.Errorf("%d responses of 8 MiB were produced", made)
 		}
 		for i := range requests {
 			p.expectResponse(wire.ReadReply, uint64(i)+2)
@@ -79,7 +79,7 @@ func TestAnswersThatWaitForTheDiskAreBounded(t *testing.T) {
 		}()
 		synctest.Wait()
 		if made := s.metrics.handled.Load() - before; made < maxResponses || made > maxResponses+2*batch {
-			t.Errorf("%d answers wait, the limit is %d", made, maxResponses)
+			t.Errorf("%d responses wait, the limit is %d", made, maxResponses)
 		}
 		d.unblockSyncs()
 		for i := range batches * batch {

@@ -67,7 +67,7 @@ func TestFindsTheRouterBehindAName(t *testing.T) {
 		}
 		return []string{"::1", "127.0.0.1"}, nil
 	}})
-	await(t, "word of the missing name", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), "lookup routers") })
+	await(t, "the lookup error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), "lookup routers") })
 	sharedSecret.Store(true)
 	r.session().send(wire.Frame{Type: wire.Heartbeat})
 	await(t, "a session", s.hasSession)

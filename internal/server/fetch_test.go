@@ -66,7 +66,7 @@ func TestNobodyElseWaitsForTheDisk(t *testing.T) {
 	for range 3 * maxFetchers {
 		f := p.next()
 		if seen[f.RequestID] || f.Type != wire.ReadReply || string(f.Value) != "distant" {
-			t.Fatalf("a frame of type %d with ticket %d and %q", f.Type, f.RequestID, f.Value)
+			t.Fatalf("a frame of type %d with request ID %d and %q", f.Type, f.RequestID, f.Value)
 		}
 		seen[f.RequestID] = true
 	}

@@ -36,7 +36,7 @@ func TestWorkGoesOnDuringASync(t *testing.T) {
 		p.expectResponse(wire.ApplyReply, requestID)
 	}
 	if n := d.syncCount() - before; n != 1 {
-		t.Errorf("%d syncs for what waited during one", n)
+		t.Errorf("%d syncs for the writes queued during one sync, want 1", n)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
 		t.Error("the second write is not durable")
 	}
 	if s.volumeOpen() || s.hasSession() || s.Healthy() == nil {
-		t.Error("still says that it runs")
+		t.Error("the server still reports that it is running")
 	}
 }
 
@@ -105,7 +105,7 @@ func TestAbandonedSaysNothing(t *testing.T) {
 	d.unblockSyncs()
 	s.TurnOff()
 	if f, err := p.read(); err == nil {
-		t.Errorf("it says a frame of type %d", f.Type)
+		t.Errorf("it sent a frame of type %d", f.Type)
 	}
 }
 

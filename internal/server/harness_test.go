@@ -222,7 +222,7 @@ func (p *peer) expectResponse(typ wire.Type, requestID uint64) wire.Frame {
 	p.t.Helper()
 	f := p.next()
 	if f.Type != typ || f.RequestID != requestID {
-		p.t.Fatalf("a frame of type %d with ticket %d, want %d with %d", f.Type, f.RequestID, typ, requestID)
+		p.t.Fatalf("a frame of type %d with request ID %d, want %d with %d", f.Type, f.RequestID, typ, requestID)
 	}
 	return f
 }
@@ -247,7 +247,7 @@ func await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for end := time.Now().Add(testTimeout); !holds(); runtime.Gosched() {
 		if time.Now().After(end) {
-			t.Fatalf("%s did not come about", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestTidyRest(t *testing.T) {
 		{replica.Urgent, 0, 1_000_000, minStepTime},
 	} {
 		if rest := maintenanceDelay(c.left, c.took, c.requests); rest != c.rest {
-			t.Errorf("%+v: it rests %v", c, rest)
+			t.Errorf("%+v: got delay %v", c, rest)
 		}
 	}
 }

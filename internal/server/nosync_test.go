@@ -19,16 +19,16 @@ func TestRelaxedAnswersWaitForNoSync(t *testing.T) {
 	<-d.began
 	p.send(noSync(set(2, ownedKeys[1], "value")), noSync(get(3, ownedKeys[1])), noSync(get(4, ownedKeys[0])))
 	if f := p.expectResponse(wire.ApplyReply, 2); !f.NoSync || f.Code != wire.Applied || f.Sequence != uint64(d.LSN()) {
-		t.Errorf("answer %+v", f)
+		t.Errorf("response %+v", f)
 	}
 	for i, want := range []string{"value", "strict"} {
 		if f := p.expectResponse(wire.ReadReply, 3+uint64(i)); !f.NoSync || string(f.Value) != want {
-			t.Errorf("answer %+v", f)
+			t.Errorf("response %+v", f)
 		}
 	}
 	gate <- struct{}{}
 	if f := p.expectResponse(wire.ApplyReply, 1); f.NoSync {
-		t.Errorf("answer %+v", f)
+		t.Errorf("response %+v", f)
 	}
 	d.unblockSyncs()
 }
@@ -50,7 +50,7 @@ func TestNoneSyncsWhenItStops(t *testing.T) {
 	s.TurnOff()
 	p.readUntilClosed()
 	if h, _ := d.Crash().Head(0, ownedKeys[0]); h.Version.Seq != 49 {
-		t.Errorf("what is left is version %v", h.Version)
+		t.Errorf("version %v survived the crash", h.Version)
 	}
 }
 

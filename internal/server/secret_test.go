@@ -20,7 +20,7 @@ func TestSecretOfTheRouter(t *testing.T) {
 	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, RetryFirst: time.Millisecond, RetryMost: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
-	await(t, "word of the missing secret", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" is not there") })
+	await(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" is not there") })
 	if err := s.Healthy(); err != nil {
 		t.Errorf("a server that waits for the router's secret is unhealthy: %v", err)
 	}
@@ -35,10 +35,10 @@ func TestSecretOfTheRouter(t *testing.T) {
 	}
 	defer conn.Close()
 	if err := link.Authenticate(conn, link.Router, []byte("a guess"), testTimeout); err != link.ErrSecret {
-		t.Errorf("a false router finds %v", err)
+		t.Errorf("a router with the wrong secret got %v", err)
 	}
 	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
-		t.Error("a false router is told who the server is")
+		t.Error("the server sent data to a router with the wrong secret")
 	}
 	await(t, "a refusal", func() bool { return s.Refused() != nil })
 	if text := s.Healthy().Error(); !strings.Contains(text, "give both the same --secret-file") {

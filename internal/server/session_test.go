@@ -66,7 +66,7 @@ func TestWaitingAnswersDieWithTheirSession(t *testing.T) {
 	<-d.began
 	first.send(wire.Frame{Type: wire.Goodbye})
 	if got := first.readUntilClosed(); len(got) != 0 {
-		t.Errorf("%d answers before the sync ended", len(got))
+		t.Errorf("%d responses before the sync ended", len(got))
 	}
 	d.unblockSyncs()
 	second := r.session()
@@ -136,7 +136,7 @@ func TestRefusesTheWrongRouter(t *testing.T) {
 	p.send(wire.Frame{Type: wire.Welcome, Session: w})
 	before := p.readUntilClosed()
 	if len(before) != 1 || before[0].Type != wire.Refuse || before[0].Code != wire.StaleEpoch {
-		t.Errorf("the router is told %+v", before)
+		t.Errorf("the router received %+v", before)
 	}
 	r.accept()
 	if err := s.Healthy(); err == nil || !strings.Contains(err.Error(), "epoch") {
@@ -185,7 +185,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	d.fail(broken)
 	p.send(set(1, ownedKeys[0], "value"))
 	if got := p.readUntilClosed(); len(got) != 0 {
-		t.Errorf("%d answers though nothing is durable", len(got))
+		t.Errorf("%d responses though nothing is durable", len(got))
 	}
 	err := s.Wait(t.Context())
 	if !errors.Is(err, broken) || !errors.Is(s.Healthy(), broken) || s.volumeOpen() {

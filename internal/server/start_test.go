@@ -41,13 +41,13 @@ func TestStartsOnAFullDisk(t *testing.T) {
 	if err := second.Start(context.Background()); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the lack of room", func() bool {
+	await(t, "low capacity", func() bool {
 		second.storeMu.Lock()
 		defer second.storeMu.Unlock()
 		return second.store.Room().For == wire.Full
 	})
 	second.TurnOff()
 	if n := seen.Filter(func(e observer.LoggedEntry) bool { return strings.Contains(e.Message, "no space left") }).Len(); n == 0 || n > maxLines {
-		t.Errorf("%d lines say that there is no room, %d of all", n, seen.Len())
+		t.Errorf("%d log lines report the full disk, of %d in total", n, seen.Len())
 	}
 }

@@ -160,11 +160,11 @@ func (s *Session) rewriteCorrupt(lsn LSN) (LSN, error) {
 		switch status {
 		case wire.StatusOK:
 		case wire.StatusRotten:
-			again, err := s.r.store.Apply(s.writes[i:i+1], s.outcomes[i:i+1])
+			rewritten, err := s.r.store.Apply(s.writes[i:i+1], s.outcomes[i:i+1])
 			if err != nil {
 				return 0, err
 			}
-			lsn = max(lsn, again)
+			lsn = max(lsn, rewritten)
 		default:
 			o.Code = wire.Failed
 		}

@@ -75,11 +75,11 @@ func TestLateReads(t *testing.T) {
 			p := admittedBy(t, coldStore{memstore.New()})
 			p.send(set(keyA, 5, "a")).send(set(keyB, 5, "b")).handle()
 			p.sync()
-			expect(t, "what need not wait", p.send(get(keyA)).send(head(keyB)).handle(), `4 read status=0 v5 ""`)
+			expect(t, "requests without a disk read", p.send(get(keyA)).send(head(keyB)).handle(), `4 read status=0 v5 ""`)
 			late := p.session.Late()
 			p.send(c.between).handle()
 			p.sync()
-			expect(t, "the late one", p.resumeAll(late), c.answer)
+			expect(t, "the deferred read", p.resumeAll(late), c.answer)
 		})
 	}
 }
@@ -124,7 +124,7 @@ func (p *peer) deferredResponse() wire.Frame {
 	p.session.Queue.Add(&p.out)
 	all := p.decode(p.session.Queue.Release(p.durable, nil))
 	if len(all) != 1 {
-		p.t.Fatalf("%d answers", len(all))
+		p.t.Fatalf("%d responses", len(all))
 	}
 	return all[0]
 }

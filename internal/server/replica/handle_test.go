@@ -65,7 +65,7 @@ func TestAnswersLeaveInTheOrderOfDurability(t *testing.T) {
 		2 apply outcome=0 v6 lsn=102
 		3 read status=0 v6 "b"`)
 	if q := &p.session.Queue; q.Len() != 0 || q.Bytes() != 0 || q.Waits() != 0 {
-		t.Errorf("the queue still holds %d answers, %d bytes, up to %d", q.Len(), q.Bytes(), q.Waits())
+		t.Errorf("the queue still holds %d responses, %d bytes, up to %d", q.Len(), q.Bytes(), q.Waits())
 	}
 }
 
@@ -103,7 +103,7 @@ func TestHeartbeatsTellWhoIsInSync(t *testing.T) {
 	w := welcome()
 	w.Protocol = wire.OldestProtocol
 	if err := p.welcome(w); err != nil || !p.session.InSync() {
-		t.Errorf("with a router that does not tell: %v, %v", p.session.InSync(), err)
+		t.Errorf("with a router that does not report sync state: %v, %v", p.session.InSync(), err)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestBrokenRequestsCloseTheLink(t *testing.T) {
 			if err := p.handleExpectingError(); !errors.As(err, &broken) || !strings.Contains(err.Error(), c.says) {
 				t.Fatalf("error %v", err)
 			}
-			expect(t, "what came before it counts", p.sync(), "1 apply outcome=0 v3 lsn=101")
+			expect(t, "earlier requests take effect", p.sync(), "1 apply outcome=0 v3 lsn=101")
 		})
 	}
 }
@@ -201,7 +201,7 @@ func TestGoodbyeEndsTheSession(t *testing.T) {
 	if err := p.handleExpectingError(); !errors.Is(err, replica.ErrGoodbye) {
 		t.Errorf("error %v", err)
 	}
-	expect(t, "what came before it counts", p.sync(), "1 apply outcome=0 v5 lsn=101")
+	expect(t, "earlier requests take effect", p.sync(), "1 apply outcome=0 v5 lsn=101")
 }
 
 func TestStoreErrorIsFinal(t *testing.T) {
@@ -217,7 +217,7 @@ func TestStoreErrorIsFinal(t *testing.T) {
 			t.Errorf("%s: error %v", name, err)
 		}
 		if p.out.Len() != 0 {
-			t.Errorf("%s: %d answers", name, p.out.Len())
+			t.Errorf("%s: %d responses", name, p.out.Len())
 		}
 	}
 }

@@ -46,7 +46,7 @@ func pages(t *testing.T, p *peer, f wire.Frame) (all []string, frames int) {
 		p.send(f)
 		reply := p.response()
 		if reply.Type != wire.ListReply || reply.Code != wire.StatusOK || reply.Partition != 1 {
-			t.Fatalf("answer %+v", reply)
+			t.Fatalf("response %+v", reply)
 		}
 		var e wire.Entry
 		for rest := reply.Value; len(rest) > 0; {
@@ -68,7 +68,7 @@ func (p *peer) response() wire.Frame {
 	p.session.Queue.Add(&p.out)
 	all := p.decode(p.session.Queue.Release(p.durable, nil))
 	if len(all) != 1 {
-		p.t.Fatalf("%d answers", len(all))
+		p.t.Fatalf("%d responses", len(all))
 	}
 	return all[0]
 }
@@ -110,7 +110,7 @@ func TestListAndDigestWaitForTheLatestBatch(t *testing.T) {
 	p.send(wire.Frame{Type: wire.Digest, Partition: 1, Count: 1})
 	expect(t, "unsynced", p.handle(), "")
 	if got := strings.Count(p.sync(), "\n") + 1; got != 3 {
-		t.Errorf("%d answers after the sync", got)
+		t.Errorf("%d responses after the sync", got)
 	}
 }
 

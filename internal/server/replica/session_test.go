@@ -92,7 +92,7 @@ func TestRefusals(t *testing.T) {
 			}
 			f := p.decode(p.session.AppendRefuse(nil, refused))[0]
 			if f.Type != wire.Refuse || f.Code != c.code || string(f.Value) != err.Error() {
-				t.Errorf("the router is told %d %q", f.Code, f.Value)
+				t.Errorf("the router received %d %q", f.Code, f.Value)
 			}
 		})
 	}
@@ -170,7 +170,7 @@ func TestStaleSessionMayNotTouchTheStore(t *testing.T) {
 
 func TestNewSessionHasEmptyQueues(t *testing.T) {
 	p := admitted(t)
-	expect(t, "the answer waits", p.send(set(keyA, 5, "x")).handle(), "")
+	expect(t, "the response waits", p.send(set(keyA, 5, "x")).handle(), "")
 	p.begin()
 	if err := p.welcome(welcome()); err != nil {
 		t.Fatal(err)

@@ -48,7 +48,7 @@ func TestWrongFiles(t *testing.T) {
 		}
 	}
 	if len(warnings) != 1 {
-		t.Errorf("told %v", warnings)
+		t.Errorf("warnings: %v", warnings)
 	}
 	if info, err := os.Stat(good.Key); err != nil || info.Mode() != 0o600 {
 		t.Errorf("others may read the key: %v, %v", info.Mode(), err)

@@ -56,7 +56,7 @@ func TestMark(t *testing.T) {
 		}
 	}
 	if err := Server.Check(fs, "v"); err == nil {
-		t.Error("a server takes a router's volume")
+		t.Error("a server accepts a router's volume")
 	}
 	for kind, want := range map[*Kind]string{&Server: "server 1 0.1.0 ", &Router: "router 2 0.1.0 "} {
 		if got := encodeMarker(kind.Of, kind.Formats[0]); !strings.HasPrefix(got, want) {

@@ -103,7 +103,7 @@ func TestWhatSomeHostsLack(t *testing.T) {
 	}
 	o.errs = []error{syscall.EINVAL}
 	if err := dir.Sync(); err != nil {
-		t.Errorf("a folder that can't be synced: %v", err)
+		t.Errorf("a directory that can't be synced: %v", err)
 	}
 	var path *fs.PathError
 	o.errs = []error{syscall.ENOLCK}

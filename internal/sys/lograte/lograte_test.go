@@ -14,7 +14,7 @@ import (
 type clock struct{ now time.Time }
 
 func (c *clock) Now() time.Time                     { return c.now }
-func (*clock) NewTicker(time.Duration) *time.Ticker { panic("nobody asks for one") }
+func (*clock) NewTicker(time.Duration) *time.Ticker { panic("not used") }
 
 // A persistent fault logs a burst, then one line per minute, and every suppressed line is counted.
 func TestAFaultThatLasts(t *testing.T) {
@@ -36,7 +36,7 @@ func TestAFaultThatLasts(t *testing.T) {
 		counted += int(n)
 	}
 	if counted < tries-int(refill/each) {
-		t.Errorf("the lines tell of %d", counted)
+		t.Errorf("the lines account for %d", counted)
 	}
 }
 

@@ -135,7 +135,7 @@ func TestEmptyTablesGo(t *testing.T) {
 		t.Fatal("a is not there")
 	}
 	if e, _ := d.Get(4, hash, []byte("a")); !e.Rotten {
-		t.Error("the mark is not there")
+		t.Error("the corrupt flag is not set")
 	}
 	d.Remove(4, hash, []byte("a"))
 	if n := len(d.parts[hash.Partition()]); n != 0 {
@@ -157,7 +157,7 @@ func TestSize(t *testing.T) {
 	}
 	took := heap() - before
 	if reported := d.Size(); took > reported*11/10 || took < reported*8/10 {
-		t.Errorf("%d records of 16 bytes take %d bytes, said are %d", records, took, reported)
+		t.Errorf("%d records of 16 bytes take %d bytes, Size reports %d", records, took, reported)
 	}
 	t.Logf("%d bytes a key", took/records)
 	runtime.KeepAlive(&d)
@@ -186,7 +186,7 @@ func TestKeysDoNotPileUp(t *testing.T) {
 	}
 	in := d.table(9, 0)
 	if in.count != 100 || len(in.Cells) > 200 || in.size > 20_000 {
-		t.Errorf("%d cells and %d bytes for %d records", len(in.Cells), in.size, in.count)
+		t.Errorf("%d slots and %d bytes for %d records", len(in.Cells), in.size, in.count)
 	}
 }
 

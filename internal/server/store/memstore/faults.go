@@ -48,7 +48,7 @@ func (s *Store) Rot(db kv.DB, key []byte) bool {
 	at := recordKey{db, string(key)}
 	hit := corruptRecord(&s.applied, at)
 	for i := range s.pending {
-		if c := &s.pending[i]; c.place == at && len(c.record.value) > 0 {
+		if c := &s.pending[i]; c.key == at && len(c.record.value) > 0 {
 			c.record = flipBit(c.record)
 		}
 	}

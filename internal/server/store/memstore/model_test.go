@@ -79,13 +79,13 @@ func TestRotIsFoundAndMended(t *testing.T) {
 	s := New()
 	put(t, s, "a", "1", 1)
 	if !s.Rot(0, []byte("a")) {
-		t.Fatal("nothing to rot")
+		t.Fatal("nothing to corrupt")
 	}
 	if _, status := get(s, "a"); status != wire.StatusRotten || s.Rotten() != 1 {
-		t.Fatalf("status %d, rotten %d", status, s.Rotten())
+		t.Fatalf("status %d, corrupt %d", status, s.Rotten())
 	}
 	put(t, s, "a", "1", 1)
 	if v, status := get(s, "a"); v != "1" || status != wire.StatusOK || s.Rotten() != 0 {
-		t.Errorf("after mending: %q, status %d, rotten %d", v, status, s.Rotten())
+		t.Errorf("after the repair: %q, status %d, corrupt %d", v, status, s.Rotten())
 	}
 }

@@ -147,7 +147,7 @@ func (s *state) clone() state {
 // change is one batch's effect on one record. A zero record means removal.
 type change struct {
 	lsn    replica.LSN
-	place  recordKey
+	key    recordKey
 	record record
 	flush  bool   // instead, the database was flushed at record.head.Version
 	layout string // if not empty, the layout was set instead
@@ -159,11 +159,11 @@ func (s *state) applyChange(c change) {
 	case c.layout != "":
 		s.layout = c.layout
 	case c.flush:
-		s.flushed[c.place.db] = c.record.head.Version
+		s.flushed[c.key.db] = c.record.head.Version
 	case c.record.head.Exists():
-		s.put(c.place, c.record)
+		s.put(c.key, c.record)
 	default:
-		delete(s.records[c.place.hash().Partition()], c.place)
+		delete(s.records[c.key.hash().Partition()], c.key)
 	}
 }
 

@@ -51,7 +51,7 @@ func (s *Store) apply(capacity wire.Room, lsn replica.LSN, w *replica.Write) rep
 		out.Code = wire.NoRoom
 	default:
 		out.Code, out.Head = wire.Applied, w.Head
-		s.applyChange(change{lsn: lsn, place: at, record: record{head: w.Head, value: slices.Clone(w.Value), lsn: lsn}})
+		s.applyChange(change{lsn: lsn, key: at, record: record{head: w.Head, value: slices.Clone(w.Value), lsn: lsn}})
 		s.observeVersion(w.Head.Version)
 		s.recordAccess(at)
 	}
@@ -61,8 +61,8 @@ func (s *Store) apply(capacity wire.Room, lsn replica.LSN, w *replica.Write) rep
 // applyChange updates the applied state, and queues the change for the next sync.
 func (s *Store) applyChange(c change) {
 	if !c.flush && c.layout == "" {
-		s.updateDigest(c.place, s.applied.get(c.place).head, c.record.head)
-		delete(s.corrupt, c.place)
+		s.updateDigest(c.key, s.applied.get(c.key).head, c.record.head)
+		delete(s.corrupt, c.key)
 	}
 	s.applied.applyChange(c)
 	s.pending = append(s.pending, c)
@@ -80,11 +80,11 @@ func (s *Store) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 		return s.applied.lsn, nil
 	}
 	lsn := s.applied.lsn + 1
-	s.applyChange(change{lsn: lsn, place: recordKey{db: db}, flush: true, record: record{head: kv.Head{Version: version}}})
+	s.applyChange(change{lsn: lsn, key: recordKey{db: db}, flush: true, record: record{head: kv.Head{Version: version}}})
 	for _, part := range s.applied.records {
 		for at, r := range part {
 			if at.db == db && !version.Less(r.head.Version) {
-				s.applyChange(change{lsn: lsn, place: at})
+				s.applyChange(change{lsn: lsn, key: at})
 			}
 		}
 	}
@@ -121,7 +121,7 @@ func (s *Store) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN, error
 	lsn := s.applied.lsn + 1
 	for _, e := range s.sorted(p) {
 		if horizon.Has(e.head) {
-			s.applyChange(change{lsn: lsn, place: e.recordKey})
+			s.applyChange(change{lsn: lsn, key: e.recordKey})
 		}
 	}
 	return s.applied.lsn, nil
@@ -138,7 +138,7 @@ func (s *Store) Remove(db kv.DB, key []byte) (replica.LSN, error) {
 	if !s.applied.get(at).head.Exists() {
 		return s.applied.lsn, nil
 	}
-	s.applyChange(change{lsn: s.applied.lsn + 1, place: at})
+	s.applyChange(change{lsn: s.applied.lsn + 1, key: at})
 	return s.applied.lsn, nil
 }
 

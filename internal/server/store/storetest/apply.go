@@ -60,7 +60,7 @@ func applyAllOrders(b *fixture) {
 			}
 			out := b.mustApply(code, w)
 			if out.Prev != stored || out.Head != winner.Head {
-				b.Fatalf("%s: outcome %+v, held %+v, winner %+v", key, out, stored, winner.Head)
+				b.Fatalf("%s: outcome %+v, stored %+v, winner %+v", key, out, stored, winner.Head)
 			}
 			stored = winner.Head
 		}
@@ -174,7 +174,7 @@ type corruptCounter interface{ Rotten() uint64 }
 func (b *fixture) mustCountCorrupt(want uint64) {
 	b.Helper()
 	if c, ok := b.Store.(corruptCounter); ok && c.Rotten() != want {
-		b.Fatalf("%d rotten records counted, want %d", c.Rotten(), want)
+		b.Fatalf("%d corrupt records counted, want %d", c.Rotten(), want)
 	}
 }
 

@@ -106,7 +106,7 @@ func (c *crashTest) checkRecovery(what string, v CrashVolume, now State) replica
 	}
 	want.Identity = now.Identity // SetIdentity syncs immediately
 	if !reflect.DeepEqual(state, want) {
-		c.Fatalf("%s: what is held is not what batch %d left: %d records, want %d", what, state.LSN, len(state.Records), len(want.Records))
+		c.Fatalf("%s: the recovered state differs from that after batch %d: %d records, want %d", what, state.LSN, len(state.Records), len(want.Records))
 	}
 	return state.LSN
 }

@@ -25,11 +25,11 @@ func forget(b *fixture) {
 		expiring(keys[4], 1001, 9), live(1, keys[5], "no expiry", 9), tombstone(1, keysIn(p+1, 1, 1)[0], 9),
 	}
 	if at := b.Soonest(p); at != math.MaxInt64 {
-		b.Fatalf("something ends at %d where nothing is", at)
+		b.Fatalf("earliest expiry %d in an empty partition", at)
 	}
 	b.apply(append(append([]replica.Write(nil), gone...), stay...)...)
 	if at := b.Soonest(p); at != 0 {
-		b.Fatalf("there are deletes, but nothing ends before %d", at)
+		b.Fatalf("earliest expiry %d with tombstones, want 0", at)
 	}
 	before := b.LSN()
 	for range 2 { // the second call has nothing to do

@@ -19,7 +19,7 @@ func TestTwin(t *testing.T) {
 	a := New(2 << 20)
 	defer a.Close()
 	if a.maxBlocks == 0 {
-		t.Skip("this system keeps no copies")
+		t.Skip("no value cache on this platform")
 	}
 	r := rand.New(rand.NewPCG(1, 2))
 	model := map[kv.Hash][]byte{}
@@ -58,7 +58,7 @@ func TestTwin(t *testing.T) {
 	}
 	checkInvariants(t, a)
 	if hits < 5000 {
-		t.Errorf("only %d reads found a copy", hits)
+		t.Errorf("only %d cache hits", hits)
 	}
 }
 
@@ -83,16 +83,16 @@ func checkInvariants(t *testing.T, a *Arena) {
 			count, last = count+1, c
 		}
 		if all += count; a.counts[p] != count {
-			t.Fatalf("partition %d: %d cells, counted %d", p, count, a.counts[p])
+			t.Fatalf("partition %d: %d slots, counted %d", p, count, a.counts[p])
 		}
 	}
 	for i, b := range a.blocks {
 		if written += b.written; b.live != live[i] {
-			t.Fatalf("block %d: %d copies, counted %d", i, live[i], b.live)
+			t.Fatalf("block %d: %d entries, counted %d", i, live[i], b.live)
 		}
 	}
 	if a.live != all || a.written != written {
-		t.Fatalf("%d copies of %d, counted %d of %d", all, written, a.live, a.written)
+		t.Fatalf("%d entries of %d, counted %d of %d", all, written, a.live, a.written)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestWhatIsReadStays(t *testing.T) {
 	a := New(keys * length / 5)
 	defer a.Close()
 	if a.maxBlocks == 0 {
-		t.Skip("this system keeps no copies")
+		t.Skip("no value cache on this platform")
 	}
 	z := rand.NewZipf(rand.New(rand.NewPCG(3, 4)), 1.1, 1, keys-1)
 	hits, reads := 0, 0
@@ -119,6 +119,6 @@ func TestWhatIsReadStays(t *testing.T) {
 		}
 	}
 	if part := float64(hits) / float64(reads); part < 0.85 {
-		t.Errorf("%.3f of the reads find a copy", part)
+		t.Errorf("%.3f hit rate", part)
 	}
 }

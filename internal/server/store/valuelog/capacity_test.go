@@ -40,7 +40,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Fatalf("outcome %d with half of the disk free", code)
 	}
 	disk.free.Store(40 << 10) // the reserve is 64 KiB
-	await(t, "the lack of room", func() bool { return s.Room().For == wire.RoomLow && s.Room().Disk > 1000 })
+	await(t, "low capacity", func() bool { return s.Room().For == wire.RoomLow && s.Room().Disk > 1000 })
 	for _, c := range []struct {
 		key, value string
 		want       wire.Outcome
@@ -50,12 +50,12 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		}
 	}
 	disk.free.Store(0)
-	await(t, "the lack of any room", func() bool { return s.Room().Disk > 1060 })
+	await(t, "a full disk", func() bool { return s.Room().Disk > 1060 })
 	if code := try("a", deleted); code != wire.Applied {
-		t.Errorf("outcome %d of a delete without any room", code)
+		t.Errorf("outcome %d of a delete on a full disk", code)
 	}
 	if code := try("c", "value"); code != wire.NoRoom {
-		t.Errorf("outcome %d of a new record without any room", code)
+		t.Errorf("outcome %d of a new record on a full disk", code)
 	}
 	if _, value, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusOK || len(value) > 0 {
 		t.Errorf("read %q, status %d", value, status)
@@ -64,9 +64,9 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Error(err)
 	}
 	disk.free.Store(1 << 19)
-	await(t, "the room", func() bool { return s.Room().For == wire.RoomAvailable })
+	await(t, "free capacity", func() bool { return s.Room().For == wire.RoomAvailable })
 	if code := try("c", "value"); code != wire.Applied {
-		t.Errorf("outcome %d with room again", code)
+		t.Errorf("outcome %d after space was freed", code)
 	}
 }
 
@@ -87,7 +87,7 @@ func newSetter(t *testing.T, s *valuelog.Store) func(key, value string) wire.Out
 			t.Fatal(err)
 		}
 		if out[0].Code == wire.NoRoom && out[0].Head != stored {
-			t.Fatalf("%+v, and %+v was held", out[0], stored)
+			t.Fatalf("%+v, but %+v was stored", out[0], stored)
 		}
 		return out[0].Code
 	}
@@ -111,17 +111,17 @@ func TestFullMemory(t *testing.T) {
 		return accepted
 	}
 	if accepted := fill("value"); accepted < memory/2/100 || accepted > memory/2/keydir.KeyOverhead {
-		t.Errorf("%d keys were taken, in %d bytes", accepted, memory/2)
+		t.Errorf("%d keys were accepted, in %d bytes", accepted, memory/2)
 	}
 	if capacity := s.Room(); capacity.For != wire.RoomLow || capacity.Memory < 1000 || capacity.Memory > 1001 {
-		t.Errorf("%+v, want one without room for keys", capacity)
+		t.Errorf("%+v, want no capacity for new keys", capacity)
 	}
 	if accepted := fill(deleted); accepted == 0 || accepted > memory/8/keydir.KeyOverhead {
-		t.Errorf("%d deletes of other keys were taken", accepted)
+		t.Errorf("%d deletes of other keys were accepted", accepted)
 	}
 	for _, value := range []string{"small", deleted} {
 		if code := try("key000000", value); code != wire.Applied {
-			t.Errorf("%q in the place of what is held: outcome %d", value, code)
+			t.Errorf("overwriting with %q: outcome %d", value, code)
 		}
 	}
 	if err := s.Close(); err != nil {
@@ -134,7 +134,7 @@ func TestFullMemory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.Room().For != wire.RoomLow {
-		t.Error("there is room after a restart")
+		t.Error("new keys are accepted after a restart")
 	}
 	for i := range 2000 { // as tombstone GC would
 		if _, err := s.Remove(0, fmt.Appendf(nil, "key%06d", i)); err != nil {
@@ -149,7 +149,7 @@ func TestFullMemory(t *testing.T) {
 	}
 }
 
-func await(t *testing.T, what string, holds func() bool) {
+func await(t *testing.T, name string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -158,7 +158,7 @@ func await(t *testing.T, what string, holds func() bool) {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("%s did not come about", what)
+			t.Fatalf("timed out waiting for %s", name)
 		}
 	}
 }

@@ -129,8 +129,8 @@ func (s *Store) checkpointStep() {
 func (s *Store) addHeads(heads *encoder, p kv.Partition) {
 	for it := s.keydir.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
 		e := entry{op: opHead, db: it.DB(), key: it.Key(), head: it.Head()}
-		if place := it.At(); place.Segment != 0 {
-			e.at = makePosition(s.log.segments[place.Segment].generation, int64(place.Offset))
+		if loc := it.At(); loc.Segment != 0 {
+			e.at = makePosition(s.log.segments[loc.Segment].generation, int64(loc.Offset))
 		}
 		heads.add(&e)
 	}

@@ -266,7 +266,7 @@ type scannedRecord struct {
 	entry
 	hash  kv.Hash
 	value []byte
-	place keydir.Place
+	loc   keydir.Place
 }
 
 // compactBuffered rewrites the live records of all buffered frames, and of at least one frame. It returns
@@ -297,7 +297,7 @@ func (s *Store) collectRecords(from *segment, f *frame) {
 		}
 		if from.mayBeLive(offset) {
 			r := scannedRecord{entry: e, hash: kv.HashKey(e.db, e.key), value: values[:e.head.Length]}
-			r.place = keydir.Place{Segment: from.index, Offset: offset}
+			r.loc = keydir.Place{Segment: from.index, Offset: offset}
 			s.scanned = append(s.scanned, r)
 			s.prefetchKeys = append(s.prefetchKeys, replica.Touched{DB: e.db, Hash: r.hash})
 		}
@@ -311,7 +311,7 @@ func (s *Store) rewriteLive() {
 	s.log.entries.reset()
 	for i := range s.scanned {
 		r := &s.scanned[i]
-		if stored, _ := s.keydir.Get(r.db, r.hash, r.key); stored.At != r.place {
+		if stored, _ := s.keydir.Get(r.db, r.hash, r.key); stored.At != r.loc {
 			continue
 		}
 		need := int64(len(r.key)+len(r.value)) + maxEntryOverhead
@@ -330,7 +330,7 @@ func (s *Store) rewriteLive() {
 		to := s.log.appendValue(r.value)
 		s.log.entries.add(&r.entry)
 		s.keydir.Move(r.db, r.hash, r.key, to)
-		s.log.addLive(r.place, -recordSize(r.key, r.head))
+		s.log.addLive(r.loc, -recordSize(r.key, r.head))
 		s.log.addLive(to, recordSize(r.key, r.head))
 		s.log.active.overhead -= recordSize(r.key, r.head)
 	}

@@ -44,7 +44,7 @@ func TestLateReads(t *testing.T) {
 			from *replica.Fetch
 		}
 		var pending []read
-		deferred, again := 0, 0
+		deferred, retry := 0, 0
 		for version := range uint64(6000) {
 			key := fmt.Append(nil, r.IntN(1000))
 			w := live(string(key), noise(r.IntN(1000), byte(version)), version+1)
@@ -61,7 +61,7 @@ func TestLateReads(t *testing.T) {
 				deferred++
 				if version%3 == 0 {
 					next.from.Run()
-					again++
+					retry++
 				}
 				continue
 			}
@@ -72,8 +72,8 @@ func TestLateReads(t *testing.T) {
 				t.Fatalf("version %d: key %s has status %d, %d bytes; want %d, %d bytes", version, next.key, status, len(got), wantStatus, len(want))
 			}
 		}
-		if deferred < 500 || again < 500 {
-			t.Errorf("%d reads were late, %d values were read", deferred, again)
+		if deferred < 500 || retry < 500 {
+			t.Errorf("%d reads were deferred, %d values were read", deferred, retry)
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)

@@ -86,11 +86,11 @@ func TestDiskErrorIsFinal(t *testing.T) {
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
 			}
-			again := open(t, crashfs.Synced(mem))
-			if _, value, _, status := again.Read(0, []byte("a"), nil); status != wire.StatusOK || string(value) != "synced" {
+			retry := open(t, crashfs.Synced(mem))
+			if _, value, _, status := retry.Read(0, []byte("a"), nil); status != wire.StatusOK || string(value) != "synced" {
 				t.Fatalf("after reopening: %q, status %d", value, status)
 			}
-			if err := again.Close(); err != nil {
+			if err := retry.Close(); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -179,14 +179,14 @@ func TestDamage(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusRotten || len(got) != 0 || s.Rotten() != 1 {
-				t.Fatalf("status %d, %d bytes, %d rotten", status, len(got), s.Rotten())
+				t.Fatalf("status %d, %d bytes, %d corrupt", status, len(got), s.Rotten())
 			}
 			out := make([]replica.Outcome, 1)
 			if _, err := s.Apply([]replica.Write{good}, out); err != nil || out[0].Code != wire.Applied {
 				t.Fatalf("outcome %+v, %v", out[0], err)
 			}
 			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusOK || !bytes.Equal(got, good.Value) || s.Rotten() != 0 {
-				t.Fatalf("after mending: status %d, %d rotten", status, s.Rotten())
+				t.Fatalf("after the repair: status %d, %d corrupt", status, s.Rotten())
 			}
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
@@ -278,17 +278,17 @@ func TestFullDiskIsEmptied(t *testing.T) {
 	accepted := 0
 	for ; write(1000+accepted, 2) == wire.Applied; accepted++ {
 		if accepted > 100 {
-			t.Fatal("the disk has no room, and takes everything")
+			t.Fatal("the full disk accepts every write")
 		}
 	}
-	await(t, "room for deletes", func() bool { return s.Room().For == wire.RoomLow })
+	await(t, "capacity for deletes only", func() bool { return s.Room().For == wire.RoomLow })
 	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // removes every other record
 		t.Fatal(err)
 	}
 	for i := range 50 {
 		for n := 0; write(2000+i, 2) != wire.Applied; n++ {
 			if s.Room(); n > 100 {
-				t.Fatalf("what was deleted makes no room for record %d", i)
+				t.Fatalf("deletes freed no space for record %d", i)
 			}
 		}
 	}

@@ -87,14 +87,14 @@ func (d *fullDisk) fillDisk() { d.disk.others += d.disk.free() }
 // awaitCapacity waits until background maintenance alone has freed enough space for new records.
 func (d *fullDisk) awaitCapacity() {
 	d.Helper()
-	await(d.T, "the room that was freed", func() bool {
+	await(d.T, "freed space", func() bool {
 		for d.store.Tidy() != replica.NoChores {
 		}
 		return d.store.Room().For == wire.RoomAvailable
 	})
 	storetest.Check(d, d.store)
 	if code := d.set(-1, 1000); code != wire.Applied {
-		d.Errorf("outcome %d with room again", code)
+		d.Errorf("outcome %d after space was freed", code)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 	for _, d := range stores {
 		d.deleteKeys(5)
 	}
-	await(t, "room for all", func() bool {
+	await(t, "capacity on all stores", func() bool {
 		for _, d := range stores {
 			for d.store.Tidy() != replica.NoChores {
 			}
@@ -178,7 +178,7 @@ func TestCrowdedDisk(t *testing.T) {
 		d.set(d.keys, 1000)
 	}
 	d.fillDisk()
-	await(t, "the lack of room", func() bool { return d.store.Room().For == wire.RoomLow })
+	await(t, "low capacity", func() bool { return d.store.Room().For == wire.RoomLow })
 	for i := range 10 {
 		if code := d.set(i, 1000); code != wire.Applied {
 			t.Errorf("outcome %d of a record in the place of another", code)

@@ -85,7 +85,7 @@ func FuzzDamagedVolume(f *testing.F) {
 		for i := range fuzzKeys {
 			head, value, _, status := s.Read(0, []byte(fmt.Sprint(i)), nil)
 			if status == wire.StatusOK && !bytes.Equal(value, fuzzValue(i)) {
-				t.Fatalf("key %d, version %v, reads as what nobody wrote", i, head.Version)
+				t.Fatalf("key %d, version %v, has a value that was never written", i, head.Version)
 			}
 		}
 	})

@@ -19,7 +19,7 @@ import (
 
 // presence reports which of the records the store holds. A record that is neither intact nor absent fails
 // the test.
-func presence(t *testing.T, s *valuelog.Store, what string, writes []replica.Write) (stored []bool) {
+func presence(t *testing.T, s *valuelog.Store, name string, writes []replica.Write) (stored []bool) {
 	t.Helper()
 	for i := range writes {
 		w := &writes[i]
@@ -30,7 +30,7 @@ func presence(t *testing.T, s *valuelog.Store, what string, writes []replica.Wri
 		case status == wire.StatusOK && h == w.Head && bytes.Equal(value, w.Value):
 			stored = append(stored, true)
 		default:
-			t.Fatalf("%s: %q is neither there nor absent: status %d, %d bytes", what, w.Key, status, len(value))
+			t.Fatalf("%s: %q is neither intact nor absent: status %d, %d bytes", name, w.Key, status, len(value))
 		}
 	}
 	return stored
@@ -62,7 +62,7 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 		storetest.Check(t, s)
 		switch {
 		case stored[0] != stored[1] || stored[0] != stored[2]:
-			t.Fatalf("%s: %v of the batch are there", cut.what, stored)
+			t.Fatalf("%s: %v of the batch are present", cut.what, stored)
 		case !stored[0] && cut.synced >= lsn:
 			t.Fatalf("%s: it was synced, and is gone", cut.what)
 		case stored[0]:
@@ -99,7 +99,7 @@ func TestLargestValue(t *testing.T) {
 	for i, fs := range []vfs.FS{lost, kept} {
 		s := open(t, fs)
 		if stored := presence(t, s, "after a power cut", batch); stored[0] != stored[1] || stored[0] != (i == 1) {
-			t.Errorf("%d: %v of the batch are there", i, stored)
+			t.Errorf("%d: %v of the batch are present", i, stored)
 		}
 		if err := s.Close(); err != nil {
 			t.Fatal(err)
@@ -163,7 +163,7 @@ func TestListingShrinks(t *testing.T) {
 	if _, err := s.Flush(0, live("", nil, uint64(n+1)).Head.Version); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "a short listing", func() bool { return checkpointSize() < 2*small.Segment })
+	await(t, "a small checkpoint", func() bool { return checkpointSize() < 2*small.Segment })
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func TestCountsOfSegments(t *testing.T) {
 		}
 	}
 	if !compacted {
-		t.Error("no segment was emptied")
+		t.Error("no segment was compacted")
 	}
 }
 

@@ -108,17 +108,17 @@ func (l *log) appendValue(v []byte) keydir.Place {
 	if len(v) == 0 {
 		return keydir.Place{}
 	}
-	place := keydir.Place{Segment: l.active.index, Offset: uint32(f.from) + uint32(len(f.buf))}
+	loc := keydir.Place{Segment: l.active.index, Offset: uint32(f.from) + uint32(len(f.buf))}
 	f.valuesSum = xxh3.HashSeed(v, f.valuesSum)
 	f.values += uint32(len(v))
 	if len(v) < unbufferedSize {
 		f.buf = append(f.buf, v...)
-		return place
+		return loc
 	}
 	l.write(f.buf)
 	f.buf = f.buf[:0]
 	l.write(v)
-	return place
+	return loc
 }
 
 // lastValue returns the buffered bytes of the value that was added last, given its length, or nil if that

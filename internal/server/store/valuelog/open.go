@@ -128,13 +128,13 @@ func corruptf(format string, args ...any) error {
 
 // classifyReadError wraps an error from reading a file that must be intact. Anything but an OS error counts
 // as corruption.
-func classifyReadError(what string, err error) error {
+func classifyReadError(name string, err error) error {
 	var errno syscall.Errno
 	var path *os.PathError
 	if errors.As(err, &errno) || errors.As(err, &path) {
-		return fmt.Errorf("%s: %w", what, err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	return corruptf("%s: %v", what, err)
+	return corruptf("%s: %v", name, err)
 }
 
 // load initializes a new volume or opens an existing one, and then runs recovery.

@@ -31,6 +31,6 @@ func TestOpeningTellsHowFarItIs(t *testing.T) {
 	}
 	defer s.Close()
 	if len(reached) < 30 || !slices.IsSorted(reached) || reached[len(reached)-1] < kv.Partitions/2 {
-		t.Errorf("it was told of %v", reached)
+		t.Errorf("reported progress %v", reached)
 	}
 }

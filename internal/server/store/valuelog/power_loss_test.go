@@ -44,12 +44,12 @@ func (c *crashRecorder) MaybeError(op errorfs.Op) error {
 	if !c.armed || op.Kind.ReadOrWrite() != errorfs.OpIsWrite || op.Kind == errorfs.OpFileClose {
 		return nil
 	}
-	what := fmt.Sprintf("cut %d, before operation %d on %s", len(c.cuts), op.Kind, op.Path)
+	name := fmt.Sprintf("cut %d, before operation %d on %s", len(c.cuts), op.Kind, op.Path)
 	left := crashfs.Synced(c.mem)
 	if len(c.cuts)%3 > 0 {
 		left = crashfs.Scatter(c.mem, "volume", 1+c.rng.IntN(3), c.rng)
 	}
-	c.cuts = append(c.cuts, cut{what: what, fs: left, synced: c.synced})
+	c.cuts = append(c.cuts, cut{what: name, fs: left, synced: c.synced})
 	return nil
 }
 
@@ -143,7 +143,7 @@ func powerCutInside(t *testing.T, seed uint64) {
 				t.Fatalf("%s: store %v, LSN %d; want %v, at least %d", cut.what, state.Identity.Store, state.LSN, id, cut.synced)
 			}
 			if want, ok := history[state.LSN]; !ok || !reflect.DeepEqual(state, want) {
-				t.Fatalf("%s: %d records at LSN %d are not what that batch left (%d)", cut.what, len(state.Records), state.LSN, len(want.Records))
+				t.Fatalf("%s: %d records at LSN %d differ from the state after that batch (%d)", cut.what, len(state.Records), state.LSN, len(want.Records))
 			}
 		}
 	}
@@ -159,16 +159,16 @@ func TestShownIsWrittenAgain(t *testing.T) {
 	if err := s.Close(); err != nil { // Close does not sync
 		t.Fatal(err)
 	}
-	var again, synced bool
+	var retry, synced bool
 	s = open(t, errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Path == file {
-			again = again || op.Kind == errorfs.OpFileWriteAt && op.Offset <= offset
-			synced = synced || op.Kind == errorfs.OpFileSyncData && again
+			retry = retry || op.Kind == errorfs.OpFileWriteAt && op.Offset <= offset
+			synced = synced || op.Kind == errorfs.OpFileSyncData && retry
 		}
 		return nil
 	})))
 	if !synced {
-		t.Errorf("%s was written again: %v, and synced: %v", file, again, synced)
+		t.Errorf("%s was written again: %v, and synced: %v", file, retry, synced)
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

@@ -136,13 +136,13 @@ func (l *recovery) restoreRecord(e *entry, g *segment, offset uint32) {
 		l.missing += keydir.SizeOf(e.key)
 		return
 	}
-	var place keydir.Place
+	var loc keydir.Place
 	if e.head.Length > 0 {
-		place = keydir.Place{Segment: g.index, Offset: offset}
+		loc = keydir.Place{Segment: g.index, Offset: offset}
 	}
 	hash := kv.HashKey(e.db, e.key)
 	stored, _ := l.keydir.Get(e.db, hash, e.key)
-	l.putRecord(hash, e, 0, place, stored)
+	l.putRecord(hash, e, 0, loc, stored)
 }
 
 // segment returns the segment of a generation, or a placeholder without a file. The checkpoint may name a

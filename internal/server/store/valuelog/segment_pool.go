@@ -86,12 +86,12 @@ func (f *segmentPool) replenish(size int64) {
 	if f.next != nil && len(f.spare) >= reservedSegments && hostfs.IsFull(f.failed) {
 		f.failed = nil
 	}
-	again := f.failed == nil || f.task.inline || time.Since(f.tried) > retryDelay
+	retry := f.failed == nil || f.task.inline || time.Since(f.tried) > retryDelay
 	switch n := len(f.spare); {
 	case f.task.busy:
-	case f.next == nil && (again || f.findReusable(size, 0) >= 0):
+	case f.next == nil && (retry || f.findReusable(size, 0) >= 0):
 		f.prepareNext(size, 0)
-	case n < reservedSegments && again:
+	case n < reservedSegments && retry:
 		f.startCreate(size, nil, func(made *segment) { f.spare = append(f.spare, made) })
 	case n > reservedSegments+1 || n > 0 && !f.suitable(f.spare[0], size):
 		gone := f.spare[0]

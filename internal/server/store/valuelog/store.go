@@ -176,9 +176,9 @@ func (s *Store) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) 
 		return dst, nil
 	}
 	g, offset := s.log.segments[stored.At.Segment], int64(stored.At.Offset)
-	file, place := g.file, uint64(makePosition(g.generation, offset))
+	file, loc := g.file, uint64(makePosition(g.generation, offset))
 	if from != nil {
-		if value, found, err := from.Get(place); found && dst == nil {
+		if value, found, err := from.Get(loc); found && dst == nil {
 			return value, err
 		} else if found {
 			return append(dst, value...), err
@@ -195,7 +195,7 @@ func (s *Store) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) 
 	if readNoWait(file, out[len(dst):], offset) {
 		return out, nil
 	}
-	from.Want(place, func() ([]byte, error) {
+	from.Want(loc, func() ([]byte, error) {
 		value := make([]byte, length)
 		_, err := file.ReadAt(value, offset)
 		return value, err

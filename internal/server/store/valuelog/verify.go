@@ -33,10 +33,10 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 		return wire.StatusOK
 	}
 	g, offset := s.log.segments[stored.At.Segment], int64(stored.At.Offset)
-	place := uint64(makePosition(g.generation, offset))
-	result, found, err := from.Get(place)
+	loc := uint64(makePosition(g.generation, offset))
+	result, found, err := from.Get(loc)
 	if !found {
-		from.Want(place, s.planCheck(g, offset, stored.Head))
+		from.Want(loc, s.planCheck(g, offset, stored.Head))
 		return replica.StatusLater
 	}
 	if result != nil {

@@ -46,7 +46,7 @@ func TestVerifyReadsTheFile(t *testing.T) {
 		}
 		apply(t, s, w)
 		if status := verify(s, w.Key); status != wire.StatusOK || s.Rotten() != 0 {
-			t.Fatalf("%d bytes after the repair: status %d, %d rotten", length, status, s.Rotten())
+			t.Fatalf("%d bytes after the repair: status %d, %d corrupt", length, status, s.Rotten())
 		}
 	}
 	name, _ := s.Where(0, []byte("key5"))

@@ -131,9 +131,9 @@ func (s *Store) apply(accepts wire.Room, lsn replica.LSN, hash kv.Hash, w *repli
 	if len(w.Value) >= unbufferedSize {
 		s.Keep() // an unbuffered value resets the frame buffer, which pending values point into
 	}
-	place := s.log.appendValue(w.Value)
+	loc := s.log.appendValue(w.Value)
 	s.log.entries.add(&e)
-	s.putRecord(hash, &e, lsn, place, stored)
+	s.putRecord(hash, &e, lsn, loc, stored)
 	s.pendingFill.add(hash, s.log.lastValue(len(w.Value)))
 	return out
 }
@@ -173,10 +173,10 @@ func (s *Store) refuseBatch(batch []replica.Write, outcomes []replica.Outcome) (
 }
 
 // putRecord updates the keydir and the segments' live counts.
-func (s *Store) putRecord(hash kv.Hash, e *entry, lsn replica.LSN, place keydir.Place, stored keydir.Entry) {
+func (s *Store) putRecord(hash kv.Hash, e *entry, lsn replica.LSN, loc keydir.Place, stored keydir.Entry) {
 	s.log.addLive(stored.At, -recordSize(e.key, stored.Head))
-	s.keydir.Put(e.db, hash, e.key, e.head, lsn, place)
-	s.log.addLive(place, recordSize(e.key, e.head))
+	s.keydir.Put(e.db, hash, e.key, e.head, lsn, loc)
+	s.log.addLive(loc, recordSize(e.key, e.head))
 }
 
 // dropRecord removes a record from the keydir and the cache.

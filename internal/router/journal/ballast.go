@@ -12,56 +12,57 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// reserve is the file system of a volume. It keeps room for the journal in a file, the ballast: a write
-// that finds the disk full takes its room from there. Empty files beside it are for a disk that has bytes
-// left, but takes no more files. So a full disk ends no journal, and a journal can always be opened.
-type reserve struct {
+// ballastFS is a file system that reserves disk space for the journal in a ballast file. A write that hits
+// ENOSPC shrinks the ballast and retries. Empty spare files reserve inodes in the same way. So a full disk
+// does not fail the journal, and the journal can always be opened.
+type ballastFS struct {
 	vfs.FS
 	name string
 
-	mu    sync.Mutex
-	there bool  // the ballast was made
-	whole int64 // bytes that it is to have; 0 = there is none
-	held  int64 // that it has
-	spare int64 // that compactions may take
-	files int   // that are there beside the ballast
+	mu              sync.Mutex
+	created         bool  // the ballast file has been created
+	target          int64 // full size of the ballast in bytes; 0 = no ballast
+	size            int64 // current size in bytes
+	compactionQuota int64 // bytes that compactions may borrow
+	files           int   // spare files that currently exist
 }
 
-// truncater is a file system that can make a file shorter, so that its room is free at once.
+// truncater is a file system that can shrink a file, which frees the space immediately.
 type truncater interface {
 	Truncate(name string, size int64) error
 }
 
 const (
-	// diskPart is the part of a small disk that a memtable takes.
-	diskPart = 128
-	// The ballast is so many memtables. An opening writes anew what lies in the logs, which is three at
-	// most. The rest is for the logs themselves, which are four, and for compactions.
+	// diskToMemTableRatio limits a memtable to this fraction of a small disk.
+	diskToMemTableRatio = 128
+	// The ballast is ballastTables memtables in size. Opening the journal flushes the WALs, which hold
+	// three memtables at most. The rest (spareTables) is for the four WALs themselves, and for compactions.
 	ballastTables, spareTables = 8, 5
-	// lendBytes is the least that the ballast gives at a time.
-	lendBytes = 16 << 10
-	// spareFiles is how many files an opening makes at most, with the sorted ones of three memtables.
+	// minReleaseBytes is the smallest amount by which the ballast shrinks.
+	minReleaseBytes = 16 << 10
+	// spareFiles is the most files that opening the journal creates, including the sstables for three
+	// memtables.
 	spareFiles = 32
 )
 
-// newReserve finds out how much of the disk is to be taken, and how large the memtables may be there. A
-// file system that can't tell its size, or can't shorten a file, gets no ballast.
-func newReserve(fs vfs.FS, dir string, memTable uint64) (*reserve, uint64) {
-	r := &reserve{FS: fs, name: fs.PathJoin(dir, "ballast")}
+// newBallastFS sizes the ballast for the disk, and returns the memtable size to use on it. A file system
+// that can't report its size or truncate a file gets no ballast.
+func newBallastFS(fs vfs.FS, dir string, memTable uint64) (*ballastFS, uint64) {
+	r := &ballastFS{FS: fs, name: fs.PathJoin(dir, "ballast")}
 	u, err := fs.GetDiskUsage(dir)
 	if err != nil || u.TotalBytes == 0 {
 		return r, memTable
 	}
-	memTable = max(min(memTable, u.TotalBytes/diskPart), leastMemTable)
+	memTable = max(min(memTable, u.TotalBytes/diskToMemTableRatio), minMemTable)
 	if _, ok := fs.(truncater); !ok {
 		return r, memTable
 	}
-	r.whole = min(ballastTables*int64(memTable)+probeBytes, int64(u.TotalBytes/8))
-	r.spare = r.whole * spareTables / ballastTables
+	r.target = min(ballastTables*int64(memTable)+probeBytes, int64(u.TotalBytes/8))
+	r.compactionQuota = r.target * spareTables / ballastTables
 	if info, err := fs.Stat(r.name); err == nil {
-		r.there, r.held = true, info.Size()
+		r.created, r.size = true, info.Size()
 	}
-	for r.files < spareFiles && exists(fs, r.file(r.files)) {
+	for r.files < spareFiles && exists(fs, r.spareFileName(r.files)) {
 		r.files++
 	}
 	return r, memTable
@@ -72,15 +73,16 @@ func exists(fs vfs.FS, name string) bool {
 	return err == nil
 }
 
-// file is the name of one of the files beside the ballast.
-func (r *reserve) file(number int) string { return fmt.Sprintf("%s.%d", r.name, number) }
+// spareFileName returns the path of a spare file.
+func (r *ballastFS) spareFileName(number int) string { return fmt.Sprintf("%s.%d", r.name, number) }
 
-// restore makes the ballast if that leaves twice as much free. Once it is there, whatever is free goes to it
-// until it is whole. restore returns what is free beside it then; 0 while it is not whole.
-func (r *reserve) restore() (free int64) {
+// refill creates the ballast if twice its size would remain free. Once it exists, it takes all free space
+// until it has its full size. refill returns the free bytes that remain, or 0 while the ballast is
+// incomplete.
+func (r *ballastFS) refill() (free int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.whole == 0 {
+	if r.target == 0 {
 		return math.MaxInt64
 	}
 	u, err := r.FS.GetDiskUsage(r.FS.PathDir(r.name))
@@ -88,19 +90,19 @@ func (r *reserve) restore() (free int64) {
 		return 0
 	}
 	free = int64(u.AvailBytes)
-	if lacks := min(r.whole-r.held, free); lacks > 0 && (r.there || free/3 >= r.whole) {
-		free -= r.growLocked(lacks)
+	if missing := min(r.target-r.size, free); missing > 0 && (r.created || free/3 >= r.target) {
+		free -= r.growLocked(missing)
 	}
-	if r.held < r.whole || !r.addFilesLocked() {
+	if r.size < r.target || !r.addFilesLocked() {
 		return 0
 	}
 	return max(0, free)
 }
 
-// addFilesLocked makes the files beside the ballast that are missing, and reports whether all are there.
-func (r *reserve) addFilesLocked() bool {
+// addFilesLocked creates the missing spare files, and reports whether all exist.
+func (r *ballastFS) addFilesLocked() bool {
 	for ; r.files < spareFiles; r.files++ {
-		f, err := r.FS.Create(r.file(r.files), vfs.WriteCategoryUnspecified)
+		f, err := r.FS.Create(r.spareFileName(r.files), vfs.WriteCategoryUnspecified)
 		if err != nil || f.Close() != nil {
 			return false
 		}
@@ -108,56 +110,56 @@ func (r *reserve) addFilesLocked() bool {
 	return true
 }
 
-// growLocked makes the ballast longer, as far as the disk lets it, and returns by how much.
-func (r *reserve) growLocked(bytes int64) (grown int64) {
+// growLocked extends the ballast as far as the disk allows, and returns the bytes added.
+func (r *ballastFS) growLocked(bytes int64) (grown int64) {
 	f, err := r.FS.OpenReadWrite(r.name, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return 0
 	}
-	grown, err = fill(io.NewOffsetWriter(f, r.held), bytes)
+	grown, err = writeIncompressible(io.NewOffsetWriter(f, r.size), bytes)
 	if errors.Join(err, f.Sync(), f.Close()) != nil && !hostfs.IsFull(err) {
-		return 0 // how much of it is on the disk is found out at the next start
+		return 0 // the next start finds the actual size
 	}
-	r.there, r.held = true, r.held+grown
+	r.created, r.size = true, r.size+grown
 	return grown
 }
 
-// lend frees room for so many bytes, and reports whether there was any. Compactions take only what is
-// spare.
-func (r *reserve) lend(bytes int64, compacts bool) bool {
+// releaseSpace shrinks the ballast to free the given number of bytes, and reports whether it freed any.
+// Compactions may take only their quota.
+func (r *ballastFS) releaseSpace(bytes int64, isCompaction bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	has := r.held
-	if compacts {
-		has -= r.whole - r.spare
+	has := r.size
+	if isCompaction {
+		has -= r.target - r.compactionQuota
 	}
-	bytes = min(max(bytes, lendBytes), has)
-	if bytes <= 0 || r.FS.(truncater).Truncate(r.name, r.held-bytes) != nil {
+	bytes = min(max(bytes, minReleaseBytes), has)
+	if bytes <= 0 || r.FS.(truncater).Truncate(r.name, r.size-bytes) != nil {
 		return false
 	}
-	r.held -= bytes
+	r.size -= bytes
 	return true
 }
 
-// write makes a call that writes b, again with the rest for as long as the disk is full and the ballast has
-// room to lend.
-func (r *reserve) write(b []byte, compacts bool, call func(rest []byte, at int) (int, error)) (n int, err error) {
+// retryWrite writes b through call. While the disk is full and the ballast can shrink, it retries with the
+// unwritten rest.
+func (r *ballastFS) retryWrite(b []byte, isCompaction bool, call func(rest []byte, at int) (int, error)) (n int, err error) {
 	for {
 		wrote, err := call(b[n:], n)
 		n += wrote
-		if !hostfs.IsFull(err) || !r.lend(int64(len(b)-n), compacts) {
+		if !hostfs.IsFull(err) || !r.releaseSpace(int64(len(b)-n), isCompaction) {
 			return n, err
 		}
 	}
 }
 
-// change makes a call that needs a little room, for a name, or another file. Nobody can tell which is
-// missing, so it gets both.
-func (r *reserve) change(call func() error) error {
+// retryMetadataOp runs a call that needs a little space for a directory entry, or an inode. ENOSPC does not
+// say which is missing, so each retry releases both.
+func (r *ballastFS) retryMetadataOp(call func() error) error {
 	err := call()
 	for i := 0; i < spareFiles && hostfs.IsFull(err); i++ {
-		room, file := r.lend(lendBytes, false), r.lendFile()
-		if !room && !file {
+		capacity, file := r.releaseSpace(minReleaseBytes, false), r.releaseInode()
+		if !capacity && !file {
 			break
 		}
 		err = call()
@@ -165,103 +167,105 @@ func (r *reserve) change(call func() error) error {
 	return err
 }
 
-func (r *reserve) lendFile() bool {
+func (r *ballastFS) releaseInode() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.files == 0 || r.FS.Remove(r.file(r.files-1)) != nil {
+	if r.files == 0 || r.FS.Remove(r.spareFileName(r.files-1)) != nil {
 		return false
 	}
 	r.files--
 	return true
 }
 
-func (r *reserve) open(c vfs.DiskWriteCategory, open func() (vfs.File, error)) (file vfs.File, err error) {
-	err = r.change(func() (err error) {
+func (r *ballastFS) open(c vfs.DiskWriteCategory, open func() (vfs.File, error)) (file vfs.File, err error) {
+	err = r.retryMetadataOp(func() (err error) {
 		file, err = open()
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &reserveFile{file, r, c == compactionWrites}, nil
+	return &ballastFile{file, r, c == compactionWrites}, nil
 }
 
-// Create is that of vfs.FS.
-func (r *reserve) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+// Create implements vfs.FS.
+func (r *ballastFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return r.open(c, func() (vfs.File, error) { return r.FS.Create(name, c) })
 }
 
-// OpenReadWrite is that of vfs.FS.
-func (r *reserve) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+// OpenReadWrite implements vfs.FS.
+func (r *ballastFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	return r.open(c, func() (vfs.File, error) { return r.FS.OpenReadWrite(name, c, o...) })
 }
 
-// ReuseForWrite is that of vfs.FS.
-func (r *reserve) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+// ReuseForWrite implements vfs.FS.
+func (r *ballastFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return r.open(c, func() (vfs.File, error) { return r.FS.ReuseForWrite(old, name, c) })
 }
 
-// Rename is that of vfs.FS.
-func (r *reserve) Rename(old, name string) error {
-	return r.change(func() error { return r.FS.Rename(old, name) })
+// Rename implements vfs.FS.
+func (r *ballastFS) Rename(old, name string) error {
+	return r.retryMetadataOp(func() error { return r.FS.Rename(old, name) })
 }
 
-// Remove is that of vfs.FS. If a file was lent, it is taken back at once: later, others may have it.
-func (r *reserve) Remove(name string) error {
+// Remove implements vfs.FS. It recreates missing spare files at once, before another process takes the
+// inode.
+func (r *ballastFS) Remove(name string) error {
 	err := r.FS.Remove(name)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err == nil && r.there {
+	if err == nil && r.created {
 		r.addFilesLocked()
 	}
 	return err
 }
 
-// Link is that of vfs.FS.
-func (r *reserve) Link(old, name string) error {
-	return r.change(func() error { return r.FS.Link(old, name) })
+// Link implements vfs.FS.
+func (r *ballastFS) Link(old, name string) error {
+	return r.retryMetadataOp(func() error { return r.FS.Link(old, name) })
 }
 
-// GetDiskUsage is that of vfs.FS, with the room that the ballast can lend.
-func (r *reserve) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+// GetDiskUsage implements vfs.FS. It counts the ballast as available.
+func (r *ballastFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	u, err := r.FS.GetDiskUsage(path)
-	u.AvailBytes += uint64(r.held)
+	u.AvailBytes += uint64(r.size)
 	return u, err
 }
 
-// Unwrap is that of vfs.FS.
-func (r *reserve) Unwrap() vfs.FS { return r.FS }
+// Unwrap implements vfs.FS.
+func (r *ballastFS) Unwrap() vfs.FS { return r.FS }
 
-// reserveFile is a file that is written in the room of the ballast, if need be.
-type reserveFile struct {
+// ballastFile is a file whose writes use the ballast's space when the disk is full.
+type ballastFile struct {
 	vfs.File
-	reserve  *reserve
-	compacts bool // it is the work of a compaction, which can wait
+	ballast      *ballastFS
+	isCompaction bool // written by a compaction, which can wait
 }
 
-func (f *reserveFile) Write(b []byte) (int, error) {
-	return f.reserve.write(b, f.compacts, func(rest []byte, _ int) (int, error) { return f.File.Write(rest) })
+func (f *ballastFile) Write(b []byte) (int, error) {
+	return f.ballast.retryWrite(b, f.isCompaction, func(rest []byte, _ int) (int, error) { return f.File.Write(rest) })
 }
 
-func (f *reserveFile) WriteAt(b []byte, from int64) (int, error) {
-	return f.reserve.write(b, f.compacts, func(rest []byte, at int) (int, error) { return f.File.WriteAt(rest, from+int64(at)) })
+func (f *ballastFile) WriteAt(b []byte, from int64) (int, error) {
+	return f.ballast.retryWrite(b, f.isCompaction, func(rest []byte, at int) (int, error) { return f.File.WriteAt(rest, from+int64(at)) })
 }
 
-func (f *reserveFile) Sync() error     { return f.late(f.File.Sync()) }
-func (f *reserveFile) SyncData() error { return f.late(f.File.SyncData()) }
+func (f *ballastFile) Sync() error     { return f.handleSyncError(f.File.Sync()) }
+func (f *ballastFile) SyncData() error { return f.handleSyncError(f.File.SyncData()) }
 
-func (f *reserveFile) SyncTo(length int64) (full bool, err error) {
+func (f *ballastFile) SyncTo(length int64) (full bool, err error) {
 	full, err = f.File.SyncTo(length)
-	return full, f.late(err)
+	return full, f.handleSyncError(err)
 }
 
-// late takes the error of a sync. Some file systems find out only then that they are full (NFS), and may
-// have lost what was written: the journal fails, and has room when it is opened again.
-func (f *reserveFile) late(err error) error {
+// handleSyncError returns err, after releasing the ballast if the disk is full. Some file systems (NFS)
+// report ENOSPC only at sync time, and may have lost the data. The journal then fails, and has free space
+// when it is reopened.
+func (f *ballastFile) handleSyncError(err error) error {
 	if hostfs.IsFull(err) {
-		f.reserve.lend(math.MaxInt64, f.compacts)
+		f.ballast.releaseSpace(math.MaxInt64, f.isCompaction)
 	}
 	return err
 }

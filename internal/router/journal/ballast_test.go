@@ -15,14 +15,14 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// smallDisk is a disk in memory on which so many bytes fit. Others take some of them.
+// smallDisk is an in-memory disk of limited size, shared with simulated other processes.
 type smallDisk struct {
 	vfs.FS
 	mu     sync.Mutex
 	total  int64
-	taken  int64 // by others
-	greedy bool  // others take what a removed file leaves
-	files  int   // that can be made
+	taken  int64 // bytes used by other processes
+	greedy bool  // other processes take the space of removed files
+	files  int   // free inodes
 }
 
 func newSmallDisk(total int64) *smallDisk {
@@ -40,11 +40,11 @@ func (d *smallDisk) freeLocked() int64 {
 	return free
 }
 
-// crowd has others take all that is free, but for so much.
-func (d *smallDisk) crowd(but int64) {
+// fillExcept lets other processes take all free space except the given number of bytes.
+func (d *smallDisk) fillExcept(keepFree int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.taken += d.freeLocked() - but
+	d.taken += d.freeLocked() - keepFree
 }
 
 func (d *smallDisk) Remove(name string) error {
@@ -110,7 +110,7 @@ type smallFile struct {
 	disk *smallDisk
 }
 
-// put writes as much as fits.
+// put writes as much of b as fits.
 func (f *smallFile) put(b []byte, write func([]byte) (int, error)) (int, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
@@ -127,7 +127,7 @@ func (f *smallFile) WriteAt(b []byte, at int64) (int, error) {
 	return f.put(b, func(b []byte) (int, error) { return f.File.WriteAt(b, at) })
 }
 
-// write has the journal sync one more row.
+// write writes one more row and waits for its sync.
 func (s *script) write(t *testing.T, j *Journal, seq uint64, value string) {
 	t.Helper()
 	reports, _ := watch(j)
@@ -143,56 +143,56 @@ func (s *script) write(t *testing.T, j *Journal, seq uint64, value string) {
 	}
 }
 
-// A disk without a free byte ends no journal and keeps none from being opened, however often it is killed,
-// and although others take whatever gets free at once.
+// On a full disk the journal keeps working and can be reopened any number of times, even though other
+// processes immediately take all freed space.
 func TestJournalOnADiskWithoutAFreeByte(t *testing.T) {
 	d := newSmallDisk(8 << 20)
-	staysOpen(t, d, func() { d.crowd(0) })
+	checkSurvivesFullDisk(t, d, func() { d.fillExcept(0) })
 }
 
-// The same where others have made as many files as the disk takes.
+// The same holds when other processes have used all inodes.
 func TestJournalOnADiskWithoutAFreeFile(t *testing.T) {
 	d := newSmallDisk(16 << 20)
-	staysOpen(t, d, func() {
+	checkSurvivesFullDisk(t, d, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.files = 0
 	})
 }
 
-func staysOpen(t *testing.T, d *smallDisk, crowd func()) {
+func checkSurvivesFullDisk(t *testing.T, d *smallDisk, exhaust func()) {
 	t.Helper()
 	j := openMem(t, d)
 	if j.CheckRoom() == 0 {
-		t.Fatal("no room on an empty disk")
+		t.Fatal("no capacity on an empty disk")
 	}
 	var s script
 	const rounds = 40
 	for i := range uint64(rounds) {
-		crowd()
+		exhaust()
 		if _, err := j.NextEpoch(); err != nil {
 			t.Fatal(err)
 		}
 		s.write(t, j, i+1, strings.Repeat("v", 5000))
-		if room := j.CheckRoom(); room != 0 && d.files != 0 {
-			t.Fatal("a full disk has room for rows that can be refused")
+		if capacity := j.CheckRoom(); capacity != 0 && d.files != 0 {
+			t.Fatal("a full disk reports capacity")
 		}
 		closeNow(t, j)
-		crowd()
+		exhaust()
 		j = openMem(t, d)
 	}
 	if rows := strings.Fields(contents(t, j)); len(rows) != rounds || j.Identity().Epoch != rounds {
 		t.Errorf("%d rows and epoch %d are there", len(rows), j.Identity().Epoch)
 	}
 	d.taken, d.files = 0, math.MaxInt
-	if j.CheckRoom() == 0 || j.reserve.held != j.reserve.whole {
-		t.Error("no room though others have left")
+	if j.CheckRoom() == 0 || j.ballast.size != j.ballast.target {
+		t.Error("no capacity after space was freed")
 	}
 	closeNow(t, j)
 }
 
-// Rows that can be refused leave room for a compaction of all rows. When others take that, compactions wait,
-// and what must be written still is.
+// CheckCapacity leaves space for a full compaction. When other processes take that space, compactions wait
+// and mandatory writes still succeed.
 func TestCompactionsLeaveRoomOnAFullDisk(t *testing.T) {
 	d := newSmallDisk(40 << 20)
 	j := openMem(t, d)
@@ -216,23 +216,23 @@ func TestCompactionsLeaveRoomOnAFullDisk(t *testing.T) {
 	if bytes := seq * uint64(len(value)); bytes < 8<<20 || bytes > 14<<20 {
 		t.Errorf("%d bytes of rows were taken on a disk of %d", bytes, d.total)
 	}
-	note := func(key string) {
+	writeHint := func(key string) {
 		seq++
 		s.set(seq, key, "a note")
 		s.send(j)
 		until(seq)
 	}
 	d.mu.Lock()
-	d.greedy = true // Pebble may still remove files, beside this test
+	d.greedy = true // Pebble may still be removing files in the background
 	d.mu.Unlock()
-	note("row")
-	note("row~")
-	d.crowd(0)
+	writeHint("row")
+	writeHint("row~")
+	d.fillExcept(0)
 	if err := compact(); !hostfs.IsFull(err) {
-		t.Errorf("compacted without room: %v", err)
+		t.Errorf("compaction on a full disk: %v", err)
 	}
 	for range 100 {
-		note("another")
+		writeHint("another")
 	}
 	select {
 	case r := <-reports:
@@ -243,7 +243,8 @@ func TestCompactionsLeaveRoomOnAFullDisk(t *testing.T) {
 	closeNow(t, openMem(t, d))
 }
 
-// An opening that lacks room takes none from the next one: what it left behind is removed first.
+// An opening that fails for lack of space does not use up space for the next one, which first removes its
+// leftovers.
 func TestOpeningsWithoutRoom(t *testing.T) {
 	d := newSmallDisk(64 << 20)
 	j := openMem(t, d)
@@ -253,9 +254,9 @@ func TestOpeningsWithoutRoom(t *testing.T) {
 	if err := d.Remove("j/ballast"); err != nil {
 		t.Fatal(err)
 	}
-	d.crowd(0)
+	d.fillExcept(0)
 	for free := int64(100 << 10); ; free += 100 << 10 {
-		d.taken -= 100 << 10 // bit by bit
+		d.taken -= 100 << 10 // free space gradually
 		j, err := Open("j", Options{Geometry: testGeometry, FS: d})
 		if err != nil {
 			wantError(t, err, "no space left on device", "free 1 MiB there")
@@ -269,7 +270,7 @@ func TestOpeningsWithoutRoom(t *testing.T) {
 	}
 }
 
-// Logs whose rows are in sorted files make room for an opening: they lie there until they are written over.
+// Opening reclaims the space of flushed WALs, which Pebble keeps for recycling.
 func TestOpeningTakesTheRoomOfOldLogs(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	j := openMem(t, mem)
@@ -289,7 +290,7 @@ func TestOpeningTakesTheRoomOfOldLogs(t *testing.T) {
 	d := newSmallDisk(64 << 20)
 	d.FS = mem.CrashClone(percent(0))
 	closeNow(t, j)
-	d.crowd(300 << 10) // and no ballast
+	d.fillExcept(300 << 10) // the clone has no ballast
 	j = openMem(t, d)
 	if got := len(strings.Fields(contents(t, j))); got != rows {
 		t.Errorf("%d of %d rows are there", got, rows)
@@ -297,38 +298,39 @@ func TestOpeningTakesTheRoomOfOldLogs(t *testing.T) {
 	closeNow(t, j)
 }
 
-// forgetful is a file system that, once told so, does not sync what tells which files belong to the journal.
-type forgetful struct {
+// manifestSyncDropper is a file system that skips syncs of the manifest once armed.
+type manifestSyncDropper struct {
 	vfs.FS
-	forgets *atomic.Bool
+	armed *atomic.Bool
 }
 
-func (f forgetful) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (f manifestSyncDropper) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	file, err := f.FS.Create(name, c)
 	if err == nil && strings.Contains(name, manifestPrefix) {
-		file = forgetfulFile{file, f.forgets}
+		file = manifestFile{file, f.armed}
 	}
 	return file, err
 }
 
-type forgetfulFile struct {
+type manifestFile struct {
 	vfs.File
-	forgets *atomic.Bool
+	armed *atomic.Bool
 }
 
-func (f forgetfulFile) Sync() error {
-	if f.forgets.Load() {
+func (f manifestFile) Sync() error {
+	if f.armed.Load() {
 		return nil
 	}
 	return f.File.Sync()
 }
 
-// What makes room may crash too: it removes nothing that the disk still counts on.
+// A crash during the removal of obsolete files is safe: no file that the durable manifest refers to is
+// removed.
 func TestCrashWhileRoomIsMade(t *testing.T) {
 	mem := vfs.NewCrashableMem()
-	var forgets atomic.Bool
-	j := openMem(t, forgetful{mem, &forgets})
-	forgets.Store(true)
+	var armed atomic.Bool
+	j := openMem(t, manifestSyncDropper{mem, &armed})
+	armed.Store(true)
 	_, until := watch(j)
 	var s script
 	for i := range uint64(100) {
@@ -343,10 +345,10 @@ func TestCrashWhileRoomIsMade(t *testing.T) {
 	}
 	d := newSmallDisk(64 << 20)
 	d.FS = mem
-	d.crowd(300 << 10)
-	v := &volume{dir: "j", fs: d, geometry: testGeometry, memTable: leastMemTable}
-	v.reserve, v.memTable = newReserve(d, "j", leastMemTable)
-	if _, err := v.needs(); err != nil {
+	d.fillExcept(300 << 10)
+	v := &volume{dir: "j", fs: d, geometry: testGeometry, memTable: minMemTable}
+	v.ballast, v.memTable = newBallastFS(d, "j", minMemTable)
+	if _, err := v.spaceToOpen(); err != nil {
 		t.Fatal(err)
 	}
 	if err := hostfs.SyncDir(mem, "j"); err != nil {
@@ -360,12 +362,13 @@ func TestCrashWhileRoomIsMade(t *testing.T) {
 	closeNow(t, j)
 }
 
-// What can't be shortened at once, or measured, has no ballast, and room until a write fails.
+// A file system that can't truncate or report its size has no ballast, and reports capacity until a write
+// fails.
 func TestDiskWithoutABallast(t *testing.T) {
 	mem := vfs.NewMem()
 	j := openMem(t, mem)
 	if j.CheckRoom() == 0 {
-		t.Error("no room on a disk without a size")
+		t.Error("no capacity on a disk without a size")
 	}
 	if _, err := mem.Stat("j/ballast"); err == nil {
 		t.Error("there is a ballast")
@@ -373,14 +376,14 @@ func TestDiskWithoutABallast(t *testing.T) {
 	closeNow(t, j)
 }
 
-// What the journal has borrowed it gives back when it removes a file, before others can take it.
+// Removing a file restores a borrowed spare file before other processes can take the inode.
 func TestRemovedFilesGoToTheReserve(t *testing.T) {
 	d := newSmallDisk(16 << 20)
 	if err := d.MkdirAll("j", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	r, _ := newReserve(d, "j", leastMemTable)
-	r.restore()
+	r, _ := newBallastFS(d, "j", minMemTable)
+	r.refill()
 	for i := range 2 * spareFiles {
 		d.files = 0
 		f, err := r.Create("j/file", vfs.WriteCategoryUnspecified)

@@ -13,24 +13,25 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
 )
 
-// reportBytes is how many bytes of rows go into one report.
+// reportBytes is the size of row values at which a report is delivered.
 const reportBytes = 256 << 10
 
-// run is the committer: group commit by taking everything that was queued while the last sync ran.
-func (j *Journal) run() {
+// runCommitter is the committer goroutine. It implements group commit: each iteration writes, with one
+// sync, everything that was queued while the previous sync ran.
+func (j *Journal) runCommitter() {
 	defer close(j.done)
 	var rows rowBuffer
 	for {
-		t := j.take()
+		t := j.nextGroup()
 		if t == nil {
 			return
 		}
 		began := time.Now()
-		j.syncs.Store(&began)
+		j.syncStart.Store(&began)
 		err := j.commit(t)
-		j.syncs.Store(nil)
+		j.syncStart.Store(nil)
 		if errors.Is(err, ErrOver) {
-			t.closeSnapshots() // the volume stays open, and they would pin its deleted rows
+			t.closeSnapshots() // the volume stays open, and the snapshots would pin deleted rows
 			return
 		}
 		if err != nil {
@@ -41,11 +42,11 @@ func (j *Journal) run() {
 			close(t.settings)
 		}
 		rows.report.Took = time.Since(began)
-		if err := j.answer(t, &rows); err != nil {
+		if err := j.reportGroup(t, &rows); err != nil {
 			j.fail(err)
 			return
 		}
-		j.giveBack(t)
+		j.recycleGroup(t)
 	}
 }
 
@@ -57,8 +58,9 @@ func (t *group) closeSnapshots() {
 	}
 }
 
-// take waits for work. It returns nil once the journal failed, or is closing and all is written.
-func (j *Journal) take() *group {
+// nextGroup waits for queued work. It returns nil once the journal has failed, or is closing and has
+// written everything.
+func (j *Journal) nextGroup() *group {
 	for {
 		j.mu.Lock()
 		if j.mu.failure != nil {
@@ -82,29 +84,29 @@ func (j *Journal) take() *group {
 	}
 }
 
-func (j *Journal) giveBack(t *group) {
+func (j *Journal) recycleGroup(t *group) {
 	t.reset()
 	j.mu.Lock()
 	j.mu.spare = t
 	j.mu.Unlock()
 }
 
-// commit writes a group in order. Only its last batch is synced: the log is one, so that a sync
-// covers everything before it.
+// commit writes a group in order. Only its last batch is synced: there is a single WAL, so that sync covers
+// all earlier batches.
 func (j *Journal) commit(t *group) error {
-	if t.laid && j.identity.Format == alone {
-		if err := diskformat.Router.Mark(j.fs, j.dir, grouped); err != nil {
+	if t.layoutChanged && j.identity.Format == singleFormat {
+		if err := diskformat.Router.Mark(j.fs, j.dir, groupFormat); err != nil {
 			return err
 		}
 	}
 	last := -1
 	for i, s := range t.segments[:t.used] {
-		if s.writes() {
+		if s.hasWrites() {
 			last = i
 		}
 	}
 	for i, s := range t.segments[:t.used] {
-		if err := j.apply(s, j.durability(i == last)); err != nil {
+		if err := j.applySegment(s, j.durability(i == last)); err != nil {
 			return err
 		}
 		if len(s.reads) > 0 {
@@ -114,13 +116,13 @@ func (j *Journal) commit(t *group) error {
 	return nil
 }
 
-// apply writes a segment. The copy of large values that Pebble takes is given back at once, before
-// the next is made.
-func (j *Journal) apply(s *segment, durability *pebble.WriteOptions) error {
+// applySegment writes a segment. It frees Pebble's copy of large values immediately, before the next copy
+// is made.
+func (j *Journal) applySegment(s *segment, durability *pebble.WriteOptions) error {
 	if s.large != nil {
-		batch := s.large.fill(j.db)
+		batch := s.large.toBatch(j.db)
 		s.large = nil
-		if err := j.write(batch, durability); err != nil {
+		if err := j.writeBatch(batch, durability); err != nil {
 			return err
 		}
 		return batch.Close()
@@ -128,12 +130,12 @@ func (j *Journal) apply(s *segment, durability *pebble.WriteOptions) error {
 	if s.batch.Empty() {
 		return nil
 	}
-	return j.write(s.batch, durability)
+	return j.writeBatch(s.batch, durability)
 }
 
-func (j *Journal) write(batch *pebble.Batch, durability *pebble.WriteOptions) error {
-	if j.log != nil {
-		return j.log(batch.Repr())
+func (j *Journal) writeBatch(batch *pebble.Batch, durability *pebble.WriteOptions) error {
+	if j.propose != nil {
+		return j.propose(batch.Repr())
 	}
 	return j.db.Apply(batch, durability)
 }
@@ -145,16 +147,16 @@ func (j *Journal) durability(last bool) *pebble.WriteOptions {
 	return pebble.NoSync
 }
 
-// rowBuffer gathers the rows of one report.
+// rowBuffer collects the rows of one report.
 type rowBuffer struct {
 	report Report
 	bytes  []byte
 	limit  []byte
 }
 
-// answer reports what was synced and, after it, the rows that were asked for: what a row says is
-// on the disk when the core sees it.
-func (j *Journal) answer(t *group, b *rowBuffer) error {
+// reportGroup reports the synced sequence and then the requested rows, so a row is durable by the time the
+// core sees it.
+func (j *Journal) reportGroup(t *group, b *rowBuffer) error {
 	b.report.Synced = t.seq
 	for _, s := range t.segments[:t.used] {
 		if s.snap == nil {
@@ -165,12 +167,12 @@ func (j *Journal) answer(t *group, b *rowBuffer) error {
 		}
 		s.snap = nil
 	}
-	j.flush(b)
+	j.flushReport(b)
 	return nil
 }
 
-// readRows reads in the order of the keys, with one iterator: rows that lie together, as those of a
-// server that is paid do, then cost one block and not one each.
+// readRows reads in key order with one iterator. Adjacent rows, such as the hints replayed to one server,
+// then cost one block read in total instead of one each.
 func (j *Journal) readRows(s *segment, b *rowBuffer) error {
 	slices.SortFunc(s.reads, func(x, y read) int { return bytes.Compare(s.key(&x), s.key(&y)) })
 	it, err := s.snap.NewIter(&pebble.IterOptions{LowerBound: []byte{corePrefix}, UpperBound: []byte{endPrefix}})
@@ -183,48 +185,47 @@ func (j *Journal) readRows(s *segment, b *rowBuffer) error {
 			return fmt.Errorf("reading a row: %w", err)
 		}
 		if len(b.bytes) >= reportBytes {
-			j.flush(b)
+			j.flushReport(b)
 		}
 	}
 	return nil
 }
 
-// nearRows is how many rows are stepped over before the iterator seeks: a step costs a tenth of a
-// seek.
-const nearRows = 4
+// stepsBeforeSeek is how many times the iterator tries Next before it seeks. Next costs a tenth of a seek.
+const stepsBeforeSeek = 4
 
-// find moves the iterator on to the row, or tells that there is none.
-func find(it *pebble.Iterator, key, limit []byte) bool {
-	for range nearRows {
+// advanceTo moves the iterator forward to key, and reports whether the key exists.
+func advanceTo(it *pebble.Iterator, key, limit []byte) bool {
+	for range stepsBeforeSeek {
 		if !it.Valid() || bytes.Compare(it.Key(), key) >= 0 {
 			break
 		}
 		it.Next()
 	}
-	if it.Valid() && bytes.Compare(it.Key(), key) >= 0 { // in order: nothing lies between
+	if it.Valid() && bytes.Compare(it.Key(), key) >= 0 { // keys are ascending, so none was skipped
 		return bytes.Equal(it.Key(), key)
 	}
 	return it.SeekGEWithLimit(key, limit) == pebble.IterValid && bytes.Equal(it.Key(), key)
 }
 
-// read appends one row. The limit keeps a row that is gone from being searched for behind its
-// place.
+// read appends one row to the report. The seek limit keeps a lookup of a deleted row from scanning past its
+// key.
 func (b *rowBuffer) read(it *pebble.Iterator, key []byte, token uint64) error {
 	b.limit = append(append(b.limit[:0], key...), 0)
 	row := Row{Token: token}
-	if find(it, key, b.limit) {
+	if advanceTo(it, key, b.limit) {
 		value, err := it.ValueAndErr()
 		if err != nil {
 			return err
 		}
 		row.Found, row.Own = true, len(value) > wire.LargeValue
-		row.Value = b.keep(value, row.Own)
+		row.Value = b.copyValue(value, row.Own)
 	}
 	b.report.Rows = append(b.report.Rows, row)
 	return it.Error()
 }
 
-func (b *rowBuffer) keep(value []byte, own bool) []byte {
+func (b *rowBuffer) copyValue(value []byte, own bool) []byte {
 	if own {
 		return bytes.Clone(value)
 	}
@@ -233,8 +234,8 @@ func (b *rowBuffer) keep(value []byte, own bool) []byte {
 	return b.bytes[from:len(b.bytes):len(b.bytes)]
 }
 
-// flush delivers a report that has anything to say.
-func (j *Journal) flush(b *rowBuffer) {
+// flushReport delivers the report unless it is empty, and resets the buffer.
+func (j *Journal) flushReport(b *rowBuffer) {
 	if b.report.Synced != 0 || len(b.report.Rows) > 0 {
 		j.report(&b.report)
 	}

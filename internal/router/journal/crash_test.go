@@ -13,7 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// crashRun drives a journal step by step and keeps what its rows must be after each operation.
+// crashRun drives a journal step by step, and records the expected rows after each operation.
 type crashRun struct {
 	script
 	after  []string // after[seq] = contents once operation seq is done
@@ -60,9 +60,9 @@ func dump(rows map[string]string) string {
 	return strings.Join(list, " ")
 }
 
-// found opens a file system as a crash left it and tells after which operation the rows are.
-// Several operations may leave the same rows: it gives the last that is at most upTo.
-func (c *crashRun) found(t *testing.T, fs vfs.FS, upTo uint64) (seq uint64, ok bool) {
+// recoveredSeq opens a crashed file system and returns the operation whose state the rows match. If several
+// match, it returns the last that is at most upTo.
+func (c *crashRun) recoveredSeq(t *testing.T, fs vfs.FS, upTo uint64) (seq uint64, ok bool) {
 	t.Helper()
 	j := openMem(t, fs)
 	defer closeNow(t, j)
@@ -79,9 +79,9 @@ func percent(n int) vfs.CrashCloneCfg {
 	return vfs.CrashCloneCfg{UnsyncedDataPercent: n, RNG: rand.New(rand.NewPCG(3, 4))}
 }
 
-// lost runs the journal, crashes it after every commit, and counts the crashes after which
-// something that had been reported was missing.
-func lost(t *testing.T, durability *pebble.WriteOptions) int {
+// countLossyCrashes simulates a crash after every commit, and counts the crashes that lost a write that was
+// reported as synced.
+func countLossyCrashes(t *testing.T, durability *pebble.WriteOptions) int {
 	fs := vfs.NewCrashableMem()
 	j := openMem(t, fs)
 	j.sync = durability
@@ -92,7 +92,7 @@ func lost(t *testing.T, durability *pebble.WriteOptions) int {
 		seq := run.step(j)
 		until(seq)
 		for _, unsynced := range []int{0, 100} {
-			got, ok := run.found(t, fs.CrashClone(percent(unsynced)), seq)
+			got, ok := run.recoveredSeq(t, fs.CrashClone(percent(unsynced)), seq)
 			if !ok || got < seq {
 				count++
 			}
@@ -103,20 +103,20 @@ func lost(t *testing.T, durability *pebble.WriteOptions) int {
 }
 
 func TestReportedIsThereAfterACrash(t *testing.T) {
-	if n := lost(t, pebble.Sync); n > 0 {
+	if n := countLossyCrashes(t, pebble.Sync); n > 0 {
 		t.Fatalf("after %d crashes something that was reported was missing", n)
 	}
 }
 
-// The test above must be able to fail.
+// This checks that the test above can fail.
 func TestCrashesCatchAMissingSync(t *testing.T) {
-	if n := lost(t, pebble.NoSync); n == 0 {
+	if n := countLossyCrashes(t, pebble.NoSync); n == 0 {
 		t.Fatal("a journal that never syncs lost nothing in any crash: the test proves nothing")
 	}
 }
 
-// At every operation on the file system, the disk holds a prefix of the operations that
-// contains all that was reported by then.
+// At every file system operation, the disk holds a prefix of the journal's operations that includes all
+// reported ones.
 func TestCrashAnywhereLeavesAPrefix(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	type crash struct {
@@ -145,7 +145,7 @@ func TestCrashAnywhereLeavesAPrefix(t *testing.T) {
 	var seq uint64
 	for i := range 40 {
 		seq = run.step(j)
-		if i%3 == 0 { // else several steps go into one commit
+		if i%3 == 0 { // otherwise several steps share a commit
 			for <-reports < seq {
 			}
 		}
@@ -156,7 +156,7 @@ func TestCrashAnywhereLeavesAPrefix(t *testing.T) {
 	armed.Store(false)
 	closeNow(t, j)
 	for i, c := range crashes {
-		got, ok := run.found(t, c.fs, seq)
+		got, ok := run.recoveredSeq(t, c.fs, seq)
 		if !ok {
 			t.Fatalf("crash %d: the rows are no prefix of the operations", i)
 		}

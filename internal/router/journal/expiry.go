@@ -14,11 +14,11 @@ type ExpiryClock struct {
 	time rows.ReportedTime
 }
 
-// Observe takes a router's reading of the expiry time, in Unix milliseconds.
+// Observe records a router's reading of the expiry time, in Unix milliseconds.
 func (c *ExpiryClock) Observe(router int, leads bool, expiry int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := time.Since(born).Milliseconds(); leads {
+	if now := time.Since(monoOrigin).Milliseconds(); leads {
 		c.time.ObserveLeader(router, expiry, now)
 	} else {
 		c.time.ObserveFollower(expiry, now)
@@ -29,5 +29,5 @@ func (c *ExpiryClock) Observe(router int, leads bool, expiry int64) {
 func (c *ExpiryClock) Now() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.time.Expiry(time.Since(born).Milliseconds())
+	return c.time.Expiry(time.Since(monoOrigin).Milliseconds())
 }

@@ -13,33 +13,32 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// fence is the file system of one opening of the volume. The first call that fails to change the
-// disk ends that opening: it never returns, nor does any later call that would change something, or
-// read a file. So the store library neither tries again, as it does at once and for ever (after
-// damage that it read, too), nor panics, nor takes a later sync for the failed one, nor touches
-// what the next opening reads; what it held stays with it (see maxAbandoned), unless the journal is
-// dismantled.
+// fence is a fail-stop file system for one opening of the volume. The first mutating call that fails raises
+// the fence: that call never returns, nor does any later mutation or file read. This keeps Pebble from
+// retrying, which it does immediately and forever (also after reading corrupt data), from panicking, from
+// mistaking a later successful sync for the failed one, and from touching files that the next opening
+// reads. The blocked goroutines keep their resources (see maxAbandoned) unless the journal is dismantled.
 type fence struct {
 	vfs.FS
-	failed func(error)   // called once
-	up     atomic.Bool   // as mu.up, for reads
-	ended  chan struct{} // closed: what is held gets an error
+	failed     func(error)   // called once
+	up         atomic.Bool   // lock-free copy of mu.up, for reads
+	dismantled chan struct{} // closed by Dismantle; blocked calls then return an error
 
 	mu struct {
 		sync.Mutex
-		up     bool
-		inside int           // calls under way
-		idle   chan struct{} // closed once up and nobody is inside
+		up       bool
+		inFlight int           // calls in progress
+		idle     chan struct{} // closed once the fence is up and no call is in progress
 	}
 }
 
 func newFence(fs vfs.FS, failed func(error)) *fence {
-	f := &fence{FS: fs, failed: failed, ended: make(chan struct{})}
+	f := &fence{FS: fs, failed: failed, dismantled: make(chan struct{})}
 	f.mu.idle = make(chan struct{})
 	return f
 }
 
-// raise lets nothing through from now on.
+// raise blocks all further calls.
 func (f *fence) raise() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -48,26 +47,27 @@ func (f *fence) raise() {
 	}
 	f.mu.up = true
 	f.up.Store(true)
-	f.settleLocked()
+	f.signalIdleLocked()
 }
 
-// idle is closed once the fence is up and the last call that it let through has returned.
+// idle returns a channel that is closed once the fence is up and the last admitted call has returned.
 func (f *fence) idle() <-chan struct{} { return f.mu.idle }
 
-func (f *fence) settleLocked() {
-	if f.mu.up && f.mu.inside == 0 {
+func (f *fence) signalIdleLocked() {
+	if f.mu.up && f.mu.inFlight == 0 {
 		close(f.mu.idle)
 	}
 }
 
-// pass makes a call that changes the disk. Its error is that of a journal that was dismantled.
-func (f *fence) pass(op, name string, call func() error) error {
+// mutate runs a call that changes the disk, and raises the fence if it fails. It returns an error only
+// after the journal is dismantled.
+func (f *fence) mutate(op, name string, call func() error) error {
 	f.mu.Lock()
 	if f.mu.up {
 		f.mu.Unlock()
 		return f.hold()
 	}
-	f.mu.inside++
+	f.mu.inFlight++
 	f.mu.Unlock()
 	err := call()
 	f.mu.Lock()
@@ -75,8 +75,8 @@ func (f *fence) pass(op, name string, call func() error) error {
 	f.mu.up = f.mu.up || err != nil
 	up := f.mu.up
 	f.up.Store(up)
-	f.mu.inside--
-	f.settleLocked()
+	f.mu.inFlight--
+	f.signalIdleLocked()
 	f.mu.Unlock()
 	if first {
 		f.failed(fmt.Errorf("%s of %s: %w", op, name, err))
@@ -87,19 +87,19 @@ func (f *fence) pass(op, name string, call func() error) error {
 	return nil
 }
 
-// try makes a call that may fail without harm.
-func (f *fence) try(op, name string, call func() error) (err error) {
-	held := f.pass(op, name, func() error { err = call(); return nil })
+// mutateBestEffort runs a call whose failure is harmless and does not raise the fence.
+func (f *fence) mutateBestEffort(op, name string, call func() error) (err error) {
+	held := f.mutate(op, name, func() error { err = call(); return nil })
 	return cmp.Or(held, err)
 }
 
-// hold keeps a goroutine of the store library until the journal is dismantled, if it ever is.
+// hold blocks a Pebble goroutine until the journal is dismantled, which may be never.
 func (f *fence) hold() error {
-	<-f.ended
+	<-f.dismantled
 	return errDismantled
 }
 
-// holdReads holds whoever would read through a fence that is up.
+// holdReads blocks the caller if the fence is up.
 func (f *fence) holdReads() error {
 	if f.up.Load() {
 		return f.hold()
@@ -107,23 +107,23 @@ func (f *fence) holdReads() error {
 	return nil
 }
 
-func (f *fence) file(op, name string, c vfs.DiskWriteCategory, open func() (vfs.File, error)) (file vfs.File, err error) {
-	err = f.pass(op, name, func() (err error) {
+func (f *fence) openFile(op, name string, c vfs.DiskWriteCategory, open func() (vfs.File, error)) (file vfs.File, err error) {
+	err = f.mutate(op, name, func() (err error) {
 		file, err = open()
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &fencedFile{File: file, fence: f, name: name, compacts: c == compactionWrites}, nil
+	return &fencedFile{File: file, fence: f, name: name, isCompaction: c == compactionWrites}, nil
 }
 
-// Create is that of vfs.FS.
+// Create implements vfs.FS.
 func (f *fence) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return f.file("creation", name, c, func() (vfs.File, error) { return f.FS.Create(name, c) })
+	return f.openFile("creation", name, c, func() (vfs.File, error) { return f.FS.Create(name, c) })
 }
 
-// Open is that of vfs.FS.
+// Open implements vfs.FS.
 func (f *fence) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(name, o...)
 	if err != nil {
@@ -132,17 +132,17 @@ func (f *fence) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return &fencedFile{File: file, fence: f, name: name}, nil
 }
 
-// OpenReadWrite is that of vfs.FS.
+// OpenReadWrite implements vfs.FS.
 func (f *fence) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
-	return f.file("opening", name, c, func() (vfs.File, error) { return f.FS.OpenReadWrite(name, c, o...) })
+	return f.openFile("opening", name, c, func() (vfs.File, error) { return f.FS.OpenReadWrite(name, c, o...) })
 }
 
-// ReuseForWrite is that of vfs.FS.
+// ReuseForWrite implements vfs.FS.
 func (f *fence) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	return f.file("reuse", name, c, func() (vfs.File, error) { return f.FS.ReuseForWrite(old, name, c) })
+	return f.openFile("reuse", name, c, func() (vfs.File, error) { return f.FS.ReuseForWrite(old, name, c) })
 }
 
-// OpenDir is that of vfs.FS: folders are opened to be synced.
+// OpenDir implements vfs.FS. Directories are opened to be synced, so they are fenced too.
 func (f *fence) OpenDir(name string) (vfs.File, error) {
 	file, err := f.FS.OpenDir(name)
 	if err != nil {
@@ -151,56 +151,56 @@ func (f *fence) OpenDir(name string) (vfs.File, error) {
 	return &fencedFile{File: file, fence: f, name: name}, nil
 }
 
-// Rename is that of vfs.FS.
+// Rename implements vfs.FS.
 func (f *fence) Rename(old, name string) error {
-	return f.pass("renaming", name, func() error { return f.FS.Rename(old, name) })
+	return f.mutate("renaming", name, func() error { return f.FS.Rename(old, name) })
 }
 
-// Link is that of vfs.FS.
+// Link implements vfs.FS.
 func (f *fence) Link(old, name string) error {
-	return f.try("linking", name, func() error { return f.FS.Link(old, name) })
+	return f.mutateBestEffort("linking", name, func() error { return f.FS.Link(old, name) })
 }
 
-// Remove is that of vfs.FS.
+// Remove implements vfs.FS.
 func (f *fence) Remove(name string) error {
-	return f.try("removal", name, func() error { return f.FS.Remove(name) })
+	return f.mutateBestEffort("removal", name, func() error { return f.FS.Remove(name) })
 }
 
-// RemoveAll is that of vfs.FS.
+// RemoveAll implements vfs.FS.
 func (f *fence) RemoveAll(name string) error {
-	return f.try("removal", name, func() error { return f.FS.RemoveAll(name) })
+	return f.mutateBestEffort("removal", name, func() error { return f.FS.RemoveAll(name) })
 }
 
-// MkdirAll is that of vfs.FS.
+// MkdirAll implements vfs.FS.
 func (f *fence) MkdirAll(dir string, perm os.FileMode) error {
-	return f.try("making", dir, func() error { return f.FS.MkdirAll(dir, perm) })
+	return f.mutateBestEffort("making", dir, func() error { return f.FS.MkdirAll(dir, perm) })
 }
 
-// Lock does nothing: the volume is locked from its first opening to its end, by the journal.
+// Lock does nothing: the journal holds the volume's lock across all openings.
 func (f *fence) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
 
-// Unwrap is that of vfs.FS.
+// Unwrap implements vfs.FS.
 func (f *fence) Unwrap() vfs.FS { return f.FS }
 
-// fencedFile is a file behind the fence.
+// fencedFile is a file whose I/O goes through the fence.
 type fencedFile struct {
 	vfs.File
 	fence *fence
 	name  string
 
-	compacts bool
+	isCompaction bool
 }
 
-// compactionWrites is what Pebble creates the files of a compaction for.
+// compactionWrites is the category that Pebble gives to a compaction's output files.
 const compactionWrites vfs.DiskWriteCategory = "pebble-compaction"
 
-// change makes a call that changes the file. A compaction may find the disk full: Pebble removes what it has
-// written, and tries again (see compactions.Scheduler.Rest).
-func (f *fencedFile) change(op string, call func() error) error {
+// mutate runs a call that changes the file. A full disk during a compaction does not raise the fence:
+// Pebble removes the partial output and retries (see compactions.Scheduler.Backoff).
+func (f *fencedFile) mutate(op string, call func() error) error {
 	var full error
-	err := f.fence.pass(op, f.name, func() error {
+	err := f.fence.mutate(op, f.name, func() error {
 		err := call()
-		if f.compacts && hostfs.IsFull(err) {
+		if f.isCompaction && hostfs.IsFull(err) {
 			full, err = err, nil
 		}
 		return err
@@ -223,7 +223,7 @@ func (f *fencedFile) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func (f *fencedFile) Write(b []byte) (n int, _ error) {
-	err := f.change("write", func() (err error) {
+	err := f.mutate("write", func() (err error) {
 		n, err = f.File.Write(b)
 		return err
 	})
@@ -231,29 +231,29 @@ func (f *fencedFile) Write(b []byte) (n int, _ error) {
 }
 
 func (f *fencedFile) WriteAt(b []byte, at int64) (n int, _ error) {
-	err := f.change("write", func() (err error) {
+	err := f.mutate("write", func() (err error) {
 		n, err = f.File.WriteAt(b, at)
 		return err
 	})
 	return n, err
 }
 
-// Preallocate may fail: it only saves time.
+// Preallocate ignores errors, since preallocation is only an optimization.
 func (f *fencedFile) Preallocate(offset, length int64) error {
-	_ = f.fence.try("preallocation", f.name, func() error { return f.File.Preallocate(offset, length) })
+	_ = f.fence.mutateBestEffort("preallocation", f.name, func() error { return f.File.Preallocate(offset, length) })
 	return nil
 }
 
 func (f *fencedFile) Sync() error {
-	return f.change("sync", f.File.Sync)
+	return f.mutate("sync", f.File.Sync)
 }
 
 func (f *fencedFile) SyncData() error {
-	return f.change("sync", f.File.SyncData)
+	return f.mutate("sync", f.File.SyncData)
 }
 
 func (f *fencedFile) SyncTo(length int64) (full bool, _ error) {
-	err := f.change("sync", func() (err error) {
+	err := f.mutate("sync", func() (err error) {
 		full, err = f.File.SyncTo(length)
 		return err
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// Once a call has failed, it and all later ones that would change the disk stay where they are.
+// A failed call blocks forever, as do all later mutating calls.
 func TestFenceLetsNothingThrough(t *testing.T) {
 	var armed atomic.Bool
 	var changes atomic.Int32
@@ -23,7 +23,7 @@ func TestFenceLetsNothingThrough(t *testing.T) {
 	}))
 	failed := make(chan error, 2)
 	f := newFence(below, func(err error) { failed <- err })
-	file := written(t, f, "file")
+	file := createWithContent(t, f, "file")
 	dir, err := f.OpenDir("")
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +46,8 @@ func TestFenceLetsNothingThrough(t *testing.T) {
 		go func() { close(begun); call(); returned <- name }()
 		<-begun
 	}
-	// A call that passes would be counted below; one that returns is told here.
+	// Give the calls time to run. One that reaches the disk is counted below; one that returns is caught
+	// here.
 	for range 100 {
 		if _, err := f.List(""); err != nil {
 			t.Fatal(err)
@@ -62,7 +63,7 @@ func TestFenceLetsNothingThrough(t *testing.T) {
 	}
 }
 
-// A call that was let through before another failed is waited for.
+// The fence is not idle until calls admitted before the failure have returned.
 func TestFenceIsIdleAfterTheLastCall(t *testing.T) {
 	entered, leave := make(chan struct{}), make(chan struct{})
 	below := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -95,13 +96,12 @@ func TestFenceIsIdleAfterTheLastCall(t *testing.T) {
 	<-f.idle()
 }
 
-// Nor is anything read: what the store library finds damaged it would read again at once and for
-// ever.
+// Reads block too: Pebble would reread corrupt data in an endless loop.
 func TestFenceHoldsReads(t *testing.T) {
 	mem := vfs.NewMem()
 	f := newFence(mem, func(error) {})
 	for _, name := range []string{"a", "b"} {
-		written(t, f, name)
+		createWithContent(t, f, name)
 	}
 	file, err := f.Open("a")
 	if err != nil {
@@ -132,8 +132,8 @@ func TestFenceHoldsReads(t *testing.T) {
 	}
 }
 
-// written is a new file with something in it.
-func written(t *testing.T, fs vfs.FS, name string) vfs.File {
+// createWithContent creates a file that is not empty.
+func createWithContent(t *testing.T, fs vfs.FS, name string) vfs.File {
 	t.Helper()
 	file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {

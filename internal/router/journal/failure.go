@@ -6,11 +6,11 @@ import (
 	"runtime"
 )
 
-// errEnded is reported when Pebble ended a goroutine without a word.
-var errEnded = errors.New("the store library ended the operation")
+// errGoexit means that Pebble terminated a goroutine without returning an error.
+var errGoexit = errors.New("the store library ended the operation")
 
-// pebbleLogger receives Pebble's fatal errors. Those of the disk never reach it (see fence); of any
-// other Pebble expects that the process ends. Here the goroutine ends, and the failure is final.
+// pebbleLogger handles Pebble's fatal errors. Disk errors never reach it (see fence). For any other, Pebble
+// expects the process to exit; instead, the goroutine exits and the journal fails permanently.
 type pebbleLogger struct{ j *Journal }
 
 func (l pebbleLogger) Infof(string, ...any)  {}
@@ -21,17 +21,18 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// guard runs f, which a failure may end or hold for good, beside the caller.
+// guard runs f in another goroutine, because a failure may terminate or block it forever. It returns f's
+// error, or the journal's failure as soon as there is one.
 func (j *Journal) guard(f func() error) error {
 	result := make(chan error, 1)
 	go func() {
-		err := errEnded
+		err := errGoexit
 		defer func() { result <- err }()
 		err = f()
 	}()
 	select {
 	case err := <-result:
-		if errors.Is(err, errEnded) {
+		if errors.Is(err, errGoexit) {
 			return j.Err()
 		}
 		return err
@@ -40,16 +41,15 @@ func (j *Journal) guard(f func() error) error {
 	}
 }
 
-// Err is the failure that ended the journal, or nil.
+// Err returns the journal's failure, or nil.
 func (j *Journal) Err() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.mu.failure
 }
 
-// fail makes the first failure final and reports it. Nothing is taken or reported as synced
-// afterwards, and nothing changes the disk. The report has a goroutine of its own, because Pebble
-// may hold locks here.
+// fail records and reports the first failure. Afterwards the journal accepts no work, reports no syncs and
+// does not change the disk. The report runs in its own goroutine, because Pebble may hold locks here.
 func (j *Journal) fail(cause error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 
 var errGone = errors.New("the disk is gone")
 
-// failing is a file system in which calls fail that match, once armed.
+// failing returns a file system in which matching calls fail once armed is set.
 func failing(fs vfs.FS, armed *atomic.Bool, match func(errorfs.Op) bool) vfs.FS {
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if armed.Load() && match(op) {
@@ -51,7 +51,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	r := <-reports
 	wantError(t, r.Err, "the disk is gone", "opened again")
 
-	armed.Store(false) // a disk that says it is well again is not believed
+	armed.Store(false) // a disk that recovers is still not trusted
 	s.set(3, "a", "3")
 	s.send(j)
 	wantError(t, j.Close(), "the disk is gone")
@@ -60,7 +60,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		t.Fatalf("reported %+v after the failure", r)
 	default:
 	}
-	closeNow(t, openMem(t, fs)) // the volume was given back
+	closeNow(t, openMem(t, fs)) // the volume's lock was released
 }
 
 func TestFailedEpochIsAnError(t *testing.T) {
@@ -74,8 +74,7 @@ func TestFailedEpochIsAnError(t *testing.T) {
 	}
 }
 
-// failedJournal is one whose log could not be synced with two rows in it, the first of which was
-// reported.
+// failedJournal returns a journal with one synced row and a second row whose WAL sync failed.
 func failedJournal(t *testing.T, fs vfs.FS, armed *atomic.Bool) *Journal {
 	t.Helper()
 	j := openMem(t, fs)
@@ -93,8 +92,8 @@ func failedJournal(t *testing.T, fs vfs.FS, armed *atomic.Bool) *Journal {
 	return j
 }
 
-// What the reopened journal shows is on the disk, though the failed sync left part of it in the
-// system's memory only.
+// Every row that the reopened journal returns is durable, even if the failed sync left it only in the page
+// cache.
 func TestReopenedIsOnTheDisk(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	var armed atomic.Bool
@@ -131,7 +130,7 @@ func rowsAfterPowerLoss(t *testing.T, mem *vfs.MemFS) string {
 	return contents(t, j)
 }
 
-// A disk that stays broken is tried again and again, at no cost.
+// Retrying on a disk that stays broken does not count toward maxAbandoned.
 func TestReopenWaitsForTheDisk(t *testing.T) {
 	var armed atomic.Bool
 	j := failedJournal(t, failingSyncs(&armed), &armed)
@@ -147,7 +146,7 @@ func TestReopenWaitsForTheDisk(t *testing.T) {
 	closeNow(t, again)
 }
 
-// A disk that seems well until the journal uses it ends in ErrSpent: each failed opening keeps its
+// A disk that passes the probe but fails in use leads to ErrReopenLimit, since each failed opening leaks
 // memory.
 func TestReopeningsAreBounded(t *testing.T) {
 	var armed atomic.Bool
@@ -168,18 +167,18 @@ func TestReopeningsAreBounded(t *testing.T) {
 		if _, err := again.NextEpoch(); err == nil {
 			t.Fatal("the epoch was raised on a broken disk")
 		}
-		<-again.fence.idle() // another call may have been under way
+		<-again.fence.idle() // another call may be in progress
 		armed.Store(false)
 		j = again
 	}
 }
 
-// Nothing is opened while a call of the failed journal may still reach the disk.
+// The volume is not reopened while a call of the failed journal may still reach the disk.
 func TestReopenWaitsForHangingCalls(t *testing.T) {
 	var armed atomic.Bool
 	j := failedJournal(t, failingSyncs(&armed), &armed)
 	armed.Store(false)
-	j.fence.mu.idle = make(chan struct{}) // as if one were under way
+	j.fence.mu.idle = make(chan struct{}) // simulate a call in progress
 	_, err := j.Reopen()
 	wantError(t, err, ErrHangs.Error())
 	close(j.fence.mu.idle)
@@ -190,7 +189,7 @@ func TestReopenWaitsForHangingCalls(t *testing.T) {
 	closeNow(t, again)
 }
 
-// A journal that was dismantled leaves nothing behind.
+// A dismantled journal leaks no goroutines.
 func TestDismantled(t *testing.T) {
 	others := goleak.IgnoreCurrent()
 	var armed atomic.Bool

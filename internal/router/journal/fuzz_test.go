@@ -19,10 +19,10 @@ import (
 
 const fuzzRows = 30
 
-// openCost is what opening a small journal may allocate, in bytes, whatever lengths its files tell.
-const openCost = 64 << 20
+// maxOpenAlloc is how many bytes opening a small journal may allocate, even with corrupt length fields.
+const maxOpenAlloc = 64 << 20
 
-// fuzzRow is small, but for one that is longer than a block.
+// fuzzRow returns row i. All rows are small, except one that is longer than a block.
 func fuzzRow(i int) (key, value []byte) {
 	if i == 0 {
 		return []byte{corePrefix, 'l'}, bytes.Repeat([]byte("large"), wire.LargeValue/4)
@@ -30,7 +30,7 @@ func fuzzRow(i int) (key, value []byte) {
 	return fmt.Appendf([]byte{corePrefix}, "row-%d", i), bytes.Repeat([]byte{byte(i + 1)}, 20+i*61)
 }
 
-// fuzzJournal is a volume with sorted files and a log.
+// fuzzJournal returns a volume with sstables and a WAL.
 func fuzzJournal(f *testing.F) *vfs.MemFS {
 	fs := vfs.NewMem()
 	for half := range 2 {
@@ -52,8 +52,8 @@ func fuzzJournal(f *testing.F) *vfs.MemFS {
 	return fs
 }
 
-// FuzzDamagedJournal opens a journal of which one file was damaged: that fails with an error that
-// names it, or every row that is there is as it was written. Nothing panics.
+// FuzzDamagedJournal opens a journal with one corrupt file. Either that fails with an error that names the
+// journal, or every row found is intact. Nothing may panic.
 func FuzzDamagedJournal(f *testing.F) {
 	base := fuzzJournal(f)
 	files, err := base.List("j")
@@ -63,8 +63,8 @@ func FuzzDamagedJournal(f *testing.F) {
 	sort.Strings(files)
 	for file := range files {
 		f.Add(uint8(file), uint16(60000), []byte{})  // removed
-		f.Add(uint8(file), uint16(0), []byte("abc")) // written over
-		f.Add(uint8(file), uint16(30), []byte{})     // cut off
+		f.Add(uint8(file), uint16(0), []byte("abc")) // overwritten
+		f.Add(uint8(file), uint16(30), []byte{})     // truncated
 		f.Add(uint8(file), uint16(200), []byte{0xff})
 	}
 	want := map[string][]byte{}
@@ -82,17 +82,17 @@ func FuzzDamagedJournal(f *testing.F) {
 		}
 		var j *Journal
 		var err error
-		if cost := allocs.Of(func() { j, err = Open("j", Options{Geometry: testGeometry, FS: fs}) }); cost > openCost {
+		if cost := allocs.Of(func() { j, err = Open("j", Options{Geometry: testGeometry, FS: fs}) }); cost > maxOpenAlloc {
 			t.Fatalf("opening cost %d bytes", cost)
 		}
 		if err == nil {
 			err = j.Load(func(key, value []byte) error {
 				if !bytes.Equal(want[string(key)], value) {
-					t.Fatalf("row %q is what nobody wrote", key)
+					t.Fatalf("row %q was never written", key)
 				}
 				return nil
 			})
-			_ = j.Close() // a damaged one may fail here too
+			_ = j.Close() // may also fail on a corrupt journal
 		}
 		if err != nil && !strings.Contains(err.Error(), "journal j") {
 			t.Fatalf("the error does not name the journal: %v", err)

@@ -27,7 +27,7 @@ func resetGeometry(db *pebble.DB, geometry placement.Geometry) error {
 			unused = it.Key()[0] == corePrefix && bytes.Equal(it.Key()[1:], rows.MetaKey)
 		}
 	}
-	if err := errors.Join(it.Error(), it.Close()); err != nil || !unused || id.Format != alone || id.Geometry == geometry {
+	if err := errors.Join(it.Error(), it.Close()); err != nil || !unused || id.Format != singleFormat || id.Geometry == geometry {
 		return err
 	}
 	id.Geometry = geometry

@@ -9,31 +9,31 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// segmentBytes is where a new batch begins: far below Pebble's limit, and small enough to be
-// kept for reuse.
+// segmentBytes is the size at which a new batch starts: far below Pebble's limit, and small enough to be
+// retained for reuse.
 const segmentBytes = 4 << 20
 
-// group is what one commit takes (group commit): everything that was queued before it.
+// group is the unit of group commit: everything that was queued since the previous commit started.
 type group struct {
-	segments []*segment
-	used     int
-	seq      uint64
-	laid     bool          // see step.Effects
-	settings chan struct{} // closed when the group is committed; nil unless it has a setting
+	segments      []*segment
+	used          int
+	seq           uint64
+	layoutChanged bool          // see step.Effects.LayoutChanged
+	settings      chan struct{} // closed when the group is committed; nil unless it has a setting
 }
 
-// segment is operations, then the reads that were queued after them.
+// segment is a batch of writes, followed by the reads that were queued after them.
 type segment struct {
 	batch *pebble.Batch
 	reads []read
-	keys  []byte // of the reads, prefixed
+	keys  []byte // keys of the reads, with corePrefix
 	snap  *pebble.Snapshot
-	large *largeStep // instead of batch, until the committer fills it
+	large *largeStep // replaces batch until the committer writes it
 }
 
-// largeStep is the operations of a step with large values. They go to a batch only when it is
-// committed, so that nobody waits while many bytes are copied, and to one of the right size for
-// that one commit: a batch that grows doubles.
+// largeStep holds the operations of a step with large values. They are copied into a batch only at commit
+// time, so that Enqueue does not block on the copy. That batch is allocated at its final size, because a
+// growing batch doubles.
 type largeStep struct {
 	ops   []step.JournalOp
 	bytes []byte
@@ -54,19 +54,19 @@ func (t *group) add(db *pebble.DB, e *step.Effects) {
 	default:
 		s := t.forWrites(db)
 		for i := range e.Journal {
-			write(s.batch, &e.Journal[i], e.JournalBytes)
+			appendOp(s.batch, &e.Journal[i], e.JournalBytes)
 		}
 	}
-	t.seq, t.laid = max(t.seq, e.JournalSeq), t.laid || e.LayoutChanged
+	t.seq, t.layoutChanged = max(t.seq, e.JournalSeq), t.layoutChanged || e.LayoutChanged
 	if len(e.JournalReads) > 0 {
 		s := t.last(db)
 		for i := range e.JournalReads {
-			s.read(&e.JournalReads[i], e.JournalBytes)
+			s.addRead(&e.JournalReads[i], e.JournalBytes)
 		}
 	}
 }
 
-// last is the segment in use.
+// last returns the current segment.
 func (t *group) last(db *pebble.DB) *segment {
 	if t.used == 0 {
 		return t.next(db)
@@ -78,7 +78,7 @@ func hasLarge(ops []step.JournalOp) bool {
 	return slices.ContainsFunc(ops, func(op step.JournalOp) bool { return op.Shared != nil })
 }
 
-// forLarge is a segment of its own.
+// forLarge returns an empty segment, for a step with large values.
 func (t *group) forLarge(db *pebble.DB) *segment {
 	if s := t.last(db); len(s.reads) == 0 && s.batch.Empty() && s.large == nil {
 		return s
@@ -86,26 +86,27 @@ func (t *group) forLarge(db *pebble.DB) *segment {
 	return t.next(db)
 }
 
-// writes reports whether there is anything to commit.
-func (s *segment) writes() bool { return s.large != nil || !s.batch.Empty() }
+// hasWrites reports whether the segment has anything to commit.
+func (s *segment) hasWrites() bool { return s.large != nil || !s.batch.Empty() }
 
-// opOverhead is more than Pebble adds to an operation's key and value.
+// opOverhead is an upper bound on the bytes that Pebble adds to an operation's key and value.
 const opOverhead = 32
 
-// fill copies the step into a batch.
-func (l *largeStep) fill(db *pebble.DB) *pebble.Batch {
+// toBatch copies the step into a new batch.
+func (l *largeStep) toBatch(db *pebble.DB) *pebble.Batch {
 	size := len(l.bytes) + opOverhead
 	for i := range l.ops {
 		size += len(l.ops[i].Shared) + opOverhead
 	}
 	batch := db.NewBatchWithSize(size)
 	for i := range l.ops {
-		write(batch, &l.ops[i], l.bytes)
+		appendOp(batch, &l.ops[i], l.bytes)
 	}
 	return batch
 }
 
-// forWrites is a segment whose reads, if any, come after the next operation: none may see it.
+// forWrites returns a segment for the next write. It has no reads, since earlier reads must not see that
+// write.
 func (t *group) forWrites(db *pebble.DB) *segment {
 	s := t.last(db)
 	if len(s.reads) > 0 || s.large != nil || s.batch.Len() > segmentBytes {
@@ -122,7 +123,7 @@ func (t *group) next(db *pebble.DB) *segment {
 	return t.segments[t.used-1]
 }
 
-func write(batch *pebble.Batch, op *step.JournalOp, rows []byte) {
+func appendOp(batch *pebble.Batch, op *step.JournalOp, rows []byte) {
 	key := rows[op.Key.From:op.Key.To]
 	end := rows[op.End.From:op.End.To]
 	value := rows[op.Value.From:op.Value.To]
@@ -149,7 +150,7 @@ func putKey(dst, key []byte) {
 	copy(dst[1:], key)
 }
 
-func (s *segment) read(r *step.JournalRead, bytes []byte) {
+func (s *segment) addRead(r *step.JournalRead, bytes []byte) {
 	from := len(s.keys)
 	s.keys = append(s.keys, corePrefix)
 	s.keys = append(s.keys, bytes[r.Key.From:r.Key.To]...)
@@ -172,5 +173,5 @@ func (t *group) reset() {
 		t.segments[i] = nil
 	}
 	t.segments = t.segments[:min(len(t.segments), maxSegments)]
-	t.used, t.seq, t.laid, t.settings = 0, 0, false, nil
+	t.used, t.seq, t.layoutChanged, t.settings = 0, 0, false, nil
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
 )
 
-// Identity is what the volume says of itself. All but the epoch is made once, when it is first
-// opened.
+// Identity identifies a volume and its store. It is created when the volume is first opened; Epoch advances
+// on each start.
 type Identity struct {
-	Format   diskformat.Format // of all rows, the core's too
+	Format   diskformat.Format // of all rows, including the core's
 	Cluster  kv.ID
 	Journal  kv.ID
 	Router   uint16 // id of the router whose clock stamps versions
@@ -30,12 +30,12 @@ const (
 	firstRouter  = 1
 )
 
-// The formats of a volume: of a router alone, and of one in a group. The file says the latter of every volume
-// that release 0.1.0 can't read.
-var alone, grouped = diskformat.Router.Formats[0], diskformat.Router.Formats[1]
+// The volume formats for a single router and for a member of a raft group. The format file names the latter
+// for every volume that release 0.1.0 can't read.
+var singleFormat, groupFormat = diskformat.Router.Formats[0], diskformat.Router.Formats[1]
 
-// Rows of the core and the journal's own live under different first bytes, so that no key of the
-// core can be taken for the identity.
+// The core's rows and the journal's own have different key prefixes, so that no key of the core can collide
+// with the identity.
 const (
 	ownPrefix  byte = 0
 	corePrefix byte = 1
@@ -82,7 +82,7 @@ func decodeIdentity(b []byte) (id Identity, err error) {
 	return id, nil
 }
 
-// loadIdentity reads the identity of an opened volume, or makes it if the volume is empty.
+// loadIdentity reads the identity of an open volume, or creates it if the volume is empty.
 func loadIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Identity, error) {
 	value, closer, err := db.Get(identityKey)
 	if errors.Is(err, pebble.ErrNotFound) {
@@ -111,7 +111,7 @@ func makeIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Ident
 	if !empty {
 		return Identity{}, fmt.Errorf("journal %s has rows and no identity: it is damaged or not a router's; restore the router's volume", dir)
 	}
-	id := Identity{Format: alone, Cluster: newID(), Journal: newID(), Router: firstRouter, Geometry: geometry}
+	id := Identity{Format: singleFormat, Cluster: newID(), Journal: newID(), Router: firstRouter, Geometry: geometry}
 	if err := db.Set(identityKey, id.append(nil), pebble.Sync); err != nil {
 		return Identity{}, fmt.Errorf("journal %s: writing its identity: %w", dir, err)
 	}

@@ -23,72 +23,71 @@ import (
 //  3. After a failure nothing is synced any more.
 type Journal struct {
 	*volume
-	Expiry ExpiryClock // of a group: the store's expiry time as the routers report it
+	Expiry ExpiryClock // in a raft group: the expiry time that the routers report
 
-	db       *pebble.DB
-	fence    *fence
-	counted  bool // among the volume's abandoned
-	identity Identity
-	seen     [routers.Members]routers.Incarnation // as the disk has it
-	logStart uint64                               // the group's log has no entry before this index
-	logEnd   uint64                               // nor from this one on; only Write changes the two
-	sync     *pebble.WriteOptions
-	report   func(*Report)
-	log      func(step []byte) error    // of a group: see StartThrough; nil: this journal is the only one
-	signal   chan struct{}              // something was queued, or closing; capacity 1
-	done     chan struct{}              // the committer ended
-	failed   chan struct{}              // see failure
-	syncs    atomic.Pointer[time.Time]  // since when one is under way; nil = none is
-	times    atomic.Pointer[rows.Times] // of the rows of a group; nil: none have come
-	shrinks  atomic.Bool
-	beside   sync.WaitGroup  // what is to end before the store library is closed
-	life     context.Context // ends then
-	ending   context.CancelFunc
+	db         *pebble.DB
+	fence      *fence
+	counted    bool // included in volume.abandoned
+	identity   Identity
+	seen       [routers.Members]routers.Incarnation // as stored on disk
+	logStart   uint64                               // the raft log has no entry before this index
+	logEnd     uint64                               // nor at or after this one; only Write changes the two
+	sync       *pebble.WriteOptions
+	report     func(*Report)
+	propose    func(step []byte) error    // see StartReplicated; nil for a single router
+	signal     chan struct{}              // wakes the committer; capacity 1
+	done       chan struct{}              // closed when the committer exits
+	failed     chan struct{}              // closed when mu.failure is set
+	syncStart  atomic.Pointer[time.Time]  // start of the running sync; nil if none
+	times      atomic.Pointer[rows.Times] // times found in replicated rows; nil if none arrived
+	compacting atomic.Bool
+	background sync.WaitGroup  // must finish before Pebble is closed
+	ctx        context.Context // canceled by Close
+	cancel     context.CancelFunc
 
 	mu struct {
 		sync.Mutex
 		queue    *group
 		spare    *group
-		settings chan struct{} // of the latest group with a setting; nil: there was none
+		settings chan struct{} // of the latest group with a setting; nil if there was none
 		failure  error
 		started  bool
 		closing  bool
 	}
 }
 
-// Report tells what became of queued work. It is valid during the call.
+// Report carries the results of queued work. It is valid only during the callback.
 type Report struct {
-	Synced uint64        // every operation up to it is durable; 0 = no news
-	Took   time.Duration // what writing and syncing that took
+	Synced uint64        // all operations up to this sequence are durable; 0 = unchanged
+	Took   time.Duration // duration of the write and sync
 	Rows   []Row
-	Err    error // final: nothing is taken any more; see Reopen
+	Err    error // permanent failure; see Reopen
 }
 
-// Row answers a step.JournalRead.
+// Row is the result of a step.JournalRead.
 type Row struct {
 	Token uint64
 	Found bool
 	Value []byte
-	Own   bool // nobody changes Value, which is large; else it is valid during the call
+	Own   bool // Value is large and may be retained; otherwise it is valid only during the callback
 }
 
 func newJournal(v *volume) *Journal {
 	j := &Journal{volume: v, sync: pebble.Sync, signal: make(chan struct{}, 1), done: make(chan struct{}), failed: make(chan struct{})}
-	j.life, j.ending = context.WithCancel(context.Background())
+	j.ctx, j.cancel = context.WithCancel(context.Background())
 	j.fence = newFence(v.fs, j.fail)
 	j.mu.queue, j.mu.spare = &group{}, &group{}
 	return j
 }
 
-// Identity is the volume's.
+// Identity returns the volume's identity.
 func (j *Journal) Identity() Identity {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.identity
 }
 
-// NextEpoch raises the epoch by one, durably, and returns it. To be called before Start, once a
-// start of the router.
+// NextEpoch durably increments the epoch and returns it. Call it once per router start, before Start.
 func (j *Journal) NextEpoch() (uint64, error) {
 	next := j.identity
 	next.Epoch++
@@ -100,7 +99,7 @@ func (j *Journal) NextEpoch() (uint64, error) {
 	return next.Epoch, nil
 }
 
-// Load gives every row of the core, in the order of the keys. The slices are valid during the call.
+// Load calls row for each of the core's rows, in key order. The slices are valid only during the call.
 func (j *Journal) Load(row func(key, value []byte) error) error {
 	return j.guard(func() error {
 		it, err := j.db.NewIter(&pebble.IterOptions{LowerBound: []byte{corePrefix}, UpperBound: []byte{endPrefix}})
@@ -120,12 +119,12 @@ func (j *Journal) Load(row func(key, value []byte) error) error {
 	})
 }
 
-// Start begins to write. Reports come one at a time from the committer's goroutine (a failure
-// may come beside one); they may Enqueue.
+// Start starts the committer. Reports come one at a time from its goroutine, except that a failure may be
+// reported concurrently. The callback may call Enqueue.
 func (j *Journal) Start(report func(*Report)) { j.StartThrough(nil, report) }
 
-// Enqueue takes the journal's part of a step: operations first, then reads. It copies what it needs
-// and never waits for the disk. What is queued is bounded by the core's cap.
+// Enqueue queues a step's journal operations, followed by its reads. It copies the data that it needs and
+// never waits for the disk. The core limits how much is queued.
 func (j *Journal) Enqueue(e *step.Effects) {
 	if len(e.Journal) == 0 && len(e.JournalReads) == 0 && e.JournalSeq == 0 {
 		return
@@ -139,44 +138,45 @@ func (j *Journal) Enqueue(e *step.Effects) {
 	j.wake()
 }
 
-// Syncing is how long the sync under way has taken so far; 0 = there is none.
+// SyncDuration returns how long the current sync has been running, or 0 if there is none.
 func (j *Journal) Syncing() time.Duration {
-	if began := j.syncs.Load(); began != nil {
+	if began := j.syncStart.Load(); began != nil {
 		return time.Since(*began)
 	}
 	return 0
 }
 
-// writtenTimes is how often a row may lie on the disk at a time: in a log, in a sorted file, and in the
-// one that takes its place.
-const writtenTimes = 3
+// spaceAmplification is how many copies of a row may be on disk at once: in a WAL, in an sstable, and in
+// the compaction output that replaces it.
+const spaceAmplification = 3
 
-// CheckRoom returns how many bytes of rows the disk can take beside those that are there; 0 if it is about
-// full. It keeps up the ballast. Call it now and then.
+// CheckCapacity returns how many more bytes of rows fit on the disk, or 0 if it is nearly full. It also
+// refills the ballast. Call it periodically.
 func (j *Journal) CheckRoom() (bytes int64) {
-	free := j.reserve.restore()
+	free := j.ballast.refill()
 	if free == math.MaxInt64 {
 		return free
 	}
-	var room atomic.Int64
-	_ = j.guard(func() error { // of a journal that fails, the call may hang
+	var capacity atomic.Int64
+	_ = j.guard(func() error { // the call may hang if the journal fails
 		m := j.db.Metrics()
 		if free > 0 {
-			room.Store((free+int64(m.DiskSpaceUsage()))/writtenTimes - int64(m.Table.Local.LiveSize+m.WAL.Size))
+			capacity.Store((free+int64(m.DiskSpaceUsage()))/spaceAmplification - int64(m.Table.Local.LiveSize+m.WAL.Size))
 		} else if m.Levels[0].TablesCount > 1 {
-			j.shrink()
+			j.startCompaction()
 		}
 		return nil
 	})
-	return max(0, room.Load())
+	return max(0, capacity.Load())
 }
 
-// shrink compacts the rows, beside all else. On a full disk nothing is left to those that were deleted.
-func (j *Journal) shrink() {
-	if j.shrinks.CompareAndSwap(false, true) {
-		j.beside.Go(func() {
-			_ = j.guard(func() error { return j.db.Compact(j.life, []byte{corePrefix}, []byte{endPrefix}, false) })
-			j.shrinks.Store(false)
+// startCompaction compacts the core's rows in the background, so that deleted rows take no space on a full
+// disk.
+func (j *Journal) startCompaction() {
+	if j.compacting.CompareAndSwap(false, true) {
+		j.background.Go(func() {
+			_ = j.guard(func() error { return j.db.Compact(j.ctx, []byte{corePrefix}, []byte{endPrefix}, false) })
+			j.compacting.Store(false)
 		})
 	}
 }

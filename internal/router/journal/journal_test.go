@@ -67,14 +67,14 @@ func (s *script) read(token uint64, key string) {
 	s.JournalReads = append(s.JournalReads, step.JournalRead{Token: token, Key: s.bytes(key)})
 }
 
-// send enqueues what was written and begins anew, over the same memory, as the driver does.
+// send enqueues the effects, then clears and reuses their memory, as the router does.
 func (s *script) send(j *Journal) {
 	j.Enqueue(&s.Effects)
 	clear(s.JournalBytes)
 	s.Reset()
 }
 
-// watch starts the journal and gives a function that waits until a sequence was reported.
+// watch starts the journal, and returns its reports and a function that waits until a sequence is synced.
 func watch(j *Journal) (reports chan Report, until func(seq uint64)) {
 	reports = make(chan Report, 1024)
 	j.Start(func(r *Report) {
@@ -149,8 +149,8 @@ func TestCloseWritesWhatIsQueued(t *testing.T) {
 	}
 }
 
-// A read sees what was queued before it and nothing queued after it, and is answered only when
-// what it sees is synced.
+// A read sees the writes queued before it and none queued after it. Its result is reported only once those
+// writes are synced.
 func TestReadsKeepTheirPlace(t *testing.T) {
 	j := openMem(t, vfs.NewMem())
 	var s script
@@ -228,7 +228,7 @@ func TestOperatorErrorsSayWhatToDo(t *testing.T) {
 func TestDamagedIdentityIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	j := openMem(t, fs)
-	bad := Identity{Format: alone}
+	bad := Identity{Format: singleFormat}
 	row := bad.append(nil)
 	row[5] ^= 1
 	if err := j.db.Set(identityKey, row, pebble.Sync); err != nil {
@@ -257,7 +257,7 @@ func TestAnotherFormatIsCalledThat(t *testing.T) {
 	}
 }
 
-// Release 0.1.0 left files of its own there, for which the server then refused its volume.
+// Release 0.1.0 left its own files in a server's volume, which the server then refused.
 func TestServersVolumeIsLeftAlone(t *testing.T) {
 	fs := vfs.NewMem()
 	if err := errors.Join(fs.MkdirAll("j", 0o755), diskformat.Server.Mark(fs, "j", diskformat.Server.Newest())); err != nil {

@@ -11,16 +11,16 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// shared is a row whose value goes by reference.
+// shared adds a row whose value is passed by reference.
 func (s *script) shared(seq uint64, key string, value []byte) {
 	s.Journal = append(s.Journal, step.JournalOp{Key: s.bytes(key), Shared: value})
 	s.JournalSeq = seq
 }
 
-// A step with a value that no memtable takes is in the journal with all its rows, or with none, wherever
-// the power is cut; once it is reported it is there.
+// A step with a value larger than a memtable is atomic across a power loss at any point, and durable once
+// reported.
 func TestCrashOfALargeStep(t *testing.T) {
-	value := make([]byte, 4*leastMemTable)
+	value := make([]byte, 4*minMemTable)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(value)
 	mem := vfs.NewCrashableMem()
 	var mu sync.Mutex
@@ -34,7 +34,7 @@ func TestCrashOfALargeStep(t *testing.T) {
 		}
 		return nil
 	})
-	j := openWith(t, Options{FS: errorfs.Wrap(mem, injector), MemTable: leastMemTable})
+	j := openWith(t, Options{FS: errorfs.Wrap(mem, injector), MemTable: minMemTable})
 	_, until := watch(j)
 	var s script
 	s.set(1, "before", "x")
@@ -70,10 +70,10 @@ func TestCrashOfALargeStep(t *testing.T) {
 	}
 }
 
-// largeRows counts the rows of a journal, of which the value must be whole.
+// largeRows counts a journal's rows, and checks that the large value is intact.
 func largeRows(t *testing.T, fs vfs.FS, value []byte) (n int) {
 	t.Helper()
-	j := openWith(t, Options{FS: fs, MemTable: leastMemTable})
+	j := openWith(t, Options{FS: fs, MemTable: minMemTable})
 	defer closeNow(t, j)
 	err := j.Load(func(k, v []byte) error {
 		if n++; string(k) == "value" && string(v) != string(value) {

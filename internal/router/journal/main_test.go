@@ -8,5 +8,5 @@ import (
 	"github.com/distributedstorage/ds/internal/test/leakcheck"
 )
 
-// What a failed journal leaves behind stays at the fence; all else must end.
+// The goroutines of a failed journal stay blocked in the fence. All others must exit.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m, leakcheck.FailedJournal()...) }

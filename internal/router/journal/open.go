@@ -16,25 +16,25 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// Options are the settings of a journal.
+// Options configures a journal.
 type Options struct {
-	Geometry placement.Geometry // of a new store; an empty volume gets it
+	Geometry placement.Geometry // stored if the volume is empty
 	FS       vfs.FS             // nil = the host's
-	Group    bool               // the router is one of several
-	Alone    bool               // it is to leave its group, if it was in one
-	Adopt    bool               // likewise, although another router has led after it
-	MemTable int64              // bytes of each of the two tables that rows are gathered in before they are sorted into files; 0 = 16 MiB
+	Group    bool               // the router is a member of a raft group
+	Alone    bool               // leave the raft group, if the volume belongs to one
+	Adopt    bool               // with Alone: leave even if another router was leader later
+	MemTable int64              // size of each of the two memtables in bytes; 0 = 16 MiB
 }
 
 const (
 	memTableBytes   = 16 << 20
-	leastMemTable   = 1 << 20
+	minMemTable     = 1 << 20
 	indexBlockBytes = 256 << 10
-	cacheBytes      = 8 << 20 // rows are read back once, to be paid: no use in keeping many
+	cacheBytes      = 8 << 20 // rows are read back once, for replay, so a small cache suffices
 )
 
-// Open opens the volume, making it if the folder is absent or empty, and locks it. Errors are the
-// operator's: they say what to do.
+// Open opens and locks the volume, creating it if the directory is missing or empty. Its errors are worded
+// for the operator, and include the remedy.
 func Open(dir string, o Options) (*Journal, error) {
 	v, err := lockVolume(dir, o)
 	if err != nil {
@@ -43,44 +43,43 @@ func Open(dir string, o Options) (*Journal, error) {
 	if err := diskformat.Router.Check(v.fs, dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("journal %s: %w", dir, err), v.lock.Close())
 	}
-	needs, err := v.needs() // which makes room on a full disk
+	required, err := v.spaceToOpen() // also frees space on a full disk
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("journal %s: %w", dir, err), v.lock.Close())
 	}
-	lacks := v.lacks(needs)
+	missing := v.shortfall(required)
 	j, err := v.open()
 	if hostfs.IsFull(err) {
 		cause := cmp.Or(errors.Unwrap(err), err)
-		err = fmt.Errorf("journal %s: its disk is full: free %d MiB there, and start again: %w", dir, 1+lacks>>20, cause)
+		err = fmt.Errorf("journal %s: its disk is full: free %d MiB there, and start again: %w", dir, 1+missing>>20, cause)
 	}
 	if err != nil {
 		return nil, errors.Join(err, v.lock.Close())
 	}
-	if j.identity.Format == grouped && !o.Group {
-		err = j.leave(&o)
+	if j.identity.Format == groupFormat && !o.Group {
+		err = j.leaveGroup(&o)
 	}
-	if err = errors.Join(err, j.mark()); err != nil {
+	if err = errors.Join(err, j.markFormat()); err != nil {
 		return nil, errors.Join(fmt.Errorf("journal %s: %w", dir, err), j.Close())
 	}
 	return j, nil
 }
 
-// mark has the volume's file say which releases can read it.
-func (j *Journal) mark() error {
-	needs := j.identity.Format
+// markFormat records in the volume's format file which releases can read it.
+func (j *Journal) markFormat() error {
+	required := j.identity.Format
 	_, closer, err := j.db.Get(append([]byte{corePrefix}, rows.LayoutKey...))
 	if err == nil {
-		needs, err = grouped, closer.Close()
+		required, err = groupFormat, closer.Close()
 	}
 	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
 		return err
 	}
-	return diskformat.Router.Mark(j.fs, j.dir, needs)
+	return diskformat.Router.Mark(j.fs, j.dir, required)
 }
 
-// open opens the locked volume. Everything that Pebble finds in a log it writes anew, to files that
-// it syncs before it is open: what only the system's memory still shows, after a failed sync, is on
-// the disk then.
+// open opens the locked volume. Pebble flushes the contents of its WALs to sstables, and syncs them before
+// it returns. So data that a failed sync left only in the page cache is durable afterwards.
 func (v *volume) open() (*Journal, error) {
 	j := newJournal(v)
 	if err := j.guard(j.openPebble); err != nil {
@@ -89,7 +88,7 @@ func (v *volume) open() (*Journal, error) {
 		}
 		return nil, err
 	}
-	j.reserve.restore() // before others take what the opening needed no longer
+	j.ballast.refill() // before other processes take the space that was just freed
 	return j, nil
 }
 
@@ -116,46 +115,46 @@ func (j *Journal) options() *pebble.Options {
 	p := &pebble.Options{
 		FS:     j.fence,
 		Logger: pebbleLogger{j},
-		// By default Pebble ends the process in the middle of the read that met the damage. The
-		// error comes out of that read too.
+		// By default Pebble exits the process inside the read that found the corruption. That read also
+		// returns the error.
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			j.fail(fmt.Errorf("damaged file %s: %w", i.Path, i.Details))
 		}, BackgroundError: func(error) { scheduler.Rest() }},
 		CacheSize:    cacheBytes,
 		MemTableSize: j.memTable,
-		// That of release 0.1.0, whatever this Pebble has beside it. A higher one is a new format of
-		// the volume: earlier releases can't open it.
+		// The format of release 0.1.0, even if this Pebble supports newer ones. Raising it changes the
+		// volume format: earlier releases can't open it.
 		FormatMajorVersion: pebble.FormatValueSeparation,
 	}
 	p.Experimental.CompactionScheduler = scheduler
-	// Rows live as long as a server is away: packing them costs more than it saves. An index of one
-	// level spares the reads of rows that are paid one block each.
+	// Rows live only while a server is down, so compression costs more than it saves. A single-level index
+	// saves one block read per replayed row.
 	p.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	p.Levels[0].IndexBlockSize = indexBlockBytes
-	// Most rows are deleted before long. The later they are compacted, the fewer are written again,
-	// while a server is away and while it is paid. Writes never stop for them: on a full disk they wait.
+	// Most rows are soon deleted. The later they are compacted, the fewer are rewritten while a server is
+	// down or catching up. Writes never stall for compactions, which have to wait when the disk is full.
 	p.L0CompactionThreshold, p.L0StopWritesThreshold = 16, math.MaxInt32
 	return p
 }
 
-// Close writes what is queued, reports it, and releases the volume. After a failure it writes
-// nothing, and the volume stays locked if a call to the disk hangs.
+// Close writes and reports the queued work, and releases the volume. After a failure it writes nothing, and
+// the volume stays locked if a disk operation hangs.
 func (j *Journal) Close() error {
-	j.finish()
-	j.ending()
-	j.beside.Wait()
+	j.drainCommitter()
+	j.cancel()
+	j.background.Wait()
 	if err := j.Err(); err != nil {
 		return errors.Join(err, j.release())
 	}
 	if err := j.guard(j.db.Close); err != nil {
 		return err
 	}
-	j.reserve.restore()
+	j.ballast.refill()
 	return j.lock.Close()
 }
 
-// finish has the committer write what is queued, and end.
-func (j *Journal) finish() {
+// drainCommitter waits for the committer to write the queued work and exit.
+func (j *Journal) drainCommitter() {
 	j.mu.Lock()
 	j.mu.closing = true
 	j.mu.Unlock()
@@ -163,22 +162,22 @@ func (j *Journal) finish() {
 		j.wake()
 		select {
 		case <-j.done:
-		case <-j.failed: // the committer may hang in the store library
+		case <-j.failed: // the committer may be blocked in Pebble
 		}
 	}
 }
 
-// started tells that the committer runs, or ran.
+// started reports whether the committer was started.
 func (j *Journal) started() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.mu.started
 }
 
-// memTable is the size asked for, within sensible bounds.
-func memTable(asked int64) uint64 {
-	if asked == 0 {
+// clampMemTable returns the requested memtable size, limited to the supported range.
+func clampMemTable(requested int64) uint64 {
+	if requested == 0 {
 		return memTableBytes
 	}
-	return uint64(min(max(asked, leastMemTable), memTableBytes))
+	return uint64(min(max(requested, minMemTable), memTableBytes))
 }

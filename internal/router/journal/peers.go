@@ -10,10 +10,10 @@ import (
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// peersKey lies behind the member's rows, so that it survives a snapshot and leaving the group.
+// peersKey sorts after the member's rows, so that it survives a snapshot and leaving the group.
 var peersKey = []byte{memberPrefix + 1, 'p'}
 
-// Peers is how a router reaches the other routers of its group.
+// Peers holds the addresses of the routers of a raft group.
 type Peers struct {
 	Addresses [routers.Members]string
 	Encrypt   bool
@@ -29,7 +29,7 @@ func (j *Journal) SavePeers(p Peers) error {
 	return nil
 }
 
-// Peers returns what SavePeers has recorded, or the zero value.
+// Peers returns the value recorded by SavePeers, or the zero value.
 func (j *Journal) Peers() (Peers, error) {
 	found := make(chan Peers, 1) // guard may return before the function does
 	err := j.guard(func() error {

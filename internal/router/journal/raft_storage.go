@@ -13,9 +13,9 @@ import (
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// A volume of a group of routers has more rows of its own. The position of the rows and the log come
-// right behind the rows of the core, for all of that is replaced together when a member is sent all
-// rows. What is the volume's own for ever comes last.
+// Key prefixes for raft storage. The applied position and the log directly follow the core's rows, because
+// a snapshot replaces all of them as one range. The member's own state, which survives snapshots, comes
+// last.
 const (
 	logPrefix    = endPrefix
 	memberPrefix = endPrefix + 1
@@ -26,22 +26,22 @@ var (
 	entriesFrom = []byte{logPrefix, 'e'}
 	entriesTo   = []byte{logPrefix, 'e' + 1}
 
-	lifeKey = []byte{memberPrefix, 'l'}
-	hardKey = []byte{memberPrefix, 'h'}
-	seenKey = []byte{memberPrefix, 's'}
+	incarnationKey = []byte{memberPrefix, 'l'}
+	hardKey        = []byte{memberPrefix, 'h'}
+	seenKey        = []byte{memberPrefix, 's'}
 )
 
 func entryKey(index uint64) []byte { return binary.BigEndian.AppendUint64(entriesFrom[:2:2], index) }
 
-const lifeSize = 3 * 8
+const incarnationSize = 3 * 8
 
-func appendLife(dst []byte, l routers.Incarnation) []byte {
+func appendIncarnation(dst []byte, l routers.Incarnation) []byte {
 	dst = le.AppendUint64(dst, uint64(l.ID))
 	return le.AppendUint64(le.AppendUint64(dst, l.Starts), l.Random)
 }
 
-func decodeLife(b []byte) (l routers.Incarnation) {
-	if len(b) >= lifeSize {
+func decodeIncarnation(b []byte) (l routers.Incarnation) {
+	if len(b) >= incarnationSize {
 		l = routers.Incarnation{ID: routers.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}
 	}
 	return l
@@ -63,11 +63,11 @@ func decodePosition(b []byte) (at routers.Position, err error) {
 	return at, proto.Unmarshal(b[24:], at.Conf)
 }
 
-// Join begins a life of a member on the volume, and returns what it has of its group. random is
-// another number each time.
+// Join starts a new incarnation of a raft member on the volume, and returns its stored raft state. random
+// must differ on each call.
 func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) {
 	err = j.guard(func() error {
-		if s, err = j.stored(); err != nil {
+		if s, err = j.loadRaftState(); err != nil {
 			return err
 		}
 		if s.ID == 0 {
@@ -82,7 +82,7 @@ func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) 
 		}
 		s.Starts++
 		s.Random = random
-		return j.db.Set(lifeKey, appendLife(nil, s.Incarnation), j.sync)
+		return j.db.Set(incarnationKey, appendIncarnation(nil, s.Incarnation), j.sync)
 	})
 	if err != nil {
 		err = fmt.Errorf("journal %s: joining the group: %w", j.dir, err)
@@ -90,8 +90,8 @@ func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) 
 	return s, err
 }
 
-// stored reads what the volume has of its group.
-func (j *Journal) stored() (s routers.Stored, err error) {
+// loadRaftState reads the volume's raft state.
+func (j *Journal) loadRaftState() (s routers.Stored, err error) {
 	it, err := j.db.NewIter(&pebble.IterOptions{LowerBound: []byte{corePrefix}})
 	if err != nil {
 		return s, err
@@ -100,12 +100,12 @@ func (j *Journal) stored() (s routers.Stored, err error) {
 	s.Epoch = j.identity.Epoch
 	s.Rows = it.First() && it.Key()[0] == corePrefix
 	for ok := it.SeekGE([]byte{logPrefix}); ok && err == nil; ok = it.Next() {
-		err = readMember(&s, it.Key(), it.Value())
+		err = decodeRaftRow(&s, it.Key(), it.Value())
 	}
 	return s, errors.Join(err, it.Error())
 }
 
-func readMember(s *routers.Stored, key, value []byte) (err error) {
+func decodeRaftRow(s *routers.Stored, key, value []byte) (err error) {
 	switch string(key[:2]) {
 	case string(positionKey):
 		s.At, err = decodePosition(value)
@@ -116,14 +116,14 @@ func readMember(s *routers.Stored, key, value []byte) (err error) {
 			entry = routers.Stub(entry.GetIndex(), entry.GetTerm(), len(entry.GetData()))
 		}
 		s.Log = append(s.Log, entry)
-	case string(lifeKey):
-		s.Incarnation = decodeLife(value)
+	case string(incarnationKey):
+		s.Incarnation = decodeIncarnation(value)
 	case string(hardKey):
 		s.Hard = &pb.HardState{}
 		err = proto.Unmarshal(value, s.Hard)
 	case string(seenKey):
 		for n := range s.Seen {
-			s.Seen[n] = decodeLife(value[min(n*lifeSize, len(value)):])
+			s.Seen[n] = decodeIncarnation(value[min(n*incarnationSize, len(value)):])
 		}
 	}
 	if err != nil {
@@ -132,11 +132,11 @@ func readMember(s *routers.Stored, key, value []byte) (err error) {
 	return err
 }
 
-// Write performs a job of the group's state machine, except for its outgoing snapshots.
+// Write performs a disk job of the raft state machine, except for its outgoing snapshots.
 func (j *Journal) Write(w *routers.Write) error {
 	return j.guard(func() error {
 		for _, staged := range w.Discard {
-			_ = j.fence.Remove(j.stagedPath(staged)) // else the next start removes it
+			_ = j.fence.Remove(j.stagedPath(staged)) // on error, the next start removes it
 		}
 		if w.Install != nil {
 			if err := j.installSnapshot(w.Install); err != nil {
@@ -147,7 +147,7 @@ func (j *Journal) Write(w *routers.Write) error {
 			return err
 		}
 		for i := range w.Applied {
-			if err := errors.Join(j.enter(), j.applyStep(&w.Applied[i])); err != nil {
+			if err := errors.Join(j.markGrouped(), j.applyStep(&w.Applied[i])); err != nil {
 				return err
 			}
 		}
@@ -157,8 +157,8 @@ func (j *Journal) Write(w *routers.Write) error {
 
 // save writes raft's persistent state.
 //
-// Range deletions are written only where there are entries, and never overlap in the normal course. Pebble
-// splits overlapping ones into fragments, whose number grows with the square of theirs.
+// Range deletions are written only where there are entries, and normally never overlap. Pebble splits
+// overlapping ones into fragments, whose number grows quadratically.
 func (j *Journal) save(s *routers.Save) (err error) {
 	batch := j.db.NewBatch()
 	defer batch.Close()
@@ -181,7 +181,7 @@ func (j *Journal) save(s *routers.Save) (err error) {
 	if s.Seen != j.seen || s.Sync && batch.Empty() { // Pebble does not sync an empty batch
 		var seen []byte
 		for _, l := range s.Seen {
-			seen = appendLife(seen, l)
+			seen = appendIncarnation(seen, l)
 		}
 		err = errors.Join(err, batch.Set(seenKey, seen, nil))
 	}
@@ -236,7 +236,7 @@ func setMessage(batch *pebble.Batch, key []byte, m proto.Message) error {
 	return errors.Join(err, batch.Set(key, value, nil))
 }
 
-// applyStep writes a step to the rows. It is in the log already, so it needs no sync.
+// applyStep applies a committed step to the rows. It is already in the raft log, so it needs no sync.
 func (j *Journal) applyStep(a *routers.Applied) error {
 	batch := j.db.NewBatch()
 	defer batch.Close()
@@ -246,7 +246,7 @@ func (j *Journal) applyStep(a *routers.Applied) error {
 		}
 	}
 	if a.Live {
-		j.noteTimes(batch)
+		j.observeBatchTimes(batch)
 	}
 	at, err := appendPosition(nil, &a.At)
 	return errors.Join(err, batch.Set(positionKey, at, nil), j.db.Apply(batch, pebble.NoSync))

@@ -13,27 +13,27 @@ import (
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// trio is three routers without a core, each with a disk of its own. What is sent arrives at once.
-type trio struct {
-	t       *testing.T
-	disks   [routers.Members]*vfs.MemFS
-	rows    [routers.Members]*Journal
-	members [routers.Members]*routers.Member // nil: down
-	post    [routers.Members][]parcel
-	leads   [routers.Members]uint64
-	synced  uint64
-	random  uint64
-	copies  int
+// raftGroup is three raft members without cores, each with its own disk. Messages have no delay.
+type raftGroup struct {
+	t         *testing.T
+	disks     [routers.Members]*vfs.MemFS
+	rows      [routers.Members]*Journal
+	members   [routers.Members]*routers.Member // nil: down
+	inbox     [routers.Members][]envelope
+	leads     [routers.Members]uint64
+	synced    uint64
+	random    uint64
+	snapshots int
 }
 
-// parcel is an input on its way, with the rows that go with it.
-type parcel struct {
+// envelope is an input in transit, with the snapshot rows that belong to it.
+type envelope struct {
 	in   routers.Input
 	rows *pebble.Iterator
 }
 
-func newTrio(t *testing.T) *trio {
-	x := &trio{t: t, random: 1}
+func newRaftGroup(t *testing.T) *raftGroup {
+	x := &raftGroup{t: t, random: 1}
 	for n := range x.disks {
 		x.disks[n] = vfs.NewCrashableMem()
 	}
@@ -45,7 +45,7 @@ func newTrio(t *testing.T) *trio {
 	return x
 }
 
-func (x *trio) start(n int) {
+func (x *raftGroup) start(n int) {
 	x.random += 2
 	x.rows[n] = openWith(x.t, Options{FS: x.disks[n], Group: true})
 	stored, err := x.rows[n].Join(n, x.random)
@@ -53,29 +53,29 @@ func (x *trio) start(n int) {
 	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1, PieceBytes: 40}, stored)
 	for o, other := range x.members {
 		if o != n && other != nil {
-			x.post[o] = append(x.post[o], parcel{in: routers.Input{Kind: routers.InHello, From: n, Hello: x.members[n].Hello()}})
-			x.post[n] = append(x.post[n], parcel{in: routers.Input{Kind: routers.InHello, From: o, Hello: other.Hello()}})
+			x.inbox[o] = append(x.inbox[o], envelope{in: routers.Input{Kind: routers.InHello, From: n, Hello: x.members[n].Hello()}})
+			x.inbox[n] = append(x.inbox[n], envelope{in: routers.Input{Kind: routers.InHello, From: o, Hello: other.Hello()}})
 		}
 	}
 }
 
-// kill ends a router as a power loss does.
-func (x *trio) kill(n int) {
+// kill stops a router as a power loss would.
+func (x *raftGroup) kill(n int) {
 	if x.members[n] == nil {
 		return
 	}
-	x.drop(n, func(parcel) bool { return true })
+	x.drop(n, func(envelope) bool { return true })
 	after := x.disks[n].CrashClone(vfs.CrashCloneCfg{})
 	x.must(x.rows[n].Close())
 	x.disks[n], x.members[n], x.leads[n] = after, nil, 0
 	for o := range x.members {
-		x.drop(o, func(p parcel) bool { return p.in.From == n })
-		x.post[o] = append(x.post[o], parcel{in: routers.Input{Kind: routers.InDown, From: n}})
+		x.drop(o, func(p envelope) bool { return p.in.From == n })
+		x.inbox[o] = append(x.inbox[o], envelope{in: routers.Input{Kind: routers.InDown, From: n}})
 	}
 }
 
-func (x *trio) drop(n int, which func(parcel) bool) {
-	x.post[n] = slices.DeleteFunc(x.post[n], func(p parcel) bool {
+func (x *raftGroup) drop(n int, which func(envelope) bool) {
+	x.inbox[n] = slices.DeleteFunc(x.inbox[n], func(p envelope) bool {
 		if which(p) && p.rows != nil {
 			x.must(p.rows.Close())
 		}
@@ -83,28 +83,28 @@ func (x *trio) drop(n int, which func(parcel) bool) {
 	})
 }
 
-func (x *trio) must(err error) {
+func (x *raftGroup) must(err error) {
 	x.t.Helper()
 	if err != nil {
 		x.t.Fatal(err)
 	}
 }
 
-func (x *trio) step(n int, p parcel) {
+func (x *raftGroup) step(n int, p envelope) {
 	if p.rows != nil {
 		x.stage(n, &p)
 	}
 	for inputs := []routers.Input{p.in}; x.members[n] != nil && len(inputs) > 0; {
 		var e routers.Effects
 		x.members[n].Step(inputs, &e)
-		inputs = x.carryOut(n, &e)
+		inputs = x.applyEffects(n, &e)
 	}
 }
 
 // stage puts the rows of a snapshot on the receiver's disk.
-func (x *trio) stage(n int, p *parcel) {
-	x.copies++
-	p.in.N = uint64(x.copies)
+func (x *raftGroup) stage(n int, p *envelope) {
+	x.snapshots++
+	p.in.N = uint64(x.snapshots)
 	valid, at := p.rows.First(), routers.PositionOf(p.in.Message.GetSnapshot())
 	x.must(x.rows[n].StageSnapshot(p.in.N, &at, func() (key, value []byte, err error) {
 		if !valid {
@@ -117,8 +117,8 @@ func (x *trio) stage(n int, p *parcel) {
 	x.must(p.rows.Close())
 }
 
-// carryOut carries out the effects, and returns the inputs that follow.
-func (x *trio) carryOut(n int, e *routers.Effects) []routers.Input {
+// applyEffects executes the effects, and returns the resulting inputs.
+func (x *raftGroup) applyEffects(n int, e *routers.Effects) []routers.Input {
 	j := x.rows[n]
 	if e.Lost {
 		x.leads[n] = 0
@@ -137,7 +137,7 @@ func (x *trio) carryOut(n int, e *routers.Effects) []routers.Input {
 	return []routers.Input{{Kind: routers.InWritten}}
 }
 
-func (x *trio) send(n int, messages []*pb.Message) {
+func (x *raftGroup) send(n int, messages []*pb.Message) {
 	for _, msg := range messages {
 		to := routers.ID(msg.GetTo()).Number()
 		if x.members[to] == nil {
@@ -148,28 +148,28 @@ func (x *trio) send(n int, messages []*pb.Message) {
 			x.t.Fatalf("member %d lacks entries after %d", n, msg.GetIndex())
 		}
 		msg.Entries = entries
-		p := parcel{in: routers.Input{Kind: routers.InMessage, From: n, Message: msg}}
+		p := envelope{in: routers.Input{Kind: routers.InMessage, From: n, Message: msg}}
 		if msg.GetType() == pb.MsgSnap {
 			p.rows, err = x.rows[n].OpenSnapshot()
 			x.must(err)
 		}
-		x.post[to] = append(x.post[to], p)
+		x.inbox[to] = append(x.inbox[to], p)
 	}
 }
 
-// leader lets time go by until a member leads that all others follow.
-func (x *trio) leader() int {
+// leader advances time until a leader is elected, and returns its number.
+func (x *raftGroup) leader() int {
 	x.t.Helper()
 	for range 100 {
 		for n := range x.members {
-			x.step(n, parcel{in: routers.Input{Kind: routers.InTick}})
+			x.step(n, envelope{in: routers.Input{Kind: routers.InTick}})
 		}
 		for moved := true; moved; {
 			moved = false
 			for n := range x.members {
-				for len(x.post[n]) > 0 {
-					p := x.post[n][0]
-					x.post[n], moved = x.post[n][1:], true
+				for len(x.inbox[n]) > 0 {
+					p := x.inbox[n][0]
+					x.inbox[n], moved = x.inbox[n][1:], true
 					x.step(n, p)
 				}
 			}
@@ -178,18 +178,18 @@ func (x *trio) leader() int {
 			return n
 		}
 	}
-	x.t.Fatal("nobody leads")
+	x.t.Fatal("no leader was elected")
 	return -1
 }
 
-// write sets a row, and demands that two members have it on disk.
-func (x *trio) write(key, value string) {
+// write sets a row, and requires that it is committed.
+func (x *raftGroup) write(key, value string) {
 	x.t.Helper()
 	lead := x.leader()
 	batch := x.rows[lead].db.NewBatch()
 	x.must(batch.Set(append([]byte{corePrefix}, key...), []byte(value), nil))
 	x.random++
-	x.step(lead, parcel{in: routers.Input{Kind: routers.InPropose, Epoch: x.leads[lead], N: x.random, Step: slices.Clone(batch.Repr())}})
+	x.step(lead, envelope{in: routers.Input{Kind: routers.InPropose, Epoch: x.leads[lead], N: x.random, Step: slices.Clone(batch.Repr())}})
 	x.must(batch.Close())
 	for range 3 {
 		x.leader()
@@ -199,8 +199,8 @@ func (x *trio) write(key, value string) {
 	}
 }
 
-// same demands that all members have so many rows, and are one store.
-func (x *trio) same(count int) {
+// checkReplicas checks that all members have count rows and the same cluster ID.
+func (x *raftGroup) checkReplicas(count int) {
 	x.t.Helper()
 	for n, j := range x.rows {
 		got := 0
@@ -216,9 +216,10 @@ func (x *trio) same(count int) {
 	}
 }
 
-// Three volumes become one store. Each of them may lose its power, or all, and one of them may be lost.
+// Three volumes form one store, which survives a power loss of one or all members, and the loss of one
+// volume.
 func TestGroupOnDisk(t *testing.T) {
-	x := newTrio(t)
+	x := newRaftGroup(t)
 	for n := range x.members {
 		x.start(n)
 	}
@@ -231,21 +232,21 @@ func TestGroupOnDisk(t *testing.T) {
 		}
 	}
 	write(5)
-	x.same(rows)
+	x.checkReplicas(rows)
 
 	lead := x.leader()
 	x.kill(lead)
-	write(2) // which it gets from the log on disk
+	write(2) // replicated later from the log on disk
 	x.start(lead)
 	write(1)
-	x.same(rows)
+	x.checkReplicas(rows)
 
 	lead = x.leader()
 	x.kill(lead)
-	write(40) // more than the log keeps
+	write(40) // more than the log retains
 	x.start(lead)
 	write(1)
-	x.same(rows)
+	x.checkReplicas(rows)
 
 	for n := range x.members {
 		x.kill(n)
@@ -254,22 +255,22 @@ func TestGroupOnDisk(t *testing.T) {
 		x.start(n)
 	}
 	write(1)
-	x.same(rows)
+	x.checkReplicas(rows)
 
-	copies, lost := x.copies, (x.leader()+1)%routers.Members
+	copies, lost := x.snapshots, (x.leader()+1)%routers.Members
 	x.kill(lost)
 	x.disks[lost] = vfs.NewCrashableMem()
 	x.start(lost)
 	write(3)
-	x.same(rows)
-	if x.copies == copies {
+	x.checkReplicas(rows)
+	if x.snapshots == copies {
 		t.Error("an empty volume was sent no rows")
 	}
 }
 
-// The router that led last can have the store to itself again, with all that was written.
+// The last leader can return to single-router mode without losing a write.
 func TestAloneAgain(t *testing.T) {
-	x := newTrio(t)
+	x := newRaftGroup(t)
 	for n := range x.members {
 		x.start(n)
 	}
@@ -322,8 +323,8 @@ func TestMemberHasItsOwnVolume(t *testing.T) {
 	closeNow(t, j)
 }
 
-// Appends write no range deletions, and compactions write ones that do not overlap. Pebble's memory grows with
-// the square of the number of overlapping ones.
+// Appends write no range deletions, and log compactions write ones that do not overlap. Pebble's memory use
+// is quadratic in the number of overlapping ones.
 func TestRangeDeletionsDoNotOverlap(t *testing.T) {
 	j := openMem(t, vfs.NewMem())
 	defer closeNow(t, j)

@@ -6,10 +6,10 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// settingsFrom is where the rows of settings begin.
+// settingsFrom and settingsTo bound the keys of stored settings.
 var settingsFrom, settingsTo = []byte{ownPrefix, 'c'}, []byte{ownPrefix, 'c' + 1}
 
-// Keep writes a setting that clients have changed. Those who lead later know it.
+// SaveSetting queues the write of a setting that a client has changed, so that later leaders inherit it.
 func (j *Journal) Keep(name, value string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -25,7 +25,7 @@ func (j *Journal) Keep(name, value string) {
 	j.wake()
 }
 
-// SettingsCommit returns a function that waits until everything that Keep was given so far is committed. The
+// SettingsCommit returns a function that waits until all earlier SaveSetting calls are committed. The
 // function returns an error if the journal fails or the router loses its leadership first.
 func (j *Journal) SettingsCommit() (wait func() error) {
 	j.mu.Lock()
@@ -46,7 +46,7 @@ func (j *Journal) SettingsCommit() (wait func() error) {
 	}
 }
 
-// Settings returns the kept settings by name.
+// Settings returns the stored settings by name.
 func (j *Journal) Settings() (map[string]string, error) {
 	list := map[string]string{}
 	err := j.guard(func() error {

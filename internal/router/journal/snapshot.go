@@ -24,7 +24,7 @@ const stagedPrefix = "replacement-"
 // would stall the disk.
 const stagedSyncBytes = 4 << 20
 
-// OpenSnapshot returns the rows as they are now, in order. The caller closes the iterator.
+// OpenSnapshot returns an iterator over a consistent view of the rows. The caller closes it.
 func (j *Journal) OpenSnapshot() (*pebble.Iterator, error) {
 	return j.db.NewIter(&pebble.IterOptions{UpperBound: []byte{logPrefix}})
 }
@@ -51,7 +51,7 @@ func (j *Journal) removeStaged() {
 func (j *Journal) StageSnapshot(staged uint64, at *routers.Position, next func() (key, value []byte, err error)) error {
 	path := j.stagedPath(staged)
 	if err := j.writeTable(path, at, next); err != nil {
-		_ = j.reserve.FS.Remove(path)
+		_ = j.ballast.FS.Remove(path)
 		return fmt.Errorf("staging a snapshot: %w", err)
 	}
 	return nil
@@ -59,7 +59,7 @@ func (j *Journal) StageSnapshot(staged uint64, at *routers.Position, next func()
 
 // writeTable writes the rows, their position and the start of the log to a file that Pebble can ingest.
 func (j *Journal) writeTable(path string, at *routers.Position, next func() (key, value []byte, err error)) error {
-	file, err := j.reserve.FS.Create(path, vfs.WriteCategoryUnspecified)
+	file, err := j.ballast.FS.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (j *Journal) writeTable(path string, at *routers.Position, next func() (key
 
 // installSnapshot atomically replaces the rows and the log with a staged snapshot.
 func (j *Journal) installSnapshot(s *routers.Install) error {
-	if err := diskformat.Router.Mark(j.fs, j.dir, grouped); err != nil {
+	if err := diskformat.Router.Mark(j.fs, j.dir, groupFormat); err != nil {
 		return err
 	}
 	all := pebble.KeyRange{Start: []byte{ownPrefix}, End: []byte{memberPrefix}}

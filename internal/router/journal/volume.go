@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// volume is the folder of a journal, locked over all its openings.
+// volume is a journal's directory. It stays locked across all openings.
 type volume struct {
 	dir       string
 	fs        vfs.FS
@@ -21,12 +21,12 @@ type volume struct {
 	adopting  bool   // see resetGeometry
 	memTable  uint64 // bytes
 	lock      *pebble.Lock
-	reserve   *reserve
+	ballast   *ballastFS
 	abandoned int // openings that failed
 }
 
 func lockVolume(dir string, o Options) (*volume, error) {
-	v := &volume{dir: dir, fs: o.FS, geometry: o.Geometry, adopting: o.Adopt, memTable: memTable(o.MemTable)}
+	v := &volume{dir: dir, fs: o.FS, geometry: o.Geometry, adopting: o.Adopt, memTable: clampMemTable(o.MemTable)}
 	if v.fs == nil {
 		v.fs = hostfs.FS
 	}
@@ -37,31 +37,30 @@ func lockVolume(dir string, o Options) (*volume, error) {
 	if v.lock, err = pebble.LockDirectory(dir, v.fs); err != nil {
 		return nil, fmt.Errorf("journal %s can't be locked: %w; if another router uses it, stop that one, else give --data a folder that this user may write", dir, err)
 	}
-	v.reserve, v.memTable = newReserve(v.fs, dir, v.memTable)
-	v.fs = blocksum.FS(v.reserve)
+	v.ballast, v.memTable = newBallastFS(v.fs, dir, v.memTable)
+	v.fs = blocksum.FS(v.ballast)
 	return v, nil
 }
 
 const (
-	// maxAbandoned is how many failed openings a process keeps: each keeps its goroutines, its open
-	// files and its memory (two memtables and a cache: 40 MiB at most).
+	// maxAbandoned limits the failed openings per process. Each leaks its goroutines, open files and memory
+	// (two memtables and a cache: 40 MiB at most).
 	maxAbandoned = 3
-	// hangPatience is how long the end of a failed journal waits for calls under way.
-	hangPatience = time.Second
+	// releaseTimeout is how long closing a failed journal waits for disk operations in progress.
+	releaseTimeout = time.Second
 )
 
-// ErrSpent: the volume failed so often that only a new process may open it again.
+// ErrReopenLimit means that the journal has failed so often that only a new process may open it again.
 var ErrSpent = errors.New("the journal failed too often to be opened again in this process")
 
-// ErrHangs means that a call of the failed journal to its disk has not returned. The volume may be
-// opened again once it has.
+// ErrDiskHung means that a disk operation of the failed journal has not returned. The volume may be
+// reopened once it has.
 var ErrHangs = errors.New("a call to its disk has not returned")
 
 var errDismantled = errors.New("the journal was dismantled")
 
-// Reopen opens the volume of a journal that failed, and returns a new journal. Whatever is found
-// there is synced then, and includes all that was reported as synced. After an error try again
-// later, unless it is ErrSpent.
+// Reopen opens the volume of a failed journal, and returns a new Journal. Its contents are durable, and
+// include everything that was reported as synced. After any error but ErrReopenLimit, retry later.
 func (j *Journal) Reopen() (*Journal, error) {
 	if j.Err() == nil {
 		panic("journal: an open journal is opened again")
@@ -84,40 +83,39 @@ func (j *Journal) Reopen() (*Journal, error) {
 	return j.open()
 }
 
-// release gives the volume of a failed journal back, if nothing of it can change the disk any more.
+// release unlocks the volume of a failed journal, once no operation of it can change the disk.
 func (j *Journal) release() error {
 	select {
 	case <-j.fence.idle():
 		return j.lock.Close()
-	case <-time.After(hangPatience):
+	case <-time.After(releaseTimeout):
 		return ErrHangs
 	}
 }
 
-// SetAside closes a journal that was opened but not started, because of what was found in it. It
-// can be opened again later.
+// CloseUnstarted closes a journal that was opened but not started, because its contents could not be
+// loaded. Reopen may be called on it later.
 func (j *Journal) SetAside(cause error) {
 	if j.Err() == nil && j.guard(j.db.Close) == nil {
-		j.counted = true // it keeps nothing
+		j.counted = true // it leaks nothing, so Reopen must not count it
 	}
 	j.fail(cause)
 }
 
-// Dismantle frees the memory of a failed journal: goroutines, tables, cache. It is for the
-// simulator, in which journals fail by the thousand. A router keeps what has failed (see
-// maxAbandoned), because nobody knows what the store library does with the errors that its last
-// calls get.
+// Dismantle frees the goroutines, memtables and cache of a failed journal. It is for the simulator, in
+// which thousands of journals fail. A router leaks them instead (see maxAbandoned), because Pebble's
+// reaction to errors from the unblocked calls is unspecified.
 func (j *Journal) Dismantle() {
 	if j.Err() == nil {
 		panic("journal: an open journal is dismantled")
 	}
-	close(j.fence.ended)
+	close(j.fence.dismantled)
 	go func() {
 		if j.started() {
 			<-j.done
 		}
 		if j.db != nil {
-			_ = j.db.Close() // whatever it finds wrong
+			_ = j.db.Close() // errors are expected
 		}
 	}()
 }

@@ -1,6 +1,5 @@
-// Package blocksum owns the check of large blocks of Pebble's sorted files.
+// Package blocksum provides a file system that verifies the checksums of large sstable blocks.
 //
-// Pebble checks them too. But when a checksum is wrong it searches for the flipped bit, in a time
-// that grows with the block: 18 seconds for a record of 1 MiB, at each read. Here the read fails at
-// once.
+// Pebble verifies them too. But on a mismatch it searches for a flipped bit, in time that grows with the
+// block: 18 seconds for a record of 1 MiB, on each read. With this package the read fails immediately.
 package blocksum

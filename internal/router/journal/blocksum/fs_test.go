@@ -12,12 +12,12 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal/blocksum"
 )
 
-// stored makes a file with one block.
-func stored(t *testing.T, mem *vfs.MemFS, name string, b []byte) {
+// writeFile creates a file with one block.
+func writeFile(t *testing.T, mem *vfs.MemFS, name string, b []byte) {
 	t.Helper()
 	f, err := mem.Create(name, vfs.WriteCategoryUnspecified)
 	if err == nil {
-		_, err = f.Write(bytes.Clone(b)) // which the race detector's build spoils, lest anybody use it again
+		_, err = f.Write(bytes.Clone(b)) // race builds of MemFS overwrite the buffer to catch reuse
 	}
 	if err == nil {
 		err = f.Close()
@@ -56,7 +56,7 @@ func TestReadAt(t *testing.T) {
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			mem := vfs.NewMem()
-			stored(t, mem, c.name, c.bytes)
+			writeFile(t, mem, c.name, c.bytes)
 			f, err := blocksum.FS(mem).Open(c.name)
 			if err != nil {
 				t.Fatal(err)

@@ -1,4 +1,3 @@
-// Package compactions owns when Pebble looks whether a compaction that waits may run.
-//
-// It looks only while one waits: what an idle store costs is that it wakes up.
+// Package compactions provides a Pebble compaction scheduler that polls only while a compaction is waiting,
+// since timer wake-ups are the main cost of an idle store. It also backs off after a failed compaction.
 package compactions

@@ -7,84 +7,85 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// restFor is how long compactions wait after one that failed.
-const restFor = 5 * time.Second
+// backoffDuration is how long compactions are suspended after one fails.
+const backoffDuration = 5 * time.Second
 
-// lookEvery is how often a compaction that waits is tried again. A running one that ends lets it in
-// at once.
-const lookEvery = 100 * time.Millisecond
+// pollInterval is how often a waiting compaction is retried. It also starts as soon as a running one
+// finishes.
+const pollInterval = 100 * time.Millisecond
 
-// Scheduler is Pebble's own, for one database. That one looks ten times a second for as long as the
-// database is open, which is most of what an idle server costs; this one does so only while a
-// compaction waits.
+// Scheduler wraps Pebble's default scheduler, for one database. The default polls ten times a second for as
+// long as the database is open, which is most of an idle process's cost. Scheduler polls only while a
+// compaction is waiting.
 type Scheduler struct {
 	*pebble.ConcurrencyLimitScheduler // without its ticker
-	look                              *time.Timer
+	timer                             *time.Timer
 	closed                            atomic.Bool
-	rests                             atomic.Pointer[time.Time] // until then
+	backoffUntil                      atomic.Pointer[time.Time] // compactions are suspended until this time
 }
 
-// New is a scheduler for a database that is about to be opened.
+// New returns a scheduler for a database that is about to be opened.
 func New() *Scheduler {
 	return &Scheduler{ConcurrencyLimitScheduler: pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()}
 }
 
-// Rest has compactions wait a while: one failed, because the disk is full.
+// Backoff suspends compactions for backoffDuration. Call it when one fails because the disk is full.
 func (s *Scheduler) Rest() {
-	until := time.Now().Add(restFor)
-	s.rests.Store(&until)
+	until := time.Now().Add(backoffDuration)
+	s.backoffUntil.Store(&until)
 }
 
-func (s *Scheduler) resting() bool {
-	until := s.rests.Load()
+func (s *Scheduler) backingOff() bool {
+	until := s.backoffUntil.Load()
 	return until != nil && time.Now().Before(*until)
 }
 
-// patient is a database whose compactions do not wait while they rest.
-type patient struct {
+// backoffDB hides a database's waiting compactions during a backoff.
+type backoffDB struct {
 	pebble.DBForCompaction
 	scheduler *Scheduler
 }
 
-// GetWaitingCompaction is that of pebble.DBForCompaction.
-func (p patient) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
-	if p.scheduler.resting() {
+// GetWaitingCompaction implements pebble.DBForCompaction.
+func (p backoffDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
+	if p.scheduler.backingOff() {
 		return false, pebble.WaitingCompaction{}
 	}
 	return p.DBForCompaction.GetWaitingCompaction()
 }
 
-// Register is that of pebble.CompactionScheduler.
+// Register implements pebble.CompactionScheduler.
 func (s *Scheduler) Register(goroutines int, db pebble.DBForCompaction) {
-	s.ConcurrencyLimitScheduler.Register(goroutines, patient{db, s})
-	s.look = time.AfterFunc(lookEvery, s.again)
+	s.ConcurrencyLimitScheduler.Register(goroutines, backoffDB{db, s})
+	s.timer = time.AfterFunc(pollInterval, s.poll)
 }
 
-// TrySchedule is that of pebble.CompactionScheduler.
+// TrySchedule implements pebble.CompactionScheduler.
 func (s *Scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	var ok bool
 	var handle pebble.CompactionGrantHandle
-	if !s.resting() {
+	if !s.backingOff() {
 		ok, handle = s.ConcurrencyLimitScheduler.TrySchedule()
 	}
 	if !ok && !s.closed.Load() {
-		s.look.Reset(lookEvery)
+		s.timer.Reset(pollInterval)
 	}
 	return ok, handle
 }
 
-// UpdateGetAllowedWithoutPermission is that of pebble.CompactionScheduler: more may be allowed now.
-func (s *Scheduler) UpdateGetAllowedWithoutPermission() { s.look.Reset(0) }
+// UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler. The concurrency limit may have
+// risen.
+func (s *Scheduler) UpdateGetAllowedWithoutPermission() { s.timer.Reset(0) }
 
-// Unregister is that of pebble.CompactionScheduler.
+// Unregister implements pebble.CompactionScheduler.
 func (s *Scheduler) Unregister() {
 	s.closed.Store(true)
-	s.look.Stop()
+	s.timer.Stop()
 	s.ConcurrencyLimitScheduler.Unregister()
 }
 
-// again takes a permission, if there is one, and gives it back: that lets in who waits.
-func (s *Scheduler) again() {
+// poll acquires a grant, if one is available, and releases it. The release starts a waiting compaction.
+func (s *Scheduler) poll() {
 	if ok, handle := s.TrySchedule(); ok {
 		handle.Done()
 	}

@@ -9,16 +9,16 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// database has a compaction that waits for a permission.
+// database is a fake with one compaction that waits for a grant.
 type database struct {
 	allowed atomic.Int64
-	asked   atomic.Int64
+	polls   atomic.Int64
 	waits   atomic.Bool
 	ran     chan pebble.CompactionGrantHandle
 }
 
 func (d *database) GetAllowedWithoutPermission() int {
-	d.asked.Add(1)
+	d.polls.Add(1)
 	return int(d.allowed.Load())
 }
 
@@ -32,8 +32,8 @@ func (d *database) Schedule(h pebble.CompactionGrantHandle) bool {
 	return true
 }
 
-// TestACompactionThatWaitsIsLetIn as soon as another may run beside the first, and nothing is
-// looked at while none waits.
+// A waiting compaction starts as soon as the concurrency limit allows, and the scheduler does not poll
+// while none waits.
 func TestACompactionThatWaitsIsLetIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &database{ran: make(chan pebble.CompactionGrantHandle, 1)}
@@ -50,24 +50,24 @@ func TestACompactionThatWaitsIsLetIn(t *testing.T) {
 		second := <-d.ran
 		first.Done()
 		second.Done()
-		asked := d.asked.Load()
+		polls := d.polls.Load()
 		<-time.After(time.Hour)
-		if n := d.asked.Load(); n > asked+1 {
-			t.Errorf("idle, it looked %d times in an hour", n-asked)
+		if n := d.polls.Load(); n > polls+1 {
+			t.Errorf("idle, it looked %d times in an hour", n-polls)
 		}
 		s.Unregister()
 		if ok, _ := s.TrySchedule(); ok {
 			t.Error("a compaction of a closed database")
 		}
-		asked = d.asked.Load()
+		polls = d.polls.Load()
 		<-time.After(time.Hour)
-		if n := d.asked.Load(); n != asked {
+		if n := d.polls.Load(); n != polls {
 			t.Error("closed, it is looked at")
 		}
 	})
 }
 
-// TestCompactionsRest after one that failed, although Pebble would try again at once.
+// Compactions back off after a failure, although Pebble would retry immediately.
 func TestCompactionsRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &database{ran: make(chan pebble.CompactionGrantHandle, 1)}
@@ -83,7 +83,7 @@ func TestCompactionsRest(t *testing.T) {
 		}
 		failing.Done()
 		(<-d.ran).Done()
-		if waited := time.Since(began); waited < restFor || waited > 2*restFor {
+		if waited := time.Since(began); waited < backoffDuration || waited > 2*backoffDuration {
 			t.Errorf("it ran again after %v", waited)
 		}
 		s.Unregister()

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// probeBytes is the room that an opening needs beside what it writes anew of its logs.
+	// probeBytes is the space that opening the journal needs in addition to flushing its WALs.
 	probeBytes = 256 << 10
 	probeBlock = 64 << 10
 
@@ -23,10 +23,10 @@ const (
 	manifestPrefix = "MANIFEST-"
 )
 
-// probe writes and syncs about as much as an opening will: each opening that fails costs memory, an
-// attempt costs nothing.
+// probe tests the disk by writing and syncing about as much as opening the journal will. A failed opening
+// leaks memory; a failed probe costs nothing.
 func (v *volume) probe() error {
-	size, err := v.needs()
+	size, err := v.spaceToOpen()
 	if err != nil {
 		return err
 	}
@@ -35,14 +35,14 @@ func (v *volume) probe() error {
 	if err != nil {
 		return err
 	}
-	if _, err = fill(f, size); err == nil {
+	if _, err = writeIncompressible(f, size); err == nil {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close(), v.fs.Remove(name), hostfs.SyncDir(v.fs, v.dir))
 }
 
-// lacks is how much of so many bytes is not free, as far as the disk tells.
-func (v *volume) lacks(size int64) int64 {
+// shortfall returns how many bytes must be freed for size bytes to fit, or 0 if that is unknown.
+func (v *volume) shortfall(size int64) int64 {
 	u, err := v.fs.GetDiskUsage(v.dir)
 	if err != nil {
 		return 0
@@ -50,9 +50,9 @@ func (v *volume) lacks(size int64) int64 {
 	return max(0, size-int64(u.AvailBytes))
 }
 
-// needs is the room that an opening takes, in bytes. That is no more than the logs have. On a full disk it is
-// found out how much of them is in no sorted file yet.
-func (v *volume) needs() (size int64, err error) {
+// spaceToOpen returns the bytes needed to open the journal: at most the size of the WALs, plus probeBytes.
+// On a full disk it removes obsolete files, and counts only the WAL data that is not in an sstable yet.
+func (v *volume) spaceToOpen() (size int64, err error) {
 	names, err := v.fs.List(v.dir)
 	if err != nil {
 		return 0, err
@@ -67,23 +67,23 @@ func (v *volume) needs() (size int64, err error) {
 			size += info.Size()
 		}
 	}
-	if size > probeBytes && v.lacks(size) > 0 {
-		if rows, err := v.sweep(names); err == nil {
+	if size > probeBytes && v.shortfall(size) > 0 {
+		if rows, err := v.removeObsoleteFiles(names); err == nil {
 			size = min(size, probeBytes+rows)
-		} // else the opening tells what is wrong
+		} // otherwise opening reports the problem
 	}
 	return size, nil
 }
 
-// sweep removes what belongs to nothing: sorted files that a flush, a compaction or an opening had not ended,
-// and logs whose rows all are in sorted files. It returns how many bytes of rows are in none.
-func (v *volume) sweep(names []string) (rows int64, err error) {
-	var manifest string // which tells what belongs to the journal
+// removeObsoleteFiles removes the sstables of unfinished flushes, compactions and openings, and the WALs
+// that are fully flushed. It returns the size of the unflushed rows in bytes.
+func (v *volume) removeObsoleteFiles(names []string) (rows int64, err error) {
+	var manifest string // lists the journal's live files
 	j := newJournal(v)
 	err = j.guard(func() error {
 		o := j.options()
 		o.ReadOnly = true
-		o.FS = readNames{o.FS, func(read string) {
+		o.FS = openTracker{o.FS, func(read string) {
 			if strings.HasPrefix(read, manifestPrefix) {
 				manifest = read
 			}
@@ -114,12 +114,13 @@ func (v *volume) sweep(names []string) (rows int64, err error) {
 			err = errors.Join(err, v.fs.Remove(v.fs.PathJoin(v.dir, name)))
 		}
 	}
-	v.reserve.restore()
+	v.ballast.refill()
 	return rows, err
 }
 
-// rewrite has the disk hold what is read from a file: the end of it may be in the system's memory alone, also
-// after a sync that failed. What the file had before may need what is removed then.
+// rewrite makes a file's current contents durable by writing them again. Its tail may exist only in the
+// page cache, for example after a failed sync, and the version on disk may still refer to files that are
+// about to be removed.
 func (v *volume) rewrite(name string) error {
 	path := v.fs.PathJoin(v.dir, name)
 	f, err := v.fs.Open(path)
@@ -137,20 +138,21 @@ func (v *volume) rewrite(name string) error {
 	return errors.Join(err, f.Sync(), f.Close(), hostfs.SyncDir(v.fs, v.dir))
 }
 
-// readNames is a file system that tells which files are opened to be read.
-type readNames struct {
+// openTracker is a file system that reports the names of files opened for reading.
+type openTracker struct {
 	vfs.FS
 	read func(name string)
 }
 
-// Open is that of vfs.FS.
-func (r readNames) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+// Open implements vfs.FS.
+func (r openTracker) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	r.read(r.PathBase(name))
 	return r.FS.Open(name, o...)
 }
 
-// fill writes bytes that take up room whatever the disk may compress. It returns how many it wrote.
-func fill(w io.Writer, bytes int64) (filled int64, err error) {
+// writeIncompressible writes random bytes, which take up space even on a compressing file system. It
+// returns the number written.
+func writeIncompressible(w io.Writer, bytes int64) (filled int64, err error) {
 	noise := rand.NewChaCha8([32]byte{1})
 	block := make([]byte, probeBlock)
 	for err == nil && filled < bytes {

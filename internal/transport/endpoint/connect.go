@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	// headStart is how long an address is tried before the next one is tried beside it (as in RFC 8305).
+	// headStart is how long an address is tried before the next one is tried in parallel (Happy Eyeballs,
+	// RFC 8305).
 	headStart = 250 * time.Millisecond
-	// grace is how long the other attempts may go on after a peer has rejected one. Without this limit a
+	// grace is how long the other attempts may continue after a peer has rejected one. Without this limit a
 	// silent address would hide the reason, such as a wrong password, until the caller's deadline.
 	grace = 2 * time.Second
 )
 
-// Handshake makes a session of a new connection, or returns why the peer does not serve. It runs
-// concurrently for several addresses. The connection is closed for it when it fails or must be interrupted.
+// Handshake establishes a session on a new connection, or returns why the peer does not serve. It runs
+// concurrently for several addresses. Connect closes the connection if the handshake fails or must be
+// interrupted.
 type Handshake[S io.Closer] func(ctx context.Context, conn net.Conn) (S, error)
 
 // Split returns the addresses of a comma-separated list. It returns at least one.
@@ -36,14 +38,14 @@ func Split(list string) []string {
 // Connect returns a session with one of the addresses in list, preferring earlier ones. An address is
 // host:port or the path of a Unix socket; a nil config means no TLS. The context bounds the attempts, not the
 // session. The error is the *Error of the attempt that got furthest.
-func Connect[S io.Closer](ctx context.Context, list string, config *tls.Config, shake Handshake[S]) (S, error) {
+func Connect[S io.Closer](ctx context.Context, list string, config *tls.Config, handshake Handshake[S]) (S, error) {
 	session, err := race(ctx, Split(list), func(ctx context.Context, addr string) (none S, _ *Error) {
 		targets, err := resolve(ctx, addr)
 		if err != nil {
 			return none, &Error{Addr: addr, Err: err}
 		}
 		return race(ctx, targets, func(ctx context.Context, target string) (S, *Error) {
-			return attempt(ctx, addr, target, config, shake)
+			return attempt(ctx, addr, target, config, handshake)
 		})
 	})
 	if err != nil {
@@ -82,7 +84,7 @@ func dial(ctx context.Context, target string) (net.Conn, error) {
 }
 
 // attempt connects to target, one IP address of addr. The certificate must have the name in addr.
-func attempt[S io.Closer](ctx context.Context, addr, target string, config *tls.Config, shake Handshake[S]) (none S, _ *Error) {
+func attempt[S io.Closer](ctx context.Context, addr, target string, config *tls.Config, handshake Handshake[S]) (none S, _ *Error) {
 	raw, err := dial(ctx, target)
 	if err != nil {
 		return none, &Error{Addr: addr, Err: err}
@@ -90,10 +92,10 @@ func attempt[S io.Closer](ctx context.Context, addr, target string, config *tls.
 	keepOpen := context.AfterFunc(ctx, func() { _ = raw.Close() })
 	conn, session := raw, none
 	if config != nil {
-		conn, err = shakeTLS(ctx, raw, config, addr, target)
+		conn, err = handshakeTLS(ctx, raw, config, addr, target)
 	}
 	if err == nil {
-		session, err = shake(ctx, conn)
+		session, err = handshake(ctx, conn)
 	}
 	if keepOpen() && err == nil {
 		return session, nil

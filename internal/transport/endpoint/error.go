@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// Error is the failure of an attempt to connect.
+// Error is the failure of one connection attempt.
 type Error struct {
 	Addr     string // as it was listed
 	Accepted bool   // the peer accepted the TCP connection
@@ -42,7 +42,7 @@ func (e *Error) progress() int {
 	return rejected
 }
 
-// IsTimeout reports whether err is a missed deadline.
+// IsTimeout reports whether err is a timeout.
 func IsTimeout(err error) bool {
 	var timeout net.Error
 	return errors.As(err, &timeout) && timeout.Timeout()

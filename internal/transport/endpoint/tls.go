@@ -25,15 +25,16 @@ func IsTLS(err error) bool {
 		errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, &alert) && alert.Op == "remote error"
 }
 
-// probeTime bounds a probe, and is how long a TLS handshake may be unanswered before the port is probed.
-const probeTime = time.Second
+// probeTimeout bounds a probe. It is also how long a TLS handshake may go unanswered before the port is
+// probed.
+const probeTimeout = time.Second
 
-// shakeTLS puts TLS on a connection. A port without TLS may take the handshake for an unfinished command and
-// never answer, so a slow handshake has the port probed.
-func shakeTLS(ctx context.Context, raw net.Conn, config *tls.Config, addr, target string) (net.Conn, error) {
+// handshakeTLS performs the client's TLS handshake. A plain-text port may mistake it for an incomplete
+// command and never reply, so a slow handshake triggers a probe of the port.
+func handshakeTLS(ctx context.Context, raw net.Conn, config *tls.Config, addr, target string) (net.Conn, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer time.AfterFunc(probeTime, func() {
+	defer time.AfterFunc(probeTimeout, func() {
 		if speaksPlainText(ctx, target) {
 			cancel(ErrPlainPort)
 		}
@@ -45,16 +46,16 @@ func shakeTLS(ctx context.Context, raw net.Conn, config *tls.Config, addr, targe
 	return conn, err
 }
 
-// probe calls ask with a connection of its own to target, over which no credentials may be sent.
-func probe(ctx context.Context, target string, ask func(net.Conn) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeTime)
+// probe calls check with a separate connection to target. No credentials may be sent over it.
+func probe(ctx context.Context, target string, check func(net.Conn) bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	conn, err := dial(ctx, target)
 	if err != nil {
 		return false
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	return ask(conn)
+	return check(conn)
 }
 
 // speaksPlainText reports whether target answers a PING without TLS.
@@ -67,8 +68,8 @@ func speaksPlainText(ctx context.Context, target string) bool {
 	})
 }
 
-// speaksTLS reports whether target answers a TLS handshake. A TLS port hangs up on plain text without a
-// reply, just as a router does that is stopping.
+// speaksTLS reports whether target responds to a TLS handshake. A TLS port closes a plain-text connection
+// without a reply, which looks the same as a router that is stopping.
 func speaksTLS(ctx context.Context, target string) bool {
 	return probe(ctx, target, func(conn net.Conn) bool {
 		// No certificate is valid for this name, so the handshake ends as soon as the peer has shown one.

@@ -1,4 +1,5 @@
-// Package link owns the socket of a link: whole frames in, ordered bytes out.
+// Package link implements the connection between a server and its router: the authentication handshake,
+// optional TLS, a frame Reader, and an Outbox for ordered, non-blocking writes.
 //
-// A link connects a server with its router. Clients' connections write through the same Outbox.
+// Connections between routers use the same handshake, and client connections write through the same Outbox.
 package link

@@ -10,12 +10,13 @@ import (
 
 // go test -fuzz FuzzReader -fuzztime 60s ./internal/transport/link
 
-// FuzzReader has any bytes arrive in any pieces: what Next gives are whole frames, numbered, a
-// prefix of what came; and the buffer follows what came, not what a length field announces.
+// FuzzReader feeds arbitrary bytes in arbitrary pieces. Next must return complete, consecutively numbered
+// frames that are a prefix of the input. The buffer must grow with the bytes received, not with announced
+// lengths.
 func FuzzReader(f *testing.F) {
 	good := frames(1, "one", "two", "three")
 	f.Add(good, uint8(7))
-	f.Add(append(good, good...), uint8(1))                                       // a sequence again
+	f.Add(append(good, good...), uint8(1))                                       // a repeated sequence number
 	f.Add(append(frames(1, "one"), 0xff, 0xff, 0xff, 0x04, 1, 2, 3), uint8(255)) // 80 MiB announced
 	f.Add(append([]byte{20, 0, 0, 0}, make([]byte, 20)...), uint8(3))            // no checksum
 	f.Add(frames(1, string(make([]byte, 3*readSize))), uint8(0))

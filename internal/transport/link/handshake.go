@@ -12,10 +12,10 @@ import (
 	"time"
 )
 
-// Side is an end of a link.
+// Side is the role of one end of a connection in the authentication handshake.
 type Side string
 
-// The ends: of a link, and of a connection between two routers of a group.
+// The ends of a link, and of a connection between two routers of a raft group.
 const (
 	Router Side = "router"
 	Server Side = "server"
@@ -23,36 +23,34 @@ const (
 	Caller Side = "calling router"
 )
 
-// others is who is at the other end. Those who dial come first.
-var others = map[Side]Side{Server: Router, Router: Server, Caller: Called, Called: Caller}
+// peerSide maps each side to the side at the other end.
+var peerSide = map[Side]Side{Server: Router, Router: Server, Caller: Called, Called: Caller}
 
 func (s Side) dials() bool { return s == Server || s == Caller }
 
 var (
-	// ErrSecret means that the other end does not know the secret, or knows another one.
+	// ErrSecret means that the peer does not have the same secret.
 	ErrSecret = errors.New("the other end has not proved that it knows the secret")
-	// errForeign means that the other end is no router or server, at least none of this release.
-	errForeign = errors.New("the other end speaks another protocol")
+	// errUnknownProtocol means that the peer is not a router or server of a compatible release.
+	errUnknownProtocol = errors.New("the other end speaks another protocol")
 )
 
 const challengeBytes = 32
 
-// greeting comes before the challenge. Each message begins with the length of what follows, as
-// frames do.
+// greeting precedes the challenge. Like frames, handshake messages start with a length prefix.
 var (
 	greeting    = []byte("\x28\x00\x00\x00DSproof1")
 	proofLength = []byte{sha256.Size, 0, 0, 0}
 )
 
-// Authenticate shows the other end of a new connection that this one knows the secret, and demands the
-// same of it. It comes before the first frame, and takes no longer than patience. After an error
-// the connection must be closed.
+// Authenticate performs a mutual challenge-response handshake on a new connection, within timeout. It
+// precedes the first frame. After an error the caller must close the connection.
 //
-// Each end sends a random challenge, then a proof: an HMAC over both challenges and over who shows
-// it to whom. So the secret never leaves. A proof is worth nothing on another connection, or for
-// the other end. The empty secret is one too.
-func Authenticate(conn net.Conn, as Side, secret []byte, patience time.Duration) error {
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+// Each end sends a random challenge, then a proof: an HMAC over both challenges and the roles of sender and
+// receiver. The secret is never transmitted, and a proof can be neither replayed on another connection nor
+// reflected to its sender. An empty secret is valid.
+func Authenticate(conn net.Conn, as Side, secret []byte, timeout time.Duration) error {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	own := make([]byte, challengeBytes)
@@ -61,21 +59,21 @@ func Authenticate(conn net.Conn, as Side, secret []byte, patience time.Duration)
 	if err != nil {
 		return err
 	}
-	server, router, peer := own, other, others[as]
+	server, router, peer := own, other, peerSide[as]
 	if !as.dials() {
 		server, router = other, own
 	}
-	shown, err := exchange(conn, proofLength, proof(secret, as, peer, server, router))
+	peerProof, err := exchange(conn, proofLength, proof(secret, as, peer, server, router))
 	if err != nil {
 		return err
 	}
-	if !hmac.Equal(shown, proof(secret, peer, as, server, router)) {
+	if !hmac.Equal(peerProof, proof(secret, peer, as, server, router)) {
 		return ErrSecret
 	}
 	return conn.SetDeadline(time.Time{})
 }
 
-// proof is what one end shows the other.
+// proof returns the HMAC that one end sends to the other.
 func proof(secret []byte, from, to Side, server, router []byte) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s to %s", from, to)
@@ -84,8 +82,8 @@ func proof(secret []byte, from, to Side, server, router []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// exchange sends a message and reads the other end's, which has the same head and length. It reads
-// nothing beyond it.
+// exchange sends a message, and returns the body of the peer's, which must have the same header and length.
+// It reads nothing beyond that message.
 func exchange(conn net.Conn, head, body []byte) ([]byte, error) {
 	if _, err := conn.Write(append(bytes.Clone(head), body...)); err != nil {
 		return nil, err
@@ -95,7 +93,7 @@ func exchange(conn net.Conn, head, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !bytes.Equal(theirs[:len(head)], head) {
-		return nil, errForeign
+		return nil, errUnknownProtocol
 	}
 	_, err := io.ReadFull(conn, theirs[len(head):])
 	return theirs[len(head):], err

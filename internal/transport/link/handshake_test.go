@@ -10,18 +10,17 @@ import (
 	"time"
 )
 
-const testPatience = 20 * time.Second
+const testTimeout = 20 * time.Second
 
-// proveBoth has two ends meet, and gives what each makes of the other.
-func proveBoth(a, b net.Conn, as, bs Side, secretA, secretB string) (errA, errB error) {
+// authenticateBoth runs the handshake on both ends, and returns both results.
+func authenticateBoth(a, b net.Conn, as, bs Side, secretA, secretB string) (errA, errB error) {
 	done := make(chan error)
-	go func() { done <- Authenticate(b, bs, []byte(secretB), testPatience) }()
-	errA = Authenticate(a, as, []byte(secretA), testPatience)
+	go func() { done <- Authenticate(b, bs, []byte(secretB), testTimeout) }()
+	errA = Authenticate(a, as, []byte(secretA), testTimeout)
 	return errA, <-done
 }
 
-// Both ends must see through a wrong secret, not one alone: a server may be the stranger, and so
-// may a router.
+// Both ends must detect a wrong secret, since either may be the impostor.
 func TestProve(t *testing.T) {
 	for _, c := range []struct {
 		router, server string
@@ -31,23 +30,23 @@ func TestProve(t *testing.T) {
 		{"secret", "other", ErrSecret}, {"secret", "", ErrSecret}, {"", "secret", ErrSecret},
 	} {
 		near, far := tcpPair(t)
-		router, server := proveBoth(near, far, Router, Server, c.router, c.server)
+		router, server := authenticateBoth(near, far, Router, Server, c.router, c.server)
 		if router != c.want || server != c.want {
 			t.Errorf("with %q and %q the router says %v, the server %v, want %v", c.router, c.server, router, server, c.want)
 		}
 	}
 }
 
-// What comes behind the proof is the first frame's.
+// The handshake does not consume the first frame's bytes.
 func TestProveLeavesWhatFollows(t *testing.T) {
 	near, far := tcpPair(t)
 	done := make(chan error)
 	go func() {
-		err := Authenticate(far, Server, nil, testPatience)
+		err := Authenticate(far, Server, nil, testTimeout)
 		_, written := far.Write([]byte("hello"))
 		done <- errors.Join(err, written)
 	}()
-	if err := errors.Join(Authenticate(near, Router, nil, testPatience), <-done); err != nil {
+	if err := errors.Join(Authenticate(near, Router, nil, testTimeout), <-done); err != nil {
 		t.Fatal(err)
 	}
 	got := make([]byte, 5)
@@ -56,7 +55,7 @@ func TestProveLeavesWhatFollows(t *testing.T) {
 	}
 }
 
-// recorder keeps what was written to a connection.
+// recorder records the bytes written to a connection.
 type recorder struct {
 	net.Conn
 	sent bytes.Buffer
@@ -67,39 +66,39 @@ func (r *recorder) Write(b []byte) (int, error) {
 	return r.Conn.Write(b)
 }
 
-// Who has listened in and knows no secret can say again what was said.
+// An eavesdropper can't authenticate by replaying a handshake.
 func TestReplayProvesNothing(t *testing.T) {
 	const secret = "a secret that nobody may see"
 	near, far := tcpPair(t)
 	router, server := &recorder{Conn: near}, &recorder{Conn: far}
-	if a, b := proveBoth(router, server, Router, Server, secret, secret); a != nil || b != nil {
+	if a, b := authenticateBoth(router, server, Router, Server, secret, secret); a != nil || b != nil {
 		t.Fatal(a, b)
 	}
-	for side, said := range map[Side][]byte{Router: server.sent.Bytes(), Server: router.sent.Bytes()} {
-		if bytes.Contains(said, []byte(secret)) {
+	for side, data := range map[Side][]byte{Router: server.sent.Bytes(), Server: router.sent.Bytes()} {
+		if bytes.Contains(data, []byte(secret)) {
 			t.Error("the secret has crossed the wire")
 		}
 		near, far := tcpPair(t)
-		if _, err := far.Write(said); err != nil {
+		if _, err := far.Write(data); err != nil {
 			t.Fatal(err)
 		}
-		if err := Authenticate(near, side, []byte(secret), testPatience); err != ErrSecret {
-			t.Errorf("a %s takes a replay: %v", side, err)
+		if err := Authenticate(near, side, []byte(secret), testTimeout); err != ErrSecret {
+			t.Errorf("a %s accepts a replay: %v", side, err)
 		}
 	}
 }
 
-// Who knows no secret can have the other end prove it, to itself or to another of its kind.
+// A proof is invalid when it is reflected to its sender, or relayed to a peer with the same role.
 func TestReflectionProvesNothing(t *testing.T) {
 	for _, side := range []Side{Router, Server} {
 		near, far := tcpPair(t)
 		go io.Copy(far, far)
-		if err := Authenticate(near, side, []byte("secret"), testPatience); err != ErrSecret {
-			t.Errorf("a %s takes its own proof: %v", side, err)
+		if err := Authenticate(near, side, []byte("secret"), testTimeout); err != ErrSecret {
+			t.Errorf("a %s accepts its own proof: %v", side, err)
 		}
 		near, far = tcpPair(t)
-		if a, b := proveBoth(near, far, side, side, "secret", "secret"); a != ErrSecret || b != ErrSecret {
-			t.Errorf("a %s takes the proof of another %s: %v, %v", side, side, a, b)
+		if a, b := authenticateBoth(near, far, side, side, "secret", "secret"); a != ErrSecret || b != ErrSecret {
+			t.Errorf("a %s accepts the proof of another %s: %v, %v", side, side, a, b)
 		}
 	}
 }
@@ -107,15 +106,15 @@ func TestReflectionProvesNothing(t *testing.T) {
 func TestProveIsBounded(t *testing.T) {
 	near, _ := tcpPair(t)
 	if err := Authenticate(near, Router, nil, time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("who says nothing is given up with %v", err)
+		t.Errorf("a silent peer fails with %v", err)
 	}
-	for _, said := range []string{"GET / HTTP/1.1\r\n", string(frames(1, "a hello of an older release"))} {
+	for _, data := range []string{"GET / HTTP/1.1\r\n", string(frames(1, "a hello of an older release"))} {
 		near, far := tcpPair(t)
-		if _, err := io.WriteString(far, said); err != nil {
+		if _, err := io.WriteString(far, data); err != nil {
 			t.Fatal(err)
 		}
-		if err := Authenticate(near, Router, nil, testPatience); err != errForeign {
-			t.Errorf("%q ends with %v", said, err)
+		if err := Authenticate(near, Router, nil, testTimeout); err != errUnknownProtocol {
+			t.Errorf("%q ends with %v", data, err)
 		}
 	}
 }

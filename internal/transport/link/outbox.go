@@ -10,104 +10,103 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// defaultKeep is the largest buffer that an idle Outbox keeps for reuse, in bytes. It has two.
-const defaultKeep = 64 << 10
+// defaultMaxIdleBuffer is the largest buffer that an idle Outbox retains, in bytes. It has two.
+const defaultMaxIdleBuffer = 64 << 10
 
-// inlineRounds bounds how often a Flush goes on with what others appended meanwhile, before it
-// leaves the rest to the writer: whoever flushes has work of its own to do.
+// inlineRounds limits how many times Flush continues with data that other goroutines appended in the
+// meantime. It then leaves the rest to the writer goroutine, since the caller has its own work.
 const inlineRounds = 4
 
-// drainChunk is the most that the writer waits for, in bytes: so Taken moves whenever the peer does.
+// drainChunk is the largest blocking write in bytes, so that Written advances whenever the peer reads.
 const drainChunk = 16 << 10
 
-// tryChunk is the most that it hands to the socket at once, in bytes: the Go scheduler can't interrupt
-// that.
+// tryChunk is the largest non-blocking write of the writer goroutine in bytes. The Go scheduler can't
+// preempt that system call.
 const tryChunk = 256 << 10
 
-// Outbox holds the bytes for one socket. It writes them in the order in which they were appended,
-// and blocks nobody who appends or flushes. All methods may be called by many goroutines at once.
+// Outbox is the write buffer of one socket. It writes bytes in the order in which they were appended, and
+// neither appending nor flushing blocks. It is safe for concurrent use.
 //
 // Invariants:
 //  1. At most one goroutine writes at a time, a Flush or the writer: the one that set mu.sending.
-//  2. Bytes leave in the order of Append and AppendShared. Large frames (AppendLarge) leave in
-//     chunks, each behind what was appended by the time it is cut.
-//  3. After an error or Close nothing is held and nothing is written.
-//  4. What was given with AppendShared is let go of exactly once.
+//  2. Bytes are written in the order of Append and AppendShared. Large frames (AppendLarge) are
+//     written in chunks, each after the bytes that were appended before it was cut.
+//  3. After an error or Close, nothing is retained or written.
+//  4. Each buffer passed to AppendShared is released exactly once.
 type Outbox struct {
-	conn    net.Conn
-	direct  tryWriter // nil: the writer goroutine does all writing
-	onError func(error)
-	reading bool                // a write error leaves the connection open
-	drained func()              // nil: nobody wants to know
-	left    func(ticket uint64) // likewise
-	pending atomic.Int64
-	lent    atomic.Int64 // the part of pending that AppendShared brought
-	taken   atomic.Int64
-	large   atomic.Int64
-	done    chan struct{}
+	conn        net.Conn
+	direct      tryWriter // nil: the writer goroutine does all writing
+	onError     func(error)
+	keepOpen    bool                   // a write error leaves the connection open
+	onDrained   func()                 // may be nil
+	onLargeSent func(requestID uint64) // may be nil
+	pending     atomic.Int64
+	sharedBytes atomic.Int64 // the part of pending from AppendShared
+	written     atomic.Int64
+	large       atomic.Int64
+	done        chan struct{}
 
-	// Of the goroutine that set sending.
-	ended   []uint64 // tickets whose last chunk is in what is being written
-	shares  []share  // of what is being written
-	leaving []byte   // is being written by a burst
+	// Only the goroutine that set mu.sending accesses these.
+	ended   []uint64    // request IDs whose last chunk is in the current write
+	shares  []sharedBuf // zero-copy buffers of the current write
+	batched []byte      // being written by a netpoll.WriteBatch
 
 	mu struct {
 		sync.Mutex
-		fill, spare []byte
-		shares      []share
-		streams     streams
-		keep        int
-		sending     bool
-		finishing   bool // close when drained
-		closed      bool
-		waiting     int // goroutines in WaitBelow
-		held        bool
-		gone, may   Mark // if held: what has left, and what may leave
+		fill, spare   []byte
+		shares        []sharedBuf
+		streams       streams
+		maxIdle       int
+		sending       bool
+		finishing     bool // close when drained
+		closed        bool
+		waiting       int // goroutines in WaitBelow
+		gated         bool
+		sent, allowed Mark // if gated: the positions sent, and allowed to be sent
 	}
-	less sync.Cond // something was written while mu.waiting
+	progress sync.Cond // signals WaitBelow after a write
 }
 
-// tryWriter is a connection that can be written to without waiting.
+// tryWriter is a connection that supports non-blocking writes.
 type tryWriter interface {
-	// TryWrite writes what the connection takes now, which may be nothing.
+	// TryWrite writes as much as the connection accepts without blocking, possibly nothing.
 	TryWrite(b []byte) (int, error)
 }
 
-// NewOutbox is the outbox of conn. It closes conn after a write error, Close or Finish.
+// NewOutbox returns an outbox for conn. It closes conn after a write error, Close or Finish.
 //
-// Where conn is a socket, Flush writes by itself. For others (TLS, net.Pipe) the writer goroutine
-// does it. onError is called with the write error that ended the connection,
-// at most once, in a goroutine of its own, and not after Close. It may be nil.
+// If conn is a socket, Flush writes directly. For other connections (TLS, net.Pipe) the writer goroutine
+// does. onError, if not nil, receives the write error that ended the connection. It is called at most once,
+// in its own goroutine, and not after Close.
 func NewOutbox(conn net.Conn, onError func(error)) *Outbox {
 	o := &Outbox{conn: conn, onError: onError, done: make(chan struct{})}
-	o.mu.keep = defaultKeep
-	o.less.L = &o.mu
+	o.mu.maxIdle = defaultMaxIdleBuffer
+	o.progress.L = &o.mu
 	o.direct = tryWriterOf(conn)
 	return o
 }
 
-// SetKeep changes how large a buffer may be that is kept for reuse, in bytes.
+// SetMaxIdleBuffer sets the size of the largest buffer that is retained for reuse, in bytes.
 func (o *Outbox) SetKeep(bytes int) {
 	o.mu.Lock()
-	o.mu.keep = bytes
+	o.mu.maxIdle = bytes
 	o.mu.Unlock()
 }
 
-// OnDrained has f called whenever something was written that a Flush had left to the writer goroutine
-// or to a burst. Set it before the first Flush. f must not block.
-func (o *Outbox) OnDrained(f func()) { o.drained = f }
+// OnDrained registers f to be called when the writer goroutine or a WriteBatch completes a flush. Call it
+// before the first Flush. f must not block.
+func (o *Outbox) OnDrained(f func()) { o.onDrained = f }
 
-// LeaveReading has a write error end the outbox only, not the connection: what has arrived can
-// still be read. Whoever reads then closes the connection, with Close. Call it before the first
-// Flush.
-func (o *Outbox) LeaveReading() { o.reading = true }
+// KeepOpenOnError makes a write error close only the outbox, so that received data can still be read. The
+// reader must then call Close. Call it before the first Flush.
+func (o *Outbox) LeaveReading() { o.keepOpen = true }
 
-// OnLeft has f called with the ticket of each large frame once the socket has taken its last chunk.
-// Set it before the first Flush. f must not block.
-func (o *Outbox) OnLeft(f func(ticket uint64)) { o.left = f }
+// OnLargeSent registers f to be called with the request ID of each large frame, once the socket has
+// accepted its last chunk. Call it before the first Flush. f must not block.
+func (o *Outbox) OnLeft(f func(requestID uint64)) { o.onLargeSent = f }
 
-// Append adds a copy of b to what is to be written. Nothing is written before the next Flush,
-// unless a writer is under way. It is dropped if the connection has ended.
+// Append queues a copy of b. Nothing is written before the next Flush, unless a write is in progress. The
+// data is dropped if the outbox is closed.
 func (o *Outbox) Append(b []byte) {
 	if len(b) == 0 {
 		return
@@ -120,16 +119,16 @@ func (o *Outbox) Append(b []byte) {
 	o.mu.Unlock()
 }
 
-// AppendShared adds b itself, in the order of Append: nobody may change it any more. done is called
-// once b was written or dropped. That may be before AppendShared returns, or under a lock of
-// Close's caller. done may be nil.
+// AppendShared is like Append, but does not copy b, which must no longer be modified. done, if not nil, is
+// called once b is written or dropped. That may be before AppendShared returns, or under a lock held by
+// Close's caller.
 func (o *Outbox) AppendShared(b []byte, done func()) {
 	o.mu.Lock()
 	closed := o.mu.closed
 	if !closed {
-		o.mu.shares = append(o.mu.shares, share{at: len(o.mu.fill), b: b, done: done})
+		o.mu.shares = append(o.mu.shares, sharedBuf{at: len(o.mu.fill), b: b, done: done})
 		o.pending.Add(int64(len(b)))
-		o.lent.Add(int64(len(b)))
+		o.sharedBytes.Add(int64(len(b)))
 	}
 	o.mu.Unlock()
 	if closed && done != nil {
@@ -137,9 +136,9 @@ func (o *Outbox) AppendShared(b []byte, done func()) {
 	}
 }
 
-// AppendLarge adds a frame that travels in chunks, between other frames. head is the frame's
-// encoding without the value, which is copied. value is kept as it is: nobody may change it any
-// more. Pending does not count it.
+// AppendLarge queues a frame that is sent in chunks, interleaved with other frames. head is the frame's
+// encoding without the value, and is copied. value is not copied, and must no longer be modified. Pending
+// does not count the frame.
 func (o *Outbox) AppendLarge(head, value []byte) {
 	c := wire.NewCutter(append([]byte(nil), head...), value)
 	o.mu.Lock()
@@ -150,47 +149,46 @@ func (o *Outbox) AppendLarge(head, value []byte) {
 	o.mu.Unlock()
 }
 
-// Withdraw takes out the large frame of a ticket if it has not begun to leave, and reports whether
-// it did.
-func (o *Outbox) Withdraw(ticket uint64) bool {
+// Withdraw removes a request's large frame if none of it has been sent, and reports whether it did.
+func (o *Outbox) Withdraw(requestID uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	n := o.mu.streams.withdraw(ticket)
+	n := o.mu.streams.withdraw(requestID)
 	o.large.Add(-int64(n))
 	return n > 0
 }
 
-// Flush writes what the socket takes without waiting; the rest is left to a writer goroutine
-// that ends once everything is written. If somebody is writing already, that one goes on with it.
+// Flush writes as much as the socket accepts without blocking. The rest goes to a writer goroutine, which
+// exits once everything is written. If a write is already in progress, that writer picks up the new data.
 func (o *Outbox) Flush() {
 	if buf, ok := o.acquire(); ok {
 		o.send(buf)
 	}
 }
 
-// FlushBy is Flush, but for the time of it: the burst writes, with what it has for others.
+// FlushBatched is like Flush, but adds the write to b, which writes to many sockets at once.
 func (o *Outbox) FlushBy(b *netpoll.WriteBatch) {
 	buf, ok := o.acquire()
 	if !ok {
 		return
 	}
 	if s, is := o.conn.(*netpoll.Socket); is && o.direct != nil && len(o.shares) == 0 {
-		o.leaving = buf
+		o.batched = buf
 		b.Add(s, buf, o)
 		return
 	}
 	o.send(buf)
 }
 
-// Wrote implements netpoll.Writer.
+// OnWritten implements netpoll.Writer.
 func (o *Outbox) Wrote(n int, err error) {
-	buf := o.leaving
-	o.leaving = nil
-	if buf, ok := o.sent(buf, n, err); ok {
+	buf := o.batched
+	o.batched = nil
+	if buf, ok := o.finishTryWrite(buf, n, err); ok {
 		o.send(buf)
 	}
-	if o.drained != nil {
-		o.drained()
+	if o.onDrained != nil {
+		o.onDrained()
 	}
 }
 
@@ -198,17 +196,17 @@ func (o *Outbox) send(buf []byte) {
 	for round := 0; o.direct != nil && len(o.shares) == 0 && round < inlineRounds; round++ {
 		n, err := o.direct.TryWrite(buf)
 		var more bool
-		if buf, more = o.sent(buf, n, err); !more {
+		if buf, more = o.finishTryWrite(buf, n, err); !more {
 			return
 		}
 	}
 	go o.drain(buf, 0)
 }
 
-// sent follows a write that did not wait, of n bytes of buf. It gives what to write next, if that is
-// the caller's to do.
-func (o *Outbox) sent(buf []byte, n int, err error) ([]byte, bool) {
-	o.took(n)
+// finishTryWrite handles the result of a non-blocking write of n bytes of buf. It returns the next buffer,
+// and whether the caller must write it.
+func (o *Outbox) finishTryWrite(buf []byte, n int, err error) ([]byte, bool) {
+	o.recordWritten(n)
 	switch {
 	case err != nil:
 		o.fail(err)
@@ -217,24 +215,24 @@ func (o *Outbox) sent(buf []byte, n int, err error) ([]byte, bool) {
 		go o.drain(buf, n)
 		return nil, false
 	}
-	return o.next(buf)
+	return o.nextBuffer(buf)
 }
 
-// Pending is the number of bytes appended and not yet taken by the socket.
+// Pending returns the number of bytes appended and not yet written to the socket.
 func (o *Outbox) Pending() int { return int(max(o.pending.Load(), 0)) }
 
-// Copied is the part of Pending that takes memory of the outbox: all but what AppendShared brought.
-func (o *Outbox) Copied() int { return int(max(o.pending.Load()-o.lent.Load(), 0)) }
+// Copied returns the part of Pending that occupies the outbox's own memory: all except shared buffers.
+func (o *Outbox) Copied() int { return int(max(o.pending.Load()-o.sharedBytes.Load(), 0)) }
 
-// Large is the number of bytes of large frames that were not yet cut into chunks.
+// Large returns the number of bytes of large frames that are not yet cut into chunks.
 func (o *Outbox) Large() int64 { return o.large.Load() }
 
-// Taken is how many bytes the socket has taken in all.
-func (o *Outbox) Taken() int64 { return o.taken.Load() }
+// Written returns the total number of bytes written to the socket.
+func (o *Outbox) Taken() int64 { return o.written.Load() }
 
-// WaitBelow blocks until fewer than limit bytes are pending, and fewer than large bytes of large
-// frames, or until the connection has ended. A reader calls it, so that it takes no more requests
-// while their answers pile up.
+// WaitBelow blocks until fewer than limit bytes are pending and fewer than large bytes of large frames are
+// queued, or until the outbox is closed. A reader calls it for backpressure: it accepts no more requests
+// while their responses pile up.
 func (o *Outbox) WaitBelow(limit int, large int64) {
 	full := func() bool { return o.Pending() >= limit || o.Large() >= large }
 	if !full() {
@@ -243,53 +241,54 @@ func (o *Outbox) WaitBelow(limit int, large int64) {
 	o.mu.Lock()
 	o.mu.waiting++
 	for !o.mu.closed && full() {
-		o.less.Wait()
+		o.progress.Wait()
 	}
 	o.mu.waiting--
 	o.mu.Unlock()
 }
 
-// took counts bytes that the socket took.
-func (o *Outbox) took(n int) {
-	o.taken.Add(int64(n))
+// recordWritten accounts for n bytes that the socket accepted.
+func (o *Outbox) recordWritten(n int) {
+	o.written.Add(int64(n))
 	o.pending.Add(-int64(n))
 	o.mu.Lock()
 	if o.mu.waiting > 0 {
-		o.less.Broadcast()
+		o.progress.Broadcast()
 	}
 	o.mu.Unlock()
 }
 
 // Finish closes the connection once everything appended so far is written, or after the timeout.
-// What is appended later may be lost.
+// Data appended later may be lost.
 func (o *Outbox) Finish(timeout time.Duration) {
 	o.mu.Lock()
 	o.mu.finishing = true
-	idle := !o.mu.sending && !o.filledLocked()
+	idle := !o.mu.sending && !o.hasDataLocked()
 	o.mu.Unlock()
 	if idle {
 		o.Close()
 		return
 	}
-	// A peer that does not read ends the writer with a time-out, hence with a close.
+	// If the peer does not read, the write times out, which closes the connection.
 	_ = o.conn.SetWriteDeadline(time.Now().Add(timeout))
 	o.Flush()
 }
 
-// Close closes the connection at once and drops what is not written. It may be called again.
+// Close closes the connection immediately and drops unwritten data. It is idempotent.
 func (o *Outbox) Close() {
 	o.shut()
 	_ = o.conn.Close()
 }
 
-// Done is closed when nothing is written any more: after Close, Finish or a write error.
+// Done returns a channel that is closed after Close, a completed Finish or a write error.
 func (o *Outbox) Done() <-chan struct{} { return o.done }
 
-func (o *Outbox) filledLocked() bool {
+func (o *Outbox) hasDataLocked() bool {
 	return len(o.mu.fill) > 0 || len(o.mu.shares) > 0 || !o.mu.streams.empty()
 }
 
-// acquire makes the caller the one who writes and gives it what there is.
+// acquire makes the caller the current writer and returns the data to write. It returns false if there is
+// another writer or nothing to write.
 func (o *Outbox) acquire() ([]byte, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -300,17 +299,17 @@ func (o *Outbox) acquire() ([]byte, bool) {
 	return o.swapLocked(), true
 }
 
-// next takes back a written buffer and gives what was appended meanwhile; without any the
-// caller is no longer the one who writes.
-func (o *Outbox) next(written []byte) ([]byte, bool) {
-	if o.left != nil {
-		for _, ticket := range o.ended {
-			o.left(ticket)
+// nextBuffer recycles a written buffer, and returns the data appended in the meantime. If there is none, it
+// returns false and the caller is no longer the writer.
+func (o *Outbox) nextBuffer(written []byte) ([]byte, bool) {
+	if o.onLargeSent != nil {
+		for _, requestID := range o.ended {
+			o.onLargeSent(requestID)
 		}
 	}
 	o.ended = o.ended[:0]
 	o.mu.Lock()
-	if !o.mu.closed && cap(written) <= o.mu.keep {
+	if !o.mu.closed && cap(written) <= o.mu.maxIdle {
 		o.mu.spare = written[:0]
 	}
 	if !o.mu.closed && o.readyLocked() {
@@ -318,10 +317,10 @@ func (o *Outbox) next(written []byte) ([]byte, bool) {
 		return o.swapLocked(), true
 	}
 	o.mu.sending = false
-	if cap(o.mu.fill) > o.mu.keep && len(o.mu.fill) == 0 {
+	if cap(o.mu.fill) > o.mu.maxIdle && len(o.mu.fill) == 0 {
 		o.mu.fill = nil
 	}
-	finishing := o.mu.finishing && !o.filledLocked()
+	finishing := o.mu.finishing && !o.hasDataLocked()
 	o.mu.Unlock()
 	if finishing {
 		o.Close()
@@ -329,10 +328,10 @@ func (o *Outbox) next(written []byte) ([]byte, bool) {
 	return nil, false
 }
 
-// swapLocked takes what was appended, and a few chunks behind it.
+// swapLocked returns the appended data, followed by one round of chunks.
 func (o *Outbox) swapLocked() []byte {
-	if o.mu.held {
-		return o.cutLocked()
+	if o.mu.gated {
+		return o.takeAllowedLocked()
 	}
 	buf := o.mu.fill
 	o.mu.fill, o.mu.spare = o.mu.spare[:0], nil
@@ -342,40 +341,40 @@ func (o *Outbox) swapLocked() []byte {
 	}
 	whole := len(buf)
 	left := o.mu.streams.left
-	buf, o.ended = o.mu.streams.cut(buf, o.ended)
+	buf, o.ended = o.mu.streams.appendRound(buf, o.ended)
 	o.pending.Add(int64(len(buf) - whole))
 	o.large.Add(o.mu.streams.left - left)
 	return buf
 }
 
-// drain is the writer goroutine: it begins with buf[from:] and ends when nothing is left.
+// drain is the writer goroutine. It starts with buf[from:], and exits when nothing is left.
 func (o *Outbox) drain(buf []byte, from int) {
 	for ok := true; ok; {
 		if err := o.write(buf, from); err != nil {
 			o.fail(err)
 			return
 		}
-		buf, ok = o.next(buf)
+		buf, ok = o.nextBuffer(buf)
 		from = 0
 	}
-	if o.drained != nil {
-		o.drained()
+	if o.onDrained != nil {
+		o.onDrained()
 	}
 }
 
-// fail ends the connection because of a write error.
+// fail closes the outbox after a write error.
 func (o *Outbox) fail(err error) {
 	first := o.shut()
-	if !o.reading {
+	if !o.keepOpen {
 		_ = o.conn.Close()
 	}
 	if first && o.onError != nil {
 		go o.onError(err)
 	}
-	o.shares = letGo(o.shares)
+	o.shares = releaseShared(o.shares)
 }
 
-// shut drops what is not written; it tells whether this call ended the outbox.
+// shut marks the outbox closed and drops unwritten data. It reports whether the outbox was open.
 func (o *Outbox) shut() bool {
 	o.mu.Lock()
 	first := !o.mu.closed
@@ -384,13 +383,13 @@ func (o *Outbox) shut() bool {
 	shares := o.mu.shares
 	o.mu.shares = nil
 	o.pending.Store(0)
-	o.lent.Store(0)
+	o.sharedBytes.Store(0)
 	o.large.Store(0)
-	o.less.Broadcast()
+	o.progress.Broadcast()
 	o.mu.Unlock()
 	if first {
 		close(o.done)
 	}
-	letGo(shares)
+	releaseShared(shares)
 	return first
 }

@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// tcpPair is the two ends of a loopback connection.
+// tcpPair returns the two ends of a loopback connection.
 func tcpPair(t testing.TB) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -45,7 +45,8 @@ func eachConn(t *testing.T, test func(t *testing.T, near, far net.Conn)) {
 	t.Run("pipe", func(t *testing.T) { near, far := pipePair(t); test(t, near, far) })
 }
 
-// Each goroutine's records must arrive whole and in its order, whoever writes them.
+// Each goroutine's records must arrive intact and in order, no matter which goroutine writes them to the
+// socket.
 func TestOutboxKeepsOrder(t *testing.T) {
 	eachConn(t, func(t *testing.T, near, far net.Conn) {
 		const writers, records, size = 8, 2000, 40
@@ -85,7 +86,7 @@ func TestOutboxKeepsOrder(t *testing.T) {
 	})
 }
 
-// A peer that never reads must block nobody, and what it does not take must be counted.
+// A peer that never reads must not block Append or Flush, and the unwritten bytes must be counted.
 func TestOutboxNeverBlocks(t *testing.T) {
 	eachConn(t, func(t *testing.T, near, far net.Conn) {
 		o := NewOutbox(near, func(err error) { t.Errorf("Close is no error: %v", err) })
@@ -213,7 +214,7 @@ func TestOutboxDropsLargeBuffers(t *testing.T) {
 	o.Close()
 }
 
-// waitIdle waits until nobody writes.
+// waitIdle waits until no write is in progress.
 func waitIdle(o *Outbox) {
 	for busy := true; busy; runtime.Gosched() {
 		o.mu.Lock()
@@ -255,7 +256,7 @@ func BenchmarkOutbox(b *testing.B) {
 	o.Close()
 }
 
-// Who waits for room hears of it when the writer has written what the peer was slow to take.
+// OnDrained fires when the writer goroutine has finished writing to a slow peer.
 func TestOutboxTellsWhenDrained(t *testing.T) {
 	near, far := tcpPair(t)
 	drained := make(chan struct{}, 1)

@@ -7,16 +7,16 @@ import (
 	"syscall"
 )
 
-// rawWriter tries to write to a socket of the Go runtime.
+// rawWriter performs non-blocking writes on a socket that the Go runtime manages.
 type rawWriter struct {
 	raw     syscall.RawConn
-	attempt func(fd uintptr) bool // made once, so that a write allocates nothing
+	attempt func(fd uintptr) bool // bound once, so that a write allocates nothing
 	out     []byte
 	wrote   int
 	errno   error
 }
 
-// tryWriterOf gives nil for a conn that no write can be tried on.
+// tryWriterOf returns nil if conn does not support non-blocking writes.
 func tryWriterOf(conn net.Conn) tryWriter {
 	var (
 		raw syscall.RawConn
@@ -33,7 +33,7 @@ func tryWriterOf(conn net.Conn) tryWriter {
 		return nil
 	}
 	if err != nil {
-		return nil // closed already: the writer goroutine meets the error
+		return nil // already closed; the writer goroutine will get the error
 	}
 	w := &rawWriter{raw: raw}
 	w.attempt = w.try
@@ -51,8 +51,8 @@ func (w *rawWriter) TryWrite(b []byte) (int, error) {
 	return w.wrote, err
 }
 
-// try makes one attempt. It always returns true: with false the runtime would park the caller until
-// the socket takes more.
+// try makes one write attempt. It always returns true: on false the runtime would park the caller until the
+// socket is writable.
 func (w *rawWriter) try(fd uintptr) bool {
 	for {
 		n, err := syscall.Write(int(fd), w.out)

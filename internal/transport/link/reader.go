@@ -12,50 +12,50 @@ import (
 )
 
 const (
-	// readSize is the buffer of a quiet link, in bytes: what one read of the socket takes.
+	// readSize is the initial and minimum size of the read buffer, in bytes.
 	readSize = 64 << 10
-	// handshakeLimit bounds a frame from a peer that has no session yet, in bytes: its identity and
-	// a flush table of placement.MaxDatabases entries fit.
+	// handshakeLimit is the largest frame from a peer without a session, in bytes. It fits the peer's
+	// identity and a flush table of placement.MaxDatabases entries.
 	handshakeLimit = 32 << 10
-	// shrinkAfter is how many reads in a row may leave three quarters of a grown buffer unused.
+	// shrinkAfter is how many consecutive reads may use under a quarter of a grown buffer before it is
+	// halved.
 	shrinkAfter = 16
 )
 
-// Reader cuts the bytes of a connection into frames, in batches of what has arrived. It is used
-// by one goroutine.
+// Reader splits a connection's bytes into frames, and returns them in batches. It is for use by one
+// goroutine.
 //
-// Memory follows what arrived, not what a length field announces: the buffer doubles when it is
-// full of a frame's bytes. A frame that came in chunks has memory of its own.
+// Memory use follows the bytes received, not the length that a frame announces: the buffer doubles only
+// when one frame fills it. A frame that arrives in chunks gets its own allocation.
 type Reader struct {
-	conn    net.Conn
-	silence time.Duration
-	limit   int
-	frames  wire.Splitter
-	buf     []byte
-	from    int // of the bytes not yet given out
-	to      int
-	unused  int
-	batch   [][]byte
-	chunks  atomic.Int64
-	cut     atomic.Bool // Interrupt was called
+	conn        net.Conn
+	idleTimeout time.Duration
+	limit       int
+	frames      wire.Splitter
+	buf         []byte
+	from        int // start of the bytes not yet returned
+	to          int
+	unused      int
+	batch       [][]byte
+	chunks      atomic.Int64
+	interrupted atomic.Bool // Interrupt was called
 }
 
-// errInterrupted is what Next ends with after Interrupt.
+// errInterrupted is returned by Next after Interrupt.
 var errInterrupted = errors.New("reading was interrupted")
 
-// NewReader reads conn from its first frame on. A frame longer than handshakeLimit ends it until
-// Admit is called.
+// NewReader returns a Reader that starts at conn's first frame. Until Admit is called, a frame longer than
+// handshakeLimit is an error.
 func NewReader(conn net.Conn) *Reader {
 	return &Reader{conn: conn, limit: handshakeLimit, buf: make([]byte, readSize)}
 }
 
-// Admit lifts the limit to wire.MaxFrame: the peer has a session.
+// Admit raises the frame size limit to wire.MaxFrame. Call it once the peer has a session.
 func (r *Reader) Admit() { r.limit = wire.MaxFrame }
 
-// SetSilence makes Next fail with a time-out when nothing at all arrives for so long. 0 = wait for
-// ever.
+// SetIdleTimeout makes Next fail with a timeout if no bytes arrive for d. 0 disables the timeout.
 func (r *Reader) SetSilence(d time.Duration) {
-	r.silence = d
+	r.idleTimeout = d
 	if d == 0 {
 		_ = r.conn.SetReadDeadline(time.Time{})
 	}
@@ -64,20 +64,20 @@ func (r *Reader) SetSilence(d time.Duration) {
 // Interrupt makes Next fail with errInterrupted, now or later, instead of reading from the
 // connection. The connection stays open. Any goroutine may call it.
 func (r *Reader) Interrupt() {
-	r.cut.Store(true)
-	_ = r.conn.SetReadDeadline(time.Unix(1, 0)) // wakes a read under way
+	r.interrupted.Store(true)
+	_ = r.conn.SetReadDeadline(time.Unix(1, 0)) // wakes a blocked read
 }
 
-// Next waits for whole frames, and gives all that have arrived, at least one. Length, checksum and
-// sequence are verified. The frames are valid until the next call; those that came in chunks stay
-// valid.
+// Next waits for at least one complete frame, and returns all that have arrived. It verifies their lengths,
+// checksums and sequence numbers. The frames are valid until the next call, except that reassembled large
+// frames stay valid.
 //
-// An error says why the link must be closed; io.EOF means that the peer closed it. Next must not be
-// called again then.
+// After an error the link must be closed, and Next must not be called again. io.EOF means that the peer
+// closed it.
 func (r *Reader) Next() ([][]byte, error) {
 	for {
 		if err := r.split(); len(r.batch) > 0 {
-			return r.batch, nil // an error comes again, at the head of the next batch
+			return r.batch, nil // the next call returns any error
 		} else if err != nil {
 			return nil, err
 		}
@@ -87,10 +87,10 @@ func (r *Reader) Next() ([][]byte, error) {
 	}
 }
 
-// Chunks is how many chunks have arrived. Any goroutine may call it.
+// Chunks returns the number of chunks received. Any goroutine may call it.
 func (r *Reader) Chunks() int64 { return r.chunks.Load() }
 
-// split cuts whole frames off what has arrived.
+// split collects the buffer's complete frames in r.batch.
 func (r *Reader) split() error {
 	r.batch = r.batch[:0]
 	for {
@@ -111,26 +111,26 @@ func (r *Reader) split() error {
 	}
 }
 
-// fill makes room and reads once.
+// fill makes space in the buffer and reads once.
 func (r *Reader) fill() error {
 	if r.to-r.from >= r.limit {
 		return r.tooLong()
 	}
-	r.makeRoom()
-	if r.silence > 0 {
-		if err := r.conn.SetReadDeadline(time.Now().Add(r.silence)); err != nil {
+	r.compactBuffer()
+	if r.idleTimeout > 0 {
+		if err := r.conn.SetReadDeadline(time.Now().Add(r.idleTimeout)); err != nil {
 			return err
 		}
 	}
-	if r.cut.Load() { // after the deadline was set: else it would undo that of Interrupt
+	if r.interrupted.Load() { // check after setting the deadline, which may have overwritten Interrupt's
 		return errInterrupted
 	}
 	n, err := r.conn.Read(r.buf[r.to:])
 	r.to += n
 	if n > 0 {
-		return nil // an error comes again
+		return nil // the next read returns any error again
 	}
-	if r.cut.Load() {
+	if r.interrupted.Load() {
 		return errInterrupted
 	}
 	if err == io.EOF && r.to > r.from {
@@ -139,8 +139,8 @@ func (r *Reader) fill() error {
 	return err
 }
 
-// makeRoom moves the beginning of a frame to the front of a buffer with room behind it.
-func (r *Reader) makeRoom() {
+// compactBuffer moves the partial frame to the front of the buffer, which it grows or shrinks as needed.
+func (r *Reader) compactBuffer() {
 	rest := r.buf[r.from:r.to]
 	buf := r.buf
 	switch {

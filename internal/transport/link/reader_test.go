@@ -118,7 +118,7 @@ func TestReaderRefuses(t *testing.T) {
 	}
 }
 
-// A stranger's announced length must not cost memory.
+// A length announced by an unauthenticated peer must not cause an allocation.
 func TestReaderMemoryFollowsWhatArrived(t *testing.T) {
 	big := frames(1, strings.Repeat("x", 3<<20))
 	r := NewReader(&scripted{err: io.EOF, pieces: [][]byte{big[:100], big[100:], frames(2, "small")}})
@@ -149,9 +149,9 @@ func TestReaderDetectsSilence(t *testing.T) {
 
 func TestReaderInterrupt(t *testing.T) {
 	eachConn(t, func(t *testing.T, near, far net.Conn) {
-		for _, silence := range []time.Duration{0, time.Hour} {
+		for _, timeout := range []time.Duration{0, time.Hour} {
 			r := NewReader(near)
-			r.SetSilence(silence)
+			r.SetSilence(timeout)
 			ended := make(chan error)
 			go func() {
 				_, err := r.Next()
@@ -159,7 +159,7 @@ func TestReaderInterrupt(t *testing.T) {
 			}()
 			r.Interrupt()
 			if err := <-ended; !errors.Is(err, errInterrupted) {
-				t.Errorf("silence %v: %v", silence, err)
+				t.Errorf("silence %v: %v", timeout, err)
 			}
 		}
 	})

@@ -6,13 +6,13 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// roundBytes is about how much of the large frames goes behind the small ones in one write: what a
-// small frame may have to wait for.
+// roundBytes is roughly how much large-frame data follows the small frames in one write. It bounds the
+// head-of-line blocking of a small frame.
 const roundBytes = 2 * wire.ChunkSize
 
-// streams are large frames on their way, round robin: the first wire.MaxStreams share the connection
-// chunk by chunk, the rest wait for one of them to end. Rejected: chunks as writes of their own, since half
-// a value would be visible.
+// streams multiplexes large frames round robin. The first wire.MaxStreams share the connection chunk by
+// chunk; the rest wait for one of them to finish. Rejected: storing each chunk as a separate write, since
+// half a value would be visible.
 type streams struct {
 	list []wire.Chunker
 	next int
@@ -27,10 +27,10 @@ func (s *streams) add(c wire.Chunker) {
 	s.left += int64(c.Left())
 }
 
-// withdraw takes out a frame that has not begun, and tells how many bytes it had; 0 = it has begun,
-// or is not there.
-func (s *streams) withdraw(ticket uint64) (bytes int) {
-	i := slices.IndexFunc(s.list, func(c wire.Chunker) bool { return c.Ticket() == ticket && !c.Begun() })
+// withdraw removes a frame that has not started, and returns its size. It returns 0 if the frame has
+// started or is not queued.
+func (s *streams) withdraw(requestID uint64) (bytes int) {
+	i := slices.IndexFunc(s.list, func(c wire.Chunker) bool { return c.Ticket() == requestID && !c.Begun() })
 	if i < 0 {
 		return 0
 	}
@@ -40,9 +40,8 @@ func (s *streams) withdraw(ticket uint64) (bytes int) {
 	return bytes
 }
 
-// cut appends a round of chunks to dst, and the tickets of the frames that are cut to their end to
-// ended.
-func (s *streams) cut(dst []byte, ended []uint64) ([]byte, []uint64) {
+// appendRound appends one round of chunks to dst, and the request IDs of the completed frames to ended.
+func (s *streams) appendRound(dst []byte, ended []uint64) ([]byte, []uint64) {
 	for begin := len(dst); len(dst)-begin < roundBytes && !s.empty(); {
 		if s.next >= min(len(s.list), wire.MaxStreams) {
 			s.next = 0

@@ -9,12 +9,12 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-func appendLarge(o *Outbox, ticket uint64, n int) {
-	o.AppendLarge(wire.AppendUnsealed(nil, &wire.Frame{Type: wire.Apply, RequestID: ticket, Key: []byte("k"),
+func appendLarge(o *Outbox, requestID uint64, n int) {
+	o.AppendLarge(wire.AppendUnsealed(nil, &wire.Frame{Type: wire.Apply, RequestID: requestID, Key: []byte("k"),
 		Head: kv.Head{Kind: kv.Live, Length: uint32(n)}}), make([]byte, n))
 }
 
-// incoming reads frames and notes tickets: of whole frames, and 0 for each chunk that ends none.
+// incoming reads frames and records the request ID of each, and 0 for each chunk that completes no frame.
 type incoming struct {
 	conn   net.Conn
 	split  wire.Splitter
@@ -38,21 +38,21 @@ func (in *incoming) read(t *testing.T, n int) {
 		if n == 0 {
 			return
 		}
-		ticket := uint64(0)
+		requestID := uint64(0)
 		if f != nil {
 			var frame wire.Frame
 			if err := wire.Decode(f, &frame); err != nil {
 				t.Fatal(err)
 			}
-			ticket = frame.RequestID
+			requestID = frame.RequestID
 		}
-		in.events, in.buf = append(in.events, ticket), in.buf[n:]
+		in.events, in.buf = append(in.events, requestID), in.buf[n:]
 	}
 }
 
-func (in *incoming) until(t *testing.T, ticket uint64) {
+func (in *incoming) until(t *testing.T, requestID uint64) {
 	t.Helper()
-	for !slices.Contains(in.events, ticket) {
+	for !slices.Contains(in.events, requestID) {
 		in.read(t, 1<<16)
 	}
 }
@@ -74,17 +74,17 @@ func TestSmallFramesPassLargeOnes(t *testing.T) {
 	in.until(t, 1)
 }
 
-// Two large frames share the connection, further ones wait for one of them to end.
+// Two large frames share the connection; further ones wait for one of them to finish.
 func TestLargeFramesTakeTurns(t *testing.T) {
 	near, far := pipePair(t)
 	o, in := NewOutbox(near, nil), &incoming{conn: far}
 	defer o.Close()
-	for ticket, size := range []int{10, 3, 3, 1} {
-		appendLarge(o, uint64(ticket+1), size*wire.ChunkSize-100)
+	for requestID, size := range []int{10, 3, 3, 1} {
+		appendLarge(o, uint64(requestID+1), size*wire.ChunkSize-100)
 	}
 	o.Flush()
-	for _, ticket := range []uint64{2, 3, 4, 1} {
-		in.until(t, ticket)
+	for _, requestID := range []uint64{2, 3, 4, 1} {
+		in.until(t, requestID)
 	}
 	whole := slices.DeleteFunc(slices.Clone(in.events), func(e uint64) bool { return e == 0 })
 	if want := []uint64{2, 3, 4, 1}; !slices.Equal(whole, want) {
@@ -95,13 +95,13 @@ func TestLargeFramesTakeTurns(t *testing.T) {
 	}
 }
 
-// What has not begun to leave can be taken back.
+// A large frame can be withdrawn until its first chunk is sent.
 func TestWithdrawLargeFrames(t *testing.T) {
 	near, far := pipePair(t)
 	o, in := NewOutbox(near, nil), &incoming{conn: far}
 	defer o.Close()
-	for ticket := uint64(1); ticket <= 4; ticket++ {
-		appendLarge(o, ticket, 1<<20)
+	for requestID := uint64(1); requestID <= 4; requestID++ {
+		appendLarge(o, requestID, 1<<20)
 	}
 	o.Flush()
 	in.read(t, 1)

@@ -15,16 +15,15 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// hello is the first byte of a link over TLS.
-const hello = 0x16
+// tlsHandshakeRecord is the first byte of a TLS connection.
+const tlsHandshakeRecord = 0x16
 
-// Encrypt puts TLS below a new connection, and does what Prove does.
+// Encrypt performs a TLS handshake on a new connection, followed by Authenticate.
 //
-// No certificate says who the other end is: the secret does. It is proved together with a value that only
-// the two ends of this very TLS connection know. So whoever stands between two connections can't pass the
-// proof on.
-func Encrypt(conn net.Conn, as Side, secret []byte, patience time.Duration) (*tls.Conn, error) {
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+// The secret, not a certificate, identifies the peer. The proof covers keying material exported from this
+// TLS connection (channel binding), so a man in the middle can't relay it to another connection.
+func Encrypt(conn net.Conn, as Side, secret []byte, timeout time.Duration) (*tls.Conn, error) {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true, SessionTicketsDisabled: true}
@@ -45,45 +44,45 @@ func Encrypt(conn net.Conn, as Side, secret []byte, patience time.Duration) (*tl
 	if err != nil {
 		return nil, err
 	}
-	return t, Authenticate(t, as, slices.Concat(bound, secret), patience)
+	return t, Authenticate(t, as, slices.Concat(bound, secret), timeout)
 }
 
-// Open makes a link of a connection that this end has made: encrypted, or as it is.
-func Open(conn net.Conn, as Side, secret []byte, encrypt bool, patience time.Duration) (net.Conn, error) {
+// Open performs the handshake on a connection that this end has dialed, with TLS if encrypt is set.
+func Open(conn net.Conn, as Side, secret []byte, encrypt bool, timeout time.Duration) (net.Conn, error) {
 	if !encrypt {
-		return conn, Authenticate(conn, as, secret, patience)
+		return conn, Authenticate(conn, as, secret, timeout)
 	}
-	t, err := Encrypt(conn, as, secret, patience)
+	t, err := Encrypt(conn, as, secret, timeout)
 	if err != nil {
 		return nil, err
 	}
 	return t, nil
 }
 
-// Accept makes a link of a connection that the other end has made. That one chooses whether it is encrypted:
-// the first byte tells.
-func Accept(conn net.Conn, as Side, secret []byte, patience time.Duration) (net.Conn, error) {
+// Accept performs the handshake on an accepted connection. The dialer chooses whether to use TLS, which
+// Accept detects from the first byte.
+func Accept(conn net.Conn, as Side, secret []byte, timeout time.Duration) (net.Conn, error) {
 	first := []byte{0}
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	if _, err := conn.Read(first); err != nil {
 		return nil, err
 	}
 	begun := netpoll.Carry(conn, first...)
-	if first[0] == hello {
-		return Open(begun, as, secret, true, patience)
+	if first[0] == tlsHandshakeRecord {
+		return Open(begun, as, secret, true, timeout)
 	}
-	return conn, Authenticate(begun, as, secret, patience)
+	return conn, Authenticate(begun, as, secret, timeout)
 }
 
-// certificate is one that TLS can't do without. Nobody looks at it.
+// certificate returns a self-signed certificate. TLS requires one, but the peer does not verify it.
 var certificate = sync.OnceValues(func() (c tls.Certificate, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return c, err
 	}
-	about := &x509.Certificate{SerialNumber: big.NewInt(1)}
-	der, err := x509.CreateCertificate(rand.Reader, about, about, key.Public(), key)
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 })

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// encrypted has two ends meet over a connection each.
-func encrypted(router, server net.Conn, theirs string) (errs [2]error) {
+// encryptBoth runs Encrypt on both ends, and returns the server's and the router's error.
+func encryptBoth(router, server net.Conn, theirs string) (errs [2]error) {
 	done := make(chan error, 1)
 	go func() {
 		_, err := Encrypt(router, Router, []byte("secret"), time.Minute)
@@ -23,8 +23,8 @@ func encrypted(router, server net.Conn, theirs string) (errs [2]error) {
 	return errs
 }
 
-// connection gives both ends of one that goes on without its reader.
-func connection(t *testing.T) (a, b net.Conn) {
+// bufferedPair returns both ends of a TCP connection, on which a write does not wait for the reader.
+func bufferedPair(t *testing.T) (a, b net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -41,21 +41,20 @@ func connection(t *testing.T) (a, b net.Conn) {
 }
 
 func TestEncrypt(t *testing.T) {
-	a, b := connection(t)
-	if errs := encrypted(a, b, "secret"); errs[0] != nil || errs[1] != nil {
+	a, b := bufferedPair(t)
+	if errs := encryptBoth(a, b, "secret"); errs[0] != nil || errs[1] != nil {
 		t.Errorf("the same secret: %v", errs)
 	}
-	a, b = connection(t)
-	if errs := encrypted(a, b, "other"); !errors.Is(errs[0], ErrSecret) {
+	a, b = bufferedPair(t)
+	if errs := encryptBoth(a, b, "other"); !errors.Is(errs[0], ErrSecret) {
 		t.Errorf("another secret: %v", errs)
 	}
 }
 
-// TestNobodyBetween: somebody who has a TLS connection to each end, and passes on what they say, is found
-// out.
+// A relay that holds one TLS connection to each end is detected.
 func TestNobodyBetween(t *testing.T) {
-	router, toRouter := connection(t)
-	server, toServer := connection(t)
+	router, toRouter := bufferedPair(t)
+	server, toServer := bufferedPair(t)
 	own, err := certificate()
 	if err != nil {
 		t.Fatal(err)
@@ -73,8 +72,8 @@ func TestNobodyBetween(t *testing.T) {
 		near.Close()
 		ended <- struct{}{}
 	}()
-	if errs := encrypted(router, server, "secret"); !errors.Is(errs[0], ErrSecret) {
-		t.Errorf("they trust who is between them: %v", errs)
+	if errs := encryptBoth(router, server, "secret"); !errors.Is(errs[0], ErrSecret) {
+		t.Errorf("the relay was not detected: %v", errs)
 	}
 	<-ended
 	<-ended

@@ -1,40 +1,41 @@
 package link
 
-// Mark is a place between the bytes of an outbox: how many were appended before it, and how many
-// shares.
+// Watermark is a position in an outbox's stream: the number of copied bytes and of shared buffers before
+// it. The ReadIndex gate uses watermarks to release replies.
 type Mark struct{ bytes, shares uint64 }
 
-// Hold has nothing leave that Allow does not name. Call it before the first Append. It is not for
-// outboxes with large frames.
-func (o *Outbox) Hold() { o.mu.held = true }
+// EnableGate makes the outbox write only up to the position passed to AllowUpTo. Call it before the first
+// Append. It can't be combined with large frames.
+func (o *Outbox) Hold() { o.mu.gated = true }
 
-// Mark is behind all that was appended.
+// Watermark returns the position after all appended data.
 func (o *Outbox) Mark() Mark {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return Mark{o.mu.gone.bytes + uint64(len(o.mu.fill)), o.mu.gone.shares + uint64(len(o.mu.shares))}
+	return Mark{o.mu.sent.bytes + uint64(len(o.mu.fill)), o.mu.sent.shares + uint64(len(o.mu.shares))}
 }
 
-// Allow lets everything before the mark leave with the next Flush.
+// AllowUpTo lets the next Flush write everything before m.
 func (o *Outbox) Allow(m Mark) {
 	o.mu.Lock()
-	if !o.mu.closed && m.bytes+m.shares > o.mu.may.bytes+o.mu.may.shares {
-		o.mu.may = m
+	if !o.mu.closed && m.bytes+m.shares > o.mu.allowed.bytes+o.mu.allowed.shares {
+		o.mu.allowed = m
 	}
 	o.mu.Unlock()
 }
 
-// readyLocked reports whether something may be written.
+// readyLocked reports whether any data may be written.
 func (o *Outbox) readyLocked() bool {
-	if o.mu.held {
-		return o.mu.may != o.mu.gone
+	if o.mu.gated {
+		return o.mu.allowed != o.mu.sent
 	}
-	return o.filledLocked()
+	return o.hasDataLocked()
 }
 
-// cutLocked takes what may leave. What stays is copied, which is rarely much.
-func (o *Outbox) cutLocked() []byte {
-	n, k := int(o.mu.may.bytes-o.mu.gone.bytes), int(o.mu.may.shares-o.mu.gone.shares)
+// takeAllowedLocked returns the data before the allowed watermark. It copies the remainder, which is
+// usually small.
+func (o *Outbox) takeAllowedLocked() []byte {
+	n, k := int(o.mu.allowed.bytes-o.mu.sent.bytes), int(o.mu.allowed.shares-o.mu.sent.shares)
 	buf, shares := o.mu.fill, o.mu.shares
 	o.mu.fill, o.mu.spare = append(o.mu.spare[:0], buf[n:]...), nil
 	o.shares, o.mu.shares = shares[:k:k], nil
@@ -42,6 +43,6 @@ func (o *Outbox) cutLocked() []byte {
 		s.at -= n
 		o.mu.shares = append(o.mu.shares, s)
 	}
-	o.mu.gone = o.mu.may
+	o.mu.sent = o.mu.allowed
 	return buf[:n]
 }

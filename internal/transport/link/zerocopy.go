@@ -5,15 +5,15 @@ import (
 	"sync/atomic"
 )
 
-// share is memory that goes out as it is, between the bytes of a buffer.
-type share struct {
-	at   int // bytes of the buffer before it
+// sharedBuf is a buffer that is written without copying, at an offset within the outbox's own buffer.
+type sharedBuf struct {
+	at   int // offset in the outbox's buffer
 	b    []byte
 	done func()
 }
 
-// letGo drops shares that will not be written.
-func letGo(shares []share) []share {
+// releaseShared releases buffers that will not be written. It returns nil.
+func releaseShared(shares []sharedBuf) []sharedBuf {
 	for i := range shares {
 		if done := shares[i].done; done != nil {
 			done()
@@ -22,14 +22,14 @@ func letGo(shares []share) []share {
 	return nil
 }
 
-// write writes buf[from:] and the shares that belong between its bytes.
+// write writes buf[from:], interleaved with the shared buffers.
 func (o *Outbox) write(buf []byte, from int) error {
 	for len(o.shares) > 0 {
 		s := o.shares[0]
 		if err := o.writeBytes(buf[from:s.at], nil); err != nil {
 			return err
 		}
-		if err := o.writeBytes(s.b, &o.lent); err != nil {
+		if err := o.writeBytes(s.b, &o.sharedBytes); err != nil {
 			return err
 		}
 		o.shares[0].b = nil
@@ -43,11 +43,11 @@ func (o *Outbox) write(buf []byte, from int) error {
 	return o.writeBytes(buf[from:], nil)
 }
 
-// writeBytes writes b, which is counted in part too if that is not nil.
+// writeBytes writes b, and also subtracts the written bytes from part unless it is nil.
 func (o *Outbox) writeBytes(b []byte, part *atomic.Int64) error {
 	for len(b) > 0 {
 		n, err := o.writeSome(b)
-		o.took(n)
+		o.recordWritten(n)
 		if part != nil {
 			part.Add(-int64(n))
 		}
@@ -56,13 +56,14 @@ func (o *Outbox) writeBytes(b []byte, part *atomic.Int64) error {
 		}
 		b = b[n:]
 		if len(b) > 0 {
-			runtime.Gosched() // a hundred may write megabytes each, and somebody small wait for them
+			// Yield, or small replies could wait behind a hundred writers of megabytes each.
+			runtime.Gosched()
 		}
 	}
 	return nil
 }
 
-// writeSome writes what the connection takes now. It waits if that is nothing.
+// writeSome writes as much as the connection accepts immediately. If that is nothing, it blocks.
 func (o *Outbox) writeSome(b []byte) (int, error) {
 	if o.direct != nil {
 		if n, err := o.direct.TryWrite(b[:min(len(b), tryChunk)]); n > 0 || err != nil {

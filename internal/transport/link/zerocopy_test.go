@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// What is lent to an outbox takes no memory of its own, and is told of once it has left. A peer that
-// takes a little is seen to do so.
+// A shared buffer does not count as the outbox's memory, and is released once written. Written shows the
+// progress of a slow peer.
 func TestSharedBytes(t *testing.T) {
 	near, far := pipePair(t)
 	o := NewOutbox(near, nil)
@@ -18,13 +18,14 @@ func TestSharedBytes(t *testing.T) {
 		t.Errorf("%d bytes are copied, %d pending", o.Copied(), o.Pending())
 	}
 	o.Flush()
-	for _, n := range []int{copied, drainChunk, 1} { // the last one begins when the one before is counted
+	// the last read starts only after the previous write is counted
+	for _, n := range []int{copied, drainChunk, 1} {
 		if _, err := io.CopyN(io.Discard, far, int64(n)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if least := int64(copied + drainChunk); o.Taken() < least || o.Copied() != 0 {
-		t.Errorf("%d bytes are copied, %d taken, want %d of them", o.Copied(), o.Taken(), least)
+	if want := int64(copied + drainChunk); o.Taken() < want || o.Copied() != 0 {
+		t.Errorf("%d bytes are copied, %d taken, want %d of them", o.Copied(), o.Taken(), want)
 	}
 	if _, err := io.CopyN(io.Discard, far, shared-drainChunk-1); err != nil {
 		t.Fatal(err)

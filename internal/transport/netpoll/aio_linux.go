@@ -10,25 +10,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// aio makes many reads or writes of sockets with one system call (io_submit). None of them waits, for
-// the sockets are set not to block.
+// aio performs many socket reads or writes with one system call (Linux AIO, io_submit). None blocks,
+// because the sockets are non-blocking.
 //
-// Linux has two interfaces for this. io_uring is the newer one, but containers may not use it.
+// Rejected: io_uring, which is newer but often forbidden in containers.
 type aio struct {
-	context uintptr // 0: there is none that works, and run makes a system call for each
-	n       int     // calls that were added
-	calls   [aioMost]aioCall
-	list    [aioMost]*aioCall
-	events  [aioMost]aioEvent
-	results [aioMost]int64 // by the order of add: bytes, or an error's number below zero
+	context uintptr // 0 = AIO is unavailable, and run makes one system call per operation
+	n       int     // number of queued operations
+	calls   [maxAIOBatch]aioCall
+	list    [maxAIOBatch]*aioCall
+	events  [maxAIOBatch]aioEvent
+	results [maxAIOBatch]int64 // in the order of add: a byte count, or a negated errno
 }
 
-// aioMost is how many calls are made at once.
-const aioMost = 128
+// maxAIOBatch is the maximum number of operations per submission.
+const maxAIOBatch = 128
 
-// aioCall is Linux' struct iocb.
+// aioCall is Linux's struct iocb.
 type aioCall struct {
-	index  uint64 // comes back with the event
+	index  uint64 // returned in the event
 	_      uint64
 	opcode uint16
 	_      int16
@@ -38,7 +38,7 @@ type aioCall struct {
 	_      [3]uint64
 }
 
-// aioEvent is Linux' struct io_event.
+// aioEvent is Linux's struct io_event.
 type aioEvent struct {
 	index, _ uint64
 	result   int64
@@ -51,19 +51,19 @@ const (
 	aioWrite = 1
 )
 
-// idle are those that nobody uses now. They are kept, for the system takes 30 ms to let go of one.
-var idle struct {
+// aioPool holds unused AIO contexts. They are never destroyed, since that takes the kernel 30 ms.
+var aioPool struct {
 	sync.Mutex
 	list []*aio
 }
 
-// takeAIO gives one to the caller, until done.
-func takeAIO() *aio {
-	idle.Lock()
-	defer idle.Unlock()
-	if n := len(idle.list); n > 0 {
-		a := idle.list[n-1]
-		idle.list = idle.list[:n-1]
+// acquireAIO returns a context for the caller's exclusive use until release.
+func acquireAIO() *aio {
+	aioPool.Lock()
+	defer aioPool.Unlock()
+	if n := len(aioPool.list); n > 0 {
+		a := aioPool.list[n-1]
+		aioPool.list = aioPool.list[:n-1]
 		return a
 	}
 	a := new(aio)
@@ -77,13 +77,13 @@ func takeAIO() *aio {
 }
 
 func (a *aio) setUp() {
-	if _, _, errno := syscall.RawSyscall(unix.SYS_IO_SETUP, aioMost, uintptr(unsafe.Pointer(&a.context)), 0); errno != 0 {
+	if _, _, errno := syscall.RawSyscall(unix.SYS_IO_SETUP, maxAIOBatch, uintptr(unsafe.Pointer(&a.context)), 0); errno != 0 {
 		a.context = 0
 	}
 }
 
-// aioWorks tries once whether a byte passes through a socket this way. Some systems take such calls,
-// and fail each that is for a socket. Others deny one of the system calls.
+// aioWorks tests once whether AIO can pass a byte through a socket. Some systems accept the submission but
+// fail every socket operation. Others deny one of the system calls.
 var aioWorks = sync.OnceValue(func() bool {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, 0)
 	if err != nil {
@@ -96,7 +96,7 @@ var aioWorks = sync.OnceValue(func() bool {
 	a.setUp()
 	for i, opcode := range [...]uint16{aioWrite, aioRead} {
 		a.n = 0
-		a.add(opcode, pair[i], tried[:])
+		a.add(opcode, pair[i], probeByte[:])
 		if a.submit() != 1 {
 			return false
 		}
@@ -107,15 +107,15 @@ var aioWorks = sync.OnceValue(func() bool {
 	return true
 })
 
-var tried [1]byte // not on a stack, which may move
+var probeByte [1]byte // global, because a stack may move
 
-func (a *aio) done() {
-	idle.Lock()
-	idle.list = append(idle.list, a)
-	idle.Unlock()
+func (a *aio) release() {
+	aioPool.Lock()
+	aioPool.list = append(aioPool.list, a)
+	aioPool.Unlock()
 }
 
-// add has a call made by run. Its bytes must stay where they are, and in use, until then.
+// add queues an operation for run. b must stay reachable and must not move until then.
 func (a *aio) add(opcode uint16, fd int, b []byte) {
 	a.calls[a.n] = aioCall{
 		index: uint64(a.n), opcode: opcode, fd: uint32(fd),
@@ -124,11 +124,11 @@ func (a *aio) add(opcode uint16, fd int, b []byte) {
 	a.n++
 }
 
-// run makes the calls, and gives their results until the next add.
+// run performs the queued operations. Their results are valid until the next add.
 func (a *aio) run() []int64 {
 	made := a.submit()
 	for i := made; i < a.n; i++ {
-		a.results[i] = a.calls[i].alone()
+		a.results[i] = a.calls[i].runDirect()
 	}
 	a.collect(made)
 	n := a.n
@@ -136,7 +136,7 @@ func (a *aio) run() []int64 {
 	return a.results[:n]
 }
 
-// submit gives the calls to the system, and tells how many it took.
+// submit passes the operations to the kernel, and returns how many it accepted.
 func (a *aio) submit() (made int) {
 	for made < a.n && a.context != 0 {
 		more, _, errno := syscall.RawSyscall(unix.SYS_IO_SUBMIT, a.context, uintptr(a.n-made), uintptr(unsafe.Pointer(&a.list[made])))
@@ -148,8 +148,8 @@ func (a *aio) submit() (made int) {
 	return made
 }
 
-// alone makes the call by itself.
-func (c *aioCall) alone() int64 {
+// runDirect performs the operation with a plain read or write system call.
+func (c *aioCall) runDirect() int64 {
 	call := uintptr(unix.SYS_READ)
 	if c.opcode == aioWrite {
 		call = unix.SYS_WRITE
@@ -165,9 +165,8 @@ func (c *aioCall) alone() int64 {
 	}
 }
 
-// collect takes the results of the first calls, which the system has made. If it keeps them back,
-// nobody knows what those sockets have taken or given: each gets an error, and the context is not
-// used again.
+// collect fetches the results of the submitted operations. If that fails, the number of bytes transferred
+// on each socket is unknown, so each operation gets EIO and the context is not used again.
 func (a *aio) collect(made int) {
 	for got := 0; got < made; {
 		left := uintptr(made - got)
@@ -188,8 +187,8 @@ func (a *aio) collect(made int) {
 	}
 }
 
-// outcome is a result as descriptor.call tells it.
-func outcome(result int64) (int, error) {
+// decodeResult converts an AIO result to the form that descriptor.call returns.
+func decodeResult(result int64) (int, error) {
 	if result < 0 {
 		return 0, syscall.Errno(-result)
 	}

@@ -16,68 +16,69 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience is for how long a wait for sockets keeps its processor, if the one before was as short.
-var patience time.Duration
+// rawWaitLimit is how long a wait for sockets may bypass the Go scheduler, if the previous wait was shorter
+// than that. It is 0 without Dedicate.
+var rawWaitLimit time.Duration
 
-// Dedicate is for a program that does little but serve sockets. It calls it before anything else.
+// Dedicate tunes the package for a process that does little but serve sockets. Call it first in main.
 //
-// When a goroutine waits, the Go scheduler looks for others, puts threads to sleep, and has one that
-// watches the rest every 20 µs. A busy server is asked again after some 100 µs, so that took a sixth
-// of its time. With Dedicate, the scheduler does not hear of a wait that is shorter than 5 ms, unless
-// the other goroutines would be without a processor.
+// When a goroutine blocks, the Go scheduler searches for other work, parks threads, and has sysmon poll
+// every 20 µs. A busy server gets its next request after about 100 µs, and this overhead took a sixth of
+// its time. With Dedicate, waits shorter than 5 ms are raw system calls that the scheduler does not see,
+// unless that would leave other goroutines without a processor.
 //
-// A process with several routers or servers must not call it: they would wait for each other.
+// A process with several routers or servers must not call it: they would block each other.
 func Dedicate() {
-	patience = 5 * time.Millisecond // after 10 the scheduler would interrupt it
+	rawWaitLimit = 5 * time.Millisecond // the scheduler preempts after 10 ms
 }
 
-// spared reports whether there is another processor than the one that a wait would keep. It is looked
-// up each time, for the limits of a container can change.
-func spared() bool { return runtime.GOMAXPROCS(0) > 1 }
+// hasSpareProc reports whether another processor remains while a raw wait occupies one. It is evaluated
+// each time, because a container's CPU limit can change.
+func hasSpareProc() bool { return runtime.GOMAXPROCS(0) > 1 }
 
-// blockingConn is a connection with one reader, which waits as Dedicate says.
+// blockingConn is a connection with a single reader, which waits as described at Dedicate.
 type blockingConn struct {
 	descriptor
-	local, remote net.Addr
-	closed        atomic.Bool
-	busy          bool         // of the reader: the latest wait was short
-	bell          int          // an eventfd that ends the reader's wait
-	reads, writes atomic.Int64 // deadlines, Unix time in nanoseconds; 0: none
+	local, remote               net.Addr
+	closed                      atomic.Bool
+	busy                        bool         // the last wait was short; only the reader accesses it
+	wakeFD                      int          // eventfd that interrupts the reader's wait
+	readDeadline, writeDeadline atomic.Int64 // Unix nanoseconds; 0 = none
 }
 
-// Patient takes a connection over from the Go runtime if the program called Dedicate. It is closed
-// if that fails. One goroutine may read it.
+// NewBlockingConn detaches conn from the Go runtime's poller if the process called Dedicate, and otherwise
+// returns it unchanged. On error conn is closed. Only one goroutine may read from the result.
 func Patient(conn *net.TCPConn) (net.Conn, error) {
-	if patience == 0 {
+	if rawWaitLimit == 0 {
 		return conn, nil
 	}
 	p := &blockingConn{local: conn.LocalAddr(), remote: conn.RemoteAddr()}
-	if err := p.take(conn); err != nil {
+	if err := p.dupFrom(conn); err != nil {
 		return nil, err
 	}
 	var err error
-	if p.bell, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
+	if p.wakeFD, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
 		unix.Close(p.fd)
 		return nil, os.NewSyscallError("eventfd", err)
 	}
 	return p, nil
 }
 
-func (p *blockingConn) unuse() {
-	if p.leave() {
+func (p *blockingConn) unref() {
+	if p.decRef() {
 		unix.Close(p.fd)
-		unix.Close(p.bell)
+		unix.Close(p.wakeFD)
 	}
 }
 
 // Read implements net.Conn.
 func (p *blockingConn) Read(b []byte) (int, error) {
-	if !p.use() {
+	if !p.ref() {
 		return 0, net.ErrClosed
 	}
-	defer p.unuse()
+	defer p.unref()
 	for brief := p.busy; ; brief = false {
-		if err := p.expired(&p.reads); err != nil {
+		if err := p.expired(&p.readDeadline); err != nil {
 			return 0, err
 		}
 		n, err := p.call(unix.SYS_READ, b)
@@ -94,26 +95,26 @@ func (p *blockingConn) Read(b []byte) (int, error) {
 	}
 }
 
-// awaitInput waits until there is something to read, or until the bell is rung, the deadline comes,
-// or the patience ends if it is to be brief.
+// awaitInput waits until the socket is readable, wakeFD is signaled, or the deadline passes. If brief is
+// set, it makes a raw wait of at most rawWaitLimit.
 func (p *blockingConn) awaitInput(brief bool) {
-	files := [...]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}, {Fd: int32(p.bell), Events: unix.POLLIN}}
-	if brief && spared() {
-		limit := unix.NsecToTimespec(int64(patience))
+	files := [...]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLIN}, {Fd: int32(p.wakeFD), Events: unix.POLLIN}}
+	if brief && hasSpareProc() {
+		limit := unix.NsecToTimespec(int64(rawWaitLimit))
 		_, _, _ = syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&files)), uintptr(len(files)),
 			uintptr(unsafe.Pointer(&limit)), 0, 0, 0)
 	} else {
 		began := time.Now()
-		_, _ = unix.Poll(files[:], p.millisUntil(&p.reads))
-		p.busy = time.Since(began) < patience
+		_, _ = unix.Poll(files[:], p.millisUntil(&p.readDeadline))
+		p.busy = time.Since(began) < rawWaitLimit
 	}
 	if files[1].Revents != 0 {
-		var rings [8]byte
-		_, _ = unix.Read(p.bell, rings[:])
+		var counter [8]byte
+		_, _ = unix.Read(p.wakeFD, counter[:])
 	}
 }
 
-// millisUntil is how long to wait for a deadline, rounded up; -1: for ever.
+// millisUntil returns the poll timeout for a deadline, rounded up, or -1 if there is none.
 func (p *blockingConn) millisUntil(deadline *atomic.Int64) int {
 	at := deadline.Load()
 	if at == 0 {
@@ -129,12 +130,12 @@ func (p *blockingConn) expired(deadline *atomic.Int64) error {
 	return nil
 }
 
-// TryWrite writes what the socket takes now, which may be nothing.
+// TryWrite writes as much as the socket accepts without blocking, possibly nothing.
 func (p *blockingConn) TryWrite(b []byte) (int, error) {
-	if !p.use() {
+	if !p.ref() {
 		return 0, net.ErrClosed
 	}
-	defer p.unuse()
+	defer p.unref()
 	n, err := p.call(unix.SYS_WRITE, b)
 	if err == ErrAgain {
 		err = nil
@@ -148,26 +149,26 @@ func (p *blockingConn) Write(b []byte) (done int, err error) {
 		var n int
 		n, err = p.TryWrite(b[done:])
 		if done += n; n == 0 && err == nil {
-			err = p.awaitRoom()
+			err = p.awaitWritable()
 		}
 	}
 	return done, err
 }
 
-// lookMillis is how often a Write that waits looks whether its deadline was changed.
-const lookMillis = 100
+// deadlinePollMillis is how often a blocked Write checks whether its deadline has changed.
+const deadlinePollMillis = 100
 
-func (p *blockingConn) awaitRoom() error {
-	if !p.use() {
+func (p *blockingConn) awaitWritable() error {
+	if !p.ref() {
 		return net.ErrClosed
 	}
-	defer p.unuse()
-	limit := p.millisUntil(&p.writes)
-	if limit < 0 || limit > lookMillis {
-		limit = lookMillis
+	defer p.unref()
+	limit := p.millisUntil(&p.writeDeadline)
+	if limit < 0 || limit > deadlinePollMillis {
+		limit = deadlinePollMillis
 	}
 	_, _ = unix.Poll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLOUT}}, limit)
-	return p.expired(&p.writes)
+	return p.expired(&p.writeDeadline)
 }
 
 // Close implements net.Conn.
@@ -175,8 +176,8 @@ func (p *blockingConn) Close() error {
 	if p.closed.Swap(true) {
 		return net.ErrClosed
 	}
-	_ = unix.Shutdown(p.fd, unix.SHUT_RDWR) // whoever waits for it is told at once
-	p.unuse()
+	_ = unix.Shutdown(p.fd, unix.SHUT_RDWR) // wakes blocked readers and writers
+	p.unref()
 	return nil
 }
 
@@ -186,20 +187,20 @@ func (p *blockingConn) LocalAddr() net.Addr { return p.local }
 // RemoteAddr implements net.Conn.
 func (p *blockingConn) RemoteAddr() net.Addr { return p.remote }
 
-// SetReadDeadline implements net.Conn. A Read under way takes note of it if the time is over.
+// SetReadDeadline implements net.Conn. It interrupts a blocked Read only if t has already passed.
 func (p *blockingConn) SetReadDeadline(t time.Time) error {
-	p.reads.Store(unixNano(t))
-	if !t.IsZero() && !t.After(time.Now()) && p.use() {
+	p.readDeadline.Store(unixNano(t))
+	if !t.IsZero() && !t.After(time.Now()) && p.ref() {
 		one := [8]byte{1}
-		_, _ = unix.Write(p.bell, one[:])
-		p.unuse()
+		_, _ = unix.Write(p.wakeFD, one[:])
+		p.unref()
 	}
 	return nil
 }
 
 // SetWriteDeadline implements net.Conn.
 func (p *blockingConn) SetWriteDeadline(t time.Time) error {
-	p.writes.Store(unixNano(t))
+	p.writeDeadline.Store(unixNano(t))
 	return nil
 }
 

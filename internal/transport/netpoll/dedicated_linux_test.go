@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// patientPair is a patient connection, and its other end.
-func patientPair(t *testing.T) (near net.Conn, far *net.TCPConn) {
+// blockingPair returns a blockingConn and its peer.
+func blockingPair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 	t.Helper()
-	patience = 5 * time.Millisecond
-	t.Cleanup(func() { patience = 0 })
+	rawWaitLimit = 5 * time.Millisecond
+	t.Cleanup(func() { rawWaitLimit = 0 })
 	port, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -42,8 +42,8 @@ func patientPair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 	return near, other.(*net.TCPConn)
 }
 
-// reading is what a Read gives that has to wait.
-func reading(conn net.Conn) <-chan error {
+// startRead starts a blocking Read, and returns a channel for its error.
+func startRead(conn net.Conn) <-chan error {
 	got := make(chan error, 1)
 	go func() {
 		_, err := conn.Read(make([]byte, 1))
@@ -53,7 +53,7 @@ func reading(conn net.Conn) <-chan error {
 }
 
 func TestPatientCarriesBytes(t *testing.T) {
-	near, far := patientPair(t)
+	near, far := blockingPair(t)
 	sent := bytes.Repeat([]byte("0123456789"), 1<<20) // more than the sockets hold
 	go func() {
 		_, _ = io.Copy(far, far)
@@ -71,7 +71,7 @@ func TestPatientCarriesBytes(t *testing.T) {
 	if err := <-wrote; err != nil {
 		t.Fatal(err)
 	}
-	end := reading(near)
+	end := startRead(near)
 	far.Close()
 	if err := <-end; err != io.EOF {
 		t.Fatalf("after the other end was closed: %v", err)
@@ -79,17 +79,18 @@ func TestPatientCarriesBytes(t *testing.T) {
 }
 
 func TestPatientReadIsInterrupted(t *testing.T) {
-	near, far := patientPair(t)
-	time.AfterFunc(10*time.Millisecond, func() { _ = near.SetReadDeadline(time.Unix(1, 0)) }) // past its patience
-	if err := <-reading(near); !errors.Is(err, os.ErrDeadlineExceeded) {
+	near, far := blockingPair(t)
+	// longer than rawWaitLimit
+	time.AfterFunc(10*time.Millisecond, func() { _ = near.SetReadDeadline(time.Unix(1, 0)) })
+	if err := <-startRead(near); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal(err)
 	}
 	_ = near.SetReadDeadline(time.Now().Add(10 * time.Millisecond))
-	if err := <-reading(near); !errors.Is(err, os.ErrDeadlineExceeded) {
+	if err := <-startRead(near); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal(err)
 	}
 	_ = near.SetReadDeadline(time.Time{})
-	got := reading(near)
+	got := startRead(near)
 	if _, err := far.Write([]byte("x")); err != nil {
 		t.Fatal(err)
 	}
@@ -99,8 +100,8 @@ func TestPatientReadIsInterrupted(t *testing.T) {
 }
 
 func TestPatientClose(t *testing.T) {
-	near, _ := patientPair(t)
-	got, wrote := reading(near), make(chan error, 1)
+	near, _ := blockingPair(t)
+	got, wrote := startRead(near), make(chan error, 1)
 	go func() {
 		_, err := near.Write(make([]byte, 64<<20)) // more than the sockets hold
 		wrote <- err
@@ -110,7 +111,7 @@ func TestPatientClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-wrote; err == nil {
-		t.Fatal("a write that nobody takes succeeded")
+		t.Fatal("a write that is never read succeeded")
 	}
 	if _, err := near.Write([]byte("x")); !errors.Is(err, net.ErrClosed) {
 		t.Fatal(err)
@@ -118,22 +119,22 @@ func TestPatientClose(t *testing.T) {
 }
 
 func TestPatientWriteDeadline(t *testing.T) {
-	near, far := patientPair(t)
+	near, far := blockingPair(t)
 	wrote := make(chan error, 1)
 	go func() {
 		_, err := near.Write(make([]byte, 64<<20)) // more than the sockets hold
 		wrote <- err
 	}()
-	_, _ = far.Read(make([]byte, 1)) // it writes
+	_, _ = far.Read(make([]byte, 1)) // wait until the write has started
 	_ = near.SetWriteDeadline(time.Now())
 	if err := <-wrote; !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatal(err)
 	}
 }
 
-// How many processors there are is the host's to say, or GOMAXPROCS'.
+// Dedicate does not change GOMAXPROCS.
 func TestDedicateLeavesTheProcessors(t *testing.T) {
-	defer func() { patience = 0 }()
+	defer func() { rawWaitLimit = 0 }()
 	was := runtime.GOMAXPROCS(0)
 	if Dedicate(); runtime.GOMAXPROCS(0) != was {
 		t.Errorf("there were %d processors, now %d", was, runtime.GOMAXPROCS(0))

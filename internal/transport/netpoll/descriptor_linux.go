@@ -13,44 +13,44 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// descriptor is the file descriptor of a socket that the Go runtime knows nothing of. Whoever is the
-// last to leave it closes it.
+// descriptor is a reference-counted socket file descriptor outside the Go runtime's poller. The holder of
+// the last reference closes it.
 type descriptor struct {
-	fd    int
-	users atomic.Int32 // and 1 while the socket is open
+	fd   int
+	refs atomic.Int32 // includes one reference while the socket is open
 }
 
-// take takes the socket of a connection, which is closed in any case.
-func (d *descriptor) take(conn net.Conn) error {
+// dupFrom duplicates conn's file descriptor. It always closes conn.
+func (d *descriptor) dupFrom(conn net.Conn) error {
 	raw, err := conn.(syscall.Conn).SyscallConn()
 	if err == nil {
 		var dup error
 		err = raw.Control(func(fd uintptr) { d.fd, dup = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
 		err = errors.Join(err, os.NewSyscallError("dup", dup))
 	}
-	_ = conn.Close() // the copy stays open
-	d.users.Store(1)
+	_ = conn.Close() // the duplicate stays open
+	d.refs.Store(1)
 	return err
 }
 
-// use keeps the file descriptor from being closed, and perhaps given to another connection, until
-// leave. It reports whether there is one.
-func (d *descriptor) use() bool {
+// ref takes a reference, which keeps the descriptor from being closed and reused for another connection
+// until decRef. It returns false if the descriptor is already closed.
+func (d *descriptor) ref() bool {
 	for {
-		n := d.users.Load()
+		n := d.refs.Load()
 		if n == 0 {
 			return false
 		}
-		if d.users.CompareAndSwap(n, n+1) {
+		if d.refs.CompareAndSwap(n, n+1) {
 			return true
 		}
 	}
 }
 
-// leave reports whether nobody uses the file descriptor any more.
-func (d *descriptor) leave() bool { return d.users.Add(-1) == 0 }
+// decRef drops a reference, and reports whether it was the last.
+func (d *descriptor) decRef() bool { return d.refs.Add(-1) == 0 }
 
-// call makes a system call that does not block.
+// call makes a non-blocking read or write system call.
 func (d *descriptor) call(call uintptr, b []byte) (int, error) {
 	for {
 		n, _, errno := syscall.RawSyscall(call, uintptr(d.fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))

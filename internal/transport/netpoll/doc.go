@@ -1,21 +1,21 @@
-// Package netpoll owns the turns in which one goroutine serves many connections.
+// Package netpoll implements an event loop in which one goroutine serves many connections, using epoll on
+// Linux.
 //
-// A turn has three steps. The loop reads what has arrived on any of its connections. All that it
-// asks of the core goes there in one step. Then each connection says what it wants next. So the
-// busier the router is, the more commands share a step, and the more of them leave for a server in
-// one write. One system call reads the sockets, and one writes to them. Nearly all of what a small
-// command costs is such calls.
+// Each iteration has three phases. The loop reads from its ready connections, passes all resulting inputs
+// to the core in one step, and then asks each connection's Handler for its next action. The busier the
+// router is, the more commands share a step and a write to a server. One system call reads the sockets and
+// one writes to them, since system calls are nearly the whole cost of a small command.
 //
-// A program that does nothing else says so (Dedicate): then the Go scheduler takes less.
+// A process that does little else calls Dedicate, which reduces the overhead of the Go scheduler.
 //
-// Tried, and left out because it saved next to nothing:
+// Rejected, because measurements showed almost no gain:
 //
-//   - smaller steps (64 … 512 commands), so that servers begin while the router still reads, or clients
-//     while it still answers; larger ones (2048)
-//   - to hold back what a client is answered until all its commands are
-//   - to look for 20 … 400 µs whether there is more to read before the process sleeps
-//   - a second thread that answers clients; a processor of its own for each process; two threads that
-//     take turns with all sockets, one on each processor
-//   - to let other processes run before a turn (sched_yield): 5 % more commands a second, but now and
-//     then the router got no processor for 100 ms
+//   - smaller steps (64 to 512 commands), so that servers start while the router is still reading, or
+//     clients while it is still replying; larger steps (2048)
+//   - delaying a client's replies until all its commands are complete
+//   - busy polling for 20 to 400 µs before sleeping
+//   - a second thread for replies; a dedicated CPU per process; two threads, one per CPU, that
+//     alternate in serving all sockets
+//   - sched_yield before each iteration: 5 % more commands per second, but the router occasionally
+//     got no CPU for 100 ms
 package netpoll

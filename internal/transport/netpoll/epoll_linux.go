@@ -13,14 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// kernel has the kernel watch sockets. Go's own way to wait for a socket needs a goroutine for each,
-// and costs several switches for each message.
-type kernel struct {
+// poller watches the event loop's sockets with epoll. The Go runtime's poller needs a goroutine per socket,
+// and costs several context switches per message.
+type poller struct {
 	epoll  int
 	wakeFD int  // an eventfd
-	busy   bool // the latest wait was short
+	busy   bool // the last wait was short
 	events [256]unix.EpollEvent
-	found  [256]*Socket // for each of events
+	found  [256]*Socket // the socket of each event
 
 	files struct {
 		sync.Mutex
@@ -28,7 +28,7 @@ type kernel struct {
 	}
 }
 
-func (k *kernel) open() (err error) {
+func (k *poller) open() (err error) {
 	k.files.sockets = map[int32]*Socket{}
 	if k.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return os.NewSyscallError("epoll_create1", err)
@@ -53,30 +53,30 @@ func epollCtlError(err error) error {
 	return os.NewSyscallError("epoll_ctl", err)
 }
 
-func (k *kernel) release() {
+func (k *poller) release() {
 	unix.Close(k.epoll)
 	unix.Close(k.wakeFD)
 	k.wakeFD = -1
 }
 
-// wakeUp ends a wait.
-func (k *kernel) wakeUp() {
+// wakeUp interrupts a wait.
+func (k *poller) wakeUp() {
 	one := [8]byte{1}
 	_, _ = unix.Write(k.wakeFD, one[:])
 }
 
-func (k *kernel) hush() {
-	var rings [8]byte
-	_, _ = unix.Read(k.wakeFD, rings[:])
+func (k *poller) drainWakeFD() {
+	var counter [8]byte
+	_, _ = unix.Read(k.wakeFD, counter[:])
 }
 
-// wait queues the sockets that can be read. If idle, it waits for one, or for the bell.
+// wait queues the readable sockets. If idle is set, it blocks until there is one, or until wakeUp.
 func (l *Loop) wait(idle bool) {
 	limit := time.Duration(0)
-	if idle && l.busy && spared() {
-		limit = patience
+	if idle && l.busy && hasSpareProc() {
+		limit = rawWaitLimit
 	}
-	n := l.lookFor(limit)
+	n := l.rawEpollWait(limit)
 	for n == 0 && idle {
 		began := time.Now()
 		var err error
@@ -84,7 +84,7 @@ func (l *Loop) wait(idle bool) {
 			panic("sockets: " + err.Error())
 		}
 		n = max(n, 0)
-		l.busy = time.Since(began) < patience
+		l.busy = time.Since(began) < rawWaitLimit
 	}
 	if n == 0 {
 		return
@@ -96,23 +96,23 @@ func (l *Loop) wait(idle bool) {
 	l.files.Unlock()
 	for i, s := range l.found[:n] {
 		events := l.events[i].Events
-		if s == nil { // the bell, or closed meanwhile
-			l.hush()
+		if s == nil { // wakeFD, or a socket that has been closed
+			l.drainWakeFD()
 			continue
 		}
 		if events&^unix.EPOLLIN != 0 {
 			s.unblock()
 		}
 		if s.watched && events&^unix.EPOLLOUT != 0 {
-			s.told = s.told || !s.queued
+			s.readable = s.readable || !s.queued
 			l.enqueue(s)
 		}
 	}
 	clear(l.found[:n])
 }
 
-// lookFor waits so long at most, and the Go scheduler need not know of it: see Dedicate.
-func (k *kernel) lookFor(limit time.Duration) int {
+// rawEpollWait waits for at most limit, without notifying the Go scheduler: see Dedicate.
+func (k *poller) rawEpollWait(limit time.Duration) int {
 	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(k.epoll),
 		uintptr(unsafe.Pointer(&k.events[0])), uintptr(len(k.events)), uintptr(limit.Milliseconds()), 0, 0)
 	if errno != 0 {

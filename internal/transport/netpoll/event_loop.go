@@ -7,101 +7,101 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Handler is who owns a socket. Its methods are called by the goroutine of the loop.
+// Handler processes the events of one socket. The event loop's goroutine calls its methods.
 type Handler interface {
-	// Gather reads the socket, and appends to the turn what that asks of the core. It is called when
-	// the socket can be read, when it was closed, and after Again.
+	// Gather reads the socket, and appends the resulting core inputs to the batch. It is called when the
+	// socket is readable, when it was closed, and after Again.
 	Gather(t *Batch)
-	// Settle follows the step that Gather's turn led to, and each Wake. It says what is next.
+	// NextAction is called after the step that consumed Gather's inputs, and after each Wake.
 	Settle() Next
 }
 
-// Writer is told what became of a write that it left to a Burst.
+// Writer receives the result of a write that it added to a WriteBatch.
 type Writer interface {
-	// Wrote tells how many bytes the socket took, which may be none.
+	// OnWritten reports how many bytes the socket accepted, possibly none.
 	Wrote(n int, err error)
 }
 
-// Next is what a member wants of its loop.
+// Action is what a Handler wants the event loop to do next.
 type Next uint8
 
 const (
-	Read  Next = iota // Gather when there is something to read
-	Again             // Gather in the next turn, whether there is or not
-	Wait              // for a Wake: what arrives stays in the socket
-	End               // nothing more: the member has closed its socket
+	Read  Next = iota // call Gather when the socket is readable
+	Again             // call Gather in the next iteration, readable or not
+	Wait              // stop reading until Wake (backpressure)
+	End               // the handler has closed its socket
 )
 
 const (
-	// readBytes is the most that Turn.Read reads.
+	// readBytes is the most that one Batch.Read reads.
 	readBytes = 64 << 10
-	// turnBytes is what it reads in a turn, so that no turn takes long.
-	turnBytes = 4 * readBytes
+	// batchBytes limits the bytes read per iteration, to keep iterations short.
+	batchBytes = 4 * readBytes
 )
 
-// Batch gathers what a step of the core gets.
+// Batch collects the inputs for one step of the core.
 type Batch struct {
-	Inputs []step.Input
-	buf    [turnBytes]byte
-	used   int
-	clear  []byte // what TLS made of it
+	Inputs    []step.Input
+	buf       [batchBytes]byte
+	used      int
+	plaintext []byte // data decrypted from TLS sockets
 }
 
-// Read gives what has arrived at the socket. The bytes stay as they are until the step is over.
+// Read returns the data received on s. The bytes are valid until the step ends.
 func (t *Batch) Read(s *Socket) ([]byte, error) {
-	b, err := s.ahead, s.behind
+	b, err := s.prefetched, s.prefetchErr
 	if b == nil {
 		var n int
-		n, err = s.receive(t.buf[t.used : t.used+readBytes])
+		n, err = s.readRaw(t.buf[t.used : t.used+readBytes])
 		b = t.buf[t.used : t.used+n : t.used+n]
 		t.used += n
 	}
-	s.ahead, s.behind, s.size = nil, nil, len(b)
-	return t.open(s, b, err)
+	s.prefetched, s.prefetchErr, s.size = nil, nil, len(b)
+	return t.decrypt(s, b, err)
 }
 
-// turnInputs is after how many inputs of the core a turn takes no more members.
-const turnInputs = 1024
+// batchInputs is the number of inputs at which a batch takes no more sockets.
+const batchInputs = 1024
 
-func (t *Batch) full() bool { return t.used+readBytes > turnBytes || len(t.Inputs) >= turnInputs }
+func (t *Batch) full() bool { return t.used+readBytes > batchBytes || len(t.Inputs) >= batchInputs }
 
 func (t *Batch) reset() {
-	if cap(t.Inputs) > 16*turnInputs { // one member brought that many
+	if cap(t.Inputs) > 16*batchInputs { // a single handler added that many
 		t.Inputs = nil
 	}
-	clear(t.Inputs) // it points into other buffers
-	if cap(t.clear) > 2*turnBytes {
-		t.clear = nil
+	clear(t.Inputs) // drop references to other buffers
+	if cap(t.plaintext) > 2*batchBytes {
+		t.plaintext = nil
 	}
-	t.Inputs, t.used, t.clear = t.Inputs[:0], 0, t.clear[:0]
+	t.Inputs, t.used, t.plaintext = t.Inputs[:0], 0, t.plaintext[:0]
 }
 
-// Loop serves sockets. Make one with New, have a goroutine Run it, and Close it when its sockets
-// are closed.
+// Loop is an event loop for many sockets. Create it with New, call Run in a goroutine, and Close it after
+// its sockets are closed.
 type Loop struct {
-	kernel
-	asleep  atomic.Bool // the bell must be rung
+	poller
+	asleep  atomic.Bool // the loop may be blocked in wait, and needs wakeUp
 	closing atomic.Bool
 
-	// Of the goroutine that runs the loop.
-	first []*Socket // have something to gather; before the others
-	queue []*Socket // likewise, oldest first
-	taken []*Socket // in this turn
+	// Only the loop's goroutine accesses these.
+	priorityQueue []*Socket // ready sockets that are served first
+	queue         []*Socket // other ready sockets, oldest first
+	gathered      []*Socket // gathered in this iteration
 
 	mu struct {
 		sync.Mutex
-		woken  []*Socket // to be settled
-		closed []*Socket // to be gathered
+		woken  []*Socket // need a NextAction call
+		closed []*Socket // need a Gather call
 	}
 }
 
-// New is a loop without sockets.
+// New returns a loop without sockets.
 func New() (*Loop, error) {
 	l := new(Loop)
 	return l, l.open()
 }
 
-// Run serves until Close. It gives the core all inputs of a turn at once.
+// Run runs the event loop until Close. It calls submit once per iteration, with all its inputs.
 func (l *Loop) Run(submit func([]step.Input)) {
 	t := new(Batch)
 	for {
@@ -117,30 +117,30 @@ func (l *Loop) Run(submit func([]step.Input)) {
 			submit(t.Inputs)
 		}
 		t.reset()
-		l.settle()
+		l.runActions()
 	}
 }
 
-// Close ends Run.
+// Close makes Run return.
 func (l *Loop) Close() {
 	l.closing.Store(true)
-	l.ring()
+	l.wake()
 }
 
-func (l *Loop) ring() {
+func (l *Loop) wake() {
 	if l.asleep.Swap(false) {
-		l.mu.Lock() // the loop may end meanwhile
+		l.mu.Lock() // Run may be releasing the poller
 		l.wakeUp()
 		l.mu.Unlock()
 	}
 }
 
-// poll finds the sockets that can be read. It sleeps if there is nothing to do.
+// poll queues the readable sockets. It blocks if there is nothing to do.
 func (l *Loop) poll() {
-	idle := len(l.queue)+len(l.first) == 0
+	idle := len(l.queue)+len(l.priorityQueue) == 0
 	if idle {
-		l.asleep.Store(true) // before looking, so that no news is missed
-		if l.news() {
+		l.asleep.Store(true) // set before the check, so that no wake-up is lost
+		if l.hasPending() {
 			idle = false
 		}
 	}
@@ -148,26 +148,26 @@ func (l *Loop) poll() {
 	l.asleep.Store(false)
 }
 
-func (l *Loop) news() bool {
+func (l *Loop) hasPending() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.mu.woken)+len(l.mu.closed) > 0 || l.closing.Load()
 }
 
-// enqueue has a socket gathered.
+// enqueue schedules a Gather call for s.
 func (l *Loop) enqueue(s *Socket) {
-	if s.queued || s.member == nil {
+	if s.queued || s.handler == nil {
 		return
 	}
 	s.queued = true
-	if s.first {
-		l.first = append(l.first, s)
+	if s.priority {
+		l.priorityQueue = append(l.priorityQueue, s)
 	} else {
 		l.queue = append(l.queue, s)
 	}
 }
 
-// gather fills a turn. Who finds no room is the first in the next.
+// gather fills the batch. Sockets that do not fit go first in the next iteration.
 func (l *Loop) gather(t *Batch) {
 	l.mu.Lock()
 	for _, s := range l.mu.closed {
@@ -176,92 +176,92 @@ func (l *Loop) gather(t *Batch) {
 	clear(l.mu.closed)
 	l.mu.closed = l.mu.closed[:0]
 	l.mu.Unlock()
-	l.first = l.gatherFrom(l.first, t)
+	l.priorityQueue = l.gatherFrom(l.priorityQueue, t)
 	l.readAhead(t)
 	l.queue = l.gatherFrom(l.queue, t)
 }
 
 func (l *Loop) gatherFrom(queue []*Socket, t *Batch) (rest []*Socket) {
 	n := 0
-	for ; n < len(queue) && (!t.full() || queue[n].ahead != nil); n++ {
+	for ; n < len(queue) && (!t.full() || queue[n].prefetched != nil); n++ {
 		s := queue[n]
-		s.queued, s.told = false, false
-		if s.member == nil {
-			continue // it ended while it was queued
+		s.queued, s.readable = false, false
+		if s.handler == nil {
+			continue // it ended while queued
 		}
 		before := len(t.Inputs)
-		s.member.Gather(t)
+		s.handler.Gather(t)
 		s.inputs = len(t.Inputs) - before
-		l.taken = append(l.taken, s)
+		l.gathered = append(l.gathered, s)
 	}
 	rest = queue[:copy(queue, queue[n:])]
 	clear(queue[len(rest):])
 	return rest
 }
 
-// settle asks those that were in the turn, and those that were woken, what they want next.
-func (l *Loop) settle() {
+// runActions calls NextAction for the sockets that were gathered or woken, and applies the results.
+func (l *Loop) runActions() {
 	l.mu.Lock()
-	l.taken = append(l.taken, l.mu.woken...)
+	l.gathered = append(l.gathered, l.mu.woken...)
 	clear(l.mu.woken)
 	l.mu.woken = l.mu.woken[:0]
 	l.mu.Unlock()
-	for _, s := range l.taken {
-		if s.member == nil {
-			continue // it has ended
+	for _, s := range l.gathered {
+		if s.handler == nil {
+			continue // already ended
 		}
-		switch s.member.Settle() {
+		switch s.handler.Settle() {
 		case Read:
 			s.watch(true)
 		case Again:
-			l.enqueue(s) // whatever the kernel tells of it meanwhile changes nothing
+			l.enqueue(s) // epoll events in the meantime change nothing
 		case Wait:
 			s.watch(false)
 		case End:
 			s.watch(false)
-			s.member = nil
+			s.handler = nil
 		}
 	}
-	clear(l.taken)
-	l.taken = l.taken[:0]
+	clear(l.gathered)
+	l.gathered = l.gathered[:0]
 }
 
-// served is what the loop knows of a socket. But for loop and first, which do not change, it is of
-// the goroutine that runs the loop.
-type served struct {
-	loop    *Loop
-	member  Handler
-	first   bool
-	queued  bool
-	watched bool   // for something to read
-	told    bool   // the kernel has told of something to read, and the member will read it
-	ahead   []byte // was read for Turn.Read; nil: nothing was
-	behind  error  // came behind it
-	size    int    // of the latest read, in bytes
-	inputs  int    // that it asked of the core
+// loopState is the event loop's state for one socket. loop and priority do not change; only the loop's
+// goroutine accesses the other fields.
+type loopState struct {
+	loop        *Loop
+	handler     Handler
+	priority    bool
+	queued      bool
+	watched     bool   // registered for read events
+	readable    bool   // epoll reported it readable, and the handler will read it
+	prefetched  []byte // read ahead for Batch.Read; nil if nothing was
+	prefetchErr error  // error that follows prefetched
+	size        int    // bytes in the last read
+	inputs      int    // inputs from the last Gather
 }
 
-// Serve has the loop call a member for its socket from now on. Those that are first come before
-// the others in each turn.
-func (s *Socket) Serve(m Handler, first bool) {
-	s.member, s.first = m, first
+// Serve starts calling m for the socket's events. Priority sockets are served before the others in each
+// iteration.
+func (s *Socket) Serve(m Handler, priority bool) {
+	s.handler, s.priority = m, priority
 	s.Wake()
 }
 
-// Wake has the member's Settle called. It does not block.
+// Wake schedules a call to the handler's NextAction. It does not block.
 func (s *Socket) Wake() {
 	l := s.loop
 	l.mu.Lock()
 	l.mu.woken = append(l.mu.woken, s)
 	l.mu.Unlock()
-	l.ring()
+	l.wake()
 }
 
-// wasClosed has the member's Gather called, which will read an error.
-func (s *Socket) wasClosed() {
+// notifyClosed schedules a call to the handler's Gather, whose read will fail.
+func (s *Socket) notifyClosed() {
 	l := s.loop
 	l.mu.Lock()
 	l.mu.closed = append(l.mu.closed, s)
 	l.mu.Unlock()
-	l.ring()
+	l.wake()
 }

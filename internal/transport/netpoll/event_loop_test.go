@@ -36,7 +36,7 @@ func run(t *testing.T, submit func([]step.Input)) *Loop {
 
 var listen = sync.OnceValues(func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") })
 
-// connect gives both ends of a connection.
+// connect returns both ends of a TCP connection.
 func connect(t *testing.T) (near, far *net.TCPConn) {
 	t.Helper()
 	port, err := listen()
@@ -50,7 +50,7 @@ func connect(t *testing.T) (near, far *net.TCPConn) {
 	t.Cleanup(func() { client.Close() })
 	server, err := port.Accept()
 	for err == nil && server.RemoteAddr().String() != client.LocalAddr().String() {
-		server.Close() // a stranger, who looks for somebody that had this port before
+		server.Close() // a stray connection, meant for an earlier user of this port
 		server, err = port.Accept()
 	}
 	if err != nil {
@@ -59,7 +59,7 @@ func connect(t *testing.T) (near, far *net.TCPConn) {
 	return server.(*net.TCPConn), client.(*net.TCPConn)
 }
 
-// pair is a connection: a socket of the loop, and its other end.
+// pair returns a socket that is registered with the loop, and its peer.
 func pair(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	t.Helper()
 	near, far := connect(t)
@@ -71,11 +71,11 @@ func pair(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	return s, far
 }
 
-// echo is a member that gives the core what it reads.
+// echo is a handler that passes the data it reads to the core.
 type echo struct {
 	*Socket
-	each bool         // each byte by itself
-	next atomic.Int32 // what Settle says
+	each bool         // one input per byte
+	next atomic.Int32 // result of NextAction
 	err  error
 	over chan struct{}
 }
@@ -110,15 +110,15 @@ func (e *echo) Settle() Next {
 
 func (e *echo) fdForTest() int { return e.RemoteAddr().(*net.TCPAddr).Port }
 
-// Whatever many connections send arrives whole and in order, and several share a step.
+// Data from many connections arrives intact and in order, and several connections share a step.
 func TestManySockets(t *testing.T) {
 	const clients, size = 40, 1 << 20
 	got := map[uint64]*bytes.Buffer{}
-	var most int
+	var maxBatch int
 	done := make(chan struct{})
 	left := clients
 	l := run(t, func(batch []step.Input) {
-		most = max(most, len(batch))
+		maxBatch = max(maxBatch, len(batch))
 		for _, in := range batch {
 			b := got[in.Tag]
 			if b == nil {
@@ -146,12 +146,12 @@ func TestManySockets(t *testing.T) {
 			t.Errorf("what port %d sent arrived otherwise", port)
 		}
 	}
-	if most < 2 {
+	if maxBatch < 2 {
 		t.Error("no two connections ever shared a step")
 	}
 }
 
-// chatty asks much of the core with little, and sometimes wants to go on before it reads.
+// chatty is a handler that makes one input per byte, and sometimes returns Again without reading.
 type chatty struct {
 	*Socket
 	got   []byte
@@ -186,15 +186,15 @@ func (c *chatty) Settle() Next {
 	return Read
 }
 
-// What was read for a member reaches it, also if the turn was full before it.
+// Data that was read ahead reaches its handler even if the batch filled up first.
 func TestFullTurns(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	text := bytes.Repeat([]byte("0123456789abcdef"), 1000)
-	var members []*chatty
+	var handlers []*chatty
 	for range 60 {
 		s, far := pair(t, l)
 		c := &chatty{Socket: s, over: make(chan struct{})}
-		members = append(members, c)
+		handlers = append(handlers, c)
 		s.Serve(c, false)
 		go func() {
 			for rest, n := text, 0; len(rest) > 0; rest = rest[n:] {
@@ -204,22 +204,22 @@ func TestFullTurns(t *testing.T) {
 			_ = far.CloseWrite()
 		}()
 	}
-	for i, c := range members {
+	for i, c := range handlers {
 		if <-c.over; !bytes.Equal(c.got, text) {
 			t.Fatalf("socket %d got other bytes than were sent", i)
 		}
 	}
 }
 
-// A member may end while it waits for its turn.
+// A handler may end while it is queued.
 func TestEndBeforeTheTurn(t *testing.T) {
 	var talker, quiet *echo
 	var far, other *net.TCPConn
-	turns, over := 0, make(chan struct{})
+	iterations, over := 0, make(chan struct{})
 	l := run(t, func(batch []step.Input) {
-		switch turns++; turns {
-		case 1: // the next turn will be full before the second socket
-			_, _ = far.Write(make([]byte, turnInputs))
+		switch iterations++; iterations {
+		case 1: // the next batch fills up before the second socket
+			_, _ = far.Write(make([]byte, batchInputs))
 			_, _ = other.Write([]byte("x"))
 		case 2:
 			quiet.err = io.EOF
@@ -234,12 +234,12 @@ func TestEndBeforeTheTurn(t *testing.T) {
 	s, other = pair(t, l)
 	quiet = serveEcho(s)
 	talker.Serve(talker, false)
-	_, _ = far.Write(make([]byte, turnInputs))
+	_, _ = far.Write(make([]byte, batchInputs))
 	<-over
 	<-quiet.over
 }
 
-// A member that waits is told of nothing until it is woken, also if its connection breaks.
+// After Wait, a handler gets no events until Wake, even if its connection breaks.
 func TestWait(t *testing.T) {
 	arrived := make(chan string, 10)
 	l := run(t, func(batch []step.Input) { arrived <- string(batch[0].Key) })
@@ -251,7 +251,7 @@ func TestWait(t *testing.T) {
 	}
 	e.next.Store(int32(Wait))
 	s.Wake()
-	other, otherFar := pair(t, l) // served behind it: the loop has heard of the wait
+	other, otherFar := pair(t, l) // served later, so the loop has processed the Wait
 	serveEcho(other)
 	_, _ = io.WriteString(otherFar, "other")
 	if got := <-arrived; got != "other" {
@@ -274,7 +274,7 @@ func TestWait(t *testing.T) {
 	}
 }
 
-// Whoever closes a socket ends its member, even one that waits.
+// Closing a socket from another goroutine ends its handler, even after Wait.
 func TestCloseFromOutside(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	for _, next := range []Next{Read, Wait} {
@@ -314,22 +314,22 @@ func TestWriteWaits(t *testing.T) {
 		_, err := s.Write(make([]byte, size))
 		wrote <- err
 	}()
-	_, _ = far.Read(make([]byte, 1)) // it writes
+	_, _ = far.Read(make([]byte, 1)) // wait until the write has started
 	_ = s.SetWriteDeadline(time.Now())
 	if err := <-wrote; !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("past the deadline: %v", err)
 	}
 }
 
-// Who sends more than a turn takes holds up neither the first nor the others.
+// Connections that send more than fits in a batch do not starve the others.
 func TestTurnsAreShared(t *testing.T) {
-	var turns atomic.Int64
+	var iterations atomic.Int64
 	arrived := make(chan int64, 100)
 	l := run(t, func(batch []step.Input) {
-		turns.Add(1)
+		iterations.Add(1)
 		for _, in := range batch {
 			if string(in.Key) == "small" {
-				arrived <- turns.Load()
+				arrived <- iterations.Load()
 			}
 		}
 	})

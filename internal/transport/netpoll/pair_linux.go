@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Pair returns the two ends of a connection within this process. A loop can take either.
+// Pair returns the two ends of an in-process connection. Either can be registered with a Loop.
 func Pair() (a, b net.Conn, err error) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {

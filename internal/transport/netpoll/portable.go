@@ -8,25 +8,25 @@ import (
 	"sync"
 )
 
-// kernel does without help of the kernel: each socket has a goroutine that reads ahead, one buffer
-// at most. It is there for those who develop on other systems.
-type kernel struct{ wakeFD chan struct{} }
+// poller is the portable fallback for epoll: each socket has a goroutine that reads ahead by at most one
+// buffer. It is meant for development on systems other than Linux.
+type poller struct{ wakeFD chan struct{} }
 
-func (k *kernel) open() error {
+func (k *poller) open() error {
 	k.wakeFD = make(chan struct{}, 1)
 	return nil
 }
 
-func (k *kernel) release() {}
+func (k *poller) release() {}
 
-func (k *kernel) wakeUp() {
+func (k *poller) wakeUp() {
 	select {
 	case k.wakeFD <- struct{}{}:
-	default: // it rings
+	default: // a wake-up is already pending
 	}
 }
 
-// wait waits for the bell if idle.
+// wait blocks until wakeUp if idle is set.
 func (l *Loop) wait(idle bool) {
 	if idle {
 		<-l.wakeFD
@@ -35,21 +35,21 @@ func (l *Loop) wait(idle bool) {
 
 func (l *Loop) readAhead(*Batch) {}
 
-// Socket is a connection that a loop serves. Read never waits.
+// Socket is a connection that a Loop serves. Read never blocks.
 type Socket struct {
-	served
+	loopState
 	net.Conn
 	mu struct {
 		sync.Mutex
-		have []byte // was read
-		err  error  // came behind it
+		have []byte // read ahead, not yet consumed
+		err  error  // error that follows the data
 	}
 	emptied chan struct{}
 }
 
-// Take takes a connection over. Nothing is read before Serve.
+// Register transfers conn to the loop. No data is delivered before Serve.
 func (l *Loop) Take(conn net.Conn) (*Socket, error) {
-	s := &Socket{served: served{loop: l}, Conn: conn, emptied: make(chan struct{}, 1)}
+	s := &Socket{loopState: loopState{loop: l}, Conn: conn, emptied: make(chan struct{}, 1)}
 	go s.readAhead()
 	return s, nil
 }
@@ -61,7 +61,7 @@ func (s *Socket) readAhead() {
 		s.mu.Lock()
 		s.mu.have, s.mu.err = buf[:n], err
 		s.mu.Unlock()
-		s.Wake() // it is settled: see watch
+		s.Wake() // leads to watch, which queues the socket
 		if err != nil {
 			return
 		}
@@ -69,21 +69,21 @@ func (s *Socket) readAhead() {
 	}
 }
 
-// receive is Read: the connection is one of TLS itself.
-func (s *Socket) receive(b []byte) (int, error) { return s.Read(b) }
+// readRaw equals Read: here the underlying connection handles TLS.
+func (s *Socket) readRaw(b []byte) (int, error) { return s.Read(b) }
 
-func (*Batch) open(_ *Socket, b []byte, err error) ([]byte, error) { return b, err }
+func (*Batch) decrypt(_ *Socket, b []byte, err error) ([]byte, error) { return b, err }
 
-// WriteBatch is for systems that can write to many sockets at once, which is not done here.
+// WriteBatch does not batch in the portable implementation.
 type WriteBatch struct{}
 
-// Add writes b at once.
+// Add writes b immediately.
 func (*WriteBatch) Add(s *Socket, b []byte, then Writer) { then.Wrote(s.Conn.Write(b)) }
 
 // Write does nothing.
 func (*WriteBatch) Write() {}
 
-// watch has the socket gathered if there is something to read.
+// watch queues the socket if on is set and data or an error is waiting.
 func (s *Socket) watch(on bool) {
 	s.watched = on
 	s.mu.Lock()
@@ -94,16 +94,16 @@ func (s *Socket) watch(on bool) {
 	}
 }
 
-// Dedicate does nothing here.
+// Dedicate does nothing in the portable implementation.
 func Dedicate() {}
 
-// Patient gives the connection as it is.
+// NewBlockingConn returns conn unchanged.
 func Patient(conn *net.TCPConn) (net.Conn, error) { return conn, nil }
 
-// ErrAgain means that there is nothing to read now.
+// ErrAgain means that no data is available now.
 var ErrAgain = errors.New("there is nothing to read")
 
-// Read reads what is there.
+// Read returns the available data, or ErrAgain.
 func (s *Socket) Read(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +119,7 @@ func (s *Socket) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Close ends the connection, and has the member read an error.
+// Close closes the connection. The handler's next read fails.
 func (s *Socket) Close() error {
 	err := s.Conn.Close()
 	s.mu.Lock()
@@ -129,11 +129,11 @@ func (s *Socket) Close() error {
 	case s.emptied <- struct{}{}:
 	default:
 	}
-	s.wasClosed()
+	s.notifyClosed()
 	return err
 }
 
-// Pair returns the two ends of a connection within this process. A loop can take either.
+// Pair returns the two ends of an in-process connection. Either can be registered with a Loop.
 func Pair() (a, b net.Conn, err error) {
 	a, b = net.Pipe()
 	return a, b, nil

@@ -2,8 +2,8 @@ package netpoll
 
 import "net"
 
-// Proxied is a connection from a proxy that has the addresses of the proxy's client. A loop can take it,
-// above or below TLS.
+// Proxied is a connection from a proxy that reports the addresses of the proxy's client. Loop.Register
+// accepts it above or below TLS.
 type Proxied struct {
 	net.Conn
 	Remote, Local net.Addr

@@ -4,32 +4,32 @@ package netpoll
 
 import "io"
 
-// readAhead reads the first sockets of the queue with one system call: as many as will fill the turn
-// if each has sent as much as the last time. Of one that has sent more, the rest is read in the next.
+// readAhead reads the first queued sockets with one system call. It takes as many as would fill the batch
+// if each sent as much as last time. If a socket has more data, the rest is read in the next iteration.
 func (l *Loop) readAhead(t *Batch) {
 	if len(l.queue) < 2 {
 		return
 	}
-	a := takeAIO()
-	defer a.done()
+	a := acquireAIO()
+	defer a.release()
 	inputs := len(t.Inputs)
 	for i, s := range l.queue {
-		room := max(2*s.size, 256)
-		if t.used+room+readBytes > turnBytes || inputs >= turnInputs || i == aioMost || !s.told || !s.use() {
-			break // nobody behind it may be read: the turn could be full before
+		space := max(2*s.size, 256)
+		if t.used+space+readBytes > batchBytes || inputs >= batchInputs || i == maxAIOBatch || !s.readable || !s.ref() {
+			break // skip all later sockets too: the batch could fill up before them
 		}
 		inputs += s.inputs
-		s.ahead = t.buf[t.used : t.used+room : t.used+room]
-		t.used += room
-		a.add(aioRead, s.fd, s.ahead)
+		s.prefetched = t.buf[t.used : t.used+space : t.used+space]
+		t.used += space
+		a.add(aioRead, s.fd, s.prefetched)
 	}
 	for i, result := range a.run() {
 		s := l.queue[i]
-		s.unuse()
-		n, err := outcome(result)
+		s.unref()
+		n, err := decodeResult(result)
 		if result == 0 {
 			err = io.EOF
 		}
-		s.ahead, s.behind = s.ahead[:n:n], err
+		s.prefetched, s.prefetchErr = s.prefetched[:n:n], err
 	}
 }

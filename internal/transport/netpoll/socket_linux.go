@@ -15,33 +15,33 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Socket is a connection that a loop serves. Read never waits. The rest is as with any net.Conn,
-// but for the deadline for reads, which there is none of.
+// Socket is a connection that a Loop serves. It behaves like any net.Conn, except that Read never blocks
+// and there is no read deadline.
 type Socket struct {
-	served
+	loopState
 	descriptor
 	local, remote net.Addr
 	closed        atomic.Bool
-	tls           *tlsState // nil: without TLS
+	tls           *tlsState // nil without TLS
 
-	unblocked chan struct{} // the socket may take more
+	unblocked chan struct{} // signaled when the socket may be writable
 	mu        struct {
 		sync.Mutex
-		interest uint32 // that the kernel knows of
+		interest uint32 // events registered with epoll
 		deadline time.Time
 	}
 }
 
-// Take takes a connection over from the Go runtime, or one of TLS that has a Carrier. It is closed if that
-// fails. Nothing is read before Serve.
+// Register transfers conn from the Go runtime to the loop. A *tls.Conn must be built on a TLSTransport. On
+// error conn is closed. Nothing is read before Serve.
 func (l *Loop) Take(conn net.Conn) (*Socket, error) {
-	s := &Socket{served: served{loop: l}, local: conn.LocalAddr(), remote: conn.RemoteAddr(), unblocked: make(chan struct{}, 1)}
+	s := &Socket{loopState: loopState{loop: l}, local: conn.LocalAddr(), remote: conn.RemoteAddr(), unblocked: make(chan struct{}, 1)}
 	conn = unwrapProxied(conn)
 	if t, ok := conn.(*tls.Conn); ok {
-		s.tls = newSecret(t, s.receive)
-		conn = unwrapProxied(s.tls.carrier.Conn)
+		s.tls = newTLSState(t, s.readRaw)
+		conn = unwrapProxied(s.tls.transport.Conn)
 	}
-	if err := s.take(conn); err != nil {
+	if err := s.dupFrom(conn); err != nil {
 		return nil, err
 	}
 	l.files.Lock()
@@ -57,37 +57,37 @@ func unwrapProxied(conn net.Conn) net.Conn {
 	return conn
 }
 
-// watch says whether the kernel is to tell when there is something to read.
+// watch enables or disables read events.
 func (s *Socket) watch(on bool) {
 	if on != s.watched {
 		s.watched = on
-		s.ask(unix.EPOLLIN, on)
+		s.setInterest(unix.EPOLLIN, on)
 	}
 	if on && s.tls != nil && s.tls.more {
 		s.loop.enqueue(s)
 	}
 }
 
-// ask changes what the kernel tells of the socket. One that it can't watch is closed.
-func (s *Socket) ask(event uint32, on bool) {
-	if s.tell(event, on) != nil {
+// setInterest enables or disables an epoll event. It closes the socket if epoll refuses.
+func (s *Socket) setInterest(event uint32, on bool) {
+	if s.updateEpoll(event, on) != nil {
 		_ = s.Close()
 	}
 }
 
-// tell has the kernel know what it is to tell. Of a socket of which nothing is to be told it must not
-// know: it would tell of a broken connection again and again.
-func (s *Socket) tell(event uint32, on bool) error {
+// updateEpoll applies a change of interest. A socket without any interest is removed from the epoll set,
+// which would otherwise report a broken connection over and over.
+func (s *Socket) updateEpoll(event uint32, on bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before, now := s.mu.interest, s.mu.interest&^event
 	if on {
 		now |= event
 	}
-	if now == before || !s.use() {
+	if now == before || !s.ref() {
 		return nil
 	}
-	defer s.unuse()
+	defer s.unref()
 	op := unix.EPOLL_CTL_MOD
 	switch {
 	case before == 0:
@@ -99,8 +99,8 @@ func (s *Socket) tell(event uint32, on bool) error {
 	return epollCtlError(unix.EpollCtl(s.loop.epoll, op, s.fd, &unix.EpollEvent{Fd: int32(s.fd), Events: now}))
 }
 
-func (s *Socket) unuse() {
-	if !s.leave() {
+func (s *Socket) unref() {
+	if !s.decRef() {
 		return
 	}
 	files := &s.loop.files
@@ -110,67 +110,69 @@ func (s *Socket) unuse() {
 	unix.Close(s.fd)
 }
 
-// ErrAgain means that there is nothing to read now.
+// ErrAgain means that no data is available now.
 var ErrAgain error = syscall.EAGAIN
 
-// Read reads what is there.
+// Read returns the available data, or ErrAgain.
 func (s *Socket) Read(b []byte) (int, error) {
 	if s.tls != nil {
 		return s.tls.read(b)
 	}
-	return s.receive(b)
+	return s.readRaw(b)
 }
 
-// receive is Read without TLS.
-func (s *Socket) receive(b []byte) (int, error) {
-	n, err := s.attempt(unix.SYS_READ, b)
+// readRaw reads from the socket, below TLS.
+func (s *Socket) readRaw(b []byte) (int, error) {
+	n, err := s.trySyscall(unix.SYS_READ, b)
 	if n == 0 && err == nil && len(b) > 0 {
 		err = io.EOF
 	}
 	return n, err
 }
 
-// TryWrite writes what the socket takes now, which may be nothing. Then the same bytes must be written again.
+// TryWrite writes as much as the socket accepts without blocking. If it returns 0, the caller must retry
+// with the same bytes.
 func (s *Socket) TryWrite(b []byte) (int, error) {
-	n, err := s.attempt(unix.SYS_WRITE, s.seal(b))
+	n, err := s.trySyscall(unix.SYS_WRITE, s.encrypt(b))
 	if err == ErrAgain {
 		err = nil
 	}
-	return s.took(b, n), err
+	return s.advance(b, n), err
 }
 
-// seal gives what the system is to write for b.
-func (s *Socket) seal(b []byte) []byte {
+// encrypt returns the bytes to write to the socket for b: b itself without TLS.
+func (s *Socket) encrypt(b []byte) []byte {
 	if s.tls != nil {
-		return s.tls.seal(b)
+		return s.tls.encrypt(b)
 	}
 	return b
 }
 
-// took gives how many bytes of b count as written if the system took n of what seal gave.
-func (s *Socket) took(b []byte, n int) int {
+// advance returns how many bytes of b count as written after the kernel accepted n bytes of encrypt's
+// result.
+func (s *Socket) advance(b []byte, n int) int {
 	if s.tls != nil {
-		return s.tls.took(b, n)
+		return s.tls.advance(b, n)
 	}
 	return n
 }
 
-// attempt makes a system call that does not block.
-func (s *Socket) attempt(call uintptr, b []byte) (int, error) {
-	if !s.use() {
+// trySyscall makes a non-blocking system call while holding a reference to the descriptor.
+func (s *Socket) trySyscall(call uintptr, b []byte) (int, error) {
+	if !s.ref() {
 		return 0, net.ErrClosed
 	}
-	defer s.unuse()
+	defer s.unref()
 	return s.call(call, b)
 }
 
-// Write writes all of b, however long that takes.
+// Write blocks until all of b is written, or until an error or the write deadline.
 func (s *Socket) Write(b []byte) (done int, err error) {
 	for done < len(b) {
 		n, err := s.TryWrite(b[done:])
 		done += n
 		if n == 0 && err == nil {
-			err = s.waitForRoom()
+			err = s.awaitWritable()
 		}
 		if err != nil {
 			return done, err
@@ -179,7 +181,7 @@ func (s *Socket) Write(b []byte) (done int, err error) {
 	return done, nil
 }
 
-func (s *Socket) waitForRoom() error {
+func (s *Socket) awaitWritable() error {
 	s.mu.Lock()
 	deadline := s.mu.deadline
 	s.mu.Unlock()
@@ -189,7 +191,7 @@ func (s *Socket) waitForRoom() error {
 		defer t.Stop()
 		late = t.C
 	}
-	s.ask(unix.EPOLLOUT, true)
+	s.setInterest(unix.EPOLLOUT, true)
 	select {
 	case <-s.unblocked:
 		return nil
@@ -198,27 +200,27 @@ func (s *Socket) waitForRoom() error {
 	}
 }
 
-// unblock lets a Write go on.
+// unblock wakes a blocked Write.
 func (s *Socket) unblock() {
-	s.ask(unix.EPOLLOUT, false)
+	s.setInterest(unix.EPOLLOUT, false)
 	select {
 	case s.unblocked <- struct{}{}:
-	default: // it was told
+	default: // already signaled
 	}
 }
 
-// Close ends the connection, and has the member read an error.
+// Close closes the connection. The handler's next read fails.
 func (s *Socket) Close() error {
 	if s.closed.Swap(true) {
 		return net.ErrClosed
 	}
 	if s.tls != nil {
-		s.farewell()
+		s.sendCloseNotify()
 	}
-	_ = unix.Shutdown(s.fd, unix.SHUT_RDWR) // whoever uses it is told at once
+	_ = unix.Shutdown(s.fd, unix.SHUT_RDWR) // concurrent reads and writes fail immediately
 	s.unblock()
-	s.unuse()
-	s.wasClosed()
+	s.unref()
+	s.notifyClosed()
 	return nil
 }
 
@@ -228,16 +230,16 @@ func (s *Socket) LocalAddr() net.Addr { return s.local }
 // RemoteAddr implements net.Conn.
 func (s *Socket) RemoteAddr() net.Addr { return s.remote }
 
-// SetWriteDeadline implements net.Conn for the writes that begin after it.
+// SetWriteDeadline implements net.Conn.
 func (s *Socket) SetWriteDeadline(t time.Time) error {
 	s.mu.Lock()
 	s.mu.deadline = t
 	s.mu.Unlock()
-	s.unblock() // a Write under way looks again
+	s.unblock() // make a blocked Write reload the deadline
 	return nil
 }
 
-// SetReadDeadline implements net.Conn. It does nothing: no Read waits.
+// SetReadDeadline implements net.Conn. It does nothing, since Read never blocks.
 func (s *Socket) SetReadDeadline(time.Time) error { return nil }
 
 // SetDeadline implements net.Conn.

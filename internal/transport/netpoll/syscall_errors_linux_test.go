@@ -15,7 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// unwatchable has the kernel refuse to watch a socket: it does so already, for somebody else.
+// unwatchable returns a socket that epoll refuses to add, because it is already in the set.
 func unwatchable(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	t.Helper()
 	s, far := pair(t, l)
@@ -25,7 +25,7 @@ func unwatchable(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	return s, far
 }
 
-// A socket that the kernel can't watch is closed, and the others are served.
+// A socket that epoll refuses is closed, and the others are still served.
 func TestUnwatchableSocket(t *testing.T) {
 	arrived := make(chan string, 1)
 	l := run(t, func(batch []step.Input) { arrived <- string(batch[0].Key) })
@@ -39,7 +39,7 @@ func TestUnwatchableSocket(t *testing.T) {
 		t.Errorf("the other end reads %v", err)
 	}
 	s, _ = unwatchable(t, l)
-	if _, err := s.Write(make([]byte, 64<<20)); !errors.Is(err, net.ErrClosed) { // more than it holds
+	if _, err := s.Write(make([]byte, 64<<20)); !errors.Is(err, net.ErrClosed) { // exceeds the socket buffer
 		t.Errorf("a write that has to wait: %v", err)
 	}
 	s, far = pair(t, l)
@@ -50,12 +50,12 @@ func TestUnwatchableSocket(t *testing.T) {
 	}
 }
 
-// Where the system keeps results back, each call has failed, and the next ones are made alone.
+// If io_getevents fails, every operation fails, and later ones use plain system calls.
 func TestResultsKeptBack(t *testing.T) {
-	a := takeAIO()
+	a := acquireAIO()
 	was := a.context
-	defer func() { a.context = was; a.done() }()
-	a.context = 1 // is none
+	defer func() { a.context = was; a.release() }()
+	a.context = 1 // invalid
 	a.collect(2)
 	if failed := -int64(syscall.EIO); !slices.Equal(a.results[:2], []int64{failed, failed}) || a.context != 0 {
 		t.Errorf("results %d, context %d", a.results[:2], a.context)

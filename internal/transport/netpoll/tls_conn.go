@@ -5,48 +5,49 @@ import (
 	"sync"
 )
 
-// TLSTransport is the connection below TLS, which needs one so that a loop can take it:
-// tls.Server(Carry(conn), …), then the handshake, then Take. From Take on TLS calculates only. What it
-// reads was read by the loop, and what it writes waits for who writes to the socket.
+// TLSTransport is the connection beneath a tls.Conn that a Loop is to serve. Call
+// tls.Server(NewTLSTransport(conn), …), complete the handshake, then call Loop.Register. From then on the
+// tls.Conn only encrypts and decrypts: the loop supplies its input, and its output is buffered for the
+// socket's writer.
 type TLSTransport struct {
 	net.Conn
-	receive func([]byte) (int, error) // reads the socket; nil: no loop has taken it
-	arrived []byte                    // and not read by TLS
-	end     error                     // comes behind it; nil: receive tells
-	mu      struct {
+	readRaw  func([]byte) (int, error) // reads the socket; nil before Register
+	incoming []byte                    // ciphertext that TLS has not consumed
+	readErr  error                     // returned after incoming; if nil, readRaw is called
+	mu       struct {
 		sync.Mutex
-		leaving []byte // was written by TLS; once taken
-		left    int    // bytes of it that the socket took
-		lent    bool   // the system has the rest
+		outgoing []byte // ciphertext written by TLS since Register
+		sent     int    // bytes of outgoing that the socket has accepted
+		writing  bool   // the rest of outgoing is in a system call
 	}
 }
 
-// Carry is the carrier of a connection of which some bytes may have been read.
+// NewTLSTransport wraps conn. read holds any bytes that were already read from it.
 func Carry(conn net.Conn, read ...byte) *TLSTransport {
-	return &TLSTransport{Conn: conn, arrived: read}
+	return &TLSTransport{Conn: conn, incoming: read}
 }
 
 func (c *TLSTransport) Read(b []byte) (n int, err error) {
-	if len(c.arrived) > 0 {
-		n = copy(b, c.arrived)
-		c.arrived = c.arrived[n:]
+	if len(c.incoming) > 0 {
+		n = copy(b, c.incoming)
+		c.incoming = c.incoming[n:]
 		return n, nil
 	}
 	switch {
-	case c.receive == nil:
+	case c.readRaw == nil:
 		return c.Conn.Read(b)
-	case c.end != nil:
-		return 0, c.end
+	case c.readErr != nil:
+		return 0, c.readErr
 	}
-	return c.receive(b)
+	return c.readRaw(b)
 }
 
 func (c *TLSTransport) Write(b []byte) (int, error) {
-	if c.receive == nil {
+	if c.readRaw == nil {
 		return c.Conn.Write(b)
 	}
 	c.mu.Lock()
-	c.mu.leaving = append(c.mu.leaving, b...)
+	c.mu.outgoing = append(c.mu.outgoing, b...)
 	c.mu.Unlock()
 	return len(b), nil
 }

@@ -12,28 +12,28 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// certificate is that of a server for tests of HTTP.
+// certificate returns httptest's server certificate.
 var certificate = sync.OnceValue(func() tls.Certificate {
 	s := httptest.NewTLSServer(nil)
 	defer s.Close()
 	return s.TLS.Certificates[0]
 })
 
-// securePair is pair with TLS. The client may say something together with the end of its handshake.
-func securePair(t *testing.T, l *Loop, first string) (*Socket, *tls.Conn) {
+// tlsPair is pair with TLS. The client sends first directly after its handshake.
+func tlsPair(t *testing.T, l *Loop, first string) (*Socket, *tls.Conn) {
 	t.Helper()
 	near, far := connect(t)
 	client := tls.Client(far, &tls.Config{InsecureSkipVerify: true})
-	said := make(chan error)
+	sent := make(chan error)
 	go func() {
 		_, err := client.Write([]byte(first))
-		said <- err
+		sent <- err
 	}()
 	server := tls.Server(Carry(near), &tls.Config{Certificates: []tls.Certificate{certificate()}})
 	if err := server.Handshake(); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-said; err != nil {
+	if err := <-sent; err != nil {
 		t.Fatal(err)
 	}
 	s, err := l.Take(server)
@@ -44,41 +44,41 @@ func securePair(t *testing.T, l *Loop, first string) (*Socket, *tls.Conn) {
 	return s, client
 }
 
-// parrot writes what it reads, and in the end what it was asked to keep.
-type parrot struct {
+// forwarder is a handler that sends the data it reads to a channel.
+type forwarder struct {
 	*Socket
-	says  chan []byte
-	ended bool
+	received chan []byte
+	ended    bool
 }
 
-func (p *parrot) Gather(t *Batch) {
+func (p *forwarder) Gather(t *Batch) {
 	b, err := t.Read(p.Socket)
 	if len(b) > 0 {
-		p.says <- bytes.Clone(b)
+		p.received <- bytes.Clone(b)
 	} else if err != ErrAgain {
 		p.ended = true
 	}
 }
 
-func (p *parrot) Settle() Next {
+func (p *forwarder) Settle() Next {
 	if p.ended {
-		close(p.says)
+		close(p.received)
 		return End
 	}
 	return Read
 }
 
-// What clients say over TLS arrives whole and in order, and so does what they are told, whoever writes
-// how. Both ends tell that nothing more comes.
+// Data arrives intact and in order in both directions over TLS, for any write sizes. Both ends send
+// close_notify.
 func TestTLS(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	var clients sync.WaitGroup
 	for i := range 8 {
-		s, client := securePair(t, l, "first")
-		p := &parrot{Socket: s, says: make(chan []byte, 1000)}
+		s, client := tlsPair(t, l, "first")
+		p := &forwarder{Socket: s, received: make(chan []byte, 1000)}
 		s.Serve(p, false)
 		go func() {
-			for b := range p.says {
+			for b := range p.received {
 				if _, err := s.Write(b); err != nil {
 					t.Error(err)
 				}

@@ -10,56 +10,56 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tlsState is the part of TLS in a socket. A goroutine for each connection would cost several switches for each
-// message.
+// tlsState runs TLS for a Socket inside the event loop. Rejected: a goroutine per connection, which costs
+// several context switches per message.
 type tlsState struct {
-	tls     *tls.Conn
-	carrier *TLSTransport
-	more    bool // something may be there to read that the kernel does not tell of; of the loop's goroutine
-	sealed  int  // bytes that were enciphered, and not yet told to be written; of who writes
+	tls       *tls.Conn
+	transport *TLSTransport
+	more      bool // TLS may hold data that epoll can't report; only the loop accesses it
+	encrypted int  // plaintext bytes encrypted but not yet reported as written; only the writer accesses it
 }
 
 const (
-	// recordBytes is the most that a record of TLS brings.
+	// recordBytes is the maximum plaintext size of a TLS record.
 	recordBytes = 16 << 10
-	// sealedMost is how much is enciphered at a time.
-	sealedMost = 256 << 10
-	// sealedKept is the largest buffer of enciphered bytes that is kept for reuse.
-	sealedKept = 32 << 10
+	// maxEncryptBytes is the most plaintext that is encrypted at a time.
+	maxEncryptBytes = 256 << 10
+	// maxIdleCiphertext is the largest ciphertext buffer that is retained for reuse.
+	maxIdleCiphertext = 32 << 10
 )
 
-func newSecret(t *tls.Conn, receive func([]byte) (int, error)) *tlsState {
-	s := &tlsState{tls: t, carrier: t.NetConn().(*TLSTransport), more: true}
-	s.carrier.receive = receive
+func newTLSState(t *tls.Conn, readRaw func([]byte) (int, error)) *tlsState {
+	s := &tlsState{tls: t, transport: t.NetConn().(*TLSTransport), more: true}
+	s.transport.readRaw = readRaw
 	return s
 }
 
-// open gives what was said in the bytes that were read.
-func (t *Batch) open(socket *Socket, b []byte, err error) ([]byte, error) {
+// decrypt returns the plaintext of the bytes read from socket: b itself without TLS.
+func (t *Batch) decrypt(socket *Socket, b []byte, err error) ([]byte, error) {
 	s := socket.tls
 	if s == nil {
 		return b, err
 	}
-	s.carrier.arrived, s.carrier.end = b, cmp.Or(err, ErrAgain)
-	from, full := len(t.clear), true
+	s.transport.incoming, s.transport.readErr = b, cmp.Or(err, ErrAgain)
+	from, full := len(t.plaintext), true
 	for full {
 		var n int
-		t.clear = slices.Grow(t.clear, recordBytes)
-		room := t.clear[len(t.clear):cap(t.clear)]
-		n, err = s.fill(room)
-		t.clear = t.clear[:len(t.clear)+n]
-		full = n == len(room)
+		t.plaintext = slices.Grow(t.plaintext, recordBytes)
+		space := t.plaintext[len(t.plaintext):cap(t.plaintext)]
+		n, err = s.fill(space)
+		t.plaintext = t.plaintext[:len(t.plaintext)+n]
+		full = n == len(space)
 	}
-	return t.clear[from:len(t.clear):len(t.clear)], err
+	return t.plaintext[from:len(t.plaintext):len(t.plaintext)], err
 }
 
-// read is Socket.Read.
+// read implements Socket.Read.
 func (s *tlsState) read(b []byte) (int, error) {
-	s.carrier.end = nil
+	s.transport.readErr = nil
 	return s.fill(b)
 }
 
-// fill reads until b is full or nothing is left.
+// fill decrypts until b is full or no input is left.
 func (s *tlsState) fill(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var one int
@@ -68,59 +68,60 @@ func (s *tlsState) fill(b []byte) (n int, err error) {
 	}
 	s.more = n > 0 && err != ErrAgain
 	if n > 0 {
-		err = nil // it comes next
+		err = nil // the next call returns it
 	}
 	return n, err
 }
 
-// seal gives what the system is to write for b.
-func (s *tlsState) seal(b []byte) []byte {
-	if s.sealed == 0 && len(b) > 0 {
-		s.sealed, _ = s.tls.Write(b[:min(len(b), sealedMost)])
+// encrypt returns the pending ciphertext, after encrypting the start of b if no plaintext is outstanding.
+func (s *tlsState) encrypt(b []byte) []byte {
+	if s.encrypted == 0 && len(b) > 0 {
+		s.encrypted, _ = s.tls.Write(b[:min(len(b), maxEncryptBytes)])
 	}
-	c := s.carrier
+	c := s.transport
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.lent = true
-	return c.mu.leaving[c.mu.left:]
+	c.mu.writing = true
+	return c.mu.outgoing[c.mu.sent:]
 }
 
-// took tells how many bytes of b count as written, if the system took n of what was sealed: none before it
-// took everything. Until then the same b must be written again.
-func (s *tlsState) took(b []byte, n int) int {
-	if !s.carrier.took(n) {
+// advance records that the kernel accepted n bytes of ciphertext. It returns the number of plaintext bytes
+// of b written, which is 0 until all pending ciphertext is sent. Until then the caller must retry with the
+// same b.
+func (s *tlsState) advance(b []byte, n int) int {
+	if !s.transport.advance(n) {
 		return 0
 	}
-	n = min(s.sealed, len(b))
-	s.sealed -= n
+	n = min(s.encrypted, len(b))
+	s.encrypted -= n
 	return n
 }
 
-// took reports whether nothing is left to be written.
-func (c *TLSTransport) took(n int) bool {
+// advance records that n bytes of ciphertext were sent, and reports whether none is left.
+func (c *TLSTransport) advance(n int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.lent = false
-	if c.mu.left += n; c.mu.left < len(c.mu.leaving) {
+	c.mu.writing = false
+	if c.mu.sent += n; c.mu.sent < len(c.mu.outgoing) {
 		return false
 	}
-	if c.mu.leaving, c.mu.left = c.mu.leaving[:0], 0; cap(c.mu.leaving) > sealedKept {
-		c.mu.leaving = nil
+	if c.mu.outgoing, c.mu.sent = c.mu.outgoing[:0], 0; cap(c.mu.outgoing) > maxIdleCiphertext {
+		c.mu.outgoing = nil
 	}
 	return true
 }
 
-// farewell tells the other end that nothing more comes, unless something is being written.
-func (s *Socket) farewell() {
-	c := s.tls.carrier
+// sendCloseNotify sends the TLS close_notify alert, unless a write is in progress.
+func (s *Socket) sendCloseNotify() {
+	c := s.tls.transport
 	c.mu.Lock()
-	busy := c.mu.lent || len(c.mu.leaving) > 0
+	busy := c.mu.writing || len(c.mu.outgoing) > 0
 	c.mu.Unlock()
 	if busy {
 		return
 	}
 	_ = s.tls.tls.CloseWrite()
 	c.mu.Lock()
-	_, _ = s.attempt(unix.SYS_WRITE, c.mu.leaving)
+	_, _ = s.trySyscall(unix.SYS_WRITE, c.mu.outgoing)
 	c.mu.Unlock()
 }

@@ -12,14 +12,15 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// A burst to clients that take nothing tells so, and goes on with the same bytes.
+// A batched write to TLS clients that do not read reports no progress, and can be resumed with the same
+// bytes.
 func TestTLSBurst(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	var conns []*tls.Conn
-	var outs []*stubborn
+	var outs []*retryWriter
 	for range 3 {
-		s, client := securePair(t, l, "first")
-		conns, outs = append(conns, client), append(outs, &stubborn{socket: s, rest: bytes.Repeat([]byte("0123456789"), 1<<20)})
+		s, client := tlsPair(t, l, "first")
+		conns, outs = append(conns, client), append(outs, &retryWriter{socket: s, rest: bytes.Repeat([]byte("0123456789"), 1<<20)})
 	}
 	var u WriteBatch
 	for took := true; took; {
@@ -45,12 +46,12 @@ func TestTLSBurst(t *testing.T) {
 	}
 }
 
-// stubborn writes until everything is written.
-type stubborn struct {
+// retryWriter tracks the bytes that remain to be written.
+type retryWriter struct {
 	socket *Socket
 	rest   []byte
-	n      int // the latest write's
+	n      int // result of the last write
 	err    error
 }
 
-func (s *stubborn) Wrote(n int, err error) { s.rest, s.n, s.err = s.rest[n:], n, err }
+func (s *retryWriter) Wrote(n int, err error) { s.rest, s.n, s.err = s.rest[n:], n, err }

@@ -4,14 +4,14 @@ package netpoll
 
 import "golang.org/x/sys/unix"
 
-// Unconfirmed is how many of the written bytes the peer's system has not confirmed yet. The kernel
-// takes megabytes ahead, and says only now and then that it takes more. So this tells sooner than
-// Write whether a peer gets on.
+// UnackedBytes returns how many written bytes the peer has not yet acknowledged. The kernel buffers
+// megabytes and signals writability only occasionally, so this shows a peer's progress sooner than Write
+// does.
 func (s *Socket) Unconfirmed() int {
-	if !s.use() {
+	if !s.ref() {
 		return 0
 	}
-	defer s.unuse()
+	defer s.unref()
 	n, err := unix.IoctlGetInt(s.fd, unix.SIOCOUTQ)
 	if err != nil {
 		return 0

@@ -2,5 +2,5 @@
 
 package netpoll
 
-// Unconfirmed is not known here.
+// UnackedBytes returns 0: the value is unavailable on this platform.
 func (s *Socket) Unconfirmed() int { return 0 }

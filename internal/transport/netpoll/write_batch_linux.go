@@ -4,32 +4,31 @@ package netpoll
 
 import "net"
 
-// WriteBatch writes to many sockets with one system call. The zero value is empty and ready.
+// WriteBatch writes to many sockets with one system call. The zero value is ready to use.
 //
-// A call for each costs more than the calls. The first peer that is written to may be woken on this
-// processor, and take it over at once. So the others would wait, and each peer after the other would
-// be told, and answer, while other processors have nothing to do.
-type WriteBatch struct{ writes []burstWrite }
+// Separate calls cost more than their own overhead. The first peer written to may be woken on this CPU and
+// preempt the writer. The peers would then be served one after another, while other CPUs are idle.
+type WriteBatch struct{ writes []batchedWrite }
 
-type burstWrite struct {
+type batchedWrite struct {
 	socket *Socket
 	bytes  []byte
 	then   Writer
 }
 
-// Add has b written by the next Write. Nobody may change it before then.
+// Add queues a write of b for the next Write. b must not be modified before then.
 func (u *WriteBatch) Add(s *Socket, b []byte, then Writer) {
-	u.writes = append(u.writes, burstWrite{s, b, then})
+	u.writes = append(u.writes, batchedWrite{s, b, then})
 }
 
-// Write writes what was added, in that order. It does not wait for a socket that is full.
+// Write performs the queued writes in order. It does not block on a full socket.
 func (u *WriteBatch) Write() {
 	for rest := u.writes; len(rest) > 0; {
-		n := min(len(rest), aioMost)
+		n := min(len(rest), maxAIOBatch)
 		if n == 1 {
 			rest[0].then.Wrote(rest[0].socket.TryWrite(rest[0].bytes))
 		} else {
-			together(rest[:n])
+			submitWrites(rest[:n])
 		}
 		rest = rest[n:]
 	}
@@ -37,26 +36,26 @@ func (u *WriteBatch) Write() {
 	u.writes = u.writes[:0]
 }
 
-// together makes all writes with one system call.
-func together(writes []burstWrite) {
-	a := takeAIO()
-	defer a.done()
+// submitWrites performs all writes with one system call.
+func submitWrites(writes []batchedWrite) {
+	a := acquireAIO()
+	defer a.release()
 	open := writes[:0]
 	for _, w := range writes {
-		if !w.socket.use() {
+		if !w.socket.ref() {
 			w.then.Wrote(0, net.ErrClosed)
 			continue
 		}
-		a.add(aioWrite, w.socket.fd, w.socket.seal(w.bytes))
+		a.add(aioWrite, w.socket.fd, w.socket.encrypt(w.bytes))
 		open = append(open, w)
 	}
 	for i, result := range a.run() {
 		w := &open[i]
-		w.socket.unuse()
-		n, err := outcome(result)
+		w.socket.unref()
+		n, err := decodeResult(result)
 		if err == ErrAgain {
 			err = nil
 		}
-		w.then.Wrote(w.socket.took(w.bytes, n), err)
+		w.then.Wrote(w.socket.advance(w.bytes, n), err)
 	}
 }

@@ -11,43 +11,43 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// wrote is what a burst told of a write.
-type wrote struct {
+// writeResult records the result of a batched write.
+type writeResult struct {
 	n   int
 	err error
 }
 
-func (w *wrote) Wrote(n int, err error) { w.n, w.err = n, err }
+func (w *writeResult) Wrote(n int, err error) { w.n, w.err = n, err }
 
-// A burst writes to each of its sockets what that one takes, more than fit into a system call.
+// A WriteBatch writes as much as each socket accepts, also with more sockets than fit in one system call.
 func TestBurst(t *testing.T) {
-	const many, size = 2*aioMost + 3, 32 << 20
+	const many, size = 2*maxAIOBatch + 3, 32 << 20
 	l := run(t, func([]step.Input) {})
 	var b WriteBatch
 	for round := range 2 {
 		if round == 1 {
-			a := takeAIO() // it is the next to be used
+			a := acquireAIO() // the next one that the pool returns
 			was := a.context
-			a.context = 0 // as on a system that has none
-			a.done()
+			a.context = 0 // simulate a system without AIO
+			a.release()
 			defer func() { a.context = was }()
 		}
-		told := make([]wrote, many)
+		results := make([]writeResult, many)
 		far := make([]*net.TCPConn, many)
 		for i := range many {
 			var s *Socket
 			s, far[i] = pair(t, l)
 			text := []byte(strconv.Itoa(i))
 			switch i {
-			case 1: // it can't take all
+			case 1: // too large for the socket buffer
 				text = make([]byte, size)
 			case 2:
 				s.Close()
 			}
-			b.Add(s, text, &told[i])
+			b.Add(s, text, &results[i])
 		}
 		b.Write()
-		for i, w := range told {
+		for i, w := range results {
 			want := strconv.Itoa(i)
 			switch i {
 			case 1:
@@ -62,7 +62,7 @@ func TestBurst(t *testing.T) {
 				continue
 			}
 			if w.n != len(want) || w.err != nil {
-				t.Fatalf("round %d: socket %d was told of %d bytes, not %d: %v", round, i, w.n, len(want), w.err)
+				t.Fatalf("round %d: socket %d reported %d bytes, not %d: %v", round, i, w.n, len(want), w.err)
 			}
 			got := make([]byte, len(want))
 			if _, err := io.ReadFull(far[i], got); err != nil || string(got) != want {

@@ -18,7 +18,7 @@ const (
 		"connections are only accepted from the loopback interface. Start the router with --requirepass, or " +
 		"connect from the loopback and set a password or CONFIG SET protected-mode no.\r\n"
 
-	// denyTimeout bounds the time that a denied client has to read the error.
+	// denyTimeout is how long a client that protected mode denies has to read the error.
 	denyTimeout = 200 * time.Millisecond
 	// maxDenying bounds the denied connections that are kept open for that.
 	maxDenying = 64
@@ -31,10 +31,10 @@ func yesNo(yes bool) string {
 	return "no"
 }
 
-// Open reports whether every client that reaches the port is let in without a password.
+// Open reports whether every client that reaches the port is admitted without a password.
 func (s *Server) Open() bool { return !s.settings.protected.Load() && s.users.open() }
 
-// AsksPassword reports whether clients have to authenticate.
+// RequiresPassword reports whether clients have to authenticate.
 func (s *Server) AsksPassword() bool { return !s.users.open() }
 
 func (u *users) open() (open bool) {
@@ -61,7 +61,7 @@ func (s *Server) denyUnprotected(nc net.Conn) bool {
 		return true
 	}
 	// Closing with an unread command would reset the connection, and the client might not see the error.
-	s.secure.clients.Go(func() {
+	s.tlsPort.clients.Go(func() {
 		defer s.denying.Add(-1)
 		_, _ = io.Copy(io.Discard, nc)
 		_ = nc.Close()

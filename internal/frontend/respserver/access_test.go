@@ -13,7 +13,7 @@ import (
 // newAccessServer returns a port that has users and settings, and no sockets.
 func newAccessServer(t *testing.T, cfg Config) *Server {
 	t.Helper()
-	cfg.complete()
+	cfg.applyDefaults()
 	s := &Server{cfg: cfg}
 	s.users.mu.Users = acl.New(cfg.Password)
 	s.settings.init(&s.cfg, &s.users)
@@ -41,7 +41,7 @@ func TestProtectedMode(t *testing.T) {
 		if denied := s.denyUnprotected(connFrom{server, ip}); denied != want {
 			t.Errorf("a client at %s is denied: %v", ip, denied)
 		}
-		s.secure.clients.Wait()
+		s.tlsPort.clients.Wait()
 	}
 	set := func(name, value string) {
 		t.Helper()
@@ -82,7 +82,7 @@ func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
 	}
 }
 
-// The value that CONFIG SET stores is accepted again, unchanged, by the next leader.
+// The next leader accepts, unchanged, every value that CONFIG SET stores.
 func TestStoredSettingsLoadAgain(t *testing.T) {
 	values := strings.Fields("0 1 +7 007 -1 64 1kb 1.5gb 8191pb 9223372036854775807 KEA Ag$ Em K x YES no ALLKEYS-LRU AllChannels")
 	for _, s := range newAccessServer(t, Config{}).settings.mu.list {

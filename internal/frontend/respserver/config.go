@@ -10,80 +10,86 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// defaultSamples is that of Redis.
+// defaultSamples is Redis' default for maxmemory-samples.
 const defaultSamples = 5
 
-// Config is the settings of a client port. A zero value that makes no sense means that of
-// DefaultConfig.
+// Config configures a Server. Where zero is not a meaningful value, it selects that of DefaultConfig.
 type Config struct {
-	Addr        string       // to listen on; port 0 = the kernel chooses
-	Listener    net.Listener // gives connections in its place; nil = there is none
+	Addr        string       // listen address; port 0 = any free port
+	Listener    net.Listener // if not nil, used instead of Addr
 	Engine      Engine
-	TLSAddr     string          // to listen on for encrypted connections, if TLS is not nil
-	TLS         *tls.Config     // of a server
-	TLSListener net.Listener    // gives connections in the place of TLSAddr; nil = there is none
-	Loops       []*netpoll.Loop // that serve the clients; at least one, and running
+	TLSAddr     string          // listen address for TLS, if TLS is not nil
+	TLS         *tls.Config     // server-side configuration
+	TLSListener net.Listener    // if not nil, used instead of TLSAddr
+	Loops       []*netpoll.Loop // running event loops for the clients; at least one
 	Limits      resp.Limits
-	Password    string // of the user default; empty = none is needed
-	// ProtectedMode refuses clients from other hosts while the user default needs no password.
+	Password    string // password of the default user; empty = none
+	// ProtectedMode refuses clients from other hosts while the default user needs no password.
 	ProtectedMode bool
-	// UsersFile has the users, as Redis' aclfile; empty = there is none, and they last as long as the port.
+	// UsersFile is the ACL file, like Redis' aclfile. If it is empty, users last only as long as the
+	// Server.
 	UsersFile string
-	// AppendFsync is what CONFIG tells of the durability, in Redis' words: always, everysec or no.
+	// AppendFsync is the durability that CONFIG GET reports, in Redis' terms: always, everysec or no.
 	AppendFsync string
-	LogLevel    string // that CONFIG tells, likewise: debug, notice or warning
+	LogLevel    string // reported by CONFIG GET: debug, notice or warning
 
-	MaxClients                int           // connections; past it a new one gets an error and is closed
-	RequestBytes              int64         // received and not answered, of all clients; past it those that cause it are not read
-	AnswerBytes               int64         // under way to all clients or not taken by them; past it those that hold most are not read
-	ValueBytes                int64         // of large values that the engine lends at a time
-	MaxPubSubBytes            int           // bytes of messages that one client has not taken; past it the connection is closed
-	TrackedKeys               int           // keys that caches of clients may hold; past it they are told to forget some
-	MaxOutput                 int           // bytes answered and not taken by one client; past it the connection is closed
-	PauseOutput               int           // likewise; past it what the client sends is kept and not executed
-	ReadAhead                 int           // bytes kept so; past it the client is served up to half of MaxOutput, then not read
-	StallTimeout              time.Duration // with a client that takes no answers or leaves a command unfinished
-	StallTimeoutUnderPressure time.Duration // likewise if others need the memory that it holds
-	FinishTimeout             time.Duration // for the last answers of a connection that is being closed
+	MaxClients int // connections; any more get an error and are closed
+	// RequestBytes limits the requests that await a reply, over all clients. Above it, the clients
+	// responsible are not read.
+	RequestBytes int64
+	// ReplyBytes limits the expected and unread replies, over all clients. Near it, the largest holders are
+	// not read.
+	AnswerBytes    int64
+	ValueBytes     int64 // bytes of large values that the engine lends at a time
+	MaxPubSubBytes int   // bytes of unread messages at which a client is disconnected
+	TrackedKeys    int   // keys tracked for client-side caching; any more cause invalidations
+	MaxOutput      int   // bytes of unread replies at which a client is disconnected
+	PauseOutput    int   // bytes of unread replies at which a client's requests are buffered, not executed
+	// ReadAhead limits those buffered bytes. Above it, the client is served up to half of MaxOutput, and
+	// then not read.
+	ReadAhead                 int
+	StallTimeout              time.Duration // for a client that reads no replies or leaves a command incomplete
+	StallTimeoutUnderPressure time.Duration // the same, while other clients need its memory
+	FinishTimeout             time.Duration // for the last replies on a closing connection
 
-	// Wall is the wall clock, which TIME tells; nil = the machine's.
+	// Wall is the wall clock that TIME reports; nil = time.Now.
 	Wall func() time.Time
-	// Limit is how much the store may hold. CONFIG SET changes it.
+	// Limit holds the maxmemory settings. CONFIG SET changes them.
 	Limit step.Limit
-	// Changed is what clients have changed with CONFIG SET on a router that led before this one, and Change
-	// is told of further changes; nil = there are no others.
+	// Changed lists the changes that clients made under earlier leaders, and Change is called for each
+	// further one. Both are nil for a single router.
 	Changed []Change
 	Change  func(Change)
 	// Commit returns a function that waits until all changes so far are committed, or fails. The replies to
 	// those commands wait for it. nil = changes are not replicated.
 	Commit func() (wait func() error)
-	// Routers tells of the others, and Lead hands the lead over to one: see resp.Host.
+	// Routers describes the raft group, and TransferLeadership hands over to another router: see resp.Host.
 	Routers func() []resp.Router
 	Lead    func(router int) (why string)
-	// Memory is what INFO tells of the process' memory limit in bytes; 0 = none.
+	// Memory is the process's memory limit in bytes, for INFO; 0 = none.
 	Memory int64
-	// ConfirmLeadership asks the other routers whether this one still leads, and calls yes if so, from another
-	// goroutine. It must not block. nil: there are no others, and no answer waits.
+	// ConfirmLeadership starts a ReadIndex round, and calls yes from another goroutine if a quorum confirms
+	// that this router is the leader. It must not block. If it is nil, replies are not delayed.
 	ConfirmLeadership func(yes func())
-	// Observe is told what happens; nil = nobody. It must not block.
+	// Observe, if not nil, receives connection events. It must not block.
 	Observe func(Event)
 
-	watch time.Duration // between looks at all connections
+	reapInterval time.Duration // period of the reaper
 }
 
-// DefaultConfig is a port on addr with the design's limits.
+// DefaultConfig returns a Config for addr with the default limits.
 func DefaultConfig(addr string, engine Engine, loops []*netpoll.Loop) Config {
 	return Config{
 		Addr: addr, Engine: engine, Loops: loops, Limits: resp.DefaultLimits(), AppendFsync: "always", LogLevel: "notice",
 		MaxClients: 10000, RequestBytes: 256 << 20, AnswerBytes: 64 << 20, ValueBytes: 128 << 20,
 		MaxPubSubBytes: 32 << 20, TrackedKeys: 1_000_000,
 		MaxOutput: 64 << 20, PauseOutput: 1 << 20, ReadAhead: 64 << 20,
-		StallTimeout: time.Minute, StallTimeoutUnderPressure: time.Second, FinishTimeout: 5 * time.Second, watch: watchInterval,
+		StallTimeout: time.Minute, StallTimeoutUnderPressure: time.Second, FinishTimeout: 5 * time.Second, reapInterval: defaultReapInterval,
 	}
 }
 
-// complete fills in what was left out.
-func (c *Config) complete() {
+// applyDefaults fills in the fields that are unset.
+func (c *Config) applyDefaults() {
 	d := DefaultConfig(c.Addr, c.Engine, c.Loops)
 	if c.Limits == (resp.Limits{}) {
 		c.Limits = d.Limits
@@ -102,7 +108,7 @@ func (c *Config) complete() {
 	setDefault(&c.ReadAhead, d.ReadAhead)
 	setDefault(&c.StallTimeout, d.StallTimeout)
 	setDefault(&c.StallTimeoutUnderPressure, d.StallTimeoutUnderPressure)
-	setDefault(&c.watch, d.watch)
+	setDefault(&c.reapInterval, d.reapInterval)
 	setDefault(&c.FinishTimeout, d.FinishTimeout)
 	if c.Wall == nil {
 		c.Wall = time.Now

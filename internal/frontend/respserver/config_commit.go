@@ -8,9 +8,10 @@ import (
 // Replicated implements resp.Host.
 func (h *host) Replicated() bool { return h.cfg.Commit != nil }
 
-// AwaitCommit implements resp.Host.
+// AwaitCommit implements resp.Host. It releases the reply to a CONFIG SET or ACL change once raft has
+// committed the change, and closes the connection if the commit fails.
 func (h *host) AwaitCommit(id step.ConnID) {
-	c := h.server().find(id)
+	c := h.server().findConn(id)
 	if c == nil {
 		return
 	}
@@ -23,8 +24,8 @@ func (h *host) AwaitCommit(id step.ConnID) {
 		c.mu.Lock()
 		c.mu.session.Committed()
 		c.mu.Unlock()
-		var burst netpoll.WriteBatch
-		c.Flush(&burst)
-		burst.Write()
+		var writes netpoll.WriteBatch
+		c.Flush(&writes)
+		writes.Write()
 	}()
 }

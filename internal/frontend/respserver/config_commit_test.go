@@ -30,7 +30,7 @@ func TestChangeIsAnsweredAfterItsCommit(t *testing.T) {
 	for command, replies := range changingCommands {
 		s, commits := startReplicated(t)
 		client, other := dial(t, s), dial(t, s)
-		waitFor(t, func() bool { return s.count() == 2 })
+		waitFor(t, func() bool { return s.connCount() == 2 })
 		client.send("ECHO before\r\n" + command + "\r\nPING\r\nQUIT\r\n")
 		client.want("$6", "before")
 		result := <-commits
@@ -38,7 +38,7 @@ func TestChangeIsAnsweredAfterItsCommit(t *testing.T) {
 		other.want("+PONG")
 		result <- nil
 		client.want(append(replies, "+PONG", "+OK")...)
-		client.ended()
+		client.wantEOF()
 	}
 }
 
@@ -48,7 +48,7 @@ func TestUncommittedChangeIsNotAcknowledged(t *testing.T) {
 		client := dial(t, s)
 		client.send(command + "\r\n")
 		<-commits <- errors.New("the leadership is lost")
-		client.ended()
+		client.wantEOF()
 	}
 }
 

@@ -13,44 +13,44 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// Conn is one client's connection. It is a member of a loop. The driver calls Reply and Flush from
-// any goroutine.
+// Conn is one client connection, served by an event loop. The Engine calls Reply and Flush from any
+// goroutine.
 //
-// Locks are taken in this order: driver, mu, then that of the outbox, the status or the budget.
+// Lock order: the engine's lock, mu, then the lock of the outbox, the status or the request budget.
 type Conn struct {
 	server *Server
 	socket *netpoll.Socket
 	id     step.ConnID
 	out    *link.Outbox
-	probe  bool // it is the port's own, and counts as no client: see Server.Probe
+	probe  bool // an internal connection that does not count as a client: see Server.Probe
 
-	ahead  bool // of the loop: what is read is kept for later, the client has answers to take first
-	resume bool // likewise: the session goes on with what it has
+	bufferInput bool // loop only: buffer input without executing it, until the client reads its replies
+	resume      bool // loop only: continue with buffered input instead of reading
 
-	waiting  atomic.Bool  // what the loop was told may change with the next answer, or when one is taken
-	cut      atomic.Bool  // the port closed it: nothing more is executed
-	held     atomic.Bool  // it is not read because others hold the budget
-	resumed  atomic.Int64 // when that ended last, in milliseconds since born
-	active   atomic.Int64 // Unix seconds of the last read
-	received atomic.Int64 // bytes
-	reason   atomic.Pointer[string]
-	beat     atomic.Uint64 // that the latest command needs: see gate
-	noted    link.Mark     // what the gate knows of; under its lock
+	waiting   atomic.Bool  // wake the loop when a reply arrives or is written
+	aborted   atomic.Bool  // closed by the server; nothing more is executed
+	throttled atomic.Bool  // not read, because the request budget is exhausted
+	resumed   atomic.Int64 // when throttling last ended, in milliseconds since monoOrigin
+	active    atomic.Int64 // Unix seconds of the last read
+	received  atomic.Int64 // bytes
+	reason    atomic.Pointer[string]
+	round     atomic.Uint64 // ReadIndex round that the latest command needs
+	gatedUpTo link.Mark     // last position passed to the ReadIndex gate; guarded by its lock
 
 	mu struct {
 		sync.Mutex
-		session  *resp.Session
-		charged  int64 // to the budget
-		answers  int64 // charged to the budget of answers
-		finished bool  // the outbox was told to finish
-		ended    bool  // the client sends nothing more
+		session       *resp.Session
+		requestCharge int64 // bytes charged to the request budget
+		replyCharge   int64 // bytes charged to the reply budget
+		finished      bool  // Outbox.Finish was called
+		ended         bool  // the client's input has ended
 	}
 	status struct {
 		sync.Mutex
 		resp.State
 	}
-	mail struct { // see hub
-		waits atomic.Bool
+	mailbox struct { // pub/sub messages: see pubsubHub
+		pending atomic.Bool
 		sync.Mutex
 		list  []*pubsub.Message
 		bytes int
@@ -59,8 +59,8 @@ type Conn struct {
 	opened   int64 // Unix seconds
 	addr     string
 	local    string
-	pace     progress // under Server.stalls
-	servedAt int64    // when the watcher last saw it wait for something, or take it, Unix seconds
+	progress progress // guarded by Server.stalls
+	servedAt int64    // when the reaper last saw it waiting for or reading a reply, in Unix seconds
 }
 
 func newConn(s *Server, socket *netpoll.Socket, h resp.Host) *Conn {
@@ -77,19 +77,19 @@ func newConn(s *Server, socket *netpoll.Socket, h resp.Host) *Conn {
 	c.out.OnDrained(c.wakeWaiting)
 	c.id = s.cfg.Engine.Attach(c)
 	c.mu.session = resp.New(c.id, &s.cfg.Limits, h)
-	c.publishLocked() // else an ACL change finds no user here, and closes the connection
+	c.publishLocked() // otherwise an ACL change would find no user here, and close the connection
 	return c
 }
 
-// deliverLocked gives the session its mail. That comes before whatever the client asks next: it may have
-// seen a change already, in an answer on another connection.
+// deliverLocked passes pending pub/sub messages to the session. They must precede the reply to the client's
+// next command, since the client may already have seen the change on another connection.
 func (c *Conn) deliverLocked() {
-	if c.mail.waits.Load() {
-		c.mu.session.Deliver(c.takeMail())
+	if c.mailbox.pending.Load() {
+		c.mu.session.Deliver(c.drainMailbox())
 	}
 }
 
-// collectLocked moves answers to the outbox and settles what the session holds.
+// collectLocked moves ready replies to the outbox, and updates the connection's charges to both budgets.
 func (c *Conn) collectLocked() {
 	s := c.mu.session
 	c.deliverLocked()
@@ -100,30 +100,30 @@ func (c *Conn) collectLocked() {
 	if max(c.out.Pending(), s.Behind()) > c.server.cfg.MaxOutput {
 		c.close(reasonOutput)
 	}
-	c.settleLocked()
+	c.updateChargeLocked()
 	holds := int64(s.Holds())
-	if holds == c.mu.charged || holds <= freeBytes && c.mu.charged == 0 {
+	if holds == c.mu.requestCharge || holds <= exemptBytes && c.mu.requestCharge == 0 {
 		return
 	}
-	if holds <= freeBytes {
-		holds = 0 // not worth a lock each time
+	if holds <= exemptBytes {
+		holds = 0 // too small to be worth the budget's lock
 	}
-	for _, w := range c.server.budget.charge(c, c.mu.charged, holds) {
+	for _, w := range c.server.requests.charge(c, c.mu.requestCharge, holds) {
 		w.socket.Wake()
 	}
-	c.mu.charged = holds
+	c.mu.requestCharge = holds
 }
 
-// appendLocked gives the session's answers to the outbox, and tells how many bytes they are.
+// appendLocked appends the session's output to the outbox, and returns its size in bytes.
 func (c *Conn) appendLocked() (n int) {
 	out, from := c.mu.session.Out(), 0
 	for _, sh := range c.mu.session.Shares() {
 		c.out.Append(out[from:sh.At])
-		if len(sh.Value) <= wire.LargeValue && c.out.Pending() < freeBytes {
-			c.out.Append(sh.Value) // who keeps up gets it sooner so
+		if len(sh.Value) <= wire.LargeValue && c.out.Pending() < exemptBytes {
+			c.out.Append(sh.Value) // copying is faster for a client that keeps up
 		} else {
-			c.server.values.hold(sh.Value, sh.Counts)
-			c.out.AppendShared(sh.Value, func() { c.server.values.drop(sh.Value) })
+			c.server.values.acquire(sh.Value, sh.Counts)
+			c.out.AppendShared(sh.Value, func() { c.server.values.release(sh.Value) })
 		}
 		from = sh.At
 		n += len(sh.Value)
@@ -154,13 +154,13 @@ func (c *Conn) Reply(r *step.Reply, body []byte) {
 func (c *Conn) Flush(b *netpoll.WriteBatch) {
 	c.server.Deliver()
 	c.collect()
-	if c.server.gate.pass(c) {
+	if c.server.gate.submit(c) {
 		c.out.FlushBy(b)
 	}
 	c.wakeWaiting()
 }
 
-// collect puts what is ready behind all that is to be written.
+// collect appends all ready output to the outbox.
 func (c *Conn) collect() {
 	c.mu.Lock()
 	c.collectLocked()
@@ -172,32 +172,32 @@ func (c *Conn) collect() {
 }
 
 func (c *Conn) write() {
-	if c.server.gate.pass(c) {
+	if c.server.gate.submit(c) {
 		c.out.Flush()
 	}
 	c.wakeWaiting()
 }
 
-// wakeWaiting has the loop look again at what it waits for.
+// wakeWaiting makes the event loop reevaluate a connection that is waiting.
 func (c *Conn) wakeWaiting() {
 	if c.waiting.Load() {
 		c.socket.Wake()
 	}
 }
 
-// finishLocked closes the connection once everything is written. The last answer may be ready, and
-// not with the outbox yet.
+// finishLocked closes the connection once everything is written. It first collects the last reply, which
+// may not be in the outbox yet.
 func (c *Conn) finishLocked() {
 	if c.mu.finished {
 		return
 	}
 	c.mu.finished = true
 	c.collectLocked()
-	c.server.gate.pass(c)
+	c.server.gate.submit(c)
 	c.out.Finish(c.server.cfg.FinishTimeout)
 }
 
-// discardOutput follows a write error. What the client has sent is still executed, if it comes soon.
+// discardOutput handles a write error. Commands that arrive within FinishTimeout are still executed.
 func (c *Conn) discardOutput() {
 	reason := reasonWrite
 	c.reason.CompareAndSwap(nil, &reason)
@@ -208,33 +208,33 @@ func (c *Conn) discardOutput() {
 	c.socket.Wake()
 }
 
-// close ends the connection at once. The first reason stays.
+// close closes the connection immediately. Only the first reason is recorded.
 func (c *Conn) close(reason string) {
 	c.reason.CompareAndSwap(nil, &reason)
-	c.cut.Store(true)
+	c.aborted.Store(true)
 	c.out.Close()
 	c.socket.Wake()
 }
 
-// end lets go of the connection.
-func (c *Conn) end() {
+// teardown releases the connection's resources.
+func (c *Conn) teardown() {
 	c.server.cfg.Engine.Detach(c.id)
-	c.server.onBoard(func(b *pubsub.Broker) { b.Leave(c.id) })
+	c.server.withBroker(func(b *pubsub.Broker) { b.Leave(c.id) })
 	c.out.Close()
 	c.mu.Lock()
-	c.appendLocked() // the outbox drops it, and says so
+	c.appendLocked() // the closed outbox drops the output and releases shared values
 	c.mu.session.Sent()
-	woken := c.server.budget.charge(c, c.mu.charged, 0)
-	c.mu.charged = 0
+	woken := c.server.requests.charge(c, c.mu.requestCharge, 0)
+	c.mu.requestCharge = 0
 	c.chargeLocked(0)
 	c.mu.Unlock()
 	for _, w := range woken {
 		w.socket.Wake()
 	}
-	c.server.remove(c)
+	c.server.removeConn(c)
 }
 
-// stop makes the connection answer what it has begun, and close.
+// stop closes the connection after replying to the commands in progress.
 func (c *Conn) stop() {
 	reason := reasonStopped
 	c.reason.CompareAndSwap(nil, &reason)

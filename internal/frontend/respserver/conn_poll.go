@@ -2,11 +2,10 @@ package respserver
 
 import "github.com/distributedstorage/ds/internal/transport/netpoll"
 
-// Gather implements netpoll.Handler: it reads what the client has sent, or goes on with what was
-// received before.
+// Gather implements netpoll.Handler. It reads from the client, or continues with buffered input.
 func (c *Conn) Gather(t *netpoll.Batch) {
 	if c.resume {
-		c.server.gate.arrived(c) // a paused command came long ago
+		c.server.gate.requireNextRound(c) // a paused command needs a new ReadIndex round
 		c.mu.Lock()
 		c.deliverLocked()
 		t.Inputs = c.mu.session.Resume(t.Inputs)
@@ -15,16 +14,16 @@ func (c *Conn) Gather(t *netpoll.Batch) {
 	}
 	b, err := t.Read(c.socket)
 	if len(b) > 0 {
-		c.server.gate.arrived(c)
+		c.server.gate.requireNextRound(c)
 		c.active.Store(c.server.seconds())
 		c.received.Add(int64(len(b)))
 		c.server.stats.in.Add(int64(len(b)))
 		c.mu.Lock()
 		c.deliverLocked()
-		if c.ahead {
+		if c.bufferInput {
 			c.mu.session.Keep(b)
 		} else {
-			c.windowLocked()
+			c.setWindowLocked()
 			t.Inputs = c.mu.session.Feed(b, t.Inputs)
 		}
 		c.gatheredLocked()
@@ -40,8 +39,8 @@ func (c *Conn) gatheredLocked() {
 	c.server.enforceReplyLimit()
 }
 
-// endInput takes the end of what the client sends, which need not be the end of the connection:
-// what has arrived is executed, and answered while the client listens.
+// endInput handles the end of the client's input, which may be a half-close. Commands already received are
+// executed, and replied to while the client still reads.
 func (c *Conn) endInput() {
 	c.mu.Lock()
 	c.mu.ended = true
@@ -49,43 +48,45 @@ func (c *Conn) endInput() {
 	c.mu.Unlock()
 }
 
-// Settle implements netpoll.Handler.
+// NextAction implements netpoll.Handler.
 func (c *Conn) Settle() netpoll.Next {
-	c.server.Deliver() // what the session has posted
-	if c.out.Pending() > 0 && c.server.gate.pass(c) {
-		c.out.Flush() // what the session could answer by itself
+	c.server.Deliver() // messages that the session has published
+	if c.out.Pending() > 0 && c.server.gate.submit(c) {
+		c.out.Flush() // replies that did not need the core
 	}
-	c.waiting.Store(true) // before looking, so that no change is missed
-	next := c.judge()
+	c.waiting.Store(true) // set before the check, so that no wake-up is lost
+	next := c.chooseAction()
 	if next == netpoll.End {
-		c.end()
-	} else if next != netpoll.Wait && !c.ahead {
+		c.teardown()
+	} else if next != netpoll.Wait && !c.bufferInput {
 		c.waiting.Store(false)
 	}
 	return next
 }
 
-// judge tells what is next, and how.
-func (c *Conn) judge() netpoll.Next {
+// chooseAction decides whether to read, resume, wait or close. This is where backpressure is applied: a
+// client is not read while it has too many unread replies or pending commands, or while the request budget
+// is exhausted.
+func (c *Conn) chooseAction() netpoll.Next {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.mu.session
-	c.settleLocked()
-	untaken := c.out.Pending() + s.Behind()
-	full := int64(untaken) > min(int64(c.server.cfg.PauseOutput), c.server.answers.share())
+	c.updateChargeLocked()
+	unread := c.out.Pending() + s.Behind()
+	full := int64(unread) > min(int64(c.server.cfg.PauseOutput), c.server.replies.share())
 	if !full {
-		c.widenLocked()
+		c.growWindowLocked()
 	}
-	c.ahead, c.resume = false, false
+	c.bufferInput, c.resume = false, false
 	switch {
-	case c.cut.Load():
+	case c.aborted.Load():
 		return netpoll.End
 	case s.Closing():
 		return c.closingLocked()
 	case full && !s.Midway() && c.mayReadAheadLocked():
-		c.ahead = true
+		c.bufferInput = true
 		return netpoll.Read
-	case full && !s.Midway() && (c.mu.ended || untaken > c.server.cfg.MaxOutput/2):
+	case full && !s.Midway() && (c.mu.ended || unread > c.server.cfg.MaxOutput/2):
 		return netpoll.Wait
 	case s.Runnable():
 		c.resume = true
@@ -93,8 +94,8 @@ func (c *Conn) judge() netpoll.Next {
 	case s.Full(), c.mu.ended:
 		return netpoll.Wait
 	}
-	admitted := c.server.budget.admits(c, c.mu.charged)
-	if before := c.held.Swap(!admitted); !admitted {
+	admitted := c.server.requests.admits(c, c.mu.requestCharge)
+	if before := c.throttled.Swap(!admitted); !admitted {
 		return netpoll.Wait
 	} else if before {
 		c.resumed.Store(millis())
@@ -102,8 +103,8 @@ func (c *Conn) judge() netpoll.Next {
 	return netpoll.Read
 }
 
-// closingLocked ends the connection once everything is written. The socket is closed then, of which
-// the loop is told.
+// closingLocked returns End once everything is written. The outbox closes the socket at that point, which
+// wakes the loop.
 func (c *Conn) closingLocked() netpoll.Next {
 	select {
 	case <-c.out.Done():
@@ -114,9 +115,9 @@ func (c *Conn) closingLocked() netpoll.Next {
 	}
 }
 
-// mayReadAheadLocked reports whether more requests may be kept, not executed, until the client has
-// taken its answers. Many clients send all they have before they read. Past the bounds of requests,
-// those of answers are made use of.
+// mayReadAheadLocked reports whether more requests may be buffered without being executed, until the client
+// reads its replies. Many clients send a whole pipeline before they read. Once the request limits are
+// reached, execution continues up to the reply limits.
 func (c *Conn) mayReadAheadLocked() bool {
-	return !c.mu.ended && c.mu.session.Holds() < c.server.cfg.ReadAhead && c.server.budget.half()
+	return !c.mu.ended && c.mu.session.Holds() < c.server.cfg.ReadAhead && c.server.requests.underHalf()
 }

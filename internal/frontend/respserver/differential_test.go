@@ -17,8 +17,8 @@ func TestDescriptions(t *testing.T) {
 	difftest.Describe(t, s.Addr().String(), "../../command/redis.go", *write)
 }
 
-// TestDifferential: sessions answer as a redis-server does, over keys in a map. A million commands are
-// -programs 2500.
+// TestDifferential compares the replies with redis-server's, using a map as the store. -programs 2500 runs
+// a million commands.
 func TestDifferential(t *testing.T) {
 	s, _ := startPort(t, nil)
 	difftest.Run(t, s.Addr().String(), *programs, 400)

@@ -5,41 +5,37 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// Engine is what the port asks of the router's driver. Its methods are safe for concurrent use.
-// Requests do not go this way: the loop that reads a connection gives them to the driver, with all
-// others of its turn.
+// Engine is the part of the router that the Server uses. Its methods are safe for concurrent use. Requests
+// do not pass through it: the event loop submits them to the router in batches.
 //
-// Locks are taken in this order: driver, connection. So the port calls Engine without holding a
-// lock that its Replies take.
+// The engine's lock is taken before a connection's. So the Server never calls Engine while it holds a lock
+// that Replies takes.
 type Engine interface {
-	// Attach gives a client's connection an id, never used before. Replies to its requests go to r
-	// until Detach.
+	// Attach returns a new, unique ID for a client connection. Replies to its requests go to r until
+	// Detach.
 	Attach(r Replies) step.ConnID
 
-	// Detach forgets a connection: replies still to come are dropped. r gets no Reply once it
-	// has returned; a Flush may still be running.
+	// Detach removes a connection, and drops its outstanding replies. Reply is not called after Detach
+	// returns, but a Flush may still be running.
 	Detach(conn step.ConnID)
 
-	// Freed says that so many bytes of values that came by reference (step.Reply.Value) were
-	// written or dropped. It takes no lock under which the methods of Replies are called: call it
-	// anywhere.
+	// Freed reports that bytes of values passed by reference (step.Reply.Value) were written or dropped. It
+	// takes no lock that is held during calls to Replies, so it may be called anywhere.
 	Freed(bytes int)
 }
 
-// Replies is a client's connection as the driver sees it.
+// Replies is the Engine's view of a client connection.
 type Replies interface {
-	// Reply takes one answer. The goroutine that stepped the core calls it, under the driver's
-	// lock, in the order in which the core answered. That is not the order of the requests: match
-	// r.Tag.
+	// Reply delivers one reply. The goroutine that stepped the core calls it, under the engine's lock, in
+	// the order in which the core replied. That differs from request order, so match on r.Tag.
 	//
-	// It copies what it keeps of r and body, the reply's bytes. If body is r.Value it may keep that
-	// instead, and calls Freed once it needs it no more. It writes no socket, does not block, and
-	// calls no other method of Engine.
+	// Reply must copy any part of r and body that it retains. If body is r.Value it may retain it without
+	// copying, and calls Freed when done. It must not write to a socket, block, or call another method of
+	// Engine.
 	Reply(r *step.Reply, body []byte)
 
-	// Flush follows the Reply calls of one step, once, after the driver's lock was released. It
-	// leaves what is ready to the burst, which the driver has written then. Several goroutines may
-	// be in Flush of one connection at a time; a slow client must not hold up the caller, which may
-	// be any other's.
+	// Flush is called once after a step's Reply calls, when the engine's lock is released. It adds the
+	// ready output to b, which the engine then writes. It may run concurrently for one connection. It must
+	// not block on a slow client, because the calling goroutine also serves other clients.
 	Flush(b *netpoll.WriteBatch)
 }

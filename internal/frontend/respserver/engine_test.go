@@ -15,7 +15,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// mapEngine is an Engine over a map. It answers at once, or, while held, when released.
+// mapEngine is an Engine backed by a map. It replies immediately, or between holdReplies and release, on
+// release.
 type mapEngine struct {
 	mu      sync.Mutex
 	core    *resptest.Core
@@ -82,14 +83,14 @@ func flushAll(flush map[Replies]bool) {
 	b.Write()
 }
 
-// holding makes the engine keep its answers until release.
-func (e *mapEngine) holding() {
+// holdReplies makes the engine withhold its replies until release.
+func (e *mapEngine) holdReplies() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.hold = true
 }
 
-// release gives the answers out, the last first.
+// release delivers the withheld replies in reverse order.
 func (e *mapEngine) release() {
 	e.mu.Lock()
 	e.hold = false
@@ -128,7 +129,7 @@ func startPort(t testing.TB, adjust func(*Config)) (*Server, *mapEngine) {
 	return s, e
 }
 
-// startLoops starts two loops, so that connections meet on the engine.
+// startLoops starts two event loops, so that connections reach the engine concurrently.
 func startLoops(t testing.TB, submit func([]step.Input)) (loops []*netpoll.Loop, stop func()) {
 	var running sync.WaitGroup
 	for range 2 {

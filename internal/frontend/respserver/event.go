@@ -8,13 +8,13 @@ import (
 type EventKind uint8
 
 const (
-	EventOpened   EventKind = iota // a client was taken in
-	EventClosed                    // it is gone; Reason says why if it was not the client
-	EventRejected                  // a connection past the limit, or one that could not be taken
-	EventSuspect                   // a client does what an attacker would
+	EventOpened   EventKind = iota // a client was admitted
+	EventClosed                    // a client is gone; Reason is set if the server closed it
+	EventRejected                  // a connection was over the limit, or could not be accepted
+	EventSuspect                   // a client behaves like an attacker
 )
 
-// Event is something that happened to a client's connection, for logs and metrics.
+// Event describes a change or incident on a client connection, for logs and metrics.
 type Event struct {
 	Kind   EventKind
 	Conn   step.ConnID
@@ -22,31 +22,31 @@ type Event struct {
 	Reason string
 }
 
-// Reasons why the port closes a connection.
+// Reasons for closing or rejecting a connection.
 const (
-	reasonOutput      = "too many answers not taken"
-	reasonMail        = "too many messages not taken"
-	reasonDrain       = "takes none of its answers"
-	reasonStalled     = "left a command unfinished"
-	reasonNeeded      = ", and others need the memory" // behind one of these two
-	reasonMost        = "holds most of the answers that clients do not take"
-	reasonIdle        = "idle for longer than the setting timeout"
-	reasonKilled      = "killed by a client"
-	reasonStopped     = "the router stops"
-	reasonWrite       = "the answers could not be written"
-	reasonUncommitted = "its change of users or settings may not be committed"
-	reasonLimit       = "max number of clients reached"
-	reasonHandshake   = "no encrypted connection came about: "   // and why
-	reasonAccept      = "the connection could not be accepted: " // and why
+	reasonOutput        = "too many answers not taken"
+	reasonPubSubOutput  = "too many messages not taken"
+	reasonNotReading    = "takes none of its answers"
+	reasonStalled       = "left a command unfinished"
+	reasonPressure      = ", and others need the memory" // suffix for the two above
+	reasonLargestHolder = "holds most of the answers that clients do not take"
+	reasonIdle          = "idle for longer than the setting timeout"
+	reasonKilled        = "killed by a client"
+	reasonStopped       = "the router stops"
+	reasonWrite         = "the answers could not be written"
+	reasonUncommitted   = "its change of users or settings may not be committed"
+	reasonLimit         = "max number of clients reached"
+	reasonHandshake     = "no encrypted connection came about: "   // followed by the cause
+	reasonAccept        = "the connection could not be accepted: " // followed by the cause
 )
 
-// Reasons are those that EventClosed can have.
+// Reasons lists the possible reasons of EventClosed.
 var Reasons = []string{
-	reasonOutput, reasonMail, reasonDrain, reasonDrain + reasonNeeded, reasonStalled, reasonStalled + reasonNeeded,
-	reasonMost, reasonIdle, reasonKilled, reasonStopped, reasonWrite, reasonUncommitted,
+	reasonOutput, reasonPubSubOutput, reasonNotReading, reasonNotReading + reasonPressure, reasonStalled, reasonStalled + reasonPressure,
+	reasonLargestHolder, reasonIdle, reasonKilled, reasonStopped, reasonWrite, reasonUncommitted,
 }
 
-// What clients are suspected of.
+// Reasons for EventSuspect.
 const (
 	suspectPassword = "a client gave a wrong password"
 	suspectHTTP     = "a client speaks HTTP and was cut off: maybe a web page tries to reach the store through a browser"

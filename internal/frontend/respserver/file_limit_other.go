@@ -4,5 +4,5 @@ package respserver
 
 import "math"
 
-// openFilesMost is not known on this system.
-func openFilesMost() int { return math.MaxInt32 }
+// maxOpenFiles returns a large number: the limit is unknown on this platform.
+func maxOpenFiles() int { return math.MaxInt32 }

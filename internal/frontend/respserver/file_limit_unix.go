@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// openFilesMost is how many files the process may have open.
-func openFilesMost() int {
+// maxOpenFiles returns the process's limit on open files.
+func maxOpenFiles() int {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return math.MaxInt32

@@ -8,24 +8,24 @@ import (
 )
 
 // limitOpenFiles sets the limit for this process until the test ends.
-func limitOpenFiles(t *testing.T, most uint64) {
+func limitOpenFiles(t *testing.T, limit uint64) {
 	t.Helper()
 	var was syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &was); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: most, Max: was.Max}); err != nil {
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: limit, Max: was.Max}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &was) })
 }
 
-// Clients leave descriptors to the rest, whatever --max-clients says.
+// File descriptors stay reserved for the rest of the router, regardless of --max-clients.
 func TestMaxClientsFollowsTheOpenFiles(t *testing.T) {
 	s, _ := startPort(t, nil)
 	k := dial(t, s)
-	for most, want := range map[uint64]string{200: "100", 300: "150"} {
-		limitOpenFiles(t, most)
+	for limit, want := range map[uint64]string{200: "100", 300: "150"} {
+		limitOpenFiles(t, limit)
 		k.send("CONFIG GET maxclients\r\n")
 		k.want("*2", "$10", "maxclients", "$3", want)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What has arrived is executed, and answered while the client still listens.
+// After a half-close, the commands already received are executed and replied to.
 func TestHalfClosedClientIsAnswered(t *testing.T) {
 	s, _ := startPort(t, nil)
 	k := dial(t, s)
@@ -22,7 +22,7 @@ func TestHalfClosedClientIsAnswered(t *testing.T) {
 	}
 }
 
-// So it is if the client closes the connection and never takes an answer.
+// They are also executed if the client closes the connection without reading a reply.
 func TestClientThatSendsAndCloses(t *testing.T) {
 	s, _ := startPort(t, nil)
 	const clients = 50
@@ -33,15 +33,14 @@ func TestClientThatSendsAndCloses(t *testing.T) {
 		}
 		k.conn.Close()
 	}
-	waitFor(t, func() bool { return s.Stats().Opened == clients && s.count() == 0 })
+	waitFor(t, func() bool { return s.Stats().Opened == clients && s.connCount() == 0 })
 
 	k := dial(t, s)
 	k.send("DBSIZE\r\n")
 	k.want(":100")
 }
 
-// Many clients send all they have before they read. Below the limits that must not end in both
-// waiting for each other.
+// Many clients send a whole pipeline before they read. Below the limits, that must not deadlock.
 func TestAnswersAreTakenAfterAllIsSent(t *testing.T) {
 	value := strings.Repeat("x", 10_000)
 	for name, c := range map[string]struct {

@@ -13,8 +13,8 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// host is the server as its sessions see it. They call it with their connection's lock held: it
-// takes only locks under which none of those is taken.
+// host implements resp.Host for a Server. Sessions call it with their connection's lock held, so it may
+// take only locks under which no connection's lock is taken.
 type host Server
 
 func (h *host) server() *Server { return (*Server)(h) }
@@ -29,9 +29,9 @@ func (h *host) Lead(router int) string { return h.cfg.Lead(router) }
 func (h *host) Now() int64 { return h.cfg.Wall().UnixMilli() }
 
 // Micros implements resp.Host.
-func (h *host) Micros() int64 { return time.Since(born).Microseconds() }
+func (h *host) Micros() int64 { return time.Since(monoOrigin).Microseconds() }
 
-var born = time.Now()
+var monoOrigin = time.Now()
 
 // Count implements resp.Host.
 func (h *host) Count(n *resp.Counts) {
@@ -48,12 +48,12 @@ func (h *host) Configure(changes []resp.Setting) *resp.SettingError {
 	if err := h.settings.set(changes); err != nil {
 		return err
 	}
-	h.configureBoard(changes)
+	h.configureBroker(changes)
 	return nil
 }
 
-// configureBoard applies those of the settings that belong to the pub/sub board.
-func (h *host) configureBoard(settings []resp.Setting) {
+// configureBroker applies the settings that belong to the pub/sub broker.
+func (h *host) configureBroker(settings []resp.Setting) {
 	for _, c := range settings {
 		switch c.Name {
 		case "notify-keyspace-events":
@@ -67,28 +67,28 @@ func (h *host) configureBoard(settings []resp.Setting) {
 }
 
 // WithBroker implements resp.Host.
-func (h *host) WithBroker(f func(*pubsub.Broker)) { h.server().onBoard(f) }
+func (h *host) WithBroker(f func(*pubsub.Broker)) { h.server().withBroker(f) }
 
 // Begin implements resp.Host.
-func (h *host) Begin() (micros int64, heed resp.Checks) {
-	heed = resp.Checks(h.hub.heeds.Load() | h.pause.heeds.Load() | h.users.heeds.Load())
-	if limit := h.settings.limit.Load(); limit.Refuses(h.held.Load()) {
-		heed |= resp.HeedFull
+func (h *host) Begin() (micros int64, checks resp.Checks) {
+	checks = resp.Checks(h.hub.checks.Load() | h.pause.checks.Load() | h.users.checks.Load())
+	if limit := h.settings.limit.Load(); limit.Refuses(h.keyspace.Load()) {
+		checks |= resp.HeedFull
 	}
-	return h.Micros(), heed
+	return h.Micros(), checks
 }
 
 // Mail implements resp.Host.
 func (h *host) Mail(id step.ConnID) []*pubsub.Message {
-	if c := h.server().find(id); c != nil {
-		return c.takeMail()
+	if c := h.server().findConn(id); c != nil {
+		return c.drainMailbox()
 	}
 	return nil
 }
 
 // Addr implements resp.Host.
 func (h *host) Addr(id step.ConnID) string {
-	if c := h.server().find(id); c != nil {
+	if c := h.server().findConn(id); c != nil {
 		return c.addr
 	}
 	return ""
@@ -111,7 +111,7 @@ func (h *host) ResetStat() {
 
 // Kill implements resp.Host.
 func (h *host) Kill(id step.ConnID) bool {
-	c := h.server().find(id)
+	c := h.server().findConn(id)
 	if c == nil {
 		return false
 	}
@@ -128,7 +128,7 @@ func (h *host) Scripts(use func(c *script.Cache)) {
 
 // Suspect implements resp.Host.
 func (h *host) Suspect(id step.ConnID, of resp.Suspicion) {
-	c := h.server().find(id)
+	c := h.server().findConn(id)
 	if c == nil {
 		return
 	}
@@ -146,8 +146,8 @@ func (h *host) Suspect(id step.ConnID, of resp.Suspicion) {
 func (h *host) Clients() []resp.Client {
 	now := h.server().seconds()
 	var list []resp.Client
-	for _, c := range h.server().list() {
-		if !c.cut.Load() {
+	for _, c := range h.server().connections() {
+		if !c.aborted.Load() {
 			list = append(list, c.describe(now))
 		}
 	}
@@ -173,14 +173,14 @@ func (h *host) Facts() resp.ServerInfo {
 	s := h.server()
 	f := resp.ServerInfo{
 		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(),
-		UptimeSeconds: s.seconds() - s.started, ConnectedClients: int64(s.count()), PausedClients: s.paused(),
+		UptimeSeconds: s.seconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
 		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), Memory: s.cfg.Memory,
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
-		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), Held: int64(s.held.Load().Bytes),
+		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), Held: int64(s.keyspace.Load().Bytes),
 		NetInput: s.stats.in.Load(), NetOutput: s.stats.out.Load(),
-		OpsPerSecond: s.pace.ops.perSecond.Load(), InputPerSecond: s.pace.in.perSecond.Load(), OutputPerSecond: s.pace.out.perSecond.Load(),
+		OpsPerSecond: s.throughput.ops.perSecond.Load(), InputPerSecond: s.throughput.in.perSecond.Load(), OutputPerSecond: s.throughput.out.perSecond.Load(),
 	}
-	s.onBoard(func(b *pubsub.Broker) {
+	s.withBroker(func(b *pubsub.Broker) {
 		f.Channels, f.Patterns, f.ShardChannels = int64(b.Count(pubsub.Channel)), int64(b.Count(pubsub.Pattern)), int64(b.Count(pubsub.Shard))
 		keys, readers := b.Tracked()
 		f.Trackers, f.TrackedKeys, f.TrackedReaders, f.TrackedPrefixes = int64(b.Trackers()), int64(keys), int64(readers), int64(b.Prefixes())
@@ -190,12 +190,13 @@ func (h *host) Facts() resp.ServerInfo {
 	f.Counters = s.counters.Clone()
 	s.counters.Unlock()
 	f.UsedMemory, f.Resident = usedMemory()
-	f.SystemCPU, f.UserCPU, f.PeakResident = usage()
+	f.SystemCPU, f.UserCPU, f.PeakResident = resourceUsage()
 	f.PeakResident = max(f.PeakResident, f.Resident)
 	return f
 }
 
-// usedMemory is what the objects of the process take, and what it has of the system, in bytes.
+// usedMemory returns the bytes of heap objects, and the bytes that the Go runtime holds from the operating
+// system.
 func usedMemory() (objects, resident int64) {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},

@@ -2,48 +2,49 @@ package respserver
 
 import "sync"
 
-// values are the large values and messages that clients are being sent without copying them. What
-// several clients are sent is in memory once, and counts once.
-type values struct {
-	answers *replyBudget
-	freed   func(bytes int) // Engine.Freed
-	mu      struct {
+// sharedValues reference-counts the large values and messages that are sent to clients without copying. A
+// value that is sent to several clients is in memory once, and is charged once.
+type sharedValues struct {
+	budget *replyBudget
+	freed  func(bytes int) // Engine.Freed
+	mu     struct {
 		sync.Mutex
-		held map[place]*value
+		held map[valueKey]*sharedValue
 	}
 }
 
-func (v *values) init(a *replyBudget, freed func(bytes int)) {
-	v.answers, v.freed, v.mu.held = a, freed, map[place]*value{}
+func (v *sharedValues) init(a *replyBudget, freed func(bytes int)) {
+	v.budget, v.freed, v.mu.held = a, freed, map[valueKey]*sharedValue{}
 }
 
-// place is where a value lies in memory.
-type place struct {
+// valueKey identifies a value by its address and length.
+type valueKey struct {
 	first *byte
 	bytes int
 }
 
-type value struct {
-	holders int
-	counts  bool // the core counts it too, until it is told that it was freed
+type sharedValue struct {
+	refs   int
+	counts bool // the core also counts it, until Engine.Freed is called
 }
 
-func placeOf(b []byte) place { return place{&b[0], len(b)} }
+func keyOf(b []byte) valueKey { return valueKey{&b[0], len(b)} }
 
-// hold notes that a client is being sent b. If the core counts it, it has done so for each client.
-func (v *values) hold(b []byte, counts bool) {
+// acquire records that b is being sent to a client. If counts is set, the core has charged b once per
+// client, and acquire refunds the duplicates.
+func (v *sharedValues) acquire(b []byte, counts bool) {
 	v.mu.Lock()
-	h := v.mu.held[placeOf(b)]
+	h := v.mu.held[keyOf(b)]
 	if h == nil {
-		h = new(value)
-		v.mu.held[placeOf(b)] = h
-		v.answers.used.Add(int64(len(b)))
+		h = new(sharedValue)
+		v.mu.held[keyOf(b)] = h
+		v.budget.used.Add(int64(len(b)))
 	}
-	h.holders++
+	h.refs++
 	again := counts && h.counts
 	if counts && !again {
 		h.counts = true
-		v.answers.lent.Add(int64(len(b)))
+		v.budget.lent.Add(int64(len(b)))
 	}
 	v.mu.Unlock()
 	if again {
@@ -51,17 +52,17 @@ func (v *values) hold(b []byte, counts bool) {
 	}
 }
 
-// drop notes that a client has got b, or never will.
-func (v *values) drop(b []byte) {
+// release records that b was written to a client, or dropped.
+func (v *sharedValues) release(b []byte) {
 	v.mu.Lock()
-	h := v.mu.held[placeOf(b)]
-	h.holders--
-	last := h.holders == 0
+	h := v.mu.held[keyOf(b)]
+	h.refs--
+	last := h.refs == 0
 	if last {
-		delete(v.mu.held, placeOf(b))
-		v.answers.used.Add(-int64(len(b)))
+		delete(v.mu.held, keyOf(b))
+		v.budget.used.Add(-int64(len(b)))
 		if h.counts {
-			v.answers.lent.Add(-int64(len(b)))
+			v.budget.lent.Add(-int64(len(b)))
 		}
 	}
 	v.mu.Unlock()

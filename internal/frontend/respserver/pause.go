@@ -9,19 +9,19 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// pause is that of CLIENT PAUSE.
+// pause is the state of CLIENT PAUSE.
 type pause struct {
-	heeds atomic.Uint32 // resp.Checks
-	mu    struct {
+	checks atomic.Uint32 // resp.Checks
+	mu     struct {
 		sync.Mutex
-		end   int64 // in milliseconds since born
-		alarm *time.Timer
+		end   int64 // in milliseconds since monoOrigin
+		timer *time.Timer
 	}
 }
 
 func (s *Server) initPause() {
-	s.pause.mu.alarm = time.AfterFunc(time.Hour, func() { s.unpause(millis()) })
-	s.pause.mu.alarm.Stop()
+	s.pause.mu.timer = time.AfterFunc(time.Hour, func() { s.unpause(millis()) })
+	s.pause.mu.timer.Stop()
 }
 
 // Pause implements resp.Host.
@@ -34,15 +34,15 @@ func (h *host) Pause(wait int64, all bool) {
 	wait = min(wait, math.MaxInt64/int64(time.Millisecond)) // three hundred years
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.heeds.Or(uint32(kind))
+	p.checks.Or(uint32(kind))
 	p.mu.end = max(p.mu.end, now+wait)
-	p.mu.alarm.Reset(time.Duration(p.mu.end-now) * time.Millisecond)
+	p.mu.timer.Reset(time.Duration(p.mu.end-now) * time.Millisecond)
 }
 
 // Unpause implements resp.Host.
 func (h *host) Unpause() { h.server().unpause(math.MaxInt64) }
 
-// unpause ends the pause if its time has come.
+// unpause ends the pause if now has reached its end.
 func (s *Server) unpause(now int64) {
 	p := &s.pause
 	p.mu.Lock()
@@ -51,19 +51,19 @@ func (s *Server) unpause(now int64) {
 		return
 	}
 	p.mu.end = 0
-	p.mu.alarm.Stop()
-	p.heeds.Store(0)
-	for _, c := range s.list() {
+	p.mu.timer.Stop()
+	p.checks.Store(0)
+	for _, c := range s.connections() {
 		c.socket.Wake()
 	}
 }
 
-// paused is how many clients wait for the end of the pause.
-func (s *Server) paused() (n int64) {
-	if s.pause.heeds.Load() == 0 {
+// pausedClients returns how many clients are blocked by the pause.
+func (s *Server) pausedClients() (n int64) {
+	if s.pause.checks.Load() == 0 {
 		return 0
 	}
-	for _, c := range s.list() {
+	for _, c := range s.connections() {
 		c.status.Lock()
 		if c.status.Paused {
 			n++

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestPause: clients go on when another one ends the pause, and when its time is over.
+// Paused clients resume after CLIENT UNPAUSE, and when the pause expires.
 func TestPause(t *testing.T) {
 	s, _ := startPort(t, nil)
 	a, b := dial(t, s), dial(t, s)

@@ -41,7 +41,7 @@ func (s *Server) Probe(ctx context.Context) error {
 	}
 }
 
-// Ping sends a PING and waits for any reply. NOAUTH proves as much as PONG.
+// Ping sends a PING and waits for any reply. NOAUTH proves liveness as well as PONG does.
 func Ping(conn net.Conn) error {
 	if _, err := conn.Write([]byte("PING\r\n")); err != nil {
 		return err
@@ -72,8 +72,8 @@ func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
 	return c, nil
 }
 
-// probeHost keeps probes out of the users' sight and control: they need no password, ignore CLIENT PAUSE, and
-// appear in no statistics of commands, slow log or MONITOR.
+// probeHost hides probes from users: they need no password, ignore CLIENT PAUSE, and do not appear in
+// command statistics, the slow log or MONITOR.
 type probeHost struct{ *host }
 
 func (h probeHost) Begin() (int64, resp.Checks) { return h.Micros(), 0 }

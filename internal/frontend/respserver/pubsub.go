@@ -12,22 +12,21 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// hub is the board of a port, and the way of its messages.
+// pubsubHub holds the pub/sub broker, and delivers its messages to connections.
 //
-// A message is put into the mail of its connection, by whoever has sent it and with any lock held.
-// Once that one holds no lock any more, it calls deliver. So a message is on its way before its
-// sender is answered.
-type hub struct {
-	tells atomic.Uint32 // command.Flag: see step.Effects.Tells
-	heeds atomic.Uint32 // resp.Checks
-	mu    struct {
+// The sender queues a message in the receiving connection's mailbox, with any locks held. After releasing
+// them it calls Deliver. So a message is on its way before its sender gets the reply.
+type pubsubHub struct {
+	notifyFlags atomic.Uint32 // command.Flag: see step.Effects.NotifyFlags
+	checks      atomic.Uint32 // resp.Checks
+	mu          struct {
 		sync.Mutex
-		board *pubsub.Broker
-		alarm *time.Timer // for the keys that expire next
-		at    int64       // when it rings, in milliseconds since born
+		broker *pubsub.Broker
+		timer  *time.Timer // fires when the next tracked keys expire
+		at     int64       // when it fires, in milliseconds since monoOrigin
 	}
-	mail struct {
-		waits atomic.Bool
+	recipients struct {
+		pending atomic.Bool
 		sync.Mutex
 		to []*Conn
 	}
@@ -36,122 +35,122 @@ type hub struct {
 
 func (s *Server) initHub() {
 	h := &s.hub
-	h.mu.board = pubsub.New(int(s.cfg.TrackedKeys), s.post)
+	h.mu.broker = pubsub.New(int(s.cfg.TrackedKeys), s.enqueueMessage)
 	h.mu.at = math.MaxInt64
-	h.mu.alarm = time.AfterFunc(time.Hour, s.ring)
-	h.mu.alarm.Stop()
+	h.mu.timer = time.AfterFunc(time.Hour, s.notifyExpired)
+	h.mu.timer.Stop()
 }
 
-func millis() int64 { return time.Since(born).Milliseconds() }
+func millis() int64 { return time.Since(monoOrigin).Milliseconds() }
 
-// onBoard lets f use the board.
-func (s *Server) onBoard(f func(*pubsub.Broker)) {
+// withBroker calls f with the broker locked, then refreshes the flags and the timer that depend on it.
+func (s *Server) withBroker(f func(*pubsub.Broker)) {
 	h := &s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	f(h.mu.board)
-	b := h.mu.board // f may have put another there
-	var tells command.Flag
+	f(h.mu.broker)
+	b := h.mu.broker // f may have replaced it
+	var flags command.Flag
 	if b.Tells() {
-		tells = command.Notify
+		flags = command.Notify
 	}
-	var heeds resp.Checks
+	var checks resp.Checks
 	if b.Monitored() {
-		heeds = resp.HeedMonitors
+		checks = resp.HeedMonitors
 	}
 	if b.TellsNew() {
-		tells |= command.Looked
+		flags |= command.Looked
 	}
-	h.tells.Store(uint32(tells))
-	h.heeds.Store(uint32(heeds))
+	h.notifyFlags.Store(uint32(flags))
+	h.checks.Store(uint32(checks))
 	if next := b.Next(); next != h.mu.at {
 		h.mu.at = next
 		if next == math.MaxInt64 {
-			h.mu.alarm.Stop()
+			h.mu.timer.Stop()
 		} else {
-			h.mu.alarm.Reset(time.Duration(next-millis()) * time.Millisecond)
+			h.mu.timer.Reset(time.Duration(next-millis()) * time.Millisecond)
 		}
 	}
 }
 
-// ring tells of keys that have expired.
-func (s *Server) ring() {
-	s.onBoard(func(b *pubsub.Broker) {
+// notifyExpired sends the notifications for keys that have expired.
+func (s *Server) notifyExpired() {
+	s.withBroker(func(b *pubsub.Broker) {
 		s.hub.mu.at = 0
 		b.Ring(millis())
 	})
 	s.Deliver()
 }
 
-// Tells is what the next step of the core is told to tell: see step.Effects.Tells.
-func (s *Server) Tells() command.Flag { return command.Flag(s.hub.tells.Load()) }
+// NotifyFlags returns which changes the core's next step must report: see step.Effects.NotifyFlags.
+func (s *Server) Tells() command.Flag { return command.Flag(s.hub.notifyFlags.Load()) }
 
-// Changed takes a change from a step. The driver calls it with its lock held, before it passes on
-// the reply to the command that has made the change, and Deliver later.
+// Changed passes a key change to the broker. The engine calls it with its lock held, before it delivers the
+// reply to the command that made the change. It must call Deliver afterwards.
 func (s *Server) Changed(c *step.Change, key []byte) {
-	s.onBoard(func(b *pubsub.Broker) { b.Changed(c, key, millis()) })
+	s.withBroker(func(b *pubsub.Broker) { b.Changed(c, key, millis()) })
 }
 
-// closeHub forgets everybody who wants to be told something.
+// closeHub drops all subscriptions and client tracking state.
 func (s *Server) closeHub() {
-	s.onBoard(func(*pubsub.Broker) { s.hub.mu.board = pubsub.New(0, s.post) })
+	s.withBroker(func(*pubsub.Broker) { s.hub.mu.broker = pubsub.New(0, s.enqueueMessage) })
 }
 
-// post puts a message into a client's mail. One that has too much of it is cut off.
-func (s *Server) post(to step.ConnID, m *pubsub.Message) bool {
-	c := s.find(to)
+// enqueueMessage adds a message to a client's mailbox. It disconnects a client that exceeds MaxPubSubBytes.
+func (s *Server) enqueueMessage(to step.ConnID, m *pubsub.Message) bool {
+	c := s.findConn(to)
 	if c == nil {
 		return false
 	}
-	c.mail.Lock()
-	c.mail.list = append(c.mail.list, m)
-	c.mail.bytes += len(m.Text)
-	first, much := len(c.mail.list) == 1, c.mail.bytes+c.out.Pending() > s.cfg.MaxPubSubBytes
-	c.mail.waits.Store(true)
-	c.mail.Unlock()
-	if much {
-		c.close(reasonMail)
+	c.mailbox.Lock()
+	c.mailbox.list = append(c.mailbox.list, m)
+	c.mailbox.bytes += len(m.Text)
+	first, overLimit := len(c.mailbox.list) == 1, c.mailbox.bytes+c.out.Pending() > s.cfg.MaxPubSubBytes
+	c.mailbox.pending.Store(true)
+	c.mailbox.Unlock()
+	if overLimit {
+		c.close(reasonPubSubOutput)
 	}
 	if !first {
 		return true
 	}
-	s.hub.mail.Lock()
-	s.hub.mail.to = append(s.hub.mail.to, c)
-	s.hub.mail.waits.Store(true)
-	s.hub.mail.Unlock()
+	s.hub.recipients.Lock()
+	s.hub.recipients.to = append(s.hub.recipients.to, c)
+	s.hub.recipients.pending.Store(true)
+	s.hub.recipients.Unlock()
 	return true
 }
 
-// Deliver writes the mail that waits to its clients. Call it without any lock. When it returns, all
-// that was posted before is on its way.
+// Deliver writes the queued messages to their clients. Call it with no lock held. When it returns, all
+// messages queued before the call are on their way.
 func (s *Server) Deliver() {
 	h := &s.hub
-	if !h.mail.waits.Load() {
+	if !h.recipients.pending.Load() {
 		return
 	}
 	h.delivering.Lock()
 	defer h.delivering.Unlock()
-	h.mail.Lock()
-	to := h.mail.to
-	h.mail.to = nil
-	h.mail.Unlock()
+	h.recipients.Lock()
+	to := h.recipients.to
+	h.recipients.to = nil
+	h.recipients.Unlock()
 	for _, c := range to {
 		c.collect()
 	}
-	for _, c := range to { // all have theirs before the first is written: the sender may be among them
+	for _, c := range to { // collect for all before the first write: the sender may be among them
 		c.write()
 	}
-	h.mail.Lock()
-	h.mail.waits.Store(len(h.mail.to) > 0)
-	h.mail.Unlock()
+	h.recipients.Lock()
+	h.recipients.pending.Store(len(h.recipients.to) > 0)
+	h.recipients.Unlock()
 }
 
-// takeMail empties the mail.
-func (c *Conn) takeMail() []*pubsub.Message {
-	c.mail.Lock()
-	defer c.mail.Unlock()
-	list := c.mail.list
-	c.mail.list, c.mail.bytes = nil, 0
-	c.mail.waits.Store(false)
+// drainMailbox removes and returns the queued messages.
+func (c *Conn) drainMailbox() []*pubsub.Message {
+	c.mailbox.Lock()
+	defer c.mailbox.Unlock()
+	list := c.mailbox.list
+	c.mailbox.list, c.mailbox.bytes = nil, 0
+	c.mailbox.pending.Store(false)
 	return list
 }

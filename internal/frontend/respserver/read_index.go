@@ -8,110 +8,112 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// readIndexGate delays each reply until a quorum has confirmed this router's leadership in a round (a beat) that
-// started after the command arrived: raft's ReadIndex. So a deposed leader serves no stale reads. It is one
-// queue for all clients, which keeps the order of replies across connections.
+// readIndexGate delays each reply until a quorum confirms this router's leadership in a round that started
+// after the command arrived (raft ReadIndex). This keeps a deposed leader from serving stale reads. One
+// queue serves all clients, which preserves the order of replies across connections.
 //
-// The gate has no timeout. A round either ends, or the group's state machine ends the leadership, and with
-// it this port.
+// The gate has no timeout. Either a round completes, or the raft state machine ends the leadership, and
+// with it this Server.
 //
-// Locks are taken in this order: connection, gate, outbox.
+// Lock order: connection, gate, outbox.
 type readIndexGate struct {
-	ask    func(yes func()) // nil: nothing waits
-	begun  atomic.Uint64    // beats
-	wanted atomic.Uint64    // the beat that the latest command needs
-	mu     struct {
+	confirm func(yes func()) // starts a round; nil disables the gate
+	started atomic.Uint64    // number of rounds started
+	wanted  atomic.Uint64    // round that the latest command needs
+	mu      struct {
 		sync.Mutex
-		queue     []held
-		last      uint64 // the beat that the end of the queue needs
-		came      uint64 // the latest beat that came back
-		underWay  bool
-		releasing bool // somebody writes what has left the queue
+		queue     []gatedOutput
+		last      uint64 // round that the last queue entry needs
+		confirmed uint64 // latest confirmed round
+		inFlight  bool
+		releasing bool // a goroutine is writing the released entries
 	}
-	batch []held // of who is releasing
-	burst netpoll.WriteBatch
+	batch  []gatedOutput // only the releasing goroutine accesses batch and writes
+	writes netpoll.WriteBatch
 }
 
-// held is what a connection may write after a beat.
-type held struct {
-	conn *Conn
-	upTo link.Mark
-	beat uint64
+// gatedOutput is the output that a connection may write once a round is confirmed.
+type gatedOutput struct {
+	conn  *Conn
+	upTo  link.Mark
+	round uint64
 }
 
-func (g *readIndexGate) init(s *Server) { g.ask = s.cfg.ConfirmLeadership }
+func (g *readIndexGate) init(s *Server) { g.confirm = s.cfg.ConfirmLeadership }
 
-// arrived notes that the connection was read. The beat that it needs has not begun.
-func (g *readIndexGate) arrived(c *Conn) {
-	if g.ask != nil {
-		n := g.begun.Load() + 1
-		c.beat.Store(n)
+// requireNextRound records that a command has arrived on c. Its reply needs a round that has not started
+// yet.
+func (g *readIndexGate) requireNextRound(c *Conn) {
+	if g.confirm != nil {
+		n := g.started.Load() + 1
+		c.round.Store(n)
 		g.wanted.Store(n)
 	}
 }
 
-// Ask begins a beat if commands have come since the last began. The driver calls it once a turn,
-// when all connections were read.
+// StartReadIndex starts a ReadIndex round if commands have arrived since the last one started. The engine
+// calls it once per step, after all connections were read.
 func (s *Server) Ask() {
 	g := &s.gate
-	if g.ask == nil || g.wanted.Load() <= g.begun.Load() {
+	if g.confirm == nil || g.wanted.Load() <= g.started.Load() {
 		return
 	}
 	g.mu.Lock()
-	g.beginLocked()
+	g.startRoundLocked()
 	g.mu.Unlock()
 }
 
-func (g *readIndexGate) beginLocked() {
-	if g.mu.underWay || max(g.wanted.Load(), g.mu.last) <= g.begun.Load() {
+func (g *readIndexGate) startRoundLocked() {
+	if g.mu.inFlight || max(g.wanted.Load(), g.mu.last) <= g.started.Load() {
 		return
 	}
-	g.mu.underWay = true
-	g.begun.Add(1)
-	g.ask(g.onConfirmed)
+	g.mu.inFlight = true
+	g.started.Add(1)
+	g.confirm(g.onConfirmed)
 }
 
-// pass puts what the connection has to write at the end of the queue. It reports whether the caller
-// may write it at once.
-func (g *readIndexGate) pass(c *Conn) bool {
-	if g.ask == nil {
+// submit queues the connection's new output behind all earlier output. It reports whether the caller may
+// write it immediately.
+func (g *readIndexGate) submit(c *Conn) bool {
+	if g.confirm == nil {
 		return true
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m := c.out.Mark()
-	if m == c.noted {
+	if m == c.gatedUpTo {
 		return false
 	}
-	c.noted = m
-	beat := max(c.beat.Load(), g.mu.last)
-	if beat <= g.mu.came && len(g.mu.queue) == 0 && !g.mu.releasing {
+	c.gatedUpTo = m
+	round := max(c.round.Load(), g.mu.last)
+	if round <= g.mu.confirmed && len(g.mu.queue) == 0 && !g.mu.releasing {
 		c.out.Allow(m)
 		return true
 	}
-	g.mu.queue, g.mu.last = append(g.mu.queue, held{c, m, beat}), beat
-	g.beginLocked()
+	g.mu.queue, g.mu.last = append(g.mu.queue, gatedOutput{c, m, round}), round
+	g.startRoundLocked()
 	return false
 }
 
-// onConfirmed follows a beat that has come back.
+// onConfirmed handles a confirmed round: it starts the next one if needed, and writes the replies that were
+// waiting.
 func (g *readIndexGate) onConfirmed() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.mu.came, g.mu.underWay = g.begun.Load(), false
-	g.beginLocked()
+	g.mu.confirmed, g.mu.inFlight = g.started.Load(), false
+	g.startRoundLocked()
 	if g.mu.releasing {
-		return // that one goes on
+		return // that goroutine continues with this round
 	}
 	g.mu.releasing = true
-	for g.takeLocked() {
+	for g.dequeueConfirmedLocked() {
 		g.mu.Unlock()
 		for i := range g.batch {
 			h := &g.batch[i]
-			h.conn.out.Allow(h.upTo) // not earlier: it may be there twice, with others between
-			h.conn.out.FlushBy(&g.burst)
+			h.conn.out.Allow(h.upTo) // not earlier: a connection may occur twice, with others in between
+			h.conn.out.FlushBy(&g.writes)
 		}
-		g.burst.Write()
+		g.writes.Write()
 		for i := range g.batch {
 			g.batch[i].conn.wakeWaiting()
 		}
@@ -120,10 +122,11 @@ func (g *readIndexGate) onConfirmed() {
 	g.mu.releasing = false
 }
 
-// takeLocked moves what may leave from the queue to the batch.
-func (g *readIndexGate) takeLocked() bool {
+// dequeueConfirmedLocked moves the confirmed entries from the queue to the batch, and reports whether there
+// were any.
+func (g *readIndexGate) dequeueConfirmedLocked() bool {
 	n := 0
-	for n < len(g.mu.queue) && g.mu.queue[n].beat <= g.mu.came {
+	for n < len(g.mu.queue) && g.mu.queue[n].round <= g.mu.confirmed {
 		n++
 	}
 	clear(g.batch)

@@ -12,20 +12,20 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// startGated starts a port whose beats come back when the test says so.
+// startGated starts a server whose ReadIndex rounds the test confirms.
 func startGated(t *testing.T, adjust func(*Config)) (*Server, chan func()) {
-	beats := make(chan func(), 1)
+	rounds := make(chan func(), 1)
 	s, _ := startPort(t, func(c *Config) {
-		c.ConfirmLeadership = func(yes func()) { beats <- yes }
+		c.ConfirmLeadership = func(yes func()) { rounds <- yes }
 		if adjust != nil {
 			adjust(c)
 		}
 	})
-	return s, beats
+	return s, rounds
 }
 
-// silent fails if something arrives.
-func (k *talker) silent() {
+// wantNothing fails if any data arrives.
+func (k *testClient) wantNothing() {
 	k.t.Helper()
 	_ = k.conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
 	b, err := k.in.Peek(1)
@@ -35,150 +35,150 @@ func (k *talker) silent() {
 	_ = k.conn.SetDeadline(time.Now().Add(20 * time.Second))
 }
 
-// tell has all caches told that a key has changed, as the driver does.
-func tell(s *Server, key string) {
+// invalidate reports a key change to the tracking clients, as the router does.
+func invalidate(s *Server, key string) {
 	s.Changed(&step.Change{Change: command.Change{Do: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key))
 	s.Deliver()
 }
 
 func TestPushWaitsBehindAnswer(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	c := dial(t, s)
 	c.send("HELLO 3\r\nCLIENT TRACKING ON\r\nSET k old\r\n")
-	(<-beats)()
-	for c.line() != "+OK" { // of HELLO, then two more
+	(<-rounds)()
+	for c.line() != "+OK" { // skip HELLO's reply; two more follow
 	}
 	c.want("+OK")
 	c.send("GET k\r\n")
-	yes := <-beats
-	c.silent() // the answer is there by now
-	tell(s, "k")
-	c.silent()
+	yes := <-rounds
+	c.wantNothing() // the reply is ready by now
+	invalidate(s, "k")
+	c.wantNothing()
 	yes()
 	c.want("$3", "old", ">2", "$10", "invalidate", "*1", "$1", "k")
 }
 
-// A command that comes while a beat is under way needs the next one.
+// A command that arrives during a ReadIndex round needs the next round.
 func TestBeatFromBeforeTheCommand(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	a, b := dial(t, s), dial(t, s)
 	a.send("PING\r\n")
-	first := <-beats
+	first := <-rounds
 	b.send("PING\r\n")
-	b.silent()
+	b.wantNothing()
 	first()
 	a.want("+PONG")
-	b.silent()
-	(<-beats)()
+	b.wantNothing()
+	(<-rounds)()
 	b.want("+PONG")
 }
 
-// The cache of one client, told by way of another connection, is not told before the answer leaves.
+// An invalidation that is redirected to another connection does not overtake the reply that it invalidates.
 func TestRedirectedPushWaits(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	c, d := dial(t, s), dial(t, s)
 	d.send("CLIENT ID\r\n")
-	(<-beats)()
+	(<-rounds)()
 	id := strings.TrimPrefix(d.line(), ":")
 	d.send("SUBSCRIBE __redis__:invalidate\r\n")
-	(<-beats)()
+	(<-rounds)()
 	d.want("*3", "$9", "subscribe", "$20", "__redis__:invalidate", ":1")
 	c.send("CLIENT TRACKING ON REDIRECT " + id + "\r\n")
-	(<-beats)()
+	(<-rounds)()
 	c.want("+OK")
 	c.send("GET k\r\n")
-	yes := <-beats
-	c.silent()
-	tell(s, "k")
-	d.silent()
+	yes := <-rounds
+	c.wantNothing()
+	invalidate(s, "k")
+	d.wantNothing()
 	yes()
 	c.want("$-1")
 	d.want("*3", "$7", "message")
 }
 
 func TestQuitWaits(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	c := dial(t, s)
 	c.send("SET k v\r\nQUIT\r\n")
-	yes := <-beats
-	c.silent()
+	yes := <-rounds
+	c.wantNothing()
 	yes()
 	c.want("+OK", "+OK")
-	c.ended()
+	c.wantEOF()
 }
 
 func TestHalfClosedWaits(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	c := dial(t, s)
 	c.send("SET k v\r\nGET k\r\n")
 	_ = c.conn.(*net.TCPConn).CloseWrite()
-	yes := <-beats
-	c.silent()
+	yes := <-rounds
+	c.wantNothing()
 	yes()
 	c.want("+OK", "$1", "v")
-	c.ended()
+	c.wantEOF()
 }
 
-// A probe needs a beat, as a client does. A probe that times out leaves the port as it was: the late beat
-// releases the replies that wait for it.
+// A probe needs a ReadIndex round, as a client does. A probe's timeout does not affect the gate: the late
+// round still releases the waiting replies.
 func TestLateBeatReleasesReplies(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	c := dial(t, s)
 	c.send("SET k v\r\n")
-	yes := <-beats
+	yes := <-rounds
 	ctx, cancel := context.WithTimeout(t.Context(), 1100*time.Millisecond)
 	defer cancel()
 	if err := s.Probe(ctx); err == nil {
-		t.Error("a probe was answered without a beat")
+		t.Error("a probe got a reply without a ReadIndex round")
 	}
 	yes()
 	c.want("+OK")
 }
 
-// A command that was paused is answered by what the store is when it goes on.
+// A paused command needs a round that starts after it resumes.
 func TestPausedCommandNeedsALaterBeat(t *testing.T) {
-	s, beats := startGated(t, nil)
+	s, rounds := startGated(t, nil)
 	a, b, c := dial(t, s), dial(t, s), dial(t, s)
 	a.send("CLIENT PAUSE 3600000 WRITE\r\n")
-	(<-beats)()
+	(<-rounds)()
 	a.want("+OK")
 	b.send("SET k v\r\n")
-	b.silent()
+	b.wantNothing()
 	c.send("PING\r\n")
-	first := <-beats // under way when the pause ends
+	first := <-rounds // in progress when the pause ends
 	s.unpause(math.MaxInt64)
-	b.silent()
+	b.wantNothing()
 	first()
 	c.want("+PONG")
-	b.silent()
-	(<-beats)()
+	b.wantNothing()
+	(<-rounds)()
 	b.want("+OK")
 }
 
-// Whoever has a key in a cache is told before the client that has changed it is answered, also if the
-// push stands behind an answer that needs a later beat.
+// A tracking client gets the invalidation before the writer gets its reply, even if the push is queued
+// behind a reply that needs a later round.
 func TestWriterIsAnsweredAfterThePush(t *testing.T) {
-	beats := make(chan func(), 1)
-	s, e := startPort(t, func(c *Config) { c.ConfirmLeadership = func(yes func()) { beats <- yes } })
+	rounds := make(chan func(), 1)
+	s, e := startPort(t, func(c *Config) { c.ConfirmLeadership = func(yes func()) { rounds <- yes } })
 	x, y := dial(t, s), dial(t, s)
 	x.send("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n")
-	(<-beats)()
+	(<-rounds)()
 	for x.line() != "+OK" {
 	}
 	x.want("_")
-	e.holding()
+	e.holdReplies()
 	y.send("SET k new\r\n")
 	<-e.arrived
 	x.send("PING\r\n")
-	first := <-beats // for both
+	first := <-rounds // for both
 	x.send("PING\r\n")
-	x.silent() // it waits for the next
-	tell(s, "k")
+	x.wantNothing() // it needs the next round
+	invalidate(s, "k")
 	e.release()
 	first()
 	x.want("+PONG")
-	y.silent()
-	(<-beats)()
+	y.wantNothing()
+	(<-rounds)()
 	x.want("+PONG", ">2", "$10", "invalidate", "*1", "$1", "k")
 	y.want("+OK")
 }

@@ -3,46 +3,47 @@ package respserver
 import "time"
 
 const (
-	watchInterval = time.Second
-	shrinkAfter   = 5 // seconds without a read, until a connection gives its buffers back
+	defaultReapInterval = time.Second
+	shrinkAfter         = 5 // idle seconds after which a connection releases its buffers
 )
 
-// watch looks after the connections: clients that stand still, that hold too much, that are idle.
-func (s *Server) watch() {
-	t := time.NewTicker(s.cfg.watch)
+// runReaper periodically closes stalled and idle connections, and shrinks idle buffers.
+func (s *Server) runReaper() {
+	t := time.NewTicker(s.cfg.reapInterval)
 	defer t.Stop()
 	for {
 		select {
 		case <-s.done:
 			return
 		case now := <-t.C:
-			s.look(now.Unix())
+			s.reapIdle(now.Unix())
 			s.closeStalled(millis())
 		}
 	}
 }
 
-func (s *Server) look(now int64) {
+func (s *Server) reapIdle(now int64) {
 	timeout := s.settings.timeout()
-	for _, c := range s.list() {
-		c.look(now, timeout)
+	for _, c := range s.connections() {
+		c.checkIdle(now, timeout)
 	}
-	s.lookAtPace(now - s.clock.Load())
+	s.sampleThroughput(now - s.clock.Load())
 	s.clock.Store(now)
 }
 
-// look is called by one goroutine at a time; timeout is in seconds, 0 = none.
-func (c *Conn) look(now, timeout int64) {
+// checkIdle closes the connection if it has been idle for longer than timeout seconds (0 = never). Only one
+// goroutine may call it at a time.
+func (c *Conn) checkIdle(now, timeout int64) {
 	idle := now - c.active.Load()
 	if !c.mu.TryLock() {
 		return // busy, hence not idle
 	}
-	if c.mu.session.Waits() || c.out.Pending() > 0 || c.held.Load() {
-		c.servedAt = now // an answer that takes long, or is taken slowly, makes nobody idle
+	if c.mu.session.Waits() || c.out.Pending() > 0 || c.throttled.Load() {
+		c.servedAt = now // waiting for a reply, or reading it slowly, is not idleness
 	}
 	if idle >= shrinkAfter {
 		c.mu.session.Shrink()
-		c.idleLocked()
+		c.releaseIdleChargeLocked()
 	}
 	c.mu.Unlock()
 	if timeout > 0 && min(idle, now-c.servedAt) > timeout {

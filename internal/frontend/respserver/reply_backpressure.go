@@ -2,41 +2,39 @@ package respserver
 
 import "sync/atomic"
 
-// replyBudget bounds the bytes of answers that are under way to clients or wait for them, of all
-// connections together.
+// replyBudget applies backpressure to replies. It limits the bytes of replies that are expected from the
+// core or not yet read by clients, over all connections.
 //
-// A connection may ask for more values only as long as what it holds is below its share: a part of
-// what nobody has taken of the budget. So the more hold something the less each may hold, who comes
-// late still finds room, and nobody waits for others: below freeBytes, or one command at a time,
-// everybody goes on.
+// A connection may request more values only while it holds less than its share, which is a fraction of the
+// unused budget. So shares shrink as usage grows, a late client still gets one, and no client waits for
+// another: each may always proceed below exemptBytes, or one command at a time.
 //
-// What is asked for is a guess, and one command alone may be longer than it. So the sum may pass the
-// limit, and those who hold it up give way: see stall_timeout.go.
+// Reply sizes are estimates, and a single reply may exceed its estimate. So the total can exceed the limit,
+// and the clients responsible are then disconnected: see stall_timeout.go.
 type replyBudget struct {
 	limit, hard int64
 	used        atomic.Int64
 
-	lendable int64        // of large values, by the core: past it others wait for theirs
-	lent     atomic.Int64 // the part of used that the core counts so
+	lendable int64        // bytes of large values that the core lends; any more must wait
+	lent     atomic.Int64 // the part of used that the core counts as lent
 }
 
 func (a *replyBudget) init(cfg *Config) {
 	a.limit, a.lendable = cfg.AnswerBytes, cfg.ValueBytes
-	a.hard = a.limit + a.lendable + int64(cfg.Limits.MaxReply) // one answer may be longer than both
+	a.hard = a.limit + a.lendable + int64(cfg.Limits.MaxReply) // one reply may exceed both
 }
 
-// shareOf is the part of what is left that one connection may hold, itself left out.
-const shareOf = 16
+// shareDivisor limits a connection to this fraction of the unused budget.
+const shareDivisor = 16
 
-// share is how many bytes of answers a connection may hold now.
-func (a *replyBudget) share() int64 { return max(freeBytes, (a.limit-a.used.Load())/shareOf) }
+// share returns how many bytes of replies a connection may hold now.
+func (a *replyBudget) share() int64 { return max(exemptBytes, (a.limit-a.used.Load())/shareDivisor) }
 
-// raise lets a connection that is charged so much hold up to want, within its share. It gives what
-// it is charged now.
+// raise increases a connection's charge toward want, within its share. It returns the new charge.
 func (a *replyBudget) raise(charged, want int64) int64 {
 	for {
 		used := a.used.Load()
-		now := min(want, (a.limit-used)/shareOf)
+		now := min(want, (a.limit-used)/shareDivisor)
 		if now <= charged {
 			return charged
 		}
@@ -46,82 +44,82 @@ func (a *replyBudget) raise(charged, want int64) int64 {
 	}
 }
 
-// due is what a connection is to be charged with for what it holds now and may come to hold.
-func (a *replyBudget) due(charged, holds, may int64) int64 {
+// nextCharge returns the new charge for a connection that holds some bytes of replies and expects more.
+func (a *replyBudget) nextCharge(charged, holds, expected int64) int64 {
 	switch {
-	case holds > charged && holds > freeBytes:
+	case holds > charged && holds > exemptBytes:
 		return holds
-	case holds+may <= freeBytes:
-		return a.kept(charged)
-	case 2*(holds+may) < charged:
-		return max(holds+may, a.kept(charged))
+	case holds+expected <= exemptBytes:
+		return a.retainedCharge(charged)
+	case 2*(holds+expected) < charged:
+		return max(holds+expected, a.retainedCharge(charged))
 	}
 	return charged
 }
 
-// keepCharge is what a busy connection stays charged with, so that it need not ask again for each
+// busyCharge is the charge that a busy connection retains, so that it need not reserve again for each
 // pipeline.
-const keepCharge = 256 << 10
+const busyCharge = 256 << 10
 
-// kept is what a connection that needs little stays charged with.
-func (a *replyBudget) kept(charged int64) int64 {
-	if a.pressed() {
+// retainedCharge returns the charge that remains for a connection that needs little.
+func (a *replyBudget) retainedCharge(charged int64) int64 {
+	if a.overHalf() {
 		return 0
 	}
-	return min(charged, keepCharge)
+	return min(charged, busyCharge)
 }
 
-// pressed reports whether more than half of the budget is taken.
-func (a *replyBudget) pressed() bool { return a.used.Load() > a.limit/2 }
+// overHalf reports whether more than half of the budget is used.
+func (a *replyBudget) overHalf() bool { return a.used.Load() > a.limit/2 }
 
-// needed reports whether others need the room of those who take nothing.
-func (a *replyBudget) needed() bool {
+// underPressure reports whether the memory held by stalled clients is needed for others.
+func (a *replyBudget) underPressure() bool {
 	return a.used.Load() > a.limit/4*3 || a.lent.Load() > a.lendable/4*3
 }
 
-// chargeLocked sets what the connection is charged with.
+// chargeLocked sets the connection's charge to the reply budget.
 func (c *Conn) chargeLocked(now int64) {
-	if before := c.mu.answers; before != now {
-		c.mu.answers = now
-		c.server.answers.used.Add(now - before)
+	if before := c.mu.replyCharge; before != now {
+		c.mu.replyCharge = now
+		c.server.replies.used.Add(now - before)
 	}
 }
 
-// answersLocked is the bytes of answers that are there and not taken.
-func (c *Conn) answersLocked() int { return c.out.Pending() + c.mu.session.Answers() }
+// unreadRepliesLocked returns the bytes of replies that are ready but not yet written.
+func (c *Conn) unreadRepliesLocked() int { return c.out.Pending() + c.mu.session.Answers() }
 
-// settleLocked charges the connection for what it holds now. What it is sent without copying is
-// charged once for all: see values.
-func (c *Conn) settleLocked() {
-	if c.cut.Load() {
+// updateChargeLocked charges the connection for its current replies. Values sent without copying are
+// charged once for all connections: see sharedValues.
+func (c *Conn) updateChargeLocked() {
+	if c.aborted.Load() {
 		c.chargeLocked(0)
 		return
 	}
-	holds, may := int64(c.out.Copied()+c.mu.session.Answers()), int64(c.mu.session.Expects())
-	if charged := c.mu.answers; charged > 0 || holds > freeBytes {
-		c.chargeLocked(c.server.answers.due(charged, holds, may))
+	holds, expected := int64(c.out.Copied()+c.mu.session.Answers()), int64(c.mu.session.Expects())
+	if charged := c.mu.replyCharge; charged > 0 || holds > exemptBytes {
+		c.chargeLocked(c.server.replies.nextCharge(charged, holds, expected))
 	}
 }
 
-// idleLocked gives back what the connection does not need.
-func (c *Conn) idleLocked() {
-	if c.answersLocked()+c.mu.session.Expects() <= freeBytes {
+// releaseIdleChargeLocked drops the charge of a connection that holds and expects little.
+func (c *Conn) releaseIdleChargeLocked() {
+	if c.unreadRepliesLocked()+c.mu.session.Expects() <= exemptBytes {
 		c.chargeLocked(0)
 	}
 }
 
-// windowLocked tells the session what it may ask for.
-func (c *Conn) windowLocked() {
-	c.mu.session.SetWindow(int(max(c.mu.answers, freeBytes)) - c.answersLocked())
+// setWindowLocked sets how many bytes of replies the session may request.
+func (c *Conn) setWindowLocked() {
+	c.mu.session.SetWindow(int(max(c.mu.replyCharge, exemptBytes)) - c.unreadRepliesLocked())
 }
 
-// widenLocked makes room for the command that waits for it, if there is some.
-func (c *Conn) widenLocked() {
+// growWindowLocked enlarges the window for a command that is waiting for it, if the budget allows.
+func (c *Conn) growWindowLocked() {
 	if wants := c.mu.session.Wants(); wants > 0 {
-		want := min(int64(c.answersLocked()+wants), int64(c.server.cfg.Limits.ValueWindow))
-		if want > max(c.mu.answers, freeBytes) {
-			c.mu.answers = c.server.answers.raise(c.mu.answers, max(2*want, keepCharge))
+		want := min(int64(c.unreadRepliesLocked()+wants), int64(c.server.cfg.Limits.ValueWindow))
+		if want > max(c.mu.replyCharge, exemptBytes) {
+			c.mu.replyCharge = c.server.replies.raise(c.mu.replyCharge, max(2*want, busyCharge))
 		}
 	}
-	c.windowLocked()
+	c.setWindowLocked()
 }

@@ -2,20 +2,20 @@ package respserver
 
 import "sync"
 
-// freeBytes is what any connection may hold whatever the others do.
-const freeBytes = 16 << 10
+// exemptBytes is how much memory any connection may hold, regardless of the budgets.
+const exemptBytes = 16 << 10
 
-// requestBudget bounds the bytes that all connections together hold of requests: received and not
-// answered. A connection that holds more than freeBytes waits while the budget is spent. One of
-// them at a time may go on nevertheless: several commands that each arrived in part could otherwise
-// wait for each other for ever.
+// requestBudget applies backpressure to requests. It limits the bytes received and not yet replied to, over
+// all connections. While the budget is exhausted, a connection that holds more than exemptBytes is not
+// read. One of them at a time may proceed anyway, since several partly received commands could otherwise
+// deadlock.
 type requestBudget struct {
 	mu struct {
 		sync.Mutex
-		limit   int64
-		used    int64
-		waiting map[*Conn]struct{}
-		elder   *Conn // goes on although the budget is spent
+		limit     int64
+		used      int64
+		waiting   map[*Conn]struct{}
+		overdraft *Conn // may proceed although the budget is exhausted
 	}
 }
 
@@ -23,18 +23,18 @@ func (b *requestBudget) init(limit int64) {
 	b.mu.limit, b.mu.waiting = limit, map[*Conn]struct{}{}
 }
 
-// charge sets what c holds. It gives the connections that may go on now.
+// charge changes c's charge from before to now. It returns the waiting connections to wake.
 func (b *requestBudget) charge(c *Conn, before, now int64) []*Conn {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.used += now - before
-	if now <= freeBytes {
+	if now <= exemptBytes {
 		delete(b.mu.waiting, c)
-		if b.mu.elder == c {
-			b.mu.elder = nil
+		if b.mu.overdraft == c {
+			b.mu.overdraft = nil
 		}
 	}
-	if now >= before || len(b.mu.waiting) == 0 || b.mu.used > b.mu.limit && b.mu.elder != nil {
+	if now >= before || len(b.mu.waiting) == 0 || b.mu.used > b.mu.limit && b.mu.overdraft != nil {
 		return nil
 	}
 	list := make([]*Conn, 0, len(b.mu.waiting))
@@ -45,34 +45,34 @@ func (b *requestBudget) charge(c *Conn, before, now int64) []*Conn {
 	return list
 }
 
-// admits reports whether c, which holds so many bytes, may be read. If not, c is among those that
-// charge gives.
+// admits reports whether c, which holds the given number of bytes, may be read. If not, a later charge call
+// returns c.
 func (b *requestBudget) admits(c *Conn, holds int64) bool {
-	if holds <= freeBytes {
+	if holds <= exemptBytes {
 		return true
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.mu.used+holds <= b.mu.limit || b.mu.elder == c { // its buffer may double
+	if b.mu.used+holds <= b.mu.limit || b.mu.overdraft == c { // its buffer may double
 		return true
 	}
-	if b.mu.elder == nil {
-		b.mu.elder = c
+	if b.mu.overdraft == nil {
+		b.mu.overdraft = c
 		return true
 	}
 	b.mu.waiting[c] = struct{}{}
 	return false
 }
 
-// needed reports whether somebody waits.
-func (b *requestBudget) needed() bool {
+// underPressure reports whether any connection is waiting for the budget.
+func (b *requestBudget) underPressure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.mu.waiting) > 0
 }
 
-// half reports whether less than half of the budget is used.
-func (b *requestBudget) half() bool {
+// underHalf reports whether less than half of the budget is used.
+func (b *requestBudget) underHalf() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.used < b.mu.limit/2

@@ -18,25 +18,25 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Server is the client port. Make one with New, then Start; TurnOff ends it.
+// Server is the client port. Create it with New, then call Start. TurnOff shuts it down.
 type Server struct {
-	cfg    Config
-	pace   pace
-	budget requestBudget
-	stats  stats
-	runID  string
+	cfg        Config
+	throughput throughput
+	requests   requestBudget
+	stats      stats
+	runID      string
 
-	answers replyBudget
-	values  values
+	replies replyBudget
+	values  sharedValues
 	stalls  struct { // see stall_timeout.go
 		sync.Mutex
-		looked int64 // when the watcher last looked, in milliseconds since born
+		lastCheck int64 // time of the last check, in milliseconds since monoOrigin
 	}
 
-	clock    atomic.Int64 // Unix seconds, as of the last look
+	clock    atomic.Int64 // Unix seconds, updated by the reaper
 	started  int64
 	listener net.Listener
-	secure   tlsPort
+	tlsPort  tlsPort
 	done     chan struct{} // closed when the port stops
 	helpers  sync.WaitGroup
 
@@ -54,17 +54,17 @@ type Server struct {
 		stopped bool
 		empty   chan struct{} // closed when stopped and without connections
 	}
-	held     atomic.Pointer[wire.Keyspace] // what the servers hold
-	lastHeld wire.Keyspace                 // likewise; the driver holds its lock
-	loading  atomic.Bool
-	denying  atomic.Int32  // connections that protected mode is closing
-	probes   atomic.Uint32 // that were made; they take turns among the loops
-	settings settings
-	users    users
-	slow     slowLog
-	hub      hub
-	pause    pause
-	gate     readIndexGate
+	keyspace     atomic.Pointer[wire.Keyspace] // keyspace totals from the servers
+	lastKeyspace wire.Keyspace                 // copy of keyspace; guarded by the engine's lock
+	loading      atomic.Bool
+	denying      atomic.Int32  // connections that protected mode is closing
+	probes       atomic.Uint32 // probes so far, for round robin over the loops
+	settings     settings
+	users        users
+	slow         slowLog
+	hub          pubsubHub
+	pause        pause
+	gate         readIndexGate
 }
 
 // stats are counted since the start, or since CONFIG RESETSTAT.
@@ -72,55 +72,55 @@ type stats struct {
 	opened, rejected, denied, expired, evicted, in, out atomic.Int64
 }
 
-// Stats are the port's counters.
+// Stats is a snapshot of the Server's counters.
 type Stats struct {
 	Clients      int   // connected
-	RequestBytes int64 // received and not answered, of connections that hold more than a little
-	AnswerBytes  int64 // answered and not taken, or asked for, likewise
-	Opened       int64 // connections taken in since the start, or since CONFIG RESETSTAT
+	RequestBytes int64 // received and not yet replied to; small amounts are not counted
+	AnswerBytes  int64 // unread or expected replies; small amounts are not counted
+	Opened       int64 // connections admitted since the start, or since CONFIG RESETSTAT
 	Rejected     int64
 	Commands     int64
 	Denied       int64 // wrong passwords
-	Expired      int64 // keys, see Server.Held
-	Evicted      int64 // likewise
-	Held         int64 // bytes of the keys and values of one copy
+	Expired      int64 // keys: see Server.RecordKeyspace
+	Evicted      int64 // keys
+	Held         int64 // bytes of keys and values, counting one replica
 	BytesIn      int64
 	BytesOut     int64
-	Hits, Misses int64 // reads that found a key, and that found none
+	Hits, Misses int64 // reads that found a key, and reads that did not
 	Took         [len(resp.Kinds)]resp.Took
-	Keys         int64 // of one copy
-	Limit        int64 // bytes that Held may reach; 0 = none
+	Keys         int64 // counting one replica
+	Limit        int64 // maxmemory, the limit on Held; 0 = none
 	Started      int64 // Unix seconds
-	Backup       int64 // likewise: the moment of the latest backup; 0 = none is known
+	Backup       int64 // time of the latest backup in Unix seconds; 0 = unknown
 }
 
-// New is a client port that does not listen yet.
+// New returns a Server that does not listen yet.
 func New(cfg Config) *Server {
-	cfg.complete()
+	cfg.applyDefaults()
 	s := &Server{cfg: cfg, done: make(chan struct{})}
 	var id [20]byte
 	_, _ = rand.Read(id[:]) // never fails
 	s.runID = hex.EncodeToString(id[:])
 	s.counters.Counters = resp.NewCounters()
 	s.scripts.Cache = script.NewCache(script.CacheBytes)
-	s.budget.init(cfg.RequestBytes)
-	s.answers.init(&cfg)
-	s.values.init(&s.answers, cfg.Engine.Freed)
+	s.requests.init(cfg.RequestBytes)
+	s.replies.init(&cfg)
+	s.values.init(&s.replies, cfg.Engine.Freed)
 	s.mu.conns = map[step.ConnID]*Conn{}
 	s.mu.empty = make(chan struct{})
 	s.clock.Store(time.Now().Unix())
 	s.started = s.clock.Load()
 	s.users.path, s.users.mu.Users = cfg.UsersFile, acl.New(cfg.Password)
 	s.settings.init(&s.cfg, &s.users)
-	s.held.Store(new(wire.Keyspace))
+	s.keyspace.Store(new(wire.Keyspace))
 	s.initHub()
-	(*host)(s).configureBoard(s.settings.list()) // with the changes made under earlier leaders
+	(*host)(s).configureBroker(s.settings.list()) // with the changes made under earlier leaders
 	s.initPause()
 	s.gate.init(s)
 	return s
 }
 
-// Start listens and serves. An address that can't be had is an error, and so is a fault in the file of users.
+// Start listens and serves. It returns an error if an address can't be bound or the users file is invalid.
 func (s *Server) Start() error {
 	if err := s.users.start(&s.cfg); err != nil {
 		return err
@@ -132,21 +132,21 @@ func (s *Server) Start() error {
 		}
 		s.listener = l
 	}
-	if err := s.listenSecure(); err != nil {
+	if err := s.listenTLS(); err != nil {
 		return err
 	}
 	s.settings.setPort(s.port())
-	s.helpers.Go(s.watch)
+	s.helpers.Go(s.runReaper)
 	if s.listener != nil {
-		s.helpers.Go(func() { s.accept(s.listener, s.take) })
+		s.helpers.Go(func() { s.acceptLoop(s.listener, s.serveConn) })
 	}
-	if s.secure.listener != nil {
-		s.helpers.Go(func() { s.accept(s.secure.listener, s.acceptTLS) })
+	if s.tlsPort.listener != nil {
+		s.helpers.Go(func() { s.acceptLoop(s.tlsPort.listener, s.acceptTLS) })
 	}
 	return nil
 }
 
-// Addr is where clients find the port; nil = there is only the one for encrypted connections.
+// Addr returns the plain-text listen address, or nil if there is only a TLS port.
 func (s *Server) Addr() net.Addr {
 	if s.listener == nil {
 		return nil
@@ -161,38 +161,39 @@ func (s *Server) port() int {
 	return 0
 }
 
-// Held takes what a step says of all keys: how many have expired or were evicted, and what is left.
+// RecordKeyspace updates the counts of expired and evicted keys, and the keyspace totals, from a step's
+// effects.
 func (s *Server) Held(e *step.Effects) {
 	if e.Expired+e.Evicted > 0 {
 		s.stats.expired.Add(e.Expired)
 		s.stats.evicted.Add(e.Evicted)
 	}
-	if e.Stored != s.lastHeld {
-		s.lastHeld = e.Stored
+	if e.Stored != s.lastKeyspace {
+		s.lastKeyspace = e.Stored
 		held := e.Stored
-		s.held.Store(&held)
+		s.keyspace.Store(&held)
 	}
 }
 
-// Loading lets INFO say whether requests wait for servers.
+// SetLoading sets INFO's loading field, which shows that requests are waiting for servers.
 func (s *Server) Loading(yes bool) { s.loading.Store(yes) }
 
-// MaxClients is how many may be connected now: the setting, or what the limit of open files allows.
+// MaxClients returns the effective connection limit: the setting, capped by the open file limit.
 func (s *Server) MaxClients() int { return s.settings.maxClients() }
 
-// Limit is how much the store may hold: see step.Effects.Limit.
+// Limit returns the current maxmemory settings: see step.Effects.Limit.
 func (s *Server) Limit() step.Limit { return *s.settings.limit.Load() }
 
-// Stats gives the counters.
+// Stats returns the current counters.
 func (s *Server) Stats() Stats {
 	s.counters.Lock()
 	commands, took := s.counters.Calls(), s.counters.Took()
 	hits, misses := s.counters.Reads()
 	s.counters.Unlock()
-	held := s.held.Load()
+	held := s.keyspace.Load()
 	return Stats{
 		Hits: hits, Misses: misses, Took: took, Keys: int64(held.Keys), Limit: int64(s.Limit().Bytes), Started: s.started, Backup: s.settings.backup.Load(),
-		Clients: s.count(), RequestBytes: s.budget.used(), AnswerBytes: s.answers.used.Load(),
+		Clients: s.connCount(), RequestBytes: s.requests.used(), AnswerBytes: s.replies.used.Load(),
 		Opened: s.stats.opened.Load(), Rejected: s.stats.rejected.Load(), Commands: commands,
 		Denied: s.stats.denied.Load(), Expired: s.stats.expired.Load(),
 		Evicted: s.stats.evicted.Load(), Held: int64(held.Bytes),
@@ -200,15 +201,15 @@ func (s *Server) Stats() Stats {
 	}
 }
 
-// calls is how many commands were executed.
-func (s *Server) calls() int64 {
+// commandCount returns the number of commands executed.
+func (s *Server) commandCount() int64 {
 	s.counters.Lock()
 	defer s.counters.Unlock()
 	return s.counters.Calls()
 }
 
-// TurnOff takes no more clients, answers what was begun and closes the connections; when the
-// context ends, it closes what is left at once.
+// TurnOff stops accepting clients, replies to the commands in progress, and closes the connections. When
+// ctx is done, it closes the remaining ones immediately.
 func (s *Server) TurnOff(ctx context.Context) {
 	s.mu.Lock()
 	first := !s.mu.stopped
@@ -219,74 +220,74 @@ func (s *Server) TurnOff(ctx context.Context) {
 	s.mu.Unlock()
 	if first {
 		close(s.done)
-		for _, l := range []net.Listener{s.listener, s.secure.listener} {
+		for _, l := range []net.Listener{s.listener, s.tlsPort.listener} {
 			if l != nil {
 				_ = l.Close()
 			}
 		}
 	}
-	for _, c := range s.list() {
+	for _, c := range s.connections() {
 		c.stop()
 	}
 	select {
 	case <-s.mu.empty:
 	case <-ctx.Done():
-		for _, c := range s.list() {
+		for _, c := range s.connections() {
 			c.close(reasonStopped)
 		}
 		<-s.mu.empty
 	}
 	s.helpers.Wait()
-	s.secure.end()
+	s.tlsPort.abortHandshakes()
 	s.closeHub()
 	s.unpause(math.MaxInt64)
 }
 
-const acceptPause = 50 * time.Millisecond
+const acceptRetryDelay = 50 * time.Millisecond
 
-// accept takes clients in until the port stops. Out of file descriptors, it tries again a little
-// later.
-func (s *Server) accept(from net.Listener, take func(net.Conn)) {
+// acceptLoop accepts connections until the listener is closed. After an error, such as running out of file
+// descriptors, it retries after a delay.
+func (s *Server) acceptLoop(from net.Listener, serve func(net.Conn)) {
 	for {
 		nc, err := from.Accept()
 		switch {
 		case err == nil:
-			take(nc)
+			serve(nc)
 			continue
 		case errors.Is(err, net.ErrClosed):
 			return
 		}
-		s.notAccepted(err)
+		s.reportAcceptError(err)
 		select {
 		case <-s.done:
 			return
-		case <-time.After(acceptPause):
+		case <-time.After(acceptRetryDelay):
 		}
 	}
 }
 
-func (s *Server) notAccepted(err error) {
+func (s *Server) reportAcceptError(err error) {
 	s.stats.rejected.Add(1)
 	s.cfg.Observe(Event{Kind: EventRejected, Reason: reasonAccept + err.Error()})
 }
 
-func (s *Server) take(nc net.Conn) {
+func (s *Server) serveConn(nc net.Conn) {
 	if s.denyUnprotected(nc) {
 		return
 	}
-	if !s.admit() {
+	if !s.hasCapacity() {
 		s.reject(nc)
 		return
 	}
-	// Connections are dealt out evenly, whatever each then sends.
+	// Assign connections to loops round robin, regardless of their load.
 	loop := s.cfg.Loops[int(s.stats.opened.Load())%len(s.cfg.Loops)]
 	socket, err := loop.Take(nc)
 	if err != nil {
-		s.notAccepted(err)
+		s.reportAcceptError(err)
 		return
 	}
 	c := newConn(s, socket, (*host)(s))
-	if !s.add(c) {
+	if !s.addConn(c) {
 		s.cfg.Engine.Detach(c.id)
 		c.out.Close()
 		return
@@ -296,8 +297,8 @@ func (s *Server) take(nc net.Conn) {
 	socket.Serve(c, false)
 }
 
-// add counts a connection in; false = the port was stopped meanwhile.
-func (s *Server) add(c *Conn) bool {
+// addConn registers a connection. It returns false if the server has stopped in the meantime.
+func (s *Server) addConn(c *Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.stopped {
@@ -307,13 +308,14 @@ func (s *Server) add(c *Conn) bool {
 	return true
 }
 
-func (s *Server) admit() bool {
+func (s *Server) hasCapacity() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.mu.stopped && len(s.mu.conns) < s.settings.maxClients()
 }
 
-// reject answers in one write, which a new socket always takes.
+// reject sends the max clients error in one write, which a new socket always accepts, and closes the
+// connection.
 func (s *Server) reject(nc net.Conn) {
 	s.stats.rejected.Add(1)
 	_ = nc.SetWriteDeadline(time.Now().Add(time.Second))
@@ -322,7 +324,7 @@ func (s *Server) reject(nc net.Conn) {
 	s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reasonLimit})
 }
 
-func (s *Server) remove(c *Conn) {
+func (s *Server) removeConn(c *Conn) {
 	if c.probe {
 		return
 	}
@@ -339,13 +341,13 @@ func (s *Server) remove(c *Conn) {
 	s.cfg.Observe(e)
 }
 
-func (s *Server) count() int {
+func (s *Server) connCount() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.mu.conns)
 }
 
-func (s *Server) list() []*Conn {
+func (s *Server) connections() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	list := make([]*Conn, 0, len(s.mu.conns))
@@ -355,11 +357,11 @@ func (s *Server) list() []*Conn {
 	return list
 }
 
-func (s *Server) find(id step.ConnID) *Conn {
+func (s *Server) findConn(id step.ConnID) *Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.conns[id]
 }
 
-// seconds is the time in Unix seconds, right to within a second.
+// seconds returns the cached Unix time, which is accurate to one second.
 func (s *Server) seconds() int64 { return s.clock.Load() }

@@ -13,36 +13,36 @@ import (
 	"time"
 )
 
-// talker is a client that writes words and reads lines.
-type talker struct {
+// testClient sends raw commands and reads reply lines.
+type testClient struct {
 	t    testing.TB
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-func dial(t testing.TB, s *Server) *talker {
+func dial(t testing.TB, s *Server) *testClient {
 	t.Helper()
 	conn, err := net.Dial("tcp", s.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newTalker(t, conn)
+	return newTestClient(t, conn)
 }
 
-func newTalker(t testing.TB, conn net.Conn) *talker {
+func newTestClient(t testing.TB, conn net.Conn) *testClient {
 	_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
 	t.Cleanup(func() { conn.Close() })
-	return &talker{t, conn, bufio.NewReader(conn)}
+	return &testClient{t, conn, bufio.NewReader(conn)}
 }
 
-func (k *talker) send(text string) {
+func (k *testClient) send(text string) {
 	k.t.Helper()
 	if _, err := io.WriteString(k.conn, text); err != nil {
 		k.t.Fatal(err)
 	}
 }
 
-func (k *talker) line() string {
+func (k *testClient) line() string {
 	k.t.Helper()
 	s, err := k.in.ReadString('\n')
 	if err != nil {
@@ -51,7 +51,7 @@ func (k *talker) line() string {
 	return strings.TrimSuffix(s, "\r\n")
 }
 
-func (k *talker) want(lines ...string) {
+func (k *testClient) want(lines ...string) {
 	k.t.Helper()
 	for _, w := range lines {
 		if got := k.line(); got != w {
@@ -60,8 +60,8 @@ func (k *talker) want(lines ...string) {
 	}
 }
 
-// ended waits for the end of the connection.
-func (k *talker) ended() {
+// wantEOF waits until the connection is closed.
+func (k *testClient) wantEOF() {
 	k.t.Helper()
 	if _, err := io.Copy(io.Discard, k.in); err != nil {
 		if e, ok := err.(net.Error); ok && e.Timeout() {
@@ -70,8 +70,8 @@ func (k *talker) ended() {
 	}
 }
 
-// closings collects why connections were closed.
-func closings(events chan Event) func(*Config) {
+// collectEvents sends all events except EventOpened to a channel.
+func collectEvents(events chan Event) func(*Config) {
 	return func(c *Config) {
 		c.Observe = func(e Event) {
 			if e.Kind != EventOpened {
@@ -100,14 +100,14 @@ func TestMaxClients(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
 		c.MaxClients = 1
-		closings(events)(c)
+		collectEvents(events)(c)
 	})
 	first := dial(t, s)
 	first.send("PING\r\n")
 	first.want("+PONG")
 	second := dial(t, s)
 	second.want("-ERR max number of clients reached")
-	second.ended()
+	second.wantEOF()
 	wantClosed(t, events, reasonLimit)
 	first.send("CONFIG SET maxclients 2\r\n")
 	first.want("+OK")
@@ -121,7 +121,7 @@ func TestMaxClients(t *testing.T) {
 
 func TestClientListAndKill(t *testing.T) {
 	events := make(chan Event, 10)
-	s, _ := startPort(t, closings(events))
+	s, _ := startPort(t, collectEvents(events))
 	a, b := dial(t, s), dial(t, s)
 	b.send("CLIENT SETNAME bee\r\nCLIENT ID\r\n")
 	b.want("+OK")
@@ -134,28 +134,28 @@ func TestClientListAndKill(t *testing.T) {
 	a.line()
 	a.send("CLIENT KILL ID " + id + "\r\nCLIENT KILL ID 999\r\n")
 	a.want(":1", ":0")
-	b.ended()
+	b.wantEOF()
 	wantClosed(t, events, reasonKilled)
 	a.send("CLIENT KILL " + a.conn.LocalAddr().String() + "\r\n")
 	a.want("+OK")
-	a.ended()
+	a.wantEOF()
 }
 
-// A client that takes none of its answers must not make the port hold them for ever.
+// The server does not buffer replies forever for a client that does not read.
 func TestSlowReaders(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		adjust func(*Config)
-		wait   time.Duration // of the watcher's clock
+		wait   time.Duration // simulated time between stall checks
 		reason string
 	}{
 		{"much", func(c *Config) { c.MaxOutput, c.AnswerBytes = 8<<20, 1<<30 }, 0, reasonOutput},
-		{"long", unwatched, 2 * time.Minute, reasonDrain},
+		{"long", disableReaper, 2 * time.Minute, reasonNotReading},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			events := make(chan Event, 10)
 			s, _ := startPort(t, func(cfg *Config) {
-				closings(events)(cfg)
+				collectEvents(events)(cfg)
 				c.adjust(cfg)
 			})
 			k := dial(t, s)
@@ -164,13 +164,13 @@ func TestSlowReaders(t *testing.T) {
 			k.want("+OK")
 			k.send(strings.Repeat("GET k\r\n", 8))
 			if c.wait > 0 {
-				conn := s.list()[0]
+				conn := s.connections()[0]
 				waitFor(t, func() bool { return conn.out.Pending() > 0 })
 				now := millis()
-				waitFor(t, func() bool { // the kernels may move some bytes yet
+				waitFor(t, func() bool { // the kernel may still transfer some bytes
 					now += c.wait.Milliseconds()
 					s.closeStalled(now)
-					return conn.cut.Load()
+					return conn.aborted.Load()
 				})
 			}
 			wantClosed(t, events, c.reason)
@@ -178,16 +178,16 @@ func TestSlowReaders(t *testing.T) {
 	}
 }
 
-// waitFor polls a condition that nothing can be waited on for.
+// waitFor polls until ok returns true.
 func waitFor(t *testing.T, ok func() bool) {
 	t.Helper()
-	deadline := time.After(2 * time.Minute) // an end to waiting, not a demand
+	deadline := time.After(2 * time.Minute) // only a failing test gets this far
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
 	for !ok() {
 		select {
 		case <-deadline:
-			t.Fatal("it never came to be")
+			t.Fatal("timed out waiting for the condition")
 		case <-tick.C:
 		}
 	}
@@ -196,43 +196,43 @@ func waitFor(t *testing.T, ok func() bool) {
 func TestIdleClients(t *testing.T) {
 	events := make(chan Event, 10)
 	s, e := startPort(t, func(c *Config) {
-		unwatched(c)
-		closings(events)(c)
+		disableReaper(c)
+		collectEvents(events)(c)
 	})
-	lookAfter := func(wait time.Duration) {
-		for _, c := range s.list() { // it leaves one alone that is busy
-			c.look(time.Now().Add(wait).Unix(), s.settings.timeout())
+	checkAfter := func(wait time.Duration) {
+		for _, c := range s.connections() { // checkIdle skips a busy connection
+			c.checkIdle(time.Now().Add(wait).Unix(), s.settings.timeout())
 		}
 	}
 	ends := func(wait time.Duration, reason string) {
-		waitFor(t, func() bool { lookAfter(wait); return s.count() == 0 })
+		waitFor(t, func() bool { checkAfter(wait); return s.connCount() == 0 })
 		wantClosed(t, events, reason)
 	}
 	k := dial(t, s)
 	k.send("CONFIG SET timeout 10\r\n")
 	k.want("+OK")
-	lookAfter(5 * time.Second)
-	e.holding()
-	k.send("SET a 1\r\n") // and the answer takes 40 s
+	checkAfter(5 * time.Second)
+	e.holdReplies()
+	k.send("SET a 1\r\n") // the reply takes a simulated 40 s
 	<-e.arrived
-	c := s.list()[0]
-	waitFor(t, func() bool { lookAfter(40 * time.Second); return c.servedAt > 0 || s.count() == 0 })
+	c := s.connections()[0]
+	waitFor(t, func() bool { checkAfter(40 * time.Second); return c.servedAt > 0 || s.connCount() == 0 })
 	e.release()
 	k.want("+OK")
-	lookAfter(45 * time.Second)
-	if s.count() != 1 {
+	checkAfter(45 * time.Second)
+	if s.connCount() != 1 {
 		t.Fatal("closed too early")
 	}
 	ends(time.Minute, reasonIdle)
 }
 
-// Past the budget one connection at a time goes on, so that all of them end.
+// Above the request budget one connection at a time proceeds, so all of them finish.
 func TestBudgetOfRequestBytes(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) { c.RequestBytes = 300_000 })
 	const clients, size = 6, 3 << 20
 	head := fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n", size)
 	body := strings.Repeat("x", size) + "\r\n"
-	var all []*talker
+	var all []*testClient
 	for range clients {
 		k := dial(t, s)
 		k.send(head + body[:size/2])
@@ -253,7 +253,7 @@ func TestBudgetOfRequestBytes(t *testing.T) {
 	for _, k := range all {
 		k.want("+OK")
 	}
-	if n := s.budget.used(); n != 0 {
+	if n := s.requests.used(); n != 0 {
 		t.Errorf("%d bytes are still counted", n)
 	}
 }
@@ -283,7 +283,7 @@ func TestTurnOffAnswersWhatWasBegun(t *testing.T) {
 	k, idle := dial(t, s), dial(t, s)
 	idle.send("PING\r\n")
 	idle.want("+PONG")
-	e.holding()
+	e.holdReplies()
 	k.send("SET a 1\r\n")
 	<-e.arrived
 	done := make(chan struct{})
@@ -291,28 +291,28 @@ func TestTurnOffAnswersWhatWasBegun(t *testing.T) {
 		defer close(done)
 		s.TurnOff(context.Background())
 	}()
-	idle.ended()
+	idle.wantEOF()
 	select {
 	case <-done:
-		t.Fatal("turned off before the answer")
+		t.Fatal("turned off before the reply")
 	default:
 	}
 	e.release()
 	k.want("+OK")
-	k.ended()
+	k.wantEOF()
 	<-done
 }
 
 func TestTurnOffGivesUp(t *testing.T) {
 	s, e := startPort(t, nil)
 	k := dial(t, s)
-	e.holding()
+	e.holdReplies()
 	k.send("SET a 1\r\n")
 	<-e.arrived
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	s.TurnOff(ctx)
-	k.ended()
+	k.wantEOF()
 	e.release()
 }
 
@@ -329,7 +329,7 @@ func TestPassword(t *testing.T) {
 func TestDeepPipelineKeepsOrder(t *testing.T) {
 	s, e := startPort(t, nil)
 	k := dial(t, s)
-	e.holding()
+	e.holdReplies()
 	k.send("INCR a\r\nECHO x\r\n")
 	<-e.arrived
 	go func() { e.release() }()
@@ -340,16 +340,16 @@ func TestDeepPipelineKeepsOrder(t *testing.T) {
 	}
 }
 
-// Nor is it read while too many of its commands wait for the store.
+// A client is not read while too many of its commands are waiting for the store.
 func TestPausedWhileCommandsWait(t *testing.T) {
 	s, e := startPort(t, nil)
 	k := dial(t, s)
-	e.holding()
+	e.holdReplies()
 	const n = 20_000
 	text := strings.Repeat("SET k "+strings.Repeat("v", 1000)+"\r\n", n)
 	go func() { _, _ = io.WriteString(k.conn, text) }()
-	waitFor(t, func() bool { return s.count() == 1 })
-	c := s.list()[0]
+	waitFor(t, func() bool { return s.connCount() == 1 })
+	c := s.connections()[0]
 	waitFor(t, func() bool { return len(e.arrived) >= c.server.cfg.Limits.MaxPending && c.waiting.Load() })
 	c.mu.Lock()
 	held := c.mu.session.State().InputBytes
@@ -363,8 +363,7 @@ func TestPausedWhileCommandsWait(t *testing.T) {
 	}
 }
 
-// A client is not read while many of its answers wait for it to take them, and all of them arrive
-// in the end.
+// A client is not read while it has many unread replies, and it eventually gets all of them.
 func TestPausedWhileAnswersWait(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) { c.PauseOutput = 1 << 10 })
 	k := dial(t, s)
@@ -375,18 +374,17 @@ func TestPausedWhileAnswersWait(t *testing.T) {
 	for range n {
 		k.send("GET k\r\n")
 	}
-	c := s.list()[0]
+	c := s.connections()[0]
 	waitFor(t, func() bool { return c.out.Pending() > 0 && c.waiting.Load() })
 	if p := c.out.Pending(); p > 40<<20 {
-		t.Errorf("%d bytes of answers pile up", p)
+		t.Errorf("%d bytes of replies pile up", p)
 	}
 	for range n {
 		k.want("$"+strconv.Itoa(len(big)), big)
 	}
 }
 
-// Clients that vanish at any point leave nothing behind: the leak check of TestMain sees their
-// goroutines.
+// Clients that disconnect at any point leak nothing. TestMain checks for leaked goroutines.
 func TestClientsThatVanish(t *testing.T) {
 	s, e := startPort(t, nil)
 	for i, text := range []string{"", "*", "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$100000\r\nxx", "GET a\r\n", "KEYS *\r\n", "SET a 1\r\nGET a\r\nDBSIZE\r\n"} {
@@ -398,11 +396,11 @@ func TestClientsThatVanish(t *testing.T) {
 		k.conn.Close()
 	}
 	e.release()
-	waitFor(t, func() bool { e.release(); return s.count() == 0 })
+	waitFor(t, func() bool { e.release(); return s.connCount() == 0 })
 }
 
-// What is taken works, what would change nothing is refused with the reason, and what is shown is
-// so.
+// CONFIG SET applies the values that it accepts, and gives a reason for those that it can't apply. CONFIG
+// GET shows the values in effect.
 func TestSettings(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) { c.MaxClients = 100 })
 	k := dial(t, s)

@@ -17,50 +17,50 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
-// settingKind tells what a setting of CONFIG takes.
+// settingKind is the type of a CONFIG parameter's value.
 type settingKind uint8
 
 const (
 	settingText     settingKind = iota
-	settingInt                  // from … to
-	settingClients              // likewise, and no more than RoomForClients
-	settingBytes                // likewise, with a unit
+	settingInt                  // an integer in [from, to]
+	settingClients              // like settingInt, and at most MaxClientsByFileLimit
+	settingBytes                // a size with an optional unit
 	settingEvents               // see pubsub.ParseEvents
 	settingPolicy               // see wire.Policy
 	settingChannels             // one of channelDefaults
 	settingYesNo
 )
 
-// setting is a setting of CONFIG. What it shows is so. CONFIG SET takes another value only where
-// that changes something.
+// setting is a CONFIG parameter. The value shown is always the one in effect: CONFIG SET accepts a
+// different value only if it would take effect.
 type setting struct {
 	name     string
 	value    string
-	first    string // what it was when the port began
-	fixed    string // why it can't be changed; empty = it can
+	initial  string // value at startup
+	fixed    string // why it is read-only; empty if it can be changed
 	kind     settingKind
 	from, to int64
 }
 
-// channelDefaults say which channels new users have.
+// channelDefaults are the values of acl-pubsub-default, which sets the channels of new users.
 var channelDefaults = []string{"resetchannels", "allchannels"}
 
-// aclLogMost is the largest acllog-max-len. An entry takes less than 1 KB.
-const aclLogMost = 100_000
+// maxACLLogLen is the largest acllog-max-len. An entry takes less than 1 KB.
+const maxACLLogLen = 100_000
 
-// settings are those of one port.
+// settings holds a Server's CONFIG parameters.
 type settings struct {
-	users     *users
-	clients   atomic.Int64
-	idle      atomic.Int64 // seconds
-	slower    atomic.Int64 // microseconds that a command may take; negative = any number
-	slowMax   atomic.Int64 // entries of the slow log
-	backup    atomic.Int64 // Unix seconds: the moment of the latest backup; 0 = none is known
-	spikes    atomic.Int64 // milliseconds from which LATENCY notes a command; 0 = never
-	limit     atomic.Pointer[step.Limit]
-	protected atomic.Bool // protected-mode
-	change    func(Change)
-	mu        struct {
+	users            *users
+	clients          atomic.Int64
+	idleTimeout      atomic.Int64 // seconds
+	slowThreshold    atomic.Int64 // slow log threshold in microseconds; negative = disabled
+	slowMax          atomic.Int64 // entries of the slow log
+	backup           atomic.Int64 // time of the latest backup in Unix seconds; 0 = unknown
+	latencyThreshold atomic.Int64 // LATENCY monitor threshold in milliseconds; 0 = disabled
+	limit            atomic.Pointer[step.Limit]
+	protected        atomic.Bool // protected-mode
+	change           func(Change)
+	mu               struct {
 		sync.Mutex
 		list []setting // by name
 		// rejected has the reason for each stored setting that could not be applied at the start.
@@ -76,7 +76,7 @@ func (t *settings) init(cfg *Config, us *users) {
 	t.mu.list = []setting{
 		{name: "acl-pubsub-default", value: channelDefaults[0], kind: settingChannels},
 		{name: "aclfile", value: cfg.UsersFile, fixed: "--users-file sets it"},
-		{name: "acllog-max-len", value: "128", kind: settingInt, to: aclLogMost},
+		{name: "acllog-max-len", value: "128", kind: settingInt, to: maxACLLogLen},
 		{name: "appendfsync", value: cfg.AppendFsync, fixed: "--durability sets it"},
 		{name: "appendonly", value: "yes", fixed: always},
 		{name: "backup-time", value: "0", kind: settingInt, to: math.MaxInt64}, // dsctl backup sets it
@@ -97,34 +97,34 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "requirepass", value: cfg.Password},
 		{name: "save", fixed: always},
 		{name: "slowlog-log-slower-than", value: "10000", kind: settingInt, from: -1, to: math.MaxInt64},
-		{name: "slowlog-max-len", value: "128", kind: settingInt, to: slowLogMost},
+		{name: "slowlog-max-len", value: "128", kind: settingInt, to: maxSlowLogLen},
 		{name: "timeout", value: "0", kind: settingInt, to: math.MaxInt32},
 		{name: "tracking-table-max-keys", value: number(cfg.TrackedKeys), kind: settingInt, to: math.MaxInt64},
 	}
 	for i := range t.mu.list {
-		t.mu.list[i].first = t.mu.list[i].value
+		t.mu.list[i].initial = t.mu.list[i].value
 		t.applyLocked(&t.mu.list[i])
 	}
 	for _, c := range cfg.Changed {
 		switch s := t.findLocked(c.Name); {
 		case s == nil:
-		case s.first == c.From:
+		case s.initial == c.From:
 			if err := t.set([]resp.Setting{{Name: c.Name, Value: c.To}}); err != nil { // another host may allow less
 				t.mu.rejected[c.Name] = err.Text
 			}
-		case cfg.Change != nil: // it is over, and does not come back with the earlier setting
-			cfg.Change(Change{c.Name, s.first, s.first})
+		case cfg.Change != nil: // the startup value has changed: drop the override for good
+			cfg.Change(Change{c.Name, s.initial, s.initial})
 		}
 	}
 	t.change = cfg.Change
 }
 
-// Change is a setting that clients have changed. It holds as long as the program's own setting is From:
-// who gives it another one means that.
+// Change records a setting that a client has changed. It applies only while the process's startup value
+// equals From, so that an operator's new value takes precedence.
 type Change struct{ Name, From, To string }
 
 func (t *settings) maxClients() int { return min(int(t.clients.Load()), RoomForClients()) }
-func (t *settings) timeout() int64  { return t.idle.Load() }
+func (t *settings) timeout() int64  { return t.idleTimeout.Load() }
 
 func (t *settings) setPort(port int) {
 	t.mu.Lock()
@@ -154,7 +154,7 @@ func (t *settings) list() []resp.Setting {
 	return list
 }
 
-// set changes all or none.
+// set applies all changes or none.
 func (t *settings) set(changes []resp.Setting) *resp.SettingError {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -175,7 +175,7 @@ func (t *settings) set(changes []resp.Setting) *resp.SettingError {
 		delete(t.mu.rejected, s.name)
 		t.applyLocked(s)
 		if t.change != nil {
-			t.change(Change{c.Name, s.first, s.value})
+			t.change(Change{c.Name, s.initial, s.value})
 		}
 	}
 	return nil
@@ -204,18 +204,18 @@ func (t *settings) applyLocked(s *setting) {
 	case "maxclients":
 		t.clients.Store(n)
 	case "timeout":
-		t.idle.Store(n)
+		t.idleTimeout.Store(n)
 	case "slowlog-log-slower-than":
-		t.slower.Store(n)
+		t.slowThreshold.Store(n)
 	case "slowlog-max-len":
 		t.slowMax.Store(n)
 	case "latency-monitor-threshold":
-		t.spikes.Store(n)
+		t.latencyThreshold.Store(n)
 	}
 	t.limit.Store(&limit)
 }
 
-// check gives the value in the form that CONFIG GET shows, or what is wrong with it.
+// check returns the value in the form that CONFIG GET shows, or the reason why it is invalid.
 func (s *setting) check(v string) (value, fault string) {
 	switch s.kind {
 	case settingInt, settingClients:
@@ -226,8 +226,8 @@ func (s *setting) check(v string) (value, fault string) {
 		if n < s.from || n > s.to {
 			return "", fmt.Sprintf("argument must be between %d and %d inclusive", s.from, s.to)
 		}
-		if most := RoomForClients(); s.kind == settingClients && n > int64(most) {
-			return "", fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most)
+		if limit := RoomForClients(); s.kind == settingClients && n > int64(limit) {
+			return "", fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", limit)
 		}
 		v = strconv.FormatInt(n, 10)
 	case settingEvents:

@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/acl"
 )
 
-// What clients have changed on another router holds, unless this one was given another value since.
+// A change made under an earlier leader applies, unless this router was started with a different value.
 func TestChangedSettings(t *testing.T) {
 	var s settings
 	us := users{}

@@ -8,10 +8,10 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// slowLogMost is the largest slowlog-max-len. An entry takes less than 1 KB.
-const slowLogMost = 100_000
+// maxSlowLogLen is the largest slowlog-max-len. An entry takes less than 1 KB.
+const maxSlowLogLen = 100_000
 
-// slowLog has the latest slow commands, the last one at the end.
+// slowLog holds the entries of SLOWLOG, oldest first, and the LATENCY monitor.
 type slowLog struct {
 	sync.Mutex
 	next   int64
@@ -21,7 +21,7 @@ type slowLog struct {
 
 // SpikesFrom implements resp.Host.
 func (h *host) SpikesFrom() int64 {
-	if from := h.settings.spikes.Load(); from > 0 {
+	if from := h.settings.latencyThreshold.Load(); from > 0 {
 		return from
 	}
 	return math.MaxInt64
@@ -35,20 +35,20 @@ func (h *host) Spikes(use func(l *resp.LatencyMonitor)) {
 }
 
 // SlowerThan implements resp.Host.
-func (h *host) SlowerThan() int64 { return h.settings.slower.Load() }
+func (h *host) SlowerThan() int64 { return h.settings.slowThreshold.Load() }
 
 // NoteSlow implements resp.Host.
 func (h *host) NoteSlow(c resp.SlowCommand) {
-	if conn := h.server().find(c.Conn); conn != nil {
+	if conn := h.server().findConn(c.Conn); conn != nil {
 		c.Addr = conn.addr
 	}
-	l, most := &h.slow, int(h.settings.slowMax.Load())
+	l, limit := &h.slow, int(h.settings.slowMax.Load())
 	l.Lock()
 	defer l.Unlock()
 	c.ID = l.next
 	l.next++
 	l.list = append(l.list, c)
-	l.list = l.list[max(0, len(l.list)-most):] // append drops the rest when it moves the list
+	l.list = l.list[max(0, len(l.list)-limit):] // append frees the dropped entries when it reallocates
 }
 
 // SlowLog implements resp.Host.

@@ -5,79 +5,80 @@ import (
 	"slices"
 )
 
-// Who holds memory has to get on: to take answers, or to send the rest of a command. Clients have a
-// minute for that (Config.StallTimeout), and only a second once others need the memory
-// (Config.StallTimeoutUnderPressure). So nobody has to wait for long because of one that stands still.
+// A client that holds buffer memory must make progress, by reading replies or completing its request.
+// Otherwise it is disconnected after Config.StallTimeout (a minute), or after
+// Config.StallTimeoutUnderPressure (a second) if other clients need the memory. So a stalled client never
+// delays others for long.
 
-// progress is how a client gets on. Whoever looks holds Server.stalls.
+// progress tracks a client's progress. Server.stalls guards it.
 type progress struct {
-	goal  int64 // it gets on when so many bytes have moved; 0: nothing is expected of it
-	since int64 // when it got on last, in milliseconds since born
+	goal  int64 // total bytes transferred that count as progress; 0 = none is required
+	since int64 // time of the last progress, in milliseconds since monoOrigin
 }
 
-// leastPart is the part of what a client holds up that must move for it to get on.
-const leastPart = 256
+// progressDivisor sets the fraction of its buffered bytes that a client must transfer to make progress.
+const progressDivisor = 256
 
-// stall is what a client has not done for some time, and the memory that it holds meanwhile.
+// stall describes how long and why a client has been stalled, and the memory that it holds.
 type stall struct {
 	millis   int64
 	reason   string
-	requests int64 // bytes; 0 if they are few
-	answers  int   // likewise
+	requests int64 // bytes; 0 up to exemptBytes
+	replies  int   // bytes; 0 up to exemptBytes
 }
 
-// closeStalled cuts off those that have stood still for too long. now is in milliseconds since
-// born.
+// closeStalled disconnects the clients that have been stalled for too long. now is in milliseconds since
+// monoOrigin.
 func (s *Server) closeStalled(now int64) {
 	s.stalls.Lock()
 	defer s.stalls.Unlock()
-	late := now-s.stalls.looked > s.cfg.watch.Milliseconds()*3/2
-	s.stalls.looked = now
-	requests, answers := s.budget.needed(), s.answers.needed()
-	for _, c := range s.list() {
-		if late { // the router itself stood still: nobody could get on
-			c.pace.since = now
+	late := now-s.stalls.lastCheck > s.cfg.reapInterval.Milliseconds()*3/2
+	s.stalls.lastCheck = now
+	requests, replies := s.requests.underPressure(), s.replies.underPressure()
+	for _, c := range s.connections() {
+		if late { // the router itself was paused, so no client could make progress
+			c.progress.since = now
 		}
-		st := c.stall(now)
+		st := c.measureStall(now)
 		switch {
 		case st.millis >= s.cfg.StallTimeout.Milliseconds():
 			c.close(st.reason)
 		case st.millis < s.cfg.StallTimeoutUnderPressure.Milliseconds():
-		case requests && st.requests > 0, answers && st.answers > 0:
-			c.close(st.reason + reasonNeeded)
+		case requests && st.requests > 0, replies && st.replies > 0:
+			c.close(st.reason + reasonPressure)
 		}
 	}
 }
 
-// stall tells for how long the client has stood still.
-func (c *Conn) stall(now int64) (st stall) {
+// measureStall updates the client's progress, and returns its current stall.
+func (c *Conn) measureStall(now int64) (st stall) {
 	c.mu.Lock()
-	c.settleLocked()
-	untaken, unsent := c.out.Pending(), c.mu.session.Partial() && !c.held.Load()
-	st.requests = c.mu.charged
-	if st.answers = c.answersLocked(); st.answers <= freeBytes {
-		st.answers = 0
+	c.updateChargeLocked()
+	unread, unsent := c.out.Pending(), c.mu.session.Partial() && !c.throttled.Load()
+	st.requests = c.mu.requestCharge
+	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
+		st.replies = 0
 	}
 	c.mu.Unlock()
-	if untaken == 0 && !unsent {
-		c.pace = progress{since: now}
+	if unread == 0 && !unsent {
+		c.progress = progress{since: now}
 		return st
 	}
 	moved := c.received.Load() + c.out.Taken() - int64(c.socket.Unconfirmed())
-	if c.pace.goal == 0 || moved >= c.pace.goal {
-		c.pace = progress{moved + 1 + (int64(untaken)+st.requests)/leastPart, now}
+	if c.progress.goal == 0 || moved >= c.progress.goal {
+		c.progress = progress{moved + 1 + (int64(unread)+st.requests)/progressDivisor, now}
 	}
-	st.millis = now - max(c.pace.since, c.resumed.Load())
-	if st.reason = reasonStalled; untaken > 0 {
-		st.reason = reasonDrain
+	st.millis = now - max(c.progress.since, c.resumed.Load())
+	if st.reason = reasonStalled; unread > 0 {
+		st.reason = reasonNotReading
 	}
 	return st
 }
 
-// enforceReplyLimit keeps the hard limit of answers. It cuts off those that hold most, and first those that
-// have not got on since the latest look.
+// enforceReplyLimit enforces the reply budget's hard limit. It disconnects stalled clients first, and
+// otherwise those that hold the most.
 func (s *Server) enforceReplyLimit() {
-	if s.answers.used.Load() <= s.answers.hard || !s.stalls.TryLock() {
+	if s.replies.used.Load() <= s.replies.hard || !s.stalls.TryLock() {
 		return
 	}
 	defer s.stalls.Unlock()
@@ -86,24 +87,24 @@ func (s *Server) enforceReplyLimit() {
 		rank int
 	}
 	var list []holder
-	for _, c := range s.list() {
-		st := c.stall(millis())
-		rank := st.answers
+	for _, c := range s.connections() {
+		st := c.measureStall(millis())
+		rank := st.replies
 		if st.millis > 0 {
 			rank += 1 << 40
 		}
-		if st.answers > 0 {
+		if st.replies > 0 {
 			list = append(list, holder{c, rank})
 		}
 	}
 	slices.SortFunc(list, func(a, b holder) int { return cmp.Compare(b.rank, a.rank) })
 	for _, c := range list {
-		if s.answers.used.Load() <= s.answers.hard {
+		if s.replies.used.Load() <= s.replies.hard {
 			return
 		}
-		c.close(reasonMost)
+		c.close(reasonLargestHolder)
 		c.mu.Lock()
-		c.settleLocked()
+		c.updateChargeLocked()
 		c.mu.Unlock()
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What a web page can have a browser send must not run, however it is cut into pieces.
+// Commands in an HTTP request from a browser must not run, however the request is fragmented.
 func TestHTTPIsCutOff(t *testing.T) {
 	const headers = "Host: 127.0.0.1:6379\r\nContent-Length: 10\r\n\r\n"
 	for _, pieces := range [][]string{
@@ -14,18 +14,18 @@ func TestHTTPIsCutOff(t *testing.T) {
 		{"POST / HTTP/1.1\r\n", headers, "FLUSHALL\r\n"},
 	} {
 		events := make(chan Event, 10)
-		s, _ := startPort(t, closings(events))
+		s, _ := startPort(t, collectEvents(events))
 		first := dial(t, s)
 		first.send("SET k v\r\n")
 		first.want("+OK")
 		web := dial(t, s)
 		for _, p := range pieces {
 			if _, err := io.WriteString(web.conn, p); err != nil {
-				break // it is cut off already
+				break // already disconnected
 			}
 		}
-		if said, _ := io.ReadAll(web.in); len(said) > 0 {
-			t.Errorf("%q is answered %q", pieces, said)
+		if reply, _ := io.ReadAll(web.in); len(reply) > 0 {
+			t.Errorf("%q is answered %q", pieces, reply)
 		}
 		wantClosed(t, events, suspectHTTP)
 		k := dial(t, s)
@@ -38,7 +38,7 @@ func TestWrongPasswordsAreToldAndCounted(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
 		c.Password = "secret"
-		closings(events)(c)
+		collectEvents(events)(c)
 	})
 	k := dial(t, s)
 	k.send("AUTH guess\r\nAUTH default guess\r\nHELLO 3 AUTH admin secret\r\nAUTH secret\r\n")

@@ -2,22 +2,22 @@ package respserver
 
 import "sync/atomic"
 
-// pace is how much is going on lately.
-type pace struct{ ops, in, out rate }
+// throughput holds the instantaneous rates that INFO reports.
+type throughput struct{ ops, in, out rate }
 
-// rate is how fast a counter has risen between the last two looks.
+// rate is a counter's increase per second between the last two samples.
 type rate struct {
-	last      int64 // of whoever looks
+	last      int64 // only the reaper accesses it
 	perSecond atomic.Int64
 }
 
-func (r *rate) look(now, seconds int64) {
-	r.perSecond.Store(max(0, now-r.last) / max(1, seconds)) // it may have been reset
+func (r *rate) sample(now, seconds int64) {
+	r.perSecond.Store(max(0, now-r.last) / max(1, seconds)) // the counter may have been reset
 	r.last = now
 }
 
-func (s *Server) lookAtPace(seconds int64) {
-	s.pace.ops.look(s.calls(), seconds)
-	s.pace.in.look(s.stats.in.Load(), seconds)
-	s.pace.out.look(s.stats.out.Load(), seconds)
+func (s *Server) sampleThroughput(seconds int64) {
+	s.throughput.ops.sample(s.commandCount(), seconds)
+	s.throughput.in.sample(s.stats.in.Load(), seconds)
+	s.throughput.out.sample(s.stats.out.Load(), seconds)
 }

@@ -10,49 +10,49 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// tlsPort is the port for encrypted connections. Each becomes a client like any other.
+// tlsPort accepts TLS connections. After the handshake they are served like any other client.
 type tlsPort struct {
 	listener net.Listener
 	clients  sync.WaitGroup
 	sync.Mutex
-	conns map[net.Conn]struct{} // in their handshake
+	conns map[net.Conn]struct{} // handshakes in progress
 }
 
-// handshakeTime is what a client has for its handshake.
-const handshakeTime = 10 * time.Second
+// handshakeTimeout limits a client's TLS handshake.
+const handshakeTimeout = 10 * time.Second
 
-// listenSecure opens the port, if there is to be one.
-func (s *Server) listenSecure() (err error) {
-	s.secure.conns = map[net.Conn]struct{}{}
+// listenTLS opens the TLS port, if one is configured.
+func (s *Server) listenTLS() (err error) {
+	s.tlsPort.conns = map[net.Conn]struct{}{}
 	if s.cfg.TLS == nil {
 		return nil
 	}
-	if s.secure.listener = s.cfg.TLSListener; s.secure.listener == nil {
-		s.secure.listener, err = net.Listen("tcp", s.cfg.TLSAddr)
+	if s.tlsPort.listener = s.cfg.TLSListener; s.tlsPort.listener == nil {
+		s.tlsPort.listener, err = net.Listen("tcp", s.cfg.TLSAddr)
 	}
 	return err
 }
 
-// SecureAddr is where clients find the port for encrypted connections; nil = there is none.
+// TLSAddr returns the TLS listen address, or nil if there is none.
 func (s *Server) SecureAddr() net.Addr {
-	if s.secure.listener == nil {
+	if s.tlsPort.listener == nil {
 		return nil
 	}
-	return s.secure.listener.Addr()
+	return s.tlsPort.listener.Addr()
 }
 
-// acceptTLS makes a client of an encrypted connection.
+// acceptTLS performs the TLS handshake in a goroutine, then serves the client.
 func (s *Server) acceptTLS(nc net.Conn) {
-	if !s.secure.enter(nc, s.settings.maxClients()) {
+	if !s.tlsPort.beginHandshake(nc, s.settings.maxClients()) {
 		s.stats.rejected.Add(1)
 		s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reasonLimit})
 		_ = nc.Close()
 		return
 	}
-	s.secure.clients.Go(func() {
-		defer s.secure.leave(nc)
+	s.tlsPort.clients.Go(func() {
+		defer s.tlsPort.endHandshake(nc)
 		t := tls.Server(netpoll.Carry(nc), s.cfg.TLS)
-		ctx, stop := context.WithTimeout(context.Background(), handshakeTime)
+		ctx, stop := context.WithTimeout(context.Background(), handshakeTimeout)
 		err := t.HandshakeContext(ctx)
 		stop()
 		if err != nil {
@@ -60,28 +60,28 @@ func (s *Server) acceptTLS(nc net.Conn) {
 			s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reasonHandshake + err.Error()})
 			return
 		}
-		s.take(t)
+		s.serveConn(t)
 	})
 }
 
-func (s *tlsPort) enter(nc net.Conn, most int) bool {
+func (s *tlsPort) beginHandshake(nc net.Conn, limit int) bool {
 	s.Lock()
 	defer s.Unlock()
-	if len(s.conns) > most { // one more is told the reason
+	if len(s.conns) > limit { // allow one extra, which gets the max clients error
 		return false
 	}
 	s.conns[nc] = struct{}{}
 	return true
 }
 
-func (s *tlsPort) leave(nc net.Conn) {
+func (s *tlsPort) endHandshake(nc net.Conn) {
 	s.Lock()
 	defer s.Unlock()
 	delete(s.conns, nc)
 }
 
-// end lets no handshake go on.
-func (s *tlsPort) end() {
+// abortHandshakes interrupts the handshakes in progress, and waits for their goroutines.
+func (s *tlsPort) abortHandshakes() {
 	s.Lock()
 	for nc := range s.conns {
 		_ = nc.SetDeadline(time.Now())

@@ -2,5 +2,5 @@
 
 package respserver
 
-// usage is not known on this system.
-func usage() (system, user float64, peak int64) { return 0, 0, 0 }
+// resourceUsage returns zeros: the values are unavailable on this platform.
+func resourceUsage() (system, user float64, peak int64) { return 0, 0, 0 }

@@ -15,18 +15,18 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
-// users are those of the port.
+// users holds a Server's ACL users, and loads and persists them.
 type users struct {
-	path string // of their file; empty = there is none
-	// heeds is resp.HeedUsers once anybody may not do everything. It stays: a client may still be one who
-	// was deleted.
-	heeds atomic.Uint32
-	mu    struct {
+	path string // of the ACL file; empty = none
+	// checks becomes resp.HeedUsers once any user is restricted. It is never cleared, since a client may
+	// still be logged in as a deleted user.
+	checks atomic.Uint32
+	mu     struct {
 		sync.Mutex
 		*acl.Users
-		// keep is told of changes, so that they outlive the port; nil = they don't.
-		keep func(Change)
-		// file and password are checksums of what the program was given: together they are Change.From.
+		// persist is called for each change, so that it outlives the Server. It may be nil.
+		persist func(Change)
+		// file and password are checksums of the startup configuration. Together they form Change.From.
 		file, password string
 	}
 }
@@ -37,24 +37,24 @@ func (u *users) use(f func(*acl.Users)) {
 	before := u.mu.Changes
 	f(u.mu.Users)
 	if u.mu.Limited() {
-		u.heeds.Store(uint32(resp.HeedUsers))
+		u.checks.Store(uint32(resp.HeedUsers))
 	}
-	if u.mu.keep != nil && u.mu.Changes != before {
-		u.mu.keep(Change{usersRow, u.mu.file + u.mu.password, u.mu.Lines()})
+	if u.mu.persist != nil && u.mu.Changes != before {
+		u.mu.persist(Change{usersRow, u.mu.file + u.mu.password, u.mu.Lines()})
 	}
 }
 
-// usersRow is the name of the users among what clients have changed. No setting has it.
+// usersRow is the Change.Name under which users are stored. No setting has this name.
 const usersRow = "users"
 
-// start reads the file. Then it takes what clients have changed on routers that have led before this one,
-// unless the file is another one. Another password is that of default alone.
+// start loads the ACL file, then applies the changes that clients made under earlier leaders, unless the
+// file has changed. A changed startup password overrides only that of the default user.
 func (u *users) start(cfg *Config) error {
 	u.mu.password = checksum(cfg.Password)
 	if _, err := u.load((*acl.Users).LoadAtStart); err != nil {
 		return err
 	}
-	u.mu.keep = cfg.Change
+	u.mu.persist = cfg.Change
 	i := slices.IndexFunc(cfg.Changed, func(c Change) bool { return c.Name == usersRow })
 	if i < 0 {
 		return nil
@@ -62,7 +62,7 @@ func (u *users) start(cfg *Config) error {
 	u.use(func(us *acl.Users) {
 		password, sameFile := strings.CutPrefix(cfg.Changed[i].From, u.mu.file)
 		if !sameFile {
-			us.Changes++ // what was kept is over, and does not come back with the earlier file
+			us.Changes++ // overwrite the stored users, so that restoring the old file does not revive them
 		} else if us.Take(cfg.Changed[i].To); password != u.mu.password {
 			us.Require(cfg.Password)
 		}
@@ -73,7 +73,7 @@ func (u *users) start(cfg *Config) error {
 func checksum(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
 // load reads the file with acl.Users.Load or LoadAtStart.
-func (u *users) load(read func(us *acl.Users, path, text string) error) (there bool, err error) {
+func (u *users) load(read func(us *acl.Users, path, text string) error) (hasFile bool, err error) {
 	own, text := acl.New(""), []byte(nil)
 	if u.path != "" {
 		if text, err = os.ReadFile(u.path); err == nil {
@@ -99,10 +99,10 @@ func (h *host) Users(f func(*acl.Users)) { h.users.use(f) }
 func (h *host) Random(b []byte) { _, _ = rand.Read(b) } // never fails
 
 // LoadUsers implements resp.Host.
-func (h *host) LoadUsers() (there bool, err error) { return h.users.load((*acl.Users).Load) }
+func (h *host) LoadUsers() (hasFile bool, err error) { return h.users.load((*acl.Users).Load) }
 
-// SaveUsers implements resp.Host. Where changes are kept anyway, the file stays as the operator wrote it.
-func (h *host) SaveUsers() (there bool, err error) {
+// SaveUsers implements resp.Host. If changes are replicated, it leaves the operator's file untouched.
+func (h *host) SaveUsers() (hasFile bool, err error) {
 	if h.Replicated() {
 		return true, nil
 	}

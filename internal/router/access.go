@@ -10,7 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-// exposedAddresses returns the client addresses that are not on the loopback and ask for no certificate.
+// exposedAddresses returns the client addresses that are not on the loopback and require no client
+// certificate.
 func (c *Config) exposedAddresses() string {
 	var list []string
 	if c.Clients != "" && !config.Loopback(c.Clients) {
@@ -22,7 +23,7 @@ func (c *Config) exposedAddresses() string {
 	return strings.Join(list, " and ")
 }
 
-// WarnOpen logs that the router has no password, if it listens beyond the loopback.
+// WarnIfUnprotected logs that the router has no password, if it listens beyond the loopback.
 func (c *Config) WarnOpen(log *zap.Logger) {
 	if addresses := c.exposedAddresses(); addresses != "" && !c.ProtectedMode {
 		log.Warn("no password is set: any client that reaches the router can read and change all data; "+
@@ -30,13 +31,13 @@ func (c *Config) WarnOpen(log *zap.Logger) {
 	}
 }
 
-// AsksPassword reports whether the router serves clients, and they have to authenticate.
+// RequiresPassword reports whether the client port is open and clients must authenticate.
 func (r *Router) AsksPassword() bool {
 	port := r.clients.Load()
 	return port != nil && port.AsksPassword()
 }
 
-// logAccessProblems logs the faults of users and settings once the client port has started.
+// logAccessProblems logs problems with users and settings. Call it once the client port has started.
 func (r *Router) logAccessProblems(port *respserver.Server) {
 	if port.Open() {
 		r.cfg.WarnOpen(r.log)
@@ -62,10 +63,10 @@ func (r *Router) reportAccess(rep *health.Report) {
 		rep.Warn("The TLS certificate expires soon", "Clients will be refused, because "+err.Error()+".")
 	}
 	if list := port.NotLoaded(); len(list) > 0 {
-		const mostShown = 5
+		const maxShown = 5
 		rep.Add(health.Problem{
 			Level: health.Needy, Say: "A stored user or setting was not loaded",
-			About: strings.Join(list[:min(len(list), mostShown)], " "),
+			About: strings.Join(list[:min(len(list), maxShown)], " "),
 		})
 	}
 	// Only a warning: a firewall, or the port mapping of a container, may keep other hosts out.

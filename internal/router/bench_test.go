@@ -10,13 +10,13 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// discard is a client's connection that forgets what it is told.
+// discard is a client connection that drops its replies.
 type discard struct{}
 
 func (discard) Reply(*step.Reply, []byte) {}
 func (discard) Flush(*netpoll.WriteBatch) {}
 
-// startBusy is a router whose core answers each request with a reply and a frame for a server that
+// startBusy starts a router whose core responds to each request with a reply and a frame for a server that
 // reads everything.
 func startBusy(t *testing.T) (*Router, []step.Input) {
 	c := newFakeCore()

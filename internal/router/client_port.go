@@ -11,7 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
-// newClientPort is the port that clients connect to, not yet listening.
+// newClientPort builds the RESP server from the router's configuration. It does not listen yet.
 func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	cfg := respserver.DefaultConfig(r.cfg.Clients, r, r.loops)
 	cfg.Password, cfg.UsersFile, cfg.ProtectedMode = r.cfg.Password, r.cfg.UsersFile, r.cfg.ProtectedMode
@@ -24,13 +24,15 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	if r.cfg.Lead != nil {
 		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Lead.Clients, r.cfg.Lead.Secured, r.cfg.Lead.Beat
 		cfg.Routers, cfg.Lead = r.cfg.Lead.Routers, r.cfg.Lead.Yield
-		cfg.Changed, cfg.Change = changes, r.cfg.Lead.keep
+		cfg.Changed, cfg.Change = changes, r.cfg.Lead.saveChange
 		cfg.Commit = r.cfg.Lead.Journal.SettingsCommit
-	} else if r.cfg.Alone { // a password among them must not go with the other routers
+		// A router that has left its raft group keeps the group's changes, which may include the password.
+	} else if r.cfg.Alone {
 		r.mu.Lock()
 		j := r.mu.journal
 		r.mu.Unlock()
-		cfg.Changed, cfg.Change = changes, (&Lead{Journal: j}).keep // else a later group would undo them
+		// Persist further changes too, or a later group would revert them.
+		cfg.Changed, cfg.Change = changes, (&Lead{Journal: j}).saveChange
 	}
 	cfg.LogLevel = redisLevel(r.cfg.Log.Level())
 	if r.cfg.RequestBytes > 0 {
@@ -46,22 +48,23 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 		l.Script = r.cfg.Script
 	}
 	l.MaxReply = max(l.MaxReply, l.MaxValue+1<<20)
-	cfg.MaxOutput += l.MaxValue // two values: one is being taken while another has come
+	// Allow for two values: one that the client is reading and the next.
+	cfg.MaxOutput += l.MaxValue
 	cfg.MaxPubSubBytes += l.MaxValue
-	l.MaxCommand = max(l.MaxCommand, 2*(l.MaxKey+l.MaxValue)) // any one pair fits
+	l.MaxCommand = max(l.MaxCommand, 2*(l.MaxKey+l.MaxValue)) // any key-value pair fits
 	cfg.ValueBytes = r.cfg.Core.LargeBytes
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		cfg.Memory = limit
 	}
 	port := respserver.New(cfg)
-	if most := port.MaxClients(); most < cfg.MaxClients {
+	if allowed := port.MaxClients(); allowed < cfg.MaxClients {
 		r.log.Warn("the limit of open files allows fewer clients than --max-clients: raise it (ulimit -n)",
-			zap.Int("clients", most), zap.Int("max-clients", cfg.MaxClients))
+			zap.Int("clients", allowed), zap.Int("max-clients", cfg.MaxClients))
 	}
 	return port
 }
 
-// redisLevel is a log level in Redis' words.
+// redisLevel returns the Redis name of a log level.
 func redisLevel(l zapcore.Level) string {
 	switch {
 	case l < zapcore.InfoLevel:
@@ -72,8 +75,8 @@ func redisLevel(l zapcore.Level) string {
 	return "warning"
 }
 
-// observeClient logs what happens to clients' connections. But for the closed ones, the port counts
-// by itself.
+// observeClient logs client connection events, and counts the connections that the port closed. The port
+// counts the other events itself.
 func (r *Router) observeClient(e respserver.Event) {
 	fields := []zap.Field{zap.Uint64("client", uint64(e.Conn)), zap.String("from", e.Addr)}
 	switch {

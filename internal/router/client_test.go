@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 )
 
-// TestClientThroughTheRouter takes one client through the port, the core and three servers.
+// TestClientThroughTheRouter runs one client's commands through the port, the core and three servers.
 func TestClientThroughTheRouter(t *testing.T) {
 	cfg := testConfig(vfs.NewMem())
 	registry := prometheus.NewRegistry()
@@ -58,7 +58,7 @@ func TestClientThroughTheRouter(t *testing.T) {
 			t.Errorf("%s is %v", name, n)
 		}
 	}
-	await(t, "word of the keys that have expired", func() bool { return counters(t, registry)["ds_expired_keys_total"] == 3 })
+	await(t, "the count of expired keys", func() bool { return counters(t, registry)["ds_expired_keys_total"] == 3 })
 	fmt.Fprintf(conn, "INFO stats\r\nCONFIG RESETSTAT\r\n")
 	var stats string
 	for line := ""; line != "+OK\r\n"; stats += line {

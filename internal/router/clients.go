@@ -7,13 +7,13 @@ import (
 
 var _ respserver.Engine = (*Router)(nil)
 
-// client is a client's connection.
+// client is the router's state for one client connection. Router.mu guards its mutable fields.
 type client struct {
-	id       step.ConnID
-	replies  respserver.Replies
-	turn     uint64 // the last that replied to it; under the lock
-	faulted  uint64 // 1 + the command that was last counted as answered with a fault; likewise
-	pipeline pipeline
+	id          step.ConnID
+	replies     respserver.Replies
+	flushedStep uint64 // the last step that queued a flush for it
+	lastFailed  uint64 // 1 + the last command whose error reply was counted
+	pipeline    pipeline
 }
 
 // Attach implements respserver.Engine.

@@ -7,36 +7,36 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// clock reads the machine's clocks for the core.
+// clock supplies the core with wall time and with monotonic time that includes system suspend.
 type clock struct {
-	wall  func() time.Time // nil = the machine's
-	born  time.Time        // of Now.Mono
-	apart int64            // milliseconds that the wall clock was ahead of the monotonic one when slept was measured
-	slept time.Duration
+	wall      func() time.Time // nil = time.Now
+	origin    time.Time        // origin of step.Now.Mono
+	offset    int64            // wall minus monotonic time when suspended was measured, in ms
+	suspended time.Duration
 }
 
-// unix is what the wall clock says, in milliseconds, where the machine's says t.
-func (c *clock) unix(t time.Time) int64 {
+// wallMillis returns the wall clock in Unix milliseconds: t, unless the clock is overridden.
+func (c *clock) wallMillis(t time.Time) int64 {
 	if c.wall != nil {
 		t = c.wall()
 	}
 	return t.UnixMilli()
 }
 
-// read is the time. Go's monotonic clock stands still while the machine sleeps, the wall clock does
-// not: only when the two have moved apart is the system asked for how long it slept, which takes
-// longer than many a step.
+// read returns the current time. Go's monotonic clock stops while the machine is suspended; the wall clock
+// does not. Querying the suspend time costs more than a typical step, so read does it only when the offset
+// between the two clocks changes.
 func (c *clock) read() step.Now {
 	t := time.Now()
-	now := step.Now{Wall: c.unix(t), Mono: int64(t.Sub(c.born))}
-	if apart := now.Wall - now.Mono/1e6; apart < c.apart-1 || apart > c.apart+1 {
-		c.apart, c.slept = apart, max(c.slept, asleep())
+	now := step.Now{Wall: c.wallMillis(t), Mono: int64(t.Sub(c.origin))}
+	if offset := now.Wall - now.Mono/1e6; offset < c.offset-1 || offset > c.offset+1 {
+		c.offset, c.suspended = offset, max(c.suspended, suspendedTime())
 	}
-	now.Mono += int64(c.slept)
+	now.Mono += int64(c.suspended)
 	return now
 }
 
-// publishExpiry hands the core's expiry time to the group, so that the next leader continues from it.
+// publishExpiry passes the core's expiry time to the raft group, so that the next leader continues from it.
 func (r *Router) publishExpiry() {
 	if r.cfg.Lead == nil {
 		return
@@ -45,9 +45,9 @@ func (r *Router) publishExpiry() {
 	started, expiry := r.mu.started, r.mu.core.Expiry()
 	r.mu.Unlock()
 	if started {
-		r.cfg.Lead.Journal.Expiry.Observe(ownReading, true, expiry)
+		r.cfg.Lead.Journal.Expiry.Observe(localReporter, true, expiry)
 	}
 }
 
-// ownReading stands for this router among the numbers of the routers that report the expiry time.
-const ownReading = raftcore.Members
+// localReporter is this router's number among the routers that report the expiry time.
+const localReporter = raftcore.Members

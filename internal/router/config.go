@@ -12,44 +12,44 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
-// Config is what a router is told once.
+// Config is the configuration of a Router.
 type Config struct {
-	Servers string // address for servers, such as ":7400"; port 0 = the kernel chooses
-	Clients string // address for clients
-	// SecretFile holds the secret that router and servers share. It is made if it is not there.
-	// Empty = no secret, so that anybody can be a server.
+	Servers string // listen address for servers, such as ":7400"; port 0 = any free port
+	Clients string // listen address for clients
+	// SecretFile holds the secret shared by the router and its servers. It is created if missing. If empty,
+	// there is no secret and any peer can connect as a server.
 	SecretFile string
-	Data       string // folder of the journal
-	FS         vfs.FS // of Data; nil = the host's
+	Data       string // journal directory
+	FS         vfs.FS // file system of Data; nil = the host's
 
 	// Core is the core's configuration; identity and epoch come from the journal.
 	Core step.Config
-	// Alone lets the volume be of a group of routers, which it then leaves.
+	// Alone allows a volume that belongs to a raft group. The volume then leaves the group.
 	Alone bool
 
-	Password  string // of the user default; empty = none is needed
+	Password  string // password of the default user; empty = none
 	UsersFile string // see respserver.Config
-	TLSPort   string // address for clients over TLS; empty = none
+	TLSPort   string // listen address for TLS clients; empty = none
 	TLS       certs.Files
-	// ProtectedMode refuses clients from other hosts while no password is needed.
+	// ProtectedMode refuses clients from other hosts while no password is set.
 	ProtectedMode bool
-	// Certificates has the files of TLS, if they are loaded already. The caller then runs its Watch.
+	// Certificates holds the TLS files if they are already loaded. The caller then runs its Watch.
 	Certificates *certs.Keeper
 
 	MaxKey     int // bytes
 	MaxClients int
-	// RequestBytes bounds what clients have sent and not been answered, in bytes. Past it the
-	// clients that cause it are read no further. 0 = the client port's default.
+	// RequestBytes limits the total size of client requests that await a reply. Above it, backpressure
+	// stops reads from the clients responsible. 0 = the client port's default.
 	RequestBytes int64
-	// AnswerBytes bounds what clients asked for and have not taken, likewise. Values above 32 KiB
-	// may pass it by Core.LargeBytes.
+	// ReplyBytes is the same limit for replies that clients have not read. Values above 32 KiB may exceed
+	// it by Core.LargeBytes.
 	AnswerBytes int64
 	Script      script.Limits // zero = the client port's default
-	Limit       step.Limit    // of what the store holds; clients can change it
+	Limit       step.Limit    // initial maxmemory settings; clients can change them
 
-	Wall func() time.Time // the wall clock; nil = the machine's
-	Lead *Lead            // nil = there are no other routers
+	Wall func() time.Time // wall clock; nil = time.Now
+	Lead *Lead            // nil for a single router
 
-	Log     *zap.Logger           // nil = nothing is logged
-	Metrics prometheus.Registerer // nil = metrics are counted and not shown
+	Log     *zap.Logger           // nil = no logging
+	Metrics prometheus.Registerer // nil = metrics are not exported
 }

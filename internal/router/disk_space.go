@@ -9,53 +9,53 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
-// roomEvery is how often the room on the journal's disk is looked at.
-const roomEvery = time.Second
+// diskCheckInterval is how often the free space on the journal's disk is measured.
+const diskCheckInterval = time.Second
 
-// watchRoom tells the core when the journal's disk is about full, and when it has room again.
-func (r *Router) watchRoom() {
+// watchDiskSpace periodically reports the journal's remaining capacity to the core, until the router stops.
+func (r *Router) watchDiskSpace() {
 	defer r.running.Done()
-	ticker := time.NewTicker(roomEvery)
+	ticker := time.NewTicker(diskCheckInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			r.checkRoom()
+			r.checkDiskSpace()
 		case <-r.stopping:
 			return
 		}
 	}
 }
 
-func (r *Router) checkRoom() {
+func (r *Router) checkDiskSpace() {
 	r.mu.Lock()
-	j, broken := r.mu.journal, r.mu.broken != nil
+	j, broken := r.mu.journal, r.mu.journalErr != nil
 	r.mu.Unlock()
 	if broken {
 		return
 	}
-	r.tellSlow(j.Syncing()) // it may hang
-	room := r.measureRoom(j)
-	r.stepFrom(j, []step.Input{{Kind: step.InJournalRoom, N: room}})
-	r.tellRoom(room)
+	r.warnSlowSync(j.Syncing()) // also reports a sync that never returns
+	capacity := r.journalCapacity(j)
+	r.stepFrom(j, []step.Input{{Kind: step.InJournalRoom, N: capacity}})
+	r.logDiskFull(capacity)
 }
 
-// measureRoom returns the bytes of rows that the journal can still take. Each router of a group stores all
-// rows, so there the smallest disk counts.
-func (r *Router) measureRoom(j *journal.Journal) int64 {
+// journalCapacity returns how many more bytes of rows the journal can store. Each router of a raft group
+// stores all rows, so there the smallest disk counts.
+func (r *Router) journalCapacity(j *journal.Journal) int64 {
 	if r.cfg.Lead != nil {
 		return r.cfg.Lead.Room()
 	}
 	return j.CheckRoom()
 }
 
-// tellRoom writes to the log when the journal's disk gets full, and when it has room again.
-func (r *Router) tellRoom(room int64) {
+// logDiskFull logs when the journal's disk becomes full, and when it has free space again.
+func (r *Router) logDiskFull(capacity int64) {
 	r.mu.Lock()
-	was := r.mu.tight
-	r.mu.tight = room == 0
+	was := r.mu.diskFull
+	r.mu.diskFull = capacity == 0
 	r.mu.Unlock()
-	if was != (room == 0) {
-		r.log.Warn("the room on the journal's disk has changed", zap.Bool("full", room == 0), zap.String("data", r.cfg.Data))
+	if was != (capacity == 0) {
+		r.log.Warn("the room on the journal's disk has changed", zap.Bool("full", capacity == 0), zap.String("data", r.cfg.Data))
 	}
 }

@@ -1,7 +1,7 @@
-// Package router owns the driver of a router's core: sockets, journal, clock around coord.Core.
+// Package router implements the router process. It drives coord.Core with sockets, the journal and a clock.
 //
-// The core decides and does nothing; this package carries its effects out. One mutex guards the
-// core. Whoever has inputs takes it once for a whole batch, and steps. Before letting go, it leaves
-// the effects in the outboxes, in the journal's queue and with the clients' connections. So the
-// order on every wire is the order of decisions. What touches a socket comes after.
+// The core makes every decision and performs no I/O; this package executes its effects. One mutex guards
+// the core. A goroutine with inputs locks it once per batch and steps the core. Before unlocking, it queues
+// the effects in the link outboxes, the journal and the client connections, so each connection sees them in
+// the order in which they were decided. Socket writes happen after the lock is released.
 package router

@@ -13,13 +13,13 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftnode"
 )
 
-// fenceInterval is the pause between two calls to a former peer. Routers that have just started need longer
-// than that to elect a leader, which then waits for --away-after before it buffers a write.
+// fenceInterval is the delay between fencing requests to a former peer. Routers that have just started need
+// longer than that to elect a leader, which then waits for --away-after before it buffers a write.
 const fenceInterval = 250 * time.Millisecond
 
-// fenceFormerPeers runs in a start with --alone, until the router stops. The two other routers of the former
-// group still form a majority if they come back, and would acknowledge writes that no server ever takes.
-// Servers that have a session here do not dial them, so this router has to.
+// fenceFormerPeers implements the fencing of the other two routers after a start with --alone. It runs
+// until the router stops. The two still form a majority if they come back, and would acknowledge writes
+// that never reach a server. Servers that have a session here do not dial them, so this router has to.
 func (r *Router) fenceFormerPeers() {
 	r.mu.Lock()
 	j := r.mu.journal

@@ -9,9 +9,10 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
-// RejectServer finds out which server is at the port of a router that does not lead, and sends it away.
+// RejectServer performs the handshake with a server that has dialed a follower, refuses the session, and
+// returns the server's number.
 func RejectServer(conn net.Conn, secret []byte) (placement.Server, error) {
-	open, err := prove(conn, secret)
+	open, err := authenticateServer(conn, secret)
 	if err != nil {
 		conn.Close()
 		return 0, err

@@ -10,13 +10,13 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
-// A server that knocks at a router which follows is told why it is sent away.
+// A server that dials a follower gets the reason for the refusal.
 func TestKnock(t *testing.T) {
 	l, err := Listen("127.0.0.1:0")
 	must(t, err)
 	defer l.Close()
 	secret := []byte("known to both")
-	who := make(chan placement.Server, 1)
+	numbers := make(chan placement.Server, 1)
 	go func() {
 		conn, err := l.Accept()
 		if err != nil {
@@ -26,12 +26,12 @@ func TestKnock(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		who <- server
+		numbers <- server
 	}()
 	conn, err := net.Dial("tcp", l.Addr().String())
 	must(t, err)
 	defer conn.Close()
-	must(t, link.Authenticate(conn, link.Server, secret, proofTimeout))
+	must(t, link.Authenticate(conn, link.Server, secret, authTimeout))
 	_, err = conn.Write(wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{Number: 2}}))
 	must(t, err)
 	frames, err := link.NewReader(conn).Next()
@@ -39,9 +39,9 @@ func TestKnock(t *testing.T) {
 	var answer wire.Frame
 	must(t, wire.Decode(frames[0], &answer))
 	if answer.Type != wire.Refuse || answer.Code != wire.NotServing || !strings.Contains(string(answer.Value), "another router leads") {
-		t.Errorf("the server is told %+v", answer)
+		t.Errorf("the server got %+v", answer)
 	}
-	if n := <-who; n != 2 {
+	if n := <-numbers; n != 2 {
 		t.Errorf("it was server %d", n)
 	}
 }

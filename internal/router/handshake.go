@@ -10,9 +10,9 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
-// greet starts to find out who is there. Past the limit the oldest stranger goes: else anybody who
-// says nothing could keep servers out.
-func (r *Router) greet(conn net.Conn) {
+// startHandshake starts authenticating a new connection to the server port. At the limit it closes the
+// oldest unauthenticated connection; otherwise idle connections could lock servers out.
+func (r *Router) startHandshake(conn net.Conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.stopped {
@@ -25,33 +25,34 @@ func (r *Router) greet(conn net.Conn) {
 	}
 	r.mu.handshaking = append(r.mu.handshaking, conn)
 	r.running.Add(1)
-	go r.meet(conn)
+	go r.runHandshake(conn)
 }
 
-// meet makes a link of a connection whose other end knows the secret. The core hears of no other.
-func (r *Router) meet(conn net.Conn) {
+// runHandshake authenticates conn and registers it as a link. The core never sees unauthenticated
+// connections.
+func (r *Router) runHandshake(conn net.Conn) {
 	defer r.running.Done()
-	open, err := prove(conn, r.secret)
+	open, err := authenticateServer(conn, r.secret)
 	r.mu.Lock()
 	if i := slices.Index(r.mu.handshaking, conn); i >= 0 {
 		r.mu.handshaking = slices.Delete(r.mu.handshaking, i, i+1)
 	}
 	r.mu.Unlock()
 	if err != nil {
-		r.turnAway(conn, err)
-	} else if !r.admit(open) {
+		r.rejectUnauthenticated(conn, err)
+	} else if !r.addLink(open) {
 		open.Close()
 	}
 }
 
-// prove finds out whether it is a server.
-func prove(conn net.Conn, secret []byte) (net.Conn, error) {
-	return link.Accept(conn, link.Router, secret, proofTimeout)
+// authenticateServer verifies that the peer is a server that knows the secret.
+func authenticateServer(conn net.Conn, secret []byte) (net.Conn, error) {
+	return link.Accept(conn, link.Router, secret, authTimeout)
 }
 
-func (r *Router) turnAway(conn net.Conn, err error) {
+func (r *Router) rejectUnauthenticated(conn net.Conn, err error) {
 	defer conn.Close()
-	r.metrics.strangers.Inc()
+	r.metrics.failedHandshakes.Inc()
 	message := "somebody who is no server was at the port for servers"
 	if errors.Is(err, link.ErrSecret) {
 		message = "a server was turned away that does not know the secret: if it is yours, give it this router's --secret-file"
@@ -59,8 +60,9 @@ func (r *Router) turnAway(conn net.Conn, err error) {
 	r.log.Warn(message, zap.Stringer("from", conn.RemoteAddr()), zap.NamedError("cause", err))
 }
 
-// closeStrangers ends what greet began. No new ones come.
-func (r *Router) closeStrangers() {
+// abortHandshakes closes all unauthenticated connections. Call it after stopCore, when no new handshake can
+// start.
+func (r *Router) abortHandshakes() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, conn := range r.mu.handshaking {

@@ -13,22 +13,22 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/build"
 )
 
-// Healthy implements ops.Probe. It is nil while the journal takes writes and is the one that the
-// servers know. Servers may be away: the router does its work without them.
+// Healthy implements ops.Probe. It returns nil while the journal accepts writes and is the one that the
+// servers know. Servers may be down: the router works without them.
 func (r *Router) Healthy() error {
-	a := health.Look(r.facts())
+	a := health.Look(r.healthFacts())
 	return a.Unhealthy
 }
 
-// Ready implements ops.Probe: every key can be read and written.
+// Ready implements ops.Probe. It returns nil if every key can be read and written.
 func (r *Router) Ready() error {
-	a := health.Look(r.facts())
+	a := health.Look(r.healthFacts())
 	return a.Unready
 }
 
-// facts are what is known without asking the core.
-func (r *Router) facts() *health.Facts {
-	f := &health.Facts{Now: r.clock.unix(time.Now()), Fault: r.fault()}
+// healthFacts returns the health inputs that are available without stepping the core.
+func (r *Router) healthFacts() *health.Facts {
+	f := &health.Facts{Now: r.clock.wallMillis(time.Now()), Fault: r.currentError()}
 	if f.Starting = errors.As(f.Fault, new(*ops.StartingError)); f.Fault == nil {
 		r.mu.Lock()
 		f.Standing, f.Ready = r.mu.core.Standing(), r.mu.core.Readiness()
@@ -37,34 +37,34 @@ func (r *Router) facts() *health.Facts {
 	return f
 }
 
-func (r *Router) fault() error {
+func (r *Router) currentError() error {
 	select {
 	case <-r.failed:
 		return r.failure
 	default:
 	}
-	return cmp.Or(r.opening.Err(), r.broken())
+	return cmp.Or(r.opening.Err(), r.journalErr())
 }
 
 // Report implements ops.Reporter.
-func (r *Router) Report(ctx context.Context, past bool) health.Report {
+func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	// The probe comes first, since everything else would hang on a stuck core.
 	if err := r.Answers(ctx); err != nil && r.isServing() && !r.hasFailed() {
-		rep := health.Report{Version: build.Release, Now: r.clock.unix(time.Now())}
+		rep := health.Report{Version: build.Release, Now: r.clock.wallMillis(time.Now())}
 		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get no answers", About: err.Error()})
 		return rep
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	f := r.facts()
-	// Without answers, the fault says why.
+	f := r.healthFacts()
+	// If these queries fail, f.Fault gives the reason.
 	f.Servers, _ = r.Servers(ctx)
 	f.Copies, _ = r.Convergence(ctx)
 	f.Resizing, _ = r.Resizing(ctx)
 	if r.cfg.Lead != nil {
-		f.RoutersAway, f.RoutersBehind = r.cfg.Lead.who("away"), r.cfg.Lead.who("behind")
+		f.RoutersAway, f.RoutersBehind = r.cfg.Lead.routersInState("away"), r.cfg.Lead.routersInState("behind")
 	}
-	rep := health.Report{Answer: health.Look(f), Version: build.Release, Now: f.Now, Servers: servers(f.Servers)}
+	rep := health.Report{Answer: health.Look(f), Version: build.Release, Now: f.Now, Servers: toHealthServers(f.Servers)}
 	// Problems that Facts does not cover are added here, with rep.Add.
 	r.reportAccess(&rep)
 	if scrub, err := r.Scrub(ctx); err == nil {
@@ -73,18 +73,18 @@ func (r *Router) Report(ctx context.Context, past bool) health.Report {
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started
-		r.past.note(f.Now, port.Stats)
+		r.history.sample(f.Now, port.Stats)
 	}
 	var parts strings.Builder
 	for _, p := range f.Ready.Parts {
 		parts.WriteByte('0' + byte(p))
 	}
 	rep.Partitions = parts.String()
-	r.past.read(&rep, past)
+	r.history.fillReport(&rep, withHistory)
 	return rep
 }
 
-func servers(list []status.ServerStatus) (shown []health.Server) {
+func toHealthServers(list []status.ServerStatus) (shown []health.Server) {
 	for i := range list {
 		s := &list[i]
 		g := health.Server{Number: int(s.Number), State: strings.ReplaceAll(s.State.String(), "-", " "), Since: s.Since, Owed: int64(s.Owed)}

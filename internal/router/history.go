@@ -12,22 +12,22 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-// past is what the page shows of the last minutes. It has no timer, so that an idle store sleeps: it is
-// noted when the core looks at the clock anyway.
-type past struct {
+// history holds the recent metrics and events for the ops page. It has no timer, so that an idle store
+// sleeps: samples are taken on the core's ticks, and when a report is requested.
+type history struct {
 	sync.Mutex
-	points []health.Point // the latest last
-	news   []health.News  // likewise
+	points []health.Point // oldest first
+	events []health.News  // oldest first
 	last   respserver.Stats
 }
 
 const (
-	pastMillis = 5 * 60 * 1000
-	mostNews   = 30
+	historyMillis = 5 * 60 * 1000
+	maxEvents     = 30
 )
 
-// note adds a point, once a second at most.
-func (p *past) note(now int64, ask func() respserver.Stats) {
+// sample adds a data point, at most once a second.
+func (p *history) sample(now int64, getStats func() respserver.Stats) {
 	p.Lock()
 	defer p.Unlock()
 	var before int64
@@ -37,10 +37,11 @@ func (p *past) note(now int64, ask func() respserver.Stats) {
 	if now < before+1000 {
 		return
 	}
-	stats := ask()
+	stats := getStats()
 	point := health.Point{At: now, Clients: stats.Clients, Hits: -1}
 	if seconds := float64(now-before) / 1000; before > 0 {
-		point.Commands = float64(max(0, stats.Commands-p.last.Commands)) / seconds // it may have been reset
+		// the counter may have been reset
+		point.Commands = float64(max(0, stats.Commands-p.last.Commands)) / seconds
 		point.P99 = p99(&stats.Took, &p.last.Took)
 		if hits, misses := stats.Hits-p.last.Hits, stats.Misses-p.last.Misses; min(hits, misses) >= 0 && hits+misses > 0 {
 			point.Hits = float64(hits) * 100 / float64(hits+misses)
@@ -48,13 +49,13 @@ func (p *past) note(now int64, ask func() respserver.Stats) {
 	}
 	p.last = stats
 	p.points = append(p.points, point)
-	p.points = slices.DeleteFunc(p.points, func(old health.Point) bool { return old.At < now-pastMillis })
+	p.points = slices.DeleteFunc(p.points, func(old health.Point) bool { return old.At < now-historyMillis })
 }
 
-type times = [len(resp.Kinds)]resp.Took
+type latencyHistograms = [len(resp.Kinds)]resp.Took
 
-// p99 is the time in milliseconds in which 99 of 100 commands were answered since, as their counts tell it.
-func p99(now, before *times) float64 {
+// p99 returns the p99 latency in milliseconds of the commands between two histogram snapshots.
+func p99(now, before *latencyHistograms) float64 {
 	var calls [len(now[0].Calls)]int64
 	all := int64(0)
 	for kind := range now {
@@ -67,7 +68,7 @@ func p99(now, before *times) float64 {
 	left := all - all/100
 	for i, n := range calls {
 		if n >= left && all > 0 {
-			micros := float64(int64(1)<<i) * (1 + float64(left)/float64(n)) / 2 // evenly spread in between
+			micros := float64(int64(1)<<i) * (1 + float64(left)/float64(n)) / 2 // interpolate within the bucket
 			return micros / 1000
 		}
 		left -= n
@@ -75,30 +76,30 @@ func p99(now, before *times) float64 {
 	return 0
 }
 
-// unworthy are events that say nothing to somebody who looks at the store now and then.
-var unworthy = []step.EventKind{step.EventServerReady, step.EventServerBehind, step.EventCollapsed, step.EventDirty, step.EventDiverged, step.EventNothingToAdopt}
+// hiddenEvents are too detailed for the event list of the ops page.
+var hiddenEvents = []step.EventKind{step.EventServerReady, step.EventServerBehind, step.EventCollapsed, step.EventDirty, step.EventDiverged, step.EventNothingToAdopt}
 
-// tell notes an event that the log tells everybody, in its words.
-func (p *past) tell(now int64, e *step.Event) {
-	form := &eventForms[e.Kind]
-	if slices.Contains(unworthy, e.Kind) {
+// recordEvent adds an event to the list, using the text of its log message.
+func (p *history) recordEvent(now int64, e *step.Event) {
+	spec := &eventSpecs[e.Kind]
+	if slices.Contains(hiddenEvents, e.Kind) {
 		return
 	}
-	text := strings.Replace(form.message, "server ", fmt.Sprintf("server %d ", e.Server), 1)
+	text := strings.Replace(spec.message, "server ", fmt.Sprintf("server %d ", e.Server), 1)
 	text = strings.Replace(text, "database ", fmt.Sprintf("database %d ", e.DB), 1)
 	text = strings.ToUpper(text[:1]) + text[1:]
 	p.Lock()
 	defer p.Unlock()
-	if n := len(p.news); n > 0 && p.news[n-1].Text == text {
-		p.news = p.news[:n-1] // it goes on
-	} else if n == mostNews {
-		p.news = slices.Delete(p.news, 0, 1)
+	if n := len(p.events); n > 0 && p.events[n-1].Text == text {
+		p.events = p.events[:n-1] // a repeat replaces the previous entry
+	} else if n == maxEvents {
+		p.events = slices.Delete(p.events, 0, 1)
 	}
-	p.news = append(p.news, health.News{At: now, Text: text})
+	p.events = append(p.events, health.News{At: now, Text: text})
 }
 
-// read fills a report in.
-func (p *past) read(to *health.Report, all bool) {
+// fillReport copies the latest point and the events into a report; with all, every point too.
+func (p *history) fillReport(to *health.Report, all bool) {
 	p.Lock()
 	defer p.Unlock()
 	if n := len(p.points); n > 0 {
@@ -107,6 +108,6 @@ func (p *past) read(to *health.Report, all bool) {
 	if all {
 		to.Past = slices.Clone(p.points)
 	}
-	to.News = slices.Clone(p.news)
+	to.News = slices.Clone(p.events)
 	slices.Reverse(to.News)
 }

@@ -12,30 +12,31 @@ import (
 )
 
 const (
-	// mendFirst is the pause after the first attempt to open a failed journal again; it doubles up
-	// to mendMost.
-	mendFirst = 50 * time.Millisecond
-	mendMost  = 5 * time.Second
+	// minReopenDelay is the delay after the first attempt to reopen a failed journal. It doubles up to
+	// maxReopenDelay.
+	minReopenDelay = 50 * time.Millisecond
+	maxReopenDelay = 5 * time.Second
 )
 
-// journalFailed lets the core serve what needs no journal, and has the journal opened again beside
-// it. A router that never served ends: its start is the one to tell.
-func (r *Router) journalFailed(j *journal.Journal, err error) {
+// handleJournalFailure lets the core serve the requests that need no journal, and reopens the journal in
+// the background. A router that has never served fails instead, and Start returns the error.
+func (r *Router) handleJournalFailure(j *journal.Journal, err error) {
 	r.stepFrom(j, []step.Input{{Kind: step.InJournalFailed}})
 	if r.cfg.Lead != nil {
-		r.fail(err) // another router leads at once, and a restart finds out what is on the disk
+		// Another router takes over at once, and a restart recovers the state on disk.
+		r.fail(err)
 		return
 	}
 	r.mu.Lock()
 	served := r.mu.serving
-	mends := served && r.steppingLocked() && r.mu.journal == j
-	if mends {
-		r.mu.broken = err
-		r.mending.Add(1)
+	recoverable := served && r.canStepLocked() && r.mu.journal == j
+	if recoverable {
+		r.mu.journalErr = err
+		r.recovering.Add(1)
 	}
 	r.mu.Unlock()
 	switch {
-	case mends:
+	case recoverable:
 		r.log.Error("the journal failed: writes are refused until it is open again", zap.Error(err))
 		go r.reopenJournal(j)
 	case !served:
@@ -43,14 +44,14 @@ func (r *Router) journalFailed(j *journal.Journal, err error) {
 	}
 }
 
-// reopenJournal opens the journal again, however often that takes, and lets a new core take over.
+// reopenJournal retries opening the journal with exponential backoff, then installs a new core.
 func (r *Router) reopenJournal(failed *journal.Journal) {
-	defer r.mending.Done()
+	defer r.recovering.Done()
 	began := time.Now()
-	for delay := mendFirst; ; delay = min(2*delay, mendMost) {
-		core, next, err := r.reopen(failed)
+	for delay := minReopenDelay; ; delay = min(2*delay, maxReopenDelay) {
+		core, next, err := r.tryReopen(failed)
 		if err == nil {
-			r.takeOver(core, next)
+			r.replaceCore(core, next)
 			r.log.Info("the journal is open again", zap.Duration("after", time.Since(began)))
 			return
 		}
@@ -60,7 +61,7 @@ func (r *Router) reopenJournal(failed *journal.Journal) {
 		}
 		failed = next
 		r.log.Warn("the journal can't be opened again yet", zap.Error(err))
-		r.setBroken(err)
+		r.setJournalErr(err)
 		select {
 		case <-r.stopping:
 			return
@@ -69,14 +70,14 @@ func (r *Router) reopenJournal(failed *journal.Journal) {
 	}
 }
 
-// reopen gives the journal opened again, with a core that knows its rows; or the one that failed
-// last.
-func (r *Router) reopen(failed *journal.Journal) (core, *journal.Journal, error) {
+// tryReopen returns the reopened journal and a core restored from it. On error it returns the journal that
+// failed last, for the next attempt.
+func (r *Router) tryReopen(failed *journal.Journal) (core, *journal.Journal, error) {
 	j, err := failed.Reopen()
 	if err != nil {
 		return nil, failed, err
 	}
-	core, err := r.restored(j)
+	core, err := r.loadCore(j)
 	if err != nil {
 		j.SetAside(err)
 		return nil, j, err
@@ -84,36 +85,37 @@ func (r *Router) reopen(failed *journal.Journal) (core, *journal.Journal, error)
 	return core, j, nil
 }
 
-// takeOver replaces the core, whose journal failed, by one that begins from what the journal was
-// found to hold, as after a restart: servers make new sessions, and clients keep their connections.
-func (r *Router) takeOver(next core, j *journal.Journal) {
-	replies, start := turns.Get().(*turn), turns.Get().(*turn)
+// replaceCore replaces the core whose journal failed with one restored from the reopened journal, as after
+// a restart. Servers start new sessions; clients keep their connections.
+func (r *Router) replaceCore(next core, j *journal.Journal) {
+	replies, start := deferredPool.Get().(*deferredWork), deferredPool.Get().(*deferredWork)
 	r.mu.Lock()
-	if !r.steppingLocked() { // turned off, or abandoned, meanwhile
-		r.mu.journal = j // to be closed
+	if !r.canStepLocked() { // stopped or abandoned in the meantime
+		r.mu.journal = j // so that TurnOff closes it
 		r.mu.Unlock()
 		return
 	}
 	r.mu.effects.Reset()
 	next.Inherit(r.mu.core.Retire(r.now(), &r.mu.effects))
-	r.carryOutLocked(replies)
+	r.applyEffectsLocked(replies)
 	for _, l := range r.mu.links {
-		replies.ending = append(replies.ending, ending{link: l, reason: "the router begins anew from its journal"})
+		replies.closes = append(replies.closes, linkClose{link: l, reason: "the router begins anew from its journal"})
 	}
-	r.mu.core, r.mu.journal, r.mu.broken = next, j, nil
+	r.mu.core, r.mu.journal, r.mu.journalErr = next, j, nil
 	r.mu.effects.Reset()
-	r.beginLocked(next)
-	r.carryOutLocked(start)
+	r.startCoreLocked(next)
+	r.applyEffectsLocked(start)
 	r.mu.Unlock()
 	r.startJournal(j)
-	r.finish(replies)
-	r.finish(start)
+	r.runDeferred(replies)
+	r.runDeferred(start)
 }
 
-// awaitMender waits for the end of mend, unless the disk hangs.
-func (r *Router) awaitMender() bool {
+// awaitRecovery waits for reopenJournal to return. It returns false on timeout, which means that the disk
+// hangs.
+func (r *Router) awaitRecovery() bool {
 	ended := make(chan struct{})
-	go func() { r.mending.Wait(); close(ended) }()
+	go func() { r.recovering.Wait(); close(ended) }()
 	select {
 	case <-ended:
 		return true
@@ -122,24 +124,24 @@ func (r *Router) awaitMender() bool {
 	}
 }
 
-func (r *Router) setBroken(err error) {
+func (r *Router) setJournalErr(err error) {
 	r.mu.Lock()
-	r.mu.broken = err
+	r.mu.journalErr = err
 	r.mu.Unlock()
 }
 
-// broken is why the journal takes nothing, with what is to be done; nil while it works.
-func (r *Router) broken() error {
+// journalErr returns why the journal accepts no writes, or nil while it works.
+func (r *Router) journalErr() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.broken == nil {
+	if r.mu.journalErr == nil {
 		return nil
 	}
-	return fmt.Errorf("the journal failed and is opened again as soon as its disk allows; reads that need none are served, writes are answered BUSY: %w", r.mu.broken)
+	return fmt.Errorf("the journal failed and is opened again as soon as its disk allows; reads that need none are served, writes are answered BUSY: %w", r.mu.journalErr)
 }
 
-// fail ends the router: it can no longer promise anything. The process is to end too, so that
-// a restart finds out what is really on the disk.
+// fail records a fatal error: the router can no longer guarantee durability. The process should exit, so
+// that a restart recovers the true state on disk.
 func (r *Router) fail(err error) {
 	r.failOnce.Do(func() {
 		r.log.Error("the router ends", zap.Error(err))

@@ -23,22 +23,22 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
-// disk is a file system whose syncs fail while it is broken, or take long.
-type disk struct {
+// faultyDisk is a file system whose syncs can be made to fail or to be slow.
+type faultyDisk struct {
 	vfs.FS
 	broken atomic.Bool
-	delay  atomic.Int64  // nanoseconds that a sync takes longer, until it is healed
-	healed chan struct{} // closed when it is
-	failed atomic.Int64  // syncs
-	only   string        // what the names of the files end with that are concerned
+	delay  atomic.Int64 // added to each sync until healed is closed, in ns
+	healed chan struct{}
+	failed atomic.Int64 // number of failed syncs
+	suffix string       // suffix of the affected file names
 }
 
-func newDisk(only string) *disk {
-	d := &disk{only: only, healed: make(chan struct{})}
+func newFaultyDisk(only string) *faultyDisk {
+	d := &faultyDisk{suffix: only, healed: make(chan struct{})}
 	d.FS = errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
 		switch op.Kind {
 		case errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpFileSyncTo:
-			if !strings.HasSuffix(op.Path, d.only) {
+			if !strings.HasSuffix(op.Path, d.suffix) {
 				return nil
 			}
 			if d.broken.Load() {
@@ -55,24 +55,24 @@ func newDisk(only string) *disk {
 	return d
 }
 
-// patience is how long a test waits for what must come; only a failing test gets there.
-const patience = 30 * time.Second
+// testTimeout limits waits for expected events. Only a failing test reaches it.
+const testTimeout = 30 * time.Second
 
 func await(t *testing.T, what string, holds func() bool) {
 	t.Helper()
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
-	deadline := time.After(patience)
+	deadline := time.After(testTimeout)
 	for !holds() {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("%s did not come about", what)
+			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }
 
-func do(t *testing.T, w *waiter, do *command.Command, key, value, want string) {
+func do(t *testing.T, w *syncClient, do *command.Command, key, value, want string) {
 	t.Helper()
 	reply, body := w.do(t, step.Input{Cmd: do, Key: []byte(key), Value: []byte(value)})
 	got := body
@@ -87,10 +87,10 @@ func do(t *testing.T, w *waiter, do *command.Command, key, value, want string) {
 	}
 }
 
-// TestJournalFailsAndIsOpenedAgain: what needs no journal is served while its disk is broken, and
-// afterwards everything that was acknowledged is there.
+// Requests that need no journal are served while its disk is broken, and every acknowledged write survives
+// the recovery.
 func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
-	d := newDisk("")
+	d := newFaultyDisk("")
 	cfg := testConfig(d)
 	registry := prometheus.NewRegistry()
 	cfg.Metrics = registry
@@ -100,15 +100,15 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 		servers = append(servers, startServer(t, r, n))
 	}
 	awaitServers(t, r, status.InSync)
-	w := newWaiter(r)
+	w := newSyncClient(r)
 	do(t, w, command.Set, "k", "v", "OK")
 	servers[1].stop()
-	await(t, "server 1 away", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
+	await(t, "server 1 to be down", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
 	for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
 		do(t, w, command.Set, key, "acknowledged", "OK")
 	}
 	d.broken.Store(true)
-	await(t, "the failure, with the mend", func() bool { return r.broken() != nil })
+	await(t, "the failure to be recorded", func() bool { return r.journalErr() != nil })
 	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "opened again")
 	do(t, w, command.Get, "k", "", "v")
 	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("refused")})
@@ -123,19 +123,20 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	}
 	epoch := r.mu.core.(*coord.Core)
 	d.broken.Store(false)
-	// Before it serves, the new core refuses servers, and these dial once.
-	await(t, "the mending, to the end", func() bool {
+	// The new core refuses servers until it serves, and the fake servers dial only once.
+	await(t, "the recovery", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return r.mu.broken == nil && r.mu.core.Serving()
+		return r.mu.journalErr == nil && r.mu.core.Serving()
 	})
 	if r.mu.core == core(epoch) {
-		t.Fatal("the failed core goes on")
+		t.Fatal("the failed core was not replaced")
 	}
 	for n := range 3 {
 		startServer(t, r, n, servers[n].records)
 	}
-	awaitServers(t, r, status.Behind) // these know no apply sequence: they count as rolled back
+	// The fake servers have no apply sequence, so they count as rolled back.
+	awaitServers(t, r, status.Behind)
 	do(t, w, command.Get, "k", "", "v")
 	for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
 		do(t, w, command.Get, key, "", "acknowledged")
@@ -170,7 +171,7 @@ func gauge(t *testing.T, from prometheus.Gatherer, name string) float64 {
 	return 0
 }
 
-// startWriting is a router with a scripted core that journals each request.
+// startWriting starts a router with a fake core that journals each request.
 func startWriting(t *testing.T, cfg Config) (*Router, *fakeCore) {
 	c := newFakeCore()
 	c.react = func(in *step.Input, e *step.Effects) {
@@ -181,10 +182,9 @@ func startWriting(t *testing.T, cfg Config) (*Router, *fakeCore) {
 	return startFake(t, cfg, c), c
 }
 
-// TestTheCoreIsReplaced: the failed core answers its last, links are closed, and the next one has
-// what was synced.
+// After a journal failure the old core is retired, links are closed, and the new core has the synced rows.
 func TestTheCoreIsReplaced(t *testing.T) {
-	d := newDisk("")
+	d := newFaultyDisk("")
 	r, first := startWriting(t, testConfig(d))
 	conn := dial(t, r)
 	write(t, conn, frame(1, "hello"))
@@ -210,9 +210,9 @@ func TestTheCoreIsReplaced(t *testing.T) {
 	second.next(t, step.InRequest)
 }
 
-// TestADiskThatFailsAgainAndAgainEndsTheRouter: it looks well until the journal uses it.
+// The disk passes the probe, but fails whenever the journal uses it.
 func TestADiskThatFailsAgainAndAgainEndsTheRouter(t *testing.T) {
-	d := newDisk(".log")
+	d := newFaultyDisk(".log")
 	r, _ := startWriting(t, testConfig(d))
 	d.broken.Store(true)
 	r.step([]step.Input{{Kind: step.InRequest}})
@@ -222,40 +222,40 @@ func TestADiskThatFailsAgainAndAgainEndsTheRouter(t *testing.T) {
 	r.TurnOff()
 }
 
-// TestOffWhileTheJournalIsBroken: an orderly end does not wait for a disk.
+// A graceful shutdown does not wait for a broken disk.
 func TestOffWhileTheJournalIsBroken(t *testing.T) {
-	d := newDisk("")
+	d := newFaultyDisk("")
 	r, _ := startWriting(t, testConfig(d))
 	d.broken.Store(true)
 	r.step([]step.Input{{Kind: step.InRequest}})
 	await(t, "the failure", func() bool { return r.Healthy() != nil })
 	r.TurnOff()
 	d.broken.Store(false)
-	startWriting(t, testConfig(d)) // the volume was given back
+	startWriting(t, testConfig(d)) // the volume's lock was released
 }
 
-// TestABrokenDiskFillsNoLog: it is tried again and again, and the log says so a few times.
+// Reopening is retried repeatedly, but its log messages are rate-limited.
 func TestABrokenDiskFillsNoLog(t *testing.T) {
-	const most = 6 // within a minute
+	const maxLines = 6 // per minute
 	logs, seen := observer.New(zap.InfoLevel)
-	d := newDisk("")
+	d := newFaultyDisk("")
 	cfg := testConfig(d)
 	cfg.Log = zap.New(logs)
 	r, _ := startWriting(t, cfg)
 	d.broken.Store(true)
 	r.step([]step.Input{{Kind: step.InRequest}})
-	// Each attempt syncs a file and its folder.
-	await(t, "more attempts than lines", func() bool { return d.failed.Load() > 2*(most+1) })
-	said := map[string]int{}
+	// Each attempt syncs a file and its directory.
+	await(t, "more attempts than lines", func() bool { return d.failed.Load() > 2*(maxLines+1) })
+	logged := map[string]int{}
 	for _, line := range seen.All() {
-		said[line.Message]++
+		logged[line.Message]++
 	}
-	for message, n := range said {
-		if n > most {
+	for message, n := range logged {
+		if n > maxLines {
 			t.Errorf("said %d times: %s", n, message)
 		}
 	}
-	if said["the journal can't be opened again yet"] == 0 {
-		t.Errorf("the log says only %v", said)
+	if logged["the journal can't be opened again yet"] == 0 {
+		t.Errorf("the log says only %v", logged)
 	}
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
-// reporter gives the core what became of its journal operations. The journal calls it from one
-// goroutine, but for a failure, which may come beside.
-type reporter struct {
+// journalReporter converts the journal's reports into inputs of the core. The journal calls it from one
+// goroutine, except that a failure may be reported concurrently.
+type journalReporter struct {
 	r       *Router
 	journal *journal.Journal
 	batch   []step.Input
 }
 
-// startJournal lets the journal write.
+// startJournal starts the journal's committer.
 func (r *Router) startJournal(j *journal.Journal) {
-	p := &reporter{r: r, journal: j}
+	p := &journalReporter{r: r, journal: j}
 	if r.cfg.Lead != nil {
 		j.StartThrough(r.cfg.Lead.Commit, p.report)
 	} else {
@@ -27,16 +27,16 @@ func (r *Router) startJournal(j *journal.Journal) {
 	}
 }
 
-func (p *reporter) report(report *journal.Report) {
+func (p *journalReporter) report(report *journal.Report) {
 	if report.Err != nil {
-		p.r.journalFailed(p.journal, report.Err)
+		p.r.handleJournalFailure(p.journal, report.Err)
 		return
 	}
 	batch := p.batch[:0]
 	if report.Synced != 0 {
 		p.r.metrics.syncs.Observe(report.Took.Seconds())
 		p.r.metrics.synced.Inc()
-		p.r.tellSlow(report.Took)
+		p.r.warnSlowSync(report.Took)
 		batch = append(batch, step.Input{Kind: step.InJournalSynced, Seq: report.Synced})
 	}
 	for i := range report.Rows {
@@ -48,11 +48,11 @@ func (p *reporter) report(report *journal.Report) {
 	p.batch = batch
 }
 
-// slowSync is how long a sync may take without a word in the log, as on servers.
+// slowSync is the sync duration that triggers a warning, as on servers.
 const slowSync = 500 * time.Millisecond
 
-// tellSlow names the journal's disk when a sync takes long: so does whatever waits for it.
-func (r *Router) tellSlow(sync time.Duration) {
+// warnSlowSync logs a slow sync, which delays every write that waits for the journal.
+func (r *Router) warnSlowSync(sync time.Duration) {
 	if sync >= slowSync {
 		r.log.Warn("the journal's disk is slow", zap.Duration("sync", sync), zap.String("data", r.cfg.Data))
 	}

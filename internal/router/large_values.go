@@ -7,9 +7,9 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// largeNews is what became of large values since the core last heard of it. It is told under locks
-// of connections, hence gathered here; the ticking goroutine passes it on.
-type largeNews struct {
+// largeValueEvents queues notifications about large values (freed, sent, withdrawn) for the core. They
+// arise under connection locks, where the core can't be stepped, so the tick goroutine delivers them.
+type largeValueEvents struct {
 	freed atomic.Int64
 	wake  chan struct{}
 	mu    struct {
@@ -22,27 +22,27 @@ type largeNews struct {
 func (r *Router) Freed(bytes int) {
 	if bytes > 0 {
 		r.large.freed.Add(int64(bytes))
-		r.large.ring()
+		r.large.signal()
 	}
 }
 
-// left notes that a frame has left a link's outbox, by the link or otherwise (kind).
-func (n *largeNews) left(kind step.InputKind, link step.LinkID, ticket uint64) {
+// recordLeft records that a frame has left a link's outbox. kind says whether it was sent or withdrawn.
+func (n *largeValueEvents) recordLeft(kind step.InputKind, link step.LinkID, requestID uint64) {
 	n.mu.Lock()
-	n.mu.left = append(n.mu.left, step.Input{Kind: kind, Link: link, Tag: ticket})
+	n.mu.left = append(n.mu.left, step.Input{Kind: kind, Link: link, Tag: requestID})
 	n.mu.Unlock()
-	n.ring()
+	n.signal()
 }
 
-func (n *largeNews) ring() {
+func (n *largeValueEvents) signal() {
 	select {
 	case n.wake <- struct{}{}:
-	default: // it will be seen
+	default: // a wake-up is already pending
 	}
 }
 
-// take appends what there is to a batch.
-func (n *largeNews) take(batch []step.Input) []step.Input {
+// drainTo appends the queued notifications to batch.
+func (n *largeValueEvents) drainTo(batch []step.Input) []step.Input {
 	if bytes := n.freed.Swap(0); bytes > 0 {
 		batch = append(batch, step.Input{Kind: step.InFreed, N: bytes})
 	}
@@ -53,26 +53,27 @@ func (n *largeNews) take(batch []step.Input) []step.Input {
 	return batch
 }
 
-// leftLink notes that a link has a large frame less.
-func (r *Router) leftLink(kind step.InputKind, l *serverLink, ticket uint64) {
+// largeFrameLeft records that a large frame was sent or withdrawn from a link.
+func (r *Router) largeFrameLeft(kind step.InputKind, l *serverLink, requestID uint64) {
 	l.large.Add(-1)
-	r.large.left(kind, l.id, ticket)
+	r.large.recordLeft(kind, l.id, requestID)
 }
 
-// appendMoved tells of the links that took or gave bytes of large frames since the last tick.
-func (r *Router) appendMoved(batch []step.Input) []step.Input {
+// appendLinkProgress appends an input for each link that has sent or received part of a large frame since
+// the last tick.
+func (r *Router) appendLinkProgress(batch []step.Input) []step.Input {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range r.mu.links {
-		way, taken, chunks := int64(0), l.out.Taken(), l.in.Chunks()
-		if l.large.Load() > 0 && taken != l.taken {
-			way |= step.MovedOut
+		direction, taken, chunks := int64(0), l.out.Taken(), l.in.Chunks()
+		if l.large.Load() > 0 && taken != l.written {
+			direction |= step.MovedOut
 		}
 		if chunks != l.chunks {
-			way |= step.MovedIn
+			direction |= step.MovedIn
 		}
-		if l.taken, l.chunks = taken, chunks; way != 0 {
-			batch = append(batch, step.Input{Kind: step.InMoved, Link: l.id, N: way})
+		if l.written, l.chunks = taken, chunks; direction != 0 {
+			batch = append(batch, step.Input{Kind: step.InMoved, Link: l.id, N: direction})
 		}
 	}
 	return batch

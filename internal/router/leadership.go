@@ -11,28 +11,29 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
-// Lead is what a router has of its group while it leads. It serves from Start to TurnOff, and its
-// successor is another Router. After Abandon it answers nobody.
+// Leadership connects a Router to its raft group for one term as leader. The Router serves from Start to
+// TurnOff, and the next term gets a new Router. After Abandon it sends no replies.
 type Lead struct {
 	Epoch   uint64
-	Journal *journal.Journal // is open, and stays so
-	// Commit gives the group's log a step: see journal.StartThrough.
+	Journal *journal.Journal // already open; the Router does not close it
+	// Commit appends a step to the raft log: see journal.StartReplicated.
 	Commit func(step []byte) error
-	// Beat asks the other routers whether this one still leads: see respserver.Config.
+	// ConfirmLeadership starts a ReadIndex round: see respserver.Config.
 	Beat func(yes func())
-	// Routers tells of the group, and Yield hands the lead over: see respserver.Config.
+	// Routers describes the group, and TransferLeadership hands over to another router: see
+	// respserver.Config.
 	Routers func() []resp.Router
 	Yield   func(router int) (why string)
-	// Room returns the room on the smallest disk of the group, in bytes.
+	// Capacity returns the remaining capacity of the group's smallest disk, in bytes.
 	Room func() int64
-	// They give the connections of servers, of clients, and of those over TLS.
+	// Listeners for servers, plain clients and TLS clients.
 	Servers, Clients, Secured net.Listener
 }
 
-// ErrReplaced ends a router that leads when a server has met a later leader.
+// ErrReplaced stops a leader when a server has seen a later leader.
 var ErrReplaced = errors.New("another router leads, as a server knows")
 
-// nextEpoch is that of a new core, which is on the disk.
+// nextEpoch returns the epoch for a new core. It is already durable.
 func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {
 	if r.cfg.Lead != nil {
 		return r.cfg.Lead.Epoch, nil
@@ -40,9 +41,9 @@ func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {
 	return j.NextEpoch()
 }
 
-// firstNow is the time at which a core begins. Its wall clock is that of the core before it, if that
-// ran on another machine.
-func (r *Router) firstNow() step.Now {
+// startTime returns the time at which a core starts. In a raft group, the wall clock continues from the
+// previous leader's.
+func (r *Router) startTime() step.Now {
 	now := r.now()
 	if r.cfg.Lead != nil {
 		if wall := r.cfg.Lead.Journal.Wall(); wall != 0 {
@@ -52,8 +53,8 @@ func (r *Router) firstNow() step.Now {
 	return now
 }
 
-// loadChanges returns the changes that clients have made with CONFIG SET and ACL on the routers of a group. A
-// router must not serve without them, since they may hold its password.
+// loadChanges returns the changes that clients have made with CONFIG SET and ACL on the routers of a group.
+// A router must not serve without them, since they may hold its password.
 func (r *Router) loadChanges() (list []respserver.Change, _ error) {
 	if r.cfg.Lead == nil && !r.cfg.Alone {
 		return nil, nil
@@ -69,11 +70,11 @@ func (r *Router) loadChanges() (list []respserver.Change, _ error) {
 	return list, err
 }
 
-// keep adds to that.
-func (l *Lead) keep(c respserver.Change) { l.Journal.Keep(c.Name, c.From+"\x00"+c.To) }
+// saveChange persists a change for loadChanges.
+func (l *Lead) saveChange(c respserver.Change) { l.Journal.Keep(c.Name, c.From+"\x00"+c.To) }
 
-// who is the routers of the group that are in a state, one bit each.
-func (l *Lead) who(state string) (set uint64) {
+// routersInState returns the group's routers that are in the given state, as a bit set.
+func (l *Lead) routersInState(state string) (set uint64) {
 	for n, r := range l.Routers() {
 		if r.State == state {
 			set |= 1 << n

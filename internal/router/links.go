@@ -15,42 +15,43 @@ import (
 )
 
 const (
-	// maxLinks bounds the servers' connections, those without a session included; and, apart from
-	// them, strangers'.
+	// maxLinks limits server connections, including those without a session. It separately limits
+	// unauthenticated connections.
 	maxLinks = 4 * placement.MaxServers
-	// proofTimeout is how long a stranger may take to prove that it knows the secret.
-	proofTimeout = 10 * time.Second
-	// helloTimeout is how long a new connection may take to say who it is.
+	// authTimeout is how long a new connection has to prove that it knows the secret.
+	authTimeout = 10 * time.Second
+	// helloTimeout is how long an authenticated connection has to send its Hello frame.
 	helloTimeout = 10 * time.Second
-	// farewellTimeout is how long a peer may take to read the last frame before a close.
-	farewellTimeout = time.Second
-	// stepFrames bounds the frames of one step, so that no server holds the lock for long.
-	stepFrames = 1024
-	// keepOut is what the outbox of a link may keep for reuse, in bytes: a round of chunks fits.
-	keepOut = 256 << 10
-	// acceptPause follows a failed accept, for example without file descriptors.
-	acceptPause = 50 * time.Millisecond
+	// lingerTimeout is how long a peer has to read the last frame before the link is closed.
+	lingerTimeout = time.Second
+	// maxFramesPerStep limits one link's frames per step, so that no server holds the lock for long.
+	maxFramesPerStep = 1024
+	// maxIdleOutbox is the largest buffer that a link's outbox retains, in bytes. One round of chunks fits.
+	maxIdleOutbox = 256 << 10
+	// acceptRetryDelay follows a failed accept, for example when file descriptors run out.
+	acceptRetryDelay = 50 * time.Millisecond
 )
 
-// serverLink is a server's connection, or one that wants to be. It is a member of a loop.
+// serverLink is an authenticated connection from a server, with or without a session. An event loop serves
+// it.
 type serverLink struct {
-	r        *Router
-	id       step.LinkID
-	in       *link.Reader
-	out      *link.Outbox
-	log      *zap.Logger
-	reason   atomic.Pointer[string] // why the core wanted its end
-	admitted atomic.Bool            // it was welcomed: frames may be long
-	large    atomic.Int64           // large frames that have not left
-	chunks   int64                  // that had come then
-	taken    int64                  // bytes that had left at the last tick; under the lock
-	turn     uint64                 // the last that gave it bytes; under the lock
+	r           *Router
+	id          step.LinkID
+	in          *link.Reader
+	out         *link.Outbox
+	log         *zap.Logger
+	reason      atomic.Pointer[string] // why the core closed it
+	admitted    atomic.Bool            // the core sent Welcome, so long frames are allowed
+	large       atomic.Int64           // large frames not yet sent
+	chunks      int64                  // chunks received as of the last tick; guarded by Router.mu
+	written     int64                  // bytes sent as of the last tick; guarded by Router.mu
+	flushedStep uint64                 // last step that queued a flush; guarded by Router.mu
 
-	// Of the loop.
-	frames  [][]byte // have arrived, and are not with the core yet
-	err     error    // came behind them
-	spoke   bool     // it sent a frame
-	silence *time.Timer
+	// Only the event loop accesses these.
+	frames     [][]byte // received, not yet passed to the core
+	err        error    // read error that follows frames
+	gotHello   bool     // at least one frame has arrived
+	helloTimer *time.Timer
 }
 
 // acceptServers runs until the listener is closed.
@@ -65,16 +66,16 @@ func (r *Router) acceptServers(l net.Listener) {
 			r.log.Warn("a server's connection can't be accepted", zap.Error(err))
 			select {
 			case <-r.stopping:
-			case <-time.After(acceptPause):
+			case <-time.After(acceptRetryDelay):
 			}
 			continue
 		}
-		r.greet(conn)
+		r.startHandshake(conn)
 	}
 }
 
-// admit starts a link, unless there are too many or the router is stopping.
-func (r *Router) admit(conn net.Conn) bool {
+// addLink starts serving a link. It returns false if there are too many or the router is stopping.
+func (r *Router) addLink(conn net.Conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.stopped {
@@ -91,36 +92,36 @@ func (r *Router) admit(conn net.Conn) bool {
 	}
 	r.mu.lastLink++
 	l := &serverLink{r: r, id: r.mu.lastLink, in: link.NewReader(socket), out: link.NewOutbox(socket, nil)}
-	l.out.SetKeep(keepOut)
-	l.out.OnLeft(func(ticket uint64) { r.leftLink(step.InLeft, l, ticket) })
+	l.out.SetKeep(maxIdleOutbox)
+	l.out.OnLeft(func(requestID uint64) { r.largeFrameLeft(step.InLeft, l, requestID) })
 	l.log = r.log.With(zap.Uint64("link", uint64(l.id)), zap.Stringer("from", conn.RemoteAddr()))
-	l.silence = time.AfterFunc(helloTimeout, l.out.Close)
+	l.helloTimer = time.AfterFunc(helloTimeout, l.out.Close)
 	r.mu.links[l.id] = l
 	r.running.Add(1)
 	socket.Serve(l, true)
 	return true
 }
 
-// Gather implements netpoll.Handler: it gives the core the frames that have arrived.
+// Gather implements netpoll.Handler. It adds the received frames to the batch.
 func (l *serverLink) Gather(t *netpoll.Batch) {
 	if len(l.frames) == 0 && l.err == nil {
 		if l.frames, l.err = l.in.Next(); l.err == netpoll.ErrAgain {
 			l.err = nil
 		}
 	}
-	n := min(len(l.frames), stepFrames)
+	n := min(len(l.frames), maxFramesPerStep)
 	for _, frame := range l.frames[:n] {
 		kind := step.InFrame
-		if !l.spoke {
-			kind, l.spoke = step.InHello, true
-			l.silence.Stop() // from here on the core judges silence
+		if !l.gotHello {
+			kind, l.gotHello = step.InHello, true
+			l.helloTimer.Stop() // from here on the core detects timeouts
 		}
 		t.Inputs = append(t.Inputs, step.Input{Kind: kind, Link: l.id, Bytes: frame})
 	}
 	l.frames = l.frames[n:]
 }
 
-// Settle implements netpoll.Handler.
+// NextAction implements netpoll.Handler.
 func (l *serverLink) Settle() netpoll.Next {
 	if l.admitted.Load() {
 		l.in.Admit()
@@ -129,23 +130,23 @@ func (l *serverLink) Settle() netpoll.Next {
 	case len(l.frames) > 0:
 		return netpoll.Again
 	case l.err != nil:
-		l.over()
+		l.teardown()
 		return netpoll.End
 	}
 	return netpoll.Read
 }
 
-// over follows the last frame of a link. The core hears of its end once, after the connection is
-// closed; of a link that never said anything it hears nothing.
-func (l *serverLink) over() {
+// teardown runs after a link's last frame. It notifies the core once, after closing the connection, unless
+// the link never sent a frame.
+func (l *serverLink) teardown() {
 	r := l.r
 	defer r.running.Done()
-	l.silence.Stop()
+	l.helloTimer.Stop()
 	l.out.Close()
 	r.mu.Lock()
 	delete(r.mu.links, l.id)
 	r.mu.Unlock()
-	if l.spoke {
+	if l.gotHello {
 		r.step([]step.Input{{Kind: step.InLinkDown, Link: l.id}})
 	}
 	if reason := l.reason.Load(); reason != nil {
@@ -154,14 +155,14 @@ func (l *serverLink) over() {
 	l.log.Info("link ended", zap.NamedError("cause", l.err))
 }
 
-// end closes a link as the core wants; its reader then reports it.
-func (r *Router) end(e *ending) {
+// closeLink closes a link at the core's request. The link's reader then reports it as down.
+func (r *Router) closeLink(e *linkClose) {
 	if e.reason != "" {
-		reason := e.reason // e is used again
+		reason := e.reason // e is reused
 		e.link.reason.Store(&reason)
 	}
 	if e.finish {
-		e.link.out.Finish(farewellTimeout)
+		e.link.out.Finish(lingerTimeout)
 		return
 	}
 	e.link.out.Close()

@@ -17,18 +17,18 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
-// dial is a server's connection that has not said hello.
+// dial returns an authenticated server connection that has not sent Hello.
 func dial(t *testing.T, r *Router) net.Conn {
 	t.Helper()
-	conn := approach(t, r)
-	if err := link.Authenticate(conn, link.Server, nil, proofTimeout); err != nil {
+	conn := dialUnauthenticated(t, r)
+	if err := link.Authenticate(conn, link.Server, nil, authTimeout); err != nil {
 		t.Fatal(err)
 	}
 	return conn
 }
 
-// approach is a stranger's connection.
-func approach(t *testing.T, r *Router) net.Conn {
+// dialUnauthenticated connects to the server port without a handshake.
+func dialUnauthenticated(t *testing.T, r *Router) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", r.ServersAddr())
 	if err != nil {
@@ -71,7 +71,7 @@ func TestLinkIsHelloFramesDown(t *testing.T) {
 	}
 	r.TurnOff()
 	if n := c.count(step.InLinkDown); n != 0 {
-		t.Errorf("the core was stepped %d times after its last word", n)
+		t.Errorf("the core was stepped %d times after Stop", n)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestSilentLinkIsNoNews(t *testing.T) {
 	}
 }
 
-// What one step decides reaches the socket in its order, handshakes first; a close comes after.
+// A step's effects reach the socket in order: handshake frames first, a close last.
 func TestEffectsReachTheLink(t *testing.T) {
 	c := newFakeCore()
 	c.react = func(in *step.Input, e *step.Effects) {
@@ -165,7 +165,7 @@ func TestLinksAreBounded(t *testing.T) {
 		c.next(t, step.InHello)
 	}
 	over := dial(t, r)
-	over.SetReadDeadline(time.Now().Add(helloTimeout / 2)) // before the router would give up on it anyway
+	over.SetReadDeadline(time.Now().Add(helloTimeout / 2)) // shorter than the router's own timeout
 	if _, err := over.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("one more than the limit is open: %v", err)
 	}

@@ -2,17 +2,17 @@ package router
 
 import "github.com/distributedstorage/ds/internal/coord/step"
 
-// pipeline is the requests that a client has given to one step. The core answers some at once: hot keys.
-// These answers leave with the next one that follows. A write to the socket for them alone would cost more
-// than they have saved.
+// pipeline tracks the requests that one client contributed to one step. The core replies to some of them
+// immediately, from the hot-key cache. Those replies are flushed with the next reply that follows, because
+// a separate socket write would cost more than the cache saved.
 type pipeline struct {
-	turn  uint64 // of that step
-	first uint64 // tag of the first request
-	open  int    // requests that have no answer yet
+	stepNum uint64 // number of that step
+	first   uint64 // tag of the first request
+	pending int    // requests without a reply so far
 }
 
-// notePipelinesLocked counts each client's requests, before the effects of their step are carried out.
-func (r *Router) notePipelinesLocked(batch []step.Input) {
+// countPipelinesLocked counts each client's requests. Call it before executing the effects of their step.
+func (r *Router) countPipelinesLocked(batch []step.Input) {
 	var c *client
 	for i := range batch {
 		in := &batch[i]
@@ -24,23 +24,23 @@ func (r *Router) notePipelinesLocked(batch []step.Input) {
 				continue
 			}
 		}
-		c.pipeline.add(r.mu.serial+1, in.Tag)
+		c.pipeline.add(r.mu.stepNum+1, in.Tag)
 	}
 }
 
-func (p *pipeline) add(turn, tag uint64) {
-	if p.turn != turn {
-		*p = pipeline{turn: turn, first: tag}
+func (p *pipeline) add(stepNum, tag uint64) {
+	if p.stepNum != stepNum {
+		*p = pipeline{stepNum: stepNum, first: tag}
 	}
-	p.open++
+	p.pending++
 }
 
-// waits takes an answer, and reports whether it may wait for another one, which is sure to come. An error
-// does not. Nor does a large value: others may need its memory.
-func (p *pipeline) waits(turn uint64, reply *step.Reply) bool {
-	if p.turn != turn || reply.Tag < p.first {
+// deferFlush records a reply, and reports whether its flush can wait for another reply that is certain to
+// follow. Errors are never deferred. Nor are large values, since other clients may need their memory.
+func (p *pipeline) deferFlush(stepNum uint64, reply *step.Reply) bool {
+	if p.stepNum != stepNum || reply.Tag < p.first {
 		return false
 	}
-	p.open--
-	return p.open > 0 && reply.Code != step.ReplyFault && reply.Value == nil
+	p.pending--
+	return p.pending > 0 && reply.Code != step.ReplyFault && reply.Value == nil
 }

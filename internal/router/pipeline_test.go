@@ -25,8 +25,8 @@ func TestAnswersWaitOnlyForTheirOwnPipeline(t *testing.T) {
 		{"with a large value", 7, step.Reply{Tag: 12, Code: command.Bulk, Value: []byte("large")}, false},
 		{"that is the last", 7, step.Reply{Tag: 13, Code: command.Bulk}, false},
 	} {
-		if p.waits(c.turn, &c.reply) != c.waits {
-			t.Errorf("an answer %s: want waits = %t", c.what, c.waits)
+		if p.deferFlush(c.turn, &c.reply) != c.waits {
+			t.Errorf("a reply %s: want deferred = %t", c.what, c.waits)
 		}
 	}
 }

@@ -11,17 +11,17 @@ import (
 const (
 	// ProbeTimeout is how long Answers waits for a reply. It is below the 2 s that health checks wait.
 	ProbeTimeout = 1500 * time.Millisecond
-	// MaxProbeTime is how long a probe goes on. A leader that is only overloaded should not step down.
+	// MaxProbeTime limits how long a probe runs. A leader that is only overloaded should not step down.
 	MaxProbeTime = 3 * time.Second
 )
 
 var errNoReply = errors.New("no reply in time")
 
-// prober runs one probe at a time, whose result all callers share. So a stuck core holds one goroutine,
-// however often it is probed.
+// prober runs one liveness probe at a time and shares its result among all callers. A stuck core therefore
+// blocks one goroutine, however often it is probed.
 type prober struct {
 	mu      sync.Mutex
-	current *probe // nil: none is under way
+	current *probe // nil if no probe is running
 }
 
 type probe struct {
@@ -29,15 +29,15 @@ type probe struct {
 	err  error // set before done is closed
 }
 
-// Answers implements ops.Answerer: it is nil if a command sent through the client path gets a reply. It takes
-// no lock that the core holds.
+// Answers implements ops.Answerer. It returns nil if a command sent through the client path gets a reply.
+// It takes no lock that the core holds.
 func (r *Router) Answers(ctx context.Context) error { return r.AnswersWithin(ctx, ProbeTimeout) }
 
 // AnswersWithin is Answers with another timeout, of at most MaxProbeTime.
 func (r *Router) AnswersWithin(ctx context.Context, timeout time.Duration) error {
 	port := r.clients.Load()
 	if port == nil || r.hasFailed() {
-		if err := r.fault(); err != nil {
+		if err := r.currentError(); err != nil {
 			return err
 		}
 		return errNotServing
@@ -60,7 +60,7 @@ func (r *Router) AnswersWithin(ctx context.Context, timeout time.Duration) error
 	return nil
 }
 
-// Serving implements ops.Answerer. A single router needs no vote.
+// Serving implements ops.Answerer. A single router needs no quorum, so it returns nil.
 func (r *Router) Serving() error { return nil }
 
 func (p *prober) start(run func(context.Context) error) *probe {

@@ -21,13 +21,13 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// fakeServer keeps records in a map and speaks just enough to be one.
+// fakeServer implements a minimal server that stores records in a map.
 type fakeServer struct {
 	conn    net.Conn
 	number  placement.Server
 	records map[string]fakeRecord
 	seq     uint32
-	expired atomic.Uint32 // keys that it has to tell of
+	expired atomic.Uint32 // expired keys to report in the next heartbeat reply
 	ended   chan struct{}
 }
 
@@ -36,7 +36,7 @@ type fakeRecord struct {
 	value []byte
 }
 
-// startServer dials r. The server has the records of an earlier one, if there are any.
+// startServer connects a fake server to r, optionally with the records of an earlier one.
 func startServer(t *testing.T, r *Router, number int, records ...map[string]fakeRecord) *fakeServer {
 	t.Helper()
 	conn := dial(t, r)
@@ -45,7 +45,7 @@ func startServer(t *testing.T, r *Router, number int, records ...map[string]fake
 		s.records = records[0]
 	}
 	hello := wire.Frame{Type: wire.Hello}
-	// It is of a later release, which speaks more protocols than this router.
+	// Pose as a later release, which supports more protocol versions than this router.
 	hello.Session = &wire.Session{Protocol: wire.OldestProtocol, Later: 9, Lanes: 1, Number: s.number, Store: kv.ID{1, byte(number)}}
 	s.send(&hello)
 	go s.run()
@@ -61,7 +61,7 @@ func (s *fakeServer) stop() {
 func (s *fakeServer) send(f *wire.Frame) {
 	s.seq++
 	f.Seq = s.seq
-	s.conn.Write(wire.Append(nil, f)) // an error shows at the next read
+	s.conn.Write(wire.Append(nil, f)) // the next read reports any error
 }
 
 func (s *fakeServer) run() {
@@ -78,12 +78,12 @@ func (s *fakeServer) run() {
 			if wire.Decode(b, &f) != nil {
 				return
 			}
-			s.answer(&f)
+			s.respond(&f)
 		}
 	}
 }
 
-func (s *fakeServer) answer(f *wire.Frame) {
+func (s *fakeServer) respond(f *wire.Frame) {
 	a := wire.Frame{RequestID: f.RequestID, DB: f.DB, Version: f.Version, Partition: f.Partition}
 	switch f.Type {
 	case wire.Welcome:
@@ -112,8 +112,8 @@ func (s *fakeServer) answer(f *wire.Frame) {
 	s.send(&a)
 }
 
-// waiter is a client's connection that waits for one answer at a time.
-type waiter struct {
+// syncClient is a client connection that waits for one reply at a time.
+type syncClient struct {
 	r       *Router
 	id      step.ConnID
 	mu      sync.Mutex
@@ -123,19 +123,19 @@ type waiter struct {
 	flushed chan struct{}
 }
 
-func newWaiter(r *Router) *waiter {
-	w := &waiter{r: r, flushed: make(chan struct{}, 1)}
+func newSyncClient(r *Router) *syncClient {
+	w := &syncClient{r: r, flushed: make(chan struct{}, 1)}
 	w.id = r.Attach(w)
 	return w
 }
 
-func (w *waiter) Reply(r *step.Reply, body []byte) {
+func (w *syncClient) Reply(r *step.Reply, body []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.got, w.reply, w.body = true, *r, append(w.body[:0], body...)
 }
 
-func (w *waiter) Flush(*netpoll.WriteBatch) {
+func (w *syncClient) Flush(*netpoll.WriteBatch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.got {
@@ -144,7 +144,7 @@ func (w *waiter) Flush(*netpoll.WriteBatch) {
 	}
 }
 
-func (w *waiter) do(t testing.TB, in step.Input) (step.Reply, string) {
+func (w *syncClient) do(t testing.TB, in step.Input) (step.Reply, string) {
 	t.Helper()
 	in.Kind, in.Conn, in.Hash = step.InRequest, w.id, kv.HashKey(in.DB, in.Key)
 	in.Partition = in.Hash.Partition()
@@ -152,8 +152,8 @@ func (w *waiter) do(t testing.TB, in step.Input) (step.Reply, string) {
 	select {
 	case <-w.flushed:
 		return w.reply, string(w.body)
-	case <-time.After(patience):
-		t.Fatal("no answer")
+	case <-time.After(testTimeout):
+		t.Fatal("no reply")
 		panic("unreachable")
 	}
 }
@@ -168,10 +168,10 @@ func startReal(t *testing.T, cfg Config) *Router {
 	return r
 }
 
-// awaitServers waits until every server is in sync.
+// awaitServers waits until every server is in the given state.
 func awaitServers(t *testing.T, r *Router, want status.State) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
@@ -211,7 +211,7 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 	if err := r.Ready(); err != nil {
 		t.Error(err)
 	}
-	w := newWaiter(r)
+	w := newSyncClient(r)
 	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("v")}); reply.Code != command.OK {
 		t.Fatalf("set: %+v", reply)
 	}
@@ -220,7 +220,7 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 	}
 
 	servers[1].stop()
-	await(t, "server 1 away", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
+	await(t, "server 1 to be down", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
 	if err := r.Ready(); err != nil {
 		t.Errorf("not ready with one copy of every key: %v", err)
 	}
@@ -229,15 +229,15 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 	awaitServers(t, r, status.Away)
 	wantText(t, r.Ready(), "reads of 100 % of the keys fail", "servers 0, 1, 2")
 	if err := r.Healthy(); err != nil {
-		t.Errorf("a router that buffers needs nobody, and says %v", err)
+		t.Errorf("a router that buffers writes is unhealthy: %v", err)
 	}
 	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("b"), Value: []byte("buffered")}); reply.Code != command.OK {
-		t.Fatalf("set while all are away: %+v", reply)
+		t.Fatalf("set while all servers are down: %+v", reply)
 	}
 	r.TurnOff()
 
 	r = startReal(t, testConfig(fs))
-	w = newWaiter(r)
+	w = newSyncClient(r)
 	if reply, body := w.do(t, step.Input{Cmd: command.Get, Key: []byte("b")}); reply.Code != command.Bulk || body != "buffered" {
 		t.Fatalf("get from the journal after a restart: %+v %q", reply, body)
 	}

@@ -36,7 +36,7 @@ func TestStartRestoresAndStopsDurably(t *testing.T) {
 		t.Errorf("core's identity is %+v, was %+v", second.cfg, id)
 	}
 	if second.restored["start"] != "1" || second.restored["stop"] != "1" {
-		t.Errorf("restored %v: the last word is missing", second.restored)
+		t.Errorf("restored %v: the row written by Stop is missing", second.restored)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestWrongGeometryDoesNotStart(t *testing.T) {
 	r.TurnOff()
 }
 
-// The settings are for a new store: dsctl resize changes one that is there.
+// The geometry settings apply only to a new store; dsctl resize changes an existing one.
 func TestVolumeSaysHowManyServers(t *testing.T) {
 	fs, first, second := vfs.NewMem(), newFakeCore(), newFakeCore()
 	startFake(t, testConfig(fs), first).TurnOff()
@@ -83,7 +83,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// recorder is a client's connection that notes what it is told.
+// recorder is a client connection that records its replies.
 type recorder struct {
 	mu      sync.Mutex
 	replies []string
@@ -102,7 +102,7 @@ func (c *recorder) Flush(*netpoll.WriteBatch) {
 	c.flushes++
 }
 
-// echo answers a request with its value.
+// echo replies to a request with its value.
 func echo(in *step.Input, e *step.Effects) {
 	if in.Kind != step.InRequest {
 		return
@@ -163,7 +163,7 @@ func TestEventsAreCounted(t *testing.T) {
 	}
 }
 
-// counters gives the value of each counter, by name and label.
+// counters returns the value of each counter, by name and label.
 func counters(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 	t.Helper()
 	families, err := from.Gather()
@@ -184,9 +184,9 @@ func counters(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 }
 
 func TestEveryEventHasAForm(t *testing.T) {
-	for kind := step.EventServerReady; int(kind) < len(eventForms); kind++ {
-		if eventForms[kind].metric == "" || eventForms[kind].message == "" {
-			t.Errorf("event kind %d has no form", kind)
+	for kind := step.EventServerReady; int(kind) < len(eventSpecs); kind++ {
+		if eventSpecs[kind].metric == "" || eventSpecs[kind].message == "" {
+			t.Errorf("event kind %d has no spec", kind)
 		}
 	}
 }

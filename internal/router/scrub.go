@@ -10,26 +10,26 @@ import (
 )
 
 var (
-	scrubProgress   = descOf("scrub_progress_ratio", "Verified part of the copies in the running scrub pass; 1 = no pass is running.")
-	scrubFinished   = descOf("scrub_last_complete_seconds", "Unix time at which the last complete scrub pass ended; 0 = there was none.")
-	scrubUnrepaired = descOf("scrub_unrepaired_values", "Corrupt values that the running or the last scrub pass could not repair.")
+	scrubProgress   = newDesc("scrub_progress_ratio", "Verified part of the copies in the running scrub pass; 1 = no pass is running.")
+	scrubFinished   = newDesc("scrub_last_complete_seconds", "Unix time at which the last complete scrub pass ended; 0 = there was none.")
+	scrubUnrepaired = newDesc("scrub_unrepaired_values", "Corrupt values that the running or the last scrub pass could not repair.")
 )
 
 // Scrub returns the progress of the scrub, as DS SCRUB does.
 func (r *Router) Scrub(ctx context.Context) (status.Scrub, error) {
-	body, err := r.ask(ctx, step.OpScrub)
+	body, err := r.queryCore(ctx, step.OpScrub)
 	if err != nil {
 		return status.Scrub{}, err
 	}
 	return status.DecodeScrub(body)
 }
 
-func giveScrub(to chan<- prometheus.Metric, s *status.Scrub) {
+func emitScrub(to chan<- prometheus.Metric, s *status.Scrub) {
 	progress := 1.0
 	if s.Running {
 		progress = float64(s.Verified) / float64(s.Copies)
 	}
-	give(to, scrubProgress, prometheus.GaugeValue, progress)
-	give(to, scrubFinished, prometheus.GaugeValue, float64(s.Last.Finished/1000))
-	give(to, scrubUnrepaired, prometheus.GaugeValue, float64(s.Unrepaired()))
+	emit(to, scrubProgress, prometheus.GaugeValue, progress)
+	emit(to, scrubFinished, prometheus.GaugeValue, float64(s.Last.Finished/1000))
+	emit(to, scrubUnrepaired, prometheus.GaugeValue, float64(s.Unrepaired()))
 }

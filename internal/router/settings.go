@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
-// FromSettings is the configuration of a router with the program's settings.
+// FromSettings builds a Config from the process's flags and environment.
 func FromSettings(s config.Router, log *zap.Logger, metrics prometheus.Registerer) Config {
 	return Config{
 		Servers: s.Servers, Clients: s.Clients, SecretFile: s.SecretFile, Data: s.Data, Core: s.Core, Alone: s.Alone,

@@ -7,17 +7,17 @@ import (
 	"go.uber.org/zap"
 )
 
-// TurnOff ends the router in the reverse order of Start. Clients have drainTimeout to get the
-// answers they wait for; after a failure none can come. It may be called again, and after a failed
-// Start.
+// TurnOff shuts the router down gracefully, in the reverse order of Start. Clients have drainTimeout to
+// receive their outstanding replies; after a fatal error there is no wait. TurnOff is idempotent, and may
+// follow a failed Start.
 func (r *Router) TurnOff() {
 	r.stopOnce.Do(r.turnOff)
 }
 
 func (r *Router) turnOff() {
-	// Clients first, while servers, journal and ticks still answer them.
+	// Drain clients first, while the servers, the journal and ticks can still complete their requests.
 	if port := r.clients.Load(); port != nil {
-		ctx, cancel := r.patience()
+		ctx, cancel := r.drainContext()
 		port.TurnOff(ctx)
 		cancel()
 	}
@@ -27,26 +27,26 @@ func (r *Router) turnOff() {
 	if !opened {
 		return
 	}
-	// No new server, no tick.
+	// Stop accepting servers, and stop ticks.
 	close(r.stopping)
 	if r.listener != nil {
 		r.listener.Close()
 	}
-	// The core says its last word and is stepped no more.
+	// The core emits its final effects and is not stepped again.
 	r.stopCore()
-	r.closeStrangers()
-	// Servers see the close as the goodbye; their readers end.
+	r.abortHandshakes()
+	// Closing the links tells the servers of the shutdown, and ends the link readers.
 	r.closeLinks()
 	r.running.Wait()
 	for _, l := range r.loops {
 		l.Close()
 	}
 	r.looping.Wait()
-	if !r.awaitMender() {
+	if !r.awaitRecovery() {
 		r.log.Error("the journal is left as it is: its disk hangs")
 		return
 	}
-	// The last word reaches the disk.
+	// Make the core's final writes durable.
 	r.mu.Lock()
 	last := r.mu.journal
 	r.mu.Unlock()
@@ -58,7 +58,7 @@ func (r *Router) turnOff() {
 	r.log.Info("router is off")
 }
 
-func (r *Router) patience() (context.Context, context.CancelFunc) {
+func (r *Router) drainContext() (context.Context, context.CancelFunc) {
 	timeout := drainTimeout
 	if r.cfg.Lead != nil {
 		timeout = handoverDrainTimeout
@@ -80,16 +80,16 @@ func (r *Router) hasFailed() bool {
 }
 
 func (r *Router) stopCore() {
-	t := turns.Get().(*turn)
+	t := deferredPool.Get().(*deferredWork)
 	r.mu.Lock()
-	if r.steppingLocked() {
+	if r.canStepLocked() {
 		r.mu.effects.Reset()
 		r.mu.core.Stop(r.now(), &r.mu.effects)
-		r.carryOutLocked(t)
+		r.applyEffectsLocked(t)
 	}
 	r.mu.stopped = true
 	r.mu.Unlock()
-	r.finish(t)
+	r.runDeferred(t)
 }
 
 func (r *Router) closeLinks() {
@@ -103,16 +103,16 @@ func (r *Router) closeLinks() {
 		if r.hasFailed() {
 			l.out.Close()
 		} else {
-			l.out.Finish(farewellTimeout)
+			l.out.Finish(lingerTimeout)
 		}
 	}
 }
 
-// ErrAbandoned is why an abandoned router answers nobody.
+// ErrAbandoned is the fatal error of a router after Abandon.
 var ErrAbandoned = errors.New("the router was abandoned")
 
-// Abandon makes the router say nothing more to anybody, as if its process had been killed. TurnOff
-// must follow, and gives back what it holds. It is for who has lost the lead, and for tests.
+// Abandon stops all output from the router, as if its process had been killed. TurnOff must follow, to
+// release its resources. It is used on loss of leadership, and by tests.
 func (r *Router) Abandon() {
 	r.failOnce.Do(func() {
 		r.failure = ErrAbandoned

@@ -15,17 +15,17 @@ import (
 	"github.com/distributedstorage/ds/internal/server"
 )
 
-// TestSlowDisks: a sync takes 1.2 s on every disk, of the servers and of the router. Sessions come
-// to stand, clients are served, and the log names the disks.
+// With syncs of 1.2 s on the router's and all servers' disks, sessions are established, clients are served,
+// and the slow disks are logged.
 func TestSlowDisks(t *testing.T) {
 	t.Parallel()
-	slow := newDisk(".log")
+	slow := newFaultyDisk(".log")
 	logs, seen := observer.New(zap.WarnLevel)
 	cfg := testConfig(slow)
 	cfg.Log = zap.New(logs)
 	r := startReal(t, cfg)
 	slow.delay.Store(int64(1200 * time.Millisecond))
-	defer close(slow.healed) // before all is turned off
+	defer close(slow.healed) // before shutdown
 	var starts sync.WaitGroup
 	for n := range 3 {
 		s := server.New(server.Config{
@@ -48,19 +48,19 @@ func TestSlowDisks(t *testing.T) {
 		}
 		return err == nil
 	})
-	w := newWaiter(r)
+	w := newSyncClient(r)
 	do(t, w, command.Set, "k", "slowly", "OK")
 	do(t, w, command.Get, "k", "", "slowly")
 	for _, line := range []string{"the disk is slow", "the journal's disk is slow"} {
 		if seen.FilterMessage(line).Len() == 0 {
-			t.Errorf("nobody says that %s", line)
+			t.Errorf("the log lacks %q", line)
 		}
 	}
 }
 
-// TestAHangingDiskIsNamed: also before the sync has ended, if it ever does.
+// A hung sync is logged while it is still running.
 func TestAHangingDiskIsNamed(t *testing.T) {
-	hangs := newDisk(".log")
+	hangs := newFaultyDisk(".log")
 	logs, seen := observer.New(zap.WarnLevel)
 	cfg := testConfig(hangs)
 	cfg.Log = zap.New(logs)
@@ -68,5 +68,5 @@ func TestAHangingDiskIsNamed(t *testing.T) {
 	hangs.delay.Store(int64(time.Hour))
 	defer close(hangs.healed)
 	r.step([]step.Input{{Kind: step.InRequest}})
-	await(t, "word of it", func() bool { return seen.FilterMessage("the journal's disk is slow").Len() > 0 })
+	await(t, "the warning", func() bool { return seen.FilterMessage("the journal's disk is slow").Len() > 0 })
 }

@@ -11,30 +11,30 @@ import (
 
 var errNotServing = errors.New("the router is not serving yet")
 
-// query is a connection of the router to itself, for one question.
-type query struct{ answer chan queryAnswer }
+// query is an internal client connection that receives the reply to one status request.
+type query struct{ reply chan queryReply }
 
-type queryAnswer struct {
+type queryReply struct {
 	code step.ReplyCode
 	body []byte
 }
 
 func (q query) Reply(r *step.Reply, body []byte) {
-	q.answer <- queryAnswer{r.Code, append([]byte(nil), body...)} // there is room for the one answer
+	q.reply <- queryReply{r.Code, append([]byte(nil), body...)} // buffered for the single reply
 }
 
 func (query) Flush(*netpoll.WriteBatch) {}
 
-func (r *Router) ask(ctx context.Context, op step.Op, arg ...byte) ([]byte, error) {
+func (r *Router) queryCore(ctx context.Context, op step.Op, arg ...byte) ([]byte, error) {
 	if !r.isServing() {
 		return nil, errNotServing
 	}
-	q := query{answer: make(chan queryAnswer, 1)}
+	q := query{reply: make(chan queryReply, 1)}
 	conn := r.Attach(q)
 	defer r.Detach(conn)
 	r.step([]step.Input{{Kind: step.InRequest, Op: op, Conn: conn, Value: arg}})
 	select {
-	case a := <-q.answer:
+	case a := <-q.reply:
 		if a.code == step.ReplyFault {
 			return nil, errors.New("the core refused the question")
 		}
@@ -44,35 +44,35 @@ func (r *Router) ask(ctx context.Context, op step.Op, arg ...byte) ([]byte, erro
 	}
 }
 
-// Servers is the state of every server, as DS SERVERS gives it.
+// Servers returns the state of every server, as DS SERVERS does.
 func (r *Router) Servers(ctx context.Context) ([]status.ServerStatus, error) {
-	body, err := r.ask(ctx, step.OpServers)
+	body, err := r.queryCore(ctx, step.OpServers)
 	if err != nil {
 		return nil, err
 	}
 	return status.DecodeServers(body)
 }
 
-// Convergence is what DS CONVERGED gives.
+// Convergence returns the convergence status, as DS CONVERGED does.
 func (r *Router) Convergence(ctx context.Context) (status.Convergence, error) {
-	body, err := r.ask(ctx, step.OpConverged)
+	body, err := r.queryCore(ctx, step.OpConverged)
 	if err != nil {
 		return status.Convergence{}, err
 	}
 	return status.DecodeConvergence(body)
 }
 
-// Resizing is what DS RESIZE gives.
+// Resizing returns the progress of rebalancing, as DS RESIZE does.
 func (r *Router) Resizing(ctx context.Context) (status.Resizing, error) {
 	show := status.Resize{Duplication: status.SameDuplication}
-	body, err := r.ask(ctx, step.OpResize, status.AppendResize(nil, show)...)
+	body, err := r.queryCore(ctx, step.OpResize, status.AppendResize(nil, show)...)
 	if err != nil {
 		return status.Resizing{}, err
 	}
 	return status.DecodeResizing(body)
 }
 
-// Leads is nil once clients are served: there is no other router that could.
+// Leads returns nil once the router serves clients. A single router is always the leader.
 func (r *Router) Leads() error {
 	if !r.isServing() {
 		return errNotServing

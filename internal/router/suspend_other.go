@@ -4,5 +4,5 @@ package router
 
 import "time"
 
-// asleep is not known: the router takes the time for none.
-func asleep() time.Duration { return 0 }
+// suspendedTime returns 0: the time spent in suspend is unknown on this platform.
+func suspendedTime() time.Duration { return 0 }

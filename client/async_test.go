@@ -11,66 +11,66 @@ import (
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
-func TestSendsAnswerThroughTheLocalStore(t *testing.T) {
-	_, c := pair(t)
+func TestSendGetUsesReplyBuffer(t *testing.T) {
+	_, c := startRouterAndClient(t)
 	check(t, c.SendSet("k", []byte("v")))
 	check(t, c.SendGet("k"))
 	check(t, c.SendGet("absent"))
 
-	got, err := c.Wait(limit(t), "k")
+	got, err := c.Wait(testContext(t), "k")
 	if err != nil || string(got) != "v" {
 		t.Fatalf("Wait: %q, %v", got, err)
 	}
 	if _, err := c.Get("k"); !errors.Is(err, client.ErrNotArrived) {
-		t.Fatalf("an answer that was taken is there again: %v", err)
+		t.Fatalf("Get of a collected reply: %v", err)
 	}
-	if _, err := c.Wait(limit(t), "absent"); !errors.Is(err, client.ErrNoKey) {
+	if _, err := c.Wait(testContext(t), "absent"); !errors.Is(err, client.ErrNoKey) {
 		t.Fatalf("absent key: %v", err)
 	}
-	if _, err := c.Wait(limit(t), "never asked"); !errors.Is(err, client.ErrNotArrived) {
-		t.Fatalf("nothing was asked: %v", err)
+	if _, err := c.Wait(testContext(t), "never asked"); !errors.Is(err, client.ErrNotArrived) {
+		t.Fatalf("Wait without SendGet: %v", err)
 	}
 }
 
-func TestGetAndContainsBeforeAndAfterTheAnswer(t *testing.T) {
-	r, c := pair(t)
-	open, script, _ := gate("v")
+func TestGetAndContainsBeforeAndAfterReply(t *testing.T) {
+	r, c := startRouterAndClient(t)
+	open, script, _ := blockedReply("v")
 	r.Answer("GET k", script)
 	check(t, c.SendGet("k"))
 	if _, err := c.Get("k"); !errors.Is(err, client.ErrNotArrived) || c.Contains("k") {
-		t.Fatalf("before the answer: %v", err)
+		t.Fatalf("before the reply: %v", err)
 	}
 	open()
 	check(t, c.SendGet("later"))
-	_, _ = c.Wait(limit(t), "later") // answers come in order: k's is there too
+	_, _ = c.Wait(testContext(t), "later") // replies arrive in order, so k's has arrived too
 	if !c.Contains("k") || c.Contains("later") {
-		t.Fatal("Contains does not tell what has arrived")
+		t.Fatal("Contains does not match the buffered replies")
 	}
 	if v, err := c.Get("k"); err != nil || string(v) != "v" || c.Contains("k") {
 		t.Fatalf("Get: %q, %v", v, err)
 	}
 }
 
-func TestAskingAgainGivesTheLaterAnswer(t *testing.T) {
-	_, c := pair(t)
+func TestSecondSendGetSupersedesFirst(t *testing.T) {
+	_, c := startRouterAndClient(t)
 	check(t, c.SendSet("k", []byte("old")))
 	check(t, c.SendGet("k"))
 	check(t, c.SendSet("k", []byte("new")))
 	check(t, c.SendGet("k"))
-	if v, err := c.Wait(limit(t), "k"); err != nil || string(v) != "new" {
+	if v, err := c.Wait(testContext(t), "k"); err != nil || string(v) != "new" {
 		t.Fatalf("got %q, %v", v, err)
 	}
 }
 
 func TestKeysAreEmptiedByReadingThem(t *testing.T) {
-	r, c := pair(t)
+	r, c := startRouterAndClient(t)
 	if keys := c.Keys(); len(keys) != 0 {
-		t.Fatalf("before asking: %q", keys)
+		t.Fatalf("before SendGetKeys: %q", keys)
 	}
 	check(t, c.SendSet("a", nil))
 	check(t, c.SendSet("b", nil))
 	check(t, c.SendGetKeys())
-	keys, err := c.WaitKeys(limit(t))
+	keys, err := c.WaitKeys(testContext(t))
 	slices.Sort(keys)
 	if err != nil || !slices.Equal(keys, []string{"a", "b"}) {
 		t.Fatalf("%q, %v", keys, err)
@@ -80,50 +80,50 @@ func TestKeysAreEmptiedByReadingThem(t *testing.T) {
 	}
 	r.Answer("DS KEYS", fakerouter.Error("BUSY a limit is reached"))
 	check(t, c.SendGetKeys())
-	if _, err := c.WaitKeys(limit(t)); !errors.Is(err, client.ErrBusy) {
-		t.Fatalf("a refused question: %v", err)
+	if _, err := c.WaitKeys(testContext(t)); !errors.Is(err, client.ErrBusy) {
+		t.Fatalf("a rejected request: %v", err)
 	}
 }
 
-func TestSettleTellsWhichSetsFailed(t *testing.T) {
+func TestSettleReportsFailedSets(t *testing.T) {
 	var failed []string
-	r, c := pair(t, client.OnSetFailed(func(key string, err error) { failed = append(failed, key) }))
+	r, c := startRouterAndClient(t, client.OnSetFailed(func(key string, err error) { failed = append(failed, key) }))
 	r.Answer("SET bad v", fakerouter.Error("NOSERVER no server"))
 	check(t, c.SendSet("good", []byte("v")))
 	check(t, c.SendSet("bad", []byte("v")))
-	err := c.Settle(limit(t))
+	err := c.Settle(testContext(t))
 	if !errors.Is(err, client.ErrNoServer) || !strings.Contains(err.Error(), `"bad"`) {
 		t.Fatalf("Settle: %v", err)
 	}
-	check(t, c.Settle(limit(t)))
-	c.TurnOff() // its goroutine calls the hook
+	check(t, c.Settle(testContext(t)))
+	c.TurnOff() // waits for the goroutine that runs the callback
 	if !slices.Equal(failed, []string{"bad"}) {
 		t.Fatalf("the hook saw %q", failed)
 	}
 }
 
 func TestOrderOfSendsIsKeptAcrossStyles(t *testing.T) {
-	r, c := pair(t)
+	r, c := startRouterAndClient(t)
 	want := []string{}
 	for i := range 3000 {
 		line := fmt.Sprintf("SET k %d", i)
 		want = append(want, line)
 		value := []byte(fmt.Sprint(i))
 		if i%500 == 0 {
-			check(t, c.Set(limit(t), "k", value))
+			check(t, c.Set(testContext(t), "k", value))
 		} else {
 			check(t, c.SendSet("k", value))
 		}
 	}
-	check(t, c.Settle(limit(t)))
+	check(t, c.Settle(testContext(t)))
 	if got := r.Log(); !slices.Equal(got, want) {
 		t.Fatalf("%d commands arrived, or in another order", len(got))
 	}
 }
 
 func TestSendCopiesTheValue(t *testing.T) {
-	r, c := pair(t)
-	open, script, reached := gate("x")
+	r, c := startRouterAndClient(t)
+	open, script, reached := blockedReply("x")
 	r.Answer("GET hold", script)
 	check(t, c.SendGet("hold"))
 	<-reached
@@ -131,15 +131,15 @@ func TestSendCopiesTheValue(t *testing.T) {
 	check(t, c.SendSet("k", value))
 	copy(value, "your")
 	open()
-	check(t, c.Settle(limit(t)))
+	check(t, c.Settle(testContext(t)))
 	if got := r.Log(); got[len(got)-1] != "SET k mine" {
 		t.Fatalf("sent %q", got[len(got)-1])
 	}
 }
 
-func TestBoundsOfQueueAndStore(t *testing.T) {
-	r, c := pair(t, client.QueueBytes(1000), client.StoreBytes(600))
-	open, script, reached := gate("x")
+func TestQueueAndReplyBufferLimits(t *testing.T) {
+	r, c := startRouterAndClient(t, client.QueueBytes(1000), client.StoreBytes(600))
+	open, script, reached := blockedReply("x")
 	r.Answer("GET hold", script)
 	check(t, c.SendGet("hold"))
 	<-reached
@@ -152,20 +152,20 @@ func TestBoundsOfQueueAndStore(t *testing.T) {
 		t.Fatalf("%d sends were accepted, then %v", accepted, err)
 	}
 	open()
-	if err := c.Settle(limit(t)); err != nil {
-		t.Fatalf("a send that was refused counts: %v", err)
+	if err := c.Settle(testContext(t)); err != nil {
+		t.Fatalf("Settle reports a rejected send: %v", err)
 	}
 	r.Answer("GET big", strings.Repeat("x", 1000))
 	check(t, c.SendGet("big"))
-	if _, err := c.Wait(limit(t), "big"); !errors.Is(err, client.ErrFull) {
-		t.Fatalf("an answer that does not fit: %v", err)
+	if _, err := c.Wait(testContext(t), "big"); !errors.Is(err, client.ErrFull) {
+		t.Fatalf("a reply that does not fit: %v", err)
 	}
 	err = nil
 	for i := 0; i < 100 && err == nil; i++ {
-		_ = c.Settle(limit(t))
+		_ = c.Settle(testContext(t))
 		err = c.SendGet(fmt.Sprint("n", i))
 	}
 	if !errors.Is(err, client.ErrFull) {
-		t.Fatalf("the store has no bound: %v", err)
+		t.Fatalf("the reply buffer is unbounded: %v", err)
 	}
 }

@@ -7,16 +7,16 @@ import (
 	"sync"
 )
 
-// Client is a connection to a router. If it is lost, it is opened again in the background. All
-// methods are safe for concurrent use.
+// Client is a connection to a router, bound to one database. If the connection is lost, the client
+// reconnects in the background. All methods are safe for concurrent use.
 type Client struct {
-	set   settings
-	queue *queue
-	inbox *inbox
-	keys  *keysbox
+	opts    settings
+	queue   *queue
+	replies *replyBuffer
+	keys    *keysBuffer
 
-	off   chan struct{} // closed by TurnOff
-	ended chan struct{} // closed when the goroutine has ended
+	off  chan struct{} // closed by TurnOff
+	done chan struct{} // closed when run returns
 
 	aborted context.Context // canceled by Abort
 	abort   context.CancelFunc
@@ -25,40 +25,41 @@ type Client struct {
 		sync.Mutex
 		started, turnedOff bool
 		connected          bool
-		refusal            error         // why the router turned the last connection down
-		changed            chan struct{} // closed and replaced on every change
-		unsettled          int           // SendSets without an answer
-		failures           []error       // of SendSets, for Settle
+		connErr            error         // why the last connection or attempt failed
+		changed            chan struct{} // closed and replaced by updateState
+		unsettled          int           // SendSet calls awaiting a reply
+		failures           []error       // first maxFailures SendSet errors since Settle
 		failed             int
 	}
 }
 
-// New returns a client of the router whose client port is at addr (host:port). It does nothing until
-// Start.
+// New returns a client for the router whose client port is at addr (host:port). It does not connect until
+// [Client.Start] is called.
 //
-// For a store with three routers, addr lists them with commas, or is a name with several IP addresses. The
-// client connects to the first one that serves. It moves on when one refuses the connection, answers LOADING
-// or has been silent for 250 ms, and chooses again whenever the connection is lost.
+// For a store with three routers, pass a comma-separated list of addresses, or a host name that resolves to
+// all of them. The client connects to the first router that is serving. It tries the next one if a router
+// refuses the connection, replies LOADING or is silent for 250 ms, and it chooses again whenever the
+// connection is lost.
 func New(addr string, options ...Option) *Client {
-	set := defaults(addr)
+	set := defaultSettings(addr)
 	for _, o := range options {
 		o(&set)
 	}
 	c := &Client{
-		set: set, queue: newQueue(set.queueBytes), inbox: newInbox(set.storeBytes), keys: newKeysbox(set.storeBytes),
-		off: make(chan struct{}), ended: make(chan struct{}),
+		opts: set, queue: newQueue(set.queueBytes), replies: newReplyBuffer(set.storeBytes), keys: newKeysBuffer(set.storeBytes),
+		off: make(chan struct{}), done: make(chan struct{}),
 	}
 	c.aborted, c.abort = context.WithCancel(context.Background())
 	c.mu.changed = make(chan struct{})
 	return c
 }
 
-// Start begins to connect, and waits until there is a connection. It may be called again to wait
-// once more.
+// Start begins connecting and blocks until the client is connected. Call it again to wait for a
+// reconnection.
 //
-// If the context ends first the error is ErrNoRouter, and the client goes on trying in the
-// background. So a client may be started before its router. If the router turns the client down,
-// the error is ErrAuth or ErrRefused, at once.
+// If ctx is done first, Start returns [ErrNoRouter] and the client keeps trying in the background, so a
+// client may be started before its router. If the router rejects the client, Start returns [ErrAuth] or
+// [ErrRefused] immediately. After [Client.TurnOff] it returns [ErrOff].
 func (c *Client) Start(ctx context.Context) error {
 	c.mu.Lock()
 	if c.mu.turnedOff {
@@ -77,67 +78,68 @@ func (c *Client) Start(ctx context.Context) error {
 func (c *Client) waitConnected(ctx context.Context) error {
 	for {
 		c.mu.Lock()
-		connected, refusal, off, changed := c.mu.connected, c.mu.refusal, c.mu.turnedOff, c.mu.changed
+		connected, connErr, off, changed := c.mu.connected, c.mu.connErr, c.mu.turnedOff, c.mu.changed
 		c.mu.Unlock()
 		switch {
 		case off:
 			return ErrOff
 		case connected:
 			return nil
-		case errors.Is(refusal, ErrAuth), errors.Is(refusal, ErrRefused):
-			return refusal
+		case errors.Is(connErr, ErrAuth), errors.Is(connErr, ErrRefused):
+			return connErr
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return noRouter(refusal)
+			return noRouterError(connErr)
 		}
 	}
 }
 
-func noRouter(why error) error {
-	if why == nil {
+func noRouterError(cause error) error {
+	if cause == nil {
 		return ErrNoRouter
 	}
-	if errors.Is(why, ErrNoRouter) {
-		return why
+	if errors.Is(cause, ErrNoRouter) {
+		return cause
 	}
-	return fmt.Errorf("%w: %w", ErrNoRouter, why)
+	return fmt.Errorf("%w: %w", ErrNoRouter, cause)
 }
 
-// Connected reports whether there is a connection now.
+// Connected reports whether the client is currently connected to a router.
 func (c *Client) Connected() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.connected
 }
 
-// TurnOff sends what was accepted before, waits for the answers (at most Timeout each), and ends
-// the client for good. Answers that have arrived can still be taken.
+// TurnOff shuts the client down gracefully. It sends all queued commands, waits for their replies (at most
+// [Timeout] each) and closes the connection. The client cannot be restarted, but buffered replies can still
+// be collected. TurnOff may be called more than once.
 func (c *Client) TurnOff() {
 	c.mu.Lock()
 	first, started := !c.mu.turnedOff, c.mu.started
 	c.mu.turnedOff = true
 	c.mu.Unlock()
 	if first {
-		c.queue.end()
+		c.queue.shutdown()
 		close(c.off)
-		c.announce(func() {})
+		c.updateState(func() {})
 	}
 	if started {
-		<-c.ended
+		<-c.done
 	}
 }
 
-// Abort is TurnOff without waiting for the router. Writes that were sent and not yet answered fail with
-// ErrUnknown, all other pending calls with ErrNoRouter.
+// Abort is like [Client.TurnOff] but does not wait for the router. Writes that were sent and have no reply
+// yet fail with [ErrUnknown], and all other pending calls with [ErrNoRouter].
 func (c *Client) Abort() {
 	c.abort()
 	c.TurnOff()
 }
 
-// announce changes the state under the lock and wakes those who wait for a change.
-func (c *Client) announce(change func()) {
+// updateState runs change under c.mu and wakes all goroutines waiting on c.mu.changed.
+func (c *Client) updateState(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()

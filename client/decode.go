@@ -6,11 +6,12 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-func newQuestion(args []any) *redis.Cmd {
+// newAdminCommand returns the DS command with the given arguments.
+func newAdminCommand(args []any) *redis.Cmd {
 	return redis.NewCmd(background, append([]any{"ds"}, args...)...)
 }
 
-// fields reads a map, as RESP3 or (flat) as RESP2 has it.
+// fields is a decoded map reply: a RESP3 map, or a RESP2 array of alternating names and values.
 type fields map[string]any
 
 func decodeFields(v any) (fields, error) {
@@ -22,13 +23,13 @@ func decodeFields(v any) (fields, error) {
 		}
 	case []any:
 		if len(v)%2 != 0 {
-			return nil, errShape("map", v)
+			return nil, unexpectedReply("map", v)
 		}
 		for i := 0; i < len(v); i += 2 {
 			f[fmt.Sprint(v[i])] = v[i+1]
 		}
 	default:
-		return nil, errShape("map", v)
+		return nil, unexpectedReply("map", v)
 	}
 	return f, nil
 }
@@ -52,15 +53,15 @@ func (f fields) numberOrNil(name string) *int64 {
 	return nil
 }
 
-// numbers is nil if there is no such field.
+// numbers returns an array field as integers, or nil if the field is absent.
 func (f fields) numbers(name string) (*[]int, error) {
 	if f[name] == nil {
 		return nil, nil
 	}
-	numbers, err := list(f[name], func(v any) (int, error) {
+	numbers, err := decodeList(f[name], func(v any) (int, error) {
 		n, ok := v.(int64)
 		if !ok {
-			return 0, errShape("number", v)
+			return 0, unexpectedReply("number", v)
 		}
 		return int(n), nil
 	})
@@ -82,11 +83,11 @@ func (f fields) textOrNil(name string) *string {
 	return &s
 }
 
-// list decodes each element of an array.
-func list[T any](v any, one func(any) (T, error)) ([]T, error) {
+// decodeList decodes each element of an array reply.
+func decodeList[T any](v any, one func(any) (T, error)) ([]T, error) {
 	items, ok := v.([]any)
 	if !ok {
-		return nil, errShape("array", v)
+		return nil, unexpectedReply("array", v)
 	}
 	out := make([]T, 0, len(items))
 	for _, item := range items {
@@ -99,11 +100,11 @@ func list[T any](v any, one func(any) (T, error)) ([]T, error) {
 	return out, nil
 }
 
-// ParseServers reads the reply to DS SERVERS. Together with ParseWhy, ParseConvergence and
-// ParseKeys it is for those who have a go-redis client of their own:
+// ParseServers decodes the reply to DS SERVERS. Like the other Parse functions, it is for programs that use
+// go-redis directly:
 //
 //	servers, err := client.ParseServers(rdb.Do(ctx, "DS", "SERVERS").Val())
-func ParseServers(reply any) ([]Server, error) { return list(reply, decodeServer) }
+func ParseServers(reply any) ([]Server, error) { return decodeList(reply, decodeServer) }
 
 func decodeServer(v any) (Server, error) {
 	f, err := decodeFields(v)
@@ -119,8 +120,8 @@ func decodeServer(v any) (Server, error) {
 	}, err
 }
 
-// ParseRouters reads the reply to DS ROUTERS.
-func ParseRouters(reply any) ([]Router, error) { return list(reply, decodeRouter) }
+// ParseRouters decodes the reply to DS ROUTERS.
+func ParseRouters(reply any) ([]Router, error) { return decodeList(reply, decodeRouter) }
 
 func decodeRouter(v any) (Router, error) {
 	f, err := decodeFields(v)
@@ -130,7 +131,7 @@ func decodeRouter(v any) (Router, error) {
 	}, err
 }
 
-// ParseSize reads the reply to DS RESIZE.
+// ParseSize decodes the reply to DS RESIZE.
 func ParseSize(reply any) (Size, error) {
 	f, err := decodeFields(reply)
 	return Size{
@@ -147,17 +148,17 @@ func decodeCopy(v any) (Copy, error) {
 	}, err
 }
 
-// ParseWhy reads the reply to DS WHY.
+// ParseWhy decodes the reply to DS WHY.
 func ParseWhy(reply any) (Why, error) {
 	f, err := decodeFields(reply)
 	if err != nil {
 		return Why{}, err
 	}
-	copies, err := list(f["copies"], decodeCopy)
+	copies, err := decodeList(f["copies"], decodeCopy)
 	return Why{Home: int(f.number("home")), Copies: copies, Buffered: f.number("buffered") == 1}, err
 }
 
-// ParseConvergence reads the reply to DS CONVERGED.
+// ParseConvergence decodes the reply to DS CONVERGED.
 func ParseConvergence(reply any) (Convergence, error) {
 	f, err := decodeFields(reply)
 	return Convergence{
@@ -166,16 +167,16 @@ func ParseConvergence(reply any) (Convergence, error) {
 	}, err
 }
 
-// ParseKeys reads the reply to DS KEYS.
+// ParseKeys decodes the reply to DS KEYS.
 func ParseKeys(reply any) (Keys, error) {
 	f, err := decodeFields(reply)
 	if err != nil {
 		return Keys{}, err
 	}
-	keys, err := list(f["keys"], func(v any) (string, error) {
+	keys, err := decodeList(f["keys"], func(v any) (string, error) {
 		s, ok := v.(string)
 		if !ok {
-			return "", errShape("key", v)
+			return "", unexpectedReply("key", v)
 		}
 		return s, nil
 	})

@@ -1,4 +1,4 @@
-// Package client owns the access of Go programs to a DistributedStorage.
+// Package client provides a Go client for DistributedStorage.
 //
 //	ctx := context.Background()
 //	c := client.New("127.0.0.1:6379")
@@ -12,19 +12,30 @@
 //	greeting, err := c.Fetch(ctx, "greeting")
 //	fmt.Printf("%s, %v\n", greeting, err)
 //
-// A Client speaks to one router at a time (New takes several), about one database. Its calls come in two
-// styles, which mix:
+// # Blocking and asynchronous calls
 //
-//   - asynchronous: SendSet, SendGet and SendGetKeys return at once. Answers wait in the client's
-//     local store until Get and Keys take them out. Wait and WaitKeys wait for one answer, Settle
-//     for all;
-//   - with a context: Set, Fetch, Delete, List, and those for locks such as SetIfAbsent, return with
-//     the answer.
+// A [Client] is bound to one database and talks to one router at a time. It has two styles of call,
+// which can be mixed:
 //
-// The router executes what one Client sent in the order in which it was sent, whatever the style.
-// Nothing is ever sent twice. If the answer to a write is lost, the error is ErrUnknown, and the
-// program decides. A lost connection is opened again in the background; sends meanwhile fail with
-// ErrNoRouter.
+//   - Blocking calls take a context and return the reply: [Client.Set], [Client.Fetch],
+//     [Client.Delete], [Client.List], conditional writes such as [Client.SetIfAbsent], and
+//     [Client.Do] for any other command.
+//   - Asynchronous calls queue a command and return immediately: [Client.SendSet], [Client.SendGet]
+//     and [Client.SendGetKeys]. Replies to reads are held in the client's reply buffer. [Client.Get]
+//     and [Client.Keys] poll that buffer, and [Client.Wait] and [Client.WaitKeys] block on it.
+//     [Client.Settle] waits for all writes.
 //
-// errors.Is(err, Err) holds for every error of this package. Most are one of the others too.
+// # Ordering and retries
+//
+// The router executes the commands of one Client in the order in which they were issued, in either
+// style. The client never retries a command. If the reply to a write is lost, the call fails with
+// [ErrUnknown] and the application decides whether to repeat it.
+//
+// If the connection is lost, the client reconnects in the background. Until then, calls fail with
+// [ErrNoRouter]; [Client.Start] waits for the new connection.
+//
+// # Errors
+//
+// Every error of this package matches [Err] with [errors.Is]. Most also match a more specific error,
+// such as [ErrNoKey].
 package client

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestDocumentation: the code that go doc shows is that of Example, which runs.
+// TestDocumentation checks that the code in the package comment matches Example, which is compiled and run.
 func TestDocumentation(t *testing.T) {
 	doc, err := os.ReadFile("doc.go")
 	check(t, err)

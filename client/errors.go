@@ -8,47 +8,51 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Err is the base: errors.Is(err, Err) holds for every error of this package.
+// Err is the base error: errors.Is(err, Err) is true for every error that this package returns.
 var Err = errors.New("distributed storage")
 
-// What can go wrong. Match with errors.Is: most are wrapped in an error that says more.
+// Errors returned by a [Client]. Test for them with [errors.Is], because most are wrapped with details.
 var (
-	// ErrNoKey: the answer is that there is no such key.
+	// ErrNoKey means that the key does not exist.
 	ErrNoKey = fmt.Errorf("%w: no such key", Err)
-	// ErrNoServer: no server that may speak for the key is up. Nothing was written.
+	// ErrNoServer means that no up-to-date replica of the key is reachable. Nothing was written.
 	ErrNoServer = fmt.Errorf("%w: no server for the key", Err)
-	// ErrNotArrived: no answer has come yet, or none was asked for.
+	// ErrNotArrived means that the reply buffer has no reply to collect: it is still pending, was already
+	// collected, or was never requested with SendGet or SendGetKeys. To read a key in one call, use Fetch.
 	ErrNotArrived = fmt.Errorf("%w: no answer has arrived", Err)
-	// ErrNoRouter: there is no connection to the router. Nothing was written.
+	// ErrNoRouter means that the client is not connected to a router. Nothing was written.
 	ErrNoRouter = fmt.Errorf("%w: no router", Err)
-	// ErrBusy: the router is at a limit. Nothing was done; try again.
+	// ErrBusy means that the router has reached a limit. The command had no effect and can be retried.
 	ErrBusy = fmt.Errorf("%w: busy", Err)
-	// ErrNoRoom: no copy of the key has room for the record. Nothing was done.
+	// ErrNoRoom means that the store, or every replica of the key, is out of memory or disk space. The
+	// command had no effect.
 	ErrNoRoom = fmt.Errorf("%w: out of memory or disk", Err)
-	// ErrUnknown: the write may have happened.
+	// ErrUnknown means that a write may or may not have been applied.
 	ErrUnknown = fmt.Errorf("%w: outcome unknown", Err)
-	// ErrRotten: the record is damaged on every copy that could answer.
+	// ErrRotten means that the value is corrupt on every reachable replica.
 	ErrRotten = fmt.Errorf("%w: record damaged", Err)
-	// ErrNotServing: the router must not serve, or not yet. Nothing was done.
+	// ErrNotServing means that the router is fenced or not yet allowed to serve. The command had no effect.
 	ErrNotServing = fmt.Errorf("%w: router does not serve", Err)
-	// ErrLoading: the router waits for a server of the key, mostly because it has just started; the
-	// text says why. Nothing was done; try again.
+	// ErrLoading means that the router is waiting for a server that holds the key, usually because the
+	// router has just started. The message gives the reason. The command had no effect and can be retried.
 	ErrLoading = fmt.Errorf("%w: waiting for servers", Err)
-	// ErrAuth: the router wants a password, or another one.
+	// ErrAuth means that the password is missing or wrong.
 	ErrAuth = fmt.Errorf("%w: not authenticated", Err)
-	// ErrRefused: the router refuses the command; the text is the router's. Nothing was done.
+	// ErrRefused means that the router rejected the command. The message includes the router's reply. The
+	// command had no effect.
 	ErrRefused = fmt.Errorf("%w: refused", Err)
-	// ErrFull: a bound of this client (QueueBytes, StoreBytes) is reached. Nothing was sent.
+	// ErrFull means that a client-side limit was reached: QueueBytes or StoreBytes. If a Send method
+	// returns it, nothing was sent.
 	ErrFull = fmt.Errorf("%w: client is full", Err)
-	// ErrOff: the client was not started, or was turned off. Nothing was sent.
+	// ErrOff means that the client has not been started or has been shut down. Nothing was sent.
 	ErrOff = fmt.Errorf("%w: client is off", Err)
-	// ErrCanceled: the context ended first (it is wrapped too). The answer, if one comes, is
-	// dropped; a write that was sent is ErrUnknown as well.
+	// ErrCanceled means that the context was done before the reply arrived. The error also wraps the
+	// context's error. If the command was a write that had already been sent, it matches ErrUnknown too.
 	ErrCanceled = fmt.Errorf("%w: gave up waiting", Err)
 )
 
-// kinds are the first words of the router's error replies. All others are ErrRefused.
-var kinds = map[string]error{
+// errorsByPrefix maps the first word of an error reply to its error. Any other prefix is ErrRefused.
+var errorsByPrefix = map[string]error{
 	"NOSERVER":   ErrNoServer,
 	"BUSY":       ErrBusy,
 	"OOM":        ErrNoRoom,
@@ -60,9 +64,9 @@ var kinds = map[string]error{
 	"WRONGPASS":  ErrAuth,
 }
 
-// translate makes a carrier's error one of this package. sent tells that bytes of the command may
-// have left.
-func translate(err error, write, sent bool) error {
+// translateError converts a go-redis or network error into an error of this package. sent reports whether
+// any bytes of the command may have been written.
+func translateError(err error, write, sent bool) error {
 	var reply redis.Error
 	switch {
 	case err == nil:
@@ -72,16 +76,16 @@ func translate(err error, write, sent bool) error {
 	case errors.Is(err, Err):
 		return err
 	case errors.As(err, &reply):
-		return fromReply(reply.Error())
+		return errorFromReply(reply.Error())
 	case write && sent:
 		return fmt.Errorf("%w: the connection failed before the answer: %w", ErrUnknown, err)
 	}
 	return fmt.Errorf("%w: %w", ErrNoRouter, err)
 }
 
-func fromReply(text string) error {
+func errorFromReply(text string) error {
 	word, _, _ := strings.Cut(text, " ")
-	kind, known := kinds[word]
+	kind, known := errorsByPrefix[word]
 	if !known {
 		kind = ErrRefused
 	}

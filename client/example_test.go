@@ -14,7 +14,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 )
 
-// store starts a router with two servers, for the examples, and waits until both are there.
+// store starts a router and two servers for an example, and waits until they are in sync.
 func store(ctx context.Context) (addr string, turnOff func()) {
 	dir, err := os.MkdirTemp("", "example")
 	if err != nil {
@@ -44,7 +44,7 @@ func store(ctx context.Context) (addr string, turnOff func()) {
 	}
 }
 
-// The package's documentation begins with the same lines.
+// Write a key and read it back.
 func Example() {
 	addr, turnOff := store(context.Background())
 	defer turnOff()
@@ -63,7 +63,7 @@ func Example() {
 	// Output: hello, <nil>
 }
 
-// Sends return at once; the answers wait in the client until they are taken.
+// The Send methods return immediately. Replies are buffered in the client until they are collected.
 func ExampleClient_SendSet() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -87,7 +87,7 @@ func ExampleClient_SendSet() {
 	fmt.Println("star:", errors.Is(err, client.ErrNoKey))
 	keys, err := c.WaitKeys(ctx)
 	fmt.Println("keys:", keys, err)
-	_, err = c.Get("planet") // it was taken
+	_, err = c.Get("planet") // already collected by Wait
 	fmt.Println("again:", errors.Is(err, client.ErrNotArrived))
 
 	// Output:
@@ -97,7 +97,7 @@ func ExampleClient_SendSet() {
 	// again: true
 }
 
-// Calls with a context return with the answer.
+// Methods that take a context block until the reply arrives.
 func ExampleClient_Set() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -131,7 +131,7 @@ func ExampleClient_Set() {
 	// true true
 }
 
-// Of all who want a lock one gets it, and nobody else can free it.
+// A lock: only one contender acquires it, and only the holder can release it.
 func ExampleClient_SetIfAbsent() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -143,13 +143,13 @@ func ExampleClient_SetIfAbsent() {
 	if err := c.Start(ctx); err != nil {
 		log.Fatal(err)
 	}
-	for _, who := range []string{"one", "two"} {
-		taken, err := c.SetIfAbsent(ctx, "lock", []byte(who), time.Minute)
-		fmt.Println(who, taken, err)
+	for _, owner := range []string{"one", "two"} {
+		taken, err := c.SetIfAbsent(ctx, "lock", []byte(owner), time.Minute)
+		fmt.Println(owner, taken, err)
 	}
-	for _, who := range []string{"two", "one"} {
-		freed, err := c.DeleteIfEqual(ctx, "lock", []byte(who))
-		fmt.Println(who, freed, err)
+	for _, owner := range []string{"two", "one"} {
+		freed, err := c.DeleteIfEqual(ctx, "lock", []byte(owner))
+		fmt.Println(owner, freed, err)
 	}
 
 	// Output:
@@ -159,7 +159,7 @@ func ExampleClient_SetIfAbsent() {
 	// one true <nil>
 }
 
-// Many writes are sent one behind the other; Settle tells whether all of them are stored.
+// Pipeline many writes, then call Settle to learn whether all of them succeeded.
 func ExampleClient_Settle() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -182,7 +182,7 @@ func ExampleClient_Settle() {
 	// stored: true
 }
 
-// Without a router, sends fail at once; the client finds the router when it is there.
+// While no router is reachable, sends fail immediately and the client keeps trying to connect.
 func ExampleClient_Start() {
 	c := client.New("127.0.0.1:1")
 	defer c.TurnOff()

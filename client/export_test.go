@@ -1,6 +1,6 @@
 package client
 
-// Queued is how many operations wait to be sent.
+// Queued returns the number of commands waiting to be sent.
 func (c *Client) Queued() int {
 	c.queue.mu.Lock()
 	defer c.queue.mu.Unlock()

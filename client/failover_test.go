@@ -11,7 +11,7 @@ import (
 )
 
 func TestFailsOverBetweenAddresses(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts, and nothing answers
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, but nothing replies
 	check(t, err)
 	defer silent.Close()
 	leaderless, first, second := fakerouter.Start(t, "127.0.0.1:0"), fakerouter.Start(t, "127.0.0.1:0"), fakerouter.Start(t, "127.0.0.1:0")
@@ -19,29 +19,29 @@ func TestFailsOverBetweenAddresses(t *testing.T) {
 	second.AnswerAll(fakerouter.Error("LOADING no router leads"))
 	first.Answer("GET k", "first")
 	second.Answer("GET k", "second")
-	c := start(t, freeAddr(t)+","+silent.Addr().String()+","+leaderless.Addr()+","+first.Addr()+","+second.Addr(), client.Timeout(time.Hour))
-	if got, err := c.Fetch(limit(t), "k"); string(got) != "first" {
+	c := startClient(t, freeAddr(t)+","+silent.Addr().String()+","+leaderless.Addr()+","+first.Addr()+","+second.Addr(), client.Timeout(time.Hour))
+	if got, err := c.Fetch(testContext(t), "k"); string(got) != "first" {
 		t.Fatalf("%q, %v", got, err)
 	}
 	first.Stop()
 	second.AnswerAll(nil)
-	if _, err := c.Fetch(limit(t), "k"); err != nil { // unless a heartbeat has noticed the loss first
-		check(t, c.Start(limit(t)))
+	if _, err := c.Fetch(testContext(t), "k"); err != nil { // fails unless a heartbeat detected the loss first
+		check(t, c.Start(testContext(t)))
 	}
-	if got, err := c.Fetch(limit(t), "k"); string(got) != "second" {
+	if got, err := c.Fetch(testContext(t), "k"); string(got) != "second" {
 		t.Fatalf("after the loss of the first router: %q, %v", got, err)
 	}
 }
 
 func TestAbortDoesNotWaitForTheRouter(t *testing.T) {
-	r, c := pair(t, client.Timeout(time.Hour))
-	open, script, reached := gate(fakerouter.Status("OK"))
+	r, c := startRouterAndClient(t, client.Timeout(time.Hour))
+	open, script, reached := blockedReply(fakerouter.Status("OK"))
 	defer open()
 	r.Answer("SET k v", script)
 	check(t, c.SendSet("k", []byte("v")))
 	<-reached
 	c.Abort()
-	if err := c.Settle(limit(t)); !errors.Is(err, client.ErrUnknown) {
+	if err := c.Settle(testContext(t)); !errors.Is(err, client.ErrUnknown) {
 		t.Fatal(err)
 	}
 }

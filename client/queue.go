@@ -10,94 +10,94 @@ import (
 )
 
 const (
-	opOverhead = 128 // bytes that an operation counts beside its key and value
+	opOverhead = 128 // bytes charged per op on top of its key and value
 
-	// A batch fits into the buffers of a socket, so that writing it ends even while the router
-	// waits for its answers to be read. Only a single larger operation travels alone.
+	// A batch fits in the socket buffers, so writing it completes even while the router is blocked until
+	// its replies are read. An op that exceeds maxBatchBytes is sent in a batch of its own.
 	maxBatchBytes = 48 << 10
 	maxBatchOps   = 256
 )
 
-// States of an op. Whoever moves it on from opQueued owns it.
+// States of an op. The goroutine that moves an op out of opQueued owns it.
 const (
 	opQueued int32 = iota
-	opTaken
+	opDequeued
 	opCanceled
 )
 
-// op is one command on its way.
+// op is a command that is queued or in flight.
 type op struct {
 	cmd    redis.Cmder
 	write  bool
 	weight int64
 	state  atomic.Int32
-	done   func(error) // called once, by the goroutine of the client; nil error: the answer is in cmd
+	done   func(error) // called once, on the client's goroutine; on nil, the reply is in cmd
 }
 
-// queue holds what was sent and not yet taken, in order.
+// queue is the FIFO of commands waiting to be sent. Its byte limit provides backpressure.
 //
-// Invariants: the semaphore holds the weights of all ops that were pushed and not yet released;
-// while the queue is shut it is empty.
+// Invariants: the semaphore holds the weights of all ops that were pushed and not yet released. The queue
+// is empty while it is closed by close.
 type queue struct {
-	room  *semaphore.Weighted
-	limit int64
-	wake  chan struct{} // one token: there may be something to take
+	capacity *semaphore.Weighted
+	limit    int64
+	wake     chan struct{} // capacity 1; signals that ops may be queued
 
 	mu struct {
 		sync.Mutex
-		ops  []*op // from head on
-		head int
-		why  error // the queue is shut; nil = open
-		over bool  // for good
+		ops      []*op // ops[head:] are queued
+		head     int
+		err      error // returned to pushes; nil while the queue is open
+		shutDown bool  // closed permanently
 	}
 }
 
 func newQueue(limit int64) *queue {
-	q := &queue{room: semaphore.NewWeighted(limit), limit: limit, wake: make(chan struct{}, 1)}
-	q.mu.why = ErrOff
+	q := &queue{capacity: semaphore.NewWeighted(limit), limit: limit, wake: make(chan struct{}, 1)}
+	q.mu.err = ErrOff
 	return q
 }
 
-// push appends an op or fails at once.
+// push appends o without blocking. It returns ErrFull if there is no capacity.
 func (q *queue) push(o *op) error {
 	o.weight = min(o.weight, q.limit)
-	if err := q.shut(); err != nil {
+	if err := q.closedErr(); err != nil {
 		return err
 	}
-	if !q.room.TryAcquire(o.weight) {
+	if !q.capacity.TryAcquire(o.weight) {
 		return ErrFull
 	}
 	return q.append(o)
 }
 
-// pushWait appends an op when there is room for it.
+// pushWait appends o, blocking until there is capacity.
 func (q *queue) pushWait(ctx context.Context, o *op) error {
 	o.weight = min(o.weight, q.limit)
-	if err := q.shut(); err != nil {
+	if err := q.closedErr(); err != nil {
 		return err
 	}
-	if err := q.room.Acquire(ctx, o.weight); err != nil {
+	if err := q.capacity.Acquire(ctx, o.weight); err != nil {
 		return canceled(err)
 	}
 	return q.append(o)
 }
 
-func (q *queue) shut() error {
+func (q *queue) closedErr() error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.mu.why
+	return q.mu.err
 }
 
 func (q *queue) append(o *op) error {
 	q.mu.Lock()
-	why := q.mu.why
-	if why == nil {
+	cause := q.mu.err
+	if cause == nil {
 		q.mu.ops = append(q.mu.ops, o)
 	}
 	q.mu.Unlock()
-	if why != nil {
-		q.room.Release(o.weight)
-		return why
+	if cause != nil {
+		q.capacity.Release(o.weight)
+		return cause
 	}
 	select {
 	case q.wake <- struct{}{}:
@@ -106,8 +106,8 @@ func (q *queue) append(o *op) error {
 	return nil
 }
 
-// take moves the next batch to dst, leaving out what was canceled.
-func (q *queue) take(dst []*op) []*op {
+// popBatch appends the next batch to dst, skipping canceled ops.
+func (q *queue) popBatch(dst []*op) []*op {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	bytes, n := int64(0), 0
@@ -116,8 +116,8 @@ func (q *queue) take(dst []*op) []*op {
 		if len(dst) > 0 && bytes+o.weight > maxBatchBytes {
 			break
 		}
-		if !o.state.CompareAndSwap(opQueued, opTaken) {
-			q.room.Release(o.weight)
+		if !o.state.CompareAndSwap(opQueued, opDequeued) {
+			q.capacity.Release(o.weight)
 			continue
 		}
 		dst, bytes = append(dst, o), bytes+o.weight
@@ -126,8 +126,7 @@ func (q *queue) take(dst []*op) []*op {
 	return dst
 }
 
-// drop forgets the first n ops; memory is moved at most once an op on average. The caller holds the
-// lock.
+// drop removes the first n ops, in amortized constant time per op. The caller must hold q.mu.
 func (q *queue) drop(n int) {
 	clear(q.mu.ops[q.mu.head : q.mu.head+n])
 	q.mu.head += n
@@ -139,36 +138,36 @@ func (q *queue) drop(n int) {
 	q.mu.ops, q.mu.head = q.mu.ops[:rest], 0
 }
 
-// finish ends an op that was taken.
+// finish releases the capacity of a dequeued op and reports its outcome.
 func (q *queue) finish(o *op, err error) {
-	q.room.Release(o.weight)
+	q.capacity.Release(o.weight)
 	o.done(err)
 }
 
-// open lets ops in.
+// open makes the queue accept ops, unless it has been shut down.
 func (q *queue) open() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.mu.over {
-		q.mu.why = nil
+	if !q.mu.shutDown {
+		q.mu.err = nil
 	}
 }
 
-// close refuses further ops with the reason and gives those that were not taken yet.
-func (q *queue) close(why error) []*op {
+// close makes further pushes fail with cause, and returns the ops that were still queued.
+func (q *queue) close(cause error) []*op {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.mu.over {
-		q.mu.why = why
+	if !q.mu.shutDown {
+		q.mu.err = cause
 	}
-	left := q.mu.ops[q.mu.head:]
+	unsent := q.mu.ops[q.mu.head:]
 	q.mu.ops, q.mu.head = nil, 0
-	return left
+	return unsent
 }
 
-// end refuses further ops for good; those in the queue stay.
-func (q *queue) end() {
+// shutdown rejects further pushes permanently. Ops that are already queued remain, to be sent.
+func (q *queue) shutdown() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.mu.why, q.mu.over = ErrOff, true
+	q.mu.err, q.mu.shutDown = ErrOff, true
 }

@@ -25,48 +25,48 @@ func TestClientBeforeRouter(t *testing.T) {
 	}
 	for name, err := range map[string]error{
 		"SendSet": c.SendSet("k", nil), "SendGet": c.SendGet("k"), "SendGetKeys": c.SendGetKeys(),
-		"Set": c.Set(limit(t), "k", nil),
+		"Set": c.Set(testContext(t), "k", nil),
 	} {
 		if !errors.Is(err, client.ErrNoRouter) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	fakerouter.Start(t, addr)
-	check(t, c.Start(limit(t)))
-	check(t, c.Set(limit(t), "k", []byte("v")))
+	check(t, c.Start(testContext(t)))
+	check(t, c.Set(testContext(t), "k", []byte("v")))
 }
 
 func TestReconnectsByItself(t *testing.T) {
-	r, c := pair(t)
-	check(t, c.Set(limit(t), "k", []byte("v")))
+	r, c := startRouterAndClient(t)
+	check(t, c.Set(testContext(t), "k", []byte("v")))
 	addr := r.Addr()
 	r.Stop()
-	for c.SendGet("k") == nil { // until the loss was noticed
-		_, _ = c.Wait(limit(t), "k")
+	for c.SendGet("k") == nil { // until the client detects the loss
+		_, _ = c.Wait(testContext(t), "k")
 	}
 	if err := c.SendGet("k"); !errors.Is(err, client.ErrNoRouter) {
 		t.Fatalf("without a router: %v", err)
 	}
 	fakerouter.Start(t, addr)
-	check(t, c.Start(limit(t)))
-	if _, err := c.Fetch(limit(t), "k"); !errors.Is(err, client.ErrNoKey) {
-		t.Fatalf("after the return: %v", err)
+	check(t, c.Start(testContext(t)))
+	if _, err := c.Fetch(testContext(t), "k"); !errors.Is(err, client.ErrNoKey) {
+		t.Fatalf("after the router restarted: %v", err)
 	}
 }
 
 func TestWriteIsNeverSentTwice(t *testing.T) {
-	r, c := pair(t)
+	r, c := startRouterAndClient(t)
 	r.Answer("INCR n", fakerouter.Hangup)
-	if _, err := c.Do(limit(t), "incr", "n"); !errors.Is(err, client.ErrUnknown) {
-		t.Fatalf("an increment whose answer was lost: %v", err)
+	if _, err := c.Do(testContext(t), "incr", "n"); !errors.Is(err, client.ErrUnknown) {
+		t.Fatalf("an increment whose reply was lost: %v", err)
 	}
 	r.Answer("GET k", fakerouter.Hangup)
-	check(t, c.Start(limit(t)))
-	if _, err := c.Fetch(limit(t), "k"); !errors.Is(err, client.ErrNoRouter) || errors.Is(err, client.ErrUnknown) {
-		t.Fatalf("a read whose answer was lost: %v", err)
+	check(t, c.Start(testContext(t)))
+	if _, err := c.Fetch(testContext(t), "k"); !errors.Is(err, client.ErrNoRouter) || errors.Is(err, client.ErrUnknown) {
+		t.Fatalf("a read whose reply was lost: %v", err)
 	}
-	check(t, c.Start(limit(t)))
-	check(t, c.Set(limit(t), "last", nil))
+	check(t, c.Start(testContext(t)))
+	check(t, c.Set(testContext(t), "last", nil))
 	sent := 0
 	for _, line := range r.Log() {
 		if line == "INCR n" {
@@ -79,9 +79,9 @@ func TestWriteIsNeverSentTwice(t *testing.T) {
 }
 
 func TestIdleConnectionLostBeforeASendLosesNothing(t *testing.T) {
-	r, c := pair(t, client.Heartbeat(time.Hour))
+	r, c := startRouterAndClient(t, client.Heartbeat(time.Hour))
 	r.Cut()
-	err := c.Set(limit(t), "k", nil)
+	err := c.Set(testContext(t), "k", nil)
 	if err != nil && !errors.Is(err, client.ErrNoRouter) && !errors.Is(err, client.ErrUnknown) {
 		t.Fatal(err)
 	}
@@ -90,8 +90,8 @@ func TestIdleConnectionLostBeforeASendLosesNothing(t *testing.T) {
 	}
 }
 
-func TestTurnOffSendsWhatWasAccepted(t *testing.T) {
-	r, c := pair(t)
+func TestTurnOffDrainsQueue(t *testing.T) {
+	r, c := startRouterAndClient(t)
 	for range 1000 {
 		check(t, c.SendSet("k", []byte("v")))
 	}
@@ -103,16 +103,16 @@ func TestTurnOffSendsWhatWasAccepted(t *testing.T) {
 	if err := c.SendSet("k", nil); !errors.Is(err, client.ErrOff) {
 		t.Fatalf("after TurnOff: %v", err)
 	}
-	if err := c.Start(limit(t)); !errors.Is(err, client.ErrOff) {
+	if err := c.Start(testContext(t)); !errors.Is(err, client.ErrOff) {
 		t.Fatalf("Start after TurnOff: %v", err)
 	}
 }
 
-// What came in while the client was idle is sent, however close TurnOff follows.
+// A command queued on an idle client is sent even if TurnOff follows immediately.
 func TestTurnOffRightAfterASend(t *testing.T) {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	for range 30 {
-		c := start(t, r.Addr())
+		c := startClient(t, r.Addr())
 		check(t, c.SendSet("k", []byte("v")))
 		c.TurnOff()
 	}
@@ -121,10 +121,10 @@ func TestTurnOffRightAfterASend(t *testing.T) {
 	}
 }
 
-func TestALostConnectionIsKnownWithTheAnswer(t *testing.T) {
-	r, c := pair(t, client.Heartbeat(time.Hour)) // and so no other attempt
+func TestDisconnectedBeforeFailureIsReported(t *testing.T) {
+	r, c := startRouterAndClient(t, client.Heartbeat(time.Hour)) // the long heartbeat prevents a reconnect
 	r.Answer("INCR n", fakerouter.Hangup)
-	_, _ = c.Do(limit(t), "incr", "n")
+	_, _ = c.Do(testContext(t), "incr", "n")
 	if err := c.SendGet("k"); !errors.Is(err, client.ErrNoRouter) || c.Connected() {
 		t.Fatalf("after the connection was lost: %v", err)
 	}

@@ -5,35 +5,35 @@ import "context"
 // Scrub is the state of the scrub, which verifies all values on the servers' disks and repairs corrupt ones.
 type Scrub struct {
 	Running  bool      `json:"running"`
-	Verified int64     `json:"verified"` // copies of partitions that the running pass has verified
-	Copies   int64     `json:"copies"`   // copies of partitions that it has to verify in all
-	Waits    string    `json:"waits"`    // why it can't complete now; empty if it can
-	Current  ScrubPass `json:"current"`  // the latest pass that started
-	Last     ScrubPass `json:"last"`     // the latest pass that completed
+	Verified int64     `json:"verified"` // partition replicas verified by the running pass
+	Copies   int64     `json:"copies"`   // partition replicas that the pass must verify in total
+	Waits    string    `json:"waits"`    // why the pass is blocked; empty if it is not
+	Current  ScrubPass `json:"current"`  // the most recently started pass
+	Last     ScrubPass `json:"last"`     // the most recently completed pass
 }
 
-// ScrubPass is one pass of the scrub. A value counts once for each of its copies.
+// ScrubPass describes one pass of the scrub. Each value counts once per replica.
 type ScrubPass struct {
-	Number     int64 `json:"number"`   // rises with each pass; 0 = there was none
+	Number     int64 `json:"number"`   // increases with each pass; 0 if there has been none
 	Started    int64 `json:"started"`  // Unix milliseconds
-	Finished   int64 `json:"finished"` // Unix milliseconds; 0 = not yet
+	Finished   int64 `json:"finished"` // Unix milliseconds; 0 until the pass completes
 	Values     int64 `json:"values"`
 	Bytes      int64 `json:"bytes"`
-	Repaired   int64 `json:"repaired"`   // corrupt values that are intact again
+	Repaired   int64 `json:"repaired"`   // corrupt values that were repaired
 	Unrepaired int64 `json:"unrepaired"` // corrupt values that could not be repaired
 }
 
-// Scrub is DS SCRUB: it returns the state of the scrub.
-func (c *Client) Scrub(ctx context.Context) (Scrub, error) { return c.askScrub(ctx, "scrub") }
+// Scrub returns the state of the scrub (DS SCRUB).
+func (c *Client) Scrub(ctx context.Context) (Scrub, error) { return c.callScrub(ctx, "scrub") }
 
-// StartScrub is DS SCRUB START: it begins an unthrottled pass, which replaces a running one, and returns at once.
-// The pass is complete when Last.Number has reached the returned Current.Number.
+// StartScrub starts an unthrottled pass, replacing any running one, and returns immediately (DS SCRUB
+// START). The pass is complete when Last.Number has reached the returned Current.Number.
 func (c *Client) StartScrub(ctx context.Context) (Scrub, error) {
-	return c.askScrub(ctx, "scrub", "start")
+	return c.callScrub(ctx, "scrub", "start")
 }
 
-func (c *Client) askScrub(ctx context.Context, args ...any) (Scrub, error) {
-	reply, err := c.ask(ctx, args...)
+func (c *Client) callScrub(ctx context.Context, args ...any) (Scrub, error) {
+	reply, err := c.callAdmin(ctx, args...)
 	if err != nil {
 		return Scrub{}, err
 	}

@@ -5,171 +5,180 @@ import (
 	"fmt"
 )
 
-// States of a server.
+// Values of [Server.State].
 const (
 	Away   = "away"
-	Behind = "behind" // connected, owed something or slow
+	Behind = "behind" // connected, but slow or with writes pending replication
 	InSync = "in-sync"
 )
 
-// Server is one server as the router sees it.
+// Server is the router's view of one server.
 type Server struct {
 	Number  int     `json:"number"`
-	State   string  `json:"state"`    // Away, Behind, InSync
-	Owed    int64   `json:"owed"`     // entries of the router's table
-	Keys    *int64  `json:"keys"`     // live keys as of its last heartbeat; nil while it is away
-	StoreID *string `json:"store-id"` // of its volume; nil if it was never seen
-	Since   int64   `json:"since"`    // Unix milliseconds of the last change of state
-	Slow    bool    `json:"slow"`     // it misses deadlines, and is not waited for while others will do
-	Full    bool    `json:"full"`     // it has no room for new records: they are owed to it while another copy takes them
-	Memory  *int64  `json:"memory"`   // per cent used of what its keys may take; nil while it is away
-	Disk    *int64  `json:"disk"`     // per cent used of its disk, likewise; at 100 it is full, with a reserve
+	State   string  `json:"state"`    // Away (down), Behind or InSync
+	Owed    int64   `json:"owed"`     // writes pending replication to it (hints)
+	Keys    *int64  `json:"keys"`     // live keys at its last heartbeat; nil while it is down
+	StoreID *string `json:"store-id"` // ID of its data directory; nil if it has never connected
+	Since   int64   `json:"since"`    // time of the last state change, in Unix milliseconds
+	Slow    bool    `json:"slow"`     // it misses deadlines, so requests skip it where other replicas suffice
+	Full    bool    `json:"full"`     // it is out of space; writes go to other replicas and are replayed later
+	Memory  *int64  `json:"memory"`   // percent used of its memory for keys; nil while it is down
+	Disk    *int64  `json:"disk"`     // percent used of its disk, excluding a reserve; nil while it is down
 
-	// StopAfter is the servers that must be in sync before this one can stop and no client notices;
-	// itself if some of its keys have no other copy. It is nil if the router, of release 0.1.0, does
-	// not say.
+	// StopAfter lists the servers that must be in sync before this one can be stopped without affecting
+	// clients. It includes the server itself if some of its keys have no other replica. It is nil if the
+	// router is of release 0.1.0, which does not report it.
 	StopAfter *[]int `json:"stop-after"`
 
-	Zone *string `json:"zone"` // what it fails together with; nil: none was named
+	Zone *string `json:"zone"` // its failure domain; nil if none is configured
 
-	Spare bool `json:"spare,omitempty"` // it has no copies, and is to have none: it is new, or was taken out
+	Spare bool `json:"spare,omitempty"` // it is unassigned: newly added, or removed from the layout
 }
 
-// Copy is one copy of a key. What only an answering server knows is nil or empty without an answer.
+// Copy describes one replica of a key. Version, Kind and Checksum are nil if the server did not respond.
 type Copy struct {
 	Server   int     `json:"server"`
 	State    string  `json:"state"`
-	Version  *string `json:"version"` // ms.counter.router
-	Kind     *string `json:"kind"`    // live, tombstone, none
+	Version  *string `json:"version"` // orders the writes of the key
+	Kind     *string `json:"kind"`    // "live", "tombstone" or "none"
 	Checksum *string `json:"checksum"`
 	Owed     bool    `json:"owed"`
-	Zone     *string `json:"zone"` // of the server; nil: none was named
+	Zone     *string `json:"zone"` // the server's failure domain; nil if none is configured
 }
 
-// Why tells where a key is, and who is owed it.
+// Why describes where a key is stored and the state of each replica.
 type Why struct {
 	Home     int    `json:"home"`
 	Copies   []Copy `json:"copies"`
-	Buffered bool   `json:"buffered"` // no server has confirmed the newest record
+	Buffered bool   `json:"buffered"` // the newest write is only in the router's journal
 }
 
-// Convergence says whether all copies of all keys are equal.
+// Convergence reports whether all replicas of all keys are identical.
 type Convergence struct {
 	Converged bool  `json:"converged"`
-	Owed      int64 `json:"owed"`      // entries
-	Dirty     int64 `json:"dirty"`     // partitions
-	Buffered  int64 `json:"buffered"`  // entries that no server has confirmed
-	ProvedAt  int64 `json:"proved-at"` // Unix milliseconds; 0 = not since the router started
+	Owed      int64 `json:"owed"`      // writes pending replication (hints)
+	Dirty     int64 `json:"dirty"`     // partitions flagged for a full resync
+	Buffered  int64 `json:"buffered"`  // writes that no server has acknowledged yet
+	ProvedAt  int64 `json:"proved-at"` // last verified, in Unix milliseconds; 0 if not since the router started
 }
 
-// Keys are the keys that can be seen right now.
+// Keys is the result of [Client.VisibleKeys].
 type Keys struct {
 	Keys     []string `json:"keys"`
-	Complete bool     `json:"complete"` // none is hidden because its servers are away
+	Complete bool     `json:"complete"` // false if keys may be missing because their replicas are down
 }
 
-// States of a router of a group. One that is behind is sent what it lacks; Away is another one.
+// Values of [Router.State]. A router can also be [Behind] (catching up with the log) or [Away] (down).
 const (
 	Leads   = "leads"
 	Follows = "follows"
 )
 
-// Router is one router of a group, as the one that leads sees it.
+// Router is the leader's view of one router in a three-router raft group.
 type Router struct {
 	Number int    `json:"number"`
-	State  string `json:"state"` // Leads, Follows, Behind, Away
-	Lacks  int64  `json:"lacks"` // entries of the log
-	// Syncs counts the syncs of its disk since its start. It rises at least twice a second while the disk works.
-	// It is 0 or -1 if the router is away, or if it or the leader is of release 0.2.0.
+	State  string `json:"state"` // Leads, Follows, Behind or Away
+	Lacks  int64  `json:"lacks"` // replication lag, in log entries
+	// Syncs is the number of disk syncs since the router started. It increases at least twice a second
+	// while the disk is healthy. It is 0 or -1 if the router is down, or if it or the leader is of release
+	// 0.2.0.
 	Syncs int64 `json:"syncs"`
-	// Reaches has bit n set if this router has just heard from router n. It is valid if Syncs is positive.
+	// Reaches is a bit mask: bit n is set if this router has recently heard from router n. It is valid only
+	// if Syncs is positive.
 	Reaches int `json:"reaches"`
 }
 
-// Routers is DS ROUTERS. There are none if the store has one router.
+// Routers returns the state of each router in the raft group (DS ROUTERS). The result is empty if the store
+// has a single router.
 func (c *Client) Routers(ctx context.Context) ([]Router, error) {
-	answer, err := c.ask(ctx, "routers")
+	reply, err := c.callAdmin(ctx, "routers")
 	if err != nil {
 		return nil, err
 	}
-	return ParseRouters(answer)
+	return ParseRouters(reply)
 }
 
-// Lead is DS LEAD: another router is to lead. All connections are closed once their answers are sent.
+// Lead transfers leadership to the given router (DS LEAD). All client connections are closed once their
+// pending replies have been sent.
 func (c *Client) Lead(ctx context.Context, router int) error {
-	_, err := c.ask(ctx, "lead", router)
+	_, err := c.callAdmin(ctx, "lead", router)
 	return err
 }
 
-// Size is how many servers and copies the store is to have, and how far that has come.
+// Size describes the store's target layout and the progress of rebalancing toward it.
 type Size struct {
-	Servers     int    `json:"servers"`     // 0 … Servers-1
-	Duplication int    `json:"duplication"` // copies of each key beside the first
-	Without     string `json:"without"`     // servers that are to have none, such as "2,5"
-	Stopped     bool   `json:"stopped"`     // nothing more begins to move
-	Left        int64  `json:"left"`        // copies of partitions that have still to move; 0 = everything is in its place
-	Done        int64  `json:"done"`        // copies that have moved since it was asked for
-	BytesLeft   int64  `json:"bytes-left"`  // about
-	Waits       string `json:"waits"`       // why nothing moves, if something should
+	Servers     int    `json:"servers"`     // the servers are numbered 0 to Servers-1
+	Duplication int    `json:"duplication"` // replication factor minus one
+	Without     string `json:"without"`     // servers excluded from the layout, such as "2,5"
+	Stopped     bool   `json:"stopped"`     // rebalancing is paused: no new moves start
+	Left        int64  `json:"left"`        // partition replicas still to move; 0 when rebalancing is complete
+	Done        int64  `json:"done"`        // partition replicas moved since the resize was requested
+	BytesLeft   int64  `json:"bytes-left"`  // estimate of the bytes still to move
+	Waits       string `json:"waits"`       // why rebalancing is blocked; empty if it is not
 }
 
-// Resize is DS RESIZE with these words: it asks for another size, or, without any, how far the last one is.
+// Resize sends DS RESIZE with the given arguments to scale the store out or in, and returns without waiting
+// for rebalancing. With no arguments it only reports the progress of the latest resize. For example, to run
+// four servers with three replicas of each key:
+//
+//	size, err := c.Resize(ctx, "4", "DUPLICATION", "2")
 func (c *Client) Resize(ctx context.Context, words ...string) (Size, error) {
 	args := []any{"resize"}
 	for _, w := range words {
 		args = append(args, w)
 	}
-	answer, err := c.ask(ctx, args...)
+	reply, err := c.callAdmin(ctx, args...)
 	if err != nil {
 		return Size{}, err
 	}
-	return ParseSize(answer)
+	return ParseSize(reply)
 }
 
-// Servers is DS SERVERS: the state of every server.
+// Servers returns the state of every server (DS SERVERS).
 func (c *Client) Servers(ctx context.Context) ([]Server, error) {
-	answer, err := c.ask(ctx, "servers")
+	reply, err := c.callAdmin(ctx, "servers")
 	if err != nil {
 		return nil, err
 	}
-	return ParseServers(answer)
+	return ParseServers(reply)
 }
 
-// Why is DS WHY: the placement and copies of a key of the client's database.
+// Why returns the placement and replica states of a key in the client's database (DS WHY).
 func (c *Client) Why(ctx context.Context, key string) (Why, error) {
-	answer, err := c.ask(ctx, "why", key)
+	reply, err := c.callAdmin(ctx, "why", key)
 	if err != nil {
 		return Why{}, err
 	}
-	return ParseWhy(answer)
+	return ParseWhy(reply)
 }
 
-// Converged is DS CONVERGED.
+// Converged reports whether all replicas are identical (DS CONVERGED).
 func (c *Client) Converged(ctx context.Context) (Convergence, error) {
-	answer, err := c.ask(ctx, "converged")
+	reply, err := c.callAdmin(ctx, "converged")
 	if err != nil {
 		return Convergence{}, err
 	}
-	return ParseConvergence(answer)
+	return ParseConvergence(reply)
 }
 
-// VisibleKeys is DS KEYS: the keys of the client's database that can be seen right now.
+// VisibleKeys returns the keys of the client's database that are currently reachable (DS KEYS). Unlike
+// [Client.List], it succeeds even if all replicas of some keys are down.
 func (c *Client) VisibleKeys(ctx context.Context) (Keys, error) {
-	answer, err := c.ask(ctx, "keys")
+	reply, err := c.callAdmin(ctx, "keys")
 	if err != nil {
 		return Keys{}, err
 	}
-	return ParseKeys(answer)
+	return ParseKeys(reply)
 }
 
-func (c *Client) ask(ctx context.Context, args ...any) (any, error) {
-	cmd := newQuestion(args)
+func (c *Client) callAdmin(ctx context.Context, args ...any) (any, error) {
+	cmd := newAdminCommand(args)
 	if err := c.call(ctx, cmd, false, argBytes(args)); err != nil {
 		return nil, err
 	}
 	return cmd.Val(), nil
 }
 
-func errShape(what string, got any) error {
-	return fmt.Errorf("%w: the router's answer is no %s: %v", ErrRefused, what, got)
+func unexpectedReply(want string, got any) error {
+	return fmt.Errorf("%w: the router's answer is no %s: %v", ErrRefused, want, got)
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// SetIfAbsent writes a value unless the key exists, and reports whether it did. The key expires
-// after so long; 0 = never. Errors as of Set.
+// SetIfAbsent writes value only if key does not exist, and reports whether it did. The key expires after
+// expiry, rounded up to a millisecond; 0 means never. Errors are as for [Client.Set].
 //
-// So a lock is taken: the value is a word that nobody else has. If the error is ErrUnknown the lock
-// may be taken, and DeleteIfEqual with that word frees it.
+// To acquire a lock, pass a unique token as the value. After [ErrUnknown] the lock may be held;
+// [Client.DeleteIfEqual] with the same token releases it safely.
 func (c *Client) SetIfAbsent(ctx context.Context, key string, value []byte, expiry time.Duration) (bool, error) {
 	return c.setIf(ctx, expiry, "set", key, bytes.Clone(value), "nx")
 }
 
-// SetIfEqual writes a value if the key has a certain one, and reports whether it did: so a lock is
-// held for longer. Expiry and errors as of SetIfAbsent.
+// SetIfEqual is a compare-and-set: it writes value only if the current value of key equals is, and reports
+// whether it did. Use it to extend a lock. Expiry and errors are as for [Client.SetIfAbsent].
 func (c *Client) SetIfEqual(ctx context.Context, key string, is, value []byte, expiry time.Duration) (bool, error) {
 	return c.setIf(ctx, expiry, "set", key, bytes.Clone(value), "ifeq", bytes.Clone(is))
 }
@@ -29,14 +29,14 @@ func (c *Client) setIf(ctx context.Context, expiry time.Duration, args ...any) (
 		args = append(args, "px", (expiry + time.Millisecond - 1).Milliseconds())
 	}
 	err := c.call(ctx, redis.NewStatusCmd(background, args...), true, argBytes(args))
-	if errors.Is(err, ErrNoKey) { // the answer nil
+	if errors.Is(err, ErrNoKey) { // nil reply: the condition did not hold
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// DeleteIfEqual deletes a key if it has a certain value, and reports whether it did: so a lock is
-// freed by who holds it, and by nobody else. Errors as of Set.
+// DeleteIfEqual deletes key only if its current value equals is, and reports whether it did. Use it to
+// release a lock, so that only the holder of the token can do so. Errors are as for [Client.Set].
 func (c *Client) DeleteIfEqual(ctx context.Context, key string, is []byte) (bool, error) {
 	cmd := redis.NewIntCmd(background, "delifeq", key, bytes.Clone(is))
 	err := c.call(ctx, cmd, true, len(key)+len(is))

@@ -9,15 +9,21 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Set writes a value, and returns nil once it is stored. Errors: ErrNoServer, ErrBusy, ErrRefused
-// and ErrNoRouter mean that nothing was written, ErrUnknown that it may have been.
+// Set writes value to key and returns nil once the store has acknowledged the write. It clears any TTL that
+// the key had. Read the value back with [Client.Fetch].
+//
+// [ErrUnknown] means that the write may or may not have been applied. After any other error, such as
+// [ErrNoServer], [ErrBusy], [ErrRefused] or [ErrNoRouter], nothing was written.
 func (c *Client) Set(ctx context.Context, key string, value []byte) error {
-	// The value is copied: the carrier may still be reading it when the context ends.
+	// Copy the value: the connection may still be reading it after ctx is done and Set has returned.
 	cmd := redis.NewStatusCmd(background, "set", key, bytes.Clone(value))
 	return c.call(ctx, cmd, true, len(key)+len(value))
 }
 
-// Fetch reads a value. Errors: ErrNoKey, ErrNoServer, ErrBusy, ErrNoRouter.
+// Fetch reads key from the store and returns its value, like Redis' GET. It returns [ErrNoKey] if the key
+// does not exist.
+//
+// Other errors include [ErrNoServer], [ErrBusy] and [ErrNoRouter].
 func (c *Client) Fetch(ctx context.Context, key string) ([]byte, error) {
 	cmd := redis.NewStringCmd(background, "get", key)
 	if err := c.call(ctx, cmd, false, len(key)); err != nil {
@@ -26,7 +32,7 @@ func (c *Client) Fetch(ctx context.Context, key string) ([]byte, error) {
 	return cmd.Bytes()
 }
 
-// Delete deletes a key, and reports whether it was there. Errors as of Set.
+// Delete removes key and reports whether it existed. Errors are as for [Client.Set].
 func (c *Client) Delete(ctx context.Context, key string) (bool, error) {
 	cmd := redis.NewIntCmd(background, "del", key)
 	if err := c.call(ctx, cmd, true, len(key)); err != nil {
@@ -35,16 +41,16 @@ func (c *Client) Delete(ctx context.Context, key string) (bool, error) {
 	return cmd.Val() > 0, nil
 }
 
-// listPage is how many keys List asks for at a time.
-const listPage = 1000
+// listPageSize is the COUNT of each SCAN that List sends.
+const listPageSize = 1000
 
-// List gives every key of the database, in no particular order. It never gives a part of them: if
-// the servers of some keys are away, it fails with ErrNoServer. A key that comes or goes meanwhile
-// may be missing or not.
+// List returns every key of the client's database, in no particular order. It never returns a partial
+// result: if all replicas of some keys are down, it fails with [ErrNoServer]. A key that is created or
+// deleted during the call may or may not be included.
 func (c *Client) List(ctx context.Context) ([]string, error) {
 	keys := []string{}
 	for cursor := uint64(0); ; {
-		cmd := redis.NewScanCmd(background, nil, "scan", cursor, "count", listPage)
+		cmd := redis.NewScanCmd(background, nil, "scan", cursor, "count", listPageSize)
 		if err := c.call(ctx, cmd, false, 0); err != nil {
 			return nil, err
 		}
@@ -56,15 +62,15 @@ func (c *Client) List(ctx context.Context) ([]string, error) {
 	}
 }
 
-// Do sends any command of the router, and gives its answer as the Redis library decodes it: string,
-// int64, nil, []any, map[any]any.
+// Do sends an arbitrary command and returns the reply as go-redis decodes it: a string, int64, nil, []any
+// or map[any]any.
 //
-// The answer nil is no error. SET with NX gives nil, nil when the key exists, and nothing was
-// written: a lock is not taken then. Use SetIfAbsent, SetIfEqual and DeleteIfEqual for locks: they
-// say it with a bool.
+// A nil reply is not an error. For example, SET with NX returns (nil, nil) if the key exists, although
+// nothing was written and no lock was acquired. For locks, prefer [Client.SetIfAbsent], [Client.SetIfEqual]
+// and [Client.DeleteIfEqual], which return a bool.
 //
-// Every command counts as a write: it is never sent twice, and the error is ErrUnknown if its
-// answer is lost.
+// Do treats every command as a write: it is never retried, and the error is [ErrUnknown] if the reply is
+// lost.
 func (c *Client) Do(ctx context.Context, args ...any) (any, error) {
 	cmd := redis.NewCmd(background, args...)
 	err := c.call(ctx, cmd, true, argBytes(args))
@@ -90,18 +96,19 @@ func argBytes(args []any) int {
 	return n
 }
 
-// call sends a command in the client's order and waits for its answer.
+// call queues cmd behind all earlier commands and waits for its reply. size is the payload in bytes, which
+// counts against QueueBytes.
 func (c *Client) call(ctx context.Context, cmd redis.Cmder, write bool, size int) error {
-	answered := make(chan error, 1)
+	replied := make(chan error, 1)
 	o := &op{
 		cmd: cmd, write: write, weight: int64(size) + opOverhead,
-		done: func(err error) { answered <- err },
+		done: func(err error) { replied <- err },
 	}
 	if err := c.queue.pushWait(ctx, o); err != nil {
 		return err
 	}
 	select {
-	case err := <-answered:
+	case err := <-replied:
 		return err
 	case <-ctx.Done():
 	}

@@ -14,8 +14,8 @@ import (
 )
 
 func TestCallsWithContext(t *testing.T) {
-	_, c := pair(t)
-	ctx := limit(t)
+	_, c := startRouterAndClient(t)
+	ctx := testContext(t)
 	check(t, c.Set(ctx, "k", []byte("v")))
 	if v, err := c.Fetch(ctx, "k"); err != nil || string(v) != "v" {
 		t.Fatalf("Fetch: %q, %v", v, err)
@@ -34,17 +34,17 @@ func TestCallsWithContext(t *testing.T) {
 	}
 }
 
-func TestDoGivesNilForNil(t *testing.T) {
-	r, c := pair(t)
+func TestDoReturnsNilReplyWithoutError(t *testing.T) {
+	r, c := startRouterAndClient(t)
 	r.Answer("SET k v NX", nil)
-	if v, err := c.Do(limit(t), "SET", "k", "v", "NX"); v != nil || err != nil {
+	if v, err := c.Do(testContext(t), "SET", "k", "v", "NX"); v != nil || err != nil {
 		t.Fatalf("SET NX on a key that exists: %v, %v", v, err)
 	}
 }
 
 func TestConditions(t *testing.T) {
-	r, c := pair(t)
-	ctx, word := limit(t), []byte("mine")
+	r, c := startRouterAndClient(t)
+	ctx, word := testContext(t), []byte("mine")
 	call := map[string]func() (bool, error){
 		"SET k mine nx":              func() (bool, error) { return c.SetIfAbsent(ctx, "k", word, 0) },
 		"SET k mine nx px 1500":      func() (bool, error) { return c.SetIfAbsent(ctx, "k", word, 1500*time.Millisecond) },
@@ -63,7 +63,7 @@ func TestConditions(t *testing.T) {
 		}
 		r.Answer(command, no)
 		if done, err := do(); done || err != nil {
-			t.Errorf("%s, and it is not so: %v, %v", command, done, err)
+			t.Errorf("%s with a false condition: %v, %v", command, done, err)
 		}
 		r.Answer(command, fakerouter.Error("BUSY a limit"))
 		if done, err := do(); done || !errors.Is(err, client.ErrBusy) {
@@ -73,7 +73,7 @@ func TestConditions(t *testing.T) {
 }
 
 func TestRepliesBecomeTypedErrors(t *testing.T) {
-	r, c := pair(t)
+	r, c := startRouterAndClient(t)
 	for text, want := range map[string]error{
 		"NOSERVER no server":         client.ErrNoServer,
 		"BUSY a limit":               client.ErrBusy,
@@ -85,7 +85,7 @@ func TestRepliesBecomeTypedErrors(t *testing.T) {
 		"ERR string exceeds maximum": client.ErrRefused,
 	} {
 		r.Answer("SET k v", fakerouter.Error(text))
-		err := c.Set(limit(t), "k", []byte("v"))
+		err := c.Set(testContext(t), "k", []byte("v"))
 		if !errors.Is(err, want) || !errors.Is(err, client.Err) || !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: %v", text, err)
 		}
@@ -95,10 +95,10 @@ func TestRepliesBecomeTypedErrors(t *testing.T) {
 	}
 }
 
-func TestDatabasesAreApart(t *testing.T) {
-	r, zero := pair(t)
-	one := start(t, r.Addr(), client.Database(1))
-	ctx := limit(t)
+func TestDatabasesAreIsolated(t *testing.T) {
+	r, zero := startRouterAndClient(t)
+	one := startClient(t, r.Addr(), client.Database(1))
+	ctx := testContext(t)
 	check(t, zero.Set(ctx, "k", []byte("in 0")))
 	check(t, one.Set(ctx, "k", []byte("in 1")))
 	for c, want := range map[*client.Client]string{zero: "in 0", one: "in 1"} {
@@ -112,21 +112,21 @@ func TestPassword(t *testing.T) {
 	r := fakerouter.StartProtected(t, "127.0.0.1:0", "secret")
 	for _, options := range [][]client.Option{nil, {client.Password("guess")}} {
 		c := client.New(r.Addr(), options...)
-		if err := c.Start(limit(t)); !errors.Is(err, client.ErrAuth) {
+		if err := c.Start(testContext(t)); !errors.Is(err, client.ErrAuth) {
 			t.Errorf("%v", err)
 		}
 		c.TurnOff()
 	}
-	c := start(t, r.Addr(), client.Password("secret"))
-	check(t, c.Set(limit(t), "k", nil))
+	c := startClient(t, r.Addr(), client.Password("secret"))
+	check(t, c.Set(testContext(t), "k", nil))
 }
 
-func TestContextEndsWhileTheAnswerIsAwaited(t *testing.T) {
-	r, c := pair(t)
-	open, script, reached := gate(fakerouter.Status("OK"))
+func TestContextCanceledWhileAwaitingReply(t *testing.T) {
+	r, c := startRouterAndClient(t)
+	open, script, reached := blockedReply(fakerouter.Status("OK"))
 	defer open()
 	r.Answer("SET k v", script)
-	ctx, cancel := context.WithCancel(limit(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	sent, queued := make(chan error, 1), make(chan error, 1)
 	go func() { sent <- c.Set(ctx, "k", []byte("v")) }()
 	<-reached
@@ -144,12 +144,12 @@ func TestContextEndsWhileTheAnswerIsAwaited(t *testing.T) {
 }
 
 func TestStatusCommands(t *testing.T) {
-	r, c := pair(t)
+	r, c := startRouterAndClient(t)
 	r.Answer("DS SERVERS", []any{
 		fakerouter.Map{{"number", int64(0)}, {"state", "in-sync"}, {"owed", int64(0)}, {"keys", int64(7)}, {"store-id", "ab"}, {"since", int64(5)}},
 		[]any{"number", int64(1), "state", "away", "owed", int64(3), "keys", nil, "store-id", nil, "since", int64(6)},
 	})
-	servers, err := c.Servers(limit(t))
+	servers, err := c.Servers(testContext(t))
 	check(t, err)
 	if len(servers) != 2 || *servers[0].Keys != 7 || servers[1].Keys != nil || servers[1].Owed != 3 || servers[1].State != client.Away {
 		t.Errorf("servers: %+v", servers)
@@ -158,17 +158,17 @@ func TestStatusCommands(t *testing.T) {
 		fakerouter.Map{{"server", int64(2)}, {"state", "in-sync"}, {"version", "9.0.1"}, {"kind", "live"}, {"checksum", "ff"}, {"owed", int64(0)}},
 		fakerouter.Map{{"server", int64(0)}, {"state", "away"}, {"version", nil}, {"kind", nil}, {"checksum", nil}, {"owed", int64(1)}},
 	}}, {"buffered", int64(0)}})
-	why, err := c.Why(limit(t), "k")
+	cause, err := c.Why(testContext(t), "k")
 	check(t, err)
-	if why.Home != 2 || len(why.Copies) != 2 || *why.Copies[0].Version != "9.0.1" || why.Copies[1].Kind != nil || !why.Copies[1].Owed {
-		t.Errorf("why: %+v", why)
+	if cause.Home != 2 || len(cause.Copies) != 2 || *cause.Copies[0].Version != "9.0.1" || cause.Copies[1].Kind != nil || !cause.Copies[1].Owed {
+		t.Errorf("why: %+v", cause)
 	}
 	r.Answer("DS CONVERGED", fakerouter.Map{{"converged", int64(1)}, {"owed", int64(0)}, {"dirty", int64(0)}, {"buffered", int64(0)}, {"proved-at", int64(77)}})
-	if got, err := c.Converged(limit(t)); err != nil || !got.Converged || got.ProvedAt != 77 {
+	if got, err := c.Converged(testContext(t)); err != nil || !got.Converged || got.ProvedAt != 77 {
 		t.Errorf("converged: %+v, %v", got, err)
 	}
 	r.Answer("DS CONVERGED", "nonsense")
-	if _, err := c.Converged(limit(t)); !errors.Is(err, client.Err) {
+	if _, err := c.Converged(testContext(t)); !errors.Is(err, client.Err) {
 		t.Errorf("nonsense: %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -14,33 +15,36 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
-// NoDuplication is the RouterConfig.Duplication of a store with a single copy of each key.
+// NoDuplication is the value of [RouterConfig.Duplication] for a single replica of each key. It is needed
+// because 0 selects the default.
 const NoDuplication = -1
 
-// Sweep is what is done with differences between copies that nobody reads.
+// Sweep selects the mode of anti-entropy, the background comparison of replicas. It finds differences in
+// keys that no client reads.
 type Sweep int
 
-// The sweeps.
+// Values of [RouterConfig.Sweep].
 const (
 	SweepRepair  Sweep = iota
-	SweepCompare       // only report
-	SweepOff
+	SweepCompare       // report differences, but do not repair them
+	SweepOff           // do not compare replicas
 )
 
-// Durability is what the answer to a write waits for.
+// Durability selects what must happen before a write is acknowledged.
 type Durability = wire.Durability
 
-// The durabilities.
+// Values of [RouterConfig.Durability].
 const (
-	DurabilityAlways   = wire.DurabilityAlways   // each copy has synced it
-	DurabilityInterval = wire.DurabilityInterval // each copy has taken it, and syncs at least every SyncInterval
-	DurabilityNone     = wire.DurabilityNone     // each copy has taken it
+	DurabilityAlways = wire.DurabilityAlways // each replica has fsynced the write
+	// each replica has applied it, and fsyncs at least every SyncInterval
+	DurabilityInterval = wire.DurabilityInterval
+	DurabilityNone     = wire.DurabilityNone // each replica has applied it
 )
 
-// Policy says which keys go when a store holds more than its MaxMemory.
+// Policy selects the keys to evict when the store exceeds [RouterConfig.MaxMemory].
 type Policy = wire.Policy
 
-// The policies, by their names in Redis' setting maxmemory-policy.
+// Eviction policies, named after the values of Redis' maxmemory-policy.
 const (
 	NoEviction     = wire.NoEviction
 	AllKeysLRU     = wire.LRU
@@ -52,109 +56,150 @@ const (
 	VolatileTTL    = wire.OnlyVolatile | wire.FirstExpires
 )
 
-// RouterConfig is the settings of a router. Zero values mean the defaults of the router program,
-// with one exception: it listens on 127.0.0.1, at free ports.
+// RouterConfig configures a router. Only Data is required. Zero values select the defaults of the
+// standalone router, except that it listens on free ports of 127.0.0.1.
 type RouterConfig struct {
-	Data    string // folder of its volume; required
-	Clients string // address for clients. Default 127.0.0.1:0
-	Servers string // address for servers. Default 127.0.0.1:0; one that other hosts may reach needs a SecretFile
-	Ops     string // address for operators' HTTP. Default: none
+	// Data is the router's data directory, which holds the journal. Required.
+	Data string
+	// Clients is the listen address for Redis clients. Default: 127.0.0.1:0.
+	Clients string
+	// Servers is the listen address for servers. Any address but a loopback one requires SecretFile.
+	// Default: 127.0.0.1:0.
+	Servers string
+	// Ops is the HTTP listen address for health checks and metrics. Default: disabled.
+	Ops string
 
-	SecretFile string // holds what servers must know too; made if it is not there. Default: nothing
+	// SecretFile is the path of the shared secret that servers authenticate with. The file is created if it
+	// does not exist. Default: no authentication.
+	SecretFile string
 
-	NumberOfServers int // of a new store. Default 3
-	Duplication     int // copies beside the home one, likewise. Default 1; NoDuplication for none
-	Databases       int // default 16
+	// NumberOfServers is the number of servers of a new store. Default: 3.
+	NumberOfServers int
+	// Duplication is the replication factor of a new store, minus one. Use NoDuplication for a single
+	// replica. Default: 1 (two replicas).
+	Duplication int
+	// Databases is the number of databases. It cannot be changed later. Default: 16.
+	Databases int
 
-	Password      string        // of the user default. Default: none is asked for
-	UsersFile     string        // has users, as Redis' aclfile. Default: those of ACL SETUSER last until TurnOff
-	MaxKey        int           // bytes. Default 64 KiB
-	MaxValue      int           // bytes. Default 4 MiB
-	LargeBudget   int64         // memory of large values, bytes; at least MaxValue. Default 256 MiB
-	MaxClients    int           // connections. Default 10000
-	Deadline      time.Duration // for a copy's answer. Default 500 ms
-	Heartbeat     time.Duration // default 200 ms
-	AwayAfter     time.Duration // of silence. Default 2 s
-	Sweep         Sweep         // default SweepRepair
-	SweepInterval time.Duration // default 2 s
-	Durability    Durability    // of clients' writes. Default DurabilityAlways
-	SyncInterval  time.Duration // of servers, with DurabilityInterval. Default 1 s
+	// Password is the password of the user "default". Default: none is required.
+	Password string
+	// UsersFile is the path of an ACL file, like Redis' aclfile. Without one, users created by ACL SETUSER
+	// are lost when the router stops.
+	UsersFile string
+	// MaxKey is the maximum key size in bytes. Default: 64 KiB.
+	MaxKey int
+	// MaxValue is the maximum value size in bytes. Default: 4 MiB.
+	MaxValue int
+	// LargeBudget is the memory for large values in transit, in bytes. It must be at least MaxValue.
+	// Default: 256 MiB.
+	LargeBudget int64
+	// MaxClients is the maximum number of client connections. Default: 10000.
+	MaxClients int
+	// Deadline is how long the router waits for a replica to respond. Default: 500 ms.
+	Deadline time.Duration
+	// Heartbeat is the interval of heartbeats between the router and each server. Default: 200 ms.
+	Heartbeat time.Duration
+	// AwayAfter is how long a server may be silent before it is considered down. It must be at least twice
+	// Heartbeat. Default: 2 s.
+	AwayAfter time.Duration
+	// Sweep is the anti-entropy mode. Default: SweepRepair.
+	Sweep Sweep
+	// SweepInterval is the interval between anti-entropy passes. Default: 2 s.
+	SweepInterval time.Duration
+	// Durability applies to client writes. Default: DurabilityAlways.
+	Durability Durability
+	// SyncInterval is how often servers fsync under DurabilityInterval. Default: 1 s.
+	SyncInterval time.Duration
 
-	MaxMemory int64  // keys and values that the store may hold, each counted once, bytes. Default: no limit
-	Policy    Policy // past MaxMemory. Default NoEviction: writes are refused
+	// MaxMemory limits the total size of keys and values in bytes, counting each key once however many
+	// replicas it has. Default: no limit.
+	MaxMemory int64
+	// Policy is the eviction policy above MaxMemory. Default: NoEviction, which rejects writes.
+	Policy Policy
 
-	ScriptOperations int64 // that one run of a script may take. Default 500000
-	ScriptBytes      int64 // that it may ask for. Default 32 MiB
+	// ScriptOperations limits the operations of one Lua script run. Default: 500000.
+	ScriptOperations int64
+	// ScriptBytes limits the bytes that one Lua script run may allocate. Default: 32 MiB.
+	ScriptBytes int64
 
-	Adopt  bool  // take over servers that know another journal than Data's, or a later state of it
-	GiveUp []int // servers, by number, that an adoption does not wait for
+	// Adopt recovers the store from its servers when the journal in Data is lost, belongs to another store,
+	// or is older than the one that the servers know.
+	Adopt bool
+	// GiveUp lists, by number, the servers that Adopt does not wait for.
+	GiveUp []int
 
-	Killable bool // Kill and BreakDisk may be called
+	// Killable enables fault injection with RouterNode.Kill and RouterNode.BreakDisk.
+	Killable bool
 
-	WallClock func() time.Time // for tests of clocks that are set. Default: the machine's
+	// WallClock replaces the wall clock, to test clock jumps. A jump while the router runs does not make
+	// keys expire sooner or later. Default: time.Now.
+	WallClock func() time.Time
 
-	Log *zap.Logger // default: nowhere
+	// Log receives the router's log. Default: discarded.
+	Log *zap.Logger
 }
 
-// ServerConfig is the settings of a server.
+// ServerConfig configures a server. Router and Data are required.
 type ServerConfig struct {
-	Router string // the router's address for servers, or several with commas between, which are tried at once; required
-	Number int    // 0 … number of servers - 1
-	Zone   string // what it fails together with. Default: nothing else does
-	Data   string // folder of its volume; required
-	Ops    string // address for operators' HTTP. Default: none
+	// Router is the router's address for servers (RouterNode.ServersAddr), or a comma-separated list of
+	// addresses, which are dialed in parallel. Required.
+	Router string
+	// Number identifies the server, from 0 to the number of servers minus one.
+	Number int
+	// Zone names the server's failure domain, such as a rack. Default: the server fails independently of
+	// all others.
+	Zone string
+	// Data is the server's data directory. Required.
+	Data string
+	// Ops is the HTTP listen address for health checks and metrics. Default: disabled.
+	Ops string
 
-	SecretFile string        // the router's, if it has one
-	MaxMemory  int64         // bytes that it may use, half of them for keys: past that it takes deletes only. Default: no limit
-	RetryMost  time.Duration // longest pause before the router is dialled again. Default 1 s
-	Killable   bool          // Kill may be called
+	// SecretFile is the path of the router's shared secret, if it has one.
+	SecretFile string
+	// MaxMemory is the memory that the server may use, in bytes. Half of it is for keys; once that half is
+	// full, the server accepts only deletes. Default: no limit.
+	MaxMemory int64
+	// RetryMost is the maximum delay between attempts to connect to the router. Default: 1 s.
+	RetryMost time.Duration
+	// Killable enables fault injection with ServerNode.Kill.
+	Killable bool
 
-	Log *zap.Logger // default: nowhere
+	// Log receives the server's log. Default: discarded.
+	Log *zap.Logger
 }
 
 const anyPort = "127.0.0.1:0"
 
-// or gives the first value that is not the zero value.
-func or[T comparable](values ...T) T {
-	var zero T
-	for _, v := range values {
-		if v != zero {
-			return v
-		}
-	}
-	return zero
-}
-
 func (c RouterConfig) settings() config.Router {
-	requests, _ := config.Split(c.large())
+	requests, _ := config.Split(c.largeBudget())
 	return config.Router{
 		RequestBytes: requests,
-		Servers:      or(c.Servers, anyPort), Clients: or(c.Clients, anyPort), Ops: c.Ops,
+		Servers:      cmp.Or(c.Servers, anyPort), Clients: cmp.Or(c.Clients, anyPort), Ops: c.Ops,
 		Data: c.Data, SecretFile: c.SecretFile, Password: c.Password, UsersFile: c.UsersFile,
-		MaxKey: or(c.MaxKey, 64<<10), MaxClients: or(c.MaxClients, 10000), Core: c.core(),
+		MaxKey: cmp.Or(c.MaxKey, 64<<10), MaxClients: cmp.Or(c.MaxClients, 10000), Core: c.core(),
 		Limit: step.Limit{Bytes: c.MaxMemory, Policy: c.Policy},
 		Script: script.Limits{
-			Steps: or(c.ScriptOperations, script.DefaultLimits.Steps), Bytes: or(c.ScriptBytes, script.DefaultLimits.Bytes),
+			Steps: cmp.Or(c.ScriptOperations, script.DefaultLimits.Steps), Bytes: cmp.Or(c.ScriptBytes, script.DefaultLimits.Bytes),
 		},
 	}
 }
 
-func (c RouterConfig) large() int64 { return or(c.LargeBudget, 256<<20) }
+func (c RouterConfig) largeBudget() int64 { return cmp.Or(c.LargeBudget, 256<<20) }
 
 func (c RouterConfig) core() step.Config {
 	core := step.DefaultConfig()
-	core.Geometry = placement.New(or(c.NumberOfServers, 3), max(or(c.Duplication, 1), 0), or(c.Databases, 16))
-	core.MaxValue = or(int64(c.MaxValue), core.MaxValue)
-	_, core.LargeBytes = config.Split(c.large())
-	core.DeadlineMillis = or(c.Deadline.Milliseconds(), core.DeadlineMillis)
-	core.HeartbeatMillis = or(c.Heartbeat.Milliseconds(), core.HeartbeatMillis)
-	core.AwayMillis = or(c.AwayAfter.Milliseconds(), core.AwayMillis)
-	core.SweepMillis = or(c.SweepInterval.Milliseconds(), core.SweepMillis)
+	core.Geometry = placement.New(cmp.Or(c.NumberOfServers, 3), max(cmp.Or(c.Duplication, 1), 0), cmp.Or(c.Databases, 16))
+	core.MaxValue = cmp.Or(int64(c.MaxValue), core.MaxValue)
+	_, core.LargeBytes = config.Split(c.largeBudget())
+	core.DeadlineMillis = cmp.Or(c.Deadline.Milliseconds(), core.DeadlineMillis)
+	core.HeartbeatMillis = cmp.Or(c.Heartbeat.Milliseconds(), core.HeartbeatMillis)
+	core.AwayMillis = cmp.Or(c.AwayAfter.Milliseconds(), core.AwayMillis)
+	core.SweepMillis = cmp.Or(c.SweepInterval.Milliseconds(), core.SweepMillis)
 	core.Adopt = c.Adopt
 	for _, n := range c.GiveUp {
 		core.GiveUp |= 1 << (n & 63)
 	}
-	core.Durability, core.SyncMillis = c.Durability, or(c.SyncInterval.Milliseconds(), core.SyncMillis)
+	core.Durability, core.SyncMillis = c.Durability, cmp.Or(c.SyncInterval.Milliseconds(), core.SyncMillis)
 	core.SweepRepair = c.Sweep == SweepRepair
 	if c.Sweep == SweepOff {
 		core.SweepMillis = 0
@@ -168,60 +213,60 @@ func (c ServerConfig) settings() config.Server {
 	}
 }
 
-// validate lists every fault.
+// validate returns an error that lists every invalid setting.
 func (c RouterConfig) validate() error {
 	core := c.core()
-	faults := core.Geometry.Validate()
+	errs := core.Geometry.Validate()
 	if c.Data == "" {
-		faults = append(faults, errors.New("no Data: give a folder"))
+		errs = append(errs, errors.New("no Data: give a folder"))
 	}
 	if c.SecretFile == "" && c.Servers != "" && !config.Loopback(c.Servers) {
-		faults = append(faults, fmt.Errorf("other hosts may reach Servers, %s, and whoever does can be a server: set SecretFile, or listen on 127.0.0.1", c.Servers))
+		errs = append(errs, fmt.Errorf("other hosts may reach Servers, %s, and whoever does can be a server: set SecretFile, or listen on 127.0.0.1", c.Servers))
 	}
 	for _, n := range c.GiveUp {
 		if n < 0 || n >= int(core.Geometry.Servers) {
-			faults = append(faults, fmt.Errorf("GiveUp has %d: list servers 0 … number of servers - 1", n))
+			errs = append(errs, fmt.Errorf("GiveUp has %d: list servers 0 … number of servers - 1", n))
 		}
 	}
 	if !c.Durability.Known() {
-		faults = append(faults, fmt.Errorf("the Durability is %d: set it to one of the constants", c.Durability))
+		errs = append(errs, fmt.Errorf("the Durability is %d: set it to one of the constants", c.Durability))
 	}
 	if !c.Policy.Known() {
-		faults = append(faults, fmt.Errorf("the Policy is %d: set it to one of the constants", c.Policy))
+		errs = append(errs, fmt.Errorf("the Policy is %d: set it to one of the constants", c.Policy))
 	}
 	if core.AwayMillis < 2*core.HeartbeatMillis {
-		faults = append(faults, fmt.Errorf("AwayAfter is %d ms: set it to at least twice Heartbeat, %d ms", core.AwayMillis, core.HeartbeatMillis))
+		errs = append(errs, fmt.Errorf("AwayAfter is %d ms: set it to at least twice Heartbeat, %d ms", core.AwayMillis, core.HeartbeatMillis))
 	}
-	if c.large() < core.MaxValue {
-		faults = append(faults, fmt.Errorf("LargeBudget is %d: set it to at least MaxValue, %d", c.LargeBudget, core.MaxValue))
+	if c.largeBudget() < core.MaxValue {
+		errs = append(errs, fmt.Errorf("LargeBudget is %d: set it to at least MaxValue, %d", c.LargeBudget, core.MaxValue))
 	}
 	if core.BufferCap < core.MaxValue {
-		faults = append(faults, fmt.Errorf("MaxValue is %d: set it to at most %d", core.MaxValue, core.BufferCap))
+		errs = append(errs, fmt.Errorf("MaxValue is %d: set it to at most %d", core.MaxValue, core.BufferCap))
 	}
-	return together("router", faults)
+	return joinConfigErrors("router", errs)
 }
 
-// validate lists every fault.
+// validate returns an error that lists every invalid setting.
 func (c ServerConfig) validate() error {
-	var faults []error
+	var errs []error
 	if c.Data == "" {
-		faults = append(faults, errors.New("no Data: give a folder"))
+		errs = append(errs, errors.New("no Data: give a folder"))
 	}
 	if c.Router == "" {
-		faults = append(faults, errors.New("no Router: give the router's address for servers"))
+		errs = append(errs, errors.New("no Router: give the router's address for servers"))
 	}
 	if c.Number < 0 || c.Number >= placement.MaxServers {
-		faults = append(faults, fmt.Errorf("the Number is %d: set it to 0 … number of servers - 1", c.Number))
+		errs = append(errs, fmt.Errorf("the Number is %d: set it to 0 … number of servers - 1", c.Number))
 	}
 	if len(c.Zone) > placement.MaxZone {
-		faults = append(faults, fmt.Errorf("the Zone has %d bytes: %d are the most", len(c.Zone), placement.MaxZone))
+		errs = append(errs, fmt.Errorf("the Zone has %d bytes: %d are the most", len(c.Zone), placement.MaxZone))
 	}
-	return together("server", faults)
+	return joinConfigErrors("server", errs)
 }
 
-func together(what string, faults []error) error {
-	if len(faults) == 0 {
+func joinConfigErrors(component string, errs []error) error {
+	if len(errs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("embed: the configuration of the %s has faults: %w", what, errors.Join(faults...))
+	return fmt.Errorf("embed: the configuration of the %s has faults: %w", component, errors.Join(errs...))
 }

@@ -27,7 +27,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// TestAlerts: each alert rings when it should, and is quiet before.
+// TestAlerts checks with promtool that each alert fires when it should, and not earlier.
 func TestAlerts(t *testing.T) {
 	cmd := exec.Command(difftest.Need(t, "promtool", "prometheus"), "test", "rules", "alerts_test.yml")
 	cmd.Dir = "../deploy"
@@ -36,7 +36,8 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-// TestPrometheus: a real one that scrapes a store has every metric that the alerts and the dashboard name.
+// TestPrometheus scrapes a store with a real Prometheus, and checks that every metric used by the alerts
+// and the dashboard exists.
 func TestPrometheus(t *testing.T) {
 	program := difftest.Need(t, "prometheus", "prometheus")
 	var named []string
@@ -47,8 +48,8 @@ func TestPrometheus(t *testing.T) {
 	}
 	slices.Sort(named)
 	named = slices.Compact(named)
-	_, r, s := startOne(t, embed.RouterConfig{})
-	targets := append(threeRouters(t), r.OpsAddr(), s.OpsAddr())
+	_, r, s := startSingleServerStore(t, embed.RouterConfig{})
+	targets := append(startRaftGroup(t), r.OpsAddr(), s.OpsAddr())
 	dir := t.TempDir()
 	config := filepath.Join(dir, "prometheus.yml")
 	check(t, os.WriteFile(config, fmt.Appendf(nil, "scrape_configs: [{job_name: ds, scrape_interval: 200ms, scrape_timeout: 200ms, static_configs: [{targets: [%s]}]}]\n", strings.Join(targets, ", ")), 0o600))
@@ -63,22 +64,23 @@ func TestPrometheus(t *testing.T) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	}()
-	lacks := named
+	missing := named
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	for end := time.After(time.Minute); len(lacks) > 0; {
+	for end := time.After(time.Minute); len(missing) > 0; {
 		select {
 		case <-tick.C:
-			known := metricsIn(address)
-			lacks = slices.DeleteFunc(slices.Clone(named), func(name string) bool { return slices.Contains(known, name) })
+			known := scrapedMetricNames(address)
+			missing = slices.DeleteFunc(slices.Clone(named), func(name string) bool { return slices.Contains(known, name) })
 		case <-end:
-			t.Fatalf("after a minute it lacks %s", strings.Join(lacks, ", "))
+			t.Fatalf("metrics still missing after a minute: %s", strings.Join(missing, ", "))
 		}
 	}
 }
 
-// threeRouters starts a group, which has metrics of its own, and says where these are.
-func threeRouters(t *testing.T) (addresses []string) {
+// startRaftGroup starts three routers, which export additional metrics, and returns their metrics
+// addresses.
+func startRaftGroup(t *testing.T) (addresses []string) {
 	cfg := failover.Config{Router: router.Config{Servers: "127.0.0.1:0", Core: step.DefaultConfig(), SecretFile: filepath.Join(t.TempDir(), "secret")}}
 	cfg.Router.Core.Geometry = placement.New(3, 1, 1)
 	for n := range cfg.Addresses {
@@ -97,14 +99,14 @@ func threeRouters(t *testing.T) (addresses []string) {
 	return addresses
 }
 
-// metricsIn asks a Prometheus for the names that it knows.
-func metricsIn(address string) []string {
-	answer, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + address + "/api/v1/label/__name__/values")
+// scrapedMetricNames returns the metric names that the Prometheus at address knows.
+func scrapedMetricNames(address string) []string {
+	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + address + "/api/v1/label/__name__/values")
 	if err != nil {
-		return nil // it is starting
+		return nil // Prometheus is still starting
 	}
-	defer answer.Body.Close()
+	defer resp.Body.Close()
 	var names struct{ Data []string }
-	_ = json.NewDecoder(answer.Body).Decode(&names)
+	_ = json.NewDecoder(resp.Body).Decode(&names)
 	return names.Data
 }

@@ -1,8 +1,12 @@
-// Package embed owns the parts of a store that run inside a Go program: routers, servers.
+// Package embed runs DistributedStorage routers and servers inside a Go program, for tests or for a
+// deployment without containers.
 //
-// They are for tests, and for a store without containers. A test that needs a whole store gets one
-// in a line from [embedtest.New]. It is what miniredis is to Redis, but it is the real thing, on
-// disk:
+// A store consists of one [RouterNode], which accepts Redis clients and orders all writes, and one or more
+// servers ([ServerNode]), which hold the replicas. Each has its own data directory. Start them in any order,
+// wait with [RouterNode.AwaitInSync], and connect any Redis client to [RouterNode.ClientsAddr].
+//
+// In a test, [embedtest.New] does all of this in one line. It is used like miniredis, but runs the real
+// store, on disk:
 //
 //	store := embedtest.New(t, embed.RouterConfig{})
 //	db := redis.NewClient(&redis.Options{Addr: store.Router().ClientsAddr()})

@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// A whole store in one process: a router, its servers, a client.
+// Run a router, two servers and a client in one process.
 func Example() {
 	dir, err := os.MkdirTemp("", "store")
 	if err != nil {
@@ -63,7 +63,7 @@ func Example() {
 	// hello <nil>
 }
 
-func TestFaultsAreReportedTogether(t *testing.T) {
+func TestAllConfigErrorsAreReported(t *testing.T) {
 	err := embed.Router(embed.RouterConfig{NumberOfServers: 2, Duplication: 2, Databases: 5000, AwayAfter: time.Millisecond, Policy: 4}).Start()
 	if err == nil {
 		t.Fatal("it started")
@@ -81,7 +81,7 @@ func TestFaultsAreReportedTogether(t *testing.T) {
 	}
 }
 
-func TestStartsAgainWhereItWas(t *testing.T) {
+func TestRestartKeepsAddresses(t *testing.T) {
 	r := embed.Router(embed.RouterConfig{Data: t.TempDir(), Ops: "127.0.0.1:0"})
 	if r.Running() || r.Healthy() == nil {
 		t.Error("it runs before Start")
@@ -119,8 +119,9 @@ func TestOtherDatabasesAreRefused(t *testing.T) {
 	}
 }
 
-// startOne starts a store of one server, in sync, which ends with the test.
-func startOne(t *testing.T, cfg embed.RouterConfig) (context.Context, *embed.RouterNode, *embed.ServerNode) {
+// startSingleServerStore starts a router and one server, waits until they are in sync, and stops them when
+// the test ends.
+func startSingleServerStore(t *testing.T, cfg embed.RouterConfig) (context.Context, *embed.RouterNode, *embed.ServerNode) {
 	t.Helper()
 	cfg.Data, cfg.Ops, cfg.NumberOfServers, cfg.Duplication = t.TempDir(), "127.0.0.1:0", 1, embed.NoDuplication
 	r := embed.Router(cfg)
@@ -136,10 +137,10 @@ func startOne(t *testing.T, cfg embed.RouterConfig) (context.Context, *embed.Rou
 }
 
 func TestNoDuplication(t *testing.T) {
-	ctx, r, s := startOne(t, embed.RouterConfig{Password: "secret"})
+	ctx, r, s := startSingleServerStore(t, embed.RouterConfig{Password: "secret"})
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
-	for status := 0; status != http.StatusOK; { // the server hears of its session after the router
+	for status := 0; status != http.StatusOK; { // the server learns of its session later than the router
 		select {
 		case <-tick.C:
 			status, _ = get(t, s.OpsAddr(), "/readyz")
@@ -160,7 +161,7 @@ func TestNoDuplication(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	ctx, r, _ := startOne(t, embed.RouterConfig{MaxMemory: 1, Policy: embed.VolatileTTL, ScriptOperations: 2000, ScriptBytes: 2 << 20})
+	ctx, r, _ := startSingleServerStore(t, embed.RouterConfig{MaxMemory: 1, Policy: embed.VolatileTTL, ScriptOperations: 2000, ScriptBytes: 2 << 20})
 	db := redis.NewClient(&redis.Options{Addr: r.ClientsAddr()})
 	defer db.Close()
 	if err := db.Set(ctx, "k", "v", 0).Err(); err == nil || !strings.HasPrefix(err.Error(), "OOM") {

@@ -25,11 +25,11 @@ worth a look.
 This page is made of what the programs show, by ` + "`go test ./embed -run PageOfMetrics -write`" + `.
 `
 
-// TestPageOfMetrics: the page says what /metrics says, and no name means one thing of the router and
-// another of a server.
+// TestPageOfMetrics checks that docs/metrics.md matches /metrics, and that the router and the servers share
+// no metric name.
 func TestPageOfMetrics(t *testing.T) {
-	_, r, s := startOne(t, embed.RouterConfig{})
-	router, server := metricsOf(t, r.OpsAddr()), metricsOf(t, s.OpsAddr())
+	_, r, s := startSingleServerStore(t, embed.RouterConfig{})
+	router, server := metricDocLines(t, r.OpsAddr()), metricDocLines(t, s.OpsAddr())
 	for name := range router {
 		if server[name] != "" {
 			t.Errorf("%s is a metric of the router and of servers", name)
@@ -41,12 +41,12 @@ func TestPageOfMetrics(t *testing.T) {
 		check(t, os.WriteFile(path, []byte(page), 0o644))
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != page {
-		t.Errorf("%s is not what the programs show (%v): run this test with -write", path, err)
+		t.Errorf("%s does not match /metrics (%v): run this test with -write", path, err)
 	}
 }
 
-// metricsOf gives the line of each metric for the page, by name.
-func metricsOf(t *testing.T, address string) map[string]string {
+// metricDocLines returns each metric's line for docs/metrics.md, keyed by name.
+func metricDocLines(t *testing.T, address string) map[string]string {
 	_, shown := get(t, address, "/metrics")
 	lines := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^# HELP (ds_\w+) (.+)\n# TYPE .*\n\w+(?:\{(\w+)=)?`).FindAllStringSubmatch(shown, -1) {

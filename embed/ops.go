@@ -10,9 +10,9 @@ import (
 	"github.com/distributedstorage/ds/internal/ops"
 )
 
-var errOff = errors.New("embed: it does not run")
+var errNotRunning = errors.New("embed: it does not run")
 
-// startOps opens the operators' port, if there is to be one.
+// startOps starts the HTTP server for health checks and metrics. It returns nil if addr is empty.
 func startOps(addr string, probe ops.Probe, metrics prometheus.Gatherer) (*ops.Server, error) {
 	if addr == "" {
 		return nil, nil

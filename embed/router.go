@@ -15,14 +15,14 @@ import (
 	"github.com/distributedstorage/ds/internal/router"
 )
 
-// RouterNode is a router that can be started and turned off, again and again, on the same volume
-// and at the same addresses. Its methods are safe for concurrent use.
+// RouterNode is an in-process router. It can be stopped and restarted any number of times, and keeps its
+// data directory and addresses. Its methods are safe for concurrent use.
 type RouterNode struct {
 	cfg RouterConfig
 
 	mu struct {
 		sync.Mutex
-		settings config.Router // with the ports that were given by the kernel
+		settings config.Router // after Start, with the ports that the kernel assigned
 		run      *router.Router
 		ops      *ops.Server
 		disk     *killfs.FS
@@ -30,15 +30,16 @@ type RouterNode struct {
 	}
 }
 
-// Router is a router that does nothing until Start.
+// Router returns a stopped router. Call [RouterNode.Start] to run it.
 func Router(cfg RouterConfig) *RouterNode {
 	r := &RouterNode{cfg: cfg}
 	r.mu.settings = cfg.settings()
 	return r
 }
 
-// Start opens the volume and the ports. It returns once the router serves; servers may come before
-// or after. The error lists all faults of the configuration, or says what is in the way.
+// Start opens the data directory and the listeners, and returns once the router accepts connections.
+// Servers may be started before or after it. If the configuration is invalid, the error lists every invalid
+// setting.
 func (r *RouterNode) Start() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,28 +73,28 @@ func (r *RouterNode) Start() error {
 	return nil
 }
 
-// TurnOff stops the router in an orderly way. Clients get the answers they wait for (at most 10 s),
-// and the journal is closed. It does nothing if the router does not run.
+// TurnOff shuts the router down gracefully: it waits up to 10 s for pending commands to be answered, then
+// closes the journal. It does nothing if the router is not running.
 func (r *RouterNode) TurnOff() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.stopLocked()
 }
 
-// Kill stops the router so that its volume looks as after a kill -9: nothing of the orderly end is
-// written. Writes under way are answered no more. The router must be Killable.
+// Kill simulates kill -9: the router stops without writing anything more to its data directory, and writes
+// in flight get no reply. It requires [RouterConfig.Killable].
 func (r *RouterNode) Kill() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.run != nil {
-		r.mu.run.Abandon() // or it would acknowledge what the disk forgets
+		r.mu.run.Abandon() // first, so that it cannot acknowledge writes that the disk discards
 		r.mu.disk.Kill()
 	}
 	r.stopLocked()
 }
 
-// BreakDisk makes syncs of the router's volume fail from now on, as on a broken disk, or work
-// again. The router must be Killable, and have been started.
+// BreakDisk(true) makes every fsync in the router's data directory fail, until BreakDisk(false). It
+// requires [RouterConfig.Killable] and a router that has been started.
 func (r *RouterNode) BreakDisk(broken bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -109,14 +110,15 @@ func (r *RouterNode) stopLocked() {
 	r.mu.run, r.mu.ops = nil, nil
 }
 
-// Running reports whether the router was started, and not stopped since.
+// Running reports whether the router has been started and not stopped since.
 func (r *RouterNode) Running() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mu.run != nil
 }
 
-// Metrics is what the operators' port shows, of the last start; nil before it.
+// Metrics returns the Prometheus metrics of the router's latest run, as served on the ops port. It returns
+// nil before the first Start.
 func (r *RouterNode) Metrics() prometheus.Gatherer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,46 +128,51 @@ func (r *RouterNode) Metrics() prometheus.Gatherer {
 	return r.mu.metrics
 }
 
-// Healthy is nil while the router runs and its journal takes writes, else the reason.
+// Healthy is the liveness check. It returns nil if the router is running and its journal accepts writes,
+// and otherwise an error with the reason.
 func (r *RouterNode) Healthy() error {
 	r.mu.Lock()
 	run := r.mu.run
 	r.mu.Unlock()
 	if run == nil {
-		return errOff
+		return errNotRunning
 	}
 	return run.Healthy()
 }
 
-// Ready is nil while every key can be read and written, else the reason.
+// Ready is the readiness check. It returns nil if every key can be read and written, and otherwise an error
+// with the reason.
 func (r *RouterNode) Ready() error {
 	r.mu.Lock()
 	run := r.mu.run
 	r.mu.Unlock()
 	if run == nil {
-		return errOff
+		return errNotRunning
 	}
 	return run.Ready()
 }
 
-// ClientsAddr is the address for clients. The port is known once the router was started.
-func (r *RouterNode) ClientsAddr() string { return r.current().Clients }
+// ClientsAddr returns the address that Redis clients connect to. An automatically chosen port is known
+// after the first Start.
+func (r *RouterNode) ClientsAddr() string { return r.currentSettings().Clients }
 
-// ServersAddr is the address for servers. The port is known once the router was started.
-func (r *RouterNode) ServersAddr() string { return r.current().Servers }
+// ServersAddr returns the address that servers connect to, for [ServerConfig.Router]. An automatically
+// chosen port is known after the first Start.
+func (r *RouterNode) ServersAddr() string { return r.currentSettings().Servers }
 
-// OpsAddr is the address for operators; empty if there is none. The port is known once the router
-// was started.
-func (r *RouterNode) OpsAddr() string { return r.current().Ops }
+// OpsAddr returns the HTTP address for health checks and metrics, or "" if it is disabled. An automatically
+// chosen port is known after the first Start.
+func (r *RouterNode) OpsAddr() string { return r.currentSettings().Ops }
 
-func (r *RouterNode) current() config.Router {
+func (r *RouterNode) currentSettings() config.Router {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.mu.settings
 }
 
-// Wait waits until the context ends or the router fails. Its error is what ended the router, which
-// then still has to be turned off. It returns nil at once if the router is off.
+// Wait blocks until ctx is done or the router fails, and returns the cause of the failure. A failed router
+// must still be stopped with [RouterNode.TurnOff]. Wait returns nil immediately if the router is not
+// running.
 func (r *RouterNode) Wait(ctx context.Context) error {
 	r.mu.Lock()
 	run := r.mu.run
@@ -176,8 +183,8 @@ func (r *RouterNode) Wait(ctx context.Context) error {
 	return run.Wait(ctx)
 }
 
-// AwaitInSync waits until every server is in sync, so that every key can be read. The error is the
-// context's, or says that the router is off.
+// AwaitInSync blocks until every server is connected and in sync, so that every key can be read. It returns
+// an error if ctx is done first or the router is not running.
 func (r *RouterNode) AwaitInSync(ctx context.Context) error {
 	tick := time.NewTicker(inSyncInterval)
 	defer tick.Stop()
@@ -186,7 +193,7 @@ func (r *RouterNode) AwaitInSync(ctx context.Context) error {
 		run := r.mu.run
 		r.mu.Unlock()
 		if run == nil {
-			return errOff
+			return errNotRunning
 		}
 		if list, err := run.Servers(ctx); err == nil && allInSync(list) {
 			return nil
@@ -199,7 +206,7 @@ func (r *RouterNode) AwaitInSync(ctx context.Context) error {
 	}
 }
 
-// inSyncInterval is how often AwaitInSync looks.
+// inSyncInterval is the polling interval of AwaitInSync.
 const inSyncInterval = 5 * time.Millisecond
 
 func allInSync(list []status.ServerStatus) bool {

@@ -13,29 +13,29 @@ import (
 	"github.com/distributedstorage/ds/internal/server"
 )
 
-// ServerNode is a server that can be started and turned off, again and again, on the same volume.
-// Its methods are safe for concurrent use.
+// ServerNode is an in-process server. It can be stopped and restarted any number of times, and keeps its
+// data directory. Its methods are safe for concurrent use.
 type ServerNode struct {
 	cfg ServerConfig
 
 	mu struct {
 		sync.Mutex
-		settings config.Server // with the port that was given by the kernel
+		settings config.Server // after Start, with the port that the kernel assigned
 		run      *server.Server
 		ops      *ops.Server
 		disk     *killfs.FS
 	}
 }
 
-// Server is a server that does nothing until Start.
+// Server returns a stopped server. Call [ServerNode.Start] to run it.
 func Server(cfg ServerConfig) *ServerNode {
 	s := &ServerNode{cfg: cfg}
 	s.mu.settings = cfg.settings()
 	return s
 }
 
-// Start opens the volume and returns. The server connects to the router by itself, now or later.
-// The error lists all faults of the configuration, or says what is in the way.
+// Start opens the data directory and returns. The server connects to the router in the background, and
+// retries until it succeeds. If the configuration is invalid, the error lists every invalid setting.
 func (s *ServerNode) Start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,21 +68,21 @@ func (s *ServerNode) Start() error {
 	return nil
 }
 
-// TurnOff stops the server in an orderly way: what it has is synced. It does nothing if the server
-// does not run.
+// TurnOff shuts the server down gracefully and fsyncs its data. It does nothing if the server is not
+// running.
 func (s *ServerNode) TurnOff() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopLocked()
 }
 
-// Kill stops the server so that its volume looks as after a kill -9: nothing of the orderly end is
-// written. The server must be Killable.
+// Kill simulates kill -9: the server stops without writing anything more to its data directory. It requires
+// [ServerConfig.Killable].
 func (s *ServerNode) Kill() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.run != nil {
-		s.mu.run.Abandon() // or it would confirm what the disk forgets
+		s.mu.run.Abandon() // first, so that it cannot acknowledge writes that the disk discards
 		s.mu.disk.Kill()
 	}
 	s.stopLocked()
@@ -97,8 +97,9 @@ func (s *ServerNode) stopLocked() {
 	s.mu.run, s.mu.ops = nil, nil
 }
 
-// Wait waits until the context ends or the server fails. Its error is what ended the server, which
-// then still has to be turned off. It returns nil at once if the server is off.
+// Wait blocks until ctx is done or the server fails, and returns the cause of the failure. A failed server
+// must still be stopped with [ServerNode.TurnOff]. Wait returns nil immediately if the server is not
+// running.
 func (s *ServerNode) Wait(ctx context.Context) error {
 	if run := s.current(); run != nil {
 		return run.Wait(ctx)
@@ -106,25 +107,26 @@ func (s *ServerNode) Wait(ctx context.Context) error {
 	return nil
 }
 
-// Healthy is nil while the server runs, its volume takes writes and no router refuses it. Otherwise
-// the error has the reason, and what to do.
+// Healthy is the liveness check. It returns nil if the server is running, its disk accepts writes and no
+// router has rejected it. Otherwise the error gives the reason and the remedy.
 func (s *ServerNode) Healthy() error {
 	if run := s.current(); run != nil {
 		return run.Healthy()
 	}
-	return errOff
+	return errNotRunning
 }
 
-// Ready is nil while the server has a session with the router, else the reason.
+// Ready is the readiness check. It returns nil if the server has a session with the router, and otherwise
+// an error with the reason.
 func (s *ServerNode) Ready() error {
 	if run := s.current(); run != nil {
 		return run.Connected()
 	}
-	return errOff
+	return errNotRunning
 }
 
-// OpsAddr is the address for operators; empty if there is none. The port is known once the server
-// was started.
+// OpsAddr returns the HTTP address for health checks and metrics, or "" if it is disabled. An automatically
+// chosen port is known after the first Start.
 func (s *ServerNode) OpsAddr() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

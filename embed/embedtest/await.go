@@ -9,12 +9,13 @@ import (
 	"github.com/distributedstorage/ds/client"
 )
 
-// Await looks at a condition until its error is nil. The error tells what is missing.
+// Await polls condition until it returns nil. After [Limit] it fails the test with the description what and
+// the condition's last error.
 func (c *Cluster) Await(what string, condition func(context.Context) error) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Limit)
 	defer cancel()
-	tick := time.NewTicker(poll)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		err := condition(ctx)
@@ -29,11 +30,12 @@ func (c *Cluster) Await(what string, condition func(context.Context) error) {
 	}
 }
 
-// AwaitState waits until the router shows a server in a state.
+// AwaitState waits until the router reports a server in the given state: [client.Away], [client.Behind] or
+// [client.InSync].
 func (c *Cluster) AwaitState(server int, state string) {
 	c.t.Helper()
 	c.Await(fmt.Sprintf("server %d is %s", server, state), func(ctx context.Context) error {
-		list, err := c.status().Servers(ctx)
+		list, err := c.adminClient().Servers(ctx)
 		if err == nil && list[server].State != state {
 			err = fmt.Errorf("%+v", list)
 		}
@@ -49,12 +51,13 @@ func (c *Cluster) AwaitInSync() {
 	}
 }
 
-// AwaitConverged waits for a proof, later than now, that all copies are equal.
+// AwaitConverged waits until the router has verified, after this call began, that all replicas are
+// identical.
 func (c *Cluster) AwaitConverged() {
 	c.t.Helper()
 	now := time.Now().UnixMilli()
 	c.Await("the store converges", func(ctx context.Context) error {
-		got, err := c.status().Converged(ctx)
+		got, err := c.adminClient().Converged(ctx)
 		if err == nil && (!got.Converged || got.ProvedAt <= now) {
 			err = fmt.Errorf("%+v", got)
 		}
@@ -62,11 +65,11 @@ func (c *Cluster) AwaitConverged() {
 	})
 }
 
-// AwaitDiverged waits until the store knows that copies differ or something is owed.
+// AwaitDiverged waits until the router reports that replicas differ or that writes are pending replication.
 func (c *Cluster) AwaitDiverged() {
 	c.t.Helper()
 	c.Await("the store diverges", func(ctx context.Context) error {
-		got, err := c.status().Converged(ctx)
+		got, err := c.adminClient().Converged(ctx)
 		if err == nil && got.Converged {
 			err = errors.New("it is converged")
 		}
@@ -74,7 +77,8 @@ func (c *Cluster) AwaitDiverged() {
 	})
 }
 
-// Count is a counter of the router since its last start, for example "late_corrections".
+// Count returns the router's counter ds_<name>_total, for example Count("late_corrections"). Counters
+// restart at zero with the router. An unknown name fails the test.
 func (c *Cluster) Count(name string) int {
 	c.t.Helper()
 	families, err := c.router.Metrics().Gather()
@@ -90,11 +94,11 @@ func (c *Cluster) Count(name string) int {
 	return 0
 }
 
-// AwaitCount waits until a counter has come to a number.
-func (c *Cluster) AwaitCount(name string, least int) {
+// AwaitCount waits until [Cluster.Count] of name is at least the given value.
+func (c *Cluster) AwaitCount(name string, atLeast int) {
 	c.t.Helper()
-	c.Await(fmt.Sprintf("%s are %d", name, least), func(context.Context) error {
-		if n := c.Count(name); n < least {
+	c.Await(fmt.Sprintf("%s are %d", name, atLeast), func(context.Context) error {
+		if n := c.Count(name); n < atLeast {
 			return fmt.Errorf("they are %d", n)
 		}
 		return nil

@@ -14,28 +14,31 @@ import (
 	"github.com/distributedstorage/ds/embed"
 )
 
-// Limit bounds every wait. If it is reached the test fails: in a working store no wait takes that
-// long.
+// Limit is the timeout of every wait in this package. A healthy store never takes this long, so reaching it
+// fails the test.
 const Limit = 30 * time.Second
 
-// poll is how often a condition is looked at.
-const poll = 5 * time.Millisecond
+// pollInterval is how often Await evaluates its condition.
+const pollInterval = 5 * time.Millisecond
 
-// Cluster is a router and its servers on a folder of the test. Its methods fail the test, and are
-// called from the test's goroutine.
+// Cluster is a router and its servers, with their data in the test's temporary directory. Its methods fail
+// the test instead of returning errors, so they must be called from the test's goroutine.
 type Cluster struct {
 	t       testing.TB
 	cfg     embed.RouterConfig
 	dir     string
 	router  *embed.RouterNode
-	servers []*embed.ServerNode // nil: stopped
-	watch   *client.Client
+	servers []*embed.ServerNode // by number; nil while stopped
+	admin   *client.Client
 	clients map[int]*client.Client // by database
-	memory  int64                  // of each server that is started
+	memory  int64                  // MaxMemory for servers started from now on
 }
 
-// New starts a cluster and waits until every server is in sync. Zero values of the settings become
-// those that suit a test: short times, a sweep ten times a second. Everything ends with the test.
+// New starts a cluster and waits until every server is in sync. The cluster is stopped and its data removed
+// when the test ends.
+//
+// The zero cfg gives three servers and two replicas of each key. Two defaults are shortened for tests:
+// Heartbeat to 50 ms and SweepInterval to 100 ms. Data and Killable are overridden.
 func New(t testing.TB, cfg embed.RouterConfig) *Cluster {
 	t.Helper()
 	c := Idle(t, cfg)
@@ -47,7 +50,8 @@ func New(t testing.TB, cfg embed.RouterConfig) *Cluster {
 	return c
 }
 
-// Idle prepares a cluster of which nothing runs.
+// Idle is like [New] but starts nothing. Use [Cluster.StartAll], or start the router and servers
+// individually.
 func Idle(t testing.TB, cfg embed.RouterConfig) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), clients: map[int]*client.Client{}}
@@ -65,17 +69,17 @@ func Idle(t testing.TB, cfg embed.RouterConfig) *Cluster {
 	c.cfg = cfg
 	c.router = embed.Router(cfg)
 	c.servers = make([]*embed.ServerNode, cfg.NumberOfServers)
-	t.Cleanup(c.end)
+	t.Cleanup(c.shutdown)
 	return c
 }
 
-// end turns everything off: clients, servers, router.
-func (c *Cluster) end() {
+// shutdown stops the clients, then the servers, then the router.
+func (c *Cluster) shutdown() {
 	for _, db := range c.clients {
 		db.TurnOff()
 	}
-	if c.watch != nil {
-		c.watch.TurnOff()
+	if c.admin != nil {
+		c.admin.TurnOff()
 	}
 	for _, s := range c.servers {
 		if s != nil {
@@ -85,16 +89,16 @@ func (c *Cluster) end() {
 	c.router.TurnOff()
 }
 
-// Router is the router, running or not.
+// Router returns the router, whether or not it is running.
 func (c *Cluster) Router() *embed.RouterNode { return c.router }
 
-// Dir is the folder of a server's volume.
+// Dir returns the data directory of a server.
 func (c *Cluster) Dir(server int) string { return filepath.Join(c.dir, fmt.Sprint("server-", server)) }
 
-// StartRouter starts the router, where it listened before if it ran.
+// StartRouter starts the router. After a restart it listens on the same addresses as before.
 func (c *Cluster) StartRouter() {
 	c.t.Helper()
-	// Its ports may be in use for a moment: connections to them come from ports of the kernel too.
+	// The ports are ephemeral, so an outgoing connection may briefly occupy one of them.
 	c.Await("the router's ports are free", func(context.Context) error {
 		err := c.router.Start()
 		if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
@@ -104,14 +108,15 @@ func (c *Cluster) StartRouter() {
 	})
 }
 
-// StopRouter stops the router in an orderly way, and waits until the clients know.
+// StopRouter shuts the router down gracefully, and waits until the clients returned by [Cluster.Client]
+// have noticed.
 func (c *Cluster) StopRouter() {
 	c.t.Helper()
 	c.router.TurnOff()
 	c.awaitDisconnected()
 }
 
-// KillRouter stops the router like a kill -9, as far as that can be had inside a process.
+// KillRouter is like [Cluster.StopRouter] but simulates kill -9. See [embed.RouterNode.Kill].
 func (c *Cluster) KillRouter() {
 	c.t.Helper()
 	c.router.Kill()
@@ -121,7 +126,7 @@ func (c *Cluster) KillRouter() {
 func (c *Cluster) awaitDisconnected() {
 	c.t.Helper()
 	c.Await("clients notice", func(context.Context) error {
-		connected := c.watch != nil && c.watch.Connected()
+		connected := c.admin != nil && c.admin.Connected()
 		for _, db := range c.clients {
 			connected = connected || db.Connected()
 		}
@@ -132,20 +137,21 @@ func (c *Cluster) awaitDisconnected() {
 	})
 }
 
-// LimitMemory bounds the memory of servers that are started from now on. Half of it is for keys. 0
-// is no limit.
+// LimitMemory sets [embed.ServerConfig.MaxMemory] for servers started after this call. Half of that memory
+// is for keys. 0 means no limit.
 func (c *Cluster) LimitMemory(bytes int64) { c.memory = bytes }
 
-// StartServer starts a server on its volume, empty or not. It does not wait for its session.
+// StartServer starts server n on its data directory, which may be empty. It does not wait for the server to
+// connect; use [Cluster.AwaitState] or [Cluster.AwaitInSync].
 func (c *Cluster) StartServer(n int) *embed.ServerNode {
 	c.t.Helper()
 	return c.StartServerOn(n, c.Dir(n))
 }
 
-// StartServerOn starts a server on a folder of the caller's choice.
+// StartServerOn is like [Cluster.StartServer] but uses the data directory dir.
 func (c *Cluster) StartServerOn(n int, dir string) *embed.ServerNode {
 	c.t.Helper()
-	for len(c.servers) <= n { // the store is to have more
+	for len(c.servers) <= n { // n is a new server, for scaling out
 		c.servers = append(c.servers, nil)
 	}
 	if c.servers[n] != nil {
@@ -160,16 +166,17 @@ func (c *Cluster) StartServerOn(n int, dir string) *embed.ServerNode {
 	return s
 }
 
-// StopServer stops servers in an orderly way, and waits until the router knows (if it runs).
-func (c *Cluster) StopServer(numbers ...int) { c.stop((*embed.ServerNode).TurnOff, numbers) }
+// StopServer shuts the given running servers down gracefully. If the router is running, it waits until the
+// router reports them as down.
+func (c *Cluster) StopServer(numbers ...int) { c.stopServers((*embed.ServerNode).TurnOff, numbers) }
 
-// KillServer stops servers like a kill -9, as far as that can be had inside a process.
-func (c *Cluster) KillServer(numbers ...int) { c.stop((*embed.ServerNode).Kill, numbers) }
+// KillServer is like [Cluster.StopServer] but simulates kill -9. See [embed.ServerNode.Kill].
+func (c *Cluster) KillServer(numbers ...int) { c.stopServers((*embed.ServerNode).Kill, numbers) }
 
-func (c *Cluster) stop(how func(*embed.ServerNode), numbers []int) {
+func (c *Cluster) stopServers(stop func(*embed.ServerNode), numbers []int) {
 	c.t.Helper()
 	for _, n := range numbers {
-		how(c.servers[n])
+		stop(c.servers[n])
 		c.servers[n] = nil
 	}
 	if c.router.Running() {
@@ -179,7 +186,7 @@ func (c *Cluster) stop(how func(*embed.ServerNode), numbers []int) {
 	}
 }
 
-// WipeServer empties the volume of a server that is stopped.
+// WipeServer deletes the data directory of server n, which must be stopped.
 func (c *Cluster) WipeServer(n int) {
 	c.t.Helper()
 	if c.servers[n] != nil {
@@ -190,7 +197,7 @@ func (c *Cluster) WipeServer(n int) {
 	}
 }
 
-// WipeRouter empties the volume of the router, which is stopped.
+// WipeRouter deletes the data directory of the router, which must be stopped.
 func (c *Cluster) WipeRouter() {
 	c.t.Helper()
 	if c.router.Running() {
@@ -201,18 +208,19 @@ func (c *Cluster) WipeRouter() {
 	}
 }
 
-// Adopt has the router adopt servers of another journal from its next start on. It must be stopped.
+// Adopt sets [embed.RouterConfig.Adopt] for subsequent starts of the router, so that it recovers the store
+// from the servers. It will not wait for the servers in givenUp. The router must be stopped.
 func (c *Cluster) Adopt(givenUp ...int) {
 	cfg := c.cfg
 	cfg.Adopt, cfg.GiveUp = true, givenUp
-	c.remake(cfg)
+	c.replaceRouter(cfg)
 }
 
 // EndAdoption undoes Adopt. The router must be stopped.
-func (c *Cluster) EndAdoption() { c.remake(c.cfg) }
+func (c *Cluster) EndAdoption() { c.replaceRouter(c.cfg) }
 
-// remake makes the router anew, at the same addresses.
-func (c *Cluster) remake(cfg embed.RouterConfig) {
+// replaceRouter replaces the router with one that uses cfg and the same addresses.
+func (c *Cluster) replaceRouter(cfg embed.RouterConfig) {
 	cfg.Clients, cfg.Servers = c.router.ClientsAddr(), c.router.ServersAddr()
 	c.router = embed.Router(cfg)
 }
@@ -228,7 +236,7 @@ func (c *Cluster) StopAll() {
 	c.StopRouter()
 }
 
-// StartAll starts what is stopped and waits until every server is in sync.
+// StartAll starts the router and all servers that are stopped, and waits until every server is in sync.
 func (c *Cluster) StartAll() {
 	c.t.Helper()
 	if !c.router.Running() {
@@ -242,7 +250,8 @@ func (c *Cluster) StartAll() {
 	c.AwaitInSync()
 }
 
-// Client is a connected client of a database; the same one each time.
+// Client returns a connected client for a database. Each database has one shared client, which is shut down
+// when the test ends.
 func (c *Cluster) Client(database int) *client.Client {
 	c.t.Helper()
 	db := c.clients[database]
@@ -250,17 +259,18 @@ func (c *Cluster) Client(database int) *client.Client {
 		db = c.NewClient(database)
 		c.clients[database] = db
 	}
-	c.start(db)
+	c.connect(db)
 	return db
 }
 
-// NewClient is a client of a database, not started. The caller turns it off.
+// NewClient returns a new client for a database. The caller must start it and shut it down.
 func (c *Cluster) NewClient(database int) *client.Client {
 	return client.New(c.router.ClientsAddr(), client.Database(database), client.Password(c.cfg.Password),
-		client.Heartbeat(20*time.Millisecond), client.Timeout(Limit)) // 64 MiB take a while with the race detector
+		// 64 MiB values are slow under the race detector
+		client.Heartbeat(20*time.Millisecond), client.Timeout(Limit))
 }
 
-func (c *Cluster) start(db *client.Client) {
+func (c *Cluster) connect(db *client.Client) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Limit)
 	defer cancel()
@@ -269,11 +279,11 @@ func (c *Cluster) start(db *client.Client) {
 	}
 }
 
-// status is the client that the conditions ask with.
-func (c *Cluster) status() *client.Client {
-	if c.watch == nil {
-		c.watch = c.NewClient(0)
+// adminClient returns the connected client that the Await methods poll with.
+func (c *Cluster) adminClient() *client.Client {
+	if c.admin == nil {
+		c.admin = c.NewClient(0)
 	}
-	c.start(c.watch)
-	return c.watch
+	c.connect(c.admin)
+	return c.admin
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/distributedstorage/ds/client"
 )
 
-// Describe is a DS WHY in one line.
+// Describe formats the result of [Cluster.Why] on one line, for failure messages.
 func Describe(w client.Why) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "home %d buffered %v", w.Home, w.Buffered)

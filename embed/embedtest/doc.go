@@ -1,8 +1,7 @@
-// Package embedtest owns whole stores inside a test. Their servers can be stopped, killed and
-// wiped.
+// Package embedtest runs a complete store inside a Go test, with helpers to stop, kill and wipe its router
+// and servers.
 //
-// It is used like miniredis. The store is there until the test ends, and any Redis client can talk
-// to it:
+// It is used like miniredis. Any Redis client can connect, and the store is removed when the test ends:
 //
 //	func TestGreeting(t *testing.T) {
 //		store := embedtest.New(t, embed.RouterConfig{})
@@ -10,6 +9,6 @@
 //		defer db.Close()
 //		db.Set(t.Context(), "greeting", "hello", 0)
 //		store.KillServer(1)
-//		db.Get(t.Context(), "greeting") // "hello", from the other copy
+//		db.Get(t.Context(), "greeting") // "hello", from a surviving replica
 //	}
 package embedtest

@@ -11,7 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// Pair is a key of a database with the value it must have; nil: it must not be there.
+// Pair is a key and its expected value. A nil Value means that the key must not exist.
 type Pair struct {
 	Database int
 	Key      string
@@ -26,7 +26,8 @@ func (c *Cluster) geometry() placement.Geometry {
 	return placement.New(c.cfg.NumberOfServers, max(duplication, 0), 16)
 }
 
-// Key is the i-th key of a database whose home is the server.
+// Key returns the i-th generated key (counting from 0) whose first replica is on server home. Use it to
+// target a particular server. It assumes the initial layout, before any resize.
 func (c *Cluster) Key(database, home, i int) string {
 	g := c.geometry()
 	for n := 0; ; n++ {
@@ -41,7 +42,8 @@ func (c *Cluster) Key(database, home, i int) string {
 	}
 }
 
-// Copies are the servers that hold a key.
+// Copies returns the servers that hold the replicas of a key, home server first. It assumes the initial
+// layout, before any resize.
 func (c *Cluster) Copies(database int, key string) []int {
 	g, p := c.geometry(), kv.HashKey(kv.DB(database), []byte(key)).Partition()
 	list := make([]int, g.Copies())
@@ -51,7 +53,7 @@ func (c *Cluster) Copies(database int, key string) []int {
 	return list
 }
 
-// Why is DS WHY.
+// Why returns the placement and replica states of a key (DS WHY).
 func (c *Cluster) Why(database int, key string) client.Why {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Limit)
@@ -63,7 +65,8 @@ func (c *Cluster) Why(database int, key string) client.Why {
 	return why
 }
 
-// Lose removes a key from the volume of a server that is stopped, so that nobody knows.
+// Lose simulates silent data loss: it removes a key from the data directory of a stopped server, without
+// the router's knowledge.
 func (c *Cluster) Lose(server, database int, key string) {
 	c.t.Helper()
 	volume, err := valuelog.Open(c.Dir(server), valuelog.Options{})
@@ -77,9 +80,9 @@ func (c *Cluster) Lose(server, database int, key string) {
 	}
 }
 
-// AssertEverywhere checks what each server really holds: every copy of every pair by DS WHY, then
-// by reading the pairs with each server stopped in turn, so that each copy has spoken alone (with
-// one duplicate). It begins and ends in sync and converged.
+// AssertEverywhere checks that every replica of every pair holds the expected value. It compares the
+// replicas with DS WHY, then reads the pairs with each server stopped in turn, so that with two replicas
+// each one serves a read alone. It waits for the store to be in sync and converged before and after.
 func (c *Cluster) AssertEverywhere(pairs ...Pair) {
 	c.t.Helper()
 	c.AwaitInSync()
@@ -97,7 +100,7 @@ func (c *Cluster) AssertEverywhere(pairs ...Pair) {
 	c.AwaitConverged()
 }
 
-// AssertReads checks what a client reads.
+// AssertReads checks that a client reads the expected value for each pair.
 func (c *Cluster) AssertReads(pairs ...Pair) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Limit)
@@ -114,7 +117,8 @@ func (c *Cluster) AssertReads(pairs ...Pair) {
 	}
 }
 
-// assertCopies checks that every copy holds the same record of the right kind, and is owed nothing.
+// assertCopies checks that all replicas hold the same record, of the expected kind, and that no hints are
+// pending.
 func (c *Cluster) assertCopies(p Pair) {
 	c.t.Helper()
 	why := c.Why(p.Database, p.Key)

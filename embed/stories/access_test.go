@@ -13,8 +13,8 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// Somebody dials in under the number of a server that is down, with an empty folder. He must get no
-// value, and the real server its place.
+// A server without the secret connects with an empty data directory and the number of a server that is
+// down. It must be rejected, and the real server must be able to rejoin.
 func TestIntruderGetsNothing(t *testing.T) {
 	dir := t.TempDir()
 	c := embedtest.New(t, embed.RouterConfig{SecretFile: filepath.Join(dir, "secret")})

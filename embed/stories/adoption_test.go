@@ -14,8 +14,8 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// The router's volume is lost. What takes its place answers nobody, until it is told to adopt the
-// servers.
+// After the router's data directory is lost, the new router refuses to serve until it is started with
+// Adopt.
 func TestLostRouterVolumeIsAdopted(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")
@@ -24,14 +24,14 @@ func TestLostRouterVolumeIsAdopted(t *testing.T) {
 	c.StartRouter()
 	c.Await("the router refuses to serve", func(context.Context) error {
 		if err := c.Router().Healthy(); err == nil || !strings.Contains(err.Error(), "--adopt") {
-			return errors.New("it does not say so")
+			return errors.New("Healthy does not mention --adopt")
 		}
 		return nil
 	})
-	if _, err := c.Client(0).Fetch(limit(t), pairs[0].Key); !errors.Is(err, client.ErrNotServing) {
+	if _, err := c.Client(0).Fetch(testContext(t), pairs[0].Key); !errors.Is(err, client.ErrNotServing) {
 		t.Errorf("a read of a router that must not serve: %v", err)
 	}
-	if err := c.Client(0).Set(limit(t), "new", []byte("value")); !errors.Is(err, client.ErrNotServing) {
+	if err := c.Client(0).Set(testContext(t), "new", []byte("value")); !errors.Is(err, client.ErrNotServing) {
 		t.Errorf("a write of a router that must not serve: %v", err)
 	}
 	c.StopRouter()
@@ -41,14 +41,14 @@ func TestLostRouterVolumeIsAdopted(t *testing.T) {
 	c.AwaitInSync()
 	c.AssertEverywhere(pairs...)
 
-	c.StopRouter() // the flag is left on
+	c.StopRouter() // restart with Adopt still set
 	c.StartRouter()
 	c.AwaitCount("nothing_to_adopt", 1)
 	c.AssertEverywhere(pairs...)
 }
 
-// Everything was deleted by mistake, and the servers have backups of one moment. The router's
-// journal knows of the flush and would carry it out again: docs/operations.md has the same steps.
+// After an accidental FLUSHALL, the servers are restored from simultaneous backups. The router must be
+// wiped too, because its journal would replay the flush. docs/operations.md describes the same procedure.
 func TestBackupIsRestoredAfterAFlush(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")
@@ -77,7 +77,8 @@ func TestBackupIsRestoredAfterAFlush(t *testing.T) {
 	c.AssertEverywhere(pairs...)
 }
 
-// An adoption with the wrong numbers names the right ones, and can be repeated on the same volume.
+// An adoption with the wrong geometry reports the correct one, and can be retried on the same data
+// directory.
 func TestAdoptionNamesTheGeometry(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")

@@ -9,8 +9,8 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// Everything is away: writes wait in the buffer, are read from it, and are paid to servers that
-// return one after the other, in either order.
+// With all servers down, writes go to the router's buffer and are readable from it. They are replayed as
+// the servers return, in either order.
 func TestEverythingAway(t *testing.T) {
 	for name, order := range map[string][]int{"0 1 2": {0, 1, 2}, "2 1 0": {2, 1, 0}} {
 		t.Run(name, func(t *testing.T) {
@@ -35,8 +35,9 @@ func TestEverythingAway(t *testing.T) {
 	}
 }
 
-// The only holder of an owed record is away when the other copy returns: the journal has it.
-func TestDebtIsPaidFromTheJournal(t *testing.T) {
+// The only server that has a write is down when the other replica returns, so the hint is replayed from the
+// journal.
+func TestHintIsReplayedFromTheJournal(t *testing.T) {
 	c := start(t)
 	key := c.Key(0, 0, 0)
 	set(t, c, 0, key, "old")
@@ -94,35 +95,36 @@ func TestStackDownAndUp(t *testing.T) {
 	c.AssertEverywhere(pairs...)
 }
 
-// The sweep only compares: a wiped volume is filled because it is known to be another one.
+// A wiped server is refilled because its store ID has changed. The sweep only compares here, so it cannot
+// be the cause.
 func TestWipedVolume(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepCompare})
 	pairs := write(t, c, "value")
-	before, err := c.Client(0).Servers(limit(t))
+	before, err := c.Client(0).Servers(testContext(t))
 	check(t, err)
 	c.StopServer(2)
 	c.WipeServer(2)
 	c.StartServer(2)
 	c.AwaitCount("wiped", 1)
 	c.AssertEverywhere(pairs...)
-	after, err := c.Client(0).Servers(limit(t))
+	after, err := c.Client(0).Servers(testContext(t))
 	check(t, err)
 	if *before[2].StoreID == *after[2].StoreID {
 		t.Error("a new volume has the old store id")
 	}
 }
 
-// A wiped server knows nothing of its keys: while the other copy is away it must not say that there
-// are none.
-func TestWipedVolumeDoesNotVouch(t *testing.T) {
+// A wiped replica is not authoritative: while the other replica is down, reads must fail rather than report
+// a missing key.
+func TestWipedVolumeIsNotAuthoritative(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")
-	key := c.Key(0, 1, 0) // on 1 and 2
+	key := c.Key(0, 1, 0) // on servers 1 and 2
 	c.StopServer(1, 2)
 	c.WipeServer(1)
 	c.StartServer(1)
 	c.AwaitState(1, client.Behind)
-	if _, err := c.Client(0).Fetch(limit(t), key); !errors.Is(err, client.ErrNoServer) {
+	if _, err := c.Client(0).Fetch(testContext(t), key); !errors.Is(err, client.ErrNoServer) {
 		t.Errorf("only a wiped copy is there: %v", err)
 	}
 	c.StartServer(2)
@@ -134,15 +136,15 @@ func TestNoServerForAKey(t *testing.T) {
 	key := c.Key(0, 0, 0)
 	pair := set(t, c, 0, key, "value")
 	c.StopServer(0, 1)
-	if _, err := c.Client(0).Fetch(limit(t), key); !errors.Is(err, client.ErrNoServer) {
+	if _, err := c.Client(0).Fetch(testContext(t), key); !errors.Is(err, client.ErrNoServer) {
 		t.Errorf("Fetch with both copies away: %v", err)
 	}
 	check(t, c.Client(0).SendGet(key))
-	if _, err := c.Client(0).Wait(limit(t), key); !errors.Is(err, client.ErrNoServer) {
+	if _, err := c.Client(0).Wait(testContext(t), key); !errors.Is(err, client.ErrNoServer) {
 		t.Errorf("Wait with both copies away: %v", err)
 	}
-	if _, err := c.Client(0).List(limit(t)); !errors.Is(err, client.ErrNoServer) {
-		t.Errorf("List with keys that nobody can see: %v", err)
+	if _, err := c.Client(0).List(testContext(t)); !errors.Is(err, client.ErrNoServer) {
+		t.Errorf("List with unreachable keys: %v", err)
 	}
 	c.StartServer(1)
 	c.AwaitState(1, client.InSync)

@@ -10,9 +10,9 @@ import (
 	"github.com/redis/rueidis"
 )
 
-// A client's cache is never behind what others were answered, while readers fill it all the time
-// and a server goes and comes back.
-func TestCachesOfClientsAreTrue(t *testing.T) {
+// Client-side caching never returns a value older than an acknowledged write, even while readers keep
+// refilling the cache and a server restarts.
+func TestClientSideCacheIsNeverStale(t *testing.T) {
 	c := start(t)
 	addr := c.Router().ClientsAddr()
 	cached, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true, PipelineMultiplex: -1})
@@ -20,7 +20,7 @@ func TestCachesOfClientsAreTrue(t *testing.T) {
 	defer cached.Close()
 	writer := redis.NewClient(&redis.Options{Addr: addr})
 	defer writer.Close()
-	ctx := limit(t)
+	ctx := testContext(t)
 	ping := func() error { return cached.Do(ctx, cached.B().Ping().Build()).Error() }
 	get := func(key string) (string, bool) {
 		r := cached.DoCache(ctx, cached.B().Get().Key(key).Cache(), time.Hour)
@@ -42,7 +42,7 @@ func TestCachesOfClientsAreTrue(t *testing.T) {
 				default:
 				}
 				if get("k" + strconv.Itoa(i%4)); i%4 == 3 {
-					_ = ping() // else it would only look into the cache, as fast as it can
+					_ = ping() // otherwise the loop would spin on cache hits
 				}
 			}
 		})
@@ -58,7 +58,7 @@ func TestCachesOfClientsAreTrue(t *testing.T) {
 		key := "k" + strconv.Itoa(i%4)
 		n, err := writer.Incr(ctx, key).Result()
 		check(t, err)
-		check(t, ping()) // what was sent before has arrived
+		check(t, ping()) // earlier invalidations have now arrived
 		got, hit := get(key)
 		if want := strconv.FormatInt(n, 10); got != want {
 			t.Fatalf("%s is %s, and the cache says %s", key, want, got)

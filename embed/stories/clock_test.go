@@ -11,18 +11,17 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// The wall clock is 600 s ahead for a moment. Before, meanwhile and afterwards a key lives as long
-// as it was given.
+// The wall clock jumps 600 s ahead and back. TTLs must be unaffected before, during and after the jump.
 func TestWallClockLeaps(t *testing.T) {
 	var ahead atomic.Int64 // seconds
 	wall := func() time.Time { return time.Now().Add(time.Duration(ahead.Load()) * time.Second) }
 	c := embedtest.New(t, embed.RouterConfig{WallClock: wall})
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})
 	t.Cleanup(func() { _ = db.Close() })
-	lives := func(key string, least time.Duration) {
+	assertTTL := func(key string, atLeast time.Duration) {
 		t.Helper()
-		left, err := db.PTTL(limit(t), key).Result()
-		if check(t, err); left > 100*time.Second || left < least {
+		left, err := db.PTTL(testContext(t), key).Result()
+		if check(t, err); left > 100*time.Second || left < atLeast {
 			t.Errorf("%s has %s left, of 100 s", key, left)
 		}
 	}
@@ -30,20 +29,20 @@ func TestWallClockLeaps(t *testing.T) {
 		ahead.Store(leap)
 		c.AwaitCount("clock_leaps", i)
 		until := wall().Add(100 * time.Second).Truncate(time.Second)
-		check(t, db.Set(limit(t), "for", "v", 100*time.Second).Err())
-		check(t, db.SetArgs(limit(t), "until", "v", redis.SetArgs{ExpireAt: until}).Err())
-		check(t, db.Set(limit(t), "then", "v", 0).Err())
-		check(t, db.ExpireAt(limit(t), "then", until).Err())
+		check(t, db.Set(testContext(t), "for", "v", 100*time.Second).Err())
+		check(t, db.SetArgs(testContext(t), "until", "v", redis.SetArgs{ExpireAt: until}).Err())
+		check(t, db.Set(testContext(t), "then", "v", 0).Err())
+		check(t, db.ExpireAt(testContext(t), "then", until).Err())
 		for _, key := range []string{"for", "until", "then"} {
-			lives(key, 100*time.Second-embedtest.Limit)
+			assertTTL(key, 100*time.Second-embedtest.Limit)
 		}
-		told, err := db.ExpireTime(limit(t), "until").Result()
-		if check(t, err); told != time.Duration(until.Unix())*time.Second {
-			t.Errorf("EXPIRETIME tells %s, not %d", told, until.Unix())
+		reported, err := db.ExpireTime(testContext(t), "until").Result()
+		if check(t, err); reported != time.Duration(until.Unix())*time.Second {
+			t.Errorf("EXPIRETIME returned %s, not %d", reported, until.Unix())
 		}
 		if i == 0 {
-			check(t, db.Set(limit(t), "before", "v", 100*time.Second).Err())
+			check(t, db.Set(testContext(t), "before", "v", 100*time.Second).Err())
 		}
-		lives("before", 100*time.Second-2*embedtest.Limit)
+		assertTTL("before", 100*time.Second-2*embedtest.Limit)
 	}
 }

@@ -22,14 +22,14 @@ func TestReconnectOfAServer(t *testing.T) {
 	c.AssertEverywhere(pairs...)
 }
 
-// The router goes and comes back: servers and clients find it by themselves.
+// Servers and clients reconnect automatically after the router restarts.
 func TestReconnectOfTheRouter(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopRouter()
 	db := c.NewClient(0)
 	defer db.TurnOff()
-	ctx, cancel := context.WithTimeout(limit(t), 20*time.Millisecond)
+	ctx, cancel := context.WithTimeout(testContext(t), 20*time.Millisecond)
 	defer cancel()
 	if err := db.Start(ctx); !errors.Is(err, client.ErrNoRouter) {
 		t.Errorf("Start without a router: %v", err)
@@ -42,10 +42,10 @@ func TestReconnectOfTheRouter(t *testing.T) {
 		}
 	}
 	c.StartRouter()
-	check(t, db.Start(limit(t)))
+	check(t, db.Start(testContext(t)))
 	c.AwaitInSync()
 	check(t, db.SendGet(pairs[0].Key))
-	if v, err := db.Wait(limit(t), pairs[0].Key); err != nil || string(v) != string(pairs[0].Value) {
+	if v, err := db.Wait(testContext(t), pairs[0].Key); err != nil || string(v) != string(pairs[0].Value) {
 		t.Errorf("%q, %v", v, err)
 	}
 	c.AssertEverywhere(pairs...)
@@ -102,9 +102,9 @@ func TestOtherClusterIsRefused(t *testing.T) {
 	pairs := write(t, two, "two")
 	one.StopServer(0)
 	two.StopServer(0)
-	stranger := two.StartServerOn(0, one.Dir(0))
-	two.Await("the stranger is refused", func(context.Context) error {
-		if stranger.Healthy() == nil {
+	foreign := two.StartServerOn(0, one.Dir(0))
+	two.Await("the foreign server is refused", func(context.Context) error {
+		if foreign.Healthy() == nil {
 			return errors.New("it is healthy")
 		}
 		return nil
@@ -118,16 +118,16 @@ func TestOtherClusterIsRefused(t *testing.T) {
 func TestClientBeforeTheRouter(t *testing.T) {
 	c := embedtest.Idle(t, embed.RouterConfig{})
 	c.StartRouter()
-	c.StopRouter() // now the address is known
+	c.StopRouter() // the router's address is now known
 	db := c.NewClient(0)
 	defer db.TurnOff()
-	ctx, cancel := context.WithTimeout(limit(t), 20*time.Millisecond)
+	ctx, cancel := context.WithTimeout(testContext(t), 20*time.Millisecond)
 	defer cancel()
 	if err := db.Start(ctx); !errors.Is(err, client.ErrNoRouter) {
 		t.Fatalf("Start: %v", err)
 	}
 	c.StartAll()
-	check(t, db.Start(limit(t)))
-	check(t, db.Set(limit(t), "k", []byte("v")))
+	check(t, db.Start(testContext(t)))
+	check(t, db.Set(testContext(t), "k", []byte("v")))
 	c.AssertEverywhere(embedtest.Pair{Key: "k", Value: []byte("v")})
 }

@@ -38,8 +38,8 @@ func TestEarlyCorrection(t *testing.T) {
 	}
 }
 
-// A server lost a key, and nobody knows: the sweep sees it but is set to repair nothing; a read
-// repairs it.
+// A server silently loses a key. The sweep detects the difference but is configured not to repair it, so a
+// read does: late correction (read repair).
 func TestLateCorrection(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepCompare})
 	pairs := write(t, c, "value")

@@ -1,3 +1,3 @@
-// Package stories owns tests that take a whole store, in this process, through what can happen to
-// it.
+// Package stories contains scenario tests that run a complete in-process store through failures, restarts
+// and recovery.
 package stories

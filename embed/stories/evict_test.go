@@ -11,24 +11,24 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// The store is a cache: it stays at its limit while it is written to, a server dies and comes back,
-// and all copies are equal. Who wants to know hears which keys went. Without a policy writes are
-// refused.
+// With an eviction policy, the store stays near maxmemory under writes while a server is killed and
+// restarted. Replicas converge and subscribers are notified of evictions. With noeviction, writes are
+// rejected.
 func TestCacheThatEvicts(t *testing.T) {
 	c := start(t)
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
 	defer db.Close()
-	ctx := limit(t)
-	const most = 1 << 20
+	ctx := testContext(t)
+	const maxMemory = 1 << 20
 	check(t, db.ConfigSet(ctx, "maxmemory", "1mb").Err())
 	check(t, db.ConfigSet(ctx, "maxmemory-policy", "allkeys-lru").Err())
 	check(t, db.ConfigSet(ctx, "notify-keyspace-events", "Ee").Err())
-	heard := db.Subscribe(ctx, "__keyevent@0__:evicted")
-	defer heard.Close()
-	_, err := heard.Receive(ctx)
+	evictions := db.Subscribe(ctx, "__keyevent@0__:evicted")
+	defer evictions.Close()
+	_, err := evictions.Receive(ctx)
 	check(t, err)
 
-	// Room is made after a write, not before. So a few batches may come meanwhile, of 2 % each.
+	// Eviction runs after a write, not before, so the store may overshoot by a few batches of 2% each.
 	for i := range 200 {
 		switch i {
 		case 75:
@@ -37,21 +37,21 @@ func TestCacheThatEvicts(t *testing.T) {
 			c.StartServer(1)
 		}
 		writeBatch(t, ctx, db, i)
-		if held := figure(t, ctx, db, "memory", "used_memory"); held > most*5/4 {
+		if held := infoInt(t, ctx, db, "memory", "used_memory"); held > maxMemory*5/4 {
 			t.Errorf("after %d writes the store holds %d bytes", 20*(i+1), held)
 		}
 	}
-	if m, err := heard.ReceiveMessage(ctx); err != nil || !strings.HasPrefix(m.Payload, "key:") {
-		t.Errorf("told of an evicted key: %v, %v", m, err)
+	if m, err := evictions.ReceiveMessage(ctx); err != nil || !strings.HasPrefix(m.Payload, "key:") {
+		t.Errorf("eviction event: %v, %v", m, err)
 	}
 	c.AwaitConverged()
 	c.Await("the store is below its limit", func(ctx context.Context) error {
-		if held := figure(t, ctx, db, "memory", "used_memory"); held > most || held < most*3/4 {
+		if held := infoInt(t, ctx, db, "memory", "used_memory"); held > maxMemory || held < maxMemory*3/4 {
 			return fmt.Errorf("it holds %d bytes", held)
 		}
 		return nil
 	})
-	if n := figure(t, ctx, db, "stats", "evicted_keys"); n < 2500 {
+	if n := infoInt(t, ctx, db, "stats", "evicted_keys"); n < 2500 {
 		t.Errorf("%d keys were evicted", n)
 	}
 
@@ -78,8 +78,8 @@ func writeBatch(t *testing.T, ctx context.Context, db *redis.Client, n int) {
 	check(t, err)
 }
 
-// figure is a number that INFO tells.
-func figure(t *testing.T, ctx context.Context, db *redis.Client, section, name string) int64 {
+// infoInt returns an integer field of INFO.
+func infoInt(t *testing.T, ctx context.Context, db *redis.Client, section, name string) int64 {
 	t.Helper()
 	info, err := db.InfoMap(ctx, section).Result()
 	check(t, err)

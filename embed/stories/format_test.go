@@ -19,15 +19,15 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// With TMPDIR on a file system of 32 MiB, so that servers list their keys soon:
+// To write a new sample, put TMPDIR on a 32 MiB file system, so that servers checkpoint early, and run:
 //
 //	go test ./embed/stories -run TestVolumesOfAllFormats -write 1.2.3
 
 var sample = flag.String("write", "", "write the volumes of a store as the sample of this release")
 
-// Whatever a release has written must be gone on with by every later one. In testdata/volumes are
-// the files of a store as the first release with each format left them (internal/sys/diskformat). A sample is
-// never written anew: if this fails, volumes that people have can't be used any more.
+// Every release must be able to open the data of all earlier ones. For each on-disk format
+// (internal/sys/diskformat), testdata/volumes holds a store written by the first release with that format.
+// Never regenerate a sample: a failure here means that users' existing data can no longer be opened.
 func TestVolumesOfAllFormats(t *testing.T) {
 	if *sample != "" {
 		writeSample(t, filepath.Join("testdata", "volumes", *sample+".tar.zst"))
@@ -44,41 +44,43 @@ func TestVolumesOfAllFormats(t *testing.T) {
 					t.Errorf("%s is %d", event, n)
 				}
 			}
-			c.AssertEverywhere(sampled(c)...)
+			c.AssertEverywhere(samplePairs(c)...)
 		})
 	}
 }
 
-// sampled are the keys in the samples: some have a value, one was deleted, one flushed.
-func sampled(c *embedtest.Cluster) []embedtest.Pair {
+// samplePairs returns the expected contents of every sample: one flushed key, one deleted key, then the
+// live keys.
+func samplePairs(c *embedtest.Cluster) []embedtest.Pair {
 	pairs := []embedtest.Pair{{Database: 1, Key: c.Key(1, 0, 0)}, {Key: c.Key(0, 2, 50)}}
 	for home := range 3 {
 		for i := range 20 {
 			pairs = append(pairs, embedtest.Pair{Key: c.Key(0, home, i), Value: fmt.Append(nil, "value ", home, i)})
 		}
-		pairs = append(pairs, embedtest.Pair{Key: c.Key(0, home, 20), Value: bulky(99)})
+		pairs = append(pairs, embedtest.Pair{Key: c.Key(0, home, 20), Value: largeValue(99)})
 	}
 	return pairs
 }
 
-// bulky is a value that travels and is stored as large ones are.
-func bulky(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 40<<10) }
+// largeValue returns a value big enough to take the large-value path on the wire and on disk.
+func largeValue(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 40<<10) }
 
-// writeSample writes enough for the servers to start further segments and list their keys. It resizes the
-// store, which gives the volumes their newest format, and ends with writes pending for a stopped server.
+// writeSample writes enough for the servers to roll over segments and write a checkpoint. It resizes the
+// store, which upgrades the volumes to their newest format, and ends with writes pending for a stopped
+// server.
 func writeSample(t *testing.T, file string) {
 	c := start(t)
 	set(t, c, 1, c.Key(1, 0, 0), "flushed")
 	flushAll(t, c)
 	set(t, c, 0, c.Key(0, 2, 50), "deleted")
-	pairs := sampled(c)[2:]
+	pairs := samplePairs(c)[2:]
 	half := len(pairs) / 2
 	for _, p := range pairs[:half] {
 		set(t, c, 0, p.Key, string(p.Value))
 	}
 	for n := range 100 {
 		for home := range 3 {
-			set(t, c, 0, c.Key(0, home, 20), string(bulky(n)))
+			set(t, c, 0, c.Key(0, home, 20), string(largeValue(n)))
 		}
 	}
 	setDuplication(c, "2")
@@ -103,8 +105,8 @@ func setDuplication(c *embedtest.Cluster, duplication string) {
 	})
 }
 
-// pack writes a folder as an archive that is not there yet. The router's ballast is noise that
-// nobody reads.
+// pack archives dir into file, which must not exist. It skips the router's ballast file, whose contents are
+// never read.
 func pack(t *testing.T, dir, file string) {
 	t.Helper()
 	check(t, os.MkdirAll(filepath.Dir(file), 0o755))
@@ -118,7 +120,7 @@ func pack(t *testing.T, dir, file string) {
 			return err
 		}
 		data, err := os.ReadFile(filepath.Join(dir, name))
-		return errors.Join(err, w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(data))}), second(w.Write(data)))
+		return errors.Join(err, w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(data))}), errOnly(w.Write(data)))
 	}))
 	check(t, errors.Join(w.Close(), z.Close(), f.Close()))
 }
@@ -144,4 +146,4 @@ func unpack(t *testing.T, file, dir string) {
 	}
 }
 
-func second(_ int, err error) error { return err }
+func errOnly(_ int, err error) error { return err }

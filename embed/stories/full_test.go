@@ -15,9 +15,8 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// Servers are written to until no copy has room: whoever writes is told so as Redis tells it.
-// Reads, deletes and restarts go on, and everything that was acknowledged is there. Emptied, the
-// store takes writes again.
+// The servers are filled until writes fail with Redis' OOM error. Reads, deletes and restarts still work,
+// and no acknowledged write is lost. After a flush the store accepts writes again.
 func TestFullServers(t *testing.T) {
 	c := embedtest.Idle(t, embed.RouterConfig{Ops: "127.0.0.1:0"})
 	c.LimitMemory(512 << 10)
@@ -28,11 +27,11 @@ func TestFullServers(t *testing.T) {
 	c.AwaitInSync()
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
 	defer db.Close()
-	ctx := limit(t)
+	ctx := testContext(t)
 
 	kept := fill(t, ctx, db)
 	if len(kept) < 2000 {
-		t.Errorf("only %d keys had room", len(kept))
+		t.Errorf("only %d keys fit", len(kept))
 	}
 	awaitFull(c, true)
 	if ready, why := probe(t, c, "readyz"); ready || !strings.Contains(why, "writes of 100 % of the keys fail: ") {
@@ -59,29 +58,29 @@ func TestFullServers(t *testing.T) {
 	c.AwaitConverged()
 }
 
-// probe asks a health check of the router.
-func probe(t *testing.T, c *embedtest.Cluster, name string) (ok bool, says string) {
+// probe queries one of the router's HTTP health checks.
+func probe(t *testing.T, c *embedtest.Cluster, name string) (ok bool, body string) {
 	t.Helper()
-	answer, err := http.Get("http://" + c.Router().OpsAddr() + "/" + name)
+	resp, err := http.Get("http://" + c.Router().OpsAddr() + "/" + name)
 	check(t, err)
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
 	check(t, err)
-	return answer.StatusCode == http.StatusOK, string(text)
+	return resp.StatusCode == http.StatusOK, string(text)
 }
 
-// fill writes until every key of a batch is refused, and gives those that were acknowledged.
+// fill writes until a whole batch is rejected, and returns the acknowledged keys.
 func fill(t *testing.T, ctx context.Context, db *redis.Client) (kept []string) {
 	t.Helper()
 	for from, refused := 0, 0; refused < 200; from += 200 {
 		refused = 0
-		answers, _ := db.Pipelined(ctx, func(p redis.Pipeliner) error {
+		replies, _ := db.Pipelined(ctx, func(p redis.Pipeliner) error {
 			for i := range 200 {
 				p.Set(ctx, fmt.Sprintf("key:%08d", from+i), "value", 0)
 			}
 			return nil
 		})
-		for i, a := range answers {
+		for i, a := range replies {
 			switch err := a.Err(); {
 			case err == nil:
 				kept = append(kept, fmt.Sprintf("key:%08d", from+i))
@@ -95,7 +94,7 @@ func fill(t *testing.T, ctx context.Context, db *redis.Client) (kept []string) {
 	return kept
 }
 
-// awaitFull waits until all servers say that they have no room, or have some.
+// awaitFull waits until the Full flag of every server equals full.
 func awaitFull(c *embedtest.Cluster, full bool) {
 	c.Await(fmt.Sprintf("all servers are full: %t", full), func(ctx context.Context) error {
 		list, err := c.Client(0).Servers(ctx)

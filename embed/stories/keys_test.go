@@ -25,15 +25,15 @@ func TestSameKeyInSeveralDatabases(t *testing.T) {
 func TestNoSuchKeyAndAnswerNotArrived(t *testing.T) {
 	db := start(t).Client(0)
 	if _, err := db.Get("k"); !errors.Is(err, client.ErrNotArrived) {
-		t.Errorf("nothing was asked: %v", err)
+		t.Errorf("Get without SendGet: %v", err)
 	}
 	check(t, db.SendGet("k"))
-	if _, err := db.Wait(limit(t), "k"); !errors.Is(err, client.ErrNoKey) {
+	if _, err := db.Wait(testContext(t), "k"); !errors.Is(err, client.ErrNoKey) {
 		t.Errorf("no such key: %v", err)
 	}
 	check(t, db.SendSet("k", []byte("v")))
 	check(t, db.SendGet("k"))
-	if v, err := db.Wait(limit(t), "k"); err != nil || string(v) != "v" {
+	if v, err := db.Wait(testContext(t), "k"); err != nil || string(v) != "v" {
 		t.Errorf("%q, %v", v, err)
 	}
 	if _, err := db.Get("k"); !errors.Is(err, client.ErrNotArrived) {
@@ -50,15 +50,15 @@ func TestKeysOfEachDatabase(t *testing.T) {
 			want[db] = append(want[db], key)
 			check(t, c.Client(db).SendSet(key, []byte("v")))
 		}
-		check(t, c.Client(db).Settle(limit(t)))
+		check(t, c.Client(db).Settle(testContext(t)))
 	}
 	assertKeys := func() {
 		t.Helper()
 		for db, keys := range want {
 			check(t, c.Client(db).SendGetKeys())
-			got, err := c.Client(db).WaitKeys(limit(t))
+			got, err := c.Client(db).WaitKeys(testContext(t))
 			check(t, err)
-			list, err := c.Client(db).List(limit(t))
+			list, err := c.Client(db).List(testContext(t))
 			check(t, err)
 			slices.Sort(got)
 			slices.Sort(list)
@@ -68,13 +68,13 @@ func TestKeysOfEachDatabase(t *testing.T) {
 		}
 	}
 	assertKeys()
-	c.StopServer(1) // one copy of each is enough
+	c.StopServer(1) // one replica of each key is enough
 	remove(t, c, 2, want[2][0])
 	want[2] = want[2][1:]
 	assertKeys()
 }
 
-// With all servers of some keys away, Keys gives what can be seen.
+// When all replicas of some keys are down, SendGetKeys returns the reachable keys.
 func TestKeysThatCanBeSeenNow(t *testing.T) {
 	c := start(t)
 	hidden := set(t, c, 0, c.Key(0, 0, 0), "on 0 and 1")
@@ -82,7 +82,7 @@ func TestKeysThatCanBeSeenNow(t *testing.T) {
 	c.AwaitConverged()
 	c.StopServer(0, 1)
 	check(t, c.Client(0).SendGetKeys())
-	got, err := c.Client(0).WaitKeys(limit(t))
+	got, err := c.Client(0).WaitKeys(testContext(t))
 	check(t, err)
 	if !slices.Equal(got, []string{seen.Key}) {
 		t.Errorf("seen %q, hidden is %q", got, hidden.Key)
@@ -98,13 +98,13 @@ func TestLengthLimits(t *testing.T) {
 	db := c.Client(0)
 	key, value := string(bytes.Repeat([]byte("k"), maxKey)), bytes.Repeat([]byte("v"), maxValue)
 	longest := set(t, c, 0, key, string(value))
-	if err := db.Set(limit(t), key+"k", []byte("v")); !errors.Is(err, client.ErrRefused) {
+	if err := db.Set(testContext(t), key+"k", []byte("v")); !errors.Is(err, client.ErrRefused) {
 		t.Errorf("a key that is too long: %v", err)
 	}
-	if err := db.Set(limit(t), "k", append(value, 'v')); !errors.Is(err, client.ErrRefused) {
+	if err := db.Set(testContext(t), "k", append(value, 'v')); !errors.Is(err, client.ErrRefused) {
 		t.Errorf("a value that is too long: %v", err)
 	}
-	if _, err := db.Fetch(limit(t), "k"); !errors.Is(err, client.ErrNoKey) {
+	if _, err := db.Fetch(testContext(t), "k"); !errors.Is(err, client.ErrNoKey) {
 		t.Errorf("after a refused write: %v", err)
 	}
 	if !db.Connected() {

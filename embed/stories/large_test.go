@@ -15,15 +15,15 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// largest is the greatest length that there is, sizable many times what a frame carries: the race
-// detector takes minutes for longer ones.
-const largest, sizable = 64 << 20, 16 << 20
+// maxValueSize is the largest supported value. multiFrameSize spans many frames; larger values take minutes
+// under the race detector.
+const maxValueSize, multiFrameSize = 64 << 20, 16 << 20
 
-// patient takes no server for silent: the store is one process here, and with the race detector on
-// a busy machine it is seconds until a large value has been summed.
-var patient = embed.RouterConfig{MaxValue: largest, Deadline: 5 * time.Second, AwayAfter: 20 * time.Second}
+// longTimeouts keeps servers from being considered down. The whole store shares one process, and under the
+// race detector on a busy machine, checksumming a large value takes seconds.
+var longTimeouts = embed.RouterConfig{MaxValue: maxValueSize, Deadline: 5 * time.Second, AwayAfter: 20 * time.Second}
 
-// random is n bytes that no compression makes small.
+// random returns n incompressible bytes.
 func random(n int, seed uint64) []byte {
 	b := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{byte(seed), byte(seed >> 8)}).Read(b)
@@ -37,61 +37,60 @@ func rawClient(t *testing.T, c *embedtest.Cluster) *redis.Client {
 	return rdb
 }
 
-func long(t *testing.T) context.Context {
+func longContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*embedtest.Limit)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// The largest values, with any Redis client: written, read whole and in part, appended to,
-// replaced.
+// A standard Redis client can write, read, append to and replace a value of the maximum size.
 func TestLargestValues(t *testing.T) {
-	c := embedtest.New(t, patient)
-	rdb, ctx := rawClient(t, c), long(t)
-	value := random(largest-5, 1)
+	c := embedtest.New(t, longTimeouts)
+	rdb, ctx := rawClient(t, c), longContext(t)
+	value := random(maxValueSize-5, 1)
 	check(t, rdb.Set(ctx, "k", value, 0).Err())
-	same(t, rdb, "k", value)
+	assertValue(t, rdb, "k", value)
 	check(t, rdb.Append(ctx, "k", "12345").Err())
 	value = append(value, "12345"...)
-	same(t, rdb, "k", value)
+	assertValue(t, rdb, "k", value)
 	if err := rdb.Append(ctx, "k", "6").Err(); err == nil || !strings.Contains(err.Error(), "maximum allowed size") {
 		t.Errorf("one byte past the limit: %v", err)
 	}
-	if n, err := rdb.StrLen(ctx, "k").Result(); err != nil || n != largest {
+	if n, err := rdb.StrLen(ctx, "k").Result(); err != nil || n != maxValueSize {
 		t.Errorf("length %d, %v", n, err)
 	}
 	old, err := rdb.SetArgs(ctx, "k", "small", redis.SetArgs{Get: true}).Bytes()
 	if err != nil || !bytes.Equal(old, value) {
 		t.Errorf("SET GET gives %d bytes, %v", len(old), err)
 	}
-	same(t, rdb, "k", []byte("small"))
+	assertValue(t, rdb, "k", []byte("small"))
 }
 
-// A server is away: the journal keeps the value, and early correction pays it, also after the
-// router was killed.
+// A large value written while a server is down is kept in the journal, survives a router crash, and is
+// replayed by early correction.
 func TestLargeValueIsOwed(t *testing.T) {
-	c := embedtest.New(t, patient)
+	c := embedtest.New(t, longTimeouts)
 	key := c.Key(0, 0, 0)
-	value := random(sizable/4, 2)
+	value := random(multiFrameSize/4, 2)
 	c.StopServer(0)
-	check(t, rawClient(t, c).Set(long(t), key, value, 0).Err())
+	check(t, rawClient(t, c).Set(longContext(t), key, value, 0).Err())
 	c.KillRouter()
 	c.StartRouter()
-	same(t, rawClient(t, c), key, value)
-	c.StopServer(1) // the only holder beside the journal
+	assertValue(t, rawClient(t, c), key, value)
+	c.StopServer(1) // now only the journal has the value
 	c.StartServer(0)
 	c.AwaitState(0, client.InSync)
-	same(t, rawClient(t, c), key, value)
+	assertValue(t, rawClient(t, c), key, value)
 	c.StartServer(1)
 	c.AssertEverywhere(embedtest.Pair{Key: key, Value: value})
 }
 
 // A wiped server is refilled.
 func TestLargeValueOnAWipedServer(t *testing.T) {
-	c := embedtest.New(t, patient)
+	c := embedtest.New(t, longTimeouts)
 	key := c.Key(0, 0, 0)
-	value := random(sizable/4, 3)
-	check(t, rawClient(t, c).Set(long(t), key, value, 0).Err())
+	value := random(multiFrameSize/4, 3)
+	check(t, rawClient(t, c).Set(longContext(t), key, value, 0).Err())
 	c.StopServer(0)
 	c.WipeServer(0)
 	c.StartServer(0)
@@ -99,34 +98,33 @@ func TestLargeValueOnAWipedServer(t *testing.T) {
 	c.AssertEverywhere(embedtest.Pair{Key: key, Value: value})
 }
 
-// A server is killed while it is being sent the value: the write counts, and the server gets it
-// later.
+// A server is killed while it receives a large value. The write succeeds, and the server catches up later.
 func TestKillInTheMiddleOfALargeValue(t *testing.T) {
-	c := embedtest.New(t, patient)
+	c := embedtest.New(t, longTimeouts)
 	key := c.Key(0, 0, 0)
-	value := random(sizable, 4)
+	value := random(multiFrameSize, 4)
 	rdb := rawClient(t, c)
 	done := make(chan error, 1)
-	go func() { done <- rdb.Set(long(t), key, value, 0).Err() }()
+	go func() { done <- rdb.Set(longContext(t), key, value, 0).Err() }()
 	c.AwaitCount("large_values", 1)
 	c.KillServer(0)
 	check(t, <-done)
-	same(t, rdb, key, value)
+	assertValue(t, rdb, key, value)
 	c.StartServer(0)
 	c.AwaitState(0, client.InSync)
 	c.AssertEverywhere(embedtest.Pair{Key: key, Value: value})
 }
 
-// Small requests pass a value that is being sent.
+// Small requests are not blocked behind a large value in transit.
 func TestSmallRequestsPassALargeValue(t *testing.T) {
-	c := embedtest.New(t, patient)
+	c := embedtest.New(t, longTimeouts)
 	large, small := c.Key(0, 0, 0), c.Key(0, 0, 1)
 	rdb, other := rawClient(t, c), rawClient(t, c)
 	check(t, other.Set(t.Context(), small, "v", 0).Err())
-	value := random(sizable, 5)
+	value := random(multiFrameSize, 5)
 	done := make(chan error, 1)
 	began := time.Now()
-	go func() { done <- rdb.Set(long(t), large, value, 0).Err() }()
+	go func() { done <- rdb.Set(longContext(t), large, value, 0).Err() }()
 	var slowest time.Duration
 	reads := 0
 	for {
@@ -147,17 +145,17 @@ func TestSmallRequestsPassALargeValue(t *testing.T) {
 	}
 }
 
-// A read sent before a write of the same key, on one connection and without waiting, shows what was
-// there before, though nobody can tell that it is large before it was found.
+// A GET pipelined before a SET of the same key returns the old value, even though the router learns only
+// during the read that the value is large.
 func TestPipelinedReadBeforeALargeWrite(t *testing.T) {
-	c := embedtest.New(t, patient)
-	rdb, ctx := rawClient(t, c).Conn(), long(t)
+	c := embedtest.New(t, longTimeouts)
+	rdb, ctx := rawClient(t, c).Conn(), longContext(t)
 	defer rdb.Close()
 	before := random(1<<20, 6)
 	check(t, rdb.Set(ctx, "k", before, 0).Err())
 	check(t, rdb.Set(ctx, "small", "v", 0).Err())
 	for round := range 10 {
-		for range 20 { // from here on the next value is taken for a small one
+		for range 20 { // makes the router expect a small value next
 			check(t, rdb.Get(ctx, "small").Err())
 		}
 		after := random(1<<20+round, uint64(7+round))
@@ -173,9 +171,9 @@ func TestPipelinedReadBeforeALargeWrite(t *testing.T) {
 	}
 }
 
-func same(t *testing.T, rdb *redis.Client, key string, want []byte) {
+func assertValue(t *testing.T, rdb *redis.Client, key string, want []byte) {
 	t.Helper()
-	got, err := rdb.Get(long(t), key).Bytes()
+	got, err := rdb.Get(longContext(t), key).Bytes()
 	if err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%q is %d bytes, %v; want %d", key, len(got), err, len(want))
 	}

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func limit(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), embedtest.Limit)
 	t.Cleanup(cancel)
 	return ctx
@@ -30,7 +30,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// write sets a few keys with every server as home, and gives them.
+// write sets five keys per home server and returns them.
 func write(t *testing.T, c *embedtest.Cluster, word string) []embedtest.Pair {
 	t.Helper()
 	var pairs []embedtest.Pair
@@ -44,13 +44,13 @@ func write(t *testing.T, c *embedtest.Cluster, word string) []embedtest.Pair {
 
 func set(t *testing.T, c *embedtest.Cluster, database int, key, value string) embedtest.Pair {
 	t.Helper()
-	check(t, c.Client(database).Set(limit(t), key, []byte(value)))
+	check(t, c.Client(database).Set(testContext(t), key, []byte(value)))
 	return embedtest.Pair{Database: database, Key: key, Value: []byte(value)}
 }
 
 func remove(t *testing.T, c *embedtest.Cluster, database int, key string) embedtest.Pair {
 	t.Helper()
-	_, err := c.Client(database).Delete(limit(t), key)
+	_, err := c.Client(database).Delete(testContext(t), key)
 	check(t, err)
 	return embedtest.Pair{Database: database, Key: key}
 }
@@ -59,10 +59,10 @@ func flushAll(t *testing.T, c *embedtest.Cluster) {
 	t.Helper()
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})
 	defer db.Close()
-	check(t, db.FlushAll(limit(t)).Err())
+	check(t, db.FlushAll(testContext(t)).Err())
 }
 
-// copyOf is a server's part of DS WHY.
+// copyOf returns the given server's replica from a DS WHY reply.
 func copyOf(t *testing.T, w client.Why, server int) client.Copy {
 	t.Helper()
 	for _, c := range w.Copies {
@@ -70,6 +70,6 @@ func copyOf(t *testing.T, w client.Why, server int) client.Copy {
 			return c
 		}
 	}
-	t.Fatalf("server %d is no copy: %s", server, embedtest.Describe(w))
+	t.Fatalf("server %d holds no replica: %s", server, embedtest.Describe(w))
 	return client.Copy{}
 }

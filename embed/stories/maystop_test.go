@@ -8,8 +8,8 @@ import (
 	"github.com/distributedstorage/ds/client"
 )
 
-// TestServersStopInTurn: a server may stop once the others have what it has. Clients then miss
-// nothing, and the server itself is ready when it has got what it missed.
+// TestServersStopInTurn performs a rolling restart. A server may stop once the other replicas have all its
+// data, and clients then see no errors. It is in sync again once it has caught up.
 func TestServersStopInTurn(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "first")
@@ -18,7 +18,7 @@ func TestServersStopInTurn(t *testing.T) {
 		c.Await("it may stop", func(ctx context.Context) error { return mayStop(ctx, c.Client(0), n) })
 		c.StopServer(n)
 		c.AwaitState(n, client.Away)
-		if mayStop(limit(t), c.Client(0), next) == nil {
+		if mayStop(testContext(t), c.Client(0), next) == nil {
 			t.Errorf("server %d may stop while %d is away", next, n)
 		}
 		c.AssertReads(pairs...)
@@ -29,11 +29,11 @@ func TestServersStopInTurn(t *testing.T) {
 	c.AssertReads(pairs...)
 }
 
-// mayStop is an error if clients would notice that server n stops.
+// mayStop returns an error if stopping server n would affect clients.
 func mayStop(ctx context.Context, db *client.Client, n int) error {
 	list, err := db.Servers(ctx)
 	if err == nil && len(*list[n].StopAfter) > 0 {
-		err = errors.New("others lack what it has")
+		err = errors.New("other replicas are not in sync")
 	}
 	return err
 }

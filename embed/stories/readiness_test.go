@@ -14,8 +14,8 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// TestReadyMeansService: the router is ready while every key has a copy that speaks for it. Without
-// one it still takes writes, and nobody is to restart it.
+// TestReadyMeansService checks that the router is ready while every key has an authoritative replica.
+// Without one it still accepts writes and stays healthy, so that a supervisor does not restart it.
 func TestReadyMeansService(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")
@@ -29,39 +29,41 @@ func TestReadyMeansService(t *testing.T) {
 		t.Errorf("a third of the keys has no copy, and the router says: %v", err)
 	}
 	check(t, c.Router().Healthy())
-	check(t, c.Client(0).Set(limit(t), "another", []byte("buffered")))
+	check(t, c.Client(0).Set(testContext(t), "another", []byte("buffered")))
 	c.StartServer(0)
 	c.StartServer(1)
 	c.Await("the router is ready", func(context.Context) error { return c.Router().Ready() })
 	c.AssertReads(pairs...)
 }
 
-// TestLoading: INFO says loading while requests wait for servers. Libraries that ask for it wait too.
+// TestLoading checks that INFO reports loading:1 while requests wait for servers. Client libraries that
+// check this field wait too.
 func TestLoading(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{AwayAfter: embedtest.Limit})
 	c.StopAll()
 	c.StartRouter()
-	check(t, loading(t, c, "1"))
+	check(t, checkLoading(t, c, "1"))
 	for n := range 3 {
 		c.StartServer(n)
 	}
-	c.Await("nothing waits", func(context.Context) error { return loading(t, c, "0") })
+	c.Await("loading ends", func(context.Context) error { return checkLoading(t, c, "0") })
 }
 
-// TestNotLoadingWithoutServers: writes go on without servers after a while, so nobody is to wait.
+// TestNotLoadingWithoutServers checks that loading ends after AwayAfter even if no server connects, because
+// writes are accepted from then on.
 func TestNotLoadingWithoutServers(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{AwayAfter: time.Second})
 	c.StopAll()
 	c.StartRouter()
-	c.Await("nothing waits", func(context.Context) error { return loading(t, c, "0") })
-	check(t, c.Client(0).Set(limit(t), "k", []byte("buffered")))
+	c.Await("loading ends", func(context.Context) error { return checkLoading(t, c, "0") })
+	check(t, c.Client(0).Set(testContext(t), "k", []byte("buffered")))
 }
 
-// loading is an error if INFO says otherwise.
-func loading(t *testing.T, c *embedtest.Cluster, want string) error {
+// checkLoading returns an error unless INFO's loading field equals want.
+func checkLoading(t *testing.T, c *embedtest.Cluster, want string) error {
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})
 	defer db.Close()
-	info, err := db.Info(limit(t), "persistence").Result()
+	info, err := db.Info(testContext(t), "persistence").Result()
 	if err == nil && !strings.Contains(info, "\r\nloading:"+want+"\r\n") {
 		err = fmt.Errorf("INFO says %q, want loading:%s", info, want)
 	}

@@ -9,7 +9,7 @@ import (
 
 var programs = flag.Int("programs", 8, "random programs of 300 commands to compare with redis-server")
 
-// A real redis-server and the whole store answer the same generated programs, reply for reply.
+// The store and a real redis-server give identical replies to the same generated programs.
 func TestAnswersAsRedisDoes(t *testing.T) {
 	c := start(t)
 	difftest.Run(t, c.Router().ClientsAddr(), *programs, 300)
@@ -18,7 +18,7 @@ func TestAnswersAsRedisDoes(t *testing.T) {
 	c.AwaitConverged()
 }
 
-// With a server away nothing that a client sees is different.
+// Replies still match Redis while a server is down.
 func TestAnswersAsRedisDoesWithAServerAway(t *testing.T) {
 	c := start(t)
 	c.StopServer(1)

@@ -13,17 +13,18 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// grow adds a server, and waits until it has its part of the copies.
+// grow adds a fourth server and waits until rebalancing is complete.
 func grow(t *testing.T, c *embedtest.Cluster, db *redis.Client) {
 	t.Helper()
-	check(t, db.Do(limit(t), "DS", "RESIZE", 4).Err())
+	check(t, db.Do(testContext(t), "DS", "RESIZE", 4).Err())
 	c.StartServer(3)
 	check(t, testbed.Moved(t.Context(), db, 0, 5*embedtest.Limit))
 	c.AwaitConverged()
 }
 
-// A store that is nearly at its limit gets another server. Then its router loses its volume. Servers remember
-// where the copies are, so it finds them, also on servers that it was not told of.
+// A nearly full store is scaled out, and then the router loses its data directory. The servers remember the
+// layout, so adoption finds all replicas, including those on the server that the router's configuration
+// omits.
 func TestResizedStoreIsAdopted(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")
@@ -37,18 +38,18 @@ func TestResizedStoreIsAdopted(t *testing.T) {
 	for _, p := range pairs {
 		c.AssertReads(p)
 	}
-	c.StopServer(3) // it has copies: those keys are read from the others
+	c.StopServer(3) // it holds replicas, so those keys are read from other servers
 	for _, p := range pairs {
 		c.AssertReads(p)
 	}
 }
 
-// A server that is being filled has less than its part, and one that gives copies up has more. The store is
-// not taken to be fuller for that: nothing is evicted.
+// growNearTheLimit scales out a store that is close to maxmemory. During rebalancing the new server holds
+// less than its share and the others more. This must not inflate the size estimate and cause evictions.
 func growNearTheLimit(t *testing.T, c *embedtest.Cluster) {
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1, DB: 9})
 	defer db.Close()
-	ctx := limit(t)
+	ctx := testContext(t)
 	const keys, size = 9000, 100
 	pipe := db.Pipeline()
 	for i := range keys {
@@ -57,18 +58,18 @@ func growNearTheLimit(t *testing.T, c *embedtest.Cluster) {
 	_, err := pipe.Exec(ctx)
 	check(t, err)
 	c.AwaitConverged()
-	c.Await("heartbeats have told how much there is", func(ctx context.Context) error {
+	c.Await("heartbeats have reported the key count", func(ctx context.Context) error {
 		if info := db.Info(ctx, "keyspace").Val(); !strings.Contains(info, fmt.Sprintf("keys=%d,", keys)) {
 			return errors.New(info)
 		}
 		return nil
 	})
-	held := figure(t, ctx, db, "memory", "used_memory")
+	held := infoInt(t, ctx, db, "memory", "used_memory")
 	check(t, db.ConfigSet(ctx, "maxmemory-policy", "allkeys-lru").Err())
 	check(t, db.ConfigSet(ctx, "maxmemory", fmt.Sprint(held*105/100)).Err())
 	grow(t, c, db)
-	ctx = limit(t)
-	if n := figure(t, ctx, db, "stats", "evicted_keys"); n != 0 {
+	ctx = testContext(t)
+	if n := infoInt(t, ctx, db, "stats", "evicted_keys"); n != 0 {
 		t.Errorf("%d keys were evicted", n)
 	}
 	if n, err := db.DBSize(ctx).Result(); err != nil || n != keys {

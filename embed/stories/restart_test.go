@@ -14,37 +14,36 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// TestRestartsAsClientsNoticeThem: clients with the defaults of go-redis get no error while the
-// servers are restarted one after the other; while the router is, they get errors only as long as
-// its port is closed.
+// TestRestartsAsClientsNoticeThem checks that go-redis clients with default options see no errors during a
+// rolling restart of the servers. During a router restart they see errors only while its port is closed.
 func TestRestartsAsClientsNoticeThem(t *testing.T) {
 	c := start(t)
-	u := use(t, c)
+	u := startWorkload(t, c)
 	for n := range 3 {
-		u.goesOn()
+		u.awaitProgress()
 		c.StopServer(n)
-		u.goesOn()
+		u.awaitProgress()
 		c.StartServer(n)
 		c.AwaitInSync()
 	}
-	for _, e := range u.take() {
+	for _, e := range u.drainFailures() {
 		t.Errorf("while servers were restarted: %v", e.err)
 	}
 	closes := time.Now()
 	c.StopRouter()
 	c.StartRouter()
 	opened := time.Now()
-	u.goesOn()
+	u.awaitProgress()
 	c.AwaitInSync()
-	for _, e := range u.take() {
+	for _, e := range u.drainFailures() {
 		if e.ended.Before(closes) || e.began.After(opened) {
 			t.Errorf("%v after the router's port was open again: %v", e.began.Sub(opened), e.err)
 		}
 	}
 }
 
-// TestReadsWaitForServers: who comes to a router that has just started, before its servers, is
-// answered once they are there.
+// TestReadsWaitForServers checks that a read sent to a freshly started router waits for the servers to
+// connect, and then succeeds.
 func TestReadsWaitForServers(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{AwayAfter: 10 * time.Second})
 	pair := set(t, c, 0, "key", "value")
@@ -60,8 +59,8 @@ func TestReadsWaitForServers(t *testing.T) {
 	check(t, <-got)
 }
 
-// usage is by users who write and read, each a key of its own, as long as the test goes on.
-type usage struct {
+// workload runs clients that each write and read their own key until the test ends.
+type workload struct {
 	cluster *embedtest.Cluster
 	db      *redis.Client
 	mu      sync.Mutex
@@ -74,14 +73,14 @@ type failure struct {
 	err          error
 }
 
-func use(t *testing.T, c *embedtest.Cluster) *usage {
-	u := &usage{cluster: c, db: redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})}
+func startWorkload(t *testing.T, c *embedtest.Cluster) *workload {
+	u := &workload{cluster: c, db: redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})}
 	ctx, cancel := context.WithCancel(context.Background())
 	var all sync.WaitGroup
 	for i := range 8 {
 		all.Go(func() {
 			for n := 0; ctx.Err() == nil; n++ {
-				u.call(ctx, fmt.Sprint("user ", i), fmt.Sprint(n))
+				u.writeAndRead(ctx, fmt.Sprint("user ", i), fmt.Sprint(n))
 			}
 		})
 	}
@@ -93,8 +92,8 @@ func use(t *testing.T, c *embedtest.Cluster) *usage {
 	return u
 }
 
-// call writes a value and reads it.
-func (u *usage) call(ctx context.Context, key, value string) {
+// writeAndRead writes a value, reads it back and records the outcome.
+func (u *workload) writeAndRead(ctx context.Context, key, value string) {
 	began := time.Now()
 	err := u.db.Set(ctx, key, value, 0).Err()
 	if err == nil {
@@ -113,8 +112,8 @@ func (u *usage) call(ctx context.Context, key, value string) {
 	}
 }
 
-// goesOn waits until the users have been served some more.
-func (u *usage) goesOn() {
+// awaitProgress waits for 200 more successful calls.
+func (u *workload) awaitProgress() {
 	served := func() int {
 		u.mu.Lock()
 		defer u.mu.Unlock()
@@ -123,13 +122,13 @@ func (u *usage) goesOn() {
 	enough := served() + 200
 	u.cluster.Await("the users are served", func(context.Context) error {
 		if served() < enough {
-			return errors.New("they wait")
+			return errors.New("too few calls have succeeded")
 		}
 		return nil
 	})
 }
 
-func (u *usage) take() []failure {
+func (u *workload) drainFailures() []failure {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	failed := u.failed

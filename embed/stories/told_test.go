@@ -6,8 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-// Subscribers and caches are told the same by a real redis-server and by the whole store.
-func TestTellsAsRedisDoes(t *testing.T) {
+// The store and a real redis-server send the same pub/sub messages, invalidations and keyspace events.
+func TestNotificationsMatchRedis(t *testing.T) {
 	c := start(t)
 	difftest.RunTold(t, c.Router().ClientsAddr())
 	difftest.RunEvents(t, c.Router().ClientsAddr(), 8, 300)

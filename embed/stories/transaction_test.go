@@ -14,7 +14,7 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// sum adds what two accounts hold; -1 if one is not there.
+// sum returns the total of the account balances, or -1 if one is missing.
 func sum(accounts []any) (n int) {
 	for _, a := range accounts {
 		text, _ := a.(string)
@@ -27,9 +27,8 @@ func sum(accounts []any) (n int) {
 	return n
 }
 
-// TestTransfers: clients move money between accounts while servers and the router die. Each
-// transfer is a transaction that watches both accounts, as applications do it. No unit is ever
-// lost, made, or seen on its way.
+// TestTransfers moves money between two accounts with WATCH/MULTI/EXEC while a server and the router are
+// killed. Every read must see the same total.
 func TestTransfers(t *testing.T) {
 	const clients, money = 4, 1000
 	store := embedtest.New(t, embed.RouterConfig{})
@@ -73,23 +72,23 @@ func TestTransfers(t *testing.T) {
 			}
 		})
 	}
-	goOn := func() {
-		least := moved.Load() + 100
+	awaitProgress := func() {
+		atLeast := moved.Load() + 100
 		store.Await("transfers go on", func(context.Context) error {
-			if n := moved.Load(); n < least {
-				return fmt.Errorf("%d of %d are done", n, least)
+			if n := moved.Load(); n < atLeast {
+				return fmt.Errorf("%d of %d are done", n, atLeast)
 			}
 			return nil
 		})
 	}
-	goOn()
+	awaitProgress()
 	store.KillServer(0)
-	goOn()
+	awaitProgress()
 	store.KillRouter()
 	store.StartRouter()
-	goOn()
+	awaitProgress()
 	store.StartServer(0)
-	goOn()
+	awaitProgress()
 	store.AwaitInSync()
 	over.Store(true)
 	done.Wait()

@@ -1,3 +1,3 @@
-// Package killfs owns a file system that can forget. From a chosen moment on it keeps nothing of
-// what is written, as if the process had been killed then.
+// Package killfs implements a fault-injecting file system. It simulates kill -9 by discarding all writes
+// from a chosen moment on, and a broken disk by failing syncs.
 package killfs

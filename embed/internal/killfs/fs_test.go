@@ -9,8 +9,7 @@ import (
 	"github.com/distributedstorage/ds/embed/internal/killfs"
 )
 
-// A store that is killed and closed has, when it is opened again, what was written before and
-// nothing after.
+// A store that is killed, closed and reopened contains the writes from before Kill and none from after.
 func TestKilledStore(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
 	fs := killfs.New()

@@ -1,2 +1,2 @@
-// Package brokendisk owns what a store promises while its router's disk is broken, told as tests.
+// Package brokendisk tests the store's guarantees while the router's disk is failing.
 package brokendisk

@@ -11,9 +11,8 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
-// TestRouterDiskFailsOnce: while it is broken, clients read and are refused writes, over
-// connections that stay; afterwards the router goes on by itself, and everything that was
-// acknowledged is there.
+// TestRouterDiskFailsOnce checks that while the disk is broken, connections stay open, reads succeed and
+// writes are rejected. Afterwards the router recovers on its own, with no acknowledged write lost.
 func TestRouterDiskFailsOnce(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	ctx, cancel := context.WithTimeout(context.Background(), embedtest.Limit)
@@ -24,7 +23,7 @@ func TestRouterDiskFailsOnce(t *testing.T) {
 		for i := range 5 {
 			key := c.Key(0, home, i)
 			if i == 4 && home == 0 {
-				c.StopServer(1) // what follows may be owed
+				c.StopServer(1) // later writes may leave hints
 			}
 			value := []byte(fmt.Sprint("value ", home, " ", i))
 			if err := db.Set(ctx, key, value); err != nil {
@@ -35,8 +34,8 @@ func TestRouterDiskFailsOnce(t *testing.T) {
 	}
 	before := c.Count("journal_failures")
 	c.Router().BreakDisk(true)
-	// A write that server 1 misses needs the journal. The first meets the broken disk, or finds the
-	// failure known.
+	// A write that server 1 misses needs the journal. It either hits the failing sync (ErrUnknown) or
+	// arrives after the failure was detected (ErrBusy).
 	if err := db.Set(ctx, c.Key(0, 0, 9), []byte("refused")); !errors.Is(err, client.ErrUnknown) && !errors.Is(err, client.ErrBusy) {
 		t.Fatalf("a write on the broken disk: %v", err)
 	}
@@ -46,7 +45,7 @@ func TestRouterDiskFailsOnce(t *testing.T) {
 		}
 		return nil
 	})
-	for i := range 5 { // on servers 2 and 0, which are there
+	for i := range 5 { // on servers 2 and 0, which are up
 		key := c.Key(0, 2, i)
 		if v, err := db.Fetch(ctx, key); err != nil || string(v) != fmt.Sprint("value 2 ", i) {
 			t.Errorf("%s is %q, error %v", key, v, err)
@@ -56,7 +55,7 @@ func TestRouterDiskFailsOnce(t *testing.T) {
 		}
 	}
 	c.Router().BreakDisk(false)
-	c.Await("the router mends itself", func(context.Context) error { return c.Router().Healthy() })
+	c.Await("the router recovers", func(context.Context) error { return c.Router().Healthy() })
 	if n := c.Count("journal_failures") - before; n != 1 {
 		t.Errorf("%d failures", n)
 	}

@@ -11,40 +11,52 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
-func (s *Session) doACLWhoAmI(*commandSpec, [][]byte) {
-	s.answer(appendBulkString(s.replyBuffer(), s.state.User))
+// aclHandler implements the ACL subcommands, which manage users. The authenticator enforces their
+// permissions.
+type aclHandler struct {
+	host interface {
+		Clock
+		BrokerHost
+		UserHost
+	}
+	auth    *authenticator
+	clients *clientDirectory
 }
 
-func (s *Session) users() (list []*acl.User) {
-	s.host.Users(func(us *acl.Users) { list = us.All() })
+func (h *aclHandler) whoAmI(c *call) {
+	c.reply(appendBulkString(c.buffer(), c.client.User))
+}
+
+func (h *aclHandler) allUsers() (list []*acl.User) {
+	h.host.Users(func(us *acl.Users) { list = us.All() })
 	return list
 }
 
-func (s *Session) doACLUsers(*commandSpec, [][]byte) {
+func (h *aclHandler) users(c *call) {
 	var names []string
-	for _, u := range s.users() {
+	for _, u := range h.allUsers() {
 		names = append(names, u.Name)
 	}
-	s.answer(appendStrings(s.replyBuffer(), names))
+	c.reply(appendStrings(c.buffer(), names))
 }
 
-func (s *Session) doACLList(*commandSpec, [][]byte) {
+func (h *aclHandler) list(c *call) {
 	var lines []string
-	for _, u := range s.users() {
+	for _, u := range h.allUsers() {
 		lines = append(lines, u.String())
 	}
-	s.answer(appendStrings(s.replyBuffer(), lines))
+	c.reply(appendStrings(c.buffer(), lines))
 }
 
-func (s *Session) doACLGetUser(_ *commandSpec, argv [][]byte) {
-	r3 := s.state.Resp3
-	u := s.find(argv[2])
+func (h *aclHandler) getUser(c *call) {
+	r3 := c.client.Resp3
+	u := h.auth.findUser(c.argv[2])
 	if u == nil {
-		s.answer(appendNull(s.replyBuffer(), r3))
+		c.reply(appendNull(c.buffer(), r3))
 		return
 	}
 	flags := u.Flags()
-	b := appendSet(appendBulkString(appendMap(s.replyBuffer(), 6, r3), "flags"), len(flags), r3)
+	b := appendSet(appendBulkString(appendMap(c.buffer(), 6, r3), "flags"), len(flags), r3)
 	for _, f := range flags {
 		b = appendBulkString(b, f)
 	}
@@ -54,7 +66,7 @@ func (s *Session) doACLGetUser(_ *commandSpec, argv [][]byte) {
 	for _, sel := range u.Selectors[1:] {
 		b = appendSelector(appendMap(b, 3, r3), sel)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
 func appendSelector(b []byte, sel *acl.Selector) []byte {
@@ -65,51 +77,46 @@ func appendSelector(b []byte, sel *acl.Selector) []byte {
 	return b
 }
 
-func (s *Session) find(name []byte) (u *acl.User) {
-	s.host.Users(func(us *acl.Users) { u = us.Find(string(name)) })
-	return u
-}
-
-func (s *Session) doACLSetUser(_ *commandSpec, argv [][]byte) {
+func (h *aclHandler) setUser(c *call) {
 	text := ""
-	s.host.Users(func(us *acl.Users) { text = us.Set(string(argv[2]), texts(argv[3:])) })
+	h.host.Users(func(us *acl.Users) { text = us.Set(string(c.argv[2]), texts(c.argv[3:])) })
 	if text != "" {
-		s.fail(text)
+		c.fail(text)
 		return
 	}
-	s.ok()
-	s.cutOff()
+	c.ok()
+	h.disconnectRevoked()
 }
 
-func (s *Session) doACLDelUser(_ *commandSpec, argv [][]byte) {
+func (h *aclHandler) delUser(c *call) {
 	n := int64(0)
-	if slices.ContainsFunc(argv[2:], func(name []byte) bool { return string(name) == acl.Default }) {
-		s.fail("ERR The 'default' user cannot be removed")
+	if slices.ContainsFunc(c.argv[2:], func(name []byte) bool { return string(name) == acl.Default }) {
+		c.fail("ERR The 'default' user cannot be removed")
 		return
 	}
-	s.host.Users(func(us *acl.Users) {
-		for _, name := range argv[2:] {
+	h.host.Users(func(us *acl.Users) {
+		for _, name := range c.argv[2:] {
 			n += b2i(us.Delete(string(name)))
 		}
 	})
-	s.answer(appendInt(s.replyBuffer(), n))
-	s.cutOff()
+	c.reply(appendInt(c.buffer(), n))
+	h.disconnectRevoked()
 }
 
-// cutOff closes the connections of users who are gone, and of those who have subscribed to what they may not
+// disconnectRevoked closes the connections of users who are gone, and of those who have subscribed to what they may not
 // hear any more. The others get their new rights with the next commands that they send, this one at once.
-func (s *Session) cutOff() {
-	s.kill(&clientFilter{only: func(c *Client) bool {
-		u := s.find([]byte(c.User))
-		return u == nil || u.Limited() != nil && !s.mayHear(u, c)
+func (h *aclHandler) disconnectRevoked() {
+	h.clients.kill(&clientFilter{only: func(c *Client) bool {
+		u := h.auth.findUser([]byte(c.User))
+		return u == nil || u.Limited() != nil && !h.maySubscribe(u, c)
 	}})
-	s.reloadACL()
+	h.auth.reloadUser()
 }
 
-// mayHear reports whether a user may have all subscriptions of a client.
-func (s *Session) mayHear(u *acl.User, c *Client) (may bool) {
+// maySubscribe reports whether a user may have all subscriptions of a client.
+func (h *aclHandler) maySubscribe(u *acl.User, c *Client) (may bool) {
 	may = true
-	s.host.WithBroker(func(b *pubsub.Broker) {
+	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
 			for _, name := range b.Rooms(c.ID, k) {
 				may = may && u.Hears(name, k == pubsub.Pattern)
@@ -121,36 +128,42 @@ func (s *Session) mayHear(u *acl.User, c *Client) (may bool) {
 
 const errNoUsersFile = "ERR This Redis instance is not configured to use an ACL file. Start the router with --users-file."
 
-func (s *Session) doACLLoad(*commandSpec, [][]byte) { s.file(s.host.LoadUsers()) }
+func (h *aclHandler) load(c *call) {
+	configured, err := h.host.LoadUsers()
+	h.replyFileResult(c, configured, err)
+}
 
-func (s *Session) doACLSave(*commandSpec, [][]byte) { s.file(s.host.SaveUsers()) }
+func (h *aclHandler) save(c *call) {
+	configured, err := h.host.SaveUsers()
+	h.replyFileResult(c, configured, err)
+}
 
-// file answers what came of the users' file.
-func (s *Session) file(there bool, err error) {
+// replyFileResult answers what came of the users' file.
+func (h *aclHandler) replyFileResult(c *call, configured bool, err error) {
 	switch {
-	case !there:
-		s.fail(errNoUsersFile)
+	case !configured:
+		c.fail(errNoUsersFile)
 	case err != nil:
-		s.fail("ERR " + err.Error())
+		c.fail("ERR " + err.Error())
 	default:
-		s.ok()
-		s.cutOff()
+		c.ok()
+		h.disconnectRevoked()
 	}
 }
 
-func (s *Session) doACLCat(_ *commandSpec, argv [][]byte) {
-	if len(argv) == 2 {
-		s.answer(appendStrings(s.replyBuffer(), acl.Categories))
+func (h *aclHandler) cat(c *call) {
+	if len(c.argv) == 2 {
+		c.reply(appendStrings(c.buffer(), acl.Categories))
 		return
 	}
-	category := strings.ToLower(string(argv[2]))
+	category := strings.ToLower(string(c.argv[2]))
 	switch {
-	case len(argv) > 3:
-		s.fail(wrongUse(argv))
+	case len(c.argv) > 3:
+		c.fail(wrongUse(c.argv))
 	case !slices.Contains(acl.Categories, category):
-		s.fail("ERR Unknown category '" + command.Clip(argv[2], textBytes) + "'")
+		c.fail("ERR Unknown category '" + command.Clip(c.argv[2], textBytes) + "'")
 	default:
-		s.answer(appendStrings(s.replyBuffer(), names(inCategory(category))))
+		c.reply(appendStrings(c.buffer(), names(inCategory(category))))
 	}
 }
 
@@ -159,83 +172,80 @@ func wrongUse(argv [][]byte) string {
 	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], textBytes) + "'. Try ACL HELP."
 }
 
-func (s *Session) doACLGenPass(_ *commandSpec, argv [][]byte) {
+func (h *aclHandler) genPass(c *call) {
 	const most = 4096
 	bits, ok := int64(256), true
-	if len(argv) > 2 {
-		bits, ok = command.ParseInt(argv[2])
+	if len(c.argv) > 2 {
+		bits, ok = command.ParseInt(c.argv[2])
 	}
 	switch {
-	case len(argv) > 3:
-		s.fail(wrongUse(argv))
+	case len(c.argv) > 3:
+		c.fail(wrongUse(c.argv))
 	case !ok:
-		s.fail(command.ErrNotInteger)
+		c.fail(command.ErrNotInteger)
 	case bits <= 0 || bits > most:
-		s.fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", most))
+		c.fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", most))
 	default:
 		random := make([]byte, (bits+7)/8)
-		s.host.Random(random)
-		s.answer(appendBulkString(s.replyBuffer(), hex.EncodeToString(random)[:(bits+3)/4]))
+		h.host.Random(random)
+		c.reply(appendBulkString(c.buffer(), hex.EncodeToString(random)[:(bits+3)/4]))
 	}
 }
 
-func (s *Session) doACLLog(_ *commandSpec, argv [][]byte) {
+func (h *aclHandler) log(c *call) {
 	n, ok := int64(10), true
 	switch {
-	case len(argv) > 3:
-		s.fail(wrongUse(argv))
+	case len(c.argv) > 3:
+		c.fail(wrongUse(c.argv))
 		return
-	case len(argv) == 3 && command.EqualFold(argv[2], "reset"):
-		s.host.Users(func(us *acl.Users) { us.Log.Reset() })
-		s.ok()
+	case len(c.argv) == 3 && command.EqualFold(c.argv[2], "reset"):
+		h.host.Users(func(us *acl.Users) { us.Log.Reset() })
+		c.ok()
 		return
-	case len(argv) == 3:
-		if n, ok = command.ParseInt(argv[2]); !ok {
-			s.fail(command.ErrNotInteger)
+	case len(c.argv) == 3:
+		if n, ok = command.ParseInt(c.argv[2]); !ok {
+			c.fail(command.ErrNotInteger)
 			return
 		}
 	}
 	var list []acl.Denial
-	s.host.Users(func(us *acl.Users) { list = us.Log.Latest(n) })
-	b, r3 := appendArray(s.replyBuffer(), len(list)), s.state.Resp3
+	h.host.Users(func(us *acl.Users) { list = us.Log.Latest(n) })
+	b, r3 := appendArray(c.buffer(), len(list)), c.client.Resp3
 	for i := range list {
 		d := &list[i]
 		b = appendInt(appendBulkString(appendMap(b, 10, r3), "count"), d.Count)
 		for _, f := range []Setting{{"reason", d.Reason.String()}, {"context", d.Context}, {"object", d.Object}, {"username", d.User}} {
 			b = appendBulkString(appendBulkString(b, f.Name), f.Value)
 		}
-		b = appendTyped(appendBulkString(b, "age-seconds"), command.Double, fmt.Sprint(float64(s.host.Now()-d.At)/1000), r3)
+		b = appendTyped(appendBulkString(b, "age-seconds"), command.Double, fmt.Sprint(float64(h.host.Now()-d.At)/1000), r3)
 		b = appendBulkString(appendBulkString(b, "client-info"), d.Client)
 		b = appendInt(appendBulkString(b, "entry-id"), d.ID)
 		b = appendInt(appendBulkString(b, "timestamp-created"), d.From)
 		b = appendInt(appendBulkString(b, "timestamp-last-updated"), d.At)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doACLDryRun(_ *commandSpec, argv [][]byte) {
-	u, args := s.find(argv[2]), argv[3:]
-	c := lookup(args[0])
-	if c != nil && len(c.subs) > 0 && len(args) > 1 {
-		c = c.sub(args[1])
-	}
+func (h *aclHandler) dryRun(c *call) {
+	u, args := h.auth.findUser(c.argv[2]), c.argv[3:]
+	spec := lookupWithSubcommand(args)
 	switch {
 	case u == nil:
-		s.fail("ERR User '" + command.Clip(argv[2], textBytes) + "' not found")
+		c.fail("ERR User '" + command.Clip(c.argv[2], textBytes) + "' not found")
 		return
-	case c == nil:
-		s.fail("ERR Command '" + command.Clip(args[0], textBytes) + "' not found")
+	case spec == nil:
+		c.fail("ERR Command '" + command.Clip(args[0], textBytes) + "' not found")
 		return
-	case !c.Fits(len(args)):
-		s.fail(arityText(c))
+	case !spec.Fits(len(args)):
+		c.fail(arityText(spec))
 		return
 	}
-	switch why, object := u.Check(c.name, &c.About, args); why {
+	switch why, object := u.Check(spec.name, &spec.About, args); why {
 	case acl.Allowed:
-		s.ok()
+		c.ok()
 	case acl.DeniedCommand:
-		s.answer(appendBulkString(s.replyBuffer(), "This user has no permissions to run the '"+object+"' command"))
+		c.reply(appendBulkString(c.buffer(), "This user has no permissions to run the '"+object+"' command"))
 	default:
-		s.answer(appendBulkString(s.replyBuffer(), "This user has no permissions to access the '"+object+"' "+why.String()))
+		c.reply(appendBulkString(c.buffer(), "This user has no permissions to access the '"+object+"' "+why.String()))
 	}
 }

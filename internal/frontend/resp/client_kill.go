@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
-
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -32,41 +31,25 @@ func (f *clientFilter) matches(c *Client) bool {
 	return f.id == 0 || f.id == c.ID
 }
 
-// kind is the type of the client, in Redis' words.
-func (c *Client) kind() string {
-	if c.Subscriptions.subscribed() {
-		return "pubsub"
-	}
-	return "normal"
-}
-
-func knownType(t string) bool {
-	switch t {
-	case "normal", "master", "replica", "slave", "pubsub":
-		return true
-	}
-	return false
-}
-
-func (s *Session) doClientKill(_ *commandSpec, argv [][]byte) {
-	if len(argv) == 3 {
-		if s.kill(&clientFilter{addr: string(argv[2])}) == 0 {
-			s.fail("ERR No such client")
+func (h *clientHandler) kill(c *call) {
+	if len(c.argv) == 3 {
+		if h.clients.kill(&clientFilter{addr: string(c.argv[2])}) == 0 {
+			c.fail("ERR No such client")
 			return
 		}
-		s.ok()
+		c.ok()
 		return
 	}
-	f := clientFilter{keepSelf: true, self: s.id}
-	text := f.parse(argv[2:])
-	if text == "" && f.user != "" && s.find([]byte(f.user)) == nil {
+	f := clientFilter{keepSelf: true, self: c.client.id}
+	text := f.parse(c.argv[2:])
+	if text == "" && f.user != "" && h.auth.findUser([]byte(f.user)) == nil {
 		text = "ERR No such user '" + command.Clip([]byte(f.user), textBytes) + "'"
 	}
 	if text != "" {
-		s.fail(text)
+		c.fail(text)
 		return
 	}
-	s.answer(appendInt(s.replyBuffer(), int64(s.kill(&f))))
+	c.reply(appendInt(c.buffer(), int64(h.clients.kill(&f))))
 }
 
 // parse reads the pairs of CLIENT KILL. As in Redis, they are checked in order: an error in the
@@ -103,21 +86,4 @@ func (f *clientFilter) parse(args [][]byte) string {
 		}
 	}
 	return ""
-}
-
-// kill closes the matching connections and returns their number. The session's own connection is
-// closed after its answer was sent.
-func (s *Session) kill(f *clientFilter) int {
-	n := 0
-	for _, c := range s.clients() {
-		switch {
-		case !f.matches(&c):
-		case c.ID == s.id:
-			s.quitting = true
-			n++
-		case s.host.Kill(c.ID):
-			n++
-		}
-	}
-	return n
 }

@@ -13,16 +13,16 @@ type commandSpec struct {
 	name          string // lower case; a subcommand's is "client|setname"
 	differs       string // how it differs from Redis, for docs/commands.md
 	command.About        // found by the name
-	// run executes the command. argv is valid until the core has been given the requests that run
-	// made.
-	run func(s *Session, c *commandSpec, argv [][]byte)
+
+	run    runFunc
+	render renderFunc // nil: the reply is the core's response as it is
 
 	asks      bool // it asks the core, but not about keys: not allowed in a transaction
 	direct    bool // it is executed at once even between MULTI and EXEC
 	exclusive bool // it begins when nothing is pending, and later commands wait for it
 	values    int  // with at least so many arguments its answer carries values; 0: never
 	noAuth    bool
-	commits   bool // it changes users or settings: see commit.go
+	commits   bool // it changes users or settings: see commitBarrier
 	write     bool // it changes keys, or tells other clients something
 	reads     bool // it reads keys, and writes none
 
@@ -89,6 +89,15 @@ func lookup(name []byte) *commandSpec {
 	return commands[string(b[:len(name)])]
 }
 
+// lookupWithSubcommand returns the command or subcommand that argv names, or nil.
+func lookupWithSubcommand(argv [][]byte) *commandSpec {
+	c := lookup(argv[0])
+	if c != nil && len(c.subs) > 0 && len(argv) > 1 {
+		return c.sub(argv[1])
+	}
+	return c
+}
+
 // sub finds a subcommand.
 func (c *commandSpec) sub(name []byte) *commandSpec {
 	for _, s := range c.subs {
@@ -103,3 +112,15 @@ func (c *commandSpec) sub(name []byte) *commandSpec {
 func (c *commandSpec) isKey(i, n int) bool {
 	return c.First > 0 && i >= c.First && i <= c.LastKey(n) && (i-c.First)%c.Step == 0
 }
+
+// valueCount returns the number of values in the reply to an invocation with n arguments.
+func (c *commandSpec) valueCount(n int) int {
+	if c.values == 0 || n < c.values {
+		return 0
+	}
+	return (c.LastKey(n)-c.First)/c.Step + 1
+}
+
+// relaysReply reports whether the reply is the core's response as it is. Only then can a large value
+// be sent without copying it.
+func (c *commandSpec) relaysReply() bool { return c.render == nil || c.script }

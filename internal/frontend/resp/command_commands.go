@@ -6,32 +6,32 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-func (s *Session) doCommand(*commandSpec, [][]byte) {
-	b := appendArray(s.replyBuffer(), len(ordered))
-	for _, c := range ordered {
-		b = c.appendInfo(b, s.state.Resp3)
+func commandAll(c *call) {
+	b := appendArray(c.buffer(), len(ordered))
+	for _, spec := range ordered {
+		b = spec.appendInfo(b, c.client.Resp3)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doCommandCount(*commandSpec, [][]byte) {
-	s.answer(appendInt(s.replyBuffer(), int64(len(ordered))))
+func commandCount(c *call) {
+	c.reply(appendInt(c.buffer(), int64(len(ordered))))
 }
 
-func (s *Session) doCommandInfo(c *commandSpec, argv [][]byte) {
-	if len(argv) == 2 {
-		s.doCommand(c, argv)
+func commandInfo(c *call) {
+	if len(c.argv) == 2 {
+		commandAll(c)
 		return
 	}
-	b := appendArray(s.replyBuffer(), len(argv)-2)
-	for _, name := range argv[2:] {
-		if c := find(name); c != nil {
-			b = c.appendInfo(b, s.state.Resp3)
+	b := appendArray(c.buffer(), len(c.argv)-2)
+	for _, name := range c.argv[2:] {
+		if spec := find(name); spec != nil {
+			b = spec.appendInfo(b, c.client.Resp3)
 		} else {
-			b = appendNull(b, s.state.Resp3)
+			b = appendNull(b, c.client.Resp3)
 		}
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
 // find looks up a command, or a subcommand by a name like "client|list".
@@ -42,47 +42,47 @@ func find(name []byte) *commandSpec {
 	return commands[strings.ToLower(string(name))]
 }
 
-func (s *Session) doCommandDocs(_ *commandSpec, argv [][]byte) {
+func commandDocs(c *call) {
 	var list []*commandSpec
-	for _, name := range argv[2:] {
-		if c := find(name); c != nil {
-			list = append(list, c)
+	for _, name := range c.argv[2:] {
+		if spec := find(name); spec != nil {
+			list = append(list, spec)
 		}
 	}
-	if len(argv) == 2 {
+	if len(c.argv) == 2 {
 		list = ordered
 	}
-	b := appendMap(s.replyBuffer(), len(list), s.state.Resp3)
-	for _, c := range list {
-		b = c.appendDocs(appendBulkString(b, c.name), s.state.Resp3)
+	b := appendMap(c.buffer(), len(list), c.client.Resp3)
+	for _, spec := range list {
+		b = spec.appendDocs(appendBulkString(b, spec.name), c.client.Resp3)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doCommandList(_ *commandSpec, argv [][]byte) {
+func commandList(c *call) {
 	pick := func(*commandSpec) bool { return true }
-	if len(argv) > 2 {
-		if len(argv) != 5 || !command.EqualFold(argv[2], "filterby") {
-			s.fail(command.ErrSyntax)
+	if len(c.argv) > 2 {
+		if len(c.argv) != 5 || !command.EqualFold(c.argv[2], "filterby") {
+			c.fail(command.ErrSyntax)
 			return
 		}
-		value := strings.ToLower(string(argv[4]))
+		value := strings.ToLower(string(c.argv[4]))
 		switch {
-		case command.EqualFold(argv[3], "module"):
+		case command.EqualFold(c.argv[3], "module"):
 			pick = func(*commandSpec) bool { return false }
-		case command.EqualFold(argv[3], "aclcat"):
+		case command.EqualFold(c.argv[3], "aclcat"):
 			pick = inCategory(value)
-		case command.EqualFold(argv[3], "pattern"):
-			pick = func(c *commandSpec) bool {
-				match, _ := command.Match([]byte(value), []byte(c.name))
+		case command.EqualFold(c.argv[3], "pattern"):
+			pick = func(spec *commandSpec) bool {
+				match, _ := command.Match([]byte(value), []byte(spec.name))
 				return match
 			}
 		default:
-			s.fail(command.ErrSyntax)
+			c.fail(command.ErrSyntax)
 			return
 		}
 	}
-	s.answer(appendStrings(s.replyBuffer(), names(pick)))
+	c.reply(appendStrings(c.buffer(), names(pick)))
 }
 
 // names lists the commands and subcommands that pick wants.
@@ -101,49 +101,46 @@ func inCategory(name string) func(*commandSpec) bool {
 	return func(c *commandSpec) bool { return hasWord(c.ACL, name) }
 }
 
-func (s *Session) doCommandGetKeys(_ *commandSpec, argv [][]byte) {
-	args := argv[2:]
-	c := lookup(args[0])
-	if c != nil && len(c.subs) > 0 && len(args) > 1 {
-		c = c.sub(args[1])
-	}
-	switch {
-	case c == nil:
-		s.fail("ERR Invalid command specified")
-		return
-	case c.First == 0 && !c.script:
-		s.fail("ERR The command has no key arguments")
-		return
-	case !c.Fits(len(args)):
-		s.fail("ERR Invalid number of arguments specified for command")
-		return
-	}
-	first, last, step := c.First, c.LastKey(len(args)), c.Step
-	if c.script {
-		n, _ := command.ParseInt(args[2])
-		if n < 0 || n > int64(len(args)-3) {
-			n = 0 // as Redis does
-		}
-		first, last, step = 3, int(n)+2, 1
-	}
-	b := appendArray(s.replyBuffer(), (last-first)/step+1)
-	for i := first; i <= last; i += step {
-		b = appendBulk(b, args[i])
-	}
-	s.answer(b)
-}
-
-func (s *Session) doHelp(c *commandSpec, _ [][]byte) {
-	parent, _, _ := strings.Cut(c.name, "|")
+func subcommandHelp(c *call) {
+	parent, _, _ := strings.Cut(c.spec.name, "|")
 	name := strings.ToUpper(parent)
 	lines := []string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
 	for _, sub := range commands[parent].subs {
 		_, word, _ := strings.Cut(sub.name, "|")
 		lines = append(lines, strings.ToUpper(word), "    "+sub.Summary)
 	}
-	b := appendArray(s.replyBuffer(), len(lines))
+	b := appendArray(c.buffer(), len(lines))
 	for _, l := range lines {
 		b = appendSimple(b, l)
 	}
-	s.answer(b)
+	c.reply(b)
+}
+
+func commandGetKeys(c *call) {
+	args := c.argv[2:]
+	spec := lookupWithSubcommand(args)
+	switch {
+	case spec == nil:
+		c.fail("ERR Invalid command specified")
+		return
+	case spec.First == 0 && !spec.script:
+		c.fail("ERR The command has no key arguments")
+		return
+	case !spec.Fits(len(args)):
+		c.fail("ERR Invalid number of arguments specified for command")
+		return
+	}
+	first, last, step := spec.First, spec.LastKey(len(args)), spec.Step
+	if spec.script {
+		n, _ := command.ParseInt(args[2])
+		if n < 0 || n > int64(len(args)-3) {
+			n = 0 // as Redis does
+		}
+		first, last, step = 3, int(n)+2, 1
+	}
+	b := appendArray(c.buffer(), (last-first)/step+1)
+	for i := first; i <= last; i += step {
+		b = appendBulk(b, args[i])
+	}
+	c.reply(b)
 }

@@ -6,27 +6,32 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-func (s *Session) doConfigGet(_ *commandSpec, argv [][]byte) {
+// configHandler implements CONFIG GET and CONFIG SET.
+type configHandler struct {
+	host ConfigHost
+}
+
+func (h *configHandler) get(c *call) {
 	var hits []Setting
-	for _, set := range s.host.Settings() {
-		for _, pattern := range argv[2:] {
+	for _, set := range h.host.Settings() {
+		for _, pattern := range c.argv[2:] {
 			if match, _ := command.Match([]byte(strings.ToLower(string(pattern))), []byte(set.Name)); match {
 				hits = append(hits, set)
 				break
 			}
 		}
 	}
-	b := appendMap(s.replyBuffer(), len(hits), s.state.Resp3)
-	for _, h := range hits {
-		b = appendBulkString(appendBulkString(b, h.Name), h.Value)
+	b := appendMap(c.buffer(), len(hits), c.client.Resp3)
+	for _, hit := range hits {
+		b = appendBulkString(appendBulkString(b, hit.Name), hit.Value)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doConfigSet(_ *commandSpec, argv [][]byte) {
-	args := argv[2:]
+func (h *configHandler) set(c *call) {
+	args := c.argv[2:]
 	if len(args)%2 != 0 {
-		s.fail(command.ErrSyntax)
+		c.fail(command.ErrSyntax)
 		return
 	}
 	var changes []Setting
@@ -35,15 +40,15 @@ func (s *Session) doConfigSet(_ *commandSpec, argv [][]byte) {
 	}
 	err := duplicate(changes)
 	if err == nil {
-		err = s.host.Configure(changes)
+		err = h.host.Configure(changes)
 	}
 	switch {
 	case err == nil:
-		s.ok()
+		c.ok()
 	case err.Text == "":
-		s.fail("ERR Unknown option or number of arguments for CONFIG SET - '" + asSent(argv, err.Name) + "'")
+		c.fail("ERR Unknown option or number of arguments for CONFIG SET - '" + asSent(c.argv, err.Name) + "'")
 	default:
-		s.fail("ERR CONFIG SET failed (possibly related to argument '" + err.Name + "') - " + err.Text)
+		c.fail("ERR CONFIG SET failed (possibly related to argument '" + err.Name + "') - " + err.Text)
 	}
 }
 
@@ -66,10 +71,4 @@ func duplicate(changes []Setting) *SettingError {
 		seen[c.Name] = true
 	}
 	return nil
-}
-
-func (s *Session) doConfigResetStat(*commandSpec, [][]byte) {
-	s.publish()
-	s.host.ResetStat()
-	s.ok()
 }

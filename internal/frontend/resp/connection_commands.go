@@ -2,13 +2,22 @@ package resp
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
-
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv"
 )
+
+// connectionHandler implements the commands that set up and reset a connection: HELLO, AUTH, SELECT,
+// RESET, QUIT, PING and ECHO.
+type connectionHandler struct {
+	host     BrokerHost
+	auth     *authenticator
+	tracking *trackingHandler
+	tx       *transaction
+}
 
 // serverVersion is the version of Redis that clients are told, and whose behaviour they may expect.
 const serverVersion = "7.2.5"
@@ -21,105 +30,110 @@ const (
 	errName      = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
-func (s *Session) doPing(c *commandSpec, argv [][]byte) {
+func (h *connectionHandler) ping(c *call) {
 	switch {
-	case len(argv) <= 2 && s.checks&heedConfined != 0: // so that it looks like a message
-		b := appendBulkString(appendArray(s.replyBuffer(), 2), "pong")
-		s.answer(appendBulk(b, slices.Concat(argv[1:]...)))
-	case len(argv) == 1:
-		s.answer(append(s.replyBuffer(), "+PONG\r\n"...))
-	case len(argv) == 2:
-		s.answer(appendBulk(s.replyBuffer(), argv[1]))
+	case len(c.argv) <= 2 && c.client.checks&checkSubscriberMode != 0: // so that it looks like a message
+		b := appendBulkString(appendArray(c.buffer(), 2), "pong")
+		c.reply(appendBulk(b, slices.Concat(c.argv[1:]...)))
+	case len(c.argv) == 1:
+		c.reply(append(c.buffer(), "+PONG\r\n"...))
+	case len(c.argv) == 2:
+		c.reply(appendBulk(c.buffer(), c.argv[1]))
 	default:
-		s.fail(arityText(c))
+		c.fail(arityText(c.spec))
 	}
 }
 
-func (s *Session) doEcho(_ *commandSpec, argv [][]byte) {
-	s.answer(appendBulk(s.replyBuffer(), argv[1]))
+func (h *connectionHandler) echo(c *call) {
+	c.reply(appendBulk(c.buffer(), c.argv[1]))
 }
 
-func (s *Session) doQuit(*commandSpec, [][]byte) {
-	s.ok()
-	s.quitting = true
+func (h *connectionHandler) quit(c *call) {
+	c.ok()
+	c.client.quitting = true
 }
 
-func (s *Session) doReset(*commandSpec, [][]byte) {
-	s.leaveBoard()
-	s.state.DB, s.state.Resp3 = 0, false
-	s.state.Name, s.state.NoEvict, s.state.NoTouch = "", false, false
-	s.welcome()
-	s.multi, s.watching, s.mute = transaction{}, false, muteNone
-	s.answer(append(s.replyBuffer(), "+RESET\r\n"...))
+func (h *connectionHandler) reset(c *call) {
+	if c.client.Subscriptions != (Subscriptions{}) {
+		h.host.WithBroker(func(b *pubsub.Broker) { b.Leave(c.client.id) })
+		c.client.Subscriptions = Subscriptions{}
+		h.tracking.setOptions(tracking{})
+	}
+	c.client.DB, c.client.Resp3 = 0, false
+	c.client.Name, c.client.NoEvict, c.client.NoTouch = "", false, false
+	h.auth.resetToDefault()
+	h.tx.reset()
+	c.client.replyMode = replyOn
+	c.reply(append(c.buffer(), "+RESET\r\n"...))
 }
 
-func (s *Session) doSelect(_ *commandSpec, argv [][]byte) {
-	n, ok := command.ParseInt(argv[1])
+func (h *connectionHandler) selectDB(c *call) {
+	n, ok := command.ParseInt(c.argv[1])
 	switch {
 	case !ok:
-		s.fail(command.ErrNotInteger)
+		c.fail(command.ErrNotInteger)
 	case n != int64(int32(n)):
-		s.fail("ERR value is out of range, value must between -2147483648 and 2147483647")
-	case n < 0 || n >= int64(s.limits.Databases):
-		s.fail("ERR DB index is out of range")
+		c.fail("ERR value is out of range, value must between -2147483648 and 2147483647")
+	case n < 0 || n >= int64(c.client.limits.Databases):
+		c.fail("ERR DB index is out of range")
 	default:
-		s.state.DB = kv.DB(n)
-		s.ok()
+		c.client.DB = kv.DB(n)
+		c.ok()
 	}
 }
 
-func (s *Session) doAuth(_ *commandSpec, argv [][]byte) {
+func (h *connectionHandler) authenticate(c *call) {
 	switch {
-	case len(argv) > 3:
-		s.fail(command.ErrSyntax)
+	case len(c.argv) > 3:
+		c.fail(command.ErrSyntax)
 		return
-	case len(argv) == 2 && s.find([]byte(acl.Default)).NoPass:
-		s.fail(errNoDefault)
+	case len(c.argv) == 2 && h.auth.findUser([]byte(acl.Default)).NoPass:
+		c.fail(errNoDefault)
 		return
 	}
 	user := []byte(acl.Default)
-	if len(argv) == 3 {
-		user = argv[1]
+	if len(c.argv) == 3 {
+		user = c.argv[1]
 	}
-	if !s.authenticate(user, argv[len(argv)-1]) {
-		s.fail(errWrongPass)
+	if !h.auth.authenticate(c, user, c.argv[len(c.argv)-1]) {
+		c.fail(errWrongPass)
 		return
 	}
-	s.ok()
+	c.ok()
 }
 
-func (s *Session) doHello(_ *commandSpec, argv [][]byte) {
-	resp3 := s.state.Resp3
-	rest := argv[1:]
+func (h *connectionHandler) hello(c *call) {
+	resp3 := c.client.Resp3
+	rest := c.argv[1:]
 	if len(rest) > 0 {
 		n, ok := command.ParseInt(rest[0])
 		if !ok {
-			s.fail("ERR Protocol version is not an integer or out of range")
+			c.fail("ERR Protocol version is not an integer or out of range")
 			return
 		}
 		if n != 2 && n != 3 {
-			s.fail(errNoProto)
+			c.fail(errNoProto)
 			return
 		}
 		resp3, rest = n == 3, rest[1:]
 	}
-	if text := s.greet(rest); text != "" {
-		s.fail(text)
+	if text := h.applyHelloOptions(c, rest); text != "" {
+		c.fail(text)
 		return
 	}
-	s.state.Resp3 = resp3
-	s.updateChecks()
-	s.answer(s.appendHello(s.replyBuffer()))
+	c.client.Resp3 = resp3
+	c.client.updateChecks()
+	c.reply(appendHello(c.buffer(), c.client.id, resp3))
 }
 
-// greet carries out the options of HELLO. It does one after the other: those before a bad one have
+// applyHelloOptions carries out the options of HELLO. It does one after the other: those before a bad one have
 // an effect, as in Redis.
-func (s *Session) greet(args [][]byte) string {
+func (h *connectionHandler) applyHelloOptions(c *call, args [][]byte) string {
 	for i := 0; i < len(args); i++ {
 		left := len(args) - i - 1
 		switch {
 		case command.EqualFold(args[i], "auth") && left >= 2:
-			if !s.authenticate(args[i+1], args[i+2]) {
+			if !h.auth.authenticate(c, args[i+1], args[i+2]) {
 				return errWrongPass
 			}
 			i += 2
@@ -127,20 +141,19 @@ func (s *Session) greet(args [][]byte) string {
 			if !printable(args[i+1]) {
 				return errName
 			}
-			s.state.Name = string(args[i+1])
+			c.client.Name = string(args[i+1])
 			i++
 		default:
 			return "ERR Syntax error in HELLO option '" + command.Clip(args[i], textBytes) + "'"
 		}
 	}
-	if !s.trusted {
+	if !c.client.authenticated {
 		return errHelloAuth
 	}
 	return ""
 }
 
-func (s *Session) appendHello(b []byte) []byte {
-	r3 := s.state.Resp3
+func appendHello(b []byte, id step.ConnID, r3 bool) []byte {
 	b = appendMap(b, 7, r3)
 	for _, f := range []Setting{{"server", "redis"}, {"version", serverVersion}} {
 		b = appendBulkString(appendBulkString(b, f.Name), f.Value)
@@ -150,7 +163,7 @@ func (s *Session) appendHello(b []byte) []byte {
 		proto = 3
 	}
 	b = appendInt(appendBulkString(b, "proto"), proto)
-	b = appendInt(appendBulkString(b, "id"), int64(s.id))
+	b = appendInt(appendBulkString(b, "id"), int64(id))
 	for _, f := range []Setting{{"mode", "standalone"}, {"role", "master"}} {
 		b = appendBulkString(appendBulkString(b, f.Name), f.Value)
 	}
@@ -165,11 +178,4 @@ func printable(b []byte) bool {
 		}
 	}
 	return true
-}
-
-func (s *Session) doTime(*commandSpec, [][]byte) {
-	ms := s.host.Now()
-	b := appendArray(s.replyBuffer(), 2)
-	b = appendBulkString(b, strconv.FormatInt(ms/1000, 10))
-	s.answer(appendBulkString(b, strconv.FormatInt(ms%1000*1000, 10)))
 }

@@ -1,11 +1,8 @@
 package resp
 
 import (
-	"bytes"
 	"maps"
 	"slices"
-
-	"github.com/distributedstorage/ds/internal/command/script"
 )
 
 // Counters are the sums of what all sessions of a port have counted. INFO shows them.
@@ -98,60 +95,9 @@ func (n *Counts) of(c *commandSpec) *tally {
 	return &n.tallies[len(n.tallies)-1]
 }
 
-// count counts an answer and its command. c is nil if the answer belongs to no command.
-func (s *Session) count(c *commandSpec, answer []byte, began int64) {
-	if answer[0] == '-' {
-		s.countError(c, answer)
-	}
-	if c != nil {
-		t := s.counts.of(c)
-		t.calls++
-		t.micros -= began
-	}
-}
-
 func (n *Counts) addErrors(word string, times int64) {
 	if n.errors == nil {
 		n.errors = map[string]int64{}
 	}
 	n.errors[word] += times
-}
-
-// countCalls counts what a script has called. That took no time: it is the script's.
-func (s *Session) countCalls(c *script.Counts) {
-	now := s.host.Micros()
-	for name, n := range c.Commands {
-		if row := commands[name]; row != nil {
-			t := s.counts.of(row)
-			t.calls, t.failed, t.rejected = t.calls+n.Calls, t.failed+n.Failed, t.rejected+n.Rejected
-			t.micros -= n.Calls * now
-		}
-	}
-	for word, times := range c.Errors {
-		s.counts.addErrors(word, times)
-	}
-}
-
-func (s *Session) countError(c *commandSpec, answer []byte) {
-	word, _, _ := bytes.Cut(bytes.TrimRight(answer[1:], "\r\n"), []byte{' '})
-	s.counts.addErrors(string(word), 1)
-	if c != nil {
-		s.counts.of(c).failed++
-	}
-}
-
-// publish hands the counts to the host.
-func (s *Session) publish() {
-	n := &s.counts
-	if len(n.tallies)+len(n.errors) == 0 {
-		return // hits and misses are published with the command they belong to
-	}
-	now := s.host.Micros()
-	s.noteSlow(now)
-	for i := range n.tallies {
-		n.tallies[i].micros += n.tallies[i].calls * now
-	}
-	s.host.Count(n)
-	n.hits, n.misses, n.tallies = 0, 0, n.tallies[:0]
-	clear(n.errors)
 }

@@ -1,162 +1,173 @@
 package resp
 
-import (
-	"slices"
-	"strings"
+import "github.com/distributedstorage/ds/internal/command"
 
-	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/acl"
-	"github.com/distributedstorage/ds/internal/kv/fault"
-)
+// dispatcher routes a parsed command to its handler, and the core's response to the command's render
+// function. It also decides when a command must wait for earlier ones.
+type dispatcher struct {
+	host      ClientHost
+	call      call // the current command
+	prechecks prechecker
+	barrier   commitBarrier
+	handlers  handlers
 
-// Errors of the session. The first is worded as in Redis, the others are the store's own.
+	wait          waitReason
+	pausedBy      Checks // the pause that applies, if wait is waitPause
+	waitingValues int    // number of values that the command will request, if wait is waitValues
+}
+
+// waitReason is why the next command cannot start yet.
+type waitReason uint8
+
 const (
-	errNoAuth       = "NOAUTH Authentication required."
-	errReplyTooLong = "ERR the answer is longer than the limit, which grows with --max-value"
-	errPattern      = "ERR the pattern takes too long to match"
+	waitNothing waitReason = iota
+	waitDrained            // until no command is pending
+	waitValues             // until the value window admits the command
+	waitPause              // until CLIENT PAUSE ends
 )
 
-// dispatch executes s.argv. It returns false if the command must wait for pending ones; then it has
-// done nothing.
-func (s *Session) dispatch() bool {
-	c := lookup(s.argv[0])
-	if c == nil && isHTTP(s.argv[0]) {
-		s.host.Suspect(s.id, SpeaksHTTP)
-		s.quitting = true
-		return true
+// init wires the dispatcher and its handlers. c holds the parts of the session that every call
+// refers to. The dispatcher must not be copied afterwards.
+func (d *dispatcher) init(host Host, c call, messages *messageWriter) {
+	h := &d.handlers
+	d.host, d.call = host, c
+	d.prechecks = prechecker{
+		host: host, client: c.client, auth: &h.auth, tx: &h.transaction.tx,
+		scripts: &h.scripts, monitor: &h.monitor, tracking: &h.tracking,
 	}
-	if c != nil && len(c.subs) > 0 && len(s.argv) > 1 {
-		if sub := c.sub(s.argv[1]); sub != nil {
-			c = sub
-		} else {
-			s.multi.failed = true
-			s.fail(unknownSubcommandText(s.argv))
-			return true
-		}
-	}
-	if text := s.reject(c); text != "" {
-		if c != nil {
-			s.counts.of(c).rejected++
-		}
-		if s.multi.failed = true; c != nil && c.name == "exec" && s.multi.open {
-			s.watching, s.multi = false, transaction{}
-			text = errExecBecause + text
-		}
-		s.fail(text)
-		return true
-	}
-	if s.checks&HeedPauseWrites != 0 && s.pauses(c) {
+	d.barrier = commitBarrier{host: host, client: c.client, replies: c.replies, tx: &h.transaction.tx}
+	h.init(host, &d.call, messages, &d.prechecks, d)
+	h.auth.resetToDefault()
+}
+
+// beginBatch must be called before dispatching the commands that arrived together.
+func (d *dispatcher) beginBatch() {
+	d.prechecks.refresh()
+	d.wait = waitNothing
+}
+
+// dispatch executes a command of size bytes. It returns false, without any effect, if the command
+// must wait; stillWaiting then reports when to retry.
+func (d *dispatcher) dispatch(argv [][]byte, size int) bool {
+	c := &d.call
+	c.argv, c.size = argv, size
+	consumed := !d.resolve(c) || d.start(c)
+	c.argv = nil // do not pin the input buffer
+	return consumed
+}
+
+// resolve sets c.spec and validates the command. If it returns false, the command was rejected.
+func (d *dispatcher) resolve(c *call) bool {
+	tx := &d.handlers.transaction.tx
+	c.spec = lookup(c.argv[0])
+	if c.spec == nil && isHTTP(c.argv[0]) {
+		d.host.Suspect(c.client.id, SpeaksHTTP)
+		c.client.quitting = true
 		return false
 	}
-	if s.multi.open && !c.direct && c.name != "quit" && c.name != "reset" {
-		s.queue(c, s.argv)
+	if c.spec != nil && len(c.spec.subs) > 0 && len(c.argv) > 1 {
+		if c.spec = c.spec.sub(c.argv[1]); c.spec == nil {
+			tx.reject(c, unknownSubcommandText(c.argv))
+			return false
+		}
+	}
+	text := d.prechecks.validate(c.spec, c.argv)
+	if text == "" {
 		return true
 	}
-	if s.mustWait(c) {
-		return false
+	if c.spec != nil {
+		c.stats.counts.of(c.spec).rejected++
 	}
-	if s.checks != 0 && !s.precheck(c) {
-		return true
-	}
-	s.state.Command, s.running = c.name, c
-	if (c.commits || c.direct) && s.needsBarrier(c) {
-		s.runBehindBarrier(c)
+	if c.spec != nil && c.spec.name == "exec" && tx.open {
+		tx.reset()
+		c.fail(errExecBecause + text)
 	} else {
-		c.run(s, c, s.argv)
-	}
-	s.running = nil
-	if c.exclusive {
-		s.wait = waitDrained
-	}
-	return true
-}
-
-// isHTTP reports whether the first word of a line shows that the client speaks HTTP. A web page can
-// make a browser send requests to this port. Redis recognises them by the same two words: each such
-// request is a POST or has a Host header.
-func isHTTP(word []byte) bool {
-	return command.EqualFold(word, "post") || command.EqualFold(word, "host:")
-}
-
-// reject returns the error for a command that can't be executed whatever the store holds, or "".
-func (s *Session) reject(c *commandSpec) string {
-	switch {
-	case c == nil:
-		return unknownText(s.argv)
-	case !c.Fits(len(s.argv)):
-		return arityText(c)
-	case !s.trusted && !c.noAuth:
-		if s.welcome(); !s.trusted {
-			return errNoAuth
-		}
-	}
-	if s.user != nil {
-		if why := s.denied(c, s.argv); why != acl.Allowed {
-			return denialText(why, c)
-		}
-	}
-	if s.checks&HeedFull != 0 && s.grows(c) {
-		return fault.MaxMemory
-	}
-	for i, a := range s.argv {
-		if len(a) <= s.limits.MaxKey && len(a) <= s.limits.MaxValue {
-			continue
-		}
-		if c.isKey(i, len(s.argv)) {
-			if len(a) > s.limits.MaxKey {
-				return keyLimitText(len(a), s.limits.MaxKey)
-			}
-		} else if len(a) > s.limits.MaxValue {
-			return valueLimitText(len(a), s.limits.MaxValue)
-		}
-	}
-	return ""
-}
-
-// grows reports whether a command may take memory: that of keys, or of a transaction.
-func (s *Session) grows(c *commandSpec) bool {
-	switch {
-	case c.do != nil && c.do.Grows():
-		return true
-	case !s.multi.open, c.name == "discard", c.name == "quit", c.name == "reset":
-		return false
-	case c.name == "exec":
-		return slices.ContainsFunc(s.multi.items, func(it item) bool { return it.cmd.do != nil && it.cmd.do.Grows() })
-	}
-	return true
-}
-
-// mustWait reports whether the command can't begin while others are pending. It notes in s.wait
-// what the command waits for.
-func (s *Session) mustWait(c *commandSpec) bool {
-	if c.exclusive && s.replies.len() > 0 {
-		s.wait = waitDrained
-		return true
-	}
-	if c.values > 0 && len(s.argv) >= c.values {
-		if keys := (c.LastKey(len(s.argv))-c.First)/c.Step + 1; !s.roomFor(keys) {
-			s.wait, s.wanted = waitValues, keys
-			return true
-		}
+		tx.reject(c, text)
 	}
 	return false
 }
 
-func arityText(c *commandSpec) string { return command.ArityText(c.name) }
-
-const textBytes = 128 // how many bytes of what a client sent an error text repeats
-
-func unknownText(argv [][]byte) string {
-	var t strings.Builder
-	t.WriteString("ERR unknown command '" + command.Clip(argv[0], textBytes) + "'" + command.StringsOnly + ", with args beginning with: ")
-	for used, i := 0, 1; i < len(argv) && used < textBytes; i++ {
-		word := "'" + command.Clip(argv[i], textBytes-used) + "' "
-		used += len(word)
-		t.WriteString(word)
+// start runs a valid command, or queues it in the open transaction. It returns false if the command
+// must wait.
+func (d *dispatcher) start(c *call) bool {
+	h, spec := &d.handlers, c.spec
+	if c.client.checks&HeedPauseWrites != 0 {
+		if d.pausedBy = d.prechecks.pausedBy(c); d.pausedBy != 0 {
+			d.wait = waitPause
+			return false
+		}
 	}
-	return t.String()
+	if h.transaction.tx.open && !spec.direct && spec.name != "quit" && spec.name != "reset" {
+		if c.client.checks&HeedMonitors != 0 {
+			h.monitor.feed(c)
+		}
+		h.transaction.queue(c)
+		return true
+	}
+	if spec.exclusive && c.replies.len() > 0 {
+		d.wait = waitDrained
+		return false
+	}
+	if n := spec.valueCount(len(c.argv)); n > 0 && !c.requests.window.admits(n) {
+		d.wait, d.waitingValues = waitValues, n
+		return false
+	}
+	if c.client.checks != 0 && !d.prechecks.beforeRun(c) {
+		return true
+	}
+	c.client.Command, c.started = spec.name, true
+	if (spec.commits || spec.direct) && d.barrier.required(spec) {
+		d.barrier.runBehind(h, c)
+		d.wait = waitDrained
+	} else {
+		spec.run(h, c)
+	}
+	c.started = false
+	if spec.exclusive {
+		d.wait = waitDrained
+	}
+	return true
 }
 
-func unknownSubcommandText(argv [][]byte) string {
-	return "ERR unknown subcommand '" + command.Clip(argv[1], textBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
+// stillWaiting reports whether the condition recorded in d.wait still holds.
+func (d *dispatcher) stillWaiting() bool {
+	switch d.wait {
+	case waitDrained:
+		return d.call.replies.len() > 0
+	case waitValues:
+		return !d.call.requests.window.admits(d.waitingValues)
+	case waitPause:
+		_, checks := d.prechecks.host.Begin()
+		return checks&d.pausedBy != 0
+	}
+	return false
+}
+
+// render appends the reply of a command whose last response is res.
+func (d *dispatcher) render(b []byte, res response) []byte {
+	if m := d.call.requests.multiRound; m != nil {
+		d.call.requests.multiRound = nil
+		return m.render(b, res.slot.resp3)
+	}
+	if render := res.slot.cmd.render; render != nil {
+		return render(&d.handlers, b, res)
+	}
+	return res.relay(b, d.call.client.limits.MaxReply)
+}
+
+// runQueued implements queuedRunner. It runs during Session.Complete, when d.call is not in use.
+func (d *dispatcher) runQueued(b []byte, spec *commandSpec, argv [][]byte) []byte {
+	c := &d.call
+	c.spec, c.argv, c.execReply, c.inExec = spec, argv, b, true
+	spec.run(&d.handlers, c)
+	b = c.execReply
+	c.argv, c.execReply, c.inExec = nil, nil, false
+	return b
+}
+
+// isHTTP reports whether the first word of a line belongs to an HTTP request. A web page can make a
+// browser send requests to this port (cross-protocol scripting). Redis detects them by the same two
+// words: every such request is a POST or has a Host header.
+func isHTTP(word []byte) bool {
+	return command.EqualFold(word, "post") || command.EqualFold(word, "host:")
 }

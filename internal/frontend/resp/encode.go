@@ -143,3 +143,39 @@ func appendTyped(b []byte, k command.Kind, text string, resp3 bool) []byte {
 	}
 	return append(append(b, text...), "\r\n"...)
 }
+
+// appendReply writes a command's reply in the client's protocol version.
+func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
+	switch r.Kind {
+	case command.OK:
+		return append(b, "+OK\r\n"...)
+	case command.Nil:
+		return appendNull(b, resp3)
+	case command.Int:
+		return appendInt(b, r.N)
+	case command.Word:
+		return appendSimple(b, r.Text+string(r.Bytes))
+	case command.Error:
+		return appendError(b, r.Text+string(r.Bytes))
+	case command.Array:
+		return appendReplies(appendArray(b, int(r.N)), r.Bytes, resp3)
+	case command.Map:
+		return appendReplies(appendMap(b, int(r.N), resp3), r.Bytes, resp3)
+	case command.Members:
+		return appendReplies(appendSet(b, int(r.N), resp3), r.Bytes, resp3)
+	case command.Bool:
+		return appendBoolean(b, r.N == 1, resp3)
+	case command.Double, command.BigNumber, command.Verbatim:
+		return appendTyped(b, r.Kind, r.Text+string(r.Bytes), resp3)
+	}
+	return appendBulk(b, r.Bytes)
+}
+
+func appendReplies(b, body []byte, resp3 bool) []byte {
+	for len(body) > 0 {
+		var one command.Reply
+		one, body = command.Next(body)
+		b = appendReply(b, &one, resp3)
+	}
+	return b
+}

@@ -43,7 +43,7 @@ func FuzzFeed(f *testing.F) {
 			n := min(len(rest), 1+rng.Intn(30))
 			odd.feed(append([]byte(nil), rest[:n]...))
 			rest = rest[n:]
-			if held := len(odd.s.input) - odd.s.heldFrom; held > 1000 {
+			if held := len(odd.s.input.unparsed()); held > 1000 {
 				t.Fatalf("%d bytes are held", held)
 			}
 		}

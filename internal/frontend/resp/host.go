@@ -8,77 +8,146 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Host is what a session asks of the process around it. The session calls it from inside its own
-// methods. So an implementation must not call the session, nor wait for anybody who does.
+// Host is the interface from a session to the process around it. It is composed of small interfaces,
+// so that each handler depends only on the part that it uses.
+//
+// A session calls the host from inside its own methods. So an implementation must not call the
+// session, nor wait for a goroutine that does.
 type Host interface {
-	// Now is the time of the wall clock, in Unix milliseconds.
+	Clock
+	BatchHost
+	BrokerHost
+	ClientHost
+	CommitHost
+	ConfigHost
+	LatencyHost
+	PauseHost
+	RouterHost
+	ScriptHost
+	SlowLogHost
+	StatsHost
+	UserHost
+}
+
+// Clock provides the time.
+type Clock interface {
+	// Now returns the wall clock time in Unix milliseconds.
 	Now() int64
-	// Begin is called once for all commands that have arrived together. It returns Micros, and what
-	// the host says about these commands: see ofHost.
-	Begin() (micros int64, heed Checks)
-	// WithBroker lets f use the board of the port. f must not call the host.
-	WithBroker(f func(*pubsub.Broker))
-	// Mail takes what the board has posted to a client and Deliver was not given yet.
-	Mail(id step.ConnID) []*pubsub.Message
-	// Addr is the address of a client.
-	Addr(id step.ConnID) string
-	// Micros is a time in microseconds that never goes back, for measuring durations.
+	// Micros returns a monotonic time in microseconds, for measuring durations.
 	Micros() int64
-	// Count adds what a session has counted to the Counters.
-	Count(n *Counts)
-	// Facts is what INFO shows about the process.
-	Facts() ServerInfo
-	// Users lets a function use the users of the port. All sessions share them.
-	Users(use func(us *acl.Users))
-	// LoadUsers reads their file, or says what is wrong with it. there is false if the port has none.
-	LoadUsers() (there bool, err error)
-	// SaveUsers writes it, likewise.
-	SaveUsers() (there bool, err error)
-	// Random fills b with what nobody can guess.
-	Random(b []byte)
+}
+
+// BatchHost provides the conditions under which commands run.
+type BatchHost interface {
+	// BeginBatch is called once for all commands that arrived together. It returns Clock.Micros and
+	// the conditions that apply to them, a subset of the exported Checks.
+	Begin() (micros int64, checks Checks)
+}
+
+// BrokerHost provides the pub/sub broker that all sessions share.
+type BrokerHost interface {
+	// WithBroker calls f with exclusive access to the broker. f must not call the host.
+	WithBroker(f func(*pubsub.Broker))
+	// TakeMessages removes and returns the messages that were posted to a client but not yet passed
+	// to Session.Deliver.
+	Mail(id step.ConnID) []*pubsub.Message
+}
+
+// ClientHost provides access to the client connections.
+type ClientHost interface {
+	// Addr returns the remote address of a client, or "" if there is no such client.
+	Addr(id step.ConnID) string
+	// Clients returns all connections, ordered by ID.
+	Clients() []Client
+	// Kill closes another client's connection. It returns false if there is no such connection.
+	Kill(id step.ConnID) bool
+	// ReportSuspicious warns the operator that a connection behaves like an attacker. For SpeaksHTTP
+	// it also closes the connection, without a reply.
+	Suspect(id step.ConnID, of Suspicion)
+}
+
+// CommitHost reports when changes of users and settings are committed.
+type CommitHost interface {
+	// Replicated reports whether such changes are written to a replicated log.
+	Replicated() bool
+	// AwaitCommit arranges for the client's Session.Committed to be called once all such changes so
+	// far are committed. If the commit fails, the connection is closed.
+	AwaitCommit(id step.ConnID)
+}
+
+// ConfigHost provides the settings of CONFIG.
+type ConfigHost interface {
 	// Settings returns all settings, ordered by name.
 	Settings() []Setting
-	// Configure changes all these settings, or none of them.
+	// Configure applies all of the changes, or none of them.
 	Configure(changes []Setting) *SettingError
-	// Replicated reports whether changes of users and settings go to a replicated log.
-	Replicated() bool
-	// AwaitCommit has the client's Session.Committed called later, when all such changes so far are committed.
-	// If that fails, the connection is closed.
-	AwaitCommit(id step.ConnID)
-	// ResetStat sets the counters of INFO to zero.
-	ResetStat()
-	// SlowerThan is how long a command may take before it is slow, in microseconds. Negative: as
-	// long as it likes.
-	SlowerThan() int64
-	// NoteSlow puts a command into the slow log, with an ID and the client's address.
-	NoteSlow(c SlowCommand)
-	// SlowLog returns the slow log, the latest command first.
-	SlowLog() []SlowCommand
-	// ResetSlowLog empties it.
-	ResetSlowLog()
-	// SpikesFrom is how long a command takes that Spikes notes, in milliseconds.
+}
+
+// LatencyHost provides the latency monitor that all sessions share.
+type LatencyHost interface {
+	// LatencyThreshold returns the duration, in milliseconds, from which a command is recorded.
 	SpikesFrom() int64
-	// Spikes lets a function use the spikes of the port.
+	// WithLatencyMonitor calls use with exclusive access to the monitor.
 	Spikes(use func(l *LatencyMonitor))
-	// Clients returns the connections, ordered by id.
-	Clients() []Client
-	// Routers returns the routers of the group, by number; none if there is one router.
-	Routers() []Router
-	// Lead hands the lead over to another router. It returns why it can't; empty: it does.
-	Lead(router int) string
-	// Kill closes a connection. If it is the caller's own, its answers are sent first. Kill returns
-	// false if there is no such connection.
-	Kill(id step.ConnID) bool
-	// Pause makes the commands of all clients wait for so many milliseconds, or only those that
-	// write. Of two pauses, the later end and the stricter kind count.
+}
+
+// PauseHost implements CLIENT PAUSE.
+type PauseHost interface {
+	// Pause delays all commands, or only writes, of all clients for millis milliseconds. If pauses
+	// overlap, the later end and the stricter mode apply.
 	Pause(millis int64, all bool)
 	// Unpause ends the pause.
 	Unpause()
-	// Scripts lets a function use the scripts that EVALSHA can call. All sessions share them.
+}
+
+// RouterHost provides access to the raft group of routers.
+type RouterHost interface {
+	// Routers returns the members, indexed by router number. It is empty for a single router.
+	Routers() []Router
+	// TransferLeadership starts a leadership transfer to a router. It returns the reason if it
+	// cannot, and otherwise "".
+	Lead(router int) string
+}
+
+// ScriptHost provides the script cache that all sessions share.
+type ScriptHost interface {
+	// WithScripts calls use with exclusive access to the cache.
 	Scripts(use func(c *script.Cache))
-	// Suspect tells the operator that a connection behaves like an attacker. One that SpeaksHTTP is
-	// closed too, without an answer.
-	Suspect(id step.ConnID, of Suspicion)
+}
+
+// SlowLogHost provides the slow log that all sessions share.
+type SlowLogHost interface {
+	// SlowLogThreshold returns the duration, in microseconds, from which a command is logged. A
+	// negative value disables the log.
+	SlowerThan() int64
+	// AddSlowCommand appends c to the log, filling in its ID and the client's address.
+	NoteSlow(c SlowCommand)
+	// SlowLog returns the log, newest entry first.
+	SlowLog() []SlowCommand
+	// ResetSlowLog empties the log.
+	ResetSlowLog()
+}
+
+// StatsHost collects and provides the statistics of INFO.
+type StatsHost interface {
+	// AddCounts adds a session's counts to the shared Counters.
+	Count(n *Counts)
+	// ServerInfo returns a snapshot of the process for INFO.
+	Facts() ServerInfo
+	// ResetStat zeroes the statistics.
+	ResetStat()
+}
+
+// UserHost provides the ACL users that all sessions share.
+type UserHost interface {
+	// WithUsers calls use with exclusive access to the users.
+	Users(use func(us *acl.Users))
+	// LoadUsers reads the users file. configured is false if the router has none.
+	LoadUsers() (configured bool, err error)
+	// SaveUsers writes the users file. configured is false if the router has none.
+	SaveUsers() (configured bool, err error)
+	// Random fills b with cryptographically secure random bytes.
+	Random(b []byte)
 }
 
 // Router is one router of a group.
@@ -128,7 +197,6 @@ type Client struct {
 	Subscriptions Subscriptions
 	InputBytes    int
 	OutputBytes   int
-	Authenticated bool
 }
 
 // ServerInfo is what INFO shows about the process.

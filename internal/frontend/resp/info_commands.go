@@ -11,24 +11,28 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// INFO counts as Redis does, but for this:
+// infoHandler implements INFO, MEMORY STATS and CONFIG RESETSTAT. The statistics are those of Redis,
+// with these differences:
 //
-//   - the time of a command (commandstats) is the time until its answer, not that of the processor. What
-//     a script calls takes none: the time is the script's. One that returns an error inside an array has
-//     not failed
-//   - used_memory is what maxmemory limits, as of the latest heartbeat; used_memory_peak and
-//     used_memory_rss are those of the router's process
-//   - expired_keys counts a key when the servers remove it, up to a minute after its time is over. It does
-//     not count one that was written again or deleted before that
+//   - The time in commandstats is the latency until the reply, not CPU time. Commands called by a
+//     script take no time of their own; it counts toward the script. A command whose array reply
+//     contains an error has not failed.
+//   - used_memory is the quantity that maxmemory limits, as of the latest heartbeat.
+//     used_memory_peak and used_memory_rss describe the router process.
+//   - expired_keys counts a key when the servers remove it, up to a minute after it expires. A key
+//     that is overwritten or deleted before then is not counted.
+type infoHandler struct {
+	host StatsHost
+}
 
 // notDefault are the sections that INFO shows only if asked for.
 var notDefault = []string{"commandstats"}
 
-func (s *Session) doInfo(c *commandSpec, argv [][]byte) {
-	s.publish()
-	f := s.host.Facts()
+func (h *infoHandler) info(c *call) {
+	c.stats.flush()
+	f := h.host.Facts()
 	var wanted []string
-	for _, a := range argv[1:] {
+	for _, a := range c.argv[1:] {
 		wanted = append(wanted, strings.ToLower(string(a)))
 	}
 	all := slices.Contains(wanted, "all") || slices.Contains(wanted, "everything")
@@ -43,11 +47,17 @@ func (s *Session) doInfo(c *commandSpec, argv [][]byte) {
 		}
 	}
 	if !picks("keyspace") {
-		s.answer(appendText(s.replyBuffer(), b, s.state.Resp3))
+		c.reply(appendText(c.buffer(), b, c.client.Resp3))
 		return
 	}
-	s.request(c, joinInfo, 1).buf = b
-	s.part(0, step.OpKeyspace, nil)
+	c.reserveSlot().buf = b
+	c.requests.add(0, step.OpKeyspace, nil)
+}
+
+// renderInfo completes the sections that info left in the slot. A failed request is not an error: the
+// keyspace section is then empty.
+func (h *infoHandler) renderInfo(b []byte, res response) []byte {
+	return appendText(b, appendKeyspace(res.slot.buf, res.body), res.slot.resp3)
 }
 
 // appendKeyspace appends the last section of INFO: how many keys the servers hold. It is empty if
@@ -178,4 +188,18 @@ func human(n int64) string {
 		v, i = v/1024, i+1
 	}
 	return fmt.Sprintf("%.2f%c", v, units[i])
+}
+
+func (h *infoHandler) memoryStats(c *call) {
+	f := h.host.Facts()
+	b := appendMap(c.buffer(), 3, c.client.Resp3)
+	b = appendInt(appendBulkString(b, "peak.allocated"), f.PeakResident)
+	b = appendInt(appendBulkString(b, "total.allocated"), f.UsedMemory)
+	c.reply(appendInt(appendBulkString(b, "allocator.resident"), f.Resident))
+}
+
+func (h *infoHandler) resetStat(c *call) {
+	c.stats.flush()
+	h.host.ResetStat()
+	c.ok()
 }

@@ -7,26 +7,67 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// hold keeps data behind the bytes that already wait. The buffer doubles, but not beyond the end of
-// the argument that is arriving. So memory grows with what has arrived, not with the length that
-// the client announced, and the whole argument just fits.
-func (s *Session) hold(data []byte) {
-	if need := len(s.input) + len(data); need > cap(s.input) {
-		room := 2 * need
-		if end := s.parser.argumentEnd(); end > 0 && s.heldFrom+end >= need {
-			room = min(room, s.heldFrom+end)
-		}
-		bigger := make([]byte, len(s.input), max(need, room))
-		copy(bigger, s.input)
-		s.input = bigger
-	}
-	s.input = append(s.input, data...)
+// inputBuffer holds received bytes that could not be parsed at once: a partial command, or commands
+// delayed by backpressure.
+type inputBuffer struct {
+	buf   []byte
+	start int // offset of the first unparsed byte
 }
 
-// giveAway lets the core keep the large values of these requests without copying them. They lie in
-// s.held, so the session moves the bytes after them into a new buffer. If more bytes follow than
-// the values have, it copies the values instead.
-func (s *Session) giveAway(batch []step.Input) {
+func (b *inputBuffer) unparsed() []byte { return b.buf[b.start:] }
+
+// heldBytes returns the memory to account for. A large buffer counts with its capacity.
+func (b *inputBuffer) heldBytes() int {
+	if n := len(b.buf) - b.start; n <= keepBuffer {
+		return n
+	}
+	return cap(b.buf)
+}
+
+// replace sets the contents to a copy of data.
+func (b *inputBuffer) replace(data []byte) {
+	if cap(b.buf) > keepBuffer {
+		b.buf = nil
+	}
+	b.buf, b.start = append(b.buf[:0], data...), 0
+}
+
+// append adds data after the unparsed bytes. argumentEnd is the end of the argument being received,
+// relative to start, or 0.
+//
+// The buffer doubles, but not beyond the end of that argument. So memory grows with the bytes
+// received, not with the length that the client announced, and the whole argument fits exactly.
+func (b *inputBuffer) append(data []byte, argumentEnd int) {
+	b.compact()
+	if need := len(b.buf) + len(data); need > cap(b.buf) {
+		capacity := 2 * need
+		if argumentEnd > 0 && b.start+argumentEnd >= need {
+			capacity = min(capacity, b.start+argumentEnd)
+		}
+		bigger := make([]byte, len(b.buf), max(need, capacity))
+		copy(bigger, b.buf)
+		b.buf = bigger
+	}
+	b.buf = append(b.buf, data...)
+}
+
+// compact moves the unparsed bytes to the front of the buffer if they fit in the space before them.
+// No request may still refer to that space.
+func (b *inputBuffer) compact() {
+	if b.start == 0 || b.start < len(b.buf)-b.start {
+		return
+	}
+	n := copy(b.buf, b.unparsed())
+	b.buf, b.start = b.buf[:n], 0
+	if n == 0 && cap(b.buf) > keepBuffer {
+		b.buf = nil
+	}
+}
+
+// detachLargeValues lets the core keep the large values in batch without copying them. They point
+// into the buffer, so the unparsed bytes move to a new one. If those are longer than the values, it
+// copies the values instead.
+func (b *inputBuffer) detachLargeValues(batch []step.Input) {
 	large := 0
 	for i := range batch {
 		if n := len(batch[i].Value); n > wire.LargeValue {
@@ -37,8 +78,8 @@ func (s *Session) giveAway(batch []step.Input) {
 	if large == 0 {
 		return
 	}
-	if rest := s.input[s.heldFrom:]; len(rest) <= large {
-		s.input, s.heldFrom = append([]byte(nil), rest...), 0
+	if rest := b.unparsed(); len(rest) <= large {
+		b.buf, b.start = append([]byte(nil), rest...), 0
 		return
 	}
 	for i := range batch {

@@ -3,39 +3,56 @@ package resp
 import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 )
+
+// keyHandler runs the commands of package command, which operate on keys. It parses their arguments,
+// and the core executes them.
+type keyHandler struct {
+	tx   *transaction
+	args command.Args // scratch space, so that parsing does not allocate
+}
 
 // keyedCommands makes rows of the commands in package command.
 func keyedCommands() []commandSpec {
+	run := keyFamily.run((*keyHandler).execute)
 	rows := make([]commandSpec, len(command.Table))
 	for i, c := range command.Table {
-		rows[i] = commandSpec{name: c.Name, differs: c.Differs, values: c.Values, do: c, run: (*Session).doKeyed, exclusive: c == command.Watch}
+		rows[i] = commandSpec{name: c.Name, differs: c.Differs, values: c.Values, do: c, run: run, exclusive: c == command.Watch}
 	}
 	return rows
 }
 
-// doKeyed hands a command on keys to the core.
-func (s *Session) doKeyed(c *commandSpec, argv [][]byte) {
-	a := &s.args
-	if text := c.do.Read(argv, a, s.limits.Databases); text != "" {
-		s.fail(text)
+// execute hands a command on keys to the core.
+func (h *keyHandler) execute(c *call) {
+	spec, a := c.spec, &h.args
+	if text := spec.do.Read(c.argv, a, c.client.limits.Databases); text != "" {
+		c.fail(text)
 		return
 	}
-	if c.do == command.Watch {
-		a.N = b2i(!s.watching) // 1: the first WATCH, which forgets earlier ones
-		s.watching = true
+	if spec.do == command.Watch {
+		a.N = b2i(!h.tx.watching) // 1: the first WATCH, which forgets earlier ones
+		h.tx.watching = true
 	}
-	if c.do.All == nil && c.LastKey(len(argv)) == c.First && c.do.Fold != command.List {
-		in := s.one(c, joinReply, step.OpCommand, argv[c.First])
-		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = c.do, a.Flags, a.N, a.M, a.Value, a.Refusal
+	if spec.do.All == nil && spec.LastKey(len(c.argv)) == spec.First && spec.do.Fold != command.List {
+		in := c.submit(step.OpCommand, c.argv[spec.First])
+		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = spec.do, a.Flags, a.N, a.M, a.Value, a.Refusal
 		return
 	}
-	p, text := step.NewStatement(c.do, argv, a, s.state.DB)
+	p, text := step.NewStatement(spec.do, c.argv, a, c.client.DB)
 	if text != "" {
-		s.fail(text)
+		c.fail(text)
 		return
 	}
-	s.one(c, joinReply, step.OpMultiKey, nil).Statements = []step.Statement{p}
+	c.submit(step.OpMultiKey, nil).Statements = []step.Statement{p}
+}
+
+// newStatement parses a command into a statement of a transaction. text is the error reply, or "".
+func (h *keyHandler) newStatement(spec *commandSpec, argv [][]byte, db kv.DB, databases int) (stmt step.Statement, text string) {
+	if text = spec.do.Read(argv, &h.args, databases); text != "" {
+		return stmt, text
+	}
+	return step.NewStatement(spec.do, argv, &h.args, db)
 }
 
 func b2i(b bool) int64 {

@@ -6,34 +6,40 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-func (s *Session) doKeys(c *commandSpec, argv [][]byte) {
-	l := &listing{kind: listKeys}
-	if string(argv[1]) != "*" {
-		l.match = append([]byte{}, argv[1]...)
-	}
-	s.start(c, l)
+// keyspaceHandler implements the commands that span a whole database: KEYS, SCAN, RANDOMKEY, DBSIZE,
+// FLUSHDB and FLUSHALL.
+type keyspaceHandler struct {
+	clock Clock
 }
 
-func (s *Session) doDBSize(c *commandSpec, _ [][]byte) { s.start(c, &listing{kind: listCount}) }
+func (h *keyspaceHandler) keys(c *call) {
+	l := newListing(listKeys, c.client.limits)
+	if string(c.argv[1]) != "*" {
+		l.match = append([]byte{}, c.argv[1]...)
+	}
+	c.startMultiRound(l)
+}
 
-func (s *Session) doScan(c *commandSpec, argv [][]byte) {
-	cursor, ok := parseCursor(argv[1])
+func (h *keyspaceHandler) dbSize(c *call) { c.startMultiRound(newListing(listCount, c.client.limits)) }
+
+func (h *keyspaceHandler) scan(c *call) {
+	cursor, ok := parseCursor(c.argv[1])
 	if !ok {
-		s.fail("ERR invalid cursor")
+		c.fail("ERR invalid cursor")
 		return
 	}
-	f := &scan{count: 10, width: 1}
-	if text := f.options(argv[2:]); text != "" {
-		s.fail(text)
+	sc := newScan(10, c.client)
+	if text := sc.options(c.argv[2:]); text != "" {
+		c.fail(text)
 		return
 	}
 	if cursor>>cursorBits != 0 {
 		// No cursor that was given out is so large. It means the end of the key space.
-		s.answer(append(s.replyBuffer(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
+		c.reply(append(c.buffer(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
 		return
 	}
-	f.from = kv.Hash(cursor << cursorShift)
-	s.start(c, f)
+	sc.from = kv.Hash(cursor << cursorShift)
+	c.startMultiRound(&sc)
 }
 
 func (c *scan) options(args [][]byte) string {
@@ -62,23 +68,18 @@ func (c *scan) options(args [][]byte) string {
 	return ""
 }
 
-func (s *Session) doFlushDB(c *commandSpec, argv [][]byte) {
-	if s.flushFits(argv) {
-		s.one(c, joinReply, step.OpFlush, nil)
-	}
-}
-
-func (s *Session) doFlushAll(c *commandSpec, argv [][]byte) {
-	if !s.flushFits(argv) {
+func (h *keyspaceHandler) flushDB(c *call) {
+	if !flushMode(c.argv[1:]) {
+		c.fail(command.ErrSyntax)
 		return
 	}
-	s.one(c, joinReply, step.OpMultiKey, nil).Statements = []step.Statement{{DB: step.AllDatabases}}
+	c.submit(step.OpFlush, nil)
 }
 
-func (s *Session) flushFits(argv [][]byte) bool {
-	if !flushMode(argv[1:]) {
-		s.fail(command.ErrSyntax)
-		return false
+func (h *keyspaceHandler) flushAll(c *call) {
+	if !flushMode(c.argv[1:]) {
+		c.fail(command.ErrSyntax)
+		return
 	}
-	return true
+	c.submit(step.OpMultiKey, nil).Statements = []step.Statement{{DB: step.AllDatabases}}
 }

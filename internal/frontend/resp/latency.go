@@ -10,6 +10,15 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
+// latencyHandler implements the LATENCY subcommands.
+type latencyHandler struct {
+	host interface {
+		Clock
+		LatencyHost
+		StatsHost
+	}
+}
+
 // times counts how long calls took. The call at i took up to 2^i microseconds, and longer than half
 // of that; the last also has those that took longer.
 type times [31]int64
@@ -63,25 +72,25 @@ func (t *times) append(b []byte, resp3 bool) []byte {
 	return b
 }
 
-// doLatencyHistogram shows the named commands with their subcommands, or all, as far as they were
+// histogram shows the named commands with their subcommands, or all, as far as they were
 // called.
-func (s *Session) doLatencyHistogram(_ *commandSpec, argv [][]byte) {
-	c := s.host.Facts().Counters
+func (h *latencyHandler) histogram(c *call) {
+	counters := h.host.Facts().Counters
 	var list []*commandSpec
-	if len(argv) == 2 {
+	if len(c.argv) == 2 {
 		list = slices.SortedFunc(maps.Values(commands), func(a, b *commandSpec) int { return cmp.Compare(a.name, b.name) })
 	}
-	for _, name := range argv[2:] {
+	for _, name := range c.argv[2:] {
 		if r := find(name); r != nil {
 			list = append(append(list, r), r.subs...)
 		}
 	}
-	list = slices.DeleteFunc(list, func(r *commandSpec) bool { return c.commands[r.index].calls == 0 })
-	b := appendMap(s.replyBuffer(), len(list), s.state.Resp3)
+	list = slices.DeleteFunc(list, func(r *commandSpec) bool { return counters.commands[r.index].calls == 0 })
+	b := appendMap(c.buffer(), len(list), c.client.Resp3)
 	for _, r := range list {
-		b = c.commands[r.index].took.append(appendBulkString(b, r.name), s.state.Resp3)
+		b = counters.commands[r.index].took.append(appendBulkString(b, r.name), c.client.Resp3)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
 // LatencyMonitor has the commands that took longer than the setting latency-monitor-threshold, for LATENCY.
@@ -110,38 +119,38 @@ func (l *LatencyMonitor) Add(at, millis int64) {
 	}
 }
 
-// spikes returns a copy of those of an event.
-func (s *Session) spikes(event []byte) (copied LatencyMonitor) {
+// snapshot returns a copy of those of an event.
+func (h *latencyHandler) snapshot(event []byte) (copied LatencyMonitor) {
 	if command.EqualFold(event, commandEvent) {
-		s.host.Spikes(func(l *LatencyMonitor) { copied = LatencyMonitor{slices.Clone(l.list), l.longest} })
+		h.host.Spikes(func(l *LatencyMonitor) { copied = LatencyMonitor{slices.Clone(l.list), l.longest} })
 	}
 	return copied
 }
 
-func (s *Session) doLatencyHistory(_ *commandSpec, argv [][]byte) {
-	l := s.spikes(argv[2])
-	b := appendArray(s.replyBuffer(), len(l.list))
+func (h *latencyHandler) history(c *call) {
+	l := h.snapshot(c.argv[2])
+	b := appendArray(c.buffer(), len(l.list))
 	for _, p := range l.list {
 		b = appendInt(appendInt(appendArray(b, 2), p.at), p.millis)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doLatencyLatest(*commandSpec, [][]byte) {
-	l := s.spikes([]byte(commandEvent))
+func (h *latencyHandler) latest(c *call) {
+	l := h.snapshot([]byte(commandEvent))
 	if len(l.list) == 0 {
-		s.answer(appendArray(s.replyBuffer(), 0))
+		c.reply(appendArray(c.buffer(), 0))
 		return
 	}
 	last := l.list[len(l.list)-1]
-	b := appendBulkString(appendArray(appendArray(s.replyBuffer(), 1), 4), commandEvent)
-	s.answer(appendInt(appendInt(appendInt(b, last.at), last.millis), l.longest))
+	b := appendBulkString(appendArray(appendArray(c.buffer(), 1), 4), commandEvent)
+	c.reply(appendInt(appendInt(appendInt(b, last.at), last.millis), l.longest))
 }
 
-func (s *Session) doLatencyGraph(_ *commandSpec, argv [][]byte) {
-	l := s.spikes(argv[2])
+func (h *latencyHandler) graph(c *call) {
+	l := h.snapshot(c.argv[2])
 	if len(l.list) == 0 {
-		s.fail("ERR No samples available for event '" + command.Clip(argv[2], textBytes) + "'")
+		c.fail("ERR No samples available for event '" + command.Clip(c.argv[2], textBytes) + "'")
 		return
 	}
 	low, high := l.list[0].millis, int64(0)
@@ -149,21 +158,21 @@ func (s *Session) doLatencyGraph(_ *commandSpec, argv [][]byte) {
 		low, high = min(low, p.millis), max(high, p.millis)
 	}
 	text := fmt.Appendf(nil, "%s - high %d ms, low %d ms (all time high %d ms)\n", commandEvent, high, low, l.longest)
-	now := s.host.Now() / 1000
+	now := h.host.Now() / 1000
 	for _, p := range l.list {
 		text = fmt.Appendf(text, "%ds ago: %d ms\n", now-p.at, p.millis)
 	}
-	s.answer(appendText(s.replyBuffer(), text, s.state.Resp3))
+	c.reply(appendText(c.buffer(), text, c.client.Resp3))
 }
 
-// doLatencyReset forgets the events that are named, or all, and tells how many there were.
-func (s *Session) doLatencyReset(_ *commandSpec, argv [][]byte) {
+// reset forgets the events that are named, or all, and tells how many there were.
+func (h *latencyHandler) reset(c *call) {
 	n := int64(0)
-	if len(argv) == 2 || slices.ContainsFunc(argv[2:], func(a []byte) bool { return command.EqualFold(a, commandEvent) }) {
-		s.host.Spikes(func(l *LatencyMonitor) {
+	if len(c.argv) == 2 || slices.ContainsFunc(c.argv[2:], func(a []byte) bool { return command.EqualFold(a, commandEvent) }) {
+		h.host.Spikes(func(l *LatencyMonitor) {
 			n = b2i(len(l.list) > 0)
 			*l = LatencyMonitor{}
 		})
 	}
-	s.answer(appendInt(s.replyBuffer(), n))
+	c.reply(appendInt(c.buffer(), n))
 }

@@ -17,7 +17,7 @@ type Limits struct {
 	MaxBulk      int // bytes that an argument may announce; beyond it, the connection is closed
 	MaxPending   int // commands that wait for an answer; beyond it, the session takes no more
 	MaxOut       int // bytes of answers not sent yet; beyond it, the session takes no more
-	ValueWindow  int // bytes of values that may be asked for at a time, as estimated: see roomFor
+	ValueWindow  int // bytes of values that may be asked for at a time, as estimated: see valueWindow
 
 	Script script.Limits // of one run of a script
 }

@@ -18,16 +18,23 @@ const (
 
 // listing goes over every partition of the database, for KEYS, DBSIZE and DS KEYS.
 type listing struct {
-	kind    listingKind
-	match   []byte // nil: all keys
-	next    int    // the next partition to ask
-	again   []kv.Hash
-	under   int
-	n       int64
-	body    []byte // keys, encoded
-	fault   fault.Kind
-	trouble string // an error that is no fault of the core
+	kind     listingKind
+	maxReply int    // Limits.MaxReply
+	match    []byte // nil: all keys
+	next     int    // the next partition to ask
+	again    []kv.Hash
+	under    int
+	n        int64
+	body     []byte // keys, encoded
+	fault    fault.Kind
+	trouble  string // an error that is no fault of the core
 }
+
+func newListing(kind listingKind, limits *Limits) *listing {
+	return &listing{kind: kind, maxReply: limits.MaxReply}
+}
+
+func (l *listing) bufferedBytes() int { return len(l.body) }
 
 func (l *listing) runnable() bool {
 	if l.under >= waveParts || l.halted() {
@@ -41,7 +48,7 @@ func (l *listing) halted() bool {
 	return l.trouble != "" || l.fault != fault.OK && l.kind != listVisible
 }
 
-func (l *listing) issue(s *Session) {
+func (l *listing) sendRequests(w *requestWriter) {
 	for l.runnable() {
 		from := kv.Partition(l.next).First()
 		if n := len(l.again); n > 0 {
@@ -49,19 +56,17 @@ func (l *listing) issue(s *Session) {
 		} else {
 			l.next++
 		}
-		s.list(from, pageKeys)
+		w.listKeys(from, pageKeys)
 		l.under++
 	}
 }
 
-func (l *listing) reply(s *Session, r *step.Reply, part int, body []byte) bool {
+func (l *listing) handleResponse(r *step.Reply, part int, body []byte) bool {
 	l.under--
 	if r.Code == step.ReplyFault {
 		l.fault = worse(l.fault, r.Fault)
 	} else {
-		s.gathered -= len(l.body)
-		l.take(s, body)
-		s.gathered += len(l.body)
+		l.take(body)
 		if next := kv.Hash(r.N); next.Partition() == kv.Partition(part) && next != 0 {
 			l.again = append(l.again, next)
 		}
@@ -69,7 +74,7 @@ func (l *listing) reply(s *Session, r *step.Reply, part int, body []byte) bool {
 	return l.under == 0 && !l.runnable()
 }
 
-func (l *listing) take(s *Session, page []byte) {
+func (l *listing) take(page []byte) {
 	var e wire.Entry
 	for {
 		var ok bool
@@ -90,18 +95,18 @@ func (l *listing) take(s *Session, page []byte) {
 			l.n++
 			l.body = appendBulk(l.body, e.Key)
 		}
-		if len(l.body) > s.limits.MaxReply {
+		if len(l.body) > l.maxReply {
 			l.trouble, l.body = errReplyTooLong+": use SCAN", nil
 		}
 	}
 }
 
-func (l *listing) render(_ *Session, b []byte, sl *slot, _ *step.Reply, _ []byte) []byte {
+func (l *listing) render(b []byte, resp3 bool) []byte {
 	switch {
 	case l.trouble != "":
 		return appendError(b, l.trouble)
 	case l.kind == listVisible:
-		b = appendMap(b, 2, sl.resp3)
+		b = appendMap(b, 2, resp3)
 		b = append(appendArray(appendBulkString(b, "keys"), int(l.n)), l.body...)
 		return appendBool(appendBulkString(b, "complete"), l.fault == fault.OK)
 	case l.fault != fault.OK:

@@ -1,148 +1,149 @@
 package resp
 
 import (
-	"fmt"
+	"slices"
 	"strings"
 
-	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/frontend/pubsub"
-	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Checks says why a command can't just run. It is 0 for nearly all sessions, so that this costs them
-// nothing.
+// Checks is a set of conditions that require extra work before a command runs. It is 0 for nearly
+// all sessions, so the common case costs one comparison.
 type Checks uint8
 
-// The reasons.
+// The conditions.
 const (
-	HeedMonitors    Checks = 1 << iota // somebody wants to see all commands
-	HeedFull                           // nothing may be written that takes memory: see step.Limit
-	HeedPauseWrites                    // commands that write wait for the end of a pause
-	HeedPauseAll                       // so do all others
-	HeedUsers                          // what the client may do may have changed
-	heedCache                          // the client has a cache, which must be told of changes
-	heedConfined                       // the client has subscribed with RESP2: few commands are allowed
+	HeedMonitors        Checks = 1 << iota // some client is running MONITOR
+	HeedFull                               // maxmemory is reached, so commands that allocate are rejected; see step.Limit
+	HeedPauseWrites                        // CLIENT PAUSE delays writes
+	HeedPauseAll                           // CLIENT PAUSE delays all other commands too
+	HeedUsers                              // the user's permissions may have changed
+	checkTracking                          // the keys that the client reads must be tracked
+	checkSubscriberMode                    // the client is subscribed in RESP2, which allows few commands
 )
 
-// ofHost has the reasons that Host.Begin may give.
-const ofHost = HeedMonitors | HeedFull | HeedPauseWrites | HeedPauseAll | HeedUsers
+// hostChecks are the conditions that Host.BeginBatch may return.
+const hostChecks = HeedMonitors | HeedFull | HeedPauseWrites | HeedPauseAll | HeedUsers
 
-// Subscriptions is what a client is told besides its answers, as CLIENT LIST shows it.
-type Subscriptions struct {
-	Channels, Patterns, Shards int // that it has subscribed to
-	Monitors                   bool
-	Caches                     bool // it has a cache
-	Broadcast                  bool // that is told of all keys
-	Broken                     bool // the client that is told in its place is gone
-	Redirect                   int64
+// subscriberCommands are the commands allowed to a client that is subscribed in RESP2.
+const subscriberCommands = " subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe ping quit reset "
+
+// prechecker does the admission checks that precede a command (arity, authentication, ACLs,
+// maxmemory, size limits and pauses), and runs the hooks of MONITOR and client tracking.
+type prechecker struct {
+	host     BatchHost
+	client   *clientState
+	auth     *authenticator
+	tx       *transaction
+	scripts  *scriptHandler
+	monitor  *monitorHandler
+	tracking *trackingHandler
 }
 
-// subscribed reports whether the client may be sent messages of channels.
-func (t *Subscriptions) subscribed() bool { return t.Channels+t.Patterns+t.Shards > 0 }
+// refresh fetches the time and the host's conditions for the commands that follow.
+func (p *prechecker) refresh() {
+	var checks Checks
+	p.client.batchStart, checks = p.host.Begin()
+	p.client.checks = p.client.checks&^hostChecks | checks
+	if checks&HeedUsers != 0 {
+		p.auth.reloadUser()
+	}
+}
 
-// precheck does what a command needs before it runs. It returns false if the command was refused.
-func (s *Session) precheck(c *commandSpec) bool {
-	if s.checks&heedConfined != 0 && !strings.Contains(confined, " "+c.name+" ") {
-		s.counts.of(c).rejected++
-		text := "Can't execute '" + c.name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
-		if c.name == "exec" {
-			s.fail(errExecBecause + text)
-		} else {
-			s.fail("ERR " + text)
+// validate returns the error for a command that cannot run regardless of the stored data, or "".
+// spec is nil for an unknown command.
+func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
+	client, limits := p.client, p.client.limits
+	switch {
+	case spec == nil:
+		return unknownText(argv)
+	case !spec.Fits(len(argv)):
+		return arityText(spec)
+	case !client.authenticated && !spec.noAuth:
+		if p.auth.resetToDefault(); !client.authenticated {
+			return errNoAuth
 		}
+	}
+	if client.user != nil {
+		if why := p.auth.authorize(spec, argv); why != acl.Allowed {
+			return denialText(why, spec)
+		}
+	}
+	if client.checks&HeedFull != 0 && p.mayUseMemory(spec) {
+		return fault.MaxMemory
+	}
+	for i, a := range argv {
+		if len(a) <= limits.MaxKey && len(a) <= limits.MaxValue {
+			continue
+		}
+		if spec.isKey(i, len(argv)) {
+			if len(a) > limits.MaxKey {
+				return keyLimitText(len(a), limits.MaxKey)
+			}
+		} else if len(a) > limits.MaxValue {
+			return valueLimitText(len(a), limits.MaxValue)
+		}
+	}
+	return ""
+}
+
+// mayUseMemory reports whether a command may grow the stored data or the open transaction.
+func (p *prechecker) mayUseMemory(spec *commandSpec) bool {
+	switch {
+	case spec.do != nil && spec.do.Grows():
+		return true
+	case !p.tx.open, spec.name == "discard", spec.name == "quit", spec.name == "reset":
 		return false
-	}
-	if s.checks&HeedMonitors != 0 {
-		s.feedMonitors(c)
-	}
-	if s.checks&heedCache != 0 {
-		s.remember(c)
+	case spec.name == "exec":
+		return slices.ContainsFunc(p.tx.items, func(it item) bool { return it.cmd.do != nil && it.cmd.do.Grows() })
 	}
 	return true
 }
 
-// confined are the commands that a client may use that has subscribed with RESP2.
-const confined = " subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe ping quit reset "
-
-// listen takes what the host says about the commands that follow.
-func (s *Session) listen() {
-	var others Checks
-	s.began, others = s.host.Begin()
-	s.checks = s.checks&^ofHost | others
-	if others&HeedUsers != 0 {
-		s.reloadACL()
+// pausedBy returns the kind of pause that delays the command, or 0. Call it only during a pause.
+func (p *prechecker) pausedBy(c *call) Checks {
+	switch {
+	case p.client.checks&HeedPauseAll != 0:
+		return HeedPauseAll
+	case p.mayWrite(c):
+		return HeedPauseWrites
 	}
+	return 0
 }
 
-// updateChecks sets s.heed after something about the client has changed.
-func (s *Session) updateChecks() {
-	t := &s.state.Subscriptions
-	s.checks &= ofHost
-	if t.subscribed() && !s.state.Resp3 {
-		s.checks |= heedConfined
+// mayWrite reports whether the command may change a key or publish a message.
+func (p *prechecker) mayWrite(c *call) bool {
+	if c.spec.name == "exec" {
+		return p.tx.writes
 	}
-	if t.Caches {
-		s.checks |= heedCache
+	it := item{cmd: c.spec}
+	if c.spec.script {
+		stmt, _ := p.scripts.newStatement(c.spec, c.argv, p.client.DB)
+		it.part = &stmt
 	}
+	return it.writes()
 }
 
-func (s *Session) doMonitor(*commandSpec, [][]byte) {
-	if !s.state.Subscriptions.Monitors {
-		s.state.Subscriptions.Monitors = true
-		s.host.WithBroker(func(b *pubsub.Broker) { b.Monitor(s.id, true) })
-	}
-	s.ok()
-}
-
-// feedMonitors shows the command to those who monitor. As in Redis, they see no commands of administrators
-// and no passwords.
-func (s *Session) feedMonitors(c *commandSpec) {
-	if hasWord(c.Flags, "admin") {
-		return
-	}
-	line := s.showing(s.state.DB, s.host.Addr(s.id))
-	hide := 0
-	if c.name == "auth" {
-		hide = len(s.argv)
-	}
-	for i, a := range s.argv {
-		line = append(line, ' ')
-		switch {
-		case i > 0 && hide > 0:
-			line = append(line, `"(redacted)"`...)
-			hide--
-		default:
-			line = appendQuoted(line, a)
+// beforeRun does the work that the client's Checks require just before a command runs. It returns
+// false if it rejected the command.
+func (p *prechecker) beforeRun(c *call) bool {
+	checks, name := p.client.checks, c.spec.name
+	if checks&checkSubscriberMode != 0 && !strings.Contains(subscriberCommands, " "+name+" ") {
+		c.stats.counts.of(c.spec).rejected++
+		text := "Can't execute '" + name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+		if name == "exec" {
+			c.fail(errExecBecause + text)
+		} else {
+			c.fail("ERR " + text)
 		}
-		if c.name == "hello" && command.EqualFold(a, "auth") {
-			hide = 2
-		}
+		return false
 	}
-	s.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
-}
-
-// showing begins a line for those who monitor. by is whose command it is.
-func (s *Session) showing(db kv.DB, by string) []byte {
-	now := s.host.Now()
-	return fmt.Appendf(nil, "%d.%03d000 [%d %s]", now/1000, now%1000, db, by)
-}
-
-// appendQuoted writes an argument as Redis shows it to people.
-func appendQuoted(b, arg []byte) []byte {
-	b = append(b, '"')
-	for _, c := range arg {
-		if at := strings.IndexByte("\n\r\t\a\b", c); at >= 0 {
-			b = append(b, '\\', "nrtab"[at])
-			continue
-		}
-		switch {
-		case c == '\\' || c == '"':
-			b = append(b, '\\', c)
-		case c < ' ' || c > '~':
-			b = fmt.Appendf(b, "\\x%02x", c)
-		default:
-			b = append(b, c)
-		}
+	if checks&HeedMonitors != 0 {
+		p.monitor.feed(c)
 	}
-	return append(b, '"')
+	if checks&checkTracking != 0 {
+		p.tracking.trackReads(c)
+	}
+	return true
 }

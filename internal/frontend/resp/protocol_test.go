@@ -98,7 +98,7 @@ func TestOversizedArgumentsAreSkipped(t *testing.T) {
 		for len(data) > 0 {
 			n := min(777, len(data))
 			r.feed(data[:n])
-			most = max(most, cap(r.s.input))
+			most = max(most, cap(r.s.input.buf))
 			data = data[n:]
 		}
 		expect(t, r.take(), "-"+c.want+"\r\n+PONG\r\n")
@@ -130,7 +130,7 @@ func TestLargeValueInPieces(t *testing.T) {
 		t.Error("the value came back different")
 	}
 	r.feed([]byte("PING\r\n"))
-	if cap(r.s.input) > keepBuffer {
-		t.Errorf("%d bytes are kept", cap(r.s.input))
+	if cap(r.s.input.buf) > keepBuffer {
+		t.Errorf("%d bytes are kept", cap(r.s.input.buf))
 	}
 }

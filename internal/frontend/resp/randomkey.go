@@ -21,15 +21,15 @@ type random struct {
 // randomCount is how many keys one is drawn from, if there are so many.
 const randomCount = 8
 
-func (s *Session) doRandomKey(c *commandSpec, _ [][]byte) {
-	f := &random{scan: scan{count: randomCount, width: 1}}
-	f.from = kv.HashKey(s.state.DB, strconv.AppendInt(nil, s.host.Micros(), 10))
+func (h *keyspaceHandler) randomKey(c *call) {
+	f := &random{scan: newScan(randomCount, c.client)}
+	f.from = kv.HashKey(c.client.DB, strconv.AppendInt(nil, h.clock.Micros(), 10))
 	f.draw = uint64(f.from)
-	s.start(c, f)
+	c.startMultiRound(f)
 }
 
-func (c *random) reply(s *Session, r *step.Reply, part int, body []byte) bool {
-	if !c.scan.reply(s, r, part, body) {
+func (c *random) handleResponse(r *step.Reply, part int, body []byte) bool {
+	if !c.scan.handleResponse(r, part, body) {
 		return false
 	}
 	if c.found >= c.count || c.fault != fault.OK || c.again {
@@ -39,12 +39,12 @@ func (c *random) reply(s *Session, r *step.Reply, part int, body []byte) bool {
 	return false
 }
 
-func (c *random) render(_ *Session, b []byte, sl *slot, _ *step.Reply, _ []byte) []byte {
+func (c *random) render(b []byte, resp3 bool) []byte {
 	switch {
 	case c.fault != fault.OK:
 		return appendFault(b, c.fault)
 	case c.n == 0:
-		return appendNull(b, sl.resp3)
+		return appendNull(b, resp3)
 	}
 	for rest, left := c.body, c.draw%uint64(c.n); ; left-- {
 		line := bytes.IndexByte(rest, '\n') + 1 // $length

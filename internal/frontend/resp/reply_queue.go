@@ -1,81 +1,134 @@
 package resp
 
-import "github.com/distributedstorage/ds/internal/kv/fault"
+// replyQueue puts the replies of pipelined commands in command order, although the core responds in
+// any order. Each pending command has a slot in a ring buffer. Finished slots move from the head of
+// the ring to the output.
+type replyQueue struct {
+	stats *statsRecorder
 
-// join is how the replies to a command's requests become its answer.
-type join uint8
+	slots        []slot // the length is zero or a power of two
+	head, tail   uint64 // sequence numbers; the pending slots are head to tail-1
+	requestBytes int    // total size of the pending commands
+	queuedBytes  int    // total size of the finished replies in slots
+	freeBuffers  [][]byte
 
-const (
-	joinNone  join = iota
-	joinReply      // the core's reply as it is
-	joinExec       // the replies to the commands of a transaction
-	joinFan        // see fan
-	joinWhy
-	joinServers
-	joinConverged
-	joinResize
-	joinScrub
-	joinInfo
-	joinWait
-	joinBarrier // see commit.go
-)
+	out    []byte  // replies that are ready to be sent
+	shared []Share // values to interleave with out
+}
 
-// slot is a command that waits for its replies, or for the answer of an earlier command.
+// slot is a command that awaits the core's response, or a finished reply that awaits its turn.
 type slot struct {
-	join  join
-	resp3 bool
-	write bool
-	done  bool
-	mute  bool // its answer is not sent
-	fault fault.Kind
-	left  int32 // requests without a reply
-	parts int32
-	size  int32 // bytes of the request
-	value int32 // values that its answer is expected to carry
-	cmd   *commandSpec
-	began int64  // when it was taken up, microseconds
-	buf   []byte // the answer, if it is ready before its turn; for INFO, the sections known so far
-	// shared is a large value that follows buf, kept without copying it.
-	shared []byte
-
-	sent beginning
+	resp3    bool // the protocol version when the command started
+	done     bool
+	suppress bool         // CLIENT REPLY suppresses the reply
+	barrier  bool         // the slot is a commitBarrier and has no reply of its own
+	size     int32        // length of the command, in bytes
+	values   int32        // number of values that the reply is expected to carry
+	cmd      *commandSpec // nil unless the command went to the core
+	start    int64        // Host.Micros when the command's batch began
+	// buf is the reply if it finished before its turn. Until then a handler may keep a partial reply
+	// here for its render function.
+	buf    []byte
+	shared []byte // a large value that follows buf and is not copied
+	args   argsPrefix
 }
 
-// ring holds the slots of the commands from head to tail-1. Its buffer doubles when it is full.
-type ring struct {
-	slots      []slot
-	head, tail uint64
-	bytes      int // of the requests
+// SharedValue is a large value or a long message payload. It is not copied into Out, but sent
+// between its bytes.
+type Share struct {
+	At     int // offset in Out at which the value is inserted
+	Value  []byte
+	Counts bool // the value still counts against the core's memory budget; see Session.Complete
 }
 
-const firstSlots = 16
+const initialSlots = 16
 
-func (r *ring) len() int { return int(r.tail - r.head) }
+func (q *replyQueue) len() int { return int(q.tail - q.head) }
 
-func (r *ring) at(seq uint64) *slot { return &r.slots[seq&uint64(len(r.slots)-1)] }
+func (q *replyQueue) at(seq uint64) *slot { return &q.slots[seq&uint64(len(q.slots)-1)] }
 
-// push adds an empty slot at the tail.
-func (r *ring) push() *slot {
-	if r.len() == len(r.slots) {
-		r.grow()
+// contains reports whether seq is the sequence number of a pending slot.
+func (q *replyQueue) contains(seq uint64) bool { return q.head <= seq && seq < q.tail }
+
+// unsentBytes returns the total size of the finished replies.
+func (q *replyQueue) unsentBytes() int { return len(q.out) + q.queuedBytes }
+
+// push appends an empty slot. It invalidates pointers to other slots.
+func (q *replyQueue) push() *slot {
+	if q.len() == len(q.slots) {
+		q.grow()
 	}
-	sl := r.at(r.tail)
-	r.tail++
+	sl := q.at(q.tail)
+	q.tail++
 	return sl
 }
 
-func (r *ring) grow() {
-	old := *r
-	r.slots = make([]slot, max(firstSlots, 2*len(old.slots)))
-	for seq := old.head; seq < old.tail; seq++ {
-		*r.at(seq) = *old.at(seq)
+func (q *replyQueue) grow() {
+	old := q.slots
+	q.slots = make([]slot, max(initialSlots, 2*len(old)))
+	for seq := q.head; seq < q.tail; seq++ {
+		*q.at(seq) = old[seq&uint64(len(old)-1)]
 	}
 }
 
-// pop drops the slot at the head.
-func (r *ring) pop() {
-	sl := r.at(r.head)
-	r.bytes -= int(sl.size)
+// pop removes the slot at the head. The first command popped since the statistics were flushed is
+// the slowest, so it becomes the candidate for the slow log.
+func (q *replyQueue) pop() {
+	sl := q.at(q.head)
+	if q.stats.slowest.cmd == nil {
+		q.stats.slowest = slowCandidate{sl.cmd, sl.start, sl.args}
+	}
+	q.requestBytes -= int(sl.size)
 	*sl = slot{}
-	r.head++
+	q.head++
+}
+
+// drainFinished moves the finished replies at the head of the ring to the output.
+func (q *replyQueue) drainFinished() {
+	for q.len() > 0 {
+		next := q.at(q.head)
+		if !next.done {
+			return
+		}
+		q.out = append(q.out, next.buf...)
+		q.appendShared(next.shared, false)
+		q.queuedBytes -= len(next.buf) + len(next.shared)
+		q.putBuffer(next.buf)
+		q.pop()
+	}
+}
+
+// appendShared adds value and a line terminator to the output without copying value. It ignores nil.
+func (q *replyQueue) appendShared(value []byte, reserved bool) {
+	if value != nil {
+		q.shared = append(q.shared, Share{len(q.out), value, reserved})
+		q.out = append(q.out, "\r\n"...)
+	}
+}
+
+// resetOutput empties the output after it was sent.
+func (q *replyQueue) resetOutput() {
+	clear(q.shared)
+	q.shared = q.shared[:0]
+	if cap(q.out) > keepBuffer {
+		q.out = nil
+	}
+	q.out = q.out[:0]
+}
+
+// getBuffer returns an empty buffer for a reply that must wait behind earlier ones.
+func (q *replyQueue) getBuffer() []byte {
+	if n := len(q.freeBuffers); n > 0 {
+		b := q.freeBuffers[n-1]
+		q.freeBuffers = q.freeBuffers[:n-1]
+		return b
+	}
+	return make([]byte, 0, 64)
+}
+
+// putBuffer offers b for reuse by getBuffer.
+func (q *replyQueue) putBuffer(b []byte) {
+	if cap(b) > 0 && cap(b) <= keepAnswer && len(q.freeBuffers) < keepAnswers {
+		q.freeBuffers = append(q.freeBuffers, b[:0])
+	}
 }

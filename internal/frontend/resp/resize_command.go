@@ -8,19 +8,19 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	places "github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// doResize asks for another number of servers or copies, or how far that has come:
+// resize asks for another number of servers or copies, or how far that has come:
 //
 //	DS RESIZE [STOP | servers [DUPLICATION copies] [WITHOUT number[,number …]] [PLAN]]
-func (s *Session) doResize(c *commandSpec, argv [][]byte) {
-	ask, wrong := parseResize(argv[2:])
+func (h *dsHandler) resize(c *call) {
+	ask, wrong := parseResize(c.argv[2:])
 	if wrong != "" {
-		s.fail(wrong)
+		c.fail(wrong)
 		return
 	}
-	s.one(c, joinResize, step.OpResize, nil).Value = status.AppendResize(nil, ask)
+	c.submit(step.OpResize, nil).Value = status.AppendResize(nil, ask)
 }
 
 func parseResize(argv [][]byte) (ask status.Resize, wrong string) {
@@ -32,9 +32,9 @@ func parseResize(argv [][]byte) (ask status.Resize, wrong string) {
 		ask.Do = status.ResizeStop
 		return ask, ""
 	}
-	n, ok := numberUpTo(argv[0], places.MaxServers)
+	n, ok := numberUpTo(argv[0], placement.MaxServers)
 	if ask.Do, ask.Servers = status.ResizeBegin, uint8(n); !ok || n == 0 {
-		return ask, "ERR the number of servers is 1 … " + strconv.Itoa(places.MaxServers)
+		return ask, "ERR the number of servers is 1 … " + strconv.Itoa(placement.MaxServers)
 	}
 	for argv = argv[1:]; len(argv) > 0; {
 		switch {
@@ -44,13 +44,13 @@ func parseResize(argv [][]byte) (ask status.Resize, wrong string) {
 		case len(argv) < 2:
 			return ask, command.ErrSyntax
 		case command.EqualFold(argv[0], "duplication"):
-			if n, ok = numberUpTo(argv[1], places.MaxCopies-1); !ok {
-				return ask, "ERR duplication is 0 … " + strconv.Itoa(places.MaxCopies-1)
+			if n, ok = numberUpTo(argv[1], placement.MaxCopies-1); !ok {
+				return ask, "ERR duplication is 0 … " + strconv.Itoa(placement.MaxCopies-1)
 			}
 			ask.Duplication = uint8(n)
 		case command.EqualFold(argv[0], "without"):
 			for server := range strings.SplitSeq(string(argv[1]), ",") {
-				if n, ok = numberUpTo([]byte(server), places.MaxServers-1); !ok {
+				if n, ok = numberUpTo([]byte(server), placement.MaxServers-1); !ok {
 					return ask, "ERR WITHOUT takes numbers of servers, with commas between them"
 				}
 				ask.Without |= 1 << n

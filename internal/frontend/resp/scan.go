@@ -1,9 +1,9 @@
 package resp
 
 import (
-	"github.com/distributedstorage/ds/internal/command"
 	"strconv"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -16,9 +16,11 @@ import (
 // A cursor is a position in that order, without the lowest bits: see cursorBits. So an answer can
 // only end at a position whose lowest bits are 0: see cut.
 type scan struct {
-	count int
-	match []byte // nil: all keys
-	none  bool   // TYPE names a type that no key has
+	db       kv.DB
+	maxReply int // Limits.MaxReply
+	count    int
+	match    []byte // nil: all keys
+	none     bool   // TYPE names a type that no key has
 
 	from  kv.Hash // where the round begins
 	width int     // partitions that the round asks
@@ -26,12 +28,13 @@ type scan struct {
 	under int
 	ready bool // the next round can be sent
 
-	found   int // keys seen, matching or not
-	n       int // keys in body
-	body    []byte
-	cursor  uint64
-	fault   fault.Kind
-	trouble string
+	received int // bytes of all pages so far
+	found    int // keys seen, matching or not
+	n        int // keys in body
+	body     []byte
+	cursor   uint64
+	fault    fault.Kind
+	trouble  string
 }
 
 // cursorBits is the length of a cursor. JavaScript clients keep numbers in doubles, which are exact
@@ -48,41 +51,47 @@ type page struct {
 	next    kv.Hash // where to go on; 0: the partition has no more
 }
 
+func newScan(count int, client *clientState) scan {
+	return scan{db: client.DB, maxReply: client.limits.MaxReply, count: count, width: 1}
+}
+
+func (c *scan) bufferedBytes() int { return c.received }
+
 func (c *scan) runnable() bool { return c.ready }
 
-func (c *scan) issue(s *Session) {
+func (c *scan) sendRequests(w *requestWriter) {
 	c.ready = false
 	first := int(c.from.Partition())
 	c.width = min(c.width, kv.Partitions-first)
 	c.pages = append(c.pages[:0], make([]page, c.width)...)
 	each := max(2, min(c.count-c.found+1, maxScanCount/c.width))
 	c.under = c.width
-	s.list(c.from, each)
+	w.listKeys(c.from, each)
 	for i := 1; i < c.width; i++ {
-		s.list(kv.Partition(first+i).First(), each)
+		w.listKeys(kv.Partition(first+i).First(), each)
 	}
 }
 
-func (c *scan) reply(s *Session, r *step.Reply, part int, body []byte) bool {
+func (c *scan) handleResponse(r *step.Reply, part int, body []byte) bool {
 	c.under--
 	if r.Code == step.ReplyFault {
 		c.fault = worse(c.fault, r.Fault)
 	} else {
 		c.pages[part-int(c.from.Partition())] = page{append([]byte(nil), body...), kv.Hash(r.N)}
-		s.gathered += len(body)
+		c.received += len(body)
 	}
 	if c.under > 0 {
 		return false
 	}
-	return c.fault != fault.OK || c.merge(s)
+	return c.fault != fault.OK || c.merge()
 }
 
 // merge takes the pages of a round in order, and reports whether the answer is complete.
-func (c *scan) merge(s *Session) bool {
+func (c *scan) merge() bool {
 	first := int(c.from.Partition())
 	for i := range c.pages {
 		p := &c.pages[i]
-		end, next := c.cut(s.state.DB, p)
+		end, next := c.cut(p)
 		c.take(p.entries[:end])
 		switch {
 		case c.trouble != "":
@@ -96,7 +105,7 @@ func (c *scan) merge(s *Session) bool {
 			return true
 		case first+i+1 == kv.Partitions:
 			return true // cursor 0: the scan is complete
-		case c.found >= c.count || len(c.body) > s.limits.MaxReply/2:
+		case c.found >= c.count || len(c.body) > c.maxReply/2:
 			c.cursor = uint64(kv.Partition(first+i+1).First()) >> cursorShift
 			return true
 		}
@@ -113,7 +122,7 @@ func (c *scan) merge(s *Session) bool {
 // If the page has no end that a cursor can point to, the last keys are left for the next page. Keys
 // of equal hash always stay together. If that does not help either, the whole page is used and
 // merge asks for more.
-func (c *scan) cut(db kv.DB, p *page) (int, kv.Hash) {
+func (c *scan) cut(p *page) (int, kv.Hash) {
 	if p.next&belowCursor == 0 {
 		return len(p.entries), p.next
 	}
@@ -126,7 +135,7 @@ func (c *scan) cut(db kv.DB, p *page) (int, kv.Hash) {
 		if rest, ok = wire.NextEntry(rest, &e); !ok {
 			break
 		}
-		if h := kv.HashKey(db, e.Key); h != last {
+		if h := kv.HashKey(c.db, e.Key); h != last {
 			before, last, cut = last, h, at
 		}
 	}
@@ -157,7 +166,7 @@ func (c *scan) take(entries []byte) {
 	}
 }
 
-func (c *scan) render(_ *Session, b []byte, _ *slot, _ *step.Reply, _ []byte) []byte {
+func (c *scan) render(b []byte, _ bool) []byte {
 	switch {
 	case c.fault != fault.OK:
 		return appendFault(b, c.fault)

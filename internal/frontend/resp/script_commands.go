@@ -10,51 +10,75 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
+// scriptHandler implements EVAL and its variants, SCRIPT and FUNCTION.
+type scriptHandler struct {
+	host interface {
+		Clock
+		BrokerHost
+		ScriptHost
+	}
+	client   *clientState
+	stats    *statsRecorder
+	auth     *authenticator
+	monitor  *monitorHandler
+	tracking *trackingHandler
+
+	running *script.Call // the script in flight outside a transaction, or nil
+}
+
 const errManyScripts = "ERR there is no room for the script: those of SCRIPT LOAD may have 4 MiB together, until SCRIPT FLUSH"
 
-// doEval runs a script as one step. Keys that it does not declare are found out while it runs, so
+// eval runs a script as one step. Keys that it does not declare are found out while it runs, so
 // the order of its client's commands is kept by letting none begin meanwhile (row.exclusive).
-func (s *Session) doEval(c *commandSpec, argv [][]byte) {
-	p, text := s.scriptPart(c, argv, s.state.DB)
+func (h *scriptHandler) eval(c *call) {
+	p, text := h.newStatement(c.spec, c.argv, c.client.DB)
 	if text != "" {
-		s.fail(text)
+		c.fail(text)
 		return
 	}
-	s.called = p.Script.(*script.Call)
-	s.one(c, joinReply, step.OpMultiKey, nil).Statements = []step.Statement{p}
+	h.running = p.Script.(*script.Call)
+	c.submit(step.OpMultiKey, nil).Statements = []step.Statement{p}
 }
 
-// finishScript sends the messages of a script that has ended. It counts its commands, and shows them
+// renderEval applies the side effects of the script that has finished, and relays its result.
+func (h *scriptHandler) renderEval(b []byte, res response) []byte {
+	if !res.failed() {
+		if res.Hits+res.Misses == 0 {
+			h.tracking.untrackScriptKeys()
+		}
+		h.applyEffects(h.running)
+	}
+	h.running = nil
+	return res.relay(b, h.client.limits.MaxReply)
+}
+
+// applyEffects sends the messages of a script that has ended. It counts its commands, and shows them
 // to those who monitor.
-func (s *Session) finishScript(c *script.Call) {
-	s.countCalls(&c.Counts)
+func (h *scriptHandler) applyEffects(c *script.Call) {
+	h.stats.countScriptCalls(&c.Counts)
 	for _, d := range c.Denied {
-		s.noteDenial(d.Why, d.Object, s.state.User, "lua")
+		h.auth.logDenial(d.Why, d.Object, h.client.User, "lua")
 	}
 	for _, d := range c.Done {
-		line := s.showing(d.DB, "lua")
-		for _, a := range d.Argv {
-			line = appendQuoted(append(line, ' '), a)
-		}
-		s.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
+		h.monitor.feedScript(d.DB, d.Argv)
 	}
 	for _, argv := range c.Messages {
-		s.host.WithBroker(func(b *pubsub.Broker) { b.Publish(kindOf(lookup(argv[0])), argv[1], argv[2]) })
+		h.host.WithBroker(func(b *pubsub.Broker) { b.Publish(kindOf(lookup(argv[0])), argv[1], argv[2]) })
 	}
 }
 
-// receivers is how many clients a script's message reaches.
-func (s *Session) receivers(shard bool, channel []byte) (n int) {
+// countReceivers is how many clients a script's message reaches.
+func (h *scriptHandler) countReceivers(shard bool, channel []byte) (n int) {
 	k := pubsub.Channel
 	if shard {
 		k = pubsub.Shard
 	}
-	s.host.WithBroker(func(b *pubsub.Broker) { n = b.Receivers(k, channel) })
+	h.host.WithBroker(func(b *pubsub.Broker) { n = b.Receivers(k, channel) })
 	return n
 }
 
-// scriptPart makes a script a part of a step. text is the error for the client, or "".
-func (s *Session) scriptPart(c *commandSpec, argv [][]byte, db kv.DB) (p step.Statement, text string) {
+// newStatement makes a script a part of a step. text is the error for the client, or "".
+func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p step.Statement, text string) {
 	n, ok := command.ParseInt(argv[2])
 	switch {
 	case !ok:
@@ -68,9 +92,9 @@ func (s *Session) scriptPart(c *commandSpec, argv [][]byte, db kv.DB) (p step.St
 	}
 	var code *script.Script
 	if strings.HasPrefix(c.name, "evalsha") {
-		code, text = s.known(argv[1])
+		code, text = h.findScript(argv[1])
 	} else {
-		code, text = s.compile(argv[1])
+		code, text = h.compile(argv[1])
 	}
 	if text != "" {
 		return p, text
@@ -78,8 +102,8 @@ func (s *Session) scriptPart(c *commandSpec, argv [][]byte, db kv.DB) (p step.St
 	keys, args := argv[3:3+n], argv[3+n:]
 	p.Script = &script.Call{
 		Script: code, Keys: texts(keys), Args: texts(args), DB: db, ReadOnly: strings.HasSuffix(c.name, "_ro"),
-		User: s.user, Seed: uint64(s.host.Micros()), Limits: s.limits.Script, Full: s.checks&HeedFull != 0,
-		Receivers: s.receivers, Watched: s.checks&HeedMonitors != 0,
+		User: h.client.user, Seed: uint64(h.host.Micros()), Limits: h.client.limits.Script, Full: h.client.checks&HeedFull != 0,
+		Receivers: h.countReceivers, Watched: h.client.checks&HeedMonitors != 0,
 	}
 	for _, k := range keys {
 		p.Keys, p.DBs = append(p.Keys, k), append(p.DBs, db)
@@ -95,8 +119,8 @@ func texts(words [][]byte) []string {
 	return list
 }
 
-func (s *Session) known(sha []byte) (code *script.Script, text string) {
-	s.host.Scripts(func(c *script.Cache) { code = c.Find(strings.ToLower(string(sha))) })
+func (h *scriptHandler) findScript(sha []byte) (code *script.Script, text string) {
+	h.host.Scripts(func(c *script.Cache) { code = c.Find(strings.ToLower(string(sha))) })
 	if code == nil {
 		return nil, "NOSCRIPT No matching script. Please use EVAL."
 	}
@@ -104,30 +128,30 @@ func (s *Session) known(sha []byte) (code *script.Script, text string) {
 }
 
 // compile returns the script with this source, and lets EVALSHA know it from now on.
-func (s *Session) compile(source []byte) (code *script.Script, text string) {
-	if code, _ = s.known([]byte(script.SHA(source))); code != nil {
+func (h *scriptHandler) compile(source []byte) (code *script.Script, text string) {
+	if code, _ = h.findScript([]byte(script.SHA(source))); code != nil {
 		return code, ""
 	}
 	if code, text = script.Compile(source); text == "" {
-		s.host.Scripts(func(c *script.Cache) { c.Add(code) })
+		h.host.Scripts(func(c *script.Cache) { c.Add(code) })
 	}
 	return code, text
 }
 
-func (s *Session) doScriptLoad(_ *commandSpec, argv [][]byte) {
-	code, text := s.load(argv[2])
+func (h *scriptHandler) load(c *call) {
+	code, text := h.compileAndPin(c.argv[2])
 	if text != "" {
-		s.fail(text)
+		c.fail(text)
 		return
 	}
-	s.answer(appendBulkString(s.replyBuffer(), code.SHA))
+	c.reply(appendBulkString(c.buffer(), code.SHA))
 }
 
-// load is compile for a script that EVALSHA must find until SCRIPT FLUSH.
-func (s *Session) load(source []byte) (code *script.Script, text string) {
-	code, text = s.compile(source)
+// compileAndPin is compile for a script that EVALSHA must find until SCRIPT FLUSH.
+func (h *scriptHandler) compileAndPin(source []byte) (code *script.Script, text string) {
+	code, text = h.compile(source)
 	if text == "" {
-		s.host.Scripts(func(c *script.Cache) {
+		h.host.Scripts(func(c *script.Cache) {
 			if !c.Load(code) {
 				text = errManyScripts
 			}
@@ -136,36 +160,36 @@ func (s *Session) load(source []byte) (code *script.Script, text string) {
 	return code, text
 }
 
-func (s *Session) doScriptExists(_ *commandSpec, argv [][]byte) {
-	b := appendArray(s.replyBuffer(), len(argv)-2)
-	for _, sha := range argv[2:] {
-		code, _ := s.known(sha)
+func (h *scriptHandler) exists(c *call) {
+	b := appendArray(c.buffer(), len(c.argv)-2)
+	for _, sha := range c.argv[2:] {
+		code, _ := h.findScript(sha)
 		b = appendBool(b, code != nil)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doScriptFlush(_ *commandSpec, argv [][]byte) {
-	if !flushMode(argv[2:]) {
-		s.fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
+func (h *scriptHandler) flush(c *call) {
+	if !flushMode(c.argv[2:]) {
+		c.fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
-	s.host.Scripts((*script.Cache).Flush)
-	s.ok()
+	h.host.Scripts((*script.Cache).Flush)
+	c.ok()
 }
 
-// doScriptKill has nothing to end: while a script runs, no other command does.
-func (s *Session) doScriptKill(*commandSpec, [][]byte) {
-	s.fail("NOTBUSY No scripts in execution right now.")
+// kill has nothing to end: while a script runs, no other command does.
+func (h *scriptHandler) kill(c *call) {
+	c.fail("NOTBUSY No scripts in execution right now.")
 }
 
-// doFunctionFlush deletes no function, for there are none. Test suites begin with it.
-func (s *Session) doFunctionFlush(_ *commandSpec, argv [][]byte) {
-	if !flushMode(argv[2:]) {
-		s.fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
+// functionFlush deletes no function, for there are none. Test suites begin with it.
+func (h *scriptHandler) functionFlush(c *call) {
+	if !flushMode(c.argv[2:]) {
+		c.fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 		return
 	}
-	s.ok()
+	c.ok()
 }
 
 // flushMode reports whether the arguments of a flush are right: none, or one of two words.

@@ -6,17 +6,17 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// doScrub reports the progress of the scrub. With START it first begins an unthrottled pass.
+// scrub reports the progress of the scrub. With START it first begins an unthrottled pass.
 //
 //	DS SCRUB [START]
-func (s *Session) doScrub(c *commandSpec, argv [][]byte) {
+func (h *dsHandler) scrub(c *call) {
 	switch {
-	case len(argv) == 2:
-		s.one(c, joinScrub, step.OpScrub, nil)
-	case len(argv) == 3 && command.EqualFold(argv[2], "start"):
-		s.one(c, joinScrub, step.OpScrub, nil).Value = []byte{1}
+	case len(c.argv) == 2:
+		c.submit(step.OpScrub, nil)
+	case len(c.argv) == 3 && command.EqualFold(c.argv[2], "start"):
+		c.submit(step.OpScrub, nil).Value = []byte{1}
 	default:
-		s.fail(command.ErrSyntax)
+		c.fail(command.ErrSyntax)
 	}
 }
 

@@ -1,355 +1,252 @@
 package resp
 
-import (
-	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/acl"
-	"github.com/distributedstorage/ds/internal/command/script"
-	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
-)
+import "github.com/distributedstorage/ds/internal/coord/step"
 
-// Session is the Redis session of one client. It parses what the client sent, turns it into
-// requests, and puts the answers in the order of the commands. It does no I/O and reads no clock.
-// It is not safe for concurrent use: whoever owns the socket keeps a lock.
+// Session is the protocol state machine of one client connection. It parses input into requests for
+// the core and orders the replies. It does no I/O and reads no clock. It is not safe for concurrent
+// use: the owner of the socket must hold a lock.
 //
 // Invariants:
-//  1. Answers leave in the order of the commands, each exactly once.
-//  2. A command that goes over the whole store is alone. It begins when nothing is pending, and
-//     nothing more is parsed until it is done.
-//  3. The keys and values in the requests of one Feed or Resume stay valid until the next call. By
-//     then the core must have been given them.
+//  1. Replies are sent in command order, each exactly once.
+//  2. A command that spans the whole store runs exclusively. It starts when no command is pending,
+//     and no more input is parsed until it completes.
+//  3. The keys and values in the requests returned by Feed or Resume are valid until the next such
+//     call. The caller must hand them to the core before then.
 type Session struct {
-	host   Host
-	limits *Limits
-	id     step.ConnID
+	messageWriter // provides Deliver
 
-	parser   parser
-	input    []byte // received bytes, of which some are not parsed yet
-	heldFrom int    // where the bytes that are not parsed begin
-	parked   bool   // parsing stopped before the end of the received bytes
-	parsing  int    // length of the input when parsing began
-	wait     waitFor
-	pause    Checks // why the next command waits, if wait is waitPause
-	argv     [][]byte
-	args     command.Args
-	batch    []step.Input // requests made during Feed or Resume
+	client     clientState
+	input      inputBuffer
+	parser     parser
+	argv       [][]byte // reused for each command
+	dispatcher dispatcher
+	requests   requestWriter
+	replies    replyQueue
+	stats      statsRecorder
 
-	replies ring
-	barrier uint64 // position in ring of the latest barrier: see commit.go
-	out     []byte // answers to send
-	shares  []Share
-	behind  int // bytes of answers that wait for an earlier answer
-	spare   [][]byte
-	local   bool // the answer being made goes straight to out
-	fanout  fan
-
-	expected int // estimated length of a value: see roomFor
-	values   int // values that were asked for and have not arrived
-	wanted   int // values that the waiting command will ask for
-	window   int // bytes of values that may be asked for at a time; one command alone may exceed it
-	gathered int // bytes collected so far for the answer of a fan
-
-	state    State
-	checks   Checks // why the next command needs a second look
-	tracking tracking
-	running  *commandSpec // the command that is being executed
-	called   *script.Call // the script that was called last, outside of a transaction
-	began    int64        // when the commands being executed were taken up, microseconds
-	counts   Counts
-	longest  longest
-	mute     mute
-	trusted  bool      // authenticated
-	user     *acl.User // nil: he may do everything
-	multi    transaction
-	watching bool
-
-	captured  []byte // see capture
-	capturing bool
-	quitting  bool // nothing more is read; the connection closes when all is answered
-	ended     bool // the client sends no more; the connection closes when all is answered
+	parked bool // parsing stopped before the end of the input
+	ended  bool // the client has closed its side; close once all input is executed and replied to
 }
 
-// State is what CLIENT LIST shows of a session.
-type State struct {
-	DB            kv.DB
-	Resp3         bool
-	Name          string
-	User          string
-	LibName       string
-	LibVersion    string
-	Command       string
-	NoEvict       bool
-	NoTouch       bool
-	Paused        bool // a command waits for the end of a pause
-	Subscriptions Subscriptions
-	InputBytes    int // received and not parsed yet
-	Unanswered    int // length of the commands that wait for an answer
-	OutputBytes   int // answered and not sent yet
-}
-
-type waitFor uint8
-
-const (
-	waitNothing waitFor = iota
-	waitDrained         // until no command is pending
-	waitValues          // until fewer values are under way
-	waitPause           // until the clients' pause is over
-)
-
-// New returns the session of a connection. All sessions share limits and host.
+// New returns the session of a connection. All sessions of a listener share limits and host.
 func New(id step.ConnID, limits *Limits, host Host) *Session {
-	s := &Session{host: host, limits: limits, id: id, expected: limits.MaxValue, window: limits.ValueWindow}
-	s.parser.limits = limits
-	s.welcome()
+	s := &Session{client: clientState{id: id, limits: limits}, parser: parser{limits: limits}}
+	s.stats = statsRecorder{host: host, client: &s.client}
+	s.replies.stats = &s.stats
+	s.requests = requestWriter{
+		client: &s.client, replies: &s.replies,
+		window: valueWindow{estimate: limits.MaxValue, size: limits.ValueWindow},
+	}
+	s.messageWriter = messageWriter{client: &s.client, replies: &s.replies}
+	s.dispatcher.init(host, call{client: &s.client, replies: &s.replies, requests: &s.requests, stats: &s.stats}, &s.messageWriter)
 	return s
 }
 
-// Feed takes bytes from the client, appends the requests that they make to in, and returns it. The
-// caller must not reuse data until the core has been given the requests. Feed must not be called
-// while the session is Full.
+// Feed parses data from the client, appends the resulting requests to in, and returns it. The caller
+// must not reuse data until it has handed the requests to the core. Feed must not be called while
+// the session is Full.
 func (s *Session) Feed(data []byte, in []step.Input) []step.Input {
-	s.batch = in
-	if s.heldFrom < len(s.input) {
-		s.compact()
-		s.hold(data)
-		s.parseHeld()
+	s.requests.batch = in
+	if len(s.input.unparsed()) > 0 {
+		s.input.append(data, s.parser.argumentEnd())
+		s.parseBuffered()
 	} else {
-		if cap(s.input) > keepBuffer {
-			s.input = nil
-		}
-		n := s.parse(data)
-		s.input, s.heldFrom = append(s.input[:0], data[n:]...), 0
+		s.input.replace(data[s.parse(data):])
 	}
-	in, s.batch = s.batch, nil
-	return in
+	return s.requests.takeBatch()
 }
 
-// Keep stores bytes for a later Resume, even if the session is Full. It must not be called while
-// Midway.
+// Buffer stores data for a later Resume, even if the session is Full. It must not be called while
+// InMultiRound reports true.
 func (s *Session) Keep(data []byte) {
-	s.compact()
-	s.hold(data)
+	s.input.append(data, s.parser.argumentEnd())
 	s.parked = true
 }
 
-// Resume goes on with the bytes that were received before, or with the next round of a command that
-// needs several. Call it when the session is Runnable.
+// Resume continues with the buffered input, or with the next round of a multi-round command. It
+// appends the requests to in and returns it. Call it when the session is Runnable.
 func (s *Session) Resume(in []step.Input) []step.Input {
-	s.batch = in
-	if s.fanout != nil {
-		s.fanout.issue(s)
+	s.requests.batch = in
+	if m := s.requests.multiRound; m != nil {
+		m.sendRequests(&s.requests)
 	} else {
-		s.compact()
-		s.parseHeld()
+		s.input.compact()
+		s.parseBuffered()
 	}
-	in, s.batch = s.batch, nil
-	return in
+	return s.requests.takeBatch()
 }
 
-// Full reports whether Feed must not be called: too much is pending, or the client is leaving.
+// Full reports whether Feed must not be called, because the session applies backpressure or is
+// closing.
 func (s *Session) Full() bool { return s.parked || s.blocked() }
 
-// Runnable reports whether Resume has something to do.
+// Runnable reports whether Resume would make progress.
 func (s *Session) Runnable() bool {
-	if s.fanout != nil {
-		return s.fanout.runnable()
+	if m := s.requests.multiRound; m != nil {
+		return m.runnable()
 	}
 	return s.parked && !s.blocked()
 }
 
-// Midway reports whether a command that needs several rounds is under way.
-func (s *Session) Midway() bool { return s.fanout != nil }
+// InMultiRound reports whether a multi-round command, such as KEYS or SCAN, is in progress.
+func (s *Session) Midway() bool { return s.requests.multiRound != nil }
 
-// Out returns the answers that are ready to be sent, in order. Call Sent afterwards.
-func (s *Session) Out() []byte { return s.out }
+// Out returns the replies that are ready to be sent, in order. Call Sent afterwards.
+func (s *Session) Out() []byte { return s.replies.out }
 
-// Share is a large value, or the long text of a message. It is not copied into Out, but sent between
-// its bytes.
-type Share struct {
-	At     int // the value comes after so many bytes of Out
-	Value  []byte
-	Counts bool // what Complete returned for it
-}
+// SharedValues returns the values to interleave with Out, in order. The caller must not modify them.
+func (s *Session) Shares() []Share { return s.replies.shared }
 
-// Shares returns the values that belong to Out, in order. Nobody may change them.
-func (s *Session) Shares() []Share { return s.shares }
+// QueuedReplyBytes returns the total length of the replies that wait behind an earlier one.
+func (s *Session) Behind() int { return s.replies.queuedBytes }
 
-func (s *Session) share(value []byte, counts bool) {
-	if value != nil {
-		s.shares = append(s.shares, Share{len(s.out), value, counts})
-		s.out = append(s.out, "\r\n"...)
-	}
-}
-
-// Behind is the length of the answers that wait for an earlier one.
-func (s *Session) Behind() int { return s.behind }
-
-// Sent forgets what Out and Shares returned.
+// Sent discards the data that Out and SharedValues returned, and flushes the session's statistics
+// to the host.
 func (s *Session) Sent() {
-	s.publish()
-	clear(s.shares)
-	s.shares = s.shares[:0]
-	if cap(s.out) > keepBuffer {
-		s.out = nil
-	}
-	s.out = s.out[:0]
+	s.stats.flush()
+	s.replies.resetOutput()
 }
 
-// Closing reports whether the connection is to be closed once Out is sent.
+// Closing reports whether the connection must be closed once Out is sent.
 func (s *Session) Closing() bool {
-	return s.replies.len() == 0 && (s.quitting || s.ended && !s.parked)
+	return s.replies.len() == 0 && (s.client.quitting || s.ended && !s.parked)
 }
 
-// Quit makes the session answer what is pending and read no more.
-func (s *Session) Quit() { s.quitting = true }
+// Quit makes the session reply to its pending commands and read no more input.
+func (s *Session) Quit() { s.client.quitting = true }
 
-// End tells the session that the client will send nothing more. The session closes once everything
-// received is executed and answered.
+// End records that the client will send no more input. The session closes once it has executed and
+// replied to all commands received.
 func (s *Session) End() { s.ended = true }
 
-// Partial reports whether a command has arrived only in part.
+// HasPartialCommand reports whether the input ends in the middle of a command.
 func (s *Session) Partial() bool {
-	return !s.parked && (s.heldFrom < len(s.input) || s.parser.skipping)
+	return !s.parked && (len(s.input.unparsed()) > 0 || s.parser.skipping)
 }
 
-// Holds is how many bytes of memory the session needs for commands that are not answered, and for
-// answers that wait for an earlier one.
+// HeldBytes returns the memory used by commands that have no reply yet, and by replies that wait
+// behind an earlier one.
 func (s *Session) Holds() int {
-	held := len(s.input) - s.heldFrom
-	if held > keepBuffer {
-		held = cap(s.input)
-	}
-	return held + s.replies.bytes + s.behind
+	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes
 }
 
-// SetWindow limits the bytes of values that may be under way. It can only lower Limits.ValueWindow.
-// A command may exceed it when no other value is under way.
-func (s *Session) SetWindow(bytes int) { s.window = min(bytes, s.limits.ValueWindow) }
+// SetWindow limits the estimated bytes of values in flight, to at most Limits.ValueWindow. A command
+// may exceed the window when no other value is in flight.
+func (s *Session) SetWindow(bytes int) {
+	s.requests.window.size = min(bytes, s.client.limits.ValueWindow)
+}
 
-// Wants is how large the window must be for the command that waits for room; 0: none waits.
+// WindowNeeded returns the window size, in bytes, that would admit the command that is waiting for
+// the value window. It returns 0 if no command is.
 func (s *Session) Wants() int {
-	if s.wait != waitValues || !s.parked {
+	if s.dispatcher.wait != waitValues || !s.parked {
 		return 0
 	}
-	return (s.values + s.wanted) * s.expected
+	return s.requests.window.bytesWith(s.dispatcher.waitingValues)
 }
 
-// Expects is how many bytes the values under way will probably have.
-func (s *Session) Expects() int { return s.values * s.expected }
+// ExpectedBytes returns the estimated total size of the values in flight.
+func (s *Session) Expects() int { return s.requests.window.bytesWith(0) }
 
-// Answers is how many bytes of answers the session holds: ready, waiting for an earlier one, or not
-// complete.
-func (s *Session) Answers() int { return len(s.out) + s.behind + s.gathered }
+// ReplyBytes returns the total size of the replies that the session holds: ready, queued behind an
+// earlier one, or partly collected.
+func (s *Session) Answers() int {
+	n := s.replies.unsentBytes()
+	if m := s.requests.multiRound; m != nil {
+		n += m.bufferedBytes()
+	}
+	return n
+}
 
-// Waits reports whether the client waits for an answer, or to be told something.
+// Waiting reports whether the client is waiting for a reply or for push messages, and so is not idle.
 func (s *Session) Waits() bool {
-	return s.replies.len() > 0 || s.Full() || s.state.Subscriptions.subscribed() || s.state.Subscriptions.Monitors
+	subs := &s.client.Subscriptions
+	return s.replies.len() > 0 || s.Full() || subs.subscribed() || subs.Monitors
 }
 
-// State is what CLIENT LIST shows.
+// State returns a snapshot of the session for CLIENT LIST.
 func (s *Session) State() State {
-	st := s.state
-	st.Paused = s.wait == waitPause
-	st.InputBytes = len(s.input) - s.heldFrom
-	st.Unanswered, st.OutputBytes = s.replies.bytes, len(s.out)+s.behind
+	st := s.client.State
+	st.Paused = s.dispatcher.wait == waitPause
+	st.InputBytes = len(s.input.unparsed())
+	st.Unanswered, st.OutputBytes = s.replies.requestBytes, s.replies.unsentBytes()
 	return st
 }
 
-// Shrink frees the memory that an idle session does not need.
+// Shrink frees the buffers of an idle session.
 func (s *Session) Shrink() {
-	if s.replies.len() > 0 || s.fanout != nil {
+	if s.replies.len() > 0 || s.requests.multiRound != nil {
 		return
 	}
-	s.replies.slots, s.spare, s.argv, s.counts = nil, nil, nil, Counts{}
-	if s.heldFrom == len(s.input) {
-		s.input, s.heldFrom = nil, 0
+	s.replies.slots, s.replies.freeBuffers, s.argv, s.stats.counts = nil, nil, nil, Counts{}
+	if len(s.input.unparsed()) == 0 {
+		s.input = inputBuffer{}
 	}
-	if len(s.out) == 0 {
-		s.out = nil
-	}
-}
-
-// compact moves the bytes that are not parsed to the front of their buffer, if they fit into the
-// space before them. No request refers to that space any more.
-func (s *Session) compact() {
-	if s.heldFrom == 0 || s.heldFrom < len(s.input)-s.heldFrom {
-		return
-	}
-	n := copy(s.input, s.input[s.heldFrom:])
-	s.input, s.heldFrom = s.input[:n], 0
-	if n == 0 && cap(s.input) > keepBuffer {
-		s.input = nil
+	if len(s.replies.out) == 0 {
+		s.replies.out = nil
 	}
 }
 
-func (s *Session) parseHeld() {
-	before := len(s.batch)
-	s.heldFrom += s.parse(s.input[s.heldFrom:])
-	s.giveAway(s.batch[before:])
-}
-
-// blocked reports whether no command can be taken now.
+// blocked reports whether backpressure, or a command that is waiting, keeps the next command from
+// starting.
 func (s *Session) blocked() bool {
-	switch {
-	case s.quitting, s.fanout != nil, s.replies.len() >= s.limits.MaxPending, len(s.out)+s.behind > s.limits.MaxOut:
+	limits := s.client.limits
+	if s.client.quitting || s.requests.multiRound != nil || s.replies.len() >= limits.MaxPending || s.replies.unsentBytes() > limits.MaxOut {
 		return true
-	case s.wait == waitDrained:
-		return s.replies.len() > 0
-	case s.wait == waitValues:
-		return !s.roomFor(s.wanted)
-	case s.wait == waitPause:
-		_, heed := s.host.Begin()
-		return heed&s.pause != 0
 	}
-	return false
+	return s.dispatcher.wait != waitNothing && s.dispatcher.stillWaiting()
 }
 
-// parse executes the commands in b, and returns how many bytes it is done with.
+// parseBuffered executes the commands in the input buffer.
+func (s *Session) parseBuffered() {
+	before := len(s.requests.batch)
+	s.input.start += s.parse(s.input.unparsed())
+	s.input.detachLargeValues(s.requests.batch[before:])
+}
+
+// parse executes the commands in b and returns the number of bytes consumed.
 func (s *Session) parse(b []byte) int {
-	s.parked, s.parsing = false, len(b)
-	s.listen()
-	s.wait = waitNothing
+	s.parked, s.client.batchBytes = false, len(b)
+	s.dispatcher.beginBatch()
 	from := 0
 	for {
 		if s.blocked() {
-			s.parked = from < len(b) && !s.quitting
+			s.parked = from < len(b) && !s.client.quitting
 			break
 		}
-		o := s.parser.next(b[from:], s.trusted)
-		if o == more {
+		result := s.parser.next(b[from:], s.client.authenticated)
+		if result == more {
 			return from + s.parser.skipped()
 		}
-		if o == ready && !s.take(b[from:]) {
+		if !s.execute(result, b[from:]) {
 			s.parser.reset()
 			s.parked = true
 			break
 		}
-		s.settle(o)
 		from += s.parser.pos
 		s.parser.reset()
 	}
-	if s.quitting {
+	if s.client.quitting {
 		return len(b)
 	}
 	return from
 }
 
-// settle answers input that can't be executed.
-func (s *Session) settle(o outcome) {
-	switch o {
+// execute acts on the parser's result for the command at the start of b. It returns false if the
+// command must wait and be parsed again later.
+func (s *Session) execute(result outcome, b []byte) bool {
+	switch result {
+	case ready:
+		if cap(s.argv) > keepArguments {
+			s.argv = nil
+		}
+		s.argv = s.parser.arguments(b, s.argv[:0])
+		return s.dispatcher.dispatch(s.argv, s.parser.total)
 	case refused:
-		s.answer(appendError(s.replyBuffer(), s.parser.refusalText(lookup(s.parser.refusal.name))))
+		s.dispatcher.call.fail(s.parser.refusalText(lookup(s.parser.refusal.name)))
 	case failed:
-		s.answer(appendError(s.replyBuffer(), s.parser.failure))
-		s.quitting = true
+		s.dispatcher.call.fail(s.parser.failure)
+		s.client.quitting = true
 	}
-}
-
-// take executes the command that was parsed. It returns false if the command must wait.
-func (s *Session) take(b []byte) bool {
-	if cap(s.argv) > keepArguments {
-		s.argv = nil
-	}
-	s.argv = s.parser.arguments(b, s.argv[:0])
-	return s.dispatch()
+	return true
 }

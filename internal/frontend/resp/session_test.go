@@ -84,8 +84,8 @@ func TestAnswersDoNotDependOnPiecesOrTiming(t *testing.T) {
 		if got := odd.take(); got != want {
 			t.Fatalf("seed %d:\ngot  %q\nwant %q", seed, got, want)
 		}
-		if odd.s.Holds() != 0 || odd.s.behind != 0 || odd.s.values != 0 {
-			t.Fatalf("seed %d: holds %d, behind %d, values %d", seed, odd.s.Holds(), odd.s.behind, odd.s.values)
+		if odd.s.Holds() != 0 || odd.s.Behind() != 0 || odd.s.requests.window.inFlight != 0 {
+			t.Fatalf("seed %d: holds %d, behind %d, values %d", seed, odd.s.Holds(), odd.s.Behind(), odd.s.requests.window.inFlight)
 		}
 	}
 }
@@ -260,7 +260,7 @@ func TestWideCommands(t *testing.T) {
 func TestPiecesDoNotPileUp(t *testing.T) {
 	r := newRig(nil)
 	all := strings.Repeat(string(command3("SET", "key", strings.Repeat("v", 990))), 3000)
-	for most := 0; len(all) > 0; most = max(most, cap(r.s.input)) {
+	for most := 0; len(all) > 0; most = max(most, cap(r.s.input.buf)) {
 		n := min(1000, len(all))
 		r.feed([]byte(all[:n]))
 		all = all[n:]
@@ -291,7 +291,7 @@ func TestShrinkGivesMemoryBack(t *testing.T) {
 	r.call("GET", "a")
 	r.feed([]byte("*2\r\n$3\r\nGE"))
 	r.s.Shrink()
-	if r.s.replies.slots != nil || r.s.out != nil {
+	if r.s.replies.slots != nil || r.s.Out() != nil {
 		t.Fatal("an idle session keeps its buffers")
 	}
 	r.feed([]byte("T\r\n$1\r\nz\r\n"))

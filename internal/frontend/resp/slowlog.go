@@ -7,6 +7,11 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
+// slowLogHandler implements the SLOWLOG subcommands. The statsRecorder adds the entries.
+type slowLogHandler struct {
+	host SlowLogHost
+}
+
 // SlowCommand is an entry of SLOWLOG.
 type SlowCommand struct {
 	ID     int64
@@ -18,15 +23,15 @@ type SlowCommand struct {
 	Name   string // of the client
 }
 
-// beginning is what a slot remembers of a command, in case it turns out to be slow. The arguments
+// argsPrefix is what a slot remembers of a command, in case it turns out to be slow. The arguments
 // themselves are gone by then.
-type beginning struct {
+type argsPrefix struct {
 	args    int32    // how many there were
 	lengths [3]int32 // of the first of them
 	text    [48]byte // their bytes one after the other, as far as they fit
 }
 
-func (b *beginning) take(argv [][]byte) {
+func (b *argsPrefix) set(argv [][]byte) {
 	b.args = int32(len(argv))
 	at := 0
 	for i := range min(len(argv), len(b.lengths)) {
@@ -36,7 +41,7 @@ func (b *beginning) take(argv [][]byte) {
 }
 
 // words returns the arguments, with remarks on what is missing, as Redis words them.
-func (b *beginning) words() (words []string) {
+func (b *argsPrefix) words() (words []string) {
 	at := 0
 	for i := range min(int(b.args), len(b.lengths)) {
 		kept := min(int(b.lengths[i]), len(b.text)-at)
@@ -52,49 +57,31 @@ func (b *beginning) words() (words []string) {
 	return words
 }
 
-// longest is the command that took longest of those answered together. They are answered in the
+// slowCandidate is the command that took longest of those answered together. They are answered in the
 // order in which they were taken up, so it is the first.
-type longest struct {
+type slowCandidate struct {
 	cmd   *commandSpec // nil: none was answered
-	began int64
-	sent  beginning
+	start int64
+	args  argsPrefix
 }
 
-// noteSlow puts the longest command into the slow log, if it was slow. So commands that are
-// answered together have one entry, and a store that is slow as a whole does not drown in entries.
-func (s *Session) noteSlow(now int64) {
-	if s.longest.cmd == nil {
-		return
-	}
-	took := now - s.longest.began
-	if most := s.host.SlowerThan(); most >= 0 && took >= most {
-		s.host.NoteSlow(SlowCommand{
-			At: s.host.Now() / 1000, Micros: took, Args: s.longest.sent.words(), Conn: s.id, Name: s.state.Name,
-		})
-	}
-	if millis := took / 1000; millis >= s.host.SpikesFrom() {
-		s.host.Spikes(func(l *LatencyMonitor) { l.Add(s.host.Now()/1000, millis) })
-	}
-	s.longest.cmd = nil
-}
-
-func (s *Session) doSlowLogGet(c *commandSpec, argv [][]byte) {
-	list, n := s.host.SlowLog(), int64(10)
+func (h *slowLogHandler) get(c *call) {
+	list, n := h.host.SlowLog(), int64(10)
 	switch {
-	case len(argv) > 3:
-		s.fail(arityText(c))
+	case len(c.argv) > 3:
+		c.fail(arityText(c.spec))
 		return
-	case len(argv) == 3:
+	case len(c.argv) == 3:
 		var ok bool
-		if n, ok = command.ParseInt(argv[2]); !ok || n < -1 {
-			s.fail("ERR count should be greater than or equal to -1")
+		if n, ok = command.ParseInt(c.argv[2]); !ok || n < -1 {
+			c.fail("ERR count should be greater than or equal to -1")
 			return
 		}
 	}
 	if n >= 0 {
 		list = list[:min(n, int64(len(list)))]
 	}
-	b := appendArray(s.replyBuffer(), len(list))
+	b := appendArray(c.buffer(), len(list))
 	for i := range list {
 		e := &list[i]
 		b = appendInt(appendInt(appendInt(appendArray(b, 6), e.ID), e.At), e.Micros)
@@ -104,14 +91,14 @@ func (s *Session) doSlowLogGet(c *commandSpec, argv [][]byte) {
 		}
 		b = appendBulkString(appendBulkString(b, e.Addr), e.Name)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doSlowLogLen(*commandSpec, [][]byte) {
-	s.answer(appendInt(s.replyBuffer(), int64(len(s.host.SlowLog()))))
+func (h *slowLogHandler) length(c *call) {
+	c.reply(appendInt(c.buffer(), int64(len(h.host.SlowLog()))))
 }
 
-func (s *Session) doSlowLogReset(*commandSpec, [][]byte) {
-	s.host.ResetSlowLog()
-	s.ok()
+func (h *slowLogHandler) reset(c *call) {
+	h.host.ResetSlowLog()
+	c.ok()
 }

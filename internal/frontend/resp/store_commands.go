@@ -11,56 +11,38 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-func (s *Session) doServers(c *commandSpec, _ [][]byte) { s.one(c, joinServers, step.OpServers, nil) }
-
-func (s *Session) doWhy(c *commandSpec, argv [][]byte) { s.one(c, joinWhy, step.OpWhy, argv[2]) }
-
-func (s *Session) doConverged(c *commandSpec, _ [][]byte) {
-	s.one(c, joinConverged, step.OpConverged, nil)
+// dsHandler implements DS, the store's own administrative commands.
+type dsHandler struct {
+	host RouterHost
 }
 
-func (s *Session) doVisible(c *commandSpec, _ [][]byte) { s.start(c, &listing{kind: listVisible}) }
+func (h *dsHandler) servers(c *call) { c.submit(step.OpServers, nil) }
 
-// renderStatus answers DS SERVERS, DS WHY, DS CONVERGED and WAIT from what the core tells.
-func (s *Session) renderStatus(b []byte, sl *slot, body []byte) []byte {
-	var err error
-	from := len(b)
-	switch sl.join {
-	case joinServers:
-		var list []status.ServerStatus
-		if list, err = status.DecodeServers(body); err == nil {
-			return appendServers(b, list, sl.resp3)
+func (h *dsHandler) why(c *call) { c.submit(step.OpWhy, c.argv[2]) }
+
+func (h *dsHandler) converged(c *call) {
+	c.submit(step.OpConverged, nil)
+}
+
+func (h *dsHandler) keys(c *call) { c.startMultiRound(newListing(listVisible, c.client.limits)) }
+
+// renderStatus returns the render function of a command whose response is an encoded T.
+func renderStatus[T any](decode func([]byte) (T, error), appendT func(b []byte, v *T, resp3 bool) []byte) renderFunc {
+	return func(_ *handlers, b []byte, res response) []byte {
+		if res.failed() {
+			return res.appendFailure(b)
 		}
-	case joinWhy:
-		var w status.Why
-		if w, err = status.DecodeWhy(body); err == nil {
-			return appendWhy(b, &w, sl.resp3)
+		v, err := decode(res.body)
+		if err != nil {
+			return appendError(b, "ERR "+err.Error())
 		}
-	case joinResize:
-		var r status.Resizing
-		if r, err = status.DecodeResizing(body); err == nil {
-			return appendResizing(b, &r, sl.resp3)
-		}
-	case joinScrub:
-		var progress status.Scrub
-		if progress, err = status.DecodeScrub(body); err == nil {
-			return appendScrub(b, &progress, sl.resp3)
-		}
-	default:
-		var c status.Convergence
-		if c, err = status.DecodeConvergence(body); err == nil && sl.join == joinWait {
-			return renderWait(b, sl, s.durable(), &c)
-		} else if err == nil {
-			return appendConvergence(b, &c, sl.resp3)
-		}
+		return appendT(b, &v, res.slot.resp3)
 	}
-	return appendError(b[:from], "ERR "+err.Error())
 }
 
-func appendServers(b []byte, list []status.ServerStatus, r3 bool) []byte {
-	b = appendArray(b, len(list))
-	for i := range list {
-		st := &list[i]
+func appendServers(b []byte, list *[]status.ServerStatus, r3 bool) []byte {
+	b = appendArray(b, len(*list))
+	for _, st := range *list {
 		b = appendMap(b, 13, r3)
 		b = appendInt(appendBulkString(b, "number"), int64(st.Number))
 		b = appendBulkString(appendBulkString(b, "state"), st.State.String())
@@ -140,29 +122,29 @@ func appendKnownText(b []byte, text string, r3 bool) []byte {
 	return appendBulkString(b, text)
 }
 
-func (s *Session) doRouters(_ *commandSpec, _ [][]byte) {
-	list := s.host.Routers()
-	b := appendArray(s.replyBuffer(), len(list))
+func (h *dsHandler) routers(c *call) {
+	list := h.host.Routers()
+	b := appendArray(c.buffer(), len(list))
 	for number, r := range list {
-		b = appendMap(b, 5, s.state.Resp3)
+		b = appendMap(b, 5, c.client.Resp3)
 		b = appendInt(appendBulkString(b, "number"), int64(number))
 		b = appendBulkString(appendBulkString(b, "state"), r.State)
 		b = appendInt(appendBulkString(b, "lacks"), r.Lacks)
 		b = appendInt(appendBulkString(b, "syncs"), r.Syncs)
 		b = appendInt(appendBulkString(b, "reaches"), r.Reaches)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-func (s *Session) doLead(_ *commandSpec, argv [][]byte) {
-	n, err := strconv.ParseUint(string(argv[2]), 10, 8)
-	if err != nil || int(n) >= max(1, len(s.host.Routers())) {
-		s.fail("ERR that is no router's number: DS ROUTERS lists them")
+func (h *dsHandler) lead(c *call) {
+	n, err := strconv.ParseUint(string(c.argv[2]), 10, 8)
+	if err != nil || int(n) >= max(1, len(h.host.Routers())) {
+		c.fail("ERR that is no router's number: DS ROUTERS lists them")
 		return
 	}
-	if why := s.host.Lead(int(n)); why != "" {
-		s.fail("ERR " + why)
+	if why := h.host.Lead(int(n)); why != "" {
+		c.fail("ERR " + why)
 		return
 	}
-	s.ok()
+	c.ok()
 }

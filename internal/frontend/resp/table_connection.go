@@ -3,12 +3,12 @@ package resp
 // connectionCommands are about the client's own connection.
 func connectionCommands() []commandSpec {
 	return []commandSpec{
-		{name: "ping", run: (*Session).doPing},
-		{name: "echo", run: (*Session).doEcho},
-		{name: "quit", run: (*Session).doQuit},
-		{name: "hello", secret: true, run: (*Session).doHello},
-		{name: "auth", secret: true, run: (*Session).doAuth},
-		{name: "select", run: (*Session).doSelect},
-		{name: "reset", run: (*Session).doReset},
+		{name: "ping", run: connectionFamily.run((*connectionHandler).ping)},
+		{name: "echo", run: connectionFamily.run((*connectionHandler).echo)},
+		{name: "quit", run: connectionFamily.run((*connectionHandler).quit)},
+		{name: "hello", secret: true, run: connectionFamily.run((*connectionHandler).hello)},
+		{name: "auth", secret: true, run: connectionFamily.run((*connectionHandler).authenticate)},
+		{name: "select", run: connectionFamily.run((*connectionHandler).selectDB)},
+		{name: "reset", run: connectionFamily.run((*connectionHandler).reset)},
 	}
 }

@@ -3,8 +3,8 @@ package resp
 // keyspaceCommands go over all keys.
 func keyspaceCommands() []commandSpec {
 	return []commandSpec{
-		{name: "randomkey", differs: "a key after a large gap between hashes is drawn more often.", exclusive: true, asks: true, run: (*Session).doRandomKey},
-		{name: "scan", differs: "keys come in the order of their hashes, and a cursor stays good for ever.", exclusive: true, asks: true, run: (*Session).doScan},
-		{name: "keys", differs: "an answer above 32 MiB is an error that names SCAN.", exclusive: true, asks: true, run: (*Session).doKeys},
+		{name: "randomkey", differs: "a key after a large gap between hashes is drawn more often.", exclusive: true, asks: true, run: keyspaceFamily.run((*keyspaceHandler).randomKey)},
+		{name: "scan", differs: "keys come in the order of their hashes, and a cursor stays good for ever.", exclusive: true, asks: true, run: keyspaceFamily.run((*keyspaceHandler).scan)},
+		{name: "keys", differs: "an answer above 32 MiB is an error that names SCAN.", exclusive: true, asks: true, run: keyspaceFamily.run((*keyspaceHandler).keys)},
 	}
 }

@@ -2,20 +2,21 @@ package resp
 
 // scriptCommands run and keep scripts.
 func scriptCommands() []commandSpec {
+	eval, renderEval := scriptFamily.run((*scriptHandler).eval), scriptFamily.render((*scriptHandler).renderEval)
 	return []commandSpec{
-		{name: "eval", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
-		{name: "evalsha", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
-		{name: "eval_ro", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
-		{name: "evalsha_ro", differs: scriptsDiffer, script: true, exclusive: true, run: (*Session).doEval},
+		{name: "eval", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
+		{name: "evalsha", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
+		{name: "eval_ro", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
+		{name: "evalsha_ro", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
 		{name: "script"},
-		{name: "script|exists", run: (*Session).doScriptExists},
-		{name: "script|flush", run: (*Session).doScriptFlush},
-		{name: "script|help", run: (*Session).doHelp},
-		{name: "script|kill", differs: "finds none, for while a script runs no other command does.", run: (*Session).doScriptKill},
-		{name: "script|load", run: (*Session).doScriptLoad},
+		{name: "script|exists", run: scriptFamily.run((*scriptHandler).exists)},
+		{name: "script|flush", run: scriptFamily.run((*scriptHandler).flush)},
+		{name: "script|help", run: stateless(subcommandHelp)},
+		{name: "script|kill", differs: "finds none, for while a script runs no other command does.", run: scriptFamily.run((*scriptHandler).kill)},
+		{name: "script|load", run: scriptFamily.run((*scriptHandler).load)},
 		{name: "function"},
-		{name: "function|flush", differs: "does nothing, for there are no functions.", run: (*Session).doFunctionFlush},
-		{name: "function|help", run: (*Session).doHelp},
+		{name: "function|flush", differs: "does nothing, for there are no functions.", run: scriptFamily.run((*scriptHandler).functionFlush)},
+		{name: "function|help", run: stateless(subcommandHelp)},
 	}
 }
 

@@ -3,9 +3,9 @@ package resp
 // transactionCommands begin and end transactions.
 func transactionCommands() []commandSpec {
 	return []commandSpec{
-		{name: "multi", direct: true, run: (*Session).doMulti},
-		{name: "exec", exclusive: true, direct: true, run: (*Session).doExec},
-		{name: "discard", direct: true, run: (*Session).doDiscard},
-		{name: "unwatch", run: (*Session).doUnwatch},
+		{name: "multi", direct: true, run: transactionFamily.run((*transactionHandler).multi)},
+		{name: "exec", exclusive: true, direct: true, run: transactionFamily.run((*transactionHandler).exec), render: transactionFamily.render((*transactionHandler).renderExec)},
+		{name: "discard", direct: true, run: transactionFamily.run((*transactionHandler).discard)},
+		{name: "unwatch", run: transactionFamily.run((*transactionHandler).unwatch)},
 	}
 }

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"math"
+	"strconv"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -9,132 +10,145 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
+// serverHandler implements the server administration commands that Redis tools and client libraries
+// expect. Most have nothing to do here, because every acknowledged write is already persisted and
+// replicated.
+type serverHandler struct {
+	host interface {
+		Clock
+		ConfigHost
+	}
+}
+
 const errNoCluster = "ERR This instance has cluster support disabled"
 
-type execute = func(*Session, *commandSpec, [][]byte)
-
 // refuses answers every call with an error.
-func refuses(text string) execute {
-	return func(s *Session, _ *commandSpec, _ [][]byte) { s.fail(text) }
+func refuses(text string) runFunc {
+	return stateless(func(c *call) { c.fail(text) })
 }
 
 // tells answers every call with a status.
-func tells(text string) execute {
-	return func(s *Session, _ *commandSpec, _ [][]byte) { s.answer(appendSimple(s.replyBuffer(), text)) }
+func tells(text string) runFunc {
+	return stateless(func(c *call) { c.reply(appendSimple(c.buffer(), text)) })
 }
 
 // says answers every call with text for people.
-func says(text string) execute {
-	return func(s *Session, _ *commandSpec, _ [][]byte) {
-		s.answer(appendText(s.replyBuffer(), []byte(text), s.state.Resp3))
-	}
+func says(text string) runFunc {
+	return stateless(func(c *call) { c.reply(appendText(c.buffer(), []byte(text), c.client.Resp3)) })
 }
 
-// doNothing is for what the store does by itself.
-func (s *Session) doNothing(*commandSpec, [][]byte) { s.ok() }
+// replyOK is for what the store does by itself.
+func replyOK(c *call) { c.ok() }
 
-func (s *Session) doEmptyList(*commandSpec, [][]byte) { s.answer(appendArray(s.replyBuffer(), 0)) }
+func replyEmptyArray(c *call) { c.reply(appendArray(c.buffer(), 0)) }
 
-func (s *Session) doMemoryStats(*commandSpec, [][]byte) {
-	f := s.host.Facts()
-	b := appendMap(s.replyBuffer(), 3, s.state.Resp3)
-	b = appendInt(appendBulkString(b, "peak.allocated"), f.PeakResident)
-	b = appendInt(appendBulkString(b, "total.allocated"), f.UsedMemory)
-	s.answer(appendInt(appendBulkString(b, "allocator.resident"), f.Resident))
+func (h *serverHandler) role(c *call) {
+	b := appendBulkString(appendArray(c.buffer(), 3), "master")
+	c.reply(appendArray(appendInt(b, 0), 0))
 }
 
-func (s *Session) doRole(*commandSpec, [][]byte) {
-	b := appendBulkString(appendArray(s.replyBuffer(), 3), "master")
-	s.answer(appendArray(appendInt(b, 0), 0))
+// lastSave answers with the present: everything that was acknowledged is saved.
+func (h *serverHandler) lastSave(c *call) {
+	c.reply(appendInt(c.buffer(), h.host.Now()/1000))
 }
 
-// doLastSave answers with the present: everything that was acknowledged is saved.
-func (s *Session) doLastSave(*commandSpec, [][]byte) {
-	s.answer(appendInt(s.replyBuffer(), s.host.Now()/1000))
-}
-
-func (s *Session) doBGSave(_ *commandSpec, argv [][]byte) {
+func (h *serverHandler) bgSave(c *call) {
 	switch {
-	case len(argv) > 2 || len(argv) == 2 && !command.EqualFold(argv[1], "schedule"):
-		s.fail(command.ErrSyntax)
-	case s.capturing:
-		s.answer(appendSimple(s.replyBuffer(), "Background saving scheduled"))
+	case len(c.argv) > 2 || len(c.argv) == 2 && !command.EqualFold(c.argv[1], "schedule"):
+		c.fail(command.ErrSyntax)
+	case c.inExec:
+		c.reply(appendSimple(c.buffer(), "Background saving scheduled"))
 	default:
-		s.answer(appendSimple(s.replyBuffer(), "Background saving started"))
+		c.reply(appendSimple(c.buffer(), "Background saving started"))
 	}
 }
 
-func (s *Session) doShutdown(_ *commandSpec, argv [][]byte) {
+func (h *serverHandler) shutdown(c *call) {
 	abort, saves := false, ""
-	for _, a := range argv[1:] {
+	for _, a := range c.argv[1:] {
 		word := strings.ToLower(string(command.CString(a)))
 		switch word {
 		case "now", "force":
 		case "save", "nosave":
 			if saves != "" && saves != word {
-				s.fail(command.ErrSyntax)
+				c.fail(command.ErrSyntax)
 				return
 			}
 			saves = word
 		case "abort":
 			abort = true
 		default:
-			s.fail(command.ErrSyntax)
+			c.fail(command.ErrSyntax)
 			return
 		}
 	}
 	switch {
-	case abort && len(argv) > 2:
-		s.fail(command.ErrSyntax)
+	case abort && len(c.argv) > 2:
+		c.fail(command.ErrSyntax)
 	case abort:
-		s.fail("ERR No shutdown in progress.")
+		c.fail("ERR No shutdown in progress.")
 	default:
-		s.fail("ERR clients can't stop the store: who runs its processes can")
+		c.fail("ERR clients can't stop the store: who runs its processes can")
 	}
 }
 
-// doWait answers WAIT and WAITAOF at once. Writes were acknowledged only when they were safe, so
+// wait answers WAIT and WAITAOF at once. Writes were acknowledged only when they were safe, so
 // nobody has to wait for anything.
-func (s *Session) doWait(c *commandSpec, argv [][]byte) {
-	for i, a := range argv[1:] {
+func (h *serverHandler) wait(c *call) {
+	for i, a := range c.argv[1:] {
 		n, ok := command.ParseInt(a)
-		timeout := i == len(argv)-2
+		timeout := i == len(c.argv)-2
 		switch {
 		case !ok && timeout:
-			s.fail("ERR timeout is not an integer or out of range")
+			c.fail("ERR timeout is not an integer or out of range")
 		case timeout && n < 0:
-			s.fail("ERR timeout is negative")
+			c.fail("ERR timeout is negative")
 		case !ok:
-			s.fail(command.ErrNotInteger)
-		case c.name == "waitaof" && i == 0 && (n < 0 || n > 1):
-			s.fail("ERR value is out of range, must be between 0 and 1")
-		case c.name == "waitaof" && i == 1 && (n < 0 || n > math.MaxInt32):
-			s.fail("ERR value is out of range, must be positive")
+			c.fail(command.ErrNotInteger)
+		case c.spec.name == "waitaof" && i == 0 && (n < 0 || n > 1):
+			c.fail("ERR value is out of range, must be between 0 and 1")
+		case c.spec.name == "waitaof" && i == 1 && (n < 0 || n > math.MaxInt32):
+			c.fail("ERR value is out of range, must be positive")
 		default:
 			continue
 		}
 		return
 	}
-	s.one(c, joinWait, step.OpConverged, nil)
+	c.submit(step.OpConverged, nil)
 }
 
-// renderWait tells how many copies have every write, besides the first. WAITAOF tells before that
-// whether they are on disk.
-func renderWait(b []byte, sl *slot, durable bool, c *status.Convergence) []byte {
+// renderWait replies 1 if all replicas have every write, and otherwise 0. For WAITAOF that number is
+// preceded by whether writes are on disk when they are acknowledged.
+func (h *serverHandler) renderWait(b []byte, res response) []byte {
+	if res.failed() {
+		return res.appendFailure(b)
+	}
+	c, err := status.DecodeConvergence(res.body)
+	if err != nil {
+		return appendError(b, "ERR "+err.Error())
+	}
 	others := b2i(c.Owed == 0 && c.Dirty == 0 && c.Buffered == 0)
-	if sl.cmd.name == "waitaof" {
-		b = appendInt(appendArray(b, 2), b2i(durable))
-		others *= b2i(durable)
+	if res.slot.cmd.name == "waitaof" {
+		durable := b2i(h.durable())
+		b = appendInt(appendArray(b, 2), durable)
+		others *= durable
 	}
 	return appendInt(b, others)
 }
 
 // durable reports whether a write is on disk before it is acknowledged.
-func (s *Session) durable() bool {
-	for _, set := range s.host.Settings() {
+func (h *serverHandler) durable() bool {
+	for _, set := range h.host.Settings() {
 		if set.Name == "appendfsync" {
 			return set.Value == "always"
 		}
 	}
 	return false
+}
+
+func (h *serverHandler) time(c *call) {
+	ms := h.host.Now()
+	b := appendArray(c.buffer(), 2)
+	b = appendBulkString(b, strconv.FormatInt(ms/1000, 10))
+	c.reply(appendBulkString(b, strconv.FormatInt(ms%1000*1000, 10)))
 }

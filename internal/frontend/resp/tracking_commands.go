@@ -10,6 +10,21 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
+// trackingHandler implements client-side caching: CLIENT TRACKING and its related subcommands, and the
+// registration of the keys that the client reads.
+type trackingHandler struct {
+	host interface {
+		BrokerHost
+		ClientHost
+	}
+	client *clientState
+	tx     *transaction
+
+	options tracking
+	// scriptKeys are the declared keys of the running script that were not tracked before it.
+	scriptKeys []string
+}
+
 // tracking is how the client wants its cache to be told of changes.
 type tracking struct {
 	on, broadcast, optIn, optOut, noLoop bool
@@ -18,60 +33,58 @@ type tracking struct {
 	except   bool
 	redirect step.ConnID
 	prefixes []string
-	// declared are the keys of the script that runs, as far as only it has noted them.
-	declared []string
 }
 
 const errSwitch = " mode before disabling tracking for this client, and then re-enabling it with a different mode."
 
-func (s *Session) doTracking(c *commandSpec, argv [][]byte) {
+func (h *trackingHandler) configure(c *call) {
 	var t tracking
-	if text := s.trackingOptions(argv[3:], &t); text != "" {
-		s.fail(text)
+	if text := h.parseOptions(c.argv[3:], &t); text != "" {
+		c.fail(text)
 		return
 	}
 	switch {
-	case command.EqualFold(argv[2], "off"):
-		if s.tracking.on {
-			s.host.WithBroker(func(b *pubsub.Broker) { b.Untrack(s.id) })
+	case command.EqualFold(c.argv[2], "off"):
+		if h.options.on {
+			h.host.WithBroker(func(b *pubsub.Broker) { b.Untrack(c.client.id) })
 		}
-		s.setTracking(tracking{})
-	case !command.EqualFold(argv[2], "on"):
-		s.fail(command.ErrSyntax)
+		h.setOptions(tracking{})
+	case !command.EqualFold(c.argv[2], "on"):
+		c.fail(command.ErrSyntax)
 		return
 	default:
-		if text := t.conflict(&s.tracking); text != "" {
-			s.fail(text)
+		if text := t.conflict(&h.options); text != "" {
+			c.fail(text)
 			return
 		}
 		t.on = true
 		if t.broadcast {
-			if t.prefixes = slices.Concat(s.tracking.prefixes, t.prefixes); len(t.prefixes) == 0 {
+			if t.prefixes = slices.Concat(h.options.prefixes, t.prefixes); len(t.prefixes) == 0 {
 				t.prefixes = []string{""}
 			}
 		}
-		s.host.WithBroker(func(b *pubsub.Broker) {
-			b.Track(s.id, pubsub.Tracker{Redirect: t.redirect, NoLoop: t.noLoop, Prefixes: t.prefixes})
+		h.host.WithBroker(func(b *pubsub.Broker) {
+			b.Track(c.client.id, pubsub.Tracker{Redirect: t.redirect, NoLoop: t.noLoop, Prefixes: t.prefixes})
 		})
-		s.setTracking(t)
-		if t.broadcast && !s.capturing {
+		h.setOptions(t)
+		if t.broadcast && !c.inExec {
 			// Who copies all keys relies on being told of every change that he does not read. Writes that
 			// were under way are not told.
-			s.one(c, joinReply, step.OpSettled, nil)
+			c.submit(step.OpSettled, nil)
 			return
 		}
 	}
-	s.ok()
+	c.ok()
 }
 
-func (s *Session) setTracking(t tracking) {
-	s.tracking = t
-	told := &s.state.Subscriptions
+func (h *trackingHandler) setOptions(t tracking) {
+	h.options, h.scriptKeys = t, nil
+	told := &h.client.Subscriptions
 	told.Caches, told.Broadcast, told.Broken, told.Redirect = t.on, t.broadcast, false, int64(t.redirect)
-	s.updateChecks()
+	h.client.updateChecks()
 }
 
-func (s *Session) trackingOptions(args [][]byte, t *tracking) string {
+func (h *trackingHandler) parseOptions(args [][]byte, t *tracking) string {
 	length := 0
 	for i := 0; i < len(args); i++ {
 		switch more := i+1 < len(args); {
@@ -84,7 +97,7 @@ func (s *Session) trackingOptions(args [][]byte, t *tracking) string {
 			if !ok {
 				return command.ErrNotInteger
 			}
-			if t.redirect = step.ConnID(id); s.host.Addr(t.redirect) == "" {
+			if t.redirect = step.ConnID(id); h.host.Addr(t.redirect) == "" {
 				return "ERR The client ID you want redirect to does not exist"
 			}
 		case command.EqualFold(args[i], "bcast"):
@@ -98,8 +111,8 @@ func (s *Session) trackingOptions(args [][]byte, t *tracking) string {
 		case command.EqualFold(args[i], "prefix") && more:
 			i++
 			t.prefixes = append(t.prefixes, string(args[i]))
-			if length += len(args[i]); length > s.limits.MaxKey {
-				return "ERR the prefixes are longer than the limit of " + strconv.Itoa(s.limits.MaxKey) + " bytes together"
+			if length += len(args[i]); length > h.client.limits.MaxKey {
+				return "ERR the prefixes are longer than the limit of " + strconv.Itoa(h.client.limits.MaxKey) + " bytes together"
 			}
 		default:
 			return command.ErrSyntax
@@ -139,107 +152,110 @@ func (t *tracking) conflict(old *tracking) string {
 
 func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
-func (s *Session) doCaching(_ *commandSpec, argv [][]byte) {
-	t, yes := &s.tracking, command.EqualFold(argv[2], "yes")
+func (h *trackingHandler) caching(c *call) {
+	t, yes := &h.options, command.EqualFold(c.argv[2], "yes")
 	switch {
 	case !t.optIn && !t.optOut:
-		s.fail("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
-	case !yes && !command.EqualFold(argv[2], "no"):
-		s.fail(command.ErrSyntax)
+		c.fail("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
+	case !yes && !command.EqualFold(c.argv[2], "no"):
+		c.fail(command.ErrSyntax)
 	case yes && !t.optIn:
-		s.fail("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
+		c.fail("ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.")
 	case !yes && !t.optOut:
-		s.fail("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
+		c.fail("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 	default:
 		t.except = true
-		s.ok()
+		c.ok()
 	}
 }
 
-func (s *Session) doGetRedir(*commandSpec, [][]byte) {
-	s.answer(appendInt(s.replyBuffer(), s.redirect()))
+func (h *trackingHandler) getRedir(c *call) {
+	c.reply(appendInt(c.buffer(), h.redirectID()))
 }
 
-// redirect is the client that is told in place of this one. 0: none, -1: neither is.
-func (s *Session) redirect() int64 {
-	if !s.tracking.on {
+// redirectID is the client that is told in place of this one. 0: none, -1: neither is.
+func (h *trackingHandler) redirectID() int64 {
+	if !h.options.on {
 		return -1
 	}
-	return int64(s.tracking.redirect)
+	return int64(h.options.redirect)
 }
 
-func (s *Session) doTrackingInfo(*commandSpec, [][]byte) {
-	t, r3 := &s.tracking, s.state.Resp3
+func (h *trackingHandler) info(c *call) {
+	t, r3 := &h.options, c.client.Resp3
 	var flags []string
 	for _, f := range []struct {
 		set  bool
 		name string
 	}{
 		{!t.on, "off"}, {t.on, "on"}, {t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.except, "caching-yes"},
-		{t.optOut, "optout"}, {t.optOut && t.except, "caching-no"}, {t.noLoop, "noloop"}, {s.state.Subscriptions.Broken, "broken_redirect"},
+		{t.optOut, "optout"}, {t.optOut && t.except, "caching-no"}, {t.noLoop, "noloop"}, {c.client.Subscriptions.Broken, "broken_redirect"},
 	} {
 		if f.set {
 			flags = append(flags, f.name)
 		}
 	}
-	b := appendSet(appendBulkString(appendMap(s.replyBuffer(), 3, r3), "flags"), len(flags), r3)
+	b := appendSet(appendBulkString(appendMap(c.buffer(), 3, r3), "flags"), len(flags), r3)
 	for _, f := range flags {
 		b = appendBulkString(b, f)
 	}
-	b = appendInt(appendBulkString(b, "redirect"), s.redirect())
+	b = appendInt(appendBulkString(b, "redirect"), h.redirectID())
 	b = appendArray(appendBulkString(b, "prefixes"), len(t.prefixes))
 	for _, p := range t.prefixes {
 		b = appendBulkString(b, p)
 	}
-	s.answer(b)
+	c.reply(b)
 }
 
-// remember notes the keys that the command is about to read, for the client may keep their values.
+// trackReads notes the keys that the command is about to read, for the client may keep their values.
 // A transaction reads when it is executed. Of a script the keys are noted that it declares, until it
 // has ended and read nothing.
-func (s *Session) remember(c *commandSpec) {
-	t := &s.tracking
+func (h *trackingHandler) trackReads(c *call) {
+	t := &h.options
 	cached := !t.broadcast && t.except == t.optIn
-	if c.name == "multi" || strings.HasPrefix(c.name, "client") {
+	if c.spec.name == "multi" || strings.HasPrefix(c.spec.name, "client") {
 		return // what comes next is the exception
 	}
 	t.except = false
 	if !cached {
 		return
 	}
-	keys := s.argv[:0:0]
+	keys := c.argv[:0:0]
 	switch {
-	case c.script:
-		n, _ := command.ParseInt(s.argv[2])
-		keys = s.argv[3:max(3, min(3+int(n), len(s.argv)))]
-	case c.reads:
-		for i := c.First; i <= c.LastKey(len(s.argv)); i += c.Step {
-			keys = append(keys, s.argv[i])
+	case c.spec.script:
+		n, _ := command.ParseInt(c.argv[2])
+		keys = c.argv[3:max(3, min(3+int(n), len(c.argv)))]
+	case c.spec.reads:
+		for i := c.spec.First; i <= c.spec.LastKey(len(c.argv)); i += c.spec.Step {
+			keys = append(keys, c.argv[i])
 		}
 	}
-	t.declared = nil
-	s.host.WithBroker(func(b *pubsub.Broker) {
+	h.scriptKeys = nil
+	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range keys {
-			if b.Remember(s.id, key) && c.script {
-				t.declared = append(t.declared, string(key))
+			if b.Remember(c.client.id, key) && c.spec.script {
+				h.scriptKeys = append(h.scriptKeys, string(key))
 			}
 		}
-		for i := 0; c.name == "exec" && i < len(s.multi.items); i++ {
-			if it := &s.multi.items[i]; (it.cmd.reads || it.cmd.script) && it.part != nil {
+		for i := 0; c.spec.name == "exec" && i < len(h.tx.items); i++ {
+			if it := &h.tx.items[i]; (it.cmd.reads || it.cmd.script) && it.part != nil {
 				for _, key := range it.part.Keys {
-					b.Remember(s.id, key)
+					b.Remember(c.client.id, key)
 				}
 			}
 		}
 	})
 }
 
-// unread forgets the keys of a script that has read nothing.
-func (s *Session) unread() {
-	s.host.WithBroker(func(b *pubsub.Broker) {
-		for _, key := range s.tracking.declared {
-			b.Unread(s.id, key)
+// untrackScriptKeys forgets the keys of a script that has read nothing.
+func (h *trackingHandler) untrackScriptKeys() {
+	if h.scriptKeys == nil {
+		return
+	}
+	h.host.WithBroker(func(b *pubsub.Broker) {
+		for _, key := range h.scriptKeys {
+			b.Unread(h.client.id, key)
 		}
 	})
-	s.tracking.declared = nil
+	h.scriptKeys = nil
 }

@@ -10,6 +10,23 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
+// transactionHandler implements MULTI, EXEC, DISCARD and UNWATCH, and queues the commands in between.
+type transactionHandler struct {
+	stats   *statsRecorder
+	auth    *authenticator
+	keys    *keyHandler
+	scripts *scriptHandler
+	runner  queuedRunner
+
+	tx transaction
+}
+
+// queuedRunner runs a queued command that the core does not execute, such as PING or SELECT.
+type queuedRunner interface {
+	// runQueued runs the command and appends its reply to b.
+	runQueued(b []byte, spec *commandSpec, argv [][]byte) []byte
+}
+
 const errExecAbort = "EXECABORT Transaction discarded because of previous errors."
 
 const errExecBecause = "EXECABORT Transaction discarded because of: "
@@ -23,6 +40,17 @@ type transaction struct {
 	items  []item
 	keys   int
 	bytes  int
+	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.
+	watching bool
+}
+
+// reset discards the transaction and its watches.
+func (t *transaction) reset() { *t = transaction{} }
+
+// reject fails the command and, if a transaction is open, makes its EXEC abort.
+func (t *transaction) reject(c *call, text string) {
+	t.failed = true
+	c.fail(text)
 }
 
 // item is one command of a transaction. Either the core executes it as part of one step, or the
@@ -44,148 +72,134 @@ func (it *item) writes() bool {
 	return it.cmd.write || it.cmd.script
 }
 
-func (s *Session) doMulti(*commandSpec, [][]byte) {
-	if s.multi.open {
-		s.fail("ERR MULTI calls can not be nested")
+func (h *transactionHandler) multi(c *call) {
+	if h.tx.open {
+		c.fail("ERR MULTI calls can not be nested")
 		return
 	}
-	s.multi = transaction{open: true, db: s.state.DB}
-	s.ok()
+	h.tx = transaction{open: true, db: c.client.DB, watching: h.tx.watching}
+	c.ok()
 }
 
 // queue adds a command to the transaction.
-func (s *Session) queue(c *commandSpec, argv [][]byte) {
-	m := &s.multi
-	it := item{cmd: c}
-	if s.checks&HeedMonitors != 0 {
-		s.feedMonitors(c)
-	}
-	for _, a := range argv {
+func (h *transactionHandler) queue(c *call) {
+	m, spec := &h.tx, c.spec
+	it := item{cmd: spec}
+	for _, a := range c.argv {
 		m.bytes += len(a)
 		it.argv = append(it.argv, slices.Clone(a)) // the buffer that it lies in is used again
 	}
-	argv = it.argv
+	argv := it.argv
 	switch {
-	case hasWord(c.Flags, "no_multi"):
-		s.refuse("ERR Command not allowed inside a transaction")
+	case hasWord(spec.Flags, "no_multi"):
+		m.reject(c, "ERR Command not allowed inside a transaction")
 		return
-	case c.name == "watch":
-		s.fail("ERR WATCH inside MULTI is not allowed")
+	case spec.name == "watch":
+		c.fail("ERR WATCH inside MULTI is not allowed")
 		return
-	case c.name == "flushdb" || c.name == "flushall":
-		if it.part = (&step.Statement{DB: m.db}); c.name == "flushall" {
+	case spec.name == "flushdb" || spec.name == "flushall":
+		if it.part = (&step.Statement{DB: m.db}); spec.name == "flushall" {
 			it.part.DB = step.AllDatabases
 		}
-	case c.asks:
-		s.refuse("ERR " + c.name + " can't be part of a transaction")
+	case spec.asks:
+		m.reject(c, "ERR "+spec.name+" can't be part of a transaction")
 		return
-	case c.name == "script|load":
-		s.load(argv[2]) // an EVALSHA behind it is looked up when it is queued
-	case c.script:
-		p, text := s.scriptPart(c, argv, m.db)
+	case spec.name == "script|load":
+		h.scripts.compileAndPin(argv[2]) // an EVALSHA behind it is looked up when it is queued
+	case spec.script:
+		p, text := h.scripts.newStatement(spec, argv, m.db)
 		if text != "" {
 			p = step.Statement{Script: script.Refused(text)}
 		}
 		it.part = &p
 		m.keys += len(p.Keys)
-	case c.do != nil:
-		a := &s.args
-		text := c.do.Read(argv, a, s.limits.Databases)
-		if text == "" {
-			var p step.Statement
-			if p, text = step.NewStatement(c.do, argv, a, m.db); text == "" {
-				it.part = &p
-				m.keys += len(p.Keys)
-			}
+	case spec.do != nil:
+		if p, text := h.keys.newStatement(spec, argv, m.db, c.client.limits.Databases); text == "" {
+			it.part = &p
+			m.keys += len(p.Keys)
 		}
-	case c.name == "select":
-		if n, ok := command.ParseInt(argv[1]); ok && n >= 0 && n < int64(s.limits.Databases) {
+	case spec.name == "select":
+		if n, ok := command.ParseInt(argv[1]); ok && n >= 0 && n < int64(c.client.limits.Databases) {
 			m.db = kv.DB(n)
 		}
 	}
-	if m.keys > step.MaxKeys || m.bytes > s.limits.MaxCommand {
-		s.refuse("ERR the transaction is too long: it may have 65536 keys, and as many bytes as one command")
+	if m.keys > step.MaxKeys || m.bytes > c.client.limits.MaxCommand {
+		m.reject(c, "ERR the transaction is too long: it may have 65536 keys, and as many bytes as one command")
 		return
 	}
 	m.writes = m.writes || it.writes()
 	m.items = append(m.items, it)
-	s.answer(append(s.replyBuffer(), "+QUEUED\r\n"...))
+	c.reply(append(c.buffer(), "+QUEUED\r\n"...))
 }
 
-// refuse answers a command that is not allowed in a transaction.
-func (s *Session) refuse(text string) {
-	s.multi.failed = true
-	s.fail(text)
-}
-
-func (s *Session) doExec(c *commandSpec, _ [][]byte) {
-	m := &s.multi
+func (h *transactionHandler) exec(c *call) {
+	m := &h.tx
 	switch {
 	case !m.open:
-		s.fail("ERR EXEC without MULTI")
+		c.fail("ERR EXEC without MULTI")
 		return
 	case m.failed:
-		s.watching = false
-		s.multi = transaction{}
-		s.fail(errExecAbort)
+		m.reset()
+		c.fail(errExecAbort)
 		return
 	}
 	var parts []step.Statement
 	for i := range m.items {
-		if it := &m.items[i]; s.mayStill(it) && it.part != nil {
+		if it := &m.items[i]; h.reauthorize(c, it) && it.part != nil {
 			parts = append(parts, *it.part)
 		}
 	}
-	in := s.one(c, joinExec, step.OpExec, nil)
-	in.Statements, in.Found = parts, s.watching
-	s.watching = false
+	in := c.submit(step.OpExec, nil)
+	in.Statements, in.Found = parts, h.tx.watching
+	h.tx.watching = false
 	m.open = false
 }
 
-// mayStill reports whether the user may run a command that was queued: his rights may have changed.
-func (s *Session) mayStill(it *item) bool {
+// reauthorize reports whether the user may run a command that was queued: his rights may have changed.
+func (h *transactionHandler) reauthorize(c *call, it *item) bool {
 	why := acl.Allowed
-	if s.user != nil {
-		why = s.denied(it.cmd, it.argv)
+	if c.client.user != nil {
+		why = h.auth.authorize(it.cmd, it.argv)
 	}
 	if why != acl.Allowed {
 		it.refusal = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
 			"This command is no longer allowed for the following reason: " + denialsAtExec[why]
 	} else if it.part != nil {
 		if call, ok := it.part.Script.(*script.Call); ok {
-			call.User = s.user
+			call.User = c.client.user
 		}
 	}
 	return it.refusal == ""
 }
 
-func (s *Session) doDiscard(*commandSpec, [][]byte) {
-	if !s.multi.open {
-		s.fail("ERR DISCARD without MULTI")
+func (h *transactionHandler) discard(c *call) {
+	if !h.tx.open {
+		c.fail("ERR DISCARD without MULTI")
 		return
 	}
-	s.watching = false
-	s.multi = transaction{}
-	s.ok()
+	h.tx.reset()
+	c.ok()
 }
 
-func (s *Session) doUnwatch(*commandSpec, [][]byte) {
-	s.watching = false
-	s.ok()
+func (h *transactionHandler) unwatch(c *call) {
+	h.tx.watching = false
+	c.ok()
 }
 
 // renderExec answers EXEC. It merges the core's replies with the answers of commands that did not
 // need the core.
-func (s *Session) renderExec(b []byte, sl *slot, r *step.Reply, body []byte) []byte {
-	items := s.multi.items
-	s.multi = transaction{}
+func (h *transactionHandler) renderExec(b []byte, res response) []byte {
+	items, sl, body := h.tx.items, res.slot, res.body
+	h.tx.reset()
 	switch {
-	case r.Code == command.Nil && sl.resp3:
+	case res.failed():
+		return res.appendFailure(b)
+	case res.Code == command.Nil && sl.resp3:
 		return append(b, "_\r\n"...)
-	case r.Code == command.Nil:
+	case res.Code == command.Nil:
 		return append(b, "*-1\r\n"...)
-	case r.Code == command.Error:
-		return appendError(b, r.Text)
+	case res.Code == command.Error:
+		return appendError(b, res.Text)
 	}
 	b = appendArray(b, len(items))
 	for i := range items {
@@ -195,25 +209,15 @@ func (s *Session) renderExec(b []byte, sl *slot, r *step.Reply, body []byte) []b
 			b = appendError(b, items[i].refusal)
 		case items[i].part != nil:
 			if c, ok := items[i].part.Script.(*script.Call); ok {
-				s.finishScript(c)
+				h.scripts.applyEffects(c)
 			}
 			var one command.Reply
 			one, body = command.Next(body)
 			b = appendReply(b, &one, sl.resp3)
 		default:
-			b = s.capture(b, &items[i])
+			b = h.runner.runQueued(b, items[i].cmd, items[i].argv)
 		}
-		s.count(items[i].cmd, b[from:], sl.began)
+		h.stats.countReply(items[i].cmd, b[from:], sl.start)
 	}
-	return b
-}
-
-// capture runs a command that does not need the core, and appends its answer.
-func (s *Session) capture(b []byte, it *item) []byte {
-	s.captured = b
-	s.capturing = true
-	it.cmd.run(s, it.cmd, it.argv)
-	s.capturing = false
-	b, s.captured = s.captured, nil
 	return b
 }

@@ -1,8 +1,19 @@
 package resp
 
-import (
-	"github.com/distributedstorage/ds/internal/command/acl"
-)
+import "github.com/distributedstorage/ds/internal/command/acl"
+
+// authenticator logs a session in as an ACL user, checks commands against that user's permissions, and
+// records denials in the ACL log.
+type authenticator struct {
+	host interface {
+		Clock
+		ClientHost
+		UserHost
+	}
+	client  *clientState
+	clients *clientDirectory
+	tx      *transaction
+}
 
 // What a user is told who lacks a right, worded as in Redis.
 var (
@@ -24,60 +35,65 @@ func denialText(why acl.Reason, c *commandSpec) string {
 	return denials[why]
 }
 
-// welcome makes the client the user default, as it is at its beginning. It is let in if that needs no
+// resetToDefault makes the client the user default, as it is at its beginning. It is let in if that needs no
 // password.
-func (s *Session) welcome() {
-	s.host.Users(func(us *acl.Users) {
+func (a *authenticator) resetToDefault() {
+	a.host.Users(func(us *acl.Users) {
 		u := us.Find(acl.Default)
-		s.state.User, s.user, s.trusted = u.Name, u.Limited(), u.On && u.NoPass
+		a.client.User, a.client.user, a.client.authenticated = u.Name, u.Limited(), u.On && u.NoPass
 	})
 }
 
 // authenticate makes the client another user.
-func (s *Session) authenticate(name, password []byte) bool {
+func (a *authenticator) authenticate(c *call, name, password []byte) bool {
 	var u *acl.User
-	s.host.Users(func(us *acl.Users) { u = us.Authenticate(string(name), string(password)) })
+	a.host.Users(func(us *acl.Users) { u = us.Authenticate(string(name), string(password)) })
 	if u == nil {
-		s.noteDenial(acl.DeniedAuth, string(s.argv[0]), string(name), s.context())
-		s.host.Suspect(s.id, WrongPassword)
+		a.logDenial(acl.DeniedAuth, string(c.argv[0]), string(name), a.logContext())
+		a.host.Suspect(c.client.id, WrongPassword)
 		return false
 	}
-	s.state.User, s.user, s.trusted = u.Name, u.Limited(), true
+	c.client.User, c.client.user, c.client.authenticated = u.Name, u.Limited(), true
 	return true
 }
 
-// reloadACL looks up what the user may do by now. The connection of one who is gone is closed.
-func (s *Session) reloadACL() {
-	s.host.Users(func(us *acl.Users) {
-		if u := us.Find(s.state.User); u != nil {
-			s.user = u.Limited()
+// reloadUser looks up what the user may do by now. The connection of one who is gone is closed.
+func (a *authenticator) reloadUser() {
+	a.host.Users(func(us *acl.Users) {
+		if u := us.Find(a.client.User); u != nil {
+			a.client.user = u.Limited()
 		} else {
-			s.quitting = true
+			a.client.quitting = true
 		}
 	})
 }
 
-// denied compares a command with the rights of the user, who is not nil, and notes what he lacks.
-func (s *Session) denied(c *commandSpec, argv [][]byte) acl.Reason {
-	why, object := s.user.Check(c.name, &c.About, argv)
+// authorize compares a command with the rights of the user, who is not nil, and notes what he lacks.
+func (a *authenticator) authorize(c *commandSpec, argv [][]byte) acl.Reason {
+	why, object := a.client.user.Check(c.name, &c.About, argv)
 	if why != acl.Allowed {
-		s.noteDenial(why, object, s.state.User, s.context())
+		a.logDenial(why, object, a.client.User, a.logContext())
 	}
 	return why
 }
 
-// context is where a command stands, in the words of ACL LOG.
-func (s *Session) context() string {
-	if s.multi.open {
+// logContext is where a command stands, in the words of ACL LOG.
+func (a *authenticator) logContext() string {
+	if a.tx.open {
 		return "multi"
 	}
 	return "toplevel"
 }
 
-func (s *Session) noteDenial(why acl.Reason, object, user, context string) {
-	self := Client{ID: s.id, Addr: s.host.Addr(s.id)}
-	s.self(&self)
+func (a *authenticator) logDenial(why acl.Reason, object, user, context string) {
+	self := Client{ID: a.client.id, Addr: a.host.Addr(a.client.id)}
+	a.clients.describeSelf(&self)
 	line := self.appendLine(nil)
-	d := acl.Denial{Reason: why, Object: object, User: user, Context: context, Client: string(line[:len(line)-1]), At: s.host.Now()}
-	s.host.Users(func(us *acl.Users) { us.Log.Add(d) })
+	d := acl.Denial{Reason: why, Object: object, User: user, Context: context, Client: string(line[:len(line)-1]), At: a.host.Now()}
+	a.host.Users(func(us *acl.Users) { us.Log.Add(d) })
+}
+
+func (a *authenticator) findUser(name []byte) (u *acl.User) {
+	a.host.Users(func(us *acl.Users) { u = us.Find(string(name)) })
+	return u
 }

@@ -1,0 +1,87 @@
+package resp
+
+import (
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// clientState is the state of a connection that outlives a command and that several command
+// families share. State that belongs to one family is in that family's handler.
+type clientState struct {
+	State  // Paused and the byte counts are not maintained here; Session.State computes them
+	id     step.ConnID
+	limits *Limits
+
+	user          *acl.User // nil if the user is unrestricted
+	authenticated bool
+	replyMode     replyMode
+	quitting      bool   // read no more input, and close once all pending replies are sent
+	checks        Checks // prechecks that the next command needs
+
+	// A batch is the commands that one call of Feed or Resume parses.
+	batchStart int64 // Host.Micros when the batch began
+	batchBytes int   // length of the batch's input, shown as qbuf in CLIENT LIST
+}
+
+// updateChecks recomputes the checks that depend on the client. Call it after changing the protocol
+// version or Subscriptions.
+func (c *clientState) updateChecks() {
+	c.checks &= hostChecks
+	if c.Subscriptions.subscribed() && !c.Resp3 {
+		c.checks |= checkSubscriberMode
+	}
+	if c.Subscriptions.Caches {
+		c.checks |= checkTracking
+	}
+}
+
+// State is the part of a session's state that CLIENT LIST shows.
+type State struct {
+	DB            kv.DB
+	Resp3         bool
+	Name          string
+	User          string
+	LibName       string
+	LibVersion    string
+	Command       string // the last command that was started
+	NoEvict       bool
+	NoTouch       bool
+	Paused        bool // a command is waiting for CLIENT PAUSE to end
+	Subscriptions Subscriptions
+	InputBytes    int // received but not yet parsed
+	Unanswered    int // total length of the commands that await a reply
+	OutputBytes   int // replies that are not yet sent
+}
+
+// Subscriptions describes the push messages that a client receives, as CLIENT LIST shows them.
+type Subscriptions struct {
+	Channels, Patterns, Shards int   // number of subscriptions of each kind
+	Monitors                   bool  // the client ran MONITOR
+	Caches                     bool  // CLIENT TRACKING is on
+	Broadcast                  bool  // tracking is in BCAST mode
+	Broken                     bool  // the client named by Redirect has disconnected
+	Redirect                   int64 // ID of the client that receives the invalidations, or 0
+}
+
+// subscribed reports whether the client has any pub/sub subscription.
+func (s *Subscriptions) subscribed() bool { return s.Channels+s.Patterns+s.Shards > 0 }
+
+// replyMode is the CLIENT REPLY mode. It suppresses replies, but not push messages.
+type replyMode uint8
+
+const (
+	replyOn   replyMode = iota
+	replySkip           // suppress the next reply only
+	replyOff
+)
+
+// suppressNext reports whether the current command's reply is suppressed, and consumes a pending
+// SKIP. Call it once per command.
+func (m *replyMode) suppressNext() bool {
+	was := *m
+	if was == replySkip {
+		*m = replyOn
+	}
+	return was != replyOn
+}

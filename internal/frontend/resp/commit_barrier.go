@@ -1,0 +1,53 @@
+package resp
+
+import "slices"
+
+// commitBarrier delays the reply of a command that changes users or settings until the change is
+// committed to the raft log. It is used only with three routers.
+//
+// The command itself runs at once. Its reply queues behind a barrier slot, which has no reply of its
+// own and which Session.Committed finishes. Later commands wait too, so a session has at most one
+// barrier.
+type commitBarrier struct {
+	host    CommitHost
+	client  *clientState
+	replies *replyQueue
+	tx      *transaction
+	seq     uint64 // sequence number of the latest barrier slot
+}
+
+// required reports whether the reply of spec must wait for a commit.
+func (b *commitBarrier) required(spec *commandSpec) bool {
+	if spec.name == "exec" && b.tx.open && !b.tx.failed {
+		return slices.ContainsFunc(b.tx.items, func(it item) bool { return it.cmd.commits }) && b.host.Replicated()
+	}
+	return spec.commits && b.host.Replicated()
+}
+
+// runBehind inserts a barrier slot and then runs the command.
+func (b *commitBarrier) runBehind(h *handlers, c *call) {
+	b.seq = b.replies.tail
+	b.replies.push().barrier = true
+	c.spec.run(h, c)
+	if c.spec.commits { // for EXEC, see commandFinished
+		b.host.AwaitCommit(b.client.id)
+	}
+}
+
+// commandFinished must be called when a reply was rendered before its turn. The queued commands of a
+// transaction run only at that point, so that is when EXEC starts to wait for the commit.
+func (b *commitBarrier) commandFinished(spec *commandSpec) {
+	if spec.name == "exec" && b.pendingSlot() != nil {
+		b.host.AwaitCommit(b.client.id)
+	}
+}
+
+// pendingSlot returns the unfinished barrier slot, or nil.
+func (b *commitBarrier) pendingSlot() *slot {
+	if b.replies.contains(b.seq) {
+		if sl := b.replies.at(b.seq); sl.barrier && !sl.done {
+			return sl
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package resp
+
+// handlers holds one handler for each family of commands of a session. A handler owns its family's
+// state, and its fields name everything else that it depends on.
+type handlers struct {
+	// Services that several families use.
+	auth    authenticator
+	clients clientDirectory
+
+	acl         aclHandler
+	client      clientHandler
+	config      configHandler
+	connection  connectionHandler
+	ds          dsHandler
+	info        infoHandler
+	keys        keyHandler
+	keyspace    keyspaceHandler
+	latency     latencyHandler
+	monitor     monitorHandler
+	pause       pauseHandler
+	pubsub      pubsubHandler
+	scripts     scriptHandler
+	server      serverHandler
+	slowLog     slowLogHandler
+	tracking    trackingHandler
+	transaction transactionHandler
+}
+
+// init connects the handlers to the host, to the parts of the session in c, and to each other. It
+// does not allocate.
+func (h *handlers) init(host Host, c *call, messages *messageWriter, checks checkRefresher, runner queuedRunner) {
+	client, tx := c.client, &h.transaction.tx
+	h.clients = clientDirectory{host: host, client: client, replies: c.replies}
+	h.auth = authenticator{host: host, client: client, clients: &h.clients, tx: tx}
+
+	h.acl = aclHandler{host: host, auth: &h.auth, clients: &h.clients}
+	h.client = clientHandler{auth: &h.auth, clients: &h.clients}
+	h.config = configHandler{host: host}
+	h.connection = connectionHandler{host: host, auth: &h.auth, tracking: &h.tracking, tx: tx}
+	h.ds = dsHandler{host: host}
+	h.info = infoHandler{host: host}
+	h.keys = keyHandler{tx: tx}
+	h.keyspace = keyspaceHandler{clock: host}
+	h.latency = latencyHandler{host: host}
+	h.monitor = monitorHandler{host: host}
+	h.pause = pauseHandler{host: host, checks: checks}
+	h.pubsub = pubsubHandler{host: host, messages: messages}
+	h.scripts = scriptHandler{host: host, client: client, stats: c.stats, auth: &h.auth, monitor: &h.monitor, tracking: &h.tracking}
+	h.server = serverHandler{host: host}
+	h.slowLog = slowLogHandler{host: host}
+	h.tracking = trackingHandler{host: host, client: client, tx: tx}
+	h.transaction = transactionHandler{stats: c.stats, auth: &h.auth, keys: &h.keys, scripts: &h.scripts, runner: runner}
+}
+
+// runFunc executes a command.
+type runFunc func(h *handlers, c *call)
+
+// renderFunc appends the reply of a command, given the core's response. It must handle a failed one.
+type renderFunc func(h *handlers, b []byte, res response) []byte
+
+// family selects a handler of type H. The command table is shared by all sessions, so its rows use a
+// family to bind a method to the handler of whichever session runs the command.
+type family[H any] func(*handlers) *H
+
+func (f family[H]) run(method func(*H, *call)) runFunc {
+	return func(h *handlers, c *call) { method(f(h), c) }
+}
+
+func (f family[H]) render(method func(*H, []byte, response) []byte) renderFunc {
+	return func(h *handlers, b []byte, res response) []byte { return method(f(h), b, res) }
+}
+
+// stateless adapts a command that depends on nothing but its call.
+func stateless(run func(*call)) runFunc { return func(_ *handlers, c *call) { run(c) } }
+
+var (
+	aclFamily         = family[aclHandler](func(h *handlers) *aclHandler { return &h.acl })
+	clientFamily      = family[clientHandler](func(h *handlers) *clientHandler { return &h.client })
+	configFamily      = family[configHandler](func(h *handlers) *configHandler { return &h.config })
+	connectionFamily  = family[connectionHandler](func(h *handlers) *connectionHandler { return &h.connection })
+	dsFamily          = family[dsHandler](func(h *handlers) *dsHandler { return &h.ds })
+	infoFamily        = family[infoHandler](func(h *handlers) *infoHandler { return &h.info })
+	keyFamily         = family[keyHandler](func(h *handlers) *keyHandler { return &h.keys })
+	keyspaceFamily    = family[keyspaceHandler](func(h *handlers) *keyspaceHandler { return &h.keyspace })
+	latencyFamily     = family[latencyHandler](func(h *handlers) *latencyHandler { return &h.latency })
+	monitorFamily     = family[monitorHandler](func(h *handlers) *monitorHandler { return &h.monitor })
+	pauseFamily       = family[pauseHandler](func(h *handlers) *pauseHandler { return &h.pause })
+	pubsubFamily      = family[pubsubHandler](func(h *handlers) *pubsubHandler { return &h.pubsub })
+	scriptFamily      = family[scriptHandler](func(h *handlers) *scriptHandler { return &h.scripts })
+	serverFamily      = family[serverHandler](func(h *handlers) *serverHandler { return &h.server })
+	slowLogFamily     = family[slowLogHandler](func(h *handlers) *slowLogHandler { return &h.slowLog })
+	trackingFamily    = family[trackingHandler](func(h *handlers) *trackingHandler { return &h.tracking })
+	transactionFamily = family[transactionHandler](func(h *handlers) *transactionHandler { return &h.transaction })
+)

@@ -1,0 +1,89 @@
+package resp
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// monitorHandler implements MONITOR, and feeds this session's commands to all monitoring clients.
+type monitorHandler struct {
+	host interface {
+		Clock
+		BrokerHost
+		ClientHost
+	}
+}
+
+func (h *monitorHandler) monitor(c *call) {
+	if !c.client.Subscriptions.Monitors {
+		c.client.Subscriptions.Monitors = true
+		h.host.WithBroker(func(b *pubsub.Broker) { b.Monitor(c.client.id, true) })
+	}
+	c.ok()
+}
+
+// feed shows the command to those who monitor. As in Redis, they see no commands of administrators
+// and no passwords.
+func (h *monitorHandler) feed(c *call) {
+	if hasWord(c.spec.Flags, "admin") {
+		return
+	}
+	line := h.linePrefix(c.client.DB, h.host.Addr(c.client.id))
+	hide := 0
+	if c.spec.name == "auth" {
+		hide = len(c.argv)
+	}
+	for i, a := range c.argv {
+		line = append(line, ' ')
+		switch {
+		case i > 0 && hide > 0:
+			line = append(line, `"(redacted)"`...)
+			hide--
+		default:
+			line = appendQuoted(line, a)
+		}
+		if c.spec.name == "hello" && command.EqualFold(a, "auth") {
+			hide = 2
+		}
+	}
+	h.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
+}
+
+// feedScript shows the monitors a command that a script ran.
+func (h *monitorHandler) feedScript(db kv.DB, argv [][]byte) {
+	line := h.linePrefix(db, "lua")
+	for _, a := range argv {
+		line = appendQuoted(append(line, ' '), a)
+	}
+	h.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
+}
+
+// linePrefix begins a line for those who monitor. by is whose command it is.
+func (h *monitorHandler) linePrefix(db kv.DB, by string) []byte {
+	now := h.host.Now()
+	return fmt.Appendf(nil, "%d.%03d000 [%d %s]", now/1000, now%1000, db, by)
+}
+
+// appendQuoted writes an argument as Redis shows it to people.
+func appendQuoted(b, arg []byte) []byte {
+	b = append(b, '"')
+	for _, c := range arg {
+		if at := strings.IndexByte("\n\r\t\a\b", c); at >= 0 {
+			b = append(b, '\\', "nrtab"[at])
+			continue
+		}
+		switch {
+		case c == '\\' || c == '"':
+			b = append(b, '\\', c)
+		case c < ' ' || c > '~':
+			b = fmt.Appendf(b, "\\x%02x", c)
+		default:
+			b = append(b, c)
+		}
+	}
+	return append(b, '"')
+}

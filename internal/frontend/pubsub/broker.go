@@ -7,72 +7,74 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Kind is what a message is about.
+// Kind is the type of a message.
 type Kind uint8
 
-// The kinds. The first three are those of subscriptions too.
+// The kinds of messages, with the fields of Message that each uses. The first three are also the kinds of
+// subscriptions.
 const (
 	Channel     Kind = iota // Name, Text: published to a channel
-	Pattern                 // Pattern, Name, Text: likewise, and the channel matches a pattern
+	Pattern                 // Pattern, Name, Text: published to a channel that matches a pattern
 	Shard                   // Name, Text: published to a shard channel
-	Invalidate              // Text is a key, nil = all keys: a cache must forget it. Pattern: see Broadcast
-	Unreachable             // Client, to which invalidations should go, is gone
-	Line                    // Text: a command, for MONITOR
+	Invalidate              // Text, Pattern: a cache must drop the key Text, or all keys if it is nil
+	Unreachable             // Client: the redirect target of invalidations has disconnected
+	Line                    // Text: a command, formatted for MONITOR
 )
 
-const rooms = 3 // kinds of subscriptions
+const numSubscriptionKinds = 3 // Channel, Pattern and Shard
 
-// Message is something that a client is told. Nobody changes it any more.
+// Message is a push message for a client. Recipients share it, so it is immutable once posted.
 type Message struct {
 	Kind    Kind
 	Pattern string
 	Name    string
 	Text    []byte
 	Client  step.ConnID
-	// Redirected says that an Invalidate is about the cache of another client.
+	// Redirected is set if an Invalidate concerns the cache of another client, which Client names.
 	Redirected bool
-	// Broadcast says that an Invalidate goes to all who want to know of keys that begin with Pattern.
+	// Broadcast is set if an Invalidate is sent in BCAST mode. Pattern is then the matching prefix.
 	Broadcast bool
 }
 
-// Joins reports whether a client can be told of two changes at once: both are for the same cache,
-// which is told of all keys that begin alike.
+// MergesWith reports whether two invalidations can be sent as one message: both are in BCAST mode, for the
+// same prefix and the same cache.
 func (m *Message) Joins(other *Message) bool {
 	return m.Broadcast && other.Broadcast && m.Pattern == other.Pattern && m.Client == other.Client
 }
 
-// Broker knows what each client wants to be told. It is not safe for concurrent use.
+// Broker routes messages to the clients that subscribe, track keys or monitor. It is not safe for
+// concurrent use.
 type Broker struct {
-	// Post hands a message on to a client. It returns false if there is no such client. It must not
-	// call the board.
+	// Post delivers a message to a client. It returns false if there is no such client. It must not call
+	// the Broker.
 	Post func(to step.ConnID, m *Message) bool
 
-	// members are the subscribers by channel or pattern, for each kind.
-	members  [rooms]map[string]map[step.ConnID]struct{}
-	clients  map[step.ConnID]*client
-	monitors int
-	bytes    int // of subscriptions
+	// subscribers maps each channel or pattern to its subscribers, for each kind of subscription.
+	subscribers [numSubscriptionKinds]map[string]map[step.ConnID]struct{}
+	clients     map[step.ConnID]*client
+	monitors    int
+	bytes       int // memory accounted to subscriptions
 
 	events   Events
-	tracking tracking
-	alarms   alarms
+	tracking trackingTable
+	timers   expiryTimers
 }
 
-// client is one that wants to be told something.
+// client is the broker's state for one connection.
 type client struct {
-	rooms    [rooms]map[string]struct{}
-	monitors bool
-	tracker  *Tracker // nil: it has no cache
+	subscriptions [numSubscriptionKinds]map[string]struct{}
+	monitoring    bool
+	tracker       *Tracker // nil if tracking is off
 }
 
-// New returns an empty board. Up to limit keys are tracked; 0 = no limit.
+// New returns an empty broker that tracks at most limit keys, or any number if limit is 0.
 func New(limit int, post func(to step.ConnID, m *Message) bool) *Broker {
 	b := &Broker{Post: post, clients: map[step.ConnID]*client{}}
-	for k := range b.members {
-		b.members[k] = map[string]map[step.ConnID]struct{}{}
+	for k := range b.subscribers {
+		b.subscribers[k] = map[string]map[step.ConnID]struct{}{}
 	}
 	b.tracking.keys, b.tracking.limit = map[string][]step.ConnID{}, limit
-	b.alarms.at = map[place]*alarm{}
+	b.timers.byKey = map[dbKey]*expiryTimer{}
 	return b
 }
 
@@ -85,14 +87,14 @@ func (b *Broker) client(id step.ConnID) *client {
 	return c
 }
 
-// Leave forgets a client.
+// RemoveClient ends all of a client's subscriptions, tracking and monitoring.
 func (b *Broker) Leave(id step.ConnID) {
 	c := b.clients[id]
 	if c == nil {
 		return
 	}
-	for k := range c.rooms {
-		for name := range c.rooms[k] {
+	for k := range c.subscriptions {
+		for name := range c.subscriptions[k] {
 			b.Unsubscribe(id, Kind(k), name)
 		}
 	}
@@ -101,74 +103,74 @@ func (b *Broker) Leave(id step.ConnID) {
 	delete(b.clients, id)
 }
 
-// Limits of memory, in bytes. Each entry counts as its name and overhead.
+// Memory limits, in bytes. Each entry counts as the length of its name plus entryOverhead.
 const (
-	subscribedBytes = 64 << 20
-	trackedBytes    = 128 << 20
-	overhead        = 64
+	maxSubscriptionBytes = 64 << 20
+	maxTrackedBytes      = 128 << 20
+	entryOverhead        = 64
 )
 
-// Subscribe adds a client to a channel or pattern. It returns false if the subscriptions of all
-// clients take too much memory already.
+// Subscribe subscribes a client to a channel or pattern. It returns false if that would exceed the memory
+// limit for the subscriptions of all clients.
 func (b *Broker) Subscribe(id step.ConnID, k Kind, name string) bool {
 	c := b.client(id)
-	if _, there := c.rooms[k][name]; there {
+	if _, exists := c.subscriptions[k][name]; exists {
 		return true
 	}
-	if b.bytes+len(name)+overhead > subscribedBytes {
+	if b.bytes+len(name)+entryOverhead > maxSubscriptionBytes {
 		return false
 	}
-	b.bytes += len(name) + overhead
-	if c.rooms[k] == nil {
-		c.rooms[k] = map[string]struct{}{}
+	b.bytes += len(name) + entryOverhead
+	if c.subscriptions[k] == nil {
+		c.subscriptions[k] = map[string]struct{}{}
 	}
-	if b.members[k][name] == nil {
-		b.members[k][name] = map[step.ConnID]struct{}{}
+	if b.subscribers[k][name] == nil {
+		b.subscribers[k][name] = map[step.ConnID]struct{}{}
 	}
-	c.rooms[k][name], b.members[k][name][id] = struct{}{}, struct{}{}
+	c.subscriptions[k][name], b.subscribers[k][name][id] = struct{}{}, struct{}{}
 	return true
 }
 
-// Unsubscribe takes a client out of a channel or pattern, if it is there.
+// Unsubscribe removes a client's subscription to a channel or pattern, if it has one.
 func (b *Broker) Unsubscribe(id step.ConnID, k Kind, name string) {
 	c := b.clients[id]
 	if c == nil {
 		return
 	}
-	if _, there := c.rooms[k][name]; !there {
+	if _, exists := c.subscriptions[k][name]; !exists {
 		return
 	}
-	b.bytes -= len(name) + overhead
-	delete(c.rooms[k], name)
-	members := b.members[k][name]
-	if delete(members, id); len(members) == 0 {
-		delete(b.members[k], name)
+	b.bytes -= len(name) + entryOverhead
+	delete(c.subscriptions[k], name)
+	subscribers := b.subscribers[k][name]
+	if delete(subscribers, id); len(subscribers) == 0 {
+		delete(b.subscribers[k], name)
 	}
 }
 
-// Subscriptions is how many channels or patterns a client has subscribed to.
+// NumSubscriptions returns the number of a client's subscriptions of kind k.
 func (b *Broker) Subscriptions(id step.ConnID, k Kind) int {
 	if c := b.clients[id]; c != nil {
-		return len(c.rooms[k])
+		return len(c.subscriptions[k])
 	}
 	return 0
 }
 
-// Rooms lists a client's channels or patterns, in alphabetical order.
+// SubscriptionNames returns a client's channels or patterns of kind k, sorted.
 func (b *Broker) Rooms(id step.ConnID, k Kind) []string {
 	if c := b.clients[id]; c != nil {
-		return sorted(c.rooms[k])
+		return sortedKeys(c.subscriptions[k])
 	}
 	return nil
 }
 
-// Receivers is what Publish would return.
+// NumReceivers returns the count that Publish would return, without publishing.
 func (b *Broker) Receivers(k Kind, name []byte) int {
-	n := len(b.members[k][string(name)])
+	n := len(b.subscribers[k][string(name)])
 	if k == Shard {
 		return n
 	}
-	for pattern, to := range b.members[Pattern] {
+	for pattern, to := range b.subscribers[Pattern] {
 		if match, _ := command.Match([]byte(pattern), name); match {
 			n += len(to)
 		}
@@ -176,10 +178,10 @@ func (b *Broker) Receivers(k Kind, name []byte) int {
 	return n
 }
 
-// Publish sends a message to a channel. k is Channel or Shard. It returns how often the message was
-// sent. The text is copied if somebody gets it.
+// Publish sends a message to a channel and returns the number of deliveries. k is Channel or Shard. text is
+// copied if there is any recipient.
 func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
-	if len(b.members[k])+len(b.members[Pattern]) == 0 {
+	if len(b.subscribers[k])+len(b.subscribers[Pattern]) == 0 {
 		return 0
 	}
 	m := Message{Kind: k}
@@ -196,11 +198,11 @@ func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 			sent++
 		}
 	}
-	post(&m, b.members[k][string(name)])
+	post(&m, b.subscribers[k][string(name)])
 	if k == Shard {
 		return sent
 	}
-	for pattern, to := range b.members[Pattern] {
+	for pattern, to := range b.subscribers[Pattern] {
 		if match, _ := command.Match([]byte(pattern), name); match {
 			post(&Message{Kind: Pattern, Pattern: pattern}, to)
 		}
@@ -208,10 +210,10 @@ func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 	return sent
 }
 
-// Channels lists the channels that have subscribers and match the pattern, in alphabetical order.
-// nil matches all. k is Channel or Shard.
+// Channels returns the channels that have subscribers and match pattern, sorted. A nil pattern matches all.
+// k is Channel or Shard.
 func (b *Broker) Channels(k Kind, pattern []byte) []string {
-	list := sorted(b.members[k])
+	list := sortedKeys(b.subscribers[k])
 	if pattern == nil {
 		return list
 	}
@@ -221,16 +223,16 @@ func (b *Broker) Channels(k Kind, pattern []byte) []string {
 	})
 }
 
-// Members is how many clients have subscribed to a channel or pattern.
-func (b *Broker) Members(k Kind, name string) int { return len(b.members[k][name]) }
+// NumSubscribers returns the number of clients subscribed to a channel or pattern.
+func (b *Broker) Members(k Kind, name string) int { return len(b.subscribers[k][name]) }
 
-// Count is how many channels or patterns have subscribers.
-func (b *Broker) Count(k Kind) int { return len(b.members[k]) }
+// NumActive returns the number of channels or patterns of kind k that have subscribers.
+func (b *Broker) Count(k Kind) int { return len(b.subscribers[k]) }
 
-// Monitor begins or ends to show a client the commands of all.
+// Monitor turns MONITOR on or off for a client.
 func (b *Broker) Monitor(id step.ConnID, on bool) {
-	if c := b.client(id); c.monitors != on {
-		c.monitors = on
+	if c := b.client(id); c.monitoring != on {
+		c.monitoring = on
 		if on {
 			b.monitors++
 		} else {
@@ -239,26 +241,26 @@ func (b *Broker) Monitor(id step.ConnID, on bool) {
 	}
 }
 
-// Monitored reports whether somebody wants to see all commands.
+// HasMonitors reports whether any client is running MONITOR.
 func (b *Broker) Monitored() bool { return b.monitors > 0 }
 
-// Tells reports whether somebody wants to know what commands change.
-func (b *Broker) Tells() bool { return b.tracking.trackers > 0 || b.events.any() }
+// WantsChanges reports whether the broker needs KeyChanged calls, for tracking or keyspace notifications.
+func (b *Broker) Tells() bool { return b.tracking.trackers > 0 || b.events.enabled() }
 
-// TellsNew reports whether it matters too if a key is new.
-func (b *Broker) TellsNew() bool { return b.events.any() && b.events.has('n') }
+// WantsNewKeys reports whether the changes must also say if a key is new, for the "new" event.
+func (b *Broker) TellsNew() bool { return b.events.enabled() && b.events.has('n') }
 
-// Show tells those who monitor of a command.
+// FeedMonitors sends a formatted command to all monitoring clients.
 func (b *Broker) Show(line []byte) {
 	m := &Message{Kind: Line, Text: line}
 	for id, c := range b.clients {
-		if c.monitors {
+		if c.monitoring {
 			b.Post(id, m)
 		}
 	}
 }
 
-func sorted[V any](m map[string]V) []string {
+func sortedKeys[V any](m map[string]V) []string {
 	list := make([]string, 0, len(m))
 	for name := range m {
 		list = append(list, name)

@@ -11,24 +11,24 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// rig is a board whose messages are kept, a line each.
+// rig is a broker that records each posted message as one line.
 type rig struct {
 	*Broker
-	heard []string
-	gone  step.ConnID // to whom nothing can be posted
+	received     []string
+	disconnected step.ConnID // a client to which Post fails
 }
 
 func newRig(limit int) *rig {
 	r := &rig{}
 	r.Broker = New(limit, func(to step.ConnID, m *Message) bool {
-		if to == r.gone {
+		if to == r.disconnected {
 			return false
 		}
 		text := string(m.Text)
 		if m.Text == nil {
 			text = "all"
 		}
-		r.heard = append(r.heard, strings.TrimSpace(fmt.Sprintf("%d:%s %s%s", to, text, m.Pattern, m.Name)))
+		r.received = append(r.received, strings.TrimSpace(fmt.Sprintf("%d:%s %s%s", to, text, m.Pattern, m.Name)))
 		return true
 	})
 	return r
@@ -36,16 +36,16 @@ func newRig(limit int) *rig {
 
 func (r *rig) expect(t *testing.T, want ...string) {
 	t.Helper()
-	slices.Sort(r.heard)
-	if !slices.Equal(r.heard, want) {
-		t.Errorf("heard %q, want %q", r.heard, want)
+	slices.Sort(r.received)
+	if !slices.Equal(r.received, want) {
+		t.Errorf("received %q, want %q", r.received, want)
 	}
-	r.heard = nil
+	r.received = nil
 }
 
-// wrote tells the board that a client has set a key.
-func (r *rig) wrote(by step.ConnID, key string, ttl, now int64) {
-	r.Changed(&step.Change{Conn: by, TTL: ttl, Change: command.Change{Do: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key), now)
+// reportSet reports to the broker that a client has set a key.
+func (r *rig) reportSet(writer step.ConnID, key string, ttl, now int64) {
+	r.Changed(&step.Change{Conn: writer, TTL: ttl, Change: command.Change{Do: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key), now)
 }
 
 func TestPublishCountsEveryMessage(t *testing.T) {
@@ -72,9 +72,9 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 		n++
 	}
 	if n < 60 || n > 64 {
-		t.Errorf("took %d names of 1 MiB", n)
+		t.Errorf("accepted %d names of 1 MiB", n)
 	}
-	if r.Leave(1); !r.Subscribe(2, Channel, long) || r.bytes != len(long)+overhead {
+	if r.Leave(1); !r.Subscribe(2, Channel, long) || r.bytes != len(long)+entryOverhead {
 		t.Errorf("%d bytes are counted after all have left", r.bytes)
 	}
 }
@@ -88,44 +88,44 @@ func TestReadersAreToldOnce(t *testing.T) {
 	for id := range step.ConnID(5) {
 		r.Remember(id, []byte("b1"))
 	}
-	r.wrote(2, "b1", 0, 0)
+	r.reportSet(2, "b1", 0, 0)
 	r.expect(t, "1:b1", "4:b1 b", "9:b1")
-	r.wrote(2, "b1", 0, 0)
+	r.reportSet(2, "b1", 0, 0)
 	r.expect(t, "4:b1 b")
 	r.ForgetAll()
 	r.expect(t, "1:all", "2:all", "4:all", "9:all")
-	r.gone = 9
+	r.disconnected = 9
 	r.ForgetAll()
-	r.expect(t, "1:all", "2:all", "3:all", "4:all") // 3 is told that 9 is gone
+	r.expect(t, "1:all", "2:all", "3:all", "4:all") // 3 is notified that its redirect target 9 is gone
 	for id := range step.ConnID(5) {
 		r.Untrack(id)
 	}
 	if keys, readers := r.Tracked(); r.Tells() || keys+readers != 0 || r.tracking.bytes != 0 {
-		t.Errorf("tells %v, %d keys, %d readers, %d bytes", r.Tells(), keys, readers, r.tracking.bytes)
+		t.Errorf("wants changes %v, %d keys, %d readers, %d bytes", r.Tells(), keys, readers, r.tracking.bytes)
 	}
 }
 
-// Past the limit a reader is told to forget a key: nobody would tell it of changes.
+// A key evicted from the tracking table is invalidated, since its later changes would go unreported.
 func TestTrackedKeysAreBounded(t *testing.T) {
 	r := newRig(10)
 	r.Track(1, Tracker{})
 	for i := range 25 {
 		r.Remember(1, fmt.Append(nil, i))
 	}
-	if keys, readers := r.Tracked(); keys != 10 || readers != 10 || len(r.heard) != 15 {
-		t.Errorf("%d keys with %d readers are tracked, %d were forgotten", keys, readers, len(r.heard))
+	if keys, readers := r.Tracked(); keys != 10 || readers != 10 || len(r.received) != 15 {
+		t.Errorf("%d keys with %d readers are tracked, %d were invalidated", keys, readers, len(r.received))
 	}
 	r.SetLimit(4)
-	if keys, _ := r.Tracked(); keys != 4 || len(r.heard) != 21 {
-		t.Errorf("%d keys are tracked, %d were forgotten", keys, len(r.heard))
+	if keys, _ := r.Tracked(); keys != 4 || len(r.received) != 21 {
+		t.Errorf("%d keys are tracked, %d were invalidated", keys, len(r.received))
 	}
 	r.SetLimit(0)
 	long := strings.Repeat("x", 1<<20)
 	for i := range 200 {
 		r.Remember(1, fmt.Append(nil, long, i))
 	}
-	if r.tracking.bytes > trackedBytes {
-		t.Errorf("they take %d bytes", r.tracking.bytes)
+	if r.tracking.bytes > maxTrackedBytes {
+		t.Errorf("tracked keys use %d bytes", r.tracking.bytes)
 	}
 }
 
@@ -133,10 +133,11 @@ func TestExpiryIsTold(t *testing.T) {
 	r := newRig(0)
 	r.Track(1, Tracker{})
 	r.Remember(1, []byte("k"))
-	r.Changed(&step.Change{TTL: 100, Change: command.Change{Do: command.Get, Exists: true}}, []byte("k"), 1000) // it was read
-	r.wrote(2, "other", 50, 1000)                                                                               // nobody wants to know
+	// a read reveals the TTL
+	r.Changed(&step.Change{TTL: 100, Change: command.Change{Do: command.Get, Exists: true}}, []byte("k"), 1000)
+	r.reportSet(2, "other", 50, 1000) // not tracked, so it gets no timer
 	if r.Next() != 1101 {
-		t.Errorf("the next alarm is at %d", r.Next())
+		t.Errorf("the next expiry timer is at %d", r.Next())
 	}
 	r.Ring(1100)
 	r.expect(t)
@@ -145,21 +146,21 @@ func TestExpiryIsTold(t *testing.T) {
 	events, _ := ParseEvents("Ex")
 	r.SetEvents(events)
 	r.Subscribe(3, Pattern, "*")
-	r.wrote(2, "a", 50, 2000)
-	r.wrote(2, "b", 50, 2000)
-	r.wrote(2, "c", 50, 2000)
-	r.wrote(2, "b", 0, 2010) // has no expiry any more
-	r.wrote(2, "c", 90, 2010)
+	r.reportSet(2, "a", 50, 2000)
+	r.reportSet(2, "b", 50, 2000)
+	r.reportSet(2, "c", 50, 2000)
+	r.reportSet(2, "b", 0, 2010) // clears the TTL
+	r.reportSet(2, "c", 90, 2010)
 	r.Ring(2060)
 	r.expect(t, "3:a *__keyevent@0__:expired")
 	r.Changed(&step.Change{All: true, DB: 0}, nil, 2070)
 	r.expect(t, "1:all")
 	if r.Next() != math.MaxInt64 {
-		t.Error("a flush leaves an alarm")
+		t.Error("a flush leaves an expiry timer")
 	}
 }
 
-// Nobody knows whether a write has happened: caches must forget the key, but there is no event.
+// A write with an unknown outcome invalidates the key, but produces no keyspace notification.
 func TestDoubtfulWrites(t *testing.T) {
 	r := newRig(0)
 	events, _ := ParseEvents("KEA")
@@ -179,8 +180,8 @@ func TestEventsAsRedisShowsThem(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]bool{"": false, "KE": false, "A": false, "Kg": true, "En": true, "Em": true} {
-		if e, _ := ParseEvents(in); e.any() != want {
-			t.Errorf("%q sends something: %v", in, e.any())
+		if e, _ := ParseEvents(in); e.enabled() != want {
+			t.Errorf("%q sends something: %v", in, e.enabled())
 		}
 	}
 }

@@ -1,6 +1,7 @@
-// Package pubsub owns who is told what: messages of channels, changes of keys, commands of others.
+// Package pubsub implements the routing of push messages: pub/sub channels, keyspace notifications,
+// invalidations for client-side caching (CLIENT TRACKING), and MONITOR.
 //
-// A Board has the subscriptions of all clients of a port, and the keys that their caches hold. It
-// has no socket, goroutine, lock or clock: internal/frontend/respserver hands its messages on, and
-// internal/frontend/resp writes them for the client.
+// A Broker holds the subscriptions of all clients of a listener, and the keys that they may have cached. It
+// has no socket, goroutine, lock or clock: internal/frontend/respserver carries its messages to the
+// connections, and internal/frontend/resp encodes them.
 package pubsub

@@ -9,140 +9,144 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Servers remove expired keys by themselves, and tell nobody which. But the router sees when a key
-// is given an expiry, and which one a key has that is read. So the board can tell in time that a
-// key has expired. It does not know of keys that were written before anybody wanted to be told, and
-// that nobody has read since.
+// This file implements the expiry timers behind "expired" notifications and invalidations.
+//
+// Servers remove expired keys on their own and do not report which. But the router sees the TTL of every
+// key that is written or read, so the broker sets a timer for it. It misses keys that were written before
+// any client was interested and have not been read since.
 
-// place is a key in its database.
-type place struct {
+// dbKey is a key and its database.
+type dbKey struct {
 	db  kv.DB
 	key string
 }
 
-// alarm is a key that will expire.
-type alarm struct {
-	place
-	at    int64 // milliseconds, by the clock of Board.Changed
-	index int   // in alarms.next
+// expiryTimer fires when a key expires.
+type expiryTimer struct {
+	dbKey
+	deadline int64 // milliseconds, on the clock of Broker.KeyChanged
+	index    int   // position in expiryTimers.heap
 }
 
-// alarms are the keys that will expire.
-type alarms struct {
-	at    map[place]*alarm
-	next  queue
+// expiryTimers holds the timers, by key and by deadline.
+type expiryTimers struct {
+	byKey map[dbKey]*expiryTimer
+	heap  timerHeap
 	bytes int
 }
 
-// Next is when Ring has something to do, in milliseconds; math.MaxInt64: never.
+// NextExpiry returns the time in milliseconds at which ExpireKeys next has work, or math.MaxInt64 if no
+// timer is set.
 func (b *Broker) Next() int64 {
-	if len(b.alarms.next) == 0 {
+	if len(b.timers.heap) == 0 {
 		return math.MaxInt64
 	}
-	return b.alarms.next[0].at
+	return b.timers.heap[0].deadline
 }
 
-// Ring tells of the keys that have expired.
+// ExpireKeys sends the invalidations and notifications for the keys that have expired by now.
 func (b *Broker) Ring(now int64) {
 	for b.Next() <= now {
-		a := heap.Pop(&b.alarms.next).(*alarm)
-		b.dropped(a)
-		b.forget(0, []byte(a.key))
+		a := heap.Pop(&b.timers.heap).(*expiryTimer)
+		b.unindexTimer(a)
+		b.invalidateKey(0, []byte(a.key))
 		b.notify(a.db, []byte(a.key), command.EventExpired)
 	}
 }
 
-// Changed tells of what a client's command has done to a key. now is in milliseconds, by a clock
-// that never goes back.
+// KeyChanged sends the invalidations and notifications for a command's effect on a key, and updates the
+// key's expiry timer. now is in milliseconds on a monotonic clock.
 func (b *Broker) Changed(c *step.Change, key []byte, now int64) {
 	switch {
 	case c.All:
-		b.unsetAll(c.DB)
-		if !c.More { // FLUSHALL is told once
+		b.cancelTimers(c.DB)
+		if !c.More { // FLUSHALL invalidates only once, at its last database
 			b.ForgetAll()
 		}
 		return
 	case c.Doubtful:
-		b.forget(c.Conn, key)
+		b.invalidateKey(c.Conn, key)
 		return
 	case c.Changed():
-		b.forget(c.Conn, key)
+		b.invalidateKey(c.Conn, key)
 	}
-	if b.events.any() {
-		var room [6]command.Event
-		for _, e := range c.Events(room[:0]) {
+	if b.events.enabled() {
+		var buf [6]command.Event
+		for _, e := range c.Events(buf[:0]) {
 			b.notify(c.DB, key, e)
 		}
 	}
 	if c.Exists && c.TTL > 0 {
-		b.set(place{c.DB, string(key)}, now+c.TTL+1) // not before it has
-	} else if c.Changed() && len(b.alarms.at) > 0 {
-		b.unset(place{c.DB, string(key)})
+		b.setTimer(dbKey{c.DB, string(key)}, now+c.TTL+1) // +1, so that it never fires early
+	} else if c.Changed() && len(b.timers.byKey) > 0 {
+		b.cancelTimer(dbKey{c.DB, string(key)})
 	}
 }
 
-// set sets the alarm of a key, if anybody wants to know when it expires.
-func (b *Broker) set(p place, at int64) {
+// setTimer sets the expiry timer of a key if any client is interested in its expiry, and cancels it
+// otherwise.
+func (b *Broker) setTimer(p dbKey, at int64) {
 	_, tracked := b.tracking.keys[p.key]
-	if !tracked && b.tracking.broadcast == 0 && !(b.events.any() && b.events.has('x')) {
-		b.unset(p)
+	if !tracked && b.tracking.broadcast == 0 && !(b.events.enabled() && b.events.has('x')) {
+		b.cancelTimer(p)
 		return
 	}
-	a := b.alarms.at[p]
+	a := b.timers.byKey[p]
 	if a != nil {
-		a.at = at
-		heap.Fix(&b.alarms.next, a.index)
+		a.deadline = at
+		heap.Fix(&b.timers.heap, a.index)
 		return
 	}
-	if b.tracking.limit > 0 && len(b.alarms.at) >= b.tracking.limit || b.alarms.bytes > trackedBytes {
-		b.forget(0, []byte(p.key)) // now, for nobody would tell later
+	if b.tracking.limit > 0 && len(b.timers.byKey) >= b.tracking.limit || b.timers.bytes > maxTrackedBytes {
+		// There is no capacity for a timer, so invalidate now instead of at expiry.
+		b.invalidateKey(0, []byte(p.key))
 		return
 	}
-	a = &alarm{place: p, at: at}
-	b.alarms.at[p] = a
-	b.alarms.bytes += len(p.key) + overhead
-	heap.Push(&b.alarms.next, a)
+	a = &expiryTimer{dbKey: p, deadline: at}
+	b.timers.byKey[p] = a
+	b.timers.bytes += len(p.key) + entryOverhead
+	heap.Push(&b.timers.heap, a)
 }
 
-func (b *Broker) unset(p place) {
-	if a := b.alarms.at[p]; a != nil {
-		heap.Remove(&b.alarms.next, a.index)
-		b.dropped(a)
+func (b *Broker) cancelTimer(p dbKey) {
+	if a := b.timers.byKey[p]; a != nil {
+		heap.Remove(&b.timers.heap, a.index)
+		b.unindexTimer(a)
 	}
 }
 
-func (b *Broker) dropped(a *alarm) {
-	delete(b.alarms.at, a.place)
-	b.alarms.bytes -= len(a.key) + overhead
+func (b *Broker) unindexTimer(a *expiryTimer) {
+	delete(b.timers.byKey, a.dbKey)
+	b.timers.bytes -= len(a.key) + entryOverhead
 }
 
-// unsetAll forgets the alarms of a database, or of all.
-func (b *Broker) unsetAll(db kv.DB) {
-	for p := range b.alarms.at {
+// cancelTimers cancels the timers of one database, or of step.AllDatabases.
+func (b *Broker) cancelTimers(db kv.DB) {
+	for p := range b.timers.byKey {
 		if db == step.AllDatabases || p.db == db {
-			b.unset(p)
+			b.cancelTimer(p)
 		}
 	}
 }
 
-// queue is a heap of alarms, the next one first.
-type queue []*alarm
+// timerHeap is a min-heap of timers by deadline.
+type timerHeap []*expiryTimer
 
-func (q queue) Len() int           { return len(q) }
-func (q queue) Less(i, j int) bool { return q[i].at < q[j].at }
-func (q queue) Swap(i, j int) {
+func (q timerHeap) Len() int           { return len(q) }
+func (q timerHeap) Less(i, j int) bool { return q[i].deadline < q[j].deadline }
+func (q timerHeap) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
 	q[i].index, q[j].index = i, j
 }
 
 // Push implements heap.Interface.
-func (q *queue) Push(a any) {
-	a.(*alarm).index = len(*q)
-	*q = append(*q, a.(*alarm))
+func (q *timerHeap) Push(a any) {
+	a.(*expiryTimer).index = len(*q)
+	*q = append(*q, a.(*expiryTimer))
 }
 
 // Pop implements heap.Interface.
-func (q *queue) Pop() any {
+func (q *timerHeap) Pop() any {
 	last := len(*q) - 1
 	a := (*q)[last]
 	(*q)[last] = nil

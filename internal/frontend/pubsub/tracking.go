@@ -7,31 +7,32 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Tracker is a client that has a cache, and how it wants to be told what to forget (CLIENT
-// TRACKING).
+// Tracker holds the options of a client that uses client-side caching (CLIENT TRACKING).
 type Tracker struct {
-	Redirect step.ConnID // who is told in its place; 0: itself
-	NoLoop   bool        // it is not told of its own writes
-	// Prefixes are the beginnings of the keys that it is told of, whether it has read them or not.
-	// nil: it is told of what it has read.
+	Redirect step.ConnID // the client that receives the invalidations; 0 for the tracker itself
+	NoLoop   bool        // its own writes cause no invalidations
+	// Prefixes selects BCAST mode: the client gets invalidations for all keys with these prefixes, whether
+	// it has read them or not. If nil, it gets them for the keys that it has read.
 	Prefixes []string
 }
 
-// tracking has the keys that clients have read. As in Redis, a key stands for all keys of that
-// name, in whichever database.
-type tracking struct {
+// trackingTable maps keys to the clients that have read them. As in Redis, a key stands for all keys of
+// that name, in any database.
+type trackingTable struct {
 	keys      map[string][]step.ConnID
-	limit     int // keys; 0: none
-	readers   int // of all keys together
-	bytes     int // of the keys and their readers
+	limit     int // maximum number of keys; 0 for no limit
+	readers   int // total over all keys
+	bytes     int // memory accounted to the keys and their readers
 	trackers  int
-	broadcast int // trackers with Prefixes
+	broadcast int // number of trackers with Prefixes
 }
 
-// size is what a tracked key counts, in bytes.
-func size(key string, readers []step.ConnID) int { return len(key) + overhead + 8*len(readers) }
+// trackedSize returns the bytes accounted to a tracked key.
+func trackedSize(key string, readers []step.ConnID) int {
+	return len(key) + entryOverhead + 8*len(readers)
+}
 
-// Track lets a client be told what to forget.
+// Track turns tracking on for a client, replacing its previous options.
 func (b *Broker) Track(id step.ConnID, t Tracker) {
 	b.Untrack(id)
 	b.client(id).tracker = &t
@@ -41,8 +42,8 @@ func (b *Broker) Track(id step.ConnID, t Tracker) {
 	}
 }
 
-// Untrack ends that. What the client has read is forgotten once it is written, or with the last
-// tracker.
+// Untrack turns tracking off for a client. Its entries stay in the table until their keys are written, or
+// until the last tracker leaves.
 func (b *Broker) Untrack(id step.ConnID) {
 	c := b.clients[id]
 	if c == nil || c.tracker == nil {
@@ -53,17 +54,17 @@ func (b *Broker) Untrack(id step.ConnID) {
 	}
 	c.tracker = nil
 	if b.tracking.trackers--; b.tracking.trackers == 0 {
-		b.forgetAll()
+		b.clearTrackingTable()
 	}
 }
 
-// Trackers is how many clients are told what to forget.
+// NumTrackers returns the number of clients with tracking on.
 func (b *Broker) Trackers() int { return b.tracking.trackers }
 
-// Tracked is how many keys are tracked, and how many readers they have together.
+// Tracked returns the number of tracked keys and their total number of readers.
 func (b *Broker) Tracked() (keys, readers int) { return len(b.tracking.keys), b.tracking.readers }
 
-// Prefixes is how many different beginnings of keys clients want to be told of.
+// NumPrefixes returns the number of distinct BCAST prefixes.
 func (b *Broker) Prefixes() int {
 	all := map[string]struct{}{}
 	for _, c := range b.clients {
@@ -76,16 +77,16 @@ func (b *Broker) Prefixes() int {
 	return len(all)
 }
 
-// SetLimit changes how many keys may be tracked; 0: any number.
+// SetTrackingLimit sets the maximum number of tracked keys; 0 means no limit.
 func (b *Broker) SetLimit(keys int) {
 	b.tracking.limit = keys
 	b.evict()
 }
 
-// Remember notes that a client is about to read a key. It must be called before the read begins.
-// Then nobody can change the key between the two without the client being told.
+// TrackKey records that a client is about to read a key. Call it before the read starts, so that no write
+// can fall between the two without an invalidation.
 //
-// It returns whether that was not noted before.
+// It reports whether the entry is new.
 func (b *Broker) Remember(id step.ConnID, key []byte) bool {
 	t := &b.tracking
 	readers, known := t.keys[string(key)]
@@ -94,14 +95,14 @@ func (b *Broker) Remember(id step.ConnID, key []byte) bool {
 	}
 	t.readers++
 	if t.bytes += 8; !known {
-		t.bytes += size(string(key), nil)
+		t.bytes += trackedSize(string(key), nil)
 	}
 	t.keys[string(key)] = append(readers, id)
 	b.evict()
 	return true
 }
 
-// Unread takes back what Remember has noted: the client did not read the key after all.
+// UntrackKey undoes TrackKey for a key that the client did not read after all.
 func (b *Broker) Unread(id step.ConnID, key string) {
 	t := &b.tracking
 	readers := t.keys[key]
@@ -115,25 +116,25 @@ func (b *Broker) Unread(id step.ConnID, key string) {
 		t.keys[key] = readers
 		return
 	}
-	t.bytes -= size(key, nil)
+	t.bytes -= trackedSize(key, nil)
 	delete(t.keys, key)
 }
 
-// evict lets go of keys past the limits. Their readers must forget them, since they would not be
-// told of changes any more.
+// evict removes keys until the table is within its limits. It invalidates them, since their later changes
+// would go unreported.
 func (b *Broker) evict() {
 	t := &b.tracking
 	for key := range t.keys {
-		if (t.limit == 0 || len(t.keys) <= t.limit) && t.bytes <= trackedBytes {
+		if (t.limit == 0 || len(t.keys) <= t.limit) && t.bytes <= maxTrackedBytes {
 			return
 		}
-		b.forget(0, []byte(key))
+		b.invalidateKey(0, []byte(key))
 	}
 }
 
-// forget tells those who may have the key in their caches to forget it. by is who has changed it;
-// 0: nobody.
-func (b *Broker) forget(by step.ConnID, key []byte) {
+// invalidateKey sends an invalidation to every client that may have cached key. writer is the client that
+// changed it, or 0.
+func (b *Broker) invalidateKey(writer step.ConnID, key []byte) {
 	t := &b.tracking
 	if t.trackers == 0 {
 		return
@@ -141,11 +142,11 @@ func (b *Broker) forget(by step.ConnID, key []byte) {
 	m := &Message{Kind: Invalidate, Text: append([]byte{}, key...)}
 	if readers, known := t.keys[string(key)]; known {
 		delete(t.keys, string(key))
-		t.bytes -= size(string(key), readers)
+		t.bytes -= trackedSize(string(key), readers)
 		t.readers -= len(readers)
 		for _, id := range readers {
 			if c := b.clients[id]; c != nil && c.tracker != nil && c.tracker.Prefixes == nil {
-				b.invalidate(id, c.tracker, by, m)
+				b.postInvalidation(id, c.tracker, writer, m)
 			}
 		}
 	}
@@ -157,33 +158,34 @@ func (b *Broker) forget(by step.ConnID, key []byte) {
 			continue
 		}
 		if at := slices.IndexFunc(c.tracker.Prefixes, func(p string) bool { return strings.HasPrefix(string(key), p) }); at >= 0 {
-			b.invalidate(id, c.tracker, by, &Message{Kind: Invalidate, Text: m.Text, Broadcast: true, Pattern: c.tracker.Prefixes[at]})
+			b.postInvalidation(id, c.tracker, writer, &Message{Kind: Invalidate, Text: m.Text, Broadcast: true, Pattern: c.tracker.Prefixes[at]})
 		}
 	}
 }
 
-// ForgetAll tells all caches to forget everything.
+// InvalidateAll sends all trackers an invalidation of their whole cache.
 func (b *Broker) ForgetAll() {
 	if b.tracking.trackers == 0 {
 		return
 	}
-	b.forgetAll()
+	b.clearTrackingTable()
 	m := &Message{Kind: Invalidate}
 	for id, c := range b.clients {
 		if c.tracker != nil {
-			b.invalidate(id, c.tracker, 0, m)
+			b.postInvalidation(id, c.tracker, 0, m)
 		}
 	}
 }
 
-func (b *Broker) forgetAll() {
+func (b *Broker) clearTrackingTable() {
 	clear(b.tracking.keys)
 	b.tracking.bytes, b.tracking.readers = 0, 0
 }
 
-func (b *Broker) invalidate(id step.ConnID, t *Tracker, by step.ConnID, m *Message) {
+// postInvalidation sends m to a tracker or its redirect target, honoring NOLOOP.
+func (b *Broker) postInvalidation(id step.ConnID, t *Tracker, writer step.ConnID, m *Message) {
 	switch {
-	case t.NoLoop && id == by:
+	case t.NoLoop && id == writer:
 	case t.Redirect == 0:
 		b.Post(id, m)
 	default:

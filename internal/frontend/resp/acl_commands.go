@@ -49,14 +49,14 @@ func (h *aclHandler) list(c *call) {
 }
 
 func (h *aclHandler) getUser(c *call) {
-	r3 := c.client.Resp3
+	resp3 := c.client.Resp3
 	u := h.auth.findUser(c.argv[2])
 	if u == nil {
-		c.reply(appendNull(c.buffer(), r3))
+		c.reply(appendNull(c.buffer(), resp3))
 		return
 	}
 	flags := u.Flags()
-	b := appendSet(appendBulkString(appendMap(c.buffer(), 6, r3), "flags"), len(flags), r3)
+	b := appendSet(appendBulkString(appendMap(c.buffer(), 6, resp3), "flags"), len(flags), resp3)
 	for _, f := range flags {
 		b = appendBulkString(b, f)
 	}
@@ -64,7 +64,7 @@ func (h *aclHandler) getUser(c *call) {
 	b = appendSelector(b, u.Selectors[0])
 	b = appendArray(appendBulkString(b, "selectors"), len(u.Selectors)-1)
 	for _, sel := range u.Selectors[1:] {
-		b = appendSelector(appendMap(b, 3, r3), sel)
+		b = appendSelector(appendMap(b, 3, resp3), sel)
 	}
 	c.reply(b)
 }
@@ -79,7 +79,7 @@ func appendSelector(b []byte, sel *acl.Selector) []byte {
 
 func (h *aclHandler) setUser(c *call) {
 	text := ""
-	h.host.Users(func(us *acl.Users) { text = us.Set(string(c.argv[2]), texts(c.argv[3:])) })
+	h.host.Users(func(us *acl.Users) { text = us.Set(string(c.argv[2]), toStrings(c.argv[3:])) })
 	if text != "" {
 		c.fail(text)
 		return
@@ -103,27 +103,28 @@ func (h *aclHandler) delUser(c *call) {
 	h.disconnectRevoked()
 }
 
-// disconnectRevoked closes the connections of users who are gone, and of those who have subscribed to what they may not
-// hear any more. The others get their new rights with the next commands that they send, this one at once.
+// disconnectRevoked closes the connections of deleted users, and of clients with a subscription that their
+// user is no longer permitted. The other clients get their new permissions with their next batch of
+// commands; this client gets them at once.
 func (h *aclHandler) disconnectRevoked() {
-	h.clients.kill(&clientFilter{only: func(c *Client) bool {
+	h.clients.kill(&clientFilter{predicate: func(c *Client) bool {
 		u := h.auth.findUser([]byte(c.User))
 		return u == nil || u.Limited() != nil && !h.maySubscribe(u, c)
 	}})
 	h.auth.reloadUser()
 }
 
-// maySubscribe reports whether a user may have all subscriptions of a client.
-func (h *aclHandler) maySubscribe(u *acl.User, c *Client) (may bool) {
-	may = true
+// maySubscribe reports whether u is permitted all of the subscriptions of c.
+func (h *aclHandler) maySubscribe(u *acl.User, c *Client) (permitted bool) {
+	permitted = true
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
 			for _, name := range b.Rooms(c.ID, k) {
-				may = may && u.Hears(name, k == pubsub.Pattern)
+				permitted = permitted && u.Hears(name, k == pubsub.Pattern)
 			}
 		}
 	})
-	return may
+	return permitted
 }
 
 const errNoUsersFile = "ERR This Redis instance is not configured to use an ACL file. Start the router with --users-file."
@@ -138,7 +139,7 @@ func (h *aclHandler) save(c *call) {
 	h.replyFileResult(c, configured, err)
 }
 
-// replyFileResult answers what came of the users' file.
+// replyFileResult replies with the outcome of ACL LOAD or ACL SAVE.
 func (h *aclHandler) replyFileResult(c *call, configured bool, err error) {
 	switch {
 	case !configured:
@@ -159,17 +160,17 @@ func (h *aclHandler) cat(c *call) {
 	category := strings.ToLower(string(c.argv[2]))
 	switch {
 	case len(c.argv) > 3:
-		c.fail(wrongUse(c.argv))
+		c.fail(aclUsageText(c.argv))
 	case !slices.Contains(acl.Categories, category):
-		c.fail("ERR Unknown category '" + command.Clip(c.argv[2], textBytes) + "'")
+		c.fail("ERR Unknown category '" + command.Clip(c.argv[2], maxEchoedBytes) + "'")
 	default:
-		c.reply(appendStrings(c.buffer(), names(inCategory(category))))
+		c.reply(appendStrings(c.buffer(), commandNames(inCategory(category))))
 	}
 }
 
-// wrongUse is the error for a subcommand with too many arguments.
-func wrongUse(argv [][]byte) string {
-	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], textBytes) + "'. Try ACL HELP."
+// aclUsageText returns the error for an ACL subcommand with too many arguments.
+func aclUsageText(argv [][]byte) string {
+	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], maxEchoedBytes) + "'. Try ACL HELP."
 }
 
 func (h *aclHandler) genPass(c *call) {
@@ -180,7 +181,7 @@ func (h *aclHandler) genPass(c *call) {
 	}
 	switch {
 	case len(c.argv) > 3:
-		c.fail(wrongUse(c.argv))
+		c.fail(aclUsageText(c.argv))
 	case !ok:
 		c.fail(command.ErrNotInteger)
 	case bits <= 0 || bits > most:
@@ -196,7 +197,7 @@ func (h *aclHandler) log(c *call) {
 	n, ok := int64(10), true
 	switch {
 	case len(c.argv) > 3:
-		c.fail(wrongUse(c.argv))
+		c.fail(aclUsageText(c.argv))
 		return
 	case len(c.argv) == 3 && command.EqualFold(c.argv[2], "reset"):
 		h.host.Users(func(us *acl.Users) { us.Log.Reset() })
@@ -210,14 +211,14 @@ func (h *aclHandler) log(c *call) {
 	}
 	var list []acl.Denial
 	h.host.Users(func(us *acl.Users) { list = us.Log.Latest(n) })
-	b, r3 := appendArray(c.buffer(), len(list)), c.client.Resp3
+	b, resp3 := appendArray(c.buffer(), len(list)), c.client.Resp3
 	for i := range list {
 		d := &list[i]
-		b = appendInt(appendBulkString(appendMap(b, 10, r3), "count"), d.Count)
+		b = appendInt(appendBulkString(appendMap(b, 10, resp3), "count"), d.Count)
 		for _, f := range []Setting{{"reason", d.Reason.String()}, {"context", d.Context}, {"object", d.Object}, {"username", d.User}} {
 			b = appendBulkString(appendBulkString(b, f.Name), f.Value)
 		}
-		b = appendTyped(appendBulkString(b, "age-seconds"), command.Double, fmt.Sprint(float64(h.host.Now()-d.At)/1000), r3)
+		b = appendTyped(appendBulkString(b, "age-seconds"), command.Double, fmt.Sprint(float64(h.host.Now()-d.At)/1000), resp3)
 		b = appendBulkString(appendBulkString(b, "client-info"), d.Client)
 		b = appendInt(appendBulkString(b, "entry-id"), d.ID)
 		b = appendInt(appendBulkString(b, "timestamp-created"), d.From)
@@ -231,21 +232,21 @@ func (h *aclHandler) dryRun(c *call) {
 	spec := lookupWithSubcommand(args)
 	switch {
 	case u == nil:
-		c.fail("ERR User '" + command.Clip(c.argv[2], textBytes) + "' not found")
+		c.fail("ERR User '" + command.Clip(c.argv[2], maxEchoedBytes) + "' not found")
 		return
 	case spec == nil:
-		c.fail("ERR Command '" + command.Clip(args[0], textBytes) + "' not found")
+		c.fail("ERR Command '" + command.Clip(args[0], maxEchoedBytes) + "' not found")
 		return
 	case !spec.Fits(len(args)):
 		c.fail(arityText(spec))
 		return
 	}
-	switch why, object := u.Check(spec.name, &spec.About, args); why {
+	switch reason, object := u.Check(spec.name, &spec.About, args); reason {
 	case acl.Allowed:
 		c.ok()
 	case acl.DeniedCommand:
 		c.reply(appendBulkString(c.buffer(), "This user has no permissions to run the '"+object+"' command"))
 	default:
-		c.reply(appendBulkString(c.buffer(), "This user has no permissions to access the '"+object+"' "+why.String()))
+		c.reply(appendBulkString(c.buffer(), "This user has no permissions to access the '"+object+"' "+reason.String()))
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 // To run: go test -bench Session -benchmem ./internal/frontend/resp
 
-// pipeline is a session whose requests get constant replies, so that only the session is measured.
+// pipeline is a session whose requests get constant responses, so that only the session is measured.
 type pipeline struct {
 	s     *Session
 	batch []step.Input
@@ -21,22 +21,22 @@ type pipeline struct {
 
 func newPipeline() *pipeline {
 	l := DefaultLimits()
-	return &pipeline{s: New(1, &l, &testHost{counters: NewCounters(), slowerThan: 10_000}), value: bytes.Repeat([]byte{'v'}, 64)}
+	return &pipeline{s: New(1, &l, &testHost{counters: NewCounters(), slowLogThreshold: 10_000}), value: bytes.Repeat([]byte{'v'}, 64)}
 }
 
-func (p *pipeline) turn(data []byte) int {
+func (p *pipeline) feed(data []byte) int {
 	p.batch = p.s.Feed(data, p.batch[:0])
 	n := len(p.batch)
-	p.answer()
+	p.respond()
 	for p.s.Runnable() {
 		p.batch = p.s.Resume(p.batch[:0])
 		n += len(p.batch)
-		p.answer()
+		p.respond()
 	}
 	return n
 }
 
-func (p *pipeline) answer() {
+func (p *pipeline) respond() {
 	for i := range p.batch {
 		in := &p.batch[i]
 		r := &p.reply
@@ -53,14 +53,14 @@ func (p *pipeline) answer() {
 	p.s.Sent()
 }
 
-// pieces are n pipelined commands, cut into two parts in the middle of a command.
-func pieces(n int, words ...string) [][]byte {
-	all := bytes.Repeat(command3(words...), n)
+// splitPipeline returns n pipelined commands, split in two in the middle of a command.
+func splitPipeline(n int, words ...string) [][]byte {
+	all := bytes.Repeat(encodeCommand(words...), n)
 	cut := len(all)/2 + 3
 	return [][]byte{all[:cut], all[cut:]}
 }
 
-var steady = map[string][]string{
+var benchCommands = map[string][]string{
 	"Get":  {"GET", "key:000000012345"},
 	"Set":  {"SET", "key:000000012345", "a value of about sixty-four bytes, which is what people like to"},
 	"Incr": {"INCR", "key:000000012345"},
@@ -68,25 +68,25 @@ var steady = map[string][]string{
 }
 
 func BenchmarkSession(b *testing.B) {
-	for name, words := range steady {
+	for name, words := range benchCommands {
 		b.Run(name+"/Pipelined100", func(b *testing.B) {
-			p, data := newPipeline(), pieces(100, words...)
+			p, data := newPipeline(), splitPipeline(100, words...)
 			b.ReportAllocs()
 			for i := 0; i < b.N; i += 100 {
-				p.turn(data[0])
-				p.turn(data[1])
+				p.feed(data[0])
+				p.feed(data[1])
 			}
 		})
 	}
 }
 
-// A GET or SET allocates nothing once the session has warmed up, even if commands arrive in two
-// pieces.
+// Pipelined single-key commands allocate nothing once the session has warmed up, even if a command arrives
+// in two pieces.
 func TestSteadyStateAllocatesNothing(t *testing.T) {
-	for name, words := range steady {
-		p, data := newPipeline(), pieces(100, words...)
+	for name, words := range benchCommands {
+		p, data := newPipeline(), splitPipeline(100, words...)
 		turn := func() {
-			if n := p.turn(data[0]) + p.turn(data[1]); n != 100 {
+			if n := p.feed(data[0]) + p.feed(data[1]); n != 100 {
 				t.Fatalf("%d requests of 100 commands", n)
 			}
 		}
@@ -97,9 +97,9 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 	}
 }
 
-// Nor does it when the answers arrive in reverse order.
+// A pipeline also allocates nothing when the responses arrive in reverse order.
 func TestOutOfOrderAllocatesNothing(t *testing.T) {
-	p, data := newPipeline(), bytes.Repeat(command3(steady["Set"]...), 16)
+	p, data := newPipeline(), bytes.Repeat(encodeCommand(benchCommands["Set"]...), 16)
 	turn := func() {
 		p.batch = p.s.Feed(data, p.batch[:0])
 		for i := len(p.batch) - 1; i >= 0; i-- {
@@ -107,7 +107,7 @@ func TestOutOfOrderAllocatesNothing(t *testing.T) {
 			p.s.Complete(&p.reply, nil)
 		}
 		if len(p.s.Out()) != 16*len("+OK\r\n") {
-			t.Fatalf("answers %q", p.s.Out())
+			t.Fatalf("replies %q", p.s.Out())
 		}
 		p.s.Sent()
 	}

@@ -29,8 +29,8 @@ func (h *clientHandler) getName(c *call) {
 }
 
 func (h *clientHandler) setName(c *call) {
-	if !printable(c.argv[2]) {
-		c.fail(errName)
+	if !isValidName(c.argv[2]) {
+		c.fail(errClientName)
 		return
 	}
 	c.client.Name = string(c.argv[2])
@@ -44,10 +44,10 @@ func (h *clientHandler) setInfo(c *call) {
 	case command.EqualFold(c.argv[2], "lib-ver"):
 		name, field = "lib-ver", &c.client.LibVersion
 	default:
-		c.fail("ERR Unrecognized option '" + command.Clip(c.argv[2], textBytes) + "'")
+		c.fail("ERR Unrecognized option '" + command.Clip(c.argv[2], maxEchoedBytes) + "'")
 		return
 	}
-	if !printable(c.argv[3]) {
+	if !isValidName(c.argv[3]) {
 		c.fail("ERR " + name + " cannot contain spaces, newlines or special characters.")
 		return
 	}
@@ -84,8 +84,8 @@ func (h *clientHandler) list(c *call) {
 	switch {
 	case len(c.argv) == 4 && command.EqualFold(c.argv[2], "type"):
 		kind := strings.ToLower(string(c.argv[3]))
-		if !knownType(kind) {
-			c.fail("ERR Unknown client type '" + command.Clip(c.argv[3], textBytes) + "'")
+		if !isClientType(kind) {
+			c.fail("ERR Unknown client type '" + command.Clip(c.argv[3], maxEchoedBytes) + "'")
 			return
 		}
 		list = slices.DeleteFunc(list, func(client Client) bool { return client.kind() != kind })
@@ -106,8 +106,8 @@ func (h *clientHandler) list(c *call) {
 	c.reply(appendText(c.buffer(), text, c.client.Resp3))
 }
 
-// pickClients returns the connections with these ids, in the order of the ids. ok is false if an id
-// is not a number.
+// pickClients returns the clients with the given IDs, in the order of ids. list must be sorted by ID. ok is
+// false if an ID is not a number.
 func pickClients(list []Client, ids [][]byte) (picked []Client, ok bool) {
 	for _, a := range ids {
 		id, ok := command.ParseInt(a)
@@ -124,7 +124,8 @@ func pickClients(list []Client, ids [][]byte) (picked []Client, ok bool) {
 
 func (h *clientHandler) setReplyMode(c *call) {
 	switch {
-	case c.inExec: // a transaction has an answer for each of its commands
+	// EXEC must return one reply for each queued command.
+	case c.inExec:
 		c.fail("ERR CLIENT REPLY can't be part of a transaction")
 	case command.EqualFold(c.argv[2], "on"):
 		c.client.replyMode = replyOn

@@ -7,25 +7,25 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// clientFilter says which connections CLIENT KILL means. An empty field matches all.
+// clientFilter selects the connections to close, as for CLIENT KILL. An empty field matches all.
 type clientFilter struct {
 	id              step.ConnID
 	addr, localAddr string
 	user            string
-	only            func(*Client) bool // nil: all
+	predicate       func(*Client) bool // nil matches all
 	kind            string             // see Client.kind
-	keepSelf        bool
+	skipSelf        bool
 	self            step.ConnID
 }
 
 func (f *clientFilter) matches(c *Client) bool {
 	switch {
-	case f.keepSelf && c.ID == f.self,
+	case f.skipSelf && c.ID == f.self,
 		f.kind != "" && f.kind != c.kind(),
 		f.addr != "" && f.addr != c.Addr,
 		f.localAddr != "" && f.localAddr != c.LocalAddr,
 		f.user != "" && f.user != c.User,
-		f.only != nil && !f.only(c):
+		f.predicate != nil && !f.predicate(c):
 		return false
 	}
 	return f.id == 0 || f.id == c.ID
@@ -40,10 +40,10 @@ func (h *clientHandler) kill(c *call) {
 		c.ok()
 		return
 	}
-	f := clientFilter{keepSelf: true, self: c.client.id}
+	f := clientFilter{skipSelf: true, self: c.client.id}
 	text := f.parse(c.argv[2:])
 	if text == "" && f.user != "" && h.auth.findUser([]byte(f.user)) == nil {
-		text = "ERR No such user '" + command.Clip([]byte(f.user), textBytes) + "'"
+		text = "ERR No such user '" + command.Clip([]byte(f.user), maxEchoedBytes) + "'"
 	}
 	if text != "" {
 		c.fail(text)
@@ -52,8 +52,8 @@ func (h *clientHandler) kill(c *call) {
 	c.reply(appendInt(c.buffer(), int64(h.clients.kill(&f))))
 }
 
-// parse reads the pairs of CLIENT KILL. As in Redis, they are checked in order: an error in the
-// first pair is reported even if the second lacks its value.
+// parse parses the filters of CLIENT KILL, and returns the error text or "". As in Redis, they are checked
+// in order: an error in the first pair is reported even if the second lacks its value.
 func (f *clientFilter) parse(args [][]byte) string {
 	for ; len(args) > 0; args = args[2:] {
 		if len(args) == 1 {
@@ -68,8 +68,8 @@ func (f *clientFilter) parse(args [][]byte) string {
 			}
 			f.id = step.ConnID(id)
 		case command.EqualFold(name, "type"):
-			if f.kind = strings.ToLower(value); !knownType(f.kind) {
-				return "ERR Unknown client type '" + command.Clip(args[1], textBytes) + "'"
+			if f.kind = strings.ToLower(value); !isClientType(f.kind) {
+				return "ERR Unknown client type '" + command.Clip(args[1], maxEchoedBytes) + "'"
 			}
 		case command.EqualFold(name, "addr"):
 			f.addr = value
@@ -78,9 +78,9 @@ func (f *clientFilter) parse(args [][]byte) string {
 		case command.EqualFold(name, "user"):
 			f.user = value
 		case command.EqualFold(name, "skipme") && command.EqualFold(args[1], "yes"):
-			f.keepSelf = true
+			f.skipSelf = true
 		case command.EqualFold(name, "skipme") && command.EqualFold(args[1], "no"):
-			f.keepSelf = false
+			f.skipSelf = false
 		default:
 			return command.ErrSyntax
 		}

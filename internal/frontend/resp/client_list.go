@@ -10,7 +10,7 @@ type clientDirectory struct {
 	replies *replyQueue
 }
 
-// describeSelf fills in what only this session knows about its own connection, as it is now.
+// describeSelf fills c with the current state of the session's own connection.
 func (d *clientDirectory) describeSelf(c *Client) {
 	st := &d.client.State
 	c.Name, c.User, c.LibName, c.LibVersion, c.Command = st.Name, st.User, st.LibName, st.LibVersion, st.Command
@@ -18,6 +18,7 @@ func (d *clientDirectory) describeSelf(c *Client) {
 	c.InputBytes, c.OutputBytes, c.IdleSeconds = d.client.batchBytes, d.replies.unsentBytes(), 0
 }
 
+// list returns all connections, ordered by ID.
 func (d *clientDirectory) list() []Client {
 	list := d.host.Clients()
 	for i := range list {
@@ -28,8 +29,8 @@ func (d *clientDirectory) list() []Client {
 	return list
 }
 
-// kill closes the matching connections and returns their number. The session's own connection is
-// closed after its answer was sent.
+// kill closes the matching connections and returns their number. The session's own connection closes after
+// its replies are sent.
 func (d *clientDirectory) kill(f *clientFilter) int {
 	n := 0
 	for _, c := range d.list() {
@@ -45,7 +46,7 @@ func (d *clientDirectory) kill(f *clientFilter) int {
 	return n
 }
 
-// flags are the letters that CLIENT LIST shows.
+// flags returns the flag letters of CLIENT LIST.
 func (c *Client) flags() string {
 	var b []byte
 	for _, f := range []struct {
@@ -65,7 +66,7 @@ func (c *Client) flags() string {
 	return string(b)
 }
 
-// appendLine writes the client as a line of CLIENT LIST.
+// appendLine appends the client's line of CLIENT LIST.
 func (c *Client) appendLine(b []byte) []byte {
 	proto := "2"
 	if c.Resp3 {
@@ -98,7 +99,7 @@ func (c *Client) appendLine(b []byte) []byte {
 	return append(b, '\n')
 }
 
-// kind is the type of the client, in Redis' words.
+// kind returns the client's type, as named by the TYPE filter.
 func (c *Client) kind() string {
 	if c.Subscriptions.subscribed() {
 		return "pubsub"
@@ -106,7 +107,7 @@ func (c *Client) kind() string {
 	return "normal"
 }
 
-func knownType(t string) bool {
+func isClientType(t string) bool {
 	switch t {
 	case "normal", "master", "replica", "slave", "pubsub":
 		return true

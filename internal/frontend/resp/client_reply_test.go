@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
-// What the client does not want is left out at its place, whichever way it would have come.
+// CLIENT REPLY suppresses the right replies, whether they are immediate or come from the core.
 func TestMute(t *testing.T) {
 	r := newRig(nil)
 	for _, c := range []struct{ send, want string }{
@@ -25,26 +25,26 @@ func TestMute(t *testing.T) {
 		for r.hold = false; len(r.held) > 0 || r.s.Runnable(); r.feed(nil) {
 			r.release()
 		}
-		expect(t, r.take(), c.want)
+		expect(t, r.takeOutput(), c.want)
 	}
 	if r.s.Behind() != 0 {
 		t.Errorf("%d bytes are still counted", r.s.Behind())
 	}
 }
 
-// A cache that is told of all keys that begin alike is told of several changes at once.
+// In BCAST mode, consecutive invalidations for the same prefix are merged into one message.
 func TestBroadcastsAreJoined(t *testing.T) {
 	r := newRig(nil)
 	r.call("HELLO", "3")
-	told := func(key, prefix string) *pubsub.Message {
+	invalidation := func(key, prefix string) *pubsub.Message {
 		return &pubsub.Message{Kind: pubsub.Invalidate, Text: []byte(key), Broadcast: true, Pattern: prefix}
 	}
-	r.s.Deliver([]*pubsub.Message{told("a1", "a"), told("a2", "a"), told("b1", "b"), {Kind: pubsub.Invalidate, Text: []byte("x")}, {Kind: pubsub.Invalidate, Text: []byte("y")}})
+	r.s.Deliver([]*pubsub.Message{invalidation("a1", "a"), invalidation("a2", "a"), invalidation("b1", "b"), {Kind: pubsub.Invalidate, Text: []byte("x")}, {Kind: pubsub.Invalidate, Text: []byte("y")}})
 	r.collect()
-	expect(t, short(r.take()), ">2 $10 invalidate *2 $2 a1 $2 a2 >2 $10 invalidate *1 $2 b1 >2 $10 invalidate *1 $1 x >2 $10 invalidate *1 $1 y")
+	expect(t, oneLine(r.takeOutput()), ">2 $10 invalidate *2 $2 a1 $2 a2 >2 $10 invalidate *1 $2 b1 >2 $10 invalidate *1 $1 x >2 $10 invalidate *1 $1 y")
 }
 
-// A client may keep what a script has read. If it read nothing, its keys are not noted.
+// A client may cache the values that a script reads. If the script reads nothing, its keys are not tracked.
 func TestScriptsThatReadNothing(t *testing.T) {
 	r := newRig(nil)
 	r.call("HELLO", "3")
@@ -55,7 +55,7 @@ func TestScriptsThatReadNothing(t *testing.T) {
 		keys   int
 	}{{"return redis.call('set', 'x', 1)", 1}, {"return redis.call('get', 'x')", 2}, {"return 1", 2}} {
 		r.call("EVAL", c.script, "2", "a", "b")
-		if keys, readers := r.host.board.Tracked(); keys != c.keys || readers != c.keys {
+		if keys, readers := r.host.broker.Tracked(); keys != c.keys || readers != c.keys {
 			t.Errorf("after %s there are %d keys with %d readers", c.script, keys, readers)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// appendInfo writes the command's entry in COMMAND INFO.
+// appendInfo appends the command's entry in the reply of COMMAND INFO.
 func (c *commandSpec) appendInfo(b []byte, resp3 bool) []byte {
 	b = appendArray(b, 10)
 	b = appendBulkString(b, c.name)
@@ -18,14 +18,14 @@ func (c *commandSpec) appendInfo(b []byte, resp3 bool) []byte {
 	b = appendWords(b, c.ACL, "@", resp3)
 	b = appendTips(b, c.Tips, resp3)
 	b = c.appendKeySpecs(b, resp3)
-	b = appendSet(b, len(c.subs), resp3)
-	for _, sub := range c.subs {
+	b = appendSet(b, len(c.subcommands), resp3)
+	for _, sub := range c.subcommands {
 		b = sub.appendInfo(b, resp3)
 	}
 	return b
 }
 
-// appendWords writes words as a set of simple strings.
+// appendWords appends the space-separated words as a set of simple strings, each with prefix.
 func appendWords(b []byte, words, prefix string, resp3 bool) []byte {
 	list := strings.Fields(words)
 	b = appendSet(b, len(list), resp3)
@@ -53,9 +53,9 @@ func (c *commandSpec) appendKeySpecs(b []byte, resp3 bool) []byte {
 	}
 	last := c.Last
 	if last > 0 {
-		last -= c.First // counted from the first key
+		last -= c.First // relative to the first key
 	}
-	specs := strings.Split(c.Spec, "|") // one for each key; the last one is for all that follow
+	specs := strings.Split(c.Spec, "|") // one per key; the last also covers all further keys
 	b = appendSet(b, len(specs), resp3)
 	for i, flags := range specs {
 		to := last
@@ -80,7 +80,7 @@ func (c *commandSpec) appendKeySpec(b []byte, flags string, first, last int, res
 	b = appendMap(appendBulkString(b, "spec"), 1, resp3)
 	b = appendInt(appendBulkString(b, "index"), int64(first))
 	b = appendMap(appendBulkString(b, "find_keys"), 2, resp3)
-	if c.script { // the argument at first is the number of keys
+	if c.script { // the argument at index first is the number of keys
 		b = appendBulkString(appendBulkString(b, "type"), "keynum")
 		b = appendMap(appendBulkString(b, "spec"), 3, resp3)
 		b = appendInt(appendBulkString(b, "keynumidx"), 0)
@@ -94,7 +94,7 @@ func (c *commandSpec) appendKeySpec(b []byte, flags string, first, last int, res
 	return appendInt(appendBulkString(b, "limit"), 0)
 }
 
-// appendDocs writes the command's entry in COMMAND DOCS.
+// appendDocs appends the command's entry in the reply of COMMAND DOCS.
 func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 	fields := []Setting{{"summary", c.Summary}, {"since", c.Since}, {"group", c.Group}}
 	if c.Complexity != "" {
@@ -104,7 +104,7 @@ func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 	if len(c.Args) > 0 {
 		n++
 	}
-	if len(c.subs) > 0 {
+	if len(c.subcommands) > 0 {
 		n++
 	}
 	b = appendMap(b, n, resp3)
@@ -114,11 +114,11 @@ func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 	if len(c.Args) > 0 {
 		b = appendArgs(appendBulkString(b, "arguments"), c.Args, resp3)
 	}
-	if len(c.subs) == 0 {
+	if len(c.subcommands) == 0 {
 		return b
 	}
-	b = appendMap(appendBulkString(b, "subcommands"), len(c.subs), resp3)
-	for _, sub := range c.subs {
+	b = appendMap(appendBulkString(b, "subcommands"), len(c.subcommands), resp3)
+	for _, sub := range c.subcommands {
 		b = sub.appendDocs(appendBulkString(b, sub.name), resp3)
 	}
 	return b

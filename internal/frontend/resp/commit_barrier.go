@@ -19,7 +19,7 @@ type commitBarrier struct {
 // required reports whether the reply of spec must wait for a commit.
 func (b *commitBarrier) required(spec *commandSpec) bool {
 	if spec.name == "exec" && b.tx.open && !b.tx.failed {
-		return slices.ContainsFunc(b.tx.items, func(it item) bool { return it.cmd.commits }) && b.host.Replicated()
+		return slices.ContainsFunc(b.tx.commands, func(it queuedCommand) bool { return it.cmd.commits }) && b.host.Replicated()
 	}
 	return spec.commits && b.host.Replicated()
 }

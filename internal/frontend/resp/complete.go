@@ -104,7 +104,7 @@ func (r response) relay(b []byte, maxReply int) []byte {
 	case (r.Code == command.Array || r.Code == command.Map) && len(r.body) > maxReply:
 		return appendError(b, errReplyTooLong)
 	case r.slot.shared != nil:
-		return appendBulkHead(b, len(r.slot.shared))
+		return appendBulkHeader(b, len(r.slot.shared))
 	}
 	return appendReply(b, &command.Reply{Kind: r.Code, N: r.N, Text: r.Text, Bytes: r.body}, r.slot.resp3)
 }

@@ -38,7 +38,7 @@ func (h *configHandler) set(c *call) {
 	for ; len(args) > 0; args = args[2:] {
 		changes = append(changes, Setting{strings.ToLower(string(args[0])), string(args[1])})
 	}
-	err := duplicate(changes)
+	err := findDuplicate(changes)
 	if err == nil {
 		err = h.host.Configure(changes)
 	}
@@ -46,23 +46,24 @@ func (h *configHandler) set(c *call) {
 	case err == nil:
 		c.ok()
 	case err.Text == "":
-		c.fail("ERR Unknown option or number of arguments for CONFIG SET - '" + asSent(c.argv, err.Name) + "'")
+		c.fail("ERR Unknown option or number of arguments for CONFIG SET - '" + nameAsSent(c.argv, err.Name) + "'")
 	default:
 		c.fail("ERR CONFIG SET failed (possibly related to argument '" + err.Name + "') - " + err.Text)
 	}
 }
 
-// asSent returns the setting's name as the client wrote it, in upper or lower case.
-func asSent(argv [][]byte, name string) string {
+// nameAsSent returns the name of a setting in the letter case that the client used.
+func nameAsSent(argv [][]byte, name string) string {
 	for i := 2; i < len(argv); i += 2 {
 		if command.EqualFold(argv[i], name) {
-			return command.Clip(argv[i], textBytes)
+			return command.Clip(argv[i], maxEchoedBytes)
 		}
 	}
 	return name
 }
 
-func duplicate(changes []Setting) *SettingError {
+// findDuplicate returns an error if changes names a setting twice.
+func findDuplicate(changes []Setting) *SettingError {
 	seen := map[string]bool{}
 	for _, c := range changes {
 		if seen[c.Name] {

@@ -19,20 +19,21 @@ type connectionHandler struct {
 	tx       *transaction
 }
 
-// serverVersion is the version of Redis that clients are told, and whose behaviour they may expect.
+// serverVersion is the Redis version reported to clients, whose behavior they may expect.
 const serverVersion = "7.2.5"
 
 const (
-	errWrongPass = "WRONGPASS invalid username-password pair or user is disabled."
-	errNoProto   = "NOPROTO unsupported protocol version"
-	errHelloAuth = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
-	errNoDefault = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
-	errName      = "ERR Client names cannot contain spaces, newlines or special characters."
+	errWrongPass         = "WRONGPASS invalid username-password pair or user is disabled."
+	errNoProto           = "NOPROTO unsupported protocol version"
+	errHelloAuth         = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
+	errNoDefaultPassword = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
+	errClientName        = "ERR Client names cannot contain spaces, newlines or special characters."
 )
 
 func (h *connectionHandler) ping(c *call) {
 	switch {
-	case len(c.argv) <= 2 && c.client.checks&checkSubscriberMode != 0: // so that it looks like a message
+	// A RESP2 subscriber expects every reply to look like a message.
+	case len(c.argv) <= 2 && c.client.checks&checkSubscriberMode != 0:
 		b := appendBulkString(appendArray(c.buffer(), 2), "pong")
 		c.reply(appendBulk(b, slices.Concat(c.argv[1:]...)))
 	case len(c.argv) == 1:
@@ -57,7 +58,7 @@ func (h *connectionHandler) reset(c *call) {
 	if c.client.Subscriptions != (Subscriptions{}) {
 		h.host.WithBroker(func(b *pubsub.Broker) { b.Leave(c.client.id) })
 		c.client.Subscriptions = Subscriptions{}
-		h.tracking.setOptions(tracking{})
+		h.tracking.setOptions(trackingOptions{})
 	}
 	c.client.DB, c.client.Resp3 = 0, false
 	c.client.Name, c.client.NoEvict, c.client.NoTouch = "", false, false
@@ -88,7 +89,7 @@ func (h *connectionHandler) authenticate(c *call) {
 		c.fail(command.ErrSyntax)
 		return
 	case len(c.argv) == 2 && h.auth.findUser([]byte(acl.Default)).NoPass:
-		c.fail(errNoDefault)
+		c.fail(errNoDefaultPassword)
 		return
 	}
 	user := []byte(acl.Default)
@@ -126,8 +127,8 @@ func (h *connectionHandler) hello(c *call) {
 	c.reply(appendHello(c.buffer(), c.client.id, resp3))
 }
 
-// applyHelloOptions carries out the options of HELLO. It does one after the other: those before a bad one have
-// an effect, as in Redis.
+// applyHelloOptions applies the options of HELLO in order, and returns the error text or "". As in Redis,
+// the options before an invalid one take effect.
 func (h *connectionHandler) applyHelloOptions(c *call, args [][]byte) string {
 	for i := 0; i < len(args); i++ {
 		left := len(args) - i - 1
@@ -138,13 +139,13 @@ func (h *connectionHandler) applyHelloOptions(c *call, args [][]byte) string {
 			}
 			i += 2
 		case command.EqualFold(args[i], "setname") && left >= 1:
-			if !printable(args[i+1]) {
-				return errName
+			if !isValidName(args[i+1]) {
+				return errClientName
 			}
 			c.client.Name = string(args[i+1])
 			i++
 		default:
-			return "ERR Syntax error in HELLO option '" + command.Clip(args[i], textBytes) + "'"
+			return "ERR Syntax error in HELLO option '" + command.Clip(args[i], maxEchoedBytes) + "'"
 		}
 	}
 	if !c.client.authenticated {
@@ -153,13 +154,13 @@ func (h *connectionHandler) applyHelloOptions(c *call, args [][]byte) string {
 	return ""
 }
 
-func appendHello(b []byte, id step.ConnID, r3 bool) []byte {
-	b = appendMap(b, 7, r3)
+func appendHello(b []byte, id step.ConnID, resp3 bool) []byte {
+	b = appendMap(b, 7, resp3)
 	for _, f := range []Setting{{"server", "redis"}, {"version", serverVersion}} {
 		b = appendBulkString(appendBulkString(b, f.Name), f.Value)
 	}
 	proto := int64(2)
-	if r3 {
+	if resp3 {
 		proto = 3
 	}
 	b = appendInt(appendBulkString(b, "proto"), proto)
@@ -170,8 +171,8 @@ func appendHello(b []byte, id step.ConnID, r3 bool) []byte {
 	return appendArray(appendBulkString(b, "modules"), 0)
 }
 
-// printable reports whether a name has no spaces or special characters.
-func printable(b []byte) bool {
+// isValidName reports whether b consists of printable ASCII characters other than space.
+func isValidName(b []byte) bool {
 	for _, c := range b {
 		if c < '!' || c > '~' {
 			return false

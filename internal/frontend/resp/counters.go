@@ -5,57 +5,59 @@ import (
 	"slices"
 )
 
-// Counters are the sums of what all sessions of a port have counted. INFO shows them.
+// Counters holds the command statistics of all sessions of a listener, for INFO and metrics. It is not safe
+// for concurrent use.
 type Counters struct {
 	hits, misses int64
-	commands     []total // by row.index
+	commands     []commandTotal // indexed by commandSpec.index
 	errors       map[string]int64
 }
 
-// total is what all sessions together have counted for one command.
-type total struct {
-	tally
-	took times
+// commandTotal is the statistics of one command over all sessions.
+type commandTotal struct {
+	commandCounts
+	latency latencyBuckets
 }
 
-// NewCounters returns counters that are all zero.
+// NewCounters returns zeroed counters.
 func NewCounters() *Counters {
-	return &Counters{commands: make([]total, len(commands)), errors: map[string]int64{}}
+	return &Counters{commands: make([]commandTotal, len(commands)), errors: map[string]int64{}}
 }
 
-// Scripts choose the words of their errors. What is too long, or one too many, counts as ERR.
+// Scripts can return arbitrary error prefixes. To bound memory, a prefix that is too long or exceeds the
+// number of distinct prefixes is counted as ERR.
 const (
-	longestWord = 32
-	mostWords   = 128
+	maxErrorPrefixLength = 32
+	maxErrorPrefixes     = 128
 )
 
-// Add adds what a session has counted.
+// Add adds a session's counts.
 func (c *Counters) Add(n *Counts) {
 	c.hits += n.hits
 	c.misses += n.misses
-	for i := range n.tallies {
-		t, to := &n.tallies[i], &c.commands[n.tallies[i].cmd.index]
+	for i := range n.commands {
+		t, to := &n.commands[i], &c.commands[n.commands[i].cmd.index]
 		to.calls, to.micros = to.calls+t.calls, to.micros+t.micros
 		to.failed, to.rejected = to.failed+t.failed, to.rejected+t.rejected
-		to.took.add(t.calls, t.micros/max(t.calls, 1))
+		to.latency.add(t.calls, t.micros/max(t.calls, 1))
 	}
 	for word, times := range n.errors {
-		if _, known := c.errors[word]; !known && (len(word) > longestWord || len(c.errors) >= mostWords) {
+		if _, known := c.errors[word]; !known && (len(word) > maxErrorPrefixLength || len(c.errors) >= maxErrorPrefixes) {
 			word = "ERR"
 		}
 		c.errors[word] += times
 	}
 }
 
-// Reads is how many reads found a key, and how many found none.
+// Reads returns the number of reads that found their key, and the number that did not.
 func (c *Counters) Reads() (hits, misses int64) { return c.hits, c.misses }
 
-// Clone returns a copy.
+// Clone returns a deep copy.
 func (c *Counters) Clone() *Counters {
 	return &Counters{c.hits, c.misses, slices.Clone(c.commands), maps.Clone(c.errors)}
 }
 
-// Calls is how many commands were executed.
+// Calls returns the total number of commands executed.
 func (c *Counters) Calls() (n int64) {
 	for i := range c.commands {
 		n += c.commands[i].calls
@@ -63,36 +65,37 @@ func (c *Counters) Calls() (n int64) {
 	return n
 }
 
-// tally is what was counted for one command.
-type tally struct {
+// commandCounts is the statistics of one command.
+type commandCounts struct {
 	cmd                     *commandSpec
 	calls, failed, rejected int64
-	// micros is the time between taking commands up and answering them, summed up. In a session it
-	// holds only the negative sum of the starting times: publish adds the end.
+	// micros is the total latency from start to reply. In a session it holds only the negated sum of the
+	// start times; statsRecorder.flush adds the end times.
 	micros int64
 }
 
-// Counts are what a session has counted since it last told its host. It tells it once for all
-// commands that arrived together, not once for each.
+// Counts holds the statistics that a session has accumulated since it last called Host.AddCounts. It does
+// so once per batch of replies, not once per command.
 type Counts struct {
 	hits, misses int64
-	tallies      []tally
-	last         int              // index of the tally that was used last
-	errors       map[string]int64 // error answers by their first word
+	commands     []commandCounts
+	last         int              // index of the most recently used element of commands
+	errors       map[string]int64 // number of error replies by prefix
 }
 
-func (n *Counts) of(c *commandSpec) *tally {
-	if n.last < len(n.tallies) && n.tallies[n.last].cmd == c {
-		return &n.tallies[n.last]
+// forCommand returns the counts of c, adding them if necessary.
+func (n *Counts) forCommand(c *commandSpec) *commandCounts {
+	if n.last < len(n.commands) && n.commands[n.last].cmd == c {
+		return &n.commands[n.last]
 	}
-	for n.last = range n.tallies {
-		if n.tallies[n.last].cmd == c {
-			return &n.tallies[n.last]
+	for n.last = range n.commands {
+		if n.commands[n.last].cmd == c {
+			return &n.commands[n.last]
 		}
 	}
-	n.last = len(n.tallies)
-	n.tallies = append(n.tallies, tally{cmd: c})
-	return &n.tallies[len(n.tallies)-1]
+	n.last = len(n.commands)
+	n.commands = append(n.commands, commandCounts{cmd: c})
+	return &n.commands[len(n.commands)-1]
 }
 
 func (n *Counts) addErrors(word string, times int64) {

@@ -65,8 +65,8 @@ func (d *dispatcher) resolve(c *call) bool {
 		c.client.quitting = true
 		return false
 	}
-	if c.spec != nil && len(c.spec.subs) > 0 && len(c.argv) > 1 {
-		if c.spec = c.spec.sub(c.argv[1]); c.spec == nil {
+	if c.spec != nil && len(c.spec.subcommands) > 0 && len(c.argv) > 1 {
+		if c.spec = c.spec.subcommand(c.argv[1]); c.spec == nil {
 			tx.reject(c, unknownSubcommandText(c.argv))
 			return false
 		}
@@ -76,11 +76,11 @@ func (d *dispatcher) resolve(c *call) bool {
 		return true
 	}
 	if c.spec != nil {
-		c.stats.counts.of(c.spec).rejected++
+		c.stats.counts.forCommand(c.spec).rejected++
 	}
 	if c.spec != nil && c.spec.name == "exec" && tx.open {
 		tx.reset()
-		c.fail(errExecBecause + text)
+		c.fail(errExecAbortPrefix + text)
 	} else {
 		tx.reject(c, text)
 	}
@@ -97,7 +97,7 @@ func (d *dispatcher) start(c *call) bool {
 			return false
 		}
 	}
-	if h.transaction.tx.open && !spec.direct && spec.name != "quit" && spec.name != "reset" {
+	if h.transaction.tx.open && !spec.immediate && spec.name != "quit" && spec.name != "reset" {
 		if c.client.checks&HeedMonitors != 0 {
 			h.monitor.feed(c)
 		}
@@ -116,7 +116,7 @@ func (d *dispatcher) start(c *call) bool {
 		return true
 	}
 	c.client.Command, c.started = spec.name, true
-	if (spec.commits || spec.direct) && d.barrier.required(spec) {
+	if (spec.commits || spec.immediate) && d.barrier.required(spec) {
 		d.barrier.runBehind(h, c)
 		d.wait = waitDrained
 	} else {

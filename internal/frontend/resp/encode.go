@@ -7,6 +7,9 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
+// This file encodes replies in RESP2 and RESP3. Each function appends to b and returns the result.
+
+// appendLine appends a type byte, a number and CRLF.
 func appendLine(b []byte, kind byte, n int64) []byte {
 	b = append(b, kind)
 	b = strconv.AppendInt(b, n, 10)
@@ -19,8 +22,8 @@ func appendSimple(b []byte, text string) []byte {
 	return append(b, '\r', '\n')
 }
 
-// appendError writes an error. The text must begin with the error's prefix, such as "ERR". It may
-// repeat what the client sent, so line ends in it become spaces, as in Redis.
+// appendError appends an error. text must start with the error prefix, such as "ERR". It may echo client
+// input, so line breaks become spaces, as in Redis.
 func appendError(b []byte, text string) []byte {
 	b = append(b, '-')
 	for i := range len(text) {
@@ -44,8 +47,8 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, ":0\r\n"...)
 }
 
-// appendBulkHead writes the length of a bulk string. Its bytes and line end follow separately.
-func appendBulkHead(b []byte, n int) []byte {
+// appendBulkHeader appends the length of a bulk string. The caller must add its bytes and CRLF.
+func appendBulkHeader(b []byte, n int) []byte {
 	b = append(b, '$')
 	b = strconv.AppendInt(b, int64(n), 10)
 	return append(b, "\r\n"...)
@@ -72,7 +75,7 @@ func appendNull(b []byte, resp3 bool) []byte {
 
 func appendArray(b []byte, n int) []byte { return appendLine(b, '*', int64(n)) }
 
-// appendStrings writes an array of strings.
+// appendStrings appends an array of bulk strings.
 func appendStrings(b []byte, list []string) []byte {
 	b = appendArray(b, len(list))
 	for _, s := range list {
@@ -81,7 +84,7 @@ func appendStrings(b []byte, list []string) []byte {
 	return b
 }
 
-// appendPush begins a message of n parts that is no answer. In RESP2 that is an array.
+// appendPush starts a push message of n elements. In RESP2 it is an array.
 func appendPush(b []byte, n int, resp3 bool) []byte {
 	if resp3 {
 		return appendLine(b, '>', int64(n))
@@ -89,7 +92,7 @@ func appendPush(b []byte, n int, resp3 bool) []byte {
 	return appendArray(b, n)
 }
 
-// appendMap begins a map of n pairs. In RESP2 that is a flat array.
+// appendMap starts a map of n pairs. In RESP2 it is a flat array.
 func appendMap(b []byte, n int, resp3 bool) []byte {
 	if resp3 {
 		return appendLine(b, '%', int64(n))
@@ -97,7 +100,7 @@ func appendMap(b []byte, n int, resp3 bool) []byte {
 	return appendLine(b, '*', 2*int64(n))
 }
 
-// appendSet begins a set of n members. In RESP2 that is an array.
+// appendSet starts a set of n members. In RESP2 it is an array.
 func appendSet(b []byte, n int, resp3 bool) []byte {
 	if resp3 {
 		return appendLine(b, '~', int64(n))
@@ -105,7 +108,7 @@ func appendSet(b []byte, n int, resp3 bool) []byte {
 	return appendLine(b, '*', int64(n))
 }
 
-// appendText writes text for people to read. In RESP3 that is a verbatim string.
+// appendText appends human-readable text. In RESP3 it is a verbatim string.
 func appendText(b, text []byte, resp3 bool) []byte {
 	if !resp3 {
 		return appendBulk(b, text)
@@ -116,7 +119,7 @@ func appendText(b, text []byte, resp3 bool) []byte {
 	return append(b, '\r', '\n')
 }
 
-// appendBoolean writes a truth value. RESP2 has 1 and 0 in its place.
+// appendBoolean appends a RESP3 boolean, or the integer 1 or 0 in RESP2.
 func appendBoolean(b []byte, v, resp3 bool) []byte {
 	switch {
 	case resp3 && v:
@@ -127,7 +130,7 @@ func appendBoolean(b []byte, v, resp3 bool) []byte {
 	return appendBool(b, v)
 }
 
-// appendTyped writes a text that has a type of its own in RESP3. In RESP2 it is a plain string.
+// appendTyped appends a double, big number or verbatim string. In RESP2 it is a bulk string.
 func appendTyped(b []byte, k command.Kind, text string, resp3 bool) []byte {
 	switch {
 	case k == command.Verbatim && resp3:
@@ -144,7 +147,7 @@ func appendTyped(b []byte, k command.Kind, text string, resp3 bool) []byte {
 	return append(append(b, text...), "\r\n"...)
 }
 
-// appendReply writes a command's reply in the client's protocol version.
+// appendReply appends a command's result in the client's protocol version.
 func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
 	switch r.Kind {
 	case command.OK:

@@ -7,22 +7,23 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Errors of the session. The first is worded as in Redis, the others are the store's own.
+// Error replies of the session. errNoAuth is worded as in Redis; the others are the store's own.
 const (
-	errNoAuth       = "NOAUTH Authentication required."
-	errReplyTooLong = "ERR the answer is longer than the limit, which grows with --max-value"
-	errPattern      = "ERR the pattern takes too long to match"
+	errNoAuth         = "NOAUTH Authentication required."
+	errReplyTooLong   = "ERR the answer is longer than the limit, which grows with --max-value"
+	errPatternTooSlow = "ERR the pattern takes too long to match"
 )
 
 func arityText(c *commandSpec) string { return command.ArityText(c.name) }
 
-const textBytes = 128 // how many bytes of what a client sent an error text repeats
+// maxEchoedBytes limits how much client input an error reply repeats.
+const maxEchoedBytes = 128
 
-func unknownText(argv [][]byte) string {
+func unknownCommandText(argv [][]byte) string {
 	var t strings.Builder
-	t.WriteString("ERR unknown command '" + command.Clip(argv[0], textBytes) + "'" + command.StringsOnly + ", with args beginning with: ")
-	for used, i := 0, 1; i < len(argv) && used < textBytes; i++ {
-		word := "'" + command.Clip(argv[i], textBytes-used) + "' "
+	t.WriteString("ERR unknown command '" + command.Clip(argv[0], maxEchoedBytes) + "'" + command.StringsOnly + ", with args beginning with: ")
+	for used, i := 0, 1; i < len(argv) && used < maxEchoedBytes; i++ {
+		word := "'" + command.Clip(argv[i], maxEchoedBytes-used) + "' "
 		used += len(word)
 		t.WriteString(word)
 	}
@@ -30,12 +31,12 @@ func unknownText(argv [][]byte) string {
 }
 
 func unknownSubcommandText(argv [][]byte) string {
-	return "ERR unknown subcommand '" + command.Clip(argv[1], textBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
+	return "ERR unknown subcommand '" + command.Clip(argv[1], maxEchoedBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
 }
 
-// worse picks the fault to report for a command of several parts. "It may have been written" is
-// more important than "it surely was not".
-func worse(a, b fault.Kind) fault.Kind {
+// worseFault picks the fault to report for a command with several requests. An unknown outcome takes
+// precedence over a definite failure, and a permanent failure over a transient one.
+func worseFault(a, b fault.Kind) fault.Kind {
 	switch {
 	case a == fault.OK || b == fault.Unknown:
 		return b

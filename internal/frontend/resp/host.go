@@ -150,34 +150,36 @@ type UserHost interface {
 	Random(b []byte)
 }
 
-// Router is one router of a group.
+// Router is the status of one member of the raft group, as DS ROUTERS shows it.
 type Router struct {
-	State string // leads, follows, behind or away
-	Lacks int64  // entries of the log
-	// Syncs counts the syncs of its disk since its start; -1: it is away, or of release 0.2.0.
+	State string // "leads", "follows", "behind" or "away"
+	Lacks int64  // replication lag, in log entries
+	// Syncs is the number of disk syncs since the router started, or -1 if it is down or runs release
+	// 0.2.0.
 	Syncs int64
-	// Reaches has a bit for each router that it has just heard from.
+	// Reachable is a bit set of the routers that it has recently heard from.
 	Reaches int64
 }
 
-// Suspicion is why a connection is suspected.
+// Suspicion is the reason why a connection is reported as suspicious.
 type Suspicion uint8
 
+// The reasons.
 const (
-	WrongPassword Suspicion = iota // somebody may be guessing passwords
+	WrongPassword Suspicion = iota // the client may be guessing passwords
 	SpeaksHTTP                     // a web page may be making a browser send commands
 )
 
-// Setting is a name and a value, as in CONFIG.
+// Setting is a name and its value, as in CONFIG or INFO.
 type Setting struct{ Name, Value string }
 
-// SettingError says which change was refused and why, worded as in CONFIG SET.
+// SettingError names a rejected change and the reason, worded as in CONFIG SET.
 type SettingError struct {
 	Name string
-	Text string // empty: there is no such setting
+	Text string // empty if there is no such setting
 }
 
-// Client is one connection, as CLIENT LIST shows it.
+// Client describes one connection, as CLIENT LIST shows it.
 type Client struct {
 	ID            step.ConnID
 	Addr          string
@@ -199,22 +201,22 @@ type Client struct {
 	OutputBytes   int
 }
 
-// ServerInfo is what INFO shows about the process.
+// ServerInfo is a snapshot of the process for INFO.
 type ServerInfo struct {
 	Counters            *Counters
 	RunID               string
 	TCPPort             int
 	ProcessID           int
-	Loading             bool // requests wait for servers
+	Loading             bool // requests are waiting for the servers to come up
 	UptimeSeconds       int64
 	ConnectedClients    int64
-	PausedClients       int64 // whose command waits for the end of a pause
+	PausedClients       int64 // clients with a command delayed by CLIENT PAUSE
 	MaxClients          int64
-	Held                int64 // keys and values of one copy, bytes
-	UsedMemory          int64 // heap, bytes
-	Resident            int64 // whole process, bytes
+	Held                int64 // bytes of keys and values, counting one replica
+	UsedMemory          int64 // bytes of heap
+	Resident            int64 // bytes of the whole process
 	PeakResident        int64
-	Memory              int64 // that the process may use, bytes; 0: no limit
+	Memory              int64 // memory limit of the process in bytes, or 0
 	Limit               step.Limit
 	SystemCPU           float64 // seconds
 	UserCPU             float64
@@ -222,17 +224,17 @@ type ServerInfo struct {
 	RejectedConnections int64
 	ExpiredKeys         int64
 	EvictedKeys         int64
-	Channels            int64 // that have subscribers, as the next two
+	Channels            int64 // this and the next two count only those with subscribers
 	Patterns            int64
 	ShardChannels       int64
-	Trackers            int64 // clients with a cache
-	TrackedKeys         int64 // that they may hold
-	TrackedReaders      int64 // of all those keys together
-	TrackedPrefixes     int64 // beginnings of keys that clients want to be told of
-	CachedScripts       int64 // that EVALSHA can call
+	Trackers            int64 // clients with tracking on
+	TrackedKeys         int64 // keys that those clients may have cached
+	TrackedReaders      int64 // pairs of a tracked key and a client
+	TrackedPrefixes     int64 // distinct BCAST prefixes
+	CachedScripts       int64 // scripts that EVALSHA can call
 	NetInput            int64 // bytes
 	NetOutput           int64 // bytes
-	OpsPerSecond        int64 // recently, as the next two
+	OpsPerSecond        int64 // this and the next two are recent rates
 	InputPerSecond      int64 // bytes
 	OutputPerSecond     int64
 }

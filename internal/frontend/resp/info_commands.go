@@ -25,8 +25,8 @@ type infoHandler struct {
 	host StatsHost
 }
 
-// notDefault are the sections that INFO shows only if asked for.
-var notDefault = []string{"commandstats"}
+// nonDefaultSections are the sections that INFO shows only on request.
+var nonDefaultSections = []string{"commandstats"}
 
 func (h *infoHandler) info(c *call) {
 	c.stats.flush()
@@ -36,9 +36,9 @@ func (h *infoHandler) info(c *call) {
 		wanted = append(wanted, strings.ToLower(string(a)))
 	}
 	all := slices.Contains(wanted, "all") || slices.Contains(wanted, "everything")
-	usual := len(wanted) == 0 || slices.Contains(wanted, "default")
+	defaults := len(wanted) == 0 || slices.Contains(wanted, "default")
 	picks := func(name string) bool {
-		return all || slices.Contains(wanted, name) || usual && !slices.Contains(notDefault, name)
+		return all || slices.Contains(wanted, name) || defaults && !slices.Contains(nonDefaultSections, name)
 	}
 	var b []byte
 	for _, sec := range f.sections() {
@@ -60,10 +60,10 @@ func (h *infoHandler) renderInfo(b []byte, res response) []byte {
 	return appendText(b, appendKeyspace(res.slot.buf, res.body), res.slot.resp3)
 }
 
-// appendKeyspace appends the last section of INFO: how many keys the servers hold. It is empty if
-// no server can tell.
+// appendKeyspace appends the last section of INFO, with the key counts that the servers reported. The
+// section is empty if no server could report them.
 func appendKeyspace(b, body []byte) []byte {
-	sec := section{name: "keyspace"}
+	sec := infoSection{name: "keyspace"}
 	var k wire.Keyspace
 	for rest, ok := wire.NextKeyspace(body, &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
 		sec.fields = append(sec.fields, Setting{fmt.Sprintf("db%d", k.DB), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", k.Keys, k.Expires)})
@@ -71,13 +71,13 @@ func appendKeyspace(b, body []byte) []byte {
 	return sec.append(b)
 }
 
-// section is one section of INFO.
-type section struct {
+// infoSection is one section of INFO.
+type infoSection struct {
 	name   string // lower case
 	fields []Setting
 }
 
-func (sec *section) append(b []byte) []byte {
+func (sec *infoSection) append(b []byte) []byte {
 	if len(b) > 0 {
 		b = append(b, "\r\n"...)
 	}
@@ -92,16 +92,15 @@ func (sec *section) append(b []byte) []byte {
 	return b
 }
 
-// sections are those of INFO, in the order of Redis, with the fields that clients and tools look
-// for.
-func (f *ServerInfo) sections() []section {
+// sections returns the sections of INFO in Redis' order, with the fields that clients and tools look for.
+func (f *ServerInfo) sections() []infoSection {
 	c := f.Counters
 	n := func(v int64) string { return strconv.FormatInt(v, 10) }
 	loading := "0"
 	if f.Loading {
 		loading = "1"
 	}
-	return []section{
+	return []infoSection{
 		{"server", []Setting{
 			{"redis_version", serverVersion}, {"redis_git_sha1", "00000000"}, {"redis_git_dirty", "0"},
 			{"redis_mode", "standalone"}, {"os", "Linux"}, {"arch_bits", strconv.Itoa(strconv.IntSize)},
@@ -114,11 +113,11 @@ func (f *ServerInfo) sections() []section {
 			{"maxclients", n(f.MaxClients)}, {"blocked_clients", n(f.PausedClients)}, {"tracking_clients", n(f.Trackers)},
 		}},
 		{"memory", []Setting{
-			{"used_memory", n(f.Held)}, {"used_memory_human", human(f.Held)},
-			{"used_memory_rss", n(f.Resident)}, {"used_memory_rss_human", human(f.Resident)},
-			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", human(f.PeakResident)},
-			{"total_system_memory", n(f.Memory)}, {"total_system_memory_human", human(f.Memory)},
-			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", human(f.Limit.Bytes)},
+			{"used_memory", n(f.Held)}, {"used_memory_human", humanBytes(f.Held)},
+			{"used_memory_rss", n(f.Resident)}, {"used_memory_rss_human", humanBytes(f.Resident)},
+			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", humanBytes(f.PeakResident)},
+			{"total_system_memory", n(f.Memory)}, {"total_system_memory_human", humanBytes(f.Memory)},
+			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", humanBytes(f.Limit.Bytes)},
 			{"maxmemory_policy", f.Limit.Policy.String()}, {"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(f.Resident)/float64(max(f.UsedMemory, 1)))}, {"mem_allocator", "go"},
 			{"number_of_cached_scripts", n(f.CachedScripts)},
 		}},
@@ -150,8 +149,8 @@ func (f *ServerInfo) sections() []section {
 
 func kilobytes(bytes int64) string { return fmt.Sprintf("%.2f", float64(bytes)/1024) }
 
-// commandStats lists the commands that were used, by name. Their time runs from taking up the
-// command to its answer.
+// commandStats returns the statistics of the commands that were used, sorted by name. Their time runs from
+// the start of a command to its reply.
 func (c *Counters) commandStats() (fields []Setting) {
 	for _, name := range slices.Sorted(maps.Keys(commands)) {
 		if n := &c.commands[commands[name].index]; n.calls+n.rejected > 0 {
@@ -162,7 +161,7 @@ func (c *Counters) commandStats() (fields []Setting) {
 	return fields
 }
 
-// errorStats counts the errors that were answered, by their first word.
+// errorStats returns the number of error replies for each prefix.
 func (c *Counters) errorStats() (fields []Setting) {
 	for _, prefix := range slices.Sorted(maps.Keys(c.errors)) {
 		fields = append(fields, Setting{"errorstat_" + prefix, "count=" + strconv.FormatInt(c.errors[prefix], 10)})
@@ -177,8 +176,8 @@ func (c *Counters) totalErrors() (n int64) {
 	return n
 }
 
-// human writes a number of bytes as Redis does: 1.50M.
-func human(n int64) string {
+// humanBytes formats a number of bytes as Redis does, for example 1.50M.
+func humanBytes(n int64) string {
 	if n < 1024 {
 		return strconv.FormatInt(n, 10) + "B"
 	}

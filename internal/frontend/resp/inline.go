@@ -6,14 +6,14 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// line reads an inline command: words on one line, quoted as in Redis.
-func (p *parser) line(b []byte) outcome {
+// parseInline parses an inline command: words on one line, quoted as in Redis.
+func (p *parser) parseInline(b []byte) parseResult {
 	end := lineEnd(b, '\n')
 	switch {
 	case end > p.limits.MaxInline, end < 0 && len(b) > p.limits.MaxInline:
 		return p.fail("too big inline request")
 	case end < 0:
-		return more
+		return parseIncomplete
 	}
 	p.pos = end + 1
 	words, ok := splitWords(bytes.TrimSuffix(b[:end], []byte{'\r'}))
@@ -21,14 +21,14 @@ func (p *parser) line(b []byte) outcome {
 		return p.fail("unbalanced quotes in request")
 	}
 	if len(words) == 0 {
-		return empty
+		return parseEmpty
 	}
 	p.inline = words
-	return ready
+	return parseOK
 }
 
-// splitWords splits as Redis does (sdssplitargs). It returns false if a quote is not closed, or no
-// space follows the closing quote.
+// splitWords splits a line like Redis' sdssplitargs. It returns false if a quote is not closed, or if the
+// closing quote is not followed by a space.
 func splitWords(b []byte) ([][]byte, bool) {
 	var words [][]byte
 	for {
@@ -68,8 +68,8 @@ func splitWord(b []byte) (word, rest []byte, ok bool) {
 	return word, b, true
 }
 
-// unquote appends the text up to the closing quote. It returns how many bytes it read, the quote
-// included, or -1 if there is no closing quote.
+// unquote appends the text up to the closing quote. It returns the number of bytes consumed, including that
+// quote, or -1 if there is none.
 func unquote(word, b []byte, quote byte) ([]byte, int) {
 	for i := 0; i < len(b); i++ {
 		switch c := b[i]; {
@@ -89,7 +89,7 @@ func unquote(word, b []byte, quote byte) ([]byte, int) {
 	return word, -1
 }
 
-// appendEscape reads what follows a backslash and returns how many bytes that was.
+// appendEscape decodes the escape sequence after a backslash, and returns the number of bytes consumed.
 func appendEscape(word, b []byte) ([]byte, int) {
 	if len(b) >= 3 && b[0] == 'x' && isHex(b[1]) && isHex(b[2]) {
 		return append(word, hexDigit(b[1])<<4|hexDigit(b[2])), 3

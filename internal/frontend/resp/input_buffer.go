@@ -18,7 +18,7 @@ func (b *inputBuffer) unparsed() []byte { return b.buf[b.start:] }
 
 // heldBytes returns the memory to account for. A large buffer counts with its capacity.
 func (b *inputBuffer) heldBytes() int {
-	if n := len(b.buf) - b.start; n <= keepBuffer {
+	if n := len(b.buf) - b.start; n <= maxIdleBuffer {
 		return n
 	}
 	return cap(b.buf)
@@ -26,7 +26,7 @@ func (b *inputBuffer) heldBytes() int {
 
 // replace sets the contents to a copy of data.
 func (b *inputBuffer) replace(data []byte) {
-	if cap(b.buf) > keepBuffer {
+	if cap(b.buf) > maxIdleBuffer {
 		b.buf = nil
 	}
 	b.buf, b.start = append(b.buf[:0], data...), 0
@@ -59,7 +59,7 @@ func (b *inputBuffer) compact() {
 	}
 	n := copy(b.buf, b.unparsed())
 	b.buf, b.start = b.buf[:n], 0
-	if n == 0 && cap(b.buf) > keepBuffer {
+	if n == 0 && cap(b.buf) > maxIdleBuffer {
 		b.buf = nil
 	}
 }

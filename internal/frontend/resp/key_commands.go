@@ -13,33 +13,34 @@ type keyHandler struct {
 	args command.Args // scratch space, so that parsing does not allocate
 }
 
-// keyedCommands makes rows of the commands in package command.
-func keyedCommands() []commandSpec {
+// keyCommands returns a table row for each command of package command.
+func keyCommands() []commandSpec {
 	run := keyFamily.run((*keyHandler).execute)
 	rows := make([]commandSpec, len(command.Table))
 	for i, c := range command.Table {
-		rows[i] = commandSpec{name: c.Name, differs: c.Differs, values: c.Values, do: c, run: run, exclusive: c == command.Watch}
+		rows[i] = commandSpec{name: c.Name, differs: c.Differs, minArgsForValues: c.Values, keyCommand: c, run: run, exclusive: c == command.Watch}
 	}
 	return rows
 }
 
-// execute hands a command on keys to the core.
+// execute parses a command and submits it to the core. A single-key command takes a path that does not
+// allocate.
 func (h *keyHandler) execute(c *call) {
 	spec, a := c.spec, &h.args
-	if text := spec.do.Read(c.argv, a, c.client.limits.Databases); text != "" {
+	if text := spec.keyCommand.Read(c.argv, a, c.client.limits.Databases); text != "" {
 		c.fail(text)
 		return
 	}
-	if spec.do == command.Watch {
-		a.N = b2i(!h.tx.watching) // 1: the first WATCH, which forgets earlier ones
+	if spec.keyCommand == command.Watch {
+		a.N = b2i(!h.tx.watching) // 1 for the first WATCH, which clears earlier watches
 		h.tx.watching = true
 	}
-	if spec.do.All == nil && spec.LastKey(len(c.argv)) == spec.First && spec.do.Fold != command.List {
+	if spec.keyCommand.All == nil && spec.LastKey(len(c.argv)) == spec.First && spec.keyCommand.Fold != command.List {
 		in := c.submit(step.OpCommand, c.argv[spec.First])
-		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = spec.do, a.Flags, a.N, a.M, a.Value, a.Refusal
+		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = spec.keyCommand, a.Flags, a.N, a.M, a.Value, a.Refusal
 		return
 	}
-	p, text := step.NewStatement(spec.do, c.argv, a, c.client.DB)
+	p, text := step.NewStatement(spec.keyCommand, c.argv, a, c.client.DB)
 	if text != "" {
 		c.fail(text)
 		return
@@ -49,10 +50,10 @@ func (h *keyHandler) execute(c *call) {
 
 // newStatement parses a command into a statement of a transaction. text is the error reply, or "".
 func (h *keyHandler) newStatement(spec *commandSpec, argv [][]byte, db kv.DB, databases int) (stmt step.Statement, text string) {
-	if text = spec.do.Read(argv, &h.args, databases); text != "" {
+	if text = spec.keyCommand.Read(argv, &h.args, databases); text != "" {
 		return stmt, text
 	}
-	return step.NewStatement(spec.do, argv, &h.args, db)
+	return step.NewStatement(spec.keyCommand, argv, &h.args, db)
 }
 
 func b2i(b bool) int64 {

@@ -29,12 +29,12 @@ func (h *keyspaceHandler) scan(c *call) {
 		return
 	}
 	sc := newScan(10, c.client)
-	if text := sc.options(c.argv[2:]); text != "" {
+	if text := sc.parseOptions(c.argv[2:]); text != "" {
 		c.fail(text)
 		return
 	}
 	if cursor>>cursorBits != 0 {
-		// No cursor that was given out is so large. It means the end of the key space.
+		// SCAN never returns a cursor this large. Treat it as the end of the keyspace.
 		c.reply(append(c.buffer(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
 		return
 	}
@@ -42,7 +42,8 @@ func (h *keyspaceHandler) scan(c *call) {
 	c.startMultiRound(&sc)
 }
 
-func (c *scan) options(args [][]byte) string {
+// parseOptions parses the options of SCAN, and returns the error text or "".
+func (c *scan) parseOptions(args [][]byte) string {
 	for ; len(args) >= 2; args = args[2:] {
 		switch value := args[1]; {
 		case command.EqualFold(args[0], "count"):
@@ -57,7 +58,7 @@ func (c *scan) options(args [][]byte) string {
 		case command.EqualFold(args[0], "match"):
 			c.match = append([]byte{}, value...)
 		case command.EqualFold(args[0], "type"):
-			c.none = !command.EqualFold(value, "string")
+			c.matchNone = !command.EqualFold(value, "string")
 		default:
 			return command.ErrSyntax
 		}
@@ -69,7 +70,7 @@ func (c *scan) options(args [][]byte) string {
 }
 
 func (h *keyspaceHandler) flushDB(c *call) {
-	if !flushMode(c.argv[1:]) {
+	if !isValidFlushMode(c.argv[1:]) {
 		c.fail(command.ErrSyntax)
 		return
 	}
@@ -77,7 +78,7 @@ func (h *keyspaceHandler) flushDB(c *call) {
 }
 
 func (h *keyspaceHandler) flushAll(c *call) {
-	if !flushMode(c.argv[1:]) {
+	if !isValidFlushMode(c.argv[1:]) {
 		c.fail(command.ErrSyntax)
 		return
 	}

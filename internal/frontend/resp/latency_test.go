@@ -4,13 +4,13 @@ import "testing"
 
 func TestLatency(t *testing.T) {
 	r := newRig(nil)
-	r.host.spikesFrom = 5
+	r.host.latencyThreshold = 5
 	r.hold = true
-	r.feed(command3("SET", "k", "v"))
+	r.feed(encodeCommand("SET", "k", "v"))
 	r.host.now += 6
 	r.hold = false
 	r.release()
-	r.take()
+	r.takeOutput()
 	r.call("CLIENT", "ID")
 	for _, c := range []struct{ send, want string }{
 		{"LATENCY HISTORY command", "*1 *2 :1700000000 :6"},
@@ -24,7 +24,7 @@ func TestLatency(t *testing.T) {
 		{"LATENCY GRAPH command", "-ERR No samples available for event 'command'"},
 	} {
 		r.feed([]byte(c.send + "\r\n"))
-		expect(t, short(r.take()), c.want)
+		expect(t, oneLine(r.takeOutput()), c.want)
 	}
 }
 
@@ -34,7 +34,7 @@ func TestSpikes(t *testing.T) {
 		l.Add(i, 300-i)
 		l.Add(i, 1)
 	}
-	if first := l.list[0]; len(l.list) != mostSpikes || first != (spike{40, 260}) || l.longest != 300 {
-		t.Errorf("%d spikes from %v, the longest %d", len(l.list), first, l.longest)
+	if first := l.samples[0]; len(l.samples) != maxLatencySamples || first != (latencySample{40, 260}) || l.maxMillis != 300 {
+		t.Errorf("%d samples starting at %v, max %d", len(l.samples), first, l.maxMillis)
 	}
 }

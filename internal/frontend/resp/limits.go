@@ -2,27 +2,27 @@ package resp
 
 import "github.com/distributedstorage/ds/internal/command/script"
 
-// Limits bounds what one session may hold. All sessions share one Limits, and nobody changes it
-// while a session lives.
+// Limits bounds the resources of one session. All sessions share one Limits, which must not change while
+// any of them exists.
 type Limits struct {
 	Databases int
 
 	MaxKey     int // bytes; a longer key gets an error, and the connection stays open
-	MaxValue   int // bytes; likewise
-	MaxCommand int // bytes of all arguments of a command; likewise
-	MaxReply   int // bytes of an answer made from several keys or partitions; beyond it, an error
+	MaxValue   int // bytes; a longer value gets an error
+	MaxCommand int // total bytes of a command's arguments; more get an error
+	MaxReply   int // bytes of a reply built from several keys or partitions; a longer one becomes an error
 
-	MaxArguments int // arguments of a command; beyond it, an error
-	MaxInline    int // bytes of an inline command or a length; beyond it, the connection is closed
-	MaxBulk      int // bytes that an argument may announce; beyond it, the connection is closed
-	MaxPending   int // commands that wait for an answer; beyond it, the session takes no more
-	MaxOut       int // bytes of answers not sent yet; beyond it, the session takes no more
-	ValueWindow  int // bytes of values that may be asked for at a time, as estimated: see valueWindow
+	MaxArguments int // arguments of a command; more get an error
+	MaxInline    int // bytes of an inline command or a length line; more close the connection
+	MaxBulk      int // announced bytes of an argument; more close the connection
+	MaxPending   int // commands that await a reply; backpressure starts here
+	MaxOut       int // bytes of unsent replies; backpressure starts here
+	ValueWindow  int // estimated bytes of values in flight; see valueWindow
 
-	Script script.Limits // of one run of a script
+	Script script.Limits // limits of one script run
 }
 
-// DefaultLimits are the limits used where nothing else is configured.
+// DefaultLimits returns the limits that apply unless others are configured.
 func DefaultLimits() Limits {
 	return Limits{
 		Databases: 16,
@@ -34,29 +34,29 @@ func DefaultLimits() Limits {
 }
 
 const (
-	// partBits is how many bits of a tag number the parts of a command. Both Limits.MaxArguments
-	// and kv.Partitions fit.
+	// partBits is the number of low bits of a request's tag that hold its part number. The high bits hold
+	// the command's sequence number. Both Limits.MaxArguments and kv.Partitions fit.
 	partBits = 24
 	partMask = 1<<partBits - 1
 
-	// waveParts is how many parts of one command may be under way at a time.
-	waveParts = 128
-	// pageKeys is how many keys KEYS, DBSIZE and DS KEYS ask a partition for at a time.
-	pageKeys = 1024
-	// maxScanCount is the largest COUNT that SCAN uses. COUNT is only a hint, so more is no error.
+	// maxPartsInFlight limits the concurrent requests of one command.
+	maxPartsInFlight = 128
+	// keysPerPage is the number of keys that KEYS, DBSIZE and DS KEYS request from a partition at a time.
+	keysPerPage = 1024
+	// maxScanCount caps the COUNT of SCAN. COUNT is only a hint, so a larger one is not an error.
 	maxScanCount = 1 << 16
 
-	// keepBuffer is the largest buffer that an idle session keeps, in bytes.
-	keepBuffer = 128 << 10
-	// keepAnswer is the largest answer buffer that is kept for reuse, in bytes. keepAnswers is how
-	// many are kept.
-	keepAnswer, keepAnswers = 4 << 10, 64
-	// longText is from how many bytes on the text of a message is sent without copying it.
-	longText = 1 << 10
-	// keepArguments is the longest argument list that is kept for reuse.
-	keepArguments = 1 << 10
+	// maxIdleBuffer is the largest input or output buffer that is kept for reuse, in bytes.
+	maxIdleBuffer = 128 << 10
+	// maxFreeBufferSize is the largest buffer of a queued reply that is kept for reuse, in bytes.
+	// maxFreeBuffers is the number of them that are kept.
+	maxFreeBufferSize, maxFreeBuffers = 4 << 10, 64
+	// minSharedPayload is the length in bytes from which a message payload is sent without copying.
+	minSharedPayload = 1 << 10
+	// maxIdleArguments is the longest argument list that is kept for reuse.
+	maxIdleArguments = 1 << 10
 )
 
-// CommandOf is the number of the command that a tag belongs to, within its connection. All parts of
-// a command have the same.
+// CommandSeq returns the sequence number, within its connection, of the command that a request's tag
+// belongs to. It is the same for all requests of a command.
 func CommandOf(tag uint64) uint64 { return tag >> partBits }

@@ -8,10 +8,11 @@ type messageWriter struct {
 	replies *replyQueue
 }
 
-// Deliver takes messages from the board of the port. They are sent at once, between the answers.
+// Deliver writes messages from the broker to the output at once, between replies.
 //
-// A cache must forget a key at once. But the value may be on its way too, in an answer that waits
-// for an earlier one. So while commands are pending, the client is told again behind them.
+// An invalidation must reach the client's cache at once. But the stale value may still be in flight, in a
+// reply that waits behind an earlier one. So while commands are pending, the invalidation is repeated after
+// their replies.
 func (w *messageWriter) Deliver(list []*pubsub.Message) {
 	for len(list) > 0 {
 		n := 1
@@ -23,11 +24,11 @@ func (w *messageWriter) Deliver(list []*pubsub.Message) {
 	}
 }
 
-// deliverGroup sends messages that make one.
+// deliverGroup writes messages that merge into one push message.
 func (w *messageWriter) deliverGroup(list []*pubsub.Message) {
 	m := list[0]
 	w.replies.out = w.appendMessage(w.replies.out, list)
-	if apart(m) {
+	if sharesPayload(m) {
 		w.replies.appendShared(m.Text, false)
 	}
 	if m.Kind != pubsub.Invalidate || m.Redirected || w.replies.len() == 0 {
@@ -43,39 +44,42 @@ func (w *messageWriter) deliverGroup(list []*pubsub.Message) {
 	w.replies.queuedBytes += len(sl.buf) - before
 }
 
-// apart reports whether the text of a message is sent without copying it. All who are sent the message
-// have the same text.
-func apart(m *pubsub.Message) bool { return len(m.Text) >= longText && m.Kind != pubsub.Invalidate }
+// sharesPayload reports whether the payload of m is sent without copying. All recipients of a message share
+// one payload.
+func sharesPayload(m *pubsub.Message) bool {
+	return len(m.Text) >= minSharedPayload && m.Kind != pubsub.Invalidate
+}
 
-// invalidations is the channel on which RESP2 clients are told what to forget.
-const invalidations = "__redis__:invalidate"
+// invalidationChannel is the channel on which RESP2 clients receive invalidations.
+const invalidationChannel = "__redis__:invalidate"
 
-// appendMessage writes the message that the list makes, but for a text that goes apart.
+// appendMessage appends the push message that list merges into. It omits a shared payload, which the caller
+// must add.
 func (w *messageWriter) appendMessage(b []byte, list []*pubsub.Message) []byte {
-	m, r3 := list[0], w.client.Resp3
+	m, resp3 := list[0], w.client.Resp3
 	switch m.Kind {
 	case pubsub.Line:
-		if apart(m) {
+		if sharesPayload(m) {
 			return append(b, '+')
 		}
 		return append(append(append(b, '+'), m.Text...), "\r\n"...)
 	case pubsub.Unreachable:
 		w.client.Subscriptions.Broken = true
-		if !r3 {
+		if !resp3 {
 			return b
 		}
-		return appendInt(appendBulkString(appendPush(b, 2, r3), "tracking-redir-broken"), int64(m.Client))
+		return appendInt(appendBulkString(appendPush(b, 2, resp3), "tracking-redir-broken"), int64(m.Client))
 	case pubsub.Invalidate:
 		switch {
-		case r3:
-			b = appendBulkString(appendPush(b, 2, r3), "invalidate")
+		case resp3:
+			b = appendBulkString(appendPush(b, 2, resp3), "invalidate")
 		case m.Redirected && w.client.Subscriptions.subscribed():
-			b = appendBulkString(appendBulkString(appendPush(b, 3, r3), "message"), invalidations)
+			b = appendBulkString(appendBulkString(appendPush(b, 3, resp3), "message"), invalidationChannel)
 		default:
 			return b
 		}
 		if m.Text == nil {
-			return appendNull(b, r3)
+			return appendNull(b, resp3)
 		}
 		b = appendArray(b, len(list))
 		for _, m := range list {
@@ -83,15 +87,15 @@ func (w *messageWriter) appendMessage(b []byte, list []*pubsub.Message) []byte {
 		}
 		return b
 	case pubsub.Pattern:
-		b = appendBulkString(appendBulkString(appendPush(b, 4, r3), "pmessage"), m.Pattern)
+		b = appendBulkString(appendBulkString(appendPush(b, 4, resp3), "pmessage"), m.Pattern)
 	case pubsub.Shard:
-		b = appendBulkString(appendPush(b, 3, r3), "smessage")
+		b = appendBulkString(appendPush(b, 3, resp3), "smessage")
 	default:
-		b = appendBulkString(appendPush(b, 3, r3), "message")
+		b = appendBulkString(appendPush(b, 3, resp3), "message")
 	}
 	b = appendBulkString(b, m.Name)
-	if apart(m) {
-		return appendBulkHead(b, len(m.Text))
+	if sharesPayload(m) {
+		return appendBulkHeader(b, len(m.Text))
 	}
 	return appendBulk(b, m.Text)
 }

@@ -26,8 +26,8 @@ func (h *monitorHandler) monitor(c *call) {
 	c.ok()
 }
 
-// feed shows the command to those who monitor. As in Redis, they see no commands of administrators
-// and no passwords.
+// feed sends the command to the monitoring clients. As in Redis, administrative commands are omitted and
+// passwords are redacted.
 func (h *monitorHandler) feed(c *call) {
 	if hasWord(c.spec.Flags, "admin") {
 		return
@@ -53,7 +53,7 @@ func (h *monitorHandler) feed(c *call) {
 	h.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
 }
 
-// feedScript shows the monitors a command that a script ran.
+// feedScript sends a command that a script ran to the monitoring clients.
 func (h *monitorHandler) feedScript(db kv.DB, argv [][]byte) {
 	line := h.linePrefix(db, "lua")
 	for _, a := range argv {
@@ -62,13 +62,13 @@ func (h *monitorHandler) feedScript(db kv.DB, argv [][]byte) {
 	h.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
 }
 
-// linePrefix begins a line for those who monitor. by is whose command it is.
-func (h *monitorHandler) linePrefix(db kv.DB, by string) []byte {
+// linePrefix returns the start of a MONITOR line. source is the client's address, or "lua".
+func (h *monitorHandler) linePrefix(db kv.DB, source string) []byte {
 	now := h.host.Now()
-	return fmt.Appendf(nil, "%d.%03d000 [%d %s]", now/1000, now%1000, db, by)
+	return fmt.Appendf(nil, "%d.%03d000 [%d %s]", now/1000, now%1000, db, source)
 }
 
-// appendQuoted writes an argument as Redis shows it to people.
+// appendQuoted appends arg in quotes, with the escapes that Redis uses in MONITOR.
 func appendQuoted(b, arg []byte) []byte {
 	b = append(b, '"')
 	for _, c := range arg {

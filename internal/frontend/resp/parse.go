@@ -8,68 +8,68 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// outcome is how far the parser got.
-type outcome uint8
+// parseResult is the result of one call of parser.next.
+type parseResult uint8
 
 const (
-	more    outcome = iota // the command is not complete yet
-	empty                  // an empty line or array: nothing to do
-	ready                  // a complete command: see arguments
-	refused                // a complete command beyond a limit: see refusal
-	failed                 // this is not the protocol: answer failure, then close
+	parseIncomplete parseResult = iota // the command is incomplete
+	parseEmpty                         // an empty line or array, which is ignored
+	parseOK                            // a complete command; see parser.arguments
+	parseTooLarge                      // a complete command that exceeds a limit; see parser.limitErrorText
+	parseFailed                        // a protocol error; reply with parser.protocolError, then close
 )
 
 type parseState uint8
 
 const (
-	atStart parseState = iota
-	atHead             // before an argument: its length comes next
+	atStart  parseState = iota
+	atHeader            // before the length line of an argument
 	atBody
 )
 
 type span struct{ from, to int }
 
-// parser reads one command at a time, inline or an array of bulk strings. The bytes may arrive in
-// any pieces.
+// parser is an incremental parser of commands, either inline or as an array of bulk strings. The input may
+// be split at any byte.
 //
-// Positions count from the command's first byte. The caller passes the command from there on each
-// time, with more bytes at the end. Only while a command beyond a limit is skipped may the caller
-// drop what was read: see skipped.
+// Positions are relative to the command's first byte. On each call the caller passes the command from that
+// byte on, with new input appended. The exception is a command that exceeds a limit: it is skipped, and the
+// caller may drop the bytes consumed so far; see takeSkipped.
 type parser struct {
 	limits *Limits
 	state  parseState
-	argv   int // arguments that were announced
-	left   int // arguments that are still to come
+	argc   int // announced number of arguments
+	left   int // arguments not yet parsed
 	need   int // length of the current argument
-	pos    int // bytes that were read
-	total  int // length of all arguments
+	pos    int // bytes consumed
+	total  int // total length of the arguments
 	args   []span
 	inline [][]byte
 
-	skipping bool
-	refusal  refusal
-	failure  string
+	skipping      bool
+	exceeded      exceededLimit
+	protocolError string
 }
 
-// refusal is why a command was skipped: one argument is beyond a limit, or the whole command is.
-type refusal struct {
-	text   string // set if the whole command is beyond a limit
+// exceededLimit is the reason why a command is skipped: one argument, or the whole command, is too large.
+type exceededLimit struct {
+	text   string // set if the whole command exceeds a limit
 	index  int
 	length int
 	name   []byte
 }
 
-// reset makes the parser ready for the next command.
+// reset prepares the parser for the next command.
 func (p *parser) reset() {
-	if cap(p.args) > keepArguments {
+	if cap(p.args) > maxIdleArguments {
 		p.args = nil
 	}
 	p.state, p.pos, p.left, p.total, p.skipping = atStart, 0, 0, 0, false
 	p.args, p.inline = p.args[:0], nil
 }
 
-// skipped returns how many bytes the caller need not pass again.
-func (p *parser) skipped() int {
+// takeSkipped returns the number of bytes that the caller must not pass again.
+func (p *parser) takeSkipped() int {
 	if !p.skipping {
 		return 0
 	}
@@ -78,56 +78,57 @@ func (p *parser) skipped() int {
 	return n
 }
 
-// next goes on with the command that b begins with.
-func (p *parser) next(b []byte, trusted bool) outcome {
+// next continues to parse the command at the start of b. Unauthenticated clients get Redis' tighter limits
+// on the number and length of arguments.
+func (p *parser) next(b []byte, authenticated bool) parseResult {
 	for {
-		var o outcome
+		var o parseResult
 		switch p.state {
 		case atStart:
 			if len(b) == 0 {
-				return more
+				return parseIncomplete
 			}
 			if b[0] != '*' {
-				return p.line(b)
+				return p.parseInline(b)
 			}
-			o = p.count(b, trusted)
-		case atHead:
-			o = p.head(b, trusted)
+			o = p.parseArrayHeader(b, authenticated)
+		case atHeader:
+			o = p.parseBulkHeader(b, authenticated)
 		case atBody:
-			o = p.body(b)
+			o = p.parseBulkBody(b)
 		}
-		if o != ready || p.left == 0 {
-			return p.end(o)
+		if o != parseOK || p.left == 0 {
+			return p.finish(o)
 		}
 	}
 }
 
-// end turns the end of a skipped command into its refusal.
-func (p *parser) end(o outcome) outcome {
-	if o == ready && p.skipping {
-		return refused
+// finish turns the completion of a skipped command into parseTooLarge.
+func (p *parser) finish(o parseResult) parseResult {
+	if o == parseOK && p.skipping {
+		return parseTooLarge
 	}
 	return o
 }
 
-func (p *parser) fail(text string) outcome {
-	p.failure = "ERR Protocol error: " + text
-	return failed
+func (p *parser) fail(text string) parseResult {
+	p.protocolError = "ERR Protocol error: " + text
+	return parseFailed
 }
 
-// lineEnd returns the position of the line's end, or -1 if there is none yet. Like Redis, it does
-// not look beyond a zero byte.
-func lineEnd(b []byte, mark byte) int {
-	end := bytes.IndexByte(b, mark)
+// lineEnd returns the index of the line terminator, or -1 if there is none yet. Like Redis, it does not
+// look beyond a zero byte.
+func lineEnd(b []byte, marker byte) int {
+	end := bytes.IndexByte(b, marker)
 	if end >= 0 && bytes.IndexByte(b[:end], 0) >= 0 {
 		return -1
 	}
 	return end
 }
 
-// number reads a line "?digits\r\n" at pos. The outcome is ready, more or failed; the bool reports
-// whether the digits are a number.
-func (p *parser) number(b []byte, tooBig string) (int64, bool, outcome) {
+// parseLength parses a line of a type byte, digits and CRLF at pos. The result is parseOK, parseIncomplete
+// or parseFailed. The bool reports whether the digits are a valid number.
+func (p *parser) parseLength(b []byte, tooBig string) (int64, bool, parseResult) {
 	line := b[p.pos:]
 	end := bytes.IndexByte(line, '\r')
 	n, ok := int64(0), false
@@ -141,87 +142,87 @@ func (p *parser) number(b []byte, tooBig string) (int64, bool, outcome) {
 	case end > p.limits.MaxInline, end < 0 && len(line) > p.limits.MaxInline:
 		return 0, false, p.fail(tooBig)
 	case end < 0, end+1 >= len(line):
-		return 0, false, more
+		return 0, false, parseIncomplete
 	}
-	if p.state == atHead && line[0] != '$' {
+	if p.state == atHeader && line[0] != '$' {
 		return 0, false, p.fail("expected '$', got '" + string(line[0]) + "'")
 	}
 	p.pos += end + 2
-	return n, ok, ready
+	return n, ok, parseOK
 }
 
-func (p *parser) count(b []byte, trusted bool) outcome {
-	n, ok, o := p.number(b, "too big mbulk count string")
+func (p *parser) parseArrayHeader(b []byte, authenticated bool) parseResult {
+	n, ok, o := p.parseLength(b, "too big mbulk count string")
 	switch {
-	case o != ready:
+	case o != parseOK:
 		return o
 	case !ok || n > math.MaxInt32:
 		return p.fail("invalid multibulk length")
-	case n > 10 && !trusted:
+	case n > 10 && !authenticated:
 		return p.fail("unauthenticated multibulk length")
 	case n <= 0:
-		return empty
+		return parseEmpty
 	}
-	p.argv, p.left, p.state = int(n), int(n), atHead
-	if p.argv > p.limits.MaxArguments {
-		p.skipping, p.refusal = true, refusal{text: "ERR the command has more arguments than the limit of " + strconv.Itoa(p.limits.MaxArguments)}
+	p.argc, p.left, p.state = int(n), int(n), atHeader
+	if p.argc > p.limits.MaxArguments {
+		p.skipping, p.exceeded = true, exceededLimit{text: "ERR the command has more arguments than the limit of " + strconv.Itoa(p.limits.MaxArguments)}
 	}
-	return ready
+	return parseOK
 }
 
-func (p *parser) head(b []byte, trusted bool) outcome {
-	n, ok, o := p.number(b, "too big bulk count string")
+func (p *parser) parseBulkHeader(b []byte, authenticated bool) parseResult {
+	n, ok, o := p.parseLength(b, "too big bulk count string")
 	switch {
-	case o != ready:
+	case o != parseOK:
 		return o
 	case !ok || n < 0 || n > int64(p.limits.MaxBulk):
 		return p.fail("invalid bulk length")
-	case n > 16384 && !trusted:
+	case n > 16384 && !authenticated:
 		return p.fail("unauthenticated bulk length")
 	}
 	p.need, p.state = int(n), atBody
 	p.total += p.need
 	tooLong := p.need > max(p.limits.MaxKey, p.limits.MaxValue)
 	if !p.skipping && (tooLong || p.total > p.limits.MaxCommand) {
-		p.skip(b, tooLong)
+		p.startSkipping(b, tooLong)
 	}
-	return ready
+	return parseOK
 }
 
-// skip begins to read over a command that is beyond a limit, without keeping it.
-func (p *parser) skip(b []byte, tooLong bool) {
+// startSkipping begins to discard a command that exceeds a limit, without buffering it.
+func (p *parser) startSkipping(b []byte, tooLong bool) {
 	p.skipping = true
-	p.refusal = refusal{index: p.argv - p.left, length: p.need}
+	p.exceeded = exceededLimit{index: p.argc - p.left, length: p.need}
 	if !tooLong {
-		p.refusal.text = "ERR the command is longer than the limit of " + strconv.Itoa(p.limits.MaxCommand) + " bytes"
+		p.exceeded.text = "ERR the command is longer than the limit of " + strconv.Itoa(p.limits.MaxCommand) + " bytes"
 	}
 	if len(p.args) > 0 {
 		name := b[p.args[0].from:p.args[0].to]
-		p.refusal.name = append([]byte(nil), name[:min(len(name), 128)]...)
+		p.exceeded.name = append([]byte(nil), name[:min(len(name), 128)]...)
 	}
 	p.args = p.args[:0]
 }
 
-func (p *parser) body(b []byte) outcome {
+func (p *parser) parseBulkBody(b []byte) parseResult {
 	if p.skipping {
 		n := min(len(b)-p.pos, p.need+2)
 		p.pos += n
 		if p.need -= n; p.need+2 > 0 {
-			return more
+			return parseIncomplete
 		}
 	} else {
 		if len(b)-p.pos < p.need+2 {
-			return more
+			return parseIncomplete
 		}
 		p.args = append(p.args, span{p.pos, p.pos + p.need})
 		p.pos += p.need + 2
 	}
 	p.left--
-	p.state = atHead
-	return ready
+	p.state = atHeader
+	return parseOK
 }
 
-// argumentEnd is where the argument that is arriving will end; 0: none is.
+// argumentEnd returns the position at which the argument being received ends, or 0 if there is none.
 func (p *parser) argumentEnd() int {
 	if p.state != atBody || p.skipping {
 		return 0
@@ -229,7 +230,7 @@ func (p *parser) argumentEnd() int {
 	return p.pos + p.need + 2
 }
 
-// arguments appends the command's arguments, which point into b.
+// arguments appends the command's arguments to argv. They point into b.
 func (p *parser) arguments(b []byte, argv [][]byte) [][]byte {
 	if p.inline != nil {
 		return append(argv, p.inline...)
@@ -240,13 +241,13 @@ func (p *parser) arguments(b []byte, argv [][]byte) [][]byte {
 	return argv
 }
 
-// refusalText is the error that names the limit.
-func (p *parser) refusalText(c *commandSpec) string {
-	r := &p.refusal
+// limitErrorText returns the error reply for a skipped command, which names the limit.
+func (p *parser) limitErrorText(c *commandSpec) string {
+	r := &p.exceeded
 	if r.text != "" {
 		return r.text
 	}
-	if c != nil && c.isKey(r.index, p.argv) {
+	if c != nil && c.isKey(r.index, p.argc) {
 		return keyLimitText(r.length, p.limits.MaxKey)
 	}
 	return valueLimitText(r.length, p.limits.MaxValue)

@@ -27,7 +27,7 @@ func (h *pauseHandler) pause(c *call) {
 		c.fail("ERR timeout is negative")
 	default:
 		h.host.Pause(millis, all)
-		h.checks.refresh() // the commands behind this one wait too
+		h.checks.refresh() // the rest of this batch is paused too
 		c.ok()
 	}
 }

@@ -2,11 +2,11 @@ package resp
 
 import "testing"
 
-// TestPause: what a pause holds up runs when it is over, and the commands behind it wait too.
+// A paused command runs when the pause ends, and the commands behind it wait too.
 func TestPause(t *testing.T) {
 	const readOnly = `EVAL "#!lua flags=no-writes\nreturn 1" 0`
 	r := newRig(nil)
-	run(t, r, []exchange{{"SET k v", "+OK"}, {"CLIENT PAUSE 100 WRITE", "+OK"}})
+	runExchanges(t, r, []exchange{{"SET k v", "+OK"}, {"CLIENT PAUSE 100 WRITE", "+OK"}})
 	for _, c := range []struct{ send, now, then string }{
 		{"GET k", "$1 v", ""},
 		{"SET k", arity("set"), ""},
@@ -24,28 +24,28 @@ func TestPause(t *testing.T) {
 	} {
 		r.host.Pause(100, false)
 		r.feed([]byte(c.send + "\r\n"))
-		if got := short(r.take()); got != c.now || r.s.State().Paused != (c.then != "") {
+		if got := oneLine(r.takeOutput()); got != c.now || r.s.State().Paused != (c.then != "") {
 			t.Errorf("%s: %q during the pause, want %q; paused: %v", c.send, got, c.now, r.s.State().Paused)
 		}
 		r.host.Unpause()
 		r.resume()
-		if got := short(r.take()); got != c.then || r.s.State().Paused {
+		if got := oneLine(r.takeOutput()); got != c.then || r.s.State().Paused {
 			t.Errorf("%s: %q after the pause, want %q; paused: %v", c.send, got, c.then, r.s.State().Paused)
 		}
 	}
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"MULTI", "+OK"},
 		{"SET k v", "+QUEUED"},
 		{"CLIENT PAUSE 100 WRITE", "+QUEUED"},
 		{"SET k w", "+QUEUED"},
 		{"EXEC", "*3 +OK +OK +OK"},
 		{"SET k x", ""},
-		{"CLIENT PAUSE x", ""}, // it is behind the SET
+		{"CLIENT PAUSE x", ""}, // queued behind the paused SET
 	})
 }
 
 func TestPauseErrors(t *testing.T) {
-	run(t, newRig(nil), []exchange{
+	runExchanges(t, newRig(nil), []exchange{
 		{"CLIENT PAUSE", arity("client|pause")},
 		{"CLIENT PAUSE x", "-ERR timeout is not an integer or out of range"},
 		{"CLIENT PAUSE -1", "-ERR timeout is negative"},

@@ -57,7 +57,7 @@ func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
 	client, limits := p.client, p.client.limits
 	switch {
 	case spec == nil:
-		return unknownText(argv)
+		return unknownCommandText(argv)
 	case !spec.Fits(len(argv)):
 		return arityText(spec)
 	case !client.authenticated && !spec.noAuth:
@@ -66,8 +66,8 @@ func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
 		}
 	}
 	if client.user != nil {
-		if why := p.auth.authorize(spec, argv); why != acl.Allowed {
-			return denialText(why, spec)
+		if reason := p.auth.authorize(spec, argv); reason != acl.Allowed {
+			return denialText(reason, spec)
 		}
 	}
 	if client.checks&HeedFull != 0 && p.mayUseMemory(spec) {
@@ -91,12 +91,12 @@ func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
 // mayUseMemory reports whether a command may grow the stored data or the open transaction.
 func (p *prechecker) mayUseMemory(spec *commandSpec) bool {
 	switch {
-	case spec.do != nil && spec.do.Grows():
+	case spec.keyCommand != nil && spec.keyCommand.Grows():
 		return true
 	case !p.tx.open, spec.name == "discard", spec.name == "quit", spec.name == "reset":
 		return false
 	case spec.name == "exec":
-		return slices.ContainsFunc(p.tx.items, func(it item) bool { return it.cmd.do != nil && it.cmd.do.Grows() })
+		return slices.ContainsFunc(p.tx.commands, func(it queuedCommand) bool { return it.cmd.keyCommand != nil && it.cmd.keyCommand.Grows() })
 	}
 	return true
 }
@@ -117,10 +117,10 @@ func (p *prechecker) mayWrite(c *call) bool {
 	if c.spec.name == "exec" {
 		return p.tx.writes
 	}
-	it := item{cmd: c.spec}
+	it := queuedCommand{cmd: c.spec}
 	if c.spec.script {
 		stmt, _ := p.scripts.newStatement(c.spec, c.argv, p.client.DB)
-		it.part = &stmt
+		it.stmt = &stmt
 	}
 	return it.writes()
 }
@@ -130,10 +130,10 @@ func (p *prechecker) mayWrite(c *call) bool {
 func (p *prechecker) beforeRun(c *call) bool {
 	checks, name := p.client.checks, c.spec.name
 	if checks&checkSubscriberMode != 0 && !strings.Contains(subscriberCommands, " "+name+" ") {
-		c.stats.counts.of(c.spec).rejected++
+		c.stats.counts.forCommand(c.spec).rejected++
 		text := "Can't execute '" + name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 		if name == "exec" {
-			c.fail(errExecBecause + text)
+			c.fail(errExecAbortPrefix + text)
 		} else {
 			c.fail("ERR " + text)
 		}

@@ -28,9 +28,9 @@ func TestProtocolErrorsClose(t *testing.T) {
 		r := newRig(nil)
 		r.feed([]byte("PING\r\n" + c.in))
 		r.feed([]byte("PING\r\n"))
-		expect(t, r.take(), "+PONG\r\n-ERR Protocol error: "+c.want+"\r\n")
+		expect(t, r.takeOutput(), "+PONG\r\n-ERR Protocol error: "+c.want+"\r\n")
 		if !r.s.Closing() || !r.s.Full() {
-			t.Errorf("%.20q: the session goes on", c.in)
+			t.Errorf("%.20q: the session stays open", c.in)
 		}
 	}
 }
@@ -46,17 +46,17 @@ func TestUnauthenticatedLimits(t *testing.T) {
 		r.s = New(1, r.limits, r.host)
 		r.feed([]byte(in))
 		if want == "" {
-			expect(t, r.take(), "-NOAUTH Authentication required.\r\n")
+			expect(t, r.takeOutput(), "-NOAUTH Authentication required.\r\n")
 			continue
 		}
-		expect(t, r.take(), "-ERR Protocol error: "+want+"\r\n")
+		expect(t, r.takeOutput(), "-ERR Protocol error: "+want+"\r\n")
 	}
 }
 
 func TestNothingToDo(t *testing.T) {
 	r := newRig(nil)
 	r.feed([]byte("\r\n\n  \r\n*0\r\n*-1\r\n*-10\r\nPING\r\n"))
-	expect(t, r.take(), "+PONG\r\n")
+	expect(t, r.takeOutput(), "+PONG\r\n")
 }
 
 func TestInlineWords(t *testing.T) {
@@ -73,12 +73,12 @@ func TestInlineWords(t *testing.T) {
 	} {
 		r := newRig(nil)
 		r.feed([]byte(in + "\r\n"))
-		expect(t, r.take(), string(appendBulkString(nil, want)))
+		expect(t, r.takeOutput(), string(appendBulkString(nil, want)))
 	}
 }
 
-// A key or value beyond its limit gets an error. The rest of the command is skipped without being
-// kept, and the connection stays open.
+// A key or value above its limit gets an error. The rest of the command is skipped without being buffered,
+// and the connection stays open.
 func TestOversizedArgumentsAreSkipped(t *testing.T) {
 	r := newRig(func(l *Limits) { l.MaxKey, l.MaxValue, l.MaxCommand = 10, 1000, 3000 })
 	big := strings.Repeat("x", 100_000)
@@ -93,44 +93,44 @@ func TestOversizedArgumentsAreSkipped(t *testing.T) {
 		{[]string{big}, "ERR value of 100000 bytes is longer than the limit of 1000 bytes (--max-value)"},
 		{[]string{"MSET", "a", big[:900], "b", big[:900], "c", big[:900], "d", big[:900]}, "ERR the command is longer than the limit of 3000 bytes"},
 	} {
-		data := append(command3(c.words...), "PING\r\n"...)
-		most := 0
+		data := append(encodeCommand(c.words...), "PING\r\n"...)
+		peak := 0
 		for len(data) > 0 {
 			n := min(777, len(data))
 			r.feed(data[:n])
-			most = max(most, cap(r.s.input.buf))
+			peak = max(peak, cap(r.s.input.buf))
 			data = data[n:]
 		}
-		expect(t, r.take(), "-"+c.want+"\r\n+PONG\r\n")
-		if most > 8<<10 {
-			t.Errorf("%v bytes were kept", most)
+		expect(t, r.takeOutput(), "-"+c.want+"\r\n+PONG\r\n")
+		if peak > 8<<10 {
+			t.Errorf("%v bytes were kept", peak)
 		}
 	}
 }
 
-// The same happens to a command with too many arguments.
+// A command with too many arguments is skipped in the same way.
 func TestTooManyArgumentsAreSkipped(t *testing.T) {
 	r := newRig(func(l *Limits) { l.MaxArguments = 3 })
-	r.feed(append(command3("DEL", "a", "b", "c"), "PING\r\n"...))
-	expect(t, r.take(), "-ERR the command has more arguments than the limit of 3\r\n+PONG\r\n")
+	r.feed(append(encodeCommand("DEL", "a", "b", "c"), "PING\r\n"...))
+	expect(t, r.takeOutput(), "-ERR the command has more arguments than the limit of 3\r\n+PONG\r\n")
 }
 
 func TestLargeValueInPieces(t *testing.T) {
 	r := newRig(nil)
 	value := strings.Repeat("0123456789", 400_000)
-	data := command3("SET", "k", value)
+	data := encodeCommand("SET", "k", value)
 	for len(data) > 0 {
 		n := min(64<<10, len(data))
 		r.feed(data[:n])
 		data = data[n:]
 	}
-	expect(t, r.take(), "+OK\r\n")
+	expect(t, r.takeOutput(), "+OK\r\n")
 	expect(t, r.call("STRLEN", "k"), ":"+strconv.Itoa(len(value))+"\r\n")
 	if r.call("GET", "k") != "$4000000\r\n"+value+"\r\n" {
 		t.Error("the value came back different")
 	}
 	r.feed([]byte("PING\r\n"))
-	if cap(r.s.input.buf) > keepBuffer {
+	if cap(r.s.input.buf) > maxIdleBuffer {
 		t.Errorf("%d bytes are kept", cap(r.s.input.buf))
 	}
 }

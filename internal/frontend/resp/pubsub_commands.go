@@ -12,8 +12,9 @@ type pubsubHandler struct {
 	messages *messageWriter
 }
 
-// kindOf is what a command of subscriptions is about, by its first letter, or that of its word.
-func kindOf(c *commandSpec) pubsub.Kind {
+// subscriptionKind returns the kind of subscription that a pub/sub command refers to, from the prefix of
+// its name or subcommand.
+func subscriptionKind(c *commandSpec) pubsub.Kind {
 	name := c.name
 	if _, word, sub := strings.Cut(name, "|"); sub {
 		name = word
@@ -27,18 +28,18 @@ func kindOf(c *commandSpec) pubsub.Kind {
 	return pubsub.Channel
 }
 
-const errSubscriptions = "ERR the names of all clients' subscriptions take more than the limit of 64 MiB"
+const errSubscriptionLimit = "ERR the names of all clients' subscriptions take more than the limit of 64 MiB"
 
 func (h *pubsubHandler) subscribe(c *call) {
-	k, b := kindOf(c.spec), c.buffer()
+	k, b := subscriptionKind(c.spec), c.buffer()
 	for _, name := range c.argv[1:] {
-		room := false
-		h.host.WithBroker(func(board *pubsub.Broker) {
-			room = board.Subscribe(c.client.id, k, string(name))
-			c.client.countSubscriptions(board)
+		subscribed := false
+		h.host.WithBroker(func(broker *pubsub.Broker) {
+			subscribed = broker.Subscribe(c.client.id, k, string(name))
+			c.client.countSubscriptions(broker)
 		})
-		if !room {
-			b = appendError(b, errSubscriptions)
+		if !subscribed {
+			b = appendError(b, errSubscriptionLimit)
 			break
 		}
 		b = appendConfirmation(b, c, k, name)
@@ -47,18 +48,18 @@ func (h *pubsubHandler) subscribe(c *call) {
 }
 
 func (h *pubsubHandler) unsubscribe(c *call) {
-	k, b, names := kindOf(c.spec), c.buffer(), c.argv[1:]
+	k, b, names := subscriptionKind(c.spec), c.buffer(), c.argv[1:]
 	if len(names) == 0 {
-		h.host.WithBroker(func(board *pubsub.Broker) {
-			for _, name := range board.Rooms(c.client.id, k) {
+		h.host.WithBroker(func(broker *pubsub.Broker) {
+			for _, name := range broker.Rooms(c.client.id, k) {
 				names = append(names, []byte(name))
 			}
 		})
 	}
 	for _, name := range names {
-		h.host.WithBroker(func(board *pubsub.Broker) {
-			board.Unsubscribe(c.client.id, k, string(name))
-			c.client.countSubscriptions(board)
+		h.host.WithBroker(func(broker *pubsub.Broker) {
+			broker.Unsubscribe(c.client.id, k, string(name))
+			c.client.countSubscriptions(broker)
 		})
 		b = appendConfirmation(b, c, k, name)
 	}
@@ -68,14 +69,15 @@ func (h *pubsubHandler) unsubscribe(c *call) {
 	c.push(b)
 }
 
+// countSubscriptions copies the client's subscription counts from the broker.
 func (c *clientState) countSubscriptions(b *pubsub.Broker) {
 	t := &c.Subscriptions
 	t.Channels, t.Patterns, t.Shards = b.Subscriptions(c.id, pubsub.Channel), b.Subscriptions(c.id, pubsub.Pattern), b.Subscriptions(c.id, pubsub.Shard)
 	c.updateChecks()
 }
 
-// appendConfirmation confirms a subscription, or its end. It tells how many there are now. Channels and
-// patterns are counted together.
+// appendConfirmation appends the message that confirms a subscribe or unsubscribe. It carries the number of
+// remaining subscriptions, with channels and patterns counted together.
 func appendConfirmation(b []byte, c *call, k pubsub.Kind, name []byte) []byte {
 	t := &c.client.Subscriptions
 	b = appendBulkString(appendPush(b, 3, c.client.Resp3), c.spec.name)
@@ -92,9 +94,10 @@ func appendConfirmation(b []byte, c *call, k pubsub.Kind, name []byte) []byte {
 
 func (h *pubsubHandler) publish(c *call) {
 	sent := 0
-	h.host.WithBroker(func(b *pubsub.Broker) { sent = b.Publish(kindOf(c.spec), c.argv[1], c.argv[2]) })
+	h.host.WithBroker(func(b *pubsub.Broker) { sent = b.Publish(subscriptionKind(c.spec), c.argv[1], c.argv[2]) })
 	c.reply(appendInt(c.buffer(), int64(sent)))
-	if c.client.Subscriptions.subscribed() && !c.inExec { // its own message comes before later answers
+	// The publisher's own copy of the message must precede later replies.
+	if c.client.Subscriptions.subscribed() && !c.inExec {
 		h.messages.Deliver(h.host.Mail(c.client.id))
 	}
 }
@@ -110,7 +113,7 @@ func (h *pubsubHandler) channels(c *call) {
 		return
 	}
 	var list []string
-	h.host.WithBroker(func(b *pubsub.Broker) { list = b.Channels(kindOf(c.spec), pattern) })
+	h.host.WithBroker(func(b *pubsub.Broker) { list = b.Channels(subscriptionKind(c.spec), pattern) })
 	b := appendArray(c.buffer(), len(list))
 	for _, name := range list {
 		b = appendBulkString(b, name)
@@ -122,7 +125,7 @@ func (h *pubsubHandler) numSub(c *call) {
 	out := appendArray(c.buffer(), 2*(len(c.argv)-2))
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, name := range c.argv[2:] {
-			out = appendInt(appendBulk(out, name), int64(b.Members(kindOf(c.spec), string(name))))
+			out = appendInt(appendBulk(out, name), int64(b.Members(subscriptionKind(c.spec), string(name))))
 		}
 	})
 	c.reply(out)

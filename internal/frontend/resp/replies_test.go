@@ -8,14 +8,14 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
-// exchange is a command line and the expected answer, on one line.
+// exchange is an inline command and its expected reply, on one line.
 type exchange struct{ send, want string }
 
-func run(t *testing.T, r *rig, steps []exchange) {
+func runExchanges(t *testing.T, r *rig, steps []exchange) {
 	t.Helper()
 	for _, st := range steps {
 		r.feed([]byte(st.send + "\r\n"))
-		if got := short(r.take()); got != st.want {
+		if got := oneLine(r.takeOutput()); got != st.want {
 			t.Errorf("%s\ngot  %.400q\nwant %.400q", st.send, got, st.want)
 		}
 	}
@@ -29,7 +29,7 @@ const (
 func arity(name string) string { return "-ERR wrong number of arguments for '" + name + "' command" }
 
 func TestStringReplies(t *testing.T) {
-	run(t, newRig(nil), []exchange{
+	runExchanges(t, newRig(nil), []exchange{
 		{"GET a", "$-1"},
 		{"SET a 1", "+OK"},
 		{"get a", "$1 1"},
@@ -101,7 +101,7 @@ func TestStringReplies(t *testing.T) {
 func TestToolReplies(t *testing.T) {
 	r := newRig(nil)
 	r.host.settings = []Setting{{"appendfsync", "always"}}
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"RANDOMKEY", "$-1"},
 		{"SET a 12", "+OK"},
 		{"RANDOMKEY", "$1 a"},
@@ -127,31 +127,31 @@ func TestToolReplies(t *testing.T) {
 		{"EXEC", "-EXECABORT Transaction discarded because of previous errors."},
 	})
 	r.host.users = acl.New("secret")
-	run(t, r, []exchange{{"ACL LIST", "*1 $93 user default on #2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b ~* &* +@all"}})
+	runExchanges(t, r, []exchange{{"ACL LIST", "*1 $93 user default on #2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b ~* &* +@all"}})
 }
 
-// A slow command is noted with the beginning of its arguments; of several that are answered
-// together, the slowest.
+// The slow log has the truncated arguments of a slow command. Of commands whose replies are sent together,
+// it has only the slowest.
 func TestSlowLog(t *testing.T) {
 	r := newRig(nil)
-	r.host.slowerThan = 5000
+	r.host.slowLogThreshold = 5000
 	r.hold = true
-	r.feed(command3("SET", "key", strings.Repeat("v", 100), "EX", "10"))
+	r.feed(encodeCommand("SET", "key", strings.Repeat("v", 100), "EX", "10"))
 	r.host.now += 4
-	r.feed(command3("GET", "key"))
+	r.feed(encodeCommand("GET", "key"))
 	r.host.now++
 	r.hold = false
 	r.release()
-	r.feed(command3("GET", "quick"))
-	r.take()
-	expect(t, short(r.call("SLOWLOG", "LEN")), ":1")
-	expect(t, short(r.call("SLOWLOG", "GET")), "*1 *6 :0 :1700000000 :5000 *4 $3 SET $3 key $61 "+strings.Repeat("v", 42)+"... (58 more bytes) $22 ... (2 more arguments) $0  $0")
-	expect(t, short(r.call("SLOWLOG", "GET", "0")), "*0")
-	expect(t, short(r.call("SLOWLOG", "RESET"))+short(r.call("SLOWLOG", "LEN")), "+OK:0")
+	r.feed(encodeCommand("GET", "quick"))
+	r.takeOutput()
+	expect(t, oneLine(r.call("SLOWLOG", "LEN")), ":1")
+	expect(t, oneLine(r.call("SLOWLOG", "GET")), "*1 *6 :0 :1700000000 :5000 *4 $3 SET $3 key $61 "+strings.Repeat("v", 42)+"... (58 more bytes) $22 ... (2 more arguments) $0  $0")
+	expect(t, oneLine(r.call("SLOWLOG", "GET", "0")), "*0")
+	expect(t, oneLine(r.call("SLOWLOG", "RESET"))+oneLine(r.call("SLOWLOG", "LEN")), "+OK:0")
 }
 
 func TestKeyReplies(t *testing.T) {
-	run(t, newRig(nil), []exchange{
+	runExchanges(t, newRig(nil), []exchange{
 		{"MSET a 1 b 2 c 3", "+OK"},
 		{"EXISTS a a z", ":2"},
 		{"TOUCH a b z", ":2"},
@@ -211,7 +211,7 @@ func TestKeyReplies(t *testing.T) {
 }
 
 func TestConnectionReplies(t *testing.T) {
-	run(t, newRig(nil), []exchange{
+	runExchanges(t, newRig(nil), []exchange{
 		{"PING", "+PONG"},
 		{"PING hi", "$2 hi"},
 		{"PING a b", arity("ping")},
@@ -249,7 +249,7 @@ func TestAuthentication(t *testing.T) {
 	r := newRig(nil)
 	r.host.users = acl.New("secret")
 	r.s = New(1, r.limits, r.host)
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"GET a", "-NOAUTH Authentication required."},
 		{"GET", arity("get")},
 		{"NOPE", "-ERR unknown command 'NOPE' (this store has strings only), with args beginning with:"},
@@ -267,8 +267,8 @@ func TestAuthentication(t *testing.T) {
 	})
 	r.s = New(1, r.limits, r.host)
 	r.feed([]byte("HELLO 3 AUTH default secret\r\n"))
-	if out := r.take(); !strings.HasPrefix(out, "%7\r\n") {
-		t.Errorf("HELLO with AUTH answers %q", out)
+	if out := r.takeOutput(); !strings.HasPrefix(out, "%7\r\n") {
+		t.Errorf("HELLO with AUTH replies %q", out)
 	}
 }
 
@@ -277,10 +277,10 @@ func TestQuitAnswersThenCloses(t *testing.T) {
 	r.hold = true
 	r.feed([]byte("GET a\r\nQUIT\r\nPING\r\n"))
 	if r.s.Closing() {
-		t.Fatal("closes before all is answered")
+		t.Fatal("closes before all replies are sent")
 	}
 	r.release()
-	expect(t, r.take(), "$-1\r\n+OK\r\n")
+	expect(t, r.takeOutput(), "$-1\r\n+OK\r\n")
 	if !r.s.Closing() {
 		t.Fatal("does not close")
 	}
@@ -288,7 +288,7 @@ func TestQuitAnswersThenCloses(t *testing.T) {
 
 func TestTransactions(t *testing.T) {
 	r := newRig(nil)
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"EXEC", "-ERR EXEC without MULTI"},
 		{"DISCARD", "-ERR DISCARD without MULTI"},
 		{"MULTI", "+OK"},
@@ -328,11 +328,11 @@ func TestTransactions(t *testing.T) {
 		{"INCR a", ":3"},
 	})
 	r.feed([]byte("MULTI\r\nINCR a\r\nEXEC\r\nGET a\r\n"))
-	expect(t, short(r.take()), "+OK +QUEUED *1 :4 $1 4")
+	expect(t, oneLine(r.takeOutput()), "+OK +QUEUED *1 :4 $1 4")
 }
 
 func TestSeveralKeys(t *testing.T) {
-	run(t, newRig(nil), []exchange{
+	runExchanges(t, newRig(nil), []exchange{
 		{"MSETNX a 1 b 2", ":1"},
 		{"MSETNX b 3 c 3", ":0"},
 		{"RENAME a b", "+OK"},
@@ -358,13 +358,13 @@ func TestSeveralKeys(t *testing.T) {
 
 func TestClientReplies(t *testing.T) {
 	r := newRig(nil)
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"CLIENT", arity("client")},
 		{"CLIENT ID", ":1"},
 		{"CLIENT NOPE", "-ERR unknown subcommand 'NOPE'. Try CLIENT HELP."},
 		{"CLIENT SETNAME", arity("client|setname")},
 		{"CLIENT SETNAME me", "+OK"},
-		{"CLIENT SETNAME 'a b'", "-" + errName},
+		{"CLIENT SETNAME 'a b'", "-" + errClientName},
 		{"CLIENT SETINFO LIB-NAME go", "+OK"},
 		{"CLIENT SETINFO lib-ver 1.2", "+OK"},
 		{"CLIENT SETINFO lib-ver '1 2'", "-ERR lib-ver cannot contain spaces, newlines or special characters."},
@@ -388,18 +388,18 @@ func TestClientReplies(t *testing.T) {
 	line := "id=1 addr=1.1.1.1:1 laddr=9.9.9.9:9 fd=0 name=me age=0 idle=0 flags=e db=0 "
 	for _, cmd := range []string{"CLIENT INFO", "CLIENT LIST", "CLIENT LIST ID 1"} {
 		r.feed([]byte(cmd + "\r\n"))
-		out := r.take()
+		out := r.takeOutput()
 		if !strings.Contains(out, line) || !strings.Contains(out, "lib-name=go lib-ver=1.2\n") {
-			t.Errorf("%s answers %q", cmd, out)
+			t.Errorf("%s replies %q", cmd, out)
 		}
 		if both := strings.Contains(out, "name=two"); both != (cmd == "CLIENT LIST") {
-			t.Errorf("%s answers %q", cmd, out)
+			t.Errorf("%s replies %q", cmd, out)
 		}
 	}
 	if out := r.call("CLIENT", "LIST"); !strings.Contains(out, " qbuf=26 ") {
 		t.Errorf("CLIENT LIST does not count its own bytes: %q", out)
 	}
-	run(t, r, []exchange{{"CLIENT KILL ID 1 SKIPME no", ":1"}})
+	runExchanges(t, r, []exchange{{"CLIENT KILL ID 1 SKIPME no", ":1"}})
 	if !r.s.Closing() {
 		t.Error("a client that kills itself is not closed")
 	}
@@ -407,7 +407,7 @@ func TestClientReplies(t *testing.T) {
 
 func TestServerReplies(t *testing.T) {
 	r := newRig(nil)
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"LPUSH l x", "-ERR unknown command 'LPUSH' (this store has strings only), with args beginning with: 'l' 'x'"},
 		{"FOO a 'b c'", "-ERR unknown command 'FOO' (this store has strings only), with args beginning with: 'a' 'b c'"},
 		{`FOO "a\r\nb"`, "-ERR unknown command 'FOO' (this store has strings only), with args beginning with: 'a  b'"},
@@ -447,7 +447,7 @@ func TestServerReplies(t *testing.T) {
 }
 
 func TestStoreReplies(t *testing.T) {
-	run(t, newRig(nil), []exchange{
+	runExchanges(t, newRig(nil), []exchange{
 		{"DS SERVERS", "*2 *26 $6 number :0 $5 state $7 in-sync $4 owed :0 $4 keys :7 $8 store-id $32 ab000000000000000000000000000000 $5 since :1000 $4 slow :0 $4 full :1 $6 memory :100 $4 disk :12 $10 stop-after *0 $4 zone $6 rack-1 $5 spare :1" +
 			" *26 $6 number :1 $5 state $4 away $4 owed :3 $4 keys $-1 $8 store-id $-1 $5 since $-1 $4 slow :0 $4 full :0 $6 memory $-1 $4 disk $-1 $10 stop-after *2 :0 :2 $4 zone $-1 $5 spare :0"},
 		{"DS WHY a", "*6 $4 home :1 $6 copies *3" +

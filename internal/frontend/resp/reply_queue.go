@@ -110,7 +110,7 @@ func (q *replyQueue) appendShared(value []byte, reserved bool) {
 func (q *replyQueue) resetOutput() {
 	clear(q.shared)
 	q.shared = q.shared[:0]
-	if cap(q.out) > keepBuffer {
+	if cap(q.out) > maxIdleBuffer {
 		q.out = nil
 	}
 	q.out = q.out[:0]
@@ -128,7 +128,7 @@ func (q *replyQueue) getBuffer() []byte {
 
 // putBuffer offers b for reuse by getBuffer.
 func (q *replyQueue) putBuffer(b []byte) {
-	if cap(b) > 0 && cap(b) <= keepAnswer && len(q.freeBuffers) < keepAnswers {
+	if cap(b) > 0 && cap(b) <= maxFreeBufferSize && len(q.freeBuffers) < maxFreeBuffers {
 		q.freeBuffers = append(q.freeBuffers, b[:0])
 	}
 }

@@ -11,64 +11,64 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// resize asks for another number of servers or copies, or how far that has come:
+// resize changes the number of servers or replicas, or reports the progress of the rebalancing:
 //
 //	DS RESIZE [STOP | servers [DUPLICATION copies] [WITHOUT number[,number …]] [PLAN]]
 func (h *dsHandler) resize(c *call) {
-	ask, wrong := parseResize(c.argv[2:])
-	if wrong != "" {
-		c.fail(wrong)
+	req, errText := parseResize(c.argv[2:])
+	if errText != "" {
+		c.fail(errText)
 		return
 	}
-	c.submit(step.OpResize, nil).Value = status.AppendResize(nil, ask)
+	c.submit(step.OpResize, nil).Value = status.AppendResize(nil, req)
 }
 
-func parseResize(argv [][]byte) (ask status.Resize, wrong string) {
-	ask.Duplication = status.SameDuplication
+func parseResize(argv [][]byte) (req status.Resize, errText string) {
+	req.Duplication = status.SameDuplication
 	if len(argv) == 0 {
-		return ask, ""
+		return req, ""
 	}
 	if len(argv) == 1 && command.EqualFold(argv[0], "stop") {
-		ask.Do = status.ResizeStop
-		return ask, ""
+		req.Do = status.ResizeStop
+		return req, ""
 	}
-	n, ok := numberUpTo(argv[0], placement.MaxServers)
-	if ask.Do, ask.Servers = status.ResizeBegin, uint8(n); !ok || n == 0 {
-		return ask, "ERR the number of servers is 1 … " + strconv.Itoa(placement.MaxServers)
+	n, ok := parseBoundedInt(argv[0], placement.MaxServers)
+	if req.Do, req.Servers = status.ResizeBegin, uint8(n); !ok || n == 0 {
+		return req, "ERR the number of servers is 1 … " + strconv.Itoa(placement.MaxServers)
 	}
 	for argv = argv[1:]; len(argv) > 0; {
 		switch {
 		case command.EqualFold(argv[0], "plan"):
-			ask.Do, argv = status.ResizePlan, argv[1:]
+			req.Do, argv = status.ResizePlan, argv[1:]
 			continue
 		case len(argv) < 2:
-			return ask, command.ErrSyntax
+			return req, command.ErrSyntax
 		case command.EqualFold(argv[0], "duplication"):
-			if n, ok = numberUpTo(argv[1], placement.MaxCopies-1); !ok {
-				return ask, "ERR duplication is 0 … " + strconv.Itoa(placement.MaxCopies-1)
+			if n, ok = parseBoundedInt(argv[1], placement.MaxCopies-1); !ok {
+				return req, "ERR duplication is 0 … " + strconv.Itoa(placement.MaxCopies-1)
 			}
-			ask.Duplication = uint8(n)
+			req.Duplication = uint8(n)
 		case command.EqualFold(argv[0], "without"):
 			for server := range strings.SplitSeq(string(argv[1]), ",") {
-				if n, ok = numberUpTo([]byte(server), placement.MaxServers-1); !ok {
-					return ask, "ERR WITHOUT takes numbers of servers, with commas between them"
+				if n, ok = parseBoundedInt([]byte(server), placement.MaxServers-1); !ok {
+					return req, "ERR WITHOUT takes numbers of servers, with commas between them"
 				}
-				ask.Without |= 1 << n
+				req.Without |= 1 << n
 			}
 		default:
-			return ask, command.ErrSyntax
+			return req, command.ErrSyntax
 		}
 		argv = argv[2:]
 	}
-	return ask, ""
+	return req, ""
 }
 
-func numberUpTo(arg []byte, most int) (n int, ok bool) {
+func parseBoundedInt(arg []byte, limit int) (n int, ok bool) {
 	n, err := strconv.Atoi(string(arg))
-	return n, err == nil && 0 <= n && n <= most
+	return n, err == nil && 0 <= n && n <= limit
 }
 
-func appendResizing(b []byte, r *status.Resizing, r3 bool) []byte {
+func appendResizing(b []byte, r *status.Resizing, resp3 bool) []byte {
 	if r.Refused != "" {
 		return appendError(b, "ERR "+r.Refused)
 	}
@@ -78,7 +78,7 @@ func appendResizing(b []byte, r *status.Resizing, r3 bool) []byte {
 			without = append(without, strconv.Itoa(n))
 		}
 	}
-	b = appendMap(b, 8, r3)
+	b = appendMap(b, 8, resp3)
 	b = appendInt(appendBulkString(b, "servers"), int64(servers))
 	b = appendInt(appendBulkString(b, "duplication"), int64(r.Wish.Copies-1))
 	b = appendBulkString(appendBulkString(b, "without"), strings.Join(without, ","))

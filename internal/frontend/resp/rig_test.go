@@ -17,7 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 )
 
-// testHost is the process around a session. Its clock stands still unless a test sets it.
+// testHost is a fake Host. Its clock advances only when a test sets it.
 type testHost struct {
 	now      int64
 	users    *acl.Users
@@ -27,16 +27,16 @@ type testHost struct {
 	resets   int
 	counters *Counters
 	suspects []Suspicion
-	full     bool   // see HeedFull
-	pause    Checks // see HeedPauseWrites
+	full     bool   // see CheckMaxMemory
+	pause    Checks // see CheckPauseWrites
 
-	slowerThan int64
-	spikesFrom int64 // 0: never
-	spikes     LatencyMonitor
-	slow       []SlowCommand
-	scripts    *script.Cache
-	board      *pubsub.Broker
-	posted     []*pubsub.Message
+	slowLogThreshold int64
+	latencyThreshold int64 // 0 disables the latency monitor
+	latency          LatencyMonitor
+	slow             []SlowCommand
+	scripts          *script.Cache
+	broker           *pubsub.Broker
+	posted           []*pubsub.Message
 }
 
 func (h *testHost) Now() int64    { return h.now }
@@ -49,19 +49,19 @@ func (h *testHost) Mail(step.ConnID) []*pubsub.Message {
 	h.posted = nil
 	return list
 }
-func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.board) }
+func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.broker) }
 func (h *testHost) Begin() (int64, Checks) {
-	heed := Checks(0)
-	if h.board != nil && h.board.Monitored() {
-		heed = HeedMonitors
+	checks := Checks(0)
+	if h.broker != nil && h.broker.Monitored() {
+		checks = HeedMonitors
 	}
 	if h.full {
-		heed |= HeedFull
+		checks |= HeedFull
 	}
 	if h.users.Limited() {
-		heed |= HeedUsers
+		checks |= HeedUsers
 	}
-	return h.Micros(), heed | h.pause
+	return h.Micros(), checks | h.pause
 }
 func (h *testHost) Count(n *Counts) { h.counters.Add(n) }
 func (h *testHost) Users(f func(*acl.Users)) {
@@ -76,14 +76,14 @@ func (h *testHost) Random(b []byte)          { copy(b, "random") }
 func (h *testHost) Settings() []Setting      { return h.settings }
 func (h *testHost) ResetStat()               { h.resets++ }
 func (h *testHost) Clients() []Client        { return slices.Clone(h.clients) }
-func (h *testHost) SlowerThan() int64        { return h.slowerThan }
+func (h *testHost) SlowerThan() int64        { return h.slowLogThreshold }
 func (h *testHost) NoteSlow(c SlowCommand) {
 	h.slow = append([]SlowCommand{c}, h.slow...)
 }
 func (h *testHost) SlowLog() []SlowCommand         { return h.slow }
 func (h *testHost) ResetSlowLog()                  { h.slow = nil }
-func (h *testHost) SpikesFrom() int64              { return cmp.Or(h.spikesFrom, math.MaxInt64) }
-func (h *testHost) Spikes(f func(*LatencyMonitor)) { f(&h.spikes) }
+func (h *testHost) SpikesFrom() int64              { return cmp.Or(h.latencyThreshold, math.MaxInt64) }
+func (h *testHost) Spikes(f func(*LatencyMonitor)) { f(&h.latency) }
 func (h *testHost) Facts() ServerInfo {
 	return ServerInfo{Counters: h.counters, RunID: "abc", TCPPort: 7}
 }
@@ -131,7 +131,7 @@ func (h *testHost) Suspect(_ step.ConnID, of Suspicion) { h.suspects = append(h.
 
 const testNow = 1_700_000_000_000
 
-// rig is a session on top of a map.
+// rig runs a session against an in-memory fake of the core.
 type rig struct {
 	s       *Session
 	host    *testHost
@@ -140,11 +140,11 @@ type rig struct {
 	out     []byte
 	batch   []step.Input
 	hold    bool
-	held    []answered
-	shuffle *rand.Rand // puts answers in random order; nil: they keep theirs
+	held    []heldResponse
+	shuffle *rand.Rand // if set, responses are delivered in random order
 }
 
-type answered struct {
+type heldResponse struct {
 	r    step.Reply
 	body []byte
 }
@@ -154,43 +154,43 @@ func newRig(adjust func(*Limits)) *rig {
 	if adjust != nil {
 		adjust(&l)
 	}
-	h := &testHost{now: testNow, slowerThan: -1, counters: NewCounters(), scripts: script.NewCache(1000), settings: []Setting{{"maxmemory", "0"}, {"save", ""}}, clients: []Client{
+	h := &testHost{now: testNow, slowLogThreshold: -1, counters: NewCounters(), scripts: script.NewCache(1000), settings: []Setting{{"maxmemory", "0"}, {"save", ""}}, clients: []Client{
 		{ID: 1, Addr: "1.1.1.1:1", LocalAddr: "9.9.9.9:9"}, {ID: 2, Addr: "2.2.2.2:2", LocalAddr: "9.9.9.9:9", Name: "two"},
 	}}
 	r := &rig{host: h, limits: &l, core: resptest.New(h.Now)}
 	r.s = New(1, &l, h)
-	h.board = pubsub.New(0, func(to step.ConnID, m *pubsub.Message) bool {
+	h.broker = pubsub.New(0, func(to step.ConnID, m *pubsub.Message) bool {
 		h.posted = append(h.posted, m)
 		return true
 	})
 	return r
 }
 
-// feed gives bytes to the session, and lets it run until it waits for more.
+// feed passes data to the session and runs it until it needs more input.
 func (r *rig) feed(data []byte) {
 	if len(data) > 0 {
 		r.batch = r.s.Feed(data, r.batch[:0])
-		r.answer()
+		r.executeBatch()
 		r.collect()
 	}
 	r.resume()
 }
 
-// resume lets the session go on with what it has.
+// resume runs the session for as long as it is Runnable.
 func (r *rig) resume() {
 	for r.s.Runnable() {
 		r.batch = r.s.Resume(r.batch[:0])
-		r.answer()
+		r.executeBatch()
 		r.collect()
 	}
 }
 
-// answer executes the requests in order. Their answers reach the session at once, or at release if
-// hold is set.
-func (r *rig) answer() {
+// executeBatch executes the requests in order. The session gets the responses at once or, if hold is set,
+// at the next release.
+func (r *rig) executeBatch() {
 	for i := range r.batch {
 		reply, body := r.core.Answer(&r.batch[i])
-		r.held = append(r.held, answered{reply, bytes.Clone(body)})
+		r.held = append(r.held, heldResponse{reply, bytes.Clone(body)})
 	}
 	for i := range r.batch { // the session may now reuse the memory of keys and values
 		scribble(r.batch[i].Key)
@@ -201,9 +201,8 @@ func (r *rig) answer() {
 	}
 }
 
-// scribble overwrites b and puts it back. If somebody were reading b at the same time, the race
-// detector would notice. The old bytes must come back because a command of several rounds still
-// uses its arguments.
+// scribble overwrites b and restores it, so that the race detector reports any concurrent reader. The bytes
+// must be restored because a multi-round command still uses its arguments.
 func scribble(b []byte) {
 	for i := range b {
 		b[i] ^= 0xff
@@ -213,7 +212,7 @@ func scribble(b []byte) {
 	}
 }
 
-// release gives the session the answers that were held.
+// release delivers the held responses to the session.
 func (r *rig) release() {
 	held := r.held
 	r.held = nil
@@ -237,21 +236,21 @@ func (r *rig) collect() {
 	r.s.Sent()
 }
 
-// take returns what the session has answered since the last take.
-func (r *rig) take() string {
+// takeOutput returns the session's output since the last call.
+func (r *rig) takeOutput() string {
 	out := string(r.out)
 	r.out = r.out[:0]
 	return out
 }
 
-// call sends one command, given as words, and returns the answer.
+// call sends one command and returns its reply.
 func (r *rig) call(words ...string) string {
-	r.feed(command3(words...))
-	return r.take()
+	r.feed(encodeCommand(words...))
+	return r.takeOutput()
 }
 
-// command3 encodes a command as an array of bulk strings.
-func command3(words ...string) []byte {
+// encodeCommand encodes a command as an array of bulk strings.
+func encodeCommand(words ...string) []byte {
 	b := []byte("*" + strconv.Itoa(len(words)) + "\r\n")
 	for _, w := range words {
 		b = append(b, "$"+strconv.Itoa(len(w))+"\r\n"+w+"\r\n"...)
@@ -259,8 +258,8 @@ func command3(words ...string) []byte {
 	return b
 }
 
-// short writes an answer on one line.
-func short(out string) string { return strings.TrimRight(strings.ReplaceAll(out, "\r\n", " "), " ") }
+// oneLine formats a reply on one line.
+func oneLine(out string) string { return strings.TrimRight(strings.ReplaceAll(out, "\r\n", " "), " ") }
 
 func expect(t *testing.T, got, want string) {
 	t.Helper()

@@ -10,45 +10,45 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// scan answers one SCAN. It asks one partition, then two at once, then four, until it has found
-// enough keys. Keys come in the order of their hashes.
+// scan is the multiRoundCommand of one SCAN. It queries one partition, then two at once, then four, until
+// it has found enough keys. Keys are returned in hash order.
 //
-// A cursor is a position in that order, without the lowest bits: see cursorBits. So an answer can
-// only end at a position whose lowest bits are 0: see cut.
+// A cursor is a position in that order without its lowest bits; see cursorBits. So a reply can end only at
+// a position whose lowest bits are 0; see truncatePage.
 type scan struct {
-	db       kv.DB
-	maxReply int // Limits.MaxReply
-	count    int
-	match    []byte // nil: all keys
-	none     bool   // TYPE names a type that no key has
+	db        kv.DB
+	maxReply  int // Limits.MaxReply
+	count     int
+	match     []byte // glob pattern; nil matches all keys
+	matchNone bool   // TYPE names a type that no key has
 
-	from  kv.Hash // where the round begins
-	width int     // partitions that the round asks
-	pages []page
-	under int
-	ready bool // the next round can be sent
+	from     kv.Hash // position at which the round starts
+	width    int     // number of partitions that the round queries
+	pages    []scanPage
+	inFlight int
+	ready    bool // the next round can be sent
 
 	received int // bytes of all pages so far
-	found    int // keys seen, matching or not
-	n        int // keys in body
+	found    int // keys seen, whether they match or not
+	n        int // number of keys in body
 	body     []byte
 	cursor   uint64
 	fault    fault.Kind
-	trouble  string
+	errText  string
 }
 
-// cursorBits is the length of a cursor. JavaScript clients keep numbers in doubles, which are exact
-// up to 2^53.
+// cursorBits is the width of a cursor. JavaScript clients store numbers as doubles, which are exact up to
+// 2^53.
 const (
-	cursorBits  = 53
-	cursorShift = 64 - cursorBits
-	belowCursor = 1<<cursorShift - 1 // the lowest bits of a position, which a cursor lacks
+	cursorBits    = 53
+	cursorShift   = 64 - cursorBits
+	subCursorMask = 1<<cursorShift - 1 // the low bits of a position, which a cursor omits
 )
 
-// page is what one partition answered.
-type page struct {
+// scanPage is one partition's response.
+type scanPage struct {
 	entries []byte
-	next    kv.Hash // where to go on; 0: the partition has no more
+	next    kv.Hash // position to continue at; 0 at the end of the partition
 }
 
 func newScan(count int, client *clientState) scan {
@@ -63,9 +63,9 @@ func (c *scan) sendRequests(w *requestWriter) {
 	c.ready = false
 	first := int(c.from.Partition())
 	c.width = min(c.width, kv.Partitions-first)
-	c.pages = append(c.pages[:0], make([]page, c.width)...)
+	c.pages = append(c.pages[:0], make([]scanPage, c.width)...)
 	each := max(2, min(c.count-c.found+1, maxScanCount/c.width))
-	c.under = c.width
+	c.inFlight = c.width
 	w.listKeys(c.from, each)
 	for i := 1; i < c.width; i++ {
 		w.listKeys(kv.Partition(first+i).First(), each)
@@ -73,31 +73,31 @@ func (c *scan) sendRequests(w *requestWriter) {
 }
 
 func (c *scan) handleResponse(r *step.Reply, part int, body []byte) bool {
-	c.under--
+	c.inFlight--
 	if r.Code == step.ReplyFault {
-		c.fault = worse(c.fault, r.Fault)
+		c.fault = worseFault(c.fault, r.Fault)
 	} else {
-		c.pages[part-int(c.from.Partition())] = page{append([]byte(nil), body...), kv.Hash(r.N)}
+		c.pages[part-int(c.from.Partition())] = scanPage{append([]byte(nil), body...), kv.Hash(r.N)}
 		c.received += len(body)
 	}
-	if c.under > 0 {
+	if c.inFlight > 0 {
 		return false
 	}
-	return c.fault != fault.OK || c.merge()
+	return c.fault != fault.OK || c.mergePages()
 }
 
-// merge takes the pages of a round in order, and reports whether the answer is complete.
-func (c *scan) merge() bool {
+// mergePages consumes the pages of a round in order, and reports whether the reply is complete.
+func (c *scan) mergePages() bool {
 	first := int(c.from.Partition())
 	for i := range c.pages {
 		p := &c.pages[i]
-		end, next := c.cut(p)
-		c.take(p.entries[:end])
+		end, next := c.truncatePage(p)
+		c.addEntries(p.entries[:end])
 		switch {
-		case c.trouble != "":
+		case c.errText != "":
 			return true
-		// A cursor can't point here, or fewer keys than COUNT were found.
-		case next != 0 && (next&belowCursor != 0 || c.found < c.count):
+		// A cursor cannot represent this position, or fewer than COUNT keys were found.
+		case next != 0 && (next&subCursorMask != 0 || c.found < c.count):
 			c.from, c.width, c.ready = next, 1, true
 			return false
 		case next != 0:
@@ -116,14 +116,14 @@ func (c *scan) merge() bool {
 	return false
 }
 
-// cut returns where to end a page: the length of the entries to use, and the position after them.
-// Position 0 is the end of the partition.
+// truncatePage returns the length of the entries to use from a page, and the position after them. Position
+// 0 is the end of the partition.
 //
-// If the page has no end that a cursor can point to, the last keys are left for the next page. Keys
-// of equal hash always stay together. If that does not help either, the whole page is used and
-// merge asks for more.
-func (c *scan) cut(p *page) (int, kv.Hash) {
-	if p.next&belowCursor == 0 {
+// If a cursor cannot represent the end of the page, the last keys are left for the next page. Keys with
+// equal hashes always stay together. If that does not yield a valid position either, the whole page is used
+// and mergePages requests more.
+func (c *scan) truncatePage(p *scanPage) (int, kv.Hash) {
+	if p.next&subCursorMask == 0 {
 		return len(p.entries), p.next
 	}
 	var e wire.Entry
@@ -139,13 +139,13 @@ func (c *scan) cut(p *page) (int, kv.Hash) {
 			before, last, cut = last, h, at
 		}
 	}
-	if place := last &^ belowCursor; cut > 0 && place > before {
+	if place := last &^ subCursorMask; cut > 0 && place > before {
 		return cut, place
 	}
 	return len(p.entries), p.next
 }
 
-func (c *scan) take(entries []byte) {
+func (c *scan) addEntries(entries []byte) {
 	var e wire.Entry
 	for len(entries) > 0 {
 		var ok bool
@@ -153,10 +153,10 @@ func (c *scan) take(entries []byte) {
 			return
 		}
 		c.found++
-		hit := !c.none
+		hit := !c.matchNone
 		if hit && c.match != nil {
 			if hit, ok = command.Match(c.match, e.Key); !ok {
-				c.trouble = errPattern
+				c.errText = errPatternTooSlow
 			}
 		}
 		if hit {
@@ -170,8 +170,8 @@ func (c *scan) render(b []byte, _ bool) []byte {
 	switch {
 	case c.fault != fault.OK:
 		return appendFault(b, c.fault)
-	case c.trouble != "":
-		return appendError(b, c.trouble)
+	case c.errText != "":
+		return appendError(b, c.errText)
 	}
 	b = appendArray(b, 2)
 	var digits [20]byte

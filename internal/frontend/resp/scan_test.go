@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// scanAll follows the cursors to the end and counts how often each key came.
+// scanAll follows the cursors to the end and counts how often each key is returned.
 func scanAll(t *testing.T, r *rig, options ...string) (seen map[string]int, calls int) {
 	seen, cursor := map[string]int{}, "0"
 	for {
 		calls++
 		out := strings.Split(r.call(append([]string{"SCAN", cursor}, options...)...), "\r\n")
 		if len(out) < 4 || out[0] != "*2" {
-			t.Fatalf("SCAN answers %q", out)
+			t.Fatalf("SCAN replies %q", out)
 		}
 		for i := 5; i < len(out); i += 2 {
 			seen[out[i]]++
@@ -54,7 +54,7 @@ func TestScanSeesEveryKeyOnce(t *testing.T) {
 	}
 }
 
-// SCAN finds every key that exists all the time, whatever happens to other keys.
+// SCAN returns every key that exists throughout the iteration, however other keys change.
 func TestScanWhileKeysChange(t *testing.T) {
 	r := newRig(nil)
 	for i := range 500 {
@@ -87,7 +87,7 @@ func TestScanAsksForFewPartitions(t *testing.T) {
 	r.core.Lists = 0
 	r.call("SCAN", "0", "COUNT", "10")
 	if r.core.Lists != 1 {
-		t.Errorf("%d partitions asked for ten keys", r.core.Lists)
+		t.Errorf("%d partitions queried for ten keys", r.core.Lists)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestKeysAndCountsPageThroughPartitions(t *testing.T) {
 	r := newRig(nil)
 	// One partition gets more keys than one page holds.
 	n := 0
-	for i := 0; n < 3*pageKeys; i++ {
+	for i := 0; n < 3*keysPerPage; i++ {
 		if k := strconv.Itoa(i); hashPartition(k) == 5 {
 			r.call("SET", k, "v")
 			n++
@@ -103,11 +103,11 @@ func TestKeysAndCountsPageThroughPartitions(t *testing.T) {
 	}
 	expect(t, r.call("DBSIZE"), ":"+strconv.Itoa(n)+"\r\n")
 	if out := r.call("KEYS", "*"); !strings.HasPrefix(out, "*"+strconv.Itoa(n)+"\r\n") {
-		t.Errorf("KEYS answers %.20q", out)
+		t.Errorf("KEYS replies %.20q", out)
 	}
-	out := short(r.call("DS", "KEYS"))
+	out := oneLine(r.call("DS", "KEYS"))
 	if !strings.HasPrefix(out, "*4 $4 keys *"+strconv.Itoa(n)+" $") || !strings.HasSuffix(out, " $8 complete :1") {
-		t.Errorf("DS KEYS answers %.20q … %q", out, out[len(out)-20:])
+		t.Errorf("DS KEYS replies %.20q … %q", out, out[len(out)-20:])
 	}
 }
 

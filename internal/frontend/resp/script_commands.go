@@ -26,10 +26,10 @@ type scriptHandler struct {
 	running *script.Call // the script in flight outside a transaction, or nil
 }
 
-const errManyScripts = "ERR there is no room for the script: those of SCRIPT LOAD may have 4 MiB together, until SCRIPT FLUSH"
+const errScriptCacheFull = "ERR there is no room for the script: those of SCRIPT LOAD may have 4 MiB together, until SCRIPT FLUSH"
 
-// eval runs a script as one step. Keys that it does not declare are found out while it runs, so
-// the order of its client's commands is kept by letting none begin meanwhile (row.exclusive).
+// eval submits a script as one atomic statement. Undeclared keys are discovered only while it runs, so the
+// command is exclusive: otherwise the client's commands could be reordered around it.
 func (h *scriptHandler) eval(c *call) {
 	p, text := h.newStatement(c.spec, c.argv, c.client.DB)
 	if text != "" {
@@ -52,8 +52,8 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 	return res.relay(b, h.client.limits.MaxReply)
 }
 
-// applyEffects sends the messages of a script that has ended. It counts its commands, and shows them
-// to those who monitor.
+// applyEffects applies the side effects of a finished script: it counts the script's commands, logs its ACL
+// denials, feeds the monitors and publishes its messages.
 func (h *scriptHandler) applyEffects(c *script.Call) {
 	h.stats.countScriptCalls(&c.Counts)
 	for _, d := range c.Denied {
@@ -63,11 +63,11 @@ func (h *scriptHandler) applyEffects(c *script.Call) {
 		h.monitor.feedScript(d.DB, d.Argv)
 	}
 	for _, argv := range c.Messages {
-		h.host.WithBroker(func(b *pubsub.Broker) { b.Publish(kindOf(lookup(argv[0])), argv[1], argv[2]) })
+		h.host.WithBroker(func(b *pubsub.Broker) { b.Publish(subscriptionKind(lookup(argv[0])), argv[1], argv[2]) })
 	}
 }
 
-// countReceivers is how many clients a script's message reaches.
+// countReceivers returns the number of clients that a script's PUBLISH or SPUBLISH would reach.
 func (h *scriptHandler) countReceivers(shard bool, channel []byte) (n int) {
 	k := pubsub.Channel
 	if shard {
@@ -77,7 +77,7 @@ func (h *scriptHandler) countReceivers(shard bool, channel []byte) (n int) {
 	return n
 }
 
-// newStatement makes a script a part of a step. text is the error for the client, or "".
+// newStatement builds the statement that runs a script. text is the error reply, or "".
 func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p step.Statement, text string) {
 	n, ok := command.ParseInt(argv[2])
 	switch {
@@ -101,7 +101,7 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p
 	}
 	keys, args := argv[3:3+n], argv[3+n:]
 	p.Script = &script.Call{
-		Script: code, Keys: texts(keys), Args: texts(args), DB: db, ReadOnly: strings.HasSuffix(c.name, "_ro"),
+		Script: code, Keys: toStrings(keys), Args: toStrings(args), DB: db, ReadOnly: strings.HasSuffix(c.name, "_ro"),
 		User: h.client.user, Seed: uint64(h.host.Micros()), Limits: h.client.limits.Script, Full: h.client.checks&HeedFull != 0,
 		Receivers: h.countReceivers, Watched: h.client.checks&HeedMonitors != 0,
 	}
@@ -111,7 +111,7 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p
 	return p, ""
 }
 
-func texts(words [][]byte) []string {
+func toStrings(words [][]byte) []string {
 	list := make([]string, len(words))
 	for i, w := range words {
 		list[i] = string(w)
@@ -127,7 +127,7 @@ func (h *scriptHandler) findScript(sha []byte) (code *script.Script, text string
 	return code, ""
 }
 
-// compile returns the script with this source, and lets EVALSHA know it from now on.
+// compile returns the script with this source, and adds it to the cache for EVALSHA.
 func (h *scriptHandler) compile(source []byte) (code *script.Script, text string) {
 	if code, _ = h.findScript([]byte(script.SHA(source))); code != nil {
 		return code, ""
@@ -147,13 +147,13 @@ func (h *scriptHandler) load(c *call) {
 	c.reply(appendBulkString(c.buffer(), code.SHA))
 }
 
-// compileAndPin is compile for a script that EVALSHA must find until SCRIPT FLUSH.
+// compileAndPin is like compile, but the script is not evicted from the cache until SCRIPT FLUSH.
 func (h *scriptHandler) compileAndPin(source []byte) (code *script.Script, text string) {
 	code, text = h.compile(source)
 	if text == "" {
 		h.host.Scripts(func(c *script.Cache) {
 			if !c.Load(code) {
-				text = errManyScripts
+				text = errScriptCacheFull
 			}
 		})
 	}
@@ -170,7 +170,7 @@ func (h *scriptHandler) exists(c *call) {
 }
 
 func (h *scriptHandler) flush(c *call) {
-	if !flushMode(c.argv[2:]) {
+	if !isValidFlushMode(c.argv[2:]) {
 		c.fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
@@ -178,21 +178,21 @@ func (h *scriptHandler) flush(c *call) {
 	c.ok()
 }
 
-// kill has nothing to end: while a script runs, no other command does.
+// kill never finds a script to kill, because no other command runs while a script does.
 func (h *scriptHandler) kill(c *call) {
 	c.fail("NOTBUSY No scripts in execution right now.")
 }
 
-// functionFlush deletes no function, for there are none. Test suites begin with it.
+// functionFlush does nothing, because functions are not supported. Client test suites call it during setup.
 func (h *scriptHandler) functionFlush(c *call) {
-	if !flushMode(c.argv[2:]) {
+	if !isValidFlushMode(c.argv[2:]) {
 		c.fail("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 		return
 	}
 	c.ok()
 }
 
-// flushMode reports whether the arguments of a flush are right: none, or one of two words.
-func flushMode(args [][]byte) bool {
+// isValidFlushMode reports whether args is empty, ASYNC or SYNC.
+func isValidFlushMode(args [][]byte) bool {
 	return len(args) == 0 || len(args) == 1 && (command.EqualFold(args[0], "async") || command.EqualFold(args[0], "sync"))
 }

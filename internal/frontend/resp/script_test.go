@@ -36,29 +36,29 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// TestLoadedScriptsStay: whatever others run, EVALSHA finds what SCRIPT LOAD has loaded, also within a
-// transaction. What can't stay is refused.
+// A script from SCRIPT LOAD stays available to EVALSHA, also inside a transaction, however many other
+// scripts run. SCRIPT LOAD fails if the cache cannot pin the script.
 func TestLoadedScriptsStay(t *testing.T) {
-	r := newRig(nil) // keeps 1000 bytes
+	r := newRig(nil) // its script cache holds 1000 bytes
 	evalsha := "EVALSHA " + script.SHA([]byte("return 'loaded'")) + " 0"
-	run(t, r, []exchange{{"SCRIPT LOAD \"return 'loaded'\"", "$40 " + script.SHA([]byte("return 'loaded'"))}})
+	runExchanges(t, r, []exchange{{"SCRIPT LOAD \"return 'loaded'\"", "$40 " + script.SHA([]byte("return 'loaded'"))}})
 	for i := range 100 {
-		run(t, r, []exchange{{fmt.Sprintf("EVAL 'return %30d' 0", i), fmt.Sprintf(":%d", i)}})
+		runExchanges(t, r, []exchange{{fmt.Sprintf("EVAL 'return %30d' 0", i), fmt.Sprintf(":%d", i)}})
 	}
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{evalsha, "$6 loaded"},
 		{"MULTI", "+OK"},
 		{"SCRIPT LOAD 'return 7'", "+QUEUED"},
 		{"EVALSHA " + script.SHA([]byte("return 7")) + " 0", "+QUEUED"},
 		{"EXEC", "*2 $40 " + script.SHA([]byte("return 7")) + " :7"},
-		{fmt.Sprintf("SCRIPT LOAD 'return %980d'", 1), "-" + errManyScripts},
+		{fmt.Sprintf("SCRIPT LOAD 'return %980d'", 1), "-" + errScriptCacheFull},
 		{evalsha, "$6 loaded"},
 		{"SCRIPT FLUSH", "+OK"},
 		{fmt.Sprintf("SCRIPT LOAD 'return %980d'", 1), "$40 " + script.SHA(fmt.Appendf(nil, "return %980d", 1))},
 	})
 }
 
-// TestScriptsCount: INFO counts what scripts call, and an error that a script passes on once.
+// INFO counts the commands that scripts call, and counts a propagated error only once.
 func TestScriptsCount(t *testing.T) {
 	for _, c := range []struct{ script, calls, errors string }{
 		{"redis.call('set', 'k', 'v') redis.call('set', 'k', 'v')", "eval 1 0 0, set 2 0 0", ""},
@@ -70,7 +70,8 @@ func TestScriptsCount(t *testing.T) {
 		{"redis.call('client', 'list')", "client|list 0 1 0, eval 1 0 1", "ERR 1"},
 		{"redis.call('nope')", "eval 1 0 1", "ERR 1"},
 		{"redis.call({})", "eval 1 0 1", "ERR 1"},
-		{"while true do redis.call('ping') end", "eval 1 0 1", "ERR 1"}, // none of them has happened
+		// the script is aborted, so its calls do not count
+		{"while true do redis.call('ping') end", "eval 1 0 1", "ERR 1"},
 	} {
 		for _, send := range []string{`EVAL "%s" 0`, "MULTI\r\nEVAL \"%s\" 0\r\nEXEC"} {
 			r := newRig(nil)
@@ -94,32 +95,32 @@ func TestScriptsCount(t *testing.T) {
 	}
 }
 
-// TestErrorsOfScripts: the counters don't grow with the errors that scripts think up.
+// The error statistics stay bounded however many error prefixes scripts invent.
 func TestErrorsOfScripts(t *testing.T) {
 	r := newRig(nil)
-	for i := range 2 * mostWords {
+	for i := range 2 * maxErrorPrefixes {
 		r.call("EVAL", "return {err=ARGV[1]}", "0", fmt.Sprintf("MINE%d x", i))
 	}
 	r.call("EVAL", "return {err=ARGV[1]}", "0", strings.Repeat("x", 1000))
-	if n := r.host.counters; len(n.errors) != mostWords+1 || n.errors["ERR"] != mostWords+1 {
-		t.Errorf("%d words, ERR %d times", len(n.errors), n.errors["ERR"])
+	if n := r.host.counters; len(n.errors) != maxErrorPrefixes+1 || n.errors["ERR"] != maxErrorPrefixes+1 {
+		t.Errorf("%d error prefixes, ERR %d times", len(n.errors), n.errors["ERR"])
 	}
 }
 
-// TestScriptAfterItself: what a client sends behind a script begins when the script has ended, for
-// nobody knows which keys that touches.
+// A command pipelined after a script starts only when the script has finished, because the script's keys
+// are not known in advance.
 func TestScriptAfterItself(t *testing.T) {
 	r := newRig(nil)
 	r.hold = true
 	r.feed([]byte("EVAL \"redis.call('set', 'k', 'v')\" 0\r\nGET k\r\n"))
 	if len(r.held) != 1 {
-		t.Fatalf("%d requests are under way", len(r.held))
+		t.Fatalf("%d requests are in flight", len(r.held))
 	}
 }
 
-// TestScriptsKnowAllCommands: a script can call a command, or is told that it must not.
+// Every command is either callable from a script or explicitly forbidden there.
 func TestScriptsKnowAllCommands(t *testing.T) {
-	for _, c := range ordered {
+	for _, c := range topLevelCommands {
 		r := newRig(nil)
 		r.feed([]byte(`EVAL "return redis.call('` + c.name + `')" 0` + "\r\n"))
 		if strings.Contains(string(r.out), "Unknown Redis command") {

@@ -20,18 +20,18 @@ func (h *dsHandler) scrub(c *call) {
 	}
 }
 
-func appendScrub(b []byte, s *status.Scrub, r3 bool) []byte {
-	b = appendMap(b, 6, r3)
+func appendScrub(b []byte, s *status.Scrub, resp3 bool) []byte {
+	b = appendMap(b, 6, resp3)
 	b = appendBool(appendBulkString(b, "running"), s.Running)
 	b = appendInt(appendBulkString(b, "verified"), int64(s.Verified))
 	b = appendInt(appendBulkString(b, "copies"), int64(s.Copies))
 	b = appendBulkString(appendBulkString(b, "waits"), s.Waits)
-	b = appendScrubPass(appendBulkString(b, "current"), &s.Current, r3)
-	return appendScrubPass(appendBulkString(b, "last"), &s.Last, r3)
+	b = appendScrubPass(appendBulkString(b, "current"), &s.Current, resp3)
+	return appendScrubPass(appendBulkString(b, "last"), &s.Last, resp3)
 }
 
-func appendScrubPass(b []byte, p *status.ScrubPass, r3 bool) []byte {
-	b = appendMap(b, 7, r3)
+func appendScrubPass(b []byte, p *status.ScrubPass, resp3 bool) []byte {
+	b = appendMap(b, 7, resp3)
 	b = appendInt(appendBulkString(b, "number"), int64(p.Number))
 	b = appendInt(appendBulkString(b, "started"), p.Started)
 	b = appendInt(appendBulkString(b, "finished"), p.Finished)

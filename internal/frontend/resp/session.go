@@ -215,8 +215,8 @@ func (s *Session) parse(b []byte) int {
 			break
 		}
 		result := s.parser.next(b[from:], s.client.authenticated)
-		if result == more {
-			return from + s.parser.skipped()
+		if result == parseIncomplete {
+			return from + s.parser.takeSkipped()
 		}
 		if !s.execute(result, b[from:]) {
 			s.parser.reset()
@@ -234,18 +234,18 @@ func (s *Session) parse(b []byte) int {
 
 // execute acts on the parser's result for the command at the start of b. It returns false if the
 // command must wait and be parsed again later.
-func (s *Session) execute(result outcome, b []byte) bool {
+func (s *Session) execute(result parseResult, b []byte) bool {
 	switch result {
-	case ready:
-		if cap(s.argv) > keepArguments {
+	case parseOK:
+		if cap(s.argv) > maxIdleArguments {
 			s.argv = nil
 		}
 		s.argv = s.parser.arguments(b, s.argv[:0])
 		return s.dispatcher.dispatch(s.argv, s.parser.total)
-	case refused:
-		s.dispatcher.call.fail(s.parser.refusalText(lookup(s.parser.refusal.name)))
-	case failed:
-		s.dispatcher.call.fail(s.parser.failure)
+	case parseTooLarge:
+		s.dispatcher.call.fail(s.parser.limitErrorText(lookup(s.parser.exceeded.name)))
+	case parseFailed:
+		s.dispatcher.call.fail(s.parser.protocolError)
 		s.client.quitting = true
 	}
 	return true

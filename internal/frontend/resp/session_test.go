@@ -11,9 +11,9 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// program makes n random commands. A session must answer them alike however their bytes are cut,
-// and whenever the replies come.
-func program(rng *rand.Rand, n int) [][]byte {
+// randomCommands returns n random commands. A session must reply to them identically however the input is
+// split and whenever the responses arrive.
+func randomCommands(rng *rand.Rand, n int) [][]byte {
 	keys := []string{"a", "b", "c", "dd", "eee", "", "\x00\r\n"}
 	key := func() string { return keys[rng.Intn(len(keys))] }
 	var list [][]byte
@@ -21,33 +21,33 @@ func program(rng *rand.Rand, n int) [][]byte {
 		var c []byte
 		switch rng.Intn(14) {
 		case 0:
-			c = command3("SET", key(), strings.Repeat("v", rng.Intn(300)))
+			c = encodeCommand("SET", key(), strings.Repeat("v", rng.Intn(300)))
 		case 1:
-			c = command3("GET", key())
+			c = encodeCommand("GET", key())
 		case 2:
-			c = command3("INCR", key())
+			c = encodeCommand("INCR", key())
 		case 3:
-			c = command3("MGET", key(), key(), key())
+			c = encodeCommand("MGET", key(), key(), key())
 		case 4:
-			c = command3("DEL", key(), key())
+			c = encodeCommand("DEL", key(), key())
 		case 5:
-			c = command3("APPEND", key(), "x")
+			c = encodeCommand("APPEND", key(), "x")
 		case 6:
 			c = []byte("PING \"a b\"\r\n")
 		case 7:
-			c = command3("nonsense", key())
+			c = encodeCommand("nonsense", key())
 		case 8:
-			c = command3("DBSIZE")
+			c = encodeCommand("DBSIZE")
 		case 9:
-			c = command3("SCAN", "0", "COUNT", "3")
+			c = encodeCommand("SCAN", "0", "COUNT", "3")
 		case 10:
-			c = command3("GET", strings.Repeat("k", 200))
+			c = encodeCommand("GET", strings.Repeat("k", 200))
 		case 11:
-			c = command3("SELECT", []string{"0", "1"}[rng.Intn(2)])
+			c = encodeCommand("SELECT", []string{"0", "1"}[rng.Intn(2)])
 		case 12:
-			c = command3("FLUSHDB")
+			c = encodeCommand("FLUSHDB")
 		case 13:
-			c = command3("MSET", key(), "1", key(), strings.Repeat("y", rng.Intn(700)))
+			c = encodeCommand("MSET", key(), "1", key(), strings.Repeat("y", rng.Intn(700)))
 		}
 		list = append(list, c)
 	}
@@ -58,34 +58,34 @@ func TestAnswersDoNotDependOnPiecesOrTiming(t *testing.T) {
 	small := func(l *Limits) { l.MaxKey, l.MaxValue, l.MaxPending, l.ValueWindow, l.MaxOut = 100, 600, 5, 2000, 1000 }
 	for seed := range int64(60) {
 		rng := rand.New(rand.NewSource(seed))
-		list := program(rng, 120)
+		list := randomCommands(rng, 120)
 		plain := newRig(small)
 		var all []byte
 		for _, c := range list {
 			plain.feed(c)
 			all = append(all, c...)
 		}
-		want := plain.take()
+		want := plain.takeOutput()
 
-		odd := newRig(small)
-		odd.hold, odd.shuffle = true, rng
-		for len(all) > 0 || odd.s.replies.len() > 0 || odd.s.Runnable() {
+		chunked := newRig(small)
+		chunked.hold, chunked.shuffle = true, rng
+		for len(all) > 0 || chunked.s.replies.len() > 0 || chunked.s.Runnable() {
 			switch {
-			case odd.s.Full() || len(all) == 0 || rng.Intn(3) == 0:
-				odd.release()
-				odd.feed(nil)
+			case chunked.s.Full() || len(all) == 0 || rng.Intn(3) == 0:
+				chunked.release()
+				chunked.feed(nil)
 			default:
 				n := min(len(all), 1+rng.Intn(200))
-				odd.feed(append([]byte(nil), all[:n]...))
+				chunked.feed(append([]byte(nil), all[:n]...))
 				all = all[n:]
 			}
 		}
-		odd.collect()
-		if got := odd.take(); got != want {
+		chunked.collect()
+		if got := chunked.takeOutput(); got != want {
 			t.Fatalf("seed %d:\ngot  %q\nwant %q", seed, got, want)
 		}
-		if odd.s.Holds() != 0 || odd.s.Behind() != 0 || odd.s.requests.window.inFlight != 0 {
-			t.Fatalf("seed %d: holds %d, behind %d, values %d", seed, odd.s.Holds(), odd.s.Behind(), odd.s.requests.window.inFlight)
+		if chunked.s.Holds() != 0 || chunked.s.Behind() != 0 || chunked.s.requests.window.inFlight != 0 {
+			t.Fatalf("seed %d: %d bytes held, %d bytes queued, %d values in flight", seed, chunked.s.Holds(), chunked.s.Behind(), chunked.s.requests.window.inFlight)
 		}
 	}
 }
@@ -94,17 +94,17 @@ func TestAnswersKeepTheOrderOfCommands(t *testing.T) {
 	r := newRig(nil)
 	r.hold = true
 	r.feed([]byte("SET a 1\r\nGET a\r\nPING\r\nGET b\r\n"))
-	if out := r.take(); out != "" {
-		t.Fatalf("answered %q before anything was executed", out)
+	if out := r.takeOutput(); out != "" {
+		t.Fatalf("replied %q before anything was executed", out)
 	}
 	for _, i := range []int{2, 1} {
 		r.s.Complete(&r.held[i].r, r.held[i].body)
 	}
 	r.collect()
-	expect(t, r.take(), "")
+	expect(t, r.takeOutput(), "")
 	r.s.Complete(&r.held[0].r, nil)
 	r.collect()
-	expect(t, r.take(), "+OK\r\n$1\r\n1\r\n+PONG\r\n$-1\r\n")
+	expect(t, r.takeOutput(), "+OK\r\n$1\r\n1\r\n+PONG\r\n$-1\r\n")
 }
 
 func TestFullBoundsPendingCommands(t *testing.T) {
@@ -112,12 +112,12 @@ func TestFullBoundsPendingCommands(t *testing.T) {
 	r.hold = true
 	r.feed([]byte(strings.Repeat("INCR a\r\n", 10)))
 	if !r.s.Full() || len(r.held) != 3 {
-		t.Fatalf("full is %v with %d commands given out", r.s.Full(), len(r.held))
+		t.Fatalf("Full is %v with %d requests in flight", r.s.Full(), len(r.held))
 	}
 	r.hold = false
 	r.release()
 	r.feed(nil)
-	expect(t, r.take(), ":1\r\n:2\r\n:3\r\n:4\r\n:5\r\n:6\r\n:7\r\n:8\r\n:9\r\n:10\r\n")
+	expect(t, r.takeOutput(), ":1\r\n:2\r\n:3\r\n:4\r\n:5\r\n:6\r\n:7\r\n:8\r\n:9\r\n:10\r\n")
 	if r.s.Full() {
 		t.Fatal("still full")
 	}
@@ -127,18 +127,18 @@ func TestFullBoundsAnswersNotTaken(t *testing.T) {
 	r := newRig(func(l *Limits) { l.MaxOut = 1000 })
 	in := r.s.Feed([]byte(strings.Repeat("COMMAND INFO get\r\n", 1000)), nil)
 	if len(in) != 0 || !r.s.Full() || len(r.s.Out()) > 2000 {
-		t.Fatalf("%d bytes of answers pile up", len(r.s.Out()))
+		t.Fatalf("%d bytes of unsent replies accumulate", len(r.s.Out()))
 	}
 	if r.s.Runnable() {
-		t.Fatal("goes on before the answers were taken")
+		t.Fatal("runnable before the replies were sent")
 	}
 	r.s.Sent()
 	if !r.s.Runnable() {
-		t.Fatal("does not go on once the answers were taken")
+		t.Fatal("not runnable after the replies were sent")
 	}
 }
 
-// After large values, a session asks for few at a time. After small ones it asks for many again.
+// After large values, a session requests few at a time. After small ones it requests many again.
 func TestValueWindow(t *testing.T) {
 	r := newRig(nil)
 	large := strings.Repeat("x", 4<<20)
@@ -148,21 +148,20 @@ func TestValueWindow(t *testing.T) {
 	r.hold = true
 	r.feed([]byte(strings.Repeat("GET small\r\n", 2000)))
 	if len(r.held) != 8 {
-		t.Fatalf("%d values under way after a large one, not 8", len(r.held))
+		t.Fatalf("%d values in flight after a large one, not 8", len(r.held))
 	}
-	most := 0
+	peak := 0
 	for r.s.replies.len() > 0 {
 		r.release()
 		r.feed(nil)
-		most = max(most, len(r.held))
+		peak = max(peak, len(r.held))
 	}
-	if most < 500 {
-		t.Fatalf("never more than %d small values under way", most)
+	if peak < 500 {
+		t.Fatalf("never more than %d small values in flight", peak)
 	}
 }
 
-// The core may keep a flush waiting. A read that the same client sent after it must not overtake
-// it.
+// The core may delay a flush. A read that the same client sent after it must not overtake it.
 func TestFlushIsAlone(t *testing.T) {
 	for _, flush := range []string{"FLUSHDB", "FLUSHALL"} {
 		r := newRig(nil)
@@ -173,12 +172,12 @@ func TestFlushIsAlone(t *testing.T) {
 			t.Errorf("%s: %d requests, and the last is not the flush's", flush, n)
 		}
 		if !r.s.Full() {
-			t.Errorf("%s: the session takes more while it is under way", flush)
+			t.Errorf("%s: the session accepts input while it is in flight", flush)
 		}
 		r.hold = false
 		r.release()
 		r.feed(nil)
-		expect(t, r.take(), "+OK\r\n$-1\r\n")
+		expect(t, r.takeOutput(), "+OK\r\n$-1\r\n")
 		expect(t, r.call("PING"), "+PONG\r\n")
 	}
 }
@@ -188,16 +187,16 @@ func TestListingsAreAlone(t *testing.T) {
 	r.hold = true
 	r.feed([]byte("SET a 1\r\nDBSIZE\r\nFLUSHALL\r\nDBSIZE\r\nPING\r\n"))
 	if len(r.held) != 1 || r.held[0].r.Code != command.OK {
-		t.Fatalf("%d requests before the first answer, not the SET alone", len(r.held))
+		t.Fatalf("%d requests before the first response, not the SET alone", len(r.held))
 	}
 	for i := 0; r.s.replies.len() > 0; i++ {
-		if len(r.held) > waveParts {
+		if len(r.held) > maxPartsInFlight {
 			t.Fatalf("%d requests at a time", len(r.held))
 		}
 		r.release()
 		r.feed(nil)
 	}
-	expect(t, r.take(), "+OK\r\n:1\r\n+OK\r\n:0\r\n+PONG\r\n")
+	expect(t, r.takeOutput(), "+OK\r\n:1\r\n+OK\r\n:0\r\n+PONG\r\n")
 }
 
 func TestFaultsOfPartsMakeTheWhole(t *testing.T) {
@@ -215,8 +214,8 @@ func TestFaultsOfPartsMakeTheWhole(t *testing.T) {
 	expect(t, r.call("DBSIZE"), noServer)
 	expect(t, r.call("KEYS", "*"), noServer)
 	expect(t, r.call("SCAN", "0", "COUNT", "100"), noServer)
-	expect(t, short(r.call("DS", "KEYS")), "*4 $4 keys *1 $1 a $8 complete :0")
-	// A command on several keys is one step, so nothing was written.
+	expect(t, oneLine(r.call("DS", "KEYS")), "*4 $4 keys *1 $1 a $8 complete :0")
+	// A multi-key command is atomic, so nothing was written.
 	expect(t, r.call("MSET", "a", "3", "b", "4"), noServer)
 	expect(t, r.call("DEL", "a", "b"), noServer)
 	expect(t, r.call("GET", "a"), "$1\r\n1\r\n")
@@ -239,16 +238,16 @@ func TestWideCommands(t *testing.T) {
 	r.hold, r.shuffle = true, rand.New(rand.NewSource(1))
 	send := func(words []string) string {
 		r.feed([]byte("PING\r\n"))
-		r.feed(command3(words...))
+		r.feed(encodeCommand(words...))
 		r.feed(nil)
 		for r.s.replies.len() > 0 {
-			if len(r.held) > waveParts {
+			if len(r.held) > maxPartsInFlight {
 				t.Fatalf("%d parts at a time", len(r.held))
 			}
 			r.release()
 			r.feed(nil)
 		}
-		return strings.TrimPrefix(r.take(), "+PONG\r\n")
+		return strings.TrimPrefix(r.takeOutput(), "+PONG\r\n")
 	}
 	expect(t, send(words), "+OK\r\n")
 	expect(t, send(gets), want)
@@ -256,17 +255,17 @@ func TestWideCommands(t *testing.T) {
 	expect(t, send([]string{"GET", "A"}), "$-1\r\n")
 }
 
-// The buffer must not grow if a client's bytes always end in the middle of a command.
+// The input buffer must not grow when every read ends in the middle of a command.
 func TestPiecesDoNotPileUp(t *testing.T) {
 	r := newRig(nil)
-	all := strings.Repeat(string(command3("SET", "key", strings.Repeat("v", 990))), 3000)
-	for most := 0; len(all) > 0; most = max(most, cap(r.s.input.buf)) {
+	all := strings.Repeat(string(encodeCommand("SET", "key", strings.Repeat("v", 990))), 3000)
+	for peak := 0; len(all) > 0; peak = max(peak, cap(r.s.input.buf)) {
 		n := min(1000, len(all))
 		r.feed([]byte(all[:n]))
 		all = all[n:]
-		r.take()
-		if most > 8<<10 {
-			t.Fatalf("%d bytes are held", most)
+		r.takeOutput()
+		if peak > 8<<10 {
+			t.Fatalf("%d bytes are held", peak)
 		}
 	}
 }
@@ -276,13 +275,13 @@ func TestReplyToNothingIsDropped(t *testing.T) {
 	r.s.Complete(&step.Reply{Tag: 7 << partBits}, nil)
 	r.call("PING")
 	r.hold = true
-	r.feed(command3("GET", "a"))
+	r.feed(encodeCommand("GET", "a"))
 	late := r.held[0]
 	r.release()
-	expect(t, r.take(), "$-1\r\n")
+	expect(t, r.takeOutput(), "$-1\r\n")
 	r.s.Complete(&late.r, nil)
 	r.collect()
-	expect(t, r.take(), "")
+	expect(t, r.takeOutput(), "")
 }
 
 func TestShrinkGivesMemoryBack(t *testing.T) {
@@ -295,5 +294,5 @@ func TestShrinkGivesMemoryBack(t *testing.T) {
 		t.Fatal("an idle session keeps its buffers")
 	}
 	r.feed([]byte("T\r\n$1\r\nz\r\n"))
-	expect(t, r.take(), "$-1\r\n")
+	expect(t, r.takeOutput(), "$-1\r\n")
 }

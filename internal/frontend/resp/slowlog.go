@@ -16,19 +16,19 @@ type slowLogHandler struct {
 type SlowCommand struct {
 	ID     int64
 	At     int64 // Unix seconds
-	Micros int64 // from taking it up to sending the answer
+	Micros int64 // from the start of the command until its reply is sent
 	Args   []string
 	Conn   step.ConnID
 	Addr   string
-	Name   string // of the client
+	Name   string // the client's name
 }
 
-// argsPrefix is what a slot remembers of a command, in case it turns out to be slow. The arguments
-// themselves are gone by then.
+// argsPrefix is a truncated copy of a command's arguments, kept in case the command turns out to be slow.
+// By then the input buffer has been reused.
 type argsPrefix struct {
-	args    int32    // how many there were
-	lengths [3]int32 // of the first of them
-	text    [48]byte // their bytes one after the other, as far as they fit
+	args    int32    // total number of arguments
+	lengths [3]int32 // full lengths of the first arguments
+	text    [48]byte // their concatenated bytes, as far as they fit
 }
 
 func (b *argsPrefix) set(argv [][]byte) {
@@ -40,7 +40,7 @@ func (b *argsPrefix) set(argv [][]byte) {
 	}
 }
 
-// words returns the arguments, with remarks on what is missing, as Redis words them.
+// words returns the arguments, with Redis' notation for the truncated parts.
 func (b *argsPrefix) words() (words []string) {
 	at := 0
 	for i := range min(int(b.args), len(b.lengths)) {
@@ -57,10 +57,10 @@ func (b *argsPrefix) words() (words []string) {
 	return words
 }
 
-// slowCandidate is the command that took longest of those answered together. They are answered in the
-// order in which they were taken up, so it is the first.
+// slowCandidate is the slowest of the commands whose replies are sent together. Replies are in start order,
+// so it is the first of them.
 type slowCandidate struct {
-	cmd   *commandSpec // nil: none was answered
+	cmd   *commandSpec // nil if there is no candidate
 	start int64
 	args  argsPrefix
 }

@@ -21,32 +21,34 @@ type statsRecorder struct {
 	slowest slowCandidate
 }
 
-// countReply counts an answer and its command. c is nil if the answer belongs to no command.
-func (r *statsRecorder) countReply(c *commandSpec, answer []byte, began int64) {
-	if answer[0] == '-' {
-		r.countError(c, answer)
+// countReply counts a reply, and a call of c that began at start (Host.Micros). c is nil if no command was
+// started.
+func (r *statsRecorder) countReply(c *commandSpec, reply []byte, start int64) {
+	if reply[0] == '-' {
+		r.countError(c, reply)
 	}
 	if c != nil {
-		t := r.counts.of(c)
+		t := r.counts.forCommand(c)
 		t.calls++
-		t.micros -= began
+		t.micros -= start
 	}
 }
 
-func (r *statsRecorder) countError(c *commandSpec, answer []byte) {
-	word, _, _ := bytes.Cut(bytes.TrimRight(answer[1:], "\r\n"), []byte{' '})
+func (r *statsRecorder) countError(c *commandSpec, reply []byte) {
+	word, _, _ := bytes.Cut(bytes.TrimRight(reply[1:], "\r\n"), []byte{' '})
 	r.counts.addErrors(string(word), 1)
 	if c != nil {
-		r.counts.of(c).failed++
+		r.counts.forCommand(c).failed++
 	}
 }
 
-// countScriptCalls counts what a script has called. That took no time: it is the script's.
+// countScriptCalls counts the commands that a script called. They get no latency of their own; it counts
+// toward the script.
 func (r *statsRecorder) countScriptCalls(c *script.Counts) {
 	now := r.host.Micros()
 	for name, n := range c.Commands {
 		if row := commands[name]; row != nil {
-			t := r.counts.of(row)
+			t := r.counts.forCommand(row)
 			t.calls, t.failed, t.rejected = t.calls+n.Calls, t.failed+n.Failed, t.rejected+n.Rejected
 			t.micros -= n.Calls * now
 		}
@@ -56,35 +58,36 @@ func (r *statsRecorder) countScriptCalls(c *script.Counts) {
 	}
 }
 
-// flush hands the counts to the host.
+// flush hands the counts to the host and resets them.
 func (r *statsRecorder) flush() {
 	n := &r.counts
-	if len(n.tallies)+len(n.errors) == 0 {
-		return // hits and misses are published with the command they belong to
+	if len(n.commands)+len(n.errors) == 0 {
+		return // hits and misses are flushed with the command they belong to
 	}
 	now := r.host.Micros()
 	r.recordSlowest(now)
-	for i := range n.tallies {
-		n.tallies[i].micros += n.tallies[i].calls * now
+	for i := range n.commands {
+		n.commands[i].micros += n.commands[i].calls * now
 	}
 	r.host.Count(n)
-	n.hits, n.misses, n.tallies = 0, 0, n.tallies[:0]
+	n.hits, n.misses, n.commands = 0, 0, n.commands[:0]
 	clear(n.errors)
 }
 
-// recordSlowest puts the longest command into the slow log, if it was slow. So commands that are
-// answered together have one entry, and a store that is slow as a whole does not drown in entries.
+// recordSlowest adds the slowest command to the slow log and the latency monitor if it reaches their
+// thresholds. Replies that are sent together produce one entry, so a store that is slow overall does not
+// flood the log.
 func (r *statsRecorder) recordSlowest(now int64) {
 	if r.slowest.cmd == nil {
 		return
 	}
-	took := now - r.slowest.start
-	if most := r.host.SlowerThan(); most >= 0 && took >= most {
+	elapsed := now - r.slowest.start
+	if limit := r.host.SlowerThan(); limit >= 0 && elapsed >= limit {
 		r.host.NoteSlow(SlowCommand{
-			At: r.host.Now() / 1000, Micros: took, Args: r.slowest.args.words(), Conn: r.client.id, Name: r.client.Name,
+			At: r.host.Now() / 1000, Micros: elapsed, Args: r.slowest.args.words(), Conn: r.client.id, Name: r.client.Name,
 		})
 	}
-	if millis := took / 1000; millis >= r.host.SpikesFrom() {
+	if millis := elapsed / 1000; millis >= r.host.SpikesFrom() {
 		r.host.Spikes(func(l *LatencyMonitor) { l.Add(r.host.Now()/1000, millis) })
 	}
 	r.slowest.cmd = nil

@@ -1,6 +1,6 @@
 package resp
 
-// clientCommands are CLIENT and its subcommands.
+// clientCommands returns the table rows of CLIENT and its subcommands.
 func clientCommands() []commandSpec {
 	return []commandSpec{
 		{name: "client"},

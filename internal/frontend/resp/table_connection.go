@@ -1,6 +1,6 @@
 package resp
 
-// connectionCommands are about the client's own connection.
+// connectionCommands returns the table rows of the commands that manage the client's own connection.
 func connectionCommands() []commandSpec {
 	return []commandSpec{
 		{name: "ping", run: connectionFamily.run((*connectionHandler).ping)},

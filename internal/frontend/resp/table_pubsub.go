@@ -1,6 +1,6 @@
 package resp
 
-// pubsubCommands are about messages between clients.
+// pubsubCommands returns the table rows of the pub/sub commands and MONITOR.
 func pubsubCommands() []commandSpec {
 	return []commandSpec{
 		{name: "subscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},

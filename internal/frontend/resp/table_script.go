@@ -1,6 +1,6 @@
 package resp
 
-// scriptCommands run and keep scripts.
+// scriptCommands returns the table rows of the commands that run and cache scripts.
 func scriptCommands() []commandSpec {
 	eval, renderEval := scriptFamily.run((*scriptHandler).eval), scriptFamily.render((*scriptHandler).renderEval)
 	return []commandSpec{

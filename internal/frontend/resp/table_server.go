@@ -1,6 +1,6 @@
 package resp
 
-// serverCommands are about the server and about whole databases.
+// serverCommands returns the table rows of COMMAND, INFO, CONFIG, TIME and the commands on whole databases.
 func serverCommands() []commandSpec {
 	return []commandSpec{
 		{name: "command", run: stateless(commandAll)},
@@ -9,13 +9,13 @@ func serverCommands() []commandSpec {
 		{name: "command|info", run: stateless(commandInfo)},
 		{name: "command|docs", run: stateless(commandDocs)},
 		{name: "command|list", run: stateless(commandList)},
-		{name: "info", differs: "see [CONFIG and INFO](redis.md#config-and-info).", asks: true, run: infoFamily.run((*infoHandler).info), render: infoFamily.render((*infoHandler).renderInfo)},
+		{name: "info", differs: "see [CONFIG and INFO](redis.md#config-and-info).", noMulti: true, run: infoFamily.run((*infoHandler).info), render: infoFamily.render((*infoHandler).renderInfo)},
 		{name: "config"},
 		{name: "config|get", differs: "knows the settings that clients ask for.", run: configFamily.run((*configHandler).get)},
 		{name: "config|resetstat", run: infoFamily.run((*infoHandler).resetStat)},
-		{name: "config|rewrite", run: refuses("ERR The server is running without a config file")},
+		{name: "config|rewrite", run: fixedError("ERR The server is running without a config file")},
 		{name: "config|set", commits: true, secret: true, differs: "only some settings change, see [CONFIG and INFO](redis.md#config-and-info).", run: configFamily.run((*configHandler).set)},
-		{name: "dbsize", exclusive: true, asks: true, run: keyspaceFamily.run((*keyspaceHandler).dbSize)},
+		{name: "dbsize", exclusive: true, noMulti: true, run: keyspaceFamily.run((*keyspaceHandler).dbSize)},
 		{name: "flushdb", differs: "ASYNC and SYNC are the same.", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).flushDB)},
 		{name: "flushall", differs: "ASYNC and SYNC are the same.", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).flushAll)},
 		{name: "time", run: serverFamily.run((*serverHandler).time)},

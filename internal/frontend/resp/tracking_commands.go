@@ -20,25 +20,26 @@ type trackingHandler struct {
 	client *clientState
 	tx     *transaction
 
-	options tracking
+	options trackingOptions
 	// scriptKeys are the declared keys of the running script that were not tracked before it.
 	scriptKeys []string
 }
 
-// tracking is how the client wants its cache to be told of changes.
-type tracking struct {
+// trackingOptions is a client's CLIENT TRACKING configuration.
+type trackingOptions struct {
 	on, broadcast, optIn, optOut, noLoop bool
-	// except says that the next command, or transaction, is an exception: it is cached with optIn, and
-	// not cached with optOut.
-	except   bool
+	// override is set by CLIENT CACHING. The next command or transaction is then tracked in OPTIN mode, and
+	// not tracked in OPTOUT mode.
+	override bool
 	redirect step.ConnID
 	prefixes []string
 }
 
-const errSwitch = " mode before disabling tracking for this client, and then re-enabling it with a different mode."
+const errSwitchModeSuffix = " mode before disabling tracking for this client, and then re-enabling it with a different mode."
 
+// configure implements CLIENT TRACKING.
 func (h *trackingHandler) configure(c *call) {
-	var t tracking
+	var t trackingOptions
 	if text := h.parseOptions(c.argv[3:], &t); text != "" {
 		c.fail(text)
 		return
@@ -48,7 +49,7 @@ func (h *trackingHandler) configure(c *call) {
 		if h.options.on {
 			h.host.WithBroker(func(b *pubsub.Broker) { b.Untrack(c.client.id) })
 		}
-		h.setOptions(tracking{})
+		h.setOptions(trackingOptions{})
 	case !command.EqualFold(c.argv[2], "on"):
 		c.fail(command.ErrSyntax)
 		return
@@ -68,8 +69,8 @@ func (h *trackingHandler) configure(c *call) {
 		})
 		h.setOptions(t)
 		if t.broadcast && !c.inExec {
-			// Who copies all keys relies on being told of every change that he does not read. Writes that
-			// were under way are not told.
+			// A client that mirrors all keys relies on an invalidation for every change that its reads
+			// miss. Writes already in flight produce none, so reply only after they finish.
 			c.submit(step.OpSettled, nil)
 			return
 		}
@@ -77,14 +78,14 @@ func (h *trackingHandler) configure(c *call) {
 	c.ok()
 }
 
-func (h *trackingHandler) setOptions(t tracking) {
+func (h *trackingHandler) setOptions(t trackingOptions) {
 	h.options, h.scriptKeys = t, nil
-	told := &h.client.Subscriptions
-	told.Caches, told.Broadcast, told.Broken, told.Redirect = t.on, t.broadcast, false, int64(t.redirect)
+	subs := &h.client.Subscriptions
+	subs.Caches, subs.Broadcast, subs.Broken, subs.Redirect = t.on, t.broadcast, false, int64(t.redirect)
 	h.client.updateChecks()
 }
 
-func (h *trackingHandler) parseOptions(args [][]byte, t *tracking) string {
+func (h *trackingHandler) parseOptions(args [][]byte, t *trackingOptions) string {
 	length := 0
 	for i := 0; i < len(args); i++ {
 		switch more := i+1 < len(args); {
@@ -121,28 +122,28 @@ func (h *trackingHandler) parseOptions(args [][]byte, t *tracking) string {
 	return ""
 }
 
-// conflict returns what is wrong with the options, also in view of those of before.
-func (t *tracking) conflict(old *tracking) string {
+// conflict returns the error text if the options contradict each other or the previous ones, or "".
+func (t *trackingOptions) conflict(old *trackingOptions) string {
 	switch {
 	case !t.broadcast && len(t.prefixes) > 0:
 		return "ERR PREFIX option requires BCAST mode to be enabled"
 	case old.on && old.broadcast != t.broadcast:
-		return "ERR You can't switch BCAST mode on/off" + strings.TrimPrefix(errSwitch, " mode")
+		return "ERR You can't switch BCAST mode on/off" + strings.TrimPrefix(errSwitchModeSuffix, " mode")
 	case t.broadcast && (t.optIn || t.optOut):
 		return "ERR OPTIN and OPTOUT are not compatible with BCAST"
 	case t.optIn && t.optOut:
 		return "ERR You can't specify both OPTIN mode and OPTOUT mode"
 	case t.optIn && old.optOut, t.optOut && old.optIn:
-		return "ERR You can't switch OPTIN/OPTOUT" + errSwitch
+		return "ERR You can't switch OPTIN/OPTOUT" + errSwitchModeSuffix
 	}
 	for i, p := range t.prefixes {
 		for _, other := range old.prefixes {
-			if overlap(p, other) {
+			if prefixesOverlap(p, other) {
 				return "ERR Prefix '" + p + "' overlaps with an existing prefix '" + other + "'. Prefixes for a single client must not overlap."
 			}
 		}
 		for _, other := range t.prefixes[i+1:] {
-			if overlap(p, other) {
+			if prefixesOverlap(p, other) {
 				return "ERR Prefix '" + p + "' overlaps with another provided prefix '" + other + "'. Prefixes for a single client must not overlap."
 			}
 		}
@@ -150,7 +151,7 @@ func (t *tracking) conflict(old *tracking) string {
 	return ""
 }
 
-func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
+func prefixesOverlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
 func (h *trackingHandler) caching(c *call) {
 	t, yes := &h.options, command.EqualFold(c.argv[2], "yes")
@@ -164,7 +165,7 @@ func (h *trackingHandler) caching(c *call) {
 	case !yes && !t.optOut:
 		c.fail("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 	default:
-		t.except = true
+		t.override = true
 		c.ok()
 	}
 }
@@ -173,7 +174,8 @@ func (h *trackingHandler) getRedir(c *call) {
 	c.reply(appendInt(c.buffer(), h.redirectID()))
 }
 
-// redirectID is the client that is told in place of this one. 0: none, -1: neither is.
+// redirectID returns the ID of the client that receives the invalidations, 0 without redirection, or -1 if
+// tracking is off.
 func (h *trackingHandler) redirectID() int64 {
 	if !h.options.on {
 		return -1
@@ -182,20 +184,20 @@ func (h *trackingHandler) redirectID() int64 {
 }
 
 func (h *trackingHandler) info(c *call) {
-	t, r3 := &h.options, c.client.Resp3
+	t, resp3 := &h.options, c.client.Resp3
 	var flags []string
 	for _, f := range []struct {
 		set  bool
 		name string
 	}{
-		{!t.on, "off"}, {t.on, "on"}, {t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.except, "caching-yes"},
-		{t.optOut, "optout"}, {t.optOut && t.except, "caching-no"}, {t.noLoop, "noloop"}, {c.client.Subscriptions.Broken, "broken_redirect"},
+		{!t.on, "off"}, {t.on, "on"}, {t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.override, "caching-yes"},
+		{t.optOut, "optout"}, {t.optOut && t.override, "caching-no"}, {t.noLoop, "noloop"}, {c.client.Subscriptions.Broken, "broken_redirect"},
 	} {
 		if f.set {
 			flags = append(flags, f.name)
 		}
 	}
-	b := appendSet(appendBulkString(appendMap(c.buffer(), 3, r3), "flags"), len(flags), r3)
+	b := appendSet(appendBulkString(appendMap(c.buffer(), 3, resp3), "flags"), len(flags), resp3)
 	for _, f := range flags {
 		b = appendBulkString(b, f)
 	}
@@ -207,16 +209,16 @@ func (h *trackingHandler) info(c *call) {
 	c.reply(b)
 }
 
-// trackReads notes the keys that the command is about to read, for the client may keep their values.
-// A transaction reads when it is executed. Of a script the keys are noted that it declares, until it
-// has ended and read nothing.
+// trackReads registers the keys that the command is about to read, since the client may cache their values.
+// A transaction's keys are registered at EXEC. A script's declared keys are registered, and removed again
+// if it reads nothing.
 func (h *trackingHandler) trackReads(c *call) {
 	t := &h.options
-	cached := !t.broadcast && t.except == t.optIn
+	cached := !t.broadcast && t.override == t.optIn
 	if c.spec.name == "multi" || strings.HasPrefix(c.spec.name, "client") {
-		return // what comes next is the exception
+		return // CLIENT CACHING applies to the command after this one
 	}
-	t.except = false
+	t.override = false
 	if !cached {
 		return
 	}
@@ -237,9 +239,9 @@ func (h *trackingHandler) trackReads(c *call) {
 				h.scriptKeys = append(h.scriptKeys, string(key))
 			}
 		}
-		for i := 0; c.spec.name == "exec" && i < len(h.tx.items); i++ {
-			if it := &h.tx.items[i]; (it.cmd.reads || it.cmd.script) && it.part != nil {
-				for _, key := range it.part.Keys {
+		for i := 0; c.spec.name == "exec" && i < len(h.tx.commands); i++ {
+			if it := &h.tx.commands[i]; (it.cmd.reads || it.cmd.script) && it.stmt != nil {
+				for _, key := range it.stmt.Keys {
 					b.Remember(c.client.id, key)
 				}
 			}
@@ -247,7 +249,7 @@ func (h *trackingHandler) trackReads(c *call) {
 	})
 }
 
-// untrackScriptKeys forgets the keys of a script that has read nothing.
+// untrackScriptKeys removes the keys that were registered for a script that read nothing.
 func (h *trackingHandler) untrackScriptKeys() {
 	if h.scriptKeys == nil {
 		return

@@ -29,17 +29,17 @@ type queuedRunner interface {
 
 const errExecAbort = "EXECABORT Transaction discarded because of previous errors."
 
-const errExecBecause = "EXECABORT Transaction discarded because of: "
+const errExecAbortPrefix = "EXECABORT Transaction discarded because of: "
 
-// transaction has the commands between MULTI and EXEC.
+// transaction holds the commands queued between MULTI and EXEC.
 type transaction struct {
-	open   bool
-	failed bool // a command was refused, so EXEC executes none
-	writes bool // see item.writes
-	db     kv.DB
-	items  []item
-	keys   int
-	bytes  int
+	open     bool
+	failed   bool // a command was rejected, so EXEC aborts
+	writes   bool // some command may write; see queuedCommand.writes
+	db       kv.DB
+	commands []queuedCommand
+	keys     int
+	bytes    int
 	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.
 	watching bool
 }
@@ -53,19 +53,19 @@ func (t *transaction) reject(c *call, text string) {
 	c.fail(text)
 }
 
-// item is one command of a transaction. Either the core executes it as part of one step, or the
-// session answers it after that step.
-type item struct {
-	part    *step.Statement
-	cmd     *commandSpec
-	argv    [][]byte
-	refusal string // why it can't be executed any more
+// queuedCommand is one command of a transaction. If stmt is set, the core executes it as part of the atomic
+// step. Otherwise the session runs it after that step.
+type queuedCommand struct {
+	stmt   *step.Statement
+	cmd    *commandSpec
+	argv   [][]byte
+	denial string // the error reply, if the user has lost permission since it was queued
 }
 
-// writes reports whether the command may change a key, or tell other clients something.
-func (it *item) writes() bool {
-	if it.part != nil {
-		if call, ok := it.part.Script.(*script.Call); ok {
+// writes reports whether the command may change a key or publish a message.
+func (it *queuedCommand) writes() bool {
+	if it.stmt != nil {
+		if call, ok := it.stmt.Script.(*script.Call); ok {
 			return call.Writes()
 		}
 	}
@@ -81,13 +81,13 @@ func (h *transactionHandler) multi(c *call) {
 	c.ok()
 }
 
-// queue adds a command to the transaction.
+// queue adds a command to the open transaction.
 func (h *transactionHandler) queue(c *call) {
 	m, spec := &h.tx, c.spec
-	it := item{cmd: spec}
+	it := queuedCommand{cmd: spec}
 	for _, a := range c.argv {
 		m.bytes += len(a)
-		it.argv = append(it.argv, slices.Clone(a)) // the buffer that it lies in is used again
+		it.argv = append(it.argv, slices.Clone(a)) // the input buffer is reused
 	}
 	argv := it.argv
 	switch {
@@ -98,24 +98,24 @@ func (h *transactionHandler) queue(c *call) {
 		c.fail("ERR WATCH inside MULTI is not allowed")
 		return
 	case spec.name == "flushdb" || spec.name == "flushall":
-		if it.part = (&step.Statement{DB: m.db}); spec.name == "flushall" {
-			it.part.DB = step.AllDatabases
+		if it.stmt = (&step.Statement{DB: m.db}); spec.name == "flushall" {
+			it.stmt.DB = step.AllDatabases
 		}
-	case spec.asks:
+	case spec.noMulti:
 		m.reject(c, "ERR "+spec.name+" can't be part of a transaction")
 		return
 	case spec.name == "script|load":
-		h.scripts.compileAndPin(argv[2]) // an EVALSHA behind it is looked up when it is queued
+		h.scripts.compileAndPin(argv[2]) // a later EVALSHA is resolved when it is queued
 	case spec.script:
 		p, text := h.scripts.newStatement(spec, argv, m.db)
 		if text != "" {
 			p = step.Statement{Script: script.Refused(text)}
 		}
-		it.part = &p
+		it.stmt = &p
 		m.keys += len(p.Keys)
-	case spec.do != nil:
+	case spec.keyCommand != nil:
 		if p, text := h.keys.newStatement(spec, argv, m.db, c.client.limits.Databases); text == "" {
-			it.part = &p
+			it.stmt = &p
 			m.keys += len(p.Keys)
 		}
 	case spec.name == "select":
@@ -128,7 +128,7 @@ func (h *transactionHandler) queue(c *call) {
 		return
 	}
 	m.writes = m.writes || it.writes()
-	m.items = append(m.items, it)
+	m.commands = append(m.commands, it)
 	c.reply(append(c.buffer(), "+QUEUED\r\n"...))
 }
 
@@ -144,9 +144,9 @@ func (h *transactionHandler) exec(c *call) {
 		return
 	}
 	var parts []step.Statement
-	for i := range m.items {
-		if it := &m.items[i]; h.reauthorize(c, it) && it.part != nil {
-			parts = append(parts, *it.part)
+	for i := range m.commands {
+		if it := &m.commands[i]; h.reauthorize(c, it) && it.stmt != nil {
+			parts = append(parts, *it.stmt)
 		}
 	}
 	in := c.submit(step.OpExec, nil)
@@ -155,21 +155,22 @@ func (h *transactionHandler) exec(c *call) {
 	m.open = false
 }
 
-// reauthorize reports whether the user may run a command that was queued: his rights may have changed.
-func (h *transactionHandler) reauthorize(c *call, it *item) bool {
-	why := acl.Allowed
+// reauthorize reports whether the user may still run a queued command. Permissions may have changed since
+// it was queued.
+func (h *transactionHandler) reauthorize(c *call, it *queuedCommand) bool {
+	reason := acl.Allowed
 	if c.client.user != nil {
-		why = h.auth.authorize(it.cmd, it.argv)
+		reason = h.auth.authorize(it.cmd, it.argv)
 	}
-	if why != acl.Allowed {
-		it.refusal = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
-			"This command is no longer allowed for the following reason: " + denialsAtExec[why]
-	} else if it.part != nil {
-		if call, ok := it.part.Script.(*script.Call); ok {
+	if reason != acl.Allowed {
+		it.denial = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+			"This command is no longer allowed for the following reason: " + execDenialTexts[reason]
+	} else if it.stmt != nil {
+		if call, ok := it.stmt.Script.(*script.Call); ok {
 			call.User = c.client.user
 		}
 	}
-	return it.refusal == ""
+	return it.denial == ""
 }
 
 func (h *transactionHandler) discard(c *call) {
@@ -186,10 +187,10 @@ func (h *transactionHandler) unwatch(c *call) {
 	c.ok()
 }
 
-// renderExec answers EXEC. It merges the core's replies with the answers of commands that did not
-// need the core.
+// renderExec appends the reply of EXEC. It merges the core's results with the replies of the queued
+// commands that the session runs itself.
 func (h *transactionHandler) renderExec(b []byte, res response) []byte {
-	items, sl, body := h.tx.items, res.slot, res.body
+	items, sl, body := h.tx.commands, res.slot, res.body
 	h.tx.reset()
 	switch {
 	case res.failed():
@@ -205,10 +206,10 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 	for i := range items {
 		from := len(b)
 		switch {
-		case items[i].refusal != "":
-			b = appendError(b, items[i].refusal)
-		case items[i].part != nil:
-			if c, ok := items[i].part.Script.(*script.Call); ok {
+		case items[i].denial != "":
+			b = appendError(b, items[i].denial)
+		case items[i].stmt != nil:
+			if c, ok := items[i].stmt.Script.(*script.Call); ok {
 				h.scripts.applyEffects(c)
 			}
 			var one command.Reply

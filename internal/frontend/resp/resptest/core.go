@@ -12,41 +12,41 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Core answers requests from a map. It is not safe for concurrent use.
+// Core executes requests against an in-memory map. It is not safe for concurrent use.
 type Core struct {
-	// Now is the time in Unix milliseconds.
+	// Now returns the time in Unix milliseconds.
 	Now func() int64
-	// MaxValue is the longest value that APPEND may make, in bytes.
+	// MaxValue is the longest value that APPEND may produce, in bytes.
 	MaxValue int
-	// Down has the partitions that no server can answer for.
+	// Down holds the partitions that no server is available for.
 	Down map[kv.Partition]bool
-	// Lists counts the requests for listings.
+	// Lists counts the OpList requests.
 	Lists int
 
-	parts   map[place]map[string]entry
-	watched map[step.ConnID]map[place]map[string]bool
-	touched map[step.ConnID]bool
-	body    []byte
+	partitions map[dbPartition]map[string]entry
+	watched    map[step.ConnID]map[dbPartition]map[string]bool
+	touched    map[step.ConnID]bool
+	body       []byte
 }
 
-type place struct {
+type dbPartition struct {
 	db kv.DB
 	p  kv.Partition
 }
 
 type entry struct {
 	value  []byte
-	expiry int64 // Unix milliseconds, 0 = never
+	expiry int64 // Unix milliseconds; 0 for never
 }
 
 // New returns an empty core.
 func New(now func() int64) *Core {
-	return &Core{Now: now, MaxValue: 4 << 20, Down: map[kv.Partition]bool{}, parts: map[place]map[string]entry{},
-		watched: map[step.ConnID]map[place]map[string]bool{}, touched: map[step.ConnID]bool{},
+	return &Core{Now: now, MaxValue: 4 << 20, Down: map[kv.Partition]bool{}, partitions: map[dbPartition]map[string]entry{},
+		watched: map[step.ConnID]map[dbPartition]map[string]bool{}, touched: map[step.ConnID]bool{},
 	}
 }
 
-// Answer executes a request. The body is valid until the next call.
+// Execute executes a request and returns the response. body is valid until the next call.
 func (c *Core) Answer(in *step.Input) (r step.Reply, body []byte) {
 	c.body = c.body[:0]
 	r = step.Reply{Conn: in.Conn, Tag: in.Tag}
@@ -54,63 +54,63 @@ func (c *Core) Answer(in *step.Input) (r step.Reply, body []byte) {
 	if in.Op != step.OpList && in.Op != step.OpFlush {
 		p = kv.HashKey(in.DB, in.Key).Partition()
 	}
-	if keyed(in.Op) && c.Down[p] {
+	if isPartitionOp(in.Op) && c.Down[p] {
 		r.Code, r.Fault = step.ReplyFault, fault.NoServer
 		return r, nil
 	}
-	pl := place{in.DB, p}
+	pl := dbPartition{in.DB, p}
 	switch in.Op {
 	case step.OpList:
-		c.list(pl, in, &r)
+		c.listKeys(pl, in, &r)
 	case step.OpFlush:
-		c.part(in.Conn, &step.Statement{DB: in.DB})
+		c.runStatement(in.Conn, &step.Statement{DB: in.DB})
 	case step.OpMultiKey, step.OpExec:
-		c.together(in, &r)
+		c.runStatements(in, &r)
 	case step.OpSettled:
 		r.Code = command.OK
 	case step.OpServers, step.OpWhy, step.OpConverged, step.OpKeyspace:
-		c.status(in, &r)
+		c.respondStatus(in, &r)
 	default:
-		c.key(pl, in, &r)
+		c.runSingleKey(pl, in, &r)
 	}
 	return r, c.body
 }
 
-func keyed(op step.Op) bool {
+func isPartitionOp(op step.Op) bool {
 	return op == step.OpCommand || op == step.OpList
 }
 
-func (c *Core) get(pl place, key []byte) (entry, bool) {
-	e, ok := c.parts[pl][string(key)]
+func (c *Core) get(pl dbPartition, key []byte) (entry, bool) {
+	e, ok := c.partitions[pl][string(key)]
 	if ok && e.expiry != 0 && e.expiry <= c.Now() {
-		delete(c.parts[pl], string(key))
+		delete(c.partitions[pl], string(key))
 		return entry{}, false
 	}
 	return e, ok
 }
 
-func (c *Core) put(pl place, key []byte, e entry) {
-	if c.parts[pl] == nil {
-		c.parts[pl] = map[string]entry{}
+func (c *Core) put(pl dbPartition, key []byte, e entry) {
+	if c.partitions[pl] == nil {
+		c.partitions[pl] = map[string]entry{}
 	}
-	c.parts[pl][string(key)] = e
+	c.partitions[pl][string(key)] = e
 }
 
-// key runs a command on its key.
-func (c *Core) key(pl place, in *step.Input, r *step.Reply) {
+// runSingleKey runs a command on one key.
+func (c *Core) runSingleKey(pl dbPartition, in *step.Input, r *step.Reply) {
 	args := command.Args{Flags: in.Flags, N: in.N, M: in.M, Value: in.Value, Refusal: in.Refusal}
 	c.watch(in.Conn, in.Cmd, &args, pl, in.Key)
-	rec := c.begin(pl, in.Key)
-	c.answer(r, in.Cmd.Run(rec, &args, &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}))
-	c.end(pl, in.Key, rec)
+	rec := c.loadRecord(pl, in.Key)
+	c.setResponse(r, in.Cmd.Run(rec, &args, &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}))
+	c.storeRecord(pl, in.Key, rec)
 }
 
-func (c *Core) answer(r *step.Reply, a command.Reply) {
+func (c *Core) setResponse(r *step.Reply, a command.Reply) {
 	r.Code, r.N, r.Text, r.Hits, r.Misses = a.Kind, a.N, a.Text, a.Hits, a.Misses
 	c.body = append(c.body, a.Bytes...)
 }
 
-func (c *Core) begin(pl place, key []byte) *command.Record {
+func (c *Core) loadRecord(pl dbPartition, key []byte) *command.Record {
 	rec := &command.Record{}
 	if old, found := c.get(pl, key); found {
 		rec.Begin(&kv.Head{Kind: kv.Live, Expiry: old.expiry, Length: uint32(len(old.value)), Checksum: kv.Checksum(kv.Live, old.expiry, old.value)}, old.value)
@@ -118,7 +118,7 @@ func (c *Core) begin(pl place, key []byte) *command.Record {
 	return rec
 }
 
-func (c *Core) end(pl place, key []byte, rec *command.Record) {
+func (c *Core) storeRecord(pl dbPartition, key []byte, rec *command.Record) {
 	if rec.Writes == 0 {
 		return
 	}
@@ -130,11 +130,11 @@ func (c *Core) end(pl place, key []byte, rec *command.Record) {
 	if rec.Live {
 		c.put(pl, key, entry{slices.Clone(rec.Value), rec.Expiry})
 	} else {
-		delete(c.parts[pl], string(key))
+		delete(c.partitions[pl], string(key))
 	}
 }
 
-func (c *Core) watch(conn step.ConnID, do *command.Command, a *command.Args, pl place, key []byte) {
+func (c *Core) watch(conn step.ConnID, do *command.Command, a *command.Args, pl dbPartition, key []byte) {
 	if do != command.Watch {
 		return
 	}
@@ -143,7 +143,7 @@ func (c *Core) watch(conn step.ConnID, do *command.Command, a *command.Args, pl 
 		delete(c.touched, conn)
 	}
 	if c.watched[conn] == nil {
-		c.watched[conn] = map[place]map[string]bool{}
+		c.watched[conn] = map[dbPartition]map[string]bool{}
 	}
 	if c.watched[conn][pl] == nil {
 		c.watched[conn][pl] = map[string]bool{}
@@ -151,8 +151,8 @@ func (c *Core) watch(conn step.ConnID, do *command.Command, a *command.Args, pl 
 	c.watched[conn][pl][string(key)] = true
 }
 
-// together runs the parts one after the other. No other request runs in between.
-func (c *Core) together(in *step.Input, r *step.Reply) {
+// runStatements runs a multi-key command or a transaction atomically.
+func (c *Core) runStatements(in *step.Input, r *step.Reply) {
 	for _, p := range in.Statements {
 		for i, key := range p.Keys {
 			if c.Down[kv.HashKey(p.DBs[i], key).Partition()] {
@@ -172,34 +172,34 @@ func (c *Core) together(in *step.Input, r *step.Reply) {
 	}
 	var all command.Folded
 	for i := range in.Statements {
-		one := c.part(in.Conn, &in.Statements[i])
+		one := c.runStatement(in.Conn, &in.Statements[i])
 		if in.Op == step.OpMultiKey {
-			c.answer(r, one)
+			c.setResponse(r, one)
 			return
 		}
 		all.Add(command.List, &one)
 	}
 	all.Kind = command.Array
-	c.answer(r, all.Reply)
+	c.setResponse(r, all.Reply)
 }
 
-func (c *Core) part(conn step.ConnID, p *step.Statement) command.Reply {
+func (c *Core) runStatement(conn step.ConnID, p *step.Statement) command.Reply {
 	if p.Script != nil {
-		answer, refusal := p.Script.Run(scripted{c, conn})
+		reply, refusal := p.Script.Run(scriptStore{c, conn})
 		if refusal != "" {
-			answer = command.Reply{Kind: command.Error, Text: refusal}
+			reply = command.Reply{Kind: command.Error, Text: refusal}
 		}
-		return answer
+		return reply
 	}
 	if p.Cmd == nil {
-		for pl := range c.parts {
+		for pl := range c.partitions {
 			if pl.db == p.DB || p.DB == step.AllDatabases {
-				for key := range c.parts[pl] {
+				for key := range c.partitions[pl] {
 					for conn, keys := range c.watched {
 						c.touched[conn] = c.touched[conn] || keys[pl][key]
 					}
 				}
-				delete(c.parts, pl)
+				delete(c.partitions, pl)
 			}
 		}
 		return command.Reply{}
@@ -207,55 +207,55 @@ func (c *Core) part(conn step.ConnID, p *step.Statement) command.Reply {
 	e := &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}
 	records, by := make([]*command.Record, len(p.Keys)), map[string]*command.Record{}
 	for i, key := range p.Keys {
-		pl := place{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}
+		pl := dbPartition{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}
 		c.watch(conn, p.Cmd, &p.Args[i], pl, key)
 		name := string(rune(p.DBs[i])) + string(key)
 		if by[name] == nil {
-			by[name] = c.begin(pl, key)
+			by[name] = c.loadRecord(pl, key)
 		}
 		records[i] = by[name]
 	}
-	answer := p.Cmd.Do(records, p.Args, e, nil)
+	reply := p.Cmd.Do(records, p.Args, e, nil)
 	for i, key := range p.Keys {
-		c.end(place{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}, key, records[i])
+		c.storeRecord(dbPartition{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}, key, records[i])
 	}
-	return answer
+	return reply
 }
 
-// scripted is the core as a script sees it. It implements command.Store.
-type scripted struct {
+// scriptStore is the core as a script sees it. It implements command.Store.
+type scriptStore struct {
 	c    *Core
 	conn step.ConnID
 }
 
 const databases = 16
 
-func (s scripted) Do(do *command.Command, argv [][]byte, db kv.DB) (answer command.Reply, size int) {
+func (s scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply command.Reply, size int) {
 	var a command.Args
 	text := do.Read(argv, &a, databases)
 	if text == "" {
 		var p step.Statement
 		if p, text = step.NewStatement(do, argv, &a, db); text == "" {
-			return s.c.part(s.conn, &p), 0
+			return s.c.runStatement(s.conn, &p), 0
 		}
 	}
 	return command.Reply{Kind: command.Error, Text: text}, 0
 }
 
-func (s scripted) Empty(db kv.DB) { s.c.part(s.conn, &step.Statement{DB: db}) }
+func (s scriptStore) Empty(db kv.DB) { s.c.runStatement(s.conn, &step.Statement{DB: db}) }
 
-func (s scripted) Databases() int { return databases }
+func (s scriptStore) Databases() int { return databases }
 
-func (s scripted) Wall() int64 { return s.c.Now() }
+func (s scriptStore) Wall() int64 { return s.c.Now() }
 
-func (c *Core) list(pl place, in *step.Input, r *step.Reply) {
+func (c *Core) listKeys(pl dbPartition, in *step.Input, r *step.Reply) {
 	c.Lists++
 	type found struct {
 		h kv.Hash
 		k string
 	}
 	var keys []found
-	for k := range c.parts[pl] {
+	for k := range c.partitions[pl] {
 		if _, ok := c.get(pl, []byte(k)); !ok {
 			continue
 		}

@@ -1,5 +1,5 @@
-// Package resptest owns a stand-in for the router behind a session.
+// Package resptest provides a fake of the router's core, for tests of sessions and as a reference model.
 //
-// It is a map in memory that answers every request at once. Shown is the form in which tests compare
-// answers.
+// Core is an in-memory map that responds to every request at once. FormatReply formats responses for
+// comparison in tests.
 package resptest

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// Clone returns a core with the same keys. What is asked of one of the two does not change the other.
+// Clone returns an independent copy of the core's keys and watches.
 func (c *Core) Clone() *Core {
 	d := *c
-	d.body, d.parts, d.touched = nil, maps.Clone(c.parts), maps.Clone(c.touched)
-	for pl, part := range d.parts {
-		d.parts[pl] = maps.Clone(part)
+	d.body, d.partitions, d.touched = nil, maps.Clone(c.partitions), maps.Clone(c.touched)
+	for pl, part := range d.partitions {
+		d.partitions[pl] = maps.Clone(part)
 	}
 	d.watched = maps.Clone(c.watched)
 	for conn, places := range d.watched {
@@ -25,10 +25,11 @@ func (c *Core) Clone() *Core {
 	return &d
 }
 
-// State shows all that the next answers depend on. Two cores with the same state answer alike.
+// State returns a canonical description of the keys and watches. Two cores with the same state respond
+// identically.
 func (c *Core) State() string {
 	var all []string
-	for pl, part := range c.parts {
+	for pl, part := range c.partitions {
 		for key, e := range part {
 			all = append(all, fmt.Sprintf("%d %q %q %d", pl.db, key, e.value, e.expiry))
 		}

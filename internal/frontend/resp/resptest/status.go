@@ -10,8 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// These are the constant answers that every Core gives to questions about its servers, a key's
-// copies and convergence.
+// The fixed responses of every Core to the requests for server status, a key's replicas and convergence.
 var (
 	Servers = []status.ServerStatus{
 		{Number: 0, State: status.InSync, Keys: 7, Store: kv.ID{0xab}, Since: 1000, Room: wire.RoomLow, Memory: 1004, Disk: 129, Spare: true, Zone: "rack-1"},
@@ -26,7 +25,7 @@ var (
 	Converged = status.Convergence{Owed: 4, Dirty: 5, Buffered: 6, ProvedAt: 77}
 )
 
-func (c *Core) status(in *step.Input, r *step.Reply) {
+func (c *Core) respondStatus(in *step.Input, r *step.Reply) {
 	switch in.Op {
 	case step.OpServers:
 		r.Code, c.body = step.ReplyServers, status.AppendServers(c.body, Servers)
@@ -34,15 +33,15 @@ func (c *Core) status(in *step.Input, r *step.Reply) {
 		r.Code, c.body = step.ReplyWhy, status.AppendWhy(c.body, &Why)
 	case step.OpKeyspace:
 		r.Code = step.ReplyKeyspace
-		c.keyspace()
+		c.appendKeyspace()
 	default:
 		r.Code, c.body = step.ReplyConverged, status.AppendConvergence(c.body, &Converged)
 	}
 }
 
-func (c *Core) keyspace() {
+func (c *Core) appendKeyspace() {
 	all := map[kv.DB]*wire.Keyspace{}
-	for pl, part := range c.parts {
+	for pl, part := range c.partitions {
 		for k := range part {
 			e, ok := c.get(pl, []byte(k))
 			if !ok {

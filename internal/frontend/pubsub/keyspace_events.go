@@ -8,23 +8,23 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Events is which keyspace notifications are sent: a bit for each letter of the setting
+// Events selects the keyspace notifications to send. It has one bit for each letter of the setting
 // notify-keyspace-events.
 type Events uint16
 
-// letters are in the order in which the setting shows them. Those of types that the store does not
-// have are taken too.
-const letters = "g$lshzxetdnKEm"
+// eventLetters are the setting's letters in display order. Letters of data types that the store does not
+// support are accepted too.
+const eventLetters = "g$lshzxetdnKEm"
 
 const (
-	allLetters = "g$lshzxetd" // what A stands for
+	allLetters = "g$lshzxetd" // the letters that A stands for
 	allEvents  = Events(1<<len(allLetters) - 1)
 )
 
-// ParseEvents reads the setting. ok is false if it has a letter that means nothing.
+// ParseEvents parses the setting. ok is false if it contains an unknown letter.
 func ParseEvents(text string) (e Events, ok bool) {
 	for i := range len(text) {
-		at := strings.IndexByte(letters, text[i])
+		at := strings.IndexByte(eventLetters, text[i])
 		switch {
 		case text[i] == 'A':
 			e |= allEvents
@@ -37,10 +37,10 @@ func ParseEvents(text string) (e Events, ok bool) {
 	return e, true
 }
 
-// String is the setting as Redis shows it. With A, it does not show n.
+// String formats the setting as Redis does, which omits n if it shows A.
 func (e Events) String() string {
 	var t strings.Builder
-	show := letters
+	show := eventLetters
 	if e&allEvents == allEvents {
 		t.WriteByte('A')
 		show = "KEm"
@@ -53,17 +53,17 @@ func (e Events) String() string {
 	return t.String()
 }
 
-func (e Events) has(letter byte) bool { return e>>strings.IndexByte(letters, letter)&1 == 1 }
+func (e Events) has(letter byte) bool { return e>>strings.IndexByte(eventLetters, letter)&1 == 1 }
 
-// any reports whether any notification is sent.
-func (e Events) any() bool {
-	return (e.has('K') || e.has('E')) && e&(allEvents|1<<10|1<<13) != 0 // n and m
+// enabled reports whether any notification is sent.
+func (e Events) enabled() bool {
+	return (e.has('K') || e.has('E')) && e&(allEvents|1<<10|1<<13) != 0 // bits 10 and 13 are n and m
 }
 
-// SetEvents changes which notifications are sent.
+// SetEvents selects the keyspace notifications to send.
 func (b *Broker) SetEvents(e Events) { b.events = e }
 
-// notify sends what happened to a key, to those who have subscribed to the key or to the event.
+// notify publishes a keyspace notification on the key's channel and on the event's channel, as configured.
 func (b *Broker) notify(db kv.DB, key []byte, e command.Event) {
 	if !b.events.has(e.Class) {
 		return

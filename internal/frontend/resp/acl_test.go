@@ -12,7 +12,7 @@ const notAllowed = "-NOPERM this user has no permissions to "
 
 func TestUsers(t *testing.T) {
 	r := newRig(nil)
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"ACL SETUSER app on >p ~a* &a* +@all -@dangerous +acl", "+OK"},
 		{"ACL SETUSER gone on nopass", "+OK"},
 		{"ACL USERS", "*3 $3 app $7 default $4 gone"},
@@ -33,14 +33,14 @@ func TestUsers(t *testing.T) {
 		{"MULTI", "+OK"},
 		{"GET b", notAllowed + "access one of the keys used as arguments"},
 		{"EXEC", "-" + errExecAbort},
-		// What has changed since counts: for this client at once.
+		// Permissions that change before EXEC apply to the queued commands.
 		{"MULTI", "+OK"},
 		{"GET a", "+QUEUED"},
 		{"INCR a", "+QUEUED"},
 		{`EVAL "return(redis.pcall('incr','a')['err'])" 0`, "+QUEUED"},
 	})
 	r.host.users.Set("app", []string{"-incr"})
-	run(t, r, []exchange{
+	runExchanges(t, r, []exchange{
 		{"EXEC", "*3 $1 1 -NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: no permission to execute the command or subcommand $70 ERR The user executing the script can't run this command or subcommand"},
 		{"ACL GENPASS 12", "$3 726"},
 		{"ACL SAVE", "-" + errNoUsersFile},
@@ -53,30 +53,38 @@ func TestUsers(t *testing.T) {
 	if want := []string{"app", "toplevel", "command", "client|kill", "app", "lua", "command", "incr", "app", "multi", "command", "incr"}; !slices.Equal(got, want) {
 		t.Errorf("ACL LOG has %q", got)
 	}
-	run(t, r, []exchange{{"ACL DELUSER app", ":1"}})
+	runExchanges(t, r, []exchange{{"ACL DELUSER app", ":1"}})
 	if !r.s.Closing() {
-		t.Error("who has deleted himself goes on")
+		t.Error("a client that deleted its own user stays connected")
 	}
 }
 
-// Connections of users who are gone are closed, and of those who may not hear any more what they have
-// subscribed to.
+// ACL LOG names the command that failed to authenticate, also when EXEC runs it.
+func TestFailedAuthInTransactionIsLogged(t *testing.T) {
+	r := newRig(nil)
+	runExchanges(t, r, []exchange{{"MULTI", "+OK"}, {"AUTH joe x", "+QUEUED"}, {"EXEC", "*1 -" + errWrongPass}})
+	if log := r.host.users.Log.Latest(1); len(log) != 1 || log[0].Object != "AUTH" {
+		t.Errorf("ACL LOG has %+v", log)
+	}
+}
+
+// Changing a user closes its connections if the user is deleted or loses access to a subscribed channel.
 func TestCutOff(t *testing.T) {
 	r := newRig(nil)
 	r.host.clients[0].User, r.host.clients[1].User = acl.Default, acl.Default
-	run(t, r, []exchange{{"ACL SETUSER two on nopass &a", "+OK"}})
+	runExchanges(t, r, []exchange{{"ACL SETUSER two on nopass &a", "+OK"}})
 	r.host.clients[1].User = "two"
-	r.host.board.Subscribe(2, 0, "a")
-	run(t, r, []exchange{{"ACL SETUSER two &b", "+OK"}})
+	r.host.broker.Subscribe(2, 0, "a")
+	runExchanges(t, r, []exchange{{"ACL SETUSER two &b", "+OK"}})
 	if len(r.host.killed) > 0 {
-		t.Error("closed", r.host.killed)
+		t.Error("killed clients:", r.host.killed)
 	}
-	run(t, r, []exchange{{"ACL SETUSER two resetchannels &b", "+OK"}})
+	runExchanges(t, r, []exchange{{"ACL SETUSER two resetchannels &b", "+OK"}})
 	if !slices.Equal(r.host.killed, []step.ConnID{2}) {
-		t.Error("closed", r.host.killed)
+		t.Error("killed clients:", r.host.killed)
 	}
-	run(t, r, []exchange{{"ACL DELUSER two", ":1"}, {"PING", "+PONG"}})
+	runExchanges(t, r, []exchange{{"ACL DELUSER two", ":1"}, {"PING", "+PONG"}})
 	if !slices.Equal(r.host.killed, []step.ConnID{2, 2}) {
-		t.Error("closed", r.host.killed)
+		t.Error("killed clients:", r.host.killed)
 	}
 }

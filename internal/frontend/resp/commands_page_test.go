@@ -11,7 +11,7 @@ import (
 
 var write = flag.Bool("write", false, "renew docs/commands.md")
 
-const pageHead = `# Commands
+const commandsPageHeader = `# Commands
 
 The commands that the store knows. ` + "`COMMAND DOCS`" + ` and
 [Redis' documentation](https://redis.io/docs/latest/commands/) tell their arguments. Where nothing is said,
@@ -22,31 +22,31 @@ functions, modules and replicas. CLUSTER is answered as by a Redis without a clu
 This page is made of the table in the code, by ` + "`go test ./internal/frontend/resp -write`" + `.
 `
 
-// The page says what the table says.
+// docs/commands.md matches the command table. With -write, the test regenerates it.
 func TestPageOfCommands(t *testing.T) {
 	const path = "../../../docs/commands.md"
-	page := pageOfCommands()
+	page := commandsPage()
 	if *write {
 		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != page {
-		t.Errorf("%s is not what the table says (%v): run this test with -write", path, err)
+		t.Errorf("%s does not match the command table (%v): run this test with -write", path, err)
 	}
 }
 
-func pageOfCommands() string {
-	type lists struct{ same, other []string } // as in Redis, or not
+func commandsPage() string {
+	type lists struct{ same, other []string } // commands that behave as in Redis, and those that differ
 	groups := map[string]*lists{}
-	list := names(func(c *commandSpec) bool {
+	list := commandNames(func(c *commandSpec) bool {
 		return c.run != nil && c.Group != "" && !strings.HasPrefix(c.name, "cluster|") && !strings.HasSuffix(c.name, "|help")
 	})
 	slices.Sort(list)
 	for _, name := range list {
 		c, group := commands[name], commands[name].Group
 		word, about := strings.ToUpper(strings.ReplaceAll(name, "|", " ")), c.differs
-		if strings.HasPrefix(name, "ds|") { // Redis' documentation does not have it
+		if strings.HasPrefix(name, "ds|") { // not in Redis' documentation
 			group, word, about = "the store's own", strings.TrimSpace(word+" "+c.Syntax()), c.Summary
 		}
 		if groups[group] == nil {
@@ -58,11 +58,11 @@ func pageOfCommands() string {
 			g.other = append(g.other, "- `"+word+"`: "+about+"\n")
 		}
 	}
-	page := pageHead
+	page := commandsPageHeader
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		page += "\n## " + strings.ToUpper(name[:1]) + name[1:] + "\n"
 		if g := groups[name]; len(g.same) > 0 {
-			page += "\n" + wrapped(g.same) + "\n"
+			page += "\n" + wrapList(g.same) + "\n"
 		}
 		if g := groups[name]; len(g.other) > 0 {
 			page += "\n" + strings.Join(g.other, "")
@@ -71,8 +71,8 @@ func pageOfCommands() string {
 	return page
 }
 
-// wrapped is a list with commas, in lines of at most 100 columns.
-func wrapped(list []string) string {
+// wrapList joins list with commas, in lines of at most 100 columns.
+func wrapList(list []string) string {
 	text, column := list[0], len(list[0])
 	for _, word := range list[1:] {
 		text += ","
@@ -85,14 +85,14 @@ func wrapped(list []string) string {
 	return text
 }
 
-// Each command has a description, or COMMAND would tell nothing of it.
+// Every command has the metadata that COMMAND reports.
 func TestDescriptions(t *testing.T) {
 	for name, c := range commands {
 		if c.Arity == 0 || c.Summary == "" || c.Group == "" {
 			t.Errorf("%s is not described: run go test ./internal/frontend/respserver -run Descriptions -write, or describe it in internal/command/extensions.go", name)
 		}
 		if c.differs != "" && !strings.HasSuffix(c.differs, ".") {
-			t.Errorf("%s: what differs is not a sentence: %s", name, c.differs)
+			t.Errorf("%s: the differs note does not end with a period: %s", name, c.differs)
 		}
 	}
 }

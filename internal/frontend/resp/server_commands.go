@@ -22,22 +22,22 @@ type serverHandler struct {
 
 const errNoCluster = "ERR This instance has cluster support disabled"
 
-// refuses answers every call with an error.
-func refuses(text string) runFunc {
+// fixedError returns a command that always replies with this error.
+func fixedError(text string) runFunc {
 	return stateless(func(c *call) { c.fail(text) })
 }
 
-// tells answers every call with a status.
-func tells(text string) runFunc {
+// fixedStatus returns a command that always replies with this simple string.
+func fixedStatus(text string) runFunc {
 	return stateless(func(c *call) { c.reply(appendSimple(c.buffer(), text)) })
 }
 
-// says answers every call with text for people.
-func says(text string) runFunc {
+// fixedText returns a command that always replies with this human-readable text.
+func fixedText(text string) runFunc {
 	return stateless(func(c *call) { c.reply(appendText(c.buffer(), []byte(text), c.client.Resp3)) })
 }
 
-// replyOK is for what the store does by itself.
+// replyOK implements the commands that request work that the store does automatically.
 func replyOK(c *call) { c.ok() }
 
 func replyEmptyArray(c *call) { c.reply(appendArray(c.buffer(), 0)) }
@@ -47,7 +47,7 @@ func (h *serverHandler) role(c *call) {
 	c.reply(appendArray(appendInt(b, 0), 0))
 }
 
-// lastSave answers with the present: everything that was acknowledged is saved.
+// lastSave replies with the current time, because every acknowledged write is already saved.
 func (h *serverHandler) lastSave(c *call) {
 	c.reply(appendInt(c.buffer(), h.host.Now()/1000))
 }
@@ -92,8 +92,8 @@ func (h *serverHandler) shutdown(c *call) {
 	}
 }
 
-// wait answers WAIT and WAITAOF at once. Writes were acknowledged only when they were safe, so
-// nobody has to wait for anything.
+// wait implements WAIT and WAITAOF without blocking. A write is acknowledged only once it is safe, so there
+// is nothing to wait for.
 func (h *serverHandler) wait(c *call) {
 	for i, a := range c.argv[1:] {
 		n, ok := command.ParseInt(a)

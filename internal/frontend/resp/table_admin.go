@@ -2,14 +2,15 @@ package resp
 
 import "strings"
 
-// toolCommands are what tools and libraries ask about the server.
-func toolCommands() []commandSpec {
+// adminCommands returns the table rows of the administrative and diagnostic commands that tools and client
+// libraries use.
+func adminCommands() []commandSpec {
 	wait, renderWait := serverFamily.run((*serverHandler).wait), serverFamily.render((*serverHandler).renderWait)
 	rows := []commandSpec{
 		{name: "object"},
 		{name: "object|help", run: stateless(subcommandHelp)},
 		{name: "memory"},
-		{name: "memory|doctor", differs: "names the places that tell.", run: says("INFO memory tells what the router uses, DS SERVERS what the servers use.")},
+		{name: "memory|doctor", differs: "names the places that tell.", run: fixedText("INFO memory tells what the router uses, DS SERVERS what the servers use.")},
 		{name: "memory|help", run: stateless(subcommandHelp)},
 		{name: "memory|purge", differs: "does nothing.", run: stateless(replyOK)},
 		{name: "memory|stats", differs: "has three of the fields.", run: infoFamily.run((*infoHandler).memoryStats)},
@@ -19,7 +20,7 @@ func toolCommands() []commandSpec {
 		{name: "slowlog|len", run: slowLogFamily.run((*slowLogHandler).length)},
 		{name: "slowlog|reset", run: slowLogFamily.run((*slowLogHandler).reset)},
 		{name: "latency"},
-		{name: "latency|doctor", differs: "names the places that tell.", run: says("LATENCY LATEST tells of slow commands, as SLOWLOG does, and LATENCY HISTOGRAM of all.")},
+		{name: "latency|doctor", differs: "names the places that tell.", run: fixedText("LATENCY LATEST tells of slow commands, as SLOWLOG does, and LATENCY HISTOGRAM of all.")},
 		{name: "latency|graph", differs: "a list, not a drawing.", run: latencyFamily.run((*latencyHandler).graph)},
 		{name: "latency|help", run: stateless(subcommandHelp)},
 		{name: "latency|histogram", differs: "the time is that until the answer. Commands that are answered together count with their mean.", run: latencyFamily.run((*latencyHandler).histogram)},
@@ -44,20 +45,20 @@ func toolCommands() []commandSpec {
 		{name: "module|help", run: stateless(subcommandHelp)},
 		{name: "module|list", differs: "always empty.", run: stateless(replyEmptyArray)},
 		{name: "cluster"},
-		{name: "readonly", run: refuses(errNoCluster)},
-		{name: "readwrite", run: refuses(errNoCluster)},
-		{name: "asking", run: refuses(errNoCluster)},
+		{name: "readonly", run: fixedError(errNoCluster)},
+		{name: "readwrite", run: fixedError(errNoCluster)},
+		{name: "asking", run: fixedError(errNoCluster)},
 		{name: "role", run: serverFamily.run((*serverHandler).role)},
 		{name: "lastsave", differs: "the present time, for everything acknowledged is saved.", run: serverFamily.run((*serverHandler).lastSave)},
 		{name: "save", differs: "does nothing, for everything acknowledged is saved.", run: stateless(replyOK)},
 		{name: "bgsave", differs: "does nothing, for everything acknowledged is saved.", run: serverFamily.run((*serverHandler).bgSave)},
-		{name: "bgrewriteaof", differs: "does nothing, for everything acknowledged is saved.", run: tells("Background append only file rewriting started")},
+		{name: "bgrewriteaof", differs: "does nothing, for everything acknowledged is saved.", run: fixedStatus("Background append only file rewriting started")},
 		{name: "shutdown", differs: "refused: who runs the processes stops them.", run: serverFamily.run((*serverHandler).shutdown)},
-		{name: "wait", differs: "answers at once: 1 if every key has all its copies, else 0.", asks: true, run: wait, render: renderWait},
-		{name: "waitaof", differs: "answers at once, as WAIT does; the first number is 1 if writes are on disk before they are acknowledged.", asks: true, run: wait, render: renderWait},
+		{name: "wait", differs: "answers at once: 1 if every key has all its copies, else 0.", noMulti: true, run: wait, render: renderWait},
+		{name: "waitaof", differs: "answers at once, as WAIT does; the first number is 1 if writes are on disk before they are acknowledged.", noMulti: true, run: wait, render: renderWait},
 	}
 	for _, word := range strings.Fields(clusterCommands) {
-		rows = append(rows, commandSpec{name: "cluster|" + word, run: refuses(errNoCluster)})
+		rows = append(rows, commandSpec{name: "cluster|" + word, run: fixedError(errNoCluster)})
 	}
 	return rows
 }

@@ -6,16 +6,20 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 )
 
+// This file implements COMMAND, its subcommands, and the HELP subcommand of every command. They only read
+// the command table, so they need no handler.
+
+// commandAll implements COMMAND without arguments.
 func commandAll(c *call) {
-	b := appendArray(c.buffer(), len(ordered))
-	for _, spec := range ordered {
+	b := appendArray(c.buffer(), len(topLevelCommands))
+	for _, spec := range topLevelCommands {
 		b = spec.appendInfo(b, c.client.Resp3)
 	}
 	c.reply(b)
 }
 
 func commandCount(c *call) {
-	c.reply(appendInt(c.buffer(), int64(len(ordered))))
+	c.reply(appendInt(c.buffer(), int64(len(topLevelCommands))))
 }
 
 func commandInfo(c *call) {
@@ -25,7 +29,7 @@ func commandInfo(c *call) {
 	}
 	b := appendArray(c.buffer(), len(c.argv)-2)
 	for _, name := range c.argv[2:] {
-		if spec := find(name); spec != nil {
+		if spec := lookupFullName(name); spec != nil {
 			b = spec.appendInfo(b, c.client.Resp3)
 		} else {
 			b = appendNull(b, c.client.Resp3)
@@ -34,9 +38,9 @@ func commandInfo(c *call) {
 	c.reply(b)
 }
 
-// find looks up a command, or a subcommand by a name like "client|list".
-func find(name []byte) *commandSpec {
-	if len(name) > longestName {
+// lookupFullName returns the command or subcommand with a name such as "client|list", or nil.
+func lookupFullName(name []byte) *commandSpec {
+	if len(name) > maxCommandName {
 		return nil
 	}
 	return commands[strings.ToLower(string(name))]
@@ -45,12 +49,12 @@ func find(name []byte) *commandSpec {
 func commandDocs(c *call) {
 	var list []*commandSpec
 	for _, name := range c.argv[2:] {
-		if spec := find(name); spec != nil {
+		if spec := lookupFullName(name); spec != nil {
 			list = append(list, spec)
 		}
 	}
 	if len(c.argv) == 2 {
-		list = ordered
+		list = topLevelCommands
 	}
 	b := appendMap(c.buffer(), len(list), c.client.Resp3)
 	for _, spec := range list {
@@ -82,13 +86,13 @@ func commandList(c *call) {
 			return
 		}
 	}
-	c.reply(appendStrings(c.buffer(), names(pick)))
+	c.reply(appendStrings(c.buffer(), commandNames(pick)))
 }
 
-// names lists the commands and subcommands that pick wants.
-func names(pick func(*commandSpec) bool) (list []string) {
-	for _, c := range ordered {
-		for _, c := range append([]*commandSpec{c}, c.subs...) {
+// commandNames returns the names of the commands and subcommands for which pick is true.
+func commandNames(pick func(*commandSpec) bool) (list []string) {
+	for _, c := range topLevelCommands {
+		for _, c := range append([]*commandSpec{c}, c.subcommands...) {
 			if pick(c) {
 				list = append(list, c.name)
 			}
@@ -105,7 +109,7 @@ func subcommandHelp(c *call) {
 	parent, _, _ := strings.Cut(c.spec.name, "|")
 	name := strings.ToUpper(parent)
 	lines := []string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
-	for _, sub := range commands[parent].subs {
+	for _, sub := range commands[parent].subcommands {
 		_, word, _ := strings.Cut(sub.name, "|")
 		lines = append(lines, strings.ToUpper(word), "    "+sub.Summary)
 	}

@@ -2,8 +2,7 @@ package resp
 
 import "testing"
 
-// TestFullStore: when the store holds too much, commands that take memory are refused as Redis
-// refuses them.
+// Above maxmemory, commands that need memory are rejected as in Redis.
 func TestFullStore(t *testing.T) {
 	const oom = "OOM command not allowed when used memory > 'maxmemory'."
 	r := newRig(nil)
@@ -18,7 +17,7 @@ func TestFullStore(t *testing.T) {
 		{true, "EXPIRE k 100", ":1"},
 		{true, "DEL other", ":0"},
 		{true, "MULTI", "+OK"},
-		{true, "GET k", "-" + oom}, // what waits for EXEC takes memory too
+		{true, "GET k", "-" + oom}, // a queued command needs memory too
 		{true, "EXEC", "-EXECABORT Transaction discarded because of previous errors."},
 		{true, "MULTI", "+OK"},
 		{true, "DISCARD", "+OK"},
@@ -37,6 +36,6 @@ func TestFullStore(t *testing.T) {
 		{false, "SET k w", "+OK"},
 	} {
 		r.host.full = c.full
-		run(t, r, []exchange{{c.send, c.want}})
+		runExchanges(t, r, []exchange{{c.send, c.want}})
 	}
 }

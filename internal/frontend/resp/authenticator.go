@@ -15,28 +15,28 @@ type authenticator struct {
 	tx      *transaction
 }
 
-// What a user is told who lacks a right, worded as in Redis.
+// Error texts for a missing permission, worded as in Redis.
 var (
-	denials = [...]string{
+	denialTexts = [...]string{
 		acl.DeniedKey:     "NOPERM this user has no permissions to access one of the keys used as arguments",
 		acl.DeniedChannel: "NOPERM this user has no permissions to access one of the channels used as arguments",
 	}
-	denialsAtExec = [...]string{
+	execDenialTexts = [...]string{
 		acl.DeniedCommand: "no permission to execute the command or subcommand",
 		acl.DeniedKey:     "no permission to touch the specified keys",
 		acl.DeniedChannel: "no permission to access one of the channels used as arguments",
 	}
 )
 
-func denialText(why acl.Reason, c *commandSpec) string {
-	if why == acl.DeniedCommand {
+func denialText(reason acl.Reason, c *commandSpec) string {
+	if reason == acl.DeniedCommand {
 		return "NOPERM this user has no permissions to run the '" + c.name + "' command"
 	}
-	return denials[why]
+	return denialTexts[reason]
 }
 
-// resetToDefault makes the client the user default, as it is at its beginning. It is let in if that needs no
-// password.
+// resetToDefault switches the client to the default user, as on a new connection. The client counts as
+// authenticated if that user is enabled and needs no password.
 func (a *authenticator) resetToDefault() {
 	a.host.Users(func(us *acl.Users) {
 		u := us.Find(acl.Default)
@@ -44,7 +44,8 @@ func (a *authenticator) resetToDefault() {
 	})
 }
 
-// authenticate makes the client another user.
+// authenticate logs the client in as the named user, and reports whether it succeeded. A failure is logged
+// and reported to the host.
 func (a *authenticator) authenticate(c *call, name, password []byte) bool {
 	var u *acl.User
 	a.host.Users(func(us *acl.Users) { u = us.Authenticate(string(name), string(password)) })
@@ -57,7 +58,7 @@ func (a *authenticator) authenticate(c *call, name, password []byte) bool {
 	return true
 }
 
-// reloadUser looks up what the user may do by now. The connection of one who is gone is closed.
+// reloadUser fetches the user's current permissions. If the user was deleted, the connection closes.
 func (a *authenticator) reloadUser() {
 	a.host.Users(func(us *acl.Users) {
 		if u := us.Find(a.client.User); u != nil {
@@ -68,16 +69,17 @@ func (a *authenticator) reloadUser() {
 	})
 }
 
-// authorize compares a command with the rights of the user, who is not nil, and notes what he lacks.
+// authorize checks a command against the user's permissions and logs a denial. Call it only for a
+// restricted user, that is, if client.user is not nil.
 func (a *authenticator) authorize(c *commandSpec, argv [][]byte) acl.Reason {
-	why, object := a.client.user.Check(c.name, &c.About, argv)
-	if why != acl.Allowed {
-		a.logDenial(why, object, a.client.User, a.logContext())
+	reason, object := a.client.user.Check(c.name, &c.About, argv)
+	if reason != acl.Allowed {
+		a.logDenial(reason, object, a.client.User, a.logContext())
 	}
-	return why
+	return reason
 }
 
-// logContext is where a command stands, in the words of ACL LOG.
+// logContext returns the "context" field of an ACL LOG entry for the current command.
 func (a *authenticator) logContext() string {
 	if a.tx.open {
 		return "multi"
@@ -85,14 +87,15 @@ func (a *authenticator) logContext() string {
 	return "toplevel"
 }
 
-func (a *authenticator) logDenial(why acl.Reason, object, user, context string) {
+func (a *authenticator) logDenial(reason acl.Reason, object, user, context string) {
 	self := Client{ID: a.client.id, Addr: a.host.Addr(a.client.id)}
 	a.clients.describeSelf(&self)
 	line := self.appendLine(nil)
-	d := acl.Denial{Reason: why, Object: object, User: user, Context: context, Client: string(line[:len(line)-1]), At: a.host.Now()}
+	d := acl.Denial{Reason: reason, Object: object, User: user, Context: context, Client: string(line[:len(line)-1]), At: a.host.Now()}
 	a.host.Users(func(us *acl.Users) { us.Log.Add(d) })
 }
 
+// findUser returns the named user, or nil.
 func (a *authenticator) findUser(name []byte) (u *acl.User) {
 	a.host.Users(func(us *acl.Users) { u = us.Find(string(name)) })
 	return u

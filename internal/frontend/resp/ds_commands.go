@@ -40,47 +40,47 @@ func renderStatus[T any](decode func([]byte) (T, error), appendT func(b []byte, 
 	}
 }
 
-func appendServers(b []byte, list *[]status.ServerStatus, r3 bool) []byte {
+func appendServers(b []byte, list *[]status.ServerStatus, resp3 bool) []byte {
 	b = appendArray(b, len(*list))
 	for _, st := range *list {
-		b = appendMap(b, 13, r3)
+		b = appendMap(b, 13, resp3)
 		b = appendInt(appendBulkString(b, "number"), int64(st.Number))
 		b = appendBulkString(appendBulkString(b, "state"), st.State.String())
 		b = appendInt(appendBulkString(b, "owed"), int64(st.Owed))
-		b = appendKnown(appendBulkString(b, "keys"), int64(st.Keys), st.State != status.Away, r3)
+		b = appendOptionalInt(appendBulkString(b, "keys"), int64(st.Keys), st.State != status.Away, resp3)
 		b = appendBulkString(b, "store-id")
 		if st.Store.IsZero() {
-			b = appendNull(b, r3)
+			b = appendNull(b, resp3)
 		} else {
 			b = appendBulkString(b, st.Store.String())
 		}
-		b = appendKnown(appendBulkString(b, "since"), st.Since, st.Since != 0, r3)
+		b = appendOptionalInt(appendBulkString(b, "since"), st.Since, st.Since != 0, resp3)
 		b = appendBool(appendBulkString(b, "slow"), st.Slow)
 		b = appendBool(appendBulkString(b, "full"), st.Room != wire.RoomAvailable)
-		b = appendKnown(appendBulkString(b, "memory"), int64(st.Memory/10), st.State != status.Away, r3)
-		b = appendKnown(appendBulkString(b, "disk"), int64(st.Disk/10), st.State != status.Away, r3)
+		b = appendOptionalInt(appendBulkString(b, "memory"), int64(st.Memory/10), st.State != status.Away, resp3)
+		b = appendOptionalInt(appendBulkString(b, "disk"), int64(st.Disk/10), st.State != status.Away, resp3)
 		b = appendArray(appendBulkString(b, "stop-after"), bits.OnesCount64(st.StopAfter))
 		for left := st.StopAfter; left != 0; left &= left - 1 {
 			b = appendInt(b, int64(bits.TrailingZeros64(left)))
 		}
-		b = appendKnownText(appendBulkString(b, "zone"), st.Zone, r3)
+		b = appendOptionalString(appendBulkString(b, "zone"), st.Zone, resp3)
 		b = appendBool(appendBulkString(b, "spare"), st.Spare)
 	}
 	return b
 }
 
-func appendWhy(b []byte, w *status.Why, r3 bool) []byte {
-	b = appendMap(b, 3, r3)
+func appendWhy(b []byte, w *status.Why, resp3 bool) []byte {
+	b = appendMap(b, 3, resp3)
 	b = appendInt(appendBulkString(b, "home"), int64(w.Home))
 	b = appendArray(appendBulkString(b, "copies"), len(w.Copies))
 	for i := range w.Copies {
-		b = appendCopy(b, &w.Copies[i], r3)
+		b = appendReplicaStatus(b, &w.Copies[i], resp3)
 	}
 	return appendBool(appendBulkString(b, "buffered"), w.Buffered)
 }
 
-func appendCopy(b []byte, c *status.CopyStatus, r3 bool) []byte {
-	b = appendMap(b, 7, r3)
+func appendReplicaStatus(b []byte, c *status.CopyStatus, resp3 bool) []byte {
+	b = appendMap(b, 7, resp3)
 	b = appendInt(appendBulkString(b, "server"), int64(c.Server))
 	b = appendBulkString(appendBulkString(b, "state"), c.State.String())
 	version, kind, checksum := "", "", ""
@@ -90,34 +90,34 @@ func appendCopy(b []byte, c *status.CopyStatus, r3 bool) []byte {
 	if c.Known && c.Head.Kind != kv.None {
 		version, checksum = c.Head.Version.String(), fmt.Sprintf("%016x", c.Head.Checksum)
 	}
-	b = appendKnownText(appendBulkString(b, "version"), version, r3)
-	b = appendKnownText(appendBulkString(b, "kind"), kind, r3)
-	b = appendKnownText(appendBulkString(b, "checksum"), checksum, r3)
+	b = appendOptionalString(appendBulkString(b, "version"), version, resp3)
+	b = appendOptionalString(appendBulkString(b, "kind"), kind, resp3)
+	b = appendOptionalString(appendBulkString(b, "checksum"), checksum, resp3)
 	b = appendBool(appendBulkString(b, "owed"), c.Owed)
-	return appendKnownText(appendBulkString(b, "zone"), c.Zone, r3)
+	return appendOptionalString(appendBulkString(b, "zone"), c.Zone, resp3)
 }
 
-func appendConvergence(b []byte, c *status.Convergence, r3 bool) []byte {
-	b = appendMap(b, 5, r3)
+func appendConvergence(b []byte, c *status.Convergence, resp3 bool) []byte {
+	b = appendMap(b, 5, resp3)
 	b = appendBool(appendBulkString(b, "converged"), c.Converged)
 	b = appendInt(appendBulkString(b, "owed"), int64(c.Owed))
 	b = appendInt(appendBulkString(b, "dirty"), int64(c.Dirty))
 	b = appendInt(appendBulkString(b, "buffered"), int64(c.Buffered))
-	return appendKnown(appendBulkString(b, "proved-at"), c.ProvedAt, c.ProvedAt != 0, r3)
+	return appendOptionalInt(appendBulkString(b, "proved-at"), c.ProvedAt, c.ProvedAt != 0, resp3)
 }
 
-// appendKnown writes a number, or null if it is not known.
-func appendKnown(b []byte, n int64, known, r3 bool) []byte {
+// appendOptionalInt appends n, or null if it is unknown.
+func appendOptionalInt(b []byte, n int64, known, resp3 bool) []byte {
 	if !known {
-		return appendNull(b, r3)
+		return appendNull(b, resp3)
 	}
 	return appendInt(b, n)
 }
 
-// appendKnownText writes a text, or null if it is empty.
-func appendKnownText(b []byte, text string, r3 bool) []byte {
+// appendOptionalString appends text, or null if it is empty.
+func appendOptionalString(b []byte, text string, resp3 bool) []byte {
 	if text == "" {
-		return appendNull(b, r3)
+		return appendNull(b, resp3)
 	}
 	return appendBulkString(b, text)
 }
@@ -142,8 +142,8 @@ func (h *dsHandler) lead(c *call) {
 		c.fail("ERR that is no router's number: DS ROUTERS lists them")
 		return
 	}
-	if why := h.host.Lead(int(n)); why != "" {
-		c.fail("ERR " + why)
+	if reason := h.host.Lead(int(n)); reason != "" {
+		c.fail("ERR " + reason)
 		return
 	}
 	c.ok()

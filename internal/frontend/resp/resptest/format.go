@@ -8,12 +8,12 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Shown is an answer with this body, as tables of what a core does have it.
+// FormatReply formats a response and its body in the compact notation of table-driven tests.
 func Shown(r *step.Reply, body []byte) string {
-	return shown(&command.Reply{Kind: r.Code, N: r.N, Text: r.Text, Bytes: body})
+	return formatReply(&command.Reply{Kind: r.Code, N: r.N, Text: r.Text, Bytes: body})
 }
 
-func shown(r *command.Reply) string {
+func formatReply(r *command.Reply) string {
 	switch r.Kind {
 	case command.OK:
 		return "OK"
@@ -26,7 +26,7 @@ func shown(r *command.Reply) string {
 		for b := r.Bytes; len(b) > 0; {
 			var one command.Reply
 			one, b = command.Next(b)
-			all = append(all, shown(&one))
+			all = append(all, formatReply(&one))
 		}
 		return "[" + strings.Join(all, " ") + "]"
 	}

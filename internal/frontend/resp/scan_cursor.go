@@ -2,8 +2,7 @@ package resp
 
 import "github.com/distributedstorage/ds/internal/command"
 
-// parseCursor reads SCAN's cursor as C's strtoul does, but allows no leading space. An empty cursor
-// is 0.
+// parseCursor parses a SCAN cursor like C's strtoul, but rejects leading spaces. An empty cursor is 0.
 func parseCursor(b []byte) (uint64, bool) {
 	b = command.CString(b)
 	if len(b) == 0 {

@@ -1,0 +1,120 @@
+package resp
+
+import (
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+type listingKind uint8
+
+const (
+	listKeys listingKind = iota
+	listCount
+	listVisible // the keys that are readable right now, and whether the list is complete
+)
+
+// keyListing is the multiRoundCommand of KEYS, DBSIZE and DS KEYS. It pages through every partition of the
+// database.
+type keyListing struct {
+	kind          listingKind
+	maxReply      int    // Limits.MaxReply
+	match         []byte // glob pattern; nil matches all keys
+	next          int    // the next partition to request
+	continuations []kv.Hash
+	inFlight      int
+	n             int64
+	body          []byte // the keys, encoded as bulk strings
+	fault         fault.Kind
+	errText       string // an error reply that does not come from the core
+}
+
+func newListing(kind listingKind, limits *Limits) *keyListing {
+	return &keyListing{kind: kind, maxReply: limits.MaxReply}
+}
+
+func (l *keyListing) bufferedBytes() int { return len(l.body) }
+
+func (l *keyListing) runnable() bool {
+	if l.inFlight >= maxPartsInFlight || l.halted() {
+		return false
+	}
+	return len(l.continuations) > 0 || l.next < kv.Partitions
+}
+
+// halted reports whether the reply will be an error regardless of further responses.
+func (l *keyListing) halted() bool {
+	return l.errText != "" || l.fault != fault.OK && l.kind != listVisible
+}
+
+func (l *keyListing) sendRequests(w *requestWriter) {
+	for l.runnable() {
+		from := kv.Partition(l.next).First()
+		if n := len(l.continuations); n > 0 {
+			from, l.continuations = l.continuations[n-1], l.continuations[:n-1]
+		} else {
+			l.next++
+		}
+		w.listKeys(from, keysPerPage)
+		l.inFlight++
+	}
+}
+
+func (l *keyListing) handleResponse(r *step.Reply, part int, body []byte) bool {
+	l.inFlight--
+	if r.Code == step.ReplyFault {
+		l.fault = worseFault(l.fault, r.Fault)
+	} else {
+		l.addPage(body)
+		if next := kv.Hash(r.N); next.Partition() == kv.Partition(part) && next != 0 {
+			l.continuations = append(l.continuations, next)
+		}
+	}
+	return l.inFlight == 0 && !l.runnable()
+}
+
+func (l *keyListing) addPage(page []byte) {
+	var e wire.Entry
+	for {
+		var ok bool
+		if page, ok = wire.NextEntry(page, &e); !ok || l.errText != "" {
+			return
+		}
+		if l.kind == listCount {
+			l.n++
+			continue
+		}
+		hit := true
+		if l.match != nil {
+			if hit, ok = command.Match(l.match, e.Key); !ok {
+				l.errText = errPatternTooSlow
+			}
+		}
+		if hit {
+			l.n++
+			l.body = appendBulk(l.body, e.Key)
+		}
+		if len(l.body) > l.maxReply {
+			l.errText, l.body = errReplyTooLong+": use SCAN", nil
+		}
+	}
+}
+
+func (l *keyListing) render(b []byte, resp3 bool) []byte {
+	switch {
+	case l.errText != "":
+		return appendError(b, l.errText)
+	case l.kind == listVisible:
+		b = appendMap(b, 2, resp3)
+		b = append(appendArray(appendBulkString(b, "keys"), int(l.n)), l.body...)
+		return appendBool(appendBulkString(b, "complete"), l.fault == fault.OK)
+	case l.fault != fault.OK:
+		return appendFault(b, l.fault)
+	case l.kind == listCount:
+		return appendInt(b, l.n)
+	}
+	b = appendArray(b, int(l.n))
+	return append(b, l.body...)
+}

@@ -13,10 +13,10 @@ var active Bug
 // On reports whether the bug is active.
 func On(b Bug) bool { return b == active }
 
-// Plant makes one bug active, an empty name takes it out. No world may run meanwhile.
+// Plant activates one bug, or none if b is empty. It must not be called while a simulation is running.
 func Plant(b Bug) error {
-	for _, about := range slices.Concat(List, Moving) {
-		if about.Bug == b && Enabled || b == "" {
+	for _, info := range slices.Concat(List, Moving) {
+		if info.Bug == b && Enabled || b == "" {
 			active = b
 			return nil
 		}

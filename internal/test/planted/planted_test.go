@@ -10,8 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/planted"
 )
 
-// TestPatch demands that the patch fits the code, and that every bug has a switch in it, and only
-// those.
+// TestPatch checks that the patch applies, and that its switches match the listed bugs exactly.
 func TestPatch(t *testing.T) {
 	if out, err := exec.Command("./overlay.sh", t.TempDir()).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
@@ -26,11 +25,11 @@ func TestPatch(t *testing.T) {
 			switches[planted.Bug(on[1])] = true
 		}
 	}
-	for _, about := range slices.Concat(planted.List, planted.Moving) {
-		if !switches[about.Bug] {
-			t.Errorf("%s has no switch: plant it (go doc ./internal/test/planted), or take it out of bugs.go", about.Bug)
+	for _, info := range slices.Concat(planted.List, planted.Moving) {
+		if !switches[info.Bug] {
+			t.Errorf("%s has no switch: plant it (go doc ./internal/test/planted), or take it out of bugs.go", info.Bug)
 		}
-		delete(switches, about.Bug)
+		delete(switches, info.Bug)
 	}
 	for name := range switches {
 		t.Errorf("bugs.go does not list %s, which has a switch", name)

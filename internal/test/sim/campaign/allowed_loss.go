@@ -9,47 +9,48 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// What may be lost with the router's volume, and with that of a server that is given up, is what
-// was nowhere else: the newest record of a key, or a flush, that neither a server's disk nor the
-// volume put in its place has. No other key is excused. An excused one has, from the adoption on,
-// the newest of what is left: exactly that, as if somebody had written it then.
+// Losing the router's volume, possibly with a server that is then given up, may lose only data that existed
+// nowhere else: a key's newest record, or a flush, that is neither on a server's disk nor on the
+// replacement volume. Every other key must be intact. From the adoption on, an affected key must have
+// exactly the newest surviving record, as if a client had written it at that moment.
 
-// excuse changes the volume of a router that is down, and notes what only the former one held.
-func (r *run) excuse(change func()) {
-	r.joint.spoilt = true
+// allowLoss calls change to replace the volume of a stopped router, and records the keys whose newest
+// record was only on the old volume.
+func (r *run) allowLoss(change func()) {
+	r.multiKey.uncheckable = true
 	had := make([]kv.Head, len(r.p.Keys))
 	for i := range r.p.Keys {
-		had[i] = r.remains(&r.p.Keys[i])
+		had[i] = r.newestDurable(&r.p.Keys[i])
 	}
 	change()
-	r.lasting = nil
+	r.lastDurable = nil
 	collected := make([]kv.Head, len(r.p.Keys))
 	for i := range r.p.Keys {
 		collected[i] = r.newestCollected(&r.p.Keys[i])
 	}
-	clear(r.forgotten) // nobody knows any more whose word counts
+	clear(r.collected) // the router no longer knows which replicas are authoritative
 	for i := range r.p.Keys {
 		k := &r.p.Keys[i]
-		left := r.remains(k)
-		if r.note(k).Head.Newer(left) {
-			// An older journal names a record that it has let go of, and that was deleted and forgotten
-			// since. The router can't know that, and tells that it is lost.
-			r.volume.excused[place{k.DB, k.part()}] = true
+		left := r.newestDurable(k)
+		if r.hint(k).Head.Newer(left) {
+			// An older journal can refer to a record whose value it has released, and which was deleted and
+			// garbage-collected since. The router cannot know that, and reports the record as lost.
+			r.volume.lossyPartitions[dbPartition{k.DB, k.partition()}] = true
 		}
 		gone := had[i].Kind == kv.Tombstone && !left.Exists()
-		if _, already := r.volume.excuses[i]; already || had[i].Newer(left) && !gone {
-			r.volume.excuses[i] = left
+		if _, already := r.volume.survivors[i]; already || had[i].Newer(left) && !gone {
+			r.volume.survivors[i] = left
 			if left.Kind == kv.Live && collected[i].Newer(left) {
 				// The key was deleted or has expired since, so the adoption may drop the journal's stale value.
-				r.volume.excuses[i] = r.remainsOnServers(k)
+				r.volume.survivors[i] = r.newestOnServers(k)
 			}
-			r.volume.excused[place{k.DB, k.part()}] = true
-			r.saw(stateOnlyInJournal)
+			r.volume.lossyPartitions[dbPartition{k.DB, k.partition()}] = true
+			r.cover(stateOnlyInJournal)
 		}
 	}
 }
 
-// flushHead is a flush as a record of each of its keys.
+// flushHead represents a flush as a tombstone for each key of the database.
 func flushHead(v kv.Version) kv.Head { return kv.Head{Version: v, Kind: kv.Tombstone} }
 
 func newer(a, b kv.Head) kv.Head {
@@ -59,82 +60,82 @@ func newer(a, b kv.Head) kv.Head {
 	return a
 }
 
-// journalBest is the newest that the journal's disk knows of a key: its record, or the flush of its
-// database.
-func (r *run) journalBest(k *Key) kv.Head {
-	note := r.note(k)
-	best := r.certain(k, &note)
-	if !note.Flushed.IsZero() {
-		best = newer(best, flushHead(note.Flushed))
+// newestInJournal returns the newer of a key's record and its database's flush on the journal's disk.
+func (r *run) newestInJournal(k *Key) kv.Head {
+	hint := r.hint(k)
+	best := r.stableHead(k, &hint)
+	if !hint.Flushed.IsZero() {
+		best = newer(best, flushHead(hint.Flushed))
 	}
 	return best
 }
 
-// remains is the newest of a key that is whole on a disk, the journal's or a server's.
-func (r *run) remains(k *Key) kv.Head { return newer(r.journalBest(k), r.remainsOnServers(k)) }
+// newestDurable returns the newest intact record of a key on any disk, the journal's or a server's.
+func (r *run) newestDurable(k *Key) kv.Head { return newer(r.newestInJournal(k), r.newestOnServers(k)) }
 
 // newestCollected returns the newest record of a key that a server has collected on its current volume.
 func (r *run) newestCollected(k *Key) (newest kv.Head) {
-	for _, n := range r.w.Holders(k.part()) {
-		newest = newer(newest, r.forgot(int(n), k))
+	for _, n := range r.w.Holders(k.partition()) {
+		newest = newer(newest, r.collectedHead(int(n), k))
 	}
 	return newest
 }
 
-// remainsOnServers returns the newest record or flush of a key on the servers' disks.
-func (r *run) remainsOnServers(k *Key) kv.Head {
-	best := r.bestServer(-1, k)
+// newestOnServers returns the newest record or flush of a key on the servers' disks.
+func (r *run) newestOnServers(k *Key) kv.Head {
+	best := r.newestOnOtherServer(-1, k)
 	for _, srv := range r.w.Servers {
 		best = newer(best, flushHead(srv.DurableFlush(k.DB)))
 	}
 	return best
 }
 
-// settleExcuses gives every excused key the newest that is left of it.
-func (r *run) settleExcuses() {
+// resolveAllowedLosses sets each affected key, in the history, to its newest surviving record.
+func (r *run) resolveAllowedLosses() {
 	for _, srv := range r.w.Servers {
-		srv.Persist() // what a server told of itself stays: else there were two answers
+		srv.Persist() // what a server reported must survive, or two outcomes would be valid
 	}
 	for i := range r.p.Keys {
-		least, excused := r.volume.excuses[i]
-		if !excused {
+		least, allowed := r.volume.survivors[i]
+		if !allowed {
 			continue
 		}
 		k := &r.p.Keys[i]
-		left := r.remains(k)
+		left := r.newestDurable(k)
 		if least.Newer(left) {
 			r.failf("NOLOSS", string(k.Name), "%s was %s on a disk when the journal was lost, and is %s after the adoption",
 				k.Name, r.w.Head(least), r.w.Head(left))
 		}
-		r.becomes(i, left)
-		if note := r.note(k).Head; note.Newer(left) && note.Expiry != 0 || left.Version.Router == foreignRouter {
-			r.mayGo(i)
+		r.recordState(i, left)
+		if hint := r.hint(k).Head; hint.Newer(left) && hint.Expiry != 0 || left.Version.Router == foreignRouter {
+			r.recordPossibleDelete(i)
 		}
 	}
-	clear(r.volume.excuses)
+	clear(r.volume.survivors)
 }
 
-// becomes writes into the history that a key has the state of a record from now on.
-func (r *run) becomes(key int, h kv.Head) {
+// recordState appends a synthetic call to the history that gives the key the state of record h.
+func (r *run) recordState(key int, h kv.Head) {
 	k := &r.p.Keys[key]
 	c := &oracle.Call{Client: oracle.MaxClients - 1, Key: key, Began: r.clock + 1, Ended: r.clock + 2, Code: command.OK, Repeats: true}
 	c.Low, c.High = math.MinInt64, math.MaxInt64
 	r.clock += 2
 	c.In = step.Input{Op: step.OpFlush, DB: k.DB, Key: k.Name}
 	if h.Kind == kv.Live {
-		c.In.Op, c.In.Cmd, c.In.Value = step.OpCommand, command.Set, r.recordOf(k, h)
+		c.In.Op, c.In.Cmd, c.In.Value = step.OpCommand, command.Set, r.findValue(k, h)
 		if h.Expiry != 0 {
 			c.In.Flags, c.In.N = command.PXAT, h.Expiry
 		}
 	}
 	r.history.Calls = append(r.history.Calls, c)
-	r.notef("only the lost journal had the newest record: %s", c)
+	r.tracef("only the lost journal had the newest record: %s", c)
 }
 
-// mayGo writes into the history that a key may be deleted from now on. Either the journal knows of a
-// newer record whose value is lost: once that has expired, it is as good as a delete. Or a single
-// server has a record of unknown outcome, which counts only if nobody else says that there is none.
-func (r *run) mayGo(key int) {
+// recordPossibleDelete appends a delete of unknown outcome to the history. There are two uses. The journal
+// may know of a newer record whose value is lost, which acts as a delete once it expires. Or a single
+// server may have a record of unknown outcome, which counts only if no other replica reports the key as
+// absent.
+func (r *run) recordPossibleDelete(key int) {
 	k := &r.p.Keys[key]
 	r.clock++
 	r.history.Calls = append(r.history.Calls, &oracle.Call{
@@ -143,21 +144,21 @@ func (r *run) mayGo(key int) {
 	})
 }
 
-// recordOf is the value of a record that is whole somewhere.
-func (r *run) recordOf(k *Key, h kv.Head) []byte {
-	for _, n := range r.w.Holders(k.part()) {
+// findValue returns the value of record h from a server or from the journal.
+func (r *run) findValue(k *Key, h kv.Head) []byte {
+	for _, n := range r.w.Holders(k.partition()) {
 		srv := r.w.Servers[n]
 		if v, ok := srv.Value(k.DB, k.Name, h); ok {
 			return v
 		}
 	}
-	return r.note(k).Value
+	return r.hint(k).Value
 }
 
-// keyIn is the first key of a place.
-func (r *run) keyIn(p place) string {
+// firstKeyIn returns the name of the plan's first key in p, or "".
+func (r *run) firstKeyIn(p dbPartition) string {
 	for i := range r.p.Keys {
-		if k := &r.p.Keys[i]; (place{k.DB, k.part()}) == p {
+		if k := &r.p.Keys[i]; (dbPartition{k.DB, k.partition()}) == p {
 			return string(k.Name)
 		}
 	}

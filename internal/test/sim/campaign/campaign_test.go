@@ -14,7 +14,7 @@ var (
 	rewrite   = flag.Bool("rewrite", false, "write the tables of tables.md anew")
 )
 
-// TestCampaign is a short campaign; make sim runs a long one.
+// TestCampaign runs a short campaign; make sim runs a long one.
 func TestCampaign(t *testing.T) {
 	totals := Options{First: 1, Seeds: *seedCount, Workers: runtime.GOMAXPROCS(0), Stop: 3}.Run()
 	for _, f := range totals.Failures {
@@ -22,7 +22,7 @@ func TestCampaign(t *testing.T) {
 	}
 }
 
-// TestSameSeedSameTrace: a failure that can't be repeated can't be mended.
+// TestSameSeedSameTrace checks determinism, without which failures cannot be reproduced.
 func TestSameSeedSameTrace(t *testing.T) {
 	for seed := uint64(1); seed <= 10; seed++ {
 		a, b := Run(Draw(seed), nil, true), Run(Draw(seed), nil, true)
@@ -34,19 +34,20 @@ func TestSameSeedSameTrace(t *testing.T) {
 
 func TestKeptSteps(t *testing.T) {
 	skip := []bool{true, false, false, true, false, true}
-	if text := formatKept(skip); text != "1-2,4" {
+	if text := formatSteps(skip); text != "1-2,4" {
 		t.Error(text)
 	}
 	if got, err := ParseKept("1-2,4", 6); err != nil || !slices.Equal(got, skip) {
 		t.Error(got, err)
 	}
 	if _, err := ParseKept("3-9", 6); err == nil {
-		t.Error("no error about a step that is not there")
+		t.Error("ParseSteps accepted a step that is out of range")
 	}
 }
 
-// TestFaultTable demands that every fault of the table in tables.md is injected by something,
-// and that the table says by what. go test ./internal/test/sim/campaign -run TestFaultTable -rewrite
+// TestFaultTable checks that every fault class has a fault, and that tables.md is up to date. To update it:
+//
+//	go test ./internal/test/sim/campaign -run TestFaultTable -rewrite
 func TestFaultTable(t *testing.T) {
 	lines, missing := Covered()
 	for _, m := range missing {
@@ -55,10 +56,9 @@ func TestFaultTable(t *testing.T) {
 	checkTable(t, "faults", lines)
 }
 
-// tablesFile has the tables.
 const tablesFile = "tables.md"
 
-// checkTable compares a table of tables.md, between its two marks, with its lines.
+// checkTable compares lines with the named table in tables.md, or replaces the table with -rewrite.
 func checkTable(t *testing.T, name string, lines []string) {
 	t.Helper()
 	b, err := os.ReadFile(tablesFile)
@@ -79,7 +79,7 @@ func checkTable(t *testing.T, name string, lines []string) {
 		return
 	}
 	if table != want {
-		t.Errorf("the table %s of %s is not what the code does: run with -rewrite", name, tablesFile)
+		t.Errorf("the table %s of %s is out of date: run with -rewrite", name, tablesFile)
 	}
 }
 
@@ -91,6 +91,6 @@ func TestNumbers(t *testing.T) {
 		t.Error(set, err)
 	}
 	if _, err := ParseNumbers("64"); err == nil {
-		t.Error("no error about a number that does not fit")
+		t.Error("ParseNumbers accepted a number above 63")
 	}
 }

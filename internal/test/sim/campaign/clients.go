@@ -10,70 +10,71 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// maxClients bounds the clients that wait for answers about one key, maxWaiting their calls:
-// judging a history costs up to two to the power of the calls that nothing puts in an order.
+// These limits keep a key's history checkable: the cost is exponential in the number of concurrent calls.
+// maxClients bounds the clients with pending calls on one key, and maxPending those calls.
 const (
-	maxClients = 4
-	maxWaiting = 10_000
-	maxCounts  = 6 // of a counter, whose calls of unknown outcome can't be told apart
+	maxClients        = 4
+	maxPending        = 10_000
+	maxPendingCounter = 6 // for a counter, whose calls of unknown outcome are indistinguishable
 )
 
 // connect gives a client a new connection.
 func (r *run) connect(client int) {
-	r.conns++
-	r.clients[client] = step.ConnID(r.conns)
+	r.lastConn++
+	r.connIDs[client] = step.ConnID(r.lastConn)
 }
 
-// vanish takes a client away with what it has asked: it will not hear the answers. It reports
-// whether the client had calls under way.
-func (r *run) vanish(client int) bool {
+// disconnect drops a client's connection, abandons its pending calls and reconnects it. It reports whether
+// any calls were pending.
+func (r *run) disconnect(client int) bool {
 	lost := 0
 	for _, c := range r.history.Calls {
 		if c.Client == client && c.Pending() {
 			if r.pending[c.In.Tag] == c {
-				r.gone[c.In.Tag] = true
+				r.abandoned[c.In.Tag] = true
 			} else {
-				r.twin.gone[c.In.Tag] = true
+				r.deposed.abandoned[c.In.Tag] = true
 			}
-			r.forget(c)
+			r.markUnknown(c)
 			lost++
 		}
 	}
 	if lost > 0 {
-		r.saw(stateVanished)
+		r.cover(stateVanished)
 	}
-	r.notef("client %d vanishes with %d calls", client, lost)
+	r.tracef("client %d vanishes with %d calls", client, lost)
 	r.connect(client)
 	return lost > 0
 }
 
-// forget ends a call whose outcome nobody will know.
-func (r *run) forget(c *oracle.Call) {
+// markUnknown ends a pending call with an unknown outcome.
+func (r *run) markUnknown(c *oracle.Call) {
 	c.Unknown = true
 	delete(r.pending, c.In.Tag)
-	delete(r.twin.pending, c.In.Tag)
-	r.wait(c, -1)
+	delete(r.deposed.pending, c.In.Tag)
+	r.addInFlight(c, -1)
 }
 
-func (r *run) wait(c *oracle.Call, by int) {
-	for i := range r.waiting {
+// addInFlight adjusts the count of pending calls for each key that c touches.
+func (r *run) addInFlight(c *oracle.Call, by int) {
+	for i := range r.inFlight {
 		if c.Key == i || c.Key == oracle.AllKeys && r.p.Keys[i].DB == c.In.DB {
-			r.waiting[i] += by
-			r.asks[i] += max(0, by)
+			r.inFlight[i] += by
+			r.issued[i] += max(0, by)
 		}
 	}
 }
 
-// crowded tells that the key's history would become too hard to judge.
-func (r *run) crowded(c *oracle.Call) bool {
+// tooConcurrent reports whether another call would make the key's history too expensive to check.
+func (r *run) tooConcurrent(c *oracle.Call) bool {
 	if c.Key == oracle.AllKeys {
 		return false
 	}
-	n := r.waiting[c.Key]
+	n := r.inFlight[c.Key]
 	if n == 0 {
 		return false
 	}
-	if r.p.Keys[c.Key].Class == counter && n >= maxCounts || n >= maxWaiting {
+	if r.p.Keys[c.Key].Class == counter && n >= maxPendingCounter || n >= maxPending {
 		return true
 	}
 	others := [oracle.MaxClients]bool{}
@@ -87,11 +88,11 @@ func (r *run) crowded(c *oracle.Call) bool {
 	return count >= maxClients
 }
 
-// ask sends a client's call to the router, if it runs, and reports whether it was sent.
-func (r *run) ask(call *oracle.Call) bool { return r.send(call.Client, *call) }
+// sendCall sends a call to its client's router, and reports whether it was sent.
+func (r *run) sendCall(call *oracle.Call) bool { return r.sendCalls(call.Client, *call) }
 
-// send gives a client's calls to its router in one step, and reports whether any was sent.
-func (r *run) send(client int, calls ...oracle.Call) bool {
+// sendCalls passes a client's calls to its router in one step, and reports whether any was sent.
+func (r *run) sendCalls(client int, calls ...oracle.Call) bool {
 	rt := r.routerFor(client)
 	if rt == nil || !rt.Accepts() {
 		return false
@@ -99,7 +100,7 @@ func (r *run) send(client int, calls ...oracle.Call) bool {
 	var inputs []step.Input
 	r.w.As(rt, func() {
 		for i := range calls {
-			if c := r.admit(&calls[i]); c != nil {
+			if c := r.beginCall(&calls[i]); c != nil {
 				inputs = append(inputs, c.Asked())
 			}
 		}
@@ -110,51 +111,52 @@ func (r *run) send(client int, calls ...oracle.Call) bool {
 	return len(inputs) > 0
 }
 
-// admit notes that a client asks. It returns nil if the call is left out.
-func (r *run) admit(call *oracle.Call) *oracle.Call {
-	if r.crowded(call) || !r.volume.healing && r.p.Silent.covers(call) {
+// beginCall records the start of a call in the history. It returns nil if the call must be skipped.
+func (r *run) beginCall(call *oracle.Call) *oracle.Call {
+	if r.tooConcurrent(call) || !r.volume.healing && r.p.Silent.excludes(call) {
 		return nil
 	}
 	c := new(oracle.Call)
 	*c = *call
 	r.tag++
 	r.clock++
-	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, r.clients[c.Client], r.tag
+	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, r.connIDs[c.Client], r.tag
 	c.Began, c.Ended = r.clock, math.MaxInt64
-	if c.In.Flags&command.PXAT != 0 && c.In.N != drawnPast {
+	if c.In.Flags&command.PXAT != 0 && c.In.N != pastExpiry {
 		c.In.N += r.w.Now().Wall
 	}
 	if c.In.Cmd == command.GetRange {
-		c.In.M = -1 // all there is
+		c.In.M = -1 // the whole value
 	}
-	r.noteApart()
-	c.Low, c.High = r.inside().Vitals().Expiry, math.MaxInt64
+	r.recordOffset()
+	c.Low, c.High = r.internals().Vitals().Expiry, math.MaxInt64
 	r.pending[r.tag] = c
 	r.history.Calls = append(r.history.Calls, c)
-	r.wait(c, +1)
-	r.health.asked(r, c)
+	r.addInFlight(c, +1)
+	r.health.onCall(r, c)
 	if r.trace {
-		r.notef("%s", c)
+		r.tracef("%s", c)
 	}
 	return c
 }
 
-func (r *run) reply(rp step.Reply, b []byte) {
-	if r.jointAnswered(&rp, b) {
+// handleReply completes the pending call that a reply belongs to, and checks the reply.
+func (r *run) handleReply(rp step.Reply, b []byte) {
+	if r.handleMultiKeyReply(&rp, b) {
 		return
 	}
 	c := r.pending[rp.Tag]
 	if c == nil {
-		if !r.gone[rp.Tag] {
+		if !r.abandoned[rp.Tag] {
 			r.failf("ASSERTED", "", "request %d was answered twice, or never asked", rp.Tag)
 		}
-		delete(r.gone, rp.Tag)
+		delete(r.abandoned, rp.Tag)
 		return
 	}
 	delete(r.pending, rp.Tag)
-	r.wait(c, -1)
+	r.addInFlight(c, -1)
 	r.clock++
-	if r.twin.on && rp.Code != step.ReplyFault {
+	if r.deposed.running && rp.Code != step.ReplyFault {
 		r.failf("FRESH", string(c.In.Key), "the router that was replaced still answers: %s", c)
 	}
 	if rp.Code == step.ReplyFault {
@@ -162,40 +164,40 @@ func (r *run) reply(rp step.Reply, b []byte) {
 		r.out.Answers[rp.Fault.Prefix()]++
 	} else {
 		r.out.Answers["answered"]++
-		c.Ended, c.High = r.clock, r.inside().Vitals().Expiry
+		c.Ended, c.High = r.clock, r.internals().Vitals().Expiry
 		c.Code, c.Text, c.Value, c.N = rp.Code, rp.Text, string(b), rp.N
 		if c.In.Cmd == command.GetRange && len(b) == 0 {
-			c.Code = command.Nil // nobody writes an empty value
+			c.Code = command.Nil // no client writes an empty value
 		}
-		r.noteApart()
-		r.noteAnswer(c)
+		r.recordOffset()
+		r.coverReply(c)
 		if rp.Code == oracle.HeadCode {
 			h := oracle.DecodeHead(b)
-			h.Expiry = r.ends(&h, c)
-			r.headed(c, &h)
+			h.Expiry = r.checkReportedExpiry(&h, c)
+			r.resolveHeadReply(c, &h)
 		}
 		if rp.Code == step.ReplyList {
-			r.listed(c, kv.Hash(rp.N), b)
+			r.expandListReply(c, kv.Hash(rp.N), b)
 		}
 	}
-	r.health.answered(r, c)
+	r.health.onReply(r, c)
 	if r.trace {
-		r.notef("%s", c)
+		r.tracef("%s", c)
 	}
 }
 
-// orphan ends the calls that died with the router: nobody knows their outcome.
-func (r *run) orphan() {
+// orphanAll ends all pending calls with an unknown outcome. Call it when the router dies.
+func (r *run) orphanAll() {
 	for _, c := range r.history.Calls {
 		if c.Pending() && r.pending[c.In.Tag] == c {
 			r.orphanCall(c)
 		}
 	}
-	clear(r.gone)
+	clear(r.abandoned)
 }
 
 func (r *run) orphanCall(c *oracle.Call) {
-	r.forget(c)
+	r.markUnknown(c)
 	c.Lost = r.clock
 	r.out.Answers["lost with the router"]++
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// state is something rare that a campaign must have reached, or it proves nothing.
+// state is a rare state that a campaign must reach at least once, to show that its code path was tested.
 type state uint8
 
 const (
-	stateOwed state = iota
+	stateHinted state = iota
 	stateBuffered
-	statePaid
+	stateHintReplayed
 	stateLateCorrection
 	stateDirty
 	stateClean
 	stateWiped
 	stateRolledBack
-	stateAway
+	stateServerDown
 	stateBehind
 	stateFlush
 	statePause
@@ -35,17 +35,17 @@ const (
 	stateRouterUnsynced
 	stateTornJournal
 	stateRestartInCorrection
-	stateAnsweredAfterOwed
+	stateRepliedAfterHint
 	stateBusy
 	stateNoServer
 	stateLoading
 	stateUnknown
 	stateNewerMet
-	stateWipedAsked
+	stateDirtyReplicaRead
 	stateShrunk
 	stateSuspect
-	stateAllAway
-	stateFlushAway
+	stateAllDown
+	stateFlushWhileDown
 	stateTooLong
 	stateDeep
 	stateCollapsed
@@ -55,19 +55,19 @@ const (
 	stateJournalFailed
 	stateHalfOpen
 	stateTornVolume
-	stateMixedUp
-	stateRotted
-	stateRotten
-	stateRotUnread
-	stateForgotten
+	stateWrongVolume
+	stateCorrupted
+	stateCorruptionDetected
+	stateCorruptionUnread
+	stateCollected
 	stateGap
 	stateChecksum
 	stateSyncError
 	stateDiskFull
-	stateRotJournal
+	stateJournalCorrupted
 	stateForeign
 	stateOnlyInJournal
-	stateMistaken
+	stateEmptyVolume
 	stateLostNoticed
 	stateOlderNoticed
 	stateLostAdopted
@@ -75,13 +75,13 @@ const (
 	stateGivenUp
 	stateReplaced
 	stateFenced
-	stateServedAmid
+	stateServedDuringFault
 	stateRelaxed
 	stateRelaxedCut
 	stateRelaxedBack
 	statePowerCut
-	stateTight
-	stateHeadsListed
+	stateNoSpace
+	stateCheckpoint
 	stateSegmentReused
 	stateCutInside
 	stateCutOpen
@@ -91,23 +91,23 @@ const (
 	stateJournalReopened
 	stateJournalCached
 	stateJournalFull
-	stateRotFile
-	stateUnread
-	stateSpoiled
-	stateSpoiledRefused
-	stateSpoiledOpened
+	stateFileCorrupted
+	stateReadError
+	stateVolumeDamaged
+	stateDamagedRefused
+	stateDamagedOpened
 	stateChunked
 	stateCutOff
 	stateWithdrawn
-	stateRoomFull
-	stateJournalTight
+	stateLargeValueQueued
+	stateJournalDiskFull
 	stateListedMany
 	stateListedPart
-	stateTogether
+	stateBatch
 	stateJoined
 	stateHot
 	stateHead
-	stateMadeRoom
+	stateExpiredReclaimed
 	stateLags
 	stateTwoCores
 	stateTakeover
@@ -125,17 +125,17 @@ const (
 	states
 )
 
-// StateNames say what each state is, for the tables of a campaign.
+// StateNames describes each state in a campaign's summary.
 var StateNames = [states]string{
-	stateOwed:                "a write became owed",
+	stateHinted:              "a write became owed",
 	stateBuffered:            "a write that no server took",
-	statePaid:                "a note was paid by early correction",
+	stateHintReplayed:        "a note was paid by early correction",
 	stateLateCorrection:      "a read or the sweep corrected a copy",
 	stateDirty:               "a partition was marked dirty",
 	stateClean:               "a dirty mark was cleared",
 	stateWiped:               "a wiped volume was noticed",
 	stateRolledBack:          "a rolled back volume was noticed",
-	stateAway:                "a server was found away",
+	stateServerDown:          "a server was found away",
 	stateBehind:              "a server fell behind",
 	stateFlush:               "a database was flushed",
 	statePause:               "the router noticed its own pause",
@@ -146,17 +146,17 @@ var StateNames = [states]string{
 	stateRouterUnsynced:      "the router lost rows that were not synced",
 	stateTornJournal:         "the journal ended in the middle of what was written",
 	stateRestartInCorrection: "the router was killed in the middle of early correction",
-	stateAnsweredAfterOwed:   "a write was answered after one of its copies became owed",
+	stateRepliedAfterHint:    "a write was answered after one of its copies became owed",
 	stateBusy:                "BUSY",
 	stateNoServer:            "NOSERVER",
 	stateLoading:             "LOADING",
 	stateUnknown:             "UNKNOWN",
 	stateNewerMet:            "a note or repair met a newer write on the copy",
-	stateWipedAsked:          "a copy that is owed everything was asked and had nothing",
+	stateDirtyReplicaRead:    "a copy that is owed everything was asked and had nothing",
 	stateShrunk:              "an entry shrank to key and version",
 	stateSuspect:             "versions became suspect",
-	stateAllAway:             "every server was away",
-	stateFlushAway:           "a database was flushed while a server was away",
+	stateAllDown:             "every server was away",
+	stateFlushWhileDown:      "a database was flushed while a server was away",
 	stateTooLong:             "an APPEND grew past the largest value",
 	stateDeep:                "a pipeline of dozens of calls was under way",
 	stateCollapsed:           "entries of a partition collapsed into dirty marks",
@@ -166,18 +166,18 @@ var StateNames = [states]string{
 	stateJournalFailed:       "the journal failed",
 	stateHalfOpen:            "a server went without the router being told",
 	stateTornVolume:          "a volume ended in the middle of what was not synced",
-	stateMixedUp:             "a server refused the volume of another",
-	stateRotted:              "a bit of a stored value flipped",
-	stateRotten:              "a rotten record was noticed",
-	stateForgotten:           "a server forgot a delete or an expired record",
-	stateRotUnread:           "a corrupt value that no client had read was left to the scrub",
+	stateWrongVolume:         "a server refused the volume of another",
+	stateCorrupted:           "a bit of a stored value flipped",
+	stateCorruptionDetected:  "a rotten record was noticed",
+	stateCollected:           "a server forgot a delete or an expired record",
+	stateCorruptionUnread:    "a corrupt value that no client had read was left to the scrub",
 	stateGap:                 "a frame out of sequence closed its link",
 	stateChecksum:            "a damaged frame closed its link",
 	stateSyncError:           "a failed sync ended a server",
 	stateDiskFull:            "a full disk ended a server",
-	stateRotJournal:          "a bit of a value in the journal flipped",
+	stateJournalCorrupted:    "a bit of a value in the journal flipped",
 	stateForeign:             "a server held a record of another router",
-	stateMistaken:            "a router ran on an empty volume by mistake",
+	stateEmptyVolume:         "a router ran on an empty volume by mistake",
 	stateOnlyInJournal:       "a record went with the journal, which alone had it",
 	stateLostNoticed:         "a router on an empty volume served nobody",
 	stateOlderNoticed:        "a router on an older copy of its journal served nobody",
@@ -185,14 +185,14 @@ var StateNames = [states]string{
 	stateOlderAdopted:        "the servers of a newer journal were adopted",
 	stateGivenUp:             "a server that was lost with a journal was given up",
 	stateReplaced:            "another router took the place of one that stood still",
-	stateServedAmid:          "a key whose servers were well was served while another server suffered",
+	stateServedDuringFault:   "a key whose servers were well was served while another server suffered",
 	stateRelaxed:             "a write was settled by an answer that was not synced",
 	stateRelaxedCut:          "a power cut took what a server had answered and not synced",
 	stateRelaxedBack:         "a server that lost it was noticed as rolled back",
 	stateFenced:              "a router that was replaced was told so by a server",
 	statePowerCut:            "the power went in the middle of a sync",
-	stateTight:               "a server refused a write for want of room",
-	stateHeadsListed:         "a store listed its heads anew",
+	stateNoSpace:             "a server refused a write for want of room",
+	stateCheckpoint:          "a store listed its heads anew",
 	stateSegmentReused:       "a store emptied a segment of its log, and used it again",
 	stateCutInside:           "the power went in the middle of a store's call",
 	stateCutOpen:             "the power went, or the disk failed, while a store was opened",
@@ -202,20 +202,20 @@ var StateNames = [states]string{
 	stateJournalReopened:     "a real journal failed and was opened again",
 	stateJournalCached:       "and had what only the system's memory had shown",
 	stateJournalFull:         "a real journal failed because its disk was full",
-	stateRotFile:             "a value in a store's file was damaged",
-	stateUnread:              "a store's file could not be read",
-	stateSpoiled:             "a file of a volume was damaged, cut off or lost",
-	stateSpoiledRefused:      "a damaged volume was not opened, and emptied",
-	stateSpoiledOpened:       "a damaged volume was opened without what was lost",
+	stateFileCorrupted:       "a value in a store's file was damaged",
+	stateReadError:           "a store's file could not be read",
+	stateVolumeDamaged:       "a file of a volume was damaged, cut off or lost",
+	stateDamagedRefused:      "a damaged volume was not opened, and emptied",
+	stateDamagedOpened:       "a damaged volume was opened without what was lost",
 	stateChunked:             "a large value went in several chunks",
 	stateCutOff:              "a link ended in the middle of a large value",
 	stateWithdrawn:           "a large value was withdrawn before it left",
-	stateRoomFull:            "a large value waited for room",
-	stateJournalTight:        "the disk under the journal was full",
+	stateLargeValueQueued:    "a large value waited for room",
+	stateJournalDiskFull:     "the disk under the journal was full",
 	stateListedMany:          "a listing showed more than one key",
 	stateListedPart:          "a listing ended before its partition did",
 	stateHead:                "a head was told whose value is known",
-	stateMadeRoom:            "a full store forgot what had expired",
+	stateExpiredReclaimed:    "a full store forgot what had expired",
 	stateLags:                "a server was slow that missed no deadline",
 	stateTwoCores:            "of three routers two were asked at once",
 	stateTakeover:            "another one of three routers led",
@@ -230,136 +230,139 @@ var StateNames = [states]string{
 	stateIsolated:            "a router that was cut off noticed it in time",
 	stateMoved:               "a history in which places have changed",
 	stateResized:             "copies have moved to where an operator wants them",
-	stateTogether:            "calls for many keys reached the router at once",
+	stateBatch:               "calls for many keys reached the router at once",
 	stateJoined:              "a step over several keys was written with another one",
 	stateHot:                 "a read was answered without a server",
 }
 
-func (r *run) saw(s state) { r.out.Seen[s]++ }
+// cover counts that the run has reached state s.
+func (r *run) cover(s state) { r.out.Seen[s]++ }
 
 var eventStates = map[step.EventKind]state{
-	step.EventOwed: stateOwed, step.EventBuffered: stateBuffered, step.EventEarlyCorrection: statePaid,
+	step.EventOwed: stateHinted, step.EventBuffered: stateBuffered, step.EventEarlyCorrection: stateHintReplayed,
 	step.EventLateCorrection: stateLateCorrection, step.EventDirty: stateDirty, step.EventClean: stateClean,
-	step.EventServerWiped: stateWiped, step.EventServerRolledBack: stateRolledBack, step.EventServerAway: stateAway,
+	step.EventServerWiped: stateWiped, step.EventServerRolledBack: stateRolledBack, step.EventServerAway: stateServerDown,
 	step.EventServerBehind: stateBehind, step.EventFlush: stateFlush, step.EventPause: statePause,
 	step.EventSweepDifference: stateDifference, step.EventServerRefused: stateRefused,
 	step.EventCollapsed: stateCollapsed, step.EventCleanLost: stateCleanLost, step.EventServerSlow: stateSlow,
-	step.EventServerKeepsUp: stateKeepsUp, step.EventJournalFailed: stateJournalFailed, step.EventRotten: stateRotten, step.EventRottenRow: stateRotten,
+	step.EventServerKeepsUp: stateKeepsUp, step.EventJournalFailed: stateJournalFailed, step.EventRotten: stateCorruptionDetected, step.EventRottenRow: stateCorruptionDetected,
 }
 
-// event takes what the core tells.
-func (r *run) event(ev step.Event) {
+// onEvent passes an event of the core to the coverage counters and the checkers.
+func (r *run) onEvent(ev step.Event) {
 	if s, ok := eventStates[ev.Kind]; ok {
-		r.saw(s)
+		r.cover(s)
 	}
-	r.joint.spoilt = r.joint.spoilt || ev.Kind == step.EventLost || ev.Kind == step.EventCleanLost
+	r.multiKey.uncheckable = r.multiKey.uncheckable || ev.Kind == step.EventLost || ev.Kind == step.EventCleanLost
 	switch ev.Kind {
 	case step.EventServerReady:
 		r.sessions[ev.Server]++
-		r.alone = 0
-		r.sessionBegun(ev.Server)
+		r.stepsWithoutServer = 0
+		r.onSessionStart(ev.Server)
 	case step.EventServerWiped:
-		r.alone = 0 // what its volume alone held is buffered again, as far as the journal has it
+		r.stepsWithoutServer = 0 // records that only this volume held are buffered again, if the journal has them
 	case step.EventServerRolledBack:
-		r.alone = 0
-		r.rolledBack(ev.Server)
+		r.stepsWithoutServer = 0
+		r.onRollback(ev.Server)
 	case step.EventAdopted, step.EventNothingToAdopt:
-		r.alone = 0 // what an older journal has is buffered again, though it is more than the cap
-		r.adopted(ev.Kind)
+		r.stepsWithoutServer = 0 // an older journal's records are buffered again, even beyond the cap
+		r.onAdopted(ev.Kind)
 	case step.EventLost:
-		if r.volume.excused[place{ev.DB, ev.Partition}] || ev.DB >= jointDB {
+		if r.volume.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= multiKeyDB {
 			return
 		}
-		r.failf("NOLOSS", r.keyIn(place{ev.DB, ev.Partition}), "a record was declared lost, and no fault excuses it")
+		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was declared lost, and no fault excuses it")
 	case step.EventConverged, step.EventDiverged:
-		r.proved(ev.N)
+		r.checkVerifiedAt(ev.N)
 	case step.EventPause:
-		r.unsure = r.now()
+		r.routerDoubtAt = r.now()
 	case step.EventServerSlow:
 		if ev.N > 0 {
-			r.saw(stateLags)
+			r.cover(stateLags)
 		}
 	case step.EventOwed:
-		r.health.owed++
-		r.uncollapsed.began(ev.Partition)
+		r.health.hints++
+		r.uncollapsed.reset(ev.Partition)
 	case step.EventCollapsed:
-		r.uncollapsed.began(ev.Partition)
+		r.uncollapsed.reset(ev.Partition)
 	case step.EventServerAway, step.EventFlush:
-		r.awayStates(ev.Kind)
+		r.coverServersDown(ev.Kind)
 	}
 }
 
-func (r *run) awayStates(kind step.EventKind) {
-	away := 0
+func (r *run) coverServersDown(kind step.EventKind) {
+	down := 0
 	for _, s := range r.w.Servers {
 		if !s.Connected() {
-			away++
+			down++
 		}
 	}
 	switch {
-	case kind == step.EventFlush && away > 0:
-		r.saw(stateFlushAway)
-	case kind == step.EventServerAway && away == len(r.w.Servers):
-		r.saw(stateAllAway)
+	case kind == step.EventFlush && down > 0:
+		r.cover(stateFlushWhileDown)
+	case kind == step.EventServerAway && down == len(r.w.Servers):
+		r.cover(stateAllDown)
 	}
 }
 
-// applied sees a server's answer to a write, record its answer to a read.
-func (r *run) applied(_ placement.Server, f *wire.Frame) {
+// onApplied counts the states that a server's response to a write shows.
+func (r *run) onApplied(_ placement.Server, f *wire.Frame) {
 	switch f.Code {
 	case wire.Newer:
-		r.saw(stateNewerMet)
+		r.cover(stateNewerMet)
 	case wire.NoRoom:
-		r.saw(stateTight)
+		r.cover(stateNoSpace)
 	}
 	if f.NoSync {
-		r.saw(stateRelaxed)
+		r.cover(stateRelaxed)
 	}
 }
 
-func (r *run) record(n placement.Server, f *wire.Frame) {
-	if f.Code == wire.StatusNone && r.inside().Contact(n).Dirty {
-		r.saw(stateWipedAsked)
+// onRecord counts the states that a server's response to a read shows.
+func (r *run) onRecord(n placement.Server, f *wire.Frame) {
+	if f.Code == wire.StatusNone && r.internals().Contact(n).Dirty {
+		r.cover(stateDirtyReplicaRead)
 	}
 }
 
-// strained sees what the core has come to, and judges what it says is equal.
-func (r *run) strained() {
-	v := r.inside().Vitals()
-	r.proved(v.ProvedAt)
+// checkVitals checks the core's last-verified time, and counts the states that its vitals show.
+func (r *run) checkVitals() {
+	v := r.internals().Vitals()
+	r.checkVerifiedAt(v.ProvedAt)
 	for _, is := range [...]struct {
-		so bool
+		reached bool
 		state
-	}{{v.Shrunk > 0, stateShrunk}, {v.Suspects, stateSuspect}, {v.Queued > 0, stateRoomFull}, {v.Joined > 0, stateJoined}, {v.Hot > 0, stateHot}} {
-		if is.so {
-			r.saw(is.state)
+	}{{v.Shrunk > 0, stateShrunk}, {v.Suspects, stateSuspect}, {v.Queued > 0, stateLargeValueQueued}, {v.Joined > 0, stateJoined}, {v.Hot > 0, stateHot}} {
+		if is.reached {
+			r.cover(is.state)
 		}
 	}
 }
 
-// noteAnswer sees the answer of a call.
-func (r *run) noteAnswer(c *oracle.Call) {
+// coverReply counts the states that a reply to a client shows.
+func (r *run) coverReply(c *oracle.Call) {
 	if c.Text == command.ErrTooLong {
-		r.saw(stateTooLong)
+		r.cover(stateTooLong)
 	}
 }
 
-// broken sees why the network's doing closed a link, diskError why a disk's ended a server.
-func (r *run) broken(err error) {
+// onLinkBroken counts why a network fault closed a link.
+func (r *run) onLinkBroken(err error) {
 	if strings.Contains(err.Error(), "sequence") {
-		r.saw(stateGap)
+		r.cover(stateGap)
 	} else {
-		r.saw(stateChecksum)
+		r.cover(stateChecksum)
 	}
 }
 
-func (r *run) diskError(_ placement.Server, err error) {
+// onDiskError counts why a disk fault stopped a server.
+func (r *run) onDiskError(_ placement.Server, err error) {
 	switch text := err.Error(); {
 	case errors.Is(err, serverdisk.ErrPower):
-		r.saw(statePowerCut)
+		r.cover(statePowerCut)
 	case strings.Contains(text, "no space"):
-		r.saw(stateDiskFull)
+		r.cover(stateDiskFull)
 	default:
-		r.saw(stateSyncError)
+		r.cover(stateSyncError)
 	}
 }

@@ -4,20 +4,20 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// What the servers' volumes are, and the router's.
+// The storage engines for the servers' volumes and the router's journal: an in-memory model, or the
+// production engine on a simulated disk.
 const (
 	engineModel   = "model"
 	engineDurable = "durable"
 )
 
-// durableOneIn is in how many runs the servers have real volumes: a run takes two or three times as
-// long then.
+// One run in durableOneIn uses the production engine on the servers, which makes it 2 to 3 times slower.
 const durableOneIn = 28
 
-// journalOneIn is in how many runs the router has a real journal.
+// One run in journalOneIn uses the production journal.
 const journalOneIn = 48
 
-// drawEngine draws what the volumes are.
+// drawEngine chooses the storage engines.
 func (p *Params) drawEngine() {
 	p.Engine, p.Journal = engineModel, engineModel
 	if p.stream(0xd15c).IntN(durableOneIn) == 0 {
@@ -28,8 +28,8 @@ func (p *Params) drawEngine() {
 	}
 }
 
-// useEngine gives the servers and the router their volumes.
-func (r *run) useEngine() {
+// useEngines installs the production engines that the plan asks for.
+func (r *run) useEngines() {
 	if r.p.Journal == engineDurable {
 		r.journals.Ways = uint32(r.p.Seed)
 		r.w.UseJournal(&r.journals)
@@ -39,7 +39,7 @@ func (r *run) useEngine() {
 	}
 }
 
-// closeEngine ends what the engines do beside the run, and counts what they have been through.
+// closeEngine stops the server engines' background work and counts the states that they reached.
 func (r *run) closeEngine() {
 	if r.p.Engine != engineDurable {
 		return
@@ -49,17 +49,16 @@ func (r *run) closeEngine() {
 		s.Kill()
 	}
 	d := &r.disks
-	r.out.Seen[stateHeadsListed] += uint32(d.Listed)
+	r.out.Seen[stateCheckpoint] += uint32(d.Listed)
 	r.out.Seen[stateSegmentReused] += uint32(d.Reused)
 	r.out.Seen[stateCutInside] += uint32(d.CutInside)
 	r.out.Seen[stateCutOpen] += uint32(d.CutOpen)
 	r.out.Seen[stateTornLog] += uint32(d.Torn)
-	r.out.Seen[stateRotFile] += uint32(d.Rotted)
-	r.out.Seen[stateUnread] += uint32(d.Unread)
+	r.out.Seen[stateFileCorrupted] += uint32(d.Rotted)
+	r.out.Seen[stateReadError] += uint32(d.Unread)
 }
 
-// closeJournal ends what the router's journals do beside the run, and counts what they have been
-// through.
+// closeJournal stops the journals' background work and counts the states that they reached.
 func (r *run) closeJournal() {
 	d := &r.journals
 	d.Close()

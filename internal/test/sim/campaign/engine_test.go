@@ -2,19 +2,19 @@ package campaign
 
 import "testing"
 
-// seedsWith are the first seeds whose parameters are so.
-func seedsWith(n int, so func(*Plan) bool) (seeds []uint64) {
+// seedsWith returns the first n seeds whose plans match.
+func seedsWith(n int, match func(*Plan) bool) (seeds []uint64) {
 	for seed := uint64(1); len(seeds) < n; seed++ {
-		if so(Draw(seed)) {
+		if match(Draw(seed)) {
 			seeds = append(seeds, seed)
 		}
 	}
 	return seeds
 }
 
-// sameTwice demands that each seed gives the same trace twice, and that the states are reached by
-// some.
-func sameTwice(t *testing.T, seeds []uint64, reached ...state) {
+// checkDeterministic checks that each seed gives the same trace twice, and that some seed reaches each of
+// the given states.
+func checkDeterministic(t *testing.T, seeds []uint64, reached ...state) {
 	t.Helper()
 	seen := [states]uint32{}
 	for _, seed := range seeds {
@@ -36,14 +36,14 @@ func sameTwice(t *testing.T, seeds []uint64, reached ...state) {
 	}
 }
 
-// TestSameSeedSameTraceDurable: what the servers' real volumes do follows from the seed too.
+// TestSameSeedSameTraceDurable checks that runs with the production server engine are deterministic.
 func TestSameSeedSameTraceDurable(t *testing.T) {
-	sameTwice(t, seedsWith(50, func(p *Plan) bool { return p.Engine == engineDurable }),
-		stateHeadsListed, stateSegmentReused, stateCutInside, stateCutOpen, stateTornLog, stateRotFile, stateUnread, stateSpoiledRefused, stateSpoiledOpened)
+	checkDeterministic(t, seedsWith(50, func(p *Plan) bool { return p.Engine == engineDurable }),
+		stateCheckpoint, stateSegmentReused, stateCutInside, stateCutOpen, stateTornLog, stateFileCorrupted, stateReadError, stateDamagedRefused, stateDamagedOpened)
 }
 
-// TestSameSeedSameTraceJournal: whatever Pebble's goroutines do under the router, nobody sees it.
+// TestSameSeedSameTraceJournal checks that Pebble's background goroutines don't affect the trace.
 func TestSameSeedSameTraceJournal(t *testing.T) {
-	sameTwice(t, seedsWith(36, func(p *Plan) bool { return p.Journal == engineDurable }),
+	checkDeterministic(t, seedsWith(36, func(p *Plan) bool { return p.Journal == engineDurable }),
 		stateJournalCut, stateJournalTorn, stateJournalReopened, stateJournalCached, stateJournalFull)
 }

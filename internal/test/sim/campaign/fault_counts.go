@@ -28,7 +28,7 @@ type FaultCounts map[FaultKind]FaultCount
 
 // faultKinds returns every kind, in the order of the tables.
 func faultKinds() (kinds []FaultKind) {
-	for _, t := range tables {
+	for _, t := range faultTables {
 		for _, m := range *t.list {
 			kinds = append(kinds, FaultKind{t.target, m.name})
 		}

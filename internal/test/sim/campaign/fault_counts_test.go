@@ -18,11 +18,11 @@ func TestFaultKindsAreUnique(t *testing.T) {
 // The volume of a server cannot be restored before a backup was made.
 func TestSkippedFaultIsNotCountedAsApplied(t *testing.T) {
 	r := newRun(Draw(1), true)
-	r.finish(func() {
+	r.execute(func() {
 		r.boot()
 		for _, name := range []string{"gets an old volume", "starts"} {
-			i := slices.IndexFunc(damages, func(m faultSpec) bool { return m.name == name })
-			r.happen(targetDownServer, &damages[i], &Step{})
+			i := slices.IndexFunc(serverVolumeFaults, func(m faultSpec) bool { return m.name == name })
+			r.injectFault(targetDownServer, &serverVolumeFaults[i], &Step{})
 		}
 	})
 	counts := FaultCounts{}

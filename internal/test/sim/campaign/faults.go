@@ -4,14 +4,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// A mishap is something that a step does to the world. Rows names the lines of the table of faults
-// in tables.md that it is a part of. One without weight is never drawn. do reports whether the fault was
-// applied: false means that a precondition did not hold, and the fault was skipped.
+// faultSpec describes a fault that a step can inject. classes lists the rows of the fault table in
+// tables.md that it belongs to. A fault with weight 0 is never drawn at random. do reports whether the
+// fault was applied: false means that a precondition did not hold, and the fault was skipped.
 type faultSpec struct {
-	name   string
-	rows   []faultClass
-	weight uint32
-	do     func(r *run, s *Step) (applied bool)
+	name    string
+	classes []faultClass
+	weight  uint32
+	do      func(r *run, s *Step) (applied bool)
 }
 
 // always wraps a fault that has no precondition.
@@ -22,8 +22,8 @@ func always(do func(*run, *Step)) func(*run, *Step) bool {
 	}
 }
 
-// choose picks a fault by the step's number.
-func choose(from []faultSpec, which uint32) *faultSpec {
+// chooseFault picks a fault by weight, using which as the random number.
+func chooseFault(from []faultSpec, which uint32) *faultSpec {
 	total := uint32(0)
 	for i := range from {
 		total += from[i].weight
@@ -38,19 +38,19 @@ func choose(from []faultSpec, which uint32) *faultSpec {
 	panic("campaign: weights")
 }
 
-// inject does one of the faults.
-func (r *run) inject(target string, from []faultSpec, s *Step) {
-	r.happen(target, choose(from, s.Which), s)
+// injectRandom injects the fault that the step selects from a table.
+func (r *run) injectRandom(target string, from []faultSpec, s *Step) {
+	r.injectFault(target, chooseFault(from, s.Which), s)
 }
 
-// happen tries a fault, and counts it as applied or skipped.
-func (r *run) happen(target string, f *faultSpec, s *Step) {
+// injectFault attempts a fault, and counts it as applied or skipped.
+func (r *run) injectFault(target string, f *faultSpec, s *Step) {
 	if r.trace {
-		r.notef("fault: %s, server %d, %d ms", f.name, s.Server, s.Millis)
+		r.tracef("fault: %s, server %d, %d ms", f.name, s.Server, s.Millis)
 	}
 	applied := f.do(r, s)
 	if !applied {
-		r.notef(skippedNote)
+		r.tracef(skippedNote)
 	}
 	r.out.Faults = append(r.out.Faults, FaultAttempt{FaultKind{target, f.name}, applied})
 }
@@ -58,7 +58,7 @@ func (r *run) happen(target string, f *faultSpec, s *Step) {
 // skippedNote follows a skipped fault in the trace.
 const skippedNote = "the fault was skipped"
 
-// backup is a snapshot of a volume and the number of sessions that its server had had.
+// backup is a snapshot of a server's volume, with the server's session count at that time.
 type backup struct {
 	volume   serverdisk.Volume
 	sessions int

@@ -14,88 +14,91 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// The steps of a clock, in milliseconds.
+// Sizes of clock jumps, in milliseconds.
 const (
 	hour = 3_600_000
 	year = 365 * 24 * hour
 )
 
-// clockFaults move the wall clock. It is the router's; servers have no use for one.
+// clockFaults move the router's wall clock. Servers don't use one.
 var clockFaults = []faultSpec{
 	{"steps", []faultClass{rowClocks}, 6, func(r *run, s *Step) bool {
-		return r.jump([]int64{-hour, -1000, -50, 50, 700, 5000}[s.Roll%6])
+		return r.jumpWall([]int64{-hour, -1000, -50, 50, 700, 5000}[s.Roll%6])
 	}},
 	{"is hours or years off", []faultClass{rowClocks}, 2, func(r *run, s *Step) bool {
-		return r.jump([]int64{-10 * year, -5 * hour, 7 * hour, year}[s.Roll%4])
+		return r.jumpWall([]int64{-10 * year, -5 * hour, 7 * hour, year}[s.Roll%4])
 	}},
 	{"is ahead for a second, and keys are given the moment of their end", []faultClass{rowClocks}, 2, always(func(r *run, s *Step) {
-		r.jump(600_000)
-		r.endAt(s, 700)
+		r.jumpWall(600_000)
+		r.setWithAbsoluteExpiry(s, 700)
 		r.w.Pass(1000)
-		r.jump(-600_000)
-		r.endAt(s, 700)
+		r.jumpWall(-600_000)
+		r.setWithAbsoluteExpiry(s, 700)
 	})},
 	{"strobes", []faultClass{rowClocks}, 1, always(func(r *run, s *Step) {
 		for range 4 {
-			r.jump(hour)
+			r.jumpWall(hour)
 			r.w.Settle()
-			r.jump(-hour)
+			r.jumpWall(-hour)
 			r.w.Settle()
 		}
 	})},
 	{"jumps while the router is down", []faultClass{rowClocks}, 3, func(r *run, s *Step) bool {
-		if r.w.Router.Down() || !r.mayEnd() {
+		if r.w.Router.Down() || !r.routerMayCrash() {
 			return false
 		}
 		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
-		jumped := r.jump([]int64{-2 * year, -hour, -2000, hour, 3 * year}[s.Roll%5])
+		jumped := r.jumpWall([]int64{-2 * year, -hour, -2000, hour, 3 * year}[s.Roll%5])
 		r.startRouter()
 		return jumped
 	}},
 }
 
-// clockFaultsHere leaves out the last of clockFaults with three routers: it restarts the only router.
-func (r *run) clockFaultsHere() []faultSpec {
-	if r.trio != nil {
+// applicableClockFaults returns the clock faults for this run. The last one restarts the only router, so it
+// is omitted with three routers.
+func (r *run) applicableClockFaults() []faultSpec {
+	if r.group != nil {
 		return clockFaults[:len(clockFaults)-1]
 	}
 	return clockFaults
 }
 
-// endAt has a key written that ends in so many milliseconds, by the wall clock.
-func (r *run) endAt(s *Step, millis int64) {
+// setWithAbsoluteExpiry writes the step's key with PXAT, millis from now on the wall clock.
+func (r *run) setWithAbsoluteExpiry(s *Step, millis int64) {
 	k := &r.p.Keys[s.Key]
-	if k.Class != fleeting {
+	if k.Class != expiring {
 		return
 	}
-	r.ask(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{
-		Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelined(s, int(r.tag)), Flags: command.PXAT, N: millis,
+	r.sendCall(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{
+		Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelineValue(s, int(r.tag)), Flags: command.PXAT, N: millis,
 	}})
 	r.w.Settle()
 }
 
-// jump moves the wall clock. While the journal is lost, and with it what was answered as expired, a
-// step back would be a second fault.
-func (r *run) jump(millis int64) bool {
+// jumpWall moves the wall clock, and reports whether it did. It refuses to go back while the journal is
+// lost: the record of reported expiries is lost too, so that would be a double fault.
+func (r *run) jumpWall(millis int64) bool {
 	if millis <= 0 && r.volume.adopting {
 		return false
 	}
-	r.noteApartOfAll()
+	r.recordAllOffsets()
 	r.w.JumpWall(millis)
-	r.noteApartOfAll()
+	r.recordAllOffsets()
 	return true
 }
 
-// foreignRouter is the id of the router that foreign invents.
+// foreignRouter is the router ID in the versions of foreign records.
 const foreignRouter = 60_009
 
-// foreign puts a record of another router, of an earlier release, into a server's volume: a write
-// of unknown outcome, of which nobody but this server knows. It raises the apply sequence, by which
-// alone a router notices what a volume has lost: until it has met the volume, no such record comes.
-// Nor does one after an adoption: servers take nothing from the routers before it.
-func (r *run) foreign(s *Step) bool {
+// insertForeignRecord writes a record from another router, of an earlier release, directly into one
+// server's volume. It models a write of unknown outcome that only this server knows of.
+//
+// The write raises the apply sequence, which is the router's only means of detecting a rollback, so the
+// fault is skipped until the router has checked the volume. It is also skipped after an adoption, because
+// servers then reject earlier routers.
+func (r *run) insertForeignRecord(s *Step) bool {
 	k := &r.p.Keys[s.Key]
-	if r.losses.torn[s.Server] || k.Class != register || r.w.Servers[s.Server].Disk != (serverdisk.Faults{}) || !r.w.Holds(k.part(), placement.Server(s.Server)) {
+	if r.losses.mayHaveLost[s.Server] || k.Class != register || r.w.Servers[s.Server].Disk != (serverdisk.Faults{}) || !r.w.Holds(k.partition(), placement.Server(s.Server)) {
 		return false
 	}
 	value := fmt.Appendf(nil, "f%d.", s.Roll)
@@ -103,13 +106,13 @@ func (r *run) foreign(s *Step) bool {
 		Version: kv.Version{Seq: uint64(r.w.Now().Wall+int64(s.Roll%20_000)-5000) << 16, Router: foreignRouter}, Kind: kv.Live,
 		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
 	}
-	if r.forgotNewer(k, head) || r.out.Seen[stateLostAdopted]+r.out.Seen[stateOlderAdopted] > 0 {
+	if r.collectedNewer(k, head) || r.out.Seen[stateLostAdopted]+r.out.Seen[stateOlderAdopted] > 0 {
 		return false
 	}
 	outcome := make([]replica.Outcome, 1)
 	_, err := r.w.Servers[s.Server].Store().Apply([]replica.Write{{DB: k.DB, Key: k.Name, Head: head, Value: value}}, outcome)
 	r.must(err)
-	if r.relaxed() { // the router that wrote it would have noticed its loss, this one was never told of it
+	if r.relaxedDurability() { // its writer would have detected a loss, but this router never saw it
 		r.w.Servers[s.Server].Persist()
 	}
 	if outcome[0].Code == wire.Applied {
@@ -117,7 +120,7 @@ func (r *run) foreign(s *Step) bool {
 		c := &oracle.Call{Key: s.Key, Began: r.clock, Ended: math.MaxInt64, High: math.MaxInt64, Unknown: true}
 		c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}
 		r.history.Calls = append(r.history.Calls, c)
-		r.saw(stateForeign)
+		r.cover(stateForeign)
 	}
 	return outcome[0].Code == wire.Applied
 }

@@ -2,7 +2,7 @@ package campaign
 
 import "github.com/distributedstorage/ds/internal/test/sim"
 
-// networkFaults happen to the link of a server.
+// networkFaults affect the link between the router and one server.
 var networkFaults = []faultSpec{
 	{"breaks", []faultClass{rowPartition}, 2, func(r *run, s *Step) bool { return hangUp(r.w.Servers[s.Server]) }},
 	{"is reset in the middle of a reply", []faultClass{rowSlow}, 2, func(r *run, s *Step) bool {
@@ -24,21 +24,21 @@ var networkFaults = []faultSpec{
 	{"is clogged for minutes", []faultClass{rowFrames}, 1, onLink(func(r *run, s *Step) {
 		srv := r.w.Servers[s.Server]
 		r.hold(s.Server, 60*s.Millis)
-		r.ails(s.Server)
+		r.markUnhealthy(s.Server)
 		srv.HoldIn = true
 	})},
-	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.flaps[s.Server] = r.now() + s.Millis })},
+	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.flapsUntil[s.Server] = r.now() + s.Millis })},
 	{"is far away", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
-		r.weather(s, sim.Weather{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
+		r.degradeLink(s, sim.Weather{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
 	})},
-	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{PerTick: int(20 + s.Roll%100)}) })},
-	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)}) })},
+	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{PerTick: int(20 + s.Roll%100)}) })},
+	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)}) })},
 	{"carries no large values", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.holdServer(s).HoldLarge = true })},
-	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, (*run).cutLarge},
-	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Lost: share(s)}) })},
-	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Doubled: share(s)}) })},
-	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Delay: 20, Swapped: share(s)}) })},
-	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.weather(s, sim.Weather{Damaged: share(s)}) })},
+	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, (*run).cutDuringLargeValue},
+	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Lost: frameFaultRate(s)}) })},
+	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Doubled: frameFaultRate(s)}) })},
+	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Delay: 20, Swapped: frameFaultRate(s)}) })},
+	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Damaged: frameFaultRate(s)}) })},
 }
 
 // hangUp closes a server's link, and reports whether it had one.
@@ -56,13 +56,13 @@ func onLink(do func(*run, *Step)) func(*run, *Step) bool {
 	}
 }
 
-// share is per mille of the frames.
-func share(s *Step) int { return []int{20, 100, 500}[s.Roll%3] }
+// frameFaultRate returns the share of affected frames, per mille.
+func frameFaultRate(s *Step) int { return []int{20, 100, 500}[s.Roll%3] }
 
-// weather changes what happens on the link of a server, one way or both.
-func (r *run) weather(s *Step, w sim.Weather) {
+// degradeLink applies network conditions to a server's link, in one direction or both.
+func (r *run) degradeLink(s *Step, w sim.Weather) {
 	w.Until, w.Sequence = r.now()+s.Millis, uint64(s.Roll)
-	r.ails(s.Server)
+	r.markUnhealthy(s.Server)
 	in, out := w, w
 	out.Sequence++
 	switch s.Amount {
@@ -74,9 +74,9 @@ func (r *run) weather(s *Step, w sim.Weather) {
 	r.w.Servers[s.Server].SetWeather(in, out)
 }
 
-// flap plugs links that flap in and out.
-func (r *run) flap() {
-	for n, until := range r.flaps {
+// flapLinks disconnects or reconnects the flapping links, which alternate every 100 ms.
+func (r *run) flapLinks() {
+	for n, until := range r.flapsUntil {
 		if until == 0 {
 			continue
 		}
@@ -86,8 +86,8 @@ func (r *run) flap() {
 			srv.HangUp()
 		}
 		if r.now() >= until {
-			r.flaps[n] = 0
+			r.flapsUntil[n] = 0
 		}
-		r.ails(n)
+		r.markUnhealthy(n)
 	}
 }

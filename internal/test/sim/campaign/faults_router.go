@@ -5,11 +5,11 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 )
 
-// routerFaults happen to a router that runs.
+// routerFaults affect a single running router.
 var routerFaults = []faultSpec{
 	{"killed", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.killRouter(0, 0) })},
 	{"killed while its journal syncs", []faultClass{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
-		if !r.loadJournal(s) {
+		if !r.queueJournalWrites(s) {
 			return false
 		}
 		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
@@ -17,19 +17,19 @@ var routerFaults = []faultSpec{
 	}},
 	{"stopped", []faultClass{rowRouter}, 2, always(func(r *run, _ *Step) {
 		r.w.Router.Stop()
-		r.orphan()
-		r.orphanJoint()
+		r.orphanAll()
+		r.orphanMultiKey()
 	})},
 	{"its journal fails", []faultClass{rowDisk}, 2, (*run).failJournal},
 	{"its disk stalls", []faultClass{rowDisk}, 6, always(func(r *run, s *Step) {
 		r.hold(len(r.w.Servers), s.Millis)
 		r.w.Router.HoldSync = true
 	})},
-	{"its disk is full", []faultClass{rowDisk}, 2, (*run).tightJournal},
+	{"its disk is full", []faultClass{rowDisk}, 2, (*run).fillJournalDisk},
 	{"vanishes without a word", []faultClass{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
 		r.w.Router.Vanish()
-		r.orphan()
-		r.orphanJoint()
+		r.orphanAll()
+		r.orphanMultiKey()
 	})},
 	{"ends with all servers", []faultClass{rowRouter}, 1, always(func(r *run, s *Step) {
 		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
@@ -37,15 +37,15 @@ var routerFaults = []faultSpec{
 			r.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
 		}
 	})},
-	{"a bit of its journal flips", []faultClass{rowTorn}, 2, (*run).rotJournal},
+	{"a bit of its journal flips", []faultClass{rowTorn}, 2, (*run).corruptJournal},
 	{"paused", []faultClass{rowPause}, 2, always(func(r *run, s *Step) { r.w.PauseRouter(s.Millis) })},
 	{"paused with all servers", []faultClass{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
 }
 
-// routerFault starts a router that is down; one that runs has a fault.
-func (r *run) routerFault(s *Step) {
-	if r.trio != nil {
-		r.memberFault(s)
+// runRouterStep restarts the router if it is down, failed or fenced, and otherwise injects a fault.
+func (r *run) runRouterStep(s *Step) {
+	if r.group != nil {
+		r.runMemberStep(s)
 		return
 	}
 	if r.w.Router.Down() {
@@ -53,41 +53,41 @@ func (r *run) routerFault(s *Step) {
 		return
 	}
 	if r.w.Router.Failed() && s.Roll%3 > 0 {
-		r.reopen()
+		r.reopenJournal()
 		return
 	}
 	if st := r.w.Router.Standing(); st.Fenced != sessions.Unfenced || st.Conflict {
-		r.mend()
+		r.restartIfFenced()
 		return
 	}
-	if !r.mayEnd() {
+	if !r.routerMayCrash() {
 		return
 	}
 	if r.p.Volumes && s.Roll>>5%2 == 0 {
-		r.inject(targetRouter, volumeFaults, s)
+		r.injectRandom(targetRouter, routerVolumeFaults, s)
 	} else {
-		r.inject(targetRouter, routerFaults, s)
+		r.injectRandom(targetRouter, routerFaults, s)
 	}
-	r.ails(len(r.w.Servers))
+	r.markUnhealthy(len(r.w.Servers))
 }
 
-// failJournal makes the journal fail with steps under way.
+// failJournal makes the journal fail with writes in flight.
 func (r *run) failJournal(s *Step) bool {
 	rt := r.w.Router
-	if rt.Failed() || !rt.Up() || !r.loadJournal(s) {
+	if rt.Failed() || !rt.Up() || !r.queueJournalWrites(s) {
 		return false
 	}
 	rt.Fail(s.Amount - 1)
 	return true
 }
 
-// reopen lets another core take over after the journal has failed.
-func (r *run) reopen() { r.takeOver("the journal is opened again", r.w.Router.Reopen) }
+// reopenJournal starts a new core after the journal has failed.
+func (r *run) reopenJournal() { r.startCore("the journal is opened again", r.w.Router.Reopen) }
 
-// loadJournal has, in runs with a real journal and every other time elsewhere, keys written while a
-// server is away and nothing is synced: what that server is owed is under way to the journal's
-// disk. It tells whether the router may end: a server's disk may have failed under those writes.
-func (r *run) loadJournal(s *Step) bool {
+// queueJournalWrites puts hints in flight to the journal's disk: it writes keys while a server is down and
+// syncs are held. It always does so with the production journal, and half of the time with the model. It
+// reports whether the router may still crash, since a server's disk may fail during those writes.
+func (r *run) queueJournalWrites(s *Step) bool {
 	srv, rt := r.w.Servers[s.Server], r.w.Router
 	if s.Roll>>25%2 == 0 && r.p.Journal == engineModel || srv.Unplugged {
 		return true
@@ -96,36 +96,36 @@ func (r *run) loadJournal(s *Step) bool {
 	rt.HoldSync, srv.Unplugged = true, true
 	srv.HangUp()
 	r.w.Settle()
-	r.writeAll(s, "j")
+	r.writeKeys(s, "j")
 	r.w.Settle()
 	rt.HoldSync, srv.Unplugged = held, false
-	r.ails(s.Server)
-	return r.mayEnd()
+	r.markUnhealthy(s.Server)
+	return r.routerMayCrash()
 }
 
-// killRouter cuts the router's power, once some of what it wrote last has been synced, and, unknown
-// to it, so many fourths of the rest have reached the disk.
-func (r *run) killRouter(steps, fourths int) {
+// killRouter cuts the router's power. First, the given number of pending steps is synced. Of the rest, the
+// given number of quarters reaches the disk without the router's knowledge.
+func (r *run) killRouter(steps, quarters int) {
 	rt := r.w.Router
 	if steps > 0 {
 		rt.CommitSteps(steps)
 	}
 	if rt.Pending() > 0 {
-		r.saw(stateRouterUnsynced)
-		if steps+fourths > 0 {
-			r.saw(stateTornJournal)
+		r.cover(stateRouterUnsynced)
+		if steps+quarters > 0 {
+			r.cover(stateTornJournal)
 		}
 	}
-	if r.correcting() {
-		r.saw(stateRestartInCorrection)
+	if r.isReplayingHints() {
+		r.cover(stateRestartInCorrection)
 	}
-	rt.Cut(fourths)
-	r.orphan()
-	r.orphanJoint()
+	rt.Cut(quarters)
+	r.orphanAll()
+	r.orphanMultiKey()
 }
 
-// correcting tells that a server that is connected is owed something.
-func (r *run) correcting() bool {
+// isReplayingHints reports whether a connected server has hints, so that early correction is in progress.
+func (r *run) isReplayingHints() bool {
 	for _, s := range r.w.Router.Servers() {
 		if s.State == status.Behind && s.Owed > 0 {
 			return true

@@ -10,50 +10,50 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim"
 )
 
-// Params is everything about a run but its steps.
+// Params holds all parameters of a run except its steps.
 type Params struct {
 	Seed                 uint64
-	Trio                 bool // there are three routers
+	Trio                 bool // the run has three routers
 	Servers, Duplication int
 	Clients, Databases   int
 	Keys                 []Key
-	ValueBytes           []int  // sizes from which values are drawn
-	Engine               string // of the servers' volumes
-	Journal              string // what the router's is
+	ValueBytes           []int  // value sizes to choose from
+	Engine               string // the servers' storage engine
+	Journal              string // the journal's storage engine
 	Config               step.Config
 	Steps                int
-	Weights              [categories]int // how often steps of each category come
-	Volumes              bool            // the router's volume is lost or restored, or there are two routers
-	Rotates              bool            // each start of the router has another durability
-	AdoptStays           bool            // the router is told to adopt at every start
-	Full                 bool            // the store holds more than it may, and evicts nothing
+	Weights              [categories]int // relative frequency of each step category
+	Volumes              bool            // the router's volume may be lost, restored, or cloned for a second router
+	Rotates              bool            // each router start uses the next durability mode
+	AdoptStays           bool            // every router start has adoption enabled
+	Full                 bool            // the store is over its data limit, with eviction off
 }
 
-// class is what a key is used for, so that its history can be judged.
-type class uint8
+// keyClass restricts the commands on a key, so that its history can be checked.
+type keyClass uint8
 
 const (
-	register class = iota // unique values
-	counter               // integers
-	fleeting              // with expiries
+	register keyClass = iota // unique values
+	counter                  // integers
+	expiring                 // values with a TTL
 )
 
-func (c class) String() string { return [...]string{"register", "counter", "fleeting"}[c] }
+func (c keyClass) String() string { return [...]string{"register", "counter", "fleeting"}[c] }
 
-// Key is a key of a run.
+// Key is one of the keys that a run uses.
 type Key struct {
 	DB    kv.DB
 	Name  []byte
-	Class class
+	Class keyClass
 }
 
 func (k *Key) hash() kv.Hash { return kv.HashKey(k.DB, k.Name) }
 
-func (k *Key) part() kv.Partition { return k.hash().Partition() }
+func (k *Key) partition() kv.Partition { return k.hash().Partition() }
 
 func pick[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))] }
 
-// drawParams draws all parameters. Budgets are often so small that every rare path is reached.
+// drawParams draws all parameters. Limits are often tiny, so that runs reach the rare code paths.
 func drawParams(seed uint64, rng *rand.Rand) *Params {
 	servers := pick(rng, 1, 2, 2, 3, 3, 3, 4, 4, 5)
 	p := &Params{
@@ -62,7 +62,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	}
 	p.ValueBytes = pick(rng, []int{0}, []int{0, 20, 200}, []int{0, 3000}, []int{0, 0, 0, 40_000})
 	for i := range pick(rng, 1, 2, 3, 4, 5, 6, 10) {
-		p.Keys = append(p.Keys, Key{DB: kv.DB(rng.IntN(p.Databases)), Name: fmt.Appendf(nil, "key%d", i), Class: class(rng.IntN(3))})
+		p.Keys = append(p.Keys, Key{DB: kv.DB(rng.IntN(p.Databases)), Name: fmt.Appendf(nil, "key%d", i), Class: keyClass(rng.IntN(3))})
 	}
 	p.Config = drawConfig(rng)
 	p.drawEngine()
@@ -71,7 +71,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 		p.Weights[i] = categoryWeights[i] * pick(rng, 1, 2, 2, 2, 4) / 2
 	}
 	p.drawLarge()
-	p.drawNeighbours()
+	p.drawColocation()
 	p.drawRouters()
 	p.Config.ReadOne = p.stream(0x72).IntN(3) == 0
 	p.Config.ForgetMillis = pick[int64](p.stream(0x71), 100, 400, 2000, 10_000)
@@ -82,14 +82,15 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	return p
 }
 
-// stream is numbers apart: whatever is drawn from them, the rest of a seed's run stays as it is.
+// stream returns an independent random stream. Drawing from it does not change the rest of a seed's run.
 func (p *Params) stream(number uint64) *rand.Rand { return rand.New(rand.NewPCG(p.Seed, number)) }
 
 func drawConfig(rng *rand.Rand) step.Config {
 	cfg := sim.Config()
 	cfg.DeadlineMillis = pick[int64](rng, 40, 100, 300, 500, 1500)
 	cfg.HeartbeatMillis = pick[int64](rng, 40, 60, 200, 200, 500)
-	cfg.AwayMillis = max(pick[int64](rng, 300, 1000, 2000, 6000), 2*cfg.HeartbeatMillis) // less is refused (internal/ops/config)
+	// internal/ops/config rejects less
+	cfg.AwayMillis = max(pick[int64](rng, 300, 1000, 2000, 6000), 2*cfg.HeartbeatMillis)
 	cfg.JournalBudget = pick[int64](rng, 1, 1, 500, 64<<20)
 	cfg.TableBudget = pick[int64](rng, 1, 400, 900, 64<<20, 64<<20)
 	cfg.BufferCap = pick[int64](rng, 900, 4000, 256<<20, 256<<20, 256<<20)
@@ -105,7 +106,7 @@ func drawConfig(rng *rand.Rand) step.Config {
 	return cfg
 }
 
-// String shows every parameter.
+// String formats the parameters for a failure report.
 func (p *Params) String() string {
 	c := &p.Config
 	s := fmt.Sprintf("seed %d: %d servers, %d copies, %d clients, %d databases, values of %v bytes, %d steps, weights %v, engine=%s journal=%s\n",
@@ -121,7 +122,7 @@ func (p *Params) String() string {
 	}
 	for i := range p.Keys {
 		k := &p.Keys[i]
-		s += fmt.Sprintf("%s: %s in database %d, home %d; ", k.Name, k.Class, k.DB, c.Geometry.Home(k.part()))
+		s += fmt.Sprintf("%s: %s in database %d, home %d; ", k.Name, k.Class, k.DB, c.Geometry.Home(k.partition()))
 	}
 	return s
 }

@@ -4,7 +4,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// drawRouters draws what becomes of routers and their volumes.
+// drawRouters draws the router's durability mode and whether its volume has faults.
 func (p *Params) drawRouters() {
 	rng := p.stream(0x70)
 	p.Volumes = rng.IntN(3) == 0

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// spread is how many of the seeds drew each value of each parameter.
-func spread(seeds uint64) map[string]map[string]int {
+// countChoices returns how many single-router seeds drew each value of each parameter.
+func countChoices(seeds uint64) map[string]map[string]int {
 	drawn := map[string]map[string]int{}
 	for seed := uint64(1); seeds > 0; seed++ {
 		p := Draw(seed)
@@ -26,7 +26,7 @@ func spread(seeds uint64) map[string]map[string]int {
 	return drawn
 }
 
-// choices are the parameters that are drawn from a few values.
+// choices returns the parameters that are drawn from a small set of values.
 func (p *Params) choices() map[string]any {
 	c := &p.Config
 	return map[string]any{
@@ -39,10 +39,10 @@ func (p *Params) choices() map[string]any {
 	}
 }
 
-// TestSpread: a value that is hardly ever drawn is not tested. -v shows how often each is.
+// TestParameterDistribution checks that no value is drawn too rarely to be tested. -v prints the counts.
 func TestSpread(t *testing.T) {
 	const seeds = 1000
-	drawn := spread(seeds)
+	drawn := countChoices(seeds)
 	for _, name := range slices.Sorted(maps.Keys(drawn)) {
 		line := name + ":"
 		for _, value := range slices.Sorted(maps.Keys(drawn[name])) {

@@ -10,14 +10,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/planted"
 )
 
-// caughtRow is what the table in tables.md says of a bug: by what it was caught, within how
-// many seeds.
+// caughtRow is a planted bug's row in tables.md: the violated promise, and the seeds needed to catch it.
 type caughtRow struct {
 	promise string
 	seeds   uint64
 }
 
-// readTable reads the table of planted bugs, by what they are.
+// readTable reads the table of planted bugs, keyed by description.
 func readTable(t *testing.T) map[string]caughtRow {
 	t.Helper()
 	b, err := os.ReadFile(tablesFile)
@@ -38,22 +37,22 @@ func readTable(t *testing.T) map[string]caughtRow {
 	return rows
 }
 
-// TestPlantedTable demands that the table tells of every bug that it was caught, and that every
-// run-time assertion has been seen to break.
+// TestPlantedTable checks that the table lists every bug as caught, and that every run-time assertion
+// catches at least one.
 func TestPlantedTable(t *testing.T) {
 	rows := readTable(t)
 	broke := map[string]bool{}
-	for _, about := range planted.List {
-		row := rows[about.Text]
+	for _, info := range planted.List {
+		row := rows[info.Text]
 		switch {
 		case row.promise == "" || row.seeds == 0:
-			t.Errorf("%s: the table does not say that it was caught: run make planted", about.Bug)
-		case about.Assertion != 0 && row.promise != fmt.Sprintf("ASSERTED %d", about.Assertion):
-			t.Errorf("%s was caught as %s, assertion %d is meant for it", about.Bug, row.promise, about.Assertion)
+			t.Errorf("%s: the table does not say that it was caught: run make planted", info.Bug)
+		case info.Assertion != 0 && row.promise != fmt.Sprintf("ASSERTED %d", info.Assertion):
+			t.Errorf("%s was caught as %s, assertion %d is meant for it", info.Bug, row.promise, info.Assertion)
 		}
 		broke[row.promise] = true
 	}
-	if len(rows) != len(planted.List)+2 { // and the two lines of its head
+	if len(rows) != len(planted.List)+2 { // plus the two header lines
 		t.Errorf("the table has %d lines, there are %d bugs", len(rows), len(planted.List))
 	}
 	for n := 1; n <= planted.Assertions; n++ {

@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/planted"
 )
 
-// plantedSeeds is within how many seeds each planted bug must be caught.
+// plantedSeeds is the number of seeds within which each planted bug must be caught.
 const plantedSeeds = 2000
 
 var (
@@ -17,26 +17,26 @@ var (
 	limit = flag.Uint64("limit", plantedSeeds, "within how many seeds it must be caught")
 )
 
-// TestPlanted demands that the campaign catches every planted bug, and the assertion that is meant
-// for it breaks. make planted writes the table in tables.md anew; with -short only those are
-// tried that the table says are caught at once.
+// TestPlanted checks that the campaign catches every planted bug, with the expected assertion if it has
+// one. make planted regenerates the table in tables.md. With -short, it tries only the bugs that the table
+// lists as caught quickly.
 func TestPlanted(t *testing.T) {
-	needBugs(t)
+	requireBugs(t)
 	defer planted.Plant("")
 	rows := readTable(t)
-	for _, about := range planted.List {
-		if *only != "" && *only != string(about.Bug) || testing.Short() && !rows[about.Text].soon() {
+	for _, info := range planted.List {
+		if *only != "" && *only != string(info.Bug) || testing.Short() && !rows[info.Text].isQuick() {
 			continue
 		}
-		rows[about.Text] = caught(t, about)
+		rows[info.Text] = catchBug(t, info)
 	}
 	if *only == "" && !testing.Short() {
 		checkTable(t, "planted bugs", formatTable(rows))
 	}
 }
 
-// needBugs skips a test in builds that have no bugs.
-func needBugs(t *testing.T) {
+// requireBugs skips a test in builds without planted bugs.
+func requireBugs(t *testing.T) {
 	if !planted.Enabled {
 		t.Skip("no bugs are planted in this build: make planted")
 	}
@@ -49,42 +49,42 @@ func plant(t *testing.T, b planted.Bug) {
 	}
 }
 
-// caught runs the campaign against a bug until it was caught as it is meant to be.
-func caught(t *testing.T, about planted.About) caughtRow {
+// catchBug runs the campaign with a planted bug until it is caught in the expected way.
+func catchBug(t *testing.T, info planted.About) caughtRow {
 	promise := ""
-	if about.Assertion != 0 {
-		promise = fmt.Sprintf("ASSERTED %d", about.Assertion)
+	if info.Assertion != 0 {
+		promise = fmt.Sprintf("ASSERTED %d", info.Assertion)
 	}
 	for from, left := uint64(1), *limit; left > 0; {
-		plant(t, about.Bug)
+		plant(t, info.Bug)
 		first := Options{First: from, Seeds: left, Workers: runtime.GOMAXPROCS(0), Stop: 1, Promise: promise}.Run().First(promise)
 		plant(t, "")
 		if first == nil {
 			break
 		}
 		if Run(Draw(first.Seed), nil, false).Failure == nil {
-			t.Logf("%s: seed %d: %.200v", about.Bug, first.Seed, first.Failure)
+			t.Logf("%s: seed %d: %.200v", info.Bug, first.Seed, first.Failure)
 			return caughtRow{first.Failure.Promise, first.Seed}
 		}
-		t.Logf("seed %d fails without %s too", first.Seed, about.Bug)
+		t.Logf("seed %d fails without %s too", first.Seed, info.Bug)
 		left -= first.Seed + 1 - from
 		from = first.Seed + 1
 	}
-	t.Errorf("%s (%s) was not caught in %d seeds as it is meant to be: %q", about.Bug, about.Text, *limit, promise)
+	t.Errorf("%s (%s) was not caught in %d seeds (expected violation: %q)", info.Bug, info.Text, *limit, promise)
 	return caughtRow{}
 }
 
-// soonSeeds is within how many seeds a bug is caught that is tried on every change.
-const soonSeeds = 20
+// quickSeeds is the most seeds that a bug may need to be included in -short runs.
+const quickSeeds = 20
 
-func (c caughtRow) soon() bool { return c.seeds > 0 && c.seeds <= soonSeeds }
+func (c caughtRow) isQuick() bool { return c.seeds > 0 && c.seeds <= quickSeeds }
 
-// formatTable makes the table's lines.
+// formatTable returns the lines of the table of planted bugs.
 func formatTable(rows map[string]caughtRow) []string {
 	lines := []string{"| bug | breaks | caught as | seeds |", "|---|---|---|---|"}
-	for _, about := range planted.List {
-		row := rows[about.Text]
-		lines = append(lines, fmt.Sprintf("| %s | %s: %s | %s | %d |", about.Text, about.Rule.Section, about.Rule.Text, row.promise, row.seeds))
+	for _, info := range planted.List {
+		row := rows[info.Text]
+		lines = append(lines, fmt.Sprintf("| %s | %s: %s | %s | %d |", info.Text, info.Rule.Section, info.Rule.Text, row.promise, row.seeds))
 	}
 	return lines
 }

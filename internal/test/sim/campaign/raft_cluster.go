@@ -10,47 +10,49 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// trioOneIn is how often a seed has three routers. Its clients and its oracle are the same as with one.
-const trioOneIn = 3
+// One seed in raftOneIn has three routers in a raft group. Clients and oracle are the same as with one
+// router.
+const raftOneIn = 3
 
-// memberFaults happen to routers of a group, and to what is around them.
+// memberFaults affect the routers of a raft group, their disks and their links.
 var memberFaults = []faultSpec{
-	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onTrio((*sim.Trio).Split)},
-	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onTrio((*sim.Trio).Freeze)},
+	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onGroup((*sim.Trio).Split)},
+	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onGroup((*sim.Trio).Freeze)},
 	{"is replaced unnoticed, and gets reads", []faultClass{rowMembers}, 2, (*run).readAtDeposedLeader},
 	{"any set of them is paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, (*run).pauseMembers},
-	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onTrio((*sim.Trio).HangDisk)},
-	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowDisk)},
+	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).HangDisk)},
+	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).SlowDisk)},
 	{"its disk is full", []faultClass{rowMemberHealth}, 2, (*run).fillMemberDisk},
-	{"its link is slow", []faultClass{rowMemberHealth}, 3, onTrio((*sim.Trio).SlowLink)},
-	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onTrio((*sim.Trio).Blackhole)},
-	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onTrio((*sim.Trio).BlockCore)},
-	{"all reach each other again", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.trio.Mend() })},
-	{"does not reach a server", []faultClass{rowMembers}, 2, onTrio((*sim.Trio).Part)},
-	{"hears another one late", []faultClass{rowMembers}, 4, onTrio((*sim.Trio).Deafen)},
-	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onTrio((*sim.Trio).Kill)},
-	{"hands the lead over", []faultClass{rowMembers}, 2, onTrio((*sim.Trio).HandOver)},
-	{"is wiped", []faultClass{rowMemberVolumes}, 4, onTrio((*sim.Trio).Wipe)},
-	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onTrio((*sim.Trio).Restore)},
-	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onTrio((*sim.Trio).Unmount)},
-	{"loses its power while it votes", []faultClass{rowMembers, rowPower}, 1, onTrio((*sim.Trio).VoteTwice)},
+	{"its link is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).SlowLink)},
+	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onGroup((*sim.Trio).Blackhole)},
+	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onGroup((*sim.Trio).BlockCore)},
+	{"all reach each other again", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.group.Mend() })},
+	{"does not reach a server", []faultClass{rowMembers}, 2, onGroup((*sim.Trio).Part)},
+	{"hears another one late", []faultClass{rowMembers}, 4, onGroup((*sim.Trio).Deafen)},
+	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onGroup((*sim.Trio).Kill)},
+	{"hands the lead over", []faultClass{rowMembers}, 2, onGroup((*sim.Trio).HandOver)},
+	{"is wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.Trio).Wipe)},
+	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.Trio).Restore)},
+	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.Trio).Unmount)},
+	{"loses its power while it votes", []faultClass{rowMembers, rowPower}, 1, onGroup((*sim.Trio).VoteTwice)},
 }
 
-func onTrio(fault func(*sim.Trio) bool) func(*run, *Step) bool {
-	return func(r *run, _ *Step) bool { return fault(r.trio) }
+func onGroup(fault func(*sim.Trio) bool) func(*run, *Step) bool {
+	return func(r *run, _ *Step) bool { return fault(r.group) }
 }
 
-// trioWeights replaces categoryWeights. There are no crumbs: random small events follow every step.
-var trioWeights = [categories]int{
-	traffic: 100, settle: 2, pass: 4, server: 4, router: 9, network: 2, clocks: 1, clientele: 3, sweep: 1,
+// raftWeights replaces categoryWeights. It has no micro-steps, because random small events follow every
+// step.
+var raftWeights = [categories]int{
+	traffic: 100, settle: 2, passTime: 4, server: 4, router: 9, network: 2, clocks: 1, clientFault: 3, sweep: 1,
 }
 
 // maxEvents bounds the random small events after a step.
 const maxEvents = 70
 
-// adaptToTrio turns off what is simulated with one router only.
-func (p *Params) adaptToTrio() {
-	p.Trio, p.Weights, p.Steps = true, trioWeights, 30+p.Steps/3
+// adaptToRaft turns off the features that are simulated with a single router only.
+func (p *Params) adaptToRaft() {
+	p.Trio, p.Weights, p.Steps = true, raftWeights, 30+p.Steps/3
 	p.Engine, p.Journal = engineModel, engineModel
 	p.Volumes, p.Rotates, p.AdoptStays = false, false, false
 	c := &p.Config
@@ -60,64 +62,64 @@ func (p *Params) adaptToTrio() {
 
 // routes records the core that each client is connected to. All pending calls of a client are at that core.
 type routes struct {
-	rng     *rand.Rand
-	clients [oracle.MaxClients]*sim.Router
-	forced  *sim.Router // gets all calls; nil: any leader does
-	life    int         // of the core that was audited last
+	rng         *rand.Rand
+	clients     [oracle.MaxClients]*sim.Router
+	forced      *sim.Router // if set, gets all calls; otherwise any leader does
+	incarnation int         // of the core that was checked last
 }
 
-// bootTrio starts the members and the servers, and waits for the first leader.
-func (r *run) bootTrio() {
-	r.trio = sim.NewTrio(r.w, r.p.Seed)
-	r.trio.OnReply, r.trio.OnCoreEnd = r.trioReply, r.coreEnded
+// bootRaftGroup starts the members and the servers, and waits for the first leader.
+func (r *run) bootRaftGroup() {
+	r.group = sim.NewTrio(r.w, r.p.Seed)
+	r.group.OnReply, r.group.OnCoreEnd = r.handleMemberReply, r.onCoreEnd
 	r.prober.pending = map[uint64]bool{}
 	r.routes.rng = r.p.stream(0x3)
-	r.trio.StartMembers()
+	r.group.StartMembers()
 	r.startServers()
-	for waited := int64(0); !r.trio.InSync(); waited += 100 {
+	for waited := int64(0); !r.group.InSync(); waited += 100 {
 		if r.w.Pass(100); waited > convergeMillis {
-			r.failf("LIVE", "", "the group is not founded: %s", r.trio)
+			r.failf("LIVE", "", "the group is not founded: %s", r.group)
 			return
 		}
 	}
 }
 
-// trioStep runs a step, and then random small events.
-func (r *run) trioStep(i int, s *Step) {
-	r.trio.Draw(uint64(s.Which), uint64(s.Roll))
+// runRaftStep runs a step, and then random small events.
+func (r *run) runRaftStep(i int, s *Step) {
+	r.group.Draw(uint64(s.Which), uint64(s.Roll))
 	r.routes.rng = rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
-	r.step(i, s)
-	if rt := r.trio.AnyLeader(); rt != nil {
-		r.w.As(rt, func() { r.move(s) })
+	r.runStep(i, s)
+	if rt := r.group.AnyLeader(); rt != nil {
+		r.w.As(rt, func() { r.moveReplicas(s) })
 	}
-	r.askJoint()
-	r.trio.Act(r.routes.rng.IntN(maxEvents))
+	r.maybeSendMultiKey()
+	r.group.Act(r.routes.rng.IntN(maxEvents))
 }
 
-// trioServerFault injects a fault that destroys no data, or starts a server that is down. The preconditions
-// of the other faults need to know the one valid journal.
-func (r *run) trioServerFault(s *Step) {
+// runRaftServerStep injects a fault that destroys no data, or starts a server that is down. The other
+// faults are left out, because their preconditions assume a single valid journal.
+func (r *run) runRaftServerStep(s *Step) {
 	if srv := r.w.Servers[s.Server]; !srv.Alive() {
 		r.must(srv.Start())
 		return
 	}
 	harmless := func(w faultClass) bool { return w == rowKill || w == rowPower || w == rowPause || w == rowDisk }
-	list := slices.DeleteFunc(slices.Clone(serverFaults), func(m faultSpec) bool { return !slices.ContainsFunc(m.rows, harmless) })
-	r.inject(targetServer, list, s)
+	list := slices.DeleteFunc(slices.Clone(serverFaults), func(m faultSpec) bool { return !slices.ContainsFunc(m.classes, harmless) })
+	r.injectRandom(targetServer, list, s)
 }
 
 // routerFor returns the router that gets a client's next call, or nil. With three routers that is any
 // leader. A client with pending calls mostly keeps its connection; sometimes it times out and reconnects.
 func (r *run) routerFor(client int) *sim.Router {
-	if r.trio == nil {
+	if r.group == nil {
 		return r.w.Router
 	}
-	at, next := &r.routes.clients[client], cmp.Or(r.routes.forced, r.trio.AnyLeader())
+	at, next := &r.routes.clients[client], cmp.Or(r.routes.forced, r.group.AnyLeader())
 	if next != nil && next != *at && r.hasPending(client) {
 		if r.routes.forced == nil && r.routes.rng.IntN(4) > 0 {
 			return *at
 		}
-		r.vanish(client)
+		r.disconnect(client)
 	}
 	if next != nil {
 		*at = next
@@ -134,36 +136,37 @@ func (r *run) hasPending(client int) bool {
 	return false
 }
 
-// routerForJoint is routerFor for a client of the joint keys. WATCH binds it to its core.
-func (r *run) routerForJoint(c *jointClient) *sim.Router {
+// routerForMultiKey returns the router for a client's next request, or nil. WATCH binds a client to its
+// core.
+func (r *run) routerForMultiKey(c *multiKeyClient) *sim.Router {
 	switch {
-	case r.trio == nil:
+	case r.group == nil:
 		return r.w.Router
 	case c.watches:
-		return c.at
+		return c.router
 	}
-	return r.trio.AnyLeader()
+	return r.group.AnyLeader()
 }
 
-// coreEnded ends the calls at the core that is being discarded: their outcome is unknown.
-func (r *run) coreEnded() {
+// onCoreEnd ends the calls at the core that is being discarded: their outcome is unknown.
+func (r *run) onCoreEnd() {
 	rt := r.w.Router
-	r.noteApart()
+	r.recordOffset()
 	for _, c := range r.pending { //lint:order each ends alike
 		if r.routes.clients[c.Client] == rt {
 			r.orphanCall(c)
 		}
 	}
-	r.orphanJointAt(rt)
+	r.orphanAt(rt)
 }
 
-// auditTrio prepares the audit of the newest core, and audits the others.
-func (r *run) auditTrio() {
-	r.trio.Act(0) // a fault may have changed which core is the newest
-	if life := r.w.Router.Life(); life != r.routes.life {
-		r.routes.life, r.alone = life, 0
+// auditOlderCores audits every core but the newest, and selects the newest for the other checks.
+func (r *run) auditOlderCores() {
+	r.group.Act(0) // a fault may have changed which core is the newest
+	if life := r.w.Router.Life(); life != r.routes.incarnation {
+		r.routes.incarnation, r.stepsWithoutServer = life, 0
 	}
-	for _, rt := range r.trio.Cores() {
+	for _, rt := range r.group.Cores() {
 		if rt == r.w.Router {
 			continue
 		}
@@ -173,9 +176,9 @@ func (r *run) auditTrio() {
 	}
 }
 
-// countTrio notes what the history came to.
-func (r *run) countTrio() {
-	c := &r.trio.Counts
+// countRaftStates counts the states that the raft group reached.
+func (r *run) countRaftStates() {
+	c := &r.group.Counts
 	r.out.Trio = true
 	for s, n := range map[state]int{
 		stateTwoCores: c.Both, stateTakeover: c.Takeovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused,

@@ -10,22 +10,22 @@ import (
 )
 
 const (
-	// shrinkRuns bounds the runs that shrinking takes.
+	// shrinkRuns bounds the number of runs spent on shrinking.
 	shrinkRuns = 600
-	// tailLines is how many of the last lines about the key a report shows.
+	// tailLines is the number of trace lines that a report shows.
 	tailLines = 60
 )
 
-// Report explains a failed seed. It has the parameters, the reason, the smallest plan that still
-// fails, what happened last to the key in question, and the command that repeats it.
+// Report describes a failed seed: its parameters, the violation, the smallest plan that still fails, the
+// end of the affected key's trace, and a command to reproduce it.
 func Report(f Failed) string {
 	p := Draw(f.Seed)
 	skip := make([]bool, len(p.List))
-	if !f.Failure.Unjudged { // else each run would take as long as a judge may
+	if !f.Failure.Unjudged { // otherwise each run would exhaust the checker's budget
 		skip = shrink(p, f.Failure.Promise, shrinkRuns)
 	}
 	out := Run(p, skip, true)
-	if out.Failure == nil { // what failed depends on more than the plan
+	if out.Failure == nil { // the failure is not deterministic
 		return fmt.Sprintf("seed %d failed with %v and does not again\n%v", f.Seed, f.Failure, p.Params)
 	}
 	left := 0
@@ -35,16 +35,16 @@ func Report(f Failed) string {
 		}
 	}
 	all := strings.Split(out.Trace, "\n")
-	lines := lastAbout(all, out.Failure.Key, tailLines)
+	lines := tailForKey(all, out.Failure.Key, tailLines)
 	return fmt.Sprintf("seed %d: %v\n%v\n%d of %d steps, %d of %d clients, %d of %d keys are left after shrinking:\n%s\nthe last that happened:\n%s\n"+
 		"again, with everything that happened: %s",
 		f.Seed, out.Failure, p.Params, left, len(skip), p.Clients-bits.OnesCount64(p.Silent.Clients), p.Clients,
-		len(p.Keys)-bits.OnesCount64(p.Silent.Keys), len(p.Keys), whatWasDone(all), strings.Join(lines, "\n"), replay(p, skip))
+		len(p.Keys)-bits.OnesCount64(p.Silent.Keys), len(p.Keys), summarizeSteps(all), strings.Join(lines, "\n"), replayCommand(p, skip))
 }
 
-// replay is the command that runs what is left of a plan.
-func replay(p *Plan, skip []bool) string {
-	s := fmt.Sprintf("go run ./internal/test/sim/run -seed %d -steps %s", p.Seed, formatKept(skip))
+// replayCommand returns the command line that runs a shrunk plan.
+func replayCommand(p *Plan, skip []bool) string {
+	s := fmt.Sprintf("go run ./internal/test/sim/run -seed %d -steps %s", p.Seed, formatSteps(skip))
 	if p.Silent.Clients != 0 {
 		s += " -without-clients " + formatNumbers(p.Silent.Clients)
 	}
@@ -54,8 +54,8 @@ func replay(p *Plan, skip []bool) string {
 	return s
 }
 
-// whatWasDone is the steps that are left, with what each did: the last of them, if there are many.
-func whatWasDone(lines []string) string {
+// summarizeSteps lists the last steps in a trace, each with its fault.
+func summarizeSteps(lines []string) string {
 	var steps []string
 	for _, l := range lines {
 		if name, ok := strings.CutPrefix(l, "# step "); ok {
@@ -69,18 +69,18 @@ func whatWasDone(lines []string) string {
 	return strings.Join(steps[max(0, len(steps)-tailLines):], "\n")
 }
 
-// lastAbout is the last lines about the key and about nobody's key in particular.
-func lastAbout(lines []string, key string, most int) []string {
+// tailForKey returns the last lines of a trace that concern the key or the run as a whole.
+func tailForKey(lines []string, key string, limit int) []string {
 	var kept []string
 	for _, l := range lines {
 		if key == "" || strings.Contains(l, key) || strings.HasPrefix(l, "*") || strings.HasPrefix(l, "#") {
 			kept = append(kept, l)
 		}
 	}
-	return kept[max(0, len(kept)-most):]
+	return kept[max(0, len(kept)-limit):]
 }
 
-// PrintTotals prints what a campaign reached.
+// PrintTotals prints a campaign's counts of faults, rare states and replies.
 func PrintTotals(w io.Writer, t *Totals) {
 	t.Faults.print(w)
 	for s, n := range t.Seen {
@@ -90,5 +90,5 @@ func PrintTotals(w io.Writer, t *Totals) {
 		fmt.Fprintf(w, "%10d  calls: %s\n", t.Answers[k], k)
 	}
 	fmt.Fprintf(w, "%10d  runs with three routers, and in %d of them two cores were asked at once\n", t.Trios, t.Both)
-	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Hollow, hollowCalls)
+	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Hollow, minAnsweredCalls)
 }

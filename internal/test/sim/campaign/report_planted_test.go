@@ -7,10 +7,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/planted"
 )
 
-// TestReport demands that a report has all that is needed to understand a failure and to see it
-// again, and that shrinking leaves out clients and keys too.
+// TestReport checks that a report has everything needed to understand and reproduce a failure, and that
+// shrinking also removes clients and keys.
 func TestReport(t *testing.T) {
-	needBugs(t)
+	requireBugs(t)
 	defer planted.Plant("")
 	for _, bug := range []planted.Bug{"MarkClearedEarly", "RecordNotKept"} {
 		plant(t, bug)
@@ -27,12 +27,12 @@ func TestReport(t *testing.T) {
 				t.Errorf("%s: the report lacks %q:\n%s", bug, part, text)
 			}
 		}
-		replayed(t, text, failed[0])
+		checkReplay(t, text, failed[0])
 	}
 }
 
-// replayed runs what the report's command runs.
-func replayed(t *testing.T, text string, f Failed) {
+// checkReplay checks that the report's command line reproduces the failure.
+func checkReplay(t *testing.T, text string, f Failed) {
 	t.Helper()
 	words := strings.Fields(text[strings.LastIndex(text, "go run "):])
 	p := Draw(f.Seed)

@@ -22,87 +22,88 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// Outcome is what a run came to.
+// Outcome is the result of one run.
 type Outcome struct {
-	Failure *Failure // nil = everything held
+	Failure *Failure // nil if all checks passed
 	Seen    [states]uint32
 	Answers map[string]int
 	Faults  []FaultAttempt
-	Trio    bool   // there were three routers
-	Trace   string // if it was asked for
+	Trio    bool   // the run had three routers
+	Trace   string // empty unless tracing was requested
 	Hash    uint64 // of the trace
 }
 
-// Failure is a promise that was broken.
+// Failure is a violation of one of the store's promises.
 type Failure struct {
 	Promise string // NOLOSS, FRESH …
-	Key     string // the key in question, or empty
+	Key     string // the affected key, or empty
 	Text    string
 
-	Unjudged bool // nobody can tell whether it was broken
+	Unjudged bool // the checker gave up, so the promise may still hold
 }
 
 func (f *Failure) Error() string { return f.Promise + ": " + f.Text }
 
-// run is one plan under way.
+// run is the execution of one plan.
 type run struct {
-	p       *Plan
-	w       *sim.World
-	trio    *sim.Trio // nil: there is one router
-	routes  routes
-	prober  prober
-	history oracle.History
-	pending map[uint64]*oracle.Call
-	gone    map[uint64]bool // asked by clients that went away
-	waiting []int           // calls under way, by key
-	asks    []int           // calls so far, by key
-	clients []step.ConnID   // the last one is the flusher's
-	conns   uint64
-	clock   int64 // of calls and answers
-	tag     uint64
-	wished  bool                  // for other servers or copies
-	shifted reqtable.PartitionSet // of which a copy has moved by itself
+	p         *Plan
+	w         *sim.World
+	group     *sim.Trio // nil with a single router
+	routes    routes
+	prober    prober
+	history   oracle.History
+	pending   map[uint64]*oracle.Call
+	abandoned map[uint64]bool // tags whose replies no client waits for
+	inFlight  []int           // pending calls, by key
+	issued    []int           // calls issued so far, by key
+	connIDs   []step.ConnID   // by client; the last one sends the flushes
+	lastConn  uint64
+	clock     int64 // logical clock that orders calls and replies
+	tag       uint64
+	resized   bool                  // a resize was requested
+	shifted   reqtable.PartitionSet // partitions of which a single replica was moved
 
-	sessions []int // made by each server
-	backups  []*backup
-	hangs    []int64         // until when what is held stays so, by server; then the router
-	flaps    []int64         // until when the link of each server flaps
-	sick     []int64         // when a fault was last on, by server; then the router
-	ailed    []int64         // the same in the order of calls and answers
-	full     []int64         // when each server last had no room for records
-	unsure   int64           // when the router last stood in doubt whether it was replaced, or noticed that it had stood still
-	tight    int64           // when the room on the journal's disk last changed
-	proofs   map[int]*proofs // by the core's life
-	health   health
-	volume   keeper
-	twin     twin
-	losses   losses
+	sessions       []int // sessions started, by server
+	backups        []*backup
+	heldUntil      []int64 // end of the timed faults in ms, by server; the router is last
+	flapsUntil     []int64 // end of link flapping in ms, by server
+	unhealthyAt    []int64 // time in ms of the latest fault, by server; the router is last
+	unhealthyClock []int64 // the same on the logical clock
+	diskFullAt     []int64 // time in ms at which each server's disk was last full
+	// time in ms at which the router last suspected that it was replaced, or detected its own pause
+	routerDoubtAt     int64
+	journalSpaceClock int64             // logical time of the last change in the journal disk's free space
+	sweeps            map[int]*sweepLog // by incarnation of the core
+	health            livenessChecker
+	volume            routerVolume
+	deposed           deposedRouter
+	losses            losses
 
-	disks    serverdisk.Reached
-	journals journaldisk.Durables
-	lasting  []kv.Head  // by key, see lasts
-	laid     kv.Version // of the layout that it is of
+	disks         serverdisk.Reached
+	journals      journaldisk.Durables
+	lastDurable   []kv.Head  // newest durable record at the last check, by key
+	durableLayout kv.Version // layout version at that check
 
-	forgotten forgotten
+	collected collectedRecords
 
-	alone  int   // steps for which no server has been connected
-	most   int64 // bytes that the buffer may hold meanwhile
-	flying int64 // bytes that were under way when the last one went
+	stepsWithoutServer int   // consecutive steps without a connected server
+	maxBuffered        int64 // limit for the buffer during those steps, in bytes
+	inFlightAtLoss     int64 // bytes in flight when the last server disconnected
 
-	joint       joint
-	uncollapsed uncollapsed
-	timing      timing
+	multiKey    multiKeyWorkload
+	uncollapsed collapseTracker
+	timing      expiryChecker
 
 	out   Outcome
 	log   strings.Builder
 	trace bool
 }
 
-// Run carries the plan out. With skip, the steps for which it is true are left out; with trace, the
-// outcome has all that happened.
+// Run executes a plan. It omits step i if skip[i] is true; skip may be nil. With trace, the outcome
+// includes the full trace.
 func Run(p *Plan, skip []bool, trace bool) *Outcome {
 	r := newRun(p, trace)
-	r.finish(func() {
+	r.execute(func() {
 		r.boot()
 		for i := range p.List {
 			if r.out.Failure != nil {
@@ -111,30 +112,30 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 			switch {
 			case skip != nil && skip[i]:
 			case p.Trio:
-				r.trioStep(i, &p.List[i])
+				r.runRaftStep(i, &p.List[i])
 			default:
-				r.step(i, &p.List[i])
-				r.move(&p.List[i])
-				r.askJoint()
+				r.runStep(i, &p.List[i])
+				r.moveReplicas(&p.List[i])
+				r.maybeSendMultiKey()
 			}
 		}
-		r.conclude()
+		r.healAndCheck()
 	})
 	return &r.out
 }
 
-// finish plays a history, and takes a panic for a failure.
-func (r *run) finish(play func()) {
+// execute calls play, reports a panic as a failure, and completes the outcome.
+func (r *run) execute(play func()) {
 	defer func() {
 		if v := recover(); v != nil {
-			r.panicked(v)
+			r.reportPanic(v)
 		}
-		if r.trio != nil {
-			r.countTrio()
+		if r.group != nil {
+			r.countRaftStates()
 		}
 		r.closeEngine()
 		r.closeJournal()
-		r.countLarge()
+		r.countLargeTransfers()
 		r.flushTrace()
 		r.out.Trace = r.log.String()
 		r.out.Hash = xxh3.HashString(r.out.Trace)
@@ -144,37 +145,37 @@ func (r *run) finish(play func()) {
 
 func newRun(p *Plan, trace bool) *run {
 	r := &run{
-		p: p, w: sim.NewWorld(p.Config), trace: trace, pending: map[uint64]*oracle.Call{}, gone: map[uint64]bool{},
-		waiting: make([]int, len(p.Keys)), asks: make([]int, len(p.Keys)), clients: make([]step.ConnID, p.Clients+1),
+		p: p, w: sim.NewWorld(p.Config), trace: trace, pending: map[uint64]*oracle.Call{}, abandoned: map[uint64]bool{},
+		inFlight: make([]int, len(p.Keys)), issued: make([]int, len(p.Keys)), connIDs: make([]step.ConnID, p.Clients+1),
 		sessions: make([]int, p.Servers), backups: make([]*backup, p.Servers),
-		hangs: make([]int64, p.Servers+1), flaps: make([]int64, p.Servers), sick: make([]int64, p.Servers+1), ailed: make([]int64, p.Servers+1),
-		full: slices.Repeat([]int64{never}, p.Servers),
+		heldUntil: make([]int64, p.Servers+1), flapsUntil: make([]int64, p.Servers), unhealthyAt: make([]int64, p.Servers+1), unhealthyClock: make([]int64, p.Servers+1),
+		diskFullAt: slices.Repeat([]int64{never}, p.Servers),
 	}
-	r.out.Answers, r.proofs = map[string]int{}, map[int]*proofs{}
-	r.volume.excuses, r.volume.excused = map[int]kv.Head{}, map[place]bool{}
+	r.out.Answers, r.sweeps = map[string]int{}, map[int]*sweepLog{}
+	r.volume.survivors, r.volume.lossyPartitions = map[int]kv.Head{}, map[dbPartition]bool{}
 	r.w.Config.Adopt = p.AdoptStays
 	if p.Full {
 		r.w.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
 	}
-	r.losses = losses{torn: make([]bool, p.Servers), fragile: make([]bool, p.Servers), met: make([]uint64, p.Servers)}
-	r.w.OnDiskLoss = func(n placement.Server) int { return r.cut(int(n), 2) }
+	r.losses = losses{mayHaveLost: make([]bool, p.Servers), needsRouter: make([]bool, p.Servers), sessionEpoch: make([]uint64, p.Servers)}
+	r.w.OnDiskLoss = func(n placement.Server) int { return r.limitPowerLoss(int(n), 2) }
 	r.history.MaxValue = int(p.Config.MaxValue)
-	for i := range r.clients {
+	for i := range r.connIDs {
 		r.connect(i)
 	}
-	r.beginJoint()
-	r.useEngine()
+	r.initMultiKey()
+	r.useEngines()
 	r.w.Quiet = !trace
-	r.w.OnEvent, r.w.Router.OnReply = r.event, r.reply
-	r.w.OnCompared, r.w.OnForget, r.forgotten = r.compared, r.forgets, forgotten{}
-	r.w.OnBroken, r.w.OnDiskError = r.broken, r.diskError
-	r.w.OnApplied, r.w.OnRecord = r.applied, r.record
+	r.w.OnEvent, r.w.Router.OnReply = r.onEvent, r.handleReply
+	r.w.OnCompared, r.w.OnForget, r.collected = r.onCompared, r.onCollected, collectedRecords{}
+	r.w.OnBroken, r.w.OnDiskError = r.onLinkBroken, r.onDiskError
+	r.w.OnApplied, r.w.OnRecord = r.onApplied, r.onRecord
 	return r
 }
 
 func (r *run) boot() {
 	if r.p.Trio {
-		r.bootTrio()
+		r.bootRaftGroup()
 		return
 	}
 	r.must(r.w.Router.Start())
@@ -185,20 +186,20 @@ func (r *run) boot() {
 	r.w.Pass(200)
 }
 
-// conclude heals everything and judges.
-func (r *run) conclude() {
+// healAndCheck ends all faults, waits for convergence and runs the final checks.
+func (r *run) healAndCheck() {
 	if r.out.Failure == nil {
 		r.heal()
 	}
 	r.flushTrace()
 	if r.out.Failure == nil {
-		r.bound()
-		r.judgeJoint()
-		r.judge()
+		r.boundAbsoluteExpiries()
+		r.checkAtomicity()
+		r.checkFinalState()
 	}
 }
 
-func (r *run) panicked(v any) {
+func (r *run) reportPanic(v any) {
 	text := fmt.Sprint(v)
 	if err, ok := v.(error); ok {
 		var bug runtime.Error
@@ -207,20 +208,21 @@ func (r *run) panicked(v any) {
 		}
 	}
 	promise := "ASSERTED"
-	if m := numbered.FindStringSubmatch(text); m != nil {
+	if m := invariantNumber.FindStringSubmatch(text); m != nil {
 		promise += " " + m[1]
 	}
 	r.failf(promise, "", "panic: %s", text)
 }
 
-// numbered is how assertions tell which they are: internal/coord/step/invariant.go,
-// internal/server/replica/invariant.go.
-var numbered = regexp.MustCompile(`broken invariant (\d+)`)
+// invariantNumber extracts the number from the panic of a run-time assertion
+// (internal/coord/step/invariant.go, internal/server/replica/invariant.go).
+var invariantNumber = regexp.MustCompile(`broken invariant (\d+)`)
 
+// failf records a violation of promise. Only the first failure of a run is kept.
 func (r *run) failf(promise, key, format string, args ...any) {
 	if r.out.Failure == nil {
 		r.out.Failure = &Failure{Promise: promise, Key: key, Text: fmt.Sprintf(format, args...)}
-		r.notef("FAILED %v", r.out.Failure)
+		r.tracef("FAILED %v", r.out.Failure)
 	}
 }
 
@@ -230,7 +232,7 @@ func (r *run) must(err error) {
 	}
 }
 
-func (r *run) notef(format string, args ...any) {
+func (r *run) tracef(format string, args ...any) {
 	if r.trace {
 		r.w.Printf("# "+format, args...)
 	}
@@ -242,66 +244,67 @@ func (r *run) flushTrace() {
 	}
 }
 
-// audit checks what must hold after every step.
-func (r *run) audit() {
-	if r.trio != nil {
-		r.auditTrio()
+// checkAll checks the invariants that must hold after every step.
+func (r *run) checkAll() {
+	if r.group != nil {
+		r.auditOlderCores()
 	}
 	if !r.w.Router.Down() && r.out.Failure == nil {
-		if err := r.inside().Audit(); err != nil {
+		if err := r.internals().Audit(); err != nil {
 			r.failf("BOUNDED", "", "%v", err)
 		}
-		r.strained()
-		r.journaled()
+		r.checkVitals()
+		r.checkHintsJournaled()
 	}
-	r.timed()
-	r.lasts()
-	r.bounded()
-	r.collapses()
-	r.live()
+	r.checkRate()
+	r.checkDurable()
+	r.checkBufferCap()
+	r.checkCollapse()
+	r.checkPending()
 }
 
-// journaled demands that a restart of the router would find the notes that it has now.
-func (r *run) journaled() {
+// checkHintsJournaled checks that a restarted router would recover the hints that it has in memory.
+func (r *run) checkHintsJournaled() {
 	for i := range r.p.Keys {
-		if k := &r.p.Keys[i]; r.inside().Forgets(k.DB, k.Name) {
+		if k := &r.p.Keys[i]; r.internals().Forgets(k.DB, k.Name) {
 			r.failf("NOLOSS", string(k.Name), "the journal and the router don't have the same notes")
 		}
 	}
 }
 
-// plenty is a cap, in bytes, that no run reaches.
-const plenty = 64 << 20
+// unlimitedBytes is a limit that no run reaches.
+const unlimitedBytes = 64 << 20
 
-// bounded demands that the buffer does not grow past its cap while no server is there: what passes
-// the cap was under way when the last one went.
-func (r *run) bounded() {
-	if r.p.Config.BufferCap >= plenty { // it can't
+// checkBufferCap checks that the buffer stays within its cap while no server is connected. Only writes that
+// were in flight when the last server disconnected may exceed the cap.
+func (r *run) checkBufferCap() {
+	if r.p.Config.BufferCap >= unlimitedBytes { // the cap is unreachable
 		return
 	}
-	if !r.w.Router.Up() || r.out.Failure != nil { // what a journal that was opened again has is buffered again
-		r.alone = 0
+	if !r.w.Router.Up() || r.out.Failure != nil { // reopening the journal buffers its records again
+		r.stepsWithoutServer = 0
 		return
 	}
-	if r.attended() || r.w.Router.Standing().Asking { // an adoption trusts no copy: what they hold is buffered too
-		r.alone = 0
+	// adoption trusts no replica, so their records are buffered too
+	if r.anyServerConnected() || r.w.Router.Standing().Asking {
+		r.stepsWithoutServer = 0
 		return
 	}
-	if r.alone++; r.alone == 1 {
-		r.flying = r.underWay()
+	if r.stepsWithoutServer++; r.stepsWithoutServer == 1 {
+		r.inFlightAtLoss = r.inFlightBytes()
 	}
-	v := r.inside().Vitals()
-	if r.alone < 4 {
-		r.most = max(v.Buffered+v.Reserved, r.p.Config.BufferCap) + r.flying
-	} else if v.Buffered > r.most {
+	v := r.internals().Vitals()
+	if r.stepsWithoutServer < 4 {
+		r.maxBuffered = max(v.Buffered+v.Reserved, r.p.Config.BufferCap) + r.inFlightAtLoss
+	} else if v.Buffered > r.maxBuffered {
 		r.failf("BOUNDED", "", "%d bytes are buffered, the cap is %d", v.Buffered, r.p.Config.BufferCap)
 	}
 }
 
-// underWay is the bytes of what clients write that is not answered: a write that left before the
-// last server went may be buffered much later, when it is known whether it has to be stamped again.
-func (r *run) underWay() (bytes int64) {
-	bytes = int64(len(r.joint.pending)) * jointKeys * (entryOverhead + 100) // of each key
+// inFlightBytes returns the size of all pending writes. A write sent before the last server disconnected
+// may be buffered much later, once the router knows whether it needs a new version.
+func (r *run) inFlightBytes() (bytes int64) {
+	bytes = int64(len(r.multiKey.pending)) * multiKeyCount * (entryOverhead + 100) // an estimate per key
 	for _, c := range r.pending {
 		if len(c.In.Value) > 0 {
 			bytes += int64(len(c.In.Key)+len(c.In.Value)) + entryOverhead
@@ -310,11 +313,11 @@ func (r *run) underWay() (bytes int64) {
 	return bytes
 }
 
-// entryOverhead is what an entry of the journal costs beside its key and value, in bytes.
+// entryOverhead is the size of a journal entry without its key and value, in bytes.
 const entryOverhead = 128
 
-// never is long before a run.
+// never is a time long before any run starts.
 const never = -1 << 40
 
-// now is the steady time in milliseconds.
+// now returns the monotonic time in milliseconds.
 func (r *run) now() int64 { return r.w.Now().Mono / 1e6 }

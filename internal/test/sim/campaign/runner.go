@@ -6,36 +6,36 @@ import (
 	"sync/atomic"
 )
 
-// Options of a campaign.
+// Options configures a campaign, which runs a range of seeds in parallel.
 type Options struct {
 	First, Seeds uint64
 	TrioOnly     bool // run only seeds with three routers, from First on
 	Workers      int
-	Stop         int    // after so many failures
-	Promise      string // that must be broken to count for Stop; empty = any
-	// Progress is called now and then, with the totals so far.
+	Stop         int    // stop after this many failures
+	Promise      string // only violations of this promise count for Stop; empty means any
+	// Progress, if set, is called after each seed with the totals so far.
 	Progress func(*Totals)
 }
 
-// Totals is what a campaign came to so far.
+// Totals accumulates the outcomes of a campaign.
 type Totals struct {
 	Seeds    uint64
 	Faults   FaultCounts
 	Trios    uint64 // runs with three routers
-	Both     uint64 // and those of them in which two cores were asked at once
-	Hollow   uint64 // runs in which too little succeeded to prove anything
+	Both     uint64 // those runs in which two cores had requests at the same time
+	Hollow   uint64 // runs with too few successful calls to prove anything
 	Seen     [states]uint64
 	Answers  map[string]int
 	Failures []Failed
 }
 
-// Failed is a seed that failed.
+// FailedSeed is a seed and its failure.
 type Failed struct {
 	Seed    uint64
 	Failure *Failure
 }
 
-// Reached is how many of the rare states were reached.
+// Reached returns the number of rare states that at least one run reached.
 func (t *Totals) Reached() (n int) {
 	for _, c := range t.Seen {
 		if c > 0 {
@@ -45,7 +45,7 @@ func (t *Totals) Reached() (n int) {
 	return n
 }
 
-// Missing are the rare states that no run reached.
+// Missing returns the names of the rare states that no run reached.
 func (t *Totals) Missing() (names []string) {
 	for s, c := range t.Seen {
 		if c == 0 {
@@ -55,8 +55,8 @@ func (t *Totals) Missing() (names []string) {
 	return names
 }
 
-// broken counts the failures that broke a promise, or all.
-func (t *Totals) broken(promise string) (n int) {
+// countFailures returns the number of violations of promise, or of any promise if it is empty.
+func (t *Totals) countFailures(promise string) (n int) {
 	for _, f := range t.Failures {
 		if promise == "" || f.Failure.Promise == promise {
 			n++
@@ -65,7 +65,7 @@ func (t *Totals) broken(promise string) (n int) {
 	return n
 }
 
-// First is the failure of the lowest seed, or nil: among those that broke a promise, if any did.
+// First returns the lowest seed that violated promise (any promise if it is empty), or nil.
 func (t *Totals) First(promise string) (first *Failed) {
 	for i := range t.Failures {
 		f := &t.Failures[i]
@@ -76,7 +76,7 @@ func (t *Totals) First(promise string) (first *Failed) {
 	return first
 }
 
-// Run runs every seed, as many at a time as there are workers: a world is one goroutine's.
+// Run runs the seeds on o.Workers goroutines. Each simulated world is confined to one goroutine.
 func (o Options) Run() *Totals {
 	var (
 		next  atomic.Uint64
@@ -94,12 +94,12 @@ func (o Options) Run() *Totals {
 				}
 				seed := o.First + n
 				if o.TrioOnly {
-					seed = ((o.First+trioOneIn-1)/trioOneIn + n) * trioOneIn
+					seed = ((o.First+raftOneIn-1)/raftOneIn + n) * raftOneIn
 				}
-				out := play(seed)
+				out := runSeed(seed)
 				mu.Lock()
 				t.add(seed, out)
-				if t.broken(o.Promise) >= max(1, o.Stop) {
+				if t.countFailures(o.Promise) >= max(1, o.Stop) {
 					stop.Store(true)
 				}
 				if o.Progress != nil {
@@ -113,18 +113,18 @@ func (o Options) Run() *Totals {
 	return t
 }
 
-// play runs a seed. A fatal error, which nothing can catch, names it in its stack: the argument, in
-// hexadecimal.
+// runSeed runs one seed. It is not inlined, so that the stack trace of an unrecoverable fatal error shows
+// the seed as its argument, in hexadecimal.
 //
 //go:noinline
-func play(seed uint64) *Outcome {
+func runSeed(seed uint64) *Outcome {
 	out := Run(Draw(seed), nil, false)
 	runtime.KeepAlive(&seed)
 	return out
 }
 
-// hollowCalls is how many calls must be answered, or a run proves little.
-const hollowCalls = 10
+// minAnsweredCalls is the number of successful calls below which a run counts as vacuous.
+const minAnsweredCalls = 10
 
 func (t *Totals) add(seed uint64, out *Outcome) {
 	t.Seeds++
@@ -139,7 +139,7 @@ func (t *Totals) add(seed uint64, out *Outcome) {
 	for k, n := range out.Answers {
 		t.Answers[k] += n
 	}
-	if out.Answers["answered"] < hollowCalls {
+	if out.Answers["answered"] < minAnsweredCalls {
 		t.Hollow++
 	}
 	if out.Failure != nil {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// shrink takes steps out of a failing plan as long as the same promise stays broken (delta
-// debugging). Then it takes out clients and keys, which it notes in the plan. It returns which
-// steps to skip, after at most so many runs.
+// shrink minimizes a failing plan by delta debugging: it removes steps as long as the same promise is still
+// violated, using at most the given number of runs. It then removes clients and keys, and records those in
+// p. It returns the steps to skip.
 func shrink(p *Plan, promise string, runs int) []bool {
 	skip := make([]bool, len(p.List))
 	fails := func(skip []bool) bool {
@@ -35,15 +35,15 @@ func shrink(p *Plan, promise string, runs int) []bool {
 			size = max(1, size/2)
 		}
 	}
-	p.shrinkSilence(func() bool { return runs > -silenceRuns && fails(skip) })
+	p.shrinkExclusions(func() bool { return runs > -exclusionRuns && fails(skip) })
 	return skip
 }
 
-// silenceRuns is how many runs more it may take to find clients and keys that are not needed.
-const silenceRuns = 40
+// exclusionRuns is the number of extra runs allowed for removing clients and keys.
+const exclusionRuns = 40
 
-// formatKept names the steps that are not skipped, as ParseKept reads them: 3-5,9.
-func formatKept(skip []bool) string {
+// formatSteps lists the steps that are not skipped, in the format of ParseSteps: 3-5,9.
+func formatSteps(skip []bool) string {
 	var parts []string
 	for i := 0; i < len(skip); i++ {
 		if skip[i] {
@@ -65,7 +65,7 @@ func formatKept(skip []bool) string {
 	return strings.Join(parts, ",")
 }
 
-// ParseKept reads which of n steps are kept.
+// ParseSteps parses a list of steps to keep, such as 3-5,9, and returns which of the n steps to skip.
 func ParseKept(text string, n int) ([]bool, error) {
 	skip := make([]bool, n)
 	for i := range skip {

@@ -5,64 +5,64 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// step carries one step out.
-func (r *run) step(i int, s *Step) {
-	r.release()
+// runStep executes step i of the plan and checks the invariants.
+func (r *run) runStep(i int, s *Step) {
+	r.releaseExpired()
 	if r.trace {
-		r.notef("step %d: %s", i, categoryNames[s.Category])
+		r.tracef("step %d: %s", i, categoryNames[s.Category])
 	}
 	switch s.Category {
 	case traffic:
 		if s.Together {
-			r.askTogether(s.Calls)
+			r.sendBatch(s.Calls)
 			break
 		}
 		for c := range s.Calls {
-			r.ask(&s.Calls[c])
+			r.sendCall(&s.Calls[c])
 			if s.Settle {
 				r.w.Settle()
 			}
 		}
-	case crumb:
-		r.crumb(s)
+	case microStep:
+		r.runMicroStep(s)
 	case settle:
 		r.w.Settle()
-	case pass:
-		r.pass(s.Millis)
+	case passTime:
+		r.advance(s.Millis)
 	case server:
-		r.serverFault(s)
+		r.runServerStep(s)
 	case router:
-		r.routerFault(s)
+		r.runRouterStep(s)
 	case network:
-		r.inject(targetLink, networkFaults, s)
+		r.injectRandom(targetLink, networkFaults, s)
 	case clocks:
-		r.inject(targetClock, r.clockFaultsHere(), s)
-	case clientele:
-		r.inject(targetClient, clientFaults, s)
-	case story, encore:
-		r.tellStory(s)
+		r.injectRandom(targetClock, r.applicableClockFaults(), s)
+	case clientFault:
+		r.injectRandom(targetClient, clientFaults, s)
+	case randomScenario, finalScenario:
+		r.runScenario(s)
 	case sweep:
 		if r.w.Router.Up() {
 			r.w.Router.Step(step.Input{Kind: step.InSweep})
 		}
 	}
-	r.audit()
+	r.checkAll()
 	r.flushTrace()
 }
 
-// pass lets time go by, and what was held for a while go on in between.
-func (r *run) pass(millis int64) {
+// advance lets virtual time pass. Every 100 ms it toggles flapping links and ends expired faults.
+func (r *run) advance(millis int64) {
 	for millis > 0 {
 		part := min(millis, 100)
 		r.w.Pass(part)
-		r.flap()
-		r.release()
+		r.flapLinks()
+		r.releaseExpired()
 		millis -= part
 	}
 }
 
-// crumb lets one small thing happen and nothing else.
-func (r *run) crumb(s *Step) {
+// runMicroStep performs a single low-level event, such as one sync or the delivery of a few frames.
+func (r *run) runMicroStep(s *Step) {
 	srv, rt := r.w.Servers[s.Server], r.w.Router
 	switch s.Which % 6 {
 	case 0:
@@ -82,27 +82,29 @@ func (r *run) crumb(s *Step) {
 	}
 }
 
-// hold keeps something from happening for a while.
-func (r *run) hold(who int, millis int64) { r.hangs[who] = max(r.hangs[who], r.now()+millis) }
+// hold keeps the faults of a node active for at least millis. The router's index follows the servers'.
+func (r *run) hold(node int, millis int64) {
+	r.heldUntil[node] = max(r.heldUntil[node], r.now()+millis)
+}
 
-// release ends what was held long enough.
-func (r *run) release() {
+// releaseExpired ends the faults whose time is up, and marks the nodes of the others as unhealthy.
+func (r *run) releaseExpired() {
 	now := r.now()
 	for i, s := range r.w.Servers {
 		if s.Disk.Room != wire.RoomAvailable {
-			r.full[i] = now
+			r.diskFullAt[i] = now
 		}
-		if r.hangs[i] <= now {
+		if r.heldUntil[i] <= now {
 			s.Release()
 		} else {
-			r.ails(i)
+			r.markUnhealthy(i)
 		}
 		s.TryAgain()
 	}
-	if r.hangs[len(r.w.Servers)] <= now {
+	if r.heldUntil[len(r.w.Servers)] <= now {
 		r.w.Router.HoldSync = false
-		r.setTight(false)
+		r.setJournalFull(false)
 	} else {
-		r.ails(len(r.w.Servers))
+		r.markUnhealthy(len(r.w.Servers))
 	}
 }

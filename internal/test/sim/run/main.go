@@ -1,4 +1,4 @@
-// Command run owns a campaign of random histories at the terminal.
+// Command run runs a simulation campaign from the command line, or replays a single seed.
 package main
 
 import (
@@ -16,23 +16,23 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("seeds", 2000, "how many seeds to run")
-	first   = flag.Uint64("first", 1, "the first of them")
-	trio    = flag.Bool("trio", false, "run only seeds with three routers")
-	seed    = flag.Uint64("seed", 0, "run this seed alone and print all that happened")
-	steps   = flag.String("steps", "", "with -seed: only these steps of its plan, for example 3-5,9")
-	clients = flag.String("without-clients", "", "with -seed: these clients ask nothing, for example 0,2")
-	keys    = flag.String("without-keys", "", "with -seed: nobody asks for these keys")
-	workers = flag.Int("workers", runtime.GOMAXPROCS(0), "worlds at a time")
-	stop    = flag.Int("failures", 3, "after how many failing seeds to give up")
-	quiet   = flag.Bool("quiet", false, "no progress line")
-	hashes  = flag.Bool("hashes", false, "print the hash of each seed's trace: two builds that decide alike print the same")
-	profile = flag.String("cpuprofile", "", "write a profile of the campaign to this file")
-	bug     = flag.String("bug", "", "with this planted bug, in a build that has them (go doc ./internal/test/planted)")
+	seeds    = flag.Uint64("seeds", 2000, "how many seeds to run")
+	first    = flag.Uint64("first", 1, "the first of them")
+	raftOnly = flag.Bool("trio", false, "run only seeds with three routers")
+	seed     = flag.Uint64("seed", 0, "run this seed alone and print all that happened")
+	steps    = flag.String("steps", "", "with -seed: only these steps of its plan, for example 3-5,9")
+	clients  = flag.String("without-clients", "", "with -seed: these clients ask nothing, for example 0,2")
+	keys     = flag.String("without-keys", "", "with -seed: nobody asks for these keys")
+	workers  = flag.Int("workers", runtime.GOMAXPROCS(0), "worlds at a time")
+	stop     = flag.Int("failures", 3, "after how many failing seeds to give up")
+	quiet    = flag.Bool("quiet", false, "no progress line")
+	hashes   = flag.Bool("hashes", false, "print the hash of each seed's trace: two builds that decide alike print the same")
+	profile  = flag.String("cpuprofile", "", "write a profile of the campaign to this file")
+	bug      = flag.String("bug", "", "with this planted bug, in a build that has them (go doc ./internal/test/planted)")
 )
 
-// judged is how many seeds a campaign needs before a missing rare state or fault counts against it.
-const judged = 2000
+// coverageSeeds is the campaign size from which an unreached rare state or fault is a failure.
+const coverageSeeds = 2000
 
 func main() {
 	flag.Parse()
@@ -41,24 +41,24 @@ func main() {
 		os.Exit(2)
 	}
 	if *seed != 0 {
-		os.Exit(one())
+		os.Exit(replaySeed())
 	}
-	// Worlds are small and die young. The ballast is never touched: it makes collections rare, and keeps the
-	// heap's size steady, so that the runtime does not return pages that it needs again at once.
+	// Worlds are small and short-lived. The ballast is never touched: it makes garbage collections rare and
+	// keeps the heap size stable, so that the runtime does not release pages that it needs again at once.
 	ballast := make([]byte, 200<<20)
 	debug.SetMemoryLimit(1 << 30)
 	if *hashes {
 		printHashes()
-	} else if status := all(); status != 0 {
+	} else if status := runCampaign(); status != 0 {
 		os.Exit(status)
 	}
 	runtime.KeepAlive(ballast)
 }
 
-// one replays a seed.
-func one() int {
+// replaySeed prints the trace of one seed, and returns the exit status.
+func replaySeed() int {
 	plan := campaign.Draw(*seed)
-	skip, err := leaveOut(plan)
+	skip, err := applyExclusions(plan)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
@@ -74,8 +74,9 @@ func one() int {
 	return 0
 }
 
-// leaveOut takes out of a plan what the flags name, and returns the steps to skip.
-func leaveOut(plan *campaign.Plan) (skip []bool, err error) {
+// applyExclusions removes the clients and keys named by the flags from a plan, and returns the steps to
+// skip.
+func applyExclusions(plan *campaign.Plan) (skip []bool, err error) {
 	if *steps != "" {
 		if skip, err = campaign.ParseKept(*steps, len(plan.List)); err != nil {
 			return nil, err
@@ -88,7 +89,7 @@ func leaveOut(plan *campaign.Plan) (skip []bool, err error) {
 	return skip, err
 }
 
-// printHashes runs every seed with its trace, and prints a line for each, in their order.
+// printHashes prints the trace hash of every seed, in order.
 func printHashes() {
 	lines := make([]string, *seeds)
 	var wg sync.WaitGroup
@@ -106,7 +107,8 @@ func printHashes() {
 	}
 }
 
-func all() int {
+// runCampaign runs all seeds, prints the results, and returns the exit status.
+func runCampaign() int {
 	if *profile != "" {
 		f, err := os.Create(*profile)
 		if err == nil {
@@ -118,25 +120,25 @@ func all() int {
 		}
 		defer pprof.StopCPUProfile()
 	}
-	began, said, told := time.Now(), time.Time{}, 0
-	o := campaign.Options{First: *first, Seeds: *seeds, TrioOnly: *trio, Workers: *workers, Stop: *stop}
+	began, lastPrinted, reported := time.Now(), time.Time{}, 0
+	o := campaign.Options{First: *first, Seeds: *seeds, TrioOnly: *raftOnly, Workers: *workers, Stop: *stop}
 	o.Progress = func(t *campaign.Totals) {
-		for ; told < len(t.Failures); told++ {
-			fmt.Printf("\nseed %d: %v\n", t.Failures[told].Seed, t.Failures[told].Failure)
+		for ; reported < len(t.Failures); reported++ {
+			fmt.Printf("\nseed %d: %v\n", t.Failures[reported].Seed, t.Failures[reported].Failure)
 		}
-		if now := time.Now(); !*quiet && now.Sub(said) > time.Second {
-			said = now
-			progress(t, now.Sub(began))
+		if now := time.Now(); !*quiet && now.Sub(lastPrinted) > time.Second {
+			lastPrinted = now
+			printProgress(t, now.Sub(began))
 		}
 	}
 	t := o.Run()
-	progress(t, time.Since(began))
+	printProgress(t, time.Since(began))
 	fmt.Println()
 	campaign.PrintTotals(os.Stdout, t)
-	for _, f := range t.Failures { // shrinking takes its time
+	for _, f := range t.Failures { // last, because shrinking is slow
 		fmt.Printf("\n%s\n", campaign.Report(f))
 	}
-	complete := t.Seeds >= judged && !*trio
+	complete := t.Seeds >= coverageSeeds && !*raftOnly
 	if rare := t.Faults.RarelyApplied(t.Seeds); len(rare) > 0 && complete {
 		fmt.Printf("\nfaults applied less than once in %d seeds: %q\n", campaign.SeedsPerFault, rare)
 		return 1
@@ -145,7 +147,7 @@ func all() int {
 		fmt.Printf("\nnever reached: %q\n", missing)
 		return 1
 	}
-	if *seeds >= judged && t.Both*10 < t.Trios {
+	if *seeds >= coverageSeeds && t.Both*10 < t.Trios {
 		fmt.Println("\nwith three routers, two cores were hardly ever asked at once")
 		return 1
 	}
@@ -155,7 +157,7 @@ func all() int {
 	return 0
 }
 
-func progress(t *campaign.Totals, took time.Duration) {
+func printProgress(t *campaign.Totals, took time.Duration) {
 	faults := t.Faults.Sum()
 	fmt.Printf("\r%d of %d seeds, %.0f/s, %d faults applied, %d skipped, %d of %d rare states, %d violations ",
 		t.Seeds, *seeds, float64(t.Seeds)/took.Seconds(), faults.Applied, faults.Skipped, t.Reached(), len(t.Seen), len(t.Failures))

@@ -1,0 +1,47 @@
+package campaign
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// collapseMillis exceeds the time that the core needs to start and finish one collapse pass over the
+// partitions of a plan's keys.
+const collapseMillis = 1000
+
+// collapseTracker records since when, in the core's time, each partition's hints could have been collapsed
+// into a dirty flag.
+type collapseTracker struct {
+	incarnation int // of the core
+	since       map[kv.Partition]int64
+}
+
+// reset restarts the timer of a partition. Call it when its entries collapse, or one is added or replaced.
+func (u *collapseTracker) reset(p kv.Partition) { delete(u.since, p) }
+
+// checkCollapse checks that hints collapse promptly while the request table is over its budget.
+func (r *run) checkCollapse() {
+	rt, u := r.w.Router, &r.uncollapsed
+	if rt.Life() != u.incarnation || rt.Down() {
+		*u = collapseTracker{rt.Life(), map[kv.Partition]int64{}}
+	}
+	if rt.Down() || r.out.Failure != nil {
+		return
+	}
+	now, parts := r.internals().Uncollapsed()
+	for p := range u.since {
+		if !slices.Contains(parts, p) {
+			delete(u.since, p)
+		}
+	}
+	for _, p := range parts {
+		since, known := u.since[p]
+		if !known {
+			u.since[p] = now
+		} else if now-since > collapseMillis {
+			r.failf("BOUNDED", "", "the table is over its budget, and partition %d could have collapsed for %d ms", p, now-since)
+			return
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package campaign
+
+import (
+	"math"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/sim"
+)
+
+// sweepLog records the anti-entropy sweeps that one core started, to check the last-verified time that it
+// reports. Times are on the core's expiry clock.
+type sweepLog struct {
+	began  map[int64]bool // start times of sweeps
+	latest []int64        // start of the latest sweep, by participating server
+	last   int64          // last-verified time reported most recently
+}
+
+func (r *run) sweepsOf(life int) *sweepLog {
+	p := r.sweeps[life]
+	if p == nil {
+		p = &sweepLog{began: map[int64]bool{}, latest: make([]int64, len(r.w.Servers))}
+		r.sweeps[life] = p
+	}
+	return p
+}
+
+// onCompared records that a router has included server n in a sweep.
+func (r *run) onCompared(rt *sim.Router, n placement.Server) {
+	p, now := r.sweepsOf(rt.Life()), rt.Vitals().Expiry
+	p.began[now], p.latest[n] = true, now
+}
+
+// oldestSweep returns the time up to which every server with replicas has been compared.
+func (r *run) oldestSweep(p *sweepLog) int64 {
+	at := int64(math.MaxInt64)
+	for part := range kv.Partition(kv.Partitions) {
+		for _, n := range r.w.Holders(part) {
+			at = min(at, p.latest[n])
+		}
+	}
+	return at
+}
+
+// checkVerifiedAt checks a reported last-verified time. It must not decrease, a sweep must have started at
+// that time, and every server must have taken part in that sweep or a later one.
+func (r *run) checkVerifiedAt(at int64) {
+	p := r.sweepsOf(r.w.Router.Life())
+	const what = "everything was proved equal at %d, is what is told, and "
+	switch {
+	case at == p.last:
+	case at < p.last:
+		r.failf("CONV", "", what+"before that it was at %d", at, p.last)
+	case !p.began[at]:
+		r.failf("CONV", "", what+"no comparison began then", at)
+	case r.oldestSweep(p) < at:
+		r.failf("CONV", "", what+"the servers were last compared at %d", at, p.latest)
+	}
+	p.last = at
+}

@@ -1,0 +1,375 @@
+package campaign
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/sim"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// scenarios lists the scripted steps, which traces call stories. A scenario applies events to one key in an
+// order that random steps almost never produce. Each is the shortest history in which a client would
+// observe the violation of some rule. It starts with all nodes up, and does not clean up after itself.
+var scenarios []faultSpec
+
+func init() {
+	scenarios = []faultSpec{
+		{"copies take turns in being away", []faultClass{rowKill, rowBuffer, rowPartition}, 4, scripted((*scenario).alternatingReplicas)},
+		{"a volume that forgot is asked alone", []faultClass{rowWiped}, 2, scripted((*scenario).readStaleVolume)},
+		{"two volumes that forgot agree", []faultClass{rowWiped}, 4, scripted((*scenario).staleReplicasAgree)},
+		{"a delete is lost on its way, and its copy asked alone", []faultClass{rowDelete, rowPartition}, 2, scripted((*scenario).lostDelete)},
+		{"what was read was not synced, and the power goes", []faultClass{rowPower}, 2, scripted((*scenario).powerLossAfterUnsyncedRead)},
+		{"bits flip in what a note would pay", []faultClass{rowTorn}, 3, scripted((*scenario).corruptHintedRecord)},
+		{"an answer comes late, under a newer write", []faultClass{rowFrames, rowSlow}, 2, scripted((*scenario).lateResponse)},
+		{"a write misses a copy under a comparison", []faultClass{rowSlow, rowFrames}, 5, scripted((*scenario).hintDuringSweep)},
+		{"another router wrote before", []faultClass{rowClocks}, 2, scripted((*scenario).foreignWrite)},
+		{"a write reached one copy, and the router dies", []faultClass{rowRouter, rowPower}, 5, scripted((*scenario).unrecordedWrite)},
+		{"a value is computed without a copy that has another, and two routers die", []faultClass{rowRouter, rowPower}, 4, scripted((*scenario).updateWithoutNewestReplica)},
+		{"a read writes back what is replaced meanwhile", []faultClass{rowRouter, rowPartition}, 4, scripted((*scenario).readRepairRace)},
+		{"a small value is lost before a large one", []faultClass{rowFrames}, 2, scripted((*scenario).smallValueLostBeforeLarge)},
+		{"the end of a note is not on the disk, and the router dies", []faultClass{rowRouter, rowPower}, 2, scripted((*scenario).unsyncedHintRemoval)},
+		{"a backup from before a payment is restored, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted((*scenario).restoreAfterHintReplay)},
+		{"who holds what another is owed is wiped, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted((*scenario).wipeOnlyHolder)},
+		{"a copy confirms a write and loses it with its volume", []faultClass{rowWiped, rowPower}, 2, scripted((*scenario).volumeLostAfterConfirm)},
+		{"who alone has a write under way is wiped", []faultClass{rowWiped, rowRouter}, 3, scripted((*scenario).wipeDuringWrite)},
+		{"what a note would pay has expired, and nobody holds it", []faultClass{rowWiped, rowDelete}, 4, scripted((*scenario).expiredHint)},
+		{"a key was answered as expired, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 3, scripted((*scenario).clockSetBackAfterExpiry)},
+		{"an older write is missed under a newer one", []faultClass{rowSlow, rowRouter}, 6, scripted((*scenario).overtakenWrite)},
+		{"copies are equal that lack what only the journal has", []faultClass{rowWiped, rowBuffer}, 8, scripted((*scenario).sweepMissesJournalRecord)},
+		{"copies are equal that lack what a router had under way", []faultClass{rowRouter, rowBuffer}, 3, scripted((*scenario).sweepMissesInFlightWrite)},
+		{"the router's journal is lost, and with it what servers know", []faultClass{rowJournal, rowDelete, rowClocks}, 6, scripted((*scenario).adoptServerOnlyState)},
+		{"a server goes without a word, and comes back empty", []faultClass{rowPower, rowWiped}, 2, scripted((*scenario).silentWipe)},
+		{"the lanes to the copies are full", []faultClass{rowSlow}, 8, scripted((*scenario).fullLanes)},
+		{"a note collapses under an older write", []faultClass{rowSlow}, 10, scripted((*scenario).collapseDuringWrite)},
+		{"all disks hang, and more is written than may wait", []faultClass{rowDisk}, 4, scripted((*scenario).hungDisks)},
+		{"the router stands still while answers wait", []faultClass{rowPause}, 1, scripted((*scenario).pausedRouter)},
+		{"a pipeline comes after a long silence", []faultClass{rowClients}, 1, scripted((*scenario).pipelineAfterIdle)},
+		{"a key is asked for, and paid before all have answered", []faultClass{rowBuffer}, 4, scripted((*scenario).hintReplayDuringRead)},
+		{"a delete is forgotten over a note that a restart brings back", []faultClass{rowRouter, rowDelete}, 3, scripted((*scenario).tombstoneGCWithStaleHint)},
+		{"who has forgotten a delete is away, and notes collapse", []faultClass{rowBuffer, rowDelete}, 6, scripted((*scenario).collapseAfterTombstoneGC)},
+		{"a delete is forgotten while an older record is on its way in a page", []faultClass{rowWiped, rowDelete}, 8, scripted((*scenario).tombstoneGCDuringRefill)},
+		{"a step over several keys reaches some servers, and the router dies", []faultClass{rowRouter, rowPower}, 0, scripted((*scenario).partialMultiKeyWrite)},
+		{"a mark is made under a comparison", []faultClass{rowSlow, rowFrames}, 0, scripted((*scenario).dirtyDuringSweep)},
+		{"a copy is paid that has no room", []faultClass{rowDisk}, 0, scripted((*scenario).hintReplayToFullDisk)},
+		{"of one value a copy is damaged, and another one gone", []faultClass{rowTorn, rowWiped}, 0, scripted((*scenario).corruptAndWipedReplicas)},
+		{"a throng around one key", []faultClass{rowFrames, rowKill, rowPower}, 6, scripted((*scenario).randomEventsOnKey)},
+	}
+}
+
+// scenarioPreconditions restricts scenarios, by name, to the parameters under which they can occur.
+var scenarioPreconditions = map[string]func(*Params) bool{
+	"two volumes that forgot agree":            func(p *Params) bool { return p.Duplication >= 2 },
+	"a write misses a copy under a comparison": allowsLateResponse,
+	"a mark is made under a comparison":        func(p *Params) bool { return allowsLateResponse(p) && p.Config.TableBudget < 1000 },
+	"what a note would pay has expired, and nobody holds it": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.TableBudget > 1000 && slices.ContainsFunc(p.Keys, func(k Key) bool { return k.Class == expiring })
+	},
+	"an older write is missed under a newer one": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.DeadlineMillis >= 300 && p.Config.SlowMisses > 1
+	},
+	"who alone has a write under way is wiped": func(p *Params) bool { return p.Duplication >= 1 && p.Config.JournalBudget <= 1000 },
+	"copies are equal that lack what only the journal has": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.JournalBudget > 1000
+	},
+	"copies are equal that lack what a router had under way":                   func(p *Params) bool { return p.Duplication >= 1 },
+	"the router's journal is lost, and with it what servers know":              func(p *Params) bool { return p.Volumes && p.Duplication >= 1 },
+	"the lanes to the copies are full":                                         hasSmallLanes,
+	"a value is computed without a copy that has another, and two routers die": func(p *Params) bool { return p.Duplication >= 1 },
+	"a read writes back what is replaced meanwhile": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.DeadlineMillis > 3*step.TickInterval
+	},
+	"a small value is lost before a large one": func(p *Params) bool {
+		return slices.Max(p.ValueBytes) > wire.LargeValue && p.Config.MaxValue > 2*wire.LargeValue
+	},
+	"a note collapses under an older write": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.TableBudget < 1000 && hasSmallLanes(p)
+	},
+	"all disks hang, and more is written than may wait": func(p *Params) bool {
+		return p.Config.BufferCap <= 5000 && p.Config.MaxValue >= 2*p.Config.BufferCap
+	},
+	"who holds what another is owed is wiped, and the router dies": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.JournalBudget > 1000
+	},
+	"a copy is paid that has no room":                      func(p *Params) bool { return p.Duplication >= 1 && p.Config.PageNotes == 1 },
+	"of one value a copy is damaged, and another one gone": func(p *Params) bool { return p.Duplication >= 1 },
+	"a key is asked for, and paid before all have answered": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.hasHighLimits()
+	},
+	"a delete is forgotten over a note that a restart brings back": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.Config.ForgetMillis <= 2000
+	},
+	"who has forgotten a delete is away, and notes collapse": func(p *Params) bool {
+		return p.Duplication >= 1 && p.Config.TableBudget <= 1000 && p.Config.ForgetMillis <= 2000 && p.hasColocatedKeys()
+	},
+	"a delete is forgotten while an older record is on its way in a page": func(p *Params) bool {
+		return p.Duplication >= 2 && p.Config.ForgetMillis+400 <= p.Config.AwayMillis
+	},
+	"the router stands still while answers wait": func(p *Params) bool {
+		// otherwise the silent servers are declared down
+		return p.Config.HeartbeatMillis+2*(p.Config.DeadlineMillis+100) <= p.Config.AwayMillis
+	},
+}
+
+// allowsLateResponse reports whether a replica can miss its deadline without being declared down.
+func allowsLateResponse(p *Params) bool {
+	return p.Duplication >= 1 && p.Config.DeadlineMillis+4*step.TickInterval <= p.Config.AwayMillis
+}
+
+// hasSmallLanes reports whether a few operations fill a lane.
+func hasSmallLanes(p *Params) bool { return p.Config.LaneOperations <= 64 }
+
+// runScenario runs one of the scenarios that suit the run's parameters.
+func (r *run) runScenario(s *Step) {
+	var list []faultSpec
+	for _, m := range scenarios {
+		if f := scenarioPreconditions[m.name]; f == nil || f(r.p.Params) {
+			list = append(list, m)
+		}
+	}
+	if s.Category == finalScenario {
+		r.injectFault(targetScenario, &list[int(s.Which)%len(list)], s)
+		return
+	}
+	r.injectRandom(targetScenario, list, s)
+}
+
+const (
+	// maxScenarios is the maximum number of scenarios between the steps of a run.
+	maxScenarios = 6
+	// finalScenarios is the number of scenarios at the end of each run. They are chosen round-robin by
+	// seed, so that a few runs cover all of them.
+	finalScenarios = 8
+)
+
+// drawScenarios inserts scenarios into the plan.
+func (p *Plan) drawScenarios() {
+	rng := p.stream(0x7a1e)
+	for range rng.IntN(maxScenarios + 1) {
+		s := Step{Category: randomScenario, Which: rng.Uint32(), Server: rng.IntN(p.Servers), Key: rng.IntN(len(p.Keys)), Roll: rng.Uint32()}
+		p.List = slices.Insert(p.List, rng.IntN(len(p.List)+1), s)
+	}
+	rng = p.stream(0xe7c0)
+	for i := range finalScenarios {
+		p.List = append(p.List, Step{
+			Category: finalScenario, Which: uint32(p.Seed)*finalScenarios + uint32(i), Server: rng.IntN(p.Servers), Key: rng.IntN(len(p.Keys)), Roll: rng.Uint32(),
+		})
+	}
+}
+
+// scenario is the state of a running scenario, and provides the actions that scripts are written in.
+type scenario struct {
+	r        *run
+	key      int
+	client   int
+	replicas []int // the key's servers, in the order in which the script uses them
+	rng      *rand.Rand
+	heads    *rand.Rand // decides which reads request only metadata
+}
+
+// scripted turns a script into a fault, which runs it if all nodes can be brought up. A scenario counts as
+// applied if it ran to its end.
+func scripted(script func(*scenario) bool) func(*run, *Step) bool {
+	return func(r *run, s *Step) bool {
+		rng := rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
+		t := &scenario{r: r, client: rng.IntN(r.p.Clients), rng: rng, heads: rand.New(rand.NewPCG(uint64(s.Which), uint64(s.Roll)))}
+		t.selectKey(s.Key)
+		t.suspendLiveness()
+		if r.volume.adopting || !r.deposed.absent() || !t.healFaults() || r.internals().Moves() {
+			return false
+		}
+		if slices.ContainsFunc(r.p.Keys, func(k Key) bool { return len(r.w.Holders(k.partition())) < r.p.Duplication+1 }) {
+			return false // scripts need the initial replication factor
+		}
+		t.selectKey(s.Key) // replicas may have moved meanwhile
+		applied := script(t)
+		t.suspendLiveness()
+		return applied
+	}
+}
+
+// suspendLiveness marks all nodes as unhealthy, so that late or refused calls don't fail the run. The
+// liveness checker cannot see the delays that a script causes.
+func (t *scenario) suspendLiveness() {
+	for i := range t.r.unhealthyAt {
+		t.r.markUnhealthy(i)
+	}
+}
+
+// selectKey makes key the scenario's key, and starts its list of replicas at a random one.
+func (t *scenario) selectKey(key int) {
+	holders := t.r.w.Holders(t.r.p.Keys[key].partition())
+	t.key, t.replicas = key, t.replicas[:0]
+	for i, first := 0, t.rng.IntN(len(holders)); i < len(holders); i++ {
+		t.replicas = append(t.replicas, int(holders[(first+i)%len(holders)]))
+	}
+}
+
+// selectClass selects a key of class c, preferring the current one. It returns false if there is none.
+func (t *scenario) selectClass(c keyClass) bool {
+	for i := range t.r.p.Keys {
+		if key := (t.key + i) % len(t.r.p.Keys); t.r.p.Keys[key].Class == c {
+			t.selectKey(key)
+			return true
+		}
+	}
+	return false
+}
+
+// healthyMillis is how long a scenario waits for its replicas to become healthy.
+const healthyMillis = 1500
+
+// healFaults ends all faults, waits for the key's replicas to become healthy, and reports whether they did.
+func (t *scenario) healFaults() bool {
+	r := t.r
+	r.endFaults()
+	r.w.Settle()
+	for range healthyMillis / step.TickInterval {
+		if t.replicasHealthy() {
+			return true
+		}
+		if r.redial(); r.out.Failure != nil {
+			return false
+		}
+		r.w.Pass(step.TickInterval)
+	}
+	return false
+}
+
+// awaitHealthy waits until the key's replicas can respond, and all delayed, reordered or corrupted frames
+// have arrived. It returns false on timeout.
+func (t *scenario) awaitHealthy() bool {
+	for range healthyMillis / step.TickInterval {
+		if t.replicasHealthy() {
+			return true
+		}
+		t.r.redial()
+		t.advance(step.TickInterval)
+	}
+	return false
+}
+
+// replicasHealthy reports whether the key's replicas can all respond now.
+func (t *scenario) replicasHealthy() bool {
+	return t.haveSessions(t.replicas...) && !slices.ContainsFunc(t.replicas, func(n int) bool { return !t.server(n).Well() })
+}
+
+// linked reports whether both the router and the given servers consider their sessions open.
+func (t *scenario) linked(servers ...int) bool {
+	for _, n := range servers {
+		if !t.server(n).LinkedTo(t.r.w.Router) {
+			return false
+		}
+	}
+	return t.haveSessions(servers...)
+}
+
+// haveSessions reports whether the router is serving and considers the given servers connected.
+func (t *scenario) haveSessions(servers ...int) bool {
+	if !t.r.w.Router.Serves() {
+		return false
+	}
+	return !slices.ContainsFunc(servers, func(n int) bool { return !t.r.internals().Contact(placement.Server(n)).Connected })
+}
+
+// advance lets time pass, without ending any of the script's faults.
+func (t *scenario) advance(millis int64) { t.r.w.Pass(millis) }
+
+func (t *scenario) server(n int) *sim.Server { return t.r.w.Servers[n] }
+
+// others returns the key's replicas except one.
+func (t *scenario) others(except int) (list []int) {
+	for _, n := range t.replicas {
+		if n != except {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// unplug disconnects servers and keeps them from reconnecting.
+func (t *scenario) unplug(servers ...int) {
+	for _, n := range servers {
+		t.server(n).Unplugged = true
+		t.server(n).HangUp()
+	}
+	t.r.w.Settle()
+}
+
+// bringBack ends the faults of servers, starts those that are down, and waits for their sessions. It
+// returns false on timeout.
+func (t *scenario) bringBack(servers ...int) bool {
+	for _, n := range servers {
+		s := t.server(n)
+		if s.Release(); !s.Alive() {
+			t.r.must(s.Start())
+		}
+	}
+	t.r.w.Settle()
+	for i := 0; i < 20 && !t.haveSessions(servers...); i++ {
+		t.advance(step.TickInterval)
+	}
+	return t.haveSessions(servers...)
+}
+
+// cutPowerAtSync crashes a server, which loses its unsynced writes.
+func (t *scenario) cutPower(n int) { t.r.killServer(&Step{Server: n}, 0) }
+
+// send sends a command on the scenario's key without letting the world settle.
+func (t *scenario) send(op *command.Command) *oracle.Call {
+	k := &t.r.p.Keys[t.key]
+	if op == command.Get {
+		op = drawReadCommand(t.heads)
+	}
+	in := step.Input{Cmd: op, DB: k.DB, Key: k.Name}
+	if op == command.Set {
+		in.Value = t.uniqueValue()
+		if k.Class == counter {
+			in.Value = strconv.AppendInt(nil, int64(t.r.tag)*1000+500, 10) // no other call sets this value
+		}
+	}
+	return t.sendInput(in)
+}
+
+// sendWithTTL sends a SET with a TTL.
+func (t *scenario) sendWithTTL(millis int64) *oracle.Call {
+	k := &t.r.p.Keys[t.key]
+	return t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: t.uniqueValue(), Flags: command.PX, N: millis})
+}
+
+// do is like send, but lets the world settle.
+func (t *scenario) do(op *command.Command) *oracle.Call {
+	c := t.send(op)
+	t.r.w.Settle()
+	return c
+}
+
+// doAndWait is like do, but also waits for as long as admission may hold a request.
+func (t *scenario) doAndWait(op *command.Command) {
+	if c := t.do(op); c != nil && c.Pending() {
+		t.advance(t.r.p.Config.AwayMillis)
+	}
+}
+
+// crashOrStart restarts the router, or else crashes server n or starts it if it is down.
+func (t *scenario) crashOrStart(n int) {
+	switch t.rng.IntN(3) {
+	case 0:
+		t.r.w.Router.HoldSync = false
+		t.restartRouter()
+	default:
+		if t.server(n).Alive() {
+			t.r.killServer(&Step{Server: n}, t.rng.IntN(5))
+		} else {
+			t.r.must(t.server(n).Start())
+		}
+	}
+}
+
+// succeeded reports whether the call was executed and answered.
+func succeeded(c *oracle.Call) bool { return c != nil && !c.Pending() && !c.Unknown && !c.Nothing }

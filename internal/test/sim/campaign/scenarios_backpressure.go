@@ -1,0 +1,251 @@
+package campaign
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// Scenarios with full lanes, hung disks, pauses and pipelines.
+
+// fillLanes sends reads until the blocked lanes are full.
+func (t *scenario) fillLanes() {
+	for range t.r.p.Config.LaneOperations {
+		t.send(command.Get)
+	}
+	t.r.w.Settle()
+}
+
+// fullLanes reads a key that has a write in flight, while the lanes to the write's replicas have no
+// capacity for the read.
+func (t *scenario) fullLanes() bool {
+	all := t.rng.IntN(2) == 0
+	if !all {
+		t.selectClass(counter)
+	}
+	k, down := &t.r.p.Keys[t.key], t.replicas
+	if !all {
+		down = t.replicas[:1]
+	}
+	t.unplug(down...)
+	t.sendUpdate(k)
+	t.r.w.Settle()
+	t.bringBack(down...)
+	for _, n := range down {
+		t.server(n).HoldIn = true
+	}
+	t.send(command.Set)
+	t.fillLanes()
+	if !all {
+		for _, n := range t.others(down[0]) {
+			t.cutPower(n)
+		}
+		t.r.w.Settle()
+	}
+	t.sendUpdate(k)
+	t.send(command.Get)
+	t.r.w.Settle()
+	t.bringBack(t.replicas...)
+	t.do(command.Get)
+	return true
+}
+
+// sendUpdate sends a read-modify-write if the key's class has one, and otherwise a SET.
+func (t *scenario) sendUpdate(k *Key) {
+	switch k.Class {
+	case counter:
+		t.sendInput(step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, N: 1})
+	case register:
+		t.sendInput(step.Input{Cmd: command.Append, DB: k.DB, Key: k.Name, Value: t.uniqueValue()})
+	default:
+		t.send(command.Set)
+	}
+}
+
+// collapseDuringWrite makes a replica miss a newer write while an older one is in flight to it, and lets
+// the hint collapse.
+func (t *scenario) collapseDuringWrite() bool {
+	n := t.replicas[0]
+	t.server(n).HoldIn = true
+	t.send(command.Set)
+	t.fillLanes()
+	t.do(command.Set)
+	t.advance(t.r.p.Config.DeadlineMillis + 2*step.TickInterval)
+	t.unplug(n)
+	t.unplug(t.others(n)...)
+	t.do(command.Get)
+	return true
+}
+
+// hungDisks writes more than the buffer's cap while all replicas are connected but their disks hang.
+func (t *scenario) hungDisks() bool {
+	cfg := &t.r.p.Config
+	t.selectClass(register)
+	k := &t.r.p.Keys[t.key]
+	if k.Class == counter {
+		return false
+	}
+	for _, n := range t.replicas {
+		t.server(n).HoldSync = true
+	}
+	for range 3 {
+		t.do(command.Set)
+		t.advance(cfg.DeadlineMillis + 2*step.TickInterval)
+	}
+	for _, s := range t.r.w.Router.Servers() {
+		for _, n := range t.replicas {
+			if int(s.Number) == n && !s.Slow {
+				return false
+			}
+		}
+	}
+	before := t.r.internals().Vitals().Buffered
+	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: append(t.uniqueValue(), bytes.Repeat([]byte{'~'}, int(cfg.BufferCap))...)})
+	t.r.w.Settle()
+	t.advance(cfg.DeadlineMillis + 2*step.TickInterval)
+	if after := t.r.internals().Vitals().Buffered; after > max(before, cfg.BufferCap) {
+		t.r.failf("BOUNDED", "", "%d bytes are buffered while all disks hang, the cap is %d", after, cfg.BufferCap)
+	}
+	return true
+}
+
+// pausedRouter pauses the router while the responses to a write are waiting, and checks that the pause
+// creates no hint. It requires that the key has no other write, and that no frame affected by an earlier
+// fault is in flight.
+func (t *scenario) pausedRouter() bool {
+	cfg := &t.r.p.Config
+	pause := cfg.DeadlineMillis + 100
+	if !t.awaitHealthy() || t.r.inFlight[t.key] > 0 {
+		return false
+	}
+	servers := t.r.w.Router.Servers() // empty if the router is too busy to report
+	full := func(s status.ServerStatus) bool {
+		return s.Room != wire.RoomAvailable && slices.Contains(t.replicas, int(s.Number))
+	}
+	if len(servers) == 0 || slices.ContainsFunc(servers, full) {
+		return false
+	}
+	for range 4 { // enough responses to detect now any slowness from earlier faults
+		t.do(command.Set)
+	}
+	t.advance(cfg.DeadlineMillis)
+	for _, n := range t.replicas {
+		t.server(n).HoldOut = true
+	}
+	c := t.do(command.Set)
+	before := t.hasHint() // a slow replica, or one with a full lane, gets a hint at once
+	t.r.w.PauseRouter(pause)
+	t.r.w.Router.Step(step.Input{Kind: step.InTick})
+	for _, n := range t.replicas {
+		t.server(n).HoldOut = false
+	}
+	t.r.w.Settle()
+	if c != nil && t.hasHint() && !before {
+		t.r.failf("LIVE", string(c.In.Key), "a pause of the router for %d ms made a copy owed: %s", pause, c)
+	}
+	return true
+}
+
+// pipelineAfterIdle sends a pipeline after an idle period in which the clock passed its durable ceiling.
+func (t *scenario) pipelineAfterIdle() bool {
+	k := &t.r.p.Keys[t.key]
+	t.advance(5000)
+	t.r.w.Router.HoldSync = t.rng.IntN(2) == 0
+	for range 3 + t.rng.IntN(4) {
+		switch t.rng.IntN(3) {
+		case 0:
+			t.send(command.Get)
+		case 1:
+			t.sendUpdate(k)
+		default:
+			t.send(command.Set)
+		}
+	}
+	t.r.w.Router.HoldSync = false
+	t.r.w.Settle()
+	return true
+}
+
+// hintReplayDuringRead reads a key that only the journal has, before its hints are replayed. One replica is
+// full. Before it responds, the others receive the record and the journal releases it. Their earlier
+// responses must not be taken as evidence that the record is lost.
+func (t *scenario) hintReplayDuringRead() bool {
+	n, rest := t.replicas[0], t.others(t.replicas[0])
+	t.server(n).Disk.Room = wire.Full
+	t.unplug(rest...)
+	t.advance(t.r.p.Config.HeartbeatMillis + step.TickInterval)
+	if !succeeded(t.do(command.Set)) || !t.bringBack(rest...) {
+		return false
+	}
+	t.server(n).HoldOut = true
+	t.do(command.Get)
+	t.advance(2 * step.TickInterval)
+	t.server(n).HoldOut = false
+	t.r.w.Settle()
+	return true
+}
+
+// randomEventsOnKey applies many small random events to one key and its replicas.
+func (t *scenario) randomEventsOnKey() bool {
+	r, k, rt := t.r, &t.r.p.Keys[t.key], t.r.w.Router
+	for range 15 + t.rng.IntN(30) {
+		n := t.replicas[t.rng.IntN(len(t.replicas))]
+		srv := t.server(n)
+		switch t.rng.IntN(17) {
+		case 0, 1, 2:
+			t.send(command.Set)
+		case 3, 4:
+			t.send(command.Get)
+		case 5:
+			t.send(command.Del)
+		case 6:
+			t.sendUpdate(k)
+		case 7:
+			srv.HoldIn = !srv.HoldIn
+		case 8:
+			srv.HoldOut = !srv.HoldOut
+		case 9:
+			srv.HoldSync = !srv.HoldSync
+		case 10:
+			srv.ReceiveSome(1 + t.rng.IntN(2))
+			srv.Sync()
+		case 11:
+			srv.DeliverSome(1 + t.rng.IntN(2))
+		case 12:
+			rt.HoldSync = !rt.HoldSync
+		case 13:
+			t.advance([]int64{step.TickInterval, 3 * step.TickInterval, r.p.Config.DeadlineMillis}[t.rng.IntN(3)])
+		case 14:
+			srv.HangUp()
+			srv.Unplugged = t.rng.IntN(2) == 0
+		case 15:
+			srv.Release()
+			r.w.Settle()
+		case 16:
+			t.crashOrStart(n)
+		}
+	}
+	rt.HoldSync = false
+	r.w.Settle()
+	return true
+}
+
+// uniqueValue returns a value that is unique in the run.
+func (t *scenario) uniqueValue() []byte { return fmt.Appendf(nil, "s%d.", t.r.tag) }
+
+// sendInput sends a request without letting the world settle. It returns nil if it could not be sent.
+func (t *scenario) sendInput(in step.Input) *oracle.Call {
+	t.suspendLiveness()
+	before := len(t.r.history.Calls)
+	t.r.sendCall(&oracle.Call{Client: t.client, Key: t.key, In: in})
+	if len(t.r.history.Calls) == before {
+		return nil
+	}
+	return t.r.history.Calls[before]
+}

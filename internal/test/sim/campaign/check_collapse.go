@@ -21,15 +21,15 @@ type collapseTracker struct {
 func (u *collapseTracker) reset(p kv.Partition) { delete(u.since, p) }
 
 // checkCollapse checks that hints collapse promptly while the request table is over its budget.
-func (r *run) checkCollapse() {
-	rt, u := r.w.Router, &r.uncollapsed
+func (ic *invariantChecker) checkCollapse() {
+	rt, u := ic.w.Router, &ic.uncollapsed
 	if rt.Life() != u.incarnation || rt.Down() {
 		*u = collapseTracker{rt.Life(), map[kv.Partition]int64{}}
 	}
-	if rt.Down() || r.out.Failure != nil {
+	if rt.Down() || ic.out.Failure != nil {
 		return
 	}
-	now, parts := r.internals().Uncollapsed()
+	now, parts := ic.internals().Uncollapsed()
 	for p := range u.since {
 		if !slices.Contains(parts, p) {
 			delete(u.since, p)
@@ -40,7 +40,7 @@ func (r *run) checkCollapse() {
 		if !known {
 			u.since[p] = now
 		} else if now-since > collapseMillis {
-			r.failf("BOUNDED", "", "the table is over its budget, and partition %d could have collapsed for %d ms", p, now-since)
+			ic.failf("BOUNDED", "", "the table is over its budget, and partition %d could have collapsed for %d ms", p, now-since)
 			return
 		}
 	}

@@ -17,6 +17,9 @@ const (
 // expiryChecker checks the core's expiry time. That must advance with the monotonic clock, while the
 // absolute times in commands and replies are on the wall clock.
 type expiryChecker struct {
+	*env
+	calls *callLog
+
 	incarnation            int           // of the core
 	startMono, startExpiry int64         // monotonic time and expiry time in ms when the incarnation was first seen
 	offsets                []clockOffset // every change of the wall clock's lead over expiry time
@@ -30,55 +33,55 @@ type clockOffset struct {
 
 // checkRate checks that TTLs last as long as they should: expiry time may drift from the monotonic clock by
 // 1%, regardless of the wall clock.
-func (r *run) checkRate() {
-	rt, t := r.w.Router, &r.timing
+func (ec *expiryChecker) checkRate() {
+	rt := ec.w.Router
 	if rt.Down() {
 		return
 	}
-	at, now := rt.SteppedAt(), r.internals().Vitals().Expiry
-	if t.incarnation != rt.Life() {
-		t.incarnation, t.startMono, t.startExpiry = rt.Life(), at, now
+	at, now := rt.SteppedAt(), ec.internals().Vitals().Expiry
+	if ec.incarnation != rt.Life() {
+		ec.incarnation, ec.startMono, ec.startExpiry = rt.Life(), at, now
 	}
-	passed, reported := at-t.startMono, now-t.startExpiry
+	passed, reported := at-ec.startMono, now-ec.startExpiry
 	if slack := passed/100 + 2; reported < passed-slack || reported > passed+slack {
-		r.failf("NOGHOST", "", "expiry time went on by %d ms while %d ms went by", reported, passed)
+		ec.failf("NOGHOST", "", "expiry time went on by %d ms while %d ms went by", reported, passed)
 	}
 }
 
 // recordOffset records the wall clock's lead over the expiry time of the core's latest step.
-func (r *run) recordOffset() {
-	t, rt, now := &r.timing, r.w.Router, r.w.Now()
+func (ec *expiryChecker) recordOffset() {
+	rt, now := ec.w.Router, ec.w.Now()
 	if rt.Down() {
 		return
 	}
 	since := now.Mono/1e6 - rt.SteppedAt()
-	millis := now.Wall - since - r.internals().Vitals().Expiry
-	if n := len(t.offsets); n == 0 || t.offsets[n-1].millis != millis {
-		t.offsets = append(t.offsets, clockOffset{r.clock, millis})
+	millis := now.Wall - since - ec.internals().Vitals().Expiry
+	if n := len(ec.offsets); n == 0 || ec.offsets[n-1].millis != millis {
+		ec.offsets = append(ec.offsets, clockOffset{ec.clock, millis})
 	}
 }
 
 // recordAllOffsets calls recordOffset for every core that may have pending calls.
-func (r *run) recordAllOffsets() {
-	if r.group == nil {
-		r.recordOffset()
+func (ec *expiryChecker) recordAllOffsets() {
+	if ec.group == nil {
+		ec.recordOffset()
 		return
 	}
-	for _, rt := range r.group.Cores() {
-		r.w.As(rt, r.recordOffset)
+	for _, rt := range ec.group.Cores() {
+		ec.w.As(rt, ec.recordOffset)
 	}
 }
 
 // boundAbsoluteExpiries stores in each PXAT call the range of clock offsets that it may have been converted
 // with. A call of unknown outcome may take effect much later.
-func (r *run) boundAbsoluteExpiries() {
-	for _, c := range r.history.Calls {
+func (ec *expiryChecker) boundAbsoluteExpiries() {
+	for _, c := range ec.calls.history.Calls {
 		if c.In.Flags&command.PXAT == 0 || c.In.Tag == 0 { // synthetic calls are already in expiry time
 			continue
 		}
 		c.Least, c.Most = math.MaxInt64, math.MinInt64
-		for i, a := range r.timing.offsets {
-			if next := i + 1; a.clock > c.Ended || next < len(r.timing.offsets) && r.timing.offsets[next].clock < c.Began {
+		for i, a := range ec.offsets {
+			if next := i + 1; a.clock > c.Ended || next < len(ec.offsets) && ec.offsets[next].clock < c.Began {
 				continue
 			}
 			c.Least, c.Most = min(c.Least, a.millis-toleranceMillis), max(c.Most, a.millis+toleranceMillis)
@@ -88,17 +91,17 @@ func (r *run) boundAbsoluteExpiries() {
 
 // checkReportedExpiry checks the wall-clock expiry that a reply reports, and returns the record's expiry in
 // expiry time.
-func (r *run) checkReportedExpiry(h *oracle.Headed, c *oracle.Call) int64 {
+func (ec *expiryChecker) checkReportedExpiry(h *oracle.Headed, c *oracle.Call) int64 {
 	if h.Until == 0 {
 		return 0
 	}
 	reported := h.Until - h.Expiry
-	for i, a := range r.timing.offsets {
-		over := i+1 < len(r.timing.offsets) && r.timing.offsets[i+1].clock < c.Began
+	for i, a := range ec.offsets {
+		over := i+1 < len(ec.offsets) && ec.offsets[i+1].clock < c.Began
 		if !over && reported-toleranceMillis <= a.millis && a.millis <= reported+toleranceMillis {
 			return h.Expiry
 		}
 	}
-	r.failf("NOGHOST", string(c.In.Key), "the end that is told is %d ms from when the record ends, and the clocks were not so far apart: %s", reported, c)
+	ec.failf("NOGHOST", string(c.In.Key), "the end that is told is %d ms from when the record ends, and the clocks were not so far apart: %s", reported, c)
 	return h.Expiry
 }

@@ -16,148 +16,165 @@ const slackMillis = 200
 // livenessChecker checks that calls get timely replies, and errors only for a valid reason, while the
 // router and their servers are healthy.
 type livenessChecker struct {
-	hints   int // hints created so far
-	layout  kv.Version
-	movedAt int64 // time in ms at which layout was first seen
+	*env
+	calls *callLog
+
+	hints    int   // hints created so far
+	sessions []int // sessions started, by server
+	layout   kv.Version
+
+	// Times in milliseconds.
+	movedAt       int64   // layout was first seen
+	unhealthyAt   []int64 // latest fault, by server; the router is last
+	diskFullAt    []int64 // the disk was last full, by server
+	routerDoubtAt int64   // the router last suspected that it was replaced, or detected its own pause
+
+	// Times on the logical clock.
+	unhealthyClock    []int64 // like unhealthyAt
+	journalSpaceClock int64   // the free space on the journal's disk last changed
+}
+
+func newLivenessChecker(e *env, calls *callLog) *livenessChecker {
+	return &livenessChecker{
+		env: e, calls: calls,
+		sessions:       make([]int, e.p.Servers),
+		unhealthyAt:    make([]int64, e.p.Servers+1),
+		diskFullAt:     slices.Repeat([]int64{never}, e.p.Servers),
+		unhealthyClock: make([]int64, e.p.Servers+1),
+	}
 }
 
 // onCall stores in c the state that the checks of its reply will need.
-func (h *livenessChecker) onCall(r *run, c *oracle.Call) {
-	c.At, c.Mark = r.now(), h.hints
+func (lc *livenessChecker) onCall(c *oracle.Call) {
+	c.At, c.Mark = lc.now(), lc.hints
 	if c.Key != oracle.AllKeys {
-		c.Ahead, c.Before, c.Linked = r.inFlight[c.Key]-1, r.issued[c.Key], r.sessionCount(c.Key)
+		c.Ahead, c.Before, c.Linked = lc.calls.inFlight[c.Key]-1, lc.calls.issued[c.Key], lc.sessionCount(c.Key)
 	}
-	r.sampleHealth()
+	lc.sampleHealth()
 }
 
 // onReply checks the latency and the error of a completed call, and counts the states that it shows.
-func (h *livenessChecker) onReply(r *run, c *oracle.Call) {
-	h.checkTimely(r, c)
-	r.checkRefusal(c)
+func (lc *livenessChecker) onReply(c *oracle.Call) {
+	lc.checkTimely(c)
+	lc.checkRefusal(c)
 	switch {
 	case c.Unknown:
-		r.cover(stateUnknown)
+		lc.cover(stateUnknown)
 	case c.Fault == fault.Busy || c.Fault == fault.NoBuffer:
-		r.cover(stateBusy)
+		lc.cover(stateBusy)
 	case c.Fault == fault.NoServer:
-		r.cover(stateNoServer)
+		lc.cover(stateNoServer)
 	case c.Fault.Prefix() == fault.Starting.Prefix():
-		r.cover(stateLoading)
-	case c.In.Cmd == command.Set && h.hints > c.Mark:
-		r.cover(stateRepliedAfterHint)
+		lc.cover(stateLoading)
+	case c.In.Cmd == command.Set && lc.hints > c.Mark:
+		lc.cover(stateRepliedAfterHint)
 	}
 }
 
 // withinHardLimit reports whether a pending call may still be unanswered. A healthy router must reply
 // whatever the state of its servers: it stops waiting at the deadline, and returns an error if no replica
 // responds. Calls on one key may queue behind each other.
-func (r *run) withinHardLimit(c *oracle.Call) bool {
-	cfg := &r.p.Config
+func (lc *livenessChecker) withinHardLimit(c *oracle.Call) bool {
+	cfg := &lc.p.Config
 	limit := 3*(cfg.DeadlineMillis+cfg.AwayMillis) + int64(c.Ahead)*max(cfg.DeadlineMillis, cfg.AwayMillis) + slackMillis
-	return r.now()-c.At <= limit || r.unhealthyAt[len(r.w.Servers)] >= c.At
+	return lc.now()-c.At <= limit || lc.unhealthyAt[len(lc.w.Servers)] >= c.At
 }
 
 // checkPending fails the run if a pending call is overdue: past the hard limit, or past its deadline
 // although the router and its servers have been healthy since it was sent.
-func (r *run) checkPending() {
-	if r.out.Failure != nil || len(r.pending) == 0 {
+func (lc *livenessChecker) checkPending() {
+	if lc.out.Failure != nil || len(lc.calls.pending) == 0 {
 		return
 	}
-	r.sampleHealth()
-	now := r.now()
-	limit := 2*r.p.Config.DeadlineMillis + slackMillis
+	lc.sampleHealth()
+	now := lc.now()
+	limit := 2*lc.p.Config.DeadlineMillis + slackMillis
 	var late *oracle.Call
-	for _, c := range r.pending {
-		if now-c.At > limit && r.lastUnhealthy(c) < c.At && (late == nil || c.In.Tag < late.In.Tag) {
+	for _, c := range lc.calls.pending {
+		if now-c.At > limit && lc.lastUnhealthy(c) < c.At && (late == nil || c.In.Tag < late.In.Tag) {
 			late = c
 		}
 	}
-	for _, c := range r.pending {
-		if !r.withinHardLimit(c) && (late == nil || c.In.Tag < late.In.Tag) {
+	for _, c := range lc.calls.pending {
+		if !lc.withinHardLimit(c) && (late == nil || c.In.Tag < late.In.Tag) {
 			late = c
 		}
 	}
 	if late != nil {
-		r.failf("LIVE", string(late.In.Key), "no answer after %d ms: %v", now-late.At, late)
+		lc.failf("LIVE", string(late.In.Key), "no answer after %d ms: %v", now-late.At, late)
 	}
 }
 
 // markUnhealthy records that node i is unhealthy now. The router's index follows the servers'.
-func (r *run) markUnhealthy(i int) { r.unhealthyAt[i], r.unhealthyClock[i] = r.now(), r.clock }
+func (lc *livenessChecker) markUnhealthy(i int) {
+	lc.unhealthyAt[i], lc.unhealthyClock[i] = lc.now(), lc.clock
+}
 
 // lastUnhealthy returns when the router or a server of the call's key was last unhealthy, in ms. A router
 // that suspects it was replaced counts as unhealthy, because it makes calls wait.
-func (r *run) lastUnhealthy(c *oracle.Call) int64 {
-	last := max(r.unhealthyAt[len(r.w.Servers)], r.routerDoubtAt)
+func (lc *livenessChecker) lastUnhealthy(c *oracle.Call) int64 {
+	last := max(lc.unhealthyAt[len(lc.w.Servers)], lc.routerDoubtAt)
 	if c.Key == oracle.AllKeys {
 		return last
 	}
-	if r.health.movedAt >= c.At { // any server may have had a replica
-		return max(last, slices.Max(r.unhealthyAt))
+	if lc.movedAt >= c.At { // any server may have had a replica
+		return max(last, slices.Max(lc.unhealthyAt))
 	}
-	p := r.p.Keys[c.Key].partition()
-	for _, n := range r.w.Holders(p) {
-		last = max(last, r.unhealthyAt[n])
+	p := lc.p.Keys[c.Key].partition()
+	for _, n := range lc.w.Holders(p) {
+		last = max(last, lc.unhealthyAt[n])
 	}
 	return last
 }
 
 // sampleHealth records which nodes are unhealthy now.
-func (r *run) sampleHealth() {
-	now := r.now()
-	if v := r.w.Version(); v != r.health.layout {
-		r.health.layout, r.health.movedAt = v, now
+func (lc *livenessChecker) sampleHealth() {
+	now := lc.now()
+	if v := lc.w.Version(); v != lc.layout {
+		lc.layout, lc.movedAt = v, now
 	}
-	for i, s := range r.w.Servers {
+	for i, s := range lc.w.Servers {
 		if !s.Well() {
-			r.markUnhealthy(i)
+			lc.markUnhealthy(i)
 		}
 	}
-	if rt := r.w.Router; r.group != nil || rt.HoldSync || rt.Failed() || !rt.Serves() {
-		r.markUnhealthy(len(r.w.Servers))
+	if rt := lc.w.Router; lc.group != nil || rt.HoldSync || rt.Failed() || !rt.Serves() {
+		lc.markUnhealthy(len(lc.w.Servers))
 	}
-	if r.internals().Vitals().Doubts {
-		r.routerDoubtAt = now
+	if lc.internals().Vitals().Doubts {
+		lc.routerDoubtAt = now
 	}
 }
 
 // checkTimely checks a completed call whose router and servers have been healthy since it was sent,
 // regardless of other servers. The reply must meet the deadline, and must not blame a server that was
 // connected throughout.
-func (h *livenessChecker) checkTimely(r *run, c *oracle.Call) {
-	r.sampleHealth()
-	if c.Key == oracle.AllKeys || r.lastUnhealthy(c) >= c.At {
+func (lc *livenessChecker) checkTimely(c *oracle.Call) {
+	lc.sampleHealth()
+	if c.Key == oracle.AllKeys || lc.lastUnhealthy(c) >= c.At {
 		return
 	}
-	if took := r.now() - c.At; took > 2*r.p.Config.DeadlineMillis+slackMillis {
-		r.failf("LIVE", string(c.In.Key), "answered after %d ms, although its servers and the router were well: %v", took, c)
+	if took := lc.now() - c.At; took > 2*lc.p.Config.DeadlineMillis+slackMillis {
+		lc.failf("LIVE", string(c.In.Key), "answered after %d ms, although its servers and the router were well: %v", took, c)
 	}
-	if (c.Unknown || c.Fault == fault.NoServer) && c.Linked != 0 && c.Linked == r.sessionCount(c.Key) {
-		r.failf("LIVE", string(c.In.Key), "%s, although its servers and the router were well: %v", c.Fault.Prefix(), c)
+	if (c.Unknown || c.Fault == fault.NoServer) && c.Linked != 0 && c.Linked == lc.sessionCount(c.Key) {
+		lc.failf("LIVE", string(c.In.Key), "%s, although its servers and the router were well: %v", c.Fault.Prefix(), c)
 	}
-	if c.Fault == fault.OK && r.otherServerUnhealthy(c) {
-		r.cover(stateServedDuringFault)
+	if c.Fault == fault.OK && lc.otherServerUnhealthy(c) {
+		lc.cover(stateServedDuringFault)
 	}
-}
-
-// replicasConnected reports whether the router has a session with every server of a key.
-func (r *run) replicasConnected(key int) bool {
-	p := r.p.Keys[key].partition()
-	for _, n := range r.w.Holders(p) {
-		if !r.internals().Contact(n).Connected {
-			return false
-		}
-	}
-	return true
 }
 
 // otherServerUnhealthy reports whether a server without a replica of the call's key has been unhealthy
 // since the call was sent.
-func (r *run) otherServerUnhealthy(c *oracle.Call) bool {
-	for i, at := range r.unhealthyAt[:len(r.w.Servers)] {
-		if at >= c.At && !r.w.Holds(r.p.Keys[c.Key].partition(), placement.Server(i)) {
+func (lc *livenessChecker) otherServerUnhealthy(c *oracle.Call) bool {
+	for i, at := range lc.unhealthyAt[:len(lc.w.Servers)] {
+		if at >= c.At && !lc.w.Holds(lc.p.Keys[c.Key].partition(), placement.Server(i)) {
 			return true
 		}
 	}
 	return false
 }
+
+// never is a time long before any run starts.
+const never = -1 << 40

@@ -10,6 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
+// Checks that the router rejects calls only for a valid reason.
+
 // contendedCalls is the number of overlapping calls on a key at which a call may run out of retries.
 const contendedCalls = 8
 
@@ -27,76 +29,76 @@ const contendedCalls = 8
 //
 // A router whose journal has failed, or that is not serving, is unhealthy. A server that has just returned
 // does not count as connected throughout.
-func (r *run) checkRefusal(c *oracle.Call) {
+func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 	if c.Fault == fault.NoRoom {
-		r.checkNoSpaceRefusal(c)
+		lc.checkNoSpaceRefusal(c)
 		return
 	}
-	if !c.Nothing || c.Key == oracle.AllKeys || r.unhealthySince(c) || c.Linked == 0 || c.Linked != r.sessionCount(c.Key) || r.routerDoubtAt >= c.At ||
-		r.mayBeAtCapacity(c) {
+	if !c.Nothing || c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sessionCount(c.Key) || lc.routerDoubtAt >= c.At ||
+		lc.mayBeAtCapacity(c) {
 		return
 	}
 	switch c.Fault {
 	case fault.Busy, fault.NoBuffer:
-		if c.Ahead+r.issued[c.Key]-c.Before >= contendedCalls || r.out.Seen[stateForeign] > 0 {
+		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || lc.out.Seen[stateForeign] > 0 {
 			return
 		}
 	case fault.Rotten:
 		for _, s := range [...]state{stateCorrupted, stateJournalCorrupted, stateFileCorrupted, stateReadError, stateDamagedOpened} {
-			if r.out.Seen[s] > 0 {
+			if lc.out.Seen[s] > 0 {
 				return
 			}
 		}
 	}
-	r.failf("LIVE", string(c.In.Key), "%s for no reason: its servers and the router were well, and nothing was full: %v", c.Fault.Prefix(), c)
+	lc.failf("LIVE", string(c.In.Key), "%s for no reason: its servers and the router were well, and nothing was full: %v", c.Fault.Prefix(), c)
 }
 
 // checkNoSpaceRefusal checks an OOM reply: every server of the key must have been full. If a server with
 // free space is down, the buffer takes its place, and may be full too. A command that needs no space must
 // never get OOM.
-func (r *run) checkNoSpaceRefusal(c *oracle.Call) {
+func (lc *livenessChecker) checkNoSpaceRefusal(c *oracle.Call) {
 	full := 0
-	for _, n := range r.serversOf(c.Key) {
-		if r.wasFull(n, c) {
+	for _, n := range lc.serversOf(c.Key) {
+		if lc.wasFull(n, c) {
 			full++
 		}
 	}
-	small := r.bufferMayBeFull(c)
+	small := lc.bufferMayBeFull(c)
 	needs := c.In.Cmd == command.Set || c.In.Cmd == command.Append || c.In.Cmd == command.IncrBy
-	if needs && r.health.movedAt >= c.At && slices.Max(r.diskFullAt) != never {
+	if needs && lc.movedAt >= c.At && slices.Max(lc.diskFullAt) != never {
 		return // the key may have had other servers
 	}
-	if !needs || full == 0 || full < len(r.serversOf(c.Key)) && !small {
-		r.failf("LIVE", string(c.In.Key), "OOM for no reason: %d of its servers had no room: %v", full, c)
+	if !needs || full == 0 || full < len(lc.serversOf(c.Key)) && !small {
+		lc.failf("LIVE", string(c.In.Key), "OOM for no reason: %d of its servers had no room: %v", full, c)
 	}
 }
 
 // wasFull reports whether the router may have considered server n full during the call. Its information
 // lasts until the next heartbeat response or the end of the session, and a paused router sees neither.
-func (r *run) wasFull(n placement.Server, c *oracle.Call) bool {
-	since := c.At - 2*r.p.Config.AwayMillis - r.p.Config.HeartbeatMillis
-	return r.diskFullAt[n] >= since || r.diskFullAt[n] != never && r.routerDoubtAt >= since || r.w.Servers[n].Disk.Room != wire.RoomAvailable
+func (lc *livenessChecker) wasFull(n placement.Server, c *oracle.Call) bool {
+	since := c.At - 2*lc.p.Config.AwayMillis - lc.p.Config.HeartbeatMillis
+	return lc.diskFullAt[n] >= since || lc.diskFullAt[n] != never && lc.routerDoubtAt >= since || lc.w.Servers[n].Disk.Room != wire.RoomAvailable
 }
 
 // unhealthySince reports whether the router or a server of the call's key was unhealthy when the call was
 // sent, or at any time since.
-func (r *run) unhealthySince(c *oracle.Call) bool {
-	unhealthy := func(n placement.Server) bool { return r.unhealthyClock[n] >= c.Began }
-	return unhealthy(placement.Server(len(r.w.Servers))) || slices.ContainsFunc(r.serversOf(c.Key), unhealthy)
+func (lc *livenessChecker) unhealthySince(c *oracle.Call) bool {
+	unhealthy := func(n placement.Server) bool { return lc.unhealthyClock[n] >= c.Began }
+	return unhealthy(placement.Server(len(lc.w.Servers))) || slices.ContainsFunc(lc.serversOf(c.Key), unhealthy)
 }
 
 // mayBeAtCapacity reports whether some limit may be reached, given the run's parameters and the state of
 // the servers of the call's key.
-func (r *run) mayBeAtCapacity(c *oracle.Call) bool {
-	buffers := slices.ContainsFunc(r.serversOf(c.Key), func(n placement.Server) bool {
-		return r.internals().Contact(n).Slow || r.isDirty(n, &r.p.Keys[c.Key]) || r.wasFull(n, c)
+func (lc *livenessChecker) mayBeAtCapacity(c *oracle.Call) bool {
+	buffers := slices.ContainsFunc(lc.serversOf(c.Key), func(n placement.Server) bool {
+		return lc.internals().Contact(n).Slow || lc.isDirty(n, &lc.p.Keys[c.Key]) || lc.wasFull(n, c)
 	})
-	return !r.p.hasHighLimits() || buffers && r.bufferMayBeFull(c)
+	return !lc.p.hasHighLimits() || buffers && lc.bufferMayBeFull(c)
 }
 
 // bufferMayBeFull reports whether the buffer, the request table or the journal's disk may be full.
-func (r *run) bufferMayBeFull(c *oracle.Call) bool {
-	return r.p.Config.BufferCap < unlimitedBytes || r.p.Config.TableBudget < unlimitedBytes || r.w.Config.JournalRoom == 0 || r.journalSpaceClock >= c.Began
+func (lc *livenessChecker) bufferMayBeFull(c *oracle.Call) bool {
+	return lc.p.Config.BufferCap < unlimitedBytes || lc.p.Config.TableBudget < unlimitedBytes || lc.w.Config.JournalRoom == 0 || lc.journalSpaceClock >= c.Began
 }
 
 // hasHighLimits reports whether the lane and operation limits are too high to be reached.
@@ -105,17 +107,14 @@ func (p *Params) hasHighLimits() bool {
 	return p.Config.LaneOperations >= many && p.Config.LaneBytes >= unlimitedBytes && p.Config.MaxOperations >= many
 }
 
-// serversOf returns the servers that hold a replica of a key.
-func (r *run) serversOf(key int) []placement.Server { return r.w.Holders(r.p.Keys[key].partition()) }
-
 // sessionCount returns the total number of sessions that a key's servers have started, or 0 if one of them
 // is disconnected. Two equal nonzero results mean that none has reconnected in between.
-func (r *run) sessionCount(key int) (sessions int) {
-	if !r.replicasConnected(key) {
+func (lc *livenessChecker) sessionCount(key int) (sessions int) {
+	if !lc.replicasConnected(key) {
 		return 0
 	}
-	for _, n := range r.serversOf(key) {
-		sessions += r.sessions[n]
+	for _, n := range lc.serversOf(key) {
+		sessions += lc.sessions[n]
 	}
 	return sessions
 }

@@ -16,26 +16,26 @@ type sweepLog struct {
 	last   int64          // last-verified time reported most recently
 }
 
-func (r *run) sweepsOf(life int) *sweepLog {
-	p := r.sweeps[life]
+func (ic *invariantChecker) sweepsOf(incarnation int) *sweepLog {
+	p := ic.sweeps[incarnation]
 	if p == nil {
-		p = &sweepLog{began: map[int64]bool{}, latest: make([]int64, len(r.w.Servers))}
-		r.sweeps[life] = p
+		p = &sweepLog{began: map[int64]bool{}, latest: make([]int64, len(ic.w.Servers))}
+		ic.sweeps[incarnation] = p
 	}
 	return p
 }
 
 // onCompared records that a router has included server n in a sweep.
-func (r *run) onCompared(rt *sim.Router, n placement.Server) {
-	p, now := r.sweepsOf(rt.Life()), rt.Vitals().Expiry
+func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server) {
+	p, now := ic.sweepsOf(rt.Life()), rt.Vitals().Expiry
 	p.began[now], p.latest[n] = true, now
 }
 
 // oldestSweep returns the time up to which every server with replicas has been compared.
-func (r *run) oldestSweep(p *sweepLog) int64 {
+func (ic *invariantChecker) oldestSweep(p *sweepLog) int64 {
 	at := int64(math.MaxInt64)
 	for part := range kv.Partition(kv.Partitions) {
-		for _, n := range r.w.Holders(part) {
+		for _, n := range ic.w.Holders(part) {
 			at = min(at, p.latest[n])
 		}
 	}
@@ -44,17 +44,17 @@ func (r *run) oldestSweep(p *sweepLog) int64 {
 
 // checkVerifiedAt checks a reported last-verified time. It must not decrease, a sweep must have started at
 // that time, and every server must have taken part in that sweep or a later one.
-func (r *run) checkVerifiedAt(at int64) {
-	p := r.sweepsOf(r.w.Router.Life())
+func (ic *invariantChecker) checkVerifiedAt(at int64) {
+	p := ic.sweepsOf(ic.w.Router.Life())
 	const what = "everything was proved equal at %d, is what is told, and "
 	switch {
 	case at == p.last:
 	case at < p.last:
-		r.failf("CONV", "", what+"before that it was at %d", at, p.last)
+		ic.failf("CONV", "", what+"before that it was at %d", at, p.last)
 	case !p.began[at]:
-		r.failf("CONV", "", what+"no comparison began then", at)
-	case r.oldestSweep(p) < at:
-		r.failf("CONV", "", what+"the servers were last compared at %d", at, p.latest)
+		ic.failf("CONV", "", what+"no comparison began then", at)
+	case ic.oldestSweep(p) < at:
+		ic.failf("CONV", "", what+"the servers were last compared at %d", at, p.latest)
 	}
 	p.last = at
 }

@@ -8,29 +8,29 @@ import (
 // checkAcknowledgedWrites complements the linearizability check of a key. Every replica must hold the last
 // acknowledged write, or one that may be later. No replica or reply may show a value that was never written
 // or whose write was rejected, and no reply may show an expired or deleted one.
-func (r *run) checkAcknowledgedWrites(key int) {
-	k := &r.p.Keys[key]
-	w := r.history.Writes(key, k.DB, string(k.Name))
+func (fc *finalChecker) checkAcknowledgedWrites(key int) {
+	k := &fc.p.Keys[key]
+	w := fc.calls.history.Writes(key, k.DB, string(k.Name))
 	if err := w.Ghosts(); err != nil {
-		r.failf("NOGHOST", string(k.Name), "%v", err)
+		fc.failf("NOGHOST", string(k.Name), "%v", err)
 	}
-	now := r.internals().Vitals().Expiry
-	for _, n := range r.w.Holders(k.partition()) {
-		h, v, _, status := r.w.Servers[n].Store().Read(k.DB, k.Name, nil)
+	now := fc.internals().Vitals().Expiry
+	for _, n := range fc.w.Holders(k.partition()) {
+		h, v, _, status := fc.w.Servers[n].Store().Read(k.DB, k.Name, nil)
 		switch {
 		case status == wire.StatusRotten:
 			continue
 		case h.Kind != kv.Live || h.Expiry != 0 && h.Expiry <= now:
 			if err := w.Lost(); err != nil {
-				r.failf("NOLOSS", string(k.Name), "server %d: %v", n, err)
+				fc.failf("NOLOSS", string(k.Name), "server %d: %v", n, err)
 			}
 			continue
 		}
 		if err := w.Ghost(string(v)); err != nil {
-			r.failf("NOGHOST", string(k.Name), "server %d: %v", n, err)
+			fc.failf("NOGHOST", string(k.Name), "server %d: %v", n, err)
 		}
 		if err := w.Stale(string(v)); err != nil {
-			r.failf("NOLOSS", string(k.Name), "server %d: %v", n, err)
+			fc.failf("NOLOSS", string(k.Name), "server %d: %v", n, err)
 		}
 	}
 }

@@ -1,106 +1,86 @@
 package campaign
 
 import (
+	"cmp"
+	"fmt"
 	"math"
+	"math/rand/v2"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// These limits keep a key's history checkable: the cost is exponential in the number of concurrent calls.
-// maxClients bounds the clients with pending calls on one key, and maxPending those calls.
-const (
-	maxClients        = 4
-	maxPending        = 10_000
-	maxPendingCounter = 6 // for a counter, whose calls of unknown outcome are indistinguishable
-)
+// clientWorkload simulates the clients. It routes their single-key calls to a router, and passes each call
+// and reply to the call log and the checkers.
+type clientWorkload struct {
+	*env
+	calls    *callLog
+	model    *replicaModel
+	liveness *livenessChecker
+	expiry   *expiryChecker
+	multiKey *multiKeyWorkload
+
+	connIDs  []step.ConnID // by client; the last one sends the flushes
+	lastConn uint64
+	routes   routes
+}
+
+func newClientWorkload(
+	e *env, calls *callLog, model *replicaModel, liveness *livenessChecker, expiry *expiryChecker,
+	multiKey *multiKeyWorkload,
+) *clientWorkload {
+	return &clientWorkload{
+		env: e, calls: calls, model: model, liveness: liveness, expiry: expiry, multiKey: multiKey,
+		connIDs: make([]step.ConnID, e.p.Clients+1),
+	}
+}
 
 // connect gives a client a new connection.
-func (r *run) connect(client int) {
-	r.lastConn++
-	r.connIDs[client] = step.ConnID(r.lastConn)
+func (cw *clientWorkload) connect(client int) {
+	cw.lastConn++
+	cw.connIDs[client] = step.ConnID(cw.lastConn)
 }
 
 // disconnect drops a client's connection, abandons its pending calls and reconnects it. It reports whether
 // any calls were pending.
-func (r *run) disconnect(client int) bool {
+func (cw *clientWorkload) disconnect(client int) bool {
 	lost := 0
-	for _, c := range r.history.Calls {
+	for _, c := range cw.calls.history.Calls {
 		if c.Client == client && c.Pending() {
-			if r.pending[c.In.Tag] == c {
-				r.abandoned[c.In.Tag] = true
+			if cw.calls.pending[c.In.Tag] == c {
+				cw.calls.abandoned[c.In.Tag] = true
 			} else {
-				r.deposed.abandoned[c.In.Tag] = true
+				cw.calls.deposed.abandoned[c.In.Tag] = true
 			}
-			r.markUnknown(c)
+			cw.calls.markUnknown(c)
 			lost++
 		}
 	}
 	if lost > 0 {
-		r.cover(stateVanished)
+		cw.cover(stateVanished)
 	}
-	r.tracef("client %d vanishes with %d calls", client, lost)
-	r.connect(client)
+	cw.tracef("client %d vanishes with %d calls", client, lost)
+	cw.connect(client)
 	return lost > 0
 }
 
-// markUnknown ends a pending call with an unknown outcome.
-func (r *run) markUnknown(c *oracle.Call) {
-	c.Unknown = true
-	delete(r.pending, c.In.Tag)
-	delete(r.deposed.pending, c.In.Tag)
-	r.addInFlight(c, -1)
-}
-
-// addInFlight adjusts the count of pending calls for each key that c touches.
-func (r *run) addInFlight(c *oracle.Call, by int) {
-	for i := range r.inFlight {
-		if c.Key == i || c.Key == oracle.AllKeys && r.p.Keys[i].DB == c.In.DB {
-			r.inFlight[i] += by
-			r.issued[i] += max(0, by)
-		}
-	}
-}
-
-// tooConcurrent reports whether another call would make the key's history too expensive to check.
-func (r *run) tooConcurrent(c *oracle.Call) bool {
-	if c.Key == oracle.AllKeys {
-		return false
-	}
-	n := r.inFlight[c.Key]
-	if n == 0 {
-		return false
-	}
-	if r.p.Keys[c.Key].Class == counter && n >= maxPendingCounter || n >= maxPending {
-		return true
-	}
-	others := [oracle.MaxClients]bool{}
-	count := 0
-	for _, o := range r.history.Calls[max(0, len(r.history.Calls)-300):] {
-		if o.Key == c.Key && o.Pending() && o.Client != c.Client && !others[o.Client] {
-			others[o.Client] = true
-			count++
-		}
-	}
-	return count >= maxClients
-}
-
 // sendCall sends a call to its client's router, and reports whether it was sent.
-func (r *run) sendCall(call *oracle.Call) bool { return r.sendCalls(call.Client, *call) }
+func (cw *clientWorkload) sendCall(call *oracle.Call) bool { return cw.sendCalls(call.Client, *call) }
 
 // sendCalls passes a client's calls to its router in one step, and reports whether any was sent.
-func (r *run) sendCalls(client int, calls ...oracle.Call) bool {
-	rt := r.routerFor(client)
+func (cw *clientWorkload) sendCalls(client int, calls ...oracle.Call) bool {
+	rt := cw.routerFor(client)
 	if rt == nil || !rt.Accepts() {
 		return false
 	}
 	var inputs []step.Input
-	r.w.As(rt, func() {
+	cw.w.As(rt, func() {
 		for i := range calls {
-			if c := r.beginCall(&calls[i]); c != nil {
+			if c := cw.beginCall(&calls[i]); c != nil {
 				inputs = append(inputs, c.Asked())
 			}
 		}
@@ -112,92 +92,168 @@ func (r *run) sendCalls(client int, calls ...oracle.Call) bool {
 }
 
 // beginCall records the start of a call in the history. It returns nil if the call must be skipped.
-func (r *run) beginCall(call *oracle.Call) *oracle.Call {
-	if r.tooConcurrent(call) || !r.volume.healing && r.p.Silent.excludes(call) {
+func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
+	if cw.calls.tooConcurrent(call) || !cw.healing && cw.p.Silent.excludes(call) {
 		return nil
 	}
 	c := new(oracle.Call)
 	*c = *call
-	r.tag++
-	r.clock++
-	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, r.connIDs[c.Client], r.tag
-	c.Began, c.Ended = r.clock, math.MaxInt64
+	cw.tag++
+	cw.clock++
+	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, cw.connIDs[c.Client], cw.tag
+	c.Began, c.Ended = cw.clock, math.MaxInt64
 	if c.In.Flags&command.PXAT != 0 && c.In.N != pastExpiry {
-		c.In.N += r.w.Now().Wall
+		c.In.N += cw.w.Now().Wall
 	}
 	if c.In.Cmd == command.GetRange {
 		c.In.M = -1 // the whole value
 	}
-	r.recordOffset()
-	c.Low, c.High = r.internals().Vitals().Expiry, math.MaxInt64
-	r.pending[r.tag] = c
-	r.history.Calls = append(r.history.Calls, c)
-	r.addInFlight(c, +1)
-	r.health.onCall(r, c)
-	if r.trace {
-		r.tracef("%s", c)
+	cw.expiry.recordOffset()
+	c.Low, c.High = cw.internals().Vitals().Expiry, math.MaxInt64
+	cw.calls.pending[cw.tag] = c
+	cw.calls.history.Calls = append(cw.calls.history.Calls, c)
+	cw.calls.addInFlight(c, +1)
+	cw.liveness.onCall(c)
+	if cw.trace {
+		cw.tracef("%s", c)
 	}
 	return c
 }
 
 // handleReply completes the pending call that a reply belongs to, and checks the reply.
-func (r *run) handleReply(rp step.Reply, b []byte) {
-	if r.handleMultiKeyReply(&rp, b) {
+func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
+	if cw.multiKey.handleReply(&rp, b) {
 		return
 	}
-	c := r.pending[rp.Tag]
+	c := cw.calls.pending[rp.Tag]
 	if c == nil {
-		if !r.abandoned[rp.Tag] {
-			r.failf("ASSERTED", "", "request %d was answered twice, or never asked", rp.Tag)
+		if !cw.calls.abandoned[rp.Tag] {
+			cw.failf("ASSERTED", "", "request %d was answered twice, or never asked", rp.Tag)
 		}
-		delete(r.abandoned, rp.Tag)
+		delete(cw.calls.abandoned, rp.Tag)
 		return
 	}
-	delete(r.pending, rp.Tag)
-	r.addInFlight(c, -1)
-	r.clock++
-	if r.deposed.running && rp.Code != step.ReplyFault {
-		r.failf("FRESH", string(c.In.Key), "the router that was replaced still answers: %s", c)
+	delete(cw.calls.pending, rp.Tag)
+	cw.calls.addInFlight(c, -1)
+	cw.clock++
+	if cw.calls.deposed.running && rp.Code != step.ReplyFault {
+		cw.failf("FRESH", string(c.In.Key), "the router that was replaced still answers: %s", c)
 	}
 	if rp.Code == step.ReplyFault {
 		c.Fault, c.Unknown, c.Nothing = rp.Fault, rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
-		r.out.Answers[rp.Fault.Prefix()]++
+		cw.out.Answers[rp.Fault.Prefix()]++
 	} else {
-		r.out.Answers["answered"]++
-		c.Ended, c.High = r.clock, r.internals().Vitals().Expiry
+		cw.out.Answers["answered"]++
+		c.Ended, c.High = cw.clock, cw.internals().Vitals().Expiry
 		c.Code, c.Text, c.Value, c.N = rp.Code, rp.Text, string(b), rp.N
 		if c.In.Cmd == command.GetRange && len(b) == 0 {
 			c.Code = command.Nil // no client writes an empty value
 		}
-		r.recordOffset()
-		r.coverReply(c)
+		cw.expiry.recordOffset()
+		cw.coverReply(c)
 		if rp.Code == oracle.HeadCode {
 			h := oracle.DecodeHead(b)
-			h.Expiry = r.checkReportedExpiry(&h, c)
-			r.resolveHeadReply(c, &h)
+			h.Expiry = cw.expiry.checkReportedExpiry(&h, c)
+			cw.resolveHeadReply(c, &h)
 		}
 		if rp.Code == step.ReplyList {
-			r.expandListReply(c, kv.Hash(rp.N), b)
+			cw.expandListReply(c, kv.Hash(rp.N), b)
 		}
 	}
-	r.health.onReply(r, c)
-	if r.trace {
-		r.tracef("%s", c)
+	cw.liveness.onReply(c)
+	if cw.trace {
+		cw.tracef("%s", c)
 	}
 }
 
-// orphanAll ends all pending calls with an unknown outcome. Call it when the router dies.
-func (r *run) orphanAll() {
-	for _, c := range r.history.Calls {
-		if c.Pending() && r.pending[c.In.Tag] == c {
-			r.orphanCall(c)
-		}
-	}
-	clear(r.abandoned)
+// routes records the core that each client is connected to. All pending calls of a client are at that core.
+type routes struct {
+	rng     *rand.Rand
+	clients [oracle.MaxClients]*sim.Router
+	forced  *sim.Router // if set, gets all calls; otherwise any leader does
 }
 
-func (r *run) orphanCall(c *oracle.Call) {
-	r.markUnknown(c)
-	c.Lost = r.clock
-	r.out.Answers["lost with the router"]++
+// coverReply counts the states that a reply to a client shows.
+func (cw *clientWorkload) coverReply(c *oracle.Call) {
+	if c.Text == command.ErrTooLong {
+		cw.cover(stateTooLong)
+	}
+}
+
+// setWithAbsoluteExpiry writes the step's key with PXAT, millis from now on the wall clock.
+func (cw *clientWorkload) setWithAbsoluteExpiry(s *Step, millis int64) {
+	k := &cw.p.Keys[s.Key]
+	if k.Class != expiring {
+		return
+	}
+	cw.sendCall(&oracle.Call{Client: int(s.Roll) % cw.p.Clients, Key: s.Key, In: step.Input{
+		Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelineValue(s, int(cw.tag)), Flags: command.PXAT, N: millis,
+	}})
+	cw.w.Settle()
+}
+
+// readKeys has a client read every key.
+func (cw *clientWorkload) readKeys(client int) {
+	for i := range cw.p.Keys {
+		k := &cw.p.Keys[i]
+		cw.sendCall(&oracle.Call{Client: client, Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
+	}
+}
+
+// writeKeys has one client set, delete or increment every key. Values start with prefix.
+func (cw *clientWorkload) writeKeys(s *Step, name string) {
+	for i := range cw.p.Keys {
+		k := &cw.p.Keys[i]
+		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: fmt.Appendf(nil, "%s%d.", name, s.Roll)}
+		switch roll := s.Roll >> (i % 8); {
+		case roll%4 == 0:
+			in.Cmd, in.Value = command.Del, nil
+		case k.Class == counter:
+			in.Cmd, in.Value, in.N = command.IncrBy, nil, 1
+		}
+		cw.sendCall(&oracle.Call{Client: int(s.Roll>>16) % cw.p.Clients, Key: i, In: in})
+	}
+}
+
+// readAll reads every key, which adds its final state to the history.
+func (cw *clientWorkload) readAll() {
+	for i := range cw.p.Keys {
+		k := &cw.p.Keys[i]
+		cw.sendCall(&oracle.Call{Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
+		cw.w.Settle()
+		if last := cw.calls.history.Calls[len(cw.calls.history.Calls)-1]; last.Nothing && cw.out.Failure == nil {
+			cw.failf("LIVE", string(k.Name), "no answer although everything is healed: %s", last.Fault.Prefix())
+		}
+	}
+}
+
+// routerFor returns the router that gets a client's next call, or nil. With three routers that is any
+// leader. A client with pending calls mostly keeps its connection; sometimes it times out and reconnects.
+func (cw *clientWorkload) routerFor(client int) *sim.Router {
+	if cw.group == nil {
+		return cw.w.Router
+	}
+	at, next := &cw.routes.clients[client], cmp.Or(cw.routes.forced, cw.group.AnyLeader())
+	if next != nil && next != *at && cw.calls.hasPending(client) {
+		if cw.routes.forced == nil && cw.routes.rng.IntN(4) > 0 {
+			return *at
+		}
+		cw.disconnect(client)
+	}
+	if next != nil {
+		*at = next
+	}
+	return next
+}
+
+// onCoreEnd ends the calls at the core that is being discarded: their outcome is unknown.
+func (cw *clientWorkload) onCoreEnd() {
+	rt := cw.w.Router
+	cw.expiry.recordOffset()
+	for _, c := range cw.calls.pending { //lint:order each ends alike
+		if cw.routes.clients[c.Client] == rt {
+			cw.calls.orphanCall(c)
+		}
+	}
+	cw.multiKey.orphanAt(rt)
 }

@@ -4,11 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
@@ -236,7 +234,7 @@ var StateNames = [states]string{
 }
 
 // cover counts that the run has reached state s.
-func (r *run) cover(s state) { r.out.Seen[s]++ }
+func (e *env) cover(s state) { e.out.Seen[s]++ }
 
 var eventStates = map[step.EventKind]state{
 	step.EventOwed: stateHinted, step.EventBuffered: stateBuffered, step.EventEarlyCorrection: stateHintReplayed,
@@ -248,121 +246,58 @@ var eventStates = map[step.EventKind]state{
 	step.EventServerKeepsUp: stateKeepsUp, step.EventJournalFailed: stateJournalFailed, step.EventRotten: stateCorruptionDetected, step.EventRottenRow: stateCorruptionDetected,
 }
 
-// onEvent passes an event of the core to the coverage counters and the checkers.
-func (r *run) onEvent(ev step.Event) {
-	if s, ok := eventStates[ev.Kind]; ok {
-		r.cover(s)
-	}
-	r.multiKey.uncheckable = r.multiKey.uncheckable || ev.Kind == step.EventLost || ev.Kind == step.EventCleanLost
-	switch ev.Kind {
-	case step.EventServerReady:
-		r.sessions[ev.Server]++
-		r.stepsWithoutServer = 0
-		r.onSessionStart(ev.Server)
-	case step.EventServerWiped:
-		r.stepsWithoutServer = 0 // records that only this volume held are buffered again, if the journal has them
-	case step.EventServerRolledBack:
-		r.stepsWithoutServer = 0
-		r.onRollback(ev.Server)
-	case step.EventAdopted, step.EventNothingToAdopt:
-		r.stepsWithoutServer = 0 // an older journal's records are buffered again, even beyond the cap
-		r.onAdopted(ev.Kind)
-	case step.EventLost:
-		if r.volume.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= multiKeyDB {
-			return
-		}
-		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was declared lost, and no fault excuses it")
-	case step.EventConverged, step.EventDiverged:
-		r.checkVerifiedAt(ev.N)
-	case step.EventPause:
-		r.routerDoubtAt = r.now()
-	case step.EventServerSlow:
-		if ev.N > 0 {
-			r.cover(stateLags)
-		}
-	case step.EventOwed:
-		r.health.hints++
-		r.uncollapsed.reset(ev.Partition)
-	case step.EventCollapsed:
-		r.uncollapsed.reset(ev.Partition)
-	case step.EventServerAway, step.EventFlush:
-		r.coverServersDown(ev.Kind)
-	}
-}
-
-func (r *run) coverServersDown(kind step.EventKind) {
+func (e *env) coverServersDown(kind step.EventKind) {
 	down := 0
-	for _, s := range r.w.Servers {
+	for _, s := range e.w.Servers {
 		if !s.Connected() {
 			down++
 		}
 	}
 	switch {
 	case kind == step.EventFlush && down > 0:
-		r.cover(stateFlushWhileDown)
-	case kind == step.EventServerAway && down == len(r.w.Servers):
-		r.cover(stateAllDown)
+		e.cover(stateFlushWhileDown)
+	case kind == step.EventServerAway && down == len(e.w.Servers):
+		e.cover(stateAllDown)
 	}
 }
 
 // onApplied counts the states that a server's response to a write shows.
-func (r *run) onApplied(_ placement.Server, f *wire.Frame) {
+func (e *env) onApplied(_ placement.Server, f *wire.Frame) {
 	switch f.Code {
 	case wire.Newer:
-		r.cover(stateNewerMet)
+		e.cover(stateNewerMet)
 	case wire.NoRoom:
-		r.cover(stateNoSpace)
+		e.cover(stateNoSpace)
 	}
 	if f.NoSync {
-		r.cover(stateRelaxed)
+		e.cover(stateRelaxed)
 	}
 }
 
 // onRecord counts the states that a server's response to a read shows.
-func (r *run) onRecord(n placement.Server, f *wire.Frame) {
-	if f.Code == wire.StatusNone && r.internals().Contact(n).Dirty {
-		r.cover(stateDirtyReplicaRead)
-	}
-}
-
-// checkVitals checks the core's last-verified time, and counts the states that its vitals show.
-func (r *run) checkVitals() {
-	v := r.internals().Vitals()
-	r.checkVerifiedAt(v.ProvedAt)
-	for _, is := range [...]struct {
-		reached bool
-		state
-	}{{v.Shrunk > 0, stateShrunk}, {v.Suspects, stateSuspect}, {v.Queued > 0, stateLargeValueQueued}, {v.Joined > 0, stateJoined}, {v.Hot > 0, stateHot}} {
-		if is.reached {
-			r.cover(is.state)
-		}
-	}
-}
-
-// coverReply counts the states that a reply to a client shows.
-func (r *run) coverReply(c *oracle.Call) {
-	if c.Text == command.ErrTooLong {
-		r.cover(stateTooLong)
+func (e *env) onRecord(n placement.Server, f *wire.Frame) {
+	if f.Code == wire.StatusNone && e.internals().Contact(n).Dirty {
+		e.cover(stateDirtyReplicaRead)
 	}
 }
 
 // onLinkBroken counts why a network fault closed a link.
-func (r *run) onLinkBroken(err error) {
+func (e *env) onLinkBroken(err error) {
 	if strings.Contains(err.Error(), "sequence") {
-		r.cover(stateGap)
+		e.cover(stateGap)
 	} else {
-		r.cover(stateChecksum)
+		e.cover(stateChecksum)
 	}
 }
 
 // onDiskError counts why a disk fault stopped a server.
-func (r *run) onDiskError(_ placement.Server, err error) {
+func (e *env) onDiskError(_ placement.Server, err error) {
 	switch text := err.Error(); {
 	case errors.Is(err, serverdisk.ErrPower):
-		r.cover(statePowerCut)
+		e.cover(statePowerCut)
 	case strings.Contains(text, "no space"):
-		r.cover(stateDiskFull)
+		e.cover(stateDiskFull)
 	default:
-		r.cover(stateSyncError)
+		e.cover(stateSyncError)
 	}
 }

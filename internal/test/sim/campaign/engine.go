@@ -1,8 +1,6 @@
 package campaign
 
-import (
-	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
-)
+import "github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 
 // The storage engines for the servers' volumes and the router's journal: an in-memory model, or the
 // production engine on a simulated disk.

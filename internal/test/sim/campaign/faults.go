@@ -1,9 +1,5 @@
 package campaign
 
-import (
-	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
-)
-
 // faultSpec describes a fault that a step can inject. classes lists the rows of the fault table in
 // tables.md that it belongs to. A fault with weight 0 is never drawn at random. do reports whether the
 // fault was applied: false means that a precondition did not hold, and the fault was skipped.
@@ -57,9 +53,3 @@ func (r *run) injectFault(target string, f *faultSpec, s *Step) {
 
 // skippedNote follows a skipped fault in the trace.
 const skippedNote = "the fault was skipped"
-
-// backup is a snapshot of a server's volume, with the server's session count at that time.
-type backup struct {
-	volume   serverdisk.Volume
-	sessions int
-}

@@ -1,6 +1,15 @@
 package campaign
 
-import "github.com/distributedstorage/ds/internal/test/sim"
+import (
+	"bytes"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/sim"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
 
 // networkFaults affect the link between the router and one server.
 var networkFaults = []faultSpec{
@@ -11,34 +20,60 @@ var networkFaults = []faultSpec{
 		return hangUp(srv)
 	}},
 	{"is unplugged", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
-		srv := r.holdServer(s)
+		srv := r.timed.holdServer(s)
 		srv.Unplugged = true
 		srv.HangUp()
 	})},
-	{"carries nothing to the server", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) { r.holdServer(s).HoldIn = true })},
-	{"carries nothing to the router", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) { r.holdServer(s).HoldOut = true })},
+	{"carries nothing to the server", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
+		r.timed.holdServer(s).HoldIn = true
+	})},
+	{"carries nothing to the router", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
+		r.timed.holdServer(s).HoldOut = true
+	})},
 	{"is clogged both ways", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
-		srv := r.holdServer(s)
+		srv := r.timed.holdServer(s)
 		srv.HoldIn, srv.HoldOut = true, true
 	})},
 	{"is clogged for minutes", []faultClass{rowFrames}, 1, onLink(func(r *run, s *Step) {
 		srv := r.w.Servers[s.Server]
-		r.hold(s.Server, 60*s.Millis)
-		r.markUnhealthy(s.Server)
+		r.timed.hold(s.Server, 60*s.Millis)
+		r.liveness.markUnhealthy(s.Server)
 		srv.HoldIn = true
 	})},
-	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.flapsUntil[s.Server] = r.now() + s.Millis })},
+	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.timed.flapsUntil[s.Server] = r.now() + s.Millis })},
 	{"is far away", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
-		r.degradeLink(s, sim.Weather{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
+		r.network.degradeLink(s, sim.Weather{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
 	})},
-	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{PerTick: int(20 + s.Roll%100)}) })},
-	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)}) })},
-	{"carries no large values", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.holdServer(s).HoldLarge = true })},
-	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, (*run).cutDuringLargeValue},
-	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Lost: frameFaultRate(s)}) })},
-	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Doubled: frameFaultRate(s)}) })},
-	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Delay: 20, Swapped: frameFaultRate(s)}) })},
-	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) { r.degradeLink(s, sim.Weather{Damaged: frameFaultRate(s)}) })},
+	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
+		r.network.degradeLink(s, sim.Weather{PerTick: int(20 + s.Roll%100)})
+	})},
+	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) {
+		r.network.degradeLink(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)})
+	})},
+	{"carries no large values", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.timed.holdServer(s).HoldLarge = true })},
+	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, func(r *run, s *Step) bool {
+		return r.network.cutDuringLargeValue(s)
+	}},
+	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+		r.network.degradeLink(s, sim.Weather{Lost: frameFaultRate(s)})
+	})},
+	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+		r.network.degradeLink(s, sim.Weather{Doubled: frameFaultRate(s)})
+	})},
+	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+		r.network.degradeLink(s, sim.Weather{Delay: 20, Swapped: frameFaultRate(s)})
+	})},
+	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+		r.network.degradeLink(s, sim.Weather{Damaged: frameFaultRate(s)})
+	})},
+}
+
+// networkInjector injects faults into the links between the router and the servers.
+type networkInjector struct {
+	*env
+	liveness *livenessChecker
+	clients  *clientWorkload
+	timed    *timedFaults
 }
 
 // hangUp closes a server's link, and reports whether it had one.
@@ -60,9 +95,9 @@ func onLink(do func(*run, *Step)) func(*run, *Step) bool {
 func frameFaultRate(s *Step) int { return []int{20, 100, 500}[s.Roll%3] }
 
 // degradeLink applies network conditions to a server's link, in one direction or both.
-func (r *run) degradeLink(s *Step, w sim.Weather) {
-	w.Until, w.Sequence = r.now()+s.Millis, uint64(s.Roll)
-	r.markUnhealthy(s.Server)
+func (ni *networkInjector) degradeLink(s *Step, w sim.Weather) {
+	w.Until, w.Sequence = ni.now()+s.Millis, uint64(s.Roll)
+	ni.liveness.markUnhealthy(s.Server)
 	in, out := w, w
 	out.Sequence++
 	switch s.Amount {
@@ -71,23 +106,39 @@ func (r *run) degradeLink(s *Step, w sim.Weather) {
 	case 2:
 		out = sim.Weather{}
 	}
-	r.w.Servers[s.Server].SetWeather(in, out)
+	ni.w.Servers[s.Server].SetWeather(in, out)
 }
 
-// flapLinks disconnects or reconnects the flapping links, which alternate every 100 ms.
-func (r *run) flapLinks() {
-	for n, until := range r.flapsUntil {
-		if until == 0 {
-			continue
-		}
-		srv := r.w.Servers[n]
-		srv.Unplugged = r.now() < until && r.now()/100%2 == 0
-		if srv.Unplugged {
-			srv.HangUp()
-		}
-		if r.now() >= until {
-			r.flapsUntil[n] = 0
-		}
-		r.markUnhealthy(n)
+// unplugReplicas disconnects every replica of the step's key, each for a different time.
+func (ni *networkInjector) unplugReplicas(s *Step) {
+	p := ni.p.Keys[s.Key].partition()
+	for i, holder := range ni.w.Holders(p) {
+		n := int(holder)
+		srv := ni.w.Servers[n]
+		ni.timed.hold(n, s.Millis+int64(s.Roll>>(8*i)&0xff)*10)
+		ni.liveness.markUnhealthy(n)
+		srv.Unplugged = true
+		srv.HangUp()
 	}
+}
+
+// cutDuringLargeValue writes a multi-chunk value, and cuts the link to one replica after some chunks have
+// arrived. It is skipped in runs without such values.
+func (ni *networkInjector) cutDuringLargeValue(s *Step) bool {
+	k, size := &ni.p.Keys[s.Key], slices.Max(ni.p.ValueBytes)
+	if k.Class != register || size <= wire.ChunkSize || int64(size) > ni.p.Config.MaxValue {
+		return false
+	}
+	holders := ni.w.Holders(k.partition())
+	srv := ni.w.Servers[holders[int(s.Roll)%len(holders)]]
+	ni.w.Settle()
+	w := sim.Weather{PerTick: 20_000 + int(s.Roll>>8%20_000), Until: ni.now() + 200}
+	srv.SetWeather(w, w)
+	value := append(pipelineValue(s, 0), bytes.Repeat([]byte{'~'}, size-20)...)
+	ni.clients.sendCall(&oracle.Call{Client: int(s.Roll) % ni.p.Clients, Key: s.Key, In: step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}})
+	ni.timed.advance(int64(s.Amount) * 20)
+	srv.HangUp()
+	srv.SetWeather(sim.Weather{}, sim.Weather{})
+	ni.liveness.markUnhealthy(int(srv.Number()))
+	return true
 }

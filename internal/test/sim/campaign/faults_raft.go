@@ -23,70 +23,75 @@ const (
 	probeDB = multiKeyDB - 1
 )
 
-// prober is the client that checks liveness. It sends a probe to every core, as clients at all routers would.
-type prober struct {
-	pending map[uint64]bool // by tag
-	from    uint64          // the first tag that counts for served
-	served  bool            // a probe has succeeded
-	reads   bool            // probe with reads, because a full disk may refuse writes
+// raftInjector injects the faults of a raft group that involve clients, and checks that the group stays
+// live. It sends its probes to every core, as clients at all routers would.
+type raftInjector struct {
+	*env
+	liveness *livenessChecker
+	clients  *clientWorkload
+	timed    *timedFaults
+
+	probes      map[uint64]bool // pending, by tag
+	firstProbe  uint64          // the first tag that counts for probeServed
+	probeServed bool            // a probe has succeeded
+	probeReads  bool            // probe with reads, because a full disk may refuse writes
 }
 
-// runMemberStep injects a fault into a raft member, and sometimes checks liveness afterwards.
-func (r *run) runMemberStep(s *Step) {
-	r.injectRandom(targetMember, memberFaults, s)
-	if s.Roll>>24%livenessOneIn == 0 {
-		r.checkGroupLiveness()
+func newRaftInjector(e *env, liveness *livenessChecker, clients *clientWorkload, timed *timedFaults) *raftInjector {
+	return &raftInjector{
+		env: e, liveness: liveness, clients: clients, timed: timed,
+		probes: map[uint64]bool{},
 	}
 }
 
 // checkGroupLiveness heals the servers and two members, and leaves the third member with all its faults.
 // The store must then serve, and deal with the third member.
-func (r *run) checkGroupLiveness() {
-	suspect := r.group.HealMajority()
-	r.endAll()
-	r.prober.reads = suspect.IsFull()
+func (mi *raftInjector) checkGroupLiveness() {
+	suspect := mi.group.HealMajority()
+	mi.timed.endAll()
+	mi.probeReads = suspect.IsFull()
 	if suspect.LeadsWithBadDisk() {
-		r.probeWhile(serveMillis, stateHandedOver, "a leader with a hung or slow disk has not handed over", suspect.LeadsWithBadDisk)
+		mi.probeWhile(serveMillis, stateHandedOver, "a leader with a hung or slow disk has not handed over", suspect.LeadsWithBadDisk)
 	}
-	r.prober.from, r.prober.served = r.tag+1, false
-	r.probeWhile(serveMillis, stateMajorityServed, "a healthy majority does not serve", func() bool { return !r.prober.served })
+	mi.firstProbe, mi.probeServed = mi.tag+1, false
+	mi.probeWhile(serveMillis, stateMajorityServed, "a healthy majority does not serve", func() bool { return !mi.probeServed })
 	if suspect.KeepsClientsInVain() {
-		r.probeWhile(serveMillis, stateIsolated, "a member that is cut off keeps its clients", suspect.KeepsClientsInVain)
+		mi.probeWhile(serveMillis, stateIsolated, "a member that is cut off keeps its clients", suspect.KeepsClientsInVain)
 	}
 	if suspect.LimitsGroup() {
-		r.probeWhile(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)
+		mi.probeWhile(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)
 	}
 	if suspect.AwaitsVote() {
-		r.probeWhile(fillMillis, stateFilled, "a wiped member is not filled under writes", suspect.AwaitsVote)
+		mi.probeWhile(fillMillis, stateFilled, "a wiped member is not filled under writes", suspect.AwaitsVote)
 	}
 }
 
 // probeWhile sends probes and lets time pass while a condition holds. It fails the run after millis.
-func (r *run) probeWhile(millis int64, reached state, problem string, holds func() bool) {
-	for deadline := r.now() + millis; holds() && r.out.Failure == nil; r.advance(probeMillis) {
-		if r.now() >= deadline {
-			r.failf("LIVE", "", "%s after %d ms: %s", problem, millis, r.group)
+func (mi *raftInjector) probeWhile(millis int64, reached state, problem string, holds func() bool) {
+	for deadline := mi.now() + millis; holds() && mi.out.Failure == nil; mi.timed.advance(probeMillis) {
+		if mi.now() >= deadline {
+			mi.failf("LIVE", "", "%s after %d ms: %s", problem, millis, mi.group)
 		}
-		r.startServers() // one may have been about to exit
-		for _, rt := range r.group.Cores() {
-			r.sendProbe(rt)
+		mi.startServers() // one may have been about to exit
+		for _, rt := range mi.group.Cores() {
+			mi.sendProbe(rt)
 		}
 	}
-	r.cover(reached)
+	mi.cover(reached)
 }
 
 // sendProbe sends an MSET, which passes through both the raft log and the ReadIndex gate, or an MGET.
-func (r *run) sendProbe(rt *sim.Router) {
+func (mi *raftInjector) sendProbe(rt *sim.Router) {
 	if !rt.Accepts() {
 		return
 	}
-	r.tag++
-	c := parseMultiKey(probeDB, command.MSet, fmt.Sprintf("mset a %d b %[1]d", r.tag))
-	if r.prober.reads {
+	mi.tag++
+	c := parseMultiKey(probeDB, command.MSet, fmt.Sprintf("mset a %d b %[1]d", mi.tag))
+	if mi.probeReads {
 		c = parseMultiKey(probeDB, command.MGet, "mget a b")
 	}
-	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, probeConn, r.tag
-	r.prober.pending[r.tag] = true
+	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, probeConn, mi.tag
+	mi.probes[mi.tag] = true
 	rt.Request(c.In)
 }
 
@@ -94,53 +99,53 @@ func (r *run) sendProbe(rt *sim.Router) {
 const probeConn = 1<<32 - 1 - multiKeyClients
 
 // handleMemberReply handles a reply that has passed a member's ReadIndex gate.
-func (r *run) handleMemberReply(rp step.Reply, b []byte) {
-	if !r.prober.pending[rp.Tag] {
-		r.handleReply(rp, b)
+func (mi *raftInjector) handleMemberReply(rp step.Reply, b []byte) {
+	if !mi.probes[rp.Tag] {
+		mi.clients.handleReply(rp, b)
 		return
 	}
-	delete(r.prober.pending, rp.Tag)
-	r.tracef("probe %d: code %d, fault %s", rp.Tag, rp.Code, rp.Fault.Prefix())
-	r.prober.served = r.prober.served || rp.Tag >= r.prober.from && rp.Code != step.ReplyFault
+	delete(mi.probes, rp.Tag)
+	mi.tracef("probe %d: code %d, fault %s", rp.Tag, rp.Code, rp.Fault.Prefix())
+	mi.probeServed = mi.probeServed || rp.Tag >= mi.firstProbe && rp.Code != step.ReplyFault
 }
 
 // pauseMembers pauses any set of members for 0.5 to 5 s, while clients keep writing.
-func (r *run) pauseMembers(s *Step) bool {
-	if !r.group.Pause(1 + s.Roll%7) {
+func (mi *raftInjector) pauseMembers(s *Step) bool {
+	if !mi.group.Pause(1 + s.Roll%7) {
 		return false
 	}
-	r.writeKeys(s, "u")
-	r.advance([]int64{500, 1100, 2200, 5000}[s.Roll>>4%4])
-	r.group.Resume()
+	mi.clients.writeKeys(s, "u")
+	mi.timed.advance([]int64{500, 1100, 2200, 5000}[s.Roll>>4%4])
+	mi.group.Resume()
 	return true
 }
 
 // fillMemberDisk fills a disk. From then on a full journal is a valid reason to refuse a write.
-func (r *run) fillMemberDisk(*Step) bool {
-	r.journalSpaceClock = 1 << 62
-	return r.group.FillDisk()
+func (mi *raftInjector) fillMemberDisk(*Step) bool {
+	mi.liveness.journalSpaceClock = 1 << 62
+	return mi.group.FillDisk()
 }
 
 // readAtDeposedLeader cuts the leader off, has its successor write every key, and then reads them at the
 // old leader, which has noticed nothing.
-func (r *run) readAtDeposedLeader(s *Step) bool {
-	old := r.w.Router
-	if !old.Accepts() || !r.group.Split() {
+func (mi *raftInjector) readAtDeposedLeader(s *Step) bool {
+	old := mi.w.Router
+	if !old.Accepts() || !mi.group.Split() {
 		return false
 	}
-	replaced := func() bool { return r.w.Router != old && r.w.Router.Accepts() }
+	replaced := func() bool { return mi.w.Router != old && mi.w.Router.Accepts() }
 	for waited := 0; !replaced() && waited < serveMillis; waited += probeMillis {
-		r.advance(probeMillis)
+		mi.timed.advance(probeMillis)
 	}
-	if !replaced() || !slices.Contains(r.group.Cores(), old) {
+	if !replaced() || !slices.Contains(mi.group.Cores(), old) {
 		return false
 	}
-	r.routes.forced = r.w.Router
-	r.writeKeys(s, "d")
-	r.advance(probeMillis)
-	r.routes.forced = old
-	r.readKeys((int(s.Roll>>16) + 1) % r.p.Clients)
-	r.routes.forced = nil
-	r.w.Settle()
+	mi.clients.routes.forced = mi.w.Router
+	mi.clients.writeKeys(s, "d")
+	mi.timed.advance(probeMillis)
+	mi.clients.routes.forced = old
+	mi.clients.readKeys((int(s.Roll>>16) + 1) % mi.p.Clients)
+	mi.clients.routes.forced = nil
+	mi.w.Settle()
 	return true
 }

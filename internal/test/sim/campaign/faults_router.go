@@ -1,80 +1,70 @@
 package campaign
 
 import (
-	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // routerFaults affect a single running router.
 var routerFaults = []faultSpec{
-	{"killed", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.killRouter(0, 0) })},
+	{"killed", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.router.killRouter(0, 0) })},
 	{"killed while its journal syncs", []faultClass{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
-		if !r.queueJournalWrites(s) {
+		if !r.router.queueJournalWrites(s) {
 			return false
 		}
-		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
+		r.router.killRouter(s.Amount-1, int(s.Roll>>22%5))
 		return true
 	}},
 	{"stopped", []faultClass{rowRouter}, 2, always(func(r *run, _ *Step) {
 		r.w.Router.Stop()
-		r.orphanAll()
-		r.orphanMultiKey()
+		r.calls.orphanAll()
+		r.multiKey.orphanAll()
 	})},
-	{"its journal fails", []faultClass{rowDisk}, 2, (*run).failJournal},
+	{"its journal fails", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.failJournal(s) }},
 	{"its disk stalls", []faultClass{rowDisk}, 6, always(func(r *run, s *Step) {
-		r.hold(len(r.w.Servers), s.Millis)
+		r.timed.hold(len(r.w.Servers), s.Millis)
 		r.w.Router.HoldSync = true
 	})},
-	{"its disk is full", []faultClass{rowDisk}, 2, (*run).fillJournalDisk},
+	{"its disk is full", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.fillJournalDisk(s) }},
 	{"vanishes without a word", []faultClass{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
 		r.w.Router.Vanish()
-		r.orphanAll()
-		r.orphanMultiKey()
+		r.calls.orphanAll()
+		r.multiKey.orphanAll()
 	})},
 	{"ends with all servers", []faultClass{rowRouter}, 1, always(func(r *run, s *Step) {
-		r.killRouter(s.Amount-1, int(s.Roll>>22%5))
+		r.router.killRouter(s.Amount-1, int(s.Roll>>22%5))
 		for n := range r.w.Servers {
-			r.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
+			r.servers.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
 		}
 	})},
-	{"a bit of its journal flips", []faultClass{rowTorn}, 2, (*run).corruptJournal},
+	{"a bit of its journal flips", []faultClass{rowTorn}, 2, func(r *run, s *Step) bool { return r.router.corruptJournal(s) }},
 	{"paused", []faultClass{rowPause}, 2, always(func(r *run, s *Step) { r.w.PauseRouter(s.Millis) })},
 	{"paused with all servers", []faultClass{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
 }
 
-// runRouterStep restarts the router if it is down, failed or fenced, and otherwise injects a fault.
-func (r *run) runRouterStep(s *Step) {
-	if r.group != nil {
-		r.runMemberStep(s)
-		return
-	}
-	if r.w.Router.Down() {
-		r.startRouter()
-		return
-	}
-	if r.w.Router.Failed() && s.Roll%3 > 0 {
-		r.reopenJournal()
-		return
-	}
-	if st := r.w.Router.Standing(); st.Fenced != sessions.Unfenced || st.Conflict {
-		r.restartIfFenced()
-		return
-	}
-	if !r.routerMayCrash() {
-		return
-	}
-	if r.p.Volumes && s.Roll>>5%2 == 0 {
-		r.injectRandom(targetRouter, routerVolumeFaults, s)
-	} else {
-		r.injectRandom(targetRouter, routerFaults, s)
-	}
-	r.markUnhealthy(len(r.w.Servers))
+// routerInjector crashes and restarts a single router, and injects faults into its journal and its volume.
+type routerInjector struct {
+	*env
+	calls       *callLog
+	model       *replicaModel
+	liveness    *livenessChecker
+	multiKey    *multiKeyWorkload
+	clients     *clientWorkload
+	allowedLoss *lossAllowance
+	timed       *timedFaults
+	servers     *serverInjector
+
+	starts  int            // router starts so far, in runs that rotate durability
+	backup  *journalBackup // nil if there is none
+	lost    bool           // the stale volume is empty, rather than the backup
+	givenUp uint64         // bit set of the servers that were lost with the volume
 }
 
 // failJournal makes the journal fail with writes in flight.
-func (r *run) failJournal(s *Step) bool {
-	rt := r.w.Router
-	if rt.Failed() || !rt.Up() || !r.queueJournalWrites(s) {
+func (ri *routerInjector) failJournal(s *Step) bool {
+	rt := ri.w.Router
+	if rt.Failed() || !rt.Up() || !ri.queueJournalWrites(s) {
 		return false
 	}
 	rt.Fail(s.Amount - 1)
@@ -82,54 +72,93 @@ func (r *run) failJournal(s *Step) bool {
 }
 
 // reopenJournal starts a new core after the journal has failed.
-func (r *run) reopenJournal() { r.startCore("the journal is opened again", r.w.Router.Reopen) }
+func (ri *routerInjector) reopenJournal() {
+	ri.startCore("the journal is opened again", ri.w.Router.Reopen)
+}
 
 // queueJournalWrites puts hints in flight to the journal's disk: it writes keys while a server is down and
 // syncs are held. It always does so with the production journal, and half of the time with the model. It
 // reports whether the router may still crash, since a server's disk may fail during those writes.
-func (r *run) queueJournalWrites(s *Step) bool {
-	srv, rt := r.w.Servers[s.Server], r.w.Router
-	if s.Roll>>25%2 == 0 && r.p.Journal == engineModel || srv.Unplugged {
+func (ri *routerInjector) queueJournalWrites(s *Step) bool {
+	srv, rt := ri.w.Servers[s.Server], ri.w.Router
+	if s.Roll>>25%2 == 0 && ri.p.Journal == engineModel || srv.Unplugged {
 		return true
 	}
 	held := rt.HoldSync
 	rt.HoldSync, srv.Unplugged = true, true
 	srv.HangUp()
-	r.w.Settle()
-	r.writeKeys(s, "j")
-	r.w.Settle()
+	ri.w.Settle()
+	ri.clients.writeKeys(s, "j")
+	ri.w.Settle()
 	rt.HoldSync, srv.Unplugged = held, false
-	r.markUnhealthy(s.Server)
-	return r.routerMayCrash()
+	ri.liveness.markUnhealthy(s.Server)
+	return ri.model.routerMayCrash()
 }
 
 // killRouter cuts the router's power. First, the given number of pending steps is synced. Of the rest, the
 // given number of quarters reaches the disk without the router's knowledge.
-func (r *run) killRouter(steps, quarters int) {
-	rt := r.w.Router
+func (ri *routerInjector) killRouter(steps, quarters int) {
+	rt := ri.w.Router
 	if steps > 0 {
 		rt.CommitSteps(steps)
 	}
 	if rt.Pending() > 0 {
-		r.cover(stateRouterUnsynced)
+		ri.cover(stateRouterUnsynced)
 		if steps+quarters > 0 {
-			r.cover(stateTornJournal)
+			ri.cover(stateTornJournal)
 		}
 	}
-	if r.isReplayingHints() {
-		r.cover(stateRestartInCorrection)
+	if ri.isReplayingHints() {
+		ri.cover(stateRestartInCorrection)
 	}
 	rt.Cut(quarters)
-	r.orphanAll()
-	r.orphanMultiKey()
+	ri.calls.orphanAll()
+	ri.multiKey.orphanAll()
 }
 
 // isReplayingHints reports whether a connected server has hints, so that early correction is in progress.
-func (r *run) isReplayingHints() bool {
-	for _, s := range r.w.Router.Servers() {
+func (ri *routerInjector) isReplayingHints() bool {
+	for _, s := range ri.w.Router.Servers() {
 		if s.State == status.Behind && s.Owed > 0 {
 			return true
 		}
 	}
 	return false
+}
+
+// corruptJournal flips a bit of a value in the journal, if a server holds the record.
+func (ri *routerInjector) corruptJournal(s *Step) bool {
+	k := &ri.p.Keys[s.Key]
+	h := ri.model.journalHead(k)
+	if h.Kind != kv.Live || h.Length == 0 {
+		return false
+	}
+	for _, n := range ri.w.Holders(k.partition()) {
+		if !h.Newer(ri.w.Servers[n].DurableHead(k.DB, k.Name)) {
+			ri.cover(stateJournalCorrupted)
+			return ri.w.Router.Rot(k.DB, k.Name)
+		}
+	}
+	return false
+}
+
+// fillJournalDisk temporarily fills the journal's disk up to the reserve for mandatory writes. Entries
+// whose record a server holds then drop their values.
+func (ri *routerInjector) fillJournalDisk(s *Step) bool {
+	rt := ri.w.Router
+	if rt.Failed() || !rt.Up() {
+		return false
+	}
+	ri.timed.hold(len(ri.w.Servers), s.Millis)
+	ri.timed.setJournalFull(true)
+	ri.cover(stateJournalDiskFull)
+	return true
+}
+
+// rotateDurability selects the next durability mode for a starting router, in runs that rotate it.
+func (ri *routerInjector) rotateDurability() {
+	if ri.p.Rotates {
+		ri.starts++
+		ri.w.Config.Durability = (ri.p.Config.Durability + wire.Durability(ri.starts)) % (wire.DurabilityNone + 1)
+	}
 }

@@ -1,43 +1,27 @@
 package campaign
 
 import (
-	"fmt"
-
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/sim"
-	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 // routerVolumeFaults lose or replace the volume of a running router, or start a second router on a copy of
 // it. They are used only in runs with Params.JournalFaults.
 var routerVolumeFaults = []faultSpec{
-	{"its journal is lost", []faultClass{rowJournal}, 2, (*run).loseJournal},
-	{"a copy of its journal is made", []faultClass{rowJournal}, 3, func(r *run, _ *Step) bool { return r.backUpJournal() }},
-	{"an older copy of its journal is restored", []faultClass{rowJournal}, 4, (*run).restoreJournal},
-	{"starts on an empty volume by mistake", []faultClass{rowJournal}, 3, (*run).startOnEmptyVolume},
-	{"is paused, and another takes its place", []faultClass{rowSplitBrain}, 3, (*run).replaceRouter},
-	{"that was replaced resumes", []faultClass{rowSplitBrain}, 6, (*run).resumeDeposed},
-}
-
-// routerVolume tracks the state of the router's volume.
-type routerVolume struct {
-	backup          *journalBackup // nil if there is none
-	adopting        bool           // the volume is stale, so the next start adopts the servers
-	lost            bool           // the stale volume is empty, rather than the backup
-	givenUp         uint64         // bit set of the servers that were lost with it
-	healing         bool
-	survivors       map[int]kv.Head      // newest surviving record, by key whose newest record was lost
-	lossyPartitions map[dbPartition]bool // partitions in which the router may report a loss
-}
-
-// dbPartition identifies a partition of one database.
-type dbPartition struct {
-	db   kv.DB
-	part kv.Partition
+	{"its journal is lost", []faultClass{rowJournal}, 2, func(r *run, s *Step) bool { return r.router.loseJournal(s) }},
+	{"a copy of its journal is made", []faultClass{rowJournal}, 3, func(r *run, _ *Step) bool { return r.router.backUpJournal() }},
+	{"an older copy of its journal is restored", []faultClass{rowJournal}, 4, func(r *run, s *Step) bool {
+		return r.router.restoreJournal(s)
+	}},
+	{"starts on an empty volume by mistake", []faultClass{rowJournal}, 3, func(r *run, s *Step) bool {
+		return r.router.startOnEmptyVolume(s)
+	}},
+	{"is paused, and another takes its place", []faultClass{rowSplitBrain}, 3, func(r *run, s *Step) bool {
+		return r.splitBrain.replaceRouter(s)
+	}},
+	{"that was replaced resumes", []faultClass{rowSplitBrain}, 6, func(r *run, s *Step) bool { return r.splitBrain.resumeDeposed(s) }},
 }
 
 // journalBackup is a snapshot of the router's volume, with the highest epoch and sequence that a server
@@ -51,68 +35,68 @@ type journalBackup struct {
 // originalCluster is the cluster ID that every run starts with.
 var originalCluster = sim.Config().Cluster
 
-func (r *run) backUpJournal() bool {
-	if !r.w.Router.Serves() || r.w.Router.Failed() || !r.deposed.absent() || r.volume.adopting {
+func (ri *routerInjector) backUpJournal() bool {
+	if !ri.w.Router.Serves() || ri.w.Router.Failed() || !ri.calls.deposed.absent() || ri.model.adopting {
 		return false
 	}
-	v := r.internals().Vitals()
-	r.volume.backup = &journalBackup{r.w.Router.Snapshot(), v.Epoch, v.Sequence}
+	v := ri.internals().Vitals()
+	ri.backup = &journalBackup{ri.w.Router.Snapshot(), v.Epoch, v.Sequence}
 	return true
 }
 
-func (r *run) loseJournal(s *Step) bool {
-	if !r.mayReplaceVolume() {
+func (ri *routerInjector) loseJournal(s *Step) bool {
+	if !ri.mayReplaceVolume() {
 		return false // until adoption ends, servers must be compared with the volume being adopted on
 	}
-	r.volume.lost = true
-	return r.hasWitness() && r.replaceVolume(s, r.w.Router.Lose)
+	ri.lost = true
+	return ri.hasWitness() && ri.replaceVolume(s, ri.w.Router.Lose)
 }
 
-func (r *run) restoreJournal(s *Step) bool {
-	c := r.volume.backup
+func (ri *routerInjector) restoreJournal(s *Step) bool {
+	c := ri.backup
 	if c == nil {
-		r.backUpJournal()
+		ri.backUpJournal()
 		return false
 	}
-	if !r.mayReplaceVolume() {
+	if !ri.mayReplaceVolume() {
 		return false
 	}
-	if r.volume.lost = false; !r.hasWitness() {
+	if ri.lost = false; !ri.hasWitness() {
 		return false
 	}
-	applied := r.replaceVolume(s, func() { c.restore(r.w.Router) })
-	r.volume.backup = nil
+	applied := ri.replaceVolume(s, func() { c.restore(ri.w.Router) })
+	ri.backup = nil
 	return applied
 }
 
 // mayReplaceVolume reports whether a single router is serving on its latest volume, and no corrupt record
 // may need the journal for its repair.
-func (r *run) mayReplaceVolume() bool {
-	rt := r.w.Router
-	for i := range r.p.Keys {
-		if r.anyCorrupt(&r.p.Keys[i]) {
+func (ri *routerInjector) mayReplaceVolume() bool {
+	rt := ri.w.Router
+	for i := range ri.p.Keys {
+		if ri.model.anyCorrupt(&ri.p.Keys[i]) {
 			return false
 		}
 	}
-	return rt.Serves() && !rt.Failed() && !rt.HoldSync && !r.volume.adopting && r.deposed.absent()
+	return rt.Serves() && !rt.Failed() && !rt.HoldSync && !ri.model.adopting && ri.calls.deposed.absent()
 }
 
 // hasWitness reports whether a reachable server knows of a later state than the replacement volume has.
 // Without one, the router cannot detect that its volume is stale, and would serve.
-func (r *run) hasWitness() bool {
-	for n, srv := range r.w.Servers {
-		if srv.Reachable() && r.volume.givenUp>>n&1 == 0 && r.knowsLaterState(srv.Knowledge()) {
+func (ri *routerInjector) hasWitness() bool {
+	for n, srv := range ri.w.Servers {
+		if srv.Reachable() && ri.givenUp>>n&1 == 0 && ri.knowsLaterState(srv.Knowledge()) {
 			return true
 		}
 	}
 	return false
 }
 
-func (r *run) knowsLaterState(id replica.Identity, sequence uint64) bool {
-	switch c := r.volume.backup; {
+func (ri *routerInjector) knowsLaterState(id replica.Identity, sequence uint64) bool {
+	switch c := ri.backup; {
 	case id.Cluster != originalCluster:
 		return false
-	case r.volume.lost:
+	case ri.lost:
 		return true
 	case c == nil:
 		return false
@@ -123,198 +107,167 @@ func (r *run) knowsLaterState(id replica.Identity, sequence uint64) bool {
 
 // replaceVolume kills the router and calls change to replace its volume. It checks that the router refuses
 // to serve on that volume without adoption.
-func (r *run) replaceVolume(s *Step, change func()) bool {
+func (ri *routerInjector) replaceVolume(s *Step, change func()) bool {
 	if s.Roll>>18%2 == 0 {
-		r.makeServerLag(s)
-		if r.w.Router.Down() || !r.hasWitness() { // the last witness is gone
+		ri.makeServerLag(s)
+		if ri.w.Router.Down() || !ri.hasWitness() { // the last witness is gone
 			return false
 		}
-		defer r.readWithServerDown(s)
+		defer ri.readWithServerDown(s)
 	}
-	r.pickServerToGiveUp(s)
-	mark := r.internals().Vitals().Expiry
-	r.killRouter(s.Amount-1, int(s.Roll>>22%5))
-	r.allowLoss(func() {
+	ri.pickServerToGiveUp(s)
+	mark := ri.internals().Vitals().Expiry
+	ri.killRouter(s.Amount-1, int(s.Roll>>22%5))
+	ri.allowedLoss.allowLoss(func() {
 		change()
-		r.destroyGivenUp()
+		ri.destroyGivenUp()
 	})
-	if behind := mark + r.internals().Apart() - r.w.Now().Wall; behind > 0 {
-		r.w.JumpWall(behind) // the expiry watermark is lost too, so a clock behind it would be a double fault
+	if behind := mark + ri.internals().Apart() - ri.w.Now().Wall; behind > 0 {
+		ri.w.JumpWall(behind) // the expiry watermark is lost too, so a clock behind it would be a double fault
 	}
-	r.volume.adopting = true
+	ri.model.adopting = true
 	if s.Roll>>9%4 == 0 { // the operator knows, and adopts at once
-		r.startRouter()
+		ri.startRouter()
 		return true
 	}
-	r.w.Config.Adopt, r.w.Config.GiveUp = false, 0
-	r.must(r.w.Router.Start())
-	r.redial()
-	r.w.Settle()
-	if r.w.Router.Serves() {
-		r.failf("FRESH", "", "the router serves on a lost or older journal, although a server knows better")
+	ri.w.Config.Adopt, ri.w.Config.GiveUp = false, 0
+	ri.must(ri.w.Router.Start())
+	ri.redial()
+	ri.w.Settle()
+	if ri.w.Router.Serves() {
+		ri.failf("FRESH", "", "the router serves on a lost or older journal, although a server knows better")
 	}
-	if r.volume.lost {
-		r.cover(stateLostNoticed)
+	if ri.lost {
+		ri.cover(stateLostNoticed)
 	} else {
-		r.cover(stateOlderNoticed)
+		ri.cover(stateOlderNoticed)
 	}
 	return true
 }
 
 // startOnEmptyVolume starts the router on an empty volume while no server can reach it, sends writes, and
 // restores the right volume. None of those writes may have been acknowledged.
-func (r *run) startOnEmptyVolume(s *Step) bool {
-	if !r.mayReplaceVolume() {
+func (ri *routerInjector) startOnEmptyVolume(s *Step) bool {
+	if !ri.mayReplaceVolume() {
 		return false
 	}
 	var cut []*sim.Server
-	for _, srv := range r.w.Servers {
+	for _, srv := range ri.w.Servers {
 		if !srv.Unplugged {
 			srv.Unplugged = true
 			srv.HangUp()
 			cut = append(cut, srv)
 		}
 	}
-	r.killRouter(s.Amount-1, int(s.Roll>>22%5))
-	right := r.w.Router.Snapshot()
-	r.w.Router.Lose()
-	r.must(r.w.Router.Start())
-	r.w.Settle()
-	r.writeKeys(s, "m")
-	r.w.Pass([]int64{20, r.p.Config.AwayMillis + 100}[s.Roll>>18%2])
-	r.writeKeys(s, "n")
-	r.w.Settle()
-	r.killRouter(0, 0)
-	right(r.w.Router)
-	r.startRouter()
+	ri.killRouter(s.Amount-1, int(s.Roll>>22%5))
+	right := ri.w.Router.Snapshot()
+	ri.w.Router.Lose()
+	ri.must(ri.w.Router.Start())
+	ri.w.Settle()
+	ri.clients.writeKeys(s, "m")
+	ri.w.Pass([]int64{20, ri.p.Config.AwayMillis + 100}[s.Roll>>18%2])
+	ri.clients.writeKeys(s, "n")
+	ri.w.Settle()
+	ri.killRouter(0, 0)
+	right(ri.w.Router)
+	ri.startRouter()
 	for _, srv := range cut {
 		srv.Unplugged = false
 	}
-	r.cover(stateEmptyVolume)
+	ri.cover(stateEmptyVolume)
 	return true
 }
 
 // makeServerLag writes keys while a server is disconnected, and then lets it reconnect. Only the journal
 // knows which writes it missed.
-func (r *run) makeServerLag(s *Step) {
-	srv := r.w.Servers[s.Server]
+func (ri *routerInjector) makeServerLag(s *Step) {
+	srv := ri.w.Servers[s.Server]
 	if srv.Unplugged {
 		return
 	}
 	srv.Unplugged = true
 	srv.HangUp()
-	r.w.Settle()
-	r.writeKeys(s, "b")
-	r.w.Settle()
-	r.markUnhealthy(s.Server)
+	ri.w.Settle()
+	ri.clients.writeKeys(s, "b")
+	ri.w.Settle()
+	ri.liveness.markUnhealthy(s.Server)
 	srv.Unplugged = false
 }
 
 // readWithServerDown completes the adoption, disconnects one server and reads all keys. The remaining
 // replica may be the lagging one.
-func (r *run) readWithServerDown(s *Step) {
-	if r.w.Router.Down() {
+func (ri *routerInjector) readWithServerDown(s *Step) {
+	if ri.w.Router.Down() {
 		return
 	}
-	r.redial()
-	r.w.Settle()
-	r.restartIfFenced()
-	r.redial()
-	r.w.Settle()
-	n := int(s.Roll>>20) % len(r.w.Servers)
-	r.hold(n, s.Millis)
-	r.markUnhealthy(n)
-	r.w.Servers[n].Unplugged = true
-	r.w.Servers[n].HangUp()
-	r.readKeys(int(s.Roll>>16) % r.p.Clients)
-	r.w.Settle()
-}
-
-// readKeys has a client read every key.
-func (r *run) readKeys(client int) {
-	for i := range r.p.Keys {
-		k := &r.p.Keys[i]
-		r.sendCall(&oracle.Call{Client: client, Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
-	}
-}
-
-// writeKeys has one client set, delete or increment every key. Values start with prefix.
-func (r *run) writeKeys(s *Step, name string) {
-	for i := range r.p.Keys {
-		k := &r.p.Keys[i]
-		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: fmt.Appendf(nil, "%s%d.", name, s.Roll)}
-		switch roll := s.Roll >> (i % 8); {
-		case roll%4 == 0:
-			in.Cmd, in.Value = command.Del, nil
-		case k.Class == counter:
-			in.Cmd, in.Value, in.N = command.IncrBy, nil, 1
-		}
-		r.sendCall(&oracle.Call{Client: int(s.Roll>>16) % r.p.Clients, Key: i, In: in})
-	}
-}
-
-func (r *run) redial() {
-	for _, srv := range r.w.Servers {
-		srv.TryAgain()
-	}
+	ri.redial()
+	ri.w.Settle()
+	ri.restartIfFenced()
+	ri.redial()
+	ri.w.Settle()
+	n := int(s.Roll>>20) % len(ri.w.Servers)
+	ri.timed.hold(n, s.Millis)
+	ri.liveness.markUnhealthy(n)
+	ri.w.Servers[n].Unplugged = true
+	ri.w.Servers[n].HangUp()
+	ri.clients.readKeys(int(s.Roll>>16) % ri.p.Clients)
+	ri.w.Settle()
 }
 
 // startRouter starts a stopped router, with adoption if its volume is stale.
-func (r *run) startRouter() { r.startCore("router starts", r.w.Router.Start) }
+func (ri *routerInjector) startRouter() { ri.startCore("router starts", ri.w.Router.Start) }
 
 // startCore calls begin to start a new core, unless it would have to adopt without a witness.
-func (r *run) startCore(hint string, begin func() error) {
-	k := &r.volume
-	if k.adopting && !k.healing && !r.hasWitness() {
+func (ri *routerInjector) startCore(hint string, begin func() error) {
+	if ri.model.adopting && !ri.healing && !ri.hasWitness() {
 		return
 	}
-	r.tracef("%s", hint)
-	r.w.Config.Adopt, r.w.Config.GiveUp = k.adopting || r.p.AdoptStays, k.givenUp
-	r.rotateDurability()
-	r.must(begin())
+	ri.tracef("%s", hint)
+	ri.w.Config.Adopt, ri.w.Config.GiveUp = ri.model.adopting || ri.p.AdoptStays, ri.givenUp
+	ri.rotateDurability()
+	ri.must(begin())
 }
 
 // onAdopted ends the period of allowed loss. From now on each key must have its newest surviving record.
-func (r *run) onAdopted(kind step.EventKind) {
-	k := &r.volume
-	if !k.adopting {
+func (ri *routerInjector) onAdopted(kind step.EventKind) {
+	if !ri.model.adopting {
 		return
 	}
 	if kind == step.EventAdopted {
-		if k.lost {
-			r.cover(stateLostAdopted)
+		if ri.lost {
+			ri.cover(stateLostAdopted)
 		} else {
-			r.cover(stateOlderAdopted)
+			ri.cover(stateOlderAdopted)
 		}
-		if k.givenUp != 0 {
-			r.cover(stateGivenUp)
+		if ri.givenUp != 0 {
+			ri.cover(stateGivenUp)
 		}
 	}
-	k.adopting, k.backup, k.givenUp = false, nil, 0
-	r.resolveAllowedLosses()
+	ri.model.adopting, ri.backup, ri.givenUp = false, nil, 0
+	ri.allowedLoss.resolveAllowedLosses()
 }
 
 // restartIfFenced acts as the operator: it restarts a router that refuses to serve, and wipes any server
 // that joined the new cluster of an empty volume.
-func (r *run) restartIfFenced() {
-	rt := r.w.Router
+func (ri *routerInjector) restartIfFenced() {
+	rt := ri.w.Router
 	if st := rt.Standing(); st.Asking && st.Conflict {
-		for _, srv := range r.w.Servers {
+		for _, srv := range ri.w.Servers {
 			if srv.Alive() {
 				if id, _ := srv.Knowledge(); id.Cluster != originalCluster && !id.Cluster.IsZero() {
 					srv.Kill()
 					srv.Wipe()
-					r.must(srv.Start())
+					ri.must(srv.Start())
 				}
 			}
 		}
-		r.killRouter(0, 0)
-		r.startRouter()
+		ri.killRouter(0, 0)
+		ri.startRouter()
 		return
 	}
 	if rt.Standing().Fenced != sessions.Unfenced {
-		r.tracef("the router that must not serve is started again")
-		r.killRouter(0, 0)
-		r.startRouter()
+		ri.tracef("the router that must not serve is started again")
+		ri.killRouter(0, 0)
+		ri.startRouter()
 	}
 }

@@ -2,141 +2,129 @@ package campaign
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// deposedRouter holds the calls of the inactive router while there are two: one that was paused and
-// replaced, and its replacement. Calls to the deposed router may end only in errors.
-type deposedRouter struct {
-	pending   map[uint64]*oracle.Call
-	abandoned map[uint64]bool
-	running   bool // the deposed router is running, and its replacement is paused
-}
-
-// absent reports whether there is only one router.
-func (t *deposedRouter) absent() bool { return t.pending == nil }
-
-// swapRouters exchanges the pending calls of the two routers.
-func (r *run) swapRouters() {
-	r.pending, r.deposed.pending = r.deposed.pending, r.pending
-	r.abandoned, r.deposed.abandoned = r.deposed.abandoned, r.abandoned
+// splitBrainInjector replaces a paused router, and later resumes it beside its replacement. The servers
+// must fence the deposed one.
+type splitBrainInjector struct {
+	*env
+	calls      *callLog
+	liveness   *livenessChecker
+	multiKey   *multiKeyWorkload
+	clients    *clientWorkload
+	invariants *invariantChecker
+	timed      *timedFaults
+	router     *routerInjector
 }
 
 // replaceRouter pauses the router until its servers disconnect, and starts another on a copy of its volume.
-func (r *run) replaceRouter(s *Step) bool {
-	if !r.mayReplaceVolume() || r.w.Config.Adopt || !r.anyServerConnected() {
+func (sb *splitBrainInjector) replaceRouter(s *Step) bool {
+	if !sb.router.mayReplaceVolume() || sb.w.Config.Adopt || !sb.anyServerConnected() {
 		return false
 	}
-	for tag := range r.multiKey.pending { //lint:order a set
-		r.abandoned[tag] = true
+	for tag := range sb.multiKey.pending { //lint:order a set
+		sb.calls.abandoned[tag] = true
 	}
-	r.orphanMultiKey()
-	r.deposed = deposedRouter{pending: map[uint64]*oracle.Call{}, abandoned: map[uint64]bool{}}
-	r.swapRouters()
-	r.w.Fork()
-	for passed := int64(0); passed <= r.p.Config.AwayMillis+s.Millis/4; passed += 100 {
-		r.w.Pass(100)
-		r.releaseExpired()
+	sb.multiKey.orphanAll()
+	sb.calls.deposed = deposedRouter{pending: map[uint64]*oracle.Call{}, abandoned: map[uint64]bool{}}
+	sb.calls.swapRouters()
+	sb.w.Fork()
+	for passed := int64(0); passed <= sb.p.Config.AwayMillis+s.Millis/4; passed += 100 {
+		sb.w.Pass(100)
+		sb.timed.releaseExpired()
 	}
-	r.stepsWithoutServer = 0 // records that the paused router released only in memory are buffered again
-	r.must(r.w.Router.Start())
-	r.w.Settle()
-	r.cover(stateReplaced)
+	sb.invariants.stepsWithoutServer = 0 // records that the paused router released only in memory are buffered again
+	sb.must(sb.w.Router.Start())
+	sb.w.Settle()
+	sb.cover(stateReplaced)
 	return true
-}
-
-// anyServerConnected reports whether the router has a session with any server. A router that is paused
-// without one does not suspect afterwards that it was replaced.
-func (r *run) anyServerConnected() bool {
-	return slices.ContainsFunc(r.w.Servers, func(s *sim.Server) bool { return r.internals().Contact(s.Number()).Connected })
 }
 
 // resumeDeposed lets the deposed router run for a while. Servers that have never met its replacement are
 // kept from it, because they would accept it as their only router.
-func (r *run) resumeDeposed(s *Step) bool {
-	if r.deposed.absent() {
-		r.replaceRouter(s)
+func (sb *splitBrainInjector) resumeDeposed(s *Step) bool {
+	if sb.calls.deposed.absent() {
+		sb.replaceRouter(s)
 		return false
 	}
-	if !r.serversSwitched() {
+	if !sb.serversSwitched() {
 		return false
 	}
-	r.tracef("the router that was replaced resumes")
+	sb.tracef("the router that was replaced resumes")
 	var cut []int
-	for n, srv := range r.w.Servers {
-		if !srv.Unplugged && !r.knowsReplacement(n) {
+	for n, srv := range sb.w.Servers {
+		if !srv.Unplugged && !sb.knowsReplacement(n) {
 			srv.Unplugged = true
 			cut = append(cut, n)
 		}
 	}
-	r.w.Swap()
-	r.swapRouters()
-	r.deposed.running = true
-	r.sendToDeposed(s, 0)
-	r.w.Settle()
-	r.w.Pass([]int64{20, 100, 600, 2500}[s.Roll>>12%4])
-	r.sendToDeposed(s, 1)
-	r.redialDeposed(s)
-	r.w.Settle()
-	r.sendToDeposed(s, 2)
-	r.w.Settle()
-	r.deposed.running = false
-	if r.w.Router.Standing().Fenced != sessions.Unfenced {
-		r.cover(stateFenced)
-		if len(r.pending) > 0 {
-			r.failf("LIVE", "", "the router that was replaced leaves %d calls unanswered", len(r.pending))
+	sb.w.Swap()
+	sb.calls.swapRouters()
+	sb.calls.deposed.running = true
+	sb.sendToDeposed(s, 0)
+	sb.w.Settle()
+	sb.w.Pass([]int64{20, 100, 600, 2500}[s.Roll>>12%4])
+	sb.sendToDeposed(s, 1)
+	sb.redialDeposed(s)
+	sb.w.Settle()
+	sb.sendToDeposed(s, 2)
+	sb.w.Settle()
+	sb.calls.deposed.running = false
+	if sb.w.Router.Standing().Fenced != sessions.Unfenced {
+		sb.cover(stateFenced)
+		if len(sb.calls.pending) > 0 {
+			sb.failf("LIVE", "", "the router that was replaced leaves %d calls unanswered", len(sb.calls.pending))
 		}
 	}
-	r.w.Swap()
-	r.swapRouters()
+	sb.w.Swap()
+	sb.calls.swapRouters()
 	for _, n := range cut {
-		r.w.Servers[n].Unplugged = false
+		sb.w.Servers[n].Unplugged = false
 	}
-	r.redial()
-	r.markUnhealthy(len(r.w.Servers))
+	sb.redial()
+	sb.liveness.markUnhealthy(len(sb.w.Servers))
 	if s.Roll>>14%2 == 0 {
-		r.killDeposed()
+		sb.killDeposed()
 	}
 	return true
 }
 
 // serversSwitched reports whether the replacement is running, some server knows of it, and none is still
 // linked to the deposed router.
-func (r *run) serversSwitched() bool {
-	if r.w.Router.Down() {
+func (sb *splitBrainInjector) serversSwitched() bool {
+	if sb.w.Router.Down() {
 		return false
 	}
 	some := false
-	for n, srv := range r.w.Servers {
-		if srv.LinkedTo(r.w.Paused) {
+	for n, srv := range sb.w.Servers {
+		if srv.LinkedTo(sb.w.Paused) {
 			return false
 		}
-		some = some || r.knowsReplacement(n)
+		some = some || sb.knowsReplacement(n)
 	}
 	return some
 }
 
 // knowsReplacement reports whether server n is running and has seen the replacement's epoch.
-func (r *run) knowsReplacement(n int) bool {
-	srv := r.w.Servers[n]
+func (sb *splitBrainInjector) knowsReplacement(n int) bool {
+	srv := sb.w.Servers[n]
 	if !srv.Alive() {
 		return false
 	}
 	id, _ := srv.Knowledge()
-	return id.Epoch > r.w.Paused.Vitals().Epoch
+	return id.Epoch > sb.w.Paused.Vitals().Epoch
 }
 
 // redialDeposed makes a server that knows of the replacement dial the deposed router.
-func (r *run) redialDeposed(s *Step) {
-	for i := range r.w.Servers {
-		n := (s.Server + i) % len(r.w.Servers)
-		if srv := r.w.Servers[n]; srv.Reachable() {
+func (sb *splitBrainInjector) redialDeposed(s *Step) {
+	for i := range sb.w.Servers {
+		n := (s.Server + i) % len(sb.w.Servers)
+		if srv := sb.w.Servers[n]; srv.Reachable() {
 			srv.HangUp()
 			srv.TryAgain()
 			return
@@ -145,26 +133,26 @@ func (r *run) redialDeposed(s *Step) {
 }
 
 // sendToDeposed sends client calls to the deposed router.
-func (r *run) sendToDeposed(s *Step, round int) {
+func (sb *splitBrainInjector) sendToDeposed(s *Step, round int) {
 	for i := range 2 {
-		k := (s.Key + i) % len(r.p.Keys)
-		key := &r.p.Keys[k]
+		k := (s.Key + i) % len(sb.p.Keys)
+		key := &sb.p.Keys[k]
 		in := step.Input{Cmd: command.Get, DB: key.DB, Key: key.Name}
 		if i == 1 && key.Class != counter {
 			in.Cmd, in.Value = command.Set, fmt.Appendf(nil, "t%d-%d.", s.Roll, round)
 		}
-		r.sendCall(&oracle.Call{Client: int(s.Roll>>16) % r.p.Clients, Key: k, In: in})
+		sb.clients.sendCall(&oracle.Call{Client: int(s.Roll>>16) % sb.p.Clients, Key: k, In: in})
 	}
 }
 
 // killDeposed kills the deposed router, if there is one.
-func (r *run) killDeposed() {
-	if r.deposed.absent() {
+func (sb *splitBrainInjector) killDeposed() {
+	if sb.calls.deposed.absent() {
 		return
 	}
-	r.swapRouters()
-	r.orphanAll()
-	r.swapRouters()
-	r.w.Paused.Kill()
-	r.w.Paused, r.deposed = nil, deposedRouter{}
+	sb.calls.swapRouters()
+	sb.calls.orphanAll()
+	sb.calls.swapRouters()
+	sb.w.Paused.Kill()
+	sb.w.Paused, sb.calls.deposed = nil, deposedRouter{}
 }

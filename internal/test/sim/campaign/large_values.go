@@ -1,15 +1,6 @@
 package campaign
 
-import (
-	"bytes"
-	"slices"
-
-	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/test/sim"
-	"github.com/distributedstorage/ds/internal/test/sim/oracle"
-)
+import "github.com/distributedstorage/ds/internal/kv/wire"
 
 // One run in largeOneIn has values that span several chunks. They are slow to copy and compare.
 const largeOneIn = 20
@@ -29,27 +20,6 @@ func (p *Params) drawLarge() {
 	c.BufferCap = pick[int64](rng, 2*chunk, 256<<20)
 	p.Steps = min(p.Steps, 120)
 	p.Weights[network] *= 3
-}
-
-// cutDuringLargeValue writes a multi-chunk value, and cuts the link to one replica after some chunks have
-// arrived. It is skipped in runs without such values.
-func (r *run) cutDuringLargeValue(s *Step) bool {
-	k, size := &r.p.Keys[s.Key], slices.Max(r.p.ValueBytes)
-	if k.Class != register || size <= wire.ChunkSize || int64(size) > r.p.Config.MaxValue {
-		return false
-	}
-	holders := r.w.Holders(k.partition())
-	srv := r.w.Servers[holders[int(s.Roll)%len(holders)]]
-	r.w.Settle()
-	w := sim.Weather{PerTick: 20_000 + int(s.Roll>>8%20_000), Until: r.now() + 200}
-	srv.SetWeather(w, w)
-	value := append(pipelineValue(s, 0), bytes.Repeat([]byte{'~'}, size-20)...)
-	r.sendCall(&oracle.Call{Client: int(s.Roll) % r.p.Clients, Key: s.Key, In: step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}})
-	r.advance(int64(s.Amount) * 20)
-	srv.HangUp()
-	srv.SetWeather(sim.Weather{}, sim.Weather{})
-	r.markUnhealthy(int(srv.Number()))
-	return true
 }
 
 // countLargeTransfers counts the states that transfers of large values reached.

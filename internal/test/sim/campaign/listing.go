@@ -11,6 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
+// The workload and checks for key listings (KEYS, SCAN), and for batches of calls.
+
 // One run in colocatedOneIn has all keys of a database in one partition, so that a listing returns several.
 const colocatedOneIn = 6
 
@@ -57,31 +59,31 @@ func (d *stepGenerator) drawBatch(s *Step) {
 }
 
 // expandListReply checks a page of a listing, and records in the history whether it showed each key.
-func (r *run) expandListReply(c *oracle.Call, next kv.Hash, page []byte) {
+func (cw *clientWorkload) expandListReply(c *oracle.Call, next kv.Hash, page []byte) {
 	c.Value = "" // the page is not a value
 	shown := map[string]bool{}
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
 		name := string(e.Key)
 		if h := kv.HashKey(e.DB, e.Key); shown[name] || e.DB != c.In.DB || !pageCovers(&c.In, next, h) {
-			r.failf("NOGHOST", name, "%s: %q is listed twice, or is not in the page", c, name)
+			cw.failf("NOGHOST", name, "%s: %q is listed twice, or is not in the page", c, name)
 		}
 		shown[name] = true
 	}
 	if len(shown) > 1 {
-		r.cover(stateListedMany)
+		cw.cover(stateListedMany)
 	}
 	if next != 0 {
-		r.cover(stateListedPart)
+		cw.cover(stateListedPart)
 	}
-	for i := range r.p.Keys {
-		if k := &r.p.Keys[i]; k.DB == c.In.DB && pageCovers(&c.In, next, k.hash()) {
-			r.history.Calls = append(r.history.Calls, c.Says(i, k.DB, k.Name, shown[string(k.Name)]))
+	for i := range cw.p.Keys {
+		if k := &cw.p.Keys[i]; k.DB == c.In.DB && pageCovers(&c.In, next, k.hash()) {
+			cw.calls.history.Calls = append(cw.calls.history.Calls, c.Says(i, k.DB, k.Name, shown[string(k.Name)]))
 			delete(shown, string(k.Name))
 		}
 	}
 	for name := range shown {
-		r.failf("NOGHOST", name, "%s: %q is listed, which nobody wrote", c, name)
+		cw.failf("NOGHOST", name, "%s: %q is listed, which nobody wrote", c, name)
 	}
 }
 
@@ -91,18 +93,18 @@ func pageCovers(in *step.Input, next, h kv.Hash) bool {
 }
 
 // listAll lists every key's partition, which adds the key's final presence to the history.
-func (r *run) listAll() {
-	for i := range r.p.Keys {
-		k := &r.p.Keys[i]
+func (cw *clientWorkload) listAll() {
+	for i := range cw.p.Keys {
+		k := &cw.p.Keys[i]
 		in := step.Input{Op: step.OpList, DB: k.DB, Key: k.Name, Partition: k.partition(), N: 1000}
-		r.sendCall(&oracle.Call{Key: i, In: in})
-		r.w.Settle()
+		cw.sendCall(&oracle.Call{Key: i, In: in})
+		cw.w.Settle()
 	}
 }
 
 // sendBatch sends a client's calls to the router in one step.
-func (r *run) sendBatch(calls []oracle.Call) {
-	if len(calls) > 0 && r.sendCalls(calls[0].Client, calls...) {
-		r.cover(stateBatch)
+func (cw *clientWorkload) sendBatch(calls []oracle.Call) {
+	if len(calls) > 0 && cw.sendCalls(calls[0].Client, calls...) {
+		cw.cover(stateBatch)
 	}
 }

@@ -25,29 +25,29 @@ func drawReadCommand(rng *rand.Rand) *command.Command {
 // resolveHeadReply turns a metadata reply (length, expiry, checksum) into the matching value, so that the
 // oracle can check it like a GET. The value is one that a client wrote, or the result of APPEND or INCRBY,
 // which is usually still on some disk.
-func (r *run) resolveHeadReply(c *oracle.Call, h *oracle.Headed) {
-	k := &r.p.Keys[c.Key]
+func (cw *clientWorkload) resolveHeadReply(c *oracle.Call, h *oracle.Headed) {
+	k := &cw.p.Keys[c.Key]
 	c.N = h.Expiry
 	fits := func(value []byte) bool {
 		return len(value) == int(h.Length) && kv.Checksum(kv.Live, h.Expiry, value) == h.Checksum
 	}
 	if h.Value != nil {
 		c.Code, c.Value = command.Bulk, string(h.Value)
-		r.cover(stateHead)
+		cw.cover(stateHead)
 		return
 	}
-	for i := len(r.history.Calls) - 1; i >= 0; i-- {
-		if w := r.history.Calls[i]; w.Key == c.Key && fits(w.In.Value) {
+	for i := len(cw.calls.history.Calls) - 1; i >= 0; i-- {
+		if w := cw.calls.history.Calls[i]; w.Key == c.Key && fits(w.In.Value) {
 			c.Code, c.Value = command.Bulk, string(w.In.Value)
-			r.cover(stateHead)
+			cw.cover(stateHead)
 			return
 		}
 	}
-	switch value := r.findValue(k, h.Head); {
+	switch value := cw.model.findValue(k, h.Head); {
 	case fits(value):
 		c.Code, c.Value = command.Bulk, string(value)
-		r.cover(stateHead)
+		cw.cover(stateHead)
 	case h.Kind != kv.Live || k.Class == expiring: // keys with a TTL are never appended to
-		r.failf("NOGHOST", string(k.Name), "%d bytes of kind %d, which nobody wrote: %s", h.Length, h.Kind, c)
+		cw.failf("NOGHOST", string(k.Name), "%d bytes of kind %d, which nobody wrote: %s", h.Length, h.Kind, c)
 	}
 }

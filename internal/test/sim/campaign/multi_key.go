@@ -1,17 +1,12 @@
 package campaign
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"strings"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -26,12 +21,25 @@ import (
 // Calls of unknown outcome make a history expensive to check. After a few of them, the workload therefore
 // starts a new history with the same keys in other databases.
 type multiKeyWorkload struct {
+	*env
+
 	generator   commandGenerator
 	histories   []*oracle.Joints
 	unknowns    int // calls of unknown outcome in the current history
 	pending     map[uint64]*multiKeyCall
 	clients     [multiKeyClients]multiKeyClient
 	uncheckable bool // data may legitimately have been lost, so the histories cannot be checked
+}
+
+func newMultiKeyWorkload(e *env) *multiKeyWorkload {
+	mk := &multiKeyWorkload{
+		env:         e,
+		generator:   commandGenerator{rng: rand.New(rand.NewPCG(e.p.Seed, 77))},
+		pending:     map[uint64]*multiKeyCall{},
+		uncheckable: e.p.Config.Durability != wire.DurabilityAlways,
+	}
+	mk.startHistory()
+	return mk
 }
 
 type multiKeyCall struct {
@@ -58,131 +66,118 @@ const (
 	maxHistories       = (sim.Databases - int(multiKeyDB)) / 2
 )
 
-func (r *run) initMultiKey() {
-	r.multiKey = multiKeyWorkload{
-		generator: commandGenerator{rng: rand.New(rand.NewPCG(r.p.Seed, 77))},
-		pending:   map[uint64]*multiKeyCall{}, uncheckable: r.p.Config.Durability != wire.DurabilityAlways,
-	}
-	r.multiKey.startHistory(r.history.MaxValue)
-}
-
 // startHistory starts a new history in the next two databases.
-func (j *multiKeyWorkload) startHistory(maxValue int) {
-	j.histories, j.unknowns = append(j.histories, &oracle.Joints{MaxValue: maxValue}), 0
-	j.generator.first = multiKeyDB + 2*kv.DB(len(j.histories)-1)
+func (mk *multiKeyWorkload) startHistory() {
+	mk.histories, mk.unknowns = append(mk.histories, &oracle.Joints{MaxValue: int(mk.p.Config.MaxValue)}), 0
+	mk.generator.first = multiKeyDB + 2*kv.DB(len(mk.histories)-1)
 }
 
-// maybeSendMultiKey occasionally sends requests. It usually sends several at once, so that they contend for
+// maybeSend occasionally sends requests. It usually sends several at once, so that they contend for
 // keys.
-func (r *run) maybeSendMultiKey() {
-	j := &r.multiKey
-	if j.generator.rng.IntN(multiKeyOneIn) != 0 {
+func (mk *multiKeyWorkload) maybeSend() {
+	if mk.generator.rng.IntN(multiKeyOneIn) != 0 {
 		return
 	}
-	for r.sendRandom() && j.generator.rng.IntN(4) > 0 {
+	for mk.sendRandom() && mk.generator.rng.IntN(4) > 0 {
 	}
 }
 
 // sendRandom sends a random request from a random client, and reports whether it could.
-func (r *run) sendRandom() bool {
-	j := &r.multiKey
-	if j.uncheckable || r.group == nil && !r.w.Router.Up() {
+func (mk *multiKeyWorkload) sendRandom() bool {
+	if mk.uncheckable || mk.group == nil && !mk.w.Router.Up() {
 		return false
 	}
-	client := j.generator.rng.IntN(multiKeyClients)
-	rt := r.routerForMultiKey(&j.clients[client])
-	if j.clients[client].busy || rt == nil || !rt.Accepts() || !r.ensureHistory() {
+	client := mk.generator.rng.IntN(multiKeyClients)
+	rt := mk.routerFor(&mk.clients[client])
+	if mk.clients[client].busy || rt == nil || !rt.Accepts() || !mk.ensureHistory() {
 		return false
 	}
-	c := j.generator.drawRequest(&j.clients[client].watches)
-	r.w.As(rt, func() { r.sendRequest(j.histories[len(j.histories)-1], client, c) })
+	c := mk.generator.drawRequest(&mk.clients[client].watches)
+	mk.w.As(rt, func() { mk.sendRequest(mk.histories[len(mk.histories)-1], client, c) })
 	return true
 }
 
 // ensureHistory starts a new history if the current one is full. It returns false if no databases are left.
-func (r *run) ensureHistory() bool {
-	j := &r.multiKey
-	if j.unknowns >= maxUnknownCalls || len(j.histories[len(j.histories)-1].Calls) >= maxHistoryCalls {
-		if len(j.histories) == maxHistories {
+func (mk *multiKeyWorkload) ensureHistory() bool {
+	if mk.unknowns >= maxUnknownCalls || len(mk.histories[len(mk.histories)-1].Calls) >= maxHistoryCalls {
+		if len(mk.histories) == maxHistories {
 			return false
 		}
-		j.startHistory(r.history.MaxValue)
+		mk.startHistory()
 	}
 	return true
 }
 
-func (r *run) sendRequest(to *oracle.Joints, client int, c *oracle.Joint) {
-	r.tag++
-	r.clock++
-	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, step.ConnID(math.MaxUint32-client), r.tag
-	c.Began, c.Ended = r.clock, math.MaxInt64
+func (mk *multiKeyWorkload) sendRequest(to *oracle.Joints, client int, c *oracle.Joint) {
+	mk.tag++
+	mk.clock++
+	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, step.ConnID(math.MaxUint32-client), mk.tag
+	c.Began, c.Ended = mk.clock, math.MaxInt64
 	to.Calls = append(to.Calls, c)
-	r.multiKey.pending[r.tag], r.multiKey.clients[client].busy = &multiKeyCall{c, client}, true
-	r.multiKey.clients[client].router = r.w.Router
-	r.tracef("client %d of the joint keys: %s", client, c)
-	r.w.Router.Request(c.In)
+	mk.pending[mk.tag], mk.clients[client].busy = &multiKeyCall{c, client}, true
+	mk.clients[client].router = mk.w.Router
+	mk.tracef("client %d of the joint keys: %s", client, c)
+	mk.w.Router.Request(c.In)
 }
 
-// handleMultiKeyReply completes a call of this workload. It returns false if the reply is for another one.
-func (r *run) handleMultiKeyReply(rp *step.Reply, b []byte) bool {
-	j := &r.multiKey
-	c := j.pending[rp.Tag]
+// handleReply completes a call of this workload. It returns false if the reply is for another one.
+func (mk *multiKeyWorkload) handleReply(rp *step.Reply, b []byte) bool {
+	c := mk.pending[rp.Tag]
 	if c == nil {
 		return false
 	}
-	delete(j.pending, rp.Tag)
-	r.clock++
-	switch j.clients[c.client].busy = false; {
+	delete(mk.pending, rp.Tag)
+	mk.clock++
+	switch mk.clients[c.client].busy = false; {
 	case rp.Code != step.ReplyFault:
-		c.Ended, c.Answer = r.clock, oracle.Answered(rp, b)
+		c.Ended, c.Answer = mk.clock, oracle.Answered(rp, b)
 	case rp.Fault == fault.Unknown:
 		c.Unknown = true
-		j.unknowns++
+		mk.unknowns++
 	default:
 		c.Nothing = true
 	}
-	r.tracef("%s", c)
+	mk.tracef("%s", c)
 	return true
 }
 
-// orphanMultiKey ends the pending calls with an unknown outcome, and resets their clients' connections.
+// orphanAll ends the pending calls with an unknown outcome, and resets their clients' connections.
 // Call it when the router dies.
-func (r *run) orphanMultiKey() { r.orphanAt(r.w.Router) }
+func (mk *multiKeyWorkload) orphanAll() { mk.orphanAt(mk.w.Router) }
 
-// orphanAt is like orphanMultiKey for one of several cores.
-func (r *run) orphanAt(rt *sim.Router) {
-	j := &r.multiKey
-	for tag, c := range j.pending { //lint:order each ends alike
-		if j.clients[c.client].router == rt {
+// orphanAt is like orphanAll for one of several cores.
+func (mk *multiKeyWorkload) orphanAt(rt *sim.Router) {
+	for tag, c := range mk.pending { //lint:order each ends alike
+		if mk.clients[c.client].router == rt {
 			c.Unknown = true
-			j.unknowns++
-			delete(j.pending, tag)
+			mk.unknowns++
+			delete(mk.pending, tag)
 		}
 	}
-	for i := range j.clients {
-		if j.clients[i].router == rt {
-			j.clients[i] = multiKeyClient{}
+	for i := range mk.clients {
+		if mk.clients[i].router == rt {
+			mk.clients[i] = multiKeyClient{}
 		}
 	}
 }
 
 // checkAtomicity reads all keys once more, and checks that each history has a valid serial order.
-func (r *run) checkAtomicity() {
-	if r.multiKey.uncheckable {
+func (mk *multiKeyWorkload) checkAtomicity() {
+	if mk.uncheckable {
 		return
 	}
-	for i, h := range r.multiKey.histories {
+	for i, h := range mk.histories {
 		var all step.Statement
 		all.Cmd = command.MGet
 		for n := range 2 * multiKeyCount {
 			all.Keys, all.DBs = append(all.Keys, multiKeyName(n/2)), append(all.DBs, multiKeyDB+kv.DB(2*i+n%2))
 		}
 		all.Args = make([]command.Args, len(all.Keys))
-		r.sendRequest(h, 0, &oracle.Joint{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
-		r.w.Settle()
+		mk.sendRequest(h, 0, &oracle.Joint{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
+		mk.w.Settle()
 		if err := h.Fit(); err != nil {
-			r.failf("ONESTEP", "", "%v", err)
-			r.out.Failure.Unjudged = errors.Is(err, oracle.ErrTooHard)
+			mk.failf("ONESTEP", "", "%v", err)
+			mk.out.Failure.Unjudged = errors.Is(err, oracle.ErrTooHard)
 			return
 		}
 	}
@@ -193,195 +188,14 @@ const multiKeyCount = 3
 
 func multiKeyName(n int) []byte { return fmt.Appendf(nil, "joint%d", n) }
 
-// commandGenerator generates random requests from the syntax in the command table.
-type commandGenerator struct {
-	rng    *rand.Rand
-	first  kv.DB // the first of the two databases
-	values int   // values generated so far
-
-	expiries int // expiries generated so far
-}
-
-// drawRequest generates a command, a transaction or a script. It reads and updates the client's WATCH state
-// in watches.
-func (d *commandGenerator) drawRequest(watches *bool) *oracle.Joint {
-	c := &oracle.Joint{In: step.Input{Op: step.OpMultiKey}}
-	in := &c.In
-	switch d.rng.IntN(8) {
-	case 0:
-		in.Op, in.DB = step.OpFlush, d.drawDB()
-		c.Text = fmt.Sprintf("%d:flushdb", in.DB)
-		if d.rng.IntN(4) == 0 {
-			return c
-		}
-		in.Op, in.Found, *watches, c.Text = step.OpExec, *watches, false, "exec"
-		for range 1 + d.rng.IntN(3) {
-			p, _, text := d.drawStatement(false)
-			if d.rng.IntN(20) == 0 {
-				p, text = step.Statement{DB: in.DB}, fmt.Sprintf(" %d:flushdb", in.DB)
-			}
-			in.Statements = append(in.Statements, p)
-			c.Text += text
-		}
-	case 1:
-		p, text := d.drawScript()
-		in.Statements, c.Text = []step.Statement{p}, text
-	default:
-		p, argv, text := d.drawStatement(true)
-		c.Text = text
-		if p.Cmd == command.Watch {
-			p.Args[0].N = 1
-			*watches = true
-		}
-		if one := p.Cmd.All == nil && p.Cmd.LastKey(len(argv)) == p.Cmd.First && p.Cmd.Fold != command.List; !one {
-			in.Statements = []step.Statement{p}
-			break
-		}
-		a := &p.Args[0]
-		in.Op, in.Cmd, in.DB, in.Key = step.OpCommand, p.Cmd, p.DBs[0], p.Keys[0]
-		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.Refusal
+// routerFor returns the router for a client's next request, or nil. WATCH binds a client to its
+// core.
+func (mk *multiKeyWorkload) routerFor(c *multiKeyClient) *sim.Router {
+	switch {
+	case mk.group == nil:
+		return mk.w.Router
+	case c.watches:
+		return c.router
 	}
-	return c
-}
-
-func (d *commandGenerator) drawDB() kv.DB { return d.first + kv.DB(d.rng.IntN(8)/7) }
-
-// drawStatement generates a command with valid arguments. It returns the statement, its argv and its text
-// for the trace. WATCH is generated only if alone is set.
-func (d *commandGenerator) drawStatement(alone bool) (step.Statement, [][]byte, string) {
-	for {
-		do, argv := d.drawCommand()
-		var a command.Args
-		if do == command.Watch && !alone || do.Read(argv, &a, sim.Databases) != "" {
-			continue
-		}
-		db := d.drawDB()
-		if p, text := step.NewStatement(do, argv, &a, db); text == "" {
-			return p, argv, fmt.Sprintf(" %d:%s", db, bytes.Join(argv, []byte(" ")))
-		}
-	}
-}
-
-// runAll is a script that runs the commands in ARGV. Each is preceded by its number of words.
-var runAll, _ = script.Compile([]byte(`
-local answers, at = {}, 1
-while at < #ARGV do
-	local to = at + ARGV[at]
-	answers[#answers + 1] = redis.pcall(unpack(ARGV, at + 1, to))
-	at = to + 1
-end
-return answers`))
-
-func (d *commandGenerator) drawScript() (p step.Statement, text string) {
-	call := &script.Call{Script: runAll, DB: d.drawDB(), Limits: script.DefaultLimits}
-	for range 1 + d.rng.IntN(3) {
-		_, argv := d.drawCommand()
-		if d.rng.IntN(20) == 0 {
-			argv = [][]byte{[]byte("flushdb")}
-		}
-		call.Args = append(call.Args, fmt.Sprint(len(argv)))
-		for _, w := range argv {
-			call.Args = append(call.Args, string(w))
-		}
-	}
-	if d.rng.IntN(2) == 0 { // otherwise the script declares no keys
-		p.Keys, p.DBs = [][]byte{d.drawKey()}, []kv.DB{call.DB}
-	}
-	p.Script = call
-	return p, fmt.Sprintf("eval %d:%q", call.DB, call.Args)
-}
-
-// drawCommand generates a command and its argv. It favors MSET, MGET and DEL, which best expose partial
-// effects.
-func (d *commandGenerator) drawCommand() (*command.Command, [][]byte) {
-	do := command.Table[d.rng.IntN(len(command.Table))]
-	if do == command.IdleTime {
-		do = command.Type // its reply would depend on timing
-	}
-	switch d.rng.IntN(6) {
-	case 0, 1:
-		do = pick(d.rng, command.MSet, command.MGet, command.MGet, command.Del)
-	}
-	argv := bytes.Split([]byte(do.Name), []byte("|"))
-	return do, d.drawArguments(do.Args, argv)
-}
-
-// drawArguments appends random arguments that match the syntax in list to argv.
-func (d *commandGenerator) drawArguments(list []command.Arg, argv [][]byte) [][]byte {
-	for i := range list {
-		a := &list[i]
-		if a.Has("optional") && d.rng.IntN(2) == 0 {
-			continue
-		}
-		times := 1
-		if a.Has("multiple") {
-			times = 1 + d.rng.IntN(multiKeyCount)
-		}
-		for n := range times {
-			if a.Token != "" && (n == 0 || a.Has("multiple_token")) {
-				argv = append(argv, []byte(a.Token))
-			}
-			switch a.Type {
-			case "pure-token":
-			case "oneof":
-				one := d.rng.IntN(len(a.Of))
-				argv = d.drawArguments(a.Of[one:one+1], argv)
-			case "block":
-				argv = d.drawArguments(a.Of, argv)
-			case "key":
-				argv = append(argv, d.drawKey())
-			default:
-				argv = append(argv, []byte(d.drawArgument(a)))
-			}
-		}
-	}
-	return argv
-}
-
-func (d *commandGenerator) drawKey() []byte { return multiKeyName(d.rng.IntN(multiKeyCount)) }
-
-// drawArgument generates one argument. Expiries are in the past or far apart, so that the result does not
-// depend on when a command runs.
-func (d *commandGenerator) drawArgument(a *command.Arg) string {
-	choose := func(from ...string) string { return pick(d.rng, from...) }
-	switch name := a.Name; {
-	case strings.HasSuffix(name, "db"):
-		return fmt.Sprint(d.drawDB())
-	case strings.HasSuffix(name, "seconds"):
-		if d.rng.IntN(6) == 0 {
-			return choose("-1", "0")
-		}
-		d.expiries++ // all differ, because GT and LT compare them
-		millis := oracle.FarMillis * int64(1+d.expiries%400)
-		if a.Type == "unix-time" {
-			millis += oracle.FarMillis / 2
-		}
-		if !strings.HasSuffix(name, "milliseconds") {
-			millis /= 1000
-		}
-		return fmt.Sprint(millis)
-	case name == "encoding":
-		return choose("u1", "u8", "i5", "i16")
-	case name == "operation":
-		return choose("and", "or", "xor", "not")
-	case strings.HasSuffix(name, "digest"):
-		return fmt.Sprintf("%016x", xxh3.HashString(d.drawValue()))
-	case a.Type == "integer":
-		return choose("0", "1", "1", "2", "7", "20", "-1", "-3")
-	case a.Type == "double":
-		return choose("0.5", "-3", "1e2")
-	}
-	return d.drawValue()
-}
-
-// drawValue usually returns a new value, and otherwise a number or a recent value.
-func (d *commandGenerator) drawValue() string {
-	switch d.rng.IntN(6) {
-	case 0:
-		return fmt.Sprint(d.rng.IntN(50))
-	case 1:
-		return fmt.Sprintf("j%d.", d.values-d.rng.IntN(4))
-	}
-	d.values++
-	return fmt.Sprintf("j%d.", d.values)
+	return mk.group.AnyLeader()
 }

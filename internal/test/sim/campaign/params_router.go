@@ -1,8 +1,6 @@
 package campaign
 
-import (
-	"github.com/distributedstorage/ds/internal/kv/wire"
-)
+import "github.com/distributedstorage/ds/internal/kv/wire"
 
 // drawRouters draws the router's durability mode and whether its volume has faults.
 func (p *Params) drawRouters() {

@@ -13,6 +13,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
+// Generation of plans: the random steps and client calls of a seed.
+
 // category is a kind of step.
 type category uint8
 

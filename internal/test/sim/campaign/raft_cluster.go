@@ -1,14 +1,14 @@
 package campaign
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim"
-	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
+
+// Runs with three routers: their fault table, parameters and steps.
 
 // One seed in raftOneIn has three routers in a raft group. Clients and oracle are the same as with one
 // router.
@@ -18,11 +18,15 @@ const raftOneIn = 3
 var memberFaults = []faultSpec{
 	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onGroup((*sim.Trio).Split)},
 	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onGroup((*sim.Trio).Freeze)},
-	{"is replaced unnoticed, and gets reads", []faultClass{rowMembers}, 2, (*run).readAtDeposedLeader},
-	{"any set of them is paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, (*run).pauseMembers},
+	{"is replaced unnoticed, and gets reads", []faultClass{rowMembers}, 2, func(r *run, s *Step) bool {
+		return r.members.readAtDeposedLeader(s)
+	}},
+	{"any set of them is paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, func(r *run, s *Step) bool {
+		return r.members.pauseMembers(s)
+	}},
 	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).HangDisk)},
 	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).SlowDisk)},
-	{"its disk is full", []faultClass{rowMemberHealth}, 2, (*run).fillMemberDisk},
+	{"its disk is full", []faultClass{rowMemberHealth}, 2, func(r *run, s *Step) bool { return r.members.fillMemberDisk(s) }},
 	{"its link is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).SlowLink)},
 	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onGroup((*sim.Trio).Blackhole)},
 	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onGroup((*sim.Trio).BlockCore)},
@@ -60,20 +64,11 @@ func (p *Params) adaptToRaft() {
 	c.SilenceMillis = min(c.AwayMillis, max(1000, 2*c.HeartbeatMillis)) // as internal/router/failover sets it
 }
 
-// routes records the core that each client is connected to. All pending calls of a client are at that core.
-type routes struct {
-	rng         *rand.Rand
-	clients     [oracle.MaxClients]*sim.Router
-	forced      *sim.Router // if set, gets all calls; otherwise any leader does
-	incarnation int         // of the core that was checked last
-}
-
 // bootRaftGroup starts the members and the servers, and waits for the first leader.
 func (r *run) bootRaftGroup() {
 	r.group = sim.NewTrio(r.w, r.p.Seed)
-	r.group.OnReply, r.group.OnCoreEnd = r.handleMemberReply, r.onCoreEnd
-	r.prober.pending = map[uint64]bool{}
-	r.routes.rng = r.p.stream(0x3)
+	r.group.OnReply, r.group.OnCoreEnd = r.members.handleMemberReply, r.clients.onCoreEnd
+	r.clients.routes.rng = r.p.stream(0x3)
 	r.group.StartMembers()
 	r.startServers()
 	for waited := int64(0); !r.group.InSync(); waited += 100 {
@@ -87,13 +82,13 @@ func (r *run) bootRaftGroup() {
 // runRaftStep runs a step, and then random small events.
 func (r *run) runRaftStep(i int, s *Step) {
 	r.group.Draw(uint64(s.Which), uint64(s.Roll))
-	r.routes.rng = rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
+	r.clients.routes.rng = rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
 	r.runStep(i, s)
 	if rt := r.group.AnyLeader(); rt != nil {
-		r.w.As(rt, func() { r.moveReplicas(s) })
+		r.w.As(rt, func() { r.rebalance.moveReplicas(s) })
 	}
-	r.maybeSendMultiKey()
-	r.group.Act(r.routes.rng.IntN(maxEvents))
+	r.multiKey.maybeSend()
+	r.group.Act(r.clients.routes.rng.IntN(maxEvents))
 }
 
 // runRaftServerStep injects a fault that destroys no data, or starts a server that is down. The other
@@ -108,74 +103,6 @@ func (r *run) runRaftServerStep(s *Step) {
 	r.injectRandom(targetServer, list, s)
 }
 
-// routerFor returns the router that gets a client's next call, or nil. With three routers that is any
-// leader. A client with pending calls mostly keeps its connection; sometimes it times out and reconnects.
-func (r *run) routerFor(client int) *sim.Router {
-	if r.group == nil {
-		return r.w.Router
-	}
-	at, next := &r.routes.clients[client], cmp.Or(r.routes.forced, r.group.AnyLeader())
-	if next != nil && next != *at && r.hasPending(client) {
-		if r.routes.forced == nil && r.routes.rng.IntN(4) > 0 {
-			return *at
-		}
-		r.disconnect(client)
-	}
-	if next != nil {
-		*at = next
-	}
-	return next
-}
-
-func (r *run) hasPending(client int) bool {
-	for _, c := range r.pending { //lint:order any one suffices
-		if c.Client == client {
-			return true
-		}
-	}
-	return false
-}
-
-// routerForMultiKey returns the router for a client's next request, or nil. WATCH binds a client to its
-// core.
-func (r *run) routerForMultiKey(c *multiKeyClient) *sim.Router {
-	switch {
-	case r.group == nil:
-		return r.w.Router
-	case c.watches:
-		return c.router
-	}
-	return r.group.AnyLeader()
-}
-
-// onCoreEnd ends the calls at the core that is being discarded: their outcome is unknown.
-func (r *run) onCoreEnd() {
-	rt := r.w.Router
-	r.recordOffset()
-	for _, c := range r.pending { //lint:order each ends alike
-		if r.routes.clients[c.Client] == rt {
-			r.orphanCall(c)
-		}
-	}
-	r.orphanAt(rt)
-}
-
-// auditOlderCores audits every core but the newest, and selects the newest for the other checks.
-func (r *run) auditOlderCores() {
-	r.group.Act(0) // a fault may have changed which core is the newest
-	if life := r.w.Router.Life(); life != r.routes.incarnation {
-		r.routes.incarnation, r.stepsWithoutServer = life, 0
-	}
-	for _, rt := range r.group.Cores() {
-		if rt == r.w.Router {
-			continue
-		}
-		if err := rt.Audit(); err != nil {
-			r.failf("BOUNDED", "", "%v", err)
-		}
-	}
-}
-
 // countRaftStates counts the states that the raft group reached.
 func (r *run) countRaftStates() {
 	c := &r.group.Counts
@@ -185,5 +112,13 @@ func (r *run) countRaftStates() {
 		stateStepDown: c.StepDowns, stateSnapshot: c.Snapshots,
 	} {
 		r.out.Seen[s] = uint32(n)
+	}
+}
+
+// runMemberStep injects a fault into a raft member, and sometimes checks liveness afterwards.
+func (r *run) runMemberStep(s *Step) {
+	r.injectRandom(targetMember, memberFaults, s)
+	if s.Roll>>24%livenessOneIn == 0 {
+		r.members.checkGroupLiveness()
 	}
 }

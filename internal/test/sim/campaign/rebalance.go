@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
@@ -15,6 +14,14 @@ const (
 	resizesOneIn = 64
 	shiftsOneIn  = 2
 )
+
+// rebalancer moves replicas between the steps of a run.
+type rebalancer struct {
+	*env
+	calls   *callLog
+	model   *replicaModel
+	servers *serverInjector
+}
 
 // drawMoves chooses, in some runs, the steps after which replicas move.
 func (p *Plan) drawMoves() {
@@ -44,40 +51,35 @@ func (p *Plan) drawResize(rng *rand.Rand) *status.Resize {
 }
 
 // moveReplicas starts the step's shift or resize, if it has one.
-func (r *run) moveReplicas(s *Step) {
+func (rb *rebalancer) moveReplicas(s *Step) {
 	switch {
-	case s.Wish == nil && !s.Shifts, !r.w.Router.Up():
+	case s.Wish == nil && !s.Shifts, !rb.w.Router.Up():
 	case s.Shifts:
-		r.corruptBeforeMove(s)
-		r.shifted.Add(r.p.Keys[s.Key].partition())
-		r.w.Router.Shift(r.p.Keys[s.Key].partition(), s.Server)
+		rb.corruptBeforeMove(s)
+		rb.model.shifted.Add(rb.p.Keys[s.Key].partition())
+		rb.w.Router.Shift(rb.p.Keys[s.Key].partition(), s.Server)
 	default:
-		r.corruptBeforeMove(s)
-		r.tag++
-		r.abandoned[r.tag], r.resized = true, true // no client waits for the reply
-		r.w.Router.Wish(r.tag, *s.Wish)
+		rb.corruptBeforeMove(s)
+		rb.tag++
+		rb.calls.abandoned[rb.tag], rb.model.resized = true, true // no client waits for the reply
+		rb.w.Router.Wish(rb.tag, *s.Wish)
 	}
 }
 
-// checkPlacement checks that the replicas match the latest target layout.
-func (r *run) checkPlacement() {
-	l := r.w.Router.Layout()
-	if l.Version.IsZero() {
+// corruptBeforeMove corrupts, before every second move, all replicas of the step's key except the one that
+// a shift would drop first. It does nothing with three routers: a deposed leader doesn't know which
+// replicas stay.
+func (rb *rebalancer) corruptBeforeMove(s *Step) {
+	if s.Roll%2 == 1 || rb.p.Trio {
 		return
 	}
-	if r.cover(stateMoved); l.Status == placement.Stopped || !r.resized {
-		return
-	}
-	r.cover(stateResized)
-	for p := range kv.Partition(kv.Partitions) {
-		holders := r.w.Holders(p)
-		for _, n := range holders {
-			if l.Target.Servers>>n&1 == 0 {
-				r.failf("CONV", "", "partition %d still has a copy on server %d, and is to have them on %b", p, n, l.Target.Servers)
+	spared := false
+	for i := range rb.w.Servers {
+		if n := (s.Server + i) % len(rb.w.Servers); rb.w.Holds(rb.p.Keys[s.Key].partition(), placement.Server(n)) {
+			if spared {
+				rb.servers.corruptValue(n, s.Key)
 			}
-		}
-		if len(holders) != l.Target.Copies {
-			r.failf("CONV", "", "partition %d has copies on %v, and is to have %d", p, holders, l.Target.Copies)
+			spared = true
 		}
 	}
 }

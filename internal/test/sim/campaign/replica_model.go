@@ -1,142 +1,131 @@
 package campaign
 
 import (
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
+	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
-	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/test/sim"
 )
 
-// With relaxed durability, a power loss may lose acknowledged writes (docs/operations.md, Durability). The
-// campaign cuts a server's power only if the promise still holds: another replica or the journal has
-// everything that is lost, and the router will detect the loss. Otherwise it kills only the process, so
-// that all written data survives.
+// replicaModel knows which records survive on which disk, and which losses the router can detect. Fault
+// injectors consult it so that they inject only faults that the store promises to survive.
+type replicaModel struct {
+	*env
 
-// losses tracks the data that servers may have lost.
-type losses struct {
-	mayHaveLost  []bool   // by server: since its last session it may have lost unsynced writes, or got an older volume
-	needsRouter  []bool   // by server: the loss is detected only if the router survives until the next session
-	starts       int      // number of router starts
-	sessionEpoch []uint64 // by server: the router's epoch in its latest session
+	collected collectedRecords
+	adopting  bool                  // the router's volume is stale, so its next start adopts the servers
+	resized   bool                  // a resize was requested
+	shifted   reqtable.PartitionSet // partitions of which a single replica was moved
+
+	// These are indexed by server.
+	mayHaveLost  []bool   // since its last session it may have lost unsynced writes, or got an older volume
+	needsRouter  []bool   // the loss is detected only if the router survives until the next session
+	sessionEpoch []uint64 // the router's epoch in its latest session
 }
 
-// rotateDurability selects the next durability mode for a starting router, in runs that rotate it.
-func (r *run) rotateDurability() {
-	if r.p.Rotates {
-		r.losses.starts++
-		r.w.Config.Durability = (r.p.Config.Durability + wire.Durability(r.losses.starts)) % (wire.DurabilityNone + 1)
+func newReplicaModel(e *env) *replicaModel {
+	return &replicaModel{
+		env:          e,
+		collected:    collectedRecords{},
+		mayHaveLost:  make([]bool, e.p.Servers),
+		needsRouter:  make([]bool, e.p.Servers),
+		sessionEpoch: make([]uint64, e.p.Servers),
 	}
 }
 
-// relaxedDurability reports whether any router of this run may use relaxed durability.
-func (r *run) relaxedDurability() bool { return r.p.Rotates || r.p.Config.Durability.Relaxed() }
-
-// limitPowerLoss returns how many quarters of server n's unsynced writes survive a crash. That is kept if
-// such a loss is safe to inject, and otherwise all four.
-func (r *run) limitPowerLoss(n, kept int) int {
-	if kept < 4 && r.relaxedDurability() && r.w.Servers[n].Unsynced() {
-		if !r.powerLossIsSafe(n, kept) {
-			return 4
-		}
-		r.cover(stateRelaxedCut)
-	}
-	r.losses.mayHaveLost[n] = r.losses.mayHaveLost[n] || kept < 4
-	return kept
-}
-
-// survivingSequence returns an upper bound for a server's apply sequence after a crash that keeps kept < 4
-// quarters of its unsynced writes.
-func (r *run) survivingSequence(srv *sim.Server, kept int) uint64 {
-	durable, all := srv.Durable(), uint64(srv.Store().LSN())
-	switch {
-	case kept == 0:
-		return durable
-	case r.p.Engine == engineDurable: // the surviving part of a torn log is not known in advance
-		return all - 1
-	}
-	return durable + (all-durable)*uint64(kept)/4
-}
-
-// powerLossIsSafe reports whether the promise holds if server n keeps only kept quarters of its unsynced
-// writes. The surviving part may be exactly what the router's journal knows of, in which case a restarted
-// router does not detect that the rest is gone.
-func (r *run) powerLossIsSafe(n, kept int) bool {
-	srv := r.w.Servers[n]
-	for i := range r.p.Keys {
-		k := &r.p.Keys[i]
-		if !r.w.Holds(k.partition(), placement.Server(n)) {
-			continue
-		}
-		if r.absenceContradicted(n, k) { // once considered rolled back, it could no longer overrule the others
-			return false
-		}
-		now, _ := srv.Store().Head(k.DB, k.Name)
-		if now.Newer(srv.DurableHead(k.DB, k.Name)) && now.Newer(r.newestHeldElsewhere(n, k)) {
-			return false
-		}
-	}
-	return r.rollbackIsDetected(n, r.survivingSequence(srv, kept))
-}
-
-// rollbackIsDetected reports whether the router will detect that server n returns with apply sequence left
-// after confirming higher ones. If that depends on the router's memory, it forbids router crashes until the
-// server's next session.
-func (r *run) rollbackIsDetected(n int, left uint64) bool {
-	if r.internals().Applied(placement.Server(n)) > left {
-		return true
-	}
-	if rt := r.w.Router; rt.Down() || rt.Failed() || r.internals().Vitals().Epoch != r.losses.sessionEpoch[n] {
-		return false
-	}
-	r.losses.needsRouter[n] = true
-	return true
-}
-
-// newestHeldElsewhere returns the newest record of a key in the journal or on a server other than n.
-// Unsynced records of running servers count.
-func (r *run) newestHeldElsewhere(n int, k *Key) kv.Head {
-	best := r.journalHead(k)
-	for _, holder := range r.w.Holders(k.partition()) {
-		m := int(holder)
-		srv := r.w.Servers[m]
-		switch {
-		case m == n || srv.Rotten(k.DB, k.Name):
-		case srv.Alive():
-			h, _ := srv.Store().Head(k.DB, k.Name)
-			best = newer(best, h)
-		default:
-			best = newer(best, srv.DurableHead(k.DB, k.Name))
-		}
+// newestInJournal returns the newer of a key's record and its database's flush on the journal's disk.
+func (rm *replicaModel) newestInJournal(k *Key) kv.Head {
+	hint := rm.hint(k)
+	best := rm.stableHead(k, &hint)
+	if !hint.Flushed.IsZero() {
+		best = newer(best, flushHead(hint.Flushed))
 	}
 	return best
 }
 
-// routerMayCrash reports whether a router crash is safe to inject. Relaxed durability does not cover a
-// router that crashes in the same second as a server's machine.
-func (r *run) routerMayCrash() bool {
-	for _, fragile := range r.losses.needsRouter {
-		if fragile {
-			return false
+// newestDurable returns the newest intact record of a key on any disk, the journal's or a server's.
+func (rm *replicaModel) newestDurable(k *Key) kv.Head {
+	return newer(rm.newestInJournal(k), rm.newestOnServers(k))
+}
+
+// newestCollected returns the newest record of a key that a server has collected on its current volume.
+func (rm *replicaModel) newestCollected(k *Key) (newest kv.Head) {
+	for _, n := range rm.w.Holders(k.partition()) {
+		newest = newer(newest, rm.collectedHead(int(n), k))
+	}
+	return newest
+}
+
+// newestOnServers returns the newest record or flush of a key on the servers' disks.
+func (rm *replicaModel) newestOnServers(k *Key) kv.Head {
+	best := rm.newestOnOtherServer(-1, k)
+	for _, srv := range rm.w.Servers {
+		best = newer(best, flushHead(srv.DurableFlush(k.DB)))
+	}
+	return best
+}
+
+// findValue returns the value of record h from a server or from the journal.
+func (rm *replicaModel) findValue(k *Key, h kv.Head) []byte {
+	for _, n := range rm.w.Holders(k.partition()) {
+		srv := rm.w.Servers[n]
+		if v, ok := srv.Value(k.DB, k.Name, h); ok {
+			return v
 		}
 	}
-	return true
+	return rm.hint(k).Value
 }
 
-// onSessionStart records that the router has checked server n's volume. If the server has since died
-// silently, the session refers to its previous volume and proves nothing.
-func (r *run) onSessionStart(n placement.Server) {
-	if r.w.Servers[n].LinkedTo(r.w.Router) {
-		r.losses.mayHaveLost[n], r.losses.needsRouter[n] = false, false
-	}
-	r.losses.sessionEpoch[n] = r.internals().Vitals().Epoch
+// journalHead returns the key's record if the journal's disk has it with its value.
+func (rm *replicaModel) journalHead(k *Key) kv.Head {
+	hint := rm.hint(k)
+	return rm.stableHead(k, &hint)
 }
 
-// onRollback checks that a server which the router considers rolled back has really lost data.
-func (r *run) onRollback(n placement.Server) {
-	if !r.losses.mayHaveLost[n] {
-		r.failf("ASSERTED", "", "server %d is taken for rolled back, but nothing that it wrote was lost", n)
+// stableHead returns a hint's record if it includes the value and no pending journal write changes it.
+func (rm *replicaModel) stableHead(k *Key, hint *rows.Hint) kv.Head {
+	if !hint.Head.Exists() || rm.internals().Changing(k.DB, k.Name) {
+		return kv.Head{}
 	}
-	if r.relaxedDurability() {
-		r.cover(stateRelaxedBack)
+	return hint.Whole()
+}
+
+// anyCorrupt reports whether any server has a corrupt record of the key.
+func (rm *replicaModel) anyCorrupt(k *Key) bool {
+	for _, s := range rm.w.Servers {
+		if s.Rotten(k.DB, k.Name) {
+			return true
+		}
 	}
+	return false
+}
+
+// newestElsewhere returns the newest intact record of a key in the journal or on the disk of a server other
+// than n.
+func (rm *replicaModel) newestElsewhere(n int, k *Key) kv.Head {
+	best := rm.journalHead(k)
+	if h := rm.newestOnOtherServer(n, k); h.Newer(best) {
+		return h
+	}
+	return best
+}
+
+// newestOnOtherServer returns the newest intact record of a key on the disk of a server other than n. With
+// n = -1 it considers all replicas.
+func (rm *replicaModel) newestOnOtherServer(n int, k *Key) (best kv.Head) {
+	for _, holder := range rm.w.Holders(k.partition()) {
+		other := int(holder)
+		if other == n || n >= 0 && rm.mayBeDropped(holder, k) {
+			continue
+		}
+		h := rm.effectiveHead(other, k)
+		// a dirty replica is not authoritative for a key's absence
+		if n >= 0 && rm.isDirty(placement.Server(other), k) {
+			h = rm.w.Servers[other].DurableHead(k.DB, k.Name)
+		}
+		if h.Newer(best) {
+			best = h
+		}
+	}
+	return best
 }

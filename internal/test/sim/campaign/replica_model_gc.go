@@ -22,33 +22,35 @@ type serverKey struct {
 // anyServer stands for all servers, including those whose volume was replaced since.
 const anyServer = -1
 
-func (r *run) onCollected(n placement.Server, e *wire.Entry) {
-	if !r.w.Holds(kv.HashKey(e.DB, e.Key).Partition(), n) {
+func (rm *replicaModel) onCollected(n placement.Server, e *wire.Entry) {
+	if !rm.w.Holds(kv.HashKey(e.DB, e.Key).Partition(), n) {
 		return // the replica has moved away, so this server is not authoritative
 	}
 	for _, node := range []int{int(n), anyServer} {
 		at := serverKey{node, e.DB, string(e.Key)}
-		r.collected[at] = newer(r.collected[at], e.Head)
+		rm.collected[at] = newer(rm.collected[at], e.Head)
 	}
-	r.cover(stateCollected)
-	if r.p.Full && e.Head.Kind == kv.Live {
-		r.cover(stateExpiredReclaimed)
+	rm.cover(stateCollected)
+	if rm.p.Full && e.Head.Kind == kv.Live {
+		rm.cover(stateExpiredReclaimed)
 	}
 }
 
 // collectedHead returns the newest record of a key that server n has collected.
-func (r *run) collectedHead(n int, k *Key) kv.Head {
-	return r.collected[serverKey{n, k.DB, string(k.Name)}]
+func (rm *replicaModel) collectedHead(n int, k *Key) kv.Head {
+	return rm.collected[serverKey{n, k.DB, string(k.Name)}]
 }
 
 // collectedNewer reports whether any server has collected a record newer than h. If so, the store can no
 // longer recognize h as stale.
-func (r *run) collectedNewer(k *Key, h kv.Head) bool { return r.collectedHead(anyServer, k).Newer(h) }
+func (rm *replicaModel) collectedNewer(k *Key, h kv.Head) bool {
+	return rm.collectedHead(anyServer, k).Newer(h)
+}
 
 // effectiveHead returns the state of a key on server n's disk: a live record, a tombstone, or the collected
 // record that explains its absence.
-func (r *run) effectiveHead(n int, k *Key) kv.Head {
-	srv := r.w.Servers[n]
+func (rm *replicaModel) effectiveHead(n int, k *Key) kv.Head {
+	srv := rm.w.Servers[n]
 	h := srv.DurableHead(k.DB, k.Name)
 	if srv.Alive() {
 		if now, _ := srv.Store().Head(k.DB, k.Name); !now.Exists() {
@@ -58,32 +60,32 @@ func (r *run) effectiveHead(n int, k *Key) kv.Head {
 	if h.Kind == kv.Live {
 		return h
 	}
-	return newer(h, r.collectedHead(n, k))
+	return newer(h, rm.collectedHead(n, k))
 }
 
 // absenceContradicted reports whether server n has collected the key while some disk still has a live
 // record of it.
-func (r *run) absenceContradicted(n int, k *Key) bool {
-	if !r.collectedHead(n, k).Exists() {
+func (rm *replicaModel) absenceContradicted(n int, k *Key) bool {
+	if !rm.collectedHead(n, k).Exists() {
 		return false
 	}
-	for _, other := range r.w.Holders(k.partition()) {
-		if r.w.Servers[other].DurableHead(k.DB, k.Name).Kind == kv.Live {
+	for _, other := range rm.w.Holders(k.partition()) {
+		if rm.w.Servers[other].DurableHead(k.DB, k.Name).Kind == kv.Live {
 			return true
 		}
 	}
-	return r.anyCorrupt(k) // a corrupt record contradicts it too
+	return rm.anyCorrupt(k) // a corrupt record contradicts it too
 }
 
 // absenceKnownElsewhere reports whether another server knows what server n has collected of a key. That
 // server must not be dirty or about to become so, either because it lost data or because its replica is
 // leaving.
-func (r *run) absenceKnownElsewhere(n int, k *Key) bool {
-	if r.internals().Moves() || r.w.Router.Pending() > 0 && !r.w.Version().IsZero() {
+func (rm *replicaModel) absenceKnownElsewhere(n int, k *Key) bool {
+	if rm.internals().Moves() || rm.w.Router.Pending() > 0 && !rm.w.Version().IsZero() {
 		return false
 	}
-	for _, m := range r.w.Holders(k.partition()) {
-		if int(m) != n && !r.isDirty(m, k) && !r.losses.mayHaveLost[m] && !r.collectedHead(n, k).Newer(r.effectiveHead(int(m), k)) {
+	for _, m := range rm.w.Holders(k.partition()) {
+		if int(m) != n && !rm.isDirty(m, k) && !rm.mayHaveLost[m] && !rm.collectedHead(n, k).Newer(rm.effectiveHead(int(m), k)) {
 			return true
 		}
 	}
@@ -91,10 +93,10 @@ func (r *run) absenceKnownElsewhere(n int, k *Key) bool {
 }
 
 // resetCollected clears server n's collected records. Call it when its volume is replaced.
-func (r *run) resetCollected(n int) {
-	for at := range r.collected {
+func (rm *replicaModel) resetCollected(n int) {
+	for at := range rm.collected {
 		if at.server == n {
-			delete(r.collected, at)
+			delete(rm.collected, at)
 		}
 	}
 }

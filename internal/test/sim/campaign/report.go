@@ -9,6 +9,8 @@ import (
 	"strings"
 )
 
+// Failure reports and campaign summaries.
+
 const (
 	// shrinkRuns bounds the number of runs spent on shrinking.
 	shrinkRuns = 600

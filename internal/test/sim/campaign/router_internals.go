@@ -30,7 +30,7 @@ type routerInternals interface {
 	Debts() []string
 }
 
-func (r *run) internals() routerInternals { return r.w.Router }
+func (e *env) internals() routerInternals { return e.w.Router }
 
 // hint returns the key's entry on the journal's disk.
-func (r *run) hint(k *Key) rows.Hint { return r.internals().Note(k.DB, k.Name) }
+func (e *env) hint(k *Key) rows.Hint { return e.internals().Note(k.DB, k.Name) }

@@ -6,20 +6,14 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
-	"slices"
-	"strings"
 
-	"github.com/zeebo/xxh3"
-
-	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
-	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
+	"github.com/zeebo/xxh3"
 )
 
 // Outcome is the result of one run.
@@ -44,59 +38,39 @@ type Failure struct {
 
 func (f *Failure) Error() string { return f.Promise + ": " + f.Text }
 
-// run is the execution of one plan.
+// run is the execution of one plan. It dispatches the steps and the world's events to its components. Only
+// fault tables and scenarios see the whole run; a component holds just the components that it uses.
 type run struct {
-	p         *Plan
-	w         *sim.World
-	group     *sim.Trio // nil with a single router
-	routes    routes
-	prober    prober
-	history   oracle.History
-	pending   map[uint64]*oracle.Call
-	abandoned map[uint64]bool // tags whose replies no client waits for
-	inFlight  []int           // pending calls, by key
-	issued    []int           // calls issued so far, by key
-	connIDs   []step.ConnID   // by client; the last one sends the flushes
-	lastConn  uint64
-	clock     int64 // logical clock that orders calls and replies
-	tag       uint64
-	resized   bool                  // a resize was requested
-	shifted   reqtable.PartitionSet // partitions of which a single replica was moved
+	*env
 
-	sessions       []int // sessions started, by server
-	backups        []*backup
-	heldUntil      []int64 // end of the timed faults in ms, by server; the router is last
-	flapsUntil     []int64 // end of link flapping in ms, by server
-	unhealthyAt    []int64 // time in ms of the latest fault, by server; the router is last
-	unhealthyClock []int64 // the same on the logical clock
-	diskFullAt     []int64 // time in ms at which each server's disk was last full
-	// time in ms at which the router last suspected that it was replaced, or detected its own pause
-	routerDoubtAt     int64
-	journalSpaceClock int64             // logical time of the last change in the journal disk's free space
-	sweeps            map[int]*sweepLog // by incarnation of the core
-	health            livenessChecker
-	volume            routerVolume
-	deposed           deposedRouter
-	losses            losses
+	// Workloads and their records.
+	calls     *callLog
+	clients   *clientWorkload
+	multiKey  *multiKeyWorkload
+	rebalance *rebalancer
 
-	disks         serverdisk.Reached
-	journals      journaldisk.Durables
-	lastDurable   []kv.Head  // newest durable record at the last check, by key
-	durableLayout kv.Version // layout version at that check
+	// Fault injection and healing.
+	model      *replicaModel
+	timed      *timedFaults
+	network    *networkInjector
+	clocks     *clockInjector
+	servers    *serverInjector
+	router     *routerInjector
+	splitBrain *splitBrainInjector
+	members    *raftInjector
+	healer     *healer
 
-	collected collectedRecords
+	// Checkers.
+	invariants  *invariantChecker
+	liveness    *livenessChecker
+	expiry      *expiryChecker
+	durability  *durabilityChecker
+	allowedLoss *lossAllowance
+	final       *finalChecker
 
-	stepsWithoutServer int   // consecutive steps without a connected server
-	maxBuffered        int64 // limit for the buffer during those steps, in bytes
-	inFlightAtLoss     int64 // bytes in flight when the last server disconnected
-
-	multiKey    multiKeyWorkload
-	uncollapsed collapseTracker
-	timing      expiryChecker
-
-	out   Outcome
-	log   strings.Builder
-	trace bool
+	// The production storage engines, in runs that use them.
+	disks    serverdisk.Reached
+	journals journaldisk.Durables
 }
 
 // Run executes a plan. It omits step i if skip[i] is true; skip may be nil. With trace, the outcome
@@ -115,8 +89,8 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 				r.runRaftStep(i, &p.List[i])
 			default:
 				r.runStep(i, &p.List[i])
-				r.moveReplicas(&p.List[i])
-				r.maybeSendMultiKey()
+				r.rebalance.moveReplicas(&p.List[i])
+				r.multiKey.maybeSend()
 			}
 		}
 		r.healAndCheck()
@@ -143,34 +117,58 @@ func (r *run) execute(play func()) {
 	play()
 }
 
+// newRun creates the world and the components, each after those that it depends on.
 func newRun(p *Plan, trace bool) *run {
-	r := &run{
-		p: p, w: sim.NewWorld(p.Config), trace: trace, pending: map[uint64]*oracle.Call{}, abandoned: map[uint64]bool{},
-		inFlight: make([]int, len(p.Keys)), issued: make([]int, len(p.Keys)), connIDs: make([]step.ConnID, p.Clients+1),
-		sessions: make([]int, p.Servers), backups: make([]*backup, p.Servers),
-		heldUntil: make([]int64, p.Servers+1), flapsUntil: make([]int64, p.Servers), unhealthyAt: make([]int64, p.Servers+1), unhealthyClock: make([]int64, p.Servers+1),
-		diskFullAt: slices.Repeat([]int64{never}, p.Servers),
+	e := &env{p: p, w: sim.NewWorld(p.Config), trace: trace, out: Outcome{Answers: map[string]int{}}}
+	r := &run{env: e}
+	r.calls = newCallLog(e)
+	r.model = newReplicaModel(e)
+	r.liveness = newLivenessChecker(e, r.calls)
+	r.expiry = &expiryChecker{env: e, calls: r.calls}
+	r.multiKey = newMultiKeyWorkload(e)
+	r.clients = newClientWorkload(e, r.calls, r.model, r.liveness, r.expiry, r.multiKey)
+	r.durability = &durabilityChecker{env: e, calls: r.calls, model: r.model}
+	r.allowedLoss = newLossAllowance(e, r.calls, r.model, r.multiKey, r.durability)
+	r.invariants = newInvariantChecker(e, r.calls, r.liveness, r.expiry, r.multiKey, r.durability)
+	r.timed = newTimedFaults(e, r.liveness)
+	r.network = &networkInjector{env: e, liveness: r.liveness, clients: r.clients, timed: r.timed}
+	r.clocks = &clockInjector{env: e, model: r.model, expiry: r.expiry}
+	r.servers = newServerInjector(e, r.calls, r.model, r.liveness, r.durability, r.timed)
+	r.router = &routerInjector{
+		env: e, calls: r.calls, model: r.model, liveness: r.liveness, multiKey: r.multiKey,
+		clients: r.clients, allowedLoss: r.allowedLoss, timed: r.timed, servers: r.servers,
 	}
-	r.out.Answers, r.sweeps = map[string]int{}, map[int]*sweepLog{}
-	r.volume.survivors, r.volume.lossyPartitions = map[int]kv.Head{}, map[dbPartition]bool{}
-	r.w.Config.Adopt = p.AdoptStays
-	if p.Full {
+	r.splitBrain = &splitBrainInjector{
+		env: e, calls: r.calls, liveness: r.liveness, multiKey: r.multiKey, clients: r.clients,
+		invariants: r.invariants, timed: r.timed, router: r.router,
+	}
+	r.members = newRaftInjector(e, r.liveness, r.clients, r.timed)
+	r.rebalance = &rebalancer{env: e, calls: r.calls, model: r.model, servers: r.servers}
+	r.healer = &healer{
+		env: e, calls: r.calls, model: r.model, multiKey: r.multiKey, clients: r.clients,
+		invariants: r.invariants, timed: r.timed, router: r.router, splitBrain: r.splitBrain,
+	}
+	r.final = &finalChecker{env: e, calls: r.calls, model: r.model, allowedLoss: r.allowedLoss}
+	for i := range r.clients.connIDs {
+		r.clients.connect(i)
+	}
+	r.configureWorld()
+	return r
+}
+
+// configureWorld applies the plan's settings to the world, and subscribes the components to its events.
+func (r *run) configureWorld() {
+	r.w.Config.Adopt = r.p.AdoptStays
+	if r.p.Full {
 		r.w.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
 	}
-	r.losses = losses{mayHaveLost: make([]bool, p.Servers), needsRouter: make([]bool, p.Servers), sessionEpoch: make([]uint64, p.Servers)}
-	r.w.OnDiskLoss = func(n placement.Server) int { return r.limitPowerLoss(int(n), 2) }
-	r.history.MaxValue = int(p.Config.MaxValue)
-	for i := range r.connIDs {
-		r.connect(i)
-	}
-	r.initMultiKey()
+	r.w.OnDiskLoss = func(n placement.Server) int { return r.model.limitPowerLoss(int(n), 2) }
 	r.useEngines()
-	r.w.Quiet = !trace
-	r.w.OnEvent, r.w.Router.OnReply = r.onEvent, r.handleReply
-	r.w.OnCompared, r.w.OnForget, r.collected = r.onCompared, r.onCollected, collectedRecords{}
+	r.w.Quiet = !r.trace
+	r.w.OnEvent, r.w.Router.OnReply = r.onEvent, r.clients.handleReply
+	r.w.OnCompared, r.w.OnForget = r.invariants.onCompared, r.model.onCollected
 	r.w.OnBroken, r.w.OnDiskError = r.onLinkBroken, r.onDiskError
 	r.w.OnApplied, r.w.OnRecord = r.onApplied, r.onRecord
-	return r
 }
 
 func (r *run) boot() {
@@ -189,13 +187,13 @@ func (r *run) boot() {
 // healAndCheck ends all faults, waits for convergence and runs the final checks.
 func (r *run) healAndCheck() {
 	if r.out.Failure == nil {
-		r.heal()
+		r.healer.heal()
 	}
 	r.flushTrace()
 	if r.out.Failure == nil {
-		r.boundAbsoluteExpiries()
-		r.checkAtomicity()
-		r.checkFinalState()
+		r.expiry.boundAbsoluteExpiries()
+		r.multiKey.checkAtomicity()
+		r.final.checkFinalState()
 	}
 }
 
@@ -218,106 +216,44 @@ func (r *run) reportPanic(v any) {
 // (internal/coord/step/invariant.go, internal/server/replica/invariant.go).
 var invariantNumber = regexp.MustCompile(`broken invariant (\d+)`)
 
-// failf records a violation of promise. Only the first failure of a run is kept.
-func (r *run) failf(promise, key, format string, args ...any) {
-	if r.out.Failure == nil {
-		r.out.Failure = &Failure{Promise: promise, Key: key, Text: fmt.Sprintf(format, args...)}
-		r.tracef("FAILED %v", r.out.Failure)
+// onEvent passes an event of the core to the coverage counters and the checkers.
+func (r *run) onEvent(ev step.Event) {
+	if s, ok := eventStates[ev.Kind]; ok {
+		r.cover(s)
 	}
-}
-
-func (r *run) must(err error) {
-	if err != nil {
-		r.failf("ASSERTED", "", "%v", err)
-	}
-}
-
-func (r *run) tracef(format string, args ...any) {
-	if r.trace {
-		r.w.Printf("# "+format, args...)
-	}
-}
-
-func (r *run) flushTrace() {
-	if t := r.w.Trace(); r.trace {
-		r.log.WriteString(t)
-	}
-}
-
-// checkAll checks the invariants that must hold after every step.
-func (r *run) checkAll() {
-	if r.group != nil {
-		r.auditOlderCores()
-	}
-	if !r.w.Router.Down() && r.out.Failure == nil {
-		if err := r.internals().Audit(); err != nil {
-			r.failf("BOUNDED", "", "%v", err)
+	r.multiKey.uncheckable = r.multiKey.uncheckable || ev.Kind == step.EventLost || ev.Kind == step.EventCleanLost
+	switch ev.Kind {
+	case step.EventServerReady:
+		r.liveness.sessions[ev.Server]++
+		r.invariants.stepsWithoutServer = 0
+		r.model.onSessionStart(ev.Server)
+	case step.EventServerWiped:
+		r.invariants.stepsWithoutServer = 0 // records that only this volume held are buffered again, if the journal has them
+	case step.EventServerRolledBack:
+		r.invariants.stepsWithoutServer = 0
+		r.model.onRollback(ev.Server)
+	case step.EventAdopted, step.EventNothingToAdopt:
+		r.invariants.stepsWithoutServer = 0 // an older journal's records are buffered again, even beyond the cap
+		r.router.onAdopted(ev.Kind)
+	case step.EventLost:
+		if r.allowedLoss.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= multiKeyDB {
+			return
 		}
-		r.checkVitals()
-		r.checkHintsJournaled()
-	}
-	r.checkRate()
-	r.checkDurable()
-	r.checkBufferCap()
-	r.checkCollapse()
-	r.checkPending()
-}
-
-// checkHintsJournaled checks that a restarted router would recover the hints that it has in memory.
-func (r *run) checkHintsJournaled() {
-	for i := range r.p.Keys {
-		if k := &r.p.Keys[i]; r.internals().Forgets(k.DB, k.Name) {
-			r.failf("NOLOSS", string(k.Name), "the journal and the router don't have the same notes")
+		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was declared lost, and no fault excuses it")
+	case step.EventConverged, step.EventDiverged:
+		r.invariants.checkVerifiedAt(ev.N)
+	case step.EventPause:
+		r.liveness.routerDoubtAt = r.now()
+	case step.EventServerSlow:
+		if ev.N > 0 {
+			r.cover(stateLags)
 		}
+	case step.EventOwed:
+		r.liveness.hints++
+		r.invariants.uncollapsed.reset(ev.Partition)
+	case step.EventCollapsed:
+		r.invariants.uncollapsed.reset(ev.Partition)
+	case step.EventServerAway, step.EventFlush:
+		r.coverServersDown(ev.Kind)
 	}
 }
-
-// unlimitedBytes is a limit that no run reaches.
-const unlimitedBytes = 64 << 20
-
-// checkBufferCap checks that the buffer stays within its cap while no server is connected. Only writes that
-// were in flight when the last server disconnected may exceed the cap.
-func (r *run) checkBufferCap() {
-	if r.p.Config.BufferCap >= unlimitedBytes { // the cap is unreachable
-		return
-	}
-	if !r.w.Router.Up() || r.out.Failure != nil { // reopening the journal buffers its records again
-		r.stepsWithoutServer = 0
-		return
-	}
-	// adoption trusts no replica, so their records are buffered too
-	if r.anyServerConnected() || r.w.Router.Standing().Asking {
-		r.stepsWithoutServer = 0
-		return
-	}
-	if r.stepsWithoutServer++; r.stepsWithoutServer == 1 {
-		r.inFlightAtLoss = r.inFlightBytes()
-	}
-	v := r.internals().Vitals()
-	if r.stepsWithoutServer < 4 {
-		r.maxBuffered = max(v.Buffered+v.Reserved, r.p.Config.BufferCap) + r.inFlightAtLoss
-	} else if v.Buffered > r.maxBuffered {
-		r.failf("BOUNDED", "", "%d bytes are buffered, the cap is %d", v.Buffered, r.p.Config.BufferCap)
-	}
-}
-
-// inFlightBytes returns the size of all pending writes. A write sent before the last server disconnected
-// may be buffered much later, once the router knows whether it needs a new version.
-func (r *run) inFlightBytes() (bytes int64) {
-	bytes = int64(len(r.multiKey.pending)) * multiKeyCount * (entryOverhead + 100) // an estimate per key
-	for _, c := range r.pending {
-		if len(c.In.Value) > 0 {
-			bytes += int64(len(c.In.Key)+len(c.In.Value)) + entryOverhead
-		}
-	}
-	return bytes
-}
-
-// entryOverhead is the size of a journal entry without its key and value, in bytes.
-const entryOverhead = 128
-
-// never is a time long before any run starts.
-const never = -1 << 40
-
-// now returns the monotonic time in milliseconds.
-func (r *run) now() int64 { return r.w.Now().Mono / 1e6 }

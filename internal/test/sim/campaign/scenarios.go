@@ -20,45 +20,45 @@ var scenarios []faultSpec
 
 func init() {
 	scenarios = []faultSpec{
-		{"copies take turns in being away", []faultClass{rowKill, rowBuffer, rowPartition}, 4, scripted((*scenario).alternatingReplicas)},
-		{"a volume that forgot is asked alone", []faultClass{rowWiped}, 2, scripted((*scenario).readStaleVolume)},
-		{"two volumes that forgot agree", []faultClass{rowWiped}, 4, scripted((*scenario).staleReplicasAgree)},
-		{"a delete is lost on its way, and its copy asked alone", []faultClass{rowDelete, rowPartition}, 2, scripted((*scenario).lostDelete)},
-		{"what was read was not synced, and the power goes", []faultClass{rowPower}, 2, scripted((*scenario).powerLossAfterUnsyncedRead)},
-		{"bits flip in what a note would pay", []faultClass{rowTorn}, 3, scripted((*scenario).corruptHintedRecord)},
-		{"an answer comes late, under a newer write", []faultClass{rowFrames, rowSlow}, 2, scripted((*scenario).lateResponse)},
-		{"a write misses a copy under a comparison", []faultClass{rowSlow, rowFrames}, 5, scripted((*scenario).hintDuringSweep)},
-		{"another router wrote before", []faultClass{rowClocks}, 2, scripted((*scenario).foreignWrite)},
-		{"a write reached one copy, and the router dies", []faultClass{rowRouter, rowPower}, 5, scripted((*scenario).unrecordedWrite)},
-		{"a value is computed without a copy that has another, and two routers die", []faultClass{rowRouter, rowPower}, 4, scripted((*scenario).updateWithoutNewestReplica)},
-		{"a read writes back what is replaced meanwhile", []faultClass{rowRouter, rowPartition}, 4, scripted((*scenario).readRepairRace)},
-		{"a small value is lost before a large one", []faultClass{rowFrames}, 2, scripted((*scenario).smallValueLostBeforeLarge)},
-		{"the end of a note is not on the disk, and the router dies", []faultClass{rowRouter, rowPower}, 2, scripted((*scenario).unsyncedHintRemoval)},
-		{"a backup from before a payment is restored, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted((*scenario).restoreAfterHintReplay)},
-		{"who holds what another is owed is wiped, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted((*scenario).wipeOnlyHolder)},
-		{"a copy confirms a write and loses it with its volume", []faultClass{rowWiped, rowPower}, 2, scripted((*scenario).volumeLostAfterConfirm)},
-		{"who alone has a write under way is wiped", []faultClass{rowWiped, rowRouter}, 3, scripted((*scenario).wipeDuringWrite)},
-		{"what a note would pay has expired, and nobody holds it", []faultClass{rowWiped, rowDelete}, 4, scripted((*scenario).expiredHint)},
-		{"a key was answered as expired, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 3, scripted((*scenario).clockSetBackAfterExpiry)},
-		{"an older write is missed under a newer one", []faultClass{rowSlow, rowRouter}, 6, scripted((*scenario).overtakenWrite)},
-		{"copies are equal that lack what only the journal has", []faultClass{rowWiped, rowBuffer}, 8, scripted((*scenario).sweepMissesJournalRecord)},
-		{"copies are equal that lack what a router had under way", []faultClass{rowRouter, rowBuffer}, 3, scripted((*scenario).sweepMissesInFlightWrite)},
-		{"the router's journal is lost, and with it what servers know", []faultClass{rowJournal, rowDelete, rowClocks}, 6, scripted((*scenario).adoptServerOnlyState)},
-		{"a server goes without a word, and comes back empty", []faultClass{rowPower, rowWiped}, 2, scripted((*scenario).silentWipe)},
-		{"the lanes to the copies are full", []faultClass{rowSlow}, 8, scripted((*scenario).fullLanes)},
-		{"a note collapses under an older write", []faultClass{rowSlow}, 10, scripted((*scenario).collapseDuringWrite)},
-		{"all disks hang, and more is written than may wait", []faultClass{rowDisk}, 4, scripted((*scenario).hungDisks)},
-		{"the router stands still while answers wait", []faultClass{rowPause}, 1, scripted((*scenario).pausedRouter)},
-		{"a pipeline comes after a long silence", []faultClass{rowClients}, 1, scripted((*scenario).pipelineAfterIdle)},
-		{"a key is asked for, and paid before all have answered", []faultClass{rowBuffer}, 4, scripted((*scenario).hintReplayDuringRead)},
-		{"a delete is forgotten over a note that a restart brings back", []faultClass{rowRouter, rowDelete}, 3, scripted((*scenario).tombstoneGCWithStaleHint)},
-		{"who has forgotten a delete is away, and notes collapse", []faultClass{rowBuffer, rowDelete}, 6, scripted((*scenario).collapseAfterTombstoneGC)},
-		{"a delete is forgotten while an older record is on its way in a page", []faultClass{rowWiped, rowDelete}, 8, scripted((*scenario).tombstoneGCDuringRefill)},
-		{"a step over several keys reaches some servers, and the router dies", []faultClass{rowRouter, rowPower}, 0, scripted((*scenario).partialMultiKeyWrite)},
-		{"a mark is made under a comparison", []faultClass{rowSlow, rowFrames}, 0, scripted((*scenario).dirtyDuringSweep)},
-		{"a copy is paid that has no room", []faultClass{rowDisk}, 0, scripted((*scenario).hintReplayToFullDisk)},
-		{"of one value a copy is damaged, and another one gone", []faultClass{rowTorn, rowWiped}, 0, scripted((*scenario).corruptAndWipedReplicas)},
-		{"a throng around one key", []faultClass{rowFrames, rowKill, rowPower}, 6, scripted((*scenario).randomEventsOnKey)},
+		{"copies take turns in being away", []faultClass{rowKill, rowBuffer, rowPartition}, 4, scripted(alternatingReplicas)},
+		{"a volume that forgot is asked alone", []faultClass{rowWiped}, 2, scripted(readStaleVolume)},
+		{"two volumes that forgot agree", []faultClass{rowWiped}, 4, scripted(staleReplicasAgree)},
+		{"a delete is lost on its way, and its copy asked alone", []faultClass{rowDelete, rowPartition}, 2, scripted(lostDelete)},
+		{"what was read was not synced, and the power goes", []faultClass{rowPower}, 2, scripted(powerLossAfterUnsyncedRead)},
+		{"bits flip in what a note would pay", []faultClass{rowTorn}, 3, scripted(corruptHintedRecord)},
+		{"an answer comes late, under a newer write", []faultClass{rowFrames, rowSlow}, 2, scripted(lateResponse)},
+		{"a write misses a copy under a comparison", []faultClass{rowSlow, rowFrames}, 5, scripted(hintDuringSweep)},
+		{"another router wrote before", []faultClass{rowClocks}, 2, scripted(foreignWrite)},
+		{"a write reached one copy, and the router dies", []faultClass{rowRouter, rowPower}, 5, scripted(unrecordedWrite)},
+		{"a value is computed without a copy that has another, and two routers die", []faultClass{rowRouter, rowPower}, 4, scripted(updateWithoutNewestReplica)},
+		{"a read writes back what is replaced meanwhile", []faultClass{rowRouter, rowPartition}, 4, scripted(readRepairRace)},
+		{"a small value is lost before a large one", []faultClass{rowFrames}, 2, scripted(smallValueLostBeforeLarge)},
+		{"the end of a note is not on the disk, and the router dies", []faultClass{rowRouter, rowPower}, 2, scripted(unsyncedHintRemoval)},
+		{"a backup from before a payment is restored, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted(restoreAfterHintReplay)},
+		{"who holds what another is owed is wiped, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted(wipeOnlyHolder)},
+		{"a copy confirms a write and loses it with its volume", []faultClass{rowWiped, rowPower}, 2, scripted(volumeLostAfterConfirm)},
+		{"who alone has a write under way is wiped", []faultClass{rowWiped, rowRouter}, 3, scripted(wipeDuringWrite)},
+		{"what a note would pay has expired, and nobody holds it", []faultClass{rowWiped, rowDelete}, 4, scripted(expiredHint)},
+		{"a key was answered as expired, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 3, scripted(clockSetBackAfterExpiry)},
+		{"an older write is missed under a newer one", []faultClass{rowSlow, rowRouter}, 6, scripted(overtakenWrite)},
+		{"copies are equal that lack what only the journal has", []faultClass{rowWiped, rowBuffer}, 8, scripted(sweepMissesJournalRecord)},
+		{"copies are equal that lack what a router had under way", []faultClass{rowRouter, rowBuffer}, 3, scripted(sweepMissesInFlightWrite)},
+		{"the router's journal is lost, and with it what servers know", []faultClass{rowJournal, rowDelete, rowClocks}, 6, scripted(adoptServerOnlyState)},
+		{"a server goes without a word, and comes back empty", []faultClass{rowPower, rowWiped}, 2, scripted(silentWipe)},
+		{"the lanes to the copies are full", []faultClass{rowSlow}, 8, scripted(fullLanes)},
+		{"a note collapses under an older write", []faultClass{rowSlow}, 10, scripted(collapseDuringWrite)},
+		{"all disks hang, and more is written than may wait", []faultClass{rowDisk}, 4, scripted(hungDisks)},
+		{"the router stands still while answers wait", []faultClass{rowPause}, 1, scripted(pausedRouter)},
+		{"a pipeline comes after a long silence", []faultClass{rowClients}, 1, scripted(pipelineAfterIdle)},
+		{"a key is asked for, and paid before all have answered", []faultClass{rowBuffer}, 4, scripted(hintReplayDuringRead)},
+		{"a delete is forgotten over a note that a restart brings back", []faultClass{rowRouter, rowDelete}, 3, scripted(tombstoneGCWithStaleHint)},
+		{"who has forgotten a delete is away, and notes collapse", []faultClass{rowBuffer, rowDelete}, 6, scripted(collapseAfterTombstoneGC)},
+		{"a delete is forgotten while an older record is on its way in a page", []faultClass{rowWiped, rowDelete}, 8, scripted(tombstoneGCDuringRefill)},
+		{"a step over several keys reaches some servers, and the router dies", []faultClass{rowRouter, rowPower}, 0, scripted(partialMultiKeyWrite)},
+		{"a mark is made under a comparison", []faultClass{rowSlow, rowFrames}, 0, scripted(dirtyDuringSweep)},
+		{"a copy is paid that has no room", []faultClass{rowDisk}, 0, scripted(hintReplayToFullDisk)},
+		{"of one value a copy is damaged, and another one gone", []faultClass{rowTorn, rowWiped}, 0, scripted(corruptAndWipedReplicas)},
+		{"a throng around one key", []faultClass{rowFrames, rowKill, rowPower}, 6, scripted(randomEventsOnKey)},
 	}
 }
 
@@ -180,7 +180,7 @@ func scripted(script func(*scenario) bool) func(*run, *Step) bool {
 		t := &scenario{r: r, client: rng.IntN(r.p.Clients), rng: rng, heads: rand.New(rand.NewPCG(uint64(s.Which), uint64(s.Roll)))}
 		t.selectKey(s.Key)
 		t.suspendLiveness()
-		if r.volume.adopting || !r.deposed.absent() || !t.healFaults() || r.internals().Moves() {
+		if r.model.adopting || !r.calls.deposed.absent() || !t.healFaults() || r.internals().Moves() {
 			return false
 		}
 		if slices.ContainsFunc(r.p.Keys, func(k Key) bool { return len(r.w.Holders(k.partition())) < r.p.Duplication+1 }) {
@@ -196,8 +196,8 @@ func scripted(script func(*scenario) bool) func(*run, *Step) bool {
 // suspendLiveness marks all nodes as unhealthy, so that late or refused calls don't fail the run. The
 // liveness checker cannot see the delays that a script causes.
 func (t *scenario) suspendLiveness() {
-	for i := range t.r.unhealthyAt {
-		t.r.markUnhealthy(i)
+	for i := range t.r.liveness.unhealthyAt {
+		t.r.liveness.markUnhealthy(i)
 	}
 }
 
@@ -227,7 +227,7 @@ const healthyMillis = 1500
 // healFaults ends all faults, waits for the key's replicas to become healthy, and reports whether they did.
 func (t *scenario) healFaults() bool {
 	r := t.r
-	r.endFaults()
+	r.healer.endFaults()
 	r.w.Settle()
 	for range healthyMillis / step.TickInterval {
 		if t.replicasHealthy() {
@@ -318,7 +318,7 @@ func (t *scenario) bringBack(servers ...int) bool {
 }
 
 // cutPowerAtSync crashes a server, which loses its unsynced writes.
-func (t *scenario) cutPower(n int) { t.r.killServer(&Step{Server: n}, 0) }
+func (t *scenario) cutPower(n int) { t.r.servers.killServer(&Step{Server: n}, 0) }
 
 // send sends a command on the scenario's key without letting the world settle.
 func (t *scenario) send(op *command.Command) *oracle.Call {
@@ -364,7 +364,7 @@ func (t *scenario) crashOrStart(n int) {
 		t.restartRouter()
 	default:
 		if t.server(n).Alive() {
-			t.r.killServer(&Step{Server: n}, t.rng.IntN(5))
+			t.r.servers.killServer(&Step{Server: n}, t.rng.IntN(5))
 		} else {
 			t.r.must(t.server(n).Start())
 		}

@@ -3,9 +3,8 @@ package campaign
 import (
 	"slices"
 
-	"github.com/distributedstorage/ds/internal/coord/step"
-
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
 // Scenarios in which the router must recover its state from the servers, or detect that a server lost its
@@ -13,11 +12,11 @@ import (
 
 // adoptServerOnlyState loses the router's journal, so that only servers know of a flush or a write. The
 // adopting router must preserve it, even if the servers that reported it go down again.
-func (t *scenario) adoptServerOnlyState() bool {
+func adoptServerOnlyState(t *scenario) bool {
 	if nonReplicas := t.nonReplicas(); len(nonReplicas) > 0 && t.rng.IntN(2) == 0 {
-		return t.adoptFlush(nonReplicas)
+		return adoptFlush(t, nonReplicas)
 	}
-	return t.adoptVersion()
+	return adoptVersion(t)
 }
 
 // nonReplicas returns the servers that hold no replica of the key.
@@ -31,10 +30,10 @@ func (t *scenario) nonReplicas() (list []int) {
 }
 
 // adoptFlush is the case in which only servers without a replica know of a flush.
-func (t *scenario) adoptFlush(nonReplicas []int) bool {
+func adoptFlush(t *scenario, nonReplicas []int) bool {
 	t.do(command.Set)
 	t.unplug(t.replicas...)
-	t.r.sendCall(t.r.p.flushCall(t.r.p.Keys[t.key].DB))
+	t.r.clients.sendCall(t.r.p.flushCall(t.r.p.Keys[t.key].DB))
 	t.r.w.Settle()
 	if !t.loseJournalAndAdopt() {
 		return false
@@ -48,7 +47,7 @@ func (t *scenario) adoptFlush(nonReplicas []int) bool {
 
 // adoptVersion is the case in which a single replica has a write that clients have seen. Writes after the
 // adoption must get newer versions.
-func (t *scenario) adoptVersion() bool {
+func adoptVersion(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	t.unplug(rest...)
 	t.do(command.Set)
@@ -69,38 +68,38 @@ func (t *scenario) adoptVersion() bool {
 // whether the adoption completed. No server has a session at that point.
 func (t *scenario) loseJournalAndAdopt() bool {
 	r := t.r
-	if !r.routerMayCrash() {
+	if !r.model.routerMayCrash() {
 		return false
 	}
-	r.loseJournal(&Step{Amount: 1, Roll: 1<<18 | 1<<26 | 1<<9}) // no server lags, and none is given up
-	if !r.volume.adopting {
+	r.router.loseJournal(&Step{Amount: 1, Roll: 1<<18 | 1<<26 | 1<<9}) // no server lags, and none is given up
+	if !r.model.adopting {
 		return false
 	}
-	r.killRouter(0, 0)
+	r.router.killRouter(0, 0)
 	for _, srv := range r.w.Servers {
 		srv.Release()
 	}
-	r.startRouter()
-	for i := 0; i < 20 && r.volume.adopting; i++ {
+	r.router.startRouter()
+	for i := 0; i < 20 && r.model.adopting; i++ {
 		r.redial()
 		t.advance(step.TickInterval)
 	}
-	return !r.volume.adopting
+	return !r.model.adopting
 }
 
 // silentWipe crashes a server without closing its link, and restarts it with an empty volume. The router
 // must not mistake it for the old server, whose link still seems open.
-func (t *scenario) silentWipe() bool {
+func silentWipe(t *scenario) bool {
 	n := t.replicas[0]
-	if !t.r.expendable(n) {
+	if !t.r.model.expendable(n) {
 		return false
 	}
-	t.server(n).Vanish(t.r.limitPowerLoss(n, 0))
+	t.server(n).Vanish(t.r.model.limitPowerLoss(n, 0))
 	t.r.cover(stateHalfOpen)
-	if !t.r.expendable(n) {
+	if !t.r.model.expendable(n) {
 		return false
 	}
-	t.r.wipe(n)
+	t.r.servers.wipe(n)
 	t.r.must(t.server(n).Start())
 	t.do(command.Set)
 	t.advance(t.r.p.Config.AwayMillis)

@@ -24,7 +24,7 @@ func (t *scenario) fillLanes() {
 
 // fullLanes reads a key that has a write in flight, while the lanes to the write's replicas have no
 // capacity for the read.
-func (t *scenario) fullLanes() bool {
+func fullLanes(t *scenario) bool {
 	all := t.rng.IntN(2) == 0
 	if !all {
 		t.selectClass(counter)
@@ -70,7 +70,7 @@ func (t *scenario) sendUpdate(k *Key) {
 
 // collapseDuringWrite makes a replica miss a newer write while an older one is in flight to it, and lets
 // the hint collapse.
-func (t *scenario) collapseDuringWrite() bool {
+func collapseDuringWrite(t *scenario) bool {
 	n := t.replicas[0]
 	t.server(n).HoldIn = true
 	t.send(command.Set)
@@ -84,7 +84,7 @@ func (t *scenario) collapseDuringWrite() bool {
 }
 
 // hungDisks writes more than the buffer's cap while all replicas are connected but their disks hang.
-func (t *scenario) hungDisks() bool {
+func hungDisks(t *scenario) bool {
 	cfg := &t.r.p.Config
 	t.selectClass(register)
 	k := &t.r.p.Keys[t.key]
@@ -118,10 +118,10 @@ func (t *scenario) hungDisks() bool {
 // pausedRouter pauses the router while the responses to a write are waiting, and checks that the pause
 // creates no hint. It requires that the key has no other write, and that no frame affected by an earlier
 // fault is in flight.
-func (t *scenario) pausedRouter() bool {
+func pausedRouter(t *scenario) bool {
 	cfg := &t.r.p.Config
 	pause := cfg.DeadlineMillis + 100
-	if !t.awaitHealthy() || t.r.inFlight[t.key] > 0 {
+	if !t.awaitHealthy() || t.r.calls.inFlight[t.key] > 0 {
 		return false
 	}
 	servers := t.r.w.Router.Servers() // empty if the router is too busy to report
@@ -153,7 +153,7 @@ func (t *scenario) pausedRouter() bool {
 }
 
 // pipelineAfterIdle sends a pipeline after an idle period in which the clock passed its durable ceiling.
-func (t *scenario) pipelineAfterIdle() bool {
+func pipelineAfterIdle(t *scenario) bool {
 	k := &t.r.p.Keys[t.key]
 	t.advance(5000)
 	t.r.w.Router.HoldSync = t.rng.IntN(2) == 0
@@ -175,7 +175,7 @@ func (t *scenario) pipelineAfterIdle() bool {
 // hintReplayDuringRead reads a key that only the journal has, before its hints are replayed. One replica is
 // full. Before it responds, the others receive the record and the journal releases it. Their earlier
 // responses must not be taken as evidence that the record is lost.
-func (t *scenario) hintReplayDuringRead() bool {
+func hintReplayDuringRead(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	t.server(n).Disk.Room = wire.Full
 	t.unplug(rest...)
@@ -192,7 +192,7 @@ func (t *scenario) hintReplayDuringRead() bool {
 }
 
 // randomEventsOnKey applies many small random events to one key and its replicas.
-func (t *scenario) randomEventsOnKey() bool {
+func randomEventsOnKey(t *scenario) bool {
 	r, k, rt := t.r, &t.r.p.Keys[t.key], t.r.w.Router
 	for range 15 + t.rng.IntN(30) {
 		n := t.replicas[t.rng.IntN(len(t.replicas))]
@@ -242,10 +242,10 @@ func (t *scenario) uniqueValue() []byte { return fmt.Appendf(nil, "s%d.", t.r.ta
 // sendInput sends a request without letting the world settle. It returns nil if it could not be sent.
 func (t *scenario) sendInput(in step.Input) *oracle.Call {
 	t.suspendLiveness()
-	before := len(t.r.history.Calls)
-	t.r.sendCall(&oracle.Call{Client: t.client, Key: t.key, In: in})
-	if len(t.r.history.Calls) == before {
+	before := len(t.r.calls.history.Calls)
+	t.r.clients.sendCall(&oracle.Call{Client: t.client, Key: t.key, In: in})
+	if len(t.r.calls.history.Calls) == before {
 		return nil
 	}
-	return t.r.history.Calls[before]
+	return t.r.calls.history.Calls[before]
 }

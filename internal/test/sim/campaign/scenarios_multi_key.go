@@ -13,9 +13,9 @@ import (
 )
 
 // partialMultiKeyWrite kills the router after an MSET has reached all servers except those of one key.
-func (t *scenario) partialMultiKeyWrite() bool {
+func partialMultiKeyWrite(t *scenario) bool {
 	r := t.r
-	if r.multiKey.uncheckable || len(r.multiKey.pending) > 0 || !r.ensureHistory() {
+	if r.multiKey.uncheckable || len(r.multiKey.pending) > 0 || !r.multiKey.ensureHistory() {
 		return false
 	}
 	h, db := r.multiKey.histories[len(r.multiKey.histories)-1], r.multiKey.generator.first
@@ -30,17 +30,17 @@ func (t *scenario) partialMultiKeyWrite() bool {
 		late = append(late, int(n))
 		t.server(int(n)).HoldIn = true
 	}
-	r.sendRequest(h, 0, parseMultiKey(db, command.MSet, "mset"+set.String()))
+	r.multiKey.sendRequest(h, 0, parseMultiKey(db, command.MSet, "mset"+set.String()))
 	r.w.Settle()
 	if t.killRouter() {
 		t.unplug(late...) // drops the frames in flight to them
-		r.startRouter()
+		r.router.startRouter()
 	}
 	for n := range r.w.Servers {
 		t.bringBack(n)
 	}
 	if len(r.multiKey.pending) == 0 && r.w.Router.Up() {
-		r.sendRequest(h, 0, parseMultiKey(db, command.MGet, "mget"+get.String()))
+		r.multiKey.sendRequest(h, 0, parseMultiKey(db, command.MGet, "mget"+get.String()))
 		r.w.Settle()
 	}
 	return true

@@ -26,7 +26,7 @@ func (t *scenario) reconnectAndRead(n int) {
 
 // lateResponse delivers the response to a write after its deadline, while a newer write of the key is in
 // flight.
-func (t *scenario) lateResponse() bool {
+func lateResponse(t *scenario) bool {
 	if len(t.replicas) < 2 {
 		return false
 	}
@@ -50,13 +50,13 @@ func (t *scenario) lateResponse() bool {
 
 // hintDuringSweep makes a replica miss a write after it has sent its digest, but before the router has
 // received it.
-func (t *scenario) hintDuringSweep() bool {
+func hintDuringSweep(t *scenario) bool {
 	t.missWriteDuringSweep(func() {})
 	return true
 }
 
 // dirtyDuringSweep is like hintDuringSweep, but adds more hints so that they collapse into a dirty flag.
-func (t *scenario) dirtyDuringSweep() bool {
+func dirtyDuringSweep(t *scenario) bool {
 	t.missWriteDuringSweep(func() {
 		key := t.key
 		for i := range t.r.p.Keys {
@@ -85,8 +85,8 @@ func (t *scenario) missWriteDuringSweep(also func()) {
 
 // foreignWrite gives every replica a record from another router, of an earlier release. That write
 // succeeded, so a later write must supersede it.
-func (t *scenario) foreignWrite() bool {
-	if !t.selectClass(register) || t.r.inFlight[t.key] > 0 || !t.linked(t.replicas...) {
+func foreignWrite(t *scenario) bool {
+	if !t.selectClass(register) || t.r.calls.inFlight[t.key] > 0 || !t.linked(t.replicas...) {
 		return false
 	}
 	k := &t.r.p.Keys[t.key]
@@ -112,8 +112,8 @@ func (t *scenario) setLinks(servers []int, to, from sim.Weather) {
 
 // smallValueLostBeforeLarge loses the frame of a small value. A large value for the same key follows on
 // another path, and arrives.
-func (t *scenario) smallValueLostBeforeLarge() bool {
-	if !t.selectClass(register) || t.r.inFlight[t.key] > 0 {
+func smallValueLostBeforeLarge(t *scenario) bool {
+	if !t.selectClass(register) || t.r.calls.inFlight[t.key] > 0 {
 		return false
 	}
 	k := &t.r.p.Keys[t.key]
@@ -139,7 +139,7 @@ func (t *scenario) writeForeignRecord(k *Key, holders ...int) *oracle.Call {
 		Version: kv.Version{Seq: uint64(r.w.Now().Wall+int64(2000+t.rng.IntN(10_000))) << 16, Router: foreignRouter}, Kind: kv.Live,
 		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
 	}
-	if hint := r.hint(k); r.collectedNewer(k, head) || hint.Head.Newer(head) {
+	if hint := r.hint(k); r.model.collectedNewer(k, head) || hint.Head.Newer(head) {
 		return nil
 	}
 	for _, n := range holders {
@@ -163,7 +163,7 @@ func (t *scenario) writeForeignRecord(k *Key, holders ...int) *oracle.Call {
 	r.clock += 2
 	c := &oracle.Call{Client: oracle.MaxClients - 1, Key: t.key, Began: r.clock - 1, Ended: r.clock, Code: command.OK}
 	c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}
-	r.history.Calls = append(r.history.Calls, c)
+	r.calls.history.Calls = append(r.calls.history.Calls, c)
 	r.cover(stateForeign)
 	return c
 }

@@ -13,18 +13,18 @@ import (
 // may not crash.
 func (t *scenario) killRouter() bool {
 	t.r.w.Router.HoldSync = false
-	if !t.r.routerMayCrash() {
+	if !t.r.model.routerMayCrash() {
 		t.r.w.Settle()
 		return false
 	}
-	t.r.killRouter(0, 0)
+	t.r.router.killRouter(0, 0)
 	return true
 }
 
 // restartRouter crashes and starts the router, and lets the servers reconnect.
 func (t *scenario) restartRouter() {
 	if t.killRouter() {
-		t.r.startRouter()
+		t.r.router.startRouter()
 	}
 	t.r.w.Settle()
 }
@@ -32,18 +32,18 @@ func (t *scenario) restartRouter() {
 // wipe erases a stopped server's volume and reports whether it did. It refuses if a key other than the
 // scenario's would lose data.
 func (t *scenario) wipe(n int) bool {
-	if !t.r.expendableExcept(n, t.key) {
+	if !t.r.model.expendableExcept(n, t.key) {
 		return false
 	}
-	t.r.wipe(n)
+	t.r.servers.wipe(n)
 	return true
 }
 
 // restoreVolume restores a snapshot on a stopped server.
 func (t *scenario) restoreVolume(n int, v serverdisk.Volume) {
 	t.server(n).Restore(v)
-	t.r.lastDurable = nil
-	t.r.losses.mayHaveLost[n] = true
+	t.r.durability.lastDurable = nil
+	t.r.model.mayHaveLost[n] = true
 }
 
 // deleteOrFlush deletes the key, or flushes its database.
@@ -53,7 +53,7 @@ func (t *scenario) deleteOrFlush() {
 	} else {
 		t.suspendLiveness()
 		db := t.r.p.Keys[t.key].DB
-		t.r.sendCall(t.r.p.flushCall(db))
+		t.r.clients.sendCall(t.r.p.flushCall(db))
 		t.r.w.Settle()
 	}
 	t.advance(1200) // let the delete settle, and the router record that
@@ -61,7 +61,7 @@ func (t *scenario) deleteOrFlush() {
 
 // unsyncedHintRemoval replays a hint whose removal is still unsynced when a newer write is acknowledged and
 // the router dies.
-func (t *scenario) unsyncedHintRemoval() bool {
+func unsyncedHintRemoval(t *scenario) bool {
 	n := t.replicas[0]
 	t.do(command.Set)
 	t.unplug(n)
@@ -74,16 +74,16 @@ func (t *scenario) unsyncedHintRemoval() bool {
 		return false
 	}
 	t.unplug(t.replicas...)
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.r.w.Settle()
 	t.doAndWait(command.Get)
 	return true
 }
 
 // restoreAfterHintReplay backs up a volume before a hint is replayed, and restores it after a router crash.
-func (t *scenario) restoreAfterHintReplay() bool {
+func restoreAfterHintReplay(t *scenario) bool {
 	n := t.replicas[0]
-	if len(t.replicas) < 2 || t.r.relaxedDurability() || !t.r.routerMayCrash() {
+	if len(t.replicas) < 2 || t.r.relaxedDurability() || !t.r.model.routerMayCrash() {
 		return false
 	}
 	t.unplug(n)
@@ -94,14 +94,14 @@ func (t *scenario) restoreAfterHintReplay() bool {
 	}
 	before := t.server(n).Snapshot()
 	t.advance(200)
-	t.r.killRouter(0, 0)
+	t.r.router.killRouter(0, 0)
 	t.cutPower(n)
-	restored := t.r.expendableExcept(n, -1)
+	restored := t.r.model.expendableExcept(n, -1)
 	if restored {
 		t.restoreVolume(n, before)
 	}
 	t.unplug(t.others(n)...)
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.r.w.Settle()
 	t.bringBack(n)
 	t.do(command.Get)
@@ -110,7 +110,7 @@ func (t *scenario) restoreAfterHintReplay() bool {
 
 // wipeOnlyHolder wipes the replica that confirmed a write for which the others have hints. The journal's
 // record must survive router restarts.
-func (t *scenario) wipeOnlyHolder() bool {
+func wipeOnlyHolder(t *scenario) bool {
 	n, down := t.replicas[0], t.others(t.replicas[0])
 	t.unplug(down...)
 	t.do(command.Set)
@@ -119,11 +119,11 @@ func (t *scenario) wipeOnlyHolder() bool {
 		return false
 	}
 	t.cutPower(n)
-	wiped := t.r.expendable(n)
+	wiped := t.r.model.expendable(n)
 	if wiped {
-		t.r.wipe(n)
+		t.r.servers.wipe(n)
 	}
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.bringBack(n)
 	t.restartRouter()
 	t.advance(200)
@@ -136,13 +136,13 @@ func (t *scenario) wipeOnlyHolder() bool {
 
 // volumeLostAfterConfirm has a replica confirm a write and lose it with its volume, before the others
 // respond.
-func (t *scenario) volumeLostAfterConfirm() bool {
+func volumeLostAfterConfirm(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
-	if len(rest) == 0 || t.r.relaxedDurability() || !t.r.routerMayCrash() {
+	if len(rest) == 0 || t.r.relaxedDurability() || !t.r.model.routerMayCrash() {
 		return false
 	}
 	t.advance(1500) // let the router persist the confirmations so far
-	if t.r.inFlight[t.key] > 0 || !t.r.expendable(n) {
+	if t.r.calls.inFlight[t.key] > 0 || !t.r.model.expendable(n) {
 		return false
 	}
 	old := t.server(n).Snapshot()
@@ -160,7 +160,7 @@ func (t *scenario) volumeLostAfterConfirm() bool {
 	}
 	t.cutPower(n)
 	restored := t.rng.IntN(2) == 0
-	if restored && t.r.expendableExcept(n, t.key) {
+	if restored && t.r.model.expendableExcept(n, t.key) {
 		t.restoreVolume(n, old)
 	} else if !t.wipe(n) {
 		return false
@@ -175,10 +175,10 @@ func (t *scenario) volumeLostAfterConfirm() bool {
 	}
 	t.r.w.Settle()
 	if restored {
-		t.r.killRouter(0, 0)
+		t.r.router.killRouter(0, 0)
 		t.r.w.Router.HoldSync = false
 		t.unplug(rest...)
-		t.r.startRouter()
+		t.r.router.startRouter()
 		t.r.w.Settle()
 	}
 	t.bringBack(n)
@@ -190,9 +190,9 @@ func (t *scenario) volumeLostAfterConfirm() bool {
 
 // wipeDuringWrite wipes the only replica that has a pending write. The reply is waiting for the journal to
 // sync the hints for the others, and the journal relies on that replica for the value.
-func (t *scenario) wipeDuringWrite() bool {
+func wipeDuringWrite(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
-	if t.r.inFlight[t.key] > 0 || !t.r.expendable(n) {
+	if t.r.calls.inFlight[t.key] > 0 || !t.r.model.expendable(n) {
 		return false
 	}
 	t.unplug(rest...)
@@ -213,10 +213,10 @@ func (t *scenario) wipeDuringWrite() bool {
 }
 
 // expiredHint leaves a hint for an expired record that no server holds any more.
-func (t *scenario) expiredHint() bool {
+func expiredHint(t *scenario) bool {
 	t.selectClass(expiring)
 	n, rest := t.replicas[0], t.others(t.replicas[0])
-	if t.r.inFlight[t.key] > 0 {
+	if t.r.calls.inFlight[t.key] > 0 {
 		return false
 	}
 	t.unplug(n)
@@ -227,7 +227,7 @@ func (t *scenario) expiredHint() bool {
 	if !succeeded(c) || !succeeded(gone) || gone.Code != command.Nil {
 		return false
 	}
-	if t.r.anyCorrupt(&t.r.p.Keys[t.key]) {
+	if t.r.model.anyCorrupt(&t.r.p.Keys[t.key]) {
 		return false
 	}
 	for _, o := range rest {
@@ -249,8 +249,8 @@ func (t *scenario) expiredHint() bool {
 
 // clockSetBackAfterExpiry kills a router that has reported a key as expired, and starts the next one with
 // the clock set back.
-func (t *scenario) clockSetBackAfterExpiry() bool {
-	if !t.selectClass(expiring) || t.r.inFlight[t.key] > 0 {
+func clockSetBackAfterExpiry(t *scenario) bool {
+	if !t.selectClass(expiring) || t.r.calls.inFlight[t.key] > 0 {
 		return false
 	}
 	t.sendWithTTL(30)
@@ -260,8 +260,8 @@ func (t *scenario) clockSetBackAfterExpiry() bool {
 	if !t.killRouter() {
 		return false
 	}
-	t.r.jumpWall(-hour)
-	t.r.startRouter()
+	t.r.clocks.jumpWall(-hour)
+	t.r.router.startRouter()
 	t.bringBack(t.replicas...)
 	t.do(command.Get)
 	return true
@@ -269,7 +269,7 @@ func (t *scenario) clockSetBackAfterExpiry() bool {
 
 // overtakenWrite makes a replica miss an older write while a newer one is in flight to it. The other
 // replicas meanwhile get the newer one by hint replay.
-func (t *scenario) overtakenWrite() bool {
+func overtakenWrite(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	deadline := t.r.p.Config.DeadlineMillis
 	t.server(n).HoldIn = true
@@ -288,7 +288,7 @@ func (t *scenario) overtakenWrite() bool {
 		return false
 	}
 	t.unplug(rest...)
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.r.w.Settle()
 	t.bringBack(n)
 	t.do(command.Get)

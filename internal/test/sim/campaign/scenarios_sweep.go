@@ -10,7 +10,7 @@ import (
 // sweepMissesJournalRecord compares replicas that are equal because all lack a record that only the journal
 // has: one was wiped, and the others were down. The sweep clears the wiped replica's dirty flag, so a hint
 // must then cover the missing record.
-func (t *scenario) sweepMissesJournalRecord() bool {
+func sweepMissesJournalRecord(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	t.unplug(rest...)
 	if c := t.do(command.Set); !succeeded(c) {
@@ -18,10 +18,10 @@ func (t *scenario) sweepMissesJournalRecord() bool {
 	}
 	t.cutPower(n)
 	t.r.w.Settle() // let the router see that it is down
-	if !t.r.expendable(n) {
+	if !t.r.model.expendable(n) {
 		return false
 	}
-	t.r.wipe(n)
+	t.r.servers.wipe(n)
 	if !t.bringBack(n) || !t.bringBack(rest...) {
 		return false
 	}
@@ -34,7 +34,7 @@ func (t *scenario) sweepMissesJournalRecord() bool {
 
 // sweepMissesInFlightWrite is like sweepMissesJournalRecord, for a write that was in flight when the router
 // died. It is unknown which replicas have the write until they are found equal.
-func (t *scenario) sweepMissesInFlightWrite() bool {
+func sweepMissesInFlightWrite(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	t.unplug(n)
 	for _, o := range rest {
@@ -47,7 +47,7 @@ func (t *scenario) sweepMissesInFlightWrite() bool {
 	for _, o := range rest {
 		t.cutPower(o)
 	}
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.r.w.Settle()
 	if !t.bringBack(t.replicas...) {
 		return false

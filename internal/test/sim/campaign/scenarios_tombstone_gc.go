@@ -27,7 +27,7 @@ func (t *scenario) awaitTombstoneGC(n int) bool {
 // tombstoneGCWithStaleHint has a hint reappear after a restart, because its removal was not synced. A newer
 // tombstone rejects its replay. That tombstone must not be collected before the hint's removal is durable:
 // the next restart would bring back the hint, for a record that no longer exists anywhere.
-func (t *scenario) tombstoneGCWithStaleHint() bool {
+func tombstoneGCWithStaleHint(t *scenario) bool {
 	n := t.replicas[0]
 	t.unplug(n)
 	if !succeeded(t.do(command.Set)) {
@@ -54,7 +54,7 @@ func (t *scenario) tombstoneGCWithStaleHint() bool {
 
 // collapseAfterTombstoneGC has one replica miss a delete whose tombstone the others collect. Those then go
 // down, and their hints collapse into dirty flags.
-func (t *scenario) collapseAfterTombstoneGC() bool {
+func collapseAfterTombstoneGC(t *scenario) bool {
 	key, near := t.r.p.colocatedKeys()
 	t.selectKey(key)
 	n, rest := t.replicas[0], t.others(t.replicas[0])
@@ -78,7 +78,7 @@ func (t *scenario) collapseAfterTombstoneGC() bool {
 // tombstoneGCDuringRefill refills a wiped server from a source that is shutting down, and whose page
 // arrives after the key was deleted. The other replicas have the tombstone and are equal, so the dirty flag
 // is cleared. If they collected the tombstone now, the late page would resurrect the key.
-func (t *scenario) tombstoneGCDuringRefill() bool {
+func tombstoneGCDuringRefill(t *scenario) bool {
 	k := &t.r.p.Keys[t.key]
 	n := t.replicas[0]
 	holders := t.r.w.Holders(k.partition())
@@ -89,10 +89,10 @@ func (t *scenario) tombstoneGCDuringRefill() bool {
 	if !succeeded(t.do(command.Set)) {
 		return false
 	}
-	if t.cutPower(n); !t.r.expendable(n) {
+	if t.cutPower(n); !t.r.model.expendable(n) {
 		return false
 	}
-	t.r.wipe(n)
+	t.r.servers.wipe(n)
 	if !t.bringBack(n) {
 		return false
 	}

@@ -18,7 +18,7 @@ func (t *scenario) writeAndCrash(rest []int) bool {
 }
 
 // unrecordedWrite leaves a write on one replica with no hint for the others, because the router died.
-func (t *scenario) unrecordedWrite() bool {
+func unrecordedWrite(t *scenario) bool {
 	t.selectClass(register)
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	if len(rest) == 0 {
@@ -32,7 +32,7 @@ func (t *scenario) unrecordedWrite() bool {
 		return false
 	}
 	t.unplug(n)
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.r.w.Settle()
 	switch ending {
 	case 0: // a delete must supersede it
@@ -61,12 +61,12 @@ func (t *scenario) unrecordedWrite() bool {
 // updateWithoutNewestReplica leaves an unrecorded write on one replica. The next router computes an update
 // without that replica, and dies too. A client that has read the first value must not later read the update
 // that ignored it.
-func (t *scenario) updateWithoutNewestReplica() bool {
+func updateWithoutNewestReplica(t *scenario) bool {
 	of := register
 	if t.rng.IntN(2) == 0 {
 		of = counter
 	}
-	if !t.selectClass(of) || t.r.inFlight[t.key] > 0 {
+	if !t.selectClass(of) || t.r.calls.inFlight[t.key] > 0 {
 		return false
 	}
 	n, rest, k := t.replicas[0], t.others(t.replicas[0]), &t.r.p.Keys[t.key]
@@ -74,7 +74,7 @@ func (t *scenario) updateWithoutNewestReplica() bool {
 		return false
 	}
 	t.unplug(n)
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.bringBack(rest...)
 	t.r.w.Router.HoldSync = true
 	in := step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, N: 1}
@@ -91,7 +91,7 @@ func (t *scenario) updateWithoutNewestReplica() bool {
 		return false
 	}
 	t.unplug(rest...)
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.bringBack(n)
 	t.do(command.Get)
 	t.bringBack(rest...)
@@ -102,15 +102,15 @@ func (t *scenario) updateWithoutNewestReplica() bool {
 // readRepairRace leaves an unrecorded write on one replica, and lets late correction (read repair) copy it
 // to the others. Meanwhile they confirm a newer write that was sent earlier, and then disconnect with the
 // repair in flight.
-func (t *scenario) readRepairRace() bool {
-	if !t.selectClass(register) || t.r.inFlight[t.key] > 0 {
+func readRepairRace(t *scenario) bool {
+	if !t.selectClass(register) || t.r.calls.inFlight[t.key] > 0 {
 		return false
 	}
 	n, rest := t.replicas[0], t.others(t.replicas[0])
 	if !t.writeAndCrash(rest) {
 		return false
 	}
-	t.r.startRouter()
+	t.r.router.startRouter()
 	if !t.bringBack(t.replicas...) {
 		return false
 	}

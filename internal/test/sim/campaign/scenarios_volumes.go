@@ -13,7 +13,7 @@ import (
 
 // alternatingReplicas takes replicas down and up, so that each write reaches a different set, and reads
 // after each change.
-func (t *scenario) alternatingReplicas() bool {
+func alternatingReplicas(t *scenario) bool {
 	for range 3 + t.rng.IntN(4) {
 		stay := t.rng.IntN(len(t.replicas))
 		for i, n := range t.replicas {
@@ -46,8 +46,8 @@ func (t *scenario) takeDown(n int) {
 	case 0:
 		t.cutPower(n)
 	case 1:
-		if t.cutPower(n); t.r.expendable(n) {
-			t.r.wipe(n)
+		if t.cutPower(n); t.r.model.expendable(n) {
+			t.r.servers.wipe(n)
 		}
 	default:
 		t.unplug(n)
@@ -57,11 +57,11 @@ func (t *scenario) takeDown(n int) {
 
 // readStaleVolume writes to all replicas, wipes or rolls back one, and reads from it while the others are
 // down.
-func (t *scenario) readStaleVolume() bool {
+func readStaleVolume(t *scenario) bool {
 	n := t.replicas[0]
 	old := t.rng.IntN(2) == 0
 	if old {
-		t.r.backups[n] = &backup{t.server(n).Snapshot(), t.r.sessions[n]}
+		t.r.servers.backups[n] = &backup{t.server(n).Snapshot(), t.r.liveness.sessions[n]}
 		t.server(n).HangUp() // a backup from the current session could go undetected if the router dies too
 		if !t.bringBack(n) {
 			return false
@@ -75,9 +75,9 @@ func (t *scenario) readStaleVolume() bool {
 		if t.rng.IntN(2) == 0 { // the session's starting state must be in the journal
 			t.restartRouter()
 		}
-		replaced = t.r.restoreBackup(n)
-	case t.r.expendable(n):
-		t.r.wipe(n)
+		replaced = t.r.servers.restoreBackup(n)
+	case t.r.model.expendable(n):
+		t.r.servers.wipe(n)
 		replaced = true
 	}
 	t.unplug(t.others(n)...)
@@ -90,13 +90,13 @@ func (t *scenario) readStaleVolume() bool {
 
 // staleReplicasAgree makes all replicas but one lack the key, and lets them be compared while that one is
 // down.
-func (t *scenario) staleReplicasAgree() bool {
+func staleReplicasAgree(t *scenario) bool {
 	current, rest := t.replicas[0], t.others(t.replicas[0])
 	if t.rng.IntN(2) == 0 { // otherwise a dirty flag covers the missed write
 		t.do(command.Set)
 		for _, n := range rest {
-			if t.cutPower(n); t.r.expendable(n) {
-				t.r.wipe(n)
+			if t.cutPower(n); t.r.model.expendable(n) {
+				t.r.servers.wipe(n)
 			}
 		}
 	} else {
@@ -112,7 +112,7 @@ func (t *scenario) staleReplicasAgree() bool {
 
 // lostDelete disconnects a replica while a delete that the others have confirmed is in flight to it, and
 // then disconnects the others.
-func (t *scenario) lostDelete() bool {
+func lostDelete(t *scenario) bool {
 	n := t.replicas[0]
 	t.do(command.Set)
 	t.send(command.Del) // a delete first reads from all replicas
@@ -128,7 +128,7 @@ func (t *scenario) lostDelete() bool {
 }
 
 // powerLossAfterUnsyncedRead reads a write that no disk has synced, and then cuts the power of all nodes.
-func (t *scenario) powerLossAfterUnsyncedRead() bool {
+func powerLossAfterUnsyncedRead(t *scenario) bool {
 	t.do(command.Set)
 	for _, n := range t.replicas {
 		t.server(n).HoldSync = true
@@ -145,7 +145,7 @@ func (t *scenario) powerLossAfterUnsyncedRead() bool {
 	for _, n := range t.replicas {
 		t.cutPower(n)
 	}
-	t.r.startRouter()
+	t.r.router.startRouter()
 	t.r.w.Settle()
 	t.bringBack(t.replicas...)
 	t.do(command.Get)
@@ -154,7 +154,7 @@ func (t *scenario) powerLossAfterUnsyncedRead() bool {
 
 // corruptHintedRecord corrupts a record on replicas whose confirmations were lost, so that only the journal
 // has it intact.
-func (t *scenario) corruptHintedRecord() bool {
+func corruptHintedRecord(t *scenario) bool {
 	k := &t.r.p.Keys[t.key]
 	for _, n := range t.replicas {
 		t.server(n).HoldOut = true
@@ -164,7 +164,7 @@ func (t *scenario) corruptHintedRecord() bool {
 	corrupted := false
 	for _, n := range t.replicas {
 		if head := t.server(n).DurableHead(k.DB, k.Name); head.Kind == kv.Live {
-			corrupted = t.r.corruptValue(n, t.key) || corrupted
+			corrupted = t.r.servers.corruptValue(n, t.key) || corrupted
 		}
 	}
 	t.bringBack(t.replicas...)
@@ -174,7 +174,7 @@ func (t *scenario) corruptHintedRecord() bool {
 }
 
 // hintReplayToFullDisk replays a hint to a replica whose disk is full.
-func (t *scenario) hintReplayToFullDisk() bool {
+func hintReplayToFullDisk(t *scenario) bool {
 	n := t.replicas[0]
 	t.unplug(n)
 	t.do(command.Set)
@@ -186,12 +186,12 @@ func (t *scenario) hintReplayToFullDisk() bool {
 }
 
 // corruptAndWipedReplicas corrupts one replica of a value and wipes another.
-func (t *scenario) corruptAndWipedReplicas() bool {
+func corruptAndWipedReplicas(t *scenario) bool {
 	t.do(command.Set)
 	n, corrupted := t.replicas[0], false
-	if t.cutPower(n); t.r.expendable(n) {
-		t.r.wipe(n)
-		corrupted = t.r.corruptValue(t.replicas[1], t.key)
+	if t.cutPower(n); t.r.model.expendable(n) {
+		t.r.servers.wipe(n)
+		corrupted = t.r.servers.corruptValue(t.replicas[1], t.key)
 	}
 	t.bringBack(n)
 	t.advance(200)

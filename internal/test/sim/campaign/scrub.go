@@ -14,44 +14,26 @@ func (p *Params) drawScrub() {
 	}
 }
 
-// corruptBeforeMove corrupts, before every second move, all replicas of the step's key except the one that
-// a shift would drop first. It does nothing with three routers: a deposed leader doesn't know which
-// replicas stay.
-func (r *run) corruptBeforeMove(s *Step) {
-	if s.Roll%2 == 1 || r.p.Trio {
-		return
-	}
-	spared := false
-	for i := range r.w.Servers {
-		if n := (s.Server + i) % len(r.w.Servers); r.w.Holds(r.p.Keys[s.Key].partition(), placement.Server(n)) {
-			if spared {
-				r.corruptValue(n, s.Key)
-			}
-			spared = true
-		}
-	}
-}
-
 // scrubIfCorrupt runs a scrub pass if the healed store still has a corrupt value. The final checks then
 // accept none.
-func (r *run) scrubIfCorrupt() {
+func (hl *healer) scrubIfCorrupt() {
 	corrupt := func(k Key) bool {
-		return slices.ContainsFunc(r.w.Holders(k.partition()), func(n placement.Server) bool { return r.w.Servers[n].Rotten(k.DB, k.Name) })
+		return slices.ContainsFunc(hl.w.Holders(k.partition()), func(n placement.Server) bool { return hl.w.Servers[n].Rotten(k.DB, k.Name) })
 	}
-	if r.out.Failure != nil || !slices.ContainsFunc(r.p.Keys, corrupt) {
+	if hl.out.Failure != nil || !slices.ContainsFunc(hl.p.Keys, corrupt) {
 		return
 	}
-	r.cover(stateCorruptionUnread)
-	r.tag++
-	r.abandoned[r.tag] = true // no client waits for the reply
-	r.w.Router.StartScrub(r.tag)
-	pass := r.w.Router.Scrub().Current.Number
-	for waited := int64(0); r.w.Router.Scrub().Last.Number < pass; waited += 100 {
+	hl.cover(stateCorruptionUnread)
+	hl.tag++
+	hl.calls.abandoned[hl.tag] = true // no client waits for the reply
+	hl.w.Router.StartScrub(hl.tag)
+	pass := hl.w.Router.Scrub().Current.Number
+	for waited := int64(0); hl.w.Router.Scrub().Last.Number < pass; waited += 100 {
 		if waited > convergeMillis {
-			r.failf("CONV", "", "the scrub does not complete: %+v", r.w.Router.Scrub())
+			hl.failf("CONV", "", "the scrub does not complete: %+v", hl.w.Router.Scrub())
 			return
 		}
-		r.w.Pass(100)
+		hl.w.Pass(100)
 	}
-	r.awaitConvergence()
+	hl.awaitConvergence()
 }

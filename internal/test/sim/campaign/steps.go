@@ -1,24 +1,25 @@
 package campaign
 
 import (
+	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
 // runStep executes step i of the plan and checks the invariants.
 func (r *run) runStep(i int, s *Step) {
-	r.releaseExpired()
+	r.timed.releaseExpired()
 	if r.trace {
 		r.tracef("step %d: %s", i, categoryNames[s.Category])
 	}
 	switch s.Category {
 	case traffic:
 		if s.Together {
-			r.sendBatch(s.Calls)
+			r.clients.sendBatch(s.Calls)
 			break
 		}
 		for c := range s.Calls {
-			r.sendCall(&s.Calls[c])
+			r.clients.sendCall(&s.Calls[c])
 			if s.Settle {
 				r.w.Settle()
 			}
@@ -28,7 +29,7 @@ func (r *run) runStep(i int, s *Step) {
 	case settle:
 		r.w.Settle()
 	case passTime:
-		r.advance(s.Millis)
+		r.timed.advance(s.Millis)
 	case server:
 		r.runServerStep(s)
 	case router:
@@ -36,7 +37,7 @@ func (r *run) runStep(i int, s *Step) {
 	case network:
 		r.injectRandom(targetLink, networkFaults, s)
 	case clocks:
-		r.injectRandom(targetClock, r.applicableClockFaults(), s)
+		r.injectRandom(targetClock, r.clocks.applicableClockFaults(), s)
 	case clientFault:
 		r.injectRandom(targetClient, clientFaults, s)
 	case randomScenario, finalScenario:
@@ -46,19 +47,8 @@ func (r *run) runStep(i int, s *Step) {
 			r.w.Router.Step(step.Input{Kind: step.InSweep})
 		}
 	}
-	r.checkAll()
+	r.invariants.checkAll()
 	r.flushTrace()
-}
-
-// advance lets virtual time pass. Every 100 ms it toggles flapping links and ends expired faults.
-func (r *run) advance(millis int64) {
-	for millis > 0 {
-		part := min(millis, 100)
-		r.w.Pass(part)
-		r.flapLinks()
-		r.releaseExpired()
-		millis -= part
-	}
 }
 
 // runMicroStep performs a single low-level event, such as one sync or the delivery of a few frames.
@@ -82,29 +72,51 @@ func (r *run) runMicroStep(s *Step) {
 	}
 }
 
-// hold keeps the faults of a node active for at least millis. The router's index follows the servers'.
-func (r *run) hold(node int, millis int64) {
-	r.heldUntil[node] = max(r.heldUntil[node], r.now()+millis)
+// runRouterStep restarts the router if it is down, failed or fenced, and otherwise injects a fault.
+func (r *run) runRouterStep(s *Step) {
+	if r.group != nil {
+		r.runMemberStep(s)
+		return
+	}
+	if r.w.Router.Down() {
+		r.router.startRouter()
+		return
+	}
+	if r.w.Router.Failed() && s.Roll%3 > 0 {
+		r.router.reopenJournal()
+		return
+	}
+	if st := r.w.Router.Standing(); st.Fenced != sessions.Unfenced || st.Conflict {
+		r.router.restartIfFenced()
+		return
+	}
+	if !r.model.routerMayCrash() {
+		return
+	}
+	if r.p.Volumes && s.Roll>>5%2 == 0 {
+		r.injectRandom(targetRouter, routerVolumeFaults, s)
+	} else {
+		r.injectRandom(targetRouter, routerFaults, s)
+	}
+	r.liveness.markUnhealthy(len(r.w.Servers))
 }
 
-// releaseExpired ends the faults whose time is up, and marks the nodes of the others as unhealthy.
-func (r *run) releaseExpired() {
-	now := r.now()
-	for i, s := range r.w.Servers {
-		if s.Disk.Room != wire.RoomAvailable {
-			r.diskFullAt[i] = now
-		}
-		if r.heldUntil[i] <= now {
-			s.Release()
-		} else {
-			r.markUnhealthy(i)
-		}
-		s.TryAgain()
+// runServerStep injects a fault into a running server. A stopped server gets a volume fault and restarts.
+func (r *run) runServerStep(s *Step) {
+	if r.group != nil {
+		r.runRaftServerStep(s)
+		return
 	}
-	if r.heldUntil[len(r.w.Servers)] <= now {
-		r.w.Router.HoldSync = false
-		r.setJournalFull(false)
-	} else {
-		r.markUnhealthy(len(r.w.Servers))
+	srv := r.w.Servers[s.Server]
+	if srv.Alive() {
+		r.injectRandom(targetServer, serverFaults, s)
+		return
+	}
+	r.injectRandom(targetDownServer, r.servers.applicableVolumeFaults(), s)
+	if s.Roll>>8%2 == 0 {
+		srv.Disk = serverdisk.Faults{}
+	}
+	if !srv.Alive() {
+		r.must(srv.Start())
 	}
 }

@@ -1,0 +1,105 @@
+package campaign
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+)
+
+// Preconditions of the faults that destroy data. A record may be corrupted or wiped only while the store
+// can still recover it from elsewhere.
+
+// expendable reports whether everything on server n's disk is also on another server or in the journal.
+func (rm *replicaModel) expendable(n int) bool { return rm.expendableExcept(n, -1) }
+
+// expendableExcept is like expendable, but ignores one key.
+func (rm *replicaModel) expendableExcept(n, key int) bool {
+	if rm.adopting {
+		return false // the adoption needs its knowledge of the router
+	}
+	for i := range rm.p.Keys {
+		k := &rm.p.Keys[i]
+		if i == key {
+			continue
+		}
+		mine := rm.w.Servers[n].DurableHead(k.DB, k.Name)
+		if !mine.Exists() && rm.absenceContradicted(n, k) {
+			return false
+		}
+		if !mine.Exists() || !rm.w.Holds(k.partition(), placement.Server(n)) {
+			continue
+		}
+		best := rm.newestElsewhere(n, k)
+		// the journal may release a record that a server holds, even if it is corrupt or gone there
+		if rm.anyCorrupt(k) || rm.routerReliesOn(n, k) {
+			best = rm.newestOnOtherServer(n, k)
+		}
+		if mine.Newer(best) {
+			return false
+		}
+	}
+	return true
+}
+
+// routerReliesOn reports whether the router may assume that server n has the key's record: it considers n
+// connected, and has no unconfirmed hint for it.
+func (rm *replicaModel) routerReliesOn(n int, k *Key) bool {
+	return rm.internals().Contact(placement.Server(n)).Connected && !rm.hasUnconfirmedHint(n, k)
+}
+
+// mayCorrupt reports whether running server n holds a value of the key that is safe to corrupt.
+func (rm *replicaModel) mayCorrupt(n int, k *Key) bool {
+	mine := rm.w.Servers[n].DurableHead(k.DB, k.Name)
+	if mine.Kind != kv.Live || !rm.hasIntactCopy(n, k, mine) {
+		return false
+	}
+	now, _ := rm.w.Servers[n].Store().Head(k.DB, k.Name)
+	return now == mine // otherwise the damage would hit a newer record, perhaps the only copy
+}
+
+// hasIntactCopy reports whether server n's record mine will stay available elsewhere. Either another server
+// has it intact, or the journal has it and must keep it: n has a hint for it, has never confirmed it, and
+// is disconnected.
+func (rm *replicaModel) hasIntactCopy(n int, k *Key, mine kv.Head) bool {
+	if !mine.Newer(rm.newestOnOtherServer(n, k)) {
+		return true
+	}
+	if rm.anyCorrupt(k) { // the journal may release a record that a server holds, even a corrupt one
+		return false
+	}
+	return rm.hasUnconfirmedHint(n, k) && !rm.w.Servers[n].Connected() && !mine.Newer(rm.journalHead(k))
+}
+
+// hasUnconfirmedHint reports whether the journal has a hint of the key for server n and no confirmation
+// from it. With a confirmation, the entry may drop its value as soon as the server reconnects.
+func (rm *replicaModel) hasUnconfirmedHint(n int, k *Key) bool {
+	hint, copy := rm.hint(k), slices.Index(rm.w.Holders(k.partition()), placement.Server(n))
+	return copy >= 0 && hint.Owed&^hint.Held>>copy&1 == 1
+}
+
+// mayBeDropped reports whether server n's record of a key is unreliable because replicas have moved. A
+// dirty replica may have the record from before it left, and be about to remove it. A crash may undo its
+// joining. If it is leaving right now, the other replicas may have been verified already.
+func (rm *replicaModel) mayBeDropped(n placement.Server, k *Key) bool {
+	return (rm.resized || rm.shifted.Has(k.partition())) && (rm.isDirty(n, k) || rm.internals().Moving(k.partition(), n) || !rm.w.Router.Serves())
+}
+
+// hasUnrecordedJoin reports whether a replica may have joined a key's partition without its server having
+// stored the new layout. An adoption may then miss that replica, and the server's older records would not
+// count.
+func (rm *replicaModel) hasUnrecordedJoin() bool {
+	if rm.w.Version().IsZero() {
+		return false
+	}
+	for i := range rm.p.Keys {
+		k := &rm.p.Keys[i]
+		for _, n := range rm.w.Holders(k.partition()) {
+			srv, known := rm.w.Servers[n], &placement.Layout{}
+			if (rm.isDirty(n, k) || rm.internals().Moves()) && !(srv.Alive() && known.Decode(srv.Store().Layout()) && known.Places.Copy(k.partition(), n) >= 0) {
+				return true
+			}
+		}
+	}
+	return false
+}

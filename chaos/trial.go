@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/distributedstorage/ds/chaos/account"
-	"github.com/distributedstorage/ds/chaos/audit"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/chaos/timeline"
+	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/load"

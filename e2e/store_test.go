@@ -7,9 +7,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/chaos/audit"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/load"

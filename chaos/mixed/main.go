@@ -11,15 +11,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/distributedstorage/ds/chaos/harness"
 	"github.com/distributedstorage/ds/internal/test/history"
-	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -33,7 +31,6 @@ type settings struct {
 }
 
 func main() {
-	load.Hush()
 	var s settings
 	parser := kong.Parse(&s, kong.Name("mixed"), kong.Vars{"kinds": fmt.Sprint(allKinds)},
 		kong.Description("Injects overlapping faults into real processes, and judges safety, liveness and the probes."))
@@ -43,10 +40,9 @@ func main() {
 		s.Seed = 1 + uint64(time.Now().UnixNano())%1_000_000
 	}
 	s.Report = filepath.Join(s.Report, fmt.Sprint("seed-", s.Seed))
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a closed output must not prevent the cleanup
-	err = s.runScenario(ctx, kinds)
-	stop()
+	err = harness.Run("mixed", s.Bin, func(ctx context.Context, b testbed.Binaries, dir string) error {
+		return s.runScenario(ctx, b, dir, kinds)
+	})
 	if err != nil {
 		fmt.Printf("\nFAILED with --seed %d; the logs are in %s\n%v\n", s.Seed, s.Report, err)
 		os.Exit(1)
@@ -54,7 +50,7 @@ func main() {
 	fmt.Printf("\npassed with --seed %d\n", s.Seed)
 }
 
-func (s *settings) runScenario(ctx context.Context, kinds []kind) error {
+func (s *settings) runScenario(ctx context.Context, binaries testbed.Binaries, dir string, kinds []kind) error {
 	if err := os.MkdirAll(s.Report, 0o755); err != nil {
 		return err
 	}
@@ -63,15 +59,6 @@ func (s *settings) runScenario(ctx context.Context, kinds []kind) error {
 		return err
 	}
 	defer log.Close()
-	dir, err := os.MkdirTemp("", "ds-mixed-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	binaries, err := testbed.BinariesOrBuild(s.Bin, dir)
-	if err != nil {
-		return err
-	}
 	c, err := newCluster(binaries, dir)
 	if err != nil {
 		return err

@@ -10,7 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/audit"
+	"github.com/distributedstorage/ds/chaos/harness"
+	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/load"
@@ -94,14 +95,11 @@ func (r *run) play(ctx context.Context) error {
 
 // prepare starts the store and writes the keys that later are only read.
 func (r *run) prepare(ctx context.Context, clients load.Options) error {
-	if err := r.Start(ctx); err != nil {
+	if err := harness.Start(ctx, r.Processes, patience); err != nil {
 		return err
 	}
 	db := load.Client(r.Clients(), probeDatabase)
 	defer db.Close()
-	if err := testbed.AllInSync(ctx, db, testbed.Servers, patience); err != nil {
-		return errors.Join(err, r.CheckRunning())
-	}
 	var pairs []any
 	for n := range int64(probeKeys) {
 		pairs = append(pairs, probeKey(n), n)

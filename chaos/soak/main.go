@@ -10,13 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/distributedstorage/ds/chaos/harness"
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -45,29 +44,16 @@ func (s *settings) Validate() error {
 }
 
 func main() {
-	load.Hush()
 	var s settings
 	kong.Parse(&s, kong.Name("soak"), kong.Description("Fails if a store under steady load needs more and more of anything."))
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := s.run(ctx)
-	stop()
-	if err != nil {
+	if err := harness.Run("soak", s.Bin, s.run); err != nil {
 		fmt.Printf("\nFAILED: %v\n", err)
 		os.Exit(1)
 	}
 	fmt.Println("\npassed")
 }
 
-func (s *settings) run(ctx context.Context) (err error) {
-	dir, err := os.MkdirTemp("", "ds-soak-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	binaries, err := testbed.BinariesOrBuild(s.Bin, dir)
-	if err != nil {
-		return err
-	}
+func (s *settings) run(ctx context.Context, binaries testbed.Binaries, dir string) (err error) {
 	var stores []*store
 	for _, routers := range []int{1, 3} {
 		st, startErr := startStore(ctx, binaries, dir, routers, s.Rate)

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distributedstorage/ds/chaos/harness"
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -49,14 +50,9 @@ func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, ra
 		return nil, err
 	}
 	s.Processes = testbed.NewDirect(b, dir, routers)
-	db := load.Client(s.Clients(), 0)
-	defer db.Close()
-	if err = s.Start(ctx); err == nil {
-		err = testbed.AllInSync(ctx, db, testbed.Servers, patience)
-	}
-	if err != nil {
+	if err := harness.Start(ctx, s.Processes, patience); err != nil {
 		defer s.close()
-		return nil, fmt.Errorf("starting %s: %w", s.name, errors.Join(err, s.CheckRunning()))
+		return nil, fmt.Errorf("starting %s: %w", s.name, err)
 	}
 	s.tally.lastServed = time.Now()
 	ctx, cancel := context.WithCancel(ctx)

@@ -7,14 +7,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	clients "github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
-	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -28,31 +26,9 @@ type healer struct {
 	admin *redis.Client
 }
 
-func healing(ctx context.Context, args []string) (err error) {
-	s := &settings{}
-	f := flag.NewFlagSet("bench healing", flag.ContinueOnError)
-	f.IntVar(&s.keys, "keys", 1_000_000, "keys that the server has missed")
-	f.IntVar(&s.connections, "connections", 50, "clients that write them")
-	value := f.Int("value", 100, "`bytes` of a value")
-	f.StringVar(&s.store.Router, "router", "", "measure this `program` in place of the router built from here")
-	f.StringVar(&s.store.Server, "server", "", "measure this `program` in place of the server built from here")
-	if err := f.Parse(args); err != nil {
-		return err
-	}
-	if f.NArg() > 0 || min(s.keys, s.connections, *value) < 1 {
-		return errors.New("keys, connections and value must be above 0, and there are no arguments")
-	}
-	load.Hush()
-	folder, err := os.MkdirTemp("", "bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(folder)
-	s.parties, s.reference = "store", "store"
-	kinds, err := s.kinds(folder)
-	if err != nil {
-		return err
-	}
+func healingFlags(s *settings) *flag.FlagSet { return storeFlags(s, 50) }
+
+func healing(ctx context.Context, s *settings, kinds []targets.Kind, folder string) (err error) {
 	h := healer{keys: s.keys}
 	if h.store, err = kinds[0].Start(ctx, folder); err != nil {
 		return err
@@ -62,8 +38,8 @@ func healing(ctx context.Context, args []string) (err error) {
 	defer h.admin.Close()
 
 	h.store.Kill(absent)
-	work := row{"SET", *value, 16}.work(s, "")
-	if _, err := clients.Run(clients.Plan{Addr: h.store.Addr, Connections: s.connections, Work: work}); err != nil {
+	work := row{"SET", s.value, 16}.work(s, "")
+	if _, err := load.Run(load.Plan{Addr: h.store.Addr, Connections: s.connections, Work: work}); err != nil {
 		return err
 	}
 	fmt.Printf("%-34s %10s %12s %12s\n", "", "keys/s", "router µs", "server µs")

@@ -57,6 +57,25 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
+const usage = `Usage: bench [command] [flags]
+
+Without a command, bench compares the throughput of the store and Redis. Data is written below $TMPDIR.
+
+  latency   latency at a fixed request rate
+  tls       GET throughput over TLS
+  much      restart time and read throughput with a large data set
+  healing   replay, restart and refill rates of a server, without other load
+  replay    time to replay the writes that a server missed, with clients at half their maximum rate
+  refill    time to refill a wiped server while clients write
+  fsyncs    journal syncs per 10,000 GETs while a server is down
+  stall     longest write when a server is paused, killed or partitioned
+  restart   errors and longest gap at 300 requests/s during rolling restarts
+  churn     memory and disk use while 10 times -keys short-lived keys are written, and a minute later
+  resize    time to change the number of servers and replicas while servers are killed; checks the history
+  memory    router memory under a container limit, with a server down and 2 times -keys values of 1 KiB
+            (needs Docker and "make images")
+  compare   differences between two -json files`
+
 func main() {
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	err := run(ctx, os.Args[1:])
@@ -80,7 +99,9 @@ func run(ctx context.Context, args []string) error {
 	case command == "control" && len(args) == 2: // a party starts it
 		return targets.Serve(args[1])
 	case command == "healing":
-		return healing(ctx, args[1:])
+		return measure(ctx, healingFlags, args[1:], healing)
+	case faultBenchmarks[command] != nil:
+		return measure(ctx, faultFlags, args[1:], faultBenchmarks[command])
 	case command == "much":
 		return measure(ctx, muchFlags, args[1:], much)
 	case command == "tls":
@@ -96,16 +117,20 @@ type measurement func(context.Context, *settings, []targets.Kind, string) error
 
 // measure reads the settings of a measurement, and makes it.
 func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []string, do measurement) error {
-	s := &settings{}
+	s := &settings{value: 100, depth: 32}
 	f := flags(s)
+	f.Usage = func() {
+		fmt.Fprintf(f.Output(), "%s\n\nFlags:\n", usage)
+		f.PrintDefaults()
+	}
 	if err := f.Parse(args); err != nil {
 		return err
 	}
 	if f.NArg() > 0 {
-		return fmt.Errorf("%q is no flag; the commands are latency, healing, much, tls and compare", f.Arg(0))
+		return fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)
 	}
-	if min(s.rounds, s.connections, s.keys) < 1 || s.seconds <= 0 || s.rate < 0 {
-		return errors.New("rounds, connections, keys and seconds must be above 0, the rate not below it")
+	if min(s.rounds, s.connections, s.keys, s.value, s.depth) < 1 || s.seconds <= 0 || s.rate < 0 {
+		return errors.New("rounds, connections, keys, value, depth and seconds must be positive, and rate must not be negative")
 	}
 	if s.skew != 0 && s.skew <= 1 {
 		return errors.New("the skew must be above 1, or 0")

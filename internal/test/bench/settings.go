@@ -25,6 +25,8 @@ type settings struct {
 	rate          float64 // 0 = as fast as answers come
 	value         int     // bytes, for much
 	away          bool    // one server of the store is killed before the keys are written
+	depth         int     // commands per pipeline, for the fault benchmarks
+	limit         string  // memory limit of the router's container
 	json          string
 	store         testbed.Binaries
 	also          []build
@@ -48,8 +50,7 @@ func speedFlags(s *settings) *flag.FlagSet {
 	f.IntVar(&s.keys, "keys", 100_000, "keys that the clients use")
 	f.Float64Var(&s.skew, "skew", 0, "draw some keys far more often than others: the `exponent` of Zipf's law, above 1")
 	f.StringVar(&s.json, "json", "", "`file` for all turns: bench compare OLD NEW tells the changes")
-	f.StringVar(&s.store.Router, "router", "", "measure this `program` in place of the router built from here")
-	f.StringVar(&s.store.Server, "server", "", "measure this `program` in place of the server built from here")
+	s.addBinaryFlags(f)
 	f.Func("also", "measure another build too, as in `old=DIR`: the folder has its router and server", s.addBuild)
 	f.BoolFunc("quick", "3 short rounds, to see whether anything is far off; flags behind this one change it", func(string) error {
 		s.rounds, s.seconds = 3, 0.4
@@ -65,6 +66,22 @@ func latencyFlags(s *settings) *flag.FlagSet {
 	f.BoolVar(&s.away, "away", false, "kill one server of the store first, so that it is owed all keys")
 	s.rows = "*/100/P1"
 	return f
+}
+
+// storeFlags returns the flags of the subcommands that measure only the store, once.
+func storeFlags(s *settings, connections int) *flag.FlagSet {
+	s.parties, s.reference, s.rounds, s.seconds = "store", "store", 1, 1
+	f := flag.NewFlagSet("bench", flag.ContinueOnError)
+	f.IntVar(&s.keys, "keys", 1_000_000, "keys that the server misses or loses, or that the resized store holds")
+	f.IntVar(&s.connections, "connections", connections, "client connections")
+	f.IntVar(&s.value, "value", s.value, "value size in `bytes`")
+	s.addBinaryFlags(f)
+	return f
+}
+
+func (s *settings) addBinaryFlags(f *flag.FlagSet) {
+	f.StringVar(&s.store.Router, "router", "", "measure this router `binary` instead of building one")
+	f.StringVar(&s.store.Server, "server", "", "measure this server `binary` instead of building one")
 }
 
 func (s *settings) addBuild(text string) error {

@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
-	"github.com/distributedstorage/ds/chaos/audit"
+	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/leakcheck"

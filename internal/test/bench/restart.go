@@ -14,31 +14,31 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-// restart measures what clients with the defaults of go-redis notice of an orderly restart. They
+// measureRestarts measures what clients with the defaults of go-redis notice of an orderly restart. They
 // send 300 requests a second.
-func restart(ctx context.Context, s *store) error {
+func measureRestarts(ctx context.Context, s *faultRig) error {
 	working, stop := context.WithCancel(ctx)
 	defer stop()
 	recorder, ended := history.NewRecorder(), make(chan error, 1)
 	go func() {
 		ended <- load.Run(working, load.Options{
-			Address: s.Direct, Workers: 10, Rate: 30, HotKeys: loadKeys, Databases: 1, MaxValue: s.Value, Patient: true,
+			Address: s.Direct, Workers: 10, Rate: 30, HotKeys: loadKeys, Databases: 1, MaxValue: s.value, Patient: true,
 		}, recorder)
 	}()
 	moments := []int64{recorder.Now()}
 	next := func() { moments = append(moments, recorder.Now()) }
-	if err := pause(ctx, 2*time.Second); err != nil {
+	if err := sleep(ctx, 2*time.Second); err != nil {
 		return err
 	}
 	next()
 	for _, server := range s.Servers {
-		if err := errors.Join(server.Stop(), server.Start(), s.inSync(ctx)); err != nil {
+		if err := errors.Join(server.Stop(), server.Start(), s.awaitInSync(ctx)); err != nil {
 			return err
 		}
 	}
 	next()
 	closed, open, err := s.restartRouter(ctx, recorder)
-	if err := errors.Join(err, s.inSync(ctx), pause(ctx, time.Second)); err != nil {
+	if err := errors.Join(err, s.awaitInSync(ctx), sleep(ctx, time.Second)); err != nil {
 		return err
 	}
 	next()
@@ -50,9 +50,9 @@ func restart(ctx context.Context, s *store) error {
 	for i, what := range []string{
 		"undisturbed", "servers, one after the other", fmt.Sprint("router, its port closed for ", (open - closed).Round(time.Millisecond)),
 	} {
-		fmt.Printf("%s: %s\n", what, noticed(ops, moments[i], moments[i+1]))
+		fmt.Printf("%s: %s\n", what, describeDisruption(ops, moments[i], moments[i+1]))
 	}
-	if late := lastFault(ops) - open; late > 0 {
+	if late := lastErrorTime(ops) - open; late > 0 {
 		return fmt.Errorf("clients got errors until %s after the router's port was open again", late)
 	}
 	return nil
@@ -60,20 +60,20 @@ func restart(ctx context.Context, s *store) error {
 
 // restartRouter stops the router in order and starts it, and tells from when to when nobody could
 // connect.
-func (s *store) restartRouter(ctx context.Context, clock *history.Recorder) (closed, open time.Duration, err error) {
+func (s *faultRig) restartRouter(ctx context.Context, clock *history.Recorder) (closed, open time.Duration, err error) {
 	s.Disconnect()
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.Router.Stop() }()
-	for listens(s.Direct) && err == nil {
-		err = pause(ctx, time.Millisecond)
+	for isListening(s.Direct) && err == nil {
+		err = sleep(ctx, time.Millisecond)
 	}
 	closed = time.Duration(clock.Now())
 	err = errors.Join(err, <-stopped, s.StartRouter(ctx))
 	return closed, time.Duration(clock.Now()), err
 }
 
-// listens reports whether clients can connect.
-func listens(address string) bool {
+// isListening reports whether clients can connect.
+func isListening(address string) bool {
 	conn, err := net.Dial("tcp", address)
 	if err == nil {
 		conn.Close()
@@ -81,8 +81,8 @@ func listens(address string) bool {
 	return err == nil
 }
 
-// noticed is what clients noticed of an interruption between two moments.
-func noticed(ops []history.Operation, from, to int64) string {
+// describeDisruption is what clients noticed of an interruption between two moments.
+func describeDisruption(ops []history.Operation, from, to int64) string {
 	var longest int64
 	count, faults, answers := 0, map[string]int{}, []int64{from, to}
 	for _, op := range ops {
@@ -106,7 +106,7 @@ func noticed(ops []history.Operation, from, to int64) string {
 		faults, time.Duration(gap).Round(time.Millisecond), time.Duration(longest).Round(10*time.Microsecond))
 }
 
-func lastFault(ops []history.Operation) (at time.Duration) {
+func lastErrorTime(ops []history.Operation) (at time.Duration) {
 	for _, op := range ops {
 		if op.Outcome != history.OK {
 			at = max(at, time.Duration(op.Return))

@@ -16,8 +16,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// elsewhere is the keys that server 0 has no copy of.
-func elsewhere() (keys []int) {
+// keysNotOnServer0 is the keys that server 0 has no copy of.
+func keysNotOnServer0() (keys []int) {
 	geometry := placement.New(testbed.Servers, testbed.Copies-1, 16)
 	for n := range loadKeys {
 		if p := kv.HashKey(0, []byte(load.Key(n))).Partition(); geometry.Copy(p, 0) < 0 {
@@ -27,21 +27,21 @@ func elsewhere() (keys []int) {
 	return keys
 }
 
-// stall measures writes around the moment at which server 0 stops: of all keys, and then of those
+// measureWriteStalls measures writes around the moment at which server 0 stops: of all keys, and then of those
 // that it has no copy of.
-func stall(ctx context.Context, s *store) error {
+func measureWriteStalls(ctx context.Context, s *faultRig) error {
 	p := s.plan("SET")
 	p.Depth, p.Rate = 1, 2000
-	if err := s.stalls(ctx, p); err != nil {
+	if err := s.measureStalls(ctx, p); err != nil {
 		return err
 	}
 	fmt.Println("only keys that it has no copy of:")
-	p.Only = elsewhere()
-	return s.stalls(ctx, p)
+	p.Only = keysNotOnServer0()
+	return s.measureStalls(ctx, p)
 }
 
-func (s *store) stalls(ctx context.Context, p load.Plan) error {
-	if _, err := measure("undisturbed", p, 3*time.Second); err != nil {
+func (s *faultRig) measureStalls(ctx context.Context, p load.Plan) error {
+	if _, err := measureLoad("undisturbed", p, 3*time.Second); err != nil {
 		return err
 	}
 	server, link := s.Servers[0], s.Links[0]
@@ -54,10 +54,10 @@ func (s *store) stalls(ctx context.Context, p load.Plan) error {
 		{"cut off (every byte dropped)", func() error { link.Both(faultproxy.Rules{Drop: true}); return nil },
 			func() error { link.Heal(); link.Cut(); return nil }},
 	} {
-		err := during(fault.what, p, func() error {
-			return errors.Join(pause(ctx, time.Second), fault.stop(), pause(ctx, 4*time.Second))
+		err := measureDuring(fault.what, p, func() error {
+			return errors.Join(sleep(ctx, time.Second), fault.stop(), sleep(ctx, 4*time.Second))
 		})
-		if err := errors.Join(err, fault.end(), s.inSync(ctx)); err != nil {
+		if err := errors.Join(err, fault.end(), s.awaitInSync(ctx)); err != nil {
 			return err
 		}
 	}

@@ -13,19 +13,19 @@ import (
 // journalSyncs is the router's counter of the syncs of its journal.
 const journalSyncs = "ds_journal_sync_seconds_count"
 
-// fsyncs counts what reads cost the journal while server 0 is away.
-func fsyncs(ctx context.Context, s *store) error {
-	if err := s.lose(ctx); err != nil {
+// measureFsyncs counts what reads cost the journal while server 0 is away.
+func measureFsyncs(ctx context.Context, s *faultRig) error {
+	if err := s.killServer0(ctx); err != nil {
 		return err
 	}
-	if err := pause(ctx, 3*time.Second); err != nil { // settled-through is saved once more
+	if err := sleep(ctx, 3*time.Second); err != nil { // settled-through is saved once more
 		return err
 	}
 	before, err := testbed.AskMetrics(ctx, s.Ops)
 	if err != nil {
 		return err
 	}
-	reads, err := measure("GETs while server 0 is away", s.plan("GET"), 5*time.Second)
+	reads, err := measureLoad("GETs while server 0 is away", s.plan("GET"), 5*time.Second)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/audit"
+	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/bench/load"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/history"
@@ -16,30 +16,30 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// size is one that the store comes to.
-type size struct {
-	wish    string
+// resizeStep is one that the store comes to.
+type resizeStep struct {
+	target  string
 	servers int  // that run meanwhile
 	killed  int  // when half of the copies have moved, and started again a second later
 	lost    bool // it is killed first, and for good
 }
 
-var sizes = []size{
+var resizeSteps = []resizeStep{
 	{"4", 4, 1, false}, {"10", 10, 7, false}, {"3", 10, 0, false},
 	{"3 DUPLICATION 2", 3, 2, false}, {"3 DUPLICATION 1", 3, 1, false}, {"3 WITHOUT 2", 3, 2, true},
 }
 
-// resize takes the store through the sizes. Some clients are timed: they send 5,000 commands a second, half
+// measureResize takes the store through the sizes. Some clients are timed: they send 5,000 commands a second, half
 // of them writes, and any error ends the figure. What others are told is judged as in chaos.
-func resize(ctx context.Context, s *store) error {
+func measureResize(ctx context.Context, s *faultRig) error {
 	for _, p := range s.Servers { // ten links through a proxy would be what is measured
 		p.Args[1] = s.Port
-		if err := errors.Join(p.Stop(), p.Start(), s.inSync(ctx)); err != nil {
+		if err := errors.Join(p.Stop(), p.Start(), s.awaitInSync(ctx)); err != nil {
 			return err
 		}
 	}
 	all := s.plan("SET")
-	all.Keys = s.Keys
+	all.Keys = s.keys
 	if _, err := load.Run(all); err != nil {
 		return err
 	}
@@ -47,11 +47,11 @@ func resize(ctx context.Context, s *store) error {
 	defer stop()
 	recorder, ended := history.NewRecorder(), make(chan error, 1)
 	go func() {
-		ended <- judged.Run(working, judged.Options{Address: s.Direct, Workers: 4, Rate: 50, HotKeys: 200, Databases: 1, MaxValue: s.Value}, recorder)
+		ended <- judged.Run(working, judged.Options{Address: s.Direct, Workers: 4, Rate: 50, HotKeys: 200, Databases: 1, MaxValue: s.value}, recorder)
 	}()
 	timed := all
 	timed.Command, timed.Connections, timed.Depth, timed.Rate = "MIX", 50, 2, 2500
-	for _, to := range sizes {
+	for _, to := range resizeSteps {
 		if err := s.resize(ctx, timed, to); err != nil {
 			return err
 		}
@@ -62,31 +62,31 @@ func resize(ctx context.Context, s *store) error {
 	if err := errors.Join(err, <-ended); err != nil {
 		return err
 	}
-	fmt.Printf("all %d keys are there\n", s.Keys)
-	return s.judge(ctx, recorder)
+	fmt.Printf("all %d keys are there\n", s.keys)
+	return s.checkHistory(ctx, recorder)
 }
 
-func (s *store) resize(ctx context.Context, p load.Plan, to size) error {
+func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error {
 	if err := errors.Join(s.Grow(to.servers), testbed.AllInSync(ctx, s.admin, to.servers, time.Minute)); err != nil {
 		return err
 	}
 	for _, spare := range s.Servers[to.servers:] {
 		spare.Kill()
 	}
-	if _, err := measure("before "+to.wish, p, 10*time.Second); err != nil {
+	if _, err := measureLoad("before "+to.target, p, 10*time.Second); err != nil {
 		return err
 	}
-	return during("meanwhile", p, func() error {
+	return measureDuring("meanwhile", p, func() error {
 		victim, began := s.Servers[to.killed], time.Now()
 		if to.lost {
 			victim.Kill()
 			s.Servers = s.Servers[:to.killed]
 		}
-		planned, err := testbed.AskResize(ctx, s.admin, to.wish)
+		planned, err := testbed.AskResize(ctx, s.admin, to.target)
 		if err == nil && !to.lost {
 			err = testbed.Moved(ctx, s.admin, planned.Left/2, time.Hour)
 			victim.Kill()
-			err = errors.Join(err, pause(ctx, time.Second), victim.Start())
+			err = errors.Join(err, sleep(ctx, time.Second), victim.Start())
 		}
 		if err := errors.Join(err, testbed.Moved(ctx, s.admin, 0, time.Hour)); err != nil {
 			return err
@@ -97,8 +97,8 @@ func (s *store) resize(ctx context.Context, p load.Plan, to size) error {
 	})
 }
 
-// judge stops the store, and holds what clients were told against its disks.
-func (s *store) judge(ctx context.Context, recorder *history.Recorder) error {
+// checkHistory stops the store, and holds what clients were told against its disks.
+func (s *faultRig) checkHistory(ctx context.Context, recorder *history.Recorder) error {
 	keys := judged.Touched(recorder.Operations())
 	if err := errors.Join(testbed.Converged(ctx, s.admin, time.Now(), time.Minute), audit.Reads(ctx, s.Direct, keys, recorder), s.Stop()); err != nil {
 		return err

@@ -14,51 +14,51 @@ import (
 )
 
 const (
-	lives  = 5 * time.Second  // each key
-	row    = 10 * time.Second // between what is printed
-	rests  = time.Minute      // after the last key has expired
-	atOnce = 1000             // commands of a client
+	churnTTL            = 5 * time.Second  // each key
+	churnReportInterval = 10 * time.Second // between what is printed
+	churnIdleTime       = time.Minute      // after the last key has expired
+	churnPipeline       = 1000             // commands of a client
 )
 
-// churn writes ten times as many keys as other figures, which live for some seconds, and prints what each
+// measureChurn writes ten times as many keys as other figures, which live for some seconds, and prints what each
 // server takes: keys that expire give back their room.
-func churn(ctx context.Context, s *store) error {
-	if s.Away {
-		if err := s.lose(ctx); err != nil {
+func measureChurn(ctx context.Context, s *faultRig) error {
+	if s.away {
+		if err := s.killServer0(ctx); err != nil {
 			return err
 		}
 	}
 	began, writing := time.Now(), make(chan error, 1)
 	go func() { writing <- s.writeShortLived(ctx) }()
-	tick := time.NewTicker(row)
+	tick := time.NewTicker(churnReportInterval)
 	defer tick.Stop()
 	for what, over := "writing", (<-chan time.Time)(nil); ; {
 		select {
 		case <-tick.C:
-			s.takes(time.Since(began), what)
+			s.printUsage(time.Since(began), what)
 		case err := <-writing:
 			if err != nil {
 				return err
 			}
-			what, over = "written", time.After(lives+rests)
+			what, over = "written", time.After(churnTTL+churnIdleTime)
 		case <-over:
-			s.takes(time.Since(began), "expired")
+			s.printUsage(time.Since(began), "expired")
 			return nil
 		}
 	}
 }
 
-func (s *store) writeShortLived(ctx context.Context) error {
+func (s *faultRig) writeShortLived(ctx context.Context) error {
 	var clients errgroup.Group
-	for worker := range s.Workers {
+	for worker := range s.connections {
 		clients.Go(func() error {
 			db := redis.NewClient(&redis.Options{Addr: s.Direct, DisableIdentity: true, PoolSize: 1})
 			defer db.Close()
-			for n := worker; n < 10*s.Keys; {
+			for n := worker; n < 10*s.keys; {
 				_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
-					for range atOnce {
-						p.Set(ctx, fmt.Sprint("short:", n), "x", lives)
-						n += s.Workers
+					for range churnPipeline {
+						p.Set(ctx, fmt.Sprint("short:", n), "x", churnTTL)
+						n += s.connections
 					}
 					return nil
 				})
@@ -72,8 +72,8 @@ func (s *store) writeShortLived(ctx context.Context) error {
 	return clients.Wait()
 }
 
-// takes prints the memory and the disk of each server that runs, in MiB.
-func (s *store) takes(at time.Duration, what string) {
+// printUsage prints the memory and the disk of each server that runs, in MiB.
+func (s *faultRig) printUsage(at time.Duration, what string) {
 	fmt.Printf("%5.0f s  %s: ", at.Seconds(), what)
 	for _, p := range s.Servers {
 		if !p.Running() {

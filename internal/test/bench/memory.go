@@ -11,20 +11,21 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/targets"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // memoryValue is the size of the values that the figure memory writes, in bytes.
 const memoryValue = 1024
 
-// memory writes distinct keys while a server is away and the router's container is limited: it must
+// measureRouterMemory writes distinct keys while a server is away and the router's container is limited: it must
 // neither die nor refuse, and converge afterwards. It needs Docker, and the images.
-func memory(ctx context.Context, f *flags) error {
-	s, err := testbed.NewContainers(ctx, ".", "ds-figures")
+func measureRouterMemory(ctx context.Context, f *settings, _ []targets.Kind, _ string) error {
+	s, err := testbed.NewContainers(ctx, ".", "ds-bench")
 	if err != nil {
 		return err
 	}
-	s.Set("DS_ROUTER_MEMORY=" + f.Limit)
+	s.Set("DS_ROUTER_MEMORY=" + f.limit)
 	defer s.Destroy(context.WithoutCancel(ctx)) // whatever came of it
 	if err := s.Up(ctx); err != nil {
 		return err
@@ -37,7 +38,7 @@ func memory(ctx context.Context, f *flags) error {
 	return writeAndConverge(ctx, f, s, client)
 }
 
-func writeAndConverge(ctx context.Context, f *flags, s *testbed.Containers, client *redis.Client) error {
+func writeAndConverge(ctx context.Context, f *settings, s *testbed.Containers, client *redis.Client) error {
 	born, err := testbed.AskMetrics(ctx, s.Ops)
 	if err != nil {
 		return err
@@ -52,15 +53,15 @@ func writeAndConverge(ctx context.Context, f *flags, s *testbed.Containers, clie
 	defer stop()
 	began := time.Now()
 	peak := make(chan float64, 1)
-	go func() { peak <- watch(watching, s.Ops, began) }()
+	go func() { peak <- watchRouterMemory(watching, s.Ops, began) }()
 	_, err = load.Run(load.Plan{
-		Addr: netip.MustParseAddrPort(s.Clients), Connections: f.Workers,
-		Work: load.Work{Command: "SET", Value: memoryValue, Keys: 2 * f.Keys, Depth: 8 * f.Depth},
+		Addr: netip.MustParseAddrPort(s.Clients), Connections: f.connections,
+		Work: load.Work{Command: "SET", Value: memoryValue, Keys: 2 * f.keys, Depth: 8 * f.depth},
 	})
 	if err != nil {
 		return fmt.Errorf("the store refused or died: %w", err)
 	}
-	fmt.Printf("%d keys written in %.0f s; server 0 comes back\n", 2*f.Keys, time.Since(began).Seconds())
+	fmt.Printf("%d keys written in %.0f s; server 0 comes back\n", 2*f.keys, time.Since(began).Seconds())
 	if err := s.Start(ctx, "server-0"); err != nil {
 		return err
 	}
@@ -76,13 +77,13 @@ func writeAndConverge(ctx context.Context, f *flags, s *testbed.Containers, clie
 	}
 	const start = "process_start_time_seconds"
 	fmt.Printf("converged %.0f s after; the router used at most %.0f MiB of %s; the same process to the end: %v\n",
-		took.Seconds(), <-peak/(1<<20), f.Limit, born[start] == end[start])
+		took.Seconds(), <-peak/(1<<20), f.limit, born[start] == end[start])
 	return nil
 }
 
-// watch prints the router's memory and what it owes, every five seconds, and gives the peak in
+// watchRouterMemory prints the router's memory and what it owes, every five seconds, and gives the peak in
 // bytes.
-func watch(ctx context.Context, ops string, began time.Time) (peak float64) {
+func watchRouterMemory(ctx context.Context, ops string, began time.Time) (peak float64) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for n := 1; ; n++ {

@@ -1,0 +1,147 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/netip"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// faultBenchmarks are the subcommands that inject faults into a router with three servers under load.
+var faultBenchmarks = map[string]measurement{
+	"replay":  onFaultRig(measureReplay),
+	"refill":  onFaultRig(measureRefill),
+	"fsyncs":  onFaultRig(measureFsyncs),
+	"stall":   onFaultRig(measureWriteStalls),
+	"restart": onFaultRig(measureRestarts),
+	"churn":   onFaultRig(measureChurn),
+	"resize":  onFaultRig(measureResize),
+	"memory":  measureRouterMemory,
+}
+
+// faultFlags returns the flags of the faultBenchmarks.
+func faultFlags(s *settings) *flag.FlagSet {
+	f := storeFlags(s, 8)
+	f.IntVar(&s.depth, "depth", s.depth, "commands per pipeline")
+	f.StringVar(&s.limit, "limit", "192m", "memory: the `limit` of the router's container, in Docker's syntax")
+	f.BoolVar(&s.away, "away", false, "churn: kill a server first")
+	return f
+}
+
+// onFaultRig returns a measurement that runs benchmark on a new store.
+func onFaultRig(benchmark func(context.Context, *faultRig) error) measurement {
+	return func(ctx context.Context, s *settings, _ []targets.Kind, dir string) error {
+		dir, err := os.MkdirTemp(dir, "store-")
+		if err != nil {
+			return err
+		}
+		rig, err := startFaultRig(ctx, s, dir)
+		if err != nil {
+			return err
+		}
+		defer rig.close()
+		return benchmark(ctx, rig)
+	}
+}
+
+// loadKeys is how many keys the clients draw from, so that their own writes stay few beside what is
+// repaired.
+const loadKeys = 10_000
+
+// faultRig is one of processes, with the clients that measure it.
+type faultRig struct {
+	*settings
+	*testbed.Processes
+	admin *redis.Client
+}
+
+// startFaultRig starts a store that has room for all that the figures owe, and has the clients' keys.
+func startFaultRig(ctx context.Context, f *settings, dir string) (*faultRig, error) {
+	processes, err := testbed.NewProcesses(f.store, dir, "--table-budget", "1GiB", "--journal-budget", "4GiB",
+		// Outgoing connections use 127.0.0.1, so none of them can take this port while the router restarts.
+		"--clients", fmt.Sprint("127.0.0.2:", testbed.FreePort().Port()))
+	if err != nil {
+		return nil, err
+	}
+	s := &faultRig{settings: f, Processes: processes}
+	s.admin = redis.NewClient(&redis.Options{Addr: s.Clients(), DisableIdentity: true})
+	if err = s.Start(ctx); err == nil {
+		err = s.awaitInSync(ctx)
+	}
+	if err == nil {
+		_, err = load.Run(s.plan("SET"))
+	}
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *faultRig) close() {
+	_ = s.admin.Close()
+	s.Close()
+}
+
+func (s *faultRig) awaitInSync(ctx context.Context) error {
+	return testbed.AllInSync(ctx, s.admin, testbed.Servers, time.Minute)
+}
+
+// killServer0 kills server 0, and waits until that is known.
+func (s *faultRig) killServer0(ctx context.Context) error {
+	s.Servers[0].Kill()
+	return testbed.States(ctx, s.admin, map[int]string{0: client.Away}, time.Minute)
+}
+
+// plan is each of the clients' keys once. Measured, it is as many commands as there is time for.
+func (s *faultRig) plan(command string) load.Plan {
+	return load.Plan{
+		Addr: netip.MustParseAddrPort(s.Direct), Connections: s.connections,
+		Work: load.Work{Command: command, Value: s.value, Keys: loadKeys, Depth: s.depth},
+	}
+}
+
+// measureLoad lets clients work for a while, and prints how they fared.
+func measureLoad(what string, p load.Plan, d time.Duration) (*load.Outcome, error) {
+	p.For = d
+	o, err := load.Run(p)
+	if err == nil {
+		fmt.Printf("%-29s %.0f commands/s, answers p50 %s p99 %s longest %s\n", what+":", float64(o.Commands)/o.Took.Seconds(),
+			o.Quantile(0.5).Round(10*time.Microsecond), o.Quantile(0.99).Round(10*time.Microsecond), o.Quantile(1).Round(10*time.Microsecond))
+	}
+	return o, err
+}
+
+// measureDuring measures clients that work while something is done.
+func measureDuring(what string, p load.Plan, do func() error) error {
+	var done atomic.Bool
+	p.Enough = done.Load
+	var clients errgroup.Group
+	clients.Go(func() error { _, err := measureLoad(what, p, time.Hour); return err })
+	err := do()
+	done.Store(true)
+	return errors.Join(err, clients.Wait())
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}

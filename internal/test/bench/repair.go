@@ -1,0 +1,102 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// halfRatePlan is the command at half the rate that the clients reach with it.
+func (s *faultRig) halfRatePlan(command string) (load.Plan, error) {
+	p := s.plan(command)
+	full, err := measureLoad("as fast as clients can", p, 5*time.Second)
+	if err != nil {
+		return p, err
+	}
+	p.Rate = float64(len(full.Waits)) / full.Took.Seconds() / 2
+	_, err = measureLoad("half that rate, before", p, 5*time.Second)
+	return p, err
+}
+
+// fill writes so many keys that server 0 has a copy of Keys of them: of two in three.
+func (s *faultRig) fill() error {
+	p := s.plan("SET")
+	p.Keys = s.keys * 3 / 2
+	_, err := load.Run(p)
+	return err
+}
+
+// measureReplay owes server 0 the keys and lets it come back under load.
+func measureReplay(ctx context.Context, s *faultRig) error {
+	p, err := s.halfRatePlan("MIX")
+	if err != nil {
+		return err
+	}
+	if err := s.killServer0(ctx); err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := s.fill(); err != nil {
+		return err
+	}
+	list, err := testbed.AskServers(ctx, s.admin)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("owed %d entries of %d B, written in %.1f s\n", list[0].Owed, s.value, time.Since(began).Seconds())
+	return s.restartUnderLoad(ctx, p, "paid", func(s client.Server) bool { return s.State == client.InSync || s.Owed < loadKeys })
+}
+
+// measureRefill wipes server 0 and lets it come back empty under load.
+func measureRefill(ctx context.Context, s *faultRig) error {
+	p, err := s.halfRatePlan("SET")
+	if err != nil {
+		return err
+	}
+	if err := s.fill(); err != nil {
+		return err
+	}
+	if err := s.killServer0(ctx); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(s.Servers[0].Dir); err != nil {
+		return err
+	}
+	fmt.Printf("server 0 held some %d keys and is empty now; clients only write\n", s.keys)
+	return s.restartUnderLoad(ctx, p, "refilled", func(s client.Server) bool { return s.State == client.InSync })
+}
+
+// restartUnderLoad starts server 0 under load and waits until it has got what it lacks.
+func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, what string, done func(client.Server) bool) error {
+	if _, err := measureLoad("half that rate, away", p, 2*time.Second); err != nil {
+		return err
+	}
+	began := time.Now()
+	err := measureDuring("half that rate, during", p, func() error {
+		if err := s.Servers[0].Start(); err != nil {
+			return err
+		}
+		err := testbed.Until(ctx, 20*time.Minute, "server 0 is "+what, func(ctx context.Context) (bool, string) {
+			list, err := testbed.AskServers(ctx, s.admin)
+			return err == nil && list[0].State != client.Away && done(list[0]), fmt.Sprint(list, err)
+		})
+		fmt.Printf("%s in %.1f s\n", what, time.Since(began).Seconds())
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := testbed.AllInSync(ctx, s.admin, testbed.Servers, 5*time.Minute); err != nil {
+		return err
+	}
+	fmt.Printf("in sync after %.1f s\n", time.Since(began).Seconds())
+	_, err = measureLoad("half that rate, after", p, 3*time.Second)
+	return err
+}

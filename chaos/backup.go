@@ -12,11 +12,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// movers are the clients that move money.
-const movers = 4
+// transferClients is the number of clients that run the bank workload.
+const transferClients = 4
 
-// backUp makes backups while clients move money. In each that ends the sum is right, and Redis' own tool
-// accepts it.
+// backUp takes backups repeatedly during the bank workload. Every completed backup must have the right
+// total and pass redis-check-rdb.
 func (t *trial) backUp(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "chaos-*")
 	if err != nil {
@@ -28,19 +28,19 @@ func (t *trial) backUp(ctx context.Context) error {
 	}
 	var clients sync.WaitGroup
 	defer clients.Wait()
-	for seed := range movers {
+	for seed := range transferClients {
 		clients.Go(func() { testbed.MoveMoney(ctx, t.stack.Clients, seed) })
 	}
 	path := filepath.Join(dir, "b.rdb")
 	for ctx.Err() == nil {
 		o := transfer.Options{Progress: func(int64, int64) {}, Note: func(string) {}}
 		if res, err := transfer.Backup(ctx, transfer.Address{Host: t.stack.Clients}, path, o); err != nil {
-			t.progress.tell("no backup: %v", err)
+			t.progress.printEvent("no backup: %v", err)
 			_ = wait(ctx, time.Second)
 		} else if err := testbed.CheckBackup(path); err != nil {
 			t.torn = append(t.torn, check.Finding{Rule: check.Moment, Key: res.Moment.String(), Reason: err.Error()})
 		} else {
-			t.account.Backups++
+			t.result.Backups++
 		}
 	}
 	return nil

@@ -7,12 +7,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// counted are the router's counters that tell what a run has exercised.
-var counted = []string{
+// trackedCounters are the router's counters that show which mechanisms a run exercised.
+var trackedCounters = []string{
 	testbed.Owed, testbed.Buffered, testbed.EarlyCorrections, testbed.LateCorrections, testbed.Wiped, testbed.RolledBack, testbed.Adopted, testbed.Lost,
 }
 
-// counters add up the router's counters over its lives: a counter that fell began again at nothing.
+// counters accumulates the router's counters across restarts. A decrease means that the counter was reset
+// to zero.
 type counters struct {
 	address string
 
@@ -23,7 +24,7 @@ type counters struct {
 	}
 }
 
-// newCounters counts from now on.
+// newCounters starts counting from the current values.
 func newCounters(ctx context.Context, address string) (*counters, error) {
 	c := &counters{address: address}
 	c.mu.sum = map[string]float64{}
@@ -32,7 +33,7 @@ func newCounters(ctx context.Context, address string) (*counters, error) {
 	return c, err
 }
 
-// sample reads the counters now; a router that is away changes nothing.
+// sample scrapes the counters. It does nothing if the router is down.
 func (c *counters) sample(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,7 +44,7 @@ func (c *counters) sample(ctx context.Context) {
 }
 
 func (c *counters) addLocked(now testbed.Metrics) {
-	for _, name := range counted {
+	for _, name := range trackedCounters {
 		before := c.mu.last[name]
 		if now[name] < before {
 			before = 0
@@ -53,7 +54,7 @@ func (c *counters) addLocked(now testbed.Metrics) {
 	c.mu.last = now
 }
 
-// total is what a counter has counted.
+// total returns the increase of a counter since newCounters.
 func (c *counters) total(name string) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,6 +1,6 @@
-// Command chaos owns the proof on containers.
+// Command chaos runs fault-injection scenarios against a store in containers.
 //
-// It breaks a store of its own under load, heals it, and demands that every promise was kept.
+// It starts its own store, injects faults under load, heals them, and checks the store's guarantees.
 package main
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-// settings are the flags; those with an environment variable are what `make chaos` takes.
+// settings holds the flags. "make chaos" sets those that have an environment variable.
 type settings struct {
 	Seed     uint64        `env:"SEED" help:"Everything is drawn from it; 0 takes the clock's and prints it." default:"0"`
 	Scenario string        `env:"SCENARIO" help:"${scenarios}. Several with commas, on one store where that is possible; every = each of them." default:"mix"`
@@ -41,7 +41,7 @@ type settings struct {
 func main() {
 	load.Hush()
 	var s settings
-	kong.Parse(&s, kong.Name("chaos"), kong.Vars{"scenarios": about()},
+	kong.Parse(&s, kong.Name("chaos"), kong.Vars{"scenarios": describeScenarios()},
 		kong.Description("Breaks a store of its own while clients write to it, heals it, and demands that every promise was kept."))
 	if s.Seed == 0 {
 		s.Seed = uint64(time.Now().UnixNano()) % 1_000_000
@@ -53,10 +53,10 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	os.Exit(exit(ctx, s, plans))
+	os.Exit(runPlans(ctx, s, plans))
 }
 
-// plans are those of the scenarios that are named; a fault in one is told before anything starts.
+// plans builds the plans of the selected scenarios, so that errors are reported before anything starts.
 func (s settings) plans() ([]schedule.Plan, error) {
 	names := strings.Split(s.Scenario, ",")
 	if s.Scenario == "every" {
@@ -73,14 +73,14 @@ func (s settings) plans() ([]schedule.Plan, error) {
 	return plans, nil
 }
 
-// exit plays the plans and gives the exit status: 0 is a store that kept its promises, 1 one that
-// did not.
-func exit(ctx context.Context, s settings, plans []schedule.Plan) int {
+// runPlans runs the plans and returns the exit status: 0 if all passed, 1 if one failed, 2 if the report
+// could not be written.
+func runPlans(ctx context.Context, s settings, plans []schedule.Plan) int {
 	status := 0
 	var accounts []*account.Scenario
-	arena := &arena{settings: s}
+	arena := &runner{settings: s}
 	for _, plan := range plans {
-		played := arena.play(ctx, plan)
+		played := arena.runScenario(ctx, plan)
 		accounts = append(accounts, played)
 		if !played.Passed() {
 			status = 1
@@ -89,17 +89,17 @@ func exit(ctx context.Context, s settings, plans []schedule.Plan) int {
 			break
 		}
 	}
-	arena.clear()
+	arena.destroy()
 	account.Table(os.Stdout, accounts)
-	if err := s.write(accounts); err != nil {
+	if err := s.writeReport(accounts); err != nil {
 		fmt.Fprintln(os.Stderr, "chaos:", err)
 		status = 2
 	}
 	return status
 }
 
-// write puts the account into files, and says where.
-func (s settings) write(accounts []*account.Scenario) error {
+// writeReport writes the report files and prints their paths.
+func (s settings) writeReport(accounts []*account.Scenario) error {
 	again := fmt.Sprintf("make chaos SEED=%d SCENARIO=%s DURATION=%v", s.Seed, s.Scenario, s.Duration)
 	files, err := report.Write(s.Report, accounts, again)
 	if err != nil {
@@ -109,7 +109,7 @@ func (s settings) write(accounts []*account.Scenario) error {
 	return nil
 }
 
-func about() string {
+func describeScenarios() string {
 	var lines []string
 	for _, name := range schedule.Names() {
 		lines = append(lines, name+" = "+schedule.About(name))

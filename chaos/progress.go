@@ -18,15 +18,15 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// say prints a line for people.
-func say(format string, args ...any) { fmt.Printf("== "+format+"\n", args...) }
+// logf prints a progress message.
+func logf(format string, args ...any) { fmt.Printf("== "+format+"\n", args...) }
 
-// progress shows how the run is doing, and keeps it on the timeline: a line that is written over on
-// a terminal, else one every few seconds.
+// progress polls the store, records its state on the timeline and prints a status line. On a terminal it
+// overwrites the line. Otherwise it prints one every few seconds.
 type progress struct {
 	*trial
 	terminal bool
-	client   *redis.Client // its own, since a step may be waiting with the trial's
+	client   *redis.Client // separate, because a step may block the trial's client
 
 	mu struct {
 		sync.Mutex
@@ -41,43 +41,43 @@ func newProgress(t *trial) *progress {
 	return p
 }
 
-// enter is told of each step.
-func (p *progress) enter(step schedule.Step) {
+// beginStep announces a step.
+func (p *progress) beginStep(step schedule.Step) {
 	p.mu.Lock()
 	p.mu.phase = step.Phase
 	p.mu.Unlock()
-	p.tell("%v", step)
+	p.printEvent("%v", step)
 }
 
-// tell prints a line that stays.
-func (p *progress) tell(format string, args ...any) {
+// printEvent prints a line that is not overwritten.
+func (p *progress) printEvent(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.end()
+	p.clearLine()
 	fmt.Printf("   %6.1fs "+format+"\n", append([]any{float64(p.recorder.Now()) / 1e9}, args...)...)
 }
 
-// looks is how often the store is asked; a line is printed every so many looks.
+// The store is polled every pollInterval. Without a terminal, every pollsPerLine-th poll prints a line.
 const (
-	looks     = 500 * time.Millisecond
-	plainLine = 10
+	pollInterval = 500 * time.Millisecond
+	pollsPerLine = 10
 )
 
-// run looks at the store until the context ends.
+// run polls the store until ctx is done.
 func (p *progress) run(ctx context.Context) {
 	p.client = load.Client(p.stack.Clients, 0)
 	defer p.client.Close()
-	tick := time.NewTicker(looks)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for n := 1; ; n++ {
 		select {
 		case <-ctx.Done():
-			p.end()
+			p.clearLine()
 			return
 		case <-tick.C:
 			p.counters.sample(ctx)
-			state := p.look(ctx)
-			if ctx.Err() == nil && (p.terminal || n%plainLine == 0) {
+			state := p.poll(ctx)
+			if ctx.Err() == nil && (p.terminal || n%pollsPerLine == 0) {
 				p.show(state)
 			}
 		}
@@ -97,22 +97,22 @@ func (p *progress) show(state string) {
 	fmt.Println(line)
 }
 
-// end closes a line that would be written over.
-func (p *progress) end() {
+// clearLine erases the status line on a terminal.
+func (p *progress) clearLine() {
 	if p.terminal {
 		fmt.Print("\r\x1b[K")
 	}
 }
 
-// look puts the servers' states and what is owed at this moment on the timeline, as far as the
-// router says, and gives it in words.
-func (p *progress) look(ctx context.Context) string {
+// poll records the servers' states and the pending hints on the timeline, as the router reports them, and
+// returns a summary.
+func (p *progress) poll(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	sample := timeline.Sample{Early: p.counters.total(testbed.EarlyCorrections), Late: p.counters.total(testbed.LateCorrections)}
 	servers, err := testbed.AskServers(ctx, p.client)
 	if err != nil {
-		p.line.Add(sample, nil)
+		p.timeline.Add(sample, nil)
 		return "router away"
 	}
 	var states []string
@@ -122,14 +122,14 @@ func (p *progress) look(ctx context.Context) string {
 	inSync := p.recovered(servers)
 	c, err := testbed.AskConverged(ctx, p.client)
 	sample.Known, sample.Owed, sample.Buffered = err == nil, c.Owed, c.Buffered
-	p.line.Add(sample, inSync)
+	p.timeline.Add(sample, inSync)
 	return fmt.Sprintf("%s | owed %d buffered %d", strings.Join(states, " "), c.Owed, c.Buffered)
 }
 
-// recovered are the services that are as they should be; the router is when only servers that are
-// broken are away.
+// recovered returns the services that are healthy. The router counts as healthy once the only servers it
+// sees as down are those with an injected fault.
 func (p *progress) recovered(servers []client.Server) (list []string) {
-	broken := p.line.Broken()
+	broken := p.timeline.Broken()
 	whole := true
 	for _, s := range servers {
 		service := schedule.Server(s.Number)
@@ -146,14 +146,14 @@ func (p *progress) recovered(servers []client.Server) (list []string) {
 	return list
 }
 
-// A clock that ticks this much late tells that the machine stood still: no client could see an
-// answer then.
+// A tick that takes longer than clockLate means that the machine stalled, so that no client could observe a
+// reply.
 const (
 	clockTick = 20 * time.Millisecond
 	clockLate = 100 * time.Millisecond
 )
 
-// watchClock puts the moments when this machine stood still on the timeline.
+// watchClock records machine stalls on the timeline.
 func (t *trial) watchClock(ctx context.Context) {
 	tick := time.NewTicker(clockTick)
 	defer tick.Stop()
@@ -164,7 +164,7 @@ func (t *trial) watchClock(ctx context.Context) {
 			return
 		case <-tick.C:
 			if late := time.Since(last); late > clockLate {
-				t.line.Stall(late)
+				t.timeline.Stall(late)
 			}
 			last = time.Now()
 		}

@@ -19,11 +19,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// kept is how many keys of each database are written once, before anything breaks: silent losses
-// are taken from them.
-const kept = 60
+// readOnlyKeys is the number of keys per database that are written once, before any fault. Silent losses
+// are drawn from them.
+const readOnlyKeys = 60
 
-// trial is one scenario on one project.
+// trial is one run of a scenario on a project.
 type trial struct {
 	settings
 	plan      schedule.Plan
@@ -31,13 +31,13 @@ type trial struct {
 	stack     *testbed.Containers
 	client    *redis.Client
 	recorder  *history.Recorder
-	line      *timeline.Timeline
+	timeline  *timeline.Timeline
 	counters  *counters
 	progress  *progress
-	placement map[string][]int // of the hot and the kept keys
+	placement map[string][]int // servers of the hot and read-only keys
 	broken    map[string]schedule.Action
-	account   *account.Scenario
-	torn      []check.Finding // of backups
+	result    *account.Scenario
+	torn      []check.Finding // inconsistent backups
 	leader    string          // the service that schedule.Leader stands for
 }
 
@@ -45,20 +45,20 @@ func newTrial(s settings, plan schedule.Plan, prefix string) *trial {
 	return &trial{
 		settings: s, plan: plan, broken: map[string]schedule.Action{},
 		load: load.Options{
-			Seed: plan.Seed, Workers: s.Workers, Rate: s.Rate, HotKeys: s.HotKeys, Kept: kept,
+			Seed: plan.Seed, Workers: s.Workers, Rate: s.Rate, HotKeys: s.HotKeys, Kept: readOnlyKeys,
 			Databases: databases, MaxValue: s.MaxValue, Prefix: prefix,
 		},
-		account: &account.Scenario{
+		result: &account.Scenario{
 			Name: plan.Scenario, About: schedule.About(plan.Scenario), Seed: plan.Seed,
 			Bound: float64(s.Live.Milliseconds()),
 		},
 	}
 }
 
-// play is the run in order: fill, break, heal, converge, look, judge.
-func (t *trial) play(ctx context.Context) error {
+// run fills the store, injects and heals faults, waits for convergence, and verifies the result.
+func (t *trial) run(ctx context.Context) error {
 	t.recorder = history.NewRecorder()
-	t.line = timeline.New(t.recorder.Now)
+	t.timeline = timeline.New(t.recorder.Now)
 	t.load.Address = t.stack.Clients
 	t.client = load.Client(t.stack.Clients, 0)
 	defer t.client.Close()
@@ -66,28 +66,28 @@ func (t *trial) play(ctx context.Context) error {
 	if t.counters, err = newCounters(ctx, t.stack.Ops); err != nil {
 		return err
 	}
-	if err := t.place(ctx); err != nil {
+	if err := t.fillAndLocate(ctx); err != nil {
 		return err
 	}
-	err = t.breakThings(ctx)
-	t.line.End()
-	t.count()
+	err = t.injectUnderLoad(ctx)
+	t.timeline.End()
+	t.collectCounts()
 	if err != nil {
 		return err
 	}
-	say("healed; waiting until it has converged")
+	logf("healed; waiting until it has converged")
 	healed := time.Now()
 	if err := testbed.Converged(ctx, t.client, healed, t.Heal); err != nil {
 		return err
 	}
-	t.account.Converge = time.Since(healed).Seconds()
+	t.result.Converge = time.Since(healed).Seconds()
 	t.counters.sample(ctx)
-	t.count()
-	return t.look(ctx)
+	t.collectCounts()
+	return t.verify(ctx)
 }
 
-// place fills the store and asks where the keys are.
-func (t *trial) place(ctx context.Context) error {
+// fillAndLocate writes the read-only keys and looks up the placement of the keys.
+func (t *trial) fillAndLocate(ctx context.Context) error {
 	if err := load.Fill(t.load, t.recorder); err != nil {
 		return err
 	}
@@ -105,12 +105,11 @@ func (t *trial) audit() audit.Audit {
 	if !t.plan.Three {
 		routers = routers[:1]
 	}
-	return audit.Audit{Stack: t.stack, Address: t.stack.Clients, Servers: servers, Service: schedule.Server, Routers: routers, Say: say, Limit: ready}
+	return audit.Audit{Stack: t.stack, Address: t.stack.Clients, Servers: servers, Service: schedule.Server, Routers: routers, Say: logf, Limit: readyTimeout}
 }
 
-// breakThings lets clients work while the plan's steps are carried out. At the end everything is
-// up.
-func (t *trial) breakThings(ctx context.Context) error {
+// injectUnderLoad runs the clients while the plan's steps execute. All services are up when it returns.
+func (t *trial) injectUnderLoad(ctx context.Context) error {
 	t.progress = newProgress(t)
 	working, stopWork := context.WithCancel(ctx)
 	defer stopWork()
@@ -124,8 +123,8 @@ func (t *trial) breakThings(ctx context.Context) error {
 	}
 	all.Go(func() error { t.progress.run(working); return nil })
 	all.Go(func() error { t.watchClock(working); return nil })
-	err := t.carryOut(ctx)
-	t.account.Duration = float64(t.recorder.Now()) / 1e9
+	err := t.runSteps(ctx)
+	t.result.Duration = float64(t.recorder.Now()) / 1e9
 	stopWork()
 	if workErr := all.Wait(); err == nil {
 		err = workErr
@@ -133,9 +132,9 @@ func (t *trial) breakThings(ctx context.Context) error {
 	return err
 }
 
-// carryOut does the steps one after the other. A plan with steps to spare ends where all is well
-// and its time is over.
-func (t *trial) carryOut(ctx context.Context) error {
+// runSteps executes the steps in order. An open-ended plan stops at the first episode boundary after its
+// duration.
+func (t *trial) runSteps(ctx context.Context) error {
 	begin := time.Now()
 	for _, step := range t.plan.Steps {
 		if t.plan.Open && step.Begins >= t.plan.Must && time.Since(begin) > t.plan.Duration {
@@ -144,9 +143,9 @@ func (t *trial) carryOut(ctx context.Context) error {
 		if err := wait(ctx, step.Wait); err != nil {
 			return err
 		}
-		t.progress.enter(step)
-		t.counters.sample(ctx) // a router that dies takes its counts with it
-		if err := t.do(ctx, step); err != nil {
+		t.progress.beginStep(step)
+		t.counters.sample(ctx) // a killed router loses its counters
+		if err := t.runStep(ctx, step); err != nil {
 			return err
 		}
 	}
@@ -164,9 +163,9 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// count takes what the counters and the history have at the end of the load.
-func (t *trial) count() {
-	a, total := t.account, t.counters.total
+// collectCounts copies the counters and history statistics into the result.
+func (t *trial) collectCounts() {
+	a, total := t.result, t.counters.total
 	a.Owed, a.Buffered = total(testbed.Owed), total(testbed.Buffered)
 	a.Early, a.Late = total(testbed.EarlyCorrections), total(testbed.LateCorrections)
 	a.Wiped, a.RolledBack, a.Adopted, a.Declared = total(testbed.Wiped), total(testbed.RolledBack), total(testbed.Adopted), total(testbed.Lost)
@@ -174,19 +173,19 @@ func (t *trial) count() {
 	ops := t.recorder.Operations()
 	a.Operations = len(ops)
 	a.Course = account.Course{
-		Seconds: a.Duration, Rates: timeline.Rates(ops, int64(a.Duration*1e9)), Samples: t.line.Samples(), Bands: t.line.Bands(),
+		Seconds: a.Duration, Rates: timeline.Rates(ops, int64(a.Duration*1e9)), Samples: t.timeline.Samples(), Bands: t.timeline.Bands(),
 	}
 }
 
-// look reads everything back and checks it against the history.
-func (t *trial) look(ctx context.Context) error {
+// verify reads back all keys and checks them against the history.
+func (t *trial) verify(ctx context.Context) error {
 	ops := t.recorder.Operations()
 	liveness := t.liveness()
 	classes, slow := liveness.Judge(ops)
-	t.account.Classes, t.account.Findings = classes, slow
-	t.account.Worst = liveness.WorstWrites(ops, time.Second)
+	t.result.Classes, t.result.Findings = classes, slow
+	t.result.Worst = liveness.WorstWrites(ops, time.Second)
 	gap := liveness.Gaps(ops)[0]
-	if t.account.Gap = gap.Seconds(); t.plan.Demand.Gap > 0 && gap > t.plan.Demand.Gap {
+	if t.result.Gap = gap.Seconds(); t.plan.Demand.Gap > 0 && gap > t.plan.Demand.Gap {
 		slow = append(slow, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprintf("nobody was answered for %v", gap)})
 	}
 
@@ -195,28 +194,28 @@ func (t *trial) look(ctx context.Context) error {
 		return err
 	}
 	ops = t.recorder.Operations()
-	t.account.Keys, t.account.Operations = len(final), len(ops)
-	say("checking %d operations on %d keys", len(ops), len(final))
-	t.account.Findings = slices.Concat(check.Run(ops, final, check.Options{Copies: copies}), t.torn, slow)
+	t.result.Keys, t.result.Operations = len(final), len(ops)
+	logf("checking %d operations on %d keys", len(ops), len(final))
+	t.result.Findings = slices.Concat(check.Run(ops, final, check.Options{Copies: replicas}), t.torn, slow)
 	return nil
 }
 
-// redial is how long a client may go on without a router that is back: its library dials once a
-// second after several failures.
-const redial = 2 * time.Second
+// redialDelay is how long a client may take to notice that the router is back. After several failures,
+// go-redis dials once per second.
+const redialDelay = 2 * time.Second
 
-// liveness is what the run has seen of outages.
+// liveness returns the run's outages and stalls, for the LIVE rule.
 func (t *trial) liveness() check.Liveness {
 	l := check.Liveness{Placement: t.placement, Bound: t.Live}
-	for _, b := range t.line.Bands() {
+	for _, b := range t.timeline.Bands() {
 		if schedule.Number(b.Service) < 0 {
-			b.To += int64(redial)
+			b.To += int64(redialDelay)
 		}
 		l.Outages = append(l.Outages, check.Outage{
 			Span: check.Span{From: b.From, To: b.To}, Server: schedule.Number(b.Service), Action: b.Action,
 		})
 	}
-	for _, s := range t.line.Stalls() {
+	for _, s := range t.timeline.Stalls() {
 		l.Stalls = append(l.Stalls, check.Span(s))
 	}
 	return l

@@ -23,36 +23,36 @@ const (
 	serverImage = "ds-server:local"
 )
 
-// maker makes containers on a network of their own.
-type maker struct {
+// containerFactory creates containers on a private network.
+type containerFactory struct {
 	t       *testing.T
 	network *testcontainers.DockerNetwork
-	name    string // of the volumes, with the service's behind it
+	name    string // prefix of the volume names
 }
 
-// up starts a router with these flags, and its servers, and waits until they are in sync.
+// up starts a router with the given flags and its servers, and waits until they are in sync.
 func up(t *testing.T, flags ...string) *store {
 	t.Helper()
-	m := &maker{t: t, name: fmt.Sprintf("ds-e2e-%d-%08x", os.Getpid(), rand.Uint32())}
+	m := &containerFactory{t: t, name: fmt.Sprintf("ds-e2e-%d-%08x", os.Getpid(), rand.Uint32())}
 	var err error
 	m.network, err = network.New(context.Background())
 	must(t, err)
 	t.Cleanup(func() { must(t, m.network.Remove(context.Background())) })
 
 	clients, ops := testbed.FreePort(), testbed.FreePort()
-	router := m.make(schedule.Router, routerImage, testcontainers.WithCmd(flags...), ports(map[string]netip.AddrPort{"6379/tcp": clients, "8400/tcp": ops}))
+	router := m.start(schedule.Router, routerImage, testcontainers.WithCmd(flags...), ports(map[string]netip.AddrPort{"6379/tcp": clients, "8400/tcp": ops}))
 	ids := map[string]string{schedule.Router: router.GetContainerID()}
 	for i := range testbed.Servers {
 		s := schedule.Server(i)
-		ids[s] = m.make(s, serverImage, testcontainers.WithCmd("--router=router:7400", fmt.Sprint("--number=", i))).GetContainerID()
+		ids[s] = m.start(s, serverImage, testcontainers.WithCmd("--router=router:7400", fmt.Sprint("--number=", i))).GetContainerID()
 	}
 	c := testbed.Made(ids, clients.String(), ops.String())
 	t.Cleanup(func() { must(t, c.Destroy(context.Background())) })
-	return inSync(t, c)
+	return awaitInSync(t, c)
 }
 
-// make starts a container on a volume of its own. Both are removed at the end.
-func (m *maker) make(service, image string, more ...testcontainers.ContainerCustomizer) testcontainers.Container {
+// start starts a container on a new volume. Both are removed when the test ends.
+func (m *containerFactory) start(service, image string, more ...testcontainers.ContainerCustomizer) testcontainers.Container {
 	m.t.Helper()
 	volume, secret := m.name+"-"+service, m.name+"-secret"
 	c, err := testcontainers.Run(context.Background(), image, append([]testcontainers.ContainerCustomizer{
@@ -61,7 +61,7 @@ func (m *maker) make(service, image string, more ...testcontainers.ContainerCust
 	}, more...)...)
 	m.t.Cleanup(func() {
 		volumes := []string{volume}
-		if service == schedule.Router { // it was there first, and goes last
+		if service == schedule.Router { // started first, so removed last
 			volumes = append(volumes, secret)
 		}
 		must(m.t, testcontainers.TerminateContainer(c, testcontainers.RemoveVolumes(volumes...)))
@@ -70,7 +70,7 @@ func (m *maker) make(service, image string, more ...testcontainers.ContainerCust
 	return c
 }
 
-// ports has a container listen on this host, where it stays when the container starts anew.
+// ports publishes container ports on fixed host addresses, which survive a container restart.
 func ports(at map[string]netip.AddrPort) testcontainers.ContainerCustomizer {
 	return testcontainers.WithHostConfigModifier(func(h *container.HostConfig) {
 		h.PortBindings = dockernet.PortMap{}

@@ -1,6 +1,5 @@
-// Package e2e owns the stories of the store on real containers.
+// Package e2e contains end-to-end tests that run the store in containers.
 //
-// Every story has a router, servers, a network and volumes of its own, and removes just these. They
-// need Docker: without it they are skipped, or fail where CI=true. `go test -short` leaves them
-// out.
+// Each test creates and removes its own router, servers, network and volumes. The tests need Docker and
+// fresh images, so they are skipped unless DS_E2E=1, which "make test-e2e" sets.
 package e2e

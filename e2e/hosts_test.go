@@ -15,21 +15,21 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// threeHosts makes them. A host is a folder in home, and a container whose network the programs of that
-// host get: so each has an address and ports of its own. It gives where clients reach each, and an
-// environment in which ssh does.
+// threeHosts simulates three hosts. Each is a directory in home plus a container whose network its
+// processes share, so that it has its own address and ports. It returns their client addresses, and an
+// environment in which ssh reaches them.
 func threeHosts(t *testing.T, home string) (clients, env []string) {
 	name, tools := fmt.Sprint("ds-hosts-", os.Getpid()), t.TempDir()
-	docker := func(args ...string) error { return command(patience, "docker", args...) }
+	docker := func(args ...string) error { return command(waitTimeout, "docker", args...) }
 	must(t, docker("network", "create", name))
 	t.Cleanup(func() {
-		must(t, command(patience, "sh", "-c", "of='-q -f name="+name+"-'; docker rm -f $(docker ps -a $of); docker volume rm $(docker volume ls $of); docker network rm "+name))
+		must(t, command(waitTimeout, "sh", "-c", "of='-q -f name="+name+"-'; docker rm -f $(docker ps -a $of); docker volume rm $(docker volume ls $of); docker network rm "+name))
 	})
 	for n := range 3 {
 		host, port := fmt.Sprint("host-", n), testbed.FreePort().String()
 		clients = append(clients, port)
 		must(t, os.Mkdir(filepath.Join(home, host), 0o700))
-		// A server that finds no router does nothing.
+		// A placeholder: a server that cannot reach a router does nothing.
 		must(t, docker("run", "-d", "--name", name+"-"+host, "--network", name, "--network-alias", host, "-p", port+":6379",
 			serverImage, "--number=0", "--router=127.0.0.1:9", "--ops=127.0.0.1:9"))
 	}
@@ -39,7 +39,7 @@ services:
   server: {network_mode: "container:$HOST"}
 `), 0o600))
 	for tool, line := range map[string]string{
-		"make": "", // the images are there, and all hosts have the same engine
+		"make": "", // the images exist, and all hosts share one Docker engine
 		"ssh": `[ "$1" != -n ] || { shift; exec </dev/null; }
 host=$1; shift
 cd "$HOME/$host" && HOST="` + name + `-$host" COMPOSE_PROJECT_NAME="` + name + `-$host" COMPOSE_FILE="docker-compose.yml:$HOME/network.yml" exec sh -c "$*"`,
@@ -54,17 +54,17 @@ exec docker "$@"`,
 	return clients, append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
 }
 
-// TestSeveralHosts types the commands of docs/hosts.md. When a host is lost, the others serve. When the
-// disks of two routers are, the page has the way out.
+// TestSeveralHosts runs the commands of docs/hosts.md. The store must survive the loss of a host, and the
+// page's recovery procedure must handle the loss of two routers' disks.
 func TestSeveralHosts(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	blocks, err := doctest.Blocks("..")
 	must(t, err)
 	home := t.TempDir()
 	clients, env := threeHosts(t, home)
 	paste := func(b doctest.Block) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
+		ctx, cancel := context.WithTimeout(context.Background(), 5*waitTimeout)
 		defer cancel()
 		out, err := b.Paste(ctx, "..", env)
 		t.Logf("%s\n%s", b.Place, out)
@@ -84,7 +84,7 @@ func TestSeveralHosts(t *testing.T) {
 		t.Helper()
 		c := redis.NewClient(&redis.Options{Addr: clients[n], Password: strings.TrimSpace(password)})
 		defer c.Close()
-		must(t, testbed.Until(context.Background(), patience, fmt.Sprintf("host %d has %q", n, before), func(ctx context.Context) (bool, string) {
+		must(t, testbed.Until(context.Background(), waitTimeout, fmt.Sprintf("host %d has %q", n, before), func(ctx context.Context) (bool, string) {
 			got, err := c.Get(ctx, "key").Result()
 			return got == before && (err == nil || err == redis.Nil), fmt.Sprint(got, err)
 		}))

@@ -16,8 +16,8 @@ import (
 func TestMain(m *testing.M) {
 	load.Hush()
 	log.SetDefault(log.NewNoopLogger())
-	// It would start a container that removes what is left, from an image that may not be had, and take a
-	// host that is itself a container for another one.
+	// By default, testcontainers starts a reaper from an image that may be unavailable, and assumes a
+	// remote Docker host when it runs inside a container.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
 	os.Setenv("TESTCONTAINERS_HOST_OVERRIDE", "127.0.0.1")
 	os.Exit(m.Run())
@@ -32,15 +32,15 @@ func command(limit time.Duration, name string, args ...string) error {
 	return nil
 }
 
-// story begins a test that runs beside others.
-func story(t *testing.T) {
+// parallelDockerTest skips the test if needDocker does, and otherwise marks it as parallel.
+func parallelDockerTest(t *testing.T) {
 	t.Helper()
 	needDocker(t)
 	t.Parallel()
 }
 
-// needDocker skips the test unless the caller has just built the images, as make test-e2e does. Images that
-// merely exist may be of other code.
+// needDocker skips the test unless the caller has just built the images, as make test-e2e does. Existing
+// images may be stale.
 func needDocker(t *testing.T) {
 	t.Helper()
 	if os.Getenv("DS_E2E") != "1" {

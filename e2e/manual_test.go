@@ -16,24 +16,24 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// typist works with docker-compose.yml as a user does: with the commands of the documents, in a
-// folder that has what they need, and settings in .env.
-type typist struct {
+// user operates docker-compose.yml as a real user would: with the documented commands, in a directory that
+// has the files they need, and with settings in .env.
+type user struct {
 	t       *testing.T
 	dir     string
 	env     []string
 	project string
-	clients string // where the router listens for clients
+	clients string // the router's client address
 }
 
-// TestDocumentedCommands runs every block of commands that needs containers, in their order, on one
-// store. After each the store has converged, and has a key that the first one wrote.
+// TestDocumentedCommands runs every block that needs containers, in order, on one store. After each, the
+// store must converge and still have the key that the first block wrote.
 func TestDocumentedCommands(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	ctx := context.Background()
 	blocks, err := doctest.Blocks("..")
 	must(t, err)
-	u := newTypist(t)
+	u := newUser(t)
 	u.paste("deploy/up.sh")
 	u.healthy()
 	for _, b := range blocks {
@@ -44,7 +44,7 @@ func TestDocumentedCommands(t *testing.T) {
 			must(t, u.client().FlushAll(ctx).Err())
 		}
 		u.run(b)
-		if err := testbed.Converged(ctx, u.client(), time.Now(), patience); err != nil {
+		if err := testbed.Converged(ctx, u.client(), time.Now(), waitTimeout); err != nil {
 			u.paste("deploy/compose ps; deploy/compose logs --tail 20 router")
 			t.Fatal(err)
 		}
@@ -54,11 +54,11 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-func newTypist(t *testing.T) *typist {
+func newUser(t *testing.T) *user {
 	ctx := context.Background()
-	u := &typist{t: t, dir: t.TempDir()}
-	must(t, command(patience, "cp", "-r", "../deploy", "../docker-compose.yml", u.dir))
-	project, err := testbed.NewContainers(ctx, u.dir, "ds-e2e") // for its ports, and to be removed
+	u := &user{t: t, dir: t.TempDir()}
+	must(t, command(waitTimeout, "cp", "-r", "../deploy", "../docker-compose.yml", u.dir))
+	project, err := testbed.NewContainers(ctx, u.dir, "ds-e2e") // only to allocate ports and clean up
 	must(t, err)
 	t.Cleanup(func() { must(t, project.Destroy(ctx)) })
 	u.project, u.clients = project.Project, project.Clients
@@ -70,34 +70,34 @@ func newTypist(t *testing.T) *typist {
 	cli, err := exec.LookPath("redis-cli")
 	must(t, err)
 	must(t, doctest.Tool(tools, "redis-cli", "exec "+cli+" -p "+clients+` "$@"`))
-	must(t, doctest.Tool(tools, "make", "")) // the images are there
+	must(t, doctest.Tool(tools, "make", "")) // the images exist
 	must(t, doctest.Tool(filepath.Join(u.dir, "deploy"), "images.sh", ""))
-	// docker-compose 1.29.2 gives up after 60 s, which is short on a host that is busy.
+	// docker-compose 1.29.2 times out after 60 s, which is too short on a busy host.
 	u.env = append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "COMPOSE_HTTP_TIMEOUT=300")
 	return u
 }
 
 func port(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
 
-func (u *typist) paste(text string) { u.run(doctest.Block{Place: "e2e", Text: text}) }
+func (u *user) paste(text string) { u.run(doctest.Block{Place: "e2e", Text: text}) }
 
-func (u *typist) run(b doctest.Block) {
+func (u *user) run(b doctest.Block) {
 	u.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
 	defer cancel()
 	out, err := b.Paste(ctx, u.dir, u.env)
 	must(u.t, err)
 	u.t.Logf("%s\n%s\n%s", b.Place, b.Text, out)
 }
 
-// healthy waits until Docker calls every container healthy.
-func (u *typist) healthy() {
+// healthy waits until Docker reports every container as healthy.
+func (u *user) healthy() {
 	u.t.Helper()
 	u.paste(fmt.Sprintf(`until [ "$(docker ps -q --filter label=com.docker.compose.project=%s --filter health=healthy | wc -l)" = %d ]; do sleep 0.5; done`, u.project, testbed.Servers+1))
 }
 
-// client is a new one, with the password that the router has now.
-func (u *typist) client() *redis.Client {
+// client returns a new client with the router's current password.
+func (u *user) client() *redis.Client {
 	u.t.Helper()
 	settings, err := os.ReadFile(filepath.Join(u.dir, ".env"))
 	must(u.t, err)

@@ -11,14 +11,13 @@ import (
 	"github.com/distributedstorage/ds/chaos/schedule"
 )
 
-// TestLongestValues: many clients write and read values of the greatest length that is allowed by
-// default (--max-value), also while a server is away and the router's disk has to keep them. No
-// container needs more memory than docker-compose.yml gives it.
+// Many clients write and read values of the default maximum size (--max-value), also while a server is down
+// and the router must keep them on disk. No container may exceed its memory limit from docker-compose.yml.
 func TestLongestValues(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	s := compose(t)
 	const length, clients = 32 << 20, 16
-	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: patience, WriteTimeout: patience})
+	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: waitTimeout, WriteTimeout: waitTimeout})
 	defer patient.Close()
 	if err := patient.Set(s.ctx, "longer", make([]byte, length+1), 0).Err(); err == nil {
 		t.Errorf("%d bytes are not the most that is allowed by default", length)
@@ -39,9 +38,9 @@ func TestLongestValues(t *testing.T) {
 		all.Wait()
 	}
 	round('a')
-	s.away(s.Kill, 1)
+	s.takeDown(s.Kill, 1)
 	round('b')
-	round('c') // its journal has to replace the values of before
+	round('c') // the journal must replace the earlier values
 	must(t, s.Start(s.ctx, schedule.Server(1)))
 	s.converged()
 	for _, service := range s.Services() {

@@ -16,10 +16,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// A release is refused where it would be none, and has the same bytes each time. Its images with their Compose
-// file, its package and its archive each start a store where nothing else is.
+// TestRelease checks that invalid releases are rejected and that builds are reproducible. The images with
+// their Compose file, the package and the archive must each start a store in a clean environment.
 func TestRelease(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	const version = "99.0.0"
 	dir := t.TempDir()
 	shell := func(script string) (string, error) {
@@ -39,7 +39,7 @@ func TestRelease(t *testing.T) {
 	}
 	here, err := filepath.Abs(".")
 	must(t, err)
-	do("git clone -q '" + filepath.Dir(here) + "' source; echo >source/deploy/images.sh") // the images are there
+	do("git clone -q '" + filepath.Dir(here) + "' source; echo >source/deploy/images.sh") // the images exist
 	for _, step := range []struct{ refusal, mend string }{
 		{"take -dev away", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/sys/build/version.go"},
 		{"git status names them", "git commit -qam release"},
@@ -62,9 +62,9 @@ func TestRelease(t *testing.T) {
 		must(t, err)
 		defer func() { must(t, s.Destroy(context.Background())) }()
 		must(t, s.Up(t.Context()))
-		serves(t, s.Clients, "")
+		awaitServing(t, s.Clients, "")
 	})
-	// container starts a program in an image that a script writes, with nothing else but the release.
+	// container runs a program in an image that script produces, which contains only the release.
 	container := func(t *testing.T, form, script, program string) (name, clients string) {
 		name, clients = fmt.Sprintf("ds-release-%s-%d", form, os.Getpid()), testbed.FreePort().String()
 		do(script + " | docker import - " + name)
@@ -76,14 +76,14 @@ func TestRelease(t *testing.T) {
 		do("mkdir archive; tar xzf one/*.tar.gz --strip-components=1 -C archive")
 		name, clients := container(t, "archive", "tar c -C archive .", "/router --data /data/router --number-of-servers 1 --duplication 0")
 		do("docker exec -d " + name + " /server --router 127.0.0.1:7400 --number 0 --data /data/server --ops 127.0.0.1:8401")
-		serves(t, clients, "")
+		awaitServing(t, clients, "")
 		if out := do("docker exec " + name + " /dsctl --version"); !strings.Contains(out, version) {
 			t.Errorf("dsctl is %s", out)
 		}
 	})
 	t.Run("package", func(t *testing.T) {
 		name, clients := container(t, "package", "'"+here+"/testdata/debian.sh'", "/bin/sh /e2e/units.sh")
-		serves(t, clients, strings.TrimSpace(do("timeout 120 docker exec "+name+" sh -c '"+printPassword+"'")))
+		awaitServing(t, clients, strings.TrimSpace(do("timeout 120 docker exec "+name+" sh -c '"+printPassword+"'")))
 		do("docker exec " + name + " dpkg -r distributedstorage")
 	})
 }
@@ -91,12 +91,12 @@ func TestRelease(t *testing.T) {
 // printPassword is a shell script that waits until the package has generated its password, and prints it.
 const printPassword = `file=/etc/distributedstorage/password.env; until [ -e $file ]; do sleep 0.1; done; . $file; echo $DS_REQUIREPASS`
 
-// serves waits until a store takes a key and gives it back.
-func serves(t *testing.T, addr, password string) {
+// awaitServing waits until a store can write and read a key.
+func awaitServing(t *testing.T, addr, password string) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: password})
 	defer client.Close()
-	must(t, testbed.Until(t.Context(), patience, "the store serves", func(ctx context.Context) (bool, string) {
+	must(t, testbed.Until(t.Context(), waitTimeout, "the store serves", func(ctx context.Context) (bool, string) {
 		err := client.Set(ctx, "key", "value", time.Hour).Err()
 		return err == nil, fmt.Sprint(err)
 	}))

@@ -9,9 +9,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// A store gets two more routers, and then loses each of the three in turn.
+// A store gains two more routers, and then loses each of the three in turn.
 func TestThreeRouters(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	s := compose(t)
 	s.write()
 	s.AddRouters()
@@ -19,9 +19,9 @@ func TestThreeRouters(t *testing.T) {
 	must(t, s.client.Close())
 	s.client = load.Client(s.Clients, 0)
 	for _, router := range []string{"router", "router-1", "router-2"} {
-		must(t, testbed.AllInSync(s.ctx, s.client, testbed.Servers, patience))
+		must(t, testbed.AllInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 		must(t, s.Kill(s.ctx, router))
-		must(t, testbed.Until(s.ctx, patience, "the others serve", func(ctx context.Context) (bool, string) {
+		must(t, testbed.Until(s.ctx, waitTimeout, "the others serve", func(ctx context.Context) (bool, string) {
 			err := s.client.Set(ctx, "killed", router, 0).Err()
 			return err == nil, fmt.Sprint(err)
 		}))

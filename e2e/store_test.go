@@ -16,11 +16,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// patience is for anything that should take a second or two, on a host that is busy with other
-// stories.
-const patience = 60 * time.Second
+// waitTimeout bounds steps that normally take a second or two, on a host that runs other tests too.
+const waitTimeout = 60 * time.Second
 
-// store is one of containers, with the history of what clients asked of it.
+// store is a store in containers, with its client history.
 type store struct {
 	*testbed.Containers
 	t        *testing.T
@@ -37,11 +36,11 @@ func compose(t *testing.T) *store {
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Destroy(ctx)) })
 	must(t, c.Up(ctx))
-	return inSync(t, c)
+	return awaitInSync(t, c)
 }
 
-// inSync waits until a store that was started is in sync. If its story fails, its logs are shown.
-func inSync(t *testing.T, c *testbed.Containers) *store {
+// awaitInSync waits until a started store is in sync. If the test fails, it prints the store's logs.
+func awaitInSync(t *testing.T, c *testbed.Containers) *store {
 	t.Helper()
 	s := &store{Containers: c, t: t, ctx: context.Background(), recorder: history.NewRecorder(), client: load.Client(c.Clients, 0)}
 	t.Cleanup(func() {
@@ -52,12 +51,12 @@ func inSync(t *testing.T, c *testbed.Containers) *store {
 			}
 		}
 	})
-	must(t, testbed.AllInSync(s.ctx, s.client, testbed.Servers, patience))
+	must(t, testbed.AllInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 	return s
 }
 
-// write sets 60 keys anew, which is enough to have some on every pair of servers. Each write must be
-// acknowledged. It gives where the keys are.
+// write overwrites 60 keys, enough to cover every pair of servers, and returns their placement. Every write
+// must be acknowledged.
 func (s *store) write() (placement map[string][]int) {
 	s.t.Helper()
 	o := load.Options{Address: s.Clients, Databases: 1, Kept: 60, MaxValue: 100}
@@ -67,28 +66,28 @@ func (s *store) write() (placement map[string][]int) {
 	return placement
 }
 
-// away ends a server, and waits until the router knows.
-func (s *store) away(how func(context.Context, string) error, server int) {
+// takeDown stops a server, and waits until the router reports it down.
+func (s *store) takeDown(how func(context.Context, string) error, server int) {
 	s.t.Helper()
 	must(s.t, how(s.ctx, schedule.Server(server)))
-	must(s.t, testbed.States(s.ctx, s.client, map[int]string{server: client.Away}, patience))
+	must(s.t, testbed.States(s.ctx, s.client, map[int]string{server: client.Away}, waitTimeout))
 }
 
 func (s *store) converged() {
 	s.t.Helper()
-	must(s.t, testbed.Converged(s.ctx, s.client, time.Now(), patience))
+	must(s.t, testbed.Converged(s.ctx, s.client, time.Now(), waitTimeout))
 }
 
 func (s *store) audit() audit.Audit {
 	return audit.Audit{
 		Stack: s.Containers, Address: s.Clients, Servers: testbed.Servers, Service: schedule.Server, Routers: []string{schedule.Router},
-		Say: s.t.Logf, Limit: patience,
+		Say: s.t.Logf, Limit: waitTimeout,
 	}
 }
 
-// judge demands that the store has converged, and that each server alone has the right value of every
-// key it has a copy of.
-func (s *store) judge() {
+// verify checks that the store converges, and that each server on its own has the right value for all its
+// replicas.
+func (s *store) verify() {
 	s.t.Helper()
 	s.converged()
 	final, err := s.audit().Run(s.ctx, load.Touched(s.recorder.Operations()), s.recorder)
@@ -98,7 +97,7 @@ func (s *store) judge() {
 	}
 }
 
-// counter is a counter of the router's /metrics.
+// counter returns a counter from the router's /metrics.
 func (s *store) counter(name string) float64 {
 	s.t.Helper()
 	m, err := testbed.AskMetrics(s.ctx, s.Ops)

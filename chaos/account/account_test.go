@@ -50,7 +50,7 @@ func TestVerdict(t *testing.T) {
 	}
 }
 
-// TestOnlyWhatIsDemanded lets a scenario pass that exercises nothing but what it is there for.
+// A scenario passes without exercising mechanisms that it does not require.
 func TestOnlyWhatIsDemanded(t *testing.T) {
 	s := &Scenario{Writes: 10, Acknowledged: 10}
 	if s.Judge(schedule.Demand{}); !s.Passed() {

@@ -1,2 +1,3 @@
-// Package account owns the account of a run: the table for people, the same as JSON, the verdict.
+// Package account holds the results of chaos scenarios, decides whether they passed, and formats them as a
+// table or JSON.
 package account

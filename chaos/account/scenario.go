@@ -8,7 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/check"
 )
 
-// Scenario is the account of one scenario.
+// Scenario is the result of one scenario.
 type Scenario struct {
 	Name     string  `json:"scenario"`
 	About    string  `json:"about"`
@@ -21,31 +21,31 @@ type Scenario struct {
 	Acknowledged int64            `json:"acknowledged"`
 	Errors       map[string]int64 `json:"errors"`
 
-	Owed         int64 `json:"owed"`          // notes made
-	Buffered     int64 `json:"buffered"`      // records that no server could take
+	Owed         int64 `json:"owed"`          // hints recorded
+	Buffered     int64 `json:"buffered"`      // writes that no server could accept
 	Early        int64 `json:"early"`         // early corrections
 	Late         int64 `json:"late"`          // late corrections
-	Wiped        int64 `json:"wiped"`         // empty volumes that were noticed
-	RolledBack   int64 `json:"rolled_back"`   // old volumes that were noticed
-	Adopted      int64 `json:"adopted"`       // routers that took over the servers of another
+	Wiped        int64 `json:"wiped"`         // empty volumes detected
+	RolledBack   int64 `json:"rolled_back"`   // outdated volumes detected
+	Adopted      int64 `json:"adopted"`       // recoveries of a router from the servers
 	Declared     int64 `json:"declared_lost"` // records that the store itself declared lost
 	RouterFull   int   `json:"router_killed_with_table_and_buffer"`
 	MemoryKilled int   `json:"killed_for_memory"`
 	Backups      int   `json:"backups"`
 
 	Classes []check.Class      `json:"latencies"`
-	Worst   map[string]float64 `json:"longest_write_ms"` // around each kind of fault
+	Worst   map[string]float64 `json:"longest_write_ms"` // by kind of fault
 	Bound   float64            `json:"live_bound_ms"`
-	Gap     float64            `json:"longest_gap_s"` // in which nobody was answered
+	Gap     float64            `json:"longest_gap_s"` // without any successful reply
 
 	Converge float64         `json:"seconds_to_converge"`
 	Findings []check.Finding `json:"findings"`
-	Demands  []string        `json:"unmet_demands"` // why the run has proved nothing
-	Fault    string          `json:"fault"`         // why it could not be finished
+	Demands  []string        `json:"unmet_demands"` // why the run is inconclusive
+	Fault    string          `json:"fault"`         // why the run was aborted
 	Course   Course          `json:"timeline"`
 }
 
-// Course is what happened over time, for the page.
+// Course holds the time series for the HTML report.
 type Course struct {
 	Seconds float64           `json:"seconds"`
 	Rates   []timeline.Rate   `json:"rates"`
@@ -53,15 +53,15 @@ type Course struct {
 	Bands   []timeline.Band   `json:"faults"`
 }
 
-// minAcknowledged is the share of writes that must have been acknowledged: a run in which too
-// little succeeded proves nothing. Scenarios without any server for a third of the time, and short
-// of a router for a tenth, stay above it.
+// minAcknowledged is the share of writes that must be acknowledged for a run to be conclusive. A scenario
+// with no server for a third of the time, and no router for a tenth, stays above it.
 const minAcknowledged = 0.3
 
-// minHealthy is how many operations on keys with healthy servers LIVE is worth something with.
+// minHealthy is the number of operations on healthy keys that the LIVE rule needs to be meaningful.
 const minHealthy = 100
 
-// Judge fills in the demands that were not met, and what the store itself declared lost.
+// CheckCoverage records the unmet requirements, and adds a finding if the store itself declared records
+// lost.
 func (s *Scenario) Judge(d schedule.Demand) {
 	for _, demand := range []struct {
 		made      bool
@@ -91,18 +91,18 @@ func (s *Scenario) Judge(d schedule.Demand) {
 	}
 }
 
-// Passed is the verdict.
+// Passed reports whether the scenario completed, met its requirements and had no findings.
 func (s *Scenario) Passed() bool {
 	return len(s.Findings) == 0 && len(s.Demands) == 0 && s.Fault == ""
 }
 
-// Lost, Stale and Other count the keys of which a promise was broken.
+// Lost returns the number of keys that violate NOLOSS.
 func (s *Scenario) Lost() int { return check.Keys(s.Findings, check.NoLoss) }
 
-// Stale: see Lost.
+// Stale returns the number of keys that violate FRESH.
 func (s *Scenario) Stale() int { return check.Keys(s.Findings, check.Fresh) }
 
-// Other: see Lost.
+// Other returns the number of keys that violate each remaining rule, summed.
 func (s *Scenario) Other() int {
 	n := 0
 	for _, rule := range []check.Rule{check.NoGhost, check.Conv, check.Live, check.Moment, check.Undecided} {
@@ -111,7 +111,7 @@ func (s *Scenario) Other() int {
 	return n
 }
 
-// Verdict in a word.
+// Verdict returns "ok" or "FAILED".
 func (s *Scenario) Verdict() string {
 	if s.Passed() {
 		return "ok"

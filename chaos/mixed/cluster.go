@@ -16,15 +16,15 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// node is a process of the store, with what the harness currently does to it.
+// node is a process of the store, with its active faults.
 type node struct {
 	*testbed.Program
 	number  int    // routers come first
-	volume  string // the folder above its data; a mount point if mounted
+	volume  string // parent of the data directory; a mount point if mounted
 	mounted bool
 
-	faults  int  // active ones
-	pauses  int  // likewise
+	faults  int  // active faults
+	pauses  int  // active pauses
 	mayExit bool // in this round it was killed, or lacked disk space or descriptors
 }
 
@@ -36,7 +36,7 @@ type cluster struct {
 
 	mu        sync.Mutex
 	nodes     []*node
-	claimed   map[string]bool // what takes one fault at a time
+	claimed   map[string]bool // resources reserved by an active fault
 	broken    [routers]int    // faults on the link between the two other routers
 	fullDisks int
 	changes   int
@@ -83,7 +83,7 @@ func (c *cluster) close() {
 	}
 }
 
-// observe returns the health of the store, and the processes that run.
+// observe returns the store's health and the PIDs of the running processes.
 func (c *cluster) observe() (h health, pids []int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,7 +111,7 @@ func (c *cluster) count(faults *int) (undo func()) {
 	return func() { add(-1) }
 }
 
-// claim reserves things that take one fault at a time, all of them or none.
+// claim reserves all the named resources, or none. Each admits one fault at a time.
 func (c *cluster) claim(names ...string) (release func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +132,7 @@ func (c *cluster) claim(names ...string) (release func(), err error) {
 
 var errDown = errors.New("its target is down")
 
-// findPid returns the process of a node.
+// findPid returns the PID of a node, or errDown.
 func (c *cluster) findPid(n *node) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -159,7 +159,7 @@ func (c *cluster) allowExit(n *node, allowed bool) {
 	n.mayExit = allowed
 }
 
-// killNode is kill -9. It waits without the lock, because a traced process dies slowly.
+// killNode sends SIGKILL. It waits without the lock, because a traced process is slow to exit.
 func (c *cluster) killNode(n *node) {
 	c.mu.Lock()
 	n.mayExit = true
@@ -178,12 +178,12 @@ func (c *cluster) restartNode(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	return testbed.Until(ctx, patience, n.Name+" opens its volume", func(ctx context.Context) (bool, string) {
+	return testbed.Until(ctx, harnessTimeout, n.Name+" opens its volume", func(ctx context.Context) (bool, string) {
 		status, _ := fetch(ctx, n.Flag("--ops"), "/healthz")
 		_, err := c.findPid(n)
 		return err != nil || status != 0 && status != http.StatusAccepted, fmt.Sprint("/healthz says ", status)
 	})
 }
 
-// patience ends a wait of the harness that is no promise of the store.
-const patience = 2 * time.Minute
+// harnessTimeout bounds waits for which the store guarantees no time limit.
+const harnessTimeout = 2 * time.Minute

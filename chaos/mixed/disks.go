@@ -41,7 +41,7 @@ func (c *cluster) checkSupported(k kind) (err error) {
 	return err
 }
 
-// delaySyncs has strace hold every sync of a process. Killing strace releases the syncs at once.
+// delaySyncs uses strace to delay every sync of a process. Killing strace releases the syncs at once.
 func (r *run) delaySyncs(ctx context.Context, f fault, n *node) error {
 	pid, err := r.findPid(n)
 	if err != nil {
@@ -55,7 +55,7 @@ func (r *run) delaySyncs(ctx context.Context, f fault, n *node) error {
 	}
 	defer func() { _ = strace.Process.Kill(); _ = strace.Wait() }()
 	tracer := fmt.Sprintf("TracerPid:\t%d\n", strace.Process.Pid)
-	for began := time.Now(); time.Since(began) < limit && load.Sleep(ctx, 20*time.Millisecond); {
+	for began := time.Now(); time.Since(began) < livenessLimit && load.Sleep(ctx, 20*time.Millisecond); {
 		if status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)); strings.Contains(string(status), tracer) {
 			r.hold(ctx, f, fmt.Sprintf("%s, %v a sync", n.Name, f.delay))
 			return nil

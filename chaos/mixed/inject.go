@@ -46,7 +46,7 @@ func (r *run) inject(ctx context.Context, f fault) error {
 	return r.crashNode(ctx, f, n)
 }
 
-// resolve finds the nodes that have the roles now.
+// resolve returns the nodes that currently have the roles.
 func (r *run) resolve(roles []role) (nodes []*node) {
 	leader := int(r.watch.leader.Load())
 	for _, ro := range roles {
@@ -69,12 +69,12 @@ func (r *run) claimNode(n *node) (claimed *node, release func(), err error) {
 	return n, release, err
 }
 
-// hold logs a fault that has taken effect, and waits until it is to end. A fault that is meant to outlast the
-// limit stays until the store serves: on a busy machine the clock of the judge is slow.
+// hold logs an injected fault and waits for its duration. A fault that is meant to outlast the liveness
+// limit stays until the store serves, because the checker's clock runs slow on a busy machine.
 func (r *run) hold(ctx context.Context, f fault, target string) {
 	r.logf("%s for %v: %s", f.kind, f.lasts, target)
 	load.Sleep(ctx, f.lasts)
-	for f.lasts > limit && r.watch.inOutage() && load.Sleep(ctx, tick) {
+	for f.lasts > livenessLimit && r.watch.inOutage() && load.Sleep(ctx, tick) {
 	}
 }
 
@@ -95,8 +95,8 @@ func (r *run) pauseNodes(ctx context.Context, f fault, targets []*node) error {
 	return nil
 }
 
-// crashNode kills a process and starts it again: on an empty volume if the fault is a wipe. A wiped router
-// counts as impaired until the end of the round shows that it has its vote.
+// crashNode kills and restarts a process, on an empty volume if the fault is a wipe. A wiped router counts
+// as impaired until the end of the round confirms that it can vote.
 func (r *run) crashNode(ctx context.Context, f fault, n *node) error {
 	if _, err := r.findPid(n); err != nil {
 		return err
@@ -116,15 +116,16 @@ func (r *run) crashNode(ctx context.Context, f fault, n *node) error {
 	return nil
 }
 
-// limitDescriptors lowers the limit of open files to what the process has, or far below. Idle clients take
-// what is left, and the other routers lose their connections, so they must be accepted again.
+// limitDescriptors lowers a process's open-file limit to its current usage, or far below. Idle clients use
+// up the remaining descriptors, and the other routers' connections are reset, so that they must be accepted
+// again.
 func (r *run) limitDescriptors(ctx context.Context, f fault, n *node) error {
 	pid, err := r.findPid(n)
 	if err != nil {
 		return err
 	}
 	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
-	var usual syscall.Rlimit // the programs inherit it, and raise it as this one does
+	var usual syscall.Rlimit // the processes inherit this limit, and raise it as this one does
 	if err = errors.Join(err, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual)); err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func (r *run) limitDescriptors(ctx context.Context, f fault, n *node) error {
 	}
 	defer func() {
 		if _, down := r.findPid(n); down == nil {
-			_ = setLimit(usual.Cur) // it may exit just now
+			_ = setLimit(usual.Cur) // the process may be exiting
 		}
 	}()
 	if n.number < routers {
@@ -174,7 +175,7 @@ func (r *run) impairLinks(ctx context.Context, f fault, n *node) error {
 		}
 	}
 	self := n.number
-	var proxies [][2]*faultproxy.Proxy // that the router dials through, and is dialed through
+	var proxies [][2]*faultproxy.Proxy // outgoing and incoming proxy of each link
 	var names, claims []string
 	var counters []*int
 	for _, step := range [][]int{{1}, {2}, {1, 2}, {1, 2}, nil}[f.variant/4%5] {
@@ -214,20 +215,20 @@ func (r *run) setRules(p *faultproxy.Proxy, up, down faultproxy.Rules, reset boo
 		if reset {
 			p.Cut()
 		}
-		p.Both(r.usualRules)
+		p.Both(r.baseRules)
 	}
 }
 
 // slowRate is 100 Mbit/s.
 const slowRate = 100_000_000 / 8
 
-// setUsualRate limits every link that no fault impairs, in bytes a second; 0 lifts the limit. No fault may be
+// setBaseRate limits every unimpaired link, in bytes per second. 0 removes the limit. No fault may be
 // active.
-func (r *run) setUsualRate(rate int) {
-	r.usualRules = faultproxy.Rules{Rate: rate}
+func (r *run) setBaseRate(rate int) {
+	r.baseRules = faultproxy.Rules{Rate: rate}
 	for _, p := range slices.Concat(r.Between[0][:], r.Between[1][:], r.Between[2][:], r.Doors[:]) {
 		if p != nil {
-			p.Both(r.usualRules)
+			p.Both(r.baseRules)
 		}
 	}
 }

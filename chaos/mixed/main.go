@@ -1,8 +1,8 @@
-// Command mixed owns the chaos scenario on real processes.
+// Command mixed runs a chaos test on local processes.
 //
-// It runs three routers and four servers on the loopback, and injects overlapping faults drawn from a seed.
-// Beside the safety checks of package check, it judges liveness and the honesty of the probes (judge.go).
-// It needs Linux, and root for the faults of disks.
+// It runs three routers and four servers on loopback, and injects overlapping faults drawn from a seed. In
+// addition to the safety rules of package check, it checks liveness and the accuracy of the health probes
+// (checker.go). It needs Linux, and root for disk faults.
 package main
 
 import (
@@ -66,7 +66,7 @@ func (s *settings) runScenario(ctx context.Context, binaries testbed.Binaries, d
 	defer c.close()
 	r := &run{
 		settings: s, cluster: c, out: io.MultiWriter(log, os.Stdout), began: time.Now(), recorder: history.NewRecorder(),
-		tally: newTally(), watch: &watcher{cluster: c, judge: newJudge(), answers: map[string][2]int{}},
+		tally: newTally(), watch: &watcher{cluster: c, checker: newChecker(), probeResults: map[string][2]int{}},
 	}
 	for _, k := range kinds {
 		switch err := c.checkSupported(k); {
@@ -79,7 +79,7 @@ func (s *settings) runScenario(ctx context.Context, binaries testbed.Binaries, d
 		}
 	}
 	r.logf("seed %d, faults %v", s.Seed, r.kinds)
-	err = r.play(ctx)
+	err = r.execute(ctx)
 	r.printSummary()
 	return errors.Join(err, c.SaveLogs(s.Report))
 }

@@ -19,14 +19,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// Databases beside those of the recorded clients and the accounts.
+// Databases that neither the recorded clients nor the bank workload use.
 const (
 	probeDatabase   = 8
 	backlogDatabase = 9
 )
 
-// resizeStore asks for four servers if the store has three, and for three otherwise. The copies move during
-// the following faults.
+// resizeStore scales the store to four servers if it has three, and to three otherwise. Rebalancing
+// overlaps with the following faults.
 func (r *run) resizeStore(ctx context.Context) error {
 	db := load.Client(r.Clients(), 0)
 	defer db.Close()
@@ -54,7 +54,7 @@ func (r *run) backUpUnderWrites(ctx context.Context, f fault, n *node) error {
 	load.Sleep(ctx, f.lasts/4)
 	if err := r.backUp(ctx, n, 20*time.Second); err != nil {
 		r.logf("the backup did not complete: %v", err)
-		r.tally.note("backups that did not complete")
+		r.tally.countEvent("backups that did not complete")
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (r *run) backUp(ctx context.Context, n *node, timeout time.Duration) error 
 	if err := testbed.CheckBackup(path); err != nil {
 		r.fail(fmt.Errorf("MOMENT: a backup is not of one moment: %w", err))
 	}
-	r.tally.note("backups checked")
+	r.tally.countEvent("backups checked")
 	return nil
 }
 
@@ -117,9 +117,9 @@ func (r *run) buildBacklog(ctx context.Context, server *node) (clear func() erro
 	}, err
 }
 
-// checkWhole returns an error unless every router serves a new connection, has its vote and keeps up, and
-// every server that runs is connected.
-func (r *run) checkWhole(ctx context.Context) error {
+// checkRecovered returns an error unless every router serves a new connection, can vote and is not lagging,
+// and every running server is connected.
+func (r *run) checkRecovered(ctx context.Context) error {
 	for _, n := range r.nodes[:routers] {
 		db := load.Client(n.Flag("--clients"), probeDatabase)
 		err := errors.Join(r.watch.request(ctx, db, reading), r.watch.request(ctx, db, writing))

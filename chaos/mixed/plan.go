@@ -29,11 +29,11 @@ var allKinds = []kind{pause, kill, hungDisk, slowDisk, fullDisk, slowLink, oneWa
 
 const (
 	routers = 3
-	servers = 4 // the last one is a spare while the store has its first size
+	servers = 4 // the last one is a standby until the first resize
 )
 
-// role names a process by what it does when the fault begins: 0 is the leader, 1 and 2 are the routers after
-// it, and the servers follow.
+// role identifies a process at the time a fault begins: 0 is the leader, 1 and 2 are the next routers, and
+// the servers follow.
 type role int
 
 // fault is one planned fault.
@@ -125,8 +125,8 @@ func (p *planner) drawSet() (set []role) {
 }
 
 // drawDuration is uniform on a logarithmic scale.
-func (p *planner) drawDuration(least, most time.Duration) time.Duration {
-	d := float64(least) * math.Pow(float64(most)/float64(least), p.rng.Float64())
+func (p *planner) drawDuration(lo, hi time.Duration) time.Duration {
+	d := float64(lo) * math.Pow(float64(hi)/float64(lo), p.rng.Float64())
 	return time.Duration(d).Round(time.Millisecond)
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// tally counts what a run did.
+// tally counts the faults and events of a run.
 type tally struct {
 	mu      sync.Mutex
 	applied map[kind]int
@@ -45,7 +45,7 @@ func (t *tally) wasApplied(k kind) bool {
 	return t.applied[k] > 0
 }
 
-func (t *tally) note(event string) {
+func (t *tally) countEvent(event string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.notes[event]++
@@ -66,9 +66,9 @@ func (r *run) printSummary() {
 	}
 	fmt.Fprintln(table, "\nPROBE\tPASSED\tFAILED")
 	for _, name := range probeNames {
-		fmt.Fprintf(table, "%s\t%d\t%d\n", name, r.watch.answers[name][1], r.watch.answers[name][0])
+		fmt.Fprintf(table, "%s\t%d\t%d\n", name, r.watch.probeResults[name][1], r.watch.probeResults[name][0])
 	}
-	j := r.watch.judge
+	j := r.watch.checker
 	fmt.Fprintf(table, "\nlongest outage with a healthy majority: PING %.1f s, GET %.1f s, MSET %.1f s\n",
 		j.worstGap[answering].Seconds(), j.worstGap[reading].Seconds(), j.worstGap[writing].Seconds())
 	fmt.Fprintf(table, "%.0f s of %.0f s counted; in the rest a process waited for a CPU\n", j.now.Seconds(), r.tally.elapsed.Seconds())
@@ -78,7 +78,7 @@ func (r *run) printSummary() {
 	}
 }
 
-// saveEvidence writes what each program says of itself to the report folder, with its goroutines.
+// saveEvidence writes each process's status and goroutine dump to the report directory.
 func (r *run) saveEvidence() {
 	var all sync.WaitGroup
 	defer all.Wait()

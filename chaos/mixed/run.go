@@ -20,12 +20,13 @@ import (
 )
 
 const (
-	// recoveryLimit is the time that a healed store has to become whole again, by the clock of the judge.
+	// recoveryLimit is the time that a healed store has to recover fully, on the checker's clock.
 	recoveryLimit = 15 * time.Second
-	// refillLimit is the same after a wipe.
+	// refillLimit replaces recoveryLimit after a wipe.
 	refillLimit = 30 * time.Second
-	// extraRounds are the most that a run adds after its time, for kinds of fault that were only skipped so far.
-	extraRounds = 20
+	// maxExtraRounds bounds the rounds added after the duration, for kinds of fault that were always
+	// skipped.
+	maxExtraRounds = 20
 )
 
 // run is one run of the scenario.
@@ -42,7 +43,7 @@ type run struct {
 
 	absent       *node  // the server for which a backlog is kept
 	voteRegained func() // ends the impairment of a wiped router
-	usualRules   faultproxy.Rules
+	baseRules    faultproxy.Rules
 
 	failOnce sync.Once
 	failure  error
@@ -54,7 +55,8 @@ func (r *run) logf(format string, args ...any) {
 	fmt.Fprintf(r.out, "%s %6.1f  %s\n", now.UTC().Format("15:04:05.000"), now.Sub(r.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// fail ends the run with its first error. It saves the state of the programs while the faults still hold.
+// fail ends the run with its first error. It saves the state of the processes while the faults are still
+// active.
 func (r *run) fail(err error) {
 	if err == nil {
 		return
@@ -68,8 +70,8 @@ func (r *run) fail(err error) {
 	})
 }
 
-// play starts the store, breaks it under load, and checks what it holds in the end.
-func (r *run) play(ctx context.Context) error {
+// execute starts the store, injects faults under load, and checks the final state.
+func (r *run) execute(ctx context.Context) error {
 	ctx, r.abort = context.WithCancel(ctx)
 	defer r.abort()
 	clients := load.Options{
@@ -83,7 +85,7 @@ func (r *run) play(ctx context.Context) error {
 	watching, stopWatching := context.WithCancel(ctx)
 	background.Go(func() { r.watch.watch(watching, r.fail) })
 	background.Go(func() { r.fail(load.Run(watching, clients, r.recorder)) })
-	r.fail(r.playRounds(ctx))
+	r.fail(r.runRounds(ctx))
 	stopWatching()
 	background.Wait()
 	r.tally.elapsed = time.Since(r.began)
@@ -95,7 +97,7 @@ func (r *run) play(ctx context.Context) error {
 
 // prepare starts the store and writes the keys that later are only read.
 func (r *run) prepare(ctx context.Context, clients load.Options) error {
-	if err := harness.Start(ctx, r.Processes, patience); err != nil {
+	if err := harness.Start(ctx, r.Processes, harnessTimeout); err != nil {
 		return err
 	}
 	db := load.Client(r.Clients(), probeDatabase)
@@ -104,8 +106,8 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 	for n := range int64(probeKeys) {
 		pairs = append(pairs, probeKey(n), n)
 	}
-	err := testbed.Until(ctx, patience, "the first keys are written", func(ctx context.Context) (bool, string) {
-		err := errors.Join(db.MSet(ctx, pairs...).Err(), r.checkWhole(ctx), testbed.OpenAccounts(ctx, r.Router.Flag("--clients")))
+	err := testbed.Until(ctx, harnessTimeout, "the first keys are written", func(ctx context.Context) (bool, string) {
+		err := errors.Join(db.MSet(ctx, pairs...).Err(), r.checkRecovered(ctx), testbed.OpenAccounts(ctx, r.Router.Flag("--clients")))
 		return err == nil, fmt.Sprint(err)
 	})
 	if err != nil {
@@ -114,13 +116,13 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 	if err := load.Fill(clients, r.recorder); err != nil {
 		return err
 	}
-	if err := testbed.Converged(ctx, db, time.Time{}, patience); err != nil {
+	if err := testbed.Converged(ctx, db, time.Time{}, harnessTimeout); err != nil {
 		return err
 	}
 	return r.watch.awaitProbes(ctx)
 }
 
-func (r *run) playRounds(ctx context.Context) error {
+func (r *run) runRounds(ctx context.Context) error {
 	plan := newPlanner(r.Seed, r.kinds)
 	for extra := 0; ; {
 		missing := slices.DeleteFunc(slices.Clone(r.kinds), r.tally.wasApplied)
@@ -128,30 +130,30 @@ func (r *run) playRounds(ctx context.Context) error {
 			if len(missing) == 0 {
 				return nil
 			}
-			if extra++; extra > extraRounds {
+			if extra++; extra > maxExtraRounds {
 				return fmt.Errorf("NOT PROVED: these kinds of fault were never applied: %v", missing)
 			}
 			plan = newPlanner(r.Seed+uint64(extra), missing)
 		}
-		if err := r.playRound(ctx, plan.nextRound()); err != nil {
+		if err := r.runRound(ctx, plan.nextRound()); err != nil {
 			return err
 		}
 	}
 }
 
-// playRound injects overlapping faults, and waits until the store is whole again. So every round begins with
-// three votes, and no volume is wiped while another router still waits for its own.
-func (r *run) playRound(ctx context.Context, round []fault) (err error) {
+// runRound injects overlapping faults and waits for full recovery. Every round therefore begins with three
+// voters, and no volume is wiped while another router is still being refilled.
+func (r *run) runRound(ctx context.Context, round []fault) (err error) {
 	clearBacklog := func() error { return nil }
 	if hasKind(round, wipe) {
 		if clearBacklog, err = r.buildBacklog(ctx, r.nodes[routers+round[0].variant%testbed.Servers]); err != nil {
 			return err
 		}
-		if err := r.awaitWhole(ctx); err != nil {
+		if err := r.awaitRecovered(ctx); err != nil {
 			return err
 		}
-		r.setUsualRate(slowRate) // a snapshot must wait for the network, as it does between hosts
-		defer r.setUsualRate(0)
+		r.setBaseRate(slowRate) // a snapshot must wait for the network, as it does between hosts
+		defer r.setBaseRate(0)
 	}
 	r.logf("router-%d leads", r.watch.leader.Load())
 	var faults sync.WaitGroup
@@ -167,7 +169,7 @@ func (r *run) playRound(ctx context.Context, round []fault) (err error) {
 		return ctx.Err()
 	}
 	r.logf("healed")
-	if err := r.awaitWhole(ctx); err != nil {
+	if err := r.awaitRecovered(ctx); err != nil {
 		return err
 	}
 	if r.voteRegained != nil {
@@ -180,8 +182,8 @@ func (r *run) playRound(ctx context.Context, round []fault) (err error) {
 	return clearBacklog()
 }
 
-func (r *run) awaitWhole(ctx context.Context) error {
-	return r.await(ctx, "RECOVERY: every router serves and has its vote, and every server is connected", r.checkWhole)
+func (r *run) awaitRecovered(ctx context.Context) error {
+	return r.await(ctx, "RECOVERY: every router serves and has its vote, and every server is connected", r.checkRecovered)
 }
 
 // await repeats an attempt until it succeeds, and meanwhile restarts processes as a supervisor would.
@@ -217,7 +219,7 @@ func (r *run) restartExited(ctx context.Context) error {
 			return fmt.Errorf("CRASH: %s has exited:\n%s", n.Name, n.Tail(5))
 		}
 		r.logf("%s has exited, and is restarted: %.300s", n.Name, n.Tail(1))
-		r.tally.note("exits for lack of disk space or descriptors")
+		r.tally.countEvent("exits for lack of disk space or descriptors")
 		if err := r.restartNode(ctx, n); err != nil {
 			return err
 		}
@@ -230,17 +232,17 @@ func (r *run) checkSafety(ctx context.Context) error {
 	r.logf("waiting for convergence")
 	db := load.Client(r.Clients(), 0)
 	defer db.Close()
-	if err := testbed.Moved(ctx, db, 0, 2*patience); err != nil {
+	if err := testbed.Moved(ctx, db, 0, 2*harnessTimeout); err != nil {
 		return fmt.Errorf("CONV: %w", err)
 	}
 	if err := testbed.Converged(ctx, db, time.Now(), time.Minute); err != nil {
 		return fmt.Errorf("CONV: %w", err)
 	}
-	if err := r.backUp(ctx, r.nodes[0], patience); err != nil {
+	if err := r.backUp(ctx, r.nodes[0], harnessTimeout); err != nil {
 		return fmt.Errorf("RECOVERY: the healed store cannot be backed up: %w", err)
 	}
 	keys := load.Touched(r.recorder.Operations())
-	err := testbed.Until(ctx, patience, "every key is read", func(context.Context) (bool, string) {
+	err := testbed.Until(ctx, harnessTimeout, "every key is read", func(context.Context) (bool, string) {
 		err := audit.Reads(ctx, r.Clients(), keys, r.recorder)
 		return err == nil, fmt.Sprint(err)
 	})

@@ -9,15 +9,16 @@ import (
 
 const (
 	tick = 250 * time.Millisecond
-	// leastCredit is the share of a tick that always counts, so that a store that never serves again fails on
-	// the busiest machine too.
-	leastCredit = tick / 10
+	// minCredit is the share of a tick that always counts, so that a store that never recovers fails even
+	// on the busiest machine.
+	minCredit = tick / 10
 )
 
-// creditTime returns how much of a tick counts against the store. The tick took elapsed, and the process that
-// fared worst waited for a CPU for starved. A late tick counts no more than a punctual one.
+// creditTime returns how much of a tick counts against the store. elapsed is the tick's real length, and
+// starved the longest time that any process waited for a CPU. A late tick counts no more than a punctual
+// one.
 func creditTime(elapsed, starved time.Duration) time.Duration {
-	return min(elapsed, tick, max(leastCredit, elapsed-starved))
+	return min(elapsed, tick, max(minCredit, elapsed-starved))
 }
 
 // runQueues measures how long processes wait for a CPU. It holds each one's total so far.

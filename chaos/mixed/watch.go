@@ -26,19 +26,19 @@ const (
 	probeTimeout = 2 * time.Second
 )
 
-// watcher feeds the judge: with the time, with requests through each router, and with the answers of probes.
+// watcher feeds the checker with clock ticks, requests through each router, and probe results.
 type watcher struct {
 	cluster *cluster
-	leader  atomic.Int32 // the router that last said that it leads
+	leader  atomic.Int32 // the router that last reported itself as leader
 	reads   atomic.Int64
 	missing error // routes that the binaries lack
 
-	mu      sync.Mutex
-	judge   *judge
-	answers map[string][2]int // of each probe: failed, passed
+	mu           sync.Mutex
+	checker      *checker
+	probeResults map[string][2]int // failures and passes by probe
 }
 
-// watch works until the context ends. It calls fail with the first violation.
+// watch runs until ctx is done. It calls fail with the first violation.
 func (w *watcher) watch(ctx context.Context, fail func(error)) {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -71,31 +71,31 @@ func (w *watcher) watch(ctx context.Context, fail func(error)) {
 		last = time.Now()
 		credit := creditTime(elapsed, queues.measureWorst(append(pids, os.Getpid())))
 		w.mu.Lock()
-		w.judge.advance(credit, h)
-		violation := w.judge.violation
+		w.checker.advance(credit, h)
+		violation := w.checker.violation
 		w.mu.Unlock()
 		fail(violation)
 	}
 }
 
-// now reads the clock of the judge.
+// now reads the checker's clock.
 func (w *watcher) now() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.judge.now
+	return w.checker.now
 }
 
 func (w *watcher) inOutage() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.judge.inOutage()
+	return w.checker.inOutage()
 }
 
 func (w *watcher) requestAll(ctx context.Context, db *redis.Client, router int) {
 	for s := range services {
 		if err := w.request(ctx, db, s); err == nil {
 			w.mu.Lock()
-			w.judge.recordServed(router, s)
+			w.checker.recordServed(router, s)
 			w.mu.Unlock()
 		} else if s == answering {
 			return
@@ -116,35 +116,35 @@ func (w *watcher) request(ctx context.Context, db *redis.Client, s service) erro
 	return db.Ping(ctx).Err()
 }
 
-// pollProbe asks one probe again and again. dsctl is costly to start, so it runs less often while the store
+// pollProbe runs one probe repeatedly. dsctl is costly to start, so it runs less often while the store
 // serves.
 func (w *watcher) pollProbe(ctx context.Context, p probe) {
 	for i := 0; load.Sleep(ctx, probeEvery); i++ {
 		w.mu.Lock()
-		asked, silence := w.judge.now, w.judge.now-w.judge.lastTrue(p)
+		asked, silence := w.checker.now, w.checker.now-w.checker.lastTrue(p)
 		w.mu.Unlock()
 		if p.name == statusProbe && silence <= probeEvery && i%20 != 0 {
 			continue
 		}
-		fine := w.askProbe(ctx, p)
+		fine := w.runProbe(ctx, p)
 		if fine && p.name == "/leads" {
 			w.leader.Store(int32(p.router))
 		}
 		w.mu.Lock()
-		w.judge.recordProbe(p, asked, fine)
-		counts := w.answers[p.name]
+		w.checker.recordProbe(p, asked, fine)
+		counts := w.probeResults[p.name]
 		if fine {
 			counts[1]++
 		} else {
 			counts[0]++
 		}
-		w.answers[p.name] = counts
+		w.probeResults[p.name] = counts
 		w.mu.Unlock()
 	}
 }
 
-// awaitProbes waits until each probe passes on some router of the healthy store: a probe that never passes
-// cannot be caught in a lie. A route that the binaries lack is recorded as missing.
+// awaitProbes waits until each probe passes on some router of the healthy store, because a probe that never
+// passes would satisfy the accuracy check trivially. A route that the binaries lack is recorded as missing.
 func (w *watcher) awaitProbes(ctx context.Context) error {
 	for _, name := range probeNames {
 		if name != statusProbe {
@@ -153,9 +153,9 @@ func (w *watcher) awaitProbes(ctx context.Context) error {
 				continue
 			}
 		}
-		err := testbed.Until(ctx, patience, name+" passes on a healthy store", func(ctx context.Context) (bool, string) {
+		err := testbed.Until(ctx, harnessTimeout, name+" passes on a healthy store", func(ctx context.Context) (bool, string) {
 			for router := range routers {
-				if w.askProbe(ctx, probe{router, name}) {
+				if w.runProbe(ctx, probe{router, name}) {
 					return true, ""
 				}
 			}
@@ -168,13 +168,13 @@ func (w *watcher) awaitProbes(ctx context.Context) error {
 	return nil
 }
 
-func (w *watcher) askProbe(ctx context.Context, p probe) (fine bool) {
+func (w *watcher) runProbe(ctx context.Context, p probe) (fine bool) {
 	n := w.cluster.nodes[p.router]
 	if p.name != statusProbe {
 		status, _ := fetch(ctx, n.Flag("--ops"), p.name)
 		return status == http.StatusOK
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, livenessLimit)
 	defer cancel()
 	dsctl := exec.CommandContext(ctx, w.cluster.binaries.Dsctl, "--addr", n.Flag("--clients"), "status", "--ops", n.Flag("--ops"))
 	return dsctl.Run() == nil
@@ -182,7 +182,7 @@ func (w *watcher) askProbe(ctx context.Context, p probe) (fine bool) {
 
 var probeClient = http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// fetch returns the status and the body of a route of an ops port. The status is 0 if there is no answer.
+// fetch returns the HTTP status and body of an ops route. The status is 0 if there is no response.
 func fetch(ctx context.Context, address, route string) (status int, body []byte) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+route, nil)
 	if err != nil {

@@ -1,4 +1,4 @@
-# The proxy between the router and one server, alone in an empty image. internal/test/testbed builds both.
+# The fault proxy between the router and one server. Package testbed builds the binary and this image.
 FROM scratch
 COPY proxy /
 USER 10001:10001

@@ -1,5 +1,5 @@
-# Beside docker-compose.yml: leads the link of server 2 through a proxy that can spoil it.
-# What the proxy does is set from outside, at its own port.
+# Override for docker-compose.yml: routes the link of server 2 through a fault proxy.
+# Tests set the proxy's rules through its control port.
 
 services:
   proxy:

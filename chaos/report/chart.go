@@ -9,19 +9,19 @@ import (
 	"github.com/distributedstorage/ds/chaos/timeline"
 )
 
-// The measures of a chart, in the units of its own picture.
+// Chart dimensions, in SVG units.
 const (
 	width       = 1060.0
-	left        = 74 // of the names
+	left        = 74 // margin for labels
 	right       = 8.0
 	laneHeight  = 18.0
 	laneGap     = 5.0
 	panelHeight = 120.0
 	panelGap    = 34.0 // above each panel, for its title
-	labelled    = 6.8  // width of a letter, about
+	charWidth   = 6.8  // approximate width of a character
 )
 
-// chart is the timeline of a scenario: lanes of faults above panels with curves, on one axis.
+// chart is the SVG timeline of a scenario: fault lanes above panels of curves, on a shared time axis.
 type chart struct {
 	Width, Height float64
 	Shades        []box
@@ -48,7 +48,7 @@ type band struct {
 type panel struct {
 	X, TitleY float64
 	Title     string
-	Keys      []string // the classes of its curves, which are their names too
+	Keys      []string // CSS classes of the curves, also used as the legend
 	Ticks     []tick
 	Area      string
 	Curves    []curve
@@ -61,7 +61,7 @@ type tick struct {
 	Text                string
 }
 
-// newChart draws a course; nil if there is nothing to draw.
+// newChart lays out the chart, or returns nil if there is too little data.
 func newChart(c account.Course) *chart {
 	if c.Seconds <= 0 || len(c.Rates) < 2 {
 		return nil
@@ -82,12 +82,12 @@ func newChart(c account.Course) *chart {
 	for _, b := range c.Bands {
 		d.chart.Shades = append(d.chart.Shades, d.box(b.From, b.Mended, top+panelGap-8, d.y-top-panelGap+8))
 	}
-	d.times()
+	d.timeAxis()
 	d.chart.Height = d.y + 24
 	return d.chart
 }
 
-// series is the points of a curve, broken where nothing is known.
+// series holds the points of a curve, with gaps where no sample is known.
 type series struct {
 	name   string
 	points []point
@@ -100,7 +100,7 @@ type point struct {
 
 func rates(all []timeline.Rate, value func(timeline.Rate) float64) []point {
 	var points []point
-	for i, r := range all[:len(all)-1] { // the last one is not whole
+	for i, r := range all[:len(all)-1] { // the last bucket is incomplete
 		points = append(points, point{(float64(i) + 0.5) * float64(timeline.Width) / 1e9, value(r), true})
 	}
 	return points
@@ -114,7 +114,7 @@ func samples(all []timeline.Sample, value func(timeline.Sample) float64) []point
 	return points
 }
 
-// drawing is a chart in the making; y is how far down it is.
+// drawing is a chart under construction. y is its current height.
 type drawing struct {
 	chart   *chart
 	seconds float64
@@ -130,8 +130,7 @@ func (d *drawing) box(from, to int64, y, height float64) box {
 	return box{x, y, max(d.x(float64(to)/1e9)-x, 1), height}
 }
 
-// lanes has one for each service that something was done to; servers by number, the router above
-// them.
+// lanes adds a lane for each service that had a fault: the router first, then the servers by number.
 func (d *drawing) lanes(bands []timeline.Band) {
 	for _, service := range services(bands) {
 		d.chart.Lanes = append(d.chart.Lanes, lane{box{left, d.y, width - left - right, laneHeight}, service, d.y + 13})
@@ -155,7 +154,7 @@ func (d *drawing) band(b timeline.Band) band {
 		recovering := d.box(b.Mended, b.To, d.y, laneHeight)
 		drawn.Recovering = &recovering
 	}
-	if broken.W > labelled*float64(len(b.Action))+8 {
+	if broken.W > charWidth*float64(len(b.Action))+8 {
 		drawn.Label = b.Action
 	}
 	return drawn
@@ -175,7 +174,7 @@ func services(bands []timeline.Band) []string {
 	return list
 }
 
-// panel draws curves on an axis that begins at nothing.
+// panel draws curves on an axis that starts at zero.
 func (d *drawing) panel(title string, area bool, all []series) {
 	p := panel{X: left, TitleY: d.y + panelGap - 14, Title: title}
 	d.y += panelGap
@@ -209,21 +208,21 @@ func (d *drawing) path(points []point, top float64) string {
 	return b.String()
 }
 
-// axisTop is a round number at or above every value.
+// axisTop returns a round number that no value exceeds.
 func axisTop(all []series) float64 {
-	most := 1.0
+	highest := 1.0
 	for _, s := range all {
 		for _, p := range s.points {
-			most = max(most, p.value)
+			highest = max(highest, p.value)
 		}
 	}
-	unit := math.Pow(10, math.Floor(math.Log10(most)))
+	unit := math.Pow(10, math.Floor(math.Log10(highest)))
 	for _, times := range []float64{1, 2, 4, 5, 8, 10} {
-		if times*unit >= most {
+		if times*unit >= highest {
 			return times * unit
 		}
 	}
-	return most
+	return highest
 }
 
 func short(v float64) string {
@@ -233,8 +232,8 @@ func short(v float64) string {
 	return fmt.Sprintf("%g", v)
 }
 
-// times is the axis: some ten marks at a round distance.
-func (d *drawing) times() {
+// timeAxis adds about ten ticks at round intervals.
+func (d *drawing) timeAxis() {
 	step := 1.0
 	for _, s := range []float64{1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600} {
 		step = s

@@ -1,2 +1,2 @@
-// Package report owns the files that a run leaves: the account as JSON, the same as a page.
+// Package report writes the results of a chaos run as JSON and as an HTML page.
 package report

@@ -14,19 +14,19 @@ import (
 var pageText string
 
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
-	"count": func(n any) string { return grouped(fmt.Sprint(n)) },
+	"count": func(n any) string { return groupDigits(fmt.Sprint(n)) },
 	"ms":    milliseconds,
 	"kinds": account.Kinds,
 	"explain": func(class string) string {
-		if text := explained[class]; text != "" {
+		if text := classLabels[class]; text != "" {
 			return text
 		}
 		return class
 	},
 }).Parse(pageText))
 
-// explained are the classes of latencies in words.
-var explained = map[string]string{
+// classLabels maps latency classes to their labels on the page.
+var classLabels = map[string]string{
 	check.Calm:       "nothing broken",
 	check.Healthy:    "healthy: only others broken",
 	check.Degraded:   "one of its servers",
@@ -34,14 +34,14 @@ var explained = map[string]string{
 	check.Routerless: "the router",
 }
 
-// document is what the page shows.
+// document is the data of the page template.
 type document struct {
 	Passed    bool
 	Verdict   string
 	Seed      uint64
 	Summary   string
 	Command   string
-	Left      int // x of the names beside the charts
+	Left      int // x coordinate of the chart labels
 	Scenarios []section
 }
 
@@ -50,21 +50,21 @@ type section struct {
 	*account.Scenario
 	ID    string
 	Shown []check.Finding
-	More  int // findings beyond
+	More  int // findings not shown
 	Chart *chart
 }
 
 // findingsShown bounds the list on the page; all are in the JSON.
 const findingsShown = 20
 
-// page writes the accounts as a page that needs nothing but itself.
-func page(w io.Writer, scenarios []*account.Scenario, command string) error {
+// writePage writes the results as a self-contained HTML page.
+func writePage(w io.Writer, scenarios []*account.Scenario, command string) error {
 	d := document{Passed: true, Verdict: "passed", Command: command, Left: left - 8}
 	var acked int64
 	lost, stale := 0, 0
 	for i, s := range scenarios {
 		if i == 0 {
-			d.Seed = s.Seed // of all
+			d.Seed = s.Seed // all scenarios share it
 		}
 		if !s.Passed() {
 			d.Passed, d.Verdict = false, "failed"
@@ -78,12 +78,12 @@ func page(w io.Writer, scenarios []*account.Scenario, command string) error {
 		})
 	}
 	d.Summary = fmt.Sprintf("Seed %d, scenarios: %d. %s writes were acknowledged while things broke; %d keys lost, %d read stale.",
-		d.Seed, len(scenarios), grouped(fmt.Sprint(acked)), lost, stale)
+		d.Seed, len(scenarios), groupDigits(fmt.Sprint(acked)), lost, stale)
 	return pageTemplate.Execute(w, d)
 }
 
-// grouped puts a thin space between thousands.
-func grouped(digits string) string {
+// groupDigits inserts a thin space between thousands.
+func groupDigits(digits string) string {
 	for i := len(digits) - 3; i > 0; i -= 3 {
 		digits = digits[:i] + "\u2009" + digits[i:]
 	}

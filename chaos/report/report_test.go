@@ -27,8 +27,8 @@ func played() *account.Scenario {
 	}
 }
 
-// TestPage wants one file that loads nothing, with the verdict at the top and every fault on the
-// timeline.
+// TestPage checks that the page loads no resources, shows the verdict at the top, and has every fault on
+// the timeline.
 func TestPage(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "new")
 	bad := played()

@@ -7,7 +7,8 @@ import (
 	"github.com/distributedstorage/ds/chaos/account"
 )
 
-// Write makes the folder and its files, and returns their paths. command is what repeats the run.
+// Write creates the directory and the report files, and returns their paths. command is the command line
+// that reproduces the run.
 func Write(folder string, scenarios []*account.Scenario, command string) ([]string, error) {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return nil, err
@@ -20,7 +21,7 @@ func Write(folder string, scenarios []*account.Scenario, command string) ([]stri
 	if err != nil {
 		return nil, err
 	}
-	err = page(file, scenarios, command)
+	err = writePage(file, scenarios, command)
 	if closeErr := file.Close(); err == nil {
 		err = closeErr
 	}

@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// gap is the time between two steps: units, which are scaled to the run's duration, beside what is
-// fixed.
+// gap is the time between two steps: a fixed part, plus units that scale with the run's duration.
 type gap struct {
 	units float64
 	fixed time.Duration
 }
 
-func (g gap) last(unit time.Duration) time.Duration {
+func (g gap) duration(unit time.Duration) time.Duration {
 	return g.fixed + time.Duration(g.units*float64(unit))
 }
 
-// builder writes steps.
+// builder accumulates the steps of a plan.
 type builder struct {
 	rng      *rand.Rand
 	servers  int
@@ -29,17 +28,17 @@ type builder struct {
 	gap      gap   // since the last step
 	begin    bool  // the next step begins an episode
 	episodes int
-	must     int               // episodes that are played in any case; 0: all
-	down     map[string]Action // what was done to those that are not well
+	must     int               // episodes that always run; 0 means all
+	down     map[string]Action // active fault by service
 }
 
-// wait lets time pass: so many units, give or take a quarter.
+// wait adds a scalable delay of the given units, ±25%.
 func (b *builder) wait(units float64) { b.gap.units += units * (0.75 + b.rng.Float64()/2) }
 
-// hold lets a time pass that means something to the store, such as one above a timeout.
+// hold adds a fixed delay, for durations that matter to the store, such as one above a timeout.
 func (b *builder) hold(d time.Duration) { b.gap.fixed += d }
 
-// fit is how long a unit is if all is to last the duration.
+// fit returns the unit length that makes the plan last its duration, and the sum of the fixed delays.
 func (b *builder) fit() (unit, fixed time.Duration) {
 	units := b.gap.units
 	fixed = b.gap.fixed
@@ -50,35 +49,35 @@ func (b *builder) fit() (unit, fixed time.Duration) {
 	return time.Duration(float64(b.duration-fixed) / units), fixed
 }
 
-// episode marks that all is well and a story begins.
+// episode marks a point at which no fault is active and the run may end.
 func (b *builder) episode() {
 	b.episodes++
 	b.begin = true
 }
 
-// mends says what mends what.
-var mends = map[Action]Action{
+// remedies maps each lasting fault to the action that heals it.
+var remedies = map[Action]Action{
 	Kill: Start, Pause: Resume, Cut: Join, Deafen: Join, Mute: Join,
 	Delay: Clear, Narrow: Clear, Reset: Clear, Starve: Nourish,
 }
 
-// Mends tells what an action breaks until it is mended: "" if it is over at once.
-func Mends(a Action) Action { return mends[a] }
+// Remedy returns the action that heals a, or "" if a is not a lasting fault.
+func Mends(a Action) Action { return remedies[a] }
 
-func (b *builder) breaks(a Action, targets ...string) {
+func (b *builder) inject(a Action, targets ...string) {
 	for _, target := range targets {
 		b.add(a, target)
 		b.down[target] = a
 	}
 }
 
-func (b *builder) kill(targets ...string) { b.breaks(Kill, targets...) }
+func (b *builder) kill(targets ...string) { b.inject(Kill, targets...) }
 
-// heal mends what was done to them.
+// heal heals the active faults of the targets.
 func (b *builder) heal(targets ...string) {
 	for _, target := range targets {
 		if a, ok := b.down[target]; ok {
-			b.add(mends[a], target)
+			b.add(remedies[a], target)
 			delete(b.down, target)
 		}
 	}
@@ -103,28 +102,28 @@ func (b *builder) add(a Action, target string) {
 	b.gap = gap{}
 }
 
-// any is the number of some server.
-func (b *builder) any() int { return b.rng.IntN(b.servers) }
+// randomServer returns a random server number.
+func (b *builder) randomServer() int { return b.rng.IntN(b.servers) }
 
-// neighbours are two servers that hold both copies of some keys.
+// neighbours returns two servers that hold both replicas of some keys.
 func (b *builder) neighbours() (string, string) {
-	i := b.any()
+	i := b.randomServer()
 	return Server(i), Server((i + 1) % b.servers)
 }
 
 // Router is the Compose service of the router.
 const Router = "router"
 
-// Routers are the services of three, by number.
+// Routers lists the services of a three-router store, by member number.
 var Routers = []string{Router, "router-1", "router-2"}
 
-// Leader stands for the service of the router that leads when it is broken.
+// Leader is a placeholder for the router that leads when the fault is injected.
 const Leader = "leader"
 
-// Server is the Compose service of a server.
+// Server returns the Compose service of a server.
 func Server(number int) string { return fmt.Sprintf("server-%d", number) }
 
-// Number is the number of a service's server, -1 of a router.
+// Number returns the server number of a service, or -1 for a router.
 func Number(service string) int {
 	n := -1
 	if !slices.Contains([]string{Router, Leader, ""}, service) {

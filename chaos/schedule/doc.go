@@ -1,2 +1,2 @@
-// Package schedule owns the plan of a run: what is done to whom, all drawn from a seed.
+// Package schedule generates the fault schedule of a chaos scenario from a seed.
 package schedule

@@ -6,91 +6,91 @@ import (
 	"time"
 )
 
-// Action is what is done to a container, its network, its memory or its volume.
+// Action is an operation on a container, or on its network, memory or volume.
 type Action string
 
-// What breaks, until its counterpart mends it.
+// Lasting faults, and the actions that heal them.
 const (
 	Kill   Action = "kill"   // SIGKILL to the whole container, which stays down until Start
-	Start  Action = "start"  // a killed container, on its volume
+	Start  Action = "start"  // starts a killed container on its volume
 	Pause  Action = "pause"  // freezes a container
-	Resume Action = "resume" // a paused one
+	Resume Action = "resume" // heals Pause
 
-	Cut    Action = "cut"    // takes a container off the network, without a word to its peers
-	Deafen Action = "deafen" // nothing of what the router sends arrives
-	Mute   Action = "mute"   // nothing of what the server sends arrives
-	Join   Action = "join"   // mends these three
+	Cut    Action = "cut"    // disconnects a container without notifying its peers
+	Deafen Action = "deafen" // drops traffic from the router
+	Mute   Action = "mute"   // drops traffic to the router
+	Join   Action = "join"   // heals the three above
 
-	Delay  Action = "delay"  // answers and requests take more than the store's deadline
-	Narrow Action = "narrow" // a few KB a second
-	Reset  Action = "reset"  // the connection is reset in the middle of what is being sent, again and again
-	Clear  Action = "clear"  // mends these three
+	Delay  Action = "delay"  // delays the link beyond the store's timeout
+	Narrow Action = "narrow" // limits the link to a few KB/s
+	Reset  Action = "reset"  // repeatedly resets the connection mid-stream
+	Clear  Action = "clear"  // heals the three above
 
-	Starve  Action = "starve"  // less memory than the program has: the kernel kills it, mid-write
-	Nourish Action = "nourish" // its old limit again
+	Starve  Action = "starve"  // lowers the memory limit until the process is OOM-killed
+	Nourish Action = "nourish" // restores the memory limit
 )
 
-// What is over at once.
+// Actions that need no healing.
 const (
-	Crash  Action = "crash"  // SIGKILL to the program: Docker starts it again at once
-	Settle Action = "settle" // waits until all copies are equal and nothing is owed, while clients work
+	Crash  Action = "crash"  // SIGKILL to the process; Docker restarts it at once
+	Settle Action = "settle" // waits for convergence while the load continues
 
-	Adopt       Action = "adopt"        // the router, on an empty volume, takes over the servers of the one it lost
-	EndAdoption Action = "end adoption" // it is started without being told to
+	Adopt       Action = "adopt"        // the router, on an empty volume, recovers from the servers
+	EndAdoption Action = "end adoption" // restarts the router without --adopt
 
-	// To the volume of a killed server, or router.
+	// Actions on the volume of a killed server or router.
 	Wipe    Action = "wipe"    // empties it
 	Save    Action = "save"    // copies it aside
-	Restore Action = "restore" // puts the copy in its place
-	Lose    Action = "lose"    // removes acknowledged keys from it, behind everybody's back
+	Restore Action = "restore" // restores the saved copy
+	Lose    Action = "lose"    // silently removes acknowledged keys
 )
 
-// Step is one action at a moment of the run.
+// Step is one timed action.
 type Step struct {
-	Wait   time.Duration // after the step before it
+	Wait   time.Duration // delay after the previous step
 	Action Action
 	Target string // a Compose service; "" with Settle
-	Phase  string // what the run is at from here on, for people
-	Begins int    // > 0: everything is well before it, and so many episodes came before
+	Phase  string // label of the phase that starts here
+	Begins int    // if positive, no fault is active and this many episodes have ended
 }
 
-// String is the step in one line.
+// String formats the step on one line.
 func (s Step) String() string { return fmt.Sprintf("%s %s (%s)", s.Action, s.Target, s.Phase) }
 
-// Demand is what must have happened in the store, or the run has proved nothing.
+// Requirements lists the events that must occur for a run to be conclusive.
 type Demand struct {
-	Early        bool          // an early correction was paid
-	Buffered     bool          // a record waited in the buffer because no server could take it
-	Late         bool          // a copy that had lost a record unnoticed was mended
-	Wiped        bool          // an empty volume was noticed
-	RolledBack   bool          // an older volume was noticed
-	RouterFull   bool          // the router was killed while its table and its buffer had entries
-	Adopted      bool          // the router took over the servers of another journal
-	MemoryKilled bool          // the kernel killed a container over its limit
-	Backups      bool          // money moved, and backups were made meanwhile
-	Live         bool          // keys whose servers were all well were used while others suffered
-	Gap          time.Duration // for so long, at most, nobody was answered; 0: that is not looked at
+	Early        bool          // a hint was replayed (early correction)
+	Buffered     bool          // a write was buffered because no server could accept it
+	Late         bool          // a replica that silently lost a record was repaired
+	Wiped        bool          // an empty volume was detected
+	RolledBack   bool          // an outdated volume was detected
+	RouterFull   bool          // the router was killed with pending hints and buffered writes
+	Adopted      bool          // a router recovered from the servers
+	MemoryKilled bool          // a container was OOM-killed
+	Backups      bool          // backups completed during the bank workload
+	Live         bool          // keys on healthy servers were used while others were faulty
+	Gap          time.Duration // maximum time without a successful reply; 0 disables the check
 }
 
-// Plan is a whole run.
+// Plan is the fault schedule of one scenario.
 type Plan struct {
 	Scenario string
 	Seed     uint64
-	Duration time.Duration // about what the waits add up to; the steps take their own time
-	Steps    []Step        // whatever they break they mend
+	Duration time.Duration // approximate sum of the waits, excluding the steps themselves
+	Steps    []Step        // every fault is healed by a later step
 	Rest     time.Duration // after the last step
-	Open     bool          // there are more steps than needed: from Must episodes on, the run ends where its time is over
+	Open     bool          // open-ended: after Must episodes, the run ends once Duration has passed
 	Must     int
-	Proxied  bool // it needs a store whose proxiedServer dials through a proxy
-	Three    bool // it needs a store with three routers
-	Last     bool // it leaves a store that no other scenario should be played on
+	Proxied  bool // needs a fault proxy on the link of proxiedServer
+	Three    bool // needs three routers
+	Last     bool // leaves a store that later scenarios must not reuse
 	Demand   Demand
 }
 
-// proxiedServer is the server whose link a proxied store leads through the proxy.
+// proxiedServer is the server whose link goes through the fault proxy.
 const proxiedServer = 2
 
-// New draws the plan of a scenario. The same seed draws the same plan.
+// New generates the plan of a scenario. The same seed yields the same plan.
 func New(scenario string, seed uint64, servers int, duration time.Duration) (Plan, error) {
 	for _, s := range scenarios {
 		if s.name == scenario {
@@ -112,7 +112,7 @@ func (s scenario) draw(seed uint64, servers int, duration time.Duration) (Plan, 
 	b.wait(1)
 	plan := Plan{
 		Scenario: s.name, Seed: seed, Duration: duration, Steps: b.steps,
-		Open: b.must > 0, Must: b.must, Proxied: s.proxied, Three: s.three, Last: s.last, Demand: s.demand,
+		Open: b.must > 0, Must: b.must, Proxied: s.proxied, Three: s.three, Last: s.last, Demand: s.requires,
 	}
 	unit := time.Second
 	if !plan.Open {
@@ -122,8 +122,8 @@ func (s scenario) draw(seed uint64, servers int, duration time.Duration) (Plan, 
 		}
 	}
 	for i := range plan.Steps {
-		plan.Steps[i].Wait = b.gaps[i].last(unit)
+		plan.Steps[i].Wait = b.gaps[i].duration(unit)
 	}
-	plan.Rest = b.gap.last(unit)
+	plan.Rest = b.gap.duration(unit)
 	return plan, nil
 }

@@ -27,11 +27,11 @@ func TestSameSeedSamePlan(t *testing.T) {
 	}
 }
 
-// mending are the actions that mend.
-var mending = map[Action]bool{Start: true, Resume: true, Join: true, Clear: true, Nourish: true}
+// healing is the set of actions that heal a fault.
+var healing = map[Action]bool{Start: true, Resume: true, Join: true, Clear: true, Nourish: true}
 
-// TestPlansMendWhatTheyBreak also keeps the sense of every plan: volumes are touched only while
-// nobody uses them, the stories of the mix begin when all is well.
+// TestPlansHealAllFaults also checks that volumes are modified only while their service is down, and that
+// episodes begin with no active fault.
 func TestPlansMendWhatTheyBreak(t *testing.T) {
 	for _, name := range Names() {
 		for seed := range uint64(200) {
@@ -41,8 +41,8 @@ func TestPlansMendWhatTheyBreak(t *testing.T) {
 				switch {
 				case s.Phase == "" || s.Wait < 0 || s.Begins > 0 && len(down) > 0 || s.Action == Settle && len(down) > 0:
 					t.Fatalf("%s seed %d: %v while %v", name, seed, s, down)
-				case mending[s.Action]:
-					if mends[was] != s.Action {
+				case healing[s.Action]:
+					if remedies[was] != s.Action {
 						t.Fatalf("%s seed %d: %v, but it was broken by %q", name, seed, s, was)
 					}
 					delete(down, s.Target)
@@ -52,7 +52,7 @@ func TestPlansMendWhatTheyBreak(t *testing.T) {
 					}
 				case was != "":
 					t.Fatalf("%s seed %d: %v, but it is down", name, seed, s)
-				case mends[s.Action] != "":
+				case remedies[s.Action] != "":
 					down[s.Target] = s.Action
 				}
 			}
@@ -76,7 +76,7 @@ func TestWaitsAddUpToTheDuration(t *testing.T) {
 	}
 }
 
-// TestTheMixHasEverything looks for every way to break that the default run is there for.
+// TestMixCoversAllFaults checks that the default run injects each kind of fault that it is meant to.
 func TestTheMixHasEverything(t *testing.T) {
 	p := plan(t, "mix", 1)
 	seen := map[Action]bool{}

@@ -2,42 +2,42 @@ package schedule
 
 import "time"
 
-// scenario is a story that a plan is drawn from.
+// scenario is a named generator of plans.
 type scenario struct {
-	name    string
-	about   string
-	demand  Demand
-	write   func(*builder)
-	proxied bool
-	three   bool
-	last    bool
+	name     string
+	about    string
+	requires Demand
+	write    func(*builder)
+	proxied  bool
+	three    bool
+	last     bool
 }
 
-// scenarios are all there are; the first is the default.
+// scenarios lists all scenarios. The first is the default.
 var scenarios = []scenario{
 	{name: "mix", about: "all of it, in an order drawn from the seed, for the whole duration", write: mix,
-		demand: Demand{Early: true, Buffered: true, Late: true, Wiped: true, RolledBack: true, RouterFull: true, Live: true}},
+		requires: Demand{Early: true, Buffered: true, Late: true, Wiped: true, RolledBack: true, RouterFull: true, Live: true}},
 	{name: "walk", about: "one server, then both copies of some keys, then the router with a full table and buffer", write: walk,
-		demand: Demand{Early: true, Buffered: true, RouterFull: true, Live: true}},
-	{name: "one", about: "one server killed and restarted again and again", write: one, demand: Demand{Early: true, Live: true}},
-	{name: "each", about: "each server killed in turn", write: inTurn(every, killOne), demand: Demand{Early: true, Live: true}},
-	{name: "both", about: "both copies of some keys away, back one after the other", write: both, demand: Demand{Early: true, Buffered: true}},
-	{name: "all", about: "all servers away at once", write: all, demand: Demand{Early: true, Buffered: true}},
-	{name: "router", about: "the router killed with a non-empty table and buffer", write: routerFull,
-		demand: Demand{Early: true, Buffered: true, RouterFull: true}},
-	{name: "together", about: "the router and servers killed at once", write: together, demand: Demand{Early: true}},
-	{name: "pause", about: "servers paused, for less and for much more than every timeout", write: pauses, demand: Demand{Early: true, Live: true}},
-	{name: "partition", about: "servers cut off the network, and cut off in one direction only", write: partitions, demand: Demand{Early: true, Live: true}},
-	{name: "wipe", about: "servers that come back with an empty volume", write: inTurn(2, wipeOne), demand: Demand{Early: true, Wiped: true, Live: true}},
-	{name: "restore", about: "servers that come back with an old volume", write: inTurn(2, restoreOne), demand: Demand{Early: true, RolledBack: true, Live: true}},
-	{name: "silent", about: "copies that lose keys without anybody's knowing", write: inTurn(every, loseSome), demand: Demand{Late: true, Live: true}},
-	{name: "adopt", about: "the router's volume lost, the servers adopted by its successor", write: adopted, last: true,
-		demand: Demand{Adopted: true}},
+		requires: Demand{Early: true, Buffered: true, RouterFull: true, Live: true}},
+	{name: "one", about: "one server killed and restarted again and again", write: killOneRepeatedly, requires: Demand{Early: true, Live: true}},
+	{name: "each", about: "each server killed in turn", write: inTurn(allServers, killOne), requires: Demand{Early: true, Live: true}},
+	{name: "both", about: "both copies of some keys away, back one after the other", write: killBothReplicas, requires: Demand{Early: true, Buffered: true}},
+	{name: "all", about: "all servers away at once", write: killAllServers, requires: Demand{Early: true, Buffered: true}},
+	{name: "router", about: "the router killed with a non-empty table and buffer", write: killRouterWithBacklog,
+		requires: Demand{Early: true, Buffered: true, RouterFull: true}},
+	{name: "together", about: "the router and servers killed at once", write: killSimultaneously, requires: Demand{Early: true}},
+	{name: "pause", about: "servers paused, for less and for much more than every timeout", write: pauses, requires: Demand{Early: true, Live: true}},
+	{name: "partition", about: "servers cut off the network, and cut off in one direction only", write: partitions, requires: Demand{Early: true, Live: true}},
+	{name: "wipe", about: "servers that come back with an empty volume", write: inTurn(2, wipeOne), requires: Demand{Early: true, Wiped: true, Live: true}},
+	{name: "restore", about: "servers that come back with an old volume", write: inTurn(2, restoreOne), requires: Demand{Early: true, RolledBack: true, Live: true}},
+	{name: "silent", about: "copies that lose keys without anybody's knowing", write: inTurn(allServers, loseSome), requires: Demand{Late: true, Live: true}},
+	{name: "adopt", about: "the router's volume lost, the servers adopted by its successor", write: loseRouterVolume, last: true,
+		requires: Demand{Adopted: true}},
 	{name: "slow", about: "the link of one server slow, narrow, reset again and again", write: slowLink, proxied: true,
-		demand: Demand{Early: true, Live: true}},
-	{name: "backup", about: "backups while money moves, and servers and the router die", write: backups, demand: Demand{Early: true, Backups: true}},
-	{name: "leader", about: "three routers, of which the one that leads is killed every 15 s", write: leaders, three: true, demand: Demand{Gap: time.Second}},
-	{name: "memory", about: "servers killed by the kernel for want of memory", write: inTurn(2, starveOne), demand: Demand{Early: true, MemoryKilled: true, Live: true}},
+		requires: Demand{Early: true, Live: true}},
+	{name: "backup", about: "backups while money moves, and servers and the router die", write: backups, requires: Demand{Early: true, Backups: true}},
+	{name: "leader", about: "three routers, of which the one that leads is killed every 15 s", write: killLeaders, three: true, requires: Demand{Gap: time.Second}},
+	{name: "memory", about: "servers killed by the kernel for want of memory", write: inTurn(2, starveOne), requires: Demand{Early: true, MemoryKilled: true, Live: true}},
 }
 
 // Names lists the scenarios, the default first.
@@ -49,7 +49,7 @@ func Names() []string {
 	return names
 }
 
-// About says what a scenario does.
+// About returns the description of a scenario.
 func About(name string) string {
 	for _, s := range scenarios {
 		if s.name == name {
@@ -60,15 +60,15 @@ func About(name string) string {
 }
 
 func walk(b *builder) {
-	killOne(b, Server(b.any()))
+	killOne(b, Server(b.randomServer()))
 	b.wait(2)
-	both(b)
+	killBothReplicas(b)
 	b.wait(2)
-	routerFull(b)
+	killRouterWithBacklog(b)
 }
 
-func one(b *builder) {
-	victim := Server(b.any())
+func killOneRepeatedly(b *builder) {
+	victim := Server(b.randomServer())
 	for n := range 4 {
 		if n == 2 {
 			crashOne(b, victim)
@@ -80,52 +80,51 @@ func one(b *builder) {
 }
 
 func backups(b *builder) {
-	inTurn(every, killOne)(b)
+	inTurn(allServers, killOne)(b)
 	b.phase = "router killed"
 	b.kill(Router)
 	b.wait(0.5)
 	b.phase = "router back"
 	b.heal(Router)
 	b.wait(3)
-	bothKilled(b)
+	killRouterAndServer(b)
 	b.wait(3)
 }
 
-// every is more servers than there are.
-const every = 1000
+// allServers exceeds any number of servers.
+const allServers = 1000
 
-// inTurn tells the story of one server with so many of them, one after the other.
-func inTurn(most int, story func(*builder, string)) func(*builder) {
+// inTurn applies an episode to at most limit servers, one after the other.
+func inTurn(limit int, episode func(*builder, string)) func(*builder) {
 	return func(b *builder) {
-		for _, i := range b.rng.Perm(b.servers)[:min(most, b.servers)] {
-			story(b, Server(i))
+		for _, i := range b.rng.Perm(b.servers)[:min(limit, b.servers)] {
+			episode(b, Server(i))
 			b.wait(1)
 		}
 	}
 }
 
-// anywhere tells it with any of them.
-func anywhere(story func(*builder, string)) func(*builder) {
-	return func(b *builder) { story(b, Server(b.any())) }
+// onRandomServer applies an episode to a random server.
+func onRandomServer(episode func(*builder, string)) func(*builder) {
+	return func(b *builder) { episode(b, Server(b.randomServer())) }
 }
 
-// mixed are the stories of the mix.
-var mixed = []func(*builder){
-	anywhere(killOne), anywhere(crashOne),
-	both, all, routerFull, bothKilled,
+// mixEpisodes are the episodes of the mix scenario.
+var mixEpisodes = []func(*builder){
+	onRandomServer(killOne), onRandomServer(crashOne),
+	killBothReplicas, killAllServers, killRouterWithBacklog, killRouterAndServer,
 	pauses, partitions,
-	anywhere(wipeOne), anywhere(restoreOne), anywhere(loseSome),
+	onRandomServer(wipeOne), onRandomServer(restoreOne), onRandomServer(loseSome),
 }
 
-// mix plays every story once, then more of them until the time is over, each round in an order of
-// its own.
+// mix runs every episode once, and repeats them in shuffled rounds until the time is up.
 func mix(b *builder) {
-	b.must = len(mixed)
-	// A story takes 3 s at least, so that this is more than any run needs.
-	rounds := 1 + int(b.duration.Seconds())/(3*len(mixed))
+	b.must = len(mixEpisodes)
+	// An episode takes at least 3 s, so this is more than any run needs.
+	rounds := 1 + int(b.duration.Seconds())/(3*len(mixEpisodes))
 	for range rounds {
-		for _, i := range b.rng.Perm(len(mixed)) {
-			mixed[i](b)
+		for _, i := range b.rng.Perm(len(mixEpisodes)) {
+			mixEpisodes[i](b)
 			b.healAll()
 			b.wait(1)
 			b.episode()

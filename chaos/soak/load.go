@@ -18,12 +18,12 @@ const (
 	// which one leads.
 	clients = 12
 	keys    = 2000
-	// longestValue makes logs and segments reach their limits within the warm-up.
-	longestValue = 1024
+	// maxValueSize makes logs and segments reach their limits within the warm-up.
+	maxValueSize = 1024
 	// reconnectEvery is the number of commands on one connection. Reconnecting exposes leaks per connection.
 	reconnectEvery = 500
-	// catchUp is the most time that a delayed client makes up for, so the rate holds on a busy machine.
-	catchUp = 5 * time.Second
+	// maxCatchUp bounds the backlog that a delayed client sends, to sustain the rate on a busy machine.
+	maxCatchUp = 5 * time.Second
 )
 
 // tally collects the outcomes of commands.
@@ -78,7 +78,7 @@ func runClient(ctx context.Context, address string, number int, interval time.Du
 			began := time.Now()
 			err := sendCommand(context.WithoutCancel(ctx), db, rng, noise)
 			t.record(began, err)
-			if next = next.Add(interval); err != nil || time.Since(next) > catchUp {
+			if next = next.Add(interval); err != nil || time.Since(next) > maxCatchUp {
 				next = time.Now().Add(interval)
 			}
 		}
@@ -89,7 +89,7 @@ func runClient(ctx context.Context, address string, number int, interval time.Du
 // sendCommand draws a command. Seven in ten write several keys, which goes through the journal and its log.
 func sendCommand(ctx context.Context, db *redis.Client, rng *rand.Rand, noise []byte) error {
 	key := func() string { return fmt.Sprint("key:", rng.IntN(keys)) }
-	value := func() []byte { return noise[rng.IntN(len(noise)-longestValue):][:1+rng.IntN(longestValue)] }
+	value := func() []byte { return noise[rng.IntN(len(noise)-maxValueSize):][:1+rng.IntN(maxValueSize)] }
 	switch n := rng.IntN(100); {
 	case n < 45:
 		return db.MSet(ctx, key(), value(), key(), value()).Err()

@@ -1,8 +1,8 @@
-// Command soak owns the test for costs that grow with time.
+// Command soak detects resource leaks and latency that grows over time.
 //
-// It runs a store with one router and a store with three side by side, on real processes, under a steady load
-// over a bounded key set, with a failover now and then. It fails if memory, descriptors, goroutines, disk or
-// p99 trend upward, or if a router passes 256 MiB. It needs Linux.
+// It runs a one-router and a three-router store side by side as local processes, under steady load on a
+// bounded key set, with periodic failovers. It fails if memory, descriptors, goroutines, disk use or p99
+// latency trend upward, or if a router exceeds 256 MiB. It needs Linux.
 package main
 
 import (
@@ -76,7 +76,7 @@ func (s *settings) run(ctx context.Context, binaries testbed.Binaries, dir strin
 		if controlErr != nil {
 			return errors.Join(err, st.nameError(controlErr))
 		}
-		for _, failure := range st.judge(os.Stdout, s.Duration, aged, fresh) {
+		for _, failure := range st.checkTrends(os.Stdout, s.Duration, aged, fresh) {
 			err = errors.Join(err, st.nameError(errors.New(failure)))
 		}
 	}

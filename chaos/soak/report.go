@@ -16,10 +16,10 @@ const (
 	latency   = "p99 (ms)"
 	diskBytes = "disk" // measured by the harness; the other metrics come from /metrics
 	logIndex  = "ds_raft_log_index"
-	// appendsPerHour is the least that the raft log must grow for a run to prove anything.
+	// appendsPerHour is the minimum growth of the raft log for a conclusive run.
 	appendsPerHour = 1_000_000
-	// mostFailed is the share of commands that failovers may cost.
-	mostFailed = 0.2
+	// maxFailedShare is the share of commands that may fail because of failovers.
+	maxFailedShare = 0.2
 )
 
 // resources are summed over the routers and over the servers of a store. The tolerances for memory and disk
@@ -37,9 +37,9 @@ var resources = []struct {
 
 var latencyTolerance = tolerance{time.Minute, latencySlack, 0.5}
 
-// judge prints the trends of a store, and returns its failures. aged and fresh are the p99 of this store and
-// of its control.
-func (s *store) judge(out io.Writer, elapsed time.Duration, aged, fresh float64) (failures []string) {
+// checkTrends prints the trends of a store, and returns its failures. aged and fresh are the p99 latencies
+// of this store and of its control.
+func (s *store) checkTrends(out io.Writer, elapsed time.Duration, aged, fresh float64) (failures []string) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	defer table.Flush()
 	fmt.Fprintf(table, "\n%s\tearly\tmiddle\tlate\t\n", s.name)
@@ -49,7 +49,7 @@ func (s *store) judge(out io.Writer, elapsed time.Duration, aged, fresh float64)
 		case t.grows:
 			verdict = "GROWS"
 			failures = append(failures, name+" trends upward")
-		case !t.judged:
+		case !t.conclusive:
 			verdict = "not judged: the run is too short"
 		}
 		if len(s.series[name]) < int(elapsed/sampleEvery)/2 {
@@ -60,16 +60,16 @@ func (s *store) judge(out io.Writer, elapsed time.Duration, aged, fresh float64)
 	for _, tier := range []string{"routers", "servers"} {
 		for _, r := range resources {
 			name := tier + ", " + r.name
-			row(name, judgeTrend(s.series[name], r.tolerance))
+			row(name, detectTrend(s.series[name], r.tolerance))
 		}
 	}
-	t := judgeTrend(s.series[latency], latencyTolerance)
-	t.grows = t.judged && latencyGrows(t, aged, fresh)
+	t := detectTrend(s.series[latency], latencyTolerance)
+	t.grows = t.conclusive && latencyGrows(t, aged, fresh)
 	row(latency, t)
 	fmt.Fprintf(table, "p99 at the end: %.1f ms; of a fresh store beside it: %.1f ms\n", aged, fresh)
 	fmt.Fprintf(table, "%d commands served, %d failed, %d failovers; the largest router peaked at %d MiB\n",
 		s.tally.served, s.tally.failed, s.failovers, s.peak/mib)
-	if float64(s.tally.failed) > mostFailed*float64(s.tally.served+s.tally.failed) {
+	if float64(s.tally.failed) > maxFailedShare*float64(s.tally.served+s.tally.failed) {
 		failures = append(failures, fmt.Sprintf("too many commands failed; the last error: %v", s.tally.lastError))
 	}
 	if len(s.Routers) > 1 {

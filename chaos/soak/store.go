@@ -17,11 +17,11 @@ import (
 
 const (
 	mib = 1 << 20
-	// routerLimit is the most resident memory that a router may ever have.
+	// routerLimit is the maximum resident memory of a router.
 	routerLimit = 256 * mib
-	// patience ends a wait for something that must happen, however busy the machine is.
-	patience = time.Minute
-	// pauseFor is long enough for an election, and for a server to count as away.
+	// waitTimeout bounds waits for events that must happen, however busy the machine is.
+	waitTimeout = time.Minute
+	// pauseFor is long enough for an election, and for a server to be considered down.
 	pauseFor = 4 * time.Second
 )
 
@@ -50,7 +50,7 @@ func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, ra
 		return nil, err
 	}
 	s.Processes = testbed.NewDirect(b, dir, routers)
-	if err := harness.Start(ctx, s.Processes, patience); err != nil {
+	if err := harness.Start(ctx, s.Processes, waitTimeout); err != nil {
 		defer s.close()
 		return nil, fmt.Errorf("starting %s: %w", s.name, err)
 	}
@@ -70,7 +70,8 @@ func (s *store) close() {
 	s.stopLoad()
 }
 
-// checkLimits returns an error if a program has ended, a router has passed its limit or the store is silent.
+// checkLimits returns an error if a process has exited, a router has exceeded its memory limit, or the
+// store has stopped serving.
 func (s *store) checkLimits() error {
 	if err := s.CheckRunning(); err != nil {
 		return err
@@ -84,10 +85,10 @@ func (s *store) checkLimits() error {
 			return fmt.Errorf("%s has reached %d MiB, over the limit of %d MiB", p.Name, peak/mib, routerLimit/mib)
 		}
 	}
-	return s.tally.checkServing(patience)
+	return s.tally.checkServing(waitTimeout)
 }
 
-// sample adds a point to each series. A tier in which a program does not answer in time gets no point.
+// sample adds a point to each series. It skips a tier in which a process does not respond in time.
 func (s *store) sample(ctx context.Context, at time.Duration) {
 	if p99, ok := s.tally.takeP99(); ok {
 		s.series[latency] = append(s.series[latency], point{at, p99})
@@ -102,7 +103,7 @@ func (s *store) sample(ctx context.Context, at time.Duration) {
 	}
 }
 
-// sumMetrics adds up the resources of programs, and notes how far the raft log is.
+// sumMetrics sums the resource metrics of the processes, and records the raft log index.
 func (s *store) sumMetrics(ctx context.Context, programs []*testbed.Program) (testbed.Metrics, error) {
 	sums := testbed.Metrics{}
 	for _, p := range programs {
@@ -129,15 +130,15 @@ func (s *store) sumMetrics(ctx context.Context, programs []*testbed.Program) (te
 	return sums, nil
 }
 
-// failOver moves the leadership, in turns by a handover and by pausing the leader. With one router it pauses
-// a server. It restarts no process, because a restart would hide a leak.
+// failOver alternates between a leadership transfer and pausing the leader. With one router it pauses a
+// server. It restarts no process, because a restart would hide a leak.
 func (s *store) failOver(ctx context.Context) error {
 	s.failovers++
 	if len(s.Routers) == 1 {
 		return pauseProgram(ctx, s.Servers[s.failovers%len(s.Servers)])
 	}
 	var old *testbed.Program
-	err := testbed.Until(ctx, patience, "a router leads", func(context.Context) (bool, string) {
+	err := testbed.Until(ctx, waitTimeout, "a router leads", func(context.Context) (bool, string) {
 		old = s.Leader()
 		return old != nil, "no leader"
 	})
@@ -148,7 +149,7 @@ func (s *store) failOver(ctx context.Context) error {
 		return pauseProgram(ctx, old)
 	}
 	next := (slices.Index(s.Routers, old) + 1) % len(s.Routers)
-	return testbed.Until(ctx, patience, "the leader hands over", func(ctx context.Context) (bool, string) {
+	return testbed.Until(ctx, waitTimeout, "the leader hands over", func(ctx context.Context) (bool, string) {
 		if s.Leader() == s.Routers[next] {
 			return true, ""
 		}

@@ -11,7 +11,7 @@ type point struct {
 	value float64
 }
 
-// tolerance says which growth of a series is not a trend.
+// tolerance is the growth of a series that does not count as a trend.
 type tolerance struct {
 	warmUp   time.Duration // caches and logs fill for at least this long
 	absolute float64       // in the unit of the series
@@ -20,8 +20,8 @@ type tolerance struct {
 
 const (
 	windows = 3
-	// leastSamples is the fewest samples of a window that give usable quantiles.
-	leastSamples = 6
+	// minSamples is the smallest window that gives usable quantiles.
+	minSamples = 6
 )
 
 // level summarizes a window. The quantiles ignore the spikes and dips of failovers.
@@ -29,17 +29,18 @@ type level struct{ low, median, high float64 }
 
 // trend is the verdict on a series.
 type trend struct {
-	judged bool // false: too few samples remain after the warm-up
-	grows  bool
-	levels [windows]level
+	conclusive bool // false: too few samples remain after the warm-up
+	grows      bool
+	levels     [windows]level
 }
 
-// judgeTrend drops the warm-up, at least the first quarter of the run, and cuts the rest into three windows.
+// detectTrend drops the warm-up, at least the first quarter of the run, and splits the rest into three
+// windows.
 //
-// The series grows if its troughs and its peaks both end higher than they began, by more than the tolerance,
-// and it still rises between the last two windows. A sawtooth keeps its troughs or its peaks, and a slow
-// warm-up has stopped rising.
-func judgeTrend(series []point, t tolerance) (result trend) {
+// The series grows if its troughs and its peaks both end higher than they began, by more than the
+// tolerance, and it still rises between the last two windows. A sawtooth keeps its troughs or its peaks,
+// and a slow warm-up has stopped rising.
+func detectTrend(series []point, t tolerance) (result trend) {
 	if len(series) == 0 {
 		return result
 	}
@@ -50,7 +51,7 @@ func judgeTrend(series []point, t tolerance) (result trend) {
 			values = append(values, p.value)
 		}
 	}
-	if len(values) < windows*leastSamples {
+	if len(values) < windows*minSamples {
 		return result
 	}
 	for i := range windows {
@@ -59,7 +60,7 @@ func judgeTrend(series []point, t tolerance) (result trend) {
 	}
 	first, middle, last := result.levels[0], result.levels[1], result.levels[2]
 	allowed := t.absolute + t.relative*first.median
-	result.judged = true
+	result.conclusive = true
 	result.grows = min(last.low-first.low, last.high-first.high) > allowed && last.median-middle.median > allowed/4
 	return result
 }
@@ -67,7 +68,7 @@ func judgeTrend(series []point, t tolerance) (result trend) {
 // latencySlack is a difference between two p99 values, in milliseconds, that scheduling alone explains.
 const latencySlack = 2
 
-// latencyGrows judges p99 against a control: a fresh store under the same load at the same time. A machine
+// latencyGrows compares p99 with a control: a fresh store under the same load at the same time. A machine
 // that got busier slows both stores, so a rising series counts only if the aged store is the slower one. A
 // machine that got quieter hides a rise, so a much slower aged store counts without one.
 func latencyGrows(series trend, aged, fresh float64) bool {

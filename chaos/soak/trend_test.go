@@ -46,7 +46,7 @@ func TestJudgeTrend(t *testing.T) {
 		{"leak that begins late", true, func(m float64) float64 { return 80 + 5*max(0, m-38) }},
 	} {
 		for seed := range uint64(50) {
-			if got := judgeTrend(synthesize(time.Hour, seed, c.shape), limits); !got.judged || got.grows != c.grows {
+			if got := detectTrend(synthesize(time.Hour, seed, c.shape), limits); !got.conclusive || got.grows != c.grows {
 				t.Errorf("%s, seed %d: got %+v, want grows = %v", c.name, seed, got, c.grows)
 				break
 			}
@@ -57,7 +57,7 @@ func TestJudgeTrend(t *testing.T) {
 func TestShortRunIsNotJudged(t *testing.T) {
 	rising := synthesize(11*time.Minute, 1, func(m float64) float64 { return 100 * m })
 	for _, series := range [][]point{nil, rising} {
-		if got := judgeTrend(series, tolerance{warmUp: 10 * time.Minute}); got.judged || got.grows {
+		if got := detectTrend(series, tolerance{warmUp: 10 * time.Minute}); got.conclusive || got.grows {
 			t.Errorf("%d samples: got %+v", len(series), got)
 		}
 	}
@@ -77,7 +77,7 @@ func TestLatencyIsJudgedAgainstTheControl(t *testing.T) {
 		{"a quieter machine hides the rise", false, 30, 4, true},
 		{"scheduling noise", true, 2, 0.4, false},
 	} {
-		if got := latencyGrows(trend{judged: true, grows: c.rose}, c.aged, c.fresh); got != c.want {
+		if got := latencyGrows(trend{conclusive: true, grows: c.rose}, c.aged, c.fresh); got != c.want {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -1,3 +1,2 @@
-// Package timeline owns the course of a run: what was broken when, with what the store said
-// meanwhile.
+// Package timeline records the faults of a chaos run and the store's state over time.
 package timeline

@@ -5,14 +5,14 @@ import "github.com/distributedstorage/ds/internal/test/history"
 // Width is the time that one Rate covers, in nanoseconds.
 const Width = int64(500_000_000)
 
-// Rate is the operations that ended in one Width.
+// Rate counts the operations that completed in one Width.
 type Rate struct {
 	Acknowledged int `json:"acknowledged"` // writes and deletes
-	Read         int `json:"read"`         // reads that were answered
-	Failed       int `json:"failed"`       // whatever they asked
+	Read         int `json:"read"`         // successful reads
+	Failed       int `json:"failed"`       // of any kind
 }
 
-// Rates sorts a history by the time that operations ended, up to an end.
+// Rates buckets the operations that completed before end by completion time.
 func Rates(ops []history.Operation, end int64) []Rate {
 	rates := make([]Rate, end/Width+1)
 	for _, op := range ops {

@@ -6,30 +6,29 @@ import (
 	"time"
 )
 
-// Band is a time in which a service could not be expected to answer, in nanoseconds on the
-// history's clock.
+// Band is an outage of one service. Times are nanoseconds on the history's clock.
 type Band struct {
 	Service string `json:"service"`
-	Action  string `json:"action"` // what was done to it
+	Action  string `json:"action"` // the injected fault
 	From    int64  `json:"from_ns"`
-	Mended  int64  `json:"mended_ns"` // it was put right; from here on it had to recover
-	To      int64  `json:"to_ns"`     // the store showed it in sync
+	Mended  int64  `json:"mended_ns"` // the fault was healed and recovery began
+	To      int64  `json:"to_ns"`     // the store reported the service in sync
 }
 
-// Sample is what the store said at a moment.
+// Sample is the state that the store reported at one time.
 type Sample struct {
 	At       int64 `json:"at_ns"`
-	Known    bool  `json:"known"` // the router answered
-	Owed     int64 `json:"owed"`  // entries
+	Known    bool  `json:"known"` // the router responded
+	Owed     int64 `json:"owed"`  // pending hints
 	Buffered int64 `json:"buffered"`
 	Early    int64 `json:"early"` // corrections so far
 	Late     int64 `json:"late"`
 }
 
-// Span is a time in which something held.
+// Span is a time interval.
 type Span struct{ From, To int64 }
 
-// Timeline collects. Its methods are safe for concurrent use.
+// Timeline collects outages, samples and stalls. It is safe for concurrent use.
 type Timeline struct {
 	now func() int64
 
@@ -42,22 +41,22 @@ type Timeline struct {
 	}
 }
 
-// New is a timeline on a clock.
+// New returns a timeline that uses the given clock.
 func New(now func() int64) *Timeline {
 	t := &Timeline{now: now}
 	t.mu.open = map[string]*Band{}
 	return t
 }
 
-// Break notes that something is done to a service from now on. Call it before it is done.
+// BeginFault records the start of an outage. Call it before injecting the fault.
 func (t *Timeline) Break(service, action string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.closeLocked(service) // broken again before it had recovered
+	t.closeLocked(service) // the service may not have recovered from the previous fault
 	t.mu.open[service] = &Band{Service: service, Action: action, From: t.now()}
 }
 
-// Mend notes that a service was put right.
+// HealFault records that a service's fault was healed.
 func (t *Timeline) Mend(service string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -66,7 +65,7 @@ func (t *Timeline) Mend(service string) {
 	}
 }
 
-// Broken are the services that have not recovered.
+// Broken returns the services that have not recovered.
 func (t *Timeline) Broken() map[string]bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,30 +76,30 @@ func (t *Timeline) Broken() map[string]bool {
 	return broken
 }
 
-// unsure is how long the store may show a server as it was before it was broken.
-const unsure = int64(time.Second)
+// statusLag is how long the store may still report a server's state from before the fault.
+const statusLag = int64(time.Second)
 
-// Add takes a sample, with the services that the store shows in sync.
+// Add records a sample, and ends the outages of healed services that are in sync.
 func (t *Timeline) Add(s Sample, inSync []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s.At = t.now()
 	t.mu.samples = append(t.mu.samples, s)
 	for _, service := range inSync {
-		if b := t.mu.open[service]; b != nil && b.Mended > 0 && s.At > b.Mended+unsure {
+		if b := t.mu.open[service]; b != nil && b.Mended > 0 && s.At > b.Mended+statusLag {
 			t.closeLocked(service)
 		}
 	}
 }
 
-// Stall notes that this machine itself stood still until now.
+// Stall records a machine stall of length d that has just ended.
 func (t *Timeline) Stall(d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mu.stalls = append(t.mu.stalls, Span{t.now() - int64(d), t.now()})
 }
 
-// End closes what is open.
+// End ends all open outages.
 func (t *Timeline) End() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,21 +122,21 @@ func (t *Timeline) closeLocked(service string) {
 	delete(t.mu.open, service)
 }
 
-// Bands are what was broken, in order, once it has ended.
+// Bands returns the completed outages. After End, they are sorted by start time.
 func (t *Timeline) Bands() []Band {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return append([]Band(nil), t.mu.bands...)
 }
 
-// Samples are what the store said, in order.
+// Samples returns the samples in order.
 func (t *Timeline) Samples() []Sample {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return append([]Sample(nil), t.mu.samples...)
 }
 
-// Stalls are the times in which this machine stood still, in order.
+// Stalls returns the machine stalls in order.
 func (t *Timeline) Stalls() []Span {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,13 +1,13 @@
 #!/bin/bash
-# Writes a small Debian as a tar: what dpkg and the scripts of packages need, from the files of this host. So there is
-# a clean one where no registry can be reached.
+# Writes a minimal Debian root as a tar, from this host's files: enough for dpkg and maintainer scripts. This gives
+# a clean system without access to a registry.
 set -euo pipefail
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
 needed=$(apt-cache depends --recurse --installed --no-{recommends,suggests,conflicts,breaks,replaces,enhances} \
 	adduser base-files base-passwd coreutils dash diffutils dpkg grep libc-bin perl-base sed util-linux | grep '^[a-z]')
-# Some are only alternatives to what is installed.
+# Some dependencies are alternatives that are not installed.
 packages=$({ dpkg-query -W -f '${Version} ${binary:Package}\n' $needed 2>/dev/null || true; } | awk 'NF == 2 { print $2 }')
 mkdir -p "$dir/var/lib/dpkg"
 dpkg-query -s $packages >"$dir/var/lib/dpkg/status"

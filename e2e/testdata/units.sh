@@ -1,11 +1,11 @@
 #!/bin/sh
-# Installs the package of a release, and does what systemd makes of its units.
+# Installs a release's package, and starts its units as systemd would.
 set -e
 dpkg -i /release/*.deb
 user=distributedstorage
 install -d -o $user -g $user -m 700 /var/lib/$user
 
-# unit NAME [NUMBER] starts a program as its unit says.
+# unit NAME [NUMBER] starts a process as its unit file specifies.
 unit() (
 	file=/lib/systemd/system/$1.service
 	set -a

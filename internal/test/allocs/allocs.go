@@ -2,7 +2,7 @@ package allocs
 
 import "runtime"
 
-// Of gives the bytes that were allocated while f ran, by whichever goroutine.
+// Of returns the bytes allocated by all goroutines while f ran.
 func Of(f func()) int64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)

@@ -1,2 +1,2 @@
-// Package allocs owns how tests measure what hostile input makes a program allocate.
+// Package allocs measures heap allocation, for tests that feed malformed input to a parser.
 package allocs

@@ -14,38 +14,38 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// Breaker takes services away and brings them back, by name.
+// Controller stops and starts services by name.
 type Breaker interface {
 	Kill(ctx context.Context, service string) error
-	Stop(ctx context.Context, service string) error // in an orderly way
+	Stop(ctx context.Context, service string) error // gracefully
 	Start(ctx context.Context, service string) error
 }
 
-// Audit looks at one store.
+// Audit describes the store to audit.
 type Audit struct {
 	Stack   Breaker
 	Address string
 	Servers int
-	Service func(number int) string          // a server's
-	Routers []string                         // their services
-	Say     func(format string, args ...any) // progress, for people
-	Limit   time.Duration                    // for each wait
+	Service func(number int) string          // returns a server's service name
+	Routers []string                         // service names
+	Say     func(format string, args ...any) // prints progress
+	Limit   time.Duration                    // timeout of each wait
 }
 
-// Run reads what every copy holds. It asks for the version of each copy, then reads each server's
-// copies while no other server is up. Last it reads every key through the router, and records that:
-// not earlier, because such a read may mend a copy. All servers are in sync afterwards.
+// Run returns the state of every replica. It queries their versions, then reads each server in isolation.
+// Only then does it read and record every key with all servers up, because such a read may trigger read
+// repair. All servers are in sync afterwards.
 func (a Audit) Run(ctx context.Context, keys map[int][]string, recorder *history.Recorder) (check.Final, error) {
 	final := check.Final{}
 	err := eachDatabase(a.Address, keys, func(client *redis.Client, database int, list []string) error {
 		a.Say("asking after the copies of %d keys of database %d", len(list), database)
-		return a.askCopies(ctx, client, database, list, final)
+		return a.queryReplicas(ctx, client, database, list, final)
 	})
 	if err != nil {
 		return nil, err
 	}
 	for s := range a.Servers {
-		if err := a.alone(ctx, s, keys, final); err != nil {
+		if err := a.readIsolated(ctx, s, keys, final); err != nil {
 			return nil, fmt.Errorf("reading server %d alone: %w", s, err)
 		}
 	}
@@ -60,15 +60,14 @@ func Reads(ctx context.Context, address string, keys map[int][]string, recorder 
 	})
 }
 
-// patience is the time for the answers to one pipeline: the audit asks what is, and judges no
-// latency.
-const patience = 30 * time.Second
+// pipelineTimeout is generous, because the audit checks state and not latency.
+const pipelineTimeout = 30 * time.Second
 
 // eachDatabase calls f with a client of each database that has keys.
 func eachDatabase(address string, keys map[int][]string, f func(*redis.Client, int, []string) error) error {
 	for database, list := range keys {
 		client := load.Client(address, database)
-		err := f(client.WithTimeout(patience), database, list)
+		err := f(client.WithTimeout(pipelineTimeout), database, list)
 		client.Close()
 		if err != nil {
 			return err
@@ -79,7 +78,7 @@ func eachDatabase(address string, keys map[int][]string, f func(*redis.Client, i
 
 const batch = 500 // commands of one pipeline
 
-// inBatches cuts the keys into pipelines; read sees the reply to each key.
+// inBatches sends one command per key, in pipelines, and calls read with each reply.
 func inBatches(ctx context.Context, client *redis.Client, keys []string,
 	ask func(redis.Pipeliner, string) redis.Cmder, read func(string, redis.Cmder) error) error {
 	for len(keys) > 0 {
@@ -90,7 +89,7 @@ func inBatches(ctx context.Context, client *redis.Client, keys []string,
 		for i, key := range now {
 			replies[i] = ask(pipe, key)
 		}
-		_, _ = pipe.Exec(ctx) // the first error among the replies, which are looked at one by one
+		_, _ = pipe.Exec(ctx) // each reply's error is checked below
 		for i, key := range now {
 			if err := read(key, replies[i]); err != nil {
 				return fmt.Errorf("%s: %w", key, err)
@@ -100,16 +99,16 @@ func inBatches(ctx context.Context, client *redis.Client, keys []string,
 	return nil
 }
 
-func askGet(ctx context.Context) func(redis.Pipeliner, string) redis.Cmder {
+func queueGet(ctx context.Context) func(redis.Pipeliner, string) redis.Cmder {
 	return func(pipe redis.Pipeliner, key string) redis.Cmder { return pipe.Get(ctx, key) }
 }
 
-// readAll reads with all the servers up: these reads belong to the history, they must be as fresh
-// as any.
+// readAll reads the keys with all servers up. These reads join the history, so they must be linearizable
+// too.
 func readAll(ctx context.Context, client *redis.Client, database int, keys []string, recorder *history.Recorder) error {
 	log := recorder.Log()
 	invoke := recorder.Now()
-	return inBatches(ctx, client, keys, askGet(ctx), func(key string, reply redis.Cmder) error {
+	return inBatches(ctx, client, keys, queueGet(ctx), func(key string, reply redis.Cmder) error {
 		value, err := valueOf(reply)
 		if err != nil {
 			return fmt.Errorf("a read of the healed store: %w", err)
@@ -130,12 +129,12 @@ func valueOf(reply redis.Cmder) (string, error) {
 	return payload.Read(value), nil
 }
 
-// Placement is the servers that hold each key, by the key's name in the history.
+// Placement returns the servers that hold each key, indexed by the key's name in the history.
 func (a Audit) Placement(ctx context.Context, keys map[int][]string) (map[string][]int, error) {
 	placed := map[string][]int{}
 	err := eachDatabase(a.Address, keys, func(client *redis.Client, database int, list []string) error {
 		final := check.Final{}
-		err := a.askCopies(ctx, client, database, list, final)
+		err := a.queryReplicas(ctx, client, database, list, final)
 		for name, k := range final {
 			for _, c := range k.Copies {
 				placed[name] = append(placed[name], c.Server)
@@ -146,7 +145,7 @@ func (a Audit) Placement(ctx context.Context, keys map[int][]string) (map[string
 	return placed, err
 }
 
-func (a Audit) askCopies(ctx context.Context, client *redis.Client, database int, keys []string, final check.Final) error {
+func (a Audit) queryReplicas(ctx context.Context, client *redis.Client, database int, keys []string, final check.Final) error {
 	ask := func(pipe redis.Pipeliner, key string) redis.Cmder { return pipe.Do(ctx, "DS", "WHY", key) }
 	return inBatches(ctx, client, keys, ask, func(key string, reply redis.Cmder) error {
 		why, err := testbed.ReadWhy(reply.(*redis.Cmd))
@@ -156,7 +155,7 @@ func (a Audit) askCopies(ctx context.Context, client *redis.Client, database int
 		k := check.Key{Buffered: why.Buffered}
 		for _, c := range why.Copies {
 			k.Copies = append(k.Copies, check.Copy{
-				Server: c.Server, Known: c.Kind != nil, Owed: c.Owed, Version: text(c.Version), Kind: text(c.Kind), Checksum: text(c.Checksum),
+				Server: c.Server, Known: c.Kind != nil, Owed: c.Owed, Version: orEmpty(c.Version), Kind: orEmpty(c.Kind), Checksum: orEmpty(c.Checksum),
 				Fault: "it was never read alone",
 			})
 		}
@@ -165,8 +164,8 @@ func (a Audit) askCopies(ctx context.Context, client *redis.Client, database int
 	})
 }
 
-// text is what only a server that answers can say, empty if it did not.
-func text(s *string) string {
+// orEmpty dereferences a field that is nil if the server did not respond.
+func orEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}

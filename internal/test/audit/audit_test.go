@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, leakcheck.ClosedPool())
 }
 
-// inProcess is a store in this process, as a Breaker.
+// inProcess adapts an embedded store to Controller.
 type inProcess struct {
 	*embedtest.Cluster
 	down map[int]bool
@@ -76,8 +76,8 @@ func (s *inProcess) audit(t *testing.T, recorder *history.Recorder) []check.Find
 	return check.Run(recorder.Operations(), final, check.Options{Copies: 2})
 }
 
-// working runs clients until stop is called.
-func working(t *testing.T, s *inProcess) (recorder *history.Recorder, stop func()) {
+// startLoad runs clients until stop is called.
+func startLoad(t *testing.T, s *inProcess) (recorder *history.Recorder, stop func()) {
 	t.Helper()
 	recorder = history.NewRecorder()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -96,8 +96,8 @@ func working(t *testing.T, s *inProcess) (recorder *history.Recorder, stop func(
 	}
 }
 
-// acknowledge waits until so many more writes have been acknowledged.
-func acknowledge(t *testing.T, recorder *history.Recorder, more int64) {
+// awaitAcks waits until the given number of further writes are acknowledged.
+func awaitAcks(t *testing.T, recorder *history.Recorder, more int64) {
 	t.Helper()
 	want := recorder.Acknowledged() + more
 	err := testbed.Until(context.Background(), limit, "writes are acknowledged", func(context.Context) (bool, string) {
@@ -108,23 +108,22 @@ func acknowledge(t *testing.T, recorder *history.Recorder, more int64) {
 	}
 }
 
-// TestWalk is the walk scenario without containers: the same clients, the same look at every copy,
-// the same verdict.
+// TestWalk runs the walk scenario without containers, with the same clients, audit and checks.
 func TestWalk(t *testing.T) {
 	s := &inProcess{embedtest.New(t, embed.RouterConfig{}), map[int]bool{}}
-	recorder, stop := working(t, s)
-	acknowledge(t, recorder, 50)
+	recorder, stop := startLoad(t, s)
+	awaitAcks(t, recorder, 50)
 	s.KillServer(1)
-	acknowledge(t, recorder, 100)
+	awaitAcks(t, recorder, 100)
 	s.KillServer(2)
-	acknowledge(t, recorder, 100)
+	awaitAcks(t, recorder, 100)
 	s.KillRouter()
 	s.StartRouter()
-	acknowledge(t, recorder, 100)
+	awaitAcks(t, recorder, 100)
 	s.StartServer(2)
-	acknowledge(t, recorder, 50)
+	awaitAcks(t, recorder, 50)
 	s.StartServer(1)
-	acknowledge(t, recorder, 50)
+	awaitAcks(t, recorder, 50)
 	stop()
 	s.AwaitConverged()
 	if found := s.audit(t, recorder); len(found) != 0 {
@@ -132,13 +131,13 @@ func TestWalk(t *testing.T) {
 	}
 }
 
-// TestLossIsNamed loses one key of one copy while nothing repairs it.
+// TestLossIsNamed removes one key from one replica, with anti-entropy off.
 func TestLossIsNamed(t *testing.T) {
 	s := &inProcess{embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepOff}), map[int]bool{}}
-	recorder, stop := working(t, s)
-	acknowledge(t, recorder, 100)
+	recorder, stop := startLoad(t, s)
+	awaitAcks(t, recorder, 100)
 	stop()
-	victim := written(t, recorder)
+	victim := writeOnceKey(t, recorder)
 	database, key := load.Split(victim)
 	server := s.Copies(database, key)[0]
 	s.KillServer(server)
@@ -157,15 +156,15 @@ func TestLossIsNamed(t *testing.T) {
 	}
 }
 
-// TestLostBufferIsNamed loses the router's volume while records wait in its buffer: an adoption
-// gives the servers another router, which knows nothing of them.
+// TestLostBufferIsNamed loses the router's volume while writes are buffered. The replacement router
+// recovers from the servers, which never saw those writes.
 func TestLostBufferIsNamed(t *testing.T) {
 	s := &inProcess{embedtest.New(t, embed.RouterConfig{}), map[int]bool{}}
-	recorder, stop := working(t, s)
-	acknowledge(t, recorder, 50)
+	recorder, stop := startLoad(t, s)
+	awaitAcks(t, recorder, 50)
 	s.KillServer(0)
 	s.KillServer(1)
-	acknowledge(t, recorder, 100)
+	awaitAcks(t, recorder, 100)
 	stop()
 	s.KillRouter()
 	if err := os.RemoveAll(filepath.Join(filepath.Dir(s.Dir(0)), router)); err != nil {
@@ -178,7 +177,7 @@ func TestLostBufferIsNamed(t *testing.T) {
 	s.AwaitInSync()
 	s.AwaitConverged()
 	s.StopRouter()
-	s.EndAdoption() // else it would wait for the servers that the audit stops
+	s.EndAdoption() // otherwise the router would wait for the servers that the audit stops
 	s.StartRouter()
 	s.AwaitInSync()
 
@@ -193,8 +192,8 @@ func TestLostBufferIsNamed(t *testing.T) {
 	}
 }
 
-// written is some key that was acknowledged, and is written only once.
-func written(t *testing.T, recorder *history.Recorder) string {
+// writeOnceKey returns an acknowledged key that is written only once.
+func writeOnceKey(t *testing.T, recorder *history.Recorder) string {
 	t.Helper()
 	for _, op := range recorder.Operations() {
 		if op.Kind == history.Write && op.Outcome == history.OK && strings.Contains(op.Key, "once-") {

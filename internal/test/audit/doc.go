@@ -1,5 +1,5 @@
-// Package audit owns the last look at a healed store.
+// Package audit reads the final state of a healed store, for package check.
 //
-// It reads what each server holds of every key while no other server is up. So no copy can hide
-// behind another.
+// It reads each server's replicas while all other servers are down, so that one replica cannot mask a
+// defect of another.
 package audit

@@ -14,14 +14,14 @@ import (
 )
 
 const (
-	churnTTL            = 5 * time.Second  // each key
-	churnReportInterval = 10 * time.Second // between what is printed
-	churnIdleTime       = time.Minute      // after the last key has expired
-	churnPipeline       = 1000             // commands of a client
+	churnTTL            = 5 * time.Second
+	churnReportInterval = 10 * time.Second
+	churnIdleTime       = time.Minute // after the last key has expired
+	churnPipeline       = 1000        // commands per pipeline
 )
 
-// measureChurn writes ten times as many keys as other figures, which live for some seconds, and prints what each
-// server takes: keys that expire give back their room.
+// measureChurn writes ten times -keys short-lived keys and prints each server's memory and disk use, to
+// show that expired keys release their space.
 func measureChurn(ctx context.Context, s *faultRig) error {
 	if s.away {
 		if err := s.killServer0(ctx); err != nil {
@@ -32,15 +32,15 @@ func measureChurn(ctx context.Context, s *faultRig) error {
 	go func() { writing <- s.writeShortLived(ctx) }()
 	tick := time.NewTicker(churnReportInterval)
 	defer tick.Stop()
-	for what, over := "writing", (<-chan time.Time)(nil); ; {
+	for label, over := "writing", (<-chan time.Time)(nil); ; {
 		select {
 		case <-tick.C:
-			s.printUsage(time.Since(began), what)
+			s.printUsage(time.Since(began), label)
 		case err := <-writing:
 			if err != nil {
 				return err
 			}
-			what, over = "written", time.After(churnTTL+churnIdleTime)
+			label, over = "written", time.After(churnTTL+churnIdleTime)
 		case <-over:
 			s.printUsage(time.Since(began), "expired")
 			return nil
@@ -72,9 +72,9 @@ func (s *faultRig) writeShortLived(ctx context.Context) error {
 	return clients.Wait()
 }
 
-// printUsage prints the memory and the disk of each server that runs, in MiB.
-func (s *faultRig) printUsage(at time.Duration, what string) {
-	fmt.Printf("%5.0f s  %s: ", at.Seconds(), what)
+// printUsage prints the memory and disk use of each running server, in MiB.
+func (s *faultRig) printUsage(at time.Duration, label string) {
+	fmt.Printf("%5.0f s  %s: ", at.Seconds(), label)
 	for _, p := range s.Servers {
 		if !p.Running() {
 			continue

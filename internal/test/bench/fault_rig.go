@@ -58,18 +58,19 @@ func onFaultRig(benchmark func(context.Context, *faultRig) error) measurement {
 	}
 }
 
-// loadKeys is how many keys the clients draw from, so that their own writes stay few beside what is
-// repaired.
+// loadKeys is the size of the clients' key space. It is small, so that their writes add little to the
+// repair work.
 const loadKeys = 10_000
 
-// faultRig is one of processes, with the clients that measure it.
+// faultRig is a store of local processes for the fault benchmarks.
 type faultRig struct {
 	*settings
 	*testbed.Processes
 	admin *redis.Client
 }
 
-// startFaultRig starts a store that has room for all that the figures owe, and has the clients' keys.
+// startFaultRig starts a store with budgets large enough for all hints of a benchmark, and writes the
+// clients' keys.
 func startFaultRig(ctx context.Context, f *settings, dir string) (*faultRig, error) {
 	processes, err := testbed.NewProcesses(f.store, dir, "--table-budget", "1GiB", "--journal-budget", "4GiB",
 		// Outgoing connections use 127.0.0.1, so none of them can take this port while the router restarts.
@@ -101,13 +102,13 @@ func (s *faultRig) awaitInSync(ctx context.Context) error {
 	return testbed.AllInSync(ctx, s.admin, testbed.Servers, time.Minute)
 }
 
-// killServer0 kills server 0, and waits until that is known.
+// killServer0 kills server 0, and waits until the router reports it down.
 func (s *faultRig) killServer0(ctx context.Context) error {
 	s.Servers[0].Kill()
 	return testbed.States(ctx, s.admin, map[int]string{0: client.Away}, time.Minute)
 }
 
-// plan is each of the clients' keys once. Measured, it is as many commands as there is time for.
+// plan returns a plan that sends the command once per key. measureLoad turns it into a timed run.
 func (s *faultRig) plan(command string) load.Plan {
 	return load.Plan{
 		Addr: netip.MustParseAddrPort(s.Direct), Connections: s.connections,
@@ -115,23 +116,23 @@ func (s *faultRig) plan(command string) load.Plan {
 	}
 }
 
-// measureLoad lets clients work for a while, and prints how they fared.
-func measureLoad(what string, p load.Plan, d time.Duration) (*load.Outcome, error) {
+// measureLoad runs a plan for d, and prints its throughput and latency.
+func measureLoad(label string, p load.Plan, d time.Duration) (*load.Outcome, error) {
 	p.For = d
 	o, err := load.Run(p)
 	if err == nil {
-		fmt.Printf("%-29s %.0f commands/s, answers p50 %s p99 %s longest %s\n", what+":", float64(o.Commands)/o.Took.Seconds(),
+		fmt.Printf("%-29s %.0f commands/s, answers p50 %s p99 %s longest %s\n", label+":", float64(o.Commands)/o.Took.Seconds(),
 			o.Quantile(0.5).Round(10*time.Microsecond), o.Quantile(0.99).Round(10*time.Microsecond), o.Quantile(1).Round(10*time.Microsecond))
 	}
 	return o, err
 }
 
-// measureDuring measures clients that work while something is done.
-func measureDuring(what string, p load.Plan, do func() error) error {
+// measureDuring is like measureLoad, but runs the plan until do returns.
+func measureDuring(label string, p load.Plan, do func() error) error {
 	var done atomic.Bool
 	p.Enough = done.Load
 	var clients errgroup.Group
-	clients.Go(func() error { _, err := measureLoad(what, p, time.Hour); return err })
+	clients.Go(func() error { _, err := measureLoad(label, p, time.Hour); return err })
 	err := do()
 	done.Store(true)
 	return errors.Join(err, clients.Wait())

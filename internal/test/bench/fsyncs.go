@@ -10,10 +10,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// journalSyncs is the router's counter of the syncs of its journal.
+// journalSyncs is the metric that counts the router's journal syncs.
 const journalSyncs = "ds_journal_sync_seconds_count"
 
-// measureFsyncs counts what reads cost the journal while server 0 is away.
+// measureFsyncs counts the journal syncs that reads cause while server 0 is down.
 func measureFsyncs(ctx context.Context, s *faultRig) error {
 	if err := s.killServer0(ctx); err != nil {
 		return err

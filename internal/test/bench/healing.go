@@ -16,10 +16,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// absent is the process that is killed. Its number is 1.
-const absent = "server-1"
+// victim is the server that the benchmarks kill.
+const victim = "server-1"
 
-// healer measures how fast one server of two is healed, without any other load.
+// healer measures how fast one of two servers recovers, without other load.
 type healer struct {
 	keys  int
 	store *targets.Target
@@ -28,16 +28,16 @@ type healer struct {
 
 func healingFlags(s *settings) *flag.FlagSet { return storeFlags(s, 50) }
 
-func healing(ctx context.Context, s *settings, kinds []targets.Kind, folder string) (err error) {
+func measureHealing(ctx context.Context, s *settings, kinds []targets.Kind, dir string) (err error) {
 	h := healer{keys: s.keys}
-	if h.store, err = kinds[0].Start(ctx, folder); err != nil {
+	if h.store, err = kinds[0].Start(ctx, dir); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, h.store.Stop()) }()
 	h.admin = redis.NewClient(&redis.Options{Addr: h.store.Addr.String(), DisableIdentity: true})
 	defer h.admin.Close()
 
-	h.store.Kill(absent)
+	h.store.Kill(victim)
 	work := row{"SET", s.value, 16}.work(s, "")
 	if _, err := load.Run(load.Plan{Addr: h.store.Addr, Connections: s.connections, Work: work}); err != nil {
 		return err
@@ -50,27 +50,27 @@ func healing(ctx context.Context, s *settings, kinds []targets.Kind, folder stri
 		if err := h.heal(ctx, step.name, step.wiped); err != nil {
 			return fmt.Errorf("%s: %w", step.name, err)
 		}
-		h.store.Kill(absent)
+		h.store.Kill(victim)
 	}
 	return nil
 }
 
-// heal starts the absent server, and prints how many keys a second it has got until nothing was
-// owed. The time counts from its connection. Of a server that has all keys, it is that before.
+// heal starts the victim and prints its recovery rate, from its connection until it is in sync. For a
+// server that has all keys, it times the startup until the connection instead.
 func (h *healer) heal(ctx context.Context, name string, wiped bool) error {
 	router, err := h.store.CPUOf("router")
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	if err := h.store.Again(absent, wiped); err != nil {
+	if err := h.store.Again(victim, wiped); err != nil {
 		return err
 	}
-	if err := h.until(ctx, func(state string) bool { return state != "away" }); err != nil {
+	if err := h.awaitState(ctx, func(state string) bool { return state != "away" }); err != nil {
 		return err
 	}
 	connected := time.Now()
-	if err := h.until(ctx, func(state string) bool { return state == "in-sync" }); err != nil {
+	if err := h.awaitState(ctx, func(state string) bool { return state == "in-sync" }); err != nil {
 		return err
 	}
 	took := time.Since(connected)
@@ -81,14 +81,14 @@ func (h *healer) heal(ctx context.Context, name string, wiped bool) error {
 	if err != nil {
 		return err
 	}
-	server, err := h.store.CPUOf(absent)
+	server, err := h.store.CPUOf(victim)
 	each := func(d time.Duration) float64 { return float64(d.Nanoseconds()) / 1e3 / float64(h.keys) }
 	fmt.Printf("%-34s %10.0f %12.2f %12.2f\n", name, float64(h.keys)/took.Seconds(), each(routerNow-router), each(server))
 	return err
 }
 
-// until waits until the absent server is in a state.
-func (h *healer) until(ctx context.Context, is func(state string) bool) error {
+// awaitState polls until the victim's state satisfies is.
+func (h *healer) awaitState(ctx context.Context, is func(state string) bool) error {
 	for {
 		servers, err := testbed.AskServers(ctx, h.admin)
 		if err != nil {

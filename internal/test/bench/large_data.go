@@ -15,38 +15,38 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// muchFlags are those of the command much.
-func muchFlags(s *settings) *flag.FlagSet {
-	f := speedFlags(s)
+// largeDataFlags returns the flags of the subcommand "much".
+func largeDataFlags(s *settings) *flag.FlagSet {
+	f := throughputFlags(s)
 	f.IntVar(&s.value, "value", 100, "`bytes` of a value")
 	s.keys, s.parties, s.skew = 10_000_000, "store", 1.1
 	s.seconds = 8
 	return f
 }
 
-// much measures reads where there is much data: right after the servers have started, later, and by Zipf's
-// law. One party after the other has the machine.
-func much(ctx context.Context, s *settings, kinds []targets.Kind, folder string) error {
+// measureLargeData measures reads on a large data set: right after a restart, later, and with a Zipf
+// distribution. The targets run one at a time.
+func measureLargeData(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 	fmt.Printf("%-8s %-14s %10s %9s %9s %9s\n", "MUCH", "party", "GET/s", "CPU µs", "p50 ms", "p99 ms")
 	for _, k := range kinds {
-		if err := s.much(ctx, k, folder); err != nil {
+		if err := s.measureLargeTarget(ctx, k, dir); err != nil {
 			return fmt.Errorf("%s: %w", k.Name, err)
 		}
 	}
 	return nil
 }
 
-func (s *settings) much(ctx context.Context, k targets.Kind, folder string) (err error) {
-	p, err := k.Start(ctx, folder)
+func (s *settings) measureLargeTarget(ctx context.Context, k targets.Kind, dir string) (err error) {
+	p, err := k.Start(ctx, dir)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.Stop()) }()
-	c := &contestant{Target: p}
+	c := &loadedTarget{Target: p}
 	if err := s.fill(c, s.value); err != nil {
 		return err
 	}
-	if err := restart(ctx, p); err != nil {
+	if err := restartServers(ctx, p); err != nil {
 		return err
 	}
 	uniform, skewed := *s, *s
@@ -64,8 +64,8 @@ func (s *settings) much(ctx context.Context, k targets.Kind, folder string) (err
 	return nil
 }
 
-// restart kills the servers of a store, and prints how long they take to be in sync again.
-func restart(ctx context.Context, p *targets.Target) error {
+// restartServers kills and restarts a store's servers, and prints how long they take to be in sync.
+func restartServers(ctx context.Context, p *targets.Target) error {
 	servers := p.Names("server-")
 	if len(servers) == 0 {
 		return nil

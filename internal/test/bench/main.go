@@ -1,45 +1,46 @@
 //go:build linux
 
-// Command bench owns the measurement of the store's speed.
+// Command bench measures the store's throughput, latency and recovery times. Run it with -help for the
+// subcommands.
 //
-// It starts the store, Redis servers and a control on this machine, and lets clients load one after
-// the other, in several rounds, each in another order. The row SET/100/P16 is values of 100 B, 16
-// commands at a time. There are six parties:
+// By default it starts the store, Redis servers and a control on this machine, and loads them one at a
+// time, in several rounds with shuffled order. The row SET/100/P16 means 100 B values in pipelines of 16
+// commands. There are six targets, which flags and reports call parties:
 //
-//	redis          one redis-server; it confirms what is in memory
-//	redis-replica  with a replica; clients send WAIT 1 behind what they write: it is on both disks
-//	store          a router with two servers, as they are by default: likewise
-//	store-relaxed  the same with --durability none --read one: it is in the memory of both
+//	redis          one redis-server, which acknowledges from memory
+//	redis-replica  with a replica; clients follow writes with WAIT 1, so they are on both disks
+//	store          a router and two servers with default settings; writes are on both disks
+//	store-relaxed  the same with --durability none --read one; writes are in both servers' memory
 //	trio           store, with three routers
-//	control        a map behind the Redis protocol, which never changes: by it machines can be compared
+//	control        a fixed in-memory map behind the Redis protocol, for comparing machines
 //
-// What the columns mean:
+// The columns are:
 //
-//	ratio         the speed beside that of redis in the same round: the median, lowest and highest
-//	p50, p99      from when a request was sent until all its commands were answered
-//	CPU µs        processor time of a command, summed over the party's processes. Other programs
-//	              disturb it the least, so judge a change by it first
-//	memory, disk  what a key more takes, all copies together, garbage that is not collected yet included
+//	ratio         throughput relative to redis in the same round: median, minimum and maximum
+//	p50, p99      time from sending a pipeline until its last reply
+//	CPU µs        CPU time per command, summed over the target's processes. It is the least
+//	              sensitive to other load, so evaluate a change by it first
+//	memory, disk  bytes per additional key, over all replicas, including uncollected garbage
 //
-// To judge a change, keep the programs from before it, and let both builds take turns:
+// To evaluate a change, keep the binaries from before it and interleave both builds:
 //
 //	go build -o /tmp/old/ ./services/router ./services/server
 //	go run ./internal/test/bench -also old=/tmp/old -reference old -parties store -rows 'SET/100/*' -rounds 10
 //
-// Runs of different days are compared by their files. A difference is beyond the spread if chance alone
-// makes one like it in fewer than 5 of 100 cases (U test), which takes four rounds at least:
+// To compare runs from different days, save them as JSON. A difference is significant at p < 0.05
+// (Mann-Whitney U test), which needs at least four rounds:
 //
 //	go run ./internal/test/bench -json new.json
 //	go run ./internal/test/bench compare old.json new.json
 //
-// With -skew 1.1 some keys are drawn far more often than others. With latency, requests are sent at a fixed
-// rate, and their time counts from when they were due. With tls, redis-benchmark reads from redis and store
-// over TLS.
+// -skew 1.1 draws keys from a Zipf distribution. The latency subcommand sends requests at a fixed rate and
+// measures from their scheduled time, which avoids coordinated omission. The tls subcommand runs
+// redis-benchmark against redis and store over TLS.
 //
-// Where other programs are busy, a party with more processes gets more of the processors: then only CPU µs
-// can be trusted, and it is higher too. On two processors redis has one for itself, while a store shares
-// them with the clients. So ratios hold for this number of processors only. A system call takes a
-// microsecond on some virtual machines, ten times what it takes on others.
+// On a busy machine, a target with more processes gets more CPU time. Only CPU µs is then reliable, and it
+// is inflated too. On two cores, redis has one to itself, while the store shares both with the clients, so
+// ratios hold only for the same core count. On some virtual machines a system call takes a microsecond, ten
+// times as long as on others.
 package main
 
 import (
@@ -96,26 +97,26 @@ func run(ctx context.Context, args []string) error {
 		return compare(args[1], args[2])
 	case command == "compare":
 		return fmt.Errorf("usage: bench compare OLD.json NEW.json")
-	case command == "control" && len(args) == 2: // a party starts it
+	case command == "control" && len(args) == 2: // started by the control target
 		return targets.Serve(args[1])
 	case command == "healing":
-		return measure(ctx, healingFlags, args[1:], healing)
+		return measure(ctx, healingFlags, args[1:], measureHealing)
 	case faultBenchmarks[command] != nil:
 		return measure(ctx, faultFlags, args[1:], faultBenchmarks[command])
 	case command == "much":
-		return measure(ctx, muchFlags, args[1:], much)
+		return measure(ctx, largeDataFlags, args[1:], measureLargeData)
 	case command == "tls":
-		return measure(ctx, tlsFlags, args[1:], overTLS)
+		return measure(ctx, tlsFlags, args[1:], measureTLS)
 	case command == "latency":
-		return measure(ctx, latencyFlags, args[1:], inTurns((*results.Run).Latencies))
+		return measure(ctx, latencyFlags, args[1:], inRounds((*results.Run).Latencies))
 	}
-	return measure(ctx, speedFlags, args, inTurns((*results.Run).Table))
+	return measure(ctx, throughputFlags, args, inRounds((*results.Run).Table))
 }
 
-// measurement is what is done with the parties that were chosen. The folder is for their data.
+// measurement is a benchmark that runs on the selected targets, with a directory for their data.
 type measurement func(context.Context, *settings, []targets.Kind, string) error
 
-// measure reads the settings of a measurement, and makes it.
+// measure parses the flags, builds the binaries, and runs a measurement.
 func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []string, do measurement) error {
 	s := &settings{value: 100, depth: 32}
 	f := flags(s)
@@ -136,26 +137,26 @@ func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []st
 		return errors.New("the skew must be above 1, or 0")
 	}
 	load.Hush()
-	folder, err := os.MkdirTemp("", "bench-")
+	dir, err := os.MkdirTemp("", "bench-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(folder)
-	kinds, err := s.kinds(folder)
+	defer os.RemoveAll(dir)
+	kinds, err := s.kinds(dir)
 	if err != nil {
 		return err
 	}
-	return do(ctx, s, kinds, folder)
+	return do(ctx, s, kinds, dir)
 }
 
-// inTurns lets the parties take their turns, and prints what came of it.
-func inTurns(print func(*results.Run, io.Writer)) measurement {
-	return func(ctx context.Context, s *settings, kinds []targets.Kind, folder string) error {
-		result, err := s.run(ctx, kinds, folder)
+// inRounds returns a measurement that interleaves the targets and prints the results.
+func inRounds(print func(*results.Run, io.Writer)) measurement {
+	return func(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
+		result, err := s.run(ctx, kinds, dir)
 		if len(result.Turns) == 0 {
 			return err
 		}
-		print(result, os.Stdout) // if the run was cut short, what there is
+		print(result, os.Stdout) // partial if the run was interrupted
 		if s.json != "" {
 			err = errors.Join(err, result.Write(s.json))
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-// The control is a process of this program.
+// The control target re-executes this binary.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "control" {
 		main()
@@ -38,7 +38,7 @@ func TestIdleTime(t *testing.T) {
 	}
 }
 
-// TestEveryPartyTakesItsTurn is too short for figures; it demands that there are some.
+// TestAllTargetsRun is a smoke test. It is too short to yield meaningful numbers.
 func TestEveryPartyTakesItsTurn(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")
 	name := filepath.Join(t.TempDir(), "run.json")
@@ -66,14 +66,14 @@ func TestEveryPartyTakesItsTurn(t *testing.T) {
 	}
 }
 
-// TestMuch is too short for figures too.
+// TestLargeData is a smoke test.
 func TestMuch(t *testing.T) {
 	if err := run(t.Context(), []string{"much", "-keys", "1000", "-seconds", "0.1", "-reference", "store"}); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestTLS is as well.
+// TestTLS is a smoke test.
 func TestTLS(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")
 	difftest.Need(t, "redis-benchmark", "redis-tools")

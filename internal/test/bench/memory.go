@@ -15,18 +15,19 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// memoryValue is the size of the values that the figure memory writes, in bytes.
+// memoryValue is the value size of the memory benchmark, in bytes.
 const memoryValue = 1024
 
-// measureRouterMemory writes distinct keys while a server is away and the router's container is limited: it must
-// neither die nor refuse, and converge afterwards. It needs Docker, and the images.
+// measureRouterMemory writes distinct keys while a server is down and the router's container has a memory
+// limit. The router must not exit or reject writes, and must converge afterwards. It needs Docker and the
+// images.
 func measureRouterMemory(ctx context.Context, f *settings, _ []targets.Kind, _ string) error {
 	s, err := testbed.NewContainers(ctx, ".", "ds-bench")
 	if err != nil {
 		return err
 	}
 	s.Set("DS_ROUTER_MEMORY=" + f.limit)
-	defer s.Destroy(context.WithoutCancel(ctx)) // whatever came of it
+	defer s.Destroy(context.WithoutCancel(ctx)) // even after cancellation
 	if err := s.Up(ctx); err != nil {
 		return err
 	}
@@ -81,8 +82,8 @@ func writeAndConverge(ctx context.Context, f *settings, s *testbed.Containers, c
 	return nil
 }
 
-// watchRouterMemory prints the router's memory and what it owes, every five seconds, and gives the peak in
-// bytes.
+// watchRouterMemory prints the router's memory and pending hints every five seconds. It returns the peak
+// memory in bytes.
 func watchRouterMemory(ctx context.Context, ops string, began time.Time) (peak float64) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -94,7 +95,7 @@ func watchRouterMemory(ctx context.Context, ops string, began time.Time) (peak f
 		}
 		m, err := testbed.AskMetrics(ctx, ops)
 		if err != nil {
-			continue // it is busy; the end tells whether it lives
+			continue // the router may be busy; the caller detects a restart
 		}
 		peak = max(peak, m["process_resident_memory_bytes"])
 		if n%5 == 0 {

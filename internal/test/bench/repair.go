@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// halfRatePlan is the command at half the rate that the clients reach with it.
+// halfRatePlan measures the maximum rate of a command, and returns a plan for half of it.
 func (s *faultRig) halfRatePlan(command string) (load.Plan, error) {
 	p := s.plan(command)
 	full, err := measureLoad("as fast as clients can", p, 5*time.Second)
@@ -25,7 +25,7 @@ func (s *faultRig) halfRatePlan(command string) (load.Plan, error) {
 	return p, err
 }
 
-// fill writes so many keys that server 0 has a copy of Keys of them: of two in three.
+// fill writes enough keys for server 0, which holds two thirds of them, to have -keys replicas.
 func (s *faultRig) fill() error {
 	p := s.plan("SET")
 	p.Keys = s.keys * 3 / 2
@@ -33,7 +33,8 @@ func (s *faultRig) fill() error {
 	return err
 }
 
-// measureReplay owes server 0 the keys and lets it come back under load.
+// measureReplay writes keys while server 0 is down, and times their early correction (hinted handoff) under
+// load.
 func measureReplay(ctx context.Context, s *faultRig) error {
 	p, err := s.halfRatePlan("MIX")
 	if err != nil {
@@ -54,7 +55,7 @@ func measureReplay(ctx context.Context, s *faultRig) error {
 	return s.restartUnderLoad(ctx, p, "paid", func(s client.Server) bool { return s.State == client.InSync || s.Owed < loadKeys })
 }
 
-// measureRefill wipes server 0 and lets it come back empty under load.
+// measureRefill wipes server 0, and times its refill under load.
 func measureRefill(ctx context.Context, s *faultRig) error {
 	p, err := s.halfRatePlan("SET")
 	if err != nil {
@@ -73,8 +74,8 @@ func measureRefill(ctx context.Context, s *faultRig) error {
 	return s.restartUnderLoad(ctx, p, "refilled", func(s client.Server) bool { return s.State == client.InSync })
 }
 
-// restartUnderLoad starts server 0 under load and waits until it has got what it lacks.
-func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, what string, done func(client.Server) bool) error {
+// restartUnderLoad starts server 0 under load, and waits until it has caught up.
+func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, label string, done func(client.Server) bool) error {
 	if _, err := measureLoad("half that rate, away", p, 2*time.Second); err != nil {
 		return err
 	}
@@ -83,11 +84,11 @@ func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, what strin
 		if err := s.Servers[0].Start(); err != nil {
 			return err
 		}
-		err := testbed.Until(ctx, 20*time.Minute, "server 0 is "+what, func(ctx context.Context) (bool, string) {
+		err := testbed.Until(ctx, 20*time.Minute, "server 0 is "+label, func(ctx context.Context) (bool, string) {
 			list, err := testbed.AskServers(ctx, s.admin)
 			return err == nil && list[0].State != client.Away && done(list[0]), fmt.Sprint(list, err)
 		})
-		fmt.Printf("%s in %.1f s\n", what, time.Since(began).Seconds())
+		fmt.Printf("%s in %.1f s\n", label, time.Since(began).Seconds())
 		return err
 	})
 	if err != nil {

@@ -16,12 +16,12 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// resizeStep is one that the store comes to.
+// resizeStep is one change of the cluster size or replication factor.
 type resizeStep struct {
 	target  string
-	servers int  // that run meanwhile
-	killed  int  // when half of the copies have moved, and started again a second later
-	lost    bool // it is killed first, and for good
+	servers int  // running during the step
+	killed  int  // server killed halfway through, and restarted a second later
+	lost    bool // instead, kill it first and permanently
 }
 
 var resizeSteps = []resizeStep{
@@ -29,10 +29,10 @@ var resizeSteps = []resizeStep{
 	{"3 DUPLICATION 2", 3, 2, false}, {"3 DUPLICATION 1", 3, 1, false}, {"3 WITHOUT 2", 3, 2, true},
 }
 
-// measureResize takes the store through the sizes. Some clients are timed: they send 5,000 commands a second, half
-// of them writes, and any error ends the figure. What others are told is judged as in chaos.
+// measureResize runs the resizeSteps. Timed clients send 5,000 commands per second, half of them writes,
+// and any error aborts the benchmark. Other clients record a history for package check.
 func measureResize(ctx context.Context, s *faultRig) error {
-	for _, p := range s.Servers { // ten links through a proxy would be what is measured
+	for _, p := range s.Servers { // bypass the proxy, which would be the bottleneck with ten links
 		p.Args[1] = s.Port
 		if err := errors.Join(p.Stop(), p.Start(), s.awaitInSync(ctx)); err != nil {
 			return err
@@ -97,7 +97,7 @@ func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error
 	})
 }
 
-// checkHistory stops the store, and holds what clients were told against its disks.
+// checkHistory stops the store, and checks the history against its disks.
 func (s *faultRig) checkHistory(ctx context.Context, recorder *history.Recorder) error {
 	keys := judged.Touched(recorder.Operations())
 	if err := errors.Join(testbed.Converged(ctx, s.admin, time.Now(), time.Minute), audit.Reads(ctx, s.Direct, keys, recorder), s.Stop()); err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-// measureRestarts measures what clients with the defaults of go-redis notice of an orderly restart. They
-// send 300 requests a second.
+// measureRestarts measures the effect of graceful restarts on go-redis clients with default settings, at
+// 300 requests per second.
 func measureRestarts(ctx context.Context, s *faultRig) error {
 	working, stop := context.WithCancel(ctx)
 	defer stop()
@@ -47,10 +47,10 @@ func measureRestarts(ctx context.Context, s *faultRig) error {
 		return err
 	}
 	ops := recorder.Operations()
-	for i, what := range []string{
+	for i, label := range []string{
 		"undisturbed", "servers, one after the other", fmt.Sprint("router, its port closed for ", (open - closed).Round(time.Millisecond)),
 	} {
-		fmt.Printf("%s: %s\n", what, describeDisruption(ops, moments[i], moments[i+1]))
+		fmt.Printf("%s: %s\n", label, describeDisruption(ops, moments[i], moments[i+1]))
 	}
 	if late := lastErrorTime(ops) - open; late > 0 {
 		return fmt.Errorf("clients got errors until %s after the router's port was open again", late)
@@ -58,8 +58,7 @@ func measureRestarts(ctx context.Context, s *faultRig) error {
 	return nil
 }
 
-// restartRouter stops the router in order and starts it, and tells from when to when nobody could
-// connect.
+// restartRouter restarts the router gracefully, and returns when its client port closed and reopened.
 func (s *faultRig) restartRouter(ctx context.Context, clock *history.Recorder) (closed, open time.Duration, err error) {
 	s.Disconnect()
 	stopped := make(chan error, 1)
@@ -81,7 +80,7 @@ func isListening(address string) bool {
 	return err == nil
 }
 
-// describeDisruption is what clients noticed of an interruption between two moments.
+// describeDisruption summarizes the errors and delays that clients saw in an interval.
 func describeDisruption(ops []history.Operation, from, to int64) string {
 	var longest int64
 	count, faults, answers := 0, map[string]int{}, []int64{from, to}

@@ -15,16 +15,16 @@ import (
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
 )
 
-// run measures all rows. The parties of a size begin empty. If it fails, the rounds that were
-// finished are in the result.
-func (s *settings) run(ctx context.Context, kinds []targets.Kind, folder string) (*results.Run, error) {
-	result := &results.Run{Machine: machine(folder), Began: time.Now(), Reference: s.reference}
+// run measures all rows, with empty targets for each value size. On failure, the result holds the completed
+// rounds.
+func (s *settings) run(ctx context.Context, kinds []targets.Kind, dir string) (*results.Run, error) {
+	result := &results.Run{Machine: describeMachine(dir), Began: time.Now(), Reference: s.reference}
 	for _, size := range sizes {
 		rows := rowsOf(size, s.rows)
 		if len(rows) == 0 {
 			continue
 		}
-		if err := s.size(ctx, result, kinds, rows, folder); err != nil {
+		if err := s.measureSize(ctx, result, kinds, rows, dir); err != nil {
 			return result, err
 		}
 	}
@@ -34,28 +34,28 @@ func (s *settings) run(ctx context.Context, kinds []targets.Kind, folder string)
 	return result, nil
 }
 
-// contestant is a party with what a key takes of it.
-type contestant struct {
+// loadedTarget is a target with its measured footprint per key.
+type loadedTarget struct {
 	*targets.Target
 	memory, disk float64 // bytes
 }
 
-func (s *settings) size(ctx context.Context, result *results.Run, kinds []targets.Kind, rows []row, folder string) (err error) {
-	var all []*contestant
+func (s *settings) measureSize(ctx context.Context, result *results.Run, kinds []targets.Kind, rows []row, dir string) (err error) {
+	var all []*loadedTarget
 	defer func() {
 		for _, c := range all {
 			err = errors.Join(err, c.Stop())
 		}
 	}()
 	for _, k := range kinds {
-		p, err := k.Start(ctx, folder)
+		p, err := k.Start(ctx, dir)
 		if err != nil {
 			return err
 		}
-		c := &contestant{Target: p}
+		c := &loadedTarget{Target: p}
 		all = append(all, c)
 		if s.away {
-			p.Lose(absent)
+			p.Lose(victim)
 		}
 		if err := s.fill(c, rows[0].value); err != nil {
 			return fmt.Errorf("filling %s: %w", k.Name, err)
@@ -63,7 +63,7 @@ func (s *settings) size(ctx context.Context, result *results.Run, kinds []target
 	}
 	for round := range s.rounds {
 		var finished []results.Turn
-		order := rand.New(rand.NewPCG(uint64(round), 0)) // another one each round, the same in each run
+		order := rand.New(rand.NewPCG(uint64(round), 0)) // differs by round, but not by run
 		for _, r := range rows {
 			fmt.Fprintf(os.Stderr, "\rround %d of %d: %-12v", round+1, s.rounds, r)
 			for _, i := range order.Perm(len(all)) {
@@ -84,8 +84,8 @@ func (s *settings) size(ctx context.Context, result *results.Run, kinds []target
 	return nil
 }
 
-// fill writes each key once, and sees what that takes.
-func (s *settings) fill(c *contestant, size int) error {
+// fill writes each key once, and measures the memory and disk used per key.
+func (s *settings) fill(c *loadedTarget, size int) error {
 	memory, err := c.Memory()
 	if err != nil {
 		return err
@@ -106,14 +106,14 @@ func (s *settings) fill(c *contestant, size int) error {
 	return err
 }
 
-// turn loads one party, for a tenth of the time before anything counts.
-func (s *settings) turn(c *contestant, r row) (t results.Turn, err error) {
+// turn measures one target on one row, after a warm-up of a tenth of the duration.
+func (s *settings) turn(c *loadedTarget, r row) (t results.Turn, err error) {
 	length := time.Duration(s.seconds * float64(time.Second))
 	plan := load.Plan{Addr: c.Addr, Connections: s.connections, Work: r.work(s, c.Confirm), For: length / 10, Rate: s.rate}
 	if _, err := load.Run(plan); err != nil {
 		return t, err
 	}
-	before, err := read(c.Target)
+	before, err := sampleCPU(c.Target)
 	if err != nil {
 		return t, err
 	}
@@ -122,11 +122,11 @@ func (s *settings) turn(c *contestant, r row) (t results.Turn, err error) {
 	if err != nil {
 		return t, err
 	}
-	after, err := read(c.Target)
+	after, err := sampleCPU(c.Target)
 	micros := func(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 	return results.Turn{
 		Row: r.String(), Party: c.Name,
-		PerSecond: float64(o.Commands) / o.Took.Seconds(), CPU: micros(after.party-before.party) / float64(o.Commands),
+		PerSecond: float64(o.Commands) / o.Took.Seconds(), CPU: micros(after.target-before.target) / float64(o.Commands),
 		Half: micros(o.Quantile(0.5)), Most99: micros(o.Quantile(0.99)), Most999: micros(o.Quantile(0.999)), Longest: micros(o.Quantile(1)),
 		Memory: c.memory, Disk: c.disk, Others: after.others(before),
 	}, err

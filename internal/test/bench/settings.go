@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// settings are the command line of a measurement.
+// settings holds the flags of a measurement.
 type settings struct {
 	rows, parties string // patterns
 	reference     string
@@ -21,9 +21,9 @@ type settings struct {
 	seconds       float64
 	connections   int
 	keys          int
-	skew          float64 // of Zipf's law; 0 = all keys alike
-	rate          float64 // 0 = as fast as answers come
-	value         int     // bytes, for much
+	skew          float64 // Zipf exponent; 0 is uniform
+	rate          float64 // requests per second; 0 is closed-loop
+	value         int     // bytes, for benchmarks without rows
 	away          bool    // one server of the store is killed before the keys are written
 	depth         int     // commands per pipeline, for the fault benchmarks
 	limit         string  // memory limit of the router's container
@@ -32,14 +32,14 @@ type settings struct {
 	also          []build
 }
 
-// build is another build of the store.
+// build is an additional build of the store to compare.
 type build struct {
 	name string
 	testbed.Binaries
 }
 
-// speedFlags are those of the table.
-func speedFlags(s *settings) *flag.FlagSet {
+// throughputFlags returns the flags of the default benchmark.
+func throughputFlags(s *settings) *flag.FlagSet {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.StringVar(&s.rows, "rows", "*/*/*", "`patterns` of the rows, as in SET/100/P1,GET/*/*")
 	f.StringVar(&s.parties, "parties", "*", "`patterns` of the parties, as in store,redis*; the reference is always there")
@@ -59,9 +59,9 @@ func speedFlags(s *settings) *flag.FlagSet {
 	return f
 }
 
-// latencyFlags are those of the command latency.
+// latencyFlags returns the flags of the subcommand "latency".
 func latencyFlags(s *settings) *flag.FlagSet {
-	f := speedFlags(s)
+	f := throughputFlags(s)
 	f.Float64Var(&s.rate, "rate", 2000, "requests that are due each second, whether earlier ones were answered or not")
 	f.BoolVar(&s.away, "away", false, "kill one server of the store first, so that it is owed all keys")
 	s.rows = "*/100/P1"
@@ -93,10 +93,10 @@ func (s *settings) addBuild(text string) error {
 	return nil
 }
 
-// kinds are the parties that were chosen. Programs that were not given are built into the folder.
-func (s *settings) kinds(folder string) (kinds []targets.Kind, err error) {
+// kinds returns the selected targets. It builds the binaries that were not given into the directory.
+func (s *settings) kinds(dir string) (kinds []targets.Kind, err error) {
 	if s.store.Router == "" || s.store.Server == "" {
-		built, err := testbed.Build(folder, false)
+		built, err := testbed.Build(dir, false)
 		if err != nil {
 			return nil, err
 		}
@@ -111,6 +111,6 @@ func (s *settings) kinds(folder string) (kinds []targets.Kind, err error) {
 		return nil, fmt.Errorf("there is no party %q to compare with", s.reference)
 	}
 	return slices.DeleteFunc(all, func(k targets.Kind) bool {
-		return k.Name != s.reference && !chosen(s.parties, k.Name)
+		return k.Name != s.reference && !matchesAny(s.parties, k.Name)
 	}), nil
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// keysNotOnServer0 is the keys that server 0 has no copy of.
+// keysNotOnServer0 returns the keys that have no replica on server 0.
 func keysNotOnServer0() (keys []int) {
 	geometry := placement.New(testbed.Servers, testbed.Copies-1, 16)
 	for n := range loadKeys {
@@ -27,8 +27,8 @@ func keysNotOnServer0() (keys []int) {
 	return keys
 }
 
-// measureWriteStalls measures writes around the moment at which server 0 stops: of all keys, and then of those
-// that it has no copy of.
+// measureWriteStalls measures write latency while server 0 fails: first for all keys, then for keys that it
+// does not hold.
 func measureWriteStalls(ctx context.Context, s *faultRig) error {
 	p := s.plan("SET")
 	p.Depth, p.Rate = 1, 2000

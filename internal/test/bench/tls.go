@@ -20,58 +20,59 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// tlsFlags are those of the command tls.
+// tlsFlags returns the flags of the subcommand "tls".
 func tlsFlags(s *settings) *flag.FlagSet {
-	f := speedFlags(s)
+	f := throughputFlags(s)
 	s.rounds, s.seconds = 7, 3
 	return f
 }
 
-// overTLS lets redis and store take turns with GET. Our own clients have no TLS, so redis-benchmark asks.
-func overTLS(ctx context.Context, s *settings, _ []targets.Kind, folder string) (err error) {
-	if _, err := certs.Make(folder, []string{"127.0.0.1"}); err != nil {
+// measureTLS compares GET throughput of redis and store over TLS. It uses redis-benchmark, because package
+// load has no TLS.
+func measureTLS(ctx context.Context, s *settings, _ []targets.Kind, dir string) (err error) {
+	if _, err := certs.Make(dir, []string{"127.0.0.1"}); err != nil {
 		return err
 	}
-	var redis, store secured
-	for c, kind := range map[*secured]func(...string) targets.Kind{
+	var redis, store tlsTarget
+	for c, kind := range map[*tlsTarget]func(...string) targets.Kind{
 		&redis: targets.Redis,
 		&store: func(flags ...string) targets.Kind { return targets.Store("store", s.store, flags...) },
 	} {
-		*c = secured{s, testbed.FreePort().Port(), folder}
+		*c = tlsTarget{s, testbed.FreePort().Port(), dir}
 		at := strconv.Itoa(int(c.port))
 		if c == &store {
 			at = "127.0.0.1:" + at
 		}
 		p, failed := kind("--tls-port", at, "--tls-auth-clients", "no",
-			"--tls-cert-file", filepath.Join(folder, certs.CertFile), "--tls-key-file", filepath.Join(folder, certs.KeyFile)).Start(ctx, folder)
+			"--tls-cert-file", filepath.Join(dir, certs.CertFile), "--tls-key-file", filepath.Join(dir, certs.KeyFile)).Start(ctx, dir)
 		if failed != nil {
 			return failed
 		}
 		defer func() { err = errors.Join(err, p.Stop()) }()
-		if _, err := c.ask(ctx, "set", 16, 10*s.keys); err != nil { // all but one key in 20,000
+		if _, err := c.runRedisBenchmark(ctx, "set", 16, 10*s.keys); err != nil { // misses about one key in 20,000
 			return err
 		}
 	}
 	fmt.Printf("%-12s %10s %10s  %s\n", "TLS", "redis", "store", "ratio")
 	for _, depth := range []int{1, 16} {
-		if err := takeTurns(ctx, &redis, &store, depth); err != nil {
+		if err := compareTLS(ctx, &redis, &store, depth); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// takeTurns prints a row.
-func takeTurns(ctx context.Context, redis, store *secured, depth int) error {
-	guess, err := redis.ask(ctx, "get", depth, redis.keys)
+// compareTLS measures both targets alternately, and prints one row.
+func compareTLS(ctx context.Context, redis, store *tlsTarget, depth int) error {
+	guess, err := redis.runRedisBenchmark(ctx, "get", depth, redis.keys)
 	if err != nil {
 		return err
 	}
 	commands := int(guess * redis.seconds)
 	var theirs, ours, ratios []float64
 	for range redis.rounds {
-		their, err := redis.ask(ctx, "get", depth, commands)
-		our, failed := store.ask(ctx, "get", depth, commands)
+		their, err := redis.runRedisBenchmark(ctx, "get", depth, commands)
+		our, failed := store.runRedisBenchmark(ctx, "get", depth, commands)
 		if err := errors.Join(err, failed); err != nil {
 			return err
 		}
@@ -82,15 +83,15 @@ func takeTurns(ctx context.Context, redis, store *secured, depth int) error {
 	return nil
 }
 
-// secured is the port of a party that has TLS.
-type secured struct {
+// tlsTarget is the TLS port of a target.
+type tlsTarget struct {
 	*settings
 	port   uint16
-	folder string // of the certificates
+	folder string // holds the certificates
 }
 
-// ask sends so many commands for random keys, and gives how many were answered in a second.
-func (c *secured) ask(ctx context.Context, command string, depth, commands int) (float64, error) {
+// runRedisBenchmark sends commands for random keys, and returns the rate per second.
+func (c *tlsTarget) runRedisBenchmark(ctx context.Context, command string, depth, commands int) (float64, error) {
 	args := strings.Fields(fmt.Sprintf("-h 127.0.0.1 -p %d -t %s -P %d -n %d -c %d -r %d -d 100 --csv --tls --cacert",
 		c.port, command, depth, commands, c.connections, c.keys))
 	out, err := exec.CommandContext(ctx, "redis-benchmark", append(args, filepath.Join(c.folder, certs.CAFile))...).Output()

@@ -12,9 +12,9 @@ var rewrite = flag.Bool("rewrite", false, "write what follows from each case int
 
 const arrow = "→"
 
-// Run demands that each case of a file has the result that it says. With -rewrite it writes the results
-// into the file instead.
-func Run(t *testing.T, file string, follows func(t *testing.T, events string) string) {
+// Run checks that eval returns the expected result for each case of a file. With -rewrite, it updates the
+// file instead.
+func Run(t *testing.T, file string, eval func(t *testing.T, events string) string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -35,7 +35,7 @@ func Run(t *testing.T, file string, follows func(t *testing.T, events string) st
 			}
 			events, want, _ := strings.Cut(line, arrow)
 			events, want = strings.TrimSpace(events), strings.TrimSpace(want)
-			got := follows(t, events)
+			got := eval(t, events)
 			if got != want && !*rewrite {
 				t.Errorf("%s:\n%s\n%s %s\nnot %s", file, events, arrow, got, want)
 			}

@@ -1,7 +1,7 @@
-// Package casefile owns tables of rules in text, which tests run.
+// Package casefile runs data-driven tests from text files.
 //
-// A line of such a table is a case: what happens, an arrow, and what follows. Comments begin with #.
+// Each line is a case: the events, an arrow, and the expected result. Comments begin with #.
 //
-//	# An older version pays nothing.
+//	# Confirming an older version does not clear the hint.
 //	write v2 | confirm 0 | note 1 | confirm 1 v1   → v2 is owed to 1
 package casefile

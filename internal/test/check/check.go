@@ -9,22 +9,21 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// Options bound the check.
+// Options configures Run.
 type Options struct {
-	// Copies is how many servers hold each key.
+	// Replicas is the replication factor.
 	Copies int
-	// Timeout is for one key's linearizability; without an answer in it the run has failed. 0 = 20
-	// s.
+	// Timeout bounds the linearizability check of one key. Exceeding it fails the run. The default is 20 s.
 	Timeout time.Duration
 }
 
-// Run checks the history and the final state. No finding means that every promise was kept. A key
-// of the history that is missing in final has lost all its copies.
+// Run checks the history and the final state, and returns the violations. A key that is in the history but
+// not in final has lost all its replicas.
 func Run(ops []history.Operation, final Final, o Options) []Finding {
 	if o.Timeout == 0 {
 		o.Timeout = 20 * time.Second
 	}
-	registers := split(ops)
+	registers := splitByKey(ops)
 	keys := make([]string, 0, len(registers))
 	for key := range registers {
 		keys = append(keys, key)
@@ -33,7 +32,7 @@ func Run(ops []history.Operation, final Final, o Options) []Finding {
 
 	var mu sync.Mutex
 	var all []Finding
-	each(keys, func(key string) {
+	forEachKey(keys, func(key string) {
 		found := registers[key].check(final, o)
 		mu.Lock()
 		defer mu.Unlock()
@@ -45,17 +44,17 @@ func Run(ops []history.Operation, final Final, o Options) []Finding {
 
 func (r *register) check(final Final, o Options) []Finding {
 	state := final[r.key]
-	found := r.noLoss(state)
-	found = append(found, r.noGhost(state)...)
-	found = append(found, r.fresh(o.Timeout)...)
+	found := r.checkNoLoss(state)
+	found = append(found, r.checkNoGhost(state)...)
+	found = append(found, r.checkLinearizable(o.Timeout)...)
 	if len(state.Copies) > 0 {
-		found = append(found, conv(r.key, state, o.Copies)...)
+		found = append(found, checkConvergence(r.key, state, o.Copies)...)
 	}
 	return found
 }
 
-// each calls f for every key, on all cores.
-func each(keys []string, f func(string)) {
+// forEachKey calls f for every key, in parallel on all cores.
+func forEachKey(keys []string, f func(string)) {
 	work := make(chan string)
 	var done sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {

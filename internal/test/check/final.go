@@ -1,15 +1,15 @@
 package check
 
-// Copy is what one server holds of a key after everything was healed.
+// Replica is the state of a key on one server after all faults were healed.
 type Copy struct {
 	Server   int
-	Known    bool   // the server answered for its version
-	Owed     bool   // the store says that the server is owed the key
+	Known    bool   // the server reported its version
+	Owed     bool   // the store has a pending hint for this server and key
 	Version  string // ms.counter.router
 	Kind     string // live, tombstone, none
 	Checksum string
-	Value    string // read while this server was the only one up; "" = none
-	Fault    string // why it could not be read; "" = it was
+	Value    string // read while no other server was up; "" if absent
+	Fault    string // the read error, if any
 }
 
 // Key is the final state of a key.

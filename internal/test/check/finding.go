@@ -5,31 +5,31 @@ import (
 	"sort"
 )
 
-// Rule is one of the promises.
+// Rule names one of the store's guarantees.
 type Rule string
 
-// The rules; Undecided is FRESH without an answer in time, which is a failure as well.
+// The rules. Undecided means that the FRESH check timed out, which also fails the run.
 const (
 	NoLoss    Rule = "NOLOSS"
 	Fresh     Rule = "FRESH"
 	NoGhost   Rule = "NOGHOST"
 	Conv      Rule = "CONV"
 	Live      Rule = "LIVE"
-	Moment    Rule = "MOMENT" // a backup has all keys as they were at one moment
+	Moment    Rule = "MOMENT" // a backup is a point-in-time snapshot of all keys
 	Undecided Rule = "UNDECIDED"
 )
 
-// Finding is one broken promise.
+// Finding is one violation of a rule.
 type Finding struct {
 	Rule   Rule   `json:"rule"`
 	Key    string `json:"key"`
 	Reason string `json:"reason"`
 }
 
-// String is the finding in one line.
+// String formats the finding as one line.
 func (f Finding) String() string { return fmt.Sprintf("%s %s: %s", f.Rule, f.Key, f.Reason) }
 
-// Keys counts the different keys that findings of a rule name.
+// Keys returns the number of distinct keys that violate rule.
 func Keys(findings []Finding, rule Rule) int {
 	keys := map[string]bool{}
 	for _, f := range findings {

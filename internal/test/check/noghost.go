@@ -2,26 +2,26 @@ package check
 
 import "fmt"
 
-// noGhost looks for values that nobody wrote, or whose writer was told that nothing was written.
-func (r *register) noGhost(final Key) []Finding {
+// checkNoGhost reports values that were never written, or whose write was rejected.
+func (r *register) checkNoGhost(final Key) []Finding {
 	var findings []Finding
 	for _, read := range r.reads {
-		if why := r.ghost(read.Value); why != "" {
+		if why := r.describeGhost(read.Value); why != "" {
 			findings = append(findings, Finding{NoGhost, r.key,
-				fmt.Sprintf("a read at %s was answered %s, %s", at(read.Return), named(read.Value), why)})
+				fmt.Sprintf("a read at %s was answered %s, %s", formatTime(read.Return), formatValue(read.Value), why)})
 		}
 	}
 	for _, c := range final.Copies {
-		if why := r.ghost(c.Value); why != "" {
+		if why := r.describeGhost(c.Value); why != "" {
 			findings = append(findings, Finding{NoGhost, r.key,
-				fmt.Sprintf("server %d holds %s, %s", c.Server, named(c.Value), why)})
+				fmt.Sprintf("server %d holds %s, %s", c.Server, formatValue(c.Value), why)})
 		}
 	}
 	return findings
 }
 
-// ghost says what is wrong with the value; "" = nothing.
-func (r *register) ghost(value string) string {
+// describeGhost explains why a value must not exist, or returns "".
+func (r *register) describeGhost(value string) string {
 	if value == "" {
 		return ""
 	}

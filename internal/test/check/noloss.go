@@ -6,21 +6,21 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// noLoss looks for acknowledged writes that began after everything that explains what a copy
-// holds had ended: nothing but a loss can have undone them.
-func (r *register) noLoss(final Key) []Finding {
+// checkNoLoss reports acknowledged writes that began after every write of a replica's final value had
+// returned. Only data loss can have undone them.
+func (r *register) checkNoLoss(final Key) []Finding {
 	newest := r.newestAcknowledged()
 	if newest == nil {
 		return nil
 	}
 	var findings []Finding
 	for _, c := range final.Copies {
-		if r.lastExplanation(c.Value) >= newest.Invoke {
+		if r.latestWriteTime(c.Value) >= newest.Invoke {
 			continue
 		}
 		findings = append(findings, Finding{NoLoss, r.key, fmt.Sprintf(
 			"server %d holds %s, older than the acknowledged %s of %s at %s",
-			c.Server, named(c.Value), newest.Kind, named(newest.Value), at(newest.Invoke))})
+			c.Server, formatValue(c.Value), newest.Kind, formatValue(newest.Value), formatTime(newest.Invoke))})
 	}
 	if len(final.Copies) == 0 {
 		findings = append(findings, Finding{NoLoss, r.key, "an acknowledged key has no copy in the final state"})
@@ -28,7 +28,7 @@ func (r *register) noLoss(final Key) []Finding {
 	return findings
 }
 
-// newestAcknowledged is the acknowledged write that began last.
+// newestAcknowledged returns the acknowledged write that began last, or nil.
 func (r *register) newestAcknowledged() *history.Operation {
 	var newest *history.Operation
 	for i := range r.writes {
@@ -40,9 +40,9 @@ func (r *register) newestAcknowledged() *history.Operation {
 	return newest
 }
 
-// lastExplanation is the latest moment at which a write that leaves this value may have happened;
-// none at all was there before the run began.
-func (r *register) lastExplanation(value string) int64 {
+// latestWriteTime returns the latest time at which a write of value may have taken effect. It returns -1 if
+// there is no such write, which stands for the empty state before the run.
+func (r *register) latestWriteTime(value string) int64 {
 	last := int64(-1)
 	for i := range r.writes {
 		if r.writes[i].Value == value {
@@ -52,12 +52,12 @@ func (r *register) lastExplanation(value string) int64 {
 	return last
 }
 
-func named(value string) string {
+func formatValue(value string) string {
 	if value == "" {
 		return "nothing"
 	}
 	return fmt.Sprintf("%.60q", value)
 }
 
-// at is a moment of the run in seconds.
-func at(ns int64) string { return fmt.Sprintf("%.3f s", float64(ns)/1e9) }
+// formatTime formats a history timestamp in seconds.
+func formatTime(ns int64) string { return fmt.Sprintf("%.3f s", float64(ns)/1e9) }

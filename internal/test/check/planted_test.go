@@ -9,8 +9,7 @@ import (
 
 const seeds = 20
 
-// TestSoundStorePasses is the other half of the proof: what the planted faults are caught by is not
-// noise.
+// TestSoundStorePasses checks for false positives. The other tests check that planted bugs are found.
 func TestSoundStorePasses(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{}).run(seed)
@@ -24,8 +23,8 @@ func TestEarlyCorrectionOff(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{earlyOff: true, lateOff: true}).run(seed)
 		found := Run(ops, final, Options{Copies: 2})
-		demand(t, seed, found, NoLoss, "older than the acknowledged")
-		demand(t, seed, found, Conv, "is still owed it")
+		requireFinding(t, seed, found, NoLoss, "older than the acknowledged")
+		requireFinding(t, seed, found, Conv, "is still owed it")
 	}
 }
 
@@ -33,12 +32,12 @@ func TestBufferDropped(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{bufferDropped: true}).run(seed)
 		found := Run(ops, final, Options{Copies: 2})
-		demand(t, seed, found, NoLoss, "holds nothing")
-		demand(t, seed, found, Fresh, "is not a linearizable register")
+		requireFinding(t, seed, found, NoLoss, "holds nothing")
+		requireFinding(t, seed, found, Fresh, "is not a linearizable register")
 	}
 }
 
-// TestBufferDroppedAtTheEnd has no later write that hides the loss.
+// In TestBufferDroppedAtTheEnd, no later write hides the loss.
 func TestBufferDroppedAtTheEnd(t *testing.T) {
 	toy := newToy(planted{bufferDropped: true})
 	toy.up = [3]bool{}
@@ -48,7 +47,7 @@ func TestBufferDroppedAtTheEnd(t *testing.T) {
 		toy.start(s)
 	}
 	found := Run(ops(op), toy.final([]string{"key-1"}), Options{Copies: 2})
-	demand(t, 0, found, NoLoss, "holds nothing")
+	requireFinding(t, 0, found, NoLoss, "holds nothing")
 	if Keys(found, Conv) != 0 {
 		t.Fatalf("two copies that agree on nothing are reported as different: %v", found)
 	}
@@ -58,8 +57,8 @@ func TestLateCorrectionOff(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, lost := newToy(planted{lateOff: true}).run(seed)
 		found := Run(ops, final, Options{Copies: 2})
-		demand(t, seed, found, NoLoss, "holds nothing")
-		demand(t, seed, found, Conv, "holds nothing")
+		requireFinding(t, seed, found, NoLoss, "holds nothing")
+		requireFinding(t, seed, found, Conv, "holds nothing")
 		for _, f := range found {
 			if f.Key != lost {
 				t.Fatalf("seed %d: %s is blamed, %s was lost", seed, f, lost)
@@ -68,7 +67,7 @@ func TestLateCorrectionOff(t *testing.T) {
 	}
 }
 
-// TestHeadOfLine blames keys that wait for a server which is none of theirs, and no sound store.
+// TestHeadOfLine checks that LIVE detects head-of-line blocking, and accepts a correct store.
 func TestHeadOfLine(t *testing.T) {
 	for seed := range uint64(seeds) {
 		for _, broken := range []bool{false, true} {
@@ -81,7 +80,7 @@ func TestHeadOfLine(t *testing.T) {
 			}
 			classes, found := l.Judge(ops)
 			if broken {
-				demand(t, seed, found, Live, "whose servers were all well")
+				requireFinding(t, seed, found, Live, "whose servers were all well")
 			} else if len(found) > 0 || classes[1].Name != Healthy {
 				t.Fatalf("seed %d: %v, a sound store is blamed: %v", seed, classes, found)
 			}
@@ -89,8 +88,8 @@ func TestHeadOfLine(t *testing.T) {
 	}
 }
 
-// demand fails unless a finding of the rule names a key with the reason.
-func demand(t *testing.T, seed uint64, found []Finding, rule Rule, reason string) {
+// requireFinding fails unless there is a finding of the rule that names a key and contains reason.
+func requireFinding(t *testing.T, seed uint64, found []Finding, rule Rule, reason string) {
 	t.Helper()
 	for _, f := range found {
 		if f.Rule == rule && f.Key != "" && strings.Contains(f.Reason, reason) {

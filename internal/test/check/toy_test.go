@@ -8,12 +8,12 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// planted is what is broken in a toy store.
+// planted selects the bugs of a toy store.
 type planted struct {
-	earlyOff      bool // a server that comes back is not paid what it is owed
-	bufferDropped bool // what only the buffer holds is gone when the router restarts
-	lateOff       bool // a copy that lacks a record nobody knows it lost is not mended
-	headOfLine    bool // while a server is away, everybody waits for it
+	earlyOff      bool // hints are not replayed to a returning server
+	bufferDropped bool // a router restart loses buffered writes
+	lateOff       bool // reads do not repair a replica that silently lost a record
+	headOfLine    bool // all requests wait while any server is down
 }
 
 type record struct {
@@ -21,23 +21,23 @@ type record struct {
 	value   string
 }
 
-// toy is a small store that heals as the real one promises to: three servers, two copies, a
-// table of what is owed, a buffer. It exists to be broken.
+// toy is a model store with three servers, two replicas, hints and a buffer. Tests plant bugs in it to
+// verify the checker.
 type toy struct {
 	planted
 	version int
 	now     int64
 	up      [3]bool
 	held    [3]map[string]record
-	owed    [3]map[string]bool
-	journal map[string]record // while anybody is owed the key
+	hints   [3]map[string]bool
+	journal map[string]record // records with a pending hint
 	outages []Outage
 }
 
 func newToy(p planted) *toy {
 	t := &toy{planted: p, up: [3]bool{true, true, true}, journal: map[string]record{}}
 	for s := range 3 {
-		t.held[s], t.owed[s] = map[string]record{}, map[string]bool{}
+		t.held[s], t.hints[s] = map[string]record{}, map[string]bool{}
 	}
 	return t
 }
@@ -52,25 +52,25 @@ func (t *toy) write(key, value string) {
 	for _, s := range copiesOf(key) {
 		if t.up[s] {
 			t.held[s][key] = record{t.version, value}
-			delete(t.owed[s], key)
+			delete(t.hints[s], key)
 			continue
 		}
-		t.owed[s][key] = true
+		t.hints[s][key] = true
 		t.journal[key] = record{t.version, value}
 	}
 	t.settle(key)
 }
 
-// settle takes the key out of the journal when nobody is owed it.
+// settle removes the key from the journal once it has no pending hints.
 func (t *toy) settle(key string) {
 	c := copiesOf(key)
-	if !t.owed[c[0]][key] && !t.owed[c[1]][key] {
+	if !t.hints[c[0]][key] && !t.hints[c[1]][key] {
 		delete(t.journal, key)
 	}
 }
 
-// read asks the copies that are up, and mends those that are behind. ok is false if nobody may
-// speak for the key.
+// read queries the running replicas and repairs stale ones. ok is false if there is no authoritative source
+// for the key.
 func (t *toy) read(key string) (value string, ok bool) {
 	newest, ok := t.journal[key]
 	for _, s := range copiesOf(key) {
@@ -82,13 +82,13 @@ func (t *toy) read(key string) (value string, ok bool) {
 			newest = r
 		}
 	}
-	t.mend(key, newest)
+	t.readRepair(key, newest)
 	return newest.value, ok
 }
 
-func (t *toy) mend(key string, newest record) {
+func (t *toy) readRepair(key string, newest record) {
 	for _, s := range copiesOf(key) {
-		if !t.lateOff && t.up[s] && t.held[s][key].version < newest.version && !t.owed[s][key] {
+		if !t.lateOff && t.up[s] && t.held[s][key].version < newest.version && !t.hints[s][key] {
 			t.held[s][key] = newest
 		}
 	}
@@ -104,14 +104,14 @@ func (t *toy) start(s int) {
 	if t.earlyOff {
 		return
 	}
-	for key := range t.owed[s] {
+	for key := range t.hints[s] {
 		t.held[s][key] = t.journal[key]
-		delete(t.owed[s], key)
+		delete(t.hints[s], key)
 		t.settle(key)
 	}
 }
 
-// restartRouter forgets nothing, unless the buffer is dropped: then every record that no server
+// restartRouter loses nothing, unless bufferDropped is set. Then it loses every record that no server
 // holds.
 func (t *toy) restartRouter() {
 	if !t.bufferDropped {
@@ -121,13 +121,13 @@ func (t *toy) restartRouter() {
 		c := copiesOf(key)
 		if t.held[c[0]][key].version < r.version && t.held[c[1]][key].version < r.version {
 			delete(t.journal, key)
-			delete(t.owed[c[0]], key)
-			delete(t.owed[c[1]], key)
+			delete(t.hints[c[0]], key)
+			delete(t.hints[c[1]], key)
 		}
 	}
 }
 
-// final is what each server holds of the keys.
+// final returns the state of the keys on each server.
 func (t *toy) final(keys []string) Final {
 	final := Final{}
 	for _, key := range keys {
@@ -139,7 +139,7 @@ func (t *toy) final(keys []string) Final {
 				kind = "none"
 			}
 			k.Copies = append(k.Copies, Copy{
-				Server: s, Known: true, Owed: t.owed[s][key], Kind: kind,
+				Server: s, Known: true, Owed: t.hints[s][key], Kind: kind,
 				Version: fmt.Sprint(r.version), Checksum: r.value, Value: r.value,
 			})
 		}
@@ -148,8 +148,8 @@ func (t *toy) final(keys []string) Final {
 	return final
 }
 
-// run drives the toy as the chaos program drives the real store, and gives what was recorded. lost
-// is a key that server 2 lost without anybody's knowing; "" = it lost none.
+// run drives the toy as the chaos command drives the real store, and returns the history and final state.
+// lost is a key that one replica lost silently.
 func (t *toy) run(seed uint64) (ops []history.Operation, final Final, lost string) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	keys := []string{"key-0", "key-1", "key-2", "key-3", "key-4", "key-5"}
@@ -158,7 +158,7 @@ func (t *toy) run(seed uint64) (ops []history.Operation, final Final, lost strin
 		if phase == 4 || phase == 7 {
 			t.restartRouter()
 		}
-		t.bring(away)
+		t.setDown(away)
 		for i := range 40 {
 			ops = append(ops, t.operate(rng, keys[:6], fmt.Sprintf("%d.%d", phase, i)))
 		}
@@ -181,8 +181,8 @@ func (t *toy) run(seed uint64) (ops []history.Operation, final Final, lost strin
 	return ops, t.final(append(keys, lost)), lost
 }
 
-// bring takes these servers away and starts the others.
-func (t *toy) bring(away []int) {
+// setDown stops the given servers and starts the others.
+func (t *toy) setDown(away []int) {
 	for s := range 3 {
 		if isAway := slices.Contains(away, s); isAway {
 			t.up[s] = false

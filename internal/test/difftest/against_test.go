@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// DS_DIFF_ADDR=127.0.0.1:6379 go test ./internal/test/difftest
+// TestAgainst compares an already running store with Redis. It deletes all data in that store.
 //
-// TestAgainst compares a store that runs already. It is emptied.
+//	DS_DIFF_ADDR=127.0.0.1:6379 go test ./internal/test/difftest
 func TestAgainst(t *testing.T) {
 	addr := os.Getenv("DS_DIFF_ADDR")
 	if addr == "" {

@@ -10,19 +10,19 @@ import (
 	"testing"
 )
 
-// rule tells when two replies are alike.
+// rule selects how two replies are compared.
 type rule uint8
 
 const (
 	exactly   rule = iota
 	anyOrder       // arrays with the same items
-	nearly         // integers that differ by less than two seconds: millis tells the unit
+	nearly         // integers in seconds, less than two seconds apart
 	nearlyMs       // likewise, in milliseconds
-	anyCursor      // a SCAN's whole walk, see walk
-	anyKey         // both a key, or both none
+	anyCursor      // a complete SCAN iteration; see walk
+	anyKey         // both return a key, or neither does
 )
 
-// command is one command of a program.
+// command is one command of a generated program.
 type command struct {
 	words []string
 	rule  rule
@@ -30,8 +30,8 @@ type command struct {
 
 func (c command) String() string { return fmt.Sprintf("%.300q", c.words) }
 
-// Run sends the same generated programs to the store at addr and to a real redis-server, pipelined
-// and one by one. The test fails where they answer differently. Both are emptied.
+// Run sends the same generated programs to the store at addr and to a real redis-server, pipelined and one
+// by one. The test fails if their replies differ. Both are flushed.
 func Run(t *testing.T, addr string, programs, length int) {
 	theirs := StartRedis(t)
 	for seed := range programs {
@@ -40,7 +40,7 @@ func Run(t *testing.T, addr string, programs, length int) {
 			var all [clients]pair
 			for i := range all {
 				if all[i] = (pair{dial(t, addr), dial(t, theirs)}); seed%2 == 1 {
-					greet(t, all[i].store, all[i].redis)
+					useRESP3(t, all[i].store, all[i].redis)
 				}
 			}
 			g.counted = seed%4 < 2
@@ -59,20 +59,20 @@ func Run(t *testing.T, addr string, programs, length int) {
 				compareCounters(t, all[0].store, all[0].redis)
 			}
 			for _, p := range all {
-				compareEnds(t, p)
+				compareHalfClose(t, p)
 			}
 		})
 	}
 }
 
-// clients take turns in a program: what one does to watched keys, others notice.
+// clients is the number of clients that interleave in a program, so that WATCH sees others' writes.
 const clients = 3
 
-// pair is a client's connections to both.
+// pair holds one client's connections to the store and to Redis.
 type pair struct{ store, redis *peer }
 
-// compareEnds sends a last command and stops sending: it is answered before the connection ends.
-func compareEnds(t *testing.T, p pair) {
+// compareHalfClose sends a last command and closes the write side. The reply must arrive before EOF.
+func compareHalfClose(t *testing.T, p pair) {
 	t.Helper()
 	for _, p := range []*peer{p.store, p.redis} {
 		err := p.send(encode(nil, []string{"ECHO", "last"}))
@@ -90,8 +90,8 @@ func compareEnds(t *testing.T, p pair) {
 	}
 }
 
-// greet switches both to RESP3. Their answers name different versions.
-func greet(t *testing.T, peers ...*peer) {
+// useRESP3 switches the peers to RESP3. The replies name different versions, so they are not compared.
+func useRESP3(t *testing.T, peers ...*peer) {
 	t.Helper()
 	for _, p := range peers {
 		if r, err := p.call("HELLO", "3"); err != nil || r.kind != '%' {
@@ -100,7 +100,7 @@ func greet(t *testing.T, peers ...*peer) {
 	}
 }
 
-// compare sends commands in one go to both; false = they differ.
+// compare pipelines commands to both peers, and reports whether the replies match.
 func compare(t *testing.T, a, b *peer, list []command) bool {
 	t.Helper()
 	var data []byte
@@ -160,8 +160,8 @@ func unordered(r reply) string {
 	return string(r.kind) + r.text + strings.Join(items, " ")
 }
 
-// compareWalks follows the cursors of a SCAN to the end on both sides: the same keys must be seen.
-// A first answer that is an error must be the same.
+// compareWalks runs a SCAN to completion on both peers. They must return the same keys, or the same initial
+// error.
 func compareWalks(t *testing.T, a, b *peer, c command) bool {
 	t.Helper()
 	got, err1 := walk(a, c.words)

@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// counted are the fields of INFO that must be the same after the same commands. PINGs are others'
-// too, who wait for the store; and how many keys there are a server tells with its next heartbeat.
-var counted = regexp.MustCompile(`^(keyspace_(hits|misses)|cmdstat_[^p].*|errorstat_.*):`)
+// comparedFields matches the INFO fields that must be equal after the same commands. It excludes PING,
+// which readiness checks also send, and the key count, which servers report only with their next heartbeat.
+var comparedFields = regexp.MustCompile(`^(keyspace_(hits|misses)|cmdstat_[^p].*|errorstat_.*):`)
 
-// took is what depends on how fast they were.
-var took = regexp.MustCompile(`(usec=\d+,usec_per_call=[\d.]+,|,avg_ttl=\d+)`)
+// timingFields matches the parts of INFO that depend on timing.
+var timingFields = regexp.MustCompile(`(usec=\d+,usec_per_call=[\d.]+,|,avg_ttl=\d+)`)
 
-// compareCounters compares what both have counted since CONFIG RESETSTAT.
+// compareCounters compares both peers' counters since CONFIG RESETSTAT.
 func compareCounters(t *testing.T, a, b *peer) {
 	t.Helper()
 	got, want := counters(t, a), counters(t, b)
@@ -37,8 +37,8 @@ func counters(t *testing.T, p *peer) map[string]bool {
 	}
 	found := map[string]bool{}
 	for line := range strings.Lines(r.text) {
-		if counted.MatchString(line) {
-			found[took.ReplaceAllString(strings.TrimSpace(line), "")] = true
+		if comparedFields.MatchString(line) {
+			found[timingFields.ReplaceAllString(strings.TrimSpace(line), "")] = true
 		}
 	}
 	return found

@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// Describe writes the descriptions of the store's commands, as a real redis-server tells them, into
-// the Go file at path. Without write it demands that the file has them already.
+// Describe generates the Go file at path from a real redis-server's metadata for the store's commands.
+// Without write, it checks that the file is up to date.
 func Describe(t *testing.T, addr, path string, write bool) {
 	theirs := dial(t, StartRedis(t))
-	greet(t, theirs)
+	useRESP3(t, theirs)
 	var b strings.Builder
 	b.WriteString("package command\n\n// Code generated from what redis-server " + version(t, theirs) + " tells. DO NOT EDIT: doc.go says how it is renewed.\n\nvar redis = map[string]About{\n")
 	for _, name := range names(t, dial(t, addr)) {
@@ -22,7 +22,7 @@ func Describe(t *testing.T, addr, path string, write bool) {
 		if err1 != nil || err2 != nil {
 			t.Fatal(err1, err2)
 		}
-		if len(docs.list) == 2 { // else it is newer than this Redis, or the store's own
+		if len(docs.list) == 2 { // otherwise it is newer than this Redis, or specific to the store
 			fmt.Fprintf(&b, "%q: {%s},\n", name, about(info.list[0].list, docs.list[1]))
 		}
 	}
@@ -49,7 +49,7 @@ func version(t *testing.T, p *peer) string {
 	return r.field("version").text
 }
 
-// names are those of the store's commands and subcommands, ordered.
+// names returns the store's commands and subcommands, sorted.
 func names(t *testing.T, p *peer) (list []string) {
 	r, err := p.call("COMMAND", "LIST", "FILTERBY", "PATTERN", "*")
 	if err != nil || len(r.list) == 0 {
@@ -62,7 +62,7 @@ func names(t *testing.T, p *peer) (list []string) {
 	return list
 }
 
-// field is the value of a map's field; without one, an empty reply.
+// field returns the value of a map field, or an empty reply.
 func (r reply) field(name string) reply {
 	for i := 0; i+1 < len(r.list); i += 2 {
 		if r.list[i].text == name {
@@ -80,7 +80,7 @@ func (r reply) words(prefix string) string {
 	return strings.Join(all, " ")
 }
 
-// about writes the fields of command.About.
+// about formats the fields of command.About.
 func about(info []reply, docs reply) string {
 	var specs []string
 	notes := ""
@@ -111,8 +111,7 @@ func arguments(list []reply) string {
 	return strings.TrimSuffix(text, ", ") + "},"
 }
 
-// fields writes those that are not zero. Numbers are those that Arity, First, Last, Step and Key
-// have.
+// fields formats the non-zero fields. Arity, First, Last, Step and Key are numeric.
 func fields(pairs ...string) string {
 	text := ""
 	for ; len(pairs) > 0; pairs = pairs[2:] {

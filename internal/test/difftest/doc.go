@@ -1,2 +1,3 @@
-// Package difftest owns the comparison of a store with a real redis-server, reply for reply.
+// Package difftest implements differential tests, which compare the store's replies with those of a real
+// redis-server.
 package difftest

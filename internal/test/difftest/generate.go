@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// generator makes commands that a store and Redis must answer alike. It avoids what depends on the
-// moment: expiries are far away or past, and no two are the same.
+// generator produces random commands to which the store and Redis must reply alike. To avoid timing
+// effects, expiry times are distinct, and either past or far in the future.
 type generator struct {
 	rng  *rand.Rand
 	now  int64 // Unix seconds
 	used map[int64]bool
-	// counted leaves out SCAN, for the counters of INFO are compared. Both take another number of
-	// SCANs, and Redis counts a hit for each key whose type is asked for.
+	// counted excludes SCAN, because INFO counters are compared. The two sides need different numbers of
+	// SCAN calls, and Redis counts a hit for each key whose type it checks.
 	counted bool
-	client  int           // whose turn it is
+	client  int           // the current client
 	multi   [clients]bool // between MULTI and EXEC
 }
 
@@ -60,7 +60,7 @@ func (g *generator) copyOptions() []string {
 	return nil
 }
 
-// offset is mostly one that a short value has.
+// offset returns an offset, usually within a short value.
 func (g *generator) offset() string {
 	if g.rng.Intn(6) == 0 {
 		return g.pick("x", "", "1.0", "9223372036854775807", "-9223372036854775808", "536870912")
@@ -75,7 +75,7 @@ func (g *generator) float() string {
 	return strconv.FormatFloat(g.rng.Float64()*1000-500, 'f', g.rng.Intn(6), 64)
 }
 
-// seconds is a duration of its own, at least two minutes.
+// seconds returns a unique duration of at least two minutes.
 func (g *generator) seconds() int64 {
 	for {
 		n := 120 + 10*g.rng.Int63n(100_000)
@@ -86,7 +86,7 @@ func (g *generator) seconds() int64 {
 	}
 }
 
-// expiry is an argument of the option or command, mostly good.
+// expiry returns an expiry argument, usually a valid one.
 func (g *generator) expiry(absolute, ms bool) string {
 	if g.rng.Intn(5) == 0 {
 		return g.pick("0", "-1", "x", "", "9223372036854775807", "9223372036854776", "-9223372036854775808", "1.5")
@@ -112,7 +112,7 @@ func (g *generator) cased(word string) string {
 	return word
 }
 
-// next makes a command; one in twelve gets an argument too many, too few or of another command.
+// next returns a command. One in twelve gets an extra, missing or foreign argument.
 func (g *generator) next() command {
 	if words := g.transaction(); words != nil {
 		return command{words: words}
@@ -133,20 +133,20 @@ func (g *generator) next() command {
 	case 2:
 		c.words[g.rng.Intn(len(c.words))] = g.pick("FOO", "", "GET", "NX", "foo\r\nbar", "1")
 	}
-	// It may have become any command that answers in no order or by the clock.
+	// The mutation may have produced a command whose reply is unordered or depends on the time.
 	switch strings.ToUpper(c.words[0]) {
 	case "KEYS":
 		c.rule = anyOrder
 	case "SELECT", "FLUSHALL", "CONFIG", "COMMAND", "SHUTDOWN", "SLOWLOG", "WAIT":
 		c.words[0] = "PING"
 	case "SET", "SETEX", "PSETEX", "GETEX", "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT":
-		// A number in the wrong place may be an expiry that ends within the run.
+		// A misplaced number could be an expiry that elapses during the run.
 		c.words = append(c.words, "FOO")
 	}
 	return c
 }
 
-// transaction begins or ends one now and then.
+// transaction occasionally returns a command that begins or ends a transaction.
 func (g *generator) transaction() []string {
 	switch {
 	case g.multi[g.client] && g.rng.Intn(5) == 0:
@@ -199,12 +199,12 @@ func (g *generator) set() []string {
 	if words[len(words)-1] == "EXAT" {
 		return words
 	}
-	return g.future(words)
+	return g.withoutPastExpiry(words)
 }
 
-// future takes absolute expiries that are past out of a SET: Redis counts such a key in DBSIZE
-// until it meets it.
-func (g *generator) future(words []string) []string {
+// withoutPastExpiry removes past absolute expiry times from a SET. Redis counts such a key in DBSIZE until
+// it is accessed.
+func (g *generator) withoutPastExpiry(words []string) []string {
 	for i, w := range words[3:] {
 		if n, err := strconv.ParseInt(w, 10, 64); err == nil && n > 0 && n < g.now && i > 0 && strings.HasSuffix(strings.ToUpper(words[i+2]), "AT") {
 			words[i+3] = "0"
@@ -320,7 +320,7 @@ func (g *generator) general() command {
 	case 16:
 		return command{words: []string{"RANDOMKEY"}, rule: anyKey}
 	case 17:
-		return command{words: g.tool()}
+		return command{words: g.toolCommand()}
 	case 0:
 		return command{words: []string{"DBSIZE"}}
 	case 1:

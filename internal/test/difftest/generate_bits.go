@@ -2,7 +2,7 @@ package difftest
 
 import "strconv"
 
-// fields are operations of BITFIELD.
+// fields returns BITFIELD operations.
 func (g *generator) fields() (words []string) {
 	for range g.rng.Intn(4) {
 		kind := g.pick("u1", "u8", "i8", "i5", "u63", "i64", "i64", "u16", "u64", "i65", "i0", "x", "")
@@ -24,7 +24,7 @@ func (g *generator) fields() (words []string) {
 	return words
 }
 
-// bit is an offset in bits. It avoids those that are past the longest value of one of the two only.
+// bit returns a bit offset. It avoids offsets that exceed the maximum value size of only one side.
 func (g *generator) bit() string {
 	if g.rng.Intn(6) == 0 {
 		return g.pick("x", "", "-1", "1.0", "4294967296", "9223372036854775807")
@@ -32,7 +32,7 @@ func (g *generator) bit() string {
 	return strconv.Itoa(g.rng.Intn(100))
 }
 
-// bitRange is up to three arguments; two are the most common.
+// bitRange returns up to three range arguments.
 func (g *generator) bitRange() []string {
 	all := []string{g.offset(), g.offset(), g.cased(g.pick("BYTE", "BIT", "BIT", "FOO"))}
 	return all[:g.pickInt(0, 1, 2, 2, 3, 3)]

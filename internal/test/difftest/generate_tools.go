@@ -16,8 +16,8 @@ func (g *generator) lcsOptions() (words []string) {
 	return words
 }
 
-// tool asks what tools ask. It leaves out what the two must answer differently.
-func (g *generator) tool() []string {
+// toolCommand returns a command that monitoring tools send, except those whose replies must differ.
+func (g *generator) toolCommand() []string {
 	switch g.rng.Intn(12) {
 	case 0:
 		return []string{"OBJECT", g.pick("FREQ", "freq", "NOPE"), g.key()}

@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// patience is how long a reply may take.
-const patience = 20 * time.Second
+// replyTimeout bounds the wait for a reply.
+const replyTimeout = 20 * time.Second
 
-// peer is a connection that shows replies as they are on the wire.
+// peer is a connection that exposes raw RESP replies.
 type peer struct {
 	conn net.Conn
 	in   *bufio.Reader
 }
 
-// dial connects to host:port or to the path of a socket.
+// dial connects to host:port or to a Unix socket path.
 func dial(t testing.TB, addr string) *peer {
 	t.Helper()
 	network := "tcp"
@@ -35,14 +35,14 @@ func dial(t testing.TB, addr string) *peer {
 	return &peer{conn, bufio.NewReader(conn)}
 }
 
-// reply is one value: kind is RESP's first byte, text what stands on its line or in its bulk.
+// reply is one RESP value. kind is its type byte, and text its line or bulk content.
 type reply struct {
 	kind byte
 	text string
 	list []reply
 }
 
-// encode writes a command as clients do.
+// encode appends a command as an array of bulk strings.
 func encode(b []byte, words []string) []byte {
 	b = append(b, fmt.Sprintf("*%d\r\n", len(words))...)
 	for _, w := range words {
@@ -52,7 +52,7 @@ func encode(b []byte, words []string) []byte {
 }
 
 func (p *peer) send(b []byte) error {
-	_ = p.conn.SetDeadline(time.Now().Add(patience))
+	_ = p.conn.SetDeadline(time.Now().Add(replyTimeout))
 	_, err := p.conn.Write(b)
 	return err
 }
@@ -97,12 +97,12 @@ func (p *peer) read() (reply, error) {
 	return r, err
 }
 
-// AsRedis leaves out what the store alone tells of an unknown command.
+// AsRedis removes the note that only the store adds to the unknown-command error.
 func AsRedis(text string) string {
 	return strings.ReplaceAll(text, " (this store has strings only)", "")
 }
 
-// String shows the reply on one line.
+// String formats the reply on one line.
 func (r reply) String() string {
 	if r.list == nil {
 		return string(r.kind) + r.text

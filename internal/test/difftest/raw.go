@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// raw are bytes that no client library sends; each goes to a new connection.
+// raw holds inputs that no client library sends. Each is sent on a new connection.
 var raw = []string{
 	"PING\r\n", "PING\n", "ping 'a b'\r\n", "\r\n\r\nPING\r\n", "   PING   x  \r\n", "ECHO \"\\x41\\n\\q\\\"\"\r\n", "ECHO 'it\\'s'\r\n",
 	"ECHO a\"b c\"\r\n", "ECHO \"a\r\n", "ECHO 'a'b\r\n", "ECHO \"\"\r\n", "SET a\r\n", "*0\r\n*-1\r\nPING\r\n", "*1\r\n$4\r\nPING\r\n",
@@ -19,9 +19,9 @@ var raw = []string{
 	"*1\n$4\nPING\n", "GET a\rb\r\n", "*1\r\n$4\r\nPING\r\nPING\r\n*1\r\n$4\r\nPING\r\n", "QUIT\r\nPING\r\n", "*2\r\n$3\r\nGET\r\n*",
 	strings.Repeat("a", 70_000), "*" + strings.Repeat("1", 70_000), "*1\r\n$" + strings.Repeat("1", 70_000),
 	"*1\r\n\r\n", "*1048577\r\n$4", "*2147483647\r\n$4",
-	// No end of a line is found behind a zero byte.
+	// Redis finds no line end after a zero byte.
 	"PING a\x00b\r\nPING\r\nP", "\x00\r\nPING\r\nP", "PING\r\nPING \x00\nPING\r\nP", "*1\x00\r\n$4\r\nPING\r\nP", "*1\r\n$\x004\r\nPING\r\nP",
-	// What is a C string to Redis ends there.
+	// Arguments that Redis treats as C strings end at a zero byte.
 	"*2\r\n$4\r\nSCAN\r\n$2\r\n1\x00\r\n", "*2\r\n$4\r\nSCAN\r\n$1\r\n\x00\r\n", "*4\r\n$3\r\nSET\r\n$2\r\nzz\r\n$1\r\n1\r\n$4\r\nxx\x00y\r\n",
 	"SELECT 2147483647\r\n", "SELECT 2147483648\r\n", "SELECT 9223372036854775808\r\n", "COMMAND INFO nope client|nope\r\n",
 	"CLIENT KILL ID 0 x\r\n", "CLIENT KILL ID 99999 SKIPME\r\n", "CLIENT KILL nope x y\r\n", "CLIENT KILL ID\r\n",
@@ -32,11 +32,11 @@ var raw = []string{
 	"HOST:\r\n", "Host:store\r\n", "*1\r\n$4\r\npost\r\n", "*2\r\n$4\r\nECHO\r\n$4\r\npost\r\n",
 }
 
-// RunRaw sends bytes at the edge of the protocol, and outside it, to both. It compares all that
-// comes back, and whether the connection is closed.
+// RunRaw sends unusual and invalid protocol input to the store and to Redis. It compares all output, and
+// whether the connection is closed.
 func RunRaw(t *testing.T, addr string) {
 	theirs := StartRedis(t)
-	exchange(t, addr, "FLUSHALL\r\n") // the other is empty too
+	exchange(t, addr, "FLUSHALL\r\n") // the new Redis is empty too
 	for _, in := range raw {
 		got, want := exchange(t, addr, in), exchange(t, theirs, in)
 		if got != want {
@@ -45,40 +45,40 @@ func RunRaw(t *testing.T, addr string) {
 	}
 }
 
-// mark is what a connection that lives on says last.
-const mark = "the end of it"
+// endMarker is the last reply on a connection that stays open.
+const endMarker = "the end of it"
 
-// exchange gives all that is answered, up to the mark or the end of the connection.
+// exchange sends in, and returns all output up to endMarker or the end of the connection.
 func exchange(t *testing.T, addr, in string) string {
 	t.Helper()
 	p := dial(t, addr)
 	defer p.conn.Close()
-	_ = p.conn.SetDeadline(time.Now().Add(patience))
+	_ = p.conn.SetDeadline(time.Now().Add(replyTimeout))
 	_, _ = io.WriteString(p.conn, in)
 	var out bytes.Buffer
 	if strings.HasSuffix(in, "\n") {
-		_, _ = io.WriteString(p.conn, "*2\r\n$4\r\nECHO\r\n$13\r\n"+mark+"\r\n")
+		_, _ = io.WriteString(p.conn, "*2\r\n$4\r\nECHO\r\n$13\r\n"+endMarker+"\r\n")
 	} else if c, ok := p.conn.(interface{ CloseWrite() error }); ok {
 		_ = c.CloseWrite()
 	}
 	b := make([]byte, 4096)
-	for !strings.Contains(out.String(), mark) {
+	for !strings.Contains(out.String(), endMarker) {
 		n, err := p.in.Read(b)
 		out.Write(b[:n])
 		if err != nil {
 			if e, ok := err.(net.Error); ok && e.Timeout() {
 				t.Fatalf("%.60q: no answer", in)
 			}
-			break // closed or reset: what was read before counts
+			break // closed or reset; keep the output so far
 		}
 	}
 	return AsRedis(out.String())
 }
 
-// RunCommandInfo compares what the store says of its commands with what Redis says of them.
+// RunCommandInfo compares the store's command metadata with that of Redis.
 func RunCommandInfo(t *testing.T, addr string) {
 	a, b := dial(t, addr), dial(t, StartRedis(t))
-	greet(t, a, b)
+	useRESP3(t, a, b)
 	for _, name := range names(t, a) {
 		for _, about := range []string{"INFO", "DOCS"} {
 			got, err1 := a.call("COMMAND", about, name)
@@ -89,18 +89,19 @@ func RunCommandInfo(t *testing.T, addr string) {
 			if unknown := len(want.list) == 0 || want.list[0].kind == '_'; unknown {
 				continue // it is newer than this Redis
 			}
-			if got, want := told(got), told(want); got != want {
+			if got, want := formatMetadata(got), formatMetadata(want); got != want {
 				t.Errorf("COMMAND %s %s\nstore %s\nredis %s", about, name, got, want)
 			}
 		}
 	}
 }
 
-// untold is what the store does not tell of a command: its history.
-var untold = map[string]bool{"history": true, "since": true, "deprecated_since": true, "replaced_by": true, "doc_flags": true, "subcommands": true}
+// omittedFields are the metadata fields that the store does not report, such as a command's history.
+var omittedFields = map[string]bool{"history": true, "since": true, "deprecated_since": true, "replaced_by": true, "doc_flags": true, "subcommands": true}
 
-// told writes a reply without that, and without subcommands: the store has fewer.
-func told(r reply) string {
+// formatMetadata formats a reply without omittedFields, and without subcommands, of which the store has
+// fewer.
+func formatMetadata(r reply) string {
 	text := string(r.kind) + r.text
 	switch {
 	case r.kind == '*' && len(r.list) == 10:
@@ -108,14 +109,14 @@ func told(r reply) string {
 	case r.kind == '%':
 		text = "%"
 		for i := 0; i+1 < len(r.list); i += 2 {
-			if !untold[r.list[i].text] {
-				text += " " + r.list[i].text + told(r.list[i+1])
+			if !omittedFields[r.list[i].text] {
+				text += " " + r.list[i].text + formatMetadata(r.list[i+1])
 			}
 		}
 		return text
 	}
 	for _, item := range r.list {
-		text += " " + told(item)
+		text += " " + formatMetadata(item)
 	}
 	return text
 }

@@ -27,8 +27,8 @@ func Need(t testing.TB, program, pkg string) string {
 	return ""
 }
 
-// StartRedis starts an empty redis-server that ends with the test, and gives the path of its
-// socket. More settings can be given as on its command line.
+// StartRedis runs an empty redis-server until the test ends, and returns its socket path. The settings are
+// additional command-line arguments.
 func StartRedis(t testing.TB, settings ...string) string {
 	t.Helper()
 	program := Need(t, "redis-server", "redis-server")

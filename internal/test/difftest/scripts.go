@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// script makes an EVAL that runs one or two generated commands. Their keys are not declared.
+// script returns an EVAL that runs one or two generated commands, without declaring their keys.
 func (g *generator) script() []string {
-	first, second := g.called(), g.called()
+	first, second := g.scriptCommand(), g.scriptCommand()
 	n := strconv.Itoa(len(first))
 	words := []string{"EVAL", "", "0"}
 	kind := g.rng.Intn(5)
 	if g.counted && kind == 2 {
-		kind = 0 // Redis counts an error inside the answer
+		kind = 0 // Redis counts an error nested in the reply
 	}
 	switch kind {
 	case 0:
@@ -31,8 +31,8 @@ func (g *generator) script() []string {
 	return append(append(words, first...), second...)
 }
 
-// called is a command that the store lets scripts call: not LCS.
-func (g *generator) called() []string {
+// scriptCommand returns a command that the store allows in scripts, which excludes LCS.
+func (g *generator) scriptCommand() []string {
 	words := g.plain()
 	for words[0] == "LCS" {
 		words = g.plain()
@@ -40,14 +40,14 @@ func (g *generator) called() []string {
 	return words
 }
 
-// usual is what programs use scripts for, with calls of it. The scripts are written for this test.
-// They use the commands, arguments and answers that those of well-known libraries do.
-type usual struct {
+// typicalScript is a common use of scripting, with sample calls. The scripts were written for this test.
+// They use the same commands, arguments and replies as those of well-known libraries.
+type typicalScript struct {
 	name, source string
 	calls        [][]string // numkeys, keys, arguments
 }
 
-var usuals = []usual{
+var typicalScripts = []typicalScript{
 	{"release a lock, as the Lock of redis-py, redsync and Laravel", `
 local held = redis.call('get', KEYS[1])
 if held and held == ARGV[1] then return redis.call('del', KEYS[1]) end
@@ -101,11 +101,11 @@ return {id, redis.call('get', ARGV[1] .. id)}`,
 		[][]string{{"1", "id", "job:", "", "name", `{"a":[1,2.5,null]}`}, {"1", "id", "job:", "", "name", "[]"}, {"1", "id", "job:", "1", "name", "{}"}}},
 }
 
-// RunScripts runs the usual scripts on the store at addr and on a real
-// redis-server. The test fails where they answer differently, or leave other values.
+// RunScripts runs the typical scripts on the store at addr and on a real redis-server. The test fails if
+// the replies or the resulting values differ.
 func RunScripts(t *testing.T, addr string) {
 	theirs := StartRedis(t)
-	for _, u := range usuals {
+	for _, u := range typicalScripts {
 		t.Run(u.name, func(t *testing.T) {
 			a, b := dial(t, addr), dial(t, theirs)
 			list := []command{{words: []string{"FLUSHALL"}}, {words: []string{"SET", "lock", "token", "PX", "70000"}}}

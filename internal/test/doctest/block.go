@@ -17,12 +17,11 @@ type Block struct {
 	Text  string
 }
 
-// told finds them: blocks, also within a list, where every line has the indentation of the first; and
-// commands in the text.
-var told = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```$|`((?:DS_\\w+=\\S+ )?(?:make|go|redis-cli|dsctl|openssl|docker|deploy/\\w+) [^`]+)`")
+// commandPattern matches fenced sh blocks, including those indented within a list, and inline commands.
+var commandPattern = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```$|`((?:DS_\\w+=\\S+ )?(?:make|go|redis-cli|dsctl|openssl|docker|deploy/\\w+) [^`]+)`")
 
-// Blocks lists those of the README and of docs, in this order. Commands in the text count where people are
-// told to type them, in the README and the handbook; each once.
+// Blocks returns the command blocks of the README and then of docs. Inline commands count only in pages
+// that tell users to type them, and each only once.
 func Blocks(root string) (list []Block, err error) {
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	if err != nil {
@@ -35,7 +34,7 @@ func Blocks(root string) (list []Block, err error) {
 			return nil, err
 		}
 		name := filepath.Base(path)
-		for _, m := range told.FindAllStringSubmatchIndex(string(text), -1) {
+		for _, m := range commandPattern.FindAllStringSubmatchIndex(string(text), -1) {
 			b := Block{Place: fmt.Sprintf("%s:%d", name, 1+strings.Count(string(text[:m[0]]), "\n"))}
 			if m[2] >= 0 {
 				indent, body := string(text[m[2]:m[3]]), string(text[m[4]:m[5]])
@@ -58,20 +57,20 @@ func (b Block) Containers() bool {
 	return !b.Hosts() && (strings.Contains(b.Text, "deploy/") || strings.Contains(b.Text, "docker"))
 }
 
-// end is printed behind the last command.
-const end = "that was all of it"
+// endMarker is printed after the last command.
+const endMarker = "that was all of it"
 
-// Paste runs the commands as if they were pasted into a terminal: a command that reads its input
-// gets those behind it. It gives what they print. A command that fails is an error, and so are
-// commands that were swallowed. When the context ends, so do the commands, as by Ctrl-C.
+// Paste runs the commands as if pasted into a terminal, where a command that reads stdin consumes those
+// after it. It returns their output. It returns an error if a command fails or is consumed. Canceling ctx
+// interrupts the commands like Ctrl-C.
 func (b Block) Paste(ctx context.Context, dir string, env []string) (string, error) {
 	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail")
 	cmd.Dir, cmd.Env = dir, env
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.Stdin = strings.NewReader(b.Text + "\necho '" + end + "'\n")
+	cmd.Stdin = strings.NewReader(b.Text + "\necho '" + endMarker + "'\n")
 	printed, err := cmd.CombinedOutput()
-	out, all := strings.CutSuffix(string(printed), end+"\n")
+	out, all := strings.CutSuffix(string(printed), endMarker+"\n")
 	if err == nil && !all {
 		err = fmt.Errorf("a command has swallowed those behind it")
 	}
@@ -81,7 +80,7 @@ func (b Block) Paste(ctx context.Context, dir string, env []string) (string, err
 	return out, err
 }
 
-// Tool puts a program into a folder for PATH, which runs a line of shell in the place of the real one.
+// Tool writes a one-line shell script to dir, to replace a real program on PATH.
 func Tool(dir, name, line string) error {
 	return os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+line+"\n"), 0o755)
 }

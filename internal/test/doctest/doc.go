@@ -1,4 +1,4 @@
-// Package doctest owns the commands that the documents tell people to type.
+// Package doctest extracts and runs the shell commands in the documentation.
 //
-// Each block of them is run as it stands: here, or by e2e if it needs containers.
+// Each block runs unmodified: in this package's tests, or in e2e if it needs containers.
 package doctest

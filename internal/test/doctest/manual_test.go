@@ -17,11 +17,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// patience is for a block of commands; some are compiled first.
-const patience = 3 * time.Minute
+// blockTimeout bounds one block, which may have to compile first.
+const blockTimeout = 3 * time.Minute
 
-// elsewhere says who runs what make would do: here it is only looked up.
-var elsewhere = map[string]string{
+// coveredBy records where each make target is tested. This package only checks that the target exists.
+var coveredBy = map[string]string{
 	"up":      "e2e runs deploy/up.sh",
 	"down":    "e2e runs deploy/compose down",
 	"images":  "make test-e2e builds them",
@@ -31,7 +31,7 @@ var elsewhere = map[string]string{
 	"release": "e2e runs deploy/release.sh",
 }
 
-// TestMake: each target of make that people are told to type is run by somebody.
+// TestMake checks that every documented make target is tested somewhere.
 func TestMake(t *testing.T) {
 	blocks, err := Blocks("../../..")
 	if err != nil {
@@ -39,15 +39,15 @@ func TestMake(t *testing.T) {
 	}
 	for _, b := range blocks {
 		for _, m := range regexp.MustCompile(`(?m)^ *make ([a-z-]+)`).FindAllStringSubmatch(b.Text, -1) {
-			if elsewhere[m[1]] == "" {
+			if coveredBy[m[1]] == "" {
 				t.Errorf("%s: who runs make %s?", b.Place, m[1])
 			}
 		}
 	}
 }
 
-// TestBlocks runs every block that needs no containers, in their order, on a store that the README's
-// own command starts.
+// TestBlocks runs every block that needs no containers, in order, on a store that the README's own command
+// starts.
 func TestBlocks(t *testing.T) {
 	cli := difftest.Need(t, "redis-cli", "redis-tools")
 	blocks, err := Blocks("../../..")
@@ -60,7 +60,8 @@ func TestBlocks(t *testing.T) {
 	for name, line := range map[string]string{
 		"make":      `PATH=${PATH#*:} exec make -n "$@"`,
 		"redis-cli": "exec " + cli + " -p " + port + ` "$@"`,
-		// As go install made it. Its files are not for the repository, and who restores has an empty store.
+		// The binary from go install. It writes its files outside the repository, and restores into an
+		// empty store.
 		"dsctl": "cd " + t.TempDir() + `; [ "$1" != restore ] || redis-cli flushall; exec ` + programs + `/dsctl "$@"`,
 	} {
 		if err := Tool(tools, name, line); err != nil {
@@ -71,11 +72,12 @@ func TestBlocks(t *testing.T) {
 	for _, b := range blocks {
 		switch {
 		case b.Containers(), b.Hosts(), strings.Contains(b.Text, anyHost): // see TestModuleFromAGitURL, TestHostsOfTheirOwn
-		case strings.Contains(b.Text, "dsctl copy"): // goes on until Ctrl-C: internal/ops/migrate tests it with a Redis
+		// runs until Ctrl-C; tested against a Redis with the copy command's package
+		case strings.Contains(b.Text, "dsctl copy"):
 		case strings.Contains(b.Text, "dsctl dev"):
 			background(t, b, env, address)
 		default:
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
+			ctx, cancel := context.WithTimeout(context.Background(), blockTimeout)
 			out, err := b.Paste(ctx, "../../..", env)
 			cancel()
 			if err != nil {
@@ -90,11 +92,11 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
-// anyHost ends the names of hosts in the manual.
+// anyHost is the suffix of host names in the manual.
 const anyHost = ".example.com"
 
-// TestModuleFromAGitURL: a program gets the module as README says. The host is a folder here, so nobody is
-// asked for it, and the user's settings of Go stay as they are.
+// TestModuleFromAGitURL fetches the module as the README describes. A local directory stands in for the git
+// host, so there is no network access, and the user's Go settings are unchanged.
 func TestModuleFromAGitURL(t *testing.T) {
 	block := blockWith(t, "git"+anyHost)
 	dir, host := t.TempDir(), t.TempDir()
@@ -108,7 +110,7 @@ git -C "$HOST/ds.git" update-ref refs/heads/main "$(git rev-parse HEAD)"
 cp "$(go env GOENV)" "$GOENV_COPY" 2>/dev/null || true
 cd "$PROGRAM"
 go mod init program`}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), blockTimeout)
 	defer cancel()
 	settings := filepath.Join(host, "goenv")
 	if _, err := prepare.Paste(ctx, "../../..", append(os.Environ(), "HOST="+host, "PROGRAM="+dir, "GOENV_COPY="+settings)); err != nil {
@@ -122,13 +124,13 @@ go mod init program`}
 	}
 }
 
-// TestHostsOfTheirOwn: a router and a server that are started as the manual says find each other. Here they
-// are on one host, so each looks for ports of its own; and both are ended, which nobody does in the manual.
+// TestSeparateHosts checks that a router and a server started as the manual describes connect to each
+// other. Unlike in the manual, they share one host, so they pick free ports, and the test stops them.
 func TestHostsOfTheirOwn(t *testing.T) {
 	home, tools := t.TempDir(), t.TempDir()
 	for name, line := range map[string]string{
 		"router": `exec $GOBIN/router "$@" --ops 127.0.0.1:0 --clients 127.0.0.1:0 --servers 127.0.0.1:0`,
-		"server": `until to=$(` + serves("servers") + `); do sleep 0.05; done
+		"server": `until to=$(` + portCommand("servers") + `); do sleep 0.05; done
 exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
 	} {
 		if err := Tool(tools, name, "("+line+") >~/"+name+".log 2>&1 & echo $! >>~/pids"); err != nil {
@@ -143,13 +145,13 @@ exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
 		}
 		env = append(env, name+"="+strings.TrimSpace(string(value)))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), blockTimeout)
 	defer cancel()
 	defer Block{Text: "kill $(cat ~/pids)"}.Paste(context.Background(), home, env)
 	if _, err := blockWith(t, "router"+anyHost).Paste(ctx, "../../..", env); err != nil {
 		t.Fatal(err)
 	}
-	clients, err := Block{Text: "until " + serves("clients") + "; do sleep 0.05; done"}.Paste(ctx, home, env)
+	clients, err := Block{Text: "until " + portCommand("clients") + "; do sleep 0.05; done"}.Paste(ctx, home, env)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,12 +174,12 @@ exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
 	}
 }
 
-// serves prints the port that the router has found for somebody, once it serves.
-func serves(whom string) string {
+// portCommand returns a shell command that prints one of the router's listening addresses, once it serves.
+func portCommand(whom string) string {
 	return `grep -so '"` + whom + `":"[^"]*"' ~/router.log | cut -d'"' -f4 | grep .`
 }
 
-// blockWith is the first block that has the text.
+// blockWith returns the first block that contains text.
 func blockWith(t *testing.T, text string) Block {
 	t.Helper()
 	blocks, err := Blocks("../../..")
@@ -191,7 +193,7 @@ func blockWith(t *testing.T, text string) Block {
 	return blocks[at]
 }
 
-// background runs a block until the test ends, and waits until the store answers.
+// background runs a block until the test ends, and waits until the store responds.
 func background(t *testing.T, b Block, env []string, address string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -203,7 +205,7 @@ func background(t *testing.T, b Block, env []string, address string) {
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-ended })
-	first, stop := context.WithTimeout(ctx, patience)
+	first, stop := context.WithTimeout(ctx, blockTimeout)
 	defer stop()
 	c := client.New(address)
 	defer c.TurnOff()
@@ -212,7 +214,7 @@ func background(t *testing.T, b Block, env []string, address string) {
 	}
 }
 
-// TestPaste: what a terminal would swallow is noticed.
+// TestPaste checks that commands consumed as another command's input are detected.
 func TestPaste(t *testing.T) {
 	for text, want := range map[string]string{"echo a\necho b": "", "cat\necho b": "swallowed", "cat </dev/null\necho b": "", "false\ntrue": "exit status 1"} {
 		_, err := Block{Text: text}.Paste(context.Background(), ".", os.Environ())
@@ -222,8 +224,8 @@ func TestPaste(t *testing.T) {
 	}
 }
 
-// TestBlocksStop: where the manual waits for the copies to be equal, and that fails, nothing else is
-// done. Servers would be taken away while others are behind.
+// TestBlocksStop checks that a block stops if its wait for convergence fails. Otherwise it would take
+// servers down while others are behind.
 func TestBlocksStop(t *testing.T) {
 	blocks, err := Blocks("../../..")
 	if err != nil {
@@ -245,7 +247,7 @@ func TestBlocksStop(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		cmd := exec.Command("bash") // which goes on after a failure, as a terminal's does
+		cmd := exec.Command("bash") // continues after a failure, like an interactive shell
 		cmd.Dir, cmd.Env, cmd.Stdin = dir, append(os.Environ(), "PATH="+deploy+":"+os.Getenv("PATH")), strings.NewReader("for n in server-{0,1,2}.tar monday.rdb.zst; do echo >$n; done\n"+b.Text)
 		out, _ := cmd.CombinedOutput()
 		log, err := os.ReadFile(filepath.Join(dir, "log"))

@@ -1,5 +1,5 @@
-// Package fakerouter owns a scripted stand-in for a router's client port.
+// Package fakerouter implements a scriptable fake of a router's client port.
 //
-// It is for tests of programs that speak to a router: it holds answers back, loses them, or gives those that
-// a real store hardly ever gives. For a store that works see embedtest.
+// Tests of client programs use it to delay or lose replies, or to send replies that a real store rarely
+// produces. For a working store, use embedtest.
 package fakerouter

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Replies beside string (a bulk string), int64, nil and []any.
+// Reply types, in addition to string (a bulk string), int64, nil and []any.
 type (
 	Status string   // a simple string
 	Error  string   // an error

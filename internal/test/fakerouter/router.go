@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// Router keeps strings in memory and answers the few commands that a client needs. Answer changes
-// that.
+// Router stores strings in memory and implements the few commands that a client needs. SetReply overrides
+// them.
 type Router struct {
 	password string
 
@@ -28,7 +28,7 @@ type Router struct {
 	running  sync.WaitGroup
 }
 
-// Start listens on addr (127.0.0.1:0 for a port from the kernel) until the test ends or Stop.
+// Start listens on addr, which may have port 0, until the test ends or Stop is called.
 func Start(t testing.TB, addr string) *Router {
 	t.Helper()
 	return StartProtected(t, addr, "")
@@ -49,33 +49,32 @@ func StartProtected(t testing.TB, addr, password string) *Router {
 	return r
 }
 
-// Addr is where it listens.
+// Addr returns the listening address.
 func (r *Router) Addr() string { return r.listener.Addr().String() }
 
-// Answer fixes the reply to a command line, for example "GET k" or "DS SERVERS". A func() any is
-// called for each reply, in the connection's own goroutine: it may block. Hangup closes the
-// connection instead.
+// SetReply sets the reply to a command line, such as "GET k" or "DS SERVERS". A func() any is called for
+// each reply on the connection's goroutine, and may block. Hangup closes the connection instead.
 func (r *Router) Answer(line string, reply any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.scripts[line] = reply
 }
 
-// AnswerAll fixes the reply to every command, including those of the handshake. nil ends that.
+// SetReplyToAll sets the reply to every command, including the handshake. nil restores the default.
 func (r *Router) AnswerAll(reply any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.always = reply
 }
 
-// Log is every command line but handshakes and pings, in the order of arrival.
+// Log returns the command lines received, in order, except handshakes and pings.
 func (r *Router) Log() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return append([]string(nil), r.mu.log...)
 }
 
-// Cut closes the connections and goes on listening.
+// Cut closes all connections but keeps listening.
 func (r *Router) Cut() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,7 +120,7 @@ func (r *Router) serve(conn net.Conn) {
 		defer r.mu.Unlock()
 		delete(r.mu.conns, conn)
 	}()
-	s := session{router: r, trusted: r.password == ""}
+	s := session{router: r, authenticated: r.password == ""}
 	in, out := bufio.NewReader(conn), bufio.NewWriter(conn)
 	for {
 		args, err := readCommand(in)

@@ -7,12 +7,12 @@ import (
 )
 
 type session struct {
-	router  *Router
-	db      int
-	trusted bool
+	router        *Router
+	db            int
+	authenticated bool
 }
 
-// execute gives the reply to a command.
+// execute returns the reply to a command.
 func (s *session) execute(args []string) any {
 	name := strings.ToUpper(args[0])
 	switch name {
@@ -21,7 +21,7 @@ func (s *session) execute(args []string) any {
 	case "AUTH":
 		return s.auth(args[len(args)-1])
 	case "PING":
-		if !s.trusted {
+		if !s.authenticated {
 			return Error("NOAUTH Authentication required.")
 		}
 		return Status("PONG")
@@ -49,7 +49,7 @@ func (s *session) hello(args []string) any {
 			return e
 		}
 	}
-	if !s.trusted {
+	if !s.authenticated {
 		return Error("NOAUTH HELLO must be called with the client already authenticated")
 	}
 	return Map{{"server", "fake"}, {"proto", int64(3)}, {"id", int64(1)}}
@@ -59,11 +59,11 @@ func (s *session) auth(password string) any {
 	if password != s.router.password {
 		return Error("WRONGPASS invalid username-password pair or user is disabled.")
 	}
-	s.trusted = true
+	s.authenticated = true
 	return Status("OK")
 }
 
-// storeLocked is the default: a map a database.
+// storeLocked executes a command on the in-memory data. The caller holds the router's lock.
 func (s *session) storeLocked(name string, args []string) any {
 	data := s.router.mu.data[s.db]
 	if data == nil {

@@ -1,2 +1,2 @@
-// Package history owns the record of what clients asked, with the answers that they got.
+// Package history records client operations and their outcomes, for package check.
 package history

@@ -1,6 +1,6 @@
 package history
 
-// Kind is what an operation asks.
+// Kind is the type of an operation.
 type Kind uint8
 
 // The kinds of operations on one register.
@@ -10,7 +10,7 @@ const (
 	Delete
 )
 
-// String is the kind's name in findings.
+// String returns the name used in findings.
 func (k Kind) String() string {
 	switch k {
 	case Read:
@@ -23,33 +23,32 @@ func (k Kind) String() string {
 	return "invalid"
 }
 
-// Outcome is what the client may conclude from the answer.
+// Outcome is the conclusion that a client can draw from a reply.
 type Outcome uint8
 
 const (
-	// OK is an acknowledged write, or a read that was answered.
+	// OK is an acknowledged write or a successful read.
 	OK Outcome = iota
-	// Failed means that surely nothing was done: the command was not sent, or the store
-	// said so (NOSERVER, BUSY, LOADING).
+	// Failed means that the operation definitely had no effect: it was not sent, or the store rejected it
+	// (NOSERVER, BUSY, LOADING).
 	Failed
-	// Unknown means that it may have happened, or may happen later: no answer, a cut connection,
-	// UNKNOWN.
+	// Unknown means that the operation may have taken effect, or may do so later. It follows a timeout, a
+	// broken connection or an UNKNOWN error.
 	Unknown
 )
 
 // Operation is one command on one key.
 type Operation struct {
 	Key string
-	// Value is what was written, or what a read was answered; "" = none. No write of a history
-	// repeats another's value, nor is one empty.
+	// Value is the value written or read, and "" if absent. Written values are unique and not empty.
 	Value string
-	// Fault is the kind of error, "" with OK.
+	// Fault is the kind of error. It is empty if Outcome is OK.
 	Fault string
-	// Invoke is just before the command was sent, Return just after its answer came: nanoseconds
-	// since the run began, on one monotonic clock. Of an Unknown one Return is when the client gave
-	// up.
+	// Invoke is the time just before the request, and Return the time just after the reply or when the
+	// client gave up. Both are nanoseconds since the start of the run, on one monotonic clock.
 	Invoke, Return int64
-	// Client sends one operation at a time, and none after an Unknown one.
+	// Client identifies a logical client, which sends one operation at a time and none after an Unknown
+	// outcome.
 	Client  int32
 	Kind    Kind
 	Outcome Outcome

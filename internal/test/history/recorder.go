@@ -27,10 +27,10 @@ func NewRecorder() *Recorder {
 	return r
 }
 
-// Now is the nanoseconds since the run began; it never goes back.
+// Now returns the monotonic time since the start of the run, in nanoseconds.
 func (r *Recorder) Now() int64 { return int64(time.Since(r.start)) }
 
-// Log is a new log for one worker.
+// Log creates a log for one worker.
 func (r *Recorder) Log() *Log {
 	l := &Log{recorder: r, client: r.clients.Add(1)}
 	r.mu.Lock()
@@ -39,10 +39,10 @@ func (r *Recorder) Log() *Log {
 	return l
 }
 
-// Acknowledged counts the writes (deletes included) that were answered OK so far.
+// Acknowledged returns the number of writes and deletes acknowledged so far.
 func (r *Recorder) Acknowledged() int64 { return r.acked.Load() }
 
-// Writes counts the writes (deletes included) that were tried so far.
+// Writes returns the number of writes and deletes attempted so far.
 func (r *Recorder) Writes() int64 { return r.writes.Load() }
 
 // Faults counts the operations that failed so far, by kind of error.
@@ -56,7 +56,7 @@ func (r *Recorder) Faults() map[string]int64 {
 	return counts
 }
 
-// Operations is everything recorded. No worker may be adding any more.
+// Operations returns all recorded operations. All workers must have stopped.
 func (r *Recorder) Operations() []Operation {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,13 +89,13 @@ type Log struct {
 	client     int32
 }
 
-// Operations are what this log has; its worker's to ask.
+// Operations returns this log's operations. Only its worker may call it.
 func (l *Log) Operations() []Operation { return l.operations }
 
-// Client is the number of the client that the next operation belongs to.
+// Client returns the client ID of the next operation.
 func (l *Log) Client() int32 { return l.client }
 
-// Add records an operation that has ended. After an Unknown one the worker goes on as a new client.
+// Add records a completed operation. After an Unknown outcome, the worker continues under a new client ID.
 func (l *Log) Add(op Operation) {
 	op.Client = l.client
 	l.operations = append(l.operations, op)

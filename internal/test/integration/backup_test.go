@@ -13,11 +13,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// TestBackupsWhileAllAreKilled: clients move money, servers and the router die, and backups are made all the
-// time. Each that ends is of one moment.
+// Backups run continuously during the bank workload, while servers and the router are killed. Every
+// completed backup must be a point-in-time snapshot.
 func TestBackupsWhileAllAreKilled(t *testing.T) {
 	difftest.Need(t, "redis-check-rdb", "redis-tools")
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		must(t, testbed.OpenAccounts(s.ctx, s.Clients()))
 		ctx, stop := context.WithCancel(s.ctx)
 		defer stop()
@@ -46,9 +46,9 @@ func TestBackupsWhileAllAreKilled(t *testing.T) {
 		for i := range s.Servers {
 			s.Servers[i].Kill()
 			<-made
-			<-made // began without it
+			<-made // this backup began after the kill
 			s.start(i)
-			s.inSync()
+			s.awaitInSync()
 		}
 		s.KillRouter()
 		s.startRouter()

@@ -15,9 +15,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-// TestClientsVanishMidCommand cuts clients off at every byte of a command.
+// TestClientsVanishMidCommand disconnects clients at every third byte of a command.
 func TestClientsVanishMidCommand(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		command := []byte("*3\r\n$3\r\nSET\r\n$6\r\nvanish\r\n$1000\r\n" + string(bytes.Repeat([]byte("v"), 1000)) + "\r\nGET vanish\r\n")
 		for n := 1; n < len(command); n += 3 {
 			conn, err := net.Dial("tcp", s.Clients())
@@ -29,45 +29,45 @@ func TestClientsVanishMidCommand(t *testing.T) {
 			}
 			must(s.T, conn.Close())
 		}
-		s.progress()
+		s.awaitProgress()
 	})
 }
 
-const deep = 10000
+const pipelineDepth = 10000
 
-// TestDeepPipelines sends all commands before it reads the first answer, while a server dies.
+// TestDeepPipelines sends all commands before it reads the first reply, with a server just killed.
 func TestDeepPipelines(t *testing.T) {
-	tell(t, func(s *story) {
-		db := load.Client(s.Clients(), flushed)
+	runScenario(t, func(s *scenario) {
+		db := load.Client(s.Clients(), spareDB)
 		defer db.Close()
 		pipe := db.Pipeline()
-		for i := range deep {
+		for i := range pipelineDepth {
 			pipe.Set(s.ctx, fmt.Sprintf("deep-%d", i%1000), i, 0)
 		}
 		s.Servers[1].Kill()
 		_, err := pipe.Exec(s.ctx)
 		must(s.T, err)
-		gets := make([]*redis.StringCmd, deep)
+		gets := make([]*redis.StringCmd, pipelineDepth)
 		for i := range gets {
 			gets[i] = pipe.Get(s.ctx, fmt.Sprintf("deep-%d", i%1000))
 		}
-		_, _ = pipe.Exec(s.ctx) // each is looked at
+		_, _ = pipe.Exec(s.ctx) // each reply is checked below
 		for i, get := range gets {
-			want := fmt.Sprint(deep - 1000 + i%1000)
+			want := fmt.Sprint(pipelineDepth - 1000 + i%1000)
 			if got, err := get.Result(); got != want && !redis.HasErrorPrefix(err, "NOSERVER") {
 				s.Fatalf("command %d: deep-%d reads %q, %v, want %q", i, i%1000, got, err, want)
 			}
 		}
 		s.start(1)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// TestSlowReaders leaves answers of many MiB unread until all others have gone on, then takes them
-// byte by byte at first.
+// TestSlowReaders leaves many MiB of replies unread until other clients have made progress, and then starts
+// reading them byte by byte.
 func TestSlowReaders(t *testing.T) {
-	tell(t, func(s *story) {
-		db := load.Client(s.Clients(), flushed)
+	runScenario(t, func(s *scenario) {
+		db := load.Client(s.Clients(), spareDB)
 		defer db.Close()
 		value := bytes.Repeat([]byte("r"), 10000)
 		must(s.T, db.Set(s.ctx, "large", value, 0).Err())
@@ -76,28 +76,28 @@ func TestSlowReaders(t *testing.T) {
 			conn, err := net.Dial("tcp", s.Clients())
 			must(s.T, err)
 			defer conn.Close()
-			_, err = fmt.Fprintf(conn, "SELECT %d\r\n%s", flushed, bytes.Repeat([]byte("GET large\r\n"), 2000))
+			_, err = fmt.Fprintf(conn, "SELECT %d\r\n%s", spareDB, bytes.Repeat([]byte("GET large\r\n"), 2000))
 			must(s.T, err)
 			slow = append(slow, conn)
 		}
-		s.progress()
-		answer := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
+		s.awaitProgress()
+		reply := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
 		for _, conn := range slow {
-			must(s.T, conn.SetDeadline(time.Now().Add(patience)))
+			must(s.T, conn.SetDeadline(time.Now().Add(waitTimeout)))
 			for _, want := range "+OK\r\n" {
 				var b [1]byte
 				if _, err := conn.Read(b[:]); err != nil || rune(b[0]) != want {
 					s.Fatalf("read %q, %v", b, err)
 				}
 			}
-			s.takes(bufio.NewReader(conn), 2000, answer)
+			s.expectReplies(bufio.NewReader(conn), 2000, reply)
 		}
 	})
 }
 
-// takes reads so many answers: each is the value, or, where the machine held the servers up,
-// NOSERVER.
-func (s *story) takes(in *bufio.Reader, n int, answer string) {
+// expectReplies reads n replies. Each must be the given one, or NOSERVER if the machine stalled the
+// servers.
+func (s *scenario) expectReplies(in *bufio.Reader, n int, reply string) {
 	s.Helper()
 	values := 0
 	for i := range n {
@@ -106,8 +106,8 @@ func (s *story) takes(in *bufio.Reader, n int, answer string) {
 		if strings.HasPrefix(line, "-NOSERVER ") {
 			continue
 		}
-		got := make([]byte, len(answer)-len(line))
-		if _, err := io.ReadFull(in, got); err != nil || line+string(got) != answer {
+		got := make([]byte, len(reply)-len(line))
+		if _, err := io.ReadFull(in, got); err != nil || line+string(got) != reply {
 			s.Fatalf("answer %d: %.40q, %v", i, line+string(got), err)
 		}
 		values++

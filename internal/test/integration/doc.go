@@ -1,48 +1,47 @@
-// Package integration owns the stories of the store on real processes of this machine.
+// Package integration contains fault-injection tests that run the store as local processes.
 //
-// A proxy stands in every link and before the clients' port (internal/test/testbed/faultproxy). These are
-// the faults, and the stories that have them:
+// A fault proxy (internal/test/testbed/faultproxy) sits in every link and in front of the client port. The
+// faults and their tests are:
 //
-//   - kill -9 of one server in the middle of writes; each in turn; all at once:
+//   - kill -9 of each server in turn during writes, or of all at once:
 //     TestEachServerKilledWhileWrittenTo, TestAllServersKilledAtOnce
-//   - all servers of a key away, back in any order: TestAllServersOfAKeyAway
-//   - kill -9 of each program while backups are made, and clients move money: TestBackupsWhileAllAreKilled
-//   - router kill -9 with a non-empty table and buffer; with servers; the whole store down and up:
+//   - all replicas of a key down, returning in any order: TestAllReplicasOfAKeyDown
+//   - kill -9 of each process during backups of the bank workload: TestBackupsWhileAllAreKilled
+//   - kill -9 of the router with a non-empty request table and buffer, or together with servers; a full restart:
 //     TestRouterKilledWithTableAndBuffer, TestRouterAndServersKilledTogether, TestWholeStoreDownAndUp
-//   - of three routers, kill -9 of the one that leads, again and again; it stands still, and comes back; the
-//     others, or the servers, don't hear it: TestLeaderKilled, TestLeaderFrozen, TestLeaderCutOff,
-//     TestLeaderWithoutServers
+//   - the leader of three routers is killed, frozen, or partitioned from the followers or the servers:
+//     TestLeaderKilled, TestLeaderFrozen, TestLeaderCutOff, TestLeaderWithoutServers
 //   - the volumes of two routers are wiped: TestTwoVolumesAreWiped
-//   - all programs restart, one after the other: TestRollingRestart
-//   - wiped volume; volume of another number; old volume restored: TestWipedVolume,
+//   - a rolling restart of all processes: TestRollingRestart
+//   - a server's volume is wiped, swapped with another's, or restored from an old copy: TestWipedVolume,
 //     TestVolumeOfAnotherNumber, TestOldVolumeRestored
-//   - SIGSTOP for less and for more than every timeout: TestServersPaused, TestAllServersPaused,
+//   - SIGSTOP, shorter and longer than every timeout: TestServersPaused, TestAllServersPaused,
 //     TestRouterPaused
-//   - partition, one-way loss, flapping, links clogged one by one and opened in random order:
+//   - partition, one-way loss, flapping, links stalled and released in random order:
 //     TestPartition, TestOneWayLoss, TestFlappingLink, TestCloggedLinks
-//   - latency, a few KB a second, one-byte writes, half-open, reset in the middle of a frame or a reply:
+//   - latency, low bandwidth, one-byte writes, half-open connections, resets within a frame or a reply:
 //     TestSlowLinks, TestHalfOpenLink, TestResetMidReply, TestResetOfClients
-//   - frames lost, twice, reordered, corrupted, cut short: each closes the link; delayed beyond every
-//     timeout: TestMangledFrames, TestFramesDelayedBeyondEveryTimeout
-//   - disk full, then freed (16 MiB; needs root): TestServersDiskFullThenFreed, TestServersShareAFullDisk,
+//   - frames that are lost, duplicated, reordered, corrupted, truncated, or delayed beyond every timeout:
+//     TestMangledFrames, TestFramesDelayedBeyondEveryTimeout
+//   - full disks (16 MiB; needs root): TestServersDiskFullThenFreed, TestServersShareAFullDisk,
 //     TestRoutersDiskIsFull, TestRouterStartsOnAFullDisk, TestBufferFillsTheRoutersDisk
-//   - other numbers of servers, while they and routers are killed: TestServersComeAndGo,
+//   - resizing while servers and routers are killed: TestServersComeAndGo,
 //     TestResizeOutlivesTheLeader, TestLastReleaseIsResized
-//   - corrupt values that no client reads, found by a scrub or before their other copy is dropped:
+//   - corrupt values that no client reads, found by a scrub or before the other replica is dropped:
 //     TestScrubRepairsCorruptFiles, TestDroppedCopyWasTheIntactOne
 //   - torn log, missing file: TestTornLog, TestMissingFile
-//   - more data than memory, damaged values on one disk, kill -9 under reads: TestValuesOnTheDisks
-//   - out of memory (a bound on the address space), out of file descriptors: TestServerOutOfMemory,
+//   - more data than memory, corruption on one disk, kill -9 during reads: TestDataLargerThanMemory
+//   - exhausted address space or file descriptors: TestServerOutOfMemory,
 //     TestRouterOutOfMemory, TestServerOutOfDescriptors, TestRouterCrowdedWithClients
-//   - flush while copies are away; expiry racing kills: TestFlushWhileCopiesAreAway, TestExpiryRacesKills
-//   - faults that go on for long: what they write to the log: TestFaultsThatLastFillNoLog
-//   - the terminal is closed, the log's reader ends; system calls fail as on some hosts (needs strace):
-//     TestLogReaderGone, TestOddHosts
-//   - clients that vanish in the middle of a command, pipelines of 10,000, slow readers, clients that
-//     stall with large values: TestClientsVanishMidCommand, TestDeepPipelines, TestSlowReaders,
-//     TestStalledClientsGiveWay
+//   - FLUSHDB while replicas are down; expiry racing kills: TestFlushWhileReplicasAreDown, TestExpiryRacesKills
+//   - log rate limiting during persistent faults: TestPersistentFaultsDoNotFloodLog
+//   - SIGHUP and a closed log pipe; failing system calls (needs strace):
+//     TestLogReaderGone, TestFailingSystemCalls
+//   - clients that disconnect mid-command, send pipelines of 10,000 commands, read slowly, or stall within
+//     large values: TestClientsVanishMidCommand, TestDeepPipelines, TestSlowReaders,
+//     TestStalledClientsAreDisconnected
 //
-// TestHostileClients measures what clients that mean harm cost the others (-full for full size).
+// TestHostileClients measures the effect of abusive clients on the others. Pass -full for the full size.
 //
-// Power loss, failing syncs and wrong clocks are left to the simulator.
+// The simulator covers power loss, failing syncs and clock skew.
 package integration

@@ -13,12 +13,12 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// flushed is a database that the load does not use.
-const flushed = 2
+// spareDB is a database that the background load does not use.
+const spareDB = 2
 
-func TestFlushWhileCopiesAreAway(t *testing.T) {
-	tell(t, func(s *story) {
-		db := load.Client(s.Clients(), flushed)
+func TestFlushWhileReplicasAreDown(t *testing.T) {
+	runScenario(t, func(s *scenario) {
+		db := load.Client(s.Clients(), spareDB)
 		defer db.Close()
 		set := func(when string) {
 			for i := range 60 {
@@ -35,10 +35,10 @@ func TestFlushWhileCopiesAreAway(t *testing.T) {
 		s.KillRouter()
 		s.startRouter()
 		s.start(0)
-		s.state(0, "in-sync")
-		s.progress()
+		s.awaitState(0, "in-sync")
+		s.awaitProgress()
 		s.start(1)
-		s.inSync()
+		s.awaitInSync()
 		for _, when := range []string{"before", "owed", "buffered", "after"} {
 			for i := range 60 {
 				key := fmt.Sprintf("%s-%d", when, i)
@@ -51,8 +51,8 @@ func TestFlushWhileCopiesAreAway(t *testing.T) {
 	})
 }
 
-// read reads a key once its servers answer.
-func (s *story) read(db *redis.Client, key string) (value string, err error) {
+// read retries a GET until it returns a value or nil.
+func (s *scenario) read(db *redis.Client, key string) (value string, err error) {
 	s.Helper()
 	s.until(key+" is answered", func(ctx context.Context) (bool, string) {
 		value, err = db.Get(ctx, key).Result()
@@ -61,10 +61,10 @@ func (s *story) read(db *redis.Client, key string) (value string, err error) {
 	return value, err
 }
 
-// TestExpiryRacesKills wants a key that was seen to have expired to stay so, whoever answers.
+// TestExpiryRacesKills checks that a key once seen as expired stays expired, whichever replica responds.
 func TestExpiryRacesKills(t *testing.T) {
-	tell(t, func(s *story) {
-		db := load.Client(s.Clients(), flushed)
+	runScenario(t, func(s *scenario) {
+		db := load.Client(s.Clients(), spareDB)
 		defer db.Close()
 		for round := range 6 {
 			key := func(i int) string { return fmt.Sprintf("short-%d-%d", round, i) }
@@ -74,24 +74,24 @@ func TestExpiryRacesKills(t *testing.T) {
 			victim := round % testbed.Servers
 			s.Servers[victim].Kill()
 			for i := range 30 {
-				s.expires(db, key(i))
+				s.awaitExpiry(db, key(i))
 			}
 			s.start(victim)
 			for i := range 30 {
-				s.stayed(db, key(i))
+				s.checkStillExpired(db, key(i))
 			}
-			s.inSync()
+			s.awaitInSync()
 			for i := range 30 {
-				s.stayed(db, key(i))
+				s.checkStillExpired(db, key(i))
 			}
 		}
 	})
 }
 
-// expires reads a key until it is gone.
-func (s *story) expires(db *redis.Client, key string) {
+// awaitExpiry reads a key until it is gone.
+func (s *scenario) awaitExpiry(db *redis.Client, key string) {
 	s.Helper()
-	for end := time.Now().Add(patience); time.Now().Before(end); {
+	for end := time.Now().Add(waitTimeout); time.Now().Before(end); {
 		if errors.Is(db.Get(s.ctx, key).Err(), redis.Nil) {
 			return
 		}
@@ -99,7 +99,7 @@ func (s *story) expires(db *redis.Client, key string) {
 	s.Fatalf("%s does not expire", key)
 }
 
-func (s *story) stayed(db *redis.Client, key string) {
+func (s *scenario) checkStillExpired(db *redis.Client, key string) {
 	s.Helper()
 	if got, err := db.Get(s.ctx, key).Result(); err == nil {
 		s.Errorf("%s reads %q after it had expired", key, got)

@@ -12,37 +12,36 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// TestLogReaderGone: the terminal that started the programs is closed, and so is what reads their
-// logs. They say something, and go on.
+// The processes get SIGHUP and lose the reader of their logs. They must survive their next log line.
 func TestLogReaderGone(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		left := []*testbed.Program{s.Router, s.Servers[0]}
 		for _, p := range left {
 			p.Unread()
 			must(s.T, p.Signal(syscall.SIGHUP))
 		}
 		s.Servers[1].Kill()
-		s.progress()
+		s.awaitProgress()
 		s.start(1)
-		s.says(s.Servers[1], "session stands") // which the router says too
+		s.awaitLog(s.Servers[1], "session stands") // the router logs this too
 		for _, p := range left {
 			if !p.Running() {
 				s.Fatalf("%s has ended: %s", p.Name, p.Tail(3))
 			}
 		}
-		s.progress()
+		s.awaitProgress()
 	})
 }
 
-// noSize is how strace answers statfs with a file system of no size.
-var noSize = "statfs:poke_exit=@arg2=" + strings.Repeat("00", 56)
+// zeroSizeStatfs is a strace injection that makes statfs report a file system of size zero.
+var zeroSizeStatfs = "statfs:poke_exit=@arg2=" + strings.Repeat("00", 56)
 
-// TestOddHosts has system calls fail as they do on some hosts, or in some containers.
-func TestOddHosts(t *testing.T) {
+// TestFailingSystemCalls injects system call failures that occur on some hosts and in some containers.
+func TestFailingSystemCalls(t *testing.T) {
 	strace := difftest.Need(t, "strace", "strace")
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.KillRouter()
-		s.on(strace, s.Router, "io_getevents:error=EPERM", "epoll_ctl:error=ENOSPC:when=20+10", "fdatasync:error=EINTR:when=2+3", noSize)
+		s.injectSyscallFaults(strace, s.Router, "io_getevents:error=EPERM", "epoll_ctl:error=ENOSPC:when=20+10", "fdatasync:error=EINTR:when=2+3", zeroSizeStatfs)
 		// strace counts calls per thread, so now and then the injected ENOSPC hits a call that the startup
 		// needs. The router is right to exit then, and a supervisor would restart it.
 		err := s.StartRouter(s.ctx)
@@ -52,19 +51,19 @@ func TestOddHosts(t *testing.T) {
 		must(s.T, err)
 		for _, p := range s.Servers {
 			p.Kill()
-			s.on(strace, p, "fdatasync:error=EINTR:when=2+3", noSize)
+			s.injectSyscallFaults(strace, p, "fdatasync:error=EINTR:when=2+3", zeroSizeStatfs)
 			must(s.T, p.Start())
 		}
-		s.inSync()
+		s.awaitInSync()
 		s.Servers[1].Kill()
-		s.progress()
+		s.awaitProgress()
 		s.start(1)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// on has strace meddle with the system calls of a program's next lives.
-func (s *story) on(strace string, p *testbed.Program, injections ...string) {
+// injectSyscallFaults runs the next incarnations of a process under strace, with the given injections.
+func (s *scenario) injectSyscallFaults(strace string, p *testbed.Program, injections ...string) {
 	s.Helper()
 	var calls, options []string
 	for _, i := range injections {

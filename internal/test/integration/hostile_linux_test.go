@@ -18,20 +18,19 @@ import (
 
 var full = flag.Bool("full", false, "hostile clients at full size: 1 GiB of garbage, 10,000 connections, the wait until a stalled one is cut off")
 
-// hostility is one kind of client. Its end cleans up.
-type hostility struct {
-	name string
-	most int // MiB that it may cost the router at its peak
-	do   func(s *story) (end func())
+// abuse is one kind of abusive client. do returns a cleanup function.
+type abuse struct {
+	name   string
+	maxMiB int // allowed increase of the router's peak memory
+	do     func(s *scenario) (end func())
 }
 
-// What clients that never read may cost, however many, in MiB: the answers' budget of 32 and the
-// large values' of 64 (half of it is for what they sent), and as much again that waits for the
-// collector. Small values are copied on their way, up to four times at once: when hundreds come
-// together, that is what they cost.
+// Memory limits in MiB for any number of clients that never read. They cover the reply budget of 32 and the
+// large-value budget of 64 (half of it is for requests), doubled for garbage that awaits collection. Small
+// values have up to four copies in flight, which dominates when hundreds arrive together.
 const (
-	untaken      = 2 * (32 + 64)
-	untakenSmall = 2*4*32 + 64
+	maxUnreadLargeMiB = 2 * (32 + 64)
+	maxUnreadSmallMiB = 2*4*32 + 64
 )
 
 func sized(small, whole int) int {
@@ -43,39 +42,40 @@ func sized(small, whole int) int {
 
 // go test -count=1 -v -run TestHostileClients ./internal/test/integration [-full]
 
-// TestHostileClients measures what each kind costs the router and its neighbours. On 2 shared cores, at
-// full size: the router has 26 MiB before, and
+// TestHostileClients measures the cost of each kind of abuse to the router and to other clients. At full
+// size on 2 shared cores, the router starts at 26 MiB:
 //
-//	200 that ask for 200 values of 1 MiB each, and take none  108 MiB  others' writes p99 43 ms before, 5 ms meanwhile
-//	200 that ask for 4,000 values of 8 KiB each, likewise     288 MiB                     13 ms, 35 ms
-//	10,000 connections, 9,000 allowed                          76 MiB                     16 ms, 117 ms
-//	1 GiB of garbage                                           28 MiB                     13 ms, 140 ms
-//	500 that announce 4 MB and stop                            30 MiB                    143 ms, 44 ms
-//	20 that announce 512 MB and stop                           26 MiB                    222 ms, 35 ms
+//	clients                                           peak RSS  others' write p99 before, during
+//	200 request 200 values of 1 MiB each, read none    108 MiB   43 ms, 5 ms
+//	200 request 4,000 values of 8 KiB each, read none  288 MiB   13 ms, 35 ms
+//	10,000 connections, 9,000 allowed                   76 MiB   16 ms, 117 ms
+//	1 GiB of garbage                                    28 MiB   13 ms, 140 ms
+//	500 announce 4 MB and stall                         30 MiB  143 ms, 44 ms
+//	20 announce 512 MB and stall                        26 MiB  222 ms, 35 ms
 //
-// Without a budget for answers, 20 clients that take none cost 913 MiB.
+// Without a reply budget, 20 clients that never read cost 913 MiB.
 func TestHostileClients(t *testing.T) {
-	for _, h := range []hostility{
-		{"garbage without a line end", 32, func(s *story) func() { return s.garbage([]byte("x"), "too big inline request") }},
-		{"garbage", 32, func(s *story) func() { return s.garbage([]byte("*3\r\n$-7\r\n"), "invalid bulk length") }},
-		{"512 MB declared", 32, func(s *story) func() { return s.declared(20, 512<<20) }},
-		{"4 MB declared", 64, func(s *story) func() { return s.declared(500, 4<<20) }},
-		{"connections", sized(128, 512), func(s *story) func() { return s.flood(sized(2000, 10000)) }},
-		{"never reads large values", untaken, func(s *story) func() { return s.neverReads(sized(20, 200), 200, 1<<20) }},
-		{"never reads small values", untakenSmall, func(s *story) func() { return s.neverReads(sized(20, 200), 4000, 8<<10) }},
+	for _, h := range []abuse{
+		{"garbage without a line end", 32, func(s *scenario) func() { return s.sendGarbage([]byte("x"), "too big inline request") }},
+		{"garbage", 32, func(s *scenario) func() { return s.sendGarbage([]byte("*3\r\n$-7\r\n"), "invalid bulk length") }},
+		{"512 MB declared", 32, func(s *scenario) func() { return s.announceAndStall(20, 512<<20) }},
+		{"4 MB declared", 64, func(s *scenario) func() { return s.announceAndStall(500, 4<<20) }},
+		{"connections", sized(128, 512), func(s *scenario) func() { return s.flood(sized(2000, 10000)) }},
+		{"never reads large values", maxUnreadLargeMiB, func(s *scenario) func() { return s.neverReads(sized(20, 200), 200, 1<<20) }},
+		{"never reads small values", maxUnreadSmallMiB, func(s *scenario) func() { return s.neverReads(sized(20, 200), 4000, 8<<10) }},
 	} {
 		if raceEnabled {
-			h.most *= 2 // the detector's own memory
+			h.maxMiB *= 2 // the race detector's overhead
 		}
 		t.Run(h.name, func(t *testing.T) {
-			tell(t, func(s *story) { s.suffer(h) }, "--max-clients", strconv.Itoa(sized(1500, 9000)),
+			runScenario(t, func(s *scenario) { s.measureAbuse(h) }, "--max-clients", strconv.Itoa(sized(1500, 9000)),
 				"--answer-budget", "32MiB", "--large-budget", "64MiB")
 		})
 	}
 }
 
-// suffer prints the figures, and fails past the bounds.
-func (s *story) suffer(h hostility) {
+// measureAbuse logs memory and latency under an abuse, and fails if they exceed the bounds.
+func (s *scenario) measureAbuse(h abuse) {
 	s.Helper()
 	before, calm := s.rss(), s.latency()
 	watch, peak := make(chan struct{}), before
@@ -99,22 +99,22 @@ func (s *story) suffer(h hostility) {
 	end()
 	s.Logf("router RSS %d MiB before, %d at the peak, %d after; neighbours' latency p50 %v, p99 %v before, p50 %v, p99 %v meanwhile",
 		before>>20, peak>>20, s.rss()>>20, calm[0], calm[1], during[0], during[1])
-	if cost := (peak - before) >> 20; cost > h.most {
-		s.Errorf("it cost the router %d MiB, more than %d", cost, h.most)
+	if cost := (peak - before) >> 20; cost > h.maxMiB {
+		s.Errorf("it cost the router %d MiB, more than %d", cost, h.maxMiB)
 	}
 	if during[0] > 20*calm[0]+50*time.Millisecond {
 		s.Errorf("half of the neighbours' operations took %v, against %v before", during[0], calm[0])
 	}
 }
 
-// rss is the memory of the router that is resident, in bytes.
-func (s *story) rss() int {
-	_, resident, _, _ := s.Router.Memory() // 0 of one that has ended
+// rss returns the router's resident memory, in bytes.
+func (s *scenario) rss() int {
+	_, resident, _, _ := s.Router.Memory() // 0 if it has exited
 	return resident
 }
 
-// latency is the median and the 99th percentile of a neighbour's operations.
-func (s *story) latency() [2]time.Duration {
+// latency returns the p50 and p99 of a well-behaved client's writes.
+func (s *scenario) latency() [2]time.Duration {
 	s.Helper()
 	var took []time.Duration
 	for i := range 300 {
@@ -126,17 +126,16 @@ func (s *story) latency() [2]time.Duration {
 	return [2]time.Duration{took[150].Round(time.Microsecond), took[297].Round(time.Microsecond)}
 }
 
-func (s *story) dial() *net.TCPConn {
+func (s *scenario) dial() *net.TCPConn {
 	s.Helper()
 	conn, err := net.Dial("tcp", s.Direct)
 	must(s.T, err)
-	must(s.T, conn.SetDeadline(time.Now().Add(2*patience)))
+	must(s.T, conn.SetDeadline(time.Now().Add(2*waitTimeout)))
 	return conn.(*net.TCPConn)
 }
 
-// garbage writes what it is given again and again, until it is cut off, which must be with a
-// reason.
-func (s *story) garbage(what []byte, reason string) func() {
+// sendGarbage repeats a pattern until the router disconnects. The router must send the given reason first.
+func (s *scenario) sendGarbage(what []byte, reason string) func() {
 	s.Helper()
 	block := bytes.Repeat(what, (1<<20)/len(what))
 	for range 8 {
@@ -163,8 +162,9 @@ func (s *story) garbage(what []byte, reason string) func() {
 	return func() {}
 }
 
-// declared announces large values and stops. At full size it waits to be cut off.
-func (s *story) declared(n, size int) func() {
+// announceAndStall announces large values but does not send them. At full size, it waits to be
+// disconnected.
+func (s *scenario) announceAndStall(n, size int) func() {
 	s.Helper()
 	var conns []*net.TCPConn
 	for range n {
@@ -176,7 +176,7 @@ func (s *story) declared(n, size int) func() {
 	return func() {
 		for _, conn := range conns {
 			if *full {
-				_, err := conn.Read(make([]byte, 1)) // the end, after a minute
+				_, err := conn.Read(make([]byte, 1)) // EOF after a minute
 				if err == nil {
 					s.Error("a stalled command was answered")
 				}
@@ -184,22 +184,22 @@ func (s *story) declared(n, size int) func() {
 			conn.Close()
 		}
 		if *full {
-			s.says(s.Router, "left a command unfinished")
+			s.awaitLog(s.Router, "left a command unfinished")
 		}
 	}
 }
 
-// flood opens more connections than are allowed: those past the limit are told so.
-func (s *story) flood(n int) func() {
+// flood opens more connections than allowed. Those over the limit must get an error.
+func (s *scenario) flood(n int) func() {
 	s.Helper()
 	var conns []*net.TCPConn
 	for range n {
 		conns = append(conns, s.dial())
 	}
-	told := make([]byte, 100)
-	got, _ := conns[n-1].Read(told)
-	if !strings.Contains(string(told[:got]), "max number of clients reached") {
-		s.Errorf("the last one was told %q", told[:got])
+	received := make([]byte, 100)
+	got, _ := conns[n-1].Read(received)
+	if !strings.Contains(string(received[:got]), "max number of clients reached") {
+		s.Errorf("the last one was told %q", received[:got])
 	}
 	return func() {
 		for _, conn := range conns {
@@ -208,13 +208,13 @@ func (s *story) flood(n int) func() {
 	}
 }
 
-// neverReads asks for GiBs and takes nothing. Who takes the same values gets them meanwhile.
-func (s *story) neverReads(clients, values, size int) func() {
+// neverReads requests GiBs of replies and reads none. A normal client must still get the same value.
+func (s *scenario) neverReads(clients, values, size int) func() {
 	s.Helper()
-	db := load.Client(s.Clients(), flushed)
+	db := load.Client(s.Clients(), spareDB)
 	defer db.Close()
 	must(s.T, db.Set(s.ctx, "value", make([]byte, size), 0).Err())
-	ask := fmt.Sprintf("SELECT %d\r\n%s", flushed, strings.Repeat("GET value\r\n", values))
+	ask := fmt.Sprintf("SELECT %d\r\n%s", spareDB, strings.Repeat("GET value\r\n", values))
 	var conns []*net.TCPConn
 	for range clients {
 		conn := s.dial()

@@ -10,30 +10,30 @@ import (
 )
 
 func TestEachServerKilledWhileWrittenTo(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for i := range s.Servers {
 			s.Servers[i].Kill()
-			s.progress()
+			s.awaitProgress()
 			s.start(i)
-			s.inSync()
+			s.awaitInSync()
 		}
 	})
 }
 
 func TestAllServersKilledAtOnce(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for _, p := range s.Servers {
 			p.Kill()
 		}
-		s.holds("buffered", func(c client.Convergence) bool { return c.Buffered > 0 })
-		s.progress()
+		s.awaitJournal("buffered", func(c client.Convergence) bool { return c.Buffered > 0 })
+		s.awaitProgress()
 		s.start(2, 0, 1)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// holds waits until DS CONVERGED shows it.
-func (s *story) holds(what string, f func(client.Convergence) bool) {
+// awaitJournal waits until the reply to DS CONVERGED satisfies f.
+func (s *scenario) awaitJournal(what string, f func(client.Convergence) bool) {
 	s.Helper()
 	s.until("the journal holds: "+what, func(ctx context.Context) (bool, string) {
 		c, err := testbed.AskConverged(ctx, s.client)
@@ -44,68 +44,68 @@ func (s *story) holds(what string, f func(client.Convergence) bool) {
 	})
 }
 
-func TestAllServersOfAKeyAway(t *testing.T) {
+func TestAllReplicasOfAKeyDown(t *testing.T) {
 	for _, order := range [][2]int{{0, 1}, {1, 0}} {
 		t.Run(fmt.Sprintf("back in order %d %d", order[0], order[1]), func(t *testing.T) {
-			tell(t, func(s *story) {
+			runScenario(t, func(s *scenario) {
 				s.Servers[0].Kill()
-				s.progress()
+				s.awaitProgress()
 				s.Servers[1].Kill()
-				s.holds("buffered", func(c client.Convergence) bool { return c.Buffered > 0 && c.Owed > 0 })
-				s.progress()
+				s.awaitJournal("buffered", func(c client.Convergence) bool { return c.Buffered > 0 && c.Owed > 0 })
+				s.awaitProgress()
 				s.start(order[0])
-				s.progress()
+				s.awaitProgress()
 				s.start(order[1])
-				s.inSync()
+				s.awaitInSync()
 			})
 		})
 	}
 }
 
 func TestRouterKilledWithTableAndBuffer(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.Servers[1].Kill()
 		s.Servers[2].Kill()
-		s.holds("owed and buffered", func(c client.Convergence) bool { return c.Buffered > 0 && c.Owed > 0 })
-		s.progress()
+		s.awaitJournal("owed and buffered", func(c client.Convergence) bool { return c.Buffered > 0 && c.Owed > 0 })
+		s.awaitProgress()
 		s.KillRouter()
 		s.startRouter()
-		s.progress()
+		s.awaitProgress()
 		s.start(2)
-		s.progress()
+		s.awaitProgress()
 		s.KillRouter()
 		s.start(1)
 		s.startRouter()
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestRouterAndServersKilledTogether(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.Servers[0].Kill()
-		s.progress()
+		s.awaitProgress()
 		s.KillRouter()
 		s.Servers[1].Kill()
 		s.startRouter()
-		s.progress()
+		s.awaitProgress()
 		s.start(1, 0)
-		s.inSync()
+		s.awaitInSync()
 		s.KillRouter()
 		for _, p := range s.Servers {
 			p.Kill()
 		}
 		s.start(1, 2, 0)
 		s.startRouter()
-		s.inSync()
-		s.progress()
+		s.awaitInSync()
+		s.awaitProgress()
 	})
 }
 
 func TestWholeStoreDownAndUp(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		must(s.T, s.Stop())
 		must(s.T, s.Start(s.ctx))
-		s.inSync()
-		s.progress()
+		s.awaitInSync()
+		s.awaitProgress()
 	})
 }

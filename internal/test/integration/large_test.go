@@ -22,39 +22,38 @@ import (
 const (
 	largeClients = 50
 	largeBudget  = 192 << 20
-	// largeMargin is what the router may hold beside the budget: buffers that double while they are
-	// filled, which is half of the budget again at worst. One value more may pass alone.
+	// largeMargin is the memory allowed beyond the budget. Buffers double while they fill, which adds half
+	// the budget at worst. One more value may be admitted on its own.
 	largeMargin = largeBudget / 2
-	// journalTables are what the journal gathers rows in, journalCopies what sorting one of them
-	// into files takes: a busy machine makes servers late, and what they owe is kept there.
+	// journalTables is the size of the journal's memtables, and journalCopies the copies of a value that a
+	// flush needs. On a busy machine servers respond late, so the journal holds values for them.
 	journalTables, journalCopies = 2 * 16 << 20, 7
 )
 
 // go test -count=1 -v -run TestManyLargeValues ./internal/test/integration [-full]
 
-// Many clients send a large value each at the same time, 16 MiB or at full size 64 MiB: what the
-// router holds stays within the budget, neighbours are answered meanwhile, and every value is there
-// in the end.
+// Many clients each send a large value at once: 16 MiB, or 64 MiB with -full. The router must stay within
+// its budget, keep serving other clients, and store every value.
 func TestManyLargeValues(t *testing.T) {
 	size := sized(16<<20, 64<<20)
 	if raceEnabled {
-		size = 1 << 20 // the detector looks for races here, not for what fills the budget
+		size = 1 << 20 // enough to find races; the budget is tested without the detector
 	}
 	value := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(value)
-	s := quiet(t, "--max-value=64MiB", "--large-budget="+strconv.Itoa(largeBudget))
+	s := startIdleStore(t, "--max-value=64MiB", "--large-budget="+strconv.Itoa(largeBudget))
 
 	before := s.heap()
 	heap := s.watchHeap()
 	began, done := time.Now(), make(chan struct{})
 	go func() {
 		defer close(done)
-		s.eachLarge(func(i int, conn net.Conn, in *bufio.Reader) error { return sendLarge(conn, in, i, value) })
+		s.forEachLargeClient(func(i int, conn net.Conn, in *bufio.Reader) error { return sendLarge(conn, in, i, value) })
 	}()
-	small, slowest := s.neighbour(done)
+	small, slowest := s.writeSmallValues(done)
 	took := time.Since(began)
-	s.inSync()
-	s.eachLarge(func(i int, conn net.Conn, in *bufio.Reader) error { return readLarge(conn, in, i, value) })
+	s.awaitInSync()
+	s.forEachLargeClient(func(i int, conn net.Conn, in *bufio.Reader) error { return readLarge(conn, in, i, value) })
 	peak := heap()
 	t.Logf("%d values of %d MiB in %v: the router's heap %d MiB before, %d MiB at its peak, the budget %d MiB; %d writes of a neighbour meanwhile, the slowest %v",
 		largeClients, len(value)>>20, took.Round(time.Millisecond), before>>20, peak>>20, largeBudget>>20, small, slowest.Round(time.Millisecond))
@@ -66,18 +65,18 @@ func TestManyLargeValues(t *testing.T) {
 	}
 }
 
-// quiet is a store that nobody else uses, with a client that has time.
-func quiet(t *testing.T, settings ...string) *story {
+// startIdleStore starts a store without background load. Its client has a long timeout.
+func startIdleStore(t *testing.T, settings ...string) *scenario {
 	t.Helper()
-	s := &story{T: t, Processes: begin(t, binaries, settings), ctx: context.Background()}
-	s.client = redis.NewClient(&redis.Options{Addr: s.Clients(), MaxRetries: -1, ReadTimeout: 2 * patience})
+	s := &scenario{T: t, Processes: startStore(t, binaries, settings), ctx: context.Background()}
+	s.client = redis.NewClient(&redis.Options{Addr: s.Clients(), MaxRetries: -1, ReadTimeout: 2 * waitTimeout})
 	t.Cleanup(func() { s.client.Close(); s.Close() })
-	s.inSync()
+	s.awaitInSync()
 	return s
 }
 
-// neighbour writes small values until done.
-func (s *story) neighbour(done <-chan struct{}) (writes int, slowest time.Duration) {
+// writeSmallValues writes until done is closed.
+func (s *scenario) writeSmallValues(done <-chan struct{}) (writes int, slowest time.Duration) {
 	s.Helper()
 	for {
 		select {
@@ -92,9 +91,9 @@ func (s *story) neighbour(done <-chan struct{}) (writes int, slowest time.Durati
 	}
 }
 
-// watchHeap looks at the router's heap again and again until it is asked for the peak.
-func (s *story) watchHeap() (peak func() int64) {
-	var most int64
+// watchHeap samples the router's heap until the returned function is called.
+func (s *scenario) watchHeap() (peak func() int64) {
+	var highest int64
 	var watching sync.WaitGroup
 	end := make(chan struct{})
 	watching.Go(func() {
@@ -103,7 +102,7 @@ func (s *story) watchHeap() (peak func() int64) {
 		for {
 			select {
 			case <-tick.C:
-				most = max(most, s.heap())
+				highest = max(highest, s.heap())
 			case <-end:
 				return
 			}
@@ -111,18 +110,18 @@ func (s *story) watchHeap() (peak func() int64) {
 	})
 	stop := sync.OnceFunc(func() { close(end); watching.Wait() })
 	s.Cleanup(stop) // after a failure
-	return func() int64 { stop(); return most }
+	return func() int64 { stop(); return highest }
 }
 
-// TestBufferOfLargeValues: with all servers away the buffer takes large values up to its cap. The
-// one past it is BUSY, and nothing of it was done; the others are paid when the servers are back.
+// With all servers down, the buffer accepts large values up to its capacity. The next write gets BUSY and
+// has no effect. The others are replayed when the servers return.
 func TestBufferOfLargeValues(t *testing.T) {
 	value := make([]byte, 64<<20)
 	_, _ = rand.NewChaCha8([32]byte{2}).Read(value)
-	s := quiet(t, "--max-value=64MiB", "--buffer-cap=200MiB")
+	s := startIdleStore(t, "--max-value=64MiB", "--buffer-cap=200MiB")
 	for i, p := range s.Servers {
 		p.Kill()
-		s.state(i, "away")
+		s.awaitState(i, "away")
 	}
 	const fit = 3
 	for i := range fit + 1 {
@@ -132,7 +131,7 @@ func TestBufferOfLargeValues(t *testing.T) {
 		}
 	}
 	s.start(0, 1, 2)
-	s.inSync()
+	s.awaitInSync()
 	for i := range fit + 1 {
 		got, err := s.client.Get(s.ctx, fmt.Sprint("large", i)).Bytes()
 		if i < fit && (err != nil || !bytes.Equal(got, value[i:])) || i == fit && err != redis.Nil {
@@ -141,8 +140,8 @@ func TestBufferOfLargeValues(t *testing.T) {
 	}
 }
 
-// heap is the bytes in use of the router's heap after a collection.
-func (s *story) heap() int64 {
+// heap returns the router's heap in use after a garbage collection, in bytes.
+func (s *scenario) heap() int64 {
 	s.Helper()
 	r, err := http.Get("http://" + s.Ops + "/debug/pprof/heap?gc=1&debug=1")
 	if err != nil {
@@ -160,8 +159,8 @@ func (s *story) heap() int64 {
 	return n
 }
 
-// eachLarge does something on a connection for each client, all at the same time.
-func (s *story) eachLarge(do func(i int, conn net.Conn, in *bufio.Reader) error) {
+// forEachLargeClient calls do concurrently, with one connection per client.
+func (s *scenario) forEachLargeClient(do func(i int, conn net.Conn, in *bufio.Reader) error) {
 	var all sync.WaitGroup
 	for i := range largeClients {
 		all.Go(func() {
@@ -171,7 +170,7 @@ func (s *story) eachLarge(do func(i int, conn net.Conn, in *bufio.Reader) error)
 				return
 			}
 			defer conn.Close()
-			_ = conn.SetDeadline(time.Now().Add(2 * patience))
+			_ = conn.SetDeadline(time.Now().Add(2 * waitTimeout))
 			if err := do(i, conn, bufio.NewReader(conn)); err != nil {
 				s.Errorf("client %d: %v", i, err)
 			}
@@ -180,7 +179,7 @@ func (s *story) eachLarge(do func(i int, conn net.Conn, in *bufio.Reader) error)
 	all.Wait()
 }
 
-// largeParts is the value of a client: its number, then what is common to all.
+// largeParts returns a client's value as its number and a suffix that all clients share.
 func largeParts(i int, value []byte) (mark string, rest []byte) {
 	mark = fmt.Sprintf("%08d", i)
 	return mark, value[len(mark):]
@@ -193,8 +192,8 @@ func sendLarge(conn net.Conn, in *bufio.Reader, i int, value []byte) error {
 	if _, err := parts.WriteTo(conn); err != nil {
 		return err
 	}
-	if answer, err := in.ReadString('\n'); err != nil || answer != "+OK\r\n" {
-		return fmt.Errorf("answered %q, %v", answer, err)
+	if reply, err := in.ReadString('\n'); err != nil || reply != "+OK\r\n" {
+		return fmt.Errorf("answered %q, %v", reply, err)
 	}
 	return nil
 }

@@ -19,16 +19,16 @@ import (
 )
 
 const (
-	// leaderKills is how often the leader is killed, unless -for says for how long.
+	// leaderKills is the minimum number of leader kills. -for extends the test.
 	leaderKills = 4
-	// betweenKills is the time between two of them with -for.
+	// betweenKills is the interval between kills with -for.
 	betweenKills = 15 * time.Second
-	// longestGap is for how long nobody may be served, on a machine that other tests use too.
-	longestGap = 10 * time.Second
+	// maxGap is the longest tolerated outage, on a machine shared with other tests.
+	maxGap = 10 * time.Second
 )
 
-// beginGroup starts a store with three routers, beside other tests.
-func beginGroup(t *testing.T) *testbed.Processes {
+// startGroup starts a store with three routers, and marks the test as parallel.
+func startGroup(t *testing.T) *testbed.Processes {
 	t.Helper()
 	t.Parallel()
 	store, err := testbed.NewGroup(binaries, t.TempDir(), timings...)
@@ -37,22 +37,22 @@ func beginGroup(t *testing.T) *testbed.Processes {
 	return store
 }
 
-// ofGroup is tell with three routers. It is told once.
-func ofGroup(t *testing.T, break_ func(s *story)) {
+// runGroupScenario is like runScenario, but runs once, with three routers, and also checks maxGap.
+func runGroupScenario(t *testing.T, inject func(s *scenario)) {
 	t.Helper()
-	onceOn(t, beginGroup(t), func(s *story) {
-		break_(s)
+	runOn(t, startGroup(t), func(s *scenario) {
+		inject(s)
 		s.stopLoad()
 		gaps := check.Liveness{}.Gaps(s.recorder.Operations())
 		s.Logf("nobody was served for, at most: %v", gaps)
-		if gaps[0] > longestGap {
+		if gaps[0] > maxGap {
 			t.Errorf("nobody was served for %v", gaps[0])
 		}
 	})
 }
 
-// leader waits for a router that leads.
-func (s *story) leader() (p *testbed.Program) {
+// leader waits for a leader and returns it.
+func (s *scenario) leader() (p *testbed.Program) {
 	s.Helper()
 	s.until("a router leads", func(context.Context) (bool, string) {
 		p = s.Leader()
@@ -61,9 +61,8 @@ func (s *story) leader() (p *testbed.Program) {
 	return p
 }
 
-// inEachWay cuts a leader off again and again, as -for says: it is not heard and does not hear, or one of
-// the two.
-func inEachWay(cut func(sent, received bool)) {
+// forEachPartition calls cut for a symmetric partition and both asymmetric ones, repeatedly if -for is set.
+func forEachPartition(cut func(sent, received bool)) {
 	for end := time.Now().Add(*duration); ; {
 		cut(true, true)
 		cut(true, false)
@@ -75,14 +74,14 @@ func inEachWay(cut func(sent, received bool)) {
 }
 
 func TestLeaderKilled(t *testing.T) {
-	ofGroup(t, func(s *story) {
+	runGroupScenario(t, func(s *scenario) {
 		end := time.Now().Add(*duration)
 		for n := 0; n < leaderKills || time.Now().Before(end); n++ {
 			p := s.leader()
 			p.Kill()
-			s.progress()
+			s.awaitProgress()
 			must(s.T, p.Start())
-			s.says(p, "this router follows")
+			s.awaitLog(p, "this router follows")
 			if *duration > 0 {
 				<-time.After(betweenKills)
 			}
@@ -90,9 +89,9 @@ func TestLeaderKilled(t *testing.T) {
 	})
 }
 
-// A leader that was frozen comes back and believes for a moment that it leads. Nobody is told anything old.
+// A frozen leader resumes and briefly believes that it still leads. It must not serve stale reads.
 func TestLeaderFrozen(t *testing.T) {
-	ofGroup(t, func(s *story) {
+	runGroupScenario(t, func(s *scenario) {
 		for n, end := 0, time.Now().Add(*duration); n < 3 || time.Now().Before(end); n++ {
 			p := s.leader()
 			must(s.T, p.Signal(syscall.SIGSTOP))
@@ -100,39 +99,39 @@ func TestLeaderFrozen(t *testing.T) {
 				next := s.Leader()
 				return next != nil && next != p, "none does"
 			})
-			s.progress()
+			s.awaitProgress()
 			mark := p.Mark()
 			must(s.T, p.Signal(syscall.SIGCONT))
-			s.saysAfter(p, mark, "this router follows")
-			s.progress()
+			s.awaitLogAfter(p, mark, "this router follows")
+			s.awaitProgress()
 		}
 	})
 }
 
-// A leader that the other routers don't hear, or that does not hear them, still has its servers and
-// clients. It answers nobody, and another one leads.
+// A leader that is partitioned from its followers still reaches its servers and clients. It must stop
+// serving, and another router must take over.
 func TestLeaderCutOff(t *testing.T) {
-	ofGroup(t, func(s *story) {
-		inEachWay(func(sent, received bool) {
+	runGroupScenario(t, func(s *scenario) {
+		forEachPartition(func(sent, received bool) {
 			p := s.leader()
 			mark := p.Mark()
 			s.CutOff(p, sent, received)
-			s.saysAfter(p, mark, "this router leads no more")
-			s.progress()
+			s.awaitLogAfter(p, mark, "this router leads no more")
+			s.awaitProgress()
 			s.CutOff(p, false, false)
-			s.saysAfter(p, mark, "this router follows")
-			s.progress()
+			s.awaitLogAfter(p, mark, "this router follows")
+			s.awaitProgress()
 		})
 	})
 }
 
-// A leader that its servers don't hear, or that does not hear them, gives the lead to a router that they
-// reach.
+// A leader that is partitioned from the servers transfers leadership to a router that they can reach.
 func TestLeaderWithoutServers(t *testing.T) {
-	ofGroup(t, func(s *story) {
+	runGroupScenario(t, func(s *scenario) {
 		must(s.T, s.client.Set(s.ctx, "settled", "before", 0).Err())
-		must(s.T, testbed.Converged(s.ctx, s.client, time.Now(), converges)) // so the journal does not have it
-		inEachWay(func(sent, received bool) {
+		// so that only the servers have the key
+		must(s.T, testbed.Converged(s.ctx, s.client, time.Now(), convergeTimeout))
+		forEachPartition(func(sent, received bool) {
 			p := s.leader()
 			s.LeaveServers(p, sent, received)
 			began := time.Now()
@@ -142,29 +141,29 @@ func TestLeaderWithoutServers(t *testing.T) {
 				return err == nil && next != nil && next != p, fmt.Sprint(err)
 			})
 			gap := time.Since(began)
-			if s.Logf("values were not read for %v", gap); gap > longestGap {
+			if s.Logf("values were not read for %v", gap); gap > maxGap {
 				s.Errorf("nothing was read for %v", gap)
 			}
 			s.LeaveServers(p, false, false)
-			s.progress()
+			s.awaitProgress()
 		})
 	})
 }
 
-// All six programs restart, one after the other, as the manual says. Then an operator moves the lead. Clients
-// of libraries that try again get no error, and count nothing twice.
+// All six processes restart in turn, as the manual describes. Then an operator transfers leadership.
+// Clients that retry must see no error and no duplicate increment.
 func TestRollingRestart(t *testing.T) {
-	store := beginGroup(t)
+	store := startGroup(t)
 	defer store.Close()
-	s := &story{T: t, Processes: store, ctx: t.Context(), recorder: history.NewRecorder(), client: load.Client(store.Clients(), 0)}
+	s := &scenario{T: t, Processes: store, ctx: t.Context(), recorder: history.NewRecorder(), client: load.Client(store.Clients(), 0)}
 	defer s.client.Close()
-	defer s.explain()
-	s.inSync()
+	defer s.dumpLogs()
+	s.awaitInSync()
 	ctx, cancel := context.WithCancel(s.ctx)
 	o := load.Options{Address: s.Clients(), Seed: 1, Workers: 8, Rate: 40, HotKeys: 20, Databases: 2, MaxValue: 1024, Patient: true}
 	ended := make(chan error, 1)
 	go func() { ended <- load.Run(ctx, o, s.recorder) }()
-	python := s.counters()
+	python := s.startPythonCounters()
 	for end := time.Now().Add(*duration); ; {
 		for _, p := range slices.Concat(s.Servers, s.Routers) {
 			s.dsctl("may-stop", p.Name, "--wait")
@@ -172,10 +171,10 @@ func TestRollingRestart(t *testing.T) {
 			must(t, p.Start())
 		}
 		for n := range s.Routers {
-			s.dsctl("may-stop", "router-0", "--wait") // all are there
+			s.dsctl("may-stop", "router-0", "--wait") // waits until all are up
 			s.dsctl("routers", "lead", strconv.Itoa(n))
 			s.until("it leads", func(context.Context) (bool, string) { return s.Leader() == s.Routers[n], "another one does" })
-			s.progress()
+			s.awaitProgress()
 		}
 		if !time.Now().Before(end) {
 			break
@@ -185,7 +184,7 @@ func TestRollingRestart(t *testing.T) {
 	must(t, <-ended)
 	inGo, inPython := check.Liveness{}.Gaps(s.recorder.Operations())[0], python()
 	t.Logf("clients in Go were not served for %v, those in Python for %v", inGo, inPython)
-	if max(inGo, inPython) > longestGap {
+	if max(inGo, inPython) > maxGap {
 		t.Error("that is too long")
 	}
 	if faults := s.recorder.Faults(); len(faults) > 0 {
@@ -193,18 +192,18 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-// dsctl runs that program.
-func (s *story) dsctl(args ...string) {
+// dsctl runs dsctl against the first router, and fails the test on error.
+func (s *scenario) dsctl(args ...string) {
 	s.Helper()
-	command := append([]string{"--timeout", patience.String(), "--addr", strings.Split(s.Clients(), ",")[0]}, args...)
+	command := append([]string{"--timeout", waitTimeout.String(), "--addr", strings.Split(s.Clients(), ",")[0]}, args...)
 	if out, err := exec.CommandContext(s.ctx, binaries.Dsctl, command...).CombinedOutput(); err != nil {
 		s.Fatalf("dsctl %v: %v: %s", args, err, out)
 	}
 }
 
-// counters starts clients in Python. What it gives ends them, demands that each was right, and says for how
-// long none was answered.
-func (s *story) counters() (end func() time.Duration) {
+// startPythonCounters starts redis-py clients. The returned function stops them, checks their counters, and
+// returns the longest gap without a reply.
+func (s *scenario) startPythonCounters() (end func() time.Duration) {
 	s.Helper()
 	cmd := exec.CommandContext(s.ctx, "/usr/bin/python3", "testdata/counters.py", s.Clients())
 	var out bytes.Buffer

@@ -19,7 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// mount puts a small file system at the folder of a volume, until the test ends.
+// mount mounts a small tmpfs on dir until the test ends.
 func mount(t *testing.T, dir string, mib int) {
 	t.Helper()
 	must(t, os.MkdirAll(dir, 0o755))
@@ -31,14 +31,14 @@ func mount(t *testing.T, dir string, mib int) {
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 }
 
-// fill leaves at most so many bytes free on the disk of the folder.
+// fill writes a filler file until at most left bytes are free on dir's file system.
 func fill(t *testing.T, dir string, left uint64) (filler string) {
 	t.Helper()
 	filler = filepath.Join(dir, "filler")
 	f, err := os.OpenFile(filler, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must(t, err)
 	defer f.Close()
-	for free(t, dir) > left && err == nil {
+	for freeBytes(t, dir) > left && err == nil {
 		_, err = f.Write(make([]byte, 64<<10))
 	}
 	if err != nil && !errors.Is(err, syscall.ENOSPC) {
@@ -47,7 +47,7 @@ func fill(t *testing.T, dir string, left uint64) (filler string) {
 	return filler
 }
 
-func free(t *testing.T, dir string) uint64 {
+func freeBytes(t *testing.T, dir string) uint64 {
 	t.Helper()
 	var disk unix.Statfs_t
 	must(t, unix.Statfs(dir, &disk))
@@ -56,43 +56,43 @@ func free(t *testing.T, dir string) uint64 {
 
 const (
 	diskMiB = 16
-	// reserve is less than what a server keeps free of such a disk, for deletes too: it takes
-	// nothing.
+	// reserve is below the free space that a server keeps on such a disk, even for deletes, so it accepts
+	// no write.
 	reserve = diskMiB << 20 / 64
 )
 
-// TestServersDiskFullThenFreed: what the server refuses is owed to it, and paid once there is room,
-// also if the disk was full when it started.
+// Writes that a server rejects for lack of space become hints, which are replayed once space is freed. This
+// also holds if the disk was full at startup.
 func TestServersDiskFullThenFreed(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		p := s.Servers[0]
 		p.Kill()
 		must(s.T, os.RemoveAll(p.Dir))
 		mount(s.T, p.Dir, diskMiB)
 		s.start(0)
-		s.inSync()
-		life := p.Pid()
+		s.awaitInSync()
+		pid := p.Pid()
 		filler := fill(s.T, p.Dir, reserve)
-		s.state(0, "behind")
-		s.progress()
+		s.awaitState(0, "behind")
+		s.awaitProgress()
 		must(s.T, os.Remove(filler))
-		s.inSync()
-		if !p.Running() || p.Pid() != life {
+		s.awaitInSync()
+		if !p.Running() || p.Pid() != pid {
 			s.Error("the server did not live on")
 		}
 
 		p.Kill()
 		filler = fill(s.T, p.Dir, 0)
 		s.start(0)
-		s.says(p, "session stands")
-		s.progress()
+		s.awaitLog(p, "session stands")
+		s.awaitProgress()
 		must(s.T, os.Remove(filler))
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// moveServers moves the servers' volumes to one small disk. They are stopped, and so is the load.
-func (s *story) moveServers(mib int) (disk string) {
+// moveServers kills the servers and moves their volumes to one small disk. The load must be stopped.
+func (s *scenario) moveServers(mib int) (disk string) {
 	s.Helper()
 	disk = s.T.TempDir()
 	mount(s.T, disk, mib)
@@ -105,15 +105,15 @@ func (s *story) moveServers(mib int) (disk string) {
 	return disk
 }
 
-// TestServersShareAFullDisk: the servers fill a disk, and then others take what they have left free. What
-// is deleted there, though nothing is written, makes room for new records.
+// The servers fill a shared disk, and another program takes the remaining space. Deletes alone must free
+// space for new records.
 func TestServersShareAFullDisk(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.stopLoad()
 		disk := s.moveServers(12 * diskMiB)
 		s.start(0, 1, 2)
-		s.inSync()
-		db := load.Client(s.Clients(), flushed)
+		s.awaitInSync()
+		db := load.Client(s.Clients(), spareDB)
 		defer db.Close()
 		value, keys := strings.Repeat("large", 50<<10), []string{}
 		set := func(ctx context.Context, key string) error { return db.Set(ctx, key, value, 0).Err() }
@@ -136,69 +136,68 @@ func TestServersShareAFullDisk(t *testing.T) {
 		})
 		must(s.T, os.Remove(filler))
 		s.startLoad()
-		s.progress()
+		s.awaitProgress()
 	})
 }
 
-// moveRouter moves the router's volume to a small disk. The load is stopped, and so is the router.
-func (s *story) moveRouter(mib int) {
+// moveRouter stops the load, kills the router, and moves its volume to a small disk.
+func (s *scenario) moveRouter(mib int) {
 	s.Helper()
 	s.stopLoad()
 	s.KillRouter()
 	must(s.T, os.Rename(s.Router.Dir, s.Router.Dir+"-old"))
 	mount(s.T, s.Router.Dir, mib)
-	must(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it is as large as a small disk
+	must(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it would fill a small disk
 	must(s.T, os.CopyFS(s.Router.Dir, os.DirFS(s.Router.Dir+"-old")))
 }
 
-// TestRouterStartsOnAFullDisk has it start in the room that its ballast keeps, as often as it is killed, and
-// although others take whatever gets free.
+// The router starts in the space that its ballast file reserves, after every kill, although another program
+// takes all space that becomes free.
 func TestRouterStartsOnAFullDisk(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.moveRouter(4 * diskMiB)
 		s.startRouter()
-		s.inSync()
+		s.awaitInSync()
 		s.startLoad()
 		s.KillRouter()
 		for range 3 {
 			fill(s.T, s.Router.Dir, 0)
 			s.startRouter()
-			s.progress()
+			s.awaitProgress()
 			s.KillRouter()
 		}
 		s.startRouter()
 	})
 }
 
-// TestRoutersDiskIsFull: a server goes away while the router's disk has no free byte, and comes back. The
-// notes have their room.
+// A server goes down and returns while the router's disk is full. The hints must fit into reserved space.
 func TestRoutersDiskIsFull(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.moveRouter(diskMiB)
 		s.startRouter()
-		s.inSync()
+		s.awaitInSync()
 		s.startLoad()
 		fill(s.T, s.Router.Dir, 0)
 		s.Servers[1].Kill()
-		s.progress()
+		s.awaitProgress()
 		fill(s.T, s.Router.Dir, 0)
-		s.progress()
+		s.awaitProgress()
 		s.start(1)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// TestBufferFillsTheRoutersDisk: no server is there, and clients write more than the router's disk can
-// take. What was acknowledged is there when the router and the servers are back.
+// With all servers down, clients write more than the router's disk can hold. Acknowledged writes must
+// survive a router restart.
 func TestBufferFillsTheRoutersDisk(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.moveRouter(4 * diskMiB)
 		s.startRouter()
-		s.inSync()
+		s.awaitInSync()
 		for _, p := range s.Servers {
 			p.Kill()
 		}
-		db := load.Client(s.Clients(), flushed)
+		db := load.Client(s.Clients(), spareDB)
 		defer db.Close()
 		value, taken, refused := strings.Repeat("v", 100_000), 0, error(nil)
 		for refused == nil && taken < 1000 {
@@ -212,7 +211,7 @@ func TestBufferFillsTheRoutersDisk(t *testing.T) {
 		s.KillRouter()
 		s.startRouter()
 		s.start(0, 1, 2)
-		s.inSync()
+		s.awaitInSync()
 		for i := range taken {
 			if got, err := s.read(db, fmt.Sprint(i)); got != value {
 				s.Fatalf("value %d of %d has %d bytes, %v", i, taken, len(got), err)
@@ -221,25 +220,26 @@ func TestBufferFillsTheRoutersDisk(t *testing.T) {
 	})
 }
 
-// limit sets a limit of a running program.
-func limit(t *testing.T, p *testbed.Program, resource int, value uint64) {
+// setRlimit sets a resource limit of a running process.
+func setRlimit(t *testing.T, p *testbed.Program, resource int, value uint64) {
 	t.Helper()
 	must(t, unix.Prlimit(p.Pid(), resource, &unix.Rlimit{Cur: value, Max: value}, nil))
 }
 
-// open counts the file descriptors of a program.
-func open(t *testing.T, p *testbed.Program) int {
+// countOpenFiles returns the number of file descriptors of a process.
+func countOpenFiles(t *testing.T, p *testbed.Program) int {
 	t.Helper()
 	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.Pid()))
 	must(t, err)
 	return len(list)
 }
 
-// crowd has idle clients take every descriptor that the router leaves to clients, until they leave.
-func (s *story) crowd() (leave func()) {
+// exhaustDescriptors opens idle connections until the router has no descriptor left for clients. The
+// returned function closes them.
+func (s *scenario) exhaustDescriptors() (leave func()) {
 	s.Helper()
-	has := open(s.T, s.Router)
-	limit(s.T, s.Router, unix.RLIMIT_NOFILE, uint64(2*has))
+	has := countOpenFiles(s.T, s.Router)
+	setRlimit(s.T, s.Router, unix.RLIMIT_NOFILE, uint64(2*has))
 	idle := make([]net.Conn, 2*has)
 	for i := range idle {
 		var err error
@@ -253,93 +253,93 @@ func (s *story) crowd() (leave func()) {
 	}
 }
 
-// TestRouterCrowdedWithClients: a server goes away, for which the journal needs more files, and comes
-// back in.
+// While clients hold all their descriptors, a server goes down, so the journal needs more files, and then
+// reconnects.
 func TestRouterCrowdedWithClients(t *testing.T) {
-	tell(t, func(s *story) {
-		client := s.idle()
-		defer s.crowd()()
-		s.says(s.Router, "max number of clients reached")
+	runScenario(t, func(s *scenario) {
+		client := s.idleClient()
+		defer s.exhaustDescriptors()()
+		s.awaitLog(s.Router, "max number of clients reached")
 		s.Servers[0].Kill()
-		s.large(client, 40<<20)
-		s.progress()
+		s.writeLargeValues(client, 40<<20)
+		s.awaitProgress()
 		s.start(0)
-		s.inSync()
+		s.awaitInSync()
 		if log := strings.Join(s.Router.Log(), "\n"); strings.Contains(log, "the journal failed") {
 			s.Error("clients took the journal's descriptors")
 		}
 	})
 }
 
-// TestServerOutOfDescriptors lets a server open no file any more. It may end, as on a full disk.
+// TestServerOutOfDescriptors prevents a server from opening files. It may exit, as on a full disk.
 func TestServerOutOfDescriptors(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		p := s.Servers[0]
-		limit(s.T, p, unix.RLIMIT_NOFILE, uint64(open(s.T, p)))
-		s.large(s.idle(), 40<<20)
-		s.progress()
+		setRlimit(s.T, p, unix.RLIMIT_NOFILE, uint64(countOpenFiles(s.T, p)))
+		s.writeLargeValues(s.idleClient(), 40<<20)
+		s.awaitProgress()
 		p.Kill()
 		s.start(0)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// TestServerOutOfMemory bounds the address space, so that the program dies where it needs more, as
-// a container is killed.
+// TestServerOutOfMemory limits the address space, so that the server dies on allocation, like an OOM-killed
+// container.
 func TestServerOutOfMemory(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		p := s.Servers[0]
-		narrow(s.T, p)
-		s.large(s.idle(), 100<<20)
+		limitAddressSpace(s.T, p)
+		s.writeLargeValues(s.idleClient(), 100<<20)
 		if p.Running() {
 			s.Log("it got along with the memory that it had")
 		}
-		s.progress()
+		s.awaitProgress()
 		p.Kill()
 		s.start(0)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestRouterOutOfMemory(t *testing.T) {
-	tell(t, func(s *story) {
-		narrow(s.T, s.Router)
+	runScenario(t, func(s *scenario) {
+		limitAddressSpace(s.T, s.Router)
 		s.Servers[0].Kill()
-		s.large(s.idle(), 100<<20)
+		s.writeLargeValues(s.idleClient(), 100<<20)
 		if s.Router.Running() {
 			s.Log("it got along with the memory that it had")
 		}
 		s.KillRouter()
 		s.startRouter()
-		s.progress()
+		s.awaitProgress()
 		s.start(0)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
-// narrow bounds the address space of a program to a little more than it has.
-func narrow(t *testing.T, p *testbed.Program) {
+// limitAddressSpace limits a process's address space to slightly above its current size.
+func limitAddressSpace(t *testing.T, p *testbed.Program) {
 	t.Helper()
 	size, _, _, err := p.Memory()
 	must(t, err)
-	limit(t, p, unix.RLIMIT_AS, uint64(size)+1<<20)
+	setRlimit(t, p, unix.RLIMIT_AS, uint64(size)+1<<20)
 }
 
-// idle is a client that is connected, of a database that the load does not use.
-func (s *story) idle() *redis.Client {
+// idleClient returns a connected client of spareDB.
+func (s *scenario) idleClient() *redis.Client {
 	s.Helper()
-	db := load.Client(s.Clients(), flushed)
+	db := load.Client(s.Clients(), spareDB)
 	s.Cleanup(func() { db.Close() })
 	must(s.T, db.Ping(s.ctx).Err())
 	return db
 }
 
-// large writes so many bytes of large values, whatever becomes of them.
-func (s *story) large(db *redis.Client, bytes int) {
+// writeLargeValues writes about the given number of bytes, ignoring errors.
+func (s *scenario) writeLargeValues(db *redis.Client, bytes int) {
 	s.Helper()
 	value := strings.Repeat("large", 50<<10)
 	for i := range bytes / len(value) {
-		ctx, cancel := context.WithTimeout(s.ctx, patience)
+		ctx, cancel := context.WithTimeout(s.ctx, waitTimeout)
 		_ = db.Set(ctx, fmt.Sprintf("large-%d", i%20), value, 0).Err()
 		cancel()
 	}

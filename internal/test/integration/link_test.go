@@ -13,54 +13,54 @@ import (
 )
 
 func TestPartition(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for i, l := range s.Links {
 			l.Both(faultproxy.Rules{Hold: true})
-			s.state(i, "away")
-			s.progress()
+			s.awaitState(i, "away")
+			s.awaitProgress()
 			l.Heal()
-			s.inSync()
+			s.awaitInSync()
 		}
 	})
 }
 
 func TestOneWayLoss(t *testing.T) {
-	tell(t, func(s *story) {
-		s.Links[0].Up(faultproxy.Rules{Drop: true}) // the server hears and is not heard
-		s.state(0, "away")
-		s.progress()
-		s.mend(0)
+	runScenario(t, func(s *scenario) {
+		s.Links[0].Up(faultproxy.Rules{Drop: true}) // drops traffic to the router
+		s.awaitState(0, "away")
+		s.awaitProgress()
+		s.healLinks(0)
 		mark := s.Servers[1].Mark()
-		s.Links[1].Down(faultproxy.Rules{Drop: true}) // it is heard and does not hear
-		s.saysAfter(s.Servers[1], mark, "session ended")
-		s.progress()
-		s.mend(1)
+		s.Links[1].Down(faultproxy.Rules{Drop: true}) // drops traffic to the server
+		s.awaitLogAfter(s.Servers[1], mark, "session ended")
+		s.awaitProgress()
+		s.healLinks(1)
 	})
 }
 
-// mend lifts the rules of a link that has lost bytes, and ends the connections that have a gap by
-// now.
-func (s *story) mend(links ...int) {
+// healLinks clears the rules of links that dropped data, and resets their connections, whose streams now
+// have gaps.
+func (s *scenario) healLinks(links ...int) {
 	s.Helper()
 	for _, i := range links {
 		s.Links[i].Heal()
 		s.Links[i].Cut()
 	}
-	s.inSync()
+	s.awaitInSync()
 }
 
 func TestFlappingLink(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for range 15 {
-			s.breaks(s.Links[2], 1, s.Links[2].Cut)
+			s.awaitReconnects(s.Links[2], 1, s.Links[2].Cut)
 		}
-		s.progress()
-		s.inSync()
+		s.awaitProgress()
+		s.awaitInSync()
 	})
 }
 
-// breaks does something that ends connections, and waits until so many have been made anew.
-func (s *story) breaks(l *faultproxy.Proxy, n int, do func()) {
+// awaitReconnects calls do, and waits until n connections have ended and n new ones are established.
+func (s *scenario) awaitReconnects(l *faultproxy.Proxy, n int, do func()) {
 	s.Helper()
 	made, ended := l.Connections()
 	do()
@@ -71,49 +71,49 @@ func (s *story) breaks(l *faultproxy.Proxy, n int, do func()) {
 }
 
 func TestCloggedLinks(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for _, i := range rand.Perm(testbed.Servers) {
 			s.Links[i].Both(faultproxy.Rules{Hold: true})
-			s.progress()
+			s.awaitProgress()
 		}
 		for i := range s.Links {
-			s.state(i, "away")
+			s.awaitState(i, "away")
 		}
 		for _, i := range rand.Perm(testbed.Servers) {
 			s.Links[i].Heal()
-			s.progress()
+			s.awaitProgress()
 		}
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestFramesDelayedBeyondEveryTimeout(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		late := faultproxy.Rules{Latency: time.Minute}
 		s.Links[0].Up(late)
 		s.Links[1].Down(late)
-		s.state(0, "away")
-		s.state(1, "away")
-		s.progress()
+		s.awaitState(0, "away")
+		s.awaitState(1, "away")
+		s.awaitProgress()
 		s.Servers[2].Kill()
-		s.progress()
+		s.awaitProgress()
 		s.start(2)
-		s.Links[0].Heal() // what was under way arrives now, on connections that were given up
+		s.Links[0].Heal() // the delayed data arrives now, on abandoned connections
 		s.Links[1].Heal()
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestHalfOpenLink(t *testing.T) {
-	tell(t, func(s *story) {
-		s.breaks(s.Links[0], 0, s.Links[0].Freeze) // the server dials beside its old link
+	runScenario(t, func(s *scenario) {
+		s.awaitReconnects(s.Links[0], 0, s.Links[0].Freeze) // the server reconnects while its old link is still open
 		s.Servers[1].Kill()
 		s.start(1)
 		s.Links[2].Freeze()
-		s.Servers[2].Kill() // nobody tells the router
+		s.Servers[2].Kill() // the router sees no close
 		s.start(2)
-		s.progress()
-		s.inSync()
+		s.awaitProgress()
+		s.awaitInSync()
 		for _, l := range s.Links {
 			if made, _ := l.Connections(); made < 2 {
 				s.Errorf("a frozen connection was not given up")
@@ -123,30 +123,30 @@ func TestHalfOpenLink(t *testing.T) {
 }
 
 func TestResetMidReply(t *testing.T) {
-	tell(t, func(s *story) {
-		s.breaks(s.Links[0], 5, func() { s.Links[0].Up(faultproxy.Rules{ResetAfter: 3000}) })
-		s.breaks(s.Links[1], 5, func() { s.Links[1].Down(faultproxy.Rules{ResetAfter: 3000}) })
-		s.progress()
+	runScenario(t, func(s *scenario) {
+		s.awaitReconnects(s.Links[0], 5, func() { s.Links[0].Up(faultproxy.Rules{ResetAfter: 3000}) })
+		s.awaitReconnects(s.Links[1], 5, func() { s.Links[1].Down(faultproxy.Rules{ResetAfter: 3000}) })
+		s.awaitProgress()
 		s.Links[0].Heal()
 		s.Links[1].Heal()
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestResetOfClients(t *testing.T) {
-	tell(t, func(s *story) {
-		s.breaks(s.Front, 30, func() { s.Front.Down(faultproxy.Rules{ResetAfter: 2000}) })
-		s.breaks(s.Front, 30, func() { s.Front.Up(faultproxy.Rules{ResetAfter: 2000}) })
+	runScenario(t, func(s *scenario) {
+		s.awaitReconnects(s.Front, 30, func() { s.Front.Down(faultproxy.Rules{ResetAfter: 2000}) })
+		s.awaitReconnects(s.Front, 30, func() { s.Front.Up(faultproxy.Rules{ResetAfter: 2000}) })
 		s.Front.Heal()
-		s.progress()
+		s.awaitProgress()
 	})
 }
 
-// mangler does something to one frame in so many.
+// mangler damages one in mangleOneIn frames.
 type mangler struct {
-	what string
-	do   func(m *mangler, frame []byte) []byte
-	says string // by the side that gets it
+	name    string
+	do      func(m *mangler, frame []byte) []byte
+	wantLog string // logged by the receiver
 
 	mu    sync.Mutex
 	count int
@@ -170,27 +170,27 @@ func (m *mangler) frames(frame []byte) []byte {
 
 func manglers() []*mangler {
 	return []*mangler{
-		{what: "lost", do: func(*mangler, []byte) []byte { return nil }, says: "frame sequence is"},
-		{what: "twice", do: func(_ *mangler, f []byte) []byte { return append(f, f...) }, says: "frame sequence is"},
-		{what: "reordered", do: func(m *mangler, f []byte) []byte { m.kept = f; return nil }, says: "frame sequence is"},
-		{what: "corrupted", do: func(_ *mangler, f []byte) []byte { f[len(f)-1] ^= 4; return f }, says: "frame checksum does not match"},
-		{what: "cut short", do: func(_ *mangler, f []byte) []byte { return f[:len(f)-1] }, says: "frame checksum does not match"},
+		{name: "lost", do: func(*mangler, []byte) []byte { return nil }, wantLog: "frame sequence is"},
+		{name: "twice", do: func(_ *mangler, f []byte) []byte { return append(f, f...) }, wantLog: "frame sequence is"},
+		{name: "reordered", do: func(m *mangler, f []byte) []byte { m.kept = f; return nil }, wantLog: "frame sequence is"},
+		{name: "corrupted", do: func(_ *mangler, f []byte) []byte { f[len(f)-1] ^= 4; return f }, wantLog: "frame checksum does not match"},
+		{name: "cut short", do: func(_ *mangler, f []byte) []byte { return f[:len(f)-1] }, wantLog: "frame checksum does not match"},
 	}
 }
 
-// TestMangledFrames wants each of them to close the link, whichever way it went, and nothing else
-// to come of it.
+// TestMangledFrames checks that a damaged frame in either direction closes the link and has no other
+// effect.
 func TestMangledFrames(t *testing.T) {
 	for n, up := range manglers() {
 		down := manglers()[n]
-		t.Run(up.what, func(t *testing.T) {
-			tell(t, func(s *story) {
-				s.breaks(s.Links[0], 4, func() { s.Links[0].Up(faultproxy.Rules{Frames: up.frames}); s.Links[0].Cut() })
-				s.says(s.Router, up.says)
-				s.breaks(s.Links[1], 4, func() { s.Links[1].Down(faultproxy.Rules{Frames: down.frames}); s.Links[1].Cut() })
-				s.says(s.Servers[1], down.says)
-				s.progress()
-				s.mend(0, 1)
+		t.Run(up.name, func(t *testing.T) {
+			runScenario(t, func(s *scenario) {
+				s.awaitReconnects(s.Links[0], 4, func() { s.Links[0].Up(faultproxy.Rules{Frames: up.frames}); s.Links[0].Cut() })
+				s.awaitLog(s.Router, up.wantLog)
+				s.awaitReconnects(s.Links[1], 4, func() { s.Links[1].Down(faultproxy.Rules{Frames: down.frames}); s.Links[1].Cut() })
+				s.awaitLog(s.Servers[1], down.wantLog)
+				s.awaitProgress()
+				s.healLinks(0, 1)
 			})
 		})
 	}

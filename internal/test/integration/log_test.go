@@ -10,14 +10,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// mostLines is how many lines about one cause a program may write within a minute: five at once,
-// and then one.
-const mostLines = 6
+// maxLogLines is the number of lines per cause that a process may log within a minute: a burst of five,
+// then one.
+const maxLogLines = 6
 
 var number = regexp.MustCompile("[0-9]+")
 
-// modest demands that a program has never said more about one cause, whatever befell it.
-func (s *story) modest(p *testbed.Program) {
+// checkLogRate checks that a process never exceeded maxLogLines.
+func (s *scenario) checkLogRate(p *testbed.Program) {
 	s.Helper()
 	said := map[string][]time.Time{}
 	for _, text := range p.Log() {
@@ -26,17 +26,17 @@ func (s *story) modest(p *testbed.Program) {
 			Server  int
 		}{Server: -1}
 		if json.Unmarshal([]byte(text), &line) != nil {
-			continue // what is left of a crash
+			continue // crash output
 		}
-		if strings.HasSuffix(line.Msg, " starts") { // another life
+		if strings.HasSuffix(line.Msg, " starts") { // a new incarnation
 			clear(said)
 		}
 		at, err := time.Parse("2006-01-02T15:04:05.000Z0700", line.TS)
 		must(s.T, err)
 		cause := fmt.Sprint(number.ReplaceAllString(line.Msg, "N"), " of server ", line.Server)
 		said[cause] = append(said[cause], at)
-		if n := len(said[cause]) - 1 - mostLines; n >= 0 && at.Sub(said[cause][n]) < time.Minute {
-			s.Errorf("%s says more than %d times within a minute: %s", p.Name, mostLines, text)
+		if n := len(said[cause]) - 1 - maxLogLines; n >= 0 && at.Sub(said[cause][n]) < time.Minute {
+			s.Errorf("%s says more than %d times within a minute: %s", p.Name, maxLogLines, text)
 			return
 		}
 	}

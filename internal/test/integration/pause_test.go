@@ -6,43 +6,43 @@ import (
 )
 
 func TestServersPaused(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for i, p := range s.Servers {
-			must(s.T, p.Signal(syscall.SIGSTOP)) // for less than any timeout, on a fast machine
+			must(s.T, p.Signal(syscall.SIGSTOP)) // shorter than any timeout, on a fast machine
 			must(s.T, p.Signal(syscall.SIGCONT))
-			s.progress()
-			must(s.T, p.Signal(syscall.SIGSTOP)) // for more than every timeout
-			s.state(i, "away")
-			s.progress()
+			s.awaitProgress()
+			must(s.T, p.Signal(syscall.SIGSTOP)) // longer than every timeout
+			s.awaitState(i, "away")
+			s.awaitProgress()
 			must(s.T, p.Signal(syscall.SIGCONT))
-			s.inSync()
+			s.awaitInSync()
 		}
 	})
 }
 
 func TestAllServersPaused(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		for _, p := range s.Servers {
 			must(s.T, p.Signal(syscall.SIGSTOP))
 		}
 		for i := range s.Servers {
-			s.state(i, "away")
+			s.awaitState(i, "away")
 		}
-		s.progress()
+		s.awaitProgress()
 		for _, p := range s.Servers {
 			must(s.T, p.Signal(syscall.SIGCONT))
 		}
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestRouterPaused(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		mark := s.Servers[0].Mark()
 		must(s.T, s.Router.Signal(syscall.SIGSTOP))
-		s.saysAfter(s.Servers[0], mark, "session ended") // its silence is over
+		s.awaitLogAfter(s.Servers[0], mark, "session ended") // the server has timed out
 		must(s.T, s.Router.Signal(syscall.SIGCONT))
-		s.inSync()
-		s.progress()
+		s.awaitInSync()
+		s.awaitProgress()
 	})
 }

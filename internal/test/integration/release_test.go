@@ -10,7 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// lastRelease has the sources of the last release, and its programs in the folder bin.
+// lastRelease returns the source directory of the last release, whose binaries are in bin. It skips the
+// test if there is none.
 func lastRelease(t *testing.T) string {
 	t.Helper()
 	dir := os.Getenv("DS_LAST_RELEASE")
@@ -20,34 +21,35 @@ func lastRelease(t *testing.T) string {
 	return dir
 }
 
-func programsOf(release string) testbed.Binaries {
+func binariesOf(release string) testbed.Binaries {
 	return testbed.BinariesIn(filepath.Join(release, "bin"))
 }
 
-// Clients work on while a store of the last release is upgraded as the manual says, and while it
-// goes back. So servers and routers of both meet, and open volumes that the others wrote.
+// Clients keep working while a store of the last release is upgraded as the manual describes, and
+// downgraded again. Routers and servers of both releases thus talk to each other and open each other's
+// volumes.
 //
-// Once there is a new format of a volume or no common protocol, the way back has to end with the
-// words by which an earlier program refuses it.
+// Once a volume format changes or there is no common protocol, this test must instead expect the earlier
+// release's error on downgrade.
 func TestUpgradeAndBack(t *testing.T) {
-	old := programsOf(lastRelease(t))
-	tellOf(t, old, func(s *story) {
+	old := binariesOf(lastRelease(t))
+	runScenarioWith(t, old, func(s *scenario) {
 		before := s.commands()
-		s.exchangeServers(binaries)
-		s.exchangeRouter(binaries)
+		s.replaceServers(binaries)
+		s.replaceRouter(binaries)
 		known := s.commands()
 		for name := range before {
 			if !known[name] {
 				t.Errorf("the command %s is gone", name)
 			}
 		}
-		s.exchangeRouter(old)
-		s.exchangeServers(old)
+		s.replaceRouter(old)
+		s.replaceServers(old)
 	})
 }
 
-// commands are the names of those that the router knows, with their subcommands.
-func (s *story) commands() map[string]bool {
+// commands returns the router's commands and subcommands.
+func (s *scenario) commands() map[string]bool {
 	s.Helper()
 	list, err := s.client.CommandList(s.ctx, nil).Result()
 	must(s.T, err)
@@ -61,38 +63,39 @@ func (s *story) commands() map[string]bool {
 	return names
 }
 
-func (s *story) exchangeServers(b testbed.Binaries) {
+func (s *scenario) replaceServers(b testbed.Binaries) {
 	s.Helper()
 	for i, p := range s.Servers {
 		must(s.T, p.Stop())
 		p.Binary = b.Server
 		s.start(i)
-		s.inSync()
+		s.awaitInSync()
 	}
-	s.progress()
+	s.awaitProgress()
 }
 
-func (s *story) exchangeRouter(b testbed.Binaries) {
+func (s *scenario) replaceRouter(b testbed.Binaries) {
 	s.Helper()
 	s.Disconnect()
 	must(s.T, s.Router.Stop())
 	s.Router.Binary = b.Router
 	s.startRouter()
-	s.progress()
-	s.inSync()
+	s.awaitProgress()
+	s.awaitInSync()
 }
 
-// What people have written for the last release names flags, variables and metrics. Each is there still.
+// Every flag, variable and metric of the last release must still exist, because users' configurations name
+// them.
 func TestNamesOfTheLastRelease(t *testing.T) {
 	release := lastRelease(t)
-	old := programsOf(release)
+	old := binariesOf(release)
 	for was, is := range map[string]string{old.Router: binaries.Router, old.Server: binaries.Server} {
-		nothingGone(t, regexp.MustCompile(`--[a-z][a-z-]*`), help(t, was), help(t, is))
+		checkNoneRemoved(t, regexp.MustCompile(`--[a-z][a-z-]*`), help(t, was), help(t, is))
 	}
-	nothingGone(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../.."))
+	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../.."))
 }
 
-func nothingGone(t *testing.T, names *regexp.Regexp, was, is string) {
+func checkNoneRemoved(t *testing.T, names *regexp.Regexp, was, is string) {
 	t.Helper()
 	now := map[string]bool{}
 	for _, name := range names.FindAllString(is, -1) {
@@ -116,7 +119,7 @@ func help(t *testing.T, program string) string {
 	return string(out)
 }
 
-// manual is the text of all documents.
+// manual returns the concatenated text of all documents.
 func manual(t *testing.T, root string) (text string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))

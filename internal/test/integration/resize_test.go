@@ -10,8 +10,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// resize wishes for another size, and waits until all has moved. Something breaks when a tenth has.
-func (s *story) resize(to string, breaks func()) {
+// resize requests a new size and waits for the rebalancing. It calls inject once a tenth of the replicas
+// have moved.
+func (s *scenario) resize(to string, inject func()) {
 	s.Helper()
 	var moves int64
 	s.until("the router takes the wish for "+to, func(ctx context.Context) (bool, string) {
@@ -19,57 +20,57 @@ func (s *story) resize(to string, breaks func()) {
 		moves = size.Left
 		return err == nil, fmt.Sprint(err)
 	})
-	must(s.T, testbed.Moved(s.ctx, s.client, moves-moves/10, patience))
-	breaks()
-	must(s.T, testbed.Moved(s.ctx, s.client, 0, 2*patience))
-	s.progress()
+	must(s.T, testbed.Moved(s.ctx, s.client, moves-moves/10, waitTimeout))
+	inject()
+	must(s.T, testbed.Moved(s.ctx, s.client, 0, 2*waitTimeout))
+	s.awaitProgress()
 }
 
-// A store gets a fourth server, and loses another one for good. Servers are killed while copies move, and no
-// client misses one.
+// A store gains a fourth server and permanently loses another. Servers are killed during rebalancing, and
+// no client gets NOSERVER.
 func TestServersComeAndGo(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		must(t, s.Grow(4))
 		s.resize("4", func() {
 			s.Servers[1].Kill()
-			s.progress()
+			s.awaitProgress()
 			s.start(1)
 		})
-		s.inSync()
+		s.awaitInSync()
 		s.Servers[2].Kill()
-		s.resize("4 WITHOUT 2", s.progress)
-		s.Servers[2].Dir = t.TempDir() // what it still has counts for nothing
+		s.resize("4 WITHOUT 2", s.awaitProgress)
+		s.Servers[2].Dir = t.TempDir() // exclude its stale data from the final check
 		if faults := fmt.Sprint(s.recorder.Faults()); strings.Contains(faults, "NOSERVER") {
 			t.Errorf("clients got %s", faults)
 		}
 	})
 }
 
-// The next leader goes on with what the last one was told.
+// The next leader continues a resize that its predecessor accepted.
 func TestResizeOutlivesTheLeader(t *testing.T) {
-	ofGroup(t, func(s *story) {
+	runGroupScenario(t, func(s *scenario) {
 		must(t, s.Grow(4))
 		s.resize("4", func() {
 			p := s.leader()
 			p.Kill()
-			s.progress()
+			s.awaitProgress()
 			must(t, p.Start())
 		})
 	})
 }
 
-// Volumes that the last release has written are resized, though the router is killed meanwhile.
+// Volumes written by the last release are resized, with a router kill in between.
 func TestLastReleaseIsResized(t *testing.T) {
-	old := programsOf(lastRelease(t))
+	old := binariesOf(lastRelease(t))
 	t.Parallel()
 	dir := t.TempDir()
-	s := &story{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
-	defer s.explain()
+	s := &scenario{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
+	defer s.dumpLogs()
 	for _, programs := range []testbed.Binaries{old, binaries} {
 		store, err := testbed.NewProcesses(programs, dir, timings...)
 		must(t, err)
 		s.continueOn(store)
-		if s.progress(); programs == old {
+		if s.awaitProgress(); programs == old {
 			s.stopLoad()
 			must(t, s.Stop())
 		}
@@ -79,5 +80,5 @@ func TestLastReleaseIsResized(t *testing.T) {
 		s.KillRouter()
 		s.startRouter()
 	})
-	s.judge()
+	s.verify()
 }

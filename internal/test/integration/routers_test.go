@@ -16,21 +16,21 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// A store that the last release has made, with writes that no server has yet, becomes one of three routers,
-// and then has one again. Its clients find everything there.
+// A store of the last release, with buffered writes, is converted to three routers and back to one. No data
+// may be lost.
 func TestLastReleaseBecomesGroup(t *testing.T) {
-	old := programsOf(lastRelease(t))
+	old := binariesOf(lastRelease(t))
 	t.Parallel()
 	dir := t.TempDir()
 	one, err := testbed.NewProcesses(old, dir, timings...)
 	must(t, err)
-	s := &story{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
-	defer s.explain()
+	s := &scenario{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
+	defer s.dumpLogs()
 	s.continueOn(one)
-	s.progress()
+	s.awaitProgress()
 	s.Servers[1].Kill()
 	s.Servers[2].Kill()
-	s.progress()
+	s.awaitProgress()
 	s.stopLoad()
 	must(t, s.Stop())
 
@@ -38,7 +38,7 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 	must(t, err)
 	three.Routers[0].Dir = one.Router.Dir
 	s.continueOn(three)
-	s.progress()
+	s.awaitProgress()
 	s.stopLoad()
 	last := s.leader()
 	for _, p := range s.Routers {
@@ -52,28 +52,28 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 	must(t, err)
 	again.Router.Dir = last.Dir
 	s.continueOn(again)
-	s.progress()
-	s.judge()
+	s.awaitProgress()
+	s.verify()
 }
 
-// continueOn goes on with other programs, on volumes that are there.
-func (s *story) continueOn(store *testbed.Processes) {
+// continueOn continues the scenario with other processes on the existing volumes.
+func (s *scenario) continueOn(store *testbed.Processes) {
 	s.Helper()
 	s.Cleanup(store.Close)
 	must(s.T, store.Start(s.ctx))
 	s.Processes, s.client = store, load.Client(store.Clients(), 0)
 	s.Cleanup(func() { s.client.Close() })
-	s.inSync()
+	s.awaitInSync()
 	s.startLoad()
 	s.Cleanup(s.stopLoad)
 }
 
-// Two of three volumes are lost. Nobody is served an empty store. The manual's way out brings everything
-// back.
+// Two of three router volumes are lost. The routers must not serve an empty store, and the manual's
+// recovery procedure must restore all data.
 func TestTwoVolumesAreWiped(t *testing.T) {
-	onceOn(t, beginGroup(t), func(s *story) {
+	runOn(t, startGroup(t), func(s *scenario) {
 		s.stopLoad()
-		s.until("nothing is owed", func(ctx context.Context) (bool, string) { // else it may be lost
+		s.until("nothing is owed", func(ctx context.Context) (bool, string) { // pending hints could be lost
 			c, err := testbed.AskConverged(ctx, s.client)
 			return c.Converged, fmt.Sprint(c, err)
 		})
@@ -107,13 +107,13 @@ func TestTwoVolumesAreWiped(t *testing.T) {
 		i := slices.Index(args, "--routers") // and --member
 		left.Args = append(slices.Delete(slices.Clone(args), i, i+4), "--alone", "--adopt")
 		must(s.T, left.Start())
-		s.says(left, "the store has converged")
+		s.awaitLog(left, "the store has converged")
 		must(s.T, left.Stop())
 		left.Args = args
 		for _, p := range s.Routers {
 			must(s.T, p.Start())
 		}
 		s.startLoad()
-		s.progress()
+		s.awaitProgress()
 	})
 }

@@ -23,9 +23,9 @@ var sampleRelease = flag.String("write", "", "write the volumes of three routers
 
 const sampleKeys = 200
 
-// The samples in testdata/volumes are the volumes of three routers and four servers, as a release left them:
-// resized, with writes pending for one server, with a changed setting and with users. A sample is never
-// written again: if this test fails, existing stores can't be opened.
+// The samples in testdata/volumes are the volumes of three routers and four servers, as a release left
+// them: resized, with writes pending for one server, a changed setting and users. Never regenerate a
+// sample: if this test fails, existing stores cannot be opened.
 func TestSampleOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -39,7 +39,7 @@ func TestSampleOfThreeRouters(t *testing.T) {
 		dir := t.TempDir()
 		runTar(t, "-xJf", file, "-C", dir)
 		s := startSampleStore(t, binaries, dir)
-		must(t, testbed.Converged(s.ctx, s.client, time.Now(), patience))
+		must(t, testbed.Converged(s.ctx, s.client, time.Now(), waitTimeout))
 		for i := range sampleKeys {
 			want := fmt.Sprint("value ", i)
 			if i == 0 {
@@ -60,20 +60,20 @@ func TestSampleOfThreeRouters(t *testing.T) {
 				t.Errorf("%s: %v gives %v, %v, want %s", file, command, got, err, want)
 			}
 		}
-		s.says(s.leader(), "a stored user or setting was not loaded")
+		s.awaitLog(s.leader(), "a stored user or setting was not loaded")
 		must(t, s.Stop())
 	}
 }
 
-func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *story {
+func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	t.Helper()
 	store, err := testbed.NewGroup(b, dir, timings...)
 	must(t, err)
-	s := &story{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
-	t.Cleanup(func() { s.explain(); s.client.Close(); store.Close() })
+	s := &scenario{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
+	t.Cleanup(func() { s.dumpLogs(); s.client.Close(); store.Close() })
 	must(t, store.Start(s.ctx))
 	must(t, store.Grow(4))
-	must(t, testbed.AllInSync(s.ctx, s.client, 4, patience))
+	must(t, testbed.AllInSync(s.ctx, s.client, 4, waitTimeout))
 	return s
 }
 
@@ -82,12 +82,12 @@ func writeGroupSample(t *testing.T, file string) {
 		t.Fatalf("%s exists", file)
 	}
 	dir := t.TempDir()
-	s := startSampleStore(t, programsOf(lastRelease(t)), dir)
+	s := startSampleStore(t, binariesOf(lastRelease(t)), dir)
 	do := func(args ...any) { t.Helper(); must(t, s.client.Do(s.ctx, args...).Err()) }
 	for i := range sampleKeys {
 		if i == sampleKeys/2 {
 			do("DS", "RESIZE", 4)
-			must(t, testbed.Moved(s.ctx, s.client, 0, 2*patience))
+			must(t, testbed.Moved(s.ctx, s.client, 0, 2*waitTimeout))
 			must(t, s.Servers[1].Stop())
 			do("CONFIG", "SET", "timeout", 86400)
 			do("ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read")

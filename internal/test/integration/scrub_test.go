@@ -31,16 +31,16 @@ func coldValue(i int) string {
 }
 
 // startColdStore starts a store whose keys no client reads.
-func startColdStore(t *testing.T, settings ...string) *story {
+func startColdStore(t *testing.T, settings ...string) *scenario {
 	t.Parallel()
-	store := begin(t, binaries, settings)
-	s := &story{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
+	store := startStore(t, binaries, settings)
+	s := &scenario{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
 	t.Cleanup(func() {
-		s.explain()
+		s.dumpLogs()
 		s.client.Close()
 		store.Close()
 	})
-	s.inSync()
+	s.awaitInSync()
 	_, err := s.client.Pipelined(s.ctx, func(p redis.Pipeliner) error {
 		for i := range coldKeys {
 			p.Set(s.ctx, coldKey(i), coldValue(i), 0)
@@ -48,13 +48,13 @@ func startColdStore(t *testing.T, settings ...string) *story {
 		return nil
 	})
 	must(t, err)
-	s.inSync()
+	s.awaitInSync()
 	return s
 }
 
-// corruptFiles overwrites the first byte of these values in the files of a running server, and returns how many
-// of them the server has.
-func (s *story) corruptFiles(server int, chosen func(key int) bool) (count int) {
+// corruptFiles overwrites the first byte of the chosen values in the files of a running server, and returns
+// how many it found.
+func (s *scenario) corruptFiles(server int, chosen func(key int) bool) (count int) {
 	s.Helper()
 	logs, err := filepath.Glob(filepath.Join(s.Servers[server].Dir, "*.log"))
 	must(s.T, err)
@@ -77,16 +77,16 @@ func (s *story) corruptFiles(server int, chosen func(key int) bool) (count int) 
 }
 
 // restartServers empties the servers' caches, so that only their files count.
-func (s *story) restartServers() {
+func (s *scenario) restartServers() {
 	s.Helper()
 	for i, p := range s.Servers {
 		must(s.T, p.Stop())
 		s.start(i)
 	}
-	s.inSync()
+	s.awaitInSync()
 }
 
-func (s *story) checkColdValues() {
+func (s *scenario) checkColdValues() {
 	s.Helper()
 	for i := range coldKeys {
 		if got, err := s.client.Get(s.ctx, coldKey(i)).Result(); err != nil || got != coldValue(i) {
@@ -96,9 +96,9 @@ func (s *story) checkColdValues() {
 }
 
 // expectDsctl runs dsctl, and checks its exit status and a part of its output.
-func (s *story) expectDsctl(status int, says string, args ...string) {
+func (s *scenario) expectDsctl(status int, says string, args ...string) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	ctx, cancel := context.WithTimeout(s.ctx, waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binaries.Dsctl, append([]string{"--addr", s.Clients()}, args...)...)
 	cmd.Env = append(os.Environ(), "DS_OPS="+s.Ops)
@@ -107,7 +107,7 @@ func (s *story) expectDsctl(status int, says string, args ...string) {
 	}
 }
 
-func (s *story) waitForMetric(line string) {
+func (s *scenario) waitForMetric(line string) {
 	s.Helper()
 	s.until("the metrics have "+line, func(context.Context) (bool, string) {
 		response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + s.Ops + "/metrics")
@@ -138,7 +138,7 @@ func TestScrubRepairsCorruptFiles(t *testing.T) {
 	s.waitForMetric("ds_scrub_unrepaired_values 2")
 	must(t, s.Router.Stop())
 	s.startRouter()
-	s.inSync()
+	s.awaitInSync()
 	s.expectDsctl(1, "could not repair corrupt values", "status")
 	must(t, s.client.Set(s.ctx, coldKey(7), coldValue(7), 0).Err())
 	s.expectDsctl(0, "600 values", "scrub")
@@ -146,7 +146,7 @@ func TestScrubRepairsCorruptFiles(t *testing.T) {
 	s.checkColdValues()
 
 	s.Servers[2].Kill()
-	s.state(2, "away")
+	s.awaitState(2, "away")
 	s.expectDsctl(0, "can't complete while server 2 is not connected", "scrub", "--no-wait")
 	s.expectDsctl(1, "running: ", "scrub", "--timeout", "2s")
 }
@@ -156,13 +156,14 @@ func TestScheduledScrubRepairsCorruptFiles(t *testing.T) {
 	s.corruptFiles(0, func(key int) bool { return key == 11 })
 	s.corruptFiles(1, func(key int) bool { return key == 11 })
 	s.corruptFiles(2, func(key int) bool { return key == 11 })
-	s.waitForMetric("ds_rotten_total 2") // both copies; the repair reads the value from a cache
+	s.waitForMetric("ds_rotten_total 2") // both replicas; the repair reads the value from a cache
 	s.expectDsctl(0, " 0 still corrupt", "scrub")
 	s.restartServers()
 	s.checkColdValues()
 }
 
-// Lowering the duplication drops half of server 1's copies, and keeps the others, which are all corrupt.
+// Lowering the replication factor drops half of server 1's replicas and keeps the others, which are all
+// corrupt.
 func TestDroppedCopyWasTheIntactOne(t *testing.T) {
 	s := startColdStore(t)
 	if s.corruptFiles(1, func(int) bool { return true }) == 0 {
@@ -171,8 +172,8 @@ func TestDroppedCopyWasTheIntactOne(t *testing.T) {
 	s.restartServers()
 	_, err := testbed.AskResize(s.ctx, s.client, "3 DUPLICATION 0")
 	must(t, err)
-	must(t, testbed.Moved(s.ctx, s.client, 0, 2*patience))
-	s.says(s.Router, "server holds a damaged record")
+	must(t, testbed.Moved(s.ctx, s.client, 0, 2*waitTimeout))
+	s.awaitLog(s.Router, "server holds a damaged record")
 	s.restartServers()
 	s.checkColdValues()
 }

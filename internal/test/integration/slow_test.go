@@ -14,40 +14,40 @@ import (
 
 func TestSlowLinks(t *testing.T) {
 	for what, rules := range map[string]faultproxy.Rules{
-		"latency near the deadline":  {Latency: 150 * time.Millisecond}, // there and back
+		"latency near the deadline":  {Latency: 150 * time.Millisecond}, // in each direction
 		"latency above the deadline": {Latency: 250 * time.Millisecond},
 		"4 KB a second":              {Rate: 4 << 10},
 		"one byte a write":           {Piece: 1},
 	} {
 		t.Run(what, func(t *testing.T) {
-			tell(t, func(s *story) {
-				before := s.others(0)
+			runScenario(t, func(s *scenario) {
+				before := s.latencyAvoiding(0)
 				s.Links[0].Both(rules)
-				s.progress()
-				s.areQuick(s.others(0), before)
+				s.awaitProgress()
+				s.checkLatency(s.latencyAvoiding(0), before)
 				s.Links[1].Both(rules)
-				s.progress()
+				s.awaitProgress()
 				s.Links[0].Heal()
 				s.Links[1].Heal()
-				s.inSync()
+				s.awaitInSync()
 			})
 		})
 	}
 }
 
-// quick is what half of the operations on keys of healthy servers must stay below, beside twice
-// what they took before: half of the deadline that a slow copy costs.
-const quick = 200 * time.Millisecond
+// maxAddedLatency is how far the median latency of keys on healthy servers may exceed twice its earlier
+// value. It is half of the timeout that a slow replica costs.
+const maxAddedLatency = 200 * time.Millisecond
 
-func (s *story) areQuick(median, before time.Duration) {
+func (s *scenario) checkLatency(median, before time.Duration) {
 	s.Helper()
-	if median > 2*before+quick {
+	if median > 2*before+maxAddedLatency {
 		s.Errorf("half of the operations on keys of healthy servers took %v or more, %v before", median, before)
 	}
 }
 
-// others measures keys that have no copy on the server.
-func (s *story) others(server int) (median time.Duration) {
+// latencyAvoiding returns the median latency of keys that have no replica on the server.
+func (s *scenario) latencyAvoiding(server int) (median time.Duration) {
 	s.Helper()
 	var took []time.Duration
 	g := placement.New(testbed.Servers, testbed.Copies-1, placement.MaxDatabases)
@@ -64,7 +64,7 @@ func (s *story) others(server int) (median time.Duration) {
 	}
 	slices.Sort(took)
 	median = took[len(took)/2]
-	most := took[len(took)*99/100]
-	s.Logf("keys of other servers: median %v, p99 %v", median.Round(time.Microsecond), most.Round(time.Microsecond))
+	highest := took[len(took)*99/100]
+	s.Logf("keys of other servers: median %v, p99 %v", median.Round(time.Microsecond), highest.Round(time.Microsecond))
 	return median
 }

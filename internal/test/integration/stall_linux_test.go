@@ -10,13 +10,13 @@ import (
 	"testing"
 )
 
-// Clients that stop in the middle of a large value give way to others. Who publishes to subscribers
-// that do not read is not cut off.
-func TestStalledClientsGiveWay(t *testing.T) {
-	tell(t, func(s *story) {
+// Clients that stall within a large value are disconnected when others need the memory. A client that
+// publishes to stalled subscribers is not.
+func TestStalledClientsAreDisconnected(t *testing.T) {
+	runScenario(t, func(s *scenario) {
 		value := bytes.Repeat([]byte("v"), 8<<20)
 		command := func(words ...string) []byte {
-			b := fmt.Appendf(nil, "SELECT %d\r\n*%d\r\n", flushed, len(words))
+			b := fmt.Appendf(nil, "SELECT %d\r\n*%d\r\n", spareDB, len(words))
 			for _, w := range words {
 				b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(w), w)
 			}
@@ -26,7 +26,7 @@ func TestStalledClientsGiveWay(t *testing.T) {
 			conn := s.dial()
 			defer conn.Close()
 			half := command("SET", fmt.Sprint("half-", i), string(value))[:len(value)*3/4]
-			go func() { _, _ = conn.Write(half) }() // it may be read no further
+			go func() { _, _ = conn.Write(half) }() // blocks if the router stops reading
 		}
 		for range 20 {
 			conn := s.dial()
@@ -42,19 +42,19 @@ func TestStalledClientsGiveWay(t *testing.T) {
 		ask := func(words ...string) string {
 			_, err := other.Write(command(words...))
 			must(s.T, err)
-			_, err = in.ReadString('\n') // of SELECT
+			_, err = in.ReadString('\n') // the reply to SELECT
 			must(s.T, err)
-			answer, err := in.ReadString('\n')
+			reply, err := in.ReadString('\n')
 			must(s.T, err)
-			return strings.TrimSpace(answer)
+			return strings.TrimSpace(reply)
 		}
 		for range 4 {
 			ask("PUBLISH", "c", string(value))
 		}
 		s.until("a large value is written", func(context.Context) (bool, string) {
-			answer := ask("SET", "whole", string(value))
-			return answer == "+OK", answer
+			reply := ask("SET", "whole", string(value))
+			return reply == "+OK", reply
 		})
-		s.says(s.Router, "left a command unfinished, and others need the memory")
+		s.awaitLog(s.Router, "left a command unfinished, and others need the memory")
 	}, "--large-budget", "64MiB", "--answer-budget", "16MiB", "--max-value", "8MiB")
 }

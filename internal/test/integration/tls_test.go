@@ -21,8 +21,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// TestTLS: clients in several languages connect over TLS with a certificate of theirs, links are
-// encrypted, and new certificates need no restart.
+// TestTLS checks client certificates in several languages, encrypted links, and certificate reload without
+// a restart.
 func TestTLS(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
@@ -40,7 +40,7 @@ func TestTLS(t *testing.T) {
 	must(t, s.Start(t.Context()))
 	plain := redis.NewClient(&redis.Options{Addr: s.Clients()})
 	defer plain.Close()
-	must(t, testbed.Converged(t.Context(), plain, time.Now(), converges))
+	must(t, testbed.Converged(t.Context(), plain, time.Now(), convergeTimeout))
 	line, err := s.Router.Says(t.Context(), "router serves")
 	must(t, err)
 	var at struct{ TLS string }
@@ -58,14 +58,14 @@ func TestTLS(t *testing.T) {
 	if list := db.ClientList(t.Context()).Val(); !strings.Contains(list, "addr=127.0.0.1:") {
 		t.Errorf("who is it? %s", list)
 	}
-	applications(t, at.TLS, dir)
-	strangers(t, at.TLS, in(certs.CAFile), other)
-	renewed(t, at.TLS, dir, config)
-	must(t, db.Set(t.Context(), "still", "here", 0).Err()) // on its old connection
+	checkClientLibraries(t, at.TLS, dir)
+	checkUntrustedClients(t, at.TLS, in(certs.CAFile), other)
+	checkCertificateReload(t, at.TLS, dir, config)
+	must(t, db.Set(t.Context(), "still", "here", 0).Err()) // on the existing connection
 	must(t, s.Stop())
 }
 
-// Each of three routers takes clients over TLS, whoever leads.
+// Each of three routers accepts TLS clients, whether or not it leads.
 func TestTLSOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -88,7 +88,7 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	must(t, s.Start(t.Context()))
 	large := strings.Repeat("0123456789", 300_000)
 	for n, db := range clients {
-		must(t, testbed.Until(t.Context(), patience, "it serves", func(ctx context.Context) (bool, string) {
+		must(t, testbed.Until(t.Context(), waitTimeout, "it serves", func(ctx context.Context) (bool, string) {
 			err := db.Set(ctx, fmt.Sprint("key", n), large, 0).Err()
 			return err == nil, fmt.Sprint(err)
 		}))
@@ -101,8 +101,8 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	must(t, s.Stop())
 }
 
-// applications connect with a certificate.
-func applications(t *testing.T, address, dir string) {
+// checkClientLibraries connects with redis-cli, Python and PHP, using a client certificate.
+func checkClientLibraries(t *testing.T, address, dir string) {
 	host, port, _ := net.SplitHostPort(address)
 	python := `import redis,sys
 r = redis.Redis(host=sys.argv[1], port=int(sys.argv[2]), ssl=True, ssl_ca_certs=sys.argv[3], ssl_certfile=sys.argv[4], ssl_keyfile=sys.argv[5])
@@ -120,8 +120,8 @@ print(r.set("k", "v"), r.get("k"))`
 	}
 }
 
-// strangers are not served: they have no certificate, or one of somebody else.
-func strangers(t *testing.T, address, ca, other string) {
+// checkUntrustedClients checks that clients with no certificate, or one from another CA, are rejected.
+func checkUntrustedClients(t *testing.T, address, ca, other string) {
 	for name, cert := range map[string]string{"none": "", "foreign": other} {
 		c, err := certs.Client(ca, "", "")
 		must(t, err)
@@ -129,16 +129,16 @@ func strangers(t *testing.T, address, ca, other string) {
 			c, err = certs.Client(ca, filepath.Join(cert, certs.ClientFile), filepath.Join(cert, certs.ClientKey))
 			must(t, err)
 		}
-		stranger := redis.NewClient(&redis.Options{Addr: address, TLSConfig: c, MaxRetries: -1})
-		if stranger.Ping(t.Context()).Err() == nil {
+		untrusted := redis.NewClient(&redis.Options{Addr: address, TLSConfig: c, MaxRetries: -1})
+		if untrusted.Ping(t.Context()).Err() == nil {
 			t.Errorf("a client with the certificate %q is served", name)
 		}
-		_ = stranger.Close()
+		_ = untrusted.Close()
 	}
 }
 
-// renewed makes new certificates, and waits until they are shown.
-func renewed(t *testing.T, address, dir string, config *tls.Config) {
+// checkCertificateReload issues new certificates and waits until the router presents them.
+func checkCertificateReload(t *testing.T, address, dir string, config *tls.Config) {
 	file := filepath.Join(dir, certs.CertFile)
 	before, err := os.ReadFile(file)
 	must(t, err)
@@ -147,7 +147,7 @@ func renewed(t *testing.T, address, dir string, config *tls.Config) {
 	if now, _ := os.ReadFile(file); string(now) == string(before) {
 		t.Error("it is no new one")
 	}
-	for end := time.Now().Add(patience); ; {
+	for end := time.Now().Add(waitTimeout); ; {
 		conn, err := tls.Dial("tcp", address, config)
 		must(t, err)
 		names := conn.ConnectionState().PeerCertificates[0].DNSNames

@@ -12,10 +12,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// Three routers of an earlier release are upgraded one at a time, and downgraded again, under writes. Each
-// release leads two routers of the other one, and fills the empty volume of one.
+// Three routers of an earlier release are upgraded one at a time and downgraded again, under writes. Each
+// release leads two routers of the other, and refills the empty volume of one.
 func TestThreeRoutersUpgradeAndBack(t *testing.T) {
-	old := programsOf(lastRelease(t))
+	old := binariesOf(lastRelease(t))
 	if !strings.Contains(help(t, old.Router), "--routers") {
 		t.Skip("that release has one router")
 	}
@@ -23,9 +23,9 @@ func TestThreeRoutersUpgradeAndBack(t *testing.T) {
 	store, err := testbed.NewGroup(old, t.TempDir(), timings...)
 	must(t, err)
 	must(t, store.Start(context.Background()))
-	onceOn(t, store, func(s *story) {
+	runOn(t, store, func(s *scenario) {
 		must(t, s.client.Do(s.ctx, "ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read").Err())
-		s.exchangeServers(binaries)
+		s.replaceServers(binaries)
 		for _, binary := range []string{binaries.Router, old.Router} {
 			s.moveLead(0)
 			s.restartRouter(2, binary, false)
@@ -42,24 +42,24 @@ func TestThreeRoutersUpgradeAndBack(t *testing.T) {
 	})
 }
 
-// restartRouter replaces the program of a router, with its volume or an empty one, and waits until it has
-// caught up.
-func (s *story) restartRouter(n int, binary string, emptyVolume bool) {
+// restartRouter restarts a router with another binary, optionally on an empty volume, and waits until it
+// has caught up.
+func (s *scenario) restartRouter(n int, binary string, emptyVolume bool) {
 	s.Helper()
 	p := s.Routers[n]
 	must(s.T, p.Stop())
-	s.progress()
+	s.awaitProgress()
 	if emptyVolume {
 		must(s.T, os.RemoveAll(p.Dir))
 	}
 	p.Binary = binary
 	must(s.T, p.Start())
-	s.says(p, "this router follows")
+	s.awaitLog(p, "this router follows")
 	s.routersCaughtUp()
 }
 
-// routersCaughtUp waits until no router is away or behind.
-func (s *story) routersCaughtUp() {
+// routersCaughtUp waits until no router is down or lagging.
+func (s *scenario) routersCaughtUp() {
 	s.Helper()
 	s.until("all routers have caught up", func(ctx context.Context) (bool, string) {
 		reply, err := s.client.Do(ctx, "DS", "ROUTERS").Result()
@@ -72,8 +72,8 @@ func (s *story) routersCaughtUp() {
 	})
 }
 
-// moveLead hands the leadership to a router, and waits until writes are acknowledged under it.
-func (s *story) moveLead(n int) {
+// moveLead transfers leadership to a router, and waits until it acknowledges writes.
+func (s *scenario) moveLead(n int) {
 	s.Helper()
 	s.routersCaughtUp()
 	s.until(fmt.Sprintf("router %d leads", n), func(ctx context.Context) (bool, string) {
@@ -82,5 +82,5 @@ func (s *story) moveLead(n int) {
 		}
 		return false, s.client.Do(ctx, "DS", "LEAD", n).String()
 	})
-	s.progress()
+	s.awaitProgress()
 }

@@ -9,64 +9,64 @@ import (
 )
 
 func TestWipedVolume(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.Servers[1].Kill()
 		must(s.T, os.RemoveAll(s.Servers[1].Dir))
-		s.progress()
+		s.awaitProgress()
 		s.start(1)
-		s.says(s.Router, "server was wiped")
-		s.inSync()
+		s.awaitLog(s.Router, "server was wiped")
+		s.awaitInSync()
 	})
 }
 
 func TestVolumeOfAnotherNumber(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		s.Servers[1].Kill()
 		s.Servers[2].Kill()
 		own := s.Servers[1].Dir
 		s.Servers[1].Dir = s.Servers[2].Dir
 		s.start(1)
-		s.says(s.Servers[1], "mount the volume of that number")
-		s.progress()
+		s.awaitLog(s.Servers[1], "mount the volume of that number")
+		s.awaitProgress()
 		must(s.T, s.Servers[1].Stop())
 		s.Servers[1].Dir = own
 		s.start(1, 2)
-		s.inSync()
+		s.awaitInSync()
 	})
 }
 
 func TestOldVolumeRestored(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		dir := s.Servers[0].Dir
 		must(s.T, s.Servers[0].Stop())
 		must(s.T, os.CopyFS(dir+"-backup", os.DirFS(dir)))
 		s.start(0)
-		s.inSync()
-		s.progress()
+		s.awaitInSync()
+		s.awaitProgress()
 		s.Servers[0].Kill()
-		s.progress()
+		s.awaitProgress()
 		must(s.T, os.RemoveAll(dir))
 		must(s.T, os.Rename(dir+"-backup", dir))
 		s.start(0)
-		s.says(s.Router, "server was rolled back")
-		s.inSync()
+		s.awaitLog(s.Router, "server was rolled back")
+		s.awaitInSync()
 	})
 }
 
 func TestTornLog(t *testing.T) {
-	tell(t, func(s *story) {
-		s.progress()
+	runScenario(t, func(s *scenario) {
+		s.awaitProgress()
 		s.Servers[2].Kill()
-		s.cutLogs(s.Servers[2].Dir)
-		s.progress()
+		s.truncateLog(s.Servers[2].Dir)
+		s.awaitProgress()
 		s.start(2)
-		s.says(s.Router, "server was rolled back")
-		s.inSync()
+		s.awaitLog(s.Router, "server was rolled back")
+		s.awaitInSync()
 	})
 }
 
-// cutLogs takes the last third of what the log has last, as if the disk had lied about its syncs.
-func (s *story) cutLogs(dir string) {
+// truncateLog removes the last third of the newest log segment, as if the disk had lost synced data.
+func (s *scenario) truncateLog(dir string) {
 	s.Helper()
 	logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
 	must(s.T, err)
@@ -82,15 +82,15 @@ func (s *story) cutLogs(dir string) {
 }
 
 func TestMissingFile(t *testing.T) {
-	tell(t, func(s *story) {
+	runScenario(t, func(s *scenario) {
 		p := s.Servers[2]
 		p.Kill()
 		must(s.T, os.Remove(filepath.Join(p.Dir, "heads")))
 		s.start(2)
-		s.says(p, "if all other servers are in sync (DS SERVERS), empty it")
-		s.ends(p)
+		s.awaitLog(p, "if all other servers are in sync (DS SERVERS), empty it")
+		s.awaitExit(p)
 		must(s.T, os.RemoveAll(p.Dir))
 		s.start(2)
-		s.inSync()
+		s.awaitInSync()
 	})
 }

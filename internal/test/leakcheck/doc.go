@@ -1,5 +1,4 @@
-// Package leakcheck owns the list of goroutines that libraries leave behind on purpose.
+// Package leakcheck provides goleak options for goroutines that libraries leave running on purpose.
 //
-// Tests that look for leaked goroutines pass these over. The list does not lie in the packages that it is
-// about: the programs would have the search for leaks in them.
+// The options live here, and not in the packages concerned, so that the binaries do not link goleak.
 package leakcheck

@@ -1,5 +1,5 @@
-// Package lint owns the repository's own rules, kept by tests over its source.
+// Package lint enforces the repository's own source rules, as tests.
 //
-// Each rule is a function from a set of files to its findings; lint_test.go applies all of them to
-// the repository, and planted_test.go shows each of them a violation that it must catch.
+// Each rule is a function from a set of files to findings. lint_test.go applies all rules to the
+// repository, and planted_test.go checks that each one detects a violation.
 package lint

@@ -27,7 +27,7 @@ func packageDocs(t *tree) (found []finding) {
 	return found
 }
 
-// packageDoc is the package comment and the file it is in.
+// packageDoc returns the package comment and its file.
 func packageDoc(files []*file) (*ast.CommentGroup, *file) {
 	for _, f := range files {
 		if f.ast.Doc != nil {
@@ -49,9 +49,8 @@ func docFault(doc *ast.CommentGroup, dir string, program bool) string {
 	return ""
 }
 
-// named are the files that a document names: as a path from the root, or as a link from where it
-// is.
-var named = regexp.MustCompile("`((?:internal|client|embed|services|chaos|e2e|deploy|docs)/[^` ]+)`|\\]\\(([^):#]+)[)#]")
+// pathReference matches a file reference in a document: a path from the root, or a relative link.
+var pathReference = regexp.MustCompile("`((?:internal|client|embed|services|chaos|e2e|deploy|docs)/[^` ]+)`|\\]\\(([^):#]+)[)#]")
 
 // documentPaths finds documents that name files which do not exist.
 func documentPaths(t *tree) (found []finding) {
@@ -60,7 +59,7 @@ func documentPaths(t *tree) (found []finding) {
 			if path.Ext(f.path) != ".md" {
 				break
 			}
-			for _, m := range named.FindAllStringSubmatch(line, -1) {
+			for _, m := range pathReference.FindAllStringSubmatch(line, -1) {
 				name := m[1]
 				if name == "" {
 					name = path.Join(f.dir(), m[2])
@@ -74,7 +73,7 @@ func documentPaths(t *tree) (found []finding) {
 	return found
 }
 
-// commandBlocks finds blocks of commands in the README and the handbook that no test runs.
+// commandBlocks finds command blocks in the README and the docs that no test runs.
 func commandBlocks(t *tree) (found []finding) {
 	for _, f := range t.files {
 		inside := false
@@ -92,11 +91,11 @@ func commandBlocks(t *tree) (found []finding) {
 }
 
 var (
-	// toHeading is a link to a heading, of another document or of the same.
+	// toHeading matches a link to a heading in the same or another document.
 	toHeading = regexp.MustCompile(`\]\(([^):#]*)#([^)]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ (.+)$`)
-	// unlinked is what a heading's link lacks of it.
-	unlinked = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	// notInAnchor matches the characters of a heading that its anchor omits.
+	notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
 // documentLinks finds links to headings that do not exist.
@@ -104,7 +103,7 @@ func documentLinks(t *tree) (found []finding) {
 	headings := map[string]bool{}
 	for _, f := range t.files {
 		for _, m := range heading.FindAllStringSubmatch(string(f.text), -1) {
-			headings[f.path+"#"+strings.ReplaceAll(unlinked.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")] = true
+			headings[f.path+"#"+strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")] = true
 		}
 	}
 	for _, f := range t.files {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// layers lists the folders from the top down. A package may import its own layer and those after it. The
-// test rigs come first, so product code can't import them.
+// layers lists the directories from the top down. A package may import its own layer and those after it.
+// The test rigs come first, so product code cannot import them.
 var layers = [][]string{
 	{"internal/test", "chaos", "e2e"},
 	{"embed", "client", "services"},
@@ -22,7 +22,7 @@ var layers = [][]string{
 	{"internal/sys"},
 }
 
-// layerOf returns the index of a folder's layer, or -1 if it has none.
+// layerOf returns the index of a directory's layer, or -1 if it has none.
 func layerOf(dir string) int {
 	return slices.IndexFunc(layers, func(layer []string) bool { return isUnder(dir, layer) })
 }

@@ -2,7 +2,7 @@ package lint
 
 import "testing"
 
-// rules are all that the repository keeps.
+// rules lists the rules that apply to the repository.
 var rules = []struct {
 	name string
 	find func(*tree) []finding
@@ -14,7 +14,7 @@ var rules = []struct {
 	{"PackageDocs", packageDocs},
 	{"Sizes", sizes},
 	{"Sleeps", sleeps},
-	{"ForeignPlaces", foreignPlaces},
+	{"ForeignPlaces", machineSpecificRefs},
 	{"DocumentPaths", documentPaths},
 	{"DocumentLinks", documentLinks},
 	{"CommandBlocks", commandBlocks},

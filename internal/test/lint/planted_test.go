@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// planted are small trees; want is a part of the one finding, empty where there must be none.
+// planted holds small trees with known violations. want is a substring of the single expected finding, or
+// empty if none is expected.
 var planted = []struct {
 	name string
 	find func(*tree) []finding
@@ -72,10 +73,10 @@ var planted = []struct {
 	{"sleep in chaos", sleeps, "chaos/a_test.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},
 	{"sleep outside tests", sleeps, "internal/x/a.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},
 
-	{"machine's path", foreignPlaces, "docs/a.md", "see /wor" + "k/main", "one machine"},
-	{"registry", foreignPlaces, "Makefile", "GOPROXY=https://pro" + "xy.golang.org", "one machine"},
-	{"registry in go.sum", foreignPlaces, "go.sum", "pro" + "xy.golang.org", ""},
-	{"likely path", foreignPlaces, "docs/a.md", "a/network/wo" + "rk/x", ""},
+	{"machine's path", machineSpecificRefs, "docs/a.md", "see /wor" + "k/main", "one machine"},
+	{"registry", machineSpecificRefs, "Makefile", "GOPROXY=https://pro" + "xy.golang.org", "one machine"},
+	{"registry in go.sum", machineSpecificRefs, "go.sum", "pro" + "xy.golang.org", ""},
+	{"likely path", machineSpecificRefs, "docs/a.md", "a/network/wo" + "rk/x", ""},
 }
 
 func TestPlanted(t *testing.T) {

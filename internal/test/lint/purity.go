@@ -7,14 +7,14 @@ import (
 	"strings"
 )
 
-// pure are the packages that compute and do nothing else, so that the simulator can drive them.
+// pure lists the packages without I/O, clocks or concurrency, which the simulator can therefore drive.
 var pure = []string{
 	"internal/kv", "internal/command", "internal/coord", "internal/ops/health", "internal/router/raftcore",
 	"internal/server/replica", "internal/frontend/pubsub", "internal/frontend/resp",
 }
 
-// impure are the imports that a pure package must do without, with what takes their place.
-// An entry covers the packages below it.
+// impure maps each import that pure packages must avoid to its alternative. An entry also covers
+// subpackages.
 var impure = map[string]string{
 	"time":          "take the time as a parameter (coord.Now, or an integer with its unit in the name)",
 	"net":           "take bytes and return bytes; a driver owns the sockets",
@@ -31,11 +31,11 @@ var impure = map[string]string{
 	"runtime":       "a driver owns the process",
 }
 
-// pureLibraries are the only packages from outside that compute and do nothing else. Raft takes its
-// chance from crypto/rand.Reader, which the simulator replaces.
+// pureLibraries are the external packages that pure packages may import. Raft gets its randomness from
+// crypto/rand.Reader, which the simulator replaces.
 var pureLibraries = []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf/proto", "github.com/zeebo/xxh3", "github.com/yuin/gopher-lua/ast", "github.com/yuin/gopher-lua/parse"}
 
-// purity finds goroutines, channels and the imports above in the pure packages.
+// purity finds goroutines, channels and impure imports in the pure packages.
 func purity(t *tree) (found []finding) {
 	for _, f := range t.files {
 		if !f.isSource() || !isUnder(f.dir(), pure) {
@@ -62,7 +62,7 @@ func impureImports(t *tree, f *file) (found []finding) {
 	return found
 }
 
-// impureImport says what takes the place of the import, empty if it may stay.
+// impureImport returns the alternative to a banned import, or "" if the import is allowed.
 func impureImport(name string) string {
 	for banned, instead := range impure {
 		if isUnder(name, []string{banned}) {
@@ -82,7 +82,7 @@ func impureImport(name string) string {
 	return ""
 }
 
-// impureNode names what the node is, empty if it is harmless.
+// impureNode describes a banned construct, or returns "".
 func impureNode(n ast.Node) string {
 	switch n := n.(type) {
 	case *ast.GoStmt:

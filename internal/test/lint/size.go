@@ -10,7 +10,7 @@ const (
 	maxFileLines     = 400
 )
 
-// sizes finds functions and files that are too long to be read in one go.
+// sizes finds functions and files that exceed the line limits.
 func sizes(t *tree) (found []finding) {
 	for _, f := range t.files {
 		if f.ast == nil {

@@ -20,14 +20,14 @@ const module = "github.com/distributedstorage/ds"
 type file struct {
 	path string // from the root, with slashes
 	text []byte
-	ast  *ast.File // nil where it is not Go
+	ast  *ast.File // nil for non-Go files
 }
 
 func (f *file) dir() string    { return path.Dir(f.path) }
 func (f *file) isTest() bool   { return strings.HasSuffix(f.path, "_test.go") }
 func (f *file) isSource() bool { return f.ast != nil && !f.isTest() }
 
-// in reports whether the file lies in the folder or below it.
+// in reports whether the file is at or below dir.
 func (f *file) in(dir string) bool { return f.path == dir || strings.HasPrefix(f.path, dir+"/") }
 
 // tree is a set of files, sorted by path.
@@ -36,7 +36,7 @@ type tree struct {
 	files []*file
 }
 
-// finding is one violation: where it is, and what to do instead.
+// finding is one violation, with its position and remedy.
 type finding struct {
 	path string
 	line int
@@ -47,7 +47,7 @@ func (f finding) String() string { return fmt.Sprintf("%s:%d: %s", f.path, f.lin
 
 func newTree() *tree { return &tree{fset: token.NewFileSet()} }
 
-// add parses the file if it is Go.
+// add adds a file, and parses it if it is Go source.
 func (t *tree) add(name string, text []byte) error {
 	f := &file{path: name, text: text}
 	if strings.HasSuffix(name, ".go") && !strings.Contains(name, "/testdata/") {
@@ -61,15 +61,15 @@ func (t *tree) add(name string, text []byte) error {
 	return nil
 }
 
-// at makes a finding for a node's position.
+// at returns a finding at a position.
 func (t *tree) at(pos token.Pos, format string, args ...any) finding {
 	p := t.fset.Position(pos)
 	return finding{p.Filename, p.Line, fmt.Sprintf(format, args...)}
 }
 
-// load reads the repository that holds the folder: what git tracks or would track.
+// load reads the tracked and unignored files of the repository that contains dir.
 func load(dir string) (*tree, error) {
-	root, names, err := listed(dir)
+	root, names, err := listFiles(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +89,8 @@ func load(dir string) (*tree, error) {
 	return t, nil
 }
 
-// listed asks git for the root and the names of the files below it.
-func listed(dir string) (root string, names []string, err error) {
+// listFiles returns the repository's root and file names, according to git.
+func listFiles(dir string) (root string, names []string, err error) {
 	top, err := git(dir, "rev-parse", "--show-toplevel")
 	if err != nil {
 		return "", nil, err
@@ -107,7 +107,7 @@ func git(dir string, args ...string) (string, error) {
 	return run("git", append([]string{"-C", dir}, args...)...)
 }
 
-// run returns what a command prints.
+// run returns the output of a command.
 func run(name string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.Command(name, args...)

@@ -12,8 +12,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// classify says what a client may conclude from an error, and names its kind. What is not surely
-// nothing done is unknown.
+// classify maps an error to an outcome and a kind of error. The outcome is Unknown unless the error proves
+// that the command had no effect.
 func classify(err error) (history.Outcome, string) {
 	var reply redis.Error
 	var timeout net.Error

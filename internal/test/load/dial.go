@@ -13,16 +13,14 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// errNotSent marks a fault before the command left: the connection was not made.
+// errNotSent marks a failure to connect, before the command was sent.
 var errNotSent = errors.New("no connection to the router")
 
-// replyTimeout is how long a client waits for an answer: well above the store's own deadline of 500
-// ms.
+// replyTimeout is well above the store's own timeout of 500 ms.
 const replyTimeout = 3 * time.Second
 
-// Client is a connection that never sends anything twice. Docker's proxy accepts connections for a
-// router that is not there yet, so a new connection proves itself by a PING before it carries a
-// command.
+// Client returns a single-connection client that never retries. Docker's proxy accepts connections before
+// the router is up, so each new connection is verified with a PING before it carries a command.
 func Client(address string, database int) *redis.Client {
 	return redis.NewClient(&redis.Options{
 		Addr: address, DB: database,
@@ -33,8 +31,7 @@ func Client(address string, database int) *redis.Client {
 	})
 }
 
-// dial tries addresses with commas apart one after the other, as libraries do with a name that has several.
-// Name servers give them in any order.
+// dial tries comma-separated addresses in random order, as a library does with the DNS records of a name.
 func dial(ctx context.Context, network, addresses string) (conn net.Conn, err error) {
 	list := strings.Split(addresses, ",")
 	for _, n := range rand.Perm(len(list)) {
@@ -64,7 +61,8 @@ func ping(conn net.Conn) error {
 	if _, err := conn.Write([]byte("PING\r\n")); err != nil {
 		return err
 	}
-	line, err := bufio.NewReaderSize(conn, 16).ReadString('\n') // the reply is all there is to read
+	// nothing follows the reply, so buffering is safe
+	line, err := bufio.NewReaderSize(conn, 16).ReadString('\n')
 	if err != nil {
 		return err
 	}
@@ -74,7 +72,7 @@ func ping(conn net.Conn) error {
 	return conn.SetDeadline(time.Time{})
 }
 
-// dialAny connects as a library does by default: to the first of the addresses that takes it.
+// dialAny connects to the first address that accepts, without a PING, as a library does by default.
 func dialAny(ctx context.Context, network, addresses string) (conn net.Conn, err error) {
 	for address := range strings.SplitSeq(addresses, ",") {
 		if conn, err = (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, address); err == nil {

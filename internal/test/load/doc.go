@@ -1,5 +1,5 @@
-// Package load owns the clients of a run: writers of unique values that record what they were told.
+// Package load runs clients that write unique values and record every outcome in a history.
 //
-// They are for judging a store. Those that measure one are in internal/test/bench/load: they cost little, and take
-// whatever else than success for an error.
+// These clients serve correctness checks. The benchmark clients in internal/test/bench/load are cheaper,
+// and treat every failure as fatal.
 package load

@@ -14,8 +14,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/payload"
 )
 
-// Files writes each file of a folder once, under its path, spread evenly over a time. Each must be
-// acknowledged.
+// WriteFiles stores each file of a directory under its relative path, spreading the writes evenly over a
+// duration. Every write must be acknowledged.
 func Files(ctx context.Context, o Options, folder string, over time.Duration, recorder *history.Recorder) error {
 	var names []string
 	err := filepath.WalkDir(folder, func(name string, entry fs.DirEntry, err error) error {
@@ -48,7 +48,7 @@ func Files(ctx context.Context, o Options, folder string, over time.Duration, re
 		all.Go(func() error {
 			defer w.client.Close()
 			for name := range next {
-				if err := w.file(folder, name); err != nil {
+				if err := w.writeFile(folder, name); err != nil {
 					return err
 				}
 			}
@@ -58,7 +58,7 @@ func Files(ctx context.Context, o Options, folder string, over time.Duration, re
 	return all.Wait()
 }
 
-func (w *worker) file(folder, name string) error {
+func (w *worker) writeFile(folder, name string) error {
 	content, err := os.ReadFile(name)
 	if err != nil {
 		return err

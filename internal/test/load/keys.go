@@ -9,11 +9,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// Name is a key as the history knows it: database and key. The same key in two databases is two
+// Name returns the name of a key in a history. It includes the database, since each database has its own
 // registers.
 func Name(database int, key string) string { return fmt.Sprintf("%d/%s", database, key) }
 
-// Split takes a name apart.
+// Split is the inverse of Name.
 func Split(name string) (database int, key string) {
 	number, key, _ := strings.Cut(name, "/")
 	database, err := strconv.Atoi(number)
@@ -23,7 +23,7 @@ func Split(name string) (database int, key string) {
 	return database, key
 }
 
-// Touched is every key of a history by database, sorted.
+// Touched returns the sorted keys of a history, by database.
 func Touched(ops []history.Operation) map[int][]string {
 	seen := map[string]bool{}
 	keys := map[int][]string{}

@@ -14,9 +14,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// answering is a server that says PONG and OK to HELLO, and answers anything else with the given
-// reply, or cuts the connection where it is empty.
-func answering(t *testing.T, pong, reply string) string {
+// startStubServer starts a server that replies pong to PING, accepts HELLO, and sends reply to every other
+// command. An empty reply closes the connection.
+func startStubServer(t *testing.T, pong, reply string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -29,13 +29,13 @@ func answering(t *testing.T, pong, reply string) string {
 			if err != nil {
 				return
 			}
-			go converse(conn, pong, reply)
+			go serveStub(conn, pong, reply)
 		}
 	}()
 	return l.Addr().String()
 }
 
-func converse(conn net.Conn, pong, reply string) {
+func serveStub(conn net.Conn, pong, reply string) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	for {
@@ -82,7 +82,7 @@ func TestOutcomes(t *testing.T) {
 		{"cut after it was sent", "+PONG\r\n", "", history.Unknown, "cut off"},
 		{"cut before it was sent", "", "", history.Failed, "no router"},
 	} {
-		client := Client(answering(t, c.pong, c.reply), 0)
+		client := Client(startStubServer(t, c.pong, c.reply), 0)
 		outcome, fault := classify(client.Set(context.Background(), "k", "v", 0).Err())
 		client.Close()
 		if outcome != c.outcome || fault != c.fault {
@@ -126,7 +126,7 @@ func TestRunRecordsUniqueValues(t *testing.T) {
 	stopped := make(chan error)
 	go func() {
 		stopped <- Run(ctx, Options{
-			Address: answering(t, "+PONG\r\n", "$-1\r\n"), Workers: 3, Rate: 2000, HotKeys: 4, Databases: 1, MaxValue: 64,
+			Address: startStubServer(t, "+PONG\r\n", "$-1\r\n"), Workers: 3, Rate: 2000, HotKeys: 4, Databases: 1, MaxValue: 64,
 		}, recorder)
 	}()
 	poll := time.NewTicker(time.Millisecond)
@@ -155,14 +155,14 @@ func TestRunRecordsUniqueValues(t *testing.T) {
 
 func TestFill(t *testing.T) {
 	recorder := history.NewRecorder()
-	o := Options{Address: answering(t, "+PONG\r\n", "+OK\r\n"), Kept: 3, Databases: 1, MaxValue: 9, Prefix: "p-"}
+	o := Options{Address: startStubServer(t, "+PONG\r\n", "+OK\r\n"), Kept: 3, Databases: 1, MaxValue: 9, Prefix: "p-"}
 	if err := Fill(o, recorder); err != nil {
 		t.Fatal(err)
 	}
 	if got := Touched(recorder.Operations()); !reflect.DeepEqual(got, o.KeptKeys()) || len(got[0]) != 3 || got[0][0] != "p-kept-0" {
 		t.Fatal(got)
 	}
-	o.Address = answering(t, "+PONG\r\n", "-NOSERVER nobody\r\n")
+	o.Address = startStubServer(t, "+PONG\r\n", "-NOSERVER nobody\r\n")
 	if err := Fill(o, recorder); err == nil {
 		t.Fatal("a store that takes nothing was filled")
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Hush keeps the client library from printing every connection that it could not make: that the
-// router is away is what the run is about. It holds for the whole program.
+// SilenceRedisLog disables the go-redis logger for the whole process. It would report every failed dial,
+// and these runs stop routers on purpose.
 func Hush() { redis.SetLogger(silence{}) }
 
 type silence struct{}

@@ -13,34 +13,34 @@ import (
 	"github.com/distributedstorage/ds/internal/test/payload"
 )
 
-// Options shape the load.
+// Options configures the load.
 type Options struct {
 	Address   string
 	Seed      uint64
 	Workers   int
-	Rate      int // operations a second of one worker, at most
-	HotKeys   int // keys of each database that many clients write, read and delete
+	Rate      int // maximum operations per second and worker
+	HotKeys   int // keys per database that all clients write, read and delete
 	Databases int
 	MaxValue  int    // bytes
-	Prefix    string // of every key, so that runs on one store have keys of their own
-	Kept      int    // keys of each database that Fill writes, and nobody writes again
-	Patient   bool   // clients try again, as their library does by default
+	Prefix    string // key prefix, which separates runs on the same store
+	Kept      int    // keys per database that only Fill writes
+	Patient   bool   // clients retry, as go-redis does by default
 }
 
-// KeptKeys are those that nobody writes once the run has begun, by database.
+// ReadOnlyKeys returns the keys that only Fill writes, by database.
 func (o Options) KeptKeys() map[int][]string {
 	keys := map[int][]string{}
 	for database := range o.Databases {
 		for n := range o.Kept {
-			keys[database] = append(keys[database], o.kept(n))
+			keys[database] = append(keys[database], o.readOnlyKey(n))
 		}
 	}
 	return keys
 }
 
-func (o Options) kept(n int) string { return fmt.Sprintf("%skept-%d", o.Prefix, n) }
+func (o Options) readOnlyKey(n int) string { return fmt.Sprintf("%skept-%d", o.Prefix, n) }
 
-// AllHot are the keys that everybody fights over, by database.
+// AllHot returns the contended keys, by database.
 func (o Options) AllHot() map[int][]string {
 	keys := map[int][]string{}
 	for database := range o.Databases {
@@ -53,8 +53,8 @@ func (o Options) AllHot() map[int][]string {
 
 func (o Options) hot(n int) string { return fmt.Sprintf("%shot-%d", o.Prefix, n) }
 
-// Run works until the context ends. Half of the writes go to keys that are written only once, so
-// that no later write can hide a loss. The other half go to a few keys that all clients write.
+// Run generates load until ctx is done. Half of the writes go to keys that are written only once, so that
+// no later write can hide a loss. The other half go to the hot keys.
 func Run(ctx context.Context, o Options, recorder *history.Recorder) error {
 	var workers errgroup.Group
 	for i := range o.Workers {
@@ -68,14 +68,14 @@ func Run(ctx context.Context, o Options, recorder *history.Recorder) error {
 	return workers.Wait()
 }
 
-// Fill writes the keys that nobody writes again. Each must be acknowledged.
+// Fill writes the read-only keys. Every write must be acknowledged.
 func Fill(o Options, recorder *history.Recorder) error {
 	for database := range o.Databases {
 		w := newWorker(o, recorder, database, database)
 		defer w.client.Close()
 		for n := range o.Kept {
 			w.count++
-			w.write(o.kept(n))
+			w.write(o.readOnlyKey(n))
 		}
 		for _, op := range w.log.Operations() {
 			if op.Outcome != history.OK {
@@ -125,8 +125,8 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// step draws one operation. It is not cut short when the run ends: its outcome would be lost for
-// nothing.
+// step runs one random operation. The end of the run does not cancel it, which would needlessly make its
+// outcome unknown.
 func (w *worker) step() {
 	w.count++
 	switch n := w.rng.IntN(100); {
@@ -141,7 +141,7 @@ func (w *worker) step() {
 	case n < 70 && len(w.once) > 0:
 		w.read(w.once[w.rng.IntN(len(w.once))])
 	case n < 75 && w.o.Kept > 0:
-		w.read(w.o.kept(w.rng.IntN(w.o.Kept)))
+		w.read(w.o.readOnlyKey(w.rng.IntN(w.o.Kept)))
 	default:
 		w.read(w.hot())
 	}
@@ -173,7 +173,7 @@ func (w *worker) read(key string) {
 	})
 }
 
-// record times the operation and notes its outcome.
+// record runs the operation and logs its times and outcome.
 func (w *worker) record(op history.Operation, do func(context.Context, *history.Operation) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*replyTimeout)
 	defer cancel()

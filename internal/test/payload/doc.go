@@ -1,2 +1,2 @@
-// Package payload owns values that tell by themselves who wrote them, each with a checksum.
+// Package payload generates checksummed test values that identify the write that produced them.
 package payload

@@ -8,11 +8,10 @@ import (
 	"strings"
 )
 
-// ID names the n-th value that a client writes; no two writes of a run have the same.
+// ID returns the ID of a client's n-th write. IDs are unique within a run.
 func ID(client int32, n int) string { return fmt.Sprintf("w%d.%d", client, n) }
 
-// Make is the value with this id, at least size bytes: id, checksum, padding that follows from the
-// id.
+// Make returns a value of at least size bytes: the ID, padding derived from it, and a checksum.
 func Make(id string, size int) string {
 	var b strings.Builder
 	b.Grow(size + 8)
@@ -25,8 +24,8 @@ func Make(id string, size int) string {
 	return b.String() + fmt.Sprintf(":%08x", crc32.ChecksumIEEE([]byte(b.String())))
 }
 
-// Read gives the id of a value. It tells a damaged value, or one that Make did not make, from all
-// ids, and from each other.
+// Read returns the ID of a value. For a corrupt or foreign value, it returns a description that differs
+// from all IDs and identifies the content.
 func Read(value string) string {
 	body, sum, ok := cutLast(value)
 	if ok && fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(body))) == sum {

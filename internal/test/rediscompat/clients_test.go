@@ -19,14 +19,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// job is a program that uses a library as applications do. It lies in testdata/clients, and its
-// last argument is the port. For each line that it reads it does its work once, says what came of
-// it, and ends with a line that is a dot.
+// job is a program in testdata/clients that uses a client library as applications do. Its last argument is
+// the port. For each input line it runs once, prints its results, and then prints a line with a single dot.
 type job struct {
 	name     string
-	run      []string // "go" and "cc" stand for what is built of the sources
-	packages string   // of Debian, that it needs
-	always   bool     // part of make test, not of make clients only
+	run      []string // "go" and "cc" stand for the compiled binaries
+	packages string   // required Debian packages
+	always   bool     // runs without DS_CLIENTS=all
 }
 
 var jobs = []job{
@@ -48,8 +47,8 @@ var jobs = []job{
 	{name: "rueidis", run: []string{"go", "rueidis"}},
 }
 
-// TestClients runs each job against a store and a redis-server, which must not be told apart.
-// DS_CLIENTS=all has it run more than make test does:
+// TestClients runs each job against a store and a redis-server, and requires the same output. This command
+// sets DS_CLIENTS=all, to run all jobs:
 //
 //	make clients
 func TestClients(t *testing.T) {
@@ -74,7 +73,7 @@ func TestClients(t *testing.T) {
 	}
 }
 
-// needPackages skips the test if a package is missing, or fails it where CI is true.
+// needPackages skips the test if a package is missing, or fails it if CI=true.
 func needPackages(t *testing.T, packages []string) {
 	t.Helper()
 	for _, name := range packages {
@@ -88,9 +87,9 @@ func needPackages(t *testing.T, packages []string) {
 	}
 }
 
-// compare has both answer while all is well, while a server is away, while servers come back and
-// restart, and while the router does. What is under way when the router ends gets an error, as with
-// Redis. So the job begins once the router listens again, and meets a store without servers.
+// compare runs the job on a healthy store, with a server down, while servers restart, and after a router
+// restart. As with Redis, requests in flight fail when the router stops. The job therefore starts once the
+// router listens again, before the servers have reconnected.
 func (j job) compare(t *testing.T, goJobs func() (string, error)) {
 	store := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	peer, addr := startRedis(t)
@@ -107,11 +106,11 @@ func (j job) compare(t *testing.T, goJobs func() (string, error)) {
 	during := func(when string, do func()) {
 		t.Helper()
 		want := theirs.round()
-		over, said := make(chan struct{}), make(chan []string, 1)
-		go func() { said <- ours.rounds(over) }()
+		over, output := make(chan struct{}), make(chan []string, 1)
+		go func() { output <- ours.rounds(over) }()
 		do()
 		close(over)
-		for _, got := range <-said {
+		for _, got := range <-output {
 			same(when, got, want)
 		}
 	}
@@ -133,7 +132,7 @@ func (j job) compare(t *testing.T, goJobs func() (string, error)) {
 	store.AwaitConverged()
 }
 
-// build gives the job's command but for the port. goJobs builds those in Go, which are one program.
+// build returns the job's command line without the port. goJobs builds the binary that all Go jobs share.
 func (j job) build(t *testing.T, goJobs func() (string, error)) []string {
 	t.Helper()
 	switch j.run[0] {
@@ -151,7 +150,7 @@ func (j job) build(t *testing.T, goJobs func() (string, error)) []string {
 	return j.run
 }
 
-// process is a job that runs.
+// process is a running job.
 type process struct {
 	addr string // of its store
 	in   io.Writer
@@ -178,20 +177,19 @@ func open(t *testing.T, program []string, addr string) process {
 	return process{addr, in, bufio.NewReader(out)}
 }
 
-// rounds has the job do its work again and again until over is closed, and gives what it said each
-// time.
-func (p process) rounds(over <-chan struct{}) (said []string) {
+// rounds repeats the job until over is closed, and returns the output of each round.
+func (p process) rounds(over <-chan struct{}) (output []string) {
 	for {
-		said = append(said, p.round())
+		output = append(output, p.round())
 		select {
 		case <-over:
-			return said
+			return output
 		default:
 		}
 	}
 }
 
-// round has the job do its work once on an empty store, and gives what it said.
+// round runs the job once on an empty store, and returns its output.
 func (p process) round() string {
 	if err := flush(p.addr); err != nil {
 		return err.Error()
@@ -201,20 +199,20 @@ func (p process) round() string {
 
 func (p process) work() string {
 	fmt.Fprintln(p.in)
-	var said strings.Builder
+	var output strings.Builder
 	for {
 		line, err := p.out.ReadString('\n')
 		if line == ".\n" {
-			return said.String()
+			return output.String()
 		}
-		said.WriteString(line)
+		output.WriteString(line)
 		if err != nil {
-			return said.String() + err.Error()
+			return output.String() + err.Error()
 		}
 	}
 }
 
-// startRedis starts a redis-server that keeps nothing, and gives its address.
+// startRedis starts a redis-server without persistence.
 func startRedis(t *testing.T) (peer *testbed.Program, addr string) {
 	t.Helper()
 	at := testbed.FreePort()
@@ -233,7 +231,7 @@ func restart(t *testing.T, peer *testbed.Program) {
 	check(t, err)
 }
 
-// flush empties a store, over a connection of its own.
+// flush empties a store, using a new connection.
 func flush(addr string) error {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {

@@ -1,2 +1,3 @@
-// Package rediscompat owns the proof that programs written for Redis run on a store as they are.
+// Package rediscompat tests that Redis' own test suite and common client libraries run unmodified against
+// the store.
 package rediscompat

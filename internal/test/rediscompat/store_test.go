@@ -9,15 +9,14 @@ import (
 	"github.com/distributedstorage/ds/embed"
 )
 
-// start starts a store of two servers that has no clients of its own, and gives its address. It
-// ends with the test.
+// start runs an idle store with two servers until the test ends, and returns its address.
 func start(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	router := embed.Router(embed.RouterConfig{
 		Data: filepath.Join(dir, "router"), NumberOfServers: 2, Durability: embed.DurabilityNone,
-		Deadline: 20 * time.Second, AwayAfter: time.Minute, // no server is away, however busy the machine is
-		ScriptOperations: 50_000_000, ScriptBytes: 1 << 30, // a test of scripts packs 200,000 numbers
+		Deadline: 20 * time.Second, AwayAfter: time.Minute, // no server times out, however busy the machine is
+		ScriptOperations: 50_000_000, ScriptBytes: 1 << 30, // one scripting test packs 200,000 numbers
 	})
 	check(t, router.Start())
 	t.Cleanup(router.TurnOff)

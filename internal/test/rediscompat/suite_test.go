@@ -16,8 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-// units are the files of Redis' own tests that have anything for a store of strings. The slowest
-// come first.
+// units are the files of Redis' test suite that apply to a store of strings, slowest first.
 var units = []string{
 	"unit/maxmemory", "unit/type/string", "unit/scripting", "unit/bitfield", "unit/other", "unit/bitops", "unit/expire", "integration/redis-cli", "unit/keyspace",
 	"unit/scan", "unit/querybuf", "unit/multi",
@@ -25,18 +24,18 @@ var units = []string{
 	"unit/acl", "unit/acl-v2", "unit/slowlog", "unit/pubsub", "unit/tracking", "unit/latency-monitor", "unit/pause",
 }
 
-// TestRedisSuite runs Redis' own tests, each file of them on a store of its own:
+// TestRedisSuite runs Redis' own tests, with a new store for each file:
 //
 //	make redis-suite
 //
-// testdata/left-out names the tests that are left out, and why.
+// testdata/left-out lists the excluded tests and the reasons.
 func TestRedisSuite(t *testing.T) {
 	sources := os.Getenv("DS_REDIS_SOURCE")
 	if sources == "" {
 		t.Skip("skipped: DS_REDIS_SOURCE names no sources of Redis")
 	}
 	difftest.Need(t, "tclsh", "tcl")
-	out := readLeftOut(t)
+	out := readExclusions(t)
 	var sum tally
 	t.Run("units", func(t *testing.T) {
 		for n, unit := range units {
@@ -49,12 +48,12 @@ func TestRedisSuite(t *testing.T) {
 	sum.report(t, out)
 }
 
-// runUnit gives what the tests of a file said.
+// runUnit runs one test file and returns its results.
 func runUnit(t *testing.T, sources, unit string, ports int) []line {
 	host, port, err := net.SplitHostPort(start(t))
 	check(t, err)
 	dir := unpack(t, sources)
-	list, err := filepath.Abs(leftOutFile)
+	list, err := filepath.Abs(exclusionFile)
 	check(t, err)
 	cmd := exec.CommandContext(t.Context(), "./runtest", "--single", unit, "--host", host, "--port", port, "--baseport", fmt.Sprint(ports),
 		"--portcount", "100", "--durable", "--ignore-encoding", "--ignore-digest", "--no-latency", "--timeout", "600", "--skipfile", list,
@@ -73,7 +72,7 @@ func runUnit(t *testing.T, sources, unit string, ports int) []line {
 	return lines
 }
 
-// unpack lays out the tests for one run, with the tools that they call.
+// unpack prepares a copy of the suite, and the tools that it calls, for one run.
 func unpack(t *testing.T, sources string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -94,35 +93,35 @@ func unpack(t *testing.T, sources string) string {
 		}
 		check(t, os.WriteFile(path, []byte(strings.ReplaceAll(string(code), from, to)), 0o644))
 	}
-	// The tests of scripts run twice. The first time they are functions, which the store does not have.
+	// The scripting tests run twice, first as functions, which the store does not support.
 	edit("scripting", "foreach is_eval {0 1}", "foreach is_eval {1}")
-	// The end of this test is about places on a map, which are values of another type.
+	// The end of this test uses geo commands, which need another value type.
 	edit("scripting", "# make sure geoadd will failed\n", "if {0} {\n")
 	edit("scripting", "[cmdrstat geoadd r]\n        assert_match {calls=1*rejected_calls=0,failed_calls=1*} [cmdrstat eval r]",
 		"[cmdrstat geoadd r]\n        }")
-	// These leave themselves out where they have not started the server, which does not matter here.
+	// These skip themselves on an external server, but work against one.
 	edit("maxmemory", "\nstart_server {tags {\"maxmemory external:skip\"}}", "\nstart_server {tags {maxmemory}}")
 	edit("acl", "start_server {tags {\"acl external:skip\"}}", "start_server {tags {acl}}")
 	edit("acl-v2", "start_server {tags {\"acl external:skip\"}}", "start_server {tags {acl}}")
-	// Two parts of this test are about commands of other types.
+	// Two parts of this test use commands for other value types.
 	edit("acl-v2", "# Test migrate, which is marked with incomplete keys\n", "if {0} {\n")
 	edit("acl-v2", "# Test EVAL, which uses", "}\n# ")
 	edit("acl-v2", "# Test GEORADIUS which uses the last type of keyspec, keyword\n", "if {0} {\n")
 	edit("acl-v2", "M STORE write2]\n", "M STORE write2]\n}\n")
-	// A key goes some round trips after the write that needs its room.
+	// Eviction completes a few round trips after the write that needs the space.
 	edit("maxmemory", "assert {[s used_memory] < ($limit+4096)}",
 		"wait_for_condition 50 100 {[s used_memory] < ($limit+4096)} else {fail \"used_memory is [s used_memory], the limit $limit\"}")
 	edit("maxmemory", "100*1024", "10*1024") // a tenth of the keys is enough, and takes seconds
 	return dir
 }
 
-// line is what the suite said of a test: ok, err, skip (by name) or ignore (by the suite's own
-// tags). exception and TIMEOUT end the whole file.
+// line is the suite's result for one test: ok, err, skip (by name) or ignore (by the suite's own tags).
+// exception and TIMEOUT abort the whole file.
 type line struct{ verdict, text string }
 
 var verdict = regexp.MustCompile(`^\[(ok|err|skip|ignore|exception|TIMEOUT)\]: (.*)`)
 
-// parse reads what the suite printed, up to its summary. An error goes on for several lines.
+// parse parses the suite's output up to its summary. An error spans several lines.
 func parse(text string) (lines []line, complete bool) {
 	text = regexp.MustCompile("\x1b\\[[0-9;]*m").ReplaceAllString(text, "")
 	text, _, complete = strings.Cut(text, "The End\n")
@@ -137,24 +136,24 @@ func parse(text string) (lines []line, complete bool) {
 	return lines, complete
 }
 
-const leftOutFile = "testdata/left-out"
+const exclusionFile = "testdata/left-out"
 
-// leftOut is one line of the list: a test's name or, behind a slash, a regular expression.
-type leftOut struct {
+// exclusion is one entry of the exclusion list: a test name, or a regular expression after a slash.
+type exclusion struct {
 	name, reason string
 	met          bool
 }
 
-func (l *leftOut) covers(name string) bool {
+func (l *exclusion) covers(name string) bool {
 	expr, ok := strings.CutPrefix(l.name, "/")
 	return l.name == name || ok && regexp.MustCompile(expr).MatchString(name)
 }
 
-// readLeftOut reads the list. A line that begins with "# " is the reason for those below it. One that leaves
-// nothing out is an error. Redis itself leaves out some more where it has not started the server.
-func readLeftOut(t *testing.T) (list []*leftOut) {
+// readExclusions reads the exclusion list. A line that begins with "# " gives the reason for the entries
+// below it. The suite itself skips further tests on an external server.
+func readExclusions(t *testing.T) (list []*exclusion) {
 	t.Helper()
-	text, err := os.ReadFile(leftOutFile)
+	text, err := os.ReadFile(exclusionFile)
 	check(t, err)
 	reason := ""
 	for l := range strings.Lines(string(text)) {
@@ -162,13 +161,13 @@ func readLeftOut(t *testing.T) (list []*leftOut) {
 		if heading, ok := strings.CutPrefix(l, "# "); ok {
 			reason = heading
 		} else if l != "" {
-			list = append(list, &leftOut{name: l, reason: reason})
+			list = append(list, &exclusion{name: l, reason: reason})
 		}
 	}
 	return list
 }
 
-// tally counts what all files said.
+// tally collects the results of all files.
 type tally struct {
 	sync.Mutex
 	files int
@@ -182,13 +181,13 @@ func (s *tally) add(lines []line) {
 	s.lines = append(s.lines, lines...)
 }
 
-// report tells how many tests ran and were left out. If all files ran, a line in the list that
-// leaves out nothing is an error.
-func (s *tally) report(t *testing.T, list []*leftOut) {
+// report logs how many tests ran and were excluded. If all files ran, an entry that excluded nothing is an
+// error.
+func (s *tally) report(t *testing.T, list []*exclusion) {
 	verdicts, reasons := map[string]int{}, map[string]int{}
 	for _, l := range s.lines {
 		verdicts[l.verdict]++
-		if i := slices.IndexFunc(list, func(o *leftOut) bool { return o.covers(l.text) }); l.verdict == "skip" && i >= 0 {
+		if i := slices.IndexFunc(list, func(o *exclusion) bool { return o.covers(l.text) }); l.verdict == "skip" && i >= 0 {
 			list[i].met = true
 			reasons[list[i].reason]++
 		}
@@ -199,7 +198,7 @@ func (s *tally) report(t *testing.T, list []*leftOut) {
 	}
 	for _, l := range list {
 		if !l.met && s.files == len(units) {
-			t.Errorf("%s: no test is named %q", leftOutFile, l.name)
+			t.Errorf("%s: no test is named %q", exclusionFile, l.name)
 		}
 	}
 }

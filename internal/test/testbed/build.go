@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 )
 
-// Binaries are the programs under test.
+// Binaries holds the paths of the executables under test.
 type Binaries struct{ Router, Server, Dsctl string }
 
-// Build compiles them into a folder: as they are in the images, or with the race detector, which
-// needs cgo.
+// Build compiles the binaries into dir, either as for the images or with the race detector, which needs
+// cgo.
 func Build(dir string, race bool) (Binaries, error) {
 	args, cgo := []string{"build", "-buildvcs=false", "-o", dir + string(filepath.Separator)}, "CGO_ENABLED=0"
 	if race {
@@ -27,7 +27,7 @@ func Build(dir string, race bool) (Binaries, error) {
 	return BinariesIn(dir), nil
 }
 
-// BinariesIn are the programs in a folder.
+// BinariesIn returns the paths of the binaries in dir.
 func BinariesIn(dir string) Binaries {
 	return Binaries{filepath.Join(dir, "router"), filepath.Join(dir, "server"), filepath.Join(dir, "dsctl")}
 }

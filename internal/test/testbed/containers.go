@@ -12,25 +12,25 @@ import (
 	"syscall"
 )
 
-// Containers is a Compose project for one run: it has free ports, is broken on demand, and is
-// removed without a trace.
+// Containers is a store in a temporary Compose project on free ports. Its methods inject faults, and
+// Destroy removes it.
 type Containers struct {
 	Project string
 	Clients string // host:port of the Redis port
 	Ops     string // host:port of the router's ops port
-	Proxy   string // host:port of the proxy's control, of a proxied project
+	Proxy   string // host:port of the fault proxy's control API; set by NewProxied
 
 	dir     string
 	compose []string
-	files   []string // none: compose's own choice
+	files   []string // Compose files; empty selects the default
 	env     []string
-	ids     map[string]string // service to container
-	saved   map[string]string // service to the volume that has a copy of its own
-	tools   string            // folder of the programs that are built for containers
+	ids     map[string]string // container ID by service
+	saved   map[string]string // name of the saved volume by service
+	tools   string            // directory of the helper binaries built for containers
 }
 
-// NewContainers names a project with free ports, from the folder's docker-compose.yml and files that add to
-// it. Nothing runs yet.
+// NewContainers defines a project from the docker-compose.yml in dir and the given override files. It
+// starts nothing.
 func NewContainers(ctx context.Context, dir, prefix string, files ...string) (*Containers, error) {
 	compose, err := composeCommand(ctx)
 	if err != nil {
@@ -50,7 +50,7 @@ func NewContainers(ctx context.Context, dir, prefix string, files ...string) (*C
 	return s, nil
 }
 
-// Add has a further file add to docker-compose.yml, from the next Up on.
+// Add adds a Compose override file, effective from the next Up.
 func (s *Containers) Add(file string) {
 	if len(s.files) == 0 {
 		s.files = []string{"docker-compose.yml"}
@@ -58,7 +58,7 @@ func (s *Containers) Add(file string) {
 	s.files = append(s.files, file)
 }
 
-// AddRouters makes it three routers, from the next Up on, and Clients the addresses of all.
+// AddRouters switches to three routers from the next Up, and adds their addresses to Clients.
 func (s *Containers) AddRouters() {
 	s.Add("deploy/three-routers.yml")
 	for n := 1; n <= 2; n++ {
@@ -68,27 +68,25 @@ func (s *Containers) AddRouters() {
 	}
 }
 
-// Set adds settings as docker-compose.yml takes them, NAME=VALUE, for the containers that are made from
-// now on.
+// Set adds NAME=VALUE variables for docker-compose.yml. They apply to containers created afterwards.
 func (s *Containers) Set(settings ...string) { s.env = append(s.env, settings...) }
 
-// Build makes the images that docker-compose.yml names, with or without a registry.
+// Build builds the images that docker-compose.yml uses. It works without a registry.
 func (s *Containers) Build(ctx context.Context) error {
 	_, err := run(ctx, s.dir, s.env, "deploy/images.sh")
 	return err
 }
 
-// Up starts the project and learns the containers of its services. It does not wait until the store
-// is ready.
+// Up starts the project and looks up its container IDs. It does not wait for the store to be ready.
 func (s *Containers) Up(ctx context.Context) error {
 	if _, err := s.Compose(ctx, "up", "-d"); err != nil {
 		return err
 	}
-	return s.learn(ctx)
+	return s.loadContainerIDs(ctx)
 }
 
-// learn asks Docker for the containers of the services: Compose would take a second for each.
-func (s *Containers) learn(ctx context.Context) error {
+// loadContainerIDs queries Docker directly, because Compose would take a second per service.
+func (s *Containers) loadContainerIDs(ctx context.Context) error {
 	const label = "com.docker.compose."
 	list, err := docker(ctx, "ps", "--all", "--no-trunc", "--filter", "label="+label+"project="+s.Project,
 		"--format", `{{.Label "`+label+`service"}} {{.ID}}`)
@@ -114,7 +112,7 @@ func (s *Containers) Compose(ctx context.Context, args ...string) (string, error
 	return run(ctx, s.dir, s.env, s.compose[0], append(whole, args...)...)
 }
 
-// down stops and removes the containers and the network, and the volumes if asked to.
+// down removes the containers and the network, and optionally the volumes.
 func (s *Containers) down(ctx context.Context, volumes bool) error {
 	args := []string{"down", "--remove-orphans", "-t", "15"}
 	if volumes {
@@ -124,8 +122,8 @@ func (s *Containers) down(ctx context.Context, volumes bool) error {
 	return err
 }
 
-// Destroy kills what runs, and removes everything the project made. Of containers that were made elsewhere,
-// only what was done to them here leaves.
+// Destroy kills the containers and removes everything that the project created. After AttachContainers, it
+// removes only the saved volumes and helper binaries.
 func (s *Containers) Destroy(ctx context.Context) (err error) {
 	if s.Project != "" {
 		_, _ = s.Compose(ctx, "kill") // fails when nothing runs
@@ -143,39 +141,39 @@ func (s *Containers) Destroy(ctx context.Context) (err error) {
 
 // Kill sends SIGKILL; with Docker's restart policy the container stays down until Start.
 func (s *Containers) Kill(ctx context.Context, service string) error {
-	return s.do(ctx, service, "kill")
+	return s.runDocker(ctx, service, "kill")
 }
 
-// Crash sends SIGKILL to the program, and Docker starts it again by itself. Where this host does
-// not see the container's processes, Docker restarts it without grace.
+// Crash sends SIGKILL to the container's process, so that Docker's restart policy restarts it. If this host
+// cannot see the process, Crash restarts the container without a grace period.
 func (s *Containers) Crash(ctx context.Context, service string) error {
-	if pid, ok := s.process(ctx, service); ok && syscall.Kill(pid, syscall.SIGKILL) == nil {
+	if pid, ok := s.hostPID(ctx, service); ok && syscall.Kill(pid, syscall.SIGKILL) == nil {
 		return nil
 	}
-	return s.do(ctx, service, "restart", "-t", "0")
+	return s.runDocker(ctx, service, "restart", "-t", "0")
 }
 
-// Start starts a container that was killed or stopped, on its volume.
+// Start starts a killed or stopped container on its existing volume.
 func (s *Containers) Start(ctx context.Context, service string) error {
-	return s.do(ctx, service, "start")
+	return s.runDocker(ctx, service, "start")
 }
 
-// Stop asks the program to end, as an operator does.
+// Stop stops a container gracefully.
 func (s *Containers) Stop(ctx context.Context, service string) error {
-	return s.do(ctx, service, "stop", "-t", "15")
+	return s.runDocker(ctx, service, "stop", "-t", "15")
 }
 
 // Pause freezes a container.
 func (s *Containers) Pause(ctx context.Context, service string) error {
-	return s.do(ctx, service, "pause")
+	return s.runDocker(ctx, service, "pause")
 }
 
-// Resume lets it go on.
+// Resume unfreezes a paused container.
 func (s *Containers) Resume(ctx context.Context, service string) error {
-	return s.do(ctx, service, "unpause")
+	return s.runDocker(ctx, service, "unpause")
 }
 
-func (s *Containers) do(ctx context.Context, service string, command ...string) error {
+func (s *Containers) runDocker(ctx context.Context, service string, command ...string) error {
 	id := s.ids[service]
 	if id == "" {
 		return fmt.Errorf("project %s has no container of %s", s.Project, service)
@@ -192,7 +190,7 @@ func (s *Containers) Logs(ctx context.Context, w io.Writer, service string, line
 	return cmd.Run()
 }
 
-// Services are the project's, in no order.
+// Services returns the project's service names in no particular order.
 func (s *Containers) Services() []string {
 	var all []string
 	for service := range s.ids {

@@ -14,10 +14,10 @@ import (
 	"github.com/distributedstorage/ds/internal/test/payload"
 )
 
-// Contents reads the volumes of a stopped store from their disks. The keys, by database, are in it
-// even if no copy has a record of them. An error tells where two copies of a partition are not the
-// same to the byte: records, tombstones, values, digests; or that a server holds what is not its
-// own.
+// Contents reads the final state of a stopped store from the servers' data directories. The result includes
+// the given keys (by database) even if no replica has a record of them. It returns an error if two replicas
+// of a partition differ in any record, tombstone, value or digest, or if a server holds a partition that is
+// not assigned to it.
 func (s *Processes) Contents(keys map[int][]string) (check.Final, error) {
 	volumes := make([]*valuelog.Store, len(s.Servers))
 	for i, p := range s.Servers {
@@ -28,25 +28,25 @@ func (s *Processes) Contents(keys map[int][]string) (check.Final, error) {
 		defer v.Close()
 		volumes[i] = v
 	}
-	places := placesOf(volumes)
+	places := latestPlacement(volumes)
 	final := check.Final{}
 	for p := range kv.Partition(kv.Partitions) {
-		if err := compare(volumes, places, p, final); err != nil {
+		if err := compareReplicas(volumes, places, p, final); err != nil {
 			return nil, fmt.Errorf("partition %d: %w", p, err)
 		}
 	}
 	for db, list := range keys {
 		for _, key := range list {
 			if name := load.Name(db, key); len(final[name].Copies) == 0 {
-				final[name] = absent(places, db, key)
+				final[name] = absentKey(places, db, key)
 			}
 		}
 	}
 	return final, nil
 }
 
-// absent is a key of which no copy has a record.
-func absent(places *placement.Places, db int, key string) (k check.Key) {
+// absentKey returns the state of a key that no replica has a record of.
+func absentKey(places *placement.Places, db int, key string) (k check.Key) {
 	p := kv.HashKey(kv.DB(db), []byte(key)).Partition()
 	for i := range placement.MaxServers {
 		if places.Copy(p, placement.Server(i)) >= 0 {
@@ -56,8 +56,8 @@ func absent(places *placement.Places, db int, key string) (k check.Key) {
 	return k
 }
 
-// placesOf is where the copies are, as far as the servers remember.
-func placesOf(volumes []*valuelog.Store) *placement.Places {
+// latestPlacement returns the newest replica placement that any server has stored.
+func latestPlacement(volumes []*valuelog.Store) *placement.Places {
 	latest := placement.NewLayout(placement.New(Servers, Copies-1, placement.MaxDatabases))
 	for _, v := range volumes {
 		if l := new(placement.Layout); l.Decode(v.Layout()) && latest.Version.Less(l.Version) {
@@ -67,16 +67,16 @@ func placesOf(volumes []*valuelog.Store) *placement.Places {
 	return &latest.Places
 }
 
-// partition is what a server holds of one.
+// partition is one server's replica of a partition.
 type partition struct {
-	heads  []byte // the listing
-	values []byte // of the live records, in its order
+	heads  []byte // encoded Scan entries
+	values []byte // values of the live records, in the same order
 }
 
-func compare(volumes []*valuelog.Store, places *placement.Places, p kv.Partition, final check.Final) error {
+func compareReplicas(volumes []*valuelog.Store, places *placement.Places, p kv.Partition, final check.Final) error {
 	var first *partition
 	for i, v := range volumes {
-		held, err := holds(v, p, i, final)
+		held, err := readPartition(v, p, i, final)
 		switch {
 		case err != nil:
 			return fmt.Errorf("server %d: %w", i, err)
@@ -94,11 +94,11 @@ func compare(volumes []*valuelog.Store, places *placement.Places, p kv.Partition
 	return nil
 }
 
-const wholePartition = 64 << 20 // bytes of a listing: more than any test writes
+const maxScanBytes = 64 << 20 // bytes per Scan; more than any test writes
 
-// holds lists a partition with its values, and enters them into final.
-func holds(v *valuelog.Store, p kv.Partition, server int, final check.Final) (*partition, error) {
-	page, _, _ := v.Scan(p, kv.Cursor{Hash: p.First()}, nil, wholePartition)
+// readPartition reads a partition's records and values, and adds them to final.
+func readPartition(v *valuelog.Store, p kv.Partition, server int, final check.Final) (*partition, error) {
+	page, _, _ := v.Scan(p, kv.Cursor{Hash: p.First()}, nil, maxScanBytes)
 	held := &partition{heads: page}
 	sum := digest.Digest{}
 	for rest := page; len(rest) > 0; {
@@ -116,7 +116,7 @@ func holds(v *valuelog.Store, p kv.Partition, server int, final check.Final) (*p
 			}
 		}
 		held.values = append(held.values, value...)
-		enter(final, server, &e, value)
+		addReplica(final, server, &e, value)
 	}
 	if sum != v.Digest(p) {
 		return nil, fmt.Errorf("the digest is not that of the records")
@@ -124,7 +124,7 @@ func holds(v *valuelog.Store, p kv.Partition, server int, final check.Final) (*p
 	return held, nil
 }
 
-func enter(final check.Final, server int, e *wire.Entry, value []byte) {
+func addReplica(final check.Final, server int, e *wire.Entry, value []byte) {
 	name := load.Name(int(e.DB), string(e.Key))
 	k := final[name]
 	c := check.Copy{

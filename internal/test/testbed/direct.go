@@ -8,18 +8,18 @@ import (
 	"strings"
 )
 
-// NewDirect returns a store with one router or three, on fixed ports and without proxies, for runs that
-// measure the programs and break no link. Nothing runs yet. The settings are further flags of the routers.
+// NewDirect returns a store with one or three routers, on fixed ports and without proxies, for runs that
+// inject no network faults. It starts nothing. The settings are additional router flags.
 func NewDirect(b Binaries, dir string, routers int, settings ...string) *Processes {
 	s := new(Processes)
 	secret := filepath.Join(dir, "secret")
-	var peers, doors []string
+	var peers, serverAddrs []string
 	for range routers {
-		peers, doors = append(peers, FreePort().String()), append(doors, FreePort().String())
+		peers, serverAddrs = append(peers, FreePort().String()), append(serverAddrs, FreePort().String())
 		s.clients = append(s.clients, FreePort().String())
 	}
 	for n := range routers {
-		args := append(slices.Clone(settings), "--secret-file", secret, "--servers", doors[n], "--clients", s.clients[n])
+		args := append(slices.Clone(settings), "--secret-file", secret, "--servers", serverAddrs[n], "--clients", s.clients[n])
 		if routers > 1 {
 			args = append(args, "--routers", strings.Join(peers, ","), "--member", strconv.Itoa(n))
 		}
@@ -33,7 +33,7 @@ func NewDirect(b Binaries, dir string, routers int, settings ...string) *Process
 		name := fmt.Sprint("server-", n)
 		s.Servers = append(s.Servers, &Program{
 			Name: name, Binary: b.Server, Dir: filepath.Join(dir, name),
-			Args: []string{"--router", strings.Join(doors, ","), "--number", strconv.Itoa(n), "--secret-file", secret,
+			Args: []string{"--router", strings.Join(serverAddrs, ","), "--number", strconv.Itoa(n), "--secret-file", secret,
 				"--ops", FreePort().String()},
 		})
 	}

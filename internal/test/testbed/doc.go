@@ -1,6 +1,6 @@
-// Package testbed owns stores under test. It starts them, breaks them, and reads what they hold.
+// Package testbed starts stores under test, injects faults into them, and reads their contents.
 //
-// [Processes] run on this machine, with a proxy in each link; [Containers] run in a Compose project
-// of their own. A store inside the test's own process is an embedtest.Cluster: that package is public, so it
-// brings along nothing that only these tests need.
+// [Processes] run on this machine, with a fault proxy in each link. [Containers] run in their own Compose
+// project. For a store inside the test process, use embedtest.Cluster. That package is public, so it has
+// none of the dependencies that only these tests need.
 package testbed

@@ -12,7 +12,7 @@ import (
 // Programs returns the routers, then the servers.
 func (s *Processes) Programs() []*Program { return slices.Concat(s.Routers, s.Servers) }
 
-// CheckRunning returns an error with the last lines of each program that does not run.
+// CheckRunning returns an error with the last log lines of each process that has exited.
 func (s *Processes) CheckRunning() (err error) {
 	for _, p := range s.Programs() {
 		if !p.Running() {
@@ -22,7 +22,7 @@ func (s *Processes) CheckRunning() (err error) {
 	return err
 }
 
-// SaveLogs writes the retained log of each program to a file in the folder.
+// SaveLogs writes the retained log of each process to a file in dir.
 func (s *Processes) SaveLogs(dir string) error {
 	err := os.MkdirAll(dir, 0o755)
 	for _, p := range s.Programs() {
@@ -36,7 +36,7 @@ func (s *Processes) SaveLogs(dir string) error {
 
 // Flag returns the value of one of the program's flags, such as "--ops", or "" if it has no such flag.
 func (p *Program) Flag(name string) string {
-	for i := len(p.Args) - 2; i >= 0; i-- { // the last one counts
+	for i := len(p.Args) - 2; i >= 0; i-- { // the last value wins
 		if p.Args[i] == name {
 			return p.Args[i+1]
 		}
@@ -44,7 +44,7 @@ func (p *Program) Flag(name string) string {
 	return ""
 }
 
-// PeakMemory returns the most resident memory that the process has had, in bytes.
+// PeakMemory returns the peak resident memory of the process, in bytes.
 func (p *Program) PeakMemory() (int, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))
 	if err != nil {
@@ -58,7 +58,7 @@ func (p *Program) PeakMemory() (int, error) {
 	return kib << 10, nil
 }
 
-// BinariesOrBuild returns the programs in the folder bin. If bin is empty, it builds them into scratch.
+// BinariesOrBuild returns the binaries in the directory bin. If bin is empty, it builds them into scratch.
 func BinariesOrBuild(bin, scratch string) (Binaries, error) {
 	if bin != "" {
 		return BinariesIn(bin), nil

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The router's counters that say whether healing took place.
+// Names of the router's counters that show whether a repair mechanism ran.
 const (
 	EarlyCorrections = "ds_early_corrections_total"
 	LateCorrections  = "ds_late_corrections_total"
@@ -26,7 +26,7 @@ const (
 // Metrics are the samples of a /metrics page by name, summed over their labels.
 type Metrics map[string]float64
 
-// AskMetrics reads http://address/metrics.
+// ScrapeMetrics fetches and parses http://address/metrics.
 func AskMetrics(ctx context.Context, address string) (Metrics, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -51,7 +51,7 @@ func readMetrics(r io.Reader) (Metrics, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		name, value, ok := sample(lines.Text())
+		name, value, ok := parseSample(lines.Text())
 		if ok {
 			m[name] += value
 		}
@@ -59,8 +59,8 @@ func readMetrics(r io.Reader) (Metrics, error) {
 	return m, lines.Err()
 }
 
-// sample is the name without labels, and the value, of a line that has them.
-func sample(line string) (name string, value float64, ok bool) {
+// parseSample returns a line's metric name, without labels, and its value.
+func parseSample(line string) (name string, value float64, ok bool) {
 	if line == "" || line[0] == '#' {
 		return "", 0, false
 	}

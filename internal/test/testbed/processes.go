@@ -14,35 +14,35 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// Servers and Copies are the shape of Processes, and of docker-compose.yml.
+// Servers and Replicas are the cluster size and replication factor of Processes and of docker-compose.yml.
 const (
 	Servers = 3
 	Copies  = 2
 )
 
-// startTimeout is for a program to come up on a slow machine; it is an end to waiting, not a
-// demand.
+// startTimeout bounds the wait for a process to start on a slow machine. It is not a performance
+// requirement.
 const startTimeout = 60 * time.Second
 
-// Processes are a router and its servers. Clients and servers reach the router through proxies, which
-// keep their addresses while the router lives, dies and listens on other ports.
+// Processes is a store made of local processes. Clients and servers reach the router through fault proxies,
+// whose addresses stay the same when the router restarts on other ports.
 type Processes struct {
-	Front   *faultproxy.Proxy // clients come through it
+	Front   *faultproxy.Proxy // between clients and the router
 	Links   [Servers]*faultproxy.Proxy
 	Router  *Program
-	Routers []*Program // that one, or three
+	Routers []*Program // Router alone, or all three
 	Servers []*Program
-	Direct  string // where the router itself listens for clients, in this life
-	Port    string // for servers
-	Ops     string // and for operators
+	Direct  string // the router's current client address, bypassing the proxy
+	Port    string // its address for servers
+	Ops     string // its HTTP address
 	args    []string
-	clients []string                // where three routers listen for them
-	Between [3][3]*faultproxy.Proxy // of a group: the way of one router to another
-	Doors   [3]*faultproxy.Proxy    // and that of servers to each router
+	clients []string                // client addresses, with NewGroup or NewDirect
+	Between [3][3]*faultproxy.Proxy // NewGroup: [from][to] between routers
+	Doors   [3]*faultproxy.Proxy    // NewGroup: from the servers to each router
 }
 
-// NewProcesses is a store with empty volumes below the folder; nothing runs. The settings are further flags
-// of the router.
+// NewProcesses defines a store with empty data directories below dir. It starts nothing. The settings are
+// additional router flags.
 func NewProcesses(b Binaries, dir string, settings ...string) (*Processes, error) {
 	secret := filepath.Join(dir, "secret")
 	s := &Processes{
@@ -67,7 +67,7 @@ func NewProcesses(b Binaries, dir string, settings ...string) (*Processes, error
 	return s, nil
 }
 
-// Grow starts further servers, until there are so many. They share the link of server 0.
+// Grow starts more servers until the given number exist. They share the proxy of server 0.
 func (s *Processes) Grow(servers int) error {
 	for n := len(s.Servers); n < servers; n++ {
 		like, name := s.Servers[0], fmt.Sprint("server-", n)
@@ -81,7 +81,7 @@ func (s *Processes) Grow(servers int) error {
 	return nil
 }
 
-// Clients is the address for clients, or the addresses, with commas apart.
+// Clients returns the client addresses, separated by commas.
 func (s *Processes) Clients() string {
 	if s.clients != nil {
 		return strings.Join(s.clients, ",")
@@ -89,7 +89,7 @@ func (s *Processes) Clients() string {
 	return s.Front.Addr()
 }
 
-// Start starts everything.
+// Start starts the routers and servers.
 func (s *Processes) Start(ctx context.Context) error {
 	programs := s.Servers
 	if s.clients != nil {
@@ -105,7 +105,7 @@ func (s *Processes) Start(ctx context.Context) error {
 	return nil
 }
 
-// StartRouter starts the router and leads the proxies to it.
+// StartRouter starts the router and points the proxies at it.
 func (s *Processes) StartRouter(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -130,14 +130,14 @@ func (s *Processes) StartRouter(ctx context.Context) error {
 	return nil
 }
 
-// KillRouter is kill -9; its ports refuse from then on.
+// KillRouter sends SIGKILL to the router. The proxies refuse connections afterwards.
 func (s *Processes) KillRouter() {
 	s.Disconnect()
 	s.Router.Kill()
 }
 
-// Disconnect leads nobody to the router's ports any more: once it is dead, they may be another
-// program's.
+// Disconnect detaches the proxies from the router's ports, which another process may reuse once the router
+// has exited.
 func (s *Processes) Disconnect() {
 	s.Front.Upstream("")
 	for _, l := range s.Links {
@@ -145,8 +145,8 @@ func (s *Processes) Disconnect() {
 	}
 }
 
-// Stop stops everything in order. The router is the first: it may have servers forget what was
-// deleted, and those that are there would do so without those that are not.
+// Stop stops all processes gracefully. Routers stop first: otherwise the remaining servers could purge
+// tombstones that the stopped ones keep.
 func (s *Processes) Stop() error {
 	s.Disconnect()
 	var all []error
@@ -156,7 +156,7 @@ func (s *Processes) Stop() error {
 	return errors.Join(all...)
 }
 
-// Close kills what runs and closes the proxies.
+// Close kills all processes and closes the proxies.
 func (s *Processes) Close() {
 	for _, p := range slices.Concat(s.Routers, s.Servers) {
 		p.Kill()

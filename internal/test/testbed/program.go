@@ -12,29 +12,28 @@ import (
 	"time"
 )
 
-// stopTimeout is above the 10 s that a program may take for an orderly stop.
+// stopTimeout exceeds the 10 s that a process may take to shut down gracefully.
 const stopTimeout = 20 * time.Second
 
-// Program is a router, a server, or what they are compared with. It lives and dies several times on
-// the same folder.
+// Program controls a router, server or reference process. It can be restarted on the same data directory.
 type Program struct {
 	Name   string
 	Binary string
-	Args   []string // without the folder
-	Dir    string   // of the volume; empty = it has none
+	Args   []string // without --data
+	Dir    string   // data directory; empty for none
 
-	log   *lines
-	mark  int // where the log of this life begins
-	cmd   *exec.Cmd
-	out   *os.File      // what it writes
-	ended chan struct{} // closed when this life is over; err is set
-	err   error
+	log      *logBuffer
+	logStart int // log position at which this incarnation began
+	cmd      *exec.Cmd
+	out      *os.File      // read end of the stdout and stderr pipe
+	exited   chan struct{} // closed when this incarnation has exited and err is set
+	err      error
 }
 
-// Start begins a life.
+// Start starts a new incarnation of the process.
 func (p *Program) Start() error {
 	if p.log == nil {
-		p.log = newLines()
+		p.log = newLogBuffer()
 	}
 	if p.Running() {
 		return fmt.Errorf("%s runs already", p.Name)
@@ -48,46 +47,46 @@ func (p *Program) Start() error {
 		return err
 	}
 	p.cmd.Stdout, p.cmd.Stderr = w, w
-	p.mark = p.log.mark()
+	p.logStart = p.log.position()
 	err = p.cmd.Start()
 	w.Close()
 	if err != nil {
 		r.Close()
 		return err
 	}
-	p.out, p.ended, p.err = r, make(chan struct{}), nil
-	go p.attend(p.cmd, r, p.ended)
+	p.out, p.exited, p.err = r, make(chan struct{}), nil
+	go p.readLogAndWait(p.cmd, r, p.exited)
 	return nil
 }
 
-func (p *Program) attend(cmd *exec.Cmd, r *os.File, ended chan struct{}) {
+func (p *Program) readLogAndWait(cmd *exec.Cmd, r *os.File, ended chan struct{}) {
 	p.log.read(r)
 	r.Close()
 	p.err = cmd.Wait()
 	close(ended)
 }
 
-// Running reports whether the program is alive, be it frozen.
+// Running reports whether the process is alive. A paused process counts as alive.
 func (p *Program) Running() bool {
-	if p.ended == nil {
+	if p.exited == nil {
 		return false
 	}
 	select {
-	case <-p.ended:
+	case <-p.exited:
 		return false
 	default:
 		return true
 	}
 }
 
-// Ended is closed when this life is over.
-func (p *Program) Ended() <-chan struct{} { return p.ended }
+// Exited returns a channel that is closed when the current incarnation exits.
+func (p *Program) Ended() <-chan struct{} { return p.exited }
 
-// Pid is the process of this life.
+// Pid returns the process ID of the current incarnation.
 func (p *Program) Pid() int { return p.cmd.Process.Pid }
 
-// Memory is what the process has, in bytes: its address space, what of it is resident, and what of that
-// are pages of files, which the system takes back as it likes.
+// Memory returns the virtual size, resident size and file-backed (reclaimable) resident size of the
+// process, in bytes.
 func (p *Program) Memory() (size, resident, shared int, err error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid()))
 	if err == nil {
@@ -97,7 +96,7 @@ func (p *Program) Memory() (size, resident, shared int, err error) {
 	return size * page, resident * page, shared * page, err
 }
 
-// Disk is what the files in a folder take, in bytes.
+// DiskUsage returns the bytes allocated to the files below a directory.
 func Disk(folder string) (sum int, err error) {
 	err = filepath.WalkDir(folder, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil {
@@ -106,7 +105,7 @@ func Disk(folder string) (sum int, err error) {
 				sum += int(info.Sys().(*syscall.Stat_t).Blocks) * 512
 			}
 		}
-		if errors.Is(err, fs.ErrNotExist) { // removed meanwhile
+		if errors.Is(err, fs.ErrNotExist) { // removed concurrently
 			return nil
 		}
 		return err
@@ -114,21 +113,21 @@ func Disk(folder string) (sum int, err error) {
 	return sum, err
 }
 
-// Signal sends it one; with SIGSTOP it is frozen until SIGCONT.
+// Signal sends a signal to the process.
 func (p *Program) Signal(s syscall.Signal) error { return p.cmd.Process.Signal(s) }
 
-// Unread reads its log no more, as a journald that restarts: the next line meets a broken pipe.
+// CloseLogPipe stops reading the log, like a journald restart. The process gets EPIPE on its next log line.
 func (p *Program) Unread() { _ = p.out.Close() }
 
-// Kill is kill -9. Nothing happens to one that is dead.
+// Kill sends SIGKILL and waits for the exit. It does nothing if the process is not running.
 func (p *Program) Kill() {
 	if p.Running() {
 		_ = p.Signal(syscall.SIGKILL)
-		<-p.ended
+		<-p.exited
 	}
 }
 
-// Stop asks the program to end. The error says that it did not end in order.
+// Stop sends SIGTERM and waits. It returns an error unless the process exits cleanly and in time.
 func (p *Program) Stop() error {
 	if !p.Running() {
 		return nil
@@ -137,7 +136,7 @@ func (p *Program) Stop() error {
 		return err
 	}
 	select {
-	case <-p.ended:
+	case <-p.exited:
 	case <-time.After(stopTimeout):
 		p.Kill()
 		return fmt.Errorf("%s did not stop within %v", p.Name, stopTimeout)
@@ -148,27 +147,28 @@ func (p *Program) Stop() error {
 	return nil
 }
 
-// Mark is the place in its log up to which it has written.
-func (p *Program) Mark() int { return p.log.mark() }
+// LogPosition returns the current end of the log, for WaitForLogAfter.
+func (p *Program) Mark() int { return p.log.position() }
 
-// Log is the last thousands of lines of its log, over all its lives.
+// Log returns the last few thousand log lines, across restarts.
 func (p *Program) Log() []string { return p.log.lines() }
 
-// Says waits for a line of this life's log that holds the text.
+// WaitForLog waits until the current incarnation has logged a line that contains text, and returns the
+// line.
 func (p *Program) Says(ctx context.Context, text string) (string, error) {
-	return p.SaysAfter(ctx, p.mark, text)
+	return p.SaysAfter(ctx, p.logStart, text)
 }
 
-// SaysAfter waits for a line behind the mark that holds the text.
+// WaitForLogAfter is like WaitForLog, but searches from a LogPosition.
 func (p *Program) SaysAfter(ctx context.Context, mark int, text string) (string, error) {
-	line, err := p.log.find(ctx, mark, text, p.ended)
+	line, err := p.log.waitFor(ctx, mark, text, p.exited)
 	if err != nil {
 		return "", fmt.Errorf("%s has not said %q: %w; its last lines:\n%s", p.Name, text, err, p.log.tail(5))
 	}
 	return line, nil
 }
 
-// Tail is the last lines of its log.
+// Tail returns the last n log lines.
 func (p *Program) Tail(n int) string {
 	if p.log == nil {
 		return ""

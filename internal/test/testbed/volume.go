@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// Wipe empties the volume of a container that is stopped.
+// Wipe empties the volume of a stopped container.
 func (s *Containers) Wipe(ctx context.Context, service string) error {
 	volume, err := s.volume(ctx, service)
 	if err != nil {
 		return err
 	}
-	return s.work(ctx, service, []string{volume + ":/data"}, "empty", "/data")
+	return s.runVolumeTool(ctx, service, []string{volume + ":/data"}, "empty", "/data")
 }
 
-// Save copies the volume of a container that is stopped into one that Destroy removes.
+// Save copies the volume of a stopped container to a new volume, which Destroy removes.
 func (s *Containers) Save(ctx context.Context, service string) error {
 	volume, err := s.volume(ctx, service)
 	if err != nil {
@@ -25,14 +25,14 @@ func (s *Containers) Save(ctx context.Context, service string) error {
 	}
 	saved := s.Project + "_saved-" + service
 	s.saved[service] = saved
-	// On the image's own folder a new volume takes its owner from it.
-	if err := s.work(ctx, service, []string{saved + ":/data"}, "empty", "/data"); err != nil {
+	// A new volume inherits its owner from the image directory that it is first mounted on.
+	if err := s.runVolumeTool(ctx, service, []string{saved + ":/data"}, "empty", "/data"); err != nil {
 		return err
 	}
-	return s.work(ctx, service, []string{volume + ":/data", saved + ":/saved"}, "copy", "/data", "/saved")
+	return s.runVolumeTool(ctx, service, []string{volume + ":/data", saved + ":/saved"}, "copy", "/data", "/saved")
 }
 
-// Restore puts what was saved in the place of what is on the volume.
+// Restore replaces the contents of the volume with those from Save.
 func (s *Containers) Restore(ctx context.Context, service string) error {
 	volume, err := s.volume(ctx, service)
 	if err != nil {
@@ -42,20 +42,19 @@ func (s *Containers) Restore(ctx context.Context, service string) error {
 	if saved == "" {
 		return fmt.Errorf("no volume of %s was saved", service)
 	}
-	return s.work(ctx, service, []string{volume + ":/data", saved + ":/saved"}, "copy", "/saved", "/data")
+	return s.runVolumeTool(ctx, service, []string{volume + ":/data", saved + ":/saved"}, "copy", "/saved", "/data")
 }
 
-// Lose removes keys of a database from the volume of a stopped server, without the store's
-// knowledge.
+// LoseKeys removes keys from the volume of a stopped server, without the store noticing.
 func (s *Containers) Lose(ctx context.Context, service string, database int, keys []string) error {
 	volume, err := s.volume(ctx, service)
 	if err != nil {
 		return err
 	}
-	return s.work(ctx, service, []string{volume + ":/data"}, append([]string{"lose", "/data", fmt.Sprint(database)}, keys...)...)
+	return s.runVolumeTool(ctx, service, []string{volume + ":/data"}, append([]string{"lose", "/data", fmt.Sprint(database)}, keys...)...)
 }
 
-// volume is the name of the volume on a container's /data.
+// volume returns the name of the volume mounted on the container's /data.
 func (s *Containers) volume(ctx context.Context, service string) (string, error) {
 	name, err := s.inspect(ctx, service, `{{range .Mounts}}{{if eq .Destination "/data"}}{{.Name}}{{end}}{{end}}`)
 	if err == nil && name == "" {
@@ -64,10 +63,10 @@ func (s *Containers) volume(ctx context.Context, service string) (string, error)
 	return name, err
 }
 
-// work runs internal/test/testbed/volume in the service's image, as its user, on the volumes. The image has no
-// shell, and this host may not see the volumes' files.
-func (s *Containers) work(ctx context.Context, service string, volumes []string, args ...string) error {
-	program, err := s.program(ctx, "volume")
+// runVolumeTool runs internal/test/testbed/volume on the given volumes, in the service's image and as its
+// user. The image has no shell, and this host may not have access to the volumes' files.
+func (s *Containers) runVolumeTool(ctx context.Context, service string, volumes []string, args ...string) error {
+	program, err := s.buildHelper(ctx, "volume")
 	if err != nil {
 		return err
 	}
@@ -92,14 +91,14 @@ func (s *Containers) work(ctx context.Context, service string, volumes []string,
 	return err
 }
 
-// BuildTool builds the program that works on volumes. That can take a while.
+// BuildTool builds the volume tool ahead of its first use, since that can be slow.
 func (s *Containers) BuildTool(ctx context.Context) error {
-	_, err := s.program(ctx, "volume")
+	_, err := s.buildHelper(ctx, "volume")
 	return err
 }
 
-// program builds one of the programs below this package for an empty image, once.
-func (s *Containers) program(ctx context.Context, name string) (string, error) {
+// buildHelper builds a static binary from a subdirectory of this package, once, and returns its path.
+func (s *Containers) buildHelper(ctx context.Context, name string) (string, error) {
 	if s.tools == "" {
 		folder, err := os.MkdirTemp("", "ds-testbed-")
 		if err != nil {

@@ -10,21 +10,20 @@ import (
 
 const pollEvery = 100 * time.Millisecond
 
-// Until asks again and again until ask reports true. If the time is over first, the error has what
-// it said last.
-func Until(ctx context.Context, limit time.Duration, what string, ask func(context.Context) (done bool, state string)) error {
+// Until calls poll until it reports done. On timeout, the error includes the last state that poll returned.
+func Until(ctx context.Context, limit time.Duration, action string, poll func(context.Context) (done bool, state string)) error {
 	deadline := time.Now().Add(limit)
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
-		done, state := ask(attempt)
+		done, state := poll(attempt)
 		cancel()
 		if done {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("not within %v: %s; at last: %s", limit, what, state)
+			return fmt.Errorf("not within %v: %s; at last: %s", limit, action, state)
 		}
 		select {
 		case <-ctx.Done():
@@ -34,8 +33,8 @@ func Until(ctx context.Context, limit time.Duration, what string, ask func(conte
 	}
 }
 
-// Converged waits until the store has proved that nothing is owed and all copies are equal. The
-// proof must not be older than since.
+// WaitConverged waits until the store has verified, no earlier than since, that no hints are pending and
+// all replicas are equal.
 func Converged(ctx context.Context, client *redis.Client, since time.Time, limit time.Duration) error {
 	return Until(ctx, limit, "the store converges", func(ctx context.Context) (bool, string) {
 		c, err := AskConverged(ctx, client)
@@ -46,7 +45,7 @@ func Converged(ctx context.Context, client *redis.Client, since time.Time, limit
 	})
 }
 
-// Moved waits until no more than so many copies have still to move.
+// WaitRebalanced waits until at most left replicas remain to be moved.
 func Moved(ctx context.Context, client *redis.Client, left int64, limit time.Duration) error {
 	return Until(ctx, limit, fmt.Sprintf("all but %d copies have moved", left), func(ctx context.Context) (bool, string) {
 		size, err := AskResize(ctx, client, "")
@@ -54,8 +53,8 @@ func Moved(ctx context.Context, client *redis.Client, left int64, limit time.Dur
 	})
 }
 
-// States waits until DS SERVERS shows each of the servers in its wanted state. Others may be in
-// any.
+// WaitForStates waits until DS SERVERS shows each server of want in the given state. It ignores other
+// servers.
 func States(ctx context.Context, client *redis.Client, want map[int]string, limit time.Duration) error {
 	return Until(ctx, limit, fmt.Sprintf("servers are %v", want), func(ctx context.Context) (bool, string) {
 		servers, err := AskServers(ctx, client)
@@ -72,7 +71,7 @@ func States(ctx context.Context, client *redis.Client, want map[int]string, limi
 	})
 }
 
-// AllInSync waits until all the servers are in sync.
+// WaitInSync waits until all servers are in sync.
 func AllInSync(ctx context.Context, client *redis.Client, servers int, limit time.Duration) error {
 	want := map[int]string{}
 	for i := range servers {

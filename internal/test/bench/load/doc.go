@@ -1,8 +1,8 @@
 //go:build linux
 
-// Package load owns the clients of a benchmark.
+// Package load implements the benchmark's load generator.
 //
-// One thread serves all connections, as in redis-benchmark: it shares the processors with what it
-// measures, so it must be cheap. It knows each answer beforehand to the byte, and any other is an
-// error. So a benchmark can't count refusals as work done.
+// One thread serves all connections, as in redis-benchmark. It shares the CPUs with the target, so it must
+// be cheap. It compares every reply with the expected bytes, so a benchmark cannot count rejections as
+// work.
 package load

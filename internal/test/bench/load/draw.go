@@ -4,16 +4,16 @@ package load
 
 import "math/rand/v2"
 
-// draws is how many keys are drawn beforehand. After them they come again.
+// draws is the length of the precomputed key sequence, which then repeats.
 const draws = 1 << 20
 
-// drawn is keys to take in turn, if not all are drawn alike. Zipf's law takes too long while the work is
-// under way.
-func (w *Work) drawn() []int {
+// precomputeKeys returns the key sequence of a non-uniform workload, or nil. Sampling a Zipf distribution
+// during the run would be too slow.
+func (w *Work) precomputeKeys() []int {
 	if w.Skew == 0 {
 		return w.Only
 	}
-	const spread = 2654435761 // a prime: neighbours in rank were not written one after the other
+	const spread = 2654435761 // a prime, so that keys of adjacent rank were not written consecutively
 	zipf := rand.NewZipf(rand.New(rand.NewPCG(rand.Uint64(), 1)), w.Skew, 1, uint64(w.Keys-1))
 	keys := make([]int, draws)
 	for i := range keys {
@@ -22,7 +22,7 @@ func (w *Work) drawn() []int {
 	return keys
 }
 
-// draw gives the key of the n-th command.
+// draw returns the key of the n-th command.
 func (r *run) draw(n int) int {
 	if r.drawn == nil {
 		return rand.IntN(r.Keys)

@@ -12,39 +12,39 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// patience is for an answer, or for a connection.
-const patience = 30 * time.Second
+// replyTimeout bounds the wait for a reply.
+const replyTimeout = 30 * time.Second
 
-// Plan is what the clients do.
+// Plan describes one run of the load generator.
 type Plan struct {
 	Addr        netip.AddrPort
 	Connections int
 	Work
 
-	// For is how long requests are sent. 0 = until each key had its turn, in order.
+	// For is how long to send requests. If it is 0, each key is used once, in order.
 	For time.Duration
 
-	// Enough ends the requests before For is over. nil = nothing does.
+	// Enough, if set, ends the run early by returning true.
 	Enough func() bool
 
-	// Rate is how many requests are due each second, whether the earlier ones were answered or not.
-	// 0 = each connection sends the next one when it has its answer.
+	// Rate is the open-loop request rate per second, regardless of outstanding replies. If it is 0, each
+	// connection sends its next request on receiving a reply.
 	Rate float64
 }
 
-// Outcome is what came of a plan. All requests were answered.
+// Outcome is the result of a run in which every request succeeded.
 type Outcome struct {
 	Commands int
 	Took     time.Duration
-	Waits    []time.Duration // sorted; of each request, from when it was due
+	Waits    []time.Duration // sorted request latencies, from the scheduled time
 }
 
-// Quantile is the time within which so much of all requests were answered; 1 = the longest.
+// Quantile returns the q-quantile of the latencies. 1 gives the maximum.
 func (o *Outcome) Quantile(q float64) time.Duration {
 	return o.Waits[min(int(q*float64(len(o.Waits))), len(o.Waits)-1)]
 }
 
-// run is a plan under way.
+// run is the state of a running plan.
 type run struct {
 	Plan
 	began   time.Time
@@ -54,21 +54,21 @@ type run struct {
 	busy    int
 	sent    int // requests
 	outcome Outcome
-	drawn   []int // keys, drawn beforehand if the work is skewed
+	drawn   []int // see precomputeKeys
 }
 
-// connection has at most one request under way.
+// connection has at most one request in flight.
 type connection struct {
 	fd   int
-	due  time.Duration // since the beginning
-	read int           // bytes of the answer
+	due  time.Duration // scheduled time of the request, since the run began
+	read int           // reply bytes received
 }
 
-// Run carries a plan out.
+// Run executes a plan.
 func Run(p Plan) (*Outcome, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	r := &run{Plan: p, batch: newBatch(p.Work), drawn: p.drawn()}
+	r := &run{Plan: p, batch: newBatch(p.Work), drawn: p.precomputeKeys()}
 	var err error
 	if r.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return nil, err
@@ -109,7 +109,7 @@ func dial(addr netip.AddrPort) (int, error) {
 	return fd, unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 }
 
-// serve sends what is due and takes answers, until all is answered.
+// serve runs the event loop until every request has its reply.
 func (r *run) serve(all []connection) error {
 	events := make([]unix.EpollEvent, len(all))
 	for {
@@ -132,8 +132,8 @@ func (r *run) serve(all []connection) error {
 	}
 }
 
-// send starts the requests that are due, as far as there are connections. It gives the time until
-// the next one is due, 0 if that depends on answers only.
+// send sends the requests that are due, while connections are idle. It returns the time until the next one
+// is due, or 0 if only replies are awaited.
 func (r *run) send() (time.Duration, error) {
 	for len(r.idle) > 0 {
 		now := time.Since(r.began)
@@ -158,17 +158,17 @@ func (r *run) send() (time.Duration, error) {
 }
 
 func (r *run) request(c *connection) error {
-	for i := range r.batch.names {
+	for i := range r.batch.keyOffsets {
 		key := r.sent*r.Depth + i
 		if r.For > 0 {
 			key = r.draw(key)
 		}
-		r.batch.name(i, key%r.Keys)
+		r.batch.setKey(i, key%r.Keys)
 	}
 	r.sent++
 	r.busy++
 	for rest := r.batch.request; len(rest) > 0; {
-		n, err := unix.Write(c.fd, rest) // it waits for room: the party reads while we write
+		n, err := unix.Write(c.fd, rest) // blocks; the target reads concurrently
 		if err != nil && err != unix.EINTR {
 			return err
 		}
@@ -177,12 +177,12 @@ func (r *run) request(c *connection) error {
 	return nil
 }
 
-// await waits for answers, for so long at most if it is not 0. Epoll by itself counts in
-// milliseconds, which is too coarse for what is due.
-func (r *run) await(events []unix.EpollEvent, most time.Duration) (int, error) {
-	limit := int(patience.Milliseconds())
-	if most > 0 {
-		until := unix.NsecToTimespec(int64(most))
+// await waits for replies, for at most timeout if that is not 0. It uses ppoll for this, because epoll's
+// millisecond resolution is too coarse.
+func (r *run) await(events []unix.EpollEvent, timeout time.Duration) (int, error) {
+	limit := int(replyTimeout.Milliseconds())
+	if timeout > 0 {
+		until := unix.NsecToTimespec(int64(timeout))
 		_, err := unix.Ppoll([]unix.PollFd{{Fd: int32(r.epoll), Events: unix.POLLIN}}, &until, nil)
 		if err != nil && err != unix.EINTR {
 			return 0, err
@@ -193,8 +193,8 @@ func (r *run) await(events []unix.EpollEvent, most time.Duration) (int, error) {
 	switch {
 	case err == unix.EINTR:
 		return 0, nil
-	case n == 0 && err == nil && most == 0:
-		return 0, fmt.Errorf("no answer within %v", patience)
+	case n == 0 && err == nil && timeout == 0:
+		return 0, fmt.Errorf("no answer within %v", replyTimeout)
 	}
 	return n, err
 }
@@ -212,7 +212,7 @@ func (r *run) receive(c *connection) error {
 	if err := r.batch.check(c.read, n); err != nil {
 		return err
 	}
-	if c.read += n; c.read == len(r.batch.answer) {
+	if c.read += n; c.read == len(r.batch.reply) {
 		r.outcome.Waits = append(r.outcome.Waits, time.Since(r.began)-c.due)
 		r.idle = append(r.idle, c)
 		r.busy--

@@ -15,15 +15,15 @@ var work = Work{Command: "SET", Value: 3, Keys: 20, Depth: 2, Then: "WAIT 1 0"}
 
 func TestBatch(t *testing.T) {
 	b := newBatch(work)
-	b.name(0, 7)
-	b.name(1, 123)
+	b.setKey(0, 7)
+	b.setKey(1, 123)
 	want := "*3\r\n$3\r\nSET\r\n$16\r\nkey:000000000007\r\n$3\r\nxxx\r\n*3\r\n$3\r\nSET\r\n$16\r\nkey:000000000123\r\n$3\r\nxxx\r\nWAIT 1 0\r\n"
-	if string(b.request) != want || string(b.answer) != "+OK\r\n+OK\r\n:1\r\n" {
-		t.Errorf("%q is to be answered %q", b.request, b.answer)
+	if string(b.request) != want || string(b.reply) != "+OK\r\n+OK\r\n:1\r\n" {
+		t.Errorf("%q is to be answered %q", b.request, b.reply)
 	}
 }
 
-// serve gives one client the answers, each when a request has come.
+// serve accepts one client and sends a reply for each request.
 func serve(t *testing.T, answer func(n int) string) netip.AddrPort {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
@@ -71,7 +71,7 @@ func TestOtherAnswersAreErrors(t *testing.T) {
 	}
 }
 
-// One answer is late. All requests that were due meanwhile count as late, though none was sent.
+// One reply is late. All requests scheduled meanwhile count as late too, although they were not sent yet.
 func TestLatencyCountsFromWhenARequestWasDue(t *testing.T) {
 	const stall = 100 * time.Millisecond
 	addr := serve(t, func(n int) string {

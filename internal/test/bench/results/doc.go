@@ -1,2 +1,2 @@
-// Package results owns the figures of a benchmark: what each party did in each of its turns.
+// Package results stores, formats and compares benchmark measurements.
 package results

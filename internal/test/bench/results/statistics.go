@@ -2,7 +2,7 @@ package results
 
 import "slices"
 
-// Median is the value in the middle.
+// Median returns the median of a non-empty sample.
 func Median(of []float64) float64 {
 	of = slices.Sorted(slices.Values(of))
 	half := len(of) / 2
@@ -12,9 +12,9 @@ func Median(of []float64) float64 {
 	return (of[half-1] + of[half]) / 2
 }
 
-// chance is how probable it is that two samples of the same thing are at least as far apart as
-// these: the exact U test of Mann and Whitney, which asks for no kind of distribution.
-func chance(a, b []float64) float64 {
+// mannWhitneyP returns the two-sided p-value of the exact Mann-Whitney U test, which assumes no particular
+// distribution.
+func mannWhitneyP(a, b []float64) float64 {
 	u := 0.0
 	for _, x := range a {
 		for _, y := range b {
@@ -28,7 +28,7 @@ func chance(a, b []float64) float64 {
 	}
 	u = min(u, float64(len(a)*len(b))-u)
 	as, all := 0.0, 0.0
-	for n, ways := range orders(len(a), len(b)) {
+	for n, ways := range uDistribution(len(a), len(b)) {
 		all += ways
 		if float64(n) <= u {
 			as += ways
@@ -37,18 +37,18 @@ func chance(a, b []float64) float64 {
 	return min(1, 2*as/all)
 }
 
-// orders counts the orders of a and b values in which n pairs have the first value above the
-// second, for each n.
-func orders(a, b int) []float64 {
+// uDistribution returns, for each n, the number of orderings of two samples of sizes a and b whose U
+// statistic is n.
+func uDistribution(a, b int) []float64 {
 	ways := make([]float64, a*b+1)
 	if a == 0 || b == 0 {
 		ways[0] = 1
 		return ways
 	}
-	for n, w := range orders(a-1, b) { // the highest of all is one of a: above all of b
+	for n, w := range uDistribution(a-1, b) { // the largest value is in a, so it exceeds all of b
 		ways[n+b] += w
 	}
-	for n, w := range orders(a, b-1) {
+	for n, w := range uDistribution(a, b-1) {
 		ways[n] += w
 	}
 	return ways

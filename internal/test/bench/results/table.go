@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Table writes the medians of all rounds, as a table of Markdown.
+// Table writes the medians of all rounds as a Markdown table.
 func (r *Run) Table(w io.Writer) {
 	t := table{{"row", "party", "ratio", "lowest … highest", "commands/s", "p50 ms", "p99 ms", "CPU µs", "memory B/key", "disk B/key"}}
 	for _, l := range r.lines() {
@@ -24,11 +24,10 @@ func (r *Run) Table(w io.Writer) {
 			r.Median(l, "%.0f", func(t Turn) float64 { return t.Disk }))
 	}
 	t.write(w)
-	r.circumstances(w)
+	r.writeConditions(w)
 }
 
-// Latencies writes how long requests took. The longest is that of all rounds, the others are
-// medians.
+// Latencies writes a latency table: the maximum over all rounds, and the median of each percentile.
 func (r *Run) Latencies(w io.Writer) {
 	t := table{{"row", "party", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "longest ms"}}
 	for _, l := range r.lines() {
@@ -39,11 +38,11 @@ func (r *Run) Latencies(w io.Writer) {
 			fmt.Sprintf("%.2f", slices.Max(r.each(l, func(t Turn) float64 { return t.Longest / 1000 }))))
 	}
 	t.write(w)
-	r.circumstances(w)
+	r.writeConditions(w)
 }
 
-// circumstances tell how far the figures can be trusted.
-func (r *Run) circumstances(w io.Writer) {
+// writeConditions writes the date, machine and background load, which show how reliable the numbers are.
+func (r *Run) writeConditions(w io.Writer) {
 	var others []float64
 	for _, t := range r.Turns {
 		others = append(others, t.Others)
@@ -56,10 +55,10 @@ func (r *Run) Median(l line, format string, figure func(Turn) float64) string {
 	return fmt.Sprintf(format, Median(r.each(l, figure)))
 }
 
-// beyond is the chance below which a difference is held for one.
-const beyond = 0.05
+// significance is the p-value below which a difference is significant.
+const significance = 0.05
 
-// Compare writes what changed from one run to another, where both have a party with a row.
+// Compare writes the changes between two runs, for the targets and rows that both have.
 func Compare(w io.Writer, before, after *Run) {
 	t := table{{"row", "party", "ratio before", "after", "change", "", "CPU µs before", "after", "change", ""}}
 	for _, l := range after.lines() {
@@ -73,17 +72,17 @@ func Compare(w io.Writer, before, after *Run) {
 	t.write(w)
 }
 
-// change tells the medians, by how much they differ, and whether that is more than chance.
+// change returns table cells with both medians, their relative difference and its significance.
 func change(format string, before, after []float64) []string {
 	old, new := Median(before), Median(after)
 	verdict := "within the spread"
-	if chance(before, after) < beyond {
+	if mannWhitneyP(before, after) < significance {
 		verdict = "beyond the spread"
 	}
 	return []string{fmt.Sprintf(format, old), fmt.Sprintf(format, new), fmt.Sprintf("%+.1f %%", 100*(new/old-1)), verdict}
 }
 
-// table is lines of cells, the heads first.
+// table holds rows of cells. The first is the header.
 type table [][]string
 
 func (t *table) add(cells ...string) { *t = append(*t, cells) }

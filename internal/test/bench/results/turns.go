@@ -8,29 +8,29 @@ import (
 	"time"
 )
 
-// Run is all turns of a benchmark, in their order.
+// Run holds all measurements of a benchmark, in order.
 type Run struct {
-	Machine   string // its processors and system
+	Machine   string // CPUs and kernel
 	Began     time.Time
-	Reference string // the party whose speed is 1
+	Reference string // the target that ratios are relative to
 	Turns     []Turn
 }
 
-// Turn is what a party did while it alone was loaded. Times are in microseconds.
+// Turn is one measurement of one target on one row. Times are in microseconds.
 type Turn struct {
 	Row   string // as in SET/100/P1
 	Party string
 	Round int
 
 	PerSecond float64 // commands
-	CPU       float64 // processor time of a command, summed over the party's processes
+	CPU       float64 // CPU time per command, summed over the target's processes
 
-	Half, Most99, Most999, Longest float64 // until a request is answered: 50 %, 99 %, 99.9 %, all
+	Half, Most99, Most999, Longest float64 // latency: p50, p99, p99.9, maximum
 
-	// Bytes that a key with a value of this row took when each had been written once.
+	// Bytes per key, after each key was written once with this row's value size.
 	Memory, Disk float64
 
-	Others float64 // share of the processors that other programs took, 0 … 1
+	Others float64 // CPU share of other processes, from 0 to 1
 }
 
 // Read reads a run from a file.
@@ -55,10 +55,10 @@ func (r *Run) Write(name string) error {
 	return os.WriteFile(name, append(text, '\n'), 0o644)
 }
 
-// line is one of a table: the turns of a party with a row.
+// line identifies a table line: one target on one row.
 type line struct{ row, party string }
 
-// lines are those of the run: the rows as they were measured, in each the parties by name.
+// lines returns the table lines: rows in measured order, then targets by name.
 func (r *Run) lines() (all []line) {
 	var rows, parties []string
 	for _, t := range r.Turns {
@@ -78,7 +78,7 @@ func (r *Run) lines() (all []line) {
 	return all
 }
 
-// each is one figure of every turn of a line.
+// each returns one value from every turn of a line.
 func (r *Run) each(l line, figure func(Turn) float64) (all []float64) {
 	for _, t := range r.Turns {
 		if t.Row == l.row && t.Party == l.party {
@@ -88,7 +88,7 @@ func (r *Run) each(l line, figure func(Turn) float64) (all []float64) {
 	return all
 }
 
-// ratios are, for each round, the speed of the line's party over that of the reference.
+// ratios returns the line's throughput relative to the reference, for each round.
 func (r *Run) ratios(l line) []float64 {
 	own := r.each(l, perSecond)
 	for i, reference := range r.each(line{l.row, r.Reference}, perSecond) {

@@ -30,7 +30,7 @@ func TestChance(t *testing.T) {
 		{[]float64{1, 4}, []float64{2, 3}, 1},
 		{[]float64{1, 1, 1}, []float64{1, 1, 1}, 1},
 	} {
-		if got := chance(c.a, c.b); math.Abs(got-c.want) > 1e-9 {
+		if got := mannWhitneyP(c.a, c.b); math.Abs(got-c.want) > 1e-9 {
 			t.Errorf("%v and %v: %v, want %v", c.a, c.b, got, c.want)
 		}
 	}

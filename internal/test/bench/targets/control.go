@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// Serve is the control: SET and GET of the Redis protocol on one map, a goroutine for each client.
-// It must stay as it is, or older figures lose their measure.
+// Serve runs the control: SET and GET on one map, with a goroutine per client. Do not change it, or earlier
+// results lose their baseline.
 func Serve(addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
@@ -24,7 +24,7 @@ func Serve(addr string) error {
 		}
 		go func() {
 			defer conn.Close()
-			_ = m.attend(conn) // the client has gone
+			_ = m.serveConn(conn) // the client disconnected
 		}()
 	}
 }
@@ -34,14 +34,14 @@ type values struct {
 	of map[string][]byte
 }
 
-func (m *values) attend(conn net.Conn) error {
+func (m *values) serveConn(conn net.Conn) error {
 	in, out := bufio.NewReaderSize(conn, 64<<10), bufio.NewWriterSize(conn, 64<<10)
 	for {
-		args, err := command(in)
+		args, err := readCommand(in)
 		if err != nil {
 			return err
 		}
-		m.answer(out, args)
+		m.execute(out, args)
 		if in.Buffered() == 0 {
 			if err := out.Flush(); err != nil {
 				return err
@@ -50,7 +50,7 @@ func (m *values) attend(conn net.Conn) error {
 	}
 }
 
-func (m *values) answer(out *bufio.Writer, args [][]byte) {
+func (m *values) execute(out *bufio.Writer, args [][]byte) {
 	switch {
 	case len(args) == 3 && string(args[0]) == "SET":
 		m.Lock()
@@ -67,15 +67,15 @@ func (m *values) answer(out *bufio.Writer, args [][]byte) {
 	}
 }
 
-// command reads one, as an array of bulk strings.
-func command(in *bufio.Reader) ([][]byte, error) {
-	n, err := length(in, '*')
+// readCommand reads an array of bulk strings.
+func readCommand(in *bufio.Reader) ([][]byte, error) {
+	n, err := readLength(in, '*')
 	if err != nil {
 		return nil, err
 	}
 	args := make([][]byte, n)
 	for i := range args {
-		size, err := length(in, '$')
+		size, err := readLength(in, '$')
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func command(in *bufio.Reader) ([][]byte, error) {
 	return args, nil
 }
 
-func length(in *bufio.Reader, mark byte) (int, error) {
+func readLength(in *bufio.Reader, mark byte) (int, error) {
 	line, err := in.ReadSlice('\n')
 	if err != nil {
 		return 0, err

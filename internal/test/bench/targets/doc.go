@@ -1,3 +1,3 @@
-// Package targets owns what is measured: stores of one or more processes on the loopback, with their
-// data in a temporary folder.
+// Package targets starts the systems that bench measures, as loopback processes with data in a temporary
+// directory.
 package targets

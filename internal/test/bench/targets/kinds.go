@@ -13,34 +13,34 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// servers is the least number that has two copies of each key.
+// servers is the minimum for two replicas of each key.
 const servers = 2
 
-// Redis is a redis-server that keeps nothing on disk. The settings are further flags of it.
+// Redis returns a redis-server without persistence. The settings are additional flags.
 func Redis(settings ...string) Kind {
 	return Kind{Name: "redis", start: func(ctx context.Context, p *Target) error {
 		if err := p.redis("server", p.Addr.Port(), append([]string{"--appendonly", "no"}, settings...)...); err != nil {
 			return err
 		}
-		return p.answers(ctx, "PING")
+		return p.awaitReply(ctx, "PING")
 	}}
 }
 
-// RedisReplica is a redis-server with a replica. Both sync each write, and a client waits for both.
+// RedisReplica returns a redis-server with a replica. Both sync each write, and clients wait for both.
 func RedisReplica() Kind {
 	return Kind{Name: "redis-replica", Confirm: "WAIT 1 0", start: func(ctx context.Context, p *Target) error {
 		synced := []string{"--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"}
 		if err := p.redis("master", p.Addr.Port(), synced...); err != nil {
 			return err
 		}
-		if err := p.answers(ctx, "PING"); err != nil {
+		if err := p.awaitReply(ctx, "PING"); err != nil {
 			return err
 		}
 		of := []string{"--replicaof", "127.0.0.1 " + strconv.Itoa(int(p.Addr.Port()))}
 		if err := p.redis("replica", testbed.FreePort().Port(), append(of, synced...)...); err != nil {
 			return err
 		}
-		return p.answers(ctx, "WAIT", 1, 0)
+		return p.awaitReply(ctx, "WAIT", 1, 0)
 	}}
 }
 
@@ -54,7 +54,7 @@ func (p *Target) redis(name string, port uint16, args ...string) error {
 	}, args...)})
 }
 
-// Store is a router with two servers. The settings are further flags of the router.
+// Store returns a router with two servers. The settings are additional router flags.
 func Store(name string, b testbed.Binaries, settings ...string) Kind {
 	return Kind{Name: name, start: func(ctx context.Context, p *Target) error {
 		links := testbed.FreePort().String()
@@ -64,12 +64,12 @@ func Store(name string, b testbed.Binaries, settings ...string) Kind {
 		if err := p.program("router", b.Router, args...); err != nil {
 			return err
 		}
-		return p.servers(ctx, b, "--router", links)
+		return p.startServers(ctx, b, "--router", links)
 	}}
 }
 
-// servers starts those of a store, and waits until they are in sync.
-func (p *Target) servers(ctx context.Context, b testbed.Binaries, args ...string) error {
+// startServers starts a store's servers, and waits until they are in sync.
+func (p *Target) startServers(ctx context.Context, b testbed.Binaries, args ...string) error {
 	for n := range servers {
 		if err := p.program(fmt.Sprint("server-", n), b.Server, append(args, "--number", strconv.Itoa(n))...); err != nil {
 			return err
@@ -80,7 +80,8 @@ func (p *Target) servers(ctx context.Context, b testbed.Binaries, args ...string
 	return testbed.AllInSync(ctx, client, servers, startTimeout)
 }
 
-// Trio is Store with three routers. Clients ask router 0, which founds the group and so leads it.
+// ThreeRouters is like Store, with three routers. Clients connect to router 0, which bootstraps the raft
+// group and therefore leads it.
 func Trio(b testbed.Binaries) Kind {
 	return Kind{Name: "trio", start: func(ctx context.Context, p *Target) error {
 		free := func() string { return testbed.FreePort().String() }
@@ -93,7 +94,7 @@ func Trio(b testbed.Binaries) Kind {
 				return err
 			}
 		}
-		return p.servers(ctx, b, "--router", strings.Join(links, ","), "--secret-file", secret)
+		return p.startServers(ctx, b, "--router", strings.Join(links, ","), "--secret-file", secret)
 	}}
 }
 
@@ -103,8 +104,7 @@ func (p *Target) program(name, binary string, args ...string) error {
 	})
 }
 
-// Control is a program that never changes: see Serve. By it the figures of two machines can be
-// compared.
+// Control returns a fixed baseline for comparing machines. See Serve.
 func Control() Kind {
 	return Kind{Name: "control", start: func(ctx context.Context, p *Target) error {
 		self, err := os.Executable()
@@ -114,6 +114,6 @@ func Control() Kind {
 		if err := p.run(&testbed.Program{Name: "control", Binary: self, Args: []string{"control", p.Addr.String()}}); err != nil {
 			return err
 		}
-		return p.answers(ctx, "GET", "key")
+		return p.awaitReply(ctx, "GET", "key")
 	}}
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// Tick is the unit of processor time in /proc, the same on all of Linux' architectures that Go has.
+// Tick is the unit of CPU time in /proc. It is the same on all Linux architectures that Go supports.
 const Tick = 10 * time.Millisecond
 
-// CPU is the processor time that its processes have used, with their ended children (a redis-server
-// rewrites its log in one).
+// CPU returns the CPU time of the target's processes, including exited children, in which redis-server
+// rewrites its AOF.
 func (p *Target) CPU() (sum time.Duration, err error) {
 	for name := range p.processes {
 		used, err := p.CPUOf(name)
@@ -26,7 +26,7 @@ func (p *Target) CPU() (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// CPUOf is the processor time that one process has used since it was started.
+// CPUOf returns the CPU time that one process has used since it started.
 func (p *Target) CPUOf(name string) (time.Duration, error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.processes[name].Pid()))
 	if err != nil {
@@ -37,7 +37,7 @@ func (p *Target) CPUOf(name string) (time.Duration, error) {
 
 // processorTime adds up utime, stime, cutime and cstime: see proc_pid_stat(5).
 func processorTime(stat []byte) (sum time.Duration, err error) {
-	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]) // the name before may have blanks
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]) // the command name may contain spaces
 	if len(fields) < 15 {
 		return 0, fmt.Errorf("%q is no /proc/<pid>/stat", stat)
 	}
@@ -51,7 +51,7 @@ func processorTime(stat []byte) (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// Memory is what its processes hold of the machine's, in bytes, without the pages of files.
+// Memory returns the resident memory of the target's processes in bytes, excluding file-backed pages.
 func (p *Target) Memory() (sum int, err error) {
 	for _, program := range p.processes {
 		_, resident, shared, err := program.Memory()
@@ -63,5 +63,5 @@ func (p *Target) Memory() (sum int, err error) {
 	return sum, nil
 }
 
-// Disk is what its files take, in bytes.
+// Disk returns the size of the target's files, in bytes.
 func (p *Target) Disk() (int, error) { return testbed.Disk(p.folder) }

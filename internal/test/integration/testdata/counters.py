@@ -1,5 +1,5 @@
-# Clients of redis-py that try again three times, at 300 requests a second in all, until the input ends. Each
-# counts on a key of its own. Prints for how long nobody was answered, or the counters that are wrong.
+# Runs redis-py clients with three retries, at 300 requests per second in total, until stdin closes. Each
+# increments its own key. Prints the longest gap without a reply, or the counters that are wrong.
 import socket
 import sys
 import threading
@@ -8,9 +8,9 @@ import redis
 from redis.backoff import ExponentialBackoff
 from redis.retry import Retry
 
-CLIENTS, EACH = 10, 30  # a second
+CLIENTS, EACH = 10, 30  # requests per second and client
 ROUTERS = [address.rsplit(":", 1) for address in sys.argv[1].split(",")]
-# One name with three addresses, as a name server gives it.
+# Simulates a DNS name with three addresses.
 socket.getaddrinfo = lambda *_, **__: [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (host, int(port))) for host, port in ROUTERS]
 answered, wrong, over = [], [], threading.Event()
 

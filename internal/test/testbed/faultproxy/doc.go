@@ -1,5 +1,5 @@
-// Package faultproxy owns the bad network of a test.
+// Package faultproxy implements a TCP proxy that injects network faults.
 //
-// It is a TCP proxy: each direction can be slowed down, held up or broken while connections live. Toxiproxy
-// knows no frames, and waits for a link that passes nothing before its rules change.
+// Each direction can be throttled, stalled or broken while connections are open. Rejected: Toxiproxy. It
+// does not know the link protocol's frames, and changing its rules blocks on a stalled link.
 package faultproxy

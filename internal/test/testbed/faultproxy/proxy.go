@@ -9,8 +9,7 @@ import (
 
 const dialTimeout = 2 * time.Second
 
-// Proxy listens on a port for its whole life, and connects whoever comes with the
-// upstream of the moment.
+// Proxy listens on a fixed port and forwards each new connection to the current upstream.
 type Proxy struct {
 	listener net.Listener
 	up, down *direction
@@ -27,19 +26,19 @@ type Proxy struct {
 	}
 }
 
-// pair is a connection and its continuation.
+// pair is an accepted connection (near) and its upstream connection (far).
 type pair struct {
 	near, far net.Conn
 	once      sync.Once
 	over      chan struct{}
 	freeze    sync.Once
-	frozen    chan struct{} // closed: it passes nothing any more, and does not end by itself
+	frozen    chan struct{} // once closed, the pair forwards nothing and stays open
 }
 
-// New is a proxy on the loopback, without an upstream.
+// New returns a proxy on a loopback port, without an upstream.
 func New() (*Proxy, error) { return Listen("127.0.0.1:0") }
 
-// Listen is New at an address.
+// Listen is like New, but listens on the given address.
 func Listen(address string) (*Proxy, error) {
 	l, err := net.Listen("tcp", address)
 	if err != nil {
@@ -52,20 +51,20 @@ func Listen(address string) (*Proxy, error) {
 	return p, nil
 }
 
-// Addr is where it listens.
+// Addr returns the listening address.
 func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
-// Upstream says where connections made from now on lead; empty = nowhere, they are reset.
+// Upstream sets the destination of new connections. If it is empty, they are reset.
 func (p *Proxy) Upstream(address string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.upstream = address
 }
 
-// Up sets the rules of what flows to the upstream.
+// Up sets the rules for traffic to the upstream.
 func (p *Proxy) Up(r Rules) { p.up.set(r) }
 
-// Down sets the rules of what flows from the upstream.
+// Down sets the rules for traffic from the upstream.
 func (p *Proxy) Down(r Rules) { p.down.set(r) }
 
 // Both sets the rules of both directions.
@@ -74,14 +73,14 @@ func (p *Proxy) Both(r Rules) {
 	p.Down(r)
 }
 
-// refuse makes it reset new connections, or stop doing so.
+// refuse sets whether new connections are reset.
 func (p *Proxy) refuse(refuse bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.refuse = refuse
 }
 
-// Heal lifts all rules. Connections that suffered from them live on.
+// Heal clears all rules. Existing connections stay open.
 func (p *Proxy) Heal() {
 	p.refuse(false)
 	p.Both(Rules{})
@@ -94,22 +93,22 @@ func (p *Proxy) Cut() {
 	}
 }
 
-// Freeze makes the present connections half-open: neither side hears of the other again, not even
-// that it is gone. New connections work. Cut ends the frozen ones.
+// Freeze makes the existing connections half-open: neither side receives anything more, not even a close.
+// New connections work normally. Cut ends the frozen ones.
 func (p *Proxy) Freeze() {
 	for _, c := range p.list() {
 		c.freeze.Do(func() { close(c.frozen) })
 	}
 }
 
-// Connections counts those made so far, and those of them that have ended.
+// Connections returns how many connections were established, and how many of those have ended.
 func (p *Proxy) Connections() (made, ended int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.made, p.mu.ended
 }
 
-// Close ends it with all its connections.
+// Close stops the proxy and resets its connections.
 func (p *Proxy) Close() {
 	p.mu.Lock()
 	p.mu.closed = true
@@ -142,20 +141,20 @@ func (p *Proxy) accept() {
 		p.running.Add(1)
 		go func() {
 			defer p.running.Done()
-			p.connect(near)
+			p.forward(near)
 		}()
 	}
 }
 
-// connect serves one connection to its end.
-func (p *Proxy) connect(near net.Conn) {
-	c := p.pair(near)
+// forward proxies one connection until it ends.
+func (p *Proxy) forward(near net.Conn) {
+	c := p.dialUpstream(near)
 	if c == nil {
-		breakOff(near)
+		abortConn(near)
 		return
 	}
-	up := &pump{d: p.up, from: c.near, to: c.far, over: c.over, frozen: c.frozen, reset: c.reset, queue: make(chan chunk, queued)}
-	down := &pump{d: p.down, from: c.far, to: c.near, over: c.over, frozen: c.frozen, reset: c.reset, queue: make(chan chunk, queued)}
+	up := &pump{d: p.up, from: c.near, to: c.far, over: c.over, frozen: c.frozen, reset: c.reset, queue: make(chan chunk, maxQueued)}
+	down := &pump{d: p.down, from: c.far, to: c.near, over: c.over, frozen: c.frozen, reset: c.reset, queue: make(chan chunk, maxQueued)}
 	var both sync.WaitGroup
 	both.Add(2)
 	go func() { defer both.Done(); up.run() }()
@@ -168,7 +167,7 @@ func (p *Proxy) connect(near net.Conn) {
 	p.mu.Unlock()
 }
 
-func (p *Proxy) pair(near net.Conn) *pair {
+func (p *Proxy) dialUpstream(near net.Conn) *pair {
 	p.mu.Lock()
 	upstream, refuse := p.mu.upstream, p.mu.refuse || p.mu.closed
 	p.mu.Unlock()
@@ -183,7 +182,7 @@ func (p *Proxy) pair(near net.Conn) *pair {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.closed {
-		breakOff(far)
+		abortConn(far)
 		return nil
 	}
 	p.mu.pairs[c] = struct{}{}
@@ -191,7 +190,7 @@ func (p *Proxy) pair(near net.Conn) *pair {
 	return c
 }
 
-// close ends a connection whose both ends have come: the kernel still delivers what was written.
+// close closes both sides gracefully, so the kernel still delivers pending data.
 func (c *pair) close() {
 	c.once.Do(func() {
 		close(c.over)
@@ -200,17 +199,17 @@ func (c *pair) close() {
 	})
 }
 
-// reset breaks the connection off on both sides.
+// reset aborts the connection on both sides.
 func (c *pair) reset() {
 	c.once.Do(func() {
 		close(c.over)
-		breakOff(c.near)
-		breakOff(c.far)
+		abortConn(c.near)
+		abortConn(c.far)
 	})
 }
 
-// breakOff closes with a reset: what was not read is lost.
-func breakOff(conn net.Conn) {
+// abortConn closes with a TCP reset, which discards unread data.
+func abortConn(conn net.Conn) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.SetLinger(0)
 	}

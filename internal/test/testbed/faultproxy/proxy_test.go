@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// rig is a proxy before a peer that the test speaks for.
+// rig is a proxy with one connection, both ends of which the test controls.
 type rig struct {
 	*Proxy
 	near, far net.Conn
@@ -52,7 +52,7 @@ func (r *rig) send(t *testing.T, text string) {
 	check(t, err)
 }
 
-func (r *rig) arrives(t *testing.T, want string) {
+func (r *rig) expectData(t *testing.T, want string) {
 	t.Helper()
 	check(t, r.far.SetReadDeadline(time.Now().Add(10*time.Second)))
 	got := make([]byte, len(want))
@@ -61,7 +61,7 @@ func (r *rig) arrives(t *testing.T, want string) {
 	}
 }
 
-func (r *rig) silent(t *testing.T) {
+func (r *rig) expectSilence(t *testing.T) {
 	t.Helper()
 	check(t, r.far.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 	if n, err := r.far.Read(make([]byte, 1)); n > 0 || err == io.EOF {
@@ -72,13 +72,13 @@ func (r *rig) silent(t *testing.T) {
 func TestHoldIsLifted(t *testing.T) {
 	r := newRig(t)
 	r.send(t, "one")
-	r.arrives(t, "one")
+	r.expectData(t, "one")
 	r.Up(Rules{Hold: true})
 	r.send(t, "two")
-	r.near.Close() // the end is held too
-	r.silent(t)
+	r.near.Close() // EOF is held too
+	r.expectSilence(t)
 	r.Heal()
-	r.arrives(t, "two")
+	r.expectData(t, "two")
 	if _, err := r.far.Read(make([]byte, 1)); err != io.EOF {
 		t.Fatalf("the end is %v", err)
 	}
@@ -88,7 +88,7 @@ func TestDropIsOneWay(t *testing.T) {
 	r := newRig(t)
 	r.Up(Rules{Drop: true})
 	r.send(t, "lost")
-	r.silent(t)
+	r.expectSilence(t)
 	_, err := r.far.Write([]byte("back"))
 	check(t, err)
 	got := make([]byte, 4)
@@ -96,7 +96,7 @@ func TestDropIsOneWay(t *testing.T) {
 	check(t, err)
 	r.Heal()
 	r.send(t, "found")
-	r.arrives(t, "found")
+	r.expectData(t, "found")
 }
 
 func TestPiecesAndLatency(t *testing.T) {
@@ -104,7 +104,7 @@ func TestPiecesAndLatency(t *testing.T) {
 	r.Up(Rules{Piece: 1, Latency: 30 * time.Millisecond, Rate: 10000})
 	began := time.Now()
 	r.send(t, "abc")
-	r.arrives(t, "abc")
+	r.expectData(t, "abc")
 	if d := time.Since(began); d < 30*time.Millisecond {
 		t.Errorf("it took %v", d)
 	}
@@ -147,7 +147,7 @@ func TestFrozenHidesTheEnd(t *testing.T) {
 	r.Freeze()
 	r.send(t, "lost")
 	r.near.Close()
-	r.silent(t)
+	r.expectSilence(t)
 	r.Cut()
 	r.ended(t)
 }

@@ -9,29 +9,29 @@ import (
 
 const (
 	readBytes = 16 << 10
-	// queued bounds the chunks between the two ends, so that a held direction pushes back as a full
-	// network does.
-	queued = 64
+	// maxQueued bounds the chunks in flight, so that a stalled direction applies backpressure like a
+	// congested network.
+	maxQueued = 64
 )
 
-// chunk is what one read brought.
+// chunk is the result of one read.
 type chunk struct {
 	data []byte
 	at   time.Time
-	end  error // nothing comes behind it
+	end  error // if set, this is the last chunk
 }
 
-// pump carries one direction of one connection.
+// pump copies one direction of one connection and applies the rules.
 type pump struct {
 	d        *direction
 	from, to net.Conn
-	over     <-chan struct{} // the connection was broken off
-	frozen   <-chan struct{} // the connection is half-open
-	reset    func()          // breaks it off
+	over     <-chan struct{} // closed when the connection ends
+	frozen   <-chan struct{} // closed when the connection becomes half-open
+	reset    func()          // aborts the connection
 	queue    chan chunk
 
-	serial int // of the rules under which left was counted
-	left   int // bytes
+	serial int // serial of the rules that sent refers to
+	sent   int // bytes forwarded under these rules
 	rest   []byte
 }
 
@@ -42,7 +42,7 @@ func (p *pump) run() {
 		case <-p.over:
 			return
 		case c := <-p.queue:
-			if !p.pass(c) {
+			if !p.forwardChunk(c) {
 				return
 			}
 		}
@@ -56,7 +56,7 @@ func (p *pump) read() {
 		n, err := p.from.Read(data)
 		data = data[:n]
 		if rules.Frames != nil {
-			data = p.mangle(data, rules.Frames)
+			data = p.transformFrames(data, rules.Frames)
 		}
 		if !p.put(chunk{data, time.Now(), err}) || err != nil {
 			return
@@ -73,8 +73,9 @@ func (p *pump) put(c chunk) bool {
 	}
 }
 
-// mangle cuts what has come into frames: a length of four bytes, little-endian, and as many bytes.
-func (p *pump) mangle(data []byte, f func([]byte) []byte) (out []byte) {
+// transformFrames splits the input into frames (a 4-byte little-endian length and a payload) and applies f
+// to each complete one.
+func (p *pump) transformFrames(data []byte, f func([]byte) []byte) (out []byte) {
 	p.rest = append(p.rest, data...)
 	for len(p.rest) >= 4 {
 		n := 4 + int(binary.LittleEndian.Uint32(p.rest))
@@ -87,8 +88,8 @@ func (p *pump) mangle(data []byte, f func([]byte) []byte) (out []byte) {
 	return out
 }
 
-// pass lets one chunk leave as the rules want; false = the direction is at its end.
-func (p *pump) pass(c chunk) bool {
+// forwardChunk forwards one chunk according to the rules. It returns false when this direction has ended.
+func (p *pump) forwardChunk(c chunk) bool {
 	data := c.data
 	for {
 		select {
@@ -99,7 +100,7 @@ func (p *pump) pass(c chunk) bool {
 		}
 		rules, serial, changed := p.d.get()
 		if serial != p.serial {
-			p.serial, p.left = serial, 0
+			p.serial, p.sent = serial, 0
 		}
 		switch wait := time.Until(c.at.Add(rules.Latency)); {
 		case rules.Hold:
@@ -113,7 +114,7 @@ func (p *pump) pass(c chunk) bool {
 			}
 			continue
 		case rules.Drop || len(data) == 0:
-			return c.end == nil || p.end(c.end)
+			return c.end == nil || p.forwardEnd(c.end)
 		}
 		n, ok := p.write(data, &rules)
 		if data = data[n:]; !ok {
@@ -122,7 +123,8 @@ func (p *pump) pass(c chunk) bool {
 	}
 }
 
-// wait is for a change of the rules, or so long; false = the connection was broken off.
+// wait blocks until the rules change or d, if positive, has passed. It returns false if the connection has
+// ended.
 func (p *pump) wait(changed <-chan struct{}, d time.Duration) bool {
 	var timeout <-chan time.Time
 	if d > 0 {
@@ -139,7 +141,7 @@ func (p *pump) wait(changed <-chan struct{}, d time.Duration) bool {
 	return true
 }
 
-// write writes one piece.
+// write writes as much of data as the rules allow at once.
 func (p *pump) write(data []byte, r *Rules) (n int, ok bool) {
 	n = len(data)
 	if r.Piece > 0 {
@@ -149,14 +151,14 @@ func (p *pump) write(data []byte, r *Rules) (n int, ok bool) {
 		n = min(n, max(1, r.Rate/20))
 	}
 	if r.ResetAfter > 0 {
-		n = min(n, r.ResetAfter-p.left)
+		n = min(n, r.ResetAfter-p.sent)
 	}
 	if _, err := p.to.Write(data[:n]); err != nil {
 		p.reset()
 		return 0, false
 	}
-	p.left += n
-	if r.ResetAfter > 0 && p.left >= r.ResetAfter {
+	p.sent += n
+	if r.ResetAfter > 0 && p.sent >= r.ResetAfter {
 		p.reset()
 		return n, false
 	}
@@ -167,8 +169,9 @@ func (p *pump) write(data []byte, r *Rules) (n int, ok bool) {
 	return n, true
 }
 
-// end passes the end on: after a clean one the other direction may still have bytes.
-func (p *pump) end(err error) bool {
+// forwardEnd propagates the end of the stream. EOF only half-closes, since the other direction may still
+// have data.
+func (p *pump) forwardEnd(err error) bool {
 	if tcp, ok := p.to.(*net.TCPConn); ok && err == io.EOF {
 		_ = tcp.CloseWrite()
 	} else {

@@ -5,24 +5,23 @@ import (
 	"time"
 )
 
-// Rules are what befalls the bytes of one direction. The zero value passes everything on at once.
+// Rules describes the faults of one direction. The zero value forwards everything immediately.
 type Rules struct {
-	// Hold keeps bytes, and the end of the connection, until it is lifted: a clogged link, or half
-	// of a half-open one.
+	// Hold withholds data and EOF until it is cleared, like a congested or half-open link.
 	Hold bool
-	// Drop throws bytes away that have not left yet; the connection stays.
+	// Drop discards data that has not been forwarded yet. The connection stays open.
 	Drop bool
-	// Latency is between the arrival of bytes and their leaving.
+	// Latency delays each chunk.
 	Latency time.Duration
-	// Rate is in bytes a second; 0 = as fast as it goes.
+	// Rate limits the bandwidth, in bytes per second. 0 is unlimited.
 	Rate int
-	// Piece is the most bytes of one write; 0 = any.
+	// Piece is the maximum size of one write. 0 is unlimited.
 	Piece int
-	// ResetAfter breaks the connection off, with a reset, once so many bytes have left under these
-	// rules; 0 = never.
+	// ResetAfter resets the connection once this many bytes were forwarded under these rules. 0 means
+	// never.
 	ResetAfter int
-	// Frames is given whole frames of the link protocol, and returns the bytes to pass on for each;
-	// nil = bytes pass as they come. It applies to connections made while it is set.
+	// Frames, if set, receives each complete frame of the link protocol and returns the bytes to forward
+	// instead. It applies to connections established while it is set.
 	Frames func(frame []byte) []byte `json:"-"`
 }
 
@@ -32,7 +31,7 @@ type direction struct {
 		sync.Mutex
 		rules   Rules
 		changed chan struct{} // closed by the next change
-		serial  int           // of the rules
+		serial  int           // incremented by each change
 	}
 }
 
@@ -51,7 +50,7 @@ func (d *direction) set(r Rules) {
 	d.mu.changed = make(chan struct{})
 }
 
-// get gives the rules, their number, and a channel that is closed when they change.
+// get returns the rules, their serial, and a channel that is closed when they change.
 func (d *direction) get() (Rules, int, <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,4 +1,5 @@
-// Command proxy owns the link of one server whose store runs in containers. Its rules come by HTTP.
+// Command proxy runs a fault proxy in a container, between one server and the router. It receives its rules
+// over HTTP.
 package main
 
 import (

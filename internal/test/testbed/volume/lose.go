@@ -8,8 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
-// lose removes keys from a server's volume, as if they had never been written. One that is not there
-// is an error, since then nothing is lost.
+// lose removes keys from a server's volume as if they had never been written. A missing key is an error,
+// because the fault would have no effect.
 func lose(dir string, database kv.DB, keys []string) (err error) {
 	store, err := valuelog.Open(dir, valuelog.Options{})
 	if err != nil {

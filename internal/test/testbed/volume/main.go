@@ -1,5 +1,8 @@
-// Command volume owns what is done to a volume while nobody uses it: empty DIR, copy FROM TO, lose DIR
-// DATABASE KEY...
+// Command volume modifies the volume of a stopped container. Usage:
+//
+//	volume empty DIR
+//	volume copy FROM TO
+//	volume lose DIR DATABASE KEY...
 package main
 
 import (
@@ -34,7 +37,7 @@ func run(args []string) error {
 	return fmt.Errorf("%q is none of: empty DIR, copy FROM TO, lose DIR DATABASE KEY [KEY]", args)
 }
 
-// empty removes everything in a folder, and keeps the folder: it is where a volume is mounted.
+// empty removes the contents of dir. It keeps dir itself, which is a mount point.
 func empty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -48,8 +51,8 @@ func empty(dir string) error {
 	return nil
 }
 
-// replace makes to hold what from holds, and nothing else. A copy of nothing is refused: it would
-// be a wipe.
+// replace replaces the contents of to with those of from. It rejects an empty source, which would amount to
+// a wipe.
 func replace(from, to string) error {
 	entries, err := os.ReadDir(from)
 	if err == nil && len(entries) == 0 {

@@ -1,4 +1,4 @@
-# What Django 4's own cache for Redis sends. Debian's Django is older, so its calls are repeated here.
+# The commands of Django 4's built-in Redis cache, reproduced here because Debian's Django is older.
 import pickle
 import sys
 import redis

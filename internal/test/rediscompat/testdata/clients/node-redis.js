@@ -1,4 +1,4 @@
-// node-redis: what is called at once goes out as one pipeline, multi() as a transaction.
+// node-redis: concurrent calls are sent as one pipeline, and multi() as a transaction.
 const redis = require('redis');
 const db = redis.createClient({ url: `redis://127.0.0.1:${process.argv[2]}`, socket: { reconnectStrategy: () => 50 } });
 db.on('error', () => {}); // it connects again

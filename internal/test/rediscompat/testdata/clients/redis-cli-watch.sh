@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What operators look at with redis-cli. Of what measures something, only the words are shown.
+# The monitoring modes of redis-cli. Measured numbers are removed from the output.
 port=$1
 cli() { redis-cli -p "$port" "$@"; }
 while read -r _; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# redis-cli and redis-benchmark. Of what measures something, only the words are shown.
+# redis-cli and redis-benchmark. Measured numbers are removed from the output.
 cli() { redis-cli -p "$port" "$@"; }
 port=$1
 while read -r _; do

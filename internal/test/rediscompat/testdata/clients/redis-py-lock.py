@@ -1,4 +1,4 @@
-# redis-py's Lock, as Django, Celery and many more use it. It is freed by a script.
+# redis-py's Lock, as Django, Celery and many more use it. A script releases it.
 import sys
 import redis
 

@@ -1,4 +1,4 @@
-// Command go owns jobs of Go's libraries: go-redis, redsync and rueidis with its cache.
+// Command go runs the jobs for Go libraries: go-redis, redsync, and rueidis with client-side caching.
 package main
 
 import (
@@ -67,7 +67,7 @@ func show(cmds []redis.Cmder, err error) { fmt.Println(cmds, err) }
 
 func locks(db *redis.Client) {
 	pool := redsync.New(goredis.NewPool(db))
-	// It waits for an answer for a 20th of the expiry.
+	// The reply timeout of redsync is a twentieth of the expiry.
 	options := []redsync.Option{redsync.WithTries(1), redsync.WithExpiry(20 * time.Minute)}
 	one, other := pool.NewMutex("job", options...), pool.NewMutex("job", options...)
 	fmt.Println(one.Lock(), other.Lock() != nil)
@@ -76,8 +76,8 @@ func locks(db *redis.Client) {
 	fmt.Println(one.Unlock())
 }
 
-// cached reads a key twice, the second time out of the client's memory; a write of another client
-// makes it ask again.
+// cached reads a key twice, the second time from the client-side cache. Another client's write
+// invalidates the entry.
 func cached(addr string) {
 	db, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}})
 	if err != nil {

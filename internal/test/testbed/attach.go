@@ -2,8 +2,8 @@ package testbed
 
 import "os"
 
-// Made is a store whose containers were made elsewhere: ids has them by service. Whoever made them removes
-// them, after Destroy.
+// AttachContainers wraps existing containers, given as IDs by service. The caller removes them after
+// calling Destroy.
 func Made(ids map[string]string, clients, ops string) *Containers {
 	return &Containers{Clients: clients, Ops: ops, dir: ".", env: os.Environ(), ids: ids, saved: map[string]string{}}
 }

@@ -16,9 +16,9 @@ func impair(nodes ...int) (h health) {
 	return h
 }
 
-// simulate runs a judge for half a minute, and returns the violation as text.
-func simulate(step func(j *judge) health) string {
-	j := newJudge()
+// simulate runs a checker for 30 s, and returns the violation as text.
+func simulate(step func(j *checker) health) string {
+	j := newChecker()
 	for j.now < 30*time.Second {
 		j.advance(tick, step(j))
 	}
@@ -45,7 +45,7 @@ func TestLiveness(t *testing.T) {
 		{"no writes", health{}, []service{answering, reading}, "served MSET"},
 		{"no writes with a full disk", health{fullDisk: true}, []service{answering, reading}, "<nil>"},
 	} {
-		got := simulate(func(j *judge) health {
+		got := simulate(func(j *checker) health {
 			for _, s := range c.served {
 				j.recordServed(2, s)
 			}
@@ -59,7 +59,7 @@ func TestLiveness(t *testing.T) {
 
 func TestEachChangeRestartsTheLimit(t *testing.T) {
 	for every, want := range map[time.Duration]string{4 * time.Second: "<nil>", 6 * time.Second: "LIVENESS"} {
-		if got := simulate(func(j *judge) health { return health{changes: int(j.now / every)} }); !strings.HasPrefix(got, want) {
+		if got := simulate(func(j *checker) health { return health{changes: int(j.now / every)} }); !strings.HasPrefix(got, want) {
 			t.Errorf("a change every %v: got %q, want %q", every, got, want)
 		}
 	}
@@ -83,12 +83,12 @@ func TestHonesty(t *testing.T) {
 		{"a deposed leader", "/leads", []service{answering, reading, writing}, always, "HONESTY"},
 		{"an isolated router", "/serving", []service{answering, reading, writing}, always, "HONESTY"},
 	} {
-		got := simulate(func(j *judge) health {
+		got := simulate(func(j *checker) health {
 			for _, s := range c.served {
 				j.recordServed(1, s)
 			}
 			j.recordProbe(probe{0, c.probe}, j.now, c.fine(j.now))
-			return impair(0, 2) // probes must be honest without a majority too
+			return impair(0, 2) // probes must be accurate without a majority too
 		})
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
@@ -100,7 +100,7 @@ func TestStarvedTimeDoesNotCount(t *testing.T) {
 	for _, c := range []struct{ elapsed, starved, want time.Duration }{
 		{tick, 0, tick},
 		{tick, tick / 2, tick / 2},
-		{tick, 3 * tick, leastCredit},
+		{tick, 3 * tick, minCredit},
 		{10 * time.Second, 0, tick}, // the whole machine was paused
 	} {
 		if got := creditTime(c.elapsed, c.starved); got != c.want {
@@ -122,7 +122,7 @@ func TestPlan(t *testing.T) {
 				if !slices.Contains(kinds, f.kind) || f.kind == wipe && hasKind(round[:n], wipe) {
 					t.Fatalf("round %d has a kind that was not asked for, or two wipes: %+v", i, round)
 				}
-				if len(f.targets) == 0 || f.lasts < 500*time.Millisecond || f.kind == pause && f.lasts > limit {
+				if len(f.targets) == 0 || f.lasts < 500*time.Millisecond || f.kind == pause && f.lasts > livenessLimit {
 					t.Fatalf("round %d has %+v", i, f)
 				}
 			}

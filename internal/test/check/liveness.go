@@ -10,47 +10,47 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// Span is a time on the history's clock.
+// Span is an interval on the history's clock.
 type Span struct{ From, To int64 }
 
-// Outage is a time in which a server, or the router, could not be expected to answer.
+// Outage is an interval in which a server or the router was not expected to respond.
 type Outage struct {
 	Span
-	Server int // -1 = the router
+	Server int // -1 for the router
 	Action string
 }
 
-// Liveness is what LIVE is judged by.
+// Liveness holds the inputs of the LIVE rule.
 type Liveness struct {
 	Outages   []Outage
-	Placement map[string][]int // the servers of the keys that are looked at
-	Bound     time.Duration    // for an answer on a key whose servers are all well
-	Stalls    []Span           // the machine that the clients run on stood still: no answer could be seen then
+	Placement map[string][]int // servers by key; other keys are not checked
+	Bound     time.Duration    // maximum latency for a key whose servers are all healthy
+	Stalls    []Span           // stalls of the clients' machine, during which no reply could be observed
 }
 
-// Class is the operations on keys that were in the same case.
+// Class summarizes the operations that ran under the same fault condition.
 type Class struct {
 	Name   string  `json:"class"`
 	Count  int     `json:"operations"`
 	Failed int     `json:"failed"`
-	P50    float64 `json:"p50_ms"` // of those answered
+	P50    float64 `json:"p50_ms"` // of successful operations
 	P99    float64 `json:"p99_ms"`
 	Max    float64 `json:"max_ms"`
 }
 
-// The classes, by what was broken while an operation was under way.
+// The classes, by the components that were faulty during an operation.
 const (
 	Calm       = "calm"        // nothing
-	Healthy    = "healthy"     // servers, but none of the key's, and not the router
-	Degraded   = "degraded"    // one of the key's servers
+	Healthy    = "healthy"     // only servers that do not hold the key
+	Degraded   = "degraded"    // some of the key's servers
 	Gone       = "gone"        // all of them
 	Routerless = "router away" // the router
 )
 
 var classes = []string{Calm, Healthy, Degraded, Gone, Routerless}
 
-// Judge sorts the operations by class. It finds those that were refused, or took longer than the
-// bound, although all servers of their key were well.
+// Check classifies the operations. It reports those that failed or exceeded the bound although all servers
+// of their key were healthy.
 func (l Liveness) Judge(ops []history.Operation) ([]Class, []Finding) {
 	sorted := map[string]*sample{}
 	for _, name := range classes {
@@ -67,7 +67,7 @@ func (l Liveness) Judge(ops []history.Operation) ([]Class, []Finding) {
 		if class != Healthy {
 			continue
 		}
-		if why := l.late(op); why != "" {
+		if why := l.describeViolation(op); why != "" {
 			findings = append(findings, Finding{Live, op.Key, why})
 		}
 	}
@@ -109,11 +109,11 @@ func (l Liveness) class(op history.Operation, copies []int) string {
 
 func (s Span) overlaps(op history.Operation) bool { return op.Invoke < s.To && op.Return > s.From }
 
-// late says what is wrong with an operation that had to be answered; "" = nothing.
-func (l Liveness) late(op history.Operation) string {
+// describeViolation explains how an operation violates LIVE, or returns "".
+func (l Liveness) describeViolation(op history.Operation) string {
 	took := time.Duration(op.Return - op.Invoke)
-	allowed := l.Bound + l.stalled(Span{op.Invoke, op.Return})
-	what := fmt.Sprintf("a %s at %s, of a key whose servers were all well,", op.Kind, at(op.Invoke))
+	allowed := l.Bound + l.stallTime(Span{op.Invoke, op.Return})
+	what := fmt.Sprintf("a %s at %s, of a key whose servers were all well,", op.Kind, formatTime(op.Invoke))
 	if op.Outcome != history.OK {
 		return fmt.Sprintf("%s ended with %q", what, op.Fault)
 	}
@@ -123,8 +123,8 @@ func (l Liveness) late(op history.Operation) string {
 	return ""
 }
 
-// WorstWrites is the longest time that an acknowledged write took, in milliseconds, by what was
-// done to a server of its key meanwhile. soon is how much later than that a write may have begun.
+// WorstWrites returns the maximum latency of acknowledged writes in milliseconds, by the fault injected
+// into one of the key's servers. Only writes in progress within soon of the fault's start count.
 func (l Liveness) WorstWrites(ops []history.Operation, soon time.Duration) map[string]float64 {
 	worst := map[string]float64{}
 	for _, op := range ops {
@@ -142,8 +142,8 @@ func (l Liveness) WorstWrites(ops []history.Operation, soon time.Duration) map[s
 	return worst
 }
 
-// Gaps are the five longest times in which nobody was answered while this machine did not stand still, the
-// longest first.
+// Gaps returns the five longest intervals without a successful reply, longest first. Machine stalls are
+// subtracted.
 func (l Liveness) Gaps(ops []history.Operation) []time.Duration {
 	var answered []int64
 	for _, op := range ops {
@@ -155,14 +155,14 @@ func (l Liveness) Gaps(ops []history.Operation) []time.Duration {
 	list := []time.Duration{0}
 	for i := range answered[1:] {
 		gap := Span{answered[i], answered[i+1]}
-		list = append(list, time.Duration(gap.To-gap.From)-l.stalled(gap))
+		list = append(list, time.Duration(gap.To-gap.From)-l.stallTime(gap))
 	}
 	slices.SortFunc(list, func(a, b time.Duration) int { return cmp.Compare(b, a) })
 	return list[:min(5, len(list))]
 }
 
-// stalled is for how much of a time this machine stood still.
-func (l Liveness) stalled(in Span) (sum time.Duration) {
+// stallTime returns how long the machine was stalled during an interval.
+func (l Liveness) stallTime(in Span) (sum time.Duration) {
 	for _, s := range l.Stalls {
 		sum += time.Duration(max(0, min(s.To, in.To)-max(s.From, in.From)))
 	}
@@ -171,7 +171,7 @@ func (l Liveness) stalled(in Span) (sum time.Duration) {
 
 func milliseconds(op history.Operation) float64 { return float64(op.Return-op.Invoke) / 1e6 }
 
-// sample is the latencies of a class.
+// sample collects the latencies of a class.
 type sample struct {
 	count, failed int
 	answered      []float64 // milliseconds

@@ -11,10 +11,9 @@ import (
 	"unicode"
 )
 
-// talks are conversations of several clients. A line is the name of a client and its commands, with
-// semicolons between those that are sent in one go. Who has a capital letter speaks RESP3. {x} is
-// the id of client x.
-var talks = map[string]string{
+// conversations are scripts for several clients. A line holds a client's name and its commands, pipelined
+// if separated by semicolons. Clients with uppercase names use RESP3. {x} is the ID of client x.
+var conversations = map[string]string{
 	"subscribe": `
 		a UNSUBSCRIBE; PUNSUBSCRIBE; SUBSCRIBE a b a; PSUBSCRIBE a* b*; SSUBSCRIBE s
 		a PING; PING x; PING x y; GET k; HELLO 3; MULTI; EXEC; PUBLISH a x; NOPE; SUBSCRIBE
@@ -94,18 +93,18 @@ var talks = map[string]string{
 		A SET k 1; FLUSHALL`,
 }
 
-// RunTold lets several clients of the store, and of a real redis-server, talk in the same way. What
-// each is told must be the same after every line. Both are emptied.
+// RunPushes runs the conversations on the store and on a real redis-server. After every line, each client
+// must have received the same replies and push messages. Both are flushed.
 func RunTold(t *testing.T, addr string) {
 	theirs := StartRedis(t)
-	for name, script := range talks {
+	for name, script := range conversations {
 		t.Run(name, func(t *testing.T) {
-			a, b := newParty(t, addr), newParty(t, theirs)
-			a.tell("x FLUSHALL")
-			b.tell("x FLUSHALL")
+			a, b := newClientSet(t, addr), newClientSet(t, theirs)
+			a.runLine("x FLUSHALL")
+			b.runLine("x FLUSHALL")
 			for line := range strings.Lines(strings.TrimSpace(script)) {
 				line = strings.TrimSpace(line)
-				if got, want := a.tell(line), b.tell(line); got != want {
+				if got, want := a.runLine(line), b.runLine(line); got != want {
 					t.Fatalf("%s\nstore\n%s\nredis\n%s", line, got, want)
 				}
 			}
@@ -113,19 +112,18 @@ func RunTold(t *testing.T, addr string) {
 	}
 }
 
-// RunTalks is RunTold with generated conversations: clients subscribe, publish, and do other things
-// meanwhile.
+// RunRandomPushes is like RunPushes, with generated conversations that mix pub/sub and other commands.
 func RunTalks(t *testing.T, addr string, talks, length int) {
 	theirs := StartRedis(t)
 	for seed := range talks {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			a, b := newParty(t, addr), newParty(t, theirs)
-			a.tell("x FLUSHALL")
-			b.tell("x FLUSHALL")
+			a, b := newClientSet(t, addr), newClientSet(t, theirs)
+			a.runLine("x FLUSHALL")
+			b.runLine("x FLUSHALL")
 			g := newGenerator(rand.New(rand.NewSource(int64(seed))))
 			for range length {
 				line := g.line()
-				if got, want := a.tell(line), b.tell(line); got != want {
+				if got, want := a.runLine(line), b.runLine(line); got != want {
 					t.Fatalf("%s\nstore\n%s\nredis\n%s", line, got, want)
 				}
 			}
@@ -133,16 +131,16 @@ func RunTalks(t *testing.T, addr string, talks, length int) {
 	}
 }
 
-// line makes a line of a talk.
+// line generates a line of a conversation.
 func (g *generator) line() string {
 	var list []string
 	for range 1 + g.rng.Intn(4) {
-		list = append(list, g.said())
+		list = append(list, g.pubsubCommand())
 	}
 	return g.pick("a", "b", "A", "B") + " " + strings.Join(list, "; ")
 }
 
-func (g *generator) said() string {
+func (g *generator) pubsubCommand() string {
 	channel := func() string { return g.pick("a", "b", "ab", "abc") }
 	some := func() string { return strings.Join([]string{channel(), channel()}[:1+g.rng.Intn(2)], " ") }
 	switch g.rng.Intn(12) {
@@ -162,26 +160,26 @@ func (g *generator) said() string {
 	return g.pick("SET k 1", "GET k", "INCR k", "DEL k", "MGET k l", "NOPE", "EVAL return{1,'x'} 0", "SELECT 1", "ECHO")
 }
 
-// party are the clients of one side.
-type party struct {
+// clientSet holds the clients of one side.
+type clientSet struct {
 	t       *testing.T
 	addr    string
 	clients map[string]*peer
 	ids     map[string]string
 }
 
-func newParty(t *testing.T, addr string) *party {
-	return &party{t, addr, map[string]*peer{}, map[string]string{}}
+func newClientSet(t *testing.T, addr string) *clientSet {
+	return &clientSet{t, addr, map[string]*peer{}, map[string]string{}}
 }
 
-func (p *party) client(name string) *peer {
+func (p *clientSet) client(name string) *peer {
 	if c := p.clients[name]; c != nil {
 		return c
 	}
 	c := dial(p.t, p.addr)
 	p.clients[name] = c
 	if unicode.IsUpper(rune(name[0])) {
-		greet(p.t, c)
+		useRESP3(p.t, c)
 	}
 	id, err := c.call("CLIENT", "ID")
 	if err != nil {
@@ -193,8 +191,8 @@ func (p *party) client(name string) *peer {
 
 var reference = regexp.MustCompile(`\{(\w)\}`)
 
-// tell carries out a line, and returns what each client has received since.
-func (p *party) tell(line string) string {
+// runLine executes a line, and returns the output that each client has received since the previous one.
+func (p *clientSet) runLine(line string) string {
 	name, commands, _ := strings.Cut(line, " ")
 	for _, m := range reference.FindAllStringSubmatch(commands, -1) {
 		p.client(m[1])
@@ -208,22 +206,22 @@ func (p *party) tell(line string) string {
 	if err := sender.send(data); err != nil {
 		p.t.Fatal(err)
 	}
-	heard := []string{name + ": " + p.heard(sender)}
+	heard := []string{name + ": " + p.drain(sender)}
 	for other, c := range p.clients {
 		if c != sender {
-			heard = append(heard, other+": "+p.heard(c))
+			heard = append(heard, other+": "+p.drain(c))
 		}
 	}
 	slices.Sort(heard[1:])
 	if strings.Contains(commands, "CLIENT") {
-		return p.unnamed(strings.Join(heard, "\n"))
+		return p.replaceIDs(strings.Join(heard, "\n"))
 	}
-	return greeting.ReplaceAllString(strings.Join(heard, "\n"), "hello")
+	return helloReply.ReplaceAllString(strings.Join(heard, "\n"), "hello")
 }
 
-// heard is what a client has received up to now. A message and an answer may change places.
-func (p *party) heard(c *peer) string {
-	if err := c.send(encode(nil, []string{"PING", mark})); err != nil {
+// drain returns a client's pending output. Messages and replies may arrive in either order.
+func (p *clientSet) drain(c *peer) string {
+	if err := c.send(encode(nil, []string{"PING", endMarker})); err != nil {
 		p.t.Fatal(err)
 	}
 	var list []string
@@ -232,17 +230,17 @@ func (p *party) heard(c *peer) string {
 		if err != nil {
 			p.t.Fatal(err)
 		}
-		if strings.Contains(r.String(), mark) {
+		if strings.Contains(r.String(), endMarker) {
 			break
 		}
-		list = append(list, single(r)...)
+		list = append(list, splitInvalidation(r)...)
 	}
 	slices.Sort(list)
 	return strings.Join(slices.Compact(list), "\n   ")
 }
 
-// single takes an invalidation of several keys apart. Redis may put some into one message.
-func single(r reply) (list []string) {
+// splitInvalidation splits an invalidation into one per key, because Redis may batch them.
+func splitInvalidation(r reply) (list []string) {
 	n := len(r.list)
 	if n < 2 || r.list[n-2].text != "invalidate" && r.list[n-2].text != "__redis__:invalidate" || len(r.list[n-1].list) < 2 {
 		return []string{r.String()}
@@ -255,42 +253,42 @@ func single(r reply) (list []string) {
 	return list
 }
 
-// greeting is the answer of HELLO, which tells versions.
-var greeting = regexp.MustCompile(`%7\(.*`)
+// helloReply matches the reply to HELLO, which contains versions.
+var helloReply = regexp.MustCompile(`%7\(.*`)
 
-// unnamed replaces the clients' ids by their names.
-func (p *party) unnamed(s string) string {
+// replaceIDs replaces the clients' IDs with their names.
+func (p *clientSet) replaceIDs(s string) string {
 	for name, id := range p.ids {
 		s = regexp.MustCompile(`:`+id+`\b`).ReplaceAllString(s, ":"+strings.ToLower(name))
 	}
 	return s
 }
 
-// RunEvents runs generated programs on the store and on a real redis-server. Their keyspace
-// notifications must be the same after each command. Both are emptied.
+// RunEvents runs generated programs on the store and on a real redis-server. Their keyspace notifications
+// must match after each command. Both are flushed.
 func RunEvents(t *testing.T, addr string, programs, length int) {
 	theirs := StartRedis(t)
 	for seed := range programs {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			a, b := newParty(t, addr), newParty(t, theirs)
-			for _, p := range []*party{a, b} {
-				p.tell("w FLUSHALL; CONFIG SET notify-keyspace-events KEg$")
-				p.tell("e PSUBSCRIBE __key*")
+			a, b := newClientSet(t, addr), newClientSet(t, theirs)
+			for _, p := range []*clientSet{a, b} {
+				p.runLine("w FLUSHALL; CONFIG SET notify-keyspace-events KEg$")
+				p.runLine("e PSUBSCRIBE __key*")
 			}
 			g := newGenerator(rand.New(rand.NewSource(int64(seed))))
-			g.counted = true // without scripts, of which the store refuses some
+			g.counted = true // excludes scripts, some of which the store rejects
 			for range length {
 				c := g.next()
-				for _, p := range []*party{a, b} {
+				for _, p := range []*clientSet{a, b} {
 					if _, err := p.clients["w"].call(c.words...); err != nil {
 						t.Fatal(c, p.addr, err)
 					}
 				}
-				if got, want := a.heard(a.clients["e"]), b.heard(b.clients["e"]); got != want {
+				if got, want := a.drain(a.clients["e"]), b.drain(b.clients["e"]); got != want {
 					t.Fatalf("%v\nstore\n   %s\nredis\n   %s", c, got, want)
 				}
 			}
-			newParty(t, addr).tell("x CONFIG SET notify-keyspace-events KE") // w may be within a transaction
+			newClientSet(t, addr).runLine("x CONFIG SET notify-keyspace-events KE") // w may be within a transaction
 		})
 	}
 }

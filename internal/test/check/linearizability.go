@@ -9,25 +9,25 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 )
 
-// fresh asks porcupine whether the register is linearizable.
-func (r *register) fresh(timeout time.Duration) []Finding {
+// checkLinearizable checks the register's history with porcupine.
+func (r *register) checkLinearizable(timeout time.Duration) []Finding {
 	if len(r.reads) == 0 {
 		return nil // writes alone are always linearizable
 	}
-	switch porcupine.CheckOperationsTimeout(model, r.linearize(), timeout) {
+	switch porcupine.CheckOperationsTimeout(model, r.porcupineHistory(), timeout) {
 	case porcupine.Ok:
 		return nil
 	case porcupine.Illegal:
-		return []Finding{{Fresh, r.key, "is not a linearizable register: " + r.suspicion()}}
+		return []Finding{{Fresh, r.key, "is not a linearizable register: " + r.explainViolation()}}
 	}
 	return []Finding{{Undecided, r.key, fmt.Sprintf("no answer within %v for %d writes and %d reads",
 		timeout, len(r.writes), len(r.reads))}}
 }
 
-// linearize is the register's history for porcupine. A write of unknown outcome that no read saw is
-// left out: values are unique, so any order with it is an order without it, and each one kept
-// doubles the search.
-func (r *register) linearize() []porcupine.Operation {
+// porcupineHistory converts the register's history. It omits writes of unknown outcome that no read
+// observed. Values are unique, so any valid order stays valid without them, and each one would double the
+// search.
+func (r *register) porcupineHistory() []porcupine.Operation {
 	seen := map[string]bool{}
 	for _, read := range r.reads {
 		seen[read.Value] = true
@@ -51,13 +51,13 @@ func event(op history.Operation) porcupine.Operation {
 	}
 }
 
-// access is a read that was answered value, or a write of it; "" = none.
+// access is a read that returned value, or a write of value. "" means absent.
 type access struct {
 	read  bool
 	value string
 }
 
-// model is a register that holds nothing at first.
+// model is an initially empty register.
 var model = porcupine.Model{
 	Init: func() any { return "" },
 	Step: func(state, input, _ any) (bool, any) {
@@ -70,30 +70,31 @@ var model = porcupine.Model{
 	DescribeOperation: func(input, _ any) string {
 		a := input.(access)
 		if a.read {
-			return "read " + named(a.value)
+			return "read " + formatValue(a.value)
 		}
-		return "write " + named(a.value)
+		return "write " + formatValue(a.value)
 	},
 }
 
-// suspicion points at a read that cannot be right by itself, if there is one; the register may also
-// be wrong only as a whole.
-func (r *register) suspicion() string {
+// explainViolation describes a read that is stale on its own, if there is one. The history may also be
+// invalid only as a whole.
+func (r *register) explainViolation() string {
 	for _, read := range r.reads {
-		if s := r.stale(read); s != "" {
+		if s := r.describeStale(read); s != "" {
 			return s
 		}
 	}
 	return fmt.Sprintf("%d writes and %d reads that no order explains", len(r.writes), len(r.reads))
 }
 
-// stale tells that an acknowledged write lies wholly between what the read saw and the read.
-func (r *register) stale(read history.Operation) string {
-	explained := r.lastExplanation(read.Value)
+// describeStale returns a description if an acknowledged write lies entirely between the write that read
+// observed and read itself. Otherwise it returns "".
+func (r *register) describeStale(read history.Operation) string {
+	explained := r.latestWriteTime(read.Value)
 	for _, w := range r.writes {
 		if w.Outcome == history.OK && w.Invoke > explained && w.Return < read.Invoke {
 			return fmt.Sprintf("a read at %s was answered %s, though %s of %s was acknowledged at %s",
-				at(read.Invoke), named(read.Value), w.Kind, named(w.Value), at(w.Return))
+				formatTime(read.Invoke), formatValue(read.Value), w.Kind, formatValue(w.Value), formatTime(w.Return))
 		}
 	}
 	return ""

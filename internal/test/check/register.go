@@ -8,17 +8,17 @@ import (
 
 const never = math.MaxInt64
 
-// register is the history of one key, with the failed writes set apart.
+// register is the history of one key. Failed writes are kept separately.
 type register struct {
 	key    string
-	writes []history.Operation // writes and deletes that happened or may have, ends tightened
-	reads  []history.Operation // answered ones
-	byID   map[string]int      // value to index in writes
-	failed map[string]bool     // values of writes that surely did nothing
+	writes []history.Operation // writes and deletes that took effect or may have; see boundUnknownWrites
+	reads  []history.Operation // successful reads
+	byID   map[string]int      // index in writes by value
+	failed map[string]bool     // values of writes that definitely had no effect
 }
 
-// split sorts a history into registers.
-func split(ops []history.Operation) map[string]*register {
+// splitByKey groups a history into registers.
+func splitByKey(ops []history.Operation) map[string]*register {
 	registers := map[string]*register{}
 	for _, op := range ops {
 		r := registers[op.Key]
@@ -29,7 +29,7 @@ func split(ops []history.Operation) map[string]*register {
 		r.add(op)
 	}
 	for _, r := range registers {
-		r.tighten()
+		r.boundUnknownWrites()
 	}
 	return registers
 }
@@ -55,9 +55,9 @@ func (r *register) add(op history.Operation) {
 	r.writes = append(r.writes, op)
 }
 
-// tighten gives writes of unknown outcome their end: never, or the end of the first read that saw
-// their value, for by then they had happened. Values are unique, so the reader saw that very write.
-func (r *register) tighten() {
+// boundUnknownWrites sets the return time of each write of unknown outcome to the end of the first read
+// that observed it, or to never. Values are unique, so that read proves that this write had taken effect.
+func (r *register) boundUnknownWrites() {
 	for i := range r.writes {
 		if r.writes[i].Outcome == history.Unknown {
 			r.writes[i].Return = never

@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// NewProxied names a project in which the link of server 2 goes through a proxy.
+// NewProxied is like NewContainers, but routes the link of server 2 through a fault proxy.
 func NewProxied(ctx context.Context, dir, prefix string) (*Containers, error) {
 	s, err := NewContainers(ctx, dir, prefix, "chaos/proxy/compose.yml")
 	if err != nil {
@@ -24,9 +24,9 @@ func NewProxied(ctx context.Context, dir, prefix string) (*Containers, error) {
 	return s, nil
 }
 
-// BuildProxy makes the proxy's image.
+// BuildProxy builds the proxy's image.
 func (s *Containers) BuildProxy(ctx context.Context) error {
-	program, err := s.program(ctx, "proxy")
+	program, err := s.buildHelper(ctx, "proxy")
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (s *Containers) BuildProxy(ctx context.Context) error {
 	return err
 }
 
-// Spoil sets what befalls both directions of the link. It waits for the proxy to be there.
+// SetProxyRules applies rules to both directions of the proxied link. It retries until the proxy is up.
 func (s *Containers) Spoil(ctx context.Context, rules faultproxy.Rules) error {
 	text, err := json.Marshal(rules)
 	if err != nil {

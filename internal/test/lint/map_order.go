@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// ordered are the packages whose results must not depend on the order of a map.
+// ordered lists the packages whose results must not depend on map iteration order.
 var ordered = []string{"internal/coord", "internal/server/replica"}
 
-// orderMark on the line of a range over a map says why its order can't be seen outside.
+// orderMark exempts a range over a map. It must be followed by the reason why the order is not observable.
 const orderMark = "//lint:order "
 
 // mapOrder finds ranges over maps in the ordered packages.
@@ -41,7 +41,7 @@ func mapRanges(t *tree, all *typed, dir string) (found []finding) {
 	return found
 }
 
-// orderMarks are the lines that carry the mark with a reason.
+// orderMarks returns the lines that have an orderMark with a reason.
 func orderMarks(t *tree, f *file) map[int]bool {
 	lines := map[int]bool{}
 	for _, group := range f.ast.Comments {
@@ -74,11 +74,11 @@ func overMap(info *types.Info, x ast.Expr) bool {
 	return ok && id.Name == "maps"
 }
 
-// typed checks the repository's own packages as far as the rules need it: what comes from outside
-// is left unknown, so that nothing but the source is read.
+// typed type-checks the repository's packages as far as the rules need. External imports stay unresolved,
+// so that only the source is read.
 type typed struct {
 	fset  *token.FileSet
-	files map[string][]*file // by folder
+	files map[string][]*file // by directory
 	done  map[string]*types.Package
 	info  *types.Info
 }
@@ -105,7 +105,7 @@ func (all *typed) dirs() []string {
 	return dirs
 }
 
-// check types one package, and those of ours that it imports.
+// check type-checks a package and the repository packages that it imports.
 func (all *typed) check(dir string) *types.Package {
 	if p, ok := all.done[dir]; ok {
 		return p

@@ -16,14 +16,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// startTimeout is an end to waiting, not a demand.
+// startTimeout bounds the wait for a target to start. It is not a performance requirement.
 const startTimeout = time.Minute
 
-// Kind is a party that can be started.
+// Kind describes how to start a target.
 type Kind struct {
 	Name string
 
-	// Confirm is the command by which a client of it makes sure of its writes; empty = it need not.
+	// Confirm is the command that makes a client's writes durable, or empty if none is needed.
 	Confirm string
 
 	start func(context.Context, *Target) error
@@ -37,7 +37,7 @@ type Target struct {
 	processes map[string]*testbed.Program
 }
 
-// Start starts a party whose data are below the folder, and waits until it is ready.
+// Start starts a target with its data below the directory, and waits until it is ready.
 func (k Kind) Start(ctx context.Context, folder string) (*Target, error) {
 	p := &Target{Kind: k, Addr: testbed.FreePort(), folder: filepath.Join(folder, k.Name), processes: map[string]*testbed.Program{}}
 	if err := os.Mkdir(p.folder, 0o755); err != nil {
@@ -56,7 +56,7 @@ func (p *Target) run(program *testbed.Program) error {
 	return program.Start()
 }
 
-// Names gives the processes whose names begin like this.
+// Names returns the sorted names of the processes that have the prefix.
 func (p *Target) Names(prefix string) (list []string) {
 	for name := range p.processes {
 		if strings.HasPrefix(name, prefix) {
@@ -67,10 +67,10 @@ func (p *Target) Names(prefix string) (list []string) {
 	return list
 }
 
-// Kill ends one process at once.
+// Kill sends SIGKILL to one process.
 func (p *Target) Kill(name string) { p.processes[name].Kill() }
 
-// Lose kills a process for good. A party that has none of this name is as it was.
+// Remove kills a process permanently. It does nothing if the target has no such process.
 func (p *Target) Lose(name string) {
 	if p.processes[name] != nil {
 		p.Kill(name)
@@ -78,7 +78,7 @@ func (p *Target) Lose(name string) {
 	}
 }
 
-// Again starts a process that was killed, with the data it had. If wiped is set, it has none.
+// Restart starts a killed process. If wiped is set, it first removes the process's data.
 func (p *Target) Again(name string, wiped bool) error {
 	if wiped {
 		if err := os.RemoveAll(p.processes[name].Dir); err != nil {
@@ -88,8 +88,8 @@ func (p *Target) Again(name string, wiped bool) error {
 	return p.processes[name].Start()
 }
 
-// answers waits until a client gets an answer that is no error.
-func (p *Target) answers(ctx context.Context, command ...any) error {
+// awaitReply retries a command until it succeeds.
+func (p *Target) awaitReply(ctx context.Context, command ...any) error {
 	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true, ReadTimeout: startTimeout, Protocol: 2})
 	defer client.Close()
 	return testbed.Until(ctx, startTimeout, p.Name+" answers", func(ctx context.Context) (bool, string) {
@@ -98,7 +98,7 @@ func (p *Target) answers(ctx context.Context, command ...any) error {
 	})
 }
 
-// logs is the end of what its processes said.
+// logs returns the last log lines of each process.
 func (p *Target) logs() (text string) {
 	for _, program := range p.processes {
 		text += fmt.Sprintf("%s: %s\n", program.Name, program.Tail(5))
@@ -106,7 +106,7 @@ func (p *Target) logs() (text string) {
 	return text
 }
 
-// Stop ends its processes at once and removes its data.
+// Stop kills the target's processes and removes its data.
 func (p *Target) Stop() error {
 	for name := range p.processes {
 		p.Kill(name)

@@ -33,7 +33,8 @@ func writeExpiredCertificate(t *testing.T) string {
 	return file
 }
 
-// An expired certificate fails /healthz, but no probe on which a router is restarted or loses its clients.
+// An expired certificate fails /healthz, but not the probes that restart a router or take it out of
+// service.
 func TestExpiredCertificateIsReported(t *testing.T) {
 	t.Parallel()
 	file := writeExpiredCertificate(t)
@@ -45,10 +46,10 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 		must(t, err)
 		defer store.Close()
 		store.Servers = nil
-		s := &story{T: t, Processes: store, ctx: t.Context()}
+		s := &scenario{T: t, Processes: store, ctx: t.Context()}
 		must(t, s.Start(s.ctx))
 		for _, p := range s.Routers {
-			s.says(p, "ended on")
+			s.awaitLog(p, "ended on")
 			ops := p.Args[len(p.Args)-1]
 			for route, want := range map[string]string{"/healthz": "ended on", "/livez": "ok\n", "/serving": "ok\n"} {
 				s.until(route+" says "+want, func(context.Context) (bool, string) {

@@ -10,25 +10,24 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// alone reads the copies of one server while all the others are down, so that no other can help it
-// out.
-func (a Audit) alone(ctx context.Context, server int, keys map[int][]string, final check.Final) error {
+// readIsolated reads the replicas of one server while all other servers are down.
+func (a Audit) readIsolated(ctx context.Context, server int, keys map[int][]string, final check.Final) error {
 	a.Say("reading what server %d holds while it is alone", server)
 	if err := a.isolate(ctx, server); err != nil {
 		return err
 	}
 	err := eachDatabase(a.Address, keys, func(client *redis.Client, database int, list []string) error {
-		return readCopies(ctx, client, server, database, list, final)
+		return readReplicas(ctx, client, server, database, list, final)
 	})
 	if err != nil {
 		return err
 	}
-	return a.together(ctx)
+	return a.startAll(ctx)
 }
 
-// isolate kills all the other servers. The router begins anew: one that remembers what it answered
-// stops at once, where it is asked for what a copy has lost, and the loss would have no name. It
-// ends in an orderly way, so that no read of this audit writes anything.
+// isolate kills all other servers and restarts the routers. A router that remembers its earlier replies
+// would stop at once on reading a record that a replica has lost, and the audit could not name the key. The
+// routers stop gracefully, so that no audit read causes a write.
 func (a Audit) isolate(ctx context.Context, server int) error {
 	for _, router := range a.Routers {
 		if err := a.Stack.Stop(ctx, router); err != nil {
@@ -50,13 +49,13 @@ func (a Audit) isolate(ctx context.Context, server int) error {
 			return err
 		}
 	}
-	return a.states(ctx, want)
+	return a.awaitStates(ctx, want)
 }
 
-// together starts whatever is down, and waits until it is in sync.
-func (a Audit) together(ctx context.Context) error {
+// startAll starts the stopped servers and waits until all are in sync.
+func (a Audit) startAll(ctx context.Context) error {
 	for i := range a.Servers {
-		if err := a.Stack.Start(ctx, a.Service(i)); err != nil { // nothing happens to one that runs
+		if err := a.Stack.Start(ctx, a.Service(i)); err != nil { // no effect on a running server
 			return err
 		}
 	}
@@ -65,22 +64,22 @@ func (a Audit) together(ctx context.Context) error {
 	return testbed.AllInSync(ctx, client, a.Servers, a.Limit)
 }
 
-func (a Audit) states(ctx context.Context, want map[int]string) error {
+func (a Audit) awaitStates(ctx context.Context, want map[int]string) error {
 	client := load.Client(a.Address, 0)
 	defer client.Close()
 	return testbed.States(ctx, client, want, a.Limit)
 }
 
-// readCopies reads the keys that have a copy on the server, and puts the values into final.
-func readCopies(ctx context.Context, client *redis.Client, server, database int, keys []string, final check.Final) error {
+// readReplicas reads the keys that have a replica on the server, and stores the values in final.
+func readReplicas(ctx context.Context, client *redis.Client, server, database int, keys []string, final check.Final) error {
 	var mine []string
 	for _, key := range keys {
-		if copyOn(final[load.Name(database, key)], server) != nil {
+		if replicaOn(final[load.Name(database, key)], server) != nil {
 			mine = append(mine, key)
 		}
 	}
-	return inBatches(ctx, client, mine, askGet(ctx), func(key string, reply redis.Cmder) error {
-		c := copyOn(final[load.Name(database, key)], server)
+	return inBatches(ctx, client, mine, queueGet(ctx), func(key string, reply redis.Cmder) error {
+		c := replicaOn(final[load.Name(database, key)], server)
 		c.Fault = ""
 		value, err := valueOf(reply)
 		if err != nil {
@@ -91,8 +90,8 @@ func readCopies(ctx context.Context, client *redis.Client, server, database int,
 	})
 }
 
-// copyOn is the copy of a key on a server; nil if it has none there.
-func copyOn(k check.Key, server int) *check.Copy {
+// replicaOn returns the key's replica on a server, or nil.
+func replicaOn(k check.Key, server int) *check.Copy {
 	for i := range k.Copies {
 		if k.Copies[i].Server == server {
 			return &k.Copies[i]

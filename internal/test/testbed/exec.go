@@ -12,25 +12,25 @@ import (
 	"sync"
 )
 
-// run runs a command in a folder and gives what it printed; what it complained is in the error.
+// run executes an external command in dir and returns its stdout. On failure, the error includes the end of
+// stderr.
 func run(ctx context.Context, dir string, env []string, name string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
 	cmd.Env = env
-	var out, complaint bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &complaint
+	var out, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil {
-		return out.String(), fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, tail(complaint.String(), 40))
+		return out.String(), fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, tail(stderr.String(), 40))
 	}
 	return out.String(), nil
 }
 
-// docker runs a docker command.
 func docker(ctx context.Context, args ...string) (string, error) {
 	return run(ctx, "", nil, "docker", args...)
 }
 
-// inspect is what Docker knows of a service's container, in a template of its own.
+// inspect returns the output of docker inspect for a service's container, formatted by a Go template.
 func (s *Containers) inspect(ctx context.Context, service, format string) (string, error) {
 	id := s.ids[service]
 	if id == "" {
@@ -45,7 +45,7 @@ func tail(text string, lines int) string {
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
 }
 
-// composeCommand is the plugin where there is one, else docker-compose.
+// composeCommand returns the Compose plugin if it is installed, and otherwise docker-compose.
 func composeCommand(ctx context.Context) ([]string, error) {
 	if _, err := run(ctx, "", nil, "docker", "compose", "version"); err == nil {
 		return []string{"docker", "compose"}, nil
@@ -56,19 +56,19 @@ func composeCommand(ctx context.Context) ([]string, error) {
 	return nil, fmt.Errorf("neither `docker compose` nor `docker-compose` is here: install one of them")
 }
 
-// Ports that FreePort gives are below those that kernels give to who connects: of these, any may be taken
-// by the time that a program listens.
+// FreePort picks ports below the kernel's ephemeral range. An outgoing connection could take an ephemeral
+// port before the process listens on it.
 const firstPort, lastPort = 10_000, 32_000
 
-var given sync.Map // so that no port is given twice
+var usedPorts sync.Map // prevents returning a port twice
 
-// FreePort is an address of the loopback at which nobody listens.
+// FreePort returns an unused loopback address.
 func FreePort() netip.AddrPort {
 	for {
 		port := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), uint16(firstPort+rand.IntN(lastPort-firstPort)))
 		if l, err := net.Listen("tcp4", port.String()); err == nil {
 			l.Close()
-			if _, twice := given.LoadOrStore(port, true); !twice {
+			if _, twice := usedPorts.LoadOrStore(port, true); !twice {
 				return port
 			}
 		}

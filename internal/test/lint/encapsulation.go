@@ -10,15 +10,16 @@ import (
 	"strings"
 )
 
-// owned is the folder whose parts change their own fields only. A part is a struct that embeds step.Base.
-// What it offers to others are methods, so whoever reads its files knows all that can happen to it.
-const owned = "internal/coord"
+// encapsulatedDir is the directory whose components may assign only their own fields. A component is a
+// struct that embeds step.Base. Others must use its methods, so its files show every way in which its state
+// can change.
+const encapsulatedDir = "internal/coord"
 
-// foreignWrites finds assignments to what another part has.
+// foreignWrites finds assignments to the fields of another component.
 func foreignWrites(t *tree) (found []finding) {
-	checked, err := typesOf(t, owned)
+	checked, err := typesOf(t, encapsulatedDir)
 	if err != nil {
-		return []finding{{path: owned, text: err.Error()}}
+		return []finding{{path: encapsulatedDir, text: err.Error()}}
 	}
 	for _, f := range t.files {
 		info := checked[f.dir()]
@@ -45,7 +46,7 @@ func foreignWrites(t *tree) (found []finding) {
 	return found
 }
 
-// foreignField names the field that an assignment changes, if it is reached through another part.
+// foreignField returns the name of the assigned field, if it is reached through another component.
 func foreignField(info *types.Info, to ast.Expr) (name string) {
 	for {
 		switch e := to.(type) {
@@ -63,7 +64,7 @@ func foreignField(info *types.Info, to ast.Expr) (name string) {
 			if name == "" {
 				name = e.Sel.Name
 			}
-			if isPart(info.TypeOf(e.X)) {
+			if isComponent(info.TypeOf(e.X)) {
 				if _, receiver := e.X.(*ast.Ident); !receiver {
 					return name
 				}
@@ -75,8 +76,8 @@ func foreignField(info *types.Info, to ast.Expr) (name string) {
 	}
 }
 
-// isPart reports whether a type, or what it points to, embeds the Base that all parts share.
-func isPart(t types.Type) bool {
+// isComponent reports whether a type, or its pointee, embeds step.Base.
+func isComponent(t types.Type) bool {
 	if t == nil {
 		return false
 	}
@@ -92,7 +93,7 @@ func isPart(t types.Type) bool {
 	return false
 }
 
-// typesOf checks the packages at and below a folder. What they import comes from the build cache.
+// typesOf type-checks the packages at and below a directory. Their imports come from the build cache.
 func typesOf(t *tree, dir string) (map[string]*types.Info, error) {
 	exports, err := exportsOf("./" + dir + "/...")
 	if err != nil {
@@ -121,7 +122,7 @@ func typesOf(t *tree, dir string) (map[string]*types.Info, error) {
 	return checked, nil
 }
 
-// exportsOf returns the files with the exported types of packages and all that they import.
+// exportsOf returns the export data files of the matching packages and their dependencies.
 func exportsOf(pattern string) (map[string]string, error) {
 	out, err := run("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", module+strings.TrimPrefix(pattern, "."))
 	if err != nil {

@@ -16,19 +16,20 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
-// Accounts have Balance each at first, and clients move money between them. Whatever else happens, the sum of
-// all keys that hold money stays accountsTotal. They are in the databases 5 and 7.
+// The bank workload checks atomicity. Every account starts with the same balance, and clients transfer
+// money between accounts. Whatever fails, the sum over all account and purse keys must remain
+// accountsTotal.
 const (
 	accounts      = 300
 	balance       = 1000
 	accountsTotal = accounts * balance
 )
 
-var accountsIn = [...]int{5, 7}
+var accountDatabases = [...]int{5, 7}
 
-// OpenAccounts makes them.
+// OpenAccounts creates the accounts with their initial balance.
 func OpenAccounts(ctx context.Context, addr string) error {
-	db := redis.NewClient(&redis.Options{Addr: addr, DB: accountsIn[0]})
+	db := redis.NewClient(&redis.Options{Addr: addr, DB: accountDatabases[0]})
 	defer db.Close()
 	_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
 		for i := range accounts {
@@ -39,10 +40,10 @@ func OpenAccounts(ctx context.Context, addr string) error {
 	return err
 }
 
-// MoveMoney is a client that moves money until the context ends: between accounts, databases and names of
-// keys, by scripts and by transactions.
+// MoveMoney transfers money until ctx is done. It uses scripts and transactions, and moves money between
+// accounts, databases and renamed keys.
 func MoveMoney(ctx context.Context, addr string, seed int) {
-	db := redis.NewClient(&redis.Options{Addr: addr, DB: accountsIn[0], MaxRetries: -1, PoolSize: 1})
+	db := redis.NewClient(&redis.Options{Addr: addr, DB: accountDatabases[0], MaxRetries: -1, PoolSize: 1})
 	defer db.Close()
 	draw := rand.New(rand.NewPCG(uint64(seed), 0))
 	account := func() string { return fmt.Sprint("account:", draw.IntN(accounts)) }
@@ -56,9 +57,9 @@ func MoveMoney(ctx context.Context, addr string, seed int) {
 		_, _ = db.TxPipelined(ctx, func(p redis.Pipeliner) error {
 			p.DecrBy(ctx, from, n)
 			if i%3 == 1 {
-				p.Do(ctx, "SELECT", accountsIn[1])
+				p.Do(ctx, "SELECT", accountDatabases[1])
 				p.IncrBy(ctx, to, n)
-				p.Do(ctx, "SELECT", accountsIn[0])
+				p.Do(ctx, "SELECT", accountDatabases[0])
 				return nil
 			}
 			next := fmt.Sprint("purse:", seed, ":", i)
@@ -70,9 +71,10 @@ func MoveMoney(ctx context.Context, addr string, seed int) {
 	}
 }
 
-// CheckBackup demands that a backup has all the money, and that Redis would start on it.
+// CheckBackup checks that a backup contains exactly accountsTotal, and that redis-check-rdb, if installed,
+// accepts it.
 func CheckBackup(path string) error {
-	if n, err := moneyIn(path); n != accountsTotal || err != nil {
+	if n, err := sumBackup(path); n != accountsTotal || err != nil {
 		return fmt.Errorf("the sum is %d, not %d, %v", n, accountsTotal, err)
 	}
 	out, err := exec.Command("redis-check-rdb", path).CombinedOutput()
@@ -82,8 +84,8 @@ func CheckBackup(path string) error {
 	return nil
 }
 
-// moneyIn is the sum of what a backup has. A key that is there twice is an error.
-func moneyIn(path string) (sum int, err error) {
+// sumBackup returns the total money in a backup. A duplicate key is an error.
+func sumBackup(path string) (sum int, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return 0, err
@@ -109,13 +111,13 @@ func moneyIn(path string) (sum int, err error) {
 			return sum, fmt.Errorf("%s is in the file twice", name)
 		}
 		seen[name] = true
-		sum += money(r.DB, string(r.Key), string(value))
+		sum += balanceOf(r.DB, string(r.Key), string(value))
 	}
 }
 
-// money is what a key holds, if it is an account.
-func money(db int, key, value string) int {
-	if db != accountsIn[0] && db != accountsIn[1] || !strings.HasPrefix(key, "account:") && !strings.HasPrefix(key, "purse:") {
+// balanceOf returns the value of an account or purse key, and 0 for other keys.
+func balanceOf(db int, key, value string) int {
+	if db != accountDatabases[0] && db != accountDatabases[1] || !strings.HasPrefix(key, "account:") && !strings.HasPrefix(key, "purse:") {
 		return 0
 	}
 	n, _ := strconv.Atoi(value)

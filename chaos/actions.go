@@ -15,27 +15,27 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// do carries out a step, and notes on the timeline who suffers from when to when.
-func (t *trial) do(ctx context.Context, step schedule.Step) error {
+// runStep executes a step, and records on the timeline when its target's outage begins and ends.
+func (t *trial) runStep(ctx context.Context, step schedule.Step) error {
 	breaks := schedule.Mends(step.Action) != ""
 	if breaks {
 		t.broken[step.Target] = step.Action
 	}
 	atOnce := slices.Contains([]schedule.Action{schedule.Crash, schedule.Adopt, schedule.EndAdoption}, step.Action)
 	if breaks || atOnce {
-		t.line.Break(step.Target, string(step.Action))
+		t.timeline.Break(step.Target, string(step.Action))
 	}
-	if err := t.act(ctx, step); err != nil {
+	if err := t.applyAction(ctx, step); err != nil {
 		return fmt.Errorf("%v: %w", step, err)
 	}
 	if atOnce || schedule.Mends(t.broken[step.Target]) == step.Action {
-		t.line.Mend(step.Target)
+		t.timeline.Mend(step.Target)
 		delete(t.broken, step.Target)
 	}
 	return nil
 }
 
-func (t *trial) act(ctx context.Context, step schedule.Step) error {
+func (t *trial) applyAction(ctx context.Context, step schedule.Step) error {
 	s, target := t.stack, step.Target
 	if target == schedule.Leader {
 		if err := t.findLeader(ctx, step.Action); err != nil {
@@ -55,7 +55,7 @@ func (t *trial) act(ctx context.Context, step schedule.Step) error {
 	case schedule.Starve:
 		return t.starve(ctx, target)
 	case schedule.Delay, schedule.Narrow, schedule.Reset, schedule.Clear:
-		return s.Spoil(ctx, spoilt[step.Action])
+		return s.Spoil(ctx, linkFaults[step.Action])
 	case schedule.Settle:
 		return testbed.Converged(ctx, t.client, time.Now(), t.Heal)
 	case schedule.Adopt:
@@ -63,7 +63,7 @@ func (t *trial) act(ctx context.Context, step schedule.Step) error {
 	case schedule.EndAdoption:
 		return s.EndAdoption(ctx)
 	case schedule.Lose:
-		return t.lose(ctx, target)
+		return t.loseKeys(ctx, target)
 	}
 	simple, ok := map[schedule.Action]func(context.Context, string) error{
 		schedule.Start: s.Start, schedule.Pause: s.Pause, schedule.Resume: s.Resume, schedule.Cut: s.Cut, schedule.Crash: s.Crash,
@@ -75,10 +75,10 @@ func (t *trial) act(ctx context.Context, step schedule.Step) error {
 	return simple(ctx, target)
 }
 
-// findLeader notes who leads when the leader is to be broken.
+// findLeader resolves schedule.Leader to a service before a fault is injected.
 func (t *trial) findLeader(ctx context.Context, a schedule.Action) error {
 	if schedule.Mends(a) == "" {
-		return nil // it is the one that was broken
+		return nil // healing targets the former leader
 	}
 	list, err := testbed.AskRouters(ctx, t.client)
 	for _, r := range list {
@@ -89,24 +89,24 @@ func (t *trial) findLeader(ctx context.Context, a schedule.Action) error {
 	return err
 }
 
-// kill notes what a router had in its table and its buffer.
+// kill kills a container. For the router, it first records whether hints and buffered writes were pending.
 func (t *trial) kill(ctx context.Context, target string) error {
 	if target == schedule.Router {
 		short, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		c, err := testbed.AskConverged(short, t.client)
 		if err == nil && c.Owed > 0 && c.Buffered > 0 {
-			t.account.RouterFull++
+			t.result.RouterFull++
 		}
 	}
 	return t.stack.Kill(ctx, target)
 }
 
-// block lets nothing pass in one direction; where this host can't do that, both are cut.
+// block drops traffic in one direction. If this host cannot do that, it cuts both.
 func (t *trial) block(ctx context.Context, target string, d testbed.Direction) error {
 	err := t.stack.Block(ctx, target, d)
 	if errors.Is(err, testbed.ErrNoHost) {
-		say("%v: %s is cut off in both directions", err, target)
+		logf("%v: %s is cut off in both directions", err, target)
 		t.broken[target] = schedule.Cut
 		return t.stack.Cut(ctx, target)
 	}
@@ -123,8 +123,7 @@ func (t *trial) join(ctx context.Context, target string) error {
 	return t.stack.Join(ctx, target)
 }
 
-// starve lets the kernel kill a server for want of memory while clients write larger values than
-// usual, so that it needs some.
+// starve gets a server OOM-killed. Extra clients write large values meanwhile, to raise its memory use.
 func (t *trial) starve(ctx context.Context, target string) error {
 	burst := t.load
 	burst.Prefix += "burst-"
@@ -135,23 +134,22 @@ func (t *trial) starve(ctx context.Context, target string) error {
 	err := t.stack.Starve(ctx, target)
 	stop()
 	if err == nil {
-		t.account.MemoryKilled++
+		t.result.MemoryKilled++
 	}
 	return errors.Join(err, <-ended)
 }
 
-// lostAtOnce bounds the keys of each database that one silent loss takes.
-const lostAtOnce = 8
+// maxLostKeys bounds the keys per database that one silent loss removes.
+const maxLostKeys = 8
 
-// lose removes some of the keys that nobody writes any more from a server's volume. Clients read
-// them all the while.
-func (t *trial) lose(ctx context.Context, target string) error {
+// loseKeys removes some read-only keys from a server's volume. Clients keep reading them.
+func (t *trial) loseKeys(ctx context.Context, target string) error {
 	number := schedule.Number(target)
 	for database, keys := range t.load.KeptKeys() {
 		var lost []string
 		for _, key := range keys {
 			for _, server := range t.placement[load.Name(database, key)] {
-				if server == number && len(lost) < lostAtOnce {
+				if server == number && len(lost) < maxLostKeys {
 					lost = append(lost, key)
 				}
 			}
@@ -159,13 +157,13 @@ func (t *trial) lose(ctx context.Context, target string) error {
 		if err := t.stack.Lose(ctx, target, database, lost); err != nil {
 			return err
 		}
-		t.progress.tell("%s lost %s of database %d", target, strings.Join(lost, " "), database)
+		t.progress.printEvent("%s lost %s of database %d", target, strings.Join(lost, " "), database)
 	}
 	return nil
 }
 
-// spoilt is what befalls both directions of a link: an answer takes 0.8 s in all, above the deadline of
-// 500 ms; 8 KB/s; a connection is reset once it has carried 3,000 bytes.
-var spoilt = map[schedule.Action]faultproxy.Rules{
+// linkFaults holds the proxy rules for both directions of a link. The delay adds up to a round trip of 0.8
+// s, above the store's timeout of 500 ms.
+var linkFaults = map[schedule.Action]faultproxy.Rules{
 	schedule.Delay: {Latency: 400 * time.Millisecond}, schedule.Narrow: {Rate: 8 << 10}, schedule.Reset: {ResetAfter: 3000}, schedule.Clear: {},
 }

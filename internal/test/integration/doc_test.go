@@ -10,16 +10,16 @@ import (
 	"testing"
 )
 
-// TestEveryStoryIsListed keeps the package's comment and the stories together.
-func TestEveryStoryIsListed(t *testing.T) {
+// TestEveryScenarioIsListed keeps the list in doc.go in sync with the tests.
+func TestEveryScenarioIsListed(t *testing.T) {
 	text, err := os.ReadFile("doc.go")
 	must(t, err)
 	named := map[string]bool{}
 	for _, name := range regexp.MustCompile("Test[A-Za-z]+").FindAllString(string(text), -1) {
 		named[name] = true
 	}
-	for name, story := range tests(t) {
-		if story && !named[name] {
+	for name, isScenario := range listTests(t) {
+		if isScenario && !named[name] {
 			t.Errorf("%s is not in the list of doc.go", name)
 		}
 		delete(named, name)
@@ -29,8 +29,8 @@ func TestEveryStoryIsListed(t *testing.T) {
 	}
 }
 
-// tests are the test functions of this package; true for those that tell a story.
-func tests(t *testing.T) map[string]bool {
+// listTests returns the test functions of this package, and whether each calls runScenario.
+func listTests(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
 	entries, err := os.ReadDir(".")
@@ -43,17 +43,17 @@ func tests(t *testing.T) map[string]bool {
 		must(t, err)
 		for _, decl := range file.Decls {
 			if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") {
-				names[f.Name.Name] = tells(f)
+				names[f.Name.Name] = callsRunScenario(f)
 			}
 		}
 	}
 	return names
 }
 
-func tells(f *ast.FuncDecl) (found bool) {
+func callsRunScenario(f *ast.FuncDecl) (found bool) {
 	ast.Inspect(f, func(n ast.Node) bool {
 		id, ok := n.(*ast.Ident)
-		found = found || ok && id.Name == "tell"
+		found = found || ok && id.Name == "runScenario"
 		return !found
 	})
 	return found

@@ -4,14 +4,15 @@ import "go.uber.org/goleak"
 
 const pebble = "github.com/cockroachdb/pebble/v2"
 
-// FailedJournal is what a failed journal leaves: the store library's goroutines, held at the fence.
+// FailedJournal ignores the Pebble goroutines that stay blocked at the fence of a failed journal.
 func FailedJournal() []goleak.Option {
 	return []goleak.Option{
 		goleak.IgnoreAnyFunction("github.com/distributedstorage/ds/internal/router/journal.(*fence).hold"),
 		goleak.IgnoreAnyFunction(pebble + ".(*commitPipeline).publish"),
 		goleak.IgnoreAnyFunction(pebble + ".(*ConcurrencyLimitScheduler).periodicGranter"),
 		goleak.IgnoreAnyFunction(pebble + ".(*cleanupManager).mainLoop"),
-		goleak.IgnoreAnyFunction(pebble + ".(*DB).compact"), // these wait for what a held one has locked
+		// these wait for locks that a fenced goroutine holds
+		goleak.IgnoreAnyFunction(pebble + ".(*DB).compact"),
 		goleak.IgnoreAnyFunction(pebble + ".(*DB).flush"),
 		goleak.IgnoreAnyFunction(pebble + ".Open"),
 		goleak.IgnoreAnyFunction(pebble + ".(*DB).collectTableStats"),
@@ -20,8 +21,8 @@ func FailedJournal() []goleak.Option {
 	}
 }
 
-// ClosedPool is a closed pool of connections: it looks after a connection once more, within a
-// second, if nobody answered there.
+// ClosedPool ignores the redial goroutine of a closed go-redis pool. After a failed dial, it lives for up
+// to a second.
 func ClosedPool() goleak.Option {
 	return goleak.IgnoreAnyFunction("github.com/redis/go-redis/v9/internal/pool.(*ConnPool).tryDial")
 }

@@ -2,16 +2,16 @@ package check
 
 import "fmt"
 
-// conv compares the copies of a key with each other; one finding a key is enough.
-func conv(key string, final Key, copies int) []Finding {
-	reason := convReason(final, copies)
+// checkConvergence compares the replicas of a key. It returns at most one finding.
+func checkConvergence(key string, final Key, copies int) []Finding {
+	reason := divergence(final, copies)
 	if reason == "" {
 		return nil
 	}
 	return []Finding{{Conv, key, reason}}
 }
 
-func convReason(final Key, copies int) string {
+func divergence(final Key, copies int) string {
 	if final.Buffered {
 		return "is still in the buffer"
 	}
@@ -19,7 +19,7 @@ func convReason(final Key, copies int) string {
 		return fmt.Sprintf("has %d copies instead of %d", len(final.Copies), copies)
 	}
 	for _, c := range final.Copies {
-		if reason := copyReason(c); reason != "" {
+		if reason := replicaProblem(c); reason != "" {
 			return fmt.Sprintf("server %d %s", c.Server, reason)
 		}
 	}
@@ -35,8 +35,8 @@ func convReason(final Key, copies int) string {
 	return ""
 }
 
-// copyReason says what is wrong with one copy by itself.
-func copyReason(c Copy) string {
+// replicaProblem describes a defect of a single replica, or returns "".
+func replicaProblem(c Copy) string {
 	switch {
 	case c.Fault != "":
 		return "could not be read: " + c.Fault
@@ -45,11 +45,11 @@ func copyReason(c Copy) string {
 	case c.Owed:
 		return "is still owed it"
 	case (c.Kind == "live") != (c.Value != ""):
-		return fmt.Sprintf("says that it holds a record that is %s, and was read as %s", c.Kind, named(c.Value))
+		return fmt.Sprintf("says that it holds a record that is %s, and was read as %s", c.Kind, formatValue(c.Value))
 	}
 	return ""
 }
 
 func (c Copy) show() string {
-	return fmt.Sprintf("%s (%s, version %s, checksum %s)", named(c.Value), c.Kind, c.Version, c.Checksum)
+	return fmt.Sprintf("%s (%s, version %s, checksum %s)", formatValue(c.Value), c.Kind, c.Version, c.Checksum)
 }

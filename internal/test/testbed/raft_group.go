@@ -12,14 +12,15 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// NewGroup is NewProcesses with three routers. Proxies stand between them, and between servers and them.
+// NewGroup is like NewProcesses, but with a raft group of three routers. Fault proxies sit between the
+// routers, and between servers and routers.
 func NewGroup(b Binaries, dir string, settings ...string) (*Processes, error) {
 	s, err := NewProcesses(b, dir, settings...)
 	if err != nil {
 		return nil, err
 	}
 	s.Routers = nil
-	var routers, servers, doors []string
+	var routers, servers, serverAddrs []string
 	for n := range s.Between {
 		routers, servers = append(routers, FreePort().String()), append(servers, FreePort().String())
 		s.clients = append(s.clients, FreePort().String())
@@ -27,7 +28,7 @@ func NewGroup(b Binaries, dir string, settings ...string) (*Processes, error) {
 			return nil, err
 		}
 		s.Doors[n].Upstream(servers[n])
-		doors = append(doors, s.Doors[n].Addr())
+		serverAddrs = append(serverAddrs, s.Doors[n].Addr())
 	}
 	for n := range s.Between {
 		list := slices.Clone(routers)
@@ -49,32 +50,32 @@ func NewGroup(b Binaries, dir string, settings ...string) (*Processes, error) {
 	}
 	s.Router = s.Routers[0]
 	for _, p := range s.Servers {
-		p.Args[1] = strings.Join(doors, ",")
+		p.Args[1] = strings.Join(serverAddrs, ",")
 	}
 	return s, nil
 }
 
-// CutOff loses every byte between a router and the others: those that it sends, that it is sent, or both.
-// Without either, all is well again.
+// PartitionFromRouters drops the bytes that a router sends to the other routers, receives from them, or
+// both. If both flags are false, it heals the partition.
 func (s *Processes) CutOff(router *Program, sent, received bool) {
 	n := slices.Index(s.Routers, router)
 	for other := range s.Between {
 		if other == n {
 			continue
 		}
-		lose(s.Between[n][other], sent, received)
-		lose(s.Between[other][n], received, sent)
+		setDrop(s.Between[n][other], sent, received)
+		setDrop(s.Between[other][n], received, sent)
 	}
 }
 
-// LeaveServers is CutOff between a router and the servers.
+// PartitionFromServers is like PartitionFromRouters, for the links between a router and the servers.
 func (s *Processes) LeaveServers(router *Program, sent, received bool) {
-	lose(s.Doors[slices.Index(s.Routers, router)], received, sent)
+	setDrop(s.Doors[slices.Index(s.Routers, router)], received, sent)
 }
 
-// lose drops what flows through the proxy in either direction. Without any, it ends the connections that
-// stand: they lack what was lost.
-func lose(p *faultproxy.Proxy, up, down bool) {
+// setDrop selects the directions in which the proxy drops traffic. With neither, it resets the existing
+// connections, because their streams have gaps.
+func setDrop(p *faultproxy.Proxy, up, down bool) {
 	p.Up(faultproxy.Rules{Drop: up})
 	p.Down(faultproxy.Rules{Drop: down})
 	if !up && !down {
@@ -82,7 +83,7 @@ func lose(p *faultproxy.Proxy, up, down bool) {
 	}
 }
 
-// Leader is the router that says that it leads, or nil.
+// Leader returns the first router that reports itself as leader, or nil.
 func (s *Processes) Leader() *Program {
 	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, p := range s.Routers {

@@ -2,7 +2,7 @@ package schedule
 
 import "time"
 
-// killOne kills a server while it is written to, and starts it again.
+// killOne kills a server under load, and restarts it.
 func killOne(b *builder, target string) {
 	b.phase = target + " away"
 	b.kill(target)
@@ -11,14 +11,14 @@ func killOne(b *builder, target string) {
 	b.heal(target)
 }
 
-// crashOne kills a server's program, which is back before it is missed.
+// crashOne kills a server's process. Docker restarts it before it is considered down.
 func crashOne(b *builder, target string) {
 	b.phase = target + " crashes"
 	b.add(Crash, target)
 	b.wait(1)
 }
 
-func both(b *builder) {
+func killBothReplicas(b *builder) {
 	first, second := b.neighbours()
 	b.phase = first + " and " + second + " away"
 	b.kill(first)
@@ -35,7 +35,7 @@ func both(b *builder) {
 	b.heal(second)
 }
 
-func all(b *builder) {
+func killAllServers(b *builder) {
 	b.phase = "all servers away"
 	for _, i := range b.rng.Perm(b.servers) {
 		b.kill(Server(i))
@@ -48,10 +48,10 @@ func all(b *builder) {
 	}
 }
 
-// unseen is a little above the 2 s of silence after which a server is away.
-const unseen = 2500 * time.Millisecond
+// pastDownTimeout is slightly above the 2 s of silence after which a server is considered down.
+const pastDownTimeout = 2500 * time.Millisecond
 
-func routerFull(b *builder) {
+func killRouterWithBacklog(b *builder) {
 	first, second := b.neighbours()
 	b.phase = first + " and " + second + " away"
 	b.kill(first)
@@ -71,10 +71,10 @@ func routerFull(b *builder) {
 	b.heal(first)
 }
 
-func together(b *builder) {
-	killOne(b, Server(b.any()))
+func killSimultaneously(b *builder) {
+	killOne(b, Server(b.randomServer()))
 	b.wait(1)
-	bothKilled(b)
+	killRouterAndServer(b)
 	b.wait(1)
 	b.phase = "everything killed at once"
 	b.kill(Router)
@@ -86,8 +86,8 @@ func together(b *builder) {
 	b.wait(1)
 }
 
-func bothKilled(b *builder) {
-	victim := Server(b.any())
+func killRouterAndServer(b *builder) {
+	victim := Server(b.randomServer())
 	b.phase = "router and " + victim + " killed at once"
 	b.kill(Router, victim)
 	b.wait(1)
@@ -97,43 +97,44 @@ func bothKilled(b *builder) {
 	b.heal(victim)
 }
 
-// pauses are shorter than the deadline of 500 ms, between it and the 2 s that make a server away,
-// and much longer than both; the last is the router's own.
+// pauses freezes servers for less than the 500 ms request timeout, for between that and the 2 s failure
+// timeout, and for much longer than both. Finally it freezes the router.
 func pauses(b *builder) {
-	pauseOne(b, Server(b.any()), 200*time.Millisecond)
-	pauseOne(b, Server(b.any()), 1200*time.Millisecond)
-	pauseOne(b, Server(b.any()), 7*time.Second)
+	pauseOne(b, Server(b.randomServer()), 200*time.Millisecond)
+	pauseOne(b, Server(b.randomServer()), 1200*time.Millisecond)
+	pauseOne(b, Server(b.randomServer()), 7*time.Second)
 	pauseOne(b, Router, 1200*time.Millisecond)
 }
 
 func pauseOne(b *builder, target string, d time.Duration) {
 	b.phase = target + " paused for " + d.String()
-	b.breaks(Pause, target)
+	b.inject(Pause, target)
 	b.hold(d)
 	b.phase = target + " resumed"
 	b.heal(target)
 	b.wait(1)
 }
 
-// partitions are longer than the silence that makes a server away, but for the last: the link that
-// a side still believes in must survive it, or be replaced.
+// partitions cuts links for longer than the failure timeout. The last cut is shorter: a connection that one
+// side still considers open must survive it or be replaced.
 func partitions(b *builder) {
-	cutOne(b, Cut, Server(b.any()), " cut off", unseen+2*time.Second)
-	cutOne(b, Deafen, Server(b.any()), " hears nothing", unseen)
-	cutOne(b, Mute, Server(b.any()), " is not heard", unseen)
-	cutOne(b, Cut, Server(b.any()), " cut off for a moment", 800*time.Millisecond)
+	cutOne(b, Cut, Server(b.randomServer()), " cut off", pastDownTimeout+2*time.Second)
+	cutOne(b, Deafen, Server(b.randomServer()), " hears nothing", pastDownTimeout)
+	cutOne(b, Mute, Server(b.randomServer()), " is not heard", pastDownTimeout)
+	cutOne(b, Cut, Server(b.randomServer()), " cut off for a moment", 800*time.Millisecond)
 }
 
 func cutOne(b *builder, how Action, target, phase string, d time.Duration) {
 	b.phase = target + phase
-	b.breaks(how, target)
+	b.inject(how, target)
 	b.hold(d)
 	b.phase = target + " on the network again"
 	b.heal(target)
 	b.wait(1)
 }
 
-// wipeOne is what operators are told: never wipe a server while another is owed something.
+// wipeOne waits for convergence first. Operators must likewise never wipe a server while hints are pending
+// for another.
 func wipeOne(b *builder, target string) {
 	b.phase = "settling, before " + target + " is wiped"
 	b.settle()
@@ -148,8 +149,7 @@ func wipeOne(b *builder, target string) {
 	b.settle()
 }
 
-// restoreOne copies a volume while its server is down, and puts the copy back when it has become
-// old.
+// restoreOne saves the volume of a stopped server, and restores it once it is outdated.
 func restoreOne(b *builder, target string) {
 	b.phase = target + "'s volume is copied"
 	b.kill(target)
@@ -170,7 +170,7 @@ func restoreOne(b *builder, target string) {
 	b.settle()
 }
 
-// loseSome settles first: what is lost must be on the other copy.
+// loseSome waits for convergence first, so that the other replica has the lost keys.
 func loseSome(b *builder, target string) {
 	b.phase = "settling, before " + target + " loses keys"
 	b.settle()
@@ -183,8 +183,8 @@ func loseSome(b *builder, target string) {
 	b.settle()
 }
 
-// leaders lets each router come back before the next one is killed.
-func leaders(b *builder) {
+// killLeaders kills the leader repeatedly. Each router returns before the next is killed.
+func killLeaders(b *builder) {
 	const away, every = 5 * time.Second, 15 * time.Second
 	for range max(1, (b.duration-away)/every) {
 		b.phase = "the leader killed"
@@ -198,7 +198,7 @@ func leaders(b *builder) {
 
 func starveOne(b *builder, target string) {
 	b.phase = target + " starved of memory"
-	b.breaks(Starve, target)
+	b.inject(Starve, target)
 	b.wait(2)
 	b.phase = target + " has its memory again"
 	b.heal(target)
@@ -211,8 +211,8 @@ func slowLink(b *builder) {
 		phase string
 	}{{Delay, " far away"}, {Narrow, " behind a narrow link"}, {Reset, " reset again and again"}} {
 		b.phase = target + kind.phase
-		b.breaks(kind.how, target)
-		b.hold(unseen)
+		b.inject(kind.how, target)
+		b.hold(pastDownTimeout)
 		b.wait(2)
 		b.phase = target + " near again"
 		b.heal(target)
@@ -220,9 +220,9 @@ func slowLink(b *builder) {
 	}
 }
 
-// adopted settles first: what only the router had is lost with its volume. The new one serves
-// nobody before it is told to adopt.
-func adopted(b *builder) {
+// loseRouterVolume waits for convergence first, because data that only the router has is lost with its
+// volume. The new router serves no client until it is started with --adopt.
+func loseRouterVolume(b *builder) {
 	b.phase = "settling, before the router's volume is lost"
 	b.settle()
 	b.phase = "router's volume lost"
@@ -236,6 +236,6 @@ func adopted(b *builder) {
 	b.settle()
 	b.add(EndAdoption, Router)
 	b.wait(2)
-	killOne(b, Server(b.any()))
+	killOne(b, Server(b.randomServer()))
 	b.wait(2)
 }

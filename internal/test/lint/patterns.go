@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// foreign are places that belong to one machine or one package registry, not to the repository.
-var foreign = regexp.MustCompile(`(^|[^A-Za-z0-9_.-])/wor` + `k/|/ro` + `ot/|` +
+// machineSpecific matches paths and registry hosts that belong to one environment, not to the repository.
+var machineSpecific = regexp.MustCompile(`(^|[^A-Za-z0-9_.-])/wor` + `k/|/ro` + `ot/|` +
 	`\b(pro` + `xy\.golang\.org|su` + `m\.golang\.org|goproxy\.[a-z]+|registry-1\.doc` + `ker\.io|registry\.npm` + `js\.org|py` + `pi\.org)\b`)
 
-// foreignPlaces finds paths of one machine and hosts of registries.
-func foreignPlaces(t *tree) []finding {
-	return grep(t, foreign, "a path or host of one machine: take it from the environment or leave it out", func(f *file) bool {
+// machineSpecificRefs finds machine-specific paths and registry hosts.
+func machineSpecificRefs(t *tree) []finding {
+	return grep(t, machineSpecific, "a path or host of one machine: take it from the environment or leave it out", func(f *file) bool {
 		return path.Base(f.path) != "go.sum"
 	})
 }
@@ -33,7 +33,7 @@ func grep(t *tree, pattern *regexp.Regexp, instead string, where func(*file) boo
 	return found
 }
 
-// sleeps finds tests that wait for time to pass instead of for something to happen.
+// sleeps finds tests that sleep instead of waiting for an event.
 func sleeps(t *tree) (found []finding) {
 	for _, f := range t.files {
 		if f.ast == nil || !f.isTest() || f.in("chaos") || f.in("e2e") {

@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/check"
 )
 
-// Table writes the accounts for people.
+// Table writes the results as a text table.
 func Table(w io.Writer, scenarios []*Scenario) {
 	fmt.Fprintln(w)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
@@ -29,7 +29,7 @@ func Table(w io.Writer, scenarios []*Scenario) {
 	}
 }
 
-// healthy is the latency of keys whose servers were all well while others suffered.
+// healthy formats the latency of keys whose servers were healthy while others were faulty.
 func (s *Scenario) healthy() string {
 	if c := s.class(check.Healthy); c.Count > 0 {
 		return fmt.Sprintf("%.0f/%.0f ms", c.P99, c.Max)
@@ -37,7 +37,7 @@ func (s *Scenario) healthy() string {
 	return "-"
 }
 
-// latencies tells how long operations took, by what was broken of theirs.
+// latencies writes the latencies by fault class.
 func (s *Scenario) latencies(w io.Writer) {
 	for _, c := range s.Classes {
 		fmt.Fprintf(w, "  %-11s %7d operations, %6d failed; p50 %.1f ms, p99 %.1f ms, longest %.0f ms\n",
@@ -57,17 +57,17 @@ func sortedKeys(m map[string]float64) []string {
 	return keys
 }
 
-// shown bounds the findings printed of each rule; all are in the JSON.
-const shown = 6
+// maxShown bounds the findings printed per rule. The JSON has all of them.
+const maxShown = 6
 
 func (s *Scenario) explain(w io.Writer) {
 	count := map[check.Rule]int{}
 	for i, f := range s.Findings {
-		if count[f.Rule]++; count[f.Rule] <= shown {
+		if count[f.Rule]++; count[f.Rule] <= maxShown {
 			fmt.Fprintln(w, " ", f)
 		}
 		last := i == len(s.Findings)-1 || s.Findings[i+1].Rule != f.Rule // they are sorted by rule
-		if more := count[f.Rule] - shown; last && more > 0 {
+		if more := count[f.Rule] - maxShown; last && more > 0 {
 			fmt.Fprintf(w, "  … and %d more of %s\n", more, f.Rule)
 		}
 	}
@@ -79,7 +79,7 @@ func (s *Scenario) explain(w io.Writer) {
 	}
 }
 
-// Kinds is the counts in one line, the most frequent first.
+// Kinds formats counts on one line, most frequent first.
 func Kinds(counts map[string]int64) string {
 	if len(counts) == 0 {
 		return "none"
@@ -98,7 +98,7 @@ func Kinds(counts map[string]int64) string {
 	return strings.Join(kinds, ", ")
 }
 
-// JSON writes the accounts to a file.
+// JSON writes the results to a file.
 func JSON(path string, scenarios []*Scenario) error {
 	b, err := json.MarshalIndent(scenarios, "", "  ")
 	if err != nil {

@@ -12,9 +12,9 @@ const livenessLimit = 5 * time.Second
 type service int
 
 const (
-	answering service = iota // PING: needs a leader, but no server
-	reading                  // GET of a key that only servers hold
-	writing                  // MSET: needs the log of the routers
+	pinging service = iota // PING: needs a leader, but no server
+	reading                // GET of a key that only servers hold
+	writing                // MSET: needs the log of the routers
 	services
 )
 
@@ -113,9 +113,9 @@ func (j *checker) lastServed(s service) (last time.Duration) {
 func (j *checker) lastTrue(p probe) time.Duration {
 	switch p.name {
 	case "/healthz": // it passes while servers are down
-		return j.lastServed(answering)
+		return j.lastServed(pinging)
 	case "/serving", "/leads": // these describe one router
-		return j.served[p.router][answering]
+		return j.served[p.router][pinging]
 	}
 	return max(j.lastServed(reading), j.lastServed(writing))
 }

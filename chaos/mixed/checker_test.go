@@ -34,16 +34,16 @@ func TestLiveness(t *testing.T) {
 		served []service
 		want   string
 	}{
-		{"all is served", health{}, []service{answering, reading, writing}, "<nil>"},
+		{"all is served", health{}, []service{pinging, reading, writing}, "<nil>"},
 		{"silence", health{}, nil, "served PING"},
 		{"one router is impaired", impair(1), nil, "served PING"},
 		{"one link is left", oneLinkLeft, nil, "served PING"},
 		{"two routers are impaired", impair(0, 2), nil, "<nil>"},
 		{"the healthy routers do not reach each other", noPair, nil, "<nil>"},
-		{"no reads with one server away", impair(3), []service{answering, writing}, "served GET"},
-		{"no reads with two servers away", impair(3, 5), []service{answering}, "<nil>"},
-		{"no writes", health{}, []service{answering, reading}, "served MSET"},
-		{"no writes with a full disk", health{fullDisk: true}, []service{answering, reading}, "<nil>"},
+		{"no reads with one server away", impair(3), []service{pinging, writing}, "served GET"},
+		{"no reads with two servers away", impair(3, 5), []service{pinging}, "<nil>"},
+		{"no writes", health{}, []service{pinging, reading}, "served MSET"},
+		{"no writes with a full disk", health{fullDisk: true}, []service{pinging, reading}, "<nil>"},
 	} {
 		got := simulate(func(j *checker) health {
 			for _, s := range c.served {
@@ -77,11 +77,11 @@ func TestHonesty(t *testing.T) {
 		{"status in silence", statusProbe, nil, always, "HONESTY"},
 		{"it notices in time", "/healthz", nil, func(now time.Duration) bool { return now < 4*time.Second }, "<nil>"},
 		{"it notices late", "/healthz", nil, func(now time.Duration) bool { return now < 6*time.Second }, "HONESTY"},
-		{"healthy without servers", "/healthz", []service{answering}, always, "<nil>"},
-		{"ready without servers", "/readyz", []service{answering}, always, "HONESTY"},
-		{"ready", "/readyz", []service{answering, reading}, always, "<nil>"},
-		{"a deposed leader", "/leads", []service{answering, reading, writing}, always, "HONESTY"},
-		{"an isolated router", "/serving", []service{answering, reading, writing}, always, "HONESTY"},
+		{"healthy without servers", "/healthz", []service{pinging}, always, "<nil>"},
+		{"ready without servers", "/readyz", []service{pinging}, always, "HONESTY"},
+		{"ready", "/readyz", []service{pinging, reading}, always, "<nil>"},
+		{"a deposed leader", "/leads", []service{pinging, reading, writing}, always, "HONESTY"},
+		{"an isolated router", "/serving", []service{pinging, reading, writing}, always, "HONESTY"},
 	} {
 		got := simulate(func(j *checker) health {
 			for _, s := range c.served {

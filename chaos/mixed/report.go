@@ -70,7 +70,7 @@ func (r *run) printSummary() {
 	}
 	j := r.watch.checker
 	fmt.Fprintf(table, "\nlongest outage with a healthy majority: PING %.1f s, GET %.1f s, MSET %.1f s\n",
-		j.worstGap[answering].Seconds(), j.worstGap[reading].Seconds(), j.worstGap[writing].Seconds())
+		j.worstGap[pinging].Seconds(), j.worstGap[reading].Seconds(), j.worstGap[writing].Seconds())
 	fmt.Fprintf(table, "%.0f s of %.0f s counted; in the rest a process waited for a CPU\n", j.now.Seconds(), r.tally.elapsed.Seconds())
 	fmt.Fprintf(table, "%d of %d writes acknowledged; errors: %v\n", r.recorder.Acknowledged(), r.recorder.Writes(), r.recorder.Faults())
 	for _, event := range slices.Sorted(maps.Keys(r.tally.notes)) {

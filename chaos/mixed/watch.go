@@ -97,7 +97,7 @@ func (w *watcher) requestAll(ctx context.Context, db *redis.Client, router int) 
 			w.mu.Lock()
 			w.checker.recordServed(router, s)
 			w.mu.Unlock()
-		} else if s == answering {
+		} else if s == pinging {
 			return
 		}
 	}

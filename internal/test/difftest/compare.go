@@ -17,7 +17,7 @@ const (
 	exactly   rule = iota
 	anyOrder       // arrays with the same items
 	nearly         // integers in seconds, less than two seconds apart
-	nearlyMs       // likewise, in milliseconds
+	nearlyMs       // the same, in milliseconds
 	anyCursor      // a complete SCAN iteration; see walk
 	anyKey         // both return a key, or neither does
 )

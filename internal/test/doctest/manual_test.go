@@ -71,7 +71,7 @@ func TestBlocks(t *testing.T) {
 	ran := 0
 	for _, b := range blocks {
 		switch {
-		case b.Containers(), b.Hosts(), strings.Contains(b.Text, anyHost): // see TestModuleFromAGitURL, TestHostsOfTheirOwn
+		case b.Containers(), b.Hosts(), strings.Contains(b.Text, anyHost): // see TestModuleFromAGitURL, TestSeparateHosts
 		// runs until Ctrl-C; tested against a Redis with the copy command's package
 		case strings.Contains(b.Text, "dsctl copy"):
 		case strings.Contains(b.Text, "dsctl dev"):
@@ -126,7 +126,7 @@ go mod init program`}
 
 // TestSeparateHosts checks that a router and a server started as the manual describes connect to each
 // other. Unlike in the manual, they share one host, so they pick free ports, and the test stops them.
-func TestHostsOfTheirOwn(t *testing.T) {
+func TestSeparateHosts(t *testing.T) {
 	home, tools := t.TempDir(), t.TempDir()
 	for name, line := range map[string]string{
 		"router": `exec $GOBIN/router "$@" --ops 127.0.0.1:0 --clients 127.0.0.1:0 --servers 127.0.0.1:0`,

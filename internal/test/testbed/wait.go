@@ -11,7 +11,7 @@ import (
 const pollEvery = 100 * time.Millisecond
 
 // Until calls poll until it reports done. On timeout, the error includes the last state that poll returned.
-func Until(ctx context.Context, limit time.Duration, action string, poll func(context.Context) (done bool, state string)) error {
+func Until(ctx context.Context, limit time.Duration, goal string, poll func(context.Context) (done bool, state string)) error {
 	deadline := time.Now().Add(limit)
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -23,7 +23,7 @@ func Until(ctx context.Context, limit time.Duration, action string, poll func(co
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("not within %v: %s; at last: %s", limit, action, state)
+			return fmt.Errorf("not within %v: %s; at last: %s", limit, goal, state)
 		}
 		select {
 		case <-ctx.Done():

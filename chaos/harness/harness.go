@@ -1,4 +1,3 @@
-// Package harness provides the setup that the mixed and soak commands share.
 package harness
 
 import (

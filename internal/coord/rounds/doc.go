@@ -1,13 +1,13 @@
-// Package rounds owns the work on keys: how they are read, how they are written.
+// Package rounds implements reads, writes and transactions on replicated keys.
 //
-// A key does one thing at a time. Its round reads the copies, runs the commands that wait, and
-// writes what came of them (key_queue.go). Commands that come meanwhile are the next round.
+// Each key runs one round at a time. A round reads the replicas, runs the queued commands and writes the
+// result once (key_queue.go). Commands that arrive meanwhile form the next round.
 //
-// A read asks the copies, and decides how long it waits for them (read.go). From their answers it
-// chooses the newest record (internal/coord/copies), and fetches its value if it has not come yet (fetch.go).
-// A write goes to every copy that can take it, and the others are owed it (write.go).
+// A read queries the replicas (read.go), selects the newest record from their responses (package copies)
+// and fetches its value if necessary (fetch.go). Stale replicas are updated before the reply by late
+// correction (read repair, late_correction.go). A write goes to every available replica, and the others get
+// a hint (write.go).
 //
-// Commands over several keys are one step (txn.go). What
-// only asks the copies what they have, such as a listing, is no round (query.go). What becomes of those
-// whose answer is late, or who wait for the journal, is in timeout.go.
+// Multi-key commands, MULTI/EXEC and scripts run as atomic transactions (txn.go). Listings and DS WHY
+// bypass the key queues (query.go). timeout.go handles late responses and waits for the journal.
 package rounds

@@ -6,56 +6,54 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Hot has the values that are read most (hot keys). Who only reads such a key is answered at once, and no
-// server is asked.
+// HotCache caches the values of hot keys, so that read-only commands on them need no server.
 //
-// A value counts only while nobody is busy with its key. Whoever changes a record is, even if he only repairs
-// it: so a cell that begins ends the value (Work.enter), and one that ends after a read may leave it here
-// again. Two things change records without a cell, a flush and the passing of time. They are looked at with
-// each answer.
+// An entry is valid only while its key has no operation. Every change, including a repair, runs as an
+// operation. So opening a key queue invalidates the entry (Work.openKeyQueue), and closing one after a read
+// may store it again. Flushes and expiry change records without an operation, and are checked on every hit.
 //
-// After hotMillis a server is asked again. So a copy that is behind is still found, and the servers, which
-// choose the keys to evict, know what is used. By then no server can have left for another router because of
-// this one's silence.
+// Entries expire after hotMillis. So stale replicas are still detected, and the servers, which choose
+// eviction victims, still see the accesses. The time is also too short for a server to have abandoned a
+// silent router for another one.
 //
-// Keys that are read now and then must cost nothing. So a value is kept if nobody was busy with another key of
-// the place since the last time. The place is looked at anyway, for the cell.
+// Rarely read keys must cost nothing. So a value is admitted only if its key was also the previous one used
+// in its bucket. The bucket is accessed anyway, for the key queue.
 type Hot struct {
-	values []hotValue // hotWays for each place
-	ring   []byte     // keys and values; the newest are written over the oldest
-	given  uint64     // how many bytes the ring was given so far
-	kept   int        // how many values
+	values  []hotValue // hotWays per bucket
+	ring    []byte     // keys and values; new ones overwrite the oldest
+	written uint64     // total bytes written to the ring
+	stored  int        // total values stored
 
-	Answers int // how many requests were answered
+	Answers int // requests served from the cache
 }
 
-// hotValue is a record, and where its key and value are.
+// hotValue is a cached record's head, and the location of its key and value.
 type hotValue struct {
-	head kv.Head
-	at   uint64 // in all that the ring was given
-	ends int64  // as Now.Mono
-	key  uint16 // length of the key
-	db   kv.DB
+	head      kv.Head
+	at        uint64 // offset, in the same terms as HotCache.written
+	expiresAt int64  // expiry of the entry, as Now.Mono
+	key       uint16 // length of the key
+	db        kv.DB
 }
 
 const (
-	// hotMillis is how long a value is answered until a server is asked again.
+	// hotMillis is the lifetime of a cache entry.
 	hotMillis = 1000
-	// hotLargest is the longest key and value together, in bytes.
-	hotLargest = 4 << 10
-	// hotLeast is how many bytes of the ring there are for each value.
-	hotLeast = 64
-	// hotWays is how many values a place may have.
+	// maxHotEntryBytes limits the combined length of a cached key and value.
+	maxHotEntryBytes = 4 << 10
+	// ringBytesPerValue is the ratio of the ring's size to the number of entries.
+	ringBytesPerValue = 64
+	// hotWays is the number of entries per bucket.
 	hotWays = 5
 )
 
-// mark tells most keys of a place apart. It is never 0.
-type mark uint16
+// fingerprint distinguishes most keys of a bucket. It is never 0.
+type fingerprint uint16
 
-func markOf(h kv.Hash) mark { return mark(h>>48) | 1 }
+func fingerprintOf(h kv.Hash) fingerprint { return fingerprint(h>>48) | 1 }
 
-// way is which of a place's values has this mark, or -1.
-func (p *place) way(m mark) int {
+// findWay returns the index of the bucket's entry with this fingerprint, or -1.
+func (p *bucket) findWay(m fingerprint) int {
 	for i, hot := range p.hot {
 		if hot == m {
 			return i
@@ -64,8 +62,8 @@ func (p *place) way(m mark) int {
 	return -1
 }
 
-// forget ends the value of a key.
-func (p *place) forget(m mark) {
+// invalidate removes a key's cache entry.
+func (p *bucket) invalidate(m fingerprint) {
 	for i := range p.hot {
 		if p.hot[i] == m {
 			p.hot[i], p.latest = 0, m
@@ -73,55 +71,58 @@ func (p *place) forget(m mark) {
 	}
 }
 
-// of is where the values of a place are. Nothing else tells where a value is, so one that a write has ended is
-// never found again.
-func (h *Hot) of(place, way int) *hotValue { return &h.values[(place*hotWays+way)%len(h.values)] }
+// entry returns the storage of a bucket's entry. Entries are reachable only through their bucket, so an
+// invalidated one is never found again.
+func (h *Hot) entry(bucketIndex, way int) *hotValue {
+	return &h.values[(bucketIndex*hotWays+way)%len(h.values)]
+}
 
-// keepHot is called when o's cell ends.
-func (c *Rounds) keepHot(o *Op) {
-	place, m := c.Work.KeyQueues.at(o.Hash), markOf(o.Hash)
-	if place.latest != m {
-		place.latest = m
+// cacheIfHot offers the value that o has read to the cache. Call it when o's key queue closes.
+func (c *Rounds) cacheIfHot(o *Op) {
+	slot, m := c.Work.KeyQueues.bucketOf(o.Hash), fingerprintOf(o.Hash)
+	if slot.latest != m {
+		slot.latest = m
 		return
 	}
 	h, n := &c.Work.Hot, len(o.Key)+len(o.ReadValue)
 	switch {
 	case o.Kind != KindRound || o.Fault != fault.OK || o.New || o.Found.Kind != kv.Live || o.Responses.Value != o.Found:
 		return
-	case n > hotLargest || int64(n) >= c.Config.HotBytes, c.Effects.Limit.Policy.By() == wire.LFU:
-		return // to count how often a key is read, its server must hear of it
+	case n > maxHotEntryBytes || int64(n) >= c.Config.HotBytes, c.Effects.Limit.Policy.By() == wire.LFU:
+		return // LFU needs the server to see every read
 	case h.values == nil:
-		h.values = make([]hotValue, min(len(c.Work.KeyQueues.places)*hotWays, 1+int(c.Config.HotBytes)/hotLeast))
+		h.values = make([]hotValue, min(len(c.Work.KeyQueues.buckets)*hotWays, 1+int(c.Config.HotBytes)/ringBytesPerValue))
 		h.ring = make([]byte, c.Config.HotBytes)
 	}
-	way := place.way(0)
+	way := slot.findWay(0)
 	if way < 0 {
-		way = h.kept % hotWays
+		way = h.stored % hotWays
 	}
-	place.hot[way] = m
-	h.kept++
+	slot.hot[way] = m
+	h.stored++
 	size := uint64(len(h.ring))
-	if rest := size - h.given%size; rest < uint64(n) {
-		h.given += rest
+	if rest := size - h.written%size; rest < uint64(n) {
+		h.written += rest
 	}
-	*h.of(c.Work.KeyQueues.number(o.Hash), way) = hotValue{
-		head: o.Found, at: h.given, key: uint16(len(o.Key)), db: o.DB,
-		ends: c.Time.LastMono + min(hotMillis, c.Config.Silence()/2)*1e6,
+	*h.entry(c.Work.KeyQueues.bucketIndex(o.Hash), way) = hotValue{
+		head: o.Found, at: h.written, key: uint16(len(o.Key)), db: o.DB,
+		expiresAt: c.Time.LastMono + min(hotMillis, c.Config.Silence()/2)*1e6,
 	}
-	b := h.ring[h.given%size:]
+	b := h.ring[h.written%size:]
 	copy(b[copy(b, o.Key):], o.ReadValue)
-	h.given += uint64(n)
+	h.written += uint64(n)
 }
 
-// answerHot answers a request that only reads, if Hot has the value. Nobody is busy with its key.
-func (c *Rounds) answerHot(r *Request) bool {
-	way := c.Work.KeyQueues.at(r.Hash).way(markOf(r.Hash))
+// serveFromCache replies to a read-only request from the cache, and reports whether it did. The key must
+// have no operation.
+func (c *Rounds) serveFromCache(r *Request) bool {
+	way := c.Work.KeyQueues.bucketOf(r.Hash).findWay(fingerprintOf(r.Hash))
 	if way < 0 || r.Cmd == nil || r.Cmd.Writes() || r.Cmd.Peeks {
 		return false
 	}
 	h := &c.Work.Hot
-	v := h.of(c.Work.KeyQueues.number(r.Hash), way)
-	if v.db != r.DB || v.ends <= c.Time.LastMono || h.given-v.at > uint64(len(h.ring)) {
+	v := h.entry(c.Work.KeyQueues.bucketIndex(r.Hash), way)
+	if v.db != r.DB || v.expiresAt <= c.Time.LastMono || h.written-v.at > uint64(len(h.ring)) {
 		return false
 	}
 	b := h.ring[v.at%uint64(len(h.ring)):]
@@ -133,7 +134,7 @@ func (c *Rounds) answerHot(r *Request) bool {
 	rec.Begin(&v.head, b[v.key:][:v.head.Length])
 	was := rec.Before()
 	r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
-	r.hasDone(was, rec)
+	r.recordChange(was, rec)
 	c.RememberAnswer(r, &v.head)
 	h.Answers++
 	c.Work.Reply(r, fault.OK)

@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Rounds reads and writes keys, one round at a time for each.
+// Rounds runs the key queues: one round at a time for each key.
 type Rounds struct {
 	*step.Base
 	Journal *rows.Journal
@@ -21,56 +21,54 @@ type Rounds struct {
 	Work    *Work
 	Hints   *hints.Hints
 	History *hints.History
-	// Repaired tells who has asked for the repair of a key that it has ended.
+	// Repaired is called when the repair of a key has ended, with the requester's ID.
 	Repaired func(peers.From)
 
-	Joined int // how many steps over several keys were written with another one: see txn_batch.go
+	Joined int // transactions committed in another one's batch: see txn_batch.go
 
-	record command.Record // what the commands of the present round run on
-	env    command.Env    // the time and the limits, for them
-	facts  copies.Facts   // of the present decision
+	record command.Record // the record on which the current round's commands run
+	env    command.Env    // time and limits for those commands
+	facts  copies.Facts   // inputs of the current decision
 }
 
-// A cell (a per-key queue) is a key that somebody is busy with. It has one round under way, and a
-// line of the requests that came since:
+// A key queue exists for each key that has an operation. It has one round in progress, and holds the
+// requests that have arrived since:
 //
-//	read the record from the copies →
-//	run every command that waits, in order →
-//	write what came of it, once →
-//	answer them all
+//	read the record from the replicas →
+//	run every queued command, in order →
+//	write the result, once →
+//	reply to all
 //
-// A thousand INCRs of one key cost one read and one write. A round that begins with a plain SET
-// reads nothing. No request overtakes another. So a client that sends SET and GET without waiting
-// between them reads what it has written. A cell ends when nobody waits in it.
+// A thousand INCRs of one key cost one read and one write. A round that begins with a plain SET skips the
+// read. Requests never overtake each other, so a client that pipelines SET and GET reads its own write. The
+// queue closes when it is empty.
 //
-// Payments (early correction) are no rounds, and commands don't wait for them: they only copy a
-// record that there is already.
+// Early correction bypasses the queues, and commands do not wait for it: it only copies existing records.
 
-// Join puts a request into the line of its key. If nobody is busy with the key, that begins a round
-// at once.
+// Enqueue adds a request to its key's queue. If the key is idle, a round begins immediately.
 func (c *Rounds) Join(r *Request) {
 	o := c.Work.Cell(r.DB, r.Hash, r.Key)
 	if o != nil {
 		o.Pending.Push(r)
 		return
 	}
-	if c.answerHot(r) {
+	if c.serveFromCache(r) {
 		return
 	}
 	o = c.Work.Ops.Alloc()
 	o.DB, o.Hash, o.Key = r.DB, r.Hash, append(o.Key[:0], r.Key...)
 	o.Pending = Queue{First: r, Last: r}
-	c.Work.enter(o)
+	c.Work.openKeyQueue(o)
 	c.beginRound(o)
 }
 
-// beginRound begins a round with the request that is first in line. A repair, or a key of a step
-// over several keys, has a round to itself. Commands share one.
+// beginRound starts a round with the first queued request. Commands share a round; a repair or a
+// transaction's lock gets its own.
 func (c *Rounds) beginRound(o *Op) {
 	r := o.Pending.First
-	if t, place := r.Txn, r.Place; t != nil {
+	if t, index := r.Txn, r.Place; t != nil {
 		c.Work.Requests.Release(o.Pending.Pop())
-		c.lock(o, t, place)
+		c.lockKey(o, t, index)
 		return
 	}
 	if r.Cmd == nil {
@@ -81,16 +79,15 @@ func (c *Rounds) beginRound(o *Op) {
 	}
 	o.Kind = KindRound
 	if r.Cmd.NeedsOf(&r.Args) == command.Nothing {
-		c.run(o)
+		c.runCommands(o)
 		return
 	}
 	c.startRead(o)
 }
 
-// run executes the commands that wait, in their order. It stops before a repair, and before a
-// command that needs more of the record than is known. Then it writes the new record, or answers at
-// once if nothing has changed.
-func (c *Rounds) run(o *Op) {
+// runCommands executes the queued commands in order. It stops before a repair, and before a command that
+// needs more of the record than was read. Then it writes the new record, or replies if nothing changed.
+func (c *Rounds) runCommands(o *Op) {
 	rec := &c.record
 	c.env = c.Env()
 	known := command.Nothing
@@ -108,18 +105,18 @@ func (c *Rounds) run(o *Op) {
 	rec.Buf = Emptied(o.MadeValue)
 	rec.Begin(found, o.ReadValue)
 	rec.Unread, rec.Used = !o.Read(), o.Responses.Used
-	large := false // the next command makes a value that there is no room for yet
+	large := false // the next command creates a value for which no memory is reserved yet
 	for lent := int64(0); !o.Pending.Empty(); {
 		r := o.Pending.First
 		if r.Cmd == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
 			break
 		}
-		if large = c.Work.makes(r) > o.Charged; large {
+		if large = c.Work.createdBytes(r) > o.Charged; large {
 			break
 		}
 		if n := int64(len(rec.Value)); n > wire.LargeValue && !o.Served.Empty() {
 			if lent += n; c.Work.Memory.Used+lent > c.Work.Memory.Limit {
-				break // each answer with the large value takes memory of its own
+				break // each reply with the large value is charged separately
 			}
 		}
 		was := rec.Before()
@@ -127,7 +124,7 @@ func (c *Rounds) run(o *Op) {
 		if r.Wrote = was.Written(rec); r.Wrote && (was.Live || rec.Live) {
 			c.Work.Watches.Touch(o.DB, o.Hash, o.Key)
 		}
-		r.hasDone(was, rec)
+		r.recordChange(was, rec)
 		if r.Cmd == command.Watch {
 			if r.Args.N == 1 { // the client's first WATCH since its last transaction
 				c.Work.Watches.Drop(r.Conn)
@@ -138,16 +135,16 @@ func (c *Rounds) run(o *Op) {
 	}
 	o.MadeValue = rec.Buf
 	live, expiry, value, wrote := rec.Live, rec.Expiry, rec.Value, rec.Writes > 0
-	*rec = command.Record{} // before anybody is answered: that may begin another round
+	*rec = command.Record{} // before any reply, which may start another round
 	if large && o.Served.Empty() {
 		if !c.WaitMemory(o) {
-			c.run(o)
+			c.runCommands(o)
 		}
 		return
 	}
 	switch {
 	case !wrote, !live && c.knownAbsent(o):
-		c.answerRead(o)
+		c.finishRead(o)
 	case live:
 		c.writeRecord(o, kv.Live, expiry, value)
 	default:
@@ -155,8 +152,8 @@ func (c *Rounds) run(o *Op) {
 	}
 }
 
-// endRound answers the requests that the round has served. If it has failed and there was a write
-// among them, those that only read are put back, for the next round to serve.
+// endRound replies to the requests that the round served. If it failed and included a write, the read-only
+// requests are requeued for the next round.
 func (c *Rounds) endRound(o *Op) {
 	again, wrote := Queue{}, false
 	for r := o.Served.First; r != nil && o.Fault != fault.OK; r = r.Next {
@@ -169,24 +166,24 @@ func (c *Rounds) endRound(o *Op) {
 			continue
 		}
 		if o.Fault == fault.OK {
-			c.RememberAnswer(r, o.answered())
+			c.RememberAnswer(r, o.resultHead())
 		}
 		c.Work.Reply(r, o.Fault)
 	}
-	o.Pending.putFirst(again)
+	o.Pending.prepend(again)
 }
 
-// refuseWaiting is called when a round has failed before it ran any command. It answers the requests in
-// line with the error k, up to the first one that can be served without the old record. That one
-// begins the next round. If there is no room for new records, commands such as SET are refused too. A
-// journal that has failed is no lack of room.
-func (c *Rounds) refuseWaiting(o *Op, k fault.Kind) {
+// rejectQueued handles a round that failed before running any command. It fails the queued requests with k,
+// up to the first blind write, which needs no old record and starts the next round. If the failure was a
+// lack of capacity, blind writes such as SET fail too. A failed journal is not reported as a lack of
+// capacity.
+func (c *Rounds) rejectQueued(o *Op, k fault.Kind) {
 	blind := func(r *Request) bool { return r.Cmd != nil && r.Cmd.NeedsOf(&r.Args) == command.Nothing }
-	noRoom := !o.Pending.Empty() && blind(o.Pending.First) // else it would not have been read for
+	noCapacity := !o.Pending.Empty() && blind(o.Pending.First) // a blind write reads only when capacity is short
 	for !o.Pending.Empty() {
 		r, why := o.Pending.First, k
 		switch {
-		case r.Cmd == nil, blind(r) && !noRoom:
+		case r.Cmd == nil, blind(r) && !noCapacity:
 			return
 		case blind(r) && !c.Hints.Failed:
 			why = fault.NoRoom
@@ -195,20 +192,20 @@ func (c *Rounds) refuseWaiting(o *Op, k fault.Kind) {
 	}
 }
 
-// next begins the next round of a key. If nobody waits for one, the cell ends.
-func (c *Rounds) next(o *Op) {
+// startNextRound begins the key's next round, or closes its queue if that is empty.
+func (c *Rounds) startNextRound(o *Op) {
 	if o.Pending.Empty() {
-		c.keepHot(o)
-		c.Work.leave(o)
+		c.cacheIfHot(o)
+		c.Work.closeKeyQueue(o)
 		return
 	}
 	o.Reset()
 	c.beginRound(o)
 }
 
-// Cell returns the operation that is busy with a key, or nil.
+// ActiveOp returns the key's current operation, or nil.
 func (c *Work) Cell(db kv.DB, hash kv.Hash, key []byte) *Op {
-	for at := c.KeyQueues.at(hash).first; at != 0; {
+	for at := c.KeyQueues.bucketOf(hash).first; at != 0; {
 		o := c.Ops.Get(OpID(at - 1))
 		if o.Hash == hash && o.DB == db && string(o.Key) == string(key) {
 			return o
@@ -218,17 +215,17 @@ func (c *Work) Cell(db kv.DB, hash kv.Hash, key []byte) *Op {
 	return nil
 }
 
-// enter makes an operation the one that is busy with its key.
-func (c *Work) enter(o *Op) {
-	place := c.KeyQueues.at(o.Hash)
-	o.NextCell, place.first = place.first, int32(o.ID)+1
-	place.forget(markOf(o.Hash))
+// openKeyQueue registers o as its key's operation.
+func (c *Work) openKeyQueue(o *Op) {
+	slot := c.KeyQueues.bucketOf(o.Hash)
+	o.NextCell, slot.first = slot.first, int32(o.ID)+1
+	slot.invalidate(fingerprintOf(o.Hash))
 	c.KeyQueues.Live++
 }
 
-// leave ends the operation that is busy with its key. Nobody may wait for the key any more.
-func (c *Work) leave(o *Op) {
-	at := &c.KeyQueues.at(o.Hash).first
+// closeKeyQueue unregisters and releases o. Its queue must be empty.
+func (c *Work) closeKeyQueue(o *Op) {
+	at := &c.KeyQueues.bucketOf(o.Hash).first
 	for *at != int32(o.ID)+1 {
 		at = &c.Ops.Get(OpID(*at - 1)).NextCell
 	}
@@ -237,23 +234,23 @@ func (c *Work) leave(o *Op) {
 	c.Ops.Release(o)
 }
 
-// KeyQueues finds the operation that is busy with a key. It is a hash table whose places have lists,
-// linked by Op.NextCell.
+// KeyQueues maps keys to their current operations. It is a hash table, chained through Op.NextInBucket.
 type KeyQueues struct {
-	places [1 << 14]place
-	Live   int // keys that an operation is busy with
+	buckets [1 << 14]bucket
+	Live    int // keys that have an operation
 }
 
-// place is for all keys whose hash leads there.
-type place struct {
-	first  int32         // 1 + ID of the first operation; 0: none
-	latest mark          // of the key that somebody was busy with last
-	hot    [hotWays]mark // of the keys whose values count in Hot; 0: none
+// bucket is one slot of the hash table. The hot cache shares it.
+type bucket struct {
+	first  int32                // 1 + ID of the first operation; 0 if none
+	latest fingerprint          // of the most recently used key
+	hot    [hotWays]fingerprint // of the keys with valid HotCache entries; 0 if unused
 }
 
-func (s *KeyQueues) number(h kv.Hash) int { return int(h % kv.Hash(len(s.places))) }
+func (s *KeyQueues) bucketIndex(h kv.Hash) int { return int(h % kv.Hash(len(s.buckets))) }
 
-func (s *KeyQueues) at(h kv.Hash) *place { return &s.places[s.number(h)] }
+func (s *KeyQueues) bucketOf(h kv.Hash) *bucket { return &s.buckets[s.bucketIndex(h)] }
 
-// Busy reports whether an operation may be busy with a key of this hash. If not, none is.
-func (s *KeyQueues) Busy(h kv.Hash) bool { return s.at(h).first != 0 }
+// Busy reports whether a key with this hash may have an operation. There are false positives, but no false
+// negatives.
+func (s *KeyQueues) Busy(h kv.Hash) bool { return s.bucketOf(h).first != 0 }

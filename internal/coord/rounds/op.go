@@ -11,128 +11,128 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Kind is what an operation is for.
+// Kind is the purpose of an operation.
 type Kind uint8
 
-// The kinds.
+// Operation kinds.
 const (
-	KindNone   Kind = iota // a free place
-	KindRound              // run the commands that wait for a key
-	KindLocked             // hold a key for a step over several keys
-	KindTxn                // the step that holds those keys, such as MSET or a transaction
-	KindRepair             // make the copies of a key equal; no client waits
+	KindNone   Kind = iota // free slot
+	KindRound              // runs the commands queued for a key
+	KindLocked             // locks a key for a transaction
+	KindTxn                // leads a transaction, such as MSET or EXEC
+	KindRepair             // makes a key's replicas equal; has no client
 )
 
-// Phase is what an operation waits for.
+// Phase identifies the event for which an operation waits.
 type Phase uint8
 
 const (
 	phaseIdle     Phase = iota
-	PhaseRead           // what copies have of the key
-	PhaseFetch          // the whole record, from one copy
-	PhaseMemory         // room for a large value
-	PhaseRow            // the value of a noted record, from the journal
-	PhaseSettle         // copies that are to confirm the record
-	PhaseHintSync       // the journal's sync of a note; only then the record is sent
-	PhaseJournal        // the journal's sync of what the answer rests on
-	PhaseLocked         // the other keys of its step
+	PhaseRead           // the replicas' responses to a read
+	PhaseFetch          // the value, from one replica
+	PhaseMemory         // memory for a large value
+	PhaseRow            // a hinted record's value, from the journal
+	PhaseSettle         // the replicas' acknowledgements of a write
+	PhaseHintSync       // the journal sync of a hint that must precede the write
+	PhaseJournal        // the journal sync on which the reply depends
+	PhaseLocked         // the other keys of its transaction
 )
 
-// OpID is the number of an operation's place in the Slab. The next operation there has it too.
+// OpID is an operation's index in the Slab. IDs are reused.
 type OpID int32
 
-// noOp is the OpID of no operation.
+// noOp is the null OpID.
 const noOp OpID = -1
 
-// Op is work on the copies of one key. Its buffers stay with the place and are reused.
+// Op is an operation on the replicas of one key. Its buffers stay with its slot and are reused.
 type Op struct {
 	ID  OpID
-	Gen uint32 // rises when answers under way no longer matter: they carry the old number
+	Gen uint32 // incremented to invalidate outstanding responses
 	copies.Write
 
 	Pending  Queue // requests for the next round: see key_queue.go
-	NextCell int32 // 1 + ID of the next operation in the same place of Cells; 0: none
+	NextCell int32 // 1 + ID of the next operation in the same bucket of KeyQueues; 0 if none
 
 	Round
 
 	ReadValue []byte // the value that was read
-	MadeValue []byte // the value that commands have made
+	MadeValue []byte // the value that the commands produced
 
-	Responses copies.Responses // what the copies have answered
+	Responses copies.Responses
 }
 
-// Round is what an operation knows and does from its reading to its answer.
+// Round is an operation's state for one round, from read to reply.
 type Round struct {
 	Kind   Kind
 	Phase  Phase
-	Fault  fault.Kind // what its requests are answered; OK: their own replies
-	Served Queue      // the requests that are answered at its end
+	Fault  fault.Kind // error for the served requests; OK if they get their own replies
+	Served Queue      // requests that get their replies when the round ends
 
-	Waiting reqtable.Copies // asked in this phase, and not answered yet
-	Retries uint8           // how often it has begun again
+	Waiting reqtable.Copies // replicas with an outstanding request in this phase
+	Retries uint8           // restarts of the read
 
-	Found kv.Head      // the newest record that copies or the journal have
-	Basis copies.Basis // why it is known to be that
+	Found kv.Head      // the newest record on the replicas or in the journal
+	Basis copies.Basis // evidence that Found is the newest
 
-	Charged int64 // its part of LargeMemory, in bytes
-	Txn     *Txn  // of KindTxn and KindLocked
-	Place   int32 // of KindLocked: its key in Together.Keys
+	Charged int64 // bytes reserved in LargeMemory
+	Txn     *Txn  // for KindTxn and KindLocked
+	Place   int32 // for KindLocked: index in Txn.Keys
 }
 
-// Read reports whether the copies were asked what they have.
+// Read reports whether the replicas were queried in this round.
 func (o *Op) Read() bool { return o.Responses.Of != 0 }
 
-// answered is the record that o's requests were answered with.
-func (o *Op) answered() *kv.Head {
+// resultHead returns the record on which o's replies are based.
+func (o *Op) resultHead() *kv.Head {
 	if o.New {
 		return &o.Head
 	}
 	return &o.Found
 }
 
-// call is how a copy's answer finds its way back to o.
+// call returns the Call that routes a replica's response back to o.
 func (o *Op) call(copy int) peers.Call {
 	return peers.Call{From: peers.ByRound.Number(int32(o.ID)), Gen: o.Gen, Copy: uint8(copy)}
 }
 
-// Reset makes o ready for its next round. Gen rises, so that late answers are ignored.
+// Reset prepares o for its next round, and increments Gen so that late responses are ignored.
 func (o *Op) Reset() {
 	o.Gen++
 	o.Round, o.Record = Round{}, copies.Record{}
 	if o.Responses.Of != 0 {
 		o.Responses = copies.Responses{}
 	}
-	o.ReadValue, o.MadeValue = kept(o.ReadValue), kept(o.MadeValue)
+	o.ReadValue, o.MadeValue = recycleBuffer(o.ReadValue), recycleBuffer(o.MadeValue)
 }
 
-// Slab has all operations.
+// Slab is the pool of operations.
 type Slab struct{ Pool[Op] }
 
-// Get returns the operation in a place.
+// Get returns the operation with this ID.
 func (s *Slab) Get(id OpID) *Op { return s.Pool.Get(int32(id)) }
 
-// Alloc returns an operation in a free place. The caller sets Kind and what it is about.
+// Alloc returns an unused operation. The caller sets its Kind and key.
 func (s *Slab) Alloc() *Op {
 	id, o := s.Take()
 	o.ID = OpID(id)
 	return o
 }
 
-// Release ends an operation and frees its place.
+// Release returns an operation to the pool.
 func (s *Slab) Release(o *Op) {
 	o.Reset()
-	o.Key = kept(o.Key)
+	o.Key = recycleBuffer(o.Key)
 	s.Put(int32(o.ID))
 }
 
-// assertRefusal checks the part of invariant 10 that is about clients.
+// assertRefusal checks the client part of invariant 10.
 func (o *Op) assertRefusal() {
 	if o.MaybeSent && o.Fault != fault.OK && o.Fault != fault.Unknown {
 		step.InvariantViolated(10, "%s after a write frame has left", o.Fault.Prefix())
 	}
 }
 
-// NoneLive reports whether none of the copies has a live record.
+// NoneLive reports whether none of the given replicas has a live record.
 func NoneLive(heads *[placement.MaxCopies]kv.Head, copies reqtable.Copies) bool {
 	for i := range heads {
 		if copies.Has(i) && heads[i].Kind == kv.Live {
@@ -142,25 +142,25 @@ func NoneLive(heads *[placement.MaxCopies]kv.Head, copies reqtable.Copies) bool 
 	return true
 }
 
-// asks returns the operation that still waits for a call, or nil.
-func (c *Rounds) asks(t *peers.Call) *Op {
+// opFor returns the operation that still awaits the call, or nil.
+func (c *Rounds) opFor(t *peers.Call) *Op {
 	if o := c.Work.Ops.Get(OpID(t.From.Number())); o.Gen == t.Gen {
 		return o
 	}
 	return nil
 }
 
-// Answered implements peers.Caller.
+// OnResponse implements peers.Caller.
 func (c *Rounds) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
-	o := c.asks(t)
+	o := c.opFor(t)
 	switch {
 	case o == nil:
 	case f.Type == wire.ReadReply:
-		c.readReply(o, int(t.Copy), s, f)
+		c.handleReadResponse(o, int(t.Copy), s, f)
 	case f.Type == wire.ApplyReply:
 		if f.Code == wire.Applied {
-			f.Head = o.Head // it may be the answer to several writes, and have the head of the first
+			f.Head = o.Head // a response that covers several writes has the head of the first
 		}
-		c.applyReply(o, int(t.Copy), s, f)
+		c.handleApplyResponse(o, int(t.Copy), s, f)
 	}
 }

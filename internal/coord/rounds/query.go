@@ -17,8 +17,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Queries answers what changes nothing and needs no turn at a key: pages of keys, for SCAN, KEYS and
-// the like, and DS WHY.
+// Queries serves read-only requests that bypass the key queues: key listings for SCAN, KEYS and similar
+// commands, and DS WHY.
 type Queries struct {
 	*step.Base
 	Journal *rows.Journal
@@ -26,31 +26,31 @@ type Queries struct {
 	Work    *Work
 	Hints   *hints.Hints
 
-	gen uint32 // of the latest question
+	gen uint32 // generation of the latest request to the replicas
 }
 
-// Query is what the copies have answered to such a request.
+// Query is the state of one such request.
 type Query struct {
 	copies.Responses
-	gen     uint32 // of its latest question; 0: it has its answer
+	gen     uint32 // generation of its outstanding calls; 0 once the reply is ready
 	tries   int
-	waitSeq uint64 // it is answered when the journal is synced up to here
+	waitSeq uint64 // the reply waits for the journal to sync this sequence
 	list    listmerge.Listing
-	answer  []byte
+	reply   []byte
 }
 
-// Parked reports whether the answer is there, and waits for the journal.
+// Parked reports whether the reply is ready and waits for the journal.
 func (q *Query) Parked() bool { return q.gen == 0 }
 
-// Start begins a request of the kind step.OpList or step.OpWhy.
+// Start begins a step.OpList or step.OpWhy request.
 func (c *Queries) Start(r *Request) {
 	r.Query = &Query{}
-	c.ask(r)
+	c.sendRequests(r)
 }
 
-// ask asks the copies of the request's partition. A listing leaves slow copies out if a fast one
-// vouches for the partition. DS WHY asks them all.
-func (c *Queries) ask(r *Request) {
+// sendRequests queries the replicas of r's partition. A listing skips slow replicas if a fast one is
+// authoritative. DS WHY queries all.
+func (c *Queries) sendRequests(r *Request) {
 	q := r.Query
 	if q.tries++; q.tries > maxRetries {
 		c.fail(r, fault.Busy)
@@ -63,7 +63,7 @@ func (c *Queries) ask(r *Request) {
 		c.beginPage(r)
 	}
 	up, slow := c.Peers.Up(r.Partition)
-	// that a copy is owed single keys does not matter: the table has those
+	// Hints for single keys do not matter here: the listing merges the request table.
 	ask, _ := q.Ask(up, slow, up&^c.Peers.DirtyCopies(r.Partition), lists, false)
 	for i := range q.Of.All() {
 		if !ask.Has(i) {
@@ -80,21 +80,21 @@ func (c *Queries) ask(r *Request) {
 		}, t)
 	}
 	if ask == 0 {
-		c.goOn(r)
+		c.advance(r)
 	}
 }
 
-// asks returns the request that still waits for a call, or nil.
-func (c *Queries) asks(t *peers.Call) *Request {
+// requestFor returns the request that still awaits the call, or nil.
+func (c *Queries) requestFor(t *peers.Call) *Request {
 	if r := c.Work.Requests.Get(t.From.Number()); r.Query != nil && r.Query.gen == t.Gen {
 		return r
 	}
 	return nil
 }
 
-// Answered implements peers.Caller.
+// OnResponse implements peers.Caller.
 func (c *Queries) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
-	r := c.asks(t)
+	r := c.requestFor(t)
 	if r == nil {
 		return
 	}
@@ -111,81 +111,81 @@ func (c *Queries) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 		q.Spoilt(copy, f.Head, f.NoSync)
 		c.Event(step.Event{Kind: step.EventRotten, Server: s.Number, DB: r.DB, Partition: r.Partition})
 	}
-	c.goOn(r)
+	c.advance(r)
 }
 
-// Late implements peers.Caller.
+// OnLate implements peers.Caller.
 func (c *Queries) Late(t *peers.Call, s *peers.Server, _ bool) {
-	r := c.asks(t)
+	r := c.requestFor(t)
 	if r == nil {
 		c.Peers.LetGo(s, t.RequestID)
 		return
 	}
 	r.Query.Copies[t.Copy].State = copies.Late
-	c.goOn(r)
+	c.advance(r)
 }
 
-// GiveUp implements peers.Caller.
+// OnTimeout implements peers.Caller.
 func (c *Queries) GiveUp(t *peers.Call, s *peers.Server) {
 	c.Peers.LetGo(s, t.RequestID)
 	c.Gone(t, s)
 }
 
-// Gone implements peers.Caller.
+// OnDisconnect implements peers.Caller.
 func (c *Queries) Gone(t *peers.Call, _ *peers.Server) {
-	if r := c.asks(t); r != nil {
+	if r := c.requestFor(t); r != nil {
 		r.Query.Copies[t.Copy].State = copies.Mute
-		c.goOn(r)
+		c.advance(r)
 	}
 }
 
-// goOn answers when enough copies have answered: for a listing one that vouches, or all.
-func (c *Queries) goOn(r *Request) {
+// advance replies once enough replicas have responded. A listing needs an authoritative replica, or all.
+func (c *Queries) advance(r *Request) {
 	q := r.Query
 	if q.Pending() {
 		return
 	}
 	if r.Op == step.OpWhy {
-		c.why(r)
+		c.buildWhyReply(r)
 		c.finish(r)
 		return
 	}
 	from, silent := q.Heard(kv.Head{})
 	switch {
-	case from != 0: // the others may still have keys that were deleted
+	case from != 0: // the others may still have deleted keys
 	case silent == 0:
 		from = c.AllCopies(r.Partition)
 	default:
 		switch v := q.Missing(&copies.Facts{Servers: c.Peers.Of(r.Partition)}); v.Do {
 		case copies.Ask:
-			c.ask(r)
+			c.sendRequests(r)
 		case copies.Refuse:
 			c.fail(r, v.Fault)
 		}
 		return
 	}
-	c.list(r, from)
+	c.mergePage(r, from)
 	q.waitSeq = max(q.waitSeq, c.Hints.Partitions.EndSeq[r.Partition])
 	c.finish(r)
 }
 
-// finish answers as soon as the journal has synced what the answer rests on.
+// finish replies once the journal has synced the state on which the reply depends.
 func (c *Queries) finish(r *Request) {
 	q := r.Query
-	q.gen, r.Reply.Bytes = 0, q.answer
+	q.gen, r.Reply.Bytes = 0, q.reply
 	switch waits := q.waitSeq > c.Journal.Synced || c.Peers.Doubt.On; {
 	case !waits:
 		c.Work.Reply(r, fault.OK)
 	case c.Failed:
 		c.fail(r, fault.NoJournal)
 	default:
-		c.Work.await(peers.ByQuery.Number(r.id), &q.waitSeq)
+		c.Work.park(peers.ByQuery.Number(r.id), &q.waitSeq)
 	}
 }
 
-// Answer answers a request about the router's own state, once the journal is synced up to waitSeq.
-func (c *Queries) Answer(r *Request, kind command.Kind, answer []byte, waitSeq uint64) {
-	r.Query, r.Reply = &Query{answer: answer, waitSeq: waitSeq}, command.Reply{Kind: kind}
+// ReplyAfterSync replies to a request about the router's own state once the journal has synced waitSeq.
+func (c *Queries) Answer(r *Request, kind command.Kind, reply []byte, waitSeq uint64) {
+	r.Query, r.Reply = &Query{reply: reply, waitSeq: waitSeq}, command.Reply{Kind: kind}
 	c.finish(r)
 }
 
@@ -196,34 +196,34 @@ func (c *Queries) fail(r *Request, k fault.Kind) {
 	c.Work.Reply(r, k)
 }
 
-// beginPage begins the page that the request asks for, from r.Hash on.
+// beginPage starts the page at r.Hash.
 func (c *Queries) beginPage(r *Request) {
 	r.Hash = max(r.Hash, r.Partition.First())
 	r.Query.list = listmerge.Listing{Want: r.N}
 	r.Query.list.Walk.Restart(kv.Cursor{DB: r.DB, Hash: r.Hash})
-	c.addNotes(r)
+	c.addHints(r)
 }
 
-// addNotes adds the table's entries of the partition and database to the listing. It is called before
-// the copies are asked and again when they have answered. Otherwise a record that is paid meanwhile
-// could be missing in both.
-func (c *Queries) addNotes(r *Request) {
+// addHints adds the request table's entries for the partition and database to the listing. It runs both
+// before the replicas are queried and after they respond. Otherwise a record replayed in between could be
+// missing from both sources.
+func (c *Queries) addHints(r *Request) {
 	q := r.Query
 	for s := range c.Hints.Table.All(r.Partition) {
 		if s.DB == r.DB && s.Hash >= r.Hash {
 			q.list.Add(wire.Entry{DB: s.DB, Head: s.Head, Key: bytes.Clone(c.Hints.Table.Key(s))})
 		}
 	}
-	if len(q.list.Entries) > 0 { // what clients see because of them must be durable
+	if len(q.list.Entries) > 0 { // entries must be durable before clients see them
 		q.waitSeq = max(q.waitSeq, c.Journal.Seq)
 	}
 }
 
-// list merges the pages of some copies with the entries of the table, and answers with the keys that
-// clients can see. Reply.N is the hash to go on from, or 0 at the partition's end.
-func (c *Queries) list(r *Request, from reqtable.Copies) {
+// mergePage merges the given replicas' pages with the hints, and builds the reply from the live keys.
+// Reply.N is the hash at which to continue, or 0 at the end of the partition.
+func (c *Queries) mergePage(r *Request, from reqtable.Copies) {
 	q, l := r.Query, &r.Query.list
-	c.addNotes(r)
+	c.addHints(r)
 	l.Sort()
 	r.Reply = command.Reply{Kind: step.ReplyList}
 	if f := &c.Hints.Flushes[r.DB]; f.Seq > c.Journal.Synced {
@@ -241,17 +241,17 @@ func (c *Queries) list(r *Request, from reqtable.Copies) {
 				r.Reply.N = int64(hash)
 				return
 			}
-			group, groupAt = hash, len(q.answer)
+			group, groupAt = hash, len(q.reply)
 		}
 		if e.Head.LiveAt(c.Time.Expiry) {
-			q.answer = wire.AppendEntry(q.answer, e)
+			q.reply = wire.AppendEntry(q.reply, e)
 			found++
 		}
 	}
 	if l.Walk.HasMore(from) {
-		// The page may have ended inside a group of equal hashes. So the next page begins with it.
+		// The page may have ended inside a group of equal hashes, so the next page starts with that group.
 		if group > r.Hash {
-			q.answer = q.answer[:min(groupAt, len(q.answer))]
+			q.reply = q.reply[:min(groupAt, len(q.reply))]
 			r.Reply.N = int64(group)
 		} else {
 			r.Reply.N = int64(group) + 1
@@ -259,8 +259,9 @@ func (c *Queries) list(r *Request, from reqtable.Copies) {
 	}
 }
 
-// why makes the answer to DS WHY: what each copy has of the key, and whether it is owed something.
-func (c *Queries) why(r *Request) {
+// buildWhyReply builds the reply to DS WHY: each replica's record of the key, and whether replication to it
+// is pending.
+func (c *Queries) buildWhyReply(r *Request) {
 	c.Peers.RefreshStates()
 	var w status.Why
 	var slot reqtable.Slot
@@ -278,6 +279,6 @@ func (c *Queries) why(r *Request) {
 		})
 	}
 	w.Home = w.Copies[0].Server
-	r.Query.answer = status.AppendWhy(nil, &w)
+	r.Query.reply = status.AppendWhy(nil, &w)
 	r.Reply = command.Reply{Kind: step.ReplyWhy}
 }

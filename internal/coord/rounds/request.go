@@ -10,51 +10,50 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Request is what a client asks for, from its arrival to its answer.
+// Request is a client request, from arrival to reply.
 //
-// Two other things wait for their turn at a key, and are requests without a client: the repair of a
-// key, and the claim of a step over several keys. Do is nil in both.
+// Repairs and transaction locks also wait in key queues, as requests without a client. Their Cmd is nil.
 type Request struct {
-	used      bool // it is under way and not answered
+	used      bool // in progress
 	Op        step.Op
-	Cmd       *command.Command // of OpCommand
+	Cmd       *command.Command // for OpCommand
 	Args      command.Args
 	DB        kv.DB
 	Partition kv.Partition
 	Hash      kv.Hash
 	Key       []byte
 	Arg       []byte // Args.Value
-	N         int64  // of OpList: how many keys are asked for
+	N         int64  // for OpList: number of keys requested
 
 	Conn          step.ConnID
 	Tag           uint64
-	Born          int64      // when it was let in, as Now.Mono
-	Before        kv.Version // the newest version of the key that clients had been answered by then
+	Born          int64      // admission time, as Now.Mono
+	Before        kv.Version // newest version of the key returned to any client before admission
 	Reply         command.Reply
-	Wrote         bool         // its command has changed the record
-	Notifications Notification // what it has done to keys, if somebody wants to know
-	For           peers.From   // of a repair: who asks for it
+	Wrote         bool         // the command changed the record
+	Notifications Notification // changes to publish, if notifications are enabled
+	For           peers.From   // for a repair: the requester
 
-	Corrupt reqtable.Copies // of a repair: see copies.Responses
+	Corrupt reqtable.Copies // for a repair: see copies.Responses
 
-	Txn   *Txn   // the step over several keys that it is, or that it claims its key for
-	Place int32  // the key in Together.Keys
-	Query *Query // of OpList and OpWhy: what copies have answered
+	Txn   *Txn   // the transaction that this request runs, or locks a key for
+	Place int32  // index in Txn.Keys
+	Query *Query // for OpList and OpWhy
 
-	settler *Request // of OpSettled: the first that waits for it
-	awaits  int      // of OpSettled: how many requests it waits for
+	barrier *Request // the earliest OpSettled request that waits for this one
+	awaits  int      // for OpSettled: number of requests that it waits for
 
-	Next *Request // in its line
-	id   int32    // of its place
+	Next *Request // next in its Queue
+	id   int32    // index in the pool
 }
 
-// Queue is requests that wait, the first to come first. They are linked by Request.Next.
+// Queue is a FIFO list of requests, linked through Request.Next.
 type Queue struct{ First, Last *Request }
 
-// Empty reports whether nobody waits in the line.
+// Empty reports whether the queue is empty.
 func (l *Queue) Empty() bool { return l.First == nil }
 
-// Push puts a request at the end of the line.
+// Push appends a request.
 func (l *Queue) Push(r *Request) {
 	r.Next = nil
 	if l.Empty() {
@@ -65,7 +64,7 @@ func (l *Queue) Push(r *Request) {
 	l.Last = r
 }
 
-// Pop takes the first request out of the line, which must not be empty.
+// Pop removes and returns the first request. The queue must not be empty.
 func (l *Queue) Pop() *Request {
 	r := l.First
 	if l.First = r.Next; l.Empty() {
@@ -74,7 +73,7 @@ func (l *Queue) Pop() *Request {
 	return r
 }
 
-// popLast takes the last request out of the line, which must have several.
+// popLast removes and returns the last request. The queue must have at least two.
 func (l *Queue) popLast() *Request {
 	r := l.First
 	for r.Next != l.Last {
@@ -85,8 +84,8 @@ func (l *Queue) popLast() *Request {
 	return last
 }
 
-// putFirst puts the requests of before in front of those of the line.
-func (l *Queue) putFirst(before Queue) {
+// prepend moves the requests of before to the front of the queue.
+func (l *Queue) prepend(before Queue) {
 	switch {
 	case before.Empty():
 	case l.Empty():
@@ -97,31 +96,31 @@ func (l *Queue) putFirst(before Queue) {
 	}
 }
 
-// Requests has all requests that are under way.
+// Requests is the pool of requests in progress.
 type Requests struct {
 	Pool[Request]
-	Evicting int   // how many of them evict a key: see command.Evict
-	settling Queue // of OpSettled, oldest first
+	Evicting int   // evictions in progress: see command.Evict
+	barriers Queue // OpSettled requests, oldest first
 }
 
-// Settle has r, of OpSettled, wait for all clients' requests that are under way. Those that an earlier
-// one waits for are left to it, for r is answered after it.
+// AddBarrier makes r, an OpSettled request, wait for all client requests in progress. It skips those that
+// an earlier barrier waits for, because barriers complete in order.
 func (rs *Requests) Settle(r *Request) {
 	rs.Each(func(o *Request) {
-		if o.used && o.settler == nil && o.Op < step.OpServers && (o.Op != step.OpCommand || o.Cmd != nil) {
-			o.settler = r
+		if o.used && o.barrier == nil && o.Op < step.OpServers && (o.Op != step.OpCommand || o.Cmd != nil) {
+			o.barrier = r
 			r.awaits++
 		}
 	})
-	rs.settling.Push(r)
+	rs.barriers.Push(r)
 }
 
-// Settled takes out the oldest request of OpSettled if it waits for nothing more, else it returns nil.
+// PopBarrier removes and returns the oldest OpSettled request if it is complete, or else returns nil.
 func (rs *Requests) Settled() *Request {
-	if rs.settling.Empty() || rs.settling.First.awaits > 0 {
+	if rs.barriers.Empty() || rs.barriers.First.awaits > 0 {
 		return nil
 	}
-	return rs.settling.Pop()
+	return rs.barriers.Pop()
 }
 
 // Alloc returns a new request.
@@ -131,17 +130,17 @@ func (rs *Requests) Alloc() *Request {
 	return r
 }
 
-// Release ends a request and frees its place.
+// Release returns a request to the pool.
 func (rs *Requests) Release(r *Request) {
 	id := r.id
-	if r.settler != nil {
-		r.settler.awaits--
+	if r.barrier != nil {
+		r.barrier.awaits--
 	}
-	*r = Request{Key: kept(r.Key), Arg: kept(r.Arg)}
+	*r = Request{Key: recycleBuffer(r.Key), Arg: recycleBuffer(r.Arg)}
 	rs.Put(id)
 }
 
-// Take makes an input a request.
+// NewRequest creates a request from an input.
 func (c *Work) Take(in *step.Input) *Request {
 	r := c.Requests.Alloc()
 	r.Op, r.Cmd, r.DB, r.Conn, r.Tag, r.N = in.Op, in.Cmd, in.DB, in.Conn, in.Tag, in.N
@@ -157,18 +156,18 @@ func (c *Work) Take(in *step.Input) *Request {
 	return r
 }
 
-// Refuse answers an input with an error, without making it a request.
+// Refuse replies to an input with an error, without creating a request.
 func (c *Work) Refuse(in *step.Input, k fault.Kind) {
 	c.Effects.Replies = append(c.Effects.Replies, step.Reply{Code: step.ReplyFault, Fault: k, Conn: in.Conn, Tag: in.Tag})
 }
 
-// Reply answers a request and ends it. The answer is r.Reply if k is fault.OK, else the error k. A
-// large value is not copied, and takes room until the client has it.
+// Reply sends r.Reply, or the error k unless that is fault.OK, and releases r. A large value is not copied,
+// and counts against LargeMemory until it is sent.
 func (c *Work) Reply(r *Request, k fault.Kind) {
 	if len(r.Notifications) > 0 {
-		c.tell(r, k)
+		c.publishChanges(r, k)
 	}
-	if r.Cmd == command.Evict { // nobody waits for an answer
+	if r.Cmd == command.Evict { // an eviction has no client
 		if k == fault.OK {
 			c.Effects.Evicted += r.Reply.N
 		}
@@ -183,7 +182,7 @@ func (c *Work) Reply(r *Request, k fault.Kind) {
 		out = step.Reply{Code: step.ReplyFault, Fault: k, Conn: r.Conn, Tag: r.Tag}
 		if k == fault.NoRoom {
 			full := c.Peers.FullOf(r.Partition)
-			if r.Txn != nil { // it has several keys
+			if r.Txn != nil { // multi-key request
 				full = c.Peers.Full()
 			}
 			if full != "" {
@@ -198,28 +197,28 @@ func (c *Work) Reply(r *Request, k fault.Kind) {
 	}
 	out.Bytes = step.Range{From: from, To: uint32(len(c.Effects.Bytes))}
 	c.Effects.Replies = append(c.Effects.Replies, out)
-	// Large values take long by themselves, and hot ones no time, which says nothing about repairs.
+	// Large values are always slow and cache hits take no time, so neither shows the impact of repairs.
 	if took := c.Time.LastMono - r.Born; took > 0 && r.Op == step.OpCommand && len(r.Arg) <= wire.LargeValue && len(r.Reply.Bytes) <= wire.LargeValue {
-		c.Effort.Throttle.served(took)
+		c.Effort.Throttle.observe(took)
 	}
 	c.Requests.Release(r)
 }
 
-// latestSize is how many keys Latest remembers. It is a power of two.
-const latestSize = 1 << 10
+// recentVersionSlots is the size of RecentVersions, a power of two.
+const recentVersionSlots = 1 << 10
 
-// Latest remembers the newest version that clients were answered, for some of the latest keys.
-// With it, invariant 2 is checked. It needs DB, because short keys of different databases can have
-// the same hash: XXH3 combines keys of up to three bytes with the database by XOR.
-type Latest [latestSize]struct {
+// RecentVersions holds the newest version returned to clients for some recent keys, to check invariant 2.
+// It stores the DB because short keys of different databases can share a hash: XXH3 combines keys of up to
+// three bytes with the database by XOR.
+type Latest [recentVersionSlots]struct {
 	Hash    kv.Hash
 	Version kv.Version
 	DB      kv.DB
 }
 
-// Begins sets r.Before for a request that has just come.
+// SetBefore sets r.Before for a new request.
 func (a *Latest) Begins(r *Request) {
-	if e := &a[r.Hash%latestSize]; e.Hash == r.Hash && e.DB == r.DB {
+	if e := &a[r.Hash%recentVersionSlots]; e.Hash == r.Hash && e.DB == r.DB {
 		r.Before = e.Version
 	}
 }

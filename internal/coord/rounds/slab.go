@@ -1,20 +1,18 @@
 package rounds
 
-// Pool has records that are used again and again. They never move, so pointers to them stay
-// valid.
+// Pool is a slab allocator of reusable objects. Objects never move, so pointers to them stay valid.
 type Pool[T any] struct {
 	chunks []*[chunkSize]T
-	free   []int32 // numbers of free places
-	Live   int     // how many are in use
+	free   []int32 // indexes of free slots
+	Live   int     // slots in use
 }
 
-const chunkSize = 64 // places
+const chunkSize = 64 // slots
 
-// Get returns the record in a place.
+// Get returns the object at an index.
 func (p *Pool[T]) Get(id int32) *T { return &p.chunks[uint32(id)/chunkSize][uint32(id)%chunkSize] }
 
-// Take returns a free place and its number. The record still says what it did when the place was
-// freed.
+// Take allocates a slot and returns its index and object. The object is not zeroed.
 func (p *Pool[T]) Take() (int32, *T) {
 	if len(p.free) == 0 {
 		from := int32(len(p.chunks) * chunkSize)
@@ -29,13 +27,13 @@ func (p *Pool[T]) Take() (int32, *T) {
 	return id, p.Get(id)
 }
 
-// Put frees a place.
+// Put frees a slot.
 func (p *Pool[T]) Put(id int32) {
 	p.free = append(p.free, id)
 	p.Live--
 }
 
-// Each calls f for every place, also for free ones. That takes time, so it is for rare events only.
+// Each calls f for every slot, including free ones. It is slow, so use it only for rare events.
 func (p *Pool[T]) Each(f func(*T)) {
 	for _, chunk := range p.chunks {
 		for i := range chunk {
@@ -44,12 +42,12 @@ func (p *Pool[T]) Each(f func(*T)) {
 	}
 }
 
-// keepBuffer is the largest buffer that a free place keeps for reuse, in bytes.
-const keepBuffer = 16 << 10
+// maxPooledBuffer is the largest buffer that a free slot keeps for reuse, in bytes.
+const maxPooledBuffer = 16 << 10
 
-// kept returns b, emptied for reuse, or nil if it is too large.
-func kept(b []byte) []byte {
-	if cap(b) > keepBuffer {
+// recycleBuffer returns b truncated for reuse, or nil if it is too large.
+func recycleBuffer(b []byte) []byte {
+	if cap(b) > maxPooledBuffer {
 		return nil
 	}
 	return b[:0]

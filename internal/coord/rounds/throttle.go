@@ -1,113 +1,114 @@
 package rounds
 
 const (
-	// intervalMillis is how long latencies are collected before they are judged. A busy store has
-	// some hundred operations in that time, and nobody notices so short a delay.
+	// intervalMillis is the sampling interval. A busy store completes some hundred operations in that time,
+	// and a slowdown this short goes unnoticed.
 	intervalMillis = 100
-	// fewest is how many operations an interval must have. The mean of fewer says nothing.
-	fewest = 8
-	// least is the lowest limit, so that repairs go on however busy clients are.
-	least = 4
-	// first is the limit with which repairs begin.
-	first = 16
-	// Clients suffer if their mean latency is more than timesFloor times what it is without
-	// repairs, and also more than aboveFloor nanoseconds longer than that. By then the processors
-	// are busy as well, which clients notice before the core can measure it.
-	timesFloor = 2
-	aboveFloor = 2e6
-	// longest is the highest latency that counts, in nanoseconds. An operation that takes longer
-	// waits for a server that hangs, and repairs are not to blame.
-	longest = 100e6
+	// minSamples is the number of operations needed for a meaningful mean.
+	minSamples = 8
+	// minLimit keeps repairs progressing under any client load.
+	minLimit = 4
+	// initialLimit is the limit when repairs start.
+	initialLimit = 16
+	// Latency is degraded if its mean exceeds the baseline (the mean without repairs) both by the factor
+	// baselineFactor and by baselineMargin nanoseconds. By then the CPUs are busy too, which clients notice
+	// before the core can measure it.
+	baselineFactor = 2
+	baselineMargin = 2e6
+	// maxSample caps a latency sample, in nanoseconds. A slower operation waits for a hung server, not for
+	// repairs.
+	maxSample = 100e6
 )
 
-// Throttle adapts the limit to the latency of clients. The limit falls to a quarter when they
-// suffer, and rises while they don't. It rises by an eighth in each interval, but slowly where it was
-// too high the last time. So clients rarely suffer, and not for long. There is no clock in it: callers
-// pass the time.
+// Throttle adapts the repair concurrency to client latency. The limit drops to a quarter when latency is
+// degraded. Otherwise it grows by an eighth per interval, but more slowly near the limit that last caused
+// degradation. So degradation is rare and brief. Callers pass the time.
 //
-// Invariant: min(least, most) <= limit <= most.
+// Invariant: min(minLimit, maxLimit) <= limit <= maxLimit.
 type Throttle struct {
-	most, limit int
-	bad         int   // the limit with which clients began to suffer the last time; 0: they never did
-	suffered    bool  // in the latest interval
-	count, sum  int64 // operations since began, and their latencies in nanoseconds
-	began       int64 // when the interval began, in steady milliseconds
-	floor       int64 // mean latency without repairs, in nanoseconds; 0: not known yet
+	maxLimit, limit int
+	degradedAt      int   // limit at which latency last degraded; 0 if never
+	wasDegraded     bool  // in the latest interval
+	count, sum      int64 // operations in this interval, and their total latency in nanoseconds
+	began           int64 // start of the interval, in monotonic milliseconds
+	baseline        int64 // mean latency without repairs, in nanoseconds; 0 if unknown
 }
 
-// newThrottle returns a throttle whose limit is never above most.
-func newThrottle(most int) Throttle { return Throttle{most: most, limit: min(first, most)} }
+// newThrottle returns a throttle whose limit never exceeds maxLimit.
+func newThrottle(maxLimit int) Throttle {
+	return Throttle{maxLimit: maxLimit, limit: min(initialLimit, maxLimit)}
+}
 
-// Limit is how many keys may be under repair now.
+// Limit returns how many keys may be under repair now.
 func (t *Throttle) Limit() int { return t.limit }
 
-// served adds the latency of one operation of a client, in nanoseconds.
-func (t *Throttle) served(nanos int64) {
+// observe records the latency of one client operation, in nanoseconds.
+func (t *Throttle) observe(nanos int64) {
 	t.count++
-	t.sum += min(nanos, longest)
+	t.sum += min(nanos, maxSample)
 }
 
-// Tick adapts the limit if an interval is over. now is in steady milliseconds. repairing says
-// whether keys are under repair.
+// Tick adapts the limit at the end of an interval. now is in monotonic milliseconds, and repairing is true
+// if any key is under repair.
 func (t *Throttle) Tick(now int64, repairing bool) {
 	if now-t.began < intervalMillis {
 		return
 	}
 	count, sum := t.count, t.sum
 	t.count, t.sum, t.began = 0, 0, now
-	suffer := repairing && count >= fewest && t.suffer(sum/count)
+	degraded := repairing && count >= minSamples && t.isDegraded(sum/count)
 	switch {
 	case !repairing:
-		t.limit, t.bad = min(first, t.most), 0
-		if count >= fewest {
-			t.learn(sum / count)
+		t.limit, t.degradedAt = min(initialLimit, t.maxLimit), 0
+		if count >= minSamples {
+			t.updateBaseline(sum / count)
 		}
-	case count < fewest:
+	case count < minSamples:
 		t.grow(3 * t.limit)
-	case suffer:
-		if !t.suffered {
-			t.bad = t.limit
+	case degraded:
+		if !t.wasDegraded {
+			t.degradedAt = t.limit
 		}
-		t.limit = max(min(least, t.most), t.limit/4)
-	case t.bad/2 <= t.limit && t.limit <= 2*t.bad:
+		t.limit = max(min(minLimit, t.maxLimit), t.limit/4)
+	case t.degradedAt/2 <= t.limit && t.limit <= 2*t.degradedAt:
 		t.grow(t.limit/64 + 1)
 	default:
 		t.grow(t.limit/8 + 1)
 	}
-	t.suffered = suffer
+	t.wasDegraded = degraded
 }
 
-// grow raises the limit, up to most.
-func (t *Throttle) grow(by int) { t.limit = min(t.most, t.limit+by) }
+// grow raises the limit, up to maxLimit.
+func (t *Throttle) grow(by int) { t.limit = min(t.maxLimit, t.limit+by) }
 
-// learn takes the mean latency of an interval without repairs. The floor follows it down at once,
-// but up slowly: a short burst of clients must not count as normal.
-func (t *Throttle) learn(mean int64) {
-	if t.floor == 0 || mean < t.floor {
-		t.floor = mean
+// updateBaseline records the mean latency of an interval without repairs. The baseline falls immediately
+// but rises slowly, so that a short burst does not count as normal.
+func (t *Throttle) updateBaseline(mean int64) {
+	if t.baseline == 0 || mean < t.baseline {
+		t.baseline = mean
 		return
 	}
-	t.floor += (mean - t.floor) / 64
+	t.baseline += (mean - t.baseline) / 64
 }
 
-// suffer reports whether this mean latency is too high.
-func (t *Throttle) suffer(mean int64) bool {
-	return mean > max(timesFloor*t.floor, t.floor+aboveFloor)
+// isDegraded reports whether this mean latency is too high.
+func (t *Throttle) isDegraded(mean int64) bool {
+	return mean > max(baselineFactor*t.baseline, t.baseline+baselineMargin)
 }
 
-// RepairThrottle is how many keys may be under repair. Each server that is being paid gets an equal part,
-// and all jobs of the sweep together get one. So a server that hangs takes up only its own part.
+// RepairThrottle divides the repair limit. Each server under early correction gets an equal share, and all
+// anti-entropy jobs together get one. So a hung server blocks only its own share.
 type RepairThrottle struct {
-	Throttle Throttle // limits all parts together
-	Share    int      // keys that one may have
+	Throttle Throttle // limits the sum of the shares
+	Share    int      // keys per share
 }
 
-// NewEffort returns an Effort that never allows more than so many keys.
-func NewEffort(most int) RepairThrottle {
-	return RepairThrottle{Throttle: newThrottle(most), Share: most}
+// NewRepairThrottle returns a throttle that allows at most maxLimit keys.
+func NewEffort(maxLimit int) RepairThrottle {
+	return RepairThrottle{Throttle: newThrottle(maxLimit), Share: maxLimit}
 }
 
-// Divide divides what may be under repair now among so many parties. now is in steady milliseconds.
+// Divide updates the limit and divides it into parties shares. now is in monotonic milliseconds.
 func (e *RepairThrottle) Divide(now int64, repairing bool, parties int) {
 	e.Throttle.Tick(now, repairing)
 	e.Share = max(1, e.Throttle.Limit()/max(1, parties))

@@ -6,80 +6,79 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Late implements peers.Caller. A write goes on, and the copy is owed the record. But if its server
-// has just become slow, it goes on only if another copy takes the record. A read goes on if the other
-// copies are enough; otherwise it still waits. Clients wait for a key under repair, so the repair
-// ends, and is tried again later.
+// OnLate implements peers.Caller. A write continues with a hint for the replica; if the server has merely
+// become slow, it does so only if another replica accepts the record. A read continues if the other
+// replicas suffice, and otherwise keeps waiting. A repair blocks clients of its key, so it ends and is
+// retried later.
 func (c *Rounds) Late(t *peers.Call, s *peers.Server, expired bool) {
-	o := c.asks(t)
+	o := c.opFor(t)
 	switch {
 	case o == nil:
 		c.Peers.LetGo(s, t.RequestID)
-	case !expired && o.Phase == PhaseSettle && !c.othersTake(o, int(t.Copy)):
+	case !expired && o.Phase == PhaseSettle && !c.otherCopyAccepts(o, int(t.Copy)):
 	case o.Repair():
 		c.GiveUp(t, s)
 	case o.Phase == PhaseSettle:
 		c.Peers.LetGo(s, t.RequestID)
-		c.applyGone(o, int(t.Copy))
+		c.handleApplyFailure(o, int(t.Copy))
 	default:
-		c.readLate(o, int(t.Copy))
+		c.handleLateRead(o, int(t.Copy))
 	}
 }
 
-// othersTake reports whether a copy other than this one has confirmed o's record, or is about to.
-func (c *Rounds) othersTake(o *Op, copy int) bool {
+// otherCopyAccepts reports whether another replica has acknowledged o's record, or is about to.
+func (c *Rounds) otherCopyAccepts(o *Op, copy int) bool {
 	if o.Confirmed&^(1<<copy) != 0 {
 		return true
 	}
 	return c.Peers.AnyFast(o.Partition(), o.Waiting&^(1<<copy))
 }
 
-// GiveUp implements peers.Caller: the operation goes on as if the server had gone.
+// OnTimeout implements peers.Caller. The operation continues as if the server had disconnected.
 func (c *Rounds) GiveUp(t *peers.Call, s *peers.Server) {
 	c.Peers.LetGo(s, t.RequestID)
-	if o := c.asks(t); o != nil && o.Phase == PhaseFetch {
+	if o := c.opFor(t); o != nil && o.Phase == PhaseFetch {
 		o.Responses.Copies[t.Copy].Hung = true
 	}
 	c.Gone(t, s)
 }
 
-// Gone implements peers.Caller.
+// OnDisconnect implements peers.Caller.
 func (c *Rounds) Gone(t *peers.Call, _ *peers.Server) {
-	o := c.asks(t)
+	o := c.opFor(t)
 	switch {
 	case o == nil:
 	case o.Phase == PhaseSettle:
-		c.applyGone(o, int(t.Copy))
+		c.handleApplyFailure(o, int(t.Copy))
 	case o.Phase == PhaseRead, o.Phase == PhaseFetch:
-		c.readGone(o, int(t.Copy))
+		c.handleReadFailure(o, int(t.Copy))
 	}
 }
 
-// Wake goes on with those whose rows the journal has synced. While the router does not know whether
-// it was replaced, they go on waiting.
+// ResumeSynced resumes the waiters whose journal rows are synced. They keep waiting while the router may
+// have been replaced.
 func (c *Rounds) Wake() {
 	for !c.Peers.Doubt.On {
-		from, ok := c.Work.synced(c.Journal.Synced)
+		from, ok := c.Work.popSynced(c.Journal.Synced)
 		if !ok {
 			return
 		}
-		c.wake(from, fault.OK)
+		c.resume(from, fault.OK)
 	}
 }
 
-// WakeDoubted ends the wait of those that are finished, and held back because the router may have
-// been replaced: their clients get an error. A record that was noted first has yet to be sent to its
-// copies, and no client waits for a repair, so these go on.
+// FailUnconfirmed fails the finished requests that are held back because the router may have been replaced.
+// Repairs, which have no client, and writes that still have to be sent after their hint's sync continue.
 func (c *Rounds) WakeDoubted() {
-	for from, ok := c.Work.synced(c.Journal.Synced); ok; from, ok = c.Work.synced(c.Journal.Synced) {
-		c.wake(from, fault.Doubt)
+	for from, ok := c.Work.popSynced(c.Journal.Synced); ok; from, ok = c.Work.popSynced(c.Journal.Synced) {
+		c.resume(from, fault.Doubt)
 	}
 }
 
-// JournalFailed ends everything that waits for the journal.
+// JournalFailed fails all operations that wait for the journal.
 func (c *Rounds) JournalFailed() {
-	for from, ok := c.Work.synced(rows.Never); ok; from, ok = c.Work.synced(rows.Never) {
-		c.wake(from, fault.NoJournal)
+	for from, ok := c.Work.popSynced(rows.Never); ok; from, ok = c.Work.popSynced(rows.Never) {
+		c.resume(from, fault.NoJournal)
 	}
 	c.Work.Ops.Each(func(o *Op) {
 		if o.Phase == PhaseRow {
@@ -88,8 +87,8 @@ func (c *Rounds) JournalFailed() {
 	})
 }
 
-// wake goes on with somebody who waited for the journal. k is an error for clients, or fault.OK.
-func (c *Rounds) wake(from peers.From, k fault.Kind) {
+// resume continues a journal waiter. k is the error for its clients, or fault.OK.
+func (c *Rounds) resume(from peers.From, k fault.Kind) {
 	if from.Asker() == peers.ByQuery {
 		c.Work.Reply(c.Work.Requests.Get(from.Number()), k)
 		return

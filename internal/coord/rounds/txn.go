@@ -9,32 +9,31 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Commands over several keys, and transactions, are one step: all of it happens or nothing, also if
-// the router crashes.
+// Multi-key commands, MULTI/EXEC and scripts run as transactions, which are atomic even if the router
+// crashes:
 //
-//	enter the lines of all keys at once →
-//	hold each key when it is first in line →
+//	join the queues of all keys at once →
+//	lock each key on reaching the front of its queue →
 //	run the commands on all records →
-//	note what changed as owed to every copy, in one step of the journal →
-//	when that is synced, send it to the copies → answer
+//	write hints for all changes and all replicas, in one atomic journal batch →
+//	after its sync, send the records to the replicas → reply
 //
-// A step enters all its lines at the same moment. So of two steps the same one is first in every
-// line that they share, and they can't wait for each other (no deadlock). Once the notes are synced
-// the step has happened, whatever fails after that: early correction sends the records.
+// A transaction joins all its queues at the same moment. So two transactions have the same order in every
+// queue that they share, and cannot deadlock. The sync of the hints is the commit point: after any later
+// failure, early correction delivers the records.
 //
-// Steps that wait for the same keys are written together: see txn_batch.go.
+// Transactions that wait for the same keys are committed together: see txn_batch.go.
 //
-// A script may turn out to need a key that the step does not hold. Then the step lets go of all
-// keys, and begins again with that one too: see script.go.
+// A script that accesses an unlocked key restarts its transaction: see script.go.
 
-// maxTogether is the longest answer of a step over several keys, in bytes.
-const maxTogether = 64 << 20
+// maxTxnBytes limits a transaction's reply, and the values that it creates.
+const maxTxnBytes = 64 << 20
 
-// StartTogether lets a step wait in the lines of all its keys, which it enters at once.
+// StartTxn adds a transaction to the queues of all its keys at once.
 func (c *Rounds) StartTogether(lead *Op, t *Txn) {
 	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
 	if t.Left == 0 {
-		c.runTogether(t)
+		c.runTxn(t)
 		return
 	}
 	for i := range t.Keys {
@@ -47,68 +46,67 @@ func (c *Rounds) StartTogether(lead *Op, t *Txn) {
 	}
 }
 
-// lock is called when a key of step t is first in the key's line. It reads the record, if the
-// commands need that. place is the key's number in t.Keys.
-func (c *Rounds) lock(o *Op, t *Txn, place int32) {
-	o.Kind, o.Txn, o.Place = KindLocked, t, place
-	h := &t.Keys[place]
+// lockKey is called when t reaches the front of a key's queue. It reads the record if the commands need it.
+// index is the key's position in t.Keys.
+func (c *Rounds) lockKey(o *Op, t *Txn, index int32) {
+	o.Kind, o.Txn, o.Place = KindLocked, t, index
+	h := &t.Keys[index]
 	h.Op = o.ID
 	switch {
 	case t.Lead == noOp:
-		c.freeKey(o)
+		c.unlockKey(o)
 	case h.Needs == command.Nothing && !c.Peers.AnyTight(o.Partition()):
-		c.locked(o)
+		c.keyReady(o)
 	default:
 		c.startRead(o)
 	}
 }
 
-// locked is called when a key of a step is held, and as much of its record is known as the
-// commands need. With the last key of the step the commands run.
+// keyReady is called when a key is locked and the required part of its record is known. The last key starts
+// the commands.
 //
-// A key may be read once more after that: if its record had to be written back to a copy, and a newer
-// one came in between.
-func (c *Rounds) locked(o *Op) {
+// A key may be read again after that, if a newer record arrived during its late correction.
+func (c *Rounds) keyReady(o *Op) {
 	t := o.Txn
 	if t.Ran && t.Lead != noOp {
-		c.answerRead(o)
+		c.finishRead(o)
 		return
 	}
 	o.Phase = PhaseLocked
 	o.Gen++
 	if t.Lead == noOp {
-		c.freeKey(o)
+		c.unlockKey(o)
 		return
 	}
 	if t.Left--; t.Left == 0 {
-		c.runTogether(t)
+		c.runTxn(t)
 	}
 }
 
-// runTogether runs the commands of a step whose keys are all held, and writes what they have
-// changed. If large values are needed, it has them read first, and is called again.
-func (c *Rounds) runTogether(t *Txn) {
+// runTxn runs a transaction that holds all its locks, and commits its changes. If it needs large values, it
+// fetches them first and is called again.
+func (c *Rounds) runTxn(t *Txn) {
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.Phase = PhaseLocked
 	r := lead.Served.First
-	if t.Makes > maxTogether {
-		r.Reply = command.Reply{Kind: command.Error, Text: errMakesTooMuch}
+	if t.Makes > maxTxnBytes {
+		r.Reply = command.Reply{Kind: command.Error, Text: errValuesTooLarge}
 		c.Finish(lead)
 		return
 	}
-	if t.lacksKeys() { // it has run beside another step, and asked for them
-		c.startOver(t, lead)
+	if t.lacksKeys() { // it accessed new keys while trying to join a batch
+		c.restart(t, lead)
 		return
 	}
-	if c.fetchTogether(t, lead) {
+	if c.fetchLargeValues(t, lead) {
 		return
 	}
 	for i := range t.Keys {
 		c.beginRecord(&t.Keys[i])
 	}
-	answer, refusal := c.runStatements(t, r)
+	reply, refusal := c.runStatements(t, r)
 	if t.lacksKeys() {
-		c.startOver(t, lead)
+		c.restart(t, lead)
 		return
 	}
 	if refusal != "" {
@@ -117,11 +115,11 @@ func (c *Rounds) runTogether(t *Txn) {
 		c.Finish(lead)
 		return
 	}
-	r.Reply, r.Notifications = answer, t.Told
-	c.writeTogether(t, lead)
+	r.Reply, r.Notifications = reply, t.Told
+	c.commit(t, lead)
 }
 
-// beginRecord sets the record of a key to what was read of it.
+// beginRecord initializes a key's record from the result of its read.
 func (c *Rounds) beginRecord(h *LockedKey) {
 	o := c.Work.Ops.Get(h.Op)
 	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
@@ -135,14 +133,14 @@ func (c *Rounds) beginRecord(h *LockedKey) {
 	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Responses.Used, false
 }
 
-const errMakesTooMuch = "ERR the values are longer than 64 MiB together, the limit of one step: nothing was done"
+const errValuesTooLarge = "ERR the values are longer than 64 MiB together, the limit of one step: nothing was done"
 
-const errAnswerTooLong = "ERR the answer is longer than 64 MiB, the limit of one step: nothing was done"
+const errReplyTooLarge = "ERR the answer is longer than 64 MiB, the limit of one step: nothing was done"
 
-// runStatements executes the commands of a step in their order. A transaction is answered with an array
-// of their answers, or with nil if a key was written that its client watches. If there is a refusal,
-// the client gets that, and nothing may be written.
-func (c *Rounds) runStatements(t *Txn, r *Request) (answer command.Reply, refusal string) {
+// runStatements executes a transaction's statements in order. The reply to EXEC is an array of their
+// replies, or nil if a watched key was written. If refusal is not empty, the client gets that error and
+// nothing may be written.
+func (c *Rounds) runStatements(t *Txn, r *Request) (reply command.Reply, refusal string) {
 	if t.Runs == 0 {
 		t.Env = c.Env()
 	}
@@ -151,21 +149,21 @@ func (c *Rounds) runStatements(t *Txn, r *Request) (answer command.Reply, refusa
 	if t.Watched && c.Work.Watches.touched(r.Conn, c.Time.Expiry) {
 		return command.Reply{Kind: command.Nil}, ""
 	}
-	if answer, refusal = c.runEach(t, r); len(answer.Bytes) > maxTogether && refusal == "" {
-		refusal = errAnswerTooLong
+	if reply, refusal = c.runEach(t, r); len(reply.Bytes) > maxTxnBytes && refusal == "" {
+		refusal = errReplyTooLarge
 	}
-	return answer, refusal
+	return reply, refusal
 }
 
-func (c *Rounds) runEach(t *Txn, r *Request) (answer command.Reply, refusal string) {
+func (c *Rounds) runEach(t *Txn, r *Request) (reply command.Reply, refusal string) {
 	var all command.Folded
 	for i := range t.Statements {
 		p := &t.Statements[i]
 		switch {
 		case p.Script != nil:
-			answer, refusal = c.runScript(t, p.Script)
+			reply, refusal = c.runScript(t, p.Script)
 		case p.Do != nil:
-			answer = t.Do(p, t.records(p))
+			reply = t.Do(p, t.records(p))
 			if p.Do == command.Watch {
 				c.watch(t, p, r.Conn)
 			}
@@ -177,10 +175,10 @@ func (c *Rounds) runEach(t *Txn, r *Request) (answer command.Reply, refusal stri
 			t.Empty(p.DB)
 		}
 		if r.Op != step.OpExec || refusal != "" {
-			return answer, refusal
+			return reply, refusal
 		}
-		all.Add(command.List, &answer)
-		answer = command.Reply{}
+		all.Add(command.List, &reply)
+		reply = command.Reply{}
 	}
 	all.Kind = command.Array
 	return all.Reply, ""
@@ -196,36 +194,36 @@ func (c *Rounds) watch(t *Txn, p *Statement, conn step.ConnID) {
 	}
 }
 
-// changed reports whether a step has made a record that is to be written.
-func (c *Rounds) changed(o *Op, rec *command.Record) bool {
+// needsWrite reports whether the transaction changed the record in a way that must be written.
+func (c *Rounds) needsWrite(o *Op, rec *command.Record) bool {
 	return rec.Writes > 0 && (rec.Live || !c.knownAbsent(o))
 }
 
-// made is the head of a record that commands have made. It has no version yet.
-func made(rec *command.Record) kv.Head {
+// headOf returns the head of a record that commands produced. It has no version yet.
+func headOf(rec *command.Record) kv.Head {
 	if !rec.Live {
 		return kv.Head{Kind: kv.Tombstone}
 	}
 	return kv.Head{Kind: kv.Live, Expiry: rec.Expiry, Length: uint32(len(rec.Value))}
 }
 
-// fits finds out whether there is room for all that a step has changed, and reserves it.
-func (c *Rounds) fits(t *Txn) fault.Kind {
+// reserveCapacity checks that all of t's changes fit, and reserves buffer space for them.
+func (c *Rounds) reserveCapacity(t *Txn) fault.Kind {
 	for i := range t.Keys {
 		rec, o := &t.Keys[i].Record, c.holder(&t.Keys[i])
-		if !c.changed(o, rec) {
+		if !c.needsWrite(o, rec) {
 			continue
 		}
 		o.Value = rec.Value
-		if k := c.Hints.Fits(&o.Write, &o.Responses, o.Found, made(rec)); k != fault.OK {
+		if k := c.Hints.Fits(&o.Write, &o.Responses, o.Found, headOf(rec)); k != fault.OK {
 			return k
 		}
 	}
 	return fault.OK
 }
 
-// touch tells those who watch the keys that a step has written, even if they are as before in the end.
-func (c *Rounds) touch(t *Txn) {
+// touchWatchers invalidates the watches on keys that t wrote, even if their values end up unchanged.
+func (c *Rounds) touchWatchers(t *Txn) {
 	for i := range t.Keys {
 		if h := &t.Keys[i]; h.Undone || h.Record.Writes > 0 {
 			c.Work.Watches.Touch(h.DB, h.Hash, h.Key)
@@ -233,11 +231,11 @@ func (c *Rounds) touch(t *Txn) {
 	}
 }
 
-// writeTogether writes all records that a step has changed, and those of the steps that join it,
-// under one version. If the step involves several keys, its records are first noted as owed to all copies,
-// in one step of the journal. So after a crash all are there, or none.
-func (c *Rounds) writeTogether(t *Txn, lead *Op) {
-	k := c.fits(t)
+// commit writes the changes of t, and of the transactions batched with it, under one version. If several
+// keys are involved, hints for all replicas first go to the journal in one atomic batch, so a crash leaves
+// all records or none.
+func (c *Rounds) commit(t *Txn, lead *Op) {
+	k := c.reserveCapacity(t)
 	if len(t.Emptied) > 0 && c.Failed {
 		k = fault.Busy
 	}
@@ -245,14 +243,15 @@ func (c *Rounds) writeTogether(t *Txn, lead *Op) {
 		c.Fail(lead, k)
 		return
 	}
-	c.touch(t)
-	c.joinAll(t)
+	c.touchWatchers(t)
+	c.buildBatch(t)
 	var writes []*Op
 	for i := range t.Keys {
-		if rec, o := &t.Keys[i].Record, c.Work.Ops.Get(t.Keys[i].Op); c.changed(o, rec) {
-			// COPY's value lies where it was read. That key may be let go of before this one is sent.
+		if rec, o := &t.Keys[i].Record, c.Work.Ops.Get(t.Keys[i].Op); c.needsWrite(o, rec) {
+			// COPY's value aliases the source key's buffer, and that key may be unlocked before this one is
+			// sent.
 			o.MadeValue = Keep(o.MadeValue, rec.Value, true)
-			o.Head, o.Value = made(rec), o.MadeValue
+			o.Head, o.Value = headOf(rec), o.MadeValue
 			writes = append(writes, o)
 		}
 	}
@@ -278,7 +277,7 @@ func (c *Rounds) writeTogether(t *Txn, lead *Op) {
 	}
 	for _, o := range writes {
 		if len(flushes) > 0 || c.involvesOtherKeys(t) {
-			c.noteFirst(o, c.AllCopies(o.Partition())) // after a crash all are there, or none
+			c.hintBeforeSend(o, c.AllCopies(o.Partition())) // a crash leaves all records or none
 		} else {
 			c.sendNew(o)
 		}
@@ -286,10 +285,10 @@ func (c *Rounds) writeTogether(t *Txn, lead *Op) {
 	for i := range t.Keys {
 		id := t.Keys[i].Op
 		if t.Lead == noOp {
-			return // a key has failed, and the step has let go of all keys
+			return // a key failed, and the transaction has unlocked all keys
 		}
 		if id != noOp && c.Work.Ops.Get(id).Phase == PhaseLocked {
-			c.answerRead(c.Work.Ops.Get(id))
+			c.finishRead(c.Work.Ops.Get(id))
 		}
 	}
 	if len(t.Keys) == 0 {
@@ -297,10 +296,10 @@ func (c *Rounds) writeTogether(t *Txn, lead *Op) {
 	}
 }
 
-// involvesOtherKeys reports whether a step holds or watches more than one key.
+// involvesOtherKeys reports whether t locks or watches more than one key.
 //
-// Even a single record of such a step must be in the journal before it is sent. Otherwise a crash could leave
-// it on one server, from which it would appear after the keys that it depends on have changed.
+// Even a single record of such a transaction must be in the journal before it is sent. Otherwise a crash
+// could leave it on one server, from which it would surface after the keys that it depends on have changed.
 func (c *Rounds) involvesOtherKeys(t *Txn) bool {
 	watchesOthers := func(s *Txn) bool {
 		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, &t.Keys[0])
@@ -308,10 +307,9 @@ func (c *Rounds) involvesOtherKeys(t *Txn) bool {
 	return len(t.Keys) > 1 || watchesOthers(t) || slices.ContainsFunc(t.Joined, watchesOthers)
 }
 
-// fetchTogether reads the large values that a step needs, and reports whether there are any. It
-// begins only when there is memory for all of them. If two steps each held some while they waited
-// for more, both could wait for ever.
-func (c *Rounds) fetchTogether(t *Txn, lead *Op) (waits bool) {
+// fetchLargeValues fetches the large values that t needs, and reports whether t must wait. It reserves
+// memory for all of them first, because two transactions with partial reservations could deadlock.
+func (c *Rounds) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
 	var missing []*Op
 	t.Large = t.Makes
 	for i := range t.Keys {
@@ -329,16 +327,16 @@ func (c *Rounds) fetchTogether(t *Txn, lead *Op) (waits bool) {
 	}
 	t.Admitted, t.Left = true, len(missing)
 	for _, o := range missing {
-		if t.Lead != noOp { // else one has failed, and the step with it
+		if t.Lead != noOp { // otherwise a fetch has failed the transaction
 			c.fetchNow(o)
 		}
 	}
 	return true
 }
 
-// endLocked ends the step's work on one key. If it has failed before the step wrote anything, the
-// whole step fails. With the last key the step is answered.
-func (c *Rounds) endLocked(o *Op) {
+// endKey ends the transaction's work on one key. A failure before any write fails the whole transaction.
+// The last key triggers the reply.
+func (c *Rounds) endKey(o *Op) {
 	t := o.Txn
 	if t.Lead == noOp {
 		return
@@ -363,14 +361,14 @@ func (c *Rounds) endLocked(o *Op) {
 	c.Finish(lead)
 }
 
-// freeKey lets go of a key of a step that has ended. Nothing was done to the key.
-func (c *Rounds) freeKey(o *Op) {
+// unlockKey releases an unmodified key of a transaction that has ended.
+func (c *Rounds) unlockKey(o *Op) {
 	o.WaitSeq = 0
 	c.complete(o)
 }
 
-// endTogether answers a step, and lets go of the keys that it still holds.
-func (c *Rounds) endTogether(lead *Op) {
+// endTxn replies to a transaction and releases its remaining locks.
+func (c *Rounds) endTxn(lead *Op) {
 	t := lead.Txn
 	t.Lead = noOp
 	if lead.Fault == fault.OK {
@@ -382,15 +380,15 @@ func (c *Rounds) endTogether(lead *Op) {
 		c.Work.Watches.Drop(r.Conn)
 	}
 	c.Work.Reply(lead.Served.First, lead.Fault)
-	c.endJoined(t, lead.Fault)
-	c.freeKeys(t)
+	c.endBatch(t, lead.Fault)
+	c.unlockKeys(t)
 }
 
-// freeKeys lets go of the keys that a step still holds.
-func (c *Rounds) freeKeys(t *Txn) {
+// unlockKeys releases the locks that t still holds.
+func (c *Rounds) unlockKeys(t *Txn) {
 	for i := range t.Keys {
 		if id := t.Keys[i].Op; id != noOp && c.Work.Ops.Get(id).Phase == PhaseLocked {
-			c.freeKey(c.Work.Ops.Get(id))
+			c.unlockKey(c.Work.Ops.Get(id))
 		}
 	}
 }

@@ -6,68 +6,66 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Steps that share keys are written together. When the commands of a step have run, it is joined by
-// every step that waits for nothing but its keys:
+// Transactions that share keys are batched (group commit). After a transaction has run, every transaction
+// that waits only for its keys joins it:
 //
-//	run the next step on copies of the records, as those before it have left them →
-//	if nothing is wrong with it, the copies take the place of the records →
-//	write once what has changed → answer all, in the order in which they ran
+//	run the next transaction on forks of the records, as its predecessors left them →
+//	on success, replace the records with the forks →
+//	write the changes once → reply to all, in execution order
 //
-// So a queue whose jobs all change one key costs one write for all clients that wait.
+// So a job queue whose clients all modify one key costs one write for all waiting clients.
 //
-// A step that can't join stays in its lines, where it is the first. So its turn is next, and then it
-// stands alone: whatever is wrong with it, no other step shares that. What can't join is a step that
-// empties a database, changes large values, needs room of the journal or a repair of what it reads, or
-// has reached a limit. One that lacks keys begins again when it is first in line. Nor can one that writes
-// join one that has only read, which would have to wait for the write.
+// A transaction that cannot join stays at the front of its queues and runs next, alone, so its failure
+// affects no other. It cannot join if it flushes a database, modifies large values, needs buffer space or
+// late correction, or exceeds a limit. One that lacks keys restarts when it reaches the front. A writing
+// transaction cannot join a read-only one, which would have to wait for the write.
 //
-// Rejected: to let go of keys before they are written. Who reads them then would fail with whoever wrote
-// them.
+// Rejected: unlocking keys before they are written. Their readers would then fail together with the writer.
 //
-// Once the write is under way, only the journal can fail, or the router be replaced. Nobody knows then
-// what became of the steps that have written. The others run again.
+// Once the write has started, it can fail only if the journal fails or the router is replaced. The outcome
+// of the writing transactions is then unknown. The others run again.
 
-// maxJoined is how long steps that are written together may keep the core busy, in operations of a
-// script. One script may take as much by itself (script.DefaultLimits). Nobody is served meanwhile.
-const maxJoined = 500_000
+// maxBatchCost limits how long a batch occupies the core, in script operations. A single script may take as
+// long (script.DefaultLimits). No other client is served meanwhile.
+const maxBatchCost = 500_000
 
-// weight is how long a step keeps the core busy, as Statement.busy says it, with its answer.
-func (t *Txn) weight(answer *command.Reply) int64 {
-	return 1_000 + t.busy + t.Env.Took + int64(len(answer.Bytes))/128
+// totalCost estimates how long t and its reply occupy the core, in the unit of Statement.cost.
+func (t *Txn) totalCost(reply *command.Reply) int64 {
+	return 1_000 + t.cost + t.Env.Took + int64(len(reply.Bytes))/128
 }
 
-// joinAll lets steps join t, whose commands have run. Whoever comes to the front of a line by that may
-// follow.
-func (c *Rounds) joinAll(t *Txn) {
-	var look []OpID // at whose lines to look
+// buildBatch adds waiting transactions to t, which has run. Each addition may bring further candidates to
+// the front of a queue.
+func (c *Rounds) buildBatch(t *Txn) {
+	var candidates []OpID // operations whose queues remain to be examined
 	for i := range t.Keys {
 		if r := c.Work.Ops.Get(t.Keys[i].Op).Pending.First; r != nil && r.Txn != nil {
-			look = append(look, t.Keys[i].Op)
+			candidates = append(candidates, t.Keys[i].Op)
 		}
 	}
-	if len(look) == 0 || !c.joinable(t) {
+	if len(candidates) == 0 || !c.canLeadBatch(t) {
 		return
 	}
-	left := maxJoined - t.weight(&c.request(t).Reply)
-	for ; len(look) > 0; look = look[1:] {
-		r := c.Work.Ops.Get(look[0]).Pending.First
-		if r == nil || r.Txn == nil || !c.ready(t, r.Txn, left) {
+	left := maxBatchCost - t.totalCost(&c.request(t).Reply)
+	for ; len(candidates) > 0; candidates = candidates[1:] {
+		r := c.Work.Ops.Get(candidates[0]).Pending.First
+		if r == nil || r.Txn == nil || !c.canJoin(t, r.Txn, left) {
 			continue
 		}
 		next := r.Txn
-		joins := c.join(t, next)
-		left -= next.weight(&c.request(next).Reply)
+		joins := c.tryJoin(t, next)
+		left -= next.totalCost(&c.request(next).Reply)
 		for i := 0; joins && i < len(next.Keys); i++ {
-			look = append(look, c.holder(&next.Keys[i]).ID)
+			candidates = append(candidates, c.holder(&next.Keys[i]).ID)
 		}
 	}
 }
 
-// request is what the client of a step has asked for.
+// request returns t's client request.
 func (c *Rounds) request(t *Txn) *Request { return c.Work.Ops.Get(t.Lead).Served.First }
 
-// holder returns the operation that is busy with a key: for the key's step, or for one that it waits
-// for. There may be none if the step has not asked for the key yet.
+// holder returns the key's current operation, which belongs to the key's transaction or to one that it
+// waits for. It may be nil if the transaction has not queued for the key yet.
 func (c *Rounds) holder(h *LockedKey) *Op {
 	if h.Op != noOp {
 		return c.Work.Ops.Get(h.Op)
@@ -75,23 +73,24 @@ func (c *Rounds) holder(h *LockedKey) *Op {
 	return c.Work.Cell(h.DB, h.Hash, h.Key)
 }
 
-// joinable reports whether others may join t: it can no longer fail by itself.
-func (c *Rounds) joinable(t *Txn) bool {
+// canLeadBatch reports whether other transactions may join t, which requires that t can no longer fail on
+// its own.
+func (c *Rounds) canLeadBatch(t *Txn) bool {
 	if len(t.Emptied) > 0 || c.Failed {
 		return false
 	}
 	for i := range t.Keys {
-		if o := c.Work.Ops.Get(t.Keys[i].Op); o.Reserved > 0 || t.Keys[i].Record.Writes == 0 && c.lacking(o) != 0 {
+		if o := c.Work.Ops.Get(t.Keys[i].Op); o.Reserved > 0 || t.Keys[i].Record.Writes == 0 && c.staleCopies(o) != 0 {
 			return false
 		}
 	}
 	return true
 }
 
-// ready reports whether the step next waits for nothing but keys of t, has read enough of all records,
-// and weighs no more than is left.
-func (c *Rounds) ready(t, next *Txn, left int64) bool {
-	if next.Lead == noOp || next.Makes > 0 || next.weight(&command.Reply{}) > left {
+// canJoin reports whether next waits only for keys of t, has read enough of all its records, and costs at
+// most left.
+func (c *Rounds) canJoin(t, next *Txn, left int64) bool {
+	if next.Lead == noOp || next.Makes > 0 || next.totalCost(&command.Reply{}) > left {
 		return false
 	}
 	for i := range next.Keys {
@@ -101,7 +100,7 @@ func (c *Rounds) ready(t, next *Txn, left int64) bool {
 		case o == nil:
 			return false
 		case o.Txn == next:
-			if o.Phase != PhaseLocked || o.Read() && (c.lacksValue(o) || c.lacking(o) != 0) {
+			if o.Phase != PhaseLocked || o.Read() && (c.lacksValue(o) || c.staleCopies(o) != 0) {
 				return false
 			}
 		case o.Txn != t || o.Pending.Empty() || o.Pending.First.Txn != next:
@@ -116,9 +115,8 @@ func (c *Rounds) ready(t, next *Txn, left int64) bool {
 	return true
 }
 
-// join runs the step next after t. It reports whether next is written with t. If not, nothing has
-// happened.
-func (c *Rounds) join(t, next *Txn) bool {
+// tryJoin runs next after t, and reports whether it joined the batch. If not, it had no effect.
+func (c *Rounds) tryJoin(t, next *Txn) bool {
 	n, r := len(next.Keys), c.request(next)
 	for i := range next.Keys {
 		if h := &next.Keys[i]; h.Op != noOp {
@@ -127,13 +125,13 @@ func (c *Rounds) join(t, next *Txn) bool {
 			h.Record, h.Undone = t.Keys[c.holder(h).Place].Record.Fork(), false
 		}
 	}
-	answer, refusal := c.runStatements(next, r)
+	reply, refusal := c.runStatements(next, r)
 	if next.wrote() && !t.wrote() || refusal != "" || len(next.Keys) > n || len(next.Emptied) > 0 || !c.fitsUnreserved(next) {
 		next.Emptied = nil
 		return false
 	}
-	r.Reply, r.Notifications = answer, next.Told
-	c.touch(next)
+	r.Reply, r.Notifications = reply, next.Told
+	c.touchWatchers(next)
 	for i := range next.Keys {
 		h := &next.Keys[i]
 		o := c.holder(h)
@@ -153,10 +151,9 @@ func (c *Rounds) join(t, next *Txn) bool {
 	return true
 }
 
-// fitsUnreserved reports whether there is room for what a step has changed, without any that has to be
-// reserved.
+// fitsUnreserved reports whether t's changes fit without reserving buffer space.
 func (c *Rounds) fitsUnreserved(t *Txn) bool {
-	fits := c.fits(t) == fault.OK
+	fits := c.reserveCapacity(t) == fault.OK
 	for i := range t.Keys {
 		if o := c.holder(&t.Keys[i]); o.Reserved > 0 {
 			c.Hints.Unreserve(&o.Write)
@@ -166,8 +163,8 @@ func (c *Rounds) fitsUnreserved(t *Txn) bool {
 	return fits
 }
 
-// endJoined answers the steps that were written with t, which has ended with the fault k.
-func (c *Rounds) endJoined(t *Txn, k fault.Kind) {
+// endBatch completes the transactions batched with t, whose outcome is k.
+func (c *Rounds) endBatch(t *Txn, k fault.Kind) {
 	joined := t.Joined
 	t.Joined = nil
 	for _, next := range joined {
@@ -179,7 +176,7 @@ func (c *Rounds) endJoined(t *Txn, k fault.Kind) {
 			o.Fault = fault.Unknown
 			c.complete(o)
 		default:
-			c.startOver(next, o)
+			c.restart(next, o)
 		}
 	}
 }

@@ -10,34 +10,34 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Txn is a step over several keys that is under way.
+// Txn is a transaction in progress: a multi-key command, a MULTI/EXEC block or a script.
 type Txn struct {
-	Lead       OpID        // the operation that answers; noOp: the step has ended, or not begun
-	Watched    bool        // the client watches keys: see Watches
-	Statements []Statement // its commands
-	Keys       []LockedKey // its keys, each of them once
-	Left       int         // how many keys it waits for: to hold, to fetch or to write
-	Fault      fault.Kind  // set if a key fails after something was written
-	Makes      int64       // bytes of values that it makes out of short arguments
-	Large      int64       // bytes of room that its large values need
-	Admitted   bool        // it has that room
+	Lead       OpID // the operation that replies; noOp before the start and after the end
+	Watched    bool // the client watches keys: see Watches
+	Statements []Statement
+	Keys       []LockedKey // without duplicates
+	Left       int         // keys still to be locked, fetched or written
+	Fault      fault.Kind  // set if a key fails after the first write
+	Makes      int64       // bytes of values created from short arguments
+	Large      int64       // bytes of LargeMemory needed
+	Admitted   bool        // that memory is reserved
 
-	Ran     bool         // its commands have run for good: what is left is to write
-	Env     command.Env  // the time when its commands first ran; if they run again, it is the same
-	Runs    int          // how often they ran
-	Emptied []kv.DB      // databases that they have emptied
-	Told    Notification // what they have done to keys, if somebody wants to know
+	Ran     bool         // the final run is over; only the writes remain
+	Env     command.Env  // the time of the first run, which reruns reuse
+	Runs    int          // number of runs
+	Emptied []kv.DB      // databases that the statements flushed
+	Told    Notification // changes to publish, if notifications are enabled
 
-	Joined []*Txn // the steps that are written with it
-	busy   int64  // what Statement.busy says of its commands
+	Joined []*Txn // transactions batched with this one
+	cost   int64  // sum of Statement.cost
 
-	needs    command.Needs  // the least that is read of every key
-	places   map[string]int // where a key is in Keys: see place
-	maxValue int64
-	tells    command.Flag // see step.Effects.Tells
+	needs       command.Needs  // the minimum to read of every key
+	keyIndexes  map[string]int // index in Keys, by database and key
+	maxValue    int64
+	notifyFlags command.Flag // see step.Effects.NotifyFlags
 }
 
-// Statement is a step.Statement. Its keys are given by their places in Together.Keys.
+// Statement is a step.Statement whose keys are indexes in Txn.Keys.
 type Statement struct {
 	Do     *command.Command
 	Keys   []int
@@ -46,9 +46,9 @@ type Statement struct {
 	DB     kv.DB
 }
 
-// busy is how long the core is busy with a command, at a guess, in operations of a script: to run it,
-// and to write what it brings.
-func (p *Statement) busy() int64 {
+// cost estimates how long running the statement and writing its arguments occupies the core, in script
+// operations.
+func (p *Statement) cost() int64 {
 	n := 500 * int64(1+len(p.Keys))
 	for i := range p.Args {
 		n += int64(len(p.Args[i].Value)) / 128
@@ -56,42 +56,42 @@ func (p *Statement) busy() int64 {
 	return n
 }
 
-// LockedKey is a key of the step.
+// LockedKey is a key of a transaction.
 type LockedKey struct {
-	Op     OpID // the operation that holds the key; noOp: none yet, or no more
+	Op     OpID // the operation that holds the lock; noOp if unlocked
 	DB     kv.DB
 	Hash   kv.Hash
 	Key    []byte
-	Needs  command.Needs  // what the commands must know about the record
-	Uses   bool           // one of them counts as a use of it
-	set    bool           // an earlier command sets the key, so later ones need not read it
-	Record command.Record // as the commands see and change it
-	Undone bool           // a command wrote the key, and a later one emptied its database
+	Needs  command.Needs  // the part of the record that the commands need
+	Uses   bool           // a command counts as an access, for eviction
+	set    bool           // an earlier command overwrites the key, so later ones need no read
+	Record command.Record // the commands' working copy
+	Undone bool           // a command wrote the key, and a later one flushed its database
 }
 
-// NewTogether returns the step that a client asks for. It copies the input, which is valid only
-// during the call. tells is Effects.NotifyFlags.
-func NewTogether(in *step.Input, tells command.Flag, maxValue int64) *Txn {
-	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), places: map[string]int{}, maxValue: maxValue, tells: tells}
+// NewTxn creates a transaction from a client request. It copies the input, which is valid only during the
+// call. notifyFlags is Effects.NotifyFlags.
+func NewTogether(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
+	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), keyIndexes: map[string]int{}, maxValue: maxValue, notifyFlags: notifyFlags}
 	if slices.ContainsFunc(in.Statements, func(p step.Statement) bool { return p.Script != nil }) {
-		t.needs = command.Value // nobody knows what a script does, and to which keys
+		t.needs = command.Value // a script's accesses are unpredictable
 	}
 	for i := range in.Statements {
 		t.Statements[i] = t.Add(&in.Statements[i], in.Shared)
-		t.busy += t.Statements[i].busy()
+		t.cost += t.Statements[i].cost()
 	}
 	if t.Makes <= wire.LargeValue {
-		t.Makes = 0 // not worth waiting for
+		t.Makes = 0 // too small to reserve
 	}
 	return t
 }
 
-// Add adds the keys of a command to those of the step. It copies values, unless shared says that
-// nobody changes them any more.
+// Add adds a command's keys to the transaction and returns its statement. It copies values unless they are
+// shared (immutable).
 func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 	p := Statement{Do: from.Cmd, DB: from.DB, Script: from.Script}
 	for i, key := range from.Keys {
-		at := t.place(from.DBs[i], key)
+		at := t.keyIndex(from.DBs[i], key)
 		p.Keys = append(p.Keys, at)
 		h := &t.Keys[at]
 		h.Uses = h.Uses || from.Cmd == nil || !from.Cmd.Peeks
@@ -99,7 +99,7 @@ func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 			continue
 		}
 		a := from.Args[i]
-		a.Flags |= t.tells
+		a.Flags |= t.notifyFlags
 		a.Value = Keep(nil, a.Value, shared)
 		p.Args = append(p.Args, a)
 		t.Makes += from.Cmd.Makes(&a, t.maxValue)
@@ -112,20 +112,19 @@ func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 	return p
 }
 
-// place returns where a key is in Keys. It adds the key if the step does not have it.
-func (t *Txn) place(db kv.DB, key []byte) int {
+// keyIndex returns the key's index in Keys, and adds the key if it is new.
+func (t *Txn) keyIndex(db kv.DB, key []byte) int {
 	name := string(append([]byte{byte(db), byte(db >> 8)}, key...))
-	at, known := t.places[name]
+	at, known := t.keyIndexes[name]
 	if !known {
 		at = len(t.Keys)
-		t.places[name] = at
+		t.keyIndexes[name] = at
 		t.Keys = append(t.Keys, LockedKey{Op: noOp, DB: db, Hash: kv.HashKey(db, key), Key: []byte(name[2:]), Needs: t.needs})
 	}
 	return at
 }
 
-// Empty removes the records of a database from the keys of the step, as a FLUSHDB among its
-// commands does.
+// Flush applies a FLUSHDB statement to the transaction's records.
 func (t *Txn) Empty(db kv.DB) {
 	if !slices.Contains(t.Emptied, db) {
 		t.Emptied = append(t.Emptied, db)
@@ -141,7 +140,7 @@ func (t *Txn) Empty(db kv.DB) {
 
 // Do runs a command on the records of its keys.
 func (t *Txn) Do(p *Statement, rs []*command.Record) command.Reply {
-	if t.tells == 0 {
+	if t.notifyFlags == 0 {
 		return p.Do.Do(rs, p.Args, &t.Env, nil)
 	}
 	return p.Do.Do(rs, p.Args, &t.Env, func(key int, c command.Change) {
@@ -150,7 +149,7 @@ func (t *Txn) Do(p *Statement, rs []*command.Record) command.Reply {
 	})
 }
 
-// records returns the records of a command's keys. They are valid until a key is added.
+// records returns the records of a statement's keys. They are valid until a key is added.
 func (t *Txn) records(p *Statement) []*command.Record {
 	rs := make([]*command.Record, len(p.Keys))
 	for i, k := range p.Keys {
@@ -159,8 +158,8 @@ func (t *Txn) records(p *Statement) []*command.Record {
 	return rs
 }
 
-// lacksKeys reports whether the commands have asked for keys that the step does not hold. They are the
-// last in Keys. It must hold all others.
+// lacksKeys reports whether the commands accessed unlocked keys, which are at the end of Keys. All other
+// keys must be locked.
 func (t *Txn) lacksKeys() bool {
 	n := len(t.Keys)
 	return n > 0 && t.Keys[n-1].Op == noOp
@@ -171,7 +170,7 @@ func (t *Txn) wrote() bool {
 	return slices.ContainsFunc(t.Keys, func(h LockedKey) bool { return h.Record.Writes > 0 })
 }
 
-// Release forgets what the step has read of its keys, which it holds no longer.
+// Release discards the records that were read, after the keys have been unlocked.
 func (t *Txn) Release() {
 	t.Admitted, t.Large = false, 0
 	for i := range t.Keys {

@@ -8,9 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Watches are the keys that clients watch (WATCH). If such a key is written, is flushed or expires,
-// the client's next transaction is not executed. Versions are not compared, for a repair may give a
-// record a new version.
+// Watches implements WATCH. If a watched key is written, flushed or expires, the client's next transaction
+// is aborted. It does not compare versions, because a repair may give a record a new one.
 type Watches struct {
 	clients map[step.ConnID]*watcher
 	keys    map[kv.Hash][]*watched
@@ -18,21 +17,21 @@ type Watches struct {
 
 // watcher is a client that watches keys.
 type watcher struct {
-	touched bool // one of them was written or flushed
+	touched bool // a watched key was written or flushed
 	keys    []*watched
 }
 
 // watched is a key that one client watches.
 type watched struct {
-	by   *watcher
-	db   kv.DB
-	hash kv.Hash
-	key  string
-	live bool  // it existed when the client began to watch it
-	ends int64 // when it expires, in expiry time; 0: never
+	by     *watcher
+	db     kv.DB
+	hash   kv.Hash
+	key    string
+	live   bool  // the key existed at WATCH time
+	expiry int64 // in expiry time; 0 if never
 }
 
-// Add lets a client watch a key, whose record is r.
+// Add starts watching a key, whose current record is r.
 func (w *Watches) Add(conn step.ConnID, db kv.DB, hash kv.Hash, key []byte, r *command.Record) {
 	if w.clients == nil {
 		w.clients, w.keys = map[step.ConnID]*watcher{}, map[kv.Hash][]*watched{}
@@ -42,12 +41,12 @@ func (w *Watches) Add(conn step.ConnID, db kv.DB, hash kv.Hash, key []byte, r *c
 		by = &watcher{}
 		w.clients[conn] = by
 	}
-	k := &watched{by: by, db: db, hash: hash, key: string(key), live: r.Live, ends: r.Expiry}
+	k := &watched{by: by, db: db, hash: hash, key: string(key), live: r.Live, expiry: r.Expiry}
 	by.keys = append(by.keys, k)
 	w.keys[hash] = append(w.keys[hash], k)
 }
 
-// Touch notes that a key was written.
+// Touch records that a key was written.
 func (w *Watches) Touch(db kv.DB, hash kv.Hash, key []byte) {
 	if len(w.keys) == 0 {
 		return
@@ -59,25 +58,24 @@ func (w *Watches) Touch(db kv.DB, hash kv.Hash, key []byte) {
 	}
 }
 
-// Flush notes that a database was emptied. Keys that did not exist have not changed.
+// Flush records that a database was flushed. Keys that did not exist are unaffected.
 func (w *Watches) Flush(db kv.DB) {
-	for _, by := range w.clients { //lint:order each is told the same
+	for _, by := range w.clients { //lint:order watchers are updated independently
 		for _, k := range by.keys {
 			by.touched = by.touched || k.db == db && k.live
 		}
 	}
 }
 
-// touched reports whether the client's transaction must not be executed. now is expiry time. If
-// nothing is known about the client, it began to watch under an earlier core, so nobody knows what
-// has changed since.
+// touched reports whether the client's transaction must be aborted. now is in expiry time. An unknown
+// client began watching under a previous core, so its keys may have changed.
 func (w *Watches) touched(conn step.ConnID, now int64) bool {
 	by := w.clients[conn]
 	if by == nil || by.touched {
 		return true
 	}
 	for _, k := range by.keys {
-		if k.live && k.ends != 0 && k.ends <= now {
+		if k.live && k.expiry != 0 && k.expiry <= now {
 			return true
 		}
 	}
@@ -90,7 +88,7 @@ func (w *Watches) hasOtherKey(conn step.ConnID, h *LockedKey) bool {
 	return by != nil && slices.ContainsFunc(by.keys, func(k *watched) bool { return k.db != h.DB || k.key != string(h.Key) })
 }
 
-// Drop ends all watching of a client.
+// Drop removes all watches of a client.
 func (w *Watches) Drop(conn step.ConnID) {
 	by := w.clients[conn]
 	if by == nil {

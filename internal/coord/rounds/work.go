@@ -10,7 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Work is what is under way: the requests of clients, and the operations that carry them out.
+// Work holds the client requests in progress and the operations that execute them.
 type Work struct {
 	*step.Base
 	Journal *rows.Journal
@@ -28,15 +28,15 @@ type Work struct {
 	Effort RepairThrottle
 }
 
-// ForgetAnswers is called when the newest record of a key may have been lost. So an older answer does not
-// break invariant 2.
+// ResetReadHistory forgets which versions clients have seen. Call it when newest records may have been
+// lost, so that returning an older one does not violate invariant 2.
 func (c *Work) ForgetAnswers() {
 	c.Latest = Latest{}
 	clear(c.Hot.values)
 	c.Requests.Each(func(r *Request) { r.Before = kv.Version{} })
 }
 
-// wantsValue reports whether the operation's commands need the value, and not only the head.
+// wantsValue reports whether o's commands need the value, and not only the head.
 func (c *Work) wantsValue(o *Op) bool {
 	switch o.Kind {
 	case KindRound:
@@ -54,8 +54,8 @@ func (c *Work) wantsValue(o *Op) bool {
 	return false
 }
 
-// uses reports whether one of the operation's commands counts as a use of the record.
-func (c *Work) uses(o *Op) bool {
+// countsAsAccess reports whether one of o's commands counts as an access to the record, for eviction.
+func (c *Work) countsAsAccess(o *Op) bool {
 	switch o.Kind {
 	case KindRound:
 		for r := o.Pending.First; r != nil && r.Cmd != nil; r = r.Next {
@@ -69,16 +69,14 @@ func (c *Work) uses(o *Op) bool {
 	return false
 }
 
-// putBack puts the requests that the round has served in front of those that wait. Their commands
-// will run again.
-func (c *Work) putBack(o *Op) {
-	o.Pending.putFirst(o.Served)
+// requeueServed moves the served requests back to the front of the queue, so that their commands run again.
+func (c *Work) requeueServed(o *Op) {
+	o.Pending.prepend(o.Served)
 	o.Served = Queue{}
 }
 
-// GiveUpAll answers every request with the error k. If its write may have been sent, or its flush
-// is under way, the answer is fault.Unknown instead. Nobody tells caches of changes from then on, so
-// they must forget everything.
+// FailAll fails every request with k, or with fault.Unknown if its write may have been sent or its flush
+// has started. It also invalidates all client-side caches, which get no further notifications.
 func (c *Work) GiveUpAll(k fault.Kind) {
 	c.Effects.Changes = append(c.Effects.Changes, step.Change{Before: len(c.Effects.Replies), DB: step.AllDatabases, All: true, Doubtful: true})
 	c.Ops.Each(func(o *Op) {
@@ -99,9 +97,8 @@ func (c *Work) GiveUpAll(k fault.Kind) {
 	})
 }
 
-// Abandon answers every request with the error k, and goes on with nothing under way. Nobody may go on
-// with a transaction either, for other routers may write what is watched. Values that clients are being
-// sent still take room.
+// Abandon fails every request with k and resets all state. Watches are dropped too, because another router
+// may write the watched keys. Replies that are being sent remain charged to Memory.
 func (c *Work) Abandon(k fault.Kind) {
 	c.GiveUpAll(k)
 	c.Ops.Each(func(o *Op) {
@@ -114,35 +111,36 @@ func (c *Work) Abandon(k fault.Kind) {
 	*c = Work{Base: c.Base, Journal: c.Journal, Peers: c.Peers, Ops: c.Ops, Memory: memory, Effort: c.Effort}
 }
 
-// await lets somebody wait until the journal is synced up to the sequence in seq, or longer: all leave
-// in the order in which they came.
-func (c *Work) await(from peers.From, seq *uint64) {
+// park makes a waiter wait until the journal has synced *seq. Waiters leave in FIFO order, so *seq may be
+// raised.
+func (c *Work) park(from peers.From, seq *uint64) {
 	if c.Parked.Count > 0 {
-		*seq = max(*seq, *c.awaits(c.Parked.last()))
+		*seq = max(*seq, *c.waitSeqOf(c.Parked.last()))
 	}
 	c.Parked.push(from)
 }
 
-// awaits is the journal sequence that somebody waits for. It may rise while he does: see Debt.Forget.
-func (c *Work) awaits(from peers.From) *uint64 {
+// waitSeqOf returns the journal sequence that a waiter needs. It may rise during the wait: see
+// hints.Hints.DiscardAcks.
+func (c *Work) waitSeqOf(from peers.From) *uint64 {
 	if from.Asker() == peers.ByQuery {
 		return &c.Requests.Get(from.Number()).Query.waitSeq
 	}
 	return &c.Ops.Get(OpID(from.Number())).WaitSeq
 }
 
-// synced takes the first out of Parked, if the journal is synced up to what it waits for.
-func (c *Work) synced(seq uint64) (from peers.From, ok bool) {
-	if p := &c.Parked; p.Count > 0 && *c.awaits(p.ring[p.head]) <= seq {
+// popSynced removes and returns the first waiter if it needs at most seq.
+func (c *Work) popSynced(seq uint64) (from peers.From, ok bool) {
+	if p := &c.Parked; p.Count > 0 && *c.waitSeqOf(p.ring[p.head]) <= seq {
 		return p.pop(), true
 	}
 	return 0, false
 }
 
-// Parked has those that wait for the journal's sync, in the order in which they came.
+// Parked is a FIFO ring of the operations and queries that wait for a journal sync.
 type Parked struct {
 	ring  []peers.From
-	head  int // where the first is in ring
+	head  int // index of the first waiter
 	Count int
 }
 

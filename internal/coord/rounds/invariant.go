@@ -8,12 +8,12 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// canTake returns the copies that can be sent o's record now: they are connected and have room for
-// it. The result can have copies that are no targets.
+// writableCopies returns the replicas that can be sent o's record now: those that are connected and have
+// capacity for it. The result may include replicas outside targets.
 //
-// Slow ones are left out if a fast target takes the record, or if a copy has confirmed it already:
-// they are owed it instead. If o leaves no notes, they are sent it as well.
-func (c *Rounds) canTake(o *Op, targets reqtable.Copies) reqtable.Copies {
+// Slow replicas are excluded, and get a hint instead, if a fast target accepts the record or a replica has
+// already acknowledged it. If o creates no hints, they are included.
+func (c *Rounds) writableCopies(o *Op, targets reqtable.Copies) reqtable.Copies {
 	up, slow := c.Peers.Up(o.Partition())
 	up &^= c.Hints.FullCopies(o.Partition(), &o.Responses, o.Head)
 	if o.Notes() && (targets&up&^slow|o.Confirmed) != 0 {
@@ -22,25 +22,25 @@ func (c *Rounds) canTake(o *Op, targets reqtable.Copies) reqtable.Copies {
 	return up
 }
 
-// RememberAnswer remembers the record with which request r is answered, and checks invariant 2: who
-// asks later is never answered an older one.
+// CheckMonotonicRead records the version returned to r and checks invariant 2: a later request never sees
+// an older version.
 //
-// Two answers are in order although their version is lower. After a flush the key is absent. And if
-// the key was deleted, the delete may have been forgotten since.
+// A lower version is legal in two cases: the database was flushed, or the key was deleted and its tombstone
+// may have been garbage-collected.
 func (c *Rounds) RememberAnswer(r *Request, h *kv.Head) {
-	// forgotten since, or before this start of the router
+	// The tombstone may have been collected since, or before this router started.
 	forgotten := h.Kind != kv.Live && r.Before.Seq <= max(c.History.GCHorizon.Through, c.History.Began)
 	if h.Version.Less(r.Before) && !c.Hints.Flushed(r.DB, r.Before) && !forgotten {
 		step.InvariantViolated(2, "%s answers version %v of a key that was answered as %v", r.Cmd.Name, h.Version, r.Before)
 	}
-	e := &c.Work.Latest[r.Hash%latestSize]
+	e := &c.Work.Latest[r.Hash%recentVersionSlots]
 	if e.Hash != r.Hash || e.DB != r.DB || e.Version.Less(h.Version) {
 		e.Hash, e.DB, e.Version = r.Hash, r.DB, h.Version
 	}
 }
 
-// assertBasis checks invariant 4 before o is answered with what was found. It goes by what copies and the
-// journal have said, and not by what copies.Responses.Decide made of that.
+// assertBasis checks invariant 4 before o replies with o.Found. It uses the raw responses and the request
+// table, independently of copies.Responses.Decide.
 func (c *Rounds) assertBasis(o *Op) {
 	heard := 0
 	for i := range o.Responses.Of.All() {
@@ -56,15 +56,15 @@ func (c *Rounds) assertBasis(o *Op) {
 	}
 }
 
-// assertSettled checks invariant 1 when o ends: if its write is answered OK, each copy has
-// confirmed the record or is owed it.
+// assertSettled checks invariant 1 when o ends: a write succeeds only if each replica has acknowledged it
+// or has a hint for it.
 func (c *Rounds) assertSettled(o *Op) {
 	if o.New && o.Fault == fault.OK && o.Confirmed|o.Hinted != c.AllCopies(o.Partition()) && !c.Hints.Flushed(o.DB, o.Head.Version) {
 		step.InvariantViolated(1, "OK for version %v, confirmed by copies %b and noted for %b", o.Head.Version, o.Confirmed, o.Hinted)
 	}
 }
 
-// assertDurable checks the journal's part of invariant 1: it has synced what o had to wait for.
+// assertDurable checks the journal's part of invariant 1: the journal is synced up to o.WaitSeq.
 func (c *Rounds) assertDurable(o *Op) {
 	if o.WaitSeq > c.Journal.Synced {
 		step.InvariantViolated(1, "a reply was released before row %d of the journal was durable, %d are", o.WaitSeq, c.Journal.Synced)

@@ -35,7 +35,7 @@ func (c *Core) Vitals() Vitals {
 		Expiry: c.base.Time.Expiry, Epoch: c.base.Config.Epoch, Sequence: c.journal.Durable.Seq,
 		Converged: converged, ProvedAt: proved,
 		Buffered: c.hints.Counts.Waiting, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
-		Queued: c.work.Memory.Waiting(), Joined: c.rounds.Joined, Hot: c.work.Hot.Answers,
+		Queued: c.work.Memory.Waiting(), Joined: c.rounds.Txns.Batched, Hot: c.work.Hot.Answers,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 	}
 }

@@ -8,20 +8,6 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// writableCopies returns the replicas that can be sent o's record now: those that are connected and have
-// capacity for it. The result may include replicas outside targets.
-//
-// Slow replicas are excluded, and get a hint instead, if a fast target accepts the record or a replica has
-// already acknowledged it. If o creates no hints, they are included.
-func (c *Rounds) writableCopies(o *Op, targets reqtable.Copies) reqtable.Copies {
-	up, slow := c.Peers.Up(o.Partition())
-	up &^= c.Hints.FullCopies(o.Partition(), &o.Responses, o.Head)
-	if o.Notes() && (targets&up&^slow|o.Confirmed) != 0 {
-		up &^= slow
-	}
-	return up
-}
-
 // CheckMonotonicRead records the version returned to r and checks invariant 2: a later request never sees
 // an older version.
 //

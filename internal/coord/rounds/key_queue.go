@@ -2,18 +2,18 @@ package rounds
 
 import (
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/hints"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
-
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Rounds runs the key queues: one round at a time for each key.
+// Rounds runs the key queues: one round at a time for each key. It executes single-key commands, completes
+// operations, and routes server responses and journal syncs to its reader and writer. Set the exported
+// dependencies, then call Init.
 type Rounds struct {
 	*step.Base
 	Journal *rows.Journal
@@ -24,11 +24,19 @@ type Rounds struct {
 	// Repaired is called when the repair of a key has ended, with the requester's ID.
 	Repaired func(peers.From)
 
-	Joined int // transactions committed in another one's batch: see txn_batch.go
+	Txns   Txns
+	reads  reader
+	writes writer
 
 	record command.Record // the record on which the current round's commands run
 	env    command.Env    // time and limits for those commands
-	facts  copies.Facts   // inputs of the current decision
+}
+
+// Init connects the reader, the writer and Txns. c must not be copied afterwards.
+func (c *Rounds) Init() {
+	c.reads = reader{Base: c.Base, Journal: c.Journal, Peers: c.Peers, Work: c.Work, Hints: c.Hints, History: c.History, rounds: c}
+	c.writes = writer{Base: c.Base, Journal: c.Journal, Peers: c.Peers, Work: c.Work, Hints: c.Hints, History: c.History, rounds: c}
+	c.Txns = Txns{Base: c.Base, Peers: c.Peers, Work: c.Work, Hints: c.Hints, reads: &c.reads, writes: &c.writes, rounds: c}
 }
 
 // A key queue exists for each key that has an operation. It has one round in progress, and holds the
@@ -68,13 +76,13 @@ func (c *Rounds) beginRound(o *Op) {
 	r := o.Pending.First
 	if t, index := r.Txn, r.Place; t != nil {
 		c.Work.Requests.Release(o.Pending.Pop())
-		c.lockKey(o, t, index)
+		c.Txns.lockKey(o, t, index)
 		return
 	}
 	if r.Cmd == nil {
 		o.Kind, o.For, o.Responses.Corrupt = KindRepair, int32(r.For), r.Corrupt
 		c.Work.Requests.Release(o.Pending.Pop())
-		c.startRead(o)
+		c.reads.startRead(o)
 		return
 	}
 	o.Kind = KindRound
@@ -82,7 +90,7 @@ func (c *Rounds) beginRound(o *Op) {
 		c.runCommands(o)
 		return
 	}
-	c.startRead(o)
+	c.reads.startRead(o)
 }
 
 // runCommands executes the queued commands in order. It stops before a repair, and before a command that
@@ -143,7 +151,7 @@ func (c *Rounds) runCommands(o *Op) {
 		return
 	}
 	switch {
-	case !wrote, !live && c.knownAbsent(o):
+	case !wrote, !live && c.reads.knownAbsent(o):
 		c.finishRead(o)
 	case live:
 		c.writeRecord(o, kv.Live, expiry, value)

@@ -143,8 +143,8 @@ func NoneLive(heads *[placement.MaxCopies]kv.Head, copies reqtable.Copies) bool 
 }
 
 // opFor returns the operation that still awaits the call, or nil.
-func (c *Rounds) opFor(t *peers.Call) *Op {
-	if o := c.Work.Ops.Get(OpID(t.From.Number())); o.Gen == t.Gen {
+func (c *Work) opFor(t *peers.Call) *Op {
+	if o := c.Ops.Get(OpID(t.From.Number())); o.Gen == t.Gen {
 		return o
 	}
 	return nil
@@ -152,15 +152,15 @@ func (c *Rounds) opFor(t *peers.Call) *Op {
 
 // OnResponse implements peers.Caller.
 func (c *Rounds) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
-	o := c.opFor(t)
+	o := c.Work.opFor(t)
 	switch {
 	case o == nil:
 	case f.Type == wire.ReadReply:
-		c.handleReadResponse(o, int(t.Copy), s, f)
+		c.reads.handleReadResponse(o, int(t.Copy), s, f)
 	case f.Type == wire.ApplyReply:
 		if f.Code == wire.Applied {
 			f.Head = o.Head // a response that covers several writes has the head of the first
 		}
-		c.handleApplyResponse(o, int(t.Copy), s, f)
+		c.writes.handleApplyResponse(o, int(t.Copy), s, f)
 	}
 }

@@ -22,12 +22,12 @@ const errNewKeys = "ERR the script asks for other keys each time it runs: declar
 
 // scriptStore is a script's view of the store. It implements command.Store.
 type scriptStore struct {
-	c       *Rounds
+	c       *Txns
 	t       *Txn
 	refusal string
 }
 
-func (c *Rounds) runScript(t *Txn, script command.Script) (reply command.Reply, refusal string) {
+func (c *Txns) runScript(t *Txn, script command.Script) (reply command.Reply, refusal string) {
 	s := scriptStore{c: c, t: t}
 	makes := t.Makes
 	reply, refusal = script.Run(&s)
@@ -70,15 +70,15 @@ func (s *scriptStore) Databases() int { return len(s.c.Hints.Flushes) }
 func (s *scriptStore) Wall() int64 { return s.t.Env.ToWall(s.t.Env.Now) }
 
 // restart reruns a transaction from the locking phase, for example because it needs more keys.
-func (c *Rounds) restart(t *Txn, lead *Op) {
+func (c *Txns) restart(t *Txn, lead *Op) {
 	t.Emptied = nil
 	switch {
 	case t.Runs >= maxRuns, len(t.Keys) > step.MaxKeys:
 		lead.Served.First.Reply = command.Reply{Kind: command.Error, Text: errNewKeys}
-		c.Finish(lead)
+		c.rounds.finish(lead)
 		return
 	case c.Work.Requests.Live+len(t.Keys) > c.Config.MaxOperations:
-		c.Fail(lead, fault.Busy)
+		c.rounds.fail(lead, fault.Busy)
 		return
 	}
 	t.Lead = noOp

@@ -11,23 +11,23 @@ import (
 // replicas suffice, and otherwise keeps waiting. A repair blocks clients of its key, so it ends and is
 // retried later.
 func (c *Rounds) Late(t *peers.Call, s *peers.Server, expired bool) {
-	o := c.opFor(t)
+	o := c.Work.opFor(t)
 	switch {
 	case o == nil:
 		c.Peers.LetGo(s, t.RequestID)
-	case !expired && o.Phase == PhaseSettle && !c.otherCopyAccepts(o, int(t.Copy)):
+	case !expired && o.Phase == PhaseSettle && !c.writes.otherCopyAccepts(o, int(t.Copy)):
 	case o.Repair():
 		c.GiveUp(t, s)
 	case o.Phase == PhaseSettle:
 		c.Peers.LetGo(s, t.RequestID)
-		c.handleApplyFailure(o, int(t.Copy))
+		c.writes.handleApplyFailure(o, int(t.Copy))
 	default:
-		c.handleLateRead(o, int(t.Copy))
+		c.reads.handleLateRead(o, int(t.Copy))
 	}
 }
 
 // otherCopyAccepts reports whether another replica has acknowledged o's record, or is about to.
-func (c *Rounds) otherCopyAccepts(o *Op, copy int) bool {
+func (c *writer) otherCopyAccepts(o *Op, copy int) bool {
 	if o.Confirmed&^(1<<copy) != 0 {
 		return true
 	}
@@ -37,7 +37,7 @@ func (c *Rounds) otherCopyAccepts(o *Op, copy int) bool {
 // OnTimeout implements peers.Caller. The operation continues as if the server had disconnected.
 func (c *Rounds) GiveUp(t *peers.Call, s *peers.Server) {
 	c.Peers.LetGo(s, t.RequestID)
-	if o := c.opFor(t); o != nil && o.Phase == PhaseFetch {
+	if o := c.Work.opFor(t); o != nil && o.Phase == PhaseFetch {
 		o.Responses.Copies[t.Copy].Hung = true
 	}
 	c.Gone(t, s)
@@ -45,13 +45,13 @@ func (c *Rounds) GiveUp(t *peers.Call, s *peers.Server) {
 
 // OnDisconnect implements peers.Caller.
 func (c *Rounds) Gone(t *peers.Call, _ *peers.Server) {
-	o := c.opFor(t)
+	o := c.Work.opFor(t)
 	switch {
 	case o == nil:
 	case o.Phase == PhaseSettle:
-		c.handleApplyFailure(o, int(t.Copy))
+		c.writes.handleApplyFailure(o, int(t.Copy))
 	case o.Phase == PhaseRead, o.Phase == PhaseFetch:
-		c.handleReadFailure(o, int(t.Copy))
+		c.reads.handleReadFailure(o, int(t.Copy))
 	}
 }
 
@@ -82,7 +82,7 @@ func (c *Rounds) JournalFailed() {
 	}
 	c.Work.Ops.Each(func(o *Op) {
 		if o.Phase == PhaseRow {
-			c.Fail(o, fault.NoJournal)
+			c.fail(o, fault.NoJournal)
 		}
 	})
 }
@@ -96,9 +96,9 @@ func (c *Rounds) resume(from peers.From, k fault.Kind) {
 	o := c.Work.Ops.Get(OpID(from.Number()))
 	switch goesOn := k == fault.Doubt && (o.Repair() || o.Phase == PhaseHintSync); {
 	case k != fault.OK && !goesOn:
-		c.Fail(o, k)
+		c.fail(o, k)
 	case o.Phase == PhaseHintSync:
-		c.Settle(o, c.AllCopies(o.Partition()), 0)
+		c.writes.replicate(o, c.AllCopies(o.Partition()), 0)
 	default:
 		c.complete(o)
 	}

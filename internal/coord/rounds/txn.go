@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/hints"
+	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -26,11 +28,35 @@ import (
 //
 // A script that accesses an unlocked key restarts its transaction: see script.go.
 
+// Txns locks, runs and commits transactions.
+type Txns struct {
+	*step.Base
+	Peers  *peers.Peers
+	Work   *Work
+	Hints  *hints.Hints
+	reads  *reader
+	writes *writer
+	rounds lockManager
+
+	Batched int // transactions committed in another one's batch: see txn_batch.go
+}
+
+// lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
+// hold them. Rounds implements it.
+type lockManager interface {
+	Join(r *Request)
+	WaitMemory(o *Op) bool
+	finishRead(o *Op)
+	finish(o *Op)
+	fail(o *Op, k fault.Kind)
+	complete(o *Op)
+}
+
 // maxTxnBytes limits a transaction's reply, and the values that it creates.
 const maxTxnBytes = 64 << 20
 
 // StartTxn adds a transaction to the queues of all its keys at once.
-func (c *Rounds) StartTogether(lead *Op, t *Txn) {
+func (c *Txns) StartTogether(lead *Op, t *Txn) {
 	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
 	if t.Left == 0 {
 		c.runTxn(t)
@@ -42,13 +68,13 @@ func (c *Rounds) StartTogether(lead *Op, t *Txn) {
 		r.Op, r.DB, r.Hash, r.Partition = step.OpCommand, h.DB, h.Hash, h.Hash.Partition()
 		r.Key = append(r.Key[:0], h.Key...)
 		r.Txn, r.Place = t, int32(i)
-		c.Join(r)
+		c.rounds.Join(r)
 	}
 }
 
 // lockKey is called when t reaches the front of a key's queue. It reads the record if the commands need it.
 // index is the key's position in t.Keys.
-func (c *Rounds) lockKey(o *Op, t *Txn, index int32) {
+func (c *Txns) lockKey(o *Op, t *Txn, index int32) {
 	o.Kind, o.Txn, o.Place = KindLocked, t, index
 	h := &t.Keys[index]
 	h.Op = o.ID
@@ -58,7 +84,7 @@ func (c *Rounds) lockKey(o *Op, t *Txn, index int32) {
 	case h.Needs == command.Nothing && !c.Peers.AnyTight(o.Partition()):
 		c.keyReady(o)
 	default:
-		c.startRead(o)
+		c.reads.startRead(o)
 	}
 }
 
@@ -66,10 +92,10 @@ func (c *Rounds) lockKey(o *Op, t *Txn, index int32) {
 // the commands.
 //
 // A key may be read again after that, if a newer record arrived during its late correction.
-func (c *Rounds) keyReady(o *Op) {
+func (c *Txns) keyReady(o *Op) {
 	t := o.Txn
 	if t.Ran && t.Lead != noOp {
-		c.finishRead(o)
+		c.rounds.finishRead(o)
 		return
 	}
 	o.Phase = PhaseLocked
@@ -85,13 +111,13 @@ func (c *Rounds) keyReady(o *Op) {
 
 // runTxn runs a transaction that holds all its locks, and commits its changes. If it needs large values, it
 // fetches them first and is called again.
-func (c *Rounds) runTxn(t *Txn) {
+func (c *Txns) runTxn(t *Txn) {
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.Phase = PhaseLocked
 	r := lead.Served.First
 	if t.Makes > maxTxnBytes {
 		r.Reply = command.Reply{Kind: command.Error, Text: errValuesTooLarge}
-		c.Finish(lead)
+		c.rounds.finish(lead)
 		return
 	}
 	if t.lacksKeys() { // it accessed new keys while trying to join a batch
@@ -112,7 +138,7 @@ func (c *Rounds) runTxn(t *Txn) {
 	if refusal != "" {
 		t.Emptied = nil
 		r.Reply = command.Reply{Kind: command.Error, Text: refusal}
-		c.Finish(lead)
+		c.rounds.finish(lead)
 		return
 	}
 	r.Reply, r.Notifications = reply, t.Told
@@ -120,7 +146,7 @@ func (c *Rounds) runTxn(t *Txn) {
 }
 
 // beginRecord initializes a key's record from the result of its read.
-func (c *Rounds) beginRecord(h *LockedKey) {
+func (c *Txns) beginRecord(h *LockedKey) {
 	o := c.Work.Ops.Get(h.Op)
 	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
 		o.Found, o.WaitSeq = kv.Head{}, max(o.WaitSeq, c.Hints.Flushes[o.DB].Seq)
@@ -140,7 +166,7 @@ const errReplyTooLarge = "ERR the answer is longer than 64 MiB, the limit of one
 // runStatements executes a transaction's statements in order. The reply to EXEC is an array of their
 // replies, or nil if a watched key was written. If refusal is not empty, the client gets that error and
 // nothing may be written.
-func (c *Rounds) runStatements(t *Txn, r *Request) (reply command.Reply, refusal string) {
+func (c *Txns) runStatements(t *Txn, r *Request) (reply command.Reply, refusal string) {
 	if t.Runs == 0 {
 		t.Env = c.Env()
 	}
@@ -155,7 +181,7 @@ func (c *Rounds) runStatements(t *Txn, r *Request) (reply command.Reply, refusal
 	return reply, refusal
 }
 
-func (c *Rounds) runEach(t *Txn, r *Request) (reply command.Reply, refusal string) {
+func (c *Txns) runEach(t *Txn, r *Request) (reply command.Reply, refusal string) {
 	var all command.Folded
 	for i := range t.Statements {
 		p := &t.Statements[i]
@@ -184,7 +210,7 @@ func (c *Rounds) runEach(t *Txn, r *Request) (reply command.Reply, refusal strin
 	return all.Reply, ""
 }
 
-func (c *Rounds) watch(t *Txn, p *Statement, conn step.ConnID) {
+func (c *Txns) watch(t *Txn, p *Statement, conn step.ConnID) {
 	if p.Args[0].N == 1 { // the client's first WATCH since its last transaction
 		c.Work.Watches.Drop(conn)
 	}
@@ -195,8 +221,8 @@ func (c *Rounds) watch(t *Txn, p *Statement, conn step.ConnID) {
 }
 
 // needsWrite reports whether the transaction changed the record in a way that must be written.
-func (c *Rounds) needsWrite(o *Op, rec *command.Record) bool {
-	return rec.Writes > 0 && (rec.Live || !c.knownAbsent(o))
+func (c *Txns) needsWrite(o *Op, rec *command.Record) bool {
+	return rec.Writes > 0 && (rec.Live || !c.reads.knownAbsent(o))
 }
 
 // headOf returns the head of a record that commands produced. It has no version yet.
@@ -208,7 +234,7 @@ func headOf(rec *command.Record) kv.Head {
 }
 
 // reserveCapacity checks that all of t's changes fit, and reserves buffer space for them.
-func (c *Rounds) reserveCapacity(t *Txn) fault.Kind {
+func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
 	for i := range t.Keys {
 		rec, o := &t.Keys[i].Record, c.holder(&t.Keys[i])
 		if !c.needsWrite(o, rec) {
@@ -223,7 +249,7 @@ func (c *Rounds) reserveCapacity(t *Txn) fault.Kind {
 }
 
 // touchWatchers invalidates the watches on keys that t wrote, even if their values end up unchanged.
-func (c *Rounds) touchWatchers(t *Txn) {
+func (c *Txns) touchWatchers(t *Txn) {
 	for i := range t.Keys {
 		if h := &t.Keys[i]; h.Undone || h.Record.Writes > 0 {
 			c.Work.Watches.Touch(h.DB, h.Hash, h.Key)
@@ -234,13 +260,13 @@ func (c *Rounds) touchWatchers(t *Txn) {
 // commit writes the changes of t, and of the transactions batched with it, under one version. If several
 // keys are involved, hints for all replicas first go to the journal in one atomic batch, so a crash leaves
 // all records or none.
-func (c *Rounds) commit(t *Txn, lead *Op) {
+func (c *Txns) commit(t *Txn, lead *Op) {
 	k := c.reserveCapacity(t)
 	if len(t.Emptied) > 0 && c.Failed {
 		k = fault.Busy
 	}
 	if k != fault.OK {
-		c.Fail(lead, k)
+		c.rounds.fail(lead, k)
 		return
 	}
 	c.touchWatchers(t)
@@ -277,9 +303,9 @@ func (c *Rounds) commit(t *Txn, lead *Op) {
 	}
 	for _, o := range writes {
 		if len(flushes) > 0 || c.involvesOtherKeys(t) {
-			c.hintBeforeSend(o, c.AllCopies(o.Partition())) // a crash leaves all records or none
+			c.writes.hintBeforeSend(o, c.AllCopies(o.Partition())) // a crash leaves all records or none
 		} else {
-			c.sendNew(o)
+			c.writes.sendNew(o)
 		}
 	}
 	for i := range t.Keys {
@@ -288,11 +314,11 @@ func (c *Rounds) commit(t *Txn, lead *Op) {
 			return // a key failed, and the transaction has unlocked all keys
 		}
 		if id != noOp && c.Work.Ops.Get(id).Phase == PhaseLocked {
-			c.finishRead(c.Work.Ops.Get(id))
+			c.rounds.finishRead(c.Work.Ops.Get(id))
 		}
 	}
 	if len(t.Keys) == 0 {
-		c.Finish(lead)
+		c.rounds.finish(lead)
 	}
 }
 
@@ -300,7 +326,7 @@ func (c *Rounds) commit(t *Txn, lead *Op) {
 //
 // Even a single record of such a transaction must be in the journal before it is sent. Otherwise a crash
 // could leave it on one server, from which it would surface after the keys that it depends on have changed.
-func (c *Rounds) involvesOtherKeys(t *Txn) bool {
+func (c *Txns) involvesOtherKeys(t *Txn) bool {
 	watchesOthers := func(s *Txn) bool {
 		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, &t.Keys[0])
 	}
@@ -309,17 +335,17 @@ func (c *Rounds) involvesOtherKeys(t *Txn) bool {
 
 // fetchLargeValues fetches the large values that t needs, and reports whether t must wait. It reserves
 // memory for all of them first, because two transactions with partial reservations could deadlock.
-func (c *Rounds) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
+func (c *Txns) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
 	var missing []*Op
 	t.Large = t.Makes
 	for i := range t.Keys {
 		o := c.Work.Ops.Get(t.Keys[i].Op)
-		if o.Read() && c.lacksValue(o) {
+		if o.Read() && c.reads.lacksValue(o) {
 			missing = append(missing, o)
 			t.Large += int64(o.Found.Length)
 		}
 	}
-	if t.Large > lead.Charged && c.WaitMemory(lead) {
+	if t.Large > lead.Charged && c.rounds.WaitMemory(lead) {
 		return true
 	}
 	if len(missing) == 0 {
@@ -328,7 +354,7 @@ func (c *Rounds) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
 	t.Admitted, t.Left = true, len(missing)
 	for _, o := range missing {
 		if t.Lead != noOp { // otherwise a fetch has failed the transaction
-			c.fetchNow(o)
+			c.reads.fetchNow(o)
 		}
 	}
 	return true
@@ -336,7 +362,7 @@ func (c *Rounds) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
 
 // endKey ends the transaction's work on one key. A failure before any write fails the whole transaction.
 // The last key triggers the reply.
-func (c *Rounds) endKey(o *Op) {
+func (c *Txns) endKey(o *Op) {
 	t := o.Txn
 	if t.Lead == noOp {
 		return
@@ -346,7 +372,7 @@ func (c *Rounds) endKey(o *Op) {
 	lead.WaitSeq = max(lead.WaitSeq, o.WaitSeq)
 	switch {
 	case !lead.MaybeSent && o.Fault != fault.OK:
-		c.Fail(lead, o.Fault)
+		c.rounds.fail(lead, o.Fault)
 		return
 	case o.Fault != fault.OK:
 		t.Fault = fault.Unknown
@@ -355,20 +381,20 @@ func (c *Rounds) endKey(o *Op) {
 		return
 	}
 	if t.Fault != fault.OK {
-		c.Fail(lead, t.Fault)
+		c.rounds.fail(lead, t.Fault)
 		return
 	}
-	c.Finish(lead)
+	c.rounds.finish(lead)
 }
 
 // unlockKey releases an unmodified key of a transaction that has ended.
-func (c *Rounds) unlockKey(o *Op) {
+func (c *Txns) unlockKey(o *Op) {
 	o.WaitSeq = 0
-	c.complete(o)
+	c.rounds.complete(o)
 }
 
 // endTxn replies to a transaction and releases its remaining locks.
-func (c *Rounds) endTxn(lead *Op) {
+func (c *Txns) endTxn(lead *Op) {
 	t := lead.Txn
 	t.Lead = noOp
 	if lead.Fault == fault.OK {
@@ -385,7 +411,7 @@ func (c *Rounds) endTxn(lead *Op) {
 }
 
 // unlockKeys releases the locks that t still holds.
-func (c *Rounds) unlockKeys(t *Txn) {
+func (c *Txns) unlockKeys(t *Txn) {
 	for i := range t.Keys {
 		if id := t.Keys[i].Op; id != noOp && c.Work.Ops.Get(id).Phase == PhaseLocked {
 			c.unlockKey(c.Work.Ops.Get(id))

@@ -36,7 +36,7 @@ func (t *Txn) totalCost(reply *command.Reply) int64 {
 
 // buildBatch adds waiting transactions to t, which has run. Each addition may bring further candidates to
 // the front of a queue.
-func (c *Rounds) buildBatch(t *Txn) {
+func (c *Txns) buildBatch(t *Txn) {
 	var candidates []OpID // operations whose queues remain to be examined
 	for i := range t.Keys {
 		if r := c.Work.Ops.Get(t.Keys[i].Op).Pending.First; r != nil && r.Txn != nil {
@@ -62,11 +62,11 @@ func (c *Rounds) buildBatch(t *Txn) {
 }
 
 // request returns t's client request.
-func (c *Rounds) request(t *Txn) *Request { return c.Work.Ops.Get(t.Lead).Served.First }
+func (c *Txns) request(t *Txn) *Request { return c.Work.Ops.Get(t.Lead).Served.First }
 
 // holder returns the key's current operation, which belongs to the key's transaction or to one that it
 // waits for. It may be nil if the transaction has not queued for the key yet.
-func (c *Rounds) holder(h *LockedKey) *Op {
+func (c *Txns) holder(h *LockedKey) *Op {
 	if h.Op != noOp {
 		return c.Work.Ops.Get(h.Op)
 	}
@@ -75,12 +75,12 @@ func (c *Rounds) holder(h *LockedKey) *Op {
 
 // canLeadBatch reports whether other transactions may join t, which requires that t can no longer fail on
 // its own.
-func (c *Rounds) canLeadBatch(t *Txn) bool {
+func (c *Txns) canLeadBatch(t *Txn) bool {
 	if len(t.Emptied) > 0 || c.Failed {
 		return false
 	}
 	for i := range t.Keys {
-		if o := c.Work.Ops.Get(t.Keys[i].Op); o.Reserved > 0 || t.Keys[i].Record.Writes == 0 && c.staleCopies(o) != 0 {
+		if o := c.Work.Ops.Get(t.Keys[i].Op); o.Reserved > 0 || t.Keys[i].Record.Writes == 0 && c.reads.staleCopies(o) != 0 {
 			return false
 		}
 	}
@@ -89,7 +89,7 @@ func (c *Rounds) canLeadBatch(t *Txn) bool {
 
 // canJoin reports whether next waits only for keys of t, has read enough of all its records, and costs at
 // most left.
-func (c *Rounds) canJoin(t, next *Txn, left int64) bool {
+func (c *Txns) canJoin(t, next *Txn, left int64) bool {
 	if next.Lead == noOp || next.Makes > 0 || next.totalCost(&command.Reply{}) > left {
 		return false
 	}
@@ -100,7 +100,7 @@ func (c *Rounds) canJoin(t, next *Txn, left int64) bool {
 		case o == nil:
 			return false
 		case o.Txn == next:
-			if o.Phase != PhaseLocked || o.Read() && (c.lacksValue(o) || c.staleCopies(o) != 0) {
+			if o.Phase != PhaseLocked || o.Read() && (c.reads.lacksValue(o) || c.reads.staleCopies(o) != 0) {
 				return false
 			}
 		case o.Txn != t || o.Pending.Empty() || o.Pending.First.Txn != next:
@@ -116,7 +116,7 @@ func (c *Rounds) canJoin(t, next *Txn, left int64) bool {
 }
 
 // tryJoin runs next after t, and reports whether it joined the batch. If not, it had no effect.
-func (c *Rounds) tryJoin(t, next *Txn) bool {
+func (c *Txns) tryJoin(t, next *Txn) bool {
 	n, r := len(next.Keys), c.request(next)
 	for i := range next.Keys {
 		if h := &next.Keys[i]; h.Op != noOp {
@@ -147,12 +147,12 @@ func (c *Rounds) tryJoin(t, next *Txn) bool {
 		}
 	}
 	t.Joined = append(t.Joined, next)
-	c.Joined++
+	c.Batched++
 	return true
 }
 
 // fitsUnreserved reports whether t's changes fit without reserving buffer space.
-func (c *Rounds) fitsUnreserved(t *Txn) bool {
+func (c *Txns) fitsUnreserved(t *Txn) bool {
 	fits := c.reserveCapacity(t) == fault.OK
 	for i := range t.Keys {
 		if o := c.holder(&t.Keys[i]); o.Reserved > 0 {
@@ -164,17 +164,17 @@ func (c *Rounds) fitsUnreserved(t *Txn) bool {
 }
 
 // endBatch completes the transactions batched with t, whose outcome is k.
-func (c *Rounds) endBatch(t *Txn, k fault.Kind) {
+func (c *Txns) endBatch(t *Txn, k fault.Kind) {
 	joined := t.Joined
 	t.Joined = nil
 	for _, next := range joined {
 		o := c.Work.Ops.Get(next.Lead)
 		switch {
 		case k == fault.OK:
-			c.complete(o)
+			c.rounds.complete(o)
 		case o.MaybeSent:
 			o.Fault = fault.Unknown
-			c.complete(o)
+			c.rounds.complete(o)
 		default:
 			c.restart(next, o)
 		}

@@ -173,7 +173,7 @@ func (c *Admission) start(r *rounds.Request) {
 	}
 	o := c.Work.Ops.Alloc()
 	o.Kind, o.Served = rounds.KindTxn, rounds.Queue{First: r, Last: r}
-	c.Rounds.StartTogether(o, r.Txn)
+	c.Rounds.Txns.StartTogether(o, r.Txn)
 }
 
 // TickDoubt ends the wait of those that are finished but held back, while the router may have been

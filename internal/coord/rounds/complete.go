@@ -1,0 +1,101 @@
+package rounds
+
+import (
+	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+)
+
+// This file completes operations: it waits for the journal, replies, and starts the key's next round.
+
+// onSettled continues once every replica has acknowledged the record or has a hint.
+func (c *Rounds) onSettled(o *Op) {
+	if o.Lost {
+		o.Lost, o.New = false, false
+		c.reads.restartRead(o)
+		return
+	}
+	c.finish(o)
+}
+
+// finish completes an operation once the journal has synced everything on which its reply depends: its own
+// rows, and the removal of older hints in the partition.
+//
+// Suppose that version 2 was acknowledged and the hint for version 1 was just removed. If the client saw
+// version 2 and the router crashed, the next start might still find the hint, and without servers would
+// treat version 1 as the newest.
+func (c *Rounds) finish(o *Op) {
+	o.Gen++
+	if !o.Repair() && o.Kind != KindTxn { // a transaction's keys have already waited for their partitions
+		o.WaitSeq = max(o.WaitSeq, c.Hints.Partitions.EndSeq[o.Partition()])
+	}
+	// No success is reported while the router may have been replaced.
+	if o.WaitSeq > c.Journal.Synced || c.Peers.Doubt.On && !o.Repair() && o.Fault == fault.OK {
+		if c.Failed {
+			c.fail(o, fault.Busy)
+			return
+		}
+		c.Work.awaitJournal(o, PhaseJournal)
+		return
+	}
+	c.complete(o)
+}
+
+// awaitJournal parks o until the journal has synced o.WaitSeq.
+func (c *Work) awaitJournal(o *Op, phase Phase) {
+	o.Phase = phase
+	c.park(peers.ByRound.Number(int32(o.ID)), &o.WaitSeq)
+}
+
+// fail ends an operation with an error. If its write may have reached a replica, the error is
+// fault.Unknown.
+func (c *Rounds) fail(o *Op, k fault.Kind) {
+	switch {
+	case o.MaybeSent:
+		k = fault.Unknown
+	case k == fault.Busy && c.Failed:
+		k = fault.NoJournal
+	}
+	o.Fault = k
+	if o.MaybeSent && !c.Failed { // the write is settled only once its hints are durable
+		c.finish(o)
+		return
+	}
+	o.WaitSeq = 0
+	c.complete(o)
+}
+
+// complete replies to o's clients and ends o. If o holds a key queue, the next round starts.
+func (c *Rounds) complete(o *Op) {
+	c.assertDurable(o)
+	c.assertSettled(o)
+	o.assertRefusal()
+	c.Hints.Stamped.Remove(&o.Write)
+	c.Hints.Unreserve(&o.Write)
+	holdsKey := false
+	switch o.Kind {
+	case KindRound:
+		if holdsKey = true; o.Served.Empty() {
+			c.rejectQueued(o, o.Fault)
+		} else {
+			c.endRound(o)
+		}
+	case KindLocked:
+		holdsKey = true
+		c.Txns.endKey(o)
+	case KindTxn:
+		c.Txns.endTxn(o)
+	case KindRepair:
+		holdsKey = true
+		c.Repaired(peers.From(o.For))
+	}
+	charged := o.Charged > 0
+	c.Work.FreeMemory(o)
+	if holdsKey {
+		c.startNextRound(o)
+	} else {
+		c.Work.Ops.Release(o)
+	}
+	if charged {
+		c.Work.Memory.Admit()
+	}
+}

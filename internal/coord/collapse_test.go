@@ -9,8 +9,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// TestCollapseIsGradual owes 300,000 keys to a server that is away. The table must stay within its
-// budget. And no step may do so much for this that the router stands still, or needs much memory.
+// TestCollapseIsGradual writes 300,000 keys while a server is down. The request table must stay within
+// budget, and no step may do enough work to stall the router or allocate much memory.
 func TestCollapseIsGradual(t *testing.T) {
 	const budget, mostAllocated = 4 << 20, 2 << 20
 	r := newRig(t, 0)
@@ -25,9 +25,9 @@ func TestCollapseIsGradual(t *testing.T) {
 		runtime.ReadMemStats(&m)
 		before := m.TotalAlloc
 		r.step(batch...)
-		answers := r.answer()
+		responses := r.responses()
 		seq := r.core.journal.Seq
-		r.step(answers...)
+		r.step(responses...)
 		r.step(step.Input{Kind: step.InJournalSynced, Seq: seq})
 		runtime.ReadMemStats(&m)
 		if grown := m.TotalAlloc - before; grown > mostAllocated {

@@ -10,44 +10,44 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Keys are evicted when the store holds more than step.Limit allows:
+// Eviction enforces step.Limit (maxmemory):
 //
-//	ask all servers how much they hold (a heartbeat) →
-//	have them remove what has expired (healing.MakeRoom), and ask again →
-//	ask one server, another each time, which keys should go →
-//	delete these as a client would → ask again how much is left
+//	poll all servers for their size (a heartbeat) →
+//	collect expired keys (healing.Healing.CollectExpired), and poll again →
+//	request victims from one server, round-robin →
+//	delete them as a client would → poll again
 //
-// No live key goes while servers may still find expired ones, unless the store is far over its
-// limit (patience).
+// No live key is evicted while servers may still find expired ones, unless the store is far above its limit
+// (overshootDivisor).
 //
-// A server proposes keys of the partitions whose first copy it has, or whose earlier copies are
-// away. That copy knows of all reads, those of hot keys once a second. A key that was written since
-// stays: see command.Evict.
+// A server proposes keys of the partitions for which it is the first available replica. That replica sees
+// all reads, and those of hot keys once a second. A key that was written since its proposal stays: see
+// command.Evict.
 
-// eviction is how far this has come.
+// evictor runs the eviction loop.
 type eviction struct {
-	sent    int64  // bytes that servers were sent since they were last asked how much they hold
-	asked   uint64 // ticket of the latest question to a server
-	askedAt int64  // steady milliseconds
-	next    int    // the server that is asked next for victims
-	vain    int    // how many servers in a row knew of no victim
-	acted   bool   // keys were removed since servers were last asked how much they hold
+	sent           int64  // bytes sent to servers since the last size poll
+	requestID      uint64 // ID of the latest request to a server
+	requestedAt    int64  // its time, in monotonic milliseconds
+	next           int    // the server last asked for victims
+	emptyResponses int    // consecutive servers that had no victims
+	removed        bool   // keys were removed since the last size poll
 }
 
-// spare is the part of the limit that is made free beyond what is necessary. So there are some
-// writes between two questions.
-const spare = 64
+// headroomDivisor sets the fraction of the limit that is freed beyond what is necessary, so that several
+// writes fit between two requests.
+const headroomDivisor = 64
 
-// patience is the part of the limit by which the store may be over it while expired keys are looked
-// for.
-const patience = 16
+// overshootDivisor sets the fraction by which the store may exceed the limit while expired keys are
+// collected.
+const overshootDivisor = 16
 
-// ahead is the part of the limit that is still free when expired keys are looked for. So they are
-// gone before the room is needed, as long as clients do not write too fast.
-const ahead = 4
+// earlyGCDivisor sets the fraction of the limit that is still free when the collection of expired keys
+// starts. Unless clients write very fast, it then finishes before the space is needed.
+const earlyGCDivisor = 4
 
-// evict goes on as far as it can without waiting. It is called at the end of each step while there
-// is a limit.
+// evict advances eviction as far as it can without waiting. It runs at the end of each step while there is
+// a limit.
 func (c *Core) evict(limit *step.Limit) {
 	e := &c.eviction
 	for i := range c.base.Effects.Lanes {
@@ -57,27 +57,27 @@ func (c *Core) evict(limit *step.Limit) {
 			e.sent += int64(len(l.Large[j].Value))
 		}
 	}
-	if c.work.Requests.Evicting > 0 || !c.base.Serves || c.base.Failed || c.fencing.Idle() || c.awaitsAnswer() {
+	if c.work.Requests.Evicting > 0 || !c.base.Serves || c.base.Failed || c.fencing.Idle() || c.awaitsResponse() {
 		return
 	}
-	held := &c.peers.Stored
-	over := int64(held.Bytes) - limit.Bytes
+	stored := &c.peers.Stored
+	over := int64(stored.Bytes) - limit.Bytes
 	switch {
 	case len(c.peers.Victims) > 0:
 		c.evictVictims()
-	case e.acted || over <= 0 && e.sent > -over/2: // enough may have been written to reach the limit
-		c.askHeld()
-	case over > -limit.Bytes/ahead && held.Expires > 0 && c.expiredGo(held.Keys) && over <= limit.Bytes/patience:
-	case over > 0 && limit.Evicts(held):
-		c.askVictims(limit, over+limit.Bytes/spare)
+	case e.removed || over <= 0 && e.sent > -over/2: // enough may have been written to reach the limit
+		c.pollSize()
+	case over > -limit.Bytes/earlyGCDivisor && stored.Expires > 0 && c.collectExpired(stored.Keys) && over <= limit.Bytes/overshootDivisor:
+	case over > 0 && limit.Evicts(stored):
+		c.requestVictims(limit, over+limit.Bytes/headroomDivisor)
 	}
 }
 
-// askHeld asks all servers how much they hold.
-func (c *Core) askHeld() {
+// pollSize asks all servers for their size.
+func (c *Core) pollSize() {
 	e := &c.eviction
-	e.sent, e.acted = 0, false
-	e.asked, e.askedAt = c.peers.Heartbeats+1, c.base.Time.MonoMillis
+	e.sent, e.removed = 0, false
+	e.requestID, e.requestedAt = c.peers.Heartbeats+1, c.base.Time.MonoMillis
 	for i := range c.peers.Servers {
 		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady {
 			c.peers.Beat(s)
@@ -85,43 +85,43 @@ func (c *Core) askHeld() {
 	}
 }
 
-// expiredGo has servers remove what has expired, and reports whether there may be more of it. The
-// store has so many keys.
-func (c *Core) expiredGo(keys uint64) bool {
-	goes, told := c.healing.MakeRoom(keys)
-	if told {
-		c.askHeld()
+// collectExpired has the servers remove expired keys, and reports whether more may remain. keys is the
+// store's key count.
+func (c *Core) collectExpired(keys uint64) bool {
+	running, sent := c.healing.MakeRoom(keys)
+	if sent {
+		c.pollSize()
 	}
-	return goes
+	return running
 }
 
-// awaitsAnswer reports whether a server is still to answer the latest question. Nobody waits for it
-// longer than its deadline. After that, and when no server knows of a victim, there is a pause.
-func (c *Core) awaitsAnswer() bool {
-	e, since := &c.eviction, c.base.Time.MonoMillis-c.eviction.askedAt
-	if e.vain >= len(c.peers.Servers) && since < c.base.Config.HeartbeatMillis {
+// awaitsResponse reports whether eviction must wait: for the response to its latest request, up to the
+// deadline, or for a pause after no server had victims.
+func (c *Core) awaitsResponse() bool {
+	e, since := &c.eviction, c.base.Time.MonoMillis-c.eviction.requestedAt
+	if e.emptyResponses >= len(c.peers.Servers) && since < c.base.Config.HeartbeatMillis {
 		return true
 	}
 	for i := range c.peers.Servers {
-		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.Asked >= e.asked && s.Told < s.Asked {
+		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.Asked >= e.requestID && s.Told < s.Asked {
 			return since < c.base.Config.DeadlineMillis
 		}
 	}
 	return false
 }
 
-// askVictims asks the next server which keys should go to free so many bytes.
-func (c *Core) askVictims(limit *step.Limit, bytes int64) {
+// requestVictims asks the next server for keys whose eviction frees the given bytes.
+func (c *Core) requestVictims(limit *step.Limit, bytes int64) {
 	e := &c.eviction
 	for range c.peers.Servers {
 		e.next = (e.next + 1) % len(c.peers.Servers)
 		s := &c.peers.Servers[e.next]
-		if !c.proposes(s) {
+		if !c.canPropose(s) {
 			continue
 		}
-		e.vain++ // until it names one
-		e.askedAt = c.base.Time.MonoMillis
-		e.asked = c.peers.AskVictims(s, &wire.Frame{
+		e.emptyResponses++ // reset when victims arrive
+		e.requestedAt = c.base.Time.MonoMillis
+		e.requestID = c.peers.AskVictims(s, &wire.Frame{
 			Type: wire.Victims, Code: uint8(limit.Policy), Count: uint32(limit.Samples), Limit: uint32(min(bytes, math.MaxUint32)),
 			Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return c.proposer(p) == s }),
 		})
@@ -129,12 +129,12 @@ func (c *Core) askVictims(limit *step.Limit, bytes int64) {
 	}
 }
 
-func (c *Core) proposes(s *peers.Server) bool { return c.peers.TakesRepairs(s) && !s.Latency.Slow() }
+func (c *Core) canPropose(s *peers.Server) bool { return c.peers.TakesRepairs(s) && !s.Latency.Slow() }
 
-// proposer is the server that proposes keys of a partition; nil: none can.
+// proposer returns the server that proposes a partition's victims, or nil.
 func (c *Core) proposer(p kv.Partition) *peers.Server {
 	for i := range c.base.AllCopies(p).All() {
-		if s := c.peers.ServerOf(p, i); c.proposes(s) && !s.IsDirty(p) {
+		if s := c.peers.ServerOf(p, i); c.canPropose(s) && !s.IsDirty(p) {
 			return s
 		}
 	}
@@ -143,10 +143,10 @@ func (c *Core) proposer(p kv.Partition) *peers.Server {
 
 // evictVictims deletes the keys that a server has proposed.
 func (c *Core) evictVictims() {
-	c.eviction.vain, c.eviction.acted = 0, true
+	c.eviction.emptyResponses, c.eviction.removed = 0, true
 	list := c.peers.TakeVictims()
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(list, &e); ok && c.work.Requests.Live < c.base.Config.MaxOperations; rest, ok = wire.NextEntry(rest, &e) {
-		c.request(&step.Input{Op: step.OpCommand, Cmd: command.Evict, DB: e.DB, Key: e.Key, N: int64(e.Head.Version.Seq)})
+		c.handleRequest(&step.Input{Op: step.OpCommand, Cmd: command.Evict, DB: e.DB, Key: e.Key, N: int64(e.Head.Version.Seq)})
 	}
 }

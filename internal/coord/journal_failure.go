@@ -6,16 +6,16 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// When the journal has failed, nobody knows what is on its disk. The driver opens it again, and
-// starts a new core from what it finds there. Until then this core does what needs no journal:
+// After a journal failure, the state of its disk is unknown. The driver reopens it and starts a new core
+// from its contents. Until then this core serves what needs no journal:
 //
-//   - Writes are refused with BUSY, which means that nothing was done.
-//   - Writes under way are answered UNKNOWN, unless every copy confirms them.
-//   - The table of notes stays as it is. No note ends, even if its copy confirms the record.
-//   - Reads are answered if they need no note, no mark and no row of the journal.
-//   - No session begins. Nothing is paid, compared or repaired.
+//   - New writes fail with BUSY, which means that nothing was done.
+//   - Writes in progress fail with UNKNOWN, unless every replica acknowledges them.
+//   - The request table is frozen. No hint is cleared, even by an acknowledgement.
+//   - Reads succeed if they need no new hint, dirty flag or journal row.
+//   - No session starts, and there is no early correction or anti-entropy.
 
-// journalFailed ends everything that waits for the journal.
+// journalFailed fails all work that waits for the journal.
 func (c *Core) journalFailed() {
 	if c.base.Failed {
 		return
@@ -33,16 +33,16 @@ func (c *Core) journalFailed() {
 	c.healing.TickConvergence()
 }
 
-// Legacy is what a core whose journal has failed hands to the next one.
+// Handover is the state that a core with a failed journal passes to its successor.
 type Legacy struct {
-	// Handed is the bytes of large values that clients are still being sent. The driver reports to
-	// the next core when they are freed (step.InFreed).
+	// Handed is the bytes of large values still being sent to clients. The driver reports their release to
+	// the next core (step.InFreed).
 	Handed int64
-	Asked  bool // the servers need not be asked again who they are (standing.Adoption)
+	Asked  bool // the servers' reports need not be collected again (sessions.Adoption)
 }
 
-// Retire ends a core whose journal has failed, when the next one is ready. It answers every client
-// that still waits. The core must not be stepped again.
+// Retire ends a core whose journal has failed, once its successor is ready. It fails every waiting request.
+// The core must not be stepped again.
 func (c *Core) Retire(now step.Now, e *step.Effects) Legacy {
 	if !c.base.Failed {
 		panic("coord: a core whose journal works is to be stopped, not retired")
@@ -53,7 +53,7 @@ func (c *Core) Retire(now step.Now, e *step.Effects) Legacy {
 	return Legacy{Handed: c.work.Memory.Handed, Asked: !c.fencing.Adoption.Asking}
 }
 
-// Inherit takes what Retire returned. Call it before Start.
+// Inherit applies the result of Retire. Call it before Start.
 func (c *Core) Inherit(left Legacy) {
 	c.work.Memory.Inherit(left.Handed)
 	c.fencing.Inherit(left.Asked)

@@ -13,90 +13,91 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// A partition gets another copy, or gives one up, while clients go on.
+// Rebalancing adds or drops one replica of a partition at a time, while clients are served.
 //
-// A copy that joins is marked in the same step of the journal. So it takes writes from then on, and
-// vouches once it was found equal, as if its server had come with an empty disk.
+// A new replica is flagged dirty in the same journal batch. So it receives writes immediately, and becomes
+// authoritative once anti-entropy finds it equal, like a server with an empty disk.
 //
-// A copy leaves if those that stay vouch for everything, and their values were verified on disk (verify.go).
-// It is marked first, and taken out when the journal has synced that. If the router crashes then, the copy may
-// be back, and lack the latest writes. But it is marked. The next comparison has its server forget it all.
+// A replica is dropped once the remaining ones are fully authoritative and their values were verified on
+// disk (verify.go). It is first flagged dirty, and removed after the journal has synced that. A router
+// crash may then bring it back without the latest writes, but it is dirty. The next sweep makes its server
+// delete a dropped replica's data.
 //
-// Both happen while nobody is busy with the partition: whoever is counts on the same copies from beginning
-// to end. The door holds new requests back meanwhile.
+// Both changes happen while the partition is idle, because an operation relies on the same replicas from
+// start to end. Admission holds new requests back meanwhile.
 //
-// After each change the partition's servers write down where all copies are, for a router that has lost its
-// journal. Only then the next change begins. So the latest layout that any server has knows of each copy that
-// anything rests on.
+// After each change the partition's servers store the layout, for a router that has lost its journal. The
+// next change starts only after that. So the latest layout on any server includes every replica on which
+// data depends.
 
-// moving is the change that is under way.
+// move is the state of the current replica move.
 type moving struct {
 	placement.Change
-	on     bool
-	marked uint64 // the journal sequence by which the copy that leaves is marked
-	until  int64  // when the door lets requests in again at the latest, in steady milliseconds; 0: it is open
-	longer int64  // milliseconds beyond holdMillis
+	active    bool
+	dirtySeq  uint64 // journal sequence of the dropped replica's dirty flag
+	holdUntil int64  // when admission resumes at the latest, in monotonic milliseconds; 0 if it is not held
+	extraHold int64  // milliseconds added to holdMillis
 
-	verifying bool            // the copies that stay are being verified; nothing has changed yet
-	verified  reqtable.Copies // the copies that are, or were, verified for this change
+	verifying bool            // the remaining replicas are being verified; nothing has changed yet
+	verified  reqtable.Copies // the replicas verified for this change, or being verified
 	corrupt   corruptPartitions
 
-	made bool   // not all servers have written down the latest change, and whatever came before it
-	wish bool   // it is one of the wish, which concerns all servers
-	told uint64 // the journal sequence of the layout that they were sent
+	unstored      bool   // some servers have not stored the latest change and all earlier writes
+	targetChanged bool   // the target has changed, which concerns all servers
+	sentSeq       uint64 // journal sequence of the layout that they were sent
 }
 
-// holdMillis is how long requests for a partition may wait for a change. If that is not enough, the change
-// does not happen. The next one has longer, up to two deadlines: the disks may be slow.
+// holdMillis is how long a partition's requests may be held for a change. If that is not enough, the change
+// is abandoned. The next attempt gets longer, up to two deadlines, because the disks may be slow.
 const holdMillis = 100
 
-// Move begins a change, and reports whether that is possible now. The change may still not happen.
+// Move starts a placement change, and reports whether it could. The change may still be abandoned.
 func (c *Core) Move(now step.Now, change placement.Change, e *step.Effects) bool {
 	c.begin(now, e)
 	defer c.end()
-	return c.beginMoving(change)
+	return c.beginMove(change)
 }
 
-func (c *Core) beginMoving(change placement.Change) bool {
+func (c *Core) beginMove(change placement.Change) bool {
 	m := &c.moving
-	if m.on || m.made || !c.movable(change) {
+	if m.active || m.unstored || !c.movable(change) {
 		return false
 	}
-	*m = moving{Change: change, on: true, marked: c.journal.Seq, told: m.told, longer: m.longer, corrupt: m.corrupt}
+	*m = moving{Change: change, active: true, dirtySeq: c.journal.Seq, sentSeq: m.sentSeq, extraHold: m.extraHold, corrupt: m.corrupt}
 	if change.Leaves {
 		c.beginVerifying()
 	}
 	return true
 }
 
-// Layout says where the copies are, and where they are to be.
+// Layout returns the current and the target placement of the replicas.
 func (c *Core) Layout() *placement.Layout { return c.base.Layout }
 
-// Places says where the copies are.
+// Places returns the current placement of the replicas.
 func (c *Core) Places() *placement.Places { return c.base.Places }
 
-// movable reports whether a change is possible, but for those who are busy with the partition.
+// movable reports whether a change is possible, ignoring operations in progress.
 func (c *Core) movable(m placement.Change) bool {
 	has := c.base.Places.Copy(m.Partition, m.Server) >= 0
 	switch {
 	case c.base.Failed || c.fencing.Idle() || has != m.Leaves:
 		return false
 	case m.Leaves:
-		stay := c.without(m)
+		stay := c.remainingCopies(m)
 		return stay != 0 && stay&^c.hints.Abreast(m.Partition) == 0
 	}
 	s := &c.peers.Servers[m.Server]
 	return !c.base.Places.Full(m.Partition) && s.Phase == peers.SessionReady && s.Protocol >= wire.PlacesProtocol
 }
 
-// without is the copies on which all rests when one leaves. Another one that is to leave too is not waited
-// for: its server may be gone for good.
-func (c *Core) without(m placement.Change) reqtable.Copies {
-	return (c.wanted(m.Partition) | c.hints.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
+// remainingCopies returns the replicas on which the data depends once m has dropped one. Another replica
+// that is due to be dropped is not waited for, because its server may be gone permanently.
+func (c *Core) remainingCopies(m placement.Change) reqtable.Copies {
+	return (c.targetCopies(m.Partition) | c.hints.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
 }
 
-// wanted is the copies of a partition that are on servers of the wish.
-func (c *Core) wanted(p kv.Partition) (wanted reqtable.Copies) {
+// targetCopies returns the partition's replicas that are on servers of the target layout.
+func (c *Core) targetCopies(p kv.Partition) (wanted reqtable.Copies) {
 	for copy := range c.base.AllCopies(p).All() {
 		if c.base.Layout.Target.Has(c.base.Places.Server(p, copy)) {
 			wanted |= 1 << copy
@@ -105,54 +106,54 @@ func (c *Core) wanted(p kv.Partition) (wanted reqtable.Copies) {
 	return wanted
 }
 
-// goOnMoving goes on with the change as far as it can without waiting.
-func (c *Core) goOnMoving() {
+// advance continues the current move as far as it can without waiting.
+func (c *Core) advance() {
 	m := &c.moving
-	if m.made && c.writtenDown() {
-		c.look()
+	if m.unstored && c.layoutStored() {
+		c.planNextMove()
 	}
-	if !m.on || m.verifying && !c.finishVerifying() {
+	if !m.active || m.verifying && !c.finishVerifying() {
 		return
 	}
 	s := &c.peers.Servers[m.Server]
 	switch {
-	case m.until != 0 && c.base.Time.MonoMillis >= m.until:
-		m.longer = min(m.longer+holdMillis, max(0, 2*c.base.Config.DeadlineMillis-holdMillis))
-		c.endMoving()
+	case m.holdUntil != 0 && c.base.Time.MonoMillis >= m.holdUntil:
+		m.extraHold = min(m.extraHold+holdMillis, max(0, 2*c.base.Config.DeadlineMillis-holdMillis))
+		c.endMove()
 	case !c.movable(m.Change), m.Leaves && c.toVerify()&^m.verified != 0:
-		c.endMoving()
-	case m.Leaves && c.without(m.Change)&^c.hints.CleanCopies(m.Partition) != 0:
-		c.hold() // until they have confirmed what is under way
+		c.endMove()
+	case m.Leaves && c.remainingCopies(m.Change)&^c.hints.CleanCopies(m.Partition) != 0:
+		c.holdRequests() // until they have acknowledged the writes in flight
 	case m.Leaves && !s.IsDirty(m.Partition):
 		c.hints.MarkDirty(s, m.Partition)
-		m.marked, m.made, m.told = c.journal.Seq, true, 0 // what the others have confirmed must be on their disks
-	case m.Leaves && m.marked > c.journal.Synced:
-	case c.busyWith(m.Partition, s):
-		c.hold()
+		m.dirtySeq, m.unstored, m.sentSeq = c.journal.Seq, true, 0 // the others must sync what they have acknowledged
+	case m.Leaves && m.dirtySeq > c.journal.Synced:
+	case c.partitionBusy(m.Partition, s):
+		c.holdRequests()
 	default:
-		c.move(s)
-		m.longer = 0
-		c.endMoving()
+		c.applyMove(s)
+		m.extraHold = 0
+		c.endMove()
 	}
 }
 
-// hold has new requests for the partition wait.
-func (c *Core) hold() {
-	if m := &c.moving; m.until == 0 {
-		m.until = c.base.Time.MonoMillis + holdMillis + m.longer
+// holdRequests makes new requests for the partition wait.
+func (c *Core) holdRequests() {
+	if m := &c.moving; m.holdUntil == 0 {
+		m.holdUntil = c.base.Time.MonoMillis + holdMillis + m.extraHold
 		c.admission.Hold(m.Partition)
 	}
 }
 
-func (c *Core) endMoving() {
-	c.moving.on = false
+func (c *Core) endMove() {
+	c.moving.active = false
 	c.scrubber.CancelCheck()
 	c.admission.Release(c.moving.Partition)
 }
 
-// busyWith reports whether anybody counts on the partition's copies as they are. s is to get a copy, or to
-// lose it: a large value may still be on its way there.
-func (c *Core) busyWith(p kv.Partition, s *peers.Server) bool {
+// partitionBusy reports whether any operation relies on the partition's current replicas. s is the server
+// that gains or loses one; a large value may still be in transit to it.
+func (c *Core) partitionBusy(p kv.Partition, s *peers.Server) bool {
 	c.healing.Interrupt(p)
 	busy := c.earlyCorrection.To(p) || s.Lane.Large.Sending(p)
 	c.work.Ops.Each(func(o *rounds.Op) {
@@ -162,13 +163,13 @@ func (c *Core) busyWith(p kv.Partition, s *peers.Server) bool {
 	return busy
 }
 
-// move makes the change.
-func (c *Core) move(s *peers.Server) {
+// applyMove changes the placement.
+func (c *Core) applyMove(s *peers.Server) {
 	m := c.moving.Change
 	if m.Leaves {
-		stay := c.without(m)
+		stay := c.remainingCopies(m)
 		for copy := range stay.All() {
-			c.hints.NoteInstead(m.Partition, copy) // what the journal alone has, they must get first
+			c.hints.NoteInstead(m.Partition, copy) // they must first get the records that only the journal has
 		}
 		if stay&^c.hints.CleanCopies(m.Partition) != 0 {
 			return
@@ -181,62 +182,62 @@ func (c *Core) move(s *peers.Server) {
 		c.hints.MarkDirty(s, m.Partition)
 	}
 	c.journal.Put(c.journal.NumberedKey(rows.PlaceRows, uint16(m.Partition)), c.base.Places[m.Partition].Append(c.journal.RowBuf[:0]))
-	c.layOut()
+	c.publishLayout()
 	c.hints.Partitions.Unprove(m.Partition)
 	c.healing.CompareSoon()
 }
 
-// layOut writes that the layout has changed, and has the servers told.
-func (c *Core) layOut() {
+// publishLayout writes a new layout version to the journal, and schedules it for the servers.
+func (c *Core) publishLayout() {
 	c.base.Layout.Version = c.hints.NextVersion()
 	c.peers.PutLayout()
 	c.peers.Join()
-	c.moving.made = true
+	c.moving.unstored = true
 }
 
-// concerns reports whether the server has to write the latest change down. A sync on all of them for each
-// copy would slow a large store down.
-func (c *Core) concerns(s *peers.Server) bool {
+// mustStoreLayout reports whether the server has to store the latest change. Syncing all servers for every
+// move would slow down a large store.
+func (c *Core) mustStoreLayout(s *peers.Server) bool {
 	m := &c.moving
 	keeps := c.base.Places.Copy(m.Partition, s.Number) >= 0 && !(m.Leaves && s.Number == m.Server)
-	return s.Phase == peers.SessionReady && (keeps || m.wish && c.peers.Members.Has(s))
+	return s.Phase == peers.SessionReady && (keeps || m.targetChanged && c.peers.Members.Has(s))
 }
 
-// awaits reports whether the server has yet to confirm a layout, or an older request: layouts are sent
-// however full a lane is, and stay in it as long as that one.
-func (c *Core) awaits(s *peers.Server) bool {
+// layoutPending reports whether the server has yet to acknowledge a layout or an older request. Layouts are
+// sent even on a full lane, and count towards its length until older requests complete.
+func (c *Core) layoutPending(s *peers.Server) bool {
 	return s.LayoutOwed > 0 || s.Lane.Length() > c.base.Config.LaneOperations
 }
 
-// writtenDown reports whether the servers have written down where the copies are since the latest change.
-// If that was a copy that has left, its server removes it then. If it can't be told now, the next sweep
-// finds what is left of it.
-func (c *Core) writtenDown() bool {
+// layoutStored sends the layout if necessary, and reports whether the servers have stored it since the
+// latest change. If that dropped a replica, its server is then told to delete the data. If it cannot be
+// told now, the next sweep finds the leftovers.
+func (c *Core) layoutStored() bool {
 	m := &c.moving
 	if c.base.Failed || c.peers.Laid > c.journal.Synced {
 		return false
 	}
-	if m.told != c.peers.Laid {
-		m.told = c.peers.Laid
+	if m.sentSeq != c.peers.Laid {
+		m.sentSeq = c.peers.Laid
 		for i := range c.peers.Servers {
-			if s := &c.peers.Servers[i]; c.concerns(s) {
+			if s := &c.peers.Servers[i]; c.mustStoreLayout(s) {
 				c.peers.SendLayout(s)
 			}
 		}
 	}
 	for i := range c.peers.Servers {
-		if s := &c.peers.Servers[i]; c.concerns(s) && c.awaits(s) {
+		if s := &c.peers.Servers[i]; c.mustStoreLayout(s) && c.layoutPending(s) {
 			return false
 		}
 	}
-	m.made = false
+	m.unstored = false
 	if s := &c.peers.Servers[m.Server]; m.Leaves && c.base.Places.Copy(m.Partition, m.Server) < 0 && c.peers.TakesRepairs(s) {
 		c.peers.Append(s, &wire.Frame{Type: wire.Forget, Partition: m.Partition, GCHorizon: kv.Everything})
 	}
 	return true
 }
 
-// restorePlace takes a row that says where the copies of a partition are. It reports whether it is valid.
+// restorePlace loads a partition's placement row, and reports whether it is valid.
 func (c *Core) restorePlace(k, b []byte) bool {
 	return len(k) == 2 && binary.BigEndian.Uint16(k) < kv.Partitions && c.base.Places[binary.BigEndian.Uint16(k)].Decode(b)
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Restore takes one row of the journal as it was found at the start. They come in the order of their keys,
-// so what is owed comes when it is known where the copies are. An error means that the journal is damaged.
+// Restore loads one journal row at startup. Rows must arrive in key order, so that the placement precedes
+// the hints. An error means that the journal is corrupt.
 func (c *Core) Restore(key, value []byte) error {
 	if len(key) == 0 {
-		return damaged(key)
+		return corruptRowError(key)
 	}
 	k, ok := key[1:], false
 	switch key[0] {
@@ -35,7 +35,7 @@ func (c *Core) Restore(key, value []byte) error {
 	case rows.EntryRows:
 		ok = c.hints.RestoreEntry(k, value)
 	case rows.ValueRows:
-		ok = true // read when it is needed
+		ok = true // values are read on demand
 		if bytes.Equal(key, rows.ScrubKey) {
 			c.scrubber.Restore(value)
 		}
@@ -44,19 +44,19 @@ func (c *Core) Restore(key, value []byte) error {
 	case rows.SuspectRows:
 		ok = c.history.Suspect.Restore(k, value)
 	case rows.LifeRows:
-		ok = c.lives.Restore(k, value)
+		ok = c.incarnations.Restore(k, value)
 	case rows.AdoptedKey[0]:
 		ok = c.history.RestoreAdopted(value)
 	case rows.FencedKey[0]:
 		ok = c.fencing.RestoreFenced(value)
 	}
 	if !ok {
-		return damaged(key)
+		return corruptRowError(key)
 	}
 	return nil
 }
 
-func damaged(key []byte) error { return fmt.Errorf("journal row %q is damaged", key) }
+func corruptRowError(key []byte) error { return fmt.Errorf("journal row %q is damaged", key) }
 
 func (c *Core) restoreMeta(b []byte) bool {
 	m, ok := rows.DecodeMeta(b)
@@ -69,8 +69,8 @@ func (c *Core) restoreMeta(b []byte) bool {
 	return true
 }
 
-// Start ends the restoration. Its effects have the rows that the journal needs before the router
-// serves. Serving is true once they were reported synced.
+// Start completes recovery. Its effects hold the rows that must be durable before the router serves.
+// Serving is true once their sync is reported.
 func (c *Core) Start(now step.Now, e *step.Effects) {
 	c.begin(now, e)
 	c.peers.Join()
@@ -78,11 +78,11 @@ func (c *Core) Start(now step.Now, e *step.Effects) {
 	c.history.Assume()
 	c.base.Config.Epoch += c.history.Adopted.Shift
 	c.hints.Begin(c.base.Config.Epoch)
-	// After a crash the ceiling is unknown (rows.Running). But no earlier start made a version of
+	// After a crash the ceiling is unknown (rows.Running), but no earlier incarnation assigned a version of
 	// this epoch.
 	m.Ceiling = min(m.Ceiling, c.hints.Last)
 	c.history.Start(m.Settled, m.Ceiling)
-	c.lives.EndLives(m)
+	c.incarnations.EndLives(m)
 	c.history.SettleRestored(m.Settled, c.healing.Forgets.Restored.Add)
 	c.history.WriteMeta(rows.Running, m.Ceiling)
 	c.admission.HoldAll()
@@ -91,15 +91,14 @@ func (c *Core) Start(now step.Now, e *step.Effects) {
 	c.end()
 }
 
-// Stop ends the core in order. It writes down the highest version that was made, and up to which
-// version writes are settled. If these are the same, the next start finds nothing suspect. The
-// driver must sync that row, and must not step the core again: the next start would take versions
-// that were made later for settled.
+// Stop shuts the core down cleanly. It writes the highest assigned version and the settled version; if they
+// are equal, the next start has no suspect versions. The driver must sync that row and must not step the
+// core again, or the next start would treat later versions as settled.
 func (c *Core) Stop(now step.Now, e *step.Effects) {
 	c.begin(now, e)
 	c.base.Serves = false
 	if c.fencing.Fenced != sessions.Unfenced {
-		c.end() // this journal is not the one that counts
+		c.end() // this journal is not the current one
 		return
 	}
 	c.history.End()

@@ -13,72 +13,72 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// An operator wishes for another number of servers or copies. The wish is a part of the layout, so it
-// outlives the router. What moves next follows from it and from where the copies are (placement.Next). So who
-// starts, leads, stops or wishes for something else has nothing else to remember.
+// DS RESIZE sets a target number of servers or replicas, and this file plans the rebalancing. The target is
+// part of the layout, so it survives the router. The next move follows from the target and the current
+// placement (placement.Places.Next), so a restart, failover, stop or new target needs no other state.
 
-// mostFilling is how many partitions may have a copy that is being filled. Servers that come back are
-// healed first by that, too.
-const mostFilling = 8
+// maxCatchingUp limits the partitions with a replica that is catching up. This also gives the repair of
+// reconnected servers priority over rebalancing.
+const maxCatchingUp = 8
 
-// resize answers OpResize. What it changes is answered once the journal has it.
-func (c *Core) resize(r *rounds.Request) {
-	ask, l := status.DecodeResize(r.Arg), c.base.Layout
-	if ask.Do != status.ResizeShow && c.fencing.Idle() {
-		c.work.Reply(r, fault.NotServing) // its layout may not be the store's
+// handleResize serves OpResize. After a change, the reply waits for the journal's sync.
+func (c *Core) handleResize(r *rounds.Request) {
+	req, l := status.DecodeResize(r.Arg), c.base.Layout
+	if req.Do != status.ResizeShow && c.fencing.Idle() {
+		c.work.Reply(r, fault.NotServing) // its layout may be outdated
 		return
 	}
-	wish, refused := l.Target, ""
-	if ask.Do == status.ResizeBegin || ask.Do == status.ResizePlan {
-		wish = c.wished(&ask)
-		refused = c.refuses(wish)
+	target, refused := l.Target, ""
+	if req.Do == status.ResizeBegin || req.Do == status.ResizePlan {
+		target = c.requestedTarget(&req)
+		refused = c.validateTarget(target)
 	}
 	switch {
 	case refused != "":
-		wish = l.Target
-	case ask.Do == status.ResizeShow, ask.Do == status.ResizePlan, wish == l.Target && l.Status == placement.Fulfilled:
+		target = l.Target
+	case req.Do == status.ResizeShow, req.Do == status.ResizePlan, target == l.Target && l.Status == placement.Fulfilled:
 	case c.base.Failed:
 		c.work.Reply(r, fault.NoJournal)
 		return
-	case ask.Do == status.ResizeStop:
-		c.setCourse(placement.Stopped)
+	case req.Do == status.ResizeStop:
+		c.setStatus(placement.Stopped)
 	default:
-		if wish != l.Target {
-			l.Target, l.Moved = wish, 0
+		if target != l.Target {
+			l.Target, l.Moved = target, 0
 		}
-		c.setCourse(placement.UnderWay)
-		c.look()
+		c.setStatus(placement.UnderWay)
+		c.planNextMove()
 	}
-	answer := c.resized(wish)
-	answer.Refused = refused
-	c.queries.Answer(r, step.ReplyResize, status.AppendResizing(nil, &answer), c.peers.Laid)
+	reply := c.progress(target)
+	reply.Refused = refused
+	c.queries.Answer(r, step.ReplyResize, status.AppendResizing(nil, &reply), c.peers.Laid)
 }
 
-// setCourse writes what has become of the wish, and has the servers remember it.
-func (c *Core) setCourse(course placement.Course) {
-	if c.moving.on && c.moving.verifying { // it may take long, and the copy may have to stay now
-		c.endMoving()
+// setStatus records the state of the rebalancing in the journal and on the servers.
+func (c *Core) setStatus(course placement.Course) {
+	if c.moving.active && c.moving.verifying { // verification may take long, and the replica may now have to stay
+		c.endMove()
 	}
 	c.moving.corrupt = corruptPartitions{}
-	c.base.Layout.Status, c.moving.wish = course, true
-	c.layOut()
+	c.base.Layout.Status, c.moving.targetChanged = course, true
+	c.publishLayout()
 }
 
-// wished is the wish that a request comes to.
-func (c *Core) wished(ask *status.Resize) placement.Target {
-	wish := c.base.Layout.Target
-	if ask.Servers > 0 {
-		wish.Servers = (1<<ask.Servers - 1) &^ ask.Without
+// requestedTarget returns the target layout that a request describes.
+func (c *Core) requestedTarget(req *status.Resize) placement.Target {
+	target := c.base.Layout.Target
+	if req.Servers > 0 {
+		target.Servers = (1<<req.Servers - 1) &^ req.Without
 	}
-	if ask.Duplication != status.SameDuplication {
-		wish.Copies = int(ask.Duplication) + 1
+	if req.Duplication != status.SameDuplication {
+		target.Copies = int(req.Duplication) + 1
 	}
-	return c.zoned(wish)
+	return c.withZones(target)
 }
 
-// zoned is a wish with the zones of its servers, once all of them have said theirs. The number of a zone is
-// that of its first server, from 1 on. A server that is alone in its zone needs none.
-func (c *Core) zoned(w placement.Target) placement.Target {
+// withZones adds the servers' zones to a target, once all have reported theirs. A zone's number is that of
+// its first server plus 1. A server that is alone in its zone needs none.
+func (c *Core) withZones(w placement.Target) placement.Target {
 	var zones [placement.MaxServers]uint8
 	for n := range w.All() {
 		s := c.connected(n)
@@ -95,38 +95,39 @@ func (c *Core) zoned(w placement.Target) placement.Target {
 	return w
 }
 
-// resized says how far a wish has come, or what it would come to.
-func (c *Core) resized(w placement.Target) status.Resizing {
+// progress returns the progress towards the current target, or the estimate for another.
+func (c *Core) progress(w placement.Target) status.Resizing {
 	l, a := c.base.Layout, status.Resizing{Wish: w}
 	if w == l.Target {
 		if a.Moved, a.Stopped = l.Moved, l.Status == placement.Stopped; l.Status == placement.Fulfilled {
 			return a
 		}
-		a.Left = 1 // the last copies may have to be filled
+		a.Left = 1 // the last replicas may still be catching up
 	}
 	a.Left = max(a.Left, uint32(l.Places.Moves(w)))
 	a.Bytes = c.peers.Stored.Bytes * uint64(l.Places.Lacks(w)) / kv.Partitions
-	a.Waits = cmp.Or(c.missing(w), c.cramped(w), c.needed(), c.moving.corrupt.describe(), c.slow(w))
+	a.Waits = cmp.Or(c.describeMissing(w), c.describeTooSmall(w), c.describeRequired(), c.moving.corrupt.describe(), c.describeSlow(w))
 	return a
 }
 
-// look begins the next change, if there is one and nothing else is under way. Other zones are another wish.
-func (c *Core) look() {
+// planNextMove starts the next move if one is due and none is in progress. A change of zones counts as a
+// new target.
+func (c *Core) planNextMove() {
 	l := c.base.Layout
-	if l.Status == placement.Stopped || c.moving.on || c.moving.made || c.fencing.Idle() || c.base.Failed {
+	if l.Status == placement.Stopped || c.moving.active || c.moving.unstored || c.fencing.Idle() || c.base.Failed {
 		return
 	}
-	if zoned := c.zoned(l.Target); zoned != l.Target {
+	if zoned := c.withZones(l.Target); zoned != l.Target {
 		l.Target, l.Moved = zoned, 0
-		c.setCourse(placement.UnderWay)
+		c.setStatus(placement.UnderWay)
 		return
 	}
-	if l.Status == placement.Fulfilled || c.missing(l.Target) != "" {
+	if l.Status == placement.Fulfilled || c.describeMissing(l.Target) != "" {
 		return
 	}
 	var waiting reqtable.PartitionSet
 	for p := range kv.Partition(kv.Partitions) {
-		if c.unlike(p) {
+		if c.catchingUp(p) {
 			waiting.Add(p)
 		}
 	}
@@ -135,21 +136,21 @@ func (c *Core) look() {
 	case !ok && !corrupt.postponed.Empty():
 		corrupt.retry(c.base.Time.MonoMillis)
 	case !ok && waiting.Empty():
-		c.setCourse(placement.Fulfilled)
+		c.setStatus(placement.Fulfilled)
 		c.base.Event(step.Event{Kind: step.EventResized, N: int64(l.Moved)})
 	case !ok:
-	case next.Leaves, waiting.Len() < mostFilling && c.measured(l.Target) && c.cramped(l.Target) == "":
-		c.beginMoving(next)
+	case next.Leaves, waiting.Len() < maxCatchingUp && c.spaceKnown(l.Target) && c.describeTooSmall(l.Target) == "":
+		c.beginMove(next)
 	}
 }
 
-// Moves reports whether copies are still to move.
+// Rebalancing reports whether replicas remain to be moved.
 func (c *Core) Moves() bool {
-	return c.moving.on || c.moving.made || c.base.Layout.Status == placement.UnderWay
+	return c.moving.active || c.moving.unstored || c.base.Layout.Status == placement.UnderWay
 }
 
-// unlike reports whether a copy of the partition that is to stay has yet to get something.
-func (c *Core) unlike(p kv.Partition) bool {
-	abreast := c.hints.Abreast(p)
-	return abreast != c.base.AllCopies(p) && (abreast == 0 || c.wanted(p)&^abreast != 0)
+// catchingUp reports whether a replica that stays in the partition still lacks records.
+func (c *Core) catchingUp(p kv.Partition) bool {
+	caughtUp := c.hints.Abreast(p)
+	return caughtUp != c.base.AllCopies(p) && (caughtUp == 0 || c.targetCopies(p)&^caughtUp != 0)
 }

@@ -11,17 +11,18 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// What stands in the way of a wish, in words for the operator. Each is empty if nothing does.
+// The describe methods tell the operator what blocks rebalancing. Each returns "" if nothing does.
 
-// refuses says why a wish is not taken. A server that is not there is no reason: it may be starting.
-func (c *Core) refuses(w placement.Target) string {
+// validateTarget returns the reason to reject a target, or "". A disconnected server is no reason, because
+// it may be starting.
+func (c *Core) validateTarget(w placement.Target) string {
 	if !w.Valid() {
 		return fmt.Sprintf("%d copies of each key need as many servers, and there would be %d", w.Copies, bits.OnesCount64(w.Servers))
 	}
-	return c.cramped(w)
+	return c.describeTooSmall(w)
 }
 
-// connected is the server with a number if it has a session, else nil.
+// connected returns server n if it has a session, and otherwise nil.
 func (c *Core) connected(n placement.Server) *peers.Server {
 	if int(n) >= len(c.peers.Servers) || c.peers.Servers[n].Phase != peers.SessionReady {
 		return nil
@@ -29,8 +30,8 @@ func (c *Core) connected(n placement.Server) *peers.Server {
 	return &c.peers.Servers[n]
 }
 
-// missing names a server that is to have copies, and can't take part.
-func (c *Core) missing(w placement.Target) string {
+// describeMissing names a server of the target that cannot take part.
+func (c *Core) describeMissing(w placement.Target) string {
 	for n := range w.All() {
 		switch s := c.connected(n); {
 		case s == nil:
@@ -42,8 +43,9 @@ func (c *Core) missing(w placement.Target) string {
 	return ""
 }
 
-// measured reports whether all servers of a wish have said how much room they have. None is missing.
-func (c *Core) measured(w placement.Target) bool {
+// spaceKnown reports whether all servers of the target have reported their free space. All must be
+// connected.
+func (c *Core) spaceKnown(w placement.Target) bool {
 	for n := range w.All() {
 		if !c.peers.Servers[n].Measured {
 			return false
@@ -52,9 +54,9 @@ func (c *Core) measured(w placement.Target) bool {
 	return true
 }
 
-// cramped names a server that has no room for the copies that it is to get. One that only gives copies up may
-// be full: that is why stores grow.
-func (c *Core) cramped(w placement.Target) string {
+// describeTooSmall names a server without capacity for the replicas that it would receive. One that only
+// loses replicas may be full, which is the usual reason to scale out.
+func (c *Core) describeTooSmall(w placement.Target) string {
 	shares, keeps := w.Shares(), c.base.Places.Keeps(w)
 	for n := range w.All() {
 		s, gets := c.connected(n), max(0, shares[n]-c.peers.Members.Held(n))
@@ -74,13 +76,13 @@ func (c *Core) cramped(w placement.Target) string {
 	return ""
 }
 
-// needed names a server that has to come back before it can be taken out: no other that is there has all of
-// some partition.
-func (c *Core) needed() string {
+// describeRequired names a server that must return before it can be removed, because no connected server
+// has all of some partition.
+func (c *Core) describeRequired() string {
 	for p := range kv.Partition(kv.Partitions) {
-		if away := c.base.AllCopies(p) &^ c.peers.ReadyCopies(p); away != 0 && c.peers.CleanReady(p) == 0 {
+		if down := c.base.AllCopies(p) &^ c.peers.ReadyCopies(p); down != 0 && c.peers.CleanReady(p) == 0 {
 			var names []string
-			for copy := range away.All() {
+			for copy := range down.All() {
 				names = append(names, fmt.Sprint(c.base.Places.Server(p, copy)))
 			}
 			return "some keys are on no connected server: start server " + strings.Join(names, " or ") + "; an empty volume in the place of each gives them up"
@@ -89,8 +91,8 @@ func (c *Core) needed() string {
 	return ""
 }
 
-// slow names a server that every change has to wait for.
-func (c *Core) slow(w placement.Target) string {
+// describeSlow names a slow server that delays every move.
+func (c *Core) describeSlow(w placement.Target) string {
 	for i := range c.peers.Servers {
 		switch s := &c.peers.Servers[i]; {
 		case s.Phase != peers.SessionReady || !s.Latency.Slow():

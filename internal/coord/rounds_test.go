@@ -19,57 +19,56 @@ import (
 	"github.com/distributedstorage/ds/internal/test/casefile"
 )
 
-// TestRounds runs rounds/testdata/rounds: a case is commands that come at once, and what is read,
-// written and answered for them, in this order, on both servers if none is named.
+// TestRounds runs rounds/testdata/rounds. A case is a set of simultaneous commands, followed by the
+// resulting reads, writes and replies in order. These apply to both servers unless one is named.
 //
 //	late 1 | set c 7, get c
 //
-// The keys c, d and f are on servers 0 and 1, and have the value 5. A read asks one server for the
-// record, the other for its version. A fetch follows if the value is still missing. Commands with &
-// in between are a transaction, and "settled" is no command but step.OpSettled. Before the commands
-// can stand:
+// The keys c, d and f are on servers 0 and 1, with the value 5. A read asks one server for the record and
+// the other for its version. A fetch follows if the value is still missing. Commands joined by & form a
+// transaction, and "settled" stands for step.OpSettled. These conditions may precede the commands:
 //
 //	old 1     server 1 has an older version of every key, with the value 4
-//	away 1    it is not connected
-//	late 1    it answers nothing
-//	full 1    it has no room
-//	cap=0     nor has the journal, for values that no server has
+//	away 1    server 1 is down
+//	late 1    server 1 never responds
+//	full 1    server 1 has no capacity
+//	cap=0     the buffer has no capacity
 //	failed    the journal has failed
-//	one       reads ask only one copy, if it vouches (--read one)
+//	one       reads query a single authoritative replica (--read one)
 func TestRounds(t *testing.T) {
 	casefile.Run(t, "rounds/testdata/rounds", func(t *testing.T, events string) string {
-		s := &stage{t: t, rig: newRig(t, wire.DurabilityAlways), disk: map[string][]byte{}}
-		s.has = [2]map[string]wire.Frame{{"": found("5")}, {"": found("5")}}
+		s := &scenario{t: t, rig: newRig(t, wire.DurabilityAlways), disk: map[string][]byte{}}
+		s.records = [2]map[string]wire.Frame{{"": recordFrame("5")}, {"": recordFrame("5")}}
 		parts := strings.Split(events, " | ")
 		last := len(parts) - 1
 		for _, p := range parts[:last] {
-			s.begins(strings.Fields(p))
+			s.applyCondition(strings.Fields(p))
 		}
 		s.play(strings.Split(parts[last], ", "))
-		return strings.Join(s.told, ", ")
+		return strings.Join(s.trace, ", ")
 	})
 }
 
-// stage has the servers and the journal's disk, as far as they matter to the core.
-type stage struct {
+// scenario simulates the servers and the journal for one case, and records a trace.
+type scenario struct {
 	*rig
-	t      *testing.T
-	has    [2]map[string]wire.Frame // what the servers have of each key; "" is for all others
-	late   [2]bool
-	disk   map[string][]byte
-	next   []step.Input // comes in with the next step
-	waited int          // milliseconds in which nothing happened
-	told   []string
+	t       *testing.T
+	records [2]map[string]wire.Frame // each server's records by key; "" is the default
+	late    [2]bool
+	disk    map[string][]byte
+	next    []step.Input // inputs of the next step
+	waited  int          // milliseconds since the last trace entry
+	trace   []string
 }
 
-// found is a server's answer with a record. Its version is the value.
-func found(value string) wire.Frame {
+// recordFrame returns a read response whose version is derived from its value.
+func recordFrame(value string) wire.Frame {
 	h := kv.Head{Version: kv.Version{Seq: uint64(value[0]), Router: 1}, Kind: kv.Live, Length: 1}
 	h.Checksum = kv.Checksum(h.Kind, 0, []byte(value))
 	return wire.Frame{Head: h, Value: []byte(value)}
 }
 
-func (s *stage) begins(words []string) {
+func (s *scenario) applyCondition(words []string) {
 	switch strings.Join(words, " ") {
 	case "cap=0":
 		s.core.base.Config.BufferCap = 0
@@ -87,7 +86,7 @@ func (s *stage) begins(words []string) {
 	for _, w := range words[1:] {
 		switch i := int(w[0] - '0'); words[0] {
 		case "old":
-			s.has[i][""] = found("4")
+			s.records[i][""] = recordFrame("4")
 		case "away":
 			s.step(step.Input{Kind: step.InLinkDown, Link: step.LinkID(i + 1)})
 		case "late":
@@ -100,8 +99,8 @@ func (s *stage) begins(words []string) {
 	}
 }
 
-// play has clients send the commands, and goes on until all are answered.
-func (s *stage) play(commands []string) {
+// play sends the commands, and steps the core until all have replies.
+func (s *scenario) play(commands []string) {
 	for _, c := range commands {
 		s.next = append(s.next, s.request(strings.Split(c, " & ")))
 	}
@@ -113,20 +112,20 @@ func (s *stage) play(commands []string) {
 		}
 		s.step(s.next...)
 		s.next = nil
-		s.answers()
+		s.traceReplies()
 		if left -= len(s.e.Replies); left == 0 {
 			return
 		}
-		s.servers()
-		s.journal()
+		s.runServers()
+		s.runJournal()
 		if s.waited > 10_000 {
-			s.t.Fatalf("%q: %d are not answered after %q", commands, left, s.told)
+			s.t.Fatalf("%q: %d have no reply after %q", commands, left, s.trace)
 		}
 	}
 }
 
-// request is a command, or a transaction of several.
-func (s *stage) request(lines []string) step.Input {
+// request builds the input for a command or a transaction.
+func (s *scenario) request(lines []string) step.Input {
 	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1}
 	if lines[0] == "settled" {
 		in.Op = step.OpSettled
@@ -151,15 +150,15 @@ func (s *stage) request(lines []string) step.Input {
 	return in
 }
 
-func (s *stage) tell(what string) {
+func (s *scenario) addTrace(entry string) {
 	if s.waited > 0 {
-		what = fmt.Sprintf("after %d ms ", s.waited) + what
+		entry = fmt.Sprintf("after %d ms ", s.waited) + entry
 	}
 	s.waited = 0
-	s.told = append(s.told, what)
+	s.trace = append(s.trace, entry)
 }
 
-func (s *stage) answers() {
+func (s *scenario) traceReplies() {
 	var all []string
 	for _, r := range s.e.Replies {
 		if r.Code == step.ReplyFault {
@@ -168,15 +167,15 @@ func (s *stage) answers() {
 		all = append(all, resptest.Shown(&r, s.e.Bytes[r.Bytes.From:r.Bytes.To]))
 	}
 	if all != nil {
-		s.tell("answer " + strings.Join(all, " "))
+		s.addTrace("answer " + strings.Join(all, " "))
 	}
 }
 
-// servers carries out what the servers were sent. It tells what rounds have sent, but no early correction.
-func (s *stage) servers() {
+// runServers executes the frames sent to the servers. It traces those of rounds, but not early correction.
+func (s *scenario) runServers() {
 	var order []string
 	to := map[string]reqtable.Copies{}
-	for i := range s.has {
+	for i := range s.records {
 		for rest := s.e.Lanes[i].Buf; len(rest) > 0; {
 			n := int(binary.LittleEndian.Uint32(rest)) + 4
 			var f wire.Frame
@@ -184,60 +183,59 @@ func (s *stage) servers() {
 				s.t.Fatal(err)
 			}
 			rest = rest[n:]
-			what := s.serve(i, &f)
-			if what != "" && s.core.peers.Servers[i].Lane.From(f.RequestID).From.Asker() == peers.ByRound {
-				if to[what] == 0 {
-					order = append(order, what)
+			entry := s.serve(i, &f)
+			if entry != "" && s.core.peers.Servers[i].Lane.From(f.RequestID).From.Asker() == peers.ByRound {
+				if to[entry] == 0 {
+					order = append(order, entry)
 				}
-				to[what] |= 1 << i
+				to[entry] |= 1 << i
 			}
 		}
 	}
-	for _, what := range order {
-		s.tell(what + named("on", to[what]))
+	for _, entry := range order {
+		s.addTrace(entry + serverSuffix("on", to[entry]))
 	}
 }
 
-// named is the server of a set, behind a word such as "on". If it has both, named is empty.
-func named(word string, set reqtable.Copies) string {
+// serverSuffix names the server in set after a preposition. It is empty if set has both.
+func serverSuffix(word string, set reqtable.Copies) string {
 	if set.Count() == 2 {
 		return ""
 	}
 	return fmt.Sprint(" ", word, " ", set.First())
 }
 
-// serve has a server answer a frame, and says what that was.
-func (s *stage) serve(i int, f *wire.Frame) (what string) {
+// serve responds to a frame as server i, and returns its trace entry.
+func (s *scenario) serve(i int, f *wire.Frame) (entry string) {
 	key := string(f.Key)
-	out, ok := s.has[i][key]
+	out, ok := s.records[i][key]
 	if !ok {
-		out = s.has[i][""]
+		out = s.records[i][""]
 	}
 	switch {
 	case f.Type == wire.Read && f.Code == wire.ReadFull:
-		what = "fetch " + key
+		entry = "fetch " + key
 	case f.Type == wire.Read:
-		what = "read " + key
+		entry = "read " + key
 	case f.Type == wire.Apply && f.Head.Kind == kv.Tombstone:
-		what = "delete " + key
+		entry = "delete " + key
 	case f.Type == wire.Apply:
-		what = "write " + key + "=" + string(f.Value)
+		entry = "write " + key + "=" + string(f.Value)
 	default:
 		return ""
 	}
 	if f.Type == wire.Apply && f.Head.Newer(out.Head) {
 		out = wire.Frame{Head: f.Head, Value: bytes.Clone(f.Value)}
-		s.has[i][key] = out
+		s.records[i][key] = out
 	}
 	if out.Type, out.RequestID = f.Type+1, f.RequestID; !s.late[i] {
 		s.next = append(s.next, step.Input{Kind: step.InFrame, Link: step.LinkID(i + 1), Bytes: wire.Append(nil, &out)})
 	}
-	return what
+	return entry
 }
 
-// journal carries out what the journal was sent. Of that it tells who is owed more than before, and what
-// rounds read.
-func (s *stage) journal() {
+// runJournal executes the journal operations. It traces new hints, and reads by rounds.
+func (s *scenario) runJournal() {
 	at := func(r step.Range) []byte { return bytes.Clone(s.e.JournalBytes[r.From:r.To]) }
 	for _, op := range s.e.Journal {
 		key, value := at(op.Key), at(op.Value)
@@ -247,13 +245,13 @@ func (s *stage) journal() {
 			more &^= before.Hint.Owed
 		}
 		if more != 0 {
-			s.tell("owe " + string(row.Key) + named("to", more))
+			s.addTrace("owe " + string(row.Key) + serverSuffix("to", more))
 		}
 		s.disk[string(key)] = value
 	}
 	for _, r := range s.e.JournalReads {
 		if peers.From(uint32(r.Token)).Asker() == peers.ByRound {
-			s.tell("fetch " + string(rows.ReadRow(at(r.Key), nil).Key) + " from the journal")
+			s.addTrace("fetch " + string(rows.ReadRow(at(r.Key), nil).Key) + " from the journal")
 		}
 		s.next = append(s.next, step.Input{Kind: step.InJournalRow, Token: r.Token, Found: true, Bytes: s.disk[string(at(r.Key))]})
 	}

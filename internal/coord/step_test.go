@@ -15,15 +15,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// rig is a core with sessions to all its servers. The test makes the servers' answers.
+// rig is a core with sessions to all its servers, whose responses the test generates.
 type rig struct {
-	core *Core
-	now  step.Now
-	e    step.Effects
-	seq  []uint32 // of the latest frame of each server
-	in   []step.Input
-	buf  []byte
-	held map[kv.Hash]kv.Head // what the servers have
+	core    *Core
+	now     step.Now
+	e       step.Effects
+	seq     []uint32 // of the latest frame of each server
+	in      []step.Input
+	buf     []byte
+	records map[kv.Hash]kv.Head // the servers' records
 
 	spent time.Duration // in Step
 }
@@ -33,11 +33,11 @@ func newRig(tb testing.TB, durability wire.Durability) *rig {
 	cfg.Durability = durability
 	cfg.Geometry = placement.New(3, 1, 16)
 	cfg.Cluster, cfg.Journal, cfg.Router, cfg.Epoch = kv.ID{1}, kv.ID{2}, 1, 1
-	r := &rig{core: New(cfg), now: step.Now{Wall: 1_700_000_000_000}, seq: make([]uint32, 3), held: map[kv.Hash]kv.Head{}}
+	r := &rig{core: New(cfg), now: step.Now{Wall: 1_700_000_000_000}, seq: make([]uint32, 3), records: map[kv.Hash]kv.Head{}}
 	r.core.Start(r.now, &r.e)
 	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
 	for s := range 3 {
-		r.join(s)
+		r.connect(s)
 	}
 	r.step(step.Input{Kind: step.InTick})
 	for _, st := range r.core.peers.ServerList() {
@@ -55,8 +55,8 @@ func (r *rig) step(in ...step.Input) {
 	r.spent += time.Since(began)
 }
 
-// join connects server s, and makes its session.
-func (r *rig) join(s int) {
+// connect establishes a session with server s.
+func (r *rig) connect(s int) {
 	hello := wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{
 		Protocol: wire.ProtocolVersion, Lanes: 1, Number: placement.Server(s), Store: kv.ID{9, byte(s)},
 	}})
@@ -67,8 +67,8 @@ func (r *rig) join(s int) {
 	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
 }
 
-// answer returns the answers to the requests that the latest step has sent to servers.
-func (r *rig) answer() []step.Input {
+// responses returns the servers' responses to the requests of the latest step.
+func (r *rig) responses() []step.Input {
 	r.in, r.buf = r.in[:0], r.buf[:0]
 	for s := range r.e.Lanes {
 		for rest := r.e.Lanes[s].Buf; len(rest) > 0; {
@@ -89,10 +89,10 @@ func (r *rig) reply(s int, frame []byte) {
 	switch f.Type {
 	case wire.Apply:
 		out.Head = f.Head
-		r.held[kv.HashKey(f.DB, f.Key)] = f.Head
+		r.records[kv.HashKey(f.DB, f.Key)] = f.Head
 	case wire.Read:
 		out.Code = wire.StatusNone
-		if h, ok := r.held[kv.HashKey(f.DB, f.Key)]; ok {
+		if h, ok := r.records[kv.HashKey(f.DB, f.Key)]; ok {
 			out.Code, out.Head = wire.StatusOK, h
 			if f.Code != wire.ReadHead {
 				out.Value = value[:h.Length]
@@ -108,11 +108,11 @@ func (r *rig) reply(s int, frame []byte) {
 
 var value = make([]byte, 1024)
 
-// run gives a batch of requests to the core, answers for the servers, and checks the replies.
+// run passes a batch of requests to the core, responds for the servers, and checks the replies.
 func (r *rig) run(tb testing.TB, batch []step.Input, code step.ReplyCode) {
 	r.step(batch...)
-	n := r.replies(tb, code) // for hot keys
-	if in := r.answer(); len(in) > 0 {
+	n := r.replies(tb, code) // cache hits
+	if in := r.responses(); len(in) > 0 {
 		r.step(in...)
 		n += r.replies(tb, code)
 	}
@@ -154,7 +154,7 @@ func allocateNothing(t *testing.T, durability wire.Durability) {
 	both := func() {
 		r.run(t, sets, command.OK)
 		r.run(t, gets, command.Bulk)
-		if r.run(t, gets, command.Bulk); len(r.answer()) > 0 {
+		if r.run(t, gets, command.Bulk); len(r.responses()) > 0 {
 			t.Fatal("a server was asked for a hot key")
 		}
 	}
@@ -166,9 +166,9 @@ func allocateNothing(t *testing.T, durability wire.Durability) {
 	}
 }
 
-// BenchmarkStep measures a request with its two frames to servers and their two answers. As in a busy
-// router, some hundred are under way. The metric ns-in-Step is that of the fastest batch, and leaves
-// out the time in which the test makes the answers. So it says something on a busy machine too.
+// BenchmarkStep measures a request with its two frames to servers and their two responses. As in a busy
+// router, some hundred are in progress. The metric ns-in-Step is that of the fastest batch and excludes the
+// time spent generating responses, so it is meaningful on a busy machine too.
 //
 //	go test ./internal/coord -run '^$' -bench Step -benchtime 2s
 func BenchmarkStep(b *testing.B) {
@@ -177,7 +177,7 @@ func BenchmarkStep(b *testing.B) {
 		name string
 		do   *command.Command
 		code step.ReplyCode
-		away bool // one of the three servers
+		away bool // one of the three servers is down
 		hot  bool
 	}{
 		{"Set/AllUp", command.Set, command.OK, false, false}, {"Get/AllUp", command.Get, command.Bulk, false, false},

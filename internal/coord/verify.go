@@ -15,15 +15,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Equal digests show that copies were sent the same records, not that their disks still have them. So before
-// a copy is dropped, the copies that stay are verified on disk, and repaired while the leaving copy can still
-// be read. Each attempt to drop a copy verifies anew; nothing of it is stored.
+// Equal digests show that replicas were sent the same records, not that their disks still have them. So
+// before a replica is dropped, the remaining ones are verified on disk, and repaired while the dropped one
+// can still be read. Each attempt verifies again; no result is stored.
 
-// toVerify returns the copies that must be intact before the moving copy leaves. A copy that is to leave later
-// counts only if no other stays.
+// toVerify returns the replicas that must be intact before the current one is dropped. A replica that is
+// due to be dropped later counts only if no other remains.
 func (c *Core) toVerify() reqtable.Copies {
-	stay := c.without(c.moving.Change)
-	return cmp.Or(stay&c.wanted(c.moving.Partition), stay)
+	stay := c.remainingCopies(c.moving.Change)
+	return cmp.Or(stay&c.targetCopies(c.moving.Partition), stay)
 }
 
 func (c *Core) beginVerifying() {
@@ -32,8 +32,8 @@ func (c *Core) beginVerifying() {
 	c.scrubber.BeginCheck(m.Partition, m.verified)
 }
 
-// finishVerifying reports whether the copies that stay are known to be intact. If the check has failed, it
-// ends the change.
+// finishVerifying reports whether the remaining replicas are known to be intact. If the check has failed,
+// it abandons the move.
 func (c *Core) finishVerifying() bool {
 	m := &c.moving
 	switch result, server := c.scrubber.CheckResult(); result {
@@ -42,23 +42,23 @@ func (c *Core) finishVerifying() bool {
 		m.corrupt.known.Remove(m.Partition)
 	case scrub.Corrupt:
 		m.corrupt.add(m.Partition, server, c.base.Time.MonoMillis)
-		c.endMoving()
+		c.endMove()
 	case scrub.Interrupted:
-		c.endMoving()
+		c.endMove()
 	}
 	return !m.verifying
 }
 
-// corruptRetryMillis is how long a partition whose check has found unrepairable values waits at least.
+// corruptRetryMillis is the minimum delay before a partition with unrepairable values is checked again.
 const corruptRetryMillis = 5000
 
-// corruptPartitions are those that keep a copy because a copy that stays could not be repaired. They are
-// postponed until no other partition can move.
+// corruptPartitions tracks the partitions that cannot drop a replica because a remaining one could not be
+// repaired. They are postponed until no other partition can move.
 type corruptPartitions struct {
 	known     reqtable.PartitionSet // failed their latest check
 	postponed reqtable.PartitionSet // are not to be checked again yet
 	server    placement.Server      // of the latest failure
-	retryAt   int64                 // steady milliseconds
+	retryAt   int64                 // monotonic milliseconds
 }
 
 func (s *corruptPartitions) add(p kv.Partition, server placement.Server, now int64) {
@@ -82,18 +82,18 @@ func (s *corruptPartitions) describe() string {
 	return fmt.Sprintf("server %d has corrupt values that could not be repaired: overwrite or delete the keys that its log names", s.server)
 }
 
-// Moving reports whether this copy is joining or leaving: from the start of the change, which includes the
-// verification, until the change is durable. It is for tests.
+// Moving reports whether this replica is being added or dropped: from the start of the change, which
+// includes the verification, until the change is durable. It is for tests.
 func (c *Core) Moving(p kv.Partition, n placement.Server) bool {
 	m := &c.moving
-	return (m.on || m.made) && m.Partition == p && m.Server == n
+	return (m.active || m.unstored) && m.Partition == p && m.Server == n
 }
 
 // Scrub returns the progress of the scrub.
 func (c *Core) Scrub() status.Scrub { return c.scrubber.Status() }
 
-// answerScrub answers OpScrub once the journal has the start of the pass that the answer names.
-func (c *Core) answerScrub(r *rounds.Request) {
+// handleScrub serves OpScrub. The reply waits until the start of the pass that it names is durable.
+func (c *Core) handleScrub(r *rounds.Request) {
 	if len(r.Arg) > 0 {
 		if c.base.Failed {
 			c.work.Reply(r, fault.NoJournal)
@@ -105,8 +105,8 @@ func (c *Core) answerScrub(r *rounds.Request) {
 	c.queries.Answer(r, step.ReplyScrub, status.AppendScrub(nil, &progress), c.scrubber.StartSeq())
 }
 
-// repaired passes the end of a key's repair to the part that has requested it.
-func (c *Core) repaired(from peers.From) {
+// onRepaired reports the end of a key's repair to the component that requested it.
+func (c *Core) onRepaired(from peers.From) {
 	if from.Asker() == peers.ByScrub {
 		c.scrubber.Repaired(from)
 		return

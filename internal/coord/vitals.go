@@ -7,25 +7,23 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Vitals is the state of a running core after its latest step. It is for tests.
+// Vitals is a snapshot of a core's state after its latest step. It is for tests.
 type Vitals struct {
 	Expiry    int64 // expiry time, the clock by which records expire, in Unix milliseconds
 	Epoch     uint64
-	Sequence  uint64 // highest sequence of the journal that servers may have been told
-	Converged bool   // as DS CONVERGED would say
-	// ProvedAt is the latest moment of expiry time at which all copies were proved equal; 0: none
-	// since the start.
+	Sequence  uint64 // highest journal sequence that servers may know
+	Converged bool   // as DS CONVERGED reports it
+	// VerifiedAt is when all replicas were last verified equal, in expiry time; 0 if not since startup.
 	ProvedAt int64
-	// Buffered is the bytes of records that no server has confirmed, Reserved the bytes kept free
-	// for writes under way that no server may take.
+	// Buffered is the bytes in the buffer. Reserved is the bytes reserved there for writes in progress.
 	Buffered, Reserved int64
-	Shrunk             uint64 // notes whose record the journal has let go of
+	Shrunk             uint64 // hints whose value the journal has dropped
 	Queued             int    // operations that wait for memory for a large value
-	Joined             int    // steps over several keys that were written with another one
-	Hot                int    // requests that were answered without a server
-	Suspects           bool   // copies may differ in what was written before a crash of the router
-	Comparing          bool   // a sweep is under way, so that no other one begins
-	Doubts             bool   // the router stood still, and serves nobody until a server answers
+	Joined             int    // transactions committed in another one's batch
+	Hot                int    // requests served from the hot key cache
+	Suspects           bool   // replicas may differ in writes from before a router crash
+	Comparing          bool   // a sweep is running, so no other can start
+	Doubts             bool   // the router was paused, and serves no client until a server responds
 }
 
 // Vitals returns the core's state.
@@ -40,14 +38,14 @@ func (c *Core) Vitals() Vitals {
 	}
 }
 
-// Contact is what the core knows of a server. It is for tests.
+// ServerState is the core's view of a server. It is for tests.
 type Contact struct {
 	Connected bool // it has a session
-	Slow      bool // it is not waited for
-	Dirty     bool // some partition of it is marked
+	Slow      bool // requests do not wait for it
+	Dirty     bool // it has dirty partitions
 }
 
-// Contact returns what the core knows of server n.
+// ServerState returns the core's view of server n.
 func (c *Core) Contact(n placement.Server) Contact {
 	if int(n) >= len(c.peers.Servers) {
 		return Contact{}
@@ -56,13 +54,13 @@ func (c *Core) Contact(n placement.Server) Contact {
 	return Contact{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0}
 }
 
-// Noted reports whether the core has a note of the key. It is for tests.
+// HasHint reports whether the request table has an entry for the key. It is for tests.
 func (c *Core) Noted(db kv.DB, key []byte) bool {
 	return c.hints.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
 }
 
-// Held is the copies that have confirmed the record which is noted of a key; none if there is no
-// note. The core may know of more of them than the journal. It is for tests.
+// AckedCopies returns the replicas that have acknowledged the key's hinted record, or none if there is no
+// hint. The core may know of more than the journal does. It is for tests.
 func (c *Core) Held(db kv.DB, key []byte) reqtable.Copies {
 	var slot reqtable.Slot
 	if s := c.hints.Table.Find(db, kv.HashKey(db, key), key, &slot); s != nil {

@@ -5,46 +5,46 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Write is a key, and the record that is on its way to its copies.
+// Write is a key and the record that is being replicated for it.
 type Write struct {
 	DB   kv.DB
 	Hash kv.Hash
 	Key  []byte
 	Record
 
-	next, prev *Write // in the list of Unsettled
+	next, prev *Write // links in Unsettled
 }
 
-// Record is the record of a Write, and who has it.
+// Record is the record of a Write and its replication state.
 type Record struct {
 	Head    kv.Head
 	Value   []byte
-	WaitSeq uint64 // it is answered when the journal is synced up to here
+	WaitSeq uint64 // the reply waits for the journal to sync this sequence
 
-	For       int32  // who has asked for this repair (peers.From); 0: it is no repair, and clients wait
-	New       bool   // the record is new; false: it was found, and some copies lack it
-	Single    bool   // only one command may write in this round, for there is no room for all
-	MaybeSent bool   // it may have been sent: if it fails, nobody knows whether it happened
-	Lost      bool   // it replaces a record that is lost; once it is settled, the key is read again
-	stamp     uint64 // the Seq of its version while it is in the list of Unsettled, or 0
+	For          int32  // the requester of a repair (peers.From); 0 for a client's write
+	New          bool   // the record is new, as opposed to read and being written back
+	Single       bool   // only one command may write in this round, for lack of capacity
+	MaybeSent    bool   // it may have been sent, so the outcome of a failure is unknown
+	Lost         bool   // it replaces a lost record; once it is settled, the key is read again
+	unsettledSeq uint64 // its version's Seq while it is in Unsettled, or 0
 
-	Confirmed reqtable.Copies // have it
-	Synced    reqtable.Copies // those of Confirmed that have it on disk
-	Hinted    reqtable.Copies // are owed it, by a note or a mark
-	Reserved  int64           // bytes of the buffer that are kept free for it
+	Confirmed reqtable.Copies // replicas that have acknowledged it
+	Synced    reqtable.Copies // subset of Acked that has it on disk
+	Hinted    reqtable.Copies // replicas covered by a hint or a dirty flag
+	Reserved  int64           // bytes reserved in the buffer
 }
 
-// Partition is that of the key.
+// Partition returns the key's partition.
 func (w *Write) Partition() kv.Partition { return w.Hash.Partition() }
 
-// Repair reports whether no client waits for the write.
+// Repair reports whether the write is a repair, without a client.
 func (w *Write) Repair() bool { return w.For != 0 }
 
-// Notes reports whether a copy that misses the record gets a note. In a repair it gets none: a note
-// or a mark says already what it lacks, or the next sweep finds it again.
+// CreatesHints reports whether a replica that misses the record gets a hint. A repair creates none, because
+// a hint or dirty flag already exists, or the next sweep finds the difference.
 func (w *Write) Notes() bool { return !w.Repair() || w.New }
 
-// Confirm notes that a copy has the record, and whether on disk.
+// Ack records a replica's acknowledgement, and whether it was synced.
 func (w *Write) Confirm(copy reqtable.Copies, synced bool) {
 	w.Confirmed |= copy
 	if w.Synced &^= copy; synced {
@@ -52,20 +52,20 @@ func (w *Write) Confirm(copy reqtable.Copies, synced bool) {
 	}
 }
 
-// Unsettled has the writes that are not settled yet, the oldest version first.
+// Unsettled lists the writes that are not yet settled, oldest version first.
 type Unsettled struct{ first, last *Write }
 
-// Oldest is the Seq of the oldest version, or 0.
+// Oldest returns the Seq of the oldest version, or 0.
 func (l *Unsettled) Oldest() uint64 {
 	if l.first == nil {
 		return 0
 	}
-	return l.first.stamp
+	return l.first.unsettledSeq
 }
 
-// Push adds a write whose head has just got its version.
+// Push appends a write that has just been assigned its version.
 func (l *Unsettled) Push(w *Write) {
-	w.stamp = w.Head.Version.Seq
+	w.unsettledSeq = w.Head.Version.Seq
 	w.next, w.prev = nil, l.last
 	if l.last == nil {
 		l.first = w
@@ -75,12 +75,12 @@ func (l *Unsettled) Push(w *Write) {
 	l.last = w
 }
 
-// Remove takes a write out, if it is in the list.
+// Remove removes a write if it is in the list.
 func (l *Unsettled) Remove(w *Write) {
-	if w.stamp == 0 {
+	if w.unsettledSeq == 0 {
 		return
 	}
-	w.stamp = 0
+	w.unsettledSeq = 0
 	if w.prev == nil {
 		l.first = w.next
 	} else {
@@ -94,8 +94,8 @@ func (l *Unsettled) Remove(w *Write) {
 	w.next, w.prev = nil, nil
 }
 
-// Stamped reports whether the write is in the list. It is for tests.
-func (w *Write) Stamped() bool { return w.stamp != 0 }
+// IsUnsettled reports whether the write is in the list. It is for tests.
+func (w *Write) Stamped() bool { return w.unsettledSeq != 0 }
 
 // Len counts the writes, for tests.
 func (l *Unsettled) Len() (n int) {

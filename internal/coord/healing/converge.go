@@ -6,20 +6,20 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// Convergence remembers when all copies were last proved equal, and what the latest event said.
+// Convergence tracks when all replicas were last verified equal, and the state last reported.
 type Convergence struct {
-	last int64 // latest moment of expiry time at which all copies were proved equal; 0: none
+	last int64 // in expiry time; 0 if never
 	Told bool  // the latest event was EventConverged
-	at   int64 // steady milliseconds of the latest look
+	at   int64 // time of the latest check, in monotonic milliseconds
 }
 
-// tellMillis is the time between two looks at whether the store has converged.
-const tellMillis = 100
+// convergenceCheckMillis is the interval between convergence checks.
+const convergenceCheckMillis = 100
 
-// TickConvergence emits an event if the store has converged since the latest look, or has diverged.
+// TickConvergence emits an event if the store has converged or diverged since the latest check.
 func (c *Healing) TickConvergence() {
 	v := &c.Conv
-	if c.Time.MonoMillis-v.at < tellMillis {
+	if c.Time.MonoMillis-v.at < convergenceCheckMillis {
 		return
 	}
 	v.at = c.Time.MonoMillis
@@ -35,12 +35,11 @@ func (c *Healing) TickConvergence() {
 	c.Event(step.Event{Kind: kind, N: at})
 }
 
-// Converged reports whether the store has converged: all servers are connected, none of them is
-// owed anything, and all copies were proved equal. It is false while the router may have been
-// replaced, or if its journal has failed.
+// Converged reports whether all servers are connected, none has pending replication, and all replicas were
+// verified equal. It is false while the router may have been replaced, and after a journal failure.
 //
-// It also returns the latest moment at which all copies were proved equal, in expiry time (Unix
-// milliseconds), or 0 if there was none since the start.
+// It also returns when all replicas were last verified equal, in expiry time, or 0 if they have not been
+// since startup.
 func (c *Healing) Converged() (bool, int64) {
 	oldest := c.Hints.Partitions.ProvedAt[0]
 	for _, at := range c.Hints.Partitions.ProvedAt {
@@ -59,7 +58,7 @@ func (c *Healing) Converged() (bool, int64) {
 	return ok, c.Conv.last
 }
 
-// ConvergedNow is the answer to DS CONVERGED.
+// ConvergenceStatus returns the reply to DS CONVERGED.
 func (c *Healing) ConvergedNow() status.Convergence {
 	ok, at := c.Converged()
 	v := status.Convergence{Converged: ok, Owed: uint64(c.Hints.Table.Len()), Buffered: c.Hints.Counts.Buffered, Shrunk: c.Hints.Counts.Shrunk, Table: uint64(c.Hints.Table.Bytes()), ProvedAt: c.Time.ToWall(at)}

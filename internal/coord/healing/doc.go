@@ -1,8 +1,8 @@
-// Package healing owns what makes copies equal again.
+// Package healing implements the background repair of replicas.
 //
-// Early correction (early_correction.go; others call it hint replay) sends a server that is back what it is
-// owed, in pages where that is much (early_correction_bulk.go). The sweep (sweep.go; anti-entropy) compares all
-// copies by their digests, and jobs (repair_job.go) repair the partitions that differ. A copy that has lost
-// nearly everything is filled page by page first (refill.go). Deletes that every copy knows of are
-// forgotten (tombstone_gc.go). When all copies are equal, the store has converged (converge.go).
+// Early correction (hinted handoff, early_correction.go) replays hints to a server that has reconnected, in
+// pages if there are many (early_correction_bulk.go). Anti-entropy compares the digests of all replicas in
+// periodic sweeps (sweep.go), and jobs repair the partitions that differ (repair_job.go). A nearly empty
+// replica is first refilled page by page (refill.go). Settled tombstones are garbage-collected
+// (tombstone_gc.go). When all replicas are equal, the store has converged (converge.go).
 package healing

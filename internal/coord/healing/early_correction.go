@@ -12,13 +12,12 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// EarlyCorrection is early correction (others call it hint replay): a server that was away is sent the
-// records that it is owed. A payment is one such record on its way. The server's confirmation ends
-// the note.
+// EarlyCorrection implements early correction (hinted handoff): it replays the records that a server missed
+// while it was down. The server's acknowledgement clears the hint.
 //
-// There are three ways. A record that the journal has is sent from there (send). If the journal has let go
-// of it, the key is repaired from another copy (repairKey). And where much is owed, whole pages of records
-// are passed on (early_correction_bulk.go).
+// There are three paths. A record in the journal is sent from there (send). If the journal has dropped the
+// value, the key is repaired from another replica (repairKey). Large backlogs are copied in pages
+// (early_correction_bulk.go).
 type EarlyCorrection struct {
 	*step.Base
 	Journal *rows.Journal
@@ -30,39 +29,38 @@ type EarlyCorrection struct {
 	list rounds.Pool[replay]
 }
 
-// replay is a note that is being paid.
+// replay is one hinted record being delivered.
 type replay struct {
-	copies.Write                 // the record that is owed
-	id           int32           // its place in Payments.list
-	gen          uint32          // rises when answers under way no longer matter: they carry the old number
-	to           *peers.Server   // is owed it; nil: a free place
-	waiting      reqtable.Copies // were sent it, and have not answered
-	waits        payWait
-	freed        bool   // its note is no longer busy (reqtable.Slot.Busy)
-	room         int64  // its part of rounds.LargeMemory, in bytes
-	buf          []byte // for the value
+	copies.Write
+	id       int32           // index in EarlyCorrection.list
+	gen      uint32          // incremented to invalidate outstanding responses
+	to       *peers.Server   // the target server; nil for a free slot
+	waiting  reqtable.Copies // replicas whose response is outstanding
+	phase    replayPhase
+	unpinned bool   // the hint is no longer reqtable.Slot.Busy
+	reserved int64  // bytes reserved in rounds.LargeMemory
+	buf      []byte // holds the value
 }
 
-// payWait is what a payment waits for.
-type payWait uint8
+// replayPhase identifies the event for which a replay waits.
+type replayPhase uint8
 
 const (
-	payRepair payWait = iota // the repair of its key
-	payMemory                // room for a large value
-	payRow                   // the value, from the journal
-	paySettle                // copies that are to confirm the record
+	replayAwaitRepair replayPhase = iota // the repair of its key
+	replayAwaitMemory                    // memory for a large value
+	replayAwaitRow                       // the value, from the journal
+	replayAwaitAcks                      // the replicas' acknowledgements
 )
 
-// tightWalk is how many partitions Pump searches at a time for a server that has room for deletes
-// only. A large table may have few of these.
-const tightWalk = 32
+// lowCapacityScanLimit is the number of partitions that StartReplays scans at a time for a server that
+// accepts only deletes, of which a large table may have few.
+const lowCapacityScanLimit = 32
 
-// payBytes limits the values on their way to one server as payments, in bytes. Above it no other
-// payment begins.
-const payBytes = 16 << 20
+// maxReplayBytes limits the values being replayed to one server. Above it no further replay starts.
+const maxReplayBytes = 16 << 20
 
-// Pump begins payments to a server, as many as may be under way at a time. It walks through the
-// table of notes, from where it stopped up to the end. Then the next walk waits for TickPump.
+// StartReplays starts as many replays to a server as the limits allow. It continues the scan of the request
+// table up to the end; Tick starts the next pass.
 func (c *EarlyCorrection) Pump(s *peers.Server) {
 	p := &s.Replay
 	p.Wanted = false
@@ -72,26 +70,25 @@ func (c *EarlyCorrection) Pump(s *peers.Server) {
 	var slot reqtable.Slot
 	walked := 0
 	for !p.Lapped {
-		if s.Owed == 0 || s.Room == wire.Full || s.Hangs() || !c.Peers.TakesRepairs(s) || p.Active >= c.Work.Effort.Share || p.Bytes >= payBytes {
+		if s.Owed == 0 || s.Room == wire.Full || s.Hangs() || !c.Peers.TakesRepairs(s) || p.Active >= c.Work.Effort.Share || p.Bytes >= maxReplayBytes {
 			return
 		}
-		entry := c.nextOwed(s, &slot)
+		entry := c.nextHint(s, &slot)
 		if entry == nil {
 			p.Partition, p.At = (p.Partition+1)%kv.Partitions, reqtable.Cursor{}
 			p.Lapped = p.Partition == 0
-			if walked++; s.Room == wire.RoomLow && walked == tightWalk {
+			if walked++; s.Room == wire.RoomLow && walked == lowCapacityScanLimit {
 				return
 			}
 			continue
 		}
-		c.pay(s, entry)
+		c.startReplay(s, entry)
 	}
 }
 
-// TickPump begins the next walk through the table, if the last one is over and the pause after it
-// too. For a slow server the pause is long: of what clients write again and again meanwhile, it is
-// sent the last record only. Else each write would cost more than one to a server that keeps up. But
-// nothing that no server has waits for that.
+// Tick starts the next pass over the request table once the previous one and its pause are over. A slow
+// server gets a long pause, so that repeated writes to a key are coalesced. Otherwise each write would cost
+// it more than it costs a healthy server. The long pause does not apply while the buffer holds records.
 func (c *EarlyCorrection) TickPump(s *peers.Server) {
 	p, pause := &s.Replay, s.Replay.Pause
 	if s.Latency.Slow() && c.Hints.Counts.Buffered == 0 {
@@ -103,9 +100,9 @@ func (c *EarlyCorrection) TickPump(s *peers.Server) {
 	c.Pump(s)
 }
 
-// nextOwed returns the next note that can be paid to the server: it has room for the record, and no
-// payment of the note is under way. It returns nil at the end of the partition.
-func (c *EarlyCorrection) nextOwed(s *peers.Server, into *reqtable.Slot) *reqtable.Slot {
+// nextHint returns the next hint that can be replayed to the server: the record fits, and is not already
+// being replayed. It returns nil at the end of the partition.
+func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot) *reqtable.Slot {
 	p := &s.Replay
 	copy := c.Places.Copy(p.Partition, s.Number)
 	if copy < 0 || c.Hints.Table.Owed(p.Partition, copy) == 0 || c.Hints.Partitions.Owing.Has(p.Partition) {
@@ -116,43 +113,43 @@ func (c *EarlyCorrection) nextOwed(s *peers.Server, into *reqtable.Slot) *reqtab
 		if e, p.At = c.Hints.Table.Next(p.Partition, p.At, into); e == nil {
 			return nil
 		}
-		if e.Owed.Has(copy) && !e.Busy && s.Room.Takes(e.Head, kv.Head{}) && !c.unsent(e) {
+		if e.Owed.Has(copy) && !e.Busy && s.Room.Takes(e.Head, kv.Head{}) && !c.awaitsHintSync(e) {
 			return e
 		}
 	}
 }
 
-// pay sends the record of a note to the copies that are owed it. The journal has the record. If it
-// has let go of the record, because another server has it too, the key is repaired from there.
-func (c *EarlyCorrection) pay(s *peers.Server, e *reqtable.Slot) {
+// startReplay sends a hint's record from the journal to the replicas that lack it. If the journal has
+// dropped the value, it repairs the key from another server.
+func (c *EarlyCorrection) startReplay(s *peers.Server, e *reqtable.Slot) {
 	c.Hints.Table.SetBusy(e, true)
 	s.Replay.Begin(int64(e.Head.Length))
 	id, p := c.list.Take()
-	p.id, p.to, p.freed, p.waits = id, s, false, payRepair
+	p.id, p.to, p.unpinned, p.phase = id, s, false, replayAwaitRepair
 	p.DB, p.Hash, p.Key = e.DB, e.Hash, append(p.Key[:0], c.Hints.Table.Key(e)...)
 	p.Record = copies.Record{Head: e.Head, For: int32(peers.ByEarlyCorrection.Number(id))}
-	switch needs := p.needs(); {
+	switch needs := p.memoryNeeded(); {
 	case e.Head.Kind == kv.Tombstone:
 		c.send(p, e)
 	case !e.Record:
 		c.repairKey(p.DB, p.Hash, p.Key, peers.ByEarlyCorrection.Number(id))
-	case c.Work.Memory.Claim(&p.room, needs):
+	case c.Work.Memory.Claim(&p.reserved, needs):
 		c.fetch(p, e)
 	default:
-		p.waits = payMemory
-		c.Work.Memory.Wait(&p.room, p.needs, func() { c.fetchNow(p) })
+		p.phase = replayAwaitMemory
+		c.Work.Memory.Wait(&p.reserved, p.memoryNeeded, func() { c.fetchNow(p) })
 	}
 }
 
-// needs is how much of the memory for large values the payment must have.
-func (p *replay) needs() int64 {
+// memoryNeeded returns the bytes that the replay must reserve in rounds.LargeMemory.
+func (p *replay) memoryNeeded() int64 {
 	if p.Head.Length <= wire.LargeValue {
 		return 0
 	}
 	return int64(p.Head.Length)
 }
 
-// fetchNow asks the journal for the record, if it is still owed. There is memory for it.
+// fetchNow reads the record from the journal if the hint is still current. Memory for it is reserved.
 func (c *EarlyCorrection) fetchNow(p *replay) {
 	var slot reqtable.Slot
 	if e := c.Hints.Table.Find(p.DB, p.Hash, p.Key, &slot); e != nil && e.Head == p.Head && e.Record {
@@ -168,21 +165,21 @@ func (c *EarlyCorrection) fetch(p *replay, e *reqtable.Slot) {
 		return
 	}
 	p.gen++
-	p.waits = payRow
+	p.phase = replayAwaitRow
 	c.Hints.ReadValue(e, peers.ByEarlyCorrection.Number(p.id), p.gen)
 }
 
-// Row takes the record that the journal was asked for, and sends it. If the record is damaged, the
-// journal lets go of it, and the next payment looks for it on another server.
+// HandleJournalRow receives a record from the journal and sends it. A corrupt value is dropped from the
+// journal, so that the next replay looks for it on another server.
 func (c *EarlyCorrection) Row(in *step.Input) {
 	p := c.list.Get(peers.From(uint32(in.Token)).Number())
-	if p.gen != uint32(in.Token>>32) || p.waits != payRow {
+	if p.gen != uint32(in.Token>>32) || p.phase != replayAwaitRow {
 		return
 	}
 	var slot reqtable.Slot
 	e := c.Hints.Table.Find(p.DB, p.Hash, p.Key, &slot)
 	if e == nil || e.Head != p.Head || !in.Found {
-		c.end(p) // a newer write has replaced the note, or it has ended
+		c.end(p) // the hint was replaced or removed
 		return
 	}
 	if kv.Checksum(p.Head.Kind, p.Head.Expiry, in.Bytes) != p.Head.Checksum {
@@ -196,13 +193,13 @@ func (c *EarlyCorrection) Row(in *step.Input) {
 	c.send(p, e)
 }
 
-// send sends the record to every connected copy that is owed it. Slow ones are left out, except the
-// one that this payment is for.
+// send sends the record to every connected replica that has a hint for it. It skips slow replicas other
+// than the replay's target.
 func (c *EarlyCorrection) send(p *replay, e *reqtable.Slot) {
 	up, slow := c.Peers.Up(p.Partition())
 	own := reqtable.Copies(1) << c.Places.Copy(p.Partition(), p.to.Number)
 	p.waiting = e.Owed & up & (own | ^slow) &^ c.Hints.FullCopies(p.Partition(), &copies.Responses{}, p.Head)
-	p.waits = paySettle
+	p.phase = replayAwaitAcks
 	p.gen++
 	f := peers.ApplyFrame(&p.Write, false)
 	for i := range c.AllCopies(p.Partition()).All() {
@@ -216,23 +213,23 @@ func (c *EarlyCorrection) send(p *replay, e *reqtable.Slot) {
 	}
 }
 
-// asks returns the payment that still waits for a call, or nil.
-func (c *EarlyCorrection) asks(t *peers.Call) *replay {
+// replayFor returns the replay that still awaits the call, or nil.
+func (c *EarlyCorrection) replayFor(t *peers.Call) *replay {
 	if p := c.list.Get(t.From.Number()); p.gen == t.Gen {
 		return p
 	}
 	return nil
 }
 
-// Answered implements peers.Caller: a copy that has the record now is owed it no more.
+// OnResponse implements peers.Caller. An acknowledgement clears the replica's hint.
 func (c *EarlyCorrection) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
-	p := c.asks(t)
+	p := c.replayFor(t)
 	if p == nil {
 		return
 	}
 	if f.Code != wire.Failed && f.Code != wire.NoRoom {
 		if f.Code == wire.Applied {
-			f.Head = p.Head // it may be the answer to several writes, and have the head of the first
+			f.Head = p.Head // a response that covers several writes has the head of the first
 		}
 		held := f.Head
 		if f.Code == wire.Flushed || p.Head.Newer(held) {
@@ -243,23 +240,22 @@ func (c *EarlyCorrection) Answered(t *peers.Call, s *peers.Server, f *wire.Frame
 			c.Event(step.Event{Kind: step.EventEarlyCorrection, Server: s.Number, DB: p.DB, Partition: p.Partition()})
 		}
 	}
-	c.without(p, int(t.Copy))
+	c.stopWaiting(p, int(t.Copy))
 }
 
-// without goes on when a copy is waited for no more.
-func (c *EarlyCorrection) without(p *replay, copy int) {
+// stopWaiting removes a replica from the outstanding set, and ends the replay with the last one.
+func (c *EarlyCorrection) stopWaiting(p *replay, copy int) {
 	if p.waiting &^= 1 << copy; p.waiting == 0 {
 		c.end(p)
 	}
 }
 
-// Late implements peers.Caller. The payment goes on waiting for the server that it is for: if it ended,
-// it would only begin again. It keeps its place among those that the server can have at a time, so one
-// that hangs is not sent more and more. But others get back what it holds: its note can be paid to
-// other copies, and its memory is free. If its frame has begun to leave, the driver still has the
-// value. That is limited by how much a server is paid at a time.
+// OnLate implements peers.Caller. A replay keeps waiting for its target, because it would only be
+// restarted. It also keeps its share of the target's limit, so that a hung server is not sent ever more.
+// But it releases its hint, which can then be replayed to other replicas, and its memory. If the frame is
+// partly sent, the driver still holds the value; the per-server limit bounds that.
 func (c *EarlyCorrection) Late(t *peers.Call, s *peers.Server, expired bool) {
-	p := c.asks(t)
+	p := c.replayFor(t)
 	switch {
 	case p == nil:
 		c.Peers.LetGo(s, t.RequestID)
@@ -267,19 +263,19 @@ func (c *EarlyCorrection) Late(t *peers.Call, s *peers.Server, expired bool) {
 	case p.to != s:
 		c.GiveUp(t, s)
 	default:
-		c.free(p)
+		c.unpin(p)
 		c.Peers.TakeBack(s, t.RequestID)
-		if p.room > 0 {
+		if p.reserved > 0 {
 			p.buf, p.Value = nil, nil
-			c.Work.Memory.Return(&p.room)
+			c.Work.Memory.Return(&p.reserved)
 			c.Work.Memory.Admit()
 		}
 	}
 }
 
-// GiveUp implements peers.Caller.
+// OnTimeout implements peers.Caller.
 func (c *EarlyCorrection) GiveUp(t *peers.Call, s *peers.Server) {
-	if p := c.asks(t); p != nil && p.to == s {
+	if p := c.replayFor(t); p != nil && p.to == s {
 		c.Peers.TakeBack(s, t.RequestID)
 		return
 	}
@@ -287,31 +283,31 @@ func (c *EarlyCorrection) GiveUp(t *peers.Call, s *peers.Server) {
 	c.Gone(t, s)
 }
 
-// Gone implements peers.Caller.
+// OnDisconnect implements peers.Caller.
 func (c *EarlyCorrection) Gone(t *peers.Call, _ *peers.Server) {
-	if p := c.asks(t); p != nil {
-		c.without(p, int(t.Copy))
+	if p := c.replayFor(t); p != nil {
+		c.stopWaiting(p, int(t.Copy))
 	}
 }
 
-// repaired ends a payment whose key was repaired.
-func (c *EarlyCorrection) repaired(id int32) { c.end(c.list.Get(id)) }
+// onRepaired ends a replay whose key repair has finished.
+func (c *EarlyCorrection) onRepaired(id int32) { c.end(c.list.Get(id)) }
 
-// JournalFailed ends the payments that wait for a row.
+// JournalFailed ends the replays that wait for a journal row.
 func (c *EarlyCorrection) JournalFailed() {
 	c.each(func(p *replay) {
-		if p.waits == payRow {
+		if p.phase == replayAwaitRow {
 			c.end(p)
 		}
 	})
 }
 
-// Distrust corrects the payments under way when a server came with another volume: see hints.Forget.
+// DiscardAcks applies hints.Hints.DiscardAcks to all replays, after a server has lost data.
 func (c *EarlyCorrection) Distrust(s *peers.Server) {
 	c.each(func(p *replay) { c.Hints.Forget(&p.Write, &copies.Responses{}, s) })
 }
 
-// abandon forgets all payments.
+// abandon drops all replays.
 func (c *EarlyCorrection) abandon() {
 	c.each(func(p *replay) {
 		p.gen++
@@ -320,7 +316,7 @@ func (c *EarlyCorrection) abandon() {
 	})
 }
 
-// each calls f for every payment.
+// each calls f for every replay in progress.
 func (c *EarlyCorrection) each(f func(*replay)) {
 	c.list.Each(func(p *replay) {
 		if p.to != nil {
@@ -329,42 +325,42 @@ func (c *EarlyCorrection) each(f func(*replay)) {
 	})
 }
 
-// To reports whether a payment to a copy of the partition is under way.
+// Replaying reports whether a replay to the partition is in progress.
 func (c *EarlyCorrection) To(part kv.Partition) (some bool) {
 	c.each(func(p *replay) { some = some || p.Partition() == part })
 	return some
 }
 
-// free lets the note be paid to other copies.
-func (c *EarlyCorrection) free(p *replay) {
-	if !p.freed {
-		p.freed = true
+// unpin allows the hint to be replayed to other replicas.
+func (c *EarlyCorrection) unpin(p *replay) {
+	if !p.unpinned {
+		p.unpinned = true
 		c.Hints.FreeEntry(&p.Write)
 	}
 }
 
-// end ends a payment, so that the server can be sent the next.
+// end finishes a replay and releases its resources.
 func (c *EarlyCorrection) end(p *replay) {
-	c.free(p)
+	c.unpin(p)
 	p.to.Replay.End(int64(p.Head.Length))
-	room := p.room
-	c.Work.Memory.Return(&p.room)
+	reserved := p.reserved
+	c.Work.Memory.Return(&p.reserved)
 	p.gen++
 	p.to, p.waiting, p.Value = nil, 0, nil
 	p.buf = rounds.Emptied(p.buf)
 	c.list.Put(p.id)
-	if room > 0 {
+	if reserved > 0 {
 		c.Work.Memory.Admit()
 	}
 }
 
-// repairKey makes the copies of a key equal. It waits in line like a client's request for the
-// key. The answer goes to who asks: a payment, or a job of the sweep.
+// repairKey makes a key's replicas equal. The repair waits in the key's queue like a client request, and
+// its end is reported to from: a replay or an anti-entropy job.
 func (c *EarlyCorrection) repairKey(db kv.DB, hash kv.Hash, key []byte, from peers.From) {
 	c.RepairCorrupt(db, hash, key, from, 0)
 }
 
-// RepairCorrupt is repairKey that also rewrites the record on the corrupt copies.
+// RepairCorrupt is repairKey that also rewrites the record on the corrupt replicas.
 func (c *EarlyCorrection) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt reqtable.Copies) {
 	r := c.Work.Requests.Alloc()
 	r.Corrupt = corrupt
@@ -373,9 +369,9 @@ func (c *EarlyCorrection) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from
 	c.Rounds.Join(r)
 }
 
-// unsent reports whether the note belongs to a write that waits until its note is synced. Before
-// that, no copy may be sent the record.
-func (c *EarlyCorrection) unsent(e *reqtable.Slot) bool {
+// awaitsHintSync reports whether the hint belongs to a write that waits for its journal sync. Until then no
+// replica may be sent the record.
+func (c *EarlyCorrection) awaitsHintSync(e *reqtable.Slot) bool {
 	if !c.Work.KeyQueues.Busy(e.Hash) {
 		return false
 	}

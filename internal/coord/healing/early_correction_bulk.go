@@ -8,34 +8,33 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// A server that comes back may have missed much of a partition. Then it is paid in pages, which
-// costs a third of single payments. A job lists the records of another copy, as for a filling. It
-// passes those on that the server is owed, as its notes name them. When the server has synced a
-// page, all notes of it end. What is left is paid one by one: the other copy may lack a record, or
-// have a newer one by now.
+// Bulk early correction serves a reconnected server that has missed much of a partition, at a third of the
+// cost of single replays. A job lists the records of another replica, as for a refill, and forwards those
+// that match the server's hints. When the server has synced a page, all its hints are cleared. The rest are
+// replayed individually: the source may lack a record, or have a newer one.
 
-// listedPerOwed is how many records may be listed for each that is owed.
-const listedPerOwed = 8
+// maxListedPerHint limits how many records may be listed for each hint.
+const maxListedPerHint = 8
 
-// PayInPages chooses the partitions in which a server that has just come back is paid in pages.
+// PlanBulkReplay selects the partitions in which a reconnected server gets bulk early correction.
 func (c *Healing) PayInPages(s *peers.Server) {
 	for p, copy := range c.Places.PartitionsOf(s.Number) {
-		n, most := c.Hints.Table.Owed(p, copy), uint32(0)
+		n, maxRecords := c.Hints.Table.Owed(p, copy), uint32(0)
 		for _, records := range c.Sweep.parts[p].records {
-			most = max(most, records)
+			maxRecords = max(maxRecords, records)
 		}
-		if n >= max(1, c.Config.PageNotes) && most <= listedPerOwed*n {
-			c.Hints.Partitions.Owing.Add(p) // the next tick begins with them
+		if n >= max(1, c.Config.PageNotes) && maxRecords <= maxListedPerHint*n {
+			c.Hints.Partitions.Owing.Add(p) // the next tick starts them
 		}
 	}
 }
 
-// nextPaid makes jb the job that pays the notes of a partition, and reports whether it may begin. If
-// a copy that is owed some can't take them now, it is tried again at the next tick. If no other copy
-// can be asked for the records, they are paid one by one. So is what the other copy is owed itself,
-// and what a server is owed that hangs: the others don't wait for it.
-func (c *Healing) nextPaid(jb *job, p kv.Partition) bool {
-	f, ready := filling{from: -1, at: kv.Cursor{Hash: p.First()}, more: true, pays: true}, true
+// initBulkJob sets up jb for a partition's bulk replay, and reports whether it can start. If a target
+// cannot accept requests now, the next tick retries. If there is no source replica, the hints are replayed
+// individually. So are the source's own hints, and those of a hung server, for which the others do not
+// wait.
+func (c *Healing) initBulkJob(jb *job, p kv.Partition) bool {
+	f, ready := refill{from: -1, at: kv.Cursor{Hash: p.First()}, more: true, hintedOnly: true}, true
 	for i := range c.AllCopies(p).All() {
 		if s := c.Peers.ServerOf(p, i); c.Peers.TakesRepairs(s) && !s.Hangs() && (f.from < 0 || c.Hints.Table.Owed(p, i) < c.Hints.Table.Owed(p, f.from)) {
 			f.from = i
@@ -54,29 +53,28 @@ func (c *Healing) nextPaid(jb *job, p kv.Partition) bool {
 	if !ready {
 		return false
 	}
-	// It ends after the filling: the next sweep compares the copies.
-	*jb = job{active: true, partition: p, gen: jb.gen, copies: f.to | 1<<f.from, checks: 1, fill: f, walk: listmerge.Walk{Pages: jb.walk.Pages}, keys: jb.keys[:0], page: jb.page}
+	// The job ends after the transfer; the next sweep compares the replicas.
+	*jb = job{active: true, partition: p, gen: jb.gen, copies: f.to | 1<<f.from, checks: 1, refill: f, walk: listmerge.Walk{Pages: jb.walk.Pages}, keys: jb.keys[:0], page: jb.page}
 	return true
 }
 
-// endFilling ends the filling of a job, if it has one.
-func (c *Healing) endFilling(jb *job) {
-	if jb.fill.pays {
+// endRefill ends a job's refill, if it has one.
+func (c *Healing) endRefill(jb *job) {
+	if jb.refill.hintedOnly {
 		c.Hints.Partitions.Owing.Remove(jb.partition)
 	}
-	jb.fill = filling{}
+	jb.refill = refill{}
 }
 
-// owedOf returns the records of a page that are noted as owed to the copies which are filled. They
-// are sent in the same step. So, as with single payments, nothing newer than the note can have been
-// forgotten.
-func (c *Healing) owedOf(jb *job, page []byte) []byte {
+// filterHinted returns the records of a page for which the refill's targets have hints. They are sent in
+// the same step, so, as with single replays, nothing newer than a hint can have been garbage-collected.
+func (c *Healing) filterHinted(jb *job, page []byte) []byte {
 	jb.page = jb.page[:0]
 	var e wire.Entry
 	var slot reqtable.Slot
 	for value, rest, has, ok := wire.NextRecord(page, &e); ok; value, rest, has, ok = wire.NextRecord(rest, &e) {
 		n := c.Hints.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
-		if has && n != nil && n.Owed&jb.fill.to != 0 && n.Head == e.Head && !c.Payments.unsent(n) {
+		if has && n != nil && n.Owed&jb.refill.to != 0 && n.Head == e.Head && !c.Payments.awaitsHintSync(n) {
 			jb.page = append(wire.AppendRecord(jb.page, &e), value...)
 		}
 	}

@@ -8,52 +8,51 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// A filling is the quick first part of a job whose partition is nearly empty on a marked copy, such
-// as that of a server with a new disk. Whole pages of records go from an unmarked copy to the marked
-// one, as they are. Then the job lists and repairs what is left, as always.
+// A refill is the fast first phase of a job whose partition is nearly empty on a dirty replica, for example
+// after a disk replacement. Whole pages of records are copied from a clean replica to the dirty one. Then
+// the job lists and repairs the remainder as usual.
 //
-// A page may be out of date when it arrives. Say that it has version 1 of a key, which was deleted
-// meanwhile by version 2. The marked copy has got version 2 like any other write, and keeps it. So
-// it must not forget that delete before the page is there: see forgetPast. Its mark does not see to
-// that, for it may end before: a third copy may equal the marked one while the page is on its way.
-type filling struct {
-	to   reqtable.Copies // lack the records; none: there is nothing to fill
-	from int             // the copy that has them
-	at   kv.Cursor       // behind the last record that was asked for
-	more bool            // the copy has records behind that
-	pays bool            // only records are sent that notes say are owed: see early_correction_bulk.go
+// A page may be outdated on arrival. Suppose that it has version 1 of a key that version 2 has since
+// deleted. The dirty replica received version 2 like any other write, and must keep that tombstone until
+// the page has arrived: see collectPartition. The dirty flag does not ensure that, because it may be
+// cleared earlier: a third replica may equal the dirty one while the page is in transit.
+type refill struct {
+	to         reqtable.Copies // target replicas; empty if there is no refill
+	from       int             // source replica
+	at         kv.Cursor       // after the last record listed
+	more       bool            // the source has further records
+	hintedOnly bool            // only hinted records are sent: see early_correction_bulk.go
 }
 
 const (
-	// fillBytes is the length of a page, for each key that may be under repair at a time, and
-	// fillMost is the longest page.
-	fillBytes = 1 << 10
-	fillMost  = 128 << 10
+	// A page is refillBytesPerKey bytes for each key that may be under repair, up to maxRefillPage.
+	refillBytesPerKey = 1 << 10
+	maxRefillPage     = 128 << 10
 )
 
-// sparse is the copies that have less than half of the records of another.
+// sparse returns the replicas that have less than half as many records as another.
 func (m *comparison) sparse() (few reqtable.Copies) {
-	most := uint32(0)
+	maxRecords := uint32(0)
 	for i, n := range m.records {
-		if m.answered.Has(i) {
-			most = max(most, n)
+		if m.responded.Has(i) {
+			maxRecords = max(maxRecords, n)
 		}
 	}
 	for i, n := range m.records {
-		if m.answered.Has(i) && 2*n < most {
+		if m.responded.Has(i) && 2*n < maxRecords {
 			few |= 1 << i
 		}
 	}
 	return few
 }
 
-// fillingOf decides whether a job begins with a filling. It does if the latest comparison found that
-// a marked copy is sparse, and there is an unmarked copy that is not.
-func (c *Healing) fillingOf(jb *job) (f filling) {
+// planRefill returns a job's refill. There is one if the latest comparison found a sparse dirty replica,
+// and a clean replica that is not sparse.
+func (c *Healing) planRefill(jb *job) (f refill) {
 	sparse := c.Jobs.sparse[jb.partition]
 	from := jb.copies & c.Hints.RepairSources(jb.partition) &^ sparse
 	if from == 0 {
-		return filling{}
+		return refill{}
 	}
 	for i := range c.AllCopies(jb.partition).All() {
 		if (jb.copies & sparse & c.Peers.DirtyCopies(jb.partition)).Has(i) && c.Peers.ServerOf(jb.partition, i).Room == wire.RoomAvailable {
@@ -64,53 +63,53 @@ func (c *Healing) fillingOf(jb *job) (f filling) {
 	return f
 }
 
-// filling reports whether records of the partition are on their way in pages.
-func (j *Jobs) filling(p kv.Partition) bool {
+// refilling reports whether pages of the partition are being transferred.
+func (j *Jobs) refilling(p kv.Partition) bool {
 	for i := range j.list {
-		if jb := &j.list[i]; jb.active && jb.partition == p && jb.fill.to != 0 {
+		if jb := &j.list[i]; jb.active && jb.partition == p && jb.refill.to != 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// fillJob asks for the next page of records.
-func (c *Healing) fillJob(number int, jb *job) {
-	f := &jb.fill
+// requestRefillPage requests the next page of records.
+func (c *Healing) requestRefillPage(number int, jb *job) {
+	f := &jb.refill
 	if !f.more {
-		c.endFilling(jb)
+		c.endRefill(jb)
 		c.runJob(number, jb)
 		return
 	}
-	limit := min(fillBytes*c.jobEffort(), fillMost)
-	c.askCopies(number, jb, 1<<f.from, wire.Frame{
+	limit := min(refillBytesPerKey*c.keysPerActiveJob(), maxRefillPage)
+	c.sendToCopies(number, jb, 1<<f.from, wire.Frame{
 		Type: wire.List, Code: wire.ListRecords, NoSync: true, Partition: jb.partition, Limit: uint32(limit),
 		DB: f.at.DB, Hash: f.at.Hash, Key: f.at.Key,
 	})
 }
 
-// fillListed passes a page of records on to the copies that lack them.
-func (c *Healing) fillListed(number int, jb *job, page *wire.Frame) {
-	f := &jb.fill
+// forwardRefillPage sends a page of records to the refill's targets.
+func (c *Healing) forwardRefillPage(number int, jb *job, page *wire.Frame) {
+	f := &jb.refill
 	var e wire.Entry
 	for _, rest, _, ok := wire.NextRecord(page.Value, &e); ok; _, rest, _, ok = wire.NextRecord(rest, &e) {
 	}
 	if f.more = page.More; e.Head.Exists() { // the last record
 		f.at.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
 		records := page.Value
-		if f.pays {
-			records = c.owedOf(jb, records)
+		if f.hintedOnly {
+			records = c.filterHinted(jb, records)
 		}
 		if len(records) > 0 {
-			c.askCopies(number, jb, f.to, wire.Frame{Type: wire.Fill, NoSync: !f.pays, Partition: jb.partition, Value: records})
+			c.sendToCopies(number, jb, f.to, wire.Frame{Type: wire.Fill, NoSync: !f.hintedOnly, Partition: jb.partition, Value: records})
 		}
 	}
 }
 
-// filled takes the word of a copy that it has written a page of records.
-func (c *Healing) filled(jb *job, copy int, s *peers.Server, f *wire.Frame) {
+// handleFillResponse processes a replica's acknowledgement of a page.
+func (c *Healing) handleFillResponse(jb *job, copy int, s *peers.Server, f *wire.Frame) {
 	switch {
-	case !jb.fill.pays:
+	case !jb.refill.hintedOnly:
 		c.Event(step.Event{Kind: step.EventFilled, Server: s.Number, Partition: jb.partition, N: int64(f.Count)})
 	case f.Code == wire.FillWhole && !f.NoSync:
 		c.Hints.ConfirmPage(jb.partition, copy, jb.page)

@@ -5,35 +5,35 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// JobAnswers takes what servers answer to jobs.
+// JobCaller routes server responses to repair jobs.
 type JobAnswers struct{ *Healing }
 
-// asks reports whether the job still waits for this call.
-func (c JobAnswers) asks(t *peers.Call) bool { return c.Jobs.list[t.From.Number()].gen == t.Gen }
+// awaits reports whether the job still waits for this call.
+func (c JobAnswers) awaits(t *peers.Call) bool { return c.Jobs.list[t.From.Number()].gen == t.Gen }
 
-// Late implements peers.Caller. A job goes on waiting: if it ended, it would only be asked for again.
+// OnLate implements peers.Caller. A job keeps waiting, because it would only be restarted.
 func (c JobAnswers) Late(t *peers.Call, s *peers.Server, _ bool) {
-	if !c.asks(t) {
+	if !c.awaits(t) {
 		c.Peers.LetGo(s, t.RequestID)
 	}
 }
 
-// GiveUp implements peers.Caller.
+// OnTimeout implements peers.Caller.
 func (c JobAnswers) GiveUp(t *peers.Call, s *peers.Server) {
 	c.Peers.LetGo(s, t.RequestID)
 	c.Gone(t, s)
 }
 
-// Gone implements peers.Caller.
+// OnDisconnect implements peers.Caller.
 func (c JobAnswers) Gone(t *peers.Call, _ *peers.Server) {
-	if c.asks(t) {
+	if c.awaits(t) {
 		c.abortJob(int(t.From.Number()))
 	}
 }
 
-// Answered implements peers.Caller. When all copies have answered, the job goes on.
+// OnResponse implements peers.Caller. The job continues once all replicas have responded.
 func (c JobAnswers) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
-	if !c.asks(t) {
+	if !c.awaits(t) {
 		return
 	}
 	number := int(t.From.Number())
@@ -41,23 +41,23 @@ func (c JobAnswers) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	jb.waiting &^= 1 << t.Copy
 	switch f.Type {
 	case wire.ListReply:
-		c.jobReply(number, jb, int(t.Copy), f)
+		c.handleListResponse(number, jb, int(t.Copy), f)
 	case wire.FillReply:
-		c.filled(jb, int(t.Copy), s, f)
+		c.handleFillResponse(jb, int(t.Copy), s, f)
 	case wire.DigestReply:
-		c.checkReply(jb, int(t.Copy), f)
+		c.handleDigestResponse(jb, int(t.Copy), f)
 	}
 	if jb.waiting == 0 {
 		c.Hints.Partitions.GoOn()
 	}
 }
 
-// Repaired takes the word that the repair of a key has ended, for who has asked for it.
+// Repaired reports the end of a key's repair to the replay or job that requested it.
 func (c *Healing) Repaired(from peers.From) {
 	if from.Asker() == peers.ByEarlyCorrection {
-		c.Payments.repaired(from.Number())
+		c.Payments.onRepaired(from.Number())
 		return
 	}
-	c.Jobs.list[from.Number()].under--
+	c.Jobs.list[from.Number()].underRepair--
 	c.Hints.Partitions.GoOn()
 }

@@ -6,111 +6,110 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// A delete is a record too (a tombstone). It can be forgotten once no copy need be told of it.
+// This file implements tombstone garbage collection. A tombstone can be removed once no replica depends on
+// it.
 //
-// Say that version 2 of a key is its delete. When version 2 is settled, each copy has it, or is
-// owed it by a note, or is marked. So a copy that is not marked may remove it. From then on, if
-// such a copy has nothing, this means that the key was deleted: a version 1 that another copy still
-// has does not count (Seen.Decide in internal/coord/copies). Therefore at least one copy of each
-// partition must stay unmarked (keeper in internal/coord/hints/dirty.go). Expired records are
-// forgotten in the same way. What can be forgotten is called past (kv.GCHorizon).
+// Suppose that version 2 of a key is its tombstone. Once it is settled, each replica has it, has a hint for
+// it, or is dirty, so a clean replica may remove it. From then on, a clean replica without a record proves
+// that the key was deleted, and a version 1 on another replica is ignored (copies.Responses.Decide). So at
+// least one replica of each partition must stay clean (pickKeeper in internal/coord/hints/dirty.go).
+// Expired records are collected in the same way. A kv.GCHorizon describes the collectable records.
 //
-// All copies are told in one step. So the request has the same place among the writes in each lane,
-// and the copies stay equal. A copy that is away, or whose connection loses the request, keeps what
-// is past. No client is shown it, and when a comparison finds it, the copy is told again.
+// All replicas get the request in one step, so it has the same position among the writes in each lane, and
+// the replicas stay equal. A replica that is down or loses the request keeps its garbage. Clients never see
+// it, and the request is repeated when a comparison finds it.
 
-// forgetsPerTick is the number of partitions whose copies are told in one tick. So servers have
-// time for clients in between.
-const forgetsPerTick = 4
+// gcPartitionsPerTick limits the partitions collected in one tick, so that servers can serve clients in
+// between.
+const gcPartitionsPerTick = 4
 
-// Forgetting says which partitions have something that is past.
+// TombstoneGC is the state of tombstone garbage collection.
 type Forgetting struct {
-	began    int64                 // steady milliseconds when the latest round began
-	through  int64                 // what had expired by then goes, in expiry time
-	full     int64                 // steady milliseconds when a round was last due for want of room: see MakeRoom
-	collects bool                  // the sweep under way looks for the partitions of the next round
-	next     kv.Partition          // where TickForgetting goes on
-	Due      reqtable.PartitionSet // partitions whose copies are still to be told in this round
-	heard    uint64                // servers that answered in the latest synced sweep, one bit each
-	// Restored has the partitions with notes from before the start. Some of these notes may have
-	// ended, which the journal did not get to know: see forgetPast.
+	began   int64 // start of the latest round, in monotonic milliseconds
+	through int64 // records expired by this expiry time are collected
+	// when a round was last triggered by the data limit, in monotonic milliseconds: see CollectExpired
+	urgentAt  int64
+	selecting bool                  // the current sweep selects the partitions of the next round
+	next      kv.Partition          // where TickGC continues
+	Due       reqtable.PartitionSet // partitions still to be collected in this round
+	responded uint64                // bitmap of the servers that responded to the latest synced sweep
+	// Restored is the partitions with hints from before startup. Some of those may have been cleared
+	// without the journal recording it: see collectPartition.
 	Restored reqtable.PartitionSet
 }
 
-// beginForgetting lets the sweep that begins look for what is past, if a round is due. The answers
-// to such a sweep must be synced: a copy may forget only what it had on its disk. Otherwise a power
-// loss could give it back version 1, after everybody has forgotten the delete.
-func (c *Healing) beginForgetting() {
+// beginGCRound makes the starting sweep look for garbage, if a round is due. Such a sweep's digests must be
+// synced, because a replica may collect only what is on its disk. Otherwise a power loss could restore
+// version 1 after all replicas have removed the tombstone.
+func (c *Healing) beginGCRound() {
 	f := &c.Forgets
-	full, usual := f.began < f.full, f.Due.Empty() && c.Time.MonoMillis-f.began >= c.Config.ForgetMillis
-	if f.collects = full || usual; !f.collects {
+	urgent, usual := f.began < f.urgentAt, f.Due.Empty() && c.Time.MonoMillis-f.began >= c.Config.ForgetMillis
+	if f.selecting = urgent || usual; !f.selecting {
 		return
 	}
 	f.began, f.through = c.Time.MonoMillis, c.Journal.Expired()
-	if full { // the journal may be ten seconds behind, which is too long now
+	if urgent { // the journal's clock may lag by ten seconds, which is too much here
 		f.through = c.Time.Expiry
 	}
 }
 
-// collectPast is called when a sweep is over. If its answers were synced, everything that was
-// settled or had expired when it began is past from now on.
-func (c *Healing) collectPast() {
-	if w := &c.Sweep; w.past != (kv.GCHorizon{}) {
-		c.History.LetForget(w.past)
-		c.Forgets.heard = w.heard
+// advanceGCHorizon is called at the end of a sweep. If its digests were synced, everything that was settled
+// or expired at its start becomes collectable.
+func (c *Healing) advanceGCHorizon() {
+	if w := &c.Sweep; w.horizon != (kv.GCHorizon{}) {
+		c.History.LetForget(w.horizon)
+		c.Forgets.responded = w.responded
 	}
 }
 
-// mayForget adds a partition to the next round, if its copies have something to forget. Before the
-// time soonest (Unix milliseconds) they have nothing.
-func (c *Healing) mayForget(p kv.Partition, soonest int64) {
-	if c.Forgets.collects && soonest <= c.Forgets.through {
+// scheduleGC adds a partition to the next round if its replicas have garbage, which is not before soonest
+// (Unix milliseconds).
+func (c *Healing) scheduleGC(p kv.Partition, soonest int64) {
+	if c.Forgets.selecting && soonest <= c.Forgets.through {
 		c.Forgets.Due.Add(p)
 	}
 }
 
-// TickForgetting tells the copies of a few partitions what they may forget.
-func (c *Healing) TickForgetting() { c.tellPast(forgetsPerTick) }
+// TickGC collects the garbage of a few partitions.
+func (c *Healing) TickForgetting() { c.collectPartitions(gcPartitionsPerTick) }
 
-// tellPast tells the copies of so many partitions what they may forget, and reports whether it has
-// told any. It waits until no crash of the router can bring back what has expired.
-func (c *Healing) tellPast(partitions int) (told bool) {
+// collectPartitions collects up to the given number of partitions, and reports whether it processed any. It
+// waits until no router crash can revive the expired records.
+func (c *Healing) collectPartitions(partitions int) (sent bool) {
 	f := &c.Forgets
 	if f.Due.Empty() || !c.History.Lasts(f.through) {
 		return false
 	}
 	for n := 0; n < partitions && !f.Due.Empty(); f.next = (f.next + 1) % kv.Partitions {
 		if f.Due.Has(f.next) {
-			f.Due.Remove(f.next) // if its copies can't be told now, the next round comes back to it
-			c.forgetPast(f.next, c.Peers.CleanReady(f.next), wire.ForgetCounting)
+			f.Due.Remove(f.next) // if it cannot be collected now, the next round retries
+			c.collectPartition(f.next, c.Peers.CleanReady(f.next), wire.ForgetCounting)
 			n++
 		}
 	}
 	return true
 }
 
-// forgetPast tells copies of a partition to remove what is past. If one of them can't be told now,
-// none is. If count is wire.ForgetCounting, the first copy reports how many expired keys it
-// removed, so that each key counts once.
-func (c *Healing) forgetPast(p kv.Partition, copies reqtable.Copies, count uint8) {
+// collectPartition tells a partition's replicas to remove their garbage: all of them, or none if one cannot
+// accept the request. If count is wire.ForgetCounting, only the first replica reports the expired keys that
+// it removed, so that each counts once.
+func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count uint8) {
 	for i := range c.AllCopies(p).All() {
-		if c.Forgets.heard>>c.Peers.ServerOf(p, i).Number&1 == 0 {
+		if c.Forgets.responded>>c.Peers.ServerOf(p, i).Number&1 == 0 {
 			copies &^= 1 << i
 		}
 	}
-	// A note from before the start may have ended without the journal knowing. Say that it is about
-	// version 1, and version 2 is the delete. If the copies forgot version 2, early correction
-	// would bring version 1 back. So nothing is forgotten before all notes of the partition have
-	// ended.
+	// A restored hint may have been cleared without the journal recording it. Suppose that it is for
+	// version 1, and version 2 is the tombstone. If the replicas collected version 2, early correction
+	// would resurrect version 1. So nothing is collected until all of the partition's hints are gone.
 	if c.Forgets.Restored.Has(p) {
 		if c.Hints.Table.PartLen(p) > 0 {
 			return
 		}
 		c.Forgets.Restored.Remove(p)
 	}
-	// The same could happen if the journal has not synced the end of a note yet, and a restart
-	// brings the note back.
-	if copies == 0 || c.Jobs.filling(p) || c.Hints.Partitions.EndSeq[p] > c.Journal.Synced {
+	// The same could happen if a restart revives a hint whose removal is not yet synced.
+	if copies == 0 || c.Jobs.refilling(p) || c.Hints.Partitions.EndSeq[p] > c.Journal.Synced {
 		return
 	}
 	for i := range c.AllCopies(p).All() {
@@ -118,15 +117,15 @@ func (c *Healing) forgetPast(p kv.Partition, copies reqtable.Copies, count uint8
 			return
 		}
 	}
-	past := c.History.PastOf(p)
-	c.assertPast(p, past)
+	horizon := c.History.PastOf(p)
+	c.assertHorizon(p, horizon)
 	for i := range c.AllCopies(p).All() {
 		if copies.Has(i) {
-			c.Peers.Append(c.Peers.ServerOf(p, i), &wire.Frame{Type: wire.Forget, Code: count, Partition: p, GCHorizon: past})
+			c.Peers.Append(c.Peers.ServerOf(p, i), &wire.Frame{Type: wire.Forget, Code: count, Partition: p, GCHorizon: horizon})
 			count = wire.ForgetSilently
 		}
 	}
-	// A copy that was not told, such as one that has just come back, is to be compared soon.
+	// A replica that was skipped, such as one that has just reconnected, must be compared soon.
 	if c.Peers.ReadyCopies(p)&^copies != 0 {
 		c.Hints.Partitions.Unprove(p)
 		c.Hints.Partitions.CompareSoon()

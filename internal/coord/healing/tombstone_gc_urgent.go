@@ -1,46 +1,46 @@
 package healing
 
-// A store that gets full is to lose what has expired before anything else. So a round of forgetting is due at
-// once, and goes as fast as servers follow.
+// A store near its data limit removes expired keys before it evicts live ones. So a GC round starts
+// immediately, and runs as fast as the servers allow.
 //
-// For a round, servers look at all their keys. In a cache that is always full, some have expired at
-// any time. So the next such round is due after a pause, which is longer the more keys there are.
-// Meanwhile live keys are evicted.
+// A round makes the servers scan all their keys, and a permanently full cache always has some expired ones.
+// So urgent rounds are separated by a pause that grows with the number of keys. During the pause, live keys
+// are evicted.
 
 const (
-	// keysPerMilli is for how many keys the pause is a millisecond long. Servers look at some 20,000
-	// keys a millisecond, so this takes a fortieth of their time.
+	// keysPerMilli is the number of keys per millisecond of pause. Servers scan some 20,000 keys per
+	// millisecond, so scanning takes a fortieth of their time.
 	keysPerMilli = 500
-	// leastPause is the shortest pause, in milliseconds.
-	leastPause = 500
-	// partsAtOnce is how many partitions' copies are told at once. In ten million keys, that keeps
-	// clients waiting for some 8 ms.
-	partsAtOnce = 16
+	// minUrgentPause is the minimum pause, in milliseconds.
+	minUrgentPause = 500
+	// urgentGCPartitions is the number of partitions collected at once. With ten million keys, that delays
+	// clients by some 8 ms.
+	urgentGCPartitions = 16
 )
 
-// MakeRoom is called while little or nothing of the limit is left, and the store has so many keys.
-// It goes on with the round, or begins one if it is due.
+// CollectExpired continues the GC round, or starts one if it is due. Call it while the store, which has the
+// given number of keys, is near or above its limit.
 //
-// It reports whether the round is still going on. If servers were told something (told), call it
-// again when they have answered how much they still hold.
-func (c *Healing) MakeRoom(keys uint64) (goes, told bool) {
+// It reports whether the round is still running. If it sent requests (sent), call it again once the servers
+// have reported their new size.
+func (c *Healing) MakeRoom(keys uint64) (running, sent bool) {
 	f, now := &c.Forgets, c.Time.MonoMillis
-	if c.Sweep.Active && f.collects {
+	if c.Sweep.Active && f.selecting {
 		return true, false
 	}
-	if f.Due.Empty() && now-f.full >= c.pause(keys) {
-		f.full = now
+	if f.Due.Empty() && now-f.urgentAt >= c.urgentGCPause(keys) {
+		f.urgentAt = now
 	}
-	if f.began < f.full {
+	if f.began < f.urgentAt {
 		c.StartSweep()
 		return true, false
 	}
-	told = c.tellPast(partsAtOnce)
-	return told || !f.Due.Empty(), told
+	sent = c.collectPartitions(urgentGCPartitions)
+	return sent || !f.Due.Empty(), sent
 }
 
-// pause is how many milliseconds lie between the beginnings of two such rounds. After ForgetMillis a
-// round is due anyway.
-func (c *Healing) pause(keys uint64) int64 {
-	return min(max(leastPause, int64(keys/keysPerMilli)), c.Config.ForgetMillis)
+// urgentGCPause returns the milliseconds between the starts of two urgent rounds. After
+// Config.GCIntervalMillis a round is due anyway.
+func (c *Healing) urgentGCPause(keys uint64) int64 {
+	return min(max(minUrgentPause, int64(keys/keysPerMilli)), c.Config.ForgetMillis)
 }

@@ -7,8 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// RestoreAdopted takes the row of the latest adoption as the journal had it at the router's start.
-// It reports whether the row is valid.
+// RestoreAdopted loads the journal row of the latest adoption at startup, and reports whether it is valid.
 func (c *History) RestoreAdopted(b []byte) bool {
 	if len(b) != AdoptedSize {
 		return false
@@ -22,23 +21,22 @@ func (c *History) RestoreAdopted(b []byte) bool {
 	return true
 }
 
-// Assume gives this router the cluster, the journal's name and the router id that it has had since
-// the latest adoption.
+// ApplyAdoptedIdentity configures the cluster, journal and router IDs of the latest adoption, if there was
+// one.
 func (c *History) Assume() {
 	if a := &c.Adopted; a.Epoch != 0 {
 		c.Config.Cluster, c.Config.Journal, c.Config.Router = a.Cluster, a.Journal, a.Router
 	}
 }
 
-// Doubtful reports whether an entry with this version may not be the newest that was acknowledged.
-// That is so after an adoption: the journal that was lost may have known better. So the entry can't
-// speak for its key until all copies of the partition were found equal.
+// MayBeSuperseded reports whether a hint with this version may not be the newest acknowledged write. That
+// is possible after an adoption, because the lost journal may have had newer ones. Such a hint is not
+// authoritative until all replicas of the partition have been found equal.
 func (c *History) Doubtful(p kv.Partition, v kv.Version) bool {
-	return c.Adopted.Epoch != 0 && v.Seq <= c.Adopted.Through && c.Suspect.since(0, p)
+	return c.Adopted.Epoch != 0 && v.Seq <= c.Adopted.Through && c.Suspect.hasInterval(0, p)
 }
 
-// Adopt takes over the servers of a lost journal. This router is another one from then on, and all versions
-// so far are suspect.
+// Adopt switches the router to its identity after an adoption, and writes that to the journal.
 func (c *History) Adopt(a Adopted) {
 	c.Adopted = a
 	c.Assume()
@@ -46,15 +44,15 @@ func (c *History) Adopt(a Adopted) {
 	c.Journal.Put(rows.AdoptedKey, a.Append(c.Journal.RowBuf[:0]))
 }
 
-// Adopted is the journal's row of the latest adoption. It says who the router is since then, in the
-// place of what its volume was made with.
+// Adopted is the journal row of the latest adoption. Its identity overrides the one with which the volume
+// was created.
 type Adopted struct {
 	Cluster kv.ID
 	Journal kv.ID
 	Router  uint16
-	Shift   uint64 // is added to the epoch that the volume counts by itself
-	Epoch   uint64 // the first epoch after the adoption; 0 = there was none
-	Through uint64 // Seq: versions up to it are from before the adoption
+	Shift   uint64 // added to the volume's own epoch counter
+	Epoch   uint64 // first epoch after the adoption; 0 if there was none
+	Through uint64 // versions up to this Seq predate the adoption
 	At      int64  // Unix milliseconds
 }
 

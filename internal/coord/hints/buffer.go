@@ -9,19 +9,19 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// What a server has no room for goes to the other copies, and the server is owed it, as if it were
-// away. A server that is nearly full still takes deletes, which make room, and records that are not
-// longer than those they replace. A write is refused only if all copies are connected and none has
-// room for it. Rejected: letting the kernel end a server that has no memory left.
+// The buffer is the part of the journal that holds records which no server has acknowledged. This file
+// implements its admission control (backpressure) and the journal's budget for values.
 //
-// The buffer is the part of the journal with records that no server has confirmed.
+// A write that a server has no capacity for goes to the other replicas, and that server gets a hint as if
+// it were down. A nearly full server still accepts deletes, which free space, and records no longer than
+// those they replace. A write is refused for capacity only if all replicas are connected and none can
+// accept it. Rejected: letting the kernel kill a server that has run out of memory.
 
-// entryOverhead is what an entry is taken to need beside its key and value, in bytes, on disk and
-// in memory.
+// entryOverhead is the assumed size of an entry beyond its key and value, on disk and in memory, in bytes.
 const entryOverhead = 128
 
-// EntrySize is how much of the journal's budget an entry takes, in bytes: the value counts only
-// while the journal has it.
+// EntrySize returns the bytes that an entry charges to the journal's budget. The value counts only while
+// the journal has it.
 func EntrySize(s *reqtable.Slot, keyLen int) int64 {
 	size := int64(keyLen) + entryOverhead
 	if s.Record {
@@ -30,25 +30,24 @@ func EntrySize(s *reqtable.Slot, keyLen int) int64 {
 	return size
 }
 
-// Reserve reports whether the journal will have room for o's write, and sets room aside for it if
-// that is needed. It is asked before anything is sent, so a refusal means that nothing was done.
-// full are the copies that have no room for the record.
+// Reserve reports whether the journal can accept o's write, and reserves buffer space if necessary. Call it
+// before sending anything, so that a refused write has had no effect. full is the replicas without capacity
+// for the record.
 //
-// Most writes need no room set aside. Once a copy has the record, the journal can let go of the
-// value (see shrink), and the partition's notes can become a mark. So room is set aside only if
-// there is no copy to rely on. A copy that is away, slow (it may hang) or full is none. Nor is a
-// marked one: notes can become a mark only if an unmarked copy has their records (see keeper).
+// Most writes need no reservation. Once a replica has the record, the journal can drop the value (see
+// shrink) and the partition's hints can collapse. So space is reserved only if there is no reliable
+// replica. One that is down, slow (it may hang) or full is not reliable. Nor is a dirty one, because hints
+// can collapse only if a clean replica has their records (see pickKeeper).
 //
-// If the journal has failed, every write is refused. Otherwise only one without a copy to rely on
-// can be, in two cases:
+// After a journal failure every write is refused. Otherwise only a write without a reliable replica can be,
+// in two cases:
 //
-//   - The records that no server has confirmed would pass Config.BufferCap (--buffer-cap), or what the
-//     journal's disk can take.
-//   - The table takes an eighth more memory than Config.TableBudget (--table-budget).
+//   - The buffer would exceed Config.BufferCap (--buffer-cap) or the journal's free disk space.
+//   - The request table is an eighth above Config.TableBudget (--table-budget).
 //
-// There can be somewhat more than these limits allow. A copy that was relied on may go away before
-// it has confirmed a write. And a write that was sent already is not refused when it gets a new
-// version. Repairs are not refused either, because they make room.
+// The limits are soft. A reliable replica may disconnect before it acknowledges a write, and a write that
+// was already sent is not refused when it gets a new version. Repairs are never refused, because they free
+// space.
 func (c *Hints) Reserve(o *copies.Write, full reqtable.Copies) bool {
 	if c.Failed {
 		return false
@@ -66,21 +65,20 @@ func (c *Hints) Reserve(o *copies.Write, full reqtable.Copies) bool {
 	return true
 }
 
-// Buffers reports whether the journal takes records that no server has.
+// HasCapacity reports whether the buffer can accept more records.
 func (c *Hints) Buffers() bool {
 	n := &c.Counts
 	return n.Waiting+n.Reserved < c.Config.BufferCap && c.Journal.Room > n.Reserved
 }
 
-// Unreserve gives back what Reserve has set aside for o.
+// Unreserve releases o's reservation.
 func (c *Hints) Unreserve(o *copies.Write) {
 	c.Counts.Reserved -= o.Reserved
 	o.Reserved = 0
 }
 
-// FullCopies returns the copies that are connected and have no room for a record like h. If o has
-// read what a copy has of the key, that counts too: a server that is nearly full has room for a
-// record that is not longer than the one it replaces.
+// FullCopies returns the connected replicas that have no capacity for a record like h. It considers the
+// records in seen, because a nearly full server accepts a record no longer than the one it replaces.
 func (c *Hints) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
 	for i := range c.AllCopies(p).All() {
 		s := c.Peers.ServerOf(p, i)
@@ -91,13 +89,12 @@ func (c *Hints) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (f
 	return full
 }
 
-// Fits finds out, before anything is sent, whether there is room for a write like h, and reserves
-// what it needs of the journal. There has to be a copy with room for it, or one that is away, for
-// which the journal keeps it. Deletes, and records that are not longer than what they replace, need
-// no such copy: the journal takes them in any case.
+// Admit checks, before anything is sent, that a write like h fits, and reserves the buffer space that it
+// needs. Some replica must have capacity for it, or be down so that the journal keeps it. Deletes and
+// records that do not grow need no such replica.
 //
 // It returns fault.OK, fault.NoRoom if the servers are full, or fault.NoBuffer or fault.NoJournal if the
-// journal can't take the write.
+// journal cannot accept the write.
 func (c *Hints) Fits(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
 	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.RoomLow.Takes(h, found)
 	switch {
@@ -111,9 +108,9 @@ func (c *Hints) Fits(o *copies.Write, seen *copies.Responses, found, h kv.Head) 
 	return fault.NoBuffer
 }
 
-// shrink lets go of the value of an entry, and keeps the entry itself. It does so only if the
-// journal is past its budget, and a server that is connected holds the record. One that is away
-// does not count, for it may come back with another volume: when it is back, see ShrinkHeld.
+// shrink drops an entry's value from the journal if the journal is over budget and a connected server holds
+// the record. A server that is down does not count, because it may return with another volume: see
+// ShrinkAfterReconnect.
 func (c *Hints) shrink(s *reqtable.Slot) {
 	if !s.Record || s.Busy || c.Counts.Used < c.Journal.Budget() || s.Acked&c.Peers.ReadyCopies(s.Hash.Partition()) == 0 {
 		return
@@ -121,14 +118,14 @@ func (c *Hints) shrink(s *reqtable.Slot) {
 	c.DropRecord(s)
 }
 
-// DropRecord lets go of an entry's value. The entry itself stays.
+// DropRecord removes an entry's value from the journal, and keeps the entry.
 func (c *Hints) DropRecord(s *reqtable.Slot) {
 	c.Counts.Used -= int64(s.Head.Length)
 	c.setRecord(s, false)
 	c.Journal.Del(c.ValueKey(s))
 }
 
-// setRecord changes whether the journal has an entry's record.
+// setRecord sets whether the journal has an entry's value.
 func (c *Hints) setRecord(s *reqtable.Slot, record bool) {
 	c.Count(s, -1)
 	c.Table.SetRecord(s, record)
@@ -136,12 +133,11 @@ func (c *Hints) setRecord(s *reqtable.Slot, record bool) {
 	c.putEntry(s)
 }
 
-// ShrinkHeld lets go of the values that a server holds which has just come back, if the journal
-// keeps more of them than its budget allows.
+// ShrinkAfterReconnect drops the values that a reconnected server holds, if the journal keeps more of them
+// than its budget allows.
 //
-// While a holder is connected, that happens at once, entry by entry. So there is something left to
-// do only after a restart of the router, or if a payment needed the value until the holder had
-// gone.
+// While a holder is connected, values are dropped immediately. So work remains only after a router restart,
+// or if a replay pinned a value until its holder disconnected.
 func (c *Hints) ShrinkHeld(s *peers.Server) {
 	if c.Counts.Spare <= c.Journal.Budget() || c.Failed {
 		return
@@ -156,18 +152,18 @@ func (c *Hints) ShrinkHeld(s *peers.Server) {
 	}
 }
 
-// keepAgain puts the value of o's record back into the journal, if its entry has none and no copy
-// holds the record any more.
+// restoreValue writes o's value back to the journal if its entry has none and no replica holds the record
+// any more.
 //
-// The journal had let go of the value because a server held it, and that server has lost it.
-// Without keepAgain, the client could be answered OK for a record that nobody has.
-func (c *Hints) keepAgain(o *copies.Write) {
+// The journal dropped the value because a server held it, and that server has since lost it. Without this,
+// a client could get OK for a record that exists nowhere.
+func (c *Hints) restoreValue(o *copies.Write) {
 	var slot reqtable.Slot
 	s := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
 	if c.Failed || s == nil || s.Head != o.Head || s.Head.Kind != kv.Live || s.Record || s.Acked != 0 {
 		return
 	}
-	// o may have read something else into the record's place since.
+	// o's buffer may have been reused for another value.
 	if kv.Checksum(o.Head.Kind, o.Head.Expiry, o.Value) != o.Head.Checksum {
 		return
 	}
@@ -176,9 +172,8 @@ func (c *Hints) keepAgain(o *copies.Write) {
 	c.Journal.PutValue(c.ValueKey(s), o.Value)
 }
 
-// FreeEntry is called when the payment of a note has ended or is late. From then on the note can be
-// paid to other copies. During the payment the value had to stay in the journal. Now it may go, if a
-// copy has it.
+// UnpinEntry is called when a hint's replay has ended or is late. The hint may then be replayed to other
+// replicas, and its value may be dropped if a replica has it.
 func (c *Hints) FreeEntry(w *copies.Write) {
 	var slot reqtable.Slot
 	if n := c.Table.Find(w.DB, w.Hash, w.Key, &slot); n != nil {
@@ -189,9 +184,9 @@ func (c *Hints) FreeEntry(w *copies.Write) {
 	}
 }
 
-// OverBudget reports whether notes have to become marks. That is so if the table takes more memory
-// than Config.TableBudget (--table-budget). It is also so if the journal's disk is nearly full and
-// the table has any entry at all: a mark takes less of the disk than the rows that it replaces.
+// OverBudget reports whether hints must collapse into dirty flags: the request table exceeds
+// Config.TableBudget (--table-budget), or it is not empty and the journal's disk is nearly full. A dirty
+// flag takes less disk space than the rows that it replaces.
 func (c *Hints) OverBudget() bool {
 	return c.Table.Bytes() > c.Config.TableBudget || c.Journal.Tight() && c.Table.Len() > 0
 }

@@ -11,48 +11,46 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// A mark makes a copy dirty in a partition (dirty region log). It takes the place of many notes: it says
-// that the copy may lack anything there. It ends by comparison with a copy that vouches, or of all copies.
-// That must have begun after the mark was made: digests from before it prove nothing.
+// A dirty flag (dirty region log) replaces many hints: it says that a replica may lack anything in a
+// partition. It is cleared by a comparison with an authoritative replica, or among all replicas. The
+// comparison must start after the flag was set, because earlier digests prove nothing.
 
-// Pass is one search through the partitions for notes that can become marks. It takes as many steps
-// as it needs, and tries each partition once.
+// collapsePass is one search of the partitions for hints that can collapse. It spans as many steps as it
+// needs, and tries each partition once.
 //
-// If each step began from the front, it would try the same partitions in vain, as long as the
-// servers which hold their records are away. It would never come to those behind them.
+// If each step started over, it would keep retrying partitions whose holders are down, and never reach the
+// others.
 type Pass struct {
-	at    int64 // steady milliseconds: nothing is searched before
+	at    int64 // earliest time of the next search, in monotonic milliseconds
 	tried reqtable.PartitionSet
 }
 
-// SearchAnew begins the search for notes that can become marks from the front, and at once: keys that
-// waited for a server are free, or a server that holds records is back.
+// Restart starts a new pass immediately. Call it when keys that waited for a server are released, or a
+// server that holds records has reconnected.
 func (c *Hints) SearchAnew() { c.Pass = Pass{} }
 
-// retry has the search look at a partition again, and at once: some of its notes may be able to
-// become a mark now.
+// retry makes the pass revisit a partition immediately, because some of its hints may now be collapsible.
 func (t *Pass) retry(p kv.Partition) {
 	t.at = 0
 	t.tried.Remove(p)
 }
 
 const (
-	// passMillis is how long the next search waits after one that found no more.
+	// passMillis is the pause after a pass has run out of partitions.
 	passMillis = 100
-	// maxCollapses limits the partitions whose notes become marks in one step, because clients wait
-	// meanwhile.
+	// maxCollapses limits the partitions collapsed in one step, because clients wait meanwhile.
 	maxCollapses = 8
 )
 
-// CollapseLargest turns notes into marks, beginning with the partition where that makes most room.
-// It ends when the table is no longer crowded, or when it has done enough for one step.
+// CollapseLargest replaces hints with dirty flags, starting with the partition where that frees the most
+// memory. It stops when the table is within budget, or after maxCollapses partitions.
 //
-// An entry stays if the copy that is to remain unmarked does not hold its record (see keeper). That
-// copy must be connected, for one that is away may come back with another volume.
+// An entry stays unless the replica that remains clean holds its record (see pickKeeper). That replica must
+// be connected, because one that is down may return with another volume.
 //
-// Entries that stay can't fill the memory. If a connected and unmarked copy takes the write, the
-// entry can become a mark once that copy has confirmed it. If there is no such copy, Reserve
-// refuses writes when the table is too large.
+// The remaining entries cannot exhaust memory. If a connected, clean replica accepts the write, the entry
+// can collapse after its acknowledgement. If there is none, Buffer.Reserve refuses writes once the table is
+// too large.
 func (c *Hints) CollapseLargest() {
 	if c.Time.MonoMillis < c.Pass.at || c.Failed {
 		return
@@ -72,42 +70,40 @@ func (c *Hints) CollapseLargest() {
 	}
 }
 
-// largestUntried returns the partition with the most entries that some copy holds, among those that
-// this search has not tried and that have a keeper.
+// largestUntried returns the partition with the most acknowledged entries, among those that this pass has
+// not tried and that have a keeper.
 func (c *Hints) largestUntried() (p kv.Partition, found bool) {
-	most := 0
+	largest := 0
 	for i := range kv.Partition(kv.Partitions) {
-		if n := c.Table.PartHeld(i); n > most && !c.Pass.tried.Has(i) && c.keeper(i) != 0 {
-			p, most = i, n
+		if n := c.Table.PartHeld(i); n > largest && !c.Pass.tried.Has(i) && c.pickKeeper(i) != 0 {
+			p, largest = i, n
 		}
 	}
-	return p, most != 0
+	return p, largest != 0
 }
 
-// keeper returns the copy that stays unmarked when the partition's notes become marks, as a set of
-// one. Of the copies that are connected and unmarked it is the one that is owed the fewest entries.
-// If there is none, the set is empty, and the notes must stay: without an unmarked copy, nobody
-// could tell what was deleted from what a copy has missed.
-func (c *Hints) keeper(p kv.Partition) reqtable.Copies {
-	clean, least := c.Peers.CleanReady(p), -1
+// pickKeeper returns, as a set of one, the replica that stays clean when the partition's hints collapse:
+// the connected, clean replica with the fewest hints. If the set is empty the hints must stay, because
+// without a clean replica a deleted key cannot be told from a missed write.
+func (c *Hints) pickKeeper(p kv.Partition) reqtable.Copies {
+	clean, best := c.Peers.CleanReady(p), -1
 	for i := range c.AllCopies(p).All() {
-		if clean.Has(i) && (least < 0 || c.Table.Owed(p, i) < c.Table.Owed(p, least)) {
-			least = i
+		if clean.Has(i) && (best < 0 || c.Table.Owed(p, i) < c.Table.Owed(p, best)) {
+			best = i
 		}
 	}
-	if least < 0 {
+	if best < 0 {
 		return 0
 	}
-	return 1 << least
+	return 1 << best
 }
 
-// collapse ends the partition's entries that its keeper holds, and marks the copies that are owed
-// them. Both happen in one step of the journal. So after a crash it has either the notes or the
-// marks.
+// collapse removes the partition's entries that its keeper holds, and flags the replicas that lack them as
+// dirty. Both happen in one journal batch, so a crash leaves either the hints or the flags.
 func (c *Hints) collapse(p kv.Partition) {
-	keeper, owed, n := c.keeper(p), reqtable.Copies(0), 0
+	keeper, owed, n := c.pickKeeper(p), reqtable.Copies(0), 0
 	for e := range c.Table.All(p) {
-		if c.collapses(e, keeper) {
+		if c.canCollapse(e, keeper) {
 			owed |= e.Owed &^ keeper
 			n++
 		}
@@ -118,12 +114,12 @@ func (c *Hints) collapse(p kv.Partition) {
 	if n == c.Table.PartLen(p) {
 		c.dropPartition(p)
 	} else {
-		c.dropHeld(p, keeper)
+		c.dropCollapsible(p, keeper)
 	}
 	c.Partitions.Generation++
 	for i := range c.AllCopies(p).All() {
 		if owed.Has(i) {
-			c.mark(c.Peers.ServerOf(p, i), p)
+			c.setDirty(c.Peers.ServerOf(p, i), p)
 		}
 	}
 	c.Partitions.EndSeq[p] = c.Journal.Seq
@@ -132,13 +128,13 @@ func (c *Hints) collapse(p kv.Partition) {
 	c.Event(step.Event{Kind: step.EventCollapsed, Partition: p, N: int64(n)})
 }
 
-// collapses reports whether a mark can take the entry's place. The keeper has to hold the record.
-// And nobody may be busy with the key: what is under way could leave a note of an older version.
-func (c *Hints) collapses(e *reqtable.Slot, keeper reqtable.Copies) bool {
+// canCollapse reports whether a dirty flag can replace the entry. The keeper must hold the record, and the
+// key must be idle, because an operation in progress could leave a hint for an older version.
+func (c *Hints) canCollapse(e *reqtable.Slot, keeper reqtable.Copies) bool {
 	return e.Acked&keeper != 0 && !c.Busy(e.Hash)
 }
 
-// dropPartition ends all entries of a partition.
+// dropPartition removes all entries of a partition.
 func (c *Hints) dropPartition(p kv.Partition) {
 	for e := range c.Table.All(p) {
 		c.uncount(e)
@@ -147,10 +143,10 @@ func (c *Hints) dropPartition(p kv.Partition) {
 	c.dropAllRows(p)
 }
 
-// dropHeld ends those entries of a partition that marks take the place of.
-func (c *Hints) dropHeld(p kv.Partition, keeper reqtable.Copies) {
+// dropCollapsible removes the partition's entries that dirty flags replace.
+func (c *Hints) dropCollapsible(p kv.Partition, keeper reqtable.Copies) {
 	for e := range c.Table.All(p) {
-		if c.collapses(e, keeper) {
+		if c.canCollapse(e, keeper) {
 			c.uncount(e)
 			c.Table.Remove(e)
 		}
@@ -159,21 +155,21 @@ func (c *Hints) dropHeld(p kv.Partition, keeper reqtable.Copies) {
 	c.Table.Compact(p)
 }
 
-// mark makes the copy on server s dirty in a partition, with the present generation.
-func (c *Hints) mark(s *peers.Server, p kv.Partition) {
+// setDirty flags server s's replica of a partition, with the current generation.
+func (c *Hints) setDirty(s *peers.Server, p kv.Partition) {
 	s.SetDirty(p, c.Partitions.Generation)
 	c.Partitions.Vain.Remove(p)
 	c.Journal.Put(c.Journal.NumberedKey(rows.DirtyRows, uint16(s.Number), uint16(p)), binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], c.Partitions.Generation))
 }
 
-// MarkDirty marks one copy: it may lack anything from now on.
+// MarkDirty flags one replica as dirty, with a new generation.
 func (c *Hints) MarkDirty(s *peers.Server, p kv.Partition) {
 	c.Partitions.Generation++
-	c.mark(s, p)
+	c.setDirty(s, p)
 }
 
-// Release forgets what a copy is owed that leaves the partition. Those that stay are owed nothing. Any
-// others are marked in the place of their notes.
+// DropReplica removes the hints and the dirty flag of a replica that leaves the partition. The replicas in
+// stay must have no hints. Any others are flagged dirty in place of theirs.
 func (c *Hints) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
 	if n := c.Table.PartLen(p); n > 0 {
 		for copy := range (c.AllCopies(p) &^ stay).All() {
@@ -182,31 +178,31 @@ func (c *Hints) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
 		c.dropPartition(p)
 		c.Counts.Collapsed += uint64(n)
 	}
-	c.unmark(s, p)
+	c.clearDirty(s, p)
 }
 
-// HasCollapsible reports whether some notes of a partition could become marks. It is for tests.
+// HasCollapsible reports whether any hint of a partition could collapse. It is for tests.
 func (c *Hints) HasCollapsible(p kv.Partition) bool {
-	keeper := c.keeper(p)
+	keeper := c.pickKeeper(p)
 	for e := range c.Table.All(p) {
-		if c.collapses(e, keeper) {
+		if c.canCollapse(e, keeper) {
 			return true
 		}
 	}
 	return false
 }
 
-// MarkAllDirty marks all partitions of a server, because nothing is known of its volume: it is another
-// one, or an older state of it, or the router has just adopted the server. It returns the number of
-// partitions that have lost their last unmarked copy by that.
+// MarkAllDirty flags all of a server's partitions because its contents are unknown: its volume was replaced
+// or rolled back, or the router has just adopted it. It returns the number of partitions that lost their
+// last clean replica.
 func (c *Hints) MarkAllDirty(s *peers.Server) (lost int) {
 	c.Partitions.Generation++
 	n := 0
 	for p, copy := range c.Places.PartitionsOf(s.Number) {
 		n++
 		clean := !s.IsDirty(p)
-		c.mark(s, p)
-		c.distrustNotes(p, copy)
+		c.setDirty(s, p)
+		c.revokePartitionAcks(p, copy)
 		if clean && c.Peers.DirtyCopies(p) == c.AllCopies(p) {
 			lost++
 		}
@@ -216,8 +212,8 @@ func (c *Hints) MarkAllDirty(s *peers.Server) (lost int) {
 	return lost
 }
 
-// RestoreDirty takes a mark as the journal had it at the router's start. k is the row's key without
-// its first byte. It reports whether the row is valid.
+// RestoreDirty loads a dirty flag's journal row at startup, and reports whether it is valid. k is the row's
+// key without the kind byte.
 func (c *Hints) RestoreDirty(k, b []byte) bool {
 	if len(k) != 4 || len(b) != 8 || binary.BigEndian.Uint16(k) >= placement.MaxServers || binary.BigEndian.Uint16(k[2:]) >= kv.Partitions {
 		return false

@@ -1,12 +1,14 @@
-// Package hints owns what copies are owed.
+// Package hints tracks the writes that replicas have missed (hinted handoff).
 //
-// If a copy lacks the newest record of a key, a note says so, in a table in memory and in the
-// journal (hinted handoff). If there are too many notes, those of a partition become one mark. The
-// copy is then dirty there: it may lack anything (dirty region log).
+// When a replica lacks a key's newest record, a hint records that in the request table (package reqtable)
+// and in the journal. Records that no server has yet form the buffer (buffer.go). If there are too many
+// hints, those of a partition collapse into a dirty flag (dirty region log): the replica may then lack
+// anything in that partition.
 //
-// Notes and marks are never just dropped. A note ends when the copy has the record, when a flush
-// has emptied the database, or when a mark takes its place. A mark ends when a comparison has found
-// the copy equal to one that has missed nothing, or to all others.
+// Hints and dirty flags never expire. A hint ends when the replica acknowledges the record, when its
+// database is flushed, or when a dirty flag replaces it. A dirty flag is cleared when anti-entropy finds
+// the replica equal to one that has missed nothing, or to all others.
 //
-// It also knows which versions are settled, also after a crash of the router (settled.go).
+// The package also assigns versions and tracks which are settled, including across router crashes
+// (settled.go).
 package hints

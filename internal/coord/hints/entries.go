@@ -11,37 +11,35 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// putEntry writes an entry's row to the journal. Its value has a row of its own.
+// putEntry writes a request table entry to the journal. Its value has a separate row.
 func (c *Hints) putEntry(s *reqtable.Slot) {
 	row := s.Head.Append(c.Journal.RowBuf[:0])
 	row = append(row, byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
 	c.Journal.Put(c.EntryKey(s), row)
 }
 
-// EntryKey is the key of an entry's row in the journal. It is valid until the next key of a row is
-// built.
+// EntryKey returns the journal key of an entry's row. It is valid until the next row key is built.
 func (c *Hints) EntryKey(s *reqtable.Slot) []byte {
 	return c.Journal.NoteKey(rows.EntryRows, s.DB, s.Hash, c.Table.Key(s))
 }
 
-// ValueKey is likewise the key of the row that has the entry's value.
+// ValueKey is EntryKey for the row that holds the entry's value.
 func (c *Hints) ValueKey(s *reqtable.Slot) []byte {
 	return c.Journal.NoteKey(rows.ValueRows, s.DB, s.Hash, c.Table.Key(s))
 }
 
-// ReadValue asks the journal for an entry's value. Its answer comes back to who asks, with the number
-// gen.
+// ReadValue requests an entry's value from the journal. The result's token carries from and gen.
 func (c *Hints) ReadValue(s *reqtable.Slot, from peers.From, gen uint32) {
 	c.Effects.JournalReads = append(c.Effects.JournalReads, step.JournalRead{
 		Token: uint64(gen)<<32 | uint64(uint32(from)), Key: c.Journal.BytesToJournal(c.ValueKey(s)),
 	})
 }
 
-// RestoreEntry takes an entry's row as the journal had it at the router's start. k is the row's key
-// without its first byte. It reports whether the row is valid.
+// RestoreEntry loads an entry's journal row at startup, and reports whether it is valid. k is the row's key
+// without the kind byte.
 //
-// Which copies hold the entry is derived later, when all rows are there. Only then are the counts
-// complete that depend on it (see Count).
+// History.SettleRestored later derives which replicas hold the entry, and completes the counters that
+// depend on that.
 func (c *Hints) RestoreEntry(k, b []byte) bool {
 	if len(k) < 12 || len(b) != kv.HeadSize+3 {
 		return false
@@ -53,10 +51,10 @@ func (c *Hints) RestoreEntry(k, b []byte) bool {
 	owed, held := reqtable.Copies(b[kv.HeadSize]), reqtable.Copies(b[kv.HeadSize+1])
 	s := &reqtable.Slot{Hash: hash, DB: db, Head: kv.DecodeHead(b), Acked: held, Record: b[kv.HeadSize+2] == 1}
 	if kind := s.Head.Kind; (owed|held)&^c.AllCopies(hash.Partition()) != 0 || kind != kv.Live && kind != kv.Tombstone {
-		return false // a slot has no room for such a set or kind
+		return false // a packed entry cannot represent this set or kind
 	}
 	c.Table.Insert(s, key)
-	c.Counts.made++
+	c.Counts.created++
 	c.setOwed(s, owed)
 	c.Counts.Used += EntrySize(s, len(key))
 	return true

@@ -12,16 +12,16 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Flush is the latest flush of a database. Records of the database with this version or an older
-// one count as absent from now on, whoever still has them. A client may see that only after the
-// journal has synced the flush. Otherwise a crash could bring the records back.
+// Flush is a database's latest FLUSHDB. Records up to its version count as absent, wherever they are still
+// stored. Clients may observe that only after the journal has synced the flush, or a crash could resurrect
+// the records.
 type Flush struct {
 	Version kv.Version
-	Seq     uint64 // of the journal: the flush is durable once this is synced
+	Seq     uint64 // journal sequence at which the flush is durable
 }
 
-// Flush empties a database for the operation o, which has to wait for the journal. After that,
-// TellFlush tells the servers.
+// Flush empties a database on behalf of o, which must then wait for the journal. After that, call
+// BroadcastFlush.
 func (c *Hints) Flush(o *copies.Write, db kv.DB) {
 	c.flushTo(db, c.NextVersion())
 	o.WaitSeq = c.Journal.Seq
@@ -37,12 +37,11 @@ func (c *Hints) flushTo(db kv.DB, v kv.Version) {
 	c.Event(step.Event{Kind: step.EventFlush, DB: db, Version: v})
 }
 
-// TellFlush sends a database's flush to all servers that are connected, if the journal has synced
-// it. Before that they must not know: a crash could make the router forget a flush that some of
-// them have carried out.
+// BroadcastFlush sends a database's flush to all connected servers, if the journal has synced it. Any
+// earlier, a crash could make the router forget a flush that some servers have executed.
 func (c *Hints) TellFlush(db kv.DB) {
 	if !c.Flushes[db].Durable(c.Journal.Synced) {
-		return // another one has followed, and will be told when it is durable
+		return // a later flush will be broadcast once it is durable
 	}
 	for i := range c.Peers.Servers {
 		if s := &c.Peers.Servers[i]; s.Phase == peers.SessionReady {
@@ -52,14 +51,14 @@ func (c *Hints) TellFlush(db kv.DB) {
 	c.Peers.RefreshStates()
 }
 
-// Durable reports whether the database was ever flushed, and the journal has synced that. synced is
-// the journal's sequence up to which it is synced.
+// Durable reports whether the database was ever flushed and the journal, synced up to synced, has that on
+// disk.
 func (f *Flush) Durable(synced uint64) bool {
 	return !f.Version.IsZero() && f.Seq <= synced
 }
 
-// dropFlushed ends all entries of a database that has just been flushed. In the journal their
-// deletes come after the flush, so a crash can't leave it with neither.
+// dropFlushed removes all entries of a database that was just flushed. Their deletes follow the flush in
+// the journal, so a crash cannot lose both.
 func (c *Hints) dropFlushed(db kv.DB) {
 	for p := range kv.Partition(kv.Partitions) {
 		for s := range c.Table.All(p) {
@@ -70,21 +69,21 @@ func (c *Hints) dropFlushed(db kv.DB) {
 	}
 }
 
-// endFlushed ends the note of a record that was flushed.
+// endFlushed removes the hint of a flushed record.
 func (c *Hints) endFlushed(s *reqtable.Slot) {
 	c.dropEntry(s)
 	c.Counts.Flushed++
 }
 
-// SendFlush sends a database's flush to one server. It does so even if the server's lane is full: a
-// server that was not told would not be in sync.
+// SendFlush sends a database's flush to one server, even if its lane is full, because the server would
+// otherwise be out of sync.
 func (c *Hints) SendFlush(s *peers.Server, db kv.DB) {
 	c.Peers.Send(s, &wire.Frame{Type: wire.Flush, DB: db, Version: c.Flushes[db].Version}, peers.Call{From: peers.ByFlush.Number(0)})
 	s.FlushOwed++
 }
 
-// MergeFlushes takes over flushes that this journal does not have and servers know of, because
-// another journal had them that was lost. table is encoded by wire.AppendFlush.
+// MergeFlushes imports flushes that servers learned from a lost journal. table is encoded by
+// wire.AppendFlush.
 func (c *Hints) MergeFlushes(table []byte) {
 	for rest := table; len(rest) > 0; {
 		db, v, tail, ok := wire.NextFlush(rest)
@@ -98,8 +97,8 @@ func (c *Hints) MergeFlushes(table []byte) {
 	}
 }
 
-// RestoreFlush takes a flush's row as the journal had it at the router's start. k is the row's key
-// without its first byte. It reports whether the row is valid.
+// RestoreFlush loads a flush's journal row at startup, and reports whether it is valid. k is the row's key
+// without the kind byte.
 func (c *Hints) RestoreFlush(k, b []byte) bool {
 	if len(k) != 2 || len(b) != kv.VersionSize || int(binary.BigEndian.Uint16(k)) >= len(c.Flushes) {
 		return false

@@ -9,16 +9,14 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Hints is the table of notes (hinted handoff): which copies are owed the newest record of which
-// key.
+// Hints maintains the request table and its journal rows: which replicas lack the newest record of which
+// key (hinted handoff).
 //
-// A note is an entry of the table. Each key that some copy is owed has one, even if several copies
-// are owed it. The entry says which version that is, which copies are owed it, and which have
-// confirmed it. When a copy confirms it, the note ends for that copy. When no copy is owed it any
-// more, the entry is removed.
+// A key has one entry, however many replicas lack it. The entry names the version, the replicas that lack
+// it (Owed) and those that have acknowledged it (Acked). An acknowledgement clears that replica's hint, and
+// the entry is removed with the last one.
 //
-// Each entry has a row in the journal, and a second one with the value while there is room for
-// that.
+// Each entry has a journal row, and a second one for the value while the budget allows.
 type Hints struct {
 	*step.Base
 	Journal *rows.Journal
@@ -28,38 +26,38 @@ type Hints struct {
 	Table      reqtable.Table
 	Counts     Counts
 	Partitions Partitions
-	Pass       Pass // the search for notes that can become marks
+	Pass       Pass
 
-	Flushes  []Flush // the latest of each database
-	FlushSeq uint64  // of the journal: all of them are durable once this is synced
+	Flushes  []Flush // the latest flush of each database
+	FlushSeq uint64  // journal sequence at which all flushes are durable
 
-	// What the parts above this one are asked and told.
-	Busy       func(kv.Hash) bool  // somebody may be busy with a key of this hash
+	// Callbacks into the higher layers.
+	Busy       func(kv.Hash) bool  // reports whether a key with this hash may have an operation
 	Emptied    func(kv.DB)         // a database was flushed
-	Distrusted func(*peers.Server) // what is under way must not rely on the server: see Forget
+	Distrusted func(*peers.Server) // operations in progress must stop relying on the server: see DiscardAcks
 }
 
-// Counts counts the table's entries, and what became of the entries since the router's start.
+// Counts holds the request table's counters.
 //
-// Invariant: made = paid + Flushed + Collapsed + the entries in the table.
+// Invariant: created = cleared + Flushed + Collapsed + the entries in the table.
 type Counts struct {
-	made, paid, Flushed, Collapsed uint64 // entries since the start: made, and how they ended
+	created, cleared, Flushed, Collapsed uint64 // entries since startup, and how they ended
 
-	Owed     uint64 // entries that copies are owed: one that two copies are owed counts twice
-	Buffered uint64 // entries that no server has confirmed
-	Shrunk   uint64 // entries whose value the journal has let go of
+	Owed     uint64 // hints: an entry counts once for each replica that lacks it
+	Buffered uint64 // entries that no server has acknowledged
+	Shrunk   uint64 // entries whose value the journal has dropped
 
-	Used     int64 // bytes of all entries in the journal, see EntrySize
-	Waiting  int64 // bytes of entries that no server has confirmed
-	Spare    int64 // bytes of values that the journal keeps although a copy has them too
-	Reserved int64 // bytes set aside for writes under way, see Reserve
+	Used     int64 // bytes of all entries in the journal: see EntrySize
+	Waiting  int64 // bytes of the entries that no server has acknowledged
+	Spare    int64 // bytes of journal values that a replica also has
+	Reserved int64 // bytes reserved for writes in progress: see Buffer.Reserve
 }
 
-// AddHint writes down that the copies in owed lack o's record. o is answered only after the journal
-// has synced that.
+// AddHint records that the replicas in owed lack o's record, and makes o's reply wait for the journal's
+// sync.
 //
-// The key may have an entry already. If that is older, o's record takes its place. If it is newer,
-// it stays, and the copies are owed the newer record.
+// If the key has an older entry, o's record replaces it. A newer entry stays, and the replicas get hints
+// for that.
 func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 	if c.Failed {
 		o.WaitSeq = rows.Never
@@ -74,45 +72,45 @@ func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 	s := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
 	switch {
 	case s == nil:
-		c.insertNote(o, nil, owed&^o.Confirmed)
+		c.insertHint(o, nil, owed&^o.Confirmed)
 	case s.Head.Newer(o.Head):
-		// Say that the entry is of version 2, and o has version 1. A copy that has confirmed
-		// version 2, or is owed it, needs no note of version 1. But a copy that was sent version 2
-		// and has not answered yet does: it is owed version 2 from now on.
+		// Suppose that the entry is version 2 and o is version 1. A replica that has acknowledged version
+		// 2, or has a hint for it, needs nothing more. One that was sent version 2 and has not responded
+		// gets a hint for version 2.
 		before := s.Owed
 		if c.setOwed(s, s.Owed|owed&^(s.Acked|o.Confirmed)) {
 			c.putEntry(s)
-			c.tellOwed(s, before)
+			c.emitHintEvents(s, before)
 		}
 	case s.Head == o.Head:
 		before := s.Owed
 		if c.setOwed(s, s.Owed|owed&^o.Confirmed) {
-			c.holdsNoMore(s, owed&^o.Confirmed&heard)
+			c.revokeAcks(s, owed&^o.Confirmed&heard)
 			c.putEntry(s)
-			c.tellOwed(s, before)
-			c.keepAgain(o)
+			c.emitHintEvents(s, before)
+			c.restoreValue(o)
 		}
 	default:
 		c.Counts.Used -= EntrySize(s, len(o.Key))
 		c.Count(s, -1)
-		c.insertNote(o, s, s.Owed&^o.Synced|owed&^o.Confirmed)
-		c.Partitions.EndSeq[o.Partition()] = c.Journal.Seq // until it is synced, a restart finds the old entry
+		c.insertHint(o, s, s.Owed&^o.Synced|owed&^o.Confirmed)
+		// until this is synced, a restart finds the old entry
+		c.Partitions.EndSeq[o.Partition()] = c.Journal.Seq
 	}
 	o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 }
 
-// insertNote makes an entry of o's record, in the place of the key's older entry s if there is one.
-// The value goes to the journal as well if no copy has it on disk, or if the journal is within its
-// budget.
-func (c *Hints) insertNote(o *copies.Write, s *reqtable.Slot, owed reqtable.Copies) {
+// insertHint stores o's record in the table, replacing the key's older entry s if that is not nil. The
+// value goes to the journal too if no replica has it on disk, or if the journal is within budget.
+func (c *Hints) insertHint(o *copies.Write, s *reqtable.Slot, owed reqtable.Copies) {
 	c.Unreserve(o)
 	held := o.Synced
 	record := o.Head.Kind == kv.Live && (held == 0 || c.Counts.Used < c.Journal.Budget())
-	had := s != nil && s.Record // of an older version
+	had := s != nil && s.Record // the journal has the older version's value
 	if s == nil {
 		s = &reqtable.Slot{Hash: o.Hash, DB: o.DB, Head: o.Head, Acked: held, Record: record}
 		c.Table.Insert(s, o.Key)
-		c.Counts.made++
+		c.Counts.created++
 	} else {
 		c.Table.SetHead(s, o.Head)
 		c.Table.SetHeld(s, held)
@@ -128,26 +126,26 @@ func (c *Hints) insertNote(o *copies.Write, s *reqtable.Slot, owed reqtable.Copi
 	case had:
 		c.Journal.Del(c.ValueKey(s))
 	}
-	c.tellOwed(s, 0)
+	c.emitHintEvents(s, 0)
 }
 
-// holdsNoMore takes copies out of the entry's Held. They had confirmed the record. But they have
-// been asked since, and the record was damaged there, or gone. So nothing may rely on them.
-func (c *Hints) holdsNoMore(s *reqtable.Slot, owed reqtable.Copies) {
+// revokeAcks removes replicas from the entry's Acked set because a later read found their record corrupt or
+// missing.
+func (c *Hints) revokeAcks(s *reqtable.Slot, owed reqtable.Copies) {
 	if s.Acked&owed != 0 {
-		c.setHeld(s, s.Acked&^owed)
+		c.setAcked(s, s.Acked&^owed)
 	}
 }
 
-// setHeld changes which copies have confirmed an entry, with the counts that hang on it.
-func (c *Hints) setHeld(s *reqtable.Slot, held reqtable.Copies) {
+// setAcked replaces the entry's Acked set and updates the dependent counters.
+func (c *Hints) setAcked(s *reqtable.Slot, held reqtable.Copies) {
 	c.Count(s, -1)
 	c.Table.SetHeld(s, held)
 	c.Count(s, +1)
 }
 
-// tellOwed emits an event for each copy that is owed the entry now and was not before.
-func (c *Hints) tellOwed(s *reqtable.Slot, before reqtable.Copies) {
+// emitHintEvents emits an event for each replica that has a hint now and is not in before.
+func (c *Hints) emitHintEvents(s *reqtable.Slot, before reqtable.Copies) {
 	p := s.Hash.Partition()
 	for i := range c.AllCopies(p).All() {
 		if (s.Owed &^ before).Has(i) {
@@ -160,8 +158,8 @@ func (c *Hints) tellOwed(s *reqtable.Slot, before reqtable.Copies) {
 	c.Partitions.Unprove(p)
 }
 
-// setOwed replaces the set of copies that are owed an entry, and updates the counts that depend on
-// it. It reports whether the set has changed.
+// setOwed replaces the entry's Owed set, updates the dependent counters, and reports whether the set
+// changed.
 func (c *Hints) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 	if owed == s.Owed {
 		return false
@@ -185,8 +183,8 @@ func (c *Hints) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 	return true
 }
 
-// Count adds an entry to the counts that depend on its Held and Record (by = +1), or takes it out
-// of them (by = -1). Call it with -1 before you change one of these fields, and with +1 after that.
+// Count adds an entry to the counters that depend on its Acked and Record fields (by = +1), or subtracts it
+// (by = -1). Call it with -1 before changing one of those fields, and with +1 after.
 func (c *Hints) Count(s *reqtable.Slot, by int64) {
 	if s.Acked == 0 {
 		c.Counts.Buffered = uint64(int64(c.Counts.Buffered) + by)
@@ -200,45 +198,45 @@ func (c *Hints) Count(s *reqtable.Slot, by int64) {
 	}
 }
 
-// owe makes the copies owed an entry, except those that are known to hold it.
-func (c *Hints) owe(e *reqtable.Slot, copies reqtable.Copies) {
+// hintCopies gives the replicas a hint for the entry, except those known to hold it.
+func (c *Hints) hintCopies(e *reqtable.Slot, copies reqtable.Copies) {
 	before := e.Owed
 	if c.setOwed(e, e.Owed|copies&^e.Acked) {
 		c.putEntry(e)
-		c.tellOwed(e, before)
+		c.emitHintEvents(e, before)
 	}
 }
 
-// NoteInstead prepares the end of a copy's mark in a partition. It owes the copy each entry of the
-// partition that the copy is not known to hold.
+// HintUnacked gives a replica a hint for every entry of the partition that it is not known to hold. Call it
+// before clearing the replica's dirty flag.
 //
-// The mark has covered these so far, for example records that the copy had confirmed and then lost
-// with its volume. The comparison that ends the mark says nothing of them: copies can be equal
-// because all of them lack what only the journal has.
+// The flag covered those entries, for example records that the replica acknowledged and then lost with its
+// volume. The comparison that clears the flag says nothing about them: replicas can be equal because all
+// lack a record that only the journal has.
 func (c *Hints) NoteInstead(p kv.Partition, copy int) {
 	for e := range c.Table.All(p) {
-		c.owe(e, 1<<copy)
+		c.hintCopies(e, 1<<copy)
 	}
 }
 
-// distrustNotes takes a copy out of the Held of all entries of a partition: its server came with
-// another volume, or with an older state of it.
-func (c *Hints) distrustNotes(p kv.Partition, copy int) {
+// revokePartitionAcks removes a replica from the Acked set of all entries of a partition, because its
+// volume was replaced or rolled back.
+func (c *Hints) revokePartitionAcks(p kv.Partition, copy int) {
 	for e := range c.Table.All(p) {
-		c.setHeld(e, e.Acked&^(1<<copy))
+		c.setAcked(e, e.Acked&^(1<<copy))
 	}
 }
 
-// Forget corrects an operation under way when server s came with another volume, or with an older
-// state of it: what s has confirmed or answered so far counts no more.
+// DiscardAcks removes server s's acknowledgement and response from an operation in progress, because its
+// volume was replaced or rolled back.
 func (c *Hints) Forget(o *copies.Write, seen *copies.Responses, s *peers.Server) {
 	copy := c.Places.Copy(o.Partition(), s.Number)
 	if copy < 0 {
 		return
 	}
-	if bit := reqtable.Copies(1) << copy; o.Confirmed&bit != 0 { // the mark of s covers it
+	if bit := reqtable.Copies(1) << copy; o.Confirmed&bit != 0 { // the server's dirty flag covers the write
 		o.Hinted |= bit
-		c.keepAgain(o)
+		c.restoreValue(o)
 		o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 	}
 	o.Confirmed &^= 1 << copy
@@ -246,8 +244,7 @@ func (c *Hints) Forget(o *copies.Write, seen *copies.Responses, s *peers.Server)
 	seen.Forget(copy)
 }
 
-// CleanCopies returns the copies of a partition that are connected, not marked, and owed none of
-// its entries.
+// CleanCopies returns the partition's replicas that are connected, not dirty, and have no hints.
 func (c *Hints) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
 	owes := c.Table.PartLen(p) > 0
 	for i := range c.AllCopies(p).All() {
@@ -259,9 +256,9 @@ func (c *Hints) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
 	return clean
 }
 
-// Relaxes reports whether copies may confirm o's record before they have synced it. That needs a
-// relaxed durability. It also needs that no note and no mark depends on the confirmation: these end
-// only by what is synced. owed are the copies that o's record is noted for.
+// AllowsUnsyncedAck reports whether replicas may acknowledge o's record before syncing it. That requires
+// relaxed durability, and that no hint or dirty flag depends on the acknowledgement, because only synced
+// ones clear them. owed is the replicas that get a hint for o's record.
 func (c *Hints) Relaxes(o *copies.Write, owed reqtable.Copies) bool {
 	if !c.Config.Durability.Relaxed() {
 		return false
@@ -270,10 +267,9 @@ func (c *Hints) Relaxes(o *copies.Write, owed reqtable.Copies) bool {
 	return !c.Peers.AnyMarked() && owed == 0 && c.Table.Find(o.DB, o.Hash, o.Key, &slot) == nil
 }
 
-// WithholdIfFailed keeps o from being acknowledged if the journal has failed and o's key has an
-// entry. Copies may confirm o's record, but the entry can't end without the journal. Say that it is
-// of version 1, and o wrote version 2. If no server can be asked after the next start, the entry
-// would be taken for the newest version.
+// WithholdIfFailed prevents o from succeeding if the journal has failed and o's key has an entry, which can
+// no longer be removed. If the entry is version 1 and o wrote version 2, a restart without servers would
+// treat version 1 as the newest.
 func (c *Hints) WithholdIfFailed(o *copies.Write) {
 	var slot reqtable.Slot
 	if c.Failed && c.Table.Find(o.DB, o.Hash, o.Key, &slot) != nil {
@@ -281,18 +277,18 @@ func (c *Hints) WithholdIfFailed(o *copies.Write) {
 	}
 }
 
-// Flushed reports whether the database was flushed at this version or a later one. If so, a record
-// of this version counts as absent, whoever still has it.
+// Flushed reports whether the database was flushed at version v or later, so that a record with version v
+// counts as absent.
 func (c *Hints) Flushed(db kv.DB, v kv.Version) bool {
 	f := c.Flushes[db].Version
 	return !f.IsZero() && v.Compare(f) <= 0
 }
 
-// AssertCounts checks invariant 10 for entries, and other counts, as far as that is possible
-// without a walk through the table.
+// AssertCounts checks invariant 10 for entries, and the other counters as far as possible without scanning
+// the table.
 func (c *Hints) AssertCounts() {
 	n := &c.Counts
-	if n.made != n.paid+n.Flushed+n.Collapsed+uint64(c.Table.Len()) || n.Used < 0 || n.Waiting < 0 || n.Waiting > n.Used || n.Reserved < 0 {
+	if n.created != n.cleared+n.Flushed+n.Collapsed+uint64(c.Table.Len()) || n.Used < 0 || n.Waiting < 0 || n.Waiting > n.Used || n.Reserved < 0 {
 		step.InvariantViolated(10, "notes: %+v, and %d are left", *n, c.Table.Len())
 	}
 }

@@ -6,10 +6,12 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// A step over several keys is noted as owed to all copies until they have it. If clients repeat one without a
-// pause, no copy of these partitions is ever clean. Marks must end all the same, and copies move.
+// A transaction leaves hints for all replicas until they acknowledge it. Under continuous transactions, no
+// replica of those partitions is ever clean. The functions here discount such in-flight hints, so that
+// dirty flags still clear and rebalancing still progresses.
 
-// Abreast is the copies that are clean, or will be once they have confirmed what is under way.
+// CaughtUpCopies returns the replicas that are clean, or will be once they acknowledge the writes in
+// flight.
 func (c *Hints) Abreast(p kv.Partition) reqtable.Copies {
 	clean := c.CleanCopies(p)
 	if c.Table.PartLen(p) == 0 {
@@ -32,20 +34,21 @@ func (c *Hints) Abreast(p kv.Partition) reqtable.Copies {
 	return clean | owed
 }
 
-// RepairSources is the copies by which marks can end: a marked copy that equals one of them lacks only what notes
-// say. They are connected and not marked, and whatever they are owed, the marked ones have or are owed too.
+// RepairSources returns the replicas that can clear dirty flags: a dirty replica that equals one of them
+// lacks only hinted records. They are connected and not dirty, and each of their hints is for a record that
+// the dirty replicas have, or also have a hint for.
 func (c *Hints) RepairSources(p kv.Partition) reqtable.Copies {
 	if c.Table.PartLen(p) == 0 {
 		return c.CleanCopies(p)
 	}
 	clean, ready := c.CleanCopies(p), c.Peers.ReadyCopies(p)
-	marked := ready & c.Peers.DirtyCopies(p)
-	owed := ready &^ marked &^ clean
-	if marked == 0 || owed == 0 {
+	dirty := ready & c.Peers.DirtyCopies(p)
+	owed := ready &^ dirty &^ clean
+	if dirty == 0 || owed == 0 {
 		return clean
 	}
 	for e := range c.Table.All(p) {
-		if marked&^(e.Owed|e.Acked) != 0 || !c.Busy(e.Hash) {
+		if dirty&^(e.Owed|e.Acked) != 0 || !c.Busy(e.Hash) {
 			if owed &^= e.Owed; owed == 0 {
 				break
 			}

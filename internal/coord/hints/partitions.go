@@ -6,65 +6,64 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Partitions is what is known of the copies of each partition, and what the package healing is to
-// compare or repair.
+// Partitions holds each partition's anti-entropy state, and the work requested from package healing.
 type Partitions struct {
-	// EndSeq is the journal sequence of the latest note that ended or was replaced. Until that is
-	// synced, a restart would find the old note again.
+	// EndSeq is the journal sequence of the latest removal or replacement of a hint. Until that is synced,
+	// a restart would find the old hint.
 	EndSeq [kv.Partitions]uint64
-	// ProvedAt is when all copies were last proved equal, in Unix milliseconds. It is 0 if they
-	// never were, or if something has happened since that may have made them differ.
+	// VerifiedAt is when all replicas were last verified equal, in Unix milliseconds. It is 0 if they never
+	// were, or may have diverged since.
 	ProvedAt [kv.Partitions]int64
-	// Moved counts what may have made the copies differ. A comparison proves nothing if Moved has
-	// risen since it began.
+	// Invalidations counts the events that may have made the replicas diverge. A comparison proves nothing
+	// if it has changed since the comparison began.
 	Moved [kv.Partitions]uint32
 
-	// Generation is the number of the latest marks; it rises each time that marks are made. A
-	// comparison ends only marks that were there when it began.
+	// Generation is incremented whenever dirty flags are set. A comparison clears only flags that existed
+	// when it began.
 	Generation uint64
 
-	Soon   bool                  // a comparison should come soon: it may prove something new
-	Queued reqtable.PartitionSet // their copies differ, and they wait for their repair
-	Owing  reqtable.PartitionSet // jobs pay their notes, page by page; some of these jobs have not begun
-	Vain   reqtable.PartitionSet // repaired as far as servers have room: wait until they have more
-	Wanted bool                  // a repair may begin or go on
+	Soon   bool                  // a sweep should run soon
+	Queued reqtable.PartitionSet // partitions whose replicas differ and await repair
+	Owing  reqtable.PartitionSet // partitions selected for bulk early correction, whether started or not
+	Vain   reqtable.PartitionSet // partitions that cannot be repaired further until servers have more capacity
+	Wanted bool                  // repair jobs may start or continue
 }
 
-// Unprove says that the partition's copies may differ from now on. A comparison that is under way
-// does not prove them equal either.
+// Invalidate records that the partition's replicas may have diverged. It also voids comparisons in
+// progress.
 func (s *Partitions) Unprove(p kv.Partition) {
 	s.ProvedAt[p] = 0
 	s.Moved[p]++
 }
 
-// Restore takes the generation of a mark that the journal knew at the router's start.
+// Restore raises Generation to the value that the journal had at startup.
 func (s *Partitions) Restore(generation uint64) { s.Generation = max(s.Generation, generation) }
 
-// Prove says that all copies of the partition were equal at a time.
+// SetVerified records that all replicas of the partition were equal at the given time.
 func (s *Partitions) Prove(p kv.Partition, at int64) { s.ProvedAt[p] = max(s.ProvedAt[p], at) }
 
-// CompareSoon asks for a comparison: it may prove something new.
+// CompareSoon requests a sweep.
 func (s *Partitions) CompareSoon() { s.Soon = true }
 
-// BeginComparison is called when one begins.
+// BeginComparison clears the request when a sweep starts.
 func (s *Partitions) BeginComparison() { s.Soon = false }
 
-// GoOn has the repairs go on at the end of this step.
+// ScheduleRepairs makes the repair jobs continue at the end of this step.
 func (s *Partitions) GoOn() { s.Wanted = true }
 
-// BeginRepairs is called when they do.
+// BeginRepairs clears that request when the jobs run.
 func (s *Partitions) BeginRepairs() { s.Wanted = false }
 
-// MoreRoom says that servers have more room than before: what was repaired in vain is tried again.
+// RetryBlocked retries the repairs that lacked capacity. Call it when a server has gained some.
 func (s *Partitions) MoreRoom() { s.Vain = reqtable.PartitionSet{} }
 
-// QueueRepair asks for the repair of a partition.
+// QueueRepair requests the repair of a partition.
 func (s *Partitions) QueueRepair(p kv.Partition) {
 	s.Queued.Add(p)
 	s.Wanted = true
 }
 
-// Abandon forgets the writes under way, the payments, and all repairs.
+// Abandon forgets all writes, replays and repairs in progress.
 func (c *Hints) Abandon() {
 	c.Stamped, c.Counts.Reserved = copies.Unsettled{}, 0
 	p := &c.Partitions

@@ -11,49 +11,48 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// History knows which versions are settled. It also writes to the journal, about once a second,
-// what the next start of the router needs for that.
+// History tracks which versions are settled. About once a second it checkpoints the state that the next
+// router start needs to the journal's meta row.
 type History struct {
 	*step.Base
 	Journal *rows.Journal
 	Peers   *peers.Peers
 	Hints   *Hints
 
-	Suspect   Suspects
-	Adopted   Adopted
-	Began     uint64       // Seq: versions up to it were made before this start of the router
-	GCHorizon kv.GCHorizon // what copies may forget, as of the latest synced comparison; see PastOf
-	lag       lag
+	Suspect    Suspects
+	Adopted    Adopted
+	Began      uint64       // versions up to this Seq predate this router start
+	GCHorizon  kv.GCHorizon // as of the latest synced sweep: see GCHorizonOf
+	checkpoint checkpoint
 }
 
-// lag is what the journal's disk does not know yet because the meta row is written only now and then.
-type lag struct {
-	seq     uint64    // of the meta row that is being written; 0: none is
-	changed bool      // something has changed that must be written soon
-	at      int64     // when the latest meta row was written, in steady milliseconds
-	pending rows.Meta // what that row says
+// checkpoint tracks the periodic write of the meta row.
+type checkpoint struct {
+	seq     uint64    // journal sequence of the unsynced meta row; 0 if none
+	changed bool      // state has changed and must be written soon
+	at      int64     // time of the latest write, in monotonic milliseconds
+	pending rows.Meta // contents of that row
 	settled uint64    // SettledThrough as last written
 }
 
-// Of tells what is known of a partition's versions.
+// Of fills h with the partition's version history.
 func (c *History) Of(p kv.Partition, h *copies.History) {
 	*h = copies.History{
 		Through: c.Hints.SettledThrough(), Suspect: h.Suspect[:0], Began: c.Began, Router: c.Config.Router, Adopted: c.Adopted.Through, Failed: c.Failed,
 	}
 	for i := range c.Suspect.List {
-		if iv := &c.Suspect.List[i]; iv.doubted.Has(p) {
+		if iv := &c.Suspect.List[i]; iv.unsettled.Has(p) {
 			h.Suspect = append(h.Suspect, copies.Span{Low: iv.low, High: iv.high})
 		}
 	}
 }
 
-// Unseen returns the copies that must be owed o's new record before anybody is sent it. They may
-// hold a version from before a crash that o has not read.
+// UnreadCopies returns the replicas that need a durable hint before a new record is sent, because they may
+// hold an unread version from before a crash.
 //
-// Say that o is an INCR. It has read version 1 on copy 0, and computed version 3 from it. Copy 1
-// did not answer, and has version 2. If copy 1 could still answer for the key by itself, a client
-// might see version 2, and then version 3, which knows nothing of version 2. A copy that is owed
-// the key can't.
+// Suppose that an INCR read version 1 from replica 0 and computed version 3. Replica 1 did not respond, and
+// has version 2. If replica 1 stayed authoritative, a client might see version 2 and then version 3, which
+// ignores it. The hint removes that authority.
 func (c *History) Unseen(p kv.Partition, seen *copies.Responses, found kv.Head) reqtable.Copies {
 	if seen.Of == 0 || !c.Suspect.Any(p) {
 		return 0
@@ -61,42 +60,41 @@ func (c *History) Unseen(p kv.Partition, seen *copies.Responses, found kv.Head) 
 	return seen.Silent(found)
 }
 
-// PastOf returns which records the copies of a partition may forget: deletes that are settled, and
-// records that have expired. Nothing that is suspect is among them. If all copies are marked, there
-// are none: no copy could say afterwards that a key was deleted.
+// GCHorizonOf returns the records that a partition's replicas may garbage-collect: settled tombstones and
+// expired records, excluding suspect versions. If all replicas are dirty it is empty, because none could
+// later prove that a key was deleted.
 func (c *History) PastOf(p kv.Partition) kv.GCHorizon {
-	past := c.GCHorizon
-	past.Expired = c.Journal.Expired() // more may have expired since
+	horizon := c.GCHorizon
+	horizon.Expired = c.Journal.Expired() // more records may have expired since
 	if c.Peers.AnyMarked() && c.Peers.DirtyCopies(p) == c.AllCopies(p) {
 		return kv.GCHorizon{}
 	}
 	for i := range c.Suspect.List {
-		if iv := &c.Suspect.List[i]; iv.doubted.Has(p) {
-			past.From = max(past.From, iv.high)
+		if iv := &c.Suspect.List[i]; iv.unsettled.Has(p) {
+			horizon.From = max(horizon.From, iv.high)
 		}
 	}
-	return past
+	return horizon
 }
 
-// TickJournal writes the rows of WriteMeta if something has changed since the last time, at most
-// once in metaMillis.
+// TickJournal calls WriteMeta if anything has changed, at most once per metaMillis.
 func (c *History) TickJournal() {
-	l := &c.lag
-	moved := c.Hints.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= markMillis
+	l := &c.checkpoint
+	moved := c.Hints.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= idleClockMillis
 	if c.Time.MonoMillis-l.at >= metaMillis && moved {
 		c.WriteMeta(rows.Running, c.Hints.SettledThrough())
 	}
 }
 
-// WriteMeta writes the rows that may lag behind: what is settled, how far each server has come, and
-// which versions are suspect. If the last such write is not synced yet, it does nothing, and a
-// later tick does it.
+// WriteMeta writes the rows that may lag: the settled version, each server's apply sequence, and the
+// suspect versions. If the previous write is not synced yet, it does nothing and leaves the work to a later
+// tick.
 //
-// ceiling is the highest Seq that this router can have given out, or rows.Running while it goes on.
-// settled is the Seq up to which all versions are settled. How far the servers have come must be
-// written with it. Otherwise a server that comes back with an older volume might not be noticed.
+// ceiling is the highest Seq that this router can have assigned, or rows.Running while it runs. settled is
+// the Seq up to which all versions are settled. The apply sequences must be written with it, or a server
+// that returns with an older volume might go undetected.
 func (c *History) WriteMeta(ceiling, settled uint64) {
-	l := &c.lag
+	l := &c.checkpoint
 	if l.seq != 0 || c.Failed {
 		return
 	}
@@ -107,39 +105,39 @@ func (c *History) WriteMeta(ceiling, settled uint64) {
 	l.seq, l.at, l.settled, l.changed = c.Journal.Seq, c.Time.MonoMillis, settled, false
 }
 
-// Changed has the meta row written soon.
-func (c *History) Changed() { c.lag.changed = true }
+// Changed schedules a write of the meta row.
+func (c *History) Changed() { c.checkpoint.changed = true }
 
-// MetaSynced reports whether the meta row that was being written is on disk by now.
+// MetaSynced completes a pending meta write if the journal has synced it, and reports whether it did.
 func (c *History) MetaSynced() bool {
-	if c.lag.seq == 0 || c.Journal.Synced < c.lag.seq {
+	if c.checkpoint.seq == 0 || c.Journal.Synced < c.checkpoint.seq {
 		return false
 	}
-	c.Journal.SyncMeta(c.lag.pending)
-	c.lag.seq = 0
+	c.Journal.SyncMeta(c.checkpoint.pending)
+	c.checkpoint.seq = 0
 	return true
 }
 
-// Start begins with what the journal had of earlier starts. Versions up to settled were settled, and none
-// was made above ceiling.
+// Start initializes the history from the journal: versions up to settled were settled, and none above
+// ceiling was assigned.
 func (c *History) Start(settled, ceiling uint64) {
 	c.Began = c.Hints.Last
-	if settled < ceiling { // an unclean end: nobody knows what became of those versions
+	if settled < ceiling { // after a crash, the fate of those versions is unknown
 		c.addSuspect(settled, ceiling)
 	}
 }
 
-// End writes down the highest version that was made, and up to which version writes are settled.
+// End writes the highest assigned version and the settled version, for a clean shutdown.
 func (c *History) End() {
-	c.lag.seq = 0
+	c.checkpoint.seq = 0
 	c.WriteMeta(c.Hints.Last, c.Hints.SettledThrough())
 }
 
-// SettleRestored works out which copies have the records that are noted in the restored table. If a write
-// is settled, each copy has the record or is owed it. So those that are not owed it have it. There are two
-// exceptions. A copy that was marked since may have lost the record. And of a suspect version nothing is
-// known, even if it is below settled. It calls noted for each partition that has notes.
-func (c *History) SettleRestored(settled uint64, noted func(kv.Partition)) {
+// SettleRestored derives which replicas hold the records in the restored table, and calls hinted for each
+// partition that has hints. Every replica either has a settled write or has a hint for it, so those without
+// a hint hold it. There are two exceptions: a dirty replica may have lost the record, and nothing is known
+// about a suspect version, even below settled.
+func (c *History) SettleRestored(settled uint64, hinted func(kv.Partition)) {
 	for p := range kv.Partition(kv.Partitions) {
 		dirty := c.Peers.DirtyCopies(p)
 		for s := range c.Hints.Table.All(p) {
@@ -149,20 +147,20 @@ func (c *History) SettleRestored(settled uint64, noted func(kv.Partition)) {
 			}
 			c.Hints.Table.SetHeld(s, held&^dirty)
 			c.Hints.Count(s, +1)
-			if c.Hints.Flushed(s.DB, s.Head.Version) { // the journal has the flush, but not the end of this note
+			if c.Hints.Flushed(s.DB, s.Head.Version) { // the journal has the flush, but not this hint's removal
 				c.Hints.endFlushed(s)
 				continue
 			}
-			noted(p)
+			hinted(p)
 		}
 	}
 }
 
-// LetForget says what copies may forget from now on.
-func (c *History) LetForget(past kv.GCHorizon) { c.GCHorizon = past }
+// SetGCHorizon sets the records that replicas may garbage-collect.
+func (c *History) LetForget(horizon kv.GCHorizon) { c.GCHorizon = horizon }
 
-// Lasts reports whether the journal has on disk that a moment of expiry time has come (see
-// rows.Journal.Expired). If not, it writes that.
+// EnsureTimeDurable reports whether the journal durably records that expiry time has reached at (see
+// rows.Journal.Expired). If not, it starts writing that.
 func (c *History) Lasts(at int64) bool {
 	if at <= c.Journal.Expired() {
 		return true
@@ -171,25 +169,24 @@ func (c *History) Lasts(at int64) bool {
 	return false
 }
 
-// ObserveExpired is called when a client is about to be told that a key has expired. expiry is when
-// it did, in Unix milliseconds. o's answer then waits until the journal has synced that this time
-// has come. Otherwise the router could restart with an earlier time, and the key would be back.
+// ObserveExpired must be called before a client learns that a key expired at expiry, in Unix milliseconds.
+// It makes o's reply wait until that time is durable. Otherwise the router could restart with an earlier
+// clock and resurrect the key.
 func (c *History) ObserveExpired(o *copies.Write, expiry int64) {
 	if expiry <= c.Journal.Expired() {
 		return
 	}
-	if c.lag.seq == 0 {
+	if c.checkpoint.seq == 0 {
 		c.WriteMeta(rows.Running, c.Hints.SettledThrough())
 	}
-	if c.lag.pending.Mark < expiry { // the one on its way is too early: write the time alone
+	if c.checkpoint.pending.Mark < expiry { // the pending meta row is too old, so write the time alone
 		c.Journal.Put(rows.MarkKey, binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], uint64(c.Time.Expiry)))
-		c.lag.changed = true
+		c.checkpoint.changed = true
 	}
 	o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 }
 
-// writeLagging writes how far each server has come (its apply sequence), and which doubts have
-// ended.
+// writeLagging writes each server's apply sequence and the changes to the suspect versions.
 func (c *History) writeLagging() {
 	for i := range c.Peers.Servers {
 		if s := &c.Peers.Servers[i]; s.Applied != s.Saved {
@@ -209,41 +206,38 @@ func (c *History) NeverServed() bool {
 	return c.Adopted.Epoch == 0
 }
 
-// RelaxesDigests reports whether a comparison may use digests that were not synced. That needs a
-// relaxed durability, and that there is no mark and no suspect version which the comparison could
-// end.
+// AllowsUnsyncedDigests reports whether a comparison may use unsynced digests. That requires relaxed
+// durability, and no dirty flag or suspect version that the comparison could clear.
 func (c *History) RelaxesDigests() bool {
 	return c.Config.Durability.Relaxed() && len(c.Suspect.List) == 0 && !c.Peers.AnyMarkedReady()
 }
 
 const (
-	// metaMillis is how far the journal may be behind with what is settled and how far servers have
-	// come.
+	// metaMillis is how far the journal's settled version and apply sequences may lag.
 	metaMillis = 1000
-	// markMillis is how far the journal may be behind with the time, while there is nothing else to
-	// write.
-	markMillis = 10_000
+	// idleClockMillis is how far the journal's clock may lag while there is nothing else to write.
+	idleClockMillis = 10_000
 )
 
-// AssertSynced checks invariant 5 when a mark or a doubt ends because copies are equal. relaxed are
-// the copies whose digest may not have been synced.
+// AssertSynced checks invariant 5 when equal digests clear a dirty flag or suspect versions. relaxed is the
+// replicas whose digest may be unsynced.
 func AssertSynced(relaxed reqtable.Copies) {
 	if relaxed != 0 {
 		step.InvariantViolated(5, "a mark or a doubt ends by equal copies, of which %b are not synced", relaxed)
 	}
 }
 
-// Versions makes new versions, and knows which are settled.
+// Versions assigns versions and tracks which are settled.
 type Versions struct {
-	Last    uint64           // Seq of the latest version that was made
+	Last    uint64           // Seq of the latest version
 	Stamped copies.Unsettled // writes that are not settled yet
 	failed  uint64           // SettledThrough when the journal failed
 }
 
-// SettledThrough is the highest Seq up to which all versions are settled: each copy has them, is
-// owed them, or is marked.
+// SettledThrough returns the highest Seq up to which all versions are settled: each replica has them, has a
+// hint for them, or is dirty.
 func (c *Hints) SettledThrough() uint64 {
-	if c.Failed { // notes made since then are not on disk
+	if c.Failed { // hints written since the failure are not durable
 		return c.failed
 	}
 	if oldest := c.Stamped.Oldest(); oldest != 0 {
@@ -252,14 +246,13 @@ func (c *Hints) SettledThrough() uint64 {
 	return c.Last
 }
 
-// Begin lets versions begin with those of an epoch.
+// Begin starts assigning the versions of an epoch.
 func (c *Hints) Begin(epoch uint64) { c.Last = kv.First(epoch) }
 
-// JournalFailed is called before Base.Failed is set.
+// JournalFailed freezes SettledThrough. Call it before setting Base.Failed.
 func (c *Hints) JournalFailed() { c.failed = c.SettledThrough() }
 
-// NextVersion makes the next version. It is higher than all versions that any router has made before: see
-// kv.Version.
+// NextVersion returns a version higher than any that a router has assigned before: see kv.Version.
 func (c *Hints) NextVersion() kv.Version {
 	if c.Last++; c.Last == kv.First(c.Config.Epoch+1) {
 		panic("coord: this start of the router has used up its versions: start it again")
@@ -267,8 +260,8 @@ func (c *Hints) NextVersion() kv.Version {
 	return kv.Version{Seq: c.Last, Router: c.Config.Router}
 }
 
-// SetHead gives a new record the version v, which must be above that of the record that was found
-// (invariant 3, see step/invariant.go). Value, and Kind and Expiry in Head, are set already.
+// SetHead assigns version v to a new record. v must be above the version that was read (invariant 3, see
+// step/invariant.go). The caller has set w.Value, w.Head.Kind and w.Head.Expiry.
 func (c *Hints) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
 	c.Stamped.Remove(w)
 	if !found.IsZero() && !found.Less(v) {

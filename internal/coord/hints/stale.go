@@ -5,14 +5,14 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// DropStaleNotes removes the notes of values that one of the given servers has confirmed (one bit per
-// server). An adoption calls it for the servers that have outlived this journal on an intact volume, and
-// then marks all copies.
+// DropStaleHints removes the hints for values that one of the given servers (a bitmap) has acknowledged. An
+// adoption calls it for the servers that have outlived this journal on an intact volume, and then flags all
+// replicas as dirty.
 //
 // Such a server has the value, or a newer record, or nothing because the key was deleted and the tombstone
-// was collected. In the last case, replaying the note would resurrect the key. In the others, anti-entropy
-// repairs the remaining copies. Notes of deletes stay, because they may be the only trace of the delete, and
-// so do values that none of these servers has confirmed, because they may be the only copy.
+// was collected. In the last case, replaying the hint would resurrect the key. In the others, anti-entropy
+// repairs the remaining replicas. Hints for deletes stay, because they may be the only trace of the delete,
+// and so do values that none of these servers has acknowledged, because they may be the only copy.
 func (c *Hints) DropStaleNotes(servers uint64) {
 	for p := range kv.Partition(kv.Partitions) {
 		var newer reqtable.Copies

@@ -8,29 +8,28 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// maxSuspects is how many intervals there may be. When there would be more, the two oldest become
-// one.
+// maxSuspects limits the number of intervals. Beyond it, the two oldest are merged.
 const maxSuspects = 8
 
-// Interval is a range of versions that a crash of the router has left unsettled. One copy may have
-// one of them that the others lack, and no note says so.
+// Interval is a range of suspect versions, left unsettled by a router crash. One replica may have such a
+// version while the others lack it and have no hint.
 //
-// When the router starts, the journal says up to which version all were settled (low), and up to
-// which version there can be any (high). After an orderly end the two are equal.
+// At startup the journal gives the settled version (low) and the highest possible one (high). After a clean
+// shutdown they are equal.
 type Interval struct {
 	low, high uint64                // Seq of the versions: low < Seq <= high
-	doubted   reqtable.PartitionSet // where they are not settled yet
+	unsettled reqtable.PartitionSet // partitions in which they are still unsettled
 	changed   bool                  // since it was written to the journal
 }
 
-// Suspects are the intervals of all crashes of the router, until comparisons have settled them.
+// Suspects holds the intervals of all router crashes until anti-entropy has settled them.
 type Suspects struct{ List []Interval }
 
 // Has reports whether this version may be unsettled in the partition.
 func (s *Suspects) Has(p kv.Partition, v kv.Version) bool {
 	for i := range s.List {
 		iv := &s.List[i]
-		if iv.low < v.Seq && v.Seq <= iv.high && iv.doubted.Has(p) {
+		if iv.low < v.Seq && v.Seq <= iv.high && iv.unsettled.Has(p) {
 			return true
 		}
 	}
@@ -40,32 +39,32 @@ func (s *Suspects) Has(p kv.Partition, v kv.Version) bool {
 // Any reports whether any version may be unsettled in the partition.
 func (s *Suspects) Any(p kv.Partition) bool {
 	for i := range s.List {
-		if s.List[i].doubted.Has(p) {
+		if s.List[i].unsettled.Has(p) {
 			return true
 		}
 	}
 	return false
 }
 
-// since reports whether the partition is still doubted in the interval that begins at low.
-func (s *Suspects) since(low uint64, p kv.Partition) bool {
+// hasInterval reports whether the interval that starts at low is still unsettled in the partition.
+func (s *Suspects) hasInterval(low uint64, p kv.Partition) bool {
 	for i := range s.List {
-		if s.List[i].low == low && s.List[i].doubted.Has(p) {
+		if s.List[i].low == low && s.List[i].unsettled.Has(p) {
 			return true
 		}
 	}
 	return false
 }
 
-// Restore takes an interval's row as the journal had it at the router's start. k is the row's key
-// without its first byte. It reports whether the row is valid.
+// Restore loads an interval's journal row at startup, and reports whether it is valid. k is the row's key
+// without the kind byte.
 func (s *Suspects) Restore(k, b []byte) bool {
 	if len(k) != 8 || len(b) != 8+kv.Partitions/8 {
 		return false
 	}
 	iv := Interval{low: binary.BigEndian.Uint64(k), high: binary.LittleEndian.Uint64(b)}
-	for i := range iv.doubted {
-		iv.doubted[i] = binary.LittleEndian.Uint64(b[8+8*i:])
+	for i := range iv.unsettled {
+		iv.unsettled[i] = binary.LittleEndian.Uint64(b[8+8*i:])
 	}
 	s.List = append(s.List, iv)
 	return true
@@ -75,15 +74,15 @@ func (s *Suspects) Restore(k, b []byte) bool {
 // to the journal.
 func (c *History) addSuspect(low, high uint64) {
 	iv := Interval{low: low, high: high}
-	for i := range iv.doubted {
-		iv.doubted[i] = ^uint64(0)
+	for i := range iv.unsettled {
+		iv.unsettled[i] = ^uint64(0)
 	}
 	if list := c.Suspect.List; len(list) >= maxSuspects {
 		c.Journal.Del(c.Journal.LongKey(rows.SuspectRows, list[1].low))
 		list[0].high = max(list[0].high, list[1].high)
 		list[0].low = min(list[0].low, list[1].low)
-		for i := range list[0].doubted {
-			list[0].doubted[i] |= list[1].doubted[i]
+		for i := range list[0].unsettled {
+			list[0].unsettled[i] |= list[1].unsettled[i]
 		}
 		c.putSuspect(&list[0])
 		c.Suspect.List = append(list[:1], list[2:]...)
@@ -92,8 +91,8 @@ func (c *History) addSuspect(low, high uint64) {
 	c.putSuspect(&iv)
 }
 
-// DoubtAll makes all versions up to the Seq high suspect, in the place of the intervals so far. An
-// adoption does that, because it trusts no copy.
+// SuspectAll replaces the intervals with one that covers all versions up to high. An adoption calls it,
+// because it trusts no replica.
 func (c *History) DoubtAll(high uint64) {
 	for i := range c.Suspect.List {
 		c.Journal.Del(c.Journal.LongKey(rows.SuspectRows, c.Suspect.List[i].low))
@@ -105,41 +104,41 @@ func (c *History) DoubtAll(high uint64) {
 // putSuspect writes an interval to the journal.
 func (c *History) putSuspect(iv *Interval) {
 	row := binary.LittleEndian.AppendUint64(c.Journal.RowBuf[:0], iv.high)
-	for _, w := range iv.doubted {
+	for _, w := range iv.unsettled {
 		row = binary.LittleEndian.AppendUint64(row, w)
 	}
 	c.Journal.Put(c.Journal.LongKey(rows.SuspectRows, iv.low), row)
 	iv.changed = false
 }
 
-// ProveSuspects ends all doubts about a partition whose copies were found equal. Equal copies can
-// all lack a record that only the journal has, so they are owed such records first.
+// ClearSuspects settles the suspect versions of a partition whose replicas were found equal. Equal replicas
+// can all lack a record that only the journal has, so they first get hints for such records.
 //
-// relaxed are the copies whose digest may not have been synced. There must be none (invariant 5).
+// relaxed is the replicas whose digest may be unsynced. It must be empty (invariant 5).
 func (c *History) ProveSuspects(p kv.Partition, relaxed reqtable.Copies) {
-	c.noteSuspects(p)
+	c.hintSuspects(p)
 	for i := range c.Suspect.List {
 		iv := &c.Suspect.List[i]
 		if iv.low == 0 && c.Adopted.Epoch != 0 && c.Hints.Table.PartLen(p) > 0 {
-			continue // its entries are from before the adoption, and may be older than the copies
+			continue // the hints predate the adoption, and may be older than the replicas
 		}
-		if iv.doubted.Has(p) {
+		if iv.unsettled.Has(p) {
 			AssertSynced(relaxed)
-			iv.doubted.Remove(p)
+			iv.unsettled.Remove(p)
 			iv.changed = true
-			c.lag.changed = true
+			c.checkpoint.changed = true
 		}
 	}
 }
 
-// saveSuspects writes to the journal which doubts have ended. That may come late: if a partition is
-// still suspect on disk, the next start has it compared once more.
+// saveSuspects writes the changed intervals to the journal. This may lag: a partition that is still suspect
+// on disk is merely compared again after a restart.
 func (c *History) saveSuspects() {
 	kept := c.Suspect.List[:0]
 	for i := range c.Suspect.List {
 		iv := &c.Suspect.List[i]
 		switch {
-		case iv.doubted.Empty():
+		case iv.unsettled.Empty():
 			c.Journal.Del(c.Journal.LongKey(rows.SuspectRows, iv.low))
 			continue
 		case iv.changed:
@@ -150,12 +149,12 @@ func (c *History) saveSuspects() {
 	c.Suspect.List = kept
 }
 
-// noteSuspects has every copy owed the partition's entries with suspect versions, unless it is
+// hintSuspects gives every replica a hint for the partition's entries with suspect versions, unless it is
 // known to hold them.
-func (c *History) noteSuspects(p kv.Partition) {
+func (c *History) hintSuspects(p kv.Partition) {
 	for e := range c.Hints.Table.All(p) {
 		if c.Suspect.Has(p, e.Head.Version) {
-			c.Hints.owe(e, c.AllCopies(p))
+			c.Hints.hintCopies(e, c.AllCopies(p))
 		}
 	}
 }

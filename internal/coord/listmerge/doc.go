@@ -1,5 +1,5 @@
-// Package listmerge owns the merging of listings.
+// Package listmerge implements the k-way merge of replicas' key listings.
 //
-// Several copies list the same partition, each page by page and in the same order. Their pages
-// become one list, in which each key comes once. With it come the versions that the copies have.
+// Several replicas list the same partition, page by page and in the same order. The merge yields each key
+// once, with the version on each replica.
 package listmerge

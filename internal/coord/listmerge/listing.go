@@ -10,21 +10,20 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Listing is the state of one step.OpList. It merges what copies list with what the journal's table
-// has.
+// Listing is the state of one step.OpList. It merges the replicas' pages with the request table.
 type Listing struct {
-	Want int64 // how many keys to look for
+	Want int64 // number of keys requested
 	Walk Walk
-	// Entries are the notes of the journal's table. They are collected twice: when the listing
-	// begins and when it ends. A record that a copy receives in between can be missing in the
-	// copy's page, and in the table at the end.
+	// Entries are the hints from the request table. They are collected at both the start and the end of the
+	// listing, because a record replayed in between can be missing from both the replica's page and the
+	// final table.
 	Entries []wire.Entry
 }
 
-// Add adds a note of the table.
+// Add adds a hint to Entries.
 func (l *Listing) Add(e wire.Entry) { l.Entries = append(l.Entries, e) }
 
-// Sort puts Entries in the order of a listing. If a key is there twice, only the newest stays.
+// Sort puts Entries in listing order, and keeps only the newest entry of each key.
 func (l *Listing) Sort() {
 	slices.SortFunc(l.Entries, func(a, b wire.Entry) int {
 		order := compareEntries(a, b)
@@ -39,11 +38,11 @@ func (l *Listing) Sort() {
 	l.Entries = slices.CompactFunc(l.Entries, func(a, b wire.Entry) bool { return compareEntries(a, b) == 0 })
 }
 
-// Merge returns the next key of the pages and of Entries, with the newest head that is known of it.
-// What copies have up to the version flushed counts as absent.
+// Merge returns the next key from the pages and Entries, with its newest known head. Replica records up to
+// version flushed count as absent.
 //
-// It returns false at the end. That is the end of the partition, or that of a page if its copy has
-// more (Walk.HasMore).
+// It returns false at the end of the partition, or at the end of a page whose replica has more
+// (Walk.HasMore).
 func (l *Listing) Merge(copies reqtable.Copies, flushed kv.Version) (*wire.Entry, bool) {
 	first := l.Walk.peek(copies)
 	if first == nil && l.Walk.HasMore(copies) {
@@ -80,7 +79,7 @@ func compareEntries(a, b wire.Entry) int {
 	return bytes.Compare(a.Key, b.Key)
 }
 
-// newest returns the newest head that is above the version flushed; the zero head if there is none.
+// newest returns the newest head above version flushed, or the zero head.
 func newest(heads *[placement.MaxCopies]kv.Head, flushed kv.Version) (best kv.Head) {
 	for _, h := range heads {
 		if h.Newer(best) && (flushed.IsZero() || h.Version.Compare(flushed) > 0) {

@@ -9,24 +9,24 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Walk merges pages of one listing that several copies have sent. Their order is by database, hash
-// and key.
+// Walk merges the pages that several replicas returned for one listing. Entries are ordered by database,
+// hash and key.
 type Walk struct {
-	At    kv.Cursor                 // behind the last key that was merged: where the next pages begin
-	Pages [placement.MaxCopies]page // by copy
+	At    kv.Cursor                 // after the last merged key: where the next pages start
+	Pages [placement.MaxCopies]page // by replica
 }
 
-// page is the part of a listing that one copy has sent last.
+// page is the latest page from one replica.
 type page struct {
 	buf    []byte     // the whole page
-	rest   []byte     // what is not decoded yet
-	entry  wire.Entry // the latest one that was decoded
+	rest   []byte     // not decoded yet
+	entry  wire.Entry // the latest decoded entry
 	hash   kv.Hash    // of entry
 	loaded bool       // entry is not merged yet
-	more   bool       // the copy has entries after the page
+	more   bool       // the replica has entries after this page
 }
 
-// Restart drops all pages, and goes on at the position.
+// Restart drops all pages and continues at the cursor.
 func (w *Walk) Restart(at kv.Cursor) {
 	w.At = kv.Cursor{DB: at.DB, Hash: at.Hash, Key: append(w.At.Key[:0], at.Key...)}
 	for i := range w.Pages {
@@ -34,15 +34,15 @@ func (w *Walk) Restart(at kv.Cursor) {
 	}
 }
 
-// Fill takes the page that a copy has sent.
+// Fill stores a replica's page.
 func (w *Walk) Fill(copy int, f *wire.Frame) {
 	p := &w.Pages[copy]
 	p.buf = append(p.buf[:0], f.Value...)
 	p.rest, p.more = p.buf, f.More
 }
 
-// load decodes the next entry of the page, unless entry is still to be merged. It reports whether
-// there is one.
+// load decodes the page's next entry unless one is already loaded. It reports whether an entry is
+// available.
 func (p *page) load() bool {
 	if p.loaded {
 		return true
@@ -69,23 +69,21 @@ func (p *page) compare(o *page) int {
 	return bytes.Compare(p.entry.Key, o.entry.Key)
 }
 
-// Next returns the next key, and the head that each of the copies has of it; zero for those without
-// the key.
+// Next returns the next key and each replica's head for it, which is zero if the replica lacks the key.
 //
-// It returns false at the end of the pages. Say that copy 0 has sent the keys a, b and c, and copy
-// 1 has sent a and b and has more. Then the walk ends after b. Nobody knows yet whether copy 1 has
-// c.
+// It returns false when the pages are exhausted. If replica 0 sent a, b and c, and replica 1 sent a and b
+// and has more, the walk stops after b, because replica 1 may have c.
 func (w *Walk) Next(copies reqtable.Copies) (*wire.Entry, *[placement.MaxCopies]kv.Head, bool) {
-	least := w.least(copies)
-	if least < 0 {
+	lowest := w.minPage(copies)
+	if lowest < 0 {
 		return nil, nil, false
 	}
 	var heads [placement.MaxCopies]kv.Head
-	l := &w.Pages[least]
+	l := &w.Pages[lowest]
 	for i := range w.Pages {
 		if p := &w.Pages[i]; copies.Has(i) && p.loaded && p.compare(l) == 0 {
 			heads[i] = p.entry.Head
-			p.loaded = i == least // the others are still compared with it
+			p.loaded = i == lowest // the remaining pages are still compared with it
 		}
 	}
 	l.loaded = false
@@ -93,7 +91,7 @@ func (w *Walk) Next(copies reqtable.Copies) (*wire.Entry, *[placement.MaxCopies]
 	return &l.entry, &heads, true
 }
 
-// HasMore reports whether one of the copies has entries after its page.
+// HasMore reports whether any of the replicas has entries after its page.
 func (w *Walk) HasMore(copies reqtable.Copies) bool {
 	for i := range w.Pages {
 		if copies.Has(i) && w.Pages[i].more {
@@ -105,16 +103,16 @@ func (w *Walk) HasMore(copies reqtable.Copies) bool {
 
 // peek returns the entry that Next would return, or nil.
 func (w *Walk) peek(copies reqtable.Copies) *wire.Entry {
-	if i := w.least(copies); i >= 0 {
+	if i := w.minPage(copies); i >= 0 {
 		return &w.Pages[i].entry
 	}
 	return nil
 }
 
-// least is the copy whose next entry comes first. It is -1 if there is none, or if nobody knows
-// because a copy has more than its page.
-func (w *Walk) least(copies reqtable.Copies) int {
-	least := -1
+// minPage returns the replica whose next entry sorts first. It returns -1 if there is none, or if an
+// exhausted page has a successor.
+func (w *Walk) minPage(copies reqtable.Copies) int {
+	lowest := -1
 	for i := range w.Pages {
 		if !copies.Has(i) {
 			continue
@@ -122,12 +120,12 @@ func (w *Walk) least(copies reqtable.Copies) int {
 		p := &w.Pages[i]
 		switch {
 		case p.load():
-			if least < 0 || p.compare(&w.Pages[least]) < 0 {
-				least = i
+			if lowest < 0 || p.compare(&w.Pages[lowest]) < 0 {
+				lowest = i
 			}
 		case p.more:
 			return -1
 		}
 	}
-	return least
+	return lowest
 }

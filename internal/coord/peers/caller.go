@@ -2,36 +2,37 @@ package peers
 
 import "github.com/distributedstorage/ds/internal/kv/wire"
 
-// Caller is a part of the core that asks servers. What it asks is a Call, and comes back to it in one
-// of these ways.
+// Caller is a component of the core that sends requests to servers. Its methods receive the outcome of each
+// Call.
 type Caller interface {
-	// Answered takes the answer. It may come after Late, but not after GiveUp or Gone.
+	// OnResponse receives the response. It may follow OnLate, but not OnTimeout or OnDisconnect.
 	Answered(t *Call, s *Server, f *wire.Frame)
-	// Late says that the call is past its deadline, or that its server has just become slow
-	// (expired is false). Who can go on without the answer does so, and lets go of the call.
+	// OnLate reports that the call has missed its deadline, or that its server has just become slow
+	// (expired is false). A caller that can continue without the response does so, and cancels the call.
 	Late(t *Call, s *Server, expired bool)
-	// GiveUp says that the call has taken so long that clients who wait for it must be told.
+	// OnTimeout reports that the call has taken so long that waiting clients must get a reply.
 	GiveUp(t *Call, s *Server)
-	// Gone says that no answer will come, since the connection has ended.
+	// OnDisconnect reports that no response will arrive because the connection has ended.
 	Gone(t *Call, s *Server)
 }
 
-// Patient is an Asker that waits as long as the connection lasts, and loses nothing if it ends.
+// NoTimeout is embedded by a Caller that waits as long as the connection lasts, and needs no cleanup when
+// it ends.
 type Patient struct{}
 
-// Late implements Asker.
+// OnLate implements Caller.
 func (Patient) Late(*Call, *Server, bool) {}
 
-// GiveUp implements Asker.
+// OnTimeout implements Caller.
 func (Patient) GiveUp(*Call, *Server) {}
 
-// Gone implements Asker.
+// OnDisconnect implements Caller.
 func (Patient) Gone(*Call, *Server) {}
 
-// FlushAnswers takes the word of servers that they have a flush on their disk.
+// FlushCaller receives the servers' acknowledgements that a flush is durable.
 type FlushAnswers struct{ Patient }
 
-// Answered implements Asker.
+// OnResponse implements Caller.
 func (FlushAnswers) Answered(_ *Call, s *Server, f *wire.Frame) {
 	s.Confirm(f.Sequence)
 	s.FlushOwed--

@@ -1,5 +1,6 @@
-// Package peers owns what the router knows of its servers.
+// Package peers tracks the router's servers: their sessions, capacity and outstanding requests.
 //
-// Each server has a lane: the requests that were sent to it and are not answered yet (lane.go). By
-// these it is judged (latency.go): a slow server is only asked for what no other copy can do.
+// Each server has a lane, which holds the requests that await its response (lane.go). Their latency decides
+// whether the server is slow (latency.go). A slow server gets only requests that no other replica can
+// serve.
 package peers

@@ -5,14 +5,14 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// How much the store holds is worked out from the answers to heartbeats. Each server has counted the keys in
-// so many partitions. The sum of all, divided by that, is what one partition has.
+// The store's size is estimated from heartbeat responses. Each server counts the keys of some partitions,
+// and the total divided by the number of counted replicas gives the size of one partition.
 //
-// Once copies have moved, a server may have a part of one that joins, and all of one that has left. So it is
-// told in which partitions to count. Otherwise the store would seem fuller than it is, and evict keys.
+// After rebalancing, a server may hold part of a joining replica, or all of a dropped one. So the heartbeat
+// names the partitions to count. Otherwise the store would seem fuller than it is, and evict keys.
 
-// toCount is the Value of a heartbeat: the server's copies that are not marked.
-func (c *Peers) toCount(s *Server) []byte {
+// partitionsToCount returns a heartbeat's Value: the server's replicas that are not dirty.
+func (c *Peers) partitionsToCount(s *Server) []byte {
 	if s.Protocol < wire.PlacesProtocol || c.Layout.Version.IsZero() {
 		return nil
 	}
@@ -25,8 +25,8 @@ func (c *Peers) toCount(s *Server) []byte {
 	return whole.Append(nil)
 }
 
-// Count takes a server's answer to a heartbeat, and works out Stored anew. If no server can tell, that stays
-// as it is.
+// UpdateCounts processes a heartbeat response and recomputes Stored. If no server has usable counts, Stored
+// is unchanged.
 func (c *Peers) Count(s *Server, f *wire.Frame) {
 	census, list := wire.Census{Partitions: wire.Unnamed}, f.Value
 	if s.Protocol >= wire.PlacesProtocol {
@@ -41,31 +41,31 @@ func (c *Peers) Count(s *Server, f *wire.Frame) {
 	default:
 		s.Counted = c.Members.Held(s.Number)
 	}
-	if c.counted() > 0 {
+	if c.countedCopies() > 0 {
 		c.Stored = total(c.AppendKeyspace(nil))
 	}
 }
 
-// tells reports whether what the server has counted says something about the store.
-func (s *Server) tells() bool { return s.Phase == SessionReady && s.Counted > 0 }
+// hasCounts reports whether the server's key counts are usable.
+func (s *Server) hasCounts() bool { return s.Phase == SessionReady && s.Counted > 0 }
 
-// counted is in how many copies of partitions servers have counted.
-func (c *Peers) counted() (copies uint64) {
+// countedCopies returns the number of partition replicas that the servers have counted.
+func (c *Peers) countedCopies() (copies uint64) {
 	for i := range c.Servers {
-		if s := &c.Servers[i]; s.tells() {
+		if s := &c.Servers[i]; s.hasCounts() {
 			copies += uint64(s.Counted)
 		}
 	}
 	return copies
 }
 
-// AppendKeyspace encodes how many keys each database has, as of the last heartbeats.
+// AppendKeyspace encodes each database's key counts, as of the last heartbeats.
 func (c *Peers) AppendKeyspace(b []byte) []byte {
-	all, copies := make([]wire.Keyspace, c.Config.Geometry.Databases), c.counted()
+	all, copies := make([]wire.Keyspace, c.Config.Geometry.Databases), c.countedCopies()
 	for i := range c.Servers {
 		s := &c.Servers[i]
 		var k wire.Keyspace
-		for rest, ok := wire.NextKeyspace(s.Keyspace, &k); ok && s.tells(); rest, ok = wire.NextKeyspace(rest, &k) {
+		for rest, ok := wire.NextKeyspace(s.Keyspace, &k); ok && s.hasCounts(); rest, ok = wire.NextKeyspace(rest, &k) {
 			if int(k.DB) < len(all) {
 				all[k.DB].Add(&k)
 			}
@@ -80,7 +80,7 @@ func (c *Peers) AppendKeyspace(b []byte) []byte {
 	return b
 }
 
-// total is the sum of a list of databases.
+// total sums an encoded list of databases.
 func total(list []byte) (sum wire.Keyspace) {
 	var k wire.Keyspace
 	for rest, ok := wire.NextKeyspace(list, &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
@@ -89,16 +89,16 @@ func total(list []byte) (sum wire.Keyspace) {
 	return sum
 }
 
-// recordOverhead is what a record takes of a disk beside its key and value, in bytes.
+// recordOverhead is a record's size on disk beyond its key and value, in bytes.
 const recordOverhead = 107
 
-// Needs is about how many bytes of memory and of disk so many copies of partitions take.
+// EstimateSpace returns the approximate bytes of memory and disk that a number of partition replicas need.
 func (c *Peers) Needs(copies int) (memory, disk uint64) {
 	for i := range c.Servers {
-		if s := &c.Servers[i]; s.tells() {
+		if s := &c.Servers[i]; s.hasCounts() {
 			memory += s.Space.Keys
 		}
 	}
 	n := uint64(copies)
-	return memory * n / max(1, c.counted()), (c.Stored.Bytes + recordOverhead*c.Stored.Keys) * n / kv.Partitions
+	return memory * n / max(1, c.countedCopies()), (c.Stored.Bytes + recordOverhead*c.Stored.Keys) * n / kv.Partitions
 }

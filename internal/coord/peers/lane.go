@@ -12,58 +12,58 @@ import (
 
 // Call is a request that was sent to a server.
 type Call struct {
-	RequestID uint64    // its number in the lane, which the answer repeats
-	From      From      // who waits for the answer
-	Gen       uint32    // of the question: an answer to an earlier one is ignored
-	Copy      uint8     // which copy of the partition the server has
+	RequestID uint64    // assigned by the lane, and echoed in the response
+	From      From      // the caller that awaits the response
+	Gen       uint32    // the caller's generation, by which it ignores outdated responses
+	Copy      uint8     // the server's replica index in the partition
 	Typ       wire.Type // of the request
-	Done      bool      // it was answered, or let go
-	Late      bool      // it counts against the server: see latency.go
-	bytes     int32     // length
-	// At is when it was sent, on the clock for deadlines (step.Timekeeper.Steady). The deadline
-	// counts from then. For a large value it moves on while chunks do: see LargeCall.
+	Done      bool      // completed or cancelled
+	Late      bool      // counts against the server: see latency.go
+	bytes     int32     // frame length
+	// At is the send time in monotonic milliseconds, from which the deadline counts. For a large value it
+	// advances while chunks are transferred: see LargeCall.
 	At int64
 }
 
-// Lane has the calls of one session with a server that are not answered yet. Their tickets rise by
-// one. Those with large values are in Large, and have tickets of their own.
+// Lane holds the outstanding calls of one server session. Request IDs are consecutive. Calls with large
+// values are in Large, and have their own IDs.
 //
-// An answer whose ticket is not there is ignored: its call was let go. If that was a write, the
-// copy is owed it.
+// A response with an unknown ID is ignored, because its call was cancelled. If that was a write, the
+// replica has a hint for it.
 type Lane struct {
-	calls   []Call // by ticket; those that are done stay until compact removes them
-	First   uint64 // the oldest call that is neither done nor past its deadline, or Next
-	Next    uint64 // the next ticket that is given out
-	late    int    // how many calls before First are not done
-	GivenUp uint64 // calls with lower tickets were given up; only payments still wait there
-	overdue int    // calls that are late or were let go, and whose answer has not come yet
-	Bytes   int64  // length of the calls that are not done, without those in Large
+	calls   []Call // ordered by ID; completed ones stay until compact
+	First   uint64 // the oldest call that is neither done nor late, or Next
+	Next    uint64 // the next request ID
+	late    int    // calls before First that are not done
+	GivenUp uint64 // calls with lower IDs have timed out; only replays still wait there
+	overdue int    // late or cancelled calls whose response has not arrived
+	Bytes   int64  // length of the outstanding calls, excluding Large
 	Seq     uint32 // sequence number of the latest frame
 	limit   int    // Config.LaneOperations
 	Large   LargeCalls
-	answers answers
+	stats   latencyStats
 }
 
-// Empty ends all calls, and returns them. Later calls get higher tickets.
+// Drain removes and returns all calls. Later calls get higher IDs.
 func (l *Lane) Empty() (calls []Call, large []LargeCall) {
 	calls, large = l.calls, l.Large.List
 	*l = Lane{limit: l.limit, First: l.Next, Next: l.Next}
 	return calls, large
 }
 
-// Length is how many calls count towards the limit: those that are past their deadline, and all
-// from First on. So of these, an answered one counts until those before it are answered or late.
+// Length returns the number of calls that count towards the limit: the late ones, and all from First on. So
+// a completed call counts until its predecessors are completed or late.
 func (l *Lane) Length() int { return int(l.Next-l.First) + l.late }
 
-// Idle reports whether every call was answered, those that nobody waits for any more too.
+// Idle reports whether every call has had its response, including cancelled calls.
 func (l *Lane) Idle() bool {
-	return l.Length()+l.overdue+len(l.Large.List)+l.Large.gone+l.Large.unread == 0
+	return l.Length()+l.overdue+len(l.Large.List)+l.Large.cancelledWrites+l.Large.cancelledFetches == 0
 }
 
 // full reports whether the lane has reached its limit.
 func (l *Lane) full() bool { return l.Length() >= l.limit }
 
-// push adds a call and returns its ticket.
+// push adds a call and returns its request ID.
 func (l *Lane) push(t Call) uint64 {
 	if len(l.calls) == cap(l.calls) {
 		l.compact()
@@ -75,8 +75,8 @@ func (l *Lane) push(t Call) uint64 {
 	return t.RequestID
 }
 
-// compact removes the calls that are done. If that does not free half of the memory, it asks for
-// twice as much, so that the next time is far away.
+// compact removes the completed calls. If that frees less than half of the slice, it doubles the capacity,
+// to amortize the cost.
 func (l *Lane) compact() {
 	kept := l.calls[:0]
 	if 2*l.Length() >= cap(l.calls) {
@@ -90,24 +90,24 @@ func (l *Lane) compact() {
 	l.calls = kept
 }
 
-// place is where the first call is in calls that has this ticket or a higher one.
-func (l *Lane) place(ticket uint64) int {
-	if len(l.calls) == 0 || ticket <= l.calls[0].RequestID {
+// indexOf returns the index in calls of the first call with at least this ID.
+func (l *Lane) indexOf(id uint64) int {
+	if len(l.calls) == 0 || id <= l.calls[0].RequestID {
 		return 0
 	}
-	// Nearly always no call before it was removed, and this is its place. Otherwise it is lower.
-	guess := int(min(ticket-l.calls[0].RequestID, uint64(len(l.calls))))
-	if guess < len(l.calls) && l.calls[guess].RequestID == ticket {
+	// Usually no earlier call was compacted away, and the guess is exact. Otherwise the index is lower.
+	guess := int(min(id-l.calls[0].RequestID, uint64(len(l.calls))))
+	if guess < len(l.calls) && l.calls[guess].RequestID == id {
 		return guess
 	}
-	i, _ := slices.BinarySearchFunc(l.calls[:guess], ticket, func(t Call, ticket uint64) int { return cmp.Compare(t.RequestID, ticket) })
+	i, _ := slices.BinarySearchFunc(l.calls[:guess], id, func(t Call, id uint64) int { return cmp.Compare(t.RequestID, id) })
 	return i
 }
 
-// From returns the first call that is not done and has this ticket or a higher one, or nil. It is
-// valid until the next call is sent.
-func (l *Lane) From(ticket uint64) *Call {
-	for i := l.place(ticket); i < len(l.calls); i++ {
+// From returns the first outstanding call with at least this ID, or nil. The result is valid until the next
+// call is sent.
+func (l *Lane) From(id uint64) *Call {
+	for i := l.indexOf(id); i < len(l.calls); i++ {
 		if !l.calls[i].Done {
 			return &l.calls[i]
 		}
@@ -115,29 +115,29 @@ func (l *Lane) From(ticket uint64) *Call {
 	return nil
 }
 
-// take ends the call with this ticket and returns it, or nil if there is none: it was let go, or
-// answered before. The call is valid until the next one is sent.
-func (l *Lane) take(ticket uint64) *Call {
-	if ticket&largeTicket != 0 {
-		return l.Large.take(ticket)
+// complete ends and returns the call with this ID, or returns nil if it was already completed or cancelled.
+// The result is valid until the next call is sent.
+func (l *Lane) complete(id uint64) *Call {
+	if id&largeIDBit != 0 {
+		return l.Large.complete(id)
 	}
-	i := l.place(ticket)
-	if i == len(l.calls) || l.calls[i].RequestID != ticket || l.calls[i].Done {
+	i := l.indexOf(id)
+	if i == len(l.calls) || l.calls[i].RequestID != id || l.calls[i].Done {
 		return nil
 	}
 	t := &l.calls[i]
 	t.Done = true
 	l.Bytes -= int64(t.bytes)
-	if ticket < l.First {
+	if id < l.First {
 		l.late--
-	} else if ticket == l.First {
-		l.passFirst(i)
+	} else if id == l.First {
+		l.advanceFirst(i)
 	}
 	return t
 }
 
-// passFirst moves First on. i is the place of the call that was the first so far.
-func (l *Lane) passFirst(i int) {
+// advanceFirst moves First past the call at index i.
+func (l *Lane) advanceFirst(i int) {
 	for i++; i < len(l.calls) && l.calls[i].Done; i++ {
 	}
 	l.First = l.Next
@@ -146,8 +146,8 @@ func (l *Lane) passFirst(i int) {
 	}
 }
 
-// Expire returns the first call if it was sent so many milliseconds before now, and counts it as
-// late. It returns false if it was not, or if there is none.
+// Expire returns the oldest call and counts it as late, if it was sent at least deadline milliseconds
+// before now. Otherwise it returns false.
 func (l *Lane) Expire(now, deadline int64) (Call, bool) {
 	t := l.From(l.First)
 	if t == nil || now-t.At < deadline {
@@ -155,11 +155,11 @@ func (l *Lane) Expire(now, deadline int64) (Call, bool) {
 	}
 	l.Missed(t)
 	l.late++
-	l.passFirst(l.place(t.RequestID))
+	l.advanceFirst(l.indexOf(t.RequestID))
 	return *t, true
 }
 
-// Send sends a request to the server. The caller sets From, Gen and Copy of the call.
+// Send sends a request to the server. The caller sets the call's From, Gen and Copy.
 func (c *Peers) Send(s *Server, f *wire.Frame, t Call) {
 	t.Typ, t.At = f.Type, c.Time.MonoMillis
 	t.bytes = int32(wire.HeaderSize + len(f.Key) + len(f.Value))
@@ -167,7 +167,7 @@ func (c *Peers) Send(s *Server, f *wire.Frame, t Call) {
 	c.Append(s, f)
 }
 
-// Append sends a frame to the server. For a request whose answer somebody waits for, call Send.
+// Append sends a frame without tracking it. Use Send for a request that awaits a response.
 func (c *Peers) Append(s *Server, f *wire.Frame) {
 	out := c.laneOf(s)
 	s.Lane.Seq++
@@ -175,7 +175,7 @@ func (c *Peers) Append(s *Server, f *wire.Frame) {
 	out.Buf = wire.Append(out.Buf, f)
 }
 
-// laneOf returns what this step sends to the server. Anything for an earlier connection is dropped.
+// laneOf returns this step's output to the server, and drops any output for a previous connection.
 func (c *Peers) laneOf(s *Server) *step.Lane {
 	out := &c.Effects.Lanes[s.Number]
 	if out.Link != s.Link {
@@ -185,23 +185,23 @@ func (c *Peers) laneOf(s *Server) *step.Lane {
 	return out
 }
 
-// Takes reports whether the server can be sent a request: it has a session, and its lane is not
-// full.
+// Accepts reports whether the server has a session and its lane is not full. A full lane is the
+// backpressure from a server.
 func (c *Peers) Takes(s *Server) bool {
 	return s.Phase == SessionReady && !s.Lane.full() && s.Lane.Bytes < c.Config.LaneBytes
 }
 
-// TakesRepairs reports whether the server can be sent a request that no client waits for. A server
-// that is about to leave is not sent any.
+// AcceptsRepairs reports whether the server can be sent a background request. A server that is shutting
+// down cannot.
 func (c *Peers) TakesRepairs(s *Server) bool { return c.Takes(s) && !s.Leaves }
 
-// ApplyFrame is the request to take the operation's record. relaxed lets the server confirm it before
-// it is on disk.
+// ApplyFrame returns the request that writes o's record. relaxed lets the server acknowledge it before
+// syncing.
 func ApplyFrame(o *copies.Write, relaxed bool) wire.Frame {
 	return wire.Frame{Type: wire.Apply, NoSync: relaxed, DB: o.DB, Head: o.Head, Key: o.Key, Value: o.Value}
 }
 
-// SendApply sends an ApplyFrame of the partition to the server.
+// SendApply sends an ApplyFrame for a partition to the server.
 func (c *Peers) SendApply(f *wire.Frame, p kv.Partition, t Call, s *Server) {
 	if len(f.Value) > wire.LargeValue {
 		c.sendLarge(s, *f, p, t)
@@ -210,14 +210,13 @@ func (c *Peers) SendApply(f *wire.Frame, p kv.Partition, t Call, s *Server) {
 	}
 }
 
-// SendRead asks the server for a key. code says for how much of the record: see
-// wire.ReadHead.
+// SendRead requests a key from the server. code selects how much of the record: see wire.ReadHead.
 func (c *Peers) SendRead(db kv.DB, key []byte, t Call, s *Server, code uint8, uses bool) {
 	f := &wire.Frame{Type: wire.Read, Code: code, Uses: uses, NoSync: c.Config.Durability.Relaxed(), DB: db, Key: key}
 	c.Send(s, f, t)
 }
 
-// Audit counts the bytes and the flushes under way anew, for tests.
+// Audit recounts the outstanding bytes and flushes, for tests.
 func (l *Lane) Audit() (bytes int64, flushes int) {
 	for t := l.From(0); t != nil; t = l.From(t.RequestID + 1) {
 		bytes += int64(t.bytes)
@@ -228,33 +227,33 @@ func (l *Lane) Audit() (bytes int64, flushes int) {
 	return bytes, flushes
 }
 
-// AskerID names an Asker in a Call.
+// CallerID identifies a Caller in a Call.
 type AskerID int32
 
-// The askers.
+// The callers.
 const (
-	ByRound           AskerID = iota // rounds and repairs of keys: rounds.Rounds
+	ByRound           AskerID = iota // rounds and key repairs: rounds.Rounds
 	ByQuery                          // listings and DS WHY: rounds.Queries
 	ByEarlyCorrection                // early correction: healing.EarlyCorrection
-	ByJob                            // repairs of partitions: healing.Jobs
-	BySweep                          // the comparison of all partitions: healing.Sweep
+	ByJob                            // partition repairs: healing.Jobs
+	BySweep                          // anti-entropy: healing.Sweep
 	ByFlush                          // flushes: hints.Hints
 	ByProbe                          // see Peers.Probe
 	ByLayout                         // see Peers.SendLayout
 	ByScrub                          // verification of values on disk: scrub.Scrubber
-	askers                           // how many there are
+	numCallers
 )
 
-// From is who waits for an answer: an asker, and its own number for what it is doing.
+// From routes a response: it combines a CallerID with the caller's own number for the operation.
 type From int32
 
 const numberBits = 27
 
-// Number returns the From of an asker's number.
+// Number returns the From for the caller's operation n.
 func (by AskerID) Number(n int32) From { return From(by)<<numberBits | From(n) }
 
-// Asker returns who it is.
+// Caller returns the caller's ID.
 func (f From) Asker() AskerID { return AskerID(f >> numberBits) }
 
-// Number returns the asker's own number.
+// Number returns the caller's own number.
 func (f From) Number() int32 { return int32(f & (1<<numberBits - 1)) }

@@ -7,48 +7,47 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// largeTicket is a bit in the tickets of requests that have a large value, or whose answer has one.
-// They are in a list of their own. There are few of them, and every tick looks at them all.
-const largeTicket uint64 = 1 << 63
+// largeIDBit is set in the IDs of requests that send or fetch a large value. These are few, so they have a
+// separate list that every tick scans.
+const largeIDBit uint64 = 1 << 63
 
-// settleShift says how much longer a server may take for a large value: one millisecond for each
-// 1<<settleShift bytes. A disk that writes 16 MiB/s can do that.
-const settleShift = 14
+// diskRateShift sets a server's extra time for a large value: one millisecond per 1<<diskRateShift bytes,
+// which a disk that writes 16 MiB/s can meet.
+const diskRateShift = 14
 
-// crawlShift says how slowly a link may carry a large value while others wait for it: at least
-// 1<<crawlShift bytes a millisecond, which is 0.5 MiB/s.
-const crawlShift = 9
+// minLinkRateShift sets the minimum transfer rate of a large value that blocks other requests:
+// 1<<minLinkRateShift bytes per millisecond, or 0.5 MiB/s.
+const minLinkRateShift = 9
 
-// LargeCalls has the large requests to one server, the oldest first. There are few, because each
-// has many bytes.
+// LargeCalls holds one server's large requests, oldest first. Their size keeps them few.
 type LargeCalls struct {
 	List   []LargeCall
-	next   uint64 // the next ticket, without the bit largeTicket
-	pushed int64  // bytes of all so far
+	next   uint64 // next request ID, without largeIDBit
+	pushed int64  // total bytes of all requests so far
 
-	// Writes that have been sent and let go, and are not answered.
-	gone   int
-	goneAt int64 // when the latest of them was sent, in steady milliseconds
+	// Writes that were sent and cancelled, and have had no response.
+	cancelledWrites  int
+	cancelledWriteAt int64 // send time of the latest one, in monotonic milliseconds
 
-	// Fetches that were let go, and are not answered.
-	unread   int
-	UnreadAt int64 // when the latest was sent or a chunk has come, in steady milliseconds
+	// Fetches that were cancelled, and have had no response.
+	cancelledFetches int
+	UnreadAt         int64 // time of the latest such fetch or received chunk, in monotonic milliseconds
 }
 
-// LargeCall is a large request: a write whose value goes in chunks, or a fetch, whose answer comes
-// in chunks. While chunks move, At moves on, and the deadline with it.
+// LargeCall is a write whose value is sent in chunks, or a fetch whose response arrives in chunks. While
+// chunks are transferred, At advances and extends the deadline.
 type LargeCall struct {
 	Call
-	part   kv.Partition
-	began  int64 // when it entered the list, in steady milliseconds
-	before int64 // bytes of earlier large requests that had ended by then
-	Sent   bool  // all of it has left; a fetch is short, so it has from the beginning
-	let    bool  // it was let go before all of it had left
+	part      kv.Partition
+	began     int64 // when it was added, in monotonic milliseconds
+	before    int64 // bytes of the earlier large requests that had ended by then
+	Sent      bool  // completely sent; a fetch is short, so it starts out sent
+	cancelled bool  // cancelled before it was completely sent
 }
 
-// push adds a request and returns its ticket.
+// push adds a request and returns its ID.
 func (l *LargeCalls) push(t LargeCall) uint64 {
-	t.RequestID, t.began, t.before = l.next|largeTicket, t.At, l.pushed
+	t.RequestID, t.began, t.before = l.next|largeIDBit, t.At, l.pushed
 	for i := range l.List {
 		t.before -= int64(l.List[i].bytes)
 	}
@@ -58,20 +57,20 @@ func (l *LargeCalls) push(t LargeCall) uint64 {
 	return t.RequestID
 }
 
-// Find returns where a ticket is in List, or -1.
-func (l *LargeCalls) Find(ticket uint64) int {
+// Find returns a request's index in List, or -1.
+func (l *LargeCalls) Find(id uint64) int {
 	for i := range l.List {
-		if l.List[i].RequestID == ticket {
+		if l.List[i].RequestID == id {
 			return i
 		}
 	}
 	return -1
 }
 
-// take ends the request with this ticket and returns it, or nil if there is none, or if it had
-// ended. A write that has not left stays in List, since its bytes are still on the way.
-func (l *LargeCalls) take(ticket uint64) *Call {
-	i := l.Find(ticket)
+// complete ends and returns the request with this ID, or returns nil if it is unknown or done. An unsent
+// write stays in List, because its bytes are still in transit.
+func (l *LargeCalls) complete(id uint64) *Call {
+	i := l.Find(id)
 	if i < 0 || l.List[i].Done {
 		return nil
 	}
@@ -81,64 +80,63 @@ func (l *LargeCalls) take(ticket uint64) *Call {
 	return &got
 }
 
-// abandon notes that a request is let go.
-func (l *LargeCalls) abandon(ticket uint64) {
-	i := l.Find(ticket)
+// cancel records that a request was cancelled.
+func (l *LargeCalls) cancel(id uint64) {
+	i := l.Find(id)
 	switch {
 	case i < 0 || l.List[i].Done:
 	case l.List[i].Sent:
-		l.leaves(i)
+		l.countCancelled(i)
 	default:
-		l.List[i].let = true
+		l.List[i].cancelled = true
 	}
 }
 
-// leaves counts a request that was let go and sent: its answer is still to come.
-func (l *LargeCalls) leaves(i int) {
+// countCancelled counts a request that was sent and cancelled, whose response is still due.
+func (l *LargeCalls) countCancelled(i int) {
 	switch t := &l.List[i]; t.Typ {
 	case wire.Apply:
-		l.gone++
-		l.goneAt = max(l.goneAt, t.At)
+		l.cancelledWrites++
+		l.cancelledWriteAt = max(l.cancelledWriteAt, t.At)
 	case wire.Read:
-		l.unread++
+		l.cancelledFetches++
 		l.UnreadAt = max(l.UnreadAt, t.At)
 	}
 }
 
-// came counts the answer to a request that had been let go.
-func (l *LargeCalls) came(answer wire.Type) {
-	switch answer {
+// resolveCancelled counts the response to a cancelled request.
+func (l *LargeCalls) resolveCancelled(response wire.Type) {
+	switch response {
 	case wire.ApplyReply:
-		l.gone = max(0, l.gone-1)
+		l.cancelledWrites = max(0, l.cancelledWrites-1)
 	case wire.ReadReply:
-		l.unread = max(0, l.unread-1)
+		l.cancelledFetches = max(0, l.cancelledFetches-1)
 	}
 }
 
-// Lost reports whether the link has lost a large write, or the answer to a fetch. The caller has
-// just got the answer to a probe that was sent at the given time. Writes from before it must have
-// been answered by then. Answers to fetches may come later, but not after so many milliseconds
-// without a chunk.
+// Lost reports whether the link has lost a large write or the response to a fetch. Call it on the response
+// to a probe that was sent at time at. Earlier writes must have had their responses by then. Responses to
+// fetches may come later, but not after silence milliseconds without a chunk.
 //
-// Without this, nobody would notice that the last chunk of a value is missing: chunks have sequence
-// numbers of their own, so the next frame shows no gap.
+// Without this check a missing last chunk would go unnoticed: chunks have their own sequence numbers, so
+// the next frame shows no gap.
 func (l *LargeCalls) Lost(at, silence int64) bool {
 	for i := range l.List {
 		if t := &l.List[i]; t.Sent && !t.Done && t.Typ == wire.Apply && t.At < at {
 			return true
 		}
 	}
-	return l.gone > 0 && l.goneAt < at || l.unread > 0 && at-l.UnreadAt > silence
+	return l.cancelledWrites > 0 && l.cancelledWriteAt < at || l.cancelledFetches > 0 && at-l.UnreadAt > silence
 }
 
-// Forget removes an entry of List if it has ended and all of it has left.
+// RemoveIfDone removes an entry of List that is done and completely sent.
 func (l *LargeCalls) Forget(i int) {
 	if s := &l.List[i]; s.Done && s.Sent {
 		l.List = append(l.List[:i], l.List[i+1:]...)
 	}
 }
 
-// sendLarge sends a write whose value goes in chunks. The value is not copied.
+// sendLarge sends a write in chunks, without copying the value.
 func (c *Peers) sendLarge(s *Server, f wire.Frame, part kv.Partition, t Call) {
 	value := f.Value
 	t.Typ, t.At = f.Type, c.Time.MonoMillis
@@ -150,34 +148,34 @@ func (c *Peers) sendLarge(s *Server, f wire.Frame, part kv.Partition, t Call) {
 	out.Large = append(out.Large, step.Large{Head: step.Range{From: from, To: uint32(len(out.Heads))}, Value: value})
 }
 
-// LetGo ends a request without its answer. If it was a write, the copy must be owed it.
+// Cancel ends a request without its response. If it was a write, the replica must get a hint.
 //
-// A large write is withdrawn if the driver has not begun to send it. Its client has been answered,
-// so nothing else would limit how many of them wait for a slow link.
-func (c *Peers) LetGo(s *Server, ticket uint64) {
-	s.Lane.letGo(ticket)
-	if ticket&largeTicket != 0 && s.Lane.Large.Find(ticket) >= 0 {
+// A large write is withdrawn if the driver has not started sending it. Its client already has a reply, so
+// nothing else would limit how many of them queue on a slow link.
+func (c *Peers) LetGo(s *Server, id uint64) {
+	s.Lane.cancel(id)
+	if id&largeIDBit != 0 && s.Lane.Large.Find(id) >= 0 {
 		out := c.laneOf(s)
-		out.Withdrawn = append(out.Withdrawn, ticket)
+		out.Withdrawn = append(out.Withdrawn, id)
 	}
 }
 
-// TakeBack withdraws a late payment that the driver has not begun to send. A payment waits for its
-// server without end. But while a link carries nothing, the payment's value must not take room from
-// others. The next lap of early correction sends it again.
-func (c *Peers) TakeBack(s *Server, ticket uint64) {
-	i := s.Lane.Large.Find(ticket)
+// WithdrawLate withdraws a late replay that the driver has not started sending. A replay waits for its
+// server indefinitely, but its value must not hold memory while the link is stalled. The next pass of early
+// correction sends it again.
+func (c *Peers) TakeBack(s *Server, id uint64) {
+	i := s.Lane.Large.Find(id)
 	if i < 0 {
 		return
 	}
 	if t := &s.Lane.Large.List[i]; t.Late && !t.Sent {
 		out := c.laneOf(s)
-		out.Withdrawn = append(out.Withdrawn, ticket)
+		out.Withdrawn = append(out.Withdrawn, id)
 	}
 }
 
-// SendFetch asks a copy for the whole of a record. If that is large, the answer comes in chunks, and
-// the request is in Lane.Large.
+// SendFetch requests a whole record from a replica. A large one is tracked in Lane.Large, and arrives in
+// chunks.
 func (c *Peers) SendFetch(o *copies.Write, length uint32, t Call, s *Server) {
 	if length <= wire.LargeValue {
 		c.SendRead(o.DB, o.Key, t, s, wire.ReadFull, false)
@@ -189,52 +187,51 @@ func (c *Peers) SendFetch(o *copies.Write, length uint32, t Call, s *Server) {
 	c.Append(s, &f)
 }
 
-// Crawls reports whether a value has been under way for longer than any usable link takes. It
-// shares the link with the other large values that are under way, so their bytes count too.
+// IsTooSlow reports whether a value has been in transit for longer than any usable link needs. The bytes of
+// the other large values that share the link count too.
 func (c *Peers) Crawls(l *LargeCalls, t *LargeCall) bool {
-	return c.Time.MonoMillis-t.began > max(c.Config.AwayMillis, c.Config.DeadlineMillis)+(l.pushed-t.before)>>crawlShift
+	return c.Time.MonoMillis-t.began > max(c.Config.AwayMillis, c.Config.DeadlineMillis)+(l.pushed-t.before)>>minLinkRateShift
 }
 
-// Left notes that the last chunk of a large write has left (step.InLeft). Its deadline counts from
-// now on.
-func (c *Peers) Left(link step.LinkID, ticket uint64) {
+// OnLargeSent records that the last chunk of a large write was sent (step.InLargeSent), which starts its
+// deadline.
+func (c *Peers) Left(link step.LinkID, id uint64) {
 	i, known := c.Links[link]
 	if !known {
 		return
 	}
 	l := &c.Servers[i].Lane.Large
-	j := l.Find(ticket)
+	j := l.Find(id)
 	if j < 0 {
 		return
 	}
 	t := &l.List[j]
 	t.Sent, t.At = true, c.Time.MonoMillis
-	if t.let {
-		l.leaves(j)
+	if t.cancelled {
+		l.countCancelled(j)
 	}
 	l.Forget(j)
 }
 
-// Due reports whether the request has waited for so many milliseconds, and for the time that its
-// length allows it in addition.
+// Due reports whether the request has waited millis milliseconds, plus the allowance for its length.
 func (t *LargeCall) Due(now, millis int64) bool {
-	return !t.Done && now-t.At >= millis+int64(t.bytes>>settleShift)
+	return !t.Done && now-t.At >= millis+int64(t.bytes>>diskRateShift)
 }
 
-// Patience is how many milliseconds longer the server may be silent because it is writing large
+// ExtraTimeout returns the additional milliseconds for which the server may be silent while it writes large
 // values.
 func (l *LargeCalls) Patience() (millis int64) {
 	for i := range l.List {
 		if t := &l.List[i]; t.Sent && !t.Done && t.Typ == wire.Apply {
-			millis += int64(t.bytes >> settleShift)
+			millis += int64(t.bytes >> diskRateShift)
 		}
 	}
-	return min(millis, wire.MaxValue>>settleShift)
+	return min(millis, wire.MaxValue>>diskRateShift)
 }
 
-// Sending reports whether a large write to the partition has not left yet. What is sent now may
-// overtake it. Say that the write is version 1 of a key, and version 2 is its delete. If the server
-// were told now to forget the delete, version 1 would come after that and bring the key back.
+// Sending reports whether a large write to the partition is not yet completely sent, so that later frames
+// may overtake it. Suppose that the write is version 1 of a key, and version 2 is its tombstone. If the
+// server collected the tombstone now, version 1 would arrive afterwards and resurrect the key.
 func (l *LargeCalls) Sending(p kv.Partition) bool {
 	for i := range l.List {
 		if t := &l.List[i]; t.Typ == wire.Apply && !t.Sent && t.part == p {

@@ -6,22 +6,22 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// TestCrawls: a value that shares its link with others is allowed the time that all of them take.
+// TestIsTooSlow checks that a value which shares its link is allowed the time that all the values need.
 func TestCrawls(t *testing.T) {
-	const size, away = 4 << 20, 2000 // 8192 ms at the slowest
-	at := func(millis int64, others int, answered bool) bool {
+	const size, away = 4 << 20, 2000 // 8192 ms at the minimum rate
+	at := func(millis int64, others int, completed bool) bool {
 		c := Peers{Base: &step.Base{}}
 		var l LargeCalls
 		c.Config.AwayMillis = away
-		for range others { // sent and answered before
-			ticket := l.push(LargeCall{Sent: true, Call: Call{bytes: size}})
-			l.take(ticket)
+		for range others { // completed earlier
+			id := l.push(LargeCall{Sent: true, Call: Call{bytes: size}})
+			l.complete(id)
 		}
 		mine := l.push(LargeCall{Call: Call{bytes: size}})
 		for range others {
-			ticket := l.push(LargeCall{Sent: true, Call: Call{bytes: size}})
-			if answered {
-				l.take(ticket)
+			id := l.push(LargeCall{Sent: true, Call: Call{bytes: size}})
+			if completed {
+				l.complete(id)
 			}
 		}
 		c.Time.MonoMillis = millis

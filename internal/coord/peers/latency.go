@@ -2,80 +2,79 @@ package peers
 
 import "github.com/distributedstorage/ds/internal/kv/wire"
 
-// This file says by what a server is judged to be slow. The package slow has the rule itself: how
-// many misses make a server slow, and when it is trusted again.
+// This file feeds the slow-server detector. Package slow decides how many misses make a server slow, and
+// when it recovers.
 //
-// A call that is past its deadline counts against the server until its answer comes, even if nobody
-// waits for that any more. An answer that comes in time counts for the server.
+// A call past its deadline counts against the server until its response arrives, even if it was cancelled.
+// A timely response counts in the server's favor.
 //
-// A write waits for all its copies. So one server that takes 100 ms where others take 1 ms holds up
-// everybody, and misses no deadline. Therefore servers are compared too (lags). What delays all of
-// them alike, such as a pause of the router or of the machine, makes none of them slow.
+// A write waits for all its replicas, so a server that takes 100 ms where others take 1 ms delays every
+// client without missing a deadline. Servers are therefore also compared with each other (lags). A delay
+// that affects all equally, such as a pause of the router or the machine, makes none of them slow.
 
-// paces reports whether the server is judged by this call. It is not by a comparison of all
-// partitions, a flush or a scrub, which may take long.
-func (t *Call) paces() bool {
+// countsForLatency reports whether the call affects the detector. Sweeps, flushes, layouts and scrubs do
+// not, because they may take long.
+func (t *Call) countsForLatency() bool {
 	by := t.From.Asker()
 	return by != BySweep && by != ByFlush && by != ByLayout && by != ByScrub
 }
 
-// Missed notes that a call is past its deadline.
+// RecordMiss records that a call is past its deadline.
 func (l *Lane) Missed(t *Call) {
-	if t.paces() {
+	if t.countsForLatency() {
 		t.Late = true
 		l.overdue++
 	}
 }
 
-// letGo ends a call without its answer.
-func (l *Lane) letGo(ticket uint64) {
-	l.Large.abandon(ticket)
-	if t := l.take(ticket); t != nil && !t.Late {
+// cancel ends a call without its response.
+func (l *Lane) cancel(id uint64) {
+	l.Large.cancel(id)
+	if t := l.complete(id); t != nil && !t.Late {
 		l.Missed(t)
 	}
 }
 
-// Came notes that the answer has come to a call that was late or had been let go, or that there
-// will be none.
+// ResolveOverdue decrements the count of overdue calls. Call it when a late or cancelled call gets its
+// response, or can no longer get one.
 func (l *Lane) Came() { l.overdue = max(0, l.overdue-1) }
 
 const (
-	// fewAnswers is how many answers are too few for a comparison.
-	fewAnswers = 4
-	// lagTimes and lagMillis say what a lag is: answers take so many times as long as those of
-	// others, and so many milliseconds more. A disk that takes 2 ms beside one that takes 0.1 ms is
-	// no trouble, nor is a short compaction.
-	lagTimes  = 4
+	// minLagSamples is the number of responses that a comparison needs.
+	minLagSamples = 4
+	// A server lags if its response time exceeds lagFactor times its peers' plus lagMillis. So neither a 2
+	// ms disk beside a 0.1 ms disk nor a short compaction counts.
+	lagFactor = 4
 	lagMillis = 20
 )
 
-// answers is how long a server takes to answer. Calls with large values do not count, but their
-// bytes do.
-type answers struct {
-	count, millis, bytes int64 // since the latest comparison: answers, the time that they took in all, and what was sent for them
-	mean                 int64 // milliseconds that an answer took, as of the latest comparison
-	lag                  int64 // that mean if the server lagged then, else 0
-	from, to             int64 // the time of those answers, in steady milliseconds; to is 0 if there was no comparison
+// latencyStats measures a server's response times. Large calls contribute only their bytes.
+type latencyStats struct {
+	// since the latest comparison: responses, their total latency, and bytes transferred
+	count, millis, bytes int64
+	mean                 int64 // mean latency in milliseconds, as of the latest comparison
+	lag                  int64 // that mean if the server lagged, otherwise 0
+	from, to             int64 // the period of mean, in monotonic milliseconds; to is 0 before the first comparison
 }
 
-// Answered ends the call that the server has answered, and returns it, or nil if nobody waits for
-// the answer any more. The call is valid until the next one is sent. now is in steady milliseconds.
+// CompleteCall ends and returns the call to which f responds, or returns nil if it was cancelled. The
+// result is valid until the next call is sent. now is in monotonic milliseconds.
 func (s *Server) Answered(f *wire.Frame, now int64) *Call {
-	t := s.Lane.take(f.RequestID)
+	t := s.Lane.complete(f.RequestID)
 	switch {
 	case t == nil || t.Late:
 		s.Lane.Came()
-	case t.paces():
+	case t.countsForLatency():
 		s.Latency.Kept()
-		a := &s.Lane.answers
+		a := &s.Lane.stats
 		a.bytes += int64(t.bytes) + int64(len(f.Value))
-		if f.RequestID&largeTicket == 0 {
+		if f.RequestID&largeIDBit == 0 {
 			a.count++
 			a.millis += now - t.At
 		}
 	}
-	if t == nil && f.RequestID&largeTicket != 0 {
-		s.Lane.Large.came(f.Type)
+	if t == nil && f.RequestID&largeIDBit != 0 {
+		s.Lane.Large.resolveCancelled(f.Type)
 	}
 	return t
 }
@@ -83,10 +82,10 @@ func (s *Server) Answered(f *wire.Frame, now int64) *Call {
 // overdue reports whether the server has calls that count against it.
 func (s *Server) overdue() bool { return s.Lane.overdue > 0 }
 
-// Hangs reports whether the server is slow and has not answered lately. Then it is sent no repairs.
+// Hangs reports whether the server is slow and has overdue calls. It is then sent no repairs.
 func (s *Server) Hangs() bool { return s.Latency.Slow() && s.overdue() }
 
-// Judge decides anew whether the server is slow, and reports whether that has changed.
+// UpdateSlow re-evaluates whether the server is slow, and reports whether that changed.
 func (c *Peers) Judge(s *Server) (changed bool) {
 	now := c.Time.MonoMillis
 	if lags, known := c.lags(s); known && s.Latency.Compared(now, lags) {
@@ -95,26 +94,25 @@ func (c *Peers) Judge(s *Server) (changed bool) {
 	return s.Latency.Tick(now, s.overdue())
 }
 
-// lags reports whether the server lags far behind at least half of all servers. So at most half of
-// them can. It is not known if too few answers have come, or if no other server has answered at the
-// same time.
+// lags reports whether the server lags far behind at least half of all servers, so at most half can lag.
+// known is false if there were too few responses, or none from other servers in the same period.
 func (c *Peers) lags(s *Server) (lags, known bool) {
-	a, now := &s.Lane.answers, c.Time.MonoMillis
-	if a.count < fewAnswers || now-a.to < c.Config.Pace().Spaced() {
+	a, now := &s.Lane.stats, c.Time.MonoMillis
+	if a.count < minLagSamples || now-a.to < c.Config.Pace().Spaced() {
 		return false, false
 	}
 	a.mean, a.from, a.to = a.millis/a.count, a.to, now
-	// Who is busy with many bytes may take longer, as for a large value.
-	took := a.mean - a.bytes>>settleShift
+	// A server that transfers many bytes gets the same allowance as for a large value.
+	took := a.mean - a.bytes>>diskRateShift
 	a.count, a.millis, a.bytes = 0, 0, 0
 	all, faster := 1, 0
 	for i := range c.Servers {
-		o := &c.Servers[i].Lane.answers
+		o := &c.Servers[i].Lane.stats
 		if o == a || o.to == 0 || o.to < a.from {
 			continue
 		}
 		all++
-		if took > lagTimes*o.mean+lagMillis {
+		if took > lagFactor*o.mean+lagMillis {
 			faster++
 		}
 	}
@@ -124,5 +122,6 @@ func (c *Peers) lags(s *Server) (lags, known bool) {
 	return a.lag > 0, all > 1
 }
 
-// Lag is how many milliseconds the server's answers take, if it lags far behind others; else 0.
-func (s *Server) Lag() int64 { return s.Lane.answers.lag }
+// Lag returns the server's mean response time in milliseconds if it lags far behind its peers, and
+// otherwise 0.
+func (s *Server) Lag() int64 { return s.Lane.stats.lag }

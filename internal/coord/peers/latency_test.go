@@ -6,13 +6,13 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// TestLags judges servers by how many milliseconds each takes to answer.
+// TestLags checks lag detection, given each server's response time in milliseconds.
 func TestLags(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		took  []int64
-		bytes int64 // that the first has sent and taken
-		lags  bool  // the first
+		bytes int64 // transferred by the first server
+		lags  bool  // whether the first server lags
 	}{
 		{"a bad link beside a good one", []int64{100, 1}, 20_000, true},
 		{"beside two good ones", []int64{100, 1, 1}, 20_000, true},
@@ -28,12 +28,12 @@ func TestLags(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := Peers{Base: &step.Base{Config: step.DefaultConfig()}, Servers: make([]Server, len(c.took))}
 			lags := false
-			for range 2 { // the first time some have nobody to be compared with
+			for range 2 { // in the first round, some servers have no peer statistics yet
 				p.Time.MonoMillis += p.Config.DeadlineMillis
 				for i, took := range c.took {
-					p.Servers[i].Lane.answers.count, p.Servers[i].Lane.answers.millis = 10, 10*took
+					p.Servers[i].Lane.stats.count, p.Servers[i].Lane.stats.millis = 10, 10*took
 				}
-				p.Servers[0].Lane.answers.bytes = c.bytes
+				p.Servers[0].Lane.stats.bytes = c.bytes
 				lags, _ = p.lags(&p.Servers[0])
 				for i := range p.Servers[1:] {
 					p.lags(&p.Servers[1+i])

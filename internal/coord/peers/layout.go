@@ -10,30 +10,30 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Members is the servers that belong to the store: they have copies, or are to have some. Others may be
-// connected too: a spare that waits for a wish, or one that was taken out.
+// Members is the servers that hold replicas or are in the target layout. Others may be connected too:
+// standby servers, and servers that were removed.
 type Members struct {
-	All   uint64                                      // one bit each
-	Parts [placement.MaxServers]reqtable.PartitionSet // of which each has a copy
+	All   uint64                                      // bitmap
+	Parts [placement.MaxServers]reqtable.PartitionSet // the partitions that each server holds
 }
 
-// Held is how many copies a server has.
+// Held returns the number of replicas on a server.
 func (m *Members) Held(n placement.Server) int { return m.Parts[n].Len() }
 
-// Has reports whether the server is one of them.
+// Has reports whether the server is a member.
 func (m *Members) Has(s *Server) bool { return m.All>>s.Number&1 == 1 }
 
-// At returns the server with a number. It makes it known if it is not yet.
+// At returns the server with number n, and creates it if it is unknown.
 func (c *Peers) At(n placement.Server) *Server {
 	for i := len(c.Servers); i <= int(n); i++ {
-		c.Servers = c.Servers[:i+1] // there is room for all, so the others stay where they are
+		c.Servers = c.Servers[:i+1] // the capacity covers all servers, so pointers stay valid
 		c.Servers[i] = Server{}
 		c.Servers[i].Init(i, &c.Config)
 	}
 	return &c.Servers[n]
 }
 
-// Join works out the members anew: the layout has changed.
+// UpdateMembers recomputes Members after a layout change.
 func (c *Peers) Join() {
 	c.Members = Members{All: c.Layout.Servers()}
 	for p := range kv.Partition(kv.Partitions) {
@@ -44,14 +44,14 @@ func (c *Peers) Join() {
 	c.At(placement.Server(bits.Len64(c.Members.All) - 1))
 }
 
-// PutLayout writes the layout without its places, of which each has a row.
+// PutLayout writes the layout's header to the journal. Each partition's placement has its own row.
 func (c *Peers) PutLayout() {
 	c.Journal.Put(rows.LayoutKey, c.Layout.AppendHead(c.Journal.RowBuf[:0]))
 	c.Laid, c.Effects.LayoutChanged = c.Journal.Seq, true
 }
 
-// SendLayout has a server remember where the copies are, if the journal has that on disk. A new store
-// does without.
+// SendLayout asks a server to store the layout, if that is durable in the journal. The initial layout is
+// not sent.
 func (c *Peers) SendLayout(s *Server) {
 	if s.Protocol < wire.PlacesProtocol || c.Layout.Version.IsZero() || c.Laid > c.Journal.Synced {
 		return
@@ -60,8 +60,8 @@ func (c *Peers) SendLayout(s *Server) {
 	s.LayoutOwed++
 }
 
-// LayoutAnswers takes the word of servers that they have the layout on their disk.
+// LayoutCaller receives the servers' acknowledgements that a layout is durable.
 type LayoutAnswers struct{ Patient }
 
-// Answered implements Asker.
+// OnResponse implements Caller.
 func (LayoutAnswers) Answered(_ *Call, s *Server, _ *wire.Frame) { s.LayoutOwed-- }

@@ -13,66 +13,65 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// SessionPhase is how far the session with a server has come. A hello begins the session, which
-// belongs to that connection alone. The next one begins only when the old connection is closed and
-// its reader has ended.
+// SessionPhase is the state of a server's session. A session starts with a hello and is bound to that
+// connection. The next one starts only after the old connection is closed and its reader has ended.
 type SessionPhase uint8
 
 const (
 	SessionNone       SessionPhase = iota
-	SessionHello                   // the server said hello; the journal syncs what it is owed
-	SessionWelcomed                // it was sent a Welcome, and syncs the session
-	SessionConfirming              // it is ready; the journal syncs that
+	SessionHello                   // hello received; the journal is syncing the server's state
+	SessionWelcomed                // Welcome sent; the server is syncing the session
+	SessionConfirming              // Ready received; the journal is syncing that
 	SessionReady                   // requests may be sent
 	SessionClosing                 // the link is being closed; its reader has not ended
 )
 
-// Server is what the router knows of the server with one number.
+// Server is the router's state for one server number.
 type Server struct {
 	Number  placement.Server
 	Phase   SessionPhase
 	Link    step.LinkID
 	Lane    Lane
-	WaitSeq uint64 // of the journal: SessionHello and SessionConfirming last until it is synced
+	WaitSeq uint64 // journal sequence whose sync ends SessionHello or SessionConfirming
 
-	Store    kv.ID  // id of its volume; zero: it never had a session
+	Store    kv.ID  // its volume's ID; zero if it never had a session
 	Protocol uint16 // of the link
-	Zone     string // as it said last; empty: one of its own
-	Applied  uint64 // the highest apply sequence that it has confirmed, synced or not
-	Granted  uint64 // the apply sequence at which the beginning session starts
+	Zone     string // as last reported; empty means a zone of its own
+	Applied  uint64 // highest apply sequence that it has acknowledged, synced or not
+	Granted  uint64 // apply sequence at which the new session starts
 
-	Stale    bool   // the session began before the router stood still, so it does not end the Doubt
+	Stale    bool   // the session predates a router pause, so it does not end the Doubt
 	Welcomed bool   // it was sent a Welcome since the router's start, and may know this epoch
-	Met      bool   // it has answered one, so it does know this epoch
-	Leaves   bool   // it said goodbye, and is only asked for what no other copy can do
-	Former   bool   // it comes from before an adoption, and may know of flushes that others don't
+	Met      bool   // it has responded to a Welcome, so it does know this epoch
+	Leaves   bool   // it sent Goodbye, and gets only requests that no other replica can serve
+	Former   bool   // it predates an adoption, and may know flushes that others do not
 	Saved    uint64 // Applied as last written to the journal
 
-	// In steady milliseconds: when the server last sent a frame, and was last sent a heartbeat.
+	// Times of the last frame from the server and the last heartbeat to it, in monotonic milliseconds.
 	Heard, BeatAt int64
 
-	// Tickets of the latest heartbeat or question for victims: sent, and answered.
+	// IDs of the latest heartbeat or victims request that was sent, and that got a response.
 	Asked, Told uint64
 
 	// As of the last heartbeat.
-	Keyspace []byte // how many keys it has: see wire.Keyspace
-	Counted  int    // in so many partitions; 0: it says nothing about the store
+	Keyspace []byte // encoded key counts: see wire.Keyspace
+	Counted  int    // partitions that Keyspace covers; 0 if it is unusable
 	Space    wire.Space
-	Measured bool // Space is of this session
+	Measured bool // Space is from this session
 	Room     wire.Room
 	Memory   uint16 // used, in thousandths of the limit
 	Disk     uint16 // likewise
 
-	Owed       uint64                 // notes
-	DirtyCount uint32                 // marked partitions
-	Dirty      *[kv.Partitions]uint64 // generation of the mark; 0: the partition is not marked
-	FlushOwed  int                    // flushes that were sent and are not confirmed
-	LayoutOwed int                    // likewise, of where the copies are
+	Owed       uint64                 // number of hints
+	DirtyCount uint32                 // number of dirty partitions
+	Dirty      *[kv.Partitions]uint64 // generation of each dirty flag; 0 if clean
+	FlushOwed  int                    // unacknowledged flushes
+	LayoutOwed int                    // unacknowledged layouts
 
 	State status.State
-	since int64 // when State last changed, in expiry time; 0: it was never worked out
+	since int64 // when State last changed, in expiry time; 0 if never computed
 
-	Next struct { // a hello that waits until the old link has ended; Link 0: none
+	Next struct { // a hello that waits for the old link to end; Link is 0 if none
 		Link    step.LinkID
 		Session wire.Session
 	}
@@ -80,14 +79,14 @@ type Server struct {
 	Latency slow.Detector
 }
 
-// Init prepares a server that the router knows nothing about yet.
+// Init initializes a previously unknown server.
 func (s *Server) Init(number int, cfg *step.Config) {
 	s.Number, s.Lane = placement.Server(number), Lane{limit: cfg.LaneOperations, First: 1, Next: 1}
 	s.Latency, s.Dirty = slow.New(cfg.Pace()), new([kv.Partitions]uint64)
 }
 
-// Abandon forgets what is under way to the server: who has asked is gone. It returns the connection
-// whose session waits for the end of this one, or 0.
+// Abandon drops the outstanding calls without notifying their callers. It returns the connection whose
+// session waits for this one to end, or 0.
 func (s *Server) Abandon() (next step.LinkID) {
 	s.Lane.Empty()
 	s.Replay, s.FlushOwed = Payer{}, 0
@@ -95,10 +94,10 @@ func (s *Server) Abandon() (next step.LinkID) {
 	return next
 }
 
-// IsDirty reports whether the server's copy of the partition is marked.
+// IsDirty reports whether the server's replica of the partition is flagged dirty.
 func (s *Server) IsDirty(p kv.Partition) bool { return s.DirtyCount != 0 && s.Dirty[p] != 0 }
 
-// SetDirty marks the server's copy of the partition with a generation. Generation 0 ends the mark.
+// SetDirty sets the generation of a partition's dirty flag. Generation 0 clears it.
 func (s *Server) SetDirty(p kv.Partition, gen uint64) {
 	if s.Dirty[p] == 0 && gen != 0 {
 		s.DirtyCount++
@@ -109,7 +108,7 @@ func (s *Server) SetDirty(p kv.Partition, gen uint64) {
 	s.Dirty[p] = gen
 }
 
-// state is how the server stands now.
+// state computes the server's current state.
 func (s *Server) state() status.State {
 	switch {
 	case s.Phase != SessionReady:
@@ -120,10 +119,10 @@ func (s *Server) state() status.State {
 	return status.InSync
 }
 
-// Confirm notes that the server has applied everything up to seq.
+// AdvanceApplied records that the server has applied everything up to seq.
 func (s *Server) Confirm(seq uint64) { s.Applied = max(s.Applied, seq) }
 
-// Full says which servers have no room for new records. It is empty if all have some.
+// Full describes the servers that accept no new records. It is empty if there are none.
 func (c *Peers) Full() string {
 	var list []string
 	for i := range c.Servers {
@@ -145,67 +144,67 @@ func (s *Server) appendFull(list []string) []string {
 	if s.Phase != SessionReady || s.Room == wire.RoomAvailable {
 		return list
 	}
-	return append(list, s.full())
+	return append(list, s.describeFull())
 }
 
-// full says what of the server is full. It goes by the latest heartbeat, which may not know it yet.
-func (s *Server) full() string {
-	what := "the disk of "
+// describeFull names the server's exhausted resource. It uses the latest heartbeat, which may not show it
+// yet.
+func (s *Server) describeFull() string {
+	resource := "the disk of "
 	switch {
 	case max(s.Memory, s.Disk) < nearlyFull:
-		what = ""
+		resource = ""
 	case s.Memory > s.Disk:
-		what = "the memory of "
+		resource = "the memory of "
 	}
-	return what + "server " + strconv.Itoa(int(s.Number)) + " is full"
+	return resource + "server " + strconv.Itoa(int(s.Number)) + " is full"
 }
 
-// nearlyFull is how much of something is in use when that can be what is full, in thousandths.
+// nearlyFull is the usage, in thousandths, from which a resource may be the exhausted one.
 const nearlyFull = 800
 
-// Payer is how far early correction has come with one server. It walks through the table for notes
-// that the server is owed, and pays a limited number at a time.
+// ReplayState is the progress of early correction for one server. It scans the request table for the
+// server's hints, and replays a limited number at a time.
 type Payer struct {
-	Partition kv.Partition    // where the walk is
-	At        reqtable.Cursor // where it is in Partition
-	Active    int             // payments under way
-	Bytes     int64           // of their values
-	Wanted    bool            // go on with the walk at the end of this step
-	Lapped    bool            // the walk has reached the end; a tick begins the next lap
-	Began     int64           // when the lap began, in steady milliseconds
-	Pause     int64           // from the beginning of one lap to that of the next, in milliseconds
-	Progress  bool            // a note has ended in this lap
+	Partition kv.Partition    // position of the scan
+	At        reqtable.Cursor // position within Partition
+	Active    int             // replays in progress
+	Bytes     int64           // total length of their values
+	Wanted    bool            // continue the scan at the end of this step
+	Lapped    bool            // the scan has reached the end; a tick starts the next pass
+	Began     int64           // start of the pass, in monotonic milliseconds
+	Pause     int64           // milliseconds between the starts of two passes
+	Progress  bool            // this pass has cleared a hint
 }
 
-// A note that can't be paid is tried again in every lap. After a lap that has paid nothing, the
-// pause doubles, within these bounds (milliseconds). It is short again as soon as there is a new
-// note, or a server has come back.
+// A hint that cannot be replayed is retried in every pass. After a pass without progress the pause doubles,
+// within these bounds in milliseconds. A new hint or a reconnected server resets it.
 const (
-	lapMillis     = 100
-	longLapMillis = 1600
+	minPassPause = 100
+	maxPassPause = 1600
 )
 
-// Begin counts a payment that begins, and the length of its value.
+// Begin counts a new replay and the length of its value.
 func (p *Payer) Begin(bytes int64) {
 	p.Active++
 	p.Bytes += bytes
 }
 
-// End takes it out again. The server can be sent the next.
+// End counts a finished replay, and schedules the next.
 func (p *Payer) End(bytes int64) {
 	p.Active--
 	p.Bytes -= bytes
 	p.Wanted = true
 }
 
-// Hurry makes the next lap begin soon.
-func (p *Payer) Hurry() { p.Pause = lapMillis }
+// ResetBackoff makes the next pass start soon.
+func (p *Payer) Hurry() { p.Pause = minPassPause }
 
-// NextLap begins the walk again. It also decides how soon the lap after that may begin.
+// NextPass restarts the scan, and sets the pause before the following pass.
 func (p *Payer) NextLap(now int64) {
-	p.Pause = min(2*max(p.Pause, lapMillis), longLapMillis)
+	p.Pause = min(2*max(p.Pause, minPassPause), maxPassPause)
 	if p.Progress {
-		p.Pause = lapMillis
+		p.Pause = minPassPause
 	}
 	p.Lapped, p.Progress, p.Began = false, false, now
 }

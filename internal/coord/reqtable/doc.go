@@ -1,6 +1,7 @@
-// Package reqtable owns the memory of the notes.
+// Package reqtable implements the request table: the router's in-memory index of writes that some replica
+// has missed.
 //
-// A note is an entry of the table (hinted handoff). Each key that some copy is owed has one. It
-// says which version that is, and which copies are owed it: one or several. There may be millions
-// of notes, so they are packed: one with a key of 16 bytes takes 56 bytes.
+// Each entry is a hint (hinted handoff). A key has at most one, which names the version and the replicas
+// that lack it. There may be millions of entries, so they are packed: one with a 16-byte key takes 56
+// bytes.
 package reqtable

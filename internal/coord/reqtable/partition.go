@@ -7,38 +7,37 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// partition has the entries of one partition. They lie one after the other in an arena, and are found
-// through a hash table (open addressing, linear probing). There are no pointers in it, so the
-// garbage collector has nothing to search.
+// partition stores one partition's entries contiguously in an arena, indexed by a hash table with open
+// addressing and linear probing. The data has no pointers, so the garbage collector does not scan it.
 type partition struct {
-	arena []byte // the entries, packed: see slot.go
-	// tags has a byte of the hash for each place of index, so that most searches for an absent key
-	// read no entry. 0 is a free place.
+	arena []byte // packed entries: see slot.go
+	// tags holds one byte of the hash for each slot of index, so that most lookups of absent keys read no
+	// entry. 0 marks a free slot.
 	tags  []uint8
-	index []uint32                    // where an entry begins in the arena
-	live  int                         // entries
-	held  int                         // entries that some copy has confirmed
-	dead  int                         // bytes of removed entries, which are still in the arena
-	gen   uint32                      // rises when entries move: older slots and cursors are invalid
-	owed  [placement.MaxCopies]uint32 // for each copy, the entries that it is owed
+	index []uint32                    // arena offsets
+	live  int                         // number of entries
+	acked int                         // entries that some replica has acknowledged
+	dead  int                         // bytes of removed entries still in the arena
+	gen   uint32                      // incremented when entries move, which invalidates slots and cursors
+	owed  [placement.MaxCopies]uint32 // number of hints per replica
 }
 
-// These keep an entry with a key of 16 bytes within 56 bytes, in partitions with a thousand entries
-// or more. It takes 43 bytes in the arena, which has little room to spare: the allocator rounds it
-// up to steps of 8 KiB. A place in the index takes 5 bytes, and 5/7 to 7/8 of the places are taken.
+// These constants keep an entry with a 16-byte key within 56 bytes, in partitions of a thousand entries or
+// more. It takes 43 bytes in the arena, which has little slack: the allocator rounds it up to multiples of
+// 8 KiB. An index slot takes 5 bytes, at a load factor of 5/7 to 7/8.
 const (
-	arenaGrowth = 64  // an arena that is too small grows by 1/64 more than it must
-	minArena    = 128 // and by so many bytes more
-	minIndex    = 8   // places
+	arenaGrowth = 64  // a full arena grows by 1/64 more than needed
+	minArena    = 128 // plus this many bytes
+	minIndex    = 8   // slots
 )
 
-// tagOf is the tag of a hash. It is never 0.
+// tagOf returns a hash's tag, which is never 0.
 func tagOf(h kv.Hash) uint8 { return uint8(h>>32) | 1 }
 
-// home is the place in the index where the search for a hash begins.
+// home returns the index slot at which probing for a hash starts.
 func (pt *partition) home(h kv.Hash) int { return int(uint64(uint32(h)) * uint64(len(pt.tags)) >> 32) }
 
-// next is the place after i. After the last comes the first.
+// next returns the slot after i, wrapping around.
 func (pt *partition) next(i int) int {
 	if i++; i == len(pt.tags) {
 		return 0
@@ -46,7 +45,7 @@ func (pt *partition) next(i int) int {
 	return i
 }
 
-// lookup returns the place in the index that a key has, or -1.
+// lookup returns a key's index slot, or -1.
 func (pt *partition) lookup(db kv.DB, hash kv.Hash, key []byte) int {
 	tag := tagOf(hash)
 	for i := pt.home(hash); pt.tags[i] != 0; i = pt.next(i) {
@@ -61,8 +60,8 @@ func (pt *partition) lookup(db kv.DB, hash kv.Hash, key []byte) int {
 	return -1
 }
 
-// place enters an entry of the arena into the index.
-func (pt *partition) place(at uint32, hash kv.Hash) {
+// indexEntry adds the entry at an arena offset to the index.
+func (pt *partition) indexEntry(at uint32, hash kv.Hash) {
 	i := pt.home(hash)
 	for pt.tags[i] != 0 {
 		i = pt.next(i)
@@ -70,12 +69,12 @@ func (pt *partition) place(at uint32, hash kv.Hash) {
 	pt.tags[i], pt.index[i] = tagOf(hash), at
 }
 
-// displace frees a place in the index. Searches end at a free place. So entries behind it, which
-// they would no longer reach, move up.
-func (pt *partition) displace(i int) {
+// unindex frees an index slot by backward-shift deletion: probing stops at a free slot, so later entries
+// that would become unreachable move up.
+func (pt *partition) unindex(i int) {
 	for j := pt.next(i); pt.tags[j] != 0; j = pt.next(j) {
 		home := pt.home(pt.hashAt(pt.index[j]))
-		if inRing(home, i, j) {
+		if probesFirst(home, i, j) {
 			pt.tags[i], pt.index[i] = pt.tags[j], pt.index[j]
 			i = j
 		}
@@ -83,28 +82,27 @@ func (pt *partition) displace(i int) {
 	pt.tags[i] = 0
 }
 
-// inRing reports whether a search that begins at home comes to i before it comes to j. The places
-// are a ring.
-func inRing(home, i, j int) bool {
+// probesFirst reports whether a probe that starts at home reaches i before j.
+func probesFirst(home, i, j int) bool {
 	if i < j {
 		return home <= i || home > j
 	}
 	return home <= i && home > j
 }
 
-// hashAt computes the hash of the entry at this place in the arena.
+// hashAt computes the hash of the entry at an arena offset.
 func (pt *partition) hashAt(at uint32) kv.Hash {
 	b := pt.arena[at:]
 	key, _ := keyOf(b)
 	return kv.HashKey(dbOf(b), key)
 }
 
-// bytes is the memory that the partition takes, in bytes.
+// bytes returns the partition's memory use.
 func (pt *partition) bytes() int64 { return int64(cap(pt.arena) + cap(pt.tags) + 4*cap(pt.index)) }
 
-// makeRoom makes room for one more entry, of so many bytes. It copies at most this one partition,
-// so that it takes little time.
-func (pt *partition) makeRoom(size int) {
+// reserve makes space for one more entry of size bytes. It copies at most this partition, which keeps
+// pauses short.
+func (pt *partition) reserve(size int) {
 	if pt.dead > len(pt.arena)/4+minArena {
 		pt.compact()
 	}
@@ -116,11 +114,10 @@ func (pt *partition) makeRoom(size int) {
 	}
 }
 
-// exact returns an empty slice with room for n elements. It asks for no more than that; the
-// allocator rounds up.
+// exact returns an empty slice with a capacity of n, plus the allocator's rounding.
 func exact[T any](n int) []T { return append([]T(nil), make([]T, n)...)[:0] }
 
-// reindex builds the index anew. There is room for a fifth more entries before the next time.
+// reindex rebuilds the index, with space for a fifth more entries.
 func (pt *partition) reindex() {
 	pt.index = exact[uint32](max(minIndex, (pt.live+1)*7/5))
 	pt.index = pt.index[:cap(pt.index)]
@@ -129,13 +126,13 @@ func (pt *partition) reindex() {
 		b := pt.arena[at:]
 		key, end := keyOf(b)
 		if stateOf(b)&flagUsed != 0 {
-			pt.place(uint32(at), kv.HashKey(dbOf(b), key))
+			pt.indexEntry(uint32(at), kv.HashKey(dbOf(b), key))
 		}
 		at += end
 	}
 }
 
-// compact removes the dead entries from the arena. All others move.
+// compact removes dead entries from the arena, which moves all others.
 func (pt *partition) compact() {
 	kept := exact[byte](len(pt.arena) - pt.dead + minArena)
 	for at := 0; at < len(pt.arena); {

@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// PartitionSet is a set of partitions, with one bit for each.
+// PartitionSet is a bitmap of partitions.
 type PartitionSet [kv.Partitions / 64]uint64
 
 // Has reports whether the partition is in the set.
@@ -22,7 +22,7 @@ func (s *PartitionSet) Remove(p kv.Partition) { s[p/64] &^= 1 << (p % 64) }
 // Empty reports whether no partition is in the set.
 func (s *PartitionSet) Empty() bool { return *s == PartitionSet{} }
 
-// Len is how many partitions are in the set.
+// Len returns the number of partitions in the set.
 func (s *PartitionSet) Len() (n int) {
 	for _, word := range s {
 		n += bits.OnesCount64(word)
@@ -30,7 +30,7 @@ func (s *PartitionSet) Len() (n int) {
 	return n
 }
 
-// Append encodes the set as frames have it: a bit for each partition, the lowest first.
+// Append appends the set's wire encoding: one bit per partition, lowest first.
 func (s *PartitionSet) Append(b []byte) []byte {
 	for _, word := range s {
 		b = binary.LittleEndian.AppendUint64(b, word)

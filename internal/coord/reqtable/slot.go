@@ -9,17 +9,16 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Copies is a set of copies of a partition. Bit i is copy i, on the server that
-// placement.Places names.
+// Copies is a set of a partition's replicas. Bit i is replica i, whose server placement.Places names.
 type Copies uint8
 
-// Has reports whether the copy is in the set.
+// Has reports whether the replica is in the set.
 func (s Copies) Has(copy int) bool { return s>>copy&1 == 1 }
 
-// Count is the number of copies in the set.
+// Count returns the number of replicas in the set.
 func (s Copies) Count() int { return bits.OnesCount8(uint8(s)) }
 
-// First is the lowest copy in the set, or -1 if the set is empty.
+// First returns the lowest replica in the set, or -1 if it is empty.
 func (s Copies) First() int {
 	if s == 0 {
 		return -1
@@ -27,7 +26,7 @@ func (s Copies) First() int {
 	return bits.TrailingZeros8(uint8(s))
 }
 
-// All yields the copies in the set.
+// All iterates over the replicas in the set.
 func (s Copies) All() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for ; s != 0; s &= s - 1 {
@@ -38,20 +37,19 @@ func (s Copies) All() iter.Seq[int] {
 	}
 }
 
-// Slot is an unpacked copy of one entry. To change the entry, call the setters of Table, which
-// change the slot as well.
+// Slot is an unpacked view of one entry. Modify the entry with Table's setters, which update the slot too.
 type Slot struct {
 	Hash   kv.Hash
 	Head   kv.Head // the newest version that was acknowledged or is being written
 	DB     kv.DB
-	Owed   Copies // those that lack Head, or may lack it
-	Acked  Copies // those that have confirmed Head or something newer
+	Owed   Copies // replicas that lack Head, or may lack it
+	Acked  Copies // replicas that have acknowledged Head or something newer
 	Record bool   // the journal has the value
-	Busy   bool   // it is being paid: early correction is sending the record
+	Busy   bool   // early correction is sending the record
 
 	key []byte // in the arena
-	at  uint32 // where the entry begins in the arena
-	gen uint32 // part.gen when it was unpacked
+	at  uint32 // arena offset
+	gen uint32 // partition.gen when it was unpacked
 }
 
 // The layout of an entry in the arena, little-endian:
@@ -76,23 +74,23 @@ const (
 	offKeyLen   = 26
 )
 
-// The bits of the state.
+// Bits of the state field.
 const (
 	kindMask   = 3 // kv.Kind
 	flagRecord = 1 << 2
 	flagBusy   = 1 << 3
 	flagExpiry = 1 << 4
-	flagUsed   = 1 << 5                          // not set: the entry was removed
-	owedShift  = 6                               // from here on, Owed
-	heldShift  = owedShift + placement.MaxCopies // from here on, Held
+	flagUsed   = 1 << 5                          // cleared when the entry is removed
+	owedShift  = 6                               // first bit of Owed
+	ackedShift = owedShift + placement.MaxCopies // first bit of Acked
 	copiesMask = 1<<placement.MaxCopies - 1
 )
 
-const _ = uint16(copiesMask << heldShift) // does not compile if the state needs more than 16 bits
+const _ = uint16(copiesMask << ackedShift) // does not compile if the state needs more than 16 bits
 
 var le = binary.LittleEndian
 
-// packedSize is the length of an entry in the arena, in bytes.
+// packedSize returns an entry's length in the arena, in bytes.
 func packedSize(keyLen int, expiry int64) int {
 	n := offKeyLen + 1 + keyLen
 	for l := keyLen; l >= 0x80; l >>= 7 {
@@ -104,9 +102,9 @@ func packedSize(keyLen int, expiry int64) int {
 	return n
 }
 
-// state packs the fields that are in the state of an entry.
+// state packs the entry's state field.
 func (s *Slot) state() uint16 {
-	f := uint16(s.Head.Kind)&kindMask | flagUsed | uint16(s.Owed)<<owedShift | uint16(s.Acked)<<heldShift
+	f := uint16(s.Head.Kind)&kindMask | flagUsed | uint16(s.Owed)<<owedShift | uint16(s.Acked)<<ackedShift
 	if s.Record {
 		f |= flagRecord
 	}
@@ -152,13 +150,13 @@ func stateOf(b []byte) uint16 { return le.Uint16(b[offState:]) }
 
 func dbOf(b []byte) kv.DB { return kv.DB(le.Uint16(b[offDB:])) }
 
-// unpack sets s to the entry at this place in the arena. The caller sets gen.
+// unpack sets s to the entry at an arena offset. The caller sets gen.
 func (s *Slot) unpack(arena []byte, at uint32, hash kv.Hash) {
 	b := arena[at:]
 	f := stateOf(b)
 	key, end := keyOf(b)
 	*s = Slot{
-		Hash: hash, DB: dbOf(b), Owed: Copies(f >> owedShift & copiesMask), Acked: Copies(f >> heldShift & copiesMask),
+		Hash: hash, DB: dbOf(b), Owed: Copies(f >> owedShift & copiesMask), Acked: Copies(f >> ackedShift & copiesMask),
 		Record: f&flagRecord != 0, Busy: f&flagBusy != 0, key: key, at: at,
 		Head: kv.Head{
 			Version:  kv.Version{Seq: le.Uint64(b), Router: le.Uint16(b[offRouter:])},

@@ -6,33 +6,33 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Table has the entries of all partitions. The zero value is an empty table. Each partition has
-// memory of its own, so that Drop can free all of it at once.
+// Table is the request table. The zero value is empty. Each partition has its own memory, so that Drop can
+// free it at once.
 type Table struct {
 	parts [kv.Partitions]partition
 	count int   // entries
-	bytes int64 // of all parts
+	bytes int64 // memory of all partitions
 }
 
 // Cursor is a position in a partition: see Next. The zero value is the beginning.
 type Cursor struct {
 	at  uint32 // in the arena
-	gen uint32 // part.gen when the cursor was returned
+	gen uint32 // partition.gen when the cursor was returned
 }
 
-// Len is the number of entries.
+// Len returns the number of entries.
 func (t *Table) Len() int { return t.count }
 
-// Bytes is the memory that the entries take, in bytes.
+// Bytes returns the table's memory use.
 func (t *Table) Bytes() int64 { return t.bytes }
 
-// PartLen is the number of entries in a partition.
+// PartLen returns the number of entries in a partition.
 func (t *Table) PartLen(p kv.Partition) int { return t.parts[p].live }
 
-// PartHeld is the number of entries in a partition that some copy has confirmed.
-func (t *Table) PartHeld(p kv.Partition) int { return t.parts[p].held }
+// PartAcked returns the number of a partition's entries that some replica has acknowledged.
+func (t *Table) PartHeld(p kv.Partition) int { return t.parts[p].acked }
 
-// Owed is the number of entries in a partition that the copy is owed.
+// Owed returns the number of hints for one replica of a partition.
 func (t *Table) Owed(p kv.Partition, copy int) uint32 { return t.parts[p].owed[copy] }
 
 // Find unpacks the entry of a key into the slot, and returns the slot. It returns nil if there is
@@ -54,39 +54,39 @@ func (t *Table) Find(db kv.DB, hash kv.Hash, key []byte, into *Slot) *Slot {
 	return into
 }
 
-// Insert adds an entry for a key that has none. Hash, DB, Head, Held and Record are those of the
-// slot. The entry is owed to nobody yet: see SetOwed.
+// Insert adds an entry for a key that has none, with the slot's Hash, DB, Head, Acked and Record. Its Owed
+// set starts empty: see SetOwed.
 func (t *Table) Insert(s *Slot, key []byte) {
 	pt := &t.parts[s.Hash.Partition()]
 	before := pt.bytes()
 	s.Owed, s.Busy = 0, false
 	t.append(pt, s, key)
 	pt.live++
-	pt.held += one(s.Acked)
+	pt.acked += countIfAny(s.Acked)
 	t.count++
 	t.bytes += pt.bytes() - before
 }
 
-// one is 1 if c is not empty, to count the entries that are held.
-func one(c Copies) int {
+// countIfAny returns 1 if c is not empty, and otherwise 0.
+func countIfAny(c Copies) int {
 	if c != 0 {
 		return 1
 	}
 	return 0
 }
 
-// append adds the slot's entry at the end of the arena, and enters it into the index.
+// append adds the slot's entry to the arena and the index.
 func (t *Table) append(pt *partition, s *Slot, key []byte) {
-	pt.makeRoom(packedSize(len(key), s.Head.Expiry))
+	pt.reserve(packedSize(len(key), s.Head.Expiry))
 	s.at, s.gen = uint32(len(pt.arena)), pt.gen
 	pt.arena = s.pack(pt.arena, key)
 	s.key, _ = keyOf(pt.arena[s.at:])
-	pt.place(s.at, s.Hash)
+	pt.indexEntry(s.at, s.Hash)
 }
 
-// of is the partition of the slot. It panics if entries have moved since the slot was unpacked, for
-// a write would hit another entry.
-func (t *Table) of(s *Slot) *partition {
+// partitionOf returns the slot's partition. It panics if entries have moved since the slot was unpacked,
+// because a write would hit another entry.
+func (t *Table) partitionOf(s *Slot) *partition {
 	pt := &t.parts[s.Hash.Partition()]
 	if s.gen != pt.gen {
 		panic("table: a slot is used after its partition's entries moved")
@@ -94,39 +94,38 @@ func (t *Table) of(s *Slot) *partition {
 	return pt
 }
 
-// SetHead replaces the entry's head. Other slots of the partition may become invalid, for entries
-// can move.
+// SetHead replaces the entry's head. This may move entries and invalidate other slots of the partition.
 func (t *Table) SetHead(s *Slot, h kv.Head) {
-	pt := t.of(s)
+	pt := t.partitionOf(s)
 	resized := (h.Expiry != 0) != (s.Head.Expiry != 0)
 	key := s.key
 	s.Head = h
 	if !resized {
-		s.pack(pt.arena[:s.at], key) // the length is the same, so it fits into its old place
+		s.pack(pt.arena[:s.at], key) // same length, so overwrite in place
 		return
 	}
 	before := pt.bytes()
-	pt.displace(pt.lookup(s.DB, s.Hash, key))
-	pt.bury(s.at)
+	pt.unindex(pt.lookup(s.DB, s.Hash, key))
+	pt.markRemoved(s.at)
 	pt.live-- // append may rebuild the index, which must not count this entry twice
 	t.append(pt, s, key)
 	pt.live++
 	t.bytes += pt.bytes() - before
 }
 
-// bury marks the entry at this place in the arena as removed.
-func (pt *partition) bury(at uint32) {
+// markRemoved marks the entry at an arena offset as dead.
+func (pt *partition) markRemoved(at uint32) {
 	_, end := keyOf(pt.arena[at:])
 	le.PutUint16(pt.arena[at+offState:], stateOf(pt.arena[at:])&^flagUsed)
 	pt.dead += end
 }
 
 // store writes the slot's state to the entry.
-func (t *Table) store(s *Slot) { le.PutUint16(t.of(s).arena[s.at+offState:], s.state()) }
+func (t *Table) store(s *Slot) { le.PutUint16(t.partitionOf(s).arena[s.at+offState:], s.state()) }
 
-// SetOwed replaces the set of copies that are owed the entry.
+// SetOwed replaces the set of replicas that lack the entry's record.
 func (t *Table) SetOwed(s *Slot, owed Copies) {
-	pt := t.of(s)
+	pt := t.partitionOf(s)
 	for i := range pt.owed {
 		bit := Copies(1) << i
 		switch {
@@ -140,10 +139,10 @@ func (t *Table) SetOwed(s *Slot, owed Copies) {
 	t.store(s)
 }
 
-// SetHeld replaces the set of copies that have confirmed the entry.
-func (t *Table) SetHeld(s *Slot, held Copies) {
-	t.of(s).held += one(held) - one(s.Acked)
-	s.Acked = held
+// SetAcked replaces the set of replicas that have acknowledged it.
+func (t *Table) SetHeld(s *Slot, acked Copies) {
+	t.partitionOf(s).acked += countIfAny(acked) - countIfAny(s.Acked)
+	s.Acked = acked
 	t.store(s)
 }
 
@@ -153,7 +152,7 @@ func (t *Table) SetRecord(s *Slot, record bool) {
 	t.store(s)
 }
 
-// SetBusy sets whether the entry is being paid.
+// SetBusy sets whether the entry is being replayed.
 func (t *Table) SetBusy(s *Slot, busy bool) {
 	s.Busy = busy
 	t.store(s)
@@ -163,11 +162,11 @@ func (t *Table) SetBusy(s *Slot, busy bool) {
 // partition's last entry.
 func (t *Table) Remove(s *Slot) {
 	t.SetOwed(s, 0)
-	pt := t.of(s)
-	pt.displace(pt.lookup(s.DB, s.Hash, s.key))
-	pt.bury(s.at)
+	pt := t.partitionOf(s)
+	pt.unindex(pt.lookup(s.DB, s.Hash, s.key))
+	pt.markRemoved(s.at)
 	pt.live--
-	pt.held -= one(s.Acked)
+	pt.acked -= countIfAny(s.Acked)
 	t.count--
 	if pt.live == 0 {
 		t.free(pt)
@@ -184,7 +183,7 @@ func (t *Table) Drop(p kv.Partition) {
 func (t *Table) Compact(p kv.Partition) {
 	pt := &t.parts[p]
 	if pt.live == 0 {
-		return // it has none
+		return // its memory is already freed
 	}
 	before := pt.bytes()
 	pt.compact()
@@ -197,11 +196,11 @@ func (t *Table) free(pt *partition) {
 	*pt = partition{gen: pt.gen + 1}
 }
 
-// Key is the entry's key. It is valid until the next Insert, SetHead or Remove.
+// Key returns the entry's key, which is valid until the next Insert, SetHead or Remove.
 func (t *Table) Key(s *Slot) []byte { return s.key }
 
-// All goes through the entries of a partition. Each is valid until the loop goes on. An entry may
-// come twice if others are inserted meanwhile.
+// All iterates over a partition's entries. Each slot is valid until the next iteration. Concurrent inserts
+// may cause an entry to be yielded twice.
 func (t *Table) All(p kv.Partition) iter.Seq[*Slot] {
 	return func(yield func(*Slot) bool) {
 		var slot Slot

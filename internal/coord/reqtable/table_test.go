@@ -9,11 +9,11 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// entry is what a slot should say. The tests keep it in a plain map.
+// entry is the model of a slot, kept in a plain map.
 type entry struct {
 	head   kv.Head
 	owed   Copies
-	held   Copies
+	acked  Copies
 	record bool
 	busy   bool
 }
@@ -32,7 +32,7 @@ func randomHead(rng *rand.Rand) kv.Head {
 // keysOf returns n keys of one partition, of many lengths.
 func keysOf(p kv.Partition, db kv.DB, n int) (keys [][]byte) {
 	for i := 0; len(keys) < n; i++ {
-		key := fmt.Appendf(nil, "key-%0*d", i%300, i) // of many lengths
+		key := fmt.Appendf(nil, "key-%0*d", i%300, i)
 		if kv.HashKey(db, key).Partition() == p {
 			keys = append(keys, key)
 		}
@@ -45,21 +45,21 @@ func TestAgainstMap(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var table Table
 	keys := keysOf(5, 3, 600)
-	twin := map[string]entry{}
+	model := map[string]entry{}
 	for step := range 200_000 {
 		var buf Slot
 		key := keys[rng.IntN(len(keys))]
 		hash := kv.HashKey(3, key)
 		slot := table.Find(3, hash, key, &buf)
-		want, there := twin[string(key)]
+		want, there := model[string(key)]
 		if there != (slot != nil) {
 			t.Fatalf("step %d: %s: found %v, want %v", step, key, slot != nil, there)
 		}
 		if !there {
-			want = entry{head: randomHead(rng), held: Copies(rng.IntN(4)), record: rng.IntN(2) == 0}
-			slot = &Slot{Hash: hash, DB: 3, Head: want.head, Acked: want.held, Record: want.record}
+			want = entry{head: randomHead(rng), acked: Copies(rng.IntN(4)), record: rng.IntN(2) == 0}
+			slot = &Slot{Hash: hash, DB: 3, Head: want.head, Acked: want.acked, Record: want.record}
 			table.Insert(slot, key)
-			twin[string(key)] = want
+			model[string(key)] = want
 			continue
 		}
 		if got := (entry{slot.Head, slot.Owed, slot.Acked, slot.Record, slot.Busy}); got != want || string(table.Key(slot)) != string(key) {
@@ -68,12 +68,12 @@ func TestAgainstMap(t *testing.T) {
 		change(rng, &table, slot, &want)
 		if rng.IntN(3) == 0 {
 			table.Remove(slot)
-			delete(twin, string(key))
+			delete(model, string(key))
 			continue
 		}
-		twin[string(key)] = want
+		model[string(key)] = want
 	}
-	checkWalk(t, &table, twin)
+	checkWalk(t, &table, model)
 }
 
 func change(rng *rand.Rand, table *Table, slot *Slot, want *entry) {
@@ -85,8 +85,8 @@ func change(rng *rand.Rand, table *Table, slot *Slot, want *entry) {
 		want.owed = Copies(rng.IntN(4))
 		table.SetOwed(slot, want.owed)
 	case 2:
-		want.held = Copies(rng.IntN(4))
-		table.SetHeld(slot, want.held)
+		want.acked = Copies(rng.IntN(4))
+		table.SetHeld(slot, want.acked)
 	case 3:
 		want.record = !want.record
 		table.SetRecord(slot, want.record)
@@ -96,42 +96,42 @@ func change(rng *rand.Rand, table *Table, slot *Slot, want *entry) {
 	}
 }
 
-func checkWalk(t *testing.T, table *Table, twin map[string]entry) {
+func checkWalk(t *testing.T, table *Table, model map[string]entry) {
 	var owed [2]uint32
-	for _, e := range twin {
+	for _, e := range model {
 		for i := range owed {
 			owed[i] += uint32(e.owed>>i) & 1
 		}
 	}
-	seen, held := 0, 0
+	seen, acked := 0, 0
 	var buf Slot
 	for s, c := table.Next(5, Cursor{}, &buf); s != nil; s, c = table.Next(5, c, &buf) {
 		seen++
-		held += one(s.Acked)
-		if want := twin[string(table.Key(s))]; want.owed != s.Owed || want.head != s.Head {
+		acked += countIfAny(s.Acked)
+		if want := model[string(table.Key(s))]; want.owed != s.Owed || want.head != s.Head {
 			t.Errorf("%s: owed %b", table.Key(s), s.Owed)
 		}
 	}
-	if held != table.PartHeld(5) {
-		t.Errorf("%d entries are held, counted %d", held, table.PartHeld(5))
+	if acked != table.PartHeld(5) {
+		t.Errorf("%d entries are held, counted %d", acked, table.PartHeld(5))
 	}
-	if seen != len(twin) || table.Len() != len(twin) || table.PartLen(5) != len(twin) {
-		t.Errorf("walked %d, Len %d, PartLen %d, want %d", seen, table.Len(), table.PartLen(5), len(twin))
+	if seen != len(model) || table.Len() != len(model) || table.PartLen(5) != len(model) {
+		t.Errorf("walked %d, Len %d, PartLen %d, want %d", seen, table.Len(), table.PartLen(5), len(model))
 	}
 	if table.Owed(5, 0) != owed[0] || table.Owed(5, 1) != owed[1] {
 		t.Errorf("owed %d %d, want %v", table.Owed(5, 0), table.Owed(5, 1), owed)
 	}
 	full := table.Bytes()
-	for key := range twin {
+	for key := range model {
 		if len(key)%2 == 0 {
 			table.Remove(table.Find(3, kv.HashKey(3, []byte(key)), []byte(key), &buf))
-			delete(twin, key)
+			delete(model, key)
 		}
 	}
-	if table.Compact(5); table.Bytes() > full*3/4 || table.Len() != len(twin) {
+	if table.Compact(5); table.Bytes() > full*3/4 || table.Len() != len(model) {
 		t.Errorf("half of the entries are gone, %d of %d bytes and %d entries are left", table.Bytes(), full, table.Len())
 	}
-	for key, want := range twin {
+	for key, want := range model {
 		if s := table.Find(3, kv.HashKey(3, []byte(key)), []byte(key), &buf); s == nil || s.Head != want.head {
 			t.Errorf("%s was lost", key)
 		}
@@ -144,8 +144,8 @@ func checkWalk(t *testing.T, table *Table, twin map[string]entry) {
 	}
 }
 
-// TestWalkAcrossMoves: after entries have moved, a walk begins again and misses none that stayed. A
-// slot from before can't be written any more.
+// TestWalkAcrossMoves checks that a walk restarts after entries have moved and misses none, and that
+// writing through a stale slot panics.
 func TestWalkAcrossMoves(t *testing.T) {
 	var table Table
 	keys := keysOf(5, 0, 400)
@@ -177,8 +177,7 @@ func TestWalkAcrossMoves(t *testing.T) {
 	table.SetOwed(&stale, 1)
 }
 
-// TestBytesPerEntry: an entry with a key of 16 bytes takes at most 56 bytes, however many there
-// are.
+// TestBytesPerEntry checks that an entry with a 16-byte key takes at most 56 bytes in a large table.
 func TestBytesPerEntry(t *testing.T) {
 	const most = 56.0
 	var table Table

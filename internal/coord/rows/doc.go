@@ -1,5 +1,5 @@
-// Package rows owns the rows of the journal, the router's disk.
+// Package rows defines the rows of the journal, the router's durable state.
 //
-// What they look like is in layout.go. Journal writes them, and knows which are on disk. Stored
-// reads them for tests, which need not know the layout.
+// layout.go has their format. Journal writes them and tracks which are synced. Stored decodes them for
+// tests.
 package rows

@@ -8,40 +8,39 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Journal is the core's side of the journal. It writes rows by adding them to the step's effects,
-// and knows which of them are on disk.
+// Journal is the core's handle on the journal. It writes rows by adding them to the step's effects, and
+// tracks which are synced.
 type Journal struct {
 	*step.Base
 
-	Seq     uint64 // sequence number of the latest operation; each row written or deleted has one
+	Seq     uint64 // sequence of the latest operation; each write or delete has one
 	Synced  uint64 // all operations up to this number are on disk
-	Room    int64  // how many bytes its disk can still take
-	emitted bool   // the step under way has operations
+	Room    int64  // free disk space, in bytes
+	emitted bool   // the current step has operations
 	Durable Meta   // the latest meta row that is on disk
 
-	// Memory for building keys, rows and numbers in rows. It is used again and again.
+	// Scratch buffers for keys, rows and numbers.
 	keyBuf, RowBuf, NumBuf []byte
 }
 
-// Running is the Ceiling of a router that has not ended yet. If it crashes, this stays on disk. The
-// next start then takes the beginning of its own epoch as the ceiling: all versions of the router
-// that crashed are below it.
+// Running is the Ceiling of a router that has not shut down. After a crash it remains on disk, and the next
+// start uses the beginning of its own epoch as the ceiling, which is above all of the crashed router's
+// versions.
 const Running = math.MaxUint64
 
-// Meta is the row of what must survive a restart but need not be exact. So it is written about once
-// a second, and not with every write.
+// Meta is the row for state that must survive a restart but may lag. It is written about once a second.
 type Meta struct {
-	Ceiling    uint64 // no version above this Seq was made; Running until the router ends in order
+	Ceiling    uint64 // no higher Seq was assigned; Running until a clean shutdown
 	Settled    uint64 // all versions up to this Seq are settled
 	Mark       int64  // expiry time, in Unix milliseconds
-	Generation uint64 // of the latest dirty mark
-	// Seq is this row's own sequence number in the journal. Servers are told it only once it is on
-	// disk. So after a crash, the journal is never behind what servers know of it.
+	Generation uint64 // of the latest dirty flag
+	// Seq is this row's own journal sequence. Servers learn it only once it is on disk, so after a crash
+	// the journal is never behind their view of it.
 	Seq   uint64
-	Apart int64 // how far the wall clock was ahead of expiry time, in milliseconds
+	Apart int64 // wall clock minus expiry time, in milliseconds
 }
 
-// Put writes a row. Its value is all parts, one after the other. The key and the parts are copied.
+// Put writes a row whose value is the concatenation of parts. It copies the key and the parts.
 func (c *Journal) Put(key []byte, parts ...[]byte) {
 	e := c.Effects
 	op := step.JournalOp{Key: c.BytesToJournal(key)}
@@ -53,8 +52,8 @@ func (c *Journal) Put(key []byte, parts ...[]byte) {
 	c.emit(op)
 }
 
-// PutValue writes the row that holds a record's value. A large value is not copied, so nobody may
-// change it any more.
+// PutValue writes the row that holds a record's value. A large value is not copied, and must not be
+// modified afterwards.
 func (c *Journal) PutValue(key, val []byte) {
 	if len(val) <= wire.LargeValue {
 		c.Put(key, val)
@@ -68,8 +67,8 @@ func (c *Journal) Del(key []byte) {
 	c.emit(step.JournalOp{Delete: true, Key: c.BytesToJournal(key)})
 }
 
-// emit adds an operation to the step's effects. After the journal has failed it only counts the
-// operation: what waits for that number is never told that it is on disk.
+// emit adds an operation to the step's effects. After a journal failure it only advances Seq, to a sequence
+// that is never synced.
 func (c *Journal) emit(op step.JournalOp) {
 	c.Seq++
 	if c.Failed {
@@ -80,18 +79,17 @@ func (c *Journal) emit(op step.JournalOp) {
 	c.emitted = true
 }
 
-// EndStep tells the driver which operations the step has.
+// EndStep sets Effects.JournalSeq if the step has operations.
 func (c *Journal) EndStep() {
 	if c.emitted {
 		c.Effects.JournalSeq, c.emitted = c.Seq, false
 	}
 }
 
-// Restore takes the meta row as it was found at the start. Servers may have been told its sequence, so it
-// goes on from there.
+// Restore loads the meta row at startup. Sequences continue from the row's, which servers may already know.
 func (c *Journal) Restore(m Meta) { c.Durable, c.Seq, c.Synced = m, m.Seq, m.Seq }
 
-// Sync notes that all operations up to seq are on disk.
+// Sync records that all operations up to seq are on disk.
 func (c *Journal) Sync(seq uint64) {
 	if seq > c.Seq {
 		panic("coord: the journal synced what was never emitted")
@@ -99,7 +97,7 @@ func (c *Journal) Sync(seq uint64) {
 	c.Synced = max(c.Synced, seq)
 }
 
-// SyncMeta notes that a meta row is on disk.
+// SyncMeta records that a meta row is on disk.
 func (c *Journal) SyncMeta(m Meta) { c.Durable = m }
 
 // BytesToJournal copies b into the step's effects, for the key of a JournalOp or a JournalRead.
@@ -109,20 +107,19 @@ func (c *Journal) BytesToJournal(b []byte) step.Range {
 	return step.Range{From: from, To: uint32(len(c.Effects.JournalBytes))}
 }
 
-// Expired is the moment up to which records have expired for good, in Unix milliseconds of expiry
-// time. The journal has it on disk, so no crash of the router brings those records back. Whatever
-// makes others forget a record must go by this moment, and not by Time.Expiry. It is behind that by
-// ten seconds and a sync at most.
+// Expired returns the durable expiry time, in Unix milliseconds: no router crash can revive records that
+// expired by then. Garbage collection must use it instead of Time.Expiry. It lags that by at most ten
+// seconds plus one sync.
 func (c *Journal) Expired() int64 { return c.Durable.Mark }
 
-// Tight reports whether its disk is about full.
+// DiskFull reports whether the journal's disk is nearly full.
 func (c *Journal) Tight() bool { return c.Room <= 0 }
 
-// HasRoom notes how many bytes its disk can take from now on.
+// SetFreeSpace records the free space of the journal's disk.
 func (c *Journal) HasRoom(bytes int64) { c.Room = bytes }
 
-// Budget is how many bytes of keys and values the journal may hold before it lets go of values that
-// a server holds. It is 0 while the journal's disk is about full.
+// Budget returns the bytes of keys and values that the journal may hold before it drops values that a
+// server has. It is 0 while the disk is nearly full.
 func (c *Journal) Budget() int64 {
 	if c.Tight() {
 		return 0
@@ -130,9 +127,8 @@ func (c *Journal) Budget() int64 {
 	return c.Config.JournalBudget
 }
 
-// DelBetween deletes the rows of a kind from one key up to but not including another, except those
-// whose keys are in kept. These are in ascending order. All keys lack the first byte, which is the
-// kind.
+// DelBetween deletes the rows of one kind in [from, end), except those in kept, which must be sorted. All
+// keys exclude the kind byte.
 func (c *Journal) DelBetween(kind byte, from, end []byte, kept [][]byte) {
 	key := func(k []byte, more ...byte) step.Range {
 		c.keyBuf = append(append(append(c.keyBuf[:0], kind), k...), more...)
@@ -146,8 +142,8 @@ func (c *Journal) DelBetween(kind byte, from, end []byte, kept [][]byte) {
 	c.emit(step.JournalOp{Delete: true, Key: at, End: key(end)})
 }
 
-// FirstOf is the lowest key that a row of a partition can have, without the first byte.
+// FirstOf returns the lowest possible key of a partition's rows, without the kind byte.
 func FirstOf(p kv.Partition) []byte { return appendNumbers(nil, uint16(p)) }
 
-// Never is a journal sequence that is never synced. What waits for it is not answered.
+// Never is a journal sequence that is never synced.
 const Never = math.MaxUint64

@@ -6,28 +6,28 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Rows of the journal: the key on the left, the value on the right. Numbers are big-endian in keys,
-// so that the rows of a partition lie together, and little-endian in values.
+// Journal rows, with the key on the left and the value on the right. Numbers are big-endian in keys, so
+// that a partition's rows are adjacent, and little-endian in values.
 //
-//	m                                Meta: ceiling u64, settled u64, mark i64, generation u64,
-//	                                 sequence u64, apart i64 if not 0
-//	t                                mark i64, if it is newer than the one in m
+//	m                                Meta: ceiling u64, settled u64, expiry time i64, generation u64,
+//	                                 sequence u64, wall offset i64 if not 0
+//	t                                expiry time i64, if it is newer than the one in m
 //	a  server u16                    store id [16], apply sequence u64
-//	b                                the layout, if copies have ever moved: placement.Layout.AppendHead
-//	c  partition u16                 where its copies are, if they have moved: placement.Place
-//	d  server u16, partition u16     a dirty mark: generation u64
+//	b                                the layout, after any rebalancing: placement.Layout.AppendHead
+//	c  partition u16                 its placement, if that has changed: placement.Place
+//	d  server u16, partition u16     a dirty flag: generation u64
 //	e  partition u16, db u16, hash u64, key
-//	                                 a note: head, owed u8, held u8, record u8
-//	v  (as e)                        the value of the noted record
-//	v  1024 u16, "scrub"             the scrub: status.Scrub, verified copies u8 of each partition [1024]
+//	                                 a request table entry: head, owed u8, acked u8, record u8
+//	v  (as e)                        the value of the hinted record
+//	v  1024 u16, "scrub"             the scrub: status.Scrub, verified replicas u8 of each partition [1024]
 //	f  db u16                        a flush: version
 //	s  low u64                       suspect versions: high u64, a bit for each partition [128]
-//	l  epoch u64                     an earlier start: journal sequence u64, ceiling u64;
-//	                                 empty for the start that runs
-//	o                                the latest adoption (history.Adopted)
-//	u                                standing.Fenced u8: this volume is not the latest
+//	l  epoch u64                     an earlier incarnation: journal sequence u64, ceiling u64;
+//	                                 empty for the running one
+//	o                                the latest adoption: hints.Adopted
+//	u                                sessions.Fenced u8: this volume is not the latest
 
-// The keys of rows of which there is only one.
+// Keys of the singleton rows.
 var (
 	LayoutKey = []byte{'b'}
 
@@ -37,12 +37,12 @@ var (
 	AdoptedKey = []byte{'o'}
 	FencedKey  = []byte{'u'}
 
-	// ScrubKey lies behind the values of the last partition. Releases up to 0.2.0 ignore a row there,
-	// and refuse a journal with a row of an unknown kind.
+	// ScrubKey sorts after the values of the last partition. Releases up to 0.2.0 ignore a row there, but
+	// refuse a journal with a row of an unknown kind.
 	ScrubKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "scrub"...)
 )
 
-// The first byte in the keys of all other rows, which says of what kind they are.
+// Kind bytes, which start the keys of all other rows.
 const (
 	AppliedRows = 'a'
 	PlaceRows   = 'c'
@@ -54,9 +54,9 @@ const (
 	LifeRows    = 'l'
 )
 
-// Reached says how far somebody has come who reads all rows in the order of their keys. The answer
-// is a part of kv.Partitions: 512 of 1,024 means that half is read. Notes count as the first half,
-// and the values of noted records as the second. All other rows are few.
+// ScanProgress estimates the progress of a scan in key order that has reached row, as a fraction of
+// kv.Partitions: 512 of 1,024 is half. Hints count as the first half and their values as the second. Other
+// rows are negligible.
 func Reached(row []byte) kv.Partition {
 	switch {
 	case len(row) > 2 && row[0] == EntryRows:
@@ -80,7 +80,7 @@ func (m *Meta) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeMeta decodes what Append made. It returns false for anything else.
+// DecodeMeta decodes the output of Meta.Append. It returns false for anything else.
 func DecodeMeta(b []byte) (m Meta, ok bool) {
 	if len(b) != 40 && len(b) != 48 {
 		return m, false
@@ -95,25 +95,25 @@ func DecodeMeta(b []byte) (m Meta, ok bool) {
 
 // The functions below build the keys of rows. A key is valid until the next one is built.
 
-// NumberedKey is the kind of the row, then the numbers.
+// NumberedKey returns the kind byte followed by the numbers.
 func (c *Journal) NumberedKey(kind byte, numbers ...uint16) []byte {
 	c.keyBuf = appendNumbers(append(c.keyBuf[:0], kind), numbers...)
 	return c.keyBuf
 }
 
-// LongKey is the kind of the row, then one long number.
+// LongKey returns the kind byte followed by a 64-bit number.
 func (c *Journal) LongKey(kind byte, n uint64) []byte {
 	c.keyBuf = binary.BigEndian.AppendUint64(append(c.keyBuf[:0], kind), n)
 	return c.keyBuf
 }
 
-// NoteKey is the key of a note (EntryRows), or of the value of its record (ValueRows).
+// HintKey returns the key of a hint (EntryRows) or of its value (ValueRows).
 func (c *Journal) NoteKey(kind byte, db kv.DB, hash kv.Hash, key []byte) []byte {
-	c.keyBuf = appendNoteKey(c.keyBuf[:0], kind, db, hash, key)
+	c.keyBuf = appendHintKey(c.keyBuf[:0], kind, db, hash, key)
 	return c.keyBuf
 }
 
-func appendNoteKey(b []byte, kind byte, db kv.DB, hash kv.Hash, key []byte) []byte {
+func appendHintKey(b []byte, kind byte, db kv.DB, hash kv.Hash, key []byte) []byte {
 	b = appendNumbers(append(b, kind), uint16(hash.Partition()), uint16(db))
 	return append(binary.BigEndian.AppendUint64(b, uint64(hash)), key...)
 }

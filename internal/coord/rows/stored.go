@@ -9,21 +9,20 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// Stored looks up a row on the journal's disk. Its methods say what the rows mean. Everything in
-// this file is for tests, so that they need not know the layout.
+// Stored looks up a row in a journal. Its methods decode the rows, so that tests need not know the format.
 type Stored func(key []byte) (row []byte, there bool)
 
-// Hint is what the journal's disk says about a key.
+// Hint is a key's state in the journal.
 type Hint struct {
-	Head       kv.Head         // of the record that is owed; zero if there is no note
-	Owed, Held reqtable.Copies // those that lack the record, and those that have confirmed it
+	Head       kv.Head         // of the hinted record; zero if there is no hint
+	Owed, Held reqtable.Copies // replicas that lack the record, and that have acknowledged it
 	Record     bool            // the journal has the value too
 	Value      []byte
-	Flushed    kv.Version // the key's database was emptied up to this version
+	Flushed    kv.Version // the key's database was flushed up to this version
 }
 
-// Whole is the head of the noted record if the journal can give the whole record: it is a delete,
-// or its value is there and undamaged. Otherwise Whole is zero.
+// Whole returns the hinted head if the journal has the complete record: a tombstone, or an intact value.
+// Otherwise it returns the zero head.
 func (n *Hint) Whole() kv.Head {
 	h := n.Head
 	if h.Kind == kv.Tombstone || n.Record && kv.Checksum(h.Kind, h.Expiry, n.Value) == h.Checksum {
@@ -32,9 +31,9 @@ func (n *Hint) Whole() kv.Head {
 	return kv.Head{}
 }
 
-// Note is what the disk says about a key.
+// Hint returns the key's stored state.
 func (rows Stored) Note(db kv.DB, key []byte) (n Hint) {
-	at := appendNoteKey(nil, EntryRows, db, kv.HashKey(db, key), key)
+	at := appendHintKey(nil, EntryRows, db, kv.HashKey(db, key), key)
 	if row, ok := rows(at); ok {
 		n = ReadRow(at, row).Hint
 		n.Value, n.Record = rows(RecordKey(db, key))
@@ -46,13 +45,13 @@ func (rows Stored) Note(db kv.DB, key []byte) (n Hint) {
 	return n
 }
 
-// Dirty reports whether the server's copy of the partition is marked.
+// Dirty reports whether the server's replica of the partition is flagged dirty.
 func (rows Stored) Dirty(n placement.Server, p kv.Partition) bool {
 	_, ok := rows(appendNumbers([]byte{DirtyRows}, uint16(n), uint16(p)))
 	return ok
 }
 
-// Applied is the highest apply sequence that the disk knows of a server; 0 if it knows none.
+// Applied returns the server's stored apply sequence, or 0.
 func (rows Stored) Applied(n placement.Server) uint64 {
 	if row, ok := rows(appendNumbers([]byte{AppliedRows}, uint16(n))); ok {
 		return binary.LittleEndian.Uint64(row[16:])
@@ -60,25 +59,25 @@ func (rows Stored) Applied(n placement.Server) uint64 {
 	return 0
 }
 
-// Apart is how far the wall clock was ahead of expiry time, in milliseconds.
+// WallOffset returns the stored difference between the wall clock and expiry time, in milliseconds.
 func (rows Stored) Apart() int64 {
 	row, _ := rows(MetaKey)
 	m, _ := DecodeMeta(row)
 	return m.Apart
 }
 
-// RecordKey is the key of the row that holds the value of a noted record.
+// RecordKey returns the key of the row that holds a hinted record's value.
 func RecordKey(db kv.DB, key []byte) []byte {
-	return appendNoteKey(nil, ValueRows, db, kv.HashKey(db, key), key)
+	return appendHintKey(nil, ValueRows, db, kv.HashKey(db, key), key)
 }
 
-// The kinds of rows that tests can tell from each other.
+// Row kinds that tests distinguish.
 const (
 	RowHint    = EntryRows
-	RowRecord  = ValueRows   // the value of a noted record
-	RowDirty   = DirtyRows   // a mark
-	RowFlush   = FlushRows   // up to which version a database was emptied
-	RowSuspect = SuspectRows // versions that a crash of the router left in doubt
+	RowRecord  = ValueRows   // a hinted record's value
+	RowDirty   = DirtyRows   // a dirty flag
+	RowFlush   = FlushRows   // a database's flush version
+	RowSuspect = SuspectRows // versions left unsettled by a router crash
 )
 
 // Row is one row, decoded.
@@ -87,10 +86,10 @@ type Row struct {
 	Partition kv.Partition // of RowHint and RowRecord
 	DB        kv.DB        // of RowHint, RowRecord and RowFlush
 	Key       []byte       // the client's key, of RowHint and RowRecord
-	Hint      Hint         // RowHint sets Head, Owed and Held; RowFlush sets Flushed
+	Hint      Hint         // RowHint sets Head, Owed and Acked; RowFlush sets Flushed
 }
 
-// ReadRow decodes a row. Without a value, it returns what the key alone says.
+// ReadRow decodes a row. If value is empty, it decodes only the key.
 func ReadRow(key, value []byte) Row {
 	if bytes.Equal(key, ScrubKey) {
 		return Row{}
@@ -98,7 +97,7 @@ func ReadRow(key, value []byte) Row {
 	r := Row{Kind: key[0]}
 	switch r.Kind {
 	case RowHint, RowRecord:
-		if len(key) < 13 { // no row, but the end of a range
+		if len(key) < 13 { // not a row, but a range bound
 			return r
 		}
 		r.Partition, r.DB, r.Key = kv.Partition(binary.BigEndian.Uint16(key[1:])), kv.DB(binary.BigEndian.Uint16(key[3:])), key[13:]

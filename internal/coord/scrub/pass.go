@@ -17,24 +17,27 @@ const (
 	firstPassMillis = 10 * 60_000
 	// saveMillis is the time between two writes of the progress to the journal.
 	saveMillis = 10_000
-	// retryMillis is how long a pass waits when the servers of all remaining copies are unavailable.
+	// retryMillis is how long a pass waits when the servers of all remaining replicas are unavailable.
 	retryMillis = 500
-	// minReadBytes is the least that the throttle charges for a value or a request: a disk reads whole blocks.
+	// minReadBytes is the minimum that the throttle charges for a value or a request, because disks read
+	// whole blocks.
 	minReadBytes = 4096
 )
 
 // pass is the progress of the scrub. The journal keeps it, so a pass continues after a restart or failover.
-// A pass is complete only when every copy was verified. Copies on unavailable servers are left until last.
+// A pass is complete only when every replica was verified. Replicas on unavailable servers are left until
+// last.
 type pass struct {
 	status.Scrub                                // its times are expiry times
 	verified     [kv.Partitions]reqtable.Copies // in the running pass
-	next         kv.Partition                   // where the search for an unverified copy continues
-	dueMicros    int64                          // steady time before which the pass sends nothing
-	savedAt      int64                          // steady milliseconds
+	next         kv.Partition                   // where the search for an unverified replica continues
+	dueMicros    int64                          // monotonic time before which the pass sends nothing
+	savedAt      int64                          // monotonic milliseconds
 	startSeq     uint64                         // journal sequence of the row that has the start of the pass
 }
 
-// Start begins an unthrottled pass. It replaces a running one, whose verified copies may have changed since.
+// Start begins an unthrottled pass. It replaces a running one, whose verified replicas may have changed
+// since.
 func (c *Scrubber) Start() { c.beginPass(true) }
 
 // StartSeq returns the journal sequence at which the start of the latest pass is durable.
@@ -54,7 +57,7 @@ func (c *Scrubber) schedulePass() {
 	if interval == 0 || c.pass.Running || c.Failed || c.Time.MonoMillis < min(interval, firstPassMillis) {
 		return
 	}
-	for i := range c.Peers.Servers { // a router that must not serve has no sessions
+	for i := range c.Peers.Servers { // a fenced router has no sessions
 		if canVerify(&c.Peers.Servers[i]) && c.Time.Expiry-c.pass.Last.Finished >= interval {
 			c.beginPass(false)
 			return
@@ -96,7 +99,7 @@ func (c *Scrubber) advancePass() {
 	c.Event(step.Event{Kind: step.EventScrubbed, N: int64(p.Last.Values)})
 }
 
-// beginNextScan starts the scan of an unverified copy whose server is available, and reports whether there is
+// beginNextScan starts scanning an unverified replica on an available server, and reports whether there is
 // one.
 func (c *Scrubber) beginNextScan() bool {
 	p := &c.pass
@@ -121,8 +124,8 @@ func (c *Scrubber) throttlePass(f *wire.Frame) {
 	}
 }
 
-// CopiesChanged updates the pass after a copy has joined or left the partition. Another server's copy may take
-// the place of one that has left, and must be verified itself.
+// CopiesChanged updates the pass after a replica was added to or dropped from the partition. Another server
+// may reuse a dropped replica's index, and must be verified itself.
 func (c *Scrubber) CopiesChanged(p kv.Partition) {
 	c.pass.verified[p] &= c.AllCopies(p)
 	if s := &c.scans[passScan]; s.partition == p && c.Places.Copy(p, s.server) < 0 {
@@ -146,13 +149,13 @@ func (c *Scrubber) Status() status.Scrub {
 	}
 	if s.Running {
 		s.Verified, s.Copies = c.countCopies()
-		s.Waits = c.obstacle()
+		s.Waits = c.describeBlocker()
 	}
 	return s
 }
 
-// obstacle names a server that keeps the pass from completing; it is empty if there is none.
-func (c *Scrubber) obstacle() string {
+// describeBlocker names a server that keeps the pass from completing, or returns "".
+func (c *Scrubber) describeBlocker() string {
 	for p := range kv.Partition(kv.Partitions) {
 		for copy := range (c.AllCopies(p) &^ c.pass.verified[p]).All() {
 			switch s := c.Peers.ServerOf(p, copy); {

@@ -24,8 +24,8 @@ const (
 	interrupted
 )
 
-// scan verifies one server's copy of a partition, page by page. If a page has corrupt values, the scan repairs
-// them and verifies the page again: only the disk can show that a repair has worked.
+// scan verifies one server's replica of a partition, page by page. If a page has corrupt values, the scan
+// repairs them and verifies the page again, because only the disk can show that a repair has worked.
 type scan struct {
 	phase     phase
 	partition kv.Partition
@@ -99,7 +99,7 @@ func (c *Scrubber) Repaired(from peers.From) {
 	c.scans[from.Number()].repairing, c.wanted = false, true
 }
 
-// Gone implements peers.Caller.
+// OnDisconnect implements peers.Caller.
 func (c *Scrubber) Gone(t *peers.Call, _ *peers.Server) {
 	if s := &c.scans[t.From.Number()]; s.gen == t.Gen {
 		s.interrupt()
@@ -107,7 +107,7 @@ func (c *Scrubber) Gone(t *peers.Call, _ *peers.Server) {
 	}
 }
 
-// Answered implements peers.Caller.
+// OnResponse implements peers.Caller.
 func (c *Scrubber) Answered(t *peers.Call, _ *peers.Server, f *wire.Frame) {
 	s := &c.scans[t.From.Number()]
 	if s.gen != t.Gen {

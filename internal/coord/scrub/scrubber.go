@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// passScan is the number of the pass's scan. The scans before it belong to the check, one for each copy.
+	// passScan is the index of the pass's scan. The scans before it belong to the check, one per replica.
 	passScan = placement.MaxCopies
-	// MaxRepairs is how many keys the scrubber has under repair at most: one for each scan.
+	// MaxRepairs is the maximum number of keys that the scrubber has under repair: one per scan.
 	MaxRepairs = passScan + 1
 )
 
@@ -23,7 +23,8 @@ type Scrubber struct {
 	peers.Patient
 	Journal *rows.Journal
 	Peers   *peers.Peers
-	// Repair starts the repair of a key, which rewrites the corrupt copies. Call Repaired when it has ended.
+	// Repair starts the repair of a key, which rewrites the corrupt replicas. Call Repaired when it has
+	// ended.
 	Repair func(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt reqtable.Copies)
 
 	scans  [MaxRepairs]scan
@@ -57,18 +58,18 @@ func (c *Scrubber) Abandon() {
 	}
 }
 
-// Result is how far a check has come.
+// Result is the state of a check.
 type Result uint8
 
 // The results, from best to worst.
 const (
 	Intact      Result = iota // every value is intact, if necessary after its repair
-	Pending                   // the check goes on
+	Pending                   // the check is still running
 	Interrupted               // a server has disconnected, or can't verify
 	Corrupt                   // a corrupt value could not be repaired
 )
 
-// BeginCheck starts to verify these copies of a partition, in parallel and unthrottled.
+// BeginCheck starts verifying these replicas of a partition, in parallel and unthrottled.
 func (c *Scrubber) BeginCheck(p kv.Partition, copies reqtable.Copies) {
 	c.CancelCheck()
 	for copy := range copies.All() {
@@ -84,7 +85,7 @@ func (c *Scrubber) CancelCheck() {
 	}
 }
 
-// CheckResult returns the worst result of the check's copies, and the server of that copy.
+// CheckResult returns the worst result among the check's replicas, and that replica's server.
 func (c *Scrubber) CheckResult() (worst Result, server placement.Server) {
 	for number := range passScan {
 		if s := &c.scans[number]; s.result() > worst {

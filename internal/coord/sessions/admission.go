@@ -13,20 +13,18 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Admission lets requests wait in the order in which they came. There are four reasons:
+// Admission holds requests back, in FIFO order, for four reasons:
 //
-//  1. No server has ever connected to a router with this journal. So it may be an empty volume that
-//     was mounted in place of the right one.
-//  2. The router stood still for so long that its servers may have left for another one
-//     (peers.Doubt).
-//  3. The router has just started, and the servers of the key have not connected yet.
-//  4. A copy of the key's partition is about to join or leave: for some milliseconds.
+//  1. No server has ever connected to a router with this journal, so it may be an empty volume that was
+//     mounted by mistake.
+//  2. The router was paused for so long that its servers may have switched to another (peers.Doubt).
+//  3. The router has just started, and the key's servers have not connected yet.
+//  4. Rebalancing is about to add or drop a replica of the key's partition, which takes milliseconds.
 //
-// No request waits for longer than --away-after. After that, those with the third reason go on
-// without the servers. The others get an error that says why, until a server has connected or
-// answered.
+// No request waits longer than --away-after. Then, in the third case, it proceeds without the servers. In
+// the first two, requests fail with the reason until a server has connected or responded.
 //
-// Rejected: NOSERVER at once, after which no client library tries again.
+// Rejected: an immediate NOSERVER, which no client library retries.
 type Admission struct {
 	*step.Base
 	Journal *rows.Journal
@@ -36,30 +34,30 @@ type Admission struct {
 	Rounds  *rounds.Rounds
 	Queries *rounds.Queries
 
-	shut reqtable.PartitionSet // partitions whose requests wait
-	held reqtable.PartitionSet // those whose copies are about to change: see Hold
-	// Crossing has the partitions of waiting steps over several keys. Other requests for them wait
-	// too, so that they don't overtake the step.
+	blocked reqtable.PartitionSet // partitions whose requests wait
+	held    reqtable.PartitionSet // partitions whose replicas are about to change: see Hold
+	// TxnPartitions is the partitions of waiting transactions. Other requests for them wait too, so that
+	// they do not overtake a transaction.
 	Crossing reqtable.PartitionSet
-	until    int64             // when the waiting ends, in steady milliseconds
-	Queue    []*rounds.Request // requests that wait, oldest first
+	until    int64             // end of the wait, in monotonic milliseconds
+	Queue    []*rounds.Request // waiting requests, oldest first
 }
 
-// HoldAll lets all requests wait for servers, from now on for --away-after at most.
+// HoldAll makes all requests wait for servers, for at most --away-after from now.
 func (c *Admission) HoldAll() {
-	for i := range c.shut {
-		c.shut[i] = ^uint64(0)
+	for i := range c.blocked {
+		c.blocked[i] = ^uint64(0)
 	}
 	c.until = c.Time.MonoMillis + c.Config.AwayMillis
 }
 
-// Hold lets the requests for a partition wait until Release.
+// Hold makes a partition's requests wait until Release.
 func (c *Admission) Hold(p kv.Partition) {
-	c.shut.Add(p)
+	c.blocked.Add(p)
 	c.held.Add(p)
 }
 
-// Release ends that.
+// Release ends a Hold.
 func (c *Admission) Release(p kv.Partition) {
 	if c.held.Has(p) {
 		c.held.Remove(p)
@@ -67,25 +65,24 @@ func (c *Admission) Release(p kv.Partition) {
 	}
 }
 
-// Enter begins a request or lets it wait. If it has to wait and the time for that is over, it gets
-// an error.
+// Enter starts a request or queues it. If it would have to wait beyond the timeout, it fails.
 func (c *Admission) Enter(r *rounds.Request) {
-	if !c.waitsOutside(r) {
+	if !c.mustWait(r) {
 		c.start(r)
 		return
 	}
-	if why := c.barred(); why != fault.OK && c.Time.MonoMillis >= c.until {
+	if why := c.blockReason(); why != fault.OK && c.Time.MonoMillis >= c.until {
 		c.Work.Reply(r, why)
 		return
 	}
-	c.wait(r)
+	c.enqueue(r)
 }
 
-// abandon forgets all requests that wait.
+// abandon drops all waiting requests.
 func (c *Admission) abandon() { c.Queue, c.Crossing = c.Queue[:0], reqtable.PartitionSet{} }
 
-// wait puts a request at the end of the line.
-func (c *Admission) wait(r *rounds.Request) {
+// enqueue appends a request to the queue.
+func (c *Admission) enqueue(r *rounds.Request) {
 	c.Queue = append(c.Queue, r)
 	if t := r.Txn; t != nil {
 		for i := range t.Keys {
@@ -94,24 +91,24 @@ func (c *Admission) wait(r *rounds.Request) {
 	}
 }
 
-// waitsOutside reports whether the request must not begin yet. A flush needs no server, so it waits
-// only while nobody may be served. DS WHY never waits: it says what is known now.
-func (c *Admission) waitsOutside(r *rounds.Request) bool {
+// mustWait reports whether the request cannot start yet. A flush needs no server, so it waits only while
+// all requests are blocked. DS WHY never waits, because it reports the current state.
+func (c *Admission) mustWait(r *rounds.Request) bool {
 	switch t := r.Txn; {
 	case t != nil && len(t.Keys) == 0:
-		return c.barred() != fault.OK
+		return c.blockReason() != fault.OK
 	case r.Op == step.OpWhy:
 		return false
 	case t != nil:
 		return slices.ContainsFunc(t.Keys, func(h rounds.LockedKey) bool {
-			return c.shut.Has(h.Hash.Partition()) || c.Crossing.Has(h.Hash.Partition())
+			return c.blocked.Has(h.Hash.Partition()) || c.Crossing.Has(h.Hash.Partition())
 		})
 	}
-	return c.shut.Has(r.Partition) || c.Crossing.Has(r.Partition)
+	return c.blocked.Has(r.Partition) || c.Crossing.Has(r.Partition)
 }
 
-// barred returns the reason why nobody may be served yet, or fault.OK if there is none.
-func (c *Admission) barred() fault.Kind {
+// blockReason returns the reason why no request may be served yet, or fault.OK.
+func (c *Admission) blockReason() fault.Kind {
 	switch {
 	case !c.Serves:
 		return fault.Busy
@@ -123,36 +120,35 @@ func (c *Admission) barred() fault.Kind {
 	return fault.OK
 }
 
-// Admit begins the requests that need not wait any longer. Those that have waited for too long
-// get an error.
+// Admit starts the requests that no longer need to wait, and fails those that have timed out.
 func (c *Admission) Admit() {
-	if c.shut.Empty() {
+	if c.blocked.Empty() {
 		return
 	}
-	why, over := c.barred(), c.Time.MonoMillis >= c.until
+	why, timedOut := c.blockReason(), c.Time.MonoMillis >= c.until
 	for p := range kv.Partition(kv.Partitions) {
-		if why == fault.OK && !c.held.Has(p) && (over || c.spokenFor(p)) {
-			c.shut.Remove(p)
+		if why == fault.OK && !c.held.Has(p) && (timedOut || c.readable(p)) {
+			c.blocked.Remove(p)
 		}
 	}
-	line := c.Queue
+	queue := c.Queue
 	c.Queue, c.Crossing = c.Queue[:0], reqtable.PartitionSet{}
-	for _, r := range line {
-		r.Born = c.Time.LastMono // the wait is not latency
+	for _, r := range queue {
+		r.Born = c.Time.LastMono // the wait does not count as latency
 		switch {
-		case !c.waitsOutside(r):
+		case !c.mustWait(r):
 			c.start(r)
-		case over && why != fault.OK:
+		case timedOut && why != fault.OK:
 			c.Work.Reply(r, why)
 		default:
-			c.wait(r)
+			c.enqueue(r)
 		}
 	}
 }
 
-// spokenFor reports whether the partition can be read: one of its servers is connected and owed
-// nothing at all, or all of them are connected.
-func (c *Admission) spokenFor(p kv.Partition) bool {
+// readable reports whether the partition can be read: one of its servers is connected and has no pending
+// replication at all, or all of them are connected.
+func (c *Admission) readable(p kv.Partition) bool {
 	for i := range c.AllCopies(p).All() {
 		if s := c.Peers.ServerOf(p, i); s.Phase == peers.SessionReady && s.Owed == 0 && s.DirtyCount == 0 {
 			return true
@@ -161,7 +157,7 @@ func (c *Admission) spokenFor(p kv.Partition) bool {
 	return c.Peers.ReadyCopies(p) == c.AllCopies(p)
 }
 
-// start begins a request. A command joins the queue of its key.
+// start dispatches a request to its key queue, to Queries or to Txns.
 func (c *Admission) start(r *rounds.Request) {
 	if r.Op == step.OpCommand {
 		c.Rounds.Join(r)
@@ -176,8 +172,8 @@ func (c *Admission) start(r *rounds.Request) {
 	c.Rounds.Txns.StartTogether(o, r.Txn)
 }
 
-// TickDoubt ends the wait of those that are finished but held back, while the router may have been
-// replaced (peers.Doubt). If no server has answered within --away-after, their clients are told.
+// TickDoubt fails the finished requests that are held back by a peers.Doubt, if no server has responded
+// within --away-after.
 func (c *Admission) TickDoubt() {
 	if c.Peers.Doubt.On && c.Time.MonoMillis >= c.until {
 		c.Rounds.WakeDoubted()

@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Fencing decides whether this router may serve, by what servers know of their router (fencing).
+// Fencing decides whether this router may serve, based on the router state that servers remember.
 type Fencing struct {
 	*step.Base
 	Journal  *rows.Journal
@@ -28,7 +28,7 @@ type Fencing struct {
 	Scrubber *scrub.Scrubber
 
 	Fenced   Fenced
-	earlier  Fenced // what was found since the latest adoption, as the journal remembers it
+	stored   Fenced // the reason stored in the journal since the latest adoption
 	Adoption Adoption
 	Mismatch GeometryMismatch
 }
@@ -36,16 +36,16 @@ type Fencing struct {
 // Fenced is the reason why a router must not serve.
 type Fenced uint8
 
-// The reasons. All of them come from what a server knows.
+// Reasons for fencing. All are derived from a server's state.
 const (
-	Unfenced       Fenced = iota // there is none: the router may serve
-	FencedLost                   // the server is of another cluster, and this journal never knew it
+	Unfenced       Fenced = iota // the router may serve
+	FencedLost                   // the server belongs to another cluster, and this journal never knew it
 	FencedOther                  // the server knows another journal of this cluster
 	FencedOlder                  // the server knows a later state of this journal
-	FencedReplaced               // the server was this router's, and has turned to another one
+	FencedReplaced               // the server has switched from this router to another
 )
 
-// String says what is wrong, and what to do.
+// String describes the problem and its remedy.
 func (u Fenced) String() string {
 	switch u {
 	case FencedLost:
@@ -63,22 +63,21 @@ func (u Fenced) String() string {
 	return "fit to serve"
 }
 
-// FencingState says whether the router may serve, and what it waits for.
+// FencingState reports whether the router may serve, and what it is waiting for.
 type FencingState struct {
 	Fenced   Fenced
-	Asking   bool   // it asks all servers what they know, and serves nobody before
-	Missing  uint64 // while asking: servers that have not reported yet, one bit each
-	Conflict bool   // while asking: servers of different clusters have reported
+	Asking   bool   // an adoption is collecting the servers' reports, and no client is served
+	Missing  uint64 // while collecting: bitmap of the servers that have not reported
+	Conflict bool   // while collecting: servers of different clusters have reported
 	Mismatch GeometryMismatch
 }
 
-// Idle reports whether no client is served: this router must not serve, or is still asking the
-// servers.
+// Suspended reports whether clients are refused because the router is fenced or is collecting reports.
 func (c *Fencing) Idle() bool { return c.Fenced != Unfenced || c.Adoption.Asking }
 
-// compareRouter compares what a server knows of its router with what this router is, and returns
-// Unfenced if they agree. Servers are told only what the journal has on disk. So a server that knows
-// more has met another router, or a later state of this one.
+// compareRouter checks a server's record of its router against this router, and returns Unfenced if they
+// agree. Servers learn only durable journal state, so one that knows more has met another router, or a
+// later state of this one.
 func (c *Fencing) compareRouter(s *peers.Server, ses *wire.Session) Fenced {
 	switch {
 	case ses.Cluster.IsZero():
@@ -87,14 +86,14 @@ func (c *Fencing) compareRouter(s *peers.Server, ses *wire.Session) Fenced {
 		if s.Store.IsZero() && c.History.Adopted.Epoch == 0 && (c.Peers.Members.Held(s.Number) > 0 || c.History.NeverServed()) {
 			return FencedLost
 		}
-		return Unfenced // the server is wrong, not the router: refusal tells it so
-	case ses.Highest.Epoch() > c.Config.Epoch: // it has records of a later router
+		return Unfenced // the server is at fault, and checkSession refuses it
+	case ses.Highest.Epoch() > c.Config.Epoch: // it has records from a later router
 	case ses.Journal != c.Config.Journal:
 		if ses.Epoch < c.History.Adopted.Epoch {
-			return Unfenced // it comes from before the adoption
+			return Unfenced // it predates the adoption
 		}
 	case ses.Epoch < c.Config.Epoch:
-		l, ok := c.Lives.lifeOf(ses.Epoch)
+		l, ok := c.Lives.find(ses.Epoch)
 		if ok && ses.JournalSequence <= l.Seq && !c.unknownVersion(ses, l.Ceiling) && !c.unknownFlush(ses.Flushes) {
 			return Unfenced
 		}
@@ -111,8 +110,8 @@ func (c *Fencing) compareRouter(s *peers.Server, ses *wire.Session) Fenced {
 	return FencedOlder
 }
 
-// unknownVersion reports whether the server has a version that carries this router's id, but is
-// above the ceiling: the highest that this journal's router can have made.
+// unknownVersion reports whether the server has a version with this router's ID above ceiling, the highest
+// that this journal's router can have assigned.
 func (c *Fencing) unknownVersion(ses *wire.Session, ceiling uint64) bool {
 	return ses.Highest.Router == c.Config.Router && ses.Highest.Seq > ceiling
 }
@@ -133,11 +132,11 @@ func (c *Fencing) unknownFlush(table []byte) bool {
 	return false
 }
 
-// halt ends the service at once, for a reason that server s has shown. With --adopt, a router that
-// was not replaced asks all servers what they know, and then adopts them.
-func (c *Fencing) halt(why Fenced, s placement.Server) {
+// fence stops serving immediately, for a reason that server s has revealed. With --adopt, a router that was
+// not replaced starts an adoption instead.
+func (c *Fencing) fence(why Fenced, s placement.Server) {
 	c.Event(step.Event{Kind: step.EventFenced, Server: s, N: int64(why)})
-	c.remember(why)
+	c.persistFence(why)
 	c.Abandon()
 	if c.Config.Adopt && why != FencedReplaced {
 		c.Adoption = Adoption{Asking: true, needed: true}
@@ -146,45 +145,43 @@ func (c *Fencing) halt(why Fenced, s placement.Server) {
 	c.Fenced = why
 }
 
-// remember writes to the journal what a server has shown, if later starts must know it (lasts). The
-// server may not show it again: it learns the journal's sequence from heartbeats, and a loss of
-// power can take the latest.
-func (c *Fencing) remember(why Fenced) {
-	if why.lasts() && c.earlier == Unfenced {
-		c.earlier = why
+// persistFence writes the reason to the journal if later starts must know it. The server may not reveal it
+// again: it learns the journal's sequence from heartbeats, and a power loss can erase the latest.
+func (c *Fencing) persistFence(why Fenced) {
+	if why.isPersistent() && c.stored == Unfenced {
+		c.stored = why
 		c.Journal.Put(rows.FencedKey, []byte{byte(why)})
 	}
 }
 
-// lasts reports whether the journal must remember the reason until an adoption. These are the cases
-// in which this journal may have the same id as the latest one. Each start raises its epoch and
-// sequence, so after some starts it would look like the latest. In the other cases the ids differ,
-// which servers show every time.
-func (u Fenced) lasts() bool { return u == FencedOlder || u == FencedReplaced }
+// isPersistent reports whether the journal must keep the reason until an adoption. In these cases this
+// journal may have the same ID as the latest one. Each start raises its epoch and sequence, so after a few
+// starts it would look like the latest. In the other cases the IDs differ, which servers reveal every time.
+func (u Fenced) isPersistent() bool { return u == FencedOlder || u == FencedReplaced }
 
-// RestoreFenced takes the row that remember wrote. It reports whether the row is undamaged.
+// RestoreFenced loads the row that persistFence wrote, and reports whether it is valid.
 func (c *Fencing) RestoreFenced(b []byte) bool {
-	if len(b) != 1 || !Fenced(b[0]).lasts() {
+	if len(b) != 1 || !Fenced(b[0]).isPersistent() {
 		return false
 	}
-	c.earlier = Fenced(b[0])
+	c.stored = Fenced(b[0])
 	return true
 }
 
-// Condemn is called at the start, and applies what an earlier start has found: the router must not
-// serve, or has to adopt the servers first.
+// ApplyStoredFence applies a stored reason at startup: the router is fenced, or must adopt the servers
+// first.
 func (c *Fencing) Condemn() {
 	switch {
-	case c.earlier == Unfenced:
+	case c.stored == Unfenced:
 	case c.Adoption.Asking:
 		c.Adoption.needed = true
 	default:
-		c.Fenced = c.earlier
+		c.Fenced = c.stored
 	}
 }
 
-// Abandon answers all clients that wait, drops everything under way, and closes all connections of
-// servers. Writes under way are left as a crash would leave them: some copies may have them.
+// Abandon fails all waiting clients, drops all work in progress and closes all server connections. Writes
+// in progress are left as after a crash: some replicas may have them.
 func (c *Fencing) Abandon() {
 	c.Work.Abandon(fault.NotServing)
 	c.Door.abandon()
@@ -200,11 +197,11 @@ func (c *Fencing) Abandon() {
 	}
 }
 
-// Frame takes any frame of a server but its hello.
+// HandleFrame processes any server frame other than the hello.
 func (c *Fencing) Frame(in *step.Input) {
 	i, known := c.Peers.Links[in.Link]
 	if !known {
-		return // the connection is being closed, and nothing from it counts any more
+		return // the connection is closing, so its frames are ignored
 	}
 	s := &c.Peers.Servers[i]
 	f := &c.Peers.FrameIn
@@ -215,15 +212,15 @@ func (c *Fencing) Frame(in *step.Input) {
 	s.Heard = c.Time.MonoMillis
 	switch f.Type {
 	case wire.Ready:
-		c.Sessions.welcomeReply(s, f)
+		c.Sessions.handleReady(s, f)
 	case wire.HeartbeatReply:
 		if f.RequestID > c.Peers.Doubt.Beat {
-			c.Sessions.trust()
+			c.Sessions.endDoubt()
 		}
 		s.Told = max(s.Told, f.RequestID)
 		c.Effects.Expired += int64(f.Count)
 		c.Peers.Count(s, f)
-		c.Sessions.roomChanged(s, wire.Room(f.Code))
+		c.Sessions.updateCapacity(s, wire.Room(f.Code))
 	case wire.VictimsReply:
 		c.Peers.Name(s, f)
 	case wire.Goodbye:
@@ -231,7 +228,7 @@ func (c *Fencing) Frame(in *step.Input) {
 	case wire.Refuse:
 		c.Event(step.Event{Kind: step.EventServerRefused, Server: s.Number, N: int64(f.Code)})
 		if f.Code == wire.StaleEpoch {
-			c.halt(FencedReplaced, s.Number)
+			c.fence(FencedReplaced, s.Number)
 			return
 		}
 		c.Sessions.CloseLink(s, "the server refused the session")
@@ -241,14 +238,14 @@ func (c *Fencing) Frame(in *step.Input) {
 			return
 		}
 		for range uint64(f.Count) + 1 {
-			c.Sessions.answer(s, f)
+			c.Sessions.handleResponse(s, f)
 			f.RequestID++
 		}
 	case wire.ReadReply, wire.ListReply, wire.DigestReply, wire.FlushReply, wire.ProbeReply, wire.FillReply, wire.LayoutReply,
 		wire.VerifyReply:
-		c.Sessions.answer(s, f)
+		c.Sessions.handleResponse(s, f)
 	default:
 		c.Sessions.CloseLink(s, "a frame has a type that servers do not send")
 	}
-	c.Sessions.dismiss(s)
+	c.Sessions.closeIfDrained(s)
 }

@@ -12,7 +12,7 @@ type GeometryMismatch struct {
 	Geometry placement.Geometry // of the server that was refused last
 }
 
-// record notes the outcome of checkSettings for a server's hello.
+// record stores the outcome of checkSettings for a server's hello.
 func (m *GeometryMismatch) record(ses *wire.Session, code wire.Refusal) {
 	switch code {
 	case wire.WrongGeometry:

@@ -9,8 +9,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// Hello takes the first frame of a connection. It refuses the server, or begins its session. If the
-// server still has an older connection, that is closed first, and the session waits for its end.
+// HandleHello processes a connection's first frame, and refuses the server or starts its session. If the
+// server has an older connection, that is closed first and the new session waits for its end.
 func (c *Fencing) Hello(in *step.Input) {
 	f := &c.Peers.FrameIn
 	if err := wire.Decode(in.Bytes, f); err != nil || f.Type != wire.Hello {
@@ -18,7 +18,7 @@ func (c *Fencing) Hello(in *step.Input) {
 		return
 	}
 	ses := *f.Session
-	c.hear(&ses)
+	c.observeLayout(&ses)
 	code, text := c.checkSettings(&ses)
 	c.Mismatch.record(&ses, code)
 	if code != 0 {
@@ -27,9 +27,9 @@ func (c *Fencing) Hello(in *step.Input) {
 	}
 	s := c.Peers.At(ses.Number)
 	if why := c.compareRouter(s, &ses); why != Unfenced && c.Fenced == Unfenced && !c.Adoption.Asking {
-		c.halt(why, ses.Number)
+		c.fence(why, ses.Number)
 	}
-	if code, text := c.refusal(s, &ses); code != 0 {
+	if code, text := c.checkSession(s, &ses); code != 0 {
 		c.Peers.RefuseLink(in.Link, ses.Number, code, text)
 		return
 	}
@@ -49,13 +49,13 @@ func (c *Fencing) Hello(in *step.Input) {
 	if s.Next.Link != 0 {
 		c.Effects.Closes = append(c.Effects.Closes, step.Close{Link: s.Next.Link, Reason: "superseded by a newer link"})
 	}
-	ses.Flushes = nil // it points into the input, and is not needed any more
+	ses.Flushes = nil // it aliases the input, and is no longer needed
 	s.Next.Link, s.Next.Session = in.Link, ses
 	c.Sessions.CloseLink(s, "superseded by a newer link of the same store")
 }
 
-// checkSettings checks whether a server fits this cluster's settings. It returns 0 if so, else why
-// the server is refused, with a text for people.
+// checkSettings checks a server's compatibility with this cluster. It returns 0, or a refusal code and a
+// message for the operator.
 func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
 	switch {
 	case c.Failed:
@@ -76,19 +76,20 @@ func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
 	return 0, ""
 }
 
-// refusal checks whether a server may have a session now, by what it knows of its router. It
-// returns what checkSettings does. While servers are being asked, it takes the server's report.
-func (c *Fencing) refusal(s *peers.Server, ses *wire.Session) (wire.Refusal, string) {
+// checkSession checks whether the server may have a session now, given its record of its router. It returns
+// the same values as checkSettings. During an adoption it records the server's report.
+func (c *Fencing) checkSession(s *peers.Server, ses *wire.Session) (wire.Refusal, string) {
 	if c.Fenced != Unfenced {
 		return wire.WrongJournal, c.Fenced.String()
 	}
-	if c.Adoption.Asking { // with the last report, the asking ends
-		c.listen(ses, c.compareRouter(s, ses))
+	if c.Adoption.Asking { // the last report ends the collection
+		c.recordReport(ses, c.compareRouter(s, ses))
 	}
 	switch {
 	case c.Adoption.Asking:
 		return wire.NotServing, "the router asks all servers who they are, before it serves: its health check says whom it misses"
-	case !c.Peers.Members.Has(s) && c.History.NeverServed(): // a spare must not make an empty volume pass for the right one
+	// a standby server must not validate an empty volume
+	case !c.Peers.Members.Has(s) && c.History.NeverServed():
 		return wire.NotServing, "the router waits for a server that has copies, and this one has none"
 	case ses.Cluster != c.Config.Cluster && !ses.Cluster.IsZero():
 		return wire.WrongCluster, "the volume belongs to another cluster: mount the right volume; an empty one joins too, without what this one holds"

@@ -9,22 +9,22 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// maxLives is how many lives are remembered. Beyond that the oldest is forgotten, and the next one
-// stands in for it.
-const maxLives = 64
+// maxIncarnations limits the stored incarnations. Beyond it the oldest is dropped, and its successor stands
+// in for it.
+const maxIncarnations = 64
 
-// Incarnation is one run of a router on this journal, with the most that servers can have learned from it.
-// A server that knows more has met another router.
+// Incarnation is one run of a router on this journal, with upper bounds on what servers can have learned
+// from it. A server that knows more has met another router.
 //
-// Say that an old copy of the volume was restored. In it, the router of epoch 3 ended at sequence
-// 80 of the journal. A server remembers epoch 3 and sequence 100. So the latest volume is another
-// one. The present sequence of the journal could not show that: it rises with every start, so the
-// old volume would pass for the latest after enough starts.
+// Suppose that an old backup of the volume is restored, in which epoch 3 ended at journal sequence 80. A
+// server remembers epoch 3 and sequence 100, so this volume is not the latest. The journal's current
+// sequence could not show that: it grows with every start, so the old volume would eventually pass for the
+// latest.
 type Incarnation struct {
 	epoch   uint64
-	open    bool   // it is this run; after a start also the run before, until EndLives
-	Seq     uint64 // highest sequence of the journal that servers may have been told
-	Ceiling uint64 // no version above it was made (Seq of kv.Version)
+	open    bool   // the current run, or the previous one until CloseOpen
+	Seq     uint64 // highest journal sequence that servers may know
+	Ceiling uint64 // highest kv.Version.Seq that it can have assigned
 }
 
 // Incarnations are the runs in which a server had a session, oldest first.
@@ -37,7 +37,7 @@ type Incarnations struct {
 	restored rows.Meta // the journal's meta row, as it was found at the start
 }
 
-// Restore takes the row of a life. It reports whether the row is undamaged.
+// Restore loads an incarnation's journal row, and reports whether it is valid.
 func (l *Incarnations) Restore(k, b []byte) bool {
 	if len(k) != 8 || len(b) != 0 && len(b) != 16 {
 		return false
@@ -51,10 +51,9 @@ func (l *Incarnations) Restore(k, b []byte) bool {
 	return true
 }
 
-// lifeOf returns the life of an earlier epoch. If a server remembers that epoch, this is the most
-// that it can know. If the life was forgotten, the next one stands in for it. ok is false if there
-// is none: then no router of that epoch ran on this journal.
-func (c *Incarnations) lifeOf(epoch uint64) (l Incarnation, ok bool) {
+// find returns the incarnation of an earlier epoch, or its successor if it was dropped. ok is false if
+// there is none, which means that no router of that epoch ran on this journal.
+func (c *Incarnations) find(epoch uint64) (l Incarnation, ok bool) {
 	for _, l := range c.List {
 		if l.epoch < epoch {
 			continue
@@ -67,12 +66,12 @@ func (c *Incarnations) lifeOf(epoch uint64) (l Incarnation, ok bool) {
 	return Incarnation{}, false
 }
 
-// EndLives is called at the start. It ends the life before this one, which went as far as the
-// journal was found to be.
+// CloseOpen is called at startup. It closes the previous incarnation with the bounds in the restored meta
+// row.
 func (c *Incarnations) EndLives(restored rows.Meta) {
 	c.restored = restored
-	for len(c.List) > maxLives {
-		c.forgetLives(1)
+	for len(c.List) > maxIncarnations {
+		c.dropOldest(1)
 	}
 	for i := range c.List {
 		l := &c.List[i]
@@ -84,9 +83,9 @@ func (c *Incarnations) EndLives(restored rows.Meta) {
 	}
 }
 
-// beginLife writes down that servers may know this router. The journal has that before the first
-// server is told.
-func (c *Incarnations) beginLife() {
+// recordCurrent writes that servers may know this incarnation. The journal syncs that before the first
+// server is welcomed.
+func (c *Incarnations) recordCurrent() {
 	n := len(c.List)
 	if n > 0 && c.List[n-1].epoch == c.Config.Epoch {
 		return
@@ -95,18 +94,18 @@ func (c *Incarnations) beginLife() {
 	c.Journal.Put(c.Journal.LongKey(rows.LifeRows, c.Config.Epoch))
 }
 
-// forgetFormerLives drops all earlier lives once every server knows this one.
-func (c *Incarnations) forgetFormerLives() {
+// pruneIfSuperseded drops all earlier incarnations once every server knows this one.
+func (c *Incarnations) pruneIfSuperseded() {
 	for i := range c.Peers.Servers {
 		if s := &c.Peers.Servers[i]; !s.Met && c.Peers.Members.Has(s) {
 			return
 		}
 	}
-	c.forgetLives(max(0, len(c.List)-1))
+	c.dropOldest(max(0, len(c.List)-1))
 }
 
-// forgetLives drops the n oldest lives.
-func (c *Incarnations) forgetLives(n int) {
+// dropOldest drops the n oldest incarnations.
+func (c *Incarnations) dropOldest(n int) {
 	for _, l := range c.List[:n] {
 		c.Journal.Del(c.Journal.LongKey(rows.LifeRows, l.epoch))
 	}

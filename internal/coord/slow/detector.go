@@ -1,127 +1,123 @@
 package slow
 
-// Config has the settings of a detector. Times are in milliseconds.
+// Config holds a detector's settings. Times are in milliseconds.
 type Config struct {
-	Misses   int   // so many misses make a server slow
+	Misses   int   // missed deadlines that make a server slow
 	Deadline int64 // of a request
-	// Clean is the clean time: a slow server is trusted again when it has missed no deadline for so
-	// long. It is at least three deadlines.
+	// Clean is the clean time: how long a slow server must meet its deadlines to be trusted again. The
+	// minimum is three deadlines.
 	Clean int64
 }
 
-// Spaced is the least time between two misses that count, and between two comparisons. One short
-// stall delays many requests, and is to count as one miss.
+// MinSpacing returns the minimum time between two counted misses, and between two comparisons. One short
+// stall delays many requests, but must count as one miss.
 func (c Config) Spaced() int64 { return c.Deadline * 2 / 5 }
 
 func (c Config) clean() int64 { return max(c.Clean, 3*c.Deadline) }
 
 const (
-	// relapseTimes says what a relapse is: a server becomes slow again within 4 clean times after
-	// it was trusted again. After a relapse its clean time is twice as long.
-	relapseTimes = 4
-	// mostDoublings is how often the clean time can double. By default it is 5 s at first, and at
-	// most 5 s * 2^4 = 80 s.
-	mostDoublings = 4
+	// relapseFactor defines a relapse: becoming slow again within this many clean times after recovery.
+	// Each relapse doubles the clean time.
+	relapseFactor = 4
+	// maxDoublings limits the backoff. By default the clean time starts at 5 s and reaches at most 5 s *
+	// 2^4 = 80 s.
+	maxDoublings = 4
 )
 
-// Longest is the clean time after the most doublings, in milliseconds.
-func (c Config) Longest() int64 { return c.clean() << mostDoublings }
+// MaxClean returns the clean time after maxDoublings, in milliseconds.
+func (c Config) Longest() int64 { return c.clean() << maxDoublings }
 
-// Detector judges one server. It has no clock: callers pass the time (now) in milliseconds, which
-// never goes back.
+// Detector decides whether one server is slow. Callers pass the time, in monotonic milliseconds.
 //
 // Invariants:
-//  1. A miss counts until a clean time has passed without another one. So a disk that stalls every
-//     few seconds is slow, even if it answers well in between.
-//  2. A slow server is trusted again only if there is evidence. For its clean time there must have
-//     been no miss, no lag and nothing overdue, and an answer must have come in time.
-//  3. A lag counts only together with those just before it. So a pause now and then, which misses no
-//     deadline, does not make a server slow.
+//  1. A miss counts until a clean time passes without another. So a disk that stalls every few seconds
+//     is slow, even if it responds quickly in between.
+//  2. Recovery needs evidence: a clean time without a miss, a lag or an overdue request, and at least
+//     one timely response.
+//  3. Only consecutive lags count. So occasional pauses that miss no deadline do not make a server slow.
 type Detector struct {
-	cfg      Config
-	slow     bool
-	kept     bool // an answer came in time since the latest trouble
-	misses   int
-	lags     int   // how often in a row it was found to lag behind others
-	missed   int64 // when the latest miss was counted
-	trouble  int64 // when a request was last seen to be overdue
-	doubled  int   // how often the clean time has doubled
-	mended   int64 // when the server was last trusted again
-	relapses bool  // the server was trusted again at least once, so mended is valid
+	cfg          Config
+	slow         bool
+	timely       bool // a response was timely since lastTrouble
+	misses       int
+	lags         int   // consecutive comparisons in which it lagged
+	lastMiss     int64 // time of the latest counted miss
+	lastTrouble  int64 // time of the latest overdue request or lag
+	doubled      int   // doublings of the clean time
+	recoveredAt  int64 // time of the latest recovery
+	hasRecovered bool  // recoveredAt is valid
 }
 
-// New returns the detector of a server that is not slow.
+// New returns a detector in the healthy state.
 func New(cfg Config) Detector { return Detector{cfg: cfg} }
 
 // Slow reports whether the server is slow.
 func (d *Detector) Slow() bool { return d.slow }
 
-// Begin begins a new session with the server, which is not slow at first. Relapses are remembered.
+// Begin resets the detector for a new session, but remembers relapses.
 func (d *Detector) Begin(now int64) {
 	if d.slow {
-		d.mended, d.relapses = now, true
+		d.recoveredAt, d.hasRecovered = now, true
 	}
-	d.slow, d.kept, d.misses, d.lags = false, false, 0, 0
+	d.slow, d.timely, d.misses, d.lags = false, false, 0, 0
 }
 
-// Kept notes that an answer came before its deadline.
-func (d *Detector) Kept() { d.kept = true }
+// RecordTimely records a response that met its deadline.
+func (d *Detector) Kept() { d.timely = true }
 
-// miss notes that a request is overdue. It reports whether that has made the server slow.
-func (d *Detector) miss(now int64) (became bool) {
-	d.trouble, d.kept = now, false
-	if d.misses > 0 && now-d.missed < d.cfg.Spaced() {
+// recordMiss records an overdue request, and reports whether the server became slow.
+func (d *Detector) recordMiss(now int64) (became bool) {
+	d.lastTrouble, d.timely = now, false
+	if d.misses > 0 && now-d.lastMiss < d.cfg.Spaced() {
 		return false
 	}
-	if now-d.missed >= d.cfg.clean() {
+	if now-d.lastMiss >= d.cfg.clean() {
 		d.misses = 0
 	}
 	d.misses++
-	d.missed = now
-	return d.misses >= d.cfg.Misses && d.fall(now)
+	d.lastMiss = now
+	return d.misses >= d.cfg.Misses && d.markSlow(now)
 }
 
-// Compared notes whether the server lags far behind others, as of the answers since the last
-// comparison. It reports whether that has made the server slow: it does after as many lags in a row
-// as misses would be needed.
+// RecordComparison records whether the server lagged far behind its peers since the last comparison. It
+// reports whether the server became slow, which takes Config.Misses consecutive lags.
 func (d *Detector) Compared(now int64, lags bool) (became bool) {
 	if !lags {
 		d.lags = 0
 		return false
 	}
-	d.trouble, d.kept = now, false
+	d.lastTrouble, d.timely = now, false
 	d.lags++
-	return d.lags >= d.cfg.Misses && d.fall(now)
+	return d.lags >= d.cfg.Misses && d.markSlow(now)
 }
 
-// fall makes the server slow, and reports whether it was not.
-func (d *Detector) fall(now int64) (became bool) {
+// markSlow makes the server slow, and reports whether that is a change.
+func (d *Detector) markSlow(now int64) (became bool) {
 	if d.slow {
 		return false
 	}
 	d.slow = true
-	if d.relapses && now-d.mended < relapseTimes*d.demanded() {
-		d.doubled = min(d.doubled+1, mostDoublings)
+	if d.hasRecovered && now-d.recoveredAt < relapseFactor*d.requiredClean() {
+		d.doubled = min(d.doubled+1, maxDoublings)
 	} else {
 		d.doubled = 0
 	}
 	return true
 }
 
-// Tick judges the server anew. overdue says that a request is past its deadline and still not
-// answered. As long as that lasts, it counts as one miss after the other. Tick reports whether Slow
-// has changed.
+// Tick re-evaluates the server, and reports whether Slow has changed. overdue is true while a request is
+// past its deadline, which counts as repeated misses.
 func (d *Detector) Tick(now int64, overdue bool) (changed bool) {
 	switch {
 	case overdue:
-		return d.miss(now)
-	case d.slow && d.kept && now-d.trouble >= d.demanded():
+		return d.recordMiss(now)
+	case d.slow && d.timely && now-d.lastTrouble >= d.requiredClean():
 		d.slow, d.misses, d.lags = false, 0, 0
-		d.mended, d.relapses = now, true
+		d.recoveredAt, d.hasRecovered = now, true
 		return true
 	}
 	return false
 }
 
-// demanded is the clean time after which the server is trusted again.
-func (d *Detector) demanded() int64 { return d.cfg.clean() << d.doubled }
+// requiredClean returns the current clean time, including backoff.
+func (d *Detector) requiredClean() int64 { return d.cfg.clean() << d.doubled }

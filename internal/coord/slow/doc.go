@@ -1,6 +1,5 @@
-// Package slow owns the decision whether a server counts as slow.
+// Package slow implements the slow-server detector.
 //
-// A server is slow after it has missed some deadlines, or has lagged far behind the others for a
-// while. Then nothing waits for it any more. It is trusted again after it has done neither for a
-// while.
+// A server becomes slow after missing several deadlines, or after lagging far behind its peers for a while.
+// Requests then stop waiting for it. It is trusted again after a period with neither.
 package slow

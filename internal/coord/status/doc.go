@@ -1,5 +1,5 @@
-// Package status owns what the store says about itself.
+// Package status defines the store's status reports and their encoding.
 //
-// These are the answers to DS SERVERS, DS CONVERGED and DS WHY. The core encodes them, and the
-// router decodes them to answer clients and to give metrics.
+// They are the replies to DS SERVERS, CONVERGED, WHY, RESIZE and SCRUB. The core encodes them, and the
+// router decodes them for clients and metrics.
 package status

@@ -6,11 +6,11 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// ResizeDo is what OpResize does.
+// ResizeAction selects the action of step.OpResize.
 type ResizeDo uint8
 
-// It shows how far the wish has come; replaces it; shows what another one would come to; or has nothing
-// begin to move until there is another one.
+// The actions show the rebalancing progress, set a new target layout, preview a target, or stop new moves
+// until the next target.
 const (
 	ResizeShow ResizeDo = iota
 	ResizeBegin
@@ -18,15 +18,16 @@ const (
 	ResizeStop
 )
 
-// Resize is what OpResize asks for: servers 0 … Servers-1 but for those in Without, one bit each.
+// Resize is the argument of step.OpResize. The target is servers 0 … Servers-1, except those in the bitmap
+// Without.
 type Resize struct {
 	Do          ResizeDo
-	Servers     uint8 // 0: as before
-	Duplication uint8 // SameDuplication: as before
+	Servers     uint8 // 0 leaves the servers unchanged
+	Duplication uint8 // or SameDuplication
 	Without     uint64
 }
 
-// SameDuplication leaves the number of copies as it is.
+// SameDuplication leaves the replication factor unchanged.
 const SameDuplication = 255
 
 // AppendResize encodes r.
@@ -34,20 +35,20 @@ func AppendResize(b []byte, r Resize) []byte {
 	return binary.LittleEndian.AppendUint64(append(b, byte(r.Do), r.Servers, r.Duplication), r.Without)
 }
 
-// DecodeResize reads what AppendResize wrote. It panics if that is malformed.
+// DecodeResize decodes the output of AppendResize. It panics on malformed input.
 func DecodeResize(b []byte) Resize {
 	return Resize{Do: ResizeDo(b[0]), Servers: b[1], Duplication: b[2], Without: binary.LittleEndian.Uint64(b[3:])}
 }
 
-// Resizing is the answer to DS RESIZE.
+// Resizing is the reply to DS RESIZE.
 type Resizing struct {
 	Wish    placement.Target
 	Stopped bool
-	Left    uint32 // copies that have still to move; at least 1 while anything is to be done
-	Moved   uint32 // copies that have moved since the wish was made
-	Bytes   uint64 // about how much has still to be sent
-	Waits   string // why nothing moves; empty: something does, or nothing is left
-	Refused string // why the wish was not taken; then the rest is as before
+	Left    uint32 // replicas still to move; at least 1 while any work remains
+	Moved   uint32 // replicas moved since the target was set
+	Bytes   uint64 // estimate of the data still to be sent
+	Waits   string // why rebalancing is blocked; empty if it is not
+	Refused string // why the target was rejected; the other fields then describe the old one
 }
 
 // AppendResizing encodes r.
@@ -60,7 +61,7 @@ func AppendResizing(b []byte, r *Resizing) []byte {
 	return append(append(append(b, byte(len(r.Waits))), r.Waits...), r.Refused...)
 }
 
-// DecodeResizing reads what AppendResizing wrote. It returns an error if something is missing.
+// DecodeResizing decodes the output of AppendResizing. It returns an error if b is truncated.
 func DecodeResizing(b []byte) (r Resizing, err error) {
 	const fixed = 8 + 2 + 4 + 4 + 8 + 1
 	if len(b) < fixed || len(b) < fixed+int(b[fixed-1]) {

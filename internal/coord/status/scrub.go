@@ -2,7 +2,7 @@ package status
 
 import "encoding/binary"
 
-// ScrubCounts is what a scrub has read and found. A value counts once for each of its copies.
+// ScrubCounts holds a scrub's totals. A value counts once per replica.
 type ScrubCounts struct {
 	Values, Bytes uint64
 	Repaired      uint64 // corrupt values that are intact again
@@ -17,7 +17,7 @@ func (c *ScrubCounts) Add(other ScrubCounts) {
 	c.Unrepaired += other.Unrepaired
 }
 
-// ScrubPass is one pass of the scrub over all copies.
+// ScrubPass is one scrub of all replicas.
 type ScrubPass struct {
 	Number            uint64 // rises with each pass that starts; 0: there was none
 	Started, Finished int64  // Unix milliseconds; 0: not yet
@@ -32,7 +32,7 @@ type Scrub struct {
 	Last      ScrubPass // the latest pass that completed
 
 	// Of a running pass:
-	Verified, Copies uint32 // copies of partitions: verified so far, and all
+	Verified, Copies uint32 // partition replicas verified so far, and in total
 	Waits            string // why the pass can't complete now; empty if it can
 }
 
@@ -53,7 +53,7 @@ func AppendScrub(b []byte, s *Scrub) []byte {
 	return append(b, s.Waits...)
 }
 
-// DecodeScrub reads what AppendScrub wrote. It returns an error if b is truncated.
+// DecodeScrub decodes the output of AppendScrub. It returns an error if b is truncated.
 func DecodeScrub(b []byte) (Scrub, error) {
 	var f scrubFixed
 	n, err := binary.Decode(b, binary.LittleEndian, &f)

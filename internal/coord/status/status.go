@@ -9,17 +9,17 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// State is how a server stands with the router.
+// State is a server's replication state, as seen by the router.
 type State uint8
 
 // The states. Metrics show them as these numbers.
 const (
-	Away   State = iota // without a session
-	Behind              // connected, but owed something or slow
-	InSync              // connected, owed nothing and not slow
+	Away   State = iota // down: it has no session
+	Behind              // connected, but slow or with pending replication
+	InSync              // connected, up to date and not slow
 )
 
-// String is the state's name in DS SERVERS.
+// String returns the state's name in DS SERVERS.
 func (s State) String() string {
 	switch s {
 	case Behind:
@@ -30,54 +30,54 @@ func (s State) String() string {
 	return "away"
 }
 
-// ServerStatus is what DS SERVERS says about one server.
+// ServerStatus is one server's entry in DS SERVERS.
 type ServerStatus struct {
 	Number placement.Server
 	State  State
-	Owed   uint64 // notes: keys of which it lacks the newest record
-	Dirty  uint32 // marked partitions, in which it may lack anything
-	Keys   uint64 // live keys as of the last heartbeat; meaningless while it is away
+	Owed   uint64 // hints: keys whose newest record it lacks
+	Dirty  uint32 // dirty partitions, in which it may lack anything
+	Keys   uint64 // live keys as of the last heartbeat; meaningless while it is down
 	Store  kv.ID  // zero: it never had a session
 	Since  int64  // when State last changed, in Unix milliseconds
-	Slow   bool   // nothing waits for it if another copy will do
-	Spare  bool   // it has no copies, and is to have none
+	Slow   bool   // requests avoid it if another replica suffices
+	Spare  bool   // standby: it has no replicas, and the target layout gives it none
 
-	// As of the last heartbeat; meaningless while it is away.
+	// As of the last heartbeat; meaningless while the server is down.
 	Room         wire.Room
 	Memory, Disk uint16 // used, in thousandths of the limit
 
-	// StopAfter is the servers that must be in sync before this one can stop and no client notices,
-	// one bit each; itself if some of its keys have no other copy.
+	// StopAfter is a bitmap of the servers that must be in sync before this one can stop without affecting
+	// clients. It includes the server itself if some of its keys have no other replica.
 	StopAfter uint64
 
-	Zone string // empty: one of its own
+	Zone string // empty means a zone of its own
 }
 
-// Convergence is the answer to DS CONVERGED: whether all copies are equal, and if not, why.
+// Convergence is the reply to DS CONVERGED: whether all replicas are equal, and if not, why.
 type Convergence struct {
 	Converged bool
-	Owed      uint64 // notes: keys that one or several copies are owed
-	Dirty     uint32 // marks, one for each server and partition
-	Buffered  uint64 // notes whose record no server has confirmed
-	Shrunk    uint64 // notes whose record only a server has: the journal has let go of it
-	Table     uint64 // memory that the notes take, in bytes
-	ProvedAt  int64  // when all was last proved equal, in Unix milliseconds; 0: not since the start
+	Owed      uint64 // request table entries: keys that some replica lacks
+	Dirty     uint32 // dirty flags, one per server and partition
+	Buffered  uint64 // entries that no server has acknowledged
+	Shrunk    uint64 // entries whose value the journal has dropped because a server has it
+	Table     uint64 // memory of the request table, in bytes
+	ProvedAt  int64  // when all replicas were last verified equal, in Unix milliseconds; 0 if not since startup
 }
 
-// CopyStatus is what DS WHY says about one copy of a key.
+// CopyStatus is one replica's entry in DS WHY.
 type CopyStatus struct {
 	Server placement.Server
-	Zone   string // of the server; empty: one of its own
+	Zone   string // the server's zone; empty means a zone of its own
 	State  State
-	Known  bool    // the copy has answered; otherwise Head means nothing
-	Owed   bool    // it is owed the key, or its whole partition
-	Head   kv.Head // of the record that it has
+	Known  bool // the replica responded; otherwise Head is meaningless
+	Owed   bool // it has a hint for the key, or the partition is dirty
+	Head   kv.Head
 }
 
-// Why is the answer to DS WHY: what each copy has of a key.
+// Why is the reply to DS WHY: each replica's record of a key.
 type Why struct {
-	Home     placement.Server // the server of the first copy
-	Buffered bool             // no server has confirmed the newest record: the journal has it
+	Home     placement.Server // the server of the first replica
+	Buffered bool             // the newest record is only in the buffer
 	Copies   []CopyStatus
 }
 
@@ -103,7 +103,7 @@ func AppendServers(dst []byte, list []ServerStatus) []byte {
 	return dst
 }
 
-// DecodeServers reads what AppendServers wrote. It returns an error if the end is missing.
+// DecodeServers decodes the output of AppendServers. It returns an error if b is truncated.
 func DecodeServers(b []byte) ([]ServerStatus, error) {
 	const size = 2 + 1 + 8 + 4 + 8 + 16 + 8 + 2 + 4 + 8 + 1
 	var list []ServerStatus
@@ -135,7 +135,7 @@ func AppendConvergence(dst []byte, c *Convergence) []byte {
 	return binary.LittleEndian.AppendUint64(dst, uint64(c.ProvedAt))
 }
 
-// DecodeConvergence reads what AppendConvergence wrote. It returns an error if the length is wrong.
+// DecodeConvergence decodes the output of AppendConvergence. It returns an error if the length is wrong.
 func DecodeConvergence(b []byte) (Convergence, error) {
 	if len(b) != 1+8+4+8+8+8+8 {
 		return Convergence{}, errShort
@@ -160,7 +160,7 @@ func AppendWhy(dst []byte, w *Why) []byte {
 	return dst
 }
 
-// DecodeWhy reads what AppendWhy wrote. It returns an error if the end is missing.
+// DecodeWhy decodes the output of AppendWhy. It returns an error if b is truncated.
 func DecodeWhy(b []byte) (Why, error) {
 	const size = 2 + 3 + kv.HeadSize
 	if len(b) < 3 {
@@ -181,10 +181,10 @@ func DecodeWhy(b []byte) (Why, error) {
 	return w, nil
 }
 
-// appendText appends a text of at most 255 bytes, with its length before it.
+// appendText appends a length-prefixed string of at most 255 bytes.
 func appendText(dst []byte, text string) []byte { return append(append(dst, byte(len(text))), text...) }
 
-// cutText reads the text that begins at an offset, and returns what is behind it.
+// cutText decodes the length-prefixed string at an offset, and returns the bytes after it.
 func cutText(b []byte, at int) (text string, rest []byte, ok bool) {
 	if len(b) <= at || len(b) <= at+int(b[at]) {
 		return "", nil, false

@@ -27,6 +27,6 @@ func TestStatusEncodings(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if _, err := DecodeWhy(b[:len(b)-1]); err == nil {
-		t.Error("a truncated answer was decoded")
+		t.Error("a truncated reply was decoded")
 	}
 }

@@ -9,84 +9,86 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// TickInterval is the time between two ticks while anything is under way, in milliseconds.
+// TickInterval is the time between ticks while the core has work in progress, in milliseconds.
 const TickInterval = 20
 
-// Config has the settings of the core. They do not change while it runs, with one exception: an
-// adoption replaces Cluster, Journal, Router and Epoch.
+// Config holds the core's settings. They are constant, except that an adoption replaces Cluster, Journal,
+// Router and Epoch.
 type Config struct {
 	Geometry placement.Geometry
 	Cluster  kv.ID
 	Journal  kv.ID
-	Router   uint16 // the router's id, which is part of every version that it makes
-	Epoch    uint64 // 1 more than the journal's last; it was on disk before the core began
+	Router   uint16 // the router's ID, part of every version that it creates
+	Epoch    uint64 // the journal's previous epoch + 1; durable before the core starts
 
 	Adopt  bool   // take over servers that know another journal, or a later state of this one
-	GiveUp uint64 // servers that an adoption does not wait for: one bit for each number
-	Fresh  kv.ID  // the journal's id after an adoption; random, and new at each start
+	GiveUp uint64 // bitmap of the servers that an adoption does not wait for
+	Fresh  kv.ID  // the journal's ID after an adoption; random at each start
 
-	// ReadOne makes a read ask only one copy, if one vouches: that copy has everything that was
-	// acknowledged. Otherwise a read asks the other copies too, and repairs what differs.
+	// ReadOne makes a read query a single replica if one is authoritative, that is, has every acknowledged
+	// write. Otherwise a read also queries the other replicas and repairs differences.
 	ReadOne bool
 
-	Durability wire.Durability // of clients' writes
-	SyncMillis int64           // at most between two syncs of a server, with DurabilityInterval
+	Durability wire.Durability // of client writes
+	SyncMillis int64           // maximum time between a server's syncs, with DurabilityInterval
 
-	// DeadlineMillis is how long a copy may take to answer. After that, a write is owed to the
-	// copy, and a read goes on without it if it can.
+	// DeadlineMillis is the response deadline of a replica. After it, a write continues with a hint, and a
+	// read continues without the replica if it can.
 	DeadlineMillis  int64
-	HeartbeatMillis int64 // between two heartbeats to a server
-	// AwayMillis is the silence after which a server counts as away. It is also the longest that a
-	// read waits for an answer.
+	HeartbeatMillis int64 // heartbeat interval
+	// AwayMillis is the silence after which a server is considered down. It is also the read timeout.
 	AwayMillis int64
 
-	// SilenceMillis is after how much silence of the router a server looks for another one; 0: AwayMillis.
+	// SilenceMillis is the router silence after which a server looks for another router; 0 means
+	// AwayMillis.
 	SilenceMillis int64
 
-	SlowMisses int // how many missed deadlines make a server slow
-	// SlowCleanMillis is how long a slow server must then keep its deadlines before it is trusted
-	// again. Less than three deadlines counts as three.
+	SlowMisses int // missed deadlines that make a server slow
+	// SlowCleanMillis is how long a slow server must meet its deadlines before it is trusted again. The
+	// minimum is three deadlines.
 	SlowCleanMillis int64
 
-	MaxValue int64 // the longest value, in bytes
-	// JournalBudget is for the keys and values in the journal, in bytes. Above it, the journal lets
-	// go of values that a server holds.
+	MaxValue int64 // maximum value length, in bytes
+	// JournalBudget limits the bytes of keys and values in the journal. Above it, the journal drops values
+	// that a server holds.
 	JournalBudget int64
-	// JournalRoom is how many bytes of rows the journal's disk can take when the core starts; see
-	// InJournalRoom, which reports it anew.
+	// JournalRoom is the free space of the journal's disk at the start, in bytes. InJournalSpace updates
+	// it.
 	JournalRoom int64
-	// TableBudget is for the memory of the notes, in bytes. Above it, the notes of whole partitions
-	// become marks.
+	// TableBudget limits the memory of the request table, in bytes. Above it, the hints of whole partitions
+	// collapse into dirty flags.
 	TableBudget int64
-	// BufferCap is for keys and values that no server has, in bytes. Above it, a write that no
-	// server can take is answered BUSY.
+	// BufferCap limits the buffer: the bytes of keys and values that no server has. Above it, a write that
+	// no server can accept fails with BUSY.
 	BufferCap      int64
-	LaneOperations int   // requests under way to one server
-	LaneBytes      int64 // bytes under way to one server
-	// LargeBytes is for large values in memory that were read for answers and repairs. A value that
-	// is longer than that is still read, but alone.
+	LaneOperations int   // maximum outstanding requests per server
+	LaneBytes      int64 // maximum outstanding bytes per server
+	// LargeBytes limits the memory of large values read for replies and repairs. A longer value is still
+	// read, but alone.
 	LargeBytes int64
-	// HotBytes is for the keys and values that are read most, in bytes.
+	// HotBytes is the size of the hot key cache.
 	HotBytes      int64
-	MaxOperations int // requests of clients under way; above it the answer is BUSY
+	MaxOperations int // maximum client requests in progress; further ones fail with BUSY
 
-	SweepMillis  int64 // between comparisons of all partitions; 0: only after changes
-	SweepRepair  bool  // repair what a comparison finds; false: only report it
-	ForgetMillis int64 // between rounds in which servers remove deletes and expired records
-	RepairWindow int   // the most keys under repair at a time; fewer while clients suffer
-	// PageNotes is how many notes a server must be owed in a partition to be paid in pages there.
+	SweepMillis  int64 // anti-entropy interval; 0 sweeps only after changes
+	SweepRepair  bool  // repair the differences that a sweep finds, instead of only reporting them
+	ForgetMillis int64 // interval of the garbage collection of tombstones and expired records
+	RepairWindow int   // maximum keys under repair; rounds.Throttle may allow fewer
+	// BulkReplayMinHints is the number of hints that a server needs in a partition for bulk early
+	// correction.
 	PageNotes uint32
 
-	ScrubMillis int64 // between the end of a scrub pass and the next one; 0: passes only run on request
-	ScrubRate   int64 // bytes a second that a scheduled pass reads, on all servers together
+	ScrubMillis int64 // pause between scrub passes; 0 runs passes only on request
+	ScrubRate   int64 // bytes per second that a scheduled pass reads, over all servers
 }
 
-// Pace returns the settings by which servers are judged to be slow.
+// SlowConfig returns the settings of the slow-server detector.
 func (c *Config) Pace() slow.Config {
 	return slow.Config{Misses: c.SlowMisses, Deadline: c.DeadlineMillis, Clean: c.SlowCleanMillis}
 }
 
-// Silence returns after how many milliseconds without a word servers may have left for another router.
+// Silence returns the milliseconds of router silence after which servers may have switched to another
+// router.
 func (c *Config) Silence() int64 {
 	if c.SilenceMillis != 0 {
 		return c.SilenceMillis
@@ -94,8 +96,8 @@ func (c *Config) Silence() int64 {
 	return c.AwayMillis
 }
 
-// SlowLongestMillis is the longest time for which a server can still count as slow although it
-// keeps its deadlines. After many relapses it is that long.
+// SlowLongestMillis returns the longest time for which a server that meets its deadlines can still count as
+// slow, which is reached after many relapses.
 func (c *Config) SlowLongestMillis() int64 { return c.Pace().Longest() }
 
 // DefaultConfig returns the default of every setting except the identity and the geometry.

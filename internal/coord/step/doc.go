@@ -1,6 +1,6 @@
-// Package step owns the language in which the core talks to its driver.
+// Package step defines the interface between the core and its driver.
 //
-// A step takes inputs (a request, a frame from a server, a tick) and gives effects: bytes to send,
-// rows to write, events to log. Base is what every part of the core needs for that: its
-// configuration, the time, and the effects of the step under way.
+// A step consumes inputs (requests, frames from servers, ticks) and produces effects: bytes to send,
+// journal rows to write and events to log. Base holds the state that all parts of the core share: the
+// configuration, the clocks and the current step's effects.
 package step

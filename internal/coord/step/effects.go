@@ -9,11 +9,11 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// ReplyCode says what a Reply holds: the answer of a command, or one of the constants below.
+// ReplyCode is the type of a Reply: a command's reply kind, or one of the constants below.
 type ReplyCode = command.Kind
 
-// The codes that are no answer of a command, and the fields of Reply that each uses. What Bytes and
-// N mean is said beside the Op that is answered.
+// Reply codes other than command replies, with the fields of Reply that each uses. The request's Op
+// documents Bytes and N.
 const (
 	ReplyFault     ReplyCode = iota + 64 // Fault
 	ReplyList                            // Bytes, N
@@ -25,43 +25,41 @@ const (
 	ReplyScrub                           // Bytes
 )
 
-// Range is a part of a buffer: from From up to but not including To.
+// Range is the half-open interval [From, To) of a buffer.
 type Range struct{ From, To uint32 }
 
-// Reply answers one request.
+// Reply is the reply to one request.
 type Reply struct {
 	Code  ReplyCode
 	Fault fault.Kind
-	// Hits and Misses count the keys that the command looked up and found, or did not find.
+	// Hits and Misses count the command's successful and unsuccessful key lookups.
 	Hits, Misses uint32
 	Conn         ConnID
-	Tag          uint64 // that of the request
+	Tag          uint64 // the request's Tag
 	N            int64
-	Text         string // of a fault: what it is about, if its kind alone does not say it
+	Text         string // details of a fault, if its kind is not enough
 	Bytes        Range  // in Effects.Bytes
-	// Value is a large value, in the place of Bytes if it is not nil. Nobody changes it any more.
-	// Once the client has it, or is gone, the driver reports InFreed.
+	// Value, if not nil, is an immutable large value that replaces Bytes. The driver reports InFreed once
+	// it is sent or the client has disconnected.
 	Value []byte
 }
 
-// Lane is what a step sends to one server.
+// Lane is a step's output to one server.
 type Lane struct {
-	Link  LinkID // the server's connection; 0: none yet
-	Buf   []byte // whole frames, in their order
-	Heads []byte // of the frames in Large
+	Link  LinkID // the server's connection; 0 if none yet
+	Buf   []byte // complete frames, in order
+	Heads []byte // headers of the frames in Large
 	Large []Large
-	// Withdrawn has the tickets of large frames, from earlier steps, that nobody needs any more.
-	// The driver takes out those that it has not begun to send, and reports each of them with
-	// InWithdrawn.
+	// Withdrawn lists the request IDs of cancelled large frames from earlier steps. The driver removes
+	// those that it has not started to send, and reports each with InWithdrawn.
 	Withdrawn []uint64
 }
 
-// Large is a frame with a large value. The driver sends it in chunks, between the frames of Buf and
-// those of later steps. It reports with InMoved that chunks are moving, and with InLeft that the
-// last one was sent.
+// Large is a frame with a large value. The driver sends it in chunks, interleaved with the frames of Buf
+// and of later steps. It reports progress with InProgress, and the last chunk with InLargeSent.
 type Large struct {
 	Head  Range  // in Lane.Heads: the frame without its value (wire.AppendUnsealed)
-	Value []byte // nobody changes it any more
+	Value []byte // immutable
 }
 
 // Handshake is a frame for a connection that has no session yet.
@@ -78,76 +76,75 @@ type Close struct {
 	Reason string // constant text, for the log
 }
 
-// JournalOp writes or deletes one row of the journal, or deletes a range of rows. Key, End and
-// Value are in Effects.JournalBytes.
+// JournalOp writes or deletes one journal row, or deletes a range of rows. Key, End and Value are in
+// Effects.JournalBytes.
 type JournalOp struct {
 	Delete bool
 	Key    Range
 	End    Range // if not empty: delete the rows from Key up to but not including End
 	Value  Range
-	Shared []byte // if not nil, the value: a large one, which nobody changes any more
+	Shared []byte // an immutable large value that replaces Value, if not nil
 }
 
-// JournalRead asks for one row of the journal. An InJournalRow with the same token answers it. Such
-// answers may come in any order.
+// JournalRead requests one journal row. The result is an InJournalRow with the same token. Results may
+// arrive in any order.
 type JournalRead struct {
 	Token uint64
 	Key   Range // in Effects.JournalBytes
 }
 
-// EventKind says what has happened.
+// EventKind is the type of an Event.
 type EventKind uint8
 
-// The kinds of events, and the fields of Event that each uses.
+// Event kinds, with the fields of Event that each uses.
 const (
-	EventServerReady      EventKind = iota // Server, N = notes that it is owed: a session began
-	EventServerAway                        // Server: it has no session any more
-	EventServerInSync                      // Server: it is owed nothing, and not slow
-	EventServerBehind                      // Server: it is owed something, or slow
+	EventServerReady      EventKind = iota // Server, N = its hints: a session began
+	EventServerAway                        // Server: its session ended
+	EventServerInSync                      // Server: it has no pending replication and is not slow
+	EventServerBehind                      // Server: it has pending replication or is slow
 	EventServerRefused                     // Server, N = wire.Refusal: one side refused a session
-	EventServerWiped                       // Server: it came back with another volume
+	EventServerWiped                       // Server: it returned with another volume
 	EventServerRolledBack                  // Server, N = batches that its volume has lost
-	EventOwed                              // Server, DB, Partition: the server is owed a write
-	EventBuffered                          // DB, Partition: only the journal has a write
-	// EventEarlyCorrection uses Server, DB and Partition: early correction or the sweep has sent the server a
-	// record that it was owed. It has confirmed that, so the note has ended for it. If the sweep
-	// has written the record there, N is the length of the value in bytes, else 0.
+	EventOwed                              // Server, DB, Partition: a hint was written
+	EventBuffered                          // DB, Partition: a write is only in the buffer
+	// EventEarlyCorrection uses Server, DB and Partition: the server acknowledged a hinted record, sent by
+	// early correction or anti-entropy, which cleared its hint. N is the value's length if anti-entropy
+	// wrote the record, and otherwise 0.
 	EventEarlyCorrection
-	// EventLateCorrection uses Server, DB and Partition: the server lacked the newest record of a
-	// key, and has it now. A read or the sweep has written it there, and N is the length of the
-	// value in bytes. Or early correction has, although the server was not owed it: then N is 0. If
-	// the sweep has ended a note by that, there is an EventEarlyCorrection instead.
+	// EventLateCorrection uses Server, DB and Partition: a stale replica was updated. If a read or
+	// anti-entropy wrote the record, N is the value's length. If early correction did although the server
+	// had no hint, N is 0. An anti-entropy write that clears a hint is an EventEarlyCorrection instead.
 	EventLateCorrection
-	EventFilled          // Server, Partition, N = bytes: the server was sent records in pages
-	EventLost            // DB, Partition, Version: no copy has the record that was owed
-	EventCleanLost       // Server, N = partitions that have lost their last unmarked copy
-	EventCollapsed       // Partition, N = notes that became marks
-	EventDirty           // Server, N = partitions that were marked
-	EventClean           // Server, Partition: a mark ended
-	EventSweepDifference // Partition: its copies differ
-	EventConverged       // N = when the copies were last proved equal, in expiry time
-	EventDiverged        // N = likewise
-	EventFlush           // DB, Version: the database was emptied
-	EventRotten          // Server, DB, Partition: a server has a damaged record
-	EventRottenRow       // DB, Partition: the journal has one
+	EventFilled          // Server, Partition, N = bytes: the server received pages of records
+	EventLost            // DB, Partition, Version: no replica has the hinted record
+	EventCleanLost       // Server, N = partitions that lost their last clean replica
+	EventCollapsed       // Partition, N = hints replaced by dirty flags
+	EventDirty           // Server, N = partitions flagged dirty
+	EventClean           // Server, Partition: a dirty flag was cleared
+	EventSweepDifference // Partition: its replicas differ
+	EventConverged       // N = when the replicas were last verified equal, in expiry time
+	EventDiverged        // N as for EventConverged
+	EventFlush           // DB, Version: the database was flushed
+	EventRotten          // Server, DB, Partition: a server has a corrupt record
+	EventRottenRow       // DB, Partition: the journal has a corrupt record
 	EventJournalFailed
-	EventPause     // N = milliseconds without a step: the router itself stood still
-	EventClockLeap // N = milliseconds by which the wall clock was set; no record expires by it
-	// EventServerSlow uses Server: nothing waits for it any more. N is how many milliseconds its
-	// answers take, if that is far longer than those of others. If N is 0, it misses deadlines.
+	EventPause     // N = milliseconds for which the router itself was paused
+	EventClockLeap // N = milliseconds by which the wall clock jumped; this expires no records
+	// EventServerSlow uses Server: requests no longer wait for it. N is its response time in milliseconds
+	// if that is far above its peers', or 0 if it misses deadlines.
 	EventServerSlow
 	EventServerKeepsUp  // Server: it is no longer slow
-	EventServerFull     // Server: it has no room for new records
-	EventServerHasRoom  // Server: it has room again
-	EventFenced         // Server, N = standing.Fenced: it shows that this router must not serve
+	EventServerFull     // Server: it has no capacity for new records
+	EventServerHasRoom  // Server: it has capacity again
+	EventFenced         // Server, N = sessions.Fenced: its state shows that this router must not serve
 	EventAdopted        // N = the new epoch: servers of a lost or older journal were taken over
-	EventResized        // N = copies that have joined: all are where the latest wish wants them
-	EventNothingToAdopt // an adoption was asked for, but the servers know this journal, or are new
+	EventResized        // N = replicas added: rebalancing has reached the target layout
+	EventNothingToAdopt // adoption was requested, but the servers know this journal or are new
 	EventScrubbed       // N = values that the pass has verified: a scrub pass is complete
 	EventUnrepaired     // Server, Partition, N = corrupt values that could not be repaired
 )
 
-// Event is something that happened, for logs and metrics.
+// Event is an occurrence to report in logs and metrics.
 type Event struct {
 	Kind      EventKind
 	DB        kv.DB
@@ -157,26 +154,27 @@ type Event struct {
 	Version   kv.Version
 }
 
-// Change is what a client's command has done to a key. It is told once the write is settled, and
-// before the command is answered. Commands that somebody wants to know of have the flag
-// command.Notify: see Effects.NotifyFlags.
+// Change describes a client command's effect on a key. It is published after the write is settled and
+// before the command's reply. Only commands with the flag command.Notify produce changes: see
+// Effects.NotifyFlags.
 type Change struct {
 	command.Change
-	Before int // it is told before this reply, by its place in Effects.Replies
+	Before int // index in Effects.Replies of the reply that it must precede
 	Conn   ConnID
 	DB     kv.DB
 	Key    Range // in Effects.Bytes
-	TTL    int64 // milliseconds until the key expires; 0: it does not
-	// Doubtful means that nobody knows whether the key was changed.
+	TTL    int64 // milliseconds until the key expires; 0 if never
+	// Doubtful means that it is unknown whether the key changed.
 	Doubtful bool
 	// All means that all keys of DB were deleted. If Doubtful is set too, any key of any database may
 	// have changed.
 	All bool
-	// More means that the next change is the same for another database.
+	// More means that the next change is the same flush, for another database.
 	More bool
 }
 
-// Effects is what a step asks its driver to do. The caller owns it and reuses it: Reset, then Step.
+// Effects is a step's output, which the driver carries out. The caller owns and reuses it: Reset, then
+// Step.
 type Effects struct {
 	Replies       []Reply
 	Bytes         []byte // of replies and handshakes
@@ -186,43 +184,45 @@ type Effects struct {
 	Journal       []JournalOp
 	JournalReads  []JournalRead
 	JournalBytes  []byte // keys and values of Journal, keys of JournalReads
-	JournalSeq    uint64 // sequence number of the last JournalOp; 0: this step has none
-	LayoutChanged bool   // among them is where the copies are, which release 0.1.0 can't read
+	JournalSeq    uint64 // sequence of the last JournalOp; 0 if this step has none
+	LayoutChanged bool   // Journal includes layout rows, which release 0.1.0 cannot read
 	Events        []Event
 	Changes       []Change
-	Expired       int64 // keys that servers have removed because they had expired
-	Evicted       int64 // keys that were deleted because of Limit
-	// Held counts one copy of the live keys of all databases, as of the servers' last heartbeats.
+	Expired       int64 // expired keys that servers removed
+	Evicted       int64 // keys deleted to enforce Limit
+	// Stored counts one replica of the live keys of all databases, as of the last heartbeats.
 	Stored wire.Keyspace
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it
 
-	// NotifyFlags is set by the driver before a step: command.Notify if somebody wants to know what clients
-	// change, with command.Looked if it matters whether a key is new. The requests of the step get
-	// these flags.
+	// NotifyFlags is set by the driver before a step, and added to the flags of its requests:
+	// command.Notify if changes have subscribers, plus command.Looked if they need to know whether a key is
+	// new.
 	NotifyFlags command.Flag
-	// Limit is set by the driver before a step too.
+	// Limit is also set by the driver before a step.
 	Limit Limit
 }
 
-// Limit is how much the store may hold, and what happens when it holds more.
+// Limit is the store's data limit and eviction policy (maxmemory).
 type Limit struct {
-	Bytes   int64 // of the keys and values of one copy; 0: no limit
+	Bytes   int64 // keys and values of one replica; 0 means no limit
 	Policy  wire.Policy
-	Samples int // of so many keys that are looked at, about one is evicted
+	Samples int // keys sampled per evicted key
 }
 
-// Evicts reports whether there are keys that may go. If not, writes are to be refused.
-func (l *Limit) Evicts(held *wire.Keyspace) bool {
-	return l.Policy != wire.NoEviction && (l.Policy&wire.OnlyVolatile == 0 || held.Expires > 0)
+// Evicts reports whether the policy has keys to evict. If not, writes above the limit must be refused.
+func (l *Limit) Evicts(stored *wire.Keyspace) bool {
+	return l.Policy != wire.NoEviction && (l.Policy&wire.OnlyVolatile == 0 || stored.Expires > 0)
 }
 
-// full reports whether a key and a value of one byte each would be too much.
-func (l *Limit) full(held *wire.Keyspace) bool { return l.Bytes > 0 && int64(held.Bytes)+2 > l.Bytes }
+// full reports whether a one-byte key with a one-byte value would exceed the limit.
+func (l *Limit) full(stored *wire.Keyspace) bool {
+	return l.Bytes > 0 && int64(stored.Bytes)+2 > l.Bytes
+}
 
-// Refuses reports whether clients may write nothing that takes memory.
-func (l *Limit) Refuses(held *wire.Keyspace) bool { return l.full(held) && !l.Evicts(held) }
+// Refuses reports whether writes that need memory must be refused.
+func (l *Limit) Refuses(stored *wire.Keyspace) bool { return l.full(stored) && !l.Evicts(stored) }
 
-// Reset empties e. It keeps the memory for reuse.
+// Reset empties e and keeps its memory for reuse.
 func (e *Effects) Reset() {
 	e.Replies, e.Bytes = e.Replies[:0], e.Bytes[:0]
 	for i := range e.Lanes {
@@ -236,27 +236,26 @@ func (e *Effects) Reset() {
 	e.Events, e.Changes, e.Expired, e.Evicted = e.Events[:0], e.Changes[:0], 0, 0
 }
 
-// Base is what every part of the core needs: the settings, the time, and the effects of the step
-// under way. All parts share one.
+// Base is the state shared by all parts of the core: settings, clocks and the current step's effects.
 type Base struct {
 	Config  Config
-	Layout  *placement.Layout // where the copies are
+	Layout  *placement.Layout // placement of the replicas
 	Places  *placement.Places // of Layout
-	Effects *Effects          // of the step under way; nil between steps
+	Effects *Effects          // of the current step; nil between steps
 	Time    Timekeeper
-	Serves  bool // requests and servers may be let in
-	Failed  bool // the journal failed and takes nothing any more: see internal/coord/journal_failure.go
+	Serves  bool // clients and servers may be admitted
+	Failed  bool // the journal has failed: see internal/coord/journal_failure.go
 }
 
-// Event adds an event to the effects of the step.
+// Event adds an event to the current step's effects.
 func (c *Base) Event(ev Event) { c.Effects.Events = append(c.Effects.Events, ev) }
 
-// Env is what commands are told besides the record and their arguments.
+// Env returns the environment in which commands run.
 func (c *Base) Env() command.Env {
 	return command.Env{
 		Now: c.Time.Expiry, Apart: c.Time.offset(), MaxValue: c.Config.MaxValue, LFU: c.Effects.Limit.Policy.By() == wire.LFU,
 	}
 }
 
-// AllCopies is the set of all copies of a partition.
+// AllCopies returns the set of all replicas of a partition.
 func (c *Base) AllCopies(p kv.Partition) reqtable.Copies { return reqtable.Copies(c.Places[p].Used) }

@@ -5,26 +5,26 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Now is the time of a step, by two clocks.
+// Now is the time of a step on the wall clock and the monotonic clock.
 type Now struct {
 	Wall int64 // Unix milliseconds; may jump
-	Mono int64 // nanoseconds; never goes back, and goes on while the machine sleeps
+	Mono int64 // nanoseconds; never decreases, and includes system suspend
 }
 
-// LinkID names a connection of a server. The driver never uses a number twice.
+// LinkID identifies a server connection. The driver never reuses an ID.
 type LinkID uint64
 
-// ConnID names a connection of a client. The driver never uses a number twice.
+// ConnID identifies a client connection. The driver never reuses an ID.
 type ConnID uint64
 
-// InputKind says what has happened.
+// InputKind is the type of an Input.
 type InputKind uint8
 
-// The kinds of inputs, and the fields of Input that each uses.
+// Input kinds, with the fields of Input that each uses.
 const (
-	// InTick lets time pass. The driver sends it when Effects.TickAt has come.
+	// InTick advances time. The driver sends it at Effects.TickAt.
 	InTick InputKind = iota
-	// InRequest is a request of a client: Conn, Tag, Op, and what the Op uses.
+	// InRequest is a client request: Conn, Tag, Op, and the fields of that Op.
 	InRequest
 	// InHello is the first frame of a new link: Link, Bytes (one whole frame).
 	InHello
@@ -35,96 +35,95 @@ const (
 	InLinkDown
 	// InJournalSynced means that the journal has all operations up to Seq on disk.
 	InJournalSynced
-	// InJournalFailed means that the journal can't write or sync any more. From then on the core
-	// answers only what needs no journal, until another core takes its place.
+	// InJournalFailed means that the journal can no longer write or sync. Until it is replaced, the core
+	// serves only requests that need no journal.
 	InJournalFailed
-	// InJournalRoom says how many bytes of rows the journal's disk can take from now on (N). If there is
-	// no room, values are let go as soon as a server has them.
+	// InJournalSpace reports the free space of the journal's disk in bytes: N. Without free space, values
+	// are dropped as soon as a server has them.
 	InJournalRoom
-	// InJournalRow answers a JournalRead: Token, Found (there is such a row), Bytes (its value).
+	// InJournalRow is the result of a JournalRead: Token, Found, Bytes (the row's value).
 	InJournalRow
 	// InFreed means that N bytes of Reply.Value were sent or dropped, so their memory is free.
 	InFreed
-	// InMoved means that a link has sent or received bytes of large frames since the last tick:
-	// Link, N = MovedOut | MovedIn.
+	// InProgress means that a link has transferred bytes of large frames since the last tick: Link, N =
+	// ProgressOut | ProgressIn.
 	InMoved
-	// InLeft means that a link has taken the last chunk of a large frame: Link, Tag (its ticket).
+	// InLargeSent means that a link has accepted the last chunk of a large frame: Link, Tag (its request
+	// ID).
 	InLeft
-	// InWithdrawn means that a frame of Lane.Withdrawn was taken out before any of it was sent:
-	// Link, Tag (its ticket).
+	// InWithdrawn means that a frame in Lane.Withdrawn was removed before any of it was sent: Link, Tag
+	// (its request ID).
 	InWithdrawn
-	// InGone means that a client's connection has ended: Conn.
+	// InClientClosed means that a client connection has ended: Conn.
 	InGone
-	// InSweep starts a comparison of all partitions now. One also starts by itself now and then.
+	// InSweep starts an anti-entropy sweep now. Sweeps also start periodically.
 	InSweep
 )
 
-// The directions of InMoved.
+// Directions of InProgress.
 const (
 	MovedOut int64 = 1 << iota // to the server
 	MovedIn                    // from the server
 )
 
-// Op is what a client asks for.
+// Op is the type of a client request.
 type Op uint8
 
-// The operations. Those from OpServers on are answered even while the router must not serve.
+// Request types. Those from OpServers on are served even while the router is fenced.
 const (
-	// OpCommand runs Do on Key. Flags, N, M, Value and Refusal are its arguments. The answer is
-	// that of the command.
+	// OpCommand runs Cmd on Key, with the arguments Flags, N, M, Value and Refusal. The reply is the
+	// command's.
 	OpCommand Op = iota
-	// OpList lists the live keys that DB has in one partition: Partition, Hash (where to begin), N
-	// (how many keys to look for; the answer may have fewer). Keys with the same hash are never
-	// split between two answers. The answer is ReplyList: Bytes has the entries (wire.NextEntry), N
-	// is the hash to go on from, or 0 at the end of the partition.
+	// OpList lists the live keys of DB in one partition: Partition, Hash (the start), N (the number of keys
+	// wanted; the reply may have fewer). Keys with the same hash are never split between replies. The reply
+	// is ReplyList: Bytes holds the entries (wire.NextEntry), and N is the hash at which to continue, or 0
+	// at the end of the partition.
 	OpList
-	// OpFlush empties DB. The answer is command.OK.
+	// OpFlush empties DB. The reply is command.OK.
 	OpFlush
-	// OpWhy shows what each copy has of Key. The answer is ReplyWhy: Bytes is an encoded
-	// status.Why.
+	// OpWhy shows each replica's record of Key. The reply is ReplyWhy: Bytes is an encoded status.Why.
 	OpWhy
-	// OpMultiKey runs a command on several keys in one step. Statements has only that command, and the
-	// answer is the command's.
+	// OpMultiKey runs one multi-key command, the only element of Statements, atomically. The reply is the
+	// command's.
 	OpMultiKey
-	// OpExec runs the commands of Statements, a transaction, in one step. The answer is command.Array.
-	// Found says that the client watches keys. If one of them has changed, nothing is done, and the
-	// answer is command.Nil.
+	// OpExec runs Statements as a transaction. The reply is command.Array. Found is set if the client
+	// watches keys. If one of them has changed, nothing runs and the reply is command.Nil.
 	OpExec
-	// OpResize asks for another number of servers or copies, or how far that has come: Value is an encoded
-	// status.Resize. The answer is ReplyResize: Bytes is an encoded status.Resizing.
+	// OpResize changes the number of servers or replicas, or reports rebalancing progress: Value is an
+	// encoded status.Resize. The reply is ReplyResize: Bytes is an encoded status.Resizing.
 	OpResize
-	// OpScrub asks for the progress of the scrub. If Value is not empty, it first starts a pass. The answer is
-	// ReplyScrub: Bytes is an encoded status.Scrub.
+	// OpScrub reports the progress of the scrub. If Value is not empty, it first starts a pass. The reply
+	// is ReplyScrub: Bytes is an encoded status.Scrub.
 	OpScrub
-	// OpServers asks for the state of all servers. The answer is ReplyServers: Bytes is an encoded
-	// list of status.ServerStatus.
+	// OpServers reports the state of all servers. The reply is ReplyServers: Bytes is an encoded list of
+	// status.ServerStatus.
 	OpServers
-	// OpConverged asks whether all copies are equal. The answer is ReplyConverged: Bytes is an
-	// encoded status.Convergence.
+	// OpConverged reports whether all replicas are equal. The reply is ReplyConverged: Bytes is an encoded
+	// status.Convergence.
 	OpConverged
-	// OpKeyspace counts keys. The answer is ReplyKeyspace: Bytes has a wire.Keyspace for each
-	// database that is not empty.
+	// OpKeyspace counts keys. The reply is ReplyKeyspace: Bytes has a wire.Keyspace for each non-empty
+	// database.
 	OpKeyspace
-	// OpSettled is answered, with command.OK, once all requests that came before it have been. So whoever
-	// begins to be told of changes (Effects.NotifyFlags) knows from when on he is told of all.
+	// OpSettled is a barrier: it replies command.OK once all earlier requests have their replies. A new
+	// subscriber to changes (Effects.NotifyFlags) uses it to learn from when on it misses none.
 	OpSettled
 )
 
-// Input is one thing that happened. Its byte slices are valid only during the call of Step.
+// Input is one input of a step. Its byte slices are valid only during Step.
 type Input struct {
 	Kind  InputKind
 	Op    Op
-	Cmd   *command.Command // what OpCommand runs
+	Cmd   *command.Command // for OpCommand
 	Flags command.Flag
 	Found bool // see InJournalRow and OpExec
-	// Shared means that nobody changes Value (InRequest) or Bytes (InJournalRow) any more. So the
-	// core may keep them without a copy, even after the call.
+	// Shared means that Value (InRequest) or Bytes (InJournalRow) is immutable, so the core may retain it
+	// after the call without copying.
 	Shared bool
 
 	DB         kv.DB
 	Partition  kv.Partition
 	Conn       ConnID
-	Tag        uint64 // of a request: the client's own number for it, returned with the reply
+	Tag        uint64 // the client's ID for a request, returned with the reply
 	Link       LinkID
 	Token      uint64
 	Seq        uint64

@@ -7,43 +7,43 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// Statement is one command of a step over several keys. It runs Do or Script, or else empties DB.
+// Statement is one command of a transaction. It runs Cmd or Script, or else flushes DB.
 type Statement struct {
 	Cmd  *command.Command
 	Keys [][]byte
-	DBs  []kv.DB        // for each key, its database
-	Args []command.Args // for each key
+	DBs  []kv.DB        // per key
+	Args []command.Args // per key
 
-	// Script runs commands by itself. Keys and DBs are those that it will probably need: the step
-	// finds out by running it.
+	// Script runs commands itself. Keys and DBs are the keys that it declares; the transaction discovers
+	// others by running it.
 	Script command.Script
 
 	DB kv.DB
 }
 
-// AllDatabases is the DB of a Statement that empties all databases.
+// AllDatabases is the DB of a Statement that flushes all databases.
 const AllDatabases kv.DB = math.MaxUint16
 
-// MaxKeys is how many keys a step may have.
+// MaxKeys is the maximum number of keys in a transaction.
 const MaxKeys = 1 << 16
 
-// ErrTooManyKeys is the error for more.
+// ErrTooManyKeys is the error for a transaction that exceeds MaxKeys.
 const ErrTooManyKeys = "ERR too many keys: one step may have 65536"
 
-// NewStatement makes a command a statement of a step. a has its arguments, as Command.Read has read
-// them. text is the error for the client, or "".
-func NewStatement(do *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement, text string) {
-	p.Cmd = do
-	for i := do.First; i <= do.LastKey(len(argv)); i += do.Step {
-		if do.Step == 2 {
+// NewStatement builds the statement for a command whose arguments were parsed into a. text is the error for
+// the client, or "".
+func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement, text string) {
+	p.Cmd = cmd
+	for i := cmd.First; i <= cmd.LastKey(len(argv)); i += cmd.Step {
+		if cmd.Step == 2 {
 			a.Value = argv[i+1]
 		}
 		p.Keys, p.DBs, p.Args = append(p.Keys, argv[i]), append(p.DBs, db), append(p.Args, *a)
-		if do == command.Watch {
+		if cmd == command.Watch {
 			a.N = 0
 		}
 	}
-	if do == command.Move {
+	if cmd == command.Move {
 		p.Keys, p.DBs, p.Args = append(p.Keys, argv[1]), append(p.DBs, db), append(p.Args, *a)
 	}
 	if a.OtherDB > 0 {

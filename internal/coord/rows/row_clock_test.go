@@ -2,8 +2,8 @@ package rows
 
 import "testing"
 
-// A later core had another wall clock, and its step came too late to tell the time. The next core takes that
-// difference off again, so it must be in the clock that it is given.
+// A later core had a different wall clock, and its row arrived too late to be observed. The next core
+// subtracts the stored offset, so the clock that it is given must include it.
 func TestWallIsAsFarOffAsTheRowsSay(t *testing.T) {
 	var times Times
 	times.Note(MetaKey, (&Meta{Mark: 5000}).Append(nil), 100)

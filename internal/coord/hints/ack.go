@@ -13,50 +13,47 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// ConfirmEntry takes a copy's word that it has h, or a newer record, on its disk. If the copy was
-// owed the key's entry, the note ends for it, and paid is true. If no copy is owed the entry any
-// more, it is removed.
+// AckEntry processes a replica's acknowledgement that h, or a newer record, is on its disk. It reports
+// whether that cleared a hint for the replica. The entry is removed once no replica lacks it.
 //
-// If the entry is newer than h, nothing changes: a copy that has version 1 is still owed version 2.
-// The word must come from the server's present session (invariant 5).
-func (c *Hints) ConfirmEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (paid bool) {
+// An entry newer than h is unaffected: a replica with version 1 still needs version 2. The acknowledgement
+// must come from the server's current session (invariant 5).
+func (c *Hints) ConfirmEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (cleared bool) {
 	var slot reqtable.Slot
 	s := c.Table.Find(db, hash, key, &slot)
-	paid, over := c.confirm(s, copy, h)
-	if over {
+	cleared, done := c.applyAck(s, copy, h)
+	if done {
 		c.dropEntry(s)
 	}
-	return paid
+	return cleared
 }
 
-// confirm is ConfirmEntry without the end of the entry. over means that no copy is owed it any more.
-func (c *Hints) confirm(s *reqtable.Slot, copy int, h kv.Head) (paid, over bool) {
+// applyAck is AckEntry without the removal. done is true if no replica lacks the record any more.
+func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head) (cleared, done bool) {
 	if s == nil || s.Head.Newer(h) || c.Failed {
 		return false, false
 	}
 	bit, srv := reqtable.Copies(1)<<copy, c.Peers.ServerOf(s.Hash.Partition(), copy)
 	if s.Acked&bit == 0 {
-		c.setHeld(s, s.Acked|bit)
+		c.setAcked(s, s.Acked|bit)
 		c.Pass.retry(s.Hash.Partition())
 	}
-	if paid = c.setOwed(s, s.Owed&^bit); paid {
-		c.assertPaid(s, srv)
+	if cleared = c.setOwed(s, s.Owed&^bit); cleared {
+		c.assertAcked(s, srv)
 		c.Peers.ProveApplied(srv)
 		if s.Owed == 0 {
-			c.Counts.paid++
+			c.Counts.cleared++
 			return true, true
 		}
 		c.putEntry(s)
 	}
 	c.shrink(s)
-	return paid, false
+	return cleared, false
 }
 
-// ConfirmPage takes a copy's word that it has a page of records on its disk, and ends their notes as
-// ConfirmEntry does. The records are those of a Fill, in the order of a listing.
+// AckPage is AckEntry for a page of records, as sent in a Fill frame, in listing order.
 //
-// Rows of the journal have the same order. So those of the notes are deleted as a range, which
-// costs the journal next to nothing.
+// Journal rows have the same order, so the hints' rows are deleted as a range, which is nearly free.
 func (c *Hints) ConfirmPage(p kv.Partition, copy int, page []byte) {
 	var e wire.Entry
 	var slot reqtable.Slot
@@ -64,11 +61,11 @@ func (c *Hints) ConfirmPage(p kv.Partition, copy int, page []byte) {
 	kinds := []byte{rows.EntryRows}
 	for _, rest, _, ok := wire.NextRecord(page, &e); ok; _, rest, _, ok = wire.NextRecord(rest, &e) {
 		s := c.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
-		paid, over := c.confirm(s, copy, e.Head)
-		if paid {
+		cleared, done := c.applyAck(s, copy, e.Head)
+		if cleared {
 			c.Event(step.Event{Kind: step.EventEarlyCorrection, Server: c.Peers.ServerOf(p, copy).Number, DB: e.DB, Partition: p})
 		}
-		if over {
+		if done {
 			if last = append(last[:0], c.EntryKey(s)[1:]...); first == nil {
 				first = bytes.Clone(last)
 			}
@@ -83,9 +80,9 @@ func (c *Hints) ConfirmPage(p kv.Partition, copy int, page []byte) {
 	}
 }
 
-// dropRows deletes the rows of these kinds from one key up to another, except those of entries that
-// are still in the table. The keys lack the first byte. It deletes the ranges between the rows that
-// stay: one delete for each row could be too much for one step.
+// dropRows deletes the rows of the given kinds in [from, end), except those of entries still in the table.
+// The keys exclude the kind byte. It uses range deletes between the surviving rows, because one delete per
+// row could be too much for one step.
 func (c *Hints) dropRows(kinds []byte, p kv.Partition, from, end []byte) {
 	var kept [][]byte
 	for e := range c.Table.All(p) {
@@ -105,8 +102,7 @@ func (c *Hints) dropAllRows(p kv.Partition) {
 	c.dropRows([]byte{rows.EntryRows, rows.ValueRows}, p, rows.FirstOf(p), rows.FirstOf(p+1))
 }
 
-// dropEntry removes an entry from the table and the journal: no copy is owed it any more, or its
-// database was flushed. The caller counts which of the two it was.
+// dropEntry removes an entry from the table and the journal. The caller counts the reason in Counts.
 func (c *Hints) dropEntry(s *reqtable.Slot) {
 	c.Journal.Del(c.EntryKey(s))
 	if s.Record {
@@ -119,34 +115,32 @@ func (c *Hints) dropEntry(s *reqtable.Slot) {
 // remove removes an entry from the table, but not from the journal.
 func (c *Hints) remove(s *reqtable.Slot) {
 	c.uncount(s)
-	// a payment may have brought a copy what the others have forgotten, such as a delete
+	// A replay may have delivered a record that the other replicas have collected, such as a tombstone.
 	c.Partitions.Unprove(s.Hash.Partition())
 	c.Table.Remove(s)
 	c.Partitions.Soon = c.Partitions.Soon || c.Table.Len() == 0
 }
 
-// uncount takes an entry that ends out of every count that it is in.
+// uncount subtracts an ending entry from all counters.
 func (c *Hints) uncount(s *reqtable.Slot) {
 	c.Counts.Used -= EntrySize(s, len(c.Table.Key(s)))
 	c.Count(s, -1)
 	c.setOwed(s, 0)
 }
 
-// OwedStill reports whether a copy that has confirmed held is owed an entry which is no newer than
-// that.
+// StillHinted reports whether a replica that acknowledged held has a hint that is no newer.
 //
-// It is asked when the confirmation was not synced, for such a one can't end a note. But the note
-// must not stay as it is either. Say that the note is of version 1 and the copy has confirmed
-// version 2. An entry has to be the newest version that was acknowledged. So the caller notes
-// version 2 in its place.
+// Call it for unsynced acknowledgements. They cannot clear a hint, but the hint cannot stay unchanged
+// either: an entry must be the newest acknowledged version. So if the hint is for version 1 and the replica
+// acknowledged version 2, the caller replaces it with a hint for version 2.
 func (c *Hints) OwedStill(o *copies.Write, copy int, held kv.Head) bool {
 	var slot reqtable.Slot
 	e := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
 	return e != nil && e.Owed.Has(copy) && !e.Head.Newer(held)
 }
 
-// assertPaid checks invariant 5 when a note ends as paid.
-func (c *Hints) assertPaid(e *reqtable.Slot, s *peers.Server) {
+// assertAcked checks invariant 5 when an acknowledgement clears a hint.
+func (c *Hints) assertAcked(e *reqtable.Slot, s *peers.Server) {
 	f := &c.Peers.FrameIn
 	held := f.Type == wire.ApplyReply && (f.Code == wire.Flushed || !e.Head.Newer(f.Head)) || f.Type == wire.FillReply && f.Code == wire.FillWhole
 	if c.Peers.Speaker != s || f.NoSync || s.Phase != peers.SessionReady || !held {

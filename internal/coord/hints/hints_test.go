@@ -20,55 +20,55 @@ import (
 	"github.com/distributedstorage/ds/internal/test/casefile"
 )
 
-// TestOwed runs testdata/owed: a case is the events on one key, and who is owed what in the end, or
-// the answer to a question.
+// TestHints runs testdata/owed. A case is a sequence of events on one key, followed by the resulting hints
+// or the result of a query.
 //
 //	write v1 | confirm 0 | note 1 | confirm 1
 //
-// The key has copies 0 and 1, and both are connected. A record is vN (a value) or dN (a delete). The
-// events:
+// The key has replicas 0 and 1, both connected. A record is vN (a value) or dN (a tombstone). Events:
 //
-//	write v2          it is under way from now on, until it is answered or another write follows
-//	confirm 0 v2      copy 0 has that record on disk; without a version: that of the write
-//	note 0 1          these copies miss the write; rotten 0: it had the record, which is damaged there
-//	answered          the write is over
-//	flush             the database is emptied, under the next version
-//	crowded           the notes take more memory than they may
-//	away 0, back 0    of the copy's server; it can also be slow, wiped, full, or tight: for nothing longer
-//	budget=0, cap=0   of the journal, for values that a server has too, and for those that none has
-//	interval          the durability: servers sync now and then
+//	write v2          starts a write, which lasts until it is answered or another one starts
+//	confirm 0 v2      replica 0 has that record on disk; the default is the current write
+//	note 0 1          these replicas miss the write and get a hint
+//	rotten 0          likewise, because the replica's record is corrupt
+//	answered          the write ends
+//	flush             flushes the database under the next version
+//	crowded           the request table is over budget
+//	away 0, back 0    the replica's server disconnects or reconnects; also slow, wiped, full, tight (nearly full)
+//	budget=0, cap=0   sets the journal's budget or the buffer's capacity
+//	interval          sets relaxed durability
 //
-// The questions:
+// Queries:
 //
-//	relaxed?          may copies confirm the write before they have synced it?
-//	unsynced 1?       copy 1 has done so: does that count?
-//	room 20 over 10?  is there room for a value of 20 bytes in the place of 10? room delete? for a delete?
+//	relaxed?          may replicas acknowledge the write before syncing it?
+//	unsynced 1?       does such an acknowledgement from replica 1 count?
+//	room 20 over 10?  does a 20-byte value fit in place of a 10-byte one? Also: room delete?
 func TestOwed(t *testing.T) {
 	casefile.Run(t, "testdata/owed", func(t *testing.T, events string) string {
-		k, answer := newKey(), ""
+		k, result := newKeyFixture(), ""
 		for event := range strings.SplitSeq(events, "|") {
-			answer = k.happens(t, strings.Fields(event))
+			result = k.apply(t, strings.Fields(event))
 			k.AssertCounts()
 			k.commit()
 		}
-		if answer == "" {
-			answer = k.state()
+		if result == "" {
+			result = k.state()
 		}
-		return answer
+		return result
 	})
 }
 
-// key is the key, with all that its notes hang on.
-type key struct {
+// keyFixture is one key with its Hints and a simulated journal.
+type keyFixture struct {
 	*Hints
 	hash  kv.Hash
-	write *copies.Write // the one under way
+	write *copies.Write // the write in progress
 	disk  map[string][]byte
 }
 
 var name = []byte("k")
 
-func newKey() *key {
+func newKeyFixture() *keyFixture {
 	b := &step.Base{Config: step.DefaultConfig(), Places: placement.NewPlaces(placement.New(2, 1, 1)), Effects: &step.Effects{}}
 	b.Config.Geometry, b.Config.Router, b.Config.Epoch = placement.New(2, 1, 1), 1, 1
 	j := &rows.Journal{Base: b, Room: 1 << 40}
@@ -77,7 +77,7 @@ func newKey() *key {
 		p.Servers[i].Init(i, &b.Config)
 		p.Servers[i].Phase = peers.SessionReady
 	}
-	k := &key{hash: kv.HashKey(0, name), write: &copies.Write{}, disk: map[string][]byte{}}
+	k := &keyFixture{hash: kv.HashKey(0, name), write: &copies.Write{}, disk: map[string][]byte{}}
 	k.Hints = &Hints{
 		Base: b, Journal: j, Peers: p, Flushes: make([]Flush, 1), Emptied: func(kv.DB) {},
 		Busy:       func(h kv.Hash) bool { return k.write.Hash == h },
@@ -87,8 +87,8 @@ func newKey() *key {
 	return k
 }
 
-// happens lets an event happen, or answers a question.
-func (k *key) happens(t *testing.T, words []string) (answer string) {
+// apply executes an event or a query.
+func (k *keyFixture) apply(t *testing.T, words []string) (result string) {
 	var set reqtable.Copies
 	head := k.write.Head
 	for _, w := range words[1:] {
@@ -96,7 +96,7 @@ func (k *key) happens(t *testing.T, words []string) (answer string) {
 		case '0', '1':
 			set |= 1 << (w[0] - '0')
 		case 'v', 'd':
-			head = record(w).Head
+			head = parseRecord(w).Head
 		}
 	}
 	switch words[0] {
@@ -104,7 +104,7 @@ func (k *key) happens(t *testing.T, words []string) (answer string) {
 		for k.Last < head.Version.Seq {
 			k.NextVersion()
 		}
-		k.write = &copies.Write{Hash: k.hash, Key: name, Record: record(words[1])}
+		k.write = &copies.Write{Hash: k.hash, Key: name, Record: parseRecord(words[1])}
 		k.SetHead(k.write, kv.Version{}, head.Version)
 	case "note":
 		k.AddHint(k.write, set, 0)
@@ -128,10 +128,10 @@ func (k *key) happens(t *testing.T, words []string) (answer string) {
 	case "unsynced":
 		return yes[!k.OwedStill(k.write, set.First(), head)]
 	case "room":
-		return k.room(strings.Join(words[1:], " "))
+		return k.checkCapacity(strings.Join(words[1:], " "))
 	default:
 		for i := range 2 {
-			if set.Has(i) && !k.copyIs(i, words[0], head) {
+			if set.Has(i) && !k.applyToCopy(i, words[0], head) {
 				t.Fatalf("there is no event %q", words)
 			}
 		}
@@ -141,8 +141,8 @@ func (k *key) happens(t *testing.T, words []string) (answer string) {
 
 var yes = map[bool]string{true: "yes", false: "no"}
 
-// record is that of a word such as v2.
-func record(word string) (r copies.Record) {
+// parseRecord parses a word such as v2.
+func parseRecord(word string) (r copies.Record) {
 	n, _ := strconv.ParseUint(word[1:], 10, 8)
 	r.Head = kv.Head{Version: kv.Version{Seq: kv.First(1) + n, Router: 1}, Kind: kv.Live}
 	if r.Value = []byte(word); word[0] == 'd' {
@@ -151,10 +151,10 @@ func record(word string) (r copies.Record) {
 	return r
 }
 
-// copyIs lets something happen to a copy.
-func (k *key) copyIs(copy int, what string, head kv.Head) bool {
+// applyToCopy executes an event on one replica, and reports whether it is valid.
+func (k *keyFixture) applyToCopy(copy int, event string, head kv.Head) bool {
 	s := k.Peers.ServerOf(k.hash.Partition(), copy)
-	switch what {
+	switch event {
 	case "confirm":
 		if !k.write.Head.Newer(head) {
 			k.write.Confirm(1<<copy, true)
@@ -182,10 +182,10 @@ func (k *key) copyIs(copy int, what string, head kv.Head) bool {
 	return true
 }
 
-// room answers whether there is room for a record. All copies have the old one.
-func (k *key) room(what string) string {
+// checkCapacity reports whether a record fits. All replicas have the old one.
+func (k *keyFixture) checkCapacity(event string) string {
 	next, old := kv.Head{Kind: kv.Tombstone}, kv.Head{}
-	switch n, _ := fmt.Sscanf(what, "%d over %d", &next.Length, &old.Length); n {
+	switch n, _ := fmt.Sscanf(event, "%d over %d", &next.Length, &old.Length); n {
 	case 2:
 		old.Kind = kv.Live
 		fallthrough
@@ -203,8 +203,8 @@ func (k *key) room(what string) string {
 	return "yes"
 }
 
-// commit carries out what the journal is to write.
-func (k *key) commit() {
+// commit applies the journal operations to the simulated disk.
+func (k *keyFixture) commit() {
 	at := func(r step.Range) string { return string(k.Effects.JournalBytes[r.From:r.To]) }
 	for _, op := range k.Effects.Journal {
 		switch from, end := at(op.Key), at(op.End); {
@@ -219,27 +219,27 @@ func (k *key) commit() {
 	k.Effects.Reset()
 }
 
-// state says who is owed what, and who has it. Of the journal, its disk says that.
-func (k *key) state() string {
+// state describes the key's hint and holders. The journal's part is read from the simulated disk.
+func (k *keyFixture) state() string {
 	var out []string
 	var slot reqtable.Slot
 	disk := rows.Stored(func(row []byte) ([]byte, bool) { v, ok := k.disk[string(row)]; return v, ok })
-	note := disk.Note(0, name)
+	hint := disk.Note(0, name)
 	if s := k.Table.Find(0, k.hash, name, &slot); s != nil {
 		holders := list(s.Acked)
-		if note.Whole() == s.Head {
+		if hint.Whole() == s.Head {
 			holders = append(holders, "the journal")
 		}
 		if holders == nil {
 			holders = []string{"nobody"}
 		}
 		out = append(out, fmt.Sprintf("%c%d is owed to %s, held by %s",
-			" vd"[s.Head.Kind], s.Head.Version.Seq-kv.First(1), strings.Join(list(note.Owed), " and "), strings.Join(holders, " and ")))
+			" vd"[s.Head.Kind], s.Head.Version.Seq-kv.First(1), strings.Join(list(hint.Owed), " and "), strings.Join(holders, " and ")))
 	}
 	for _, i := range list(k.Peers.DirtyCopies(k.hash.Partition())) {
 		out = append(out, i+" is marked")
 	}
-	if out == nil && !note.Head.Exists() {
+	if out == nil && !hint.Head.Exists() {
 		return "nothing is owed"
 	}
 	return strings.Join(out, "; ")

@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// TestTheNextCoreInherits sends a large value to a client while the journal fails. The next core
-// must count the value's memory, and must be told when it is free.
+// TestTheNextCoreInherits sends a large value to a client while the journal fails. The next core must
+// account for the value's memory, and release it on InFreed.
 func TestTheNextCoreInherits(t *testing.T) {
 	cfg := step.DefaultConfig()
 	cfg.Geometry = placement.Geometry{Servers: 2, Duplication: 1, Databases: 1}
@@ -36,8 +36,8 @@ func TestTheNextCoreInherits(t *testing.T) {
 	}
 }
 
-// TestAbandonedOperationsGiveTheirRoomBack gives up all operations while large values are under
-// way. The core goes on after that, so none of their memory may stay in use.
+// TestAbandonReleasesLargeMemory abandons all operations while large values are in progress. The core keeps
+// running, so their memory must be released.
 func TestAbandonedOperationsGiveTheirRoomBack(t *testing.T) {
 	cfg := step.DefaultConfig()
 	cfg.Geometry = placement.Geometry{Servers: 2, Duplication: 1, Databases: 1}
@@ -60,12 +60,12 @@ func TestAbandonedOperationsGiveTheirRoomBack(t *testing.T) {
 	}
 }
 
-// TestLittleMakesMuch has many short commands make a long value each. While servers take their
-// time, no more of those are in memory than there is room for.
+// TestCreatedValuesRespectMemoryLimit runs many short commands that each create a long value. While the
+// servers have not responded, those values must stay within the memory limit.
 func TestLittleMakesMuch(t *testing.T) {
-	const room, length = 1 << 20, 300_000
+	const limit, length = 1 << 20, 300_000
 	r := newRig(t, wire.DurabilityAlways)
-	r.core.work.Memory.Limit = room
+	r.core.work.Memory.Limit = limit
 	at := slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == "setrange" })
 	batch := batchOf(command.Table[at], 50)
 	for i := range batch {
@@ -73,7 +73,7 @@ func TestLittleMakesMuch(t *testing.T) {
 	}
 	r.step(batch...)
 	for range 3 {
-		r.step(r.answer()...)
+		r.step(r.responses()...)
 	}
 	sum, n := 0, 0
 	r.core.work.Ops.Each(func(o *rounds.Op) {
@@ -81,7 +81,7 @@ func TestLittleMakesMuch(t *testing.T) {
 			sum, n = sum+len(o.MadeValue), n+1
 		}
 	})
-	if n == 0 || sum > room {
-		t.Errorf("%d values of %d bytes are in memory, the limit is %d", n, sum, room)
+	if n == 0 || sum > limit {
+		t.Errorf("%d values of %d bytes are in memory, the limit is %d", n, sum, limit)
 	}
 }

@@ -58,7 +58,7 @@ func (c *Core) Uncollapsed() (at int64, parts []kv.Partition) {
 		return c.base.Time.MonoMillis, nil
 	}
 	for p := range kv.Partition(kv.Partitions) {
-		if c.hints.Table.PartLen(p) > 0 && c.hints.HasCollapsible(p) {
+		if c.hints.Table.PartLen(p) > 0 && c.hints.Collapser.HasCollapsible(p) {
 			parts = append(parts, p)
 		}
 	}

@@ -4,7 +4,10 @@ import (
 	"math"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/healing"
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/rounds"
+	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -25,13 +28,21 @@ import (
 // command.Evict.
 
 // evictor runs the eviction loop.
-type eviction struct {
-	sent           int64  // bytes sent to servers since the last size poll
-	requestID      uint64 // ID of the latest request to a server
-	requestedAt    int64  // its time, in monotonic milliseconds
-	next           int    // the server last asked for victims
-	emptyResponses int    // consecutive servers that had no victims
-	removed        bool   // keys were removed since the last size poll
+type evictor struct {
+	base    *step.Base
+	peers   *peers.Peers
+	work    *rounds.Work
+	healing *healing.Healing
+	fencing *sessions.Fencing
+	submit  func(*step.Input) // runs a request as if a client had sent it
+
+	input          step.Input // the argument of submit; reused to avoid allocations
+	sent           int64      // bytes sent to servers since the last size poll
+	requestID      uint64     // ID of the latest request to a server
+	requestedAt    int64      // its time, in monotonic milliseconds
+	next           int        // the server last asked for victims
+	emptyResponses int        // consecutive servers that had no victims
+	removed        bool       // keys were removed since the last size poll
 }
 
 // headroomDivisor sets the fraction of the limit that is freed beyond what is necessary, so that several
@@ -48,13 +59,12 @@ const earlyGCDivisor = 4
 
 // evict advances eviction as far as it can without waiting. It runs at the end of each step while there is
 // a limit.
-func (c *Core) evict(limit *step.Limit) {
-	e := &c.eviction
+func (c *evictor) evict(limit *step.Limit) {
 	for i := range c.base.Effects.Lanes {
 		l := &c.base.Effects.Lanes[i]
-		e.sent += int64(len(l.Buf))
+		c.sent += int64(len(l.Buf))
 		for j := range l.Large {
-			e.sent += int64(len(l.Large[j].Value))
+			c.sent += int64(len(l.Large[j].Value))
 		}
 	}
 	if c.work.Requests.Evicting > 0 || !c.base.Serves || c.base.Failed || c.fencing.Idle() || c.awaitsResponse() {
@@ -65,7 +75,7 @@ func (c *Core) evict(limit *step.Limit) {
 	switch {
 	case len(c.peers.Victims) > 0:
 		c.evictVictims()
-	case e.removed || over <= 0 && e.sent > -over/2: // enough may have been written to reach the limit
+	case c.removed || over <= 0 && c.sent > -over/2: // enough may have been written to reach the limit
 		c.pollSize()
 	case over > -limit.Bytes/earlyGCDivisor && stored.Expires > 0 && c.collectExpired(stored.Keys) && over <= limit.Bytes/overshootDivisor:
 	case over > 0 && limit.Evicts(stored):
@@ -74,10 +84,9 @@ func (c *Core) evict(limit *step.Limit) {
 }
 
 // pollSize asks all servers for their size.
-func (c *Core) pollSize() {
-	e := &c.eviction
-	e.sent, e.removed = 0, false
-	e.requestID, e.requestedAt = c.peers.Heartbeats+1, c.base.Time.MonoMillis
+func (c *evictor) pollSize() {
+	c.sent, c.removed = 0, false
+	c.requestID, c.requestedAt = c.peers.Heartbeats+1, c.base.Time.MonoMillis
 	for i := range c.peers.Servers {
 		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady {
 			c.peers.Beat(s)
@@ -87,7 +96,7 @@ func (c *Core) pollSize() {
 
 // collectExpired has the servers remove expired keys, and reports whether more may remain. keys is the
 // store's key count.
-func (c *Core) collectExpired(keys uint64) bool {
+func (c *evictor) collectExpired(keys uint64) bool {
 	running, sent := c.healing.MakeRoom(keys)
 	if sent {
 		c.pollSize()
@@ -97,13 +106,13 @@ func (c *Core) collectExpired(keys uint64) bool {
 
 // awaitsResponse reports whether eviction must wait: for the response to its latest request, up to the
 // deadline, or for a pause after no server had victims.
-func (c *Core) awaitsResponse() bool {
-	e, since := &c.eviction, c.base.Time.MonoMillis-c.eviction.requestedAt
-	if e.emptyResponses >= len(c.peers.Servers) && since < c.base.Config.HeartbeatMillis {
+func (c *evictor) awaitsResponse() bool {
+	since := c.base.Time.MonoMillis - c.requestedAt
+	if c.emptyResponses >= len(c.peers.Servers) && since < c.base.Config.HeartbeatMillis {
 		return true
 	}
 	for i := range c.peers.Servers {
-		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.Asked >= e.requestID && s.Told < s.Asked {
+		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.Asked >= c.requestID && s.Told < s.Asked {
 			return since < c.base.Config.DeadlineMillis
 		}
 	}
@@ -111,17 +120,16 @@ func (c *Core) awaitsResponse() bool {
 }
 
 // requestVictims asks the next server for keys whose eviction frees the given bytes.
-func (c *Core) requestVictims(limit *step.Limit, bytes int64) {
-	e := &c.eviction
+func (c *evictor) requestVictims(limit *step.Limit, bytes int64) {
 	for range c.peers.Servers {
-		e.next = (e.next + 1) % len(c.peers.Servers)
-		s := &c.peers.Servers[e.next]
+		c.next = (c.next + 1) % len(c.peers.Servers)
+		s := &c.peers.Servers[c.next]
 		if !c.canPropose(s) {
 			continue
 		}
-		e.emptyResponses++ // reset when victims arrive
-		e.requestedAt = c.base.Time.MonoMillis
-		e.requestID = c.peers.AskVictims(s, &wire.Frame{
+		c.emptyResponses++ // reset when victims arrive
+		c.requestedAt = c.base.Time.MonoMillis
+		c.requestID = c.peers.AskVictims(s, &wire.Frame{
 			Type: wire.Victims, Code: uint8(limit.Policy), Count: uint32(limit.Samples), Limit: uint32(min(bytes, math.MaxUint32)),
 			Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return c.proposer(p) == s }),
 		})
@@ -129,10 +137,12 @@ func (c *Core) requestVictims(limit *step.Limit, bytes int64) {
 	}
 }
 
-func (c *Core) canPropose(s *peers.Server) bool { return c.peers.TakesRepairs(s) && !s.Latency.Slow() }
+func (c *evictor) canPropose(s *peers.Server) bool {
+	return c.peers.TakesRepairs(s) && !s.Latency.Slow()
+}
 
 // proposer returns the server that proposes a partition's victims, or nil.
-func (c *Core) proposer(p kv.Partition) *peers.Server {
+func (c *evictor) proposer(p kv.Partition) *peers.Server {
 	for i := range c.base.AllCopies(p).All() {
 		if s := c.peers.ServerOf(p, i); c.canPropose(s) && !s.IsDirty(p) {
 			return s
@@ -142,11 +152,12 @@ func (c *Core) proposer(p kv.Partition) *peers.Server {
 }
 
 // evictVictims deletes the keys that a server has proposed.
-func (c *Core) evictVictims() {
-	c.eviction.emptyResponses, c.eviction.removed = 0, true
+func (c *evictor) evictVictims() {
+	c.emptyResponses, c.removed = 0, true
 	list := c.peers.TakeVictims()
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(list, &e); ok && c.work.Requests.Live < c.base.Config.MaxOperations; rest, ok = wire.NextEntry(rest, &e) {
-		c.handleRequest(&step.Input{Op: step.OpCommand, Cmd: command.Evict, DB: e.DB, Key: e.Key, N: int64(e.Head.Version.Seq)})
+		c.input = step.Input{Op: step.OpCommand, Cmd: command.Evict, DB: e.DB, Key: e.Key, N: int64(e.Head.Version.Seq)}
+		c.submit(&c.input)
 	}
 }

@@ -20,7 +20,7 @@ func (c *Core) journalFailed() {
 	if c.base.Failed {
 		return
 	}
-	c.hints.JournalFailed()
+	c.hints.Versions.JournalFailed()
 	c.base.Failed = true
 	c.base.Event(step.Event{Kind: step.EventJournalFailed})
 	c.rounds.JournalFailed()

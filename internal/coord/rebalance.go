@@ -3,10 +3,14 @@ package coord
 import (
 	"encoding/binary"
 
+	"github.com/distributedstorage/ds/internal/coord/healing"
+	"github.com/distributedstorage/ds/internal/coord/hints"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/scrub"
+	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
@@ -30,8 +34,25 @@ import (
 // next change starts only after that. So the latest layout on any server includes every replica on which
 // data depends.
 
+// rebalancer plans and executes the moves that lead to the target layout.
+type rebalancer struct {
+	base            *step.Base
+	journal         *rows.Journal
+	peers           *peers.Peers
+	work            *rounds.Work
+	hints           *hints.Hints
+	queries         *rounds.Queries
+	earlyCorrection *healing.EarlyCorrection
+	healing         *healing.Healing
+	scrubber        *scrub.Scrubber
+	admission       *sessions.Admission
+	fencing         *sessions.Fencing
+
+	move move
+}
+
 // move is the state of the current replica move.
-type moving struct {
+type move struct {
 	placement.Change
 	active    bool
 	dirtySeq  uint64 // journal sequence of the dropped replica's dirty flag
@@ -55,15 +76,15 @@ const holdMillis = 100
 func (c *Core) Move(now step.Now, change placement.Change, e *step.Effects) bool {
 	c.begin(now, e)
 	defer c.end()
-	return c.beginMove(change)
+	return c.rebalancer.beginMove(change)
 }
 
-func (c *Core) beginMove(change placement.Change) bool {
-	m := &c.moving
+func (c *rebalancer) beginMove(change placement.Change) bool {
+	m := &c.move
 	if m.active || m.unstored || !c.movable(change) {
 		return false
 	}
-	*m = moving{Change: change, active: true, dirtySeq: c.journal.Seq, sentSeq: m.sentSeq, extraHold: m.extraHold, corrupt: m.corrupt}
+	*m = move{Change: change, active: true, dirtySeq: c.journal.Seq, sentSeq: m.sentSeq, extraHold: m.extraHold, corrupt: m.corrupt}
 	if change.Leaves {
 		c.beginVerifying()
 	}
@@ -77,7 +98,7 @@ func (c *Core) Layout() *placement.Layout { return c.base.Layout }
 func (c *Core) Places() *placement.Places { return c.base.Places }
 
 // movable reports whether a change is possible, ignoring operations in progress.
-func (c *Core) movable(m placement.Change) bool {
+func (c *rebalancer) movable(m placement.Change) bool {
 	has := c.base.Places.Copy(m.Partition, m.Server) >= 0
 	switch {
 	case c.base.Failed || c.fencing.Idle() || has != m.Leaves:
@@ -92,12 +113,12 @@ func (c *Core) movable(m placement.Change) bool {
 
 // remainingCopies returns the replicas on which the data depends once m has dropped one. Another replica
 // that is due to be dropped is not waited for, because its server may be gone permanently.
-func (c *Core) remainingCopies(m placement.Change) reqtable.Copies {
+func (c *rebalancer) remainingCopies(m placement.Change) reqtable.Copies {
 	return (c.targetCopies(m.Partition) | c.hints.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
 }
 
 // targetCopies returns the partition's replicas that are on servers of the target layout.
-func (c *Core) targetCopies(p kv.Partition) (wanted reqtable.Copies) {
+func (c *rebalancer) targetCopies(p kv.Partition) (wanted reqtable.Copies) {
 	for copy := range c.base.AllCopies(p).All() {
 		if c.base.Layout.Target.Has(c.base.Places.Server(p, copy)) {
 			wanted |= 1 << copy
@@ -107,8 +128,8 @@ func (c *Core) targetCopies(p kv.Partition) (wanted reqtable.Copies) {
 }
 
 // advance continues the current move as far as it can without waiting.
-func (c *Core) advance() {
-	m := &c.moving
+func (c *rebalancer) advance() {
+	m := &c.move
 	if m.unstored && c.layoutStored() {
 		c.planNextMove()
 	}
@@ -138,22 +159,22 @@ func (c *Core) advance() {
 }
 
 // holdRequests makes new requests for the partition wait.
-func (c *Core) holdRequests() {
-	if m := &c.moving; m.holdUntil == 0 {
+func (c *rebalancer) holdRequests() {
+	if m := &c.move; m.holdUntil == 0 {
 		m.holdUntil = c.base.Time.MonoMillis + holdMillis + m.extraHold
 		c.admission.Hold(m.Partition)
 	}
 }
 
-func (c *Core) endMove() {
-	c.moving.active = false
+func (c *rebalancer) endMove() {
+	c.move.active = false
 	c.scrubber.CancelCheck()
-	c.admission.Release(c.moving.Partition)
+	c.admission.Release(c.move.Partition)
 }
 
 // partitionBusy reports whether any operation relies on the partition's current replicas. s is the server
 // that gains or loses one; a large value may still be in transit to it.
-func (c *Core) partitionBusy(p kv.Partition, s *peers.Server) bool {
+func (c *rebalancer) partitionBusy(p kv.Partition, s *peers.Server) bool {
 	c.healing.Interrupt(p)
 	busy := c.earlyCorrection.To(p) || s.Lane.Large.Sending(p)
 	c.work.Ops.Each(func(o *rounds.Op) {
@@ -164,8 +185,8 @@ func (c *Core) partitionBusy(p kv.Partition, s *peers.Server) bool {
 }
 
 // applyMove changes the placement.
-func (c *Core) applyMove(s *peers.Server) {
-	m := c.moving.Change
+func (c *rebalancer) applyMove(s *peers.Server) {
+	m := c.move.Change
 	if m.Leaves {
 		stay := c.remainingCopies(m)
 		for copy := range stay.All() {
@@ -188,32 +209,32 @@ func (c *Core) applyMove(s *peers.Server) {
 }
 
 // publishLayout writes a new layout version to the journal, and schedules it for the servers.
-func (c *Core) publishLayout() {
-	c.base.Layout.Version = c.hints.NextVersion()
+func (c *rebalancer) publishLayout() {
+	c.base.Layout.Version = c.hints.Versions.NextVersion()
 	c.peers.PutLayout()
 	c.peers.Join()
-	c.moving.unstored = true
+	c.move.unstored = true
 }
 
 // mustStoreLayout reports whether the server has to store the latest change. Syncing all servers for every
 // move would slow down a large store.
-func (c *Core) mustStoreLayout(s *peers.Server) bool {
-	m := &c.moving
+func (c *rebalancer) mustStoreLayout(s *peers.Server) bool {
+	m := &c.move
 	keeps := c.base.Places.Copy(m.Partition, s.Number) >= 0 && !(m.Leaves && s.Number == m.Server)
 	return s.Phase == peers.SessionReady && (keeps || m.targetChanged && c.peers.Members.Has(s))
 }
 
 // layoutPending reports whether the server has yet to acknowledge a layout or an older request. Layouts are
 // sent even on a full lane, and count towards its length until older requests complete.
-func (c *Core) layoutPending(s *peers.Server) bool {
+func (c *rebalancer) layoutPending(s *peers.Server) bool {
 	return s.LayoutOwed > 0 || s.Lane.Length() > c.base.Config.LaneOperations
 }
 
 // layoutStored sends the layout if necessary, and reports whether the servers have stored it since the
 // latest change. If that dropped a replica, its server is then told to delete the data. If it cannot be
 // told now, the next sweep finds the leftovers.
-func (c *Core) layoutStored() bool {
-	m := &c.moving
+func (c *rebalancer) layoutStored() bool {
+	m := &c.move
 	if c.base.Failed || c.peers.Laid > c.journal.Synced {
 		return false
 	}

@@ -77,10 +77,10 @@ func (c *Core) Start(now step.Now, e *step.Effects) {
 	m := c.journal.Durable
 	c.history.Assume()
 	c.base.Config.Epoch += c.history.Adopted.Shift
-	c.hints.Begin(c.base.Config.Epoch)
+	c.hints.Versions.Begin(c.base.Config.Epoch)
 	// After a crash the ceiling is unknown (rows.Running), but no earlier incarnation assigned a version of
 	// this epoch.
-	m.Ceiling = min(m.Ceiling, c.hints.Last)
+	m.Ceiling = min(m.Ceiling, c.hints.Versions.Last)
 	c.history.Start(m.Settled, m.Ceiling)
 	c.incarnations.EndLives(m)
 	c.history.SettleRestored(m.Settled, c.healing.Forgets.Restored.Add)

@@ -22,7 +22,7 @@ import (
 const maxCatchingUp = 8
 
 // handleResize serves OpResize. After a change, the reply waits for the journal's sync.
-func (c *Core) handleResize(r *rounds.Request) {
+func (c *rebalancer) handleResize(r *rounds.Request) {
 	req, l := status.DecodeResize(r.Arg), c.base.Layout
 	if req.Do != status.ResizeShow && c.fencing.Idle() {
 		c.work.Reply(r, fault.NotServing) // its layout may be outdated
@@ -55,17 +55,17 @@ func (c *Core) handleResize(r *rounds.Request) {
 }
 
 // setStatus records the state of the rebalancing in the journal and on the servers.
-func (c *Core) setStatus(course placement.Course) {
-	if c.moving.active && c.moving.verifying { // verification may take long, and the replica may now have to stay
+func (c *rebalancer) setStatus(course placement.Course) {
+	if c.move.active && c.move.verifying { // verification may take long, and the replica may now have to stay
 		c.endMove()
 	}
-	c.moving.corrupt = corruptPartitions{}
-	c.base.Layout.Status, c.moving.targetChanged = course, true
+	c.move.corrupt = corruptPartitions{}
+	c.base.Layout.Status, c.move.targetChanged = course, true
 	c.publishLayout()
 }
 
 // requestedTarget returns the target layout that a request describes.
-func (c *Core) requestedTarget(req *status.Resize) placement.Target {
+func (c *rebalancer) requestedTarget(req *status.Resize) placement.Target {
 	target := c.base.Layout.Target
 	if req.Servers > 0 {
 		target.Servers = (1<<req.Servers - 1) &^ req.Without
@@ -78,7 +78,7 @@ func (c *Core) requestedTarget(req *status.Resize) placement.Target {
 
 // withZones adds the servers' zones to a target, once all have reported theirs. A zone's number is that of
 // its first server plus 1. A server that is alone in its zone needs none.
-func (c *Core) withZones(w placement.Target) placement.Target {
+func (c *rebalancer) withZones(w placement.Target) placement.Target {
 	var zones [placement.MaxServers]uint8
 	for n := range w.All() {
 		s := c.connected(n)
@@ -96,7 +96,7 @@ func (c *Core) withZones(w placement.Target) placement.Target {
 }
 
 // progress returns the progress towards the current target, or the estimate for another.
-func (c *Core) progress(w placement.Target) status.Resizing {
+func (c *rebalancer) progress(w placement.Target) status.Resizing {
 	l, a := c.base.Layout, status.Resizing{Wish: w}
 	if w == l.Target {
 		if a.Moved, a.Stopped = l.Moved, l.Status == placement.Stopped; l.Status == placement.Fulfilled {
@@ -106,15 +106,15 @@ func (c *Core) progress(w placement.Target) status.Resizing {
 	}
 	a.Left = max(a.Left, uint32(l.Places.Moves(w)))
 	a.Bytes = c.peers.Stored.Bytes * uint64(l.Places.Lacks(w)) / kv.Partitions
-	a.Waits = cmp.Or(c.describeMissing(w), c.describeTooSmall(w), c.describeRequired(), c.moving.corrupt.describe(), c.describeSlow(w))
+	a.Waits = cmp.Or(c.describeMissing(w), c.describeTooSmall(w), c.describeRequired(), c.move.corrupt.describe(), c.describeSlow(w))
 	return a
 }
 
 // planNextMove starts the next move if one is due and none is in progress. A change of zones counts as a
 // new target.
-func (c *Core) planNextMove() {
+func (c *rebalancer) planNextMove() {
 	l := c.base.Layout
-	if l.Status == placement.Stopped || c.moving.active || c.moving.unstored || c.fencing.Idle() || c.base.Failed {
+	if l.Status == placement.Stopped || c.move.active || c.move.unstored || c.fencing.Idle() || c.base.Failed {
 		return
 	}
 	if zoned := c.withZones(l.Target); zoned != l.Target {
@@ -131,7 +131,7 @@ func (c *Core) planNextMove() {
 			waiting.Add(p)
 		}
 	}
-	corrupt := &c.moving.corrupt
+	corrupt := &c.move.corrupt
 	switch next, ok := l.Places.Next(l.Target, func(p kv.Partition) bool { return waiting.Has(p) || corrupt.postponed.Has(p) }); {
 	case !ok && !corrupt.postponed.Empty():
 		corrupt.retry(c.base.Time.MonoMillis)
@@ -146,11 +146,11 @@ func (c *Core) planNextMove() {
 
 // Rebalancing reports whether replicas remain to be moved.
 func (c *Core) Moves() bool {
-	return c.moving.active || c.moving.unstored || c.base.Layout.Status == placement.UnderWay
+	return c.rebalancer.move.active || c.rebalancer.move.unstored || c.base.Layout.Status == placement.UnderWay
 }
 
 // catchingUp reports whether a replica that stays in the partition still lacks records.
-func (c *Core) catchingUp(p kv.Partition) bool {
+func (c *rebalancer) catchingUp(p kv.Partition) bool {
 	caughtUp := c.hints.Abreast(p)
 	return caughtUp != c.base.AllCopies(p) && (caughtUp == 0 || c.targetCopies(p)&^caughtUp != 0)
 }

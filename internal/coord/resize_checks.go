@@ -15,7 +15,7 @@ import (
 
 // validateTarget returns the reason to reject a target, or "". A disconnected server is no reason, because
 // it may be starting.
-func (c *Core) validateTarget(w placement.Target) string {
+func (c *rebalancer) validateTarget(w placement.Target) string {
 	if !w.Valid() {
 		return fmt.Sprintf("%d copies of each key need as many servers, and there would be %d", w.Copies, bits.OnesCount64(w.Servers))
 	}
@@ -23,7 +23,7 @@ func (c *Core) validateTarget(w placement.Target) string {
 }
 
 // connected returns server n if it has a session, and otherwise nil.
-func (c *Core) connected(n placement.Server) *peers.Server {
+func (c *rebalancer) connected(n placement.Server) *peers.Server {
 	if int(n) >= len(c.peers.Servers) || c.peers.Servers[n].Phase != peers.SessionReady {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (c *Core) connected(n placement.Server) *peers.Server {
 }
 
 // describeMissing names a server of the target that cannot take part.
-func (c *Core) describeMissing(w placement.Target) string {
+func (c *rebalancer) describeMissing(w placement.Target) string {
 	for n := range w.All() {
 		switch s := c.connected(n); {
 		case s == nil:
@@ -45,7 +45,7 @@ func (c *Core) describeMissing(w placement.Target) string {
 
 // spaceKnown reports whether all servers of the target have reported their free space. All must be
 // connected.
-func (c *Core) spaceKnown(w placement.Target) bool {
+func (c *rebalancer) spaceKnown(w placement.Target) bool {
 	for n := range w.All() {
 		if !c.peers.Servers[n].Measured {
 			return false
@@ -56,7 +56,7 @@ func (c *Core) spaceKnown(w placement.Target) bool {
 
 // describeTooSmall names a server without capacity for the replicas that it would receive. One that only
 // loses replicas may be full, which is the usual reason to scale out.
-func (c *Core) describeTooSmall(w placement.Target) string {
+func (c *rebalancer) describeTooSmall(w placement.Target) string {
 	shares, keeps := w.Shares(), c.base.Places.Keeps(w)
 	for n := range w.All() {
 		s, gets := c.connected(n), max(0, shares[n]-c.peers.Members.Held(n))
@@ -78,7 +78,7 @@ func (c *Core) describeTooSmall(w placement.Target) string {
 
 // describeRequired names a server that must return before it can be removed, because no connected server
 // has all of some partition.
-func (c *Core) describeRequired() string {
+func (c *rebalancer) describeRequired() string {
 	for p := range kv.Partition(kv.Partitions) {
 		if down := c.base.AllCopies(p) &^ c.peers.ReadyCopies(p); down != 0 && c.peers.CleanReady(p) == 0 {
 			var names []string
@@ -92,7 +92,7 @@ func (c *Core) describeRequired() string {
 }
 
 // describeSlow names a slow server that delays every move.
-func (c *Core) describeSlow(w placement.Target) string {
+func (c *rebalancer) describeSlow(w placement.Target) string {
 	for i := range c.peers.Servers {
 		switch s := &c.peers.Servers[i]; {
 		case s.Phase != peers.SessionReady || !s.Latency.Slow():

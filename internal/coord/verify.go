@@ -21,21 +21,21 @@ import (
 
 // toVerify returns the replicas that must be intact before the current one is dropped. A replica that is
 // due to be dropped later counts only if no other remains.
-func (c *Core) toVerify() reqtable.Copies {
-	stay := c.remainingCopies(c.moving.Change)
-	return cmp.Or(stay&c.targetCopies(c.moving.Partition), stay)
+func (c *rebalancer) toVerify() reqtable.Copies {
+	stay := c.remainingCopies(c.move.Change)
+	return cmp.Or(stay&c.targetCopies(c.move.Partition), stay)
 }
 
-func (c *Core) beginVerifying() {
-	m := &c.moving
+func (c *rebalancer) beginVerifying() {
+	m := &c.move
 	m.verifying, m.verified = true, c.toVerify()
 	c.scrubber.BeginCheck(m.Partition, m.verified)
 }
 
 // finishVerifying reports whether the remaining replicas are known to be intact. If the check has failed,
 // it abandons the move.
-func (c *Core) finishVerifying() bool {
-	m := &c.moving
+func (c *rebalancer) finishVerifying() bool {
+	m := &c.move
 	switch result, server := c.scrubber.CheckResult(); result {
 	case scrub.Intact:
 		m.verifying = false
@@ -74,7 +74,7 @@ func (s *corruptPartitions) retry(now int64) {
 	}
 }
 
-// describe tells the operator what blocks the resize; it is empty if no partition does.
+// describe names the corruption that blocks rebalancing, or returns "".
 func (s *corruptPartitions) describe() string {
 	if s.known.Empty() {
 		return ""
@@ -85,7 +85,7 @@ func (s *corruptPartitions) describe() string {
 // Moving reports whether this replica is being added or dropped: from the start of the change, which
 // includes the verification, until the change is durable. It is for tests.
 func (c *Core) Moving(p kv.Partition, n placement.Server) bool {
-	m := &c.moving
+	m := &c.rebalancer.move
 	return (m.active || m.unstored) && m.Partition == p && m.Server == n
 }
 

@@ -340,7 +340,7 @@ func (c *Healing) repairable(p kv.Partition, heads *[placement.MaxCopies]kv.Head
 	}
 	// If no clean replica has the key, it was deleted, and a tombstone needs less space.
 	clean := copies &^ c.Peers.DirtyCopies(p)
-	if clean != 0 && rounds.NoneLive(heads, clean) && newest.Exists() && newest.Version.Seq <= c.Hints.SettledThrough() {
+	if clean != 0 && rounds.NoneLive(heads, clean) && newest.Exists() && newest.Version.Seq <= c.Hints.Versions.SettledThrough() {
 		newest = newest.Deleted()
 	}
 	for i := range heads {

@@ -36,7 +36,7 @@ func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head) (cleared, done b
 	bit, srv := reqtable.Copies(1)<<copy, c.Peers.ServerOf(s.Hash.Partition(), copy)
 	if s.Acked&bit == 0 {
 		c.setAcked(s, s.Acked|bit)
-		c.Pass.retry(s.Hash.Partition())
+		c.Collapser.pass.retry(s.Hash.Partition())
 	}
 	if cleared = c.setOwed(s, s.Owed&^bit); cleared {
 		c.assertAcked(s, srv)

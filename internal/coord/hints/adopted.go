@@ -40,7 +40,7 @@ func (c *History) Doubtful(p kv.Partition, v kv.Version) bool {
 func (c *History) Adopt(a Adopted) {
 	c.Adopted = a
 	c.Assume()
-	c.Hints.Begin(a.Epoch)
+	c.Hints.Versions.Begin(a.Epoch)
 	c.Journal.Put(rows.AdoptedKey, a.Append(c.Journal.RowBuf[:0]))
 }
 

@@ -4,6 +4,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
+	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -16,6 +18,15 @@ import (
 // it were down. A nearly full server still accepts deletes, which free space, and records no longer than
 // those they replace. A write is refused for capacity only if all replicas are connected and none can
 // accept it. Rejected: letting the kernel kill a server that has run out of memory.
+
+// Buffer decides whether a write fits into the servers or the buffer, and reserves space for it.
+type Buffer struct {
+	*step.Base
+	journal *rows.Journal
+	peers   *peers.Peers
+	table   *reqtable.Table
+	counts  *Counts
+}
 
 // entryOverhead is the assumed size of an entry beyond its key and value, on disk and in memory, in bytes.
 const entryOverhead = 128
@@ -48,16 +59,16 @@ func EntrySize(s *reqtable.Slot, keyLen int) int64 {
 // The limits are soft. A reliable replica may disconnect before it acknowledges a write, and a write that
 // was already sent is not refused when it gets a new version. Repairs are never refused, because they free
 // space.
-func (c *Hints) Reserve(o *copies.Write, full reqtable.Copies) bool {
+func (c *Buffer) Reserve(o *copies.Write, full reqtable.Copies) bool {
 	if c.Failed {
 		return false
 	}
-	if up, slow := c.Peers.Up(o.Partition()); o.Repair() || o.Reserved > 0 || o.MaybeSent || up&^slow&^full&^c.Peers.DirtyCopies(o.Partition()) != 0 {
+	if up, slow := c.peers.Up(o.Partition()); o.Repair() || o.Reserved > 0 || o.MaybeSent || up&^slow&^full&^c.peers.DirtyCopies(o.Partition()) != 0 {
 		return true
 	}
 	size := int64(len(o.Key)+len(o.Value)) + entryOverhead
-	n := &c.Counts
-	if n.Waiting+n.Reserved+size > c.Config.BufferCap || n.Reserved+size > c.Journal.Room || c.Table.Bytes() > c.Config.TableBudget+c.Config.TableBudget/8 {
+	n := c.counts
+	if n.Waiting+n.Reserved+size > c.Config.BufferCap || n.Reserved+size > c.journal.Room || c.table.Bytes() > c.Config.TableBudget+c.Config.TableBudget/8 {
 		return false
 	}
 	n.Reserved += size
@@ -66,22 +77,22 @@ func (c *Hints) Reserve(o *copies.Write, full reqtable.Copies) bool {
 }
 
 // HasCapacity reports whether the buffer can accept more records.
-func (c *Hints) Buffers() bool {
-	n := &c.Counts
-	return n.Waiting+n.Reserved < c.Config.BufferCap && c.Journal.Room > n.Reserved
+func (c *Buffer) HasCapacity() bool {
+	n := c.counts
+	return n.Waiting+n.Reserved < c.Config.BufferCap && c.journal.Room > n.Reserved
 }
 
 // Unreserve releases o's reservation.
-func (c *Hints) Unreserve(o *copies.Write) {
-	c.Counts.Reserved -= o.Reserved
+func (c *Buffer) Unreserve(o *copies.Write) {
+	c.counts.Reserved -= o.Reserved
 	o.Reserved = 0
 }
 
 // FullCopies returns the connected replicas that have no capacity for a record like h. It considers the
 // records in seen, because a nearly full server accepts a record no longer than the one it replaces.
-func (c *Hints) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
+func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
 	for i := range c.AllCopies(p).All() {
-		s := c.Peers.ServerOf(p, i)
+		s := c.peers.ServerOf(p, i)
 		if s.Phase == peers.SessionReady && s.Room != wire.RoomAvailable && !s.Room.Takes(h, seen.Copies[i].Head) {
 			full |= 1 << i
 		}
@@ -95,7 +106,7 @@ func (c *Hints) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (f
 //
 // It returns fault.OK, fault.NoRoom if the servers are full, or fault.NoBuffer or fault.NoJournal if the
 // journal cannot accept the write.
-func (c *Hints) Fits(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
+func (c *Buffer) Admit(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
 	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.RoomLow.Takes(h, found)
 	switch {
 	case (full != c.AllCopies(o.Partition()) || !grows || o.MaybeSent) && c.Reserve(o, full):

@@ -15,22 +15,29 @@ import (
 // partition. It is cleared by a comparison with an authoritative replica, or among all replicas. The
 // comparison must start after the flag was set, because earlier digests prove nothing.
 
+// Collapser keeps the request table within its budget by replacing hints with dirty flags.
+type Collapser struct {
+	*step.Base
+	hints *Hints
+	pass  collapsePass
+}
+
 // collapsePass is one search of the partitions for hints that can collapse. It spans as many steps as it
 // needs, and tries each partition once.
 //
 // If each step started over, it would keep retrying partitions whose holders are down, and never reach the
 // others.
-type Pass struct {
+type collapsePass struct {
 	at    int64 // earliest time of the next search, in monotonic milliseconds
 	tried reqtable.PartitionSet
 }
 
 // Restart starts a new pass immediately. Call it when keys that waited for a server are released, or a
 // server that holds records has reconnected.
-func (c *Hints) SearchAnew() { c.Pass = Pass{} }
+func (c *Collapser) Restart() { c.pass = collapsePass{} }
 
 // retry makes the pass revisit a partition immediately, because some of its hints may now be collapsible.
-func (t *Pass) retry(p kv.Partition) {
+func (t *collapsePass) retry(p kv.Partition) {
 	t.at = 0
 	t.tried.Remove(p)
 }
@@ -51,20 +58,20 @@ const (
 // The remaining entries cannot exhaust memory. If a connected, clean replica accepts the write, the entry
 // can collapse after its acknowledgement. If there is none, Buffer.Reserve refuses writes once the table is
 // too large.
-func (c *Hints) CollapseLargest() {
-	if c.Time.MonoMillis < c.Pass.at || c.Failed {
+func (c *Collapser) CollapseLargest() {
+	if c.Time.MonoMillis < c.pass.at || c.Failed {
 		return
 	}
 	for n := 0; n < maxCollapses; n++ {
 		p, found := c.largestUntried()
 		if !found {
-			c.Pass = Pass{at: c.Time.MonoMillis + passMillis}
+			c.pass = collapsePass{at: c.Time.MonoMillis + passMillis}
 			return
 		}
-		c.Pass.tried.Add(p)
+		c.pass.tried.Add(p)
 		c.collapse(p)
-		if !c.OverBudget() {
-			c.Pass = Pass{}
+		if !c.hints.OverBudget() {
+			c.pass = collapsePass{}
 			return
 		}
 	}
@@ -72,10 +79,10 @@ func (c *Hints) CollapseLargest() {
 
 // largestUntried returns the partition with the most acknowledged entries, among those that this pass has
 // not tried and that have a keeper.
-func (c *Hints) largestUntried() (p kv.Partition, found bool) {
+func (c *Collapser) largestUntried() (p kv.Partition, found bool) {
 	largest := 0
 	for i := range kv.Partition(kv.Partitions) {
-		if n := c.Table.PartHeld(i); n > largest && !c.Pass.tried.Has(i) && c.pickKeeper(i) != 0 {
+		if n := c.hints.Table.PartHeld(i); n > largest && !c.pass.tried.Has(i) && c.pickKeeper(i) != 0 {
 			p, largest = i, n
 		}
 	}
@@ -85,10 +92,10 @@ func (c *Hints) largestUntried() (p kv.Partition, found bool) {
 // pickKeeper returns, as a set of one, the replica that stays clean when the partition's hints collapse:
 // the connected, clean replica with the fewest hints. If the set is empty the hints must stay, because
 // without a clean replica a deleted key cannot be told from a missed write.
-func (c *Hints) pickKeeper(p kv.Partition) reqtable.Copies {
-	clean, best := c.Peers.CleanReady(p), -1
+func (c *Collapser) pickKeeper(p kv.Partition) reqtable.Copies {
+	clean, best := c.hints.Peers.CleanReady(p), -1
 	for i := range c.AllCopies(p).All() {
-		if clean.Has(i) && (best < 0 || c.Table.Owed(p, i) < c.Table.Owed(p, best)) {
+		if clean.Has(i) && (best < 0 || c.hints.Table.Owed(p, i) < c.hints.Table.Owed(p, best)) {
 			best = i
 		}
 	}
@@ -100,9 +107,9 @@ func (c *Hints) pickKeeper(p kv.Partition) reqtable.Copies {
 
 // collapse removes the partition's entries that its keeper holds, and flags the replicas that lack them as
 // dirty. Both happen in one journal batch, so a crash leaves either the hints or the flags.
-func (c *Hints) collapse(p kv.Partition) {
+func (c *Collapser) collapse(p kv.Partition) {
 	keeper, owed, n := c.pickKeeper(p), reqtable.Copies(0), 0
-	for e := range c.Table.All(p) {
+	for e := range c.hints.Table.All(p) {
 		if c.canCollapse(e, keeper) {
 			owed |= e.Owed &^ keeper
 			n++
@@ -111,27 +118,27 @@ func (c *Hints) collapse(p kv.Partition) {
 	if n == 0 {
 		return
 	}
-	if n == c.Table.PartLen(p) {
-		c.dropPartition(p)
+	if n == c.hints.Table.PartLen(p) {
+		c.hints.dropPartition(p)
 	} else {
 		c.dropCollapsible(p, keeper)
 	}
-	c.Partitions.Generation++
+	c.hints.Partitions.Generation++
 	for i := range c.AllCopies(p).All() {
 		if owed.Has(i) {
-			c.setDirty(c.Peers.ServerOf(p, i), p)
+			c.hints.setDirty(c.hints.Peers.ServerOf(p, i), p)
 		}
 	}
-	c.Partitions.EndSeq[p] = c.Journal.Seq
-	c.Partitions.Unprove(p)
-	c.Counts.Collapsed += uint64(n)
+	c.hints.Partitions.EndSeq[p] = c.hints.Journal.Seq
+	c.hints.Partitions.Unprove(p)
+	c.hints.Counts.Collapsed += uint64(n)
 	c.Event(step.Event{Kind: step.EventCollapsed, Partition: p, N: int64(n)})
 }
 
 // canCollapse reports whether a dirty flag can replace the entry. The keeper must hold the record, and the
 // key must be idle, because an operation in progress could leave a hint for an older version.
-func (c *Hints) canCollapse(e *reqtable.Slot, keeper reqtable.Copies) bool {
-	return e.Acked&keeper != 0 && !c.Busy(e.Hash)
+func (c *Collapser) canCollapse(e *reqtable.Slot, keeper reqtable.Copies) bool {
+	return e.Acked&keeper != 0 && !c.hints.Busy(e.Hash)
 }
 
 // dropPartition removes all entries of a partition.
@@ -144,15 +151,15 @@ func (c *Hints) dropPartition(p kv.Partition) {
 }
 
 // dropCollapsible removes the partition's entries that dirty flags replace.
-func (c *Hints) dropCollapsible(p kv.Partition, keeper reqtable.Copies) {
-	for e := range c.Table.All(p) {
+func (c *Collapser) dropCollapsible(p kv.Partition, keeper reqtable.Copies) {
+	for e := range c.hints.Table.All(p) {
 		if c.canCollapse(e, keeper) {
-			c.uncount(e)
-			c.Table.Remove(e)
+			c.hints.uncount(e)
+			c.hints.Table.Remove(e)
 		}
 	}
-	c.dropAllRows(p)
-	c.Table.Compact(p)
+	c.hints.dropAllRows(p)
+	c.hints.Table.Compact(p)
 }
 
 // setDirty flags server s's replica of a partition, with the current generation.
@@ -182,9 +189,9 @@ func (c *Hints) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
 }
 
 // HasCollapsible reports whether any hint of a partition could collapse. It is for tests.
-func (c *Hints) HasCollapsible(p kv.Partition) bool {
+func (c *Collapser) HasCollapsible(p kv.Partition) bool {
 	keeper := c.pickKeeper(p)
-	for e := range c.Table.All(p) {
+	for e := range c.hints.Table.All(p) {
 		if c.canCollapse(e, keeper) {
 			return true
 		}

@@ -23,7 +23,7 @@ type Flush struct {
 // Flush empties a database on behalf of o, which must then wait for the journal. After that, call
 // BroadcastFlush.
 func (c *Hints) Flush(o *copies.Write, db kv.DB) {
-	c.flushTo(db, c.NextVersion())
+	c.flushTo(db, c.Versions.NextVersion())
 	o.WaitSeq = c.Journal.Seq
 }
 

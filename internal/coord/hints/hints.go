@@ -22,11 +22,12 @@ type Hints struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 
-	Versions
+	Versions   Versions
 	Table      reqtable.Table
 	Counts     Counts
 	Partitions Partitions
-	Pass       Pass
+	Buffer     Buffer
+	Collapser  Collapser
 
 	Flushes  []Flush // the latest flush of each database
 	FlushSeq uint64  // journal sequence at which all flushes are durable
@@ -35,6 +36,14 @@ type Hints struct {
 	Busy       func(kv.Hash) bool  // reports whether a key with this hash may have an operation
 	Emptied    func(kv.DB)         // a database was flushed
 	Distrusted func(*peers.Server) // operations in progress must stop relying on the server: see DiscardAcks
+}
+
+// Init sets the dependencies of c and its components. c must not be copied afterwards.
+func (c *Hints) Init(b *step.Base, j *rows.Journal, p *peers.Peers) {
+	c.Base, c.Journal, c.Peers = b, j, p
+	c.Versions = Versions{Base: b}
+	c.Buffer = Buffer{Base: b, journal: j, peers: p, table: &c.Table, counts: &c.Counts}
+	c.Collapser = Collapser{Base: b, hints: c}
 }
 
 // Counts holds the request table's counters.
@@ -103,7 +112,7 @@ func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 // insertHint stores o's record in the table, replacing the key's older entry s if that is not nil. The
 // value goes to the journal too if no replica has it on disk, or if the journal is within budget.
 func (c *Hints) insertHint(o *copies.Write, s *reqtable.Slot, owed reqtable.Copies) {
-	c.Unreserve(o)
+	c.Buffer.Unreserve(o)
 	held := o.Synced
 	record := o.Head.Kind == kv.Live && (held == 0 || c.Counts.Used < c.Journal.Budget())
 	had := s != nil && s.Record // the journal has the older version's value

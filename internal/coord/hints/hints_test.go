@@ -79,11 +79,12 @@ func newKeyFixture() *keyFixture {
 	}
 	k := &keyFixture{hash: kv.HashKey(0, name), write: &copies.Write{}, disk: map[string][]byte{}}
 	k.Hints = &Hints{
-		Base: b, Journal: j, Peers: p, Flushes: make([]Flush, 1), Emptied: func(kv.DB) {},
+		Flushes: make([]Flush, 1), Emptied: func(kv.DB) {},
 		Busy:       func(h kv.Hash) bool { return k.write.Hash == h },
 		Distrusted: func(s *peers.Server) { k.Forget(k.write, &copies.Responses{}, s) },
 	}
-	k.Begin(b.Config.Epoch)
+	k.Init(b, j, p)
+	k.Versions.Begin(b.Config.Epoch)
 	return k
 }
 
@@ -101,11 +102,11 @@ func (k *keyFixture) apply(t *testing.T, words []string) (result string) {
 	}
 	switch words[0] {
 	case "write":
-		for k.Last < head.Version.Seq {
-			k.NextVersion()
+		for k.Versions.Last < head.Version.Seq {
+			k.Versions.NextVersion()
 		}
 		k.write = &copies.Write{Hash: k.hash, Key: name, Record: parseRecord(words[1])}
-		k.SetHead(k.write, kv.Version{}, head.Version)
+		k.Versions.SetHead(k.write, kv.Version{}, head.Version)
 	case "note":
 		k.AddHint(k.write, set, 0)
 	case "rotten":
@@ -116,7 +117,7 @@ func (k *keyFixture) apply(t *testing.T, words []string) (result string) {
 		k.Flush(&copies.Write{}, 0)
 	case "crowded":
 		k.Config.TableBudget = 0
-		k.CollapseLargest()
+		k.Collapser.CollapseLargest()
 	case "budget=0":
 		k.Config.JournalBudget = 0
 	case "cap=0":
@@ -165,7 +166,7 @@ func (k *keyFixture) applyToCopy(copy int, event string, head kv.Head) bool {
 		s.Phase = peers.SessionNone
 	case "back":
 		s.Phase = peers.SessionReady
-		k.SearchAnew()
+		k.Collapser.Restart()
 		k.ShrinkHeld(s)
 	case "slow":
 		s.Latency = slow.New(slow.Config{Misses: 1})
@@ -194,7 +195,7 @@ func (k *keyFixture) checkCapacity(event string) string {
 	}
 	o, seen := &copies.Write{Hash: k.hash, Key: name}, &copies.Responses{}
 	seen.Copies[0].Head, seen.Copies[1].Head = old, old
-	switch f := k.Fits(o, seen, old, next); {
+	switch f := k.Buffer.Admit(o, seen, old, next); {
 	case f != fault.OK:
 		return "no: " + f.Prefix()
 	case o.Reserved > 0:

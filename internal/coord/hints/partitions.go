@@ -65,7 +65,7 @@ func (s *Partitions) QueueRepair(p kv.Partition) {
 
 // Abandon forgets all writes, replays and repairs in progress.
 func (c *Hints) Abandon() {
-	c.Stamped, c.Counts.Reserved = copies.Unsettled{}, 0
+	c.Versions.Stamped, c.Counts.Reserved = copies.Unsettled{}, 0
 	p := &c.Partitions
 	p.Queued, p.Owing, p.Vain = reqtable.PartitionSet{}, reqtable.PartitionSet{}, reqtable.PartitionSet{}
 	p.Wanted = false

@@ -38,7 +38,7 @@ type checkpoint struct {
 // Of fills h with the partition's version history.
 func (c *History) Of(p kv.Partition, h *copies.History) {
 	*h = copies.History{
-		Through: c.Hints.SettledThrough(), Suspect: h.Suspect[:0], Began: c.Began, Router: c.Config.Router, Adopted: c.Adopted.Through, Failed: c.Failed,
+		Through: c.Hints.Versions.SettledThrough(), Suspect: h.Suspect[:0], Began: c.Began, Router: c.Config.Router, Adopted: c.Adopted.Through, Failed: c.Failed,
 	}
 	for i := range c.Suspect.List {
 		if iv := &c.Suspect.List[i]; iv.unsettled.Has(p) {
@@ -80,9 +80,9 @@ func (c *History) PastOf(p kv.Partition) kv.GCHorizon {
 // TickJournal calls WriteMeta if anything has changed, at most once per metaMillis.
 func (c *History) TickJournal() {
 	l := &c.checkpoint
-	moved := c.Hints.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= idleClockMillis
+	moved := c.Hints.Versions.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= idleClockMillis
 	if c.Time.MonoMillis-l.at >= metaMillis && moved {
-		c.WriteMeta(rows.Running, c.Hints.SettledThrough())
+		c.WriteMeta(rows.Running, c.Hints.Versions.SettledThrough())
 	}
 }
 
@@ -121,7 +121,7 @@ func (c *History) MetaSynced() bool {
 // Start initializes the history from the journal: versions up to settled were settled, and none above
 // ceiling was assigned.
 func (c *History) Start(settled, ceiling uint64) {
-	c.Began = c.Hints.Last
+	c.Began = c.Hints.Versions.Last
 	if settled < ceiling { // after a crash, the fate of those versions is unknown
 		c.addSuspect(settled, ceiling)
 	}
@@ -130,7 +130,7 @@ func (c *History) Start(settled, ceiling uint64) {
 // End writes the highest assigned version and the settled version, for a clean shutdown.
 func (c *History) End() {
 	c.checkpoint.seq = 0
-	c.WriteMeta(c.Hints.Last, c.Hints.SettledThrough())
+	c.WriteMeta(c.Hints.Versions.Last, c.Hints.Versions.SettledThrough())
 }
 
 // SettleRestored derives which replicas hold the records in the restored table, and calls hinted for each
@@ -165,7 +165,7 @@ func (c *History) Lasts(at int64) bool {
 	if at <= c.Journal.Expired() {
 		return true
 	}
-	c.WriteMeta(rows.Running, c.Hints.SettledThrough())
+	c.WriteMeta(rows.Running, c.Hints.Versions.SettledThrough())
 	return false
 }
 
@@ -177,7 +177,7 @@ func (c *History) ObserveExpired(o *copies.Write, expiry int64) {
 		return
 	}
 	if c.checkpoint.seq == 0 {
-		c.WriteMeta(rows.Running, c.Hints.SettledThrough())
+		c.WriteMeta(rows.Running, c.Hints.Versions.SettledThrough())
 	}
 	if c.checkpoint.pending.Mark < expiry { // the pending meta row is too old, so write the time alone
 		c.Journal.Put(rows.MarkKey, binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], uint64(c.Time.Expiry)))
@@ -229,6 +229,7 @@ func AssertSynced(relaxed reqtable.Copies) {
 
 // Versions assigns versions and tracks which are settled.
 type Versions struct {
+	*step.Base
 	Last    uint64           // Seq of the latest version
 	Stamped copies.Unsettled // writes that are not settled yet
 	failed  uint64           // SettledThrough when the journal failed
@@ -236,7 +237,7 @@ type Versions struct {
 
 // SettledThrough returns the highest Seq up to which all versions are settled: each replica has them, has a
 // hint for them, or is dirty.
-func (c *Hints) SettledThrough() uint64 {
+func (c *Versions) SettledThrough() uint64 {
 	if c.Failed { // hints written since the failure are not durable
 		return c.failed
 	}
@@ -247,13 +248,13 @@ func (c *Hints) SettledThrough() uint64 {
 }
 
 // Begin starts assigning the versions of an epoch.
-func (c *Hints) Begin(epoch uint64) { c.Last = kv.First(epoch) }
+func (c *Versions) Begin(epoch uint64) { c.Last = kv.First(epoch) }
 
 // JournalFailed freezes SettledThrough. Call it before setting Base.Failed.
-func (c *Hints) JournalFailed() { c.failed = c.SettledThrough() }
+func (c *Versions) JournalFailed() { c.failed = c.SettledThrough() }
 
 // NextVersion returns a version higher than any that a router has assigned before: see kv.Version.
-func (c *Hints) NextVersion() kv.Version {
+func (c *Versions) NextVersion() kv.Version {
 	if c.Last++; c.Last == kv.First(c.Config.Epoch+1) {
 		panic("coord: this start of the router has used up its versions: start it again")
 	}
@@ -262,7 +263,7 @@ func (c *Hints) NextVersion() kv.Version {
 
 // SetHead assigns version v to a new record. v must be above the version that was read (invariant 3, see
 // step/invariant.go). The caller has set w.Value, w.Head.Kind and w.Head.Expiry.
-func (c *Hints) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
+func (c *Versions) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
 	c.Stamped.Remove(w)
 	if !found.IsZero() && !found.Less(v) {
 		step.InvariantViolated(3, "stamped %v above %v", v, found)

@@ -60,7 +60,7 @@ type Server struct {
 	Measured bool // Space is from this session
 	Room     wire.Room
 	Memory   uint16 // used, in thousandths of the limit
-	Disk     uint16 // likewise
+	Disk     uint16 // used, in thousandths of the limit
 
 	Owed       uint64                 // number of hints
 	DirtyCount uint32                 // number of dirty partitions

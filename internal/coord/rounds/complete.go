@@ -69,8 +69,8 @@ func (c *Rounds) complete(o *Op) {
 	c.assertDurable(o)
 	c.assertSettled(o)
 	o.assertRefusal()
-	c.Hints.Stamped.Remove(&o.Write)
-	c.Hints.Unreserve(&o.Write)
+	c.Hints.Versions.Stamped.Remove(&o.Write)
+	c.Hints.Buffer.Unreserve(&o.Write)
 	holdsKey := false
 	switch o.Kind {
 	case KindRound:

@@ -105,7 +105,7 @@ func (c *Rounds) finishRead(o *Op) {
 // replicas.
 func (c *writer) writeBack(o *Op, stale reqtable.Copies) {
 	o.Value = o.ReadValue
-	if !c.Hints.Reserve(&o.Write, 0) {
+	if !c.Hints.Buffer.Reserve(&o.Write, 0) {
 		c.rounds.fail(o, fault.Busy)
 		return
 	}

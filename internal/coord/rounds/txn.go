@@ -241,7 +241,7 @@ func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
 			continue
 		}
 		o.Value = rec.Value
-		if k := c.Hints.Fits(&o.Write, &o.Responses, o.Found, headOf(rec)); k != fault.OK {
+		if k := c.Hints.Buffer.Admit(&o.Write, &o.Responses, o.Found, headOf(rec)); k != fault.OK {
 			return k
 		}
 	}
@@ -296,9 +296,9 @@ func (c *Txns) commit(t *Txn, lead *Op) {
 		}
 	}
 	if len(writes) > 0 {
-		v := c.Hints.NextVersion()
+		v := c.Hints.Versions.NextVersion()
 		for _, o := range writes {
-			c.Hints.SetHead(&o.Write, o.Found.Version, v)
+			c.Hints.Versions.SetHead(&o.Write, o.Found.Version, v)
 		}
 	}
 	for _, o := range writes {

@@ -156,7 +156,7 @@ func (c *Txns) fitsUnreserved(t *Txn) bool {
 	fits := c.reserveCapacity(t) == fault.OK
 	for i := range t.Keys {
 		if o := c.holder(&t.Keys[i]); o.Reserved > 0 {
-			c.Hints.Unreserve(&o.Write)
+			c.Hints.Buffer.Unreserve(&o.Write)
 			fits = false
 		}
 	}

@@ -17,19 +17,19 @@ import (
 
 // runStep executes a step, and records on the timeline when its target's outage begins and ends.
 func (t *trial) runStep(ctx context.Context, step schedule.Step) error {
-	breaks := schedule.Mends(step.Action) != ""
+	breaks := schedule.Remedy(step.Action) != ""
 	if breaks {
 		t.broken[step.Target] = step.Action
 	}
 	atOnce := slices.Contains([]schedule.Action{schedule.Crash, schedule.Adopt, schedule.EndAdoption}, step.Action)
 	if breaks || atOnce {
-		t.timeline.Break(step.Target, string(step.Action))
+		t.timeline.BeginFault(step.Target, string(step.Action))
 	}
 	if err := t.applyAction(ctx, step); err != nil {
 		return fmt.Errorf("%v: %w", step, err)
 	}
-	if atOnce || schedule.Mends(t.broken[step.Target]) == step.Action {
-		t.timeline.Mend(step.Target)
+	if atOnce || schedule.Remedy(t.broken[step.Target]) == step.Action {
+		t.timeline.HealFault(step.Target)
 		delete(t.broken, step.Target)
 	}
 	return nil
@@ -48,16 +48,16 @@ func (t *trial) applyAction(ctx context.Context, step schedule.Step) error {
 		return t.kill(ctx, target)
 	case schedule.Join:
 		return t.join(ctx, target)
-	case schedule.Deafen:
+	case schedule.DropInbound:
 		return t.block(ctx, target, testbed.FromRouter)
-	case schedule.Mute:
+	case schedule.DropOutbound:
 		return t.block(ctx, target, testbed.ToRouter)
 	case schedule.Starve:
 		return t.starve(ctx, target)
-	case schedule.Delay, schedule.Narrow, schedule.Reset, schedule.Clear:
-		return s.Spoil(ctx, linkFaults[step.Action])
+	case schedule.Delay, schedule.Throttle, schedule.Reset, schedule.Clear:
+		return s.SetProxyRules(ctx, linkFaults[step.Action])
 	case schedule.Settle:
-		return testbed.Converged(ctx, t.client, time.Now(), t.Heal)
+		return testbed.WaitConverged(ctx, t.client, time.Now(), t.Heal)
 	case schedule.Adopt:
 		return s.Adopt(ctx)
 	case schedule.EndAdoption:
@@ -67,7 +67,7 @@ func (t *trial) applyAction(ctx context.Context, step schedule.Step) error {
 	}
 	simple, ok := map[schedule.Action]func(context.Context, string) error{
 		schedule.Start: s.Start, schedule.Pause: s.Pause, schedule.Resume: s.Resume, schedule.Cut: s.Cut, schedule.Crash: s.Crash,
-		schedule.Nourish: s.Nourish, schedule.Wipe: s.Wipe, schedule.Save: s.Save, schedule.Restore: s.Restore,
+		schedule.RestoreMemory: s.RestoreMemory, schedule.Wipe: s.Wipe, schedule.Save: s.Save, schedule.Restore: s.Restore,
 	}[step.Action]
 	if !ok {
 		return fmt.Errorf("there is no action %q", step.Action)
@@ -77,10 +77,10 @@ func (t *trial) applyAction(ctx context.Context, step schedule.Step) error {
 
 // findLeader resolves schedule.Leader to a service before a fault is injected.
 func (t *trial) findLeader(ctx context.Context, a schedule.Action) error {
-	if schedule.Mends(a) == "" {
+	if schedule.Remedy(a) == "" {
 		return nil // healing targets the former leader
 	}
-	list, err := testbed.AskRouters(ctx, t.client)
+	list, err := testbed.QueryRouters(ctx, t.client)
 	for _, r := range list {
 		if r.State == client.Leads {
 			t.leader = schedule.Routers[r.Number]
@@ -94,7 +94,7 @@ func (t *trial) kill(ctx context.Context, target string) error {
 	if target == schedule.Router {
 		short, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		c, err := testbed.AskConverged(short, t.client)
+		c, err := testbed.QueryConverged(short, t.client)
 		if err == nil && c.Owed > 0 && c.Buffered > 0 {
 			t.result.RouterFull++
 		}
@@ -115,9 +115,9 @@ func (t *trial) block(ctx context.Context, target string, d testbed.Direction) e
 
 func (t *trial) join(ctx context.Context, target string) error {
 	switch t.broken[target] {
-	case schedule.Deafen:
+	case schedule.DropInbound:
 		return t.stack.Unblock(ctx, target, testbed.FromRouter)
-	case schedule.Mute:
+	case schedule.DropOutbound:
 		return t.stack.Unblock(ctx, target, testbed.ToRouter)
 	}
 	return t.stack.Join(ctx, target)
@@ -127,7 +127,7 @@ func (t *trial) join(ctx context.Context, target string) error {
 func (t *trial) starve(ctx context.Context, target string) error {
 	burst := t.load
 	burst.Prefix += "burst-"
-	burst.Workers, burst.Rate, burst.MaxValue, burst.Kept = 4, 500, 16<<10, 0
+	burst.Workers, burst.Rate, burst.MaxValue, burst.ReadOnly = 4, 500, 16<<10, 0
 	bursting, stop := context.WithCancel(ctx)
 	ended := make(chan error, 1)
 	go func() { ended <- load.Run(bursting, burst, t.recorder) }()
@@ -145,7 +145,7 @@ const maxLostKeys = 8
 // loseKeys removes some read-only keys from a server's volume. Clients keep reading them.
 func (t *trial) loseKeys(ctx context.Context, target string) error {
 	number := schedule.Number(target)
-	for database, keys := range t.load.KeptKeys() {
+	for database, keys := range t.load.ReadOnlyKeys() {
 		var lost []string
 		for _, key := range keys {
 			for _, server := range t.placement[load.Name(database, key)] {
@@ -154,7 +154,7 @@ func (t *trial) loseKeys(ctx context.Context, target string) error {
 				}
 			}
 		}
-		if err := t.stack.Lose(ctx, target, database, lost); err != nil {
+		if err := t.stack.LoseKeys(ctx, target, database, lost); err != nil {
 			return err
 		}
 		t.progress.printEvent("%s lost %s of database %d", target, strings.Join(lost, " "), database)
@@ -165,5 +165,5 @@ func (t *trial) loseKeys(ctx context.Context, target string) error {
 // linkFaults holds the proxy rules for both directions of a link. The delay adds up to a round trip of 0.8
 // s, above the store's timeout of 500 ms.
 var linkFaults = map[schedule.Action]faultproxy.Rules{
-	schedule.Delay: {Latency: 400 * time.Millisecond}, schedule.Narrow: {Rate: 8 << 10}, schedule.Reset: {ResetAfter: 3000}, schedule.Clear: {},
+	schedule.Delay: {Latency: 400 * time.Millisecond}, schedule.Throttle: {Rate: 8 << 10}, schedule.Reset: {ResetAfter: 3000}, schedule.Clear: {},
 }

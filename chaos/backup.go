@@ -38,7 +38,7 @@ func (t *trial) backUp(ctx context.Context) error {
 			t.progress.printEvent("no backup: %v", err)
 			_ = wait(ctx, time.Second)
 		} else if err := testbed.CheckBackup(path); err != nil {
-			t.torn = append(t.torn, check.Finding{Rule: check.Moment, Key: res.Moment.String(), Reason: err.Error()})
+			t.torn = append(t.torn, check.Finding{Rule: check.PointInTime, Key: res.Moment.String(), Reason: err.Error()})
 		} else {
 			t.result.Backups++
 		}

@@ -9,7 +9,7 @@ import (
 
 // trackedCounters are the router's counters that show which mechanisms a run exercised.
 var trackedCounters = []string{
-	testbed.Owed, testbed.Buffered, testbed.EarlyCorrections, testbed.LateCorrections, testbed.Wiped, testbed.RolledBack, testbed.Adopted, testbed.Lost,
+	testbed.HintsRecorded, testbed.Buffered, testbed.EarlyCorrections, testbed.LateCorrections, testbed.Wiped, testbed.RolledBack, testbed.Adopted, testbed.Lost,
 }
 
 // counters accumulates the router's counters across restarts. A decrease means that the counter was reset
@@ -29,7 +29,7 @@ func newCounters(ctx context.Context, address string) (*counters, error) {
 	c := &counters{address: address}
 	c.mu.sum = map[string]float64{}
 	var err error
-	c.mu.last, err = testbed.AskMetrics(ctx, address)
+	c.mu.last, err = testbed.ScrapeMetrics(ctx, address)
 	return c, err
 }
 
@@ -37,7 +37,7 @@ func newCounters(ctx context.Context, address string) (*counters, error) {
 func (c *counters) sample(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, err := testbed.AskMetrics(ctx, c.address)
+	now, err := testbed.ScrapeMetrics(ctx, c.address)
 	if err == nil {
 		c.addLocked(now)
 	}

@@ -39,7 +39,7 @@ type settings struct {
 }
 
 func main() {
-	load.Hush()
+	load.SilenceRedisLog()
 	var s settings
 	kong.Parse(&s, kong.Name("chaos"), kong.Vars{"scenarios": describeScenarios()},
 		kong.Description("Breaks a store of its own while clients write to it, heals it, and demands that every promise was kept."))

@@ -110,7 +110,7 @@ func (p *progress) poll(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	sample := timeline.Sample{Early: p.counters.total(testbed.EarlyCorrections), Late: p.counters.total(testbed.LateCorrections)}
-	servers, err := testbed.AskServers(ctx, p.client)
+	servers, err := testbed.QueryServers(ctx, p.client)
 	if err != nil {
 		p.timeline.Add(sample, nil)
 		return "router away"
@@ -120,7 +120,7 @@ func (p *progress) poll(ctx context.Context) string {
 		states = append(states, s.State)
 	}
 	inSync := p.recovered(servers)
-	c, err := testbed.AskConverged(ctx, p.client)
+	c, err := testbed.QueryConverged(ctx, p.client)
 	sample.Known, sample.Owed, sample.Buffered = err == nil, c.Owed, c.Buffered
 	p.timeline.Add(sample, inSync)
 	return fmt.Sprintf("%s | owed %d buffered %d", strings.Join(states, " "), c.Owed, c.Buffered)

@@ -36,7 +36,7 @@ func (a *runner) runScenario(ctx context.Context, plan schedule.Plan) *account.S
 	logf("scenario %s, seed %d, %v: %s", plan.Scenario, plan.Seed, plan.Duration, schedule.About(plan.Scenario))
 	t := newTrial(a.settings, plan, fmt.Sprintf("%d-", a.played))
 	a.played++
-	err := a.prepare(ctx, plan.Proxied, plan.Three)
+	err := a.prepare(ctx, plan.Proxied, plan.ThreeRouters)
 	if err == nil {
 		t.stack = a.stack
 		err = t.run(ctx)
@@ -44,7 +44,7 @@ func (a *runner) runScenario(ctx context.Context, plan schedule.Plan) *account.S
 	if err != nil {
 		t.result.Fault = err.Error()
 	} else {
-		t.result.Judge(plan.Demand)
+		t.result.CheckCoverage(plan.Requirements)
 	}
 	if !t.result.Passed() {
 		a.abandon()
@@ -85,7 +85,7 @@ func (a *runner) prepare(ctx context.Context, proxied, three bool) error {
 	}
 	client := load.Client(a.stack.Clients, 0)
 	defer client.Close()
-	return testbed.AllInSync(ctx, client, servers, readyTimeout)
+	return testbed.WaitInSync(ctx, client, servers, readyTimeout)
 }
 
 func (a *runner) build(ctx context.Context, proxied bool) error {

@@ -45,7 +45,7 @@ func newTrial(s settings, plan schedule.Plan, prefix string) *trial {
 	return &trial{
 		settings: s, plan: plan, broken: map[string]schedule.Action{},
 		load: load.Options{
-			Seed: plan.Seed, Workers: s.Workers, Rate: s.Rate, HotKeys: s.HotKeys, Kept: readOnlyKeys,
+			Seed: plan.Seed, Workers: s.Workers, Rate: s.Rate, HotKeys: s.HotKeys, ReadOnly: readOnlyKeys,
 			Databases: databases, MaxValue: s.MaxValue, Prefix: prefix,
 		},
 		result: &account.Scenario{
@@ -77,7 +77,7 @@ func (t *trial) run(ctx context.Context) error {
 	}
 	logf("healed; waiting until it has converged")
 	healed := time.Now()
-	if err := testbed.Converged(ctx, t.client, healed, t.Heal); err != nil {
+	if err := testbed.WaitConverged(ctx, t.client, healed, t.Heal); err != nil {
 		return err
 	}
 	t.result.Converge = time.Since(healed).Seconds()
@@ -92,7 +92,7 @@ func (t *trial) fillAndLocate(ctx context.Context) error {
 		return err
 	}
 	keys := t.load.AllHot()
-	for database, list := range t.load.KeptKeys() {
+	for database, list := range t.load.ReadOnlyKeys() {
 		keys[database] = append(keys[database], list...)
 	}
 	var err error
@@ -102,10 +102,10 @@ func (t *trial) fillAndLocate(ctx context.Context) error {
 
 func (t *trial) audit() audit.Audit {
 	routers := schedule.Routers
-	if !t.plan.Three {
+	if !t.plan.ThreeRouters {
 		routers = routers[:1]
 	}
-	return audit.Audit{Stack: t.stack, Address: t.stack.Clients, Servers: servers, Service: schedule.Server, Routers: routers, Say: logf, Limit: readyTimeout}
+	return audit.Audit{Stack: t.stack, Address: t.stack.Clients, Servers: servers, Service: schedule.Server, Routers: routers, Logf: logf, Timeout: readyTimeout}
 }
 
 // injectUnderLoad runs the clients while the plan's steps execute. All services are up when it returns.
@@ -116,9 +116,9 @@ func (t *trial) injectUnderLoad(ctx context.Context) error {
 	var all errgroup.Group
 	all.Go(func() error { return load.Run(working, t.load, t.recorder) })
 	if t.Files != "" {
-		all.Go(func() error { return load.Files(ctx, t.load, t.Files, t.plan.Duration, t.recorder) })
+		all.Go(func() error { return load.WriteFiles(ctx, t.load, t.Files, t.plan.Duration, t.recorder) })
 	}
-	if t.plan.Demand.Backups {
+	if t.plan.Requirements.Backups {
 		all.Go(func() error { return t.backUp(working) })
 	}
 	all.Go(func() error { t.progress.run(working); return nil })
@@ -166,7 +166,7 @@ func wait(ctx context.Context, d time.Duration) error {
 // collectCounts copies the counters and history statistics into the result.
 func (t *trial) collectCounts() {
 	a, total := t.result, t.counters.total
-	a.Owed, a.Buffered = total(testbed.Owed), total(testbed.Buffered)
+	a.Owed, a.Buffered = total(testbed.HintsRecorded), total(testbed.Buffered)
 	a.Early, a.Late = total(testbed.EarlyCorrections), total(testbed.LateCorrections)
 	a.Wiped, a.RolledBack, a.Adopted, a.Declared = total(testbed.Wiped), total(testbed.RolledBack), total(testbed.Adopted), total(testbed.Lost)
 	a.Writes, a.Acknowledged, a.Errors = t.recorder.Writes(), t.recorder.Acknowledged(), t.recorder.Faults()
@@ -181,11 +181,11 @@ func (t *trial) collectCounts() {
 func (t *trial) verify(ctx context.Context) error {
 	ops := t.recorder.Operations()
 	liveness := t.liveness()
-	classes, slow := liveness.Judge(ops)
+	classes, slow := liveness.Check(ops)
 	t.result.Classes, t.result.Findings = classes, slow
 	t.result.Worst = liveness.WorstWrites(ops, time.Second)
 	gap := liveness.Gaps(ops)[0]
-	if t.result.Gap = gap.Seconds(); t.plan.Demand.Gap > 0 && gap > t.plan.Demand.Gap {
+	if t.result.Gap = gap.Seconds(); t.plan.Requirements.Gap > 0 && gap > t.plan.Requirements.Gap {
 		slow = append(slow, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprintf("nobody was answered for %v", gap)})
 	}
 
@@ -196,7 +196,7 @@ func (t *trial) verify(ctx context.Context) error {
 	ops = t.recorder.Operations()
 	t.result.Keys, t.result.Operations = len(final), len(ops)
 	logf("checking %d operations on %d keys", len(ops), len(final))
-	t.result.Findings = slices.Concat(check.Run(ops, final, check.Options{Copies: replicas}), t.torn, slow)
+	t.result.Findings = slices.Concat(check.Run(ops, final, check.Options{Replicas: replicas}), t.torn, slow)
 	return nil
 }
 

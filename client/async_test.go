@@ -35,7 +35,7 @@ func TestSendGetUsesReplyBuffer(t *testing.T) {
 func TestGetAndContainsBeforeAndAfterReply(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	open, script, _ := blockedReply("v")
-	r.Answer("GET k", script)
+	r.SetReply("GET k", script)
 	check(t, c.SendGet("k"))
 	if _, err := c.Get("k"); !errors.Is(err, client.ErrNotArrived) || c.Contains("k") {
 		t.Fatalf("before the reply: %v", err)
@@ -78,7 +78,7 @@ func TestKeysAreEmptiedByReadingThem(t *testing.T) {
 	if keys := c.Keys(); len(keys) != 0 {
 		t.Fatalf("read twice: %q", keys)
 	}
-	r.Answer("DS KEYS", fakerouter.Error("BUSY a limit is reached"))
+	r.SetReply("DS KEYS", fakerouter.Error("BUSY a limit is reached"))
 	check(t, c.SendGetKeys())
 	if _, err := c.WaitKeys(testContext(t)); !errors.Is(err, client.ErrBusy) {
 		t.Fatalf("a rejected request: %v", err)
@@ -88,7 +88,7 @@ func TestKeysAreEmptiedByReadingThem(t *testing.T) {
 func TestSettleReportsFailedSets(t *testing.T) {
 	var failed []string
 	r, c := startRouterAndClient(t, client.OnSetFailed(func(key string, err error) { failed = append(failed, key) }))
-	r.Answer("SET bad v", fakerouter.Error("NOSERVER no server"))
+	r.SetReply("SET bad v", fakerouter.Error("NOSERVER no server"))
 	check(t, c.SendSet("good", []byte("v")))
 	check(t, c.SendSet("bad", []byte("v")))
 	err := c.Settle(testContext(t))
@@ -124,7 +124,7 @@ func TestOrderOfSendsIsKeptAcrossStyles(t *testing.T) {
 func TestSendCopiesTheValue(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	open, script, reached := blockedReply("x")
-	r.Answer("GET hold", script)
+	r.SetReply("GET hold", script)
 	check(t, c.SendGet("hold"))
 	<-reached
 	value := []byte("mine")
@@ -140,7 +140,7 @@ func TestSendCopiesTheValue(t *testing.T) {
 func TestQueueAndReplyBufferLimits(t *testing.T) {
 	r, c := startRouterAndClient(t, client.QueueBytes(1000), client.StoreBytes(600))
 	open, script, reached := blockedReply("x")
-	r.Answer("GET hold", script)
+	r.SetReply("GET hold", script)
 	check(t, c.SendGet("hold"))
 	<-reached
 	var err error
@@ -155,7 +155,7 @@ func TestQueueAndReplyBufferLimits(t *testing.T) {
 	if err := c.Settle(testContext(t)); err != nil {
 		t.Fatalf("Settle reports a rejected send: %v", err)
 	}
-	r.Answer("GET big", strings.Repeat("x", 1000))
+	r.SetReply("GET big", strings.Repeat("x", 1000))
 	check(t, c.SendGet("big"))
 	if _, err := c.Wait(testContext(t), "big"); !errors.Is(err, client.ErrFull) {
 		t.Fatalf("a reply that does not fit: %v", err)

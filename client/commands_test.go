@@ -36,7 +36,7 @@ func TestCallsWithContext(t *testing.T) {
 
 func TestDoReturnsNilReplyWithoutError(t *testing.T) {
 	r, c := startRouterAndClient(t)
-	r.Answer("SET k v NX", nil)
+	r.SetReply("SET k v NX", nil)
 	if v, err := c.Do(testContext(t), "SET", "k", "v", "NX"); v != nil || err != nil {
 		t.Fatalf("SET NX on a key that exists: %v, %v", v, err)
 	}
@@ -57,15 +57,15 @@ func TestConditions(t *testing.T) {
 		if command == "DELIFEQ k mine" {
 			yes, no = int64(1), int64(0)
 		}
-		r.Answer(command, yes)
+		r.SetReply(command, yes)
 		if done, err := do(); !done || err != nil {
 			t.Errorf("%s: %v, %v", command, done, err)
 		}
-		r.Answer(command, no)
+		r.SetReply(command, no)
 		if done, err := do(); done || err != nil {
 			t.Errorf("%s with a false condition: %v, %v", command, done, err)
 		}
-		r.Answer(command, fakerouter.Error("BUSY a limit"))
+		r.SetReply(command, fakerouter.Error("BUSY a limit"))
 		if done, err := do(); done || !errors.Is(err, client.ErrBusy) {
 			t.Errorf("%s of a busy router: %v, %v", command, done, err)
 		}
@@ -84,7 +84,7 @@ func TestRepliesBecomeTypedErrors(t *testing.T) {
 		"NOAUTH Authentication":      client.ErrAuth,
 		"ERR string exceeds maximum": client.ErrRefused,
 	} {
-		r.Answer("SET k v", fakerouter.Error(text))
+		r.SetReply("SET k v", fakerouter.Error(text))
 		err := c.Set(testContext(t), "k", []byte("v"))
 		if !errors.Is(err, want) || !errors.Is(err, client.Err) || !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: %v", text, err)
@@ -125,7 +125,7 @@ func TestContextCanceledWhileAwaitingReply(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	open, script, reached := blockedReply(fakerouter.Status("OK"))
 	defer open()
-	r.Answer("SET k v", script)
+	r.SetReply("SET k v", script)
 	ctx, cancel := context.WithCancel(testContext(t))
 	sent, queued := make(chan error, 1), make(chan error, 1)
 	go func() { sent <- c.Set(ctx, "k", []byte("v")) }()
@@ -145,7 +145,7 @@ func TestContextCanceledWhileAwaitingReply(t *testing.T) {
 
 func TestStatusCommands(t *testing.T) {
 	r, c := startRouterAndClient(t)
-	r.Answer("DS SERVERS", []any{
+	r.SetReply("DS SERVERS", []any{
 		fakerouter.Map{{"number", int64(0)}, {"state", "in-sync"}, {"owed", int64(0)}, {"keys", int64(7)}, {"store-id", "ab"}, {"since", int64(5)}},
 		[]any{"number", int64(1), "state", "away", "owed", int64(3), "keys", nil, "store-id", nil, "since", int64(6)},
 	})
@@ -154,7 +154,7 @@ func TestStatusCommands(t *testing.T) {
 	if len(servers) != 2 || *servers[0].Keys != 7 || servers[1].Keys != nil || servers[1].Owed != 3 || servers[1].State != client.Away {
 		t.Errorf("servers: %+v", servers)
 	}
-	r.Answer("DS WHY k", fakerouter.Map{{"home", int64(2)}, {"copies", []any{
+	r.SetReply("DS WHY k", fakerouter.Map{{"home", int64(2)}, {"copies", []any{
 		fakerouter.Map{{"server", int64(2)}, {"state", "in-sync"}, {"version", "9.0.1"}, {"kind", "live"}, {"checksum", "ff"}, {"owed", int64(0)}},
 		fakerouter.Map{{"server", int64(0)}, {"state", "away"}, {"version", nil}, {"kind", nil}, {"checksum", nil}, {"owed", int64(1)}},
 	}}, {"buffered", int64(0)}})
@@ -163,11 +163,11 @@ func TestStatusCommands(t *testing.T) {
 	if cause.Home != 2 || len(cause.Copies) != 2 || *cause.Copies[0].Version != "9.0.1" || cause.Copies[1].Kind != nil || !cause.Copies[1].Owed {
 		t.Errorf("why: %+v", cause)
 	}
-	r.Answer("DS CONVERGED", fakerouter.Map{{"converged", int64(1)}, {"owed", int64(0)}, {"dirty", int64(0)}, {"buffered", int64(0)}, {"proved-at", int64(77)}})
+	r.SetReply("DS CONVERGED", fakerouter.Map{{"converged", int64(1)}, {"owed", int64(0)}, {"dirty", int64(0)}, {"buffered", int64(0)}, {"proved-at", int64(77)}})
 	if got, err := c.Converged(testContext(t)); err != nil || !got.Converged || got.ProvedAt != 77 {
 		t.Errorf("converged: %+v, %v", got, err)
 	}
-	r.Answer("DS CONVERGED", "nonsense")
+	r.SetReply("DS CONVERGED", "nonsense")
 	if _, err := c.Converged(testContext(t)); !errors.Is(err, client.Err) {
 		t.Errorf("nonsense: %v", err)
 	}

@@ -15,16 +15,16 @@ func TestFailsOverBetweenAddresses(t *testing.T) {
 	check(t, err)
 	defer silent.Close()
 	leaderless, first, second := fakerouter.Start(t, "127.0.0.1:0"), fakerouter.Start(t, "127.0.0.1:0"), fakerouter.Start(t, "127.0.0.1:0")
-	leaderless.AnswerAll(fakerouter.Error("LOADING no router leads"))
-	second.AnswerAll(fakerouter.Error("LOADING no router leads"))
-	first.Answer("GET k", "first")
-	second.Answer("GET k", "second")
+	leaderless.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
+	second.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
+	first.SetReply("GET k", "first")
+	second.SetReply("GET k", "second")
 	c := startClient(t, freeAddr(t)+","+silent.Addr().String()+","+leaderless.Addr()+","+first.Addr()+","+second.Addr(), client.Timeout(time.Hour))
 	if got, err := c.Fetch(testContext(t), "k"); string(got) != "first" {
 		t.Fatalf("%q, %v", got, err)
 	}
 	first.Stop()
-	second.AnswerAll(nil)
+	second.SetReplyToAll(nil)
 	if _, err := c.Fetch(testContext(t), "k"); err != nil { // fails unless a heartbeat detected the loss first
 		check(t, c.Start(testContext(t)))
 	}
@@ -37,7 +37,7 @@ func TestAbortDoesNotWaitForTheRouter(t *testing.T) {
 	r, c := startRouterAndClient(t, client.Timeout(time.Hour))
 	open, script, reached := blockedReply(fakerouter.Status("OK"))
 	defer open()
-	r.Answer("SET k v", script)
+	r.SetReply("SET k v", script)
 	check(t, c.SendSet("k", []byte("v")))
 	<-reached
 	c.Abort()

@@ -56,11 +56,11 @@ func TestReconnectsByItself(t *testing.T) {
 
 func TestWriteIsNeverSentTwice(t *testing.T) {
 	r, c := startRouterAndClient(t)
-	r.Answer("INCR n", fakerouter.Hangup)
+	r.SetReply("INCR n", fakerouter.Hangup)
 	if _, err := c.Do(testContext(t), "incr", "n"); !errors.Is(err, client.ErrUnknown) {
 		t.Fatalf("an increment whose reply was lost: %v", err)
 	}
-	r.Answer("GET k", fakerouter.Hangup)
+	r.SetReply("GET k", fakerouter.Hangup)
 	check(t, c.Start(testContext(t)))
 	if _, err := c.Fetch(testContext(t), "k"); !errors.Is(err, client.ErrNoRouter) || errors.Is(err, client.ErrUnknown) {
 		t.Fatalf("a read whose reply was lost: %v", err)
@@ -123,7 +123,7 @@ func TestTurnOffRightAfterASend(t *testing.T) {
 
 func TestDisconnectedBeforeFailureIsReported(t *testing.T) {
 	r, c := startRouterAndClient(t, client.Heartbeat(time.Hour)) // the long heartbeat prevents a reconnect
-	r.Answer("INCR n", fakerouter.Hangup)
+	r.SetReply("INCR n", fakerouter.Hangup)
 	_, _ = c.Do(testContext(t), "incr", "n")
 	if err := c.SendGet("k"); !errors.Is(err, client.ErrNoRouter) || c.Connected() {
 		t.Fatalf("after the connection was lost: %v", err)

@@ -46,7 +46,7 @@ func up(t *testing.T, flags ...string) *store {
 		s := schedule.Server(i)
 		ids[s] = m.start(s, serverImage, testcontainers.WithCmd("--router=router:7400", fmt.Sprint("--number=", i))).GetContainerID()
 	}
-	c := testbed.Made(ids, clients.String(), ops.String())
+	c := testbed.AttachContainers(ids, clients.String(), ops.String())
 	t.Cleanup(func() { must(t, c.Destroy(context.Background())) })
 	return awaitInSync(t, c)
 }

@@ -17,7 +17,7 @@ func TestEarlyCorrection(t *testing.T) {
 	s.write()
 	s.takeDown(s.Kill, 1)
 	s.write()
-	if c, err := testbed.AskConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {
+	if c, err := testbed.QueryConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {
 		t.Errorf("while a server is owed: %+v, %v", c, err)
 	}
 	must(t, s.Start(s.ctx, schedule.Server(1)))
@@ -39,7 +39,7 @@ func TestLateCorrection(t *testing.T) {
 		for _, victim := range servers { // the primary replica, then the other
 			t.Logf("server %d loses %s", victim, key)
 			s.takeDown(s.Stop, victim)
-			must(t, s.Containers.Lose(s.ctx, schedule.Server(victim), 0, []string{key}))
+			must(t, s.Containers.LoseKeys(s.ctx, schedule.Server(victim), 0, []string{key}))
 			must(t, s.Start(s.ctx, schedule.Server(victim)))
 			s.awaitReplicaKind(key, victim, "none") // DS WHY shows the loss without repairing it
 			before := s.counter(testbed.LateCorrections)
@@ -58,7 +58,7 @@ func TestLateCorrection(t *testing.T) {
 func (s *store) awaitReplicaKind(key string, server int, kind string) {
 	s.t.Helper()
 	must(s.t, testbed.Until(s.ctx, waitTimeout, "the copy is "+kind, func(ctx context.Context) (bool, string) {
-		why, err := testbed.AskWhy(ctx, s.client, key)
+		why, err := testbed.QueryWhy(ctx, s.client, key)
 		for _, c := range why.Copies {
 			if c.Server == server && c.Kind != nil && *c.Kind == kind && !c.Owed {
 				return true, ""

@@ -14,7 +14,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	load.Hush()
+	load.SilenceRedisLog()
 	log.SetDefault(log.NewNoopLogger())
 	// By default, testcontainers starts a reaper from an image that may be unavailable, and assumes a
 	// remote Docker host when it runs inside a container.

@@ -44,7 +44,7 @@ func TestDocumentedCommands(t *testing.T) {
 			must(t, u.client().FlushAll(ctx).Err())
 		}
 		u.run(b)
-		if err := testbed.Converged(ctx, u.client(), time.Now(), waitTimeout); err != nil {
+		if err := testbed.WaitConverged(ctx, u.client(), time.Now(), waitTimeout); err != nil {
 			u.paste("deploy/compose ps; deploy/compose logs --tail 20 router")
 			t.Fatal(err)
 		}

@@ -19,7 +19,7 @@ func TestThreeRouters(t *testing.T) {
 	must(t, s.client.Close())
 	s.client = load.Client(s.Clients, 0)
 	for _, router := range []string{"router", "router-1", "router-2"} {
-		must(t, testbed.AllInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+		must(t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 		must(t, s.Kill(s.ctx, router))
 		must(t, testbed.Until(s.ctx, waitTimeout, "the others serve", func(ctx context.Context) (bool, string) {
 			err := s.client.Set(ctx, "killed", router, 0).Err()

@@ -51,7 +51,7 @@ func awaitInSync(t *testing.T, c *testbed.Containers) *store {
 			}
 		}
 	})
-	must(t, testbed.AllInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+	must(t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 	return s
 }
 
@@ -59,9 +59,9 @@ func awaitInSync(t *testing.T, c *testbed.Containers) *store {
 // must be acknowledged.
 func (s *store) write() (placement map[string][]int) {
 	s.t.Helper()
-	o := load.Options{Address: s.Clients, Databases: 1, Kept: 60, MaxValue: 100}
+	o := load.Options{Address: s.Clients, Databases: 1, ReadOnly: 60, MaxValue: 100}
 	must(s.t, load.Fill(o, s.recorder))
-	placement, err := s.audit().Placement(s.ctx, o.KeptKeys())
+	placement, err := s.audit().Placement(s.ctx, o.ReadOnlyKeys())
 	must(s.t, err)
 	return placement
 }
@@ -70,18 +70,18 @@ func (s *store) write() (placement map[string][]int) {
 func (s *store) takeDown(how func(context.Context, string) error, server int) {
 	s.t.Helper()
 	must(s.t, how(s.ctx, schedule.Server(server)))
-	must(s.t, testbed.States(s.ctx, s.client, map[int]string{server: client.Away}, waitTimeout))
+	must(s.t, testbed.WaitForStates(s.ctx, s.client, map[int]string{server: client.Away}, waitTimeout))
 }
 
 func (s *store) converged() {
 	s.t.Helper()
-	must(s.t, testbed.Converged(s.ctx, s.client, time.Now(), waitTimeout))
+	must(s.t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
 }
 
 func (s *store) audit() audit.Audit {
 	return audit.Audit{
 		Stack: s.Containers, Address: s.Clients, Servers: testbed.Servers, Service: schedule.Server, Routers: []string{schedule.Router},
-		Say: s.t.Logf, Limit: waitTimeout,
+		Logf: s.t.Logf, Timeout: waitTimeout,
 	}
 }
 
@@ -92,7 +92,7 @@ func (s *store) verify() {
 	s.converged()
 	final, err := s.audit().Run(s.ctx, load.Touched(s.recorder.Operations()), s.recorder)
 	must(s.t, err)
-	for _, f := range check.Run(s.recorder.Operations(), final, check.Options{Copies: testbed.Copies}) {
+	for _, f := range check.Run(s.recorder.Operations(), final, check.Options{Replicas: testbed.Replicas}) {
 		s.t.Error(f)
 	}
 }
@@ -100,7 +100,7 @@ func (s *store) verify() {
 // counter returns a counter from the router's /metrics.
 func (s *store) counter(name string) float64 {
 	s.t.Helper()
-	m, err := testbed.AskMetrics(s.ctx, s.Ops)
+	m, err := testbed.ScrapeMetrics(s.ctx, s.Ops)
 	must(s.t, err)
 	return m[name]
 }

@@ -49,7 +49,7 @@ func TestSwarm(t *testing.T) {
 
 	client := redis.NewClient(&redis.Options{Addr: port.String(), Password: "word"})
 	t.Cleanup(func() { client.Close() })
-	must(t, testbed.AllInSync(context.Background(), client, testbed.Servers, waitTimeout))
+	must(t, testbed.WaitInSync(context.Background(), client, testbed.Servers, waitTimeout))
 	must(t, client.Set(context.Background(), "key", "value", 0).Err())
 	refusesWithoutPassword(t, port.String())
 
@@ -58,8 +58,8 @@ func TestSwarm(t *testing.T) {
 	}
 	label("--label-add " + name + "=3")
 	defer label("--label-rm " + name)
-	must(t, testbed.AllInSync(context.Background(), client, testbed.Servers+1, waitTimeout))
-	if plan, err := testbed.AskResize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
+	must(t, testbed.WaitInSync(context.Background(), client, testbed.Servers+1, waitTimeout))
+	if plan, err := testbed.Resize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
 		t.Errorf("a fourth server would come to %+v, %v", plan, err)
 	}
 }

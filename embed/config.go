@@ -125,7 +125,7 @@ type RouterConfig struct {
 	// Adopt recovers the store from its servers when the journal in Data is lost, belongs to another store,
 	// or is older than the one that the servers know.
 	Adopt bool
-	// GiveUp lists, by number, the servers that Adopt does not wait for.
+	// OnTimeout lists, by number, the servers that Adopt does not wait for.
 	GiveUp []int
 
 	// Killable enables fault injection with RouterNode.Kill and RouterNode.BreakDisk.
@@ -159,7 +159,7 @@ type ServerConfig struct {
 	// MaxMemory is the memory that the server may use, in bytes. Half of it is for keys; once that half is
 	// full, the server accepts only deletes. Default: no limit.
 	MaxMemory int64
-	// RetryMost is the maximum delay between attempts to connect to the router. Default: 1 s.
+	// MaxRetryDelay is the maximum delay between attempts to connect to the router. Default: 1 s.
 	RetryMost time.Duration
 	// Killable enables fault injection with ServerNode.Kill.
 	Killable bool

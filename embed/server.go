@@ -47,7 +47,7 @@ func (s *ServerNode) Start() error {
 	}
 	registry := prometheus.NewRegistry()
 	cfg := server.FromSettings(s.mu.settings, s.cfg.Log, registry)
-	cfg.RetryMost = s.cfg.RetryMost
+	cfg.MaxRetryDelay = s.cfg.RetryMost
 	if s.cfg.Killable {
 		s.mu.disk = killfs.New()
 		cfg.FS = s.mu.disk

@@ -17,7 +17,7 @@ func good() *Scenario {
 }
 
 func TestVerdict(t *testing.T) {
-	demand := schedule.Demand{
+	demand := schedule.Requirements{
 		Early: true, Buffered: true, Late: true, Wiped: true, RolledBack: true, RouterFull: true, MemoryKilled: true, Adopted: true, Backups: true, Live: true,
 	}
 	for name, spoil := range map[string]func(*Scenario){
@@ -41,7 +41,7 @@ func TestVerdict(t *testing.T) {
 	} {
 		s := good()
 		spoil(s)
-		s.Judge(demand)
+		s.CheckCoverage(demand)
 		var out bytes.Buffer
 		Table(&out, []*Scenario{s})
 		if s.Passed() != (name == "") || !strings.Contains(out.String(), name) {
@@ -51,9 +51,9 @@ func TestVerdict(t *testing.T) {
 }
 
 // A scenario passes without exercising mechanisms that it does not require.
-func TestOnlyWhatIsDemanded(t *testing.T) {
+func TestOnlyRequiredCoverageCounts(t *testing.T) {
 	s := &Scenario{Writes: 10, Acknowledged: 10}
-	if s.Judge(schedule.Demand{}); !s.Passed() {
+	if s.CheckCoverage(schedule.Requirements{}); !s.Passed() {
 		t.Fatalf("%+v", s.Demands)
 	}
 }

@@ -62,7 +62,7 @@ const minHealthy = 100
 
 // CheckCoverage records the unmet requirements, and adds a finding if the store itself declared records
 // lost.
-func (s *Scenario) Judge(d schedule.Demand) {
+func (s *Scenario) CheckCoverage(d schedule.Requirements) {
 	for _, demand := range []struct {
 		made      bool
 		met       bool
@@ -105,7 +105,7 @@ func (s *Scenario) Stale() int { return check.Keys(s.Findings, check.Fresh) }
 // Other returns the number of keys that violate each remaining rule, summed.
 func (s *Scenario) Other() int {
 	n := 0
-	for _, rule := range []check.Rule{check.NoGhost, check.Conv, check.Live, check.Moment, check.Undecided} {
+	for _, rule := range []check.Rule{check.NoGhost, check.Conv, check.Live, check.PointInTime, check.Undecided} {
 		n += check.Keys(s.Findings, rule)
 	}
 	return n

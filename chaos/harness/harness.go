@@ -15,7 +15,7 @@ import (
 // Run calls scenario with a temporary directory, which it removes afterwards, and with the binaries in the
 // directory bin. If bin is empty, Run builds them. SIGINT, SIGTERM and SIGHUP cancel the scenario's context.
 func Run(name, bin string, scenario func(ctx context.Context, b testbed.Binaries, dir string) error) error {
-	load.Hush()
+	load.SilenceRedisLog()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a closed stdout must not prevent the cleanup
@@ -39,7 +39,7 @@ func Start(ctx context.Context, store *testbed.Processes, timeout time.Duration)
 	}
 	db := load.Client(store.Clients(), 0)
 	defer db.Close()
-	if err := testbed.AllInSync(ctx, db, testbed.Servers, timeout); err != nil {
+	if err := testbed.WaitInSync(ctx, db, testbed.Servers, timeout); err != nil {
 		return errors.Join(err, store.CheckRunning())
 	}
 	return nil

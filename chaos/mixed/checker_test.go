@@ -65,7 +65,7 @@ func TestEachChangeRestartsTheLimit(t *testing.T) {
 	}
 }
 
-func TestHonesty(t *testing.T) {
+func TestProbeAccuracy(t *testing.T) {
 	always := func(time.Duration) bool { return true }
 	for _, c := range []struct {
 		name, probe string

@@ -164,7 +164,7 @@ func (c *cluster) killNode(n *node) {
 	c.mu.Lock()
 	n.mayExit = true
 	_ = n.Signal(syscall.SIGKILL)
-	ended := n.Ended()
+	ended := n.Exited()
 	c.mu.Unlock()
 	<-ended
 }

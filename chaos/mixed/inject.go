@@ -159,8 +159,8 @@ func (r *run) limitDescriptors(ctx context.Context, f fault, n *node) error {
 }
 
 func (r *run) resetLink(a, b int) {
-	r.Between[a][b].Cut()
-	r.Between[b][a].Cut()
+	r.PeerProxies[a][b].Cut()
+	r.PeerProxies[b][a].Cut()
 }
 
 // impairLinks slows or blocks the links of a router: to one other router, to both, or to the servers. A
@@ -181,12 +181,12 @@ func (r *run) impairLinks(ctx context.Context, f fault, n *node) error {
 	for _, step := range [][]int{{1}, {2}, {1, 2}, {1, 2}, nil}[f.variant/4%5] {
 		other := (self + step) % routers
 		third := routers - self - other
-		proxies = append(proxies, [2]*faultproxy.Proxy{r.Between[self][other], r.Between[other][self]})
+		proxies = append(proxies, [2]*faultproxy.Proxy{r.PeerProxies[self][other], r.PeerProxies[other][self]})
 		names, claims = append(names, r.nodes[other].Name), append(claims, fmt.Sprint("link without ", third))
 		counters = append(counters, &r.broken[third])
 	}
 	if proxies == nil {
-		proxies, counters = [][2]*faultproxy.Proxy{{nil, r.Doors[self]}}, []*int{&n.faults}
+		proxies, counters = [][2]*faultproxy.Proxy{{nil, r.ServerProxies[self]}}, []*int{&n.faults}
 		names, claims = []string{"the servers"}, []string{"servers of " + n.Name}
 	}
 	release, err := r.claim(claims...)
@@ -226,7 +226,7 @@ const slowRate = 100_000_000 / 8
 // active.
 func (r *run) setBaseRate(rate int) {
 	r.baseRules = faultproxy.Rules{Rate: rate}
-	for _, p := range slices.Concat(r.Between[0][:], r.Between[1][:], r.Between[2][:], r.Doors[:]) {
+	for _, p := range slices.Concat(r.PeerProxies[0][:], r.PeerProxies[1][:], r.PeerProxies[2][:], r.ServerProxies[:]) {
 		if p != nil {
 			p.Both(r.baseRules)
 		}

@@ -30,9 +30,9 @@ const (
 func (r *run) resizeStore(ctx context.Context) error {
 	db := load.Client(r.Clients(), 0)
 	defer db.Close()
-	size, err := testbed.AskResize(ctx, db, "")
+	size, err := testbed.Resize(ctx, db, "")
 	if err == nil {
-		size, err = testbed.AskResize(ctx, db, strconv.Itoa(testbed.Servers+servers-size.Servers))
+		size, err = testbed.Resize(ctx, db, strconv.Itoa(testbed.Servers+servers-size.Servers))
 	}
 	if err != nil {
 		r.logf("resize refused: %v", err)
@@ -130,7 +130,7 @@ func (r *run) checkRecovered(ctx context.Context) error {
 	}
 	db := load.Client(r.Clients(), 0)
 	defer db.Close()
-	members, err := testbed.AskRouters(ctx, db)
+	members, err := testbed.QueryRouters(ctx, db)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (r *run) checkRecovered(ctx context.Context) error {
 			return fmt.Errorf("router %d is %s", m.Number, m.State)
 		}
 	}
-	list, err := testbed.AskServers(ctx, db)
+	list, err := testbed.QueryServers(ctx, db)
 	for _, s := range list {
 		if s.State == client.Away && r.nodes[routers+s.Number] != r.absent {
 			return fmt.Errorf("server %d is away", s.Number)

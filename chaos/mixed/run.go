@@ -75,7 +75,7 @@ func (r *run) execute(ctx context.Context) error {
 	ctx, r.abort = context.WithCancel(ctx)
 	defer r.abort()
 	clients := load.Options{
-		Address: r.Clients(), Seed: r.Seed, Workers: 6, Rate: 25, HotKeys: 100, Kept: 20, Databases: 2, MaxValue: 1024,
+		Address: r.Clients(), Seed: r.Seed, Workers: 6, Rate: 25, HotKeys: 100, ReadOnly: 20, Databases: 2, MaxValue: 1024,
 	}
 	if r.fail(r.prepare(ctx, clients)); r.failure != nil {
 		return r.failure
@@ -116,7 +116,7 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 	if err := load.Fill(clients, r.recorder); err != nil {
 		return err
 	}
-	if err := testbed.Converged(ctx, db, time.Time{}, harnessTimeout); err != nil {
+	if err := testbed.WaitConverged(ctx, db, time.Time{}, harnessTimeout); err != nil {
 		return err
 	}
 	return r.watch.awaitProbes(ctx)
@@ -215,7 +215,7 @@ func (r *run) restartExited(ctx context.Context) error {
 		if _, down := r.findPid(n); down == nil || n == r.absent {
 			continue
 		}
-		if _, err := n.Says(ctx, "[running]:"); err == nil || !n.mayExit {
+		if _, err := n.WaitForLog(ctx, "[running]:"); err == nil || !n.mayExit {
 			return fmt.Errorf("CRASH: %s has exited:\n%s", n.Name, n.Tail(5))
 		}
 		r.logf("%s has exited, and is restarted: %.300s", n.Name, n.Tail(1))
@@ -232,10 +232,10 @@ func (r *run) checkSafety(ctx context.Context) error {
 	r.logf("waiting for convergence")
 	db := load.Client(r.Clients(), 0)
 	defer db.Close()
-	if err := testbed.Moved(ctx, db, 0, 2*harnessTimeout); err != nil {
+	if err := testbed.WaitRebalanced(ctx, db, 0, 2*harnessTimeout); err != nil {
 		return fmt.Errorf("CONV: %w", err)
 	}
-	if err := testbed.Converged(ctx, db, time.Now(), time.Minute); err != nil {
+	if err := testbed.WaitConverged(ctx, db, time.Now(), time.Minute); err != nil {
 		return fmt.Errorf("CONV: %w", err)
 	}
 	if err := r.backUp(ctx, r.nodes[0], harnessTimeout); err != nil {
@@ -255,7 +255,7 @@ func (r *run) checkSafety(ctx context.Context) error {
 	}
 	operations := r.recorder.Operations()
 	r.logf("checking %d operations on %d keys", len(operations), len(final))
-	findings := check.Run(operations, final, check.Options{Copies: testbed.Copies})
+	findings := check.Run(operations, final, check.Options{Replicas: testbed.Replicas})
 	for _, f := range findings[:min(len(findings), 10)] {
 		err = errors.Join(err, errors.New(f.String()))
 	}

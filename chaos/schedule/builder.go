@@ -57,12 +57,12 @@ func (b *builder) episode() {
 
 // remedies maps each lasting fault to the action that heals it.
 var remedies = map[Action]Action{
-	Kill: Start, Pause: Resume, Cut: Join, Deafen: Join, Mute: Join,
-	Delay: Clear, Narrow: Clear, Reset: Clear, Starve: Nourish,
+	Kill: Start, Pause: Resume, Cut: Join, DropInbound: Join, DropOutbound: Join,
+	Delay: Clear, Throttle: Clear, Reset: Clear, Starve: RestoreMemory,
 }
 
 // Remedy returns the action that heals a, or "" if a is not a lasting fault.
-func Mends(a Action) Action { return remedies[a] }
+func Remedy(a Action) Action { return remedies[a] }
 
 func (b *builder) inject(a Action, targets ...string) {
 	for _, target := range targets {

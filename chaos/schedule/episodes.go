@@ -119,8 +119,8 @@ func pauseOne(b *builder, target string, d time.Duration) {
 // side still considers open must survive it or be replaced.
 func partitions(b *builder) {
 	cutOne(b, Cut, Server(b.randomServer()), " cut off", pastDownTimeout+2*time.Second)
-	cutOne(b, Deafen, Server(b.randomServer()), " hears nothing", pastDownTimeout)
-	cutOne(b, Mute, Server(b.randomServer()), " is not heard", pastDownTimeout)
+	cutOne(b, DropInbound, Server(b.randomServer()), " hears nothing", pastDownTimeout)
+	cutOne(b, DropOutbound, Server(b.randomServer()), " is not heard", pastDownTimeout)
 	cutOne(b, Cut, Server(b.randomServer()), " cut off for a moment", 800*time.Millisecond)
 }
 
@@ -209,7 +209,7 @@ func slowLink(b *builder) {
 	for _, kind := range []struct {
 		how   Action
 		phase string
-	}{{Delay, " far away"}, {Narrow, " behind a narrow link"}, {Reset, " reset again and again"}} {
+	}{{Delay, " far away"}, {Throttle, " behind a narrow link"}, {Reset, " reset again and again"}} {
 		b.phase = target + kind.phase
 		b.inject(kind.how, target)
 		b.hold(pastDownTimeout)

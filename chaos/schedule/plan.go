@@ -16,18 +16,18 @@ const (
 	Pause  Action = "pause"  // freezes a container
 	Resume Action = "resume" // heals Pause
 
-	Cut    Action = "cut"    // disconnects a container without notifying its peers
-	Deafen Action = "deafen" // drops traffic from the router
-	Mute   Action = "mute"   // drops traffic to the router
-	Join   Action = "join"   // heals the three above
+	Cut          Action = "cut"    // disconnects a container without notifying its peers
+	DropInbound  Action = "deafen" // drops traffic from the router
+	DropOutbound Action = "mute"   // drops traffic to the router
+	Join         Action = "join"   // heals the three above
 
-	Delay  Action = "delay"  // delays the link beyond the store's timeout
-	Narrow Action = "narrow" // limits the link to a few KB/s
-	Reset  Action = "reset"  // repeatedly resets the connection mid-stream
-	Clear  Action = "clear"  // heals the three above
+	Delay    Action = "delay"  // delays the link beyond the store's timeout
+	Throttle Action = "narrow" // limits the link to a few KB/s
+	Reset    Action = "reset"  // repeatedly resets the connection mid-stream
+	Clear    Action = "clear"  // heals the three above
 
-	Starve  Action = "starve"  // lowers the memory limit until the process is OOM-killed
-	Nourish Action = "nourish" // restores the memory limit
+	Starve        Action = "starve"  // lowers the memory limit until the process is OOM-killed
+	RestoreMemory Action = "nourish" // restores the memory limit
 )
 
 // Actions that need no healing.
@@ -58,7 +58,7 @@ type Step struct {
 func (s Step) String() string { return fmt.Sprintf("%s %s (%s)", s.Action, s.Target, s.Phase) }
 
 // Requirements lists the events that must occur for a run to be conclusive.
-type Demand struct {
+type Requirements struct {
 	Early        bool          // a hint was replayed (early correction)
 	Buffered     bool          // a write was buffered because no server could accept it
 	Late         bool          // a replica that silently lost a record was repaired
@@ -74,17 +74,17 @@ type Demand struct {
 
 // Plan is the fault schedule of one scenario.
 type Plan struct {
-	Scenario string
-	Seed     uint64
-	Duration time.Duration // approximate sum of the waits, excluding the steps themselves
-	Steps    []Step        // every fault is healed by a later step
-	Rest     time.Duration // after the last step
-	Open     bool          // open-ended: after Must episodes, the run ends once Duration has passed
-	Must     int
-	Proxied  bool // needs a fault proxy on the link of proxiedServer
-	Three    bool // needs three routers
-	Last     bool // leaves a store that later scenarios must not reuse
-	Demand   Demand
+	Scenario     string
+	Seed         uint64
+	Duration     time.Duration // approximate sum of the waits, excluding the steps themselves
+	Steps        []Step        // every fault is healed by a later step
+	Rest         time.Duration // after the last step
+	Open         bool          // open-ended: after Must episodes, the run ends once Duration has passed
+	Must         int
+	Proxied      bool // needs a fault proxy on the link of proxiedServer
+	ThreeRouters bool // needs three routers
+	Last         bool // leaves a store that later scenarios must not reuse
+	Requirements Requirements
 }
 
 // proxiedServer is the server whose link goes through the fault proxy.
@@ -112,7 +112,7 @@ func (s scenario) draw(seed uint64, servers int, duration time.Duration) (Plan, 
 	b.wait(1)
 	plan := Plan{
 		Scenario: s.name, Seed: seed, Duration: duration, Steps: b.steps,
-		Open: b.must > 0, Must: b.must, Proxied: s.proxied, Three: s.three, Last: s.last, Demand: s.requires,
+		Open: b.must > 0, Must: b.must, Proxied: s.proxied, ThreeRouters: s.three, Last: s.last, Requirements: s.requires,
 	}
 	unit := time.Second
 	if !plan.Open {

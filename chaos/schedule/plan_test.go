@@ -28,11 +28,11 @@ func TestSameSeedSamePlan(t *testing.T) {
 }
 
 // healing is the set of actions that heal a fault.
-var healing = map[Action]bool{Start: true, Resume: true, Join: true, Clear: true, Nourish: true}
+var healing = map[Action]bool{Start: true, Resume: true, Join: true, Clear: true, RestoreMemory: true}
 
 // TestPlansHealAllFaults also checks that volumes are modified only while their service is down, and that
 // episodes begin with no active fault.
-func TestPlansMendWhatTheyBreak(t *testing.T) {
+func TestPlansHealAllFaults(t *testing.T) {
 	for _, name := range Names() {
 		for seed := range uint64(200) {
 			down := map[string]Action{}
@@ -77,7 +77,7 @@ func TestWaitsAddUpToTheDuration(t *testing.T) {
 }
 
 // TestMixCoversAllFaults checks that the default run injects each kind of fault that it is meant to.
-func TestTheMixHasEverything(t *testing.T) {
+func TestMixCoversAllFaults(t *testing.T) {
 	p := plan(t, "mix", 1)
 	seen := map[Action]bool{}
 	for _, s := range p.Steps {
@@ -89,7 +89,7 @@ func TestTheMixHasEverything(t *testing.T) {
 			seen["kill router"] = true
 		}
 	}
-	for _, a := range []Action{Kill, "kill router", Crash, Pause, Cut, Deafen, Mute, Wipe, Save, Restore, Lose} {
+	for _, a := range []Action{Kill, "kill router", Crash, Pause, Cut, DropInbound, DropOutbound, Wipe, Save, Restore, Lose} {
 		if !seen[a] {
 			t.Errorf("no %s in the first %d stories", a, p.Must)
 		}

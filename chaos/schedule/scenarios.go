@@ -6,7 +6,7 @@ import "time"
 type scenario struct {
 	name     string
 	about    string
-	requires Demand
+	requires Requirements
 	write    func(*builder)
 	proxied  bool
 	three    bool
@@ -16,28 +16,28 @@ type scenario struct {
 // scenarios lists all scenarios. The first is the default.
 var scenarios = []scenario{
 	{name: "mix", about: "all of it, in an order drawn from the seed, for the whole duration", write: mix,
-		requires: Demand{Early: true, Buffered: true, Late: true, Wiped: true, RolledBack: true, RouterFull: true, Live: true}},
+		requires: Requirements{Early: true, Buffered: true, Late: true, Wiped: true, RolledBack: true, RouterFull: true, Live: true}},
 	{name: "walk", about: "one server, then both copies of some keys, then the router with a full table and buffer", write: walk,
-		requires: Demand{Early: true, Buffered: true, RouterFull: true, Live: true}},
-	{name: "one", about: "one server killed and restarted again and again", write: killOneRepeatedly, requires: Demand{Early: true, Live: true}},
-	{name: "each", about: "each server killed in turn", write: inTurn(allServers, killOne), requires: Demand{Early: true, Live: true}},
-	{name: "both", about: "both copies of some keys away, back one after the other", write: killBothReplicas, requires: Demand{Early: true, Buffered: true}},
-	{name: "all", about: "all servers away at once", write: killAllServers, requires: Demand{Early: true, Buffered: true}},
+		requires: Requirements{Early: true, Buffered: true, RouterFull: true, Live: true}},
+	{name: "one", about: "one server killed and restarted again and again", write: killOneRepeatedly, requires: Requirements{Early: true, Live: true}},
+	{name: "each", about: "each server killed in turn", write: inTurn(allServers, killOne), requires: Requirements{Early: true, Live: true}},
+	{name: "both", about: "both copies of some keys away, back one after the other", write: killBothReplicas, requires: Requirements{Early: true, Buffered: true}},
+	{name: "all", about: "all servers away at once", write: killAllServers, requires: Requirements{Early: true, Buffered: true}},
 	{name: "router", about: "the router killed with a non-empty table and buffer", write: killRouterWithBacklog,
-		requires: Demand{Early: true, Buffered: true, RouterFull: true}},
-	{name: "together", about: "the router and servers killed at once", write: killSimultaneously, requires: Demand{Early: true}},
-	{name: "pause", about: "servers paused, for less and for much more than every timeout", write: pauses, requires: Demand{Early: true, Live: true}},
-	{name: "partition", about: "servers cut off the network, and cut off in one direction only", write: partitions, requires: Demand{Early: true, Live: true}},
-	{name: "wipe", about: "servers that come back with an empty volume", write: inTurn(2, wipeOne), requires: Demand{Early: true, Wiped: true, Live: true}},
-	{name: "restore", about: "servers that come back with an old volume", write: inTurn(2, restoreOne), requires: Demand{Early: true, RolledBack: true, Live: true}},
-	{name: "silent", about: "copies that lose keys without anybody's knowing", write: inTurn(allServers, loseSome), requires: Demand{Late: true, Live: true}},
+		requires: Requirements{Early: true, Buffered: true, RouterFull: true}},
+	{name: "together", about: "the router and servers killed at once", write: killSimultaneously, requires: Requirements{Early: true}},
+	{name: "pause", about: "servers paused, for less and for much more than every timeout", write: pauses, requires: Requirements{Early: true, Live: true}},
+	{name: "partition", about: "servers cut off the network, and cut off in one direction only", write: partitions, requires: Requirements{Early: true, Live: true}},
+	{name: "wipe", about: "servers that come back with an empty volume", write: inTurn(2, wipeOne), requires: Requirements{Early: true, Wiped: true, Live: true}},
+	{name: "restore", about: "servers that come back with an old volume", write: inTurn(2, restoreOne), requires: Requirements{Early: true, RolledBack: true, Live: true}},
+	{name: "silent", about: "copies that lose keys without anybody's knowing", write: inTurn(allServers, loseSome), requires: Requirements{Late: true, Live: true}},
 	{name: "adopt", about: "the router's volume lost, the servers adopted by its successor", write: loseRouterVolume, last: true,
-		requires: Demand{Adopted: true}},
+		requires: Requirements{Adopted: true}},
 	{name: "slow", about: "the link of one server slow, narrow, reset again and again", write: slowLink, proxied: true,
-		requires: Demand{Early: true, Live: true}},
-	{name: "backup", about: "backups while money moves, and servers and the router die", write: backups, requires: Demand{Early: true, Backups: true}},
-	{name: "leader", about: "three routers, of which the one that leads is killed every 15 s", write: killLeaders, three: true, requires: Demand{Gap: time.Second}},
-	{name: "memory", about: "servers killed by the kernel for want of memory", write: inTurn(2, starveOne), requires: Demand{Early: true, MemoryKilled: true, Live: true}},
+		requires: Requirements{Early: true, Live: true}},
+	{name: "backup", about: "backups while money moves, and servers and the router die", write: backups, requires: Requirements{Early: true, Backups: true}},
+	{name: "leader", about: "three routers, of which the one that leads is killed every 15 s", write: killLeaders, three: true, requires: Requirements{Gap: time.Second}},
+	{name: "memory", about: "servers killed by the kernel for want of memory", write: inTurn(2, starveOne), requires: Requirements{Early: true, MemoryKilled: true, Live: true}},
 }
 
 // Names lists the scenarios, the default first.

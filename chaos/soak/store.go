@@ -107,11 +107,11 @@ func (s *store) sample(ctx context.Context, at time.Duration) {
 func (s *store) sumMetrics(ctx context.Context, programs []*testbed.Program) (testbed.Metrics, error) {
 	sums := testbed.Metrics{}
 	for _, p := range programs {
-		metrics, err := testbed.AskMetrics(ctx, p.Flag("--ops"))
+		metrics, err := testbed.ScrapeMetrics(ctx, p.Flag("--ops"))
 		if err != nil {
 			return nil, err
 		}
-		disk, err := testbed.Disk(p.Dir)
+		disk, err := testbed.DiskUsage(p.Dir)
 		if err != nil {
 			return nil, err
 		}

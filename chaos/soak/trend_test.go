@@ -24,7 +24,7 @@ func sawtooth(minute, period, height float64) float64 {
 	return height * math.Mod(minute, period) / period
 }
 
-func TestJudgeTrend(t *testing.T) {
+func TestDetectTrend(t *testing.T) {
 	limits := tolerance{warmUp: 10 * time.Minute, absolute: 12, relative: 0.1}
 	for _, c := range []struct {
 		name  string
@@ -54,7 +54,7 @@ func TestJudgeTrend(t *testing.T) {
 	}
 }
 
-func TestShortRunIsNotJudged(t *testing.T) {
+func TestShortRunIsInconclusive(t *testing.T) {
 	rising := synthesize(11*time.Minute, 1, func(m float64) float64 { return 100 * m })
 	for _, series := range [][]point{nil, rising} {
 		if got := detectTrend(series, tolerance{warmUp: 10 * time.Minute}); got.conclusive || got.grows {
@@ -63,7 +63,7 @@ func TestShortRunIsNotJudged(t *testing.T) {
 	}
 }
 
-func TestLatencyIsJudgedAgainstTheControl(t *testing.T) {
+func TestLatencyIsComparedWithControl(t *testing.T) {
 	for _, c := range []struct {
 		name        string
 		rose        bool

@@ -49,7 +49,7 @@ func New(now func() int64) *Timeline {
 }
 
 // BeginFault records the start of an outage. Call it before injecting the fault.
-func (t *Timeline) Break(service, action string) {
+func (t *Timeline) BeginFault(service, action string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.closeLocked(service) // the service may not have recovered from the previous fault
@@ -57,7 +57,7 @@ func (t *Timeline) Break(service, action string) {
 }
 
 // HealFault records that a service's fault was healed.
-func (t *Timeline) Mend(service string) {
+func (t *Timeline) HealFault(service string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if b := t.mu.open[service]; b != nil {

@@ -18,7 +18,7 @@ func grow(t *testing.T, c *embedtest.Cluster, db *redis.Client) {
 	t.Helper()
 	check(t, db.Do(testContext(t), "DS", "RESIZE", 4).Err())
 	c.StartServer(3)
-	check(t, testbed.Moved(t.Context(), db, 0, 5*embedtest.Limit))
+	check(t, testbed.WaitRebalanced(t.Context(), db, 0, 5*embedtest.Limit))
 	c.AwaitConverged()
 }
 

@@ -9,6 +9,6 @@ import (
 // The store and a real redis-server send the same pub/sub messages, invalidations and keyspace events.
 func TestNotificationsMatchRedis(t *testing.T) {
 	c := start(t)
-	difftest.RunTold(t, c.Router().ClientsAddr())
+	difftest.RunPushes(t, c.Router().ClientsAddr())
 	difftest.RunEvents(t, c.Router().ClientsAddr(), 8, 300)
 }

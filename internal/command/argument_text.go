@@ -21,7 +21,7 @@ func ParseInt(b []byte) (int64, bool) {
 	if len(b) == 0 || b[0] < '1' || b[0] > '9' {
 		return 0, false
 	}
-	u, ok := Digits(b)
+	u, ok := ParseDigits(b)
 	if negative {
 		return -int64(u), ok && u <= 1<<63
 	}
@@ -29,7 +29,7 @@ func ParseInt(b []byte) (int64, bool) {
 }
 
 // ParseDigits parses an unsigned number that consists only of digits.
-func Digits(b []byte) (u uint64, ok bool) {
+func ParseDigits(b []byte) (u uint64, ok bool) {
 	for _, c := range b {
 		d := uint64(c - '0')
 		if c < '0' || c > '9' || u > (math.MaxUint64-d)/10 {

@@ -20,7 +20,7 @@ var BitCount = register(Command{Name: "bitcount", Needs: Value, Parse: bitcountA
 var BitPos = register(Command{Name: "bitpos", Needs: Value, Parse: bitposArgs, Run: bitPos})
 
 // BitOp combines values bitwise and stores the result in the first key.
-var BitOp = register(Command{Name: "bitop", Event: "set", Needs: Value, Parse: bitopArgs, All: bitOp})
+var BitOp = register(Command{Name: "bitop", Event: "set", Needs: Value, Parse: bitopArgs, RunAll: bitOp})
 
 // maxBits is the number of bits in a 512 MiB value, the limit in Redis.
 const maxBits = 1 << 32
@@ -82,11 +82,11 @@ func bitcountArgs(_ *Command, argv [][]byte, a *Args) string {
 	switch a.M = -1; len(argv) {
 	case 2:
 	case 4, 5:
-		if a.Refusal = parseNumbers(a, argv[2:4]...); a.Refusal == "" && len(argv) == 5 && !a.inverted() {
-			a.Refusal = a.parseBitUnit(argv[4])
+		if a.DeferredError = parseNumbers(a, argv[2:4]...); a.DeferredError == "" && len(argv) == 5 && !a.inverted() {
+			a.DeferredError = a.parseBitUnit(argv[4])
 		}
 	default:
-		a.Refusal = ErrSyntax
+		a.DeferredError = ErrSyntax
 	}
 	return ""
 }
@@ -122,7 +122,7 @@ func (a *Args) bitRange(value []byte) (from, to int64) {
 }
 
 func bitCount(r *Record, a *Args, _ *Env) Reply {
-	if !r.Live || a.Refusal != "" {
+	if !r.Live || a.DeferredError != "" {
 		return r.replyDeferredError(a, 0)
 	}
 	from, to := a.bitRange(r.Value)
@@ -146,7 +146,7 @@ func bitCount(r *Record, a *Args, _ *Env) Reply {
 func (r *Record) replyDeferredError(a *Args, without int64) Reply {
 	reply := r.replyInt(without)
 	if r.Live {
-		reply.Kind, reply.Text = Error, a.Refusal
+		reply.Kind, reply.Text = Error, a.DeferredError
 	}
 	return reply
 }
@@ -161,25 +161,25 @@ func bitposArgs(_ *Command, argv [][]byte, a *Args) string {
 	}
 	a.Value, a.M = argv[2], -1
 	if len(argv) > 6 {
-		a.Refusal = ErrSyntax
+		a.DeferredError = ErrSyntax
 		return ""
 	}
 	if len(argv) > 3 {
-		a.Refusal = parseNumbers(a, argv[3])
+		a.DeferredError = parseNumbers(a, argv[3])
 	}
-	if len(argv) > 5 && a.Refusal == "" {
-		a.Refusal = a.parseBitUnit(argv[5])
+	if len(argv) > 5 && a.DeferredError == "" {
+		a.DeferredError = a.parseBitUnit(argv[5])
 	}
-	if len(argv) > 4 && a.Refusal == "" {
-		a.Flags |= Ended
-		a.Refusal = parseNumbers(a, argv[3:5]...)
+	if len(argv) > 4 && a.DeferredError == "" {
+		a.Flags |= HasEnd
+		a.DeferredError = parseNumbers(a, argv[3:5]...)
 	}
 	return ""
 }
 
 func bitPos(r *Record, a *Args, _ *Env) Reply {
 	bit := int64(a.Value[0] - '0')
-	if !r.Live || a.Refusal != "" {
+	if !r.Live || a.DeferredError != "" {
 		return r.replyDeferredError(a, -bit)
 	}
 	from, to := a.bitRange(r.Value)
@@ -194,7 +194,7 @@ func bitPos(r *Record, a *Args, _ *Env) Reply {
 			return r.replyInt(from)
 		}
 	}
-	if bit == 0 && a.Flags&Ended == 0 { // the value is treated as padded with zeros
+	if bit == 0 && a.Flags&HasEnd == 0 { // the value is treated as padded with zeros
 		return r.replyInt(to)
 	}
 	return r.replyInt(-1)

@@ -7,17 +7,17 @@ import (
 
 // Command defines a Redis command that operates on keys. It is an entry in Table.
 type Command struct {
-	Name    string // lower case
-	Differs string // differences from Redis, for docs/commands.md
-	About          // metadata, looked up by name in register
+	Name     string // lower case
+	Differs  string // differences from Redis, for docs/commands.md
+	Metadata        // metadata, looked up by name in register
 	// MinArgsForValue is the minimum number of arguments, including the name, with which the reply can
 	// contain a value, or 0 if it never does. It is 4 for SET, which returns the old value only with the
 	// GET option. It is used to reserve memory for replies in advance.
-	Values int
+	MinArgsForValue int
 	// Event is the keyspace notification for a key that the command writes. It is empty if the command only
 	// deletes or changes the expiry. RemoveEvent is the notification for a key that it removes; the default
 	// is "del".
-	Event, Gone string
+	Event, RemoveEvent string
 
 	// Parse parses the non-key arguments. It returns an error reply, or "". If it is nil, the command has
 	// no such arguments, or one value after each key.
@@ -25,13 +25,13 @@ type Command struct {
 	// Needs is how much of the record must be read before Run.
 	Needs Needs
 	// NoTouch means that the command does not count as an access for LRU, LFU and OBJECT IDLETIME.
-	Peeks bool
+	NoTouch bool
 	// Run executes the command on one key. For a multi-key command it is called for each key in turn, and
 	// Fold determines how the replies are combined.
 	Run  func(r *Record, a *Args, e *Env) Reply
 	Fold Fold
 	// RunAll replaces Run in commands that need all their records at once.
-	All func(rs []*Record, as []Args, e *Env) Reply
+	RunAll func(rs []*Record, as []Args, e *Env) Reply
 
 	// End returns the end offset in bytes of the range that the command writes, regardless of the old
 	// value. It is nil if the result is never longer than the argument plus the old value.
@@ -50,15 +50,15 @@ func (c *Command) Grows() bool { return c.grows }
 // Do runs the command on the records of its keys, with one Args for each. If onChange is not nil, it is
 // called with the effect on each key.
 func (c *Command) Do(rs []*Record, as []Args, e *Env, onChange func(key int, ch Change)) Reply {
-	if c.All != nil && onChange == nil {
-		return c.All(rs, as, e)
+	if c.RunAll != nil && onChange == nil {
+		return c.RunAll(rs, as, e)
 	}
-	if c.All != nil {
+	if c.RunAll != nil {
 		was := make([]Before, len(rs))
 		for i, r := range rs {
 			was[i] = r.Before()
 		}
-		reply := c.All(rs, as, e)
+		reply := c.RunAll(rs, as, e)
 		for i := range rs {
 			onChange(i, c.Change(&as[i], was[i], rs[i], false))
 		}
@@ -79,7 +79,7 @@ func (c *Command) Do(rs []*Record, as []Args, e *Env, onChange func(key int, ch 
 // AllocSize returns the length of the value that the command can create from short arguments, as SETRANGE
 // and SETBIT do, so that memory can be reserved in advance. It returns 0 above maxValue, because the command
 // then fails.
-func (c *Command) Makes(a *Args, maxValue int64) int64 {
+func (c *Command) AllocSize(a *Args, maxValue int64) int64 {
 	if c.End == nil {
 		return 0
 	}
@@ -115,7 +115,7 @@ const (
 var Table []*Command
 
 func register(c Command) *Command {
-	c.About = Describe(c.Name)
+	c.Metadata = Describe(c.Name)
 	c.writes, c.grows = hasWord(c.Flags, "write"), hasWord(c.Flags, "denyoom")
 	at, _ := slices.BinarySearchFunc(Table, c.Name, func(c *Command, name string) int { return strings.Compare(c.Name, name) })
 	Table = slices.Insert(Table, at, &c)
@@ -137,14 +137,14 @@ func (c *Command) NeedsOf(a *Args) Needs {
 	case c.Needs == Value:
 	case a.Flags&(GetOld|IfEQ|IfNE) != 0:
 		return Value
-	case c.Needs == Nothing && a.Flags&(NX|XX|KeepTTL|Looked) != 0:
+	case c.Needs == Nothing && a.Flags&(NX|XX|KeepTTL|NotifyNew) != 0:
 		return Head
 	}
 	return c.Needs
 }
 
 // ReadModifyWrite reports whether the command computes a new record from the old value.
-func (c *Command) Changes() bool { return c.Needs == Value && c.writes }
+func (c *Command) ReadModifyWrite() bool { return c.Needs == Value && c.writes }
 
 // Args holds a command's parsed arguments, excluding the key.
 type Args struct {
@@ -154,7 +154,7 @@ type Args struct {
 	// OtherDB is the database of the second key plus 1, or 0 if it is the same as for the first key.
 	OtherDB int
 	// DeferredError is an argument error that is reported at execution, usually only if the key exists.
-	Refusal string
+	DeferredError string
 }
 
 // Flag is an option of a command.
@@ -162,22 +162,22 @@ type Flag uint16
 
 // Command options.
 const (
-	NX      Flag = 1 << iota // only if the key is absent (EXPIRE: only if it has no expiry)
-	XX                       // only if the key exists (EXPIRE: only if it has an expiry)
-	GT                       // only if the new expiry is later
-	LT                       // only if the new expiry is earlier
-	GetOld                   // reply with the old value
-	KeepTTL                  // keep the old expiry
-	PX                       // N is milliseconds from now
-	PXAT                     // N is a wall-clock time in Unix milliseconds
-	Forever                  // remove the expiry
-	IfEQ                     // only if the value equals the comparison value; see Args.splitMatch
-	IfNE                     // only if the value differs, or the key is absent
-	Digest                   // compare the value's digest instead of the value
-	Bits                     // N and M count bits, not bytes
-	Ended                    // the end of the range, M, was given
-	Notify                   // the command's effect is reported; see Change
-	Looked                   // like Notify, but the record is read first to detect a new key
+	NX        Flag = 1 << iota // only if the key is absent (EXPIRE: only if it has no expiry)
+	XX                         // only if the key exists (EXPIRE: only if it has an expiry)
+	GT                         // only if the new expiry is later
+	LT                         // only if the new expiry is earlier
+	GetOld                     // reply with the old value
+	KeepTTL                    // keep the old expiry
+	PX                         // N is milliseconds from now
+	PXAT                       // N is a wall-clock time in Unix milliseconds
+	NoExpiry                   // remove the expiry
+	IfEQ                       // only if the value equals the comparison value; see Args.splitMatch
+	IfNE                       // only if the value differs, or the key is absent
+	Digest                     // compare the value's digest instead of the value
+	Bits                       // N and M count bits, not bytes
+	HasEnd                     // the end of the range, M, was given
+	Notify                     // the command's effect is reported; see Change
+	NotifyNew                  // like Notify, but the record is read first to detect a new key
 )
 
 // Kind is the type of a Reply.
@@ -185,14 +185,14 @@ type Kind uint8
 
 // The kinds of replies, and the fields that each uses.
 const (
-	OK    Kind = iota
-	Nil        // null reply
-	Bulk       // bulk string: Bytes
-	Int        // integer: N
-	Word       // simple string: Text
-	Error      // Text, worded as in Redis
-	Array      // N replies, encoded in Bytes; see NextReply
-	Map        // N pairs, encoded as in an Array
+	OK     Kind = iota
+	Nil         // null reply
+	Bulk        // bulk string: Bytes
+	Int         // integer: N
+	Status      // simple string: Text
+	Error       // Text, worded as in Redis
+	Array       // N replies, encoded in Bytes; see NextReply
+	Map         // N pairs, encoded as in an Array
 
 	// Only scripts return the following kinds.
 

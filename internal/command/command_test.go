@@ -45,7 +45,7 @@ func execute(t *testing.T, r *Record, argv [][]byte) Reply {
 				return errorReply(text)
 			}
 		}
-		return c.Run(r, &a, &Env{Now: 1_000_000, Apart: 500, MaxValue: 100})
+		return c.Run(r, &a, &Env{Now: 1_000_000, WallOffset: 500, MaxValue: 100})
 	}
 	t.Fatalf("unknown command %s", argv[0])
 	return Reply{}
@@ -65,7 +65,7 @@ func formatReply(a Reply) string {
 		var all []string
 		for b := a.Bytes; len(b) > 0; {
 			var one Reply
-			one, b = Next(b)
+			one, b = NextReply(b)
 			all = append(all, formatReply(one))
 		}
 		return "[" + strings.Join(all, " ") + "]"
@@ -125,7 +125,7 @@ func TestCommands(t *testing.T) {
 }
 
 // As in Redis, a SETBIT that changes nothing is not a write, so it does not trigger WATCH.
-func TestBitThatStays(t *testing.T) {
+func TestSetBitWithoutChangeIsNoWrite(t *testing.T) {
 	var r Record
 	r.Begin(&kv.Head{Kind: kv.Live, Length: 1}, []byte("a"))
 	for _, c := range []struct {
@@ -139,9 +139,9 @@ func TestBitThatStays(t *testing.T) {
 	}
 }
 
-func TestTimes(t *testing.T) {
-	e := Env{Now: 1000, Apart: -300}
-	if at := e.In(math.MaxInt64); at != math.MaxInt64 {
+func TestClockConversion(t *testing.T) {
+	e := Env{Now: 1000, WallOffset: -300}
+	if at := e.ExpiryAfter(math.MaxInt64); at != math.MaxInt64 {
 		t.Errorf("the maximum expiry saturates to %d", at)
 	}
 	if at := e.fromWall(e.ToWall(5000)); at != 5000 {
@@ -153,7 +153,7 @@ func TestTimes(t *testing.T) {
 }
 
 // Thousands of consecutive commands may modify one value, which must not be copied each time.
-func TestManyChangesOfAValue(t *testing.T) {
+func TestAppendDoesNotCopyValue(t *testing.T) {
 	r := Record{}
 	r.Begin(&kv.Head{Kind: kv.Live, Length: 1000}, make([]byte, 1000))
 	a, e := Args{Value: []byte("x")}, Env{MaxValue: 1 << 30}

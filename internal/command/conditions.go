@@ -84,14 +84,14 @@ func delexArgs(c *Command, argv [][]byte, a *Args) string {
 		return "ERR wrong number of arguments for '" + c.Name + "' command"
 	}
 	if a.Flags, a.Value = parseCondition(argv[2]), argv[3]; a.Flags == 0 {
-		a.Refusal = "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"
+		a.DeferredError = "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"
 	}
 	return ""
 }
 
 func delIf(r *Record, a *Args, e *Env) Reply {
-	if r.Live && a.Refusal != "" {
-		return errorReply(a.Refusal)
+	if r.Live && a.DeferredError != "" {
+		return errorReply(a.DeferredError)
 	}
 	switch ok, text := r.meetsCondition(a.Flags, a.Value); {
 	case text != "":

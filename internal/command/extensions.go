@@ -2,7 +2,7 @@ package command
 
 // extensions holds the metadata of commands that Redis 7.0 lacks: those of later Redis versions, Valkey's
 // DELIFEQ, and the DS commands.
-var extensions = map[string]About{
+var extensions = map[string]Metadata{
 	"client|no-touch": {Arity: 3, Flags: "noscript loading stale", ACL: "slow connection", Since: "7.2.0", Group: "connection",
 		Summary: "Controls whether commands sent by the client will alter the LRU/LFU of the keys they access", Complexity: "O(1)",
 		Args: []Arg{{Name: "enabled", Type: "oneof", Of: []Arg{{Name: "on", Type: "pure-token", Token: "ON"}, {Name: "off", Type: "pure-token", Token: "OFF"}}}}},

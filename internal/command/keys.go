@@ -5,19 +5,19 @@ var Del = register(Command{Name: "del", Needs: Head, Run: del, Fold: Sum})
 
 var Unlink = register(Command{Name: "unlink", Needs: Head, Run: del, Fold: Sum})
 
-var Exists = register(Command{Name: "exists", Needs: Head, Peeks: true, Run: exists, Fold: Sum})
+var Exists = register(Command{Name: "exists", Needs: Head, NoTouch: true, Run: exists, Fold: Sum})
 
 var Touch = register(Command{Name: "touch", Needs: Head, Run: exists, Fold: Sum})
 
-var Type = register(Command{Name: "type", Needs: Head, Peeks: true, Run: typeOf})
+var Type = register(Command{Name: "type", Needs: Head, NoTouch: true, Run: typeOf})
 
-var TTL = register(Command{Name: "ttl", Needs: Head, Peeks: true, Run: ttl})
+var TTL = register(Command{Name: "ttl", Needs: Head, NoTouch: true, Run: ttl})
 
-var PTTL = register(Command{Name: "pttl", Needs: Head, Peeks: true, Run: pttl})
+var PTTL = register(Command{Name: "pttl", Needs: Head, NoTouch: true, Run: pttl})
 
-var ExpireTime = register(Command{Name: "expiretime", Needs: Head, Peeks: true, Run: expireTime})
+var ExpireTime = register(Command{Name: "expiretime", Needs: Head, NoTouch: true, Run: expireTime})
 
-var PExpireTime = register(Command{Name: "pexpiretime", Needs: Head, Peeks: true, Run: pexpireTime})
+var PExpireTime = register(Command{Name: "pexpiretime", Needs: Head, NoTouch: true, Run: pexpireTime})
 
 var Expire = register(Command{Name: "expire", Needs: Value, Parse: expireArgs(PX, true), Run: expire})
 
@@ -27,7 +27,7 @@ var ExpireAt = register(Command{Name: "expireat", Needs: Value, Parse: expireArg
 
 var PExpireAt = register(Command{Name: "pexpireat", Needs: Value, Parse: expireArgs(PXAT, false), Run: expire})
 
-var Persist = register(Command{Name: "persist", Needs: Value, Parse: flagsOnly(Forever), Run: expire})
+var Persist = register(Command{Name: "persist", Needs: Value, Parse: flagsOnly(NoExpiry), Run: expire})
 
 func del(r *Record, _ *Args, _ *Env) Reply {
 	found := BoolToInt(r.Live)
@@ -37,7 +37,7 @@ func del(r *Record, _ *Args, _ *Env) Reply {
 
 // Evict is an internal command that deletes a key to enforce maxmemory. Args.N is the version
 // (kv.Version.Seq) of the record to evict. A newer record is kept.
-var Evict = &Command{Name: "evict", Needs: Head, Peeks: true, Run: evict, writes: true}
+var Evict = &Command{Name: "evict", Needs: Head, NoTouch: true, Run: evict, writes: true}
 
 func evict(r *Record, a *Args, e *Env) Reply {
 	if r.Live && (r.Writes > 0 || r.Found.Version.Seq != uint64(a.N)) {
@@ -50,9 +50,9 @@ func exists(r *Record, _ *Args, _ *Env) Reply { return r.replyInt(BoolToInt(r.Li
 
 func typeOf(r *Record, _ *Args, _ *Env) Reply {
 	if r.Live {
-		return Reply{Kind: Word, Hits: 1, Text: "string"}
+		return Reply{Kind: Status, Hits: 1, Text: "string"}
 	}
-	return Reply{Kind: Word, Misses: 1, Text: "none"}
+	return Reply{Kind: Status, Misses: 1, Text: "none"}
 }
 
 func ttl(r *Record, a *Args, e *Env) Reply { return inSeconds(pttl(r, a, e)) }
@@ -96,7 +96,7 @@ func expire(r *Record, a *Args, e *Env) Reply {
 // without an expiry counts as one that expires infinitely late.
 func (r *Record) mayExpire(f Flag, at int64) bool {
 	switch {
-	case f&Forever != 0:
+	case f&NoExpiry != 0:
 		return r.Expiry != 0
 	case f&NX != 0 && r.Expiry != 0, f&XX != 0 && r.Expiry == 0:
 		return false
@@ -109,4 +109,4 @@ func (r *Record) mayExpire(f Flag, at int64) bool {
 }
 
 // Watch only looks up the keys. The router's core tracks which connections watch them.
-var Watch = register(Command{Name: "watch", Needs: Head, Peeks: true, Run: func(*Record, *Args, *Env) Reply { return Reply{Kind: OK} }, Fold: Each})
+var Watch = register(Command{Name: "watch", Needs: Head, NoTouch: true, Run: func(*Record, *Args, *Env) Reply { return Reply{Kind: OK} }, Fold: Each})

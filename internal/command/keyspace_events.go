@@ -3,7 +3,7 @@ package command
 // Change describes a command's effect on one key, for keyspace notifications and client-side cache
 // invalidation.
 type Change struct {
-	Do      *Command
+	Command *Command
 	Flags   Flag // the command's options
 	Wrote   bool
 	Missed  bool  // the command looked up the key and did not find it
@@ -27,12 +27,12 @@ func (b Before) Written(r *Record) bool { return r.Writes > b.writes }
 // Change returns the command's effect on a record. missed indicates a failed lookup.
 func (c *Command) Change(a *Args, was Before, now *Record, missed bool) Change {
 	return Change{
-		Do: c, Flags: a.Flags, Wrote: was.Written(now), Missed: missed, Existed: was.Live, Exists: now.Live, Expiry: now.Expiry,
+		Command: c, Flags: a.Flags, Wrote: was.Written(now), Missed: missed, Existed: was.Live, Exists: now.Live, Expiry: now.Expiry,
 	}
 }
 
 // Notifiable reports whether the change can cause a notification, now or when the key expires.
-func (c *Change) Matters() bool { return c.Wrote || c.Missed || c.Expiry != 0 }
+func (c *Change) Notifiable() bool { return c.Wrote || c.Missed || c.Expiry != 0 }
 
 // Changed reports whether the key's value or expiry may have changed. Deleting a missing key counts as a
 // write but not as a change.
@@ -61,20 +61,20 @@ func (c *Change) Events(list []Event) []Event {
 	if c.Missed {
 		list = append(list, eventMiss)
 	}
-	class, sets := byte('$'), c.Do.Event != ""
-	if c.Do.Group == "generic" {
+	class, sets := byte('$'), c.Command.Event != ""
+	if c.Command.Group == "generic" {
 		class = 'g'
 	}
 	expires := c.Flags&(PX|PXAT) != 0
 	if !c.Wrote || !c.Changed() && !(sets && expires) {
 		return list
 	}
-	if c.Do == Evict {
+	if c.Command == Evict {
 		return append(list, eventEvicted)
 	}
 	if !c.Exists && !(sets && expires) {
-		if c.Do.Gone != "" {
-			return append(list, Event{class, c.Do.Gone})
+		if c.Command.RemoveEvent != "" {
+			return append(list, Event{class, c.Command.RemoveEvent})
 		}
 		return append(list, eventDel)
 	}
@@ -82,12 +82,12 @@ func (c *Change) Events(list []Event) []Event {
 		list = append(list, eventNew)
 	}
 	if sets {
-		list = append(list, Event{class, c.Do.Event})
+		list = append(list, Event{class, c.Command.Event})
 	}
 	switch {
 	case expires:
 		list = append(list, eventExpire)
-	case c.Flags&Forever != 0:
+	case c.Flags&NoExpiry != 0:
 		list = append(list, eventPersist)
 	}
 	if !c.Exists { // the new expiry was already in the past

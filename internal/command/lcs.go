@@ -1,7 +1,7 @@
 package command
 
 // LCS finds the longest common subsequence of two values.
-var _ = register(Command{Name: "lcs", Differs: "two values together may have a table of `--max-value` bytes, for instance 1,000 bytes each with 4 MiB.", Needs: Value, Parse: lcsArgs, All: lcs})
+var _ = register(Command{Name: "lcs", Differs: "two values together may have a table of `--max-value` bytes, for instance 1,000 bytes each with 4 MiB.", Needs: Value, Parse: lcsArgs, RunAll: lcs})
 
 // LCS options, stored in Args.M. Args.N is MINMATCHLEN.
 const (
@@ -12,7 +12,7 @@ const (
 
 // lcsArgs defers its errors to execution, because Redis looks up the keys first.
 func lcsArgs(_ *Command, argv [][]byte, a *Args) string {
-	for i := 3; i < len(argv) && a.Refusal == ""; i++ {
+	for i := 3; i < len(argv) && a.DeferredError == ""; i++ {
 		switch {
 		case EqualFold(argv[i], "idx"):
 			a.M |= lcsIndexes
@@ -22,13 +22,13 @@ func lcsArgs(_ *Command, argv [][]byte, a *Args) string {
 			a.M |= lcsMatchLength
 		case EqualFold(argv[i], "minmatchlen") && i+1 < len(argv):
 			i++
-			a.Refusal = parseNumbers(a, argv[i])
+			a.DeferredError = parseNumbers(a, argv[i])
 		default:
-			a.Refusal = ErrSyntax
+			a.DeferredError = ErrSyntax
 		}
 	}
-	if a.Refusal == "" && a.M&lcsLength != 0 && a.M&lcsIndexes != 0 {
-		a.Refusal = "ERR If you want both the length and indexes, please just use IDX."
+	if a.DeferredError == "" && a.M&lcsLength != 0 && a.M&lcsIndexes != 0 {
+		a.DeferredError = "ERR If you want both the length and indexes, please just use IDX."
 	}
 	return ""
 }
@@ -41,13 +41,13 @@ func lcs(rs []*Record, as []Args, e *Env) Reply {
 }
 
 func lcsOf(x, y []byte, a *Args, e *Env) Reply {
-	if a.Refusal != "" {
-		return errorReply(a.Refusal)
+	if a.DeferredError != "" {
+		return errorReply(a.DeferredError)
 	}
 	if int64(len(x)+1)*int64(len(y)+1)*4 > e.MaxValue {
 		return errorReply("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
 	}
-	e.Took += int64(len(x)) * int64(len(y)) / 32
+	e.Cost += int64(len(x)) * int64(len(y)) / 32
 	t := newLCSTable(x, y)
 	length := int64(t.at(len(x), len(y)))
 	if a.M&lcsLength != 0 {

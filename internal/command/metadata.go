@@ -8,7 +8,7 @@ import (
 
 // Metadata describes a command for COMMAND INFO and COMMAND DOCS. It also drives arity checks and key
 // extraction.
-type About struct {
+type Metadata struct {
 	Arity int    // number of arguments, including the name; if negative, the negated minimum
 	Flags string // space-separated
 	First int    // index of the first key; 0: no keys
@@ -39,7 +39,7 @@ func (a *Arg) Has(flag string) bool { return hasWord(a.Flags, flag) }
 
 // Describe returns the metadata of a command, or of a subcommand such as "client|list". It returns the zero
 // value for an unknown name.
-func Describe(name string) About {
+func Describe(name string) Metadata {
 	if a, ok := redis[name]; ok {
 		return a
 	}
@@ -48,7 +48,7 @@ func Describe(name string) About {
 
 // AcceptsArgCount reports whether n arguments, including the name, satisfy the arity. It is false for an
 // unknown command.
-func (a *About) Fits(n int) bool {
+func (a *Metadata) AcceptsArgCount(n int) bool {
 	if a.Arity < 0 {
 		return n >= -a.Arity
 	}
@@ -56,7 +56,7 @@ func (a *About) Fits(n int) bool {
 }
 
 // LastKey returns the index of the last key, given n arguments.
-func (a *About) LastKey(n int) int {
+func (a *Metadata) LastKey(n int) int {
 	if a.Last < 0 {
 		return n + a.Last
 	}
@@ -64,7 +64,7 @@ func (a *About) LastKey(n int) int {
 }
 
 // Syntax formats the arguments in the notation of Redis' documentation: key value [NX|XX].
-func (a *About) Syntax() string { return syntax(a.Args, " ") }
+func (a *Metadata) Syntax() string { return syntax(a.Args, " ") }
 
 func syntax(args []Arg, between string) string {
 	text := ""
@@ -113,7 +113,7 @@ func (a *Arg) onceOnlyPrefix() string {
 func Names() []string { return names }
 
 // Subcommands returns the full names of a command's subcommands.
-func Parts(name string) []string { return subcommands[name] }
+func Subcommands(name string) []string { return subcommands[name] }
 
 var names, subcommands = func() (names []string, parts map[string][]string) {
 	names = slices.Sorted(maps.Keys(redis))

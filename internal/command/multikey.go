@@ -3,19 +3,19 @@ package command
 // This file implements the multi-key commands that need all their records at once.
 
 // MSetNX sets all keys, or none if one of them exists.
-var MSetNX = register(Command{Name: "msetnx", Event: "set", Needs: Head, All: msetNX})
+var MSetNX = register(Command{Name: "msetnx", Event: "set", Needs: Head, RunAll: msetNX})
 
 // Rename moves a record to another key.
-var Rename = register(Command{Name: "rename", Event: "rename_to", Gone: "rename_from", Needs: Value, All: rename})
+var Rename = register(Command{Name: "rename", Event: "rename_to", RemoveEvent: "rename_from", Needs: Value, RunAll: rename})
 
 // RenameNX is RENAME, but only if the new key does not exist.
-var RenameNX = register(Command{Name: "renamenx", Event: "rename_to", Gone: "rename_from", Needs: Value, Parse: flagsOnly(NX), All: rename})
+var RenameNX = register(Command{Name: "renamenx", Event: "rename_to", RemoveEvent: "rename_from", Needs: Value, Parse: flagsOnly(NX), RunAll: rename})
 
 // Copy copies a record to another key, perhaps in another database.
-var Copy = register(Command{Name: "copy", Event: "copy_to", Needs: Value, Parse: copyArgs, All: copyRecord})
+var Copy = register(Command{Name: "copy", Event: "copy_to", Needs: Value, Parse: copyArgs, RunAll: copyRecord})
 
 // Move moves a record to the same key of another database.
-var Move = register(Command{Name: "move", Event: "move_to", Gone: "move_from", Needs: Value, Parse: moveArgs, All: move})
+var Move = register(Command{Name: "move", Event: "move_to", RemoveEvent: "move_from", Needs: Value, Parse: moveArgs, RunAll: move})
 
 func flagsOnly(f Flag) func(*Command, [][]byte, *Args) string {
 	return func(_ *Command, _ [][]byte, a *Args) string {

@@ -9,11 +9,11 @@ import (
 // Introspection commands: OBJECT and MEMORY USAGE. ENCODING and REFCOUNT are derived from the current
 // value, because the store does not record how a value was created.
 var (
-	Encoding  = register(Command{Name: "object|encoding", Differs: "it follows from the value, not from how it was made.", Needs: Value, Peeks: true, Run: encoding})
-	_         = register(Command{Name: "object|refcount", Differs: "it follows from the value, not from how it was made.", Needs: Value, Peeks: true, Run: refCount})
-	IdleTime  = register(Command{Name: "object|idletime", Differs: "it counts from the start of the key's server at most.", Needs: Head, Peeks: true, Run: idleTime})
-	Frequency = register(Command{Name: "object|freq", Needs: Head, Peeks: true, Run: frequency})
-	_         = register(Command{Name: "memory|usage", Differs: "the bytes of key, value and version in one copy.", Needs: Head, Peeks: true, Parse: usageArgs, Run: memoryUsage})
+	Encoding  = register(Command{Name: "object|encoding", Differs: "it follows from the value, not from how it was made.", Needs: Value, NoTouch: true, Run: encoding})
+	_         = register(Command{Name: "object|refcount", Differs: "it follows from the value, not from how it was made.", Needs: Value, NoTouch: true, Run: refCount})
+	IdleTime  = register(Command{Name: "object|idletime", Differs: "it counts from the start of the key's server at most.", Needs: Head, NoTouch: true, Run: idleTime})
+	Frequency = register(Command{Name: "object|freq", Needs: Head, NoTouch: true, Run: frequency})
+	_         = register(Command{Name: "memory|usage", Differs: "the bytes of key, value and version in one copy.", Needs: Head, NoTouch: true, Parse: usageArgs, Run: memoryUsage})
 )
 
 // replyIfLive returns reply if the key exists, and Nil otherwise.
@@ -60,7 +60,7 @@ func frequency(r *Record, _ *Args, e *Env) Reply {
 	if !e.LFU {
 		return r.replyIfLive(errorReply("ERR An LFU maxmemory policy is not selected, access frequency" + policySwitchSuffix))
 	}
-	return r.replyIfLive(intReply(int64(r.Used.Often)))
+	return r.replyIfLive(intReply(int64(r.Used.Frequency)))
 }
 
 // usageArgs stores the key's length in N, because handlers do not receive the key.

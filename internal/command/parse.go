@@ -11,7 +11,7 @@ const maxTTL = math.MaxInt64 - 1<<41
 
 // ParseArgs parses a command's arguments into a. It returns an error reply, or "". databases is the number
 // of databases. As in Redis, an out-of-range database takes precedence over errors in later arguments.
-func (c *Command) Read(argv [][]byte, a *Args, databases int) string {
+func (c *Command) ParseArgs(argv [][]byte, a *Args, databases int) string {
 	text := c.parseArgs(argv, a)
 	if a.OtherDB > databases {
 		return ErrDB
@@ -25,7 +25,7 @@ func (c *Command) parseArgs(argv [][]byte, a *Args) string {
 	case c.Parse != nil:
 		return c.Parse(c, argv, a)
 	case c.Step == 2 && len(argv)%2 == 0:
-		return ArityText(c.Name)
+		return ArityError(c.Name)
 	case c.Step == 2:
 		a.Value = argv[2]
 	}
@@ -33,7 +33,7 @@ func (c *Command) parseArgs(argv [][]byte, a *Args) string {
 }
 
 // ArityError returns the error reply for a wrong number of arguments.
-func ArityText(name string) string {
+func ArityError(name string) string {
 	return "ERR wrong number of arguments for '" + name + "' command"
 }
 
@@ -103,7 +103,7 @@ func (o *options) parse(args [][]byte, set bool) bool {
 	for i := 0; i < len(args); i++ {
 		a := args[i]
 		if u := expiryUnit(a); u != unitNone {
-			conflict := o.flags&(KeepTTL|Forever) != 0 || o.unit != unitNone && o.unit != u
+			conflict := o.flags&(KeepTTL|NoExpiry) != 0 || o.unit != unitNone && o.unit != u
 			if conflict || i+1 >= len(args) {
 				return false
 			}
@@ -144,7 +144,7 @@ func (o *options) parseFlag(a []byte, set bool) bool {
 	case set && EqualFold(a, "keepttl") && o.unit == unitNone:
 		o.flags |= KeepTTL
 	case !set && EqualFold(a, "persist") && o.unit == unitNone:
-		o.flags |= Forever
+		o.flags |= NoExpiry
 	default:
 		return false
 	}
@@ -220,7 +220,7 @@ func getexArgs(c *Command, argv [][]byte, a *Args) string {
 		return ErrSyntax
 	}
 	a.Flags = o.flags
-	a.N, a.Refusal = o.expiryMillis(c)
+	a.N, a.DeferredError = o.expiryMillis(c)
 	return ""
 }
 

@@ -9,27 +9,27 @@ import (
 
 // Env is the execution environment of a command: clocks and settings.
 type Env struct {
-	Now      int64 // Unix milliseconds on the clock by which records expire
-	Apart    int64 // wall clock minus Now, in milliseconds
-	MaxValue int64 // maximum value length in bytes
-	LFU      bool  // whether an LFU eviction policy is selected
+	Now        int64 // Unix milliseconds on the clock by which records expire
+	WallOffset int64 // wall clock minus Now, in milliseconds
+	MaxValue   int64 // maximum value length in bytes
+	LFU        bool  // whether an LFU eviction policy is selected
 
 	// Cost accumulates the work of expensive commands such as LCS, measured in script operations.
-	Took int64
+	Cost int64
 }
 
 // ExpiryAfter returns the time millis from now. It never returns 0, which means "no expiry".
-func (e *Env) In(millis int64) int64 { return max(1, saturatingAdd(e.Now, millis)) }
+func (e *Env) ExpiryAfter(millis int64) int64 { return max(1, saturatingAdd(e.Now, millis)) }
 
 // fromWall converts a client's wall-clock time to the clock of Now. It never returns 0.
-func (e *Env) fromWall(at int64) int64 { return max(1, saturatingAdd(max(at, 0), -e.Apart)) }
+func (e *Env) fromWall(at int64) int64 { return max(1, saturatingAdd(max(at, 0), -e.WallOffset)) }
 
 // ToWall converts an expiry to wall-clock time for a reply. 0 (no expiry) is returned unchanged.
 func (e *Env) ToWall(at int64) int64 {
 	if at == 0 {
 		return 0
 	}
-	return max(1, saturatingAdd(at, e.Apart))
+	return max(1, saturatingAdd(at, e.WallOffset))
 }
 
 // saturatingAdd returns at+millis, capped at math.MaxInt64.
@@ -54,7 +54,7 @@ type Record struct {
 	Unread bool
 
 	// Used holds the record's access statistics, if the record was read.
-	Used kv.Used
+	Used kv.Usage
 
 	// Found is the head of the record as it was read, before any command changed it.
 	Found kv.Head

@@ -2,7 +2,7 @@ package command
 
 // Code generated from what redis-server 7.0.15 tells. DO NOT EDIT: doc.go says how it is renewed.
 
-var redis = map[string]About{
+var redis = map[string]Metadata{
 	"acl": {Arity: -2, ACL: "slow", Since: "6.0.0", Group: "server", Summary: "A container for Access List Control commands ", Complexity: "Depends on subcommand."},
 	"acl|cat": {Arity: -2, Flags: "noscript loading stale", ACL: "slow", Since: "6.0.0", Group: "server", Summary: "List the ACL categories or the commands inside a category", Complexity: "O(1) since the categories and commands are a fixed set.",
 		Args: []Arg{{Name: "categoryname", Type: "string", Flags: "optional"}}},

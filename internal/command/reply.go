@@ -14,7 +14,7 @@ func (r *Reply) Append(b []byte) []byte {
 
 // NextReply decodes the first element of an Array's Bytes. The element's text, if any, is returned in
 // Bytes.
-func Next(b []byte) (r Reply, rest []byte) {
+func NextReply(b []byte) (r Reply, rest []byte) {
 	r.Kind, r.N = Kind(b[0]), int64(binary.LittleEndian.Uint64(b[1:]))
 	end := replyHeaderSize + int(binary.LittleEndian.Uint32(b[9:]))
 	r.Bytes = b[replyHeaderSize:end]

@@ -10,7 +10,7 @@ type Script interface {
 	// to the client.
 	Run(store Store) (reply Reply, abort string)
 	// Cost returns the number of operations that the last run used.
-	Took() int64
+	Cost() int64
 }
 
 // Store is the view of the data that a script runs against.

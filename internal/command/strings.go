@@ -3,9 +3,9 @@ package command
 import "strconv"
 
 // String commands: GET, SET, APPEND, INCR and their variants.
-var Get = register(Command{Name: "get", Values: 2, Needs: Value, Run: get})
+var Get = register(Command{Name: "get", MinArgsForValue: 2, Needs: Value, Run: get})
 
-var Set = register(Command{Name: "set", Event: "set", Differs: "has the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4 too.", Values: 4, Parse: setArgs, Run: set})
+var Set = register(Command{Name: "set", Event: "set", Differs: "has the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4 too.", MinArgsForValue: 4, Parse: setArgs, Run: set})
 
 var SetEX = register(Command{Name: "setex", Event: "set", Parse: setexArgs(true), Run: set})
 
@@ -13,13 +13,13 @@ var PSetEX = register(Command{Name: "psetex", Event: "set", Parse: setexArgs(fal
 
 var SetNX = register(Command{Name: "setnx", Event: "set", Parse: valueWithFlags(NX), Run: setNX})
 
-var GetSet = register(Command{Name: "getset", Event: "set", Values: 2, Parse: valueWithFlags(GetOld), Run: set})
+var GetSet = register(Command{Name: "getset", Event: "set", MinArgsForValue: 2, Parse: valueWithFlags(GetOld), Run: set})
 
-var GetDel = register(Command{Name: "getdel", Values: 2, Needs: Value, Run: getDel})
+var GetDel = register(Command{Name: "getdel", MinArgsForValue: 2, Needs: Value, Run: getDel})
 
-var GetEX = register(Command{Name: "getex", Values: 2, Needs: Value, Parse: getexArgs, Run: getEX})
+var GetEX = register(Command{Name: "getex", MinArgsForValue: 2, Needs: Value, Parse: getexArgs, Run: getEX})
 
-var MGet = register(Command{Name: "mget", Values: 2, Needs: Value, Run: get, Fold: List})
+var MGet = register(Command{Name: "mget", MinArgsForValue: 2, Needs: Value, Run: get, Fold: List})
 
 var MSet = register(Command{Name: "mset", Event: "set", Run: set, Fold: Each})
 
@@ -27,9 +27,9 @@ var Strlen = register(Command{Name: "strlen", Needs: Head, Run: strlen})
 
 var Append = register(Command{Name: "append", Event: "append", Needs: Value, Parse: valueArg, Run: appendValue})
 
-var GetRange = register(Command{Name: "getrange", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+var GetRange = register(Command{Name: "getrange", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
 
-var Substr = register(Command{Name: "substr", Values: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+var Substr = register(Command{Name: "substr", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
 
 var SetRange = register(Command{Name: "setrange", Event: "setrange", Needs: Value, Parse: setrangeArgs, Run: setRange, End: setRangeEnd})
 
@@ -74,10 +74,10 @@ func set(r *Record, a *Args, e *Env) Reply {
 func (a *Args) expiry(fallback int64, e *Env) int64 {
 	switch {
 	case a.Flags&PX != 0:
-		return e.In(a.N)
+		return e.ExpiryAfter(a.N)
 	case a.Flags&PXAT != 0:
 		return e.fromWall(a.N)
-	case a.Flags&Forever != 0:
+	case a.Flags&NoExpiry != 0:
 		return 0
 	}
 	return fallback
@@ -100,8 +100,8 @@ func getDel(r *Record, _ *Args, _ *Env) Reply {
 
 func getEX(r *Record, a *Args, e *Env) Reply {
 	reply := r.replyValue()
-	if a.Refusal != "" && r.Live {
-		reply.Kind, reply.Text, reply.Bytes = Error, a.Refusal, nil
+	if a.DeferredError != "" && r.Live {
+		reply.Kind, reply.Text, reply.Bytes = Error, a.DeferredError, nil
 		return reply
 	}
 	if at := a.expiry(r.Expiry, e); r.Live && at != r.Expiry {

@@ -43,7 +43,7 @@ func (c *Core) AuditBounds() error {
 func (c *Core) auditLargeMemory() (err error) {
 	maxBytes := int64(0)
 	c.work.Ops.Each(func(o *rounds.Op) { maxBytes = max(maxBytes, o.Charged) })
-	maxBytes = max(maxBytes, c.earlyCorrection.Audit().Room)
+	maxBytes = max(maxBytes, c.earlyCorrection.Audit().Memory)
 	if r := &c.work.Memory; r.Used-r.Handed > max(r.Limit, maxBytes) {
 		err = fmt.Errorf("%d bytes of large values are held, the limit is %d", r.Used-r.Handed, r.Limit)
 	}

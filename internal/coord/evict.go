@@ -67,7 +67,7 @@ func (c *evictor) evict(limit *step.Limit) {
 			c.sent += int64(len(l.Large[j].Value))
 		}
 	}
-	if c.work.Requests.Evicting > 0 || !c.base.Serves || c.base.Failed || c.fencing.Idle() || c.awaitsResponse() {
+	if c.work.Requests.Evicting > 0 || !c.base.Serving || c.base.Failed || c.fencing.Suspended() || c.awaitsResponse() {
 		return
 	}
 	stored := &c.peers.Stored
@@ -89,7 +89,7 @@ func (c *evictor) pollSize() {
 	c.requestID, c.requestedAt = c.peers.Heartbeats+1, c.base.Time.MonoMillis
 	for i := range c.peers.Servers {
 		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady {
-			c.peers.Beat(s)
+			c.peers.SendHeartbeat(s)
 		}
 	}
 }
@@ -97,7 +97,7 @@ func (c *evictor) pollSize() {
 // collectExpired has the servers remove expired keys, and reports whether more may remain. keys is the
 // store's key count.
 func (c *evictor) collectExpired(keys uint64) bool {
-	running, sent := c.healing.MakeRoom(keys)
+	running, sent := c.healing.CollectExpired(keys)
 	if sent {
 		c.pollSize()
 	}
@@ -112,7 +112,7 @@ func (c *evictor) awaitsResponse() bool {
 		return true
 	}
 	for i := range c.peers.Servers {
-		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.Asked >= c.requestID && s.Told < s.Asked {
+		if s := &c.peers.Servers[i]; s.Phase == peers.SessionReady && s.LastPollSent >= c.requestID && s.LastPollAcked < s.LastPollSent {
 			return since < c.base.Config.DeadlineMillis
 		}
 	}
@@ -129,7 +129,7 @@ func (c *evictor) requestVictims(limit *step.Limit, bytes int64) {
 		}
 		c.emptyResponses++ // reset when victims arrive
 		c.requestedAt = c.base.Time.MonoMillis
-		c.requestID = c.peers.AskVictims(s, &wire.Frame{
+		c.requestID = c.peers.RequestVictims(s, &wire.Frame{
 			Type: wire.Victims, Code: uint8(limit.Policy), Count: uint32(limit.Samples), Limit: uint32(min(bytes, math.MaxUint32)),
 			Value: wire.AppendPartitions(nil, func(p kv.Partition) bool { return c.proposer(p) == s }),
 		})
@@ -138,7 +138,7 @@ func (c *evictor) requestVictims(limit *step.Limit, bytes int64) {
 }
 
 func (c *evictor) canPropose(s *peers.Server) bool {
-	return c.peers.TakesRepairs(s) && !s.Latency.Slow()
+	return c.peers.AcceptsRepairs(s) && !s.Latency.Slow()
 }
 
 // proposer returns the server that proposes a partition's victims, or nil.

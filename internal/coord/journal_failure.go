@@ -34,27 +34,27 @@ func (c *Core) journalFailed() {
 }
 
 // Handover is the state that a core with a failed journal passes to its successor.
-type Legacy struct {
+type Handover struct {
 	// Handed is the bytes of large values still being sent to clients. The driver reports their release to
 	// the next core (step.InFreed).
-	Handed int64
-	Asked  bool // the servers' reports need not be collected again (sessions.Adoption)
+	Handed           int64
+	ReportsCollected bool // the servers' reports need not be collected again (sessions.Adoption)
 }
 
 // Retire ends a core whose journal has failed, once its successor is ready. It fails every waiting request.
 // The core must not be stepped again.
-func (c *Core) Retire(now step.Now, e *step.Effects) Legacy {
+func (c *Core) Retire(now step.Now, e *step.Effects) Handover {
 	if !c.base.Failed {
 		panic("coord: a core whose journal works is to be stopped, not retired")
 	}
 	c.begin(now, e)
-	c.work.GiveUpAll(fault.NoJournal)
+	c.work.FailAll(fault.NoJournal)
 	c.base.Effects = nil
-	return Legacy{Handed: c.work.Memory.Handed, Asked: !c.fencing.Adoption.Asking}
+	return Handover{Handed: c.work.Memory.Handed, ReportsCollected: !c.fencing.Adoption.Collecting}
 }
 
 // Inherit applies the result of Retire. Call it before Start.
-func (c *Core) Inherit(left Legacy) {
+func (c *Core) Inherit(left Handover) {
 	c.work.Memory.Inherit(left.Handed)
-	c.fencing.Inherit(left.Asked)
+	c.fencing.Inherit(left.ReportsCollected)
 }

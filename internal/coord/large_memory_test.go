@@ -38,7 +38,7 @@ func TestTheNextCoreInherits(t *testing.T) {
 
 // TestAbandonReleasesLargeMemory abandons all operations while large values are in progress. The core keeps
 // running, so their memory must be released.
-func TestAbandonedOperationsGiveTheirRoomBack(t *testing.T) {
+func TestAbandonReleasesLargeMemory(t *testing.T) {
 	cfg := step.DefaultConfig()
 	cfg.Geometry = placement.Geometry{Servers: 2, Duplication: 1, Databases: 1}
 	cfg.LargeBytes = 1 << 20
@@ -62,7 +62,7 @@ func TestAbandonedOperationsGiveTheirRoomBack(t *testing.T) {
 
 // TestCreatedValuesRespectMemoryLimit runs many short commands that each create a long value. While the
 // servers have not responded, those values must stay within the memory limit.
-func TestLittleMakesMuch(t *testing.T) {
+func TestCreatedValuesRespectMemoryLimit(t *testing.T) {
 	const limit, length = 1 << 20, 300_000
 	r := newRig(t, wire.DurabilityAlways)
 	r.core.work.Memory.Limit = limit
@@ -77,8 +77,8 @@ func TestLittleMakesMuch(t *testing.T) {
 	}
 	sum, n := 0, 0
 	r.core.work.Ops.Each(func(o *rounds.Op) {
-		if len(o.MadeValue) > 0 {
-			sum, n = sum+len(o.MadeValue), n+1
+		if len(o.NewValue) > 0 {
+			sum, n = sum+len(o.NewValue), n+1
 		}
 	})
 	if n == 0 || sum > limit {

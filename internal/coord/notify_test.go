@@ -11,7 +11,7 @@ import (
 )
 
 // A change is published once its write is settled, and before the command's reply.
-func TestChangesAreToldOnceSettled(t *testing.T) {
+func TestChangesArePublishedOnceSettled(t *testing.T) {
 	r := newRig(t, wire.DurabilityAlways)
 	r.e.NotifyFlags = command.Notify
 	batch := batchOf(command.Set, 2)
@@ -43,7 +43,7 @@ func TestChangesAreToldOnceSettled(t *testing.T) {
 }
 
 // A retired core sends no more notifications, so it invalidates all client-side caches.
-func TestCachesForgetWhenTheCoreGivesUp(t *testing.T) {
+func TestRetireInvalidatesClientCaches(t *testing.T) {
 	r := newRig(t, wire.DurabilityAlways)
 	r.step(step.Input{Kind: step.InJournalFailed})
 	r.e.Reset()
@@ -54,7 +54,7 @@ func TestCachesForgetWhenTheCoreGivesUp(t *testing.T) {
 }
 
 // Batched transactions publish their changes in execution order, each before its own reply.
-func TestChangesOfJoinedSteps(t *testing.T) {
+func TestChangesOfBatchedTransactions(t *testing.T) {
 	r := newRig(t, wire.DurabilityAlways)
 	r.e.NotifyFlags = command.Notify
 	var batch []step.Input
@@ -79,7 +79,7 @@ func TestChangesOfJoinedSteps(t *testing.T) {
 	if want := "shared before 0, own0 before 0, shared before 1, own1 before 1, shared before 2, own2 before 2, "; sent != want {
 		t.Errorf("published: %s", sent)
 	}
-	if n := r.core.Vitals().Joined; n != 1 {
+	if n := r.core.Vitals().Batched; n != 1 {
 		t.Errorf("%d transactions were batched", n)
 	}
 }

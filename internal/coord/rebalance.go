@@ -101,11 +101,11 @@ func (c *Core) Places() *placement.Places { return c.base.Places }
 func (c *rebalancer) movable(m placement.Change) bool {
 	has := c.base.Places.Copy(m.Partition, m.Server) >= 0
 	switch {
-	case c.base.Failed || c.fencing.Idle() || has != m.Leaves:
+	case c.base.Failed || c.fencing.Suspended() || has != m.Leaves:
 		return false
 	case m.Leaves:
 		stay := c.remainingCopies(m)
-		return stay != 0 && stay&^c.hints.Abreast(m.Partition) == 0
+		return stay != 0 && stay&^c.hints.CaughtUpCopies(m.Partition) == 0
 	}
 	s := &c.peers.Servers[m.Server]
 	return !c.base.Places.Full(m.Partition) && s.Phase == peers.SessionReady && s.Protocol >= wire.PlacesProtocol
@@ -114,7 +114,7 @@ func (c *rebalancer) movable(m placement.Change) bool {
 // remainingCopies returns the replicas on which the data depends once m has dropped one. Another replica
 // that is due to be dropped is not waited for, because its server may be gone permanently.
 func (c *rebalancer) remainingCopies(m placement.Change) reqtable.Copies {
-	return (c.targetCopies(m.Partition) | c.hints.Abreast(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
+	return (c.targetCopies(m.Partition) | c.hints.CaughtUpCopies(m.Partition)) &^ (1 << c.base.Places.Copy(m.Partition, m.Server))
 }
 
 // targetCopies returns the partition's replicas that are on servers of the target layout.
@@ -176,7 +176,7 @@ func (c *rebalancer) endMove() {
 // that gains or loses one; a large value may still be in transit to it.
 func (c *rebalancer) partitionBusy(p kv.Partition, s *peers.Server) bool {
 	c.healing.Interrupt(p)
-	busy := c.earlyCorrection.To(p) || s.Lane.Large.Sending(p)
+	busy := c.earlyCorrection.Replaying(p) || s.Lane.Large.Sending(p)
 	c.work.Ops.Each(func(o *rounds.Op) {
 		busy = busy || o.Kind != rounds.KindNone && o.Kind != rounds.KindTxn && o.Partition() == p
 	})
@@ -190,21 +190,21 @@ func (c *rebalancer) applyMove(s *peers.Server) {
 	if m.Leaves {
 		stay := c.remainingCopies(m)
 		for copy := range stay.All() {
-			c.hints.NoteInstead(m.Partition, copy) // they must first get the records that only the journal has
+			c.hints.HintUnacked(m.Partition, copy) // they must first get the records that only the journal has
 		}
 		if stay&^c.hints.CleanCopies(m.Partition) != 0 {
 			return
 		}
-		c.hints.Release(s, m.Partition, stay)
+		c.hints.DropReplica(s, m.Partition, stay)
 	}
-	c.base.Layout.Make(m)
+	c.base.Layout.Apply(m)
 	c.scrubber.CopiesChanged(m.Partition)
 	if !m.Leaves {
 		c.hints.MarkDirty(s, m.Partition)
 	}
 	c.journal.Put(c.journal.NumberedKey(rows.PlaceRows, uint16(m.Partition)), c.base.Places[m.Partition].Append(c.journal.RowBuf[:0]))
 	c.publishLayout()
-	c.hints.Partitions.Unprove(m.Partition)
+	c.hints.Partitions.Invalidate(m.Partition)
 	c.healing.CompareSoon()
 }
 
@@ -212,7 +212,7 @@ func (c *rebalancer) applyMove(s *peers.Server) {
 func (c *rebalancer) publishLayout() {
 	c.base.Layout.Version = c.hints.Versions.NextVersion()
 	c.peers.PutLayout()
-	c.peers.Join()
+	c.peers.UpdateMembers()
 	c.move.unstored = true
 }
 
@@ -227,7 +227,7 @@ func (c *rebalancer) mustStoreLayout(s *peers.Server) bool {
 // layoutPending reports whether the server has yet to acknowledge a layout or an older request. Layouts are
 // sent even on a full lane, and count towards its length until older requests complete.
 func (c *rebalancer) layoutPending(s *peers.Server) bool {
-	return s.LayoutOwed > 0 || s.Lane.Length() > c.base.Config.LaneOperations
+	return s.PendingLayouts > 0 || s.Lane.Length() > c.base.Config.LaneOperations
 }
 
 // layoutStored sends the layout if necessary, and reports whether the servers have stored it since the
@@ -235,11 +235,11 @@ func (c *rebalancer) layoutPending(s *peers.Server) bool {
 // told now, the next sweep finds the leftovers.
 func (c *rebalancer) layoutStored() bool {
 	m := &c.move
-	if c.base.Failed || c.peers.Laid > c.journal.Synced {
+	if c.base.Failed || c.peers.LayoutSeq > c.journal.Synced {
 		return false
 	}
-	if m.sentSeq != c.peers.Laid {
-		m.sentSeq = c.peers.Laid
+	if m.sentSeq != c.peers.LayoutSeq {
+		m.sentSeq = c.peers.LayoutSeq
 		for i := range c.peers.Servers {
 			if s := &c.peers.Servers[i]; c.mustStoreLayout(s) {
 				c.peers.SendLayout(s)
@@ -252,7 +252,7 @@ func (c *rebalancer) layoutStored() bool {
 		}
 	}
 	m.unstored = false
-	if s := &c.peers.Servers[m.Server]; m.Leaves && c.base.Places.Copy(m.Partition, m.Server) < 0 && c.peers.TakesRepairs(s) {
+	if s := &c.peers.Servers[m.Server]; m.Leaves && c.base.Places.Copy(m.Partition, m.Server) < 0 && c.peers.AcceptsRepairs(s) {
 		c.peers.Append(s, &wire.Frame{Type: wire.Forget, Partition: m.Partition, GCHorizon: kv.Everything})
 	}
 	return true

@@ -20,7 +20,7 @@ func newRigWithExtraReplica(t *testing.T) *rig {
 	return r
 }
 
-func TestPlacesOutliveTheRouter(t *testing.T) {
+func TestPlacementSurvivesRestart(t *testing.T) {
 	r := newRigWithExtraReplica(t)
 	next := New(r.core.base.Config)
 	for _, op := range r.e.Journal {

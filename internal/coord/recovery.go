@@ -20,7 +20,7 @@ func (c *Core) Restore(key, value []byte) error {
 	switch key[0] {
 	case rows.MetaKey[0]:
 		ok = c.restoreMeta(value)
-	case rows.MarkKey[0]:
+	case rows.ExpiryTimeKey[0]:
 		if ok = len(value) == 8; ok {
 			c.base.Time.Expiry = max(c.base.Time.Expiry, int64(binary.LittleEndian.Uint64(value)))
 		}
@@ -43,7 +43,7 @@ func (c *Core) Restore(key, value []byte) error {
 		ok = c.hints.RestoreFlush(k, value)
 	case rows.SuspectRows:
 		ok = c.history.Suspect.Restore(k, value)
-	case rows.LifeRows:
+	case rows.IncarnationRows:
 		ok = c.incarnations.Restore(k, value)
 	case rows.AdoptedKey[0]:
 		ok = c.history.RestoreAdopted(value)
@@ -64,7 +64,7 @@ func (c *Core) restoreMeta(b []byte) bool {
 		return false
 	}
 	c.journal.Restore(m)
-	c.base.Time.Expiry, c.base.Time.WallOffset = max(c.base.Time.Expiry, m.Mark), m.Apart
+	c.base.Time.Expiry, c.base.Time.WallOffset = max(c.base.Time.Expiry, m.ExpiryTime), m.WallOffset
 	c.hints.Partitions.Restore(m.Generation)
 	return true
 }
@@ -73,21 +73,21 @@ func (c *Core) restoreMeta(b []byte) bool {
 // Serving is true once their sync is reported.
 func (c *Core) Start(now step.Now, e *step.Effects) {
 	c.begin(now, e)
-	c.peers.Join()
+	c.peers.UpdateMembers()
 	m := c.journal.Durable
-	c.history.Assume()
+	c.history.ApplyAdoptedIdentity()
 	c.base.Config.Epoch += c.history.Adopted.Shift
 	c.hints.Versions.Begin(c.base.Config.Epoch)
 	// After a crash the ceiling is unknown (rows.Running), but no earlier incarnation assigned a version of
 	// this epoch.
 	m.Ceiling = min(m.Ceiling, c.hints.Versions.Last)
 	c.history.Start(m.Settled, m.Ceiling)
-	c.incarnations.EndLives(m)
-	c.history.SettleRestored(m.Settled, c.healing.Forgets.Restored.Add)
+	c.incarnations.CloseOpen(m)
+	c.history.SettleRestored(m.Settled, c.healing.GC.Restored.Add)
 	c.history.WriteMeta(rows.Running, m.Ceiling)
 	c.admission.HoldAll()
-	c.fencing.BeginAsking()
-	c.fencing.Condemn()
+	c.fencing.BeginCollecting()
+	c.fencing.ApplyStoredFence()
 	c.end()
 }
 
@@ -96,7 +96,7 @@ func (c *Core) Start(now step.Now, e *step.Effects) {
 // core again, or the next start would treat later versions as settled.
 func (c *Core) Stop(now step.Now, e *step.Effects) {
 	c.begin(now, e)
-	c.base.Serves = false
+	c.base.Serving = false
 	if c.fencing.Fenced != sessions.Unfenced {
 		c.end() // this journal is not the current one
 		return

@@ -24,38 +24,38 @@ const maxCatchingUp = 8
 // handleResize serves OpResize. After a change, the reply waits for the journal's sync.
 func (c *rebalancer) handleResize(r *rounds.Request) {
 	req, l := status.DecodeResize(r.Arg), c.base.Layout
-	if req.Do != status.ResizeShow && c.fencing.Idle() {
+	if req.Action != status.ResizeShow && c.fencing.Suspended() {
 		c.work.Reply(r, fault.NotServing) // its layout may be outdated
 		return
 	}
 	target, refused := l.Target, ""
-	if req.Do == status.ResizeBegin || req.Do == status.ResizePlan {
+	if req.Action == status.ResizeBegin || req.Action == status.ResizePlan {
 		target = c.requestedTarget(&req)
 		refused = c.validateTarget(target)
 	}
 	switch {
 	case refused != "":
 		target = l.Target
-	case req.Do == status.ResizeShow, req.Do == status.ResizePlan, target == l.Target && l.Status == placement.Fulfilled:
+	case req.Action == status.ResizeShow, req.Action == status.ResizePlan, target == l.Target && l.Status == placement.Completed:
 	case c.base.Failed:
 		c.work.Reply(r, fault.NoJournal)
 		return
-	case req.Do == status.ResizeStop:
+	case req.Action == status.ResizeStop:
 		c.setStatus(placement.Stopped)
 	default:
 		if target != l.Target {
 			l.Target, l.Moved = target, 0
 		}
-		c.setStatus(placement.UnderWay)
+		c.setStatus(placement.InProgress)
 		c.planNextMove()
 	}
 	reply := c.progress(target)
 	reply.Refused = refused
-	c.queries.Answer(r, step.ReplyResize, status.AppendResizing(nil, &reply), c.peers.Laid)
+	c.queries.ReplyAfterSync(r, step.ReplyResize, status.AppendResizing(nil, &reply), c.peers.LayoutSeq)
 }
 
 // setStatus records the state of the rebalancing in the journal and on the servers.
-func (c *rebalancer) setStatus(course placement.Course) {
+func (c *rebalancer) setStatus(course placement.RebalanceStatus) {
 	if c.move.active && c.move.verifying { // verification may take long, and the replica may now have to stay
 		c.endMove()
 	}
@@ -97,15 +97,15 @@ func (c *rebalancer) withZones(w placement.Target) placement.Target {
 
 // progress returns the progress towards the current target, or the estimate for another.
 func (c *rebalancer) progress(w placement.Target) status.Resizing {
-	l, a := c.base.Layout, status.Resizing{Wish: w}
+	l, a := c.base.Layout, status.Resizing{Target: w}
 	if w == l.Target {
-		if a.Moved, a.Stopped = l.Moved, l.Status == placement.Stopped; l.Status == placement.Fulfilled {
+		if a.Moved, a.Stopped = l.Moved, l.Status == placement.Stopped; l.Status == placement.Completed {
 			return a
 		}
 		a.Left = 1 // the last replicas may still be catching up
 	}
-	a.Left = max(a.Left, uint32(l.Places.Moves(w)))
-	a.Bytes = c.peers.Stored.Bytes * uint64(l.Places.Lacks(w)) / kv.Partitions
+	a.Left = max(a.Left, uint32(l.Places.RemainingMoves(w)))
+	a.Bytes = c.peers.Stored.Bytes * uint64(l.Places.MinJoins(w)) / kv.Partitions
 	a.Waits = cmp.Or(c.describeMissing(w), c.describeTooSmall(w), c.describeRequired(), c.move.corrupt.describe(), c.describeSlow(w))
 	return a
 }
@@ -114,15 +114,15 @@ func (c *rebalancer) progress(w placement.Target) status.Resizing {
 // new target.
 func (c *rebalancer) planNextMove() {
 	l := c.base.Layout
-	if l.Status == placement.Stopped || c.move.active || c.move.unstored || c.fencing.Idle() || c.base.Failed {
+	if l.Status == placement.Stopped || c.move.active || c.move.unstored || c.fencing.Suspended() || c.base.Failed {
 		return
 	}
 	if zoned := c.withZones(l.Target); zoned != l.Target {
 		l.Target, l.Moved = zoned, 0
-		c.setStatus(placement.UnderWay)
+		c.setStatus(placement.InProgress)
 		return
 	}
-	if l.Status == placement.Fulfilled || c.describeMissing(l.Target) != "" {
+	if l.Status == placement.Completed || c.describeMissing(l.Target) != "" {
 		return
 	}
 	var waiting reqtable.PartitionSet
@@ -132,11 +132,11 @@ func (c *rebalancer) planNextMove() {
 		}
 	}
 	corrupt := &c.move.corrupt
-	switch next, ok := l.Places.Next(l.Target, func(p kv.Partition) bool { return waiting.Has(p) || corrupt.postponed.Has(p) }); {
+	switch next, ok := l.Places.NextChange(l.Target, func(p kv.Partition) bool { return waiting.Has(p) || corrupt.postponed.Has(p) }); {
 	case !ok && !corrupt.postponed.Empty():
 		corrupt.retry(c.base.Time.MonoMillis)
 	case !ok && waiting.Empty():
-		c.setStatus(placement.Fulfilled)
+		c.setStatus(placement.Completed)
 		c.base.Event(step.Event{Kind: step.EventResized, N: int64(l.Moved)})
 	case !ok:
 	case next.Leaves, waiting.Len() < maxCatchingUp && c.spaceKnown(l.Target) && c.describeTooSmall(l.Target) == "":
@@ -145,12 +145,12 @@ func (c *rebalancer) planNextMove() {
 }
 
 // Rebalancing reports whether replicas remain to be moved.
-func (c *Core) Moves() bool {
-	return c.rebalancer.move.active || c.rebalancer.move.unstored || c.base.Layout.Status == placement.UnderWay
+func (c *Core) Rebalancing() bool {
+	return c.rebalancer.move.active || c.rebalancer.move.unstored || c.base.Layout.Status == placement.InProgress
 }
 
 // catchingUp reports whether a replica that stays in the partition still lacks records.
 func (c *rebalancer) catchingUp(p kv.Partition) bool {
-	caughtUp := c.hints.Abreast(p)
+	caughtUp := c.hints.CaughtUpCopies(p)
 	return caughtUp != c.base.AllCopies(p) && (caughtUp == 0 || c.targetCopies(p)&^caughtUp != 0)
 }

@@ -57,15 +57,15 @@ func (c *rebalancer) spaceKnown(w placement.Target) bool {
 // describeTooSmall names a server without capacity for the replicas that it would receive. One that only
 // loses replicas may be full, which is the usual reason to scale out.
 func (c *rebalancer) describeTooSmall(w placement.Target) string {
-	shares, keeps := w.Shares(), c.base.Places.Keeps(w)
+	shares, keeps := w.Shares(), c.base.Places.MaxRetained(w)
 	for n := range w.All() {
 		s, gets := c.connected(n), max(0, shares[n]-c.peers.Members.Held(n))
 		if s == nil || !s.Measured || keeps[n] >= shares[n] {
 			continue
 		}
 		const tooSmall = "server %d is too small: it needs %d MiB more of %s, and has %d MiB free"
-		switch memory, disk := c.peers.Needs(gets); {
-		case s.Room != wire.RoomAvailable:
+		switch memory, disk := c.peers.EstimateSpace(gets); {
+		case s.Room != wire.CapacityAvailable:
 			return fmt.Sprintf("server %d is full", n)
 		case memory > s.Space.Memory:
 			return fmt.Sprintf(tooSmall, n, memory>>20+1, "memory for keys (half of --max-memory)", s.Space.Memory>>20)

@@ -92,7 +92,7 @@ func (s *scenario) applyCondition(words []string) {
 		case "late":
 			s.late[i] = true
 		case "full":
-			s.core.peers.Servers[i].Room = wire.Full
+			s.core.peers.Servers[i].Room = wire.CapacityFull
 		default:
 			s.t.Fatalf("there is no %q", words)
 		}
@@ -135,7 +135,7 @@ func (s *scenario) request(lines []string) step.Input {
 		argv := bytes.Fields([]byte(l))
 		do := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == string(argv[0]) })]
 		var a command.Args
-		if text := do.Read(argv, &a, 1); text != "" {
+		if text := do.ParseArgs(argv, &a, 1); text != "" {
 			s.t.Fatal(l, text)
 		}
 		p, _ := step.NewStatement(do, argv, &a, 0)
@@ -164,7 +164,7 @@ func (s *scenario) traceReplies() {
 		if r.Code == step.ReplyFault {
 			r.Code, r.Text = command.Error, r.Fault.Prefix()
 		}
-		all = append(all, resptest.Shown(&r, s.e.Bytes[r.Bytes.From:r.Bytes.To]))
+		all = append(all, resptest.FormatReply(&r, s.e.Bytes[r.Bytes.From:r.Bytes.To]))
 	}
 	if all != nil {
 		s.addTrace("answer " + strings.Join(all, " "))
@@ -184,7 +184,7 @@ func (s *scenario) runServers() {
 			}
 			rest = rest[n:]
 			entry := s.serve(i, &f)
-			if entry != "" && s.core.peers.Servers[i].Lane.From(f.RequestID).From.Asker() == peers.ByRound {
+			if entry != "" && s.core.peers.Servers[i].Lane.From(f.RequestID).From.Caller() == peers.ByRound {
 				if to[entry] == 0 {
 					order = append(order, entry)
 				}
@@ -250,7 +250,7 @@ func (s *scenario) runJournal() {
 		s.disk[string(key)] = value
 	}
 	for _, r := range s.e.JournalReads {
-		if peers.From(uint32(r.Token)).Asker() == peers.ByRound {
+		if peers.From(uint32(r.Token)).Caller() == peers.ByRound {
 			s.addTrace("fetch " + string(rows.ReadRow(at(r.Key), nil).Key) + " from the journal")
 		}
 		s.next = append(s.next, step.Input{Kind: step.InJournalRow, Token: r.Token, Found: true, Bytes: s.disk[string(at(r.Key))]})

@@ -102,12 +102,12 @@ func (c *Core) handleScrub(r *rounds.Request) {
 		c.scrubber.Start()
 	}
 	progress := c.Scrub()
-	c.queries.Answer(r, step.ReplyScrub, status.AppendScrub(nil, &progress), c.scrubber.StartSeq())
+	c.queries.ReplyAfterSync(r, step.ReplyScrub, status.AppendScrub(nil, &progress), c.scrubber.StartSeq())
 }
 
 // onRepaired reports the end of a key's repair to the component that requested it.
 func (c *Core) onRepaired(from peers.From) {
-	if from.Asker() == peers.ByScrub {
+	if from.Caller() == peers.ByScrub {
 		c.scrubber.Repaired(from)
 		return
 	}

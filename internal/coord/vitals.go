@@ -14,12 +14,12 @@ type Vitals struct {
 	Sequence  uint64 // highest journal sequence that servers may know
 	Converged bool   // as DS CONVERGED reports it
 	// VerifiedAt is when all replicas were last verified equal, in expiry time; 0 if not since startup.
-	ProvedAt int64
+	VerifiedAt int64
 	// Buffered is the bytes in the buffer. Reserved is the bytes reserved there for writes in progress.
 	Buffered, Reserved int64
 	Shrunk             uint64 // hints whose value the journal has dropped
 	Queued             int    // operations that wait for memory for a large value
-	Joined             int    // transactions committed in another one's batch
+	Batched            int    // transactions committed in another one's batch
 	Hot                int    // requests served from the hot key cache
 	Suspects           bool   // replicas may differ in writes from before a router crash
 	Comparing          bool   // a sweep is running, so no other can start
@@ -31,37 +31,37 @@ func (c *Core) Vitals() Vitals {
 	converged, proved := c.healing.Converged()
 	return Vitals{
 		Expiry: c.base.Time.Expiry, Epoch: c.base.Config.Epoch, Sequence: c.journal.Durable.Seq,
-		Converged: converged, ProvedAt: proved,
-		Buffered: c.hints.Counts.Waiting, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
-		Queued: c.work.Memory.Waiting(), Joined: c.rounds.Txns.Batched, Hot: c.work.Hot.Answers,
+		Converged: converged, VerifiedAt: proved,
+		Buffered: c.hints.Counts.BufferedBytes, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
+		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 	}
 }
 
 // ServerState is the core's view of a server. It is for tests.
-type Contact struct {
+type ServerState struct {
 	Connected bool // it has a session
 	Slow      bool // requests do not wait for it
 	Dirty     bool // it has dirty partitions
 }
 
 // ServerState returns the core's view of server n.
-func (c *Core) Contact(n placement.Server) Contact {
+func (c *Core) ServerState(n placement.Server) ServerState {
 	if int(n) >= len(c.peers.Servers) {
-		return Contact{}
+		return ServerState{}
 	}
 	s := &c.peers.Servers[n]
-	return Contact{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0}
+	return ServerState{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0}
 }
 
 // HasHint reports whether the request table has an entry for the key. It is for tests.
-func (c *Core) Noted(db kv.DB, key []byte) bool {
+func (c *Core) HasHint(db kv.DB, key []byte) bool {
 	return c.hints.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
 }
 
 // AckedCopies returns the replicas that have acknowledged the key's hinted record, or none if there is no
 // hint. The core may know of more than the journal does. It is for tests.
-func (c *Core) Held(db kv.DB, key []byte) reqtable.Copies {
+func (c *Core) AckedCopies(db kv.DB, key []byte) reqtable.Copies {
 	var slot reqtable.Slot
 	if s := c.hints.Table.Find(db, kv.HashKey(db, key), key, &slot); s != nil {
 		return s.Acked

@@ -89,22 +89,22 @@ func (h Head) Deleted() Head {
 
 // Usage holds the access statistics that a server keeps for a record, for LRU and LFU eviction. Client
 // reads and all writes count as accesses.
-type Used struct {
-	Idle  uint32 // seconds since the last access
-	Often uint8  // access frequency counter; higher is more frequent
+type Usage struct {
+	Idle      uint32 // seconds since the last access
+	Frequency uint8  // access frequency counter; higher is more frequent
 }
 
 // UsageSize is the length of an encoded Usage in bytes.
-const UsedSize = 4 + 1
+const UsageSize = 4 + 1
 
 // Append encodes u in UsageSize bytes.
-func (u Used) Append(dst []byte) []byte {
-	return append(binary.LittleEndian.AppendUint32(dst, u.Idle), u.Often)
+func (u Usage) Append(dst []byte) []byte {
+	return append(binary.LittleEndian.AppendUint32(dst, u.Idle), u.Frequency)
 }
 
 // DecodeUsage is the inverse of Usage.Append. src must have at least UsageSize bytes.
-func DecodeUsed(src []byte) Used {
-	return Used{Idle: binary.LittleEndian.Uint32(src), Often: src[4]}
+func DecodeUsage(src []byte) Usage {
+	return Usage{Idle: binary.LittleEndian.Uint32(src), Frequency: src[4]}
 }
 
 // Checksum returns the 64-bit checksum of a record: XXH3 over the value, seeded with kind and expiry.

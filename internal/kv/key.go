@@ -41,7 +41,7 @@ type Cursor struct {
 }
 
 // Advance moves the cursor to just after the given key. It copies the key.
-func (c *Cursor) Pass(db DB, hash Hash, key []byte) {
+func (c *Cursor) Advance(db DB, hash Hash, key []byte) {
 	if len(key) == 0 {
 		hash++ // a cursor with an empty key would point before this key
 	}

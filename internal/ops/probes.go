@@ -19,7 +19,7 @@ type Probe interface {
 }
 
 // RouterProbe has the additional checks of a router's Probe.
-type Answerer interface {
+type RouterProbe interface {
 	// Answers returns nil if a command sent to this router gets a reply from the leader. It needs no
 	// server, and returns within 2 s even if the router is stuck.
 	Answers(context.Context) error
@@ -43,7 +43,7 @@ func excludes(r *http.Request, name string) bool {
 // serveProbes adds the routes that docs/operations.md lists under probes.
 func serveProbes(mux *http.ServeMux, probe Probe) {
 	const starting, unavailable = http.StatusAccepted, http.StatusServiceUnavailable
-	router, ok := probe.(Answerer)
+	router, ok := probe.(RouterProbe)
 	if !ok {
 		mux.HandleFunc("GET /livez", probeHandler(starting))
 		mux.HandleFunc("GET /healthz", probeHandler(starting, ignoreRequest(probe.Healthy)))

@@ -147,7 +147,7 @@ func TestLocal(t *testing.T) {
 	}
 }
 
-func TestPortTaken(t *testing.T) {
+func TestPortInUse(t *testing.T) {
 	s := start(t, &probe{})
 	other := New(s.Addr(), &probe{}, prometheus.NewRegistry())
 	if err := other.Start(); err == nil || !strings.Contains(err.Error(), "--ops") {

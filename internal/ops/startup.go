@@ -45,7 +45,7 @@ func (o *Opening) Err() error {
 func (o *Opening) Done() { o.done.Store(true) }
 
 // LogProgress logs the progress every few seconds until stop is called.
-func (o *Opening) Tell(log *zap.Logger) (stop func()) {
+func (o *Opening) LogProgress(log *zap.Logger) (stop func()) {
 	began, stopped := time.Now(), make(chan struct{})
 	go func() {
 		tick := time.NewTicker(progressLogInterval)

@@ -24,7 +24,7 @@ func (c *Config) exposedAddresses() string {
 }
 
 // WarnIfUnprotected logs that the router has no password, if it listens beyond the loopback.
-func (c *Config) WarnOpen(log *zap.Logger) {
+func (c *Config) WarnIfUnprotected(log *zap.Logger) {
 	if addresses := c.exposedAddresses(); addresses != "" && !c.ProtectedMode {
 		log.Warn("no password is set: any client that reaches the router can read and change all data; "+
 			"give it --requirepass or --protected-mode", zap.String("clients", addresses))
@@ -32,15 +32,15 @@ func (c *Config) WarnOpen(log *zap.Logger) {
 }
 
 // RequiresPassword reports whether the client port is open and clients must authenticate.
-func (r *Router) AsksPassword() bool {
+func (r *Router) RequiresPassword() bool {
 	port := r.clients.Load()
-	return port != nil && port.AsksPassword()
+	return port != nil && port.RequiresPassword()
 }
 
 // logAccessProblems logs problems with users and settings. Call it once the client port has started.
 func (r *Router) logAccessProblems(port *respserver.Server) {
 	if port.Open() {
-		r.cfg.WarnOpen(r.log)
+		r.cfg.WarnIfUnprotected(r.log)
 	}
 	for _, text := range port.NotLoaded() {
 		r.log.Error("a stored user or setting was not loaded", zap.String("why", text))
@@ -76,7 +76,7 @@ func (r *Router) reportAccess(rep *health.Report) {
 	}
 }
 
-// CertificateErr implements ops.Answerer.
+// CertificateErr implements ops.RouterProbe.
 func (r *Router) CertificateErr() error {
 	if r.clients.Load() == nil { // r.certs is set before the client port
 		return nil

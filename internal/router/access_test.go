@@ -33,7 +33,7 @@ func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
 		port := r.newClientPort(nil)
 		r.clients.Store(port)
 		r.logAccessProblems(port)
-		rep := health.Report{Answer: health.Answer{Level: health.Good}}
+		rep := health.Report{Verdict: health.Verdict{Level: health.Good}}
 		r.reportAccess(&rep)
 		port.TurnOff(t.Context())
 		logged := logs.FilterMessageSnippet("no password").Len()

@@ -21,25 +21,25 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	}
 	cfg.AppendFsync = [...]string{"always", "everysec", "no"}[r.cfg.Core.Durability]
 	cfg.Wall, cfg.Limit = r.cfg.Wall, r.cfg.Limit
-	if r.cfg.Lead != nil {
-		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Lead.Clients, r.cfg.Lead.Secured, r.cfg.Lead.Beat
-		cfg.Routers, cfg.Lead = r.cfg.Lead.Routers, r.cfg.Lead.Yield
-		cfg.Changed, cfg.Change = changes, r.cfg.Lead.saveChange
-		cfg.Commit = r.cfg.Lead.Journal.SettingsCommit
+	if r.cfg.Leadership != nil {
+		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Leadership.Clients, r.cfg.Leadership.TLSClients, r.cfg.Leadership.ConfirmLeadership
+		cfg.Routers, cfg.TransferLeadership = r.cfg.Leadership.Routers, r.cfg.Leadership.TransferLeadership
+		cfg.Changed, cfg.Change = changes, r.cfg.Leadership.saveChange
+		cfg.Commit = r.cfg.Leadership.Journal.SettingsCommit
 		// A router that has left its raft group keeps the group's changes, which may include the password.
 	} else if r.cfg.Alone {
 		r.mu.Lock()
 		j := r.mu.journal
 		r.mu.Unlock()
 		// Persist further changes too, or a later group would revert them.
-		cfg.Changed, cfg.Change = changes, (&Lead{Journal: j}).saveChange
+		cfg.Changed, cfg.Change = changes, (&Leadership{Journal: j}).saveChange
 	}
 	cfg.LogLevel = redisLevel(r.cfg.Log.Level())
 	if r.cfg.RequestBytes > 0 {
 		cfg.RequestBytes = r.cfg.RequestBytes
 	}
-	if r.cfg.AnswerBytes > 0 {
-		cfg.AnswerBytes = r.cfg.AnswerBytes
+	if r.cfg.ReplyBytes > 0 {
+		cfg.ReplyBytes = r.cfg.ReplyBytes
 	}
 	l := &cfg.Limits
 	l.Databases = int(r.cfg.Core.Geometry.Databases)

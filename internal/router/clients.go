@@ -30,5 +30,5 @@ func (r *Router) Detach(conn step.ConnID) {
 	r.mu.Lock()
 	delete(r.mu.clients, conn)
 	r.mu.Unlock()
-	r.step([]step.Input{{Kind: step.InGone, Conn: conn}})
+	r.step([]step.Input{{Kind: step.InClientClosed, Conn: conn}})
 }

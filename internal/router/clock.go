@@ -38,14 +38,14 @@ func (c *clock) read() step.Now {
 
 // publishExpiry passes the core's expiry time to the raft group, so that the next leader continues from it.
 func (r *Router) publishExpiry() {
-	if r.cfg.Lead == nil {
+	if r.cfg.Leadership == nil {
 		return
 	}
 	r.mu.Lock()
 	started, expiry := r.mu.started, r.mu.core.Expiry()
 	r.mu.Unlock()
 	if started {
-		r.cfg.Lead.Journal.Expiry.Observe(localReporter, true, expiry)
+		r.cfg.Leadership.Journal.Expiry.Observe(localReporter, true, expiry)
 	}
 }
 

@@ -34,7 +34,7 @@ type Config struct {
 	// ProtectedMode refuses clients from other hosts while no password is set.
 	ProtectedMode bool
 	// Certificates holds the TLS files if they are already loaded. The caller then runs its Watch.
-	Certificates *certs.Keeper
+	Certificates *certs.Reloader
 
 	MaxKey     int // bytes
 	MaxClients int
@@ -43,12 +43,12 @@ type Config struct {
 	RequestBytes int64
 	// ReplyBytes is the same limit for replies that clients have not read. Values above 32 KiB may exceed
 	// it by Core.LargeBytes.
-	AnswerBytes int64
-	Script      script.Limits // zero = the client port's default
-	Limit       step.Limit    // initial maxmemory settings; clients can change them
+	ReplyBytes int64
+	Script     script.Limits // zero = the client port's default
+	Limit      step.Limit    // initial maxmemory settings; clients can change them
 
-	Wall func() time.Time // wall clock; nil = time.Now
-	Lead *Lead            // nil for a single router
+	Wall       func() time.Time // wall clock; nil = time.Now
+	Leadership *Leadership      // nil for a single router
 
 	Log     *zap.Logger           // nil = no logging
 	Metrics prometheus.Registerer // nil = metrics are not exported

@@ -34,19 +34,19 @@ func (r *Router) checkDiskSpace() {
 	if broken {
 		return
 	}
-	r.warnSlowSync(j.Syncing()) // also reports a sync that never returns
+	r.warnSlowSync(j.SyncDuration()) // also reports a sync that never returns
 	capacity := r.journalCapacity(j)
-	r.stepFrom(j, []step.Input{{Kind: step.InJournalRoom, N: capacity}})
+	r.stepFrom(j, []step.Input{{Kind: step.InJournalSpace, N: capacity}})
 	r.logDiskFull(capacity)
 }
 
 // journalCapacity returns how many more bytes of rows the journal can store. Each router of a raft group
 // stores all rows, so there the smallest disk counts.
 func (r *Router) journalCapacity(j *journal.Journal) int64 {
-	if r.cfg.Lead != nil {
-		return r.cfg.Lead.Room()
+	if r.cfg.Leadership != nil {
+		return r.cfg.Leadership.Capacity()
 	}
-	return j.CheckRoom()
+	return j.CheckCapacity()
 }
 
 // logDiskFull logs when the journal's disk becomes full, and when it has free space again.

@@ -19,7 +19,7 @@ func RejectServer(conn net.Conn, secret []byte) (placement.Server, error) {
 	}
 	defer open.Close()
 	in := link.NewReader(open)
-	in.SetSilence(helloTimeout)
+	in.SetIdleTimeout(helloTimeout)
 	frames, err := in.Next()
 	if err != nil {
 		return 0, err

@@ -11,7 +11,7 @@ import (
 )
 
 // A server that dials a follower gets the reason for the refusal.
-func TestKnock(t *testing.T) {
+func TestFollowerRejectsServer(t *testing.T) {
 	l, err := Listen("127.0.0.1:0")
 	must(t, err)
 	defer l.Close()

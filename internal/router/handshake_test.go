@@ -18,7 +18,7 @@ import (
 
 // A peer without the secret gets no response, and its frames never reach the core. The warning is
 // rate-limited.
-func TestStrangersAreTurnedAway(t *testing.T) {
+func TestUnauthenticatedPeersAreRejected(t *testing.T) {
 	c := newFakeCore()
 	cfg := testConfig(vfs.NewMem())
 	registry, file := prometheus.NewRegistry(), filepath.Join(t.TempDir(), "secret")
@@ -59,7 +59,7 @@ func TestStrangersAreTurnedAway(t *testing.T) {
 	}
 }
 
-func TestStrangersDoNotKeepServersOut(t *testing.T) {
+func TestIdleHandshakesDoNotLockServersOut(t *testing.T) {
 	c := newFakeCore()
 	r := startFake(t, testConfig(vfs.NewMem()), c)
 	first := dialUnauthenticated(t, r)

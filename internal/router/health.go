@@ -16,13 +16,13 @@ import (
 // Healthy implements ops.Probe. It returns nil while the journal accepts writes and is the one that the
 // servers know. Servers may be down: the router works without them.
 func (r *Router) Healthy() error {
-	a := health.Look(r.healthFacts())
+	a := health.Evaluate(r.healthFacts())
 	return a.Unhealthy
 }
 
 // Ready implements ops.Probe. It returns nil if every key can be read and written.
 func (r *Router) Ready() error {
-	a := health.Look(r.healthFacts())
+	a := health.Evaluate(r.healthFacts())
 	return a.Unready
 }
 
@@ -61,10 +61,10 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	f.Servers, _ = r.Servers(ctx)
 	f.Copies, _ = r.Convergence(ctx)
 	f.Resizing, _ = r.Resizing(ctx)
-	if r.cfg.Lead != nil {
-		f.RoutersAway, f.RoutersBehind = r.cfg.Lead.routersInState("away"), r.cfg.Lead.routersInState("behind")
+	if r.cfg.Leadership != nil {
+		f.RoutersAway, f.RoutersBehind = r.cfg.Leadership.routersInState("away"), r.cfg.Leadership.routersInState("behind")
 	}
-	rep := health.Report{Answer: health.Look(f), Version: build.Release, Now: f.Now, Servers: toHealthServers(f.Servers)}
+	rep := health.Report{Verdict: health.Evaluate(f), Version: build.Release, Now: f.Now, Servers: toHealthServers(f.Servers)}
 	// Problems that Facts does not cover are added here, with rep.Add.
 	r.reportAccess(&rep)
 	if scrub, err := r.Scrub(ctx); err == nil {

@@ -17,7 +17,7 @@ import (
 type history struct {
 	sync.Mutex
 	points []health.Point // oldest first
-	events []health.News  // oldest first
+	events []health.Event // oldest first
 	last   respserver.Stats
 }
 
@@ -42,7 +42,7 @@ func (p *history) sample(now int64, getStats func() respserver.Stats) {
 	if seconds := float64(now-before) / 1000; before > 0 {
 		// the counter may have been reset
 		point.Commands = float64(max(0, stats.Commands-p.last.Commands)) / seconds
-		point.P99 = p99(&stats.Took, &p.last.Took)
+		point.P99 = p99(&stats.Latency, &p.last.Latency)
 		if hits, misses := stats.Hits-p.last.Hits, stats.Misses-p.last.Misses; min(hits, misses) >= 0 && hits+misses > 0 {
 			point.Hits = float64(hits) * 100 / float64(hits+misses)
 		}
@@ -52,7 +52,7 @@ func (p *history) sample(now int64, getStats func() respserver.Stats) {
 	p.points = slices.DeleteFunc(p.points, func(old health.Point) bool { return old.At < now-historyMillis })
 }
 
-type latencyHistograms = [len(resp.Kinds)]resp.Took
+type latencyHistograms = [len(resp.CommandKinds)]resp.Histogram
 
 // p99 returns the p99 latency in milliseconds of the commands between two histogram snapshots.
 func p99(now, before *latencyHistograms) float64 {
@@ -95,7 +95,7 @@ func (p *history) recordEvent(now int64, e *step.Event) {
 	} else if n == maxEvents {
 		p.events = slices.Delete(p.events, 0, 1)
 	}
-	p.events = append(p.events, health.News{At: now, Text: text})
+	p.events = append(p.events, health.Event{At: now, Text: text})
 }
 
 // fillReport copies the latest point and the events into a report; with all, every point too.

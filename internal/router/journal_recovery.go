@@ -22,7 +22,7 @@ const (
 // the background. A router that has never served fails instead, and Start returns the error.
 func (r *Router) handleJournalFailure(j *journal.Journal, err error) {
 	r.stepFrom(j, []step.Input{{Kind: step.InJournalFailed}})
-	if r.cfg.Lead != nil {
+	if r.cfg.Leadership != nil {
 		// Another router takes over at once, and a restart recovers the state on disk.
 		r.fail(err)
 		return
@@ -55,7 +55,7 @@ func (r *Router) reopenJournal(failed *journal.Journal) {
 			r.log.Info("the journal is open again", zap.Duration("after", time.Since(began)))
 			return
 		}
-		if errors.Is(err, journal.ErrSpent) {
+		if errors.Is(err, journal.ErrReopenLimit) {
 			r.fail(err)
 			return
 		}
@@ -79,7 +79,7 @@ func (r *Router) tryReopen(failed *journal.Journal) (core, *journal.Journal, err
 	}
 	core, err := r.loadCore(j)
 	if err != nil {
-		j.SetAside(err)
+		j.CloseUnstarted(err)
 		return nil, j, err
 	}
 	return core, j, nil

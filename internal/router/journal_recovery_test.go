@@ -211,19 +211,19 @@ func TestTheCoreIsReplaced(t *testing.T) {
 }
 
 // The disk passes the probe, but fails whenever the journal uses it.
-func TestADiskThatFailsAgainAndAgainEndsTheRouter(t *testing.T) {
+func TestRepeatedJournalFailuresStopTheRouter(t *testing.T) {
 	d := newFaultyDisk(".log")
 	r, _ := startWriting(t, testConfig(d))
 	d.broken.Store(true)
 	r.step([]step.Input{{Kind: step.InRequest}})
-	if err := r.Wait(context.Background()); !errors.Is(err, journal.ErrSpent) || r.Healthy() == nil || r.Ready() == nil {
+	if err := r.Wait(context.Background()); !errors.Is(err, journal.ErrReopenLimit) || r.Healthy() == nil || r.Ready() == nil {
 		t.Errorf("error %v, healthy %v", err, r.Healthy())
 	}
 	r.TurnOff()
 }
 
 // A graceful shutdown does not wait for a broken disk.
-func TestOffWhileTheJournalIsBroken(t *testing.T) {
+func TestShutdownWithBrokenJournal(t *testing.T) {
 	d := newFaultyDisk("")
 	r, _ := startWriting(t, testConfig(d))
 	d.broken.Store(true)
@@ -235,7 +235,7 @@ func TestOffWhileTheJournalIsBroken(t *testing.T) {
 }
 
 // Reopening is retried repeatedly, but its log messages are rate-limited.
-func TestABrokenDiskFillsNoLog(t *testing.T) {
+func TestReopenLogsAreRateLimited(t *testing.T) {
 	const maxLines = 6 // per minute
 	logs, seen := observer.New(zap.InfoLevel)
 	d := newFaultyDisk("")

@@ -20,8 +20,8 @@ type journalReporter struct {
 // startJournal starts the journal's committer.
 func (r *Router) startJournal(j *journal.Journal) {
 	p := &journalReporter{r: r, journal: j}
-	if r.cfg.Lead != nil {
-		j.StartThrough(r.cfg.Lead.Commit, p.report)
+	if r.cfg.Leadership != nil {
+		j.StartReplicated(r.cfg.Leadership.Commit, p.report)
 	} else {
 		j.Start(p.report)
 	}
@@ -41,7 +41,7 @@ func (p *journalReporter) report(report *journal.Report) {
 	}
 	for i := range report.Rows {
 		row := &report.Rows[i]
-		batch = append(batch, step.Input{Kind: step.InJournalRow, Token: row.Token, Found: row.Found, Bytes: row.Value, Shared: row.Own})
+		batch = append(batch, step.Input{Kind: step.InJournalRow, Token: row.Token, Found: row.Found, Bytes: row.Value, Shared: row.Owned})
 	}
 	p.r.stepFrom(p.journal, batch)
 	clear(batch)

@@ -65,15 +65,15 @@ func (r *Router) appendLinkProgress(batch []step.Input) []step.Input {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, l := range r.mu.links {
-		direction, taken, chunks := int64(0), l.out.Taken(), l.in.Chunks()
+		direction, taken, chunks := int64(0), l.out.Written(), l.in.Chunks()
 		if l.large.Load() > 0 && taken != l.written {
-			direction |= step.MovedOut
+			direction |= step.ProgressOut
 		}
 		if chunks != l.chunks {
-			direction |= step.MovedIn
+			direction |= step.ProgressIn
 		}
 		if l.written, l.chunks = taken, chunks; direction != 0 {
-			batch = append(batch, step.Input{Kind: step.InMoved, Link: l.id, N: direction})
+			batch = append(batch, step.Input{Kind: step.InProgress, Link: l.id, N: direction})
 		}
 	}
 	return batch

@@ -13,21 +13,21 @@ import (
 
 // Leadership connects a Router to its raft group for one term as leader. The Router serves from Start to
 // TurnOff, and the next term gets a new Router. After Abandon it sends no replies.
-type Lead struct {
+type Leadership struct {
 	Epoch   uint64
 	Journal *journal.Journal // already open; the Router does not close it
 	// Commit appends a step to the raft log: see journal.StartReplicated.
 	Commit func(step []byte) error
 	// ConfirmLeadership starts a ReadIndex round: see respserver.Config.
-	Beat func(yes func())
+	ConfirmLeadership func(yes func())
 	// Routers describes the group, and TransferLeadership hands over to another router: see
 	// respserver.Config.
-	Routers func() []resp.Router
-	Yield   func(router int) (why string)
+	Routers            func() []resp.Router
+	TransferLeadership func(router int) (why string)
 	// Capacity returns the remaining capacity of the group's smallest disk, in bytes.
-	Room func() int64
+	Capacity func() int64
 	// Listeners for servers, plain clients and TLS clients.
-	Servers, Clients, Secured net.Listener
+	Servers, Clients, TLSClients net.Listener
 }
 
 // ErrReplaced stops a leader when a server has seen a later leader.
@@ -35,8 +35,8 @@ var ErrReplaced = errors.New("another router leads, as a server knows")
 
 // nextEpoch returns the epoch for a new core. It is already durable.
 func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {
-	if r.cfg.Lead != nil {
-		return r.cfg.Lead.Epoch, nil
+	if r.cfg.Leadership != nil {
+		return r.cfg.Leadership.Epoch, nil
 	}
 	return j.NextEpoch()
 }
@@ -45,8 +45,8 @@ func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {
 // previous leader's.
 func (r *Router) startTime() step.Now {
 	now := r.now()
-	if r.cfg.Lead != nil {
-		if wall := r.cfg.Lead.Journal.Wall(); wall != 0 {
+	if r.cfg.Leadership != nil {
+		if wall := r.cfg.Leadership.Journal.Wall(); wall != 0 {
 			now.Wall = wall
 		}
 	}
@@ -56,7 +56,7 @@ func (r *Router) startTime() step.Now {
 // loadChanges returns the changes that clients have made with CONFIG SET and ACL on the routers of a group.
 // A router must not serve without them, since they may hold its password.
 func (r *Router) loadChanges() (list []respserver.Change, _ error) {
-	if r.cfg.Lead == nil && !r.cfg.Alone {
+	if r.cfg.Leadership == nil && !r.cfg.Alone {
 		return nil, nil
 	}
 	r.mu.Lock()
@@ -71,10 +71,12 @@ func (r *Router) loadChanges() (list []respserver.Change, _ error) {
 }
 
 // saveChange persists a change for loadChanges.
-func (l *Lead) saveChange(c respserver.Change) { l.Journal.Keep(c.Name, c.From+"\x00"+c.To) }
+func (l *Leadership) saveChange(c respserver.Change) {
+	l.Journal.SaveSetting(c.Name, c.From+"\x00"+c.To)
+}
 
 // routersInState returns the group's routers that are in the given state, as a bit set.
-func (l *Lead) routersInState(state string) (set uint64) {
+func (l *Leadership) routersInState(state string) (set uint64) {
 	for n, r := range l.Routers() {
 		if r.State == state {
 			set |= 1 << n

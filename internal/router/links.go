@@ -85,15 +85,15 @@ func (r *Router) addLink(conn net.Conn) bool {
 		r.log.Warn("a server's connection was refused: too many have no session", zap.Int("connections", maxLinks))
 		return false
 	}
-	socket, err := r.loops[0].Take(conn)
+	socket, err := r.loops[0].Register(conn)
 	if err != nil {
 		r.log.Warn("a server's connection can't be served", zap.Error(err))
 		return false
 	}
 	r.mu.lastLink++
 	l := &serverLink{r: r, id: r.mu.lastLink, in: link.NewReader(socket), out: link.NewOutbox(socket, nil)}
-	l.out.SetKeep(maxIdleOutbox)
-	l.out.OnLeft(func(requestID uint64) { r.largeFrameLeft(step.InLeft, l, requestID) })
+	l.out.SetMaxIdleBuffer(maxIdleOutbox)
+	l.out.OnLargeSent(func(requestID uint64) { r.largeFrameLeft(step.InLargeSent, l, requestID) })
 	l.log = r.log.With(zap.Uint64("link", uint64(l.id)), zap.Stringer("from", conn.RemoteAddr()))
 	l.helloTimer = time.AfterFunc(helloTimeout, l.out.Close)
 	r.mu.links[l.id] = l
@@ -122,7 +122,7 @@ func (l *serverLink) Gather(t *netpoll.Batch) {
 }
 
 // NextAction implements netpoll.Handler.
-func (l *serverLink) Settle() netpoll.Next {
+func (l *serverLink) NextAction() netpoll.Action {
 	if l.admitted.Load() {
 		l.in.Admit()
 	}

@@ -45,7 +45,7 @@ func write(t *testing.T, conn net.Conn, b []byte) {
 	}
 }
 
-func TestLinkIsHelloFramesDown(t *testing.T) {
+func TestLinkLifecycle(t *testing.T) {
 	c := newFakeCore()
 	r := startFake(t, testConfig(vfs.NewMem()), c)
 	conn := dial(t, r)
@@ -75,7 +75,7 @@ func TestLinkIsHelloFramesDown(t *testing.T) {
 	}
 }
 
-func TestSilentLinkIsNoNews(t *testing.T) {
+func TestLinkWithoutHelloIsNotReported(t *testing.T) {
 	c := newFakeCore()
 	cfg := testConfig(vfs.NewMem())
 	ended := make(chan struct{}, 10)

@@ -178,7 +178,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 		emitClients(to, port.Stats())
 		end := 0.0
 		if g.r.certs != nil {
-			end = float64(g.r.certs.End().Unix())
+			end = float64(g.r.certs.NotAfter().Unix())
 		}
 		emit(to, certificate, prometheus.GaugeValue, end)
 	}
@@ -197,7 +197,7 @@ func emitServers(to chan<- prometheus.Metric, servers []status.ServerStatus) {
 		emit(to, serverDirty, prometheus.GaugeValue, float64(s.Dirty), label)
 		if s.State != status.Away {
 			emit(to, serverKeys, prometheus.GaugeValue, float64(s.Keys), label)
-			emit(to, serverFull, prometheus.GaugeValue, float64(min(s.Room, wire.RoomLow)), label)
+			emit(to, serverFull, prometheus.GaugeValue, float64(min(s.Room, wire.CapacityLow)), label)
 			emit(to, serverMem, prometheus.GaugeValue, float64(s.Memory)/1000, label)
 			emit(to, serverDisk, prometheus.GaugeValue, float64(s.Disk)/1000, label)
 		}
@@ -220,7 +220,7 @@ func emitConvergence(to chan<- prometheus.Metric, c *status.Convergence) {
 func emitClients(to chan<- prometheus.Metric, s respserver.Stats) {
 	emit(to, clients, prometheus.GaugeValue, float64(s.Clients))
 	emit(to, clientBytes, prometheus.GaugeValue, float64(s.RequestBytes))
-	emit(to, replyBytes, prometheus.GaugeValue, float64(s.AnswerBytes))
+	emit(to, replyBytes, prometheus.GaugeValue, float64(s.ReplyBytes))
 	emit(to, opened, prometheus.CounterValue, float64(s.Opened))
 	emit(to, rejected, prometheus.CounterValue, float64(s.Rejected))
 	emit(to, commands, prometheus.CounterValue, float64(s.Commands))
@@ -235,12 +235,12 @@ func emitClients(to chan<- prometheus.Metric, s respserver.Stats) {
 	emit(to, misses, prometheus.CounterValue, float64(s.Misses))
 	emit(to, limit, prometheus.GaugeValue, float64(s.Limit))
 	emit(to, backupTime, prometheus.GaugeValue, float64(s.Backup))
-	for i, kind := range resp.Kinds {
-		emitLatency(to, &s.Took[i], kind)
+	for i, kind := range resp.CommandKinds {
+		emitLatency(to, &s.Latency[i], kind)
 	}
 }
 
-func emitLatency(to chan<- prometheus.Metric, t *resp.Took, kind string) {
+func emitLatency(to chan<- prometheus.Metric, t *resp.Histogram, kind string) {
 	buckets, n := map[float64]uint64{}, uint64(0)
 	for i, calls := range t.Calls {
 		n += uint64(calls)

@@ -7,7 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-func TestAnswersWaitOnlyForTheirOwnPipeline(t *testing.T) {
+func TestRepliesWaitOnlyForTheirOwnPipeline(t *testing.T) {
 	var p pipeline
 	for tag := range uint64(4) {
 		p.add(7, 10+tag)

@@ -29,7 +29,7 @@ type probe struct {
 	err  error // set before done is closed
 }
 
-// Answers implements ops.Answerer. It returns nil if a command sent through the client path gets a reply.
+// Answers implements ops.RouterProbe. It returns nil if a command sent through the client path gets a reply.
 // It takes no lock that the core holds.
 func (r *Router) Answers(ctx context.Context) error { return r.AnswersWithin(ctx, ProbeTimeout) }
 
@@ -60,7 +60,7 @@ func (r *Router) AnswersWithin(ctx context.Context, timeout time.Duration) error
 	return nil
 }
 
-// Serving implements ops.Answerer. A single router needs no quorum, so it returns nil.
+// Serving implements ops.RouterProbe. A single router needs no quorum, so it returns nil.
 func (r *Router) Serving() error { return nil }
 
 func (p *prober) start(run func(context.Context) error) *probe {

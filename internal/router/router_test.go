@@ -53,7 +53,7 @@ func TestWrongGeometryDoesNotStart(t *testing.T) {
 }
 
 // The geometry settings apply only to a new store; dsctl resize changes an existing one.
-func TestVolumeSaysHowManyServers(t *testing.T) {
+func TestStoredGeometryOverridesSettings(t *testing.T) {
 	fs, first, second := vfs.NewMem(), newFakeCore(), newFakeCore()
 	startFake(t, testConfig(fs), first).TurnOff()
 	cfg := testConfig(fs)
@@ -112,7 +112,7 @@ func echo(in *step.Input, e *step.Effects) {
 	reply := step.Reply{Code: command.Bulk, Conn: in.Conn, Tag: in.Tag, Bytes: step.Range{From: from, To: uint32(len(e.Bytes))}}
 	if len(in.Value) == 0 && in.Op == step.OpCommand && in.Cmd == nil {
 		reply.Code, reply.Fault = step.ReplyFault, fault.Busy
-		e.Events = append(e.Events, step.Event{Kind: step.EventOwed, Server: 1}, step.Event{Kind: step.EventServerAway})
+		e.Events = append(e.Events, step.Event{Kind: step.EventHinted, Server: 1}, step.Event{Kind: step.EventServerDown})
 	}
 	e.Replies = append(e.Replies, reply)
 }
@@ -183,7 +183,7 @@ func counters(t *testing.T, from prometheus.Gatherer) map[string]float64 {
 	return values
 }
 
-func TestEveryEventHasAForm(t *testing.T) {
+func TestEveryEventHasASpec(t *testing.T) {
 	for kind := step.EventServerReady; int(kind) < len(eventSpecs); kind++ {
 		if eventSpecs[kind].metric == "" || eventSpecs[kind].message == "" {
 			t.Errorf("event kind %d has no spec", kind)

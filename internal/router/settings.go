@@ -12,7 +12,7 @@ func FromSettings(s config.Router, log *zap.Logger, metrics prometheus.Registere
 	return Config{
 		Servers: s.Servers, Clients: s.Clients, SecretFile: s.SecretFile, Data: s.Data, Core: s.Core, Alone: s.Alone,
 		TLSPort: s.TLSPort, TLS: s.TLS, ProtectedMode: s.ProtectedMode,
-		Password: s.Password, UsersFile: s.UsersFile, MaxKey: s.MaxKey, MaxClients: s.MaxClients, RequestBytes: s.RequestBytes, AnswerBytes: s.AnswerBytes, Script: s.Script, Limit: s.Limit,
+		Password: s.Password, UsersFile: s.UsersFile, MaxKey: s.MaxKey, MaxClients: s.MaxClients, RequestBytes: s.RequestBytes, ReplyBytes: s.AnswerBytes, Script: s.Script, Limit: s.Limit,
 		Log: log, Metrics: metrics,
 	}
 }

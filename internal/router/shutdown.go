@@ -50,8 +50,8 @@ func (r *Router) turnOff() {
 	r.mu.Lock()
 	last := r.mu.journal
 	r.mu.Unlock()
-	if r.cfg.Lead != nil {
-		last.Rest()
+	if r.cfg.Leadership != nil {
+		last.StopCommitter()
 	} else if err := last.Close(); err != nil {
 		r.log.Error("closing the journal", zap.Error(err))
 	}
@@ -60,7 +60,7 @@ func (r *Router) turnOff() {
 
 func (r *Router) drainContext() (context.Context, context.CancelFunc) {
 	timeout := drainTimeout
-	if r.cfg.Lead != nil {
+	if r.cfg.Leadership != nil {
 		timeout = handoverDrainTimeout
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)

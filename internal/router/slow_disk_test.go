@@ -59,7 +59,7 @@ func TestSlowDisks(t *testing.T) {
 }
 
 // A hung sync is logged while it is still running.
-func TestAHangingDiskIsNamed(t *testing.T) {
+func TestHungSyncIsLogged(t *testing.T) {
 	hangs := newFaultyDisk(".log")
 	logs, seen := observer.New(zap.WarnLevel)
 	cfg := testConfig(hangs)

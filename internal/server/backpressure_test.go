@@ -34,7 +34,7 @@ func pipeSession(t *testing.T, store replica.Store) (*Server, *peer, func()) {
 }
 
 // A router that sends requests but reads no responses is throttled by backpressure.
-func TestRouterThatDoesNotReadIsNotReadFrom(t *testing.T) {
+func TestBackpressureFromSlowRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, p, end := pipeSession(t, memstore.New())
 		defer end()
@@ -59,7 +59,7 @@ func TestRouterThatDoesNotReadIsNotReadFrom(t *testing.T) {
 
 // Backpressure also applies while responses wait for a hung disk. The request IDs are not consecutive, so
 // each write gets its own response.
-func TestAnswersThatWaitForTheDiskAreBounded(t *testing.T) {
+func TestBackpressureFromHungDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDisk()
 		s, p, end := pipeSession(t, d)

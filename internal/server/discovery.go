@@ -40,7 +40,7 @@ func (s *Server) runNextSession(ctx context.Context) error {
 	f.ctx, f.stop = context.WithCancel(ctx)
 	defer f.tasks.Wait()
 	defer f.stop()
-	delay, retry := s.cfg.RetryFirst, time.NewTimer(0)
+	delay, retry := s.cfg.MinRetryDelay, time.NewTimer(0)
 	defer retry.Stop()
 	for {
 		select {
@@ -49,7 +49,7 @@ func (s *Server) runNextSession(ctx context.Context) error {
 		case <-retry.C:
 			f.startTasks(f.resolve, s.cfg.Routers...)
 			retry.Reset(jitter(delay))
-			delay = min(2*delay, s.cfg.RetryMost)
+			delay = min(2*delay, s.cfg.MaxRetryDelay)
 		case n := <-f.results:
 			delete(f.inFlight, n.address)
 			f.startTasks(f.dial, n.hosts...)
@@ -89,7 +89,7 @@ func (f *discovery) resolve(address string) discoveryResult {
 	}
 	ctx, cancel := context.WithTimeout(f.ctx, dialTimeout)
 	defer cancel()
-	hosts, err := f.s.cfg.LookUp(ctx, host)
+	hosts, err := f.s.cfg.LookupHost(ctx, host)
 	if err != nil {
 		return discoveryResult{err: fmt.Errorf("the router can't be found: %w", err)}
 	}

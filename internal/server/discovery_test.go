@@ -14,7 +14,7 @@ import (
 
 // startDiscovering runs a server with the router addresses in cfg until the test ends.
 func startDiscovering(t *testing.T, cfg Config) *Server {
-	cfg.Number, cfg.RetryFirst, cfg.RetryMost = 1, time.Millisecond, 2*time.Millisecond
+	cfg.Number, cfg.MinRetryDelay, cfg.MaxRetryDelay = 1, time.Millisecond, 2*time.Millisecond
 	s := New(cfg)
 	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
@@ -61,7 +61,7 @@ func TestFindsTheRouterBehindAName(t *testing.T) {
 	r := newRouter(t)
 	_, port, _ := net.SplitHostPort(r.listen.Addr().String())
 	var sharedSecret atomic.Bool
-	s := startDiscovering(t, Config{Routers: []string{"routers:" + port}, LookUp: func(_ context.Context, host string) ([]string, error) {
+	s := startDiscovering(t, Config{Routers: []string{"routers:" + port}, LookupHost: func(_ context.Context, host string) ([]string, error) {
 		if !sharedSecret.Load() {
 			return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 		}

@@ -12,16 +12,16 @@ const maxFetchers = 32
 // fetchQueue holds a connection's requests that wait for values from disk. Separate goroutines read the
 // values, so a cache miss delays only its own request.
 type fetchQueue struct {
-	waiting  []*replica.Late // waiting for a fetcher
-	fetched  []*replica.Late // read, and ready to be resumed
-	count    int             // all deferred requests without a response
-	running  int             // number of fetcher goroutines
-	resuming sync.WaitGroup  // fetchers that are resuming requests
-	closed   bool            // the connection has ended
+	waiting  []*replica.DeferredRequest // waiting for a fetcher
+	fetched  []*replica.DeferredRequest // read, and ready to be resumed
+	count    int                        // all deferred requests without a response
+	running  int                        // number of fetcher goroutines
+	resuming sync.WaitGroup             // fetchers that are resuming requests
+	closed   bool                       // the connection has ended
 }
 
 // startFetches queues deferred requests and starts fetchers for them.
-func (c *connection) startFetches(deferred []*replica.Late) {
+func (c *connection) startFetches(deferred []*replica.DeferredRequest) {
 	if len(deferred) == 0 {
 		return
 	}
@@ -61,7 +61,7 @@ func (c *connection) runFetcher() {
 
 // resumeFetched resumes all requests whose values have been read by the time it acquires the store lock.
 func (c *connection) resumeFetched() {
-	var responses replica.Answers
+	var responses replica.Responses
 	c.s.storeMu.Lock()
 	c.mu.Lock()
 	f := &c.mu.fetches
@@ -70,9 +70,9 @@ func (c *connection) resumeFetched() {
 	f.count -= len(list)
 	c.mu.Unlock()
 	for _, l := range list {
-		c.session.Again(l, &responses)
+		c.session.Resume(l, &responses)
 	}
-	deferred := c.session.Late()
+	deferred := c.session.TakeDeferred()
 	c.s.storeMu.Unlock()
 	c.startFetches(deferred)
 	c.submitResponses(&responses)

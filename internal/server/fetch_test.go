@@ -20,14 +20,14 @@ func newHangingStore() *hangingStore {
 	return &hangingStore{Store: memstore.New(), began: make(chan struct{}, 1000), open: make(chan struct{})}
 }
 
-func (h *hangingStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (h *hangingStore) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	if _, found, _ := from.Get(1); !found && bytes.Equal(key, ownedKeys[0]) {
-		from.Want(1, func() ([]byte, error) {
+		from.Add(1, func() ([]byte, error) {
 			h.began <- struct{}{}
 			<-h.open
 			return nil, nil
 		})
-		return kv.Head{}, dst, 0, replica.StatusLater
+		return kv.Head{}, dst, 0, replica.StatusDeferred
 	}
 	return h.Read(db, key, dst)
 }
@@ -51,7 +51,7 @@ func blockedInFetch(t *testing.T) (*router, *Server, *hangingStore, *peer) {
 }
 
 // Requests that need no disk read proceed while the disk hangs.
-func TestNobodyElseWaitsForTheDisk(t *testing.T) {
+func TestHungFetchBlocksNoOtherRequest(t *testing.T) {
 	_, _, h, p := blockedInFetch(t)
 	for requestID := uint64(3); requestID < 20; requestID += 3 {
 		p.send(get(requestID, ownedKeys[1]), wire.Frame{Type: wire.Heartbeat, RequestID: requestID + 1}, set(requestID+2, ownedKeys[1], "near"))

@@ -72,7 +72,7 @@ func (c *connection) groupCommit() error {
 // syncOnce makes all writes applied so far durable, and releases the responses that waited for them.
 func (c *connection) syncOnce() error {
 	c.mu.Lock()
-	target := c.session.Queue.Waits()
+	target := c.session.Queue.PendingLSN()
 	c.mu.Unlock()
 	began := time.Now()
 	durable, err := c.s.store.Sync()

@@ -11,7 +11,7 @@ import (
 
 // Group commit: during a sync, requests are still handled, reads of durable data get responses, and all
 // waiting writes share the next sync.
-func TestWorkGoesOnDuringASync(t *testing.T) {
+func TestGroupCommit(t *testing.T) {
 	r := newRouter(t)
 	d := newDisk()
 	r.start(d)
@@ -70,7 +70,7 @@ func blockedInSync(t *testing.T) (*Server, *disk, *peer) {
 }
 
 // A graceful shutdown sends Goodbye, responds until the router hangs up, and leaves all writes durable.
-func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
+func TestGracefulShutdown(t *testing.T) {
 	s, d, p := blockedInSync(t)
 	p.send(set(2, ownedKeys[1], "value"), wire.Frame{Type: wire.Heartbeat, RequestID: 3})
 	p.expectResponse(wire.HeartbeatReply, 3)
@@ -99,7 +99,7 @@ func TestTurnOffSaysGoodbyeAndAnswers(t *testing.T) {
 }
 
 // An abandoned server sends nothing more, even if its sync completes afterwards.
-func TestAbandonedSaysNothing(t *testing.T) {
+func TestAbandonedServerSendsNothing(t *testing.T) {
 	s, d, p := blockedInSync(t)
 	s.Abandon()
 	d.unblockSyncs()

@@ -97,7 +97,7 @@ func newRouter(t testing.TB) *router {
 
 // start runs a server on store until the test ends.
 func (r *router) start(store replica.Store) *Server {
-	s := New(Config{Routers: []string{r.listen.Addr().String()}, Number: 1, RetryFirst: time.Millisecond, RetryMost: 2 * time.Millisecond})
+	s := New(Config{Routers: []string{r.listen.Addr().String()}, Number: 1, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), store)
 	r.t.Cleanup(s.TurnOff)
 	return s
@@ -120,7 +120,7 @@ func (r *router) accept() *peer {
 	_ = r.listen.(*net.TCPListener).SetDeadline(time.Now().Add(testTimeout))
 	conn := r.acceptAuthenticated()
 	p := &peer{t: r.t, conn: conn, in: link.NewReader(conn)}
-	p.in.SetSilence(testTimeout)
+	p.in.SetIdleTimeout(testTimeout)
 	p.in.Admit()
 	f := p.next()
 	if f.Type != wire.Hello {
@@ -176,8 +176,8 @@ func (p *peer) send(frames ...wire.Frame) {
 	for i := range frames {
 		if value := frames[i].Value; len(value) > wire.LargeValue {
 			frames[i].Value = nil
-			c := wire.NewCutter(wire.AppendUnsealed(nil, &frames[i]), value)
-			for c.Left() > 0 {
+			c := wire.NewChunker(wire.AppendUnsealed(nil, &frames[i]), value)
+			for c.Remaining() > 0 {
 				p.chunks++
 				b = c.AppendNext(b, p.chunks)
 			}

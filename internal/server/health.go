@@ -98,7 +98,7 @@ func (s *Server) recordEstablished() {
 
 // recordSessionError records why a session ended or could not be established.
 func (s *Server) recordSessionError(err error) {
-	var refused *replica.Refused
+	var refused *replica.RefusedError
 	if errors.As(err, &refused) && refused.Code != wire.NotServing || errors.Is(err, link.ErrSecret) {
 		s.recordRefusal(err)
 	} else {

@@ -26,7 +26,7 @@ func (s *Server) maintenanceLoop(ctx context.Context) {
 	for before := uint64(0); ctx.Err() == nil; {
 		s.storeMu.Lock()
 		began := time.Now()
-		left := s.store.Tidy()
+		left := s.store.Maintain()
 		took := time.Since(began)
 		s.storeMu.Unlock()
 		handled := s.metrics.handled.Load()
@@ -43,9 +43,9 @@ func (s *Server) maintenanceLoop(ctx context.Context) {
 // and the number of requests handled since the previous step.
 func maintenanceDelay(left replica.Maintenance, took time.Duration, requests uint64) time.Duration {
 	switch yield := min(time.Duration(requests)*yieldPerRequest, maxYield); {
-	case left == replica.NoChores:
+	case left == replica.NoMaintenance:
 		return maintenanceInterval
-	case left == replica.Optional && yield > minStepTime:
+	case left == replica.OptionalMaintenance && yield > minStepTime:
 		return yield
 	case took < minStepTime:
 		return minStepTime

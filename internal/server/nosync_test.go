@@ -9,7 +9,7 @@ import (
 const never = 3_600_000 // ms
 
 // NoSync requests get responses flagged NoSync while the disk hangs. Other requests wait for the sync.
-func TestRelaxedAnswersWaitForNoSync(t *testing.T) {
+func TestNoSyncResponsesDoNotWait(t *testing.T) {
 	r := newRouter(t)
 	d := newDisk()
 	r.start(d)

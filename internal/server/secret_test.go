@@ -17,7 +17,7 @@ import (
 func TestSecretOfTheRouter(t *testing.T) {
 	r := newRouter(t)
 	file := filepath.Join(t.TempDir(), "secret")
-	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, RetryFirst: time.Millisecond, RetryMost: 2 * time.Millisecond})
+	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
 	await(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" is not there") })

@@ -56,7 +56,7 @@ func TestRedialsAfterTheRouterIsGone(t *testing.T) {
 }
 
 // Responses that wait for a sync never leak into the next session.
-func TestWaitingAnswersDieWithTheirSession(t *testing.T) {
+func TestQueuedResponsesEndWithSession(t *testing.T) {
 	r := newRouter(t)
 	d := newDisk()
 	r.start(d)
@@ -75,7 +75,7 @@ func TestWaitingAnswersDieWithTheirSession(t *testing.T) {
 }
 
 // The server disconnects from an idle router, including one that sends nothing after its Welcome.
-func TestSilentRouterIsLeft(t *testing.T) {
+func TestIdleRouterIsDisconnected(t *testing.T) {
 	for _, c := range []struct {
 		said  []wire.Frame
 		after time.Duration
@@ -93,7 +93,7 @@ func TestSilentRouterIsLeft(t *testing.T) {
 	}
 }
 
-func TestRefusedByRouterUntilItIsMended(t *testing.T) {
+func TestUnhealthyWhileRouterRefuses(t *testing.T) {
 	r := newRouter(t)
 	s := r.start(memstore.New())
 	for range 2 {

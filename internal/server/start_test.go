@@ -44,7 +44,7 @@ func TestStartsOnAFullDisk(t *testing.T) {
 	await(t, "low capacity", func() bool {
 		second.storeMu.Lock()
 		defer second.storeMu.Unlock()
-		return second.store.Room().For == wire.Full
+		return second.store.Capacity().Accepts == wire.CapacityFull
 	})
 	second.TurnOff()
 	if n := seen.Filter(func(e observer.LoggedEntry) bool { return strings.Contains(e.Message, "no space left") }).Len(); n == 0 || n > maxLines {

@@ -33,7 +33,7 @@ func (c *certsCmd) Run(s *session) error {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return err
 	}
-	end, err := certs.Make(c.Dir, c.Names)
+	end, err := certs.Generate(c.Dir, c.Names)
 	if err != nil {
 		return err
 	}

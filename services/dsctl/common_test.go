@@ -38,7 +38,7 @@ func silentAddr(t *testing.T) string {
 
 func TestSeveralAddresses(t *testing.T) {
 	leaderless := fakerouter.Start(t, "127.0.0.1:0")
-	leaderless.AnswerAll(fakerouter.Error("LOADING no router leads"))
+	leaderless.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
 	list := strings.Join([]string{"127.0.0.1:1", silentAddr(t), leaderless.Addr(), scriptedRouter(t).Addr()}, ",")
 	if _, notes, status := dsctl(list, "--timeout", "1m", "servers"); status != exitOK {
 		t.Errorf("status %d: %s", status, notes)
@@ -51,7 +51,7 @@ func TestSeveralAddresses(t *testing.T) {
 // TestInterruptAndTimeout stops commands that would otherwise wait for an hour or forever.
 func TestInterruptAndTimeout(t *testing.T) {
 	frozen, silent := scriptedRouter(t), silentAddr(t)
-	frozen.Answer("DS SERVERS", func() any { <-t.Context().Done(); return fakerouter.Hangup })
+	frozen.SetReply("DS SERVERS", func() any { <-t.Context().Done(); return fakerouter.Hangup })
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	writer, err := os.OpenFile(pipe, os.O_RDWR, 0)
@@ -139,7 +139,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 	}
 	open, mutual := tlsPort(t, dir, tls.NoClientCert), tlsPort(t, dir, tls.RequireAnyClientCert)
 	denying := fakerouter.Start(t, "127.0.0.1:0")
-	denying.AnswerAll(fakerouter.Error("NOPERM User u has no permissions"))
+	denying.SetReplyToAll(fakerouter.Error("NOPERM User u has no permissions"))
 	for _, c := range []struct{ addr, flags, want string }{
 		{open, "", "requires TLS: add --tls"},
 		{open, "--tls", "name its CA file with --cacert"},
@@ -159,8 +159,8 @@ func TestErrorsNameTheCause(t *testing.T) {
 
 func TestBytesThatAreNotUTF8(t *testing.T) {
 	r := scriptedRouter(t)
-	r.Answer("DS KEYS", fakerouter.Map{{"keys", []any{"a", "k\xfe"}}, {"complete", int64(1)}})
-	r.Answer("DS WHY k\xfe", why(0))
+	r.SetReply("DS KEYS", fakerouter.Map{{"keys", []any{"a", "k\xfe"}}, {"complete", int64(1)}})
+	r.SetReply("DS WHY k\xfe", why(0))
 	if out, _, _ := dsctl(r.Addr(), "--json", "keys"); strings.Join(strings.Fields(out), "") != `{"keys":["a"],"keys64":["a/4="],"complete":true}` {
 		t.Error(out)
 	}

@@ -93,7 +93,7 @@ func TestCutoverOutlivesItsLog(t *testing.T) {
 
 func TestCopyFromTLS(t *testing.T) {
 	dir, port := t.TempDir(), testbed.FreePort()
-	if _, err := certs.Make(dir, []string{"provider"}); err != nil {
+	if _, err := certs.Generate(dir, []string{"provider"}); err != nil {
 		t.Fatal(err)
 	}
 	ca := filepath.Join(dir, certs.CAFile)

@@ -53,14 +53,14 @@ func golden(t *testing.T, name, got string) {
 
 func scriptedRouter(t *testing.T) *fakerouter.Router {
 	r := fakerouter.Start(t, "127.0.0.1:0")
-	r.Answer("DS SERVERS", []any{
+	r.SetReply("DS SERVERS", []any{
 		server(0, "in-sync", 0, int64(3812), "6f1d8c3b5e2a4f70911c0a7be4d2953a"),
 		server(1, "behind", 17, int64(3790), "0c9e4b7733d84a1f8be5a2f0c6d71e48"),
 		server(2, "away", 1204, nil, nil),
 	})
-	r.Answer("DS WHY user:1", why(int64(0)))
-	r.Answer("DS WHY late", why(int64(1)))
-	r.Answer("DS CONVERGED", converged(1))
+	r.SetReply("DS WHY user:1", why(int64(0)))
+	r.SetReply("DS WHY late", why(int64(1)))
+	r.SetReply("DS CONVERGED", converged(1))
 	return r
 }
 
@@ -96,7 +96,7 @@ func converged(yes int64) fakerouter.Map {
 
 func TestRendering(t *testing.T) {
 	r := scriptedRouter(t)
-	r.Answer("DS KEYS", fakerouter.Map{{"keys", []any{"b", "a", "not\nprintable", ""}}, {"complete", int64(1)}})
+	r.SetReply("DS KEYS", fakerouter.Map{{"keys", []any{"b", "a", "not\nprintable", ""}}, {"complete", int64(1)}})
 	for name, args := range map[string][]string{
 		"servers": {"servers"}, "why": {"why", "user:1"}, "why-buffered": {"why", "late"},
 		"converged": {"converged"}, "keys": {"keys"},
@@ -113,7 +113,7 @@ func TestRendering(t *testing.T) {
 
 func TestConvergedExitStatus(t *testing.T) {
 	r := scriptedRouter(t)
-	r.Answer("DS CONVERGED", converged(0))
+	r.SetReply("DS CONVERGED", converged(0))
 	out, _, status := dsctl(r.Addr(), "converged")
 	if status != exitNo || !strings.Contains(out, "no") {
 		t.Errorf("status %d: %s", status, out)
@@ -126,7 +126,7 @@ func TestConvergedExitStatus(t *testing.T) {
 func TestConvergedWaits(t *testing.T) {
 	r := scriptedRouter(t)
 	asked := 0
-	r.Answer("DS CONVERGED", func() any {
+	r.SetReply("DS CONVERGED", func() any {
 		if asked++; asked < 5 {
 			return converged(0)
 		}
@@ -152,7 +152,7 @@ func TestMayStop(t *testing.T) {
 		return list
 	}
 	asked := 0
-	r.Answer("DS SERVERS", func() any {
+	r.SetReply("DS SERVERS", func() any {
 		if asked++; asked <= 4 {
 			return servers("away", []any{}, []any{int64(0)}, []any{int64(2)})
 		}
@@ -178,13 +178,13 @@ func TestMayStop(t *testing.T) {
 		}
 	}
 	three := fakerouter.Start(t, "127.0.0.1:0")
-	three.Answer("DS ROUTERS", []any{
+	three.SetReply("DS ROUTERS", []any{
 		fakerouter.Map{{"number", int64(0)}, {"state", "leads"}, {"lacks", int64(0)}},
 		fakerouter.Map{{"number", int64(1)}, {"state", "follows"}, {"lacks", int64(0)}},
 		fakerouter.Map{{"number", int64(2)}, {"state", "away"}, {"lacks", int64(0)}},
 	})
-	three.Answer("DS LEAD 0", "OK")
-	three.Answer("DS LEAD 1", "OK")
+	three.SetReply("DS LEAD 0", "OK")
+	three.SetReply("DS LEAD 1", "OK")
 	for args, want := range map[string]string{
 		"may-stop router-2": "router-2 may stop\n", "may-stop router": "router may not stop: router 2 is away\n",
 		"may-stop router-3": "there is no router-3", "routers": "2       away     ?\n", "routers lead 0": "",
@@ -195,7 +195,7 @@ func TestMayStop(t *testing.T) {
 			t.Errorf("%s: %s%s", args, out, notes)
 		}
 	}
-	three.Answer("DS ROUTERS", fakerouter.Error("LOADING no router leads: two of the three must reach each other"))
+	three.SetReply("DS ROUTERS", fakerouter.Error("LOADING no router leads: two of the three must reach each other"))
 	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but no router leads") {
 		t.Errorf("without a leader: %s", notes)
 	}
@@ -205,16 +205,16 @@ func TestMayStop(t *testing.T) {
 	}
 }
 
-func TestKeysTellsThatSomeAreHidden(t *testing.T) {
+func TestKeysWarnsWhenIncomplete(t *testing.T) {
 	r := scriptedRouter(t)
-	r.Answer("DS KEYS", fakerouter.Map{{"keys", []any{"a"}}, {"complete", int64(0)}})
+	r.SetReply("DS KEYS", fakerouter.Map{{"keys", []any{"a"}}, {"complete", int64(0)}})
 	out, notes, status := dsctl(r.Addr(), "keys", "--db", "3")
 	if status != exitOK || out != "a\n" || !strings.Contains(notes, "may be more") {
 		t.Errorf("status %d: %q %q", status, out, notes)
 	}
 }
 
-func TestErrorsSayWhatToDo(t *testing.T) {
+func TestErrorsNameTheRemedy(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -223,7 +223,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	_ = l.Close()
 	protected := fakerouter.StartProtected(t, "127.0.0.1:0", "secret")
 	busy := scriptedRouter(t)
-	busy.Answer("DS SERVERS", fakerouter.Error("BUSY a limit is reached"))
+	busy.SetReply("DS SERVERS", fakerouter.Error("BUSY a limit is reached"))
 	for _, c := range []struct {
 		addr, want string
 		args       []string
@@ -243,7 +243,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 
 func TestPasswordAndEnvironment(t *testing.T) {
 	r := fakerouter.StartProtected(t, "127.0.0.1:0", "secret")
-	r.Answer("DS CONVERGED", converged(1))
+	r.SetReply("DS CONVERGED", converged(1))
 	t.Setenv("DS_ADDR", r.Addr())
 	t.Setenv("DS_PASSWORD", "secret")
 	var out, notes bytes.Buffer

@@ -38,8 +38,8 @@ func TestResize(t *testing.T) {
 		{"--without server-2", "", nil, 80, "server-2"},
 	} {
 		r := fakerouter.Start(t, "127.0.0.1:0")
-		r.Answer("DS RESIZE", size(0, 0, 0, "1", ""))
-		r.Answer("DS RESIZE "+c.asked, c.answer)
+		r.SetReply("DS RESIZE", size(0, 0, 0, "1", ""))
+		r.SetReply("DS RESIZE "+c.asked, c.answer)
 		out, notes, status := dsctl(r.Addr(), append([]string{"resize"}, strings.Fields(c.args)...)...)
 		if status != c.status || !strings.Contains(out+notes, c.says) {
 			t.Errorf("%s: status %d, %s%s", c.args, status, out, notes)
@@ -49,7 +49,7 @@ func TestResize(t *testing.T) {
 		}
 	}
 	old := fakerouter.Start(t, "127.0.0.1:0")
-	old.Answer("DS RESIZE", fakerouter.Error("ERR unknown subcommand 'resize'. Try DS HELP."))
+	old.SetReply("DS RESIZE", fakerouter.Error("ERR unknown subcommand 'resize'. Try DS HELP."))
 	if _, notes, status := dsctl(old.Addr(), "resize"); status != exitFailed || !strings.Contains(notes, "upgrade it first") {
 		t.Errorf("of a router of release 0.1.0: status %d, %s", status, notes)
 	}
@@ -59,7 +59,7 @@ func TestResize(t *testing.T) {
 func TestResizeIsFollowed(t *testing.T) {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	done := int64(0)
-	r.Answer("DS RESIZE", func() any {
+	r.SetReply("DS RESIZE", func() any {
 		if done++; done == 4 {
 			return fakerouter.Hangup
 		}

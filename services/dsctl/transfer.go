@@ -43,7 +43,7 @@ func (b *backupCmd) Run(s *session) error {
 		res, err = transfer.Backup(s.ctx, s.address(), path, o)
 	}
 	bar.end()
-	if errors.Is(err, transfer.ErrRestless) {
+	if errors.Is(err, transfer.ErrNotConverged) {
 		fmt.Fprintf(s.notes, "dsctl: %v\n", err)
 		s.status = exitNo
 		return nil

@@ -26,7 +26,7 @@ import (
 )
 
 func main() {
-	hostfs.Private()
+	hostfs.SetPrivateUmask()
 	settings, command, err := config.ParseRouter(secret.Hide(os.Args[1:], "--requirepass"), build.Version(), os.Stdout)
 	switch {
 	case err != nil:
@@ -66,7 +66,7 @@ func serve(settings config.Router) error {
 	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()
-	settings.Tell(log, "router starts")
+	settings.LogStart(log, "router starts")
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// 3. Open the ops port first, so that it can report startup progress. It closes last.

@@ -23,7 +23,7 @@ import (
 )
 
 func main() {
-	hostfs.Private()
+	hostfs.SetPrivateUmask()
 	settings, command, err := config.ParseServer(os.Args[1:], build.Version(), os.Stdout)
 	switch {
 	case err != nil:
@@ -54,7 +54,7 @@ func serve(settings config.Server) error {
 	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()
-	settings.Tell(log, "server starts")
+	settings.LogStart(log, "server starts")
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// 3. Open the ops port first, so that it can report startup progress. It closes last.

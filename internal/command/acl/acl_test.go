@@ -50,7 +50,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-func TestWrongRules(t *testing.T) {
+func TestInvalidRules(t *testing.T) {
 	for rules, want := range map[string]string{
 		"bad": errSyntax, "%~a": errSyntax, "%X~a": errSyntax, "%RR~a": errSyntax, "%R": errSyntax, "+get|": errSyntax, "(bad)": errSyntax, ")": errSyntax,
 		"+nope": errUnknown + command.StringsOnly, "-flushal": errUnknown + command.StringsOnly, "+": errUnknown + command.StringsOnly, "+@nope": errUnknown,
@@ -121,26 +121,26 @@ func TestLoad(t *testing.T) {
 // nor saved.
 func TestPasswordOfDefault(t *testing.T) {
 	us := New("p")
-	if us.Limited() || us.Authenticate(Default, "p") == nil || us.Authenticate(Default, "q") != nil || us.Authenticate("nobody", "p") != nil {
+	if us.Restricted() || us.Authenticate(Default, "p") == nil || us.Authenticate(Default, "q") != nil || us.Authenticate("nobody", "p") != nil {
 		t.Error(us.All())
 	}
 	if err := us.Load("f", "user default on nopass"); err == nil || !strings.Contains(err.Error(), "--requirepass") {
 		t.Error(err)
 	}
 	us.Set("u", nil)
-	if text, err := us.Text(); err != nil || text != "user u off resetchannels -@all\n" || us.Load("f", text) != nil || us.Authenticate(Default, "p") == nil {
+	if text, err := us.FileContents(); err != nil || text != "user u off resetchannels -@all\n" || us.Load("f", text) != nil || us.Authenticate(Default, "p") == nil {
 		t.Error(text, err, us.All())
 	}
 	us.Set(Default, []string{"-flushall"})
-	if text, err := us.Text(); err == nil {
+	if text, err := us.FileContents(); err == nil {
 		t.Error(text)
 	}
 	us = New("")
-	us.Require("q")
-	if text, err := us.Text(); err != nil || text != "user default on #"+hashPassword("q")+" ~* &* +@all\n" {
+	us.SetDefaultPassword("q")
+	if text, err := us.FileContents(); err != nil || text != "user default on #"+hashPassword("q")+" ~* &* +@all\n" {
 		t.Error(text, err)
 	}
-	if us.Require(""); us.Authenticate(Default, "any") == nil || us.Delete(Default) {
+	if us.SetDefaultPassword(""); us.Authenticate(Default, "any") == nil || us.Delete(Default) {
 		t.Error(us.All())
 	}
 }
@@ -160,7 +160,7 @@ func TestLog(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	l.Add(Denial{Object: strings.Repeat("x", 1000), At: 100_000})
-	if l.Keep(1); len(l.Latest(9)) != 1 || len(l.Latest(1)[0].Object) != maxNameLength {
+	if l.SetMaxLen(1); len(l.Latest(9)) != 1 || len(l.Latest(1)[0].Object) != maxNameLength {
 		t.Errorf("%+v", l.list)
 	}
 }

@@ -24,7 +24,7 @@ func (r Reason) String() string { return [...]string{"", "command", "key", "auth
 
 // Check checks a command against the user's permissions. name is in lower case, in the form "config|get"
 // for a subcommand. argv must satisfy the arity in c. object is the denied command, key or channel.
-func (u *User) Check(name string, c *command.About, argv [][]byte) (reason Reason, object string) {
+func (u *User) Check(name string, c *command.Metadata, argv [][]byte) (reason Reason, object string) {
 	last := 0
 	for _, s := range u.Selectors {
 		r, at := s.check(name, c, argv)
@@ -42,7 +42,7 @@ func (u *User) Check(name string, c *command.About, argv [][]byte) (reason Reaso
 }
 
 // check checks a command against one selector. at is the index of the denied argument.
-func (s *Selector) check(name string, c *command.About, argv [][]byte) (reason Reason, at int) {
+func (s *Selector) check(name string, c *command.Metadata, argv [][]byte) (reason Reason, at int) {
 	if !s.commands[name] && !strings.Contains(c.Flags, "no_auth") && !s.allowsFirstArg(name, argv) {
 		return DeniedCommand, 0
 	}
@@ -60,7 +60,7 @@ func (s *Selector) allowsFirstArg(name string, argv [][]byte) bool {
 }
 
 // deniedKey returns the index of the first denied key in argv, or 0 if there is none.
-func (s *Selector) deniedKey(name string, c *command.About, argv [][]byte) int {
+func (s *Selector) deniedKey(name string, c *command.Metadata, argv [][]byte) int {
 	first, last, step := c.First, c.LastKey(len(argv)), c.Step
 	switch {
 	case s.allKeys():
@@ -153,6 +153,6 @@ func (s *Selector) allowsChannel(channel string, pattern bool) bool {
 }
 
 // AllowsChannel reports whether the user may subscribe to a channel or channel pattern.
-func (u *User) Hears(channel string, pattern bool) bool {
+func (u *User) AllowsChannel(channel string, pattern bool) bool {
 	return slices.ContainsFunc(u.Selectors, func(s *Selector) bool { return s.allowsChannel(channel, pattern) })
 }

@@ -49,7 +49,7 @@ func (us *Users) LoadAtStart(path, text string) error {
 
 // Restore replaces all users with the output of Snapshot. It cannot fail: a user that does not load is
 // Rejected.
-func (us *Users) Take(lines string) {
+func (us *Users) Restore(lines string) {
 	next, _ := New("").parse("stored users", lines)
 	if next.byName[Default] == nil {
 		next.byName[Default] = next.newUser(Default)
@@ -156,11 +156,11 @@ func (us *Users) survivesSave(u *User) bool {
 }
 
 // Snapshot returns all users in the ACL file format, for Restore.
-func (us *Users) Lines() string { return us.format(true) }
+func (us *Users) Snapshot() string { return us.format(true) }
 
 // FileContents returns the ACL file for Load. If the process was started with a password, the default user
 // is omitted, and it is an error if that user has been changed.
-func (us *Users) Text() (text string, err error) {
+func (us *Users) FileContents() (text string, err error) {
 	if us.password != "" && !us.byName[Default].equal(us.initialDefault()) {
 		return "", errors.New("the user default was changed, but --requirepass defines it, and the router " +
 			"would not start with both. Leave out --requirepass, or undo the change")

@@ -45,16 +45,16 @@ func TestSaveAndLoadAreInverse(t *testing.T) {
 				accepted++
 			}
 		}
-		text, _ := us.Text()
+		text, _ := us.FileContents()
 		fromFile, fromJournal := New(""), New("")
 		if err := fromFile.Load("f", text); err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
 		}
-		fromJournal.Take(us.Lines())
+		fromJournal.Restore(us.Snapshot())
 		for _, loaded := range []*Users{fromFile, fromJournal} {
 			for _, u := range us.All() {
 				if got := loaded.Find(u.Name); got == nil || !got.equal(u) || len(loaded.byName) != len(us.byName) {
-					t.Fatalf("seed %d: %q was loaded as %q", seed, u, loaded.Lines())
+					t.Fatalf("seed %d: %q was loaded as %q", seed, u, loaded.Snapshot())
 				}
 			}
 		}
@@ -64,7 +64,7 @@ func TestSaveAndLoadAreInverse(t *testing.T) {
 	}
 }
 
-func TestSetRefusesOnlyUsersThatDoNotLoad(t *testing.T) {
+func TestSetRejectsOnlyUsersThatDoNotLoad(t *testing.T) {
 	for rule, accepted := range map[string]bool{
 		"~a\u00a0b*": true, "~名\u3000前:*": true, "(~名\u3000前:*)": true, "~bar)": true, "(~(bar)*)": true,
 		"(~bar))": false, "~a\u00a0+@all": false, "+select|0 +@all": false,
@@ -80,21 +80,21 @@ func TestUnreadableStoredUserIsDenied(t *testing.T) {
 	const rules = " on nopass ~* &* +@all"
 	const bad = rules + " (~bar) resetchannels -@all)\n"
 	us := New("")
-	us.Take("user a\u00a0b" + rules + "\nuser bad" + bad + "user default" + bad)
-	if us.Authenticate("a\u00a0b", "") == nil || us.Authenticate("bad", "") != nil || us.Open() || len(us.Rejected()) != 2 {
-		t.Fatal(us.Lines(), us.Rejected())
+	us.Restore("user a\u00a0b" + rules + "\nuser bad" + bad + "user default" + bad)
+	if us.Authenticate("a\u00a0b", "") == nil || us.Authenticate("bad", "") != nil || us.NoAuthRequired() || len(us.Rejected()) != 2 {
+		t.Fatal(us.Snapshot(), us.Rejected())
 	}
-	if !strings.Contains(us.Lines(), "user bad"+bad) {
-		t.Errorf("the rejected line is not saved again: %q", us.Lines())
+	if !strings.Contains(us.Snapshot(), "user bad"+bad) {
+		t.Errorf("the rejected line is not saved again: %q", us.Snapshot())
 	}
-	us.Require("new")
-	if u := us.Authenticate(Default, "new"); u == nil || u.Limited() != nil || !us.Delete("bad") || len(us.Rejected()) != 0 {
-		t.Error(us.Lines(), us.Rejected())
+	us.SetDefaultPassword("new")
+	if u := us.Authenticate(Default, "new"); u == nil || u.IfRestricted() != nil || !us.Delete("bad") || len(us.Rejected()) != 0 {
+		t.Error(us.Snapshot(), us.Rejected())
 	}
 
 	us = New("")
 	if err := us.LoadAtStart("f", "user bad"+bad+"user good"+rules); err != nil || us.Find("good") == nil || us.Find("bad") != nil {
-		t.Error(err, us.Lines())
+		t.Error(err, us.Snapshot())
 	}
 	if err := us.LoadAtStart("f", "usr default on >password"); err == nil {
 		t.Error("a line that may be meant for default was skipped")
@@ -107,8 +107,8 @@ func TestFileOfRedisLoads(t *testing.T) {
 		"user app on >pw ~* +@all -debug -shutdown -replicaof -@search\nuser monitor on >pw -@all +info +xinfo +cluster|info\n"+
 		"user shards on >pw +cluster|myshardid\n"+
 		"user pasted\u00a0on\u00a0>pw\n")
-	if err != nil || us.Open() || us.Authenticate(Default, "p") == nil || us.Authenticate("pasted", "pw") == nil {
-		t.Error(err, us.Lines())
+	if err != nil || us.NoAuthRequired() || us.Authenticate(Default, "p") == nil || us.Authenticate("pasted", "pw") == nil {
+		t.Error(err, us.Snapshot())
 	}
 }
 
@@ -118,7 +118,7 @@ func TestSavingIsLinear(t *testing.T) {
 	for i := range 1000 {
 		us.Set(fmt.Sprint("u", i), nil)
 	}
-	if allocations := testing.AllocsPerRun(1, func() { _, _ = us.Text() }); allocations > 100 {
+	if allocations := testing.AllocsPerRun(1, func() { _, _ = us.FileContents() }); allocations > 100 {
 		t.Errorf("saving 1000 users takes %v allocations", allocations)
 	}
 }

@@ -28,7 +28,7 @@ type Log struct {
 }
 
 // SetMaxLen limits the log to maxLen entries.
-func (l *Log) Keep(maxLen int) { l.maxLen, l.list = maxLen, l.list[:min(len(l.list), maxLen)] }
+func (l *Log) SetMaxLen(maxLen int) { l.maxLen, l.list = maxLen, l.list[:min(len(l.list), maxLen)] }
 
 // Add records a denial. Repeated denials are merged into one entry, so that a retrying client does not push
 // out all others.

@@ -187,7 +187,7 @@ func validateTarget(allow bool, target string) string {
 	}
 	name, arg := target[:strings.LastIndexByte(target, '|')], target[strings.LastIndexByte(target, '|')+1:]
 	switch {
-	case !allow, !isKnownCommand(name), len(command.Parts(name)) > 0:
+	case !allow, !isKnownCommand(name), len(command.Subcommands(name)) > 0:
 		return errUnknown
 	case strings.Contains(name, "|"):
 		return "Allowing first-arg of a subcommand is not supported"
@@ -220,7 +220,7 @@ func expandTarget(target string) []string {
 	if !isKnownCommand(target) {
 		return nil
 	}
-	return append([]string{target}, command.Parts(target)...)
+	return append([]string{target}, command.Subcommands(target)...)
 }
 
 // categoryCommands maps each category to its commands. As in Redis, a command includes its subcommands.
@@ -228,7 +228,7 @@ var categoryCommands = func() map[string][]string {
 	m := map[string][]string{"all": command.Names()}
 	for _, name := range command.Names() {
 		for category := range strings.FieldsSeq(command.Describe(name).ACL) {
-			m[category] = append(append(m[category], name), command.Parts(name)...)
+			m[category] = append(append(m[category], name), command.Subcommands(name)...)
 		}
 	}
 	return m

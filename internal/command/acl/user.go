@@ -32,7 +32,7 @@ const (
 )
 
 // IfRestricted returns u, or nil if the user is unrestricted and permission checks can be skipped.
-func (u *User) Limited() *User {
+func (u *User) IfRestricted() *User {
 	if u.unrestricted {
 		return nil
 	}

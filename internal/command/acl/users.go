@@ -49,7 +49,7 @@ func (us *Users) newUser(name string) *User {
 
 // SetDefaultPassword sets the default user's password, or removes it if empty. If default was Rejected, a
 // password also restores all its permissions, so that the operator can regain access.
-func (us *Users) Require(password string) {
+func (us *Users) SetDefaultPassword(password string) {
 	if _, rejected := us.rejected[Default]; rejected && password != "" {
 		delete(us.rejected, Default)
 		us.byName[Default] = us.initialDefault()
@@ -63,10 +63,10 @@ func (us *Users) Require(password string) {
 }
 
 // Restricted reports whether there are users besides default, or default is restricted.
-func (us *Users) Limited() bool { return len(us.byName) > 1 || !us.byName[Default].unrestricted }
+func (us *Users) Restricted() bool { return len(us.byName) > 1 || !us.byName[Default].unrestricted }
 
 // NoAuthRequired reports whether clients are accepted without a password.
-func (us *Users) Open() bool { return us.byName[Default].On && us.byName[Default].NoPass }
+func (us *Users) NoAuthRequired() bool { return us.byName[Default].On && us.byName[Default].NoPass }
 
 // Find returns the named user, or nil.
 func (us *Users) Find(name string) *User { return us.byName[name] }

@@ -18,15 +18,15 @@ var DefaultLimits = Limits{Steps: 500_000, Bytes: 32 << 20}
 
 // Call is one invocation of a script, with its arguments. It implements command.Script.
 type Call struct {
-	Script   *Script
-	Keys     []string
-	Args     []string
-	DB       kv.DB     // initially selected database
-	ReadOnly bool      // invoked by EVAL_RO or EVALSHA_RO
-	Full     bool      // the store is above maxmemory: the script's first write must not increase memory use
-	User     *acl.User // whose permissions apply; nil if unrestricted
-	Seed     uint64
-	Limits   Limits
+	Script        *Script
+	Keys          []string
+	Args          []string
+	DB            kv.DB     // initially selected database
+	ReadOnly      bool      // invoked by EVAL_RO or EVALSHA_RO
+	OverMaxMemory bool      // the store is above maxmemory: the script's first write must not increase memory use
+	User          *acl.User // whose permissions apply; nil if unrestricted
+	Seed          uint64
+	Limits        Limits
 
 	// Receivers returns the number of clients that PUBLISH or SPUBLISH would reach. If it is nil, the
 	// number is 0.
@@ -35,43 +35,43 @@ type Call struct {
 	// deliver.
 	Messages [][][]byte
 	// Monitored makes a run record its commands in Executed, for MONITOR.
-	Watched bool
-	Done    []Done
+	Monitored bool
+	Executed  []ExecutedCommand
 	// Denied holds the last run's ACL denials.
 	Denied []Denied
 	// Counts holds the last run's command statistics.
-	Counts Counts
+	Counts Stats
 	cost   int64 // operations used by the last run
 }
 
 // Cost implements command.Script.
-func (c *Call) Took() int64 { return c.cost }
+func (c *Call) Cost() int64 { return c.cost }
 
 // Writes reports whether the script may call commands that write.
 func (c *Call) Writes() bool { return !c.ReadOnly && !c.Script.noWrites }
 
 // ExecutedCommand is a command that a script called.
-type Done struct {
+type ExecutedCommand struct {
 	DB   kv.DB
 	Argv [][]byte // must not be modified
 }
 
 // Denied is an ACL denial of a command that a script called.
 type Denied struct {
-	Why    acl.Reason
+	Reason acl.Reason
 	Object string
 }
 
 // Rejected stands in for a script that cannot run. Its value is the error reply.
-type Refused string
+type Rejected string
 
 // Run implements command.Script.
-func (r Refused) Run(command.Store) (reply command.Reply, rejection string) {
+func (r Rejected) Run(command.Store) (reply command.Reply, rejection string) {
 	return command.Reply{Kind: command.Error, Text: string(r)}, ""
 }
 
 // Cost implements command.Script.
-func (r Refused) Took() int64 { return 0 }
+func (r Rejected) Cost() int64 { return 0 }
 
 // execution is the state of one run of a Call.
 type execution struct {
@@ -95,10 +95,10 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 	c.resetResults()
 	r.json.encodeDepth, r.json.decodeDepth = maxJSONDepth, maxJSONDepth
 	r.Keys, r.Argv = stringsToTable(c.Keys), stringsToTable(c.Args)
-	if s := c.Script; c.Full && s.hasShebang && !s.allowOOM && c.Writes() {
+	if s := c.Script; c.OverMaxMemory && s.hasShebang && !s.allowOOM && c.Writes() {
 		return command.Reply{Kind: command.Error, Text: errOOM}, ""
 	}
-	limit := lua.Within(func() {
+	limit := lua.CatchLimit(func() {
 		results, err := r.Run(c.Script.program)
 		switch {
 		case err != nil:
@@ -111,7 +111,7 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 			c.Counts.uncountReturnedError(results[0])
 		}
 	})
-	c.cost = c.Limits.Steps - r.Left().Steps
+	c.cost = c.Limits.Steps - r.Remaining().Steps
 	if limit != "" {
 		c.resetResults()
 		return command.Reply{}, r.limitError(limit)
@@ -121,7 +121,7 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 }
 
 // resetResults discards the messages, commands, denials and statistics of the last run.
-func (c *Call) resetResults() { c.Messages, c.Done, c.Denied, c.Counts = nil, nil, nil, Counts{} }
+func (c *Call) resetResults() { c.Messages, c.Executed, c.Denied, c.Counts = nil, nil, nil, Stats{} }
 
 func stringsToTable(words []string) *lua.Table {
 	t := &lua.Table{}

@@ -11,7 +11,7 @@ import (
 
 // formatExact formats a number at full precision, for use as a command argument.
 func formatExact(n float64) string {
-	if i := lua.Whole(n); float64(i) == n && n < 1e17 && n > -1e17 {
+	if i := lua.ToInt(n); float64(i) == n && n < 1e17 && n > -1e17 {
 		return strconv.Itoa(i)
 	}
 	return strconv.FormatFloat(n, 'g', 17, 64)
@@ -27,16 +27,16 @@ func (r *execution) toLua(a *command.Reply) lua.Value {
 		return false
 	case command.OK:
 		return singleFieldTable("ok", "OK")
-	case command.Word:
+	case command.Status:
 		return singleFieldTable("ok", a.Text+string(a.Bytes))
 	case command.Int:
 		return float64(a.N)
 	case command.Array:
 		t := &lua.Table{}
-		r.Take(64 * int(a.N))
+		r.ChargeBytes(64 * int(a.N))
 		for i, rest := 1.0, a.Bytes; len(rest) > 0; i++ {
 			var one command.Reply
-			one, rest = command.Next(rest)
+			one, rest = command.NextReply(rest)
 			t.Set(i, r.toLua(&one))
 		}
 		return t
@@ -49,12 +49,12 @@ const maxReplyDepth = 100
 
 // toReply converts a script's return value to a reply, by Redis' conversion rules.
 func (r *execution) toReply(v lua.Value, depth int) command.Reply {
-	r.Spend(1)
+	r.ChargeSteps(1)
 	switch v := v.(type) {
 	case string:
 		return command.Reply{Kind: command.Bulk, Bytes: []byte(v)}
 	case float64:
-		return command.Reply{Kind: command.Int, N: int64(lua.Whole(v))}
+		return command.Reply{Kind: command.Int, N: int64(lua.ToInt(v))}
 	case bool:
 		switch {
 		case r.resp3:
@@ -78,7 +78,7 @@ func (r *execution) tableToReply(t *lua.Table, depth int) command.Reply {
 		return command.Reply{Kind: command.Error, Text: s}
 	}
 	if s, ok := t.Get("ok").(string); ok {
-		return command.Reply{Kind: command.Word, Text: s}
+		return command.Reply{Kind: command.Status, Text: s}
 	}
 	if n, ok := t.Get("double").(float64); ok {
 		return command.Reply{Kind: command.Double, Text: formatExact(n)}
@@ -97,7 +97,7 @@ func (r *execution) tableToReply(t *lua.Table, depth int) command.Reply {
 	add := func(v lua.Value) {
 		one := r.toReply(v, depth)
 		// charged each time, because a table may appear in the reply many times
-		r.Take(16 + len(one.Text) + len(one.Bytes))
+		r.ChargeBytes(16 + len(one.Text) + len(one.Bytes))
 		all.Add(command.List, &one)
 	}
 	if m, ok := t.Get("map").(*lua.Table); ok {

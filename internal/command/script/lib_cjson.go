@@ -11,7 +11,7 @@ import (
 // This file implements the "cjson" library for scripts, except for the decoder.
 
 // null is cjson.null, which represents JSON null in decoded data.
-var null = &lua.Token{Text: "userdata: (nil)"}
+var null = &lua.Userdata{Text: "userdata: (nil)"}
 
 const (
 	maxJSONDepth = 1000
@@ -23,7 +23,7 @@ const (
 var jsonLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 	"encode": func(c lua.Call) []lua.Value {
 		if len(c.Args) != 1 {
-			c.Bad(1, "expected 1 argument")
+			c.ArgError(1, "expected 1 argument")
 		}
 		e := jsonEncoder{c: c}
 		e.encodeValue(c.Arg(1), 0)
@@ -52,7 +52,7 @@ type jsonSettings struct {
 // depthSetting sets the depth limit if an argument is given, and returns the limit.
 func depthSetting(c lua.Call, depth *int) []lua.Value {
 	if n := c.IntOr(1, *depth); n < 1 || n > maxJSONDepth {
-		c.Bad(1, "expected integer between 1 and %d", maxJSONDepth)
+		c.ArgError(1, "expected integer between 1 and %d", maxJSONDepth)
 	} else {
 		*depth = n
 	}
@@ -65,7 +65,7 @@ type jsonEncoder struct {
 }
 
 func (e *jsonEncoder) encodeValue(v lua.Value, depth int) {
-	e.c.Spend(1)
+	e.c.ChargeSteps(1)
 	switch v := v.(type) {
 	case nil:
 		e.b.WriteString("null")
@@ -97,8 +97,8 @@ var jsonEscapes = map[byte]string{
 }
 
 func (e *jsonEncoder) encodeString(s string) {
-	e.c.Take(len(s) + 2)
-	e.c.Spend(len(s) / 16)
+	e.c.ChargeBytes(len(s) + 2)
+	e.c.ChargeSteps(len(s) / 16)
 	e.b.WriteByte('"')
 	for i := range len(s) {
 		switch c := s[i]; {
@@ -115,7 +115,7 @@ func (e *jsonEncoder) encodeString(s string) {
 }
 
 func (e *jsonEncoder) encodeTable(t *lua.Table, depth int) {
-	e.c.Take(2)
+	e.c.ChargeBytes(2)
 	if n := e.arrayLength(t); n > 0 {
 		e.b.WriteByte('[')
 		for i := 1; i <= n; i++ {
@@ -148,15 +148,15 @@ func (e *jsonEncoder) encodeTable(t *lua.Table, depth int) {
 
 // arrayLength returns the table's largest index if it is an array, and 0 otherwise.
 func (e *jsonEncoder) arrayLength(t *lua.Table) int {
-	e.c.Spend(t.Size() / 8)
+	e.c.ChargeSteps(t.Size() / 8)
 	maxIndex, items := 0, 0
 	t.Pairs(func(k, _ lua.Value) bool {
 		n, ok := k.(float64)
-		if i := lua.Whole(n); !ok || i < 1 || float64(i) != n {
+		if i := lua.ToInt(n); !ok || i < 1 || float64(i) != n {
 			maxIndex = 0
 			return false
 		}
-		maxIndex, items = max(maxIndex, lua.Whole(n)), items+1
+		maxIndex, items = max(maxIndex, lua.ToInt(n)), items+1
 		return true
 	})
 	if maxIndex > sparseFrom && maxIndex > items*sparseRatio {

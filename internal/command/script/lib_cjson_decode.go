@@ -18,7 +18,7 @@ type jsonDecoder struct {
 
 func decodeJSON(c lua.Call) []lua.Value {
 	if len(c.Args) != 1 {
-		c.Bad(1, "expected 1 argument")
+		c.ArgError(1, "expected 1 argument")
 	}
 	d := jsonDecoder{c: c, s: c.Str(1)}
 	v := d.decodeValue(0)
@@ -72,7 +72,7 @@ var jsonWords = []struct {
 }{{"null", null}, {"true", true}, {"false", false}}
 
 func (d *jsonDecoder) decodeValue(depth int) lua.Value {
-	d.c.Spend(2)
+	d.c.ChargeSteps(2)
 	if depth > d.c.Host.(*execution).json.decodeDepth {
 		d.c.Fail("Found too many nested data structures (%d)", depth)
 	}

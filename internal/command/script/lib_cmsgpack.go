@@ -16,7 +16,7 @@ const maxPackDepth = 16
 var msgpackLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 	"pack": func(c lua.Call) []lua.Value {
 		if len(c.Args) == 0 {
-			c.Bad(0, "MessagePack pack needs input.")
+			c.ArgError(0, "MessagePack pack needs input.")
 		}
 		p := packer{c: c}
 		for _, v := range c.Args {
@@ -61,15 +61,15 @@ type packer struct {
 }
 
 func (p *packer) packValue(v lua.Value, depth int) {
-	p.c.Spend(1)
-	p.c.Take(9)
+	p.c.ChargeSteps(1)
+	p.c.ChargeBytes(9)
 	switch v := v.(type) {
 	case bool:
 		p.b = append(p.b, 0xc2+byte(command.BoolToInt(v)))
 	case float64:
 		p.packNumber(v)
 	case string:
-		p.c.Take(len(v))
+		p.c.ChargeBytes(len(v))
 		p.writeLength(len(v), 0xa0, 32, 0xd9)
 		p.b = append(p.b, v...)
 	case *lua.Table:
@@ -100,7 +100,7 @@ func (p *packer) writeLength(n int, fixed byte, small int, long byte) {
 }
 
 func (p *packer) packNumber(n float64) {
-	i := int64(lua.Whole(n))
+	i := int64(lua.ToInt(n))
 	if float64(i) != n {
 		if f := float32(n); float64(f) == n {
 			p.b = binary.BigEndian.AppendUint32(append(p.b, 0xca), math.Float32bits(f))
@@ -132,7 +132,7 @@ func (p *packer) packNumber(n float64) {
 }
 
 func (p *packer) packTable(t *lua.Table, depth int) {
-	p.c.Spend(t.Size() / 8)
+	p.c.ChargeSteps(t.Size() / 8)
 	items, maxIndex, array := 0, 0.0, true
 	t.Pairs(func(k, _ lua.Value) bool {
 		n, ok := k.(float64)
@@ -179,7 +179,7 @@ func (u *unpacker) readUint(n int) (v uint64) {
 }
 
 func (u *unpacker) unpackValue(depth int) lua.Value {
-	u.c.Spend(1)
+	u.c.ChargeSteps(1)
 	if depth > maxReplyDepth {
 		u.c.Fail("Bad data format in input.")
 	}

@@ -52,7 +52,7 @@ var redisLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 			name, _, _ = lookupCommand(argv)
 		}
 		about := command.Describe(name)
-		if !about.Fits(len(argv)) {
+		if !about.AcceptsArgCount(len(argv)) {
 			raiseError(c, "ERR Invalid command passed to redis.acl_check_cmd()")
 		}
 		reason, _ := r.checkACL(name, argv)
@@ -71,7 +71,7 @@ var redisLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 			raiseError(c, "ERR wrong number of arguments")
 		}
 		s := c.Str(1)
-		c.Spend(len(s) / 16)
+		c.ChargeSteps(len(s) / 16)
 		return c.One(SHA([]byte(s)))
 	},
 	"log":     logLine,
@@ -142,12 +142,12 @@ func redisCall(c lua.Call, throws bool) []lua.Value {
 	if text != "" {
 		v = singleFieldTable("err", text)
 	} else {
-		if r.call.Watched {
-			r.call.Done = append(r.call.Done, Done{r.db, argv})
+		if r.call.Monitored {
+			r.call.Executed = append(r.call.Executed, ExecutedCommand{r.db, argv})
 		}
 		reply, size := r.runCommand(argv)
-		c.Spend(callSteps + (bytes+size)/64)
-		c.Take(len(reply.Bytes))
+		c.ChargeSteps(callSteps + (bytes+size)/64)
+		c.ChargeBytes(len(reply.Bytes))
 		r.hits, r.misses = r.hits+reply.Hits, r.misses+reply.Misses
 		if reply.Kind != command.Error {
 			return c.One(r.toLua(&reply))
@@ -174,7 +174,7 @@ func commandArgs(c lua.Call) (argv [][]byte, bytes int, text string) {
 		}
 		bytes += len(argv[i])
 	}
-	c.Take(bytes)
+	c.ChargeBytes(bytes)
 	if len(argv) == 0 {
 		text = "ERR Please specify at least one argument for this redis lib call"
 	}
@@ -234,7 +234,7 @@ func (r *execution) rejection(name string, own *keylessCommand, c *command.Comma
 	// LCS is excluded because it is slow even for short values
 	case own == nil && c == nil, c == command.Watch, name == "lcs":
 		return "ERR This Redis command is not allowed from script"
-	case own != nil && (args < own.minArgs || args > own.maxArgs), c != nil && !c.Fits(args):
+	case own != nil && (args < own.minArgs || args > own.maxArgs), c != nil && !c.AcceptsArgCount(args):
 		return "ERR Wrong number of args calling Redis command from script"
 	}
 	if reason, object := r.checkACL(name, argv); reason != acl.Allowed {
@@ -244,7 +244,7 @@ func (r *execution) rejection(name string, own *keylessCommand, c *command.Comma
 	switch {
 	case (own != nil && own.writes || c != nil && c.Writes()) && !r.call.Writes():
 		return "ERR Write commands are not allowed from read-only scripts."
-	case c != nil && c.Grows() && r.call.Full && !r.call.Script.allowOOM && !r.wrote:
+	case c != nil && c.Grows() && r.call.OverMaxMemory && !r.call.Script.allowOOM && !r.wrote:
 		return fault.MaxMemory
 	}
 	return ""
@@ -278,7 +278,7 @@ var keylessCommands = map[string]*keylessCommand{
 		if len(argv) == 2 {
 			return command.Reply{Kind: command.Bulk, Bytes: argv[1]}
 		}
-		return command.Reply{Kind: command.Word, Text: "PONG"}
+		return command.Reply{Kind: command.Status, Text: "PONG"}
 	}},
 	"publish":  {3, 3, true, publish},
 	"spublish": {3, 3, true, publish},

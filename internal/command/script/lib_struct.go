@@ -34,7 +34,7 @@ func newStructFormat(c lua.Call) *structFormat {
 // option is 0.
 func (f *structFormat) next() (option byte, size, padding int) {
 	for f.text != "" {
-		f.c.Spend(1)
+		f.c.ChargeSteps(1)
 		option, f.text = f.text[0], f.text[1:]
 		switch option {
 		case 'b', 'B', 'x':
@@ -91,7 +91,7 @@ func (f *structFormat) applyControl(option byte) {
 			f.c.Fail("alignment %d is not a power of 2", f.align)
 		}
 	default:
-		f.c.Bad(1, "invalid format option '%c'", option)
+		f.c.ArgError(1, "invalid format option '%c'", option)
 	}
 }
 
@@ -104,7 +104,7 @@ func packStruct(c lua.Call) []lua.Value {
 		if option == 0 {
 			return c.One(c.String(string(b)))
 		}
-		c.Take(padding + size)
+		c.ChargeBytes(padding + size)
 		b = append(b, make([]byte, padding)...)
 		switch option {
 		case 'x':
@@ -120,9 +120,9 @@ func packStruct(c lua.Call) []lua.Value {
 				size = len(s)
 			}
 			if len(s) < size {
-				c.Bad(arg+1, "string too short")
+				c.ArgError(arg+1, "string too short")
 			}
-			c.Take(size)
+			c.ChargeBytes(size)
 			if b = append(b, s[:size]...); option == 's' {
 				b = append(b, 0)
 			}
@@ -136,7 +136,7 @@ func packStruct(c lua.Call) []lua.Value {
 
 // encodeInteger encodes n as a little-endian integer of size bytes.
 func encodeInteger(n float64, size int) []byte {
-	v := int64(lua.Whole(n))
+	v := int64(lua.ToInt(n))
 	if n >= 1<<63 && n < 1<<64 {
 		v = int64(uint64(n))
 	}
@@ -159,7 +159,7 @@ func (f *structFormat) applyByteOrder(b []byte) []byte {
 func unpackStruct(c lua.Call) []lua.Value {
 	f, data := newStructFormat(c), c.Str(2)
 	if f.pos = c.IntOr(3, 1) - 1; f.pos < 0 {
-		c.Bad(3, "offset must be 1 or greater")
+		c.ArgError(3, "offset must be 1 or greater")
 	}
 	var list []lua.Value
 	for {
@@ -169,7 +169,7 @@ func unpackStruct(c lua.Call) []lua.Value {
 		}
 		f.pos += padding
 		if f.pos > len(data) || size > len(data)-f.pos {
-			c.Bad(2, "data string too short")
+			c.ArgError(2, "data string too short")
 		}
 		switch option {
 		case 'x':
@@ -193,8 +193,8 @@ func unpackStruct(c lua.Call) []lua.Value {
 					c.Fail("format 'c0' needs a previous size")
 				}
 				list = list[:len(list)-1]
-				if size = lua.Whole(before); size < 0 || size > len(data)-f.pos {
-					c.Bad(2, "data string too short")
+				if size = lua.ToInt(before); size < 0 || size > len(data)-f.pos {
+					c.ArgError(2, "data string too short")
 				}
 			}
 			list = append(list, c.String(data[f.pos:f.pos+size]))
@@ -233,9 +233,9 @@ func sizeOfStruct(c lua.Call) []lua.Value {
 		case option == 0:
 			return c.One(float64(f.pos))
 		case option == 's':
-			c.Bad(1, "variable-size format in 'size'")
+			c.ArgError(1, "variable-size format in 'size'")
 		case option == 'c' && size == 0:
-			c.Bad(1, "variable-length format in 'size'")
+			c.ArgError(1, "variable-length format in 'size'")
 		}
 		f.pos += padding + size
 	}

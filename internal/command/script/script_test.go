@@ -31,7 +31,7 @@ func runScript(t *testing.T, source string) (command.Reply, string) {
 }
 
 // TestReplies is a small subset of the cases that internal/test/difftest compares with a real Redis.
-func TestAnswers(t *testing.T) {
+func TestReplies(t *testing.T) {
 	for source, want := range map[string]command.Reply{
 		"return redis.call('get', 'x') + redis.call('get', 'x')":                                                         {Kind: command.Int, N: 1},
 		"return KEYS[1] .. ARGV[2] .. #ARGV":                                                                             {Kind: command.Bulk, Bytes: []byte("kb2")},
@@ -56,7 +56,7 @@ func TestAnswers(t *testing.T) {
 }
 
 // A small table can expand into a huge reply, which must count against the limits.
-func TestAnswerPastTheLimit(t *testing.T) {
+func TestReplySizeIsLimited(t *testing.T) {
 	for _, source := range []string{
 		"local t = {'x'} for i = 1, 60 do t = {t, t} end return t",
 		"local t = {} t[1] = t return t",

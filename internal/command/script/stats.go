@@ -8,20 +8,20 @@ import (
 )
 
 // Stats holds the INFO statistics for the commands that a script called.
-type Counts struct {
-	Commands map[string]Tally // by command name, such as "get" or "client|list"
+type Stats struct {
+	Commands map[string]CommandStats // by command name, such as "get" or "client|list"
 	// Errors counts error replies by prefix. An error that the script passes on as its own reply is
 	// excluded, because it is counted with that reply.
 	Errors map[string]int64
 }
 
 // CommandStats counts a command's executions, failed executions and rejections.
-type Tally struct{ Calls, Failed, Rejected int64 }
+type CommandStats struct{ Calls, Failed, Rejected int64 }
 
 // add counts a command. name is "" for an unknown command.
-func (c *Counts) add(name string, rejected bool, reply *command.Reply) {
+func (c *Stats) add(name string, rejected bool, reply *command.Reply) {
 	if c.Commands == nil {
-		c.Commands = map[string]Tally{}
+		c.Commands = map[string]CommandStats{}
 	}
 	t := c.Commands[name]
 	switch {
@@ -59,7 +59,7 @@ func commandError(text string) *lua.Table {
 
 // uncountReturnedError removes v from the error counts if it is a command's error that the script returns
 // or raises.
-func (c *Counts) uncountReturnedError(v lua.Value) {
+func (c *Stats) uncountReturnedError(v lua.Value) {
 	t, ok := v.(*lua.Table)
 	if !ok || t.Get(countedField) != true {
 		return

@@ -6,15 +6,15 @@ import (
 )
 
 // Staleness describes the replicas that may lack a record without any durable state saying so.
-type Lacks struct {
-	Copies reqtable.Copies
-	Noted  bool // a replica's hint may not be synced yet
-	Marked bool // a replica is dirty and needs repair
+type Staleness struct {
+	Copies       reqtable.Copies
+	HintUnsynced bool // a replica's hint may not be synced yet
+	Dirty        bool // a replica is dirty and needs repair
 }
 
 // FindStale returns the replicas that must be sent the record, or get a hint for it, before a client sees
 // it. Otherwise a later read could regress from version 2 to version 1.
-func (k *Responses) Lacking(f *Facts, found kv.Head) (l Lacks) {
+func (k *Responses) FindStale(f *Facts, found kv.Head) (l Staleness) {
 	if !found.Exists() {
 		return l
 	}
@@ -27,20 +27,20 @@ func (k *Responses) Lacking(f *Facts, found kv.Head) (l Lacks) {
 		owed, responded := hint.Owed&bit != 0, c.State >= None
 		head := f.unlessFlushed(c.Head)
 		switch {
-		case c.Rotten, owed && (newer && !f.Repair || responded && f.Repair):
+		case c.Corrupt, owed && (newer && !f.Repair || responded && f.Repair):
 			l.Copies |= bit
 		case k.Corrupt.Has(i) && responded && head == found:
 			l.Copies |= bit
-		case responded && (head == found || !head.Exists() && f.Past.Has(found)):
+		case responded && (head == found || !head.Exists() && f.GCHorizon.Has(found)):
 		case f.Repair:
 			if responded || !settled && !owed {
 				l.Copies |= bit
 			}
 		case owed:
-			l.Noted = l.Noted || !settled
+			l.HintUnsynced = l.HintUnsynced || !settled
 		case !responded && (settled || found.Version.Seq > f.History.Began && !f.History.Failed):
-		case settled && f.Marked&bit != 0:
-			l.Marked = true
+		case settled && f.Dirty&bit != 0:
+			l.Dirty = true
 		default:
 			l.Copies |= bit
 		}

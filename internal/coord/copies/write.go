@@ -28,10 +28,10 @@ type Record struct {
 	Lost         bool   // it replaces a lost record; once it is settled, the key is read again
 	unsettledSeq uint64 // its version's Seq while it is in Unsettled, or 0
 
-	Confirmed reqtable.Copies // replicas that have acknowledged it
-	Synced    reqtable.Copies // subset of Acked that has it on disk
-	Hinted    reqtable.Copies // replicas covered by a hint or a dirty flag
-	Reserved  int64           // bytes reserved in the buffer
+	Acked    reqtable.Copies // replicas that have acknowledged it
+	Synced   reqtable.Copies // subset of Acked that has it on disk
+	Hinted   reqtable.Copies // replicas covered by a hint or a dirty flag
+	Reserved int64           // bytes reserved in the buffer
 }
 
 // Partition returns the key's partition.
@@ -42,11 +42,11 @@ func (w *Write) Repair() bool { return w.For != 0 }
 
 // CreatesHints reports whether a replica that misses the record gets a hint. A repair creates none, because
 // a hint or dirty flag already exists, or the next sweep finds the difference.
-func (w *Write) Notes() bool { return !w.Repair() || w.New }
+func (w *Write) CreatesHints() bool { return !w.Repair() || w.New }
 
 // Ack records a replica's acknowledgement, and whether it was synced.
-func (w *Write) Confirm(copy reqtable.Copies, synced bool) {
-	w.Confirmed |= copy
+func (w *Write) Ack(copy reqtable.Copies, synced bool) {
+	w.Acked |= copy
 	if w.Synced &^= copy; synced {
 		w.Synced |= copy
 	}
@@ -95,7 +95,7 @@ func (l *Unsettled) Remove(w *Write) {
 }
 
 // IsUnsettled reports whether the write is in the list. It is for tests.
-func (w *Write) Stamped() bool { return w.unsettledSeq != 0 }
+func (w *Write) IsUnsettled() bool { return w.unsettledSeq != 0 }
 
 // Len counts the writes, for tests.
 func (l *Unsettled) Len() (n int) {

@@ -8,9 +8,9 @@ import (
 
 // Convergence tracks when all replicas were last verified equal, and the state last reported.
 type Convergence struct {
-	last int64 // in expiry time; 0 if never
-	Told bool  // the latest event was EventConverged
-	at   int64 // time of the latest check, in monotonic milliseconds
+	last     int64 // in expiry time; 0 if never
+	Reported bool  // the latest event was EventConverged
+	at       int64 // time of the latest check, in monotonic milliseconds
 }
 
 // convergenceCheckMillis is the interval between convergence checks.
@@ -24,10 +24,10 @@ func (c *Healing) TickConvergence() {
 	}
 	v.at = c.Time.MonoMillis
 	now, at := c.Converged()
-	if now == v.Told {
+	if now == v.Reported {
 		return
 	}
-	v.Told = now
+	v.Reported = now
 	kind := step.EventDiverged
 	if now {
 		kind = step.EventConverged
@@ -41,8 +41,8 @@ func (c *Healing) TickConvergence() {
 // It also returns when all replicas were last verified equal, in expiry time, or 0 if they have not been
 // since startup.
 func (c *Healing) Converged() (bool, int64) {
-	oldest := c.Hints.Partitions.ProvedAt[0]
-	for _, at := range c.Hints.Partitions.ProvedAt {
+	oldest := c.Hints.Partitions.VerifiedAt[0]
+	for _, at := range c.Hints.Partitions.VerifiedAt {
 		if oldest = min(oldest, at); oldest == 0 {
 			break
 		}
@@ -53,13 +53,13 @@ func (c *Healing) Converged() (bool, int64) {
 	ok := oldest != 0 && c.Hints.Table.Len() == 0 && !c.Failed && !c.Peers.Doubt.On
 	for i := range c.Peers.Servers {
 		s := &c.Peers.Servers[i]
-		ok = ok && (s.Phase == peers.SessionReady && s.DirtyCount == 0 && s.FlushOwed == 0 || !c.Peers.Members.Has(s))
+		ok = ok && (s.Phase == peers.SessionReady && s.DirtyCount == 0 && s.PendingFlushes == 0 || !c.Peers.Members.Has(s))
 	}
 	return ok, c.Conv.last
 }
 
 // ConvergenceStatus returns the reply to DS CONVERGED.
-func (c *Healing) ConvergedNow() status.Convergence {
+func (c *Healing) ConvergenceStatus() status.Convergence {
 	ok, at := c.Converged()
 	v := status.Convergence{Converged: ok, Owed: uint64(c.Hints.Table.Len()), Buffered: c.Hints.Counts.Buffered, Shrunk: c.Hints.Counts.Shrunk, Table: uint64(c.Hints.Table.Bytes()), ProvedAt: c.Time.ToWall(at)}
 	for i := range c.Peers.Servers {

@@ -61,7 +61,7 @@ const maxReplayBytes = 16 << 20
 
 // StartReplays starts as many replays to a server as the limits allow. It continues the scan of the request
 // table up to the end; Tick starts the next pass.
-func (c *EarlyCorrection) Pump(s *peers.Server) {
+func (c *EarlyCorrection) StartReplays(s *peers.Server) {
 	p := &s.Replay
 	p.Wanted = false
 	if c.Failed {
@@ -69,15 +69,15 @@ func (c *EarlyCorrection) Pump(s *peers.Server) {
 	}
 	var slot reqtable.Slot
 	walked := 0
-	for !p.Lapped {
-		if s.Owed == 0 || s.Room == wire.Full || s.Hangs() || !c.Peers.TakesRepairs(s) || p.Active >= c.Work.Effort.Share || p.Bytes >= maxReplayBytes {
+	for !p.PassDone {
+		if s.Owed == 0 || s.Room == wire.CapacityFull || s.Hangs() || !c.Peers.AcceptsRepairs(s) || p.Active >= c.Work.RepairThrottle.Share || p.Bytes >= maxReplayBytes {
 			return
 		}
 		entry := c.nextHint(s, &slot)
 		if entry == nil {
 			p.Partition, p.At = (p.Partition+1)%kv.Partitions, reqtable.Cursor{}
-			p.Lapped = p.Partition == 0
-			if walked++; s.Room == wire.RoomLow && walked == lowCapacityScanLimit {
+			p.PassDone = p.Partition == 0
+			if walked++; s.Room == wire.CapacityLow && walked == lowCapacityScanLimit {
 				return
 			}
 			continue
@@ -89,15 +89,15 @@ func (c *EarlyCorrection) Pump(s *peers.Server) {
 // Tick starts the next pass over the request table once the previous one and its pause are over. A slow
 // server gets a long pause, so that repeated writes to a key are coalesced. Otherwise each write would cost
 // it more than it costs a healthy server. The long pause does not apply while the buffer holds records.
-func (c *EarlyCorrection) TickPump(s *peers.Server) {
+func (c *EarlyCorrection) Tick(s *peers.Server) {
 	p, pause := &s.Replay, s.Replay.Pause
 	if s.Latency.Slow() && c.Hints.Counts.Buffered == 0 {
 		pause = c.Config.SlowCleanMillis
 	}
-	if p.Lapped && c.Time.MonoMillis-p.Began >= pause {
-		p.NextLap(c.Time.MonoMillis)
+	if p.PassDone && c.Time.MonoMillis-p.Began >= pause {
+		p.NextPass(c.Time.MonoMillis)
 	}
-	c.Pump(s)
+	c.StartReplays(s)
 }
 
 // nextHint returns the next hint that can be replayed to the server: the record fits, and is not already
@@ -105,7 +105,7 @@ func (c *EarlyCorrection) TickPump(s *peers.Server) {
 func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot) *reqtable.Slot {
 	p := &s.Replay
 	copy := c.Places.Copy(p.Partition, s.Number)
-	if copy < 0 || c.Hints.Table.Owed(p.Partition, copy) == 0 || c.Hints.Partitions.Owing.Has(p.Partition) {
+	if copy < 0 || c.Hints.Table.Owed(p.Partition, copy) == 0 || c.Hints.Partitions.BulkReplay.Has(p.Partition) {
 		return nil
 	}
 	for {
@@ -113,7 +113,7 @@ func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot) *reqtab
 		if e, p.At = c.Hints.Table.Next(p.Partition, p.At, into); e == nil {
 			return nil
 		}
-		if e.Owed.Has(copy) && !e.Busy && s.Room.Takes(e.Head, kv.Head{}) && !c.awaitsHintSync(e) {
+		if e.Owed.Has(copy) && !e.Busy && s.Room.Admits(e.Head, kv.Head{}) && !c.awaitsHintSync(e) {
 			return e
 		}
 	}
@@ -171,7 +171,7 @@ func (c *EarlyCorrection) fetch(p *replay, e *reqtable.Slot) {
 
 // HandleJournalRow receives a record from the journal and sends it. A corrupt value is dropped from the
 // journal, so that the next replay looks for it on another server.
-func (c *EarlyCorrection) Row(in *step.Input) {
+func (c *EarlyCorrection) HandleJournalRow(in *step.Input) {
 	p := c.list.Get(peers.From(uint32(in.Token)).Number())
 	if p.gen != uint32(in.Token>>32) || p.phase != replayAwaitRow {
 		return
@@ -183,12 +183,12 @@ func (c *EarlyCorrection) Row(in *step.Input) {
 		return
 	}
 	if kv.Checksum(p.Head.Kind, p.Head.Expiry, in.Bytes) != p.Head.Checksum {
-		c.Event(step.Event{Kind: step.EventRottenRow, DB: p.DB, Partition: p.Partition()})
+		c.Event(step.Event{Kind: step.EventCorruptRow, DB: p.DB, Partition: p.Partition()})
 		c.Hints.DropRecord(e) // another server may still have it
 		c.end(p)
 		return
 	}
-	p.buf = rounds.Keep(p.buf, in.Bytes, in.Shared)
+	p.buf = rounds.Retain(p.buf, in.Bytes, in.Shared)
 	p.Value = p.buf
 	c.send(p, e)
 }
@@ -222,12 +222,12 @@ func (c *EarlyCorrection) replayFor(t *peers.Call) *replay {
 }
 
 // OnResponse implements peers.Caller. An acknowledgement clears the replica's hint.
-func (c *EarlyCorrection) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
+func (c *EarlyCorrection) OnResponse(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	p := c.replayFor(t)
 	if p == nil {
 		return
 	}
-	if f.Code != wire.Failed && f.Code != wire.NoRoom {
+	if f.Code != wire.Failed && f.Code != wire.NoSpace {
 		if f.Code == wire.Applied {
 			f.Head = p.Head // a response that covers several writes has the head of the first
 		}
@@ -235,8 +235,8 @@ func (c *EarlyCorrection) Answered(t *peers.Call, s *peers.Server, f *wire.Frame
 		if f.Code == wire.Flushed || p.Head.Newer(held) {
 			held = p.Head
 		}
-		p.Confirm(1<<t.Copy, true)
-		if c.Hints.ConfirmEntry(p.DB, p.Hash, p.Key, int(t.Copy), held) {
+		p.Ack(1<<t.Copy, true)
+		if c.Hints.AckEntry(p.DB, p.Hash, p.Key, int(t.Copy), held) {
 			c.Event(step.Event{Kind: step.EventEarlyCorrection, Server: s.Number, DB: p.DB, Partition: p.Partition()})
 		}
 	}
@@ -254,17 +254,17 @@ func (c *EarlyCorrection) stopWaiting(p *replay, copy int) {
 // restarted. It also keeps its share of the target's limit, so that a hung server is not sent ever more.
 // But it releases its hint, which can then be replayed to other replicas, and its memory. If the frame is
 // partly sent, the driver still holds the value; the per-server limit bounds that.
-func (c *EarlyCorrection) Late(t *peers.Call, s *peers.Server, expired bool) {
+func (c *EarlyCorrection) OnLate(t *peers.Call, s *peers.Server, expired bool) {
 	p := c.replayFor(t)
 	switch {
 	case p == nil:
-		c.Peers.LetGo(s, t.RequestID)
-	case !expired && p.Confirmed&^(1<<t.Copy) == 0 && !c.Peers.AnyFast(p.Partition(), p.waiting&^(1<<t.Copy)):
+		c.Peers.Cancel(s, t.RequestID)
+	case !expired && p.Acked&^(1<<t.Copy) == 0 && !c.Peers.AnyFast(p.Partition(), p.waiting&^(1<<t.Copy)):
 	case p.to != s:
-		c.GiveUp(t, s)
+		c.OnTimeout(t, s)
 	default:
 		c.unpin(p)
-		c.Peers.TakeBack(s, t.RequestID)
+		c.Peers.WithdrawLate(s, t.RequestID)
 		if p.reserved > 0 {
 			p.buf, p.Value = nil, nil
 			c.Work.Memory.Return(&p.reserved)
@@ -274,17 +274,17 @@ func (c *EarlyCorrection) Late(t *peers.Call, s *peers.Server, expired bool) {
 }
 
 // OnTimeout implements peers.Caller.
-func (c *EarlyCorrection) GiveUp(t *peers.Call, s *peers.Server) {
+func (c *EarlyCorrection) OnTimeout(t *peers.Call, s *peers.Server) {
 	if p := c.replayFor(t); p != nil && p.to == s {
-		c.Peers.TakeBack(s, t.RequestID)
+		c.Peers.WithdrawLate(s, t.RequestID)
 		return
 	}
-	c.Peers.LetGo(s, t.RequestID)
-	c.Gone(t, s)
+	c.Peers.Cancel(s, t.RequestID)
+	c.OnDisconnect(t, s)
 }
 
 // OnDisconnect implements peers.Caller.
-func (c *EarlyCorrection) Gone(t *peers.Call, _ *peers.Server) {
+func (c *EarlyCorrection) OnDisconnect(t *peers.Call, _ *peers.Server) {
 	if p := c.replayFor(t); p != nil {
 		c.stopWaiting(p, int(t.Copy))
 	}
@@ -303,8 +303,8 @@ func (c *EarlyCorrection) JournalFailed() {
 }
 
 // DiscardAcks applies hints.Hints.DiscardAcks to all replays, after a server has lost data.
-func (c *EarlyCorrection) Distrust(s *peers.Server) {
-	c.each(func(p *replay) { c.Hints.Forget(&p.Write, &copies.Responses{}, s) })
+func (c *EarlyCorrection) DiscardAcks(s *peers.Server) {
+	c.each(func(p *replay) { c.Hints.DiscardAcks(&p.Write, &copies.Responses{}, s) })
 }
 
 // abandon drops all replays.
@@ -326,7 +326,7 @@ func (c *EarlyCorrection) each(f func(*replay)) {
 }
 
 // Replaying reports whether a replay to the partition is in progress.
-func (c *EarlyCorrection) To(part kv.Partition) (some bool) {
+func (c *EarlyCorrection) Replaying(part kv.Partition) (some bool) {
 	c.each(func(p *replay) { some = some || p.Partition() == part })
 	return some
 }
@@ -335,7 +335,7 @@ func (c *EarlyCorrection) To(part kv.Partition) (some bool) {
 func (c *EarlyCorrection) unpin(p *replay) {
 	if !p.unpinned {
 		p.unpinned = true
-		c.Hints.FreeEntry(&p.Write)
+		c.Hints.UnpinEntry(&p.Write)
 	}
 }
 
@@ -347,7 +347,7 @@ func (c *EarlyCorrection) end(p *replay) {
 	c.Work.Memory.Return(&p.reserved)
 	p.gen++
 	p.to, p.waiting, p.Value = nil, 0, nil
-	p.buf = rounds.Emptied(p.buf)
+	p.buf = rounds.ResetBuffer(p.buf)
 	c.list.Put(p.id)
 	if reserved > 0 {
 		c.Work.Memory.Admit()
@@ -366,7 +366,7 @@ func (c *EarlyCorrection) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from
 	r.Corrupt = corrupt
 	r.Op, r.DB, r.Hash, r.Partition, r.For = step.OpCommand, db, hash, hash.Partition(), from
 	r.Key = append(r.Key[:0], key...)
-	c.Rounds.Join(r)
+	c.Rounds.Enqueue(r)
 }
 
 // awaitsHintSync reports whether the hint belongs to a write that waits for its journal sync. Until then no
@@ -375,6 +375,6 @@ func (c *EarlyCorrection) awaitsHintSync(e *reqtable.Slot) bool {
 	if !c.Work.KeyQueues.Busy(e.Hash) {
 		return false
 	}
-	o := c.Work.Cell(e.DB, e.Hash, c.Hints.Table.Key(e))
+	o := c.Work.ActiveOp(e.DB, e.Hash, c.Hints.Table.Key(e))
 	return o != nil && o.Phase == rounds.PhaseHintSync
 }

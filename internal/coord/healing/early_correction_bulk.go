@@ -17,14 +17,14 @@ import (
 const maxListedPerHint = 8
 
 // PlanBulkReplay selects the partitions in which a reconnected server gets bulk early correction.
-func (c *Healing) PayInPages(s *peers.Server) {
+func (c *Healing) PlanBulkReplay(s *peers.Server) {
 	for p, copy := range c.Places.PartitionsOf(s.Number) {
 		n, maxRecords := c.Hints.Table.Owed(p, copy), uint32(0)
 		for _, records := range c.Sweep.parts[p].records {
 			maxRecords = max(maxRecords, records)
 		}
-		if n >= max(1, c.Config.PageNotes) && maxRecords <= maxListedPerHint*n {
-			c.Hints.Partitions.Owing.Add(p) // the next tick starts them
+		if n >= max(1, c.Config.BulkReplayMinHints) && maxRecords <= maxListedPerHint*n {
+			c.Hints.Partitions.BulkReplay.Add(p) // the next tick starts them
 		}
 	}
 }
@@ -36,18 +36,18 @@ func (c *Healing) PayInPages(s *peers.Server) {
 func (c *Healing) initBulkJob(jb *job, p kv.Partition) bool {
 	f, ready := refill{from: -1, at: kv.Cursor{Hash: p.First()}, more: true, hintedOnly: true}, true
 	for i := range c.AllCopies(p).All() {
-		if s := c.Peers.ServerOf(p, i); c.Peers.TakesRepairs(s) && !s.Hangs() && (f.from < 0 || c.Hints.Table.Owed(p, i) < c.Hints.Table.Owed(p, f.from)) {
+		if s := c.Peers.ServerOf(p, i); c.Peers.AcceptsRepairs(s) && !s.Hangs() && (f.from < 0 || c.Hints.Table.Owed(p, i) < c.Hints.Table.Owed(p, f.from)) {
 			f.from = i
 		}
 	}
 	for i := range c.AllCopies(p).All() {
-		if s := c.Peers.ServerOf(p, i); i != f.from && c.Hints.Table.Owed(p, i) > 0 && s.Phase == peers.SessionReady && !s.Leaves && !s.Hangs() && s.Room == wire.RoomAvailable {
+		if s := c.Peers.ServerOf(p, i); i != f.from && c.Hints.Table.Owed(p, i) > 0 && s.Phase == peers.SessionReady && !s.ShuttingDown && !s.Hangs() && s.Room == wire.CapacityAvailable {
 			f.to |= 1 << i
-			ready = ready && c.Peers.Takes(s)
+			ready = ready && c.Peers.Accepts(s)
 		}
 	}
 	if f.from < 0 || f.to == 0 {
-		c.Hints.Partitions.Owing.Remove(p)
+		c.Hints.Partitions.BulkReplay.Remove(p)
 		return false
 	}
 	if !ready {
@@ -61,7 +61,7 @@ func (c *Healing) initBulkJob(jb *job, p kv.Partition) bool {
 // endRefill ends a job's refill, if it has one.
 func (c *Healing) endRefill(jb *job) {
 	if jb.refill.hintedOnly {
-		c.Hints.Partitions.Owing.Remove(jb.partition)
+		c.Hints.Partitions.BulkReplay.Remove(jb.partition)
 	}
 	jb.refill = refill{}
 }
@@ -74,7 +74,7 @@ func (c *Healing) filterHinted(jb *job, page []byte) []byte {
 	var slot reqtable.Slot
 	for value, rest, has, ok := wire.NextRecord(page, &e); ok; value, rest, has, ok = wire.NextRecord(rest, &e) {
 		n := c.Hints.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
-		if has && n != nil && n.Owed&jb.refill.to != 0 && n.Head == e.Head && !c.Payments.awaitsHintSync(n) {
+		if has && n != nil && n.Owed&jb.refill.to != 0 && n.Head == e.Head && !c.EarlyCorrection.awaitsHintSync(n) {
 			jb.page = append(wire.AppendRecord(jb.page, &e), value...)
 		}
 	}

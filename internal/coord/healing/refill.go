@@ -55,7 +55,7 @@ func (c *Healing) planRefill(jb *job) (f refill) {
 		return refill{}
 	}
 	for i := range c.AllCopies(jb.partition).All() {
-		if (jb.copies & sparse & c.Peers.DirtyCopies(jb.partition)).Has(i) && c.Peers.ServerOf(jb.partition, i).Room == wire.RoomAvailable {
+		if (jb.copies & sparse & c.Peers.DirtyCopies(jb.partition)).Has(i) && c.Peers.ServerOf(jb.partition, i).Room == wire.CapacityAvailable {
 			f.to |= 1 << i
 		}
 	}
@@ -95,7 +95,7 @@ func (c *Healing) forwardRefillPage(number int, jb *job, page *wire.Frame) {
 	for _, rest, _, ok := wire.NextRecord(page.Value, &e); ok; _, rest, _, ok = wire.NextRecord(rest, &e) {
 	}
 	if f.more = page.More; e.Head.Exists() { // the last record
-		f.at.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+		f.at.Advance(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
 		records := page.Value
 		if f.hintedOnly {
 			records = c.filterHinted(jb, records)
@@ -112,6 +112,6 @@ func (c *Healing) handleFillResponse(jb *job, copy int, s *peers.Server, f *wire
 	case !jb.refill.hintedOnly:
 		c.Event(step.Event{Kind: step.EventFilled, Server: s.Number, Partition: jb.partition, N: int64(f.Count)})
 	case f.Code == wire.FillWhole && !f.NoSync:
-		c.Hints.ConfirmPage(jb.partition, copy, jb.page)
+		c.Hints.AckPage(jb.partition, copy, jb.page)
 	}
 }

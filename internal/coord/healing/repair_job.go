@@ -106,14 +106,14 @@ func (c *Healing) isSlow(jb *job) bool {
 // whether there is one.
 func (c *Healing) nextJob(jb *job) bool {
 	j := &c.Jobs
-	if c.Hints.Partitions.Queued.Empty() && c.Hints.Partitions.Owing.Empty() {
+	if c.Hints.Partitions.Queued.Empty() && c.Hints.Partitions.BulkReplay.Empty() {
 		return false
 	}
 	noSlow := c.slowJobs() >= maxSlowJobs
 	for range kv.Partitions {
 		p := j.next
 		j.next = (j.next + 1) % kv.Partitions
-		if c.Hints.Partitions.Owing.Has(p) && !c.hasJob(p) && c.initBulkJob(jb, p) {
+		if c.Hints.Partitions.BulkReplay.Has(p) && !c.hasJob(p) && c.initBulkJob(jb, p) {
 			return true
 		}
 		if !c.Hints.Partitions.Queued.Has(p) {
@@ -160,7 +160,7 @@ func (c *Healing) runJob(number int, jb *job) {
 		rest, _ := wire.NextEntry(jb.keys, &e)
 		jb.keys = rest
 		jb.underRepair++
-		c.Payments.repairKey(e.DB, kv.HashKey(e.DB, e.Key), e.Key, peers.ByJob.Number(int32(number)))
+		c.EarlyCorrection.repairKey(e.DB, kv.HashKey(e.DB, e.Key), e.Key, peers.ByJob.Number(int32(number)))
 	}
 	if jb.underRepair > 0 || jb.waiting != 0 || len(jb.keys) > 0 {
 		return
@@ -176,10 +176,14 @@ func (c *Healing) runJob(number int, jb *job) {
 }
 
 // maxActiveJobs returns the number of jobs that may run.
-func (c *Healing) maxActiveJobs() int { return min(MaxJobs, max(1, c.Work.Effort.Share/keysPerJob)) }
+func (c *Healing) maxActiveJobs() int {
+	return min(MaxJobs, max(1, c.Work.RepairThrottle.Share/keysPerJob))
+}
 
 // keysPerActiveJob returns the number of keys that one job may have under repair.
-func (c *Healing) keysPerActiveJob() int { return max(1, c.Work.Effort.Share/c.maxActiveJobs()) }
+func (c *Healing) keysPerActiveJob() int {
+	return max(1, c.Work.RepairThrottle.Share/c.maxActiveJobs())
+}
 
 // sendToAll sends a request to each of the job's replicas.
 func (c *Healing) sendToAll(number int, jb *job, f wire.Frame) {
@@ -195,7 +199,7 @@ func (c *Healing) sendToCopies(number int, jb *job, copies reqtable.Copies, f wi
 		if !copies.Has(i) {
 			continue
 		}
-		if !c.Peers.TakesRepairs(s) {
+		if !c.Peers.AcceptsRepairs(s) {
 			c.abortJob(number)
 			return
 		}
@@ -217,17 +221,17 @@ func (c *Healing) listJob(number int, jb *job) {
 func (c *Healing) checkJob(number int, jb *job) {
 	if jb.checks++; jb.checks > 1 {
 		jb.active = false // it was aborted; the next sweep finds the remainder
-		c.Hints.Partitions.GoOn()
+		c.Hints.Partitions.ScheduleRepairs()
 		return
 	}
 	jb.check.responded, jb.check.sources, jb.check.endSeq = 0, c.Hints.RepairSources(jb.partition), c.Hints.Partitions.EndSeq[jb.partition]
 	jb.cut, jb.began = c.Hints.Partitions.Generation, c.Time.Expiry
-	jb.check.relaxed, jb.check.invalidations = 0, c.Hints.Partitions.Moved[jb.partition]
+	jb.check.relaxed, jb.check.invalidations = 0, c.Hints.Partitions.Invalidations[jb.partition]
 	// If no key differed, the digests differ in garbage that a replica was not told to collect.
 	if !jb.repairs {
 		c.collectPartition(jb.partition, jb.copies, wire.ForgetSilently) // expired keys were already counted
 	}
-	c.sendToAll(number, jb, wire.Frame{Type: wire.Digest, NoSync: c.History.RelaxesDigests(), Partition: jb.partition, Count: 1})
+	c.sendToAll(number, jb, wire.Frame{Type: wire.Digest, NoSync: c.History.AllowsUnsyncedDigests(), Partition: jb.partition, Count: 1})
 }
 
 // abortJob abandons a job because a replica cannot respond.
@@ -239,7 +243,7 @@ func (c *Healing) abortJob(number int) {
 	jb.active = jb.underRepair > 0 // its repairs still report to this slot
 	jb.keys, jb.more, jb.checks = jb.keys[:0], false, 1
 	c.endRefill(jb)
-	c.Hints.Partitions.GoOn()
+	c.Hints.Partitions.ScheduleRepairs()
 }
 
 // Interrupt aborts a partition's job, if it has one. Repairs of its keys may still be running.
@@ -275,7 +279,7 @@ func (c *Healing) handleListResponse(number int, jb *job, copy int, f *wire.Fram
 // collectDifferences merges all replicas' pages and collects the keys that differ.
 func (c *Healing) collectDifferences(jb *job) {
 	jb.keys = jb.keys[:0]
-	horizon := c.History.PastOf(jb.partition)
+	horizon := c.History.GCHorizonOf(jb.partition)
 	for {
 		e, heads, ok := jb.walk.Next(jb.copies)
 		if !ok {
@@ -320,8 +324,8 @@ func (c *Healing) handleDigestResponse(jb *job, copy int, f *wire.Frame) {
 	}
 	equal := c.compare(jb.partition, &jb.check, jb.cut, jb.began)
 	c.Sweep.updateBackoff(equal)
-	if !equal && !jb.repairs && c.Peers.AnyTight(jb.partition) {
-		c.Hints.Partitions.Vain.Add(jb.partition)
+	if !equal && !jb.repairs && c.Peers.AnyLowOnCapacity(jb.partition) {
+		c.Hints.Partitions.Blocked.Add(jb.partition)
 	}
 	c.Hints.Partitions.Queued.Remove(jb.partition) // if they still differ, the next sweep queues it again
 	if c.Hints.Partitions.Queued.Empty() {
@@ -344,7 +348,7 @@ func (c *Healing) repairable(p kv.Partition, heads *[placement.MaxCopies]kv.Head
 		newest = newest.Deleted()
 	}
 	for i := range heads {
-		if copies.Has(i) && heads[i] != newest && c.Peers.ServerOf(p, i).Room.Takes(newest, heads[i]) {
+		if copies.Has(i) && heads[i] != newest && c.Peers.ServerOf(p, i).Room.Admits(newest, heads[i]) {
 			return true
 		}
 	}
@@ -353,7 +357,7 @@ func (c *Healing) repairable(p kv.Partition, heads *[placement.MaxCopies]kv.Head
 
 // TickThrottle redistributes the repair limit (rounds.RepairThrottle). Each server with hints gets an equal
 // share, and all jobs together get one.
-func (c *Healing) TickEffort() {
+func (c *Healing) TickThrottle() {
 	parties, repairing := 0, false
 	for i := range c.Peers.Servers {
 		s := &c.Peers.Servers[i]
@@ -366,8 +370,8 @@ func (c *Healing) TickEffort() {
 		parties++
 		repairing = true
 	}
-	if !c.Hints.Partitions.Owing.Empty() {
-		c.Hints.Partitions.GoOn()
+	if !c.Hints.Partitions.BulkReplay.Empty() {
+		c.Hints.Partitions.ScheduleRepairs()
 	}
-	c.Work.Effort.Divide(c.Time.MonoMillis, repairing, parties)
+	c.Work.RepairThrottle.Divide(c.Time.MonoMillis, repairing, parties)
 }

@@ -6,33 +6,33 @@ import (
 )
 
 // JobCaller routes server responses to repair jobs.
-type JobAnswers struct{ *Healing }
+type JobCaller struct{ *Healing }
 
 // awaits reports whether the job still waits for this call.
-func (c JobAnswers) awaits(t *peers.Call) bool { return c.Jobs.list[t.From.Number()].gen == t.Gen }
+func (c JobCaller) awaits(t *peers.Call) bool { return c.Jobs.list[t.From.Number()].gen == t.Gen }
 
 // OnLate implements peers.Caller. A job keeps waiting, because it would only be restarted.
-func (c JobAnswers) Late(t *peers.Call, s *peers.Server, _ bool) {
+func (c JobCaller) OnLate(t *peers.Call, s *peers.Server, _ bool) {
 	if !c.awaits(t) {
-		c.Peers.LetGo(s, t.RequestID)
+		c.Peers.Cancel(s, t.RequestID)
 	}
 }
 
 // OnTimeout implements peers.Caller.
-func (c JobAnswers) GiveUp(t *peers.Call, s *peers.Server) {
-	c.Peers.LetGo(s, t.RequestID)
-	c.Gone(t, s)
+func (c JobCaller) OnTimeout(t *peers.Call, s *peers.Server) {
+	c.Peers.Cancel(s, t.RequestID)
+	c.OnDisconnect(t, s)
 }
 
 // OnDisconnect implements peers.Caller.
-func (c JobAnswers) Gone(t *peers.Call, _ *peers.Server) {
+func (c JobCaller) OnDisconnect(t *peers.Call, _ *peers.Server) {
 	if c.awaits(t) {
 		c.abortJob(int(t.From.Number()))
 	}
 }
 
 // OnResponse implements peers.Caller. The job continues once all replicas have responded.
-func (c JobAnswers) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
+func (c JobCaller) OnResponse(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	if !c.awaits(t) {
 		return
 	}
@@ -48,16 +48,16 @@ func (c JobAnswers) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 		c.handleDigestResponse(jb, int(t.Copy), f)
 	}
 	if jb.waiting == 0 {
-		c.Hints.Partitions.GoOn()
+		c.Hints.Partitions.ScheduleRepairs()
 	}
 }
 
 // Repaired reports the end of a key's repair to the replay or job that requested it.
 func (c *Healing) Repaired(from peers.From) {
-	if from.Asker() == peers.ByEarlyCorrection {
-		c.Payments.onRepaired(from.Number())
+	if from.Caller() == peers.ByEarlyCorrection {
+		c.EarlyCorrection.onRepaired(from.Number())
 		return
 	}
 	c.Jobs.list[from.Number()].underRepair--
-	c.Hints.Partitions.GoOn()
+	c.Hints.Partitions.ScheduleRepairs()
 }

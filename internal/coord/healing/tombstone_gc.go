@@ -24,7 +24,7 @@ import (
 const gcPartitionsPerTick = 4
 
 // TombstoneGC is the state of tombstone garbage collection.
-type Forgetting struct {
+type TombstoneGC struct {
 	began   int64 // start of the latest round, in monotonic milliseconds
 	through int64 // records expired by this expiry time are collected
 	// when a round was last triggered by the data limit, in monotonic milliseconds: see CollectExpired
@@ -42,8 +42,8 @@ type Forgetting struct {
 // synced, because a replica may collect only what is on its disk. Otherwise a power loss could restore
 // version 1 after all replicas have removed the tombstone.
 func (c *Healing) beginGCRound() {
-	f := &c.Forgets
-	urgent, usual := f.began < f.urgentAt, f.Due.Empty() && c.Time.MonoMillis-f.began >= c.Config.ForgetMillis
+	f := &c.GC
+	urgent, usual := f.began < f.urgentAt, f.Due.Empty() && c.Time.MonoMillis-f.began >= c.Config.GCIntervalMillis
 	if f.selecting = urgent || usual; !f.selecting {
 		return
 	}
@@ -57,27 +57,27 @@ func (c *Healing) beginGCRound() {
 // or expired at its start becomes collectable.
 func (c *Healing) advanceGCHorizon() {
 	if w := &c.Sweep; w.horizon != (kv.GCHorizon{}) {
-		c.History.LetForget(w.horizon)
-		c.Forgets.responded = w.responded
+		c.History.SetGCHorizon(w.horizon)
+		c.GC.responded = w.responded
 	}
 }
 
 // scheduleGC adds a partition to the next round if its replicas have garbage, which is not before soonest
 // (Unix milliseconds).
 func (c *Healing) scheduleGC(p kv.Partition, soonest int64) {
-	if c.Forgets.selecting && soonest <= c.Forgets.through {
-		c.Forgets.Due.Add(p)
+	if c.GC.selecting && soonest <= c.GC.through {
+		c.GC.Due.Add(p)
 	}
 }
 
 // TickGC collects the garbage of a few partitions.
-func (c *Healing) TickForgetting() { c.collectPartitions(gcPartitionsPerTick) }
+func (c *Healing) TickGC() { c.collectPartitions(gcPartitionsPerTick) }
 
 // collectPartitions collects up to the given number of partitions, and reports whether it processed any. It
 // waits until no router crash can revive the expired records.
 func (c *Healing) collectPartitions(partitions int) (sent bool) {
-	f := &c.Forgets
-	if f.Due.Empty() || !c.History.Lasts(f.through) {
+	f := &c.GC
+	if f.Due.Empty() || !c.History.EnsureTimeDurable(f.through) {
 		return false
 	}
 	for n := 0; n < partitions && !f.Due.Empty(); f.next = (f.next + 1) % kv.Partitions {
@@ -95,29 +95,29 @@ func (c *Healing) collectPartitions(partitions int) (sent bool) {
 // it removed, so that each counts once.
 func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count uint8) {
 	for i := range c.AllCopies(p).All() {
-		if c.Forgets.responded>>c.Peers.ServerOf(p, i).Number&1 == 0 {
+		if c.GC.responded>>c.Peers.ServerOf(p, i).Number&1 == 0 {
 			copies &^= 1 << i
 		}
 	}
 	// A restored hint may have been cleared without the journal recording it. Suppose that it is for
 	// version 1, and version 2 is the tombstone. If the replicas collected version 2, early correction
 	// would resurrect version 1. So nothing is collected until all of the partition's hints are gone.
-	if c.Forgets.Restored.Has(p) {
+	if c.GC.Restored.Has(p) {
 		if c.Hints.Table.PartLen(p) > 0 {
 			return
 		}
-		c.Forgets.Restored.Remove(p)
+		c.GC.Restored.Remove(p)
 	}
 	// The same could happen if a restart revives a hint whose removal is not yet synced.
 	if copies == 0 || c.Jobs.refilling(p) || c.Hints.Partitions.EndSeq[p] > c.Journal.Synced {
 		return
 	}
 	for i := range c.AllCopies(p).All() {
-		if s := c.Peers.ServerOf(p, i); copies.Has(i) && (!c.Peers.Takes(s) || s.Lane.Large.Sending(p)) {
+		if s := c.Peers.ServerOf(p, i); copies.Has(i) && (!c.Peers.Accepts(s) || s.Lane.Large.Sending(p)) {
 			return
 		}
 	}
-	horizon := c.History.PastOf(p)
+	horizon := c.History.GCHorizonOf(p)
 	c.assertHorizon(p, horizon)
 	for i := range c.AllCopies(p).All() {
 		if copies.Has(i) {
@@ -127,7 +127,7 @@ func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count
 	}
 	// A replica that was skipped, such as one that has just reconnected, must be compared soon.
 	if c.Peers.ReadyCopies(p)&^copies != 0 {
-		c.Hints.Partitions.Unprove(p)
+		c.Hints.Partitions.Invalidate(p)
 		c.Hints.Partitions.CompareSoon()
 	}
 }

@@ -23,8 +23,8 @@ const (
 //
 // It reports whether the round is still running. If it sent requests (sent), call it again once the servers
 // have reported their new size.
-func (c *Healing) MakeRoom(keys uint64) (running, sent bool) {
-	f, now := &c.Forgets, c.Time.MonoMillis
+func (c *Healing) CollectExpired(keys uint64) (running, sent bool) {
+	f, now := &c.GC, c.Time.MonoMillis
 	if c.Sweep.Active && f.selecting {
 		return true, false
 	}
@@ -42,5 +42,5 @@ func (c *Healing) MakeRoom(keys uint64) (running, sent bool) {
 // urgentGCPause returns the milliseconds between the starts of two urgent rounds. After
 // Config.GCIntervalMillis a round is due anyway.
 func (c *Healing) urgentGCPause(keys uint64) int64 {
-	return min(max(minUrgentPause, int64(keys/keysPerMilli)), c.Config.ForgetMillis)
+	return min(max(minUrgentPause, int64(keys/keysPerMilli)), c.Config.GCIntervalMillis)
 }

@@ -18,7 +18,7 @@ import (
 //
 // An entry newer than h is unaffected: a replica with version 1 still needs version 2. The acknowledgement
 // must come from the server's current session (invariant 5).
-func (c *Hints) ConfirmEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (cleared bool) {
+func (c *Hints) AckEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (cleared bool) {
 	var slot reqtable.Slot
 	s := c.Table.Find(db, hash, key, &slot)
 	cleared, done := c.applyAck(s, copy, h)
@@ -40,7 +40,7 @@ func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head) (cleared, done b
 	}
 	if cleared = c.setOwed(s, s.Owed&^bit); cleared {
 		c.assertAcked(s, srv)
-		c.Peers.ProveApplied(srv)
+		c.Peers.SaveApplied(srv)
 		if s.Owed == 0 {
 			c.Counts.cleared++
 			return true, true
@@ -54,7 +54,7 @@ func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head) (cleared, done b
 // AckPage is AckEntry for a page of records, as sent in a Fill frame, in listing order.
 //
 // Journal rows have the same order, so the hints' rows are deleted as a range, which is nearly free.
-func (c *Hints) ConfirmPage(p kv.Partition, copy int, page []byte) {
+func (c *Hints) AckPage(p kv.Partition, copy int, page []byte) {
 	var e wire.Entry
 	var slot reqtable.Slot
 	var first, last []byte
@@ -116,9 +116,9 @@ func (c *Hints) dropEntry(s *reqtable.Slot) {
 func (c *Hints) remove(s *reqtable.Slot) {
 	c.uncount(s)
 	// A replay may have delivered a record that the other replicas have collected, such as a tombstone.
-	c.Partitions.Unprove(s.Hash.Partition())
+	c.Partitions.Invalidate(s.Hash.Partition())
 	c.Table.Remove(s)
-	c.Partitions.Soon = c.Partitions.Soon || c.Table.Len() == 0
+	c.Partitions.SweepWanted = c.Partitions.SweepWanted || c.Table.Len() == 0
 }
 
 // uncount subtracts an ending entry from all counters.
@@ -133,7 +133,7 @@ func (c *Hints) uncount(s *reqtable.Slot) {
 // Call it for unsynced acknowledgements. They cannot clear a hint, but the hint cannot stay unchanged
 // either: an entry must be the newest acknowledged version. So if the hint is for version 1 and the replica
 // acknowledged version 2, the caller replaces it with a hint for version 2.
-func (c *Hints) OwedStill(o *copies.Write, copy int, held kv.Head) bool {
+func (c *Hints) StillHinted(o *copies.Write, copy int, held kv.Head) bool {
 	var slot reqtable.Slot
 	e := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
 	return e != nil && e.Owed.Has(copy) && !e.Head.Newer(held)
@@ -143,7 +143,7 @@ func (c *Hints) OwedStill(o *copies.Write, copy int, held kv.Head) bool {
 func (c *Hints) assertAcked(e *reqtable.Slot, s *peers.Server) {
 	f := &c.Peers.FrameIn
 	held := f.Type == wire.ApplyReply && (f.Code == wire.Flushed || !e.Head.Newer(f.Head)) || f.Type == wire.FillReply && f.Code == wire.FillWhole
-	if c.Peers.Speaker != s || f.NoSync || s.Phase != peers.SessionReady || !held {
+	if c.Peers.Responder != s || f.NoSync || s.Phase != peers.SessionReady || !held {
 		step.InvariantViolated(5, "the note of version %v ends on frame %d with version %v", e.Head.Version, f.Type, f.Head.Version)
 	}
 }

@@ -23,7 +23,7 @@ func (c *History) RestoreAdopted(b []byte) bool {
 
 // ApplyAdoptedIdentity configures the cluster, journal and router IDs of the latest adoption, if there was
 // one.
-func (c *History) Assume() {
+func (c *History) ApplyAdoptedIdentity() {
 	if a := &c.Adopted; a.Epoch != 0 {
 		c.Config.Cluster, c.Config.Journal, c.Config.Router = a.Cluster, a.Journal, a.Router
 	}
@@ -32,14 +32,14 @@ func (c *History) Assume() {
 // MayBeSuperseded reports whether a hint with this version may not be the newest acknowledged write. That
 // is possible after an adoption, because the lost journal may have had newer ones. Such a hint is not
 // authoritative until all replicas of the partition have been found equal.
-func (c *History) Doubtful(p kv.Partition, v kv.Version) bool {
+func (c *History) MayBeSuperseded(p kv.Partition, v kv.Version) bool {
 	return c.Adopted.Epoch != 0 && v.Seq <= c.Adopted.Through && c.Suspect.hasInterval(0, p)
 }
 
 // Adopt switches the router to its identity after an adoption, and writes that to the journal.
 func (c *History) Adopt(a Adopted) {
 	c.Adopted = a
-	c.Assume()
+	c.ApplyAdoptedIdentity()
 	c.Hints.Versions.Begin(a.Epoch)
 	c.Journal.Put(rows.AdoptedKey, a.Append(c.Journal.RowBuf[:0]))
 }

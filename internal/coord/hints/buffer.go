@@ -68,7 +68,7 @@ func (c *Buffer) Reserve(o *copies.Write, full reqtable.Copies) bool {
 	}
 	size := int64(len(o.Key)+len(o.Value)) + entryOverhead
 	n := c.counts
-	if n.Waiting+n.Reserved+size > c.Config.BufferCap || n.Reserved+size > c.journal.Room || c.table.Bytes() > c.Config.TableBudget+c.Config.TableBudget/8 {
+	if n.BufferedBytes+n.Reserved+size > c.Config.BufferCap || n.Reserved+size > c.journal.FreeSpace || c.table.Bytes() > c.Config.TableBudget+c.Config.TableBudget/8 {
 		return false
 	}
 	n.Reserved += size
@@ -79,7 +79,7 @@ func (c *Buffer) Reserve(o *copies.Write, full reqtable.Copies) bool {
 // HasCapacity reports whether the buffer can accept more records.
 func (c *Buffer) HasCapacity() bool {
 	n := c.counts
-	return n.Waiting+n.Reserved < c.Config.BufferCap && c.journal.Room > n.Reserved
+	return n.BufferedBytes+n.Reserved < c.Config.BufferCap && c.journal.FreeSpace > n.Reserved
 }
 
 // Unreserve releases o's reservation.
@@ -93,7 +93,7 @@ func (c *Buffer) Unreserve(o *copies.Write) {
 func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
 	for i := range c.AllCopies(p).All() {
 		s := c.peers.ServerOf(p, i)
-		if s.Phase == peers.SessionReady && s.Room != wire.RoomAvailable && !s.Room.Takes(h, seen.Copies[i].Head) {
+		if s.Phase == peers.SessionReady && s.Room != wire.CapacityAvailable && !s.Room.Admits(h, seen.Copies[i].Head) {
 			full |= 1 << i
 		}
 	}
@@ -104,17 +104,17 @@ func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (
 // needs. Some replica must have capacity for it, or be down so that the journal keeps it. Deletes and
 // records that do not grow need no such replica.
 //
-// It returns fault.OK, fault.NoRoom if the servers are full, or fault.NoBuffer or fault.NoJournal if the
+// It returns fault.OK, fault.NoSpace if the servers are full, or fault.NoBuffer or fault.NoJournal if the
 // journal cannot accept the write.
 func (c *Buffer) Admit(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
-	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.RoomLow.Takes(h, found)
+	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.CapacityLow.Admits(h, found)
 	switch {
 	case (full != c.AllCopies(o.Partition()) || !grows || o.MaybeSent) && c.Reserve(o, full):
 		return fault.OK
 	case c.Failed:
 		return fault.NoJournal
 	case full != 0 && grows:
-		return fault.NoRoom
+		return fault.NoSpace
 	}
 	return fault.NoBuffer
 }
@@ -149,12 +149,12 @@ func (c *Hints) setRecord(s *reqtable.Slot, record bool) {
 //
 // While a holder is connected, values are dropped immediately. So work remains only after a router restart,
 // or if a replay pinned a value until its holder disconnected.
-func (c *Hints) ShrinkHeld(s *peers.Server) {
-	if c.Counts.Spare <= c.Journal.Budget() || c.Failed {
+func (c *Hints) ShrinkAfterReconnect(s *peers.Server) {
+	if c.Counts.RedundantBytes <= c.Journal.Budget() || c.Failed {
 		return
 	}
 	for p := range c.Places.PartitionsOf(s.Number) {
-		if c.Table.PartHeld(p) == 0 {
+		if c.Table.PartAcked(p) == 0 {
 			continue
 		}
 		for e := range c.Table.All(p) {
@@ -185,7 +185,7 @@ func (c *Hints) restoreValue(o *copies.Write) {
 
 // UnpinEntry is called when a hint's replay has ended or is late. The hint may then be replayed to other
 // replicas, and its value may be dropped if a replica has it.
-func (c *Hints) FreeEntry(w *copies.Write) {
+func (c *Hints) UnpinEntry(w *copies.Write) {
 	var slot reqtable.Slot
 	if n := c.Table.Find(w.DB, w.Hash, w.Key, &slot); n != nil {
 		c.Table.SetBusy(n, false)
@@ -199,5 +199,5 @@ func (c *Hints) FreeEntry(w *copies.Write) {
 // Config.TableBudget (--table-budget), or it is not empty and the journal's disk is nearly full. A dirty
 // flag takes less disk space than the rows that it replaces.
 func (c *Hints) OverBudget() bool {
-	return c.Table.Bytes() > c.Config.TableBudget || c.Journal.Tight() && c.Table.Len() > 0
+	return c.Table.Bytes() > c.Config.TableBudget || c.Journal.DiskFull() && c.Table.Len() > 0
 }

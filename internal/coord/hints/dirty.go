@@ -82,7 +82,7 @@ func (c *Collapser) CollapseLargest() {
 func (c *Collapser) largestUntried() (p kv.Partition, found bool) {
 	largest := 0
 	for i := range kv.Partition(kv.Partitions) {
-		if n := c.hints.Table.PartHeld(i); n > largest && !c.pass.tried.Has(i) && c.pickKeeper(i) != 0 {
+		if n := c.hints.Table.PartAcked(i); n > largest && !c.pass.tried.Has(i) && c.pickKeeper(i) != 0 {
 			p, largest = i, n
 		}
 	}
@@ -130,7 +130,7 @@ func (c *Collapser) collapse(p kv.Partition) {
 		}
 	}
 	c.hints.Partitions.EndSeq[p] = c.hints.Journal.Seq
-	c.hints.Partitions.Unprove(p)
+	c.hints.Partitions.Invalidate(p)
 	c.hints.Counts.Collapsed += uint64(n)
 	c.Event(step.Event{Kind: step.EventCollapsed, Partition: p, N: int64(n)})
 }
@@ -165,7 +165,7 @@ func (c *Collapser) dropCollapsible(p kv.Partition, keeper reqtable.Copies) {
 // setDirty flags server s's replica of a partition, with the current generation.
 func (c *Hints) setDirty(s *peers.Server, p kv.Partition) {
 	s.SetDirty(p, c.Partitions.Generation)
-	c.Partitions.Vain.Remove(p)
+	c.Partitions.Blocked.Remove(p)
 	c.Journal.Put(c.Journal.NumberedKey(rows.DirtyRows, uint16(s.Number), uint16(p)), binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], c.Partitions.Generation))
 }
 
@@ -177,7 +177,7 @@ func (c *Hints) MarkDirty(s *peers.Server, p kv.Partition) {
 
 // DropReplica removes the hints and the dirty flag of a replica that leaves the partition. The replicas in
 // stay must have no hints. Any others are flagged dirty in place of theirs.
-func (c *Hints) Release(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
+func (c *Hints) DropReplica(s *peers.Server, p kv.Partition, stay reqtable.Copies) {
 	if n := c.Table.PartLen(p); n > 0 {
 		for copy := range (c.AllCopies(p) &^ stay).All() {
 			c.MarkDirty(c.Peers.ServerOf(p, copy), p)
@@ -214,7 +214,7 @@ func (c *Hints) MarkAllDirty(s *peers.Server) (lost int) {
 			lost++
 		}
 	}
-	c.Distrusted(s)
+	c.OnDataLoss(s)
 	c.Event(step.Event{Kind: step.EventDirty, Server: s.Number, N: int64(n)})
 	return lost
 }

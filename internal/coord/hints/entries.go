@@ -20,12 +20,12 @@ func (c *Hints) putEntry(s *reqtable.Slot) {
 
 // EntryKey returns the journal key of an entry's row. It is valid until the next row key is built.
 func (c *Hints) EntryKey(s *reqtable.Slot) []byte {
-	return c.Journal.NoteKey(rows.EntryRows, s.DB, s.Hash, c.Table.Key(s))
+	return c.Journal.HintKey(rows.EntryRows, s.DB, s.Hash, c.Table.Key(s))
 }
 
 // ValueKey is EntryKey for the row that holds the entry's value.
 func (c *Hints) ValueKey(s *reqtable.Slot) []byte {
-	return c.Journal.NoteKey(rows.ValueRows, s.DB, s.Hash, c.Table.Key(s))
+	return c.Journal.HintKey(rows.ValueRows, s.DB, s.Hash, c.Table.Key(s))
 }
 
 // ReadValue requests an entry's value from the journal. The result's token carries from and gen.

@@ -33,13 +33,13 @@ func (c *Hints) flushTo(db kv.DB, v kv.Version) {
 	c.Journal.Put(c.Journal.NumberedKey(rows.FlushRows, uint16(db)), v.Append(c.Journal.RowBuf[:0]))
 	c.dropFlushed(db)
 	f.Seq, c.FlushSeq = c.Journal.Seq, c.Journal.Seq
-	c.Emptied(db)
+	c.OnFlush(db)
 	c.Event(step.Event{Kind: step.EventFlush, DB: db, Version: v})
 }
 
 // BroadcastFlush sends a database's flush to all connected servers, if the journal has synced it. Any
 // earlier, a crash could make the router forget a flush that some servers have executed.
-func (c *Hints) TellFlush(db kv.DB) {
+func (c *Hints) BroadcastFlush(db kv.DB) {
 	if !c.Flushes[db].Durable(c.Journal.Synced) {
 		return // a later flush will be broadcast once it is durable
 	}
@@ -79,7 +79,7 @@ func (c *Hints) endFlushed(s *reqtable.Slot) {
 // otherwise be out of sync.
 func (c *Hints) SendFlush(s *peers.Server, db kv.DB) {
 	c.Peers.Send(s, &wire.Frame{Type: wire.Flush, DB: db, Version: c.Flushes[db].Version}, peers.Call{From: peers.ByFlush.Number(0)})
-	s.FlushOwed++
+	s.PendingFlushes++
 }
 
 // MergeFlushes imports flushes that servers learned from a lost journal. table is encoded by

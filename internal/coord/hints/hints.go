@@ -34,8 +34,8 @@ type Hints struct {
 
 	// Callbacks into the higher layers.
 	Busy       func(kv.Hash) bool  // reports whether a key with this hash may have an operation
-	Emptied    func(kv.DB)         // a database was flushed
-	Distrusted func(*peers.Server) // operations in progress must stop relying on the server: see DiscardAcks
+	OnFlush    func(kv.DB)         // a database was flushed
+	OnDataLoss func(*peers.Server) // operations in progress must stop relying on the server: see DiscardAcks
 }
 
 // Init sets the dependencies of c and its components. c must not be copied afterwards.
@@ -56,10 +56,10 @@ type Counts struct {
 	Buffered uint64 // entries that no server has acknowledged
 	Shrunk   uint64 // entries whose value the journal has dropped
 
-	Used     int64 // bytes of all entries in the journal: see EntrySize
-	Waiting  int64 // bytes of the entries that no server has acknowledged
-	Spare    int64 // bytes of journal values that a replica also has
-	Reserved int64 // bytes reserved for writes in progress: see Buffer.Reserve
+	Used           int64 // bytes of all entries in the journal: see EntrySize
+	BufferedBytes  int64 // bytes of the entries that no server has acknowledged
+	RedundantBytes int64 // bytes of journal values that a replica also has
+	Reserved       int64 // bytes reserved for writes in progress: see Buffer.Reserve
 }
 
 // AddHint records that the replicas in owed lack o's record, and makes o's reply wait for the journal's
@@ -81,20 +81,20 @@ func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 	s := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
 	switch {
 	case s == nil:
-		c.insertHint(o, nil, owed&^o.Confirmed)
+		c.insertHint(o, nil, owed&^o.Acked)
 	case s.Head.Newer(o.Head):
 		// Suppose that the entry is version 2 and o is version 1. A replica that has acknowledged version
 		// 2, or has a hint for it, needs nothing more. One that was sent version 2 and has not responded
 		// gets a hint for version 2.
 		before := s.Owed
-		if c.setOwed(s, s.Owed|owed&^(s.Acked|o.Confirmed)) {
+		if c.setOwed(s, s.Owed|owed&^(s.Acked|o.Acked)) {
 			c.putEntry(s)
 			c.emitHintEvents(s, before)
 		}
 	case s.Head == o.Head:
 		before := s.Owed
-		if c.setOwed(s, s.Owed|owed&^o.Confirmed) {
-			c.revokeAcks(s, owed&^o.Confirmed&heard)
+		if c.setOwed(s, s.Owed|owed&^o.Acked) {
+			c.revokeAcks(s, owed&^o.Acked&heard)
 			c.putEntry(s)
 			c.emitHintEvents(s, before)
 			c.restoreValue(o)
@@ -102,7 +102,7 @@ func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 	default:
 		c.Counts.Used -= EntrySize(s, len(o.Key))
 		c.Count(s, -1)
-		c.insertHint(o, s, s.Owed&^o.Synced|owed&^o.Confirmed)
+		c.insertHint(o, s, s.Owed&^o.Synced|owed&^o.Acked)
 		// until this is synced, a restart finds the old entry
 		c.Partitions.EndSeq[o.Partition()] = c.Journal.Seq
 	}
@@ -122,7 +122,7 @@ func (c *Hints) insertHint(o *copies.Write, s *reqtable.Slot, owed reqtable.Copi
 		c.Counts.created++
 	} else {
 		c.Table.SetHead(s, o.Head)
-		c.Table.SetHeld(s, held)
+		c.Table.SetAcked(s, held)
 		c.Table.SetRecord(s, record)
 	}
 	c.Counts.Used += EntrySize(s, len(o.Key))
@@ -149,7 +149,7 @@ func (c *Hints) revokeAcks(s *reqtable.Slot, owed reqtable.Copies) {
 // setAcked replaces the entry's Acked set and updates the dependent counters.
 func (c *Hints) setAcked(s *reqtable.Slot, held reqtable.Copies) {
 	c.Count(s, -1)
-	c.Table.SetHeld(s, held)
+	c.Table.SetAcked(s, held)
 	c.Count(s, +1)
 }
 
@@ -158,13 +158,13 @@ func (c *Hints) emitHintEvents(s *reqtable.Slot, before reqtable.Copies) {
 	p := s.Hash.Partition()
 	for i := range c.AllCopies(p).All() {
 		if (s.Owed &^ before).Has(i) {
-			c.Event(step.Event{Kind: step.EventOwed, Server: c.Peers.ServerOf(p, i).Number, DB: s.DB, Partition: p})
+			c.Event(step.Event{Kind: step.EventHinted, Server: c.Peers.ServerOf(p, i).Number, DB: s.DB, Partition: p})
 		}
 	}
 	if s.Acked == 0 && s.Owed == c.AllCopies(p) {
 		c.Event(step.Event{Kind: step.EventBuffered, DB: s.DB, Partition: p})
 	}
-	c.Partitions.Unprove(p)
+	c.Partitions.Invalidate(p)
 }
 
 // setOwed replaces the entry's Owed set, updates the dependent counters, and reports whether the set
@@ -180,7 +180,7 @@ func (c *Hints) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 		switch {
 		case owed&bit != 0 && s.Owed&bit == 0:
 			srv.Owed++
-			srv.Replay.Hurry()
+			srv.Replay.ResetBackoff()
 			c.Counts.Owed++
 		case owed&bit == 0 && s.Owed&bit != 0:
 			srv.Owed--
@@ -197,13 +197,13 @@ func (c *Hints) setOwed(s *reqtable.Slot, owed reqtable.Copies) (changed bool) {
 func (c *Hints) Count(s *reqtable.Slot, by int64) {
 	if s.Acked == 0 {
 		c.Counts.Buffered = uint64(int64(c.Counts.Buffered) + by)
-		c.Counts.Waiting += by * EntrySize(s, len(c.Table.Key(s)))
+		c.Counts.BufferedBytes += by * EntrySize(s, len(c.Table.Key(s)))
 	}
 	if s.Head.Kind == kv.Live && !s.Record {
 		c.Counts.Shrunk = uint64(int64(c.Counts.Shrunk) + by)
 	}
 	if s.Acked != 0 && s.Record {
-		c.Counts.Spare += by * int64(s.Head.Length)
+		c.Counts.RedundantBytes += by * int64(s.Head.Length)
 	}
 }
 
@@ -222,7 +222,7 @@ func (c *Hints) hintCopies(e *reqtable.Slot, copies reqtable.Copies) {
 // The flag covered those entries, for example records that the replica acknowledged and then lost with its
 // volume. The comparison that clears the flag says nothing about them: replicas can be equal because all
 // lack a record that only the journal has.
-func (c *Hints) NoteInstead(p kv.Partition, copy int) {
+func (c *Hints) HintUnacked(p kv.Partition, copy int) {
 	for e := range c.Table.All(p) {
 		c.hintCopies(e, 1<<copy)
 	}
@@ -238,19 +238,19 @@ func (c *Hints) revokePartitionAcks(p kv.Partition, copy int) {
 
 // DiscardAcks removes server s's acknowledgement and response from an operation in progress, because its
 // volume was replaced or rolled back.
-func (c *Hints) Forget(o *copies.Write, seen *copies.Responses, s *peers.Server) {
+func (c *Hints) DiscardAcks(o *copies.Write, seen *copies.Responses, s *peers.Server) {
 	copy := c.Places.Copy(o.Partition(), s.Number)
 	if copy < 0 {
 		return
 	}
-	if bit := reqtable.Copies(1) << copy; o.Confirmed&bit != 0 { // the server's dirty flag covers the write
+	if bit := reqtable.Copies(1) << copy; o.Acked&bit != 0 { // the server's dirty flag covers the write
 		o.Hinted |= bit
 		c.restoreValue(o)
 		o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 	}
-	o.Confirmed &^= 1 << copy
+	o.Acked &^= 1 << copy
 	o.Synced &^= 1 << copy
-	seen.Forget(copy)
+	seen.Discard(copy)
 }
 
 // CleanCopies returns the partition's replicas that are connected, not dirty, and have no hints.
@@ -268,12 +268,12 @@ func (c *Hints) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
 // AllowsUnsyncedAck reports whether replicas may acknowledge o's record before syncing it. That requires
 // relaxed durability, and that no hint or dirty flag depends on the acknowledgement, because only synced
 // ones clear them. owed is the replicas that get a hint for o's record.
-func (c *Hints) Relaxes(o *copies.Write, owed reqtable.Copies) bool {
+func (c *Hints) AllowsUnsyncedAck(o *copies.Write, owed reqtable.Copies) bool {
 	if !c.Config.Durability.Relaxed() {
 		return false
 	}
 	var slot reqtable.Slot
-	return !c.Peers.AnyMarked() && owed == 0 && c.Table.Find(o.DB, o.Hash, o.Key, &slot) == nil
+	return !c.Peers.AnyDirty() && owed == 0 && c.Table.Find(o.DB, o.Hash, o.Key, &slot) == nil
 }
 
 // WithholdIfFailed prevents o from succeeding if the journal has failed and o's key has an entry, which can
@@ -297,7 +297,7 @@ func (c *Hints) Flushed(db kv.DB, v kv.Version) bool {
 // the table.
 func (c *Hints) AssertCounts() {
 	n := &c.Counts
-	if n.created != n.cleared+n.Flushed+n.Collapsed+uint64(c.Table.Len()) || n.Used < 0 || n.Waiting < 0 || n.Waiting > n.Used || n.Reserved < 0 {
+	if n.created != n.cleared+n.Flushed+n.Collapsed+uint64(c.Table.Len()) || n.Used < 0 || n.BufferedBytes < 0 || n.BufferedBytes > n.Used || n.Reserved < 0 {
 		step.InvariantViolated(10, "notes: %+v, and %d are left", *n, c.Table.Len())
 	}
 }

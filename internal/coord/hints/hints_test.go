@@ -43,7 +43,7 @@ import (
 //	relaxed?          may replicas acknowledge the write before syncing it?
 //	unsynced 1?       does such an acknowledgement from replica 1 count?
 //	room 20 over 10?  does a 20-byte value fit in place of a 10-byte one? Also: room delete?
-func TestOwed(t *testing.T) {
+func TestHints(t *testing.T) {
 	casefile.Run(t, "testdata/owed", func(t *testing.T, events string) string {
 		k, result := newKeyFixture(), ""
 		for event := range strings.SplitSeq(events, "|") {
@@ -71,7 +71,7 @@ var name = []byte("k")
 func newKeyFixture() *keyFixture {
 	b := &step.Base{Config: step.DefaultConfig(), Places: placement.NewPlaces(placement.New(2, 1, 1)), Effects: &step.Effects{}}
 	b.Config.Geometry, b.Config.Router, b.Config.Epoch = placement.New(2, 1, 1), 1, 1
-	j := &rows.Journal{Base: b, Room: 1 << 40}
+	j := &rows.Journal{Base: b, FreeSpace: 1 << 40}
 	p := &peers.Peers{Base: b, Journal: j, Servers: make([]peers.Server, 2)}
 	for i := range p.Servers {
 		p.Servers[i].Init(i, &b.Config)
@@ -79,9 +79,9 @@ func newKeyFixture() *keyFixture {
 	}
 	k := &keyFixture{hash: kv.HashKey(0, name), write: &copies.Write{}, disk: map[string][]byte{}}
 	k.Hints = &Hints{
-		Flushes: make([]Flush, 1), Emptied: func(kv.DB) {},
+		Flushes: make([]Flush, 1), OnFlush: func(kv.DB) {},
 		Busy:       func(h kv.Hash) bool { return k.write.Hash == h },
-		Distrusted: func(s *peers.Server) { k.Forget(k.write, &copies.Responses{}, s) },
+		OnDataLoss: func(s *peers.Server) { k.DiscardAcks(k.write, &copies.Responses{}, s) },
 	}
 	k.Init(b, j, p)
 	k.Versions.Begin(b.Config.Epoch)
@@ -125,9 +125,9 @@ func (k *keyFixture) apply(t *testing.T, words []string) (result string) {
 	case "interval":
 		k.Config.Durability = wire.DurabilityInterval
 	case "relaxed?":
-		return yes[k.Relaxes(k.write, 0)]
+		return yes[k.AllowsUnsyncedAck(k.write, 0)]
 	case "unsynced":
-		return yes[!k.OwedStill(k.write, set.First(), head)]
+		return yes[!k.StillHinted(k.write, set.First(), head)]
 	case "room":
 		return k.checkCapacity(strings.Join(words[1:], " "))
 	default:
@@ -158,23 +158,23 @@ func (k *keyFixture) applyToCopy(copy int, event string, head kv.Head) bool {
 	switch event {
 	case "confirm":
 		if !k.write.Head.Newer(head) {
-			k.write.Confirm(1<<copy, true)
+			k.write.Ack(1<<copy, true)
 		}
-		k.Peers.Speaker, k.Peers.FrameIn = s, wire.Frame{Type: wire.ApplyReply, Head: head}
-		k.ConfirmEntry(0, k.hash, name, copy, head)
+		k.Peers.Responder, k.Peers.FrameIn = s, wire.Frame{Type: wire.ApplyReply, Head: head}
+		k.AckEntry(0, k.hash, name, copy, head)
 	case "away":
 		s.Phase = peers.SessionNone
 	case "back":
 		s.Phase = peers.SessionReady
 		k.Collapser.Restart()
-		k.ShrinkHeld(s)
+		k.ShrinkAfterReconnect(s)
 	case "slow":
 		s.Latency = slow.New(slow.Config{Misses: 1})
 		s.Latency.Tick(0, true)
 	case "tight":
-		s.Room = wire.RoomLow
+		s.Room = wire.CapacityLow
 	case "full":
-		s.Room = wire.Full
+		s.Room = wire.CapacityFull
 	case "wiped":
 		k.MarkAllDirty(s)
 	default:
@@ -225,7 +225,7 @@ func (k *keyFixture) state() string {
 	var out []string
 	var slot reqtable.Slot
 	disk := rows.Stored(func(row []byte) ([]byte, bool) { v, ok := k.disk[string(row)]; return v, ok })
-	hint := disk.Note(0, name)
+	hint := disk.Hint(0, name)
 	if s := k.Table.Find(0, k.hash, name, &slot); s != nil {
 		holders := list(s.Acked)
 		if hint.Whole() == s.Head {

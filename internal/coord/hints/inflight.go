@@ -12,14 +12,14 @@ import (
 
 // CaughtUpCopies returns the replicas that are clean, or will be once they acknowledge the writes in
 // flight.
-func (c *Hints) Abreast(p kv.Partition) reqtable.Copies {
+func (c *Hints) CaughtUpCopies(p kv.Partition) reqtable.Copies {
 	clean := c.CleanCopies(p)
 	if c.Table.PartLen(p) == 0 {
 		return clean
 	}
 	owed := c.Peers.CleanReady(p) &^ clean
 	for copy := range owed.All() {
-		if s := c.Peers.ServerOf(p, copy); s.Latency.Slow() || s.Room != wire.RoomAvailable {
+		if s := c.Peers.ServerOf(p, copy); s.Latency.Slow() || s.Room != wire.CapacityAvailable {
 			owed &^= 1 << copy
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // AdoptLayout replaces the layout of an older or empty journal with the one that the servers remember. The
 // replicas' contents are then unknown, so the caller must flag them all as dirty.
-func (c *Hints) Settle(l *placement.Layout) {
+func (c *Hints) AdoptLayout(l *placement.Layout) {
 	c.Peers.At(placement.Server(bits.Len64(l.Servers()) - 1))
 	for p := range kv.Partition(kv.Partitions) {
 		if c.Places[p] == l.Places[p] {
@@ -34,7 +34,7 @@ func (c *Hints) Settle(l *placement.Layout) {
 	}
 	*c.Layout = *l
 	c.Peers.PutLayout()
-	c.Peers.Join()
+	c.Peers.UpdateMembers()
 }
 
 // clearDirty removes the dirty flag of a replica that the server no longer holds.

@@ -13,49 +13,51 @@ type Partitions struct {
 	EndSeq [kv.Partitions]uint64
 	// VerifiedAt is when all replicas were last verified equal, in Unix milliseconds. It is 0 if they never
 	// were, or may have diverged since.
-	ProvedAt [kv.Partitions]int64
+	VerifiedAt [kv.Partitions]int64
 	// Invalidations counts the events that may have made the replicas diverge. A comparison proves nothing
 	// if it has changed since the comparison began.
-	Moved [kv.Partitions]uint32
+	Invalidations [kv.Partitions]uint32
 
 	// Generation is incremented whenever dirty flags are set. A comparison clears only flags that existed
 	// when it began.
 	Generation uint64
 
-	Soon   bool                  // a sweep should run soon
-	Queued reqtable.PartitionSet // partitions whose replicas differ and await repair
-	Owing  reqtable.PartitionSet // partitions selected for bulk early correction, whether started or not
-	Vain   reqtable.PartitionSet // partitions that cannot be repaired further until servers have more capacity
-	Wanted bool                  // repair jobs may start or continue
+	SweepWanted bool                  // a sweep should run soon
+	Queued      reqtable.PartitionSet // partitions whose replicas differ and await repair
+	BulkReplay  reqtable.PartitionSet // partitions selected for bulk early correction, whether started or not
+	Blocked     reqtable.PartitionSet // partitions that cannot be repaired further until servers have more capacity
+	Wanted      bool                  // repair jobs may start or continue
 }
 
 // Invalidate records that the partition's replicas may have diverged. It also voids comparisons in
 // progress.
-func (s *Partitions) Unprove(p kv.Partition) {
-	s.ProvedAt[p] = 0
-	s.Moved[p]++
+func (s *Partitions) Invalidate(p kv.Partition) {
+	s.VerifiedAt[p] = 0
+	s.Invalidations[p]++
 }
 
 // Restore raises Generation to the value that the journal had at startup.
 func (s *Partitions) Restore(generation uint64) { s.Generation = max(s.Generation, generation) }
 
 // SetVerified records that all replicas of the partition were equal at the given time.
-func (s *Partitions) Prove(p kv.Partition, at int64) { s.ProvedAt[p] = max(s.ProvedAt[p], at) }
+func (s *Partitions) SetVerified(p kv.Partition, at int64) {
+	s.VerifiedAt[p] = max(s.VerifiedAt[p], at)
+}
 
 // CompareSoon requests a sweep.
-func (s *Partitions) CompareSoon() { s.Soon = true }
+func (s *Partitions) CompareSoon() { s.SweepWanted = true }
 
 // BeginComparison clears the request when a sweep starts.
-func (s *Partitions) BeginComparison() { s.Soon = false }
+func (s *Partitions) BeginComparison() { s.SweepWanted = false }
 
 // ScheduleRepairs makes the repair jobs continue at the end of this step.
-func (s *Partitions) GoOn() { s.Wanted = true }
+func (s *Partitions) ScheduleRepairs() { s.Wanted = true }
 
 // BeginRepairs clears that request when the jobs run.
 func (s *Partitions) BeginRepairs() { s.Wanted = false }
 
 // RetryBlocked retries the repairs that lacked capacity. Call it when a server has gained some.
-func (s *Partitions) MoreRoom() { s.Vain = reqtable.PartitionSet{} }
+func (s *Partitions) RetryBlocked() { s.Blocked = reqtable.PartitionSet{} }
 
 // QueueRepair requests the repair of a partition.
 func (s *Partitions) QueueRepair(p kv.Partition) {
@@ -65,9 +67,9 @@ func (s *Partitions) QueueRepair(p kv.Partition) {
 
 // Abandon forgets all writes, replays and repairs in progress.
 func (c *Hints) Abandon() {
-	c.Versions.Stamped, c.Counts.Reserved = copies.Unsettled{}, 0
+	c.Versions.Unsettled, c.Counts.Reserved = copies.Unsettled{}, 0
 	p := &c.Partitions
-	p.Queued, p.Owing, p.Vain = reqtable.PartitionSet{}, reqtable.PartitionSet{}, reqtable.PartitionSet{}
+	p.Queued, p.BulkReplay, p.Blocked = reqtable.PartitionSet{}, reqtable.PartitionSet{}, reqtable.PartitionSet{}
 	p.Wanted = false
 	for p := range kv.Partition(kv.Partitions) {
 		for e := range c.Table.All(p) {

@@ -53,7 +53,7 @@ func (c *History) Of(p kv.Partition, h *copies.History) {
 // Suppose that an INCR read version 1 from replica 0 and computed version 3. Replica 1 did not respond, and
 // has version 2. If replica 1 stayed authoritative, a client might see version 2 and then version 3, which
 // ignores it. The hint removes that authority.
-func (c *History) Unseen(p kv.Partition, seen *copies.Responses, found kv.Head) reqtable.Copies {
+func (c *History) UnreadCopies(p kv.Partition, seen *copies.Responses, found kv.Head) reqtable.Copies {
 	if seen.Of == 0 || !c.Suspect.Any(p) {
 		return 0
 	}
@@ -63,10 +63,10 @@ func (c *History) Unseen(p kv.Partition, seen *copies.Responses, found kv.Head) 
 // GCHorizonOf returns the records that a partition's replicas may garbage-collect: settled tombstones and
 // expired records, excluding suspect versions. If all replicas are dirty it is empty, because none could
 // later prove that a key was deleted.
-func (c *History) PastOf(p kv.Partition) kv.GCHorizon {
+func (c *History) GCHorizonOf(p kv.Partition) kv.GCHorizon {
 	horizon := c.GCHorizon
 	horizon.Expired = c.Journal.Expired() // more records may have expired since
-	if c.Peers.AnyMarked() && c.Peers.DirtyCopies(p) == c.AllCopies(p) {
+	if c.Peers.AnyDirty() && c.Peers.DirtyCopies(p) == c.AllCopies(p) {
 		return kv.GCHorizon{}
 	}
 	for i := range c.Suspect.List {
@@ -80,7 +80,7 @@ func (c *History) PastOf(p kv.Partition) kv.GCHorizon {
 // TickJournal calls WriteMeta if anything has changed, at most once per metaMillis.
 func (c *History) TickJournal() {
 	l := &c.checkpoint
-	moved := c.Hints.Versions.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.Mark >= idleClockMillis
+	moved := c.Hints.Versions.SettledThrough() != l.settled || l.changed || c.Journal.Seq != l.pending.Seq || c.Time.Expiry-l.pending.ExpiryTime >= idleClockMillis
 	if c.Time.MonoMillis-l.at >= metaMillis && moved {
 		c.WriteMeta(rows.Running, c.Hints.Versions.SettledThrough())
 	}
@@ -98,7 +98,7 @@ func (c *History) WriteMeta(ceiling, settled uint64) {
 	if l.seq != 0 || c.Failed {
 		return
 	}
-	l.pending = rows.Meta{Ceiling: ceiling, Settled: settled, Mark: c.Time.Expiry, Generation: c.Hints.Partitions.Generation, Apart: c.Time.WallOffset}
+	l.pending = rows.Meta{Ceiling: ceiling, Settled: settled, ExpiryTime: c.Time.Expiry, Generation: c.Hints.Partitions.Generation, WallOffset: c.Time.WallOffset}
 	c.writeLagging()
 	l.pending.Seq = c.Journal.Seq + 1
 	c.Journal.Put(rows.MetaKey, l.pending.Append(c.Journal.RowBuf[:0]))
@@ -145,7 +145,7 @@ func (c *History) SettleRestored(settled uint64, hinted func(kv.Partition)) {
 			if s.Head.Version.Seq <= settled && !c.Suspect.Has(p, s.Head.Version) {
 				held |= c.AllCopies(p) &^ s.Owed
 			}
-			c.Hints.Table.SetHeld(s, held&^dirty)
+			c.Hints.Table.SetAcked(s, held&^dirty)
 			c.Hints.Count(s, +1)
 			if c.Hints.Flushed(s.DB, s.Head.Version) { // the journal has the flush, but not this hint's removal
 				c.Hints.endFlushed(s)
@@ -157,11 +157,11 @@ func (c *History) SettleRestored(settled uint64, hinted func(kv.Partition)) {
 }
 
 // SetGCHorizon sets the records that replicas may garbage-collect.
-func (c *History) LetForget(horizon kv.GCHorizon) { c.GCHorizon = horizon }
+func (c *History) SetGCHorizon(horizon kv.GCHorizon) { c.GCHorizon = horizon }
 
 // EnsureTimeDurable reports whether the journal durably records that expiry time has reached at (see
 // rows.Journal.Expired). If not, it starts writing that.
-func (c *History) Lasts(at int64) bool {
+func (c *History) EnsureTimeDurable(at int64) bool {
 	if at <= c.Journal.Expired() {
 		return true
 	}
@@ -179,8 +179,8 @@ func (c *History) ObserveExpired(o *copies.Write, expiry int64) {
 	if c.checkpoint.seq == 0 {
 		c.WriteMeta(rows.Running, c.Hints.Versions.SettledThrough())
 	}
-	if c.checkpoint.pending.Mark < expiry { // the pending meta row is too old, so write the time alone
-		c.Journal.Put(rows.MarkKey, binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], uint64(c.Time.Expiry)))
+	if c.checkpoint.pending.ExpiryTime < expiry { // the pending meta row is too old, so write the time alone
+		c.Journal.Put(rows.ExpiryTimeKey, binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], uint64(c.Time.Expiry)))
 		c.checkpoint.changed = true
 	}
 	o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
@@ -208,8 +208,8 @@ func (c *History) NeverServed() bool {
 
 // AllowsUnsyncedDigests reports whether a comparison may use unsynced digests. That requires relaxed
 // durability, and no dirty flag or suspect version that the comparison could clear.
-func (c *History) RelaxesDigests() bool {
-	return c.Config.Durability.Relaxed() && len(c.Suspect.List) == 0 && !c.Peers.AnyMarkedReady()
+func (c *History) AllowsUnsyncedDigests() bool {
+	return c.Config.Durability.Relaxed() && len(c.Suspect.List) == 0 && !c.Peers.AnyDirtyReady()
 }
 
 const (
@@ -230,9 +230,9 @@ func AssertSynced(relaxed reqtable.Copies) {
 // Versions assigns versions and tracks which are settled.
 type Versions struct {
 	*step.Base
-	Last    uint64           // Seq of the latest version
-	Stamped copies.Unsettled // writes that are not settled yet
-	failed  uint64           // SettledThrough when the journal failed
+	Last      uint64           // Seq of the latest version
+	Unsettled copies.Unsettled // writes that are not settled yet
+	failed    uint64           // SettledThrough when the journal failed
 }
 
 // SettledThrough returns the highest Seq up to which all versions are settled: each replica has them, has a
@@ -241,7 +241,7 @@ func (c *Versions) SettledThrough() uint64 {
 	if c.Failed { // hints written since the failure are not durable
 		return c.failed
 	}
-	if oldest := c.Stamped.Oldest(); oldest != 0 {
+	if oldest := c.Unsettled.Oldest(); oldest != 0 {
 		return oldest - 1
 	}
 	return c.Last
@@ -264,13 +264,13 @@ func (c *Versions) NextVersion() kv.Version {
 // SetHead assigns version v to a new record. v must be above the version that was read (invariant 3, see
 // step/invariant.go). The caller has set w.Value, w.Head.Kind and w.Head.Expiry.
 func (c *Versions) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
-	c.Stamped.Remove(w)
+	c.Unsettled.Remove(w)
 	if !found.IsZero() && !found.Less(v) {
 		step.InvariantViolated(3, "stamped %v above %v", v, found)
 	}
-	w.New, w.Confirmed, w.Synced, w.Hinted = true, 0, 0, 0
+	w.New, w.Acked, w.Synced, w.Hinted = true, 0, 0, 0
 	w.Head.Version, w.Head.Length = v, uint32(len(w.Value))
 	w.Head.Checksum = kv.Checksum(w.Head.Kind, w.Head.Expiry, w.Value)
-	c.Stamped.Push(w)
+	c.Unsettled.Push(w)
 	w.MaybeSent = true
 }

@@ -13,7 +13,7 @@ import (
 // was collected. In the last case, replaying the hint would resurrect the key. In the others, anti-entropy
 // repairs the remaining replicas. Hints for deletes stay, because they may be the only trace of the delete,
 // and so do values that none of these servers has acknowledged, because they may be the only copy.
-func (c *Hints) DropStaleNotes(servers uint64) {
+func (c *Hints) DropStaleHints(servers uint64) {
 	for p := range kv.Partition(kv.Partitions) {
 		var newer reqtable.Copies
 		for i := range c.AllCopies(p).All() {

@@ -93,7 +93,7 @@ func (c *History) addSuspect(low, high uint64) {
 
 // SuspectAll replaces the intervals with one that covers all versions up to high. An adoption calls it,
 // because it trusts no replica.
-func (c *History) DoubtAll(high uint64) {
+func (c *History) SuspectAll(high uint64) {
 	for i := range c.Suspect.List {
 		c.Journal.Del(c.Journal.LongKey(rows.SuspectRows, c.Suspect.List[i].low))
 	}
@@ -115,7 +115,7 @@ func (c *History) putSuspect(iv *Interval) {
 // can all lack a record that only the journal has, so they first get hints for such records.
 //
 // relaxed is the replicas whose digest may be unsynced. It must be empty (invariant 5).
-func (c *History) ProveSuspects(p kv.Partition, relaxed reqtable.Copies) {
+func (c *History) ClearSuspects(p kv.Partition, relaxed reqtable.Copies) {
 	c.hintSuspects(p)
 	for i := range c.Suspect.List {
 		iv := &c.Suspect.List[i]

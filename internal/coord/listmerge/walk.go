@@ -87,7 +87,7 @@ func (w *Walk) Next(copies reqtable.Copies) (*wire.Entry, *[placement.MaxCopies]
 		}
 	}
 	l.loaded = false
-	w.At.Pass(l.entry.DB, l.hash, l.entry.Key)
+	w.At.Advance(l.entry.DB, l.hash, l.entry.Key)
 	return &l.entry, &heads, true
 }
 

@@ -6,34 +6,34 @@ import "github.com/distributedstorage/ds/internal/kv/wire"
 // Call.
 type Caller interface {
 	// OnResponse receives the response. It may follow OnLate, but not OnTimeout or OnDisconnect.
-	Answered(t *Call, s *Server, f *wire.Frame)
+	OnResponse(t *Call, s *Server, f *wire.Frame)
 	// OnLate reports that the call has missed its deadline, or that its server has just become slow
 	// (expired is false). A caller that can continue without the response does so, and cancels the call.
-	Late(t *Call, s *Server, expired bool)
+	OnLate(t *Call, s *Server, expired bool)
 	// OnTimeout reports that the call has taken so long that waiting clients must get a reply.
-	GiveUp(t *Call, s *Server)
+	OnTimeout(t *Call, s *Server)
 	// OnDisconnect reports that no response will arrive because the connection has ended.
-	Gone(t *Call, s *Server)
+	OnDisconnect(t *Call, s *Server)
 }
 
 // NoTimeout is embedded by a Caller that waits as long as the connection lasts, and needs no cleanup when
 // it ends.
-type Patient struct{}
+type NoTimeout struct{}
 
 // OnLate implements Caller.
-func (Patient) Late(*Call, *Server, bool) {}
+func (NoTimeout) OnLate(*Call, *Server, bool) {}
 
 // OnTimeout implements Caller.
-func (Patient) GiveUp(*Call, *Server) {}
+func (NoTimeout) OnTimeout(*Call, *Server) {}
 
 // OnDisconnect implements Caller.
-func (Patient) Gone(*Call, *Server) {}
+func (NoTimeout) OnDisconnect(*Call, *Server) {}
 
 // FlushCaller receives the servers' acknowledgements that a flush is durable.
-type FlushAnswers struct{ Patient }
+type FlushCaller struct{ NoTimeout }
 
 // OnResponse implements Caller.
-func (FlushAnswers) Answered(_ *Call, s *Server, f *wire.Frame) {
-	s.Confirm(f.Sequence)
-	s.FlushOwed--
+func (FlushCaller) OnResponse(_ *Call, s *Server, f *wire.Frame) {
+	s.AdvanceApplied(f.Sequence)
+	s.PendingFlushes--
 }

@@ -27,14 +27,14 @@ func (c *Peers) partitionsToCount(s *Server) []byte {
 
 // UpdateCounts processes a heartbeat response and recomputes Stored. If no server has usable counts, Stored
 // is unchanged.
-func (c *Peers) Count(s *Server, f *wire.Frame) {
-	census, list := wire.Census{Partitions: wire.Unnamed}, f.Value
+func (c *Peers) UpdateCounts(s *Server, f *wire.Frame) {
+	census, list := wire.Census{Partitions: wire.AllPartitions}, f.Value
 	if s.Protocol >= wire.PlacesProtocol {
 		list, s.Measured = wire.NextCensus(list, &census)
 	}
 	s.Memory, s.Disk, s.Space, s.Keyspace = f.Memory, f.Disk, census.Space, append(s.Keyspace[:0], list...)
 	switch {
-	case census.Partitions != wire.Unnamed:
+	case census.Partitions != wire.AllPartitions:
 		s.Counted = int(census.Partitions)
 	case s.DirtyCount > 0:
 		s.Counted = 0
@@ -93,7 +93,7 @@ func total(list []byte) (sum wire.Keyspace) {
 const recordOverhead = 107
 
 // EstimateSpace returns the approximate bytes of memory and disk that a number of partition replicas need.
-func (c *Peers) Needs(copies int) (memory, disk uint64) {
+func (c *Peers) EstimateSpace(copies int) (memory, disk uint64) {
 	for i := range c.Servers {
 		if s := &c.Servers[i]; s.hasCounts() {
 			memory += s.Space.Keys

@@ -31,21 +31,21 @@ type Call struct {
 // A response with an unknown ID is ignored, because its call was cancelled. If that was a write, the
 // replica has a hint for it.
 type Lane struct {
-	calls   []Call // ordered by ID; completed ones stay until compact
-	First   uint64 // the oldest call that is neither done nor late, or Next
-	Next    uint64 // the next request ID
-	late    int    // calls before First that are not done
-	GivenUp uint64 // calls with lower IDs have timed out; only replays still wait there
-	overdue int    // late or cancelled calls whose response has not arrived
-	Bytes   int64  // length of the outstanding calls, excluding Large
-	Seq     uint32 // sequence number of the latest frame
-	limit   int    // Config.LaneOperations
-	Large   LargeCalls
-	stats   latencyStats
+	calls    []Call // ordered by ID; completed ones stay until compact
+	First    uint64 // the oldest call that is neither done nor late, or Next
+	Next     uint64 // the next request ID
+	late     int    // calls before First that are not done
+	TimedOut uint64 // calls with lower IDs have timed out; only replays still wait there
+	overdue  int    // late or cancelled calls whose response has not arrived
+	Bytes    int64  // length of the outstanding calls, excluding Large
+	Seq      uint32 // sequence number of the latest frame
+	limit    int    // Config.LaneOperations
+	Large    LargeCalls
+	stats    latencyStats
 }
 
 // Drain removes and returns all calls. Later calls get higher IDs.
-func (l *Lane) Empty() (calls []Call, large []LargeCall) {
+func (l *Lane) Drain() (calls []Call, large []LargeCall) {
 	calls, large = l.calls, l.Large.List
 	*l = Lane{limit: l.limit, First: l.Next, Next: l.Next}
 	return calls, large
@@ -153,7 +153,7 @@ func (l *Lane) Expire(now, deadline int64) (Call, bool) {
 	if t == nil || now-t.At < deadline {
 		return Call{}, false
 	}
-	l.Missed(t)
+	l.RecordMiss(t)
 	l.late++
 	l.advanceFirst(l.indexOf(t.RequestID))
 	return *t, true
@@ -187,13 +187,13 @@ func (c *Peers) laneOf(s *Server) *step.Lane {
 
 // Accepts reports whether the server has a session and its lane is not full. A full lane is the
 // backpressure from a server.
-func (c *Peers) Takes(s *Server) bool {
+func (c *Peers) Accepts(s *Server) bool {
 	return s.Phase == SessionReady && !s.Lane.full() && s.Lane.Bytes < c.Config.LaneBytes
 }
 
 // AcceptsRepairs reports whether the server can be sent a background request. A server that is shutting
 // down cannot.
-func (c *Peers) TakesRepairs(s *Server) bool { return c.Takes(s) && !s.Leaves }
+func (c *Peers) AcceptsRepairs(s *Server) bool { return c.Accepts(s) && !s.ShuttingDown }
 
 // ApplyFrame returns the request that writes o's record. relaxed lets the server acknowledge it before
 // syncing.
@@ -220,7 +220,7 @@ func (c *Peers) SendRead(db kv.DB, key []byte, t Call, s *Server, code uint8, us
 func (l *Lane) Audit() (bytes int64, flushes int) {
 	for t := l.From(0); t != nil; t = l.From(t.RequestID + 1) {
 		bytes += int64(t.bytes)
-		if t.From.Asker() == ByFlush {
+		if t.From.Caller() == ByFlush {
 			flushes++
 		}
 	}
@@ -228,19 +228,19 @@ func (l *Lane) Audit() (bytes int64, flushes int) {
 }
 
 // CallerID identifies a Caller in a Call.
-type AskerID int32
+type CallerID int32
 
 // The callers.
 const (
-	ByRound           AskerID = iota // rounds and key repairs: rounds.Rounds
-	ByQuery                          // listings and DS WHY: rounds.Queries
-	ByEarlyCorrection                // early correction: healing.EarlyCorrection
-	ByJob                            // partition repairs: healing.Jobs
-	BySweep                          // anti-entropy: healing.Sweep
-	ByFlush                          // flushes: hints.Hints
-	ByProbe                          // see Peers.Probe
-	ByLayout                         // see Peers.SendLayout
-	ByScrub                          // verification of values on disk: scrub.Scrubber
+	ByRound           CallerID = iota // rounds and key repairs: rounds.Rounds
+	ByQuery                           // listings and DS WHY: rounds.Queries
+	ByEarlyCorrection                 // early correction: healing.EarlyCorrection
+	ByJob                             // partition repairs: healing.Jobs
+	BySweep                           // anti-entropy: healing.Sweep
+	ByFlush                           // flushes: hints.Hints
+	ByProbe                           // see Peers.Probe
+	ByLayout                          // see Peers.SendLayout
+	ByScrub                           // verification of values on disk: scrub.Scrubber
 	numCallers
 )
 
@@ -250,10 +250,10 @@ type From int32
 const numberBits = 27
 
 // Number returns the From for the caller's operation n.
-func (by AskerID) Number(n int32) From { return From(by)<<numberBits | From(n) }
+func (by CallerID) Number(n int32) From { return From(by)<<numberBits | From(n) }
 
 // Caller returns the caller's ID.
-func (f From) Asker() AskerID { return AskerID(f >> numberBits) }
+func (f From) Caller() CallerID { return CallerID(f >> numberBits) }
 
 // Number returns the caller's own number.
 func (f From) Number() int32 { return int32(f & (1<<numberBits - 1)) }

@@ -31,7 +31,7 @@ type LargeCalls struct {
 
 	// Fetches that were cancelled, and have had no response.
 	cancelledFetches int
-	UnreadAt         int64 // time of the latest such fetch or received chunk, in monotonic milliseconds
+	CancelledFetchAt int64 // time of the latest such fetch or received chunk, in monotonic milliseconds
 }
 
 // LargeCall is a write whose value is sent in chunks, or a fetch whose response arrives in chunks. While
@@ -76,7 +76,7 @@ func (l *LargeCalls) complete(id uint64) *Call {
 	}
 	got := l.List[i].Call
 	l.List[i].Done = true
-	l.Forget(i)
+	l.RemoveIfDone(i)
 	return &got
 }
 
@@ -100,7 +100,7 @@ func (l *LargeCalls) countCancelled(i int) {
 		l.cancelledWriteAt = max(l.cancelledWriteAt, t.At)
 	case wire.Read:
 		l.cancelledFetches++
-		l.UnreadAt = max(l.UnreadAt, t.At)
+		l.CancelledFetchAt = max(l.CancelledFetchAt, t.At)
 	}
 }
 
@@ -126,11 +126,11 @@ func (l *LargeCalls) Lost(at, silence int64) bool {
 			return true
 		}
 	}
-	return l.cancelledWrites > 0 && l.cancelledWriteAt < at || l.cancelledFetches > 0 && at-l.UnreadAt > silence
+	return l.cancelledWrites > 0 && l.cancelledWriteAt < at || l.cancelledFetches > 0 && at-l.CancelledFetchAt > silence
 }
 
 // RemoveIfDone removes an entry of List that is done and completely sent.
-func (l *LargeCalls) Forget(i int) {
+func (l *LargeCalls) RemoveIfDone(i int) {
 	if s := &l.List[i]; s.Done && s.Sent {
 		l.List = append(l.List[:i], l.List[i+1:]...)
 	}
@@ -152,7 +152,7 @@ func (c *Peers) sendLarge(s *Server, f wire.Frame, part kv.Partition, t Call) {
 //
 // A large write is withdrawn if the driver has not started sending it. Its client already has a reply, so
 // nothing else would limit how many of them queue on a slow link.
-func (c *Peers) LetGo(s *Server, id uint64) {
+func (c *Peers) Cancel(s *Server, id uint64) {
 	s.Lane.cancel(id)
 	if id&largeIDBit != 0 && s.Lane.Large.Find(id) >= 0 {
 		out := c.laneOf(s)
@@ -163,7 +163,7 @@ func (c *Peers) LetGo(s *Server, id uint64) {
 // WithdrawLate withdraws a late replay that the driver has not started sending. A replay waits for its
 // server indefinitely, but its value must not hold memory while the link is stalled. The next pass of early
 // correction sends it again.
-func (c *Peers) TakeBack(s *Server, id uint64) {
+func (c *Peers) WithdrawLate(s *Server, id uint64) {
 	i := s.Lane.Large.Find(id)
 	if i < 0 {
 		return
@@ -189,13 +189,13 @@ func (c *Peers) SendFetch(o *copies.Write, length uint32, t Call, s *Server) {
 
 // IsTooSlow reports whether a value has been in transit for longer than any usable link needs. The bytes of
 // the other large values that share the link count too.
-func (c *Peers) Crawls(l *LargeCalls, t *LargeCall) bool {
+func (c *Peers) IsTooSlow(l *LargeCalls, t *LargeCall) bool {
 	return c.Time.MonoMillis-t.began > max(c.Config.AwayMillis, c.Config.DeadlineMillis)+(l.pushed-t.before)>>minLinkRateShift
 }
 
 // OnLargeSent records that the last chunk of a large write was sent (step.InLargeSent), which starts its
 // deadline.
-func (c *Peers) Left(link step.LinkID, id uint64) {
+func (c *Peers) OnLargeSent(link step.LinkID, id uint64) {
 	i, known := c.Links[link]
 	if !known {
 		return
@@ -210,7 +210,7 @@ func (c *Peers) Left(link step.LinkID, id uint64) {
 	if t.cancelled {
 		l.countCancelled(j)
 	}
-	l.Forget(j)
+	l.RemoveIfDone(j)
 }
 
 // Due reports whether the request has waited millis milliseconds, plus the allowance for its length.
@@ -220,7 +220,7 @@ func (t *LargeCall) Due(now, millis int64) bool {
 
 // ExtraTimeout returns the additional milliseconds for which the server may be silent while it writes large
 // values.
-func (l *LargeCalls) Patience() (millis int64) {
+func (l *LargeCalls) ExtraTimeout() (millis int64) {
 	for i := range l.List {
 		if t := &l.List[i]; t.Sent && !t.Done && t.Typ == wire.Apply {
 			millis += int64(t.bytes >> diskRateShift)

@@ -7,7 +7,7 @@ import (
 )
 
 // TestIsTooSlow checks that a value which shares its link is allowed the time that all the values need.
-func TestCrawls(t *testing.T) {
+func TestIsTooSlow(t *testing.T) {
 	const size, away = 4 << 20, 2000 // 8192 ms at the minimum rate
 	at := func(millis int64, others int, completed bool) bool {
 		c := Peers{Base: &step.Base{}}
@@ -25,7 +25,7 @@ func TestCrawls(t *testing.T) {
 			}
 		}
 		c.Time.MonoMillis = millis
-		return c.Crawls(&l, &l.List[l.Find(mine)])
+		return c.IsTooSlow(&l, &l.List[l.Find(mine)])
 	}
 	for _, x := range []struct {
 		millis   int64

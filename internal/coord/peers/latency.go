@@ -15,12 +15,12 @@ import "github.com/distributedstorage/ds/internal/kv/wire"
 // countsForLatency reports whether the call affects the detector. Sweeps, flushes, layouts and scrubs do
 // not, because they may take long.
 func (t *Call) countsForLatency() bool {
-	by := t.From.Asker()
+	by := t.From.Caller()
 	return by != BySweep && by != ByFlush && by != ByLayout && by != ByScrub
 }
 
 // RecordMiss records that a call is past its deadline.
-func (l *Lane) Missed(t *Call) {
+func (l *Lane) RecordMiss(t *Call) {
 	if t.countsForLatency() {
 		t.Late = true
 		l.overdue++
@@ -31,13 +31,13 @@ func (l *Lane) Missed(t *Call) {
 func (l *Lane) cancel(id uint64) {
 	l.Large.cancel(id)
 	if t := l.complete(id); t != nil && !t.Late {
-		l.Missed(t)
+		l.RecordMiss(t)
 	}
 }
 
 // ResolveOverdue decrements the count of overdue calls. Call it when a late or cancelled call gets its
 // response, or can no longer get one.
-func (l *Lane) Came() { l.overdue = max(0, l.overdue-1) }
+func (l *Lane) ResolveOverdue() { l.overdue = max(0, l.overdue-1) }
 
 const (
 	// minLagSamples is the number of responses that a comparison needs.
@@ -59,13 +59,13 @@ type latencyStats struct {
 
 // CompleteCall ends and returns the call to which f responds, or returns nil if it was cancelled. The
 // result is valid until the next call is sent. now is in monotonic milliseconds.
-func (s *Server) Answered(f *wire.Frame, now int64) *Call {
+func (s *Server) CompleteCall(f *wire.Frame, now int64) *Call {
 	t := s.Lane.complete(f.RequestID)
 	switch {
 	case t == nil || t.Late:
-		s.Lane.Came()
+		s.Lane.ResolveOverdue()
 	case t.countsForLatency():
-		s.Latency.Kept()
+		s.Latency.RecordTimely()
 		a := &s.Lane.stats
 		a.bytes += int64(t.bytes) + int64(len(f.Value))
 		if f.RequestID&largeIDBit == 0 {
@@ -86,9 +86,9 @@ func (s *Server) overdue() bool { return s.Lane.overdue > 0 }
 func (s *Server) Hangs() bool { return s.Latency.Slow() && s.overdue() }
 
 // UpdateSlow re-evaluates whether the server is slow, and reports whether that changed.
-func (c *Peers) Judge(s *Server) (changed bool) {
+func (c *Peers) UpdateSlow(s *Server) (changed bool) {
 	now := c.Time.MonoMillis
-	if lags, known := c.lags(s); known && s.Latency.Compared(now, lags) {
+	if lags, known := c.lags(s); known && s.Latency.RecordComparison(now, lags) {
 		return true
 	}
 	return s.Latency.Tick(now, s.overdue())
@@ -98,7 +98,7 @@ func (c *Peers) Judge(s *Server) (changed bool) {
 // known is false if there were too few responses, or none from other servers in the same period.
 func (c *Peers) lags(s *Server) (lags, known bool) {
 	a, now := &s.Lane.stats, c.Time.MonoMillis
-	if a.count < minLagSamples || now-a.to < c.Config.Pace().Spaced() {
+	if a.count < minLagSamples || now-a.to < c.Config.SlowConfig().MinSpacing() {
 		return false, false
 	}
 	a.mean, a.from, a.to = a.millis/a.count, a.to, now

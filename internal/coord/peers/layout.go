@@ -34,7 +34,7 @@ func (c *Peers) At(n placement.Server) *Server {
 }
 
 // UpdateMembers recomputes Members after a layout change.
-func (c *Peers) Join() {
+func (c *Peers) UpdateMembers() {
 	c.Members = Members{All: c.Layout.Servers()}
 	for p := range kv.Partition(kv.Partitions) {
 		for copy := range c.AllCopies(p).All() {
@@ -47,21 +47,21 @@ func (c *Peers) Join() {
 // PutLayout writes the layout's header to the journal. Each partition's placement has its own row.
 func (c *Peers) PutLayout() {
 	c.Journal.Put(rows.LayoutKey, c.Layout.AppendHead(c.Journal.RowBuf[:0]))
-	c.Laid, c.Effects.LayoutChanged = c.Journal.Seq, true
+	c.LayoutSeq, c.Effects.LayoutChanged = c.Journal.Seq, true
 }
 
 // SendLayout asks a server to store the layout, if that is durable in the journal. The initial layout is
 // not sent.
 func (c *Peers) SendLayout(s *Server) {
-	if s.Protocol < wire.PlacesProtocol || c.Layout.Version.IsZero() || c.Laid > c.Journal.Synced {
+	if s.Protocol < wire.PlacesProtocol || c.Layout.Version.IsZero() || c.LayoutSeq > c.Journal.Synced {
 		return
 	}
 	c.Send(s, &wire.Frame{Type: wire.Layout, Value: c.Layout.Append(nil)}, Call{From: ByLayout.Number(0)})
-	s.LayoutOwed++
+	s.PendingLayouts++
 }
 
 // LayoutCaller receives the servers' acknowledgements that a layout is durable.
-type LayoutAnswers struct{ Patient }
+type LayoutCaller struct{ NoTimeout }
 
 // OnResponse implements Caller.
-func (LayoutAnswers) Answered(_ *Call, s *Server, _ *wire.Frame) { s.LayoutOwed-- }
+func (LayoutCaller) OnResponse(_ *Call, s *Server, _ *wire.Frame) { s.PendingLayouts-- }

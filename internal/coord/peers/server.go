@@ -40,33 +40,33 @@ type Server struct {
 	Applied  uint64 // highest apply sequence that it has acknowledged, synced or not
 	Granted  uint64 // apply sequence at which the new session starts
 
-	Stale    bool   // the session predates a router pause, so it does not end the Doubt
-	Welcomed bool   // it was sent a Welcome since the router's start, and may know this epoch
-	Met      bool   // it has responded to a Welcome, so it does know this epoch
-	Leaves   bool   // it sent Goodbye, and gets only requests that no other replica can serve
-	Former   bool   // it predates an adoption, and may know flushes that others do not
-	Saved    uint64 // Applied as last written to the journal
+	Stale        bool   // the session predates a router pause, so it does not end the Doubt
+	Welcomed     bool   // it was sent a Welcome since the router's start, and may know this epoch
+	KnowsEpoch   bool   // it has responded to a Welcome, so it does know this epoch
+	ShuttingDown bool   // it sent Goodbye, and gets only requests that no other replica can serve
+	PreAdoption  bool   // it predates an adoption, and may know flushes that others do not
+	Saved        uint64 // Applied as last written to the journal
 
 	// Times of the last frame from the server and the last heartbeat to it, in monotonic milliseconds.
-	Heard, BeatAt int64
+	LastFrameAt, HeartbeatAt int64
 
 	// IDs of the latest heartbeat or victims request that was sent, and that got a response.
-	Asked, Told uint64
+	LastPollSent, LastPollAcked uint64
 
 	// As of the last heartbeat.
 	Keyspace []byte // encoded key counts: see wire.Keyspace
 	Counted  int    // partitions that Keyspace covers; 0 if it is unusable
 	Space    wire.Space
 	Measured bool // Space is from this session
-	Room     wire.Room
+	Room     wire.Capacity
 	Memory   uint16 // used, in thousandths of the limit
 	Disk     uint16 // used, in thousandths of the limit
 
-	Owed       uint64                 // number of hints
-	DirtyCount uint32                 // number of dirty partitions
-	Dirty      *[kv.Partitions]uint64 // generation of each dirty flag; 0 if clean
-	FlushOwed  int                    // unacknowledged flushes
-	LayoutOwed int                    // unacknowledged layouts
+	Owed           uint64                 // number of hints
+	DirtyCount     uint32                 // number of dirty partitions
+	Dirty          *[kv.Partitions]uint64 // generation of each dirty flag; 0 if clean
+	PendingFlushes int                    // unacknowledged flushes
+	PendingLayouts int                    // unacknowledged layouts
 
 	State status.State
 	since int64 // when State last changed, in expiry time; 0 if never computed
@@ -75,21 +75,21 @@ type Server struct {
 		Link    step.LinkID
 		Session wire.Session
 	}
-	Replay  Payer
+	Replay  ReplayState
 	Latency slow.Detector
 }
 
 // Init initializes a previously unknown server.
 func (s *Server) Init(number int, cfg *step.Config) {
 	s.Number, s.Lane = placement.Server(number), Lane{limit: cfg.LaneOperations, First: 1, Next: 1}
-	s.Latency, s.Dirty = slow.New(cfg.Pace()), new([kv.Partitions]uint64)
+	s.Latency, s.Dirty = slow.New(cfg.SlowConfig()), new([kv.Partitions]uint64)
 }
 
 // Abandon drops the outstanding calls without notifying their callers. It returns the connection whose
 // session waits for this one to end, or 0.
 func (s *Server) Abandon() (next step.LinkID) {
-	s.Lane.Empty()
-	s.Replay, s.FlushOwed = Payer{}, 0
+	s.Lane.Drain()
+	s.Replay, s.PendingFlushes = ReplayState{}, 0
 	next, s.Next.Link = s.Next.Link, 0
 	return next
 }
@@ -113,14 +113,14 @@ func (s *Server) state() status.State {
 	switch {
 	case s.Phase != SessionReady:
 		return status.Away
-	case s.Owed > 0 || s.DirtyCount > 0 || s.FlushOwed > 0 || s.Latency.Slow():
+	case s.Owed > 0 || s.DirtyCount > 0 || s.PendingFlushes > 0 || s.Latency.Slow():
 		return status.Behind
 	}
 	return status.InSync
 }
 
 // AdvanceApplied records that the server has applied everything up to seq.
-func (s *Server) Confirm(seq uint64) { s.Applied = max(s.Applied, seq) }
+func (s *Server) AdvanceApplied(seq uint64) { s.Applied = max(s.Applied, seq) }
 
 // Full describes the servers that accept no new records. It is empty if there are none.
 func (c *Peers) Full() string {
@@ -141,7 +141,7 @@ func (c *Peers) FullOf(p kv.Partition) string {
 }
 
 func (s *Server) appendFull(list []string) []string {
-	if s.Phase != SessionReady || s.Room == wire.RoomAvailable {
+	if s.Phase != SessionReady || s.Room == wire.CapacityAvailable {
 		return list
 	}
 	return append(list, s.describeFull())
@@ -165,13 +165,13 @@ const nearlyFull = 800
 
 // ReplayState is the progress of early correction for one server. It scans the request table for the
 // server's hints, and replays a limited number at a time.
-type Payer struct {
+type ReplayState struct {
 	Partition kv.Partition    // position of the scan
 	At        reqtable.Cursor // position within Partition
 	Active    int             // replays in progress
 	Bytes     int64           // total length of their values
 	Wanted    bool            // continue the scan at the end of this step
-	Lapped    bool            // the scan has reached the end; a tick starts the next pass
+	PassDone  bool            // the scan has reached the end; a tick starts the next pass
 	Began     int64           // start of the pass, in monotonic milliseconds
 	Pause     int64           // milliseconds between the starts of two passes
 	Progress  bool            // this pass has cleared a hint
@@ -185,26 +185,26 @@ const (
 )
 
 // Begin counts a new replay and the length of its value.
-func (p *Payer) Begin(bytes int64) {
+func (p *ReplayState) Begin(bytes int64) {
 	p.Active++
 	p.Bytes += bytes
 }
 
 // End counts a finished replay, and schedules the next.
-func (p *Payer) End(bytes int64) {
+func (p *ReplayState) End(bytes int64) {
 	p.Active--
 	p.Bytes -= bytes
 	p.Wanted = true
 }
 
 // ResetBackoff makes the next pass start soon.
-func (p *Payer) Hurry() { p.Pause = minPassPause }
+func (p *ReplayState) ResetBackoff() { p.Pause = minPassPause }
 
 // NextPass restarts the scan, and sets the pause before the following pass.
-func (p *Payer) NextLap(now int64) {
+func (p *ReplayState) NextPass(now int64) {
 	p.Pause = min(2*max(p.Pause, minPassPause), maxPassPause)
 	if p.Progress {
 		p.Pause = minPassPause
 	}
-	p.Lapped, p.Progress, p.Began = false, false, now
+	p.PassDone, p.Progress, p.Began = false, false, now
 }

@@ -30,7 +30,7 @@ func (t *Table) Bytes() int64 { return t.bytes }
 func (t *Table) PartLen(p kv.Partition) int { return t.parts[p].live }
 
 // PartAcked returns the number of a partition's entries that some replica has acknowledged.
-func (t *Table) PartHeld(p kv.Partition) int { return t.parts[p].acked }
+func (t *Table) PartAcked(p kv.Partition) int { return t.parts[p].acked }
 
 // Owed returns the number of hints for one replica of a partition.
 func (t *Table) Owed(p kv.Partition, copy int) uint32 { return t.parts[p].owed[copy] }
@@ -140,7 +140,7 @@ func (t *Table) SetOwed(s *Slot, owed Copies) {
 }
 
 // SetAcked replaces the set of replicas that have acknowledged it.
-func (t *Table) SetHeld(s *Slot, acked Copies) {
+func (t *Table) SetAcked(s *Slot, acked Copies) {
 	t.partitionOf(s).acked += countIfAny(acked) - countIfAny(s.Acked)
 	s.Acked = acked
 	t.store(s)

@@ -86,7 +86,7 @@ func change(rng *rand.Rand, table *Table, slot *Slot, want *entry) {
 		table.SetOwed(slot, want.owed)
 	case 2:
 		want.acked = Copies(rng.IntN(4))
-		table.SetHeld(slot, want.acked)
+		table.SetAcked(slot, want.acked)
 	case 3:
 		want.record = !want.record
 		table.SetRecord(slot, want.record)
@@ -112,8 +112,8 @@ func checkWalk(t *testing.T, table *Table, model map[string]entry) {
 			t.Errorf("%s: owed %b", table.Key(s), s.Owed)
 		}
 	}
-	if acked != table.PartHeld(5) {
-		t.Errorf("%d entries are held, counted %d", acked, table.PartHeld(5))
+	if acked != table.PartAcked(5) {
+		t.Errorf("%d entries are held, counted %d", acked, table.PartAcked(5))
 	}
 	if seen != len(model) || table.Len() != len(model) || table.PartLen(5) != len(model) {
 		t.Errorf("walked %d, Len %d, PartLen %d, want %d", seen, table.Len(), table.PartLen(5), len(model))

@@ -69,7 +69,7 @@ func (c *Rounds) complete(o *Op) {
 	c.assertDurable(o)
 	c.assertSettled(o)
 	o.assertRefusal()
-	c.Hints.Versions.Stamped.Remove(&o.Write)
+	c.Hints.Versions.Unsettled.Remove(&o.Write)
 	c.Hints.Buffer.Unreserve(&o.Write)
 	holdsKey := false
 	switch o.Kind {

@@ -18,13 +18,13 @@ import (
 //
 // Rarely read keys must cost nothing. So a value is admitted only if its key was also the previous one used
 // in its bucket. The bucket is accessed anyway, for the key queue.
-type Hot struct {
+type HotCache struct {
 	values  []hotValue // hotWays per bucket
 	ring    []byte     // keys and values; new ones overwrite the oldest
 	written uint64     // total bytes written to the ring
 	stored  int        // total values stored
 
-	Answers int // requests served from the cache
+	Hits int // requests served from the cache
 }
 
 // hotValue is a cached record's head, and the location of its key and value.
@@ -73,7 +73,7 @@ func (p *bucket) invalidate(m fingerprint) {
 
 // entry returns the storage of a bucket's entry. Entries are reachable only through their bucket, so an
 // invalidated one is never found again.
-func (h *Hot) entry(bucketIndex, way int) *hotValue {
+func (h *HotCache) entry(bucketIndex, way int) *hotValue {
 	return &h.values[(bucketIndex*hotWays+way)%len(h.values)]
 }
 
@@ -117,7 +117,7 @@ func (c *Rounds) cacheIfHot(o *Op) {
 // have no operation.
 func (c *Rounds) serveFromCache(r *Request) bool {
 	way := c.Work.KeyQueues.bucketOf(r.Hash).findWay(fingerprintOf(r.Hash))
-	if way < 0 || r.Cmd == nil || r.Cmd.Writes() || r.Cmd.Peeks {
+	if way < 0 || r.Cmd == nil || r.Cmd.Writes() || r.Cmd.NoTouch {
 		return false
 	}
 	h := &c.Work.Hot
@@ -135,8 +135,8 @@ func (c *Rounds) serveFromCache(r *Request) bool {
 	was := rec.Before()
 	r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
 	r.recordChange(was, rec)
-	c.RememberAnswer(r, &v.head)
-	h.Answers++
+	c.CheckMonotonicRead(r, &v.head)
+	h.Hits++
 	c.Work.Reply(r, fault.OK)
 	return true
 }

@@ -13,13 +13,13 @@ import (
 //
 // A lower version is legal in two cases: the database was flushed, or the key was deleted and its tombstone
 // may have been garbage-collected.
-func (c *Rounds) RememberAnswer(r *Request, h *kv.Head) {
+func (c *Rounds) CheckMonotonicRead(r *Request, h *kv.Head) {
 	// The tombstone may have been collected since, or before this router started.
 	forgotten := h.Kind != kv.Live && r.Before.Seq <= max(c.History.GCHorizon.Through, c.History.Began)
 	if h.Version.Less(r.Before) && !c.Hints.Flushed(r.DB, r.Before) && !forgotten {
 		step.InvariantViolated(2, "%s answers version %v of a key that was answered as %v", r.Cmd.Name, h.Version, r.Before)
 	}
-	e := &c.Work.Latest[r.Hash%recentVersionSlots]
+	e := &c.Work.RecentVersions[r.Hash%recentVersionSlots]
 	if e.Hash != r.Hash || e.DB != r.DB || e.Version.Less(h.Version) {
 		e.Hash, e.DB, e.Version = r.Hash, r.DB, h.Version
 	}
@@ -30,14 +30,14 @@ func (c *Rounds) RememberAnswer(r *Request, h *kv.Head) {
 func (c *Rounds) assertBasis(o *Op) {
 	heard := 0
 	for i := range o.Responses.Of.All() {
-		if has := &o.Responses.Copies[i]; has.State >= copies.None && !(has.Rotten && has.Head.Newer(o.Found)) {
+		if has := &o.Responses.Copies[i]; has.State >= copies.None && !(has.Corrupt && has.Head.Newer(o.Found)) {
 			if heard++; has.Authoritative {
 				return
 			}
 		}
 	}
 	var slot reqtable.Slot
-	if heard < o.Responses.Of.Count() && !o.Responses.Then.Head.Exists() && c.Hints.Table.Find(o.DB, o.Hash, o.Key, &slot) == nil {
+	if heard < o.Responses.Of.Count() && !o.Responses.HintAtStart.Head.Exists() && c.Hints.Table.Find(o.DB, o.Hash, o.Key, &slot) == nil {
 		step.InvariantViolated(4, "a read rests on %d of %d copies, and none of them vouches", heard, o.Responses.Of.Count())
 	}
 }
@@ -45,8 +45,8 @@ func (c *Rounds) assertBasis(o *Op) {
 // assertSettled checks invariant 1 when o ends: a write succeeds only if each replica has acknowledged it
 // or has a hint for it.
 func (c *Rounds) assertSettled(o *Op) {
-	if o.New && o.Fault == fault.OK && o.Confirmed|o.Hinted != c.AllCopies(o.Partition()) && !c.Hints.Flushed(o.DB, o.Head.Version) {
-		step.InvariantViolated(1, "OK for version %v, confirmed by copies %b and noted for %b", o.Head.Version, o.Confirmed, o.Hinted)
+	if o.New && o.Fault == fault.OK && o.Acked|o.Hinted != c.AllCopies(o.Partition()) && !c.Hints.Flushed(o.DB, o.Head.Version) {
+		step.InvariantViolated(1, "OK for version %v, confirmed by copies %b and noted for %b", o.Head.Version, o.Acked, o.Hinted)
 	}
 }
 

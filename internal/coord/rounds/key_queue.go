@@ -54,8 +54,8 @@ func (c *Rounds) Init() {
 // Early correction bypasses the queues, and commands do not wait for it: it only copies existing records.
 
 // Enqueue adds a request to its key's queue. If the key is idle, a round begins immediately.
-func (c *Rounds) Join(r *Request) {
-	o := c.Work.Cell(r.DB, r.Hash, r.Key)
+func (c *Rounds) Enqueue(r *Request) {
+	o := c.Work.ActiveOp(r.DB, r.Hash, r.Key)
 	if o != nil {
 		o.Pending.Push(r)
 		return
@@ -74,7 +74,7 @@ func (c *Rounds) Join(r *Request) {
 // transaction's lock gets its own.
 func (c *Rounds) beginRound(o *Op) {
 	r := o.Pending.First
-	if t, index := r.Txn, r.Place; t != nil {
+	if t, index := r.Txn, r.KeyIndex; t != nil {
 		c.Work.Requests.Release(o.Pending.Pop())
 		c.Txns.lockKey(o, t, index)
 		return
@@ -110,7 +110,7 @@ func (c *Rounds) runCommands(o *Op) {
 	if o.Found.LiveAt(c.Time.Expiry) {
 		found = &o.Found
 	}
-	rec.Buf = Emptied(o.MadeValue)
+	rec.Buf = ResetBuffer(o.NewValue)
 	rec.Begin(found, o.ReadValue)
 	rec.Unread, rec.Used = !o.Read(), o.Responses.Used
 	large := false // the next command creates a value for which no memory is reserved yet
@@ -141,7 +141,7 @@ func (c *Rounds) runCommands(o *Op) {
 		}
 		o.Served.Push(o.Pending.Pop())
 	}
-	o.MadeValue = rec.Buf
+	o.NewValue = rec.Buf
 	live, expiry, value, wrote := rec.Live, rec.Expiry, rec.Value, rec.Writes > 0
 	*rec = command.Record{} // before any reply, which may start another round
 	if large && o.Served.Empty() {
@@ -174,7 +174,7 @@ func (c *Rounds) endRound(o *Op) {
 			continue
 		}
 		if o.Fault == fault.OK {
-			c.RememberAnswer(r, o.resultHead())
+			c.CheckMonotonicRead(r, o.resultHead())
 		}
 		c.Work.Reply(r, o.Fault)
 	}
@@ -194,7 +194,7 @@ func (c *Rounds) rejectQueued(o *Op, k fault.Kind) {
 		case r.Cmd == nil, blind(r) && !noCapacity:
 			return
 		case blind(r) && !c.Hints.Failed:
-			why = fault.NoRoom
+			why = fault.NoSpace
 		}
 		c.Work.Reply(o.Pending.Pop(), why)
 	}
@@ -212,13 +212,13 @@ func (c *Rounds) startNextRound(o *Op) {
 }
 
 // ActiveOp returns the key's current operation, or nil.
-func (c *Work) Cell(db kv.DB, hash kv.Hash, key []byte) *Op {
+func (c *Work) ActiveOp(db kv.DB, hash kv.Hash, key []byte) *Op {
 	for at := c.KeyQueues.bucketOf(hash).first; at != 0; {
 		o := c.Ops.Get(OpID(at - 1))
 		if o.Hash == hash && o.DB == db && string(o.Key) == string(key) {
 			return o
 		}
-		at = o.NextCell
+		at = o.NextInBucket
 	}
 	return nil
 }
@@ -226,7 +226,7 @@ func (c *Work) Cell(db kv.DB, hash kv.Hash, key []byte) *Op {
 // openKeyQueue registers o as its key's operation.
 func (c *Work) openKeyQueue(o *Op) {
 	slot := c.KeyQueues.bucketOf(o.Hash)
-	o.NextCell, slot.first = slot.first, int32(o.ID)+1
+	o.NextInBucket, slot.first = slot.first, int32(o.ID)+1
 	slot.invalidate(fingerprintOf(o.Hash))
 	c.KeyQueues.Live++
 }
@@ -235,9 +235,9 @@ func (c *Work) openKeyQueue(o *Op) {
 func (c *Work) closeKeyQueue(o *Op) {
 	at := &c.KeyQueues.bucketOf(o.Hash).first
 	for *at != int32(o.ID)+1 {
-		at = &c.Ops.Get(OpID(*at - 1)).NextCell
+		at = &c.Ops.Get(OpID(*at - 1)).NextInBucket
 	}
-	*at = o.NextCell
+	*at = o.NextInBucket
 	c.KeyQueues.Live--
 	c.Ops.Release(o)
 }

@@ -78,7 +78,7 @@ func (r *LargeMemory) free(n int64) {
 }
 
 // ResetBuffer returns b truncated for reuse. It returns nil for a large b, which may still have readers.
-func Emptied(b []byte) []byte {
+func ResetBuffer(b []byte) []byte {
 	if cap(b) > wire.LargeValue {
 		return nil
 	}
@@ -87,11 +87,11 @@ func Emptied(b []byte) []byte {
 
 // Retain returns b in memory that outlives the step. A large b that is shared (immutable) is returned as
 // is. Otherwise b is copied to buf.
-func Keep(buf, b []byte, shared bool) []byte {
+func Retain(buf, b []byte, shared bool) []byte {
 	if shared && len(b) > wire.LargeValue {
 		return b
 	}
-	return append(Emptied(buf), b...)
+	return append(ResetBuffer(buf), b...)
 }
 
 // memoryFor returns the bytes that o must reserve for the large record that it found, or that its next
@@ -111,7 +111,7 @@ func (c *Work) memoryFor(o *Op) int64 {
 		return made
 	}
 	for r := o.Pending.First; o.Kind == KindRound && r != nil; r = r.Next {
-		if r.Cmd != nil && r.Cmd.Changes() {
+		if r.Cmd != nil && r.Cmd.ReadModifyWrite() {
 			made = max(made, n+int64(len(r.Arg)))
 			break
 		}
@@ -150,7 +150,7 @@ func (c *Work) createdBytes(r *Request) int64 {
 	if r.Cmd == nil {
 		return 0
 	}
-	if n := r.Cmd.Makes(&r.Args, c.Config.MaxValue); n > wire.LargeValue {
+	if n := r.Cmd.AllocSize(&r.Args, c.Config.MaxValue); n > wire.LargeValue {
 		return n
 	}
 	return 0

@@ -16,7 +16,7 @@ import (
 // allAgree reports whether every replica has this record and no hint contradicts it. This is the fast path
 // of nearly every read.
 func (c *reader) allAgree(o *Op, found *kv.Head) bool {
-	return c.Hints.Table.Len() == 0 && !o.Responses.Then.Head.Exists() && o.Responses.All(found) && !c.Hints.Flushed(o.DB, found.Version)
+	return c.Hints.Table.Len() == 0 && !o.Responses.HintAtStart.Head.Exists() && o.Responses.All(found) && !c.Hints.Flushed(o.DB, found.Version)
 }
 
 // staleCopies returns the replicas that must be sent o.Found, or get a hint for it, before a client sees
@@ -25,11 +25,11 @@ func (c *reader) staleCopies(o *Op) reqtable.Copies {
 	if c.allAgree(o, &o.Found) {
 		return 0
 	}
-	l := o.Responses.Lacking(c.gatherHistoryFacts(o), o.Found)
-	if l.Noted {
+	l := o.Responses.FindStale(c.gatherHistoryFacts(o), o.Found)
+	if l.HintUnsynced {
 		o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 	}
-	if l.Marked {
+	if l.Dirty {
 		c.Hints.Partitions.QueueRepair(o.Partition())
 	}
 	return l.Copies
@@ -110,8 +110,8 @@ func (c *writer) writeBack(o *Op, stale reqtable.Copies) {
 		return
 	}
 	o.Head, o.New = o.Found, false
-	o.Confirmed, o.Synced = o.Responses.Holders(o.Found)
-	o.Confirmed &^= stale
+	o.Acked, o.Synced = o.Responses.Holders(o.Found)
+	o.Acked &^= stale
 	o.Synced &^= stale
 	o.Value = nil
 	if o.Found.Kind == kv.Live {

@@ -20,7 +20,7 @@ type keyChange struct {
 
 // Add records a command's change to a key.
 func (t *Notification) Add(db kv.DB, key []byte, c command.Change) {
-	if c.Matters() {
+	if c.Notifiable() {
 		*t = append(*t, keyChange{Change: c, db: db, key: key})
 	}
 }
@@ -34,7 +34,7 @@ func (r *Request) recordChange(was command.Before, rec *command.Record) {
 }
 
 // AddFlush records that a database was flushed.
-func (t *Notification) Empty(db kv.DB) { *t = append(*t, keyChange{db: db, all: true}) }
+func (t *Notification) AddFlush(db kv.DB) { *t = append(*t, keyChange{db: db, all: true}) }
 
 // publishChanges adds r's changes to the effects. k is the request's outcome.
 func (c *Work) publishChanges(r *Request, k fault.Kind) {

@@ -50,13 +50,13 @@ type Op struct {
 	Gen uint32 // incremented to invalidate outstanding responses
 	copies.Write
 
-	Pending  Queue // requests for the next round: see key_queue.go
-	NextCell int32 // 1 + ID of the next operation in the same bucket of KeyQueues; 0 if none
+	Pending      Queue // requests for the next round: see key_queue.go
+	NextInBucket int32 // 1 + ID of the next operation in the same bucket of KeyQueues; 0 if none
 
 	Round
 
 	ReadValue []byte // the value that was read
-	MadeValue []byte // the value that the commands produced
+	NewValue  []byte // the value that the commands produced
 
 	Responses copies.Responses
 }
@@ -74,9 +74,9 @@ type Round struct {
 	Found kv.Head      // the newest record on the replicas or in the journal
 	Basis copies.Basis // evidence that Found is the newest
 
-	Charged int64 // bytes reserved in LargeMemory
-	Txn     *Txn  // for KindTxn and KindLocked
-	Place   int32 // for KindLocked: index in Txn.Keys
+	Charged  int64 // bytes reserved in LargeMemory
+	Txn      *Txn  // for KindTxn and KindLocked
+	KeyIndex int32 // for KindLocked: index in Txn.Keys
 }
 
 // Read reports whether the replicas were queried in this round.
@@ -102,7 +102,7 @@ func (o *Op) Reset() {
 	if o.Responses.Of != 0 {
 		o.Responses = copies.Responses{}
 	}
-	o.ReadValue, o.MadeValue = recycleBuffer(o.ReadValue), recycleBuffer(o.MadeValue)
+	o.ReadValue, o.NewValue = recycleBuffer(o.ReadValue), recycleBuffer(o.NewValue)
 }
 
 // Slab is the pool of operations.
@@ -151,7 +151,7 @@ func (c *Work) opFor(t *peers.Call) *Op {
 }
 
 // OnResponse implements peers.Caller.
-func (c *Rounds) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
+func (c *Rounds) OnResponse(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	o := c.Work.opFor(t)
 	switch {
 	case o == nil:

@@ -64,7 +64,7 @@ func (c *Queries) sendRequests(r *Request) {
 	}
 	up, slow := c.Peers.Up(r.Partition)
 	// Hints for single keys do not matter here: the listing merges the request table.
-	ask, _ := q.Ask(up, slow, up&^c.Peers.DirtyCopies(r.Partition), lists, false)
+	ask, _ := q.BeginRead(up, slow, up&^c.Peers.DirtyCopies(r.Partition), lists, false)
 	for i := range q.Of.All() {
 		if !ask.Has(i) {
 			continue
@@ -93,7 +93,7 @@ func (c *Queries) requestFor(t *peers.Call) *Request {
 }
 
 // OnResponse implements peers.Caller.
-func (c *Queries) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
+func (c *Queries) OnResponse(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	r := c.requestFor(t)
 	if r == nil {
 		return
@@ -101,24 +101,24 @@ func (c *Queries) Answered(t *peers.Call, s *peers.Server, f *wire.Frame) {
 	q, copy := r.Query, int(t.Copy)
 	switch {
 	case f.Type == wire.ListReply && f.Code != wire.StatusOK:
-		q.Copies[copy].State = copies.Mute
+		q.Copies[copy].State = copies.NoResponse
 	case f.Type == wire.ListReply:
 		q.list.Walk.Fill(copy, f)
-		q.Answer(copy, kv.Head{}, f.NoSync, false)
+		q.RecordResponse(copy, kv.Head{}, f.NoSync, false)
 	case f.Code == wire.StatusOK, f.Code == wire.StatusNone:
-		q.Answer(copy, f.Head, f.NoSync, false)
+		q.RecordResponse(copy, f.Head, f.NoSync, false)
 	default:
-		q.Spoilt(copy, f.Head, f.NoSync)
-		c.Event(step.Event{Kind: step.EventRotten, Server: s.Number, DB: r.DB, Partition: r.Partition})
+		q.RecordCorrupt(copy, f.Head, f.NoSync)
+		c.Event(step.Event{Kind: step.EventCorruptRecord, Server: s.Number, DB: r.DB, Partition: r.Partition})
 	}
 	c.advance(r)
 }
 
 // OnLate implements peers.Caller.
-func (c *Queries) Late(t *peers.Call, s *peers.Server, _ bool) {
+func (c *Queries) OnLate(t *peers.Call, s *peers.Server, _ bool) {
 	r := c.requestFor(t)
 	if r == nil {
-		c.Peers.LetGo(s, t.RequestID)
+		c.Peers.Cancel(s, t.RequestID)
 		return
 	}
 	r.Query.Copies[t.Copy].State = copies.Late
@@ -126,15 +126,15 @@ func (c *Queries) Late(t *peers.Call, s *peers.Server, _ bool) {
 }
 
 // OnTimeout implements peers.Caller.
-func (c *Queries) GiveUp(t *peers.Call, s *peers.Server) {
-	c.Peers.LetGo(s, t.RequestID)
-	c.Gone(t, s)
+func (c *Queries) OnTimeout(t *peers.Call, s *peers.Server) {
+	c.Peers.Cancel(s, t.RequestID)
+	c.OnDisconnect(t, s)
 }
 
 // OnDisconnect implements peers.Caller.
-func (c *Queries) Gone(t *peers.Call, _ *peers.Server) {
+func (c *Queries) OnDisconnect(t *peers.Call, _ *peers.Server) {
 	if r := c.requestFor(t); r != nil {
-		r.Query.Copies[t.Copy].State = copies.Mute
+		r.Query.Copies[t.Copy].State = copies.NoResponse
 		c.advance(r)
 	}
 }
@@ -150,14 +150,14 @@ func (c *Queries) advance(r *Request) {
 		c.finish(r)
 		return
 	}
-	from, silent := q.Heard(kv.Head{})
+	from, silent := q.Classify(kv.Head{})
 	switch {
 	case from != 0: // the others may still have deleted keys
 	case silent == 0:
 		from = c.AllCopies(r.Partition)
 	default:
 		switch v := q.Missing(&copies.Facts{Servers: c.Peers.Of(r.Partition)}); v.Do {
-		case copies.Ask:
+		case copies.Requery:
 			c.sendRequests(r)
 		case copies.Refuse:
 			c.fail(r, v.Fault)
@@ -184,7 +184,7 @@ func (c *Queries) finish(r *Request) {
 }
 
 // ReplyAfterSync replies to a request about the router's own state once the journal has synced waitSeq.
-func (c *Queries) Answer(r *Request, kind command.Kind, reply []byte, waitSeq uint64) {
+func (c *Queries) ReplyAfterSync(r *Request, kind command.Kind, reply []byte, waitSeq uint64) {
 	r.Query, r.Reply = &Query{reply: reply, waitSeq: waitSeq}, command.Reply{Kind: kind}
 	c.finish(r)
 }

@@ -27,7 +27,7 @@ type Request struct {
 
 	Conn          step.ConnID
 	Tag           uint64
-	Born          int64      // admission time, as Now.Mono
+	AdmittedAt    int64      // admission time, as Now.Mono
 	Before        kv.Version // newest version of the key returned to any client before admission
 	Reply         command.Reply
 	Wrote         bool         // the command changed the record
@@ -36,9 +36,9 @@ type Request struct {
 
 	Corrupt reqtable.Copies // for a repair: see copies.Responses
 
-	Txn   *Txn   // the transaction that this request runs, or locks a key for
-	Place int32  // index in Txn.Keys
-	Query *Query // for OpList and OpWhy
+	Txn      *Txn   // the transaction that this request runs, or locks a key for
+	KeyIndex int32  // index in Txn.Keys
+	Query    *Query // for OpList and OpWhy
 
 	barrier *Request // the earliest OpSettled request that waits for this one
 	awaits  int      // for OpSettled: number of requests that it waits for
@@ -105,7 +105,7 @@ type Requests struct {
 
 // AddBarrier makes r, an OpSettled request, wait for all client requests in progress. It skips those that
 // an earlier barrier waits for, because barriers complete in order.
-func (rs *Requests) Settle(r *Request) {
+func (rs *Requests) AddBarrier(r *Request) {
 	rs.Each(func(o *Request) {
 		if o.used && o.barrier == nil && o.Op < step.OpServers && (o.Op != step.OpCommand || o.Cmd != nil) {
 			o.barrier = r
@@ -116,7 +116,7 @@ func (rs *Requests) Settle(r *Request) {
 }
 
 // PopBarrier removes and returns the oldest OpSettled request if it is complete, or else returns nil.
-func (rs *Requests) Settled() *Request {
+func (rs *Requests) PopBarrier() *Request {
 	if rs.barriers.Empty() || rs.barriers.First.awaits > 0 {
 		return nil
 	}
@@ -141,15 +141,15 @@ func (rs *Requests) Release(r *Request) {
 }
 
 // NewRequest creates a request from an input.
-func (c *Work) Take(in *step.Input) *Request {
+func (c *Work) NewRequest(in *step.Input) *Request {
 	r := c.Requests.Alloc()
 	r.Op, r.Cmd, r.DB, r.Conn, r.Tag, r.N = in.Op, in.Cmd, in.DB, in.Conn, in.Tag, in.N
-	r.Key, r.Arg = append(r.Key[:0], in.Key...), Keep(r.Arg, in.Value, in.Shared)
-	r.Args = command.Args{Flags: in.Flags | c.Effects.NotifyFlags, N: in.N, M: in.M, Value: r.Arg, Refusal: in.Refusal}
+	r.Key, r.Arg = append(r.Key[:0], in.Key...), Retain(r.Arg, in.Value, in.Shared)
+	r.Args = command.Args{Flags: in.Flags | c.Effects.NotifyFlags, N: in.N, M: in.M, Value: r.Arg, DeferredError: in.Refusal}
 	r.Hash = kv.HashKey(r.DB, r.Key)
 	r.Partition = r.Hash.Partition()
-	r.Born = c.Time.LastMono
-	c.Latest.Begins(r)
+	r.AdmittedAt = c.Time.LastMono
+	c.RecentVersions.SetBefore(r)
 	if r.Cmd == command.Evict {
 		c.Requests.Evicting++
 	}
@@ -180,7 +180,7 @@ func (c *Work) Reply(r *Request, k fault.Kind) {
 	switch b := r.Reply.Bytes; {
 	case k != fault.OK:
 		out = step.Reply{Code: step.ReplyFault, Fault: k, Conn: r.Conn, Tag: r.Tag}
-		if k == fault.NoRoom {
+		if k == fault.NoSpace {
 			full := c.Peers.FullOf(r.Partition)
 			if r.Txn != nil { // multi-key request
 				full = c.Peers.Full()
@@ -198,8 +198,8 @@ func (c *Work) Reply(r *Request, k fault.Kind) {
 	out.Bytes = step.Range{From: from, To: uint32(len(c.Effects.Bytes))}
 	c.Effects.Replies = append(c.Effects.Replies, out)
 	// Large values are always slow and cache hits take no time, so neither shows the impact of repairs.
-	if took := c.Time.LastMono - r.Born; took > 0 && r.Op == step.OpCommand && len(r.Arg) <= wire.LargeValue && len(r.Reply.Bytes) <= wire.LargeValue {
-		c.Effort.Throttle.observe(took)
+	if took := c.Time.LastMono - r.AdmittedAt; took > 0 && r.Op == step.OpCommand && len(r.Arg) <= wire.LargeValue && len(r.Reply.Bytes) <= wire.LargeValue {
+		c.RepairThrottle.Throttle.observe(took)
 	}
 	c.Requests.Release(r)
 }
@@ -210,14 +210,14 @@ const recentVersionSlots = 1 << 10
 // RecentVersions holds the newest version returned to clients for some recent keys, to check invariant 2.
 // It stores the DB because short keys of different databases can share a hash: XXH3 combines keys of up to
 // three bytes with the database by XOR.
-type Latest [recentVersionSlots]struct {
+type RecentVersions [recentVersionSlots]struct {
 	Hash    kv.Hash
 	Version kv.Version
 	DB      kv.DB
 }
 
 // SetBefore sets r.Before for a new request.
-func (a *Latest) Begins(r *Request) {
+func (a *RecentVersions) SetBefore(r *Request) {
 	if e := &a[r.Hash%recentVersionSlots]; e.Hash == r.Hash && e.DB == r.DB {
 		r.Before = e.Version
 	}

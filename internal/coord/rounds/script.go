@@ -29,9 +29,9 @@ type scriptStore struct {
 
 func (c *Txns) runScript(t *Txn, script command.Script) (reply command.Reply, refusal string) {
 	s := scriptStore{c: c, t: t}
-	makes := t.Makes
+	makes := t.CreatedBytes
 	reply, refusal = script.Run(&s)
-	t.Makes, t.Env.Took = makes, t.Env.Took+script.Took()
+	t.CreatedBytes, t.Env.Cost = makes, t.Env.Cost+script.Cost()
 	if s.refusal != "" {
 		refusal = s.refusal
 	}
@@ -41,12 +41,12 @@ func (c *Txns) runScript(t *Txn, script command.Script) (reply command.Reply, re
 // Do implements command.Store.
 func (s *scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply command.Reply, size int) {
 	var a command.Args
-	text := do.Read(argv, &a, s.Databases())
+	text := do.ParseArgs(argv, &a, s.Databases())
 	if text == "" {
 		var from step.Statement
 		if from, text = step.NewStatement(do, argv, &a, db); text == "" {
 			p := s.t.Add(&from, true)
-			if s.t.Makes > maxTxnBytes {
+			if s.t.CreatedBytes > maxTxnBytes {
 				s.refusal = errValuesTooLarge
 				return command.Reply{Kind: command.Error, Text: errValuesTooLarge}, 0
 			}
@@ -61,7 +61,7 @@ func (s *scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply co
 }
 
 // Empty implements command.Store.
-func (s *scriptStore) Empty(db kv.DB) { s.t.Empty(db) }
+func (s *scriptStore) Empty(db kv.DB) { s.t.Flush(db) }
 
 // Databases implements command.Store.
 func (s *scriptStore) Databases() int { return len(s.c.Hints.Flushes) }
@@ -71,7 +71,7 @@ func (s *scriptStore) Wall() int64 { return s.t.Env.ToWall(s.t.Env.Now) }
 
 // restart reruns a transaction from the locking phase, for example because it needs more keys.
 func (c *Txns) restart(t *Txn, lead *Op) {
-	t.Emptied = nil
+	t.FlushedDBs = nil
 	switch {
 	case t.Runs >= maxRuns, len(t.Keys) > step.MaxKeys:
 		lead.Served.First.Reply = command.Reply{Kind: command.Error, Text: errNewKeys}
@@ -86,5 +86,5 @@ func (c *Txns) restart(t *Txn, lead *Op) {
 	c.Work.FreeMemory(lead)
 	c.Work.Memory.Admit()
 	t.Release()
-	c.StartTogether(lead, t)
+	c.StartTxn(lead, t)
 }

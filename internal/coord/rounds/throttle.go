@@ -104,7 +104,7 @@ type RepairThrottle struct {
 }
 
 // NewRepairThrottle returns a throttle that allows at most maxLimit keys.
-func NewEffort(maxLimit int) RepairThrottle {
+func NewRepairThrottle(maxLimit int) RepairThrottle {
 	return RepairThrottle{Throttle: newThrottle(maxLimit), Share: maxLimit}
 }
 

@@ -17,7 +17,7 @@ func runIntervals(t *Throttle, now int64, n int, operations int, nanos int64, re
 	return now
 }
 
-func TestGrowsToTheMostWithoutTraffic(t *testing.T) {
+func TestGrowsToMaxWithoutTraffic(t *testing.T) {
 	th := newThrottle(4096)
 	runIntervals(&th, 0, 5, 0, 0, true)
 	if th.Limit() != 4096 {
@@ -50,7 +50,7 @@ func TestLiveTrafficWinsButRepairNeverStops(t *testing.T) {
 	}
 }
 
-func TestRisesSlowlyToWhatWasTooMuch(t *testing.T) {
+func TestGrowsSlowlyNearDegradedLimit(t *testing.T) {
 	th := newThrottle(4096)
 	now := runIntervals(&th, 0, 50, 100, 2*ms, false)
 	for th.Limit() < 256 {
@@ -81,7 +81,7 @@ func TestASlowDiskIsNoReasonToStop(t *testing.T) {
 	}
 }
 
-func TestABurstIsNotWhatClientsAreUsedTo(t *testing.T) {
+func TestBurstDoesNotRaiseBaseline(t *testing.T) {
 	th := newThrottle(4096)
 	now := runIntervals(&th, 0, 50, 100, 2*ms, false)
 	now = runIntervals(&th, now, 20, 100, 50*ms, false)
@@ -92,7 +92,7 @@ func TestABurstIsNotWhatClientsAreUsedTo(t *testing.T) {
 	}
 }
 
-func TestBeginsAnewWhenIdle(t *testing.T) {
+func TestResetsWhenIdle(t *testing.T) {
 	th := newThrottle(4096)
 	now := runIntervals(&th, 0, 50, 0, 0, true)
 	runIntervals(&th, now, 1, 0, 0, false)
@@ -101,7 +101,7 @@ func TestBeginsAnewWhenIdle(t *testing.T) {
 	}
 }
 
-func TestOneThatHangsIsNoReasonToShrink(t *testing.T) {
+func TestHungOperationDoesNotLowerLimit(t *testing.T) {
 	th := newThrottle(4096)
 	now := runIntervals(&th, 0, 50, 100, 2*ms, false)
 	for range 50 {
@@ -113,7 +113,7 @@ func TestOneThatHangsIsNoReasonToShrink(t *testing.T) {
 	}
 }
 
-func TestSmallMost(t *testing.T) {
+func TestSmallMaxLimit(t *testing.T) {
 	th := newThrottle(1)
 	now := runIntervals(&th, 0, 10, 0, 0, true)
 	runIntervals(&th, now, 10, 100, 1000*ms, true)

@@ -10,16 +10,16 @@ import (
 // become slow, it does so only if another replica accepts the record. A read continues if the other
 // replicas suffice, and otherwise keeps waiting. A repair blocks clients of its key, so it ends and is
 // retried later.
-func (c *Rounds) Late(t *peers.Call, s *peers.Server, expired bool) {
+func (c *Rounds) OnLate(t *peers.Call, s *peers.Server, expired bool) {
 	o := c.Work.opFor(t)
 	switch {
 	case o == nil:
-		c.Peers.LetGo(s, t.RequestID)
+		c.Peers.Cancel(s, t.RequestID)
 	case !expired && o.Phase == PhaseSettle && !c.writes.otherCopyAccepts(o, int(t.Copy)):
 	case o.Repair():
-		c.GiveUp(t, s)
+		c.OnTimeout(t, s)
 	case o.Phase == PhaseSettle:
-		c.Peers.LetGo(s, t.RequestID)
+		c.Peers.Cancel(s, t.RequestID)
 		c.writes.handleApplyFailure(o, int(t.Copy))
 	default:
 		c.reads.handleLateRead(o, int(t.Copy))
@@ -28,23 +28,23 @@ func (c *Rounds) Late(t *peers.Call, s *peers.Server, expired bool) {
 
 // otherCopyAccepts reports whether another replica has acknowledged o's record, or is about to.
 func (c *writer) otherCopyAccepts(o *Op, copy int) bool {
-	if o.Confirmed&^(1<<copy) != 0 {
+	if o.Acked&^(1<<copy) != 0 {
 		return true
 	}
 	return c.Peers.AnyFast(o.Partition(), o.Waiting&^(1<<copy))
 }
 
 // OnTimeout implements peers.Caller. The operation continues as if the server had disconnected.
-func (c *Rounds) GiveUp(t *peers.Call, s *peers.Server) {
-	c.Peers.LetGo(s, t.RequestID)
+func (c *Rounds) OnTimeout(t *peers.Call, s *peers.Server) {
+	c.Peers.Cancel(s, t.RequestID)
 	if o := c.Work.opFor(t); o != nil && o.Phase == PhaseFetch {
 		o.Responses.Copies[t.Copy].Hung = true
 	}
-	c.Gone(t, s)
+	c.OnDisconnect(t, s)
 }
 
 // OnDisconnect implements peers.Caller.
-func (c *Rounds) Gone(t *peers.Call, _ *peers.Server) {
+func (c *Rounds) OnDisconnect(t *peers.Call, _ *peers.Server) {
 	o := c.Work.opFor(t)
 	switch {
 	case o == nil:
@@ -57,7 +57,7 @@ func (c *Rounds) Gone(t *peers.Call, _ *peers.Server) {
 
 // ResumeSynced resumes the waiters whose journal rows are synced. They keep waiting while the router may
 // have been replaced.
-func (c *Rounds) Wake() {
+func (c *Rounds) ResumeSynced() {
 	for !c.Peers.Doubt.On {
 		from, ok := c.Work.popSynced(c.Journal.Synced)
 		if !ok {
@@ -69,9 +69,9 @@ func (c *Rounds) Wake() {
 
 // FailUnconfirmed fails the finished requests that are held back because the router may have been replaced.
 // Repairs, which have no client, and writes that still have to be sent after their hint's sync continue.
-func (c *Rounds) WakeDoubted() {
+func (c *Rounds) FailUnconfirmed() {
 	for from, ok := c.Work.popSynced(c.Journal.Synced); ok; from, ok = c.Work.popSynced(c.Journal.Synced) {
-		c.resume(from, fault.Doubt)
+		c.resume(from, fault.MaybeReplaced)
 	}
 }
 
@@ -89,12 +89,12 @@ func (c *Rounds) JournalFailed() {
 
 // resume continues a journal waiter. k is the error for its clients, or fault.OK.
 func (c *Rounds) resume(from peers.From, k fault.Kind) {
-	if from.Asker() == peers.ByQuery {
+	if from.Caller() == peers.ByQuery {
 		c.Work.Reply(c.Work.Requests.Get(from.Number()), k)
 		return
 	}
 	o := c.Work.Ops.Get(OpID(from.Number()))
-	switch goesOn := k == fault.Doubt && (o.Repair() || o.Phase == PhaseHintSync); {
+	switch goesOn := k == fault.MaybeReplaced && (o.Repair() || o.Phase == PhaseHintSync); {
 	case k != fault.OK && !goesOn:
 		c.fail(o, k)
 	case o.Phase == PhaseHintSync:

@@ -44,7 +44,7 @@ type Txns struct {
 // lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
 // hold them. Rounds implements it.
 type lockManager interface {
-	Join(r *Request)
+	Enqueue(r *Request)
 	WaitMemory(o *Op) bool
 	finishRead(o *Op)
 	finish(o *Op)
@@ -56,7 +56,7 @@ type lockManager interface {
 const maxTxnBytes = 64 << 20
 
 // StartTxn adds a transaction to the queues of all its keys at once.
-func (c *Txns) StartTogether(lead *Op, t *Txn) {
+func (c *Txns) StartTxn(lead *Op, t *Txn) {
 	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
 	if t.Left == 0 {
 		c.runTxn(t)
@@ -67,21 +67,21 @@ func (c *Txns) StartTogether(lead *Op, t *Txn) {
 		r := c.Work.Requests.Alloc()
 		r.Op, r.DB, r.Hash, r.Partition = step.OpCommand, h.DB, h.Hash, h.Hash.Partition()
 		r.Key = append(r.Key[:0], h.Key...)
-		r.Txn, r.Place = t, int32(i)
-		c.rounds.Join(r)
+		r.Txn, r.KeyIndex = t, int32(i)
+		c.rounds.Enqueue(r)
 	}
 }
 
 // lockKey is called when t reaches the front of a key's queue. It reads the record if the commands need it.
 // index is the key's position in t.Keys.
 func (c *Txns) lockKey(o *Op, t *Txn, index int32) {
-	o.Kind, o.Txn, o.Place = KindLocked, t, index
+	o.Kind, o.Txn, o.KeyIndex = KindLocked, t, index
 	h := &t.Keys[index]
 	h.Op = o.ID
 	switch {
 	case t.Lead == noOp:
 		c.unlockKey(o)
-	case h.Needs == command.Nothing && !c.Peers.AnyTight(o.Partition()):
+	case h.Needs == command.Nothing && !c.Peers.AnyLowOnCapacity(o.Partition()):
 		c.keyReady(o)
 	default:
 		c.reads.startRead(o)
@@ -115,7 +115,7 @@ func (c *Txns) runTxn(t *Txn) {
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.Phase = PhaseLocked
 	r := lead.Served.First
-	if t.Makes > maxTxnBytes {
+	if t.CreatedBytes > maxTxnBytes {
 		r.Reply = command.Reply{Kind: command.Error, Text: errValuesTooLarge}
 		c.rounds.finish(lead)
 		return
@@ -136,12 +136,12 @@ func (c *Txns) runTxn(t *Txn) {
 		return
 	}
 	if refusal != "" {
-		t.Emptied = nil
+		t.FlushedDBs = nil
 		r.Reply = command.Reply{Kind: command.Error, Text: refusal}
 		c.rounds.finish(lead)
 		return
 	}
-	r.Reply, r.Notifications = reply, t.Told
+	r.Reply, r.Notifications = reply, t.Notifications
 	c.commit(t, lead)
 }
 
@@ -171,7 +171,7 @@ func (c *Txns) runStatements(t *Txn, r *Request) (reply command.Reply, refusal s
 		t.Env = c.Env()
 	}
 	t.Runs++
-	t.Emptied, t.Told = t.Emptied[:0], t.Told[:0]
+	t.FlushedDBs, t.Notifications = t.FlushedDBs[:0], t.Notifications[:0]
 	if t.Watched && c.Work.Watches.touched(r.Conn, c.Time.Expiry) {
 		return command.Reply{Kind: command.Nil}, ""
 	}
@@ -195,10 +195,10 @@ func (c *Txns) runEach(t *Txn, r *Request) (reply command.Reply, refusal string)
 			}
 		case p.DB == step.AllDatabases:
 			for db := range c.Hints.Flushes {
-				t.Empty(kv.DB(db))
+				t.Flush(kv.DB(db))
 			}
 		default:
-			t.Empty(p.DB)
+			t.Flush(p.DB)
 		}
 		if r.Op != step.OpExec || refusal != "" {
 			return reply, refusal
@@ -262,7 +262,7 @@ func (c *Txns) touchWatchers(t *Txn) {
 // all records or none.
 func (c *Txns) commit(t *Txn, lead *Op) {
 	k := c.reserveCapacity(t)
-	if len(t.Emptied) > 0 && c.Failed {
+	if len(t.FlushedDBs) > 0 && c.Failed {
 		k = fault.Busy
 	}
 	if k != fault.OK {
@@ -276,14 +276,14 @@ func (c *Txns) commit(t *Txn, lead *Op) {
 		if rec, o := &t.Keys[i].Record, c.Work.Ops.Get(t.Keys[i].Op); c.needsWrite(o, rec) {
 			// COPY's value aliases the source key's buffer, and that key may be unlocked before this one is
 			// sent.
-			o.MadeValue = Keep(o.MadeValue, rec.Value, true)
-			o.Head, o.Value = headOf(rec), o.MadeValue
+			o.NewValue = Retain(o.NewValue, rec.Value, true)
+			o.Head, o.Value = headOf(rec), o.NewValue
 			writes = append(writes, o)
 		}
 	}
-	flushes := t.Emptied
+	flushes := t.FlushedDBs
 	t.Ran, t.Left, lead.MaybeSent = true, len(t.Keys), len(writes)+len(flushes) > 0
-	for _, next := range t.Joined {
+	for _, next := range t.Batched {
 		o := c.Work.Ops.Get(next.Lead)
 		o.MaybeSent = lead.MaybeSent && next.wrote()
 	}
@@ -330,14 +330,14 @@ func (c *Txns) involvesOtherKeys(t *Txn) bool {
 	watchesOthers := func(s *Txn) bool {
 		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, &t.Keys[0])
 	}
-	return len(t.Keys) > 1 || watchesOthers(t) || slices.ContainsFunc(t.Joined, watchesOthers)
+	return len(t.Keys) > 1 || watchesOthers(t) || slices.ContainsFunc(t.Batched, watchesOthers)
 }
 
 // fetchLargeValues fetches the large values that t needs, and reports whether t must wait. It reserves
 // memory for all of them first, because two transactions with partial reservations could deadlock.
 func (c *Txns) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
 	var missing []*Op
-	t.Large = t.Makes
+	t.Large = t.CreatedBytes
 	for i := range t.Keys {
 		o := c.Work.Ops.Get(t.Keys[i].Op)
 		if o.Read() && c.reads.lacksValue(o) {
@@ -367,7 +367,7 @@ func (c *Txns) endKey(o *Op) {
 	if t.Lead == noOp {
 		return
 	}
-	t.Keys[o.Place].Op = noOp
+	t.Keys[o.KeyIndex].Op = noOp
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.WaitSeq = max(lead.WaitSeq, o.WaitSeq)
 	switch {
@@ -398,8 +398,8 @@ func (c *Txns) endTxn(lead *Op) {
 	t := lead.Txn
 	t.Lead = noOp
 	if lead.Fault == fault.OK {
-		for _, db := range t.Emptied {
-			c.Hints.TellFlush(db)
+		for _, db := range t.FlushedDBs {
+			c.Hints.BroadcastFlush(db)
 		}
 	}
 	if r := lead.Served.First; r.Op == step.OpExec {

@@ -31,7 +31,7 @@ const maxBatchCost = 500_000
 
 // totalCost estimates how long t and its reply occupy the core, in the unit of Statement.cost.
 func (t *Txn) totalCost(reply *command.Reply) int64 {
-	return 1_000 + t.cost + t.Env.Took + int64(len(reply.Bytes))/128
+	return 1_000 + t.cost + t.Env.Cost + int64(len(reply.Bytes))/128
 }
 
 // buildBatch adds waiting transactions to t, which has run. Each addition may bring further candidates to
@@ -70,13 +70,13 @@ func (c *Txns) holder(h *LockedKey) *Op {
 	if h.Op != noOp {
 		return c.Work.Ops.Get(h.Op)
 	}
-	return c.Work.Cell(h.DB, h.Hash, h.Key)
+	return c.Work.ActiveOp(h.DB, h.Hash, h.Key)
 }
 
 // canLeadBatch reports whether other transactions may join t, which requires that t can no longer fail on
 // its own.
 func (c *Txns) canLeadBatch(t *Txn) bool {
-	if len(t.Emptied) > 0 || c.Failed {
+	if len(t.FlushedDBs) > 0 || c.Failed {
 		return false
 	}
 	for i := range t.Keys {
@@ -90,7 +90,7 @@ func (c *Txns) canLeadBatch(t *Txn) bool {
 // canJoin reports whether next waits only for keys of t, has read enough of all its records, and costs at
 // most left.
 func (c *Txns) canJoin(t, next *Txn, left int64) bool {
-	if next.Lead == noOp || next.Makes > 0 || next.totalCost(&command.Reply{}) > left {
+	if next.Lead == noOp || next.CreatedBytes > 0 || next.totalCost(&command.Reply{}) > left {
 		return false
 	}
 	for i := range next.Keys {
@@ -106,7 +106,7 @@ func (c *Txns) canJoin(t, next *Txn, left int64) bool {
 		case o.Txn != t || o.Pending.Empty() || o.Pending.First.Txn != next:
 			return false
 		default:
-			k := &t.Keys[o.Place]
+			k := &t.Keys[o.KeyIndex]
 			if k.Needs < h.Needs && k.Record.Writes == 0 || k.Record.Length > wire.LargeValue {
 				return false
 			}
@@ -122,31 +122,31 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 		if h := &next.Keys[i]; h.Op != noOp {
 			c.beginRecord(h)
 		} else {
-			h.Record, h.Undone = t.Keys[c.holder(h).Place].Record.Fork(), false
+			h.Record, h.Undone = t.Keys[c.holder(h).KeyIndex].Record.Fork(), false
 		}
 	}
 	reply, refusal := c.runStatements(next, r)
-	if next.wrote() && !t.wrote() || refusal != "" || len(next.Keys) > n || len(next.Emptied) > 0 || !c.fitsUnreserved(next) {
-		next.Emptied = nil
+	if next.wrote() && !t.wrote() || refusal != "" || len(next.Keys) > n || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
+		next.FlushedDBs = nil
 		return false
 	}
-	r.Reply, r.Notifications = reply, next.Told
+	r.Reply, r.Notifications = reply, next.Notifications
 	c.touchWatchers(next)
 	for i := range next.Keys {
 		h := &next.Keys[i]
 		o := c.holder(h)
 		if h.Op != noOp {
-			o.Txn, o.Place = t, int32(len(t.Keys))
+			o.Txn, o.KeyIndex = t, int32(len(t.Keys))
 			t.Keys = append(t.Keys, *h)
 			h.Op = noOp
 			continue
 		}
 		c.Work.Requests.Release(o.Pending.Pop())
 		if h.Record.Writes > 0 {
-			t.Keys[o.Place].Record = h.Record
+			t.Keys[o.KeyIndex].Record = h.Record
 		}
 	}
-	t.Joined = append(t.Joined, next)
+	t.Batched = append(t.Batched, next)
 	c.Batched++
 	return true
 }
@@ -165,8 +165,8 @@ func (c *Txns) fitsUnreserved(t *Txn) bool {
 
 // endBatch completes the transactions batched with t, whose outcome is k.
 func (c *Txns) endBatch(t *Txn, k fault.Kind) {
-	joined := t.Joined
-	t.Joined = nil
+	joined := t.Batched
+	t.Batched = nil
 	for _, next := range joined {
 		o := c.Work.Ops.Get(next.Lead)
 		switch {

@@ -12,24 +12,24 @@ import (
 
 // Txn is a transaction in progress: a multi-key command, a MULTI/EXEC block or a script.
 type Txn struct {
-	Lead       OpID // the operation that replies; noOp before the start and after the end
-	Watched    bool // the client watches keys: see Watches
-	Statements []Statement
-	Keys       []LockedKey // without duplicates
-	Left       int         // keys still to be locked, fetched or written
-	Fault      fault.Kind  // set if a key fails after the first write
-	Makes      int64       // bytes of values created from short arguments
-	Large      int64       // bytes of LargeMemory needed
-	Admitted   bool        // that memory is reserved
+	Lead         OpID // the operation that replies; noOp before the start and after the end
+	Watched      bool // the client watches keys: see Watches
+	Statements   []Statement
+	Keys         []LockedKey // without duplicates
+	Left         int         // keys still to be locked, fetched or written
+	Fault        fault.Kind  // set if a key fails after the first write
+	CreatedBytes int64       // bytes of values created from short arguments
+	Large        int64       // bytes of LargeMemory needed
+	Admitted     bool        // that memory is reserved
 
-	Ran     bool         // the final run is over; only the writes remain
-	Env     command.Env  // the time of the first run, which reruns reuse
-	Runs    int          // number of runs
-	Emptied []kv.DB      // databases that the statements flushed
-	Told    Notification // changes to publish, if notifications are enabled
+	Ran           bool         // the final run is over; only the writes remain
+	Env           command.Env  // the time of the first run, which reruns reuse
+	Runs          int          // number of runs
+	FlushedDBs    []kv.DB      // databases that the statements flushed
+	Notifications Notification // changes to publish, if notifications are enabled
 
-	Joined []*Txn // transactions batched with this one
-	cost   int64  // sum of Statement.cost
+	Batched []*Txn // transactions batched with this one
+	cost    int64  // sum of Statement.cost
 
 	needs       command.Needs  // the minimum to read of every key
 	keyIndexes  map[string]int // index in Keys, by database and key
@@ -71,7 +71,7 @@ type LockedKey struct {
 
 // NewTxn creates a transaction from a client request. It copies the input, which is valid only during the
 // call. notifyFlags is Effects.NotifyFlags.
-func NewTogether(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
+func NewTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
 	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), keyIndexes: map[string]int{}, maxValue: maxValue, notifyFlags: notifyFlags}
 	if slices.ContainsFunc(in.Statements, func(p step.Statement) bool { return p.Script != nil }) {
 		t.needs = command.Value // a script's accesses are unpredictable
@@ -80,8 +80,8 @@ func NewTogether(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn 
 		t.Statements[i] = t.Add(&in.Statements[i], in.Shared)
 		t.cost += t.Statements[i].cost()
 	}
-	if t.Makes <= wire.LargeValue {
-		t.Makes = 0 // too small to reserve
+	if t.CreatedBytes <= wire.LargeValue {
+		t.CreatedBytes = 0 // too small to reserve
 	}
 	return t
 }
@@ -94,20 +94,20 @@ func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 		at := t.keyIndex(from.DBs[i], key)
 		p.Keys = append(p.Keys, at)
 		h := &t.Keys[at]
-		h.Uses = h.Uses || from.Cmd == nil || !from.Cmd.Peeks
+		h.Uses = h.Uses || from.Cmd == nil || !from.Cmd.NoTouch
 		if from.Cmd == nil {
 			continue
 		}
 		a := from.Args[i]
 		a.Flags |= t.notifyFlags
-		a.Value = Keep(nil, a.Value, shared)
+		a.Value = Retain(nil, a.Value, shared)
 		p.Args = append(p.Args, a)
-		t.Makes += from.Cmd.Makes(&a, t.maxValue)
+		t.CreatedBytes += from.Cmd.AllocSize(&a, t.maxValue)
 		needs := from.Cmd.NeedsOf(&a)
 		if !h.set {
 			h.Needs = max(h.Needs, needs)
 		}
-		h.set = h.set || from.Cmd.All == nil && needs == command.Nothing
+		h.set = h.set || from.Cmd.RunAll == nil && needs == command.Nothing
 	}
 	return p
 }
@@ -125,11 +125,11 @@ func (t *Txn) keyIndex(db kv.DB, key []byte) int {
 }
 
 // Flush applies a FLUSHDB statement to the transaction's records.
-func (t *Txn) Empty(db kv.DB) {
-	if !slices.Contains(t.Emptied, db) {
-		t.Emptied = append(t.Emptied, db)
+func (t *Txn) Flush(db kv.DB) {
+	if !slices.Contains(t.FlushedDBs, db) {
+		t.FlushedDBs = append(t.FlushedDBs, db)
 	}
-	t.Told.Empty(db)
+	t.Notifications.AddFlush(db)
 	for i := range t.Keys {
 		if h := &t.Keys[i]; h.DB == db {
 			h.Undone = h.Undone || h.Record.Writes > 0
@@ -145,7 +145,7 @@ func (t *Txn) Do(p *Statement, rs []*command.Record) command.Reply {
 	}
 	return p.Do.Do(rs, p.Args, &t.Env, func(key int, c command.Change) {
 		h := &t.Keys[p.Keys[key]]
-		t.Told.Add(h.DB, h.Key, c)
+		t.Notifications.Add(h.DB, h.Key, c)
 	})
 }
 

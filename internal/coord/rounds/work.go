@@ -16,22 +16,22 @@ type Work struct {
 	Journal *rows.Journal
 	Peers   *peers.Peers
 
-	Requests  Requests
-	Ops       Slab
-	KeyQueues KeyQueues
-	Watches   Watches
-	Latest    Latest
-	Hot       Hot
+	Requests       Requests
+	Ops            Slab
+	KeyQueues      KeyQueues
+	Watches        Watches
+	RecentVersions RecentVersions
+	Hot            HotCache
 
-	Parked Parked
-	Memory LargeMemory
-	Effort RepairThrottle
+	Parked         Parked
+	Memory         LargeMemory
+	RepairThrottle RepairThrottle
 }
 
 // ResetReadHistory forgets which versions clients have seen. Call it when newest records may have been
 // lost, so that returning an older one does not violate invariant 2.
-func (c *Work) ForgetAnswers() {
-	c.Latest = Latest{}
+func (c *Work) ResetReadHistory() {
+	c.RecentVersions = RecentVersions{}
 	clear(c.Hot.values)
 	c.Requests.Each(func(r *Request) { r.Before = kv.Version{} })
 }
@@ -49,7 +49,7 @@ func (c *Work) wantsValue(o *Op) bool {
 		}
 		return false
 	case KindLocked:
-		return o.Txn.Keys[o.Place].Needs == command.Value
+		return o.Txn.Keys[o.KeyIndex].Needs == command.Value
 	}
 	return false
 }
@@ -59,12 +59,12 @@ func (c *Work) countsAsAccess(o *Op) bool {
 	switch o.Kind {
 	case KindRound:
 		for r := o.Pending.First; r != nil && r.Cmd != nil; r = r.Next {
-			if !r.Cmd.Peeks {
+			if !r.Cmd.NoTouch {
 				return true
 			}
 		}
 	case KindLocked:
-		return o.Txn.Keys[o.Place].Uses
+		return o.Txn.Keys[o.KeyIndex].Uses
 	}
 	return false
 }
@@ -77,7 +77,7 @@ func (c *Work) requeueServed(o *Op) {
 
 // FailAll fails every request with k, or with fault.Unknown if its write may have been sent or its flush
 // has started. It also invalidates all client-side caches, which get no further notifications.
-func (c *Work) GiveUpAll(k fault.Kind) {
+func (c *Work) FailAll(k fault.Kind) {
 	c.Effects.Changes = append(c.Effects.Changes, step.Change{Before: len(c.Effects.Replies), DB: step.AllDatabases, All: true, Doubtful: true})
 	c.Ops.Each(func(o *Op) {
 		for r := o.Served.First; o.Kind != KindNone && r != nil; r = r.Next {
@@ -100,7 +100,7 @@ func (c *Work) GiveUpAll(k fault.Kind) {
 // Abandon fails every request with k and resets all state. Watches are dropped too, because another router
 // may write the watched keys. Replies that are being sent remain charged to Memory.
 func (c *Work) Abandon(k fault.Kind) {
-	c.GiveUpAll(k)
+	c.FailAll(k)
 	c.Ops.Each(func(o *Op) {
 		if o.Kind != KindNone {
 			o.Pending = Queue{}
@@ -108,7 +108,7 @@ func (c *Work) Abandon(k fault.Kind) {
 		}
 	})
 	memory := LargeMemory{Limit: c.Memory.Limit, Used: c.Memory.Handed, Handed: c.Memory.Handed}
-	*c = Work{Base: c.Base, Journal: c.Journal, Peers: c.Peers, Ops: c.Ops, Memory: memory, Effort: c.Effort}
+	*c = Work{Base: c.Base, Journal: c.Journal, Peers: c.Peers, Ops: c.Ops, Memory: memory, RepairThrottle: c.RepairThrottle}
 }
 
 // park makes a waiter wait until the journal has synced *seq. Waiters leave in FIFO order, so *seq may be
@@ -123,7 +123,7 @@ func (c *Work) park(from peers.From, seq *uint64) {
 // waitSeqOf returns the journal sequence that a waiter needs. It may rise during the wait: see
 // hints.Hints.DiscardAcks.
 func (c *Work) waitSeqOf(from peers.From) *uint64 {
-	if from.Asker() == peers.ByQuery {
+	if from.Caller() == peers.ByQuery {
 		return &c.Requests.Get(from.Number()).Query.waitSeq
 	}
 	return &c.Ops.Get(OpID(from.Number())).WaitSeq

@@ -13,11 +13,11 @@ import (
 type Journal struct {
 	*step.Base
 
-	Seq     uint64 // sequence of the latest operation; each write or delete has one
-	Synced  uint64 // all operations up to this number are on disk
-	Room    int64  // free disk space, in bytes
-	emitted bool   // the current step has operations
-	Durable Meta   // the latest meta row that is on disk
+	Seq       uint64 // sequence of the latest operation; each write or delete has one
+	Synced    uint64 // all operations up to this number are on disk
+	FreeSpace int64  // free disk space, in bytes
+	emitted   bool   // the current step has operations
+	Durable   Meta   // the latest meta row that is on disk
 
 	// Scratch buffers for keys, rows and numbers.
 	keyBuf, RowBuf, NumBuf []byte
@@ -32,12 +32,12 @@ const Running = math.MaxUint64
 type Meta struct {
 	Ceiling    uint64 // no higher Seq was assigned; Running until a clean shutdown
 	Settled    uint64 // all versions up to this Seq are settled
-	Mark       int64  // expiry time, in Unix milliseconds
+	ExpiryTime int64  // expiry time, in Unix milliseconds
 	Generation uint64 // of the latest dirty flag
 	// Seq is this row's own journal sequence. Servers learn it only once it is on disk, so after a crash
 	// the journal is never behind their view of it.
-	Seq   uint64
-	Apart int64 // wall clock minus expiry time, in milliseconds
+	Seq        uint64
+	WallOffset int64 // wall clock minus expiry time, in milliseconds
 }
 
 // Put writes a row whose value is the concatenation of parts. It copies the key and the parts.
@@ -74,7 +74,7 @@ func (c *Journal) emit(op step.JournalOp) {
 	if c.Failed {
 		return
 	}
-	c.Room -= int64(op.Value.To-op.Value.From) + int64(len(op.Shared))
+	c.FreeSpace -= int64(op.Value.To-op.Value.From) + int64(len(op.Shared))
 	c.Effects.Journal = append(c.Effects.Journal, op)
 	c.emitted = true
 }
@@ -110,18 +110,18 @@ func (c *Journal) BytesToJournal(b []byte) step.Range {
 // Expired returns the durable expiry time, in Unix milliseconds: no router crash can revive records that
 // expired by then. Garbage collection must use it instead of Time.Expiry. It lags that by at most ten
 // seconds plus one sync.
-func (c *Journal) Expired() int64 { return c.Durable.Mark }
+func (c *Journal) Expired() int64 { return c.Durable.ExpiryTime }
 
 // DiskFull reports whether the journal's disk is nearly full.
-func (c *Journal) Tight() bool { return c.Room <= 0 }
+func (c *Journal) DiskFull() bool { return c.FreeSpace <= 0 }
 
 // SetFreeSpace records the free space of the journal's disk.
-func (c *Journal) HasRoom(bytes int64) { c.Room = bytes }
+func (c *Journal) SetFreeSpace(bytes int64) { c.FreeSpace = bytes }
 
 // Budget returns the bytes of keys and values that the journal may hold before it drops values that a
 // server has. It is 0 while the disk is nearly full.
 func (c *Journal) Budget() int64 {
-	if c.Tight() {
+	if c.DiskFull() {
 		return 0
 	}
 	return c.Config.JournalBudget

@@ -31,8 +31,8 @@ import (
 var (
 	LayoutKey = []byte{'b'}
 
-	MetaKey = []byte{'m'}
-	MarkKey = []byte{'t'}
+	MetaKey       = []byte{'m'}
+	ExpiryTimeKey = []byte{'t'}
 
 	AdoptedKey = []byte{'o'}
 	FencedKey  = []byte{'u'}
@@ -44,20 +44,20 @@ var (
 
 // Kind bytes, which start the keys of all other rows.
 const (
-	AppliedRows = 'a'
-	PlaceRows   = 'c'
-	DirtyRows   = 'd'
-	EntryRows   = 'e'
-	ValueRows   = 'v'
-	FlushRows   = 'f'
-	SuspectRows = 's'
-	LifeRows    = 'l'
+	AppliedRows     = 'a'
+	PlaceRows       = 'c'
+	DirtyRows       = 'd'
+	EntryRows       = 'e'
+	ValueRows       = 'v'
+	FlushRows       = 'f'
+	SuspectRows     = 's'
+	IncarnationRows = 'l'
 )
 
 // ScanProgress estimates the progress of a scan in key order that has reached row, as a fraction of
 // kv.Partitions: 512 of 1,024 is half. Hints count as the first half and their values as the second. Other
 // rows are negligible.
-func Reached(row []byte) kv.Partition {
+func ScanProgress(row []byte) kv.Partition {
 	switch {
 	case len(row) > 2 && row[0] == EntryRows:
 		return kv.Partition(binary.BigEndian.Uint16(row[1:]) / 2)
@@ -71,11 +71,11 @@ func Reached(row []byte) kv.Partition {
 
 // Append encodes m.
 func (m *Meta) Append(b []byte) []byte {
-	for _, n := range [...]uint64{m.Ceiling, m.Settled, uint64(m.Mark), m.Generation, m.Seq} {
+	for _, n := range [...]uint64{m.Ceiling, m.Settled, uint64(m.ExpiryTime), m.Generation, m.Seq} {
 		b = binary.LittleEndian.AppendUint64(b, n)
 	}
-	if m.Apart != 0 {
-		b = binary.LittleEndian.AppendUint64(b, uint64(m.Apart))
+	if m.WallOffset != 0 {
+		b = binary.LittleEndian.AppendUint64(b, uint64(m.WallOffset))
 	}
 	return b
 }
@@ -86,11 +86,11 @@ func DecodeMeta(b []byte) (m Meta, ok bool) {
 		return m, false
 	}
 	n := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
-	m = Meta{Ceiling: n(0), Settled: n(1), Mark: int64(n(2)), Generation: n(3), Seq: n(4)}
+	m = Meta{Ceiling: n(0), Settled: n(1), ExpiryTime: int64(n(2)), Generation: n(3), Seq: n(4)}
 	if len(b) == 48 {
-		m.Apart = int64(n(5))
+		m.WallOffset = int64(n(5))
 	}
-	return m, len(b) == 40 || m.Apart != 0
+	return m, len(b) == 40 || m.WallOffset != 0
 }
 
 // The functions below build the keys of rows. A key is valid until the next one is built.
@@ -108,7 +108,7 @@ func (c *Journal) LongKey(kind byte, n uint64) []byte {
 }
 
 // HintKey returns the key of a hint (EntryRows) or of its value (ValueRows).
-func (c *Journal) NoteKey(kind byte, db kv.DB, hash kv.Hash, key []byte) []byte {
+func (c *Journal) HintKey(kind byte, db kv.DB, hash kv.Hash, key []byte) []byte {
 	c.keyBuf = appendHintKey(c.keyBuf[:0], kind, db, hash, key)
 	return c.keyBuf
 }

@@ -7,10 +7,10 @@ import (
 )
 
 // TestScanProgress checks that progress never decreases, and ends at the last partition.
-func TestReached(t *testing.T) {
+func TestScanProgress(t *testing.T) {
 	last := kv.Partition(0)
 	for _, row := range []string{"a\x00\x01", "d\x00\x01\x00\x02", "e\x00\x00", "e\x03\xff", "f\x00\x01", "m", "s\x00\x01\x02", "v\x00\x00", "v\x03\xff"} {
-		now := Reached([]byte(row))
+		now := ScanProgress([]byte(row))
 		if now < last {
 			t.Errorf("row %q is %d, after %d", row, now, last)
 		}

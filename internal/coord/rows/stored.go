@@ -14,11 +14,11 @@ type Stored func(key []byte) (row []byte, there bool)
 
 // Hint is a key's state in the journal.
 type Hint struct {
-	Head       kv.Head         // of the hinted record; zero if there is no hint
-	Owed, Held reqtable.Copies // replicas that lack the record, and that have acknowledged it
-	Record     bool            // the journal has the value too
-	Value      []byte
-	Flushed    kv.Version // the key's database was flushed up to this version
+	Head        kv.Head         // of the hinted record; zero if there is no hint
+	Owed, Acked reqtable.Copies // replicas that lack the record, and that have acknowledged it
+	Record      bool            // the journal has the value too
+	Value       []byte
+	Flushed     kv.Version // the key's database was flushed up to this version
 }
 
 // Whole returns the hinted head if the journal has the complete record: a tombstone, or an intact value.
@@ -32,7 +32,7 @@ func (n *Hint) Whole() kv.Head {
 }
 
 // Hint returns the key's stored state.
-func (rows Stored) Note(db kv.DB, key []byte) (n Hint) {
+func (rows Stored) Hint(db kv.DB, key []byte) (n Hint) {
 	at := appendHintKey(nil, EntryRows, db, kv.HashKey(db, key), key)
 	if row, ok := rows(at); ok {
 		n = ReadRow(at, row).Hint
@@ -60,10 +60,10 @@ func (rows Stored) Applied(n placement.Server) uint64 {
 }
 
 // WallOffset returns the stored difference between the wall clock and expiry time, in milliseconds.
-func (rows Stored) Apart() int64 {
+func (rows Stored) WallOffset() int64 {
 	row, _ := rows(MetaKey)
 	m, _ := DecodeMeta(row)
-	return m.Apart
+	return m.WallOffset
 }
 
 // RecordKey returns the key of the row that holds a hinted record's value.
@@ -103,7 +103,7 @@ func ReadRow(key, value []byte) Row {
 		r.Partition, r.DB, r.Key = kv.Partition(binary.BigEndian.Uint16(key[1:])), kv.DB(binary.BigEndian.Uint16(key[3:])), key[13:]
 		if r.Kind == RowHint && len(value) > 0 {
 			r.Hint.Head = kv.DecodeHead(value)
-			r.Hint.Owed, r.Hint.Held = reqtable.Copies(value[kv.HeadSize]), reqtable.Copies(value[kv.HeadSize+1])
+			r.Hint.Owed, r.Hint.Acked = reqtable.Copies(value[kv.HeadSize]), reqtable.Copies(value[kv.HeadSize+1])
 		}
 	case RowFlush:
 		r.DB = kv.DB(binary.BigEndian.Uint16(key[1:]))

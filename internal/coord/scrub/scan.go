@@ -80,7 +80,7 @@ func (c *Scrubber) advanceScan(number int) {
 	switch copy := c.Places.Copy(s.partition, s.server); {
 	case c.Failed || copy < 0 || !canVerify(server):
 		s.interrupt()
-	case !c.Peers.TakesRepairs(server): // the next tick tries again
+	case !c.Peers.AcceptsRepairs(server): // the next tick tries again
 	case len(s.corrupt) > 0:
 		var e wire.Entry
 		s.corrupt, _ = wire.NextEntry(s.corrupt, &e)
@@ -100,7 +100,7 @@ func (c *Scrubber) Repaired(from peers.From) {
 }
 
 // OnDisconnect implements peers.Caller.
-func (c *Scrubber) Gone(t *peers.Call, _ *peers.Server) {
+func (c *Scrubber) OnDisconnect(t *peers.Call, _ *peers.Server) {
 	if s := &c.scans[t.From.Number()]; s.gen == t.Gen {
 		s.interrupt()
 		c.wanted = true
@@ -108,7 +108,7 @@ func (c *Scrubber) Gone(t *peers.Call, _ *peers.Server) {
 }
 
 // OnResponse implements peers.Caller.
-func (c *Scrubber) Answered(t *peers.Call, _ *peers.Server, f *wire.Frame) {
+func (c *Scrubber) OnResponse(t *peers.Call, _ *peers.Server, f *wire.Frame) {
 	s := &c.scans[t.From.Number()]
 	if s.gen != t.Gen {
 		return
@@ -144,7 +144,7 @@ func (c *Scrubber) corruptEntries(s *scan, list []byte) (entries []byte, n uint6
 		}
 		entries, n = list[:len(list)-len(rest)], n+1
 		if s.found == 0 {
-			c.Event(step.Event{Kind: step.EventRotten, Server: s.server, DB: e.DB, Partition: s.partition})
+			c.Event(step.Event{Kind: step.EventCorruptRecord, Server: s.server, DB: e.DB, Partition: s.partition})
 		}
 	}
 	return entries, n

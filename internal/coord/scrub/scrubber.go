@@ -20,7 +20,7 @@ const (
 // second request would only queue behind the first on a slow disk.
 type Scrubber struct {
 	*step.Base
-	peers.Patient
+	peers.NoTimeout
 	Journal *rows.Journal
 	Peers   *peers.Peers
 	// Repair starts the repair of a key, which rewrites the corrupt replicas. Call Repaired when it has

@@ -38,9 +38,9 @@ type Admission struct {
 	held    reqtable.PartitionSet // partitions whose replicas are about to change: see Hold
 	// TxnPartitions is the partitions of waiting transactions. Other requests for them wait too, so that
 	// they do not overtake a transaction.
-	Crossing reqtable.PartitionSet
-	until    int64             // end of the wait, in monotonic milliseconds
-	Queue    []*rounds.Request // waiting requests, oldest first
+	TxnPartitions reqtable.PartitionSet
+	until         int64             // end of the wait, in monotonic milliseconds
+	Queue         []*rounds.Request // waiting requests, oldest first
 }
 
 // HoldAll makes all requests wait for servers, for at most --away-after from now.
@@ -79,14 +79,14 @@ func (c *Admission) Enter(r *rounds.Request) {
 }
 
 // abandon drops all waiting requests.
-func (c *Admission) abandon() { c.Queue, c.Crossing = c.Queue[:0], reqtable.PartitionSet{} }
+func (c *Admission) abandon() { c.Queue, c.TxnPartitions = c.Queue[:0], reqtable.PartitionSet{} }
 
 // enqueue appends a request to the queue.
 func (c *Admission) enqueue(r *rounds.Request) {
 	c.Queue = append(c.Queue, r)
 	if t := r.Txn; t != nil {
 		for i := range t.Keys {
-			c.Crossing.Add(t.Keys[i].Hash.Partition())
+			c.TxnPartitions.Add(t.Keys[i].Hash.Partition())
 		}
 	}
 }
@@ -101,21 +101,21 @@ func (c *Admission) mustWait(r *rounds.Request) bool {
 		return false
 	case t != nil:
 		return slices.ContainsFunc(t.Keys, func(h rounds.LockedKey) bool {
-			return c.blocked.Has(h.Hash.Partition()) || c.Crossing.Has(h.Hash.Partition())
+			return c.blocked.Has(h.Hash.Partition()) || c.TxnPartitions.Has(h.Hash.Partition())
 		})
 	}
-	return c.blocked.Has(r.Partition) || c.Crossing.Has(r.Partition)
+	return c.blocked.Has(r.Partition) || c.TxnPartitions.Has(r.Partition)
 }
 
 // blockReason returns the reason why no request may be served yet, or fault.OK.
 func (c *Admission) blockReason() fault.Kind {
 	switch {
-	case !c.Serves:
+	case !c.Serving:
 		return fault.Busy
 	case c.Peers.Doubt.On:
-		return fault.Doubt
+		return fault.MaybeReplaced
 	case c.History.NeverServed():
-		return fault.Stranger
+		return fault.UnconfirmedVolume
 	}
 	return fault.OK
 }
@@ -132,9 +132,9 @@ func (c *Admission) Admit() {
 		}
 	}
 	queue := c.Queue
-	c.Queue, c.Crossing = c.Queue[:0], reqtable.PartitionSet{}
+	c.Queue, c.TxnPartitions = c.Queue[:0], reqtable.PartitionSet{}
 	for _, r := range queue {
-		r.Born = c.Time.LastMono // the wait does not count as latency
+		r.AdmittedAt = c.Time.LastMono // the wait does not count as latency
 		switch {
 		case !c.mustWait(r):
 			c.start(r)
@@ -160,7 +160,7 @@ func (c *Admission) readable(p kv.Partition) bool {
 // start dispatches a request to its key queue, to Queries or to Txns.
 func (c *Admission) start(r *rounds.Request) {
 	if r.Op == step.OpCommand {
-		c.Rounds.Join(r)
+		c.Rounds.Enqueue(r)
 		return
 	}
 	if r.Txn == nil {
@@ -169,13 +169,13 @@ func (c *Admission) start(r *rounds.Request) {
 	}
 	o := c.Work.Ops.Alloc()
 	o.Kind, o.Served = rounds.KindTxn, rounds.Queue{First: r, Last: r}
-	c.Rounds.Txns.StartTogether(o, r.Txn)
+	c.Rounds.Txns.StartTxn(o, r.Txn)
 }
 
 // TickDoubt fails the finished requests that are held back by a peers.Doubt, if no server has responded
 // within --away-after.
 func (c *Admission) TickDoubt() {
 	if c.Peers.Doubt.On && c.Time.MonoMillis >= c.until {
-		c.Rounds.WakeDoubted()
+		c.Rounds.FailUnconfirmed()
 	}
 }

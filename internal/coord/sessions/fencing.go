@@ -16,16 +16,16 @@ import (
 // Fencing decides whether this router may serve, based on the router state that servers remember.
 type Fencing struct {
 	*step.Base
-	Journal  *rows.Journal
-	Peers    *peers.Peers
-	Work     *rounds.Work
-	Hints    *hints.Hints
-	History  *hints.History
-	Healing  *healing.Healing
-	Lives    *Incarnations
-	Door     *Admission
-	Sessions *Sessions
-	Scrubber *scrub.Scrubber
+	Journal      *rows.Journal
+	Peers        *peers.Peers
+	Work         *rounds.Work
+	Hints        *hints.Hints
+	History      *hints.History
+	Healing      *healing.Healing
+	Incarnations *Incarnations
+	Admission    *Admission
+	Sessions     *Sessions
+	Scrubber     *scrub.Scrubber
 
 	Fenced   Fenced
 	stored   Fenced // the reason stored in the journal since the latest adoption
@@ -65,15 +65,15 @@ func (u Fenced) String() string {
 
 // FencingState reports whether the router may serve, and what it is waiting for.
 type FencingState struct {
-	Fenced   Fenced
-	Asking   bool   // an adoption is collecting the servers' reports, and no client is served
-	Missing  uint64 // while collecting: bitmap of the servers that have not reported
-	Conflict bool   // while collecting: servers of different clusters have reported
-	Mismatch GeometryMismatch
+	Fenced     Fenced
+	Collecting bool   // an adoption is collecting the servers' reports, and no client is served
+	Missing    uint64 // while collecting: bitmap of the servers that have not reported
+	Conflict   bool   // while collecting: servers of different clusters have reported
+	Mismatch   GeometryMismatch
 }
 
 // Suspended reports whether clients are refused because the router is fenced or is collecting reports.
-func (c *Fencing) Idle() bool { return c.Fenced != Unfenced || c.Adoption.Asking }
+func (c *Fencing) Suspended() bool { return c.Fenced != Unfenced || c.Adoption.Collecting }
 
 // compareRouter checks a server's record of its router against this router, and returns Unfenced if they
 // agree. Servers learn only durable journal state, so one that knows more has met another router, or a
@@ -93,7 +93,7 @@ func (c *Fencing) compareRouter(s *peers.Server, ses *wire.Session) Fenced {
 			return Unfenced // it predates the adoption
 		}
 	case ses.Epoch < c.Config.Epoch:
-		l, ok := c.Lives.find(ses.Epoch)
+		l, ok := c.Incarnations.find(ses.Epoch)
 		if ok && ses.JournalSequence <= l.Seq && !c.unknownVersion(ses, l.Ceiling) && !c.unknownFlush(ses.Flushes) {
 			return Unfenced
 		}
@@ -139,7 +139,7 @@ func (c *Fencing) fence(why Fenced, s placement.Server) {
 	c.persistFence(why)
 	c.Abandon()
 	if c.Config.Adopt && why != FencedReplaced {
-		c.Adoption = Adoption{Asking: true, needed: true}
+		c.Adoption = Adoption{Collecting: true, needed: true}
 		return
 	}
 	c.Fenced = why
@@ -170,10 +170,10 @@ func (c *Fencing) RestoreFenced(b []byte) bool {
 
 // ApplyStoredFence applies a stored reason at startup: the router is fenced, or must adopt the servers
 // first.
-func (c *Fencing) Condemn() {
+func (c *Fencing) ApplyStoredFence() {
 	switch {
 	case c.stored == Unfenced:
-	case c.Adoption.Asking:
+	case c.Adoption.Collecting:
 		c.Adoption.needed = true
 	default:
 		c.Fenced = c.stored
@@ -184,7 +184,7 @@ func (c *Fencing) Condemn() {
 // in progress are left as after a crash: some replicas may have them.
 func (c *Fencing) Abandon() {
 	c.Work.Abandon(fault.NotServing)
-	c.Door.abandon()
+	c.Admission.abandon()
 	c.Hints.Abandon()
 	c.Healing.Abandon()
 	c.Scrubber.Abandon()
@@ -198,7 +198,7 @@ func (c *Fencing) Abandon() {
 }
 
 // HandleFrame processes any server frame other than the hello.
-func (c *Fencing) Frame(in *step.Input) {
+func (c *Fencing) HandleFrame(in *step.Input) {
 	i, known := c.Peers.Links[in.Link]
 	if !known {
 		return // the connection is closing, so its frames are ignored
@@ -209,22 +209,22 @@ func (c *Fencing) Frame(in *step.Input) {
 		c.Sessions.CloseLink(s, "a frame could not be decoded")
 		return
 	}
-	s.Heard = c.Time.MonoMillis
+	s.LastFrameAt = c.Time.MonoMillis
 	switch f.Type {
 	case wire.Ready:
 		c.Sessions.handleReady(s, f)
 	case wire.HeartbeatReply:
-		if f.RequestID > c.Peers.Doubt.Beat {
+		if f.RequestID > c.Peers.Doubt.LastHeartbeat {
 			c.Sessions.endDoubt()
 		}
-		s.Told = max(s.Told, f.RequestID)
+		s.LastPollAcked = max(s.LastPollAcked, f.RequestID)
 		c.Effects.Expired += int64(f.Count)
-		c.Peers.Count(s, f)
-		c.Sessions.updateCapacity(s, wire.Room(f.Code))
+		c.Peers.UpdateCounts(s, f)
+		c.Sessions.updateCapacity(s, wire.Capacity(f.Code))
 	case wire.VictimsReply:
-		c.Peers.Name(s, f)
+		c.Peers.HandleVictims(s, f)
 	case wire.Goodbye:
-		s.Leaves = true
+		s.ShuttingDown = true
 	case wire.Refuse:
 		c.Event(step.Event{Kind: step.EventServerRefused, Server: s.Number, N: int64(f.Code)})
 		if f.Code == wire.StaleEpoch {

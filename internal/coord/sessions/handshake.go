@@ -11,7 +11,7 @@ import (
 
 // HandleHello processes a connection's first frame, and refuses the server or starts its session. If the
 // server has an older connection, that is closed first and the new session waits for its end.
-func (c *Fencing) Hello(in *step.Input) {
+func (c *Fencing) HandleHello(in *step.Input) {
 	f := &c.Peers.FrameIn
 	if err := wire.Decode(in.Bytes, f); err != nil || f.Type != wire.Hello {
 		c.Effects.Closes = append(c.Effects.Closes, step.Close{Link: in.Link, Reason: "the first frame is not a hello"})
@@ -26,7 +26,7 @@ func (c *Fencing) Hello(in *step.Input) {
 		return
 	}
 	s := c.Peers.At(ses.Number)
-	if why := c.compareRouter(s, &ses); why != Unfenced && c.Fenced == Unfenced && !c.Adoption.Asking {
+	if why := c.compareRouter(s, &ses); why != Unfenced && c.Fenced == Unfenced && !c.Adoption.Collecting {
 		c.fence(why, ses.Number)
 	}
 	if code, text := c.checkSession(s, &ses); code != 0 {
@@ -35,7 +35,7 @@ func (c *Fencing) Hello(in *step.Input) {
 	}
 	if !ses.Journal.IsZero() && ses.Journal != c.Config.Journal {
 		c.Hints.MergeFlushes(ses.Flushes)
-		s.Former = true
+		s.PreAdoption = true
 	}
 	if s.Phase == peers.SessionNone {
 		c.Sessions.beginSession(s, in.Link, ses)
@@ -60,13 +60,13 @@ func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
 	switch {
 	case c.Failed:
 		return wire.NotServing, "the router's journal failed: it takes no session until it was opened again"
-	case !c.Serves:
+	case !c.Serving:
 		return wire.NotServing, "the router is not serving yet"
-	case ses.Agreed() == 0:
+	case ses.NegotiateProtocol() == 0:
 		return wire.WrongProtocol, "router and server have no link protocol in common: start the later of their releases on both"
-	case ses.Number >= placement.MaxServers, ses.Agreed() < wire.PlacesProtocol && uint16(ses.Number) >= c.Config.Geometry.Servers:
+	case ses.Number >= placement.MaxServers, ses.NegotiateProtocol() < wire.PlacesProtocol && uint16(ses.Number) >= c.Config.Geometry.Servers:
 		return wire.WrongNumber, "number out of range: give it another one; a server that is added needs the router's release"
-	case ses.Agreed() < wire.PlacesProtocol && !c.Places.Usual(c.Config.Geometry, ses.Number):
+	case ses.NegotiateProtocol() < wire.PlacesProtocol && !c.Places.WithinInitial(c.Config.Geometry, ses.Number):
 		return wire.WrongProtocol, "other partitions have moved to this server than its release can take: start the router's release on it"
 	case ses.Geometry != (placement.Geometry{}) && ses.Geometry != c.Config.Geometry:
 		return wire.WrongGeometry, fmt.Sprintf("the volume is of a store that began with --number-of-servers %d --duplication %d --databases %d: "+
@@ -82,11 +82,11 @@ func (c *Fencing) checkSession(s *peers.Server, ses *wire.Session) (wire.Refusal
 	if c.Fenced != Unfenced {
 		return wire.WrongJournal, c.Fenced.String()
 	}
-	if c.Adoption.Asking { // the last report ends the collection
+	if c.Adoption.Collecting { // the last report ends the collection
 		c.recordReport(ses, c.compareRouter(s, ses))
 	}
 	switch {
-	case c.Adoption.Asking:
+	case c.Adoption.Collecting:
 		return wire.NotServing, "the router asks all servers who they are, before it serves: its health check says whom it misses"
 	// a standby server must not validate an empty volume
 	case !c.Peers.Members.Has(s) && c.History.NeverServed():

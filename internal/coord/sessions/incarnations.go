@@ -68,7 +68,7 @@ func (c *Incarnations) find(epoch uint64) (l Incarnation, ok bool) {
 
 // CloseOpen is called at startup. It closes the previous incarnation with the bounds in the restored meta
 // row.
-func (c *Incarnations) EndLives(restored rows.Meta) {
+func (c *Incarnations) CloseOpen(restored rows.Meta) {
 	c.restored = restored
 	for len(c.List) > maxIncarnations {
 		c.dropOldest(1)
@@ -79,7 +79,7 @@ func (c *Incarnations) EndLives(restored rows.Meta) {
 			continue
 		}
 		l.open, l.Seq, l.Ceiling = false, c.restored.Seq, c.restored.Ceiling
-		c.Journal.Put(c.Journal.LongKey(rows.LifeRows, l.epoch), binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], l.Seq), l.Ceiling))
+		c.Journal.Put(c.Journal.LongKey(rows.IncarnationRows, l.epoch), binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(c.Journal.NumBuf[:0], l.Seq), l.Ceiling))
 	}
 }
 
@@ -91,13 +91,13 @@ func (c *Incarnations) recordCurrent() {
 		return
 	}
 	c.List = append(c.List, Incarnation{epoch: c.Config.Epoch, open: true})
-	c.Journal.Put(c.Journal.LongKey(rows.LifeRows, c.Config.Epoch))
+	c.Journal.Put(c.Journal.LongKey(rows.IncarnationRows, c.Config.Epoch))
 }
 
 // pruneIfSuperseded drops all earlier incarnations once every server knows this one.
 func (c *Incarnations) pruneIfSuperseded() {
 	for i := range c.Peers.Servers {
-		if s := &c.Peers.Servers[i]; !s.Met && c.Peers.Members.Has(s) {
+		if s := &c.Peers.Servers[i]; !s.KnowsEpoch && c.Peers.Members.Has(s) {
 			return
 		}
 	}
@@ -107,7 +107,7 @@ func (c *Incarnations) pruneIfSuperseded() {
 // dropOldest drops the n oldest incarnations.
 func (c *Incarnations) dropOldest(n int) {
 	for _, l := range c.List[:n] {
-		c.Journal.Del(c.Journal.LongKey(rows.LifeRows, l.epoch))
+		c.Journal.Del(c.Journal.LongKey(rows.IncarnationRows, l.epoch))
 	}
 	c.List = slices.Delete(c.List, 0, n)
 }

@@ -13,12 +13,12 @@ func (c *Sessions) checkDeadlines(s *peers.Server) {
 	for t, ok := l.Expire(c.Time.MonoMillis, c.Config.DeadlineMillis); ok; t, ok = l.Expire(c.Time.MonoMillis, c.Config.DeadlineMillis) {
 		c.notifyLate(s, t, true)
 	}
-	for t := l.From(l.GivenUp); t != nil && c.Time.MonoMillis-t.At >= c.callTimeout(); t = l.From(l.GivenUp) {
-		l.GivenUp = t.RequestID + 1
+	for t := l.From(l.TimedOut); t != nil && c.Time.MonoMillis-t.At >= c.callTimeout(); t = l.From(l.TimedOut) {
+		l.TimedOut = t.RequestID + 1
 		c.notifyTimeout(s, *t)
 	}
 	c.checkLargeDeadlines(s)
-	if c.Peers.Judge(s) {
+	if c.Peers.UpdateSlow(s) {
 		c.onSlowChanged(s)
 	}
 }
@@ -29,20 +29,20 @@ func (c *Sessions) callTimeout() int64 { return max(c.Config.AwayMillis, c.Confi
 // notifyLate is called when a call has missed its deadline, or its server has just become slow.
 func (c *Sessions) notifyLate(s *peers.Server, t peers.Call, expired bool) {
 	if !t.Done {
-		c.Peers.Asked[t.From.Asker()].Late(&t, s, expired)
+		c.Peers.Callers[t.From.Caller()].OnLate(&t, s, expired)
 	}
 }
 
 // notifyTimeout is called when a call has exceeded its timeout.
 func (c *Sessions) notifyTimeout(s *peers.Server, t peers.Call) {
-	c.Peers.Asked[t.From.Asker()].GiveUp(&t, s)
+	c.Peers.Callers[t.From.Caller()].OnTimeout(&t, s)
 }
 
 // onSlowChanged is called when a server has become slow or has recovered. Callers that can continue without
 // a slow server stop waiting for it.
 func (c *Sessions) onSlowChanged(s *peers.Server) {
 	if !s.Latency.Slow() {
-		c.Event(step.Event{Kind: step.EventServerKeepsUp, Server: s.Number})
+		c.Event(step.Event{Kind: step.EventServerRecovered, Server: s.Number})
 		return
 	}
 	c.Event(step.Event{Kind: step.EventServerSlow, Server: s.Number, N: s.Lag()})
@@ -59,7 +59,7 @@ func (c *Sessions) onSlowChanged(s *peers.Server) {
 
 // failCalls ends all outstanding calls of a server whose session has ended.
 func (c *Sessions) failCalls(s *peers.Server) {
-	calls, large := s.Lane.Empty()
+	calls, large := s.Lane.Drain()
 	for i := range calls {
 		c.notifyDisconnect(s, calls[i])
 	}
@@ -70,7 +70,7 @@ func (c *Sessions) failCalls(s *peers.Server) {
 
 func (c *Sessions) notifyDisconnect(s *peers.Server, t peers.Call) {
 	if !t.Done {
-		c.Peers.Asked[t.From.Asker()].Gone(&t, s)
+		c.Peers.Callers[t.From.Caller()].OnDisconnect(&t, s)
 	}
 }
 
@@ -82,7 +82,7 @@ func (c *Sessions) checkLargeDeadlines(s *peers.Server) {
 		t := &l.List[i]
 		switch now := c.Time.MonoMillis; {
 		case !t.Late && t.Due(now, c.Config.DeadlineMillis):
-			s.Lane.Missed(&t.Call)
+			s.Lane.RecordMiss(&t.Call)
 			c.notifyLate(s, t.Call, true)
 		case t.Late && t.Due(now, c.largeCallTimeout(t)):
 			c.notifyTimeout(s, t.Call)
@@ -105,21 +105,21 @@ func (c *Sessions) largeCallTimeout(t *peers.LargeCall) int64 {
 //
 // A transfer that is too slow gets no extension if it blocks others. A write does, because later commands
 // wait for its key. A fetch does if others wait for its memory.
-func (c *Sessions) Moved(link step.LinkID, direction int64) {
+func (c *Sessions) ExtendDeadlines(link step.LinkID, direction int64) {
 	i, known := c.Peers.Links[link]
 	if !known {
 		return
 	}
 	l := &c.Peers.Servers[i].Lane.Large
-	if direction&step.MovedIn != 0 {
-		l.UnreadAt = c.Time.MonoMillis
+	if direction&step.ProgressIn != 0 {
+		l.CancelledFetchAt = c.Time.MonoMillis
 	}
 	for j := range l.List {
 		t := &l.List[j]
-		if c.Peers.Crawls(l, t) && (t.Typ == wire.Apply || c.Work.Memory.Waiting() > 0) {
+		if c.Peers.IsTooSlow(l, t) && (t.Typ == wire.Apply || c.Work.Memory.Waiting() > 0) {
 			continue
 		}
-		if direction&step.MovedOut != 0 && !t.Sent || direction&step.MovedIn != 0 && t.Typ == wire.Read {
+		if direction&step.ProgressOut != 0 && !t.Sent || direction&step.ProgressIn != 0 && t.Typ == wire.Read {
 			t.At = c.Time.MonoMillis
 		}
 	}
@@ -127,7 +127,7 @@ func (c *Sessions) Moved(link step.LinkID, direction int64) {
 
 // HandleWithdrawn processes the driver's report that a large frame was removed before it was sent. No
 // response will arrive, so a replay that waits for one ends.
-func (c *Sessions) Withdrawn(link step.LinkID, id uint64) {
+func (c *Sessions) HandleWithdrawn(link step.LinkID, id uint64) {
 	i, known := c.Peers.Links[link]
 	if !known {
 		return
@@ -139,8 +139,8 @@ func (c *Sessions) Withdrawn(link step.LinkID, id uint64) {
 	}
 	t := &l.Large.List[j]
 	state := t.Call
-	l.Came()
+	l.ResolveOverdue()
 	t.Sent, t.Done = true, true
-	l.Large.Forget(j)
+	l.Large.RemoveIfDone(j)
 	c.notifyDisconnect(&c.Peers.Servers[i], state)
 }

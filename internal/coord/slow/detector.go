@@ -11,7 +11,7 @@ type Config struct {
 
 // MinSpacing returns the minimum time between two counted misses, and between two comparisons. One short
 // stall delays many requests, but must count as one miss.
-func (c Config) Spaced() int64 { return c.Deadline * 2 / 5 }
+func (c Config) MinSpacing() int64 { return c.Deadline * 2 / 5 }
 
 func (c Config) clean() int64 { return max(c.Clean, 3*c.Deadline) }
 
@@ -25,7 +25,7 @@ const (
 )
 
 // MaxClean returns the clean time after maxDoublings, in milliseconds.
-func (c Config) Longest() int64 { return c.clean() << maxDoublings }
+func (c Config) MaxClean() int64 { return c.clean() << maxDoublings }
 
 // Detector decides whether one server is slow. Callers pass the time, in monotonic milliseconds.
 //
@@ -63,12 +63,12 @@ func (d *Detector) Begin(now int64) {
 }
 
 // RecordTimely records a response that met its deadline.
-func (d *Detector) Kept() { d.timely = true }
+func (d *Detector) RecordTimely() { d.timely = true }
 
 // recordMiss records an overdue request, and reports whether the server became slow.
 func (d *Detector) recordMiss(now int64) (became bool) {
 	d.lastTrouble, d.timely = now, false
-	if d.misses > 0 && now-d.lastMiss < d.cfg.Spaced() {
+	if d.misses > 0 && now-d.lastMiss < d.cfg.MinSpacing() {
 		return false
 	}
 	if now-d.lastMiss >= d.cfg.clean() {
@@ -81,7 +81,7 @@ func (d *Detector) recordMiss(now int64) (became bool) {
 
 // RecordComparison records whether the server lagged far behind its peers since the last comparison. It
 // reports whether the server became slow, which takes Config.Misses consecutive lags.
-func (d *Detector) Compared(now int64, lags bool) (became bool) {
+func (d *Detector) RecordComparison(now int64, lags bool) (became bool) {
 	if !lags {
 		d.lags = 0
 		return false

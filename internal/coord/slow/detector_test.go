@@ -11,16 +11,16 @@ func makeSlow(t *testing.T, d *Detector, now int64) int64 {
 		if became := d.recordMiss(now); became != (i == 2) {
 			t.Fatalf("miss %d at %d: became slow %v", i+1, now, became)
 		}
-		now += config.Spaced()
+		now += config.MinSpacing()
 	}
-	return now - config.Spaced()
+	return now - config.MinSpacing()
 }
 
 // runUntilRecovered simulates timely responses, and returns the time of recovery.
 func runUntilRecovered(t *testing.T, d *Detector, now int64) int64 {
 	t.Helper()
 	for end := now + 1_000_000; now < end; now += 20 {
-		d.Kept()
+		d.RecordTimely()
 		if d.Tick(now, false) {
 			return now
 		}
@@ -50,12 +50,12 @@ func TestMissesAreForgottenAfterACleanTime(t *testing.T) {
 	}
 }
 
-func TestAnswersInBetweenDoNotForgiveMisses(t *testing.T) {
+func TestTimelyResponsesDoNotResetMisses(t *testing.T) {
 	d := New(config)
 	d.recordMiss(0)
-	d.Kept()
+	d.RecordTimely()
 	d.recordMiss(2000)
-	d.Kept()
+	d.RecordTimely()
 	if !d.recordMiss(4000) {
 		t.Fatal("a disk that stalls every two seconds is not slow")
 	}
@@ -65,8 +65,8 @@ func TestOnlyLagsInARowMakeSlow(t *testing.T) {
 	d, now := New(config), int64(0)
 	next := func(lags ...bool) (slow int) { // returns how often the server became slow
 		for _, l := range lags {
-			now += config.Spaced()
-			if d.Compared(now, l) {
+			now += config.MinSpacing()
+			if d.RecordComparison(now, l) {
 				slow++
 			}
 		}
@@ -81,7 +81,7 @@ func TestOnlyLagsInARowMakeSlow(t *testing.T) {
 		t.Fatal("not slow after three lags in a row, or before")
 	}
 	for range 100 { // it misses no deadline, but still lags
-		if d.Kept(); next(true) > 0 || d.Tick(now, false) {
+		if d.RecordTimely(); next(true) > 0 || d.Tick(now, false) {
 			t.Fatal("trusted again while it lags")
 		}
 	}
@@ -94,7 +94,7 @@ func TestStaysSlowWhileAnythingIsOverdue(t *testing.T) {
 	d := New(config)
 	now := makeSlow(t, &d, 10_000)
 	for end := now + 600_000; now < end; now += 20 {
-		d.Kept() // another request completes
+		d.RecordTimely() // another request completes
 		if d.Tick(now, true) || !d.Slow() {
 			t.Fatalf("fast at %d with a request overdue", now)
 		}
@@ -106,8 +106,8 @@ func TestStaysSlowWhileAnythingIsOverdue(t *testing.T) {
 
 func TestOverdueAloneMakesSlow(t *testing.T) {
 	d := New(config)
-	for now := int64(0); now <= 2*config.Spaced(); now += 20 {
-		if d.Tick(now, true) != (now == 2*config.Spaced()) {
+	for now := int64(0); now <= 2*config.MinSpacing(); now += 20 {
+		if d.Tick(now, true) != (now == 2*config.MinSpacing()) {
 			t.Fatalf("verdict changed at %d: %v", now, d.Slow())
 		}
 	}
@@ -133,7 +133,7 @@ func TestRelapsesDoubleTheCleanTime(t *testing.T) {
 			t.Errorf("round %d: fast again after %d ms, want %d", i, got, want)
 		}
 	}
-	if got := config.Longest(); got != 80_000 {
+	if got := config.MaxClean(); got != 80_000 {
 		t.Errorf("the longest is %d ms", got)
 	}
 	now += relapseFactor * d.requiredClean() // the recovery lasted

@@ -7,12 +7,12 @@ import (
 )
 
 // ResizeAction selects the action of step.OpResize.
-type ResizeDo uint8
+type ResizeAction uint8
 
 // The actions show the rebalancing progress, set a new target layout, preview a target, or stop new moves
 // until the next target.
 const (
-	ResizeShow ResizeDo = iota
+	ResizeShow ResizeAction = iota
 	ResizeBegin
 	ResizePlan
 	ResizeStop
@@ -21,7 +21,7 @@ const (
 // Resize is the argument of step.OpResize. The target is servers 0 … Servers-1, except those in the bitmap
 // Without.
 type Resize struct {
-	Do          ResizeDo
+	Action      ResizeAction
 	Servers     uint8 // 0 leaves the servers unchanged
 	Duplication uint8 // or SameDuplication
 	Without     uint64
@@ -32,17 +32,17 @@ const SameDuplication = 255
 
 // AppendResize encodes r.
 func AppendResize(b []byte, r Resize) []byte {
-	return binary.LittleEndian.AppendUint64(append(b, byte(r.Do), r.Servers, r.Duplication), r.Without)
+	return binary.LittleEndian.AppendUint64(append(b, byte(r.Action), r.Servers, r.Duplication), r.Without)
 }
 
 // DecodeResize decodes the output of AppendResize. It panics on malformed input.
 func DecodeResize(b []byte) Resize {
-	return Resize{Do: ResizeDo(b[0]), Servers: b[1], Duplication: b[2], Without: binary.LittleEndian.Uint64(b[3:])}
+	return Resize{Action: ResizeAction(b[0]), Servers: b[1], Duplication: b[2], Without: binary.LittleEndian.Uint64(b[3:])}
 }
 
 // Resizing is the reply to DS RESIZE.
 type Resizing struct {
-	Wish    placement.Target
+	Target  placement.Target
 	Stopped bool
 	Left    uint32 // replicas still to move; at least 1 while any work remains
 	Moved   uint32 // replicas moved since the target was set
@@ -53,8 +53,8 @@ type Resizing struct {
 
 // AppendResizing encodes r.
 func AppendResizing(b []byte, r *Resizing) []byte {
-	b = binary.LittleEndian.AppendUint64(b, r.Wish.Servers)
-	b = append(b, byte(r.Wish.Copies), BoolByte(r.Stopped))
+	b = binary.LittleEndian.AppendUint64(b, r.Target.Servers)
+	b = append(b, byte(r.Target.Copies), BoolByte(r.Stopped))
 	b = binary.LittleEndian.AppendUint32(b, r.Left)
 	b = binary.LittleEndian.AppendUint32(b, r.Moved)
 	b = binary.LittleEndian.AppendUint64(b, r.Bytes)
@@ -69,7 +69,7 @@ func DecodeResizing(b []byte) (r Resizing, err error) {
 	}
 	waits := fixed + int(b[fixed-1])
 	return Resizing{
-		Wish:    placement.Target{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8])},
+		Target:  placement.Target{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8])},
 		Stopped: b[9] == 1, Left: binary.LittleEndian.Uint32(b[10:]), Moved: binary.LittleEndian.Uint32(b[14:]),
 		Bytes: binary.LittleEndian.Uint64(b[18:]), Waits: string(b[fixed:waits]), Refused: string(b[waits:]),
 	}, nil

@@ -43,7 +43,7 @@ type ServerStatus struct {
 	Spare  bool   // standby: it has no replicas, and the target layout gives it none
 
 	// As of the last heartbeat; meaningless while the server is down.
-	Room         wire.Room
+	Room         wire.Capacity
 	Memory, Disk uint16 // used, in thousandths of the limit
 
 	// StopAfter is a bitmap of the servers that must be in sync before this one can stop without affecting
@@ -115,7 +115,7 @@ func DecodeServers(b []byte) ([]ServerStatus, error) {
 		s := ServerStatus{
 			Number: placement.Server(binary.LittleEndian.Uint16(b)), State: State(b[2]), Owed: binary.LittleEndian.Uint64(b[3:]),
 			Dirty: binary.LittleEndian.Uint32(b[11:]), Keys: binary.LittleEndian.Uint64(b[15:]), Since: int64(binary.LittleEndian.Uint64(b[39:])), Slow: b[47] == 1,
-			Room: wire.Room(b[48]), Memory: binary.LittleEndian.Uint16(b[49:]), Disk: binary.LittleEndian.Uint16(b[51:]),
+			Room: wire.Capacity(b[48]), Memory: binary.LittleEndian.Uint16(b[49:]), Disk: binary.LittleEndian.Uint16(b[51:]),
 			StopAfter: binary.LittleEndian.Uint64(b[53:]), Spare: b[61] == 1, Zone: zone,
 		}
 		copy(s.Store[:], b[23:])

@@ -21,9 +21,9 @@ type Config struct {
 	Router   uint16 // the router's ID, part of every version that it creates
 	Epoch    uint64 // the journal's previous epoch + 1; durable before the core starts
 
-	Adopt  bool   // take over servers that know another journal, or a later state of this one
-	GiveUp uint64 // bitmap of the servers that an adoption does not wait for
-	Fresh  kv.ID  // the journal's ID after an adoption; random at each start
+	Adopt          bool   // take over servers that know another journal, or a later state of this one
+	GiveUp         uint64 // bitmap of the servers that an adoption does not wait for
+	FreshJournalID kv.ID  // the journal's ID after an adoption; random at each start
 
 	// ReadOne makes a read query a single replica if one is authoritative, that is, has every acknowledged
 	// write. Otherwise a read also queries the other replicas and repairs differences.
@@ -70,20 +70,20 @@ type Config struct {
 	HotBytes      int64
 	MaxOperations int // maximum client requests in progress; further ones fail with BUSY
 
-	SweepMillis  int64 // anti-entropy interval; 0 sweeps only after changes
-	SweepRepair  bool  // repair the differences that a sweep finds, instead of only reporting them
-	ForgetMillis int64 // interval of the garbage collection of tombstones and expired records
-	RepairWindow int   // maximum keys under repair; rounds.Throttle may allow fewer
+	SweepMillis      int64 // anti-entropy interval; 0 sweeps only after changes
+	SweepRepair      bool  // repair the differences that a sweep finds, instead of only reporting them
+	GCIntervalMillis int64 // interval of the garbage collection of tombstones and expired records
+	RepairWindow     int   // maximum keys under repair; rounds.Throttle may allow fewer
 	// BulkReplayMinHints is the number of hints that a server needs in a partition for bulk early
 	// correction.
-	PageNotes uint32
+	BulkReplayMinHints uint32
 
 	ScrubMillis int64 // pause between scrub passes; 0 runs passes only on request
 	ScrubRate   int64 // bytes per second that a scheduled pass reads, over all servers
 }
 
 // SlowConfig returns the settings of the slow-server detector.
-func (c *Config) Pace() slow.Config {
+func (c *Config) SlowConfig() slow.Config {
 	return slow.Config{Misses: c.SlowMisses, Deadline: c.DeadlineMillis, Clean: c.SlowCleanMillis}
 }
 
@@ -98,7 +98,7 @@ func (c *Config) Silence() int64 {
 
 // SlowLongestMillis returns the longest time for which a server that meets its deadlines can still count as
 // slow, which is reached after many relapses.
-func (c *Config) SlowLongestMillis() int64 { return c.Pace().Longest() }
+func (c *Config) SlowLongestMillis() int64 { return c.SlowConfig().MaxClean() }
 
 // DefaultConfig returns the default of every setting except the identity and the geometry.
 func DefaultConfig() Config {
@@ -109,7 +109,7 @@ func DefaultConfig() Config {
 		SlowMisses: 3, SlowCleanMillis: 5000,
 		LaneOperations: 1 << 16, LaneBytes: 64 << 20, MaxOperations: 1 << 17,
 		LargeBytes: 128 << 20, HotBytes: 8 << 20,
-		SweepMillis: 2000, SweepRepair: true, ForgetMillis: 10_000, RepairWindow: 16384, PageNotes: 16,
+		SweepMillis: 2000, SweepRepair: true, GCIntervalMillis: 10_000, RepairWindow: 16384, BulkReplayMinHints: 16,
 		ScrubMillis: dayMillis, ScrubRate: 4 << 20,
 	}
 }

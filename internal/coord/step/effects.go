@@ -99,13 +99,13 @@ type EventKind uint8
 // Event kinds, with the fields of Event that each uses.
 const (
 	EventServerReady      EventKind = iota // Server, N = its hints: a session began
-	EventServerAway                        // Server: its session ended
+	EventServerDown                        // Server: its session ended
 	EventServerInSync                      // Server: it has no pending replication and is not slow
 	EventServerBehind                      // Server: it has pending replication or is slow
 	EventServerRefused                     // Server, N = wire.Refusal: one side refused a session
 	EventServerWiped                       // Server: it returned with another volume
 	EventServerRolledBack                  // Server, N = batches that its volume has lost
-	EventOwed                              // Server, DB, Partition: a hint was written
+	EventHinted                            // Server, DB, Partition: a hint was written
 	EventBuffered                          // DB, Partition: a write is only in the buffer
 	// EventEarlyCorrection uses Server, DB and Partition: the server acknowledged a hinted record, sent by
 	// early correction or anti-entropy, which cleared its hint. N is the value's length if anti-entropy
@@ -125,23 +125,23 @@ const (
 	EventConverged       // N = when the replicas were last verified equal, in expiry time
 	EventDiverged        // N as for EventConverged
 	EventFlush           // DB, Version: the database was flushed
-	EventRotten          // Server, DB, Partition: a server has a corrupt record
-	EventRottenRow       // DB, Partition: the journal has a corrupt record
+	EventCorruptRecord   // Server, DB, Partition: a server has a corrupt record
+	EventCorruptRow      // DB, Partition: the journal has a corrupt record
 	EventJournalFailed
 	EventPause     // N = milliseconds for which the router itself was paused
 	EventClockLeap // N = milliseconds by which the wall clock jumped; this expires no records
 	// EventServerSlow uses Server: requests no longer wait for it. N is its response time in milliseconds
 	// if that is far above its peers', or 0 if it misses deadlines.
 	EventServerSlow
-	EventServerKeepsUp  // Server: it is no longer slow
-	EventServerFull     // Server: it has no capacity for new records
-	EventServerHasRoom  // Server: it has capacity again
-	EventFenced         // Server, N = sessions.Fenced: its state shows that this router must not serve
-	EventAdopted        // N = the new epoch: servers of a lost or older journal were taken over
-	EventResized        // N = replicas added: rebalancing has reached the target layout
-	EventNothingToAdopt // adoption was requested, but the servers know this journal or are new
-	EventScrubbed       // N = values that the pass has verified: a scrub pass is complete
-	EventUnrepaired     // Server, Partition, N = corrupt values that could not be repaired
+	EventServerRecovered   // Server: it is no longer slow
+	EventServerFull        // Server: it has no capacity for new records
+	EventServerHasCapacity // Server: it has capacity again
+	EventFenced            // Server, N = sessions.Fenced: its state shows that this router must not serve
+	EventAdopted           // N = the new epoch: servers of a lost or older journal were taken over
+	EventResized           // N = replicas added: rebalancing has reached the target layout
+	EventNothingToAdopt    // adoption was requested, but the servers know this journal or are new
+	EventScrubbed          // N = values that the pass has verified: a scrub pass is complete
+	EventUnrepaired        // Server, Partition, N = corrupt values that could not be repaired
 )
 
 // Event is an occurrence to report in logs and metrics.
@@ -195,7 +195,7 @@ type Effects struct {
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it
 
 	// NotifyFlags is set by the driver before a step, and added to the flags of its requests:
-	// command.Notify if changes have subscribers, plus command.Looked if they need to know whether a key is
+	// command.Notify if changes have subscribers, plus command.NotifyNew if they need to know whether a key is
 	// new.
 	NotifyFlags command.Flag
 	// Limit is also set by the driver before a step.
@@ -243,7 +243,7 @@ type Base struct {
 	Places  *placement.Places // of Layout
 	Effects *Effects          // of the current step; nil between steps
 	Time    Timekeeper
-	Serves  bool // clients and servers may be admitted
+	Serving bool // clients and servers may be admitted
 	Failed  bool // the journal has failed: see internal/coord/journal_failure.go
 }
 
@@ -253,7 +253,7 @@ func (c *Base) Event(ev Event) { c.Effects.Events = append(c.Effects.Events, ev)
 // Env returns the environment in which commands run.
 func (c *Base) Env() command.Env {
 	return command.Env{
-		Now: c.Time.Expiry, Apart: c.Time.offset(), MaxValue: c.Config.MaxValue, LFU: c.Effects.Limit.Policy.By() == wire.LFU,
+		Now: c.Time.Expiry, WallOffset: c.Time.offset(), MaxValue: c.Config.MaxValue, LFU: c.Effects.Limit.Policy.By() == wire.LFU,
 	}
 }
 

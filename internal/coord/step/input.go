@@ -40,30 +40,30 @@ const (
 	InJournalFailed
 	// InJournalSpace reports the free space of the journal's disk in bytes: N. Without free space, values
 	// are dropped as soon as a server has them.
-	InJournalRoom
+	InJournalSpace
 	// InJournalRow is the result of a JournalRead: Token, Found, Bytes (the row's value).
 	InJournalRow
 	// InFreed means that N bytes of Reply.Value were sent or dropped, so their memory is free.
 	InFreed
 	// InProgress means that a link has transferred bytes of large frames since the last tick: Link, N =
 	// ProgressOut | ProgressIn.
-	InMoved
+	InProgress
 	// InLargeSent means that a link has accepted the last chunk of a large frame: Link, Tag (its request
 	// ID).
-	InLeft
+	InLargeSent
 	// InWithdrawn means that a frame in Lane.Withdrawn was removed before any of it was sent: Link, Tag
 	// (its request ID).
 	InWithdrawn
 	// InClientClosed means that a client connection has ended: Conn.
-	InGone
+	InClientClosed
 	// InSweep starts an anti-entropy sweep now. Sweeps also start periodically.
 	InSweep
 )
 
 // Directions of InProgress.
 const (
-	MovedOut int64 = 1 << iota // to the server
-	MovedIn                    // from the server
+	ProgressOut int64 = 1 << iota // to the server
+	ProgressIn                    // from the server
 )
 
 // Op is the type of a client request.

@@ -85,6 +85,6 @@ func (t *Timekeeper) offset() int64 {
 
 // ToWall converts expiry time to wall-clock time, for a reply. 0, which means never, is preserved.
 func (t *Timekeeper) ToWall(at int64) int64 {
-	e := command.Env{Apart: t.offset()}
+	e := command.Env{WallOffset: t.offset()}
 	return e.ToWall(at)
 }

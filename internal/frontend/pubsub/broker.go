@@ -13,12 +13,12 @@ type Kind uint8
 // The kinds of messages, with the fields of Message that each uses. The first three are also the kinds of
 // subscriptions.
 const (
-	Channel     Kind = iota // Name, Text: published to a channel
-	Pattern                 // Pattern, Name, Text: published to a channel that matches a pattern
-	Shard                   // Name, Text: published to a shard channel
-	Invalidate              // Text, Pattern: a cache must drop the key Text, or all keys if it is nil
-	Unreachable             // Client: the redirect target of invalidations has disconnected
-	Line                    // Text: a command, formatted for MONITOR
+	Channel        Kind = iota // Name, Text: published to a channel
+	Pattern                    // Pattern, Name, Text: published to a channel that matches a pattern
+	Shard                      // Name, Text: published to a shard channel
+	Invalidate                 // Text, Pattern: a cache must drop the key Text, or all keys if it is nil
+	RedirectBroken             // Client: the redirect target of invalidations has disconnected
+	MonitorLine                // Text: a command, formatted for MONITOR
 )
 
 const numSubscriptionKinds = 3 // Channel, Pattern and Shard
@@ -38,7 +38,7 @@ type Message struct {
 
 // MergesWith reports whether two invalidations can be sent as one message: both are in BCAST mode, for the
 // same prefix and the same cache.
-func (m *Message) Joins(other *Message) bool {
+func (m *Message) MergesWith(other *Message) bool {
 	return m.Broadcast && other.Broadcast && m.Pattern == other.Pattern && m.Client == other.Client
 }
 
@@ -88,7 +88,7 @@ func (b *Broker) client(id step.ConnID) *client {
 }
 
 // RemoveClient ends all of a client's subscriptions, tracking and monitoring.
-func (b *Broker) Leave(id step.ConnID) {
+func (b *Broker) RemoveClient(id step.ConnID) {
 	c := b.clients[id]
 	if c == nil {
 		return
@@ -149,7 +149,7 @@ func (b *Broker) Unsubscribe(id step.ConnID, k Kind, name string) {
 }
 
 // NumSubscriptions returns the number of a client's subscriptions of kind k.
-func (b *Broker) Subscriptions(id step.ConnID, k Kind) int {
+func (b *Broker) NumSubscriptions(id step.ConnID, k Kind) int {
 	if c := b.clients[id]; c != nil {
 		return len(c.subscriptions[k])
 	}
@@ -157,7 +157,7 @@ func (b *Broker) Subscriptions(id step.ConnID, k Kind) int {
 }
 
 // SubscriptionNames returns a client's channels or patterns of kind k, sorted.
-func (b *Broker) Rooms(id step.ConnID, k Kind) []string {
+func (b *Broker) SubscriptionNames(id step.ConnID, k Kind) []string {
 	if c := b.clients[id]; c != nil {
 		return sortedKeys(c.subscriptions[k])
 	}
@@ -165,7 +165,7 @@ func (b *Broker) Rooms(id step.ConnID, k Kind) []string {
 }
 
 // NumReceivers returns the count that Publish would return, without publishing.
-func (b *Broker) Receivers(k Kind, name []byte) int {
+func (b *Broker) NumReceivers(k Kind, name []byte) int {
 	n := len(b.subscribers[k][string(name)])
 	if k == Shard {
 		return n
@@ -224,10 +224,10 @@ func (b *Broker) Channels(k Kind, pattern []byte) []string {
 }
 
 // NumSubscribers returns the number of clients subscribed to a channel or pattern.
-func (b *Broker) Members(k Kind, name string) int { return len(b.subscribers[k][name]) }
+func (b *Broker) NumSubscribers(k Kind, name string) int { return len(b.subscribers[k][name]) }
 
 // NumActive returns the number of channels or patterns of kind k that have subscribers.
-func (b *Broker) Count(k Kind) int { return len(b.subscribers[k]) }
+func (b *Broker) NumActive(k Kind) int { return len(b.subscribers[k]) }
 
 // Monitor turns MONITOR on or off for a client.
 func (b *Broker) Monitor(id step.ConnID, on bool) {
@@ -242,17 +242,17 @@ func (b *Broker) Monitor(id step.ConnID, on bool) {
 }
 
 // HasMonitors reports whether any client is running MONITOR.
-func (b *Broker) Monitored() bool { return b.monitors > 0 }
+func (b *Broker) HasMonitors() bool { return b.monitors > 0 }
 
 // WantsChanges reports whether the broker needs KeyChanged calls, for tracking or keyspace notifications.
-func (b *Broker) Tells() bool { return b.tracking.trackers > 0 || b.events.enabled() }
+func (b *Broker) WantsChanges() bool { return b.tracking.trackers > 0 || b.events.enabled() }
 
 // WantsNewKeys reports whether the changes must also say if a key is new, for the "new" event.
-func (b *Broker) TellsNew() bool { return b.events.enabled() && b.events.has('n') }
+func (b *Broker) WantsNewKeys() bool { return b.events.enabled() && b.events.has('n') }
 
 // FeedMonitors sends a formatted command to all monitoring clients.
-func (b *Broker) Show(line []byte) {
-	m := &Message{Kind: Line, Text: line}
+func (b *Broker) FeedMonitors(line []byte) {
+	m := &Message{Kind: MonitorLine, Text: line}
 	for id, c := range b.clients {
 		if c.monitoring {
 			b.Post(id, m)

@@ -45,7 +45,7 @@ func (r *rig) expect(t *testing.T, want ...string) {
 
 // reportSet reports to the broker that a client has set a key.
 func (r *rig) reportSet(writer step.ConnID, key string, ttl, now int64) {
-	r.Changed(&step.Change{Conn: writer, TTL: ttl, Change: command.Change{Do: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key), now)
+	r.KeyChanged(&step.Change{Conn: writer, TTL: ttl, Change: command.Change{Command: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key), now)
 }
 
 func TestPublishCountsEveryMessage(t *testing.T) {
@@ -58,9 +58,9 @@ func TestPublishCountsEveryMessage(t *testing.T) {
 		t.Errorf("sent %d", n)
 	}
 	r.expect(t, "1:hi n*news", "1:hi news")
-	r.Leave(1)
-	if n := r.Publish(Channel, []byte("news"), []byte("hi")); n != 0 || r.Count(Channel)+r.Count(Pattern) != 1 {
-		t.Errorf("sent %d; %d channels", n, r.Count(Channel))
+	r.RemoveClient(1)
+	if n := r.Publish(Channel, []byte("news"), []byte("hi")); n != 0 || r.NumActive(Channel)+r.NumActive(Pattern) != 1 {
+		t.Errorf("sent %d; %d channels", n, r.NumActive(Channel))
 	}
 }
 
@@ -74,34 +74,34 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 	if n < 60 || n > 64 {
 		t.Errorf("accepted %d names of 1 MiB", n)
 	}
-	if r.Leave(1); !r.Subscribe(2, Channel, long) || r.bytes != len(long)+entryOverhead {
+	if r.RemoveClient(1); !r.Subscribe(2, Channel, long) || r.bytes != len(long)+entryOverhead {
 		t.Errorf("%d bytes are counted after all have left", r.bytes)
 	}
 }
 
-func TestReadersAreToldOnce(t *testing.T) {
+func TestReadersAreInvalidatedOnce(t *testing.T) {
 	r := newRig(0)
 	r.Track(1, Tracker{})
 	r.Track(2, Tracker{NoLoop: true})
 	r.Track(3, Tracker{Redirect: 9})
 	r.Track(4, Tracker{Prefixes: []string{"a", "b"}})
 	for id := range step.ConnID(5) {
-		r.Remember(id, []byte("b1"))
+		r.TrackKey(id, []byte("b1"))
 	}
 	r.reportSet(2, "b1", 0, 0)
 	r.expect(t, "1:b1", "4:b1 b", "9:b1")
 	r.reportSet(2, "b1", 0, 0)
 	r.expect(t, "4:b1 b")
-	r.ForgetAll()
+	r.InvalidateAll()
 	r.expect(t, "1:all", "2:all", "4:all", "9:all")
 	r.disconnected = 9
-	r.ForgetAll()
+	r.InvalidateAll()
 	r.expect(t, "1:all", "2:all", "3:all", "4:all") // 3 is notified that its redirect target 9 is gone
 	for id := range step.ConnID(5) {
 		r.Untrack(id)
 	}
-	if keys, readers := r.Tracked(); r.Tells() || keys+readers != 0 || r.tracking.bytes != 0 {
-		t.Errorf("wants changes %v, %d keys, %d readers, %d bytes", r.Tells(), keys, readers, r.tracking.bytes)
+	if keys, readers := r.Tracked(); r.WantsChanges() || keys+readers != 0 || r.tracking.bytes != 0 {
+		t.Errorf("wants changes %v, %d keys, %d readers, %d bytes", r.WantsChanges(), keys, readers, r.tracking.bytes)
 	}
 }
 
@@ -110,38 +110,38 @@ func TestTrackedKeysAreBounded(t *testing.T) {
 	r := newRig(10)
 	r.Track(1, Tracker{})
 	for i := range 25 {
-		r.Remember(1, fmt.Append(nil, i))
+		r.TrackKey(1, fmt.Append(nil, i))
 	}
 	if keys, readers := r.Tracked(); keys != 10 || readers != 10 || len(r.received) != 15 {
 		t.Errorf("%d keys with %d readers are tracked, %d were invalidated", keys, readers, len(r.received))
 	}
-	r.SetLimit(4)
+	r.SetTrackingLimit(4)
 	if keys, _ := r.Tracked(); keys != 4 || len(r.received) != 21 {
 		t.Errorf("%d keys are tracked, %d were invalidated", keys, len(r.received))
 	}
-	r.SetLimit(0)
+	r.SetTrackingLimit(0)
 	long := strings.Repeat("x", 1<<20)
 	for i := range 200 {
-		r.Remember(1, fmt.Append(nil, long, i))
+		r.TrackKey(1, fmt.Append(nil, long, i))
 	}
 	if r.tracking.bytes > maxTrackedBytes {
 		t.Errorf("tracked keys use %d bytes", r.tracking.bytes)
 	}
 }
 
-func TestExpiryIsTold(t *testing.T) {
+func TestExpiryNotifications(t *testing.T) {
 	r := newRig(0)
 	r.Track(1, Tracker{})
-	r.Remember(1, []byte("k"))
+	r.TrackKey(1, []byte("k"))
 	// a read reveals the TTL
-	r.Changed(&step.Change{TTL: 100, Change: command.Change{Do: command.Get, Exists: true}}, []byte("k"), 1000)
+	r.KeyChanged(&step.Change{TTL: 100, Change: command.Change{Command: command.Get, Exists: true}}, []byte("k"), 1000)
 	r.reportSet(2, "other", 50, 1000) // not tracked, so it gets no timer
-	if r.Next() != 1101 {
-		t.Errorf("the next expiry timer is at %d", r.Next())
+	if r.NextExpiry() != 1101 {
+		t.Errorf("the next expiry timer is at %d", r.NextExpiry())
 	}
-	r.Ring(1100)
+	r.ExpireKeys(1100)
 	r.expect(t)
-	r.Ring(1101)
+	r.ExpireKeys(1101)
 	r.expect(t, "1:k")
 	events, _ := ParseEvents("Ex")
 	r.SetEvents(events)
@@ -151,28 +151,28 @@ func TestExpiryIsTold(t *testing.T) {
 	r.reportSet(2, "c", 50, 2000)
 	r.reportSet(2, "b", 0, 2010) // clears the TTL
 	r.reportSet(2, "c", 90, 2010)
-	r.Ring(2060)
+	r.ExpireKeys(2060)
 	r.expect(t, "3:a *__keyevent@0__:expired")
-	r.Changed(&step.Change{All: true, DB: 0}, nil, 2070)
+	r.KeyChanged(&step.Change{All: true, DB: 0}, nil, 2070)
 	r.expect(t, "1:all")
-	if r.Next() != math.MaxInt64 {
+	if r.NextExpiry() != math.MaxInt64 {
 		t.Error("a flush leaves an expiry timer")
 	}
 }
 
 // A write with an unknown outcome invalidates the key, but produces no keyspace notification.
-func TestDoubtfulWrites(t *testing.T) {
+func TestWritesWithUnknownOutcome(t *testing.T) {
 	r := newRig(0)
 	events, _ := ParseEvents("KEA")
 	r.SetEvents(events)
 	r.Subscribe(3, Pattern, "*")
 	r.Track(1, Tracker{})
-	r.Remember(1, []byte("k"))
-	r.Changed(&step.Change{Doubtful: true, Change: command.Change{Do: command.Set, Wrote: true, Exists: true}}, []byte("k"), 0)
+	r.TrackKey(1, []byte("k"))
+	r.KeyChanged(&step.Change{Doubtful: true, Change: command.Change{Command: command.Set, Wrote: true, Exists: true}}, []byte("k"), 0)
 	r.expect(t, "1:k")
 }
 
-func TestEventsAsRedisShowsThem(t *testing.T) {
+func TestEventsFormatAsInRedis(t *testing.T) {
 	for in, want := range map[string]string{"": "", "KEA": "AKE", "Kgg": "gK", "KEmn$": "$nKEm", "KEAnm": "AKEm", "g$lshzxetdKE": "AKE", "q": "?"} {
 		e, ok := ParseEvents(in)
 		if got := e.String(); ok && got != want || !ok && want != "?" {

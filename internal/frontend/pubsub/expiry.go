@@ -37,7 +37,7 @@ type expiryTimers struct {
 
 // NextExpiry returns the time in milliseconds at which ExpireKeys next has work, or math.MaxInt64 if no
 // timer is set.
-func (b *Broker) Next() int64 {
+func (b *Broker) NextExpiry() int64 {
 	if len(b.timers.heap) == 0 {
 		return math.MaxInt64
 	}
@@ -45,8 +45,8 @@ func (b *Broker) Next() int64 {
 }
 
 // ExpireKeys sends the invalidations and notifications for the keys that have expired by now.
-func (b *Broker) Ring(now int64) {
-	for b.Next() <= now {
+func (b *Broker) ExpireKeys(now int64) {
+	for b.NextExpiry() <= now {
 		a := heap.Pop(&b.timers.heap).(*expiryTimer)
 		b.unindexTimer(a)
 		b.invalidateKey(0, []byte(a.key))
@@ -56,12 +56,12 @@ func (b *Broker) Ring(now int64) {
 
 // KeyChanged sends the invalidations and notifications for a command's effect on a key, and updates the
 // key's expiry timer. now is in milliseconds on a monotonic clock.
-func (b *Broker) Changed(c *step.Change, key []byte, now int64) {
+func (b *Broker) KeyChanged(c *step.Change, key []byte, now int64) {
 	switch {
 	case c.All:
 		b.cancelTimers(c.DB)
 		if !c.More { // FLUSHALL invalidates only once, at its last database
-			b.ForgetAll()
+			b.InvalidateAll()
 		}
 		return
 	case c.Doubtful:

@@ -59,13 +59,13 @@ func (b *Broker) Untrack(id step.ConnID) {
 }
 
 // NumTrackers returns the number of clients with tracking on.
-func (b *Broker) Trackers() int { return b.tracking.trackers }
+func (b *Broker) NumTrackers() int { return b.tracking.trackers }
 
 // Tracked returns the number of tracked keys and their total number of readers.
 func (b *Broker) Tracked() (keys, readers int) { return len(b.tracking.keys), b.tracking.readers }
 
 // NumPrefixes returns the number of distinct BCAST prefixes.
-func (b *Broker) Prefixes() int {
+func (b *Broker) NumPrefixes() int {
 	all := map[string]struct{}{}
 	for _, c := range b.clients {
 		if c.tracker != nil {
@@ -78,7 +78,7 @@ func (b *Broker) Prefixes() int {
 }
 
 // SetTrackingLimit sets the maximum number of tracked keys; 0 means no limit.
-func (b *Broker) SetLimit(keys int) {
+func (b *Broker) SetTrackingLimit(keys int) {
 	b.tracking.limit = keys
 	b.evict()
 }
@@ -87,7 +87,7 @@ func (b *Broker) SetLimit(keys int) {
 // can fall between the two without an invalidation.
 //
 // It reports whether the entry is new.
-func (b *Broker) Remember(id step.ConnID, key []byte) bool {
+func (b *Broker) TrackKey(id step.ConnID, key []byte) bool {
 	t := &b.tracking
 	readers, known := t.keys[string(key)]
 	if slices.Contains(readers, id) {
@@ -103,7 +103,7 @@ func (b *Broker) Remember(id step.ConnID, key []byte) bool {
 }
 
 // UntrackKey undoes TrackKey for a key that the client did not read after all.
-func (b *Broker) Unread(id step.ConnID, key string) {
+func (b *Broker) UntrackKey(id step.ConnID, key string) {
 	t := &b.tracking
 	readers := t.keys[key]
 	at := slices.Index(readers, id)
@@ -164,7 +164,7 @@ func (b *Broker) invalidateKey(writer step.ConnID, key []byte) {
 }
 
 // InvalidateAll sends all trackers an invalidation of their whole cache.
-func (b *Broker) ForgetAll() {
+func (b *Broker) InvalidateAll() {
 	if b.tracking.trackers == 0 {
 		return
 	}
@@ -192,7 +192,7 @@ func (b *Broker) postInvalidation(id step.ConnID, t *Tracker, writer step.ConnID
 		redirected := *m
 		redirected.Redirected, redirected.Client = true, id
 		if !b.Post(t.Redirect, &redirected) {
-			b.Post(id, &Message{Kind: Unreachable, Client: t.Redirect})
+			b.Post(id, &Message{Kind: RedirectBroken, Client: t.Redirect})
 		}
 	}
 }

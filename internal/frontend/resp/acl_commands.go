@@ -28,7 +28,7 @@ func (h *aclHandler) whoAmI(c *call) {
 }
 
 func (h *aclHandler) allUsers() (list []*acl.User) {
-	h.host.Users(func(us *acl.Users) { list = us.All() })
+	h.host.WithUsers(func(us *acl.Users) { list = us.All() })
 	return list
 }
 
@@ -79,7 +79,7 @@ func appendSelector(b []byte, sel *acl.Selector) []byte {
 
 func (h *aclHandler) setUser(c *call) {
 	text := ""
-	h.host.Users(func(us *acl.Users) { text = us.Set(string(c.argv[2]), toStrings(c.argv[3:])) })
+	h.host.WithUsers(func(us *acl.Users) { text = us.Set(string(c.argv[2]), toStrings(c.argv[3:])) })
 	if text != "" {
 		c.fail(text)
 		return
@@ -94,7 +94,7 @@ func (h *aclHandler) delUser(c *call) {
 		c.fail("ERR The 'default' user cannot be removed")
 		return
 	}
-	h.host.Users(func(us *acl.Users) {
+	h.host.WithUsers(func(us *acl.Users) {
 		for _, name := range c.argv[2:] {
 			n += b2i(us.Delete(string(name)))
 		}
@@ -109,7 +109,7 @@ func (h *aclHandler) delUser(c *call) {
 func (h *aclHandler) disconnectRevoked() {
 	h.clients.kill(&clientFilter{predicate: func(c *Client) bool {
 		u := h.auth.findUser([]byte(c.User))
-		return u == nil || u.Limited() != nil && !h.maySubscribe(u, c)
+		return u == nil || u.IfRestricted() != nil && !h.maySubscribe(u, c)
 	}})
 	h.auth.reloadUser()
 }
@@ -119,8 +119,8 @@ func (h *aclHandler) maySubscribe(u *acl.User, c *Client) (permitted bool) {
 	permitted = true
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
-			for _, name := range b.Rooms(c.ID, k) {
-				permitted = permitted && u.Hears(name, k == pubsub.Pattern)
+			for _, name := range b.SubscriptionNames(c.ID, k) {
+				permitted = permitted && u.AllowsChannel(name, k == pubsub.Pattern)
 			}
 		}
 	})
@@ -200,7 +200,7 @@ func (h *aclHandler) log(c *call) {
 		c.fail(aclUsageText(c.argv))
 		return
 	case len(c.argv) == 3 && command.EqualFold(c.argv[2], "reset"):
-		h.host.Users(func(us *acl.Users) { us.Log.Reset() })
+		h.host.WithUsers(func(us *acl.Users) { us.Log.Reset() })
 		c.ok()
 		return
 	case len(c.argv) == 3:
@@ -210,7 +210,7 @@ func (h *aclHandler) log(c *call) {
 		}
 	}
 	var list []acl.Denial
-	h.host.Users(func(us *acl.Users) { list = us.Log.Latest(n) })
+	h.host.WithUsers(func(us *acl.Users) { list = us.Log.Latest(n) })
 	b, resp3 := appendArray(c.buffer(), len(list)), c.client.Resp3
 	for i := range list {
 		d := &list[i]
@@ -237,11 +237,11 @@ func (h *aclHandler) dryRun(c *call) {
 	case spec == nil:
 		c.fail("ERR Command '" + command.Clip(args[0], maxEchoedBytes) + "' not found")
 		return
-	case !spec.Fits(len(args)):
+	case !spec.AcceptsArgCount(len(args)):
 		c.fail(arityText(spec))
 		return
 	}
-	switch reason, object := u.Check(spec.name, &spec.About, args); reason {
+	switch reason, object := u.Check(spec.name, &spec.Metadata, args); reason {
 	case acl.Allowed:
 		c.ok()
 	case acl.DeniedCommand:

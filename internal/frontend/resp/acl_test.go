@@ -69,7 +69,7 @@ func TestFailedAuthInTransactionIsLogged(t *testing.T) {
 }
 
 // Changing a user closes its connections if the user is deleted or loses access to a subscribed channel.
-func TestCutOff(t *testing.T) {
+func TestRevokedClientsAreDisconnected(t *testing.T) {
 	r := newRig(nil)
 	r.host.clients[0].User, r.host.clients[1].User = acl.Default, acl.Default
 	runExchanges(t, r, []exchange{{"ACL SETUSER two on nopass &a", "+OK"}})

@@ -38,9 +38,9 @@ func denialText(reason acl.Reason, c *commandSpec) string {
 // resetToDefault switches the client to the default user, as on a new connection. The client counts as
 // authenticated if that user is enabled and needs no password.
 func (a *authenticator) resetToDefault() {
-	a.host.Users(func(us *acl.Users) {
+	a.host.WithUsers(func(us *acl.Users) {
 		u := us.Find(acl.Default)
-		a.client.User, a.client.user, a.client.authenticated = u.Name, u.Limited(), u.On && u.NoPass
+		a.client.User, a.client.user, a.client.authenticated = u.Name, u.IfRestricted(), u.On && u.NoPass
 	})
 }
 
@@ -48,21 +48,21 @@ func (a *authenticator) resetToDefault() {
 // and reported to the host.
 func (a *authenticator) authenticate(c *call, name, password []byte) bool {
 	var u *acl.User
-	a.host.Users(func(us *acl.Users) { u = us.Authenticate(string(name), string(password)) })
+	a.host.WithUsers(func(us *acl.Users) { u = us.Authenticate(string(name), string(password)) })
 	if u == nil {
 		a.logDenial(acl.DeniedAuth, string(c.argv[0]), string(name), a.logContext())
-		a.host.Suspect(c.client.id, WrongPassword)
+		a.host.ReportSuspicious(c.client.id, WrongPassword)
 		return false
 	}
-	c.client.User, c.client.user, c.client.authenticated = u.Name, u.Limited(), true
+	c.client.User, c.client.user, c.client.authenticated = u.Name, u.IfRestricted(), true
 	return true
 }
 
 // reloadUser fetches the user's current permissions. If the user was deleted, the connection closes.
 func (a *authenticator) reloadUser() {
-	a.host.Users(func(us *acl.Users) {
+	a.host.WithUsers(func(us *acl.Users) {
 		if u := us.Find(a.client.User); u != nil {
-			a.client.user = u.Limited()
+			a.client.user = u.IfRestricted()
 		} else {
 			a.client.quitting = true
 		}
@@ -72,7 +72,7 @@ func (a *authenticator) reloadUser() {
 // authorize checks a command against the user's permissions and logs a denial. Call it only for a
 // restricted user, that is, if client.user is not nil.
 func (a *authenticator) authorize(c *commandSpec, argv [][]byte) acl.Reason {
-	reason, object := a.client.user.Check(c.name, &c.About, argv)
+	reason, object := a.client.user.Check(c.name, &c.Metadata, argv)
 	if reason != acl.Allowed {
 		a.logDenial(reason, object, a.client.User, a.logContext())
 	}
@@ -92,11 +92,11 @@ func (a *authenticator) logDenial(reason acl.Reason, object, user, context strin
 	a.clients.describeSelf(&self)
 	line := self.appendLine(nil)
 	d := acl.Denial{Reason: reason, Object: object, User: user, Context: context, Client: string(line[:len(line)-1]), At: a.host.Now()}
-	a.host.Users(func(us *acl.Users) { us.Log.Add(d) })
+	a.host.WithUsers(func(us *acl.Users) { us.Log.Add(d) })
 }
 
 // findUser returns the named user, or nil.
 func (a *authenticator) findUser(name []byte) (u *acl.User) {
-	a.host.Users(func(us *acl.Users) { u = us.Find(string(name)) })
+	a.host.WithUsers(func(us *acl.Users) { u = us.Find(string(name)) })
 	return u
 }

@@ -53,7 +53,7 @@ func (c *Client) flags() string {
 		set    bool
 		letter byte
 	}{
-		{c.Subscriptions.Monitors, 'O'}, {c.Subscriptions.subscribed(), 'P'}, {c.Paused, 'b'}, {c.Subscriptions.Caches, 't'}, {c.Subscriptions.Broken, 'R'}, {c.Subscriptions.Broadcast, 'B'},
+		{c.Subscriptions.Monitoring, 'O'}, {c.Subscriptions.subscribed(), 'P'}, {c.Paused, 'b'}, {c.Subscriptions.Tracking, 't'}, {c.Subscriptions.RedirectBroken, 'R'}, {c.Subscriptions.Broadcast, 'B'},
 		{c.NoEvict, 'e'}, {c.NoTouch, 'T'},
 	} {
 		if f.set {
@@ -77,7 +77,7 @@ func (c *Client) appendLine(b []byte) []byte {
 		command = "NULL"
 	}
 	redirect := int64(-1)
-	if c.Subscriptions.Caches {
+	if c.Subscriptions.Tracking {
 		redirect = c.Subscriptions.Redirect
 	}
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }

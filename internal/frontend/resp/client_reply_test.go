@@ -7,7 +7,7 @@ import (
 )
 
 // CLIENT REPLY suppresses the right replies, whether they are immediate or come from the core.
-func TestMute(t *testing.T) {
+func TestClientReplyModes(t *testing.T) {
 	r := newRig(nil)
 	for _, c := range []struct{ send, want string }{
 		{"CLIENT REPLY SKIP\r\nSET k v\r\nGET k\r\n", "$1\r\nv\r\n"},
@@ -27,13 +27,13 @@ func TestMute(t *testing.T) {
 		}
 		expect(t, r.takeOutput(), c.want)
 	}
-	if r.s.Behind() != 0 {
-		t.Errorf("%d bytes are still counted", r.s.Behind())
+	if r.s.QueuedReplyBytes() != 0 {
+		t.Errorf("%d bytes are still counted", r.s.QueuedReplyBytes())
 	}
 }
 
 // In BCAST mode, consecutive invalidations for the same prefix are merged into one message.
-func TestBroadcastsAreJoined(t *testing.T) {
+func TestBroadcastInvalidationsAreMerged(t *testing.T) {
 	r := newRig(nil)
 	r.call("HELLO", "3")
 	invalidation := func(key, prefix string) *pubsub.Message {

@@ -31,7 +31,7 @@ func (c *clientState) updateChecks() {
 	if c.Subscriptions.subscribed() && !c.Resp3 {
 		c.checks |= checkSubscriberMode
 	}
-	if c.Subscriptions.Caches {
+	if c.Subscriptions.Tracking {
 		c.checks |= checkTracking
 	}
 }
@@ -50,17 +50,17 @@ type State struct {
 	Paused        bool // a command is waiting for CLIENT PAUSE to end
 	Subscriptions Subscriptions
 	InputBytes    int // received but not yet parsed
-	Unanswered    int // total length of the commands that await a reply
+	PendingBytes  int // total length of the commands that await a reply
 	OutputBytes   int // replies that are not yet sent
 }
 
 // Subscriptions describes the push messages that a client receives, as CLIENT LIST shows them.
 type Subscriptions struct {
 	Channels, Patterns, Shards int   // number of subscriptions of each kind
-	Monitors                   bool  // the client ran MONITOR
-	Caches                     bool  // CLIENT TRACKING is on
+	Monitoring                 bool  // the client ran MONITOR
+	Tracking                   bool  // CLIENT TRACKING is on
 	Broadcast                  bool  // tracking is in BCAST mode
-	Broken                     bool  // the client named by Redirect has disconnected
+	RedirectBroken             bool  // the client named by Redirect has disconnected
 	Redirect                   int64 // ID of the client that receives the invalidations, or 0
 }
 

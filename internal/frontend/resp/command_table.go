@@ -9,10 +9,10 @@ import (
 // commandSpec is a row of the command table. It drives dispatch, argument checks, key extraction and the
 // replies of COMMAND.
 type commandSpec struct {
-	index         int    // index into Counters.commands
-	name          string // lower case; "client|setname" for a subcommand
-	differs       string // how the command differs from Redis, for docs/commands.md
-	command.About        // looked up by name
+	index            int    // index into Counters.commands
+	name             string // lower case; "client|setname" for a subcommand
+	differs          string // how the command differs from Redis, for docs/commands.md
+	command.Metadata        // looked up by name
 
 	run    runFunc
 	render renderFunc // nil to relay the core's response as the reply
@@ -51,7 +51,7 @@ func init() {
 }
 
 func addCommand(c *commandSpec) {
-	c.About = command.Describe(c.name)
+	c.Metadata = command.Describe(c.name)
 	c.noAuth, c.write = hasWord(c.Flags, "no_auth"), hasWord(c.Flags, "write") || c.name == "publish" || c.name == "spublish"
 	c.reads = c.keyCommand != nil && hasWord(c.Flags, "readonly")
 	c.index = len(commands)

@@ -23,7 +23,7 @@ This page is made of the table in the code, by ` + "`go test ./internal/frontend
 `
 
 // docs/commands.md matches the command table. With -write, the test regenerates it.
-func TestPageOfCommands(t *testing.T) {
+func TestCommandsPage(t *testing.T) {
 	const path = "../../../docs/commands.md"
 	page := commandsPage()
 	if *write {

@@ -56,7 +56,7 @@ func (h *connectionHandler) quit(c *call) {
 
 func (h *connectionHandler) reset(c *call) {
 	if c.client.Subscriptions != (Subscriptions{}) {
-		h.host.WithBroker(func(b *pubsub.Broker) { b.Leave(c.client.id) })
+		h.host.WithBroker(func(b *pubsub.Broker) { b.RemoveClient(c.client.id) })
 		c.client.Subscriptions = Subscriptions{}
 		h.tracking.setOptions(trackingOptions{})
 	}

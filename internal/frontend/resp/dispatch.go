@@ -61,7 +61,7 @@ func (d *dispatcher) resolve(c *call) bool {
 	tx := &d.handlers.transaction.tx
 	c.spec = lookup(c.argv[0])
 	if c.spec == nil && isHTTP(c.argv[0]) {
-		d.host.Suspect(c.client.id, SpeaksHTTP)
+		d.host.ReportSuspicious(c.client.id, SpeaksHTTP)
 		c.client.quitting = true
 		return false
 	}
@@ -91,14 +91,14 @@ func (d *dispatcher) resolve(c *call) bool {
 // must wait.
 func (d *dispatcher) start(c *call) bool {
 	h, spec := &d.handlers, c.spec
-	if c.client.checks&HeedPauseWrites != 0 {
+	if c.client.checks&CheckPauseWrites != 0 {
 		if d.pausedBy = d.prechecks.pausedBy(c); d.pausedBy != 0 {
 			d.wait = waitPause
 			return false
 		}
 	}
 	if h.transaction.tx.open && !spec.immediate && spec.name != "quit" && spec.name != "reset" {
-		if c.client.checks&HeedMonitors != 0 {
+		if c.client.checks&CheckMonitors != 0 {
 			h.monitor.feed(c)
 		}
 		h.transaction.queue(c)
@@ -137,7 +137,7 @@ func (d *dispatcher) stillWaiting() bool {
 	case waitValues:
 		return !d.call.requests.window.admits(d.waitingValues)
 	case waitPause:
-		_, checks := d.prechecks.host.Begin()
+		_, checks := d.prechecks.host.BeginBatch()
 		return checks&d.pausedBy != 0
 	}
 	return false

@@ -56,7 +56,7 @@ func appendServers(b []byte, list *[]status.ServerStatus, resp3 bool) []byte {
 		}
 		b = appendOptionalInt(appendBulkString(b, "since"), st.Since, st.Since != 0, resp3)
 		b = appendBool(appendBulkString(b, "slow"), st.Slow)
-		b = appendBool(appendBulkString(b, "full"), st.Room != wire.RoomAvailable)
+		b = appendBool(appendBulkString(b, "full"), st.Room != wire.CapacityAvailable)
 		b = appendOptionalInt(appendBulkString(b, "memory"), int64(st.Memory/10), st.State != status.Away, resp3)
 		b = appendOptionalInt(appendBulkString(b, "disk"), int64(st.Disk/10), st.State != status.Away, resp3)
 		b = appendArray(appendBulkString(b, "stop-after"), bits.OnesCount64(st.StopAfter))
@@ -129,9 +129,9 @@ func (h *dsHandler) routers(c *call) {
 		b = appendMap(b, 5, c.client.Resp3)
 		b = appendInt(appendBulkString(b, "number"), int64(number))
 		b = appendBulkString(appendBulkString(b, "state"), r.State)
-		b = appendInt(appendBulkString(b, "lacks"), r.Lacks)
+		b = appendInt(appendBulkString(b, "lacks"), r.Lag)
 		b = appendInt(appendBulkString(b, "syncs"), r.Syncs)
-		b = appendInt(appendBulkString(b, "reaches"), r.Reaches)
+		b = appendInt(appendBulkString(b, "reaches"), r.Reachable)
 	}
 	c.reply(b)
 }
@@ -142,7 +142,7 @@ func (h *dsHandler) lead(c *call) {
 		c.fail("ERR that is no router's number: DS ROUTERS lists them")
 		return
 	}
-	if reason := h.host.Lead(int(n)); reason != "" {
+	if reason := h.host.TransferLeadership(int(n)); reason != "" {
 		c.fail("ERR " + reason)
 		return
 	}

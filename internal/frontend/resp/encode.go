@@ -156,7 +156,7 @@ func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
 		return appendNull(b, resp3)
 	case command.Int:
 		return appendInt(b, r.N)
-	case command.Word:
+	case command.Status:
 		return appendSimple(b, r.Text+string(r.Bytes))
 	case command.Error:
 		return appendError(b, r.Text+string(r.Bytes))
@@ -177,7 +177,7 @@ func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
 func appendReplies(b, body []byte, resp3 bool) []byte {
 	for len(body) > 0 {
 		var one command.Reply
-		one, body = command.Next(body)
+		one, body = command.NextReply(body)
 		b = appendReply(b, &one, resp3)
 	}
 	return b

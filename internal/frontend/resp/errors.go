@@ -14,7 +14,7 @@ const (
 	errPatternTooSlow = "ERR the pattern takes too long to match"
 )
 
-func arityText(c *commandSpec) string { return command.ArityText(c.name) }
+func arityText(c *commandSpec) string { return command.ArityError(c.name) }
 
 // maxEchoedBytes limits how much client input an error reply repeats.
 const maxEchoedBytes = 128
@@ -40,7 +40,7 @@ func worseFault(a, b fault.Kind) fault.Kind {
 	switch {
 	case a == fault.OK || b == fault.Unknown:
 		return b
-	case a.Passes() && b != fault.OK:
+	case a.Transient() && b != fault.OK:
 		return b
 	}
 	return a

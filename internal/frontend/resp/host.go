@@ -41,7 +41,7 @@ type Clock interface {
 type BatchHost interface {
 	// BeginBatch is called once for all commands that arrived together. It returns Clock.Micros and
 	// the conditions that apply to them, a subset of the exported Checks.
-	Begin() (micros int64, checks Checks)
+	BeginBatch() (micros int64, checks Checks)
 }
 
 // BrokerHost provides the pub/sub broker that all sessions share.
@@ -50,7 +50,7 @@ type BrokerHost interface {
 	WithBroker(f func(*pubsub.Broker))
 	// TakeMessages removes and returns the messages that were posted to a client but not yet passed
 	// to Session.Deliver.
-	Mail(id step.ConnID) []*pubsub.Message
+	TakeMessages(id step.ConnID) []*pubsub.Message
 }
 
 // ClientHost provides access to the client connections.
@@ -63,7 +63,7 @@ type ClientHost interface {
 	Kill(id step.ConnID) bool
 	// ReportSuspicious warns the operator that a connection behaves like an attacker. For SpeaksHTTP
 	// it also closes the connection, without a reply.
-	Suspect(id step.ConnID, of Suspicion)
+	ReportSuspicious(id step.ConnID, of Suspicion)
 }
 
 // CommitHost reports when changes of users and settings are committed.
@@ -86,9 +86,9 @@ type ConfigHost interface {
 // LatencyHost provides the latency monitor that all sessions share.
 type LatencyHost interface {
 	// LatencyThreshold returns the duration, in milliseconds, from which a command is recorded.
-	SpikesFrom() int64
+	LatencyThreshold() int64
 	// WithLatencyMonitor calls use with exclusive access to the monitor.
-	Spikes(use func(l *LatencyMonitor))
+	WithLatencyMonitor(use func(l *LatencyMonitor))
 }
 
 // PauseHost implements CLIENT PAUSE.
@@ -106,22 +106,22 @@ type RouterHost interface {
 	Routers() []Router
 	// TransferLeadership starts a leadership transfer to a router. It returns the reason if it
 	// cannot, and otherwise "".
-	Lead(router int) string
+	TransferLeadership(router int) string
 }
 
 // ScriptHost provides the script cache that all sessions share.
 type ScriptHost interface {
 	// WithScripts calls use with exclusive access to the cache.
-	Scripts(use func(c *script.Cache))
+	WithScripts(use func(c *script.Cache))
 }
 
 // SlowLogHost provides the slow log that all sessions share.
 type SlowLogHost interface {
 	// SlowLogThreshold returns the duration, in microseconds, from which a command is logged. A
 	// negative value disables the log.
-	SlowerThan() int64
+	SlowLogThreshold() int64
 	// AddSlowCommand appends c to the log, filling in its ID and the client's address.
-	NoteSlow(c SlowCommand)
+	AddSlowCommand(c SlowCommand)
 	// SlowLog returns the log, newest entry first.
 	SlowLog() []SlowCommand
 	// ResetSlowLog empties the log.
@@ -131,9 +131,9 @@ type SlowLogHost interface {
 // StatsHost collects and provides the statistics of INFO.
 type StatsHost interface {
 	// AddCounts adds a session's counts to the shared Counters.
-	Count(n *Counts)
+	AddCounts(n *Counts)
 	// ServerInfo returns a snapshot of the process for INFO.
-	Facts() ServerInfo
+	ServerInfo() ServerInfo
 	// ResetStat zeroes the statistics.
 	ResetStat()
 }
@@ -141,7 +141,7 @@ type StatsHost interface {
 // UserHost provides the ACL users that all sessions share.
 type UserHost interface {
 	// WithUsers calls use with exclusive access to the users.
-	Users(use func(us *acl.Users))
+	WithUsers(use func(us *acl.Users))
 	// LoadUsers reads the users file. configured is false if the router has none.
 	LoadUsers() (configured bool, err error)
 	// SaveUsers writes the users file. configured is false if the router has none.
@@ -153,12 +153,12 @@ type UserHost interface {
 // Router is the status of one member of the raft group, as DS ROUTERS shows it.
 type Router struct {
 	State string // "leads", "follows", "behind" or "away"
-	Lacks int64  // replication lag, in log entries
+	Lag   int64  // replication lag, in log entries
 	// Syncs is the number of disk syncs since the router started, or -1 if it is down or runs release
 	// 0.2.0.
 	Syncs int64
 	// Reachable is a bit set of the routers that it has recently heard from.
-	Reaches int64
+	Reachable int64
 }
 
 // Suspicion is the reason why a connection is reported as suspicious.
@@ -212,11 +212,11 @@ type ServerInfo struct {
 	ConnectedClients    int64
 	PausedClients       int64 // clients with a command delayed by CLIENT PAUSE
 	MaxClients          int64
-	Held                int64 // bytes of keys and values, counting one replica
+	DataBytes           int64 // bytes of keys and values, counting one replica
 	UsedMemory          int64 // bytes of heap
 	Resident            int64 // bytes of the whole process
 	PeakResident        int64
-	Memory              int64 // memory limit of the process in bytes, or 0
+	MemoryLimit         int64 // memory limit of the process in bytes, or 0
 	Limit               step.Limit
 	SystemCPU           float64 // seconds
 	UserCPU             float64

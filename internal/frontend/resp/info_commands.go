@@ -30,7 +30,7 @@ var nonDefaultSections = []string{"commandstats"}
 
 func (h *infoHandler) info(c *call) {
 	c.stats.flush()
-	f := h.host.Facts()
+	f := h.host.ServerInfo()
 	var wanted []string
 	for _, a := range c.argv[1:] {
 		wanted = append(wanted, strings.ToLower(string(a)))
@@ -113,10 +113,10 @@ func (f *ServerInfo) sections() []infoSection {
 			{"maxclients", n(f.MaxClients)}, {"blocked_clients", n(f.PausedClients)}, {"tracking_clients", n(f.Trackers)},
 		}},
 		{"memory", []Setting{
-			{"used_memory", n(f.Held)}, {"used_memory_human", humanBytes(f.Held)},
+			{"used_memory", n(f.DataBytes)}, {"used_memory_human", humanBytes(f.DataBytes)},
 			{"used_memory_rss", n(f.Resident)}, {"used_memory_rss_human", humanBytes(f.Resident)},
 			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", humanBytes(f.PeakResident)},
-			{"total_system_memory", n(f.Memory)}, {"total_system_memory_human", humanBytes(f.Memory)},
+			{"total_system_memory", n(f.MemoryLimit)}, {"total_system_memory_human", humanBytes(f.MemoryLimit)},
 			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", humanBytes(f.Limit.Bytes)},
 			{"maxmemory_policy", f.Limit.Policy.String()}, {"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(f.Resident)/float64(max(f.UsedMemory, 1)))}, {"mem_allocator", "go"},
 			{"number_of_cached_scripts", n(f.CachedScripts)},
@@ -190,7 +190,7 @@ func humanBytes(n int64) string {
 }
 
 func (h *infoHandler) memoryStats(c *call) {
-	f := h.host.Facts()
+	f := h.host.ServerInfo()
 	b := appendMap(c.buffer(), 3, c.client.Resp3)
 	b = appendInt(appendBulkString(b, "peak.allocated"), f.PeakResident)
 	b = appendInt(appendBulkString(b, "total.allocated"), f.UsedMemory)

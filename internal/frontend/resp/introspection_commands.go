@@ -130,7 +130,7 @@ func commandGetKeys(c *call) {
 	case spec.First == 0 && !spec.script:
 		c.fail("ERR The command has no key arguments")
 		return
-	case !spec.Fits(len(args)):
+	case !spec.AcceptsArgCount(len(args)):
 		c.fail("ERR Invalid number of arguments specified for command")
 		return
 	}

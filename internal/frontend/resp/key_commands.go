@@ -18,7 +18,7 @@ func keyCommands() []commandSpec {
 	run := keyFamily.run((*keyHandler).execute)
 	rows := make([]commandSpec, len(command.Table))
 	for i, c := range command.Table {
-		rows[i] = commandSpec{name: c.Name, differs: c.Differs, minArgsForValues: c.Values, keyCommand: c, run: run, exclusive: c == command.Watch}
+		rows[i] = commandSpec{name: c.Name, differs: c.Differs, minArgsForValues: c.MinArgsForValue, keyCommand: c, run: run, exclusive: c == command.Watch}
 	}
 	return rows
 }
@@ -27,7 +27,7 @@ func keyCommands() []commandSpec {
 // allocate.
 func (h *keyHandler) execute(c *call) {
 	spec, a := c.spec, &h.args
-	if text := spec.keyCommand.Read(c.argv, a, c.client.limits.Databases); text != "" {
+	if text := spec.keyCommand.ParseArgs(c.argv, a, c.client.limits.Databases); text != "" {
 		c.fail(text)
 		return
 	}
@@ -35,9 +35,9 @@ func (h *keyHandler) execute(c *call) {
 		a.N = b2i(!h.tx.watching) // 1 for the first WATCH, which clears earlier watches
 		h.tx.watching = true
 	}
-	if spec.keyCommand.All == nil && spec.LastKey(len(c.argv)) == spec.First && spec.keyCommand.Fold != command.List {
+	if spec.keyCommand.RunAll == nil && spec.LastKey(len(c.argv)) == spec.First && spec.keyCommand.Fold != command.List {
 		in := c.submit(step.OpCommand, c.argv[spec.First])
-		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = spec.keyCommand, a.Flags, a.N, a.M, a.Value, a.Refusal
+		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = spec.keyCommand, a.Flags, a.N, a.M, a.Value, a.DeferredError
 		return
 	}
 	p, text := step.NewStatement(spec.keyCommand, c.argv, a, c.client.DB)
@@ -50,7 +50,7 @@ func (h *keyHandler) execute(c *call) {
 
 // newStatement parses a command into a statement of a transaction. text is the error reply, or "".
 func (h *keyHandler) newStatement(spec *commandSpec, argv [][]byte, db kv.DB, databases int) (stmt step.Statement, text string) {
-	if text = spec.keyCommand.Read(argv, &h.args, databases); text != "" {
+	if text = spec.keyCommand.ParseArgs(argv, &h.args, databases); text != "" {
 		return stmt, text
 	}
 	return step.NewStatement(spec.keyCommand, argv, &h.args, db)

@@ -29,16 +29,16 @@ func (t *latencyBuckets) add(calls, micros int64) {
 
 // Histogram is a latency histogram. Calls[i] counts the calls that took more than 2^(i-1) and at most 2^i
 // microseconds. The last bucket also counts all slower calls.
-type Took struct {
+type Histogram struct {
 	Calls  [31]int64
 	Micros int64 // total latency of all calls
 }
 
 // CommandKinds names the classes of commands that Counters.Histograms distinguishes.
-var Kinds = [...]string{"read", "write", "other"}
+var CommandKinds = [...]string{"read", "write", "other"}
 
 // Histograms returns the latency histogram for each of CommandKinds.
-func (c *Counters) Took() (all [len(Kinds)]Took) {
+func (c *Counters) Histograms() (all [len(CommandKinds)]Histogram) {
 	for _, r := range commands {
 		to, t := &all[2], &c.commands[r.index]
 		if r.reads {
@@ -75,7 +75,7 @@ func (t *latencyBuckets) append(b []byte, resp3 bool) []byte {
 // histogram replies with the histograms of the named commands and their subcommands, or of all commands. It
 // omits those that were never called.
 func (h *latencyHandler) histogram(c *call) {
-	counters := h.host.Facts().Counters
+	counters := h.host.ServerInfo().Counters
 	var list []*commandSpec
 	if len(c.argv) == 2 {
 		list = slices.SortedFunc(maps.Values(commands), func(a, b *commandSpec) int { return cmp.Compare(a.name, b.name) })
@@ -123,7 +123,7 @@ func (l *LatencyMonitor) Add(at, millis int64) {
 // snapshot returns a copy of the samples of an event.
 func (h *latencyHandler) snapshot(event []byte) (copied LatencyMonitor) {
 	if command.EqualFold(event, commandEvent) {
-		h.host.Spikes(func(l *LatencyMonitor) { copied = LatencyMonitor{slices.Clone(l.samples), l.maxMillis} })
+		h.host.WithLatencyMonitor(func(l *LatencyMonitor) { copied = LatencyMonitor{slices.Clone(l.samples), l.maxMillis} })
 	}
 	return copied
 }
@@ -170,7 +170,7 @@ func (h *latencyHandler) graph(c *call) {
 func (h *latencyHandler) reset(c *call) {
 	n := int64(0)
 	if len(c.argv) == 2 || slices.ContainsFunc(c.argv[2:], func(a []byte) bool { return command.EqualFold(a, commandEvent) }) {
-		h.host.Spikes(func(l *LatencyMonitor) {
+		h.host.WithLatencyMonitor(func(l *LatencyMonitor) {
 			n = b2i(len(l.samples) > 0)
 			*l = LatencyMonitor{}
 		})

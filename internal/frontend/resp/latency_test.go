@@ -28,7 +28,7 @@ func TestLatency(t *testing.T) {
 	}
 }
 
-func TestSpikes(t *testing.T) {
+func TestLatencyMonitorKeepsRecentSamples(t *testing.T) {
 	var l LatencyMonitor
 	for i := range int64(200) {
 		l.Add(i, 300-i)

@@ -59,4 +59,4 @@ const (
 
 // CommandSeq returns the sequence number, within its connection, of the command that a request's tag
 // belongs to. It is the same for all requests of a command.
-func CommandOf(tag uint64) uint64 { return tag >> partBits }
+func CommandSeq(tag uint64) uint64 { return tag >> partBits }

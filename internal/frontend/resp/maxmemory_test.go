@@ -3,7 +3,7 @@ package resp
 import "testing"
 
 // Above maxmemory, commands that need memory are rejected as in Redis.
-func TestFullStore(t *testing.T) {
+func TestMaxMemory(t *testing.T) {
 	const oom = "OOM command not allowed when used memory > 'maxmemory'."
 	r := newRig(nil)
 	for _, c := range []struct {

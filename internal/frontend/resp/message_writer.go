@@ -16,7 +16,7 @@ type messageWriter struct {
 func (w *messageWriter) Deliver(list []*pubsub.Message) {
 	for len(list) > 0 {
 		n := 1
-		for n < len(list) && list[0].Joins(list[n]) {
+		for n < len(list) && list[0].MergesWith(list[n]) {
 			n++
 		}
 		w.deliverGroup(list[:n])
@@ -58,13 +58,13 @@ const invalidationChannel = "__redis__:invalidate"
 func (w *messageWriter) appendMessage(b []byte, list []*pubsub.Message) []byte {
 	m, resp3 := list[0], w.client.Resp3
 	switch m.Kind {
-	case pubsub.Line:
+	case pubsub.MonitorLine:
 		if sharesPayload(m) {
 			return append(b, '+')
 		}
 		return append(append(append(b, '+'), m.Text...), "\r\n"...)
-	case pubsub.Unreachable:
-		w.client.Subscriptions.Broken = true
+	case pubsub.RedirectBroken:
+		w.client.Subscriptions.RedirectBroken = true
 		if !resp3 {
 			return b
 		}

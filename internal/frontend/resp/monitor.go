@@ -19,8 +19,8 @@ type monitorHandler struct {
 }
 
 func (h *monitorHandler) monitor(c *call) {
-	if !c.client.Subscriptions.Monitors {
-		c.client.Subscriptions.Monitors = true
+	if !c.client.Subscriptions.Monitoring {
+		c.client.Subscriptions.Monitoring = true
 		h.host.WithBroker(func(b *pubsub.Broker) { b.Monitor(c.client.id, true) })
 	}
 	c.ok()
@@ -50,7 +50,7 @@ func (h *monitorHandler) feed(c *call) {
 			hide = 2
 		}
 	}
-	h.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
+	h.host.WithBroker(func(b *pubsub.Broker) { b.FeedMonitors(line) })
 }
 
 // feedScript sends a command that a script ran to the monitoring clients.
@@ -59,7 +59,7 @@ func (h *monitorHandler) feedScript(db kv.DB, argv [][]byte) {
 	for _, a := range argv {
 		line = appendQuoted(append(line, ' '), a)
 	}
-	h.host.WithBroker(func(b *pubsub.Broker) { b.Show(line) })
+	h.host.WithBroker(func(b *pubsub.Broker) { b.FeedMonitors(line) })
 }
 
 // linePrefix returns the start of a MONITOR line. source is the client's address, or "lua".

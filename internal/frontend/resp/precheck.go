@@ -14,17 +14,17 @@ type Checks uint8
 
 // The conditions.
 const (
-	HeedMonitors        Checks = 1 << iota // some client is running MONITOR
-	HeedFull                               // maxmemory is reached, so commands that allocate are rejected; see step.Limit
-	HeedPauseWrites                        // CLIENT PAUSE delays writes
-	HeedPauseAll                           // CLIENT PAUSE delays all other commands too
-	HeedUsers                              // the user's permissions may have changed
+	CheckMonitors       Checks = 1 << iota // some client is running MONITOR
+	CheckMaxMemory                         // maxmemory is reached, so commands that allocate are rejected; see step.Limit
+	CheckPauseWrites                       // CLIENT PAUSE delays writes
+	CheckPauseAll                          // CLIENT PAUSE delays all other commands too
+	CheckUsers                             // the user's permissions may have changed
 	checkTracking                          // the keys that the client reads must be tracked
 	checkSubscriberMode                    // the client is subscribed in RESP2, which allows few commands
 )
 
 // hostChecks are the conditions that Host.BeginBatch may return.
-const hostChecks = HeedMonitors | HeedFull | HeedPauseWrites | HeedPauseAll | HeedUsers
+const hostChecks = CheckMonitors | CheckMaxMemory | CheckPauseWrites | CheckPauseAll | CheckUsers
 
 // subscriberCommands are the commands allowed to a client that is subscribed in RESP2.
 const subscriberCommands = " subscribe unsubscribe psubscribe punsubscribe ssubscribe sunsubscribe ping quit reset "
@@ -44,9 +44,9 @@ type prechecker struct {
 // refresh fetches the time and the host's conditions for the commands that follow.
 func (p *prechecker) refresh() {
 	var checks Checks
-	p.client.batchStart, checks = p.host.Begin()
+	p.client.batchStart, checks = p.host.BeginBatch()
 	p.client.checks = p.client.checks&^hostChecks | checks
-	if checks&HeedUsers != 0 {
+	if checks&CheckUsers != 0 {
 		p.auth.reloadUser()
 	}
 }
@@ -58,7 +58,7 @@ func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
 	switch {
 	case spec == nil:
 		return unknownCommandText(argv)
-	case !spec.Fits(len(argv)):
+	case !spec.AcceptsArgCount(len(argv)):
 		return arityText(spec)
 	case !client.authenticated && !spec.noAuth:
 		if p.auth.resetToDefault(); !client.authenticated {
@@ -70,7 +70,7 @@ func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
 			return denialText(reason, spec)
 		}
 	}
-	if client.checks&HeedFull != 0 && p.mayUseMemory(spec) {
+	if client.checks&CheckMaxMemory != 0 && p.mayUseMemory(spec) {
 		return fault.MaxMemory
 	}
 	for i, a := range argv {
@@ -104,10 +104,10 @@ func (p *prechecker) mayUseMemory(spec *commandSpec) bool {
 // pausedBy returns the kind of pause that delays the command, or 0. Call it only during a pause.
 func (p *prechecker) pausedBy(c *call) Checks {
 	switch {
-	case p.client.checks&HeedPauseAll != 0:
-		return HeedPauseAll
+	case p.client.checks&CheckPauseAll != 0:
+		return CheckPauseAll
 	case p.mayWrite(c):
-		return HeedPauseWrites
+		return CheckPauseWrites
 	}
 	return 0
 }
@@ -139,7 +139,7 @@ func (p *prechecker) beforeRun(c *call) bool {
 		}
 		return false
 	}
-	if checks&HeedMonitors != 0 {
+	if checks&CheckMonitors != 0 {
 		p.monitor.feed(c)
 	}
 	if checks&checkTracking != 0 {

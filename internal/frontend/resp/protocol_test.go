@@ -53,7 +53,7 @@ func TestUnauthenticatedLimits(t *testing.T) {
 	}
 }
 
-func TestNothingToDo(t *testing.T) {
+func TestEmptyCommandsAreIgnored(t *testing.T) {
 	r := newRig(nil)
 	r.feed([]byte("\r\n\n  \r\n*0\r\n*-1\r\n*-10\r\nPING\r\n"))
 	expect(t, r.takeOutput(), "+PONG\r\n")

@@ -51,7 +51,7 @@ func (h *pubsubHandler) unsubscribe(c *call) {
 	k, b, names := subscriptionKind(c.spec), c.buffer(), c.argv[1:]
 	if len(names) == 0 {
 		h.host.WithBroker(func(broker *pubsub.Broker) {
-			for _, name := range broker.Rooms(c.client.id, k) {
+			for _, name := range broker.SubscriptionNames(c.client.id, k) {
 				names = append(names, []byte(name))
 			}
 		})
@@ -72,7 +72,7 @@ func (h *pubsubHandler) unsubscribe(c *call) {
 // countSubscriptions copies the client's subscription counts from the broker.
 func (c *clientState) countSubscriptions(b *pubsub.Broker) {
 	t := &c.Subscriptions
-	t.Channels, t.Patterns, t.Shards = b.Subscriptions(c.id, pubsub.Channel), b.Subscriptions(c.id, pubsub.Pattern), b.Subscriptions(c.id, pubsub.Shard)
+	t.Channels, t.Patterns, t.Shards = b.NumSubscriptions(c.id, pubsub.Channel), b.NumSubscriptions(c.id, pubsub.Pattern), b.NumSubscriptions(c.id, pubsub.Shard)
 	c.updateChecks()
 }
 
@@ -98,7 +98,7 @@ func (h *pubsubHandler) publish(c *call) {
 	c.reply(appendInt(c.buffer(), int64(sent)))
 	// The publisher's own copy of the message must precede later replies.
 	if c.client.Subscriptions.subscribed() && !c.inExec {
-		h.messages.Deliver(h.host.Mail(c.client.id))
+		h.messages.Deliver(h.host.TakeMessages(c.client.id))
 	}
 }
 
@@ -125,7 +125,7 @@ func (h *pubsubHandler) numSub(c *call) {
 	out := appendArray(c.buffer(), 2*(len(c.argv)-2))
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, name := range c.argv[2:] {
-			out = appendInt(appendBulk(out, name), int64(b.Members(subscriptionKind(c.spec), string(name))))
+			out = appendInt(appendBulk(out, name), int64(b.NumSubscribers(subscriptionKind(c.spec), string(name))))
 		}
 	})
 	c.reply(out)
@@ -133,6 +133,6 @@ func (h *pubsubHandler) numSub(c *call) {
 
 func (h *pubsubHandler) numPat(c *call) {
 	n := 0
-	h.host.WithBroker(func(b *pubsub.Broker) { n = b.Count(pubsub.Pattern) })
+	h.host.WithBroker(func(b *pubsub.Broker) { n = b.NumActive(pubsub.Pattern) })
 	c.reply(appendInt(c.buffer(), int64(n)))
 }

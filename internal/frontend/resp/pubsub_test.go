@@ -8,7 +8,7 @@ import (
 )
 
 // An invalidation is sent at once, and again after a value that is still in flight.
-func TestCacheForgetsWhatIsOnItsWay(t *testing.T) {
+func TestInvalidationFollowsValueInFlight(t *testing.T) {
 	r := newRig(nil)
 	r.call("HELLO", "3")
 	r.call("CLIENT", "TRACKING", "ON")
@@ -29,19 +29,19 @@ func TestCacheForgetsWhatIsOnItsWay(t *testing.T) {
 	}
 	r.release()
 	expect(t, r.takeOutput(), "$3\r\nold\r\n"+push+push+push)
-	if r.s.Behind() != 0 {
-		t.Errorf("%d bytes are still counted", r.s.Behind())
+	if r.s.QueuedReplyBytes() != 0 {
+		t.Errorf("%d bytes are still counted", r.s.QueuedReplyBytes())
 	}
 }
 
 // CLIENT TRACKING with BCAST replies only after the writes in flight have finished, since those produce no
 // invalidation.
-func TestBroadcastBeginsBehindWrites(t *testing.T) {
+func TestBroadcastWaitsForWritesInFlight(t *testing.T) {
 	r := newRig(nil)
 	r.call("HELLO", "3")
 	r.hold = true
 	expect(t, r.call("CLIENT", "TRACKING", "ON", "BCAST"), "")
-	if !r.host.broker.Tells() || len(r.held) != 1 {
+	if !r.host.broker.WantsChanges() || len(r.held) != 1 {
 		t.Error("tracking must be on before the one request is sent to the core")
 	}
 	r.release()
@@ -65,14 +65,14 @@ func TestMessagesInBothProtocols(t *testing.T) {
 		expect(t, r.takeOutput(), c.mark+"3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$2\r\nhi\r\n")
 		r.call("RESET")
 		expect(t, r.call("GET", "k"), "$-1\r\n")
-		if r.host.broker.Count(pubsub.Channel) != 0 {
+		if r.host.broker.NumActive(pubsub.Channel) != 0 {
 			t.Error("RESET leaves a subscription")
 		}
 	}
 }
 
 // A long payload is not copied, since many clients may receive the same one.
-func TestLongTextsAreNotCopied(t *testing.T) {
+func TestLongPayloadsAreNotCopied(t *testing.T) {
 	r := newRig(nil)
 	text := strings.Repeat("x", minSharedPayload)
 	for _, c := range []struct {
@@ -81,11 +81,11 @@ func TestLongTextsAreNotCopied(t *testing.T) {
 	}{
 		{pubsub.Message{Kind: pubsub.Channel, Name: "c"}, "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1024\r\n" + text + "\r\n"},
 		{pubsub.Message{Kind: pubsub.Pattern, Pattern: "*", Name: "c"}, "*4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$1\r\nc\r\n$1024\r\n" + text + "\r\n"},
-		{pubsub.Message{Kind: pubsub.Line}, "+" + text + "\r\n"},
+		{pubsub.Message{Kind: pubsub.MonitorLine}, "+" + text + "\r\n"},
 	} {
 		c.m.Text = []byte(text)
 		r.s.Deliver([]*pubsub.Message{&c.m})
-		if sh := r.s.Shares(); len(sh) != 1 || &sh[0].Value[0] != &c.m.Text[0] || sh[0].Counts {
+		if sh := r.s.SharedValues(); len(sh) != 1 || &sh[0].Value[0] != &c.m.Text[0] || sh[0].Reserved {
 			t.Errorf("%d shared values, want the payload itself as the only one", len(sh))
 		}
 		r.collect()

@@ -98,7 +98,7 @@ func TestStringReplies(t *testing.T) {
 	})
 }
 
-func TestToolReplies(t *testing.T) {
+func TestAdminReplies(t *testing.T) {
 	r := newRig(nil)
 	r.host.settings = []Setting{{"appendfsync", "always"}}
 	runExchanges(t, r, []exchange{
@@ -272,7 +272,7 @@ func TestAuthentication(t *testing.T) {
 	}
 }
 
-func TestQuitAnswersThenCloses(t *testing.T) {
+func TestQuitRepliesThenCloses(t *testing.T) {
 	r := newRig(nil)
 	r.hold = true
 	r.feed([]byte("GET a\r\nQUIT\r\nPING\r\n"))
@@ -331,7 +331,7 @@ func TestTransactions(t *testing.T) {
 	expect(t, oneLine(r.takeOutput()), "+OK +QUEUED *1 :4 $1 4")
 }
 
-func TestSeveralKeys(t *testing.T) {
+func TestMultiKeyCommands(t *testing.T) {
 	runExchanges(t, newRig(nil), []exchange{
 		{"MSETNX a 1 b 2", ":1"},
 		{"MSETNX b 3 c 3", ":0"},
@@ -446,7 +446,7 @@ func TestServerReplies(t *testing.T) {
 	}
 }
 
-func TestStoreReplies(t *testing.T) {
+func TestDSReplies(t *testing.T) {
 	runExchanges(t, newRig(nil), []exchange{
 		{"DS SERVERS", "*2 *26 $6 number :0 $5 state $7 in-sync $4 owed :0 $4 keys :7 $8 store-id $32 ab000000000000000000000000000000 $5 since :1000 $4 slow :0 $4 full :1 $6 memory :100 $4 disk :12 $10 stop-after *0 $4 zone $6 rack-1 $5 spare :1" +
 			" *26 $6 number :1 $5 state $4 away $4 owed :3 $4 keys $-1 $8 store-id $-1 $5 since $-1 $4 slow :0 $4 full :0 $6 memory $-1 $4 disk $-1 $10 stop-after *2 :0 :2 $4 zone $-1 $5 spare :0"},

@@ -12,8 +12,8 @@ type replyQueue struct {
 	queuedBytes  int    // total size of the finished replies in slots
 	freeBuffers  [][]byte
 
-	out    []byte  // replies that are ready to be sent
-	shared []Share // values to interleave with out
+	out    []byte        // replies that are ready to be sent
+	shared []SharedValue // values to interleave with out
 }
 
 // slot is a command that awaits the core's response, or a finished reply that awaits its turn.
@@ -35,10 +35,10 @@ type slot struct {
 
 // SharedValue is a large value or a long message payload. It is not copied into Out, but sent
 // between its bytes.
-type Share struct {
-	At     int // offset in Out at which the value is inserted
-	Value  []byte
-	Counts bool // the value still counts against the core's memory budget; see Session.Complete
+type SharedValue struct {
+	At       int // offset in Out at which the value is inserted
+	Value    []byte
+	Reserved bool // the value still counts against the core's memory budget; see Session.Complete
 }
 
 const initialSlots = 16
@@ -101,7 +101,7 @@ func (q *replyQueue) drainFinished() {
 // appendShared adds value and a line terminator to the output without copying value. It ignores nil.
 func (q *replyQueue) appendShared(value []byte, reserved bool) {
 	if value != nil {
-		q.shared = append(q.shared, Share{len(q.out), value, reserved})
+		q.shared = append(q.shared, SharedValue{len(q.out), value, reserved})
 		q.out = append(q.out, "\r\n"...)
 	}
 }

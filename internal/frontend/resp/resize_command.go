@@ -29,17 +29,17 @@ func parseResize(argv [][]byte) (req status.Resize, errText string) {
 		return req, ""
 	}
 	if len(argv) == 1 && command.EqualFold(argv[0], "stop") {
-		req.Do = status.ResizeStop
+		req.Action = status.ResizeStop
 		return req, ""
 	}
 	n, ok := parseBoundedInt(argv[0], placement.MaxServers)
-	if req.Do, req.Servers = status.ResizeBegin, uint8(n); !ok || n == 0 {
+	if req.Action, req.Servers = status.ResizeBegin, uint8(n); !ok || n == 0 {
 		return req, "ERR the number of servers is 1 … " + strconv.Itoa(placement.MaxServers)
 	}
 	for argv = argv[1:]; len(argv) > 0; {
 		switch {
 		case command.EqualFold(argv[0], "plan"):
-			req.Do, argv = status.ResizePlan, argv[1:]
+			req.Action, argv = status.ResizePlan, argv[1:]
 			continue
 		case len(argv) < 2:
 			return req, command.ErrSyntax
@@ -72,15 +72,15 @@ func appendResizing(b []byte, r *status.Resizing, resp3 bool) []byte {
 	if r.Refused != "" {
 		return appendError(b, "ERR "+r.Refused)
 	}
-	servers, without := bits.Len64(r.Wish.Servers), []string(nil)
+	servers, without := bits.Len64(r.Target.Servers), []string(nil)
 	for n := range servers {
-		if r.Wish.Servers>>n&1 == 0 {
+		if r.Target.Servers>>n&1 == 0 {
 			without = append(without, strconv.Itoa(n))
 		}
 	}
 	b = appendMap(b, 8, resp3)
 	b = appendInt(appendBulkString(b, "servers"), int64(servers))
-	b = appendInt(appendBulkString(b, "duplication"), int64(r.Wish.Copies-1))
+	b = appendInt(appendBulkString(b, "duplication"), int64(r.Target.Copies-1))
 	b = appendBulkString(appendBulkString(b, "without"), strings.Join(without, ","))
 	b = appendBool(appendBulkString(b, "stopped"), r.Stopped)
 	b = appendInt(appendBulkString(b, "left"), int64(r.Left))

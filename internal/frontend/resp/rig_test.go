@@ -44,27 +44,27 @@ func (h *testHost) Micros() int64 { return h.now * 1000 }
 func (h *testHost) Addr(step.ConnID) string {
 	return "1.1.1.1:1"
 }
-func (h *testHost) Mail(step.ConnID) []*pubsub.Message {
+func (h *testHost) TakeMessages(step.ConnID) []*pubsub.Message {
 	list := h.posted
 	h.posted = nil
 	return list
 }
 func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.broker) }
-func (h *testHost) Begin() (int64, Checks) {
+func (h *testHost) BeginBatch() (int64, Checks) {
 	checks := Checks(0)
-	if h.broker != nil && h.broker.Monitored() {
-		checks = HeedMonitors
+	if h.broker != nil && h.broker.HasMonitors() {
+		checks = CheckMonitors
 	}
 	if h.full {
-		checks |= HeedFull
+		checks |= CheckMaxMemory
 	}
-	if h.users.Limited() {
-		checks |= HeedUsers
+	if h.users.Restricted() {
+		checks |= CheckUsers
 	}
 	return h.Micros(), checks | h.pause
 }
-func (h *testHost) Count(n *Counts) { h.counters.Add(n) }
-func (h *testHost) Users(f func(*acl.Users)) {
+func (h *testHost) AddCounts(n *Counts) { h.counters.Add(n) }
+func (h *testHost) WithUsers(f func(*acl.Users)) {
 	if h.users == nil {
 		h.users = acl.New("")
 	}
@@ -76,15 +76,15 @@ func (h *testHost) Random(b []byte)          { copy(b, "random") }
 func (h *testHost) Settings() []Setting      { return h.settings }
 func (h *testHost) ResetStat()               { h.resets++ }
 func (h *testHost) Clients() []Client        { return slices.Clone(h.clients) }
-func (h *testHost) SlowerThan() int64        { return h.slowLogThreshold }
-func (h *testHost) NoteSlow(c SlowCommand) {
+func (h *testHost) SlowLogThreshold() int64  { return h.slowLogThreshold }
+func (h *testHost) AddSlowCommand(c SlowCommand) {
 	h.slow = append([]SlowCommand{c}, h.slow...)
 }
-func (h *testHost) SlowLog() []SlowCommand         { return h.slow }
-func (h *testHost) ResetSlowLog()                  { h.slow = nil }
-func (h *testHost) SpikesFrom() int64              { return cmp.Or(h.latencyThreshold, math.MaxInt64) }
-func (h *testHost) Spikes(f func(*LatencyMonitor)) { f(&h.latency) }
-func (h *testHost) Facts() ServerInfo {
+func (h *testHost) SlowLog() []SlowCommand                     { return h.slow }
+func (h *testHost) ResetSlowLog()                              { h.slow = nil }
+func (h *testHost) LatencyThreshold() int64                    { return cmp.Or(h.latencyThreshold, math.MaxInt64) }
+func (h *testHost) WithLatencyMonitor(f func(*LatencyMonitor)) { f(&h.latency) }
+func (h *testHost) ServerInfo() ServerInfo {
 	return ServerInfo{Counters: h.counters, RunID: "abc", TCPPort: 7}
 }
 
@@ -112,22 +112,22 @@ func (h *testHost) Kill(id step.ConnID) bool {
 }
 
 func (h *testHost) Routers() []Router {
-	return []Router{{State: "leads"}, {State: "behind", Lacks: 7, Syncs: 9, Reaches: 1}}
+	return []Router{{State: "leads"}, {State: "behind", Lag: 7, Syncs: 9, Reachable: 1}}
 }
 
-func (h *testHost) Lead(router int) string { return []string{"", "it is behind"}[router] }
+func (h *testHost) TransferLeadership(router int) string { return []string{"", "it is behind"}[router] }
 
 func (h *testHost) Pause(_ int64, all bool) {
-	if h.pause |= HeedPauseWrites; all {
-		h.pause |= HeedPauseAll
+	if h.pause |= CheckPauseWrites; all {
+		h.pause |= CheckPauseAll
 	}
 }
 
 func (h *testHost) Unpause() { h.pause = 0 }
 
-func (h *testHost) Scripts(use func(c *script.Cache)) { use(h.scripts) }
+func (h *testHost) WithScripts(use func(c *script.Cache)) { use(h.scripts) }
 
-func (h *testHost) Suspect(_ step.ConnID, of Suspicion) { h.suspects = append(h.suspects, of) }
+func (h *testHost) ReportSuspicious(_ step.ConnID, of Suspicion) { h.suspects = append(h.suspects, of) }
 
 const testNow = 1_700_000_000_000
 
@@ -189,7 +189,7 @@ func (r *rig) resume() {
 // at the next release.
 func (r *rig) executeBatch() {
 	for i := range r.batch {
-		reply, body := r.core.Answer(&r.batch[i])
+		reply, body := r.core.Execute(&r.batch[i])
 		r.held = append(r.held, heldResponse{reply, bytes.Clone(body)})
 	}
 	for i := range r.batch { // the session may now reuse the memory of keys and values
@@ -226,9 +226,9 @@ func (r *rig) release() {
 }
 
 func (r *rig) collect() {
-	r.s.Deliver(r.host.Mail(1))
+	r.s.Deliver(r.host.TakeMessages(1))
 	out, from := r.s.Out(), 0
-	for _, sh := range r.s.Shares() {
+	for _, sh := range r.s.SharedValues() {
 		r.out = append(append(r.out, out[from:sh.At]...), sh.Value...)
 		from = sh.At
 	}

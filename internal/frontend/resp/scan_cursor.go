@@ -15,7 +15,7 @@ func parseCursor(b []byte) (uint64, bool) {
 	if len(b) == 0 {
 		return 0, false
 	}
-	u, ok := command.Digits(b)
+	u, ok := command.ParseDigits(b)
 	if negative {
 		u = -u
 	}

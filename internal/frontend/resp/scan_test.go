@@ -79,7 +79,7 @@ func TestScanWhileKeysChange(t *testing.T) {
 	}
 }
 
-func TestScanAsksForFewPartitions(t *testing.T) {
+func TestScanQueriesFewPartitions(t *testing.T) {
 	r := newRig(nil)
 	for i := range 20_000 {
 		r.call("SET", fmt.Sprint("key:", i), "v")
@@ -111,7 +111,7 @@ func TestKeysAndCountsPageThroughPartitions(t *testing.T) {
 	}
 }
 
-func TestAnswerOverTheLimitIsAnError(t *testing.T) {
+func TestReplyOverTheLimitIsAnError(t *testing.T) {
 	r := newRig(func(l *Limits) { l.MaxReply = 100 })
 	for i := range 50 {
 		r.call("SET", strconv.Itoa(i), strings.Repeat("v", 60))

@@ -57,9 +57,9 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 func (h *scriptHandler) applyEffects(c *script.Call) {
 	h.stats.countScriptCalls(&c.Counts)
 	for _, d := range c.Denied {
-		h.auth.logDenial(d.Why, d.Object, h.client.User, "lua")
+		h.auth.logDenial(d.Reason, d.Object, h.client.User, "lua")
 	}
-	for _, d := range c.Done {
+	for _, d := range c.Executed {
 		h.monitor.feedScript(d.DB, d.Argv)
 	}
 	for _, argv := range c.Messages {
@@ -73,7 +73,7 @@ func (h *scriptHandler) countReceivers(shard bool, channel []byte) (n int) {
 	if shard {
 		k = pubsub.Shard
 	}
-	h.host.WithBroker(func(b *pubsub.Broker) { n = b.Receivers(k, channel) })
+	h.host.WithBroker(func(b *pubsub.Broker) { n = b.NumReceivers(k, channel) })
 	return n
 }
 
@@ -102,8 +102,8 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p
 	keys, args := argv[3:3+n], argv[3+n:]
 	p.Script = &script.Call{
 		Script: code, Keys: toStrings(keys), Args: toStrings(args), DB: db, ReadOnly: strings.HasSuffix(c.name, "_ro"),
-		User: h.client.user, Seed: uint64(h.host.Micros()), Limits: h.client.limits.Script, Full: h.client.checks&HeedFull != 0,
-		Receivers: h.countReceivers, Watched: h.client.checks&HeedMonitors != 0,
+		User: h.client.user, Seed: uint64(h.host.Micros()), Limits: h.client.limits.Script, OverMaxMemory: h.client.checks&CheckMaxMemory != 0,
+		Receivers: h.countReceivers, Monitored: h.client.checks&CheckMonitors != 0,
 	}
 	for _, k := range keys {
 		p.Keys, p.DBs = append(p.Keys, k), append(p.DBs, db)
@@ -120,7 +120,7 @@ func toStrings(words [][]byte) []string {
 }
 
 func (h *scriptHandler) findScript(sha []byte) (code *script.Script, text string) {
-	h.host.Scripts(func(c *script.Cache) { code = c.Find(strings.ToLower(string(sha))) })
+	h.host.WithScripts(func(c *script.Cache) { code = c.Find(strings.ToLower(string(sha))) })
 	if code == nil {
 		return nil, "NOSCRIPT No matching script. Please use EVAL."
 	}
@@ -133,7 +133,7 @@ func (h *scriptHandler) compile(source []byte) (code *script.Script, text string
 		return code, ""
 	}
 	if code, text = script.Compile(source); text == "" {
-		h.host.Scripts(func(c *script.Cache) { c.Add(code) })
+		h.host.WithScripts(func(c *script.Cache) { c.Add(code) })
 	}
 	return code, text
 }
@@ -151,7 +151,7 @@ func (h *scriptHandler) load(c *call) {
 func (h *scriptHandler) compileAndPin(source []byte) (code *script.Script, text string) {
 	code, text = h.compile(source)
 	if text == "" {
-		h.host.Scripts(func(c *script.Cache) {
+		h.host.WithScripts(func(c *script.Cache) {
 			if !c.Load(code) {
 				text = errScriptCacheFull
 			}
@@ -174,7 +174,7 @@ func (h *scriptHandler) flush(c *call) {
 		c.fail("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
-	h.host.Scripts((*script.Cache).Flush)
+	h.host.WithScripts((*script.Cache).Flush)
 	c.ok()
 }
 

@@ -38,7 +38,7 @@ func TestScripts(t *testing.T) {
 
 // A script from SCRIPT LOAD stays available to EVALSHA, also inside a transaction, however many other
 // scripts run. SCRIPT LOAD fails if the cache cannot pin the script.
-func TestLoadedScriptsStay(t *testing.T) {
+func TestLoadedScriptsArePinned(t *testing.T) {
 	r := newRig(nil) // its script cache holds 1000 bytes
 	evalsha := "EVALSHA " + script.SHA([]byte("return 'loaded'")) + " 0"
 	runExchanges(t, r, []exchange{{"SCRIPT LOAD \"return 'loaded'\"", "$40 " + script.SHA([]byte("return 'loaded'"))}})
@@ -59,7 +59,7 @@ func TestLoadedScriptsStay(t *testing.T) {
 }
 
 // INFO counts the commands that scripts call, and counts a propagated error only once.
-func TestScriptsCount(t *testing.T) {
+func TestScriptCallsAreCounted(t *testing.T) {
 	for _, c := range []struct{ script, calls, errors string }{
 		{"redis.call('set', 'k', 'v') redis.call('set', 'k', 'v')", "eval 1 0 0, set 2 0 0", ""},
 		{"return redis.call('incr', 'word')", "eval 1 0 1, incr 1 0 1", "ERR 1"},
@@ -96,7 +96,7 @@ func TestScriptsCount(t *testing.T) {
 }
 
 // The error statistics stay bounded however many error prefixes scripts invent.
-func TestErrorsOfScripts(t *testing.T) {
+func TestErrorPrefixesAreBounded(t *testing.T) {
 	r := newRig(nil)
 	for i := range 2 * maxErrorPrefixes {
 		r.call("EVAL", "return {err=ARGV[1]}", "0", fmt.Sprintf("MINE%d x", i))
@@ -109,7 +109,7 @@ func TestErrorsOfScripts(t *testing.T) {
 
 // A command pipelined after a script starts only when the script has finished, because the script's keys
 // are not known in advance.
-func TestScriptAfterItself(t *testing.T) {
+func TestScriptIsExclusive(t *testing.T) {
 	r := newRig(nil)
 	r.hold = true
 	r.feed([]byte("EVAL \"redis.call('set', 'k', 'v')\" 0\r\nGET k\r\n"))

@@ -58,7 +58,7 @@ func (s *Session) Feed(data []byte, in []step.Input) []step.Input {
 
 // Buffer stores data for a later Resume, even if the session is Full. It must not be called while
 // InMultiRound reports true.
-func (s *Session) Keep(data []byte) {
+func (s *Session) Buffer(data []byte) {
 	s.input.append(data, s.parser.argumentEnd())
 	s.parked = true
 }
@@ -89,16 +89,16 @@ func (s *Session) Runnable() bool {
 }
 
 // InMultiRound reports whether a multi-round command, such as KEYS or SCAN, is in progress.
-func (s *Session) Midway() bool { return s.requests.multiRound != nil }
+func (s *Session) InMultiRound() bool { return s.requests.multiRound != nil }
 
 // Out returns the replies that are ready to be sent, in order. Call Sent afterwards.
 func (s *Session) Out() []byte { return s.replies.out }
 
 // SharedValues returns the values to interleave with Out, in order. The caller must not modify them.
-func (s *Session) Shares() []Share { return s.replies.shared }
+func (s *Session) SharedValues() []SharedValue { return s.replies.shared }
 
 // QueuedReplyBytes returns the total length of the replies that wait behind an earlier one.
-func (s *Session) Behind() int { return s.replies.queuedBytes }
+func (s *Session) QueuedReplyBytes() int { return s.replies.queuedBytes }
 
 // Sent discards the data that Out and SharedValues returned, and flushes the session's statistics
 // to the host.
@@ -120,13 +120,13 @@ func (s *Session) Quit() { s.client.quitting = true }
 func (s *Session) End() { s.ended = true }
 
 // HasPartialCommand reports whether the input ends in the middle of a command.
-func (s *Session) Partial() bool {
+func (s *Session) HasPartialCommand() bool {
 	return !s.parked && (len(s.input.unparsed()) > 0 || s.parser.skipping)
 }
 
 // HeldBytes returns the memory used by commands that have no reply yet, and by replies that wait
 // behind an earlier one.
-func (s *Session) Holds() int {
+func (s *Session) HeldBytes() int {
 	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes
 }
 
@@ -138,7 +138,7 @@ func (s *Session) SetWindow(bytes int) {
 
 // WindowNeeded returns the window size, in bytes, that would admit the command that is waiting for
 // the value window. It returns 0 if no command is.
-func (s *Session) Wants() int {
+func (s *Session) WindowNeeded() int {
 	if s.dispatcher.wait != waitValues || !s.parked {
 		return 0
 	}
@@ -146,11 +146,11 @@ func (s *Session) Wants() int {
 }
 
 // ExpectedBytes returns the estimated total size of the values in flight.
-func (s *Session) Expects() int { return s.requests.window.bytesWith(0) }
+func (s *Session) ExpectedBytes() int { return s.requests.window.bytesWith(0) }
 
 // ReplyBytes returns the total size of the replies that the session holds: ready, queued behind an
 // earlier one, or partly collected.
-func (s *Session) Answers() int {
+func (s *Session) ReplyBytes() int {
 	n := s.replies.unsentBytes()
 	if m := s.requests.multiRound; m != nil {
 		n += m.bufferedBytes()
@@ -159,9 +159,9 @@ func (s *Session) Answers() int {
 }
 
 // Waiting reports whether the client is waiting for a reply or for push messages, and so is not idle.
-func (s *Session) Waits() bool {
+func (s *Session) Waiting() bool {
 	subs := &s.client.Subscriptions
-	return s.replies.len() > 0 || s.Full() || subs.subscribed() || subs.Monitors
+	return s.replies.len() > 0 || s.Full() || subs.subscribed() || subs.Monitoring
 }
 
 // State returns a snapshot of the session for CLIENT LIST.
@@ -169,7 +169,7 @@ func (s *Session) State() State {
 	st := s.client.State
 	st.Paused = s.dispatcher.wait == waitPause
 	st.InputBytes = len(s.input.unparsed())
-	st.Unanswered, st.OutputBytes = s.replies.requestBytes, s.replies.unsentBytes()
+	st.PendingBytes, st.OutputBytes = s.replies.requestBytes, s.replies.unsentBytes()
 	return st
 }
 

@@ -54,7 +54,7 @@ func randomCommands(rng *rand.Rand, n int) [][]byte {
 	return list
 }
 
-func TestAnswersDoNotDependOnPiecesOrTiming(t *testing.T) {
+func TestRepliesDoNotDependOnChunkingOrTiming(t *testing.T) {
 	small := func(l *Limits) { l.MaxKey, l.MaxValue, l.MaxPending, l.ValueWindow, l.MaxOut = 100, 600, 5, 2000, 1000 }
 	for seed := range int64(60) {
 		rng := rand.New(rand.NewSource(seed))
@@ -84,13 +84,13 @@ func TestAnswersDoNotDependOnPiecesOrTiming(t *testing.T) {
 		if got := chunked.takeOutput(); got != want {
 			t.Fatalf("seed %d:\ngot  %q\nwant %q", seed, got, want)
 		}
-		if chunked.s.Holds() != 0 || chunked.s.Behind() != 0 || chunked.s.requests.window.inFlight != 0 {
-			t.Fatalf("seed %d: %d bytes held, %d bytes queued, %d values in flight", seed, chunked.s.Holds(), chunked.s.Behind(), chunked.s.requests.window.inFlight)
+		if chunked.s.HeldBytes() != 0 || chunked.s.QueuedReplyBytes() != 0 || chunked.s.requests.window.inFlight != 0 {
+			t.Fatalf("seed %d: %d bytes held, %d bytes queued, %d values in flight", seed, chunked.s.HeldBytes(), chunked.s.QueuedReplyBytes(), chunked.s.requests.window.inFlight)
 		}
 	}
 }
 
-func TestAnswersKeepTheOrderOfCommands(t *testing.T) {
+func TestRepliesAreInCommandOrder(t *testing.T) {
 	r := newRig(nil)
 	r.hold = true
 	r.feed([]byte("SET a 1\r\nGET a\r\nPING\r\nGET b\r\n"))
@@ -123,7 +123,7 @@ func TestFullBoundsPendingCommands(t *testing.T) {
 	}
 }
 
-func TestFullBoundsAnswersNotTaken(t *testing.T) {
+func TestFullBoundsUnsentReplies(t *testing.T) {
 	r := newRig(func(l *Limits) { l.MaxOut = 1000 })
 	in := r.s.Feed([]byte(strings.Repeat("COMMAND INFO get\r\n", 1000)), nil)
 	if len(in) != 0 || !r.s.Full() || len(r.s.Out()) > 2000 {
@@ -162,7 +162,7 @@ func TestValueWindow(t *testing.T) {
 }
 
 // The core may delay a flush. A read that the same client sent after it must not overtake it.
-func TestFlushIsAlone(t *testing.T) {
+func TestFlushIsExclusive(t *testing.T) {
 	for _, flush := range []string{"FLUSHDB", "FLUSHALL"} {
 		r := newRig(nil)
 		r.call("SET", "a", "1")
@@ -182,7 +182,7 @@ func TestFlushIsAlone(t *testing.T) {
 	}
 }
 
-func TestListingsAreAlone(t *testing.T) {
+func TestListingsAreExclusive(t *testing.T) {
 	r := newRig(nil)
 	r.hold = true
 	r.feed([]byte("SET a 1\r\nDBSIZE\r\nFLUSHALL\r\nDBSIZE\r\nPING\r\n"))
@@ -199,7 +199,7 @@ func TestListingsAreAlone(t *testing.T) {
 	expect(t, r.takeOutput(), "+OK\r\n:1\r\n+OK\r\n:0\r\n+PONG\r\n")
 }
 
-func TestFaultsOfPartsMakeTheWhole(t *testing.T) {
+func TestPartialFailureFailsTheCommand(t *testing.T) {
 	down := func(r *rig, keys ...string) {
 		for _, k := range keys {
 			r.core.Down[hashPartition(k)] = true
@@ -256,7 +256,7 @@ func TestWideCommands(t *testing.T) {
 }
 
 // The input buffer must not grow when every read ends in the middle of a command.
-func TestPiecesDoNotPileUp(t *testing.T) {
+func TestPartialCommandsDoNotGrowTheBuffer(t *testing.T) {
 	r := newRig(nil)
 	all := strings.Repeat(string(encodeCommand("SET", "key", strings.Repeat("v", 990))), 3000)
 	for peak := 0; len(all) > 0; peak = max(peak, cap(r.s.input.buf)) {
@@ -270,7 +270,7 @@ func TestPiecesDoNotPileUp(t *testing.T) {
 	}
 }
 
-func TestReplyToNothingIsDropped(t *testing.T) {
+func TestUnexpectedResponseIsDropped(t *testing.T) {
 	r := newRig(nil)
 	r.s.Complete(&step.Reply{Tag: 7 << partBits}, nil)
 	r.call("PING")
@@ -284,7 +284,7 @@ func TestReplyToNothingIsDropped(t *testing.T) {
 	expect(t, r.takeOutput(), "")
 }
 
-func TestShrinkGivesMemoryBack(t *testing.T) {
+func TestShrinkFreesBuffers(t *testing.T) {
 	r := newRig(nil)
 	r.call("SET", "a", strings.Repeat("x", 1<<20))
 	r.call("GET", "a")

@@ -44,7 +44,7 @@ func (r *statsRecorder) countError(c *commandSpec, reply []byte) {
 
 // countScriptCalls counts the commands that a script called. They get no latency of their own; it counts
 // toward the script.
-func (r *statsRecorder) countScriptCalls(c *script.Counts) {
+func (r *statsRecorder) countScriptCalls(c *script.Stats) {
 	now := r.host.Micros()
 	for name, n := range c.Commands {
 		if row := commands[name]; row != nil {
@@ -69,7 +69,7 @@ func (r *statsRecorder) flush() {
 	for i := range n.commands {
 		n.commands[i].micros += n.commands[i].calls * now
 	}
-	r.host.Count(n)
+	r.host.AddCounts(n)
 	n.hits, n.misses, n.commands = 0, 0, n.commands[:0]
 	clear(n.errors)
 }
@@ -82,13 +82,13 @@ func (r *statsRecorder) recordSlowest(now int64) {
 		return
 	}
 	elapsed := now - r.slowest.start
-	if limit := r.host.SlowerThan(); limit >= 0 && elapsed >= limit {
-		r.host.NoteSlow(SlowCommand{
+	if limit := r.host.SlowLogThreshold(); limit >= 0 && elapsed >= limit {
+		r.host.AddSlowCommand(SlowCommand{
 			At: r.host.Now() / 1000, Micros: elapsed, Args: r.slowest.args.words(), Conn: r.client.id, Name: r.client.Name,
 		})
 	}
-	if millis := elapsed / 1000; millis >= r.host.SpikesFrom() {
-		r.host.Spikes(func(l *LatencyMonitor) { l.Add(r.host.Now()/1000, millis) })
+	if millis := elapsed / 1000; millis >= r.host.LatencyThreshold() {
+		r.host.WithLatencyMonitor(func(l *LatencyMonitor) { l.Add(r.host.Now()/1000, millis) })
 	}
 	r.slowest.cmd = nil
 }

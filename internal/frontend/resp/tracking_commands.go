@@ -81,7 +81,7 @@ func (h *trackingHandler) configure(c *call) {
 func (h *trackingHandler) setOptions(t trackingOptions) {
 	h.options, h.scriptKeys = t, nil
 	subs := &h.client.Subscriptions
-	subs.Caches, subs.Broadcast, subs.Broken, subs.Redirect = t.on, t.broadcast, false, int64(t.redirect)
+	subs.Tracking, subs.Broadcast, subs.RedirectBroken, subs.Redirect = t.on, t.broadcast, false, int64(t.redirect)
 	h.client.updateChecks()
 }
 
@@ -191,7 +191,7 @@ func (h *trackingHandler) info(c *call) {
 		name string
 	}{
 		{!t.on, "off"}, {t.on, "on"}, {t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.override, "caching-yes"},
-		{t.optOut, "optout"}, {t.optOut && t.override, "caching-no"}, {t.noLoop, "noloop"}, {c.client.Subscriptions.Broken, "broken_redirect"},
+		{t.optOut, "optout"}, {t.optOut && t.override, "caching-no"}, {t.noLoop, "noloop"}, {c.client.Subscriptions.RedirectBroken, "broken_redirect"},
 	} {
 		if f.set {
 			flags = append(flags, f.name)
@@ -235,14 +235,14 @@ func (h *trackingHandler) trackReads(c *call) {
 	h.scriptKeys = nil
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range keys {
-			if b.Remember(c.client.id, key) && c.spec.script {
+			if b.TrackKey(c.client.id, key) && c.spec.script {
 				h.scriptKeys = append(h.scriptKeys, string(key))
 			}
 		}
 		for i := 0; c.spec.name == "exec" && i < len(h.tx.commands); i++ {
 			if it := &h.tx.commands[i]; (it.cmd.reads || it.cmd.script) && it.stmt != nil {
 				for _, key := range it.stmt.Keys {
-					b.Remember(c.client.id, key)
+					b.TrackKey(c.client.id, key)
 				}
 			}
 		}
@@ -256,7 +256,7 @@ func (h *trackingHandler) untrackScriptKeys() {
 	}
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range h.scriptKeys {
-			b.Unread(h.client.id, key)
+			b.UntrackKey(h.client.id, key)
 		}
 	})
 	h.scriptKeys = nil

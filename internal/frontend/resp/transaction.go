@@ -109,7 +109,7 @@ func (h *transactionHandler) queue(c *call) {
 	case spec.script:
 		p, text := h.scripts.newStatement(spec, argv, m.db)
 		if text != "" {
-			p = step.Statement{Script: script.Refused(text)}
+			p = step.Statement{Script: script.Rejected(text)}
 		}
 		it.stmt = &p
 		m.keys += len(p.Keys)
@@ -213,7 +213,7 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 				h.scripts.applyEffects(c)
 			}
 			var one command.Reply
-			one, body = command.Next(body)
+			one, body = command.NextReply(body)
 			b = appendReply(b, &one, sl.resp3)
 		default:
 			b = h.runner.runQueued(b, items[i].cmd, items[i].argv)

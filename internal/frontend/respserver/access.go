@@ -35,10 +35,10 @@ func yesNo(yes bool) string {
 func (s *Server) Open() bool { return !s.settings.protected.Load() && s.users.open() }
 
 // RequiresPassword reports whether clients have to authenticate.
-func (s *Server) AsksPassword() bool { return !s.users.open() }
+func (s *Server) RequiresPassword() bool { return !s.users.open() }
 
 func (u *users) open() (open bool) {
-	u.use(func(us *acl.Users) { open = us.Open() })
+	u.use(func(us *acl.Users) { open = us.NoAuthRequired() })
 	return open
 }
 

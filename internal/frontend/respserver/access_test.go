@@ -67,7 +67,7 @@ func TestProtectedMode(t *testing.T) {
 
 // A journal of release 0.2.0 may hold a user that can't be parsed, and another host may have allowed a value.
 func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
-	from := checksum(acl.New("").Lines()) + checksum("")
+	from := checksum(acl.New("").Snapshot()) + checksum("")
 	s := newAccessServer(t, Config{Changed: []Change{
 		{usersRow, from, "user app on nopass -@all (~bar) resetchannels -@all)\nuser default on nopass ~* &* +@all\n"},
 		{"timeout", "0", "never"}, {"slowlog-max-len", "128", "7"},

@@ -39,7 +39,7 @@ type Config struct {
 	RequestBytes int64
 	// ReplyBytes limits the expected and unread replies, over all clients. Near it, the largest holders are
 	// not read.
-	AnswerBytes    int64
+	ReplyBytes     int64
 	ValueBytes     int64 // bytes of large values that the engine lends at a time
 	MaxPubSubBytes int   // bytes of unread messages at which a client is disconnected
 	TrackedKeys    int   // keys tracked for client-side caching; any more cause invalidations
@@ -64,8 +64,8 @@ type Config struct {
 	// those commands wait for it. nil = changes are not replicated.
 	Commit func() (wait func() error)
 	// Routers describes the raft group, and TransferLeadership hands over to another router: see resp.Host.
-	Routers func() []resp.Router
-	Lead    func(router int) (why string)
+	Routers            func() []resp.Router
+	TransferLeadership func(router int) (why string)
 	// Memory is the process's memory limit in bytes, for INFO; 0 = none.
 	Memory int64
 	// ConfirmLeadership starts a ReadIndex round, and calls yes from another goroutine if a quorum confirms
@@ -81,7 +81,7 @@ type Config struct {
 func DefaultConfig(addr string, engine Engine, loops []*netpoll.Loop) Config {
 	return Config{
 		Addr: addr, Engine: engine, Loops: loops, Limits: resp.DefaultLimits(), AppendFsync: "always", LogLevel: "notice",
-		MaxClients: 10000, RequestBytes: 256 << 20, AnswerBytes: 64 << 20, ValueBytes: 128 << 20,
+		MaxClients: 10000, RequestBytes: 256 << 20, ReplyBytes: 64 << 20, ValueBytes: 128 << 20,
 		MaxPubSubBytes: 32 << 20, TrackedKeys: 1_000_000,
 		MaxOutput: 64 << 20, PauseOutput: 1 << 20, ReadAhead: 64 << 20,
 		StallTimeout: time.Minute, StallTimeoutUnderPressure: time.Second, FinishTimeout: 5 * time.Second, reapInterval: defaultReapInterval,
@@ -98,7 +98,7 @@ func (c *Config) applyDefaults() {
 	setDefault(&c.LogLevel, d.LogLevel)
 	setDefault(&c.MaxClients, d.MaxClients)
 	setDefault(&c.RequestBytes, d.RequestBytes)
-	setDefault(&c.AnswerBytes, d.AnswerBytes)
+	setDefault(&c.ReplyBytes, d.ReplyBytes)
 	setDefault(&c.ValueBytes, d.ValueBytes)
 	setDefault(&c.MaxPubSubBytes, d.MaxPubSubBytes)
 	setDefault(&c.Limit.Samples, defaultSamples)
@@ -114,7 +114,7 @@ func (c *Config) applyDefaults() {
 		c.Wall = time.Now
 	}
 	if c.Routers == nil {
-		c.Routers, c.Lead = func() []resp.Router { return nil }, func(int) string { return "there is one router" }
+		c.Routers, c.TransferLeadership = func() []resp.Router { return nil }, func(int) string { return "there is one router" }
 	}
 	if c.Observe == nil {
 		c.Observe = func(Event) {}

@@ -26,7 +26,7 @@ var changingCommands = map[string][]string{
 	"ACL SAVE":               {"+OK"},
 }
 
-func TestChangeIsAnsweredAfterItsCommit(t *testing.T) {
+func TestChangeIsAcknowledgedAfterItsCommit(t *testing.T) {
 	for command, replies := range changingCommands {
 		s, commits := startReplicated(t)
 		client, other := dial(t, s), dial(t, s)
@@ -60,7 +60,7 @@ func TestInheritedKeyspaceEventsApply(t *testing.T) {
 		client.send("SUBSCRIBE __keyevent@0__:set\r\n")
 		client.want("*3", "$9", "subscribe", "$18", "__keyevent@0__:set", ":1")
 	}
-	if s.Tells() == plain.Tells() {
-		t.Errorf("the core is asked for %v with and without keyspace events", s.Tells())
+	if s.NotifyFlags() == plain.NotifyFlags() {
+		t.Errorf("the core is asked for %v with and without keyspace events", s.NotifyFlags())
 	}
 }

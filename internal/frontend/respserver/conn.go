@@ -34,8 +34,8 @@ type Conn struct {
 	active    atomic.Int64 // Unix seconds of the last read
 	received  atomic.Int64 // bytes
 	reason    atomic.Pointer[string]
-	round     atomic.Uint64 // ReadIndex round that the latest command needs
-	gatedUpTo link.Mark     // last position passed to the ReadIndex gate; guarded by its lock
+	round     atomic.Uint64  // ReadIndex round that the latest command needs
+	gatedUpTo link.Watermark // last position passed to the ReadIndex gate; guarded by its lock
 
 	mu struct {
 		sync.Mutex
@@ -70,9 +70,9 @@ func newConn(s *Server, socket *netpoll.Socket, h resp.Host) *Conn {
 	}
 	c.active.Store(c.opened)
 	c.out = link.NewOutbox(socket, func(error) { c.discardOutput() })
-	c.out.LeaveReading()
+	c.out.KeepOpenOnError()
 	if s.cfg.ConfirmLeadership != nil {
-		c.out.Hold()
+		c.out.EnableGate()
 	}
 	c.out.OnDrained(c.wakeWaiting)
 	c.id = s.cfg.Engine.Attach(c)
@@ -97,11 +97,11 @@ func (c *Conn) collectLocked() {
 		c.server.stats.out.Add(int64(c.appendLocked()))
 		s.Sent()
 	}
-	if max(c.out.Pending(), s.Behind()) > c.server.cfg.MaxOutput {
+	if max(c.out.Pending(), s.QueuedReplyBytes()) > c.server.cfg.MaxOutput {
 		c.close(reasonOutput)
 	}
 	c.updateChargeLocked()
-	holds := int64(s.Holds())
+	holds := int64(s.HeldBytes())
 	if holds == c.mu.requestCharge || holds <= exemptBytes && c.mu.requestCharge == 0 {
 		return
 	}
@@ -117,12 +117,12 @@ func (c *Conn) collectLocked() {
 // appendLocked appends the session's output to the outbox, and returns its size in bytes.
 func (c *Conn) appendLocked() (n int) {
 	out, from := c.mu.session.Out(), 0
-	for _, sh := range c.mu.session.Shares() {
+	for _, sh := range c.mu.session.SharedValues() {
 		c.out.Append(out[from:sh.At])
 		if len(sh.Value) <= wire.LargeValue && c.out.Pending() < exemptBytes {
 			c.out.Append(sh.Value) // copying is faster for a client that keeps up
 		} else {
-			c.server.values.acquire(sh.Value, sh.Counts)
+			c.server.values.acquire(sh.Value, sh.Reserved)
 			c.out.AppendShared(sh.Value, func() { c.server.values.release(sh.Value) })
 		}
 		from = sh.At
@@ -155,7 +155,7 @@ func (c *Conn) Flush(b *netpoll.WriteBatch) {
 	c.server.Deliver()
 	c.collect()
 	if c.server.gate.submit(c) {
-		c.out.FlushBy(b)
+		c.out.FlushBatched(b)
 	}
 	c.wakeWaiting()
 }
@@ -219,7 +219,7 @@ func (c *Conn) close(reason string) {
 // teardown releases the connection's resources.
 func (c *Conn) teardown() {
 	c.server.cfg.Engine.Detach(c.id)
-	c.server.withBroker(func(b *pubsub.Broker) { b.Leave(c.id) })
+	c.server.withBroker(func(b *pubsub.Broker) { b.RemoveClient(c.id) })
 	c.out.Close()
 	c.mu.Lock()
 	c.appendLocked() // the closed outbox drops the output and releases shared values

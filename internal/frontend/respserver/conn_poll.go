@@ -21,7 +21,7 @@ func (c *Conn) Gather(t *netpoll.Batch) {
 		c.mu.Lock()
 		c.deliverLocked()
 		if c.bufferInput {
-			c.mu.session.Keep(b)
+			c.mu.session.Buffer(b)
 		} else {
 			c.setWindowLocked()
 			t.Inputs = c.mu.session.Feed(b, t.Inputs)
@@ -49,7 +49,7 @@ func (c *Conn) endInput() {
 }
 
 // NextAction implements netpoll.Handler.
-func (c *Conn) Settle() netpoll.Next {
+func (c *Conn) NextAction() netpoll.Action {
 	c.server.Deliver() // messages that the session has published
 	if c.out.Pending() > 0 && c.server.gate.submit(c) {
 		c.out.Flush() // replies that did not need the core
@@ -67,12 +67,12 @@ func (c *Conn) Settle() netpoll.Next {
 // chooseAction decides whether to read, resume, wait or close. This is where backpressure is applied: a
 // client is not read while it has too many unread replies or pending commands, or while the request budget
 // is exhausted.
-func (c *Conn) chooseAction() netpoll.Next {
+func (c *Conn) chooseAction() netpoll.Action {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.mu.session
 	c.updateChargeLocked()
-	unread := c.out.Pending() + s.Behind()
+	unread := c.out.Pending() + s.QueuedReplyBytes()
 	full := int64(unread) > min(int64(c.server.cfg.PauseOutput), c.server.replies.share())
 	if !full {
 		c.growWindowLocked()
@@ -83,10 +83,10 @@ func (c *Conn) chooseAction() netpoll.Next {
 		return netpoll.End
 	case s.Closing():
 		return c.closingLocked()
-	case full && !s.Midway() && c.mayReadAheadLocked():
+	case full && !s.InMultiRound() && c.mayReadAheadLocked():
 		c.bufferInput = true
 		return netpoll.Read
-	case full && !s.Midway() && (c.mu.ended || unread > c.server.cfg.MaxOutput/2):
+	case full && !s.InMultiRound() && (c.mu.ended || unread > c.server.cfg.MaxOutput/2):
 		return netpoll.Wait
 	case s.Runnable():
 		c.resume = true
@@ -105,7 +105,7 @@ func (c *Conn) chooseAction() netpoll.Next {
 
 // closingLocked returns End once everything is written. The outbox closes the socket at that point, which
 // wakes the loop.
-func (c *Conn) closingLocked() netpoll.Next {
+func (c *Conn) closingLocked() netpoll.Action {
 	select {
 	case <-c.out.Done():
 		return netpoll.End
@@ -119,5 +119,5 @@ func (c *Conn) closingLocked() netpoll.Next {
 // reads its replies. Many clients send a whole pipeline before they read. Once the request limits are
 // reached, execution continues up to the reply limits.
 func (c *Conn) mayReadAheadLocked() bool {
-	return !c.mu.ended && c.mu.session.Holds() < c.server.cfg.ReadAhead && c.server.requests.underHalf()
+	return !c.mu.ended && c.mu.session.HeldBytes() < c.server.cfg.ReadAhead && c.server.requests.underHalf()
 }

@@ -26,7 +26,7 @@ func TestDifferential(t *testing.T) {
 
 func TestDifferentialTalks(t *testing.T) {
 	s, _ := startPort(t, nil)
-	difftest.RunTalks(t, s.Addr().String(), max(5, *programs/10), 100)
+	difftest.RunRandomPushes(t, s.Addr().String(), max(5, *programs/10), 100)
 }
 
 func TestDifferentialRaw(t *testing.T) {

@@ -60,7 +60,7 @@ func (e *mapEngine) Submit(batch []step.Input) {
 	e.mu.Lock()
 	flush := map[Replies]bool{}
 	for i := range batch {
-		r, body := e.core.Answer(&batch[i])
+		r, body := e.core.Execute(&batch[i])
 		if e.hold {
 			e.held = append(e.held, heldReply{r, append([]byte(nil), body...)})
 			e.arrived <- struct{}{}

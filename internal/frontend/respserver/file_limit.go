@@ -7,7 +7,7 @@ const reservedFiles = 2048
 
 // MaxClientsByFileLimit returns how many client connections the open file limit allows. It reads the limit
 // each time, since it can change.
-func RoomForClients() int {
+func MaxClientsByFileLimit() int {
 	limit := maxOpenFiles()
 	return max(1, limit-min(reservedFiles, limit/2))
 }

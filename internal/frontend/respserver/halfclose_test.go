@@ -9,7 +9,7 @@ import (
 )
 
 // After a half-close, the commands already received are executed and replied to.
-func TestHalfClosedClientIsAnswered(t *testing.T) {
+func TestHalfClosedClientGetsReplies(t *testing.T) {
 	s, _ := startPort(t, nil)
 	k := dial(t, s)
 	k.send("SET a 1\r\nGET a\r\nDBSIZE\r\nGET a\r\nGET")
@@ -41,7 +41,7 @@ func TestClientThatSendsAndCloses(t *testing.T) {
 }
 
 // Many clients send a whole pipeline before they read. Below the limits, that must not deadlock.
-func TestAnswersAreTakenAfterAllIsSent(t *testing.T) {
+func TestClientReadsOnlyAfterSending(t *testing.T) {
 	value := strings.Repeat("x", 10_000)
 	for name, c := range map[string]struct {
 		adjust func(*Config)

@@ -22,8 +22,8 @@ func (h *host) server() *Server { return (*Server)(h) }
 // Routers implements resp.Host.
 func (h *host) Routers() []resp.Router { return h.cfg.Routers() }
 
-// Lead implements resp.Host.
-func (h *host) Lead(router int) string { return h.cfg.Lead(router) }
+// TransferLeadership implements resp.Host.
+func (h *host) TransferLeadership(router int) string { return h.cfg.TransferLeadership(router) }
 
 // Now implements resp.Host.
 func (h *host) Now() int64 { return h.cfg.Wall().UnixMilli() }
@@ -33,8 +33,8 @@ func (h *host) Micros() int64 { return time.Since(monoOrigin).Microseconds() }
 
 var monoOrigin = time.Now()
 
-// Count implements resp.Host.
-func (h *host) Count(n *resp.Counts) {
+// AddCounts implements resp.Host.
+func (h *host) AddCounts(n *resp.Counts) {
 	h.counters.Lock()
 	h.counters.Add(n)
 	h.counters.Unlock()
@@ -61,7 +61,7 @@ func (h *host) configureBroker(settings []resp.Setting) {
 			h.WithBroker(func(b *pubsub.Broker) { b.SetEvents(e) })
 		case "tracking-table-max-keys":
 			n, _ := strconv.Atoi(c.Value)
-			h.WithBroker(func(b *pubsub.Broker) { b.SetLimit(n) })
+			h.WithBroker(func(b *pubsub.Broker) { b.SetTrackingLimit(n) })
 		}
 	}
 }
@@ -69,17 +69,17 @@ func (h *host) configureBroker(settings []resp.Setting) {
 // WithBroker implements resp.Host.
 func (h *host) WithBroker(f func(*pubsub.Broker)) { h.server().withBroker(f) }
 
-// Begin implements resp.Host.
-func (h *host) Begin() (micros int64, checks resp.Checks) {
+// BeginBatch implements resp.Host.
+func (h *host) BeginBatch() (micros int64, checks resp.Checks) {
 	checks = resp.Checks(h.hub.checks.Load() | h.pause.checks.Load() | h.users.checks.Load())
 	if limit := h.settings.limit.Load(); limit.Refuses(h.keyspace.Load()) {
-		checks |= resp.HeedFull
+		checks |= resp.CheckMaxMemory
 	}
 	return h.Micros(), checks
 }
 
-// Mail implements resp.Host.
-func (h *host) Mail(id step.ConnID) []*pubsub.Message {
+// TakeMessages implements resp.Host.
+func (h *host) TakeMessages(id step.ConnID) []*pubsub.Message {
 	if c := h.server().findConn(id); c != nil {
 		return c.drainMailbox()
 	}
@@ -119,15 +119,15 @@ func (h *host) Kill(id step.ConnID) bool {
 	return true
 }
 
-// Scripts implements resp.Host.
-func (h *host) Scripts(use func(c *script.Cache)) {
+// WithScripts implements resp.Host.
+func (h *host) WithScripts(use func(c *script.Cache)) {
 	h.scripts.Lock()
 	defer h.scripts.Unlock()
 	use(h.scripts.Cache)
 }
 
-// Suspect implements resp.Host.
-func (h *host) Suspect(id step.ConnID, of resp.Suspicion) {
+// ReportSuspicious implements resp.Host.
+func (h *host) ReportSuspicious(id step.ConnID, of resp.Suspicion) {
 	c := h.server().findConn(id)
 	if c == nil {
 		return
@@ -168,24 +168,24 @@ func (c *Conn) describe(now int64) resp.Client {
 	}
 }
 
-// Facts implements resp.Host.
-func (h *host) Facts() resp.ServerInfo {
+// ServerInfo implements resp.Host.
+func (h *host) ServerInfo() resp.ServerInfo {
 	s := h.server()
 	f := resp.ServerInfo{
 		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(),
 		UptimeSeconds: s.seconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
-		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), Memory: s.cfg.Memory,
+		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), MemoryLimit: s.cfg.Memory,
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
-		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), Held: int64(s.keyspace.Load().Bytes),
+		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), DataBytes: int64(s.keyspace.Load().Bytes),
 		NetInput: s.stats.in.Load(), NetOutput: s.stats.out.Load(),
 		OpsPerSecond: s.throughput.ops.perSecond.Load(), InputPerSecond: s.throughput.in.perSecond.Load(), OutputPerSecond: s.throughput.out.perSecond.Load(),
 	}
 	s.withBroker(func(b *pubsub.Broker) {
-		f.Channels, f.Patterns, f.ShardChannels = int64(b.Count(pubsub.Channel)), int64(b.Count(pubsub.Pattern)), int64(b.Count(pubsub.Shard))
+		f.Channels, f.Patterns, f.ShardChannels = int64(b.NumActive(pubsub.Channel)), int64(b.NumActive(pubsub.Pattern)), int64(b.NumActive(pubsub.Shard))
 		keys, readers := b.Tracked()
-		f.Trackers, f.TrackedKeys, f.TrackedReaders, f.TrackedPrefixes = int64(b.Trackers()), int64(keys), int64(readers), int64(b.Prefixes())
+		f.Trackers, f.TrackedKeys, f.TrackedReaders, f.TrackedPrefixes = int64(b.NumTrackers()), int64(keys), int64(readers), int64(b.NumPrefixes())
 	})
-	h.Scripts(func(c *script.Cache) { f.CachedScripts = int64(c.Len()) })
+	h.WithScripts(func(c *script.Cache) { f.CachedScripts = int64(c.Len()) })
 	s.counters.Lock()
 	f.Counters = s.counters.Clone()
 	s.counters.Unlock()

@@ -26,9 +26,9 @@ func (s *Server) initPause() {
 
 // Pause implements resp.Host.
 func (h *host) Pause(wait int64, all bool) {
-	p, kind := &h.pause, resp.HeedPauseWrites
+	p, kind := &h.pause, resp.CheckPauseWrites
 	if all {
-		kind |= resp.HeedPauseAll
+		kind |= resp.CheckPauseAll
 	}
 	now := millis()
 	wait = min(wait, math.MaxInt64/int64(time.Millisecond)) // three hundred years

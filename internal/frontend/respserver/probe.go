@@ -61,7 +61,7 @@ func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
 	if stopped {
 		return nil, errors.Join(errStopped, conn.Close())
 	}
-	socket, err := s.cfg.Loops[int(s.probes.Add(1))%len(s.cfg.Loops)].Take(conn)
+	socket, err := s.cfg.Loops[int(s.probes.Add(1))%len(s.cfg.Loops)].Register(conn)
 	if err != nil {
 		s.helpers.Done()
 		return nil, err
@@ -76,7 +76,7 @@ func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
 // command statistics, the slow log or MONITOR.
 type probeHost struct{ *host }
 
-func (h probeHost) Begin() (int64, resp.Checks) { return h.Micros(), 0 }
-func (probeHost) Users(use func(*acl.Users))    { use(acl.New("")) }
-func (probeHost) Count(n *resp.Counts)          {}
-func (probeHost) NoteSlow(resp.SlowCommand)     {}
+func (h probeHost) BeginBatch() (int64, resp.Checks) { return h.Micros(), 0 }
+func (probeHost) Users(use func(*acl.Users))         { use(acl.New("")) }
+func (probeHost) Count(n *resp.Counts)               {}
+func (probeHost) NoteSlow(resp.SlowCommand)          {}

@@ -51,19 +51,19 @@ func (s *Server) withBroker(f func(*pubsub.Broker)) {
 	f(h.mu.broker)
 	b := h.mu.broker // f may have replaced it
 	var flags command.Flag
-	if b.Tells() {
+	if b.WantsChanges() {
 		flags = command.Notify
 	}
 	var checks resp.Checks
-	if b.Monitored() {
-		checks = resp.HeedMonitors
+	if b.HasMonitors() {
+		checks = resp.CheckMonitors
 	}
-	if b.TellsNew() {
-		flags |= command.Looked
+	if b.WantsNewKeys() {
+		flags |= command.NotifyNew
 	}
 	h.notifyFlags.Store(uint32(flags))
 	h.checks.Store(uint32(checks))
-	if next := b.Next(); next != h.mu.at {
+	if next := b.NextExpiry(); next != h.mu.at {
 		h.mu.at = next
 		if next == math.MaxInt64 {
 			h.mu.timer.Stop()
@@ -77,18 +77,18 @@ func (s *Server) withBroker(f func(*pubsub.Broker)) {
 func (s *Server) notifyExpired() {
 	s.withBroker(func(b *pubsub.Broker) {
 		s.hub.mu.at = 0
-		b.Ring(millis())
+		b.ExpireKeys(millis())
 	})
 	s.Deliver()
 }
 
 // NotifyFlags returns which changes the core's next step must report: see step.Effects.NotifyFlags.
-func (s *Server) Tells() command.Flag { return command.Flag(s.hub.notifyFlags.Load()) }
+func (s *Server) NotifyFlags() command.Flag { return command.Flag(s.hub.notifyFlags.Load()) }
 
 // Changed passes a key change to the broker. The engine calls it with its lock held, before it delivers the
 // reply to the command that made the change. It must call Deliver afterwards.
 func (s *Server) Changed(c *step.Change, key []byte) {
-	s.withBroker(func(b *pubsub.Broker) { b.Changed(c, key, millis()) })
+	s.withBroker(func(b *pubsub.Broker) { b.KeyChanged(c, key, millis()) })
 }
 
 // closeHub drops all subscriptions and client tracking state.

@@ -10,7 +10,7 @@ import (
 
 // A subscriber that does not read is disconnected before its messages use much memory, and does not block
 // the publisher.
-func TestSubscriberThatTakesNothing(t *testing.T) {
+func TestSubscriberThatDoesNotRead(t *testing.T) {
 	events := make(chan Event, 100)
 	s, _ := startPort(t, func(c *Config) {
 		collectEvents(events)(c)
@@ -34,7 +34,7 @@ func TestSubscriberThatTakesNothing(t *testing.T) {
 
 // By the time a publisher gets its reply, the message is on its way to all subscribers, and precedes the
 // replies to their later commands. This also holds if the publisher is subscribed.
-func TestMessageBeforeAnswer(t *testing.T) {
+func TestMessageBeforeReply(t *testing.T) {
 	s, _ := startPort(t, nil)
 	publisher := dial(t, s)
 	publisher.send("HELLO 3\r\nSUBSCRIBE c\r\nECHO ready\r\n")
@@ -60,7 +60,7 @@ func TestMessageBeforeAnswer(t *testing.T) {
 }
 
 // A message that is queued but not yet delivered precedes the reply to the client's next command.
-func TestMailBeforeAnswer(t *testing.T) {
+func TestQueuedMessageBeforeReply(t *testing.T) {
 	s, _ := startPort(t, nil)
 	k := dial(t, s)
 	k.send("HELLO 3\r\nSUBSCRIBE c\r\nECHO ready\r\n")

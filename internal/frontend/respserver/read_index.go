@@ -35,7 +35,7 @@ type readIndexGate struct {
 // gatedOutput is the output that a connection may write once a round is confirmed.
 type gatedOutput struct {
 	conn  *Conn
-	upTo  link.Mark
+	upTo  link.Watermark
 	round uint64
 }
 
@@ -53,7 +53,7 @@ func (g *readIndexGate) requireNextRound(c *Conn) {
 
 // StartReadIndex starts a ReadIndex round if commands have arrived since the last one started. The engine
 // calls it once per step, after all connections were read.
-func (s *Server) Ask() {
+func (s *Server) StartReadIndex() {
 	g := &s.gate
 	if g.confirm == nil || g.wanted.Load() <= g.started.Load() {
 		return
@@ -80,14 +80,14 @@ func (g *readIndexGate) submit(c *Conn) bool {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m := c.out.Mark()
+	m := c.out.Watermark()
 	if m == c.gatedUpTo {
 		return false
 	}
 	c.gatedUpTo = m
 	round := max(c.round.Load(), g.mu.last)
 	if round <= g.mu.confirmed && len(g.mu.queue) == 0 && !g.mu.releasing {
-		c.out.Allow(m)
+		c.out.AllowUpTo(m)
 		return true
 	}
 	g.mu.queue, g.mu.last = append(g.mu.queue, gatedOutput{c, m, round}), round
@@ -110,8 +110,8 @@ func (g *readIndexGate) onConfirmed() {
 		g.mu.Unlock()
 		for i := range g.batch {
 			h := &g.batch[i]
-			h.conn.out.Allow(h.upTo) // not earlier: a connection may occur twice, with others in between
-			h.conn.out.FlushBy(&g.writes)
+			h.conn.out.AllowUpTo(h.upTo) // not earlier: a connection may occur twice, with others in between
+			h.conn.out.FlushBatched(&g.writes)
 		}
 		g.writes.Write()
 		for i := range g.batch {

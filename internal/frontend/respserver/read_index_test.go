@@ -37,11 +37,11 @@ func (k *testClient) wantNothing() {
 
 // invalidate reports a key change to the tracking clients, as the router does.
 func invalidate(s *Server, key string) {
-	s.Changed(&step.Change{Change: command.Change{Do: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key))
+	s.Changed(&step.Change{Change: command.Change{Command: command.Set, Wrote: true, Existed: true, Exists: true}}, []byte(key))
 	s.Deliver()
 }
 
-func TestPushWaitsBehindAnswer(t *testing.T) {
+func TestPushWaitsBehindReply(t *testing.T) {
 	s, rounds := startGated(t, nil)
 	c := dial(t, s)
 	c.send("HELLO 3\r\nCLIENT TRACKING ON\r\nSET k old\r\n")
@@ -59,7 +59,7 @@ func TestPushWaitsBehindAnswer(t *testing.T) {
 }
 
 // A command that arrives during a ReadIndex round needs the next round.
-func TestBeatFromBeforeTheCommand(t *testing.T) {
+func TestReadIndexRoundMustStartAfterCommand(t *testing.T) {
 	s, rounds := startGated(t, nil)
 	a, b := dial(t, s), dial(t, s)
 	a.send("PING\r\n")
@@ -121,7 +121,7 @@ func TestHalfClosedWaits(t *testing.T) {
 
 // A probe needs a ReadIndex round, as a client does. A probe's timeout does not affect the gate: the late
 // round still releases the waiting replies.
-func TestLateBeatReleasesReplies(t *testing.T) {
+func TestLateRoundReleasesReplies(t *testing.T) {
 	s, rounds := startGated(t, nil)
 	c := dial(t, s)
 	c.send("SET k v\r\n")
@@ -136,7 +136,7 @@ func TestLateBeatReleasesReplies(t *testing.T) {
 }
 
 // A paused command needs a round that starts after it resumes.
-func TestPausedCommandNeedsALaterBeat(t *testing.T) {
+func TestPausedCommandNeedsALaterRound(t *testing.T) {
 	s, rounds := startGated(t, nil)
 	a, b, c := dial(t, s), dial(t, s), dial(t, s)
 	a.send("CLIENT PAUSE 3600000 WRITE\r\n")
@@ -157,7 +157,7 @@ func TestPausedCommandNeedsALaterBeat(t *testing.T) {
 
 // A tracking client gets the invalidation before the writer gets its reply, even if the push is queued
 // behind a reply that needs a later round.
-func TestWriterIsAnsweredAfterThePush(t *testing.T) {
+func TestWriterReplyFollowsThePush(t *testing.T) {
 	rounds := make(chan func(), 1)
 	s, e := startPort(t, func(c *Config) { c.ConfirmLeadership = func(yes func()) { rounds <- yes } })
 	x, y := dial(t, s), dial(t, s)

@@ -38,7 +38,7 @@ func (c *Conn) checkIdle(now, timeout int64) {
 	if !c.mu.TryLock() {
 		return // busy, hence not idle
 	}
-	if c.mu.session.Waits() || c.out.Pending() > 0 || c.throttled.Load() {
+	if c.mu.session.Waiting() || c.out.Pending() > 0 || c.throttled.Load() {
 		c.servedAt = now // waiting for a reply, or reading it slowly, is not idleness
 	}
 	if idle >= shrinkAfter {

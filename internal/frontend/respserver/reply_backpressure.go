@@ -20,7 +20,7 @@ type replyBudget struct {
 }
 
 func (a *replyBudget) init(cfg *Config) {
-	a.limit, a.lendable = cfg.AnswerBytes, cfg.ValueBytes
+	a.limit, a.lendable = cfg.ReplyBytes, cfg.ValueBytes
 	a.hard = a.limit + a.lendable + int64(cfg.Limits.MaxReply) // one reply may exceed both
 }
 
@@ -86,7 +86,7 @@ func (c *Conn) chargeLocked(now int64) {
 }
 
 // unreadRepliesLocked returns the bytes of replies that are ready but not yet written.
-func (c *Conn) unreadRepliesLocked() int { return c.out.Pending() + c.mu.session.Answers() }
+func (c *Conn) unreadRepliesLocked() int { return c.out.Pending() + c.mu.session.ReplyBytes() }
 
 // updateChargeLocked charges the connection for its current replies. Values sent without copying are
 // charged once for all connections: see sharedValues.
@@ -95,7 +95,7 @@ func (c *Conn) updateChargeLocked() {
 		c.chargeLocked(0)
 		return
 	}
-	holds, expected := int64(c.out.Copied()+c.mu.session.Answers()), int64(c.mu.session.Expects())
+	holds, expected := int64(c.out.Copied()+c.mu.session.ReplyBytes()), int64(c.mu.session.ExpectedBytes())
 	if charged := c.mu.replyCharge; charged > 0 || holds > exemptBytes {
 		c.chargeLocked(c.server.replies.nextCharge(charged, holds, expected))
 	}
@@ -103,7 +103,7 @@ func (c *Conn) updateChargeLocked() {
 
 // releaseIdleChargeLocked drops the charge of a connection that holds and expects little.
 func (c *Conn) releaseIdleChargeLocked() {
-	if c.unreadRepliesLocked()+c.mu.session.Expects() <= exemptBytes {
+	if c.unreadRepliesLocked()+c.mu.session.ExpectedBytes() <= exemptBytes {
 		c.chargeLocked(0)
 	}
 }
@@ -115,7 +115,7 @@ func (c *Conn) setWindowLocked() {
 
 // growWindowLocked enlarges the window for a command that is waiting for it, if the budget allows.
 func (c *Conn) growWindowLocked() {
-	if wants := c.mu.session.Wants(); wants > 0 {
+	if wants := c.mu.session.WindowNeeded(); wants > 0 {
 		want := min(int64(c.unreadRepliesLocked()+wants), int64(c.server.cfg.Limits.ValueWindow))
 		if want > max(c.mu.replyCharge, exemptBytes) {
 			c.mu.replyCharge = c.server.replies.raise(c.mu.replyCharge, max(2*want, busyCharge))

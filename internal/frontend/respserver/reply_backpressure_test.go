@@ -9,7 +9,7 @@ import (
 )
 
 // The shares of any number of connections stay within the limit, and the last connection still gets one.
-func TestSharesOfTheAnswers(t *testing.T) {
+func TestReplyBudgetShares(t *testing.T) {
 	for _, n := range []int{1, 4, 20, 1000} {
 		a := replyBudget{limit: 64 << 20}
 		var sum int64
@@ -25,7 +25,7 @@ func TestSharesOfTheAnswers(t *testing.T) {
 	}
 }
 
-func TestWhatIsDueForAnswers(t *testing.T) {
+func TestReplyBudgetNextCharge(t *testing.T) {
 	for _, c := range []struct {
 		name                            string
 		others, charged, holds, may, to int64
@@ -73,21 +73,21 @@ func areBlocked(s *Server, clients int) bool {
 }
 
 // Unread replies are bounded over all clients, and clients that do read are still served.
-func TestClientsThatTakeNothing(t *testing.T) {
+func TestClientsThatDoNotRead(t *testing.T) {
 	const limit, size = 2 << 20, 4 << 10
 	for _, n := range []int{5, 20, 40} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			s, _ := startPort(t, func(c *Config) {
 				disableReaper(c) // otherwise the first could be disconnected before the last is blocked
-				c.AnswerBytes = limit
+				c.ReplyBytes = limit
 			})
 			startHogs(t, s, n, 4000, size)
 			held := int64(0)
 			for _, c := range s.connections() {
 				held += int64(c.out.Pending())
 			}
-			if bound := int64(limit + n*(exemptBytes+2*size)); held > bound || s.Stats().AnswerBytes > bound {
-				t.Errorf("%d bytes wait for their clients, %d are counted, want %d at most", held, s.Stats().AnswerBytes, bound)
+			if bound := int64(limit + n*(exemptBytes+2*size)); held > bound || s.Stats().ReplyBytes > bound {
+				t.Errorf("%d bytes wait for their clients, %d are counted, want %d at most", held, s.Stats().ReplyBytes, bound)
 			}
 			k := dial(t, s)
 			for range 100 {
@@ -105,12 +105,12 @@ func TestClientsThatTakeNothing(t *testing.T) {
 func disableReaper(c *Config) { c.reapInterval = time.Hour }
 
 // A client has a second to read its replies under memory pressure, and otherwise a minute.
-func TestClientsThatTakeNothingAreCutOff(t *testing.T) {
+func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	events := make(chan Event, 100)
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
 		collectEvents(events)(c)
-		c.AnswerBytes = 4 << 20
+		c.ReplyBytes = 4 << 20
 	})
 	const clients = 60 // more clients get closer to the limit
 	startHogs(t, s, clients, 4000, 16<<10)
@@ -132,12 +132,12 @@ func TestClientsThatTakeNothingAreCutOff(t *testing.T) {
 }
 
 // Above the hard limit the largest holders are disconnected immediately, stalled ones first.
-func TestHardLimitOfAnswers(t *testing.T) {
+func TestReplyHardLimit(t *testing.T) {
 	events := make(chan Event, 100)
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
 		collectEvents(events)(c)
-		c.AnswerBytes, c.ValueBytes, c.Limits.MaxReply, c.Limits.MaxValue = 1<<20, 1<<20, 12<<20, 16<<20
+		c.ReplyBytes, c.ValueBytes, c.Limits.MaxReply, c.Limits.MaxValue = 1<<20, 1<<20, 12<<20, 16<<20
 	})
 	const size = 12 << 20 // the kernel buffers part of it
 	value := strings.Repeat("x", size)

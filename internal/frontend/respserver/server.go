@@ -76,7 +76,7 @@ type stats struct {
 type Stats struct {
 	Clients      int   // connected
 	RequestBytes int64 // received and not yet replied to; small amounts are not counted
-	AnswerBytes  int64 // unread or expected replies; small amounts are not counted
+	ReplyBytes   int64 // unread or expected replies; small amounts are not counted
 	Opened       int64 // connections admitted since the start, or since CONFIG RESETSTAT
 	Rejected     int64
 	Commands     int64
@@ -87,7 +87,7 @@ type Stats struct {
 	BytesIn      int64
 	BytesOut     int64
 	Hits, Misses int64 // reads that found a key, and reads that did not
-	Took         [len(resp.Kinds)]resp.Took
+	Latency      [len(resp.CommandKinds)]resp.Histogram
 	Keys         int64 // counting one replica
 	Limit        int64 // maxmemory, the limit on Held; 0 = none
 	Started      int64 // Unix seconds
@@ -163,7 +163,7 @@ func (s *Server) port() int {
 
 // RecordKeyspace updates the counts of expired and evicted keys, and the keyspace totals, from a step's
 // effects.
-func (s *Server) Held(e *step.Effects) {
+func (s *Server) RecordKeyspace(e *step.Effects) {
 	if e.Expired+e.Evicted > 0 {
 		s.stats.expired.Add(e.Expired)
 		s.stats.evicted.Add(e.Evicted)
@@ -176,7 +176,7 @@ func (s *Server) Held(e *step.Effects) {
 }
 
 // SetLoading sets INFO's loading field, which shows that requests are waiting for servers.
-func (s *Server) Loading(yes bool) { s.loading.Store(yes) }
+func (s *Server) SetLoading(yes bool) { s.loading.Store(yes) }
 
 // MaxClients returns the effective connection limit: the setting, capped by the open file limit.
 func (s *Server) MaxClients() int { return s.settings.maxClients() }
@@ -187,13 +187,13 @@ func (s *Server) Limit() step.Limit { return *s.settings.limit.Load() }
 // Stats returns the current counters.
 func (s *Server) Stats() Stats {
 	s.counters.Lock()
-	commands, took := s.counters.Calls(), s.counters.Took()
+	commands, took := s.counters.Calls(), s.counters.Histograms()
 	hits, misses := s.counters.Reads()
 	s.counters.Unlock()
 	held := s.keyspace.Load()
 	return Stats{
-		Hits: hits, Misses: misses, Took: took, Keys: int64(held.Keys), Limit: int64(s.Limit().Bytes), Started: s.started, Backup: s.settings.backup.Load(),
-		Clients: s.connCount(), RequestBytes: s.requests.used(), AnswerBytes: s.replies.used.Load(),
+		Hits: hits, Misses: misses, Latency: took, Keys: int64(held.Keys), Limit: int64(s.Limit().Bytes), Started: s.started, Backup: s.settings.backup.Load(),
+		Clients: s.connCount(), RequestBytes: s.requests.used(), ReplyBytes: s.replies.used.Load(),
 		Opened: s.stats.opened.Load(), Rejected: s.stats.rejected.Load(), Commands: commands,
 		Denied: s.stats.denied.Load(), Expired: s.stats.expired.Load(),
 		Evicted: s.stats.evicted.Load(), Held: int64(held.Bytes),
@@ -281,7 +281,7 @@ func (s *Server) serveConn(nc net.Conn) {
 	}
 	// Assign connections to loops round robin, regardless of their load.
 	loop := s.cfg.Loops[int(s.stats.opened.Load())%len(s.cfg.Loops)]
-	socket, err := loop.Take(nc)
+	socket, err := loop.Register(nc)
 	if err != nil {
 		s.reportAcceptError(err)
 		return

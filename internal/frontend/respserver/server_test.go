@@ -149,7 +149,7 @@ func TestSlowReaders(t *testing.T) {
 		wait   time.Duration // simulated time between stall checks
 		reason string
 	}{
-		{"much", func(c *Config) { c.MaxOutput, c.AnswerBytes = 8<<20, 1<<30 }, 0, reasonOutput},
+		{"much", func(c *Config) { c.MaxOutput, c.ReplyBytes = 8<<20, 1<<30 }, 0, reasonOutput},
 		{"long", disableReaper, 2 * time.Minute, reasonNotReading},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -258,7 +258,7 @@ func TestBudgetOfRequestBytes(t *testing.T) {
 	}
 }
 
-func TestBudgetStopsThoseThatCauseIt(t *testing.T) {
+func TestRequestBackpressureStopsLargeSenders(t *testing.T) {
 	var b requestBudget
 	b.init(100_000)
 	big, other, small := &Conn{}, &Conn{}, &Conn{}
@@ -278,7 +278,7 @@ func TestBudgetStopsThoseThatCauseIt(t *testing.T) {
 	}
 }
 
-func TestTurnOffAnswersWhatWasBegun(t *testing.T) {
+func TestTurnOffFinishesCommandsInProgress(t *testing.T) {
 	s, e := startPort(t, nil)
 	k, idle := dial(t, s), dial(t, s)
 	idle.send("PING\r\n")
@@ -364,7 +364,7 @@ func TestPausedWhileCommandsWait(t *testing.T) {
 }
 
 // A client is not read while it has many unread replies, and it eventually gets all of them.
-func TestPausedWhileAnswersWait(t *testing.T) {
+func TestPausedWhileRepliesAreUnread(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) { c.PauseOutput = 1 << 10 })
 	k := dial(t, s)
 	big := strings.Repeat("x", 1<<20)

@@ -123,7 +123,7 @@ func (t *settings) init(cfg *Config, us *users) {
 // equals From, so that an operator's new value takes precedence.
 type Change struct{ Name, From, To string }
 
-func (t *settings) maxClients() int { return min(int(t.clients.Load()), RoomForClients()) }
+func (t *settings) maxClients() int { return min(int(t.clients.Load()), MaxClientsByFileLimit()) }
 func (t *settings) timeout() int64  { return t.idleTimeout.Load() }
 
 func (t *settings) setPort(port int) {
@@ -192,11 +192,11 @@ func (t *settings) applyLocked(s *setting) {
 	case "maxmemory-samples":
 		limit.Samples = int(n)
 	case "requirepass":
-		t.users.use(func(us *acl.Users) { us.Require(s.value) })
+		t.users.use(func(us *acl.Users) { us.SetDefaultPassword(s.value) })
 	case "acl-pubsub-default":
 		t.users.use(func(us *acl.Users) { us.AllChannels = s.value != channelDefaults[0] })
 	case "acllog-max-len":
-		t.users.use(func(us *acl.Users) { us.Log.Keep(int(n)) })
+		t.users.use(func(us *acl.Users) { us.Log.SetMaxLen(int(n)) })
 	case "protected-mode":
 		t.protected.Store(s.value == "yes")
 	case "backup-time":
@@ -226,7 +226,7 @@ func (s *setting) check(v string) (value, fault string) {
 		if n < s.from || n > s.to {
 			return "", fmt.Sprintf("argument must be between %d and %d inclusive", s.from, s.to)
 		}
-		if limit := RoomForClients(); s.kind == settingClients && n > int64(limit) {
+		if limit := MaxClientsByFileLimit(); s.kind == settingClients && n > int64(limit) {
 			return "", fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", limit)
 		}
 		v = strconv.FormatInt(n, 10)

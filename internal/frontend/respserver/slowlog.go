@@ -19,26 +19,26 @@ type slowLog struct {
 	spikes resp.LatencyMonitor
 }
 
-// SpikesFrom implements resp.Host.
-func (h *host) SpikesFrom() int64 {
+// LatencyThreshold implements resp.Host.
+func (h *host) LatencyThreshold() int64 {
 	if from := h.settings.latencyThreshold.Load(); from > 0 {
 		return from
 	}
 	return math.MaxInt64
 }
 
-// Spikes implements resp.Host.
-func (h *host) Spikes(use func(l *resp.LatencyMonitor)) {
+// WithLatencyMonitor implements resp.Host.
+func (h *host) WithLatencyMonitor(use func(l *resp.LatencyMonitor)) {
 	h.slow.Lock()
 	defer h.slow.Unlock()
 	use(&h.slow.spikes)
 }
 
-// SlowerThan implements resp.Host.
-func (h *host) SlowerThan() int64 { return h.settings.slowThreshold.Load() }
+// SlowLogThreshold implements resp.Host.
+func (h *host) SlowLogThreshold() int64 { return h.settings.slowThreshold.Load() }
 
-// NoteSlow implements resp.Host.
-func (h *host) NoteSlow(c resp.SlowCommand) {
+// AddSlowCommand implements resp.Host.
+func (h *host) AddSlowCommand(c resp.SlowCommand) {
 	if conn := h.server().findConn(c.Conn); conn != nil {
 		c.Addr = conn.addr
 	}

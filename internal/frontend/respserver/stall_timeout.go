@@ -54,7 +54,7 @@ func (s *Server) closeStalled(now int64) {
 func (c *Conn) measureStall(now int64) (st stall) {
 	c.mu.Lock()
 	c.updateChargeLocked()
-	unread, unsent := c.out.Pending(), c.mu.session.Partial() && !c.throttled.Load()
+	unread, unsent := c.out.Pending(), c.mu.session.HasPartialCommand() && !c.throttled.Load()
 	st.requests = c.mu.requestCharge
 	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
 		st.replies = 0
@@ -64,7 +64,7 @@ func (c *Conn) measureStall(now int64) (st stall) {
 		c.progress = progress{since: now}
 		return st
 	}
-	moved := c.received.Load() + c.out.Taken() - int64(c.socket.Unconfirmed())
+	moved := c.received.Load() + c.out.Written() - int64(c.socket.UnackedBytes())
 	if c.progress.goal == 0 || moved >= c.progress.goal {
 		c.progress = progress{moved + 1 + (int64(unread)+st.requests)/progressDivisor, now}
 	}

@@ -23,7 +23,7 @@ func halfSent(t *testing.T, s *Server) {
 }
 
 // A client has a minute to complete a command, but only a second once another client waits for the memory.
-func TestHalfSentValuesGiveWay(t *testing.T) {
+func TestIncompleteCommandsTimeOut(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
@@ -54,7 +54,7 @@ func TestHalfSentValuesGiveWay(t *testing.T) {
 }
 
 // A pause of the router itself does not count as a client's stall.
-func TestPauseOfTheRouterCountsForNobody(t *testing.T) {
+func TestRouterPauseIsNotAStall(t *testing.T) {
 	s, _ := startPort(t, disableReaper)
 	halfSent(t, s)
 	now := millis()
@@ -89,7 +89,7 @@ func TestValuesCountOnce(t *testing.T) {
 }
 
 // Messages that many subscribers do not read are in memory once, and affect no other client.
-func TestSubscribersThatTakeNothing(t *testing.T) {
+func TestSubscribersThatDoNotRead(t *testing.T) {
 	events := make(chan Event, 100)
 	s, _ := startPort(t, collectEvents(events))
 	const subscribers, messages, size = 50, 10, 1 << 20

@@ -34,7 +34,7 @@ func TestHTTPIsCutOff(t *testing.T) {
 	}
 }
 
-func TestWrongPasswordsAreToldAndCounted(t *testing.T) {
+func TestWrongPasswordsAreReportedAndCounted(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
 		c.Password = "secret"

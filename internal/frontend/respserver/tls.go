@@ -34,7 +34,7 @@ func (s *Server) listenTLS() (err error) {
 }
 
 // TLSAddr returns the TLS listen address, or nil if there is none.
-func (s *Server) SecureAddr() net.Addr {
+func (s *Server) TLSAddr() net.Addr {
 	if s.tlsPort.listener == nil {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (s *Server) acceptTLS(nc net.Conn) {
 	}
 	s.tlsPort.clients.Go(func() {
 		defer s.tlsPort.endHandshake(nc)
-		t := tls.Server(netpoll.Carry(nc), s.cfg.TLS)
+		t := tls.Server(netpoll.NewTLSTransport(nc), s.cfg.TLS)
 		ctx, stop := context.WithTimeout(context.Background(), handshakeTimeout)
 		err := t.HandshakeContext(ctx)
 		stop()

@@ -18,7 +18,7 @@ import (
 // users holds a Server's ACL users, and loads and persists them.
 type users struct {
 	path string // of the ACL file; empty = none
-	// checks becomes resp.HeedUsers once any user is restricted. It is never cleared, since a client may
+	// checks becomes resp.CheckUsers once any user is restricted. It is never cleared, since a client may
 	// still be logged in as a deleted user.
 	checks atomic.Uint32
 	mu     struct {
@@ -36,11 +36,11 @@ func (u *users) use(f func(*acl.Users)) {
 	defer u.mu.Unlock()
 	before := u.mu.Changes
 	f(u.mu.Users)
-	if u.mu.Limited() {
-		u.checks.Store(uint32(resp.HeedUsers))
+	if u.mu.Restricted() {
+		u.checks.Store(uint32(resp.CheckUsers))
 	}
 	if u.mu.persist != nil && u.mu.Changes != before {
-		u.mu.persist(Change{usersRow, u.mu.file + u.mu.password, u.mu.Lines()})
+		u.mu.persist(Change{usersRow, u.mu.file + u.mu.password, u.mu.Snapshot()})
 	}
 }
 
@@ -63,8 +63,8 @@ func (u *users) start(cfg *Config) error {
 		password, sameFile := strings.CutPrefix(cfg.Changed[i].From, u.mu.file)
 		if !sameFile {
 			us.Changes++ // overwrite the stored users, so that restoring the old file does not revive them
-		} else if us.Take(cfg.Changed[i].To); password != u.mu.password {
-			us.Require(cfg.Password)
+		} else if us.Restore(cfg.Changed[i].To); password != u.mu.password {
+			us.SetDefaultPassword(cfg.Password)
 		}
 	})
 	return nil
@@ -84,7 +84,7 @@ func (u *users) load(read func(us *acl.Users, path, text string) error) (hasFile
 		}
 	}
 	u.mu.Lock()
-	u.mu.file = checksum(own.Lines())
+	u.mu.file = checksum(own.Snapshot())
 	u.mu.Unlock()
 	if u.path != "" {
 		u.use(func(us *acl.Users) { err = read(us, u.path, string(text)) })
@@ -92,8 +92,8 @@ func (u *users) load(read func(us *acl.Users, path, text string) error) (hasFile
 	return u.path != "", err
 }
 
-// Users implements resp.Host.
-func (h *host) Users(f func(*acl.Users)) { h.users.use(f) }
+// WithUsers implements resp.Host.
+func (h *host) WithUsers(f func(*acl.Users)) { h.users.use(f) }
 
 // Random implements resp.Host.
 func (h *host) Random(b []byte) { _, _ = rand.Read(b) } // never fails
@@ -110,7 +110,7 @@ func (h *host) SaveUsers() (hasFile bool, err error) {
 		return false, nil
 	}
 	var text string
-	h.users.use(func(us *acl.Users) { text, err = us.Text() })
+	h.users.use(func(us *acl.Users) { text, err = us.FileContents() })
 	if err != nil {
 		return true, err
 	}

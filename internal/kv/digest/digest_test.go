@@ -36,7 +36,7 @@ func TestOrderDoesNotMatter(t *testing.T) {
 	}
 }
 
-func TestEveryFieldCounts(t *testing.T) {
+func TestEveryFieldAffectsItem(t *testing.T) {
 	base := kv.Head{Version: kv.Version{Seq: 1, Router: 1}, Kind: kv.Live, Expiry: 1, Checksum: 1, Length: 1}
 	seen := map[uint64]string{Item(0, 1, base): "base"}
 	for name, item := range map[string]uint64{

@@ -5,20 +5,20 @@ type Kind uint8
 
 // Error kinds. Except with Unknown, the failed request had no effect.
 const (
-	OK         Kind = iota
-	NoServer        // no authoritative replica of the key is up
-	Busy            // a limit was reached; the client should retry
-	Unknown         // the write may or may not have been applied
-	NoJournal       // the request needs the journal, whose disk failed
-	Rotten          // the record is corrupt on every replica that responded
-	NoRoom          // no replica of the key has space for the record
-	NotServing      // the router is not allowed to serve, or not yet
-	Starting        // a server of the key has not connected since the router started
-	Stranger        // no server has ever connected to this router's volume
-	Doubt           // the router was paused and may have been replaced
-	NoBuffer        // a server of the key is down or full, and the router cannot buffer more for it
+	OK                Kind = iota
+	NoServer               // no authoritative replica of the key is up
+	Busy                   // a limit was reached; the client should retry
+	Unknown                // the write may or may not have been applied
+	NoJournal              // the request needs the journal, whose disk failed
+	Corrupt                // the record is corrupt on every replica that responded
+	NoSpace                // no replica of the key has space for the record
+	NotServing             // the router is not allowed to serve, or not yet
+	Starting               // a server of the key has not connected since the router started
+	UnconfirmedVolume      // no server has ever connected to this router's volume
+	MaybeReplaced          // the router was paused and may have been replaced
+	NoBuffer               // a server of the key is down or full, and the router cannot buffer more for it
 
-	Kinds // number of kinds
+	NumKinds // number of kinds
 )
 
 // Prefix returns the first word of the error reply.
@@ -30,13 +30,13 @@ func (k Kind) Prefix() string {
 		return "BUSY"
 	case Unknown:
 		return "UNKNOWN"
-	case Rotten:
+	case Corrupt:
 		return "ROTTEN"
-	case NoRoom:
+	case NoSpace:
 		return "OOM"
 	case NotServing:
 		return "NOTSERVING"
-	case Starting, Stranger, Doubt:
+	case Starting, UnconfirmedVolume, MaybeReplaced:
 		return "LOADING" // client libraries retry on this prefix
 	}
 	return "ERR"
@@ -58,24 +58,24 @@ func (k Kind) Text() string {
 		return "BUSY the router's journal failed and is not open again yet, nothing was done; try again"
 	case Unknown:
 		return "UNKNOWN the write may have happened"
-	case Rotten:
+	case Corrupt:
 		return "ROTTEN the record is damaged on every copy that answered"
-	case NoRoom:
+	case NoSpace:
 		return "OOM no server of this key has room for it; nothing was done"
 	case NotServing:
 		return "NOTSERVING this router must not serve its clients (nothing was done); its health check and its log say why and what to do"
 	case Starting:
 		return "LOADING a server of this key has not come since the router started, nothing was done; try again"
-	case Stranger:
+	case UnconfirmedVolume:
 		return "LOADING no server ever came to this router's volume, which may be the wrong one: it serves once a server is there (nothing was done)"
-	case Doubt:
+	case MaybeReplaced:
 		return "LOADING the router stood still and may have been replaced: it serves once a server has answered it (nothing was done)"
 	}
 	return "ERR unexpected fault"
 }
 
 // Transient reports whether a retry may succeed soon without operator action.
-func (k Kind) Passes() bool { return k.Prefix() == "BUSY" || k.Prefix() == "LOADING" }
+func (k Kind) Transient() bool { return k.Prefix() == "BUSY" || k.Prefix() == "LOADING" }
 
 // Error implements the error interface.
 func (k Kind) Error() string { return k.Text() }

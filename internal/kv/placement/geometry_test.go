@@ -28,7 +28,7 @@ func TestCopiesFollowHome(t *testing.T) {
 	}
 }
 
-func TestValidateReportsEveryFault(t *testing.T) {
+func TestValidateReportsAllErrors(t *testing.T) {
 	if errs := New(3, 1, 16).Validate(); len(errs) != 0 {
 		t.Errorf("valid geometry: %v", errs)
 	}

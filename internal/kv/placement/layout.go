@@ -13,29 +13,29 @@ import (
 type Layout struct {
 	Version kv.Version // version of the latest change; zero for the initial placement
 	Target  Target
-	Status  Course
+	Status  RebalanceStatus
 	Moved   uint32 // replicas moved since the target was set; see Places.RemainingMoves
 	Places  Places
 }
 
 // RebalanceStatus is the state of the rebalancing toward a target. Replicas move only while it is
 // InProgress.
-type Course uint8
+type RebalanceStatus uint8
 
 // Rebalancing states.
 const (
-	Fulfilled Course = iota
+	Completed RebalanceStatus = iota
 	Stopped
-	UnderWay
+	InProgress
 )
 
 // Apply applies a change, and counts it in Moved if it brings the total number of replicas closer to the
 // target. A replica that joins and the one that it replaces thus count as one move.
-func (l *Layout) Make(c Change) {
+func (l *Layout) Apply(c Change) {
 	if surplus := l.Places.surplus(l.Target); surplus != 0 && c.Leaves == (surplus > 0) {
 		l.Moved++
 	}
-	l.Places.Make(c)
+	l.Places.Apply(c)
 }
 
 // NewLayout returns the layout of a new store.
@@ -71,8 +71,8 @@ func (l *Layout) DecodeHead(b []byte) bool {
 	}
 	l.Version, b = kv.DecodeVersion(b), b[kv.VersionSize:]
 	l.Target = Target{Servers: binary.LittleEndian.Uint64(b), Copies: int(b[8]), Zones: [MaxServers]uint8(b[14:])}
-	l.Status, l.Moved = Course(b[9]), binary.LittleEndian.Uint32(b[10:])
-	return !l.Version.IsZero() && l.Target.Valid() && l.Status <= UnderWay
+	l.Status, l.Moved = RebalanceStatus(b[9]), binary.LittleEndian.Uint32(b[10:])
+	return !l.Version.IsZero() && l.Target.Valid() && l.Status <= InProgress
 }
 
 // placeSize is the length of an encoded Place in bytes.

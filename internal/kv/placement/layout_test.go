@@ -7,12 +7,12 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-func TestLayoutsAreRemembered(t *testing.T) {
+func TestLayoutEncoding(t *testing.T) {
 	l := NewLayout(New(3, 1, 1))
 	l.Version, l.Status, l.Moved = kv.Version{Seq: 7, Router: 1}, Stopped, 5
 	l.Target.Servers |= 1 << 63
 	l.Target.Zones[63] = 9
-	l.Places.Make(Change{Partition: 9, Server: 63})
+	l.Places.Apply(Change{Partition: 9, Server: 63})
 	if l.Servers() != 7|1<<63 {
 		t.Errorf("servers %b", l.Servers())
 	}

@@ -54,7 +54,7 @@ func (t *Places) PartitionsOf(s Server) iter.Seq2[kv.Partition, int] {
 }
 
 // WithinInitial reports whether the server holds only replicas that the initial placement assigns to it.
-func (t *Places) Usual(g Geometry, s Server) bool {
+func (t *Places) WithinInitial(g Geometry, s Server) bool {
 	for p := range t.PartitionsOf(s) {
 		if g.Copy(p, s) < 0 {
 			return false
@@ -67,7 +67,7 @@ func (t *Places) Usual(g Geometry, s Server) bool {
 func (t *Places) Full(p kv.Partition) bool { return t[p].Used == 1<<MaxCopies-1 }
 
 // Apply applies a change. A joining replica gets the first free slot.
-func (t *Places) Make(c Change) {
+func (t *Places) Apply(c Change) {
 	p := &t[c.Partition]
 	if c.Leaves {
 		p.Used &^= 1 << t.Copy(c.Partition, c.Server)

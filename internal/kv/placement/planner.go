@@ -46,7 +46,7 @@ type Change struct {
 //
 // Adding or removing servers moves the minimum number of replicas. A series of random targets moved 0.5%
 // more than the minimum.
-func (t *Places) Next(w Target, blocked func(kv.Partition) bool) (next Change, ok bool) {
+func (t *Places) NextChange(w Target, blocked func(kv.Partition) bool) (next Change, ok bool) {
 	s := planner{Places: t, Target: w, blocked: blocked}
 	s.computeZones()
 	s.chooseStaying()
@@ -63,7 +63,7 @@ func (t *Places) Next(w Target, blocked func(kv.Partition) bool) (next Change, o
 
 // MinJoins returns a lower bound on the number of replicas that must still join to reach the target.
 // Without zones, the actual number is rarely higher.
-func (t *Places) Lacks(w Target) int {
+func (t *Places) MinJoins(w Target) int {
 	s := planner{Places: t, Target: w}
 	s.computeZones()
 	s.chooseStaying()
@@ -76,7 +76,7 @@ func (t *Places) Lacks(w Target) int {
 
 // RemainingMoves returns the number of replicas that must still move to reach the target: those that join,
 // plus those that leave without a replacement.
-func (t *Places) Moves(w Target) int { return t.Lacks(w) + max(0, t.surplus(w)) }
+func (t *Places) RemainingMoves(w Target) int { return t.MinJoins(w) + max(0, t.surplus(w)) }
 
 // surplus returns the current number of replicas minus the number that the target needs.
 func (t *Places) surplus(w Target) (copies int) {
@@ -88,7 +88,7 @@ func (t *Places) surplus(w Target) (copies int) {
 
 // MaxRetained returns, for each server, the maximum number of its current replicas that it can keep. Zone
 // constraints may remove more of them and assign it new ones.
-func (t *Places) Keeps(w Target) [MaxServers]int {
+func (t *Places) MaxRetained(w Target) [MaxServers]int {
 	s := planner{Places: t, Target: w}
 	s.computeZones()
 	s.chooseStaying()

@@ -12,7 +12,7 @@ import (
 // while their replacements are being filled. It returns the number of joins and the optimal number.
 func rebalance(t *testing.T, places *Places, w Target, rng *rand.Rand) (joined, minimum int) {
 	squares, minimum := optimalPlacement(places, w)
-	if lacks := places.Lacks(w); lacks > minimum || lacks < minimum-minimum/100 && w.Zones == [MaxServers]uint8{} {
+	if lacks := places.MinJoins(w); lacks > minimum || lacks < minimum-minimum/100 && w.Zones == [MaxServers]uint8{} {
 		t.Errorf("%+v: MinJoins = %d, optimum is %d", w, lacks, minimum)
 	}
 	safe := w.Copies
@@ -21,10 +21,10 @@ func rebalance(t *testing.T, places *Places, w Target, rng *rand.Rand) (joined, 
 	}
 	blocked := map[kv.Partition]bool{}
 	for range 4 * MaxCopies * kv.Partitions {
-		c, ok := places.Next(w, func(p kv.Partition) bool { return blocked[p] })
+		c, ok := places.NextChange(w, func(p kv.Partition) bool { return blocked[p] })
 		switch {
 		case !ok && len(blocked) == 0:
-			if lacks := places.Lacks(w); lacks != 0 {
+			if lacks := places.MinJoins(w); lacks != 0 {
 				t.Errorf("%+v: MinJoins = %d after rebalancing", w, lacks)
 			}
 			checkPlacement(t, places, w, squares)
@@ -37,7 +37,7 @@ func rebalance(t *testing.T, places *Places, w Target, rng *rand.Rand) (joined, 
 			if !c.Leaves {
 				joined++
 			}
-			if places.Make(c); bits.OnesCount8(places[c.Partition].Used) < safe {
+			if places.Apply(c); bits.OnesCount8(places[c.Partition].Used) < safe {
 				t.Fatalf("%+v: %+v leaves too few replicas", w, c)
 			}
 		}
@@ -79,7 +79,7 @@ func checkPlacement(t *testing.T, places *Places, w Target, squares int) {
 
 func firstServers(servers int) uint64 { return 1<<servers - 1 }
 
-func TestNextMovesAsFewAsPossible(t *testing.T) {
+func TestNextChangeMinimizesMoves(t *testing.T) {
 	places, rng := NewPlaces(New(3, 1, 1)), rand.New(rand.NewPCG(1, 26))
 	for _, w := range []Target{
 		{Servers: firstServers(4), Copies: 2}, {Servers: firstServers(10), Copies: 2}, {Servers: firstServers(3), Copies: 2}, {Servers: firstServers(3), Copies: 3},
@@ -91,7 +91,7 @@ func TestNextMovesAsFewAsPossible(t *testing.T) {
 	}
 }
 
-func TestNextKeepsCopiesInZonesOfTheirOwn(t *testing.T) {
+func TestNextChangeRespectsZones(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 26))
 	for _, c := range []struct {
 		servers int
@@ -124,7 +124,7 @@ func TestNextKeepsCopiesInZonesOfTheirOwn(t *testing.T) {
 	}
 }
 
-func TestNextFulfilsAnyWish(t *testing.T) {
+func TestNextChangeReachesRandomTargets(t *testing.T) {
 	places, rng := NewPlaces(New(3, 1, 1)), rand.New(rand.NewPCG(2, 26))
 	all, optimal := 0, 0
 	for range 6 {

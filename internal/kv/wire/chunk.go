@@ -15,7 +15,7 @@ const (
 )
 
 // ChunkHeader identifies the frame that a chunk belongs to and the part of its body that the chunk carries.
-type Piece struct {
+type ChunkHeader struct {
 	Type   Type // Apply or ReadReply
 	Code   uint8
 	Flags  uint8
@@ -33,21 +33,23 @@ type Chunker struct {
 // NewChunker returns a Chunker for the frame that consists of head and value. head is the output of
 // AppendUnsealed for the frame without its value. Neither may be modified until the last chunk has been
 // emitted.
-func NewCutter(head, value []byte) Chunker { return Chunker{head: head, value: value} }
+func NewChunker(head, value []byte) Chunker { return Chunker{head: head, value: value} }
 
 // Remaining returns the number of body bytes not yet emitted.
-func (c *Chunker) Left() int { return len(c.head) - min(len(c.head), HeaderSize) + len(c.value) - c.at }
+func (c *Chunker) Remaining() int {
+	return len(c.head) - min(len(c.head), HeaderSize) + len(c.value) - c.at
+}
 
 // Started reports whether a chunk has been emitted.
-func (c *Chunker) Begun() bool { return c.at > 0 }
+func (c *Chunker) Started() bool { return c.at > 0 }
 
 // RequestID returns the frame's request ID.
-func (c *Chunker) Ticket() uint64 { return le.Uint64(c.head[16:]) }
+func (c *Chunker) RequestID() uint64 { return le.Uint64(c.head[16:]) }
 
 // AppendNext appends the next chunk to dst. Chunks are numbered separately from other frames.
 func (c *Chunker) AppendNext(dst []byte, seq uint32) []byte {
 	body := c.head[HeaderSize:]
-	n := min(c.Left(), ChunkSize)
+	n := min(c.Remaining(), ChunkSize)
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, byte(Chunk), 0, 0, 0)
 	dst = append(dst, c.head[16:HeaderSize]...)

@@ -81,7 +81,7 @@ func decodeBody(b []byte, f *Frame) error {
 	case Read:
 		f.DB, f.Key = kv.DB(le.Uint16(b)), b[2:]
 	case ReadReply:
-		f.Head, f.Used, f.Value = kv.DecodeHead(b), kv.DecodeUsed(b[kv.HeadSize:]), b[kv.HeadSize+kv.UsedSize:]
+		f.Head, f.Used, f.Value = kv.DecodeHead(b), kv.DecodeUsage(b[kv.HeadSize:]), b[kv.HeadSize+kv.UsageSize:]
 	case List, Verify:
 		f.Partition, f.DB = kv.Partition(le.Uint16(b)), kv.DB(le.Uint16(b[2:]))
 		f.Hash, f.Limit, f.Key = kv.Hash(le.Uint64(b[4:])), le.Uint32(b[12:]), b[16:]
@@ -105,7 +105,7 @@ func decodeBody(b []byte, f *Frame) error {
 	case Victims:
 		f.Count, f.Limit, f.Value = le.Uint32(b), le.Uint32(b[4:]), b[8:]
 	case Chunk:
-		f.Piece = Piece{Type: Type(b[0]), Code: b[1], Flags: b[2], Total: le.Uint32(b[4:]), Offset: le.Uint32(b[8:])}
+		f.Piece = ChunkHeader{Type: Type(b[0]), Code: b[1], Flags: b[2], Total: le.Uint32(b[4:]), Offset: le.Uint32(b[8:])}
 		f.Value = b[chunkFixed:]
 	case Goodbye, Probe, LayoutReply:
 	default:
@@ -116,7 +116,7 @@ func decodeBody(b []byte, f *Frame) error {
 
 // PeekRead returns the key of a complete Read frame without decoding it. value reports whether the request
 // asks for the value. ok is false for other frames.
-func Asks(frame []byte) (db kv.DB, key []byte, value, ok bool) {
+func PeekRead(frame []byte) (db kv.DB, key []byte, value, ok bool) {
 	if len(frame) < HeaderSize+2 || Type(frame[12]) != Read {
 		return 0, nil, false, false
 	}
@@ -139,7 +139,7 @@ func bodySize(t Type) int {
 	case Read:
 		return 2
 	case ReadReply:
-		return kv.HeadSize + kv.UsedSize
+		return kv.HeadSize + kv.UsageSize
 	case List, Verify:
 		return 16
 	case ListReply:

@@ -161,10 +161,10 @@ type Status = uint8
 
 // Statuses. With StatusCorrupt and StatusFailed, the server cannot provide the record.
 const (
-	StatusOK     Status = 0
-	StatusNone   Status = 1 // there is no record
-	StatusRotten Status = 2 // the record's checksum does not match
-	StatusFailed Status = 3 // disk read error
+	StatusOK      Status = 0
+	StatusNone    Status = 1 // there is no record
+	StatusCorrupt Status = 2 // the record's checksum does not match
+	StatusFailed  Status = 3 // disk read error
 )
 
 // Outcome is the Code of an ApplyReply.
@@ -178,7 +178,7 @@ const (
 	Newer   Outcome = 2 // a newer record is stored and was kept; see Head
 	Flushed Outcome = 3 // the database was flushed at this version or a later one
 	Failed  Outcome = 5 // disk write error
-	NoRoom  Outcome = 6 // the server is out of memory or disk space
+	NoSpace Outcome = 6 // the server is out of memory or disk space
 )
 
 // Refusal is the Code of a Refuse.
@@ -235,11 +235,11 @@ type Frame struct {
 	Version   kv.Version
 	GCHorizon kv.GCHorizon
 	Head      kv.Head
-	Used      kv.Used // ReadReply
+	Used      kv.Usage // ReadReply
 	Key       []byte
 	Value     []byte
-	Piece     Piece    // Chunk
-	Session   *Session // Hello, Welcome, Ready; otherwise nil. A pointer because it is large and rare.
+	Piece     ChunkHeader // Chunk
+	Session   *Session    // Hello, Welcome, Ready; otherwise nil. A pointer because it is large and rare.
 }
 
 // Session is the handshake payload of Hello, Welcome and Ready.
@@ -270,7 +270,7 @@ type Session struct {
 
 // NegotiateProtocol returns the newest protocol version supported by both this process and the sender of
 // the Hello, or 0 if there is none.
-func (s *Session) Agreed() uint16 { return s.negotiate(OldestProtocol, ProtocolVersion) }
+func (s *Session) NegotiateProtocol() uint16 { return s.negotiate(OldestProtocol, ProtocolVersion) }
 
 func (s *Session) negotiate(oldest, newest uint16) uint16 {
 	if p := min(newest, s.Protocol+uint16(s.Later)); p >= max(oldest, s.Protocol) {

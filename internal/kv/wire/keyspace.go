@@ -55,7 +55,7 @@ func NextKeyspace(b []byte, k *Keyspace) (rest []byte, ok bool) {
 
 // CountsPartition reports whether a Heartbeat's Value selects the partition for key counting. An empty
 // Value selects all partitions.
-func Counts(set []byte, p kv.Partition) bool { return len(set) == 0 || HasPartition(set, p) }
+func CountsPartition(set []byte, p kv.Partition) bool { return len(set) == 0 || HasPartition(set, p) }
 
 // Space is a server's memory use and free capacity, in bytes.
 type Space struct {
@@ -70,7 +70,7 @@ type Census struct {
 }
 
 // AllPartitions means that the Heartbeat had no partition set, so the server counted all its keys.
-const Unnamed = 1<<16 - 1
+const AllPartitions = 1<<16 - 1
 
 const censusSize = 3*8 + 2
 

@@ -27,7 +27,7 @@ type Splitter struct {
 
 type assembly struct {
 	requestID uint64
-	piece     Piece
+	piece     ChunkHeader
 	frame     []byte // nil if the slot is free
 }
 
@@ -93,7 +93,7 @@ func (s *Splitter) addChunk(frame []byte) ([]byte, error) {
 }
 
 // findAssembly returns the incomplete frame with this request ID, or starts a new one.
-func (s *Splitter) findAssembly(requestID uint64, p Piece) (*assembly, error) {
+func (s *Splitter) findAssembly(requestID uint64, p ChunkHeader) (*assembly, error) {
 	var free *assembly
 	for i := range s.partial {
 		a := &s.partial[i]
@@ -118,7 +118,7 @@ func (s *Splitter) findAssembly(requestID uint64, p Piece) (*assembly, error) {
 	return free, nil
 }
 
-func (p Piece) withOffset(offset uint32) Piece {
+func (p ChunkHeader) withOffset(offset uint32) ChunkHeader {
 	p.Offset = offset
 	return p
 }

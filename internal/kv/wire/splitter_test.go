@@ -17,7 +17,7 @@ func largeApply(requestID uint64, n int) (Frame, Chunker) {
 		Head: kv.Head{Version: kv.Version{Seq: 7}, Kind: kv.Live, Length: uint32(n), Checksum: kv.Checksum(kv.Live, 0, value)}}
 	head := f
 	head.Value = nil
-	return f, NewCutter(AppendUnsealed(nil, &head), value)
+	return f, NewChunker(AppendUnsealed(nil, &head), value)
 }
 
 // split feeds a stream to a Splitter in pieces of the given length.
@@ -51,9 +51,9 @@ func TestFramesInChunksInterleave(t *testing.T) {
 		second, b := largeApply(2, 2*ChunkSize)
 		var stream []byte
 		chunks, frames := uint32(0), uint32(0)
-		for a.Left()+b.Left() > 0 {
+		for a.Remaining()+b.Remaining() > 0 {
 			for _, c := range []*Chunker{&a, &b} {
-				if c.Left() > 0 {
+				if c.Remaining() > 0 {
 					chunks++
 					stream = c.AppendNext(stream, chunks)
 				}
@@ -100,7 +100,7 @@ func slicesEqual(a, b []uint64) bool {
 }
 
 // A chunk that is malformed or inconsistent with earlier chunks must be an error.
-func TestSplitterRefuses(t *testing.T) {
+func TestSplitterRejectsInvalidChunks(t *testing.T) {
 	const typeAt, totalAt, offsetAt = HeaderSize, HeaderSize + 4, HeaderSize + 8
 	chunk := func(requestID uint64, n int) []byte {
 		_, c := largeApply(requestID, 2*ChunkSize)
@@ -144,11 +144,11 @@ func TestSplitterRefuses(t *testing.T) {
 }
 
 // Memory use grows with the bytes received, regardless of the announced length.
-func TestAssemblyGrowsWithWhatArrives(t *testing.T) {
+func TestReassemblyBufferGrowsIncrementally(t *testing.T) {
 	_, c := largeApply(1, MaxValue)
 	var s Splitter
 	var buf []byte
-	for seq := uint32(1); c.Left() > ChunkSize; seq++ {
+	for seq := uint32(1); c.Remaining() > ChunkSize; seq++ {
 		buf = c.AppendNext(buf[:0], seq)
 		if _, _, err := s.Next(buf); err != nil {
 			t.Fatal(err)
@@ -173,17 +173,17 @@ func FuzzSplitter(f *testing.F) {
 		var s Splitter
 		large := append(bytes.Repeat([]byte("0123456789abcdef"), LargeValue/16), value...)
 		want := Frame{Type: Apply, RequestID: 7, Head: kv.Head{Kind: kv.Live, Length: uint32(len(large))}, Key: []byte("key")}
-		c := NewCutter(AppendUnsealed(nil, &want), large)
+		c := NewChunker(AppendUnsealed(nil, &want), large)
 		var got Frame
 		seq := uint32(0)
-		for c.Left() > 0 {
+		for c.Remaining() > 0 {
 			seq++
 			frame, _, err := s.Next(c.AppendNext(nil, seq))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if (len(frame) > 0) != (c.Left() == 0) {
-				t.Fatalf("a frame of %d bytes with %d left", len(frame), c.Left())
+			if (len(frame) > 0) != (c.Remaining() == 0) {
+				t.Fatalf("a frame of %d bytes with %d left", len(frame), c.Remaining())
 			}
 			if len(frame) > 0 && Decode(frame, &got) != nil {
 				t.Fatal("reassembled frame does not decode")
@@ -192,7 +192,7 @@ func FuzzSplitter(f *testing.F) {
 		if want.Value = large; !sameBody(&want, &got) {
 			t.Fatalf("%d bytes became %d", len(large), len(got.Value))
 		}
-		odd := Append(nil, &Frame{Type: Chunk, Seq: seq + 1, RequestID: 8, Value: value, Piece: Piece{Type: Type(kind), Total: total, Offset: offset}})
+		odd := Append(nil, &Frame{Type: Chunk, Seq: seq + 1, RequestID: 8, Value: value, Piece: ChunkHeader{Type: Type(kind), Total: total, Offset: offset}})
 		if cost := allocs.Of(func() { _, _, _ = s.Next(odd) }); cost > int64(initialCapacity+2*len(value)+64<<10) {
 			t.Fatalf("a chunk of %d bytes allocated %d", len(value), cost)
 		}

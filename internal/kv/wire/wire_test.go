@@ -58,7 +58,7 @@ func TestSplitWaitsForTheWholeFrame(t *testing.T) {
 }
 
 // Decode must reject a truncated body even if the checksum is valid, and must not read past its end.
-func TestDecodeRefusesTruncatedBodies(t *testing.T) {
+func TestDecodeRejectsTruncatedBodies(t *testing.T) {
 	for _, f := range samples() {
 		whole := Append(nil, &f)
 		for n := range len(whole) {
@@ -78,7 +78,7 @@ func TestDecodeRefusesTruncatedBodies(t *testing.T) {
 	}
 }
 
-func TestSplitRefuses(t *testing.T) {
+func TestSplitRejectsInvalidFrames(t *testing.T) {
 	f := samples()[Apply-1]
 	whole := Append(nil, &f)
 	for i := lengthField; i < len(whole); i++ {
@@ -112,7 +112,7 @@ func TestSealAfterwards(t *testing.T) {
 	}
 }
 
-func TestListsEndWhereTheyAreCut(t *testing.T) {
+func TestTruncatedLists(t *testing.T) {
 	entry := Entry{DB: 3, Head: sampleHead, Key: sampleKey}
 	entries := AppendEntry(AppendEntry(nil, &entry), &entry)
 	var e Entry
@@ -192,7 +192,7 @@ func BenchmarkWire(b *testing.B) {
 }
 
 // Negotiation picks the newest version that both sides support, and release 0.1.0 is always accepted.
-func TestAgreed(t *testing.T) {
+func TestNegotiateProtocol(t *testing.T) {
 	for _, c := range []struct {
 		from, to       uint16 // the server's range
 		oldest, newest uint16 // the router's range
@@ -206,7 +206,7 @@ func TestAgreed(t *testing.T) {
 			t.Errorf("%+v: %d", c, got)
 		}
 	}
-	if first := (Session{Protocol: 5}); first.Agreed() != 5 {
+	if first := (Session{Protocol: 5}); first.NegotiateProtocol() != 5 {
 		t.Error("a server of release 0.1.0 is rejected")
 	}
 }

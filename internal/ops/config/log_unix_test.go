@@ -12,7 +12,7 @@ import (
 )
 
 // A stalled log reader must not block logging, and output resumes when the reader does.
-func TestLogThatNobodyReads(t *testing.T) {
+func TestStalledLogReader(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ type Summary struct {
 }
 
 // LogStart logs message with the version and the settings, followed by any warnings.
-func (s *Summary) Tell(log *zap.Logger, message string) {
+func (s *Summary) LogStart(log *zap.Logger, message string) {
 	log.Info(message, zap.String("version", build.Version()), zap.String("settings", s.Settings))
 	if s.Unknown != "" {
 		log.Warn("there are variables in the environment that are no settings of this program", zap.String("unknown", s.Unknown))

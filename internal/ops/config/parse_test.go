@@ -119,7 +119,7 @@ func TestEmptyVariableMeansDefault(t *testing.T) {
 	}
 }
 
-func TestFaults(t *testing.T) {
+func TestInvalidSettings(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -253,7 +253,7 @@ func TestUnknownVariables(t *testing.T) {
 		t.Errorf("unknown are %q, want %q; error %v", r.Unknown, want, err)
 	}
 	core, logs := observer.New(zap.InfoLevel)
-	r.Tell(zap.New(core), "router starts")
+	r.LogStart(zap.New(core), "router starts")
 	if list := logs.FilterLevelExact(zap.WarnLevel).All(); len(list) != 1 || len(list[0].Context) != 1 {
 		t.Errorf("the log says %v", logs.All())
 	}

@@ -83,7 +83,7 @@ func (f *validator) secretFile(path string) string {
 
 // ensureSecretFile creates the secret file if it is missing, and returns path.
 func (f *validator) ensureSecretFile(path string) string {
-	if _, err := secret.Make(path); err != nil {
+	if _, err := secret.LoadOrCreate(path); err != nil {
 		f.add("secret-file", "%v", err)
 	}
 	return path

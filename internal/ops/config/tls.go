@@ -43,7 +43,7 @@ func (r *routerFlags) tls(f *validator) (address string, files certs.Files) {
 	}
 	if files.Cert == "" || files.Key == "" {
 		f.add("tls-port", "it needs a --tls-cert-file and a --tls-key-file: dsctl certs makes them")
-	} else if _, err := certs.Keep(files, func(error) {}); err != nil {
+	} else if _, err := certs.NewReloader(files, func(error) {}); err != nil {
 		f.add("tls-cert-file", "%v", err)
 	}
 	return f.listen("tls-port", address), files

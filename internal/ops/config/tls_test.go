@@ -9,7 +9,7 @@ import (
 
 func TestClientCertificatesNeedAuthority(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := certs.Make(dir, []string{"localhost"}); err != nil {
+	if _, err := certs.Generate(dir, []string{"localhost"}); err != nil {
 		t.Fatal(err)
 	}
 	parse := func(more ...string) (Router, error) {

@@ -15,7 +15,7 @@ import (
 
 // Compress returns a writer that compresses to w if name ends in .zst or .gz, and otherwise passes through.
 // Closing it leaves w open.
-func Pack(name string, w io.Writer) (io.WriteCloser, error) {
+func Compress(name string, w io.Writer) (io.WriteCloser, error) {
 	switch {
 	case strings.HasSuffix(name, ".zst"):
 		return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))

@@ -47,7 +47,7 @@ func (p *pair) record() *Record {
 func write(t *testing.T, name string, begin func(io.Writer) Writer, pairs ...pair) []byte {
 	t.Helper()
 	var file bytes.Buffer
-	pack, err := Pack(name, &file)
+	pack, err := Compress(name, &file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestCommands(t *testing.T) {
 }
 
 // A truncated file, or one with a flipped bit, must not be read successfully with other contents.
-func TestDamage(t *testing.T) {
+func TestCorruption(t *testing.T) {
 	for _, name := range []string{"a.rdb", "a.rdb.gz", "a.rdb.zst"} {
 		file := write(t, name, NewRDB, pair{0, "key", "value", 1766545927000}, pair{3, "other", "", 0})
 		whole, _ := readAll(file)
@@ -119,7 +119,7 @@ func TestDamage(t *testing.T) {
 }
 
 // A file without a checksum declares a length far beyond its size.
-func TestLengthsCostNothing(t *testing.T) {
+func TestDeclaredLengthsDoNotAllocate(t *testing.T) {
 	for _, text := range []string{"\x00\x81\x00\x00\x00\x01\x00\x00\x00\x00", "\x00\x80\x1f\xff\xff\xff", "\x00\xc3\x80\x1f\xff\xff\xff\x80\x1f\xff\xff\xff", "\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff"} {
 		n := testing.AllocsPerRun(1, func() {
 			if _, err := readAll([]byte("REDIS0003" + text + "abc")); err == nil || err == io.EOF {
@@ -133,7 +133,7 @@ func TestLengthsCostNothing(t *testing.T) {
 }
 
 // TestInputVariants reads files from older Redis versions, from Windows tools, and written by hand.
-func TestForms(t *testing.T) {
+func TestInputVariants(t *testing.T) {
 	const line = `{"db":1,"key":"ä","value":"b","expires":5}`
 	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(line + "\r\n")
 	seconds := binary.LittleEndian.AppendUint32([]byte("REDIS0003\xfe\x01\xfd"), 2)

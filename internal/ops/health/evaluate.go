@@ -40,7 +40,7 @@ const (
 )
 
 // Verdict is the health status of a store.
-type Answer struct {
+type Verdict struct {
 	Level Level  `json:"level"`
 	Say   string `json:"say"`   // headline
 	About string `json:"about"` // details and remedy
@@ -53,8 +53,8 @@ type Answer struct {
 }
 
 // Evaluate computes the verdict for the given facts.
-func Look(f *Facts) Answer {
-	a := Answer{Unhealthy: f.Fault}
+func Evaluate(f *Facts) Verdict {
+	a := Verdict{Unhealthy: f.Fault}
 	if a.Unhealthy == nil {
 		a.Unhealthy = fencingError(&f.Standing)
 	}
@@ -90,14 +90,14 @@ func fencingError(s *sessions.FencingState) error {
 		return errors.New(s.Fenced.String())
 	case s.Conflict:
 		return errors.New("adoption: the servers belong to different clusters; give up those that are wrong here, by number, with --give-up")
-	case s.Asking && s.Missing&s.Mismatch.Servers != 0:
+	case s.Collecting && s.Missing&s.Mismatch.Servers != 0:
 		return fmt.Errorf("adoption: servers %s belong to a store that began with %s; start the router with these values, even if the "+
 			"store was resized since; if their volumes are the wrong ones, give them up by number with --give-up",
 			formatSet(s.Missing&s.Mismatch.Servers), geometryFlags(s.Mismatch.Geometry))
-	case s.Asking && s.Missing != 0:
+	case s.Collecting && s.Missing != 0:
 		return fmt.Errorf("adoption: servers %s have not said who they are; start them, or give them up by number with --give-up; "+
 			"or start the router without --adopt, if its volume is the latest", formatSet(s.Missing))
-	case s.Asking:
+	case s.Collecting:
 		return errors.New("adoption: it is being written to the journal")
 	}
 	return nil
@@ -111,14 +111,14 @@ func geometryFlags(g placement.Geometry) string {
 // readinessError describes the keys that can't be read or written. It returns nil if there are none.
 func readinessError(r *coord.Readiness) error {
 	switch {
-	case r.Unread == 0 && r.Unwritten == 0:
+	case r.Unreadable == 0 && r.Unwritable == 0:
 		return nil
-	case r.Unread == 0 && r.Full == "":
-		return fmt.Errorf("writes of %d %% of the keys fail: their servers are away, and the router's disk has no room for what they miss", percent(r.Unwritten))
-	case r.Unread == 0:
-		return fmt.Errorf("writes of %d %% of the keys fail: %s; delete keys, or give it more room", percent(r.Unwritten), r.Full)
+	case r.Unreadable == 0 && r.Full == "":
+		return fmt.Errorf("writes of %d %% of the keys fail: their servers are away, and the router's disk has no room for what they miss", percent(r.Unwritable))
+	case r.Unreadable == 0:
+		return fmt.Errorf("writes of %d %% of the keys fail: %s; delete keys, or give it more room", percent(r.Unwritable), r.Full)
 	}
-	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until what others missed is paid", percent(r.Unread), formatSet(r.Missing))
+	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until what others missed is paid", percent(r.Unreadable), formatSet(r.Missing))
 }
 
 // percent converts a number of partitions to a percentage of all keys, rounded up.

@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-func TestLook(t *testing.T) {
+func TestEvaluate(t *testing.T) {
 	const now = 1_800_000_000_000
 	for want, modify := range map[string]func(*Facts){
 		"good: All copies are equal. Last compared 2 seconds ago.": func(*Facts) {},
@@ -29,16 +29,16 @@ func TestLook(t *testing.T) {
 		"needy: Router 2 is away. Reads and writes go on, until": func(f *Facts) { f.RoutersAway = 1 << 2 },
 		"healing: Router 0 is catching up.":                      func(f *Facts) { f.RoutersBehind = 1 << 0 },
 		"needy: Servers 0, 2 are nearly full. Delete keys": func(f *Facts) {
-			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.RoomLow
+			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.CapacityLow
 		},
 		"needy: Server 0 is slow. Nobody waits for it.": func(f *Facts) { f.Servers[0].Slow, f.Servers[0].State = true, status.Behind },
 		"failing: Reads of 34 % of the keys fail. Start servers 0, 1, or wait": func(f *Facts) {
-			f.Ready = coord.Readiness{Unread: 341, Missing: 3}
+			f.Ready = coord.Readiness{Unreadable: 341, Missing: 3}
 		},
 		"failing: Writes of 100 % of the keys fail. The disk of server 0 is full; delete keys": func(f *Facts) {
-			f.Ready = coord.Readiness{Unwritten: 1024, Full: "the disk of server 0 is full"}
+			f.Ready = coord.Readiness{Unwritable: 1024, Full: "the disk of server 0 is full"}
 		},
-		"failing: Clients get errors. Adoption: it is being written": func(f *Facts) { f.Standing = sessions.FencingState{Asking: true} },
+		"failing: Clients get errors. Adoption: it is being written": func(f *Facts) { f.Standing = sessions.FencingState{Collecting: true} },
 		"failing: Clients get errors. The disk is dead.":             func(f *Facts) { f.Fault = errors.New("the disk is dead") },
 		"healing: The store is starting. It reads.":                  func(f *Facts) { f.Fault, f.Starting = errors.New("it reads"), true },
 	} {
@@ -47,7 +47,7 @@ func TestLook(t *testing.T) {
 			f.Servers = append(f.Servers, status.ServerStatus{Number: placement.Server(n), State: status.InSync})
 		}
 		modify(f)
-		a := Look(f)
+		a := Evaluate(f)
 		if got := string(a.Level) + ": " + a.Say + ". " + a.About; !strings.HasPrefix(got, want) {
 			t.Errorf("%s\nwant %s", got, want)
 		}
@@ -57,7 +57,7 @@ func TestLook(t *testing.T) {
 	}
 }
 
-func TestWords(t *testing.T) {
+func TestFormatting(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 seconds", 1: "1 second", 119: "119 seconds", 120: "2 minutes", 7199: "119 minutes", 7200: "2 hours", 41 * 86400: "41 days"} {
 		if got := Span(n); got != want {
 			t.Errorf("%d is %s", n, got)
@@ -70,13 +70,13 @@ func TestWords(t *testing.T) {
 	}
 }
 
-func TestResizingIsTold(t *testing.T) {
+func TestRebalancingIsReported(t *testing.T) {
 	for say, r := range map[string]status.Resizing{
 		"Copies are moving":       {Left: 5},
 		"Resizing is held up":     {Left: 5, Waits: "server 3 is too small"},
 		"Server 3 is catching up": {Left: 5, Stopped: true},
 	} {
-		if a := Look(&Facts{Resizing: r, Servers: []status.ServerStatus{{Number: 3, State: status.Behind}}}); a.Say != say {
+		if a := Evaluate(&Facts{Resizing: r, Servers: []status.ServerStatus{{Number: 3, State: status.Behind}}}); a.Say != say {
 			t.Errorf("%+v: %+v", r, a)
 		}
 	}

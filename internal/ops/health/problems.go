@@ -19,7 +19,7 @@ func (l Level) severity() int { return slices.Index([]Level{Good, Healing, Needy
 
 // Add inserts problems into the list, each behind those that are at least as severe, and makes the most
 // severe one the verdict. A problem that is already listed is skipped. Add does not affect the probes.
-func (a *Answer) Add(problems ...Problem) {
+func (a *Verdict) Add(problems ...Problem) {
 	for _, p := range problems {
 		if len(a.Problems) == 0 && a.Level.severity() > Good.severity() {
 			a.Problems = []Problem{{a.Level, a.Say, a.About}} // a verdict that was set directly
@@ -55,7 +55,7 @@ func (f *Facts) groupServers() serverSets {
 			sets.downSince = min(sets.downSince, s.Since)
 			continue
 		}
-		if s.Room != wire.RoomAvailable || s.Disk >= nearlyFullPermille || s.Memory >= nearlyFullPermille {
+		if s.Room != wire.CapacityAvailable || s.Disk >= nearlyFullPermille || s.Memory >= nearlyFullPermille {
 			sets.full |= bit
 		}
 		if s.Slow {
@@ -69,7 +69,7 @@ func (f *Facts) groupServers() serverSets {
 }
 
 // addComponentProblems lists the problems of servers, routers and resizing.
-func (f *Facts) addComponentProblems(a *Answer) {
+func (f *Facts) addComponentProblems(a *Verdict) {
 	sets := f.groupServers()
 	add := func(applies bool, level Level, say, about string) {
 		if applies {
@@ -86,7 +86,7 @@ func (f *Facts) addComponentProblems(a *Answer) {
 	}
 	moves := f.Resizing.Left > 0 && !f.Resizing.Stopped
 	mismatch := &f.Standing.Mismatch
-	add(mismatch.Servers&sets.down != 0 && !f.Standing.Asking, Needy, headline("Server", mismatch.Servers&sets.down, "refused"),
+	add(mismatch.Servers&sets.down != 0 && !f.Standing.Collecting, Needy, headline("Server", mismatch.Servers&sets.down, "refused"),
 		"The volume belongs to a store that began with "+geometryFlags(mismatch.Geometry)+". Mount the right volume. "+
 			"If the router's volume was lost, start the router with these values and --adopt.")
 	add(sets.down != 0, Needy, headline("Server", sets.down, "away"),

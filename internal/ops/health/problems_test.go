@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 )
 
-func headlines(a *Answer) (list []string) {
+func headlines(a *Verdict) (list []string) {
 	for _, p := range a.Problems {
 		list = append(list, p.Say)
 	}
@@ -17,8 +17,8 @@ func headlines(a *Answer) (list []string) {
 }
 
 func TestEveryProblemIsListed(t *testing.T) {
-	a := Look(&Facts{
-		Ready:       coord.Readiness{Unread: 341, Missing: 1},
+	a := Evaluate(&Facts{
+		Ready:       coord.Readiness{Unreadable: 341, Missing: 1},
 		RoutersAway: 1 << 0, RoutersBehind: 1 << 2,
 		Servers: []status.ServerStatus{
 			{Number: 0, State: status.Away},
@@ -41,7 +41,7 @@ func TestEveryProblemIsListed(t *testing.T) {
 }
 
 func TestAddKeepsTheMostSevereVerdict(t *testing.T) {
-	a := Look(&Facts{Copies: status.Convergence{Converged: true}})
+	a := Evaluate(&Facts{Copies: status.Convergence{Converged: true}})
 	if a.Level != Good || len(a.Problems) != 0 {
 		t.Fatalf("a healthy store: %+v", a)
 	}
@@ -51,7 +51,7 @@ func TestAddKeepsTheMostSevereVerdict(t *testing.T) {
 	}
 
 	// A leader of release 0.2.0 sends a verdict without a list.
-	a = Answer{Level: Failing, Say: "old"}
+	a = Verdict{Level: Failing, Say: "old"}
 	a.Add(Problem{Needy, "new", ""})
 	if got := headlines(&a); !slices.Equal(got, []string{"old", "new"}) || a.Level != Failing {
 		t.Errorf("%+v", a)

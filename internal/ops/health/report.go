@@ -3,7 +3,7 @@ package health
 // Report is the data behind the status page and dsctl status. It contains no keys, values or client
 // identities, because the ops port is unauthenticated.
 type Report struct {
-	Answer
+	Verdict
 	Version string `json:"version"`
 	Up      int64  `json:"up"`  // seconds
 	Now     int64  `json:"now"` // Unix milliseconds
@@ -13,7 +13,7 @@ type Report struct {
 	// Partitions has one digit per partition: 0 = all replicas are in sync, 1 = a replica is down or
 	// behind, 2 = unreadable.
 	Partitions string  `json:"partitions"`
-	News       []News  `json:"news"`           // recent events, newest first
+	News       []Event `json:"news"`           // recent events, newest first
 	Past       []Point `json:"past,omitempty"` // metrics history, oldest first
 	// Warnings are risks that the operator should know of. They do not change the verdict.
 	Warnings []Problem `json:"warnings,omitempty"`
@@ -46,7 +46,7 @@ type Server struct {
 }
 
 // Event is an entry in the list of recent events.
-type News struct {
+type Event struct {
 	At   int64  `json:"at"` // Unix milliseconds
 	Text string `json:"text"`
 }

@@ -198,7 +198,7 @@ func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, 
 }
 
 func (s *spool) write(name string, to io.Writer) (keys int64, err error) {
-	pack, err := dump.Pack(name, to)
+	pack, err := dump.Compress(name, to)
 	if err != nil {
 		return 0, err
 	}

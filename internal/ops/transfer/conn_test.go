@@ -17,7 +17,7 @@ func (n *deadlineConn) Read([]byte) (int, error)          { return 0, io.EOF }
 func (n *deadlineConn) SetReadDeadline(t time.Time) error { n.until = t; return nil }
 
 // A connection that becomes idle must clear its earlier read deadline.
-func TestPatience(t *testing.T) {
+func TestIdleClearsReadDeadline(t *testing.T) {
 	n := &deadlineConn{}
 	s := socket{Conn: n}
 	if _, _ = s.Read(nil); n.until.IsZero() {

@@ -21,7 +21,7 @@ func TestFailover(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	db := connect(t, c)
 	leaderless := fakerouter.Start(t, "127.0.0.1:0")
-	leaderless.AnswerAll(fakerouter.Error("LOADING no router leads"))
+	leaderless.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
 	a := transfer.Address{Host: leaderless.Addr() + ",127.0.0.1:1," + addressOf(c).Host}
 	restarts := 0
 	cutOnce := func() transfer.Options {
@@ -44,7 +44,7 @@ func TestFailover(t *testing.T) {
 func TestWaitsForALeader(t *testing.T) {
 	for _, closed := range []bool{false, true} {
 		r := fakerouter.Start(t, "127.0.0.1:0")
-		r.AnswerAll(fakerouter.Error("LOADING no router leads"))
+		r.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
 		a := transfer.Address{Host: r.Addr()}
 		if closed {
 			r.Stop()
@@ -53,7 +53,7 @@ func TestWaitsForALeader(t *testing.T) {
 			if closed {
 				r = fakerouter.Start(t, a.Host)
 			}
-			r.AnswerAll(fakerouter.Error("ERR the leader is back"))
+			r.SetReplyToAll(fakerouter.Error("ERR the leader is back"))
 		}
 		if _, err := transfer.Backup(t.Context(), a, filepath.Join(t.TempDir(), "b"), quiet()); err == nil || !strings.Contains(err.Error(), "the leader is back") {
 			t.Errorf("closed port %v: %v", closed, err)
@@ -83,9 +83,9 @@ func TestIdleTimeout(t *testing.T) {
 func TestRestoreTimesOut(t *testing.T) {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	for _, line := range []string{"TIME", "EXISTS k", "CONFIG GET proto-max-bulk-len maxmemory maxmemory-policy"} {
-		r.Answer(line, []any{})
+		r.SetReply(line, []any{})
 	}
-	r.Answer("SET k v", func() any { <-t.Context().Done(); return fakerouter.Hangup })
+	r.SetReply("SET k v", func() any { <-t.Context().Done(); return fakerouter.Hangup })
 	a := transfer.Address{Host: r.Addr(), Timeout: 300 * time.Millisecond}
 	_, err := transfer.Restore(t.Context(), a, writeFile(t, `{"key":"k","value":"v"}`), true, quiet())
 	if !errors.Is(err, transfer.ErrSilent) && !errors.As(err, new(transfer.Unreachable)) { // the latter on a stalled machine

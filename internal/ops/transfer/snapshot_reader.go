@@ -292,7 +292,7 @@ func (r *snapshotReader) discoverDatabases(keys [][]byte) error {
 }
 
 // ErrNotConverged means that clients kept changing keys, so no point-in-time snapshot was reached.
-var ErrRestless = errors.New("clients write faster than keys can be read again: try again when they write less")
+var ErrNotConverged = errors.New("clients write faster than keys can be read again: try again when they write less")
 
 // converge rereads changed keys until a round finds none, which makes the snapshot consistent. If the
 // rounds stop getting shorter, it pauses client writes. It returns how long they were paused.
@@ -326,5 +326,5 @@ func (r *snapshotReader) converge() (held time.Duration, err error) {
 	if denied != nil {
 		return held, fmt.Errorf("clients keep writing, and the backup may not pause them: %w", denied)
 	}
-	return held, ErrRestless
+	return held, ErrNotConverged
 }

@@ -66,7 +66,7 @@ func readBackup(t *testing.T, path string) map[string]string {
 }
 
 // TestPointInTime takes backups while clients transfer money. The total must be right in each file.
-func TestOneMoment(t *testing.T) {
+func TestPointInTime(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8)) // gives the router two event loops
 	c := embedtest.New(t, embed.RouterConfig{})
 	addr := c.Router().ClientsAddr()

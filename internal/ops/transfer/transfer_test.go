@@ -111,7 +111,7 @@ func TestRefusals(t *testing.T) {
 }
 
 // A backup restarts when a database is flushed, and contains nothing from before the flush.
-func TestEmptiedMeanwhile(t *testing.T) {
+func TestFlushDuringBackup(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 2000, "old")

@@ -39,7 +39,7 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 		}
 		return nil
 	})
-	s.routers[lead].Lose() // an orderly handover would write the current time to the log
+	s.routers[lead].StopLeading() // an orderly handover would write the current time to the log
 	s.routers[lead].member.TransferLeadership(next)
 	s.handOver(next)
 	s.wantValue(next, "key", "value")

@@ -9,20 +9,20 @@ import (
 // listRouters returns the leader's view of the group's members.
 func (r *Router) listRouters() (list []resp.Router) {
 	for n, p := range r.member.View().Progress {
-		one := resp.Router{State: "follows", Lacks: max(0, p.Lacks), Syncs: -1}
+		one := resp.Router{State: "follows", Lag: max(0, p.Lag), Syncs: -1}
 		switch {
 		case n == r.cfg.Number:
 			one.State = "leads"
-		case p.Lacks < 0:
+		case p.Lag < 0:
 			one.State = "away"
-		case p.Behind, p.Joins:
+		case p.Behind, p.Joining:
 			one.State = "behind"
 		}
 		if p.Status.Known {
 			one.Syncs = int64(p.Status.Syncs)
 			for other, reaches := range p.Status.Reaches {
 				if reaches {
-					one.Reaches |= 1 << other
+					one.Reachable |= 1 << other
 				}
 			}
 		}

@@ -21,7 +21,7 @@ type leadership struct {
 	core         *router.Router
 	registry     *prometheus.Registry // the core's metrics
 	servers      *chanListener
-	clients      [raftnode.Ports]*chanListener
+	clients      [raftnode.NumClientPorts]*chanListener
 	serving      atomic.Bool
 	servingSince time.Time // when the core started serving
 
@@ -50,7 +50,7 @@ type readIndexRound struct {
 const silenceMillis = 1000
 
 // StartLeading implements raftnode.Core.
-func (r *Router) Lead(epoch uint64) {
+func (r *Router) StartLeading(epoch uint64) {
 	l := &leadership{
 		r: r, epoch: epoch, registry: prometheus.NewRegistry(), servers: newChanListener(r.serverPort.Addr()),
 		ended: make(chan struct{}), synced: make(chan uint64, 1),
@@ -64,10 +64,10 @@ func (r *Router) Lead(epoch uint64) {
 	cfg.Certificates = r.certs               // files that have become unreadable since the start must not prevent a failover
 	cfg.Metrics, cfg.Log = l.registry, r.log // one log rate limit covers all leaderships
 	cfg.Core.SilenceMillis = min(cfg.Core.AwayMillis, max(silenceMillis, 2*cfg.Core.HeartbeatMillis))
-	cfg.Lead = &router.Lead{
-		Epoch: epoch, Journal: r.journal, Commit: l.commit, Beat: l.startReadIndex, Routers: r.listRouters, Yield: l.requestTransfer,
-		Room:    func() int64 { return r.member.View().Room },
-		Servers: l.servers, Clients: l.clients[raftnode.Clear], Secured: l.clients[raftnode.TLS],
+	cfg.Leadership = &router.Leadership{
+		Epoch: epoch, Journal: r.journal, Commit: l.commit, ConfirmLeadership: l.startReadIndex, Routers: r.listRouters, TransferLeadership: l.requestTransfer,
+		Capacity: func() int64 { return r.member.View().FreeBytes },
+		Servers:  l.servers, Clients: l.clients[raftnode.Plaintext], TLSClients: l.clients[raftnode.TLS],
 	}
 	l.core = router.New(cfg)
 	r.mu.Lock()
@@ -84,7 +84,7 @@ func (l *leadership) run(before *leadership) {
 	defer close(l.ended)
 	err := l.awaitPrevious(before)
 	if err == nil {
-		err = l.r.journal.Led(l.epoch)
+		err = l.r.journal.RecordLeadership(l.epoch)
 	}
 	if err == nil {
 		err = l.core.Start(l.runCtx)
@@ -131,7 +131,7 @@ func (l *leadership) awaitPrevious(before *leadership) error {
 // resign stops the core at once, and transfers leadership to another router.
 func (l *leadership) resign() {
 	if l.logCtx.Err() == nil {
-		l.r.Lose()
+		l.r.StopLeading()
 		l.r.member.TransferLeadership(l.r.cfg.Number)
 	}
 }
@@ -172,7 +172,7 @@ func (r *Router) currentLeadership() *leadership {
 }
 
 // StopLeading implements raftnode.Core. The core sends nothing more to clients or servers.
-func (r *Router) Lose() {
+func (r *Router) StopLeading() {
 	if l := r.currentLeadership(); l != nil && l.logCtx.Err() == nil {
 		l.serving.Store(false)
 		l.core.Abandon()
@@ -214,7 +214,7 @@ func (l *leadership) commit(step []byte) error {
 	case <-l.synced: // one step is in flight at a time
 		return nil
 	case <-l.logCtx.Done():
-		return journal.ErrOver
+		return journal.ErrLeadershipLost
 	}
 }
 
@@ -230,7 +230,7 @@ func (l *leadership) startReadIndex(confirmed func()) {
 }
 
 // ReadIndexConfirmed implements raftnode.Core.
-func (r *Router) Confirmed(n uint64) {
+func (r *Router) ReadIndexConfirmed(n uint64) {
 	if b := r.currentLeadership().lastRound.Load(); b != nil && b.n == n {
 		r.metrics.readIndexLatency.Observe(time.Since(b.began).Seconds())
 		b.confirmed()

@@ -63,6 +63,6 @@ func (c leaderCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	c.r.currentLeadership().registry.Collect(to)
 	for n, p := range c.r.member.View().Progress {
-		to <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(p.Lacks), strconv.Itoa(n))
+		to <- prometheus.MustNewConstMetric(lagDesc, prometheus.GaugeValue, float64(p.Lag), strconv.Itoa(n))
 	}
 }

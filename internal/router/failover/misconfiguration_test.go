@@ -13,7 +13,7 @@ import (
 )
 
 // A router whose configuration or volume conflicts with the others logs an error.
-func TestMistakesAreLogged(t *testing.T) {
+func TestMisconfigurationIsLogged(t *testing.T) {
 	for says, mistake := range map[string]func(s *store){
 		"another router has no password": func(s *store) { s.cfg[2].Router.Password = "secret" },
 		"a router has an unexpected number": func(s *store) {

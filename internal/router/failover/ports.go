@@ -25,13 +25,13 @@ type clientPort struct {
 // openPorts opens the configured ports for clients.
 func (r *Router) openPorts() error {
 	c := &r.cfg.Router
-	for port, address := range [raftnode.Ports]string{c.Clients, c.TLSPort} {
+	for port, address := range [raftnode.NumClientPorts]string{c.Clients, c.TLSPort} {
 		if address == "" {
 			continue
 		}
 		l, err := net.Listen("tcp", address)
 		if err != nil {
-			flag := [raftnode.Ports]string{"clients", "tls-port"}[port]
+			flag := [raftnode.NumClientPorts]string{"clients", "tls-port"}[port]
 			return fmt.Errorf("the port for clients can't be opened: %w; choose another --%s", err, flag)
 		}
 		r.ports[port] = clientPort{l.Addr(), l}

@@ -61,10 +61,10 @@ func (r *Router) others() []int {
 
 // canSync reports whether a follower can take part in a commit.
 func (r *Router) canSync(n int, view *raftnode.View) bool {
-	return view.Progress[n].Lacks >= 0 && r.recentStateOrZero(n).Problem != errDiskHangs.Error()
+	return view.Progress[n].Lag >= 0 && r.recentStateOrZero(n).Problem != errDiskHangs.Error()
 }
 
-// Answers implements ops.Answerer. Like a client, it waits for an election that is under way.
+// Answers implements ops.RouterProbe. Like a client, it waits for an election that is under way.
 func (r *Router) Answers(ctx context.Context) error {
 	if err := r.participationErr(); err != nil {
 		return err
@@ -111,7 +111,7 @@ func (r *Router) Healthy() error {
 	return nil
 }
 
-// CertificateErr implements ops.Answerer.
+// CertificateErr implements ops.RouterProbe.
 func (r *Router) CertificateErr() error {
 	if r.opening.Err() != nil { // r.certs is set during the start
 		return nil
@@ -119,7 +119,7 @@ func (r *Router) CertificateErr() error {
 	return r.certs.Err()
 }
 
-// Leads implements ops.Answerer.
+// Leads implements ops.RouterProbe.
 func (r *Router) Leads() error {
 	if r.Serves() {
 		return nil
@@ -127,7 +127,7 @@ func (r *Router) Leads() error {
 	return errors.New("another router leads, or none")
 }
 
-// Serving implements ops.Answerer. A leader that answers is serving even if its disk hangs, so that hung
+// Serving implements ops.RouterProbe. A leader that answers is serving even if its disk hangs, so that hung
 // disks on all routers do not take the reads down too.
 func (r *Router) Serving() error {
 	if r.Serves() {
@@ -136,7 +136,7 @@ func (r *Router) Serving() error {
 	if err := r.healthErr(); err != nil {
 		return err
 	}
-	if !r.member.View().Votes {
+	if !r.member.View().IsVoter {
 		return errors.New("this router has no vote yet: it is receiving the leader's journal")
 	}
 	return nil
@@ -162,7 +162,7 @@ func (r *Router) Ready() error {
 
 // noLeaderReason returns why the routers cannot elect a leader, and the remedy.
 func (r *Router) noLeaderReason() string {
-	if left := r.member.View().Left; left >= 0 {
+	if left := r.member.View().SoleVoter; left >= 0 {
 		return fmt.Sprintf("no router leads: only router %d still has its volume. Stop all three, and start that one with --alone --adopt, without --routers and --member", left)
 	}
 	return "no router leads: two of the three must reach each other, and all three at their first start"

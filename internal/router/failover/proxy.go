@@ -30,7 +30,7 @@ var errStopping = errors.New("the router is stopping")
 // admitClient routes a new client, unless this router has run out of file descriptors for clients. A
 // proxied client needs two. The leader enforces maxclients for all clients together.
 func (r *Router) admitClient(conn *net.TCPConn, port raftnode.Port) {
-	if int(r.routing.Add(1)) <= max(1, respserver.RoomForClients()/2) {
+	if int(r.routing.Add(1)) <= max(1, respserver.MaxClientsByFileLimit()/2) {
 		r.tasks.Go(func() {
 			defer r.routing.Add(-1)
 			r.routeClient(conn, port)
@@ -39,7 +39,7 @@ func (r *Router) admitClient(conn *net.TCPConn, port raftnode.Port) {
 	}
 	r.routing.Add(-1)
 	r.log.Warn("a client's connection was refused: raise the limit of open files (ulimit -n)", zap.Stringer("from", conn.RemoteAddr()))
-	if port == raftnode.Clear {
+	if port == raftnode.Plaintext {
 		// a new socket has buffer space, so this does not block
 		_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
 	}
@@ -133,12 +133,12 @@ func (r *Router) Serves() bool {
 }
 
 // AcceptsProxied implements raftnode.Core.
-func (r *Router) Takes(port raftnode.Port) bool {
-	return r.Serves() && (port >= raftnode.Ports || r.ports[port].addr != nil)
+func (r *Router) AcceptsProxied(port raftnode.Port) bool {
+	return r.Serves() && (port >= raftnode.NumClientPorts || r.ports[port].addr != nil)
 }
 
 // ServeProxied implements raftnode.Core.
-func (r *Router) Take(conn net.Conn, port raftnode.Port) {
+func (r *Router) ServeProxied(conn net.Conn, port raftnode.Port) {
 	switch l := r.currentLeadership(); {
 	case port == raftnode.Report:
 		r.tasks.Go(func() { l.serveReport(conn) })
@@ -150,7 +150,7 @@ func (r *Router) Take(conn net.Conn, port raftnode.Port) {
 }
 
 // proxy copies bytes between a client and the leader, until one of them closes or the leader changes.
-func (r *Router) proxy(conn *net.TCPConn, to raftnode.Way, leader int) {
+func (r *Router) proxy(conn *net.TCPConn, to raftnode.ProxyConn, leader int) {
 	defer conn.Close()
 	defer to.Close()
 	if !r.addProxied(proxied{conn, to, leader}) {
@@ -194,7 +194,7 @@ func copyStream(to io.Writer, from io.Reader) error {
 // proxied is a client's connection, with its connection to the leader.
 type proxied struct {
 	conn   *net.TCPConn
-	to     raftnode.Way
+	to     raftnode.ProxyConn
 	leader int
 }
 

@@ -13,10 +13,10 @@ import (
 )
 
 // A router whose group has no leader replies with an error, with and without TLS.
-func TestClientsHearThatNobodyLeads(t *testing.T) {
+func TestClientsGetErrorWithoutLeader(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
-	_, err := certs.Make(dir, []string{"127.0.0.1"})
+	_, err := certs.Generate(dir, []string{"127.0.0.1"})
 	must(t, err)
 	secure, err := certs.Client(in(certs.CAFile), "", "")
 	must(t, err)

@@ -11,7 +11,7 @@ import (
 
 // Every router returns the leader's report. A store that cannot tolerate the loss of another router is
 // degraded.
-func TestEachRouterTellsOfTheStore(t *testing.T) {
+func TestEachRouterReportsStoreStatus(t *testing.T) {
 	s := start(t)
 	s.awaitAllReport(health.Good, "All copies are equal")
 	down := (s.leader() + 1) % len(s.routers)
@@ -29,7 +29,7 @@ func (s *store) awaitAllReport(level health.Level, say string) {
 		}
 		must(s.t, testbed.Until(s.t.Context(), waitTimeout, fmt.Sprintf("router %d says %q", n, say), func(ctx context.Context) (bool, string) {
 			rep := r.Report(ctx, true)
-			return rep.Level == level && rep.Say == say && len(rep.Servers) == 3, fmt.Sprintf("%+v", rep.Answer)
+			return rep.Level == level && rep.Say == say && len(rep.Servers) == 3, fmt.Sprintf("%+v", rep.Verdict)
 		}))
 	}
 }

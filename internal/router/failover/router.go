@@ -44,8 +44,8 @@ type Router struct {
 
 	journal    *journal.Journal
 	member     *raftnode.Member
-	ports      [raftnode.Ports]clientPort
-	certs      *certs.Keeper // for clients over TLS
+	ports      [raftnode.NumClientPorts]clientPort
+	certs      *certs.Reloader // for clients over TLS
 	serverPort serverPort
 	tasks      sync.WaitGroup
 	routing    atomic.Int32   // clients that wait for a leader or are proxied
@@ -86,7 +86,7 @@ func New(cfg Config) *Router {
 // Start opens the volume and the ports, and starts dialing the other routers. An error needs action by the
 // operator, and leaves nothing running.
 func (r *Router) Start(context.Context) error {
-	sharedSecret, err := secret.Make(r.cfg.Router.SecretFile)
+	sharedSecret, err := secret.LoadOrCreate(r.cfg.Router.SecretFile)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,7 @@ func (r *Router) Start(context.Context) error {
 	r.tasks.Go(func() { r.acceptLoop(&r.serverPort, r.admitServer) })
 	r.tasks.Go(func() { r.certs.Watch(r.stop) })
 	if r.isOpen() {
-		r.cfg.Router.WarnOpen(r.log)
+		r.cfg.Router.WarnIfUnprotected(r.log)
 	}
 	r.log.Info("router takes part in its group", zap.Int("member", r.cfg.Number), zap.String("clients", r.cfg.Router.Clients))
 	return nil
@@ -174,7 +174,7 @@ func (r *Router) Fail(err error) {
 		r.failure = err
 		close(r.failed)
 	})
-	r.Lose()
+	r.StopLeading()
 }
 
 // stopTimeout bounds TurnOff, which a hung disk or a stuck core would block for ever.
@@ -214,7 +214,7 @@ func (r *Router) turnOff() {
 	close(r.stop)
 	r.serverPort.shutDown()
 	r.member.TurnOff()
-	r.Lose()
+	r.StopLeading()
 	if l := r.currentLeadership(); l != nil {
 		<-l.ended // this leadership may have started meanwhile
 	}

@@ -138,7 +138,7 @@ func (s *store) client(n int) *redis.Client {
 }
 
 // DS LEAD transfers leadership to the given router.
-func TestLeadIsHandedOver(t *testing.T) {
+func TestLeadershipTransfer(t *testing.T) {
 	s := start(t)
 	lead := s.leader()
 	to := (lead + 1) % raftcore.Members
@@ -149,7 +149,7 @@ func TestLeadIsHandedOver(t *testing.T) {
 }
 
 // The leader's lag metric shows which router is down.
-func TestLackingIsMeasured(t *testing.T) {
+func TestLagMetric(t *testing.T) {
 	s := start(t)
 	lead := s.leader()
 	down := (lead + 1) % raftcore.Members
@@ -192,7 +192,7 @@ func TestAbandonedCoreIsNoFailure(t *testing.T) {
 	}
 }
 
-func TestSettingsGoWithTheLead(t *testing.T) {
+func TestSettingsSurviveFailover(t *testing.T) {
 	s := start(t)
 	lead := s.leader()
 	must(t, s.client(lead).ConfigSet(t.Context(), "timeout", "1000").Err())
@@ -204,7 +204,7 @@ func TestSettingsGoWithTheLead(t *testing.T) {
 }
 
 // A CONFIG SET value that a changed flag has overridden does not return when the flag is changed back.
-func TestOverruledSettingIsGone(t *testing.T) {
+func TestOverriddenSettingIsDropped(t *testing.T) {
 	s := start(t)
 	must(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
 	for _, flag := range []int{200, 100} {
@@ -220,7 +220,7 @@ func TestOverruledSettingIsGone(t *testing.T) {
 
 // Expiry follows the wall clock while all routers are down, as with a single router. The last steps in the
 // log do not show how long the downtime was.
-func TestKeysExpireWhileAllAreOff(t *testing.T) {
+func TestKeysExpireWhileAllRoutersAreDown(t *testing.T) {
 	var ahead atomic.Int64
 	s := prepare(t)
 	for n := range s.cfg {

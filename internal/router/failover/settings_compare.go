@@ -60,9 +60,9 @@ func readSettings(c *router.Config, secret []byte) *ownSettings {
 			s.values["users-file"] = unreadable // the router could not start a core, so it admits no client
 			return s
 		}
-		s.values["users-file"] = keyedDigest(secret, "users-file", users.Lines())
+		s.values["users-file"] = keyedDigest(secret, "users-file", users.Snapshot())
 	}
-	s.open = c.Password == "" && users.Open()
+	s.open = c.Password == "" && users.NoAuthRequired()
 	return s
 }
 

@@ -36,7 +36,7 @@ func (r *Router) notifyLeaderChange() {
 }
 
 // LeaderChanged implements raftnode.Core.
-func (r *Router) Follow(leader int) {
+func (r *Router) LeaderChanged(leader int) {
 	r.mu.Lock()
 	r.mu.leader = leader
 	r.drainProxiedLocked(leader, failoverDrain)
@@ -61,7 +61,7 @@ func (r *Router) State() raftnode.State {
 	s := raftnode.State{Open: own.open, Settings: own.values, Problem: errorText(cmp.Or(r.healthErr(), r.CertificateErr()))}
 	if r.Serves() {
 		core := r.currentLeadership().core
-		s.Trouble, s.AsksPassword = errorText(core.Ready()), core.AsksPassword()
+		s.Trouble, s.AsksPassword = errorText(core.Ready()), core.RequiresPassword()
 	} else {
 		s.Seeking = r.serverPort.seekingServers(time.Now())
 	}
@@ -70,7 +70,7 @@ func (r *Router) State() raftnode.State {
 }
 
 // UpdatePeerState implements raftnode.Core.
-func (r *Router) Heard(from int, state raftnode.State) {
+func (r *Router) UpdatePeerState(from int, state raftnode.State) {
 	r.mu.Lock()
 	r.mu.peerStates[from] = peerState{state, time.Now()}
 	leads := from == r.mu.leader

@@ -163,7 +163,7 @@ func TestJournalOnADiskWithoutAFreeFile(t *testing.T) {
 func checkSurvivesFullDisk(t *testing.T, d *smallDisk, exhaust func()) {
 	t.Helper()
 	j := openMem(t, d)
-	if j.CheckRoom() == 0 {
+	if j.CheckCapacity() == 0 {
 		t.Fatal("no capacity on an empty disk")
 	}
 	var s script
@@ -174,7 +174,7 @@ func checkSurvivesFullDisk(t *testing.T, d *smallDisk, exhaust func()) {
 			t.Fatal(err)
 		}
 		s.write(t, j, i+1, strings.Repeat("v", 5000))
-		if capacity := j.CheckRoom(); capacity != 0 && d.files != 0 {
+		if capacity := j.CheckCapacity(); capacity != 0 && d.files != 0 {
 			t.Fatal("a full disk reports capacity")
 		}
 		closeNow(t, j)
@@ -185,7 +185,7 @@ func checkSurvivesFullDisk(t *testing.T, d *smallDisk, exhaust func()) {
 		t.Errorf("%d rows and epoch %d are there", len(rows), j.Identity().Epoch)
 	}
 	d.taken, d.files = 0, math.MaxInt
-	if j.CheckRoom() == 0 || j.ballast.size != j.ballast.target {
+	if j.CheckCapacity() == 0 || j.ballast.size != j.ballast.target {
 		t.Error("no capacity after space was freed")
 	}
 	closeNow(t, j)
@@ -193,14 +193,14 @@ func checkSurvivesFullDisk(t *testing.T, d *smallDisk, exhaust func()) {
 
 // CheckCapacity leaves space for a full compaction. When other processes take that space, compactions wait
 // and mandatory writes still succeed.
-func TestCompactionsLeaveRoomOnAFullDisk(t *testing.T) {
+func TestCompactionsLeaveSpaceOnAFullDisk(t *testing.T) {
 	d := newSmallDisk(40 << 20)
 	j := openMem(t, d)
 	reports, until := watch(j)
 	var s script
 	seq, value := uint64(0), strings.Repeat("v", 50_000)
 	fill := func(left int64) {
-		for j.CheckRoom() > left {
+		for j.CheckCapacity() > left {
 			seq++
 			s.set(seq, fmt.Sprint("row", seq), value)
 			s.send(j)
@@ -245,7 +245,7 @@ func TestCompactionsLeaveRoomOnAFullDisk(t *testing.T) {
 
 // An opening that fails for lack of space does not use up space for the next one, which first removes its
 // leftovers.
-func TestOpeningsWithoutRoom(t *testing.T) {
+func TestOpenWithoutFreeSpace(t *testing.T) {
 	d := newSmallDisk(64 << 20)
 	j := openMem(t, d)
 	var s script
@@ -271,7 +271,7 @@ func TestOpeningsWithoutRoom(t *testing.T) {
 }
 
 // Opening reclaims the space of flushed WALs, which Pebble keeps for recycling.
-func TestOpeningTakesTheRoomOfOldLogs(t *testing.T) {
+func TestOpenReclaimsFlushedWALs(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	j := openMem(t, mem)
 	_, until := watch(j)
@@ -326,7 +326,7 @@ func (f manifestFile) Sync() error {
 
 // A crash during the removal of obsolete files is safe: no file that the durable manifest refers to is
 // removed.
-func TestCrashWhileRoomIsMade(t *testing.T) {
+func TestCrashWhileRemovingObsoleteFiles(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	var armed atomic.Bool
 	j := openMem(t, manifestSyncDropper{mem, &armed})
@@ -367,7 +367,7 @@ func TestCrashWhileRoomIsMade(t *testing.T) {
 func TestDiskWithoutABallast(t *testing.T) {
 	mem := vfs.NewMem()
 	j := openMem(t, mem)
-	if j.CheckRoom() == 0 {
+	if j.CheckCapacity() == 0 {
 		t.Error("no capacity on a disk without a size")
 	}
 	if _, err := mem.Stat("j/ballast"); err == nil {
@@ -377,7 +377,7 @@ func TestDiskWithoutABallast(t *testing.T) {
 }
 
 // Removing a file restores a borrowed spare file before other processes can take the inode.
-func TestRemovedFilesGoToTheReserve(t *testing.T) {
+func TestRemoveRestoresSpareFiles(t *testing.T) {
 	d := newSmallDisk(16 << 20)
 	if err := d.MkdirAll("j", 0o755); err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ func (j *Journal) runCommitter() {
 		j.syncStart.Store(&began)
 		err := j.commit(t)
 		j.syncStart.Store(nil)
-		if errors.Is(err, ErrOver) {
+		if errors.Is(err, ErrLeadershipLost) {
 			t.closeSnapshots() // the volume stays open, and the snapshots would pin deleted rows
 			return
 		}
@@ -95,7 +95,7 @@ func (j *Journal) recycleGroup(t *group) {
 // all earlier batches.
 func (j *Journal) commit(t *group) error {
 	if t.layoutChanged && j.identity.Format == singleFormat {
-		if err := diskformat.Router.Mark(j.fs, j.dir, groupFormat); err != nil {
+		if err := diskformat.Router.WriteMarker(j.fs, j.dir, groupFormat); err != nil {
 			return err
 		}
 	}
@@ -218,8 +218,8 @@ func (b *rowBuffer) read(it *pebble.Iterator, key []byte, token uint64) error {
 		if err != nil {
 			return err
 		}
-		row.Found, row.Own = true, len(value) > wire.LargeValue
-		row.Value = b.copyValue(value, row.Own)
+		row.Found, row.Owned = true, len(value) > wire.LargeValue
+		row.Value = b.copyValue(value, row.Owned)
 	}
 	b.report.Rows = append(b.report.Rows, row)
 	return it.Error()

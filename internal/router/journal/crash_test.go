@@ -102,7 +102,7 @@ func countLossyCrashes(t *testing.T, durability *pebble.WriteOptions) int {
 	return count
 }
 
-func TestReportedIsThereAfterACrash(t *testing.T) {
+func TestSyncedWritesSurviveACrash(t *testing.T) {
 	if n := countLossyCrashes(t, pebble.Sync); n > 0 {
 		t.Fatalf("after %d crashes something that was reported was missing", n)
 	}

@@ -154,7 +154,7 @@ func TestReopeningsAreBounded(t *testing.T) {
 	armed.Store(false)
 	for n := 1; ; n++ {
 		again, err := j.Reopen()
-		if errors.Is(err, ErrSpent) {
+		if errors.Is(err, ErrReopenLimit) {
 			if n != maxAbandoned+1 {
 				t.Errorf("spent at attempt %d", n)
 			}
@@ -180,7 +180,7 @@ func TestReopenWaitsForHangingCalls(t *testing.T) {
 	armed.Store(false)
 	j.fence.mu.idle = make(chan struct{}) // simulate a call in progress
 	_, err := j.Reopen()
-	wantError(t, err, ErrHangs.Error())
+	wantError(t, err, ErrDiskHung.Error())
 	close(j.fence.mu.idle)
 	again, err := j.Reopen()
 	if err != nil {

@@ -34,12 +34,12 @@ type Journal struct {
 	logEnd     uint64                               // nor at or after this one; only Write changes the two
 	sync       *pebble.WriteOptions
 	report     func(*Report)
-	propose    func(step []byte) error    // see StartReplicated; nil for a single router
-	signal     chan struct{}              // wakes the committer; capacity 1
-	done       chan struct{}              // closed when the committer exits
-	failed     chan struct{}              // closed when mu.failure is set
-	syncStart  atomic.Pointer[time.Time]  // start of the running sync; nil if none
-	times      atomic.Pointer[rows.Times] // times found in replicated rows; nil if none arrived
+	propose    func(step []byte) error       // see StartReplicated; nil for a single router
+	signal     chan struct{}                 // wakes the committer; capacity 1
+	done       chan struct{}                 // closed when the committer exits
+	failed     chan struct{}                 // closed when mu.failure is set
+	syncStart  atomic.Pointer[time.Time]     // start of the running sync; nil if none
+	times      atomic.Pointer[rows.RowClock] // times found in replicated rows; nil if none arrived
 	compacting atomic.Bool
 	background sync.WaitGroup  // must finish before Pebble is closed
 	ctx        context.Context // canceled by Close
@@ -69,7 +69,7 @@ type Row struct {
 	Token uint64
 	Found bool
 	Value []byte
-	Own   bool // Value is large and may be retained; otherwise it is valid only during the callback
+	Owned bool // Value is large and may be retained; otherwise it is valid only during the callback
 }
 
 func newJournal(v *volume) *Journal {
@@ -121,7 +121,7 @@ func (j *Journal) Load(row func(key, value []byte) error) error {
 
 // Start starts the committer. Reports come one at a time from its goroutine, except that a failure may be
 // reported concurrently. The callback may call Enqueue.
-func (j *Journal) Start(report func(*Report)) { j.StartThrough(nil, report) }
+func (j *Journal) Start(report func(*Report)) { j.StartReplicated(nil, report) }
 
 // Enqueue queues a step's journal operations, followed by its reads. It copies the data that it needs and
 // never waits for the disk. The core limits how much is queued.
@@ -139,7 +139,7 @@ func (j *Journal) Enqueue(e *step.Effects) {
 }
 
 // SyncDuration returns how long the current sync has been running, or 0 if there is none.
-func (j *Journal) Syncing() time.Duration {
+func (j *Journal) SyncDuration() time.Duration {
 	if began := j.syncStart.Load(); began != nil {
 		return time.Since(*began)
 	}
@@ -152,7 +152,7 @@ const spaceAmplification = 3
 
 // CheckCapacity returns how many more bytes of rows fit on the disk, or 0 if it is nearly full. It also
 // refills the ballast. Call it periodically.
-func (j *Journal) CheckRoom() (bytes int64) {
+func (j *Journal) CheckCapacity() (bytes int64) {
 	free := j.ballast.refill()
 	if free == math.MaxInt64 {
 		return free

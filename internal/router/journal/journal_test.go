@@ -80,7 +80,7 @@ func watch(j *Journal) (reports chan Report, until func(seq uint64)) {
 	j.Start(func(r *Report) {
 		c := Report{Synced: r.Synced, Err: r.Err}
 		for _, row := range r.Rows {
-			c.Rows = append(c.Rows, Row{row.Token, row.Found, append([]byte(nil), row.Value...), row.Own})
+			c.Rows = append(c.Rows, Row{row.Token, row.Found, append([]byte(nil), row.Value...), row.Owned})
 		}
 		reports <- c
 	})
@@ -151,7 +151,7 @@ func TestCloseWritesWhatIsQueued(t *testing.T) {
 
 // A read sees the writes queued before it and none queued after it. Its result is reported only once those
 // writes are synced.
-func TestReadsKeepTheirPlace(t *testing.T) {
+func TestReadsAreOrderedWithWrites(t *testing.T) {
 	j := openMem(t, vfs.NewMem())
 	var s script
 	s.set(1, "k", "old")
@@ -239,7 +239,7 @@ func TestDamagedIdentityIsRefused(t *testing.T) {
 	wantError(t, err, "identity is damaged", "restore the router's volume")
 }
 
-func TestAnotherFormatIsCalledThat(t *testing.T) {
+func TestUnsupportedFormatIsNamed(t *testing.T) {
 	for number, want := range map[int]string{
 		diskformat.Router.Formats[0].Number - 1: "from before release 0.1.0",
 		diskformat.Router.Newest().Number + 1:   "start that",
@@ -260,7 +260,7 @@ func TestAnotherFormatIsCalledThat(t *testing.T) {
 // Release 0.1.0 left its own files in a server's volume, which the server then refused.
 func TestServersVolumeIsLeftAlone(t *testing.T) {
 	fs := vfs.NewMem()
-	if err := errors.Join(fs.MkdirAll("j", 0o755), diskformat.Server.Mark(fs, "j", diskformat.Server.Newest())); err != nil {
+	if err := errors.Join(fs.MkdirAll("j", 0o755), diskformat.Server.WriteMarker(fs, "j", diskformat.Server.Newest())); err != nil {
 		t.Fatal(err)
 	}
 	_, err := Open("j", Options{Geometry: testGeometry, FS: fs})

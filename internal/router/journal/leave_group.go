@@ -15,7 +15,7 @@ import (
 var lastLedKey = []byte{memberPrefix, 'b'}
 
 // RecordLeadership durably records that this router becomes the leader in the given epoch.
-func (j *Journal) Led(epoch uint64) error {
+func (j *Journal) RecordLeadership(epoch uint64) error {
 	return j.guard(func() error { return j.db.Set(lastLedKey, le.AppendUint64(nil, epoch), j.sync) })
 }
 
@@ -25,7 +25,7 @@ func (j *Journal) markGrouped() error {
 	if j.identity.Format == groupFormat {
 		return nil
 	}
-	if err := diskformat.Router.Mark(j.fs, j.dir, groupFormat); err != nil {
+	if err := diskformat.Router.WriteMarker(j.fs, j.dir, groupFormat); err != nil {
 		return err
 	}
 	id := j.identity
@@ -59,7 +59,7 @@ func (j *Journal) leaveGroup(o *Options) error {
 		if led, err := j.lastLedEpoch(); err != nil || led != term && !o.Adopt {
 			return errors.Join(err, errNotLastLeader)
 		}
-		for _, step := range s.Rest() {
+		for _, step := range s.UnappliedSteps() {
 			if err := j.applyBatch(step); err != nil {
 				return err
 			}

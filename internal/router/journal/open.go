@@ -75,7 +75,7 @@ func (j *Journal) markFormat() error {
 	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
 		return err
 	}
-	return diskformat.Router.Mark(j.fs, j.dir, required)
+	return diskformat.Router.WriteMarker(j.fs, j.dir, required)
 }
 
 // open opens the locked volume. Pebble flushes the contents of its WALs to sstables, and syncs them before
@@ -119,7 +119,7 @@ func (j *Journal) options() *pebble.Options {
 		// returns the error.
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			j.fail(fmt.Errorf("damaged file %s: %w", i.Path, i.Details))
-		}, BackgroundError: func(error) { scheduler.Rest() }},
+		}, BackgroundError: func(error) { scheduler.Backoff() }},
 		CacheSize:    cacheBytes,
 		MemTableSize: j.memTable,
 		// The format of release 0.1.0, even if this Pebble supports newer ones. Raising it changes the

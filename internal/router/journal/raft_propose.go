@@ -12,12 +12,12 @@ import (
 )
 
 // ErrLeadershipLost is returned for a proposal from a core whose router is no longer the leader.
-var ErrOver = errors.New("the core has lost the lead")
+var ErrLeadershipLost = errors.New("the core has lost the lead")
 
 // StartReplicated is Start for the leader of a raft group. The committer proposes each batch to the raft
 // log, from which every member applies it (see Write). log returns once the batch is applied to this
 // volume, or returns ErrLeadershipLost.
-func (j *Journal) StartThrough(log func(step []byte) error, report func(*Report)) {
+func (j *Journal) StartReplicated(log func(step []byte) error, report func(*Report)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.propose, j.report, j.mu.started = log, report, true
@@ -26,7 +26,7 @@ func (j *Journal) StartThrough(log func(step []byte) error, report func(*Report)
 
 // StopCommitter stops the committer at the end of a term, and leaves the volume open for the next core.
 // Queued work is written first, if the raft log still accepts it.
-func (j *Journal) Rest() {
+func (j *Journal) StopCommitter() {
 	j.drainCommitter()
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -55,17 +55,17 @@ func (j *Journal) observeRowTime(key, value []byte) {
 	if len(key) != 2 || key[0] != corePrefix {
 		return
 	}
-	t := rows.Times{}
+	t := rows.RowClock{}
 	if last := j.times.Load(); last != nil {
 		t = *last
 	}
-	t.Note(key[1:], value, time.Since(monoOrigin).Milliseconds())
+	t.Observe(key[1:], value, time.Since(monoOrigin).Milliseconds())
 	j.times.Store(&t)
 }
 
 // readTimes records the timestamps in the rows of an installed snapshot.
 func (j *Journal) readTimes() {
-	for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
+	for _, key := range [][]byte{rows.MetaKey, rows.ExpiryTimeKey} {
 		if value, found := j.row(key); found {
 			j.observeRowTime(append([]byte{corePrefix}, key...), value)
 		}
@@ -93,7 +93,7 @@ func (j *Journal) Wall() int64 {
 			wall.Store(t.Wall(time.Since(monoOrigin).Milliseconds(), j.row))
 		}
 		if expiry := j.Expiry.Now(); expiry != 0 {
-			wall.Store(max(wall.Load(), expiry+rows.Stored(j.row).Apart()))
+			wall.Store(max(wall.Load(), expiry+rows.Stored(j.row).WallOffset()))
 		}
 		return nil
 	}) != nil {

@@ -50,7 +50,7 @@ func (x *raftGroup) start(n int) {
 	x.rows[n] = openWith(x.t, Options{FS: x.disks[n], Group: true})
 	stored, err := x.rows[n].Join(n, x.random)
 	x.must(err)
-	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1, PieceBytes: 40}, stored)
+	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1, ChunkBytes: 40}, stored)
 	for o, other := range x.members {
 		if o != n && other != nil {
 			x.inbox[o] = append(x.inbox[o], envelope{in: routers.Input{Kind: routers.InHello, From: n, Hello: x.members[n].Hello()}})
@@ -125,7 +125,7 @@ func (x *raftGroup) applyEffects(n int, e *routers.Effects) []routers.Input {
 	}
 	x.send(n, e.Messages)
 	if e.Leads != 0 {
-		x.must(j.Led(e.Leads))
+		x.must(j.RecordLeadership(e.Leads))
 		x.leads[n] = e.Leads
 	}
 	x.synced = max(x.synced, e.Synced)
@@ -269,7 +269,7 @@ func TestGroupOnDisk(t *testing.T) {
 }
 
 // The last leader can return to single-router mode without losing a write.
-func TestAloneAgain(t *testing.T) {
+func TestLeaveGroup(t *testing.T) {
 	x := newRaftGroup(t)
 	for n := range x.members {
 		x.start(n)

@@ -10,7 +10,7 @@ import (
 var settingsFrom, settingsTo = []byte{ownPrefix, 'c'}, []byte{ownPrefix, 'c' + 1}
 
 // SaveSetting queues the write of a setting that a client has changed, so that later leaders inherit it.
-func (j *Journal) Keep(name, value string) {
+func (j *Journal) SaveSetting(name, value string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.mu.failure != nil || j.mu.closing {
@@ -39,7 +39,7 @@ func (j *Journal) SettingsCommit() (wait func() error) {
 		case <-committed:
 			return nil
 		case <-ended:
-			return ErrOver
+			return ErrLeadershipLost
 		case <-j.failed:
 			return j.Err()
 		}

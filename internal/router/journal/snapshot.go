@@ -84,7 +84,7 @@ func (j *Journal) writeTable(path string, at *routers.Position, next func() (key
 
 // installSnapshot atomically replaces the rows and the log with a staged snapshot.
 func (j *Journal) installSnapshot(s *routers.Install) error {
-	if err := diskformat.Router.Mark(j.fs, j.dir, groupFormat); err != nil {
+	if err := diskformat.Router.WriteMarker(j.fs, j.dir, groupFormat); err != nil {
 		return err
 	}
 	all := pebble.KeyRange{Start: []byte{ownPrefix}, End: []byte{memberPrefix}}

@@ -51,11 +51,11 @@ const (
 )
 
 // ErrReopenLimit means that the journal has failed so often that only a new process may open it again.
-var ErrSpent = errors.New("the journal failed too often to be opened again in this process")
+var ErrReopenLimit = errors.New("the journal failed too often to be opened again in this process")
 
 // ErrDiskHung means that a disk operation of the failed journal has not returned. The volume may be
 // reopened once it has.
-var ErrHangs = errors.New("a call to its disk has not returned")
+var ErrDiskHung = errors.New("a call to its disk has not returned")
 
 var errDismantled = errors.New("the journal was dismantled")
 
@@ -70,12 +70,12 @@ func (j *Journal) Reopen() (*Journal, error) {
 		j.abandoned++
 	}
 	if j.abandoned > maxAbandoned {
-		return nil, ErrSpent
+		return nil, ErrReopenLimit
 	}
 	select {
 	case <-j.fence.idle():
 	default:
-		return nil, fmt.Errorf("journal %s: %w", j.dir, ErrHangs)
+		return nil, fmt.Errorf("journal %s: %w", j.dir, ErrDiskHung)
 	}
 	if err := j.probe(); err != nil {
 		return nil, fmt.Errorf("journal %s: its disk was tried: %w", j.dir, err)
@@ -89,13 +89,13 @@ func (j *Journal) release() error {
 	case <-j.fence.idle():
 		return j.lock.Close()
 	case <-time.After(releaseTimeout):
-		return ErrHangs
+		return ErrDiskHung
 	}
 }
 
 // CloseUnstarted closes a journal that was opened but not started, because its contents could not be
 // loaded. Reopen may be called on it later.
-func (j *Journal) SetAside(cause error) {
+func (j *Journal) CloseUnstarted(cause error) {
 	if j.Err() == nil && j.guard(j.db.Close) == nil {
 		j.counted = true // it leaks nothing, so Reopen must not count it
 	}

@@ -5,7 +5,7 @@ import pb "go.etcd.io/raft/v3/raftpb"
 // UnappliedSteps returns the complete steps in the log that are not yet applied to the rows. The last
 // leader applies them when it continues alone (--alone): they include every acknowledged step that the rows
 // lack.
-func (s *Stored) Rest() (steps [][]byte) {
+func (s *Stored) UnappliedSteps() (steps [][]byte) {
 	var w stepAssembler
 	for _, entry := range s.Log {
 		switch {

@@ -70,7 +70,7 @@ const (
 	InTransferLeadership // the core has ended: transfer leadership to From or, if that is this member, to any
 	InWritten            // Effects.Write is complete, and took N microseconds
 	InStatus             // From has reported its Status, as it does every StatusTicks
-	InRoom               // this member's disk has space for N more bytes of rows
+	InFreeBytes          // this member's disk has space for N more bytes of rows
 	InSnapshotSent       // N more bytes of the snapshot for From were sent
 	InSnapshotDone       // the last byte of the snapshot for From was sent
 	InProbed             // the core of Epoch has answered a probe through its client path
@@ -153,7 +153,7 @@ type Applied struct {
 
 // Refusal notifies a member of the reason why it cannot join the group.
 type Refusal struct {
-	To   int
-	Text string
-	Ends bool // the receiver is fenced for good, and is sent the text
+	To        int
+	Text      string
+	Permanent bool // the receiver is fenced for good, and is sent the text
 }

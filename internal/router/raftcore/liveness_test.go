@@ -151,7 +151,7 @@ func TestLogIsRetainedForASnapshot(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w, lead, wiped := startSnapshot(t)
-			w.step(lead, Input{Kind: InRoom, N: c.room})
+			w.step(lead, Input{Kind: InFreeBytes, N: c.room})
 			var rows []string
 			for i := range 500 {
 				rows = append(rows, fmt.Sprint(i))
@@ -164,7 +164,7 @@ func TestLogIsRetainedForASnapshot(t *testing.T) {
 			w.releaseData(wiped)
 			w.advance(snapshotAckTicks + 10)
 			w.wantRows(strings.Join(rows, " "), 0, 1, 2)
-			if p := w.members[lead].Progress()[wiped]; w.sent != c.snapshots || p.Joins || p.Behind {
+			if p := w.members[lead].Progress()[wiped]; w.sent != c.snapshots || p.Joining || p.Behind {
 				t.Errorf("%d snapshots were sent, want %d; progress %+v", w.sent, c.snapshots, p)
 			}
 			if n := len(w.disks[lead].Log); n > 21 {
@@ -190,22 +190,22 @@ func TestNoVoteWhileCatchingUp(t *testing.T) {
 	}
 	w.releaseData(wiped)
 	w.advance(10)
-	if !w.members[wiped].Votes() {
+	if !w.members[wiped].IsVoter() {
 		t.Errorf("it has caught up, and has no vote: %s", w.state())
 	}
 }
 
-func TestRoomIsThatOfTheSmallestDisk(t *testing.T) {
+func TestFreeBytesIsThatOfTheFullestDisk(t *testing.T) {
 	w, lead, a, _ := newGroupWithRoles(t)
-	w.step(lead, Input{Kind: InRoom, N: 9000})
-	w.step(a, Input{Kind: InRoom, N: 500})
+	w.step(lead, Input{Kind: InFreeBytes, N: 9000})
+	w.step(a, Input{Kind: InFreeBytes, N: 500})
 	w.advance(1)
-	if freeBytes := w.members[lead].Room(); freeBytes != 500 {
+	if freeBytes := w.members[lead].FreeBytes(); freeBytes != 500 {
 		t.Errorf("FreeBytes is %d", freeBytes)
 	}
 	w.kill(a)
 	w.settle()
-	if freeBytes := w.members[lead].Room(); freeBytes != 9000 {
+	if freeBytes := w.members[lead].FreeBytes(); freeBytes != 9000 {
 		t.Errorf("without that follower, FreeBytes is %d", freeBytes)
 	}
 }

@@ -19,7 +19,7 @@ type Config struct {
 	// CacheBytes is how much of the applied log stays in memory; 0 means 4 MiB.
 	CacheBytes int
 	// ChunkBytes is the maximum size of a step's chunk in one entry; 0 means 1 MiB.
-	PieceBytes int
+	ChunkBytes int
 }
 
 // Member is the raft state machine of one router in a group.
@@ -58,7 +58,7 @@ type leadership struct {
 
 // New returns a member with the state on its volume.
 func New(cfg Config, s Stored) *Member {
-	cfg.PieceBytes, cfg.CacheBytes = cmp.Or(cfg.PieceBytes, maxChunkBytes), cmp.Or(cfg.CacheBytes, 4<<20)
+	cfg.ChunkBytes, cfg.CacheBytes = cmp.Or(cfg.ChunkBytes, maxChunkBytes), cmp.Or(cfg.CacheBytes, 4<<20)
 	m := &Member{cfg: cfg, incarnation: s.Incarnation, hasRows: s.Rows, epoch: s.Epoch, at: s.At, seen: s.Seen}
 	m.disk = disk{seen: s.Seen, applied: s.At.Index, freeBytes: math.MaxInt64}
 	if s.Seen[s.ID.Number()].ID == s.ID {
@@ -86,7 +86,7 @@ func (m *Member) initRaft(s *Stored) {
 }
 
 // Leader returns the leader's number, or -1 if none is known.
-func (m *Member) Leads() int {
+func (m *Member) Leader() int {
 	if lead := m.node.BasicStatus().Lead; lead != raft.None && m.refused == "" {
 		return ID(lead).Number()
 	}
@@ -140,7 +140,7 @@ func (m *Member) handleInput(in *Input, e *Effects) {
 		m.transferLeadership(in.From)
 	case InStatus:
 		m.peers[in.From].status, m.peers[in.From].statusAge = in.Status, 0
-	case InRoom:
+	case InFreeBytes:
 		m.disk.freeBytes = int64(in.N)
 	case InSnapshotSent:
 		m.peers[in.From].snapshot.sent += int(in.N)
@@ -160,7 +160,7 @@ func (m *Member) tick(e *Effects) {
 	}
 	// A follower with a stalled disk could not serve as leader, so its election timer stops.
 	eligible := m.term != 0 || !m.disk.isStalled()
-	if eligible && (m.Leads() >= 0 || m.leaderlessTicks%m.disk.electionSlowdown() == 0) {
+	if eligible && (m.Leader() >= 0 || m.leaderlessTicks%m.disk.electionSlowdown() == 0) {
 		m.node.Tick()
 	}
 	if m.at.Group == 0 {
@@ -172,7 +172,7 @@ func (m *Member) tick(e *Effects) {
 		m.tickTransfer()
 		m.tickWatchdog(e)
 	}
-	if m.leaderlessTicks++; m.Leads() >= 0 {
+	if m.leaderlessTicks++; m.Leader() >= 0 {
 		m.leaderlessTicks, m.fastElectionTicks = 0, 0
 	}
 	if m.fastElectionTicks > 0 {
@@ -215,7 +215,7 @@ func (m *Member) propose(in *Input) {
 		return
 	}
 	m.pendingSteps = append(m.pendingSteps, in.N)
-	for _, chunk := range splitStep(in.Step, m.cfg.PieceBytes) {
+	for _, chunk := range splitStep(in.Step, m.cfg.ChunkBytes) {
 		_ = m.node.Propose(chunk) // fails only if leadership is lost, which ends the core in this Step
 	}
 }

@@ -15,7 +15,7 @@ func newGroup(t *testing.T) *world {
 	return w
 }
 
-func TestFoundsOnceAllAreThere(t *testing.T) {
+func TestBootstrapNeedsAllMembers(t *testing.T) {
 	w := newWorld(t)
 	w.start(0, 1)
 	w.settle()
@@ -32,7 +32,7 @@ func TestFoundsOnceAllAreThere(t *testing.T) {
 	w.wantRows("a", 0, 1, 2)
 }
 
-func TestNextLeaderHasAll(t *testing.T) {
+func TestNewLeaderHasCommittedSteps(t *testing.T) {
 	w := newGroup(t)
 	first := w.leader()
 	epoch := w.cores[first]
@@ -51,7 +51,7 @@ func TestNextLeaderHasAll(t *testing.T) {
 }
 
 // A partitioned leader confirms neither writes nor reads, and another member is elected.
-func TestLeaderThatIsCutOff(t *testing.T) {
+func TestPartitionedLeaderIsReplaced(t *testing.T) {
 	w := newGroup(t)
 	first := w.leader()
 	w.isolate(first, true)
@@ -71,7 +71,7 @@ func TestLeaderThatIsCutOff(t *testing.T) {
 
 // A leader transfers leadership on request. If the transfer fails it steps down anyway, because its core
 // has stopped.
-func TestYields(t *testing.T) {
+func TestLeadershipTransfer(t *testing.T) {
 	w := newGroup(t)
 	first := w.leader()
 	w.write(first, "a")
@@ -100,7 +100,7 @@ func TestYields(t *testing.T) {
 }
 
 // A ReadIndex round confirms only the requests that were made before it started.
-func TestBeatIsNotFromBefore(t *testing.T) {
+func TestReadIndexRoundIsNotShared(t *testing.T) {
 	w := newGroup(t)
 	lead := w.leader()
 	w.step(lead, Input{Kind: InReadIndex, Epoch: w.cores[lead], N: 1000})
@@ -117,9 +117,9 @@ func TestBeatIsNotFromBefore(t *testing.T) {
 }
 
 // A step of which only some chunks were replicated is never applied.
-func TestStepsAreWhole(t *testing.T) {
+func TestStepsAreAtomic(t *testing.T) {
 	w := newWorld(t)
-	w.cfg.PieceBytes = 4
+	w.cfg.ChunkBytes = 4
 	w.start(0, 1, 2)
 	w.settle()
 	first := w.leader()
@@ -152,7 +152,7 @@ func TestStepsAreWhole(t *testing.T) {
 }
 
 // A follower that was down until the log was compacted receives a snapshot.
-func TestAllRows(t *testing.T) {
+func TestLaggingFollowerGetsSnapshot(t *testing.T) {
 	w := newWorld(t)
 	w.cfg.LogBytes = 10
 	w.start(0, 1, 2)
@@ -184,7 +184,7 @@ func TestAllRows(t *testing.T) {
 }
 
 // An empty volume has a new ID, and becomes a voter once it has all rows.
-func TestWipedMemberIsLetIn(t *testing.T) {
+func TestWipedMemberIsAdmitted(t *testing.T) {
 	w := newGroup(t)
 	lead := w.leader()
 	w.write(lead, "a")
@@ -242,7 +242,7 @@ func TestVolumesThatAreRefused(t *testing.T) {
 }
 
 // Two empty volumes do not bootstrap a second store beside the surviving volume.
-func TestTwoWipedMembersFoundNothing(t *testing.T) {
+func TestTwoWipedMembersDoNotBootstrap(t *testing.T) {
 	for _, up := range []bool{true, false} { // whether the surviving member runs
 		w := newGroup(t)
 		lead := w.leader()
@@ -264,19 +264,19 @@ func TestTwoWipedMembersFoundNothing(t *testing.T) {
 			t.Errorf("member %d leads an empty store", n)
 		}
 		for n, m := range w.members {
-			if m != nil && (m.Left() == lead) != up {
-				t.Errorf("the third is up: %v; member %d reports %d as the sole voter", up, n, m.Left())
+			if m != nil && (m.SoleVoter() == lead) != up {
+				t.Errorf("the third is up: %v; member %d reports %d as the sole voter", up, n, m.SoleVoter())
 			}
 		}
 	}
 }
 
 // Volumes that were admitted after their handshake count as voters.
-func TestMembersAreNotLeftAlone(t *testing.T) {
+func TestNoSoleVoterInWorkingGroup(t *testing.T) {
 	w := newGroup(t)
 	lead := w.leader()
 	for n := range Members {
-		if left := w.members[n].Left(); left != -1 {
+		if left := w.members[n].SoleVoter(); left != -1 {
 			t.Errorf("member %d reports %d as the sole voter", n, left)
 		}
 	}
@@ -285,14 +285,14 @@ func TestMembersAreNotLeftAlone(t *testing.T) {
 	w.start(lead)
 	w.settle()
 	for n := range Members {
-		if left := w.members[n].Left(); left != -1 {
+		if left := w.members[n].SoleVoter(); left != -1 {
 			t.Errorf("one was wiped: member %d reports %d as the sole voter", n, left)
 		}
 	}
 }
 
 // A volume that was restored from a backup has lost entries that it had acknowledged.
-func TestOlderCopyIsRefused(t *testing.T) {
+func TestStaleBackupIsRefused(t *testing.T) {
 	for restarts := range 3 { // restarts since the backup
 		checkRestoredBackup(t, restarts, true)
 	}
@@ -382,12 +382,12 @@ func electsTwoLeaders(t *testing.T, forgets bool) bool {
 	w.settle()
 	w.inbox[0] = answer
 	w.settle()
-	leads := func(n int) bool { return w.disks[n].Hard.GetTerm() == term && w.members[n].Leads() == n }
+	leads := func(n int) bool { return w.disks[n].Hard.GetTerm() == term && w.members[n].Leader() == n }
 	return leads(0) && leads(2)
 }
 
 // A group takes over the store of a standalone router.
-func TestRowsOfOneAreTaken(t *testing.T) {
+func TestBootstrapFromStandaloneStore(t *testing.T) {
 	w := newWorld(t)
 	w.disks[2].Rows, w.disks[2].rows, w.disks[2].Epoch = true, []string{"old"}, 7
 	w.start(0, 1, 2)
@@ -411,7 +411,7 @@ func TestRowsOfOneAreTaken(t *testing.T) {
 
 // A new volume does not count towards the quorum until the leader reports that it has joined. Wiping
 // another member earlier leaves the group without a quorum, and SoleVoter then names the survivor.
-func TestWhoJoinsDoesNotCountYet(t *testing.T) {
+func TestJoiningMemberIsNotInQuorum(t *testing.T) {
 	seen := map[bool]bool{}
 	for deliveries := range 60 {
 		w := newGroup(t)
@@ -426,14 +426,14 @@ func TestWhoJoinsDoesNotCountYet(t *testing.T) {
 			w.deliver(i % Members)
 		}
 		p := w.members[lead].Progress()[first]
-		seen[p.Joins] = true
+		seen[p.Joining] = true
 		w.kill(second)
 		w.wipe(second)
 		w.start(second)
 		w.settle()
 		w.advance(100)
-		if n := w.serving(); n < 0 && (p.Lacks >= 0 && !p.Joins || w.members[lead].Left() != lead) {
-			t.Errorf("after %d deliveries the first was %+v, and %d is left: %s", deliveries, p, w.members[lead].Left(), w.state())
+		if n := w.serving(); n < 0 && (p.Lag >= 0 && !p.Joining || w.members[lead].SoleVoter() != lead) {
+			t.Errorf("after %d deliveries the first was %+v, and %d is left: %s", deliveries, p, w.members[lead].SoleVoter(), w.state())
 		}
 	}
 	if len(seen) != 2 {

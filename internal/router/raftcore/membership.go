@@ -53,7 +53,7 @@ const (
 // admitPeer handles the Hello of a member that has connected, and admits or refuses the member.
 func (m *Member) admitPeer(from int, h Hello, e *Effects) {
 	refuse := func(text string, permanent bool) {
-		e.Refusals = append(e.Refusals, Refusal{To: from, Text: text, Ends: permanent})
+		e.Refusals = append(e.Refusals, Refusal{To: from, Text: text, Permanent: permanent})
 	}
 	m.peers[from] = peer{}
 	seen := &m.seen[from]
@@ -112,7 +112,7 @@ func (m *Member) isVoter(id ID) bool {
 
 // SoleVoter returns the number of the only member that has a vote, when the volumes of the other two are
 // new. No leader can be elected in that state. It returns -1 if the group is not known to be in that state.
-func (m *Member) Left() int {
+func (m *Member) SoleVoter() int {
 	left := -1
 	for n := range m.peers {
 		p := &m.peers[n]

@@ -24,7 +24,7 @@ type Status struct {
 // Status returns this member's report.
 func (m *Member) Status() Status {
 	s := Status{
-		Known: true, Leader: m.Leads(), Room: m.disk.freeBytes, Syncs: m.disk.syncs, SyncMicros: m.disk.syncMicros(),
+		Known: true, Leader: m.Leader(), Room: m.disk.freeBytes, Syncs: m.disk.syncs, SyncMicros: m.disk.syncMicros(),
 		Stalled: m.disk.isStalled() || m.refused != "",
 	}
 	for n := range m.peers {
@@ -38,7 +38,7 @@ func (p *peer) isPresent() bool { return p.admitted && p.statusAge < silentTicks
 
 // FreeBytes returns the lowest free space among the disks of this member and its followers. Every step is
 // written to all of them.
-func (m *Member) Room() int64 {
+func (m *Member) FreeBytes() int64 {
 	freeBytes := m.disk.freeBytes
 	for n := range m.peers {
 		if p := &m.peers[n]; p.admitted && p.status.Known && m.isMember(p.hello.ID) {
@@ -52,7 +52,7 @@ func (m *Member) Room() int64 {
 // partitioned from the others or they have a leader. While the members that it reaches have no leader
 // either, clients wait here for the election.
 func (m *Member) Isolated() bool {
-	if m.refused != "" || m.leaderlessTicks < isolatedTicks || m.Leads() >= 0 {
+	if m.refused != "" || m.leaderlessTicks < isolatedTicks || m.Leader() >= 0 {
 		return m.refused != ""
 	}
 	alone := m.at.Group != 0
@@ -68,7 +68,7 @@ func (m *Member) Isolated() bool {
 }
 
 // IsVoter reports whether this member's volume is a voter and is not fenced.
-func (m *Member) Votes() bool { return m.refused == "" && m.isVoter(m.incarnation.ID) }
+func (m *Member) IsVoter() bool { return m.refused == "" && m.isVoter(m.incarnation.ID) }
 
 // DiskHangs reports whether this member's current write is long overdue.
 func (m *Member) DiskHangs() bool { return m.disk.overdue() >= hungTicks }
@@ -78,10 +78,10 @@ func (m *Member) LastIndex() uint64 { return m.log.last() }
 
 // Progress is the leader's view of a member.
 type Progress struct {
-	Lacks  int64 // number of log entries that the member lacks; -1 if it is down
-	Joins  bool  // its volume is new and not yet a voter, so a quorum needs both others
-	Behind bool  // it is catching up, or its disk is stalled
-	Status Status
+	Lag     int64 // number of log entries that the member lacks; -1 if it is down
+	Joining bool  // its volume is new and not yet a voter, so a quorum needs both others
+	Behind  bool  // it is catching up, or its disk is stalled
+	Status  Status
 }
 
 // Progress returns the leader's view of all members.
@@ -92,11 +92,11 @@ func (m *Member) Progress() (list [Members]Progress) {
 		case n == m.incarnation.ID.Number():
 			list[n].Status = m.Status()
 		case !p.isPresent():
-			list[n].Lacks = -1
+			list[n].Lag = -1
 		default:
 			match := min(m.matchIndex(p.hello.ID), last)
 			list[n] = Progress{
-				Lacks: int64(last - match), Joins: !m.isVoter(p.hello.ID), Status: p.status,
+				Lag: int64(last - match), Joining: !m.isVoter(p.hello.ID), Status: p.status,
 				Behind: p.status.Stalled || match < last && p.isLagging(),
 			}
 		}

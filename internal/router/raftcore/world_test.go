@@ -160,7 +160,7 @@ func (w *world) step(n int, inputs ...Input) {
 	w.send(n, e.Messages)
 	for _, r := range e.Refusals {
 		w.refusals += r.Text + "; "
-		if r.Ends {
+		if r.Permanent {
 			w.inbox[r.To] = append(w.inbox[r.To], envelope{from: n, in: &Input{Kind: InRefused, From: n, Text: r.Text}})
 		}
 	}
@@ -312,7 +312,7 @@ func (w *world) state() string {
 			fmt.Fprintf(&b, "%d down; ", n)
 			continue
 		}
-		fmt.Fprintf(&b, "%d: leader %d, at %d of term %d, %v, refused %q; ", n, m.Leads(), m.at.Index, m.at.Term, m.at.Conf, m.Refused())
+		fmt.Fprintf(&b, "%d: leader %d, at %d of term %d, %v, refused %q; ", n, m.Leader(), m.at.Index, m.at.Term, m.at.Conf, m.Refused())
 	}
 	return b.String()
 }

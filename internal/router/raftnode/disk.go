@@ -68,5 +68,5 @@ func (m *Member) write(job diskJob) error {
 // checkFreeSpace reports the disk's free space to the state machine. Measuring it also maintains the
 // journal's ballast.
 func (m *Member) checkFreeSpace() {
-	m.postInput(nil, raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.cfg.Journal.CheckRoom())})
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InFreeBytes, N: uint64(m.cfg.Journal.CheckCapacity())})
 }

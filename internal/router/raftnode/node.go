@@ -31,17 +31,17 @@ type Core interface {
 	// The goroutine that steps the state machine makes these calls, so they must not block.
 
 	// StartLeading starts a core on the journal's rows.
-	Lead(epoch uint64)
+	StartLeading(epoch uint64)
 	// StopLeading stops the core at once, and closes all client connections.
-	Lose()
+	StopLeading()
 	// HandOver drains the clients, stops the core and calls TransferLeadership.
 	HandOver(to int)
 	// Synced reports that the steps up to this one are durable on two members.
 	Synced(step uint64)
 	// ReadIndexConfirmed reports that a quorum has confirmed this ReadIndex round.
-	Confirmed(round uint64)
+	ReadIndexConfirmed(round uint64)
 	// LeaderChanged reports the new leader's number, or -1 if none is known.
-	Follow(leader int)
+	LeaderChanged(leader int)
 	// Refused reports why the volume cannot take part in the group.
 	Refused(reason string)
 
@@ -50,13 +50,13 @@ type Core interface {
 	// Fail reports that the volume has failed. The member closes its connections and makes no new ones.
 	Fail(error)
 	// AcceptsProxied reports whether this router is the serving leader, and has the port.
-	Takes(port Port) bool
+	AcceptsProxied(port Port) bool
 	// ServeProxied takes ownership of a connection that another router proxies.
-	Take(conn net.Conn, port Port)
+	ServeProxied(conn net.Conn, port Port)
 	// State returns the state that is sent to the other routers, several times a second.
 	State() State
 	// UpdatePeerState delivers the state that another router has sent.
-	Heard(from int, state State)
+	UpdatePeerState(from int, state State)
 }
 
 // State is a router's periodic report to the others, beside its raftcore.Status. It is sent as JSON, so the
@@ -80,10 +80,10 @@ type State struct {
 type View struct {
 	Status    raftcore.Status
 	Progress  [raftcore.Members]raftcore.Progress // valid on the leader
-	Left      int                                 // see raftcore.Member.Left
-	Room      int64                               // bytes, on the smallest disk
+	SoleVoter int                                 // see raftcore.Member.Left
+	FreeBytes int64                               // bytes, on the smallest disk
 	Isolated  bool
-	Votes     bool
+	IsVoter   bool
 	DiskHangs bool
 	LastIndex uint64
 }
@@ -223,8 +223,8 @@ func (m *Member) View() *View { return m.view.Load() }
 func (m *Member) publishView() {
 	g := m.machine
 	m.view.Store(&View{
-		Status: g.Status(), Progress: g.Progress(), Left: g.Left(), Room: g.Room(),
-		Isolated: g.Isolated(), Votes: g.Votes(), DiskHangs: g.DiskHangs(), LastIndex: g.LastIndex(),
+		Status: g.Status(), Progress: g.Progress(), SoleVoter: g.SoleVoter(), FreeBytes: g.FreeBytes(),
+		Isolated: g.Isolated(), IsVoter: g.IsVoter(), DiskHangs: g.DiskHangs(), LastIndex: g.LastIndex(),
 	})
 }
 
@@ -290,7 +290,7 @@ func (m *Member) step(inputs []raftcore.Input) {
 		m.hello.Store(new(h))
 	}
 	if e.Lost {
-		m.cfg.Core.Lose()
+		m.cfg.Core.StopLeading()
 	}
 	if e.StepDown != "" {
 		m.cfg.Log.Warn("the leader steps down", zap.String("reason", e.StepDown))
@@ -305,7 +305,7 @@ func (m *Member) step(inputs []raftcore.Input) {
 	}
 	for _, r := range e.Refusals {
 		m.cfg.Log.Error("a router can't take part in the group", zap.Int("router", r.To), zap.String("why", r.Text))
-		if s := m.peers[r.To]; s != nil && r.Ends {
+		if s := m.peers[r.To]; s != nil && r.Permanent {
 			s.queueControl(frame{kindRefusal, []byte(r.Text)})
 		}
 	}
@@ -320,11 +320,11 @@ func (m *Member) sessionFor(msg *pb.Message) *session {
 }
 
 func (m *Member) notifyCore(e *raftcore.Effects) {
-	if leader := m.machine.Leads(); leader != m.lastLeader {
+	if leader := m.machine.Leader(); leader != m.lastLeader {
 		m.lastLeader = leader
 		m.cancelSnapshots()
 		m.publishView()
-		m.cfg.Core.Follow(leader)
+		m.cfg.Core.LeaderChanged(leader)
 	}
 	if reason := m.machine.Refused(); reason != "" && !m.refusalReported {
 		m.refusalReported = true
@@ -332,12 +332,12 @@ func (m *Member) notifyCore(e *raftcore.Effects) {
 	}
 	if e.Leads != 0 {
 		m.publishView()
-		m.cfg.Core.Lead(e.Leads)
+		m.cfg.Core.StartLeading(e.Leads)
 	}
 	if e.Synced != 0 {
 		m.cfg.Core.Synced(e.Synced)
 	}
 	if e.ReadIndexConfirmed != 0 {
-		m.cfg.Core.Confirmed(e.ReadIndexConfirmed)
+		m.cfg.Core.ReadIndexConfirmed(e.ReadIndexConfirmed)
 	}
 }

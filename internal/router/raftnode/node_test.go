@@ -46,18 +46,18 @@ func (h *stubRouter) set(f func()) {
 	f()
 }
 
-func (h *stubRouter) Lead(epoch uint64)      { h.set(func() { h.mu.epoch = epoch }) }
-func (h *stubRouter) Lose()                  { h.set(func() { h.mu.epoch = 0 }) }
-func (h *stubRouter) Synced(step uint64)     { h.set(func() { h.mu.synced = step }) }
-func (h *stubRouter) Confirmed(round uint64) { h.set(func() { h.mu.round = round }) }
-func (h *stubRouter) HandOver(int)           {}
-func (h *stubRouter) Follow(int)             {}
-func (h *stubRouter) Refused(string)         {}
-func (h *stubRouter) Takes(Port) bool        { return false }
-func (h *stubRouter) Take(net.Conn, Port)    {}
-func (h *stubRouter) State() (s State)       { return s }
-func (h *stubRouter) Heard(int, State)       {}
-func (h *stubRouter) Fail(err error)         { h.set(func() { h.mu.err = err }) }
+func (h *stubRouter) StartLeading(epoch uint64)       { h.set(func() { h.mu.epoch = epoch }) }
+func (h *stubRouter) StopLeading()                    { h.set(func() { h.mu.epoch = 0 }) }
+func (h *stubRouter) Synced(step uint64)              { h.set(func() { h.mu.synced = step }) }
+func (h *stubRouter) ReadIndexConfirmed(round uint64) { h.set(func() { h.mu.round = round }) }
+func (h *stubRouter) HandOver(int)                    {}
+func (h *stubRouter) LeaderChanged(int)               {}
+func (h *stubRouter) Refused(string)                  {}
+func (h *stubRouter) AcceptsProxied(Port) bool        { return false }
+func (h *stubRouter) ServeProxied(net.Conn, Port)     {}
+func (h *stubRouter) State() (s State)                { return s }
+func (h *stubRouter) UpdatePeerState(int, State)      {}
+func (h *stubRouter) Fail(err error)                  { h.set(func() { h.mu.err = err }) }
 
 func (h *stubRouter) get(f func() uint64) uint64 {
 	h.mu.Lock()
@@ -158,7 +158,7 @@ func (x *testGroup) stop(n int) {
 		h.TurnOff()
 		x.must(h.journal.Close())
 		h.Member = nil
-		h.Lose()
+		h.StopLeading()
 	}
 }
 
@@ -304,7 +304,7 @@ func TestLargeSnapshotUnderWrites(t *testing.T) {
 	x.start(wiped)
 	x.await("the empty volume has its vote", func() bool {
 		x.write("busy")
-		return x.hosts[wiped].View().Votes
+		return x.hosts[wiped].View().IsVoter
 	})
 	x.write("busy")
 	x.awaitRows(rows + 1)

@@ -25,18 +25,18 @@ type Port uint8
 
 // The ports for clients come first.
 const (
-	Clear Port = iota
-	TLS        // the client's TLS bytes are forwarded unchanged
-	Ports
+	Plaintext Port = iota
+	TLS            // the client's TLS bytes are forwarded unchanged
+	NumClientPorts
 
 	// Report requests the store's status from the leader.
-	Report = Ports
+	Report = NumClientPorts
 	// Probe makes the leader probe its client path. The reply is PONG, as it is to a PING at Plaintext.
-	Probe = Ports + 1
+	Probe = NumClientPorts + 1
 )
 
 // ProxyConn is a connection to the leader that can be half-closed.
-type Way interface {
+type ProxyConn interface {
 	net.Conn
 	CloseWrite() error
 }
@@ -45,7 +45,7 @@ type Way interface {
 // connection, whose addresses the leader reports as the client's; it is nil if there is no client.
 //
 // ctx must have a deadline, and bounds only the handshake.
-func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.Conn) (Way, error) {
+func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.Conn) (ProxyConn, error) {
 	s := m.currentSession(leader)
 	if s == nil {
 		return nil, errProxyRefused
@@ -53,7 +53,7 @@ func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.
 	request := frame{kindProxyRequest, []byte{byte(port)}}
 	switch legacy := s.legacy.Load(); {
 	case legacy && port == Probe:
-		request.body[0] = byte(Clear)
+		request.body[0] = byte(Plaintext)
 	case !legacy && from != nil:
 		request.body = append(request.body, from.RemoteAddr().String()+" "+from.LocalAddr().String()...)
 	}
@@ -75,7 +75,7 @@ func (m *Member) DialProxy(ctx context.Context, leader int, port Port, from net.
 		conn.Close()
 		return nil, err
 	}
-	return open.(Way), nil
+	return open.(ProxyConn), nil
 }
 
 func requestProxy(open net.Conn, request frame, deadline time.Time) error {
@@ -93,7 +93,7 @@ func (m *Member) acceptProxied(conn net.Conn, request frame) error {
 	if len(request.body) == 0 || request.body[0] > byte(Probe) {
 		return errFrame
 	}
-	if !m.cfg.Core.Takes(Port(request.body[0])) {
+	if !m.cfg.Core.AcceptsProxied(Port(request.body[0])) {
 		return errProxyRefused
 	}
 	if _, err := conn.Write(frame{kind: kindProxyAccept}.append(nil)); err != nil {
@@ -105,7 +105,7 @@ func (m *Member) acceptProxied(conn net.Conn, request frame) error {
 	if remote, local, ok := strings.Cut(string(request.body[1:]), " "); ok {
 		conn = &netpoll.Proxied{Conn: conn, Remote: parseAddr(remote), Local: parseAddr(local)}
 	}
-	m.cfg.Core.Take(conn, Port(request.body[0]))
+	m.cfg.Core.ServeProxied(conn, Port(request.body[0]))
 	return errHandedOff
 }
 

@@ -172,7 +172,7 @@ func (s *session) handleFrame(in *stream, f frame) error {
 			return err
 		}
 		s.postInput(raftcore.Input{Kind: raftcore.InStatus, Status: r.Status})
-		s.m.cfg.Core.Heard(s.from, r.State)
+		s.m.cfg.Core.UpdatePeerState(s.from, r.State)
 	case kindRefusal:
 		s.postInput(raftcore.Input{Kind: raftcore.InRefused, Text: string(f.body)})
 	case kindKeepalive:

@@ -6,7 +6,7 @@ import (
 )
 
 // handleApply validates a write and adds it to the pending batch.
-func (s *Session) handleApply(f *wire.Frame, out *Answers) error {
+func (s *Session) handleApply(f *wire.Frame, out *Responses) error {
 	if err := s.checkDatabase(f.DB); err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func (s *Session) handleApply(f *wire.Frame, out *Answers) error {
 
 // rejectCorruptWrite responds to a write whose record checksum is wrong. The frame checksum was right, so
 // the record was corrupt before it was sent.
-func (s *Session) rejectCorruptWrite(f *wire.Frame, out *Answers) error {
+func (s *Session) rejectCorruptWrite(f *wire.Frame, out *Responses) error {
 	if err := s.applyPending(out); err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (s *Session) rejectCorruptWrite(f *wire.Frame, out *Answers) error {
 }
 
 // applyPending applies the pending writes as one batch, and adds their responses to out.
-func (s *Session) applyPending(out *Answers) error {
+func (s *Session) applyPending(out *Responses) error {
 	if len(s.writes) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (s *Session) coalescedEnd(i int) int {
 }
 
 // handleFill writes a page of records from another replica as one batch.
-func (s *Session) handleFill(f *wire.Frame, out *Answers) error {
+func (s *Session) handleFill(f *wire.Frame, out *Responses) error {
 	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (s *Session) resetWrites() {
 }
 
 // refused reports whether the store could not perform the write.
-func refused(o wire.Outcome) bool { return o == wire.Failed || o == wire.NoRoom }
+func refused(o wire.Outcome) bool { return o == wire.Failed || o == wire.NoSpace }
 
 // rewriteCorrupt reads back each record that the store reported as already present, and rewrites it if it
 // is corrupt. Otherwise this server would acknowledge a record that it cannot read, and the other holders
@@ -159,7 +159,7 @@ func (s *Session) rewriteCorrupt(lsn LSN) (LSN, error) {
 		}
 		switch status {
 		case wire.StatusOK:
-		case wire.StatusRotten:
+		case wire.StatusCorrupt:
 			rewritten, err := s.r.store.Apply(s.writes[i:i+1], s.outcomes[i:i+1])
 			if err != nil {
 				return 0, err

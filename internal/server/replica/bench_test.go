@@ -25,7 +25,7 @@ func (s *noopStore) Apply(batch []replica.Write, outcomes []replica.Outcome) (re
 	return s.lsn, nil
 }
 
-func (s *noopStore) ReadNow(_ kv.DB, _, dst []byte, _ *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (s *noopStore) TryRead(_ kv.DB, _, dst []byte, _ *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	return s.head, append(dst, s.value...), s.lsn, wire.StatusOK
 }
 

@@ -12,14 +12,14 @@ var ErrGoodbye = errors.New("the router said goodbye")
 
 // RefusedError means that this server and a router must not work together. The server stays up, reports
 // itself unhealthy, and retries.
-type Refused struct {
+type RefusedError struct {
 	Code     wire.Refusal
 	Reason   string // the mismatch, with both sides' values
 	ByRouter bool   // false if this server refused
 }
 
 // Error returns the reason and the remedy.
-func (r *Refused) Error() string {
+func (r *RefusedError) Error() string {
 	by := "this server refuses the session"
 	if r.ByRouter {
 		by = "the router refuses this server"
@@ -28,7 +28,7 @@ func (r *Refused) Error() string {
 }
 
 // remedy returns the action that an operator should take.
-func (r *Refused) remedy() string {
+func (r *RefusedError) remedy() string {
 	switch r.Code {
 	case wire.WrongProtocol:
 		return "start the later of the two releases on both sides"

@@ -34,7 +34,7 @@ type victim struct {
 
 // handleEviction responds with the records to evict in order to free f.Limit bytes. It picks about one in
 // f.Count of the sampled records.
-func (s *Session) handleEviction(f *wire.Frame, out *Answers) error {
+func (s *Session) handleEviction(f *wire.Frame, out *Responses) error {
 	s.reply = wire.Frame{Type: wire.VictimsReply, RequestID: f.RequestID}
 	page, list := s.r.sampleCandidates(f)
 	slices.SortStableFunc(list, func(a, b victim) int { return cmp.Compare(b.rank, a.rank) })
@@ -65,7 +65,7 @@ func (r *Replica) sampleCandidates(f *wire.Frame) (page []byte, list []victim) {
 			r.samplePage = heads
 			var e wire.Entry
 			for rest, ok := wire.NextEntry(heads, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
-				r.evictionCursor.at.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+				r.evictionCursor.at.Advance(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
 				examined++
 				if e.Head.Kind == kv.Live && (policy&wire.OnlyVolatile == 0 || e.Head.Expiry != 0) {
 					v := victim{from: len(page), rank: r.evictionRank(policy, &e), bytes: uint64(len(e.Key)) + uint64(e.Head.Length)}
@@ -93,8 +93,8 @@ func (r *Replica) evictionRank(policy wire.Policy, e *wire.Entry) uint64 {
 	case wire.FirstExpires:
 		return math.MaxUint64 - uint64(e.Head.Expiry)
 	}
-	_, _, u := r.store.Use(e.DB, e.Key, false)
-	idle, rare := uint64(u.Idle), uint64(math.MaxUint8-u.Often)
+	_, _, u := r.store.Access(e.DB, e.Key, false)
+	idle, rare := uint64(u.Idle), uint64(math.MaxUint8-u.Frequency)
 	if policy.By() == wire.LFU {
 		return rare<<32 | idle
 	}

@@ -21,7 +21,7 @@ func victims(p *peer, policy wire.Policy, samples, bytes uint32) (keys []string)
 }
 
 // Each eviction policy selects the key that it ranks first.
-func TestVictims(t *testing.T) {
+func TestEvictionPolicies(t *testing.T) {
 	p := admitted(t)
 	keys := keysIn(1, 0, 10)
 	for i, key := range keys {
@@ -38,7 +38,7 @@ func TestVictims(t *testing.T) {
 	for round := range 3 {
 		for i := range keys {
 			if i != 5 {
-				p.store.Clock(uint32(10*round + i))
+				p.store.SetClock(uint32(10*round + i))
 				read(i)
 			}
 		}

@@ -21,13 +21,13 @@ type fetchedValue struct {
 }
 
 // Add registers a read. at must identify the value uniquely over the store's lifetime.
-func (f *Fetch) Want(at uint64, read func() ([]byte, error)) {
+func (f *Fetch) Add(at uint64, read func() ([]byte, error)) {
 	f.values = append(f.values, fetchedValue{at: at, read: read})
 	f.missing++
 }
 
 // HasRun reports whether any value has been read.
-func (f *Fetch) Ran() bool { return len(f.values) > f.missing }
+func (f *Fetch) HasRun() bool { return len(f.values) > f.missing }
 
 // Get returns the result of the read registered under at. found is false if no such read has run.
 func (f *Fetch) Get(at uint64) (value []byte, found bool, err error) {
@@ -52,21 +52,21 @@ func (f *Fetch) Run() {
 
 // DeferredRequest is a request that waits for values from disk. Call Run on another goroutine, then pass
 // the request to Session.Resume.
-type Late struct {
+type DeferredRequest struct {
 	Fetch
 	frame wire.Frame
 }
 
 // deferRequest sets a request aside, without a response, until its values have been read.
 func (s *Session) deferRequest(f *wire.Frame) {
-	l := &Late{Fetch: s.fetch, frame: *f}
+	l := &DeferredRequest{Fetch: s.fetch, frame: *f}
 	l.frame.Key, l.frame.Value, l.frame.Uses = bytes.Clone(f.Key), nil, false
 	s.deferred, s.fetch = append(s.deferred, l), Fetch{}
 }
 
 // TakeDeferred returns the requests deferred since the last call. Later requests may get their responses
 // first.
-func (s *Session) Late() []*Late {
+func (s *Session) TakeDeferred() []*DeferredRequest {
 	l := s.deferred
 	s.deferred = nil
 	return l
@@ -75,7 +75,7 @@ func (s *Session) Late() []*Late {
 // Resume handles a deferred request from the start, using the fetched values. The response therefore
 // reflects the current records, as if the request had arrived later. If a value has moved meanwhile, the
 // request is deferred again.
-func (s *Session) Again(l *Late, out *Answers) {
+func (s *Session) Resume(l *DeferredRequest, out *Responses) {
 	s.assertCurrent()
 	s.fetch = l.Fetch
 	again := s.handleRead

@@ -15,11 +15,11 @@ import (
 // coldStore is a store that must fetch every value from disk.
 type coldStore struct{ *memstore.Store }
 
-func (d coldStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (d coldStore) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	head, lsn := d.Head(db, key)
 	if _, found, _ := from.Get(uint64(lsn)); !found && head.Length > 0 {
-		from.Want(uint64(lsn), func() ([]byte, error) { return nil, nil })
-		return head, dst, lsn, replica.StatusLater
+		from.Add(uint64(lsn), func() ([]byte, error) { return nil, nil })
+		return head, dst, lsn, replica.StatusDeferred
 	}
 	return d.Read(db, key, dst)
 }
@@ -40,7 +40,7 @@ func admittedBy(t testing.TB, s replica.Store) *peer {
 }
 
 // resumeAll fetches and resumes deferred requests until none is left.
-func (p *peer) resumeAll(late []*replica.Late) string {
+func (p *peer) resumeAll(late []*replica.DeferredRequest) string {
 	p.t.Helper()
 	for rounds := 0; len(late) > 0; rounds++ {
 		if rounds > 2 {
@@ -48,16 +48,16 @@ func (p *peer) resumeAll(late []*replica.Late) string {
 		}
 		for _, l := range late {
 			l.Run()
-			p.session.Again(l, &p.out)
+			p.session.Resume(l, &p.out)
 		}
-		late = p.session.Late()
+		late = p.session.TakeDeferred()
 	}
 	return p.release()
 }
 
 // Later requests overtake a read that waits for the disk. Its response reflects the record at the time it
 // resumes.
-func TestLateReads(t *testing.T) {
+func TestDeferredReads(t *testing.T) {
 	gone := wire.Frame{Type: wire.Apply, Key: keyA, Head: kv.Head{
 		Version: kv.Version{Seq: 6, Router: 1}, Kind: kv.Tombstone, Checksum: kv.Checksum(kv.Tombstone, 0, nil),
 	}}
@@ -76,7 +76,7 @@ func TestLateReads(t *testing.T) {
 			p.send(set(keyA, 5, "a")).send(set(keyB, 5, "b")).handle()
 			p.sync()
 			expect(t, "requests without a disk read", p.send(get(keyA)).send(head(keyB)).handle(), `4 read status=0 v5 ""`)
-			late := p.session.Late()
+			late := p.session.TakeDeferred()
 			p.send(c.between).handle()
 			p.sync()
 			expect(t, "the deferred read", p.resumeAll(late), c.answer)
@@ -85,7 +85,7 @@ func TestLateReads(t *testing.T) {
 }
 
 // Pages of records are the same whether the values are cached or fetched from disk.
-func TestLatePages(t *testing.T) {
+func TestDeferredPages(t *testing.T) {
 	near, far := memstore.New(), memstore.New()
 	var got [2][]string
 	for i, p := range []*peer{admittedBy(t, near), admittedBy(t, coldStore{far})} {
@@ -117,9 +117,9 @@ func TestLatePages(t *testing.T) {
 // deferredResponse resumes the deferred requests, and returns the single response.
 func (p *peer) deferredResponse() wire.Frame {
 	p.t.Helper()
-	for _, l := range p.session.Late() {
+	for _, l := range p.session.TakeDeferred() {
 		l.Run()
-		p.session.Again(l, &p.out)
+		p.session.Resume(l, &p.out)
 	}
 	p.session.Queue.Add(&p.out)
 	all := p.decode(p.session.Queue.Release(p.durable, nil))

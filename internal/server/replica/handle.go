@@ -19,7 +19,7 @@ const ringHash = placement.HashXXH3
 //
 // Any error ends the session. After *ProtocolError or ErrGoodbye, the responses in out can still be sent.
 // After *StoreError the store must be reopened.
-func (s *Session) Handle(frames [][]byte, durable LSN, out *Answers) (n int, err error) {
+func (s *Session) Handle(frames [][]byte, durable LSN, out *Responses) (n int, err error) {
 	s.assertCurrent()
 	s.durable = max(s.durable, durable)
 	if !s.admitted {
@@ -49,14 +49,14 @@ func (s *Session) prefetch(frames [][]byte) {
 	}
 	s.prefetchKeys = s.prefetchKeys[:0]
 	for _, frame := range frames {
-		if db, key, value, ok := wire.Asks(frame); ok {
-			s.prefetchKeys = append(s.prefetchKeys, Touched{DB: db, Hash: kv.HashKey(db, key), Value: value})
+		if db, key, value, ok := wire.PeekRead(frame); ok {
+			s.prefetchKeys = append(s.prefetchKeys, PrefetchKey{DB: db, Hash: kv.HashKey(db, key), Value: value})
 		}
 	}
-	s.r.store.Touch(s.prefetchKeys)
+	s.r.store.Prefetch(s.prefetchKeys)
 }
 
-func (s *Session) handleRequest(frame []byte, durable LSN, out *Answers) error {
+func (s *Session) handleRequest(frame []byte, durable LSN, out *Responses) error {
 	f := &s.frame
 	if err := wire.Decode(frame, f); err != nil {
 		return protocolErrorf("%v", err)
@@ -100,12 +100,12 @@ func (s *Session) handleRequest(frame []byte, durable LSN, out *Answers) error {
 
 // handleHeartbeat responds with the server's key counts and free capacity. The response only shows
 // liveness, so it does not wait for a sync.
-func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Answers) error {
+func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Responses) error {
 	s.inSync = f.Code == wire.Synced
-	capacity, expired := s.r.store.Room(), uint32(min(s.r.expired, math.MaxUint32))
+	capacity, expired := s.r.store.Capacity(), uint32(min(s.r.expired, math.MaxUint32))
 	s.r.expired -= uint64(expired)
 	s.reply = wire.Frame{
-		Type: wire.HeartbeatReply, Code: uint8(capacity.For), RequestID: f.RequestID, Memory: capacity.Memory, Disk: capacity.Disk,
+		Type: wire.HeartbeatReply, Code: uint8(capacity.Accepts), RequestID: f.RequestID, Memory: capacity.Memory, Disk: capacity.Disk,
 		Count: expired, Sequence: uint64(durable),
 	}
 	if s.protocol >= wire.PlacesProtocol {
@@ -122,13 +122,13 @@ func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Answers) erro
 	if s.r.unpersisted++; s.r.unpersisted < persistEvery {
 		return nil
 	}
-	return s.r.Remember()
+	return s.r.PersistJournalSequence()
 }
 
 // countPartitions returns the number of partitions in a heartbeat's bit set.
 func countPartitions(set []byte) (n uint16) {
 	if len(set) == 0 {
-		return wire.Unnamed
+		return wire.AllPartitions
 	}
 	for _, b := range set {
 		n += uint16(bits.OnesCount8(b))
@@ -137,7 +137,7 @@ func countPartitions(set []byte) (n uint16) {
 }
 
 // handleProbe proves that the disk is writable. It only increments the LSN, and responds after a sync.
-func (s *Session) handleProbe(f *wire.Frame, out *Answers) error {
+func (s *Session) handleProbe(f *wire.Frame, out *Responses) error {
 	lsn, err := s.r.store.Advance(s.r.store.LSN() + 1)
 	if err != nil {
 		return &StoreError{Err: err}
@@ -148,7 +148,7 @@ func (s *Session) handleProbe(f *wire.Frame, out *Answers) error {
 }
 
 // handleLayout persists the router's replica layout.
-func (s *Session) handleLayout(f *wire.Frame, out *Answers) error {
+func (s *Session) handleLayout(f *wire.Frame, out *Responses) error {
 	lsn, err := s.r.store.SetLayout(f.Value)
 	if err != nil {
 		return &StoreError{Err: err}

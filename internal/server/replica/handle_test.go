@@ -10,7 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-func TestApplyIsAnsweredOnceDurable(t *testing.T) {
+func TestApplyRespondsOnceDurable(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "five")).send(set(keyA, 4, "four")).send(set(keyA, 5, "five"))
 	expect(t, "before the sync", p.handle(), "")
@@ -21,7 +21,7 @@ func TestApplyIsAnsweredOnceDurable(t *testing.T) {
 }
 
 // One response acknowledges a run of consecutive writes that were all applied.
-func TestOneAnswerForManyWrites(t *testing.T) {
+func TestWriteResponsesAreCoalesced(t *testing.T) {
 	p := admitted(t)
 	for v := range uint64(4) {
 		p.send(set(keyA, v+1, "a"))
@@ -37,7 +37,7 @@ func TestOneAnswerForManyWrites(t *testing.T) {
 		8 apply outcome=0 v8 lsn=101 and 1 more`)
 }
 
-func TestReadGivesOutWhatIsDurable(t *testing.T) {
+func TestReadReturnsOnlyDurableData(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "a")).handle()
 	p.sync()
@@ -52,7 +52,7 @@ func TestReadGivesOutWhatIsDurable(t *testing.T) {
 }
 
 // Each sync releases the responses that it covers, regardless of request order.
-func TestAnswersLeaveInTheOrderOfDurability(t *testing.T) {
+func TestResponsesAreReleasedInLSNOrder(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "a")).handle()
 	p.send(set(keyB, 6, "b")).handle()
@@ -64,8 +64,8 @@ func TestAnswersLeaveInTheOrderOfDurability(t *testing.T) {
 	expect(t, "both are", p.sync(), `
 		2 apply outcome=0 v6 lsn=102
 		3 read status=0 v6 "b"`)
-	if q := &p.session.Queue; q.Len() != 0 || q.Bytes() != 0 || q.Waits() != 0 {
-		t.Errorf("the queue still holds %d responses, %d bytes, up to %d", q.Len(), q.Bytes(), q.Waits())
+	if q := &p.session.Queue; q.Len() != 0 || q.Bytes() != 0 || q.PendingLSN() != 0 {
+		t.Errorf("the queue still holds %d responses, %d bytes, up to %d", q.Len(), q.Bytes(), q.PendingLSN())
 	}
 }
 
@@ -91,7 +91,7 @@ func TestHeartbeatWaitsForNothing(t *testing.T) {
 
 // Heartbeats report whether the server is in sync. With a router of release 0.1.0, any session counts as in
 // sync.
-func TestHeartbeatsTellWhoIsInSync(t *testing.T) {
+func TestHeartbeatReportsInSync(t *testing.T) {
 	p := admitted(t)
 	for _, code := range []uint8{0, wire.Synced, 0} {
 		p.send(wire.Frame{Type: wire.Heartbeat, Code: code}).handle()
@@ -109,7 +109,7 @@ func TestHeartbeatsTellWhoIsInSync(t *testing.T) {
 
 // A heartbeat reports each expired key once, and only if the router asked to count it. Tombstones are not
 // counted.
-func TestExpiredKeysAreToldOnce(t *testing.T) {
+func TestExpiredKeysAreReportedOnce(t *testing.T) {
 	p := admitted(t)
 	forget := func(key []byte, count uint8) {
 		p.send(wire.Frame{
@@ -143,11 +143,11 @@ func TestProbeWaitsForTheDisk(t *testing.T) {
 	expect(t, "synced", p.sync(), "1 probe lsn=101")
 }
 
-func TestRottenRecordIsNotNone(t *testing.T) {
+func TestCorruptRecordIsNotReportedMissing(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "abc")).handle()
 	p.sync()
-	p.store.Rot(0, keyA)
+	p.store.Corrupt(0, keyA)
 	expect(t, "rotten", p.send(get(keyA)).send(get(keyB)).handle(), `
 		2 read status=2 v5 ""
 		3 read status=1 v0 ""`)
@@ -222,7 +222,7 @@ func TestStoreErrorIsFinal(t *testing.T) {
 	}
 }
 
-func TestHandleStopsWhenTheAnswersAreLarge(t *testing.T) {
+func TestHandleStopsAtBatchBytes(t *testing.T) {
 	p := admitted(t)
 	const size = 300 << 10
 	p.send(set(keyA, 5, strings.Repeat("x", size))).handle()

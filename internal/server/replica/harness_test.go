@@ -26,7 +26,7 @@ type peer struct {
 	store     *memstore.Store
 	replica   *replica.Replica
 	session   *replica.Session
-	out       replica.Answers
+	out       replica.Responses
 	durable   replica.LSN
 	requestID uint64
 	seen      uint32 // sequence number of the latest frame from the server
@@ -41,8 +41,8 @@ func newPeer(t testing.TB, store *memstore.Store) *peer {
 }
 
 func (p *peer) begin() {
-	p.session, p.seen = p.replica.Begin(), 0
-	p.decode(p.session.Hello(nil))
+	p.session, p.seen = p.replica.NewSession(), 0
+	p.decode(p.session.AppendHello(nil))
 }
 
 func welcome() *wire.Session {
@@ -51,7 +51,7 @@ func welcome() *wire.Session {
 }
 
 func (p *peer) welcome(w *wire.Session) error {
-	_, err := p.session.Welcome(wire.Append(nil, &wire.Frame{Type: wire.Welcome, Seq: 1, Session: w}), &p.out)
+	_, err := p.session.HandleWelcome(wire.Append(nil, &wire.Frame{Type: wire.Welcome, Seq: 1, Session: w}), &p.out)
 	return err
 }
 

@@ -11,12 +11,12 @@ import (
 // handleRead responds with a record. Unless the request is flagged NoSync, the response waits until the
 // record is durable. A missing record may have been removed by a flush, so that response waits for the
 // latest flush.
-func (s *Session) handleRead(f *wire.Frame, out *Answers) error {
+func (s *Session) handleRead(f *wire.Frame, out *Responses) error {
 	if err := s.checkDatabase(f.DB); err != nil {
 		return err
 	}
 	s.reply = wire.Frame{Type: wire.ReadReply, NoSync: f.NoSync, RequestID: f.RequestID}
-	head, lsn, used := s.r.store.Use(f.DB, f.Key, f.Uses)
+	head, lsn, used := s.r.store.Access(f.DB, f.Key, f.Uses)
 	s.reply.Used = used
 	large := head.Length > wire.LargeValue
 	switch {
@@ -36,12 +36,12 @@ func (s *Session) handleRead(f *wire.Frame, out *Answers) error {
 }
 
 // readFull has the store read the value directly into the response buffer, after the encoded head.
-func (s *Session) readFull(f *wire.Frame, out *Answers) {
+func (s *Session) readFull(f *wire.Frame, out *Responses) {
 	start := len(out.buf)
 	out.buf = wire.AppendUnsealed(out.buf, &s.reply)
 	fixed := len(out.buf)
-	head, buf, lsn, status := s.r.store.ReadNow(f.DB, f.Key, out.buf, &s.fetch)
-	if status == StatusLater {
+	head, buf, lsn, status := s.r.store.TryRead(f.DB, f.Key, out.buf, &s.fetch)
+	if status == StatusDeferred {
 		out.buf = buf[:start]
 		s.deferRequest(f)
 		return
@@ -58,9 +58,9 @@ func (s *Session) readFull(f *wire.Frame, out *Answers) {
 }
 
 // readLarge reads the value into a separate buffer, which the response retains.
-func (s *Session) readLarge(f *wire.Frame, out *Answers) {
-	head, value, lsn, status := s.r.store.ReadNow(f.DB, f.Key, nil, &s.fetch)
-	if status == StatusLater {
+func (s *Session) readLarge(f *wire.Frame, out *Responses) {
+	head, value, lsn, status := s.r.store.TryRead(f.DB, f.Key, nil, &s.fetch)
+	if status == StatusDeferred {
 		s.deferRequest(f)
 		return
 	}
@@ -73,7 +73,7 @@ func (s *Session) readLarge(f *wire.Frame, out *Answers) {
 }
 
 // handleList responds with a page of a partition's records.
-func (s *Session) handleList(f *wire.Frame, out *Answers) error {
+func (s *Session) handleList(f *wire.Frame, out *Responses) error {
 	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
@@ -108,11 +108,11 @@ const maxPageFetches = 256
 // listRecords responds with a page of records and their values, omitting large and unreadable values. If
 // values must come from disk, the request is deferred. When it resumes, the page ends at the first value
 // that is still missing.
-func (s *Session) listRecords(f *wire.Frame, out *Answers) {
+func (s *Session) listRecords(f *wire.Frame, out *Responses) {
 	at := kv.Cursor{DB: f.DB, Hash: f.Hash, Key: bytes.Clone(f.Key)}
 	limit, page, more := int(min(max(f.Limit, 1), maxPage)), s.records[:0], true
 	missing, whole := maxPageFetches, 0
-	if s.fetch.Ran() {
+	if s.fetch.HasRun() {
 		missing = 1
 	}
 	var lsn LSN
@@ -125,7 +125,7 @@ func (s *Session) listRecords(f *wire.Frame, out *Answers) {
 				more = true
 				break
 			}
-			at.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+			at.Advance(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
 			if page = s.appendRecord(page, &e); s.fetch.missing == 0 {
 				whole = len(page)
 			}
@@ -152,9 +152,9 @@ func (s *Session) prefetchPage() {
 	s.prefetchKeys = s.prefetchKeys[:0]
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(s.page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
-		s.prefetchKeys = append(s.prefetchKeys, Touched{DB: e.DB, Hash: kv.HashKey(e.DB, e.Key), Value: true})
+		s.prefetchKeys = append(s.prefetchKeys, PrefetchKey{DB: e.DB, Hash: kv.HashKey(e.DB, e.Key), Value: true})
 	}
-	s.r.store.Touch(s.prefetchKeys)
+	s.r.store.Prefetch(s.prefetchKeys)
 }
 
 func (s *Session) appendRecord(page []byte, e *wire.Entry) []byte {
@@ -166,7 +166,7 @@ func (s *Session) appendRecord(page []byte, e *wire.Entry) []byte {
 	if e.Head.Length > wire.LargeValue {
 		return wire.OmitValue(page, value)
 	}
-	_, page, _, status := s.r.store.ReadNow(e.DB, e.Key, page, &s.fetch)
+	_, page, _, status := s.r.store.TryRead(e.DB, e.Key, page, &s.fetch)
 	if status != wire.StatusOK {
 		return wire.OmitValue(page, value)
 	}
@@ -190,7 +190,7 @@ func databaseEnd(page []byte, db kv.DB) int {
 }
 
 // handleDigest responds with the digests of a range of partitions.
-func (s *Session) handleDigest(f *wire.Frame, out *Answers) error {
+func (s *Session) handleDigest(f *wire.Frame, out *Responses) error {
 	first := int(f.Partition)
 	if uint64(first)+uint64(f.Count) > kv.Partitions {
 		return protocolErrorf("digests of %d partitions from %d", f.Count, first)
@@ -201,7 +201,7 @@ func (s *Session) handleDigest(f *wire.Frame, out *Answers) error {
 	s.page = slices.Grow(s.page[:0], int(f.Count)*wire.DigestSize)
 	for p := f.Partition; int(p) < first+int(f.Count); p++ {
 		d := s.r.store.Digest(p)
-		s.page = wire.AppendDigest(s.page, &wire.PartitionDigest{Partition: p, Sum: d.Sum, Records: d.Records, Live: d.Live, Soonest: s.r.store.Soonest(p)})
+		s.page = wire.AppendDigest(s.page, &wire.PartitionDigest{Partition: p, Sum: d.Sum, Records: d.Records, Live: d.Live, Soonest: s.r.store.EarliestExpiry(p)})
 	}
 	s.reply = wire.Frame{Type: wire.DigestReply, NoSync: f.NoSync, RequestID: f.RequestID, Value: s.page}
 	s.addResponse(out, s.r.store.LSN())
@@ -226,7 +226,7 @@ func (s *Session) handleForget(f *wire.Frame) error {
 }
 
 // handleFlush removes all records of a database up to a version.
-func (s *Session) handleFlush(f *wire.Frame, out *Answers) error {
+func (s *Session) handleFlush(f *wire.Frame, out *Responses) error {
 	if uint16(f.DB) >= s.r.identity.Geometry.Databases || f.Version.IsZero() {
 		return protocolErrorf("a flush of database %d at version %v", f.DB, f.Version)
 	}

@@ -56,19 +56,19 @@ func New(cfg Config, store Store) *Replica {
 func (r *Replica) Identity() Identity { return r.identity }
 
 // JournalSequence returns the highest sequence of the router's journal that this server has seen.
-func (r *Replica) Learned() uint64 { return r.journalSequence }
+func (r *Replica) JournalSequence() uint64 { return r.journalSequence }
 
 // CheckNumber returns a *RefusedError if the volume belongs to a server with a different number.
-func (r *Replica) Check() error {
+func (r *Replica) CheckNumber() error {
 	if r.identity.Cluster.IsZero() || r.identity.Number == r.cfg.Number {
 		return nil
 	}
-	return &Refused{Code: wire.WrongNumber, Reason: fmt.Sprintf(
+	return &RefusedError{Code: wire.WrongNumber, Reason: fmt.Sprintf(
 		"the volume is that of server %d, --number is %d", r.identity.Number, r.cfg.Number)}
 }
 
 // PersistJournalSequence stores the highest journal sequence seen. Any error is a *StoreError.
-func (r *Replica) Remember() error {
+func (r *Replica) PersistJournalSequence() error {
 	if r.journalSequence == r.identity.JournalSequence {
 		return nil
 	}

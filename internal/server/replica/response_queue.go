@@ -21,7 +21,7 @@ type Queue struct {
 	seq        uint32 // sequence number of the latest frame
 	groups     []*group
 	free       []*group
-	large      []LargeAnswer // released, waiting for TakeLarge
+	large      []LargeResponse // released, waiting for TakeLarge
 	count      int
 	bytes      int
 	largeBytes int // total length of the large values
@@ -33,7 +33,7 @@ type group struct {
 	buf  []byte
 	ends []int
 
-	large []LargeAnswer
+	large []LargeResponse
 }
 
 // Len returns the number of queued responses.
@@ -44,10 +44,10 @@ func (q *Queue) Len() int { return q.count }
 func (q *Queue) Bytes() int { return q.bytes }
 
 // LargeBytes returns the length of the queued large values.
-func (q *Queue) Large() int { return q.largeBytes }
+func (q *Queue) LargeBytes() int { return q.largeBytes }
 
 // PendingLSN returns the highest LSN that a response waits for, or 0 if none waits.
-func (q *Queue) Waits() LSN {
+func (q *Queue) PendingLSN() LSN {
 	if len(q.groups) == 0 {
 		return 0
 	}
@@ -55,7 +55,7 @@ func (q *Queue) Waits() LSN {
 }
 
 // Add moves the responses into the queue and empties a.
-func (q *Queue) Add(a *Answers) {
+func (q *Queue) Add(a *Responses) {
 	from := 0
 	for _, item := range a.items {
 		g := q.groupFor(item.lsn)
@@ -65,7 +65,7 @@ func (q *Queue) Add(a *Answers) {
 	}
 	for _, l := range a.large {
 		g := q.groupFor(l.lsn)
-		g.large = append(g.large, l.LargeAnswer)
+		g.large = append(g.large, l.LargeResponse)
 		q.largeBytes += len(l.Value)
 	}
 	q.count += len(a.items) + len(a.large)
@@ -96,7 +96,7 @@ func (q *Queue) Release(durable LSN, dst []byte) []byte {
 }
 
 // TakeLarge returns the released large responses, in order.
-func (q *Queue) TakeLarge() []LargeAnswer {
+func (q *Queue) TakeLarge() []LargeResponse {
 	l := q.large
 	q.large = nil
 	return l

@@ -4,7 +4,7 @@ import "github.com/distributedstorage/ds/internal/kv/wire"
 
 // Responses is a batch of encoded responses, each of which may be sent only once its LSN is durable. The
 // caller of Handle owns the batch and reuses it.
-type Answers struct {
+type Responses struct {
 	buf   []byte // encoded frames, without sequence numbers yet
 	items []response
 	large []queuedLargeResponse
@@ -12,10 +12,10 @@ type Answers struct {
 }
 
 // LargeResponse is a response that is sent in chunks. Head is its encoded frame without the value.
-type LargeAnswer struct{ Head, Value []byte }
+type LargeResponse struct{ Head, Value []byte }
 
 type queuedLargeResponse struct {
-	LargeAnswer
+	LargeResponse
 	lsn LSN
 }
 
@@ -25,13 +25,13 @@ type response struct {
 }
 
 // Bytes returns the total length of the responses.
-func (a *Answers) Bytes() int { return len(a.buf) + a.bytes }
+func (a *Responses) Bytes() int { return len(a.buf) + a.bytes }
 
 // Len returns the number of responses.
-func (a *Answers) Len() int { return len(a.items) + len(a.large) }
+func (a *Responses) Len() int { return len(a.items) + len(a.large) }
 
 // Reset empties the batch. It keeps the buffer for reuse, unless that has grown large.
-func (a *Answers) Reset() {
+func (a *Responses) Reset() {
 	if cap(a.buf) > maxRetainedBytes {
 		a.buf = nil
 	}
@@ -39,18 +39,18 @@ func (a *Answers) Reset() {
 	a.buf, a.items, a.large, a.bytes = a.buf[:0], a.items[:0], a.large[:0], 0
 }
 
-func (a *Answers) add(lsn LSN, f *wire.Frame) {
+func (a *Responses) add(lsn LSN, f *wire.Frame) {
 	a.buf = wire.AppendUnsealed(a.buf, f)
 	a.finishResponse(lsn)
 }
 
 // addLarge adds a response with a large value. The value is not copied and must not be modified afterwards.
-func (a *Answers) addLarge(lsn LSN, f *wire.Frame, value []byte) {
-	a.large = append(a.large, queuedLargeResponse{LargeAnswer{wire.AppendUnsealed(nil, f), value}, lsn})
+func (a *Responses) addLarge(lsn LSN, f *wire.Frame, value []byte) {
+	a.large = append(a.large, queuedLargeResponse{LargeResponse{wire.AppendUnsealed(nil, f), value}, lsn})
 	a.bytes += len(value)
 }
 
 // finishResponse completes the response that was just appended to buf.
-func (a *Answers) finishResponse(lsn LSN) {
+func (a *Responses) finishResponse(lsn LSN) {
 	a.items = append(a.items, response{lsn: lsn, end: len(a.buf)})
 }

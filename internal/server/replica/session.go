@@ -29,9 +29,9 @@ type Session struct {
 	outcomes     []Outcome
 	page         []byte // scratch page of entries without values
 	records      []byte // scratch page of entries with values
-	prefetchKeys []Touched
+	prefetchKeys []PrefetchKey
 	fetch        Fetch // disk reads of the current request
-	deferred     []*Late
+	deferred     []*DeferredRequest
 }
 
 // writeRequest holds the fields that a write's response echoes from its request.
@@ -41,7 +41,7 @@ type writeRequest struct {
 }
 
 // addResponse adds s.reply to out. It is sent once lsn is durable, or immediately for a NoSync request.
-func (s *Session) addResponse(out *Answers, lsn LSN) { out.add(s.requiredLSN(lsn), &s.reply) }
+func (s *Session) addResponse(out *Responses, lsn LSN) { out.add(s.requiredLSN(lsn), &s.reply) }
 
 // requiredLSN returns the LSN that s.reply must wait for, or 0 if it need not wait.
 func (s *Session) requiredLSN(lsn LSN) LSN {
@@ -52,13 +52,13 @@ func (s *Session) requiredLSN(lsn LSN) LSN {
 }
 
 // NewSession starts a session and invalidates the previous one.
-func (r *Replica) Begin() *Session {
+func (r *Replica) NewSession() *Session {
 	r.session = &Session{r: r}
 	return r.session
 }
 
 // AppendHello appends the first frame of the session to dst.
-func (s *Session) Hello(dst []byte) []byte {
+func (s *Session) AppendHello(dst []byte) []byte {
 	s.assertCurrent()
 	id := &s.r.identity
 	_, highest := s.r.store.Totals()
@@ -80,7 +80,7 @@ func (s *Session) Hello(dst []byte) []byte {
 // HandleWelcome handles the router's response to the Hello, and returns the session parameters. It adds a
 // Ready to out, which is sent once the session is durable. Errors are *RefusedError (from either side),
 // *ProtocolError, ErrGoodbye or *StoreError.
-func (s *Session) Welcome(frame []byte, out *Answers) (wire.Session, error) {
+func (s *Session) HandleWelcome(frame []byte, out *Responses) (wire.Session, error) {
 	s.assertCurrent()
 	f := &s.frame
 	if err := wire.Decode(frame, f); err != nil {
@@ -94,7 +94,7 @@ func (s *Session) Welcome(frame []byte, out *Answers) (wire.Session, error) {
 	return welcome, nil
 }
 
-func (s *Session) handleHelloResponse(f *wire.Frame, out *Answers) error {
+func (s *Session) handleHelloResponse(f *wire.Frame, out *Responses) error {
 	switch f.Type {
 	case wire.Welcome:
 		if err := s.r.checkRouter(f.Session); err != nil {
@@ -102,7 +102,7 @@ func (s *Session) handleHelloResponse(f *wire.Frame, out *Answers) error {
 		}
 		return s.admit(f.Session, out)
 	case wire.Refuse:
-		return &Refused{Code: f.Code, Reason: string(f.Value), ByRouter: true}
+		return &RefusedError{Code: f.Code, Reason: string(f.Value), ByRouter: true}
 	case wire.Goodbye:
 		return ErrGoodbye
 	}
@@ -114,7 +114,7 @@ func (s *Session) handleHelloResponse(f *wire.Frame, out *Answers) error {
 func (s *Session) InSync() bool { return s.inSync || s.protocol < wire.SyncProtocol }
 
 // AppendRefuse appends a frame that carries this server's reason for refusing the router.
-func (s *Session) AppendRefuse(dst []byte, r *Refused) []byte {
+func (s *Session) AppendRefuse(dst []byte, r *RefusedError) []byte {
 	f := wire.Frame{Type: wire.Refuse, Code: r.Code, Seq: s.Queue.nextSeq(), Value: []byte(r.Error())}
 	return wire.Append(dst, &f)
 }
@@ -131,7 +131,7 @@ func (s *Session) AppendGoodbye(dst []byte) []byte {
 func (r *Replica) checkRouter(w *wire.Session) error {
 	id := &r.identity
 	refuse := func(code wire.Refusal, format string, args ...any) error {
-		return &Refused{Code: code, Reason: fmt.Sprintf(format, args...)}
+		return &RefusedError{Code: code, Reason: fmt.Sprintf(format, args...)}
 	}
 	if w.Protocol < wire.OldestProtocol || w.Protocol > wire.ProtocolVersion {
 		return refuse(wire.WrongProtocol, "it speaks protocol %d, this server %d to %d", w.Protocol, wire.OldestProtocol, wire.ProtocolVersion)
@@ -166,7 +166,7 @@ func (r *Replica) checkRouter(w *wire.Session) error {
 }
 
 // admit writes the session to the volume: the identity, the LSN and the flush table.
-func (s *Session) admit(w *wire.Session, out *Answers) error {
+func (s *Session) admit(w *wire.Session, out *Responses) error {
 	r := s.r
 	if s.admitted {
 		return protocolErrorf("a second welcome")

@@ -11,14 +11,14 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
-func TestHelloTellsWhatTheVolumeHolds(t *testing.T) {
+func TestHelloDescribesVolume(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 50, "a"))
 	p.send(wire.Frame{Type: wire.Flush, DB: 3, Version: kv.Version{Seq: 60}})
 	p.handle()
-	p.session = p.replica.Begin()
+	p.session = p.replica.NewSession()
 	p.seen = 0
-	hello := p.decode(p.session.Hello(nil))[0].Session
+	hello := p.decode(p.session.AppendHello(nil))[0].Session
 	id := p.store.Identity()
 	if hello.Number != number || hello.Cluster != cluster || hello.Store != id.Store || hello.Geometry != geometry ||
 		hello.Epoch != 4 || hello.Journal != journal || hello.JournalSequence != 7 ||
@@ -31,7 +31,7 @@ func TestHelloTellsWhatTheVolumeHolds(t *testing.T) {
 	}
 }
 
-func TestReadyLeavesOnceTheSessionIsDurable(t *testing.T) {
+func TestReadyWaitsForDurableSession(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	w := welcome()
 	w.Flushes = wire.AppendFlush(nil, 2, kv.Version{Seq: 9})
@@ -51,7 +51,7 @@ func TestReadyLeavesOnceTheSessionIsDurable(t *testing.T) {
 }
 
 // The Ready frame omits the zone for a router whose protocol predates zones.
-func TestZoneIsToldSinceProtocol7(t *testing.T) {
+func TestZoneIsSentSinceProtocol7(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	w := welcome()
 	w.Protocol = wire.PlacesProtocol - 1
@@ -82,7 +82,7 @@ func TestRefusals(t *testing.T) {
 			before, lsn := p.store.Identity(), p.store.LSN()
 			w := welcome()
 			c.change(w)
-			var refused *replica.Refused
+			var refused *replica.RefusedError
 			err := p.welcome(w)
 			if !errors.As(err, &refused) || refused.Code != c.code || !strings.Contains(err.Error(), c.says) {
 				t.Fatalf("error %v", err)
@@ -103,19 +103,19 @@ func TestNumberOutsideTheClusterIsRefused(t *testing.T) {
 	ses := welcome()
 	ses.Protocol = wire.SyncProtocol // in this protocol, the geometry lists all servers
 	w := wire.Append(nil, &wire.Frame{Type: wire.Welcome, Seq: 1, Session: ses})
-	var refused *replica.Refused
-	if _, err := r.Begin().Welcome(w, &replica.Answers{}); !errors.As(err, &refused) || refused.Code != wire.WrongNumber {
+	var refused *replica.RefusedError
+	if _, err := r.NewSession().HandleWelcome(w, &replica.Responses{}); !errors.As(err, &refused) || refused.Code != wire.WrongNumber {
 		t.Errorf("error %v", err)
 	}
 }
 
 func TestVolumeOfAnotherNumberIsRefused(t *testing.T) {
 	p := admitted(t)
-	if err := p.replica.Check(); err != nil {
+	if err := p.replica.CheckNumber(); err != nil {
 		t.Errorf("its own number: %v", err)
 	}
-	var refused *replica.Refused
-	err := replica.New(replica.Config{Number: 2}, p.store).Check()
+	var refused *replica.RefusedError
+	err := replica.New(replica.Config{Number: 2}, p.store).CheckNumber()
 	if !errors.As(err, &refused) || refused.Code != wire.WrongNumber || !strings.Contains(err.Error(), "server 1") {
 		t.Errorf("error %v", err)
 	}
@@ -124,8 +124,8 @@ func TestVolumeOfAnotherNumberIsRefused(t *testing.T) {
 func TestRouterRefuses(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	frame := wire.Append(nil, &wire.Frame{Type: wire.Refuse, Code: wire.NumberTaken, Seq: 1, Value: []byte("1 is taken")})
-	var refused *replica.Refused
-	_, err := p.session.Welcome(frame, &p.out)
+	var refused *replica.RefusedError
+	_, err := p.session.HandleWelcome(frame, &p.out)
 	if !errors.As(err, &refused) || !refused.ByRouter || refused.Code != wire.NumberTaken || !strings.Contains(err.Error(), "1 is taken") {
 		t.Errorf("error %v", err)
 	}
@@ -135,7 +135,7 @@ func TestHandshakeOutOfOrder(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	frame := wire.Append(nil, &wire.Frame{Type: wire.Heartbeat, Seq: 1})
 	var broken *replica.ProtocolError
-	if _, err := p.session.Welcome(frame, &p.out); !errors.As(err, &broken) {
+	if _, err := p.session.HandleWelcome(frame, &p.out); !errors.As(err, &broken) {
 		t.Errorf("a heartbeat instead of a welcome: %v", err)
 	}
 	if err := p.welcome(welcome()); err != nil {
@@ -178,7 +178,7 @@ func TestNewSessionHasEmptyQueues(t *testing.T) {
 	expect(t, "the new session", p.sync(), "ready 101 rack-1")
 }
 
-func TestJournalSequenceIsRemembered(t *testing.T) {
+func TestJournalSequenceIsPersisted(t *testing.T) {
 	p := admitted(t)
 	for seq := range uint64(24) {
 		p.send(wire.Frame{Type: wire.Heartbeat, Sequence: 100 + seq}).handle()
@@ -191,7 +191,7 @@ func TestJournalSequenceIsRemembered(t *testing.T) {
 		t.Errorf("remembers %d, not 200", got)
 	}
 	p.send(wire.Frame{Type: wire.Heartbeat, Sequence: 201}).handle()
-	if err := p.replica.Remember(); err != nil || p.store.Identity().JournalSequence != 201 {
+	if err := p.replica.PersistJournalSequence(); err != nil || p.store.Identity().JournalSequence != 201 {
 		t.Errorf("remembers %d, not 201: %v", p.store.Identity().JournalSequence, err)
 	}
 }

@@ -42,25 +42,25 @@ type Store interface {
 
 	// Prefetch announces the keys of upcoming reads, and changes nothing. CPU cache misses dominate the
 	// cost of a lookup, and Prefetch lets the store overlap them.
-	Touch(keys []Touched)
+	Prefetch(keys []PrefetchKey)
 	// Head returns a record's head, from memory, and the LSN of the batch that wrote it. The LSN is 0 if
 	// the record existed when the store was opened. For a record that is billions of batches old, it may be
 	// too high.
 	Head(db kv.DB, key []byte) (kv.Head, LSN)
 	// Access is like Head, and also returns the record's access statistics for eviction. If counts is true,
 	// this call counts as an access. The statistics need not survive a restart.
-	Use(db kv.DB, key []byte, counts bool) (kv.Head, LSN, kv.Used)
+	Access(db kv.DB, key []byte, counts bool) (kv.Head, LSN, kv.Usage)
 	// SetClock sets the time used by Access, in seconds since the store was opened.
-	Clock(seconds uint32)
+	SetClock(seconds uint32)
 	// Read verifies the value's checksum and appends the value to dst. On a mismatch the status is
-	// wire.StatusRotten, and Apply then accepts the same version again. On an I/O error the status is
+	// wire.StatusCorrupt, and Apply then accepts the same version again. On an I/O error the status is
 	// wire.StatusFailed.
 	Read(db kv.DB, key, dst []byte) (kv.Head, []byte, LSN, wire.Status)
 	// TryRead is like Read, but never blocks on the disk. Instead it adds the read to from and returns
 	// StatusDeferred. After from has run, TryRead finds the value there.
-	ReadNow(db kv.DB, key, dst []byte, from *Fetch) (kv.Head, []byte, LSN, wire.Status)
+	TryRead(db kv.DB, key, dst []byte, from *Fetch) (kv.Head, []byte, LSN, wire.Status)
 	// Verify checks the value on the disk, bypassing all caches. It returns StatusDeferred as TryRead does.
-	// After wire.StatusRotten or wire.StatusFailed, Apply accepts the same version again.
+	// After wire.StatusCorrupt or wire.StatusFailed, Apply accepts the same version again.
 	Verify(db kv.DB, key []byte, from *Fetch) wire.Status
 	// Scan appends the partition's records after the cursor to dst, encoded by wire.AppendEntry and ordered
 	// by database, hash and key. It stops once it has appended maxBytes, but not before the first record.
@@ -71,15 +71,15 @@ type Store interface {
 	// Totals returns the number of live records and the highest version held.
 	Totals() (live uint64, highest kv.Version)
 	// Keyspace returns the count and bytes of live records for each non-empty database, in database order.
-	// It covers only the given set of partitions: see wire.Counts.
+	// It covers only the given set of partitions: see wire.CountsPartition.
 	Keyspace(partitions []byte) []wire.Keyspace
 	// Capacity reports which writes the store accepts, and its memory and disk usage.
-	Room() Room
+	Capacity() Capacity
 	// FillCache caches the values of the latest Apply, which defers this work so that the sync can start
 	// first. Calling it is optional.
-	Keep()
+	FillCache()
 	// Maintain performs one step of background work, and returns the urgency of the remaining work.
-	Tidy() Maintenance
+	Maintain() Maintenance
 	// LSN returns the LSN of the latest batch.
 	LSN() LSN
 	// Advance raises the LSN to at least to. Durability is as for Apply.
@@ -89,7 +89,7 @@ type Store interface {
 	Forget(p kv.Partition, horizon kv.GCHorizon) (LSN, error)
 	// EarliestExpiry returns a lower bound, in Unix milliseconds, on the time at which Forget would find a
 	// record in the partition. It is 0 if there are tombstones, and math.MaxInt64 if no record expires.
-	Soonest(p kv.Partition) int64
+	EarliestExpiry(p kv.Partition) int64
 	// Remove drops a record without leaving a tombstone. Tests use it to lose a key on purpose.
 	Remove(db kv.DB, key []byte) (LSN, error)
 	// Close releases the volume. It does not sync.
@@ -98,7 +98,7 @@ type Store interface {
 
 // StatusDeferred is returned by TryRead and Verify for a value that must be read from disk. It never
 // appears on the wire.
-const StatusLater wire.Status = 255
+const StatusDeferred wire.Status = 255
 
 // Identity is the metadata that ties a volume to its cluster.
 type Identity struct {
@@ -112,14 +112,14 @@ type Identity struct {
 }
 
 // Capacity describes which writes a store accepts, and how close it is to its limits.
-type Room struct {
-	For          wire.Room
+type Capacity struct {
+	Accepts      wire.Capacity
 	Memory, Disk uint16 // usage, in thousandths of the limit
 	Space        wire.Space
 }
 
 // PrefetchKey is a key that is about to be accessed.
-type Touched struct {
+type PrefetchKey struct {
 	DB    kv.DB
 	Hash  kv.Hash
 	Value bool // the value will be read or replaced too
@@ -143,10 +143,10 @@ type Outcome struct {
 // Maintenance is the urgency of a store's remaining background work.
 type Maintenance uint8
 
-// Optional maintenance only speeds up reads (cache warm-up). Urgent maintenance frees disk space that
+// OptionalMaintenance maintenance only speeds up reads (cache warm-up). Urgent maintenance frees disk space that
 // writes need (compaction).
 const (
-	NoChores Maintenance = iota
-	Optional
-	Urgent
+	NoMaintenance Maintenance = iota
+	OptionalMaintenance
+	UrgentMaintenance
 )

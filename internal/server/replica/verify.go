@@ -14,7 +14,7 @@ import (
 //
 // The response waits until the records are synced. Otherwise a power loss could bring back the corrupt
 // predecessor of a repaired value after the router has dropped another replica.
-func (s *Session) handleVerify(f *wire.Frame, out *Answers) error {
+func (s *Session) handleVerify(f *wire.Frame, out *Responses) error {
 	if err := checkPartition(f.Partition); err != nil {
 		return err
 	}
@@ -28,14 +28,14 @@ func (s *Session) handleVerify(f *wire.Frame, out *Answers) error {
 			reply.More = true
 			break
 		}
-		next.Pass(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+		next.Advance(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
 		_, lsn := s.r.store.Head(e.DB, e.Key)
 		if newest = max(newest, lsn); e.Head.Length == 0 || lsn > LSN(f.Sequence) {
 			continue
 		}
 		reply.Count++
 		reply.Limit += e.Head.Length
-		if status := s.r.store.Verify(e.DB, e.Key, &s.fetch); status == wire.StatusRotten || status == wire.StatusFailed {
+		if status := s.r.store.Verify(e.DB, e.Key, &s.fetch); status == wire.StatusCorrupt || status == wire.StatusFailed {
 			reply.Value = wire.AppendEntry(reply.Value, &e)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func (d coldStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
-	_, _, _, status := d.ReadNow(db, key, nil, from)
+	_, _, _, status := d.TryRead(db, key, nil, from)
 	return status
 }
 
@@ -24,7 +24,7 @@ func TestVerifyWaitsForTheRepairsSync(t *testing.T) {
 	p := admitted(t)
 	p.send(set(keyA, 5, "a")).handle()
 	p.sync()
-	p.store.Rot(0, keyA)
+	p.store.Corrupt(0, keyA)
 	expect(t, "a corrupt value", p.send(verifyPartitionOf(keyA)).handle(), "2 verify more=false values=1 0/key-a")
 	repair := set(keyA, 5, "a")
 	repair.NoSync = true
@@ -38,5 +38,5 @@ func TestVerifySkipsValuesWrittenMeanwhile(t *testing.T) {
 	p := admittedBy(t, coldStore{memstore.New()})
 	p.send(set(keyA, 5, "a")).send(verifyPartitionOf(keyA)).send(set(keyA, 6, "b")).handle()
 	p.sync()
-	expect(t, "the response", p.resumeAll(p.session.Late()), "2 verify more=false values=0")
+	expect(t, "the response", p.resumeAll(p.session.TakeDeferred()), "2 verify more=false values=0")
 }

@@ -10,10 +10,10 @@ import (
 
 // Invalid files are rejected at startup. On a reload, the old certificate stays in use and the error is
 // reported once.
-func TestWrongFiles(t *testing.T) {
+func TestInvalidFiles(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	for _, d := range []string{dir, other} {
-		if _, err := Make(d, []string{"localhost"}); err != nil {
+		if _, err := Generate(d, []string{"localhost"}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -28,14 +28,14 @@ func TestWrongFiles(t *testing.T) {
 		_ = os.WriteFile(filepath.Join(dir, "text"), []byte("hello"), 0o600)
 		f := good
 		spoil(&f)
-		if _, err := Keep(f, func(error) {}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := NewReloader(f, func(error) {}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
 	var warnings []error
-	k, err := Keep(good, func(err error) { warnings = append(warnings, err) })
-	if err != nil || time.Until(k.End()) < 300*24*time.Hour {
-		t.Fatal(k.End(), err)
+	k, err := NewReloader(good, func(err error) { warnings = append(warnings, err) })
+	if err != nil || time.Until(k.NotAfter()) < 300*24*time.Hour {
+		t.Fatal(k.NotAfter(), err)
 	}
 	before := k.currentConfig()
 	if err := os.WriteFile(good.Cert, []byte("half of a"), 0o600); err != nil {

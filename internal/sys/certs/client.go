@@ -26,7 +26,7 @@ func Client(ca, cert, key string) (c *tls.Config, err error) {
 }
 
 // Handshake performs a TLS client handshake on a new connection to address. It closes conn on failure.
-func Shake(ctx context.Context, conn net.Conn, c *tls.Config, address string) (net.Conn, error) {
+func Handshake(ctx context.Context, conn net.Conn, c *tls.Config, address string) (net.Conn, error) {
 	if c.ServerName == "" {
 		c = c.Clone()
 		c.ServerName, _, _ = net.SplitHostPort(address)

@@ -13,7 +13,7 @@ import (
 func makeFiles(t *testing.T) Files {
 	t.Helper()
 	dir := t.TempDir()
-	if _, err := Make(dir, []string{"localhost"}); err != nil {
+	if _, err := Generate(dir, []string{"localhost"}); err != nil {
 		t.Fatal(err)
 	}
 	return Files{Cert: filepath.Join(dir, CertFile), Key: filepath.Join(dir, KeyFile), CA: filepath.Join(dir, CAFile)}
@@ -21,11 +21,11 @@ func makeFiles(t *testing.T) Files {
 
 func TestExpiryIsReportedWhileRunning(t *testing.T) {
 	warnings := 0
-	k, err := Keep(makeFiles(t), func(error) { warnings++ })
+	k, err := NewReloader(makeFiles(t), func(error) { warnings++ })
 	if err != nil {
 		t.Fatal(err)
 	}
-	end := k.End()
+	end := k.NotAfter()
 	stopped := make(chan struct{})
 	close(stopped)
 	for _, c := range []struct {
@@ -41,7 +41,7 @@ func TestExpiryIsReportedWhileRunning(t *testing.T) {
 
 func TestMissingFilesAreAnError(t *testing.T) {
 	dir := t.TempDir()
-	_, err := Keep(Files{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}, func(error) {})
+	_, err := NewReloader(Files{Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}, func(error) {})
 	if !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
@@ -58,18 +58,18 @@ func TestByteOrderMarksAndEncryptedKey(t *testing.T) {
 	for _, path := range []string{f.Cert, f.Key, f.CA} {
 		rewrite(path, "-----BEGIN", "\ufeffBag Attributes\n\ufeff-----BEGIN")
 	}
-	_, err := Keep(f, func(error) {})
+	_, err := NewReloader(f, func(error) {})
 	if _, ofClient := Client(f.CA, f.Cert, f.Key); err != nil || ofClient != nil {
 		t.Error(err, ofClient)
 	}
 	rewrite(f.Key, "PRIVATE KEY", "ENCRYPTED PRIVATE KEY")
 	rewrite(f.Key, "KEY-----\nM", "KEY-----\nA")
-	if _, err := Keep(f, func(error) {}); err == nil || !strings.Contains(err.Error(), "key is encrypted") {
+	if _, err := NewReloader(f, func(error) {}); err == nil || !strings.Contains(err.Error(), "key is encrypted") {
 		t.Error(err)
 	}
 }
 
-func TestMakeNeverReplacesAuthority(t *testing.T) {
+func TestGenerateNeverReplacesCA(t *testing.T) {
 	for _, missing := range [][]string{{caKey}, {CAFile}, {CAFile, caKey}} {
 		f := makeFiles(t)
 		dir := filepath.Dir(f.Cert)
@@ -77,7 +77,7 @@ func TestMakeNeverReplacesAuthority(t *testing.T) {
 		for _, name := range missing {
 			_ = os.Remove(filepath.Join(dir, name))
 		}
-		_, err := Make(dir, []string{"localhost"})
+		_, err := Generate(dir, []string{"localhost"})
 		if after, _ := os.ReadFile(f.Cert); err == nil || !bytes.Equal(before, after) {
 			t.Errorf("without %v the certificate was replaced: %v", missing, err)
 		}
@@ -87,7 +87,7 @@ func TestMakeNeverReplacesAuthority(t *testing.T) {
 // TestRejectedFilesAreReadAgain: a repair such as chown changes neither the size nor the time of a file.
 func TestRejectedFilesAreReadAgain(t *testing.T) {
 	f, warnings := makeFiles(t), 0
-	k, err := Keep(f, func(error) { warnings++ })
+	k, err := NewReloader(f, func(error) { warnings++ })
 	if err != nil {
 		t.Fatal(err)
 	}

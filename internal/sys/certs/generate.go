@@ -32,7 +32,7 @@ const (
 
 // Generate writes a router certificate for names and a client certificate to dir, and returns their expiry.
 // It reuses the directory's CA, so existing clients trust the new certificates.
-func Make(dir string, names []string) (end time.Time, err error) {
+func Generate(dir string, names []string) (end time.Time, err error) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	signer, err := loadOrCreateCA(dir)
 	if err != nil {

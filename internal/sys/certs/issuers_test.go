@@ -12,12 +12,12 @@ import (
 
 func TestRenewalWaitsUntilItIsValid(t *testing.T) {
 	f, warnings := makeFiles(t), 0
-	k, err := Keep(f, func(error) { warnings++ })
+	k, err := NewReloader(f, func(error) { warnings++ })
 	if err != nil {
 		t.Fatal(err)
 	}
 	old := k.currentConfig()
-	if _, err := Make(filepath.Dir(f.Cert), []string{"localhost", "renewed.example.com"}); err != nil {
+	if _, err := Generate(filepath.Dir(f.Cert), []string{"localhost", "renewed.example.com"}); err != nil {
 		t.Fatal(err)
 	}
 	for _, offset := range []time.Duration{-2 * time.Hour, -2 * time.Hour, 0} {
@@ -48,7 +48,7 @@ func TestExpiredIssuerIsAWarning(t *testing.T) {
 	clients.CA = expired
 	for f, named := range map[Files]string{chain: chain.Cert, clients: expired, bundle: ""} {
 		warnings := 0
-		k, err := Keep(f, func(error) { warnings++ })
+		k, err := NewReloader(f, func(error) { warnings++ })
 		if err != nil || k.Err() != nil {
 			t.Fatal(err, k.Err())
 		}

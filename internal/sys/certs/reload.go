@@ -17,7 +17,7 @@ type Files struct {
 
 // Reloader serves a listener's current certificate, and reloads the files without a restart when they
 // change.
-type Keeper struct {
+type Reloader struct {
 	files Files
 	warn  func(error)
 	now   func() time.Time // clock for expiry checks
@@ -49,27 +49,27 @@ const (
 // NewReloader loads the files. Later it calls warn if changed files are invalid, in which case they are
 // ignored, and if the certificate expires soon. It loads an expired certificate, so that the router starts
 // and its other ports work. Err reports the expiry.
-func Keep(files Files, warn func(error)) (*Keeper, error) {
-	k := &Keeper{files: files, warn: warn, now: time.Now}
+func NewReloader(files Files, warn func(error)) (*Reloader, error) {
+	k := &Reloader{files: files, warn: warn, now: time.Now}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k, k.reloadLocked()
 }
 
 // Config returns a server TLS configuration that always uses the current certificate.
-func (k *Keeper) Config() *tls.Config {
+func (k *Reloader) Config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return k.currentConfig(), nil }}
 }
 
 // NotAfter returns the current certificate's expiry.
-func (k *Keeper) End() time.Time {
+func (k *Reloader) NotAfter() time.Time {
 	k.currentConfig()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.mu.end
 }
 
-func (k *Keeper) currentConfig() *tls.Config {
+func (k *Reloader) currentConfig() *tls.Config {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Since(k.mu.checkedAt) > minCheckInterval {
@@ -94,7 +94,7 @@ func (f *Files) stamp() (stamp string) {
 
 // reloadLocked loads the files if they have changed. After an error the previous certificate stays in use,
 // and the next call tries again, because a repair such as chown does not change the stamp.
-func (k *Keeper) reloadLocked() error {
+func (k *Reloader) reloadLocked() error {
 	k.mu.checkedAt = time.Now()
 	stamp := k.files.stamp()
 	if stamp == k.mu.stamp && k.mu.config != nil {
@@ -130,11 +130,11 @@ func (k *Keeper) reloadLocked() error {
 // Expiry returns an error if the certificate expires soon or has expired, and which of the two. A nil
 // Reloader has no certificate and returns nil. An issuer's expiry is an error too, but never counts as
 // expired.
-func (k *Keeper) Expiry() (expired bool, err error) {
+func (k *Reloader) Expiry() (expired bool, err error) {
 	if k == nil {
 		return false, nil
 	}
-	end := k.End()
+	end := k.NotAfter()
 	left := end.Sub(k.now())
 	if left >= expiryWarning {
 		k.mu.Lock()
@@ -145,14 +145,14 @@ func (k *Keeper) Expiry() (expired bool, err error) {
 }
 
 // Err returns an error if the certificate has expired, so that no client can connect over TLS.
-func (k *Keeper) Err() error {
+func (k *Reloader) Err() error {
 	if expired, err := k.Expiry(); expired {
 		return err
 	}
 	return nil
 }
 
-func (k *Keeper) expiryError(end time.Time) error {
+func (k *Reloader) expiryError(end time.Time) error {
 	verb := "ends"
 	if k.now().After(end) {
 		verb = "ended"
@@ -162,7 +162,7 @@ func (k *Keeper) expiryError(end time.Time) error {
 }
 
 // Watch checks the files and the expiry date until stop is closed, also while no client connects.
-func (k *Keeper) Watch(stop <-chan struct{}) {
+func (k *Reloader) Watch(stop <-chan struct{}) {
 	if k == nil {
 		return
 	}
@@ -179,7 +179,7 @@ func (k *Keeper) Watch(stop <-chan struct{}) {
 }
 
 // warnLocked reports a certificate that expires soon: once a day, and at the moment of expiry.
-func (k *Keeper) warnLocked() {
+func (k *Reloader) warnLocked() {
 	now := k.now()
 	if err := k.mu.issuer.checkExpiry(now); err != nil && !k.mu.issuerWarned {
 		k.mu.issuerWarned = true

@@ -20,7 +20,7 @@ type Format struct {
 
 // Kind is a kind of volume: a server's or a router's.
 type Kind struct {
-	Of string
+	Name string
 	// Formats lists the formats that this binary reads, oldest first. None is ever removed. A volume
 	// without a marker is empty or has the first format.
 	//
@@ -66,8 +66,8 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 	switch {
 	case encodeMarker(of, f) != found:
 		return ErrDamaged
-	case of != k.Of:
-		return fmt.Errorf("it is the volume of a %s: mount that of this %s", of, k.Of)
+	case of != k.Name:
+		return fmt.Errorf("it is the volume of a %s: mount that of this %s", of, k.Name)
 	case f.Number > k.Newest().Number:
 		return fmt.Errorf("it was written by release %s or later: start that", f.Release)
 	}
@@ -76,13 +76,13 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 
 // WriteMarker durably records the format of an open volume. On a full disk it returns nil without writing,
 // and a later call does so.
-func (k *Kind) Mark(files vfs.FS, dir string, f Format) error {
+func (k *Kind) WriteMarker(files vfs.FS, dir string, f Format) error {
 	path := files.PathJoin(dir, markerName)
 	found, err := read(files, path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || found == encodeMarker(k.Of, f) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || found == encodeMarker(k.Name, f) {
 		return err
 	}
-	err = write(files, path+".new", encodeMarker(k.Of, f))
+	err = write(files, path+".new", encodeMarker(k.Name, f))
 	if err == nil {
 		err = files.Rename(path+".new", path)
 	}

@@ -48,10 +48,10 @@ func TestCheck(t *testing.T) {
 }
 
 // The marker's text is a stored format, and must never change.
-func TestMark(t *testing.T) {
+func TestWriteMarker(t *testing.T) {
 	fs := newVolume(t, "")
 	for range 2 {
-		if err := errors.Join(Router.Mark(fs, "v", Router.Formats[0]), Router.Check(fs, "v")); err != nil {
+		if err := errors.Join(Router.WriteMarker(fs, "v", Router.Formats[0]), Router.Check(fs, "v")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestMark(t *testing.T) {
 		t.Error("a server accepts a router's volume")
 	}
 	for kind, want := range map[*Kind]string{&Server: "server 1 0.1.0 ", &Router: "router 2 0.1.0 "} {
-		if got := encodeMarker(kind.Of, kind.Formats[0]); !strings.HasPrefix(got, want) {
+		if got := encodeMarker(kind.Name, kind.Formats[0]); !strings.HasPrefix(got, want) {
 			t.Errorf("%q", got)
 		}
 	}

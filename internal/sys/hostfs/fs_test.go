@@ -91,7 +91,7 @@ func TestInterruptedCalls(t *testing.T) {
 	}
 }
 
-func TestWhatSomeHostsLack(t *testing.T) {
+func TestMissingFileSystemFeatures(t *testing.T) {
 	o := &faultyFS{FS: vfs.NewMem()}
 	s := fileSystem{o}
 	if u, err := s.GetDiskUsage(""); err == nil {

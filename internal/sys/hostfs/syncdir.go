@@ -8,13 +8,13 @@ import (
 
 // SyncDir makes a directory's entries durable.
 func SyncDir(fs vfs.FS, dir string) error {
-	_, err := SyncNames(fs, dir)
+	_, err := TrySyncDir(fs, dir)
 	return err
 }
 
 // TrySyncDir is like SyncDir, and also reports whether the sync took effect. Some file systems cannot sync
 // a directory.
-func SyncNames(fs vfs.FS, dir string) (synced bool, err error) {
+func TrySyncDir(fs vfs.FS, dir string) (synced bool, err error) {
 	d, err := fs.OpenDir(dir)
 	if err != nil {
 		return false, err

@@ -3,4 +3,4 @@
 package hostfs
 
 // SetPrivateUmask does nothing on platforms without a umask.
-func Private() {}
+func SetPrivateUmask() {}

@@ -6,4 +6,4 @@ import "golang.org/x/sys/unix"
 
 // SetPrivateUmask makes new files and directories accessible only to the process's user. A volume holds
 // clients' keys and values, and passwords set with CONFIG SET.
-func Private() { unix.Umask(0o077) }
+func SetPrivateUmask() { unix.Umask(0o077) }

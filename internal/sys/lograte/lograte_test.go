@@ -17,7 +17,7 @@ func (c *clock) Now() time.Time                     { return c.now }
 func (*clock) NewTicker(time.Duration) *time.Ticker { panic("not used") }
 
 // A persistent fault logs a burst, then one line per minute, and every suppressed line is counted.
-func TestAFaultThatLasts(t *testing.T) {
+func TestPersistentFault(t *testing.T) {
 	const each, tries = 50 * time.Millisecond, 12_000 // ten minutes
 	to, seen := observer.New(zapcore.InfoLevel)
 	c := &clock{now: time.Now()}

@@ -108,7 +108,7 @@ func cutPassword(content string) (shared, password string) {
 }
 
 // LoadOrCreate is like Shared, but generates the file if it is missing.
-func Make(path string) ([]byte, error) {
+func LoadOrCreate(path string) ([]byte, error) {
 	text, err := Shared(path)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return text, err

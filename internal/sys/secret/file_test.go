@@ -87,7 +87,7 @@ func TestReplaceKeepsSymbolicLink(t *testing.T) {
 	}
 }
 
-func TestMake(t *testing.T) {
+func TestLoadOrCreate(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "sub", "secret")
 	const line = `"- secret:/secret"`
 	if _, err := Shared(path); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), line) {
@@ -97,14 +97,14 @@ func TestMake(t *testing.T) {
 	if err := os.Symlink("gone", nowhere); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Make(filepath.Join(nowhere, "secret")); err == nil || !strings.Contains(err.Error(), line) {
+	if _, err := LoadOrCreate(filepath.Join(nowhere, "secret")); err == nil || !strings.Contains(err.Error(), line) {
 		t.Errorf("where no file can be: %v", err)
 	}
-	made, err := Make(path)
+	made, err := LoadOrCreate(path)
 	if err != nil || len(made) != 64 {
 		t.Fatalf("%q, %v", made, err)
 	}
-	again, err := Make(path)
+	again, err := LoadOrCreate(path)
 	if err != nil || string(again) != string(made) {
 		t.Errorf("the second time it is %q, not %q: %v", again, made, err)
 	}
@@ -117,25 +117,25 @@ func TestMake(t *testing.T) {
 	if list, _ := os.ReadDir(filepath.Dir(path)); len(list) != 1 {
 		t.Errorf("there are %v", list)
 	}
-	if _, err := Make(write(t, "short")); err == nil || !strings.Contains(err.Error(), "openssl rand") {
+	if _, err := LoadOrCreate(write(t, "short")); err == nil || !strings.Contains(err.Error(), "openssl rand") {
 		t.Errorf("a short one: %v", err)
 	}
-	if none, err := Make(""); none != nil || err != nil {
+	if none, err := LoadOrCreate(""); none != nil || err != nil {
 		t.Errorf("without a path it is %q, %v", none, err)
 	}
 }
 
 // When several processes start together, one creates the secret and the others read it.
-func TestMakeReplacesNothing(t *testing.T) {
+func TestCreateReplacesNothing(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
-	made, err := Make(path)
+	made, err := LoadOrCreate(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := create(path); err != nil { // as by a process that found no file earlier
 		t.Fatal(err)
 	}
-	if now, err := Make(path); err != nil || string(now) != string(made) {
+	if now, err := LoadOrCreate(path); err != nil || string(now) != string(made) {
 		t.Errorf("%q became %q: %v", made, now, err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Controller stops and starts services by name.
-type Breaker interface {
+type Controller interface {
 	Kill(ctx context.Context, service string) error
 	Stop(ctx context.Context, service string) error // gracefully
 	Start(ctx context.Context, service string) error
@@ -23,13 +23,13 @@ type Breaker interface {
 
 // Audit describes the store to audit.
 type Audit struct {
-	Stack   Breaker
+	Stack   Controller
 	Address string
 	Servers int
 	Service func(number int) string          // returns a server's service name
 	Routers []string                         // service names
-	Say     func(format string, args ...any) // prints progress
-	Limit   time.Duration                    // timeout of each wait
+	Logf    func(format string, args ...any) // prints progress
+	Timeout time.Duration                    // timeout of each wait
 }
 
 // Run returns the state of every replica. It queries their versions, then reads each server in isolation.
@@ -38,7 +38,7 @@ type Audit struct {
 func (a Audit) Run(ctx context.Context, keys map[int][]string, recorder *history.Recorder) (check.Final, error) {
 	final := check.Final{}
 	err := eachDatabase(a.Address, keys, func(client *redis.Client, database int, list []string) error {
-		a.Say("asking after the copies of %d keys of database %d", len(list), database)
+		a.Logf("asking after the copies of %d keys of database %d", len(list), database)
 		return a.queryReplicas(ctx, client, database, list, final)
 	})
 	if err != nil {
@@ -49,7 +49,7 @@ func (a Audit) Run(ctx context.Context, keys map[int][]string, recorder *history
 			return nil, fmt.Errorf("reading server %d alone: %w", s, err)
 		}
 	}
-	a.Say("reading all keys with all servers up")
+	a.Logf("reading all keys with all servers up")
 	return final, Reads(ctx, a.Address, keys, recorder)
 }
 
@@ -136,7 +136,7 @@ func (a Audit) Placement(ctx context.Context, keys map[int][]string) (map[string
 		final := check.Final{}
 		err := a.queryReplicas(ctx, client, database, list, final)
 		for name, k := range final {
-			for _, c := range k.Copies {
+			for _, c := range k.Replicas {
 				placed[name] = append(placed[name], c.Server)
 			}
 		}
@@ -154,8 +154,8 @@ func (a Audit) queryReplicas(ctx context.Context, client *redis.Client, database
 		}
 		k := check.Key{Buffered: why.Buffered}
 		for _, c := range why.Copies {
-			k.Copies = append(k.Copies, check.Copy{
-				Server: c.Server, Known: c.Kind != nil, Owed: c.Owed, Version: orEmpty(c.Version), Kind: orEmpty(c.Kind), Checksum: orEmpty(c.Checksum),
+			k.Replicas = append(k.Replicas, check.Replica{
+				Server: c.Server, Known: c.Kind != nil, HintPending: c.Owed, Version: orEmpty(c.Version), Kind: orEmpty(c.Kind), Checksum: orEmpty(c.Checksum),
 				Fault: "it was never read alone",
 			})
 		}

@@ -24,7 +24,7 @@ import (
 const limit = 30 * time.Second
 
 func TestMain(m *testing.M) {
-	load.Hush()
+	load.SilenceRedisLog()
 	goleak.VerifyTestMain(m, leakcheck.ClosedPool())
 }
 
@@ -67,13 +67,13 @@ func (s *inProcess) Start(_ context.Context, service string) error {
 func (s *inProcess) audit(t *testing.T, recorder *history.Recorder) []check.Finding {
 	t.Helper()
 	final, err := Audit{
-		Stack: s, Address: s.Router().ClientsAddr(), Servers: 3, Limit: limit, Routers: []string{router},
-		Service: func(n int) string { return fmt.Sprintf("server-%d", n) }, Say: t.Logf,
+		Stack: s, Address: s.Router().ClientsAddr(), Servers: 3, Timeout: limit, Routers: []string{router},
+		Service: func(n int) string { return fmt.Sprintf("server-%d", n) }, Logf: t.Logf,
 	}.Run(context.Background(), load.Touched(recorder.Operations()), recorder)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return check.Run(recorder.Operations(), final, check.Options{Copies: 2})
+	return check.Run(recorder.Operations(), final, check.Options{Replicas: 2})
 }
 
 // startLoad runs clients until stop is called.

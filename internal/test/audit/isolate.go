@@ -12,7 +12,7 @@ import (
 
 // readIsolated reads the replicas of one server while all other servers are down.
 func (a Audit) readIsolated(ctx context.Context, server int, keys map[int][]string, final check.Final) error {
-	a.Say("reading what server %d holds while it is alone", server)
+	a.Logf("reading what server %d holds while it is alone", server)
 	if err := a.isolate(ctx, server); err != nil {
 		return err
 	}
@@ -61,13 +61,13 @@ func (a Audit) startAll(ctx context.Context) error {
 	}
 	client := load.Client(a.Address, 0)
 	defer client.Close()
-	return testbed.AllInSync(ctx, client, a.Servers, a.Limit)
+	return testbed.WaitInSync(ctx, client, a.Servers, a.Timeout)
 }
 
 func (a Audit) awaitStates(ctx context.Context, want map[int]string) error {
 	client := load.Client(a.Address, 0)
 	defer client.Close()
-	return testbed.States(ctx, client, want, a.Limit)
+	return testbed.WaitForStates(ctx, client, want, a.Timeout)
 }
 
 // readReplicas reads the keys that have a replica on the server, and stores the values in final.
@@ -91,10 +91,10 @@ func readReplicas(ctx context.Context, client *redis.Client, server, database in
 }
 
 // replicaOn returns the key's replica on a server, or nil.
-func replicaOn(k check.Key, server int) *check.Copy {
-	for i := range k.Copies {
-		if k.Copies[i].Server == server {
-			return &k.Copies[i]
+func replicaOn(k check.Key, server int) *check.Replica {
+	for i := range k.Replicas {
+		if k.Replicas[i].Server == server {
+			return &k.Replicas[i]
 		}
 	}
 	return nil

@@ -80,7 +80,7 @@ func (s *faultRig) printUsage(at time.Duration, label string) {
 			continue
 		}
 		_, resident, _, _ := p.Memory()
-		disk, _ := testbed.Disk(p.Dir)
+		disk, _ := testbed.DiskUsage(p.Dir)
 		fmt.Printf(" %s %d, %d on disk;", p.Name, resident>>20, disk>>20)
 	}
 	fmt.Println()

@@ -99,13 +99,13 @@ func (s *faultRig) close() {
 }
 
 func (s *faultRig) awaitInSync(ctx context.Context) error {
-	return testbed.AllInSync(ctx, s.admin, testbed.Servers, time.Minute)
+	return testbed.WaitInSync(ctx, s.admin, testbed.Servers, time.Minute)
 }
 
 // killServer0 kills server 0, and waits until the router reports it down.
 func (s *faultRig) killServer0(ctx context.Context) error {
 	s.Servers[0].Kill()
-	return testbed.States(ctx, s.admin, map[int]string{0: client.Away}, time.Minute)
+	return testbed.WaitForStates(ctx, s.admin, map[int]string{0: client.Away}, time.Minute)
 }
 
 // plan returns a plan that sends the command once per key. measureLoad turns it into a timed run.

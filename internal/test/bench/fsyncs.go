@@ -21,7 +21,7 @@ func measureFsyncs(ctx context.Context, s *faultRig) error {
 	if err := sleep(ctx, 3*time.Second); err != nil { // settled-through is saved once more
 		return err
 	}
-	before, err := testbed.AskMetrics(ctx, s.Ops)
+	before, err := testbed.ScrapeMetrics(ctx, s.Ops)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func measureFsyncs(ctx context.Context, s *faultRig) error {
 	if err != nil {
 		return err
 	}
-	after, err := testbed.AskMetrics(ctx, s.Ops)
+	after, err := testbed.ScrapeMetrics(ctx, s.Ops)
 	syncs := after[journalSyncs] - before[journalSyncs]
 	fmt.Printf("%.0f syncs of the journal for %d GETs: %.3f for 10,000\n", syncs, reads.Commands, syncs*10_000/float64(reads.Commands))
 	return err

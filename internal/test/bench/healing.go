@@ -63,7 +63,7 @@ func (h *healer) heal(ctx context.Context, name string, wiped bool) error {
 		return err
 	}
 	began := time.Now()
-	if err := h.store.Again(victim, wiped); err != nil {
+	if err := h.store.Restart(victim, wiped); err != nil {
 		return err
 	}
 	if err := h.awaitState(ctx, func(state string) bool { return state != "away" }); err != nil {
@@ -90,7 +90,7 @@ func (h *healer) heal(ctx context.Context, name string, wiped bool) error {
 // awaitState polls until the victim's state satisfies is.
 func (h *healer) awaitState(ctx context.Context, is func(state string) bool) error {
 	for {
-		servers, err := testbed.AskServers(ctx, h.admin)
+		servers, err := testbed.QueryServers(ctx, h.admin)
 		if err != nil {
 			return err
 		}

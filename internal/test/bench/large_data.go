@@ -75,13 +75,13 @@ func restartServers(ctx context.Context, p *targets.Target) error {
 	}
 	began := time.Now()
 	for _, name := range servers {
-		if err := p.Again(name, false); err != nil {
+		if err := p.Restart(name, false); err != nil {
 			return err
 		}
 	}
 	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true})
 	defer client.Close()
-	if err := testbed.AllInSync(ctx, client, len(servers), time.Minute); err != nil {
+	if err := testbed.WaitInSync(ctx, client, len(servers), time.Minute); err != nil {
 		return err
 	}
 	fmt.Printf("%-8s %-14s %10.1f s\n", "start", p.Name, time.Since(began).Seconds())

@@ -136,7 +136,7 @@ func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []st
 	if s.skew != 0 && s.skew <= 1 {
 		return errors.New("the skew must be above 1, or 0")
 	}
-	load.Hush()
+	load.SilenceRedisLog()
 	dir, err := os.MkdirTemp("", "bench-")
 	if err != nil {
 		return err

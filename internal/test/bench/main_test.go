@@ -39,7 +39,7 @@ func TestIdleTime(t *testing.T) {
 }
 
 // TestAllTargetsRun is a smoke test. It is too short to yield meaningful numbers.
-func TestEveryPartyTakesItsTurn(t *testing.T) {
+func TestAllTargetsRun(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")
 	name := filepath.Join(t.TempDir(), "run.json")
 	err := run(t.Context(), []string{"-rows", "*/100/P1", "-rounds", "1", "-seconds", "0.2", "-keys", "1000", "-json", name})
@@ -67,7 +67,7 @@ func TestEveryPartyTakesItsTurn(t *testing.T) {
 }
 
 // TestLargeData is a smoke test.
-func TestMuch(t *testing.T) {
+func TestLargeData(t *testing.T) {
 	if err := run(t.Context(), []string{"much", "-keys", "1000", "-seconds", "0.1", "-reference", "store"}); err != nil {
 		t.Error(err)
 	}

@@ -33,21 +33,21 @@ func measureRouterMemory(ctx context.Context, f *settings, _ []targets.Kind, _ s
 	}
 	client := redis.NewClient(&redis.Options{Addr: s.Clients, DisableIdentity: true})
 	defer client.Close()
-	if err := testbed.AllInSync(ctx, client, testbed.Servers, time.Minute); err != nil {
+	if err := testbed.WaitInSync(ctx, client, testbed.Servers, time.Minute); err != nil {
 		return err
 	}
 	return writeAndConverge(ctx, f, s, client)
 }
 
 func writeAndConverge(ctx context.Context, f *settings, s *testbed.Containers, client *redis.Client) error {
-	born, err := testbed.AskMetrics(ctx, s.Ops)
+	born, err := testbed.ScrapeMetrics(ctx, s.Ops)
 	if err != nil {
 		return err
 	}
 	if err := s.Kill(ctx, "server-0"); err != nil {
 		return err
 	}
-	if err := testbed.States(ctx, client, map[int]string{0: "away"}, time.Minute); err != nil {
+	if err := testbed.WaitForStates(ctx, client, map[int]string{0: "away"}, time.Minute); err != nil {
 		return err
 	}
 	watching, stop := context.WithCancel(ctx)
@@ -67,12 +67,12 @@ func writeAndConverge(ctx context.Context, f *settings, s *testbed.Containers, c
 		return err
 	}
 	back := time.Now()
-	if err := testbed.Converged(ctx, client, back, 30*time.Minute); err != nil {
+	if err := testbed.WaitConverged(ctx, client, back, 30*time.Minute); err != nil {
 		return err
 	}
 	took := time.Since(back)
 	stop()
-	end, err := testbed.AskMetrics(ctx, s.Ops)
+	end, err := testbed.ScrapeMetrics(ctx, s.Ops)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func watchRouterMemory(ctx context.Context, ops string, began time.Time) (peak f
 			return peak
 		case <-tick.C:
 		}
-		m, err := testbed.AskMetrics(ctx, ops)
+		m, err := testbed.ScrapeMetrics(ctx, ops)
 		if err != nil {
 			continue // the router may be busy; the caller detects a restart
 		}

@@ -20,7 +20,7 @@ func (s *faultRig) halfRatePlan(command string) (load.Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	p.Rate = float64(len(full.Waits)) / full.Took.Seconds() / 2
+	p.Rate = float64(len(full.Latencies)) / full.Took.Seconds() / 2
 	_, err = measureLoad("half that rate, before", p, 5*time.Second)
 	return p, err
 }
@@ -47,7 +47,7 @@ func measureReplay(ctx context.Context, s *faultRig) error {
 	if err := s.fill(); err != nil {
 		return err
 	}
-	list, err := testbed.AskServers(ctx, s.admin)
+	list, err := testbed.QueryServers(ctx, s.admin)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, label stri
 			return err
 		}
 		err := testbed.Until(ctx, 20*time.Minute, "server 0 is "+label, func(ctx context.Context) (bool, string) {
-			list, err := testbed.AskServers(ctx, s.admin)
+			list, err := testbed.QueryServers(ctx, s.admin)
 			return err == nil && list[0].State != client.Away && done(list[0]), fmt.Sprint(list, err)
 		})
 		fmt.Printf("%s in %.1f s\n", label, time.Since(began).Seconds())
@@ -94,7 +94,7 @@ func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, label stri
 	if err != nil {
 		return err
 	}
-	if err := testbed.AllInSync(ctx, s.admin, testbed.Servers, 5*time.Minute); err != nil {
+	if err := testbed.WaitInSync(ctx, s.admin, testbed.Servers, 5*time.Minute); err != nil {
 		return err
 	}
 	fmt.Printf("in sync after %.1f s\n", time.Since(began).Seconds())

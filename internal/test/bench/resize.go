@@ -67,7 +67,7 @@ func measureResize(ctx context.Context, s *faultRig) error {
 }
 
 func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error {
-	if err := errors.Join(s.Grow(to.servers), testbed.AllInSync(ctx, s.admin, to.servers, time.Minute)); err != nil {
+	if err := errors.Join(s.Grow(to.servers), testbed.WaitInSync(ctx, s.admin, to.servers, time.Minute)); err != nil {
 		return err
 	}
 	for _, spare := range s.Servers[to.servers:] {
@@ -82,16 +82,16 @@ func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error
 			victim.Kill()
 			s.Servers = s.Servers[:to.killed]
 		}
-		planned, err := testbed.AskResize(ctx, s.admin, to.target)
+		planned, err := testbed.Resize(ctx, s.admin, to.target)
 		if err == nil && !to.lost {
-			err = testbed.Moved(ctx, s.admin, planned.Left/2, time.Hour)
+			err = testbed.WaitRebalanced(ctx, s.admin, planned.Left/2, time.Hour)
 			victim.Kill()
 			err = errors.Join(err, sleep(ctx, time.Second), victim.Start())
 		}
-		if err := errors.Join(err, testbed.Moved(ctx, s.admin, 0, time.Hour)); err != nil {
+		if err := errors.Join(err, testbed.WaitRebalanced(ctx, s.admin, 0, time.Hour)); err != nil {
 			return err
 		}
-		end, err := testbed.AskResize(ctx, s.admin, "")
+		end, err := testbed.Resize(ctx, s.admin, "")
 		fmt.Printf("%d copies have moved in %.1f s, %d had to\n", end.Done, time.Since(began).Seconds(), planned.Left)
 		return err
 	})
@@ -100,7 +100,7 @@ func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error
 // checkHistory stops the store, and checks the history against its disks.
 func (s *faultRig) checkHistory(ctx context.Context, recorder *history.Recorder) error {
 	keys := judged.Touched(recorder.Operations())
-	if err := errors.Join(testbed.Converged(ctx, s.admin, time.Now(), time.Minute), audit.Reads(ctx, s.Direct, keys, recorder), s.Stop()); err != nil {
+	if err := errors.Join(testbed.WaitConverged(ctx, s.admin, time.Now(), time.Minute), audit.Reads(ctx, s.Direct, keys, recorder), s.Stop()); err != nil {
 		return err
 	}
 	final, err := s.Contents(keys)
@@ -108,7 +108,7 @@ func (s *faultRig) checkHistory(ctx context.Context, recorder *history.Recorder)
 		return err
 	}
 	ops := recorder.Operations()
-	if found := check.Run(ops, final, check.Options{Copies: testbed.Copies}); len(found) > 0 {
+	if found := check.Run(ops, final, check.Options{Replicas: testbed.Replicas}); len(found) > 0 {
 		return fmt.Errorf("%d promises are broken, the first: %v", len(found), found[0])
 	}
 	fmt.Printf("%d operations: no write is lost, no read was stale; errors: %v\n", len(ops), recorder.Faults())

@@ -22,7 +22,7 @@ func measureRestarts(ctx context.Context, s *faultRig) error {
 	recorder, ended := history.NewRecorder(), make(chan error, 1)
 	go func() {
 		ended <- load.Run(working, load.Options{
-			Address: s.Direct, Workers: 10, Rate: 30, HotKeys: loadKeys, Databases: 1, MaxValue: s.value, Patient: true,
+			Address: s.Direct, Workers: 10, Rate: 30, HotKeys: loadKeys, Databases: 1, MaxValue: s.value, Retry: true,
 		}, recorder)
 	}()
 	moments := []int64{recorder.Now()}

@@ -55,7 +55,7 @@ func (s *settings) measureSize(ctx context.Context, result *results.Run, kinds [
 		c := &loadedTarget{Target: p}
 		all = append(all, c)
 		if s.away {
-			p.Lose(victim)
+			p.Remove(victim)
 		}
 		if err := s.fill(c, rows[0].value); err != nil {
 			return fmt.Errorf("filling %s: %w", k.Name, err)

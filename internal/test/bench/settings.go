@@ -102,7 +102,7 @@ func (s *settings) kinds(dir string) (kinds []targets.Kind, err error) {
 		}
 		s.store = testbed.Binaries{Router: cmp.Or(s.store.Router, built.Router), Server: cmp.Or(s.store.Server, built.Server)}
 	}
-	all := []targets.Kind{targets.Control(), targets.Redis(), targets.RedisReplica(), targets.Trio(s.store)}
+	all := []targets.Kind{targets.Control(), targets.Redis(), targets.RedisReplica(), targets.ThreeRouters(s.store)}
 	for _, b := range append([]build{{"store", s.store}}, s.also...) {
 		all = append(all, targets.Store(b.name, b.Binaries),
 			targets.Store(b.name+"-relaxed", b.Binaries, "--durability", "none", "--read", "one"))

@@ -18,7 +18,7 @@ import (
 
 // keysNotOnServer0 returns the keys that have no replica on server 0.
 func keysNotOnServer0() (keys []int) {
-	geometry := placement.New(testbed.Servers, testbed.Copies-1, 16)
+	geometry := placement.New(testbed.Servers, testbed.Replicas-1, 16)
 	for n := range loadKeys {
 		if p := kv.HashKey(0, []byte(load.Key(n))).Partition(); geometry.Copy(p, 0) < 0 {
 			keys = append(keys, n)

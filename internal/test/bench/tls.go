@@ -30,7 +30,7 @@ func tlsFlags(s *settings) *flag.FlagSet {
 // measureTLS compares GET throughput of redis and store over TLS. It uses redis-benchmark, because package
 // load has no TLS.
 func measureTLS(ctx context.Context, s *settings, _ []targets.Kind, dir string) (err error) {
-	if _, err := certs.Make(dir, []string{"127.0.0.1"}); err != nil {
+	if _, err := certs.Generate(dir, []string{"127.0.0.1"}); err != nil {
 		return err
 	}
 	var redis, store tlsTarget

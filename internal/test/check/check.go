@@ -12,7 +12,7 @@ import (
 // Options configures Run.
 type Options struct {
 	// Replicas is the replication factor.
-	Copies int
+	Replicas int
 	// Timeout bounds the linearizability check of one key. Exceeding it fails the run. The default is 20 s.
 	Timeout time.Duration
 }
@@ -47,8 +47,8 @@ func (r *register) check(final Final, o Options) []Finding {
 	found := r.checkNoLoss(state)
 	found = append(found, r.checkNoGhost(state)...)
 	found = append(found, r.checkLinearizable(o.Timeout)...)
-	if len(state.Copies) > 0 {
-		found = append(found, checkConvergence(r.key, state, o.Copies)...)
+	if len(state.Replicas) > 0 {
+		found = append(found, checkConvergence(r.key, state, o.Replicas)...)
 	}
 	return found
 }

@@ -34,7 +34,7 @@ func finalWith(values ...string) Final {
 		if v == "" {
 			kind = "tombstone"
 		}
-		k.Copies = append(k.Copies, Copy{Server: s, Known: true, Kind: kind, Version: "1.0.1", Checksum: v, Value: v})
+		k.Replicas = append(k.Replicas, Replica{Server: s, Known: true, Kind: kind, Version: "1.0.1", Checksum: v, Value: v})
 	}
 	return Final{"k": k}
 }
@@ -72,7 +72,7 @@ func TestRules(t *testing.T) {
 		{"an unknown write happens late", ops(write("u", 1, 2, unknown), read("", 3, 4), read("u", 5, 6)), finalWith("u", "u"), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			found := Run(c.history, c.final, Options{Copies: 2})
+			found := Run(c.history, c.final, Options{Replicas: 2})
 			if len(found) != len(c.want) {
 				t.Fatalf("found %v, want %v", found, c.want)
 			}
@@ -88,20 +88,20 @@ func TestRules(t *testing.T) {
 func TestConv(t *testing.T) {
 	for name, spoil := range map[string]func(*Key){
 		"buffered":     func(k *Key) { k.Buffered = true },
-		"owed":         func(k *Key) { k.Copies[1].Owed = true },
-		"not known":    func(k *Key) { k.Copies[0].Known = false },
-		"version":      func(k *Key) { k.Copies[0].Version = "2.0.1" },
-		"checksum":     func(k *Key) { k.Copies[0].Checksum = "f" },
-		"kind":         func(k *Key) { k.Copies[1].Kind = "tombstone" },
-		"unreadable":   func(k *Key) { k.Copies[1].Fault = "ROTTEN" },
-		"copy missing": func(k *Key) { k.Copies = k.Copies[:1] },
-		"same server":  func(k *Key) { k.Copies[1].Server = 0 },
+		"owed":         func(k *Key) { k.Replicas[1].HintPending = true },
+		"not known":    func(k *Key) { k.Replicas[0].Known = false },
+		"version":      func(k *Key) { k.Replicas[0].Version = "2.0.1" },
+		"checksum":     func(k *Key) { k.Replicas[0].Checksum = "f" },
+		"kind":         func(k *Key) { k.Replicas[1].Kind = "tombstone" },
+		"unreadable":   func(k *Key) { k.Replicas[1].Fault = "ROTTEN" },
+		"copy missing": func(k *Key) { k.Replicas = k.Replicas[:1] },
+		"same server":  func(k *Key) { k.Replicas[1].Server = 0 },
 	} {
 		final := finalWith("a", "a")
 		k := final["k"]
 		spoil(&k)
 		final["k"] = k
-		found := Run(ops(write("a", 1, 2, ok)), final, Options{Copies: 2})
+		found := Run(ops(write("a", 1, 2, ok)), final, Options{Replicas: 2})
 		if len(found) != 1 || found[0].Rule != Conv || found[0].Key != "k" {
 			t.Errorf("%s: found %v", name, found)
 		}

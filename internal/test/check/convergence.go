@@ -15,16 +15,16 @@ func divergence(final Key, copies int) string {
 	if final.Buffered {
 		return "is still in the buffer"
 	}
-	if len(final.Copies) != copies {
-		return fmt.Sprintf("has %d copies instead of %d", len(final.Copies), copies)
+	if len(final.Replicas) != copies {
+		return fmt.Sprintf("has %d copies instead of %d", len(final.Replicas), copies)
 	}
-	for _, c := range final.Copies {
+	for _, c := range final.Replicas {
 		if reason := replicaProblem(c); reason != "" {
 			return fmt.Sprintf("server %d %s", c.Server, reason)
 		}
 	}
-	first := final.Copies[0]
-	for _, c := range final.Copies[1:] {
+	first := final.Replicas[0]
+	for _, c := range final.Replicas[1:] {
 		if c.Server == first.Server {
 			return fmt.Sprintf("server %d is named twice", c.Server)
 		}
@@ -36,13 +36,13 @@ func divergence(final Key, copies int) string {
 }
 
 // replicaProblem describes a defect of a single replica, or returns "".
-func replicaProblem(c Copy) string {
+func replicaProblem(c Replica) string {
 	switch {
 	case c.Fault != "":
 		return "could not be read: " + c.Fault
 	case !c.Known:
 		return "did not answer for its version"
-	case c.Owed:
+	case c.HintPending:
 		return "is still owed it"
 	case (c.Kind == "live") != (c.Value != ""):
 		return fmt.Sprintf("says that it holds a record that is %s, and was read as %s", c.Kind, formatValue(c.Value))
@@ -50,6 +50,6 @@ func replicaProblem(c Copy) string {
 	return ""
 }
 
-func (c Copy) show() string {
+func (c Replica) show() string {
 	return fmt.Sprintf("%s (%s, version %s, checksum %s)", formatValue(c.Value), c.Kind, c.Version, c.Checksum)
 }

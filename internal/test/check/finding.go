@@ -10,13 +10,13 @@ type Rule string
 
 // The rules. Undecided means that the FRESH check timed out, which also fails the run.
 const (
-	NoLoss    Rule = "NOLOSS"
-	Fresh     Rule = "FRESH"
-	NoGhost   Rule = "NOGHOST"
-	Conv      Rule = "CONV"
-	Live      Rule = "LIVE"
-	Moment    Rule = "MOMENT" // a backup is a point-in-time snapshot of all keys
-	Undecided Rule = "UNDECIDED"
+	NoLoss      Rule = "NOLOSS"
+	Fresh       Rule = "FRESH"
+	NoGhost     Rule = "NOGHOST"
+	Conv        Rule = "CONV"
+	Live        Rule = "LIVE"
+	PointInTime Rule = "MOMENT" // a backup is a point-in-time snapshot of all keys
+	Undecided   Rule = "UNDECIDED"
 )
 
 // Finding is one violation of a rule.

@@ -53,7 +53,7 @@ func TestLive(t *testing.T) {
 			Outages: c.outages, Stalls: c.stalls, Bound: 100 * time.Millisecond,
 			Placement: map[string][]int{"on-01": {0, 1}, "on-12": {1, 2}},
 		}
-		classes, found := l.Judge(ops(c.op, timedRead("not placed", 5000)))
+		classes, found := l.Check(ops(c.op, timedRead("not placed", 5000)))
 		if len(classes) != 1 || classes[0].Name != c.class || len(found) != c.want {
 			t.Errorf("%s: %v, %v", c.name, classes, found)
 		}
@@ -77,7 +77,7 @@ func TestClassesAndWorstWrites(t *testing.T) {
 	later.Invoke, later.Return = 1900*ms, 2900*ms
 	all = append(all, slow, later)
 	l := Liveness{Outages: outage(2), Bound: time.Minute, Placement: map[string][]int{"on-01": {0, 1}, "on-12": {1, 2}}}
-	classes, _ := l.Judge(all)
+	classes, _ := l.Check(all)
 	if len(classes) != 2 || classes[0] != (Class{Healthy, 201, 1, 101, 199, 200}) || classes[1].Name != Degraded || classes[1].Max != 1000 {
 		t.Errorf("%+v", classes)
 	}

@@ -51,7 +51,7 @@ var classes = []string{Calm, Healthy, Degraded, Gone, Routerless}
 
 // Check classifies the operations. It reports those that failed or exceeded the bound although all servers
 // of their key were healthy.
-func (l Liveness) Judge(ops []history.Operation) ([]Class, []Finding) {
+func (l Liveness) Check(ops []history.Operation) ([]Class, []Finding) {
 	sorted := map[string]*sample{}
 	for _, name := range classes {
 		sorted[name] = &sample{}

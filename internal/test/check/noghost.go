@@ -11,7 +11,7 @@ func (r *register) checkNoGhost(final Key) []Finding {
 				fmt.Sprintf("a read at %s was answered %s, %s", formatTime(read.Return), formatValue(read.Value), why)})
 		}
 	}
-	for _, c := range final.Copies {
+	for _, c := range final.Replicas {
 		if why := r.describeGhost(c.Value); why != "" {
 			findings = append(findings, Finding{NoGhost, r.key,
 				fmt.Sprintf("server %d holds %s, %s", c.Server, formatValue(c.Value), why)})

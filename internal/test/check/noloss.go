@@ -14,7 +14,7 @@ func (r *register) checkNoLoss(final Key) []Finding {
 		return nil
 	}
 	var findings []Finding
-	for _, c := range final.Copies {
+	for _, c := range final.Replicas {
 		if r.latestWriteTime(c.Value) >= newest.Invoke {
 			continue
 		}
@@ -22,7 +22,7 @@ func (r *register) checkNoLoss(final Key) []Finding {
 			"server %d holds %s, older than the acknowledged %s of %s at %s",
 			c.Server, formatValue(c.Value), newest.Kind, formatValue(newest.Value), formatTime(newest.Invoke))})
 	}
-	if len(final.Copies) == 0 {
+	if len(final.Replicas) == 0 {
 		findings = append(findings, Finding{NoLoss, r.key, "an acknowledged key has no copy in the final state"})
 	}
 	return findings

@@ -13,7 +13,7 @@ const seeds = 20
 func TestSoundStorePasses(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{}).run(seed)
-		if found := Run(ops, final, Options{Copies: 2}); len(found) != 0 {
+		if found := Run(ops, final, Options{Replicas: 2}); len(found) != 0 {
 			t.Fatalf("seed %d: a sound store is blamed: %v", seed, found)
 		}
 	}
@@ -22,7 +22,7 @@ func TestSoundStorePasses(t *testing.T) {
 func TestEarlyCorrectionOff(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{earlyOff: true, lateOff: true}).run(seed)
-		found := Run(ops, final, Options{Copies: 2})
+		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "older than the acknowledged")
 		requireFinding(t, seed, found, Conv, "is still owed it")
 	}
@@ -31,7 +31,7 @@ func TestEarlyCorrectionOff(t *testing.T) {
 func TestBufferDropped(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{bufferDropped: true}).run(seed)
-		found := Run(ops, final, Options{Copies: 2})
+		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "holds nothing")
 		requireFinding(t, seed, found, Fresh, "is not a linearizable register")
 	}
@@ -46,7 +46,7 @@ func TestBufferDroppedAtTheEnd(t *testing.T) {
 	for s := range 3 {
 		toy.start(s)
 	}
-	found := Run(ops(op), toy.final([]string{"key-1"}), Options{Copies: 2})
+	found := Run(ops(op), toy.final([]string{"key-1"}), Options{Replicas: 2})
 	requireFinding(t, 0, found, NoLoss, "holds nothing")
 	if Keys(found, Conv) != 0 {
 		t.Fatalf("two copies that agree on nothing are reported as different: %v", found)
@@ -56,7 +56,7 @@ func TestBufferDroppedAtTheEnd(t *testing.T) {
 func TestLateCorrectionOff(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, lost := newToy(planted{lateOff: true}).run(seed)
-		found := Run(ops, final, Options{Copies: 2})
+		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "holds nothing")
 		requireFinding(t, seed, found, Conv, "holds nothing")
 		for _, f := range found {
@@ -78,7 +78,7 @@ func TestHeadOfLine(t *testing.T) {
 				c := copiesOf(op.Key)
 				l.Placement[op.Key] = c[:]
 			}
-			classes, found := l.Judge(ops)
+			classes, found := l.Check(ops)
 			if broken {
 				requireFinding(t, seed, found, Live, "whose servers were all well")
 			} else if len(found) > 0 || classes[1].Name != Healthy {

@@ -138,8 +138,8 @@ func (t *toy) final(keys []string) Final {
 			if r.value == "" {
 				kind = "none"
 			}
-			k.Copies = append(k.Copies, Copy{
-				Server: s, Known: true, Owed: t.hints[s][key], Kind: kind,
+			k.Replicas = append(k.Replicas, Replica{
+				Server: s, Known: true, HintPending: t.hints[s][key], Kind: kind,
 				Version: fmt.Sprint(r.version), Checksum: r.value, Value: r.value,
 			})
 		}

@@ -80,7 +80,7 @@ func (r reply) words(prefix string) string {
 	return strings.Join(all, " ")
 }
 
-// about formats the fields of command.About.
+// about formats the fields of command.Metadata.
 func about(info []reply, docs reply) string {
 	var specs []string
 	notes := ""

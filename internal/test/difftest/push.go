@@ -95,7 +95,7 @@ var conversations = map[string]string{
 
 // RunPushes runs the conversations on the store and on a real redis-server. After every line, each client
 // must have received the same replies and push messages. Both are flushed.
-func RunTold(t *testing.T, addr string) {
+func RunPushes(t *testing.T, addr string) {
 	theirs := StartRedis(t)
 	for name, script := range conversations {
 		t.Run(name, func(t *testing.T) {
@@ -113,7 +113,7 @@ func RunTold(t *testing.T, addr string) {
 }
 
 // RunRandomPushes is like RunPushes, with generated conversations that mix pub/sub and other commands.
-func RunTalks(t *testing.T, addr string, talks, length int) {
+func RunRandomPushes(t *testing.T, addr string, talks, length int) {
 	theirs := StartRedis(t)
 	for seed := range talks {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {

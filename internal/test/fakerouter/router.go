@@ -54,14 +54,14 @@ func (r *Router) Addr() string { return r.listener.Addr().String() }
 
 // SetReply sets the reply to a command line, such as "GET k" or "DS SERVERS". A func() any is called for
 // each reply on the connection's goroutine, and may block. Hangup closes the connection instead.
-func (r *Router) Answer(line string, reply any) {
+func (r *Router) SetReply(line string, reply any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.scripts[line] = reply
 }
 
 // SetReplyToAll sets the reply to every command, including the handshake. nil restores the default.
-func (r *Router) AnswerAll(reply any) {
+func (r *Router) SetReplyToAll(reply any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.always = reply

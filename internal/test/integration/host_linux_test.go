@@ -17,7 +17,7 @@ func TestLogReaderGone(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		left := []*testbed.Program{s.Router, s.Servers[0]}
 		for _, p := range left {
-			p.Unread()
+			p.CloseLogPipe()
 			must(s.T, p.Signal(syscall.SIGHUP))
 		}
 		s.Servers[1].Kill()

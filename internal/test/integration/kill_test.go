@@ -36,7 +36,7 @@ func TestAllServersKilledAtOnce(t *testing.T) {
 func (s *scenario) awaitJournal(what string, f func(client.Convergence) bool) {
 	s.Helper()
 	s.until("the journal holds: "+what, func(ctx context.Context) (bool, string) {
-		c, err := testbed.AskConverged(ctx, s.client)
+		c, err := testbed.QueryConverged(ctx, s.client)
 		if err != nil {
 			return false, err.Error()
 		}

@@ -135,7 +135,7 @@ func (s *scenario) damageValues(dir string) (count int) {
 	}
 	var places []place
 	for key := 0; key < bulkKeys; key += 10 {
-		if file, at := volume.Where(bulkDB, []byte(bulkKey(key))); file != "" {
+		if file, at := volume.Locate(bulkDB, []byte(bulkKey(key))); file != "" {
 			places = append(places, place{file, at})
 		}
 	}

@@ -100,7 +100,7 @@ func TestLeaderFrozen(t *testing.T) {
 				return next != nil && next != p, "none does"
 			})
 			s.awaitProgress()
-			mark := p.Mark()
+			mark := p.LogPosition()
 			must(s.T, p.Signal(syscall.SIGCONT))
 			s.awaitLogAfter(p, mark, "this router follows")
 			s.awaitProgress()
@@ -114,11 +114,11 @@ func TestLeaderCutOff(t *testing.T) {
 	runGroupScenario(t, func(s *scenario) {
 		forEachPartition(func(sent, received bool) {
 			p := s.leader()
-			mark := p.Mark()
-			s.CutOff(p, sent, received)
+			mark := p.LogPosition()
+			s.PartitionFromRouters(p, sent, received)
 			s.awaitLogAfter(p, mark, "this router leads no more")
 			s.awaitProgress()
-			s.CutOff(p, false, false)
+			s.PartitionFromRouters(p, false, false)
 			s.awaitLogAfter(p, mark, "this router follows")
 			s.awaitProgress()
 		})
@@ -130,10 +130,10 @@ func TestLeaderWithoutServers(t *testing.T) {
 	runGroupScenario(t, func(s *scenario) {
 		must(s.T, s.client.Set(s.ctx, "settled", "before", 0).Err())
 		// so that only the servers have the key
-		must(s.T, testbed.Converged(s.ctx, s.client, time.Now(), convergeTimeout))
+		must(s.T, testbed.WaitConverged(s.ctx, s.client, time.Now(), convergeTimeout))
 		forEachPartition(func(sent, received bool) {
 			p := s.leader()
-			s.LeaveServers(p, sent, received)
+			s.PartitionFromServers(p, sent, received)
 			began := time.Now()
 			s.until("another router leads, and reads", func(ctx context.Context) (bool, string) {
 				next := s.Leader()
@@ -144,7 +144,7 @@ func TestLeaderWithoutServers(t *testing.T) {
 			if s.Logf("values were not read for %v", gap); gap > maxGap {
 				s.Errorf("nothing was read for %v", gap)
 			}
-			s.LeaveServers(p, false, false)
+			s.PartitionFromServers(p, false, false)
 			s.awaitProgress()
 		})
 	})
@@ -160,7 +160,7 @@ func TestRollingRestart(t *testing.T) {
 	defer s.dumpLogs()
 	s.awaitInSync()
 	ctx, cancel := context.WithCancel(s.ctx)
-	o := load.Options{Address: s.Clients(), Seed: 1, Workers: 8, Rate: 40, HotKeys: 20, Databases: 2, MaxValue: 1024, Patient: true}
+	o := load.Options{Address: s.Clients(), Seed: 1, Workers: 8, Rate: 40, HotKeys: 20, Databases: 2, MaxValue: 1024, Retry: true}
 	ended := make(chan error, 1)
 	go func() { ended <- load.Run(ctx, o, s.recorder) }()
 	python := s.startPythonCounters()

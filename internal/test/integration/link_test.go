@@ -30,7 +30,7 @@ func TestOneWayLoss(t *testing.T) {
 		s.awaitState(0, "away")
 		s.awaitProgress()
 		s.healLinks(0)
-		mark := s.Servers[1].Mark()
+		mark := s.Servers[1].LogPosition()
 		s.Links[1].Down(faultproxy.Rules{Drop: true}) // drops traffic to the server
 		s.awaitLogAfter(s.Servers[1], mark, "session ended")
 		s.awaitProgress()
@@ -135,9 +135,9 @@ func TestResetMidReply(t *testing.T) {
 
 func TestResetOfClients(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		s.awaitReconnects(s.Front, 30, func() { s.Front.Down(faultproxy.Rules{ResetAfter: 2000}) })
-		s.awaitReconnects(s.Front, 30, func() { s.Front.Up(faultproxy.Rules{ResetAfter: 2000}) })
-		s.Front.Heal()
+		s.awaitReconnects(s.ClientProxy, 30, func() { s.ClientProxy.Down(faultproxy.Rules{ResetAfter: 2000}) })
+		s.awaitReconnects(s.ClientProxy, 30, func() { s.ClientProxy.Up(faultproxy.Rules{ResetAfter: 2000}) })
+		s.ClientProxy.Heal()
 		s.awaitProgress()
 	})
 }

@@ -38,7 +38,7 @@ func TestAllServersPaused(t *testing.T) {
 
 func TestRouterPaused(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		mark := s.Servers[0].Mark()
+		mark := s.Servers[0].LogPosition()
 		must(s.T, s.Router.Signal(syscall.SIGSTOP))
 		s.awaitLogAfter(s.Servers[0], mark, "session ended") // the server has timed out
 		must(s.T, s.Router.Signal(syscall.SIGCONT))

@@ -16,13 +16,13 @@ func (s *scenario) resize(to string, inject func()) {
 	s.Helper()
 	var moves int64
 	s.until("the router takes the wish for "+to, func(ctx context.Context) (bool, string) {
-		size, err := testbed.AskResize(ctx, s.client, to)
+		size, err := testbed.Resize(ctx, s.client, to)
 		moves = size.Left
 		return err == nil, fmt.Sprint(err)
 	})
-	must(s.T, testbed.Moved(s.ctx, s.client, moves-moves/10, waitTimeout))
+	must(s.T, testbed.WaitRebalanced(s.ctx, s.client, moves-moves/10, waitTimeout))
 	inject()
-	must(s.T, testbed.Moved(s.ctx, s.client, 0, 2*waitTimeout))
+	must(s.T, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 	s.awaitProgress()
 }
 

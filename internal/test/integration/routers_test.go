@@ -74,7 +74,7 @@ func TestTwoVolumesAreWiped(t *testing.T) {
 	runOn(t, startGroup(t), func(s *scenario) {
 		s.stopLoad()
 		s.until("nothing is owed", func(ctx context.Context) (bool, string) { // pending hints could be lost
-			c, err := testbed.AskConverged(ctx, s.client)
+			c, err := testbed.QueryConverged(ctx, s.client)
 			return c.Converged, fmt.Sprint(c, err)
 		})
 		for n, p := range s.Routers {

@@ -39,7 +39,7 @@ func TestSampleOfThreeRouters(t *testing.T) {
 		dir := t.TempDir()
 		runTar(t, "-xJf", file, "-C", dir)
 		s := startSampleStore(t, binaries, dir)
-		must(t, testbed.Converged(s.ctx, s.client, time.Now(), waitTimeout))
+		must(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
 		for i := range sampleKeys {
 			want := fmt.Sprint("value ", i)
 			if i == 0 {
@@ -73,7 +73,7 @@ func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	t.Cleanup(func() { s.dumpLogs(); s.client.Close(); store.Close() })
 	must(t, store.Start(s.ctx))
 	must(t, store.Grow(4))
-	must(t, testbed.AllInSync(s.ctx, s.client, 4, waitTimeout))
+	must(t, testbed.WaitInSync(s.ctx, s.client, 4, waitTimeout))
 	return s
 }
 
@@ -87,7 +87,7 @@ func writeGroupSample(t *testing.T, file string) {
 	for i := range sampleKeys {
 		if i == sampleKeys/2 {
 			do("DS", "RESIZE", 4)
-			must(t, testbed.Moved(s.ctx, s.client, 0, 2*waitTimeout))
+			must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 			must(t, s.Servers[1].Stop())
 			do("CONFIG", "SET", "timeout", 86400)
 			do("ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read")

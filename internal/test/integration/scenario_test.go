@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 	// Scenarios mostly wait, so run more of them than there are cores.
 	_ = flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0)))
-	load.Hush()
+	load.SilenceRedisLog()
 	os.Exit(run(m))
 }
 
@@ -183,13 +183,13 @@ func (s *scenario) awaitInSync() {
 	for _, p := range s.Servers {
 		s.awaitLog(p, "session stands")
 	}
-	must(s.T, testbed.AllInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+	must(s.T, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 }
 
 // awaitState waits until the router reports the server in the given state.
 func (s *scenario) awaitState(server int, state string) {
 	s.Helper()
-	must(s.T, testbed.States(s.ctx, s.client, map[int]string{server: state}, waitTimeout))
+	must(s.T, testbed.WaitForStates(s.ctx, s.client, map[int]string{server: state}, waitTimeout))
 }
 
 // awaitLog waits until the current incarnation of a process has logged text.
@@ -197,7 +197,7 @@ func (s *scenario) awaitLog(p *testbed.Program, text string) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, waitTimeout)
 	defer cancel()
-	_, err := p.Says(ctx, text)
+	_, err := p.WaitForLog(ctx, text)
 	must(s.T, err)
 }
 
@@ -215,7 +215,7 @@ func (s *scenario) verify() {
 	s.Helper()
 	s.stopLoad()
 	began := time.Now()
-	must(s.T, testbed.Converged(s.ctx, s.client, began, convergeTimeout))
+	must(s.T, testbed.WaitConverged(s.ctx, s.client, began, convergeTimeout))
 	converged := time.Since(began)
 	keys := load.Touched(s.recorder.Operations())
 	// ignores the per-attempt timeout, since there may be many keys
@@ -230,7 +230,7 @@ func (s *scenario) verify() {
 	final, err := s.Contents(keys)
 	must(s.T, err)
 	ops := s.recorder.Operations()
-	for i, f := range check.Run(ops, final, check.Options{Copies: testbed.Copies}) {
+	for i, f := range check.Run(ops, final, check.Options{Replicas: testbed.Replicas}) {
 		if i == 10 {
 			break
 		}
@@ -259,7 +259,7 @@ func (s *scenario) awaitLogAfter(p *testbed.Program, mark int, text string) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, waitTimeout)
 	defer cancel()
-	_, err := p.SaysAfter(ctx, mark, text)
+	_, err := p.WaitForLogAfter(ctx, mark, text)
 	must(s.T, err)
 }
 
@@ -267,7 +267,7 @@ func (s *scenario) awaitLogAfter(p *testbed.Program, mark int, text string) {
 func (s *scenario) awaitExit(p *testbed.Program) {
 	s.Helper()
 	select {
-	case <-p.Ended():
+	case <-p.Exited():
 	case <-time.After(waitTimeout):
 		s.Fatalf("%s goes on", p.Name)
 	}

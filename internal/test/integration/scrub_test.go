@@ -170,9 +170,9 @@ func TestDroppedCopyWasTheIntactOne(t *testing.T) {
 		t.Fatal("the files of server 1 have no value")
 	}
 	s.restartServers()
-	_, err := testbed.AskResize(s.ctx, s.client, "3 DUPLICATION 0")
+	_, err := testbed.Resize(s.ctx, s.client, "3 DUPLICATION 0")
 	must(t, err)
-	must(t, testbed.Moved(s.ctx, s.client, 0, 2*waitTimeout))
+	must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 	s.awaitLog(s.Router, "server holds a damaged record")
 	s.restartServers()
 	s.checkColdValues()

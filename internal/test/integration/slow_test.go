@@ -50,7 +50,7 @@ func (s *scenario) checkLatency(median, before time.Duration) {
 func (s *scenario) latencyAvoiding(server int) (median time.Duration) {
 	s.Helper()
 	var took []time.Duration
-	g := placement.New(testbed.Servers, testbed.Copies-1, placement.MaxDatabases)
+	g := placement.New(testbed.Servers, testbed.Replicas-1, placement.MaxDatabases)
 	for i := 0; len(took) < 200; i++ {
 		key := fmt.Sprintf("quick-%d", i)
 		if g.Copy(kv.HashKey(0, []byte(key)).Partition(), placement.Server(server)) >= 0 {

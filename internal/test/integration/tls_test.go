@@ -26,9 +26,9 @@ import (
 func TestTLS(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
-	_, err := certs.Make(dir, []string{"localhost", "127.0.0.1"})
+	_, err := certs.Generate(dir, []string{"localhost", "127.0.0.1"})
 	must(t, err)
-	_, err = certs.Make(other, []string{"localhost"})
+	_, err = certs.Generate(other, []string{"localhost"})
 	must(t, err)
 	s, err := testbed.NewProcesses(binaries, dir, "--tls-port", "127.0.0.1:0",
 		"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile))
@@ -40,8 +40,8 @@ func TestTLS(t *testing.T) {
 	must(t, s.Start(t.Context()))
 	plain := redis.NewClient(&redis.Options{Addr: s.Clients()})
 	defer plain.Close()
-	must(t, testbed.Converged(t.Context(), plain, time.Now(), convergeTimeout))
-	line, err := s.Router.Says(t.Context(), "router serves")
+	must(t, testbed.WaitConverged(t.Context(), plain, time.Now(), convergeTimeout))
+	line, err := s.Router.WaitForLog(t.Context(), "router serves")
 	must(t, err)
 	var at struct{ TLS string }
 	must(t, json.Unmarshal([]byte(line), &at))
@@ -70,7 +70,7 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
-	_, err := certs.Make(dir, []string{"127.0.0.1"})
+	_, err := certs.Generate(dir, []string{"127.0.0.1"})
 	must(t, err)
 	s, err := testbed.NewGroup(binaries, dir, append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))...)
 	must(t, err)
@@ -142,7 +142,7 @@ func checkCertificateReload(t *testing.T, address, dir string, config *tls.Confi
 	file := filepath.Join(dir, certs.CertFile)
 	before, err := os.ReadFile(file)
 	must(t, err)
-	_, err = certs.Make(dir, []string{"renewed", "127.0.0.1"})
+	_, err = certs.Generate(dir, []string{"renewed", "127.0.0.1"})
 	must(t, err)
 	if now, _ := os.ReadFile(file); string(now) == string(before) {
 		t.Error("it is no new one")

@@ -16,7 +16,7 @@ import (
 
 // WriteFiles stores each file of a directory under its relative path, spreading the writes evenly over a
 // duration. Every write must be acknowledged.
-func Files(ctx context.Context, o Options, folder string, over time.Duration, recorder *history.Recorder) error {
+func WriteFiles(ctx context.Context, o Options, folder string, over time.Duration, recorder *history.Recorder) error {
 	var names []string
 	err := filepath.WalkDir(folder, func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {

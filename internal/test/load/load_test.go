@@ -91,7 +91,7 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-func TestNobodyListens(t *testing.T) {
+func TestConnectionRefused(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestNobodyListens(t *testing.T) {
 	}
 }
 
-func TestAnAbsentKeyIsAnAnswer(t *testing.T) {
+func TestAbsentKeyIsSuccess(t *testing.T) {
 	if outcome, _ := classify(redis.Nil); outcome != history.OK {
 		t.Fatal(outcome)
 	}
@@ -155,11 +155,11 @@ func TestRunRecordsUniqueValues(t *testing.T) {
 
 func TestFill(t *testing.T) {
 	recorder := history.NewRecorder()
-	o := Options{Address: startStubServer(t, "+PONG\r\n", "+OK\r\n"), Kept: 3, Databases: 1, MaxValue: 9, Prefix: "p-"}
+	o := Options{Address: startStubServer(t, "+PONG\r\n", "+OK\r\n"), ReadOnly: 3, Databases: 1, MaxValue: 9, Prefix: "p-"}
 	if err := Fill(o, recorder); err != nil {
 		t.Fatal(err)
 	}
-	if got := Touched(recorder.Operations()); !reflect.DeepEqual(got, o.KeptKeys()) || len(got[0]) != 3 || got[0][0] != "p-kept-0" {
+	if got := Touched(recorder.Operations()); !reflect.DeepEqual(got, o.ReadOnlyKeys()) || len(got[0]) != 3 || got[0][0] != "p-kept-0" {
 		t.Fatal(got)
 	}
 	o.Address = startStubServer(t, "+PONG\r\n", "-NOSERVER nobody\r\n")

@@ -8,7 +8,7 @@ import (
 
 // SilenceRedisLog disables the go-redis logger for the whole process. It would report every failed dial,
 // and these runs stop routers on purpose.
-func Hush() { redis.SetLogger(silence{}) }
+func SilenceRedisLog() { redis.SetLogger(silence{}) }
 
 type silence struct{}
 

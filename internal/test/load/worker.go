@@ -23,15 +23,15 @@ type Options struct {
 	Databases int
 	MaxValue  int    // bytes
 	Prefix    string // key prefix, which separates runs on the same store
-	Kept      int    // keys per database that only Fill writes
-	Patient   bool   // clients retry, as go-redis does by default
+	ReadOnly  int    // keys per database that only Fill writes
+	Retry     bool   // clients retry, as go-redis does by default
 }
 
 // ReadOnlyKeys returns the keys that only Fill writes, by database.
-func (o Options) KeptKeys() map[int][]string {
+func (o Options) ReadOnlyKeys() map[int][]string {
 	keys := map[int][]string{}
 	for database := range o.Databases {
-		for n := range o.Kept {
+		for n := range o.ReadOnly {
 			keys[database] = append(keys[database], o.readOnlyKey(n))
 		}
 	}
@@ -73,7 +73,7 @@ func Fill(o Options, recorder *history.Recorder) error {
 	for database := range o.Databases {
 		w := newWorker(o, recorder, database, database)
 		defer w.client.Close()
-		for n := range o.Kept {
+		for n := range o.ReadOnly {
 			w.count++
 			w.write(o.readOnlyKey(n))
 		}
@@ -91,7 +91,7 @@ func newWorker(o Options, recorder *history.Recorder, name, database int) *worke
 		o: o, database: database, log: recorder.Log(), clock: recorder,
 		rng: rand.New(rand.NewPCG(o.Seed, uint64(name))), name: name,
 	}
-	if o.Patient {
+	if o.Retry {
 		w.client = redis.NewClient(&redis.Options{Addr: o.Address, DB: database, Dialer: dialAny})
 	} else {
 		w.client = Client(o.Address, database)
@@ -140,8 +140,8 @@ func (w *worker) step() {
 		w.remove(w.hot())
 	case n < 70 && len(w.once) > 0:
 		w.read(w.once[w.rng.IntN(len(w.once))])
-	case n < 75 && w.o.Kept > 0:
-		w.read(w.o.readOnlyKey(w.rng.IntN(w.o.Kept)))
+	case n < 75 && w.o.ReadOnly > 0:
+		w.read(w.o.readOnlyKey(w.rng.IntN(w.o.ReadOnly)))
 	default:
 		w.read(w.hot())
 	}

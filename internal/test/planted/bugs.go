@@ -5,7 +5,7 @@ type Bug string
 
 // Info describes a planted bug and the rule that it violates. Assertion, unless 0, is the run-time
 // assertion that must catch it, as numbered in internal/coord/step/invariant.go.
-type About struct {
+type Info struct {
 	Bug       Bug
 	Rule      Rule
 	Text      string
@@ -16,7 +16,7 @@ type About struct {
 const Assertions = 10
 
 // Bugs lists the bugs that the campaign must catch, in the order of the rules that they violate.
-var List = []About{
+var Bugs = []Info{
 	{"ApplyOlder", ruleNewer, "apply without comparing versions", 6},
 	{"EpochReused", ruleSeen, "a router that starts again stamps the versions of its last epoch", 9},
 	{"StampedTwice", ruleSeen, "two writes get the same version", 3},
@@ -150,7 +150,7 @@ var List = []About{
 
 // RebalanceBugs lists the bugs that show only when replicas join or leave partitions. The rebalancing tests
 // in internal/test/sim catch them.
-var Moving = []About{
+var RebalanceBugs = []Info{
 	{"JoinVouches", ruleJoin, "a copy that joins is not marked", 0},
 	{"LeaveUnequal", ruleLeave, "a copy leaves although those that stay lack something", 0},
 	{"LeaveUnmarked", ruleLeft, "a copy is taken out that the journal does not know as marked", 0},

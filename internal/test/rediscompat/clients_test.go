@@ -227,7 +227,7 @@ func restart(t *testing.T, peer *testbed.Program) {
 	t.Helper()
 	peer.Kill()
 	check(t, peer.Start())
-	_, err := peer.Says(t.Context(), "Ready to accept connections")
+	_, err := peer.WaitForLog(t.Context(), "Ready to accept connections")
 	check(t, err)
 }
 

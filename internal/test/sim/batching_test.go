@@ -34,7 +34,7 @@ func (s *harness) runConcurrently(lines ...string) (answers []string) {
 
 // TestBatchedStepsFailIndependently checks that a failing step does not affect the steps that are written
 // in the same batch: each gets the same reply as if it had run alone.
-func TestJoinedStepsFailAlone(t *testing.T) {
+func TestBatchedStepsFailIndependently(t *testing.T) {
 	long := strings.Repeat("v", 2*wire.LargeValue)
 	for name, c := range map[string]struct {
 		joined int // number of steps that join another step's batch
@@ -75,7 +75,7 @@ func TestJoinedStepsFailAlone(t *testing.T) {
 			if got, want := batched.runConcurrently(all), alone.runConcurrently(all); !slices.Equal(got, want) {
 				t.Errorf("at once they leave %.200q, one by one %.200q", got, want)
 			}
-			if n := batched.Router.Vitals().Joined; n != c.joined {
+			if n := batched.Router.Vitals().Batched; n != c.joined {
 				t.Errorf("%d steps were written with another one, want %d", n, c.joined)
 			}
 			alone.requireIdle()
@@ -86,11 +86,11 @@ func TestJoinedStepsFailAlone(t *testing.T) {
 
 // TestBatchOnFullServers checks that, when the servers have space only for deletes, exactly the steps that
 // need more are refused.
-func TestJoinedWithoutRoom(t *testing.T) {
+func TestBatchOnFullServers(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 a long")
 	for _, srv := range s.Servers {
-		srv.Disk.Room = wire.RoomLow
+		srv.Disk.Capacity = wire.CapacityLow
 	}
 	s.Pass(5000)
 	got := s.runConcurrently("set k 2 ; get a", "set k 3 ; append a er", "set k 4 ; mget a", "set k 5 ; del a")
@@ -102,13 +102,13 @@ func TestJoinedWithoutRoom(t *testing.T) {
 }
 
 // TestBatchIsAtomicAcrossCrash checks that a crash leaves all steps of a batch, or none.
-func TestJoinedSurviveACrash(t *testing.T) {
+func TestBatchIsAtomicAcrossCrash(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		s := newHarness(t, nil)
 		s.Router.HoldSync = true
 		tags := []uint64{s.send(false, add("a")), s.send(false, add("a")), s.send(false, add("a"))}
 		s.Settle()
-		if n := s.Router.Vitals().Joined; n != 2 {
+		if n := s.Router.Vitals().Batched; n != 2 {
 			t.Fatalf("%d steps were written with the first", n)
 		}
 		for _, tag := range tags {
@@ -125,14 +125,14 @@ func TestJoinedSurviveACrash(t *testing.T) {
 
 // TestBatchWhenJournalFails checks that the steps that wrote have an unknown outcome, while a read-only
 // step in the same batch succeeds.
-func TestJoinedWhenTheJournalFails(t *testing.T) {
+func TestBatchWhenJournalFails(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 read 1")
 	s.Router.HoldSync = true
 	const write = "eval k a read : redis.call('append', KEYS[2], 'x') return redis.call('incrby', KEYS[1], redis.call('get', KEYS[3]))"
 	writes, reads, more := s.send(false, write), s.send(false, "mget read"), s.send(false, write)
 	s.Settle()
-	if n := s.Router.Vitals().Joined; n != 2 {
+	if n := s.Router.Vitals().Batched; n != 2 {
 		t.Fatalf("%d steps were written with the first", n)
 	}
 	s.Router.Fail(0)
@@ -146,7 +146,7 @@ func TestJoinedWhenTheJournalFails(t *testing.T) {
 
 // TestReadsDoNotWaitForBatchedWrite checks that a read-only step gets its reply while the journal cannot
 // sync.
-func TestReadsWaitForNoJoinedWrite(t *testing.T) {
+func TestReadsDoNotWaitForBatchedWrite(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 a 1")
 	s.Router.HoldSync = true
@@ -162,7 +162,7 @@ func TestReadsWaitForNoJoinedWrite(t *testing.T) {
 
 // TestBatchesAreBounded checks that steps that wait for one key are written in several batches, so that
 // other clients are served in between.
-func TestJoinedAreBounded(t *testing.T) {
+func TestBatchesAreBounded(t *testing.T) {
 	for _, c := range []struct {
 		step                          string
 		steps, minBatches, maxBatches int // the bounds are on the number of batches
@@ -183,7 +183,7 @@ func TestJoinedAreBounded(t *testing.T) {
 				t.Fatalf("step %d is answered %q", i, got)
 			}
 		}
-		if groups := c.steps - s.Router.Vitals().Joined; groups < c.minBatches || groups > c.maxBatches {
+		if groups := c.steps - s.Router.Vitals().Batched; groups < c.minBatches || groups > c.maxBatches {
 			t.Errorf("%d steps like %.40q are written in %d groups", c.steps, c.step, groups)
 		}
 		s.requireIdle()

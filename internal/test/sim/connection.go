@@ -13,7 +13,7 @@ import (
 )
 
 // Disconnect closes the server's connection to the router. A running router is notified.
-func (s *Server) HangUp() {
+func (s *Server) Disconnect() {
 	if s.link == 0 {
 		return
 	}
@@ -51,7 +51,7 @@ func (s *Server) tick() {
 	s.syncInterval()
 	s.completeReads()
 	if s.stopping && !s.Paused && s.w.now.Mono/1e6-s.stoppingSince > shutdownTimeoutMillis {
-		s.HangUp()
+		s.Disconnect()
 	}
 	timeout := cmp.Or(s.w.Config.SilenceMillis, s.w.Config.AwayMillis)
 	if !s.established {
@@ -59,7 +59,7 @@ func (s *Server) tick() {
 	}
 	if s.link != 0 && !s.Paused && s.w.now.Mono/1e6-s.lastReceived > timeout {
 		s.w.Printf("server %d: nothing came for too long", s.number)
-		s.HangUp()
+		s.Disconnect()
 	}
 }
 
@@ -96,8 +96,8 @@ func (s *Server) Connect() bool {
 	s.w.nextLink++
 	s.link, s.router, s.welcomed, s.established = s.w.nextLink, s.w.Router, false, false
 	s.lastReceived = s.w.now.Mono / 1e6
-	s.session = s.replica.Begin()
-	s.out.push(s.lastReceived, s.session.Hello(nil))
+	s.session = s.replica.NewSession()
+	s.out.push(s.lastReceived, s.session.AppendHello(nil))
 	return true
 }
 
@@ -114,12 +114,12 @@ func (s *Server) ReceiveSome(limit int) bool {
 	frames, err := s.in.readFrames(limit)
 	if err != nil {
 		s.w.reportBrokenLink("router → %d", s.number, err)
-		s.HangUp()
+		s.Disconnect()
 		return true
 	}
 	if len(frames) == 0 {
 		if s.orphan && s.in.empty() {
-			s.HangUp()
+			s.Disconnect()
 			return true
 		}
 		return false
@@ -136,10 +136,10 @@ func (s *Server) ReceiveSome(limit int) bool {
 }
 
 func (s *Server) handleFrames(frames [][]byte) error {
-	s.store.Clock(uint32((s.w.now.Mono - s.opened) / 1e9))
+	s.store.SetClock(uint32((s.w.now.Mono - s.opened) / 1e9))
 	if !s.welcomed {
 		s.welcomed = true
-		if _, err := s.session.Welcome(frames[0], &s.answers); err != nil {
+		if _, err := s.session.HandleWelcome(frames[0], &s.answers); err != nil {
 			s.refused = err.Error()
 			return err
 		}
@@ -160,12 +160,12 @@ func (s *Server) handleFrames(frames [][]byte) error {
 
 // deferredRead is a request that waits for values from the disk.
 type deferredRead struct {
-	*replica.Late
+	*replica.DeferredRequest
 	due int64 // monotonic milliseconds
 }
 
 func (s *Server) deferReads() {
-	for _, l := range s.session.Late() {
+	for _, l := range s.session.TakeDeferred() {
 		s.deferred = append(s.deferred, deferredRead{l, s.w.now.Mono/1e6 + s.Disk.ReadMillis})
 	}
 }
@@ -183,7 +183,7 @@ func (s *Server) completeReads() {
 			continue
 		}
 		l.Run()
-		s.session.Again(l.Late, &s.answers)
+		s.session.Resume(l.DeferredRequest, &s.answers)
 		s.deferReads()
 	}
 	s.session.Queue.Add(&s.answers)
@@ -198,7 +198,7 @@ func (s *Server) handleSessionError(err error) {
 		return
 	}
 	s.w.Printf("server %d: %v", s.number, err)
-	s.HangUp()
+	s.Disconnect()
 }
 
 // Sync syncs the server's disk if a response waits for that, and sends the responses that are ready. It
@@ -207,7 +207,7 @@ func (s *Server) Sync() bool {
 	if s.link == 0 || s.session == nil || s.Paused {
 		return false
 	}
-	if !s.HoldSync && s.session.Queue.Waits() > s.durable {
+	if !s.HoldSync && s.session.Queue.PendingLSN() > s.durable {
 		durable, err := s.store.Sync()
 		if err != nil {
 			s.fail(err)
@@ -252,7 +252,7 @@ func (s *Server) DeliverSome(limit int) bool {
 	frames, err := s.out.readFrames(limit)
 	if err != nil {
 		s.w.reportBrokenLink("%d → router", s.number, err)
-		s.HangUp()
+		s.Disconnect()
 		return true
 	}
 	if len(frames) == 0 {
@@ -312,7 +312,7 @@ func (s *Server) sendLargeFrames() bool {
 	}
 	s.in.pushLarge(s.w.now.Mono/1e6, s.held, func(requestID uint64, chunks int) {
 		s.w.Transfers.recordSent(requestID, chunks)
-		s.router.queue = append(s.router.queue, step.Input{Kind: step.InLeft, Link: s.link, Tag: requestID})
+		s.router.queue = append(s.router.queue, step.Input{Kind: step.InLargeSent, Link: s.link, Tag: requestID})
 	})
 	s.held = nil
 	return true
@@ -333,7 +333,7 @@ func (r *Router) closeLink(link step.LinkID) {
 		switch {
 		case s.link != link:
 		case s.in.empty():
-			s.HangUp()
+			s.Disconnect()
 		default:
 			r.linkDown(link)
 			s.orphanLink()

@@ -19,7 +19,7 @@ func TestWriteThatDependsOnAnotherKeyDoesNotAppearLate(t *testing.T) {
 			holders := s.Holders(kv.HashKey(0, []byte("b")).Partition())
 			ahead, behind := s.Servers[holders[0]], s.Servers[holders[1]]
 			behind.Unplugged = true
-			behind.HangUp()
+			behind.Disconnect()
 			s.Settle()
 			s.Router.HoldSync = true
 			send(s)

@@ -69,7 +69,7 @@ func TestEviction(t *testing.T) {
 
 // TestExpiredKeysFreeMemory checks that, with each policy, expired keys are removed within a second, and
 // before any live key.
-func TestExpiredKeysMakeRoom(t *testing.T) {
+func TestExpiredKeysFreeMemory(t *testing.T) {
 	const limit = 100_000
 	value := make([]byte, 990)
 	for _, name := range wire.PolicyNames() {
@@ -125,7 +125,7 @@ func TestEvictionAmidWrites(t *testing.T) {
 }
 
 // TestEvictionKeepsHotKeys checks that LRU and LFU have a better hit rate than random eviction.
-func TestEvictionKeepsWhatIsUsed(t *testing.T) {
+func TestEvictionKeepsHotKeys(t *testing.T) {
 	value := make([]byte, 90)
 	hits := func(policy wire.Policy) (hits int) {
 		s := newHarness(t, nil)
@@ -156,7 +156,7 @@ func TestEvictionKeepsWhatIsUsed(t *testing.T) {
 
 // TestAccessTracking checks OBJECT IDLETIME and OBJECT FREQ. Neither they nor commands that read only a
 // key's metadata count as an access.
-func TestUse(t *testing.T) {
+func TestAccessTracking(t *testing.T) {
 	s := newHarness(t, nil)
 	run := func(do *command.Command) string {
 		s.runCommand(do, "key", []byte("value"), command.Args{})

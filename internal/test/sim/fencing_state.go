@@ -9,7 +9,7 @@ import (
 )
 
 // FencingState returns the fencing state of a running router.
-func (r *Router) Standing() sessions.FencingState { return r.core.Standing() }
+func (r *Router) FencingState() sessions.FencingState { return r.core.Standing() }
 
 // Serves reports whether the router is running and serves clients: it is neither fenced nor checking with
 // its servers whether it was replaced.
@@ -18,13 +18,13 @@ func (r *Router) Serves() bool {
 		return false
 	}
 	st := r.core.Standing()
-	return st.Fenced == sessions.Unfenced && !st.Asking
+	return st.Fenced == sessions.Unfenced && !st.Collecting
 }
 
 // KnownRouter returns the identity that a running server has stored, and the highest journal sequence that
 // it has seen from its router.
-func (s *Server) Knowledge() (id replica.Identity, sequence uint64) {
-	return s.replica.Identity(), s.replica.Learned()
+func (s *Server) KnownRouter() (id replica.Identity, sequence uint64) {
+	return s.replica.Identity(), s.replica.JournalSequence()
 }
 
 // Reachable reports whether the server would dial at once, and its frames would arrive.

@@ -11,7 +11,7 @@ import (
 // replayed. The other replica is authoritative and lacks the key, so the write is deleted. The router
 // crashes again before it has synced the removal of the hint. If it then serves the key from that hint, the
 // key must stay.
-func TestDeleteWaitsForTheEndOfItsNote(t *testing.T) {
+func TestDeleteWaitsForHintRemoval(t *testing.T) {
 	s := newHarness(t, nil)
 	key, clean, dirty := string(s.KeyAt("k", 0, 0)), s.Servers[0], s.Servers[1]
 	get := func() string {

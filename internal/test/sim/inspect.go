@@ -15,7 +15,7 @@ import (
 func (r *Router) Down() bool { return r.core == nil }
 
 // Incarnation identifies the running core. It counts the starts of all routers in the world.
-func (r *Router) Life() int { return r.incarnation }
+func (r *Router) Incarnation() int { return r.incarnation }
 
 // SteppedAt returns the monotonic time of the core's latest step, in milliseconds.
 func (r *Router) SteppedAt() int64 { return r.stepped }
@@ -93,14 +93,14 @@ func (s *Server) Alive() bool { return s.store != nil }
 func (s *Server) Connected() bool { return s.link != 0 }
 
 // Healthy reports whether the server is connected to the current router, and no fault delays its responses.
-func (s *Server) Well() bool {
+func (s *Server) Healthy() bool {
 	now := s.w.now.Mono / 1e6
 	return s.store != nil && s.LinkedTo(s.w.Router) && s.welcomed && !s.stopping && !s.orphan && !s.HoldIn && !s.HoldOut && !s.HoldSync && !s.HoldLarge && !s.Paused &&
 		s.Disk == serverdisk.Faults{} && s.in.isHealthy(now) && s.out.isHealthy(now)
 }
 
 // SetNetworkFaults sets the faults of the server's link, in each direction.
-func (s *Server) SetWeather(in, out Weather) { s.in.faults, s.out.faults = in, out }
+func (s *Server) SetNetworkFaults(in, out NetworkFaults) { s.in.faults, s.out.faults = in, out }
 
 // Store returns the open store, or nil if the server is down.
 func (s *Server) Store() serverdisk.Store { return s.store }
@@ -123,14 +123,14 @@ func (s *Server) Swap(v serverdisk.Volume) serverdisk.Volume {
 
 // CorruptFile damages a file of the server's volume, and returns a description, or "" if it did nothing.
 // The server must be down.
-func (s *Server) Spoil(roll uint32) string { return s.volume.Spoil(roll) }
+func (s *Server) CorruptFile(roll uint32) string { return s.volume.CorruptFile(roll) }
 
 // DurableHead returns the head of a key's record on the server's disk, or the zero Head if the record is
 // corrupt.
 func (s *Server) DurableHead(db kv.DB, key []byte) kv.Head { return s.volume.Head(db, key) }
 
 // IsCorrupt reports whether a key's record on the server's disk is corrupt.
-func (s *Server) Rotten(db kv.DB, key []byte) bool { return s.volume.Rotten(db, key) }
+func (s *Server) IsCorrupt(db kv.DB, key []byte) bool { return s.volume.IsCorrupt(db, key) }
 
 // Release ends the server's disk faults, holds and pause.
 func (s *Server) Release() {
@@ -139,4 +139,4 @@ func (s *Server) Release() {
 }
 
 // ClearRefusal lets a server that the router has refused dial again.
-func (s *Server) TryAgain() { s.refused = "" }
+func (s *Server) ClearRefusal() { s.refused = "" }

@@ -22,7 +22,7 @@ func (t *Transfers) recordSent(_ uint64, chunks int) {
 func (w *World) appendProgress(in []step.Input) []step.Input {
 	for _, s := range w.Servers {
 		if s.out.madeProgress() && s.link != 0 && !s.orphan && s.router == w.Router {
-			in = append(in, step.Input{Kind: step.InMoved, Link: s.link, N: step.MovedIn})
+			in = append(in, step.Input{Kind: step.InProgress, Link: s.link, N: step.ProgressIn})
 		}
 	}
 	return in

@@ -17,11 +17,11 @@ import (
 // member is one router of a RaftGroup, with its disk. It drives raftcore.Member as internal/router/raftnode
 // does, and the core as internal/router/failover does.
 type member struct {
-	group  *Trio
+	group  *RaftGroup
 	n      int
 	volume // as the process sees it, including unsynced writes
 	diskState
-	times      rows.Times
+	times      rows.RowClock
 	wallOffset int64            // offset of its wall clock, in milliseconds
 	raft       *raftcore.Member // nil: down
 
@@ -55,7 +55,7 @@ type member struct {
 
 // memberConfig has limits so small that each step takes several entries, and that a short downtime needs
 // stubs or a snapshot.
-var memberConfig = raftcore.Config{LogBytes: 8000, CacheBytes: 1500, PieceBytes: 5}
+var memberConfig = raftcore.Config{LogBytes: 8000, CacheBytes: 1500, ChunkBytes: 5}
 
 // probeTicks is the time between two probes for the watchdog.
 const probeTicks = 5
@@ -64,7 +64,7 @@ func (m *member) start() {
 	m.disk.Starts++
 	m.disk.Random = m.group.rng.Uint64()
 	m.diskState = diskState{synced: m.clone(), staged: map[uint64]journaldisk.Volume{}}
-	m.raft, m.times, m.lastLeader = raftcore.New(memberConfig, m.disk), rows.Times{}, -1
+	m.raft, m.times, m.lastLeader = raftcore.New(memberConfig, m.disk), rows.RowClock{}, -1
 	m.inbox, m.link, m.sending = [raftcore.Members]inbox{}, [raftcore.Members]int{}, [raftcore.Members]transfer{}
 	m.group.World.Printf("* member %d starts", m.n)
 	for _, o := range m.group.members {
@@ -95,7 +95,7 @@ func (m *member) tick() {
 		m.resign(m.n)
 	}
 	m.ticks++
-	m.step(raftcore.Input{Kind: raftcore.InRoom, N: uint64(m.freeBytes())}, raftcore.Input{Kind: raftcore.InTick})
+	m.step(raftcore.Input{Kind: raftcore.InFreeBytes, N: uint64(m.freeBytes())}, raftcore.Input{Kind: raftcore.InTick})
 	for _, o := range m.group.members {
 		if o != m {
 			m.tickSession(o)
@@ -112,9 +112,9 @@ func (m *member) tick() {
 
 // reportFreeSpace notifies the core when the free space on the fullest disk changes.
 func (m *member) reportFreeSpace() {
-	if budget := m.raft.Room(); budget != m.reportedFreeBytes {
+	if budget := m.raft.FreeBytes(); budget != m.reportedFreeBytes {
 		m.reportedFreeBytes = budget
-		m.group.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalRoom, N: budget}) })
+		m.group.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalSpace, N: budget}) })
 	}
 }
 
@@ -151,7 +151,7 @@ func (m *member) step(inputs ...raftcore.Input) {
 	if e.Write != nil {
 		m.startWrite(e.Write)
 	}
-	if leader := m.raft.Leads(); leader != m.lastLeader {
+	if leader := m.raft.Leader(); leader != m.lastLeader {
 		m.lastLeader = leader
 		m.cancelTransfers()
 		m.checkSingleLeader()
@@ -186,7 +186,7 @@ func (m *member) checkSingleLeader() {
 }
 
 func (m *member) refuse(r *raftcore.Refusal) {
-	if !r.Ends {
+	if !r.Permanent {
 		panic(fmt.Sprintf("member %d is refused: %s", r.To, r.Text))
 	}
 	o := m.group.members[r.To]
@@ -207,7 +207,7 @@ func (m *member) noteApplied(t *proposal, live bool, reads []journaldisk.Answer)
 	for _, s := range t.steps {
 		for _, op := range s.Ops {
 			if live {
-				m.times.Note([]byte(op.Key), op.Value, m.group.now())
+				m.times.Observe([]byte(op.Key), op.Value, m.group.now())
 			}
 		}
 	}
@@ -220,7 +220,7 @@ func (m *member) noteApplied(t *proposal, live bool, reads []journaldisk.Answer)
 func (m *member) startCore(epoch uint64) {
 	x, w := m.group, m.group.World
 	w.starts++
-	x.Takeovers += min(1, len(x.leaderOfTerm)-1) // the founder's first term is not a failover
+	x.Failovers += min(1, len(x.leaderOfTerm)-1) // the founder's first term is not a failover
 	x.clock++
 	w.Printf("* member %d leads, epoch %d", m.n, epoch)
 	r := &Router{w: w, volume: m.rows, member: m, incarnation: w.starts, wallOffset: m.wallOffset}
@@ -228,9 +228,9 @@ func (m *member) startCore(epoch uint64) {
 	m.r, m.epoch, m.proposal, m.began, m.lastRequest = r, epoch, 0, x.clock, 0
 	m.gate = readIndexGate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
 	cfg := w.Config
-	m.reportedFreeBytes = m.raft.Room()
+	m.reportedFreeBytes = m.raft.FreeBytes()
 	cfg.JournalRoom = m.reportedFreeBytes
-	cfg.Epoch, cfg.Fresh = epoch, kv.ID{0x1f, byte(w.starts)}
+	cfg.Epoch, cfg.FreshJournalID = epoch, kv.ID{0x1f, byte(w.starts)}
 	w.As(r, func() {
 		r.core = coord.New(cfg)
 		must(m.rows.Load(r.core.Restore))
@@ -252,7 +252,7 @@ func (m *member) startCore(epoch uint64) {
 func (m *member) checkExpiryClock() {
 	x := m.group
 	ahead := m.r.core.Vitals().Expiry - m.r.stepped
-	if m.times != (rows.Times{}) && ahead > x.maxExpiryOffset+step.TickInterval {
+	if m.times != (rows.RowClock{}) && ahead > x.maxExpiryOffset+step.TickInterval {
 		panic(fmt.Sprintf("keys expire %d ms early once member %d leads", ahead-x.maxExpiryOffset, m.n))
 	}
 	x.maxExpiryOffset = max(x.maxExpiryOffset, ahead)

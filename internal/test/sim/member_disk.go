@@ -98,9 +98,9 @@ func (m *member) write(job *diskJob) {
 	}
 	if job.Install != nil {
 		job.installed = m.takeStaged(job.Install.Staged)
-		for _, key := range [][]byte{rows.MetaKey, rows.MarkKey} {
+		for _, key := range [][]byte{rows.MetaKey, rows.ExpiryTimeKey} {
 			if value, found := job.installed.Row(string(key)); found {
-				m.times.Note(key, value, m.group.now())
+				m.times.Observe(key, value, m.group.now())
 			}
 		}
 	}

@@ -47,7 +47,7 @@ func newHarness(t *testing.T, change func(*step.Config)) *harness {
 			s.answers[r.Tag] = r.Fault.Prefix()
 			return
 		}
-		s.answers[r.Tag] = resptest.Shown(&r, b)
+		s.answers[r.Tag] = resptest.FormatReply(&r, b)
 	}
 	if err := s.Router.Start(); err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func (s *harness) parseStatement(line string) step.Statement {
 			continue
 		}
 		var a command.Args
-		if text := c.Read(argv, &a, 1); text != "" {
+		if text := c.ParseArgs(argv, &a, 1); text != "" {
 			s.t.Fatal(text)
 		}
 		p, _ := step.NewStatement(c, argv, &a, 0)
@@ -122,7 +122,7 @@ func (s *harness) requireIdle() {
 	}
 }
 
-func TestTogether(t *testing.T) {
+func TestMultiKey(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset a 1 b 2 c 3")
 	s.want("[1 2 3 nil]", "mget a b c d")
@@ -135,7 +135,7 @@ func TestTogether(t *testing.T) {
 }
 
 // TestMultiKeyLargeValues uses values that are sent in chunks, with a memory budget for only one at a time.
-func TestTogetherLarge(t *testing.T) {
+func TestMultiKeyLargeValues(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.LargeBytes = 100_000 })
 	a, b := strings.Repeat("a", 3*wire.LargeValue), strings.Repeat("b", 3*wire.LargeValue)
 	s.want("OK", "mset a "+a+" b "+b)
@@ -151,7 +151,7 @@ func TestTogetherLarge(t *testing.T) {
 
 // TestSetRangeRespectsLargeBudget checks short commands that create long values. Many of them together stay
 // within the memory budget for large values.
-func TestMadeOutOfLittle(t *testing.T) {
+func TestSetRangeRespectsLargeBudget(t *testing.T) {
 	const budget, length, keys = 10 * wire.LargeValue, 3 * wire.LargeValue, 50
 	s := newHarness(t, func(c *step.Config) { c.LargeBytes = budget })
 	for i := range s.Servers {
@@ -195,7 +195,7 @@ func TestMadeOutOfLittle(t *testing.T) {
 
 const maxStep = 64 << 20
 
-func TestTogetherWatched(t *testing.T) {
+func TestMultiKeyWatch(t *testing.T) {
 	s := newHarness(t, nil)
 	for _, c := range []struct{ key, before, answer string }{
 		{"k", "get k", "[OK]"}, {"k", "set k 2", "nil"}, {"k", "set other 2", "[OK]"}, {"k", "flushdb", "nil"}, {"k", "expire k 1", "nil"},
@@ -229,7 +229,7 @@ func (s *harness) usualReply(line string) string {
 
 // TestMultiKeyIsAtomicAcrossCrash kills the router right after the step is in the journal, before any
 // server has received it.
-func TestTogetherSurvivesACrash(t *testing.T) {
+func TestMultiKeyIsAtomicAcrossCrash(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset a old b old")
 	for _, synced := range []bool{false, true} {
@@ -243,7 +243,7 @@ func TestTogetherSurvivesACrash(t *testing.T) {
 
 // TestMultiKeyIsRefusedAtomically checks that a step has no effect if one of its keys cannot be read, or
 // does not fit into the buffer.
-func TestTogetherIsRefusedWhole(t *testing.T) {
+func TestMultiKeyIsRefusedAtomically(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.BufferCap = 300 })
 	at0, at1 := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 1)
 	s.want("OK", fmt.Sprintf("mset %s 1 %s 1", at0, at1))
@@ -267,12 +267,12 @@ func TestTogetherIsRefusedWhole(t *testing.T) {
 // TestMultiKeyFailureIsNotShared has a step fail because there is no buffer space to write back the records
 // that it read. The next step, which takes over the keys at that moment, must not get the first one's
 // reply.
-func TestTogetherFailsAlone(t *testing.T) {
+func TestMultiKeyFailureIsNotShared(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.BufferCap = 200 })
 	k, l := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 0)
 	leave := func(n int) {
 		s.Servers[n].Unplugged = true
-		s.Servers[n].HangUp()
+		s.Servers[n].Disconnect()
 		s.Settle()
 	}
 	leave(0)

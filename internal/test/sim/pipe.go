@@ -9,7 +9,7 @@ import (
 
 // NetworkFaults describes the faults of one direction of a link. Lost, Doubled, Swapped and Damaged are
 // probabilities per frame, in thousandths.
-type Weather struct {
+type NetworkFaults struct {
 	Until    int64 // when the faults end, in monotonic milliseconds
 	Delay    int64 // milliseconds
 	Jitter   int64 // maximum random extra delay, in milliseconds
@@ -23,7 +23,7 @@ type Weather struct {
 
 // pipe is one direction of a link: a byte stream that is reliable and ordered, except for its faults.
 type pipe struct {
-	faults   Weather
+	faults   NetworkFaults
 	inFlight []packet
 	arrived  []byte // not read yet
 	readBuf  []byte // reused once all bytes are read; the frames that alias it are handled by then
@@ -74,8 +74,8 @@ func (p *pipe) push(now int64, b []byte) {
 type largeFrame struct{ head, value []byte }
 
 func (l *largeFrame) requestID() uint64 {
-	c := wire.NewCutter(l.head, l.value)
-	return c.Ticket()
+	c := wire.NewChunker(l.head, l.value)
+	return c.RequestID()
 }
 
 // hasPartialFrame reports whether a large frame has arrived only in part.
@@ -96,12 +96,12 @@ func (p *pipe) pushLarge(now int64, frames []largeFrame, onSent func(requestID u
 		var cutters [wire.MaxStreams]wire.Chunker
 		var counts [wire.MaxStreams]int
 		for i, l := range frames[:n] {
-			cutters[i] = wire.NewCutter(l.head, l.value)
+			cutters[i] = wire.NewChunker(l.head, l.value)
 		}
 		for more := true; more; {
 			more = false
 			for i := range cutters[:n] {
-				if c := &cutters[i]; c.Left() > 0 {
+				if c := &cutters[i]; c.Remaining() > 0 {
 					p.chunks++
 					counts[i]++
 					p.push(now, c.AppendNext(nil, p.chunks))
@@ -110,7 +110,7 @@ func (p *pipe) pushLarge(now int64, frames []largeFrame, onSent func(requestID u
 			}
 		}
 		for i := range frames[:n] {
-			onSent(cutters[i].Ticket(), counts[i])
+			onSent(cutters[i].RequestID(), counts[i])
 		}
 		frames = frames[n:]
 	}

@@ -15,7 +15,7 @@ import (
 // may be several. World.Router is the newest core that is not paused, or a router that is down.
 //
 // RaftGroup panics when an invariant of the group is violated.
-type Trio struct {
+type RaftGroup struct {
 	World *World
 	Counts
 	// OnReply is called when a reply reaches its client, OnCoreEnd just before a core is discarded. During
@@ -38,12 +38,12 @@ type Trio struct {
 
 // Counts holds the event counts of a RaftGroup.
 type Counts struct {
-	Both      int // requests to one core after a request to another one, while both ran
-	Takeovers int
-	StepDowns int // by the watchdog
-	Snapshots int
-	Wiped     int // volumes
-	Refused   int // stale backups of volumes
+	SplitBrainRequests int // requests to one core after a request to another one, while both ran
+	Failovers          int
+	StepDowns          int // by the watchdog
+	Snapshots          int
+	Wiped              int // volumes
+	Refused            int // stale backups of volumes
 }
 
 // proposal is a batch of journal steps that a core proposed together.
@@ -67,10 +67,10 @@ func (constantReader) Read(b []byte) (int, error) {
 func init() { crand.Reader = constantReader{} }
 
 // NewRaftGroup replaces the router of a world that has not started by three members with empty volumes.
-func NewTrio(w *World, seed uint64) *Trio {
-	x := &Trio{World: w, noCore: w.Router, proposals: map[uint64]proposal{}, leaderOfTerm: map[uint64]raftcore.ID{}}
+func NewRaftGroup(w *World, seed uint64) *RaftGroup {
+	x := &RaftGroup{World: w, noCore: w.Router, proposals: map[uint64]proposal{}, leaderOfTerm: map[uint64]raftcore.ID{}}
 	w.group = x
-	x.Draw(seed, 9)
+	x.Reseed(seed, 9)
 	skewed := x.rng.IntN(2) == 0
 	for n := range x.members {
 		m := &member{group: x, n: n, volume: volume{rows: journaldisk.NewModel()}}
@@ -90,16 +90,16 @@ func must(err error) {
 }
 
 // Reseed restarts the random number generator, so that later events do not depend on earlier draws.
-func (x *Trio) Draw(a, b uint64) { x.rng = rand.New(rand.NewPCG(a, b)) }
+func (x *RaftGroup) Reseed(a, b uint64) { x.rng = rand.New(rand.NewPCG(a, b)) }
 
 // now returns the monotonic time in milliseconds.
-func (x *Trio) now() int64 { return x.World.now.Mono / 1e6 }
+func (x *RaftGroup) now() int64 { return x.World.now.Mono / 1e6 }
 
 // randomMember returns any of the members.
-func (x *Trio) randomMember() *member { return x.members[x.rng.IntN(len(x.members))] }
+func (x *RaftGroup) randomMember() *member { return x.members[x.rng.IntN(len(x.members))] }
 
 // Cores returns all running cores, including those of paused members.
-func (x *Trio) Cores() (cores []*Router) {
+func (x *RaftGroup) Cores() (cores []*Router) {
 	for _, m := range x.members {
 		if m.r != nil {
 			cores = append(cores, m.r)
@@ -112,7 +112,7 @@ func (x *Trio) Cores() (cores []*Router) {
 func (r *Router) Accepts() bool { return r.Up() && (r.member == nil || r.member.coreRuns()) }
 
 // AnyLeader returns a random core that accepts requests, or nil. It may have been deposed without knowing.
-func (x *Trio) AnyLeader() *Router {
+func (x *RaftGroup) AnyLeader() *Router {
 	cores := slices.DeleteFunc(x.Cores(), func(r *Router) bool { return !r.Accepts() })
 	if len(cores) == 0 {
 		return nil
@@ -121,7 +121,7 @@ func (x *Trio) AnyLeader() *Router {
 }
 
 // leader returns the serving member with the highest epoch, or nil.
-func (x *Trio) leader() (latest *member) {
+func (x *RaftGroup) leader() (latest *member) {
 	for _, m := range x.members {
 		if m.r != nil && m.r.Up() && (latest == nil || m.epoch > latest.epoch) {
 			latest = m
@@ -131,7 +131,7 @@ func (x *Trio) leader() (latest *member) {
 }
 
 // selectRouter updates World.Router. It must not be called within World.As.
-func (x *Trio) selectRouter() {
+func (x *RaftGroup) selectRouter() {
 	w, r, epoch := x.World, x.noCore, uint64(0)
 	for _, m := range x.members {
 		if m.coreRuns() && m.epoch > epoch {
@@ -145,7 +145,7 @@ func (x *Trio) selectRouter() {
 }
 
 // Act runs n random events, each as small as possible. The members' clocks drift freely meanwhile.
-func (x *Trio) Act(n int) {
+func (x *RaftGroup) Act(n int) {
 	for range n {
 		m := x.randomMember()
 		switch n := x.rng.IntN(100); {
@@ -167,12 +167,12 @@ func (x *Trio) Act(n int) {
 }
 
 // reaches reports whether frames pass between a server and a core, which may have stopped.
-func (x *Trio) reaches(s *Server, r *Router) bool {
+func (x *RaftGroup) reaches(s *Server, r *Router) bool {
 	return x.unreachable[r.member.n]>>s.number&1 == 0 && (r.core == nil || r.member.coreRuns())
 }
 
 // dial lets a server without a link try a random leader.
-func (x *Trio) dial(s *Server) (connected bool) {
+func (x *RaftGroup) dial(s *Server) (connected bool) {
 	if r := x.AnyLeader(); r != nil && x.reaches(s, r) {
 		x.World.As(r, func() { connected = s.Connect() })
 	}
@@ -180,10 +180,10 @@ func (x *Trio) dial(s *Server) (connected bool) {
 }
 
 // stepServer runs one random event between a server and its router.
-func (x *Trio) stepServer(s *Server) {
+func (x *RaftGroup) stepServer(s *Server) {
 	n := x.rng.IntN(7)
 	if s.link == 0 && n < 2 {
-		s.TryAgain()
+		s.ClearRefusal()
 		x.dial(s)
 		return
 	}
@@ -204,7 +204,7 @@ func (x *Trio) stepServer(s *Server) {
 }
 
 // advanceClock advances the time by one tick of the cores.
-func (x *Trio) advanceClock() {
+func (x *RaftGroup) advanceClock() {
 	var due [raftcore.Members]*Router
 	for n, m := range x.members {
 		if m.coreRuns() && x.World.now.Mono+step.TickInterval*1e6 >= m.r.effects.TickAt {
@@ -216,7 +216,7 @@ func (x *Trio) advanceClock() {
 
 // pass implements World.Pass. The members tick at the nominal rate, with some jitter: without it they would
 // start their elections at the same moment, again and again.
-func (x *Trio) pass(millis int64) {
+func (x *RaftGroup) pass(millis int64) {
 	for ; millis > 0; millis -= step.TickInterval {
 		x.advanceClock()
 		for _, m := range x.members {
@@ -231,7 +231,7 @@ func (x *Trio) pass(millis int64) {
 }
 
 // settleMembers runs the members until none has anything to do, and reports whether any had.
-func (x *Trio) settleMembers() (moved bool) {
+func (x *RaftGroup) settleMembers() (moved bool) {
 	for again, events := true, 0; again; {
 		again = false
 		for _, m := range x.members {
@@ -247,7 +247,7 @@ func (x *Trio) settleMembers() (moved bool) {
 }
 
 // settle implements World.Settle.
-func (x *Trio) settle() {
+func (x *RaftGroup) settle() {
 	for moved, rounds := true, 0; moved; rounds++ {
 		if rounds > maxRounds {
 			panic("sim: the world does not settle")
@@ -270,7 +270,7 @@ func (x *Trio) settle() {
 
 // StartMembers starts the members that are down, and empties the volumes that the group has refused, as an
 // operator would.
-func (x *Trio) StartMembers() {
+func (x *RaftGroup) StartMembers() {
 	for _, m := range x.members {
 		switch {
 		case m.raft == nil:
@@ -282,14 +282,14 @@ func (x *Trio) StartMembers() {
 }
 
 // InSync reports whether all members vote, only one has a core, and all have applied the same entries.
-func (x *Trio) InSync() bool {
+func (x *RaftGroup) InSync() bool {
 	lead := x.leader()
 	return lead != nil && len(x.Cores()) == 1 && x.allVoters() &&
 		!slices.ContainsFunc(x.members[:], func(m *member) bool { return m.disk.At.Index != lead.disk.At.Index })
 }
 
 // CompareRows returns an error if a member's rows differ from the leader's. InSync must hold.
-func (x *Trio) CompareRows() error {
+func (x *RaftGroup) CompareRows() error {
 	lead := x.leader()
 	for _, m := range x.members {
 		for _, key := range append(m.rows.Keys(), lead.rows.Keys()...) {
@@ -304,14 +304,14 @@ func (x *Trio) CompareRows() error {
 }
 
 // String describes the state of each member.
-func (x *Trio) String() (s string) {
+func (x *RaftGroup) String() (s string) {
 	for _, m := range x.members {
 		if m.raft == nil {
 			s += fmt.Sprintf("%d is down; ", m.n)
 			continue
 		}
 		s += fmt.Sprintf("%d follows %d, at %d in term %d, voter %t, refused %q; ",
-			m.n, m.raft.Leads(), m.disk.At.Index, m.disk.At.Term, m.isVoter(), m.raft.Refused())
+			m.n, m.raft.Leader(), m.disk.At.Index, m.disk.At.Term, m.isVoter(), m.raft.Refused())
 	}
 	return s
 }

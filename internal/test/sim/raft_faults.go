@@ -9,7 +9,7 @@ import (
 
 // HealAll ends all network partitions, and the faults of all members. It does not restart members that are
 // down.
-func (x *Trio) Mend() {
+func (x *RaftGroup) HealAll() {
 	x.unreachable = [raftcore.Members]uint64{}
 	for _, m := range x.members {
 		m.heal()
@@ -35,8 +35,8 @@ func (m *member) setPartition(o *member, off bool) {
 
 // SplitBrain partitions the leader from the other members, which elect a new one. The old leader does not
 // notice. Each server reaches one of the two sides, or both.
-func (x *Trio) Split() bool {
-	x.Mend()
+func (x *RaftGroup) SplitBrain() bool {
+	x.HealAll()
 	lead := x.leader()
 	if lead == nil {
 		return false
@@ -56,7 +56,7 @@ func (x *Trio) Split() bool {
 			}
 		}
 		if to == 0 && s.link != 0 && x.rng.IntN(4) > 0 {
-			s.HangUp()
+			s.Disconnect()
 		}
 	}
 	x.runWithout(lead)
@@ -64,7 +64,7 @@ func (x *Trio) Split() bool {
 }
 
 // PauseLeader pauses the leader's process until HealAll, while the others elect a new leader.
-func (x *Trio) Freeze() bool {
+func (x *RaftGroup) PauseLeader() bool {
 	lead := x.leader()
 	if lead == nil {
 		return false
@@ -75,7 +75,7 @@ func (x *Trio) Freeze() bool {
 }
 
 // runWithout runs a random number of events on all members except one.
-func (x *Trio) runWithout(out *member) {
+func (x *RaftGroup) runWithout(out *member) {
 	for range 40 * x.rng.IntN(20) {
 		if m := x.randomMember(); m != out && !m.deliver() && !m.pumpCore() && x.rng.IntN(10) == 0 {
 			m.tick()
@@ -84,13 +84,13 @@ func (x *Trio) runWithout(out *member) {
 }
 
 // PartitionServer partitions a random member from a random server.
-func (x *Trio) Part() bool {
+func (x *RaftGroup) PartitionServer() bool {
 	x.unreachable[x.randomMember().n] |= 1 << x.rng.IntN(len(x.World.Servers))
 	return true
 }
 
 // DelayMessages holds back the messages from one random member to another.
-func (x *Trio) Deafen() bool {
+func (x *RaftGroup) DelayMessages() bool {
 	m, from := x.randomMember(), x.rng.IntN(len(x.members))
 	m.holdFrom[from] = true
 	return from != m.n
@@ -98,7 +98,7 @@ func (x *Trio) Deafen() bool {
 
 // Kill kills a member, possibly in the middle of a write, or restarts one that is down. It kills only if
 // all members are up.
-func (x *Trio) Kill() bool {
+func (x *RaftGroup) Kill() bool {
 	m := x.pickTarget()
 	switch {
 	case m.raft == nil:
@@ -114,7 +114,7 @@ func (x *Trio) Kill() bool {
 }
 
 // HandOver stops the leader's core, and transfers leadership to a random member.
-func (x *Trio) HandOver() bool {
+func (x *RaftGroup) HandOver() bool {
 	lead := x.leader()
 	if lead == nil {
 		return false
@@ -124,7 +124,7 @@ func (x *Trio) HandOver() bool {
 }
 
 // allVoters reports whether every volume is a voter in the configuration on every disk.
-func (x *Trio) allVoters() bool {
+func (x *RaftGroup) allVoters() bool {
 	return !slices.ContainsFunc(x.members[:], func(m *member) bool { return !m.isVoter() })
 }
 
@@ -147,7 +147,7 @@ func (m *member) isVoter() bool {
 }
 
 // Wipe replaces a member's volume with an empty one. Only one volume may be lost at a time.
-func (x *Trio) Wipe() bool {
+func (x *RaftGroup) Wipe() bool {
 	if !x.allVoters() {
 		return false
 	}
@@ -173,7 +173,7 @@ func (m *member) newID() raftcore.ID { return raftcore.NewID(m.group.rng.Uint64(
 
 // Restore replaces a member's volume with a stale backup. It does so only after the others have recorded a
 // later incarnation of that volume; package raftcore documents the cases that go undetected.
-func (x *Trio) Restore() bool {
+func (x *RaftGroup) Restore() bool {
 	m := x.randomMember()
 	if !x.allVoters() {
 		return false
@@ -208,8 +208,8 @@ func (m *member) syncedSeen(n int) raftcore.Incarnation {
 
 // Unmount starts two members on empty volumes, as if theirs were not mounted. The third member is either
 // down or running. Afterwards the real volumes return.
-func (x *Trio) Unmount() bool {
-	x.Mend()
+func (x *RaftGroup) Unmount() bool {
+	x.HealAll()
 	if !x.allVoters() {
 		return false
 	}
@@ -244,8 +244,8 @@ func (x *Trio) Unmount() bool {
 
 // VoteTwice makes a member lose power while it votes. After its restart another candidate requests its
 // vote.
-func (x *Trio) VoteTwice() bool {
-	x.Mend()
+func (x *RaftGroup) VoteTwice() bool {
+	x.HealAll()
 	if !x.allVoters() {
 		return false
 	}
@@ -278,6 +278,6 @@ func (x *Trio) VoteTwice() bool {
 		voter.start()
 	}
 	campaign(second)
-	x.Mend()
+	x.HealAll()
 	return true
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // pickTarget returns the member that a fault hits: the leader half of the time, otherwise any.
-func (x *Trio) pickTarget() *member {
+func (x *RaftGroup) pickTarget() *member {
 	if lead := x.leader(); lead != nil && x.rng.IntN(2) == 0 {
 		x.victim = lead
 	} else {
@@ -17,7 +17,7 @@ func (x *Trio) pickTarget() *member {
 }
 
 // Pause pauses the members in a bit set, until Resume or HealAll. It reports whether any was running.
-func (x *Trio) Pause(set uint32) (paused bool) {
+func (x *RaftGroup) Pause(set uint32) (paused bool) {
 	for n, m := range x.members {
 		if set>>n&1 == 1 && m.raft != nil && !m.paused {
 			x.World.Printf("* member %d is paused", n)
@@ -28,22 +28,24 @@ func (x *Trio) Pause(set uint32) (paused bool) {
 }
 
 // Resume ends the pause of all members.
-func (x *Trio) Resume() {
+func (x *RaftGroup) Resume() {
 	for _, m := range x.members {
 		m.paused = false
 	}
 }
 
 // HangDisk keeps the writes of a member from completing.
-func (x *Trio) HangDisk() bool { return x.breakDisk(diskFaults{hung: true}) }
+func (x *RaftGroup) HangDisk() bool { return x.breakDisk(diskFaults{hung: true}) }
 
 // SlowDisk makes the syncs of a member take 100 to 400 ms.
-func (x *Trio) SlowDisk() bool { return x.breakDisk(diskFaults{syncMillis: 100 + x.rng.Int64N(300)}) }
+func (x *RaftGroup) SlowDisk() bool {
+	return x.breakDisk(diskFaults{syncMillis: 100 + x.rng.Int64N(300)})
+}
 
 // FillDisk leaves a member's disk only the reserve for writes that cannot be refused.
-func (x *Trio) FillDisk() bool { return x.breakDisk(diskFaults{full: true}) }
+func (x *RaftGroup) FillDisk() bool { return x.breakDisk(diskFaults{full: true}) }
 
-func (x *Trio) breakDisk(f diskFaults) bool {
+func (x *RaftGroup) breakDisk(f diskFaults) bool {
 	m := x.pickTarget()
 	m.faults = f
 	x.World.Printf("* the disk of member %d: %+v", m.n, f)
@@ -52,16 +54,16 @@ func (x *Trio) breakDisk(f diskFaults) bool {
 
 // SlowLink gives a member's connections up to 200 ms of latency, and so little bandwidth that a snapshot
 // takes one to three seconds.
-func (x *Trio) SlowLink() bool { return x.slowLink(x.pickTarget()) }
+func (x *RaftGroup) SlowLink() bool { return x.slowLink(x.pickTarget()) }
 
-func (x *Trio) slowLink(m *member) bool {
+func (x *RaftGroup) slowLink(m *member) bool {
 	m.network = linkFaults{delayMillis: x.rng.Int64N(200), bytesPerMilli: snapshotBytes / (1000 + x.rng.Int64N(2000))}
 	x.World.Printf("* the link of member %d: %+v", m.n, m.network)
 	return m.raft != nil
 }
 
 // Blackhole holds back the traffic to a member, from it, or both, without closing a connection.
-func (x *Trio) Blackhole() bool {
+func (x *RaftGroup) Blackhole() bool {
 	m, directions := x.pickTarget(), 1+x.rng.IntN(3)
 	x.World.Printf("* the link of member %d holds up traffic, directions %02b", m.n, directions)
 	for _, o := range x.members {
@@ -72,7 +74,7 @@ func (x *Trio) Blackhole() bool {
 }
 
 // BlockCore blocks the leader's core, while its state machine keeps sending heartbeats.
-func (x *Trio) BlockCore() bool {
+func (x *RaftGroup) BlockCore() bool {
 	lead := x.leader()
 	if lead != nil {
 		x.World.Printf("* the core of member %d is stuck", lead.n)
@@ -92,7 +94,7 @@ type Suspect struct{ m *member }
 
 // HealMajority ends the faults of two members that have a vote, and of the link between them. The third is
 // the target of the latest fault, unless another member lacks its vote.
-func (x *Trio) HealMajority() Suspect {
+func (x *RaftGroup) HealMajority() Suspect {
 	suspect := x.victim
 	if i := slices.IndexFunc(x.members[:], func(m *member) bool { return !m.isVoter() }); i >= 0 {
 		suspect = x.members[i]
@@ -109,7 +111,7 @@ func (x *Trio) HealMajority() Suspect {
 	}
 	for _, s := range x.World.Servers {
 		if !s.established { // it would wait for wire.HandshakeMillis, which allows for slow disks
-			s.HangUp()
+			s.Disconnect()
 		}
 		s.in.clearBacklog(x.now())
 		s.out.clearBacklog(x.now())
@@ -140,7 +142,7 @@ func (s Suspect) AwaitsVote() bool {
 
 // MissesIsolation reports whether the suspect receives nothing from the other members, but does not yet
 // report itself as isolated.
-func (s Suspect) KeepsClientsInVain() bool {
+func (s Suspect) MissesIsolation() bool {
 	m := s.m
 	hears := func(o *member) bool { return o != m && !m.partitioned[o.n] && !m.holdFrom[o.n] }
 	return m.raft != nil && !m.paused && m.isVoter() && !slices.ContainsFunc(m.group.members[:], hears) && !m.raft.Isolated()

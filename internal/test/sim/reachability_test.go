@@ -4,7 +4,7 @@ import "testing"
 
 // TestServerReachability checks that a stopping server does not count as reachable, and that a server
 // linked to a replaced router does not count as healthy for the new one.
-func TestWhoAnswers(t *testing.T) {
+func TestServerReachability(t *testing.T) {
 	w := New(2, 1)
 	if err := w.Router.Start(); err != nil {
 		t.Fatal(err)
@@ -17,7 +17,7 @@ func TestWhoAnswers(t *testing.T) {
 	w.Settle()
 	w.Pass(200)
 	stops, stays := w.Servers[0], w.Servers[1]
-	if !stops.Reachable() || !stays.Well() {
+	if !stops.Reachable() || !stays.Healthy() {
 		t.Fatal("the servers are not healthy")
 	}
 	stops.Stop()
@@ -29,7 +29,7 @@ func TestWhoAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Settle()
-	if stays.Well() {
+	if stays.Healthy() {
 		t.Error("a server linked to the paused router counts as healthy for the new one")
 	}
 }

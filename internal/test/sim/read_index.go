@@ -50,7 +50,7 @@ func (r *Router) Request(requests ...step.Input) {
 	}
 	for _, o := range x.members {
 		if o != m && o.r != nil && o.lastRequest > max(o.began, m.began) {
-			x.Both++
+			x.SplitBrainRequests++
 		}
 	}
 	m.lastRequest = x.clock

@@ -23,7 +23,7 @@ func (r *Router) Move(c placement.Change) (begins bool) {
 
 // MoveAnyReplica adds a replica of the partition on another server. If the partition has an extra replica
 // already, or cannot have more, it removes one instead. roll chooses the server.
-func (r *Router) Shift(p kv.Partition, roll int) {
+func (r *Router) MoveAnyReplica(p kv.Partition, roll int) {
 	places, servers := r.core.Places(), len(r.w.Servers)
 	copies := bits.OnesCount8(places[p].Used)
 	leaves := copies > r.w.Geometry.Copies() || copies == min(servers, placement.MaxCopies)
@@ -35,7 +35,7 @@ func (r *Router) Shift(p kv.Partition, roll int) {
 }
 
 // Resize sends DS RESIZE. The reply has the tag.
-func (r *Router) Wish(tag uint64, w status.Resize) {
+func (r *Router) Resize(tag uint64, w status.Resize) {
 	r.w.Printf("* resize %+v", w)
 	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Value: status.AppendResize(nil, w)})
 }

@@ -71,7 +71,7 @@ func (x *moveTest) crashDuringLeave() {
 		x.sendCommand(r)
 	}
 	x.w.Settle()
-	r.Cut(0)
+	r.CutPower(0)
 	x.crashes++
 	r.HoldSync = false
 	for _, s := range x.w.Servers {
@@ -108,7 +108,7 @@ func (x *moveTest) act() {
 	case n < 880:
 		x.w.tick(r)
 	case n < 883:
-		s.HangUp()
+		s.Disconnect()
 	case n < 893:
 		s.HoldSync = !s.HoldSync && x.rng.IntN(8) == 0
 	case n < 898:
@@ -118,7 +118,7 @@ func (x *moveTest) act() {
 			s.KillTorn(x.rng.IntN(5))
 		}
 	case n < 910:
-		s.TryAgain()
+		s.ClearRefusal()
 		s.Connect()
 	case n < 920:
 		if r.core == nil {
@@ -141,7 +141,7 @@ func (x *moveTest) run() error {
 		}
 		x.act()
 		if x.crashCountdown--; x.crashCountdown == 0 && r.core != nil {
-			r.Cut(x.rng.IntN(5))
+			r.CutPower(x.rng.IntN(5))
 			x.crashes++
 		}
 		if core == nil || r.core != core || !x.countMoves(&was, core.Places()) {
@@ -160,7 +160,7 @@ func (x *moveTest) run() error {
 	r.HoldSync = false
 	for _, s := range x.w.Servers {
 		s.HoldSync = false
-		s.TryAgain()
+		s.ClearRefusal()
 		if s.store == nil {
 			must(s.Start())
 		}
@@ -186,8 +186,8 @@ func (x *moveTest) run() error {
 	if err := x.converge(); err != nil {
 		return err
 	}
-	r.Cut(4)
-	r.Lose() // the servers remember the layout
+	r.CutPower(4)
+	r.Wipe() // the servers remember the layout
 	x.w.Config.Adopt = true
 	must(r.Start())
 	if err := x.converge(); err != nil {
@@ -202,7 +202,7 @@ func (x *moveTest) converge() error {
 			return fmt.Errorf("it does not converge: %+v", x.w.Router.Convergence())
 		}
 		for _, s := range x.w.Servers {
-			s.TryAgain() // a refused server waits before it dials again
+			s.ClearRefusal() // a refused server waits before it dials again
 		}
 	}
 	x.w.Pass(1000)
@@ -225,7 +225,7 @@ func (x *moveTest) countMoves(was, is *placement.Places) bool {
 	return x.joins+x.leaves > joins+leaves
 }
 
-func TestCopiesMove(t *testing.T) {
+func TestReplicasMove(t *testing.T) {
 	joins, leaves, crashes := 0, 0, 0
 	for seed := range uint64(200) {
 		x := newMoveTest(seed)
@@ -245,7 +245,7 @@ func TestPlantedMoves(t *testing.T) {
 		t.Skip("no bugs are planted in this build: make planted")
 	}
 	defer planted.Plant("")
-	for _, about := range planted.Moving {
+	for _, about := range planted.RebalanceBugs {
 		must(planted.Plant(about.Bug))
 		seed, caught := uint64(0), error(nil)
 		if about.Bug == "CountedWhole" { // only a data limit exposes it

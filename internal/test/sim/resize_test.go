@@ -45,14 +45,14 @@ func (s *harness) resize(w status.Resize) (a status.Resizing) {
 		a, err = status.DecodeResizing(b)
 		must(err)
 	}
-	s.Router.Wish(0, w)
+	s.Router.Resize(0, w)
 	s.Settle()
 	return a
 }
 
 // resizeTo returns a request for the given numbers of servers and replicas.
 func resizeTo(servers, copies uint8, without ...int) status.Resize {
-	w := status.Resize{Do: status.ResizeBegin, Servers: servers, Duplication: copies - 1}
+	w := status.Resize{Action: status.ResizeBegin, Servers: servers, Duplication: copies - 1}
 	for _, n := range without {
 		w.Without |= 1 << n
 	}
@@ -105,16 +105,16 @@ func TestResizeMovesAsFewAsPossible(t *testing.T) {
 
 // A server without enough capacity is reported before anything moves, whether it connects before or after
 // the resize request.
-func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
+func TestResizeReportsServerWithoutCapacity(t *testing.T) {
 	t.Parallel()
 	for says, restrict := range map[string]func(*Server){
-		"server 3 is full": func(s *Server) { s.Disk.Room = wire.RoomLow },
+		"server 3 is full": func(s *Server) { s.Disk.Capacity = wire.CapacityLow },
 		"server 3 is too small: it needs 1 MiB more of memory":   func(s *Server) { s.Disk.Space = wire.Space{Memory: 7000, Disk: 1 << 30} },
 		"server 3 is too small: it needs 1 MiB more of its disk": func(s *Server) { s.Disk.Space = wire.Space{Memory: 1 << 30, Disk: 10_000} },
 	} {
 		s := newFilledStore(t, 100)
 		for _, old := range s.Servers { // these may be full
-			old.Disk.Room, old.Disk.Space = wire.RoomLow, wire.Space{Keys: 10_000}
+			old.Disk.Capacity, old.Disk.Space = wire.CapacityLow, wire.Space{Keys: 10_000}
 		}
 		if a := s.resize(resizeTo(4, 2)); a.Waits != "server 3 is not connected" {
 			t.Errorf("without the server: %+v", a)
@@ -127,7 +127,7 @@ func TestResizeNamesWhoCannotTakeItsPart(t *testing.T) {
 		if a := s.resize(resizeTo(4, 2)); !strings.HasPrefix(a.Refused, says) {
 			t.Errorf("%s, but the resize is accepted: %+v", says, a)
 		}
-		s.Servers[3].Disk.Room, s.Servers[3].Disk.Space = wire.RoomAvailable, wire.Space{}
+		s.Servers[3].Disk.Capacity, s.Servers[3].Disk.Space = wire.CapacityAvailable, wire.Space{}
 		s.Pass(1000)
 		if a := s.resize(status.Resize{}); a.Waits != "" || a.Moved == 0 {
 			t.Errorf("%s no more: %+v", says, a)
@@ -158,7 +158,7 @@ func TestResizeEvictsNothing(t *testing.T) {
 }
 
 // Neither removal waits for the other, although some partitions have replicas on both servers.
-func TestTwoBrokenServersAreTakenOut(t *testing.T) {
+func TestTwoBrokenServersAreRemoved(t *testing.T) {
 	t.Parallel()
 	s := newFilledStore(t, 0)
 	s.addStandby()
@@ -181,7 +181,7 @@ func TestTwoBrokenServersAreTakenOut(t *testing.T) {
 }
 
 // Removing both servers of some keys waits, and the status says that starting either one is enough.
-func TestLastCopiesAreNotTakenOut(t *testing.T) {
+func TestLastReplicasAreNotRemoved(t *testing.T) {
 	s := newFilledStore(t, 0)
 	s.Servers[0].Kill()
 	s.Servers[1].Kill()
@@ -192,7 +192,7 @@ func TestLastCopiesAreNotTakenOut(t *testing.T) {
 }
 
 // Replicas move to match the zones automatically. Zones of one server each change nothing.
-func TestCopiesFollowZones(t *testing.T) {
+func TestReplicasFollowZones(t *testing.T) {
 	t.Parallel()
 	s := newFilledStore(t, 0)
 	for _, zones := range []string{"abc", "aab"} {
@@ -215,14 +215,14 @@ func TestCopiesFollowZones(t *testing.T) {
 
 // Zones may change which replicas a server has without adding any. A full server is reported in that case
 // too.
-func TestFullServerTradesNoCopies(t *testing.T) {
+func TestFullServerBlocksZoneMoves(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.Geometry = placement.New(4, 1, 4) })
 	for n, srv := range s.Servers {
 		srv.Kill()
 		srv.zone = "aabb"[n : n+1]
 		must(srv.Start())
 	}
-	s.Servers[2].Disk.Room = wire.RoomLow
+	s.Servers[2].Disk.Capacity = wire.CapacityLow
 	s.Pass(3000)
 	if a := s.resize(status.Resize{}); a.Waits != "server 2 is full" || s.Router.Layout().Places != *placement.NewPlaces(s.Geometry) {
 		t.Errorf("%+v", a)
@@ -230,7 +230,7 @@ func TestFullServerTradesNoCopies(t *testing.T) {
 }
 
 // A completed resize stays complete after a router restart, even if a server is down.
-func TestFulfilledWishIsRemembered(t *testing.T) {
+func TestCompletedResizeSurvivesRestart(t *testing.T) {
 	t.Parallel()
 	s := newFilledStore(t, 0)
 	s.addStandby()
@@ -245,7 +245,7 @@ func TestFulfilledWishIsRemembered(t *testing.T) {
 }
 
 // A standby with a volume of another store is refused, and the router does not fence itself because of it.
-func TestSpareOfAnotherStore(t *testing.T) {
+func TestStandbyOfAnotherStore(t *testing.T) {
 	other := newHarness(t, func(c *step.Config) { c.Cluster = kv.ID{0xc2} })
 	foreign := other.addStandby()
 	other.Pass(100)
@@ -263,10 +263,10 @@ func TestSpareOfAnotherStore(t *testing.T) {
 }
 
 // A router on an empty volume does not start a new store just because an empty standby has connected.
-func TestSpareFoundsNothing(t *testing.T) {
+func TestStandbyDoesNotStartNewStore(t *testing.T) {
 	s := newFilledStore(t, 1)
 	s.Router.Kill()
-	s.Router.Lose()
+	s.Router.Wipe()
 	for _, srv := range s.Servers {
 		srv.Kill()
 	}
@@ -307,7 +307,7 @@ func (s *harness) amidTransactions(description string, done func() bool) {
 }
 
 // Replicas move although each sync takes 200 ms, and a client writes one key continuously.
-func TestSlowDisksHoldNothingUp(t *testing.T) {
+func TestSlowDisksDoNotBlockMoves(t *testing.T) {
 	s := newFilledStore(t, 0)
 	p := kv.HashKey(0, []byte("a")).Partition()
 	n := s.Holders(p)[0]
@@ -336,7 +336,7 @@ func TestSlowDisksHoldNothingUp(t *testing.T) {
 }
 
 // Keys under continuous transactions are repaired and moved like any others.
-func TestTransactionsHoldNothingUp(t *testing.T) {
+func TestTransactionsDoNotBlockMoves(t *testing.T) {
 	t.Parallel()
 	s := newFilledStore(t, 0)
 	n := s.Holders(kv.HashKey(0, []byte("a")).Partition())[0]
@@ -350,7 +350,7 @@ func TestTransactionsHoldNothingUp(t *testing.T) {
 
 // The router does not wait for a server that only gives up replicas, so requests must not pile up for one
 // that hangs.
-func TestNothingPilesUpForWhoLeaves(t *testing.T) {
+func TestNoBacklogForLeavingServer(t *testing.T) {
 	t.Parallel()
 	s := newHarness(t, func(c *step.Config) { c.Geometry, c.LaneOperations = placement.New(3, 2, 4), 4 })
 	s.Servers[2].HoldSync = true
@@ -366,7 +366,7 @@ func TestNothingPilesUpForWhoLeaves(t *testing.T) {
 }
 
 // A removed server is shown as a standby, and is not the home of any key.
-func TestWhoWasTakenOutIsShownSo(t *testing.T) {
+func TestRemovedServerIsShownAsStandby(t *testing.T) {
 	t.Parallel()
 	s := newFilledStore(t, 0)
 	key := s.KeyAt("k", 0, 2)
@@ -387,10 +387,10 @@ func TestWhoWasTakenOutIsShownSo(t *testing.T) {
 
 // An operator who adopts a resized store may pass its current geometry. The error names the original one,
 // which is required.
-func TestAdoptionNamesTheFirstNumbers(t *testing.T) {
+func TestAdoptionReportsOriginalGeometry(t *testing.T) {
 	s := newFilledStore(t, 0)
 	s.Router.Kill()
-	s.Router.Lose()
+	s.Router.Wipe()
 	s.Geometry = placement.New(4, 1, int(s.Geometry.Databases))
 	s.Config.Geometry, s.Config.Adopt = s.Geometry, true
 	must(s.Router.Start())
@@ -400,7 +400,7 @@ func TestAdoptionNamesTheFirstNumbers(t *testing.T) {
 }
 
 // A lane's length counts from its oldest request. While that request waits for a disk, moves wait too.
-func TestNothingPilesUpBehindALateRead(t *testing.T) {
+func TestNoBacklogBehindSlowRead(t *testing.T) {
 	t.Parallel()
 	s := newHarness(t, func(c *step.Config) { c.Geometry, c.LaneOperations = placement.New(2, 1, 4), 4 })
 	s.runCommand(command.Set, "k", []byte("v"), command.Args{})

@@ -27,9 +27,9 @@ type Router struct {
 	failed        bool // the journal has failed; see Fail
 	volumeNumber  byte // number of its volume, from which the cluster and journal IDs derive
 	queue         []step.Input
-	halfOpenLinks []step.LinkID // links of servers that died without closing them
-	inherited     coord.Legacy  // state inherited from the core whose journal failed
-	wallOffset    int64         // offset of its wall clock, in milliseconds
+	halfOpenLinks []step.LinkID  // links of servers that died without closing them
+	inherited     coord.Handover // state inherited from the core whose journal failed
+	wallOffset    int64          // offset of its wall clock, in milliseconds
 	// OnReply is called for each reply, with its bytes.
 	OnReply func(r step.Reply, b []byte)
 }
@@ -45,7 +45,7 @@ func (r *Router) Start() error {
 	cfg := r.w.Config
 	cfg.Epoch = epoch
 	cfg.Cluster[1], cfg.Journal[1] = r.volumeNumber, r.volumeNumber
-	cfg.Fresh = kv.ID{0x1f, r.volumeNumber, byte(epoch), byte(r.w.starts)}
+	cfg.FreshJournalID = kv.ID{0x1f, r.volumeNumber, byte(epoch), byte(r.w.starts)}
 	r.core = coord.New(cfg)
 	if err := r.volume.Load(r.core.Restore); err != nil {
 		return err
@@ -71,13 +71,13 @@ func (r *Router) Stop() {
 }
 
 // Kill stops the router as kill -9 with a power loss does: all unsynced steps are lost.
-func (r *Router) Kill() { r.Cut(0) }
+func (r *Router) Kill() { r.CutPower(0) }
 
 // CutPower stops the router as a power loss does. The given number of fourths of the unsynced steps reach
 // the disk.
-func (r *Router) Cut(fourths int) {
+func (r *Router) CutPower(fourths int) {
 	r.core = nil
-	r.volume.Cut(r.steps, fourths)
+	r.volume.CutPower(r.steps, fourths)
 	r.dropVolatile()
 }
 
@@ -91,7 +91,7 @@ func (r *Router) dropVolatile() {
 		case s.HoldIn || s.Paused:
 			s.orphanLink()
 		default:
-			s.HangUp()
+			s.Disconnect()
 		}
 	}
 }
@@ -128,17 +128,17 @@ func (r *Router) Fail(n int) {
 func (r *Router) Reopen() error {
 	r.effects.Reset()
 	// The simulated clients have read all their replies, so no reply memory is inherited.
-	r.inherited.Asked = r.core.Retire(r.w.now, &r.effects).Asked
+	r.inherited.ReportsCollected = r.core.Retire(r.w.now, &r.effects).ReportsCollected
 	r.applyEffects()
 	r.core = nil
 	r.dropVolatile()
 	err := r.Start()
-	r.inherited = coord.Legacy{}
+	r.inherited = coord.Handover{}
 	return err
 }
 
 // Wipe replaces the volume by an empty one. The router must be down.
-func (r *Router) Lose() {
+func (r *Router) Wipe() {
 	r.volume = r.volume.Empty()
 	r.w.wipedVolumes++
 	r.volumeNumber = r.w.wipedVolumes

@@ -24,9 +24,9 @@ func (r *Router) Vitals() (v coord.Vitals) {
 }
 
 // Contact returns the running core's view of a server, or the zero value.
-func (r *Router) Contact(n placement.Server) (c coord.Contact) {
+func (r *Router) Contact(n placement.Server) (c coord.ServerState) {
 	if r.core != nil {
-		c = r.core.Contact(n)
+		c = r.core.ServerState(n)
 	}
 	return c
 }
@@ -42,7 +42,7 @@ func (r *Router) Audit() error { return cmp.Or(r.core.Audit(), r.core.AuditBound
 func (r *Router) Idle() error { return r.core.Idle() }
 
 // Moves reports whether any replicas still have to move.
-func (r *Router) Moves() bool { return r.core != nil && r.core.Moves() }
+func (r *Router) Moves() bool { return r.core != nil && r.core.Rebalancing() }
 
 // Moving reports whether the server's replica of the partition is joining or leaving right now.
 func (r *Router) Moving(p kv.Partition, n placement.Server) bool {
@@ -62,9 +62,9 @@ func (r *Router) stored() rows.Stored {
 // Note returns the hint for a key on the journal's disk. Its Held set also includes the replicas that only
 // the running core knows about.
 func (r *Router) Note(db kv.DB, key []byte) rows.Hint {
-	n := r.stored().Note(db, key)
+	n := r.stored().Hint(db, key)
 	if r.core != nil && n.Head.Exists() {
-		n.Held |= r.core.Held(db, key)
+		n.Acked |= r.core.AckedCopies(db, key)
 	}
 	return n
 }
@@ -79,7 +79,7 @@ func (r *Router) Changing(db kv.DB, key []byte) bool {
 // Forgets reports whether the core and the journal's disk disagree on whether a key has a hint, although no
 // change to it is in flight.
 func (r *Router) Forgets(db kv.DB, key []byte) bool {
-	return r.Up() && !r.failed && r.core.Noted(db, key) != r.stored().Note(db, key).Head.Exists() && !r.Changing(db, key)
+	return r.Up() && !r.failed && r.core.HasHint(db, key) != r.stored().Hint(db, key).Head.Exists() && !r.Changing(db, key)
 }
 
 // Dirty reports whether a server's replica of a partition is dirty, according to the journal's disk.
@@ -89,7 +89,7 @@ func (r *Router) Dirty(n placement.Server, p kv.Partition) bool { return r.store
 func (r *Router) Applied(n placement.Server) uint64 { return r.stored().Applied(n) }
 
 // Apart returns how far the wall clock was ahead of expiry time, according to the journal's disk.
-func (r *Router) Apart() int64 { return r.stored().Apart() }
+func (r *Router) Apart() int64 { return r.stored().WallOffset() }
 
 // Debts returns the keys of the journal rows that exist only while replication is pending or in doubt:
 // hints, their records, dirty flags and suspect intervals.
@@ -105,11 +105,11 @@ func (r *Router) Debts() (left []string) {
 
 // CorruptRecord flips a bit of a key's value in the journal. It reports whether the journal has such a
 // value.
-func (r *Router) Rot(db kv.DB, key []byte) bool {
+func (r *Router) CorruptRecord(db kv.DB, key []byte) bool {
 	row := string(rows.RecordKey(db, key))
 	_, there := r.volume.Row(row)
 	if there {
-		r.volume.Rot(row)
+		r.volume.CorruptRow(row)
 	}
 	return there
 }

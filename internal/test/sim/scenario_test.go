@@ -196,7 +196,7 @@ func (s *scenario) newWorld(d *datadriven.TestData) {
 		s.w.Config.LargeBytes = int64(large)
 	}
 	if pages > 0 {
-		s.w.Config.PageNotes = uint32(pages)
+		s.w.Config.BulkReplayMinHints = uint32(pages)
 	}
 	if limit > 0 {
 		s.w.Config.BufferCap = int64(limit)
@@ -314,7 +314,7 @@ func (s *scenario) router(args []datadriven.CmdArg) {
 		}
 		r.Fail(steps)
 	case "lose":
-		r.Lose()
+		r.Wipe()
 	case "snapshot":
 		s.volume = r.Snapshot()
 	case "restore":
@@ -329,7 +329,7 @@ func (s *scenario) router(args []datadriven.CmdArg) {
 			s.w.Config.GiveUp |= 1 << number(a.Key)
 		}
 	case "rot":
-		if key := s.key(args[1].Key, 0); !r.Rot(0, key) {
+		if key := s.key(args[1].Key, 0); !r.CorruptRecord(0, key) {
 			s.t.Fatalf("the journal has no value of %s", key)
 		}
 	case "reopen":
@@ -385,29 +385,29 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 		case "hold-sync":
 			srv.HoldSync = true
 		case "tight":
-			srv.Disk.Room = wire.RoomLow
+			srv.Disk.Capacity = wire.CapacityLow
 		case "full":
-			srv.Disk.Room = wire.Full
+			srv.Disk.Capacity = wire.CapacityFull
 		case "unreadable", "readable":
 			srv.Disk.ReadFails = a.Key == "unreadable"
 		case "unplug":
 			srv.Unplugged = true
-			srv.HangUp()
+			srv.Disconnect()
 		case "release":
 			srv.HoldIn, srv.HoldOut, srv.HoldSync, srv.HoldLarge, srv.Unplugged = false, false, false, false, false
-			srv.Disk.Room = wire.RoomAvailable
+			srv.Disk.Capacity = wire.CapacityAvailable
 		case "hold-large":
 			srv.HoldLarge = true
 		case "lose-large":
 			for _, l := range srv.held {
 				srv.in.chunks++
-				srv.router.queue = append(srv.router.queue, step.Input{Kind: step.InLeft, Link: srv.link, Tag: l.requestID()})
+				srv.router.queue = append(srv.router.queue, step.Input{Kind: step.InLargeSent, Link: srv.link, Tag: l.requestID()})
 			}
 			srv.held, srv.heldOut = nil, nil
 		case "deaf":
-			srv.SetWeather(Weather{Until: math.MaxInt64, Lost: 1000}, Weather{})
+			srv.SetNetworkFaults(NetworkFaults{Until: math.MaxInt64, Lost: 1000}, NetworkFaults{})
 		case "moves":
-			s.w.Router.Step(step.Input{Kind: step.InMoved, Link: srv.link, N: step.MovedIn | step.MovedOut})
+			s.w.Router.Step(step.Input{Kind: step.InProgress, Link: srv.link, N: step.ProgressIn | step.ProgressOut})
 		case "pause":
 			srv.Paused = true
 		case "resume":
@@ -433,8 +433,8 @@ func (s *scenario) serverCommandWithArgs(srv *Server, word string, args []datadr
 	case "foreign":
 		s.foreign(srv, args[0].Key, args[1].Key)
 	case "far":
-		w := Weather{Until: math.MaxInt64, Delay: max(0, number(args[0].Key))}
-		srv.SetWeather(w, w)
+		w := NetworkFaults{Until: math.MaxInt64, Delay: max(0, number(args[0].Key))}
+		srv.SetNetworkFaults(w, w)
 	case "lose", "rot":
 		s.damage(srv, word, args[0].Key)
 	default:
@@ -457,7 +457,7 @@ func (s *scenario) foreign(srv *Server, word, value string) {
 
 func (s *scenario) damage(srv *Server, how, word string) {
 	if how == "rot" {
-		srv.store.Rot(0, s.key(word, 0))
+		srv.store.Corrupt(0, s.key(word, 0))
 		return
 	}
 	if _, err := srv.store.Remove(0, s.key(word, 0)); err != nil {

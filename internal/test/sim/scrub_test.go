@@ -49,7 +49,7 @@ func filledKey(i int) []byte { return fmt.Appendf(nil, "key:%06d", i) }
 
 // corrupt flips a bit of a key's value in one of its replicas.
 func (s *harness) corrupt(key []byte, copy int) {
-	s.Servers[s.Holders(kv.HashKey(0, key).Partition())[copy]].store.Rot(0, key)
+	s.Servers[s.Holders(kv.HashKey(0, key).Partition())[copy]].store.Corrupt(0, key)
 }
 
 // passUntil advances the time until the condition holds, and returns how many milliseconds that took.
@@ -95,7 +95,7 @@ func TestStopCancelsTheVerification(t *testing.T) {
 	}
 	s.resize(resizeTo(3, 1))
 	s.Pass(1000)
-	before := s.resize(status.Resize{Do: status.ResizeStop})
+	before := s.resize(status.Resize{Action: status.ResizeStop})
 	for _, srv := range s.Servers {
 		srv.Disk.ReadMillis = 0
 	}
@@ -135,7 +135,7 @@ func TestScheduledScrub(t *testing.T) {
 		t.Fatalf("the last pass: %+v", last)
 	}
 	for _, srv := range s.Servers {
-		if srv.Rotten(0, filledKey(7)) {
+		if srv.IsCorrupt(0, filledKey(7)) {
 			t.Errorf("server %d still has the corrupt value", srv.number)
 		}
 	}

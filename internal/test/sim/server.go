@@ -49,7 +49,7 @@ type Server struct {
 	deferred []deferredRead // requests that wait for values from the disk
 	held     []largeFrame   // large frames that are not yet sent by the router
 	heldOut  []largeFrame   // large frames that are not yet sent by the server
-	answers  replica.Answers
+	answers  replica.Responses
 	inputs   []step.Input
 	buf      []byte
 }
@@ -66,7 +66,7 @@ func (s *Server) Start() error {
 	}
 	s.store, s.opened, s.durable = gcObserver{st, s}, s.w.now.Mono, st.LSN()
 	s.replica = replica.New(replica.Config{Number: s.number, Zone: s.zone}, s.store)
-	return s.replica.Check()
+	return s.replica.CheckNumber()
 }
 
 // gcObserver wraps a store, and calls World.OnForget with each record that is about to be garbage
@@ -96,7 +96,7 @@ func (s *Server) Kill() { s.KillTorn(0) }
 // link.
 func (s *Server) Stop() {
 	if s.link == 0 || !s.established || s.orphan {
-		s.HangUp()
+		s.Disconnect()
 		s.closeStore()
 		return
 	}
@@ -121,7 +121,7 @@ func (s *Server) closeStore() {
 // KillTorn stops the server after n fourths of its unsynced writes have reached the disk.
 func (s *Server) KillTorn(n int) {
 	s.stopping = false
-	s.HangUp()
+	s.Disconnect()
 	if s.store != nil {
 		s.store.Crash(n)
 		s.store = nil

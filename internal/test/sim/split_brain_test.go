@@ -81,9 +81,9 @@ func (x *splitBrain) act() {
 		case n < 228:
 			x.w.tick(x.old, x.new)
 		case n < 231:
-			s.HangUp()
+			s.Disconnect()
 		case n < 238:
-			s.TryAgain()
+			s.ClearRefusal()
 			s.Connect()
 		}
 	})
@@ -107,7 +107,7 @@ func (x *splitBrain) heal() error {
 	x.w.As(x.old, x.old.Kill)
 	x.w.Router = x.new
 	for _, s := range x.w.Servers {
-		s.TryAgain()
+		s.ClearRefusal()
 	}
 	for range 600 {
 		if x.w.Pass(100); x.new.Convergence().Converged {

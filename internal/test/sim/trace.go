@@ -114,12 +114,12 @@ func formatValue(b []byte) string {
 // eventNames are the names of events in a trace. "Paid by early correction" also covers a hint that has
 // ended because the sweep wrote the record.
 var eventNames = map[step.EventKind]string{
-	step.EventServerReady: "ready", step.EventServerAway: "away", step.EventServerInSync: "in sync",
+	step.EventServerReady: "ready", step.EventServerDown: "away", step.EventServerInSync: "in sync",
 	step.EventServerBehind: "behind", step.EventServerRefused: "refused", step.EventServerWiped: "wiped",
-	step.EventServerRolledBack: "rolled back", step.EventOwed: "owed", step.EventEarlyCorrection: "paid by early correction",
+	step.EventServerRolledBack: "rolled back", step.EventHinted: "owed", step.EventEarlyCorrection: "paid by early correction",
 	step.EventLateCorrection: "corrected late", step.EventFilled: "filled", step.EventDirty: "dirty", step.EventClean: "clean",
-	step.EventRotten: "rotten record", step.EventServerSlow: "slow", step.EventServerKeepsUp: "keeps up again",
-	step.EventServerFull: "no room for new records", step.EventServerHasRoom: "has room again",
+	step.EventCorruptRecord: "rotten record", step.EventServerSlow: "slow", step.EventServerRecovered: "keeps up again",
+	step.EventServerFull: "no room for new records", step.EventServerHasCapacity: "has room again",
 }
 
 func (w *World) traceEvent(ev step.Event) {
@@ -130,7 +130,7 @@ func (w *World) traceEvent(ev step.Event) {
 		w.Printf("* lost %s", w.formatVersion(ev.Version))
 	case step.EventFenced:
 		w.Printf("* unfit, by server %d: %s", ev.Server, sessions.Fenced(ev.N))
-	case step.EventRottenRow:
+	case step.EventCorruptRow:
 		w.Printf("* rotten record in the journal")
 	case step.EventAdopted:
 		w.Printf("* adopted, epoch %d", ev.N)

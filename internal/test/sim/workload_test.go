@@ -16,7 +16,7 @@ import (
 func newFastWorld(servers, duplication int) *World {
 	w := New(servers, duplication)
 	w.Quiet = true
-	w.Config.SweepMillis, w.Config.ForgetMillis, w.Config.HotBytes = 300, 300, 10_000
+	w.Config.SweepMillis, w.Config.GCIntervalMillis, w.Config.HotBytes = 300, 300, 10_000
 	w.Config.AwayMillis, w.Config.HeartbeatMillis, w.Config.DeadlineMillis = 200, 60, 100
 	return w
 }
@@ -96,7 +96,7 @@ func (g *workload) recordReply(rp step.Reply, body []byte) {
 	g.clock++
 	for _, c := range g.byTag[rp.Tag-1] {
 		if rp.Code == step.ReplyFault {
-			c.Unknown, c.Nothing = rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
+			c.Unknown, c.NoEffect = rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
 			continue
 		}
 		c.Ended, c.Code, c.Text, c.Value, c.N = g.clock, rp.Code, rp.Text, string(body), rp.N
@@ -116,7 +116,7 @@ func (g *workload) checkHistory(w *World) error {
 	}
 	g.history.MaxValue = int(w.Config.MaxValue)
 	for key := range g.keys {
-		if err := g.history.Fresh(key, 0); err != nil {
+		if err := g.history.CheckLinearizable(key, 0); err != nil {
 			return fmt.Errorf("key %d: %w", key, err)
 		}
 	}

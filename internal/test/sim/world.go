@@ -26,7 +26,7 @@ type World struct {
 	Limit        step.Limit // the store's data limit and eviction policy
 	Paused       *Router    // a second, paused router, whose traffic waits; nil if there is none
 	Servers      []*Server
-	group        *Trio // nil with a standalone router
+	group        *RaftGroup // nil with a standalone router
 	now          step.Now
 	nextLink     step.LinkID
 	starts       int  // number of router starts; gives each a distinct journal ID in case it adopts the store
@@ -84,7 +84,7 @@ func NewWorld(cfg step.Config) *World {
 
 // UseEngine gives every server an empty volume of the real storage engine. Call it before any server
 // starts.
-func (w *World) UseEngine(reached *serverdisk.Reached) {
+func (w *World) UseEngine(reached *serverdisk.Coverage) {
 	for _, s := range w.Servers {
 		s.volume = serverdisk.NewDurable(kv.ID{0x50, byte(s.number)}, reached)
 	}

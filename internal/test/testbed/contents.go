@@ -37,7 +37,7 @@ func (s *Processes) Contents(keys map[int][]string) (check.Final, error) {
 	}
 	for db, list := range keys {
 		for _, key := range list {
-			if name := load.Name(db, key); len(final[name].Copies) == 0 {
+			if name := load.Name(db, key); len(final[name].Replicas) == 0 {
 				final[name] = absentKey(places, db, key)
 			}
 		}
@@ -50,7 +50,7 @@ func absentKey(places *placement.Places, db int, key string) (k check.Key) {
 	p := kv.HashKey(kv.DB(db), []byte(key)).Partition()
 	for i := range placement.MaxServers {
 		if places.Copy(p, placement.Server(i)) >= 0 {
-			k.Copies = append(k.Copies, check.Copy{Server: i, Known: true, Kind: kv.None.String()})
+			k.Replicas = append(k.Replicas, check.Replica{Server: i, Known: true, Kind: kv.None.String()})
 		}
 	}
 	return k
@@ -58,7 +58,7 @@ func absentKey(places *placement.Places, db int, key string) (k check.Key) {
 
 // latestPlacement returns the newest replica placement that any server has stored.
 func latestPlacement(volumes []*valuelog.Store) *placement.Places {
-	latest := placement.NewLayout(placement.New(Servers, Copies-1, placement.MaxDatabases))
+	latest := placement.NewLayout(placement.New(Servers, Replicas-1, placement.MaxDatabases))
 	for _, v := range volumes {
 		if l := new(placement.Layout); l.Decode(v.Layout()) && latest.Version.Less(l.Version) {
 			latest = l
@@ -127,13 +127,13 @@ func readPartition(v *valuelog.Store, p kv.Partition, server int, final check.Fi
 func addReplica(final check.Final, server int, e *wire.Entry, value []byte) {
 	name := load.Name(int(e.DB), string(e.Key))
 	k := final[name]
-	c := check.Copy{
+	c := check.Replica{
 		Server: server, Known: true, Version: e.Head.Version.String(), Kind: e.Head.Kind.String(),
 		Checksum: fmt.Sprintf("%016x", e.Head.Checksum),
 	}
 	if e.Head.Kind == kv.Live {
 		c.Value = payload.Read(string(value))
 	}
-	k.Copies = append(k.Copies, c)
+	k.Replicas = append(k.Replicas, c)
 	final[name] = k
 }

@@ -16,7 +16,7 @@ type Doer interface {
 }
 
 // QueryWhy sends DS WHY and parses the reply. In a pipeline, use ReadWhy instead.
-func AskWhy(ctx context.Context, c Doer, key string) (client.Why, error) {
+func QueryWhy(ctx context.Context, c Doer, key string) (client.Why, error) {
 	return ReadWhy(c.Do(ctx, "DS", "WHY", key))
 }
 
@@ -24,23 +24,23 @@ func AskWhy(ctx context.Context, c Doer, key string) (client.Why, error) {
 func ReadWhy(cmd *redis.Cmd) (client.Why, error) { return parseReply(cmd, client.ParseWhy) }
 
 // QueryServers sends DS SERVERS and parses the reply.
-func AskServers(ctx context.Context, c Doer) ([]client.Server, error) {
+func QueryServers(ctx context.Context, c Doer) ([]client.Server, error) {
 	return parseReply(c.Do(ctx, "DS", "SERVERS"), client.ParseServers)
 }
 
 // QueryRouters sends DS ROUTERS and parses the reply.
-func AskRouters(ctx context.Context, c Doer) ([]client.Router, error) {
+func QueryRouters(ctx context.Context, c Doer) ([]client.Router, error) {
 	return parseReply(c.Do(ctx, "DS", "ROUTERS"), client.ParseRouters)
 }
 
 // QueryConverged sends DS CONVERGED and parses the reply.
-func AskConverged(ctx context.Context, c Doer) (client.Convergence, error) {
+func QueryConverged(ctx context.Context, c Doer) (client.Convergence, error) {
 	return parseReply(c.Do(ctx, "DS", "CONVERGED"), client.ParseConvergence)
 }
 
 // Resize sends DS RESIZE with the space-separated arguments in words. Without arguments it only queries the
 // progress.
-func AskResize(ctx context.Context, c Doer, words string) (client.Size, error) {
+func Resize(ctx context.Context, c Doer, words string) (client.Size, error) {
 	args := []any{"DS", "RESIZE"}
 	for word := range strings.FieldsSeq(words) {
 		args = append(args, word)

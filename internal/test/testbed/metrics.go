@@ -16,7 +16,7 @@ const (
 	EarlyCorrections = "ds_early_corrections_total"
 	LateCorrections  = "ds_late_corrections_total"
 	Buffered         = "ds_buffered_total"
-	Owed             = "ds_owed_total"
+	HintsRecorded    = "ds_owed_total"
 	Wiped            = "ds_wiped_total"
 	RolledBack       = "ds_rolled_back_total"
 	Adopted          = "ds_adopted_total"
@@ -27,7 +27,7 @@ const (
 type Metrics map[string]float64
 
 // ScrapeMetrics fetches and parses http://address/metrics.
-func AskMetrics(ctx context.Context, address string) (Metrics, error) {
+func ScrapeMetrics(ctx context.Context, address string) (Metrics, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)

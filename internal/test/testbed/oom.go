@@ -37,7 +37,7 @@ func (s *Containers) Starve(ctx context.Context, service string) error {
 
 // RestoreMemory restores the memory limit of docker-compose.yml. It starts the container if Docker has
 // stopped restarting it.
-func (s *Containers) Nourish(ctx context.Context, service string) error {
+func (s *Containers) RestoreMemory(ctx context.Context, service string) error {
 	if err := s.setMemoryLimit(ctx, service, 1<<30); err != nil {
 		return err
 	}

@@ -16,8 +16,8 @@ import (
 
 // Servers and Replicas are the cluster size and replication factor of Processes and of docker-compose.yml.
 const (
-	Servers = 3
-	Copies  = 2
+	Servers  = 3
+	Replicas = 2
 )
 
 // startTimeout bounds the wait for a process to start on a slow machine. It is not a performance
@@ -27,18 +27,18 @@ const startTimeout = 60 * time.Second
 // Processes is a store made of local processes. Clients and servers reach the router through fault proxies,
 // whose addresses stay the same when the router restarts on other ports.
 type Processes struct {
-	Front   *faultproxy.Proxy // between clients and the router
-	Links   [Servers]*faultproxy.Proxy
-	Router  *Program
-	Routers []*Program // Router alone, or all three
-	Servers []*Program
-	Direct  string // the router's current client address, bypassing the proxy
-	Port    string // its address for servers
-	Ops     string // its HTTP address
-	args    []string
-	clients []string                // client addresses, with NewGroup or NewDirect
-	Between [3][3]*faultproxy.Proxy // NewGroup: [from][to] between routers
-	Doors   [3]*faultproxy.Proxy    // NewGroup: from the servers to each router
+	ClientProxy   *faultproxy.Proxy // between clients and the router
+	Links         [Servers]*faultproxy.Proxy
+	Router        *Program
+	Routers       []*Program // Router alone, or all three
+	Servers       []*Program
+	Direct        string // the router's current client address, bypassing the proxy
+	Port          string // its address for servers
+	Ops           string // its HTTP address
+	args          []string
+	clients       []string                // client addresses, with NewGroup or NewDirect
+	PeerProxies   [3][3]*faultproxy.Proxy // NewGroup: [from][to] between routers
+	ServerProxies [3]*faultproxy.Proxy    // NewGroup: from the servers to each router
 }
 
 // NewProcesses defines a store with empty data directories below dir. It starts nothing. The settings are
@@ -48,11 +48,11 @@ func NewProcesses(b Binaries, dir string, settings ...string) (*Processes, error
 	s := &Processes{
 		Router: &Program{Name: "router", Binary: b.Router, Dir: filepath.Join(dir, "router")},
 		args: append([]string{"--servers", "127.0.0.1:0", "--clients", "127.0.0.1:0", "--secret-file", secret,
-			"--number-of-servers", strconv.Itoa(Servers), "--duplication", strconv.Itoa(Copies - 1)}, settings...),
+			"--number-of-servers", strconv.Itoa(Servers), "--duplication", strconv.Itoa(Replicas - 1)}, settings...),
 	}
 	s.Routers = []*Program{s.Router}
 	var err error
-	if s.Front, err = faultproxy.New(); err != nil {
+	if s.ClientProxy, err = faultproxy.New(); err != nil {
 		return nil, err
 	}
 	for i := range s.Links {
@@ -86,7 +86,7 @@ func (s *Processes) Clients() string {
 	if s.clients != nil {
 		return strings.Join(s.clients, ",")
 	}
-	return s.Front.Addr()
+	return s.ClientProxy.Addr()
 }
 
 // Start starts the routers and servers.
@@ -114,7 +114,7 @@ func (s *Processes) StartRouter(ctx context.Context) error {
 	if err := s.Router.Start(); err != nil {
 		return err
 	}
-	line, err := s.Router.Says(ctx, "router serves")
+	line, err := s.Router.WaitForLog(ctx, "router serves")
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (s *Processes) StartRouter(ctx context.Context) error {
 		return fmt.Errorf("%q: %w", line, err)
 	}
 	s.Direct, s.Port = at.Clients, at.Servers
-	s.Front.Upstream(at.Clients)
+	s.ClientProxy.Upstream(at.Clients)
 	for _, l := range s.Links {
 		l.Upstream(at.Servers)
 	}
@@ -139,7 +139,7 @@ func (s *Processes) KillRouter() {
 // Disconnect detaches the proxies from the router's ports, which another process may reuse once the router
 // has exited.
 func (s *Processes) Disconnect() {
-	s.Front.Upstream("")
+	s.ClientProxy.Upstream("")
 	for _, l := range s.Links {
 		l.Upstream("")
 	}
@@ -161,7 +161,7 @@ func (s *Processes) Close() {
 	for _, p := range slices.Concat(s.Routers, s.Servers) {
 		p.Kill()
 	}
-	for _, l := range slices.Concat(s.Links[:], s.Between[0][:], s.Between[1][:], s.Between[2][:], s.Doors[:], []*faultproxy.Proxy{s.Front}) {
+	for _, l := range slices.Concat(s.Links[:], s.PeerProxies[0][:], s.PeerProxies[1][:], s.PeerProxies[2][:], s.ServerProxies[:], []*faultproxy.Proxy{s.ClientProxy}) {
 		if l != nil {
 			l.Close()
 		}

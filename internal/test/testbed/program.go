@@ -80,7 +80,7 @@ func (p *Program) Running() bool {
 }
 
 // Exited returns a channel that is closed when the current incarnation exits.
-func (p *Program) Ended() <-chan struct{} { return p.exited }
+func (p *Program) Exited() <-chan struct{} { return p.exited }
 
 // Pid returns the process ID of the current incarnation.
 func (p *Program) Pid() int { return p.cmd.Process.Pid }
@@ -97,7 +97,7 @@ func (p *Program) Memory() (size, resident, shared int, err error) {
 }
 
 // DiskUsage returns the bytes allocated to the files below a directory.
-func Disk(folder string) (sum int, err error) {
+func DiskUsage(folder string) (sum int, err error) {
 	err = filepath.WalkDir(folder, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil {
 			var info fs.FileInfo
@@ -117,7 +117,7 @@ func Disk(folder string) (sum int, err error) {
 func (p *Program) Signal(s syscall.Signal) error { return p.cmd.Process.Signal(s) }
 
 // CloseLogPipe stops reading the log, like a journald restart. The process gets EPIPE on its next log line.
-func (p *Program) Unread() { _ = p.out.Close() }
+func (p *Program) CloseLogPipe() { _ = p.out.Close() }
 
 // Kill sends SIGKILL and waits for the exit. It does nothing if the process is not running.
 func (p *Program) Kill() {
@@ -148,19 +148,19 @@ func (p *Program) Stop() error {
 }
 
 // LogPosition returns the current end of the log, for WaitForLogAfter.
-func (p *Program) Mark() int { return p.log.position() }
+func (p *Program) LogPosition() int { return p.log.position() }
 
 // Log returns the last few thousand log lines, across restarts.
 func (p *Program) Log() []string { return p.log.lines() }
 
 // WaitForLog waits until the current incarnation has logged a line that contains text, and returns the
 // line.
-func (p *Program) Says(ctx context.Context, text string) (string, error) {
-	return p.SaysAfter(ctx, p.logStart, text)
+func (p *Program) WaitForLog(ctx context.Context, text string) (string, error) {
+	return p.WaitForLogAfter(ctx, p.logStart, text)
 }
 
 // WaitForLogAfter is like WaitForLog, but searches from a LogPosition.
-func (p *Program) SaysAfter(ctx context.Context, mark int, text string) (string, error) {
+func (p *Program) WaitForLogAfter(ctx context.Context, mark int, text string) (string, error) {
 	line, err := p.log.waitFor(ctx, mark, text, p.exited)
 	if err != nil {
 		return "", fmt.Errorf("%s has not said %q: %w; its last lines:\n%s", p.Name, text, err, p.log.tail(5))

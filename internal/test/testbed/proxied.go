@@ -35,7 +35,7 @@ func (s *Containers) BuildProxy(ctx context.Context) error {
 }
 
 // SetProxyRules applies rules to both directions of the proxied link. It retries until the proxy is up.
-func (s *Containers) Spoil(ctx context.Context, rules faultproxy.Rules) error {
+func (s *Containers) SetProxyRules(ctx context.Context, rules faultproxy.Rules) error {
 	text, err := json.Marshal(rules)
 	if err != nil {
 		return err

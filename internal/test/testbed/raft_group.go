@@ -21,26 +21,26 @@ func NewGroup(b Binaries, dir string, settings ...string) (*Processes, error) {
 	}
 	s.Routers = nil
 	var routers, servers, serverAddrs []string
-	for n := range s.Between {
+	for n := range s.PeerProxies {
 		routers, servers = append(routers, FreePort().String()), append(servers, FreePort().String())
 		s.clients = append(s.clients, FreePort().String())
-		if s.Doors[n], err = faultproxy.New(); err != nil {
+		if s.ServerProxies[n], err = faultproxy.New(); err != nil {
 			return nil, err
 		}
-		s.Doors[n].Upstream(servers[n])
-		serverAddrs = append(serverAddrs, s.Doors[n].Addr())
+		s.ServerProxies[n].Upstream(servers[n])
+		serverAddrs = append(serverAddrs, s.ServerProxies[n].Addr())
 	}
-	for n := range s.Between {
+	for n := range s.PeerProxies {
 		list := slices.Clone(routers)
 		for to := range list {
 			if to == n {
 				continue
 			}
-			if s.Between[n][to], err = faultproxy.New(); err != nil {
+			if s.PeerProxies[n][to], err = faultproxy.New(); err != nil {
 				return nil, err
 			}
-			s.Between[n][to].Upstream(routers[to])
-			list[to] = s.Between[n][to].Addr()
+			s.PeerProxies[n][to].Upstream(routers[to])
+			list[to] = s.PeerProxies[n][to].Addr()
 		}
 		s.Routers = append(s.Routers, &Program{
 			Name: fmt.Sprint("router-", n), Binary: b.Router, Dir: filepath.Join(dir, fmt.Sprint("router-", n)),
@@ -57,20 +57,20 @@ func NewGroup(b Binaries, dir string, settings ...string) (*Processes, error) {
 
 // PartitionFromRouters drops the bytes that a router sends to the other routers, receives from them, or
 // both. If both flags are false, it heals the partition.
-func (s *Processes) CutOff(router *Program, sent, received bool) {
+func (s *Processes) PartitionFromRouters(router *Program, sent, received bool) {
 	n := slices.Index(s.Routers, router)
-	for other := range s.Between {
+	for other := range s.PeerProxies {
 		if other == n {
 			continue
 		}
-		setDrop(s.Between[n][other], sent, received)
-		setDrop(s.Between[other][n], received, sent)
+		setDrop(s.PeerProxies[n][other], sent, received)
+		setDrop(s.PeerProxies[other][n], received, sent)
 	}
 }
 
 // PartitionFromServers is like PartitionFromRouters, for the links between a router and the servers.
-func (s *Processes) LeaveServers(router *Program, sent, received bool) {
-	setDrop(s.Doors[slices.Index(s.Routers, router)], received, sent)
+func (s *Processes) PartitionFromServers(router *Program, sent, received bool) {
+	setDrop(s.ServerProxies[slices.Index(s.Routers, router)], received, sent)
 }
 
 // setDrop selects the directions in which the proxy drops traffic. With neither, it resets the existing

@@ -46,7 +46,7 @@ func (s *Containers) Restore(ctx context.Context, service string) error {
 }
 
 // LoseKeys removes keys from the volume of a stopped server, without the store noticing.
-func (s *Containers) Lose(ctx context.Context, service string, database int, keys []string) error {
+func (s *Containers) LoseKeys(ctx context.Context, service string, database int, keys []string) error {
 	volume, err := s.volume(ctx, service)
 	if err != nil {
 		return err

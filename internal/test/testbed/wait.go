@@ -35,9 +35,9 @@ func Until(ctx context.Context, limit time.Duration, goal string, poll func(cont
 
 // WaitConverged waits until the store has verified, no earlier than since, that no hints are pending and
 // all replicas are equal.
-func Converged(ctx context.Context, client *redis.Client, since time.Time, limit time.Duration) error {
+func WaitConverged(ctx context.Context, client *redis.Client, since time.Time, limit time.Duration) error {
 	return Until(ctx, limit, "the store converges", func(ctx context.Context) (bool, string) {
-		c, err := AskConverged(ctx, client)
+		c, err := QueryConverged(ctx, client)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -46,18 +46,18 @@ func Converged(ctx context.Context, client *redis.Client, since time.Time, limit
 }
 
 // WaitRebalanced waits until at most left replicas remain to be moved.
-func Moved(ctx context.Context, client *redis.Client, left int64, limit time.Duration) error {
+func WaitRebalanced(ctx context.Context, client *redis.Client, left int64, limit time.Duration) error {
 	return Until(ctx, limit, fmt.Sprintf("all but %d copies have moved", left), func(ctx context.Context) (bool, string) {
-		size, err := AskResize(ctx, client, "")
+		size, err := Resize(ctx, client, "")
 		return err == nil && size.Left <= left, fmt.Sprintf("%+v, %v", size, err)
 	})
 }
 
 // WaitForStates waits until DS SERVERS shows each server of want in the given state. It ignores other
 // servers.
-func States(ctx context.Context, client *redis.Client, want map[int]string, limit time.Duration) error {
+func WaitForStates(ctx context.Context, client *redis.Client, want map[int]string, limit time.Duration) error {
 	return Until(ctx, limit, fmt.Sprintf("servers are %v", want), func(ctx context.Context) (bool, string) {
-		servers, err := AskServers(ctx, client)
+		servers, err := QueryServers(ctx, client)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -72,10 +72,10 @@ func States(ctx context.Context, client *redis.Client, want map[int]string, limi
 }
 
 // WaitInSync waits until all servers are in sync.
-func AllInSync(ctx context.Context, client *redis.Client, servers int, limit time.Duration) error {
+func WaitInSync(ctx context.Context, client *redis.Client, servers int, limit time.Duration) error {
 	want := map[int]string{}
 	for i := range servers {
 		want[i] = "in-sync"
 	}
-	return States(ctx, client, want, limit)
+	return WaitForStates(ctx, client, want, limit)
 }

@@ -85,7 +85,7 @@ func TestTriesEveryAddressOfAName(t *testing.T) {
 	}
 }
 
-func TestReportsTheMostTellingFailure(t *testing.T) {
+func TestReportsTheMostInformativeFailure(t *testing.T) {
 	silent, locked := listen(t, "127.0.0.1:0", ""), listen(t, "127.0.0.1:0", "WRONGPASS\n")
 	// There is no deadline: the silent address must not hold the answer back.
 	if _, err := connect(t.Context(), refusing+","+silent+","+locked); err == nil || err.Error() != locked+": WRONGPASS" {

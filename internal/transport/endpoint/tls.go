@@ -39,7 +39,7 @@ func handshakeTLS(ctx context.Context, raw net.Conn, config *tls.Config, addr, t
 			cancel(ErrPlainPort)
 		}
 	}).Stop()
-	conn, err := certs.Shake(ctx, raw, config, addr)
+	conn, err := certs.Handshake(ctx, raw, config, addr)
 	if err != nil && (context.Cause(ctx) == ErrPlainPort || errors.As(err, new(tls.RecordHeaderError))) {
 		return nil, ErrPlainPort
 	}

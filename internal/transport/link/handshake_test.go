@@ -21,7 +21,7 @@ func authenticateBoth(a, b net.Conn, as, bs Side, secretA, secretB string) (errA
 }
 
 // Both ends must detect a wrong secret, since either may be the impostor.
-func TestProve(t *testing.T) {
+func TestAuthenticate(t *testing.T) {
 	for _, c := range []struct {
 		router, server string
 		want           error
@@ -38,7 +38,7 @@ func TestProve(t *testing.T) {
 }
 
 // The handshake does not consume the first frame's bytes.
-func TestProveLeavesWhatFollows(t *testing.T) {
+func TestAuthenticateLeavesFirstFrame(t *testing.T) {
 	near, far := tcpPair(t)
 	done := make(chan error)
 	go func() {
@@ -67,7 +67,7 @@ func (r *recorder) Write(b []byte) (int, error) {
 }
 
 // An eavesdropper can't authenticate by replaying a handshake.
-func TestReplayProvesNothing(t *testing.T) {
+func TestReplayIsRejected(t *testing.T) {
 	const secret = "a secret that nobody may see"
 	near, far := tcpPair(t)
 	router, server := &recorder{Conn: near}, &recorder{Conn: far}
@@ -89,7 +89,7 @@ func TestReplayProvesNothing(t *testing.T) {
 }
 
 // A proof is invalid when it is reflected to its sender, or relayed to a peer with the same role.
-func TestReflectionProvesNothing(t *testing.T) {
+func TestReflectionIsRejected(t *testing.T) {
 	for _, side := range []Side{Router, Server} {
 		near, far := tcpPair(t)
 		go io.Copy(far, far)
@@ -103,7 +103,7 @@ func TestReflectionProvesNothing(t *testing.T) {
 	}
 }
 
-func TestProveIsBounded(t *testing.T) {
+func TestAuthenticateIsBounded(t *testing.T) {
 	near, _ := tcpPair(t)
 	if err := Authenticate(near, Router, nil, time.Millisecond); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a silent peer fails with %v", err)

@@ -62,7 +62,7 @@ type Outbox struct {
 		closed        bool
 		waiting       int // goroutines in WaitBelow
 		gated         bool
-		sent, allowed Mark // if gated: the positions sent, and allowed to be sent
+		sent, allowed Watermark // if gated: the positions sent, and allowed to be sent
 	}
 	progress sync.Cond // signals WaitBelow after a write
 }
@@ -87,7 +87,7 @@ func NewOutbox(conn net.Conn, onError func(error)) *Outbox {
 }
 
 // SetMaxIdleBuffer sets the size of the largest buffer that is retained for reuse, in bytes.
-func (o *Outbox) SetKeep(bytes int) {
+func (o *Outbox) SetMaxIdleBuffer(bytes int) {
 	o.mu.Lock()
 	o.mu.maxIdle = bytes
 	o.mu.Unlock()
@@ -99,11 +99,11 @@ func (o *Outbox) OnDrained(f func()) { o.onDrained = f }
 
 // KeepOpenOnError makes a write error close only the outbox, so that received data can still be read. The
 // reader must then call Close. Call it before the first Flush.
-func (o *Outbox) LeaveReading() { o.keepOpen = true }
+func (o *Outbox) KeepOpenOnError() { o.keepOpen = true }
 
 // OnLargeSent registers f to be called with the request ID of each large frame, once the socket has
 // accepted its last chunk. Call it before the first Flush. f must not block.
-func (o *Outbox) OnLeft(f func(requestID uint64)) { o.onLargeSent = f }
+func (o *Outbox) OnLargeSent(f func(requestID uint64)) { o.onLargeSent = f }
 
 // Append queues a copy of b. Nothing is written before the next Flush, unless a write is in progress. The
 // data is dropped if the outbox is closed.
@@ -140,11 +140,11 @@ func (o *Outbox) AppendShared(b []byte, done func()) {
 // encoding without the value, and is copied. value is not copied, and must no longer be modified. Pending
 // does not count the frame.
 func (o *Outbox) AppendLarge(head, value []byte) {
-	c := wire.NewCutter(append([]byte(nil), head...), value)
+	c := wire.NewChunker(append([]byte(nil), head...), value)
 	o.mu.Lock()
 	if !o.mu.closed {
 		o.mu.streams.add(c)
-		o.large.Add(int64(c.Left()))
+		o.large.Add(int64(c.Remaining()))
 	}
 	o.mu.Unlock()
 }
@@ -167,7 +167,7 @@ func (o *Outbox) Flush() {
 }
 
 // FlushBatched is like Flush, but adds the write to b, which writes to many sockets at once.
-func (o *Outbox) FlushBy(b *netpoll.WriteBatch) {
+func (o *Outbox) FlushBatched(b *netpoll.WriteBatch) {
 	buf, ok := o.acquire()
 	if !ok {
 		return
@@ -181,7 +181,7 @@ func (o *Outbox) FlushBy(b *netpoll.WriteBatch) {
 }
 
 // OnWritten implements netpoll.Writer.
-func (o *Outbox) Wrote(n int, err error) {
+func (o *Outbox) OnWritten(n int, err error) {
 	buf := o.batched
 	o.batched = nil
 	if buf, ok := o.finishTryWrite(buf, n, err); ok {
@@ -228,7 +228,7 @@ func (o *Outbox) Copied() int { return int(max(o.pending.Load()-o.sharedBytes.Lo
 func (o *Outbox) Large() int64 { return o.large.Load() }
 
 // Written returns the total number of bytes written to the socket.
-func (o *Outbox) Taken() int64 { return o.written.Load() }
+func (o *Outbox) Written() int64 { return o.written.Load() }
 
 // WaitBelow blocks until fewer than limit bytes are pending and fewer than large bytes of large frames are
 // queued, or until the outbox is closed. A reader calls it for backpressure: it accepts no more requests

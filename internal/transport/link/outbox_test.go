@@ -194,7 +194,7 @@ func TestOutboxDropsLargeBuffers(t *testing.T) {
 	near, far := tcpPair(t)
 	o := NewOutbox(near, nil)
 	const keep, large = 1 << 10, 1 << 20
-	o.SetKeep(keep)
+	o.SetMaxIdleBuffer(keep)
 	for range 3 {
 		o.Append(make([]byte, large))
 		o.Flush()
@@ -257,7 +257,7 @@ func BenchmarkOutbox(b *testing.B) {
 }
 
 // OnDrained fires when the writer goroutine has finished writing to a slow peer.
-func TestOutboxTellsWhenDrained(t *testing.T) {
+func TestOutboxOnDrained(t *testing.T) {
 	near, far := tcpPair(t)
 	drained := make(chan struct{}, 1)
 	o := NewOutbox(near, func(err error) { t.Error(err) })

@@ -54,7 +54,7 @@ func NewReader(conn net.Conn) *Reader {
 func (r *Reader) Admit() { r.limit = wire.MaxFrame }
 
 // SetIdleTimeout makes Next fail with a timeout if no bytes arrive for d. 0 disables the timeout.
-func (r *Reader) SetSilence(d time.Duration) {
+func (r *Reader) SetIdleTimeout(d time.Duration) {
 	r.idleTimeout = d
 	if d == 0 {
 		_ = r.conn.SetReadDeadline(time.Time{})

@@ -138,10 +138,10 @@ func TestReaderMemoryFollowsWhatArrived(t *testing.T) {
 	}
 }
 
-func TestReaderDetectsSilence(t *testing.T) {
+func TestReaderIdleTimeout(t *testing.T) {
 	near, _ := pipePair(t)
 	r := NewReader(near)
-	r.SetSilence(time.Millisecond)
+	r.SetIdleTimeout(time.Millisecond)
 	if _, err := r.Next(); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("silence ends with %v", err)
 	}
@@ -151,7 +151,7 @@ func TestReaderInterrupt(t *testing.T) {
 	eachConn(t, func(t *testing.T, near, far net.Conn) {
 		for _, timeout := range []time.Duration{0, time.Hour} {
 			r := NewReader(near)
-			r.SetSilence(timeout)
+			r.SetIdleTimeout(timeout)
 			ended := make(chan error)
 			go func() {
 				_, err := r.Next()

@@ -24,17 +24,17 @@ func (s *streams) empty() bool { return len(s.list) == 0 }
 
 func (s *streams) add(c wire.Chunker) {
 	s.list = append(s.list, c)
-	s.left += int64(c.Left())
+	s.left += int64(c.Remaining())
 }
 
 // withdraw removes a frame that has not started, and returns its size. It returns 0 if the frame has
 // started or is not queued.
 func (s *streams) withdraw(requestID uint64) (bytes int) {
-	i := slices.IndexFunc(s.list, func(c wire.Chunker) bool { return c.Ticket() == requestID && !c.Begun() })
+	i := slices.IndexFunc(s.list, func(c wire.Chunker) bool { return c.RequestID() == requestID && !c.Started() })
 	if i < 0 {
 		return 0
 	}
-	bytes = s.list[i].Left()
+	bytes = s.list[i].Remaining()
 	s.left -= int64(bytes)
 	s.list = slices.Delete(s.list, i, i+1)
 	return bytes
@@ -47,15 +47,15 @@ func (s *streams) appendRound(dst []byte, ended []uint64) ([]byte, []uint64) {
 			s.next = 0
 		}
 		c := &s.list[s.next]
-		before := c.Left()
+		before := c.Remaining()
 		s.seq++
 		dst = c.AppendNext(dst, s.seq)
-		s.left -= int64(before - c.Left())
-		if c.Left() > 0 {
+		s.left -= int64(before - c.Remaining())
+		if c.Remaining() > 0 {
 			s.next++
 			continue
 		}
-		ended = append(ended, c.Ticket())
+		ended = append(ended, c.RequestID())
 		s.list = append(s.list[:s.next], s.list[s.next+1:]...)
 		clear(s.list[len(s.list):cap(s.list)])
 	}

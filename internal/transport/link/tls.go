@@ -69,7 +69,7 @@ func Accept(conn net.Conn, as Side, secret []byte, timeout time.Duration) (net.C
 	if _, err := conn.Read(first); err != nil {
 		return nil, err
 	}
-	begun := netpoll.Carry(conn, first...)
+	begun := netpoll.NewTLSTransport(conn, first...)
 	if first[0] == tlsHandshakeRecord {
 		return Open(begun, as, secret, true, timeout)
 	}

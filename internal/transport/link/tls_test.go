@@ -52,7 +52,7 @@ func TestEncrypt(t *testing.T) {
 }
 
 // A relay that holds one TLS connection to each end is detected.
-func TestNobodyBetween(t *testing.T) {
+func TestManInTheMiddleIsDetected(t *testing.T) {
 	router, toRouter := bufferedPair(t)
 	server, toServer := bufferedPair(t)
 	own, err := certificate()

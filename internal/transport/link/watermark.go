@@ -2,21 +2,21 @@ package link
 
 // Watermark is a position in an outbox's stream: the number of copied bytes and of shared buffers before
 // it. The ReadIndex gate uses watermarks to release replies.
-type Mark struct{ bytes, shares uint64 }
+type Watermark struct{ bytes, shares uint64 }
 
 // EnableGate makes the outbox write only up to the position passed to AllowUpTo. Call it before the first
 // Append. It can't be combined with large frames.
-func (o *Outbox) Hold() { o.mu.gated = true }
+func (o *Outbox) EnableGate() { o.mu.gated = true }
 
 // Watermark returns the position after all appended data.
-func (o *Outbox) Mark() Mark {
+func (o *Outbox) Watermark() Watermark {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return Mark{o.mu.sent.bytes + uint64(len(o.mu.fill)), o.mu.sent.shares + uint64(len(o.mu.shares))}
+	return Watermark{o.mu.sent.bytes + uint64(len(o.mu.fill)), o.mu.sent.shares + uint64(len(o.mu.shares))}
 }
 
 // AllowUpTo lets the next Flush write everything before m.
-func (o *Outbox) Allow(m Mark) {
+func (o *Outbox) AllowUpTo(m Watermark) {
 	o.mu.Lock()
 	if !o.mu.closed && m.bytes+m.shares > o.mu.allowed.bytes+o.mu.allowed.shares {
 		o.mu.allowed = m

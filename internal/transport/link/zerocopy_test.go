@@ -24,8 +24,8 @@ func TestSharedBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if want := int64(copied + drainChunk); o.Taken() < want || o.Copied() != 0 {
-		t.Errorf("%d bytes are copied, %d taken, want %d of them", o.Copied(), o.Taken(), want)
+	if want := int64(copied + drainChunk); o.Written() < want || o.Copied() != 0 {
+		t.Errorf("%d bytes are copied, %d taken, want %d of them", o.Copied(), o.Written(), want)
 	}
 	if _, err := io.CopyN(io.Discard, far, shared-drainChunk-1); err != nil {
 		t.Fatal(err)

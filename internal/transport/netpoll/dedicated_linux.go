@@ -48,7 +48,7 @@ type blockingConn struct {
 
 // NewBlockingConn detaches conn from the Go runtime's poller if the process called Dedicate, and otherwise
 // returns it unchanged. On error conn is closed. Only one goroutine may read from the result.
-func Patient(conn *net.TCPConn) (net.Conn, error) {
+func NewBlockingConn(conn *net.TCPConn) (net.Conn, error) {
 	if rawWaitLimit == 0 {
 		return conn, nil
 	}

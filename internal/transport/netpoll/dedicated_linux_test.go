@@ -31,7 +31,7 @@ func blockingPair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	near, err = Patient(conn.(*net.TCPConn))
+	near, err = NewBlockingConn(conn.(*net.TCPConn))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func startRead(conn net.Conn) <-chan error {
 	return got
 }
 
-func TestPatientCarriesBytes(t *testing.T) {
+func TestBlockingConnCarriesBytes(t *testing.T) {
 	near, far := blockingPair(t)
 	sent := bytes.Repeat([]byte("0123456789"), 1<<20) // more than the sockets hold
 	go func() {
@@ -78,7 +78,7 @@ func TestPatientCarriesBytes(t *testing.T) {
 	}
 }
 
-func TestPatientReadIsInterrupted(t *testing.T) {
+func TestBlockingConnReadIsInterrupted(t *testing.T) {
 	near, far := blockingPair(t)
 	// longer than rawWaitLimit
 	time.AfterFunc(10*time.Millisecond, func() { _ = near.SetReadDeadline(time.Unix(1, 0)) })
@@ -99,7 +99,7 @@ func TestPatientReadIsInterrupted(t *testing.T) {
 	}
 }
 
-func TestPatientClose(t *testing.T) {
+func TestBlockingConnClose(t *testing.T) {
 	near, _ := blockingPair(t)
 	got, wrote := startRead(near), make(chan error, 1)
 	go func() {
@@ -118,7 +118,7 @@ func TestPatientClose(t *testing.T) {
 	}
 }
 
-func TestPatientWriteDeadline(t *testing.T) {
+func TestBlockingConnWriteDeadline(t *testing.T) {
 	near, far := blockingPair(t)
 	wrote := make(chan error, 1)
 	go func() {

@@ -13,23 +13,23 @@ type Handler interface {
 	// socket is readable, when it was closed, and after Again.
 	Gather(t *Batch)
 	// NextAction is called after the step that consumed Gather's inputs, and after each Wake.
-	Settle() Next
+	NextAction() Action
 }
 
 // Writer receives the result of a write that it added to a WriteBatch.
 type Writer interface {
 	// OnWritten reports how many bytes the socket accepted, possibly none.
-	Wrote(n int, err error)
+	OnWritten(n int, err error)
 }
 
 // Action is what a Handler wants the event loop to do next.
-type Next uint8
+type Action uint8
 
 const (
-	Read  Next = iota // call Gather when the socket is readable
-	Again             // call Gather in the next iteration, readable or not
-	Wait              // stop reading until Wake (backpressure)
-	End               // the handler has closed its socket
+	Read  Action = iota // call Gather when the socket is readable
+	Again               // call Gather in the next iteration, readable or not
+	Wait                // stop reading until Wake (backpressure)
+	End                 // the handler has closed its socket
 )
 
 const (
@@ -210,7 +210,7 @@ func (l *Loop) runActions() {
 		if s.handler == nil {
 			continue // already ended
 		}
-		switch s.handler.Settle() {
+		switch s.handler.NextAction() {
 		case Read:
 			s.watch(true)
 		case Again:

@@ -63,7 +63,7 @@ func connect(t *testing.T) (near, far *net.TCPConn) {
 func pair(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	t.Helper()
 	near, far := connect(t)
-	s, err := l.Take(near)
+	s, err := l.Register(near)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,13 +99,13 @@ func (e *echo) Gather(t *Batch) {
 	}
 }
 
-func (e *echo) Settle() Next {
+func (e *echo) NextAction() Action {
 	if e.err != nil {
 		e.Close()
 		close(e.over)
 		return End
 	}
-	return Next(e.next.Load())
+	return Action(e.next.Load())
 }
 
 func (e *echo) fdForTest() int { return e.RemoteAddr().(*net.TCPAddr).Port }
@@ -173,7 +173,7 @@ func (c *chatty) Gather(t *Batch) {
 	c.ended = err == io.EOF
 }
 
-func (c *chatty) Settle() Next {
+func (c *chatty) NextAction() Action {
 	if c.ended {
 		c.Close()
 		close(c.over)
@@ -187,7 +187,7 @@ func (c *chatty) Settle() Next {
 }
 
 // Data that was read ahead reaches its handler even if the batch filled up first.
-func TestFullTurns(t *testing.T) {
+func TestFullBatches(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	text := bytes.Repeat([]byte("0123456789abcdef"), 1000)
 	var handlers []*chatty
@@ -212,7 +212,7 @@ func TestFullTurns(t *testing.T) {
 }
 
 // A handler may end while it is queued.
-func TestEndBeforeTheTurn(t *testing.T) {
+func TestEndWhileQueued(t *testing.T) {
 	var talker, quiet *echo
 	var far, other *net.TCPConn
 	iterations, over := 0, make(chan struct{})
@@ -277,7 +277,7 @@ func TestWait(t *testing.T) {
 // Closing a socket from another goroutine ends its handler, even after Wait.
 func TestCloseFromOutside(t *testing.T) {
 	l := run(t, func([]step.Input) {})
-	for _, next := range []Next{Read, Wait} {
+	for _, next := range []Action{Read, Wait} {
 		s, far := pair(t, l)
 		e := serveEcho(s)
 		e.next.Store(int32(next))
@@ -322,7 +322,7 @@ func TestWriteWaits(t *testing.T) {
 }
 
 // Connections that send more than fits in a batch do not starve the others.
-func TestTurnsAreShared(t *testing.T) {
+func TestNoStarvation(t *testing.T) {
 	var iterations atomic.Int64
 	arrived := make(chan int64, 100)
 	l := run(t, func(batch []step.Input) {

@@ -48,7 +48,7 @@ type Socket struct {
 }
 
 // Register transfers conn to the loop. No data is delivered before Serve.
-func (l *Loop) Take(conn net.Conn) (*Socket, error) {
+func (l *Loop) Register(conn net.Conn) (*Socket, error) {
 	s := &Socket{loopState: loopState{loop: l}, Conn: conn, emptied: make(chan struct{}, 1)}
 	go s.readAhead()
 	return s, nil
@@ -78,7 +78,7 @@ func (*Batch) decrypt(_ *Socket, b []byte, err error) ([]byte, error) { return b
 type WriteBatch struct{}
 
 // Add writes b immediately.
-func (*WriteBatch) Add(s *Socket, b []byte, then Writer) { then.Wrote(s.Conn.Write(b)) }
+func (*WriteBatch) Add(s *Socket, b []byte, then Writer) { then.OnWritten(s.Conn.Write(b)) }
 
 // Write does nothing.
 func (*WriteBatch) Write() {}
@@ -98,7 +98,7 @@ func (s *Socket) watch(on bool) {
 func Dedicate() {}
 
 // NewBlockingConn returns conn unchanged.
-func Patient(conn *net.TCPConn) (net.Conn, error) { return conn, nil }
+func NewBlockingConn(conn *net.TCPConn) (net.Conn, error) { return conn, nil }
 
 // ErrAgain means that no data is available now.
 var ErrAgain = errors.New("there is nothing to read")

@@ -34,7 +34,7 @@ type Socket struct {
 
 // Register transfers conn from the Go runtime to the loop. A *tls.Conn must be built on a TLSTransport. On
 // error conn is closed. Nothing is read before Serve.
-func (l *Loop) Take(conn net.Conn) (*Socket, error) {
+func (l *Loop) Register(conn net.Conn) (*Socket, error) {
 	s := &Socket{loopState: loopState{loop: l}, local: conn.LocalAddr(), remote: conn.RemoteAddr(), unblocked: make(chan struct{}, 1)}
 	conn = unwrapProxied(conn)
 	if t, ok := conn.(*tls.Conn); ok {

@@ -51,7 +51,7 @@ func TestUnwatchableSocket(t *testing.T) {
 }
 
 // If io_getevents fails, every operation fails, and later ones use plain system calls.
-func TestResultsKeptBack(t *testing.T) {
+func TestGetEventsFailure(t *testing.T) {
 	a := acquireAIO()
 	was := a.context
 	defer func() { a.context = was; a.release() }()

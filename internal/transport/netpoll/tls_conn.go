@@ -23,7 +23,7 @@ type TLSTransport struct {
 }
 
 // NewTLSTransport wraps conn. read holds any bytes that were already read from it.
-func Carry(conn net.Conn, read ...byte) *TLSTransport {
+func NewTLSTransport(conn net.Conn, read ...byte) *TLSTransport {
 	return &TLSTransport{Conn: conn, incoming: read}
 }
 

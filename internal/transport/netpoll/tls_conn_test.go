@@ -29,14 +29,14 @@ func tlsPair(t *testing.T, l *Loop, first string) (*Socket, *tls.Conn) {
 		_, err := client.Write([]byte(first))
 		sent <- err
 	}()
-	server := tls.Server(Carry(near), &tls.Config{Certificates: []tls.Certificate{certificate()}})
+	server := tls.Server(NewTLSTransport(near), &tls.Config{Certificates: []tls.Certificate{certificate()}})
 	if err := server.Handshake(); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-sent; err != nil {
 		t.Fatal(err)
 	}
-	s, err := l.Take(server)
+	s, err := l.Register(server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func (p *forwarder) Gather(t *Batch) {
 	}
 }
 
-func (p *forwarder) Settle() Next {
+func (p *forwarder) NextAction() Action {
 	if p.ended {
 		close(p.received)
 		return End

@@ -14,7 +14,7 @@ import (
 
 // A batched write to TLS clients that do not read reports no progress, and can be resumed with the same
 // bytes.
-func TestTLSBurst(t *testing.T) {
+func TestTLSWriteBatch(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	var conns []*tls.Conn
 	var outs []*retryWriter
@@ -54,4 +54,4 @@ type retryWriter struct {
 	err    error
 }
 
-func (s *retryWriter) Wrote(n int, err error) { s.rest, s.n, s.err = s.rest[n:], n, err }
+func (s *retryWriter) OnWritten(n int, err error) { s.rest, s.n, s.err = s.rest[n:], n, err }

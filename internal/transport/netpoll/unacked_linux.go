@@ -7,7 +7,7 @@ import "golang.org/x/sys/unix"
 // UnackedBytes returns how many written bytes the peer has not yet acknowledged. The kernel buffers
 // megabytes and signals writability only occasionally, so this shows a peer's progress sooner than Write
 // does.
-func (s *Socket) Unconfirmed() int {
+func (s *Socket) UnackedBytes() int {
 	if !s.ref() {
 		return 0
 	}

@@ -3,4 +3,4 @@
 package netpoll
 
 // UnackedBytes returns 0: the value is unavailable on this platform.
-func (s *Socket) Unconfirmed() int { return 0 }
+func (s *Socket) UnackedBytes() int { return 0 }

@@ -26,7 +26,7 @@ func (u *WriteBatch) Write() {
 	for rest := u.writes; len(rest) > 0; {
 		n := min(len(rest), maxAIOBatch)
 		if n == 1 {
-			rest[0].then.Wrote(rest[0].socket.TryWrite(rest[0].bytes))
+			rest[0].then.OnWritten(rest[0].socket.TryWrite(rest[0].bytes))
 		} else {
 			submitWrites(rest[:n])
 		}
@@ -43,7 +43,7 @@ func submitWrites(writes []batchedWrite) {
 	open := writes[:0]
 	for _, w := range writes {
 		if !w.socket.ref() {
-			w.then.Wrote(0, net.ErrClosed)
+			w.then.OnWritten(0, net.ErrClosed)
 			continue
 		}
 		a.add(aioWrite, w.socket.fd, w.socket.encrypt(w.bytes))
@@ -56,6 +56,6 @@ func submitWrites(writes []batchedWrite) {
 		if err == ErrAgain {
 			err = nil
 		}
-		w.then.Wrote(w.socket.advance(w.bytes, n), err)
+		w.then.OnWritten(w.socket.advance(w.bytes, n), err)
 	}
 }

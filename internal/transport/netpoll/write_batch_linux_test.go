@@ -17,10 +17,10 @@ type writeResult struct {
 	err error
 }
 
-func (w *writeResult) Wrote(n int, err error) { w.n, w.err = n, err }
+func (w *writeResult) OnWritten(n int, err error) { w.n, w.err = n, err }
 
 // A WriteBatch writes as much as each socket accepts, also with more sockets than fit in one system call.
-func TestBurst(t *testing.T) {
+func TestWriteBatch(t *testing.T) {
 	const many, size = 2*maxAIOBatch + 3, 32 << 20
 	l := run(t, func([]step.Input) {})
 	var b WriteBatch

@@ -9,7 +9,7 @@ func (c Call) Has(i int) bool { return c.Arg(i) != nil }
 func (c Call) Arg(i int) Value { return at(c.Args, i-1) }
 
 // ArgError raises a "bad argument" error for argument i.
-func (c Call) Bad(i int, format string, args ...any) {
+func (c Call) ArgError(i int, format string, args ...any) {
 	c.Fail("bad argument #%d to '%s' (%s)", i, c.Name, fmt.Sprintf(format, args...))
 }
 
@@ -18,7 +18,7 @@ func (c Call) argTypeError(i int, name string) {
 	if i <= len(c.Args) {
 		got = TypeName(c.Arg(i))
 	}
-	c.Bad(i, "%s expected, got %s", name, got)
+	c.ArgError(i, "%s expected, got %s", name, got)
 }
 
 // Str returns argument i as a string.
@@ -40,7 +40,7 @@ func (c Call) Num(i int) float64 {
 }
 
 // Int returns argument i as an integer. See ToInt.
-func (c Call) Int(i int) int { return Whole(c.Num(i)) }
+func (c Call) Int(i int) int { return ToInt(c.Num(i)) }
 
 // IntOr is like Int, but returns fallback if the argument is absent.
 func (c Call) IntOr(i, fallback int) int {
@@ -61,7 +61,7 @@ func (c Call) table(i int) *Table {
 
 // ToInt truncates n to an integer. On every platform, an out-of-range value yields the minimum int, as in C
 // on amd64.
-func Whole(n float64) int {
+func ToInt(n float64) int {
 	const limit = 1 << 63
 	if n >= -limit && n < limit {
 		return int(n)
@@ -71,7 +71,7 @@ func Whole(n float64) int {
 
 // Library returns a read-only table of builtins and constants.
 func Library(functions map[string]func(c Call) []Value, constants map[string]Value) *Table {
-	t := &Table{Fixed: true}
+	t := &Table{ReadOnly: true}
 	for _, name := range sortedKeys(functions) {
 		t.Set(name, &Builtin{name, functions[name]})
 	}

@@ -195,7 +195,7 @@ func (c *compiler) functionExpr(n *ast.FunctionExpr, self bool) func(f *frame) V
 	inner.code.depth -= c.depth
 	done := inner.code
 	return func(f *frame) Value {
-		f.vm.Take(callBytes)
+		f.vm.ChargeBytes(callBytes)
 		fn := &function{code: done, upvalues: make([]*cell, len(done.upvalues))}
 		for i, u := range done.upvalues {
 			if u.local {

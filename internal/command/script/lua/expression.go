@@ -161,14 +161,14 @@ func (c *compiler) exprList(ns []ast.Expr) func(f *frame) []Value {
 		fixed[i] = c.expr(n)
 	}
 	return func(f *frame) []Value {
-		f.vm.Take(16 * len(fixed))
+		f.vm.ChargeBytes(16 * len(fixed))
 		values := make([]Value, len(fixed), len(fixed)+boolToInt(last != nil))
 		for i, x := range fixed {
 			values[i] = x(f)
 		}
 		if last != nil {
 			more := last(f)
-			f.vm.Take(16 * len(more))
+			f.vm.ChargeBytes(16 * len(more))
 			values = append(values, more...)
 		}
 		return values
@@ -220,7 +220,7 @@ func (c *compiler) table(n *ast.TableExpr) func(f *frame) Value {
 	}
 	list, line := c.exprList(elements), n.Line()
 	return func(f *frame) Value {
-		f.vm.Take(tableBytes)
+		f.vm.ChargeBytes(tableBytes)
 		t := &Table{}
 		for _, p := range pairs {
 			k, v := p.key(f), p.value(f)

@@ -10,7 +10,7 @@ import (
 func format(c Call) []Value {
 	text := c.Str(1)
 	var b strings.Builder
-	c.Spend(len(text) / 8)
+	c.ChargeSteps(len(text) / 8)
 	arg := 1
 	for i := 0; i < len(text); i++ {
 		if text[i] != '%' {
@@ -39,9 +39,9 @@ func format(c Call) []Value {
 			c.Fail("invalid option '%%' to 'format'")
 		}
 		arg++
-		c.Spend(4)
+		c.ChargeSteps(4)
 		s := c.formatVerb(arg, text[i], flags, width, precision)
-		c.Take(len(s))
+		c.ChargeBytes(len(s))
 		b.WriteString(s)
 	}
 	return c.One(c.String(b.String()))
@@ -60,12 +60,12 @@ func (c Call) formatVerb(arg int, verb byte, flags, width, precision string) str
 	spec := "%" + flags + width + precision
 	switch verb {
 	case 'd', 'i':
-		return fmt.Sprintf(spec+"d", Whole(c.Num(arg)))
+		return fmt.Sprintf(spec+"d", ToInt(c.Num(arg)))
 	case 'u', 'o', 'x', 'X':
 		if verb == 'u' {
 			verb = 'd'
 		}
-		return fmt.Sprintf(spec+string(verb), uint64(Whole(c.Num(arg))))
+		return fmt.Sprintf(spec+string(verb), uint64(ToInt(c.Num(arg))))
 	case 'c':
 		return pad(string([]byte{byte(c.Int(arg))}), flags, width)
 	case 'e', 'E', 'f', 'g', 'G':

@@ -50,7 +50,7 @@ var baseLibrary = map[string]func(c Call) []Value{
 	},
 	"pcall": func(c Call) []Value {
 		if len(c.Args) == 0 {
-			c.Bad(1, "value expected")
+			c.ArgError(1, "value expected")
 		}
 		return c.protectedCall(c.Args[0], c.Args[1:], nil)
 	},
@@ -60,13 +60,13 @@ var baseLibrary = map[string]func(c Call) []Value{
 	"next":   next,
 	"type": func(c Call) []Value {
 		if len(c.Args) == 0 {
-			c.Bad(1, "value expected")
+			c.ArgError(1, "value expected")
 		}
 		return c.One(TypeName(c.Arg(1)))
 	},
 	"tostring": func(c Call) []Value {
 		if len(c.Args) == 0 {
-			c.Bad(1, "value expected")
+			c.ArgError(1, "value expected")
 		}
 		return c.One(c.toDisplayString(c.Arg(1)))
 	},
@@ -110,7 +110,7 @@ func next(c Call) []Value {
 	if !ok {
 		c.Fail("invalid key to 'next'")
 	}
-	c.Spend(steps / 8)
+	c.ChargeSteps(steps / 8)
 	if k == nil {
 		return c.One(nil)
 	}
@@ -121,7 +121,7 @@ func next(c Call) []Value {
 func (c Call) protectedCall(fn Value, args []Value, handler Value) []Value {
 	results, err := c.try(fn, args)
 	if err == nil {
-		c.Take(16 * len(results))
+		c.ChargeBytes(16 * len(results))
 		return append([]Value{true}, results...)
 	}
 	if handler != nil {
@@ -153,7 +153,7 @@ func (vm *VM) toDisplayString(v Value) string {
 		return strconv.FormatBool(v)
 	case nil:
 		return "nil"
-	case *Token:
+	case *Userdata:
 		return v.Text
 	}
 	return TypeName(v) + ": 0x0"
@@ -163,7 +163,7 @@ func toNumber(c Call) []Value {
 	base := c.IntOr(2, 10)
 	if base == 10 {
 		if len(c.Args) == 0 {
-			c.Bad(1, "value expected")
+			c.ArgError(1, "value expected")
 		}
 		if n, ok := ToNumber(c.Arg(1)); ok {
 			return c.One(n)
@@ -171,7 +171,7 @@ func toNumber(c Call) []Value {
 		return c.One(nil)
 	}
 	if base < 2 || base > 36 {
-		c.Bad(2, "base out of range")
+		c.ArgError(2, "base out of range")
 	}
 	s := strings.ToLower(strings.Trim(c.Str(1), " \t\n\v\f\r"))
 	if base == 16 {
@@ -192,8 +192,8 @@ func setMetatable(c Call) []Value {
 	m, ok := c.Arg(2).(*Table)
 	switch {
 	case !ok && (c.Arg(2) != nil || len(c.Args) < 2):
-		c.Bad(2, "nil or table expected")
-	case t.Fixed:
+		c.ArgError(2, "nil or table expected")
+	case t.ReadOnly:
 		c.Fail(errReadOnly)
 	case t.meta != nil && t.meta.Get("__metatable") != nil:
 		c.Fail("cannot change a protected metatable")
@@ -212,7 +212,7 @@ func selectArgs(c Call) []Value {
 	}
 	switch {
 	case n < 1:
-		c.Bad(1, "index out of range")
+		c.ArgError(1, "index out of range")
 	case n >= len(c.Args):
 		return nil
 	}
@@ -231,11 +231,11 @@ func unpack(c Call) []Value {
 	if n := uint(to) - uint(from); n >= maxResults {
 		c.Fail("too many results to unpack")
 	}
-	c.Take(16 * (to - from + 1))
+	c.ChargeBytes(16 * (to - from + 1))
 	list := make([]Value, 0, to-from+1)
 	for i := from; i <= to; i++ {
 		list = append(list, t.Index(i))
 	}
-	c.Spend(len(list) / 8)
+	c.ChargeSteps(len(list) / 8)
 	return list
 }

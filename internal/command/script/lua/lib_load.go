@@ -34,7 +34,7 @@ var loadLibrary = map[string]func(c Call) []Value{
 			if s == "" {
 				return c.load(source.String(), "=(load)")
 			}
-			c.Take(len(s))
+			c.ChargeBytes(len(s))
 			source.WriteString(s)
 		}
 	},
@@ -46,7 +46,7 @@ func (c Call) load(source, name string) []Value {
 	if c.Has(2) {
 		name = c.Str(2)
 	}
-	c.Take(chunkBytes + sourceBytes*len(source))
+	c.ChargeBytes(chunkBytes + sourceBytes*len(source))
 	p, err := Compile(source, name, c.globals)
 	if err != nil {
 		return []Value{nil, c.String(err.Error())}

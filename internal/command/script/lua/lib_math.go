@@ -69,7 +69,7 @@ func random(c Call) []Value {
 		c.Fail("wrong number of arguments")
 	}
 	if low > high {
-		c.Bad(len(c.Args), "interval is empty")
+		c.ArgError(len(c.Args), "interval is empty")
 	}
 	return c.One(math.Floor(r*(high-low+1)) + low)
 }

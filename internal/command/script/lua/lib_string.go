@@ -26,9 +26,9 @@ func stringFunctions() map[string]func(c Call) []Value {
 		"rep": func(c Call) []Value {
 			s, n := c.Str(1), max(0, c.Int(2))
 			if len(s) > 0 && n > (1<<40)/len(s) {
-				c.Take(1 << 40)
+				c.ChargeBytes(1 << 40)
 			}
-			c.Take(len(s) * n)
+			c.ChargeBytes(len(s) * n)
 			if s == "" {
 				return c.One("")
 			}
@@ -56,7 +56,7 @@ func stringFunctions() map[string]func(c Call) []Value {
 			for i := range c.Args {
 				n := c.Int(i + 1)
 				if n < 0 || n > 255 {
-					c.Bad(i+1, "invalid value")
+					c.ArgError(i+1, "invalid value")
 				}
 				b[i] = byte(n)
 			}
@@ -112,7 +112,7 @@ func find(c Call, positions bool) []Value {
 	s, pattern := c.Str(1), c.Str(2)
 	from := searchStart(c, 3, len(s))
 	if positions && (isTruthy(c.Arg(4)) || !strings.ContainsAny(pattern, patternSpecials)) {
-		c.Spend((len(s) - from) / 64)
+		c.ChargeSteps((len(s) - from) / 64)
 		at := strings.Index(s[from:], pattern)
 		if at < 0 {
 			return c.One(nil)
@@ -155,20 +155,20 @@ func gsub(c Call) []Value {
 	switch by.(type) {
 	case string, float64, *Table, *function, *Builtin:
 	default:
-		c.Bad(3, "string/function/table expected")
+		c.ArgError(3, "string/function/table expected")
 	}
 	limit := c.IntOr(4, len(s)+1)
 	m := matcher{vm: c.VM, s: s, p: pattern}
 	anchored := strings.HasPrefix(pattern, "^")
 	var b strings.Builder
-	c.Take(len(s))
+	c.ChargeBytes(len(s))
 	from, done := 0, 0
 	for done < limit {
 		end := m.match(from, boolToInt(anchored))
 		if end >= 0 {
 			done++
 			r := m.replacement(by, from, end)
-			c.Take(len(r))
+			c.ChargeBytes(len(r))
 			b.WriteString(r)
 		}
 		if end > from {
@@ -223,11 +223,11 @@ func (m *matcher) expand(text string, from, end int) string {
 		i++
 		switch d := text[i]; {
 		case d == '0':
-			m.vm.Take(end - from)
+			m.vm.ChargeBytes(end - from)
 			b.WriteString(m.s[from:end])
 		case d >= '1' && d <= '9':
 			s, _ := ToString(m.capture(int(d-'1'), from, end))
-			m.vm.Take(len(s))
+			m.vm.ChargeBytes(len(s))
 			b.WriteString(s)
 		default:
 			b.WriteByte(d)

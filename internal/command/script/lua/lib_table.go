@@ -14,7 +14,7 @@ var tableLibrary = Library(map[string]func(c Call) []Value{
 	"maxn": func(c Call) []Value {
 		t := c.table(1)
 		limit := float64(t.Len())
-		c.Spend(len(t.entries) / 8)
+		c.ChargeSteps(len(t.entries) / 8)
 		for _, e := range t.entries {
 			if n, ok := e.key.(float64); ok && e.value != nil {
 				limit = max(limit, n)
@@ -55,8 +55,8 @@ func tableConcat(c Call) []Value {
 		if !ok {
 			c.Fail("invalid value (%s) at index %d in table for 'concat'", TypeName(t.Index(i)), i)
 		}
-		c.Spend(1)
-		c.Take(len(s) + len(sep))
+		c.ChargeSteps(1)
+		c.ChargeBytes(len(s) + len(sep))
 		if b.WriteString(s); i < to {
 			b.WriteString(sep)
 		}
@@ -76,11 +76,11 @@ func tableInsert(c Call) []Value {
 		c.Fail("wrong number of arguments to 'insert'")
 	}
 	i, v := c.Int(2), c.Arg(3)
-	if i < 1 || i > n || v == nil || t.Fixed {
+	if i < 1 || i > n || v == nil || t.ReadOnly {
 		c.SetRaw(t, float64(i), v)
 		return nil
 	}
-	c.Spend((n - i) / 64)
+	c.ChargeSteps((n - i) / 64)
 	last := t.array[n-1]
 	copy(t.array[i:], t.array[i-1:n-1])
 	t.array[i-1] = v
@@ -95,10 +95,10 @@ func tableRemove(c Call) []Value {
 	if i < 1 || i > n {
 		return nil
 	}
-	if t.Fixed {
+	if t.ReadOnly {
 		c.Fail(errReadOnly)
 	}
-	c.Spend((n - i) / 64)
+	c.ChargeSteps((n - i) / 64)
 	v := t.array[i-1]
 	copy(t.array[i-1:], t.array[i:])
 	t.Set(float64(n), nil)
@@ -107,7 +107,7 @@ func tableRemove(c Call) []Value {
 
 func tableSort(c Call) []Value {
 	t, before := c.table(1), c.Arg(2)
-	if t.Fixed {
+	if t.ReadOnly {
 		c.Fail(errReadOnly)
 	}
 	less := c.less
@@ -115,9 +115,9 @@ func tableSort(c Call) []Value {
 		less = func(a, b Value) bool { return isTruthy(at(c.call(before, []Value{a, b}), 0)) }
 	}
 	list := slices.Clone(t.array) // the function may change the table
-	c.Take(16 * len(list))
+	c.ChargeBytes(16 * len(list))
 	slices.SortFunc(list, func(a, b Value) int {
-		c.Spend(1)
+		c.ChargeSteps(1)
 		switch {
 		case less(a, b):
 			return -1

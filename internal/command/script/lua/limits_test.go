@@ -46,7 +46,7 @@ func execute(t testing.TB, source string, limits Limits) (results []Value, err *
 	if compileErr != nil {
 		t.Fatal(compileErr)
 	}
-	limit = Within(func() { results, err = NewVM(limits, 1).Run(p) })
+	limit = CatchLimit(func() { results, err = NewVM(limits, 1).Run(p) })
 	return results, err, limit
 }
 
@@ -82,7 +82,7 @@ func TestNesting(t *testing.T) {
 		strings.Repeat("do ", 100_000) + strings.Repeat("end ", 100_000),
 	} {
 		if p, err := Compile(source, "test", Globals()); err == nil {
-			Within(func() { NewVM(Limits{1_000_000, 64 << 20}, 1).Run(p) })
+			CatchLimit(func() { NewVM(Limits{1_000_000, 64 << 20}, 1).Run(p) })
 		}
 	}
 }

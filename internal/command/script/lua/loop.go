@@ -21,7 +21,7 @@ func (c *compiler) whileLoop(n *ast.WhileStmt) func(f *frame) signal {
 	c.scope = c.scope[:scopeLen]
 	return func(f *frame) signal {
 		for isTruthy(condition(f)) {
-			f.vm.Spend(cost)
+			f.vm.ChargeSteps(cost)
 			if s := body(f); s == flowBreak {
 				break
 			} else if s == flowReturn {
@@ -41,7 +41,7 @@ func (c *compiler) repeatLoop(n *ast.RepeatStmt) func(f *frame) signal {
 	c.scope = c.scope[:scopeLen]
 	return func(f *frame) signal {
 		for {
-			f.vm.Spend(cost)
+			f.vm.ChargeSteps(cost)
 			if s := body(f); s == flowBreak {
 				return flowNext
 			} else if s == flowReturn {
@@ -69,7 +69,7 @@ func (c *compiler) numericFor(n *ast.NumberForStmt) func(f *frame) signal {
 		f.line = line
 		i, last, by := f.forLoopNumber(from(f), "initial"), f.forLoopNumber(to(f), "limit"), f.forLoopNumber(step(f), "step")
 		for ; by > 0 && i <= last || by <= 0 && i >= last; i += by {
-			f.vm.Spend(1)
+			f.vm.ChargeSteps(1)
 			v.initialize(f, i)
 			if s := body(f); s == flowBreak {
 				break

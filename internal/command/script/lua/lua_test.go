@@ -41,7 +41,7 @@ func TestLanguage(t *testing.T) {
 }
 
 // A script may be restarted, so it must give the same result on every run.
-func TestSameEachTime(t *testing.T) {
+func TestDeterministic(t *testing.T) {
 	const source = `math.randomseed(5) local s = '' for i = 1, 5 do s = s .. math.random(100) .. ' ' end return s .. math.random()`
 	first, _, _ := execute(t, source, Limits{1000, 10_000})
 	want := first[0]
@@ -51,7 +51,7 @@ func TestSameEachTime(t *testing.T) {
 }
 
 // All programs share the libraries, so none may modify them.
-func TestSharedIsFixed(t *testing.T) {
+func TestSharedLibrariesAreReadOnly(t *testing.T) {
 	for _, source := range []string{
 		`string.len = 1`, `table.insert(string, 1)`, `table.insert(table, 1, 1)`, `rawset(math, 'pi', 3)`, `setmetatable(string, {})`, `table.sort(string)`,
 		`table.remove(string)`, `getmetatable('').__index = {}`, `getmetatable('').__add = 1`, `x = 1`, `loadstring('x = 1')()`, `function x() end`, `string.x.y = 1`,

@@ -22,7 +22,7 @@ func (vm *VM) typeError(operation, name string, v Value) {
 }
 
 // stringMeta is the metatable of all strings.
-var stringMeta = &Table{Fixed: true}
+var stringMeta = &Table{ReadOnly: true}
 
 func metaOf(v Value) *Table {
 	switch v := v.(type) {
@@ -92,7 +92,7 @@ func (vm *VM) setIndex(o, key, value Value, name string) {
 // SetRaw sets the value of a key, without metatables.
 func (vm *VM) SetRaw(t *Table, key, value Value) {
 	switch n, ok := key.(float64); {
-	case t.Fixed:
+	case t.ReadOnly:
 		vm.Fail(errReadOnly)
 	case key == nil:
 		vm.Fail("table index is nil")
@@ -101,10 +101,10 @@ func (vm *VM) SetRaw(t *Table, key, value Value) {
 	}
 	before := len(t.array)
 	if grown := t.Set(key, value); grown && len(t.array) > before {
-		vm.Take(32)
+		vm.ChargeBytes(32)
 	} else if grown {
-		vm.Spend(5)
-		vm.Take(entryBytes)
+		vm.ChargeSteps(5)
+		vm.ChargeBytes(entryBytes)
 	}
 }
 
@@ -156,7 +156,7 @@ func (vm *VM) concat(a, b Value, left, right string) Value {
 	x, ok1 := ToString(a)
 	y, ok2 := ToString(b)
 	if ok1 && ok2 {
-		vm.Take(len(x) + len(y) + 16)
+		vm.ChargeBytes(len(x) + len(y) + 16)
 		return x + y
 	}
 	m := vm.metamethod(a, "__concat")

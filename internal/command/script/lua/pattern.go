@@ -38,7 +38,7 @@ func (m *matcher) match(si, pi int) int {
 
 func (m *matcher) chargeStep() {
 	if m.work++; m.work%4 == 0 {
-		m.vm.Spend(1)
+		m.vm.ChargeSteps(1)
 	}
 }
 
@@ -210,7 +210,7 @@ func (m *matcher) matchBackReference(si int, digit byte) int {
 	}
 	c := m.captures[i]
 	text := m.s[c.from : c.from+max(0, c.length)]
-	m.vm.Spend(len(text) / 64)
+	m.vm.ChargeSteps(len(text) / 64)
 	if strings.HasPrefix(m.s[si:], text) {
 		return si + len(text)
 	}

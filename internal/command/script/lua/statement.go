@@ -37,7 +37,7 @@ func (c *compiler) statements(list []ast.Stmt) func(f *frame) signal {
 	}
 	return func(f *frame) signal {
 		for i := range all {
-			f.vm.Spend(all[i].cost)
+			f.vm.ChargeSteps(all[i].cost)
 			if s := all[i].run(f); s != flowNext {
 				return s
 			}

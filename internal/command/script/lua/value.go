@@ -10,7 +10,7 @@ import (
 type Value any
 
 // Userdata is an opaque value that is equal only to itself.
-type Token struct{ Text string }
+type Userdata struct{ Text string }
 
 // TypeName returns the result of Lua's type function.
 func TypeName(v Value) string {
@@ -25,7 +25,7 @@ func TypeName(v Value) string {
 		return "string"
 	case *Table:
 		return "table"
-	case *Token:
+	case *Userdata:
 		return "userdata"
 	}
 	return "function"
@@ -114,12 +114,12 @@ func parseNumber(s string) (float64, bool) {
 //  1. The last element of array is not nil, so its length is a border, as the # operator requires.
 //  2. The hash part has no value for an index in array, or for the index just after it.
 type Table struct {
-	array   []Value
-	hash    map[Value]int // index of each key in entries
-	entries []entry       // in insertion order, so that pairs is deterministic
-	deleted int           // number of entries with a nil value
-	meta    *Table
-	Fixed   bool // scripts cannot modify the table
+	array    []Value
+	hash     map[Value]int // index of each key in entries
+	entries  []entry       // in insertion order, so that pairs is deterministic
+	deleted  int           // number of entries with a nil value
+	meta     *Table
+	ReadOnly bool // scripts cannot modify the table
 }
 
 type entry struct{ key, value Value }

@@ -43,7 +43,7 @@ type VM struct {
 func NewVM(limits Limits, seed uint64) *VM { return &VM{remaining: limits, random: seed} }
 
 // Remaining returns the unused part of the limits.
-func (vm *VM) Left() Limits { return vm.remaining }
+func (vm *VM) Remaining() Limits { return vm.remaining }
 
 // Error is a runtime error. Value is the raised value, usually a string.
 type Error struct {
@@ -56,7 +56,7 @@ type Error struct {
 type limitExceeded string
 
 // ChargeSteps counts operations against the limit.
-func (vm *VM) Spend(steps int) {
+func (vm *VM) ChargeSteps(steps int) {
 	if vm.remaining.Steps -= int64(steps); vm.remaining.Steps < 0 {
 		panic(limitExceeded("operations"))
 	}
@@ -64,16 +64,16 @@ func (vm *VM) Spend(steps int) {
 
 // ChargeBytes counts an allocation against the limit. Call it before allocating. It also charges
 // operations, because filling memory takes time.
-func (vm *VM) Take(bytes int) {
+func (vm *VM) ChargeBytes(bytes int) {
 	if vm.remaining.Bytes -= int64(bytes); vm.remaining.Bytes < 0 || bytes < 0 {
 		panic(limitExceeded("bytes"))
 	}
-	vm.Spend(bytes / 32)
+	vm.ChargeSteps(bytes / 32)
 }
 
 // String charges for the memory of a new string, and returns s.
 func (vm *VM) String(s string) string {
-	vm.Take(len(s) + 16)
+	vm.ChargeBytes(len(s) + 16)
 	return s
 }
 
@@ -92,7 +92,7 @@ func (vm *VM) where(level int) string {
 
 // Throw raises v as an error, which ends the program unless it is caught.
 func (vm *VM) Throw(v Value) {
-	vm.Spend(throwSteps)
+	vm.ChargeSteps(throwSteps)
 	vm.thrown = &Error{Value: v}
 	if f := vm.frame; f != nil {
 		vm.thrown.Chunk, vm.thrown.Line = f.code.chunk, f.line
@@ -160,13 +160,13 @@ func (vm *VM) call(fn Value, args []Value) []Value {
 	if TypeName(m) != "function" {
 		vm.Fail("attempt to call a %s value", TypeName(fn))
 	}
-	vm.Take(16 * len(args))
+	vm.ChargeBytes(16 * len(args))
 	return vm.call(m, append([]Value{fn}, args...))
 }
 
 // addNesting increases the nesting depth for a call, and raises an error on stack overflow.
 func (vm *VM) addNesting(levels int) {
-	vm.Spend(1)
+	vm.ChargeSteps(1)
 	if vm.nesting += levels; vm.nesting > maxNesting {
 		vm.Fail("stack overflow")
 	}
@@ -175,7 +175,7 @@ func (vm *VM) addNesting(levels int) {
 func (vm *VM) callClosure(fn *function, args []Value) []Value {
 	code := fn.code
 	vm.addNesting(code.depth)
-	vm.Take(callBytes + 16*code.locals)
+	vm.ChargeBytes(callBytes + 16*code.locals)
 	f := &frame{vm: vm, code: code, upvalues: fn.upvalues, locals: make([]Value, code.locals), caller: vm.frame, line: code.line}
 	copy(f.locals[:code.params], args)
 	for i, v := range code.vars[:code.params] {
@@ -184,7 +184,7 @@ func (vm *VM) callClosure(fn *function, args []Value) []Value {
 		}
 	}
 	if code.variadic && len(args) > code.params {
-		vm.Take(16 * len(args))
+		vm.ChargeBytes(16 * len(args))
 		f.varargs = append(f.varargs, args[code.params:]...)
 	}
 	vm.frame = f
@@ -216,7 +216,7 @@ func (vm *VM) Run(p *Program) (results []Value, err *Error) {
 
 // CatchLimit calls do, which may run programs or process their values. If a limit is exceeded, do is
 // aborted and CatchLimit returns the limit's name: "operations" or "bytes".
-func Within(do func()) (limit string) {
+func CatchLimit(do func()) (limit string) {
 	defer func() {
 		switch e := recover().(type) {
 		case nil:
@@ -232,6 +232,6 @@ func Within(do func()) (limit string) {
 
 // NewTable returns an empty table.
 func (vm *VM) NewTable() *Table {
-	vm.Take(tableBytes)
+	vm.ChargeBytes(tableBytes)
 	return &Table{}
 }

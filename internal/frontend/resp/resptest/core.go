@@ -47,7 +47,7 @@ func New(now func() int64) *Core {
 }
 
 // Execute executes a request and returns the response. body is valid until the next call.
-func (c *Core) Answer(in *step.Input) (r step.Reply, body []byte) {
+func (c *Core) Execute(in *step.Input) (r step.Reply, body []byte) {
 	c.body = c.body[:0]
 	r = step.Reply{Conn: in.Conn, Tag: in.Tag}
 	p := in.Partition
@@ -98,7 +98,7 @@ func (c *Core) put(pl dbPartition, key []byte, e entry) {
 
 // runSingleKey runs a command on one key.
 func (c *Core) runSingleKey(pl dbPartition, in *step.Input, r *step.Reply) {
-	args := command.Args{Flags: in.Flags, N: in.N, M: in.M, Value: in.Value, Refusal: in.Refusal}
+	args := command.Args{Flags: in.Flags, N: in.N, M: in.M, Value: in.Value, DeferredError: in.Refusal}
 	c.watch(in.Conn, in.Cmd, &args, pl, in.Key)
 	rec := c.loadRecord(pl, in.Key)
 	c.setResponse(r, in.Cmd.Run(rec, &args, &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}))
@@ -232,7 +232,7 @@ const databases = 16
 
 func (s scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply command.Reply, size int) {
 	var a command.Args
-	text := do.Read(argv, &a, databases)
+	text := do.ParseArgs(argv, &a, databases)
 	if text == "" {
 		var p step.Statement
 		if p, text = step.NewStatement(do, argv, &a, db); text == "" {

@@ -9,7 +9,7 @@ import (
 )
 
 // FormatReply formats a response and its body in the compact notation of table-driven tests.
-func Shown(r *step.Reply, body []byte) string {
+func FormatReply(r *step.Reply, body []byte) string {
 	return formatReply(&command.Reply{Kind: r.Code, N: r.N, Text: r.Text, Bytes: body})
 }
 
@@ -25,7 +25,7 @@ func formatReply(r *command.Reply) string {
 		var all []string
 		for b := r.Bytes; len(b) > 0; {
 			var one command.Reply
-			one, b = command.Next(b)
+			one, b = command.NextReply(b)
 			all = append(all, formatReply(&one))
 		}
 		return "[" + strings.Join(all, " ") + "]"

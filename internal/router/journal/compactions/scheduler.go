@@ -30,7 +30,7 @@ func New() *Scheduler {
 }
 
 // Backoff suspends compactions for backoffDuration. Call it when one fails because the disk is full.
-func (s *Scheduler) Rest() {
+func (s *Scheduler) Backoff() {
 	until := time.Now().Add(backoffDuration)
 	s.backoffUntil.Store(&until)
 }

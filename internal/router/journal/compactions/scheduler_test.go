@@ -34,7 +34,7 @@ func (d *database) Schedule(h pebble.CompactionGrantHandle) bool {
 
 // A waiting compaction starts as soon as the concurrency limit allows, and the scheduler does not poll
 // while none waits.
-func TestACompactionThatWaitsIsLetIn(t *testing.T) {
+func TestWaitingCompactionIsScheduled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &database{ran: make(chan pebble.CompactionGrantHandle, 1)}
 		d.allowed.Store(1)
@@ -68,7 +68,7 @@ func TestACompactionThatWaitsIsLetIn(t *testing.T) {
 }
 
 // Compactions back off after a failure, although Pebble would retry immediately.
-func TestCompactionsRest(t *testing.T) {
+func TestCompactionsBackOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &database{ran: make(chan pebble.CompactionGrantHandle, 1)}
 		d.allowed.Store(1)
@@ -76,7 +76,7 @@ func TestCompactionsRest(t *testing.T) {
 		s.Register(2, d)
 		began := time.Now()
 		_, failing := s.TrySchedule()
-		s.Rest()
+		s.Backoff()
 		d.waits.Store(true)
 		if ok, _ := s.TrySchedule(); ok {
 			t.Fatal("it runs again at once")

@@ -14,23 +14,23 @@ const (
 
 // Slot holds an entry's tag in its upper 32 bits, and its position plus one in the lower 32. Zero means
 // empty.
-type Cell uint64
+type Slot uint64
 
 // TagOf returns the tag of a hash, which distinguishes it from most other hashes in its partition.
 func TagOf(hash kv.Hash) uint32 { return uint32(hash >> TagShift) }
 
 // MakeSlot returns the slot for an entry with the given tag and position.
-func Of(tag uint32, at int) Cell { return Cell(tag)<<32 | Cell(at+1) }
+func MakeSlot(tag uint32, at int) Slot { return Slot(tag)<<32 | Slot(at+1) }
 
 // Tag returns the entry's tag.
-func (c Cell) Tag() uint32 { return uint32(c >> 32) }
+func (c Slot) Tag() uint32 { return uint32(c >> 32) }
 
 // At returns the entry's position.
-func (c Cell) At() int { return int(uint32(c)) - 1 }
+func (c Slot) At() int { return int(uint32(c)) - 1 }
 
 // Table is a hash table. Call Resize before using the zero value.
 type Table struct {
-	Cells []Cell
+	Slots []Slot
 	span  uint32 // number of home slots; overflow slots follow, and the last one is always empty
 }
 
@@ -40,10 +40,10 @@ func (t *Table) Home(tag uint32) int { return int(uint64(tag) * uint64(t.span) >
 // Find returns the index of the first slot with the tag, or the index at which to insert it.
 func (t *Table) Find(tag uint32) (i int, found bool) {
 	i = t.Home(tag)
-	for t.Cells[i] != 0 && t.Cells[i].Tag() < tag {
+	for t.Slots[i] != 0 && t.Slots[i].Tag() < tag {
 		i++
 	}
-	c := t.Cells[i]
+	c := t.Slots[i]
 	return i, c != 0 && c.Tag() == tag
 }
 
@@ -51,10 +51,10 @@ func (t *Table) Find(tag uint32) (i int, found bool) {
 func (t *Table) Full(count int) bool { return count*maxLoadDen >= int(t.span)*maxLoadNum }
 
 // Resize rebuilds the table for count entries, leaving a third of the slots empty.
-func (t *Table) Spread(count int) {
-	old := t.Cells
+func (t *Table) Resize(count int) {
+	old := t.Slots
 	t.span = uint32(max(count+count/2, Tail))
-	t.Cells = make([]Cell, t.span+Tail)
+	t.Slots = make([]Slot, t.span+Tail)
 	next := 0
 	for _, c := range old {
 		if c == 0 {
@@ -62,35 +62,35 @@ func (t *Table) Spread(count int) {
 		}
 		next = max(next, t.Home(c.Tag()))
 		t.keepLastEmpty(next)
-		t.Cells[next] = c
+		t.Slots[next] = c
 		next++
 	}
 }
 
 // Insert stores c at index i, shifting the slots up to the next gap.
-func (t *Table) Insert(i int, c Cell) {
+func (t *Table) Insert(i int, c Slot) {
 	end := i
-	for t.Cells[end] != 0 {
+	for t.Slots[end] != 0 {
 		end++
 	}
-	copy(t.Cells[i+1:end+1], t.Cells[i:end])
-	t.Cells[i] = c
+	copy(t.Slots[i+1:end+1], t.Slots[i:end])
+	t.Slots[i] = c
 	t.keepLastEmpty(end)
 }
 
 // keepLastEmpty appends overflow slots if taken is the last index.
 func (t *Table) keepLastEmpty(taken int) {
-	if taken == len(t.Cells)-1 {
-		t.Cells = append(t.Cells, make([]Cell, Tail)...)
+	if taken == len(t.Slots)-1 {
+		t.Slots = append(t.Slots, make([]Slot, Tail)...)
 	}
 }
 
 // Remove empties slot i, and shifts back the following entries that were displaced from their home slots.
 func (t *Table) Remove(i int) {
 	end := i + 1
-	for t.Cells[end] != 0 && t.Home(t.Cells[end].Tag()) < end {
+	for t.Slots[end] != 0 && t.Home(t.Slots[end].Tag()) < end {
 		end++
 	}
-	copy(t.Cells[i:], t.Cells[i+1:end])
-	t.Cells[end-1] = 0
+	copy(t.Slots[i:], t.Slots[i+1:end])
+	t.Slots[end-1] = 0
 }

@@ -21,7 +21,7 @@ const (
 
 // Access is like Get, and also returns the record's access statistics. If counts is true, this call counts
 // as an access.
-func (d *Directory) Use(db kv.DB, hash kv.Hash, key []byte, counts bool) (e Entry, u kv.Used) {
+func (d *Directory) Access(db kv.DB, hash kv.Hash, key []byte, counts bool) (e Entry, u kv.Usage) {
 	r := d.lookup(db, hash, key)
 	if r == nil {
 		return e, u
@@ -33,19 +33,19 @@ func (d *Directory) Use(db kv.DB, hash kv.Hash, key []byte, counts bool) (e Entr
 	return e, u
 }
 
-func (d *Directory) accessStats(r record) kv.Used {
+func (d *Directory) accessStats(r record) kv.Usage {
 	used := le.Uint32(r[accessOffset:])
 	idle, frequency := (d.Clock-used>>frequencyBits)&maxIdle, used&maxFrequency
-	return kv.Used{Idle: idle, Often: uint8(frequency - min(frequency, idle/60))}
+	return kv.Usage{Idle: idle, Frequency: uint8(frequency - min(frequency, idle/60))}
 }
 
 // recordAccess records an access to r, whose previous statistics are u, and returns the new statistics.
-func (d *Directory) recordAccess(r record, u kv.Used) kv.Used {
+func (d *Directory) recordAccess(r record, u kv.Usage) kv.Usage {
 	d.rng = d.rng*6364136223846793005 + 1442695040888963407 // an LCG; its upper half is random enough
-	draw, frequency := uint32(d.rng>>32), uint32(u.Often)
+	draw, frequency := uint32(d.rng>>32), uint32(u.Frequency)
 	if frequency < maxFrequency && draw%((max(frequency, initialFrequency)-initialFrequency)*logFactor+1) == 0 {
 		frequency++
 	}
 	le.PutUint32(r[accessOffset:], d.Clock<<frequencyBits|frequency)
-	return kv.Used{Often: uint8(frequency)}
+	return kv.Usage{Frequency: uint8(frequency)}
 }

@@ -37,13 +37,13 @@ type Entry struct {
 	Head kv.Head
 	// LSN identifies the batch that wrote the record. Only the low 32 bits are stored, so for a record
 	// older than four billion batches it is too high, but never above the latest LSN.
-	LSN    replica.LSN
-	At     Place
-	Rotten bool // the value was found corrupt
+	LSN     replica.LSN
+	At      Location
+	Corrupt bool // the value was found corrupt
 }
 
 // Location is the position of a value in the store: a segment index and an offset in that segment.
-type Place struct {
+type Location struct {
 	Segment uint16
 	Offset  uint32
 }
@@ -62,7 +62,7 @@ func (d *Directory) table(p kv.Partition, db kv.DB) *table {
 func (d *Directory) lookup(db kv.DB, hash kv.Hash, key []byte) record {
 	if t := d.table(hash.Partition(), db); t != nil {
 		if i, found := t.find(hash, key); found {
-			return t.record(t.Cells[i])
+			return t.record(t.Slots[i])
 		}
 	}
 	return nil
@@ -78,12 +78,12 @@ func (d *Directory) entry(r record) (Entry, bool) {
 		return Entry{}, false
 	}
 	lsn := d.lsn - replica.LSN(uint32(d.lsn)-r.lsn())
-	return Entry{Head: r.head(), LSN: lsn, At: r.location(), Rotten: r.corrupt()}, true
+	return Entry{Head: r.head(), LSN: lsn, At: r.location(), Corrupt: r.corrupt()}, true
 }
 
 // Prefetch loads the keys' entries into the CPU cache. Cache misses dominate the cost of Get, and here they
 // overlap because the loads are independent.
-func (d *Directory) Touch(keys []replica.Touched) {
+func (d *Directory) Prefetch(keys []replica.PrefetchKey) {
 	for _, k := range keys {
 		if t := d.table(k.Hash.Partition(), k.DB); t != nil {
 			d.prefetchSink += t.prefetch(hashtable.TagOf(k.Hash))
@@ -98,7 +98,7 @@ func (d *Directory) Touch(keys []replica.Touched) {
 
 // ApproxLocation returns the location of a key's value, or that of another key with the same tag. It is
 // meant for prefetching.
-func (d *Directory) Near(db kv.DB, hash kv.Hash) (at Place) {
+func (d *Directory) ApproxLocation(db kv.DB, hash kv.Hash) (at Location) {
 	if t := d.table(hash.Partition(), db); t != nil {
 		if r := t.firstWithTag(hashtable.TagOf(hash)); r != nil {
 			at = r.location()
@@ -114,30 +114,30 @@ func (d *Directory) Reserve(db kv.DB, p kv.Partition, records int) {
 	if t == nil {
 		t = d.addTable(p, db)
 	}
-	t.Spread(t.count + records)
+	t.Resize(t.count + records)
 }
 
 // Put sets a key's head and value location, and clears its corrupt flag. It copies the key.
-func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn replica.LSN, at Place) {
+func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn replica.LSN, at Location) {
 	p := hash.Partition()
 	t := d.table(p, db)
 	if t == nil {
 		t = d.addTable(p, db)
 	}
 	i, found := t.find(hash, key)
-	used := kv.Used{Often: initialFrequency - 1}
+	used := kv.Usage{Frequency: initialFrequency - 1}
 	if found {
-		used = d.accessStats(t.record(t.Cells[i]))
-		d.subtractRecord(t, hash, key, t.record(t.Cells[i]).head())
-		if head.Expiry != 0 && !t.record(t.Cells[i]).hasExpiryField() {
+		used = d.accessStats(t.record(t.Slots[i]))
+		d.subtractRecord(t, hash, key, t.record(t.Slots[i]).head())
+		if head.Expiry != 0 && !t.record(t.Slots[i]).hasExpiryField() {
 			t.addExpiryField(i)
 		}
 	} else {
 		i = t.insert(i, hash, key, head.Expiry != 0)
 		d.size += SizeOf(key)
 	}
-	t.record(t.Cells[i]).set(head, uint32(lsn), at)
-	d.recordAccess(t.record(t.Cells[i]), used)
+	t.record(t.Slots[i]).set(head, uint32(lsn), at)
+	d.recordAccess(t.record(t.Slots[i]), used)
 	d.lsn = max(d.lsn, lsn)
 	before := d.digests[p].Sum
 	d.digests[p].Add(db, hash, head)
@@ -180,7 +180,7 @@ func (d *Directory) Remove(db kv.DB, hash kv.Hash, key []byte) bool {
 	if !found {
 		return false
 	}
-	d.subtractRecord(t, hash, key, t.record(t.Cells[i]).head())
+	d.subtractRecord(t, hash, key, t.record(t.Slots[i]).head())
 	d.size -= SizeOf(key)
 	if t.removeAt(i); t.count == 0 {
 		d.parts[p] = slices.DeleteFunc(d.parts[p], func(o table) bool { return o.db == db })
@@ -189,7 +189,7 @@ func (d *Directory) Remove(db kv.DB, hash kv.Hash, key []byte) bool {
 }
 
 // SetCorrupt sets or clears a record's corrupt flag. It returns false if the record does not exist.
-func (d *Directory) Mark(db kv.DB, hash kv.Hash, key []byte, corrupt bool) bool {
+func (d *Directory) SetCorrupt(db kv.DB, hash kv.Hash, key []byte, corrupt bool) bool {
 	r := d.lookup(db, hash, key)
 	if r != nil {
 		r.setCorrupt(corrupt)
@@ -198,7 +198,7 @@ func (d *Directory) Mark(db kv.DB, hash kv.Hash, key []byte, corrupt bool) bool 
 }
 
 // Move updates the value location of a key, which must exist.
-func (d *Directory) Move(db kv.DB, hash kv.Hash, key []byte, to Place) {
+func (d *Directory) Move(db kv.DB, hash kv.Hash, key []byte, to Location) {
 	d.lookup(db, hash, key).move(to)
 }
 
@@ -241,7 +241,7 @@ func SizeOf(key []byte) int64 { return KeyOverhead + int64(len(key)) }
 func (d *Directory) Highest() kv.Version { return d.highest }
 
 // RecomputeHighest resets Highest to the highest version among the current records. Call it after recovery.
-func (d *Directory) Settle() {
+func (d *Directory) RecomputeHighest() {
 	d.highest = kv.Version{}
 	for p := range kv.Partition(kv.Partitions) {
 		for it := d.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {

@@ -53,7 +53,7 @@ func keysIn(p kv.Partition, db kv.DB, n int) []string {
 
 // TestAgainstModel compares the directory with a sorted map while one partition grows to thousands of keys,
 // shrinks and grows again. Some keys are longer than a chunk.
-func TestTwin(t *testing.T) {
+func TestAgainstModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	const p = kv.Partition(77)
 	var keys []modelEntry
@@ -80,8 +80,8 @@ func TestTwin(t *testing.T) {
 			}
 			h := kv.Head{Version: kv.Version{Seq: rng.Uint64N(1000), Router: uint16(i)}, Kind: kv.Kind(1 + rng.IntN(2)),
 				Expiry: rng.Int64() * rng.Int64N(2), Checksum: rng.Uint64(), Length: rng.Uint32N(wire.MaxValue + 1)}
-			at := Place{Segment: uint16(rng.Uint32()), Offset: rng.Uint32()}
-			d.Put(o.db, o.hash(), []byte(o.key), h, replica.LSN(i), Place{})
+			at := Location{Segment: uint16(rng.Uint32()), Offset: rng.Uint32()}
+			d.Put(o.db, o.hash(), []byte(o.key), h, replica.LSN(i), Location{})
 			d.Move(o.db, o.hash(), []byte(o.key), at)
 			if e, ok := d.Get(o.db, o.hash(), []byte(o.key)); !ok || e != (Entry{Head: h, LSN: replica.LSN(i), At: at}) {
 				t.Fatalf("Get(%q) = %+v, %v", o.key, e, ok)
@@ -127,21 +127,21 @@ func walk(t *testing.T, it Iterator, want []modelEntry) {
 	}
 }
 
-func TestEmptyTablesGo(t *testing.T) {
+func TestEmptyTablesAreRemoved(t *testing.T) {
 	var d Directory
 	hash := kv.HashKey(4, []byte("a"))
-	d.Put(4, hash, []byte("a"), kv.Head{Kind: kv.Live}, 1, Place{})
-	if d.Count(hash.Partition(), 4) != 1 || !d.Mark(4, hash, []byte("a"), true) {
+	d.Put(4, hash, []byte("a"), kv.Head{Kind: kv.Live}, 1, Location{})
+	if d.Count(hash.Partition(), 4) != 1 || !d.SetCorrupt(4, hash, []byte("a"), true) {
 		t.Fatal("a is not there")
 	}
-	if e, _ := d.Get(4, hash, []byte("a")); !e.Rotten {
+	if e, _ := d.Get(4, hash, []byte("a")); !e.Corrupt {
 		t.Error("the corrupt flag is not set")
 	}
 	d.Remove(4, hash, []byte("a"))
 	if n := len(d.parts[hash.Partition()]); n != 0 {
 		t.Errorf("%d tables are left", n)
 	}
-	if d.Mark(4, hash, []byte("a"), true) || d.Remove(4, hash, []byte("a")) {
+	if d.SetCorrupt(4, hash, []byte("a"), true) || d.Remove(4, hash, []byte("a")) {
 		t.Error("a is still there")
 	}
 }
@@ -153,7 +153,7 @@ func TestSize(t *testing.T) {
 	before := heap()
 	for i := range records {
 		key := fmt.Appendf(nil, "key:%012d", i)
-		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Place{})
+		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Location{})
 	}
 	took := heap() - before
 	if reported := d.Size(); took > reported*11/10 || took < reported*8/10 {
@@ -171,12 +171,12 @@ func heap() int64 {
 }
 
 // The memory of removed keys and their slots is reused.
-func TestKeysDoNotPileUp(t *testing.T) {
+func TestRemovedKeysFreeMemory(t *testing.T) {
 	var d Directory
 	keys := keysIn(9, 0, 300)
 	for i := range 20_000 {
 		key := []byte(keys[i%len(keys)])
-		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Place{})
+		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Location{})
 		if i >= 100 {
 			old := []byte(keys[(i-100)%len(keys)])
 			if !d.Remove(0, kv.HashKey(0, old), old) {
@@ -185,20 +185,20 @@ func TestKeysDoNotPileUp(t *testing.T) {
 		}
 	}
 	in := d.table(9, 0)
-	if in.count != 100 || len(in.Cells) > 200 || in.size > 20_000 {
-		t.Errorf("%d slots and %d bytes for %d records", len(in.Cells), in.size, in.count)
+	if in.count != 100 || len(in.Slots) > 200 || in.size > 20_000 {
+		t.Errorf("%d slots and %d bytes for %d records", len(in.Slots), in.size, in.count)
 	}
 }
 
 // Many hashes whose home is the table's last slot spill into the overflow slots.
-func TestHashesThatAreClose(t *testing.T) {
+func TestCollisionsAtTableEnd(t *testing.T) {
 	const records = 50
 	hash := func(i int) kv.Hash { return kv.Hash(1<<(64-10) - 1 - i<<hashtable.TagShift) }
 	key := func(i int) []byte { return fmt.Append(nil, i) }
 	var d Directory
 	rng := rand.New(rand.NewPCG(1, 1))
 	for n, i := range rng.Perm(records) {
-		d.Put(0, hash(i), key(i), kv.Head{Kind: kv.Live, Length: uint32(i)}, 1, Place{})
+		d.Put(0, hash(i), key(i), kv.Head{Kind: kv.Live, Length: uint32(i)}, 1, Location{})
 		if d.Count(0, 0) != n+1 {
 			t.Fatalf("%d records, want %d", d.Count(0, 0), n+1)
 		}

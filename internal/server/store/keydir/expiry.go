@@ -14,7 +14,7 @@ const maxSlotsPerRecord = 4
 // EarliestExpiry returns a lower bound, in Unix milliseconds, on the expiry of the partition's records. It
 // is 0 if there are tombstones, and math.MaxInt64 if no record expires. The bound is not tight if the
 // record that expired first has been replaced.
-func (d *Directory) Soonest(p kv.Partition) int64 {
+func (d *Directory) EarliestExpiry(p kv.Partition) int64 {
 	earliest := int64(math.MaxInt64)
 	for i := range d.parts[p] {
 		t := &d.parts[p][i]
@@ -28,17 +28,17 @@ func (d *Directory) Soonest(p kv.Partition) int64 {
 
 // Shrink releases the memory of a sparse table and makes its EarliestExpiry exact. Call it after removing
 // records in bulk. It invalidates iterators.
-func (d *Directory) Tidy(p kv.Partition, db kv.DB) {
+func (d *Directory) Shrink(p kv.Partition, db kv.DB) {
 	t := d.table(p, db)
 	if t == nil {
 		return
 	}
-	if len(t.Cells) > maxSlotsPerRecord*(t.count+hashtable.Tail) {
-		t.Spread(t.count)
+	if len(t.Slots) > maxSlotsPerRecord*(t.count+hashtable.Tail) {
+		t.Resize(t.count)
 		t.compact(0)
 	}
 	t.earliestExpiry = math.MaxInt64
-	for _, c := range t.Cells {
+	for _, c := range t.Slots {
 		if c != 0 {
 			if r := t.record(c); r.kind() == kv.Live && r.expiry() != 0 {
 				t.earliestExpiry = min(t.earliestExpiry, r.expiry())

@@ -37,7 +37,7 @@ func (d *Directory) Seek(p kv.Partition, after kv.Cursor) Iterator {
 // Next advances to the next entry, and reports whether there is one.
 func (it *Iterator) Next() bool {
 	for len(it.tables) > 0 {
-		slots := it.tables[0].Cells
+		slots := it.tables[0].Slots
 		for it.at++; it.at < len(slots); it.at++ {
 			if slots[it.at] != 0 {
 				return true
@@ -48,7 +48,7 @@ func (it *Iterator) Next() bool {
 	return false
 }
 
-func (it *Iterator) record() record { return it.tables[0].record(it.tables[0].Cells[it.at]) }
+func (it *Iterator) record() record { return it.tables[0].record(it.tables[0].Slots[it.at]) }
 
 // DB returns the database of the current entry.
 func (it *Iterator) DB() kv.DB { return it.tables[0].db }
@@ -60,4 +60,4 @@ func (it *Iterator) Key() []byte { return it.record().key() }
 func (it *Iterator) Head() kv.Head { return it.record().head() }
 
 // At returns the value location of the current entry.
-func (it *Iterator) At() Place { return it.record().location() }
+func (it *Iterator) At() Location { return it.record().location() }

@@ -8,10 +8,10 @@ import (
 )
 
 // Keyspace returns the live record counts of each non-empty database, in database order. It covers only the
-// given set of partitions: see wire.Counts.
+// given set of partitions: see wire.CountsPartition.
 func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	for p := range kv.Partition(kv.Partitions) {
-		if len(d.parts[p]) == 0 || !wire.Counts(partitions, p) {
+		if len(d.parts[p]) == 0 || !wire.CountsPartition(partitions, p) {
 			continue
 		}
 		for i := range d.parts[p] {

@@ -37,11 +37,11 @@ type table struct {
 
 func newTable(db kv.DB) table {
 	t := table{db: db, earliestExpiry: math.MaxInt64}
-	t.Spread(0)
+	t.Resize(0)
 	return t
 }
 
-func (t *table) record(c hashtable.Cell) record {
+func (t *table) record(c hashtable.Slot) record {
 	at := c.At()
 	return record(t.chunks[at>>chunkBits][at%chunkSize:])
 }
@@ -50,7 +50,7 @@ func (t *table) record(c hashtable.Cell) record {
 func (t *table) find(hash kv.Hash, key []byte) (i int, found bool) {
 	tag := hashtable.TagOf(hash)
 	for i = t.Home(tag); ; i++ {
-		c := t.Cells[i]
+		c := t.Slots[i]
 		switch {
 		case c == 0 || c.Tag() > tag:
 			return i, false
@@ -69,12 +69,12 @@ func (t *table) find(hash kv.Hash, key []byte) (i int, found bool) {
 }
 
 // prefetch loads the home slot of a tag.
-func (t *table) prefetch(tag uint32) uint64 { return uint64(t.Cells[t.Home(tag)]) }
+func (t *table) prefetch(tag uint32) uint64 { return uint64(t.Slots[t.Home(tag)]) }
 
 // firstWithTag returns the first record with the tag, or nil.
 func (t *table) firstWithTag(tag uint32) record {
 	if i, found := t.Find(tag); found {
-		return t.record(t.Cells[i])
+		return t.record(t.Slots[i])
 	}
 	return nil
 }
@@ -83,10 +83,10 @@ func (t *table) firstWithTag(tag uint32) record {
 // which differs if the table grew.
 func (t *table) insert(i int, hash kv.Hash, key []byte, expires bool) int {
 	if t.Full(t.count) {
-		t.Spread(t.count)
+		t.Resize(t.count)
 		i, _ = t.find(hash, key)
 	}
-	t.Insert(i, hashtable.Of(hashtable.TagOf(hash), t.addRecord(key, expires)))
+	t.Insert(i, hashtable.MakeSlot(hashtable.TagOf(hash), t.addRecord(key, expires)))
 	t.count++
 	return i
 }
@@ -129,7 +129,7 @@ func (t *table) compact(need int) {
 	capacity := t.size - t.dead
 	capacity += capacity/slackDivisor + 2*need
 	t.chunks, t.size, t.dead = nil, 0, 0
-	for i, c := range t.Cells {
+	for i, c := range t.Slots {
 		if c == 0 {
 			continue
 		}
@@ -137,13 +137,13 @@ func (t *table) compact(need int) {
 		at := t.allocate(len(r), capacity-t.size)
 		t.chunks[at>>chunkBits] = append(t.chunks[at>>chunkBits], r...)
 		t.size += len(r)
-		t.Cells[i] = hashtable.Of(c.Tag(), at)
+		t.Slots[i] = hashtable.MakeSlot(c.Tag(), at)
 	}
 }
 
 // removeAt removes the record in slot i.
 func (t *table) removeAt(i int) {
-	t.dead += len(t.record(t.Cells[i]).encoded())
+	t.dead += len(t.record(t.Slots[i]).encoded())
 	t.Remove(i)
 	t.count--
 }
@@ -151,10 +151,10 @@ func (t *table) removeAt(i int) {
 // addExpiryField replaces the record in slot i by one with an expiry field. Only the key and the access
 // statistics are carried over.
 func (t *table) addExpiryField(i int) {
-	old := t.record(t.Cells[i]).encoded()
-	t.Cells[i] = hashtable.Of(t.Cells[i].Tag(), t.addRecord(record(old).key(), true))
+	old := t.record(t.Slots[i]).encoded()
+	t.Slots[i] = hashtable.MakeSlot(t.Slots[i].Tag(), t.addRecord(record(old).key(), true))
 	t.dead += len(old)
-	copy(t.record(t.Cells[i])[accessOffset:fixedSize], old[accessOffset:fixedSize])
+	copy(t.record(t.Slots[i])[accessOffset:fixedSize], old[accessOffset:fixedSize])
 }
 
 // record is a slice that starts with an encoded record:
@@ -264,7 +264,7 @@ func (r record) head() kv.Head {
 
 // set writes all fields except the key and the access statistics. If h expires, the record must have an
 // expiry field.
-func (r record) set(h kv.Head, lsn uint32, at Place) {
+func (r record) set(h kv.Head, lsn uint32, at Location) {
 	if h.Length >= 1<<lengthBits || h.Kind >= 1<<kindBits {
 		panic("directory: a head that no record has")
 	}
@@ -283,9 +283,11 @@ func (r record) set(h kv.Head, lsn uint32, at Place) {
 
 func (r record) lsn() uint32 { return le.Uint32(r[16:]) }
 
-func (r record) location() Place { return Place{Segment: le.Uint16(r[28:]), Offset: le.Uint32(r[24:])} }
+func (r record) location() Location {
+	return Location{Segment: le.Uint16(r[28:]), Offset: le.Uint32(r[24:])}
+}
 
-func (r record) move(to Place) {
+func (r record) move(to Location) {
 	le.PutUint32(r[24:], to.Offset)
 	le.PutUint16(r[28:], to.Segment)
 }

@@ -42,7 +42,7 @@ func (s *Store) Fail(err error) {
 
 // Corrupt flips a bit of the record's value, in memory and on the volume. It reports whether there was a
 // value to corrupt.
-func (s *Store) Rot(db kv.DB, key []byte) bool {
+func (s *Store) Corrupt(db kv.DB, key []byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	at := recordKey{db, string(key)}
@@ -72,7 +72,7 @@ func flipBit(r record) record {
 
 // IsCorrupt reports whether the record's applied value fails its checksum. Unlike Read, it does not flag
 // the record.
-func (s *Store) Damaged(db kv.DB, key []byte) bool {
+func (s *Store) IsCorrupt(db kv.DB, key []byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.applied.get(recordKey{db, string(key)})

@@ -27,7 +27,7 @@ func get(s *Store, key string) (string, wire.Status) {
 	return string(value), status
 }
 
-func TestCrashKeepsWhatWasSynced(t *testing.T) {
+func TestCrashKeepsSyncedWrites(t *testing.T) {
 	s := New()
 	first := put(t, s, "a", "1", 1)
 	put(t, s, "a", "2", 2)
@@ -75,17 +75,17 @@ func TestCloneIsABranch(t *testing.T) {
 	}
 }
 
-func TestRotIsFoundAndMended(t *testing.T) {
+func TestCorruptionIsDetectedAndRepaired(t *testing.T) {
 	s := New()
 	put(t, s, "a", "1", 1)
-	if !s.Rot(0, []byte("a")) {
+	if !s.Corrupt(0, []byte("a")) {
 		t.Fatal("nothing to corrupt")
 	}
-	if _, status := get(s, "a"); status != wire.StatusRotten || s.Rotten() != 1 {
-		t.Fatalf("status %d, corrupt %d", status, s.Rotten())
+	if _, status := get(s, "a"); status != wire.StatusCorrupt || s.CorruptCount() != 1 {
+		t.Fatalf("status %d, corrupt %d", status, s.CorruptCount())
 	}
 	put(t, s, "a", "1", 1)
-	if v, status := get(s, "a"); v != "1" || status != wire.StatusOK || s.Rotten() != 0 {
-		t.Errorf("after the repair: %q, status %d, corrupt %d", v, status, s.Rotten())
+	if v, status := get(s, "a"); v != "1" || status != wire.StatusOK || s.CorruptCount() != 0 {
+		t.Errorf("after the repair: %q, status %d, corrupt %d", v, status, s.CorruptCount())
 	}
 }

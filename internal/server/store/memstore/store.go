@@ -23,9 +23,9 @@ type Store struct {
 	pending []change    // unsynced changes, in order
 	corrupt map[recordKey]bool
 	clock   uint32
-	usage   map[recordKey]kv.Used // Idle holds the time of the last access
-	highest kv.Version            // highest version held since the store was opened
-	failed  error                 // permanent error
+	usage   map[recordKey]kv.Usage // Idle holds the time of the last access
+	highest kv.Version             // highest version held since the store was opened
+	failed  error                  // permanent error
 
 	digests [kv.Partitions]digest.Digest      // digests of the applied state
 	used    [kv.Partitions / 64]atomic.Uint64 // bitmap of partitions that ever held a record
@@ -66,7 +66,7 @@ func (s *Store) Flushed(db kv.DB) kv.Version {
 }
 
 // Prefetch does nothing.
-func (s *Store) Touch([]replica.Touched) {}
+func (s *Store) Prefetch([]replica.PrefetchKey) {}
 
 // Head returns a record's head and the LSN of the batch that wrote it.
 func (s *Store) Head(db kv.DB, key []byte) (kv.Head, replica.LSN) {
@@ -78,12 +78,12 @@ func (s *Store) Head(db kv.DB, key []byte) (kv.Head, replica.LSN) {
 
 // Access is like Head, and also returns the record's access statistics. If counts is true, this call counts
 // as an access.
-func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Used) {
+func (s *Store) Access(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Usage) {
 	head, lsn := s.Head(db, key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !head.Exists() {
-		return head, lsn, kv.Used{}
+		return head, lsn, kv.Usage{}
 	}
 	at := recordKey{db, string(key)}
 	if counts {
@@ -96,13 +96,13 @@ func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv
 
 func (s *Store) recordAccess(at recordKey) {
 	if s.usage == nil {
-		s.usage = map[recordKey]kv.Used{}
+		s.usage = map[recordKey]kv.Usage{}
 	}
-	s.usage[at] = kv.Used{Idle: s.clock, Often: min(s.usage[at].Often, 254) + 1}
+	s.usage[at] = kv.Usage{Idle: s.clock, Frequency: min(s.usage[at].Frequency, 254) + 1}
 }
 
 // SetClock sets the time used by Access, in seconds since the store was opened.
-func (s *Store) Clock(seconds uint32) {
+func (s *Store) SetClock(seconds uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clock = seconds
@@ -122,13 +122,13 @@ func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, w
 	}
 	if !r.intact() {
 		s.setCorrupt(at, true)
-		return r.head, dst, r.lsn, wire.StatusRotten
+		return r.head, dst, r.lsn, wire.StatusCorrupt
 	}
 	return r.head, append(dst, r.value...), r.lsn, wire.StatusOK
 }
 
 // TryRead is the same as Read, because the model has no disk to wait for.
-func (s *Store) ReadNow(db kv.DB, key, dst []byte, _ *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (s *Store) TryRead(db kv.DB, key, dst []byte, _ *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	return s.Read(db, key, dst)
 }
 
@@ -136,13 +136,13 @@ func (s *Store) ReadNow(db kv.DB, key, dst []byte, _ *replica.Fetch) (kv.Head, [
 func (s *Store) Verify(db kv.DB, key []byte, _ *replica.Fetch) wire.Status {
 	_, _, _, status := s.Read(db, key, nil)
 	if status == wire.StatusOK {
-		s.SetRotten(db, key, false)
+		s.SetCorrupt(db, key, false)
 	}
 	return status
 }
 
 // SetCorrupt sets or clears the flag that makes Apply accept the record's version again, as Verify would.
-func (s *Store) SetRotten(db kv.DB, key []byte, corrupt bool) {
+func (s *Store) SetCorrupt(db kv.DB, key []byte, corrupt bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.setCorrupt(recordKey{db, string(key)}, corrupt)
@@ -198,7 +198,7 @@ func (s *Store) Digest(p kv.Partition) digest.Digest {
 }
 
 // EarliestExpiry returns the earliest expiry in the partition, or 0 if it has tombstones.
-func (s *Store) Soonest(p kv.Partition) int64 {
+func (s *Store) EarliestExpiry(p kv.Partition) int64 {
 	if s.used[p/64].Load()>>(p%64)&1 == 0 {
 		return math.MaxInt64
 	}
@@ -254,7 +254,7 @@ func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	defer s.mu.Unlock()
 	for p, part := range s.applied.records {
 		for at, r := range part {
-			if r.head.Kind != kv.Live || !wire.Counts(partitions, p) {
+			if r.head.Kind != kv.Live || !wire.CountsPartition(partitions, p) {
 				continue
 			}
 			i, found := slices.BinarySearchFunc(list, at.db, func(k wire.Keyspace, db kv.DB) int { return int(k.DB) - int(db) })
@@ -272,15 +272,15 @@ func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 }
 
 // Capacity reports unlimited capacity.
-func (s *Store) Room() replica.Room {
-	return replica.Room{Space: wire.Space{Memory: math.MaxInt64, Disk: math.MaxInt64}}
+func (s *Store) Capacity() replica.Capacity {
+	return replica.Capacity{Space: wire.Space{Memory: math.MaxInt64, Disk: math.MaxInt64}}
 }
 
 // FillCache does nothing.
-func (s *Store) Keep() {}
+func (s *Store) FillCache() {}
 
 // Maintain does nothing.
-func (s *Store) Tidy() replica.Maintenance { return replica.NoChores }
+func (s *Store) Maintain() replica.Maintenance { return replica.NoMaintenance }
 
 // LSN returns the LSN of the latest batch.
 func (s *Store) LSN() replica.LSN {
@@ -290,7 +290,7 @@ func (s *Store) LSN() replica.LSN {
 }
 
 // CorruptCount returns the number of records found corrupt and not yet replaced.
-func (s *Store) Rotten() uint64 {
+func (s *Store) CorruptCount() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return uint64(len(s.corrupt))

@@ -38,7 +38,7 @@ func (v *Volume) Wipe(id kv.ID) {
 func (v *Volume) Snapshot() *Volume { return &Volume{disk: v.disk.clone()} }
 
 // IsCorrupt reports whether the key's durable record fails its checksum.
-func (v *Volume) Rotten(db kv.DB, key []byte) bool {
+func (v *Volume) IsCorrupt(db kv.DB, key []byte) bool {
 	r := v.disk.get(recordKey{db, string(key)})
 	return r.head.Exists() && !r.intact()
 }

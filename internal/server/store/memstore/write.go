@@ -11,11 +11,11 @@ import (
 // Apply writes each record that is newer than the stored one. A batch that changes nothing does not advance
 // the LSN.
 func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
-	return s.ApplyInto(wire.RoomAvailable, batch, outcomes)
+	return s.ApplyWithCapacity(wire.CapacityAvailable, batch, outcomes)
 }
 
 // ApplyWithCapacity is like Apply on a store with limited capacity.
-func (s *Store) ApplyInto(capacity wire.Room, batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
+func (s *Store) ApplyWithCapacity(capacity wire.Capacity, batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failed != nil {
@@ -31,7 +31,7 @@ func (s *Store) ApplyInto(capacity wire.Room, batch []replica.Write, outcomes []
 	return lsn, nil
 }
 
-func (s *Store) apply(capacity wire.Room, lsn replica.LSN, w *replica.Write) replica.Outcome {
+func (s *Store) apply(capacity wire.Capacity, lsn replica.LSN, w *replica.Write) replica.Outcome {
 	if !w.Head.Exists() || int(w.Head.Length) != len(w.Value) {
 		panic("store: a write without a kind, or whose length is not that of its value")
 	}
@@ -47,8 +47,8 @@ func (s *Store) apply(capacity wire.Room, lsn replica.LSN, w *replica.Write) rep
 		if stored.Newer(w.Head) {
 			out.Code = wire.Newer
 		}
-	case !capacity.Takes(w.Head, stored):
-		out.Code = wire.NoRoom
+	case !capacity.Admits(w.Head, stored):
+		out.Code = wire.NoSpace
 	default:
 		out.Code, out.Head = wire.Applied, w.Head
 		s.applyChange(change{lsn: lsn, key: at, record: record{head: w.Head, value: slices.Clone(w.Value), lsn: lsn}})

@@ -24,4 +24,4 @@ func Release(b []byte) {
 }
 
 // Decommit returns the physical memory of b to the OS. The address range stays reserved.
-func GiveBack(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }
+func Decommit(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }

@@ -9,4 +9,4 @@ func Reserve(int64) []byte { return nil }
 func Release([]byte) {}
 
 // Decommit does nothing on this platform.
-func GiveBack([]byte) {}
+func Decommit([]byte) {}

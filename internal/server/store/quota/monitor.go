@@ -28,7 +28,7 @@ const (
 // Monitor tracks the memory used by keys and the free disk space. Writes are refused before either runs
 // out, and accepted again once there is capacity. Otherwise a full disk would make the log unusable, and a
 // process short of memory would be killed at every start.
-type Watch struct {
+type Monitor struct {
 	fs       vfs.FS
 	dir      string
 	logf     func(format string, args ...any)
@@ -51,14 +51,14 @@ type Watch struct {
 
 // New returns a Monitor for a volume. Half of memory is for keys. The rest is for requests in flight,
 // uncollected garbage, and the value cache.
-func New(fs vfs.FS, dir string, memory int64, logf func(format string, args ...any)) Watch {
+func New(fs vfs.FS, dir string, memory int64, logf func(format string, args ...any)) Monitor {
 	half, part := memory/2, memory/16
 	shared := min(memory-5*part, memory-3*part-minWorkingMemory)
 	values := shared
 	if memory == math.MaxInt64 {
 		values = defaultCacheBytes
 	}
-	return Watch{
+	return Monitor{
 		fs: fs, dir: dir, logf: logf, free: math.MaxInt64, total: math.MaxInt64, tombstoneLimit: half + part, openLimit: half + 2*part,
 		shared: shared, maxCache: values,
 		memory: gauge{limit: half, slack: half / 32, resource: "the memory for its keys", remedy: "delete some, or raise --max-memory"},
@@ -74,11 +74,11 @@ const (
 )
 
 // MaxCacheBytes returns the most memory that the value cache may ever use.
-func (r *Watch) MostValues() int64 { return r.maxCache }
+func (r *Monitor) MaxCacheBytes() int64 { return r.maxCache }
 
 // CacheBytes returns the memory that the value cache may use now. Keys count 1.5 times, to allow for
 // uncollected garbage.
-func (r *Watch) Values() int64 {
+func (r *Monitor) CacheBytes() int64 {
 	return max(0, min(r.maxCache, r.shared-r.memory.used-r.memory.used/2, r.host.limit))
 }
 
@@ -91,7 +91,7 @@ const (
 )
 
 // maybeReleaseMemory returns memory to the OS after many keys were removed.
-func (r *Watch) maybeReleaseMemory(keys int64) {
+func (r *Monitor) maybeReleaseMemory(keys int64) {
 	r.peak = max(r.peak, keys)
 	if r.peak-keys < max(minReleaseBytes, r.peak/2) || time.Since(r.releasedAt) < releaseInterval {
 		return
@@ -101,10 +101,10 @@ func (r *Watch) maybeReleaseMemory(keys int64) {
 }
 
 // OpenLimit returns the maximum key memory with which a volume can be opened.
-func (r *Watch) Most() int64 { return r.openLimit }
+func (r *Monitor) OpenLimit() int64 { return r.openLimit }
 
 // Update records the memory used by keys and by cached values. Call it before writing bytes to the disk.
-func (r *Watch) Look(bytes, keys, values int64) {
+func (r *Monitor) Update(bytes, keys, values int64) {
 	r.maybeReleaseMemory(keys)
 	r.host.poll(values)
 	r.setUsage(&r.memory, keys)
@@ -114,7 +114,7 @@ func (r *Watch) Look(bytes, keys, values int64) {
 	}
 }
 
-func (r *Watch) pollDisk() {
+func (r *Monitor) pollDisk() {
 	r.polledAt, r.written = time.Now(), 0
 	u, err := r.fs.GetDiskUsage(r.dir)
 	if err != nil { // not every file system reports usage
@@ -128,18 +128,18 @@ func (r *Watch) pollDisk() {
 }
 
 // DiskPressure says how close a disk is to full.
-type Shortage int
+type DiskPressure int
 
 // The levels of disk pressure. Each triggers more aggressive compaction.
 const (
-	Ample    Shortage = iota
-	Scarce            // new records will soon be refused
-	Short             // new records are refused
-	Critical          // half of the reserve is used too
+	Ample    DiskPressure = iota
+	Scarce                // new records will soon be refused
+	Short                 // new records are refused
+	Critical              // half of the reserve is used too
 )
 
 // DiskPressure returns the current level of disk pressure.
-func (r *Watch) Disk() Shortage {
+func (r *Monitor) DiskPressure() DiskPressure {
 	switch {
 	case r.free < r.reserve/2:
 		return Critical
@@ -152,32 +152,32 @@ func (r *Watch) Disk() Shortage {
 }
 
 // Free returns the free disk space in bytes.
-func (r *Watch) Free() int64 { return r.free }
+func (r *Monitor) Free() int64 { return r.free }
 
 // DiskAtLeast reports whether the disk's total size is at least bytes.
-func (r *Watch) Holds(bytes int64) bool { return r.total >= bytes }
+func (r *Monitor) DiskAtLeast(bytes int64) bool { return r.total >= bytes }
 
 // SetDiskFull records that the disk is full, until the next poll.
-func (r *Watch) Filled() { r.free = 0 }
+func (r *Monitor) SetDiskFull() { r.free = 0 }
 
 // Accepts returns which writes the limits allow.
-func (r *Watch) What() wire.Room {
+func (r *Monitor) Accepts() wire.Capacity {
 	if r.disk.exceeded || r.memory.exceeded {
-		return wire.RoomLow
+		return wire.CapacityLow
 	}
-	return wire.RoomAvailable
+	return wire.CapacityAvailable
 }
 
 // Capacity returns Accepts together with the current usage.
-func (r *Watch) Room() replica.Room {
-	return replica.Room{For: r.What(), Memory: r.memory.thousandths(), Disk: r.disk.thousandths(), Space: wire.Space{
+func (r *Monitor) Capacity() replica.Capacity {
+	return replica.Capacity{Accepts: r.Accepts(), Memory: r.memory.thousandths(), Disk: r.disk.thousandths(), Space: wire.Space{
 		Keys: uint64(r.memory.used), Memory: uint64(max(0, r.memory.limit-r.memory.used)), Disk: uint64(max(0, r.free-r.reserve)),
 	}}
 }
 
 // AcceptsNewKey reports whether there is memory for the tombstone of an absent key, which other replicas
 // may hold.
-func (r *Watch) TakesKey() bool { return r.memory.used < r.tombstoneLimit }
+func (r *Monitor) AcceptsNewKey() bool { return r.memory.used < r.tombstoneLimit }
 
 // gauge is the usage of one limited resource, in bytes.
 type gauge struct {
@@ -189,7 +189,7 @@ type gauge struct {
 }
 
 // setUsage updates a gauge and logs state changes.
-func (r *Watch) setUsage(g *gauge, used int64) {
+func (r *Monitor) setUsage(g *gauge, used int64) {
 	g.used = used
 	switch over := g.used >= g.limit; {
 	case over && !g.exceeded:

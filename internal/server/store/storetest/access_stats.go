@@ -7,18 +7,18 @@ import (
 // accessStats checks the idle times and access frequencies that eviction relies on.
 func accessStats(b *fixture) {
 	b.apply(live(0, "old", "v", 1), live(0, "often", "v", 2), live(0, "new", "v", 3))
-	of := func(key string) kv.Used {
-		_, _, u := b.Use(0, []byte(key), false)
+	of := func(key string) kv.Usage {
+		_, _, u := b.Access(0, []byte(key), false)
 		return u
 	}
 	for range 300 {
-		b.Use(0, []byte("often"), true)
+		b.Access(0, []byte("often"), true)
 	}
-	b.Clock(3)
+	b.SetClock(3)
 	for range 100 {
-		b.Use(0, []byte("new"), true)
+		b.Access(0, []byte("new"), true)
 	}
-	b.Clock(5)
+	b.SetClock(5)
 	for range 2 { // querying does not count as an access
 		if old, often, recent := of("old").Idle, of("often").Idle, of("new").Idle; old != 5 || often != 5 || recent != 2 {
 			b.Errorf("not used for %d, %d and %d seconds, want 5, 5 and 2", old, often, recent)
@@ -28,10 +28,10 @@ func accessStats(b *fixture) {
 	if u := of("old"); u.Idle != 0 {
 		b.Errorf("written now, and not used for %d seconds", u.Idle)
 	}
-	if most, less := of("often").Often, of("new").Often; most <= less {
+	if most, less := of("often").Frequency, of("new").Frequency; most <= less {
 		b.Errorf("300 uses count as %d, 100 as %d", most, less)
 	}
-	if h, _, u := b.Use(0, []byte("none"), true); h.Exists() || u != (kv.Used{}) {
+	if h, _, u := b.Access(0, []byte("none"), true); h.Exists() || u != (kv.Usage{}) {
 		b.Errorf("a record that is not there: %+v, %+v", h, u)
 	}
 }

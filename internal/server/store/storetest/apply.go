@@ -169,12 +169,12 @@ func applyCopies(b *fixture) {
 }
 
 // corruptCounter is an optional extension of replica.Store.
-type corruptCounter interface{ Rotten() uint64 }
+type corruptCounter interface{ CorruptCount() uint64 }
 
 func (b *fixture) mustCountCorrupt(want uint64) {
 	b.Helper()
-	if c, ok := b.Store.(corruptCounter); ok && c.Rotten() != want {
-		b.Fatalf("%d corrupt records counted, want %d", c.Rotten(), want)
+	if c, ok := b.Store.(corruptCounter); ok && c.CorruptCount() != want {
+		b.Fatalf("%d corrupt records counted, want %d", c.CorruptCount(), want)
 	}
 }
 
@@ -188,7 +188,7 @@ func applyCorrupt(b *fixture) {
 			b.Fatalf("before it was found out: outcome %d", out[0].Code)
 		}
 		head, got, _, status := b.Read(0, good.Key, []byte("before"))
-		if status != wire.StatusRotten || head != bad.Head || string(got) != "before" {
+		if status != wire.StatusCorrupt || head != bad.Head || string(got) != "before" {
 			b.Fatalf("status %d, head %+v, value %q", status, head, got)
 		}
 		b.mustCountCorrupt(1)

@@ -15,7 +15,7 @@ import (
 const databases = 3
 
 // Record is one record of a store.
-type Held struct {
+type Record struct {
 	Head  kv.Head
 	Value string
 	// Status is the result of reading the record.
@@ -23,7 +23,7 @@ type Held struct {
 }
 
 // RecordKey identifies a record.
-type Place struct {
+type RecordKey struct {
 	DB  kv.DB
 	Key string
 }
@@ -34,14 +34,14 @@ type State struct {
 	LSN      replica.LSN
 	Flushed  [databases]kv.Version
 	Layout   string
-	Records  map[Place]Held
+	Records  map[RecordKey]Record
 }
 
 // Check verifies that a store's scans, digests, totals, heads and reads agree with each other, and returns
 // its state.
 func Check(t testing.TB, s replica.Store) State {
 	t.Helper()
-	state := State{Identity: s.Identity(), LSN: s.LSN(), Layout: string(s.Layout()), Records: map[Place]Held{}}
+	state := State{Identity: s.Identity(), LSN: s.LSN(), Layout: string(s.Layout()), Records: map[RecordKey]Record{}}
 	for db := range state.Flushed {
 		state.Flushed[db] = s.Flushed(kv.DB(db))
 	}
@@ -66,13 +66,13 @@ func Check(t testing.TB, s replica.Store) State {
 	return state
 }
 
-func checkKeyspace(t testing.TB, s replica.Store, records map[Place]Held, partitions []byte) {
+func checkKeyspace(t testing.TB, s replica.Store, records map[RecordKey]Record, partitions []byte) {
 	t.Helper()
 	var all [databases]wire.Keyspace
 	for at, r := range records {
 		k := &all[at.DB]
 		k.DB = at.DB
-		if r.Head.Kind == kv.Live && wire.Counts(partitions, kv.HashKey(at.DB, []byte(at.Key)).Partition()) {
+		if r.Head.Kind == kv.Live && wire.CountsPartition(partitions, kv.HashKey(at.DB, []byte(at.Key)).Partition()) {
 			k.Keys++
 			k.Bytes += uint64(len(at.Key)) + uint64(r.Head.Length)
 			if r.Head.Expiry != 0 {
@@ -86,7 +86,7 @@ func checkKeyspace(t testing.TB, s replica.Store, records map[Place]Held, partit
 	}
 }
 
-func checkPartition(t testing.TB, s replica.Store, p kv.Partition, records map[Place]Held) (digest.Digest, kv.Version) {
+func checkPartition(t testing.TB, s replica.Store, p kv.Partition, records map[RecordKey]Record) (digest.Digest, kv.Version) {
 	t.Helper()
 	var sum digest.Digest
 	var highest kv.Version
@@ -104,12 +104,12 @@ func checkPartition(t testing.TB, s replica.Store, p kv.Partition, records map[P
 		if highest.Less(e.Head.Version) {
 			highest = e.Head.Version
 		}
-		records[Place{e.DB, string(e.Key)}] = checkRecord(t, s, &e)
+		records[RecordKey{e.DB, string(e.Key)}] = checkRecord(t, s, &e)
 	}
 	return sum, highest
 }
 
-func checkRecord(t testing.TB, s replica.Store, e *wire.Entry) Held {
+func checkRecord(t testing.TB, s replica.Store, e *wire.Entry) Record {
 	t.Helper()
 	head, value, lsn, status := s.Read(e.DB, e.Key, nil)
 	byHead, headLSN := s.Head(e.DB, e.Key)
@@ -119,7 +119,7 @@ func checkRecord(t testing.TB, s replica.Store, e *wire.Entry) Held {
 	if status == wire.StatusOK && kv.Checksum(head.Kind, head.Expiry, value) != head.Checksum {
 		t.Fatalf("%q: a value with another checksum was read", e.Key)
 	}
-	return Held{Head: head, Value: string(value), Status: status}
+	return Record{Head: head, Value: string(value), Status: status}
 }
 
 // scanAll returns all entries of a partition, scanning page by page.

@@ -8,7 +8,7 @@ import (
 
 // RunDifferential applies the same seeded operations to two implementations, and requires identical
 // results.
-func RunTwins(t *testing.T, fresh, reference func(t testing.TB) Volume) {
+func RunDifferential(t *testing.T, fresh, reference func(t testing.TB) Volume) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runDifferential(t, seed, fresh(t), reference(t)) })
 	}

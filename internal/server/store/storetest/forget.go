@@ -24,11 +24,11 @@ func forget(b *fixture) {
 		tombstone(1, keys[2], 3), tombstone(1, keys[3], 501), // just outside the horizon's version range
 		expiring(keys[4], 1001, 9), live(1, keys[5], "no expiry", 9), tombstone(1, keysIn(p+1, 1, 1)[0], 9),
 	}
-	if at := b.Soonest(p); at != math.MaxInt64 {
+	if at := b.EarliestExpiry(p); at != math.MaxInt64 {
 		b.Fatalf("earliest expiry %d in an empty partition", at)
 	}
 	b.apply(append(append([]replica.Write(nil), gone...), stay...)...)
-	if at := b.Soonest(p); at != 0 {
+	if at := b.EarliestExpiry(p); at != 0 {
 		b.Fatalf("earliest expiry %d with tombstones, want 0", at)
 	}
 	before := b.LSN()
@@ -49,7 +49,7 @@ func forget(b *fixture) {
 	if _, err := b.Forget(p, kv.GCHorizon{Through: 600, Expired: 1000}); err != nil {
 		b.Fatal(err)
 	}
-	if at := b.Soonest(p); at != 1001 {
+	if at := b.EarliestExpiry(p); at != 1001 {
 		b.Fatalf("the first record expires at 1001, not %d", at)
 	}
 	b.apply(gone[0])

@@ -15,13 +15,13 @@ const (
 	// blockSize is in bytes. Recycling a block takes a fraction of a millisecond.
 	blockSize = 256 << 10
 	// MaxValue is the length of the longest value that is cached, in bytes.
-	Most = 32 << 10
+	MaxValue = 32 << 10
 	// maxSurvivorBytes is how much of a block may survive when it is recycled.
 	maxSurvivorBytes = blockSize / 4 * 3
 	// slotCost is the Go heap memory per entry, in bytes: its slot and its share of empty slots, doubled
 	// for uncollected garbage.
 	slotCost = 24
-	// maxReleasedBlocks is the number of blocks released per SetLimit call, about a millisecond of work.
+	// maxReleasedBlocks is the number of blocks released per SetTrackingLimit call, about a millisecond of work.
 	maxReleasedBlocks = 16
 )
 
@@ -32,7 +32,7 @@ const (
 //  2. A block's live is the number of slots that point into it, and its written is the number of
 //     entries appended to it. The cache's live and written are the sums.
 //  3. The part of mem beyond the blocks uses no physical memory.
-type Arena struct {
+type Cache struct {
 	index     [kv.Partitions]hashtable.Table
 	counts    [kv.Partitions]int // used slots per partition
 	mem       []byte             // address space for all possible blocks
@@ -54,31 +54,31 @@ type block struct {
 
 // New reserves address space for a cache of up to limit bytes. Physical memory is used on demand. If the
 // reservation fails, nothing is cached.
-func New(limit int64) *Arena {
+func New(limit int64) *Cache {
 	const addressed = alignment << 32
-	a := &Arena{mem: offheap.Reserve(min(limit, addressed) / blockSize * blockSize)}
+	a := &Cache{mem: offheap.Reserve(min(limit, addressed) / blockSize * blockSize)}
 	a.maxBlocks = len(a.mem) / blockSize
 	for i := range a.index {
-		a.index[i].Spread(0)
+		a.index[i].Resize(0)
 	}
 	return a
 }
 
 // Close releases the cache's memory.
-func (a *Arena) Close() {
+func (a *Cache) Close() {
 	offheap.Release(a.mem)
 	a.mem, a.blocks, a.maxBlocks = nil, nil, 0
 }
 
 // Size returns the memory used, in bytes.
-func (a *Arena) Size() int64 { return int64(len(a.blocks))*blockSize + int64(a.live)*slotCost }
+func (a *Cache) Size() int64 { return int64(len(a.blocks))*blockSize + int64(a.live)*slotCost }
 
 // Reserved returns the size of the reserved address space, in bytes.
-func (a *Arena) Reserved() int64 { return int64(len(a.mem)) }
+func (a *Cache) Reserved() int64 { return int64(len(a.mem)) }
 
-// SetLimit changes the memory limit, up to the reserved size. While the cache exceeds the limit, each call
+// SetTrackingLimit changes the memory limit, up to the reserved size. While the cache exceeds the limit, each call
 // releases some blocks.
-func (a *Arena) Limit(bytes int64) {
+func (a *Cache) SetLimit(bytes int64) {
 	bytes -= int64(a.live) * slotCost
 	a.maxBlocks = int(min(max(bytes, 0), int64(len(a.mem))) / blockSize)
 	for range min(maxReleasedBlocks, len(a.blocks)-a.maxBlocks) {
@@ -86,7 +86,7 @@ func (a *Arena) Limit(bytes int64) {
 		a.recycleBlock(last, 0)
 		a.blocks = a.blocks[:last]
 		a.current, a.hand = 0, 0
-		offheap.GiveBack(a.mem[last*blockSize:][:blockSize])
+		offheap.Decommit(a.mem[last*blockSize:][:blockSize])
 	}
 }
 
@@ -96,7 +96,7 @@ const (
 	headSize   = 8
 	usedBit    = 1
 	lengthAt   = 1
-	lengthMask = Most - 1 // stores length-1
+	lengthMask = MaxValue - 1 // stores length-1
 	hashMask   = ^uint64(1<<hashtable.TagShift - 1)
 )
 
@@ -106,13 +106,13 @@ func sizeOf(length int) int { return (headSize + length + alignment - 1) / align
 
 // Get returns the cached value for a hash if it has the given length, or nil. The result is valid until the
 // next call. The caller must verify its checksum, because it may be stale, corrupt, or another key's value.
-func (a *Arena) Get(hash kv.Hash, length int) []byte {
+func (a *Cache) Get(hash kv.Hash, length int) []byte {
 	t := &a.index[hash.Partition()]
 	i, found := t.Find(hashtable.TagOf(hash))
 	if !found {
 		return nil
 	}
-	b := a.mem[t.Cells[i].At()*alignment:]
+	b := a.mem[t.Slots[i].At()*alignment:]
 	if lengthOf(binary.LittleEndian.Uint64(b)) != length {
 		return nil
 	}
@@ -123,11 +123,11 @@ func (a *Arena) Get(hash kv.Hash, length int) []byte {
 }
 
 // Prefetch loads the keys' slots and values into the CPU cache, overlapping the misses.
-func (a *Arena) Touch(keys []replica.Touched) {
+func (a *Cache) Prefetch(keys []replica.PrefetchKey) {
 	sum := byte(0)
 	for _, k := range keys {
 		t := &a.index[k.Hash.Partition()]
-		sum += byte(t.Cells[t.Home(hashtable.TagOf(k.Hash))])
+		sum += byte(t.Slots[t.Home(hashtable.TagOf(k.Hash))])
 	}
 	for _, k := range keys {
 		if !k.Value {
@@ -136,7 +136,7 @@ func (a *Arena) Touch(keys []replica.Touched) {
 		t := &a.index[k.Hash.Partition()]
 		if i, found := t.Find(hashtable.TagOf(k.Hash)); found {
 			const line = 64 // CPU cache line
-			at := t.Cells[i].At() * alignment
+			at := t.Slots[i].At() * alignment
 			sum += a.mem[at] + a.mem[min(at+line, len(a.mem)-1)]
 		}
 	}
@@ -144,13 +144,13 @@ func (a *Arena) Touch(keys []replica.Touched) {
 }
 
 // Has reports whether the hash has an entry, which may be stale.
-func (a *Arena) Has(hash kv.Hash) bool {
+func (a *Cache) Has(hash kv.Hash) bool {
 	_, found := a.index[hash.Partition()].Find(hashtable.TagOf(hash))
 	return found
 }
 
 // Drop removes the entry for a hash, and reports whether there was one.
-func (a *Arena) Drop(hash kv.Hash) bool {
+func (a *Cache) Drop(hash kv.Hash) bool {
 	t := &a.index[hash.Partition()]
 	i, found := t.Find(hashtable.TagOf(hash))
 	if found {
@@ -159,9 +159,9 @@ func (a *Arena) Drop(hash kv.Hash) bool {
 	return found
 }
 
-func (a *Arena) drop(p kv.Partition, i int) {
+func (a *Cache) drop(p kv.Partition, i int) {
 	t := &a.index[p]
-	a.blocks[t.Cells[i].At()*alignment/blockSize].live--
+	a.blocks[t.Slots[i].At()*alignment/blockSize].live--
 	a.live--
 	a.counts[p]--
 	t.Remove(i)
@@ -169,13 +169,13 @@ func (a *Arena) drop(p kv.Partition, i int) {
 
 // Put caches a value and reports whether it did. It overwrites an old entry of the same size in place. If
 // the cache is full, it evicts other entries only if evict is true or the hash already had an entry.
-func (a *Arena) Put(hash kv.Hash, value []byte, evict bool) (kept bool) {
+func (a *Cache) Put(hash kv.Hash, value []byte, evict bool) (kept bool) {
 	p, tag := hash.Partition(), hashtable.TagOf(hash)
 	t := &a.index[p]
 	head := uint64(hash)&hashMask | uint64(len(value)-1)&lengthMask<<lengthAt
-	cacheable := 0 < len(value) && len(value) <= Most
+	cacheable := 0 < len(value) && len(value) <= MaxValue
 	if i, found := t.Find(tag); found {
-		b := a.mem[t.Cells[i].At()*alignment:]
+		b := a.mem[t.Slots[i].At()*alignment:]
 		old := binary.LittleEndian.Uint64(b)
 		if cacheable && sizeOf(len(value)) == sizeOf(lengthOf(old)) {
 			binary.LittleEndian.PutUint64(b, head|old&usedBit)
@@ -194,16 +194,16 @@ func (a *Arena) Put(hash kv.Hash, value []byte, evict bool) (kept bool) {
 		}
 	}
 	if t.Full(a.counts[p]) {
-		t.Spread(a.counts[p])
+		t.Resize(a.counts[p])
 	}
 	i, _ := t.Find(tag)
-	t.Insert(i, hashtable.Of(tag, a.appendEntry(head, value)))
+	t.Insert(i, hashtable.MakeSlot(tag, a.appendEntry(head, value)))
 	a.counts[p]++
 	return true
 }
 
 // appendEntry appends an entry to the current block and returns its position.
-func (a *Arena) appendEntry(head uint64, value []byte) int {
+func (a *Cache) appendEntry(head uint64, value []byte) int {
 	b := &a.blocks[a.current]
 	at := a.current*blockSize + b.end
 	binary.LittleEndian.PutUint64(a.mem[at:], head)
@@ -221,7 +221,7 @@ func sparse(live, written int) bool { return live*2 < written }
 
 // nextBlock switches to a new or recycled block, and reports whether it could. Unless evict is true, it
 // recycles only a sparse block.
-func (a *Arena) nextBlock(evict bool) bool {
+func (a *Cache) nextBlock(evict bool) bool {
 	if len(a.blocks) < a.maxBlocks && !sparse(a.live, a.written) {
 		a.current = len(a.blocks)
 		a.blocks = append(a.blocks, block{})
@@ -244,7 +244,7 @@ func (a *Arena) nextBlock(evict bool) bool {
 //
 // Rejected: admitting a value only on its second read. With a Zipf distribution and memory for a quarter of
 // the values, the hit rate is 93.5% either way (the optimum is 95.7%).
-func (a *Arena) recycleBlock(number, limit int) {
+func (a *Cache) recycleBlock(number, limit int) {
 	b := &a.blocks[number]
 	all := sparse(b.live, b.written)
 	a.scratch = append(a.scratch[:0], a.mem[number*blockSize:][:b.end]...)
@@ -258,7 +258,7 @@ func (a *Arena) recycleBlock(number, limit int) {
 		p, tag := kv.Hash(head).Partition(), hashtable.TagOf(kv.Hash(head))
 		t := &a.index[p]
 		i, found := t.Find(tag)
-		if !found || t.Cells[i].At() != (number*blockSize+at)/alignment {
+		if !found || t.Slots[i].At() != (number*blockSize+at)/alignment {
 			continue
 		}
 		if b.end+size > limit || !all && head&usedBit == 0 {
@@ -267,17 +267,17 @@ func (a *Arena) recycleBlock(number, limit int) {
 		}
 		b.live--
 		a.live--
-		t.Cells[i] = hashtable.Of(tag, a.appendEntry(head&^usedBit, a.scratch[at+headSize:][:length]))
+		t.Slots[i] = hashtable.MakeSlot(tag, a.appendEntry(head&^usedBit, a.scratch[at+headSize:][:length]))
 	}
 }
 
 // prefetchScratch prefetches the slots of the entries in scratch.
-func (a *Arena) prefetchScratch() {
+func (a *Cache) prefetchScratch() {
 	sum := byte(0)
 	for at := 0; at < len(a.scratch); {
 		head := binary.LittleEndian.Uint64(a.scratch[at:])
 		t := &a.index[kv.Hash(head).Partition()]
-		sum += byte(t.Cells[t.Home(hashtable.TagOf(kv.Hash(head)))])
+		sum += byte(t.Slots[t.Home(hashtable.TagOf(kv.Hash(head)))])
 		at += sizeOf(lengthOf(head))
 	}
 	a.prefetchSink = sum

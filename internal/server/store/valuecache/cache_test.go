@@ -15,7 +15,7 @@ func hashOf(key int) kv.Hash { return kv.HashKey(0, fmt.Append(nil, key)) }
 
 // TestAgainstModel applies the same operations to a cache and a map, under a changing memory limit that is
 // too small for all values. Every hit must match the map.
-func TestTwin(t *testing.T) {
+func TestAgainstModel(t *testing.T) {
 	a := New(2 << 20)
 	defer a.Close()
 	if a.maxBlocks == 0 {
@@ -51,7 +51,7 @@ func TestTwin(t *testing.T) {
 			checkInvariants(t, a)
 		}
 		if i%10 == 0 {
-			if a.Limit(limit); a.Size() > limit+maxReleasedBlocks*blockSize {
+			if a.SetLimit(limit); a.Size() > limit+maxReleasedBlocks*blockSize {
 				t.Fatalf("step %d: %d bytes in place of %d", i, a.Size(), limit)
 			}
 		}
@@ -63,12 +63,12 @@ func TestTwin(t *testing.T) {
 }
 
 // checkInvariants verifies the invariants of Cache.
-func checkInvariants(t *testing.T, a *Arena) {
+func checkInvariants(t *testing.T, a *Cache) {
 	t.Helper()
 	live, all, written := make([]int, len(a.blocks)), 0, 0
 	for p := range a.index {
-		count, last := 0, hashtable.Cell(0)
-		for _, c := range a.index[p].Cells {
+		count, last := 0, hashtable.Slot(0)
+		for _, c := range a.index[p].Slots {
 			if c == 0 {
 				continue
 			}
@@ -97,7 +97,7 @@ func checkInvariants(t *testing.T, a *Arena) {
 }
 
 // With memory for a fifth of the values and Zipf-distributed keys, most reads hit.
-func TestWhatIsReadStays(t *testing.T) {
+func TestZipfHitRate(t *testing.T) {
 	const keys, length = 50_000, 100
 	a := New(keys * length / 5)
 	defer a.Close()

@@ -8,20 +8,20 @@ import (
 // pendingFill holds the values of the latest batch that are not cached yet. Caching them before the sync
 // costs SET a tenth of its throughput, so they are cached during the sync, while the responses wait anyway.
 type pendingFill struct {
-	keys   []replica.Touched
+	keys   []replica.PrefetchKey
 	values [][]byte // slices of the last frame's buffer
 }
 
 func (f *pendingFill) add(hash kv.Hash, value []byte) {
-	f.keys, f.values = append(f.keys, replica.Touched{Hash: hash, Value: true}), append(f.values, value)
+	f.keys, f.values = append(f.keys, replica.PrefetchKey{Hash: hash, Value: true}), append(f.values, value)
 }
 
 // FillCache caches the values of the latest batch. If it is not called, the next read or write does so.
-func (s *Store) Keep() {
+func (s *Store) FillCache() {
 	f := &s.pendingFill
 	for from := 0; from < len(f.keys); from += prefetchBatch {
 		keys := f.keys[from:min(from+prefetchBatch, len(f.keys))]
-		s.cache.Touch(keys)
+		s.cache.Prefetch(keys)
 		for i, k := range keys {
 			s.cache.Put(k.Hash, f.values[from+i], false) // evict nothing for a value that may never be read
 		}
@@ -32,6 +32,6 @@ func (s *Store) Keep() {
 
 // dropCached removes a value from the cache, even if it is still pending.
 func (s *Store) dropCached(hash kv.Hash) {
-	s.Keep()
+	s.FillCache()
 	s.cache.Drop(hash)
 }

@@ -40,21 +40,21 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Fatalf("outcome %d with half of the disk free", code)
 	}
 	disk.free.Store(40 << 10) // the reserve is 64 KiB
-	await(t, "low capacity", func() bool { return s.Room().For == wire.RoomLow && s.Room().Disk > 1000 })
+	await(t, "low capacity", func() bool { return s.Capacity().Accepts == wire.CapacityLow && s.Capacity().Disk > 1000 })
 	for _, c := range []struct {
 		key, value string
 		want       wire.Outcome
-	}{{"a", "other", wire.Applied}, {"b", "", wire.NoRoom}, {"a", "longer", wire.NoRoom}, {"b", deleted, wire.Applied}, {"a", "less", wire.Applied}} {
+	}{{"a", "other", wire.Applied}, {"b", "", wire.NoSpace}, {"a", "longer", wire.NoSpace}, {"b", deleted, wire.Applied}, {"a", "less", wire.Applied}} {
 		if code := try(c.key, c.value); code != c.want {
 			t.Errorf("%s = %q: outcome %d, want %d", c.key, c.value, code, c.want)
 		}
 	}
 	disk.free.Store(0)
-	await(t, "a full disk", func() bool { return s.Room().Disk > 1060 })
+	await(t, "a full disk", func() bool { return s.Capacity().Disk > 1060 })
 	if code := try("a", deleted); code != wire.Applied {
 		t.Errorf("outcome %d of a delete on a full disk", code)
 	}
-	if code := try("c", "value"); code != wire.NoRoom {
+	if code := try("c", "value"); code != wire.NoSpace {
 		t.Errorf("outcome %d of a new record on a full disk", code)
 	}
 	if _, value, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusOK || len(value) > 0 {
@@ -64,7 +64,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Error(err)
 	}
 	disk.free.Store(1 << 19)
-	await(t, "free capacity", func() bool { return s.Room().For == wire.RoomAvailable })
+	await(t, "free capacity", func() bool { return s.Capacity().Accepts == wire.CapacityAvailable })
 	if code := try("c", "value"); code != wire.Applied {
 		t.Errorf("outcome %d after space was freed", code)
 	}
@@ -86,7 +86,7 @@ func newSetter(t *testing.T, s *valuelog.Store) func(key, value string) wire.Out
 		if _, err := s.Apply([]replica.Write{w}, out); err != nil {
 			t.Fatal(err)
 		}
-		if out[0].Code == wire.NoRoom && out[0].Head != stored {
+		if out[0].Code == wire.NoSpace && out[0].Head != stored {
 			t.Fatalf("%+v, but %+v was stored", out[0], stored)
 		}
 		return out[0].Code
@@ -113,7 +113,7 @@ func TestFullMemory(t *testing.T) {
 	if accepted := fill("value"); accepted < memory/2/100 || accepted > memory/2/keydir.KeyOverhead {
 		t.Errorf("%d keys were accepted, in %d bytes", accepted, memory/2)
 	}
-	if capacity := s.Room(); capacity.For != wire.RoomLow || capacity.Memory < 1000 || capacity.Memory > 1001 {
+	if capacity := s.Capacity(); capacity.Accepts != wire.CapacityLow || capacity.Memory < 1000 || capacity.Memory > 1001 {
 		t.Errorf("%+v, want no capacity for new keys", capacity)
 	}
 	if accepted := fill(deleted); accepted == 0 || accepted > memory/8/keydir.KeyOverhead {
@@ -133,7 +133,7 @@ func TestFullMemory(t *testing.T) {
 	if s, err = valuelog.Open("volume", valuelog.Options{FS: fs, Memory: memory}); err != nil {
 		t.Fatal(err)
 	}
-	if s.Room().For != wire.RoomLow {
+	if s.Capacity().Accepts != wire.CapacityLow {
 		t.Error("new keys are accepted after a restart")
 	}
 	for i := range 2000 { // as tombstone GC would
@@ -141,8 +141,8 @@ func TestFullMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if s.Room().For != wire.RoomAvailable {
-		t.Errorf("%+v without 2000 of the keys", s.Room())
+	if s.Capacity().Accepts != wire.CapacityAvailable {
+		t.Errorf("%+v without 2000 of the keys", s.Capacity())
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)

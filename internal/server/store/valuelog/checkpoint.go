@@ -77,7 +77,7 @@ func oversized(file, content int64) bool { return file > 4*content+stepBytes }
 // disk has plenty.
 func (s *Store) shouldReserveCheckpoint() bool {
 	shortfall := s.estimateCheckpointSize() - s.checkpointReserved
-	return shortfall > 0 && s.log.pool.failed == nil && s.quota.Disk() < quota.Short && s.quota.Free()/4 > shortfall
+	return shortfall > 0 && s.log.pool.failed == nil && s.quota.DiskPressure() < quota.Short && s.quota.Free()/4 > shortfall
 }
 
 // reserveCheckpoint extends the next checkpoint's file to its expected size. It also extends the current
@@ -91,7 +91,7 @@ func (s *Store) reserveCheckpoint() {
 		}
 		return func() {
 			if err != nil {
-				s.quota.Filled() // retried after the next poll of the disk
+				s.quota.SetDiskFull() // retried after the next poll of the disk
 				return
 			}
 			s.checkpointReserved = size
@@ -155,7 +155,7 @@ func (s *Store) writeCheckpointChunk(chunk []byte, last bool) {
 			switch {
 			case err != nil:
 				if s.checkpoint = nil; hostfs.IsFull(err) {
-					s.quota.Filled()
+					s.quota.SetDiskFull()
 					s.checkpointRatio = sizeRatio(l.end, float64(l.keys)*float64(l.part)/kv.Partitions)
 				}
 				if s.err() == nil {
@@ -202,7 +202,7 @@ func (s *Store) installCheckpoint(l *checkpoint) error {
 	if err := s.fs.Rename(s.path(checkpointName+newSuffix), s.path(checkpointName)); err != nil {
 		return err
 	}
-	kept, err := hostfs.SyncNames(s.fs, s.dir)
+	kept, err := hostfs.TrySyncDir(s.fs, s.dir)
 	if err != nil || l.previousDropped {
 		return err
 	}

@@ -30,14 +30,14 @@ func (s noFallocateFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...
 }
 
 // Extending the current checkpoint's file preserves its contents.
-func TestReserveKeepsTheListing(t *testing.T) {
+func TestReserveKeepsCheckpoint(t *testing.T) {
 	fs := noFallocateFS{vfs.NewMem()}
 	s := open(t, fs)
 	for i := range 2000 {
 		apply(t, s, live(fmt.Sprint(i), make([]byte, 100), uint64(i+1)))
 	}
 	for range 5 {
-		s.Room()
+		s.Capacity()
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func TestFailedReserve(t *testing.T) {
 }
 
 // Every key can be deleted on a full disk that does not report its size.
-func TestUntoldSize(t *testing.T) {
+func TestUnknownDiskSize(t *testing.T) {
 	d := (&sharedDisk{MemFS: vfs.NewMem(), size: 20 << 20, unknownSize: true}).store(t, "volume")
 	for ; d.set(d.keys, 100) == wire.Applied; d.keys++ {
 	}

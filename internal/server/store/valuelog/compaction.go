@@ -49,7 +49,7 @@ func (s *Store) paceMaintenance(written int64) {
 	s.backlog = min(min(s.backlog, stepBytes)+4*written, maxSegmentSize)
 	cost := min(stepBytes, s.log.pool.minSize)
 	for {
-		stall := s.backlog > 0 && (s.log.used > s.log.sizeLimit(19) || s.quota.Disk() == quota.Critical)
+		stall := s.backlog > 0 && (s.log.used > s.log.sizeLimit(19) || s.quota.DiskPressure() == quota.Critical)
 		s.task.finish(stall)
 		due := stall || s.backlog >= cost || written == 0 // an idle store need not pace itself
 		if s.task.busy || !due || !s.maintenanceStep() {
@@ -63,25 +63,27 @@ func (s *Store) paceMaintenance(written int64) {
 
 // Maintain performs one step of background work: compaction if disk space is low, and otherwise cache
 // warm-up. It returns the urgency of the remaining work.
-func (s *Store) Tidy() replica.Maintenance {
+func (s *Store) Maintain() replica.Maintenance {
 	s.updateQuota(0)
 	if s.err() != nil {
-		return replica.NoChores
+		return replica.NoMaintenance
 	}
 	if s.lowOnSpace() {
 		s.paceMaintenance(0)
 	}
 	switch {
 	case s.task.busy && s.lowOnSpace():
-		return replica.Urgent
+		return replica.UrgentMaintenance
 	case s.warmupStep():
-		return replica.Optional
+		return replica.OptionalMaintenance
 	}
-	return replica.NoChores
+	return replica.NoMaintenance
 }
 
 // lowOnSpace reports whether the disk is too full to tolerate garbage.
-func (s *Store) lowOnSpace() bool { return s.quota.Disk() != quota.Ample || s.log.pool.failed != nil }
+func (s *Store) lowOnSpace() bool {
+	return s.quota.DiskPressure() != quota.Ample || s.log.pool.failed != nil
+}
 
 // needsCompaction reports whether the segments hold more garbage than is tolerated.
 func (s *Store) needsCompaction() bool { return s.lowOnSpace() || s.log.used > s.log.sizeLimit(16) }
@@ -176,7 +178,7 @@ func (s *Store) checkpointThreshold() int64 {
 	switch {
 	case !s.log.canAppend(s.log.pool.minSize / 2): // otherwise even deletes would soon be refused
 		return 0
-	case s.quota.Disk() >= quota.Short:
+	case s.quota.DiskPressure() >= quota.Short:
 		return max(s.log.pool.minSize/2, s.checkpointSize/32)
 	}
 	return max(s.log.pool.minSize/2, s.checkpointSize/8)
@@ -192,7 +194,7 @@ func (s *Store) compactionThreshold() int64 {
 	switch {
 	case s.log.pool.failed != nil:
 		return 995 - 2*headerSize*1000/(s.log.pool.minSize/minFramesPerSegment)
-	case s.quota.Disk() >= quota.Short:
+	case s.quota.DiskPressure() >= quota.Short:
 		return 985
 	}
 	return 900
@@ -266,7 +268,7 @@ type scannedRecord struct {
 	entry
 	hash  kv.Hash
 	value []byte
-	loc   keydir.Place
+	loc   keydir.Location
 }
 
 // compactBuffered rewrites the live records of all buffered frames, and of at least one frame. It returns
@@ -279,7 +281,7 @@ func (s *Store) compactBuffered(e *compaction) (err error) {
 			s.collectRecords(e.segment, &f)
 		}
 	}
-	s.keydir.Touch(s.prefetchKeys)
+	s.keydir.Prefetch(s.prefetchKeys)
 	s.rewriteLive()
 	clear(s.scanned)
 	if e.segment.live == 0 { // the bytes after the last frame are arbitrary, so ignore errors there
@@ -297,9 +299,9 @@ func (s *Store) collectRecords(from *segment, f *frame) {
 		}
 		if from.mayBeLive(offset) {
 			r := scannedRecord{entry: e, hash: kv.HashKey(e.db, e.key), value: values[:e.head.Length]}
-			r.loc = keydir.Place{Segment: from.index, Offset: offset}
+			r.loc = keydir.Location{Segment: from.index, Offset: offset}
 			s.scanned = append(s.scanned, r)
-			s.prefetchKeys = append(s.prefetchKeys, replica.Touched{DB: e.db, Hash: r.hash})
+			s.prefetchKeys = append(s.prefetchKeys, replica.PrefetchKey{DB: e.db, Hash: r.hash})
 		}
 		values, offset = values[e.head.Length:], offset+e.head.Length
 	}

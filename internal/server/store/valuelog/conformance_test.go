@@ -23,7 +23,7 @@ type volume struct {
 func (v *volume) Open(t testing.TB) replica.Store {
 	t.Helper()
 	o := small
-	o.FS, o.Manual = v.fs, !v.async
+	o.FS, o.Synchronous = v.fs, !v.async
 	s, err := valuelog.Open("volume", o)
 	if err != nil {
 		t.Fatal(err)
@@ -43,14 +43,14 @@ func (v *volume) Crash(t testing.TB, unsynced bool) storetest.CrashVolume {
 }
 
 // small makes even short tests rotate the log, checkpoint and compact.
-var small = valuelog.Options{Segment: 16 << 10, Manual: true}
+var small = valuelog.Options{SegmentSize: 16 << 10, Synchronous: true}
 
 func fresh(testing.TB) storetest.Volume { return &volume{fs: vfs.NewCrashableMem()} }
 
 func TestConformance(t *testing.T) { storetest.Run(t, fresh) }
 
 // The store conforms while maintenance and syncs run concurrently.
-func TestUpkeepBeside(t *testing.T) {
+func TestConcurrentMaintenance(t *testing.T) {
 	storetest.Run(t, func(testing.TB) storetest.Volume { return &volume{fs: vfs.NewMem(), async: true} })
 	s := (&volume{fs: vfs.NewMem(), async: true}).Open(t)
 	var committer sync.WaitGroup
@@ -94,8 +94,8 @@ func (v modelVolume) Open(t testing.TB) replica.Store {
 	return s
 }
 
-func TestTwins(t *testing.T) {
-	storetest.RunTwins(t, fresh, func(testing.TB) storetest.Volume {
+func TestAgainstModel(t *testing.T) {
+	storetest.RunDifferential(t, fresh, func(testing.TB) storetest.Volume {
 		return modelVolume{memstore.NewVolume([16]byte{1})}
 	})
 }

@@ -21,7 +21,7 @@ var costs = regexp.MustCompile(`A key takes (\d+) bytes of memory and (\d+) of d
 
 // The per-key overheads in docs/operations.md match the implementation. Package keydir tests KeyOverhead
 // against the real heap.
-func TestManualTellsWhatAKeyCosts(t *testing.T) {
+func TestDocumentedKeyOverhead(t *testing.T) {
 	doc, err := os.ReadFile("../../../../docs/operations.md")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestManualTellsWhatAKeyCosts(t *testing.T) {
 func diskOverhead(t *testing.T) int {
 	const records, length = 200_000, 100
 	fs := vfs.NewMem()
-	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Manual: true, Segment: 64 << 10})
+	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Synchronous: true, SegmentSize: 64 << 10})
 	if err != nil {
 		t.Fatal(err)
 	}

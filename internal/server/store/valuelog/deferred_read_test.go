@@ -32,9 +32,9 @@ func (noCacheFile) Fd() uintptr { return 1 << 30 } // an invalid descriptor
 
 // TestDeferredReads interleaves deferred reads with overwrites and compaction. Each result must match the
 // model at the time the read completes.
-func TestLateReads(t *testing.T) {
+func TestDeferredReads(t *testing.T) {
 	for _, values := range []int64{-1, 256 << 10} {
-		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Segment: 16 << 10, Manual: true, Values: values})
+		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, SegmentSize: 16 << 10, Synchronous: true, CacheBytes: values})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,8 +56,8 @@ func TestLateReads(t *testing.T) {
 			pending = append(pending, read{fmt.Append(nil, r.IntN(1000)), &replica.Fetch{}})
 			i := r.IntN(len(pending))
 			next := pending[i]
-			head, got, _, status := s.ReadNow(0, next.key, []byte("before"), next.from)
-			if status == replica.StatusLater {
+			head, got, _, status := s.TryRead(0, next.key, []byte("before"), next.from)
+			if status == replica.StatusDeferred {
 				deferred++
 				if version%3 == 0 {
 					next.from.Run()
@@ -82,14 +82,14 @@ func TestLateReads(t *testing.T) {
 }
 
 // After Open, warm-up has all intact values in memory. A synchronous store warms up through Maintain.
-func TestRecall(t *testing.T) {
+func TestWarmup(t *testing.T) {
 	for _, synchronous := range []bool{true, false} {
 		t.Run(fmt.Sprint("manual=", synchronous), func(t *testing.T) { testWarmup(t, synchronous) })
 	}
 }
 
 func testWarmup(t *testing.T, synchronous bool) {
-	dir, o := t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Segment: 16 << 10, Manual: true}
+	dir, o := t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, SegmentSize: 16 << 10, Synchronous: true}
 	s, err := valuelog.Open(dir, o)
 	if err != nil {
 		t.Fatal(err)
@@ -101,33 +101,33 @@ func testWarmup(t *testing.T, synchronous bool) {
 			t.Fatal(err)
 		}
 	}
-	file, at := s.Where(0, []byte("7"))
+	file, at := s.Locate(0, []byte("7"))
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := storetest.Damage(vfs.Default, file, int(at), []byte("rot")); err != nil {
 		t.Fatal(err)
 	}
-	o.Manual = synchronous
+	o.Synchronous = synchronous
 	if s, err = valuelog.Open(dir, o); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	for synchronous && s.Tidy() != replica.NoChores {
+	for synchronous && s.Maintain() != replica.NoMaintenance {
 	}
 	for i := range keys {
 		want := wire.StatusOK
 		if i == 7 {
-			want = replica.StatusLater
+			want = replica.StatusDeferred
 		}
-		if _, _, _, status := s.ReadNow(0, fmt.Append(nil, i), nil, &replica.Fetch{}); status != want {
+		if _, _, _, status := s.TryRead(0, fmt.Append(nil, i), nil, &replica.Fetch{}); status != want {
 			t.Fatalf("key %d has status %d, want %d", i, status, want)
 		}
 	}
 }
 
 // A value beyond the end of a truncated file is reported as corrupt.
-func TestFileThatIsCutOff(t *testing.T) {
+func TestTruncatedSegment(t *testing.T) {
 	dir := t.TempDir()
 	s, err := valuelog.Open(dir, valuelog.Options{})
 	if err != nil {
@@ -138,7 +138,7 @@ func TestFileThatIsCutOff(t *testing.T) {
 	if _, _, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusOK {
 		t.Fatalf("status %d", status)
 	}
-	file, _ := s.Where(0, []byte("a"))
+	file, _ := s.Locate(0, []byte("a"))
 	if filepath.Dir(file) != dir {
 		t.Fatalf("the value is in %q", file)
 	}
@@ -146,18 +146,18 @@ func TestFileThatIsCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	from := &replica.Fetch{}
-	if _, _, _, status := s.ReadNow(0, []byte("a"), nil, from); status != replica.StatusLater {
+	if _, _, _, status := s.TryRead(0, []byte("a"), nil, from); status != replica.StatusDeferred {
 		t.Errorf("status %d before the disk was asked", status)
 	}
 	from.Run()
-	if _, _, _, status := s.ReadNow(0, []byte("a"), nil, from); status != wire.StatusRotten || s.Rotten() != 1 {
+	if _, _, _, status := s.TryRead(0, []byte("a"), nil, from); status != wire.StatusCorrupt || s.CorruptCount() != 1 {
 		t.Errorf("status %d of a value that is gone", status)
 	}
 }
 
 // Written values get cached even if more writes follow before FillCache is called.
-func TestWrittenValuesAreKept(t *testing.T) {
-	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Manual: true})
+func TestWrittenValuesAreCached(t *testing.T) {
+	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Synchronous: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +177,7 @@ func TestWrittenValuesAreKept(t *testing.T) {
 		}
 	}
 	for _, w := range slices.Backward(small) {
-		if _, got, _, status := s.ReadNow(0, w.Key, nil, &replica.Fetch{}); status != wire.StatusOK || !bytes.Equal(got, w.Value) {
+		if _, got, _, status := s.TryRead(0, w.Key, nil, &replica.Fetch{}); status != wire.StatusOK || !bytes.Equal(got, w.Value) {
 			t.Fatalf("key %s has status %d", w.Key, status)
 		}
 	}

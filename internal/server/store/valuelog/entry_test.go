@@ -8,7 +8,7 @@ import (
 
 // Entries survive encoding and compression. The first version is encoded in full, and the second as a
 // delta.
-func TestPiece(t *testing.T) {
+func TestChunkRoundTrip(t *testing.T) {
 	head := kv.Head{Version: kv.Version{Seq: 5<<48 + 7, Router: 300}, Kind: kv.Live, Expiry: 1_700_000_000_000, Length: 100, Checksum: 42}
 	next := head
 	next.Version.Seq++

@@ -125,7 +125,7 @@ func TestLocked(t *testing.T) {
 	}
 }
 
-func TestOpenWhereItCannot(t *testing.T) {
+func TestOpenErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, []byte("not a folder"), 0o600); err != nil {
 		t.Fatal(err)
@@ -148,7 +148,7 @@ func TestOpenWhereItCannot(t *testing.T) {
 
 // TestBitFlips corrupts synced data in a closed volume. A corrupt value is detected on read and can be
 // rewritten. Corrupt metadata makes Open fail.
-func TestDamage(t *testing.T) {
+func TestBitFlips(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		pattern string
@@ -178,15 +178,15 @@ func TestDamage(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusRotten || len(got) != 0 || s.Rotten() != 1 {
-				t.Fatalf("status %d, %d bytes, %d corrupt", status, len(got), s.Rotten())
+			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusCorrupt || len(got) != 0 || s.CorruptCount() != 1 {
+				t.Fatalf("status %d, %d bytes, %d corrupt", status, len(got), s.CorruptCount())
 			}
 			out := make([]replica.Outcome, 1)
 			if _, err := s.Apply([]replica.Write{good}, out); err != nil || out[0].Code != wire.Applied {
 				t.Fatalf("outcome %+v, %v", out[0], err)
 			}
-			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusOK || !bytes.Equal(got, good.Value) || s.Rotten() != 0 {
-				t.Fatalf("after the repair: status %d, %d corrupt", status, s.Rotten())
+			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusOK || !bytes.Equal(got, good.Value) || s.CorruptCount() != 0 {
+				t.Fatalf("after the repair: status %d, %d corrupt", status, s.CorruptCount())
 			}
 			if err := s.Close(); err != nil {
 				t.Fatal(err)
@@ -197,7 +197,7 @@ func TestDamage(t *testing.T) {
 
 // TestTruncatedLog cuts off the last synced record. Open must fail, or report an older LSN. In particular,
 // it must not report the LSN of a fresh checkpoint while replay restores an older record of the key.
-func TestLogWithoutItsEnd(t *testing.T) {
+func TestTruncatedLog(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s := open(t, mem)
 	defer s.Close()
@@ -207,7 +207,7 @@ func TestLogWithoutItsEnd(t *testing.T) {
 		return apply(t, s, live(key, make([]byte, size), version))
 	}
 	for i := range 20 {
-		write("large", int(small.Segment)) // the next write rotates the log, and sometimes starts a checkpoint
+		write("large", int(small.SegmentSize)) // the next write rotates the log, and sometimes starts a checkpoint
 		write("a", 1)
 		lsn, newest := write("a", 1), version
 		if _, err := s.Sync(); err != nil {
@@ -215,7 +215,7 @@ func TestLogWithoutItsEnd(t *testing.T) {
 		}
 		write("b", 1) // completes the checkpoint
 		left := crashfs.Synced(mem)
-		name, at := s.Where(0, []byte("a"))
+		name, at := s.Locate(0, []byte("a"))
 		if err := crashfs.Replace(left, "volume", name, crashfs.Content(left, name)[:at]); err != nil {
 			t.Fatal(err)
 		}
@@ -258,7 +258,7 @@ func flip(t *testing.T, mem *vfs.MemFS, pattern string) {
 
 // While no segment can be allocated, new records are refused. Deleting records gradually frees space,
 // because compaction recycles segments without allocating.
-func TestFullDiskIsEmptied(t *testing.T) {
+func TestCompactionOnFullDisk(t *testing.T) {
 	disk := &faultInjector{with: syscall.ENOSPC, which: func(op errorfs.Op) bool {
 		return op.Kind == errorfs.OpFilePreallocate || op.Kind == errorfs.OpCreate
 	}}
@@ -281,13 +281,13 @@ func TestFullDiskIsEmptied(t *testing.T) {
 			t.Fatal("the full disk accepts every write")
 		}
 	}
-	await(t, "capacity for deletes only", func() bool { return s.Room().For == wire.RoomLow })
+	await(t, "capacity for deletes only", func() bool { return s.Capacity().Accepts == wire.CapacityLow })
 	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // removes every other record
 		t.Fatal(err)
 	}
 	for i := range 50 {
 		for n := 0; write(2000+i, 2) != wire.Applied; n++ {
-			if s.Room(); n > 100 {
+			if s.Capacity(); n > 100 {
 				t.Fatalf("deletes freed no space for record %d", i)
 			}
 		}

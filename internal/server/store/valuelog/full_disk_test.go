@@ -44,7 +44,7 @@ func (d *sharedDisk) store(t *testing.T, volume string) *fullDisk {
 
 func (d *fullDisk) open() {
 	d.Helper()
-	s, err := valuelog.Open(d.volume, valuelog.Options{FS: d.disk, Manual: true})
+	s, err := valuelog.Open(d.volume, valuelog.Options{FS: d.disk, Synchronous: true})
 	if err != nil {
 		d.Fatal(err)
 	}
@@ -88,9 +88,9 @@ func (d *fullDisk) fillDisk() { d.disk.others += d.disk.free() }
 func (d *fullDisk) awaitCapacity() {
 	d.Helper()
 	await(d.T, "freed space", func() bool {
-		for d.store.Tidy() != replica.NoChores {
+		for d.store.Maintain() != replica.NoMaintenance {
 		}
-		return d.store.Room().For == wire.RoomAvailable
+		return d.store.Capacity().Accepts == wire.CapacityAvailable
 	})
 	storetest.Check(d, d.store)
 	if code := d.set(-1, 1000); code != wire.Applied {
@@ -103,14 +103,14 @@ func (d *fullDisk) deleteKeys(part int) {
 	d.Helper()
 	for i := range d.keys * part / 100 {
 		if code := d.del(i * 7919 % d.keys); code != wire.Applied {
-			d.Fatalf("delete %d of %d: outcome %d, %+v", i, d.keys, code, d.store.Room())
+			d.Fatalf("delete %d of %d: outcome %d, %+v", i, d.keys, code, d.store.Capacity())
 		}
 	}
 }
 
 // A store that filled its disk accepts new records after a few deletes, without further writes, although it
 // would tolerate that much garbage on a larger disk.
-func TestDeletesMakeRoom(t *testing.T) {
+func TestDeletesFreeSpace(t *testing.T) {
 	for _, length := range []int{100, 1000, 10_000} {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
 			d := newFullDisk(t, 4<<20)
@@ -140,16 +140,16 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 	}
 	await(t, "capacity on all stores", func() bool {
 		for _, d := range stores {
-			for d.store.Tidy() != replica.NoChores {
+			for d.store.Maintain() != replica.NoMaintenance {
 			}
 		}
-		return !slices.ContainsFunc(stores, func(d *fullDisk) bool { return d.store.Room().For != wire.RoomAvailable })
+		return !slices.ContainsFunc(stores, func(d *fullDisk) bool { return d.store.Capacity().Accepts != wire.CapacityAvailable })
 	})
 }
 
 // Every key can be deleted after other processes have filled the disk, and the values' space becomes
 // available.
-func TestDeletesOnACrowdedDisk(t *testing.T) {
+func TestDeletesOnDiskFilledByOthers(t *testing.T) {
 	for _, length := range []int{0, 10, 100, 1000, 10_000} {
 		size := int64(4 << 20)
 		if length < 100 { // keeps the number of keys down
@@ -172,18 +172,18 @@ func TestDeletesOnACrowdedDisk(t *testing.T) {
 
 // On a disk that other processes have filled, a store can overwrite records, restart repeatedly and flush.
 // It accepts all writes once space is freed.
-func TestCrowdedDisk(t *testing.T) {
+func TestDiskFilledByOthers(t *testing.T) {
 	d := newFullDisk(t, 4<<20)
 	for ; d.keys < 100; d.keys++ {
 		d.set(d.keys, 1000)
 	}
 	d.fillDisk()
-	await(t, "low capacity", func() bool { return d.store.Room().For == wire.RoomLow })
+	await(t, "low capacity", func() bool { return d.store.Capacity().Accepts == wire.CapacityLow })
 	for i := range 10 {
 		if code := d.set(i, 1000); code != wire.Applied {
 			t.Errorf("outcome %d of a record in the place of another", code)
 		}
-		if code := d.set(d.keys+i, 1000); code != wire.NoRoom {
+		if code := d.set(d.keys+i, 1000); code != wire.NoSpace {
 			t.Errorf("outcome %d of a new record", code)
 		}
 		d.restart()
@@ -226,7 +226,7 @@ func (v *lowSpaceVolume) Crash(t testing.TB, unsynced bool) storetest.CrashVolum
 	return &lowSpaceVolume{*v.volume.Crash(t, unsynced).(*volume)}
 }
 
-func TestScarceDisk(t *testing.T) {
+func TestConformanceOnLowSpace(t *testing.T) {
 	fresh := func(testing.TB) storetest.Volume { return &lowSpaceVolume{volume{fs: vfs.NewCrashableMem()}} }
 	storetest.Run(t, fresh)
 	storetest.RunCrashes(t, func(t testing.TB) storetest.CrashVolume { return fresh(t).(storetest.CrashVolume) })

@@ -28,7 +28,7 @@ func fuzzValue(i int) []byte { return bytes.Repeat([]byte{byte(i + 1)}, 10+i*97)
 func fuzzVolume(f *testing.F) *vfs.MemFS {
 	fs := vfs.NewMem()
 	for half := range 2 {
-		s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Segment: small.Segment, Manual: true})
+		s, err := valuelog.Open("volume", valuelog.Options{FS: fs, SegmentSize: small.SegmentSize, Synchronous: true})
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -71,7 +71,7 @@ func FuzzDamagedVolume(f *testing.F) {
 		var s *valuelog.Store
 		var err error
 		if cost := allocs.Of(func() {
-			s, err = valuelog.Open("volume", valuelog.Options{FS: fs, Segment: small.Segment, Manual: true})
+			s, err = valuelog.Open("volume", valuelog.Options{FS: fs, SegmentSize: small.SegmentSize, Synchronous: true})
 		}); cost > maxOpenAlloc {
 			t.Fatalf("opening cost %d bytes", cost)
 		}

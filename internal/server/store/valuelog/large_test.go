@@ -82,7 +82,7 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 // A value of the maximum size survives a power loss if and only if it was synced.
 func TestLargestValue(t *testing.T) {
 	mem := vfs.NewCrashableMem()
-	s, err := valuelog.Open("volume", valuelog.Options{FS: mem, Manual: true})
+	s, err := valuelog.Open("volume", valuelog.Options{FS: mem, Synchronous: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestLargestValue(t *testing.T) {
 }
 
 // Under overwrites and deletes, the files stay within twice the live data plus a few segments.
-func TestSizeFollowsWhatIsLive(t *testing.T) {
+func TestSpaceAmplification(t *testing.T) {
 	for _, keys := range []int{1, 50, 1000} {
 		for _, length := range []int{10, 1000, 9000} {
 			fs, rng := vfs.NewMem(), rand.New(rand.NewPCG(1, 1))
@@ -120,7 +120,7 @@ func TestSizeFollowsWhatIsLive(t *testing.T) {
 				}
 				live, _ := s.Totals()
 				needed := int64(live) * int64(length+60)
-				if took := size(t, fs); took > 2*needed+16*small.Segment+int64(8*length) {
+				if took := size(t, fs); took > 2*needed+16*small.SegmentSize+int64(8*length) {
 					t.Fatalf("%d records of %d bytes take %d after %d writes", live, length, took, i+1)
 				}
 			}
@@ -129,11 +129,11 @@ func TestSizeFollowsWhatIsLive(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range 5000 {
-				s.Room()
+				s.Capacity()
 			}
 			// Segments were larger while more data was live. The active, the next and one spare segment
 			// remain.
-			if took := size(t, fs); took > 16*small.Segment+int64(8*length)+int64(3*keys*length/16) {
+			if took := size(t, fs); took > 16*small.SegmentSize+int64(8*length)+int64(3*keys*length/16) {
 				t.Errorf("%d records of %d bytes take %d once they are gone", keys, length, took)
 			}
 			if err := s.Close(); err != nil {
@@ -144,11 +144,11 @@ func TestSizeFollowsWhatIsLive(t *testing.T) {
 }
 
 // The checkpoint shrinks after its keys are removed, even without further writes.
-func TestListingShrinks(t *testing.T) {
+func TestCheckpointShrinks(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	checkpointSize := func() int64 {
-		s.Room()
+		s.Capacity()
 		info, err := fs.Stat("volume/heads")
 		if err != nil {
 			t.Fatal(err)
@@ -156,14 +156,14 @@ func TestListingShrinks(t *testing.T) {
 		return info.Size()
 	}
 	n, was := 0, checkpointSize()
-	for ; was < 16*small.Segment || checkpointSize() == was; n++ { // until a checkpoint has just completed
+	for ; was < 16*small.SegmentSize || checkpointSize() == was; n++ { // until a checkpoint has just completed
 		was = checkpointSize()
 		apply(t, s, live(fmt.Sprint("a key of some length ", n), noise(200, byte(n)), uint64(n+1)))
 	}
 	if _, err := s.Flush(0, live("", nil, uint64(n+1)).Head.Version); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "a small checkpoint", func() bool { return checkpointSize() < 2*small.Segment })
+	await(t, "a small checkpoint", func() bool { return checkpointSize() < 2*small.SegmentSize })
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

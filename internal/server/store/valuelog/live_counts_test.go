@@ -13,10 +13,10 @@ import (
 )
 
 // The segments' live counters match the keydir, including after recovery.
-func TestCountsOfSegments(t *testing.T) {
+func TestSegmentLiveCounts(t *testing.T) {
 	fs, rng, version, compacted := vfs.NewMem(), rand.New(rand.NewPCG(1, 2)), uint64(0), false
 	for range 5 {
-		s, err := Open("volume", Options{FS: fs, Manual: true, Segment: 16 << 10})
+		s, err := Open("volume", Options{FS: fs, Synchronous: true, SegmentSize: 16 << 10})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -103,12 +103,12 @@ func (l *log) beginFrame(limit int64) error {
 }
 
 // appendValue adds a value to the frame and returns its location.
-func (l *log) appendValue(v []byte) keydir.Place {
+func (l *log) appendValue(v []byte) keydir.Location {
 	f := &l.frame
 	if len(v) == 0 {
-		return keydir.Place{}
+		return keydir.Location{}
 	}
-	loc := keydir.Place{Segment: l.active.index, Offset: uint32(f.from) + uint32(len(f.buf))}
+	loc := keydir.Location{Segment: l.active.index, Offset: uint32(f.from) + uint32(len(f.buf))}
 	f.valuesSum = xxh3.HashSeed(v, f.valuesSum)
 	f.values += uint32(len(v))
 	if len(v) < unbufferedSize {
@@ -274,7 +274,7 @@ func (l *log) removeSegment(s *segment) {
 }
 
 // addLive accounts for a record at p that became live, or dead if size is negative.
-func (l *log) addLive(p keydir.Place, size int64) {
+func (l *log) addLive(p keydir.Location, size int64) {
 	if p.Segment == 0 {
 		return
 	}
@@ -288,7 +288,7 @@ func (l *log) addLive(p keydir.Place, size int64) {
 
 // blockCounter returns the live value counter of the block that contains p. It returns nil for an empty
 // value, and if the file is missing or truncated.
-func (l *log) blockCounter(p keydir.Place) *uint16 {
+func (l *log) blockCounter(p keydir.Location) *uint16 {
 	if s, i := l.segments[p.Segment], int(p.Offset/blockSize); s != nil && i < len(s.blocks) {
 		return &s.blocks[i]
 	}

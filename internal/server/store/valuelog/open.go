@@ -31,15 +31,15 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{
-		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, task: newBackgroundTask(o.Manual),
+		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, task: newBackgroundTask(o.Synchronous),
 		quota: quota.New(o.FS, dir, o.Memory, o.Logf),
 	}
-	if o.Values == 0 {
-		o.Values = s.quota.MostValues()
+	if o.CacheBytes == 0 {
+		o.CacheBytes = s.quota.MaxCacheBytes()
 	}
-	s.cache = valuecache.New(min(o.Values, s.quota.MostValues()))
-	s.warmup.task = newBackgroundTask(o.Manual)
-	s.log.pool = &segmentPool{fs: o.FS, dir: dir, logf: o.Logf, task: newBackgroundTask(o.Manual)}
+	s.cache = valuecache.New(min(o.CacheBytes, s.quota.MaxCacheBytes()))
+	s.warmup.task = newBackgroundTask(o.Synchronous)
+	s.log.pool = &segmentPool{fs: o.FS, dir: dir, logf: o.Logf, task: newBackgroundTask(o.Synchronous)}
 	s.log.pool.minSize, s.log.pool.slack = segmentLimits(dir, &o)
 	s.log.segments = make([]*segment, 1)
 	if err := s.load(&o); err != nil {
@@ -47,7 +47,7 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, wrapOpenError(dir, err)
 	}
 	s.warmup.before = s.log.active.generation
-	if !o.Manual {
+	if !o.Synchronous {
 		s.preloadImages()
 	}
 	return s, nil
@@ -57,8 +57,8 @@ func Open(dir string, o Options) (*Store, error) {
 // slack means more frequent compactions and checkpoints. Both values shrink on a small disk.
 func segmentLimits(dir string, o *Options) (segment, slack int64) {
 	const maxSize, minSize, parts = 4 << 20, 64 << 10, 1024
-	if o.Segment != 0 {
-		return o.Segment, 4 * o.Segment
+	if o.SegmentSize != 0 {
+		return o.SegmentSize, 4 * o.SegmentSize
 	}
 	disk, err := o.FS.GetDiskUsage(dir)
 	if err != nil { // not every file system reports usage
@@ -162,7 +162,7 @@ func (s *Store) load(o *Options) error {
 	if err != nil {
 		return err
 	}
-	l := recovery{Store: s, onProgress: o.Loaded, byGeneration: map[uint32]*segment{}}
+	l := recovery{Store: s, onProgress: o.OnProgress, byGeneration: map[uint32]*segment{}}
 	for _, g := range s.log.segments[1:] {
 		l.byGeneration[g.generation] = g
 	}
@@ -172,7 +172,7 @@ func (s *Store) load(o *Options) error {
 	if err := l.replayLog(); err != nil {
 		return err
 	}
-	return diskformat.Server.Mark(s.fs, s.dir, s.format())
+	return diskformat.Server.WriteMarker(s.fs, s.dir, s.format())
 }
 
 // checkFiles rejects a directory that holds a Pebble database, or segments without a checkpoint. It ignores

@@ -12,20 +12,20 @@ import (
 )
 
 // Open reports its progress in partition order.
-func TestOpeningTellsHowFarItIs(t *testing.T) {
+func TestOpenReportsProgress(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	for i := range 100 {
 		apply(t, s, live(fmt.Sprint("k", i), make([]byte, 1000), 1))
 	}
 	for range 10 { // lets the checkpoint complete
-		s.Room()
+		s.Capacity()
 	}
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
 	var reached []kv.Partition
-	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Loaded: func(p kv.Partition) { reached = append(reached, p) }})
+	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, OnProgress: func(p kv.Partition) { reached = append(reached, p) }})
 	if err != nil {
 		t.Fatal(err)
 	}

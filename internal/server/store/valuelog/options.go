@@ -21,18 +21,18 @@ type Options struct {
 	// CacheBytes limits the off-heap value cache, which shrinks when keys need the memory. A negative value
 	// disables the cache. Default: the part of Memory that keys leave free, or 64 MiB if Memory is
 	// unlimited.
-	Values int64
+	CacheBytes int64
 	// SegmentSize is the minimum size of a segment file, in bytes. Default: 4 MiB, or less on a disk below
 	// 4 GiB.
-	Segment int64
+	SegmentSize int64
 	// Logf receives messages for the operator. It is called concurrently, and repeatedly while a fault
 	// lasts. Default: discard.
 	Logf func(format string, args ...any)
 	// OnProgress, if set, is called during recovery with the partition whose keys are being loaded.
-	Loaded func(kv.Partition)
+	OnProgress func(kv.Partition)
 	// Synchronous runs background work inside the call that triggers it, which makes the files a
 	// deterministic function of the calls.
-	Manual bool
+	Synchronous bool
 	// Random generates the store ID of a new volume. Default: crypto/rand.
 	Random io.Reader
 }
@@ -47,8 +47,8 @@ func (o Options) withDefaults() Options {
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}
 	}
-	if o.Loaded == nil {
-		o.Loaded = func(kv.Partition) {}
+	if o.OnProgress == nil {
+		o.OnProgress = func(kv.Partition) {}
 	}
 	if o.Random == nil {
 		o.Random = rand.Reader

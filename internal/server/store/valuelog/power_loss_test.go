@@ -151,11 +151,11 @@ func powerCutInside(t *testing.T, seed uint64) {
 
 // Data not known to be synced may exist only in the page cache, and the OS does not retry after a failed
 // fsync. Recovery must therefore rewrite it before treating it as durable.
-func TestShownIsWrittenAgain(t *testing.T) {
+func TestRecoveryRewritesUnsyncedData(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s := open(t, mem)
 	apply(t, s, live("a", []byte("never synced"), 1))
-	file, offset := s.Where(0, []byte("a"))
+	file, offset := s.Locate(0, []byte("a"))
 	if err := s.Close(); err != nil { // Close does not sync
 		t.Fatal(err)
 	}

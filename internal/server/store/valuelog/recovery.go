@@ -79,11 +79,11 @@ func (l *recovery) replayFrame(g *segment, f *frame) (next uint32) {
 	l.prefetchKeys = l.prefetchKeys[:0]
 	for i := range l.entries {
 		if e := &l.entries[i]; e.op == opRecord || e.op == opHead {
-			l.prefetchKeys = append(l.prefetchKeys, replica.Touched{DB: e.db, Hash: kv.HashKey(e.db, e.key)})
+			l.prefetchKeys = append(l.prefetchKeys, replica.PrefetchKey{DB: e.db, Hash: kv.HashKey(e.db, e.key)})
 		}
 	}
 	if g != nil {
-		l.keydir.Touch(l.prefetchKeys)
+		l.keydir.Prefetch(l.prefetchKeys)
 	} else {
 		l.reserveSlots(l.prefetchKeys)
 	}
@@ -119,7 +119,7 @@ func (l *recovery) replayFrame(g *segment, f *frame) (next uint32) {
 }
 
 // reserveSlots presizes the keydir for the records of a checkpoint chunk.
-func (l *recovery) reserveSlots(list []replica.Touched) {
+func (l *recovery) reserveSlots(list []replica.PrefetchKey) {
 	for len(list) > 0 {
 		first, n := list[0], 1
 		for n < len(list) && list[n].DB == first.DB && list[n].Hash.Partition() == first.Hash.Partition() {
@@ -132,13 +132,13 @@ func (l *recovery) reserveSlots(list []replica.Touched) {
 
 // restoreRecord puts a record into the keydir. Beyond the memory limit it only counts the shortfall.
 func (l *recovery) restoreRecord(e *entry, g *segment, offset uint32) {
-	if l.keydir.Size() > l.quota.Most() {
+	if l.keydir.Size() > l.quota.OpenLimit() {
 		l.missing += keydir.SizeOf(e.key)
 		return
 	}
-	var loc keydir.Place
+	var loc keydir.Location
 	if e.head.Length > 0 {
-		loc = keydir.Place{Segment: g.index, Offset: offset}
+		loc = keydir.Location{Segment: g.index, Offset: offset}
 	}
 	hash := kv.HashKey(e.db, e.key)
 	stored, _ := l.keydir.Get(e.db, hash, e.key)
@@ -182,13 +182,13 @@ func (l *recovery) replayLog() error {
 	case l.missing > 0:
 		size := l.keydir.Size() + l.missing
 		return fmt.Errorf("%w: its keys take %d MiB, and may take %d; raise --max-memory, or the container's limit, to %d MiB",
-			store.ErrMemory, size>>20, l.quota.Most()>>20, 2*size>>20+1)
+			store.ErrMemory, size>>20, l.quota.OpenLimit()>>20, 2*size>>20+1)
 	case 0 < ended && ended < checkpointLSN:
 		return corruptf("its log ends at apply sequence %d, its listing at %d", ended, checkpointLSN)
 	case l.state != l.stateSum():
 		return corruptf("its records are not those that it had at apply sequence %d", l.lsn.Load())
 	}
-	l.keydir.Settle()
+	l.keydir.RecomputeHighest()
 	if err := l.rewriteUnsynced(chain); err != nil {
 		return err
 	}

@@ -24,17 +24,17 @@ func BenchmarkSet(b *testing.B) {
 
 func benchSet(b *testing.B, size int) {
 	const keys, each, turns = 100_000, 100, 64
-	store, err := valuelog.Open(b.TempDir(), valuelog.Options{Manual: true})
+	store, err := valuelog.Open(b.TempDir(), valuelog.Options{Synchronous: true})
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer store.Close()
-	session, responses := replica.New(replica.Config{}, store).Begin(), replica.Answers{}
+	session, responses := replica.New(replica.Config{}, store).NewSession(), replica.Responses{}
 	hello := wire.Frame{Type: wire.Welcome, Seq: 1, Session: &wire.Session{
 		Protocol: wire.ProtocolVersion, Geometry: placement.New(2, 1, 16), Cluster: kv.ID{1}, Epoch: 1, Router: 1,
 	}}
-	session.Hello(nil)
-	if _, err := session.Welcome(wire.Append(nil, &hello), &responses); err != nil {
+	session.AppendHello(nil)
+	if _, err := session.HandleWelcome(wire.Append(nil, &hello), &responses); err != nil {
 		b.Fatal(err)
 	}
 	rng, value := rand.New(rand.NewPCG(1, 2)), make([]byte, size)

@@ -38,9 +38,9 @@ type Store struct {
 	flushed      map[kv.DB]kv.Version
 	layout       []byte
 	keydir       keydir.Directory
-	cache        *valuecache.Arena
+	cache        *valuecache.Cache
 	warmup       warmup
-	quota        quota.Watch
+	quota        quota.Monitor
 	corruptCount uint64
 	compared     comparedBlocks
 
@@ -63,8 +63,8 @@ type Store struct {
 	failed atomic.Pointer[error]
 	syncMu sync.Mutex // held by Sync and Close
 
-	removed      []removedKey      // scratch
-	prefetchKeys []replica.Touched // scratch
+	removed      []removedKey          // scratch
+	prefetchKeys []replica.PrefetchKey // scratch
 	pendingFill  pendingFill
 	scanned      []scannedRecord // scratch
 	prefetchSink byte            // keeps the compiler from eliminating prefetch loads
@@ -97,9 +97,9 @@ func (s *Store) Identity() replica.Identity { return s.identity }
 func (s *Store) Flushed(db kv.DB) kv.Version { return s.flushed[db] }
 
 // Prefetch loads the keys' heads, and the values that will be read, into the CPU cache.
-func (s *Store) Touch(keys []replica.Touched) {
-	s.keydir.Touch(keys)
-	s.cache.Touch(keys)
+func (s *Store) Prefetch(keys []replica.PrefetchKey) {
+	s.keydir.Prefetch(keys)
+	s.cache.Prefetch(keys)
 	if s.warmup.size > 0 {
 		s.prefetchImages(keys)
 	}
@@ -113,21 +113,21 @@ func (s *Store) Head(db kv.DB, key []byte) (kv.Head, replica.LSN) {
 
 // Access is like Head, and also returns the record's access statistics. If counts is true, this call counts
 // as an access.
-func (s *Store) Use(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Used) {
-	e, used := s.keydir.Use(db, kv.HashKey(db, key), key, counts)
+func (s *Store) Access(db kv.DB, key []byte, counts bool) (kv.Head, replica.LSN, kv.Usage) {
+	e, used := s.keydir.Access(db, kv.HashKey(db, key), key, counts)
 	return e.Head, e.LSN, used
 }
 
 // SetClock sets the time used by Access, in seconds since the store was opened.
-func (s *Store) Clock(seconds uint32) { s.keydir.Clock = seconds }
+func (s *Store) SetClock(seconds uint32) { s.keydir.Clock = seconds }
 
 // Read appends the value to dst if its checksum matches.
 func (s *Store) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, wire.Status) {
-	return s.ReadNow(db, key, dst, nil)
+	return s.TryRead(db, key, dst, nil)
 }
 
 // TryRead is like Read, but defers any disk read to from. It blocks only if from is nil.
-func (s *Store) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (s *Store) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	if s.err() != nil {
 		return kv.Head{}, dst, 0, wire.StatusFailed
 	}
@@ -136,7 +136,7 @@ func (s *Store) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head
 	if !ok {
 		return kv.Head{}, dst, 0, wire.StatusNone
 	}
-	s.Keep()
+	s.FillCache()
 	if value := s.cache.Get(hash, int(stored.Head.Length)); value != nil && intact(stored.Head, value) {
 		return stored.Head, append(dst, value...), stored.LSN, wire.StatusOK
 	}
@@ -147,16 +147,16 @@ func (s *Store) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head
 	value := out[len(dst):]
 	switch {
 	case err == errDeferred:
-		return stored.Head, dst, stored.LSN, replica.StatusLater
+		return stored.Head, dst, stored.LSN, replica.StatusDeferred
 	case err == nil && intact(stored.Head, value):
 		s.cache.Put(hash, value, true)
 		return stored.Head, out, stored.LSN, wire.StatusOK
 	case err == nil || errors.Is(err, io.EOF):
-		if !stored.Rotten {
+		if !stored.Corrupt {
 			s.logf("volume %s: record %q of database %d is rotten", s.dir, key, db)
 			s.setCorrupt(db, hash, key, true)
 		}
-		return stored.Head, dst, stored.LSN, wire.StatusRotten
+		return stored.Head, dst, stored.LSN, wire.StatusCorrupt
 	}
 	s.logf("volume %s: record %q of database %d can't be read: %v", s.dir, key, db, err)
 	return stored.Head, dst, stored.LSN, wire.StatusFailed
@@ -195,7 +195,7 @@ func (s *Store) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) 
 	if readNoWait(file, out[len(dst):], offset) {
 		return out, nil
 	}
-	from.Want(loc, func() ([]byte, error) {
+	from.Add(loc, func() ([]byte, error) {
 		value := make([]byte, length)
 		_, err := file.ReadAt(value, offset)
 		return value, err
@@ -205,7 +205,7 @@ func (s *Store) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) 
 
 // Locate returns the file and offset of a value, so that a test can corrupt it, and drops the value from
 // the caches. file is empty if there is no value.
-func (s *Store) Where(db kv.DB, key []byte) (file string, offset int64) {
+func (s *Store) Locate(db kv.DB, key []byte) (file string, offset int64) {
 	hash := kv.HashKey(db, key)
 	stored, _ := s.keydir.Get(db, hash, key)
 	if stored.At.Segment == 0 {
@@ -219,7 +219,7 @@ func (s *Store) Where(db kv.DB, key []byte) (file string, offset int64) {
 }
 
 func (s *Store) setCorrupt(db kv.DB, hash kv.Hash, key []byte, corrupt bool) {
-	s.keydir.Mark(db, hash, key, corrupt)
+	s.keydir.SetCorrupt(db, hash, key, corrupt)
 	if corrupt {
 		s.corruptCount++
 	} else {
@@ -252,25 +252,25 @@ func (s *Store) Totals() (live uint64, highest kv.Version) {
 func (s *Store) Keyspace(partitions []byte) []wire.Keyspace { return s.keydir.Keyspace(partitions) }
 
 // EarliestExpiry returns a lower bound on the expiry of the partition's records, or 0 if it has tombstones.
-func (s *Store) Soonest(p kv.Partition) int64 { return s.keydir.Soonest(p) }
+func (s *Store) EarliestExpiry(p kv.Partition) int64 { return s.keydir.EarliestExpiry(p) }
 
 // Capacity reports which writes the store accepts, and its memory and disk usage. It also runs maintenance
 // that is due.
-func (s *Store) Room() replica.Room {
+func (s *Store) Capacity() replica.Capacity {
 	s.paceMaintenance(0)
 	s.updateQuota(0)
 	s.log.pool.replenishIfFailed(s.log.segmentSize(0))
-	r := s.quota.Room()
-	if r.For = s.accepts(); !s.log.canAppend(0) {
-		r.For = wire.Full
+	r := s.quota.Capacity()
+	if r.Accepts = s.accepts(); !s.log.canAppend(0) {
+		r.Accepts = wire.CapacityFull
 	}
 	return r
 }
 
 // updateQuota refreshes the usage figures and the cache limit, before bytes are written.
 func (s *Store) updateQuota(bytes int64) {
-	s.quota.Look(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
-	s.cache.Limit(s.quota.Values() - s.warmup.size)
+	s.quota.Update(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
+	s.cache.SetLimit(s.quota.CacheBytes() - s.warmup.size)
 }
 
 // LSN returns the LSN of the latest batch.
@@ -281,7 +281,7 @@ func (s *Store) LSN() replica.LSN { return replica.LSN(s.lsn.Load()) }
 func (s *Store) Synced() replica.LSN { return replica.LSN(s.synced.Load()) }
 
 // CorruptCount returns the number of records found corrupt and not yet replaced.
-func (s *Store) Rotten() uint64 { return s.corruptCount }
+func (s *Store) CorruptCount() uint64 { return s.corruptCount }
 
 // Sync makes all batches applied before the call durable, and returns the LSN of the last one.
 func (s *Store) Sync() (replica.LSN, error) {

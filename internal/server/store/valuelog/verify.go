@@ -36,13 +36,13 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	loc := uint64(makePosition(g.generation, offset))
 	result, found, err := from.Get(loc)
 	if !found {
-		from.Want(loc, s.planCheck(g, offset, stored.Head))
-		return replica.StatusLater
+		from.Add(loc, s.planCheck(g, offset, stored.Head))
+		return replica.StatusDeferred
 	}
 	if result != nil {
 		s.compared.add(g.generation, offset, int(stored.Head.Length))
 	}
-	if corrupt := err != nil; corrupt != stored.Rotten {
+	if corrupt := err != nil; corrupt != stored.Corrupt {
 		s.setCorrupt(db, hash, key, corrupt)
 		if corrupt {
 			s.logf("volume %s: record %q of database %d is corrupt on disk: %v", s.dir, key, db, err)
@@ -52,7 +52,7 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	case err == nil:
 		return wire.StatusOK
 	case errors.Is(err, errChecksum), errors.Is(err, io.EOF):
-		return wire.StatusRotten
+		return wire.StatusCorrupt
 	}
 	return wire.StatusFailed
 }

@@ -51,7 +51,7 @@ func (s *Store) warmupStep() bool {
 }
 
 // cacheBudget returns the memory available to the cache and the images together, in bytes.
-func (s *Store) cacheBudget() int64 { return min(s.quota.Values(), s.cache.Reserved()) }
+func (s *Store) cacheBudget() int64 { return min(s.quota.CacheBytes(), s.cache.Reserved()) }
 
 // imageFits reports whether there is memory for twice a segment's image. An image's values are cached
 // before the image is freed.
@@ -130,9 +130,9 @@ func (s *Store) cacheFromImage(g *segment) bool {
 			s.collectRecords(g, &f)
 		}
 	}
-	s.cache.Touch(s.prefetchKeys)
+	s.cache.Prefetch(s.prefetchKeys)
 	for _, v := range slices.Backward(s.scanned) {
-		if len(v.value) <= valuecache.Most && !s.cache.Has(v.hash) && !s.cache.Put(v.hash, v.value, false) {
+		if len(v.value) <= valuecache.MaxValue && !s.cache.Has(v.hash) && !s.cache.Put(v.hash, v.value, false) {
 			return false
 		}
 	}
@@ -150,7 +150,7 @@ func (s *Store) latestBefore(generation uint32) (latest *segment) {
 }
 
 // valueFromImage returns the bytes at a location from its segment's image, or nil if there is no image.
-func (s *Store) valueFromImage(at keydir.Place, length int) []byte {
+func (s *Store) valueFromImage(at keydir.Location, length int) []byte {
 	from := int(at.Offset)
 	if g := s.log.segments[at.Segment]; length > 0 && from+length <= len(g.image) {
 		return g.image[from : from+length]
@@ -159,13 +159,13 @@ func (s *Store) valueFromImage(at keydir.Place, length int) []byte {
 }
 
 // prefetchImages prefetches the uncached values of the keys from the images.
-func (s *Store) prefetchImages(keys []replica.Touched) {
+func (s *Store) prefetchImages(keys []replica.PrefetchKey) {
 	sum := byte(0)
 	for _, k := range keys {
 		if !k.Value || s.cache.Has(k.Hash) {
 			continue
 		}
-		if at := s.keydir.Near(k.DB, k.Hash); at.Segment != 0 {
+		if at := s.keydir.ApproxLocation(k.DB, k.Hash); at.Segment != 0 {
 			for _, b := range s.valueFromImage(at, 1) {
 				sum += b
 			}

@@ -25,7 +25,7 @@ func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replic
 	s.paceMaintenance(bytes)
 	s.updateQuota(bytes)
 	accepts := s.accepts()
-	if accepts != wire.RoomAvailable {
+	if accepts != wire.CapacityAvailable {
 		bytes = s.acceptedBytes(accepts, batch)
 	}
 	takes := bytes > 0 && s.ensureSpace(bytes)
@@ -57,19 +57,19 @@ func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replic
 const prefetchBatch = 32
 
 // prefetchWrites prefetches the metadata that the writes will update, and returns their hashed keys.
-func (s *Store) prefetchWrites(writes []replica.Write) []replica.Touched {
+func (s *Store) prefetchWrites(writes []replica.Write) []replica.PrefetchKey {
 	s.prefetchKeys = s.prefetchKeys[:0]
 	for i := range writes {
 		w := &writes[i]
-		s.prefetchKeys = append(s.prefetchKeys, replica.Touched{DB: w.DB, Hash: kv.HashKey(w.DB, w.Key)})
+		s.prefetchKeys = append(s.prefetchKeys, replica.PrefetchKey{DB: w.DB, Hash: kv.HashKey(w.DB, w.Key)})
 	}
 	if len(writes) == 1 {
 		return s.prefetchKeys // nothing to overlap with
 	}
-	s.keydir.Touch(s.prefetchKeys)
-	var before [prefetchBatch]keydir.Place
+	s.keydir.Prefetch(s.prefetchKeys)
+	var before [prefetchBatch]keydir.Location
 	for i, k := range s.prefetchKeys {
-		before[i] = s.keydir.Near(k.DB, k.Hash)
+		before[i] = s.keydir.ApproxLocation(k.DB, k.Hash)
 	}
 	for _, at := range before[:len(writes)] {
 		if block := s.log.blockCounter(at); block != nil {
@@ -88,7 +88,7 @@ func batchBytes(batch []replica.Write) (bytes int64) {
 }
 
 // acceptedBytes is like batchBytes, but counts only the writes for which there is capacity.
-func (s *Store) acceptedBytes(accepts wire.Room, batch []replica.Write) (bytes int64) {
+func (s *Store) acceptedBytes(accepts wire.Capacity, batch []replica.Write) (bytes int64) {
 	for i := range batch {
 		if s.hasCapacity(accepts, &batch[i], s.storedEntry(&batch[i]).Head) {
 			bytes += batchBytes(batch[i : i+1])
@@ -99,37 +99,37 @@ func (s *Store) acceptedBytes(accepts wire.Room, batch []replica.Write) (bytes i
 
 // accepts returns which writes the store accepts. Even on a full disk, preallocated segments take writes
 // that free space, unless the disk is smaller than one segment.
-func (s *Store) accepts() wire.Room {
+func (s *Store) accepts() wire.Capacity {
 	switch {
-	case s.quota.Disk() == quota.Critical && !s.quota.Holds(s.log.pool.minSize):
-		return wire.Full
+	case s.quota.DiskPressure() == quota.Critical && !s.quota.DiskAtLeast(s.log.pool.minSize):
+		return wire.CapacityFull
 	case s.log.pool.failed != nil:
-		return wire.RoomLow
+		return wire.CapacityLow
 	}
-	return s.quota.What()
+	return s.quota.Accepts()
 }
 
 // hasCapacity reports whether there is capacity for w to replace the stored record.
-func (s *Store) hasCapacity(accepts wire.Room, w *replica.Write, stored kv.Head) bool {
-	return accepts.Takes(w.Head, stored) && (stored.Exists() || s.quota.TakesKey())
+func (s *Store) hasCapacity(accepts wire.Capacity, w *replica.Write, stored kv.Head) bool {
+	return accepts.Admits(w.Head, stored) && (stored.Exists() || s.quota.AcceptsNewKey())
 }
 
-func (s *Store) apply(accepts wire.Room, lsn replica.LSN, hash kv.Hash, w *replica.Write) replica.Outcome {
+func (s *Store) apply(accepts wire.Capacity, lsn replica.LSN, hash kv.Hash, w *replica.Write) replica.Outcome {
 	stored, _ := s.keydir.Get(w.DB, hash, w.Key)
 	out := replica.Outcome{Code: s.checkWrite(w, stored), Prev: stored.Head, Head: stored.Head}
 	if out.Code == wire.Applied && !s.hasCapacity(accepts, w, stored.Head) {
-		out.Code = wire.NoRoom
+		out.Code = wire.NoSpace
 	}
 	if out.Code != wire.Applied {
 		return out
 	}
 	out.Head = w.Head
-	if stored.Rotten {
+	if stored.Corrupt {
 		s.corruptCount--
 	}
 	e := entry{op: opRecord, db: w.DB, key: w.Key, head: w.Head}
 	if len(w.Value) >= unbufferedSize {
-		s.Keep() // an unbuffered value resets the frame buffer, which pending values point into
+		s.FillCache() // an unbuffered value resets the frame buffer, which pending values point into
 	}
 	loc := s.log.appendValue(w.Value)
 	s.log.entries.add(&e)
@@ -143,7 +143,7 @@ func (s *Store) checkWrite(w *replica.Write, stored keydir.Entry) wire.Outcome {
 	if !w.Head.Exists() || int(w.Head.Length) != len(w.Value) {
 		panic("store: a write without a kind, or whose length is not that of its value")
 	}
-	repair := stored.Rotten && w.Head.Version == stored.Head.Version
+	repair := stored.Corrupt && w.Head.Version == stored.Head.Version
 	switch {
 	case !s.flushed[w.DB].Less(w.Head.Version):
 		return wire.Flushed
@@ -166,14 +166,14 @@ func (s *Store) refuseBatch(batch []replica.Write, outcomes []replica.Outcome) (
 		stored := s.storedEntry(&batch[i])
 		outcomes[i] = replica.Outcome{Code: s.checkWrite(&batch[i], stored), Prev: stored.Head, Head: stored.Head}
 		if outcomes[i].Code == wire.Applied {
-			outcomes[i].Code = wire.NoRoom
+			outcomes[i].Code = wire.NoSpace
 		}
 	}
 	return s.LSN(), nil
 }
 
 // putRecord updates the keydir and the segments' live counts.
-func (s *Store) putRecord(hash kv.Hash, e *entry, lsn replica.LSN, loc keydir.Place, stored keydir.Entry) {
+func (s *Store) putRecord(hash kv.Hash, e *entry, lsn replica.LSN, loc keydir.Location, stored keydir.Entry) {
 	s.log.addLive(stored.At, -recordSize(e.key, stored.Head))
 	s.keydir.Put(e.db, hash, e.key, e.head, lsn, loc)
 	s.log.addLive(loc, recordSize(e.key, e.head))
@@ -181,7 +181,7 @@ func (s *Store) putRecord(hash kv.Hash, e *entry, lsn replica.LSN, loc keydir.Pl
 
 // dropRecord removes a record from the keydir and the cache.
 func (s *Store) dropRecord(db kv.DB, hash kv.Hash, key []byte, stored keydir.Entry) {
-	if stored.Rotten {
+	if stored.Corrupt {
 		s.corruptCount--
 	}
 	s.log.addLive(stored.At, -recordSize(key, stored.Head))
@@ -192,7 +192,7 @@ func (s *Store) dropRecord(db kv.DB, hash kv.Hash, key []byte, stored keydir.Ent
 // beginFrame starts a frame. It fills the cache first, because the new frame reuses the previous frame's
 // buffer.
 func (s *Store) beginFrame(limit int64) error {
-	s.Keep()
+	s.FillCache()
 	return s.log.beginFrame(limit)
 }
 
@@ -250,7 +250,7 @@ func flushItem(db kv.DB, version kv.Version) uint64 {
 // Forget purges the partition's records that are behind the GC horizon.
 func (s *Store) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN, error) {
 	s.paceMaintenance(0)
-	if err := s.err(); err != nil || s.keydir.Soonest(p) > horizon.Expired || !s.forget(p, horizon) {
+	if err := s.err(); err != nil || s.keydir.EarliestExpiry(p) > horizon.Expired || !s.forget(p, horizon) {
 		return s.LSN(), err
 	}
 	return s.writeEntry(&entry{op: opForget, part: p, horizon: horizon}, s.LSN()+1)
@@ -285,7 +285,7 @@ func (s *Store) removeWhere(p kv.Partition, db kv.DB, is func(kv.Head) bool) boo
 	if len(s.removed) == 0 {
 		return false
 	}
-	s.keydir.Tidy(p, db)
+	s.keydir.Shrink(p, db)
 	return true
 }
 
@@ -341,7 +341,7 @@ func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
 	before := s.format()
 	s.setLayout(layout)
 	if after := s.format(); after != before {
-		if err := diskformat.Server.Mark(s.fs, s.dir, after); err != nil {
+		if err := diskformat.Server.WriteMarker(s.fs, s.dir, after); err != nil {
 			return 0, s.fail(err)
 		}
 	}

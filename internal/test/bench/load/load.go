@@ -34,14 +34,14 @@ type Plan struct {
 
 // Outcome is the result of a run in which every request succeeded.
 type Outcome struct {
-	Commands int
-	Took     time.Duration
-	Waits    []time.Duration // sorted request latencies, from the scheduled time
+	Commands  int
+	Took      time.Duration
+	Latencies []time.Duration // sorted request latencies, from the scheduled time
 }
 
 // Quantile returns the q-quantile of the latencies. 1 gives the maximum.
 func (o *Outcome) Quantile(q float64) time.Duration {
-	return o.Waits[min(int(q*float64(len(o.Waits))), len(o.Waits)-1)]
+	return o.Latencies[min(int(q*float64(len(o.Latencies))), len(o.Latencies)-1)]
 }
 
 // run is the state of a running plan.
@@ -93,7 +93,7 @@ func Run(p Plan) (*Outcome, error) {
 	}
 	r.outcome.Took = time.Since(r.began)
 	r.outcome.Commands = r.sent * p.Depth
-	slices.Sort(r.outcome.Waits)
+	slices.Sort(r.outcome.Latencies)
 	return &r.outcome, nil
 }
 
@@ -213,7 +213,7 @@ func (r *run) receive(c *connection) error {
 		return err
 	}
 	if c.read += n; c.read == len(r.batch.reply) {
-		r.outcome.Waits = append(r.outcome.Waits, time.Since(r.began)-c.due)
+		r.outcome.Latencies = append(r.outcome.Latencies, time.Since(r.began)-c.due)
 		r.idle = append(r.idle, c)
 		r.busy--
 	}

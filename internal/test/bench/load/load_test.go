@@ -54,12 +54,12 @@ const confirmed = "+OK\r\n+OK\r\n:1\r\n"
 func TestEachKeyOnce(t *testing.T) {
 	addr := serve(t, func(int) string { return confirmed })
 	o, err := Run(Plan{Addr: addr, Connections: 1, Work: work})
-	if err != nil || o.Commands != work.Keys || len(o.Waits) != work.Keys/work.Depth {
+	if err != nil || o.Commands != work.Keys || len(o.Latencies) != work.Keys/work.Depth {
 		t.Errorf("%+v, %v", o, err)
 	}
 }
 
-func TestOtherAnswersAreErrors(t *testing.T) {
+func TestUnexpectedRepliesAreErrors(t *testing.T) {
 	addr := serve(t, func(n int) string {
 		if n == 2 {
 			return "+OK\r\n-BUSY no room\r\n:1\r\n"
@@ -81,7 +81,7 @@ func TestLatencyCountsFromWhenARequestWasDue(t *testing.T) {
 		return confirmed
 	})
 	o, err := Run(Plan{Addr: addr, Connections: 1, Work: work, For: stall, Rate: 1000})
-	if err != nil || len(o.Waits) != 100 || o.Quantile(1) < stall || o.Quantile(0.5) < stall/2-time.Millisecond {
-		t.Errorf("%d requests, half within %v, all within %v; %v", len(o.Waits), o.Quantile(0.5), o.Quantile(1), err)
+	if err != nil || len(o.Latencies) != 100 || o.Quantile(1) < stall || o.Quantile(0.5) < stall/2-time.Millisecond {
+		t.Errorf("%d requests, half within %v, all within %v; %v", len(o.Latencies), o.Quantile(0.5), o.Quantile(1), err)
 	}
 }

@@ -77,12 +77,12 @@ func (p *Target) startServers(ctx context.Context, b testbed.Binaries, args ...s
 	}
 	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true})
 	defer client.Close()
-	return testbed.AllInSync(ctx, client, servers, startTimeout)
+	return testbed.WaitInSync(ctx, client, servers, startTimeout)
 }
 
 // ThreeRouters is like Store, with three routers. Clients connect to router 0, which bootstraps the raft
 // group and therefore leads it.
-func Trio(b testbed.Binaries) Kind {
+func ThreeRouters(b testbed.Binaries) Kind {
 	return Kind{Name: "trio", start: func(ctx context.Context, p *Target) error {
 		free := func() string { return testbed.FreePort().String() }
 		routers, links := []string{free(), free(), free()}, []string{free(), free(), free()}

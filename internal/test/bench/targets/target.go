@@ -71,7 +71,7 @@ func (p *Target) Names(prefix string) (list []string) {
 func (p *Target) Kill(name string) { p.processes[name].Kill() }
 
 // Remove kills a process permanently. It does nothing if the target has no such process.
-func (p *Target) Lose(name string) {
+func (p *Target) Remove(name string) {
 	if p.processes[name] != nil {
 		p.Kill(name)
 		delete(p.processes, name)
@@ -79,7 +79,7 @@ func (p *Target) Lose(name string) {
 }
 
 // Restart starts a killed process. If wiped is set, it first removes the process's data.
-func (p *Target) Again(name string, wiped bool) error {
+func (p *Target) Restart(name string, wiped bool) error {
 	if wiped {
 		if err := os.RemoveAll(p.processes[name].Dir); err != nil {
 			return err

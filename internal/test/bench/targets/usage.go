@@ -64,4 +64,4 @@ func (p *Target) Memory() (sum int, err error) {
 }
 
 // Disk returns the size of the target's files, in bytes.
-func (p *Target) Disk() (int, error) { return testbed.Disk(p.folder) }
+func (p *Target) Disk() (int, error) { return testbed.DiskUsage(p.folder) }

@@ -32,15 +32,15 @@ func TestSameSeedSameTrace(t *testing.T) {
 	}
 }
 
-func TestKeptSteps(t *testing.T) {
+func TestParseSteps(t *testing.T) {
 	skip := []bool{true, false, false, true, false, true}
 	if text := formatSteps(skip); text != "1-2,4" {
 		t.Error(text)
 	}
-	if got, err := ParseKept("1-2,4", 6); err != nil || !slices.Equal(got, skip) {
+	if got, err := ParseSteps("1-2,4", 6); err != nil || !slices.Equal(got, skip) {
 		t.Error(got, err)
 	}
-	if _, err := ParseKept("3-9", 6); err == nil {
+	if _, err := ParseSteps("3-9", 6); err == nil {
 		t.Error("ParseSteps accepted a step that is out of range")
 	}
 }
@@ -49,7 +49,7 @@ func TestKeptSteps(t *testing.T) {
 //
 //	go test ./internal/test/sim/campaign -run TestFaultTable -rewrite
 func TestFaultTable(t *testing.T) {
-	lines, missing := Covered()
+	lines, missing := FaultTable()
 	for _, m := range missing {
 		t.Errorf("nothing injects: %s", m)
 	}
@@ -83,7 +83,7 @@ func checkTable(t *testing.T, name string, lines []string) {
 	}
 }
 
-func TestNumbers(t *testing.T) {
+func TestParseNumbers(t *testing.T) {
 	if text := formatNumbers(0b1101); text != "0,2,3" {
 		t.Error(text)
 	}

@@ -23,8 +23,8 @@ func (u *collapseTracker) reset(p kv.Partition) { delete(u.since, p) }
 // checkCollapse checks that hints collapse promptly while the request table is over its budget.
 func (ic *invariantChecker) checkCollapse() {
 	rt, u := ic.w.Router, &ic.uncollapsed
-	if rt.Life() != u.incarnation || rt.Down() {
-		*u = collapseTracker{rt.Life(), map[kv.Partition]int64{}}
+	if rt.Incarnation() != u.incarnation || rt.Down() {
+		*u = collapseTracker{rt.Incarnation(), map[kv.Partition]int64{}}
 	}
 	if rt.Down() || ic.out.Failure != nil {
 		return

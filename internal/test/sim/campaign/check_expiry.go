@@ -39,8 +39,8 @@ func (ec *expiryChecker) checkRate() {
 		return
 	}
 	at, now := rt.SteppedAt(), ec.internals().Vitals().Expiry
-	if ec.incarnation != rt.Life() {
-		ec.incarnation, ec.startMono, ec.startExpiry = rt.Life(), at, now
+	if ec.incarnation != rt.Incarnation() {
+		ec.incarnation, ec.startMono, ec.startExpiry = rt.Incarnation(), at, now
 	}
 	passed, reported := at-ec.startMono, now-ec.startExpiry
 	if slack := passed/100 + 2; reported < passed-slack || reported > passed+slack {
@@ -79,19 +79,19 @@ func (ec *expiryChecker) boundAbsoluteExpiries() {
 		if c.In.Flags&command.PXAT == 0 || c.In.Tag == 0 { // synthetic calls are already in expiry time
 			continue
 		}
-		c.Least, c.Most = math.MaxInt64, math.MinInt64
+		c.MinSkew, c.MaxSkew = math.MaxInt64, math.MinInt64
 		for i, a := range ec.offsets {
 			if next := i + 1; a.clock > c.Ended || next < len(ec.offsets) && ec.offsets[next].clock < c.Began {
 				continue
 			}
-			c.Least, c.Most = min(c.Least, a.millis-toleranceMillis), max(c.Most, a.millis+toleranceMillis)
+			c.MinSkew, c.MaxSkew = min(c.MinSkew, a.millis-toleranceMillis), max(c.MaxSkew, a.millis+toleranceMillis)
 		}
 	}
 }
 
 // checkReportedExpiry checks the wall-clock expiry that a reply reports, and returns the record's expiry in
 // expiry time.
-func (ec *expiryChecker) checkReportedExpiry(h *oracle.Headed, c *oracle.Call) int64 {
+func (ec *expiryChecker) checkReportedExpiry(h *oracle.HeadReply, c *oracle.Call) int64 {
 	if h.Until == 0 {
 		return 0
 	}

@@ -28,9 +28,9 @@ func (fc *finalChecker) checkFinalState() {
 		if fc.out.Failure != nil {
 			return
 		}
-		if err := fc.calls.history.Fresh(i, k.DB); err != nil {
+		if err := fc.calls.history.CheckLinearizable(i, k.DB); err != nil {
 			fc.failf("FRESH", string(k.Name), "%s: %v", k.Name, err)
-			fc.out.Failure.Unjudged = errors.Is(err, oracle.ErrTooHard)
+			fc.out.Failure.Inconclusive = errors.Is(err, oracle.ErrTooHard)
 			return
 		}
 		fc.checkNoResurrection(i)
@@ -83,7 +83,7 @@ func (fc *finalChecker) checkReplicasEqual(k *Key) {
 	have := false
 	for _, n := range fc.w.Holders(k.partition()) {
 		h, v, _, status := fc.w.Servers[n].Store().Read(k.DB, k.Name, nil)
-		if status == wire.StatusRotten {
+		if status == wire.StatusCorrupt {
 			fc.failf("CONV", string(k.Name), "%s is still corrupt on server %d after a scrub", k.Name, n)
 		}
 		if !have {

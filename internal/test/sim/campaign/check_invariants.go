@@ -57,11 +57,11 @@ func (ic *invariantChecker) checkAll() {
 // checkVitals checks the core's last-verified time, and counts the states that its vitals show.
 func (ic *invariantChecker) checkVitals() {
 	v := ic.internals().Vitals()
-	ic.checkVerifiedAt(v.ProvedAt)
+	ic.checkVerifiedAt(v.VerifiedAt)
 	for _, is := range [...]struct {
 		reached bool
 		state
-	}{{v.Shrunk > 0, stateShrunk}, {v.Suspects, stateSuspect}, {v.Queued > 0, stateLargeValueQueued}, {v.Joined > 0, stateJoined}, {v.Hot > 0, stateHot}} {
+	}{{v.Shrunk > 0, stateShrunk}, {v.Suspects, stateSuspect}, {v.Queued > 0, stateLargeValueQueued}, {v.Batched > 0, stateJoined}, {v.Hot > 0, stateHot}} {
 		if is.reached {
 			ic.cover(is.state)
 		}
@@ -71,7 +71,7 @@ func (ic *invariantChecker) checkVitals() {
 // auditOlderCores audits every core but the newest, and selects the newest for the other checks.
 func (ic *invariantChecker) auditOlderCores() {
 	ic.group.Act(0) // a fault may have changed which core is the newest
-	if n := ic.w.Router.Life(); n != ic.checkedIncarnation {
+	if n := ic.w.Router.Incarnation(); n != ic.checkedIncarnation {
 		ic.checkedIncarnation, ic.stepsWithoutServer = n, 0
 	}
 	for _, rt := range ic.group.Cores() {
@@ -104,7 +104,7 @@ func (ic *invariantChecker) checkBufferCap() {
 		return
 	}
 	// adoption trusts no replica, so their records are buffered too
-	if ic.anyServerConnected() || ic.w.Router.Standing().Asking {
+	if ic.anyServerConnected() || ic.w.Router.FencingState().Collecting {
 		ic.stepsWithoutServer = 0
 		return
 	}

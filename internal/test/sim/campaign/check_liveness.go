@@ -134,7 +134,7 @@ func (lc *livenessChecker) sampleHealth() {
 		lc.layout, lc.movedAt = v, now
 	}
 	for i, s := range lc.w.Servers {
-		if !s.Well() {
+		if !s.Healthy() {
 			lc.markUnhealthy(i)
 		}
 	}

@@ -30,11 +30,11 @@ const contendedCalls = 8
 // A router whose journal has failed, or that is not serving, is unhealthy. A server that has just returned
 // does not count as connected throughout.
 func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
-	if c.Fault == fault.NoRoom {
+	if c.Fault == fault.NoSpace {
 		lc.checkNoSpaceRefusal(c)
 		return
 	}
-	if !c.Nothing || c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sessionCount(c.Key) || lc.routerDoubtAt >= c.At ||
+	if !c.NoEffect || c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sessionCount(c.Key) || lc.routerDoubtAt >= c.At ||
 		lc.mayBeAtCapacity(c) {
 		return
 	}
@@ -43,7 +43,7 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || lc.out.Seen[stateForeign] > 0 {
 			return
 		}
-	case fault.Rotten:
+	case fault.Corrupt:
 		for _, s := range [...]state{stateCorrupted, stateJournalCorrupted, stateFileCorrupted, stateReadError, stateDamagedOpened} {
 			if lc.out.Seen[s] > 0 {
 				return
@@ -77,7 +77,7 @@ func (lc *livenessChecker) checkNoSpaceRefusal(c *oracle.Call) {
 // lasts until the next heartbeat response or the end of the session, and a paused router sees neither.
 func (lc *livenessChecker) wasFull(n placement.Server, c *oracle.Call) bool {
 	since := c.At - 2*lc.p.Config.AwayMillis - lc.p.Config.HeartbeatMillis
-	return lc.diskFullAt[n] >= since || lc.diskFullAt[n] != never && lc.routerDoubtAt >= since || lc.w.Servers[n].Disk.Room != wire.RoomAvailable
+	return lc.diskFullAt[n] >= since || lc.diskFullAt[n] != never && lc.routerDoubtAt >= since || lc.w.Servers[n].Disk.Capacity != wire.CapacityAvailable
 }
 
 // unhealthySince reports whether the router or a server of the call's key was unhealthy when the call was

@@ -27,7 +27,7 @@ func (ic *invariantChecker) sweepsOf(incarnation int) *sweepLog {
 
 // onCompared records that a router has included server n in a sweep.
 func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server) {
-	p, now := ic.sweepsOf(rt.Life()), rt.Vitals().Expiry
+	p, now := ic.sweepsOf(rt.Incarnation()), rt.Vitals().Expiry
 	p.began[now], p.latest[n] = true, now
 }
 
@@ -45,7 +45,7 @@ func (ic *invariantChecker) oldestSweep(p *sweepLog) int64 {
 // checkVerifiedAt checks a reported last-verified time. It must not decrease, a sweep must have started at
 // that time, and every server must have taken part in that sweep or a later one.
 func (ic *invariantChecker) checkVerifiedAt(at int64) {
-	p := ic.sweepsOf(ic.w.Router.Life())
+	p := ic.sweepsOf(ic.w.Router.Incarnation())
 	const what = "everything was proved equal at %d, is what is told, and "
 	switch {
 	case at == p.last:

@@ -81,7 +81,7 @@ func (cw *clientWorkload) sendCalls(client int, calls ...oracle.Call) bool {
 	cw.w.As(rt, func() {
 		for i := range calls {
 			if c := cw.beginCall(&calls[i]); c != nil {
-				inputs = append(inputs, c.Asked())
+				inputs = append(inputs, c.Request())
 			}
 		}
 	})
@@ -93,7 +93,7 @@ func (cw *clientWorkload) sendCalls(client int, calls ...oracle.Call) bool {
 
 // beginCall records the start of a call in the history. It returns nil if the call must be skipped.
 func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
-	if cw.calls.tooConcurrent(call) || !cw.healing && cw.p.Silent.excludes(call) {
+	if cw.calls.tooConcurrent(call) || !cw.healing && cw.p.Excluded.excludes(call) {
 		return nil
 	}
 	c := new(oracle.Call)
@@ -140,10 +140,10 @@ func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
 		cw.failf("FRESH", string(c.In.Key), "the router that was replaced still answers: %s", c)
 	}
 	if rp.Code == step.ReplyFault {
-		c.Fault, c.Unknown, c.Nothing = rp.Fault, rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
-		cw.out.Answers[rp.Fault.Prefix()]++
+		c.Fault, c.Unknown, c.NoEffect = rp.Fault, rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
+		cw.out.Replies[rp.Fault.Prefix()]++
 	} else {
-		cw.out.Answers["answered"]++
+		cw.out.Replies["answered"]++
 		c.Ended, c.High = cw.clock, cw.internals().Vitals().Expiry
 		c.Code, c.Text, c.Value, c.N = rp.Code, rp.Text, string(b), rp.N
 		if c.In.Cmd == command.GetRange && len(b) == 0 {
@@ -221,7 +221,7 @@ func (cw *clientWorkload) readAll() {
 		k := &cw.p.Keys[i]
 		cw.sendCall(&oracle.Call{Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
 		cw.w.Settle()
-		if last := cw.calls.history.Calls[len(cw.calls.history.Calls)-1]; last.Nothing && cw.out.Failure == nil {
+		if last := cw.calls.history.Calls[len(cw.calls.history.Calls)-1]; last.NoEffect && cw.out.Failure == nil {
 			cw.failf("LIVE", string(k.Name), "no answer although everything is healed: %s", last.Fault.Prefix())
 		}
 	}

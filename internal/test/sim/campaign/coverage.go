@@ -237,13 +237,13 @@ var StateNames = [states]string{
 func (e *env) cover(s state) { e.out.Seen[s]++ }
 
 var eventStates = map[step.EventKind]state{
-	step.EventOwed: stateHinted, step.EventBuffered: stateBuffered, step.EventEarlyCorrection: stateHintReplayed,
+	step.EventHinted: stateHinted, step.EventBuffered: stateBuffered, step.EventEarlyCorrection: stateHintReplayed,
 	step.EventLateCorrection: stateLateCorrection, step.EventDirty: stateDirty, step.EventClean: stateClean,
-	step.EventServerWiped: stateWiped, step.EventServerRolledBack: stateRolledBack, step.EventServerAway: stateServerDown,
+	step.EventServerWiped: stateWiped, step.EventServerRolledBack: stateRolledBack, step.EventServerDown: stateServerDown,
 	step.EventServerBehind: stateBehind, step.EventFlush: stateFlush, step.EventPause: statePause,
 	step.EventSweepDifference: stateDifference, step.EventServerRefused: stateRefused,
 	step.EventCollapsed: stateCollapsed, step.EventCleanLost: stateCleanLost, step.EventServerSlow: stateSlow,
-	step.EventServerKeepsUp: stateKeepsUp, step.EventJournalFailed: stateJournalFailed, step.EventRotten: stateCorruptionDetected, step.EventRottenRow: stateCorruptionDetected,
+	step.EventServerRecovered: stateKeepsUp, step.EventJournalFailed: stateJournalFailed, step.EventCorruptRecord: stateCorruptionDetected, step.EventCorruptRow: stateCorruptionDetected,
 }
 
 func (e *env) coverServersDown(kind step.EventKind) {
@@ -256,7 +256,7 @@ func (e *env) coverServersDown(kind step.EventKind) {
 	switch {
 	case kind == step.EventFlush && down > 0:
 		e.cover(stateFlushWhileDown)
-	case kind == step.EventServerAway && down == len(e.w.Servers):
+	case kind == step.EventServerDown && down == len(e.w.Servers):
 		e.cover(stateAllDown)
 	}
 }
@@ -266,7 +266,7 @@ func (e *env) onApplied(_ placement.Server, f *wire.Frame) {
 	switch f.Code {
 	case wire.Newer:
 		e.cover(stateNewerMet)
-	case wire.NoRoom:
+	case wire.NoSpace:
 		e.cover(stateNoSpace)
 	}
 	if f.NoSync {

@@ -29,7 +29,7 @@ func (p *Params) drawEngine() {
 // useEngines installs the production engines that the plan asks for.
 func (r *run) useEngines() {
 	if r.p.Journal == engineDurable {
-		r.journals.Ways = uint32(r.p.Seed)
+		r.journals.NextFailure = uint32(r.p.Seed)
 		r.w.UseJournal(&r.journals)
 	}
 	if r.p.Engine == engineDurable {
@@ -47,13 +47,13 @@ func (r *run) closeEngine() {
 		s.Kill()
 	}
 	d := &r.disks
-	r.out.Seen[stateCheckpoint] += uint32(d.Listed)
+	r.out.Seen[stateCheckpoint] += uint32(d.Checkpoints)
 	r.out.Seen[stateSegmentReused] += uint32(d.Reused)
 	r.out.Seen[stateCutInside] += uint32(d.CutInside)
 	r.out.Seen[stateCutOpen] += uint32(d.CutOpen)
 	r.out.Seen[stateTornLog] += uint32(d.Torn)
-	r.out.Seen[stateFileCorrupted] += uint32(d.Rotted)
-	r.out.Seen[stateReadError] += uint32(d.Unread)
+	r.out.Seen[stateFileCorrupted] += uint32(d.Corrupted)
+	r.out.Seen[stateReadError] += uint32(d.ReadErrors)
 }
 
 // closeJournal stops the journals' background work and counts the states that they reached.

@@ -14,10 +14,10 @@ import (
 type env struct {
 	p       *Plan
 	w       *sim.World
-	group   *sim.Trio // nil with a single router
-	clock   int64     // logical clock that orders calls and replies
-	tag     uint64    // of the latest request
-	healing bool      // the steps are over, and the run is ending all faults
+	group   *sim.RaftGroup // nil with a single router
+	clock   int64          // logical clock that orders calls and replies
+	tag     uint64         // of the latest request
+	healing bool           // the steps are over, and the run is ending all faults
 
 	out   Outcome
 	log   strings.Builder
@@ -79,7 +79,7 @@ func (e *env) serversOf(key int) []placement.Server { return e.w.Holders(e.p.Key
 
 func (e *env) redial() {
 	for _, srv := range e.w.Servers {
-		srv.TryAgain()
+		srv.ClearRefusal()
 	}
 }
 
@@ -101,4 +101,6 @@ func (e *env) startServers() {
 func (e *env) isDirty(n placement.Server, k *Key) bool { return e.internals().Dirty(n, k.partition()) }
 
 // relaxedDurability reports whether any router of this run may use relaxed durability.
-func (e *env) relaxedDurability() bool { return e.p.Rotates || e.p.Config.Durability.Relaxed() }
+func (e *env) relaxedDurability() bool {
+	return e.p.RotateDurability || e.p.Config.Durability.Relaxed()
+}

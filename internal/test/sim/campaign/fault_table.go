@@ -60,7 +60,7 @@ var faultTables = []struct {
 }
 
 // FaultTable returns the Markdown table of the faults in each class, and the classes that have none.
-func Covered() (lines []string, missing []string) {
+func FaultTable() (lines []string, missing []string) {
 	lines = []string{"| fault | injected by (`internal/test/sim/campaign/faults_*.go`) |", "|---|---|"}
 	for _, w := range faultClasses {
 		var by []string

@@ -17,7 +17,7 @@ func (si *serverInjector) corruptValue(n, key int) bool {
 	if !srv.Alive() || !si.model.mayCorrupt(n, k) {
 		return false
 	}
-	corrupted := srv.Store().Rot(k.DB, k.Name)
+	corrupted := srv.Store().Corrupt(k.DB, k.Name)
 	if corrupted {
 		si.cover(stateCorrupted)
 	}
@@ -53,7 +53,7 @@ func (si *serverInjector) damageFile(s *Step) bool {
 		return false
 	}
 	confirmed := si.confirmedSequence(srv)
-	what := srv.Spoil(s.Roll)
+	what := srv.CorruptFile(s.Roll)
 	if what == "" {
 		return false
 	}

@@ -22,7 +22,7 @@ var networkFaults = []faultSpec{
 	{"is unplugged", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
 		srv := r.timed.holdServer(s)
 		srv.Unplugged = true
-		srv.HangUp()
+		srv.Disconnect()
 	})},
 	{"carries nothing to the server", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
 		r.timed.holdServer(s).HoldIn = true
@@ -42,29 +42,29 @@ var networkFaults = []faultSpec{
 	})},
 	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.timed.flapsUntil[s.Server] = r.now() + s.Millis })},
 	{"is far away", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
+		r.network.degradeLink(s, sim.NetworkFaults{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
 	})},
 	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{PerTick: int(20 + s.Roll%100)})
+		r.network.degradeLink(s, sim.NetworkFaults{PerTick: int(20 + s.Roll%100)})
 	})},
 	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{PerTick: int(20_000 + s.Roll%100_000)})
+		r.network.degradeLink(s, sim.NetworkFaults{PerTick: int(20_000 + s.Roll%100_000)})
 	})},
 	{"carries no large values", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.timed.holdServer(s).HoldLarge = true })},
 	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, func(r *run, s *Step) bool {
 		return r.network.cutDuringLargeValue(s)
 	}},
 	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{Lost: frameFaultRate(s)})
+		r.network.degradeLink(s, sim.NetworkFaults{Lost: frameFaultRate(s)})
 	})},
 	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{Doubled: frameFaultRate(s)})
+		r.network.degradeLink(s, sim.NetworkFaults{Doubled: frameFaultRate(s)})
 	})},
 	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{Delay: 20, Swapped: frameFaultRate(s)})
+		r.network.degradeLink(s, sim.NetworkFaults{Delay: 20, Swapped: frameFaultRate(s)})
 	})},
 	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
-		r.network.degradeLink(s, sim.Weather{Damaged: frameFaultRate(s)})
+		r.network.degradeLink(s, sim.NetworkFaults{Damaged: frameFaultRate(s)})
 	})},
 }
 
@@ -79,7 +79,7 @@ type networkInjector struct {
 // hangUp closes a server's link, and reports whether it had one.
 func hangUp(srv *sim.Server) bool {
 	connected := srv.Connected()
-	srv.HangUp()
+	srv.Disconnect()
 	return connected
 }
 
@@ -95,18 +95,18 @@ func onLink(do func(*run, *Step)) func(*run, *Step) bool {
 func frameFaultRate(s *Step) int { return []int{20, 100, 500}[s.Roll%3] }
 
 // degradeLink applies network conditions to a server's link, in one direction or both.
-func (ni *networkInjector) degradeLink(s *Step, w sim.Weather) {
+func (ni *networkInjector) degradeLink(s *Step, w sim.NetworkFaults) {
 	w.Until, w.Sequence = ni.now()+s.Millis, uint64(s.Roll)
 	ni.liveness.markUnhealthy(s.Server)
 	in, out := w, w
 	out.Sequence++
 	switch s.Amount {
 	case 1:
-		in = sim.Weather{}
+		in = sim.NetworkFaults{}
 	case 2:
-		out = sim.Weather{}
+		out = sim.NetworkFaults{}
 	}
-	ni.w.Servers[s.Server].SetWeather(in, out)
+	ni.w.Servers[s.Server].SetNetworkFaults(in, out)
 }
 
 // unplugReplicas disconnects every replica of the step's key, each for a different time.
@@ -118,7 +118,7 @@ func (ni *networkInjector) unplugReplicas(s *Step) {
 		ni.timed.hold(n, s.Millis+int64(s.Roll>>(8*i)&0xff)*10)
 		ni.liveness.markUnhealthy(n)
 		srv.Unplugged = true
-		srv.HangUp()
+		srv.Disconnect()
 	}
 }
 
@@ -132,13 +132,13 @@ func (ni *networkInjector) cutDuringLargeValue(s *Step) bool {
 	holders := ni.w.Holders(k.partition())
 	srv := ni.w.Servers[holders[int(s.Roll)%len(holders)]]
 	ni.w.Settle()
-	w := sim.Weather{PerTick: 20_000 + int(s.Roll>>8%20_000), Until: ni.now() + 200}
-	srv.SetWeather(w, w)
+	w := sim.NetworkFaults{PerTick: 20_000 + int(s.Roll>>8%20_000), Until: ni.now() + 200}
+	srv.SetNetworkFaults(w, w)
 	value := append(pipelineValue(s, 0), bytes.Repeat([]byte{'~'}, size-20)...)
 	ni.clients.sendCall(&oracle.Call{Client: int(s.Roll) % ni.p.Clients, Key: s.Key, In: step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}})
 	ni.timed.advance(int64(s.Amount) * 20)
-	srv.HangUp()
-	srv.SetWeather(sim.Weather{}, sim.Weather{})
+	srv.Disconnect()
+	srv.SetNetworkFaults(sim.NetworkFaults{}, sim.NetworkFaults{})
 	ni.liveness.markUnhealthy(int(srv.Number()))
 	return true
 }

@@ -55,8 +55,8 @@ func (mi *raftInjector) checkGroupLiveness() {
 	}
 	mi.firstProbe, mi.probeServed = mi.tag+1, false
 	mi.probeWhile(serveMillis, stateMajorityServed, "a healthy majority does not serve", func() bool { return !mi.probeServed })
-	if suspect.KeepsClientsInVain() {
-		mi.probeWhile(serveMillis, stateIsolated, "a member that is cut off keeps its clients", suspect.KeepsClientsInVain)
+	if suspect.MissesIsolation() {
+		mi.probeWhile(serveMillis, stateIsolated, "a member that is cut off keeps its clients", suspect.MissesIsolation)
 	}
 	if suspect.LimitsGroup() {
 		mi.probeWhile(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)
@@ -130,7 +130,7 @@ func (mi *raftInjector) fillMemberDisk(*Step) bool {
 // old leader, which has noticed nothing.
 func (mi *raftInjector) readAtDeposedLeader(s *Step) bool {
 	old := mi.w.Router
-	if !old.Accepts() || !mi.group.Split() {
+	if !old.Accepts() || !mi.group.SplitBrain() {
 		return false
 	}
 	replaced := func() bool { return mi.w.Router != old && mi.w.Router.Accepts() }

@@ -86,7 +86,7 @@ func (ri *routerInjector) queueJournalWrites(s *Step) bool {
 	}
 	held := rt.HoldSync
 	rt.HoldSync, srv.Unplugged = true, true
-	srv.HangUp()
+	srv.Disconnect()
 	ri.w.Settle()
 	ri.clients.writeKeys(s, "j")
 	ri.w.Settle()
@@ -111,7 +111,7 @@ func (ri *routerInjector) killRouter(steps, quarters int) {
 	if ri.isReplayingHints() {
 		ri.cover(stateRestartInCorrection)
 	}
-	rt.Cut(quarters)
+	rt.CutPower(quarters)
 	ri.calls.orphanAll()
 	ri.multiKey.orphanAll()
 }
@@ -136,7 +136,7 @@ func (ri *routerInjector) corruptJournal(s *Step) bool {
 	for _, n := range ri.w.Holders(k.partition()) {
 		if !h.Newer(ri.w.Servers[n].DurableHead(k.DB, k.Name)) {
 			ri.cover(stateJournalCorrupted)
-			return ri.w.Router.Rot(k.DB, k.Name)
+			return ri.w.Router.CorruptRecord(k.DB, k.Name)
 		}
 	}
 	return false
@@ -157,7 +157,7 @@ func (ri *routerInjector) fillJournalDisk(s *Step) bool {
 
 // rotateDurability selects the next durability mode for a starting router, in runs that rotate it.
 func (ri *routerInjector) rotateDurability() {
-	if ri.p.Rotates {
+	if ri.p.RotateDurability {
 		ri.starts++
 		ri.w.Config.Durability = (ri.p.Config.Durability + wire.Durability(ri.starts)) % (wire.DurabilityNone + 1)
 	}

@@ -49,7 +49,7 @@ func (ri *routerInjector) loseJournal(s *Step) bool {
 		return false // until adoption ends, servers must be compared with the volume being adopted on
 	}
 	ri.lost = true
-	return ri.hasWitness() && ri.replaceVolume(s, ri.w.Router.Lose)
+	return ri.hasWitness() && ri.replaceVolume(s, ri.w.Router.Wipe)
 }
 
 func (ri *routerInjector) restoreJournal(s *Step) bool {
@@ -85,7 +85,7 @@ func (ri *routerInjector) mayReplaceVolume() bool {
 // Without one, the router cannot detect that its volume is stale, and would serve.
 func (ri *routerInjector) hasWitness() bool {
 	for n, srv := range ri.w.Servers {
-		if srv.Reachable() && ri.givenUp>>n&1 == 0 && ri.knowsLaterState(srv.Knowledge()) {
+		if srv.Reachable() && ri.givenUp>>n&1 == 0 && ri.knowsLaterState(srv.KnownRouter()) {
 			return true
 		}
 	}
@@ -155,13 +155,13 @@ func (ri *routerInjector) startOnEmptyVolume(s *Step) bool {
 	for _, srv := range ri.w.Servers {
 		if !srv.Unplugged {
 			srv.Unplugged = true
-			srv.HangUp()
+			srv.Disconnect()
 			cut = append(cut, srv)
 		}
 	}
 	ri.killRouter(s.Amount-1, int(s.Roll>>22%5))
 	right := ri.w.Router.Snapshot()
-	ri.w.Router.Lose()
+	ri.w.Router.Wipe()
 	ri.must(ri.w.Router.Start())
 	ri.w.Settle()
 	ri.clients.writeKeys(s, "m")
@@ -186,7 +186,7 @@ func (ri *routerInjector) makeServerLag(s *Step) {
 		return
 	}
 	srv.Unplugged = true
-	srv.HangUp()
+	srv.Disconnect()
 	ri.w.Settle()
 	ri.clients.writeKeys(s, "b")
 	ri.w.Settle()
@@ -209,7 +209,7 @@ func (ri *routerInjector) readWithServerDown(s *Step) {
 	ri.timed.hold(n, s.Millis)
 	ri.liveness.markUnhealthy(n)
 	ri.w.Servers[n].Unplugged = true
-	ri.w.Servers[n].HangUp()
+	ri.w.Servers[n].Disconnect()
 	ri.clients.readKeys(int(s.Roll>>16) % ri.p.Clients)
 	ri.w.Settle()
 }
@@ -223,7 +223,7 @@ func (ri *routerInjector) startCore(hint string, begin func() error) {
 		return
 	}
 	ri.tracef("%s", hint)
-	ri.w.Config.Adopt, ri.w.Config.GiveUp = ri.model.adopting || ri.p.AdoptStays, ri.givenUp
+	ri.w.Config.Adopt, ri.w.Config.GiveUp = ri.model.adopting || ri.p.AlwaysAdopt, ri.givenUp
 	ri.rotateDurability()
 	ri.must(begin())
 }
@@ -251,10 +251,10 @@ func (ri *routerInjector) onAdopted(kind step.EventKind) {
 // that joined the new cluster of an empty volume.
 func (ri *routerInjector) restartIfFenced() {
 	rt := ri.w.Router
-	if st := rt.Standing(); st.Asking && st.Conflict {
+	if st := rt.FencingState(); st.Collecting && st.Conflict {
 		for _, srv := range ri.w.Servers {
 			if srv.Alive() {
-				if id, _ := srv.Knowledge(); id.Cluster != originalCluster && !id.Cluster.IsZero() {
+				if id, _ := srv.KnownRouter(); id.Cluster != originalCluster && !id.Cluster.IsZero() {
 					srv.Kill()
 					srv.Wipe()
 					ri.must(srv.Start())
@@ -265,7 +265,7 @@ func (ri *routerInjector) restartIfFenced() {
 		ri.startRouter()
 		return
 	}
-	if rt.Standing().Fenced != sessions.Unfenced {
+	if rt.FencingState().Fenced != sessions.Unfenced {
 		ri.tracef("the router that must not serve is started again")
 		ri.killRouter(0, 0)
 		ri.startRouter()

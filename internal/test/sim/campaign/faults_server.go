@@ -49,7 +49,7 @@ func init() {
 			r.servers.setDiskFaults(s, serverdisk.Faults{Full: true})
 		})},
 		{"its disk has no room for records", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
-			r.servers.setDiskFaults(s, serverdisk.Faults{Room: wire.RoomLow + wire.Room(s.Roll%2)})
+			r.servers.setDiskFaults(s, serverdisk.Faults{Capacity: wire.CapacityLow + wire.Capacity(s.Roll%2)})
 		})},
 		{"loses its power at a sync", []faultClass{rowPower, rowTorn}, 3, func(r *run, s *Step) bool { return r.servers.cutPowerAtSync(s) }},
 		{"its next sync fails", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
@@ -156,7 +156,7 @@ func (si *serverInjector) restoreBackup(n int) bool {
 	}
 	for i := range si.p.Keys {
 		k := &si.p.Keys[i]
-		if b.volume.Rotten(k.DB, k.Name) {
+		if b.volume.IsCorrupt(k.DB, k.Name) {
 			return false // it was repaired since, perhaps from a source that is gone
 		}
 		old := b.volume.Head(k.DB, k.Name)

@@ -75,7 +75,7 @@ func (sb *splitBrainInjector) resumeDeposed(s *Step) bool {
 	sb.sendToDeposed(s, 2)
 	sb.w.Settle()
 	sb.calls.deposed.running = false
-	if sb.w.Router.Standing().Fenced != sessions.Unfenced {
+	if sb.w.Router.FencingState().Fenced != sessions.Unfenced {
 		sb.cover(stateFenced)
 		if len(sb.calls.pending) > 0 {
 			sb.failf("LIVE", "", "the router that was replaced leaves %d calls unanswered", len(sb.calls.pending))
@@ -116,7 +116,7 @@ func (sb *splitBrainInjector) knowsReplacement(n int) bool {
 	if !srv.Alive() {
 		return false
 	}
-	id, _ := srv.Knowledge()
+	id, _ := srv.KnownRouter()
 	return id.Epoch > sb.w.Paused.Vitals().Epoch
 }
 
@@ -125,8 +125,8 @@ func (sb *splitBrainInjector) redialDeposed(s *Step) {
 	for i := range sb.w.Servers {
 		n := (s.Server + i) % len(sb.w.Servers)
 		if srv := sb.w.Servers[n]; srv.Reachable() {
-			srv.HangUp()
-			srv.TryAgain()
+			srv.Disconnect()
+			srv.ClearRefusal()
 			return
 		}
 	}

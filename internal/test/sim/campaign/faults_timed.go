@@ -52,7 +52,7 @@ func (tf *timedFaults) holdServer(s *Step) *sim.Server {
 func (tf *timedFaults) releaseExpired() {
 	now := tf.now()
 	for i, s := range tf.w.Servers {
-		if s.Disk.Room != wire.RoomAvailable {
+		if s.Disk.Capacity != wire.CapacityAvailable {
 			tf.liveness.diskFullAt[i] = now
 		}
 		if tf.heldUntil[i] <= now {
@@ -60,7 +60,7 @@ func (tf *timedFaults) releaseExpired() {
 		} else {
 			tf.liveness.markUnhealthy(i)
 		}
-		s.TryAgain()
+		s.ClearRefusal()
 	}
 	if tf.heldUntil[len(tf.w.Servers)] <= now {
 		tf.w.Router.HoldSync = false
@@ -81,7 +81,7 @@ func (tf *timedFaults) setJournalFull(tight bool) {
 	}
 	tf.w.Config.JournalRoom, tf.liveness.journalSpaceClock = room, tf.clock
 	if !tf.w.Router.Down() {
-		tf.w.Router.Step(step.Input{Kind: step.InJournalRoom, N: room})
+		tf.w.Router.Step(step.Input{Kind: step.InJournalSpace, N: room})
 	}
 }
 
@@ -94,7 +94,7 @@ func (tf *timedFaults) flapLinks() {
 		srv := tf.w.Servers[n]
 		srv.Unplugged = tf.now() < until && tf.now()/100%2 == 0
 		if srv.Unplugged {
-			srv.HangUp()
+			srv.Disconnect()
 		}
 		if tf.now() >= until {
 			tf.flapsUntil[n] = 0
@@ -111,6 +111,6 @@ func (tf *timedFaults) endAll() {
 	clear(tf.flapsUntil)
 	tf.releaseExpired()
 	for _, s := range tf.w.Servers {
-		s.SetWeather(sim.Weather{}, sim.Weather{})
+		s.SetNetworkFaults(sim.NetworkFaults{}, sim.NetworkFaults{})
 	}
 }

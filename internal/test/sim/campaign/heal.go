@@ -53,7 +53,7 @@ func (hl *healer) endFaults() {
 	hl.timed.endAll()
 	switch rt := hl.w.Router; {
 	case hl.group != nil:
-		hl.group.Mend()
+		hl.group.HealAll()
 		hl.group.StartMembers()
 	case rt.Down():
 		hl.router.startRouter()
@@ -82,7 +82,7 @@ func (hl *healer) awaitConvergence() {
 			return
 		case !hl.isQuiescent():
 		case !hl.w.Router.Slow():
-			hl.invariants.checkVerifiedAt(hl.internals().Vitals().ProvedAt)
+			hl.invariants.checkVerifiedAt(hl.internals().Vitals().VerifiedAt)
 			return
 		default:
 			limit = convergeMillis + hl.p.Config.SlowLongestMillis()
@@ -92,7 +92,7 @@ func (hl *healer) awaitConvergence() {
 		hl.failf("CONV", "", "%d s after healing the members are not in sync: %s", limit/1000, hl.group)
 		return
 	}
-	if st := hl.w.Router.Standing(); !hl.w.Router.Serves() {
+	if st := hl.w.Router.FencingState(); !hl.w.Router.Serves() {
 		hl.failf("CONV", "", "%d s after healing the router serves nobody: %+v", limit/1000, st)
 		return
 	}
@@ -112,7 +112,7 @@ func (hl *healer) isQuiescent() bool {
 func (hl *healer) allServersHealthy() bool {
 	members := hl.w.Router.Layout().Servers()
 	for n, s := range hl.w.Servers {
-		if members>>n&1 == 1 && !s.Well() {
+		if members>>n&1 == 1 && !s.Healthy() {
 			return false
 		}
 	}

@@ -53,7 +53,7 @@ func (hl *healer) describeKey(k *Key) string {
 			first = h
 		}
 		text := fmt.Sprintf("server %d holds %s", n, hl.w.Head(h))
-		if srv.Rotten(k.DB, k.Name) {
+		if srv.IsCorrupt(k.DB, k.Name) {
 			text, differ = text+", rotten", true
 		}
 		differ = differ || h != first || hl.isDirty(n, k)

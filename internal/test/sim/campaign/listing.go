@@ -45,7 +45,7 @@ func (d *stepGenerator) drawList(k *Key, in *step.Input) {
 
 // drawBatch generates the calls that a multi-key MGET or DEL turns into: one per key, sent together.
 func (d *stepGenerator) drawBatch(s *Step) {
-	s.Settle, s.Together = false, true
+	s.Settle, s.Batched = false, true
 	client, op := d.rng.IntN(d.p.Clients), pick(d.rng, command.Get, command.Get, command.Del)
 	for i := range d.p.Keys {
 		k := &d.p.Keys[i]
@@ -78,7 +78,7 @@ func (cw *clientWorkload) expandListReply(c *oracle.Call, next kv.Hash, page []b
 	}
 	for i := range cw.p.Keys {
 		if k := &cw.p.Keys[i]; k.DB == c.In.DB && pageCovers(&c.In, next, k.hash()) {
-			cw.calls.history.Calls = append(cw.calls.history.Calls, c.Says(i, k.DB, k.Name, shown[string(k.Name)]))
+			cw.calls.history.Calls = append(cw.calls.history.Calls, c.ListingEntry(i, k.DB, k.Name, shown[string(k.Name)]))
 			delete(shown, string(k.Name))
 		}
 	}

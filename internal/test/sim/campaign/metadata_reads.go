@@ -25,7 +25,7 @@ func drawReadCommand(rng *rand.Rand) *command.Command {
 // resolveHeadReply turns a metadata reply (length, expiry, checksum) into the matching value, so that the
 // oracle can check it like a GET. The value is one that a client wrote, or the result of APPEND or INCRBY,
 // which is usually still on some disk.
-func (cw *clientWorkload) resolveHeadReply(c *oracle.Call, h *oracle.Headed) {
+func (cw *clientWorkload) resolveHeadReply(c *oracle.Call, h *oracle.HeadReply) {
 	k := &cw.p.Keys[c.Key]
 	c.N = h.Expiry
 	fits := func(value []byte) bool {

@@ -24,7 +24,7 @@ type multiKeyWorkload struct {
 	*env
 
 	generator   commandGenerator
-	histories   []*oracle.Joints
+	histories   []*oracle.MultiKeyHistory
 	unknowns    int // calls of unknown outcome in the current history
 	pending     map[uint64]*multiKeyCall
 	clients     [multiKeyClients]multiKeyClient
@@ -43,7 +43,7 @@ func newMultiKeyWorkload(e *env) *multiKeyWorkload {
 }
 
 type multiKeyCall struct {
-	*oracle.Joint
+	*oracle.MultiKeyCall
 	client int
 }
 
@@ -68,7 +68,7 @@ const (
 
 // startHistory starts a new history in the next two databases.
 func (mk *multiKeyWorkload) startHistory() {
-	mk.histories, mk.unknowns = append(mk.histories, &oracle.Joints{MaxValue: int(mk.p.Config.MaxValue)}), 0
+	mk.histories, mk.unknowns = append(mk.histories, &oracle.MultiKeyHistory{MaxValue: int(mk.p.Config.MaxValue)}), 0
 	mk.generator.first = multiKeyDB + 2*kv.DB(len(mk.histories)-1)
 }
 
@@ -108,7 +108,7 @@ func (mk *multiKeyWorkload) ensureHistory() bool {
 	return true
 }
 
-func (mk *multiKeyWorkload) sendRequest(to *oracle.Joints, client int, c *oracle.Joint) {
+func (mk *multiKeyWorkload) sendRequest(to *oracle.MultiKeyHistory, client int, c *oracle.MultiKeyCall) {
 	mk.tag++
 	mk.clock++
 	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, step.ConnID(math.MaxUint32-client), mk.tag
@@ -130,12 +130,12 @@ func (mk *multiKeyWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	mk.clock++
 	switch mk.clients[c.client].busy = false; {
 	case rp.Code != step.ReplyFault:
-		c.Ended, c.Answer = mk.clock, oracle.Answered(rp, b)
+		c.Ended, c.Answer = mk.clock, oracle.FormatReply(rp, b)
 	case rp.Fault == fault.Unknown:
 		c.Unknown = true
 		mk.unknowns++
 	default:
-		c.Nothing = true
+		c.NoEffect = true
 	}
 	mk.tracef("%s", c)
 	return true
@@ -173,11 +173,11 @@ func (mk *multiKeyWorkload) checkAtomicity() {
 			all.Keys, all.DBs = append(all.Keys, multiKeyName(n/2)), append(all.DBs, multiKeyDB+kv.DB(2*i+n%2))
 		}
 		all.Args = make([]command.Args, len(all.Keys))
-		mk.sendRequest(h, 0, &oracle.Joint{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
+		mk.sendRequest(h, 0, &oracle.MultiKeyCall{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
 		mk.w.Settle()
-		if err := h.Fit(); err != nil {
+		if err := h.CheckLinearizable(); err != nil {
 			mk.failf("ONESTEP", "", "%v", err)
-			mk.out.Failure.Unjudged = errors.Is(err, oracle.ErrTooHard)
+			mk.out.Failure.Inconclusive = errors.Is(err, oracle.ErrTooHard)
 			return
 		}
 	}

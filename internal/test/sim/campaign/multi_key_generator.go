@@ -26,8 +26,8 @@ type commandGenerator struct {
 
 // drawRequest generates a command, a transaction or a script. It reads and updates the client's WATCH state
 // in watches.
-func (d *commandGenerator) drawRequest(watches *bool) *oracle.Joint {
-	c := &oracle.Joint{In: step.Input{Op: step.OpMultiKey}}
+func (d *commandGenerator) drawRequest(watches *bool) *oracle.MultiKeyCall {
+	c := &oracle.MultiKeyCall{In: step.Input{Op: step.OpMultiKey}}
 	in := &c.In
 	switch d.rng.IntN(8) {
 	case 0:
@@ -55,13 +55,13 @@ func (d *commandGenerator) drawRequest(watches *bool) *oracle.Joint {
 			p.Args[0].N = 1
 			*watches = true
 		}
-		if one := p.Cmd.All == nil && p.Cmd.LastKey(len(argv)) == p.Cmd.First && p.Cmd.Fold != command.List; !one {
+		if one := p.Cmd.RunAll == nil && p.Cmd.LastKey(len(argv)) == p.Cmd.First && p.Cmd.Fold != command.List; !one {
 			in.Statements = []step.Statement{p}
 			break
 		}
 		a := &p.Args[0]
 		in.Op, in.Cmd, in.DB, in.Key = step.OpCommand, p.Cmd, p.DBs[0], p.Keys[0]
-		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.Refusal
+		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.DeferredError
 	}
 	return c
 }
@@ -74,7 +74,7 @@ func (d *commandGenerator) drawStatement(alone bool) (step.Statement, [][]byte, 
 	for {
 		do, argv := d.drawCommand()
 		var a command.Args
-		if do == command.Watch && !alone || do.Read(argv, &a, sim.Databases) != "" {
+		if do == command.Watch && !alone || do.ParseArgs(argv, &a, sim.Databases) != "" {
 			continue
 		}
 		db := d.drawDB()

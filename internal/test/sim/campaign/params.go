@@ -13,7 +13,7 @@ import (
 // Params holds all parameters of a run except its steps.
 type Params struct {
 	Seed                 uint64
-	Trio                 bool // the run has three routers
+	RaftGroup            bool // the run has three routers
 	Servers, Duplication int
 	Clients, Databases   int
 	Keys                 []Key
@@ -23,9 +23,9 @@ type Params struct {
 	Config               step.Config
 	Steps                int
 	Weights              [categories]int // relative frequency of each step category
-	Volumes              bool            // the router's volume may be lost, restored, or cloned for a second router
-	Rotates              bool            // each router start uses the next durability mode
-	AdoptStays           bool            // every router start has adoption enabled
+	JournalFaults        bool            // the router's volume may be lost, restored, or cloned for a second router
+	RotateDurability     bool            // each router start uses the next durability mode
+	AlwaysAdopt          bool            // every router start has adoption enabled
 	Full                 bool            // the store is over its data limit, with eviction off
 }
 
@@ -74,9 +74,9 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	p.drawColocation()
 	p.drawRouters()
 	p.Config.ReadOne = p.stream(0x72).IntN(3) == 0
-	p.Config.ForgetMillis = pick[int64](p.stream(0x71), 100, 400, 2000, 10_000)
+	p.Config.GCIntervalMillis = pick[int64](p.stream(0x71), 100, 400, 2000, 10_000)
 	p.Full = p.stream(0xf011).IntN(4) == 0
-	p.Config.PageNotes = pick[uint32](p.stream(0x70a6e5), 1, 1, 16)
+	p.Config.BulkReplayMinHints = pick[uint32](p.stream(0x70a6e5), 1, 1, 16)
 	p.Config.HotBytes = pick[int64](p.stream(0x407), 0, 300, 10_000, 10_000)
 	p.drawScrub()
 	return p
@@ -114,10 +114,10 @@ func (p *Params) String() string {
 	s += fmt.Sprintf("deadline %d ms, heartbeat %d ms, away after %d ms, journal budget %d table %d buffer %d, lane %d operations %d bytes, "+
 		"%d operations, largest value %d, room for %d bytes of large ones, sweep every %d ms, repair window %d, slow after %d misses until %d ms clean, pages from %d notes on, hot values of %d bytes\n",
 		c.DeadlineMillis, c.HeartbeatMillis, c.AwayMillis, c.JournalBudget, c.TableBudget, c.BufferCap, c.LaneOperations,
-		c.LaneBytes, c.MaxOperations, c.MaxValue, c.LargeBytes, c.SweepMillis, c.RepairWindow, c.SlowMisses, c.SlowCleanMillis, c.PageNotes, c.HotBytes)
+		c.LaneBytes, c.MaxOperations, c.MaxValue, c.LargeBytes, c.SweepMillis, c.RepairWindow, c.SlowMisses, c.SlowCleanMillis, c.BulkReplayMinHints, c.HotBytes)
 	s += fmt.Sprintf("durability %d, syncs every %d ms, another at each start: %v; a read asks one copy: %v; the router's volume has faults: %v, it is always told to adopt: %v; the store is full: %v\n",
-		c.Durability, c.SyncMillis, p.Rotates, c.ReadOne, p.Volumes, p.AdoptStays, p.Full)
-	if p.Trio {
+		c.Durability, c.SyncMillis, p.RotateDurability, c.ReadOne, p.JournalFaults, p.AlwaysAdopt, p.Full)
+	if p.RaftGroup {
 		s += "three routers\n"
 	}
 	for i := range p.Keys {

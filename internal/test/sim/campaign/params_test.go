@@ -12,7 +12,7 @@ func countChoices(seeds uint64) map[string]map[string]int {
 	drawn := map[string]map[string]int{}
 	for seed := uint64(1); seeds > 0; seed++ {
 		p := Draw(seed)
-		if p.Trio {
+		if p.RaftGroup {
 			continue
 		}
 		seeds--
@@ -31,16 +31,16 @@ func (p *Params) choices() map[string]any {
 	c := &p.Config
 	return map[string]any{
 		"servers": p.Servers, "copies": p.Duplication + 1, "clients": p.Clients, "databases": p.Databases, "keys": len(p.Keys),
-		"values": p.ValueBytes, "engine": p.Engine, "journal": p.Journal, "volumes": p.Volumes, "deadline": c.DeadlineMillis,
+		"values": p.ValueBytes, "engine": p.Engine, "journal": p.Journal, "volumes": p.JournalFaults, "deadline": c.DeadlineMillis,
 		"heartbeat": c.HeartbeatMillis, "away": c.AwayMillis, "journal budget": c.JournalBudget, "table budget": c.TableBudget,
 		"buffer": c.BufferCap, "lane operations": c.LaneOperations, "lane bytes": c.LaneBytes, "operations": c.MaxOperations,
 		"largest value": c.MaxValue, "room": c.LargeBytes, "sweep": c.SweepMillis, "repair window": c.RepairWindow,
-		"slow misses": c.SlowMisses, "slow clean": c.SlowCleanMillis, "durability": c.Durability, "page notes": c.PageNotes, "hot": c.HotBytes,
+		"slow misses": c.SlowMisses, "slow clean": c.SlowCleanMillis, "durability": c.Durability, "page notes": c.BulkReplayMinHints, "hot": c.HotBytes,
 	}
 }
 
 // TestParameterDistribution checks that no value is drawn too rarely to be tested. -v prints the counts.
-func TestSpread(t *testing.T) {
+func TestParameterDistribution(t *testing.T) {
 	const seeds = 1000
 	drawn := countChoices(seeds)
 	for _, name := range slices.Sorted(maps.Keys(drawn)) {

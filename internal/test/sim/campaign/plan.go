@@ -53,17 +53,17 @@ type Step struct {
 	Millis   int64
 	Roll     uint32 // random bits for the fault's other choices
 	Settle   bool   // traffic: let the world settle after each call
-	Together bool   // traffic: the calls reach the router in one step
+	Batched  bool   // traffic: the calls reach the router in one step
 	Calls    []oracle.Call
 	Shifts   bool           // afterwards, move one replica of the key
-	Wish     *status.Resize // afterwards, request this resize
+	Resize   *status.Resize // afterwards, request this resize
 }
 
 // Plan is the parameters and steps that a seed generates.
 type Plan struct {
 	*Params
-	List   []Step
-	Silent Silence
+	List     []Step
+	Excluded Exclusions
 }
 
 // Draw generates the plan for a seed.
@@ -77,7 +77,7 @@ func Draw(seed uint64) *Plan {
 	for range p.Steps {
 		p.List = append(p.List, d.drawStep())
 	}
-	if !p.Trio {
+	if !p.RaftGroup {
 		p.drawScenarios()
 	}
 	p.drawMoves()
@@ -101,7 +101,7 @@ func (d *stepGenerator) drawStep() Step {
 		Category: d.drawCategory(), Which: rng.Uint32(), Server: rng.IntN(d.p.Servers), Key: rng.IntN(len(d.p.Keys)),
 		Amount: 1 + rng.IntN(4), Roll: rng.Uint32(), Settle: rng.IntN(3) == 0,
 	}
-	s.Settle = s.Settle && (!d.p.Trio || rng.IntN(4) == 0) // most races among three routers need pending calls
+	s.Settle = s.Settle && (!d.p.RaftGroup || rng.IntN(4) == 0) // most races among three routers need pending calls
 	switch s.Category {
 	case traffic:
 		d.drawTraffic(&s)

@@ -42,7 +42,7 @@ func readTable(t *testing.T) map[string]caughtRow {
 func TestPlantedTable(t *testing.T) {
 	rows := readTable(t)
 	broke := map[string]bool{}
-	for _, info := range planted.List {
+	for _, info := range planted.Bugs {
 		row := rows[info.Text]
 		switch {
 		case row.promise == "" || row.seeds == 0:
@@ -52,8 +52,8 @@ func TestPlantedTable(t *testing.T) {
 		}
 		broke[row.promise] = true
 	}
-	if len(rows) != len(planted.List)+2 { // plus the two header lines
-		t.Errorf("the table has %d lines, there are %d bugs", len(rows), len(planted.List))
+	if len(rows) != len(planted.Bugs)+2 { // plus the two header lines
+		t.Errorf("the table has %d lines, there are %d bugs", len(rows), len(planted.Bugs))
 	}
 	for n := 1; n <= planted.Assertions; n++ {
 		if !broke[fmt.Sprintf("ASSERTED %d", n)] {

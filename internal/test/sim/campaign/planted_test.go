@@ -24,7 +24,7 @@ func TestPlanted(t *testing.T) {
 	requireBugs(t)
 	defer planted.Plant("")
 	rows := readTable(t)
-	for _, info := range planted.List {
+	for _, info := range planted.Bugs {
 		if *only != "" && *only != string(info.Bug) || testing.Short() && !rows[info.Text].isQuick() {
 			continue
 		}
@@ -50,7 +50,7 @@ func plant(t *testing.T, b planted.Bug) {
 }
 
 // catchBug runs the campaign with a planted bug until it is caught in the expected way.
-func catchBug(t *testing.T, info planted.About) caughtRow {
+func catchBug(t *testing.T, info planted.Info) caughtRow {
 	promise := ""
 	if info.Assertion != 0 {
 		promise = fmt.Sprintf("ASSERTED %d", info.Assertion)
@@ -82,7 +82,7 @@ func (c caughtRow) isQuick() bool { return c.seeds > 0 && c.seeds <= quickSeeds 
 // formatTable returns the lines of the table of planted bugs.
 func formatTable(rows map[string]caughtRow) []string {
 	lines := []string{"| bug | breaks | caught as | seeds |", "|---|---|---|---|"}
-	for _, info := range planted.List {
+	for _, info := range planted.Bugs {
 		row := rows[info.Text]
 		lines = append(lines, fmt.Sprintf("| %s | %s: %s | %s | %d |", info.Text, info.Rule.Section, info.Rule.Text, row.promise, row.seeds))
 	}

@@ -16,32 +16,32 @@ const raftOneIn = 3
 
 // memberFaults affect the routers of a raft group, their disks and their links.
 var memberFaults = []faultSpec{
-	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onGroup((*sim.Trio).Split)},
-	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onGroup((*sim.Trio).Freeze)},
+	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onGroup((*sim.RaftGroup).SplitBrain)},
+	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onGroup((*sim.RaftGroup).PauseLeader)},
 	{"is replaced unnoticed, and gets reads", []faultClass{rowMembers}, 2, func(r *run, s *Step) bool {
 		return r.members.readAtDeposedLeader(s)
 	}},
 	{"any set of them is paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, func(r *run, s *Step) bool {
 		return r.members.pauseMembers(s)
 	}},
-	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).HangDisk)},
-	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).SlowDisk)},
+	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).HangDisk)},
+	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowDisk)},
 	{"its disk is full", []faultClass{rowMemberHealth}, 2, func(r *run, s *Step) bool { return r.members.fillMemberDisk(s) }},
-	{"its link is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.Trio).SlowLink)},
-	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onGroup((*sim.Trio).Blackhole)},
-	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onGroup((*sim.Trio).BlockCore)},
-	{"all reach each other again", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.group.Mend() })},
-	{"does not reach a server", []faultClass{rowMembers}, 2, onGroup((*sim.Trio).Part)},
-	{"hears another one late", []faultClass{rowMembers}, 4, onGroup((*sim.Trio).Deafen)},
-	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onGroup((*sim.Trio).Kill)},
-	{"hands the lead over", []faultClass{rowMembers}, 2, onGroup((*sim.Trio).HandOver)},
-	{"is wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.Trio).Wipe)},
-	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.Trio).Restore)},
-	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.Trio).Unmount)},
-	{"loses its power while it votes", []faultClass{rowMembers, rowPower}, 1, onGroup((*sim.Trio).VoteTwice)},
+	{"its link is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowLink)},
+	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onGroup((*sim.RaftGroup).Blackhole)},
+	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onGroup((*sim.RaftGroup).BlockCore)},
+	{"all reach each other again", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.group.HealAll() })},
+	{"does not reach a server", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).PartitionServer)},
+	{"hears another one late", []faultClass{rowMembers}, 4, onGroup((*sim.RaftGroup).DelayMessages)},
+	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onGroup((*sim.RaftGroup).Kill)},
+	{"hands the lead over", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).HandOver)},
+	{"is wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.RaftGroup).Wipe)},
+	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.RaftGroup).Restore)},
+	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.RaftGroup).Unmount)},
+	{"loses its power while it votes", []faultClass{rowMembers, rowPower}, 1, onGroup((*sim.RaftGroup).VoteTwice)},
 }
 
-func onGroup(fault func(*sim.Trio) bool) func(*run, *Step) bool {
+func onGroup(fault func(*sim.RaftGroup) bool) func(*run, *Step) bool {
 	return func(r *run, _ *Step) bool { return fault(r.group) }
 }
 
@@ -56,9 +56,9 @@ const maxEvents = 70
 
 // adaptToRaft turns off the features that are simulated with a single router only.
 func (p *Params) adaptToRaft() {
-	p.Trio, p.Weights, p.Steps = true, raftWeights, 30+p.Steps/3
+	p.RaftGroup, p.Weights, p.Steps = true, raftWeights, 30+p.Steps/3
 	p.Engine, p.Journal = engineModel, engineModel
-	p.Volumes, p.Rotates, p.AdoptStays = false, false, false
+	p.JournalFaults, p.RotateDurability, p.AlwaysAdopt = false, false, false
 	c := &p.Config
 	c.Durability = wire.DurabilityAlways
 	c.SilenceMillis = min(c.AwayMillis, max(1000, 2*c.HeartbeatMillis)) // as internal/router/failover sets it
@@ -66,7 +66,7 @@ func (p *Params) adaptToRaft() {
 
 // bootRaftGroup starts the members and the servers, and waits for the first leader.
 func (r *run) bootRaftGroup() {
-	r.group = sim.NewTrio(r.w, r.p.Seed)
+	r.group = sim.NewRaftGroup(r.w, r.p.Seed)
 	r.group.OnReply, r.group.OnCoreEnd = r.members.handleMemberReply, r.clients.onCoreEnd
 	r.clients.routes.rng = r.p.stream(0x3)
 	r.group.StartMembers()
@@ -81,7 +81,7 @@ func (r *run) bootRaftGroup() {
 
 // runRaftStep runs a step, and then random small events.
 func (r *run) runRaftStep(i int, s *Step) {
-	r.group.Draw(uint64(s.Which), uint64(s.Roll))
+	r.group.Reseed(uint64(s.Which), uint64(s.Roll))
 	r.clients.routes.rng = rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
 	r.runStep(i, s)
 	if rt := r.group.AnyLeader(); rt != nil {
@@ -106,9 +106,9 @@ func (r *run) runRaftServerStep(s *Step) {
 // countRaftStates counts the states that the raft group reached.
 func (r *run) countRaftStates() {
 	c := &r.group.Counts
-	r.out.Trio = true
+	r.out.RaftGroup = true
 	for s, n := range map[state]int{
-		stateTwoCores: c.Both, stateTakeover: c.Takeovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused,
+		stateTwoCores: c.SplitBrainRequests, stateTakeover: c.Failovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused,
 		stateStepDown: c.StepDowns, stateSnapshot: c.Snapshots,
 	} {
 		r.out.Seen[s] = uint32(n)

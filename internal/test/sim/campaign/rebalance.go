@@ -29,7 +29,7 @@ func (p *Plan) drawMoves() {
 	case p.Servers < 2:
 	case rng.IntN(resizesOneIn) == 0:
 		for i := 0; i < len(p.List); i += 1 + rng.IntN(min(60, len(p.List))) {
-			p.List[i].Wish = p.drawResize(rng)
+			p.List[i].Resize = p.drawResize(rng)
 		}
 	case rng.IntN(shiftsOneIn) == 0:
 		for i := range p.List {
@@ -39,9 +39,9 @@ func (p *Plan) drawMoves() {
 }
 
 func (p *Plan) drawResize(rng *rand.Rand) *status.Resize {
-	w := &status.Resize{Do: status.ResizeBegin, Servers: uint8(p.Servers), Without: rng.Uint64N(1 << p.Servers)}
+	w := &status.Resize{Action: status.ResizeBegin, Servers: uint8(p.Servers), Without: rng.Uint64N(1 << p.Servers)}
 	if rng.IntN(8) == 0 {
-		w.Do = status.ResizeStop
+		w.Action = status.ResizeStop
 	}
 	left := bits.OnesCount64((1<<p.Servers - 1) &^ w.Without)
 	if w.Duplication = uint8(p.Duplication); rng.IntN(2) == 0 {
@@ -53,16 +53,16 @@ func (p *Plan) drawResize(rng *rand.Rand) *status.Resize {
 // moveReplicas starts the step's shift or resize, if it has one.
 func (rb *rebalancer) moveReplicas(s *Step) {
 	switch {
-	case s.Wish == nil && !s.Shifts, !rb.w.Router.Up():
+	case s.Resize == nil && !s.Shifts, !rb.w.Router.Up():
 	case s.Shifts:
 		rb.corruptBeforeMove(s)
 		rb.model.shifted.Add(rb.p.Keys[s.Key].partition())
-		rb.w.Router.Shift(rb.p.Keys[s.Key].partition(), s.Server)
+		rb.w.Router.MoveAnyReplica(rb.p.Keys[s.Key].partition(), s.Server)
 	default:
 		rb.corruptBeforeMove(s)
 		rb.tag++
 		rb.calls.abandoned[rb.tag], rb.model.resized = true, true // no client waits for the reply
-		rb.w.Router.Wish(rb.tag, *s.Wish)
+		rb.w.Router.Resize(rb.tag, *s.Resize)
 	}
 }
 
@@ -70,7 +70,7 @@ func (rb *rebalancer) moveReplicas(s *Step) {
 // a shift would drop first. It does nothing with three routers: a deposed leader doesn't know which
 // replicas stay.
 func (rb *rebalancer) corruptBeforeMove(s *Step) {
-	if s.Roll%2 == 1 || rb.p.Trio {
+	if s.Roll%2 == 1 || rb.p.RaftGroup {
 		return
 	}
 	spared := false

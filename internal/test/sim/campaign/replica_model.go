@@ -93,7 +93,7 @@ func (rm *replicaModel) stableHead(k *Key, hint *rows.Hint) kv.Head {
 // anyCorrupt reports whether any server has a corrupt record of the key.
 func (rm *replicaModel) anyCorrupt(k *Key) bool {
 	for _, s := range rm.w.Servers {
-		if s.Rotten(k.DB, k.Name) {
+		if s.IsCorrupt(k.DB, k.Name) {
 			return true
 		}
 	}

@@ -80,7 +80,7 @@ func (rm *replicaModel) newestHeldElsewhere(n int, k *Key) kv.Head {
 		m := int(holder)
 		srv := rm.w.Servers[m]
 		switch {
-		case m == n || srv.Rotten(k.DB, k.Name):
+		case m == n || srv.IsCorrupt(k.DB, k.Name):
 		case srv.Alive():
 			h, _ := srv.Store().Head(k.DB, k.Name)
 			best = newer(best, h)

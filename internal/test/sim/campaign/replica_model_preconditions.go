@@ -75,7 +75,7 @@ func (rm *replicaModel) hasIntactCopy(n int, k *Key, mine kv.Head) bool {
 // from it. With a confirmation, the entry may drop its value as soon as the server reconnects.
 func (rm *replicaModel) hasUnconfirmedHint(n int, k *Key) bool {
 	hint, copy := rm.hint(k), slices.Index(rm.w.Holders(k.partition()), placement.Server(n))
-	return copy >= 0 && hint.Owed&^hint.Held>>copy&1 == 1
+	return copy >= 0 && hint.Owed&^hint.Acked>>copy&1 == 1
 }
 
 // mayBeDropped reports whether server n's record of a key is unreliable because replicas have moved. A

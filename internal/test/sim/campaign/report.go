@@ -20,10 +20,10 @@ const (
 
 // Report describes a failed seed: its parameters, the violation, the smallest plan that still fails, the
 // end of the affected key's trace, and a command to reproduce it.
-func Report(f Failed) string {
+func Report(f FailedSeed) string {
 	p := Draw(f.Seed)
 	skip := make([]bool, len(p.List))
-	if !f.Failure.Unjudged { // otherwise each run would exhaust the checker's budget
+	if !f.Failure.Inconclusive { // otherwise each run would exhaust the checker's budget
 		skip = shrink(p, f.Failure.Promise, shrinkRuns)
 	}
 	out := Run(p, skip, true)
@@ -40,18 +40,18 @@ func Report(f Failed) string {
 	lines := tailForKey(all, out.Failure.Key, tailLines)
 	return fmt.Sprintf("seed %d: %v\n%v\n%d of %d steps, %d of %d clients, %d of %d keys are left after shrinking:\n%s\nthe last that happened:\n%s\n"+
 		"again, with everything that happened: %s",
-		f.Seed, out.Failure, p.Params, left, len(skip), p.Clients-bits.OnesCount64(p.Silent.Clients), p.Clients,
-		len(p.Keys)-bits.OnesCount64(p.Silent.Keys), len(p.Keys), summarizeSteps(all), strings.Join(lines, "\n"), replayCommand(p, skip))
+		f.Seed, out.Failure, p.Params, left, len(skip), p.Clients-bits.OnesCount64(p.Excluded.Clients), p.Clients,
+		len(p.Keys)-bits.OnesCount64(p.Excluded.Keys), len(p.Keys), summarizeSteps(all), strings.Join(lines, "\n"), replayCommand(p, skip))
 }
 
 // replayCommand returns the command line that runs a shrunk plan.
 func replayCommand(p *Plan, skip []bool) string {
 	s := fmt.Sprintf("go run ./internal/test/sim/run -seed %d -steps %s", p.Seed, formatSteps(skip))
-	if p.Silent.Clients != 0 {
-		s += " -without-clients " + formatNumbers(p.Silent.Clients)
+	if p.Excluded.Clients != 0 {
+		s += " -without-clients " + formatNumbers(p.Excluded.Clients)
 	}
-	if p.Silent.Keys != 0 {
-		s += " -without-keys " + formatNumbers(p.Silent.Keys)
+	if p.Excluded.Keys != 0 {
+		s += " -without-keys " + formatNumbers(p.Excluded.Keys)
 	}
 	return s
 }
@@ -88,9 +88,9 @@ func PrintTotals(w io.Writer, t *Totals) {
 	for s, n := range t.Seen {
 		fmt.Fprintf(w, "%10d  %s\n", n, StateNames[s])
 	}
-	for _, k := range slices.Sorted(maps.Keys(t.Answers)) {
-		fmt.Fprintf(w, "%10d  calls: %s\n", t.Answers[k], k)
+	for _, k := range slices.Sorted(maps.Keys(t.Replies)) {
+		fmt.Fprintf(w, "%10d  calls: %s\n", t.Replies[k], k)
 	}
-	fmt.Fprintf(w, "%10d  runs with three routers, and in %d of them two cores were asked at once\n", t.Trios, t.Both)
-	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Hollow, minAnsweredCalls)
+	fmt.Fprintf(w, "%10d  runs with three routers, and in %d of them two cores were asked at once\n", t.RaftRuns, t.TwoCoreRuns)
+	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Vacuous, minAnsweredCalls)
 }

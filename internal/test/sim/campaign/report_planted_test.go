@@ -32,7 +32,7 @@ func TestReport(t *testing.T) {
 }
 
 // checkReplay checks that the report's command line reproduces the failure.
-func checkReplay(t *testing.T, text string, f Failed) {
+func checkReplay(t *testing.T, text string, f FailedSeed) {
 	t.Helper()
 	words := strings.Fields(text[strings.LastIndex(text, "go run "):])
 	p := Draw(f.Seed)
@@ -41,17 +41,17 @@ func checkReplay(t *testing.T, text string, f Failed) {
 	for i, w := range words[:len(words)-1] {
 		switch value := words[i+1]; w {
 		case "-steps":
-			skip, err = ParseKept(value, len(p.List))
+			skip, err = ParseSteps(value, len(p.List))
 		case "-without-clients":
-			p.Silent.Clients, err = ParseNumbers(value)
+			p.Excluded.Clients, err = ParseNumbers(value)
 		case "-without-keys":
-			p.Silent.Keys, err = ParseNumbers(value)
+			p.Excluded.Keys, err = ParseNumbers(value)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	if p.Silent == (Silence{}) {
+	if p.Excluded == (Exclusions{}) {
 		t.Errorf("no client and no key was left out: %s", strings.Join(words, " "))
 	}
 	if out := Run(p, skip, false); out.Failure == nil || out.Failure.Promise != f.Failure.Promise {

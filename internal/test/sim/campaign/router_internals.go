@@ -13,7 +13,7 @@ import (
 type routerInternals interface {
 	// State of the running core.
 	Vitals() coord.Vitals
-	Contact(placement.Server) coord.Contact
+	Contact(placement.Server) coord.ServerState
 	Uncollapsed() (at int64, parts []kv.Partition)
 	Audit() error
 	Idle() error

@@ -18,13 +18,13 @@ import (
 
 // Outcome is the result of one run.
 type Outcome struct {
-	Failure *Failure // nil if all checks passed
-	Seen    [states]uint32
-	Answers map[string]int
-	Faults  []FaultAttempt
-	Trio    bool   // the run had three routers
-	Trace   string // empty unless tracing was requested
-	Hash    uint64 // of the trace
+	Failure   *Failure // nil if all checks passed
+	Seen      [states]uint32
+	Replies   map[string]int
+	Faults    []FaultAttempt
+	RaftGroup bool   // the run had three routers
+	Trace     string // empty unless tracing was requested
+	Hash      uint64 // of the trace
 }
 
 // Failure is a violation of one of the store's promises.
@@ -33,7 +33,7 @@ type Failure struct {
 	Key     string // the affected key, or empty
 	Text    string
 
-	Unjudged bool // the checker gave up, so the promise may still hold
+	Inconclusive bool // the checker gave up, so the promise may still hold
 }
 
 func (f *Failure) Error() string { return f.Promise + ": " + f.Text }
@@ -69,7 +69,7 @@ type run struct {
 	final       *finalChecker
 
 	// The production storage engines, in runs that use them.
-	disks    serverdisk.Reached
+	disks    serverdisk.Coverage
 	journals journaldisk.Durables
 }
 
@@ -85,7 +85,7 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 			}
 			switch {
 			case skip != nil && skip[i]:
-			case p.Trio:
+			case p.RaftGroup:
 				r.runRaftStep(i, &p.List[i])
 			default:
 				r.runStep(i, &p.List[i])
@@ -119,7 +119,7 @@ func (r *run) execute(play func()) {
 
 // newRun creates the world and the components, each after those that it depends on.
 func newRun(p *Plan, trace bool) *run {
-	e := &env{p: p, w: sim.NewWorld(p.Config), trace: trace, out: Outcome{Answers: map[string]int{}}}
+	e := &env{p: p, w: sim.NewWorld(p.Config), trace: trace, out: Outcome{Replies: map[string]int{}}}
 	r := &run{env: e}
 	r.calls = newCallLog(e)
 	r.model = newReplicaModel(e)
@@ -158,7 +158,7 @@ func newRun(p *Plan, trace bool) *run {
 
 // configureWorld applies the plan's settings to the world, and subscribes the components to its events.
 func (r *run) configureWorld() {
-	r.w.Config.Adopt = r.p.AdoptStays
+	r.w.Config.Adopt = r.p.AlwaysAdopt
 	if r.p.Full {
 		r.w.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
 	}
@@ -172,7 +172,7 @@ func (r *run) configureWorld() {
 }
 
 func (r *run) boot() {
-	if r.p.Trio {
+	if r.p.RaftGroup {
 		r.bootRaftGroup()
 		return
 	}
@@ -248,12 +248,12 @@ func (r *run) onEvent(ev step.Event) {
 		if ev.N > 0 {
 			r.cover(stateLags)
 		}
-	case step.EventOwed:
+	case step.EventHinted:
 		r.liveness.hints++
 		r.invariants.uncollapsed.reset(ev.Partition)
 	case step.EventCollapsed:
 		r.invariants.uncollapsed.reset(ev.Partition)
-	case step.EventServerAway, step.EventFlush:
+	case step.EventServerDown, step.EventFlush:
 		r.coverServersDown(ev.Kind)
 	}
 }

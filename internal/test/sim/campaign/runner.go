@@ -9,7 +9,7 @@ import (
 // Options configures a campaign, which runs a range of seeds in parallel.
 type Options struct {
 	First, Seeds uint64
-	TrioOnly     bool // run only seeds with three routers, from First on
+	RaftOnly     bool // run only seeds with three routers, from First on
 	Workers      int
 	Stop         int    // stop after this many failures
 	Promise      string // only violations of this promise count for Stop; empty means any
@@ -19,18 +19,18 @@ type Options struct {
 
 // Totals accumulates the outcomes of a campaign.
 type Totals struct {
-	Seeds    uint64
-	Faults   FaultCounts
-	Trios    uint64 // runs with three routers
-	Both     uint64 // those runs in which two cores had requests at the same time
-	Hollow   uint64 // runs with too few successful calls to prove anything
-	Seen     [states]uint64
-	Answers  map[string]int
-	Failures []Failed
+	Seeds       uint64
+	Faults      FaultCounts
+	RaftRuns    uint64 // runs with three routers
+	TwoCoreRuns uint64 // those runs in which two cores had requests at the same time
+	Vacuous     uint64 // runs with too few successful calls to prove anything
+	Seen        [states]uint64
+	Replies     map[string]int
+	Failures    []FailedSeed
 }
 
 // FailedSeed is a seed and its failure.
-type Failed struct {
+type FailedSeed struct {
 	Seed    uint64
 	Failure *Failure
 }
@@ -66,7 +66,7 @@ func (t *Totals) countFailures(promise string) (n int) {
 }
 
 // First returns the lowest seed that violated promise (any promise if it is empty), or nil.
-func (t *Totals) First(promise string) (first *Failed) {
+func (t *Totals) First(promise string) (first *FailedSeed) {
 	for i := range t.Failures {
 		f := &t.Failures[i]
 		if (promise == "" || f.Failure.Promise == promise) && (first == nil || f.Seed < first.Seed) {
@@ -84,7 +84,7 @@ func (o Options) Run() *Totals {
 		mu    sync.Mutex
 		group sync.WaitGroup
 	)
-	t := &Totals{Faults: FaultCounts{}, Answers: map[string]int{}}
+	t := &Totals{Faults: FaultCounts{}, Replies: map[string]int{}}
 	for range max(1, o.Workers) {
 		group.Go(func() {
 			for !stop.Load() {
@@ -93,7 +93,7 @@ func (o Options) Run() *Totals {
 					return
 				}
 				seed := o.First + n
-				if o.TrioOnly {
+				if o.RaftOnly {
 					seed = ((o.First+raftOneIn-1)/raftOneIn + n) * raftOneIn
 				}
 				out := runSeed(seed)
@@ -129,20 +129,20 @@ const minAnsweredCalls = 10
 func (t *Totals) add(seed uint64, out *Outcome) {
 	t.Seeds++
 	t.Faults.add(out.Faults)
-	if out.Trio {
-		t.Trios++
-		t.Both += uint64(min(1, out.Seen[stateTwoCores]))
+	if out.RaftGroup {
+		t.RaftRuns++
+		t.TwoCoreRuns += uint64(min(1, out.Seen[stateTwoCores]))
 	}
 	for s, n := range out.Seen {
 		t.Seen[s] += uint64(n)
 	}
-	for k, n := range out.Answers {
-		t.Answers[k] += n
+	for k, n := range out.Replies {
+		t.Replies[k] += n
 	}
-	if out.Answers["answered"] < minAnsweredCalls {
-		t.Hollow++
+	if out.Replies["answered"] < minAnsweredCalls {
+		t.Vacuous++
 	}
 	if out.Failure != nil {
-		t.Failures = append(t.Failures, Failed{seed, out.Failure})
+		t.Failures = append(t.Failures, FailedSeed{seed, out.Failure})
 	}
 }

@@ -78,7 +78,7 @@ var scenarioPreconditions = map[string]func(*Params) bool{
 		return p.Duplication >= 1 && p.Config.JournalBudget > 1000
 	},
 	"copies are equal that lack what a router had under way":                   func(p *Params) bool { return p.Duplication >= 1 },
-	"the router's journal is lost, and with it what servers know":              func(p *Params) bool { return p.Volumes && p.Duplication >= 1 },
+	"the router's journal is lost, and with it what servers know":              func(p *Params) bool { return p.JournalFaults && p.Duplication >= 1 },
 	"the lanes to the copies are full":                                         hasSmallLanes,
 	"a value is computed without a copy that has another, and two routers die": func(p *Params) bool { return p.Duplication >= 1 },
 	"a read writes back what is replaced meanwhile": func(p *Params) bool {
@@ -96,19 +96,19 @@ var scenarioPreconditions = map[string]func(*Params) bool{
 	"who holds what another is owed is wiped, and the router dies": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.JournalBudget > 1000
 	},
-	"a copy is paid that has no room":                      func(p *Params) bool { return p.Duplication >= 1 && p.Config.PageNotes == 1 },
+	"a copy is paid that has no room":                      func(p *Params) bool { return p.Duplication >= 1 && p.Config.BulkReplayMinHints == 1 },
 	"of one value a copy is damaged, and another one gone": func(p *Params) bool { return p.Duplication >= 1 },
 	"a key is asked for, and paid before all have answered": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.hasHighLimits()
 	},
 	"a delete is forgotten over a note that a restart brings back": func(p *Params) bool {
-		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.Config.ForgetMillis <= 2000
+		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.Config.GCIntervalMillis <= 2000
 	},
 	"who has forgotten a delete is away, and notes collapse": func(p *Params) bool {
-		return p.Duplication >= 1 && p.Config.TableBudget <= 1000 && p.Config.ForgetMillis <= 2000 && p.hasColocatedKeys()
+		return p.Duplication >= 1 && p.Config.TableBudget <= 1000 && p.Config.GCIntervalMillis <= 2000 && p.hasColocatedKeys()
 	},
 	"a delete is forgotten while an older record is on its way in a page": func(p *Params) bool {
-		return p.Duplication >= 2 && p.Config.ForgetMillis+400 <= p.Config.AwayMillis
+		return p.Duplication >= 2 && p.Config.GCIntervalMillis+400 <= p.Config.AwayMillis
 	},
 	"the router stands still while answers wait": func(p *Params) bool {
 		// otherwise the silent servers are declared down
@@ -256,7 +256,7 @@ func (t *scenario) awaitHealthy() bool {
 
 // replicasHealthy reports whether the key's replicas can all respond now.
 func (t *scenario) replicasHealthy() bool {
-	return t.haveSessions(t.replicas...) && !slices.ContainsFunc(t.replicas, func(n int) bool { return !t.server(n).Well() })
+	return t.haveSessions(t.replicas...) && !slices.ContainsFunc(t.replicas, func(n int) bool { return !t.server(n).Healthy() })
 }
 
 // linked reports whether both the router and the given servers consider their sessions open.
@@ -296,7 +296,7 @@ func (t *scenario) others(except int) (list []int) {
 func (t *scenario) unplug(servers ...int) {
 	for _, n := range servers {
 		t.server(n).Unplugged = true
-		t.server(n).HangUp()
+		t.server(n).Disconnect()
 	}
 	t.r.w.Settle()
 }
@@ -372,4 +372,4 @@ func (t *scenario) crashOrStart(n int) {
 }
 
 // succeeded reports whether the call was executed and answered.
-func succeeded(c *oracle.Call) bool { return c != nil && !c.Pending() && !c.Unknown && !c.Nothing }
+func succeeded(c *oracle.Call) bool { return c != nil && !c.Pending() && !c.Unknown && !c.NoEffect }

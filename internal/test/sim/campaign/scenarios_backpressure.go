@@ -126,7 +126,7 @@ func pausedRouter(t *scenario) bool {
 	}
 	servers := t.r.w.Router.Servers() // empty if the router is too busy to report
 	full := func(s status.ServerStatus) bool {
-		return s.Room != wire.RoomAvailable && slices.Contains(t.replicas, int(s.Number))
+		return s.Room != wire.CapacityAvailable && slices.Contains(t.replicas, int(s.Number))
 	}
 	if len(servers) == 0 || slices.ContainsFunc(servers, full) {
 		return false
@@ -177,7 +177,7 @@ func pipelineAfterIdle(t *scenario) bool {
 // responses must not be taken as evidence that the record is lost.
 func hintReplayDuringRead(t *scenario) bool {
 	n, rest := t.replicas[0], t.others(t.replicas[0])
-	t.server(n).Disk.Room = wire.Full
+	t.server(n).Disk.Capacity = wire.CapacityFull
 	t.unplug(rest...)
 	t.advance(t.r.p.Config.HeartbeatMillis + step.TickInterval)
 	if !succeeded(t.do(command.Set)) || !t.bringBack(rest...) {
@@ -222,7 +222,7 @@ func randomEventsOnKey(t *scenario) bool {
 		case 13:
 			t.advance([]int64{step.TickInterval, 3 * step.TickInterval, r.p.Config.DeadlineMillis}[t.rng.IntN(3)])
 		case 14:
-			srv.HangUp()
+			srv.Disconnect()
 			srv.Unplugged = t.rng.IntN(2) == 0
 		case 15:
 			srv.Release()

@@ -47,9 +47,9 @@ func partialMultiKeyWrite(t *scenario) bool {
 }
 
 // parseMultiKey builds a multi-key request from a command line.
-func parseMultiKey(db kv.DB, do *command.Command, line string) *oracle.Joint {
+func parseMultiKey(db kv.DB, do *command.Command, line string) *oracle.MultiKeyCall {
 	argv, a := bytes.Split([]byte(line), []byte(" ")), command.Args{}
-	do.Read(argv, &a, sim.Databases)
+	do.ParseArgs(argv, &a, sim.Databases)
 	p, _ := step.NewStatement(do, argv, &a, db)
-	return &oracle.Joint{Text: fmt.Sprintf("%d:%s", db, line), In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{p}}}
+	return &oracle.MultiKeyCall{Text: fmt.Sprintf("%d:%s", db, line), In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{p}}}
 }

@@ -104,9 +104,9 @@ func foreignWrite(t *scenario) bool {
 }
 
 // setLinks sets the network conditions to and from servers.
-func (t *scenario) setLinks(servers []int, to, from sim.Weather) {
+func (t *scenario) setLinks(servers []int, to, from sim.NetworkFaults) {
 	for _, n := range servers {
-		t.server(n).SetWeather(to, from)
+		t.server(n).SetNetworkFaults(to, from)
 	}
 }
 
@@ -117,10 +117,10 @@ func smallValueLostBeforeLarge(t *scenario) bool {
 		return false
 	}
 	k := &t.r.p.Keys[t.key]
-	t.setLinks(t.replicas, sim.Weather{Until: math.MaxInt64, Lost: 1000}, sim.Weather{})
+	t.setLinks(t.replicas, sim.NetworkFaults{Until: math.MaxInt64, Lost: 1000}, sim.NetworkFaults{})
 	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: t.uniqueValue()})
 	t.r.w.Settle()
-	t.setLinks(t.replicas, sim.Weather{}, sim.Weather{})
+	t.setLinks(t.replicas, sim.NetworkFaults{}, sim.NetworkFaults{})
 	large := append(t.uniqueValue(), bytes.Repeat([]byte{'~'}, wire.LargeValue)...)
 	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: large})
 	t.r.w.Settle()

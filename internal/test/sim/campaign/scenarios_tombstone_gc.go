@@ -11,7 +11,7 @@ import (
 // timeout.
 func (t *scenario) awaitTombstoneGC(n int) bool {
 	k := &t.r.p.Keys[t.key]
-	for waited := int64(0); waited < t.r.p.Config.ForgetMillis+1500; waited += 2 * step.TickInterval {
+	for waited := int64(0); waited < t.r.p.Config.GCIntervalMillis+1500; waited += 2 * step.TickInterval {
 		if !t.server(n).Alive() {
 			return false
 		}

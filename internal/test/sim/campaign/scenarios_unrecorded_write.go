@@ -114,7 +114,7 @@ func readRepairRace(t *scenario) bool {
 	if !t.bringBack(t.replicas...) {
 		return false
 	}
-	far := sim.Weather{Until: t.r.now() + 1000, Delay: step.TickInterval}
+	far := sim.NetworkFaults{Until: t.r.now() + 1000, Delay: step.TickInterval}
 	t.setLinks(rest, far, far)
 	t.send(command.Get)
 	t.send(command.Set)
@@ -122,7 +122,7 @@ func readRepairRace(t *scenario) bool {
 	t.unplug(rest...)
 	t.unplug(n)
 	t.do(command.Get)
-	t.setLinks(rest, sim.Weather{}, sim.Weather{})
+	t.setLinks(rest, sim.NetworkFaults{}, sim.NetworkFaults{})
 	t.bringBack(t.replicas...)
 	t.do(command.Get)
 	return true

@@ -62,7 +62,7 @@ func readStaleVolume(t *scenario) bool {
 	old := t.rng.IntN(2) == 0
 	if old {
 		t.r.servers.backups[n] = &backup{t.server(n).Snapshot(), t.r.liveness.sessions[n]}
-		t.server(n).HangUp() // a backup from the current session could go undetected if the router dies too
+		t.server(n).Disconnect() // a backup from the current session could go undetected if the router dies too
 		if !t.bringBack(n) {
 			return false
 		}
@@ -178,7 +178,7 @@ func hintReplayToFullDisk(t *scenario) bool {
 	n := t.replicas[0]
 	t.unplug(n)
 	t.do(command.Set)
-	t.server(n).Disk.Room, t.server(n).Unplugged = wire.Full, false
+	t.server(n).Disk.Capacity, t.server(n).Unplugged = wire.CapacityFull, false
 	t.advance(200)
 	t.bringBack(n)
 	t.reconnectAndRead(n)

@@ -18,7 +18,7 @@ func (p *Params) drawScrub() {
 // accept none.
 func (hl *healer) scrubIfCorrupt() {
 	corrupt := func(k Key) bool {
-		return slices.ContainsFunc(hl.w.Holders(k.partition()), func(n placement.Server) bool { return hl.w.Servers[n].Rotten(k.DB, k.Name) })
+		return slices.ContainsFunc(hl.w.Holders(k.partition()), func(n placement.Server) bool { return hl.w.Servers[n].IsCorrupt(k.DB, k.Name) })
 	}
 	if hl.out.Failure != nil || !slices.ContainsFunc(hl.p.Keys, corrupt) {
 		return

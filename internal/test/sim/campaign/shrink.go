@@ -14,7 +14,7 @@ func shrink(p *Plan, promise string, runs int) []bool {
 	fails := func(skip []bool) bool {
 		runs--
 		out := Run(p, skip, false)
-		return out.Failure != nil && out.Failure.Promise == promise && !out.Failure.Unjudged
+		return out.Failure != nil && out.Failure.Promise == promise && !out.Failure.Inconclusive
 	}
 	for size := len(p.List) / 2; size >= 1 && runs > 0; {
 		removed := false
@@ -66,7 +66,7 @@ func formatSteps(skip []bool) string {
 }
 
 // ParseSteps parses a list of steps to keep, such as 3-5,9, and returns which of the n steps to skip.
-func ParseKept(text string, n int) ([]bool, error) {
+func ParseSteps(text string, n int) ([]bool, error) {
 	skip := make([]bool, n)
 	for i := range skip {
 		skip[i] = true

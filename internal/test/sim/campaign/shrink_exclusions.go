@@ -10,10 +10,10 @@ import (
 )
 
 // Exclusions holds the clients and keys that shrinking has removed from a plan, as bit sets.
-type Silence struct{ Clients, Keys uint64 }
+type Exclusions struct{ Clients, Keys uint64 }
 
 // excludes reports whether the call's client or key was removed.
-func (s *Silence) excludes(c *oracle.Call) bool {
+func (s *Exclusions) excludes(c *oracle.Call) bool {
 	return s.Clients>>c.Client&1 == 1 || c.Key >= 0 && s.Keys>>c.Key&1 == 1
 }
 
@@ -44,10 +44,10 @@ func ParseNumbers(text string) (set uint64, err error) {
 // shrinkExclusions removes clients and keys one at a time, and keeps each removal if the plan still fails.
 func (p *Plan) shrinkExclusions(fails func() bool) {
 	for c := range p.Clients {
-		p.tryExclude(&p.Silent.Clients, c, fails)
+		p.tryExclude(&p.Excluded.Clients, c, fails)
 	}
 	for k := range p.Keys {
-		p.tryExclude(&p.Silent.Keys, k, fails)
+		p.tryExclude(&p.Excluded.Keys, k, fails)
 	}
 }
 

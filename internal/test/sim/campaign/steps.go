@@ -14,7 +14,7 @@ func (r *run) runStep(i int, s *Step) {
 	}
 	switch s.Category {
 	case traffic:
-		if s.Together {
+		if s.Batched {
 			r.clients.sendBatch(s.Calls)
 			break
 		}
@@ -86,14 +86,14 @@ func (r *run) runRouterStep(s *Step) {
 		r.router.reopenJournal()
 		return
 	}
-	if st := r.w.Router.Standing(); st.Fenced != sessions.Unfenced || st.Conflict {
+	if st := r.w.Router.FencingState(); st.Fenced != sessions.Unfenced || st.Conflict {
 		r.router.restartIfFenced()
 		return
 	}
 	if !r.model.routerMayCrash() {
 		return
 	}
-	if r.p.Volumes && s.Roll>>5%2 == 0 {
+	if r.p.JournalFaults && s.Roll>>5%2 == 0 {
 		r.injectRandom(targetRouter, routerVolumeFaults, s)
 	} else {
 		r.injectRandom(targetRouter, routerFaults, s)

@@ -33,8 +33,8 @@ type Durables struct {
 	Full     int // a reopen failed on a full disk
 	Spent    int // the journal had failed so often that the process was replaced
 
-	Ways uint32 // selects the next entry of failureModes
-	open map[*durable]bool
+	NextFailure uint32 // selects the next entry of failureModes
+	open        map[*durable]bool
 }
 
 // New returns an empty volume with a real journal.
@@ -117,10 +117,10 @@ func (v *durable) reopen() error {
 	}
 	v.disk.setFaults(faults{})
 	j, err := old.Reopen()
-	for ; errors.Is(err, journal.ErrHangs); j, err = old.Reopen() {
+	for ; errors.Is(err, journal.ErrDiskHung); j, err = old.Reopen() {
 		runtime.Gosched() // Pebble's background work is about to return
 	}
-	if errors.Is(err, journal.ErrSpent) {
+	if errors.Is(err, journal.ErrReopenLimit) {
 		v.all.Spent++
 		_ = old.Close() // returns the error with which it failed
 		j, err = v.openOn(v.disk)
@@ -161,7 +161,7 @@ func (v *durable) rotateLog() {
 // Stop enqueues the steps and closes the journal, which must write them first.
 func (v *durable) Stop(steps []Step) {
 	if v.failed {
-		v.Cut(nil, 0)
+		v.CutPower(nil, 0)
 		return
 	}
 	for i := range steps {
@@ -173,7 +173,7 @@ func (v *durable) Stop(steps []Step) {
 }
 
 // CutPower tears the newest log.
-func (v *durable) Cut(steps []Step, fourths int) {
+func (v *durable) CutPower(steps []Step, fourths int) {
 	if v.journal == nil {
 		return
 	}
@@ -234,7 +234,7 @@ func (v *durable) Row(key string) ([]byte, bool) { return v.model.Row(key) }
 
 // CorruptRow overwrites the row with a bit flipped. Flipping a bit in a Pebble file could damage several
 // rows.
-func (v *durable) Rot(key string) {
+func (v *durable) CorruptRow(key string) {
 	if v.journal == nil || v.failed {
 		return
 	}

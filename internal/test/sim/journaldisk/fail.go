@@ -16,8 +16,8 @@ var failureModes = [...]failureMode{failInPageCache, failAfterSync, failInPageCa
 // Fail makes the journal's disk fail, in the next of the failureModes.
 func (v *durable) Fail(steps []Step) {
 	v.rotateLog()
-	how := failureModes[v.all.Ways%4]
-	v.all.Ways++
+	how := failureModes[v.all.NextFailure%4]
+	v.all.NextFailure++
 	if steps = separateRecords(steps); sum(steps, memtableSize) > rotateBytes { // the log would rotate in the middle of the steps
 		v.Commit(steps)
 		v.rotateLog()
@@ -28,7 +28,7 @@ func (v *durable) Fail(steps []Step) {
 		how, f = failDiskFull, faults{full: true}
 		steps = []Step{{Seq: 1, Ops: []Op{{Delete: true, Key: absentKey}}}}
 	} else if how == failDiskFull {
-		f.freeBytes = sum(steps, logSize) * int(v.all.Ways>>2%4) / 4
+		f.freeBytes = sum(steps, logSize) * int(v.all.NextFailure>>2%4) / 4
 	}
 	v.disk.setFaults(f)
 	v.send(steps)

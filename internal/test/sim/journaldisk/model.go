@@ -44,7 +44,7 @@ func (m *model) Commit(steps []Step) (answers []Answer) {
 
 func (m *model) Stop(steps []Step) { m.Commit(steps) }
 
-func (m *model) Cut(steps []Step, fourths int) { m.Commit(steps[:len(steps)*fourths/4]) }
+func (m *model) CutPower(steps []Step, fourths int) { m.Commit(steps[:len(steps)*fourths/4]) }
 
 // Fail keeps the steps despite the failure.
 func (m *model) Fail(steps []Step) { m.Commit(steps) }
@@ -76,7 +76,7 @@ func (m *model) Row(key string) ([]byte, bool) {
 	return v, ok
 }
 
-func (m *model) Rot(key string) { m.rows[key] = flipBit(m.rows[key]) }
+func (m *model) CorruptRow(key string) { m.rows[key] = flipBit(m.rows[key]) }
 
 // flipBit returns a copy of a value with one bit flipped.
 func flipBit(v []byte) []byte {

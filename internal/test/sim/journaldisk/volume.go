@@ -15,7 +15,7 @@ type Volume interface {
 	Stop([]Step)
 	// CutPower ends the incarnation as a power loss does while the steps are in flight. The given number of
 	// fourths of them reach the disk.
-	Cut(steps []Step, fourths int)
+	CutPower(steps []Step, fourths int)
 	// Fail makes the disk fail while the steps are in flight. It accepts no more steps until Open, which
 	// finds out whether they reached the disk.
 	Fail([]Step)
@@ -29,7 +29,7 @@ type Volume interface {
 	// Row returns a durable row.
 	Row(key string) ([]byte, bool)
 	// CorruptRow flips a bit of a row.
-	Rot(key string)
+	CorruptRow(key string)
 }
 
 // Step is the journal's part of a step of the core. It reaches the disk atomically.

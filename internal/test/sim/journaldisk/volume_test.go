@@ -83,12 +83,12 @@ func runRandomFaults(t *testing.T, seed uint64, d *Durables) (held string) {
 		case 1:
 			old := v
 			v = v.Snapshot()
-			old.Cut(steps, 0)
+			old.CutPower(steps, 0)
 		case 2:
-			v.Cut(steps, rng.IntN(5))
+			v.CutPower(steps, rng.IntN(5))
 		case 3:
 			v.Fail(steps)
-			v.Cut(nil, 0)
+			v.CutPower(nil, 0)
 		default: // it is reopened in the next round
 			v.Fail(steps)
 		}
@@ -102,12 +102,12 @@ func runRandomFaults(t *testing.T, seed uint64, d *Durables) (held string) {
 }
 
 // TestRandomFaults checks that a volume matches the model after any fault, and that runs are deterministic.
-func TestEverything(t *testing.T) {
+func TestRandomFaults(t *testing.T) {
 	d := &Durables{Geometry: placement.New(3, 1, 16)}
 	for seed := range uint64(20) {
-		d.Ways = uint32(seed)
+		d.NextFailure = uint32(seed)
 		held := runRandomFaults(t, seed, d)
-		again := &Durables{Geometry: d.Geometry, Ways: uint32(seed)}
+		again := &Durables{Geometry: d.Geometry, NextFailure: uint32(seed)}
 		if got := runRandomFaults(t, seed, again); got != held {
 			t.Fatalf("seed %d: a volume held\n%s\nand then\n%s", seed, held, got)
 		}
@@ -119,7 +119,7 @@ func TestEverything(t *testing.T) {
 
 // TestModelCheckDetectsLostRow checks that the comparison with the model notices a row that the journal
 // lacks.
-func TestTwinSees(t *testing.T) {
+func TestModelCheckDetectsLostRow(t *testing.T) {
 	d := &Durables{Geometry: placement.New(3, 1, 16)}
 	defer d.Close()
 	v := d.New().(*durable)

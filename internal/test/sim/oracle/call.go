@@ -27,7 +27,7 @@ type Call struct {
 
 	// MinSkew and MaxSkew bound how far the wall clock was ahead of expiry time while the call may have
 	// taken effect, in milliseconds. An absolute time from the client (PXAT) refers to the wall clock.
-	Least, Most int64
+	MinSkew, MaxSkew int64
 
 	At   int64 // time of the request, in monotonic milliseconds
 	Lost int64 // logical time at which its router died with the call pending; 0 if it did not
@@ -41,13 +41,13 @@ type Call struct {
 
 	Match string // the value that a DELIFEQ compares with; In.Value is the value that a call writes
 
-	Unknown bool       // the outcome is unknown
-	Nothing bool       // the call certainly had no effect
-	Fault   fault.Kind // why it had no effect
-	Code    step.ReplyCode
-	Text    string // of an error
-	Value   string
-	N       int64
+	Unknown  bool       // the outcome is unknown
+	NoEffect bool       // the call certainly had no effect
+	Fault    fault.Kind // why it had no effect
+	Code     step.ReplyCode
+	Text     string // of an error
+	Value    string
+	N        int64
 
 	fromListing bool   // the call is a listing's statement about one key; see ListingEntry
 	text        string // the value that it writes or appends
@@ -66,7 +66,7 @@ func (c *Call) isRead() bool {
 }
 
 // Request returns the request as the router receives it.
-func (c *Call) Asked() step.Input {
+func (c *Call) Request() step.Input {
 	in := c.In
 	if in.Cmd == command.DelIfEQ {
 		in.Flags, in.Value = command.IfEQ, []byte(c.Match)
@@ -75,7 +75,7 @@ func (c *Call) Asked() step.Input {
 }
 
 // Pending reports whether a reply may still arrive.
-func (c *Call) Pending() bool { return c.Ended == math.MaxInt64 && !c.Unknown && !c.Nothing }
+func (c *Call) Pending() bool { return c.Ended == math.MaxInt64 && !c.Unknown && !c.NoEffect }
 
 // Name returns the name of the call's command.
 func (c *Call) Name() string {
@@ -108,7 +108,7 @@ func (c *Call) String() string {
 		s += fmt.Sprintf(" %d", c.In.N)
 	}
 	switch {
-	case c.Nothing:
+	case c.NoEffect:
 		return s + " → nothing done"
 	case c.Unknown:
 		return s + " → unknown"

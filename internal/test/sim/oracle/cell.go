@@ -28,10 +28,10 @@ func (s cell) apply(c *Call, maxValue int) (bool, cell) {
 		if c.High != math.MaxInt64 {
 			written.high = c.High + in.N
 		}
-	case in.Flags&command.PXAT != 0 && in.N-c.Least <= c.Low:
+	case in.Flags&command.PXAT != 0 && in.N-c.MinSkew <= c.Low:
 		written = cell{} // already expired when written
 	case in.Flags&command.PXAT != 0:
-		written.low, written.high = in.N-c.Most, in.N-c.Least
+		written.low, written.high = in.N-c.MaxSkew, in.N-c.MinSkew
 		// It may have been expired when it took effect. It then stays expired, although a restart may set
 		// expiry time back a little.
 		if written.low <= c.High {

@@ -8,7 +8,7 @@ import (
 )
 
 // HeadReply is the reply to Head. It is enough to identify the key's value.
-type Headed struct {
+type HeadReply struct {
 	kv.Head
 	Until int64  // expiry by the wall clock, in Unix milliseconds; 0: never
 	Left  int64  // milliseconds until then
@@ -34,8 +34,8 @@ var Head = &command.Command{Name: "head", Needs: command.Head, Run: func(r *comm
 }}
 
 // DecodeHead decodes a reply to Head.
-func DecodeHead(b []byte) Headed {
-	h := Headed{Head: kv.DecodeHead(b)}
+func DecodeHead(b []byte) HeadReply {
+	h := HeadReply{Head: kv.DecodeHead(b)}
 	b = b[kv.HeadSize:]
 	h.Until, h.Left = int64(binary.LittleEndian.Uint64(b)), int64(binary.LittleEndian.Uint64(b[8:]))
 	if len(b) > 16 {

@@ -34,7 +34,7 @@ var ErrTooHard = errors.New("the history is too hard to judge")
 
 // CheckLinearizable returns an error unless the key's history is that of a single register, and the
 // listings are consistent with it. db is the key's database.
-func (h *History) Fresh(key int, db kv.DB) error {
+func (h *History) CheckLinearizable(key int, db kv.DB) error {
 	err := h.checkRegister(key, db)
 	if err == nil {
 		return nil
@@ -77,7 +77,7 @@ func (h *History) callsOnKey(key int, db kv.DB, d unknownLevel) (calls []*Call) 
 	doubts := false
 	for _, c := range h.Calls {
 		mine := c.Key == key || c.Key == AllKeys && c.In.DB == db
-		if !mine || c.Nothing || c.In.Op == step.OpList || c.Unknown && (c.isRead() || !h.includes(c, d)) {
+		if !mine || c.NoEffect || c.In.Op == step.OpList || c.Unknown && (c.isRead() || !h.includes(c, d)) {
 			continue
 		}
 		c.lane, c.text = c.pickLane(), string(c.In.Value)

@@ -13,7 +13,7 @@ import (
 //
 // A key that existed throughout the call must be listed, and one that was absent throughout must not be.
 // Any other key may be listed or not. Two keys may be shown as of different moments.
-func (c *Call) Says(key int, db kv.DB, name []byte, there bool) *Call {
+func (c *Call) ListingEntry(key int, db kv.DB, name []byte, there bool) *Call {
 	said := &Call{
 		Client: c.Client, Key: key, In: step.Input{Cmd: Head, DB: db, Key: name}, Began: c.Began, Ended: c.Ended,
 		Low: c.Low, High: c.High, Code: command.Int, fromListing: true,
@@ -59,7 +59,7 @@ func (h *History) asOf(listing *Call) *History {
 		if c.Began > listing.Ended {
 			continue
 		}
-		if c.Ended > listing.Ended && !c.Unknown && !c.Nothing {
+		if c.Ended > listing.Ended && !c.Unknown && !c.NoEffect {
 			open := *c
 			open.Unknown, open.Ended, open.Value = true, math.MaxInt64, ""
 			c = &open

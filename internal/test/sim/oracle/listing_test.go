@@ -43,8 +43,8 @@ func TestListing(t *testing.T) {
 			if !there {
 				want = c.elsewhere
 			}
-			h := History{MaxValue: 100, Calls: append([]*Call{list.Says(0, 0, nil, there)}, c.history...)}
-			if got := h.Fresh(0, 0) == nil; got != want {
+			h := History{MaxValue: 100, Calls: append([]*Call{list.ListingEntry(0, 0, nil, there)}, c.history...)}
+			if got := h.CheckLinearizable(0, 0) == nil; got != want {
 				t.Errorf("%s: listed %v is judged %v", name, there, got)
 			}
 		}
@@ -53,22 +53,22 @@ func TestListing(t *testing.T) {
 
 // TestListingDoesNotCommitWrites checks that a listed write with an unknown outcome may disappear again. An
 // acknowledged write may not, and no write may be listed before it was sent.
-func TestListingSettlesNothing(t *testing.T) {
+func TestListingDoesNotCommitWrites(t *testing.T) {
 	set := &Call{Began: 1, Ended: math.MaxInt64, Unknown: true}
 	set.In.Cmd, set.In.Value = command.Set, []byte("v")
-	list := (&Call{Began: 2, Ended: 3}).Says(0, 0, nil, true)
+	list := (&Call{Began: 2, Ended: 3}).ListingEntry(0, 0, nil, true)
 	read := &Call{Began: 4, Ended: 5, Code: command.Nil}
 	read.In.Cmd = command.Get
 	h := History{MaxValue: 100, Calls: []*Call{set, list, read}}
-	if err := h.Fresh(0, 0); err != nil {
+	if err := h.CheckLinearizable(0, 0); err != nil {
 		t.Error(err)
 	}
 	set.Unknown, set.Ended, set.Code = false, 2, command.OK
-	if h.Fresh(0, 0) == nil {
+	if h.CheckLinearizable(0, 0) == nil {
 		t.Error("an answered write was listed, then gone")
 	}
 	set.Unknown, set.Ended, set.Began, list.Began = true, math.MaxInt64, 4, 2
-	if h.Fresh(0, 0) == nil {
+	if h.CheckLinearizable(0, 0) == nil {
 		t.Error("a write was listed before it was asked for")
 	}
 }

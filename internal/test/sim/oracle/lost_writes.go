@@ -41,7 +41,7 @@ func (h *History) Writes(key int, db kv.DB, name string) *Writes {
 			continue
 		}
 		w.classify(c)
-		if c.Nothing || !c.changes() {
+		if c.NoEffect || !c.changes() {
 			continue
 		}
 		all = append(all, c)
@@ -67,14 +67,14 @@ func (h *History) Writes(key int, db kv.DB, name string) *Writes {
 // classify adds a call to the lists that it belongs in.
 func (w *Writes) classify(c *Call) {
 	if len(c.In.Value) > 0 {
-		if had := w.texts[string(c.In.Value)]; had == nil || had.Nothing || c.Repeats {
+		if had := w.texts[string(c.In.Value)]; had == nil || had.NoEffect || c.Repeats {
 			w.texts[string(c.In.Value)] = c
 		}
 	}
-	if !c.Unknown && !c.Nothing && c.Code == command.Bulk {
+	if !c.Unknown && !c.NoEffect && c.Code == command.Bulk {
 		w.reads = append(w.reads, c)
 	}
-	if c.Nothing {
+	if c.NoEffect {
 		return
 	}
 	switch {
@@ -132,7 +132,7 @@ func splitLastText(value string) (rest, text string) {
 
 // CheckLost checks a key that no replica has in the end. It returns an error if a write was acknowledged
 // that nothing later can have removed.
-func (w *Writes) Lost() error {
+func (w *Writes) CheckLost() error {
 	for _, c := range w.lastCandidates {
 		if c.removes() || c.In.Flags&(command.PX|command.PXAT|command.KeepTTL) != 0 {
 			return nil
@@ -146,7 +146,7 @@ func (w *Writes) Lost() error {
 
 // CheckStale checks the value that a replica has in the end. It returns an error if a newer one was
 // acknowledged.
-func (w *Writes) Stale(value string) error {
+func (w *Writes) CheckStale(value string) error {
 	_, text := splitLastText(value)
 	for _, c := range w.lastCandidates {
 		switch {
@@ -166,10 +166,10 @@ func (w *Writes) isCount(c *Call) bool { return slices.Contains(w.counts, c) || 
 
 // CheckPhantom checks a value in a replica or a reply. It returns an error if no client wrote it, or if the
 // write was refused.
-func (w *Writes) Ghost(value string) error {
+func (w *Writes) CheckPhantom(value string) error {
 	rest := value
 	for rest != "" {
-		if c := w.texts[rest]; c != nil && !c.Nothing {
+		if c := w.texts[rest]; c != nil && !c.NoEffect {
 			return nil
 		}
 		before, text := splitLastText(rest)
@@ -179,7 +179,7 @@ func (w *Writes) Ghost(value string) error {
 		switch c := w.texts[text]; {
 		case c == nil:
 			return fmt.Errorf("%s is %s, which nobody wrote", w.key, abbreviate(value))
-		case c.Nothing:
+		case c.NoEffect:
 			return fmt.Errorf("%s is %s, although its client was told %s: nothing was done", w.key, abbreviate(value), c.Fault.Prefix())
 		}
 		rest = before
@@ -212,9 +212,9 @@ func (w *Writes) checkCounter(value string) error {
 
 // CheckReads returns an error if a reply shows a value that was not yet written, or one that was certainly
 // deleted or expired before the request.
-func (w *Writes) Ghosts() error {
+func (w *Writes) CheckReads() error {
 	for _, c := range w.reads {
-		if err := w.Ghost(c.Value); err != nil {
+		if err := w.CheckPhantom(c.Value); err != nil {
 			return fmt.Errorf("%w: %s", err, c)
 		}
 		_, text := splitLastText(c.Value)
@@ -263,7 +263,7 @@ func (w *Writes) deleteBetween(wrote, read *Call) *Call {
 func (c *Call) latestExpiry() int64 {
 	switch {
 	case c.In.Cmd != command.IncrBy && c.In.Flags&command.PXAT != 0:
-		return c.In.N - c.Least
+		return c.In.N - c.MinSkew
 	case c.In.Cmd == command.IncrBy, c.High == math.MaxInt64, c.In.Flags&command.PX == 0:
 		return math.MaxInt64
 	}

@@ -31,7 +31,7 @@ func (s *historyBuilder) add(op *command.Command, value string, change func(*Cal
 }
 
 func unknown(c *Call) { c.Unknown, c.Ended = true, math.MaxInt64 }
-func refused(c *Call) { c.Nothing, c.Fault = true, fault.Busy }
+func refused(c *Call) { c.NoEffect, c.Fault = true, fault.Busy }
 func shows(v string) func(*Call) {
 	return func(c *Call) { c.Code, c.Value = command.Bulk, v }
 }
@@ -49,14 +49,14 @@ func TestWrites(t *testing.T) {
 		var s historyBuilder
 		test.build(&s)
 		w := s.Writes(0, 0, "key")
-		err := w.Ghosts()
-		for _, check := range []func(string) error{w.Ghost, w.Stale} {
+		err := w.CheckReads()
+		for _, check := range []func(string) error{w.CheckPhantom, w.CheckStale} {
 			if err == nil && test.held != none {
 				err = check(test.held)
 			}
 		}
 		if err == nil && test.held == none {
-			err = w.Lost()
+			err = w.CheckLost()
 		}
 		if (err == nil) != (test.wrong == "") || err != nil && !strings.Contains(err.Error(), test.wrong) {
 			t.Errorf("%s: %v, want %q", test.name, err, test.wrong)

@@ -12,18 +12,18 @@ import (
 )
 
 // MultiKeyCall is a request on any of a few keys: a command, a transaction or a script.
-type Joint struct {
+type MultiKeyCall struct {
 	In           step.Input // the memory that it refers to must not change
 	Text         string     // for messages
 	Began, Ended int64      // logical time, which orders all requests and replies
 	Unknown      bool       // the outcome is unknown
-	Nothing      bool       // the call certainly had no effect
+	NoEffect     bool       // the call certainly had no effect
 	Answer       string     // see FormatReply
 }
 
-func (c *Joint) String() string {
+func (c *MultiKeyCall) String() string {
 	switch {
-	case c.Nothing:
+	case c.NoEffect:
 		return c.Text + " → nothing done"
 	case c.Unknown:
 		return c.Text + " → unknown"
@@ -34,8 +34,8 @@ func (c *Joint) String() string {
 }
 
 // MultiKeyHistory is the list of all calls on a set of keys.
-type Joints struct {
-	Calls    []*Joint
+type MultiKeyHistory struct {
+	Calls    []*MultiKeyCall
 	MaxValue int // bytes
 }
 
@@ -47,18 +47,18 @@ const maxMultiKeyStates = 100_000
 //
 // The effect of a command is taken from the store's own functions; internal/test/difftest compares those
 // with Redis. This check is that every call takes effect once, atomically, in some order, and is not lost.
-func (j *Joints) Fit() error {
+func (j *MultiKeyHistory) CheckLinearizable() error {
 	s := multiKeySearch{seen: map[string]bool{}}
 	left := 0
 	for _, c := range j.Calls {
-		if !c.Nothing {
+		if !c.NoEffect {
 			s.calls = append(s.calls, c)
 		}
-		if !c.Nothing && !c.Unknown {
+		if !c.NoEffect && !c.Unknown {
 			left++
 		}
 	}
-	slices.SortStableFunc(s.calls, func(a, b *Joint) int {
+	slices.SortStableFunc(s.calls, func(a, b *MultiKeyCall) int {
 		// calls with an unknown outcome come last
 		return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.Began, b.Began))
 	})
@@ -76,12 +76,12 @@ func (j *Joints) Fit() error {
 }
 
 type multiKeySearch struct {
-	calls []*Joint // sorted by their end
-	done  []byte   // by call: 1 = it has taken effect
+	calls []*MultiKeyCall // sorted by their end
+	done  []byte          // by call: 1 = it has taken effect
 	seen  map[string]bool
 
 	minLeft int // number of calls left at the deepest point of the search
-	stuck   *Joint
+	stuck   *MultiKeyCall
 	state   string
 }
 
@@ -106,7 +106,7 @@ func (s *multiKeySearch) searchFrom(keys *resptest.Core, left int) bool {
 			continue
 		}
 		next := keys.Clone()
-		r, body := next.Answer(&c.In)
+		r, body := next.Execute(&c.In)
 		switch refused := c.In.Op == step.OpExec && c.Answer == aborted; {
 		case c.Unknown && next.State() == state:
 			continue // it may as well run later, or never
@@ -114,7 +114,7 @@ func (s *multiKeySearch) searchFrom(keys *resptest.Core, left int) bool {
 			// The store may abort a transaction whose watched keys are unchanged: it loses its watches in a
 			// restart, and a write with an unknown outcome counts as a change.
 			next = keys
-		case !c.Unknown && Answered(&r, body) != c.Answer:
+		case !c.Unknown && FormatReply(&r, body) != c.Answer:
 			continue
 		}
 		s.done[i] = 1
@@ -139,7 +139,7 @@ var aborted = formatCommandReply(&command.Reply{Kind: command.Nil})
 
 // FormatReply formats a reply for comparison. It rounds times to a multiple of FarMillis, so that the
 // result does not depend on when a TTL was read.
-func Answered(r *step.Reply, body []byte) string {
+func FormatReply(r *step.Reply, body []byte) string {
 	return formatCommandReply(&command.Reply{Kind: r.Code, N: r.N, Text: r.Text, Bytes: body})
 }
 
@@ -162,7 +162,7 @@ func formatCommandReply(r *command.Reply) string {
 		text := "["
 		for b := r.Bytes; len(b) > 0; {
 			var one command.Reply
-			one, b = command.Next(b)
+			one, b = command.NextReply(b)
 			text += formatCommandReply(&one) + " "
 		}
 		return text + "]"

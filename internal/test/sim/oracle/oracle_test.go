@@ -24,7 +24,7 @@ var (
 // TestAgainstPorcupine compares linearize with porcupine on small histories, both valid and invalid. If
 // porcupine accepts a history only when its model lets the expiry clock step back, linearize may accept it
 // or not.
-func TestTwin(t *testing.T) {
+func TestAgainstPorcupine(t *testing.T) {
 	verdicts := map[verdict]int{}
 	for seed := range *histories {
 		rng, does := rand.New(rand.NewPCG(seed, *stream)), commandMixes
@@ -71,7 +71,7 @@ func asVerdict(ok bool) verdict {
 
 // TestMonotonicClock checks that a value that one call found expired is not live for a later call.
 // Porcupine accepts these histories unless its model includes the clock.
-func TestSteadyClock(t *testing.T) {
+func TestMonotonicClock(t *testing.T) {
 	for _, seeds := range [][2]uint64{{39808, 77}, {24253, 78}, {101004, 78}} {
 		h := randomHistory(rand.New(rand.NewPCG(seeds[0], seeds[1])), commandMixes)
 		h.collectObserved(0)
@@ -267,11 +267,11 @@ func TestPipelined(t *testing.T) {
 	read := &Call{Began: 11, Ended: 12, Code: command.Bulk, Value: "a"}
 	read.In.Cmd = command.Get
 	h := History{Calls: []*Call{set("a", 1), set("b", 2), read}, MaxValue: 10}
-	if h.Fresh(0, 0) == nil {
+	if h.CheckLinearizable(0, 0) == nil {
 		t.Error("the earlier of two pipelined writes was taken for the last")
 	}
 	read.Value = "b"
-	if err := h.Fresh(0, 0); err != nil {
+	if err := h.CheckLinearizable(0, 0); err != nil {
 		t.Error(err)
 	}
 }
@@ -293,11 +293,11 @@ func TestTooHard(t *testing.T) {
 		read.Value += string(c.In.Value)
 	}
 	read.Value += "0;"
-	if err := h.Fresh(0, 0); !errors.Is(err, ErrTooHard) {
+	if err := h.CheckLinearizable(0, 0); !errors.Is(err, ErrTooHard) {
 		t.Errorf("a value with one append twice: %v", err)
 	}
 	read.Value = "nobody wrote this"
-	if err := h.Fresh(0, 0); err == nil || errors.Is(err, ErrTooHard) {
+	if err := h.CheckLinearizable(0, 0); err == nil || errors.Is(err, ErrTooHard) {
 		t.Errorf("a value that nobody wrote: %v", err)
 	}
 }
@@ -337,19 +337,19 @@ func TestEarlyMistake(t *testing.T) {
 	finds(add(3, command.Set, "f.", 441, 892), "e.")
 	c := add(3, command.Append, "g.", 442, 893) // appends to an unobserved value
 	c.Code, c.N = command.Int, 6
-	if err := h.Fresh(0, 0); err != nil {
+	if err := h.CheckLinearizable(0, 0); err != nil {
 		t.Error(err)
 	}
 	defer func(some, all []order) { limitedOrders, orders = some, all }(limitedOrders, orders)
 	limitedOrders, orders = nil, slices.DeleteFunc(slices.Clone(orders), func(o order) bool { return o.shift > 0 })
-	if err := h.Fresh(0, 0); !errors.Is(err, ErrTooHard) {
+	if err := h.CheckLinearizable(0, 0); !errors.Is(err, ErrTooHard) {
 		t.Errorf("found in the first orders alone: %v", err)
 	}
 }
 
 // TestExtendedExpiry checks a value that is reported to expire at 7, and is live at 7. Both replies are
 // right, because a command in between extended its TTL.
-func TestEndPutOff(t *testing.T) {
+func TestExtendedExpiry(t *testing.T) {
 	h := History{MaxValue: 1000}
 	add := func(client int, op *command.Command, code step.ReplyCode, n, began, ended, low, high int64) *Call {
 		c := &Call{Client: client, Began: began, Ended: ended, Low: low, High: high, Code: code, N: n}
@@ -394,7 +394,7 @@ func TestOtherExpiries(t *testing.T) {
 // TestExpiredWhenWritten checks a value whose PXAT time passes while the command waits. It is never
 // visible, even though a restart sets expiry time back before that time. If the time was still in the
 // future at the reply, its absence is a violation.
-func TestOverWhenItBegan(t *testing.T) {
+func TestExpiredWhenWritten(t *testing.T) {
 	for answered, want := range map[int64]verdict{150: linearizable, 130: notLinearizable} {
 		set := &Call{Began: 1, Ended: 2, Low: 100, High: answered, Code: command.OK}
 		set.In = step.Input{Cmd: command.Set, Value: []byte("v."), Flags: command.PXAT, N: 140}

@@ -9,7 +9,7 @@ import (
 
 // TestValuesObservedLate checks a history whose late replies show values that had to be written early,
 // among overlapping calls.
-func TestShownLate(t *testing.T) {
+func TestValuesObservedLate(t *testing.T) {
 	var s historyBuilder
 	s.MaxValue = 1_000_000
 	by := func(client int) func(*Call) {
@@ -26,7 +26,7 @@ func TestShownLate(t *testing.T) {
 			s.add(command.Del, "", by(client))
 		}
 	}
-	if err := s.Fresh(0, 0); err != nil {
+	if err := s.CheckLinearizable(0, 0); err != nil {
 		t.Error(err)
 	}
 }

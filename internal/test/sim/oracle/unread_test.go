@@ -49,7 +49,7 @@ func TestUnreadLength(t *testing.T) {
 		s.add(command.Append, "a.", unknown)
 		s.add(command.Append, "bbb.", unknown)
 		s.add(command.Append, "c.", func(c *Call) { c.Code, c.N = command.Int, n })
-		if got := s.Fresh(0, 0) == nil; got != want {
+		if got := s.CheckLinearizable(0, 0) == nil; got != want {
 			t.Errorf("a length of %d has the verdict %v", n, got)
 		}
 	}

@@ -78,14 +78,14 @@ func replaySeed() int {
 // skip.
 func applyExclusions(plan *campaign.Plan) (skip []bool, err error) {
 	if *steps != "" {
-		if skip, err = campaign.ParseKept(*steps, len(plan.List)); err != nil {
+		if skip, err = campaign.ParseSteps(*steps, len(plan.List)); err != nil {
 			return nil, err
 		}
 	}
-	if plan.Silent.Clients, err = campaign.ParseNumbers(*clients); err != nil {
+	if plan.Excluded.Clients, err = campaign.ParseNumbers(*clients); err != nil {
 		return nil, err
 	}
-	plan.Silent.Keys, err = campaign.ParseNumbers(*keys)
+	plan.Excluded.Keys, err = campaign.ParseNumbers(*keys)
 	return skip, err
 }
 
@@ -121,7 +121,7 @@ func runCampaign() int {
 		defer pprof.StopCPUProfile()
 	}
 	began, lastPrinted, reported := time.Now(), time.Time{}, 0
-	o := campaign.Options{First: *first, Seeds: *seeds, TrioOnly: *raftOnly, Workers: *workers, Stop: *stop}
+	o := campaign.Options{First: *first, Seeds: *seeds, RaftOnly: *raftOnly, Workers: *workers, Stop: *stop}
 	o.Progress = func(t *campaign.Totals) {
 		for ; reported < len(t.Failures); reported++ {
 			fmt.Printf("\nseed %d: %v\n", t.Failures[reported].Seed, t.Failures[reported].Failure)
@@ -147,11 +147,11 @@ func runCampaign() int {
 		fmt.Printf("\nnever reached: %q\n", missing)
 		return 1
 	}
-	if *seeds >= coverageSeeds && t.Both*10 < t.Trios {
+	if *seeds >= coverageSeeds && t.TwoCoreRuns*10 < t.RaftRuns {
 		fmt.Println("\nwith three routers, two cores were hardly ever asked at once")
 		return 1
 	}
-	if len(t.Failures) > 0 || t.Hollow*10 > t.Seeds {
+	if len(t.Failures) > 0 || t.Vacuous*10 > t.Seeds {
 		return 1
 	}
 	return 0

@@ -17,8 +17,8 @@ import (
 )
 
 // Corrupt flips a bit of a value in its segment file.
-func (s *durableStore) Rot(db kv.DB, key []byte) bool {
-	if _, crashed := s.fs.powerState(); crashed != nil || *s.faults != (Faults{}) || s.model.Damaged(db, key) {
+func (s *durableStore) Corrupt(db kv.DB, key []byte) bool {
+	if _, crashed := s.fs.powerState(); crashed != nil || *s.faults != (Faults{}) || s.model.IsCorrupt(db, key) {
 		return false
 	}
 	// Make the log continue past the value and record that it was synced, as any store does when it is idle
@@ -27,17 +27,17 @@ func (s *durableStore) Rot(db kv.DB, key []byte) bool {
 		if _, err := s.Sync(); err != nil {
 			return false
 		}
-		if err := s.call(func() error { s.Store.Room(); return nil }); err != nil {
+		if err := s.call(func() error { s.Store.Capacity(); return nil }); err != nil {
 			return false
 		}
 	}
-	file, at := s.Where(db, key)
+	file, at := s.Locate(db, key)
 	if file == "" {
 		return false
 	}
 	flipBit(s.fs.mem, file, at)
-	s.model.Rot(db, key)
-	s.volume.coverage.Rotted++
+	s.model.Corrupt(db, key)
+	s.volume.coverage.Corrupted++
 	return true
 }
 
@@ -54,7 +54,7 @@ func flipBit(mem *vfs.MemFS, file string, at int64) {
 }
 
 // CorruptFile durably damages a file of the volume.
-func (v *durableVolume) Spoil(roll uint32) string {
+func (v *durableVolume) CorruptFile(roll uint32) string {
 	files, err := v.fs.List(dir)
 	files = slices.DeleteFunc(files, func(name string) bool { return name == "LOCK" })
 	if err != nil || len(files) == 0 { // it was never opened
@@ -99,8 +99,8 @@ func (v *durableVolume) resyncModel(s *valuelog.Store) {
 		return
 	}
 	for _, r := range v.corruptRecords() {
-		if !model.Damaged(r.db, r.key) {
-			model.Rot(r.db, r.key)
+		if !model.IsCorrupt(r.db, r.key) {
+			model.Corrupt(r.db, r.key)
 		}
 	}
 	must(model.Close())
@@ -115,7 +115,7 @@ type recordKey struct {
 // corruptRecords lists the records whose values cannot be read. It reads a clone, so that the real store
 // does not detect the corruption yet.
 func (v *durableVolume) corruptRecords() (list []recordKey) {
-	s, err := v.open(newFaultFS(crashfs.Synced(v.fs), Faults{}, &Reached{}))
+	s, err := v.open(newFaultFS(crashfs.Synced(v.fs), Faults{}, &Coverage{}))
 	must(err)
 	forEachRecord(s, func(e *wire.Entry) {
 		if _, _, _, status := s.Read(e.DB, e.Key, nil); status != wire.StatusOK {

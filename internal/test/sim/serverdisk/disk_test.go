@@ -37,8 +37,8 @@ func fill(t *testing.T, s Store, from, n uint64) (synced uint64, err error) {
 
 // TestPowerLossAtEveryPoint checks that all synced records survive a power loss. The comparison with the
 // model checks their content, and that there are no others.
-func TestPowerGoesAnywhere(t *testing.T) {
-	coverage := &Reached{}
+func TestPowerLossAtEveryPoint(t *testing.T) {
+	coverage := &Coverage{}
 	for at := range 60 {
 		v := NewDurable(kv.ID{1}, coverage)
 		f := &Faults{PowerAt: at}
@@ -65,14 +65,14 @@ func TestPowerGoesAnywhere(t *testing.T) {
 		}
 		s.Crash(0)
 	}
-	if coverage.Listed == 0 || coverage.Reused == 0 || coverage.CutInside < 10 || coverage.CutOpen < 10 || coverage.Torn < 10 {
+	if coverage.Checkpoints == 0 || coverage.Reused == 0 || coverage.CutInside < 10 || coverage.CutOpen < 10 || coverage.Torn < 10 {
 		t.Errorf("too few rare events were covered: %+v", *coverage)
 	}
 }
 
 // TestUnsyncedWritesSurviveProcessExit checks that kill -9 loses no write, even without a sync.
-func TestProcessEnds(t *testing.T) {
-	v := NewDurable(kv.ID{1}, &Reached{})
+func TestUnsyncedWritesSurviveProcessExit(t *testing.T) {
+	v := NewDurable(kv.ID{1}, &Coverage{})
 	s, err := v.Open(&Faults{})
 	if err != nil {
 		t.Fatal(err)
@@ -94,7 +94,7 @@ func TestProcessEnds(t *testing.T) {
 // matches the model.
 func TestBadDisk(t *testing.T) {
 	for want, f := range map[string]Faults{"no space": {Full: true}, "the sync failed": {SyncFails: true}} {
-		v := NewDurable(kv.ID{1}, &Reached{})
+		v := NewDurable(kv.ID{1}, &Coverage{})
 		now := &Faults{}
 		s, err := v.Open(now)
 		if err != nil {
@@ -116,14 +116,14 @@ func TestBadDisk(t *testing.T) {
 }
 
 // TestNoSpace checks that a disk that is low on space refuses records, but still accepts a flush.
-func TestNoRoom(t *testing.T) {
-	for _, v := range []Volume{NewModel(kv.ID{1}), NewDurable(kv.ID{1}, &Reached{})} {
-		s, err := v.Open(&Faults{Room: wire.RoomLow})
+func TestNoSpace(t *testing.T) {
+	for _, v := range []Volume{NewModel(kv.ID{1}), NewDurable(kv.ID{1}, &Coverage{})} {
+		s, err := v.Open(&Faults{Capacity: wire.CapacityLow})
 		if err != nil {
 			t.Fatal(err)
 		}
 		out := make([]replica.Outcome, 1)
-		if _, err := s.Apply([]replica.Write{write("key", "value", 1)}, out); err != nil || out[0].Code != wire.NoRoom {
+		if _, err := s.Apply([]replica.Write{write("key", "value", 1)}, out); err != nil || out[0].Code != wire.NoSpace {
 			t.Errorf("outcome %+v, %v", out[0], err)
 		}
 		if _, err := s.Flush(0, kv.Version{Seq: 5}); err != nil {
@@ -135,8 +135,8 @@ func TestNoRoom(t *testing.T) {
 
 // TestCorruption checks that a corrupted value is reported as corrupt, also after a restart. The comparison
 // with the model checks that nothing else changes.
-func TestRot(t *testing.T) {
-	coverage := &Reached{}
+func TestCorruption(t *testing.T) {
+	coverage := &Coverage{}
 	for i := range 30 {
 		v := NewDurable(kv.ID{1}, coverage)
 		s, err := v.Open(&Faults{})
@@ -147,18 +147,18 @@ func TestRot(t *testing.T) {
 			t.Fatal(err)
 		}
 		key := fmt.Append(nil, "key", i+1)
-		hit := s.Rot(0, key)
+		hit := s.Corrupt(0, key)
 		_, _ = fill(t, s, 100, 30)
 		s.Crash(0)
 		if s, err = v.Open(&Faults{}); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, _, status := s.Read(0, key, nil); hit != (status == wire.StatusRotten) {
+		if _, _, _, status := s.Read(0, key, nil); hit != (status == wire.StatusCorrupt) {
 			t.Errorf("%s has status %d, damaged %v", key, status, hit)
 		}
 		s.Crash(0)
 	}
-	if coverage.Rotted < 10 {
+	if coverage.Corrupted < 10 {
 		t.Errorf("too few rare events were covered: %+v", *coverage)
 	}
 }

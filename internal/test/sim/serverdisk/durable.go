@@ -22,14 +22,14 @@ const dir = "volume"
 const segmentBytes = 4 << 10
 
 // Coverage counts the rare events that the durable volumes of a world have gone through.
-type Reached struct {
-	Listed    int // a checkpoint replaced the previous one
-	Reused    int // a segment was compacted and reused
-	CutInside int // the power failed in the middle of a call
-	CutOpen   int // the power failed while the volume was opened
-	Rotted    int // a value was corrupted
-	Unread    int // a read of a value failed in the file system
-	Torn      int // a random part of the unsynced data survived a power loss
+type Coverage struct {
+	Checkpoints int // a checkpoint replaced the previous one
+	Reused      int // a segment was compacted and reused
+	CutInside   int // the power failed in the middle of a call
+	CutOpen     int // the power failed while the volume was opened
+	Corrupted   int // a value was corrupted
+	ReadErrors  int // a read of a value failed in the file system
+	Torn        int // a random part of the unsynced data survived a power loss
 }
 
 // durableVolume is a volume of the real storage engine, together with a model that mirrors it.
@@ -39,11 +39,11 @@ type durableVolume struct {
 	model            *memstore.Volume
 	unsyncedIdentity replica.Identity // an identity whose sync failed, and which may have reached the disk
 	damaged          bool             // a file was damaged since the volume was last open
-	coverage         *Reached
+	coverage         *Coverage
 }
 
 // NewDurable returns an empty volume of the real storage engine, whose store ID will be id.
-func NewDurable(id kv.ID, coverage *Reached) Volume {
+func NewDurable(id kv.ID, coverage *Coverage) Volume {
 	v := &durableVolume{coverage: coverage}
 	v.model = memstore.NewVolume(id)
 	v.Wipe(id)
@@ -59,18 +59,18 @@ func (v *durableVolume) Snapshot() Volume {
 	return &durableVolume{fs: crashfs.Synced(v.fs), id: v.id, model: v.model.Snapshot(), unsyncedIdentity: v.unsyncedIdentity, damaged: v.damaged, coverage: v.coverage}
 }
 
-func (v *durableVolume) Claimed() bool                     { return v.model.Claimed() }
-func (v *durableVolume) Head(db kv.DB, key []byte) kv.Head { return v.model.Head(db, key) }
-func (v *durableVolume) Rotten(db kv.DB, key []byte) bool  { return v.model.Rotten(db, key) }
-func (v *durableVolume) Flushed(db kv.DB) kv.Version       { return v.model.Flushed(db) }
+func (v *durableVolume) Claimed() bool                       { return v.model.Claimed() }
+func (v *durableVolume) Head(db kv.DB, key []byte) kv.Head   { return v.model.Head(db, key) }
+func (v *durableVolume) IsCorrupt(db kv.DB, key []byte) bool { return v.model.IsCorrupt(db, key) }
+func (v *durableVolume) Flushed(db kv.DB) kv.Version         { return v.model.Flushed(db) }
 func (v *durableVolume) Value(db kv.DB, key []byte) (kv.Head, []byte, bool) {
 	return readValue(v.model, db, key)
 }
 
 func (v *durableVolume) open(p *faultFS) (*valuelog.Store, error) {
-	o := valuelog.Options{FS: p, Segment: segmentBytes, Manual: true, Random: bytes.NewReader(v.id[:])}
+	o := valuelog.Options{FS: p, SegmentSize: segmentBytes, Synchronous: true, Random: bytes.NewReader(v.id[:])}
 	if v.id[1]%2 == 0 { // every other server runs without a value cache
-		o.Values = -1
+		o.CacheBytes = -1
 	}
 	return valuelog.Open(dir, o)
 }
@@ -114,7 +114,7 @@ func (v *durableVolume) checkRecovery(s *valuelog.Store, p *faultFS, f *Faults) 
 
 // recoveredLSN returns the LSN that a store would recover from the file system.
 func (v *durableVolume) recoveredLSN(fs *vfs.MemFS) replica.LSN {
-	s, err := v.open(newFaultFS(crashfs.Synced(fs), Faults{}, &Reached{}))
+	s, err := v.open(newFaultFS(crashfs.Synced(fs), Faults{}, &Coverage{}))
 	if err != nil {
 		panic(fmt.Sprintf("disk: what the crash left can't be opened: %v", err))
 	}

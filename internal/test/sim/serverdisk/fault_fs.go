@@ -16,14 +16,14 @@ import (
 type faultFS struct {
 	*errorfs.FS
 	mem      *vfs.MemFS
-	coverage *Reached
+	coverage *Coverage
 
 	mu      sync.Mutex
 	faults  Faults
 	crashed *vfs.MemFS // the state that the power loss left; nil before it
 }
 
-func newFaultFS(mem *vfs.MemFS, faults Faults, coverage *Reached) *faultFS {
+func newFaultFS(mem *vfs.MemFS, faults Faults, coverage *Coverage) *faultFS {
 	p := &faultFS{mem: mem, faults: faults, coverage: coverage}
 	p.FS = errorfs.Wrap(mem, p)
 	return p
@@ -63,7 +63,7 @@ func (p *faultFS) MaybeError(op errorfs.Op) error {
 		sync = true
 	case errorfs.OpRename:
 		if p.crashed == nil && strings.HasSuffix(op.Path, "heads.new") {
-			p.coverage.Listed++
+			p.coverage.Checkpoints++
 		} else if p.crashed == nil && crashfs.IsLog(op.Path) {
 			p.coverage.Reused++
 		}
@@ -91,6 +91,6 @@ func (p *faultFS) MaybeError(op errorfs.Op) error {
 func (p *faultFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	free := [...]uint64{wire.RoomAvailable: 32, wire.RoomLow: 1, wire.Full: 0}
-	return vfs.DiskUsage{TotalBytes: 32, AvailBytes: free[p.faults.Room]}, nil
+	free := [...]uint64{wire.CapacityAvailable: 32, wire.CapacityLow: 1, wire.CapacityFull: 0}
+	return vfs.DiskUsage{TotalBytes: 32, AvailBytes: free[p.faults.Capacity]}, nil
 }

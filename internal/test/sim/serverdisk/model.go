@@ -16,7 +16,7 @@ func NewModel(id kv.ID) Volume { return modelVolume{memstore.NewVolume(id)} }
 func (v modelVolume) Snapshot() Volume { return modelVolume{v.Volume.Snapshot()} }
 
 // CorruptFile does nothing: the model has no files.
-func (v modelVolume) Spoil(uint32) string { return "" }
+func (v modelVolume) CorruptFile(uint32) string { return "" }
 
 func (v modelVolume) Open(f *Faults) (Store, error) {
 	s, err := v.Volume.Open()
@@ -70,10 +70,10 @@ func (s *modelStore) Apply(batch []replica.Write, outcomes []replica.Outcome) (r
 	if err := s.err(); err != nil {
 		return 0, err
 	}
-	return s.ApplyInto(s.faults.Room, batch, outcomes)
+	return s.ApplyWithCapacity(s.faults.Capacity, batch, outcomes)
 }
 
-func (s *modelStore) Room() replica.Room { return s.faults.capacity() }
+func (s *modelStore) Capacity() replica.Capacity { return s.faults.capacity() }
 
 func (s *modelStore) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	if err := s.err(); err != nil {
@@ -126,21 +126,21 @@ func (s *modelStore) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.L
 	return s.Store.Read(db, key, dst)
 }
 
-func (s *modelStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (s *modelStore) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	head, lsn := s.Head(db, key)
 	if _, found, _ := from.Get(uint64(lsn)); !found && head.Length > 0 && s.faults.ReadMillis > 0 {
-		from.Want(uint64(lsn), func() ([]byte, error) { return nil, nil })
-		return head, dst, lsn, replica.StatusLater
+		from.Add(uint64(lsn), func() ([]byte, error) { return nil, nil })
+		return head, dst, lsn, replica.StatusDeferred
 	}
 	return s.Read(db, key, dst)
 }
 
 func (s *modelStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
-	switch _, _, _, status := s.ReadNow(db, key, nil, from); status {
-	case replica.StatusLater:
+	switch _, _, _, status := s.TryRead(db, key, nil, from); status {
+	case replica.StatusDeferred:
 		return status
 	case wire.StatusFailed:
-		s.SetRotten(db, key, true)
+		s.SetCorrupt(db, key, true)
 		return status
 	}
 	return s.Store.Verify(db, key, from)

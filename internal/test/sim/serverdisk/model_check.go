@@ -74,7 +74,7 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 		return 0, err
 	}
 	s.outcomes = slices.Grow(s.outcomes[:0], len(batch))[:len(batch)]
-	if _, err := s.model.ApplyInto(s.faults.Room, batch, s.outcomes); err != nil {
+	if _, err := s.model.ApplyWithCapacity(s.faults.Capacity, batch, s.outcomes); err != nil {
 		return 0, err
 	}
 	assertSlicesEqual("outcomes", outcomes, s.outcomes, slices.Equal)
@@ -82,7 +82,7 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 	return lsn, nil
 }
 
-func (s *durableStore) Room() replica.Room { return s.faults.capacity() }
+func (s *durableStore) Capacity() replica.Capacity { return s.faults.capacity() }
 
 func (s *durableStore) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	lsn, err := s.writeBoth(func() (replica.LSN, error) { return s.Store.Flush(db, version) },
@@ -111,7 +111,7 @@ func (s *durableStore) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN
 }
 
 // EarliestExpiry returns the model's value. The engine's may be earlier after records were replaced.
-func (s *durableStore) Soonest(p kv.Partition) int64 { return s.model.Soonest(p) }
+func (s *durableStore) EarliestExpiry(p kv.Partition) int64 { return s.model.EarliestExpiry(p) }
 
 func (s *durableStore) Remove(db kv.DB, key []byte) (replica.LSN, error) {
 	return s.writeBoth(func() (replica.LSN, error) { return s.Store.Remove(db, key) },
@@ -139,25 +139,25 @@ func (s *durableStore) Sync() (lsn replica.LSN, _ error) {
 }
 
 func (s *durableStore) Read(db kv.DB, key, dst []byte) (kv.Head, []byte, replica.LSN, wire.Status) {
-	return s.ReadNow(db, key, dst, nil)
+	return s.TryRead(db, key, dst, nil)
 }
 
-func (s *durableStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
+func (s *durableStore) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head, []byte, replica.LSN, wire.Status) {
 	// a synchronous read that fails is deferred
 	s.fs.setReadsFail(s.faults.ReadFails || from != nil && s.faults.ReadMillis > 0)
-	h, out, lsn, status := s.Store.ReadNow(db, key, dst, from)
+	h, out, lsn, status := s.Store.TryRead(db, key, dst, from)
 	s.fs.setReadsFail(s.faults.ReadFails)
-	if status == replica.StatusLater {
+	if status == replica.StatusDeferred {
 		return h, out, lsn, status
 	}
-	late := from != nil && from.Ran() // the read ran earlier, possibly under other faults
+	late := from != nil && from.HasRun() // the read ran earlier, possibly under other faults
 	if status == wire.StatusFailed && (s.faults.ReadFails || late) {
-		s.volume.coverage.Unread++
+		s.volume.coverage.ReadErrors++
 		return h, out, lsn, status
 	}
 	wantHead, want, wantLSN, wantStatus := s.model.Read(db, key, nil)
 	assertEqual("the head", h, wantHead)
-	if status == wire.StatusOK && wantStatus == wire.StatusRotten { // it was read before the corruption
+	if status == wire.StatusOK && wantStatus == wire.StatusCorrupt { // it was read before the corruption
 		assertEqual("the checksum", kv.Checksum(h.Kind, h.Expiry, out[len(dst):]), h.Checksum)
 		return h, out, lsn, status
 	}
@@ -172,11 +172,11 @@ func (s *durableStore) ReadNow(db kv.DB, key, dst []byte, from *replica.Fetch) (
 func (s *durableStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	s.fs.setReadsFail(s.faults.ReadFails)
 	status := s.Store.Verify(db, key, from)
-	if status == wire.StatusRotten {
-		assertEqual("corruption", true, s.model.Damaged(db, key))
+	if status == wire.StatusCorrupt {
+		assertEqual("corruption", true, s.model.IsCorrupt(db, key))
 	}
-	if status != replica.StatusLater && status != wire.StatusNone {
-		s.model.SetRotten(db, key, status != wire.StatusOK)
+	if status != replica.StatusDeferred && status != wire.StatusNone {
+		s.model.SetCorrupt(db, key, status != wire.StatusOK)
 	}
 	return status
 }
@@ -214,7 +214,7 @@ func (s *durableStore) compareWithModel() {
 		assertEqual("a flush", s.Flushed(db), s.model.Flushed(db))
 	}
 	forEachRecord(s, func(e *wire.Entry) {
-		if !s.model.Damaged(e.DB, e.Key) { // reading a corrupt value would make the store detect it
+		if !s.model.IsCorrupt(e.DB, e.Key) { // reading a corrupt value would make the store detect it
 			s.Read(e.DB, e.Key, nil)
 		}
 	})

@@ -19,7 +19,7 @@ type Volume interface {
 	Snapshot() Volume
 	// CorruptFile damages a file of the volume, which must not be open: it flips a bit, truncates the file
 	// or removes it. It returns a description, or "" if there are no files.
-	Spoil(roll uint32) string
+	CorruptFile(roll uint32) string
 	// Claimed reports whether the volume has belonged to a server of a cluster.
 	Claimed() bool
 	// Head returns the head of a key's record that is certainly durable, or the zero Head if its value is
@@ -30,14 +30,14 @@ type Volume interface {
 	// Flushed returns the version up to which a database is durably flushed.
 	Flushed(kv.DB) kv.Version
 	// IsCorrupt reports whether a key's record on the volume is corrupt.
-	Rotten(kv.DB, []byte) bool
+	IsCorrupt(kv.DB, []byte) bool
 }
 
 // Store is an open volume.
 type Store interface {
 	replica.Store
 	// Corrupt flips a bit of a value on the disk. It reports false if there is no such value.
-	Rot(kv.DB, []byte) bool
+	Corrupt(kv.DB, []byte) bool
 	// Crash closes the store as a power loss does. The given number of fourths of the unsynced writes reach
 	// the disk.
 	Crash(fourths int)
@@ -45,11 +45,11 @@ type Store interface {
 
 // Faults are the injected faults of a disk.
 type Faults struct {
-	Full      bool       // all writes fail
-	Room      wire.Room  // space for records; the store's own metadata can always be written
-	Space     wire.Space // the capacity that the server reports; zero: plenty
-	SyncFails bool       // the next sync fails, and leaves it unknown which data reached the disk
-	ReadFails bool       // values can't be read
+	Full      bool          // all writes fail
+	Capacity  wire.Capacity // space for records; the store's own metadata can always be written
+	Space     wire.Space    // the capacity that the server reports; zero: plenty
+	SyncFails bool          // the next sync fails, and leaves it unknown which data reached the disk
+	ReadFails bool          // values can't be read
 	// ReadMillis is the latency of reading a value. Only the request that needs the value waits.
 	ReadMillis int64
 	// PowerAt counts down the syncs until a power loss, which happens before that sync takes effect; 0
@@ -58,8 +58,8 @@ type Faults struct {
 }
 
 // capacity returns the capacity that a store on this disk reports.
-func (f *Faults) capacity() replica.Room {
-	return replica.Room{For: f.Room, Space: cmp.Or(f.Space, wire.Space{Memory: 1 << 40, Disk: 1 << 40})}
+func (f *Faults) capacity() replica.Capacity {
+	return replica.Capacity{Accepts: f.Capacity, Space: cmp.Or(f.Space, wire.Space{Memory: 1 << 40, Disk: 1 << 40})}
 }
 
 // ErrPower is returned by a store that lost power in the middle of a call.

@@ -39,7 +39,7 @@ func (s *Server) serveReports(mux *http.ServeMux, r Reporter) {
 	mux.HandleFunc("GET /events", func(w http.ResponseWriter, request *http.Request) {
 		defer s.eventStreams.Add(-1)
 		if s.eventStreams.Add(1) > maxEventStreams {
-			http.Error(w, fmt.Sprintf("%d pages are open: close one", maxEventStreams), http.StatusServiceUnavailable)
+			http.Error(w, fmt.Sprintf("too many status pages are open (limit %d): close one", maxEventStreams), http.StatusServiceUnavailable)
 			return
 		}
 		s.streamReports(w, request, r)

@@ -21,7 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-var shots = flag.String("shots", "", "folder for pictures of the page")
+var shots = flag.String("shots", "", "directory for screenshots of the page")
 
 // startBrowser starts Chromium. Any exception or security error of the page fails the test.
 func startBrowser(t *testing.T) context.Context {
@@ -66,13 +66,13 @@ func TestPage(t *testing.T) {
 	}
 	write()
 	c.AwaitConverged()
-	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHeadline("All copies are equal")); err != nil {
+	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHeadline("All replicas are in sync")); err != nil {
 		t.Fatal(err)
 	}
 	checkLayout(t, ctx, "good")
 	c.KillServer(1)
 	write()
-	if err := chromedp.Run(ctx, awaitHeadline("Server 1 is away")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("Server 1 is down")); err != nil {
 		t.Fatal(err)
 	}
 	checkLayout(t, ctx, "away")
@@ -84,11 +84,11 @@ func TestPage(t *testing.T) {
 	for n := range 3 {
 		c.StartServer(n)
 	}
-	if err := chromedp.Run(ctx, awaitHeadline("All copies are equal")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("All replicas are in sync")); err != nil {
 		t.Fatal(err)
 	}
 	c.StopRouter()
-	if err := chromedp.Run(ctx, awaitHeadline("The router does not answer")); err != nil {
+	if err := chromedp.Run(ctx, awaitHeadline("The router is not responding")); err != nil {
 		t.Fatal(err)
 	}
 }

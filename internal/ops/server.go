@@ -84,7 +84,7 @@ func onLoopback(serve http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		at, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
 		if at == nil || !at.IP.IsLoopback() {
-			http.Error(w, "profiles are given out on the loopback only: ask 127.0.0.1 on this host, or in this container", http.StatusForbidden)
+			http.Error(w, "profiles are served on loopback only: connect to 127.0.0.1 from this host or container", http.StatusForbidden)
 			return
 		}
 		serve(w, r)
@@ -95,7 +95,7 @@ func onLoopback(serve http.HandlerFunc) http.HandlerFunc {
 func (s *Server) Start() error {
 	l, err := net.Listen("tcp", s.addr)
 	if err != nil {
-		return fmt.Errorf("the ops port can't be opened: %w; choose another --ops", err)
+		return fmt.Errorf("can't listen on the ops port: %w; choose another address with --ops", err)
 	}
 	s.listener = l
 	go func() {

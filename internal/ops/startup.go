@@ -21,7 +21,7 @@ type StartingError struct {
 
 // Error describes the progress.
 func (e *StartingError) Error() string {
-	return fmt.Sprintf("starting: the volume is being opened, %d %% of its keys are read", e.Percent)
+	return fmt.Sprintf("starting: loading the data directory, %d %% of keys loaded", e.Percent)
 }
 
 // Opening tracks the progress of opening a volume, which takes minutes for tens of millions of keys.
@@ -53,7 +53,7 @@ func (o *Opening) LogProgress(log *zap.Logger) (stop func()) {
 		for {
 			select {
 			case <-tick.C:
-				log.Info("the volume is being opened", zap.Int64("percent", o.reached.Load()*100/kv.Partitions), zap.Duration("since", time.Since(began)))
+				log.Info("loading the data directory", zap.Int64("percent", o.reached.Load()*100/kv.Partitions), zap.Duration("since", time.Since(began)))
 			case <-stopped:
 				return
 			}

@@ -14,7 +14,7 @@ import (
 // path returns the name of the backup file, with %F replaced by the date.
 func (b *backupCmd) path(now time.Time) (string, error) {
 	if b.Keep < 0 || b.Keep > 0 && (strings.Count(b.File, "%F") != 1 || !strings.Contains(filepath.Base(b.File), "%F")) {
-		return "", errors.New("--keep needs a number above 0, and %F for the date once in the name of the file, not of a folder")
+		return "", errors.New("--keep needs a positive number, and exactly one %F (the date) in the file name, outside the directory part")
 	}
 	if b.File == stream {
 		return stream, nil
@@ -23,7 +23,7 @@ func (b *backupCmd) path(now time.Time) (string, error) {
 	switch info, err := os.Stat(path); {
 	case err != nil:
 	case info.IsDir():
-		return "", fmt.Errorf("%s is a folder: name a file in it", path)
+		return "", fmt.Errorf("%s is a directory: name a file in it", path)
 	case !b.Force && !isStream(path):
 		return "", fmt.Errorf("%s exists; --force replaces it", path)
 	}

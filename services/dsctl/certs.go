@@ -10,8 +10,8 @@ import (
 )
 
 type certsCmd struct {
-	Dir   string   `arg:"" help:"Folder for the files; made if it is absent."`
-	Names []string `arg:"" optional:"" help:"Names and addresses under which clients reach the router. Default: localhost, 127.0.0.1, ::1 and this host's name."`
+	Dir   string   `arg:"" help:"Directory for the files; created if it is missing."`
+	Names []string `arg:"" optional:"" help:"Host names and IP addresses at which clients reach the router. Default: localhost, 127.0.0.1, ::1 and this host's name."`
 }
 
 // certsResult is the output of dsctl certs.
@@ -44,6 +44,6 @@ func (c *certsCmd) Run(s *session) error {
 	m := certsResult{CA: in(certs.CAFile), Cert: in(certs.CertFile), Key: in(certs.KeyFile), End: end}
 	return s.show(m, func() {
 		fmt.Fprintf(s.out, "router --tls-port :6380 --tls-cert-file %s --tls-key-file %s\nredis-cli --tls --cacert %s -p 6380\n", m.Cert, m.Key, m.CA)
-		fmt.Fprintf(s.notes, "dsctl: they end on %s; called again, it makes new ones, which need no restart\n", end.Format(time.DateOnly))
+		fmt.Fprintf(s.notes, "dsctl: the certificates expire on %s; run this command again to renew them, without restarting the router\n", end.Format(time.DateOnly))
 	})
 }

@@ -27,34 +27,34 @@ const (
 )
 
 type cli struct {
-	Addr         string        `help:"The router's client port. Of several, separated by commas, the first that serves is used." default:"127.0.0.1:6379" env:"DS_ADDR" placeholder:"HOST:PORT"`
-	User         string        `help:"Who has the password." env:"DS_USER"`
-	Password     string        `help:"What the router's requirepass asks for; for dev: what it will ask for." env:"DS_PASSWORD,DS_REQUIREPASS"`
-	PasswordFile string        `help:"Holds that password." env:"DS_PASSWORD_FILE,DS_REQUIREPASS_FILE" placeholder:"FILE"`
-	TLS          bool          `name:"tls" help:"Connect over TLS. This and the next three also hold for copy --from rediss://…" env:"DS_TLS"`
-	CACert       string        `name:"cacert" help:"The authority that the router's certificate is from; without it those that this host trusts." env:"DS_CACERT" placeholder:"FILE"`
-	Cert         string        `help:"A certificate to show, if the router asks for one." env:"DS_CERT" placeholder:"FILE"`
-	Key          string        `help:"Its key." env:"DS_KEY" placeholder:"FILE"`
-	Timeout      time.Duration `help:"How long to wait for a router; 30s for backup and restore. If given, it also limits scrub, converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
-	JSON         bool          `help:"Write JSON, for scripts." env:"DS_JSON"`
+	Addr         string        `help:"Address of the router's client port. With a comma-separated list, the first router that serves is used." default:"127.0.0.1:6379" env:"DS_ADDR" placeholder:"HOST:PORT"`
+	User         string        `help:"ACL user name." env:"DS_USER"`
+	Password     string        `help:"Password for the router. For dev, the password that the new router requires." env:"DS_PASSWORD,DS_REQUIREPASS"`
+	PasswordFile string        `help:"File with the password." env:"DS_PASSWORD_FILE,DS_REQUIREPASS_FILE" placeholder:"FILE"`
+	TLS          bool          `name:"tls" help:"Connect over TLS. --cacert, --cert and --key also apply to copy --from rediss://…" env:"DS_TLS"`
+	CACert       string        `name:"cacert" help:"CA certificate that verifies the router. The default is this host's trusted CAs." env:"DS_CACERT" placeholder:"FILE"`
+	Cert         string        `help:"Client certificate, if the router requires one." env:"DS_CERT" placeholder:"FILE"`
+	Key          string        `help:"Private key for --cert." env:"DS_KEY" placeholder:"FILE"`
+	Timeout      time.Duration `help:"How long to wait for a router; backup and restore default to 30s. If set, it also limits scrub, converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
+	JSON         bool          `help:"Print JSON, for scripts." env:"DS_JSON"`
 
-	Version kong.VersionFlag `help:"Show the version."`
+	Version kong.VersionFlag `help:"Print the version and exit."`
 
-	Dev       devCmd       `cmd:"" help:"Run a router and its servers in this process, on one folder, until Ctrl-C."`
-	Status    statusCmd    `cmd:"" help:"Say how the store is, and what to do. Exit status: 0 all is well, 1 it needs a person, 2 the router does not answer."`
+	Dev       devCmd       `cmd:"" help:"Run a router and its servers in this process, in one directory, until Ctrl-C."`
+	Status    statusCmd    `cmd:"" help:"Show the store's health, with a remedy for each problem. Exit status: 0 healthy or recovering, 1 needs attention, 2 the router does not respond."`
 	Servers   serversCmd   `cmd:"" help:"Show the state of every server."`
-	Routers   routersCmd   `cmd:"" help:"Show the routers of a group, or have another one lead."`
-	Why       whyCmd       `cmd:"" help:"Show where a key's copies are, and who is owed it."`
-	Converged convergedCmd `cmd:"" help:"Tell whether all copies are equal. Exit status: 0 yes, 1 no, 2 it could not be found out."`
-	MayStop   mayStopCmd   `cmd:"" help:"Tell whether a program can be stopped and no client notices. Exit status: 0 yes, 1 no, 2 it could not be found out."`
-	Resize    resizeCmd    `cmd:"" help:"Change the number of servers or copies while clients work, or show how far that is."`
-	Scrub     scrubCmd     `cmd:"" help:"Verify all values on the servers' disks now, and repair corrupt ones. Exit status: 0 all are intact, 1 some are not or it was not completed, 2 it could not be found out."`
-	Keys      keysCmd      `cmd:"" help:"List the keys of a database that can be seen right now."`
-	Backup    backupCmd    `cmd:"" help:"Write all keys to a file, as they are at one moment, while clients go on."`
-	Restore   restoreCmd   `cmd:"" help:"Write the keys of a file to the store."`
-	Copy      copyCmd      `cmd:"" help:"Copy another store or a Redis to this one while clients use it, until Ctrl-C."`
-	Certs     certsCmd     `cmd:"" help:"Make certificates for the router's --tls-port."`
-	Export    exportCmd    `cmd:"" help:"Write a backup as JSON Lines, or as commands."`
+	Routers   routersCmd   `cmd:"" help:"Show the routers of a group, or transfer leadership."`
+	Why       whyCmd       `cmd:"" help:"Show the replicas of a key, and which of them have replication pending."`
+	Converged convergedCmd `cmd:"" help:"Check whether all replicas are in sync. Exit status: 0 yes, 1 no, 2 error."`
+	MayStop   mayStopCmd   `cmd:"" help:"Check whether a server or router can be stopped without affecting clients. Exit status: 0 yes, 1 no, 2 error."`
+	Resize    resizeCmd    `cmd:"" help:"Change the number of servers or replicas online, or show the progress of rebalancing."`
+	Scrub     scrubCmd     `cmd:"" help:"Verify all values on the servers' disks now, and repair corrupt ones. Exit status: 0 all are intact, 1 some are corrupt or the pass did not complete, 2 error."`
+	Keys      keysCmd      `cmd:"" help:"List the keys of a database that are currently readable."`
+	Backup    backupCmd    `cmd:"" help:"Write a point-in-time backup of all keys to a file, while the store stays online."`
+	Restore   restoreCmd   `cmd:"" help:"Load the keys of a file into the store."`
+	Copy      copyCmd      `cmd:"" help:"Migrate a live Redis, Redis Cluster or other store into this one. Replicates changes until Ctrl-C."`
+	Certs     certsCmd     `cmd:"" help:"Create or renew certificates for the router's --tls-port."`
+	Export    exportCmd    `cmd:"" help:"Convert a backup to JSON Lines or Redis commands."`
 }
 
 // session is the environment in which a command runs.
@@ -84,7 +84,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (status i
 	}()
 	var c cli
 	parser := kong.Must(&c, kong.Name("dsctl"),
-		kong.Description("Look into a DistributedStorage, or run a whole one in a folder."),
+		kong.Description("Inspect and operate a DistributedStorage cluster, or run one for development."),
 		kong.UsageOnError(), kong.Writers(stdout, stderr), kong.Vars{"version": "dsctl " + build.Version()},
 		kong.NamedMapper("verbatim", kong.MapperFunc(decodeVerbatim)),
 		kong.Exit(func(code int) { panic(exit(code)) }))

@@ -50,15 +50,15 @@ func (k *keysCmd) Run(s *session) error {
 		return s.show(encodeKeys(keys), func() {
 			listKeys(s.out, keys)
 			if !keys.Complete {
-				fmt.Fprintln(s.notes, "dsctl: there may be more: all servers of some keys are away")
+				fmt.Fprintln(s.notes, "dsctl: the list may be incomplete: all replicas of some partitions are down")
 			}
 		})
 	})
 }
 
 type convergedCmd struct {
-	Wait  bool          `help:"Wait until it is so, or for --timeout if that is given."`
-	Every time.Duration `help:"How often --wait asks." default:"200ms" hidden:""`
+	Wait  bool          `help:"Wait until the replicas are in sync; limited by --timeout if that is set."`
+	Every time.Duration `help:"Polling interval of --wait." default:"200ms" hidden:""`
 }
 
 func (v *convergedCmd) Run(s *session) error {

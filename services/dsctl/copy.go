@@ -18,14 +18,14 @@ import (
 type copyCmd struct {
 	From             string `required:"" help:"The source: a Redis, any node of a Redis Cluster, or another store. rediss:// uses TLS." env:"DS_FROM" placeholder:"redis://HOST:PORT"`
 	FromPasswordFile string `help:"A file with the source's password." env:"DS_FROM_PASSWORD_FILE" placeholder:"FILE"`
-	FromSNI          string `name:"from-sni" help:"The name in the source's certificate, if it is not the host's." placeholder:"NAME"`
-	FromInsecure     bool   `help:"Accept any certificate from the source."`
-	Check            bool   `xor:"mode" help:"Only tell whether the source can be copied; write nothing. Exit status: 0 yes, 1 no."`
+	FromSNI          string `name:"from-sni" help:"Server name to verify in the source's certificate, if it differs from the host in --from." placeholder:"NAME"`
+	FromInsecure     bool   `help:"Do not verify the source's certificate."`
+	Check            bool   `xor:"mode" help:"Only check whether the source can be copied; write nothing. Exit status: 0 yes, 1 no."`
 	Verify           bool   `xor:"mode" help:"Compare both sides key by key after the cutover."`
-	VerifyOnly       bool   `xor:"mode" help:"Only compare both sides key by key; write nothing. Exit status: 0 equal, 1 not."`
-	Replace          bool   `help:"The store may have keys; those that the source has too are overwritten."`
-	StringsOnly      bool   `help:"Leave out keys that are not strings."`
-	Fast             bool   `help:"Do not pause between pages of keys to leave time for other clients."`
+	VerifyOnly       bool   `xor:"mode" help:"Only compare both sides key by key; write nothing. Exit status: 0 equal, 1 different."`
+	Replace          bool   `help:"Allow a store that is not empty, and overwrite keys that also exist in the source."`
+	StringsOnly      bool   `help:"Skip keys that are not strings."`
+	Fast             bool   `help:"Do not throttle the scan. This may raise the latency of other clients."`
 }
 
 // Run checks, copies and follows until the first signal, and then cuts over. A second signal aborts.

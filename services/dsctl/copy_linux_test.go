@@ -85,7 +85,7 @@ func TestCutoverOutlivesItsLog(t *testing.T) {
 		must(t, log.Close())
 		must(t, old.Set(t.Context(), "last", "write", 0).Err())
 		must(t, cmd.Process.Signal(syscall.SIGINT))
-		if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "all is copied: 1 key") {
+		if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "all keys copied: 1 key") {
 			t.Errorf("%v: %s", err, &out)
 		}
 	})

@@ -65,10 +65,10 @@ func (p *copyProgress) show(s migrate.Status, now time.Time) {
 	if s.Phase != p.phase {
 		p.phase, p.bar.began, p.logged = s.Phase, now, now
 		if s.Phase == migrate.Following && p.announced {
-			p.bar.note("following again, " + lag)
+			p.bar.note("replicating changes again, " + lag)
 		} else if s.Phase == migrate.Following {
 			p.announced = true
-			p.bar.note("all keys were copied once; following changes, " + lag + ". Switch your clients, then press Ctrl-C.")
+			p.bar.note("the initial copy is complete; replicating changes, " + lag + ". Switch your clients, then press Ctrl-C.")
 		}
 	}
 	line := string(s.Phase)
@@ -128,7 +128,7 @@ func printPlan(out io.Writer, p *migrate.Plan) {
 		fmt.Fprintf(w, "keys by database\t%s\n", describeCounts(p.Databases))
 		fmt.Fprintf(w, "keys by type\t%s\n", describeCounts(p.Types))
 		fmt.Fprintf(w, "to copy\t%s, %s\n", migrate.CountKeys(p.Keys), formatSize(p.Bytes))
-		fmt.Fprintf(w, "room\t%s\n", capacity)
+		fmt.Fprintf(w, "capacity\t%s\n", capacity)
 	})
 	printLines(out, "warning: ", p.Warnings)
 	if len(p.Problems) > 0 {
@@ -136,27 +136,27 @@ func printPlan(out io.Writer, p *migrate.Plan) {
 		fmt.Fprintln(out, "the source cannot be copied")
 		return
 	}
-	printLines(out, "left out: ", p.LeftOut.Describe())
+	printLines(out, "skipped: ", p.LeftOut.Describe())
 	fmt.Fprintln(out, "the source can be copied")
 }
 
-// printResult says "all is copied" only if nothing qualifies that.
+// printResult says "all keys copied" only if nothing qualifies that.
 func printResult(out io.Writer, r migrate.Result) {
 	if r.OnlyInStore > 0 {
-		fmt.Fprintf(out, "the store also keeps %s from before that the source does not have\n", migrate.CountKeys(r.OnlyInStore))
+		fmt.Fprintf(out, "the store already had %s that the source does not have\n", migrate.CountKeys(r.OnlyInStore))
 	}
-	printLines(out, "left out: ", r.LeftOut.Describe())
+	printLines(out, "skipped: ", r.LeftOut.Describe())
 	printLines(out, "problem: ", r.Problems)
 	keys := migrate.CountKeys(r.Keys)
 	switch {
 	case len(r.Problems) > 0:
 		fmt.Fprintf(out, "the copy is incomplete; copied: %s\n", keys)
 	case r.Replica:
-		fmt.Fprintf(out, "copied as the replica has them: %s\n", keys)
+		fmt.Fprintf(out, "copied from a replica, which may lag behind its primary: %s\n", keys)
 	case len(r.LeftOut) > 0:
-		fmt.Fprintf(out, "the strings are copied: %s\n", keys)
+		fmt.Fprintf(out, "all strings copied: %s\n", keys)
 	default:
-		fmt.Fprintf(out, "all is copied: %s\n", keys)
+		fmt.Fprintf(out, "all keys copied: %s\n", keys)
 	}
 }
 

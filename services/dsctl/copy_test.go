@@ -58,7 +58,7 @@ func TestCopyCommand(t *testing.T) {
 			{from + " --check --strings-only", exitOK, "the source can be copied"},
 			{from, exitFailed, "Nothing was written"},
 			{from + " --verify-only --strings-only", exitNo, `1 key missing in the store: "k"`},
-			{from + " --strings-only --verify", exitOK, "the strings are copied: 1 key\nnot compared: 1 key of type hash"},
+			{from + " --strings-only --verify", exitOK, "all strings copied: 1 key\nnot compared: 1 key of type hash"},
 			{from + " --strings-only", exitFailed, "the store has keys already"},
 			{"--json " + from + " --strings-only --replace", exitOK, "{\n  \"keys\": 1,"},
 		} {
@@ -78,7 +78,7 @@ func TestAllIsCopiedOnlyWithoutQualification(t *testing.T) {
 		{Problems: []string{"clients still write"}},
 	} {
 		var out strings.Builder
-		if printResult(&out, r); strings.Contains(out.String(), "all is copied") != (i == 0) {
+		if printResult(&out, r); strings.Contains(out.String(), "all keys copied") != (i == 0) {
 			t.Errorf("%+v: %s", r, &out)
 		}
 	}

@@ -12,13 +12,13 @@ import (
 )
 
 type devCmd struct {
-	Data            string `help:"Folder of all volumes; made if it is absent. The store in it is there again the next time." default:"ds-data" env:"DS_DATA" type:"path"`
-	Clients         string `help:"Where clients speak the Redis protocol." default:"127.0.0.1:6379" env:"DS_CLIENTS"`
-	Servers         string `help:"Where servers dial in; port 0 = a free one." default:"127.0.0.1:0" env:"DS_SERVERS"`
-	Ops             string `help:"HTTP of the router for operators; empty = none." env:"DS_OPS"`
-	NumberOfServers int    `help:"Servers, 1 … 64. Kept in every volume." default:"3" env:"DS_NUMBER_OF_SERVERS"`
-	Duplication     int    `help:"Copies of a key beside the home one, 0 … 4. Kept in every volume." default:"1" env:"DS_DUPLICATION"`
-	Databases       int    `help:"Databases that SELECT takes, 1 … 1024. Kept in every volume." default:"16" env:"DS_DATABASES"`
+	Data            string `help:"Directory for the data of all nodes; created if it is missing. The data persists between runs." default:"ds-data" env:"DS_DATA" type:"path"`
+	Clients         string `help:"Address on which the router accepts Redis clients." default:"127.0.0.1:6379" env:"DS_CLIENTS"`
+	Servers         string `help:"Address on which the router accepts servers; port 0 picks a free port." default:"127.0.0.1:0" env:"DS_SERVERS"`
+	Ops             string `help:"Address of the router's HTTP port for the status page and metrics; empty disables it." env:"DS_OPS"`
+	NumberOfServers int    `help:"Number of servers, 1 … 64. It is recorded in the data directory." default:"3" env:"DS_NUMBER_OF_SERVERS"`
+	Duplication     int    `help:"Additional replicas of each key, 0 … 4: the replication factor minus one. It is recorded in the data directory." default:"1" env:"DS_DUPLICATION"`
+	Databases       int    `help:"Number of databases for SELECT, 1 … 1024. It is fixed when the store is created." default:"16" env:"DS_DATABASES"`
 }
 
 // devCluster is a router and its servers in this process.
@@ -41,7 +41,7 @@ func (d *devCmd) Run(s *session) error {
 	}
 	err := st.wait(s.ctx, func(ctx context.Context) {
 		if st.router.AwaitInSync(ctx) == nil {
-			fmt.Fprintln(s.notes, "every server is in sync; Ctrl-C stops all of it")
+			fmt.Fprintln(s.notes, "every server is in sync; press Ctrl-C to stop the cluster")
 		}
 	})
 	fmt.Fprintln(s.notes, "stopping")
@@ -107,7 +107,7 @@ type addresses struct {
 }
 
 func printAddresses(out io.Writer, a addresses, servers int) {
-	fmt.Fprintf(out, "a router with %d servers on %s\n", servers, a.Data)
+	fmt.Fprintf(out, "running a router and %d servers, with data in %s\n", servers, a.Data)
 	printTable(out, func(w io.Writer) {
 		fmt.Fprintf(w, "clients\t%s\n", a.Clients)
 		fmt.Fprintf(w, "servers\t%s\n", a.Servers)

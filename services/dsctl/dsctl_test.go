@@ -164,12 +164,12 @@ func TestMayStop(t *testing.T) {
 		says   string
 	}{
 		{[]string{"server-0"}, exitOK, "server-0 may stop\n"},
-		{[]string{"server-1"}, exitNo, "server-1 may not stop: server 0 is away\n"},
-		{[]string{"server-2", "--json"}, exitNo, "\"some of its keys have no other copy\""},
+		{[]string{"server-1"}, exitNo, "server-1 may not stop: server 0 is down\n"},
+		{[]string{"server-2", "--json"}, exitNo, "\"some of its keys have no other replica\""},
 		{[]string{"server-1", "--wait", "--every", "1ms"}, exitOK, "server-1 may stop\n"},
-		{[]string{"server-2", "--wait", "--every", "1ms", "--timeout", "50ms"}, exitNo, "no other copy"},
-		{[]string{"server-3"}, exitFailed, "there is no server 3: they are 0 … 2"},
-		{[]string{"2"}, exitFailed, `"2" is no program`},
+		{[]string{"server-2", "--wait", "--every", "1ms", "--timeout", "50ms"}, exitNo, "no other replica"},
+		{[]string{"server-3"}, exitFailed, "there is no server 3: the servers are 0 … 2"},
+		{[]string{"2"}, exitFailed, `"2" is not a process name`},
 		{[]string{"router"}, exitNo, "there is no other router"},
 	} {
 		out, notes, status := dsctl(r.Addr(), append([]string{"may-stop"}, c.args...)...)
@@ -186,9 +186,9 @@ func TestMayStop(t *testing.T) {
 	three.SetReply("DS LEAD 0", "OK")
 	three.SetReply("DS LEAD 1", "OK")
 	for args, want := range map[string]string{
-		"may-stop router-2": "router-2 may stop\n", "may-stop router": "router may not stop: router 2 is away\n",
-		"may-stop router-3": "there is no router-3", "routers": "2       away     ?\n", "routers lead 0": "",
-		"routers lead 1 --timeout 300ms": "router 1 has not taken over in time", "routers lead": "Give its number",
+		"may-stop router-2": "router-2 may stop\n", "may-stop router": "router may not stop: router 2 is down\n",
+		"may-stop router-3": "there is no router-3", "routers": "2       down      ?\n", "routers lead 0": "",
+		"routers lead 1 --timeout 300ms": "router 1 did not become leader in time", "routers lead": "needs the number of the new leader",
 	} {
 		out, notes, _ := dsctl(three.Addr(), strings.Fields(args)...)
 		if !strings.Contains(out+notes, want) || want == "" && out+notes != "" {
@@ -196,11 +196,11 @@ func TestMayStop(t *testing.T) {
 		}
 	}
 	three.SetReply("DS ROUTERS", fakerouter.Error("LOADING no router leads: two of the three must reach each other"))
-	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but no router leads") {
+	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but the group has no leader") {
 		t.Errorf("without a leader: %s", notes)
 	}
 	old := scriptedRouter(t)
-	if _, notes, status := dsctl(old.Addr(), "may-stop", "server-0"); status != exitFailed || !strings.Contains(notes, "of a release that does not tell") {
+	if _, notes, status := dsctl(old.Addr(), "may-stop", "server-0"); status != exitFailed || !strings.Contains(notes, "too old for this check") {
 		t.Errorf("of a router of release 0.1.0: status %d, %s", status, notes)
 	}
 }
@@ -209,7 +209,7 @@ func TestKeysWarnsWhenIncomplete(t *testing.T) {
 	r := scriptedRouter(t)
 	r.SetReply("DS KEYS", fakerouter.Map{{"keys", []any{"a"}}, {"complete", int64(0)}})
 	out, notes, status := dsctl(r.Addr(), "keys", "--db", "3")
-	if status != exitOK || out != "a\n" || !strings.Contains(notes, "may be more") {
+	if status != exitOK || out != "a\n" || !strings.Contains(notes, "may be incomplete") {
 		t.Errorf("status %d: %q %q", status, out, notes)
 	}
 }
@@ -228,8 +228,8 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 		addr, want string
 		args       []string
 	}{
-		{closedAddr, "no router answers at " + closedAddr, []string{"--timeout", "50ms", "servers"}},
-		{closedAddr, "no router answers at " + closedAddr, []string{"--timeout", "50ms", "converged", "--wait"}},
+		{closedAddr, "no router responds at " + closedAddr, []string{"--timeout", "50ms", "servers"}},
+		{closedAddr, "no router responds at " + closedAddr, []string{"--timeout", "50ms", "converged", "--wait"}},
 		{protected.Addr(), "--password-file", []string{"servers"}},
 		{protected.Addr(), "--password-file", []string{"backup", "-"}},
 		{busy.Addr(), "BUSY a limit is reached", []string{"servers"}},
@@ -273,7 +273,7 @@ func TestHelpVersionAndUsage(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{"--help"}, exitOK, "Tell whether all copies are equal"},
+		{[]string{"--help"}, exitOK, "Check whether all replicas are in sync"},
 		{[]string{"--version"}, exitOK, "dsctl " + build.Release},
 		{[]string{"converged", "--wiat"}, 80, "unknown flag --wiat"},
 		{nil, 80, "expected one of"},

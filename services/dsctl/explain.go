@@ -48,9 +48,9 @@ func (s *session) adviseOnTLS(err error) string {
 	case errors.Is(err, endpoint.ErrPlainPort):
 		return fmt.Sprintf("the port at %s does not use TLS: leave out --tls, or use the router's --tls-port", addr)
 	case errors.As(err, &authority):
-		return fmt.Sprintf("the certificate at %s is from an unknown authority: name its CA file with --cacert", addr)
+		return fmt.Sprintf("the certificate at %s is signed by an unknown certificate authority: name its CA file with --cacert", addr)
 	case errors.As(err, &name):
-		return fmt.Sprintf("the certificate at %s is for other names: use one of them in --addr", addr)
+		return fmt.Sprintf("the certificate at %s does not match that host name: use one of the certificate's names in --addr", addr)
 	case errors.As(err, &invalid):
 		return fmt.Sprintf("the certificate at %s is not valid: renew it, or check this host's clock", addr)
 	}
@@ -71,11 +71,11 @@ func isDenied(err error) bool { return hasReply(err, "NOPERM") }
 func (s *session) adviseOnReply(err error) string {
 	switch {
 	case hasReply(err, "NOAUTH"), hasReply(err, "WRONGPASS"):
-		return fmt.Sprintf("the router at %s needs another password or --user: give the password with --password-file or DS_PASSWORD", s.cli.Addr)
+		return fmt.Sprintf("the router at %s requires a valid password: check --user, and set the password with --password-file or DS_PASSWORD", s.cli.Addr)
 	case isDenied(err):
 		return "the user lacks a permission: grant it with ACL SETUSER, or choose another --user"
 	case hasReply(err, "LOADING no router leads"):
-		return fmt.Sprintf("the router at %s is up, but no router leads: dsctl status says more", s.cli.Addr)
+		return fmt.Sprintf("the router at %s is up, but the group has no leader: see dsctl status", s.cli.Addr)
 	}
 	return ""
 }
@@ -95,17 +95,17 @@ func (s *session) adviseOnNetwork(err error) string {
 	case connecting && errors.Is(err, fs.ErrPermission):
 		return fmt.Sprintf("this process is not permitted to connect to %s: check the firewall, or the mode of the socket", addr)
 	case connecting && failed.Accepted && endpoint.IsTimeout(err):
-		return fmt.Sprintf("%s accepts connections but does not answer: check that it is a router's client port and that the router is not frozen, or use a longer --timeout", addr)
+		return fmt.Sprintf("%s accepts connections but does not respond: check that it is a router's client port and that the router is not frozen, or use a longer --timeout", addr)
 	case connecting && failed.Accepted && !errors.As(err, new(transfer.Refusal)):
 		return fmt.Sprintf("%s accepts connections but does not serve: check that it is a router's client port, and see the router's log", addr)
 	case errors.Is(err, client.ErrCanceled), errors.Is(err, transfer.ErrSilent):
-		return fmt.Sprintf("the router at %s took too long to answer: try again with a longer --timeout", addr)
+		return fmt.Sprintf("the router at %s took too long to respond: try again with a longer --timeout", addr)
 	case hasReply(err, "LOADING"):
 		return ""
 	case err == client.ErrNoRouter, (connecting || errors.Is(err, client.ErrNoRouter)) && endpoint.IsTimeout(err):
-		return fmt.Sprintf("no router answers at %s in time: check the address, the firewall and that the router is not frozen, or use a longer --timeout", addr)
+		return fmt.Sprintf("no router responds at %s in time: check the address, the firewall and that the router is not frozen, or use a longer --timeout", addr)
 	case connecting && !failed.Accepted, errors.Is(err, client.ErrNoRouter):
-		return fmt.Sprintf("no router answers at %s: start one (make up, or dsctl dev), or give its address with --addr or DS_ADDR", addr)
+		return fmt.Sprintf("no router responds at %s: start one (make up, or dsctl dev), or give its address with --addr or DS_ADDR", addr)
 	}
 	return ""
 }

@@ -12,9 +12,9 @@ import (
 )
 
 type mayStopCmd struct {
-	Program string        `arg:"" help:"Which: server-0, server-1 and so on, or a router." placeholder:"server-N"`
-	Wait    bool          `help:"Wait until it is so, or for --timeout if that is given; the router may be away meanwhile."`
-	Every   time.Duration `help:"How often --wait asks." default:"200ms" hidden:""`
+	Program string        `arg:"" help:"The process to stop: server-N, router-N, or router." placeholder:"server-N"`
+	Wait    bool          `help:"Wait until it may stop; limited by --timeout if that is set. The router may restart in the meantime."`
+	Every   time.Duration `help:"Polling interval of --wait." default:"200ms" hidden:""`
 }
 
 // verdict is the output of dsctl may-stop.
@@ -28,7 +28,7 @@ func (m *mayStopCmd) Run(s *session) error {
 	number, err := strconv.Atoi(text)
 	router := strings.HasPrefix(m.Program, "router")
 	if !router && (!named || err != nil) {
-		return fmt.Errorf("%q is no program: name router, or a server, such as server-0", m.Program)
+		return fmt.Errorf("%q is not a process name: use router, router-N or server-N", m.Program)
 	}
 	return s.withClient(0, m.Wait, func(ctx context.Context, c *client.Client) error {
 		v, err := pollUntil(ctx, m.Wait, m.Every, func(ctx context.Context) (verdict, error) {
@@ -70,9 +70,9 @@ func mayStopServer(list []client.Server, number int) (v verdict, err error) {
 	s := byNumber[number]
 	switch {
 	case s == nil:
-		return v, fmt.Errorf("there is no server %d: they are 0 … %d", number, len(list)-1)
+		return v, fmt.Errorf("there is no server %d: the servers are 0 … %d", number, len(list)-1)
 	case s.StopAfter == nil:
-		return v, errors.New("the router is of a release that does not tell: wait until dsctl servers shows all others in sync")
+		return v, errors.New("the router's release is too old for this check: wait until dsctl servers shows all other servers in sync")
 	}
 	v = verdict{MayStop: len(*s.StopAfter) == 0, Why: []string{}}
 	for _, n := range *s.StopAfter {
@@ -86,13 +86,13 @@ func mayStopServer(list []client.Server, number int) (v verdict, err error) {
 func describeBlocker(s *client.Server, itself bool) string {
 	switch {
 	case itself:
-		return "some of its keys have no other copy"
+		return "some of its keys have no other replica"
 	case s.State == client.Away:
-		return fmt.Sprintf("server %d is away", s.Number)
+		return fmt.Sprintf("server %d is down", s.Number)
 	case s.Slow:
 		return fmt.Sprintf("server %d is slow", s.Number)
 	case s.State == client.Behind:
-		return fmt.Sprintf("server %d is still sent what it missed", s.Number)
+		return fmt.Sprintf("server %d is still catching up", s.Number)
 	case s.Full:
 		return fmt.Sprintf("server %d is full", s.Number)
 	}

@@ -59,7 +59,7 @@ func (b *progressBar) text(done, all int64, now time.Time) string {
 	}
 	if since, took := done-b.before, now.Sub(b.began); since > 0 && all > 0 && took > 0 {
 		left := time.Duration(float64(took) / float64(since) * float64(all-done))
-		text += fmt.Sprintf(" · %s a second · %s left", health.Grouped(int64(float64(since)/took.Seconds())), left.Round(time.Second))
+		text += fmt.Sprintf(" · %s/s · %s left", health.Grouped(int64(float64(since)/took.Seconds())), left.Round(time.Second))
 	}
 	return text
 }

@@ -61,15 +61,15 @@ func printTable(out io.Writer, rows func(w io.Writer)) {
 
 func printServers(out io.Writer, list []client.Server) {
 	printTable(out, func(w io.Writer) {
-		fmt.Fprintln(w, "SERVER\tSTATE\tOWED\tKEYS\tMEMORY\tDISK\tSTORE\tSINCE")
+		fmt.Fprintln(w, "SERVER\tSTATE\tPENDING\tKEYS\tMEMORY\tDISK\tSTORE\tSINCE")
 		for _, s := range list {
 			store := "never seen"
 			if s.StoreID != nil {
 				store = *s.StoreID
 			}
-			state := s.State
+			state := stateLabel(s.State)
 			if s.Spare {
-				state = "spare"
+				state = stateLabel("spare")
 			}
 			if s.Slow {
 				state += ", slow"
@@ -81,6 +81,13 @@ func printServers(out io.Writer, list []client.Server) {
 				store, formatTime(s.Since))
 		}
 	})
+}
+
+// stateLabel returns the word that tables show for the state of a server or router. JSON output keeps the
+// protocol's values. deploy/up.sh depends on "in-sync".
+func stateLabel(state string) string {
+	labels := map[string]string{client.Away: "down", "spare": "standby", client.Leads: "leader", client.Follows: "follower"}
+	return cmp.Or(labels[state], state)
 }
 
 // serverLabel returns a server's number, with its zone if it has one.
@@ -102,16 +109,16 @@ func formatOptional(n *int64, unit string) string {
 func printWhy(out io.Writer, key string, db int, why client.Why) {
 	fmt.Fprintf(out, "key %s of database %d, home server %d\n", strconv.Quote(key), db, why.Home)
 	if why.Buffered {
-		fmt.Fprintln(out, "its newest record waits in the router's buffer: no server has confirmed it")
+		fmt.Fprintln(out, "its latest write is buffered on the router: no server has acknowledged it yet")
 	}
 	printTable(out, func(w io.Writer) {
-		fmt.Fprintln(w, "SERVER\tSTATE\tKIND\tVERSION\tCHECKSUM\tOWED")
+		fmt.Fprintln(w, "SERVER\tSTATE\tKIND\tVERSION\tCHECKSUM\tPENDING")
 		for _, c := range why.Copies {
 			owed := "no"
 			if c.Owed {
 				owed = "yes"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(c.Server, c.Zone), c.State, orUnknown(c.Kind), orUnknown(c.Version), orUnknown(c.Checksum), owed)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(c.Server, c.Zone), stateLabel(c.State), orUnknown(c.Kind), orUnknown(c.Version), orUnknown(c.Checksum), owed)
 		}
 	})
 }
@@ -129,7 +136,7 @@ func printConverged(out io.Writer, c client.Convergence) {
 		answer = "yes"
 	}
 	printTable(out, func(w io.Writer) {
-		fmt.Fprintln(w, "CONVERGED\tOWED\tDIRTY\tBUFFERED\tPROVED")
+		fmt.Fprintln(w, "CONVERGED\tPENDING\tDIRTY\tBUFFERED\tVERIFIED")
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", answer, c.Owed, c.Dirty, c.Buffered, formatTime(c.ProvedAt))
 	})
 }

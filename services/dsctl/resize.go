@@ -16,13 +16,13 @@ import (
 )
 
 type resizeCmd struct {
-	Servers     *int          `arg:"" optional:"" help:"Use servers 0 to N-1, all but those of --without. The new ones must be up, with empty volumes. Without anything: how far it is." placeholder:"N"`
-	Duplication *int          `help:"Copies of each key beside the first." placeholder:"N"`
-	Without     []int         `help:"Servers to empty, such as 2,5: those that will not come back, too. Without N, those that were left out stay so." placeholder:"N,…"`
-	Plan        bool          `help:"Only say how much would move."`
-	Stop        bool          `help:"Let nothing more begin to move."`
-	Wait        bool          `help:"Wait until everything has moved, however long that takes; the router may be away for --timeout. Exit status 1: it was stopped."`
-	Every       time.Duration `help:"How often it looks." default:"500ms" hidden:""`
+	Servers     *int          `arg:"" optional:"" help:"Use servers 0 to N-1, except those in --without. New servers must be running, with empty data directories. With no arguments or flags, resize shows the progress." placeholder:"N"`
+	Duplication *int          `help:"Additional replicas of each key: the replication factor minus one." placeholder:"N"`
+	Without     []int         `help:"Servers to drain, such as 2,5. This also works for servers that are permanently lost. Unless N is given, servers that were excluded earlier stay excluded." placeholder:"N,…"`
+	Plan        bool          `help:"Only show how much data would move."`
+	Stop        bool          `help:"Stop rebalancing: start no further moves."`
+	Wait        bool          `help:"Wait until rebalancing is complete, with no time limit. The router may be down for up to --timeout. Exit status 1 means that rebalancing was stopped."`
+	Every       time.Duration `help:"Polling interval." default:"500ms" hidden:""`
 }
 
 // Run sets a new target layout, or shows the progress towards the current one.
@@ -30,11 +30,11 @@ func (r *resizeCmd) Run(s *session) error {
 	changes := r.Servers != nil || r.Duplication != nil || r.Without != nil
 	switch {
 	case r.Stop && (changes || r.Plan || r.Wait):
-		return errors.New("--stop stands alone")
+		return errors.New("--stop can't be combined with other arguments")
 	case r.Plan && r.Wait:
-		return errors.New("--plan moves nothing that --wait could wait for")
+		return errors.New("--plan can't be combined with --wait")
 	case r.Plan && !changes:
-		return errors.New("--plan needs to know what for: a number of servers, --duplication or --without")
+		return errors.New("--plan needs a target: a number of servers, --duplication or --without")
 	}
 	var size client.Size
 	err := s.withClient(0, false, func(ctx context.Context, c *client.Client) (err error) {
@@ -57,7 +57,7 @@ func (r *resizeCmd) Run(s *session) error {
 	if r.Plan {
 		return s.show(size, func() { printResizePlan(s.out, size) })
 	}
-	bar := newProgressBar(s.notes, "copies")
+	bar := newProgressBar(s.notes, "replicas")
 	bar.before = size.Done
 	if r.Wait {
 		err = r.follow(s, &size, bar, func() bool { return size.Left == 0 || size.Stopped })
@@ -104,7 +104,7 @@ func (r *resizeCmd) targetArgs(size client.Size) []string {
 func (r *resizeCmd) warnUnknownServers(notes io.Writer, size client.Size) {
 	for _, n := range r.Without {
 		if n >= size.Servers && (r.Servers == nil || n >= *r.Servers) {
-			fmt.Fprintf(notes, "--without %d changes nothing: the store's servers end at %d\n", n, size.Servers-1)
+			fmt.Fprintf(notes, "--without %d has no effect: the highest server number is %d\n", n, size.Servers-1)
 		}
 	}
 }
@@ -134,18 +134,18 @@ func unwrapRefusal(err error) error {
 	}
 	_, text, _ := strings.Cut(err.Error(), "ERR ")
 	if strings.HasPrefix(text, "unknown ") {
-		return errors.New("the router is of a release that can't do this: upgrade it first")
+		return errors.New("the router's release does not support this command: upgrade it first")
 	}
 	return errors.New(cmp.Or(text, err.Error()))
 }
 
 func printResizePlan(out io.Writer, size client.Size) {
-	fmt.Fprintf(out, "%s of %s copies would move, about %s\n", health.Grouped(size.Left), health.Grouped(kv.Partitions*int64(size.Duplication+1)), formatSize(size.BytesLeft))
+	fmt.Fprintf(out, "%s of %s partition replicas would move, about %s\n", health.Grouped(size.Left), health.Grouped(kv.Partitions*int64(size.Duplication+1)), formatSize(size.BytesLeft))
 	if size.Duplication == 0 {
-		fmt.Fprintln(out, "each key would be on one disk only")
+		fmt.Fprintln(out, "warning: each key would have only one replica")
 	}
 	if size.Waits != "" {
-		fmt.Fprintln(out, "it would wait: "+size.Waits)
+		fmt.Fprintln(out, "rebalancing would be blocked: "+size.Waits)
 	}
 }
 
@@ -154,17 +154,17 @@ func printResizeProgress(out io.Writer, size client.Size, progress string) {
 	if size.Without != "" {
 		fmt.Fprintf(out, " without %s", size.Without)
 	}
-	fmt.Fprintf(out, ", %d copies of each key: ", size.Duplication+1)
+	fmt.Fprintf(out, ", replication factor %d: ", size.Duplication+1)
 	switch {
 	case size.Left == 0:
-		fmt.Fprintln(out, "everything is in its place")
+		fmt.Fprintln(out, "balanced")
 		return
 	case size.Stopped:
 		fmt.Fprintln(out, "stopped")
 	case size.Waits != "":
-		fmt.Fprintln(out, "held up, "+size.Waits)
+		fmt.Fprintln(out, "blocked, "+size.Waits)
 	default:
-		fmt.Fprintln(out, "under way")
+		fmt.Fprintln(out, "rebalancing")
 	}
 	fmt.Fprintf(out, "%s; %s to go, about %s\n", progress, health.Grouped(size.Left), formatSize(size.BytesLeft))
 }

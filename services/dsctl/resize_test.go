@@ -21,19 +21,19 @@ func TestResize(t *testing.T) {
 		status int
 		says   string
 	}{
-		{"4 --plan", "4 PLAN", size(0, 512, 0, "", "server 3 is not connected"), exitOK, "512 of 2,048 copies would move, about 3.1 GB\nit would wait: server 3 is not connected\n"},
-		{"4", "4", size(0, 512, 0, "", ""), exitOK, "4 servers, 2 copies of each key: under way\n0 copies · 0 %; 512 to go, about 3.1 GB\n"},
-		{"--duplication 2", "4 DUPLICATION 2 WITHOUT 1", size(0, 0, 9, "1", ""), exitOK, "4 servers without 1, 2 copies of each key: everything is in its place\n"},
-		{"--without 2,3", "4 WITHOUT 1,2,3", size(0, 2, 2, "", "server 3 is full"), exitOK, ": held up, server 3 is full\n2 copies · 50 %; 2 to go, about 12.0 MB\n"},
+		{"4 --plan", "4 PLAN", size(0, 512, 0, "", "server 3 is not connected"), exitOK, "512 of 2,048 partition replicas would move, about 3.1 GB\nrebalancing would be blocked: server 3 is not connected\n"},
+		{"4", "4", size(0, 512, 0, "", ""), exitOK, "4 servers, replication factor 2: rebalancing\n0 replicas · 0 %; 512 to go, about 3.1 GB\n"},
+		{"--duplication 2", "4 DUPLICATION 2 WITHOUT 1", size(0, 0, 9, "1", ""), exitOK, "4 servers without 1, replication factor 2: balanced\n"},
+		{"--without 2,3", "4 WITHOUT 1,2,3", size(0, 2, 2, "", "server 3 is full"), exitOK, ": blocked, server 3 is full\n2 replicas · 50 %; 2 to go, about 12.0 MB\n"},
 		{"5 --without 2 --json", "5 WITHOUT 2", size(0, 0, 9, "2", ""), exitOK, `"bytes-left": 0,`},
-		{"--without 7", "4 WITHOUT 1,7", size(0, 0, 9, "1", ""), exitOK, "--without 7 changes nothing: the store's servers end at 3\n"},
+		{"--without 7", "4 WITHOUT 1,7", size(0, 0, 9, "1", ""), exitOK, "--without 7 has no effect: the highest server number is 3\n"},
 		{"3", "3", fakerouter.Error("ERR server 2 is too small"), exitFailed, "dsctl: server 2 is too small\n"},
 		{"3", "3", fakerouter.Error("BUSY the router's journal failed"), exitFailed, "BUSY the router's journal failed"},
 		{"--stop", "STOP", size(1, 2, 2, "", ""), exitOK, ": stopped\n"},
 		{"3 --wait", "3", size(1, 2, 2, "", ""), exitNo, ": stopped\n"},
-		{"--stop 4", "", nil, exitFailed, "--stop stands alone"},
-		{"--plan", "", nil, exitFailed, "--plan needs to know what for"},
-		{"4 --plan --wait", "", nil, exitFailed, "--plan moves nothing"},
+		{"--stop 4", "", nil, exitFailed, "--stop can't be combined with other arguments"},
+		{"--plan", "", nil, exitFailed, "--plan needs a target"},
+		{"4 --plan --wait", "", nil, exitFailed, "--plan can't be combined"},
 		{"four", "", nil, 80, "four"},
 		{"--without server-2", "", nil, 80, "server-2"},
 	} {
@@ -65,10 +65,10 @@ func TestResizeIsFollowed(t *testing.T) {
 		}
 		return size(0, max(0, 9-done), done, "", "")
 	})
-	if out, notes, status := dsctl(r.Addr(), "resize", "--every", "1ms"); status != exitOK || !strings.Contains(out, " a second · ") || done != 2 {
+	if out, notes, status := dsctl(r.Addr(), "resize", "--every", "1ms"); status != exitOK || !strings.Contains(out, "/s · ") || done != 2 {
 		t.Errorf("status %d: %s%s", status, out, notes)
 	}
-	if out, notes, status := dsctl(r.Addr(), "resize", "--wait", "--every", "1ms"); status != exitOK || !strings.Contains(out, "in its place") || notes != "" {
+	if out, notes, status := dsctl(r.Addr(), "resize", "--wait", "--every", "1ms"); status != exitOK || !strings.Contains(out, ": balanced") || notes != "" {
 		t.Errorf("status %d: %s%s", status, out, notes)
 	}
 }

@@ -14,13 +14,13 @@ import (
 )
 
 type routersCmd struct {
-	Action string `arg:"" optional:"" enum:"show,lead" default:"show" help:"show: who leads, and what the others lack. lead: have the router with that number lead; connections are closed once their answers are sent."`
-	Router int    `arg:"" optional:"" default:"-1" help:"Its number."`
+	Action string `arg:"" optional:"" enum:"show,lead" default:"show" help:"show: list the leader, the followers and their lag. lead: transfer leadership to the given router; client connections are closed after their pending replies are sent."`
+	Router int    `arg:"" optional:"" default:"-1" help:"Number of the new leader."`
 }
 
 func (r *routersCmd) Run(s *session) error {
 	if r.Action == "lead" && r.Router < 0 {
-		return errors.New("which router is to lead? Give its number, as in: routers lead 1")
+		return errors.New("routers lead needs the number of the new leader, as in: routers lead 1")
 	}
 	return s.withClient(0, false, func(ctx context.Context, c *client.Client) error {
 		if r.Action == "lead" {
@@ -50,24 +50,24 @@ func transferLeadership(ctx context.Context, c *client.Client, to int) error {
 		return leader == to || len(list) == 0
 	})
 	if err != nil {
-		return fmt.Errorf("router %d has not taken over in time; router %d led last: %w", to, leader, err)
+		return fmt.Errorf("router %d did not become leader in time; the last known leader is router %d: %w", to, leader, err)
 	}
 	return nil
 }
 
 func printRouters(out io.Writer, list []client.Router) {
 	if len(list) == 0 {
-		fmt.Fprintln(out, "there is one router")
+		fmt.Fprintln(out, "this store has a single router")
 		return
 	}
 	printTable(out, func(w io.Writer) {
-		fmt.Fprintln(w, "ROUTER\tSTATE\tLACKS")
+		fmt.Fprintln(w, "ROUTER\tSTATE\tLAG")
 		for _, r := range list {
 			lacks := fmt.Sprint(r.Lacks, " entries")
 			if r.State == client.Away {
 				lacks = unknown
 			}
-			fmt.Fprintf(w, "%d\t%s\t%s\n", r.Number, r.State, lacks)
+			fmt.Fprintf(w, "%d\t%s\t%s\n", r.Number, stateLabel(r.State), lacks)
 		}
 	})
 }
@@ -93,7 +93,7 @@ func mayStopRouter(ctx context.Context, routers func(context.Context) ([]client.
 	}
 	switch {
 	case len(first) == 0 && name == "router":
-		return verdict{Why: []string{"there is no other router: no client is served while it is away"}}, nil
+		return verdict{Why: []string{"there is no other router: the store is unavailable while it is down"}}, nil
 	case err != nil || number < 0 || number >= len(first):
 		return v, errors.New("there is no " + name)
 	}
@@ -123,7 +123,7 @@ func mayStopRouter(ctx context.Context, routers func(context.Context) ([]client.
 func findUnavailable(list []client.Router, stopping int) (why []string) {
 	for _, r := range list {
 		if r.Number != stopping && r.State != client.Leads && r.State != client.Follows {
-			why = append(why, fmt.Sprintf("router %d is %s", r.Number, r.State))
+			why = append(why, fmt.Sprintf("router %d is %s", r.Number, stateLabel(r.State)))
 		}
 	}
 	return why
@@ -138,11 +138,11 @@ func findUnproved(first, now []client.Router, stopping int) []string {
 			continue
 		}
 		if r.Syncs < first[n].Syncs+proofSyncs {
-			why = append(why, fmt.Sprintf("router %d does not sync its disk", n))
+			why = append(why, fmt.Sprintf("router %d is not syncing its disk", n))
 		}
 		for other := range now {
 			if other != n && other != stopping && r.Reaches&(1<<other) == 0 {
-				why = append(why, fmt.Sprintf("router %d does not reach router %d", n, other))
+				why = append(why, fmt.Sprintf("router %d can't reach router %d", n, other))
 			}
 		}
 	}

@@ -11,9 +11,9 @@ import (
 func TestMayStopRouterNeedsProof(t *testing.T) {
 	for want, fault := range map[string]func(list []client.Router){
 		"":                                 func([]client.Router) {},
-		"router 1 is away":                 func(list []client.Router) { list[1].State = client.Away },
-		"router 1 does not sync its disk":  func(list []client.Router) { list[1].Syncs = 7 },
-		"router 2 does not reach router 1": func(list []client.Router) { list[2].Reaches = 0b001 },
+		"router 1 is down":                 func(list []client.Router) { list[1].State = client.Away },
+		"router 1 is not syncing its disk": func(list []client.Router) { list[1].Syncs = 7 },
+		"router 2 can't reach router 1":    func(list []client.Router) { list[2].Reaches = 0b001 },
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

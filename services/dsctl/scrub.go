@@ -13,7 +13,7 @@ import (
 type scrubCmd struct {
 	Status bool          `help:"Only show the progress, and the last complete pass." xor:"mode"`
 	NoWait bool          `help:"Start the pass, and do not wait for it." xor:"mode"`
-	Every  time.Duration `help:"How often it polls." default:"200ms" hidden:""`
+	Every  time.Duration `help:"Polling interval." default:"200ms" hidden:""`
 }
 
 // Run starts a scrub pass and waits for it, or shows the state of the scrub.
@@ -50,7 +50,7 @@ func (c *scrubCmd) Run(s *session) error {
 // waitForPass updates state until its current pass or a later one is complete, or --timeout is over.
 func (c *scrubCmd) waitForPass(s *session, state *client.Scrub) error {
 	pass, noted := state.Current.Number, ""
-	bar := newProgressBar(s.notes, "copies")
+	bar := newProgressBar(s.notes, "replicas")
 	defer bar.end()
 	return s.withClient(0, true, func(ctx context.Context, router *client.Client) error {
 		_, err := pollUntil(ctx, true, c.Every, router.Scrub, func(now client.Scrub) bool {
@@ -67,7 +67,7 @@ func (c *scrubCmd) waitForPass(s *session, state *client.Scrub) error {
 
 func printScrub(out io.Writer, s *client.Scrub) {
 	if s.Running {
-		fmt.Fprintf(out, "running: %s of %s copies of partitions, %s\n", health.Grouped(s.Verified), health.Grouped(s.Copies), describePass(&s.Current))
+		fmt.Fprintf(out, "running: %s of %s partition replicas, %s\n", health.Grouped(s.Verified), health.Grouped(s.Copies), describePass(&s.Current))
 		if s.Waits != "" {
 			fmt.Fprintln(out, "it can't complete while "+s.Waits)
 		}
@@ -79,7 +79,7 @@ func printScrub(out io.Writer, s *client.Scrub) {
 			health.Span((s.Last.Finished-s.Last.Started)/1000), describePass(&s.Last))
 	}
 	if s.Current.Unrepaired+s.Last.Unrepaired > 0 {
-		fmt.Fprintln(out, "the servers' logs name the corrupt keys: start the servers that are away, or else overwrite or delete the keys; then scrub again")
+		fmt.Fprintln(out, "the servers' logs name the corrupt keys: start any servers that are down, otherwise overwrite or delete the keys; then scrub again")
 	}
 }
 

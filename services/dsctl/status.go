@@ -15,7 +15,7 @@ import (
 )
 
 type statusCmd struct {
-	Ops string `help:"The router's port for operators (host:port), or several with commas. Without it: 8400 of the host in --addr, if that has port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
+	Ops string `help:"Address of the router's ops port, or a comma-separated list. Default: port 8400 of the host in --addr, if --addr uses port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
 }
 
 // Run prints the store's health report.
@@ -23,12 +23,12 @@ func (c *statusCmd) Run(s *session) error {
 	if c.Ops == "" {
 		var usual bool
 		if c.Ops, usual = defaultOpsAddr(s.cli.Addr); !usual {
-			return fmt.Errorf("status asks the port for operators of the router at %s: give its address with --ops or DS_OPS", s.cli.Addr)
+			return fmt.Errorf("status needs the ops port of the router at %s: give its address with --ops or DS_OPS", s.cli.Addr)
 		}
 	}
 	r, err := c.fetchReport(s)
 	if err != nil {
-		return fmt.Errorf("the router does not answer at %s: start it, or give the address of its port for operators with --ops or DS_OPS\n  (%w)", c.Ops, err)
+		return fmt.Errorf("the router does not respond at %s: start it, or give the address of its ops port with --ops or DS_OPS\n  (%w)", c.Ops, err)
 	}
 	if r.Level == health.Needy || r.Level == health.Failing {
 		s.status = exitNo
@@ -74,7 +74,7 @@ func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *he
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: it is a server, or a router of an earlier release", response.Status)
+		return nil, fmt.Errorf("%s: this port belongs to a server, or to a router of an earlier release", response.Status)
 	}
 	r = new(health.Report)
 	return r, json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(r)
@@ -94,21 +94,21 @@ func printStatus(out io.Writer, r *health.Report) {
 	if r.P99 > 0 {
 		p99 = fmt.Sprintf(" · p99 %.1f ms", r.P99)
 	}
-	fmt.Fprintf(out, "\n%s keys · %s commands a second%s · %s clients\n%s, up %s\n", health.Grouped(r.Keys), health.Grouped(int64(r.Commands+0.5)), p99,
+	fmt.Fprintf(out, "\n%s keys · %s commands per second%s · %s clients\n%s, up %s\n", health.Grouped(r.Keys), health.Grouped(int64(r.Commands+0.5)), p99,
 		health.Grouped(int64(r.Clients)), r.Version, health.Span(r.Up))
 	if r.Scrub != nil {
 		fmt.Fprintln(out, r.Scrub.Describe(r.Now))
 	}
 	fmt.Fprintln(out)
 	printTable(out, func(w io.Writer) {
-		fmt.Fprintln(w, "SERVER\tSTATE\tKEYS\tMEMORY\tDISK\tOWED")
+		fmt.Fprintln(w, "SERVER\tSTATE\tKEYS\tMEMORY\tDISK\tPENDING")
 		for i := range r.Servers {
 			s := &r.Servers[i]
 			keys := unknown
 			if s.Keys != nil {
 				keys = health.Grouped(*s.Keys)
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), s.State, keys, formatOptional(s.Memory, " %"), formatOptional(s.Disk, " %"), health.Grouped(s.Owed))
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), stateLabel(s.State), keys, formatOptional(s.Memory, " %"), formatOptional(s.Disk, " %"), health.Grouped(s.Owed))
 		}
 	})
 }

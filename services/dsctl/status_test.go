@@ -18,11 +18,11 @@ func TestStatus(t *testing.T) {
 		status int
 		want   string
 	}{
-		{func() {}, "status", exitOK, "All copies are equal.\n"},
-		{func() { c.KillServer(1); c.AwaitState(1, "away") }, "status", exitNo, "Server 1 is away.\n"},
+		{func() {}, "status", exitOK, "All replicas are in sync.\n"},
+		{func() { c.KillServer(1); c.AwaitState(1, "away") }, "status", exitNo, "Server 1 is down.\n"},
 		{func() {}, "--json status", exitNo, `"level": "needy"`},
-		{func() { c.KillServer(2); c.AwaitState(2, "away") }, "status", exitNo, "\n\nServers 1, 2 are away.\n"}, // below the verdict
-		{func() { c.StopRouter() }, "status", exitFailed, "the router does not answer at " + at},
+		{func() { c.KillServer(2); c.AwaitState(2, "away") }, "status", exitNo, "\n\nServers 1, 2 are down.\n"}, // below the verdict
+		{func() { c.StopRouter() }, "status", exitFailed, "the router does not respond at " + at},
 	} {
 		step.do()
 		out, notes, status := dsctl("127.0.0.1:1", append(strings.Fields(step.args), "--ops", at)...)

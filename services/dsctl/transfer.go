@@ -15,10 +15,10 @@ import (
 const stream = "-"
 
 type backupCmd struct {
-	File  string `arg:"" type:"verbatim" help:"Where to write it; .zst or .gz at the end compresses it. %F stands for the date. - = standard output, compressed by zstd."`
+	File  string `arg:"" type:"verbatim" help:"Output file, compressed if its name ends in .zst or .gz. %F is replaced by the date. - writes to standard output, compressed with zstd."`
 	Force bool   `help:"Replace the file if it exists."`
-	Fast  bool   `help:"Do not rest while others use the store."`
-	Keep  int    `help:"Afterwards remove all but the latest so many files whose names differ in the date; 0 = none."`
+	Fast  bool   `help:"Do not throttle the backup. This may raise the latency of other clients."`
+	Keep  int    `help:"After the backup, keep only this many of the newest files that match the name with %F; 0 keeps all."`
 }
 
 // Run writes a backup. The exit status is 1 if the same command may succeed later.
@@ -32,7 +32,7 @@ func (b *backupCmd) Run(s *session) error {
 	o := transfer.Options{Fast: b.Fast, Progress: bar.show, Note: bar.note}
 	var res transfer.Result
 	if path == stream && isTerminal(s.out) {
-		return errors.New("a terminal can't show a backup: > FILE keeps it")
+		return errors.New("refusing to write a backup to a terminal: redirect it with > FILE")
 	} else if path == stream {
 		res, err = transfer.BackupTo(s.ctx, s.address(), s.out, o)
 		s.out = s.notes
@@ -48,9 +48,9 @@ func (b *backupCmd) Run(s *session) error {
 		s.status = exitNo
 		return nil
 	} else if err != nil && (path == stream || isStream(path)) {
-		return fmt.Errorf("%w\n  what was written is no backup", err)
+		return fmt.Errorf("%w\n  the output is not a valid backup", err)
 	} else if errors.Is(err, syscall.EROFS) {
-		return fmt.Errorf("%w: in a container, let it write to standard output (backup - > FILE)", err)
+		return fmt.Errorf("%w: in a container, write to standard output (backup - > FILE)", err)
 	} else if err != nil {
 		return fmt.Errorf("%w\n  nothing was changed at %s", err, path)
 	}
@@ -58,15 +58,15 @@ func (b *backupCmd) Run(s *session) error {
 		return fmt.Errorf("the backup %s is complete, but older ones could not be removed: %w", path, err)
 	}
 	return s.show(res, func() {
-		fmt.Fprintf(s.out, "one moment, %s: %s keys, %s, %s. Writes were held for %s.\n", res.Moment.UTC().Format("2006-01-02 15:04:05 UTC"),
+		fmt.Fprintf(s.out, "snapshot at %s: %s keys, %s, took %s. Writes were paused for %s.\n", res.Moment.UTC().Format("2006-01-02 15:04:05 UTC"),
 			health.Grouped(res.Keys), formatSize(res.Bytes), time.Since(began).Round(100*time.Millisecond), res.Held.Round(time.Millisecond))
 	})
 }
 
 type restoreCmd struct {
-	File        string `arg:"" type:"verbatim" help:"A Redis dump, or JSON Lines, compressed or not; - = standard input."`
-	Replace     bool   `help:"The store may have keys; those that are in the file too are overwritten."`
-	StringsOnly bool   `help:"Leave out keys that are not strings."`
+	File        string `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed; - reads standard input."`
+	Replace     bool   `help:"Allow a store that is not empty, and overwrite keys that also exist in the file."`
+	StringsOnly bool   `help:"Skip keys that are not strings."`
 }
 
 // Run restores a file.
@@ -90,8 +90,8 @@ func summarizeRestore(res transfer.Restored) string {
 		n    int64
 		what string
 	}{
-		{res.Expired, "had expired"}, {skipped, "of other types left out"}, {res.Functions, "function libraries left out"},
-		{res.Evicted, "keys evicted meanwhile (maxmemory)"},
+		{res.Expired, "already expired"}, {skipped, "of other types skipped"}, {res.Functions, "function libraries skipped"},
+		{res.Evicted, "keys evicted during the restore (maxmemory)"},
 	} {
 		if part.n > 0 {
 			text += ", " + health.Grouped(part.n) + " " + part.what
@@ -101,9 +101,9 @@ func summarizeRestore(res transfer.Restored) string {
 }
 
 type exportCmd struct {
-	File        string `arg:"" type:"verbatim" help:"A backup, or any other file that restore takes; - = standard input."`
-	Resp        bool   `help:"Write commands for redis-cli --pipe, in place of JSON Lines."`
-	StringsOnly bool   `help:"Leave out keys that are not strings."`
+	File        string `arg:"" type:"verbatim" help:"A backup, or any other file that restore accepts; - reads standard input."`
+	Resp        bool   `help:"Write commands for redis-cli --pipe instead of JSON Lines."`
+	StringsOnly bool   `help:"Skip keys that are not strings."`
 }
 
 // Run writes a file to standard output in another format.

@@ -37,9 +37,9 @@ func TestBackupAndRestore(t *testing.T) {
 			{"export --resp " + in("b.rdb.zst"), exitOK, "SELECT"},
 			{"restore " + in("b.rdb.zst"), exitFailed, "the store has keys already"},
 			{"backup --keep 2 " + in("b.rdb"), exitFailed, "--keep needs"},
-			{"backup --keep 2 " + in("%F.rdb"), exitOK, "one moment"},
+			{"backup --keep 2 " + in("%F.rdb"), exitOK, "snapshot at"},
 			{"backup -", exitOK, "\x28\xb5\x2f\xfd"},
-			{"backup -", exitOK, "one moment"},
+			{"backup -", exitOK, "snapshot at"},
 			{"restore --replace " + in(""), exitFailed, ".base.rdb"},
 			{"backup " + in("none/b.rdb"), exitFailed, "no such file or directory"},
 		} {
@@ -59,7 +59,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Errorf("files left: %q", left)
 	}
 	_, notes, status := dsctl("127.0.0.1:1", "--timeout", "300ms", "backup", in("x"))
-	if status != exitFailed || !strings.Contains(notes, "no router answers at 127.0.0.1:1") {
+	if status != exitFailed || !strings.Contains(notes, "no router responds at 127.0.0.1:1") {
 		t.Errorf("status %d: %s", status, notes)
 	}
 }
@@ -69,11 +69,11 @@ func TestProgress(t *testing.T) {
 		before, done, all int64
 		want              string
 	}{
-		{0, 10_412_377, 25_000_000, "10,412,377 keys · 41 % · 347,079 a second · 42s left"},
+		{0, 10_412_377, 25_000_000, "10,412,377 keys · 41 % · 347,079/s · 42s left"},
 		{0, 0, 0, "0 keys"},
 		{0, 0, 9, "0 keys · 0 %"},
-		{300, 600, 900, "600 keys · 66 % · 10 a second · 30s left"},
-		{0, 999, 999, "999 keys · 100 % · 33 a second · 0s left"},
+		{300, 600, 900, "600 keys · 66 % · 10/s · 30s left"},
+		{0, 999, 999, "999 keys · 100 % · 33/s · 0s left"},
 	} {
 		b := progressBar{unit: "keys", before: c.before}
 		if got := b.text(c.done, c.all, b.began.Add(30*time.Second)); got != c.want {

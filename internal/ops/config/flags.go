@@ -6,85 +6,85 @@ package config
 // tagged secret. The defaults of the core's settings are in step.DefaultConfig; see coreDefaults.
 
 type logFlags struct {
-	Log      string `default:"json" help:"Form of the log on standard error: json or console."`
-	LogLevel string `default:"info" help:"Least level that is logged: debug, info, warn or error."`
+	Log      string `default:"json" help:"Format of the log on standard error: json or console."`
+	LogLevel string `default:"info" help:"Minimum level to log: debug, info, warn or error."`
 }
 
 type routerFlags struct {
-	Servers         string `placeholder:":7400" help:"Where servers dial in. Default :7400 with a --secret-file. Without one 127.0.0.1:7400, and only loopback addresses are allowed: whoever reaches this port can be a server and is given every value."`
-	SecretFile      string `placeholder:"FILE" help:"Holds the secret that the router and its servers prove to each other to know. The router makes it if it is not there. A second line 'requirepass PASSWORD' is the default for --requirepass."`
-	Routers         string `placeholder:"HOST:PORT,..." help:"For a store that outlives any machine: where its three routers reach each other. Each is given the same list. Needs a --secret-file that all have."`
-	Member          string `placeholder:"N" help:"Which of --routers this one is, 0 … 2."`
-	TLSLinks        bool   `name:"tls-links" help:"Encrypt the connections to routers. The secret vouches for both ends: no certificate is needed."`
-	Alone           bool   `help:"Have one router again: on the volume of the one that led last, once the other two are stopped."`
-	Clients         string `default:":6379" help:"Where clients speak the Redis protocol."`
-	Ops             string `default:":8400" help:"HTTP for operators: /healthz, /readyz, /serving, /metrics; on the loopback also /debug/pprof."`
-	NumberOfServers string `default:"3" help:"Servers of a new store, 1 … 64. Later, dsctl resize changes it."`
-	Duplication     string `default:"1" help:"Copies of each key in a new store beside the first, 0 … 4. Likewise."`
-	Databases       string `default:"16" help:"Databases that SELECT takes, 1 … 1024. Kept in every volume."`
-	Data            string `default:"/data" help:"Folder of the router's volume (the journal). Losing it loses writes that no server had."`
-	Durability      string `default:"always" help:"What the answer to a write waits for. always: each copy has synced it, or the journal. interval, none: each copy has taken it, and syncs it within --sync-interval, or when the system likes. It may change between starts."`
-	SyncInterval    string `help:"At most between the syncs of a server with --durability=interval, 10ms … 1h."`
-	TLSPort         string `name:"tls-port" placeholder:":6380" help:"Where clients speak it over TLS. --clients=off then closes the other port."`
-	TLSCertFile     string `name:"tls-cert-file" placeholder:"FILE" help:"The certificate for that, with those that lead to its authority, in PEM. New files are read without a restart."`
-	TLSKeyFile      string `name:"tls-key-file" placeholder:"FILE" help:"Its key."`
-	TLSCACertFile   string `name:"tls-ca-cert-file" placeholder:"FILE" help:"The authority that signs clients' certificates."`
-	TLSAuthClients  string `name:"tls-auth-clients" placeholder:"yes" help:"Whether clients need a certificate of that authority: yes, no or optional. Default: yes if there is a --tls-ca-cert-file, otherwise no."`
-	Requirepass     string `secret:"" placeholder:"PASSWORD" help:"Password of the user default. Empty = he needs none."`
-	RequirepassFile string `placeholder:"FILE" help:"Holds that password. Prefer it: more people see the environment."`
+	Servers         string `placeholder:":7400" help:"Address on which the router accepts connections from servers. The default is :7400 with --secret-file. Without a secret it is 127.0.0.1:7400, and only loopback addresses are allowed, because anyone who reaches this port can join as a server and receive data."`
+	SecretFile      string `placeholder:"FILE" help:"File with the shared secret that authenticates routers and servers to each other. The router creates it if it is missing. An optional second line 'requirepass PASSWORD' sets the default for --requirepass."`
+	Routers         string `placeholder:"HOST:PORT,..." help:"For high availability: the addresses at which the three routers reach each other. Give every router the same list and the same --secret-file."`
+	Member          string `placeholder:"N" help:"Position of this router in --routers, 0 … 2."`
+	TLSLinks        bool   `name:"tls-links" help:"Encrypt connections to other routers with TLS. The shared secret authenticates both ends, so no certificate is needed."`
+	Alone           bool   `help:"Convert a group of three routers back to a single router. Stop the other two first, and use the data directory of the last leader."`
+	Clients         string `default:":6379" help:"Address on which the router accepts Redis clients without TLS; off closes this port."`
+	Ops             string `default:":8400" help:"Address of the HTTP port for the status page, /healthz, /readyz, /serving and /metrics. /debug/pprof is served on loopback only."`
+	NumberOfServers string `default:"3" help:"Number of servers in a new store, 1 … 64. Use dsctl resize to change it later."`
+	Duplication     string `default:"1" help:"Additional replicas of each key in a new store, 0 … 4: the replication factor minus one. Use dsctl resize --duplication to change it later."`
+	Databases       string `default:"16" help:"Number of databases for SELECT, 1 … 1024. It is fixed when the store is created."`
+	Data            string `default:"/data" help:"Data directory for the router's journal. If it is lost, writes that no server has received yet are lost."`
+	Durability      string `default:"always" help:"When a write is acknowledged. always: once it is fsynced on every replica, or in the router's journal for replicas that missed it. interval: once the replicas have received it; they fsync within --sync-interval. none: as interval, but the operating system decides when to flush. The mode may be changed at a restart."`
+	SyncInterval    string `help:"Maximum time between a server's fsyncs with --durability=interval, 10ms … 1h."`
+	TLSPort         string `name:"tls-port" placeholder:":6380" help:"Address or port on which the router accepts Redis clients over TLS. The plaintext port stays open unless you set --clients=off."`
+	TLSCertFile     string `name:"tls-cert-file" placeholder:"FILE" help:"PEM file with the certificate for --tls-port, followed by any intermediate certificates. Changed files are reloaded without a restart."`
+	TLSKeyFile      string `name:"tls-key-file" placeholder:"FILE" help:"PEM file with the private key for --tls-cert-file."`
+	TLSCACertFile   string `name:"tls-ca-cert-file" placeholder:"FILE" help:"PEM file with the certificate authority (CA) that verifies client certificates."`
+	TLSAuthClients  string `name:"tls-auth-clients" placeholder:"yes" help:"Whether TLS clients must present a certificate signed by that CA: yes, no or optional. The default is yes with --tls-ca-cert-file, and otherwise no."`
+	Requirepass     string `secret:"" placeholder:"PASSWORD" help:"Password of the default user. If it is empty, the default user needs no password."`
+	RequirepassFile string `placeholder:"FILE" help:"File with the password of the default user. Prefer it to --requirepass, since the environment is visible in places such as docker inspect."`
 
-	UsersFile     string `placeholder:"FILE" help:"Has the users, as Redis' aclfile. It must exist, and may be empty. ACL SAVE writes its folder."`
-	ProtectedMode bool   `help:"Refuse clients from other hosts while the user default needs no password, as Redis does."`
+	UsersFile     string `placeholder:"FILE" help:"File with ACL users, in the format of Redis' aclfile. It must exist, but may be empty. ACL SAVE needs write access to its directory."`
+	ProtectedMode bool   `help:"Reject clients from other hosts while the default user has no password, as Redis does."`
 
-	MaxKey     string `default:"64KiB" help:"Longest key, 1B … 1MiB. A longer one gets an error; the connection stays."`
-	MaxValue   string `default:"auto" help:"Longest value, 1B … 64MiB; auto = a 32nd of the memory limit, at most 32MiB. A longer one likewise. 64MiB is too much for a router of 1GiB."`
-	MaxClients string `default:"10000" help:"Client connections at a time, 1 … 1000000. Past it a new one gets an error and is closed. The limit of open files may allow fewer, as CONFIG GET maxclients tells."`
+	MaxKey     string `default:"64KiB" help:"Maximum key length, 1B … 1MiB. A command with a longer key gets an error, and the connection stays open."`
+	MaxValue   string `default:"auto" help:"Maximum value size, 1B … 64MiB; auto = 1/32 of the process's memory limit, at most 32MiB. A command with a larger value gets an error, and the connection stays open. 64MiB is too much for a router with 1GiB of memory."`
+	MaxClients string `default:"10000" help:"Maximum number of client connections, 1 … 1000000. Further connections get an error and are closed. The open file limit may lower it; CONFIG GET maxclients shows the effective value."`
 
-	Maxmemory       string `default:"0" help:"Keys and values that the store may hold, each counted once, up to 1PiB; 0 = no limit. --maxmemory-policy says what happens past it."`
-	MaxmemoryPolicy string `default:"noeviction" help:"Which keys are evicted: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl; noeviction = none: writes are refused."`
+	Maxmemory       string `default:"0" help:"Limit on the total size of keys and values in the store, not counting replicas, up to 1PiB; 0 = no limit. --maxmemory-policy sets what happens at the limit. For the RAM of a server, see the server's --max-memory."`
+	MaxmemoryPolicy string `default:"noeviction" help:"Eviction policy at --maxmemory: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl, or noeviction, which rejects writes instead."`
 
-	ScriptOperations string `default:"500000" help:"Operations of one run of a script, 1000 … 100000000. Past it it ends with an error, and nothing was done. Nobody else is served meanwhile: the default takes some 50ms."`
-	ScriptBytes      string `default:"32MiB" help:"Memory that one run of a script may ask for, 1MiB … 4GiB. Past it likewise."`
+	ScriptOperations string `default:"500000" help:"Maximum number of operations in one run of a script, 1000 … 100000000. A script that exceeds it fails with an error and has no effect. A running script blocks all other clients; the default allows about 50ms."`
+	ScriptBytes      string `default:"32MiB" help:"Maximum memory that one run of a script may allocate, 1MiB … 4GiB. A script that exceeds it fails with an error and has no effect."`
 
-	LargeBudget string `default:"auto" help:"Memory of values above 32KiB, 1MiB … 64GiB, at least the longest; auto = a quarter of the memory limit. Half is for what clients send: past it those that cause it are read no further. Half is for answers and repairs, which wait for room."`
+	LargeBudget string `default:"auto" help:"Memory for in-flight values above 32KiB, 1MiB … 64GiB and at least --max-value; auto = 1/4 of the process's memory limit. Half is for requests: when it is used up, the router stops reading from the clients that send large values. The other half is for replies and repairs, which wait until memory is free."`
 
-	AnswerBudget string `default:"auto" help:"Memory of answers that clients have not taken yet, 1MiB … 64GiB; auto = a 16th of the memory limit, at most 64MiB. The fuller it is, the less each client may ask for before it takes its answers. Large values may pass it by half of --large-budget; past both, who holds most is cut off."`
+	AnswerBudget string `default:"auto" help:"Memory for replies that clients have not read yet, 1MiB … 64GiB; auto = 1/16 of the process's memory limit, at most 64MiB. As it fills, each client may pipeline fewer commands. Large values may exceed it by half of --large-budget; beyond that, the client that holds the most memory is disconnected."`
 
-	Deadline  string `help:"For a copy's answer, 10ms … 1m. Past it a write becomes owed to that copy, and a read goes on without it."`
-	Heartbeat string `help:"Between heartbeats to a server, 10ms … 1m."`
-	AwayAfter string `help:"Silence after which a server is away, at least twice the heartbeat, at most 10m."`
+	Deadline  string `help:"Timeout for a replica's response, 10ms … 1m. After it, a write is queued for later replication to that replica, and a read continues without it."`
+	Heartbeat string `help:"Interval between heartbeats to a server, 10ms … 1m."`
+	AwayAfter string `help:"Time without a response after which a server is considered down; at least twice --heartbeat, at most 10m."`
 
-	Read string `default:"all" help:"Copies that a read asks. all: it repairs those that differ. one: it asks one that has every acknowledged write, which is as current, and faster; --sweep finds those that differ."`
+	Read string `default:"all" help:"Which replicas a read queries. all: every replica, repairing those that differ (read repair). one: a single replica that has every acknowledged write, which is equally consistent and faster, and leaves finding differences to --sweep."`
 
-	SlowAfter string `help:"Deadlines missed, 1 … 1000, after which a server is slow: nothing waits for it while other copies will do. A stall counts once in two fifths of the deadline."`
-	SlowClean string `help:"Without a missed deadline, after which it is slow no more, 100ms … 10m; never below three deadlines. Each relapse doubles it, up to 16 times."`
+	SlowAfter string `help:"Number of missed deadlines after which a server is considered slow, 1 … 1000. Commands don't wait for a slow server while other replicas suffice. Misses less than 40 % of --deadline apart count as one."`
+	SlowClean string `help:"Time without a missed deadline after which a slow server is considered normal again, 100ms … 10m; never less than three times --deadline. It doubles each time the server soon becomes slow again, up to 16 times this value."`
 
-	Sweep         string `default:"repair" help:"What is done with copies that differ: repair, compare (only report) or off. With off, deleted and expired keys give their space back only while the store is at its maxmemory."`
-	SweepInterval string `help:"Between comparisons of all partitions, 100ms … 24h."`
+	Sweep         string `default:"repair" help:"What anti-entropy does with replicas that differ: repair, compare (report only) or off. With off, the space of deleted and expired keys is reclaimed only while the store is at --maxmemory."`
+	SweepInterval string `help:"Interval between anti-entropy comparisons of all partitions, 100ms … 24h."`
 
-	ScrubInterval string `help:"Between the end of a scrub pass, which verifies all values on disk, and the next one: 1s … 8760h, or off."`
-	ScrubRate     string `help:"Bytes a second that a scheduled scrub pass reads, on all servers together, 64KiB … 64GiB. A value counts as at least 4 KiB."`
+	ScrubInterval string `help:"Time from the end of one scrub pass to the start of the next, 1s … 8760h, or off. A scrub verifies all values on disk."`
+	ScrubRate     string `help:"Bytes per second that a scheduled scrub reads across all servers, 64KiB … 64GiB. Each value counts as at least 4KiB."`
 
-	Adopt  bool   `help:"Take over the servers of another journal: this router's volume was lost, or an older one restored. Writes that only the lost one held are lost. It serves nobody until every server has reported."`
-	GiveUp string `placeholder:"N,N" help:"Servers, by number, that an adoption does not wait for."`
+	Adopt  bool   `help:"Recover from the servers after the router's data directory was lost or restored from an older copy. Writes that were only in the lost journal are lost. Clients are not served until every server has connected or is listed in --give-up."`
+	GiveUp string `placeholder:"N,N" help:"Numbers of the servers that --adopt should not wait for."`
 
-	JournalBudget string `help:"Keys and values in the journal, on disk, 1MiB … 64GiB. Past it the journal lets go of values that a server has: until they are paid, such writes are on that one disk."`
-	TableBudget   string `default:"auto" help:"Memory for notes of what servers are owed (55 bytes and the key each), 1MiB … 64GiB; auto = a quarter of the memory limit. Past it the largest partitions become dirty marks, if a copy that is connected and unmarked has their writes. An eighth above it, writes are BUSY if every copy is away, slow or marked."`
-	BufferCap     string `help:"Keys and values that no server has, on disk, 1MiB … 64GiB, at least the longest value; never more than a third of what is free there. Past it writes that no server takes, or only slow ones, are BUSY."`
+	JournalBudget string `help:"Disk space for keys and values in the journal, 1MiB … 64GiB. Above it, the journal drops values that a server already has. Until they are replicated, those writes exist only on that server's disk."`
+	TableBudget   string `default:"auto" help:"Memory for the request table, which holds a hint (55 bytes plus the key) for each write pending replication, 1MiB … 64GiB; auto = 1/4 of the process's memory limit. Above it, the partitions with the most hints are flagged for a full resync instead, provided that a connected, unflagged replica has their writes. At 12.5 % above it, a write fails with BUSY if all its replicas are down, slow or flagged."`
+	BufferCap     string `help:"Disk space for buffered writes that no server has yet, 1MiB … 64GiB and at least --max-value. The buffer never uses more than a third of the free disk space. When it is full, a write fails with BUSY if no server, or only a slow one, can accept it."`
 
 	logFlags
 }
 
 type serverFlags struct {
-	Router     string `placeholder:"HOST:PORT,..." help:"Where the router listens for servers. Required. Several addresses, or a name that has several, are tried at once."`
-	SecretFile string `placeholder:"FILE" help:"Holds the secret of the router's --secret-file. The server waits until it is there."`
-	TLSLinks   bool   `name:"tls-links" help:"Encrypt the connections to routers. The secret vouches for both ends: no certificate is needed."`
-	Number     string `placeholder:"N" help:"This server's number, from 0 on. Required. Kept in the volume."`
-	Zone       string `placeholder:"NAME" help:"What this server fails together with, such as a rack. Copies of a key are in different zones while there are enough."`
-	Ops        string `default:":8400" help:"HTTP for operators: /healthz, /readyz, /metrics; on the loopback also /debug/pprof."`
-	Data       string `default:"/data" help:"Folder of the server's volume."`
+	Router     string `placeholder:"HOST:PORT,..." help:"Required. The address on which the router accepts servers (its --servers). Several addresses, or all addresses of a DNS name, are tried in parallel."`
+	SecretFile string `placeholder:"FILE" help:"File with the same secret as the router's --secret-file. The server waits until the file exists."`
+	TLSLinks   bool   `name:"tls-links" help:"Encrypt the connection to the router with TLS. The shared secret authenticates both ends, so no certificate is needed."`
+	Number     string `placeholder:"N" help:"Required. This server's number, starting at 0. It is recorded in the data directory."`
+	Zone       string `placeholder:"NAME" help:"This server's failure domain, such as a rack or an availability zone. Replicas of a key are placed in different zones if there are enough of them."`
+	Ops        string `default:":8400" help:"Address of the HTTP port for /healthz, /readyz and /metrics. /debug/pprof is served on loopback only."`
+	Data       string `default:"/data" help:"Data directory of this server."`
 
-	MaxMemory string `default:"auto" help:"Memory that this server may use, 32MiB … 1TiB; auto = the memory limit of its container, or the machine's. Half of it is for keys: past that it takes only what makes room, and is owed the rest."`
+	MaxMemory string `default:"auto" help:"RAM that this server may use, 32MiB … 1TiB; auto = the memory limit of its container, or else the machine's memory. Keys may use half of it. Beyond that, the server accepts only writes that free memory, and the others stay pending on the router. For the data limit of the whole store, see the router's --maxmemory."`
 
 	logFlags
 }

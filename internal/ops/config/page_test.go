@@ -11,16 +11,16 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-var write = flag.Bool("write", false, "renew docs/settings.md")
+var write = flag.Bool("write", false, "regenerate docs/settings.md")
 
 const pageHead = `# Settings
 
-Each is a flag and an environment variable: ` + "`--max-key` is `DS_MAX_KEY`" + `. Sizes are written as in
-Redis, or with binary units: 1gb and 1GiB are 2^30 bytes, 1g is 10^9. In brackets stands the default.
-A program reports all wrong or missing settings at once, and starts nothing. It warns of a variable
-` + "`DS_…`" + ` that is no setting.
+Each setting is a flag and an environment variable: ` + "`--max-key` is `DS_MAX_KEY`" + `. Sizes are written as in
+Redis, or with binary units: 1gb and 1GiB are 2^30 bytes, 1g is 10^9. Defaults are in parentheses.
+A process reports all invalid or missing settings at once, and does not start. It warns about any
+` + "`DS_…`" + ` variable that matches no setting.
 
-This page is made of what ` + "`--help`" + ` says, by ` + "`go test ./internal/ops/config -write`" + `.
+This page is generated from ` + "`--help`" + ` by ` + "`go test ./internal/ops/config -write`" + `.
 `
 
 // TestPageOfSettings checks that docs/settings.md matches --help.
@@ -28,7 +28,7 @@ func TestPageOfSettings(t *testing.T) {
 	const path = "../../../docs/settings.md"
 	router, server := flagLines(new(routerFlags)), flagLines(new(serverFlags))
 	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
-	page := pageHead + "\n## Router\n\n" + strings.Join(router, "") + "\n## Server\n\nWhat the router has too is left out, such as `--ops` and `--log`.\n\n" + strings.Join(server, "")
+	page := pageHead + "\n## Router\n\n" + strings.Join(router, "") + "\n## Server\n\nThe server also has the router's `--log` and `--log-level`.\n\n" + strings.Join(server, "")
 	if *write {
 		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
 			t.Fatal(err)

@@ -26,8 +26,8 @@ const (
 // commands are the subcommands of both programs. All flags are global, so that healthcheck sees --ops.
 type commands struct {
 	Version     kong.VersionFlag `env:"-" help:"Print the version and exit."`
-	Run         struct{}         `cmd:"" default:"1" help:"Run the program (the default)."`
-	Healthcheck struct{}         `cmd:"" help:"Ask the running program on its ops port whether it is healthy; exit 0 or 1. Needs no shell."`
+	Run         struct{}         `cmd:"" default:"1" help:"Run the service (the default)."`
+	Healthcheck struct{}         `cmd:"" help:"Query the running process on its ops port. Exit status: 0 healthy, 1 unhealthy. Needs no shell."`
 }
 
 // program describes one program to kong.
@@ -49,7 +49,7 @@ type Summary struct {
 func (s *Summary) LogStart(log *zap.Logger, message string) {
 	log.Info(message, zap.String("version", build.Version()), zap.String("settings", s.Settings))
 	if s.Unknown != "" {
-		log.Warn("there are variables in the environment that are no settings of this program", zap.String("unknown", s.Unknown))
+		log.Warn("ignoring environment variables that match no setting", zap.String("unknown", s.Unknown))
 	}
 	for warning := range strings.Lines(s.Warnings) {
 		log.Warn(strings.TrimSpace(warning))
@@ -118,7 +118,7 @@ func filterArgs(k *kong.Kong, args []string, f *validator) []string {
 			if slices.Contains([]string{"run", "healthcheck"}, arg) {
 				list = append(list, arg)
 			} else {
-				f.err(fmt.Errorf("%q is not understood", arg))
+				f.err(fmt.Errorf("unexpected argument %q", arg))
 			}
 			args = rest
 			continue
@@ -136,7 +136,7 @@ func filterArgs(k *kong.Kong, args []string, f *validator) []string {
 		case !known:
 			f.err(fmt.Errorf("%s is unknown%s", arg, suggestFlag(k, arg)))
 		case !alone && len(words) == 1:
-			f.err(fmt.Errorf("%s lacks its value", arg))
+			f.err(fmt.Errorf("%s needs a value", arg))
 		default:
 			list = append(list, words...)
 		}

@@ -41,7 +41,7 @@ type Router struct {
 	Summary
 }
 
-const routerAbout = "The router of a DistributedStorage: clients speak the Redis protocol to it, numbered servers dial in. " +
+const routerAbout = "The DistributedStorage router: it serves Redis clients, and replicates their data to the servers that connect to it. " +
 	"Each setting is a flag and an environment variable: --max-key is DS_MAX_KEY."
 
 // ParseRouter reads the router's settings from the command line and the environment. The error lists all
@@ -98,18 +98,18 @@ func (r *routerFlags) read(f *validator) Router {
 func (r *routerFlags) raftGroup(f *validator) (routers []string, member int) {
 	if r.Routers == "" {
 		if r.Member != "" {
-			f.add("member", "is given without --routers: give both, or none")
+			f.add("member", "is set without --routers: set both or neither")
 		}
 		return nil, 0
 	}
 	if routers = Addresses(f.dial("routers", r.Routers)); len(routers) != placement.RouterGroupSize {
-		f.add("routers", "has %d addresses: give all three; with two, the loss of either would stop the store", len(routers))
+		f.add("routers", "has %d addresses, but needs exactly three; with two routers, losing either would stop the store", len(routers))
 	}
 	if r.Alone {
-		f.add("alone", "is given with --routers: give one of them")
+		f.add("alone", "conflicts with --routers: set only one of them")
 	}
 	if r.SecretFile == "" {
-		f.add("secret-file", "is missing: without it anybody could be a router")
+		f.add("secret-file", "is required with --routers, so that the routers can authenticate each other")
 	}
 	return routers, f.number("member", r.Member, 0, placement.RouterGroupSize-1)
 }
@@ -175,7 +175,7 @@ func (r *routerFlags) timeouts(f *validator, c *step.Config) {
 	heartbeat := f.duration("heartbeat", r.Heartbeat, least, most)
 	away := f.duration("away-after", r.AwayAfter, least, 10*time.Minute)
 	if away < 2*heartbeat {
-		f.add("away-after", "%s is below twice the heartbeat of %s: one late heartbeat would make a server away", away, heartbeat)
+		f.add("away-after", "%s is below twice the heartbeat of %s: one late heartbeat would mark a server as down", away, heartbeat)
 	}
 	c.HeartbeatMillis, c.AwayMillis = heartbeat.Milliseconds(), away.Milliseconds()
 	c.SlowMisses = f.number("slow-after", r.SlowAfter, 1, 1000)

@@ -20,7 +20,7 @@ func (r *routerFlags) servers(f *validator) string {
 	}
 	_, err := splitAddress(r.Servers)
 	if err == nil && r.SecretFile == "" && !Loopback(r.Servers) {
-		f.add("servers", "other hosts may reach %s, and whoever does can be a server: give a --secret-file, or listen on this host alone, such as 127.0.0.1:7400", r.Servers)
+		f.add("servers", "other hosts may reach %s and join as servers without authentication: set --secret-file, or use a loopback address such as 127.0.0.1:7400", r.Servers)
 	}
 	return f.listen("servers", r.Servers)
 }
@@ -37,7 +37,7 @@ func (r *routerFlags) password(f *validator) string {
 	switch {
 	case r.RequirepassFile != "":
 		if r.Requirepass != "" {
-			f.add("requirepass-file", "there is a --requirepass too: give one of them")
+			f.add("requirepass-file", "conflicts with --requirepass: set only one of them")
 		}
 		text, err := secret.Read(r.RequirepassFile)
 		if err != nil {
@@ -53,7 +53,7 @@ func (r *routerFlags) password(f *validator) string {
 // checkPassword warns of a password that is probably not the intended one, and returns it.
 func (f *validator) checkPassword(setting, password string) string {
 	if err := secret.Check(password); err != nil { // docker run --env-file keeps the quotes
-		f.warn(setting, "the password %v. Clients must send it exactly so", err)
+		f.warn(setting, "the password %v. Clients must send it exactly as written", err)
 	}
 	return password
 }

@@ -49,7 +49,7 @@ func TestSecretsFromFiles(t *testing.T) {
 		}
 	}
 	_, err = router(t, "--requirepass-file", password, "--requirepass=other", "--secret-file", short)
-	wantErrors(t, err, []string{"is shorter than 16 bytes", "there is a --requirepass too"})
+	wantErrors(t, err, []string{"is shorter than 16 bytes", "conflicts with --requirepass"})
 	_, err = router(t, "--requirepass-file", empty, "--secret-file", password+"/file")
 	wantErrors(t, err, []string{"--secret-file (DS_SECRET_FILE): ", "--requirepass-file (DS_REQUIREPASS_FILE): " + empty + " is empty"})
 

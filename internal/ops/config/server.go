@@ -20,7 +20,7 @@ type Server struct {
 	Summary
 }
 
-const serverAbout = "A numbered server of a DistributedStorage: it keeps copies of keys in its volume and dials the router. " +
+const serverAbout = "A DistributedStorage server: it connects to the router, and stores replicas of keys in its data directory. " +
 	"Each setting is a flag and an environment variable: --number is DS_NUMBER."
 
 // ParseServer reads a server's settings from the command line and the environment. The error lists all
@@ -59,7 +59,7 @@ func (s *serverFlags) read(f *validator) Server {
 
 func (s *serverFlags) number(f *validator) placement.Server {
 	if s.Number == "" {
-		f.add("number", "is missing: give this server's number, 0 … number of servers - 1")
+		f.add("number", "is missing: set this server's number, 0 … number of servers - 1")
 		return 0
 	}
 	return placement.Server(f.number("number", s.Number, 0, placement.MaxServers-1))

@@ -16,7 +16,7 @@ func (r *routerFlags) clients(f *validator) string {
 		return f.listen("clients", r.Clients)
 	}
 	if r.TLSPort == "" {
-		f.add("clients", "there is no --tls-port either: nobody could reach the store")
+		f.add("clients", "is off and --tls-port is not set, so no client could connect")
 	}
 	return ""
 }
@@ -30,19 +30,19 @@ func (r *routerFlags) tls(f *validator) (address string, files certs.Files) {
 	}
 	if r.TLSPort == "" {
 		if files.Cert+files.Key+r.TLSCACertFile != "" {
-			f.add("tls-port", "is missing: without it the certificate is of no use")
+			f.add("tls-port", "is missing: the TLS certificate files are not used without it")
 		}
 		return "", files
 	}
 	if strings.EqualFold(strings.TrimSpace(r.TLSAuthClients), "yes") && files.CA == "" {
-		f.add("tls-auth-clients", "is yes, but no client certificate can be verified without a --tls-ca-cert-file: give one")
+		f.add("tls-auth-clients", "is yes, but no client certificate can be verified without a --tls-ca-cert-file: set one")
 	}
 	address = r.TLSPort
 	if !strings.Contains(address, ":") {
 		address = ":" + address // as in Redis
 	}
 	if files.Cert == "" || files.Key == "" {
-		f.add("tls-port", "it needs a --tls-cert-file and a --tls-key-file: dsctl certs makes them")
+		f.add("tls-port", "requires --tls-cert-file and --tls-key-file: dsctl certs creates them")
 	} else if _, err := certs.NewReloader(files, func(error) {}); err != nil {
 		f.add("tls-cert-file", "%v", err)
 	}

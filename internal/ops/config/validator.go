@@ -39,11 +39,11 @@ func (f *validator) result(program string) error {
 	}
 	f.all.ErrorFormat = func(list []error) string {
 		var b strings.Builder
-		noun := "fault"
+		noun := "error"
 		if len(list) > 1 {
-			noun = "faults"
+			noun = "errors"
 		}
-		fmt.Fprintf(&b, "%s: %d %s in the settings, nothing was started:", program, len(list), noun)
+		fmt.Fprintf(&b, "%s: %d %s in the settings, not starting:", program, len(list), noun)
 		for _, err := range list {
 			b.WriteString("\n  - " + err.Error())
 		}

@@ -46,7 +46,7 @@ func (f *validator) servers(setting, text string) (set uint64) {
 // zone validates a zone name.
 func (f *validator) zone(name string) string {
 	if len(name) > placement.MaxZone || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		f.add("zone", "%q is not a name such as rack-1: at most %d letters, digits and signs", name, placement.MaxZone)
+		f.add("zone", "%q is not a name such as rack-1: at most %d printable ASCII characters, without spaces", name, placement.MaxZone)
 	}
 	return name
 }
@@ -54,7 +54,7 @@ func (f *validator) zone(name string) string {
 func (f *validator) duration(setting, text string, low, high time.Duration) time.Duration {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < low || d > high {
-		f.add(setting, "%q is not a time from %s to %s, such as 500ms", text, low, high)
+		f.add(setting, "%q is not a duration from %s to %s, such as 500ms", text, low, high)
 		return low
 	}
 	return d
@@ -89,7 +89,7 @@ func (f *validator) listen(setting, text string) string {
 // dial validates a list of addresses to connect to.
 func (f *validator) dial(setting, text string) string {
 	if text == "" {
-		f.add(setting, "is missing: give the router's host and port for servers, such as router:7400")
+		f.add(setting, "is missing: set the address on which the router accepts servers, such as router:7400")
 		return text
 	}
 	for _, address := range Addresses(text) {
@@ -135,7 +135,7 @@ func (f *validator) checkDistinct(addresses map[string]string) {
 		}
 		key := addresses[setting]
 		if other, ok := seen[key]; ok {
-			f.add(setting, "%s is also the address of --%s: give each its own", key, other)
+			f.add(setting, "%s is also the address of --%s: use different addresses", key, other)
 		}
 		seen[key] = setting
 	}
@@ -153,11 +153,11 @@ func sortedKeys(m map[string]string) []string {
 // directory checks that a directory is writable, and creates it if it is missing.
 func (f *validator) directory(setting, path string) string {
 	if path == "" {
-		f.add(setting, "is empty: give a folder")
+		f.add(setting, "is empty: set a directory")
 		return path
 	}
 	if err := os.MkdirAll(path, 0o755); err != nil {
-		f.add(setting, "%q can't be made: %v; give a folder that this user (uid %d) may write", path, err, os.Getuid())
+		f.add(setting, "%q can't be created: %v; use a directory that this user (uid %d) can write to", path, err, os.Getuid())
 		return path
 	}
 	probe, err := os.CreateTemp(path, ".writable-")
@@ -165,7 +165,7 @@ func (f *validator) directory(setting, path string) string {
 		return filepath.Clean(path) // a full disk is for the journal or the store to handle
 	}
 	if err != nil {
-		f.add(setting, "%q can't be written: %v; give a folder that this user (uid %d) may write", path, err, os.Getuid())
+		f.add(setting, "%q can't be written: %v; use a directory that this user (uid %d) can write to", path, err, os.Getuid())
 		return path
 	}
 	probe.Close()

@@ -41,7 +41,7 @@ func Open(r io.Reader) (Reader, error) {
 	}
 	peeked, err := b.Peek(sniffBytes)
 	if err != nil && err != io.EOF {
-		return nil, fmt.Errorf("it cannot be read to its end: %w", err)
+		return nil, fmt.Errorf("it cannot be read completely: %w", err)
 	}
 	head := string(peeked)
 	if isRDB(head) {
@@ -104,16 +104,16 @@ var foreignFormats = []struct {
 	{0, "-----BEGIN PGP", "it is encrypted with PGP: decrypt it first"},
 	{0, "*", adviceCommands},
 	{0, "#TS:", adviceCommands}, // an append-only file may start with a timestamp
-	{0, "file ", "it is the list of an append-only file: take the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe"},
+	{0, "file ", "it is the manifest of an append-only file: restore the .base.rdb file, then feed the .incr.aof file to redis-cli --pipe"},
 	{0, "\xff\xfe\x00\x00", "it is UTF-32: save it as UTF-8"},
 	{0, "\x00\x00\xfe\xff", "it is UTF-32: save it as UTF-8"},
 	{0, "{\x00", adviceNoBOM},
 	{0, "\x00{", adviceNoBOM},
-	{0, "\xff\xfeR\x00E\x00D\x00I\x00S\x00", "it is a dump that was converted to UTF-16, as by > in Windows PowerShell, which damages it: make it again"},
+	{0, "\xff\xfeR\x00E\x00D\x00I\x00S\x00", "it is a dump that was converted to UTF-16, as by > in Windows PowerShell, which corrupts it: create the dump again"},
 }
 
 const (
-	adviceCommands = "it has commands, not keys: redis-cli --pipe takes it"
+	adviceCommands = "it contains commands, not keys: load it with redis-cli --pipe"
 	adviceNoBOM    = "it is UTF-16 or UTF-32 without a byte order mark: save it as UTF-8"
 )
 

@@ -70,7 +70,7 @@ func TestLZF(t *testing.T) {
 		t.Errorf("the value differs: %v", err)
 	}
 	for _, size := range []int{0, len(want) - 1, len(want) + 1} {
-		if _, err := readAll(lzfDump(packed, size)); !strings.Contains(err.Error(), "a compressed text is damaged") {
+		if _, err := readAll(lzfDump(packed, size)); !strings.Contains(err.Error(), "a compressed string is corrupt") {
 			t.Errorf("%d bytes announced for %d: %v", size, len(want), err)
 		}
 	}

@@ -58,7 +58,7 @@ func (j *jsonReader) readObject() error {
 	}
 	for {
 		if c, _ := j.peek(); c == '}' && len(j.fields) == 0 {
-			return errors.New("there is no key")
+			return errors.New("the field key is missing")
 		}
 		if err := j.readField(); err != nil {
 			return err
@@ -85,10 +85,10 @@ func (j *jsonReader) readField() error {
 		text = &j.value
 	case "db", "expires":
 	default:
-		return fmt.Errorf("unknown field %.60q: there are db, key, key64, value, value64 and expires", j.name.parts[0])
+		return fmt.Errorf("unknown field %.60q: the fields are db, key, key64, value, value64 and expires", j.name.parts[0])
 	}
 	if _, twice := j.fields[name]; twice {
-		return fmt.Errorf("the field %s is there twice", name)
+		return fmt.Errorf("the field %s occurs twice", name)
 	}
 	first, err := j.peek()
 	if err != nil {
@@ -139,11 +139,11 @@ func (j *jsonReader) finishRecord() error {
 func (j *jsonReader) decode(name string, text *chunks) (int64, io.Reader, error) {
 	switch plain, encoded := j.fields[name], j.fields[name+"64"]; {
 	case plain && encoded:
-		return 0, nil, fmt.Errorf("there are %s and %s64", name, name)
+		return 0, nil, fmt.Errorf("both %s and %s64 are set", name, name)
 	case plain:
 		return text.size, text.reader(), nil
 	case !encoded:
-		return 0, nil, fmt.Errorf("there is no %s", name)
+		return 0, nil, fmt.Errorf("the field %s is missing", name)
 	}
 	size, err := io.Copy(io.Discard, base64.NewDecoder(base64.StdEncoding, text.reader()))
 	if err != nil {

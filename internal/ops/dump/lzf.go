@@ -58,7 +58,7 @@ func (z *lzfReader) checkEnd() {
 	}
 }
 
-func (z *lzfReader) fail() { z.from.fail("a compressed text is damaged") }
+func (z *lzfReader) fail() { z.from.fail("a compressed string is corrupt") }
 
 func (z *lzfReader) decodeRun() {
 	control := int(z.next())

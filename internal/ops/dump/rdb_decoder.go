@@ -27,7 +27,7 @@ func (s *rdbDecoder) fail(format string, args ...any) {
 
 func (s *rdbDecoder) recordError(err error) {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		s.fail("it ends too early")
+		s.fail("it is truncated")
 	} else if s.err == nil {
 		s.err = err
 	}
@@ -71,7 +71,7 @@ func (s *rdbDecoder) readLength() (n uint64, packed bool) {
 	case first == 0x81:
 		return binary.BigEndian.Uint64(s.readFixed(8)), false
 	case first < 0xc0:
-		s.fail("no length begins with %#x", first)
+		s.fail("invalid length prefix %#x", first)
 		return 0, false
 	}
 	return uint64(first & 0x3f), true
@@ -80,7 +80,7 @@ func (s *rdbDecoder) readLength() (n uint64, packed bool) {
 func (s *rdbDecoder) readCount() uint64 {
 	n, packed := s.readLength()
 	if packed {
-		s.fail("a number is missing")
+		s.fail("expected a length, but found an encoded string")
 		return 0
 	}
 	return n
@@ -94,7 +94,7 @@ func (s *rdbDecoder) readString() (int64, io.Reader) {
 	n, packed := s.readLength()
 	if !packed {
 		if n > maxStringBytes {
-			s.fail("a text has %d bytes, which is more than Redis allows", n)
+			s.fail("a string has %d bytes, which is more than Redis allows", n)
 			n = 0
 		}
 		return int64(n), io.LimitReader(s, int64(n))
@@ -110,7 +110,7 @@ func (s *rdbDecoder) readString() (int64, io.Reader) {
 	case 3:
 		return s.readLZFString()
 	default:
-		s.fail("a text is packed in an unknown way (%d)", n)
+		s.fail("a string has an unknown encoding (%d)", n)
 	}
 	return int64(len(b)), bytes.NewReader(b)
 }
@@ -119,7 +119,7 @@ func (s *rdbDecoder) readString() (int64, io.Reader) {
 func (s *rdbDecoder) readLZFString() (int64, io.Reader) {
 	packed, size := s.readCount(), s.readCount()
 	if max(packed, size) > maxStringBytes {
-		s.fail("a text has %d bytes, which is more than Redis allows", max(packed, size))
+		s.fail("a string has %d bytes, which is more than Redis allows", max(packed, size))
 		packed, size = 0, 0
 	}
 	s.lzf.reset(s, int64(packed), int64(size))
@@ -136,7 +136,7 @@ func (s *rdbDecoder) skipString() {
 	n, packed := s.readLength()
 	switch {
 	case !packed && n > maxStringBytes:
-		s.fail("a text has %d bytes, which is more than Redis allows", n)
+		s.fail("a string has %d bytes, which is more than Redis allows", n)
 	case !packed:
 		s.skip(int64(n))
 	case n < 3:
@@ -146,6 +146,6 @@ func (s *rdbDecoder) skipString() {
 		s.readCount()
 		s.skip(int64(min(packed, maxStringBytes)))
 	default:
-		s.fail("a text is packed in an unknown way (%d)", n)
+		s.fail("a string has an unknown encoding (%d)", n)
 	}
 }

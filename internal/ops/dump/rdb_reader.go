@@ -32,7 +32,7 @@ func newRDBReader(r *bufio.Reader) (*rdbReader, error) {
 	digits, valkey := strings.CutPrefix(strings.TrimPrefix(string(d.readFixed(headerBytes)), redisMagic), valkeyMagic)
 	var err error
 	if d.version, err = strconv.Atoi(digits); err != nil {
-		d.fail("its version is no number")
+		d.fail("its RDB version is not a number")
 	}
 	d.valkey = valkey
 	return d, d.err
@@ -119,7 +119,7 @@ func (d *rdbReader) skipKey(code byte) {
 	case code == typeModuleRC:
 		d.fail("a module's value has the format of the release candidates of Redis 4.0, which only that module can read")
 	case !known:
-		d.fail("a key has the unknown type %d: the file (%s format %d) is newer than this dsctl, or damaged", code, writer, d.version)
+		d.fail("a key has the unknown type %d: the file (%s format %d) is newer than this dsctl, or corrupt", code, writer, d.version)
 	default:
 		d.skipString()
 		d.skipLayout(t.layout)
@@ -135,7 +135,7 @@ func (d *rdbReader) readTrailer() {
 	sum := d.sum
 	if d.version >= 5 {
 		if want := binary.LittleEndian.Uint64(d.readFixed(8)); d.err != nil || want != 0 && want != sum {
-			d.err = cmp.Or(d.err, errors.New("its checksum is wrong"))
+			d.err = cmp.Or(d.err, errors.New("its checksum does not match"))
 			return
 		}
 	}
@@ -144,7 +144,7 @@ func (d *rdbReader) readTrailer() {
 	case err == nil && b[0] == '*':
 		d.err = errCommands
 	case err == nil:
-		d.fail("there is something behind its end")
+		d.fail("it has trailing data")
 	case err == io.EOF:
 		d.err = io.EOF
 	default:

@@ -18,7 +18,7 @@ type utf16Decoder struct {
 	order binary.ByteOrder
 }
 
-var errNotUTF16 = errors.New("the file begins as UTF-16, but is cut off or has half of a surrogate pair")
+var errNotUTF16 = errors.New("the file begins as UTF-16, but is truncated or has half of a surrogate pair")
 
 // Transform implements transform.Transformer.
 func (d utf16Decoder) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {

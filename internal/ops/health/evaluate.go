@@ -74,11 +74,11 @@ func Evaluate(f *Facts) Verdict {
 	switch {
 	case len(a.Problems) > 0:
 	case !f.Copies.Converged:
-		a.Add(Problem{Healing, "Copies are being compared", "Every key can be read and written."})
+		a.Add(Problem{Healing, "Verifying replicas", "Every key can be read and written."})
 	case f.Resizing.Stopped:
-		a.Level, a.Say, a.About = Good, "All copies are equal", "Resizing was stopped: \"dsctl resize\" with a number goes on, or back."
+		a.Level, a.Say, a.About = Good, "All replicas are in sync", "Rebalancing was stopped. Run \"dsctl resize N\" to resume or revert it."
 	default:
-		a.Level, a.Say, a.About = Good, "All copies are equal", "Last compared "+Span((f.Now-f.Copies.ProvedAt)/1000)+" ago."
+		a.Level, a.Say, a.About = Good, "All replicas are in sync", "Last verified "+Span((f.Now-f.Copies.ProvedAt)/1000)+" ago."
 	}
 	return a
 }
@@ -89,16 +89,16 @@ func fencingError(s *sessions.FencingState) error {
 	case s.Fenced != sessions.Unfenced:
 		return errors.New(s.Fenced.String())
 	case s.Conflict:
-		return errors.New("adoption: the servers belong to different clusters; give up those that are wrong here, by number, with --give-up")
+		return errors.New("adoption: the servers belong to different clusters; list the numbers of those that don't belong here in --give-up")
 	case s.Collecting && s.Missing&s.Mismatch.Servers != 0:
-		return fmt.Errorf("adoption: servers %s belong to a store that began with %s; start the router with these values, even if the "+
-			"store was resized since; if their volumes are the wrong ones, give them up by number with --give-up",
+		return fmt.Errorf("adoption: servers %s belong to a store that was created with %s; start the router with these values, even if the "+
+			"store was resized since; if they have the wrong data directories, list their numbers in --give-up",
 			formatSet(s.Missing&s.Mismatch.Servers), geometryFlags(s.Mismatch.Geometry))
 	case s.Collecting && s.Missing != 0:
-		return fmt.Errorf("adoption: servers %s have not said who they are; start them, or give them up by number with --give-up; "+
-			"or start the router without --adopt, if its volume is the latest", formatSet(s.Missing))
+		return fmt.Errorf("adoption: servers %s have not connected yet; start them, or list their numbers in --give-up; "+
+			"or start the router without --adopt, if its data directory is up to date", formatSet(s.Missing))
 	case s.Collecting:
-		return errors.New("adoption: it is being written to the journal")
+		return errors.New("adoption: the recovered state is being written to the journal")
 	}
 	return nil
 }
@@ -114,11 +114,11 @@ func readinessError(r *coord.Readiness) error {
 	case r.Unreadable == 0 && r.Unwritable == 0:
 		return nil
 	case r.Unreadable == 0 && r.Full == "":
-		return fmt.Errorf("writes of %d %% of the keys fail: their servers are away, and the router's disk has no room for what they miss", percent(r.Unwritable))
+		return fmt.Errorf("writes of %d %% of the keys fail: their servers are down, and the router has no disk space left to buffer writes", percent(r.Unwritable))
 	case r.Unreadable == 0:
-		return fmt.Errorf("writes of %d %% of the keys fail: %s; delete keys, or give it more room", percent(r.Unwritable), r.Full)
+		return fmt.Errorf("writes of %d %% of the keys fail: %s; delete keys, or add capacity", percent(r.Unwritable), r.Full)
 	}
-	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until what others missed is paid", percent(r.Unreadable), formatSet(r.Missing))
+	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until the other replicas have caught up", percent(r.Unreadable), formatSet(r.Missing))
 }
 
 // percent converts a number of partitions to a percentage of all keys, rounded up.

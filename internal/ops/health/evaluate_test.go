@@ -15,32 +15,32 @@ import (
 func TestEvaluate(t *testing.T) {
 	const now = 1_800_000_000_000
 	for want, modify := range map[string]func(*Facts){
-		"good: All copies are equal. Last compared 2 seconds ago.": func(*Facts) {},
-		"healing: Copies are being compared. Every key can be read and written.": func(f *Facts) {
+		"good: All replicas are in sync. Last verified 2 seconds ago.": func(*Facts) {},
+		"healing: Verifying replicas. Every key can be read and written.": func(f *Facts) {
 			f.Copies = status.Convergence{}
 		},
-		"healing: Server 2 is catching up. It is sent what it missed: 12,345 keys are left.": func(f *Facts) {
+		"healing: Server 2 is catching up. Missed writes are being replayed: 12,345 keys remain.": func(f *Facts) {
 			f.Servers[2].State, f.Copies = status.Behind, status.Convergence{Owed: 12345}
 		},
-		"needy: Server 1 is away. Reads and writes go on. 7 keys are kept for it. Start it: it has been away for 4 minutes.": func(f *Facts) {
+		"needy: Server 1 is down. Reads and writes continue. 7 keys are pending replication. Start it: it has been down for 4 minutes.": func(f *Facts) {
 			f.Servers[1] = status.ServerStatus{Number: 1, Since: now - 250_000}
 			f.Servers[2].Slow, f.Copies = true, status.Convergence{Owed: 7}
 		},
-		"needy: Router 2 is away. Reads and writes go on, until": func(f *Facts) { f.RoutersAway = 1 << 2 },
-		"healing: Router 0 is catching up.":                      func(f *Facts) { f.RoutersBehind = 1 << 0 },
+		"needy: Router 2 is down. Reads and writes continue, unless": func(f *Facts) { f.RoutersAway = 1 << 2 },
+		"healing: Router 0 is catching up.":                          func(f *Facts) { f.RoutersBehind = 1 << 0 },
 		"needy: Servers 0, 2 are nearly full. Delete keys": func(f *Facts) {
 			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.CapacityLow
 		},
-		"needy: Server 0 is slow. Nobody waits for it.": func(f *Facts) { f.Servers[0].Slow, f.Servers[0].State = true, status.Behind },
+		"needy: Server 0 is slow. Commands do not wait for it.": func(f *Facts) { f.Servers[0].Slow, f.Servers[0].State = true, status.Behind },
 		"failing: Reads of 34 % of the keys fail. Start servers 0, 1, or wait": func(f *Facts) {
 			f.Ready = coord.Readiness{Unreadable: 341, Missing: 3}
 		},
 		"failing: Writes of 100 % of the keys fail. The disk of server 0 is full; delete keys": func(f *Facts) {
 			f.Ready = coord.Readiness{Unwritable: 1024, Full: "the disk of server 0 is full"}
 		},
-		"failing: Clients get errors. Adoption: it is being written": func(f *Facts) { f.Standing = sessions.FencingState{Collecting: true} },
-		"failing: Clients get errors. The disk is dead.":             func(f *Facts) { f.Fault = errors.New("the disk is dead") },
-		"healing: The store is starting. It reads.":                  func(f *Facts) { f.Fault, f.Starting = errors.New("it reads"), true },
+		"failing: Clients get errors. Adoption: the recovered state is being written": func(f *Facts) { f.Standing = sessions.FencingState{Collecting: true} },
+		"failing: Clients get errors. The disk is dead.":                              func(f *Facts) { f.Fault = errors.New("the disk is dead") },
+		"healing: The store is starting. It reads.":                                   func(f *Facts) { f.Fault, f.Starting = errors.New("it reads"), true },
 	} {
 		f := &Facts{Now: now, Copies: status.Convergence{Converged: true, ProvedAt: now - 2000}}
 		for n := range 3 {
@@ -72,9 +72,9 @@ func TestFormatting(t *testing.T) {
 
 func TestRebalancingIsReported(t *testing.T) {
 	for say, r := range map[string]status.Resizing{
-		"Copies are moving":       {Left: 5},
-		"Resizing is held up":     {Left: 5, Waits: "server 3 is too small"},
-		"Server 3 is catching up": {Left: 5, Stopped: true},
+		"Rebalancing is in progress": {Left: 5},
+		"Rebalancing is blocked":     {Left: 5, Waits: "server 3 is too small"},
+		"Server 3 is catching up":    {Left: 5, Stopped: true},
 	} {
 		if a := Evaluate(&Facts{Resizing: r, Servers: []status.ServerStatus{{Number: 3, State: status.Behind}}}); a.Say != say {
 			t.Errorf("%+v: %+v", r, a)

@@ -76,31 +76,31 @@ func (f *Facts) addComponentProblems(a *Verdict) {
 			a.Add(Problem{level, say, about})
 		}
 	}
-	backlog := "Nothing was written to its keys since."
+	backlog := "No writes are pending replication."
 	if f.Copies.Owed > 0 || f.Copies.Dirty > 0 {
-		backlog = Grouped(int64(f.Copies.Owed)) + " keys are kept for it."
+		backlog = Grouped(int64(f.Copies.Owed)) + " keys are pending replication."
 	}
-	quorum := "The store can't lose another router."
+	quorum := "The store can't tolerate the loss of another router."
 	if a.Unready == nil {
-		backlog, quorum = "Reads and writes go on. "+backlog, "Reads and writes go on, until another router is lost."
+		backlog, quorum = "Reads and writes continue. "+backlog, "Reads and writes continue, unless another router fails."
 	}
 	moves := f.Resizing.Left > 0 && !f.Resizing.Stopped
 	mismatch := &f.Standing.Mismatch
-	add(mismatch.Servers&sets.down != 0 && !f.Standing.Collecting, Needy, headline("Server", mismatch.Servers&sets.down, "refused"),
-		"The volume belongs to a store that began with "+geometryFlags(mismatch.Geometry)+". Mount the right volume. "+
-			"If the router's volume was lost, start the router with these values and --adopt.")
-	add(sets.down != 0, Needy, headline("Server", sets.down, "away"),
-		backlog+" Start it: it has been away for "+Span((f.Now-sets.downSince)/1000)+".")
-	add(f.RoutersAway != 0, Needy, headline("Router", f.RoutersAway, "away"),
-		quorum+" Start it, or look in its log why it takes no part.")
+	add(mismatch.Servers&sets.down != 0 && !f.Standing.Collecting, Needy, headline("Server", mismatch.Servers&sets.down, "rejected"),
+		"The data directory belongs to a store that was created with "+geometryFlags(mismatch.Geometry)+". Mount the correct one. "+
+			"If the router's data directory was lost, start the router with these values and --adopt.")
+	add(sets.down != 0, Needy, headline("Server", sets.down, "down"),
+		backlog+" Start it: it has been down for "+Span((f.Now-sets.downSince)/1000)+".")
+	add(f.RoutersAway != 0, Needy, headline("Router", f.RoutersAway, "down"),
+		quorum+" Start it, or check its log for why it has not joined the group.")
 	add(sets.full != 0, Needy, headline("Server", sets.full, "nearly full"),
-		"Delete keys, or give it more room. When it is full, writes that need room there fail.")
-	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"), "Nobody waits for it. Look at its disk and its log.")
-	add(moves && f.Resizing.Waits != "", Needy, "Resizing is held up", sentence(f.Resizing.Waits))
-	add(moves && f.Resizing.Waits == "", Healing, "Copies are moving",
-		Grouped(int64(f.Resizing.Left))+" are left: \"dsctl resize\" says how long that takes.")
+		"Delete keys, or add disk space or memory. Once it is full, writes that need more space on it fail.")
+	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"), "Commands do not wait for it. Check its disk and its log.")
+	add(moves && f.Resizing.Waits != "", Needy, "Rebalancing is blocked", sentence(f.Resizing.Waits))
+	add(moves && f.Resizing.Waits == "", Healing, "Rebalancing is in progress",
+		Grouped(int64(f.Resizing.Left))+" partition replicas remain to be moved. \"dsctl resize\" estimates the time left.")
 	add(sets.behind != 0, Healing, headline("Server", sets.behind, "catching up"),
-		"It is sent what it missed: "+Grouped(int64(f.Copies.Owed))+" keys are left.")
+		"Missed writes are being replayed: "+Grouped(int64(f.Copies.Owed))+" keys remain.")
 	add(f.RoutersBehind != 0, Healing, headline("Router", f.RoutersBehind, "catching up"),
-		"Until it has all, the others must not stop.")
+		"Do not stop the other routers until it has caught up.")
 }

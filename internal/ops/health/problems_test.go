@@ -27,14 +27,14 @@ func TestEveryProblemIsListed(t *testing.T) {
 		Resizing: status.Resizing{Left: 5, Waits: "server 0 is away"},
 	})
 	want := []string{
-		"Reads of 34 % of the keys fail", "Server 0 is away", "Router 0 is away", "Server 1 is nearly full",
-		"Server 1 is slow", "Resizing is held up", "Server 1 is catching up", "Router 2 is catching up",
+		"Reads of 34 % of the keys fail", "Server 0 is down", "Router 0 is down", "Server 1 is nearly full",
+		"Server 1 is slow", "Rebalancing is blocked", "Server 1 is catching up", "Router 2 is catching up",
 	}
 	if got := headlines(&a); !slices.Equal(got, want) || a.Say != want[0] || a.Level != Failing {
 		t.Errorf("verdict %s: %s, problems %q\nwant %q", a.Level, a.Say, got, want)
 	}
 	for _, p := range a.Problems {
-		if strings.Contains(p.About, "Reads and writes go on") {
+		if strings.Contains(p.About, "Reads and writes continue") {
 			t.Errorf("while reads fail: %+v", p)
 		}
 	}

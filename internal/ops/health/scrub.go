@@ -26,7 +26,7 @@ func (r *Report) AddScrub(s *status.Scrub) {
 	}
 	if s.Unrepaired() > 0 {
 		r.Add(Problem{Level: Needy, Say: "The scrub could not repair corrupt values", About: "The servers' logs name the keys. " +
-			"Start the servers that are away, or else overwrite or delete these keys. Then run dsctl scrub."})
+			"Start any servers that are down; otherwise overwrite or delete these keys. Then run dsctl scrub."})
 	}
 }
 

@@ -51,9 +51,9 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	for reason, g := range m.unpermitted(p.LeftOut) {
-		problem := "the store cannot take " + g.Describe(reason)
+		problem := "the store cannot hold " + g.Describe(reason)
 		if strings.HasPrefix(reason, typeReason) {
-			problem += " (--strings-only leaves such keys out)"
+			problem += " (--strings-only skips such keys)"
 		}
 		p.Problems = append(p.Problems, problem)
 	}
@@ -125,14 +125,14 @@ func (s *source) warnings() []string {
 		}
 	}
 	add(func(n *node) bool { return !n.tracking },
-		"the source refuses CLIENT TRACKING, so it is scanned again and again, and the lag is that of a whole scan. "+
+		"the source refuses CLIENT TRACKING, so it is scanned continuously, and the lag is that of a whole scan. "+
 			"A dump (redis-cli --rdb) and dsctl restore put less load on it")
 	add(func(n *node) bool { return n.tracking && n.hidesSwaps() },
-		"the source refuses INFO commandstats, so SWAPDB cannot be noticed: the cutover scans all keys once more")
+		"the source refuses INFO commandstats, so SWAPDB cannot be detected: the cutover scans all keys once more")
 	add(func(n *node) bool { return n.isReplica() && n.info["role"] != "" },
 		"the source is a replica: writes that have not reached it are not copied")
 	add(func(n *node) bool { return n.isReplica() && n.info["role"] == "" },
-		"the source is a replica and refuses INFO: a broken link to its primary cannot be noticed")
+		"the source is a replica and refuses INFO: a broken link to its primary cannot be detected")
 	add(func(n *node) bool { return toInt(n.info["number_of_functions"]) > 0 },
 		"the source has functions (FUNCTION LIST), which the store does not support")
 	return found

@@ -94,7 +94,7 @@ func TestVerifyFindsEveryKindOfDifference(t *testing.T) {
 		t.Fatal(v, err)
 	}
 	assertTexts(t, v.Differences.Describe(), `1 key missing in the store: "k1"`, `2 keys only in the store: "extra"`,
-		`1 key with another expiry: "k3"`, `1 key with another value: "k2"`)
+		`1 key with a different expiry: "k3"`, `1 key with a different value: "k2"`)
 	assertTexts(t, v.LeftOut.Describe(), "1 key of type hash")
 }
 

@@ -112,7 +112,7 @@ func (c *conn) do(p *pipeline) ([]reply, error) {
 	replies, err := c.exchange(p)
 	for _, r := range replies {
 		if r.isTransient() {
-			return nil, transientError{fmt.Errorf("%s answers %s", c.name, r.text)}
+			return nil, transientError{fmt.Errorf("%s replied with %s", c.name, r.text)}
 		}
 	}
 	return replies, err

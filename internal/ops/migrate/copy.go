@@ -233,7 +233,7 @@ func (c *copier) warnOfOmissions(records []record) {
 	for i := range records {
 		if r := &records[i]; r.leftOut != "" && !c.permits(r.leftOut) {
 			if _, warned := c.warned.LoadOrStore(r.leftOut, true); !warned {
-				c.cfg.Note(fmt.Sprintf("the source now has a key %s, which is left out: %s", r.leftOut, r))
+				c.cfg.Note(fmt.Sprintf("the source now has a key %s, which is skipped: %s", r.leftOut, r))
 			}
 		}
 	}
@@ -244,7 +244,7 @@ func (s *session) summarize(store *target) (Result, error) {
 	r.Replica = slices.ContainsFunc(s.source.nodes, (*node).isReplica)
 	r.Problems = []string{}
 	for _, line := range s.unpermitted(r.LeftOut).Describe() {
-		r.Problems = append(r.Problems, "the store cannot take "+line)
+		r.Problems = append(r.Problems, "the store cannot hold "+line)
 	}
 	if r.Conflicts.Keys > 0 {
 		r.Problems = append(r.Problems, "the store keeps its own state of "+r.Conflicts.Describe("that changed on both sides"))
@@ -264,13 +264,13 @@ func (s *session) summarize(store *target) (Result, error) {
 	}
 	if r.Vanished > 0 {
 		r.Problems = append(r.Problems, "the store has restarted or failed over, and lacks "+CountKeys(r.Vanished)+
-			" that it was given: unless clients have deleted them, they were evicted, flushed or lost")
+			" of those copied: unless clients have deleted them, they were evicted, flushed or lost")
 	}
 	if n := toInt(info["evicted_keys"]) - toInt(before["evicted_keys"]); n > 0 {
-		r.Problems = append(r.Problems, "the store has evicted "+CountKeys(n)+" meanwhile (maxmemory)")
+		r.Problems = append(r.Problems, "the store has evicted "+CountKeys(n)+" during the copy (maxmemory)")
 	}
 	if countFlushes(info) > countFlushes(before) {
-		r.Problems = append(r.Problems, "a client has flushed the store meanwhile")
+		r.Problems = append(r.Problems, "a client has flushed the store during the copy")
 	}
 	return r, err
 }

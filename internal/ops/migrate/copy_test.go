@@ -94,7 +94,7 @@ func TestRestrictedSources(t *testing.T) {
 	}{
 		"unrestricted": {},
 		"read-only user": {
-			strings.Fields("--user app on >pw ~* +@read +@connection"), []string{"SWAPDB cannot be noticed"},
+			strings.Fields("--user app on >pw ~* +@read +@connection"), []string{"SWAPDB cannot be detected"},
 		},
 		"no CLIENT": {[]string{"--rename-command", "CLIENT", ""}, []string{"CLIENT TRACKING"}},
 		"as Redis 5": {

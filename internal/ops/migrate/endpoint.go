@@ -41,7 +41,7 @@ func ParseURL(text string) (Endpoint, error) {
 		fallthrough
 	case "redis", "valkey":
 		if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-			return Endpoint{}, errors.New("it must end behind the port, without a database or options: all databases are copied")
+			return Endpoint{}, errors.New("it must end after the port, without a database or options: all databases are copied")
 		}
 		if u.Hostname() != "" {
 			e.Addr = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379"))
@@ -66,7 +66,7 @@ var sourceSide = &side{
 	password:    "give the password as redis://:password@host, or with --from-password-file",
 	useTLS:      "use rediss://",
 	noTLS:       "use redis://",
-	certificate: "--cacert names its authority, --from-sni the name in it; --from-insecure skips the check",
+	certificate: "set its CA with --cacert and its server name with --from-sni, or skip the check with --from-insecure",
 }
 
 var storeSide = &side{
@@ -75,7 +75,7 @@ var storeSide = &side{
 	password:    "give the password with --password-file or DS_PASSWORD",
 	useTLS:      "use --tls",
 	noTLS:       "leave out --tls",
-	certificate: "--cacert names its authority",
+	certificate: "set its CA with --cacert",
 }
 
 // transientError is a failure that may go away after reconnecting.
@@ -103,9 +103,9 @@ func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Dur
 	case errors.As(err, new(loginError)), isTransient(err):
 		return err
 	case endpoint.IsTimeout(err) && e.TLS != nil: // a Redis without TLS waits for the end of the line
-		return transientError{fmt.Errorf("%s does not answer within %s (--timeout): if that port has no TLS, %s", name, timeout, s.noTLS)}
+		return transientError{fmt.Errorf("%s does not respond within %s (--timeout): if that port has no TLS, %s", name, timeout, s.noTLS)}
 	case endpoint.IsTimeout(err):
-		return transientError{fmt.Errorf("%s does not answer within %s (--timeout)", name, timeout)}
+		return transientError{fmt.Errorf("%s does not respond within %s (--timeout)", name, timeout)}
 	}
 	return transientError{fmt.Errorf("the connection to %s failed: %w", name, err)}
 }

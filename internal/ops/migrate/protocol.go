@@ -145,7 +145,7 @@ func readReply(in *bufio.Reader, depth int) (reply, error) {
 
 func readBulk(in *bufio.Reader, size int64) (string, error) {
 	if size > maxBulkBytes {
-		return "", fmt.Errorf("a key or value has %d bytes, more than any store takes", size)
+		return "", fmt.Errorf("a key or value has %d bytes, more than any store accepts", size)
 	}
 	var text strings.Builder
 	text.Grow(int(size))

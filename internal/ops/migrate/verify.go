@@ -18,8 +18,8 @@ type Verification struct {
 const (
 	missingInStore = "missing in the store"
 	onlyInStore    = "only in the store"
-	otherValue     = "with another value"
-	otherExpiry    = "with another expiry"
+	otherValue     = "with a different value"
+	otherExpiry    = "with a different expiry"
 	stillChanging  = "still changing in the source"
 )
 

@@ -134,7 +134,7 @@ func backup(ctx context.Context, a Address, dir string, o Options, save func(*sp
 		return res, err
 	}
 	if err := recordBackup(ctx, a, res.Moment); err != nil {
-		o.Note(fmt.Sprintf("the router's metrics will not have this backup: %v", err))
+		o.Note(fmt.Sprintf("the backup could not be recorded in the router's metrics: %v", err))
 	}
 	return res, nil
 }

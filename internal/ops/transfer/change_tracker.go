@@ -24,7 +24,7 @@ type changeTracker struct {
 
 // errFlushed restarts the backup. The store sends a flush invalidation when a database is flushed, and when
 // it can't report all changes.
-var errFlushed = errors.New("a database was emptied meanwhile")
+var errFlushed = errors.New("a database was flushed")
 
 // trackChanges subscribes to all changes from now on.
 func trackChanges(ctx context.Context, a Address) (*changeTracker, error) {

@@ -42,7 +42,7 @@ type conn struct {
 }
 
 // ErrSilent means that the store did not reply, or did not accept a command, within the timeout.
-var ErrSilent = errors.New("the router did not answer in time")
+var ErrSilent = errors.New("the router did not respond in time")
 
 // socket is a connection with a deadline for each read and write.
 type socket struct {

@@ -45,7 +45,7 @@ func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
 		return nil, err
 	}
 	if info.IsDir() {
-		return nil, fmt.Errorf("%s: it is a folder. Of Redis' append-only files, restore the one that ends in .base.rdb, then give the one that ends in .incr.aof to redis-cli --pipe", name)
+		return nil, fmt.Errorf("%s: it is a directory. For Redis' append-only files, restore the .base.rdb file, then feed the .incr.aof file to redis-cli --pipe", name)
 	}
 	s, err := newScratchFile("")
 	if err != nil {
@@ -116,15 +116,15 @@ func (in *input) verify(ctx context.Context, o Options, visit func(*dump.Record)
 		}
 		others := "it has keys that are not strings (" + strings.Join(kinds, ", ") + ")"
 		if !o.StringsOnly {
-			return skipped, fmt.Errorf("%s: %s: --strings-only leaves them out", in.name, others)
+			return skipped, fmt.Errorf("%s: %s: --strings-only skips them", in.name, others)
 		}
-		o.Note(others + ", which are left out")
+		o.Note(others + ", which are skipped")
 	}
 	if skipped.Functions > 0 {
-		o.Note(fmt.Sprintf("it has function libraries (%d), which are left out: the store has no FUNCTION or FCALL", skipped.Functions))
+		o.Note(fmt.Sprintf("it has function libraries (%d), which are skipped: the store has no FUNCTION or FCALL", skipped.Functions))
 	}
 	if skipped.ModuleData > 0 {
-		o.Note(fmt.Sprintf("it has data of modules beside the keys (%d), which is left out", skipped.ModuleData))
+		o.Note(fmt.Sprintf("it has auxiliary module data (%d), which is skipped", skipped.ModuleData))
 	}
 	return skipped, nil
 }

@@ -62,7 +62,7 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 		return err
 	}
 	if n, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64); err == nil && has.largest > n {
-		return fmt.Errorf("the value of %.60q has %d bytes, and the store takes %d (--max-value)", has.largestKey, has.largest, n)
+		return fmt.Errorf("the value of %.60q has %d bytes, and the store's limit is %d (--max-value)", has.largestKey, has.largest, n)
 	}
 	if !r.replace {
 		if err := c.checkEmpty(); err != nil {
@@ -148,7 +148,7 @@ func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) e
 	freed, err := r.measureOverwritten(ctx, c)
 	m.used -= freed
 	if r.evicts = !fits(m); err == nil && r.evicts && !strings.HasPrefix(policy, "allkeys") {
-		return fmt.Errorf("the file has %d bytes of keys and values, the store keeps %d of others, and maxmemory is %d: raise it", need, m.used, limit)
+		return fmt.Errorf("the file has %d bytes of keys and values, the store's other keys use %d, and maxmemory is %d: raise it", need, m.used, limit)
 	}
 	return err
 }

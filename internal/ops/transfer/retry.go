@@ -74,7 +74,7 @@ func withRetries(ctx context.Context, a Address, o Options, name string, attempt
 			return err
 		}
 		if first {
-			o.Note(fmt.Sprintf("%v: the %s starts again", err, name))
+			o.Note(fmt.Sprintf("%v: restarting the %s", err, name))
 		}
 		if sleep(ctx, retryPause) != nil {
 			return errInterrupted
@@ -103,7 +103,7 @@ func dial(ctx context.Context, a Address) (*conn, error) {
 		case isMisconfigured(err):
 			return nil, Unreachable{err}
 		case cause == nil && limited.Err() == nil && a.Waiting != nil:
-			a.Waiting(fmt.Sprintf("%v: trying for %s (--timeout)", err, a.timeout()))
+			a.Waiting(fmt.Sprintf("%v: retrying for %s (--timeout)", err, a.timeout()))
 		}
 		if cause == nil || limited.Err() == nil { // the error of an aborted attempt is less informative
 			cause = err

@@ -25,7 +25,7 @@ func newScratchFile(dir string) (*scratchFile, error) {
 	}
 	f, err := os.CreateTemp(dir, ".dsctl-*")
 	if err != nil && s.shared {
-		return nil, fmt.Errorf("%w: name a folder with room for all keys in TMPDIR", err)
+		return nil, fmt.Errorf("%w: set TMPDIR to a directory with enough space for all keys", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func newScratchFile(dir string) (*scratchFile, error) {
 // diskCheckBytes is how many bytes are written between two checks of the free disk space.
 const diskCheckBytes = 16 << 20
 
-var errNoScratchSpace = errors.New("there is no room for a copy of all keys: name a folder on another disk in TMPDIR")
+var errNoScratchSpace = errors.New("not enough disk space for a temporary copy of all keys: set TMPDIR to a directory on another disk")
 
 func (s *scratchFile) Write(p []byte) (int, error) {
 	if s.size += int64(len(p)); s.shared && s.size > s.nextCheck {

@@ -57,7 +57,7 @@ func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*sn
 func (r *snapshotReader) prepare() error {
 	if _, err := r.client.do("DS", "HELP"); hasErrorPrefix(err, "ERR unknown command") {
 		// Redis' SCAN may return a key twice, and Redis refuses to load a dump with duplicate keys.
-		return errors.New("this is another store, such as a Redis, which makes its dumps itself: redis-cli --rdb FILE")
+		return errors.New("the server is not a DistributedStorage router: to back up a Redis, use redis-cli --rdb FILE")
 	} else if err != nil && !hasErrorPrefix(err, "NOPERM") {
 		return err
 	}
@@ -292,7 +292,7 @@ func (r *snapshotReader) discoverDatabases(keys [][]byte) error {
 }
 
 // ErrNotConverged means that clients kept changing keys, so no point-in-time snapshot was reached.
-var ErrNotConverged = errors.New("clients write faster than keys can be read again: try again when they write less")
+var ErrNotConverged = errors.New("clients change keys faster than the backup can reread them: try again under a lower write load")
 
 // converge rereads changed keys until a round finds none, which makes the snapshot consistent. If the
 // rounds stop getting shorter, it pauses client writes. It returns how long they were paused.
@@ -324,7 +324,7 @@ func (r *snapshotReader) converge() (held time.Duration, err error) {
 		last = took
 	}
 	if denied != nil {
-		return held, fmt.Errorf("clients keep writing, and the backup may not pause them: %w", denied)
+		return held, fmt.Errorf("clients keep writing, and this user is not allowed to pause them: %w", denied)
 	}
 	return held, ErrNotConverged
 }

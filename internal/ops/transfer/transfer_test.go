@@ -83,13 +83,13 @@ func TestRefusals(t *testing.T) {
 	_ = w.Close()
 	torn := whole.String()[:whole.Len()-9]
 	for _, r := range []struct{ text, want string }{
-		{torn, "it ends too early"},
-		{torn + "\xff12345678", "its checksum is wrong"},
+		{torn, "it is truncated"},
+		{torn + "\xff12345678", "its checksum does not match"},
 		{"hello\n", "it is neither"},
 		{"REDIS0003\x01\x01a\x01\x01b\xff", "it has keys that are not strings (list: 1): --strings-only"},
 		{`{"key":"a","value":"b"}` + "\n" + `{"db":4,"key":"a","value":"b"}`, "the file has keys in database 4, which the store does not have"},
 		{`{"key":"` + strings.Repeat("k", 100_000) + `","value":"b"}`, `the file has the key "kkk`},
-		{`{"key":"long","value":"` + strings.Repeat("v", 1001) + `"}`, `the value of "long" has 1001 bytes, and the store takes 1000 (--max-value)`},
+		{`{"key":"long","value":"` + strings.Repeat("v", 1001) + `"}`, `the value of "long" has 1001 bytes, and the store's limit is 1000 (--max-value)`},
 	} {
 		if _, err := transfer.Restore(t.Context(), addressOf(c), file(r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
 			t.Errorf("%.50q: %v, want %s", r.text, err, r.want)
@@ -321,7 +321,7 @@ func TestOtherTypes(t *testing.T) {
 	var parts string
 	o.Note = func(text string) { parts += text }
 	n, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), false, o)
-	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are left out"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(parts, want) || !strings.Contains(parts, "function") {
+	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are skipped"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(parts, want) || !strings.Contains(parts, "function") {
 		t.Errorf("%+v: %v, %s", n, err, parts)
 	}
 }

@@ -1,7 +1,7 @@
 package command
 
 // LCS finds the longest common subsequence of two values.
-var _ = register(Command{Name: "lcs", Differs: "two values together may have a table of `--max-value` bytes, for instance 1,000 bytes each with 4 MiB.", Needs: Value, Parse: lcsArgs, RunAll: lcs})
+var _ = register(Command{Name: "lcs", Differs: "the working table is limited to `--max-value` bytes; 4 MiB allows two values of about 1,000 bytes each.", Needs: Value, Parse: lcsArgs, RunAll: lcs})
 
 // LCS options, stored in Args.M. Args.N is MINMATCHLEN.
 const (

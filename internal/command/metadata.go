@@ -15,11 +15,14 @@ type Metadata struct {
 	Last  int    // index of the last key; negative: counted from the end
 	Step  int    // distance from one key to the next
 
-	// Spec holds the flags of each key specification: space-separated, with | between specifications. Notes
-	// is an optional remark on them.
-	Spec, Notes                       string
-	ACL, Tips                         string // space-separated ACL categories and command tips
-	Since, Group, Summary, Complexity string
+	Spec      string // flags of each key specification: space-separated, with | between specifications
+	ACL, Tips string // space-separated ACL categories and command tips
+
+	Since, Group string
+	Summary      string // see summaries.go
+
+	// Notes and Complexity are optional in the replies, and always empty.
+	Notes, Complexity string
 
 	Args []Arg
 }
@@ -39,12 +42,18 @@ func (a *Arg) Has(flag string) bool { return hasWord(a.Flags, flag) }
 
 // Describe returns the metadata of a command, or of a subcommand such as "client|list". It returns the zero
 // value for an unknown name.
-func Describe(name string) Metadata {
-	if a, ok := redis[name]; ok {
-		return a
+func Describe(name string) Metadata { return metadata[name] }
+
+// metadata merges the generated table in redis.go with extensions.go and summaries.go.
+var metadata = func() map[string]About {
+	all := maps.Clone(extensions)
+	maps.Copy(all, redis)
+	for name, m := range all {
+		m.Summary = summaryOf(name)
+		all[name] = m
 	}
-	return extensions[name]
-}
+	return all
+}()
 
 // AcceptsArgCount reports whether n arguments, including the name, satisfy the arity. It is false for an
 // unknown command.
@@ -116,8 +125,7 @@ func Names() []string { return names }
 func Subcommands(name string) []string { return subcommands[name] }
 
 var names, subcommands = func() (names []string, parts map[string][]string) {
-	names = slices.Sorted(maps.Keys(redis))
-	names = slices.Compact(slices.Sorted(slices.Values(append(names, slices.Collect(maps.Keys(extensions))...))))
+	names = slices.Sorted(maps.Keys(metadata))
 	parts = map[string][]string{}
 	for _, name := range names {
 		if parent, _, is := strings.Cut(name, "|"); is {

@@ -9,11 +9,11 @@ import (
 // Introspection commands: OBJECT and MEMORY USAGE. ENCODING and REFCOUNT are derived from the current
 // value, because the store does not record how a value was created.
 var (
-	Encoding  = register(Command{Name: "object|encoding", Differs: "it follows from the value, not from how it was made.", Needs: Value, NoTouch: true, Run: encoding})
-	_         = register(Command{Name: "object|refcount", Differs: "it follows from the value, not from how it was made.", Needs: Value, NoTouch: true, Run: refCount})
-	IdleTime  = register(Command{Name: "object|idletime", Differs: "it counts from the start of the key's server at most.", Needs: Head, NoTouch: true, Run: idleTime})
+	Encoding  = register(Command{Name: "object|encoding", Differs: "derived from the current value, regardless of how it was written.", Needs: Value, NoTouch: true, Run: encoding})
+	_         = register(Command{Name: "object|refcount", Differs: "derived from the current value, regardless of how it was written.", Needs: Value, NoTouch: true, Run: refCount})
+	IdleTime  = register(Command{Name: "object|idletime", Differs: "at most the uptime of the key's server.", Needs: Head, NoTouch: true, Run: idleTime})
 	Frequency = register(Command{Name: "object|freq", Needs: Head, NoTouch: true, Run: frequency})
-	_         = register(Command{Name: "memory|usage", Differs: "the bytes of key, value and version in one copy.", Needs: Head, NoTouch: true, Parse: usageArgs, Run: memoryUsage})
+	_         = register(Command{Name: "memory|usage", Differs: "the size of the key, value and metadata in one replica.", Needs: Head, NoTouch: true, Parse: usageArgs, Run: memoryUsage})
 )
 
 // replyIfLive returns reply if the key exists, and Nil otherwise.

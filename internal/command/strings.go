@@ -5,7 +5,7 @@ import "strconv"
 // String commands: GET, SET, APPEND, INCR and their variants.
 var Get = register(Command{Name: "get", MinArgsForValue: 2, Needs: Value, Run: get})
 
-var Set = register(Command{Name: "set", Event: "set", Differs: "has the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4 too.", MinArgsForValue: 4, Parse: setArgs, Run: set})
+var Set = register(Command{Name: "set", Event: "set", Differs: "also supports the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4.", MinArgsForValue: 4, Parse: setArgs, Run: set})
 
 var SetEX = register(Command{Name: "setex", Event: "set", Parse: setexArgs(true), Run: set})
 

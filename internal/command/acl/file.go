@@ -109,7 +109,7 @@ func (us *Users) conflict(name string, u *User) string {
 	case name == Default && us.password != "" && (u == nil || !u.On || !u.NoPass || !u.unrestricted):
 		// The unrestricted default user, which ACL SAVE writes if there is no password, is not a conflict:
 		// it gets the password.
-		return "the password of the user default is that of --requirepass: leave out one of the two"
+		return "the default user is defined both here and by --requirepass: remove one of the two"
 	}
 	return ""
 }
@@ -162,8 +162,8 @@ func (us *Users) Snapshot() string { return us.format(true) }
 // is omitted, and it is an error if that user has been changed.
 func (us *Users) FileContents() (text string, err error) {
 	if us.password != "" && !us.byName[Default].equal(us.initialDefault()) {
-		return "", errors.New("the user default was changed, but --requirepass defines it, and the router " +
-			"would not start with both. Leave out --requirepass, or undo the change")
+		return "", errors.New("the default user was changed, but --requirepass also defines it, and the router " +
+			"would not start with both. Remove --requirepass, or undo the change")
 	}
 	return us.format(us.password == ""), nil
 }

@@ -136,7 +136,7 @@ func (r *execution) limitError(limit string) string {
 	if limit == "bytes" {
 		n, setting = r.call.Limits.Bytes, "--script-bytes"
 	}
-	return fmt.Sprintf("ERR the script takes more than %d %s, the limit (%s): nothing was done", n, limit, setting)
+	return fmt.Sprintf("ERR the script exceeded the limit of %d %s (%s); nothing was done", n, limit, setting)
 }
 
 // errorText returns the error reply for an uncaught script error, worded as in Redis.

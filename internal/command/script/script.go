@@ -32,7 +32,7 @@ func SHA(source []byte) string {
 // Compile compiles a script. text is an error reply, or "".
 func Compile(source []byte) (s *Script, text string) {
 	if len(source) > maxSource {
-		return nil, "ERR the script is longer than 256 KiB, the limit"
+		return nil, "ERR the script exceeds the size limit of 256 KiB"
 	}
 	s = &Script{SHA: SHA(source), Size: len(source)}
 	body := string(source)

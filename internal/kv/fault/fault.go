@@ -49,29 +49,29 @@ const MaxMemory = "OOM command not allowed when used memory > 'maxmemory'."
 func (k Kind) Text() string {
 	switch k {
 	case NoServer:
-		return "NOSERVER no server that may speak for this key is up; nothing was written"
+		return "NOSERVER no server with an up-to-date replica of this key is reachable; nothing was written"
 	case Busy:
 		return "BUSY a limit is reached, nothing was done; try again"
 	case NoBuffer:
-		return "BUSY a server of this key is away or full, and the router can keep no more for it (its disk, --buffer-cap or --table-budget): nothing was done; bring the server back"
+		return "BUSY a server of this key is down or full, and the router cannot buffer more writes for it (limited by its disk, --buffer-cap or --table-budget); nothing was done; bring the server back or raise the limit"
 	case NoJournal:
-		return "BUSY the router's journal failed and is not open again yet, nothing was done; try again"
+		return "BUSY the router's journal failed and has not been reopened yet, nothing was done; try again"
 	case Unknown:
 		return "UNKNOWN the write may have happened"
 	case Corrupt:
-		return "ROTTEN the record is damaged on every copy that answered"
+		return "ROTTEN the record is corrupt on every replica that responded"
 	case NoSpace:
-		return "OOM no server of this key has room for it; nothing was done"
+		return "OOM no server of this key has free space for the record; nothing was done"
 	case NotServing:
-		return "NOTSERVING this router must not serve its clients (nothing was done); its health check and its log say why and what to do"
+		return "NOTSERVING this router is not allowed to serve clients (nothing was done); see its health check or log for the cause and remedy"
 	case Starting:
-		return "LOADING a server of this key has not come since the router started, nothing was done; try again"
+		return "LOADING a server of this key has not connected since the router started, nothing was done; try again"
 	case UnconfirmedVolume:
-		return "LOADING no server ever came to this router's volume, which may be the wrong one: it serves once a server is there (nothing was done)"
+		return "LOADING no server has ever connected to this router's data directory, which may be the wrong one; the router serves once a server connects (nothing was done)"
 	case MaybeReplaced:
-		return "LOADING the router stood still and may have been replaced: it serves once a server has answered it (nothing was done)"
+		return "LOADING the router was paused and may have been replaced; it resumes once a server responds (nothing was done)"
 	}
-	return "ERR unexpected fault"
+	return "ERR unexpected error"
 }
 
 // Transient reports whether a retry may succeed soon without operator action.

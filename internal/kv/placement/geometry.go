@@ -53,7 +53,7 @@ func (g Geometry) Validate() []error {
 	if g.Duplication+1 > MaxCopies {
 		errs = append(errs, fmt.Errorf("duplication is %d: set it to 0 … %d", g.Duplication, MaxCopies-1))
 	} else if int(g.Duplication) >= int(g.Servers) {
-		errs = append(errs, fmt.Errorf("duplication is %d with %d servers: each copy needs a server of its own, set it below the number of servers", g.Duplication, g.Servers))
+		errs = append(errs, fmt.Errorf("duplication is %d with %d servers: each replica needs its own server, so set it below the number of servers", g.Duplication, g.Servers))
 	}
 	if g.Databases < 1 || g.Databases > MaxDatabases {
 		errs = append(errs, fmt.Errorf("databases is %d: set it to 1 … %d", g.Databases, MaxDatabases))

@@ -30,7 +30,7 @@ func Split(buf []byte, want uint32) (frame []byte, err error) {
 		return nil, errors.New("frame checksum does not match")
 	}
 	if frame[ownAt] != 0 {
-		return nil, errors.New("frame has a mark that is not sent")
+		return nil, errors.New("reserved byte in frame header is not zero")
 	}
 	if seq := le.Uint32(frame[8:]); seq != want {
 		return nil, fmt.Errorf("frame sequence is %d, expected %d", seq, want)

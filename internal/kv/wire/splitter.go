@@ -52,7 +52,7 @@ func (s *Splitter) Next(buf []byte) (frame []byte, n int, err error) {
 	case !chunk:
 		s.seq++
 		if t := Type(frame[12]); (t == Apply || t == ReadReply) && n > maxUnchunked {
-			return nil, 0, fmt.Errorf("frame of type %d and %d bytes is not in chunks", t, n)
+			return nil, 0, fmt.Errorf("frame of type %d and %d bytes is too large to be sent unchunked", t, n)
 		}
 		return frame, n, nil
 	}
@@ -77,7 +77,7 @@ func (s *Splitter) addChunk(frame []byte) ([]byte, error) {
 	p := f.Piece
 	if p.Type != Apply && p.Type != ReadReply || p.Total > maxBody || len(f.Value) == 0 ||
 		uint64(p.Offset)+uint64(len(f.Value)) > uint64(p.Total) {
-		return nil, fmt.Errorf("chunk of type %d at %d of %d does not fit", p.Type, p.Offset, p.Total)
+		return nil, fmt.Errorf("chunk of type %d at offset %d of %d is invalid", p.Type, p.Offset, p.Total)
 	}
 	a, err := s.findAssembly(f.RequestID, p)
 	if err != nil {
@@ -105,12 +105,12 @@ func (s *Splitter) findAssembly(requestID uint64, p ChunkHeader) (*assembly, err
 			continue
 		}
 		if a.piece != p.withOffset(0) || int(p.Offset) != len(a.frame)-HeaderSize {
-			return nil, errors.New("chunk is not the next one of its frame")
+			return nil, errors.New("chunk is out of order or inconsistent with its frame")
 		}
 		return a, nil
 	}
 	if free == nil || p.Offset != 0 {
-		return nil, fmt.Errorf("chunk at %d of a frame that has not begun, or one frame in chunks too many", p.Offset)
+		return nil, fmt.Errorf("chunk at offset %d belongs to no open frame, or too many chunked frames are in flight", p.Offset)
 	}
 	*free = assembly{requestID: requestID, piece: p, frame: make([]byte, HeaderSize, min(HeaderSize+int(p.Total), initialCapacity))}
 	free.frame[12], free.frame[13], free.frame[14], free.frame[ownAt] = byte(p.Type), p.Code, p.Flags, 1

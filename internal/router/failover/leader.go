@@ -75,7 +75,7 @@ func (r *Router) StartLeading(epoch uint64) {
 	r.mu.lead = l
 	r.mu.Unlock()
 	r.metrics.failovers.Inc()
-	r.log.Info("this router leads", zap.Uint64("epoch", epoch))
+	r.log.Info("this router is now the leader", zap.Uint64("epoch", epoch))
 	go l.run(before)
 }
 
@@ -155,7 +155,7 @@ func (l *leadership) feedWatchdog() {
 			return
 		case <-time.After(endTimeout):
 			if !l.r.member.View().DiskHangs {
-				l.r.Fail(errors.New("the core of a past leadership is stuck"))
+				l.r.Fail(errors.New("the core of a previous leadership term is stuck and does not stop"))
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func (r *Router) StopLeading() {
 		l.serving.Store(false)
 		l.core.Abandon()
 		l.closeLog()
-		r.log.Warn("this router leads no more", zap.Uint64("epoch", l.epoch))
+		r.log.Warn("this router is no longer the leader", zap.Uint64("epoch", l.epoch))
 	}
 }
 

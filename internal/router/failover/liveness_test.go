@@ -89,7 +89,7 @@ func TestLeaderLacksThePort(t *testing.T) {
 	if lead, _, _ := s.awaitServing(); lead != 0 {
 		t.Skip("another router was elected")
 	}
-	if _, _, reply := s.command(1, "PING"); !strings.Contains(reply, "takes no clients at this port") {
+	if _, _, reply := s.command(1, "PING"); !strings.Contains(reply, "does not accept clients on this port") {
 		t.Errorf("the reply is %q", reply)
 	}
 	if problems := fmt.Sprint(s.routers[1].settingProblems()); !strings.Contains(problems, "clients") {

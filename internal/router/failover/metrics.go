@@ -17,10 +17,10 @@ type metrics struct {
 func newMetrics(r *Router) *metrics {
 	m := &metrics{
 		failovers: prometheus.NewCounter(prometheus.CounterOpts{
-			Namespace: "ds", Name: "takeovers_total", Help: "Times at which this router began to lead its group.",
+			Namespace: "ds", Name: "takeovers_total", Help: "Number of times that this router became the leader of its raft group.",
 		}),
 		isLeader: prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Namespace: "ds", Name: "leads", Help: "1 = this router leads its group.",
+			Namespace: "ds", Name: "leads", Help: "1 if this router is the serving leader of its raft group, otherwise 0.",
 		}, func() float64 {
 			if r.Serves() {
 				return 1
@@ -29,7 +29,7 @@ func newMetrics(r *Router) *metrics {
 		}),
 		readIndexLatency: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: "ds", Name: "beat_seconds", Buckets: prometheus.ExponentialBuckets(50e-6, 2, 16),
-			Help: "Time until another router has said that this one still leads. Answers wait for it.",
+			Help: "Duration of a leadership check (raft ReadIndex round). Replies to clients wait for it.",
 		}),
 	}
 	logIndex := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -50,7 +50,7 @@ func newMetrics(r *Router) *metrics {
 type leaderCollector struct{ r *Router }
 
 var lagDesc = prometheus.NewDesc("ds_router_lacks_entries",
-	"Entries of the log that a router of the group lacks, as the leader knows. -1 = it is away.", []string{"router"}, nil)
+	"Lag of a router in raft log entries, as seen by the leader. -1 if the router is down.", []string{"router"}, nil)
 
 // Describe implements prometheus.Collector. It describes nothing, because the set of metrics changes with
 // leadership.

@@ -16,11 +16,11 @@ import (
 func TestMisconfigurationIsLogged(t *testing.T) {
 	for says, mistake := range map[string]func(s *store){
 		"another router has no password": func(s *store) { s.cfg[2].Router.Password = "secret" },
-		"a router has an unexpected number": func(s *store) {
+		"a router has an unexpected member number": func(s *store) {
 			list := &s.cfg[2].Addresses
 			list[0], list[1] = list[1], list[0]
 		},
-		"this router takes no part in its group": func(s *store) { // its volume has a separate store
+		"this router is fenced from its raft group": func(s *store) { // its volume has a separate store
 			s.run()
 			s.leader()
 			for n := range s.routers {

@@ -32,7 +32,7 @@ func (r *Router) openPorts() error {
 		l, err := net.Listen("tcp", address)
 		if err != nil {
 			flag := [raftnode.NumClientPorts]string{"clients", "tls-port"}[port]
-			return fmt.Errorf("the port for clients can't be opened: %w; choose another --%s", err, flag)
+			return fmt.Errorf("cannot open the client port: %w; choose another --%s", err, flag)
 		}
 		r.ports[port] = clientPort{l.Addr(), l}
 	}
@@ -62,7 +62,7 @@ func (r *Router) runPorts() {
 		if !isolated {
 			r.reopenPorts()
 		} else if !wasIsolated {
-			r.log.Warn("this router reaches no leader, and closes its ports for clients so that they try another")
+			r.log.Warn("this router cannot reach a leader, and closes its client ports so that clients try another router")
 			r.closePorts()
 		}
 		wasIsolated = isolated
@@ -84,8 +84,8 @@ func (r *Router) reopenPorts() {
 		}
 		l, err := net.Listen("tcp", p.addr.String())
 		if err != nil {
-			failed = fmt.Errorf("the port for clients can't be opened again: %w", err)
-			r.log.Error("the port for clients can't be opened again", zap.Error(err))
+			failed = fmt.Errorf("cannot reopen the client port: %w", err)
+			r.log.Error("cannot reopen the client port", zap.Error(err))
 			continue
 		}
 		p.listener = l
@@ -111,7 +111,7 @@ func (r *Router) acceptLoop(from net.Listener, handle func(net.Conn)) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			r.log.Warn("a port cannot accept a connection", zap.Error(err))
+			r.log.Warn("cannot accept a connection", zap.Error(err))
 			time.Sleep(acceptPause)
 		default:
 			handle(conn)

@@ -124,7 +124,7 @@ func (r *Router) Leads() error {
 	if r.Serves() {
 		return nil
 	}
-	return errors.New("another router leads, or none")
+	return errors.New("this router is not the leader")
 }
 
 // Serving implements ops.RouterProbe. A leader that answers is serving even if its disk hangs, so that hung
@@ -137,7 +137,7 @@ func (r *Router) Serving() error {
 		return err
 	}
 	if !r.member.View().IsVoter {
-		return errors.New("this router has no vote yet: it is receiving the leader's journal")
+		return errors.New("this router is not a voter yet: it is receiving the leader's journal")
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (r *Router) Ready() error {
 		return errors.New(r.noLeaderReason())
 	}
 	if trouble := r.recentStateOrZero(leader).Trouble; trouble != "" {
-		return fmt.Errorf("router %d, which leads: %s", leader, trouble)
+		return fmt.Errorf("the leader (router %d) reports: %s", leader, trouble)
 	}
 	return nil
 }

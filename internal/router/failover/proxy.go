@@ -87,10 +87,10 @@ func (r *Router) withLeader(ctx context.Context, local func(*leadership) error, 
 		case l != nil && l.serving.Load():
 			err = local(l)
 		case leader == r.cfg.Number:
-			err = fmt.Errorf("router %d is elected, and does not serve yet", leader)
+			err = fmt.Errorf("router %d was elected, but is not serving yet", leader)
 		case leader >= 0:
 			if err = r.callLeader(ctx, leader, changed, remote); err != nil {
-				err = fmt.Errorf("router %d leads, but can't be used through this router: %w", leader, err)
+				err = fmt.Errorf("router %d is the leader, but this router cannot proxy to it: %w", leader, err)
 			}
 		default:
 			err = errors.New(r.noLeaderReason())

@@ -25,7 +25,7 @@ func refuseClient(conn net.Conn, reason string) {
 	}
 }
 
-var errCommand = errors.New("that is no command")
+var errCommand = errors.New("malformed command")
 
 // skipCommand reads and discards one command: a RESP array of bulk strings, or an inline command.
 func skipCommand(in *bufio.Reader) error {

@@ -63,7 +63,7 @@ func (l *leadership) report(ctx context.Context, withHistory bool) health.Report
 		for o := n + 1; o < raftcore.Members; o++ {
 			if a, b := progress[n].Status, progress[o].Status; a.Known && b.Known && !a.Reaches[o] && !b.Reaches[n] {
 				rep.Add(health.Problem{
-					Level: health.Needy, Say: fmt.Sprintf("Routers %d and %d do not reach each other", n, o),
+					Level: health.Needy, Say: fmt.Sprintf("Routers %d and %d cannot reach each other", n, o),
 					About: "They cannot elect a leader if the third router fails.",
 				})
 			}

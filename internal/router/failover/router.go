@@ -118,7 +118,7 @@ func (r *Router) Start(context.Context) error {
 	if r.isOpen() {
 		r.cfg.Router.WarnIfUnprotected(r.log)
 	}
-	r.log.Info("router takes part in its group", zap.Int("member", r.cfg.Number), zap.String("clients", r.cfg.Router.Clients))
+	r.log.Info("router started as a member of its raft group", zap.Int("member", r.cfg.Number), zap.String("clients", r.cfg.Router.Clients))
 	return nil
 }
 
@@ -131,7 +131,7 @@ func listenForPeers(address, setting string) (net.Listener, error) {
 	}
 	l, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("the port for the other routers can't be opened: %w; choose another in --%s", err, setting)
+		return nil, fmt.Errorf("cannot open the port for the other routers: %w; choose another in --%s", err, setting)
 	}
 	return l, nil
 }
@@ -170,7 +170,7 @@ func (r *Router) Wait(ctx context.Context) error {
 // restart recovers the state from disk.
 func (r *Router) Fail(err error) {
 	r.failOnce.Do(func() {
-		r.log.Error("the router ends", zap.Error(err))
+		r.log.Error("the router has failed and exits", zap.Error(err))
 		r.failure = err
 		close(r.failed)
 	})
@@ -192,7 +192,7 @@ func (r *Router) TurnOff() {
 		select {
 		case <-done:
 		case <-time.After(stopTimeout):
-			r.log.Error("the router does not stop in time, and leaves its journal as a crash would")
+			r.log.Error("shutdown timed out: the journal is left as after a crash")
 		}
 	})
 }
@@ -220,7 +220,7 @@ func (r *Router) turnOff() {
 	}
 	r.tasks.Wait()
 	if err := r.journal.Close(); err != nil {
-		r.log.Error("closing the journal", zap.Error(err))
+		r.log.Error("cannot close the journal", zap.Error(err))
 	}
 	r.log.Info("router is off")
 }

@@ -132,6 +132,6 @@ func (l *leadership) transferIfBetterConnected(to int, seeking uint64) {
 	if bits.OnesCount64(seeking&^connected) <= bits.OnesCount64(connected) {
 		return
 	}
-	l.r.log.Warn("more servers reach another router than this one", zap.Int("router", to))
+	l.r.log.Warn("more servers can reach another router than this one: transferring leadership", zap.Int("router", to))
 	l.requestTransfer(to)
 }

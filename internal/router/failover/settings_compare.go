@@ -111,7 +111,7 @@ func compareSettings(states [raftcore.Members]*raftnode.State) (problems []healt
 		if protected {
 			problems = append(problems, health.Problem{
 				Level: health.Needy, Say: fmt.Sprintf("Router %d has no password", n),
-				About: "While it leads, any client that reaches it is let in, and the routers with a password serve no " +
+				About: "While it is the leader, it accepts any client, and the routers with a password serve no " +
 					"clients. Give all three the same --requirepass and --users-file.",
 			})
 		}
@@ -120,7 +120,7 @@ func compareSettings(states [raftcore.Members]*raftnode.State) (problems []healt
 		if text, differ := describeValues(states, name); differ {
 			problems = append(problems, health.Problem{
 				Level: health.Needy, Say: "The routers differ in --" + name,
-				About: "The leader's value counts, so a failover changes it: " + text + ". Give all three the same value.",
+				About: "The leader's value applies, so a failover changes it: " + text + ". Give all three the same value.",
 			})
 		}
 	}

@@ -98,7 +98,7 @@ func TestDifferentSettingsAreReported(t *testing.T) {
 		s.await("each router reports the differences", func(ctx context.Context) error {
 			rep := r.Report(ctx, false)
 			if text := fmt.Sprint(rep.Problems); rep.Level == health.Good || !strings.Contains(text, "Router 1 has no password") ||
-				!strings.Contains(text, "--maxmemory The leader's value counts") || !strings.Contains(text, "router 2 has 1048576") {
+				!strings.Contains(text, "--maxmemory The leader's value applies") || !strings.Contains(text, "router 2 has 1048576") {
 				return fmt.Errorf("%s: %s", rep.Level, text)
 			}
 			return nil

@@ -49,7 +49,7 @@ func (r *Router) LeaderChanged(leader int) {
 
 // Refused implements raftnode.Core.
 func (r *Router) Refused(reason string) {
-	r.log.Error("this router takes no part in its group", zap.String("why", reason))
+	r.log.Error("this router is fenced from its raft group", zap.String("why", reason))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.refused = reason
@@ -80,7 +80,7 @@ func (r *Router) UpdatePeerState(from int, state raftnode.State) {
 	r.mu.Unlock()
 	r.journal.Expiry.Observe(from, leads, state.Wall)
 	if state.Open && !r.isOpen() {
-		r.log.Error("another router has no password: while it leads, this router passes no clients to it", zap.Int("router", from))
+		r.log.Error("another router has no password: while it is the leader, this router proxies no clients to it", zap.Int("router", from))
 	}
 	if l := r.currentLeadership(); l != nil && state.Seeking != 0 {
 		r.tasks.Go(func() { l.transferIfBetterConnected(from, state.Seeking) })

@@ -152,7 +152,7 @@ func (m *Member) bootstrap() {
 		}
 	}
 	if rows > 1 {
-		m.refused = "several routers have a volume with a store: empty those that are not to be kept"
+		m.refused = "several routers have a volume with an existing store: empty all but the one to keep"
 		return
 	}
 	if founder != m.incarnation.ID.Number() {

@@ -60,7 +60,7 @@ func (m *Member) acceptPeers() {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default:
-			m.cfg.Log.Warn("the port for routers cannot accept a connection", zap.Error(err))
+			m.cfg.Log.Warn("cannot accept a connection from another router", zap.Error(err))
 			m.sleep(maxRetryDelay)
 		}
 	}
@@ -85,9 +85,9 @@ func (m *Member) serveConn(conn net.Conn, serve func() error) {
 	}
 	conn.Close()
 	if errors.Is(err, link.ErrSecret) {
-		m.cfg.Log.Warn("a router does not know the secret: give all three the same --secret-file", zap.Stringer("at", conn.RemoteAddr()))
+		m.cfg.Log.Warn("a router failed authentication: give all three routers the same --secret-file", zap.Stringer("at", conn.RemoteAddr()))
 	} else if errors.Is(err, errMemberNumber) {
-		m.cfg.Log.Error("a router has an unexpected number", zap.Stringer("at", conn.RemoteAddr()), zap.Error(err))
+		m.cfg.Log.Error("a router has an unexpected member number", zap.Stringer("at", conn.RemoteAddr()), zap.Error(err))
 	}
 }
 
@@ -129,7 +129,7 @@ func (m *Member) handshakeOutbound(conn net.Conn, n int) (*session, error) {
 	}
 	h, err := m.checkHello(first)
 	if err == nil && h.ID.Number() != n {
-		err = fmt.Errorf("it says that it is router %d: %w", h.ID.Number(), errMemberNumber)
+		err = fmt.Errorf("it identifies itself as router %d: %w", h.ID.Number(), errMemberNumber)
 	}
 	if err != nil || own.kind != kindHello {
 		return nil, err
@@ -169,7 +169,7 @@ func (m *Member) serveInbound(conn net.Conn) error {
 func (m *Member) checkHello(f frame) (raftcore.Hello, error) {
 	h, err := decodeHello(f)
 	if n := h.ID.Number(); err == nil && (n >= raftcore.Members || n == m.cfg.Number) {
-		err = fmt.Errorf("it says that it is router %d: %w", n, errMemberNumber)
+		err = fmt.Errorf("it identifies itself as router %d: %w", n, errMemberNumber)
 	}
 	return h, err
 }

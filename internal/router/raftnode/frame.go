@@ -42,7 +42,7 @@ const maxFrameBytes = 80 << 20
 
 var (
 	le       = binary.LittleEndian
-	errFrame = errors.New("the other router sent what is no frame")
+	errFrame = errors.New("the other router sent an invalid frame")
 )
 
 func (f frame) appendHeader(dst []byte) []byte {
@@ -78,7 +78,7 @@ func helloFrame(h raftcore.Hello) frame {
 
 func decodeHello(f frame) (h raftcore.Hello, err error) {
 	if f.kind != kindHello || len(f.body) != 5*8+1 {
-		return h, fmt.Errorf("%w: it does not say who it is", errFrame)
+		return h, fmt.Errorf("%w: expected a hello", errFrame)
 	}
 	b := f.body
 	h.Incarnation = raftcore.Incarnation{ID: raftcore.ID(le.Uint64(b)), Starts: le.Uint64(b[8:]), Random: le.Uint64(b[16:])}

@@ -304,7 +304,7 @@ func (m *Member) step(inputs []raftcore.Input) {
 		}
 	}
 	for _, r := range e.Refusals {
-		m.cfg.Log.Error("a router can't take part in the group", zap.Int("router", r.To), zap.String("why", r.Text))
+		m.cfg.Log.Error("refused a router that cannot join the raft group", zap.Int("router", r.To), zap.String("why", r.Text))
 		if s := m.peers[r.To]; s != nil && r.Permanent {
 			s.queueControl(frame{kindRefusal, []byte(r.Text)})
 		}

@@ -13,10 +13,10 @@ import (
 )
 
 // errHandedOff means that the core now owns a proxied client's connection, so it must stay open.
-var errHandedOff = errors.New("the connection is a client's")
+var errHandedOff = errors.New("the connection was handed to the core")
 
 // errProxyRefused means that the other router is not serving, or lacks the port.
-var errProxyRefused = errors.New("it takes no clients at this port")
+var errProxyRefused = errors.New("it does not accept clients on this port")
 
 var errNoReply = errors.New("it does not reply")
 

@@ -26,7 +26,7 @@ const (
 	queueLength = 1024
 )
 
-var errQueueFull = errors.New("the other router takes no messages")
+var errQueueFull = errors.New("the send queue for the other router is full")
 
 // session is the link to another member. It has a control connection for heartbeats, votes, responses and
 // status, and a data connection for appends and snapshots. It ends when either one does. With a router of
@@ -74,7 +74,7 @@ func (s *session) run(dialed bool) error {
 	s.end(s.serveControl(dialed))
 	s.unregister()
 	err := context.Cause(s.ctx)
-	s.m.cfg.Log.Info("the connection to a router has ended", zap.Int("router", s.from), zap.Error(err))
+	s.m.cfg.Log.Info("the connection to another router was closed", zap.Int("router", s.from), zap.Error(err))
 	return err
 }
 

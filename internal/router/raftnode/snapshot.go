@@ -82,7 +82,7 @@ func (s *session) receiveSnapshot(in *stream, msg *pb.Message) error {
 	staged, at := s.m.staged.Add(1), raftcore.PositionOf(msg.GetSnapshot())
 	err := s.m.cfg.Journal.StageSnapshot(staged, &at, func() (key, value []byte, err error) { return s.readRow(in) })
 	if hostfs.IsFull(err) {
-		s.m.cfg.Log.Error("this router's disk has no room for the leader's snapshot: free some space", zap.Error(err))
+		s.m.cfg.Log.Error("not enough disk space for the leader's snapshot: free some space on this router's disk", zap.Error(err))
 		s.m.sleep(badDiskDelay)
 	}
 	if err != nil {

@@ -91,7 +91,7 @@ func (f *discovery) resolve(address string) discoveryResult {
 	defer cancel()
 	hosts, err := f.s.cfg.LookupHost(ctx, host)
 	if err != nil {
-		return discoveryResult{err: fmt.Errorf("the router can't be found: %w", err)}
+		return discoveryResult{err: fmt.Errorf("cannot resolve the router's address: %w", err)}
 	}
 	for i := range hosts {
 		hosts[i] = net.JoinHostPort(hosts[i], port)

@@ -80,12 +80,12 @@ func (c *connection) syncOnce() error {
 		return &replica.StoreError{Err: err}
 	}
 	if durable < target {
-		panic(fmt.Sprintf("server: a sync made LSN %d durable, %d was applied before it", durable, target))
+		panic(fmt.Sprintf("server: sync returned LSN %d, but LSN %d was applied before it", durable, target))
 	}
 	took := time.Since(began)
 	c.s.metrics.syncs.Observe(took.Seconds())
 	if took >= slowSync {
-		c.s.log.Warn("the disk is slow", zap.Duration("sync", took), zap.String("data", c.s.cfg.Data))
+		c.s.log.Warn("slow disk sync", zap.Duration("sync", took), zap.String("data", c.s.cfg.Data))
 	}
 	c.mu.Lock()
 	c.s.durable.Store(max(uint64(durable), c.s.durable.Load()))

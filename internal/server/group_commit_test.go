@@ -113,7 +113,7 @@ func TestTurnOffWithoutRouter(t *testing.T) {
 	r := newRouter(t)
 	r.listen.Close()
 	s := r.start(memstore.New())
-	await(t, "the first attempt", func() bool { return strings.Contains(s.Ready().Error(), "can't be reached") })
+	await(t, "the first attempt", func() bool { return strings.Contains(s.Ready().Error(), "cannot connect") })
 	s.TurnOff()
 	s.TurnOff()
 }

@@ -14,7 +14,7 @@ import (
 var (
 	errNotOpen   = errors.New("the volume is closed")
 	errNoSession = errors.New("no session with the router yet")
-	errNotInSync = errors.New("not in sync: the router still sends it what it missed, or finds it slow")
+	errNotInSync = errors.New("not in sync: the router is still replaying missed writes, or considers this server slow")
 )
 
 // volumeOpen reports whether the volume is open and has not failed.
@@ -112,7 +112,7 @@ func (s *Server) recordRefusal(err error) {
 	s.mu.session, s.mu.refused = false, err
 	s.mu.Unlock()
 	s.metrics.session.Set(0)
-	s.log.Error("no session until this is mended", zap.Error(err))
+	s.log.Error("session refused; fix the cause to let this server join", zap.Error(err))
 }
 
 // recordDisconnect records a transient error that ended or prevented a connection.

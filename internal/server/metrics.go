@@ -18,14 +18,14 @@ type metrics struct {
 func newMetrics() *metrics {
 	name := func(s string) string { return prometheus.BuildFQName(namespace, "", s) }
 	return &metrics{
-		session: prometheus.NewGauge(prometheus.GaugeOpts{Name: name("session"), Help: "1 = there is a session with the router."}),
-		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{Name: name("sync_seconds"), Help: "Syncs of the volume's log.",
+		session: prometheus.NewGauge(prometheus.GaugeOpts{Name: name("session"), Help: "1 if the server has a session with the router, else 0."}),
+		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{Name: name("sync_seconds"), Help: "Duration of log syncs, in seconds.",
 			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 18)}),
 	}
 }
 
 func (m *metrics) register(to prometheus.Registerer) {
 	to.MustRegister(m.session, m.syncs, prometheus.NewCounterFunc(
-		prometheus.CounterOpts{Namespace: namespace, Name: "frames_total", Help: "Requests of the router that were handled."},
+		prometheus.CounterOpts{Namespace: namespace, Name: "frames_total", Help: "Requests from the router that this server has handled."},
 		func() float64 { return float64(m.handled.Load()) }))
 }

@@ -20,7 +20,7 @@ func TestSecretOfTheRouter(t *testing.T) {
 	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
-	await(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" is not there") })
+	await(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" does not exist") })
 	if err := s.Healthy(); err != nil {
 		t.Errorf("a server that waits for the router's secret is unhealthy: %v", err)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // ErrGoodbye means that the router ended the session gracefully.
-var ErrGoodbye = errors.New("the router said goodbye")
+var ErrGoodbye = errors.New("the router closed the session")
 
 // RefusedError means that this server and a router must not work together. The server stays up, reports
 // itself unhealthy, and retries.
@@ -31,28 +31,28 @@ func (r *RefusedError) Error() string {
 func (r *RefusedError) remedy() string {
 	switch r.Code {
 	case wire.WrongProtocol:
-		return "start the later of the two releases on both sides"
+		return "run the newer of the two releases on both sides"
 	case wire.WrongCluster:
-		return "point --router at this volume's own router; an empty volume would join the other cluster, without what this one holds"
+		return "point --router at this volume's own router; to join the other cluster without this data, use an empty volume"
 	case wire.WrongGeometry:
-		return "dsctl resize changes the numbers of a store, the router's flags do not"
+		return "use dsctl resize to change the number of servers or replicas, not the router's flags"
 	case wire.WrongNumber:
-		return "set --number to the number of this volume, or mount the volume of that number"
+		return "set --number to the number of this volume, or mount the volume that belongs to that number"
 	case wire.NumberTaken:
 		return "stop the other server with this number, or set another --number"
 	case wire.StaleEpoch:
-		return "stop this router: another one has taken over since"
+		return "stop this router: a newer router has taken over"
 	case wire.NotServing:
-		return "wait for the router, or see why it does not serve in its log"
+		return "wait for the router, or check its log for why it is not serving"
 	}
-	return "see the log of the other side"
+	return "check the other side's log"
 }
 
 // ProtocolError means that the router violated the protocol. The connection must be closed.
 type ProtocolError struct{ Reason string }
 
 // Error implements the error interface.
-func (e *ProtocolError) Error() string { return "the router broke the protocol: " + e.Reason }
+func (e *ProtocolError) Error() string { return "protocol violation by the router: " + e.Reason }
 
 func protocolErrorf(format string, args ...any) error {
 	return &ProtocolError{Reason: fmt.Sprintf(format, args...)}

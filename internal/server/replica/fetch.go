@@ -86,7 +86,7 @@ func (s *Session) Resume(l *DeferredRequest, out *Responses) {
 		again = s.handleVerify
 	}
 	if err := again(&l.frame, out); err != nil {
-		panic("replica: a request was right, and is not any more: " + err.Error())
+		panic("replica: a deferred request failed validation: " + err.Error())
 	}
 	s.fetch = Fetch{}
 }

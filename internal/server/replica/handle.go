@@ -95,7 +95,7 @@ func (s *Session) handleRequest(frame []byte, durable LSN, out *Responses) error
 	case wire.Goodbye:
 		return ErrGoodbye
 	}
-	return protocolErrorf("a frame of type %d during the session", f.Type)
+	return protocolErrorf("unexpected frame of type %d during the session", f.Type)
 }
 
 // handleHeartbeat responds with the server's key counts and free capacity. The response only shows
@@ -163,14 +163,14 @@ func (s *Session) handleLayout(f *wire.Frame, out *Responses) error {
 
 func (s *Session) checkDatabase(db kv.DB) error {
 	if uint16(db) >= s.r.identity.Geometry.Databases {
-		return protocolErrorf("database %d of %d", db, s.r.identity.Geometry.Databases)
+		return protocolErrorf("database %d is out of range (%d databases)", db, s.r.identity.Geometry.Databases)
 	}
 	return nil
 }
 
 func checkPartition(p kv.Partition) error {
 	if p >= kv.Partitions {
-		return protocolErrorf("partition %d of %d", p, kv.Partitions)
+		return protocolErrorf("partition %d is out of range (%d partitions)", p, kv.Partitions)
 	}
 	return nil
 }

@@ -179,7 +179,7 @@ func databaseEnd(page []byte, db kv.DB) int {
 	for rest := page; len(rest) > 0; {
 		tail, ok := wire.NextEntry(rest, &e)
 		if !ok {
-			panic("replica: the store wrote a malformed listing")
+			panic("replica: the store wrote a malformed page")
 		}
 		if e.DB != db {
 			return len(page) - len(rest)

@@ -64,7 +64,7 @@ func (r *Replica) CheckNumber() error {
 		return nil
 	}
 	return &RefusedError{Code: wire.WrongNumber, Reason: fmt.Sprintf(
-		"the volume is that of server %d, --number is %d", r.identity.Number, r.cfg.Number)}
+		"the volume belongs to server %d, but --number is %d", r.identity.Number, r.cfg.Number)}
 }
 
 // PersistJournalSequence stores the highest journal sequence seen. Any error is a *StoreError.

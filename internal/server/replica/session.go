@@ -84,7 +84,7 @@ func (s *Session) HandleWelcome(frame []byte, out *Responses) (wire.Session, err
 	s.assertCurrent()
 	f := &s.frame
 	if err := wire.Decode(frame, f); err != nil {
-		return wire.Session{}, protocolErrorf("the answer to the hello: %v", err)
+		return wire.Session{}, protocolErrorf("malformed response to the hello: %v", err)
 	}
 	if err := s.handleHelloResponse(f, out); err != nil {
 		return wire.Session{}, err
@@ -106,7 +106,7 @@ func (s *Session) handleHelloResponse(f *wire.Frame, out *Responses) error {
 	case wire.Goodbye:
 		return ErrGoodbye
 	}
-	return protocolErrorf("a frame of type %d answers the hello", f.Type)
+	return protocolErrorf("unexpected frame of type %d in response to the hello", f.Type)
 }
 
 // InSync reports whether, as of the last heartbeat, the server has no pending hints and is not slow. A
@@ -134,33 +134,33 @@ func (r *Replica) checkRouter(w *wire.Session) error {
 		return &RefusedError{Code: code, Reason: fmt.Sprintf(format, args...)}
 	}
 	if w.Protocol < wire.OldestProtocol || w.Protocol > wire.ProtocolVersion {
-		return refuse(wire.WrongProtocol, "it speaks protocol %d, this server %d to %d", w.Protocol, wire.OldestProtocol, wire.ProtocolVersion)
+		return refuse(wire.WrongProtocol, "the router uses protocol %d, but this server supports %d to %d", w.Protocol, wire.OldestProtocol, wire.ProtocolVersion)
 	}
 	if !w.Durability.Known() {
-		return refuse(wire.WrongProtocol, "it asks for durability %d, which this server does not know", w.Durability)
+		return refuse(wire.WrongProtocol, "the router requests durability %d, which this server does not support", w.Durability)
 	}
 	if w.Cluster.IsZero() {
 		return protocolErrorf("a welcome without a cluster id")
 	}
 	if faults := w.Geometry.Validate(); len(faults) > 0 {
-		return refuse(wire.WrongGeometry, "its geometry is invalid: %v", faults[0])
+		return refuse(wire.WrongGeometry, "the router's geometry is invalid: %v", faults[0])
 	}
 	if w.Geometry.Partitions != kv.Partitions || w.Geometry.Hash != ringHash {
-		return refuse(wire.WrongGeometry, "it places keys otherwise: %v", w.Geometry)
+		return refuse(wire.WrongGeometry, "the router uses a different key placement: %v", w.Geometry)
 	}
 	if !id.Cluster.IsZero() {
 		if id.Cluster != w.Cluster {
-			return refuse(wire.WrongCluster, "its cluster is %v, this volume's is %v", w.Cluster, id.Cluster)
+			return refuse(wire.WrongCluster, "the router belongs to cluster %v, but this volume belongs to %v", w.Cluster, id.Cluster)
 		}
 		if id.Geometry != w.Geometry {
-			return refuse(wire.WrongGeometry, "it has %v; this volume was written with %v", w.Geometry, id.Geometry)
+			return refuse(wire.WrongGeometry, "the router has %v; this volume was written with %v", w.Geometry, id.Geometry)
 		}
 		if w.Epoch < id.Epoch {
-			return refuse(wire.StaleEpoch, "its epoch is %d, this server has served epoch %d", w.Epoch, id.Epoch)
+			return refuse(wire.StaleEpoch, "the router's epoch is %d, but this server has already served epoch %d", w.Epoch, id.Epoch)
 		}
 	}
 	if w.Protocol < wire.PlacesProtocol && uint16(r.cfg.Number) >= w.Geometry.Servers {
-		return refuse(wire.WrongNumber, "--number is %d, the cluster's servers are 0 … %d", r.cfg.Number, w.Geometry.Servers-1)
+		return refuse(wire.WrongNumber, "--number is %d, but the cluster's servers are numbered 0 to %d", r.cfg.Number, w.Geometry.Servers-1)
 	}
 	return nil
 }

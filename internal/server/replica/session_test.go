@@ -67,7 +67,7 @@ func TestRefusals(t *testing.T) {
 		code   wire.Refusal
 		says   string
 	}{
-		"protocol":   {func(w *wire.Session) { w.Protocol = wire.ProtocolVersion + 1 }, wire.WrongProtocol, "start the later"},
+		"protocol":   {func(w *wire.Session) { w.Protocol = wire.ProtocolVersion + 1 }, wire.WrongProtocol, "run the newer"},
 		"durability": {func(w *wire.Session) { w.Durability = 9 }, wire.WrongProtocol, "durability 9"},
 		"cluster":    {func(w *wire.Session) { w.Cluster[0] = 9 }, wire.WrongCluster, "this volume's own router"},
 		"servers":    {func(w *wire.Session) { w.Geometry.Servers = 5 }, wire.WrongGeometry, "5 servers"},

@@ -9,7 +9,7 @@ var ErrClosed = errors.New("the store is closed")
 var ErrLocked = errors.New("the volume is in use")
 
 // ErrMemory is returned when opening a volume whose keys exceed the memory limit.
-var ErrMemory = errors.New("there is too little memory for the volume")
+var ErrMemory = errors.New("not enough memory to open the volume")
 
 // ErrDamaged is returned when opening a volume whose record metadata is corrupt.
-var ErrDamaged = errors.New("the volume is damaged")
+var ErrDamaged = errors.New("the volume is corrupt")

@@ -19,11 +19,11 @@ func TestInvalidFiles(t *testing.T) {
 	}
 	good := Files{Cert: filepath.Join(dir, CertFile), Key: filepath.Join(dir, KeyFile), CA: filepath.Join(dir, CAFile)}
 	for want, spoil := range map[string]func(*Files){
-		"no such file":                   func(f *Files) { f.Cert += "x" },
-		"private key does not match":     func(f *Files) { f.Key = filepath.Join(other, KeyFile) },
-		"is a directory":                 func(f *Files) { f.Cert = dir },
-		"has no certificate in the form": func(f *Files) { f.CA = f.Key },
-		"failed to find any PEM data":    func(f *Files) { f.Cert = filepath.Join(dir, "text") },
+		"no such file":                func(f *Files) { f.Cert += "x" },
+		"private key does not match":  func(f *Files) { f.Key = filepath.Join(other, KeyFile) },
+		"is a directory":              func(f *Files) { f.Cert = dir },
+		"contains no PEM certificate": func(f *Files) { f.CA = f.Key },
+		"failed to find any PEM data": func(f *Files) { f.Cert = filepath.Join(dir, "text") },
 	} {
 		_ = os.WriteFile(filepath.Join(dir, "text"), []byte("hello"), 0o600)
 		f := good

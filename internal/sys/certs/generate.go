@@ -61,10 +61,10 @@ func loadOrCreateCA(dir string) (tls.Certificate, error) {
 		_, err := os.Lstat(in(name))
 		return !errors.Is(err, fs.ErrNotExist)
 	}
-	const remedy = "for a new CA, which every client must then be given, use an empty folder"
+	const remedy = "to create a new CA, which every client must then trust, use an empty directory"
 	switch {
 	case exists(CAFile) && !exists(caKey):
-		return tls.Certificate{}, fmt.Errorf("%s has no key: put %s beside it; %s", in(CAFile), caKey, remedy)
+		return tls.Certificate{}, fmt.Errorf("%s has no key: put %s in the same directory; %s", in(CAFile), caKey, remedy)
 	case !exists(CAFile) && (exists(caKey) || exists(CertFile)):
 		return tls.Certificate{}, fmt.Errorf("%s has certificate files but no %s: put it there; %s", dir, CAFile, remedy)
 	case !exists(CAFile):

@@ -53,7 +53,7 @@ func loadCAPool(path string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
-		return nil, errors.New(path + " has no certificate in the form PEM")
+		return nil, errors.New(path + " contains no PEM certificate")
 	}
 	return pool, nil
 }

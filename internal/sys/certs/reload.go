@@ -75,7 +75,7 @@ func (k *Reloader) currentConfig() *tls.Config {
 	if time.Since(k.mu.checkedAt) > minCheckInterval {
 		if err := k.reloadLocked(); err != nil && k.mu.rejected != k.files.stamp()+err.Error() {
 			k.mu.rejected = k.files.stamp() + err.Error()
-			k.warn(fmt.Errorf("the certificate stays as it was: %w", err))
+			k.warn(fmt.Errorf("cannot reload the TLS files, keeping the current certificate: %w", err))
 		}
 	}
 	k.warnLocked()
@@ -153,11 +153,11 @@ func (k *Reloader) Err() error {
 }
 
 func (k *Reloader) expiryError(end time.Time) error {
-	verb := "ends"
+	verb := "expires"
 	if k.now().After(end) {
-		verb = "ended"
+		verb = "expired"
 	}
-	return fmt.Errorf("the TLS certificate %s %s on %s: put a new one in its place, which is read without a restart",
+	return fmt.Errorf("the TLS certificate %s %s on %s: replace the file; it is reloaded without a restart",
 		k.files.Cert, verb, formatTime(end))
 }
 

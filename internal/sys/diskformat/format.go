@@ -36,7 +36,7 @@ var (
 )
 
 // ErrDamaged means that the format marker is corrupt.
-var ErrDamaged = errors.New("its file " + markerName + " is damaged: delete that file, unless a later release has run here")
+var ErrDamaged = errors.New("the file named " + markerName + " is corrupt: delete that file, unless a newer release has used this volume")
 
 const markerName = "format"
 
@@ -67,9 +67,9 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 	case encodeMarker(of, f) != found:
 		return ErrDamaged
 	case of != k.Name:
-		return fmt.Errorf("it is the volume of a %s: mount that of this %s", of, k.Name)
+		return fmt.Errorf("it is the volume of a %s: mount this %s's own volume", of, k.Name)
 	case f.Number > k.Newest().Number:
-		return fmt.Errorf("it was written by release %s or later: start that", f.Release)
+		return fmt.Errorf("it was written by release %s or later: run that release", f.Release)
 	}
 	return nil
 }

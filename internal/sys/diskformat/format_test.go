@@ -29,20 +29,20 @@ func TestCheck(t *testing.T) {
 	for content, want := range map[string]string{
 		"":  "",
 		own: "",
-		encodeMarker("server", Format{Server.Newest().Number + 1, "7.8.9"}): "written by release 7.8.9 or later: start that",
+		encodeMarker("server", Format{Server.Newest().Number + 1, "7.8.9"}): "written by release 7.8.9 or later: run that release",
 		encodeMarker("router", Router.Formats[0]):                           "the volume of a router",
-		encodeMarker("server", Format{1, ""}):                               "damaged",
-		strings.Replace(own, "1", "3", 1):                                   "damaged",
-		own[:len(own)-1]:                                                    "damaged",
-		own + "x":                                                           "damaged",
-		"\n":                                                                "damaged",
+		encodeMarker("server", Format{1, ""}):                               "corrupt",
+		strings.Replace(own, "1", "3", 1):                                   "corrupt",
+		own[:len(own)-1]:                                                    "corrupt",
+		own + "x":                                                           "corrupt",
+		"\n":                                                                "corrupt",
 	} {
 		err := Server.Check(newVolume(t, content), "v")
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
-		if errors.Is(err, ErrDamaged) != (want == "damaged") {
-			t.Errorf("%q: %v is damage, or is not", content, err)
+		if errors.Is(err, ErrDamaged) != (want == "corrupt") {
+			t.Errorf("%q: wrong ErrDamaged classification of %v", content, err)
 		}
 	}
 }

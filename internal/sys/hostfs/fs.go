@@ -77,7 +77,7 @@ func IsFull(err error) bool {
 
 // errNoSize is returned for a file system that reports zero blocks, which must not be mistaken for a full
 // one.
-var errNoSize = errors.New("the file system does not tell its size")
+var errNoSize = errors.New("the file system does not report its size")
 
 // GetDiskUsage implements vfs.FS.
 func (s fileSystem) GetDiskUsage(path string) (u vfs.DiskUsage, err error) {
@@ -101,7 +101,7 @@ func (s fileSystem) Lock(name string) (lock io.Closer, err error) {
 	if errors.As(err, new(*fs.PathError)) || !errors.As(err, &errno) || errno == syscall.EAGAIN || errno == syscall.EACCES {
 		return lock, err
 	}
-	return nil, &fs.PathError{Op: "lock", Path: name, Err: fmt.Errorf("%w: the file system must have locks (NFS: run its lock service, or mount it with nolock)", errno)}
+	return nil, &fs.PathError{Op: "lock", Path: name, Err: fmt.Errorf("%w: the file system must support locks (NFS: run its lock service, or mount it with nolock)", errno)}
 }
 
 // Unwrap implements vfs.FS.

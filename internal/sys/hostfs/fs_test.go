@@ -107,7 +107,7 @@ func TestMissingFileSystemFeatures(t *testing.T) {
 	}
 	var path *fs.PathError
 	o.errs = []error{syscall.ENOLCK}
-	if _, err := s.Lock("lock"); !errors.As(err, &path) || !strings.Contains(err.Error(), "must have locks") {
+	if _, err := s.Lock("lock"); !errors.As(err, &path) || !strings.Contains(err.Error(), "must support locks") {
 		t.Errorf("without locks: %v", err)
 	}
 	o.errs = []error{syscall.EAGAIN}

@@ -19,7 +19,7 @@ func Check(text string) error {
 	case invisible(first) || invisible(last):
 		return errors.New("begins or ends with a space, a line ending or an invisible character")
 	case len(text) > size && strings.ContainsRune(quotes, first) && strings.ContainsRune(quotes, last):
-		return errors.New("has quotes around it, which are a part of it")
+		return errors.New("is enclosed in quotes, which count as part of it")
 	}
 	for _, r := range text {
 		if unicode.IsControl(r) {

@@ -25,7 +25,7 @@ const (
 )
 
 // composeAdvice names the lines that older Compose files lack.
-const composeAdvice = "in a Compose file add the line \"- secret:/secret\" to the volumes of the router and of each server, and \"secret:\" to those of the file"
+const composeAdvice = "in a Compose file, add the line \"- secret:/secret\" to the volumes of the router and of each server, and \"secret:\" to the top-level volumes"
 
 // Read returns the password or secret that a file holds. An empty file is an error: without a password the
 // store would be open.
@@ -44,7 +44,7 @@ func Read(path string) (string, error) {
 func readContent(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return "", fmt.Errorf("%w; give a file that this user (uid %d) may read", err, os.Getuid())
+		return "", fmt.Errorf("%w; use a file that this user (uid %d) can read", err, os.Getuid())
 	}
 	defer file.Close()
 	b, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
@@ -79,12 +79,12 @@ func Shared(path string) ([]byte, error) {
 	}
 	content, err := readContent(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("the secret %s is not there (yet): a router makes it at its first start; on another host, copy the router's; %s: %w", path, composeAdvice, fs.ErrNotExist)
+		return nil, fmt.Errorf("the secret file %s does not exist yet: the router creates it when it first starts; on another host, copy it from the router; %s: %w", path, composeAdvice, fs.ErrNotExist)
 	}
 	content, _ = cutPassword(content)
 	text := decode(content, minSharedLength)
 	if err == nil && len(text) < minSharedLength {
-		err = fmt.Errorf("%s is shorter than %d bytes: make one with openssl rand -hex 32", path, minSharedLength)
+		err = fmt.Errorf("%s is shorter than %d bytes: generate one with openssl rand -hex 32", path, minSharedLength)
 	}
 	return []byte(text), err
 }
@@ -114,7 +114,7 @@ func LoadOrCreate(path string) ([]byte, error) {
 		return text, err
 	}
 	if err := create(path); err != nil {
-		return nil, fmt.Errorf("the secret can't be made: %w; give a file in a folder that this user (uid %d) may write; %s", err, os.Getuid(), composeAdvice)
+		return nil, fmt.Errorf("cannot create the secret file: %w; use a directory that this user (uid %d) can write to; %s", err, os.Getuid(), composeAdvice)
 	}
 	return Shared(path)
 }

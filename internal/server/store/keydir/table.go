@@ -118,7 +118,7 @@ func (t *table) allocate(need, more int) int {
 	}
 	last := len(t.chunks) - 1
 	if last > math.MaxUint32>>chunkBits-1 {
-		panic("directory: more than 4 GiB of keys in one database of one partition")
+		panic("keydir: more than 4 GiB of keys in one database of one partition")
 	}
 	return last<<chunkBits | len(t.chunks[last])
 }
@@ -266,7 +266,7 @@ func (r record) head() kv.Head {
 // expiry field.
 func (r record) set(h kv.Head, lsn uint32, at Location) {
 	if h.Length >= 1<<lengthBits || h.Kind >= 1<<kindBits {
-		panic("directory: a head that no record has")
+		panic("keydir: length or kind out of range")
 	}
 	_ = r[fixedSize-1]
 	le.PutUint64(r, h.Version.Seq)

@@ -51,7 +51,7 @@ func (s *Store) SetIdentity(id replica.Identity) error {
 		return s.failed
 	}
 	if id.Store != s.applied.identity.Store {
-		panic(fmt.Sprintf("store: the store id is %v for ever, not %v", s.applied.identity.Store, id.Store))
+		panic(fmt.Sprintf("store: cannot change the store ID from %v to %v", s.applied.identity.Store, id.Store))
 	}
 	s.applied.identity = id
 	s.volume.disk.identity = id

@@ -33,7 +33,7 @@ func (s *Store) ApplyWithCapacity(capacity wire.Capacity, batch []replica.Write,
 
 func (s *Store) apply(capacity wire.Capacity, lsn replica.LSN, w *replica.Write) replica.Outcome {
 	if !w.Head.Exists() || int(w.Head.Length) != len(w.Value) {
-		panic("store: a write without a kind, or whose length is not that of its value")
+		panic("store: write has no kind, or its length does not match its value")
 	}
 	at := recordKey{w.DB, string(w.Key)}
 	stored := s.applied.get(at).head

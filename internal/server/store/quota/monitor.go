@@ -61,8 +61,8 @@ func New(fs vfs.FS, dir string, memory int64, logf func(format string, args ...a
 	return Monitor{
 		fs: fs, dir: dir, logf: logf, free: math.MaxInt64, total: math.MaxInt64, tombstoneLimit: half + part, openLimit: half + 2*part,
 		shared: shared, maxCache: values,
-		memory: gauge{limit: half, slack: half / 32, resource: "the memory for its keys", remedy: "delete some, or raise --max-memory"},
-		disk:   gauge{resource: "its disk", remedy: "free some, or give it a larger one"},
+		memory: gauge{limit: half, slack: half / 32, resource: "key memory", remedy: "delete keys, or raise --max-memory"},
+		disk:   gauge{resource: "disk space", remedy: "free disk space, or use a larger disk"},
 	}
 }
 
@@ -194,13 +194,13 @@ func (r *Monitor) setUsage(g *gauge, used int64) {
 	switch over := g.used >= g.limit; {
 	case over && !g.exceeded:
 		g.exceeded, g.warned = true, true
-		r.logf("volume %s: %s: new records are refused, and owed, until there is room; %s", r.dir, g, g.remedy)
+		r.logf("volume %s: %s: new records are refused, and stay pending replication until space is freed; %s", r.dir, g, g.remedy)
 	case g.exceeded && used < g.limit-g.slack:
 		g.exceeded = false
-		r.logf("volume %s: there is room again: %s", r.dir, g)
+		r.logf("volume %s: accepting new records again: %s", r.dir, g)
 	case !g.warned && g.thousandths() >= warnThreshold:
 		g.warned = true
-		r.logf("volume %s: %s: soon new records will be refused; %s", r.dir, g, g.remedy)
+		r.logf("volume %s: %s: new records will soon be refused; %s", r.dir, g, g.remedy)
 	case g.warned && !g.exceeded && g.thousandths() < warnThreshold-warnThreshold/20:
 		g.warned = false
 	}
@@ -209,7 +209,7 @@ func (r *Monitor) setUsage(g *gauge, used int64) {
 // String formats the gauge for the log. Usage may exceed the limit, because other processes write to the
 // disk too.
 func (g *gauge) String() string {
-	return fmt.Sprintf("%d MiB of %s are used, of %d at most", g.used>>20, g.resource, g.limit>>20)
+	return fmt.Sprintf("%d MiB of %s used, limit %d MiB", g.used>>20, g.resource, g.limit>>20)
 }
 
 func (g *gauge) thousandths() uint16 {

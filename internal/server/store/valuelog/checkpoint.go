@@ -49,7 +49,7 @@ func (s *Store) beginCheckpoint() bool {
 	}
 	file, err := s.fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		s.logf("volume %s: no listing of its heads can be begun: %v", s.dir, err)
+		s.logf("volume %s: cannot start a checkpoint: %v", s.dir, err)
 		return false
 	}
 	s.checkpoint = &checkpoint{from: s.log.active.generation, keys: s.keydir.Size(), file: file}
@@ -159,7 +159,7 @@ func (s *Store) writeCheckpointChunk(chunk []byte, last bool) {
 					s.checkpointRatio = sizeRatio(l.end, float64(l.keys)*float64(l.part)/kv.Partitions)
 				}
 				if s.err() == nil {
-					s.logf("volume %s: its heads can't be listed: %v", s.dir, err)
+					s.logf("volume %s: cannot write a checkpoint: %v", s.dir, err)
 				}
 			case last:
 				s.replayFrom, s.checkpoint = l.from, nil

@@ -36,7 +36,7 @@ func (s *Store) paceMaintenance(written int64) {
 	}
 	s.log.pool.replenish(s.log.segmentSize(0))
 	if err := s.log.pool.failed; err != nil && !hostfs.IsFull(err) {
-		_ = s.fail(fmt.Errorf("making a segment: %w", err))
+		_ = s.fail(fmt.Errorf("creating a segment: %w", err))
 		return
 	}
 	if written == 0 {
@@ -257,7 +257,7 @@ func (s *Store) compactStep() {
 			}
 			if err != nil {
 				s.compaction, e.segment.unreadable = nil, true
-				s.logf("volume %s: segment %d can't be read through, and is kept: %v", s.dir, e.segment.generation, err)
+				s.logf("volume %s: cannot read segment %d, so it will not be compacted: %v", s.dir, e.segment.generation, err)
 			}
 		}
 	})

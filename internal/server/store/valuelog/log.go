@@ -214,7 +214,7 @@ func (l *log) sync() error {
 }
 
 // errNoSegment means that nothing was written, because there is no space for the next segment.
-var errNoSegment = errors.New("there is no room for another segment")
+var errNoSegment = errors.New("no disk space for another segment")
 
 // rotate continues the log in the next segment, which has at least need bytes.
 func (l *log) rotate(need int64) error {

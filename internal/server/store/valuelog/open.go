@@ -72,7 +72,7 @@ const lockName = "LOCK"
 
 func lockVolume(dir string, files vfs.FS) (io.Closer, error) {
 	if err := makeDir(dir, files); err != nil {
-		return nil, fmt.Errorf("volume %s: can't be made: %w; mount a volume there that this user may write", dir, err)
+		return nil, fmt.Errorf("volume %s: cannot create the directory: %w; mount a volume there that this user can write to", dir, err)
 	}
 	lock, err := files.Lock(files.PathJoin(dir, lockName))
 	if err == nil {
@@ -82,9 +82,9 @@ func lockVolume(dir string, files vfs.FS) (io.Closer, error) {
 	// opened.
 	var path *fs.PathError
 	if errors.As(err, &path) {
-		return nil, fmt.Errorf("volume %s: can't be written: %w; mount it writable for this user", dir, err)
+		return nil, fmt.Errorf("volume %s: cannot write to the directory: %w; mount it writable for this user", dir, err)
 	}
-	return nil, fmt.Errorf("volume %s: %w by another process; stop that one, or choose another directory (%w)", dir, store.ErrLocked, err)
+	return nil, fmt.Errorf("volume %s: %w by another process; stop that process, or choose another directory (%w)", dir, store.ErrLocked, err)
 }
 
 // makeDir creates a missing directory and syncs its ancestors. Otherwise a power loss could remove it with
@@ -109,7 +109,7 @@ func makeDir(dir string, files vfs.FS) error {
 }
 
 // wipeAdvice states its precondition, because wiping all servers would lose the data.
-const wipeAdvice = "if all other servers are in sync (DS SERVERS), empty it: they bring back what it held; else put a backup there"
+const wipeAdvice = "if all other servers are in sync (DS SERVERS), empty it and they will restore its data; otherwise restore it from a backup"
 
 // wrapOpenError adds the directory to err, and the remedy if the volume is corrupt.
 func wrapOpenError(dir string, err error) error {
@@ -120,7 +120,7 @@ func wrapOpenError(dir string, err error) error {
 }
 
 // errCorrupt is wrapped by all errors about invalid volume files.
-var errCorrupt = errors.New("can't be read")
+var errCorrupt = errors.New("invalid data")
 
 func corruptf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", errCorrupt, fmt.Sprintf(format, args...))
@@ -188,13 +188,13 @@ func (s *Store) checkFiles(names []string) error {
 	}
 	for _, name := range names {
 		if _, ok := generationOf(name); ok {
-			return corruptf("its file %s is missing", checkpointName)
+			return corruptf("the checkpoint file %s is missing", checkpointName)
 		}
 	}
 	return nil
 }
 
-var errForeign = errors.New("it is a router's, or a server's from before release 0.1.0, which none reads: mount that of this server; " + wipeAdvice)
+var errForeign = errors.New("it belongs to a router, or to a server from before release 0.1.0, which is not supported: mount this server's volume; " + wipeAdvice)
 
 func generationOf(name string) (uint32, bool) {
 	digits, ok := strings.CutSuffix(name, logSuffix)
@@ -205,7 +205,7 @@ func generationOf(name string) (uint32, bool) {
 // initialize creates a new volume by writing an empty checkpoint.
 func (s *Store) initialize(random io.Reader) error {
 	if _, err := io.ReadFull(random, s.identity.Store[:]); err != nil {
-		return fmt.Errorf("no random store id: %w", err)
+		return fmt.Errorf("generating the store ID: %w", err)
 	}
 	s.setIdentity(s.identity)
 	file, err := s.fs.Create(s.path(checkpointName+newSuffix), vfs.WriteCategoryUnspecified)

@@ -39,13 +39,13 @@ func (l *recovery) loadCheckpoint() error {
 	for l.replayFrom == 0 {
 		var f frame
 		if err := r.next(&f); err != nil {
-			return classifyReadError("the listing of its heads", err)
+			return classifyReadError("reading the checkpoint", err)
 		}
 		if f.body, err = decompressChunk(f.body); err != nil {
-			return corruptf("the listing of its heads can't be unpacked: %v", err)
+			return corruptf("cannot decompress the checkpoint: %v", err)
 		}
 		if !l.decodeFrame(&f) {
-			return corruptf("the listing of its heads has other values")
+			return corruptf("the checkpoint is malformed")
 		}
 		l.replayFrom = l.replayFrame(nil, &f)
 	}
@@ -181,12 +181,12 @@ func (l *recovery) replayLog() error {
 	switch {
 	case l.missing > 0:
 		size := l.keydir.Size() + l.missing
-		return fmt.Errorf("%w: its keys take %d MiB, and may take %d; raise --max-memory, or the container's limit, to %d MiB",
+		return fmt.Errorf("%w: its keys need %d MiB, but the limit is %d MiB; raise --max-memory, or the container's limit, to %d MiB",
 			store.ErrMemory, size>>20, l.quota.OpenLimit()>>20, 2*size>>20+1)
 	case 0 < ended && ended < checkpointLSN:
-		return corruptf("its log ends at apply sequence %d, its listing at %d", ended, checkpointLSN)
+		return corruptf("the log ends at apply sequence %d, before the checkpoint at %d", ended, checkpointLSN)
 	case l.state != l.stateSum():
-		return corruptf("its records are not those that it had at apply sequence %d", l.lsn.Load())
+		return corruptf("the recovered records do not match the checksum at apply sequence %d", l.lsn.Load())
 	}
 	l.keydir.RecomputeHighest()
 	if err := l.rewriteUnsynced(chain); err != nil {
@@ -213,7 +213,7 @@ func (l *recovery) replaySegment(g *segment) (next uint32, _ error) {
 			case !synced: // a torn write: the rest was never synced
 				return 0, nil
 			case err != nil:
-				return 0, corruptf("segment %d at %d", g.generation, g.end)
+				return 0, corruptf("segment %d has a bad frame at offset %d", g.generation, g.end)
 			} // otherwise only a value is corrupt, which a read will detect
 		}
 		if next = l.replayFrame(g, &f); next != 0 {

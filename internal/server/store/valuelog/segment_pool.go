@@ -154,7 +154,7 @@ func (f *segmentPool) startCreate(size int64, reuse *segment, put func(*segment)
 	f.task.start(func() func() {
 		made, err := f.createSegment(generation, size, reuse, zeroFill)
 		if hostfs.IsFull(err) {
-			f.logf("volume %s: new records are refused until there is room for another segment: %v", f.dir, err)
+			f.logf("volume %s: new records are refused until there is disk space for another segment: %v", f.dir, err)
 		}
 		return func() {
 			if f.failed = err; err != nil {

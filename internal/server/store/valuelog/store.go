@@ -153,12 +153,12 @@ func (s *Store) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head
 		return stored.Head, out, stored.LSN, wire.StatusOK
 	case err == nil || errors.Is(err, io.EOF):
 		if !stored.Corrupt {
-			s.logf("volume %s: record %q of database %d is rotten", s.dir, key, db)
+			s.logf("volume %s: record %q of database %d is corrupt", s.dir, key, db)
 			s.setCorrupt(db, hash, key, true)
 		}
 		return stored.Head, dst, stored.LSN, wire.StatusCorrupt
 	}
-	s.logf("volume %s: record %q of database %d can't be read: %v", s.dir, key, db, err)
+	s.logf("volume %s: cannot read record %q of database %d: %v", s.dir, key, db, err)
 	return stored.Head, dst, stored.LSN, wire.StatusFailed
 }
 

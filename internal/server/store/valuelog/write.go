@@ -141,7 +141,7 @@ func (s *Store) apply(accepts wire.Capacity, lsn replica.LSN, hash kv.Hash, w *r
 // checkWrite returns the outcome of a write, assuming that there is capacity for it.
 func (s *Store) checkWrite(w *replica.Write, stored keydir.Entry) wire.Outcome {
 	if !w.Head.Exists() || int(w.Head.Length) != len(w.Value) {
-		panic("store: a write without a kind, or whose length is not that of its value")
+		panic("store: write has no kind, or its length does not match its value")
 	}
 	repair := stored.Corrupt && w.Head.Version == stored.Head.Version
 	switch {
@@ -314,7 +314,7 @@ func (s *Store) SetIdentity(id replica.Identity) error {
 		return err
 	}
 	if id.Store != s.identity.Store {
-		panic(fmt.Sprintf("store: the store id is %v for ever, not %v", s.identity.Store, id.Store))
+		panic(fmt.Sprintf("store: cannot change the store ID from %v to %v", s.identity.Store, id.Store))
 	}
 	s.setIdentity(id)
 	if _, err := s.writeEntry(&entry{op: opIdentity, identity: &id}, s.LSN()); err != nil {

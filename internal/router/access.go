@@ -27,7 +27,7 @@ func (c *Config) exposedAddresses() string {
 func (c *Config) WarnIfUnprotected(log *zap.Logger) {
 	if addresses := c.exposedAddresses(); addresses != "" && !c.ProtectedMode {
 		log.Warn("no password is set: any client that reaches the router can read and change all data; "+
-			"give it --requirepass or --protected-mode", zap.String("clients", addresses))
+			"start it with --requirepass or --protected-mode", zap.String("clients", addresses))
 	}
 }
 

@@ -58,7 +58,7 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 	}
 	port := respserver.New(cfg)
 	if allowed := port.MaxClients(); allowed < cfg.MaxClients {
-		r.log.Warn("the limit of open files allows fewer clients than --max-clients: raise it (ulimit -n)",
+		r.log.Warn("the open file limit allows fewer clients than --max-clients: raise it (ulimit -n)",
 			zap.Int("clients", allowed), zap.Int("max-clients", cfg.MaxClients))
 	}
 	return port
@@ -83,9 +83,9 @@ func (r *Router) observeClient(e respserver.Event) {
 	case e.Kind == respserver.EventSuspect:
 		r.log.Warn(e.Reason, fields...)
 	case e.Kind == respserver.EventRejected:
-		r.log.Warn("a client's connection was refused", append(fields, zap.String("reason", e.Reason))...)
+		r.log.Warn("client connection refused", append(fields, zap.String("reason", e.Reason))...)
 	case e.Kind == respserver.EventClosed && e.Reason != "":
 		r.metrics.cutOff.WithLabelValues(e.Reason).Inc()
-		r.log.Info("a client's connection was closed", append(fields, zap.String("reason", e.Reason))...)
+		r.log.Info("client connection closed", append(fields, zap.String("reason", e.Reason))...)
 	}
 }

@@ -56,6 +56,6 @@ func (r *Router) logDiskFull(capacity int64) {
 	r.mu.diskFull = capacity == 0
 	r.mu.Unlock()
 	if was != (capacity == 0) {
-		r.log.Warn("the room on the journal's disk has changed", zap.Bool("full", capacity == 0), zap.String("data", r.cfg.Data))
+		r.log.Warn("the journal's disk became full or has free space again", zap.Bool("full", capacity == 0), zap.String("data", r.cfg.Data))
 	}
 }

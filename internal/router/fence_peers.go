@@ -26,7 +26,7 @@ func (r *Router) fenceFormerPeers() {
 	r.mu.Unlock()
 	peers, err := j.Peers()
 	if err != nil || peers.Left == nil {
-		r.log.Warn("the addresses of the other routers are unknown: empty their volumes before they start again", zap.Error(err))
+		r.log.Warn("the addresses of the other routers are unknown, so they can't be fenced: empty their data directories before they start again", zap.Error(err))
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -61,7 +61,7 @@ func (r *Router) fencePeer(ctx context.Context, peers *journal.Peers, n int) {
 	for logged := false; ; {
 		sent, _ := raftnode.Fence(ctx, peers, n, r.secret) // an error is the usual case: the router is gone
 		if sent && !logged {
-			r.log.Warn("a router of the former group runs on a stale volume, and was told not to serve: stop it, and empty its volume",
+			r.log.Warn("a router of the former group is running with stale data, and was fenced: stop it, and empty its data directory",
 				zap.Int("router", n), zap.String("at", peers.Addresses[n]))
 		}
 		logged = sent

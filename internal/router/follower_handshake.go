@@ -29,7 +29,7 @@ func RejectServer(conn net.Conn, secret []byte) (placement.Server, error) {
 		return 0, err
 	}
 	if hello.Type != wire.Hello || hello.Session.Number >= placement.MaxServers {
-		return 0, errors.New("it does not say which server it is")
+		return 0, errors.New("the first frame is not a Hello with a valid server number")
 	}
 	_, err = open.Write(wire.Append(nil, &wire.Frame{Type: wire.Refuse, Seq: 1, Code: wire.NotServing, Value: []byte("another router leads")}))
 	return hello.Session.Number, err

@@ -53,9 +53,9 @@ func authenticateServer(conn net.Conn, secret []byte) (net.Conn, error) {
 func (r *Router) rejectUnauthenticated(conn net.Conn, err error) {
 	defer conn.Close()
 	r.metrics.failedHandshakes.Inc()
-	message := "somebody who is no server was at the port for servers"
+	message := "handshake failed on the server port"
 	if errors.Is(err, link.ErrSecret) {
-		message = "a server was turned away that does not know the secret: if it is yours, give it this router's --secret-file"
+		message = "rejected a server that does not know the secret: if it is yours, give it this router's --secret-file"
 	}
 	r.log.Warn(message, zap.Stringer("from", conn.RemoteAddr()), zap.NamedError("cause", err))
 }

@@ -51,7 +51,7 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	// The probe comes first, since everything else would hang on a stuck core.
 	if err := r.Answers(ctx); err != nil && r.isServing() && !r.hasFailed() {
 		rep := health.Report{Version: build.Release, Now: r.clock.wallMillis(time.Now())}
-		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get no answers", About: err.Error()})
+		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get no replies", About: err.Error()})
 		return rep
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)

@@ -37,7 +37,7 @@ func (r *Router) handleJournalFailure(j *journal.Journal, err error) {
 	r.mu.Unlock()
 	switch {
 	case recoverable:
-		r.log.Error("the journal failed: writes are refused until it is open again", zap.Error(err))
+		r.log.Error("the journal failed: writes are refused until it is reopened", zap.Error(err))
 		go r.reopenJournal(j)
 	case !served:
 		r.fail(err)
@@ -52,7 +52,7 @@ func (r *Router) reopenJournal(failed *journal.Journal) {
 		core, next, err := r.tryReopen(failed)
 		if err == nil {
 			r.replaceCore(core, next)
-			r.log.Info("the journal is open again", zap.Duration("after", time.Since(began)))
+			r.log.Info("the journal was reopened", zap.Duration("after", time.Since(began)))
 			return
 		}
 		if errors.Is(err, journal.ErrReopenLimit) {
@@ -60,7 +60,7 @@ func (r *Router) reopenJournal(failed *journal.Journal) {
 			return
 		}
 		failed = next
-		r.log.Warn("the journal can't be opened again yet", zap.Error(err))
+		r.log.Warn("reopening the journal failed; will retry", zap.Error(err))
 		r.setJournalErr(err)
 		select {
 		case <-r.stopping:
@@ -99,7 +99,7 @@ func (r *Router) replaceCore(next core, j *journal.Journal) {
 	next.Inherit(r.mu.core.Retire(r.now(), &r.mu.effects))
 	r.applyEffectsLocked(replies)
 	for _, l := range r.mu.links {
-		replies.closes = append(replies.closes, linkClose{link: l, reason: "the router begins anew from its journal"})
+		replies.closes = append(replies.closes, linkClose{link: l, reason: "the router is restarting from its reopened journal"})
 	}
 	r.mu.core, r.mu.journal, r.mu.journalErr = next, j, nil
 	r.mu.effects.Reset()
@@ -137,14 +137,14 @@ func (r *Router) journalErr() error {
 	if r.mu.journalErr == nil {
 		return nil
 	}
-	return fmt.Errorf("the journal failed and is opened again as soon as its disk allows; reads that need none are served, writes are answered BUSY: %w", r.mu.journalErr)
+	return fmt.Errorf("the journal failed and will be reopened when its disk recovers; reads that do not need it are served, writes get BUSY: %w", r.mu.journalErr)
 }
 
 // fail records a fatal error: the router can no longer guarantee durability. The process should exit, so
 // that a restart recovers the true state on disk.
 func (r *Router) fail(err error) {
 	r.failOnce.Do(func() {
-		r.log.Error("the router ends", zap.Error(err))
+		r.log.Error("the router is stopping after a fatal error", zap.Error(err))
 		r.failure = err
 		close(r.failed)
 	})

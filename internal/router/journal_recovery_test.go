@@ -109,7 +109,7 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	}
 	d.broken.Store(true)
 	await(t, "the failure to be recorded", func() bool { return r.journalErr() != nil })
-	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "opened again")
+	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "reopened")
 	do(t, w, command.Get, "k", "", "v")
 	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("refused")})
 	if reply.Fault != fault.NoJournal {
@@ -255,7 +255,7 @@ func TestReopenLogsAreRateLimited(t *testing.T) {
 			t.Errorf("said %d times: %s", n, message)
 		}
 	}
-	if logged["the journal can't be opened again yet"] == 0 {
+	if logged["reopening the journal failed; will retry"] == 0 {
 		t.Errorf("the log says only %v", logged)
 	}
 }

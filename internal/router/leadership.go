@@ -31,7 +31,7 @@ type Leadership struct {
 }
 
 // ErrReplaced stops a leader when a server has seen a later leader.
-var ErrReplaced = errors.New("another router leads, as a server knows")
+var ErrReplaced = errors.New("a server has seen a newer leader")
 
 // nextEpoch returns the epoch for a new core. It is already durable.
 func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {

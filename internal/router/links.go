@@ -63,7 +63,7 @@ func (r *Router) acceptServers(l net.Listener) {
 			return
 		}
 		if err != nil {
-			r.log.Warn("a server's connection can't be accepted", zap.Error(err))
+			r.log.Warn("accepting a server connection failed", zap.Error(err))
 			select {
 			case <-r.stopping:
 			case <-time.After(acceptRetryDelay):
@@ -82,12 +82,12 @@ func (r *Router) addLink(conn net.Conn) bool {
 		return false
 	}
 	if len(r.mu.links) >= maxLinks {
-		r.log.Warn("a server's connection was refused: too many have no session", zap.Int("connections", maxLinks))
+		r.log.Warn("server connection refused: too many connections have no session", zap.Int("connections", maxLinks))
 		return false
 	}
 	socket, err := r.loops[0].Register(conn)
 	if err != nil {
-		r.log.Warn("a server's connection can't be served", zap.Error(err))
+		r.log.Warn("adding a server connection to the event loop failed", zap.Error(err))
 		return false
 	}
 	r.mu.lastLink++
@@ -152,7 +152,7 @@ func (l *serverLink) teardown() {
 	if reason := l.reason.Load(); reason != nil {
 		l.err = errors.New(*reason)
 	}
-	l.log.Info("link ended", zap.NamedError("cause", l.err))
+	l.log.Info("server link closed", zap.NamedError("cause", l.err))
 }
 
 // closeLink closes a link at the core's request. The link's reader then reports it as down.

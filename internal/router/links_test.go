@@ -81,7 +81,7 @@ func TestLinkWithoutHelloIsNotReported(t *testing.T) {
 	ended := make(chan struct{}, 10)
 	cfg.Log = zap.New(zapcore.NewCore(zapcore.NewJSONEncoder(zapcore.EncoderConfig{}), zapcore.AddSync(io.Discard), zap.InfoLevel),
 		zap.Hooks(func(e zapcore.Entry) error {
-			if e.Message == "link ended" {
+			if e.Message == "server link closed" {
 				ended <- struct{}{}
 			}
 			return nil

@@ -36,20 +36,20 @@ type metrics struct {
 
 func newMetrics(servers uint16) *metrics {
 	m := &metrics{
-		steps: counter("steps_total", "Turns of the core; each serves many commands at a time.", nil),
+		steps: counter("steps_total", "Steps of the core; each handles a batch of commands.", nil),
 		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Namespace: namespace, Name: "journal_sync_seconds", Help: "Syncs of the journal; all writes that wait at a time share one.",
+			Namespace: namespace, Name: "journal_sync_seconds", Help: "Duration of journal syncs; concurrent writes share one (group commit).",
 			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 18),
 		}),
 	}
-	m.synced = counter("journal_syncs_total", "The count of journal_sync_seconds, by its earlier name.", nil)
+	m.synced = counter("journal_syncs_total", "The count of journal_sync_seconds, under its former name.", nil)
 	m.large = counter("large_values_total", "Values above 32 KiB that were sent to servers, in chunks.", nil)
-	m.failedHandshakes = counter("strangers_total", "Connections to the port for servers that did not prove to know the secret.", nil)
+	m.failedHandshakes = counter("strangers_total", "Failed handshakes on the server port.", nil)
 	m.repaired = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Namespace: namespace, Name: "server_repaired_bytes_total", Help: "Bytes of values that reads and the sweep wrote back to the server.",
+		Namespace: namespace, Name: "server_repaired_bytes_total", Help: "Bytes of values that corrections and anti-entropy wrote to the server.",
 	}, []string{"server"})
 	m.cutOff = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Namespace: namespace, Name: "client_cutoffs_total", Help: "Client connections that the router closed, by the reason that is in the log.",
+		Namespace: namespace, Name: "client_cutoffs_total", Help: "Client connections that the router closed, by the logged reason.",
 	}, []string{"reason"})
 	for i := range servers {
 		m.repaired.WithLabelValues(strconv.Itoa(int(i))) // export the series at 0
@@ -64,7 +64,7 @@ func newMetrics(servers uint16) *metrics {
 	for i := range m.faults {
 		word := fault.Kind(i).Prefix()
 		if words[word] == nil {
-			words[word] = counter("faults_total", "Commands answered with an error, by its first word.", prometheus.Labels{"fault": word})
+			words[word] = counter("faults_total", "Commands that got an error reply, by error prefix.", prometheus.Labels{"fault": word})
 		}
 		m.faults[i] = words[word]
 	}
@@ -101,41 +101,41 @@ func newDesc(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	serverState    = newDesc("server_state", "0 = away, 1 = behind, 2 = in sync.", "server")
-	movesLeft      = newDesc("moves_left", "Copies that are still to move to other servers: see DS RESIZE.")
-	serverOwed     = newDesc("server_owed_entries", "Keys owed to the server.", "server")
-	serverDirty    = newDesc("server_dirty_partitions", "Partitions of the server with a dirty mark.", "server")
+	serverState    = newDesc("server_state", "0 = down, 1 = behind, 2 = in sync.", "server")
+	movesLeft      = newDesc("moves_left", "Replicas that rebalancing has yet to move: see DS RESIZE.")
+	serverOwed     = newDesc("server_owed_entries", "Keys pending replication to the server.", "server")
+	serverDirty    = newDesc("server_dirty_partitions", "Partitions of the server that are flagged for full resync.", "server")
 	serverKeys     = newDesc("server_keys", "Live keys of the server, as of its latest heartbeat.", "server")
-	serverFull     = newDesc("server_full", "1 = the server has no room for new records.", "server")
-	serverMem      = newDesc("server_memory_used_ratio", "Used part of the memory that the server's keys may take; 1 = full.", "server")
-	serverDisk     = newDesc("server_disk_used_ratio", "Used part of the server's disk, without its reserve; 1 = full.", "server")
-	converged      = newDesc("is_converged", "1 = nothing owed, and all copies were found equal.")
-	tableOwed      = newDesc("table_owed_entries", "Keys owed to any server.")
-	tableShrunk    = newDesc("table_shrunk_entries", "Owed keys whose value is on the disk of one server alone: the journal has let go of it.")
-	tableBytes     = newDesc("table_bytes", "Memory that notes of owed keys take; --table-budget limits it.")
+	serverFull     = newDesc("server_full", "1 = the server has no capacity for new records.", "server")
+	serverMem      = newDesc("server_memory_used_ratio", "Used fraction of the server's memory for keys; 1 = full.", "server")
+	serverDisk     = newDesc("server_disk_used_ratio", "Used fraction of the server's disk, excluding its reserve; 1 = full.", "server")
+	converged      = newDesc("is_converged", "1 = nothing is pending replication, and all replicas were verified equal.")
+	tableOwed      = newDesc("table_owed_entries", "Keys pending replication to any server.")
+	tableShrunk    = newDesc("table_shrunk_entries", "Keys pending replication whose value the journal has dropped, and only one server holds.")
+	tableBytes     = newDesc("table_bytes", "Memory used by hints in the request table; --table-budget limits it.")
 	tableBuffer    = newDesc("table_buffered_entries", "Keys whose newest record no server has.")
 	clients        = newDesc("clients", "Client connections.")
-	clientBytes    = newDesc("client_request_bytes", "Memory of requests that are not answered.")
-	replyBytes     = newDesc("client_answer_bytes", "Memory of answers that clients have not taken; --answer-budget limits it.")
-	opened         = newDesc("client_connections_total", "Client connections taken in.")
+	clientBytes    = newDesc("client_request_bytes", "Memory used by requests that await a reply.")
+	replyBytes     = newDesc("client_answer_bytes", "Memory used by replies that clients have not read; --answer-budget limits it.")
+	opened         = newDesc("client_connections_total", "Client connections accepted.")
 	rejected       = newDesc("client_rejections_total", "Client connections refused.")
-	commands       = newDesc("commands_total", "Commands of clients that were executed.")
-	requests       = newDesc("requests_total", "The same as commands_total, by its earlier name.")
-	denied         = newDesc("client_wrong_passwords_total", "Wrong passwords that clients gave.")
-	expired        = newDesc("expired_keys_total", "Keys that were removed because their time was over.")
+	commands       = newDesc("commands_total", "Client commands executed.")
+	requests       = newDesc("requests_total", "The same as commands_total, under its former name.")
+	denied         = newDesc("client_wrong_passwords_total", "Authentication attempts with a wrong password.")
+	expired        = newDesc("expired_keys_total", "Keys that were removed because they expired.")
 	evicted        = newDesc("evicted_keys_total", "Keys that were deleted because of maxmemory.")
-	heldBytes      = newDesc("held_bytes", "Keys and values that the store holds, each counted once: what maxmemory limits.")
+	heldBytes      = newDesc("held_bytes", "Size of all keys and values, counting one replica; maxmemory limits it.")
 	bytesIn        = newDesc("client_input_bytes_total", "Bytes received from clients.")
 	bytesOut       = newDesc("client_output_bytes_total", "Bytes sent to clients.")
-	journalFailed  = newDesc("journal_failed", "1 = the journal failed and is not open again yet.")
+	journalFailed  = newDesc("journal_failed", "1 = the journal failed and has not been reopened yet.")
 	hits           = newDesc("hits_total", "Reads that found a key.")
-	misses         = newDesc("misses_total", "Reads that found none.")
-	limit          = newDesc("maxmemory_bytes", "What ds_held_bytes may reach; 0 = no limit.")
-	commandLatency = newDesc("command_seconds", "Time from taking a command up to its answer.", "kind")
-	certificate    = newDesc("certificate_end_seconds", "When the certificate of --tls-port ends, in Unix time; 0 = there is none.")
+	misses         = newDesc("misses_total", "Reads that found no key.")
+	limit          = newDesc("maxmemory_bytes", "The limit on ds_held_bytes; 0 = no limit.")
+	commandLatency = newDesc("command_seconds", "Command latency, from the start of execution to the reply.", "kind")
+	certificate    = newDesc("certificate_end_seconds", "When the certificate of --tls-port expires, in Unix time; 0 = there is none.")
 	backupTime     = newDesc("backup_time_seconds", "Unix time of the latest dsctl backup; 0 = none since the start.")
-	buildInfo      = newDesc("build_info", "1, with the release and the commit.", "version")
-	tableDirty     = newDesc("table_dirty_marks", "Dirty marks, one for each server and partition.")
+	buildInfo      = newDesc("build_info", "Always 1; the label has the release and the commit.", "version")
+	tableDirty     = newDesc("table_dirty_marks", "Partitions flagged for full resync, counted per server.")
 )
 
 // gauges is a prometheus.Collector that queries the core on each scrape.

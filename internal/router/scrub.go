@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	scrubProgress   = newDesc("scrub_progress_ratio", "Verified part of the copies in the running scrub pass; 1 = no pass is running.")
+	scrubProgress   = newDesc("scrub_progress_ratio", "Verified fraction of the replicas in the running scrub pass; 1 = no pass is running.")
 	scrubFinished   = newDesc("scrub_last_complete_seconds", "Unix time at which the last complete scrub pass ended; 0 = there was none.")
 	scrubUnrepaired = newDesc("scrub_unrepaired_values", "Corrupt values that the running or the last scrub pass could not repair.")
 )

@@ -43,7 +43,7 @@ func (r *Router) turnOff() {
 	}
 	r.looping.Wait()
 	if !r.awaitRecovery() {
-		r.log.Error("the journal is left as it is: its disk hangs")
+		r.log.Error("the journal was not closed: its disk hangs")
 		return
 	}
 	// Make the core's final writes durable.
@@ -53,7 +53,7 @@ func (r *Router) turnOff() {
 	if r.cfg.Leadership != nil {
 		last.StopCommitter()
 	} else if err := last.Close(); err != nil {
-		r.log.Error("closing the journal", zap.Error(err))
+		r.log.Error("closing the journal failed", zap.Error(err))
 	}
 	r.log.Info("router is off")
 }

@@ -36,7 +36,7 @@ func (r *Router) queryCore(ctx context.Context, op step.Op, arg ...byte) ([]byte
 	select {
 	case a := <-q.reply:
 		if a.code == step.ReplyFault {
-			return nil, errors.New("the core refused the question")
+			return nil, errors.New("the core refused the status query")
 		}
 		return a.body, nil
 	case <-ctx.Done():

@@ -36,7 +36,7 @@ const (
 	reasonWrite         = "the answers could not be written"
 	reasonUncommitted   = "its change of users or settings may not be committed"
 	reasonLimit         = "max number of clients reached"
-	reasonHandshake     = "no encrypted connection came about: "   // followed by the cause
+	reasonHandshake     = "the TLS handshake failed: "             // followed by the cause
 	reasonAccept        = "the connection could not be accepted: " // followed by the cause
 )
 
@@ -49,5 +49,5 @@ var Reasons = []string{
 // Reasons for EventSuspect.
 const (
 	suspectPassword = "a client gave a wrong password"
-	suspectHTTP     = "a client speaks HTTP and was cut off: maybe a web page tries to reach the store through a browser"
+	suspectHTTP     = "a client sent an HTTP request and was disconnected: a web page may be trying to reach the store through a browser"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-var errStopped = errors.New("the port for clients is stopping")
+var errStopped = errors.New("the client port is shutting down")
 
 // Probe sends a PING the way a client does, and waits for the reply. The command passes a new socket, the
 // event loop, the parser, a step of the core and, with three routers, a ReadIndex round. It needs no server.

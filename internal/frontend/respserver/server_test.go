@@ -414,7 +414,7 @@ func TestSettings(t *testing.T) {
 		{"CONFIG SET loglevel debug", failed("loglevel", "it is 'notice': --log-level sets it")},
 		{"CONFIG SET slowlog-log-slower-than -2", failed("slowlog-log-slower-than", "argument must be between -1 and 9223372036854775807 inclusive")},
 		{"CONFIG SET daemonize yes", failed("daemonize", "it is 'no': it is immutable")},
-		{"CONFIG SET databases 3", failed("databases", "it is '16': it is kept in every volume")},
+		{"CONFIG SET databases 3", failed("databases", "it is '16': it is stored in every data directory")},
 		{"CONFIG SET timeout -1", failed("timeout", "argument must be between 0 and 2147483647 inclusive")},
 		{"CONFIG SET maxclients 5 timeout x", failed("timeout", "argument couldn't be parsed into an integer")},
 		{"CONFIG SET timeout 300", "+OK"},

@@ -115,8 +115,8 @@ func (h *host) SaveUsers() (hasFile bool, err error) {
 		return true, err
 	}
 	if err := secret.Replace(h.users.path, text); err != nil {
-		return true, fmt.Errorf("%s can't be replaced: %w. The router must be able to write its folder: "+
-			"in a container, mount the folder and not the file alone", h.users.path, err)
+		return true, fmt.Errorf("%s can't be replaced: %w. The router must be able to write to its directory: "+
+			"in a container, mount the directory, not just the file", h.users.path, err)
 	}
 	return true, nil
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // errGoexit means that Pebble terminated a goroutine without returning an error.
-var errGoexit = errors.New("the store library ended the operation")
+var errGoexit = errors.New("the storage engine aborted the operation")
 
 // pebbleLogger handles Pebble's fatal errors. Disk errors never reach it (see fence). For any other, Pebble
 // expects the process to exit; instead, the goroutine exits and the journal fails permanently.
@@ -57,7 +57,7 @@ func (j *Journal) fail(cause error) {
 		return
 	}
 	j.fence.raise()
-	j.mu.failure = fmt.Errorf("journal %s failed: %w; free or mend its disk: it is opened again and verified by itself", j.dir, cause)
+	j.mu.failure = fmt.Errorf("journal %s failed: %w; free space on its disk or repair it: the journal is then reopened and verified automatically", j.dir, cause)
 	close(j.failed)
 	if j.report != nil {
 		go j.report(&Report{Err: j.mu.failure})

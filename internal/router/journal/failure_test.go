@@ -49,7 +49,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	s.set(2, "a", "2")
 	s.send(j)
 	r := <-reports
-	wantError(t, r.Err, "the disk is gone", "opened again")
+	wantError(t, r.Err, "the disk is gone", "reopened")
 
 	armed.Store(false) // a disk that recovers is still not trusted
 	s.set(3, "a", "3")
@@ -68,7 +68,7 @@ func TestFailedEpochIsAnError(t *testing.T) {
 	j := openMem(t, failingSyncs(&armed))
 	armed.Store(true)
 	_, err := j.NextEpoch()
-	wantError(t, err, "raising the epoch", "the disk is gone")
+	wantError(t, err, "incrementing the epoch", "the disk is gone")
 	if j.Identity().Epoch != 0 {
 		t.Fatal("the epoch counts though it is not durable")
 	}
@@ -136,7 +136,7 @@ func TestReopenWaitsForTheDisk(t *testing.T) {
 	j := failedJournal(t, failingSyncs(&armed), &armed)
 	for range 4 * maxAbandoned {
 		_, err := j.Reopen()
-		wantError(t, err, "its disk was tried", "the disk is gone")
+		wantError(t, err, "the disk probe failed", "the disk is gone")
 	}
 	armed.Store(false)
 	again, err := j.Reopen()

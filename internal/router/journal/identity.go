@@ -61,14 +61,14 @@ func (id *Identity) append(dst []byte) []byte {
 
 func decodeIdentity(b []byte) (id Identity, err error) {
 	if oldest := diskformat.Router.Formats[0]; len(b) > 0 && int(b[0]) < oldest.Number {
-		return id, fmt.Errorf("it is from before release %s, which none reads: have the router that wrote it run until the store has converged, "+
-			"then start this one on an empty volume with --adopt", oldest.Release)
+		return id, fmt.Errorf("its format is from before release %s and is not supported: run the router that wrote it until the store has converged, "+
+			"then start this one on an empty data directory with --adopt", oldest.Release)
 	}
 	if len(b) > 0 && int(b[0]) > diskformat.Router.Newest().Number {
-		return id, errors.New("a later release wrote it: start that")
+		return id, errors.New("a later release wrote it: start that release")
 	}
 	if len(b) != identitySize || xxh3.Hash(b[:identitySize-8]) != le.Uint64(b[identitySize-8:]) {
-		return id, errors.New("its identity is damaged; restore the router's volume")
+		return id, errors.New("its identity is corrupt; restore the router's data directory")
 	}
 	id.Format = diskformat.Router.Formats[int(b[0])-diskformat.Router.Formats[0].Number]
 	copy(id.Cluster[:], b[1:])
@@ -97,8 +97,8 @@ func loadIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Ident
 		return Identity{}, fmt.Errorf("journal %s: %w", dir, err)
 	}
 	if id.Geometry.Databases != geometry.Databases {
-		return Identity{}, fmt.Errorf("journal %s is of a store with %d databases, and the settings say %d; "+
-			"start with the settings of the volume, or give the router an empty --data for a new store", dir, id.Geometry.Databases, geometry.Databases)
+		return Identity{}, fmt.Errorf("journal %s belongs to a store with %d databases, and the settings say %d; "+
+			"start with the stored number of databases, or give the router an empty --data for a new store", dir, id.Geometry.Databases, geometry.Databases)
 	}
 	return id, nil
 }
@@ -109,7 +109,7 @@ func makeIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Ident
 		return Identity{}, fmt.Errorf("journal %s: reading it: %w", dir, err)
 	}
 	if !empty {
-		return Identity{}, fmt.Errorf("journal %s has rows and no identity: it is damaged or not a router's; restore the router's volume", dir)
+		return Identity{}, fmt.Errorf("journal %s has rows and no identity: it is corrupt or not a router's; restore the router's data directory", dir)
 	}
 	id := Identity{Format: singleFormat, Cluster: newID(), Journal: newID(), Router: firstRouter, Geometry: geometry}
 	if err := db.Set(identityKey, id.append(nil), pebble.Sync); err != nil {

@@ -93,7 +93,7 @@ func (j *Journal) NextEpoch() (uint64, error) {
 	next.Epoch++
 	err := j.guard(func() error { return j.db.Set(identityKey, next.append(nil), j.sync) })
 	if err != nil {
-		return 0, fmt.Errorf("journal %s: raising the epoch: %w", j.dir, err)
+		return 0, fmt.Errorf("journal %s: incrementing the epoch: %w", j.dir, err)
 	}
 	j.identity = next
 	return next.Epoch, nil
@@ -113,7 +113,7 @@ func (j *Journal) Load(row func(key, value []byte) error) error {
 			}
 		}
 		if err := it.Error(); err != nil {
-			return fmt.Errorf("journal %s: reading it: %w; restore the router's volume", j.dir, err)
+			return fmt.Errorf("journal %s: reading it: %w; restore the router's data directory", j.dir, err)
 		}
 		return nil
 	})

@@ -219,7 +219,7 @@ func TestOperatorErrorsSayWhatToDo(t *testing.T) {
 	closeNow(t, held)
 
 	_, err = Open("j", Options{Geometry: placement.New(3, 1, 17), FS: fs})
-	wantError(t, err, "16 databases", "say 17", "start with the settings of the volume")
+	wantError(t, err, "16 databases", "say 17", "start with the stored number of databases")
 
 	j := openMem(t, fs) // the failed opens left it unlocked
 	defer closeNow(t, j)
@@ -236,7 +236,7 @@ func TestDamagedIdentityIsRefused(t *testing.T) {
 	}
 	closeNow(t, j)
 	_, err := Open("j", Options{Geometry: testGeometry, FS: fs})
-	wantError(t, err, "identity is damaged", "restore the router's volume")
+	wantError(t, err, "identity is corrupt", "restore the router's data directory")
 }
 
 func TestUnsupportedFormatIsNamed(t *testing.T) {

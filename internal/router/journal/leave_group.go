@@ -40,8 +40,8 @@ func (j *Journal) markGrouped() error {
 }
 
 var (
-	errGroupVolume   = errors.New("it is of one of three routers: start it with --routers and --member, or, if the store is to have one router again, with --alone")
-	errNotLastLeader = errors.New("another router has led after this one, and may know of writes that this one lacks: start that one with --alone; if its volume is lost, give this one --alone and --adopt")
+	errGroupVolume   = errors.New("it belongs to one of three routers: start it with --routers and --member, or with --alone to return to a single router")
+	errNotLastLeader = errors.New("another router was the leader after this one, and may have writes that this one lacks: start that one with --alone; if its data is lost, start this one with --alone and --adopt")
 )
 
 // leaveGroup converts the volume back to a single router's. It must be the volume of the last leader,
@@ -81,7 +81,7 @@ func (j *Journal) applyBatch(step []byte) error {
 	batch := j.db.NewBatch()
 	defer batch.Close()
 	if err := batch.SetRepr(step); err != nil {
-		return fmt.Errorf("a step of the log: %w", err)
+		return fmt.Errorf("decoding a raft log entry: %w", err)
 	}
 	return j.db.Apply(batch, pebble.NoSync)
 }
@@ -97,7 +97,7 @@ func (j *Journal) lastLedEpoch() (uint64, error) {
 	}
 	defer closer.Close()
 	if len(value) != 8 {
-		return 0, errors.New("its row on who led is damaged")
+		return 0, errors.New("the row with the last leader epoch is corrupt")
 	}
 	return le.Uint64(value), nil
 }

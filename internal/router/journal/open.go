@@ -95,7 +95,7 @@ func (v *volume) open() (*Journal, error) {
 func (j *Journal) openPebble() error {
 	db, err := pebble.Open(j.dir, j.options())
 	if err != nil {
-		return fmt.Errorf("journal %s can't be opened: %w; see that the disk has room and is healthy, else restore the router's volume", j.dir, err)
+		return fmt.Errorf("journal %s can't be opened: %w; check that the disk is healthy and has free space, otherwise restore the router's data directory", j.dir, err)
 	}
 	if j.adopting {
 		if err := resetGeometry(db, j.geometry); err != nil {
@@ -118,7 +118,7 @@ func (j *Journal) options() *pebble.Options {
 		// By default Pebble exits the process inside the read that found the corruption. That read also
 		// returns the error.
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
-			j.fail(fmt.Errorf("damaged file %s: %w", i.Path, i.Details))
+			j.fail(fmt.Errorf("corrupt file %s: %w", i.Path, i.Details))
 		}, BackgroundError: func(error) { scheduler.Backoff() }},
 		CacheSize:    cacheBytes,
 		MemTableSize: j.memTable,

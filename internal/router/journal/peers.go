@@ -53,7 +53,7 @@ func (j *Journal) readPeers() (p Peers, err error) {
 	}
 	defer closer.Close()
 	if err := json.Unmarshal(value, &p); err != nil {
-		return p, fmt.Errorf("the row with the addresses of the routers is damaged: %w", err)
+		return p, fmt.Errorf("the row with the addresses of the routers is corrupt: %w", err)
 	}
 	return p, nil
 }

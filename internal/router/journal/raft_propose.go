@@ -12,7 +12,7 @@ import (
 )
 
 // ErrLeadershipLost is returned for a proposal from a core whose router is no longer the leader.
-var ErrLeadershipLost = errors.New("the core has lost the lead")
+var ErrLeadershipLost = errors.New("the router is no longer the leader")
 
 // StartReplicated is Start for the leader of a raft group. The committer proposes each batch to the raft
 // log, from which every member applies it (see Write). log returns once the batch is applied to this

@@ -74,7 +74,7 @@ func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) 
 			s.ID = routers.NewID(random, number)
 		}
 		if s.ID.Number() != number {
-			return fmt.Errorf("it is of router %d, and --member says %d", s.ID.Number(), number)
+			return fmt.Errorf("it belongs to router %d, but --member is %d", s.ID.Number(), number)
 		}
 		j.removeStaged()
 		if j.seen = s.Seen; len(s.Log) > 0 {
@@ -242,7 +242,7 @@ func (j *Journal) applyStep(a *routers.Applied) error {
 	defer batch.Close()
 	if a.Step != nil {
 		if err := batch.SetRepr(a.Step); err != nil {
-			return fmt.Errorf("a step of the log: %w", err)
+			return fmt.Errorf("decoding a raft log entry: %w", err)
 		}
 	}
 	if a.Live {

@@ -290,7 +290,7 @@ func TestLeaveGroup(t *testing.T) {
 	_, err := open(last, Options{})
 	wantError(t, err, "--routers", "--alone")
 	_, err = open(follower, Options{Alone: true})
-	wantError(t, err, "another router has led")
+	wantError(t, err, "another router was the leader")
 	for _, o := range []Options{{Alone: true}, {}} {
 		j, err := open(last, o)
 		x.must(err)

@@ -31,11 +31,11 @@ func lockVolume(dir string, o Options) (*volume, error) {
 		v.fs = hostfs.FS
 	}
 	if err := v.fs.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("journal %s can't be made: %w; give --data a folder that this user may write", dir, err)
+		return nil, fmt.Errorf("journal %s can't be created: %w; give --data a directory that this user can write to", dir, err)
 	}
 	var err error
 	if v.lock, err = pebble.LockDirectory(dir, v.fs); err != nil {
-		return nil, fmt.Errorf("journal %s can't be locked: %w; if another router uses it, stop that one, else give --data a folder that this user may write", dir, err)
+		return nil, fmt.Errorf("journal %s can't be locked: %w; if another router uses it, stop that one, otherwise give --data a directory that this user can write to", dir, err)
 	}
 	v.ballast, v.memTable = newBallastFS(v.fs, dir, v.memTable)
 	v.fs = blocksum.FS(v.ballast)
@@ -51,11 +51,11 @@ const (
 )
 
 // ErrReopenLimit means that the journal has failed so often that only a new process may open it again.
-var ErrReopenLimit = errors.New("the journal failed too often to be opened again in this process")
+var ErrReopenLimit = errors.New("the journal failed too often to be reopened in this process")
 
 // ErrDiskHung means that a disk operation of the failed journal has not returned. The volume may be
 // reopened once it has.
-var ErrDiskHung = errors.New("a call to its disk has not returned")
+var ErrDiskHung = errors.New("an operation on its disk has not returned")
 
 var errDismantled = errors.New("the journal was dismantled")
 
@@ -78,7 +78,7 @@ func (j *Journal) Reopen() (*Journal, error) {
 		return nil, fmt.Errorf("journal %s: %w", j.dir, ErrDiskHung)
 	}
 	if err := j.probe(); err != nil {
-		return nil, fmt.Errorf("journal %s: its disk was tried: %w", j.dir, err)
+		return nil, fmt.Errorf("journal %s: the disk probe failed: %w", j.dir, err)
 	}
 	return j.open()
 }

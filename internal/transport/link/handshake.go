@@ -30,9 +30,9 @@ func (s Side) dials() bool { return s == Server || s == Caller }
 
 var (
 	// ErrSecret means that the peer does not have the same secret.
-	ErrSecret = errors.New("the other end has not proved that it knows the secret")
+	ErrSecret = errors.New("the peer has not proved that it knows the secret")
 	// errUnknownProtocol means that the peer is not a router or server of a compatible release.
-	errUnknownProtocol = errors.New("the other end speaks another protocol")
+	errUnknownProtocol = errors.New("the peer speaks another protocol")
 )
 
 const challengeBytes = 32

@@ -33,6 +33,26 @@ type Client struct {
 	}
 }
 
+// Dial returns a client that is connected to the router at addr. It combines [New], which describes addr,
+// and [Client.Start]. Release the client with [Client.Close].
+//
+// Dial retries until ctx is done or [Timeout] has passed (10 s by default), and then returns [ErrNoRouter].
+// If the router rejects the client, it returns [ErrAuth] or [ErrRefused] immediately. After an error there
+// is nothing to close. Once Dial has returned, ctx no longer affects the client.
+func Dial(ctx context.Context, addr string, options ...Option) (*Client, error) {
+	c := New(addr, options...)
+	if c.opts.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.opts.timeout)
+		defer cancel()
+	}
+	if err := c.Start(ctx); err != nil {
+		c.Abort()
+		return nil, err
+	}
+	return c, nil
+}
+
 // New returns a client for the router whose client port is at addr (host:port). It does not connect until
 // [Client.Start] is called.
 //
@@ -111,6 +131,13 @@ func (c *Client) Connected() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.mu.connected
+}
+
+// Close shuts the client down gracefully, as [Client.TurnOff] does, and implements [io.Closer]. It returns
+// the failures of [Client.SendSet] calls that [Client.Settle] has not reported yet, or nil if there are none.
+func (c *Client) Close() error {
+	c.TurnOff()
+	return c.Settle(background)
 }
 
 // TurnOff shuts the client down gracefully. It sends all queued commands, waits for their replies (at most

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 )
@@ -18,6 +19,13 @@ func (c *Client) Set(ctx context.Context, key string, value []byte) error {
 	// Copy the value: the connection may still be reading it after ctx is done and Set has returned.
 	cmd := redis.NewStatusCmd(background, "set", key, bytes.Clone(value))
 	return c.call(ctx, cmd, true, len(key)+len(value))
+}
+
+// SetWithTTL is like [Client.Set], but the key expires after ttl, rounded up to a millisecond. A ttl of 0
+// means that the key never expires. A negative ttl fails with [ErrRefused].
+func (c *Client) SetWithTTL(ctx context.Context, key string, value []byte, ttl time.Duration) error {
+	_, err := c.callSet(ctx, ttl, "set", key, bytes.Clone(value))
+	return err
 }
 
 // Fetch reads key from the store and returns its value, like Redis' GET. It returns [ErrNoKey] if the key

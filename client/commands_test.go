@@ -42,6 +42,31 @@ func TestDoReturnsNilReplyWithoutError(t *testing.T) {
 	}
 }
 
+func TestGetAfterSetPointsToFetch(t *testing.T) {
+	_, c := startRouterAndClient(t)
+	check(t, c.Set(testContext(t), "k", []byte("v")))
+	if _, err := c.Get("k"); !errors.Is(err, client.ErrNotArrived) || !strings.Contains(err.Error(), "use Fetch") {
+		t.Fatalf("Get without SendGet: %v", err)
+	}
+}
+
+func TestSetWithTTL(t *testing.T) {
+	r, c := startRouterAndClient(t)
+	for ttl, command := range map[time.Duration]string{
+		0: "SET k v", time.Nanosecond: "SET k v px 1", 1500 * time.Millisecond: "SET k v px 1500",
+	} {
+		r.Answer(command, fakerouter.Status("OK"))
+		check(t, c.SetWithTTL(testContext(t), "k", []byte("v"), ttl))
+		if sent := r.Log(); sent[len(sent)-1] != command {
+			t.Errorf("TTL %v: sent %q, want %q", ttl, sent[len(sent)-1], command)
+		}
+	}
+	r.Answer("SET k v px 0", fakerouter.Error("ERR invalid expire time in 'set' command"))
+	if err := c.SetWithTTL(testContext(t), "k", []byte("v"), -1); !errors.Is(err, client.ErrRefused) {
+		t.Errorf("negative TTL: %v", err)
+	}
+}
+
 func TestConditions(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	ctx, word := testContext(t), []byte("mine")

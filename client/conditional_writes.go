@@ -15,16 +15,17 @@ import (
 // To acquire a lock, pass a unique token as the value. After [ErrUnknown] the lock may be held;
 // [Client.DeleteIfEqual] with the same token releases it safely.
 func (c *Client) SetIfAbsent(ctx context.Context, key string, value []byte, expiry time.Duration) (bool, error) {
-	return c.setIf(ctx, expiry, "set", key, bytes.Clone(value), "nx")
+	return c.callSet(ctx, expiry, "set", key, bytes.Clone(value), "nx")
 }
 
 // SetIfEqual is a compare-and-set: it writes value only if the current value of key equals is, and reports
 // whether it did. Use it to extend a lock. Expiry and errors are as for [Client.SetIfAbsent].
 func (c *Client) SetIfEqual(ctx context.Context, key string, is, value []byte, expiry time.Duration) (bool, error) {
-	return c.setIf(ctx, expiry, "set", key, bytes.Clone(value), "ifeq", bytes.Clone(is))
+	return c.callSet(ctx, expiry, "set", key, bytes.Clone(value), "ifeq", bytes.Clone(is))
 }
 
-func (c *Client) setIf(ctx context.Context, expiry time.Duration, args ...any) (bool, error) {
+// callSet sends the SET command in args, with PX unless expiry is 0, and reports whether it wrote the key.
+func (c *Client) callSet(ctx context.Context, expiry time.Duration, args ...any) (bool, error) {
 	if expiry != 0 {
 		args = append(args, "px", (expiry + time.Millisecond - 1).Milliseconds())
 	}

@@ -1,15 +1,21 @@
-// Package client provides a Go client for DistributedStorage.
+// Package client provides an optional Go client for DistributedStorage: the store speaks the Redis
+// protocol, so any Redis library works, such as go-redis or rueidis.
+//
+// Use this package if you want errors that say whether a failed write may have been applied, a
+// guarantee that no command is sent twice, or typed access to the DS administration commands.
+//
+// Connect with [Dial], write with [Client.Set] or [Client.SetWithTTL], and read with [Client.Fetch]:
 //
 //	ctx := context.Background()
-//	c := client.New("127.0.0.1:6379")
-//	defer c.TurnOff()
-//	if err := c.Start(ctx); err != nil {
+//	c, err := client.Dial(ctx, "127.0.0.1:6379")
+//	if err != nil {
 //		log.Fatal(err)
 //	}
+//	defer c.Close()
 //	if err := c.Set(ctx, "greeting", []byte("hello")); err != nil {
 //		log.Fatal(err)
 //	}
-//	greeting, err := c.Fetch(ctx, "greeting")
+//	greeting, err := c.Fetch(ctx, "greeting") // not Get, which only collects the reply to SendGet
 //	fmt.Printf("%s, %v\n", greeting, err)
 //
 // # Blocking and asynchronous calls

@@ -50,15 +50,15 @@ func Example() {
 	defer turnOff()
 
 	ctx := context.Background()
-	c := client.New(addr)
-	defer c.TurnOff()
-	if err := c.Start(ctx); err != nil {
+	c, err := client.Dial(ctx, addr)
+	if err != nil {
 		log.Fatal(err)
 	}
+	defer c.Close()
 	if err := c.Set(ctx, "greeting", []byte("hello")); err != nil {
 		log.Fatal(err)
 	}
-	greeting, err := c.Fetch(ctx, "greeting")
+	greeting, err := c.Fetch(ctx, "greeting") // not Get, which only collects the reply to SendGet
 	fmt.Printf("%s, %v\n", greeting, err)
 	// Output: hello, <nil>
 }
@@ -70,11 +70,11 @@ func ExampleClient_SendSet() {
 	addr, turnOff := store(ctx)
 	defer turnOff()
 
-	c := client.New(addr, client.Database(1))
-	defer c.TurnOff()
-	if err := c.Start(ctx); err != nil {
+	c, err := client.Dial(ctx, addr, client.Database(1))
+	if err != nil {
 		log.Fatal(err)
 	}
+	defer c.Close()
 
 	c.SendSet("planet", []byte("Earth"))
 	c.SendGet("planet")
@@ -104,11 +104,11 @@ func ExampleClient_Set() {
 	addr, turnOff := store(ctx)
 	defer turnOff()
 
-	c := client.New(addr)
-	defer c.TurnOff()
-	if err := c.Start(ctx); err != nil {
+	c, err := client.Dial(ctx, addr)
+	if err != nil {
 		log.Fatal(err)
 	}
+	defer c.Close()
 	for _, key := range []string{"a", "b"} {
 		if err := c.Set(ctx, key, []byte("value of "+key)); err != nil {
 			log.Fatal(err)
@@ -131,6 +131,27 @@ func ExampleClient_Set() {
 	// true true
 }
 
+// Write a key that expires.
+func ExampleClient_SetWithTTL() {
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	addr, turnOff := store(ctx)
+	defer turnOff()
+
+	c, err := client.Dial(ctx, addr)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.SetWithTTL(ctx, "session", []byte("alice"), time.Hour); err != nil {
+		log.Fatal(err)
+	}
+	reply, err := c.Do(ctx, "TTL", "session")
+	seconds, _ := reply.(int64)
+	fmt.Println((time.Duration(seconds) * time.Second).Round(time.Minute), err)
+	// Output: 1h0m0s <nil>
+}
+
 // A lock: only one contender acquires it, and only the holder can release it.
 func ExampleClient_SetIfAbsent() {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -138,11 +159,11 @@ func ExampleClient_SetIfAbsent() {
 	addr, turnOff := store(ctx)
 	defer turnOff()
 
-	c := client.New(addr)
-	defer c.TurnOff()
-	if err := c.Start(ctx); err != nil {
+	c, err := client.Dial(ctx, addr)
+	if err != nil {
 		log.Fatal(err)
 	}
+	defer c.Close()
 	for _, owner := range []string{"one", "two"} {
 		taken, err := c.SetIfAbsent(ctx, "lock", []byte(owner), time.Minute)
 		fmt.Println(owner, taken, err)
@@ -166,11 +187,11 @@ func ExampleClient_Settle() {
 	addr, turnOff := store(ctx)
 	defer turnOff()
 
-	c := client.New(addr)
-	defer c.TurnOff()
-	if err := c.Start(ctx); err != nil {
+	c, err := client.Dial(ctx, addr)
+	if err != nil {
 		log.Fatal(err)
 	}
+	defer c.Close()
 	for i := range 1000 {
 		if err := c.SendSet(fmt.Sprint("key ", i), []byte("value")); err != nil {
 			log.Fatal(err)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Option configures a [Client].
+// Option configures a [Client]. Pass options to [Dial] or [New].
 type Option func(*settings)
 
 type settings struct {
@@ -43,6 +43,7 @@ func TLS(c *tls.Config) Option { return func(s *settings) { s.tls = c } }
 
 // Timeout sets how long the client waits for a reply before it treats the connection as lost. The default
 // is 10 s, well above the router's own deadline of 500 ms.
+// It also limits how long [Dial] tries to connect.
 func Timeout(d time.Duration) Option { return func(s *settings) { s.timeout = d } }
 
 // Heartbeat sets the interval at which an idle connection is pinged. It is also the initial delay between

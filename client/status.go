@@ -180,5 +180,5 @@ func (c *Client) callAdmin(ctx context.Context, args ...any) (any, error) {
 }
 
 func unexpectedReply(want string, got any) error {
-	return fmt.Errorf("%w: the router's answer is no %s: %v", ErrRefused, want, got)
+	return fmt.Errorf("%w: unexpected reply from the router: want %s, got %v", ErrRefused, want, got)
 }

@@ -218,21 +218,21 @@ func (c RouterConfig) validate() error {
 	core := c.core()
 	errs := core.Geometry.Validate()
 	if c.Data == "" {
-		errs = append(errs, errors.New("no Data: give a folder"))
+		errs = append(errs, errors.New("no Data: set it to the data directory"))
 	}
 	if c.SecretFile == "" && c.Servers != "" && !config.Loopback(c.Servers) {
-		errs = append(errs, fmt.Errorf("other hosts may reach Servers, %s, and whoever does can be a server: set SecretFile, or listen on 127.0.0.1", c.Servers))
+		errs = append(errs, fmt.Errorf("the Servers address %s is not a loopback address, so any host could join as a server: set SecretFile, or listen on 127.0.0.1", c.Servers))
 	}
 	for _, n := range c.GiveUp {
 		if n < 0 || n >= int(core.Geometry.Servers) {
-			errs = append(errs, fmt.Errorf("GiveUp has %d: list servers 0 … number of servers - 1", n))
+			errs = append(errs, fmt.Errorf("GiveUp has %d: server numbers range from 0 to NumberOfServers-1", n))
 		}
 	}
 	if !c.Durability.Known() {
-		errs = append(errs, fmt.Errorf("the Durability is %d: set it to one of the constants", c.Durability))
+		errs = append(errs, fmt.Errorf("the Durability is %d: use DurabilityAlways, DurabilityInterval or DurabilityNone", c.Durability))
 	}
 	if !c.Policy.Known() {
-		errs = append(errs, fmt.Errorf("the Policy is %d: set it to one of the constants", c.Policy))
+		errs = append(errs, fmt.Errorf("the Policy is %d: use a Policy constant, such as NoEviction or AllKeysLRU", c.Policy))
 	}
 	if core.AwayMillis < 2*core.HeartbeatMillis {
 		errs = append(errs, fmt.Errorf("AwayAfter is %d ms: set it to at least twice Heartbeat, %d ms", core.AwayMillis, core.HeartbeatMillis))
@@ -250,16 +250,16 @@ func (c RouterConfig) validate() error {
 func (c ServerConfig) validate() error {
 	var errs []error
 	if c.Data == "" {
-		errs = append(errs, errors.New("no Data: give a folder"))
+		errs = append(errs, errors.New("no Data: set it to the data directory"))
 	}
 	if c.Router == "" {
-		errs = append(errs, errors.New("no Router: give the router's address for servers"))
+		errs = append(errs, errors.New("no Router: set it to the router's ServersAddr"))
 	}
 	if c.Number < 0 || c.Number >= placement.MaxServers {
-		errs = append(errs, fmt.Errorf("the Number is %d: set it to 0 … number of servers - 1", c.Number))
+		errs = append(errs, fmt.Errorf("the Number is %d: server numbers range from 0 to NumberOfServers-1", c.Number))
 	}
 	if len(c.Zone) > placement.MaxZone {
-		errs = append(errs, fmt.Errorf("the Zone has %d bytes: %d are the most", len(c.Zone), placement.MaxZone))
+		errs = append(errs, fmt.Errorf("the Zone is %d bytes long: the maximum is %d", len(c.Zone), placement.MaxZone))
 	}
 	return joinConfigErrors("server", errs)
 }
@@ -268,5 +268,5 @@ func joinConfigErrors(component string, errs []error) error {
 	if len(errs) == 0 {
 		return nil
 	}
-	return fmt.Errorf("embed: the configuration of the %s has faults: %w", component, errors.Join(errs...))
+	return fmt.Errorf("embed: invalid %s configuration: %w", component, errors.Join(errs...))
 }

@@ -9,7 +9,7 @@
 // store, on disk:
 //
 //	store := embedtest.New(t, embed.RouterConfig{})
-//	db := redis.NewClient(&redis.Options{Addr: store.Router().ClientsAddr()})
+//	db := redis.NewClient(&redis.Options{Addr: store.Addr()})
 //
 // [embedtest.New]: https://pkg.go.dev/github.com/distributedstorage/ds/embed/embedtest#New
 package embed

@@ -10,7 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops"
 )
 
-var errNotRunning = errors.New("embed: it does not run")
+var errNotRunning = errors.New("embed: not running: call Start first")
 
 // startOps starts the HTTP server for health checks and metrics. It returns nil if addr is empty.
 func startOps(addr string, probe ops.Probe, metrics prometheus.Gatherer) (*ops.Server, error) {

@@ -44,7 +44,7 @@ func (r *RouterNode) Start() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.run != nil {
-		return errors.New("embed: the router runs already")
+		return errors.New("embed: the router is already running")
 	}
 	if err := r.cfg.validate(); err != nil {
 		return err

@@ -40,7 +40,7 @@ func (s *ServerNode) Start() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.run != nil {
-		return errors.New("embed: the server runs already")
+		return errors.New("embed: the server is already running")
 	}
 	if err := s.cfg.validate(); err != nil {
 		return err

@@ -25,7 +25,7 @@ func (c *Cluster) Await(what string, condition func(context.Context) error) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			c.t.Fatalf("%s: not after %s: %v", what, Limit, err)
+			c.t.Fatalf("%s: timed out after %s: %v", what, Limit, err)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (c *Cluster) AwaitDiverged() {
 	c.Await("the store diverges", func(ctx context.Context) error {
 		got, err := c.adminClient().Converged(ctx)
 		if err == nil && got.Converged {
-			err = errors.New("it is converged")
+			err = errors.New("the store is still converged")
 		}
 		return err
 	})
@@ -90,16 +90,16 @@ func (c *Cluster) Count(name string) int {
 			return int(f.GetMetric()[0].GetCounter().GetValue())
 		}
 	}
-	c.t.Fatalf("there is no counter %s", name)
+	c.t.Fatalf("the router has no counter ds_%s_total", name)
 	return 0
 }
 
 // AwaitCount waits until [Cluster.Count] of name is at least the given value.
 func (c *Cluster) AwaitCount(name string, atLeast int) {
 	c.t.Helper()
-	c.Await(fmt.Sprintf("%s are %d", name, atLeast), func(context.Context) error {
+	c.Await(fmt.Sprintf("counter %s reaches %d", name, atLeast), func(context.Context) error {
 		if n := c.Count(name); n < atLeast {
-			return fmt.Errorf("they are %d", n)
+			return fmt.Errorf("the counter is %d", n)
 		}
 		return nil
 	})

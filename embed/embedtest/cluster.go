@@ -89,6 +89,10 @@ func (c *Cluster) shutdown() {
 	c.router.TurnOff()
 }
 
+// Addr returns the host:port that Redis clients connect to. It stays the same when the router restarts.
+// After [Idle], the port is known once the router has been started.
+func (c *Cluster) Addr() string { return c.router.ClientsAddr() }
+
 // Router returns the router, whether or not it is running.
 func (c *Cluster) Router() *embed.RouterNode { return c.router }
 
@@ -125,13 +129,13 @@ func (c *Cluster) KillRouter() {
 
 func (c *Cluster) awaitDisconnected() {
 	c.t.Helper()
-	c.Await("clients notice", func(context.Context) error {
+	c.Await("clients disconnect", func(context.Context) error {
 		connected := c.admin != nil && c.admin.Connected()
 		for _, db := range c.clients {
 			connected = connected || db.Connected()
 		}
 		if connected {
-			return errors.New("some are connected still")
+			return errors.New("a client is still connected")
 		}
 		return nil
 	})
@@ -155,7 +159,7 @@ func (c *Cluster) StartServerOn(n int, dir string) *embed.ServerNode {
 		c.servers = append(c.servers, nil)
 	}
 	if c.servers[n] != nil {
-		c.t.Fatalf("server %d runs", n)
+		c.t.Fatalf("server %d is already running", n)
 	}
 	s := embed.Server(embed.ServerConfig{Router: c.router.ServersAddr(), Number: n, Data: dir, SecretFile: c.cfg.SecretFile,
 		RetryMost: 50 * time.Millisecond, Killable: true, MaxMemory: c.memory})
@@ -190,7 +194,7 @@ func (c *Cluster) stopServers(stop func(*embed.ServerNode), numbers []int) {
 func (c *Cluster) WipeServer(n int) {
 	c.t.Helper()
 	if c.servers[n] != nil {
-		c.t.Fatalf("server %d runs", n)
+		c.t.Fatalf("server %d is running: stop it before WipeServer", n)
 	}
 	if err := os.RemoveAll(c.Dir(n)); err != nil {
 		c.t.Fatal(err)
@@ -201,7 +205,7 @@ func (c *Cluster) WipeServer(n int) {
 func (c *Cluster) WipeRouter() {
 	c.t.Helper()
 	if c.router.Running() {
-		c.t.Fatal("the router runs")
+		c.t.Fatal("the router is running: stop it before WipeRouter")
 	}
 	if err := os.RemoveAll(c.cfg.Data); err != nil {
 		c.t.Fatal(err)
@@ -265,7 +269,7 @@ func (c *Cluster) Client(database int) *client.Client {
 
 // NewClient returns a new client for a database. The caller must start it and shut it down.
 func (c *Cluster) NewClient(database int) *client.Client {
-	return client.New(c.router.ClientsAddr(), client.Database(database), client.Password(c.cfg.Password),
+	return client.New(c.Addr(), client.Database(database), client.Password(c.cfg.Password),
 		// 64 MiB values are slow under the race detector
 		client.Heartbeat(20*time.Millisecond), client.Timeout(Limit))
 }

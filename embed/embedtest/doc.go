@@ -5,7 +5,7 @@
 //
 //	func TestGreeting(t *testing.T) {
 //		store := embedtest.New(t, embed.RouterConfig{})
-//		db := redis.NewClient(&redis.Options{Addr: store.Router().ClientsAddr()})
+//		db := redis.NewClient(&redis.Options{Addr: store.Addr()})
 //		defer db.Close()
 //		db.Set(t.Context(), "greeting", "hello", 0)
 //		store.KillServer(1)

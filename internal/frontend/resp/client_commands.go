@@ -126,7 +126,7 @@ func (h *clientHandler) setReplyMode(c *call) {
 	switch {
 	// EXEC must return one reply for each queued command.
 	case c.inExec:
-		c.fail("ERR CLIENT REPLY can't be part of a transaction")
+		c.fail("ERR CLIENT REPLY is not allowed inside a transaction")
 	case command.EqualFold(c.argv[2], "on"):
 		c.client.replyMode = replyOn
 		c.ok()

@@ -9,17 +9,18 @@ import (
 	"testing"
 )
 
-var write = flag.Bool("write", false, "renew docs/commands.md")
+var write = flag.Bool("write", false, "regenerate docs/commands.md")
 
 const commandsPageHeader = `# Commands
 
-The commands that the store knows. ` + "`COMMAND DOCS`" + ` and
-[Redis' documentation](https://redis.io/docs/latest/commands/) tell their arguments. Where nothing is said,
-the answer is that of Redis 7, errors included. Values are strings: commands of other types, such as LPUSH and
-HSET, are unknown, and the error says why. So are DUMP, RESTORE, SORT, SWAPDB, MIGRATE and DEBUG, and those for
-functions, modules and replicas. CLUSTER is answered as by a Redis without a cluster.
+This page lists the supported commands. ` + "`COMMAND DOCS`" + ` and
+[Redis' documentation](https://redis.io/docs/latest/commands/) describe their arguments. Unless noted,
+replies and errors are those of Redis 7. Values are strings: commands for other data types, such as LPUSH and
+HSET, fail as unknown commands, and the error names the unsupported type. DUMP, RESTORE, SORT, SWAPDB, MIGRATE,
+DEBUG and the commands for functions, modules and replicas are also unknown. CLUSTER replies as in a Redis with
+cluster support disabled.
 
-This page is made of the table in the code, by ` + "`go test ./internal/frontend/resp -write`" + `.
+This page is generated from the command table by ` + "`go test ./internal/frontend/resp -write`" + `.
 `
 
 // docs/commands.md matches the command table. With -write, the test regenerates it.
@@ -93,6 +94,15 @@ func TestDescriptions(t *testing.T) {
 		}
 		if c.differs != "" && !strings.HasSuffix(c.differs, ".") {
 			t.Errorf("%s: the differs note does not end with a period: %s", name, c.differs)
+		}
+	}
+}
+
+// A command that is implemented must not be listed as belonging to an unsupported type.
+func TestUnsupportedTypesHaveNoCommands(t *testing.T) {
+	for name := range commands {
+		if note := unsupportedTypeNote([]byte(name)); note != "" {
+			t.Errorf("%s is implemented, but unsupportedTypes lists it:%s", name, note)
 		}
 	}
 }

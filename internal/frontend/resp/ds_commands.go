@@ -139,7 +139,7 @@ func (h *dsHandler) routers(c *call) {
 func (h *dsHandler) lead(c *call) {
 	n, err := strconv.ParseUint(string(c.argv[2]), 10, 8)
 	if err != nil || int(n) >= max(1, len(h.host.Routers())) {
-		c.fail("ERR that is no router's number: DS ROUTERS lists them")
+		c.fail("ERR invalid router number: DS ROUTERS lists the routers")
 		return
 	}
 	if reason := h.host.TransferLeadership(int(n)); reason != "" {

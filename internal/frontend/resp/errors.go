@@ -10,7 +10,7 @@ import (
 // Error replies of the session. errNoAuth is worded as in Redis; the others are the store's own.
 const (
 	errNoAuth         = "NOAUTH Authentication required."
-	errReplyTooLong   = "ERR the answer is longer than the limit, which grows with --max-value"
+	errReplyTooLong   = "ERR the reply exceeds the size limit, which grows with --max-value"
 	errPatternTooSlow = "ERR the pattern takes too long to match"
 )
 
@@ -21,7 +21,7 @@ const maxEchoedBytes = 128
 
 func unknownCommandText(argv [][]byte) string {
 	var t strings.Builder
-	t.WriteString("ERR unknown command '" + command.Clip(argv[0], maxEchoedBytes) + "'" + command.StringsOnly + ", with args beginning with: ")
+	t.WriteString("ERR unknown command '" + command.Clip(argv[0], maxEchoedBytes) + "'" + unsupportedTypeNote(argv[0]) + ", with args beginning with: ")
 	for used, i := 0, 1; i < len(argv) && used < maxEchoedBytes; i++ {
 		word := "'" + command.Clip(argv[i], maxEchoedBytes-used) + "' "
 		used += len(word)

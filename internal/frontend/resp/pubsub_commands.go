@@ -28,7 +28,7 @@ func subscriptionKind(c *commandSpec) pubsub.Kind {
 	return pubsub.Channel
 }
 
-const errSubscriptionLimit = "ERR the names of all clients' subscriptions take more than the limit of 64 MiB"
+const errSubscriptionLimit = "ERR the subscriptions of all clients exceed the memory limit of 64 MiB"
 
 func (h *pubsubHandler) subscribe(c *call) {
 	k, b := subscriptionKind(c.spec), c.buffer()

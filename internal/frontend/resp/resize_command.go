@@ -34,7 +34,7 @@ func parseResize(argv [][]byte) (req status.Resize, errText string) {
 	}
 	n, ok := parseBoundedInt(argv[0], placement.MaxServers)
 	if req.Action, req.Servers = status.ResizeBegin, uint8(n); !ok || n == 0 {
-		return req, "ERR the number of servers is 1 … " + strconv.Itoa(placement.MaxServers)
+		return req, "ERR the number of servers must be between 1 and " + strconv.Itoa(placement.MaxServers)
 	}
 	for argv = argv[1:]; len(argv) > 0; {
 		switch {
@@ -45,13 +45,13 @@ func parseResize(argv [][]byte) (req status.Resize, errText string) {
 			return req, command.ErrSyntax
 		case command.EqualFold(argv[0], "duplication"):
 			if n, ok = parseBoundedInt(argv[1], placement.MaxCopies-1); !ok {
-				return req, "ERR duplication is 0 … " + strconv.Itoa(placement.MaxCopies-1)
+				return req, "ERR DUPLICATION must be between 0 and " + strconv.Itoa(placement.MaxCopies-1)
 			}
 			req.Duplication = uint8(n)
 		case command.EqualFold(argv[0], "without"):
 			for server := range strings.SplitSeq(string(argv[1]), ",") {
 				if n, ok = parseBoundedInt([]byte(server), placement.MaxServers-1); !ok {
-					return req, "ERR WITHOUT takes numbers of servers, with commas between them"
+					return req, "ERR WITHOUT takes a comma-separated list of server numbers"
 				}
 				req.Without |= 1 << n
 			}

@@ -26,7 +26,7 @@ type scriptHandler struct {
 	running *script.Call // the script in flight outside a transaction, or nil
 }
 
-const errScriptCacheFull = "ERR there is no room for the script: those of SCRIPT LOAD may have 4 MiB together, until SCRIPT FLUSH"
+const errScriptCacheFull = "ERR the script cache is full: scripts added by SCRIPT LOAD are limited to 4 MiB in total; run SCRIPT FLUSH to free it"
 
 // eval submits a script as one atomic statement. Undeclared keys are discovered only while it runs, so the
 // command is exclusive: otherwise the client's commands could be reordered around it.

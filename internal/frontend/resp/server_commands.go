@@ -88,7 +88,7 @@ func (h *serverHandler) shutdown(c *call) {
 	case abort:
 		c.fail("ERR No shutdown in progress.")
 	default:
-		c.fail("ERR clients can't stop the store: who runs its processes can")
+		c.fail("ERR SHUTDOWN is not supported: stop the router and server processes instead")
 	}
 }
 

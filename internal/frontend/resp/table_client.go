@@ -11,7 +11,7 @@ func clientCommands() []commandSpec {
 		{name: "client|id", run: clientFamily.run((*clientHandler).id)},
 		{name: "client|kill", run: clientFamily.run((*clientHandler).kill)},
 		{name: "client|list", run: clientFamily.run((*clientHandler).list)},
-		{name: "client|pause", differs: "servers remove expired keys during a pause too.", run: pauseFamily.run((*pauseHandler).pause)},
+		{name: "client|pause", differs: "servers keep removing expired keys during a pause.", run: pauseFamily.run((*pauseHandler).pause)},
 		{name: "client|unpause", run: pauseFamily.run((*pauseHandler).unpause)},
 		{name: "client|reply", run: clientFamily.run((*clientHandler).setReplyMode)},
 		{name: "client|setinfo", run: clientFamily.run((*clientHandler).setInfo)},

@@ -12,10 +12,10 @@ func scriptCommands() []commandSpec {
 		{name: "script|exists", run: scriptFamily.run((*scriptHandler).exists)},
 		{name: "script|flush", run: scriptFamily.run((*scriptHandler).flush)},
 		{name: "script|help", run: stateless(subcommandHelp)},
-		{name: "script|kill", differs: "finds none, for while a script runs no other command does.", run: scriptFamily.run((*scriptHandler).kill)},
+		{name: "script|kill", differs: "never finds a script to kill, because no other command runs while a script does.", run: scriptFamily.run((*scriptHandler).kill)},
 		{name: "script|load", run: scriptFamily.run((*scriptHandler).load)},
 		{name: "function"},
-		{name: "function|flush", differs: "does nothing, for there are no functions.", run: scriptFamily.run((*scriptHandler).functionFlush)},
+		{name: "function|flush", differs: "does nothing, because functions are not supported.", run: scriptFamily.run((*scriptHandler).functionFlush)},
 		{name: "function|help", run: stateless(subcommandHelp)},
 	}
 }

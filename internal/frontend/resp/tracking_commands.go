@@ -113,7 +113,7 @@ func (h *trackingHandler) parseOptions(args [][]byte, t *trackingOptions) string
 			i++
 			t.prefixes = append(t.prefixes, string(args[i]))
 			if length += len(args[i]); length > h.client.limits.MaxKey {
-				return "ERR the prefixes are longer than the limit of " + strconv.Itoa(h.client.limits.MaxKey) + " bytes together"
+				return "ERR the total length of the prefixes exceeds the limit of " + strconv.Itoa(h.client.limits.MaxKey) + " bytes"
 			}
 		default:
 			return command.ErrSyntax

@@ -102,7 +102,7 @@ func (h *transactionHandler) queue(c *call) {
 			it.stmt.DB = step.AllDatabases
 		}
 	case spec.noMulti:
-		m.reject(c, "ERR "+spec.name+" can't be part of a transaction")
+		m.reject(c, "ERR "+spec.name+" is not allowed inside a transaction")
 		return
 	case spec.name == "script|load":
 		h.scripts.compileAndPin(argv[2]) // a later EVALSHA is resolved when it is queued
@@ -124,7 +124,7 @@ func (h *transactionHandler) queue(c *call) {
 		}
 	}
 	if m.keys > step.MaxKeys || m.bytes > c.client.limits.MaxCommand {
-		m.reject(c, "ERR the transaction is too long: it may have 65536 keys, and as many bytes as one command")
+		m.reject(c, "ERR the transaction is too large: it is limited to 65536 keys and to the maximum size of one command")
 		return
 	}
 	m.writes = m.writes || it.writes()

@@ -21,5 +21,5 @@ func Plant(b Bug) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("this build has no bug %q: go doc ./internal/test/planted tells how to plant one", b)
+	return fmt.Errorf("this build has no bug %q: go doc ./internal/test/planted explains how to build with planted bugs", b)
 }

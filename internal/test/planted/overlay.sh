@@ -19,7 +19,7 @@ git -c user.name=planted -c user.email=planted commit -q --no-verify --no-gpg-si
 
 if ! output=$(git apply --3way "$patch" 2>&1); then
 	printf '%s\n' "$output" | grep -vE '^(Applied|Performing)' >&2
-	echo "The code has changed where a planted bug has its switch. Mend it in $copy, then:" >&2
+	echo "The code has changed at a planted bug's switch. Resolve the conflict in $copy, then run:" >&2
 	echo "git -C $copy add . && git -C $copy diff --cached --full-index -U1 >$patch" >&2
 	exit 1
 fi

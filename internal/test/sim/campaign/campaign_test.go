@@ -11,7 +11,7 @@ import (
 
 var (
 	seedCount = flag.Uint64("seeds", 150, "how many seeds TestCampaign runs")
-	rewrite   = flag.Bool("rewrite", false, "write the tables of tables.md anew")
+	rewrite   = flag.Bool("rewrite", false, "regenerate the tables in tables.md")
 )
 
 // TestCampaign runs a short campaign; make sim runs a long one.

@@ -44,7 +44,7 @@ func (dc *durabilityChecker) checkDurable() {
 		left := dc.model.newestDurable(k)
 		// an expired record's tombstone has the same version
 		if was := dc.lastDurable[i]; left.Version.Less(was.Version) {
-			dc.failf("NOLOSS", string(k.Name), "%s was %s on a disk, and the newest that is on one is %s", k.Name, dc.w.Head(was), dc.w.Head(left))
+			dc.failf("NOLOSS", string(k.Name), "%s was %s on a disk, but its newest durable record is now %s", k.Name, dc.w.Head(was), dc.w.Head(left))
 		}
 		dc.lastDurable[i] = left
 	}

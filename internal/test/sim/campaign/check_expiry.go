@@ -44,7 +44,7 @@ func (ec *expiryChecker) checkRate() {
 	}
 	passed, reported := at-ec.startMono, now-ec.startExpiry
 	if slack := passed/100 + 2; reported < passed-slack || reported > passed+slack {
-		ec.failf("NOGHOST", "", "expiry time went on by %d ms while %d ms went by", reported, passed)
+		ec.failf("NOGHOST", "", "expiry time advanced by %d ms in %d ms", reported, passed)
 	}
 }
 
@@ -102,6 +102,6 @@ func (ec *expiryChecker) checkReportedExpiry(h *oracle.HeadReply, c *oracle.Call
 			return h.Expiry
 		}
 	}
-	ec.failf("NOGHOST", string(c.In.Key), "the end that is told is %d ms from when the record ends, and the clocks were not so far apart: %s", reported, c)
+	ec.failf("NOGHOST", string(c.In.Key), "the reported expiry is %d ms from the record's, which matches no offset between the clocks: %s", reported, c)
 	return h.Expiry
 }

@@ -121,11 +121,11 @@ func (fc *finalChecker) checkPlacement() {
 		holders := fc.w.Holders(p)
 		for _, n := range holders {
 			if l.Target.Servers>>n&1 == 0 {
-				fc.failf("CONV", "", "partition %d still has a copy on server %d, and is to have them on %b", p, n, l.Target.Servers)
+				fc.failf("CONV", "", "partition %d still has a replica on server %d, but the target servers are %b", p, n, l.Target.Servers)
 			}
 		}
 		if len(holders) != l.Target.Copies {
-			fc.failf("CONV", "", "partition %d has copies on %v, and is to have %d", p, holders, l.Target.Copies)
+			fc.failf("CONV", "", "partition %d has replicas on %v, but the target count is %d", p, holders, l.Target.Copies)
 		}
 	}
 }

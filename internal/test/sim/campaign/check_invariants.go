@@ -88,7 +88,7 @@ func (ic *invariantChecker) auditOlderCores() {
 func (ic *invariantChecker) checkHintsJournaled() {
 	for i := range ic.p.Keys {
 		if k := &ic.p.Keys[i]; ic.internals().Forgets(k.DB, k.Name) {
-			ic.failf("NOLOSS", string(k.Name), "the journal and the router don't have the same notes")
+			ic.failf("NOLOSS", string(k.Name), "the hints in the journal and in the router's memory differ")
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (lc *livenessChecker) checkPending() {
 		}
 	}
 	if late != nil {
-		lc.failf("LIVE", string(late.In.Key), "no answer after %d ms: %v", now-late.At, late)
+		lc.failf("LIVE", string(late.In.Key), "no reply after %d ms: %v", now-late.At, late)
 	}
 }
 
@@ -155,10 +155,10 @@ func (lc *livenessChecker) checkTimely(c *oracle.Call) {
 		return
 	}
 	if took := lc.now() - c.At; took > 2*lc.p.Config.DeadlineMillis+slackMillis {
-		lc.failf("LIVE", string(c.In.Key), "answered after %d ms, although its servers and the router were well: %v", took, c)
+		lc.failf("LIVE", string(c.In.Key), "answered after %d ms, although its servers and the router were healthy: %v", took, c)
 	}
 	if (c.Unknown || c.Fault == fault.NoServer) && c.Linked != 0 && c.Linked == lc.sessionCount(c.Key) {
-		lc.failf("LIVE", string(c.In.Key), "%s, although its servers and the router were well: %v", c.Fault.Prefix(), c)
+		lc.failf("LIVE", string(c.In.Key), "%s, although its servers and the router were healthy: %v", c.Fault.Prefix(), c)
 	}
 	if c.Fault == fault.OK && lc.otherServerUnhealthy(c) {
 		lc.cover(stateServedDuringFault)

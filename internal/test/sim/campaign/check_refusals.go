@@ -50,7 +50,7 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 			}
 		}
 	}
-	lc.failf("LIVE", string(c.In.Key), "%s for no reason: its servers and the router were well, and nothing was full: %v", c.Fault.Prefix(), c)
+	lc.failf("LIVE", string(c.In.Key), "%s without a valid reason: its servers and the router were healthy, and no limit was reached: %v", c.Fault.Prefix(), c)
 }
 
 // checkNoSpaceRefusal checks an OOM reply: every server of the key must have been full. If a server with
@@ -69,7 +69,7 @@ func (lc *livenessChecker) checkNoSpaceRefusal(c *oracle.Call) {
 		return // the key may have had other servers
 	}
 	if !needs || full == 0 || full < len(lc.serversOf(c.Key)) && !small {
-		lc.failf("LIVE", string(c.In.Key), "OOM for no reason: %d of its servers had no room: %v", full, c)
+		lc.failf("LIVE", string(c.In.Key), "OOM without a valid reason: %d of its servers were full: %v", full, c)
 	}
 }
 

@@ -46,15 +46,15 @@ func (ic *invariantChecker) oldestSweep(p *sweepLog) int64 {
 // that time, and every server must have taken part in that sweep or a later one.
 func (ic *invariantChecker) checkVerifiedAt(at int64) {
 	p := ic.sweepsOf(ic.w.Router.Incarnation())
-	const what = "everything was proved equal at %d, is what is told, and "
+	const prefix = "the reported last-verified time is %d, but "
 	switch {
 	case at == p.last:
 	case at < p.last:
-		ic.failf("CONV", "", what+"before that it was at %d", at, p.last)
+		ic.failf("CONV", "", prefix+"earlier it was %d", at, p.last)
 	case !p.began[at]:
-		ic.failf("CONV", "", what+"no comparison began then", at)
+		ic.failf("CONV", "", prefix+"no sweep started then", at)
 	case ic.oldestSweep(p) < at:
-		ic.failf("CONV", "", what+"the servers were last compared at %d", at, p.latest)
+		ic.failf("CONV", "", prefix+"the servers were last compared at %d", at, p.latest)
 	}
 	p.last = at
 }

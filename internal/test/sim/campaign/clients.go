@@ -128,7 +128,7 @@ func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
 	c := cw.calls.pending[rp.Tag]
 	if c == nil {
 		if !cw.calls.abandoned[rp.Tag] {
-			cw.failf("ASSERTED", "", "request %d was answered twice, or never asked", rp.Tag)
+			cw.failf("ASSERTED", "", "request %d got a second reply, or was never sent", rp.Tag)
 		}
 		delete(cw.calls.abandoned, rp.Tag)
 		return
@@ -137,7 +137,7 @@ func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
 	cw.calls.addInFlight(c, -1)
 	cw.clock++
 	if cw.calls.deposed.running && rp.Code != step.ReplyFault {
-		cw.failf("FRESH", string(c.In.Key), "the router that was replaced still answers: %s", c)
+		cw.failf("FRESH", string(c.In.Key), "the deposed router still serves requests: %s", c)
 	}
 	if rp.Code == step.ReplyFault {
 		c.Fault, c.Unknown, c.NoEffect = rp.Fault, rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
@@ -222,7 +222,7 @@ func (cw *clientWorkload) readAll() {
 		cw.sendCall(&oracle.Call{Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
 		cw.w.Settle()
 		if last := cw.calls.history.Calls[len(cw.calls.history.Calls)-1]; last.NoEffect && cw.out.Failure == nil {
-			cw.failf("LIVE", string(k.Name), "no answer although everything is healed: %s", last.Fault.Prefix())
+			cw.failf("LIVE", string(k.Name), "a read fails after healing: %s", last.Fault.Prefix())
 		}
 	}
 }

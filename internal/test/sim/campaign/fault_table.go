@@ -12,7 +12,7 @@ type faultClass string
 // The classes of faults that the store must survive and that can be simulated.
 const (
 	rowKill          faultClass = "kill -9 of one server in the middle of a write, restart; each in turn; all at once"
-	rowBuffer        faultClass = "all servers of a key away while writing (buffer), back in any order"
+	rowBuffer        faultClass = "all servers of a key down while writing (buffer), back in any order"
 	rowRouter        faultClass = "router kill -9 with a non-empty table and buffer; router and servers together; everything down and up"
 	rowPower         faultClass = "power loss: everything not synced is gone, at every sync"
 	rowWiped         faultClass = "wiped volume, same number; volume of another number; old volume restored from a backup"
@@ -21,9 +21,9 @@ const (
 	rowSlow          faultClass = "slow server: latency, bandwidth of a few KB/s, half-open, reset in the middle of a reply"
 	rowFrames        faultClass = "frames lost, duplicated, reordered, delayed by minutes, corrupted"
 	rowDisk          faultClass = "disk full then freed; sync error (never retried as if durable); 10 s stall; read error"
-	rowTorn          faultClass = "torn last record; flipped bits on one copy, and in different places on every copy; truncated or missing files"
+	rowTorn          faultClass = "torn last record; flipped bits on one replica, and in different places on every replica; truncated or missing files"
 	rowClocks        faultClass = "clock jumps forward, backward, strobes; hours or years ahead; restart behind the last version issued"
-	rowDelete        faultClass = "flush while copies are away; expiry racing every fault above"
+	rowDelete        faultClass = "flush while replicas are down; expiry racing every fault above"
 	rowJournal       faultClass = "the router's journal lost, or an older copy of it restored"
 	rowSplitBrain    faultClass = "a paused router resumes beside its replacement"
 	rowMembers       faultClass = "of three routers, the leader is killed, frozen, cut off from the others, in one direction, or from servers; another one leads beside it"

@@ -69,7 +69,7 @@ func (si *serverInjector) damageFile(s *Step) bool {
 	case err == nil: // indistinguishable from a loss of unsynced writes
 		srv.Kill()
 	case !errors.Is(err, store.ErrDamaged):
-		si.failf("ASSERTED", "", "server %d does not start, and does not say what to do: %v", s.Server, err)
+		si.failf("ASSERTED", "", "server %d fails to start with an error that names no remedy: %v", s.Server, err)
 	default:
 		si.cover(stateDamagedRefused)
 	}

@@ -56,7 +56,7 @@ func (mi *raftInjector) checkGroupLiveness() {
 	mi.firstProbe, mi.probeServed = mi.tag+1, false
 	mi.probeWhile(serveMillis, stateMajorityServed, "a healthy majority does not serve", func() bool { return !mi.probeServed })
 	if suspect.MissesIsolation() {
-		mi.probeWhile(serveMillis, stateIsolated, "a member that is cut off keeps its clients", suspect.MissesIsolation)
+		mi.probeWhile(serveMillis, stateIsolated, "an isolated member keeps its clients", suspect.MissesIsolation)
 	}
 	if suspect.LimitsGroup() {
 		mi.probeWhile(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)

@@ -135,7 +135,7 @@ func (ri *routerInjector) replaceVolume(s *Step, change func()) bool {
 	ri.redial()
 	ri.w.Settle()
 	if ri.w.Router.Serves() {
-		ri.failf("FRESH", "", "the router serves on a lost or older journal, although a server knows better")
+		ri.failf("FRESH", "", "the router serves on a lost or older journal, although a server knows a later state")
 	}
 	if ri.lost {
 		ri.cover(stateLostNoticed)

@@ -78,7 +78,7 @@ func (sb *splitBrainInjector) resumeDeposed(s *Step) bool {
 	if sb.w.Router.FencingState().Fenced != sessions.Unfenced {
 		sb.cover(stateFenced)
 		if len(sb.calls.pending) > 0 {
-			sb.failf("LIVE", "", "the router that was replaced leaves %d calls unanswered", len(sb.calls.pending))
+			sb.failf("LIVE", "", "the deposed router leaves %d calls without a reply", len(sb.calls.pending))
 		}
 	}
 	sb.w.Swap()

@@ -93,7 +93,7 @@ func (hl *healer) awaitConvergence() {
 		return
 	}
 	if st := hl.w.Router.FencingState(); !hl.w.Router.Serves() {
-		hl.failf("CONV", "", "%d s after healing the router serves nobody: %+v", limit/1000, st)
+		hl.failf("CONV", "", "%d s after healing the router is not serving: %+v", limit/1000, st)
 		return
 	}
 	hl.failf("CONV", "", "not converged %d s after healing: %s", limit/1000, hl.describeDivergence())

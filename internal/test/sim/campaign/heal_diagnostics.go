@@ -13,14 +13,14 @@ func (hl *healer) describeDivergence() string {
 	rt := hl.w.Router
 	lines := []string{fmt.Sprintf("%+v", hl.internals().Vitals())}
 	if err := hl.internals().Idle(); err != nil {
-		lines = append(lines, fmt.Sprintf("under way: %v", err))
+		lines = append(lines, fmt.Sprintf("in progress: %v", err))
 	}
 	for _, s := range rt.Servers() {
 		slow := ""
 		if s.Slow {
 			slow = ", slow"
 		}
-		lines = append(lines, fmt.Sprintf("server %d is %s%s, owed %d keys and %d partitions", s.Number, s.State, slow, s.Owed, s.Dirty))
+		lines = append(lines, fmt.Sprintf("server %d is %s%s, with %d hinted keys and %d dirty partitions", s.Number, s.State, slow, s.Owed, s.Dirty))
 	}
 	for i := range hl.p.Keys {
 		if s := hl.describeKey(&hl.p.Keys[i]); s != "" {
@@ -54,11 +54,11 @@ func (hl *healer) describeKey(k *Key) string {
 		}
 		text := fmt.Sprintf("server %d holds %s", n, hl.w.Head(h))
 		if srv.IsCorrupt(k.DB, k.Name) {
-			text, differ = text+", rotten", true
+			text, differ = text+", corrupt", true
 		}
 		differ = differ || h != first || hl.isDirty(n, k)
 		if hl.isDirty(n, k) {
-			text += ", owed the partition"
+			text += ", partition dirty"
 		}
 		held = append(held, text)
 	}
@@ -67,7 +67,7 @@ func (hl *healer) describeKey(k *Key) string {
 	}
 	s := fmt.Sprintf("%s (%s, partition %d): %s", k.Name, k.Class, k.partition(), strings.Join(held, "; "))
 	if hinted {
-		s += fmt.Sprintf("; the journal owes %s to copies %03b, its record is there: %v", hl.w.Head(hint.Head), hint.Owed, hint.Record)
+		s += fmt.Sprintf("; the journal has a hint of %s for replicas %03b, with its record: %v", hl.w.Head(hint.Head), hint.Owed, hint.Record)
 	}
 	return s
 }

@@ -83,7 +83,7 @@ func (cw *clientWorkload) expandListReply(c *oracle.Call, next kv.Hash, page []b
 		}
 	}
 	for name := range shown {
-		cw.failf("NOGHOST", name, "%s: %q is listed, which nobody wrote", c, name)
+		cw.failf("NOGHOST", name, "%s: %q is listed, but no client wrote it", c, name)
 	}
 }
 

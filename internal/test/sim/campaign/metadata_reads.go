@@ -48,6 +48,6 @@ func (cw *clientWorkload) resolveHeadReply(c *oracle.Call, h *oracle.HeadReply) 
 		c.Code, c.Value = command.Bulk, string(value)
 		cw.cover(stateHead)
 	case h.Kind != kv.Live || k.Class == expiring: // keys with a TTL are never appended to
-		cw.failf("NOGHOST", string(k.Name), "%d bytes of kind %d, which nobody wrote: %s", h.Length, h.Kind, c)
+		cw.failf("NOGHOST", string(k.Name), "%d bytes of kind %d, which no client wrote: %s", h.Length, h.Kind, c)
 	}
 }

@@ -109,13 +109,13 @@ func drawConfig(rng *rand.Rand) step.Config {
 // String formats the parameters for a failure report.
 func (p *Params) String() string {
 	c := &p.Config
-	s := fmt.Sprintf("seed %d: %d servers, %d copies, %d clients, %d databases, values of %v bytes, %d steps, weights %v, engine=%s journal=%s\n",
+	s := fmt.Sprintf("seed %d: %d servers, %d replicas, %d clients, %d databases, values of %v bytes, %d steps, weights %v, engine=%s journal=%s\n",
 		p.Seed, p.Servers, p.Duplication+1, p.Clients, p.Databases, p.ValueBytes, p.Steps, p.Weights, p.Engine, p.Journal)
-	s += fmt.Sprintf("deadline %d ms, heartbeat %d ms, away after %d ms, journal budget %d table %d buffer %d, lane %d operations %d bytes, "+
-		"%d operations, largest value %d, room for %d bytes of large ones, sweep every %d ms, repair window %d, slow after %d misses until %d ms clean, pages from %d notes on, hot values of %d bytes\n",
+	s += fmt.Sprintf("deadline %d ms, heartbeat %d ms, down after %d ms, journal budget %d table %d buffer %d, lane %d operations %d bytes, "+
+		"%d operations, largest value %d, %d bytes of capacity for large values, sweep every %d ms, repair window %d, slow after %d misses until %d ms clean, pages from %d hints on, hot values of %d bytes\n",
 		c.DeadlineMillis, c.HeartbeatMillis, c.AwayMillis, c.JournalBudget, c.TableBudget, c.BufferCap, c.LaneOperations,
 		c.LaneBytes, c.MaxOperations, c.MaxValue, c.LargeBytes, c.SweepMillis, c.RepairWindow, c.SlowMisses, c.SlowCleanMillis, c.BulkReplayMinHints, c.HotBytes)
-	s += fmt.Sprintf("durability %d, syncs every %d ms, another at each start: %v; a read asks one copy: %v; the router's volume has faults: %v, it is always told to adopt: %v; the store is full: %v\n",
+	s += fmt.Sprintf("durability %d, syncs every %d ms, rotated at each start: %v; reads query one replica: %v; the router's volume has faults: %v, always adopts: %v; the store is full: %v\n",
 		c.Durability, c.SyncMillis, p.RotateDurability, c.ReadOne, p.JournalFaults, p.AlwaysAdopt, p.Full)
 	if p.RaftGroup {
 		s += "three routers\n"

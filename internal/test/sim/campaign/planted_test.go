@@ -14,7 +14,7 @@ const plantedSeeds = 2000
 
 var (
 	only  = flag.String("bug", "", "plant only this bug")
-	limit = flag.Uint64("limit", plantedSeeds, "within how many seeds it must be caught")
+	limit = flag.Uint64("limit", plantedSeeds, "number of seeds within which each bug must be caught")
 )
 
 // TestPlanted checks that the campaign catches every planted bug, with the expected assertion if it has

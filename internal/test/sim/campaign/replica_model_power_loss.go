@@ -114,7 +114,7 @@ func (rm *replicaModel) onSessionStart(n placement.Server) {
 // onRollback checks that a server which the router considers rolled back has really lost data.
 func (rm *replicaModel) onRollback(n placement.Server) {
 	if !rm.mayHaveLost[n] {
-		rm.failf("ASSERTED", "", "server %d is taken for rolled back, but nothing that it wrote was lost", n)
+		rm.failf("ASSERTED", "", "server %d is considered rolled back, but it lost no writes", n)
 	}
 	if rm.relaxedDurability() {
 		rm.cover(stateRelaxedBack)

@@ -28,7 +28,7 @@ func Report(f FailedSeed) string {
 	}
 	out := Run(p, skip, true)
 	if out.Failure == nil { // the failure is not deterministic
-		return fmt.Sprintf("seed %d failed with %v and does not again\n%v", f.Seed, f.Failure, p.Params)
+		return fmt.Sprintf("seed %d failed with %v, but the failure is not reproducible\n%v", f.Seed, f.Failure, p.Params)
 	}
 	left := 0
 	for _, s := range skip {
@@ -38,7 +38,7 @@ func Report(f FailedSeed) string {
 	}
 	all := strings.Split(out.Trace, "\n")
 	lines := tailForKey(all, out.Failure.Key, tailLines)
-	return fmt.Sprintf("seed %d: %v\n%v\n%d of %d steps, %d of %d clients, %d of %d keys are left after shrinking:\n%s\nthe last that happened:\n%s\n"+
+	return fmt.Sprintf("seed %d: %v\n%v\n%d of %d steps, %d of %d clients, %d of %d keys are left after shrinking:\n%s\nend of the trace:\n%s\n"+
 		"again, with everything that happened: %s",
 		f.Seed, out.Failure, p.Params, left, len(skip), p.Clients-bits.OnesCount64(p.Excluded.Clients), p.Clients,
 		len(p.Keys)-bits.OnesCount64(p.Excluded.Keys), len(p.Keys), summarizeSteps(all), strings.Join(lines, "\n"), replayCommand(p, skip))
@@ -91,6 +91,6 @@ func PrintTotals(w io.Writer, t *Totals) {
 	for _, k := range slices.Sorted(maps.Keys(t.Replies)) {
 		fmt.Fprintf(w, "%10d  calls: %s\n", t.Replies[k], k)
 	}
-	fmt.Fprintf(w, "%10d  runs with three routers, and in %d of them two cores were asked at once\n", t.RaftRuns, t.TwoCoreRuns)
+	fmt.Fprintf(w, "%10d  runs with three routers, in %d of which two cores had requests at once\n", t.RaftRuns, t.TwoCoreRuns)
 	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Vacuous, minAnsweredCalls)
 }

@@ -239,7 +239,7 @@ func (r *run) onEvent(ev step.Event) {
 		if r.allowedLoss.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= multiKeyDB {
 			return
 		}
-		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was declared lost, and no fault excuses it")
+		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was reported lost, but no injected fault allows that")
 	case step.EventConverged, step.EventDiverged:
 		r.invariants.checkVerifiedAt(ev.N)
 	case step.EventPause:

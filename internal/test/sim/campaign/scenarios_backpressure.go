@@ -147,7 +147,7 @@ func pausedRouter(t *scenario) bool {
 	}
 	t.r.w.Settle()
 	if c != nil && t.hasHint() && !before {
-		t.r.failf("LIVE", string(c.In.Key), "a pause of the router for %d ms made a copy owed: %s", pause, c)
+		t.r.failf("LIVE", string(c.In.Key), "a router pause of %d ms created a hint: %s", pause, c)
 	}
 	return true
 }

@@ -242,7 +242,7 @@ func expiredHint(t *scenario) bool {
 		return false
 	}
 	if c := t.do(command.Get); c != nil && (c.Fault == fault.NoServer || c.Fault == fault.Starting) {
-		t.r.failf("LIVE", string(c.In.Key), "a note that nobody can pay blocks reads: %s", c)
+		t.r.failf("LIVE", string(c.In.Key), "a hint that cannot be replayed blocks reads: %s", c)
 	}
 	return true
 }

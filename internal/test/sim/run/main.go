@@ -16,19 +16,19 @@ import (
 )
 
 var (
-	seeds    = flag.Uint64("seeds", 2000, "how many seeds to run")
-	first    = flag.Uint64("first", 1, "the first of them")
+	seeds    = flag.Uint64("seeds", 2000, "number of seeds to run")
+	first    = flag.Uint64("first", 1, "the first seed")
 	raftOnly = flag.Bool("trio", false, "run only seeds with three routers")
-	seed     = flag.Uint64("seed", 0, "run this seed alone and print all that happened")
-	steps    = flag.String("steps", "", "with -seed: only these steps of its plan, for example 3-5,9")
-	clients  = flag.String("without-clients", "", "with -seed: these clients ask nothing, for example 0,2")
-	keys     = flag.String("without-keys", "", "with -seed: nobody asks for these keys")
-	workers  = flag.Int("workers", runtime.GOMAXPROCS(0), "worlds at a time")
-	stop     = flag.Int("failures", 3, "after how many failing seeds to give up")
-	quiet    = flag.Bool("quiet", false, "no progress line")
-	hashes   = flag.Bool("hashes", false, "print the hash of each seed's trace: two builds that decide alike print the same")
-	profile  = flag.String("cpuprofile", "", "write a profile of the campaign to this file")
-	bug      = flag.String("bug", "", "with this planted bug, in a build that has them (go doc ./internal/test/planted)")
+	seed     = flag.Uint64("seed", 0, "run only this seed and print its trace")
+	steps    = flag.String("steps", "", "with -seed: run only these steps of its plan, for example 3-5,9")
+	clients  = flag.String("without-clients", "", "with -seed: omit the calls of these clients, for example 0,2")
+	keys     = flag.String("without-keys", "", "with -seed: omit the calls on these keys")
+	workers  = flag.Int("workers", runtime.GOMAXPROCS(0), "number of seeds to run in parallel")
+	stop     = flag.Int("failures", 3, "stop after this many failing seeds")
+	quiet    = flag.Bool("quiet", false, "do not print progress while running")
+	hashes   = flag.Bool("hashes", false, "print the hash of each seed's trace: builds that behave identically print the same hashes")
+	profile  = flag.String("cpuprofile", "", "write a CPU profile of the campaign to this file")
+	bug      = flag.String("bug", "", "activate this planted bug; needs a build with planted bugs (go doc ./internal/test/planted)")
 )
 
 // coverageSeeds is the campaign size from which an unreached rare state or fault is a failure.
@@ -148,7 +148,7 @@ func runCampaign() int {
 		return 1
 	}
 	if *seeds >= coverageSeeds && t.TwoCoreRuns*10 < t.RaftRuns {
-		fmt.Println("\nwith three routers, two cores were hardly ever asked at once")
+		fmt.Println("\ntoo few runs with three routers had requests at two cores at once")
 		return 1
 	}
 	if len(t.Failures) > 0 || t.Vacuous*10 > t.Seeds {

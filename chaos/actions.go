@@ -70,7 +70,7 @@ func (t *trial) applyAction(ctx context.Context, step schedule.Step) error {
 		schedule.RestoreMemory: s.RestoreMemory, schedule.Wipe: s.Wipe, schedule.Save: s.Save, schedule.Restore: s.Restore,
 	}[step.Action]
 	if !ok {
-		return fmt.Errorf("there is no action %q", step.Action)
+		return fmt.Errorf("unknown action %q", step.Action)
 	}
 	return simple(ctx, target)
 }

@@ -35,7 +35,7 @@ func (t *trial) backUp(ctx context.Context) error {
 	for ctx.Err() == nil {
 		o := transfer.Options{Progress: func(int64, int64) {}, Note: func(string) {}}
 		if res, err := transfer.Backup(ctx, transfer.Address{Host: t.stack.Clients}, path, o); err != nil {
-			t.progress.printEvent("no backup: %v", err)
+			t.progress.printEvent("backup failed: %v", err)
 			_ = wait(ctx, time.Second)
 		} else if err := testbed.CheckBackup(path); err != nil {
 			t.torn = append(t.torn, check.Finding{Rule: check.PointInTime, Key: res.Moment.String(), Reason: err.Error()})

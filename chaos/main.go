@@ -22,27 +22,27 @@ import (
 
 // settings holds the flags. "make chaos" sets those that have an environment variable.
 type settings struct {
-	Seed     uint64        `env:"SEED" help:"Everything is drawn from it; 0 takes the clock's and prints it." default:"0"`
-	Scenario string        `env:"SCENARIO" help:"${scenarios}. Several with commas, on one store where that is possible; every = each of them." default:"mix"`
-	Duration time.Duration `env:"DURATION" help:"How long one scenario breaks things, about." default:"100s"`
-	Heal     time.Duration `help:"The time the healed store has to converge." default:"60s"`
-	Live     time.Duration `help:"The time to answer on a key whose servers are all well, while others suffer." default:"1500ms"`
-	Workers  int           `help:"Clients." default:"12"`
-	Rate     int           `help:"Operations a second of one client, at most." default:"100"`
-	HotKeys  int           `help:"Keys of each database that many clients write." default:"200"`
-	MaxValue int           `help:"Bytes of a value, about." default:"1024"`
-	Files    string        `help:"A folder whose files are written meanwhile, each once." type:"existingdir"`
-	Report   string        `help:"The folder for the account as JSON and as a page." default:"chaos-report" type:"path"`
-	Dir      string        `help:"The folder of docker-compose.yml." default:"." type:"existingdir"`
-	Build    bool          `help:"Build the images first (--no-build: take those that are there)." default:"true" negatable:""`
-	Keep     bool          `help:"Leave the project running when the verdict is bad."`
+	Seed     uint64        `env:"SEED" help:"Random seed. 0 derives one from the clock and prints it." default:"0"`
+	Scenario string        `env:"SCENARIO" help:"${scenarios}. Separate several with commas; they share a store where possible. 'every' runs all." default:"mix"`
+	Duration time.Duration `env:"DURATION" help:"Approximate duration of fault injection per scenario." default:"100s"`
+	Heal     time.Duration `help:"Time limit for the healed store to converge." default:"60s"`
+	Live     time.Duration `help:"Latency limit for keys on healthy servers while other servers are faulty." default:"1500ms"`
+	Workers  int           `help:"Number of clients." default:"12"`
+	Rate     int           `help:"Maximum operations per second and client." default:"100"`
+	HotKeys  int           `help:"Number of contended keys per database." default:"200"`
+	MaxValue int           `help:"Approximate maximum value size, in bytes." default:"1024"`
+	Files    string        `help:"Directory whose files are each stored once during the run." type:"existingdir"`
+	Report   string        `help:"Directory for the JSON and HTML reports." default:"chaos-report" type:"path"`
+	Dir      string        `help:"Directory that contains docker-compose.yml." default:"." type:"existingdir"`
+	Build    bool          `help:"Build the images first (--no-build: use the existing ones)." default:"true" negatable:""`
+	Keep     bool          `help:"Leave the project running after a failure."`
 }
 
 func main() {
 	load.SilenceRedisLog()
 	var s settings
 	kong.Parse(&s, kong.Name("chaos"), kong.Vars{"scenarios": describeScenarios()},
-		kong.Description("Breaks a store of its own while clients write to it, heals it, and demands that every promise was kept."))
+		kong.Description("Starts a temporary store, injects faults under load, heals them, and checks the store's guarantees."))
 	if s.Seed == 0 {
 		s.Seed = uint64(time.Now().UnixNano()) % 1_000_000
 	}
@@ -105,7 +105,7 @@ func (s settings) writeReport(accounts []*account.Scenario) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("\nagain: %s\n%s\n", again, strings.Join(files, "\n"))
+	fmt.Printf("\nto reproduce: %s\n%s\n", again, strings.Join(files, "\n"))
 	return nil
 }
 

@@ -113,7 +113,7 @@ func (p *progress) poll(ctx context.Context) string {
 	servers, err := testbed.QueryServers(ctx, p.client)
 	if err != nil {
 		p.timeline.Add(sample, nil)
-		return "router away"
+		return "router down"
 	}
 	var states []string
 	for _, s := range servers {
@@ -123,7 +123,7 @@ func (p *progress) poll(ctx context.Context) string {
 	c, err := testbed.QueryConverged(ctx, p.client)
 	sample.Known, sample.Owed, sample.Buffered = err == nil, c.Owed, c.Buffered
 	p.timeline.Add(sample, inSync)
-	return fmt.Sprintf("%s | owed %d buffered %d", strings.Join(states, " "), c.Owed, c.Buffered)
+	return fmt.Sprintf("%s | hints %d buffered %d", strings.Join(states, " "), c.Owed, c.Buffered)
 }
 
 // recovered returns the services that are healthy. The router counts as healthy once the only servers it

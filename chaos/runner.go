@@ -113,7 +113,7 @@ func (a *runner) abandon() {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
 	for _, service := range a.stack.Services() {
-		fmt.Fprintf(os.Stderr, "--- the last lines of %s\n", service)
+		fmt.Fprintf(os.Stderr, "--- last log lines of %s\n", service)
 		_ = a.stack.Logs(ctx, os.Stderr, service, 25)
 	}
 	if a.Keep {

@@ -75,7 +75,7 @@ func (t *trial) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	logf("healed; waiting until it has converged")
+	logf("faults healed; waiting for convergence")
 	healed := time.Now()
 	if err := testbed.WaitConverged(ctx, t.client, healed, t.Heal); err != nil {
 		return err
@@ -186,7 +186,7 @@ func (t *trial) verify(ctx context.Context) error {
 	t.result.Worst = liveness.WorstWrites(ops, time.Second)
 	gap := liveness.Gaps(ops)[0]
 	if t.result.Gap = gap.Seconds(); t.plan.Requirements.Gap > 0 && gap > t.plan.Requirements.Gap {
-		slow = append(slow, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprintf("nobody was answered for %v", gap)})
+		slow = append(slow, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprintf("no request succeeded for %v", gap)})
 	}
 
 	final, err := t.audit().Run(ctx, load.Touched(ops), t.recorder)

@@ -16,7 +16,7 @@ import (
 func Table(w io.Writer, scenarios []*Scenario) {
 	fmt.Fprintln(w)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "scenario\tseed\tkeys\twrites\tacked\tlost\tstale\tother\towed\tbuffered\tearly\tlate\thealthy p99/max\tconverged in\tverdict\t")
+	fmt.Fprintln(t, "scenario\tseed\tkeys\twrites\tacked\tlost\tstale\tother\thints\tbuffered\tearly\tlate\thealthy p99/max\tconverged in\tverdict\t")
 	for _, s := range scenarios {
 		fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%s\t%.1f s\t%s\t\n", s.Name, s.Seed, s.Keys, s.Writes, s.Acknowledged,
 			s.Lost(), s.Stale(), s.Other(), s.Owed, s.Buffered, s.Early, s.Late, s.healthy(), s.Converge, s.Verdict())
@@ -72,10 +72,10 @@ func (s *Scenario) explain(w io.Writer) {
 		}
 	}
 	for _, d := range s.Demands {
-		fmt.Fprintln(w, "  proves nothing:", d)
+		fmt.Fprintln(w, "  inconclusive:", d)
 	}
 	if s.Fault != "" {
-		fmt.Fprintln(w, "  not finished:", s.Fault)
+		fmt.Fprintln(w, "  aborted:", s.Fault)
 	}
 }
 

@@ -68,16 +68,16 @@ func (s *Scenario) CheckCoverage(d schedule.Requirements) {
 		met       bool
 		otherwise string
 	}{
-		{d.Early, s.Early > 0, "no early correction was paid"},
+		{d.Early, s.Early > 0, "no early correction took place"},
 		{d.Buffered, s.Buffered > 0, "nothing was buffered"},
-		{d.Late, s.Late > 0, "nothing was corrected late"},
-		{d.Wiped, s.Wiped > 0, "no empty volume was noticed"},
-		{d.RolledBack, s.RolledBack > 0, "no old volume was noticed"},
-		{d.RouterFull, s.RouterFull > 0, "the router was never killed while its table and its buffer had entries"},
-		{d.Adopted, s.Adopted > 0, "no router adopted the servers of another"},
-		{d.MemoryKilled, s.MemoryKilled > 0, "the kernel killed nobody for want of memory"},
+		{d.Late, s.Late > 0, "no late correction took place"},
+		{d.Wiped, s.Wiped > 0, "no empty volume was detected"},
+		{d.RolledBack, s.RolledBack > 0, "no old volume was detected"},
+		{d.RouterFull, s.RouterFull > 0, "the router was never killed while its request table and buffer had entries"},
+		{d.Adopted, s.Adopted > 0, "no router recovered from the servers"},
+		{d.MemoryKilled, s.MemoryKilled > 0, "no process was OOM-killed"},
 		{d.Backups, s.Backups > 0, "no backup was made"},
-		{d.Live, s.class(check.Healthy).Count >= minHealthy, fmt.Sprintf("only %d operations on healthy keys while others suffered", s.class(check.Healthy).Count)},
+		{d.Live, s.class(check.Healthy).Count >= minHealthy, fmt.Sprintf("only %d operations on healthy keys while other servers were faulty", s.class(check.Healthy).Count)},
 		{true, s.Acknowledged > 0 && float64(s.Acknowledged) >= minAcknowledged*float64(s.Writes),
 			fmt.Sprintf("only %d of %d writes were acknowledged", s.Acknowledged, s.Writes)},
 	} {

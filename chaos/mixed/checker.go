@@ -129,7 +129,7 @@ func (j *checker) recordProbe(p probe, asked time.Duration, fine bool) {
 	case !known:
 		j.passingSince[p] = j.now
 	case asked-max(since, j.lastTrue(p)) >= livenessLimit:
-		j.fail(fmt.Errorf("HONESTY: %s of router %d has passed for %v while nothing was served", p.name, p.router, livenessLimit))
+		j.fail(fmt.Errorf("PROBE: %s of router %d has passed for %v while nothing was served", p.name, p.router, livenessLimit))
 	}
 }
 

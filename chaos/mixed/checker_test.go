@@ -40,8 +40,8 @@ func TestLiveness(t *testing.T) {
 		{"one link is left", oneLinkLeft, nil, "served PING"},
 		{"two routers are impaired", impair(0, 2), nil, "<nil>"},
 		{"the healthy routers do not reach each other", noPair, nil, "<nil>"},
-		{"no reads with one server away", impair(3), []service{pinging, writing}, "served GET"},
-		{"no reads with two servers away", impair(3, 5), []service{pinging}, "<nil>"},
+		{"no reads with one server down", impair(3), []service{pinging, writing}, "served GET"},
+		{"no reads with two servers down", impair(3, 5), []service{pinging}, "<nil>"},
 		{"no writes", health{}, []service{pinging, reading}, "served MSET"},
 		{"no writes with a full disk", health{fullDisk: true}, []service{pinging, reading}, "<nil>"},
 	} {
@@ -73,15 +73,15 @@ func TestProbeAccuracy(t *testing.T) {
 		fine        func(now time.Duration) bool
 		want        string
 	}{
-		{"silence", "/healthz", nil, always, "HONESTY"},
-		{"status in silence", statusProbe, nil, always, "HONESTY"},
+		{"silence", "/healthz", nil, always, "PROBE"},
+		{"status in silence", statusProbe, nil, always, "PROBE"},
 		{"it notices in time", "/healthz", nil, func(now time.Duration) bool { return now < 4*time.Second }, "<nil>"},
-		{"it notices late", "/healthz", nil, func(now time.Duration) bool { return now < 6*time.Second }, "HONESTY"},
+		{"it notices late", "/healthz", nil, func(now time.Duration) bool { return now < 6*time.Second }, "PROBE"},
 		{"healthy without servers", "/healthz", []service{pinging}, always, "<nil>"},
-		{"ready without servers", "/readyz", []service{pinging}, always, "HONESTY"},
+		{"ready without servers", "/readyz", []service{pinging}, always, "PROBE"},
 		{"ready", "/readyz", []service{pinging, reading}, always, "<nil>"},
-		{"a deposed leader", "/leads", []service{pinging, reading, writing}, always, "HONESTY"},
-		{"an isolated router", "/serving", []service{pinging, reading, writing}, always, "HONESTY"},
+		{"a deposed leader", "/leads", []service{pinging, reading, writing}, always, "PROBE"},
+		{"an isolated router", "/serving", []service{pinging, reading, writing}, always, "PROBE"},
 	} {
 		got := simulate(func(j *checker) health {
 			for _, s := range c.served {

@@ -57,7 +57,7 @@ func (r *run) delaySyncs(ctx context.Context, f fault, n *node) error {
 	tracer := fmt.Sprintf("TracerPid:\t%d\n", strace.Process.Pid)
 	for began := time.Now(); time.Since(began) < livenessLimit && load.Sleep(ctx, 20*time.Millisecond); {
 		if status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)); strings.Contains(string(status), tracer) {
-			r.hold(ctx, f, fmt.Sprintf("%s, %v a sync", n.Name, f.delay))
+			r.hold(ctx, f, fmt.Sprintf("%s, %v per sync", n.Name, f.delay))
 			return nil
 		}
 	}

@@ -154,7 +154,7 @@ func (r *run) limitDescriptors(ctx context.Context, f fault, n *node) error {
 			r.resetLink(n.number, (n.number+2)%routers)
 		}
 	}
-	r.hold(ctx, f, fmt.Sprintf("%s may have %d of its %d", n.Name, files, len(open)))
+	r.hold(ctx, f, fmt.Sprintf("%s limited to %d descriptors, with %d open", n.Name, files, len(open)))
 	return nil
 }
 

@@ -22,18 +22,18 @@ import (
 )
 
 type settings struct {
-	Seed     uint64        `help:"The faults are drawn from it; 0 takes one from the clock."`
+	Seed     uint64        `help:"Random seed. 0 derives one from the clock."`
 	Duration time.Duration `help:"How long faults are injected; longer if a kind has not been applied yet." default:"30m"`
 	Faults   []string      `help:"Inject only these kinds, of ${kinds}." placeholder:"KIND"`
-	Backlog  int           `help:"Keys of 1 KiB that are written with a server away, before a router is wiped." default:"100000"`
-	Bin      string        `help:"A folder with router, server and dsctl to test. Without it they are built." type:"existingdir"`
-	Report   string        `help:"The folder for the logs; each seed gets a subfolder." default:"chaos-report/mixed" type:"path"`
+	Backlog  int           `help:"Keys of 1 KiB that are written with a server down, before a router is wiped." default:"100000"`
+	Bin      string        `help:"Directory with the router, server and dsctl binaries. By default they are built." type:"existingdir"`
+	Report   string        `help:"Directory for the logs, with a subdirectory per seed." default:"chaos-report/mixed" type:"path"`
 }
 
 func main() {
 	var s settings
 	parser := kong.Parse(&s, kong.Name("mixed"), kong.Vars{"kinds": fmt.Sprint(allKinds)},
-		kong.Description("Injects overlapping faults into real processes, and judges safety, liveness and the probes."))
+		kong.Description("Injects overlapping faults into real processes, and checks safety, liveness and the probes."))
 	kinds, err := parseKinds(s.Faults)
 	parser.FatalIfErrorf(err)
 	if s.Seed == 0 {

@@ -36,9 +36,9 @@ func (r *run) resizeStore(ctx context.Context) error {
 	}
 	if err != nil {
 		r.logf("resize refused: %v", err)
-		return errors.New("the store refused, or did not answer")
+		return errors.New("the store rejected the request, or did not reply")
 	}
-	r.logf("resize to %d servers: %d copies move", size.Servers, size.Left)
+	r.logf("resize to %d servers: %d replicas to move", size.Servers, size.Left)
 	return nil
 }
 
@@ -73,7 +73,7 @@ func (r *run) backUp(ctx context.Context, n *node, timeout time.Duration) error 
 		return fmt.Errorf("%w: %.200q", err, out)
 	}
 	if err := testbed.CheckBackup(path); err != nil {
-		r.fail(fmt.Errorf("MOMENT: a backup is not of one moment: %w", err))
+		r.fail(fmt.Errorf("MOMENT: a backup is not a point-in-time snapshot: %w", err))
 	}
 	r.tally.countEvent("backups checked")
 	return nil
@@ -142,7 +142,7 @@ func (r *run) checkRecovered(ctx context.Context) error {
 	list, err := testbed.QueryServers(ctx, db)
 	for _, s := range list {
 		if s.State == client.Away && r.nodes[routers+s.Number] != r.absent {
-			return fmt.Errorf("server %d is away", s.Number)
+			return fmt.Errorf("server %d is down", s.Number)
 		}
 	}
 	return err

@@ -131,7 +131,7 @@ func (r *run) runRounds(ctx context.Context) error {
 				return nil
 			}
 			if extra++; extra > maxExtraRounds {
-				return fmt.Errorf("NOT PROVED: these kinds of fault were never applied: %v", missing)
+				return fmt.Errorf("INCONCLUSIVE: these kinds of fault were never applied: %v", missing)
 			}
 			plan = newPlanner(r.Seed+uint64(extra), missing)
 		}
@@ -260,7 +260,7 @@ func (r *run) checkSafety(ctx context.Context) error {
 		err = errors.Join(err, errors.New(f.String()))
 	}
 	if acknowledged, tried := r.recorder.Acknowledged(), r.recorder.Writes(); acknowledged*10 < tried {
-		err = errors.Join(err, fmt.Errorf("NOT PROVED: only %d of %d writes were acknowledged", acknowledged, tried))
+		err = errors.Join(err, fmt.Errorf("INCONCLUSIVE: only %d of %d writes were acknowledged", acknowledged, tried))
 	}
 	return err
 }

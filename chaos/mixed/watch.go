@@ -149,7 +149,7 @@ func (w *watcher) awaitProbes(ctx context.Context) error {
 	for _, name := range probeNames {
 		if name != statusProbe {
 			if status, _ := fetch(ctx, w.cluster.Router.Flag("--ops"), name); status == http.StatusNotFound {
-				w.missing = errors.Join(w.missing, fmt.Errorf("NOT PROVED: the routers have no route %s", name))
+				w.missing = errors.Join(w.missing, fmt.Errorf("INCONCLUSIVE: the routers have no route %s", name))
 				continue
 			}
 		}

@@ -70,12 +70,12 @@ func newChart(c account.Course) *chart {
 	d.lanes(c.Bands)
 	top := d.y
 	perSecond := 1e9 / float64(timeline.Width)
-	d.panel("operations a second", true, []series{
+	d.panel("operations per second", true, []series{
 		{"read", rates(c.Rates, func(r timeline.Rate) float64 { return float64(r.Read) * perSecond })},
 		{"acked", rates(c.Rates, func(r timeline.Rate) float64 { return float64(r.Acknowledged) * perSecond })},
 		{"failed", rates(c.Rates, func(r timeline.Rate) float64 { return float64(r.Failed) * perSecond })},
 	})
-	d.panel("entries in the router's table", false, []series{
+	d.panel("entries in the request table", false, []series{
 		{"owed", samples(c.Samples, func(s timeline.Sample) float64 { return float64(s.Owed) })},
 		{"buffered", samples(c.Samples, func(s timeline.Sample) float64 { return float64(s.Buffered) })},
 	})
@@ -146,7 +146,7 @@ func (d *drawing) lanes(bands []timeline.Band) {
 func (d *drawing) band(b timeline.Band) band {
 	broken := d.box(b.From, b.Mended, d.y, laneHeight)
 	drawn := band{
-		Title: fmt.Sprintf("%s: %s at %.1f s, mended after %.1f s, in sync after %.1f s", b.Service, b.Action,
+		Title: fmt.Sprintf("%s: %s at %.1f s, healed after %.1f s, in sync after %.1f s", b.Service, b.Action,
 			float64(b.From)/1e9, float64(b.Mended-b.From)/1e9, float64(b.To-b.From)/1e9),
 		Broken: &broken, TextX: broken.X + broken.W/2, TextY: d.y + 13,
 	}

@@ -27,8 +27,8 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 
 // classLabels maps latency classes to their labels on the page.
 var classLabels = map[string]string{
-	check.Calm:       "nothing broken",
-	check.Healthy:    "healthy: only others broken",
+	check.Calm:       "no fault",
+	check.Healthy:    "healthy: only other servers faulty",
 	check.Degraded:   "one of its servers",
 	check.Gone:       "all of its servers",
 	check.Routerless: "the router",
@@ -77,7 +77,7 @@ func writePage(w io.Writer, scenarios []*account.Scenario, command string) error
 			Scenario: s, ID: fmt.Sprintf("%d-%s", i, s.Name), Shown: shown, More: len(s.Findings) - len(shown), Chart: newChart(s.Course),
 		})
 	}
-	d.Summary = fmt.Sprintf("Seed %d, scenarios: %d. %s writes were acknowledged while things broke; %d keys lost, %d read stale.",
+	d.Summary = fmt.Sprintf("Seed %d, scenarios: %d. %s writes were acknowledged during faults; %d keys lost, %d read stale.",
 		d.Seed, len(scenarios), groupDigits(fmt.Sprint(acked)), lost, stale)
 	return pageTemplate.Execute(w, d)
 }

@@ -42,7 +42,7 @@ func TestPage(t *testing.T) {
 	text := read(t, files[1])
 	for _, want := range []string{
 		"<title>Chaos: failed, seed 7</title>", "make chaos SEED=7", "0/k&lt;1&gt;: gone", "and 3 more", "no disk", "11\u2009000", "one &lt;server&gt;",
-		"server-1: kill at 2.0 s, mended after 3.0 s, in sync after 5.0 s", "prefers-color-scheme: dark", "healthy: only others broken", "123 ms",
+		"server-1: kill at 2.0 s, healed after 3.0 s, in sync after 5.0 s", "prefers-color-scheme: dark", "healthy: only other servers faulty", "123 ms",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q on the page", want)

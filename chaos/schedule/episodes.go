@@ -4,7 +4,7 @@ import "time"
 
 // killOne kills a server under load, and restarts it.
 func killOne(b *builder, target string) {
-	b.phase = target + " away"
+	b.phase = target + " down"
 	b.kill(target)
 	b.wait(3)
 	b.phase = target + " returns"
@@ -20,7 +20,7 @@ func crashOne(b *builder, target string) {
 
 func killBothReplicas(b *builder) {
 	first, second := b.neighbours()
-	b.phase = first + " and " + second + " away"
+	b.phase = first + " and " + second + " down"
 	b.kill(first)
 	b.wait(1)
 	b.kill(second)
@@ -28,7 +28,7 @@ func killBothReplicas(b *builder) {
 	if b.rng.IntN(2) == 0 {
 		first, second = second, first
 	}
-	b.phase = first + " returns, " + second + " away"
+	b.phase = first + " returns, " + second + " down"
 	b.heal(first)
 	b.wait(2)
 	b.phase = second + " returns"
@@ -36,7 +36,7 @@ func killBothReplicas(b *builder) {
 }
 
 func killAllServers(b *builder) {
-	b.phase = "all servers away"
+	b.phase = "all servers down"
 	for _, i := range b.rng.Perm(b.servers) {
 		b.kill(Server(i))
 	}
@@ -53,15 +53,15 @@ const pastDownTimeout = 2500 * time.Millisecond
 
 func killRouterWithBacklog(b *builder) {
 	first, second := b.neighbours()
-	b.phase = first + " and " + second + " away"
+	b.phase = first + " and " + second + " down"
 	b.kill(first)
 	b.wait(0.5)
 	b.kill(second)
 	b.wait(2)
-	b.phase = "router killed, its table and buffer full"
+	b.phase = "router killed, with pending hints and buffered writes"
 	b.kill(Router)
 	b.wait(0.5)
-	b.phase = "router back, " + first + " and " + second + " away"
+	b.phase = "router back, " + first + " and " + second + " down"
 	b.heal(Router)
 	b.wait(1.5)
 	b.phase = second + " returns"
@@ -119,16 +119,16 @@ func pauseOne(b *builder, target string, d time.Duration) {
 // side still considers open must survive it or be replaced.
 func partitions(b *builder) {
 	cutOne(b, Cut, Server(b.randomServer()), " cut off", pastDownTimeout+2*time.Second)
-	cutOne(b, DropInbound, Server(b.randomServer()), " hears nothing", pastDownTimeout)
-	cutOne(b, DropOutbound, Server(b.randomServer()), " is not heard", pastDownTimeout)
-	cutOne(b, Cut, Server(b.randomServer()), " cut off for a moment", 800*time.Millisecond)
+	cutOne(b, DropInbound, Server(b.randomServer()), " cannot receive", pastDownTimeout)
+	cutOne(b, DropOutbound, Server(b.randomServer()), " cannot send", pastDownTimeout)
+	cutOne(b, Cut, Server(b.randomServer()), " briefly partitioned", 800*time.Millisecond)
 }
 
 func cutOne(b *builder, how Action, target, phase string, d time.Duration) {
 	b.phase = target + phase
 	b.inject(how, target)
 	b.hold(d)
-	b.phase = target + " on the network again"
+	b.phase = target + " reconnected"
 	b.heal(target)
 	b.wait(1)
 }
@@ -136,16 +136,16 @@ func cutOne(b *builder, how Action, target, phase string, d time.Duration) {
 // wipeOne waits for convergence first. Operators must likewise never wipe a server while hints are pending
 // for another.
 func wipeOne(b *builder, target string) {
-	b.phase = "settling, before " + target + " is wiped"
+	b.phase = "converging, before " + target + " is wiped"
 	b.settle()
-	b.phase = target + " away"
+	b.phase = target + " down"
 	b.kill(target)
 	b.wait(1)
 	b.phase = target + " wiped"
 	b.add(Wipe, target)
 	b.heal(target)
 	b.wait(1)
-	b.phase = target + " is filled again"
+	b.phase = target + " is refilled"
 	b.settle()
 }
 
@@ -158,7 +158,7 @@ func restoreOne(b *builder, target string) {
 	b.phase = target + " returns"
 	b.heal(target)
 	b.wait(2)
-	b.phase = "settling, before " + target + " goes back in time"
+	b.phase = "converging, before " + target + " is rolled back"
 	b.settle()
 	b.phase = target + " has its old volume"
 	b.kill(target)
@@ -172,14 +172,14 @@ func restoreOne(b *builder, target string) {
 
 // loseSome waits for convergence first, so that the other replica has the lost keys.
 func loseSome(b *builder, target string) {
-	b.phase = "settling, before " + target + " loses keys"
+	b.phase = "converging, before " + target + " loses keys"
 	b.settle()
 	b.phase = target + " loses keys"
 	b.kill(target)
 	b.add(Lose, target)
 	b.heal(target)
 	b.wait(1)
-	b.phase = target + " is mended"
+	b.phase = target + " is repaired"
 	b.settle()
 }
 
@@ -187,10 +187,10 @@ func loseSome(b *builder, target string) {
 func killLeaders(b *builder) {
 	const away, every = 5 * time.Second, 15 * time.Second
 	for range max(1, (b.duration-away)/every) {
-		b.phase = "the leader killed"
+		b.phase = "leader killed"
 		b.kill(Leader)
 		b.hold(away)
-		b.phase = "it is back"
+		b.phase = "former leader returns"
 		b.heal(Leader)
 		b.hold(every - away)
 	}
@@ -209,12 +209,12 @@ func slowLink(b *builder) {
 	for _, kind := range []struct {
 		how   Action
 		phase string
-	}{{Delay, " far away"}, {Throttle, " behind a narrow link"}, {Reset, " reset again and again"}} {
+	}{{Delay, " delayed"}, {Throttle, " throttled"}, {Reset, " repeatedly reset"}} {
 		b.phase = target + kind.phase
 		b.inject(kind.how, target)
 		b.hold(pastDownTimeout)
 		b.wait(2)
-		b.phase = target + " near again"
+		b.phase = target + " link healed"
 		b.heal(target)
 		b.wait(1)
 	}
@@ -223,14 +223,14 @@ func slowLink(b *builder) {
 // loseRouterVolume waits for convergence first, because data that only the router has is lost with its
 // volume. The new router serves no client until it is started with --adopt.
 func loseRouterVolume(b *builder) {
-	b.phase = "settling, before the router's volume is lost"
+	b.phase = "converging, before the router's volume is lost"
 	b.settle()
 	b.phase = "router's volume lost"
 	b.kill(Router)
 	b.add(Wipe, Router)
 	b.heal(Router)
 	b.wait(2)
-	b.phase = "router adopts the servers"
+	b.phase = "router recovers from the servers"
 	b.add(Adopt, Router)
 	b.wait(2)
 	b.settle()

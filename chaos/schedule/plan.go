@@ -16,18 +16,18 @@ const (
 	Pause  Action = "pause"  // freezes a container
 	Resume Action = "resume" // heals Pause
 
-	Cut          Action = "cut"    // disconnects a container without notifying its peers
-	DropInbound  Action = "deafen" // drops traffic from the router
-	DropOutbound Action = "mute"   // drops traffic to the router
-	Join         Action = "join"   // heals the three above
+	Cut          Action = "cut"           // disconnects a container without notifying its peers
+	DropInbound  Action = "drop inbound"  // drops traffic from the router
+	DropOutbound Action = "drop outbound" // drops traffic to the router
+	Join         Action = "join"          // heals the three above
 
-	Delay    Action = "delay"  // delays the link beyond the store's timeout
-	Throttle Action = "narrow" // limits the link to a few KB/s
-	Reset    Action = "reset"  // repeatedly resets the connection mid-stream
-	Clear    Action = "clear"  // heals the three above
+	Delay    Action = "delay"    // delays the link beyond the store's timeout
+	Throttle Action = "throttle" // limits the link to a few KB/s
+	Reset    Action = "reset"    // repeatedly resets the connection mid-stream
+	Clear    Action = "clear"    // heals the three above
 
-	Starve        Action = "starve"  // lowers the memory limit until the process is OOM-killed
-	RestoreMemory Action = "nourish" // restores the memory limit
+	Starve        Action = "starve"         // lowers the memory limit until the process is OOM-killed
+	RestoreMemory Action = "restore memory" // restores the memory limit
 )
 
 // Actions that need no healing.
@@ -97,7 +97,7 @@ func New(scenario string, seed uint64, servers int, duration time.Duration) (Pla
 			return s.draw(seed, servers, duration)
 		}
 	}
-	return Plan{}, fmt.Errorf("no scenario %q: there are %v", scenario, Names())
+	return Plan{}, fmt.Errorf("unknown scenario %q; choose from %v", scenario, Names())
 }
 
 func (s scenario) draw(seed uint64, servers int, duration time.Duration) (Plan, error) {
@@ -118,7 +118,7 @@ func (s scenario) draw(seed uint64, servers int, duration time.Duration) (Plan, 
 	if !plan.Open {
 		var least time.Duration
 		if unit, least = b.fit(); unit <= 0 {
-			return plan, fmt.Errorf("scenario %s needs a duration above %v, for its pauses alone", s.name, least)
+			return plan, fmt.Errorf("scenario %s needs a duration above %v, the sum of its fixed delays", s.name, least)
 		}
 	}
 	for i := range plan.Steps {

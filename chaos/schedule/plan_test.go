@@ -43,7 +43,7 @@ func TestPlansHealAllFaults(t *testing.T) {
 					t.Fatalf("%s seed %d: %v while %v", name, seed, s, down)
 				case healing[s.Action]:
 					if remedies[was] != s.Action {
-						t.Fatalf("%s seed %d: %v, but it was broken by %q", name, seed, s, was)
+						t.Fatalf("%s seed %d: %v, but its active fault is %q", name, seed, s, was)
 					}
 					delete(down, s.Target)
 				case s.Action == Wipe || s.Action == Save || s.Action == Restore || s.Action == Lose:
@@ -91,14 +91,14 @@ func TestMixCoversAllFaults(t *testing.T) {
 	}
 	for _, a := range []Action{Kill, "kill router", Crash, Pause, Cut, DropInbound, DropOutbound, Wipe, Save, Restore, Lose} {
 		if !seen[a] {
-			t.Errorf("no %s in the first %d stories", a, p.Must)
+			t.Errorf("no %s in the first %d episodes", a, p.Must)
 		}
 	}
 }
 
 func TestRefusals(t *testing.T) {
 	if _, err := New("nonsense", 1, 3, time.Minute); err == nil {
-		t.Error("a scenario that there is not was drawn")
+		t.Error("an unknown scenario was accepted")
 	}
 	if _, err := New("pause", 1, 3, 5*time.Second); err == nil {
 		t.Error("a pause of 7 s was put into a run of 5 s")

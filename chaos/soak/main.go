@@ -28,11 +28,11 @@ const (
 )
 
 type settings struct {
-	Duration time.Duration `help:"How long the load runs. Memory and disk need 20 minutes to be judged." default:"60m"`
+	Duration time.Duration `help:"How long the load runs. Memory and disk trends need at least 20 minutes." default:"60m"`
 	Failover time.Duration `help:"Time between failovers." default:"2m"`
-	Rate     int           `help:"Commands a second for each store." default:"300"`
-	Bin      string        `help:"A folder with router and server to test. Without it they are built." type:"existingdir"`
-	Report   string        `help:"The folder for samples and logs." default:"chaos-report/soak" type:"path"`
+	Rate     int           `help:"Commands per second for each store." default:"300"`
+	Bin      string        `help:"Directory with the router and server binaries. By default they are built." type:"existingdir"`
+	Report   string        `help:"Directory for samples and logs." default:"chaos-report/soak" type:"path"`
 }
 
 // Validate is called by kong.
@@ -45,7 +45,7 @@ func (s *settings) Validate() error {
 
 func main() {
 	var s settings
-	kong.Parse(&s, kong.Name("soak"), kong.Description("Fails if a store under steady load needs more and more of anything."))
+	kong.Parse(&s, kong.Name("soak"), kong.Description("Fails if the resource use or latency of a store under steady load keeps growing."))
 	if err := harness.Run("soak", s.Bin, s.run); err != nil {
 		fmt.Printf("\nFAILED: %v\n", err)
 		os.Exit(1)

@@ -50,7 +50,7 @@ func (s *store) checkTrends(out io.Writer, elapsed time.Duration, aged, fresh fl
 			verdict = "GROWS"
 			failures = append(failures, name+" trends upward")
 		case !t.conclusive:
-			verdict = "not judged: the run is too short"
+			verdict = "inconclusive: the run is too short"
 		}
 		if len(s.series[name]) < int(elapsed/sampleEvery)/2 {
 			failures = append(failures, name+" lacks more than half of its samples")
@@ -74,7 +74,7 @@ func (s *store) checkTrends(out io.Writer, elapsed time.Duration, aged, fresh fl
 	}
 	if len(s.Routers) > 1 {
 		appends, needed := s.lastIndex-s.firstIndex, appendsPerHour*elapsed.Hours()
-		fmt.Fprintf(table, "%.0f raft log appends, %.0f a second\n", appends, appends/elapsed.Seconds())
+		fmt.Fprintf(table, "%.0f raft log appends, %.0f per second\n", appends, appends/elapsed.Seconds())
 		if appends < needed {
 			failures = append(failures, fmt.Sprintf("%s grew by %.0f, and %.0f are needed: raise --rate", logIndex, appends, needed))
 		}

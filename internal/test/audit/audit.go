@@ -38,7 +38,7 @@ type Audit struct {
 func (a Audit) Run(ctx context.Context, keys map[int][]string, recorder *history.Recorder) (check.Final, error) {
 	final := check.Final{}
 	err := eachDatabase(a.Address, keys, func(client *redis.Client, database int, list []string) error {
-		a.Logf("asking after the copies of %d keys of database %d", len(list), database)
+		a.Logf("querying the replicas of %d keys in database %d", len(list), database)
 		return a.queryReplicas(ctx, client, database, list, final)
 	})
 	if err != nil {
@@ -46,7 +46,7 @@ func (a Audit) Run(ctx context.Context, keys map[int][]string, recorder *history
 	}
 	for s := range a.Servers {
 		if err := a.readIsolated(ctx, s, keys, final); err != nil {
-			return nil, fmt.Errorf("reading server %d alone: %w", s, err)
+			return nil, fmt.Errorf("reading server %d in isolation: %w", s, err)
 		}
 	}
 	a.Logf("reading all keys with all servers up")
@@ -111,7 +111,7 @@ func readAll(ctx context.Context, client *redis.Client, database int, keys []str
 	return inBatches(ctx, client, keys, queueGet(ctx), func(key string, reply redis.Cmder) error {
 		value, err := valueOf(reply)
 		if err != nil {
-			return fmt.Errorf("a read of the healed store: %w", err)
+			return fmt.Errorf("reading the healed store: %w", err)
 		}
 		log.Add(history.Operation{Kind: history.Read, Key: load.Name(database, key), Value: value, Invoke: invoke, Return: recorder.Now()})
 		return nil
@@ -156,7 +156,7 @@ func (a Audit) queryReplicas(ctx context.Context, client *redis.Client, database
 		for _, c := range why.Copies {
 			k.Replicas = append(k.Replicas, check.Replica{
 				Server: c.Server, Known: c.Kind != nil, HintPending: c.Owed, Version: orEmpty(c.Version), Kind: orEmpty(c.Kind), Checksum: orEmpty(c.Checksum),
-				Fault: "it was never read alone",
+				Fault: "it was never read in isolation",
 			})
 		}
 		final[load.Name(database, key)] = k

@@ -12,7 +12,7 @@ import (
 
 // readIsolated reads the replicas of one server while all other servers are down.
 func (a Audit) readIsolated(ctx context.Context, server int, keys map[int][]string, final check.Final) error {
-	a.Logf("reading what server %d holds while it is alone", server)
+	a.Logf("reading server %d in isolation", server)
 	if err := a.isolate(ctx, server); err != nil {
 		return err
 	}

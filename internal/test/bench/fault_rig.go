@@ -121,7 +121,7 @@ func measureLoad(label string, p load.Plan, d time.Duration) (*load.Outcome, err
 	p.For = d
 	o, err := load.Run(p)
 	if err == nil {
-		fmt.Printf("%-29s %.0f commands/s, answers p50 %s p99 %s longest %s\n", label+":", float64(o.Commands)/o.Took.Seconds(),
+		fmt.Printf("%-29s %.0f commands/s, latency p50 %s p99 %s longest %s\n", label+":", float64(o.Commands)/o.Took.Seconds(),
 			o.Quantile(0.5).Round(10*time.Microsecond), o.Quantile(0.99).Round(10*time.Microsecond), o.Quantile(1).Round(10*time.Microsecond))
 	}
 	return o, err

@@ -25,12 +25,12 @@ func measureFsyncs(ctx context.Context, s *faultRig) error {
 	if err != nil {
 		return err
 	}
-	reads, err := measureLoad("GETs while server 0 is away", s.plan("GET"), 5*time.Second)
+	reads, err := measureLoad("GETs while server 0 is down", s.plan("GET"), 5*time.Second)
 	if err != nil {
 		return err
 	}
 	after, err := testbed.ScrapeMetrics(ctx, s.Ops)
 	syncs := after[journalSyncs] - before[journalSyncs]
-	fmt.Printf("%.0f syncs of the journal for %d GETs: %.3f for 10,000\n", syncs, reads.Commands, syncs*10_000/float64(reads.Commands))
+	fmt.Printf("%.0f journal syncs for %d GETs: %.3f per 10,000\n", syncs, reads.Commands, syncs*10_000/float64(reads.Commands))
 	return err
 }

@@ -46,7 +46,7 @@ func measureHealing(ctx context.Context, s *settings, kinds []targets.Kind, dir 
 	for _, step := range []struct {
 		name  string
 		wiped bool
-	}{{"sent what it has missed", false}, {"restarted with all keys", false}, {"refilled after a loss of its disk", true}} {
+	}{{"missed writes replayed", false}, {"restarted with all keys", false}, {"refilled after disk loss", true}} {
 		if err := h.heal(ctx, step.name, step.wiped); err != nil {
 			return fmt.Errorf("%s: %w", step.name, err)
 		}

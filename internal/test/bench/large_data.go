@@ -18,7 +18,7 @@ import (
 // largeDataFlags returns the flags of the subcommand "much".
 func largeDataFlags(s *settings) *flag.FlagSet {
 	f := throughputFlags(s)
-	f.IntVar(&s.value, "value", 100, "`bytes` of a value")
+	f.IntVar(&s.value, "value", 100, "value size in `bytes`")
 	s.keys, s.parties, s.skew = 10_000_000, "store", 1.1
 	s.seconds = 8
 	return f

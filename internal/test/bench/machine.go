@@ -28,7 +28,7 @@ func describeMachine(dir string) string {
 	name := fmt.Sprintf("%d × %s, %s %s", runtime.NumCPU(), model, unix.ByteSliceToString(u.Sysname[:]), unix.ByteSliceToString(u.Release[:]))
 	var fs unix.Statfs_t
 	if err := unix.Statfs(dir, &fs); err == nil && fs.Type == unix.TMPFS_MAGIC {
-		name += ", data in memory (set TMPDIR to a folder on a disk, or syncs cost nothing)"
+		name += ", data in memory (set TMPDIR to a directory on a disk, or syncs cost nothing)"
 	}
 	return name
 }

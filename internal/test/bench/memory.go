@@ -60,7 +60,7 @@ func writeAndConverge(ctx context.Context, f *settings, s *testbed.Containers, c
 		Work: load.Work{Command: "SET", Value: memoryValue, Keys: 2 * f.keys, Depth: 8 * f.depth},
 	})
 	if err != nil {
-		return fmt.Errorf("the store refused or died: %w", err)
+		return fmt.Errorf("the store rejected a write or exited: %w", err)
 	}
 	fmt.Printf("%d keys written in %.0f s; server 0 comes back\n", 2*f.keys, time.Since(began).Seconds())
 	if err := s.Start(ctx, "server-0"); err != nil {
@@ -77,7 +77,7 @@ func writeAndConverge(ctx context.Context, f *settings, s *testbed.Containers, c
 		return err
 	}
 	const start = "process_start_time_seconds"
-	fmt.Printf("converged %.0f s after; the router used at most %.0f MiB of %s; the same process to the end: %v\n",
+	fmt.Printf("converged after %.0f s; the router peaked at %.0f MiB of %s; no restart: %v\n",
 		took.Seconds(), <-peak/(1<<20), f.limit, born[start] == end[start])
 	return nil
 }
@@ -99,7 +99,7 @@ func watchRouterMemory(ctx context.Context, ops string, began time.Time) (peak f
 		}
 		peak = max(peak, m["process_resident_memory_bytes"])
 		if n%5 == 0 {
-			fmt.Printf("    %4.0f s: %4.0f MiB, table %3.0f MiB, %.0f entries, %.0f dirty marks\n", time.Since(began).Seconds(),
+			fmt.Printf("    %4.0f s: %4.0f MiB, table %3.0f MiB, %.0f hints, %.0f dirty partitions\n", time.Since(began).Seconds(),
 				m["process_resident_memory_bytes"]/(1<<20), m["ds_table_bytes"]/(1<<20), m["ds_table_owed_entries"], m["ds_table_dirty_marks"])
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // halfRatePlan measures the maximum rate of a command, and returns a plan for half of it.
 func (s *faultRig) halfRatePlan(command string) (load.Plan, error) {
 	p := s.plan(command)
-	full, err := measureLoad("as fast as clients can", p, 5*time.Second)
+	full, err := measureLoad("maximum rate", p, 5*time.Second)
 	if err != nil {
 		return p, err
 	}
@@ -51,8 +51,8 @@ func measureReplay(ctx context.Context, s *faultRig) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("owed %d entries of %d B, written in %.1f s\n", list[0].Owed, s.value, time.Since(began).Seconds())
-	return s.restartUnderLoad(ctx, p, "paid", func(s client.Server) bool { return s.State == client.InSync || s.Owed < loadKeys })
+	fmt.Printf("%d hints for values of %d B, written in %.1f s\n", list[0].Owed, s.value, time.Since(began).Seconds())
+	return s.restartUnderLoad(ctx, p, "caught up", func(s client.Server) bool { return s.State == client.InSync || s.Owed < loadKeys })
 }
 
 // measureRefill wipes server 0, and times its refill under load.
@@ -70,13 +70,13 @@ func measureRefill(ctx context.Context, s *faultRig) error {
 	if err := os.RemoveAll(s.Servers[0].Dir); err != nil {
 		return err
 	}
-	fmt.Printf("server 0 held some %d keys and is empty now; clients only write\n", s.keys)
+	fmt.Printf("server 0 held about %d keys and is empty now; clients only write\n", s.keys)
 	return s.restartUnderLoad(ctx, p, "refilled", func(s client.Server) bool { return s.State == client.InSync })
 }
 
 // restartUnderLoad starts server 0 under load, and waits until it has caught up.
 func (s *faultRig) restartUnderLoad(ctx context.Context, p load.Plan, label string, done func(client.Server) bool) error {
-	if _, err := measureLoad("half that rate, away", p, 2*time.Second); err != nil {
+	if _, err := measureLoad("half that rate, server down", p, 2*time.Second); err != nil {
 		return err
 	}
 	began := time.Now()

@@ -62,7 +62,7 @@ func measureResize(ctx context.Context, s *faultRig) error {
 	if err := errors.Join(err, <-ended); err != nil {
 		return err
 	}
-	fmt.Printf("all %d keys are there\n", s.keys)
+	fmt.Printf("all %d keys are present\n", s.keys)
 	return s.checkHistory(ctx, recorder)
 }
 
@@ -92,7 +92,7 @@ func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error
 			return err
 		}
 		end, err := testbed.Resize(ctx, s.admin, "")
-		fmt.Printf("%d copies have moved in %.1f s, %d had to\n", end.Done, time.Since(began).Seconds(), planned.Left)
+		fmt.Printf("%d replicas moved in %.1f s, %d planned\n", end.Done, time.Since(began).Seconds(), planned.Left)
 		return err
 	})
 }
@@ -109,8 +109,8 @@ func (s *faultRig) checkHistory(ctx context.Context, recorder *history.Recorder)
 	}
 	ops := recorder.Operations()
 	if found := check.Run(ops, final, check.Options{Replicas: testbed.Replicas}); len(found) > 0 {
-		return fmt.Errorf("%d promises are broken, the first: %v", len(found), found[0])
+		return fmt.Errorf("%d violations; the first: %v", len(found), found[0])
 	}
-	fmt.Printf("%d operations: no write is lost, no read was stale; errors: %v\n", len(ops), recorder.Faults())
+	fmt.Printf("%d operations: no lost writes, no stale reads; errors: %v\n", len(ops), recorder.Faults())
 	return nil
 }

@@ -48,7 +48,7 @@ func measureRestarts(ctx context.Context, s *faultRig) error {
 	}
 	ops := recorder.Operations()
 	for i, label := range []string{
-		"undisturbed", "servers, one after the other", fmt.Sprint("router, its port closed for ", (open - closed).Round(time.Millisecond)),
+		"undisturbed", "rolling server restart", fmt.Sprint("router restart, port closed for ", (open - closed).Round(time.Millisecond)),
 	} {
 		fmt.Printf("%s: %s\n", label, describeDisruption(ops, moments[i], moments[i+1]))
 	}

@@ -29,7 +29,7 @@ func (s *settings) run(ctx context.Context, kinds []targets.Kind, dir string) (*
 		}
 	}
 	if len(result.Turns) == 0 {
-		return result, fmt.Errorf("no row is named %q", s.rows)
+		return result, fmt.Errorf("no row matches %q", s.rows)
 	}
 	return result, nil
 }

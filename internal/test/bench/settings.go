@@ -41,18 +41,18 @@ type build struct {
 // throughputFlags returns the flags of the default benchmark.
 func throughputFlags(s *settings) *flag.FlagSet {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
-	f.StringVar(&s.rows, "rows", "*/*/*", "`patterns` of the rows, as in SET/100/P1,GET/*/*")
-	f.StringVar(&s.parties, "parties", "*", "`patterns` of the parties, as in store,redis*; the reference is always there")
-	f.StringVar(&s.reference, "reference", "redis", "the `party` whose speed is 1")
-	f.IntVar(&s.rounds, "rounds", 5, "turns of each party with each row")
-	f.Float64Var(&s.seconds, "seconds", 2, "length of a turn")
+	f.StringVar(&s.rows, "rows", "*/*/*", "`patterns` that select rows, such as SET/100/P1,GET/*/*")
+	f.StringVar(&s.parties, "parties", "*", "`patterns` that select targets, such as store,redis*; the reference is always included")
+	f.StringVar(&s.reference, "reference", "redis", "the `target` that ratios are relative to")
+	f.IntVar(&s.rounds, "rounds", 5, "measurements per target and row")
+	f.Float64Var(&s.seconds, "seconds", 2, "duration of one measurement")
 	f.IntVar(&s.connections, "connections", 50, "clients")
-	f.IntVar(&s.keys, "keys", 100_000, "keys that the clients use")
-	f.Float64Var(&s.skew, "skew", 0, "draw some keys far more often than others: the `exponent` of Zipf's law, above 1")
-	f.StringVar(&s.json, "json", "", "`file` for all turns: bench compare OLD NEW tells the changes")
+	f.IntVar(&s.keys, "keys", 100_000, "size of the key space")
+	f.Float64Var(&s.skew, "skew", 0, "draw keys from a Zipf distribution with this `exponent`, above 1")
+	f.StringVar(&s.json, "json", "", "write all measurements to this `file`, for bench compare")
 	s.addBinaryFlags(f)
-	f.Func("also", "measure another build too, as in `old=DIR`: the folder has its router and server", s.addBuild)
-	f.BoolFunc("quick", "3 short rounds, to see whether anything is far off; flags behind this one change it", func(string) error {
+	f.Func("also", "also measure the router and server binaries in a directory, given as `NAME=DIR`", s.addBuild)
+	f.BoolFunc("quick", "3 short rounds, to catch large regressions; later flags override it", func(string) error {
 		s.rounds, s.seconds = 3, 0.4
 		return nil
 	})
@@ -62,8 +62,8 @@ func throughputFlags(s *settings) *flag.FlagSet {
 // latencyFlags returns the flags of the subcommand "latency".
 func latencyFlags(s *settings) *flag.FlagSet {
 	f := throughputFlags(s)
-	f.Float64Var(&s.rate, "rate", 2000, "requests that are due each second, whether earlier ones were answered or not")
-	f.BoolVar(&s.away, "away", false, "kill one server of the store first, so that it is owed all keys")
+	f.Float64Var(&s.rate, "rate", 2000, "requests per second, regardless of outstanding replies")
+	f.BoolVar(&s.away, "away", false, "kill one server of the store first, so that writes record hints")
 	s.rows = "*/100/P1"
 	return f
 }
@@ -108,7 +108,7 @@ func (s *settings) kinds(dir string) (kinds []targets.Kind, err error) {
 			targets.Store(b.name+"-relaxed", b.Binaries, "--durability", "none", "--read", "one"))
 	}
 	if !slices.ContainsFunc(all, func(k targets.Kind) bool { return k.Name == s.reference }) {
-		return nil, fmt.Errorf("there is no party %q to compare with", s.reference)
+		return nil, fmt.Errorf("unknown reference target %q", s.reference)
 	}
 	return slices.DeleteFunc(all, func(k targets.Kind) bool {
 		return k.Name != s.reference && !matchesAny(s.parties, k.Name)

@@ -35,7 +35,7 @@ func measureWriteStalls(ctx context.Context, s *faultRig) error {
 	if err := s.measureStalls(ctx, p); err != nil {
 		return err
 	}
-	fmt.Println("only keys that it has no copy of:")
+	fmt.Println("only keys without a replica on that server:")
 	p.Only = keysNotOnServer0()
 	return s.measureStalls(ctx, p)
 }

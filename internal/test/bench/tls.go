@@ -100,7 +100,7 @@ func (c *tlsTarget) runRedisBenchmark(ctx context.Context, command string, depth
 	}
 	table, err := csv.NewReader(strings.NewReader(string(out))).ReadAll()
 	if err != nil || len(table) != 2 || len(table[1]) < 2 {
-		return 0, fmt.Errorf("redis-benchmark says %q", out)
+		return 0, fmt.Errorf("unexpected redis-benchmark output %q", out)
 	}
 	return strconv.ParseFloat(table[1][1], 64)
 }

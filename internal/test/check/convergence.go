@@ -16,7 +16,7 @@ func divergence(final Key, copies int) string {
 		return "is still in the buffer"
 	}
 	if len(final.Replicas) != copies {
-		return fmt.Sprintf("has %d copies instead of %d", len(final.Replicas), copies)
+		return fmt.Sprintf("has %d replicas instead of %d", len(final.Replicas), copies)
 	}
 	for _, c := range final.Replicas {
 		if reason := replicaProblem(c); reason != "" {
@@ -26,7 +26,7 @@ func divergence(final Key, copies int) string {
 	first := final.Replicas[0]
 	for _, c := range final.Replicas[1:] {
 		if c.Server == first.Server {
-			return fmt.Sprintf("server %d is named twice", c.Server)
+			return fmt.Sprintf("server %d is listed twice", c.Server)
 		}
 		if c.Version != first.Version || c.Kind != first.Kind || c.Checksum != first.Checksum || c.Value != first.Value {
 			return fmt.Sprintf("server %d holds %s, server %d holds %s", first.Server, first.show(), c.Server, c.show())
@@ -41,11 +41,11 @@ func replicaProblem(c Replica) string {
 	case c.Fault != "":
 		return "could not be read: " + c.Fault
 	case !c.Known:
-		return "did not answer for its version"
+		return "did not report its version"
 	case c.HintPending:
-		return "is still owed it"
+		return "still has a pending hint"
 	case (c.Kind == "live") != (c.Value != ""):
-		return fmt.Sprintf("says that it holds a record that is %s, and was read as %s", c.Kind, formatValue(c.Value))
+		return fmt.Sprintf("reports a %s record, but a read returned %s", c.Kind, formatValue(c.Value))
 	}
 	return ""
 }

@@ -20,7 +20,7 @@ func (r *register) checkLinearizable(timeout time.Duration) []Finding {
 	case porcupine.Illegal:
 		return []Finding{{Fresh, r.key, "is not a linearizable register: " + r.explainViolation()}}
 	}
-	return []Finding{{Undecided, r.key, fmt.Sprintf("no answer within %v for %d writes and %d reads",
+	return []Finding{{Undecided, r.key, fmt.Sprintf("linearizability check timed out after %v, with %d writes and %d reads",
 		timeout, len(r.writes), len(r.reads))}}
 }
 
@@ -93,7 +93,7 @@ func (r *register) describeStale(read history.Operation) string {
 	explained := r.latestWriteTime(read.Value)
 	for _, w := range r.writes {
 		if w.Outcome == history.OK && w.Invoke > explained && w.Return < read.Invoke {
-			return fmt.Sprintf("a read at %s was answered %s, though %s of %s was acknowledged at %s",
+			return fmt.Sprintf("a read at %s returned %s, though %s of %s was acknowledged at %s",
 				formatTime(read.Invoke), formatValue(read.Value), w.Kind, formatValue(w.Value), formatTime(w.Return))
 		}
 	}

@@ -44,7 +44,7 @@ const (
 	Healthy    = "healthy"     // only servers that do not hold the key
 	Degraded   = "degraded"    // some of the key's servers
 	Gone       = "gone"        // all of them
-	Routerless = "router away" // the router
+	Routerless = "router down" // the router
 )
 
 var classes = []string{Calm, Healthy, Degraded, Gone, Routerless}
@@ -113,12 +113,12 @@ func (s Span) overlaps(op history.Operation) bool { return op.Invoke < s.To && o
 func (l Liveness) describeViolation(op history.Operation) string {
 	took := time.Duration(op.Return - op.Invoke)
 	allowed := l.Bound + l.stallTime(Span{op.Invoke, op.Return})
-	what := fmt.Sprintf("a %s at %s, of a key whose servers were all well,", op.Kind, formatTime(op.Invoke))
+	what := fmt.Sprintf("a %s at %s, of a key whose servers were all healthy,", op.Kind, formatTime(op.Invoke))
 	if op.Outcome != history.OK {
-		return fmt.Sprintf("%s ended with %q", what, op.Fault)
+		return fmt.Sprintf("%s failed with %q", what, op.Fault)
 	}
 	if took > allowed {
-		return fmt.Sprintf("%s took %v, of at most %v", what, took.Round(time.Millisecond), allowed)
+		return fmt.Sprintf("%s took %v, over the limit of %v", what, took.Round(time.Millisecond), allowed)
 	}
 	return ""
 }

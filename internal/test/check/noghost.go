@@ -8,7 +8,7 @@ func (r *register) checkNoGhost(final Key) []Finding {
 	for _, read := range r.reads {
 		if why := r.describeGhost(read.Value); why != "" {
 			findings = append(findings, Finding{NoGhost, r.key,
-				fmt.Sprintf("a read at %s was answered %s, %s", formatTime(read.Return), formatValue(read.Value), why)})
+				fmt.Sprintf("a read at %s returned %s, %s", formatTime(read.Return), formatValue(read.Value), why)})
 		}
 	}
 	for _, c := range final.Replicas {
@@ -29,7 +29,7 @@ func (r *register) describeGhost(value string) string {
 		return ""
 	}
 	if r.failed[value] {
-		return "whose writer was told that nothing was written"
+		return "whose write was rejected"
 	}
-	return "which nobody wrote"
+	return "which was never written"
 }

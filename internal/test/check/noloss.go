@@ -23,7 +23,7 @@ func (r *register) checkNoLoss(final Key) []Finding {
 			c.Server, formatValue(c.Value), newest.Kind, formatValue(newest.Value), formatTime(newest.Invoke))})
 	}
 	if len(final.Replicas) == 0 {
-		findings = append(findings, Finding{NoLoss, r.key, "an acknowledged key has no copy in the final state"})
+		findings = append(findings, Finding{NoLoss, r.key, "an acknowledged key has no replica in the final state"})
 	}
 	return findings
 }

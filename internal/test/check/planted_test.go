@@ -14,7 +14,7 @@ func TestSoundStorePasses(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ops, final, _ := newToy(planted{}).run(seed)
 		if found := Run(ops, final, Options{Replicas: 2}); len(found) != 0 {
-			t.Fatalf("seed %d: a sound store is blamed: %v", seed, found)
+			t.Fatalf("seed %d: findings on a correct store: %v", seed, found)
 		}
 	}
 }
@@ -24,7 +24,7 @@ func TestEarlyCorrectionOff(t *testing.T) {
 		ops, final, _ := newToy(planted{earlyOff: true, lateOff: true}).run(seed)
 		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "older than the acknowledged")
-		requireFinding(t, seed, found, Conv, "is still owed it")
+		requireFinding(t, seed, found, Conv, "still has a pending hint")
 	}
 }
 
@@ -61,7 +61,7 @@ func TestLateCorrectionOff(t *testing.T) {
 		requireFinding(t, seed, found, Conv, "holds nothing")
 		for _, f := range found {
 			if f.Key != lost {
-				t.Fatalf("seed %d: %s is blamed, %s was lost", seed, f, lost)
+				t.Fatalf("seed %d: got finding %s, but the lost key is %s", seed, f, lost)
 			}
 		}
 	}
@@ -80,9 +80,9 @@ func TestHeadOfLine(t *testing.T) {
 			}
 			classes, found := l.Check(ops)
 			if broken {
-				requireFinding(t, seed, found, Live, "whose servers were all well")
+				requireFinding(t, seed, found, Live, "whose servers were all healthy")
 			} else if len(found) > 0 || classes[1].Name != Healthy {
-				t.Fatalf("seed %d: %v, a sound store is blamed: %v", seed, classes, found)
+				t.Fatalf("seed %d: %v, findings on a correct store: %v", seed, classes, found)
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func Describe(t *testing.T, addr, path string, write bool) {
 		err = os.WriteFile(path, want, 0o644)
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != string(want) {
-		t.Errorf("%s is not what Redis tells (%v): run this test with -write", path, err)
+		t.Errorf("%s differs from Redis' metadata (%v): run this test with -write", path, err)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -67,7 +67,7 @@ func exchange(t *testing.T, addr, in string) string {
 		out.Write(b[:n])
 		if err != nil {
 			if e, ok := err.(net.Error); ok && e.Timeout() {
-				t.Fatalf("%.60q: no answer", in)
+				t.Fatalf("%.60q: no reply", in)
 			}
 			break // closed or reset; keep the output so far
 		}

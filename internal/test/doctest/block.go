@@ -72,7 +72,7 @@ func (b Block) Paste(ctx context.Context, dir string, env []string) (string, err
 	printed, err := cmd.CombinedOutput()
 	out, all := strings.CutSuffix(string(printed), endMarker+"\n")
 	if err == nil && !all {
-		err = fmt.Errorf("a command has swallowed those behind it")
+		err = fmt.Errorf("a command swallowed the following commands as its input")
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w\n%s\n%s", b.Place, err, b.Text, out)

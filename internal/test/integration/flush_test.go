@@ -54,7 +54,7 @@ func TestFlushWhileReplicasAreDown(t *testing.T) {
 // read retries a GET until it returns a value or nil.
 func (s *scenario) read(db *redis.Client, key string) (value string, err error) {
 	s.Helper()
-	s.until(key+" is answered", func(ctx context.Context) (bool, string) {
+	s.until(key+" is readable", func(ctx context.Context) (bool, string) {
 		value, err = db.Get(ctx, key).Result()
 		return err == nil || errors.Is(err, redis.Nil), fmt.Sprint(err)
 	})

@@ -199,7 +199,7 @@ func (s *scenario) flood(n int) func() {
 	received := make([]byte, 100)
 	got, _ := conns[n-1].Read(received)
 	if !strings.Contains(string(received[:got]), "max number of clients reached") {
-		s.Errorf("the last one was told %q", received[:got])
+		s.Errorf("the last connection received %q", received[:got])
 	}
 	return func() {
 		for _, conn := range conns {

@@ -58,10 +58,10 @@ func TestManyLargeValues(t *testing.T) {
 	t.Logf("%d values of %d MiB in %v: the router's heap %d MiB before, %d MiB at its peak, the budget %d MiB; %d writes of a neighbour meanwhile, the slowest %v",
 		largeClients, len(value)>>20, took.Round(time.Millisecond), before>>20, peak>>20, largeBudget>>20, small, slowest.Round(time.Millisecond))
 	if peak-before > largeBudget+largeMargin+journalTables+(1+journalCopies)*int64(len(value)) {
-		t.Errorf("it holds %d MiB beside what it held before", (peak-before)>>20)
+		t.Errorf("the router's heap grew by %d MiB", (peak-before)>>20)
 	}
 	if small < 30 && !raceEnabled {
-		t.Errorf("a neighbour was answered %d times only", small)
+		t.Errorf("another client completed only %d writes", small)
 	}
 }
 
@@ -213,7 +213,7 @@ func readLarge(conn net.Conn, in *bufio.Reader, i int, value []byte) error {
 		}
 		for j, b := range buf[:n] {
 			if k := at + j; k < len(want) && b != want[k] || k >= len(want) && b != rest[k-len(want)] {
-				return fmt.Errorf("byte %d is another", k)
+				return fmt.Errorf("byte %d differs", k)
 			}
 		}
 		at += n

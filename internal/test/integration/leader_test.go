@@ -44,9 +44,9 @@ func runGroupScenario(t *testing.T, inject func(s *scenario)) {
 		inject(s)
 		s.stopLoad()
 		gaps := check.Liveness{}.Gaps(s.recorder.Operations())
-		s.Logf("nobody was served for, at most: %v", gaps)
+		s.Logf("longest gaps without a reply: %v", gaps)
 		if gaps[0] > maxGap {
-			t.Errorf("nobody was served for %v", gaps[0])
+			t.Errorf("no request succeeded for %v", gaps[0])
 		}
 	})
 }
@@ -56,7 +56,7 @@ func (s *scenario) leader() (p *testbed.Program) {
 	s.Helper()
 	s.until("a router leads", func(context.Context) (bool, string) {
 		p = s.Leader()
-		return p != nil, "none does"
+		return p != nil, "no such leader"
 	})
 	return p
 }
@@ -97,7 +97,7 @@ func TestLeaderFrozen(t *testing.T) {
 			must(s.T, p.Signal(syscall.SIGSTOP))
 			s.until("another router leads", func(context.Context) (bool, string) {
 				next := s.Leader()
-				return next != nil && next != p, "none does"
+				return next != nil && next != p, "no such leader"
 			})
 			s.awaitProgress()
 			mark := p.LogPosition()
@@ -185,7 +185,7 @@ func TestRollingRestart(t *testing.T) {
 	inGo, inPython := check.Liveness{}.Gaps(s.recorder.Operations())[0], python()
 	t.Logf("clients in Go were not served for %v, those in Python for %v", inGo, inPython)
 	if max(inGo, inPython) > maxGap {
-		t.Error("that is too long")
+		t.Error("the gap exceeds maxGap")
 	}
 	if faults := s.recorder.Faults(); len(faults) > 0 {
 		t.Errorf("clients got %v", faults)

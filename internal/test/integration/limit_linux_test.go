@@ -78,7 +78,7 @@ func TestServersDiskFullThenFreed(t *testing.T) {
 		must(s.T, os.Remove(filler))
 		s.awaitInSync()
 		if !p.Running() || p.Pid() != pid {
-			s.Error("the server did not live on")
+			s.Error("the server did not survive the full disk")
 		}
 
 		p.Kill()
@@ -292,7 +292,7 @@ func TestServerOutOfMemory(t *testing.T) {
 		limitAddressSpace(s.T, p)
 		s.writeLargeValues(s.idleClient(), 100<<20)
 		if p.Running() {
-			s.Log("it got along with the memory that it had")
+			s.Log("the process survived the memory limit")
 		}
 		s.awaitProgress()
 		p.Kill()
@@ -307,7 +307,7 @@ func TestRouterOutOfMemory(t *testing.T) {
 		s.Servers[0].Kill()
 		s.writeLargeValues(s.idleClient(), 100<<20)
 		if s.Router.Running() {
-			s.Log("it got along with the memory that it had")
+			s.Log("the process survived the memory limit")
 		}
 		s.KillRouter()
 		s.startRouter()

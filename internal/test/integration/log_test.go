@@ -36,7 +36,7 @@ func (s *scenario) checkLogRate(p *testbed.Program) {
 		cause := fmt.Sprint(number.ReplaceAllString(line.Msg, "N"), " of server ", line.Server)
 		said[cause] = append(said[cause], at)
 		if n := len(said[cause]) - 1 - maxLogLines; n >= 0 && at.Sub(said[cause][n]) < time.Minute {
-			s.Errorf("%s says more than %d times within a minute: %s", p.Name, maxLogLines, text)
+			s.Errorf("%s logged the same cause more than %d times within a minute: %s", p.Name, maxLogLines, text)
 			return
 		}
 	}

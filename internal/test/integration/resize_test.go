@@ -15,7 +15,7 @@ import (
 func (s *scenario) resize(to string, inject func()) {
 	s.Helper()
 	var moves int64
-	s.until("the router takes the wish for "+to, func(ctx context.Context) (bool, string) {
+	s.until("the router accepts the resize to "+to, func(ctx context.Context) (bool, string) {
 		size, err := testbed.Resize(ctx, s.client, to)
 		moves = size.Left
 		return err == nil, fmt.Sprint(err)

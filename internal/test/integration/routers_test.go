@@ -73,7 +73,7 @@ func (s *scenario) continueOn(store *testbed.Processes) {
 func TestTwoVolumesAreWiped(t *testing.T) {
 	runOn(t, startGroup(t), func(s *scenario) {
 		s.stopLoad()
-		s.until("nothing is owed", func(ctx context.Context) (bool, string) { // pending hints could be lost
+		s.until("no hints are pending", func(ctx context.Context) (bool, string) { // pending hints could be lost
 			c, err := testbed.QueryConverged(ctx, s.client)
 			return c.Converged, fmt.Sprint(c, err)
 		})

@@ -24,7 +24,7 @@ import (
 
 var (
 	binaries testbed.Binaries
-	duration = flag.Duration("for", 0, "tell each story again and again for so long; 0 = once")
+	duration = flag.Duration("for", 0, "repeat each scenario for this long; 0 runs it once")
 )
 
 const (
@@ -219,7 +219,7 @@ func (s *scenario) verify() {
 	converged := time.Since(began)
 	keys := load.Touched(s.recorder.Operations())
 	// ignores the per-attempt timeout, since there may be many keys
-	s.until("every key is answered", func(context.Context) (bool, string) {
+	s.until("every key is read", func(context.Context) (bool, string) {
 		err := audit.Reads(s.ctx, s.Clients(), keys, s.recorder)
 		return err == nil, fmt.Sprint(err)
 	})
@@ -269,6 +269,6 @@ func (s *scenario) awaitExit(p *testbed.Program) {
 	select {
 	case <-p.Exited():
 	case <-time.After(waitTimeout):
-		s.Fatalf("%s goes on", p.Name)
+		s.Fatalf("%s did not exit", p.Name)
 	}
 }

@@ -56,7 +56,7 @@ func TestTLS(t *testing.T) {
 		t.Errorf("of %d bytes %d came back, %v", len(large), len(got), err)
 	}
 	if list := db.ClientList(t.Context()).Val(); !strings.Contains(list, "addr=127.0.0.1:") {
-		t.Errorf("who is it? %s", list)
+		t.Errorf("CLIENT LIST lacks the client's address: %s", list)
 	}
 	checkClientLibraries(t, at.TLS, dir)
 	checkUntrustedClients(t, at.TLS, in(certs.CAFile), other)
@@ -145,7 +145,7 @@ func checkCertificateReload(t *testing.T, address, dir string, config *tls.Confi
 	_, err = certs.Generate(dir, []string{"renewed", "127.0.0.1"})
 	must(t, err)
 	if now, _ := os.ReadFile(file); string(now) == string(before) {
-		t.Error("it is no new one")
+		t.Error("the certificate file did not change")
 	}
 	for end := time.Now().Add(waitTimeout); ; {
 		conn, err := tls.Dial("tcp", address, config)
@@ -155,7 +155,7 @@ func checkCertificateReload(t *testing.T, address, dir string, config *tls.Confi
 		if names[0] == "renewed" {
 			break
 		} else if time.Now().After(end) {
-			t.Fatal("the old certificate is still shown")
+			t.Fatal("the router still presents the old certificate")
 		}
 	}
 }

@@ -65,7 +65,7 @@ func documentPaths(t *tree) (found []finding) {
 					name = path.Join(f.dir(), m[2])
 				}
 				if !slices.ContainsFunc(t.files, func(g *file) bool { hit, _ := path.Match(name, g.path); return hit || g.in(name) }) {
-					found = append(found, finding{f.path, n + 1, name + " does not exist: name what took its place, or leave it out"})
+					found = append(found, finding{f.path, n + 1, name + " does not exist: update or remove the reference"})
 				}
 			}
 		}
@@ -83,7 +83,7 @@ func commandBlocks(t *tree) (found []finding) {
 				continue
 			}
 			if inside = !inside; inside && language != "sh" {
-				found = append(found, finding{f.path, n + 1, "nobody runs this block: begin it with ```sh, without prompts, and see whether go test ./internal/test/doctest can"})
+				found = append(found, finding{f.path, n + 1, "no test runs this block: begin it with ```sh, without prompts, and see whether go test ./internal/test/doctest can"})
 			}
 		}
 	}

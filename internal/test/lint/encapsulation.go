@@ -28,7 +28,7 @@ func foreignWrites(t *tree) (found []finding) {
 		}
 		write := func(to ast.Expr) {
 			if field := foreignField(info, to); field != "" {
-				found = append(found, t.at(to.Pos(), "%s is changed from outside: give its part a method that says what happened", field))
+				found = append(found, t.at(to.Pos(), "%s is assigned by another component: add a method to its own component", field))
 			}
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

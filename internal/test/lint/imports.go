@@ -40,7 +40,7 @@ func checkImportDirection(t *tree) (found []finding) {
 		}
 		own := layerOf(f.dir())
 		if own < 0 {
-			found = append(found, t.at(f.ast.Package, "the package is in no layer: move it below a folder that internal/test/lint/imports.go lists"))
+			found = append(found, t.at(f.ast.Package, "the package is in no layer: move it below a directory that internal/test/lint/imports.go lists"))
 			continue
 		}
 		for _, spec := range f.ast.Imports {

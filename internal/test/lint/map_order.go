@@ -33,7 +33,7 @@ func mapRanges(t *tree, all *typed, dir string) (found []finding) {
 		ast.Inspect(f.ast, func(n ast.Node) bool {
 			loop, ok := n.(*ast.RangeStmt)
 			if ok && overMap(all.info, loop.X) && !marked[t.fset.Position(loop.Pos()).Line] {
-				found = append(found, t.at(loop.Pos(), "a range over a map has another order each time: range over a sorted slice of its keys or keep a slice beside it; if the order can't be seen, end the line with %s<reason>", orderMark))
+				found = append(found, t.at(loop.Pos(), "a range over a map has a random order: range over a sorted slice of its keys or keep a slice beside it; if the order can't be seen, end the line with %s<reason>", orderMark))
 			}
 			return true
 		})

@@ -77,7 +77,7 @@ func impureImport(name string) string {
 	}
 	outside := strings.Contains(strings.SplitN(name, "/", 2)[0], ".")
 	if outside && !isUnder(name, pureLibraries) {
-		return "a pure package stands on the standard library; a driver or an adapter owns the rest"
+		return "a pure package depends only on the standard library; a driver or an adapter owns the rest"
 	}
 	return ""
 }

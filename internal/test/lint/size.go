@@ -17,7 +17,7 @@ func sizes(t *tree) (found []finding) {
 			continue
 		}
 		if lines := bytes.Count(f.text, []byte{'\n'}); lines > maxFileLines && !f.isTest() {
-			found = append(found, finding{f.path, lines, "the file is over 400 lines: split it by what its parts own"})
+			found = append(found, finding{f.path, lines, "the file is over 400 lines: split it by responsibility"})
 		}
 		for _, decl := range f.ast.Decls {
 			fn, ok := decl.(*ast.FuncDecl)
@@ -26,7 +26,7 @@ func sizes(t *tree) (found []finding) {
 			}
 			from, to := t.fset.Position(fn.Pos()).Line, t.fset.Position(fn.End()).Line
 			if to-from+1 > maxFunctionLines {
-				found = append(found, t.at(fn.Pos(), "%s has %d lines, over %d: take steps out of it by name", fn.Name.Name, to-from+1, maxFunctionLines))
+				found = append(found, t.at(fn.Pos(), "%s has %d lines, over %d: extract helper functions", fn.Name.Name, to-from+1, maxFunctionLines))
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func classify(err error) (history.Outcome, string) {
 	case errors.As(err, &reply):
 		return classifyReply(reply.Error())
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout():
-		return history.Unknown, "no answer"
+		return history.Unknown, "timeout"
 	case errors.Is(err, io.EOF), errors.As(err, new(*net.OpError)):
 		return history.Unknown, "cut off"
 	}

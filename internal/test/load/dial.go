@@ -67,7 +67,7 @@ func ping(conn net.Conn) error {
 		return err
 	}
 	if line != "+PONG\r\n" {
-		return fmt.Errorf("PING was answered %q", line)
+		return fmt.Errorf("unexpected reply to PING: %q", line)
 	}
 	return conn.SetDeadline(time.Time{})
 }

@@ -72,7 +72,7 @@ func (w *worker) writeFile(folder, name string) error {
 		return w.client.Set(ctx, key, content, 0).Err()
 	})
 	if ops := w.log.Operations(); ops[len(ops)-1].Outcome != history.OK {
-		return fmt.Errorf("the write of %s ended with %q", key, ops[len(ops)-1].Fault)
+		return fmt.Errorf("the write of %s failed with %q", key, ops[len(ops)-1].Fault)
 	}
 	return nil
 }

@@ -164,6 +164,6 @@ func TestFill(t *testing.T) {
 	}
 	o.Address = startStubServer(t, "+PONG\r\n", "-NOSERVER nobody\r\n")
 	if err := Fill(o, recorder); err == nil {
-		t.Fatal("a store that takes nothing was filled")
+		t.Fatal("Fill succeeded although every write was rejected")
 	}
 }

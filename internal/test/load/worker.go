@@ -79,7 +79,7 @@ func Fill(o Options, recorder *history.Recorder) error {
 		}
 		for _, op := range w.log.Operations() {
 			if op.Outcome != history.OK {
-				return fmt.Errorf("filling the store: the write of %s ended with %q", op.Key, op.Fault)
+				return fmt.Errorf("filling the store: the write of %s failed with %q", op.Key, op.Fault)
 			}
 		}
 	}

@@ -75,7 +75,7 @@ func MoveMoney(ctx context.Context, addr string, seed int) {
 // accepts it.
 func CheckBackup(path string) error {
 	if n, err := sumBackup(path); n != accountsTotal || err != nil {
-		return fmt.Errorf("the sum is %d, not %d, %v", n, accountsTotal, err)
+		return fmt.Errorf("the backup's total is %d, want %d (error: %v)", n, accountsTotal, err)
 	}
 	out, err := exec.Command("redis-check-rdb", path).CombinedOutput()
 	if err != nil && !errors.Is(err, exec.ErrNotFound) {

@@ -81,14 +81,14 @@ func compareReplicas(volumes []*valuelog.Store, places *placement.Places, p kv.P
 		case err != nil:
 			return fmt.Errorf("server %d: %w", i, err)
 		case places.Copy(p, placement.Server(i)) < 0 && len(held.heads) > 0:
-			return fmt.Errorf("server %d holds records of it, and is no copy", i)
+			return fmt.Errorf("server %d holds records of a partition that is not assigned to it", i)
 		case places.Copy(p, placement.Server(i)) < 0:
 		case first == nil:
 			first = held
 		case !bytes.Equal(first.heads, held.heads):
-			return fmt.Errorf("the records of server %d are not those of the other copy", i)
+			return fmt.Errorf("the records of server %d differ from those of the other replica", i)
 		case !bytes.Equal(first.values, held.values):
-			return fmt.Errorf("the values of server %d are not those of the other copy", i)
+			return fmt.Errorf("the values of server %d differ from those of the other replica", i)
 		}
 	}
 	return nil
@@ -105,7 +105,7 @@ func readPartition(v *valuelog.Store, p kv.Partition, server int, final check.Fi
 		var e wire.Entry
 		var ok bool
 		if rest, ok = wire.NextEntry(rest, &e); !ok {
-			return nil, fmt.Errorf("the listing is cut off")
+			return nil, fmt.Errorf("the scan result is truncated")
 		}
 		sum.Add(e.DB, kv.HashKey(e.DB, e.Key), e.Head)
 		var value []byte
@@ -119,7 +119,7 @@ func readPartition(v *valuelog.Store, p kv.Partition, server int, final check.Fi
 		addReplica(final, server, &e, value)
 	}
 	if sum != v.Digest(p) {
-		return nil, fmt.Errorf("the digest is not that of the records")
+		return nil, fmt.Errorf("the digest does not match the records")
 	}
 	return held, nil
 }

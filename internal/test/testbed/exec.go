@@ -53,7 +53,7 @@ func composeCommand(ctx context.Context) ([]string, error) {
 	if _, err := exec.LookPath("docker-compose"); err == nil {
 		return []string{"docker-compose"}, nil
 	}
-	return nil, fmt.Errorf("neither `docker compose` nor `docker-compose` is here: install one of them")
+	return nil, fmt.Errorf("neither `docker compose` nor `docker-compose` was found: install one of them")
 }
 
 // FreePort picks ports below the kernel's ephemeral range. An outgoing connection could take an ephemeral

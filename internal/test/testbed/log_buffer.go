@@ -60,7 +60,7 @@ func (l *logBuffer) position() int {
 }
 
 // errExited means that the process exited without logging the expected text.
-var errExited = errors.New("it has ended")
+var errExited = errors.New("the process has exited")
 
 // waitFor waits for a line after position mark that contains text. It gives up once exited is closed.
 func (l *logBuffer) waitFor(ctx context.Context, mark int, text string, exited <-chan struct{}) (string, error) {

@@ -12,7 +12,7 @@ import (
 
 // ErrNoHost means that this host cannot enter a container's network namespace, because it cannot see the
 // container's processes or lacks nsenter or iptables.
-var ErrNoHost = errors.New("this host can't reach into a container's network")
+var ErrNoHost = errors.New("this host cannot enter a container's network namespace")
 
 // Cut disconnects a container from the project's network. Its peers are not notified.
 func (s *Containers) Cut(ctx context.Context, service string) error {

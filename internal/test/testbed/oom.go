@@ -32,7 +32,7 @@ func (s *Containers) Starve(ctx context.Context, service string) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%s lives on with %d MiB of memory", service, starvationLimits[len(starvationLimits)-1]>>20)
+	return fmt.Errorf("%s was not OOM-killed with %d MiB of memory", service, starvationLimits[len(starvationLimits)-1]>>20)
 }
 
 // RestoreMemory restores the memory limit of docker-compose.yml. It starts the container if Docker has

@@ -36,7 +36,7 @@ func (p *Program) Start() error {
 		p.log = newLogBuffer()
 	}
 	if p.Running() {
-		return fmt.Errorf("%s runs already", p.Name)
+		return fmt.Errorf("%s is already running", p.Name)
 	}
 	p.cmd = exec.Command(p.Binary, p.Args...)
 	if p.Dir != "" {
@@ -163,7 +163,7 @@ func (p *Program) WaitForLog(ctx context.Context, text string) (string, error) {
 func (p *Program) WaitForLogAfter(ctx context.Context, mark int, text string) (string, error) {
 	line, err := p.log.waitFor(ctx, mark, text, p.exited)
 	if err != nil {
-		return "", fmt.Errorf("%s has not said %q: %w; its last lines:\n%s", p.Name, text, err, p.log.tail(5))
+		return "", fmt.Errorf("%s has not logged %q: %w; its last lines:\n%s", p.Name, text, err, p.log.tail(5))
 	}
 	return line, nil
 }

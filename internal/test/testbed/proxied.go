@@ -40,7 +40,7 @@ func (s *Containers) SetProxyRules(ctx context.Context, rules faultproxy.Rules) 
 	if err != nil {
 		return err
 	}
-	return Until(ctx, 30*time.Second, "the proxy takes its rules", func(context.Context) (bool, string) {
+	return Until(ctx, 30*time.Second, "the proxy accepts its rules", func(context.Context) (bool, string) {
 		response, err := http.Post("http://"+s.Proxy, "application/json", bytes.NewReader(text))
 		if err != nil {
 			return false, err.Error()

@@ -23,7 +23,7 @@ func Until(ctx context.Context, limit time.Duration, goal string, poll func(cont
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("not within %v: %s; at last: %s", limit, goal, state)
+			return fmt.Errorf("timed out after %v waiting until %s; last state: %s", limit, goal, state)
 		}
 		select {
 		case <-ctx.Done():
@@ -47,7 +47,7 @@ func WaitConverged(ctx context.Context, client *redis.Client, since time.Time, l
 
 // WaitRebalanced waits until at most left replicas remain to be moved.
 func WaitRebalanced(ctx context.Context, client *redis.Client, left int64, limit time.Duration) error {
-	return Until(ctx, limit, fmt.Sprintf("all but %d copies have moved", left), func(ctx context.Context) (bool, string) {
+	return Until(ctx, limit, fmt.Sprintf("all but %d replicas have moved", left), func(ctx context.Context) (bool, string) {
 		size, err := Resize(ctx, client, "")
 		return err == nil && size.Left <= left, fmt.Sprintf("%+v, %v", size, err)
 	})

@@ -88,7 +88,7 @@ func (b *batch) setKey(n, key int) {
 // check compares n received bytes with the expected reply at offset from.
 func (b *batch) check(from, n int) error {
 	if got := b.received[:n]; !bytes.HasPrefix(b.reply[from:], got) {
-		return fmt.Errorf("answered %.200q where %.50q was expected", got, b.reply[from:])
+		return fmt.Errorf("got reply %.200q, want %.50q", got, b.reply[from:])
 	}
 	return nil
 }

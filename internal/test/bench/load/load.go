@@ -194,7 +194,7 @@ func (r *run) await(events []unix.EpollEvent, timeout time.Duration) (int, error
 	case err == unix.EINTR:
 		return 0, nil
 	case n == 0 && err == nil && timeout == 0:
-		return 0, fmt.Errorf("no answer within %v", replyTimeout)
+		return 0, fmt.Errorf("no reply within %v", replyTimeout)
 	}
 	return n, err
 }

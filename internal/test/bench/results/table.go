@@ -75,9 +75,9 @@ func Compare(w io.Writer, before, after *Run) {
 // change returns table cells with both medians, their relative difference and its significance.
 func change(format string, before, after []float64) []string {
 	old, new := Median(before), Median(after)
-	verdict := "within the spread"
+	verdict := "not significant"
 	if mannWhitneyP(before, after) < significance {
-		verdict = "beyond the spread"
+		verdict = "significant"
 	}
 	return []string{fmt.Sprintf(format, old), fmt.Sprintf(format, new), fmt.Sprintf("%+.1f %%", 100*(new/old-1)), verdict}
 }

@@ -72,7 +72,7 @@ func TestCompareReadsWhatWasWritten(t *testing.T) {
 	}
 	var out strings.Builder
 	Compare(&out, before, example(10))
-	want := "+0.0 % | within the spread | 20.0 | 10.0 | -50.0 % | beyond the spread"
+	want := "+0.0 % | not significant | 20.0 | 10.0 | -50.0 % | significant"
 	if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
 		t.Errorf("%q is missing in\n%s", want, out.String())
 	}

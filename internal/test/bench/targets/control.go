@@ -94,11 +94,11 @@ func readLength(in *bufio.Reader, mark byte) (int, error) {
 		return 0, err
 	}
 	if len(line) < 4 || line[0] != mark {
-		return 0, fmt.Errorf("%q is no length", line)
+		return 0, fmt.Errorf("invalid length %q", line)
 	}
 	n, err := strconv.Atoi(string(line[1 : len(line)-2]))
 	if err != nil || n < 0 || n > 1<<20 {
-		return 0, fmt.Errorf("%q is no length", line)
+		return 0, fmt.Errorf("invalid length %q", line)
 	}
 	return n, nil
 }

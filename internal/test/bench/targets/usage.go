@@ -39,7 +39,7 @@ func (p *Target) CPUOf(name string) (time.Duration, error) {
 func processorTime(stat []byte) (sum time.Duration, err error) {
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]) // the command name may contain spaces
 	if len(fields) < 15 {
-		return 0, fmt.Errorf("%q is no /proc/<pid>/stat", stat)
+		return 0, fmt.Errorf("cannot parse /proc/<pid>/stat: %q", stat)
 	}
 	for _, f := range fields[11:15] {
 		n, err := strconv.Atoi(string(f))

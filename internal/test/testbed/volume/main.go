@@ -34,7 +34,7 @@ func run(args []string) error {
 		}
 		return lose(args[1], kv.DB(database), args[3:])
 	}
-	return fmt.Errorf("%q is none of: empty DIR, copy FROM TO, lose DIR DATABASE KEY [KEY]", args)
+	return fmt.Errorf("invalid arguments %q; usage: empty DIR, copy FROM TO, lose DIR DATABASE KEY [KEY]", args)
 }
 
 // empty removes the contents of dir. It keeps dir itself, which is a mount point.

@@ -18,12 +18,12 @@ func TestEarlyCorrection(t *testing.T) {
 	s.takeDown(s.Kill, 1)
 	s.write()
 	if c, err := testbed.QueryConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {
-		t.Errorf("while a server is owed: %+v, %v", c, err)
+		t.Errorf("with pending hints: %+v, %v", c, err)
 	}
 	must(t, s.Start(s.ctx, schedule.Server(1)))
 	s.converged()
 	if s.counter(testbed.EarlyCorrections) == 0 {
-		t.Error("no early correction was paid")
+		t.Error("no early correction took place")
 	}
 	s.verify()
 }
@@ -57,7 +57,7 @@ func TestLateCorrection(t *testing.T) {
 // awaitReplicaKind waits until a server's replica of a key has the given kind.
 func (s *store) awaitReplicaKind(key string, server int, kind string) {
 	s.t.Helper()
-	must(s.t, testbed.Until(s.ctx, waitTimeout, "the copy is "+kind, func(ctx context.Context) (bool, string) {
+	must(s.t, testbed.Until(s.ctx, waitTimeout, "the replica is "+kind, func(ctx context.Context) (bool, string) {
 		why, err := testbed.QueryWhy(ctx, s.client, key)
 		for _, c := range why.Copies {
 			if c.Server == server && c.Kind != nil && *c.Kind == kind && !c.Owed {

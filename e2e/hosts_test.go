@@ -72,7 +72,7 @@ func TestSeveralHosts(t *testing.T) {
 	}
 	blocks = slices.DeleteFunc(blocks, func(b doctest.Block) bool { return !b.Hosts() })
 	if len(blocks) != 2 {
-		t.Fatalf("%d blocks of commands are for several hosts: which is run when?", len(blocks))
+		t.Fatalf("found %d multi-host command blocks; update this test to run each", len(blocks))
 	}
 	begin, wayOut := blocks[0], blocks[1]
 	paste(begin)

@@ -20,7 +20,7 @@ func TestLongestValues(t *testing.T) {
 	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: waitTimeout, WriteTimeout: waitTimeout})
 	defer patient.Close()
 	if err := patient.Set(s.ctx, "longer", make([]byte, length+1), 0).Err(); err == nil {
-		t.Errorf("%d bytes are not the most that is allowed by default", length)
+		t.Errorf("%d bytes is not the default maximum value size", length)
 	}
 	round := func(fill byte) {
 		var all sync.WaitGroup

@@ -78,7 +78,7 @@ func TestRelease(t *testing.T) {
 		do("docker exec -d " + name + " /server --router 127.0.0.1:7400 --number 0 --data /data/server --ops 127.0.0.1:8401")
 		awaitServing(t, clients, "")
 		if out := do("docker exec " + name + " /dsctl --version"); !strings.Contains(out, version) {
-			t.Errorf("dsctl is %s", out)
+			t.Errorf("unexpected dsctl output: %s", out)
 		}
 	})
 	t.Run("package", func(t *testing.T) {

@@ -60,6 +60,6 @@ func TestSwarm(t *testing.T) {
 	defer label("--label-rm " + name)
 	must(t, testbed.WaitInSync(context.Background(), client, testbed.Servers+1, waitTimeout))
 	if plan, err := testbed.Resize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
-		t.Errorf("a fourth server would come to %+v, %v", plan, err)
+		t.Errorf("unexpected plan for a fourth server: %+v, %v", plan, err)
 	}
 }

@@ -127,7 +127,7 @@ func TestWalk(t *testing.T) {
 	stop()
 	s.AwaitConverged()
 	if found := s.audit(t, recorder); len(found) != 0 {
-		t.Fatalf("a sound store is blamed: %v", found)
+		t.Fatalf("findings on a correct store: %v", found)
 	}
 }
 
@@ -147,11 +147,11 @@ func TestLossIsNamed(t *testing.T) {
 
 	found := s.audit(t, recorder)
 	if check.Keys(found, check.NoLoss) != 1 || check.Keys(found, check.Conv) != 1 {
-		t.Fatalf("the loss of %s from server %d is not named: %v", victim, server, found)
+		t.Fatalf("the loss of %s from server %d was not reported: %v", victim, server, found)
 	}
 	for _, f := range found {
 		if f.Key != victim || !strings.Contains(f.Reason, fmt.Sprintf("server %d holds nothing", server)) {
-			t.Errorf("%s was lost from server %d, and this is blamed: %v", victim, server, f)
+			t.Errorf("%s was lost from server %d, but got the unrelated finding: %v", victim, server, f)
 		}
 	}
 }
@@ -183,11 +183,11 @@ func TestLostBufferIsNamed(t *testing.T) {
 
 	found := s.audit(t, recorder)
 	if check.Keys(found, check.NoLoss) == 0 {
-		t.Fatalf("the buffer was lost, and nothing is blamed: %v", found)
+		t.Fatalf("the buffer was lost, but no loss was reported: %v", found)
 	}
 	for _, f := range found {
 		if database, key := load.Split(f.Key); !slices.Equal(s.Copies(database, key), []int{0, 1}) {
-			t.Errorf("the buffer held the keys of servers 0 and 1, and this is blamed: %v", f)
+			t.Errorf("the buffer held the keys of servers 0 and 1, but got the unrelated finding: %v", f)
 		}
 	}
 }

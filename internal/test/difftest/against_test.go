@@ -11,7 +11,7 @@ import (
 func TestAgainst(t *testing.T) {
 	addr := os.Getenv("DS_DIFF_ADDR")
 	if addr == "" {
-		t.Skip("skipped: DS_DIFF_ADDR names no store")
+		t.Skip("skipped: DS_DIFF_ADDR is not set")
 	}
 	Run(t, addr, 40, 400)
 	RunRaw(t, addr)

@@ -95,7 +95,7 @@ func useRESP3(t *testing.T, peers ...*peer) {
 	t.Helper()
 	for _, p := range peers {
 		if r, err := p.call("HELLO", "3"); err != nil || r.kind != '%' {
-			t.Fatalf("HELLO 3 answers %s, %v", r, err)
+			t.Fatalf("HELLO 3 returned %s, %v", r, err)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func TestMake(t *testing.T) {
 	for _, b := range blocks {
 		for _, m := range regexp.MustCompile(`(?m)^ *make ([a-z-]+)`).FindAllStringSubmatch(b.Text, -1) {
 			if coveredBy[m[1]] == "" {
-				t.Errorf("%s: who runs make %s?", b.Place, m[1])
+				t.Errorf("%s: no test covers make %s", b.Place, m[1])
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func TestBlocks(t *testing.T) {
 	for _, b := range blocks {
 		switch {
 		case b.Containers(), b.Hosts(), strings.Contains(b.Text, anyHost): // see TestModuleFromAGitURL, TestSeparateHosts
-		// runs until Ctrl-C; tested against a Redis with the copy command's package
+		// This runs until Ctrl-C, so it has its own test against a Redis.
 		case strings.Contains(b.Text, "dsctl copy"):
 		case strings.Contains(b.Text, "dsctl dev"):
 			background(t, b, env, address)
@@ -201,7 +201,7 @@ func background(t *testing.T, b Block, env []string, address string) {
 	go func() {
 		defer close(ended)
 		if out, err := b.Paste(ctx, "../../..", env); ctx.Err() == nil {
-			t.Errorf("it ended by itself: %v\n%s", err, out)
+			t.Errorf("the command exited early: %v\n%s", err, out)
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-ended })
@@ -256,6 +256,6 @@ func TestBlocksStop(t *testing.T) {
 		}
 	}
 	if waits == 0 {
-		t.Error("the manual waits nowhere")
+		t.Error("no block in the manual waits for convergence")
 	}
 }

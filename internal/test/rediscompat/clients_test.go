@@ -243,7 +243,7 @@ func flush(addr string) error {
 	}
 	line, err := bufio.NewReader(conn).ReadString('\n')
 	if line != "+OK\r\n" {
-		return fmt.Errorf("FLUSHALL answers %q, %v", line, err)
+		return fmt.Errorf("FLUSHALL returned %q, %v", line, err)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ var units = []string{
 func TestRedisSuite(t *testing.T) {
 	sources := os.Getenv("DS_REDIS_SOURCE")
 	if sources == "" {
-		t.Skip("skipped: DS_REDIS_SOURCE names no sources of Redis")
+		t.Skip("skipped: DS_REDIS_SOURCE is not set")
 	}
 	difftest.Need(t, "tclsh", "tcl")
 	out := readExclusions(t)
@@ -67,7 +67,7 @@ func runUnit(t *testing.T, sources, unit string, ports int) []line {
 		}
 	}
 	if !complete {
-		t.Errorf("the tests did not end: %v\n%s", err, text)
+		t.Errorf("the suite did not finish: %v\n%s", err, text)
 	}
 	return lines
 }

@@ -31,7 +31,7 @@ func (c *Core) AuditBounds() error {
 	repairs := len(c.peers.Servers)*c.base.Config.RepairWindow + max(c.base.Config.RepairWindow, healing.MaxJobs) + healing.MaxJobs
 	repairs += scrub.MaxRepairs
 	if c.work.Ops.Live > c.base.Config.MaxOperations+repairs {
-		return fmt.Errorf("%d operations are under way, of clients there may be %d and of repairs %d", c.work.Ops.Live, c.base.Config.MaxOperations, repairs)
+		return fmt.Errorf("%d operations in progress, the limits are %d for clients and %d for repairs", c.work.Ops.Live, c.base.Config.MaxOperations, repairs)
 	}
 	if r := &c.work.Memory; r.Used-r.Handed > c.work.Memory.Limit && c.work.Ops.Live > 1 {
 		return c.auditLargeMemory()

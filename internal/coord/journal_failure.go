@@ -27,7 +27,7 @@ func (c *Core) journalFailed() {
 	c.earlyCorrection.JournalFailed()
 	for i := range c.peers.Servers {
 		if s := &c.peers.Servers[i]; s.Phase != peers.SessionReady {
-			c.sessions.CloseLink(s, "the journal failed before the session stood")
+			c.sessions.CloseLink(s, "the journal failed during the handshake")
 		}
 	}
 	c.healing.TickConvergence()
@@ -45,7 +45,7 @@ type Handover struct {
 // The core must not be stepped again.
 func (c *Core) Retire(now step.Now, e *step.Effects) Handover {
 	if !c.base.Failed {
-		panic("coord: a core whose journal works is to be stopped, not retired")
+		panic("coord: Retire called without a journal failure; use Stop")
 	}
 	c.begin(now, e)
 	c.work.FailAll(fault.NoJournal)

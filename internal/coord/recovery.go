@@ -56,7 +56,7 @@ func (c *Core) Restore(key, value []byte) error {
 	return nil
 }
 
-func corruptRowError(key []byte) error { return fmt.Errorf("journal row %q is damaged", key) }
+func corruptRowError(key []byte) error { return fmt.Errorf("journal row %q is corrupt", key) }
 
 func (c *Core) restoreMeta(b []byte) bool {
 	m, ok := rows.DecodeMeta(b)

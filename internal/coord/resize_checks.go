@@ -17,7 +17,7 @@ import (
 // it may be starting.
 func (c *rebalancer) validateTarget(w placement.Target) string {
 	if !w.Valid() {
-		return fmt.Sprintf("%d copies of each key need as many servers, and there would be %d", w.Copies, bits.OnesCount64(w.Servers))
+		return fmt.Sprintf("%d replicas of each key need at least as many servers, but there would be %d", w.Copies, bits.OnesCount64(w.Servers))
 	}
 	return c.describeTooSmall(w)
 }
@@ -85,7 +85,7 @@ func (c *rebalancer) describeRequired() string {
 			for copy := range down.All() {
 				names = append(names, fmt.Sprint(c.base.Places.Server(p, copy)))
 			}
-			return "some keys are on no connected server: start server " + strings.Join(names, " or ") + "; an empty volume in the place of each gives them up"
+			return "some keys have no up-to-date replica on a connected server: start server " + strings.Join(names, " or ") + "; replacing each with an empty volume discards those keys"
 		}
 	}
 	return ""
@@ -99,7 +99,7 @@ func (c *rebalancer) describeSlow(w placement.Target) string {
 		case w.Has(s.Number):
 			return fmt.Sprintf("server %d is slow", i)
 		case c.peers.Members.Has(s):
-			return fmt.Sprintf("server %d is slow: it need not run to be taken out, if its keys have other copies", i)
+			return fmt.Sprintf("server %d is slow: it can be stopped before its removal if its keys have other replicas", i)
 		}
 	}
 	return ""

@@ -144,6 +144,6 @@ func (c *Hints) assertAcked(e *reqtable.Slot, s *peers.Server) {
 	f := &c.Peers.FrameIn
 	held := f.Type == wire.ApplyReply && (f.Code == wire.Flushed || !e.Head.Newer(f.Head)) || f.Type == wire.FillReply && f.Code == wire.FillWhole
 	if c.Peers.Responder != s || f.NoSync || s.Phase != peers.SessionReady || !held {
-		step.InvariantViolated(5, "the note of version %v ends on frame %d with version %v", e.Head.Version, f.Type, f.Head.Version)
+		step.InvariantViolated(5, "hint for version %v cleared by frame type %d with version %v", e.Head.Version, f.Type, f.Head.Version)
 	}
 }

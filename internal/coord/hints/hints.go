@@ -298,6 +298,6 @@ func (c *Hints) Flushed(db kv.DB, v kv.Version) bool {
 func (c *Hints) AssertCounts() {
 	n := &c.Counts
 	if n.created != n.cleared+n.Flushed+n.Collapsed+uint64(c.Table.Len()) || n.Used < 0 || n.BufferedBytes < 0 || n.BufferedBytes > n.Used || n.Reserved < 0 {
-		step.InvariantViolated(10, "notes: %+v, and %d are left", *n, c.Table.Len())
+		step.InvariantViolated(10, "hint counters %+v do not match %d entries", *n, c.Table.Len())
 	}
 }

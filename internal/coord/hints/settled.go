@@ -223,7 +223,7 @@ const (
 // replicas whose digest may be unsynced.
 func AssertSynced(relaxed reqtable.Copies) {
 	if relaxed != 0 {
-		step.InvariantViolated(5, "a mark or a doubt ends by equal copies, of which %b are not synced", relaxed)
+		step.InvariantViolated(5, "dirty flag or suspect versions cleared by unsynced digests of replicas %b", relaxed)
 	}
 }
 
@@ -256,7 +256,7 @@ func (c *Versions) JournalFailed() { c.failed = c.SettledThrough() }
 // NextVersion returns a version higher than any that a router has assigned before: see kv.Version.
 func (c *Versions) NextVersion() kv.Version {
 	if c.Last++; c.Last == kv.First(c.Config.Epoch+1) {
-		panic("coord: this start of the router has used up its versions: start it again")
+		panic("coord: this epoch has run out of versions: restart the router")
 	}
 	return kv.Version{Seq: c.Last, Router: c.Config.Router}
 }
@@ -266,7 +266,7 @@ func (c *Versions) NextVersion() kv.Version {
 func (c *Versions) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
 	c.Unsettled.Remove(w)
 	if !found.IsZero() && !found.Less(v) {
-		step.InvariantViolated(3, "stamped %v above %v", v, found)
+		step.InvariantViolated(3, "new version %v is not above %v", v, found)
 	}
 	w.New, w.Acked, w.Synced, w.Hinted = true, 0, 0, 0
 	w.Head.Version, w.Head.Length = v, uint32(len(w.Value))

@@ -89,7 +89,7 @@ func (t *Table) append(pt *partition, s *Slot, key []byte) {
 func (t *Table) partitionOf(s *Slot) *partition {
 	pt := &t.parts[s.Hash.Partition()]
 	if s.gen != pt.gen {
-		panic("table: a slot is used after its partition's entries moved")
+		panic("reqtable: slot used after its partition's entries moved")
 	}
 	return pt
 }

@@ -17,7 +17,7 @@ func (c *Rounds) CheckMonotonicRead(r *Request, h *kv.Head) {
 	// The tombstone may have been collected since, or before this router started.
 	forgotten := h.Kind != kv.Live && r.Before.Seq <= max(c.History.GCHorizon.Through, c.History.Began)
 	if h.Version.Less(r.Before) && !c.Hints.Flushed(r.DB, r.Before) && !forgotten {
-		step.InvariantViolated(2, "%s answers version %v of a key that was answered as %v", r.Cmd.Name, h.Version, r.Before)
+		step.InvariantViolated(2, "%s returns version %v after a client saw %v", r.Cmd.Name, h.Version, r.Before)
 	}
 	e := &c.Work.RecentVersions[r.Hash%recentVersionSlots]
 	if e.Hash != r.Hash || e.DB != r.DB || e.Version.Less(h.Version) {
@@ -38,7 +38,7 @@ func (c *Rounds) assertBasis(o *Op) {
 	}
 	var slot reqtable.Slot
 	if heard < o.Responses.Of.Count() && !o.Responses.HintAtStart.Head.Exists() && c.Hints.Table.Find(o.DB, o.Hash, o.Key, &slot) == nil {
-		step.InvariantViolated(4, "a read rests on %d of %d copies, and none of them vouches", heard, o.Responses.Of.Count())
+		step.InvariantViolated(4, "read based on %d of %d replicas, none authoritative", heard, o.Responses.Of.Count())
 	}
 }
 
@@ -46,13 +46,13 @@ func (c *Rounds) assertBasis(o *Op) {
 // or has a hint for it.
 func (c *Rounds) assertSettled(o *Op) {
 	if o.New && o.Fault == fault.OK && o.Acked|o.Hinted != c.AllCopies(o.Partition()) && !c.Hints.Flushed(o.DB, o.Head.Version) {
-		step.InvariantViolated(1, "OK for version %v, confirmed by copies %b and noted for %b", o.Head.Version, o.Acked, o.Hinted)
+		step.InvariantViolated(1, "OK for version %v, acknowledged by replicas %b and hinted for %b", o.Head.Version, o.Acked, o.Hinted)
 	}
 }
 
 // assertDurable checks the journal's part of invariant 1: the journal is synced up to o.WaitSeq.
 func (c *Rounds) assertDurable(o *Op) {
 	if o.WaitSeq > c.Journal.Synced {
-		step.InvariantViolated(1, "a reply was released before row %d of the journal was durable, %d are", o.WaitSeq, c.Journal.Synced)
+		step.InvariantViolated(1, "reply released before journal sequence %d was synced (synced: %d)", o.WaitSeq, c.Journal.Synced)
 	}
 }

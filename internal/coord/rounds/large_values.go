@@ -73,7 +73,7 @@ func (r *LargeMemory) Freed(n int64) {
 // free releases n bytes.
 func (r *LargeMemory) free(n int64) {
 	if r.Used -= n; r.Used < r.Handed || r.Handed < 0 {
-		panic("coord: more large values were given back than there were")
+		panic("coord: more large-value memory released than reserved")
 	}
 }
 

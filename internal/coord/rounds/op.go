@@ -128,7 +128,7 @@ func (s *Slab) Release(o *Op) {
 // assertRefusal checks the client part of invariant 10.
 func (o *Op) assertRefusal() {
 	if o.MaybeSent && o.Fault != fault.OK && o.Fault != fault.Unknown {
-		step.InvariantViolated(10, "%s after a write frame has left", o.Fault.Prefix())
+		step.InvariantViolated(10, "%s after the write was sent", o.Fault.Prefix())
 	}
 }
 

@@ -186,7 +186,7 @@ func (c *Work) Reply(r *Request, k fault.Kind) {
 				full = c.Peers.Full()
 			}
 			if full != "" {
-				out.Text = full + ": nothing was done; delete keys, or give it more room"
+				out.Text = full + ": nothing was done; delete keys, or increase its capacity"
 			}
 		}
 	case len(b) > wire.LargeValue:

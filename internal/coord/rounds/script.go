@@ -18,7 +18,7 @@ import (
 // maxRuns limits the restarts of a transaction whose script accesses new keys.
 const maxRuns = 64
 
-const errNewKeys = "ERR the script asks for other keys each time it runs: declare them all in KEYS"
+const errNewKeys = "ERR the script accesses different keys on each run: declare them all in KEYS"
 
 // scriptStore is a script's view of the store. It implements command.Store.
 type scriptStore struct {

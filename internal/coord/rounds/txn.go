@@ -159,9 +159,9 @@ func (c *Txns) beginRecord(h *LockedKey) {
 	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Responses.Used, false
 }
 
-const errValuesTooLarge = "ERR the values are longer than 64 MiB together, the limit of one step: nothing was done"
+const errValuesTooLarge = "ERR the values exceed 64 MiB in total, the limit for one command or transaction: nothing was done"
 
-const errReplyTooLarge = "ERR the answer is longer than 64 MiB, the limit of one step: nothing was done"
+const errReplyTooLarge = "ERR the reply exceeds 64 MiB, the limit for one command or transaction: nothing was done"
 
 // runStatements executes a transaction's statements in order. The reply to EXEC is an array of their
 // replies, or nil if a watched key was written. If refusal is not empty, the client gets that error and

@@ -92,7 +92,7 @@ func (c *Journal) Restore(m Meta) { c.Durable, c.Seq, c.Synced = m, m.Seq, m.Seq
 // Sync records that all operations up to seq are on disk.
 func (c *Journal) Sync(seq uint64) {
 	if seq > c.Seq {
-		panic("coord: the journal synced what was never emitted")
+		panic("coord: the journal synced a sequence that was never emitted")
 	}
 	c.Synced = max(c.Synced, seq)
 }

@@ -52,15 +52,15 @@ func (u Fenced) String() string {
 		return "the servers belong to another cluster than this router's volume: mount the right volume; if it is lost, " +
 			"start the router with --adopt (writes that only the lost volume held are lost)"
 	case FencedOther:
-		return "the servers know another journal than this router's, which replaced it: mount the volume of that one; if it is lost, " +
+		return "the servers know another journal, which has replaced this router's: mount that journal's volume; if it is lost, " +
 			"start the router with --adopt (writes that only the lost volume held are lost)"
 	case FencedOlder:
 		return "the servers know a later state of this router's volume: if a replacement runs on a copy of it, stop this router; if an older " +
 			"volume was restored, mount the latest, or start the router with --adopt (writes that only the latest volume held are lost)"
 	case FencedReplaced:
-		return "a server has turned to another router: this one was replaced, stop it"
+		return "a server has switched to another router: this one was replaced, stop it"
 	}
-	return "fit to serve"
+	return "not fenced"
 }
 
 // FencingState reports whether the router may serve, and what it is waiting for.
@@ -191,9 +191,9 @@ func (c *Fencing) Abandon() {
 	for i := range c.Peers.Servers {
 		s := &c.Peers.Servers[i]
 		if next := s.Abandon(); next != 0 {
-			c.Effects.Closes = append(c.Effects.Closes, step.Close{Link: next, Reason: "the router does not serve"})
+			c.Effects.Closes = append(c.Effects.Closes, step.Close{Link: next, Reason: "the router is fenced"})
 		}
-		c.Sessions.CloseLink(s, "the router does not serve")
+		c.Sessions.CloseLink(s, "the router is fenced")
 	}
 }
 
@@ -234,7 +234,7 @@ func (c *Fencing) HandleFrame(in *step.Input) {
 		c.Sessions.CloseLink(s, "the server refused the session")
 	case wire.ApplyReply:
 		if f.Count > 0 && f.RequestID+uint64(f.Count) >= s.Lane.Next {
-			c.Sessions.CloseLink(s, "writes were confirmed that were not sent")
+			c.Sessions.CloseLink(s, "the server acknowledged writes that were not sent")
 			return
 		}
 		for range uint64(f.Count) + 1 {

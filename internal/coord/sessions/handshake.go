@@ -43,7 +43,7 @@ func (c *Fencing) HandleHello(in *step.Input) {
 	}
 	if s.Store != ses.Store {
 		c.Peers.RefuseLink(in.Link, ses.Number, wire.NumberTaken,
-			"number taken: another server with this number has a live link; give one of them another --number, or stop it")
+			"number taken: another server with this number is connected; give one of them a different --number, or stop it")
 		return
 	}
 	if s.Next.Link != 0 {
@@ -51,7 +51,7 @@ func (c *Fencing) HandleHello(in *step.Input) {
 	}
 	ses.Flushes = nil // it aliases the input, and is no longer needed
 	s.Next.Link, s.Next.Session = in.Link, ses
-	c.Sessions.CloseLink(s, "superseded by a newer link of the same store")
+	c.Sessions.CloseLink(s, "superseded by a newer link from the same volume")
 }
 
 // checkSettings checks a server's compatibility with this cluster. It returns 0, or a refusal code and a
@@ -59,18 +59,18 @@ func (c *Fencing) HandleHello(in *step.Input) {
 func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
 	switch {
 	case c.Failed:
-		return wire.NotServing, "the router's journal failed: it takes no session until it was opened again"
+		return wire.NotServing, "the router's journal failed: it accepts no sessions until the journal is reopened"
 	case !c.Serving:
 		return wire.NotServing, "the router is not serving yet"
 	case ses.NegotiateProtocol() == 0:
-		return wire.WrongProtocol, "router and server have no link protocol in common: start the later of their releases on both"
+		return wire.WrongProtocol, "router and server have no link protocol in common: run the newer of their releases on both"
 	case ses.Number >= placement.MaxServers, ses.NegotiateProtocol() < wire.PlacesProtocol && uint16(ses.Number) >= c.Config.Geometry.Servers:
-		return wire.WrongNumber, "number out of range: give it another one; a server that is added needs the router's release"
+		return wire.WrongNumber, "number out of range: give the server a different --number; an added server must run the router's release"
 	case ses.NegotiateProtocol() < wire.PlacesProtocol && !c.Places.WithinInitial(c.Config.Geometry, ses.Number):
-		return wire.WrongProtocol, "other partitions have moved to this server than its release can take: start the router's release on it"
+		return wire.WrongProtocol, "this server's release does not support its rebalanced partitions: upgrade it to the router's release"
 	case ses.Geometry != (placement.Geometry{}) && ses.Geometry != c.Config.Geometry:
-		return wire.WrongGeometry, fmt.Sprintf("the volume is of a store that began with --number-of-servers %d --duplication %d --databases %d: "+
-			"mount the right volume, or give these to a router that adopts the servers, on an empty volume",
+		return wire.WrongGeometry, fmt.Sprintf("the volume belongs to a store that was created with --number-of-servers %d --duplication %d --databases %d: "+
+			"mount the right volume, or start a router with these values and --adopt on an empty volume",
 			ses.Geometry.Servers, ses.Geometry.Duplication, ses.Geometry.Databases)
 	}
 	return 0, ""
@@ -87,12 +87,12 @@ func (c *Fencing) checkSession(s *peers.Server, ses *wire.Session) (wire.Refusal
 	}
 	switch {
 	case c.Adoption.Collecting:
-		return wire.NotServing, "the router asks all servers who they are, before it serves: its health check says whom it misses"
+		return wire.NotServing, "the router is waiting for all servers to report (--adopt): its health check lists the missing ones"
 	// a standby server must not validate an empty volume
 	case !c.Peers.Members.Has(s) && c.History.NeverServed():
-		return wire.NotServing, "the router waits for a server that has copies, and this one has none"
+		return wire.NotServing, "the router is waiting for a server that holds replicas, and this one holds none"
 	case ses.Cluster != c.Config.Cluster && !ses.Cluster.IsZero():
-		return wire.WrongCluster, "the volume belongs to another cluster: mount the right volume; an empty one joins too, without what this one holds"
+		return wire.WrongCluster, "the volume belongs to another cluster: mount the right volume; an empty one can also join, without this volume's data"
 	}
 	return 0, ""
 }

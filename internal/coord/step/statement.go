@@ -28,7 +28,7 @@ const AllDatabases kv.DB = math.MaxUint16
 const MaxKeys = 1 << 16
 
 // ErrTooManyKeys is the error for a transaction that exceeds MaxKeys.
-const ErrTooManyKeys = "ERR too many keys: one step may have 65536"
+const ErrTooManyKeys = "ERR too many keys: the limit for one command or transaction is 65536"
 
 // NewStatement builds the statement for a command whose arguments were parsed into a. text is the error for
 // the client, or "".

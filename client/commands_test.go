@@ -55,13 +55,13 @@ func TestSetWithTTL(t *testing.T) {
 	for ttl, command := range map[time.Duration]string{
 		0: "SET k v", time.Nanosecond: "SET k v px 1", 1500 * time.Millisecond: "SET k v px 1500",
 	} {
-		r.Answer(command, fakerouter.Status("OK"))
+		r.SetReply(command, fakerouter.Status("OK"))
 		check(t, c.SetWithTTL(testContext(t), "k", []byte("v"), ttl))
 		if sent := r.Log(); sent[len(sent)-1] != command {
 			t.Errorf("TTL %v: sent %q, want %q", ttl, sent[len(sent)-1], command)
 		}
 	}
-	r.Answer("SET k v px 0", fakerouter.Error("ERR invalid expire time in 'set' command"))
+	r.SetReply("SET k v px 0", fakerouter.Error("ERR invalid expire time in 'set' command"))
 	if err := c.SetWithTTL(testContext(t), "k", []byte("v"), -1); !errors.Is(err, client.ErrRefused) {
 		t.Errorf("negative TTL: %v", err)
 	}

@@ -47,7 +47,7 @@ func TestDialFailures(t *testing.T) {
 
 func TestCloseReportsFailedSendSets(t *testing.T) {
 	r, c := startRouterAndClient(t)
-	r.Answer("SET bad v", fakerouter.Error("NOSERVER no server"))
+	r.SetReply("SET bad v", fakerouter.Error("NOSERVER no server"))
 	check(t, c.SendSet("bad", []byte("v")))
 	if err := c.Close(); !errors.Is(err, client.ErrNoServer) {
 		t.Errorf("Close: %v", err)

@@ -45,7 +45,7 @@ sequential+='|planted|sim|lint|bench|payload|account|mixed|report|schedule|soak|
 # Tests that move much data, and their packages. They run in the integration tier, without the race detector,
 # which would take ten times as long. Smaller tests cover the same paths under it.
 large='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|Differential'
-large+='|CompactionsLeaveRoomOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|RouterThatDoesNotReadIsNotReadFrom)$'
+large+='|CompactionsLeaveSpaceOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|BackpressureFromSlowRouter)$'
 large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver)
 
 # Tests in ./embed that need Prometheus. They run in the compat tier.

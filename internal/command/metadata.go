@@ -45,7 +45,7 @@ func (a *Arg) Has(flag string) bool { return hasWord(a.Flags, flag) }
 func Describe(name string) Metadata { return metadata[name] }
 
 // metadata merges the generated table in redis.go with extensions.go and summaries.go.
-var metadata = func() map[string]About {
+var metadata = func() map[string]Metadata {
 	all := maps.Clone(extensions)
 	maps.Copy(all, redis)
 	for name, m := range all {

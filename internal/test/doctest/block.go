@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -20,15 +21,40 @@ type Block struct {
 // commandPattern matches fenced sh blocks, including those indented within a list, and inline commands.
 var commandPattern = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```$|`((?:DS_\\w+=\\S+ )?(?:make|go|redis-cli|dsctl|openssl|docker|deploy/\\w+) [^`]+)`")
 
-// Blocks returns the command blocks of the README and then of docs. Inline commands count only in pages
-// that tell users to type them, and each only once.
-func Blocks(root string) (list []Block, err error) {
+// runbook matches the pages whose inline commands are run too, because readers are told to type them.
+var runbook = regexp.MustCompile(`^(README|configuration|tls|high-availability|monitoring|upgrading|maintenance|troubleshooting|recovery|scrub)\.md$`)
+
+// pages returns the README, followed by the pages of docs in the order of the README's table of pages.
+// All blocks run on one store, so a page can rely on the state that earlier pages leave.
+func pages(root string) ([]string, error) {
+	readme := filepath.Join(root, "README.md")
+	text, err := os.ReadFile(readme)
+	if err != nil {
+		return nil, err
+	}
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	if err != nil {
 		return nil, err
 	}
+	_, table, _ := strings.Cut(string(text), "\n## Documentation\n")
+	position := func(path string) int { return strings.Index(table, "(docs/"+filepath.Base(path)+")") }
+	for _, path := range files {
+		if position(path) < 0 {
+			return nil, fmt.Errorf("%s is missing from the README's table of pages", path)
+		}
+	}
+	slices.SortFunc(files, func(a, b string) int { return position(a) - position(b) })
+	return append([]string{readme}, files...), nil
+}
+
+// Blocks lists the blocks of all pages, in order. An inline command is listed once, and only for a runbook page.
+func Blocks(root string) (list []Block, err error) {
+	files, err := pages(root)
+	if err != nil {
+		return nil, err
+	}
 	known := map[string]bool{}
-	for _, path := range append([]string{filepath.Join(root, "README.md")}, files...) {
+	for _, path := range files {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
@@ -39,7 +65,7 @@ func Blocks(root string) (list []Block, err error) {
 			if m[2] >= 0 {
 				indent, body := string(text[m[2]:m[3]]), string(text[m[4]:m[5]])
 				b.Text = strings.ReplaceAll("\n"+body, "\n"+indent, "\n")[1:]
-			} else if b.Text = string(text[m[6]:m[7]]) + "\n"; known[b.Text] || name != "README.md" && name != "operations.md" {
+			} else if b.Text = string(text[m[6]:m[7]]) + "\n"; known[b.Text] || !runbook.MatchString(name) {
 				continue
 			}
 			known[b.Text] = true

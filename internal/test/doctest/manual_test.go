@@ -22,13 +22,14 @@ const blockTimeout = 3 * time.Minute
 
 // coveredBy records where each make target is tested. This package only checks that the target exists.
 var coveredBy = map[string]string{
-	"up":      "e2e runs deploy/up.sh",
-	"down":    "e2e runs deploy/compose down",
-	"images":  "make test-e2e builds them",
-	"demo":    "it is make chaos, with files",
-	"chaos":   "deploy/test.sh has a short run",
-	"test":    ".ci/run runs it",
-	"release": "e2e runs deploy/release.sh",
+	"up":       "e2e runs deploy/up.sh",
+	"down":     "e2e runs deploy/compose down",
+	"images":   "make test-e2e builds them",
+	"demo":     "it is make chaos, with files",
+	"chaos":    "deploy/test.sh has a short run",
+	"test":     ".ci/run runs it",
+	"test-all": ".ci/run runs its tiers",
+	"release":  "e2e runs deploy/release.sh",
 }
 
 // TestLoadOrCreate checks that every documented make target is tested somewhere.

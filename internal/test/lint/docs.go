@@ -73,16 +73,20 @@ func documentPaths(t *tree) (found []finding) {
 	return found
 }
 
-// commandBlocks finds command blocks in the README and the docs that no test runs.
+// runbookPage matches the pages on which every command must be run. Their other blocks are output (text) or
+// configuration (yaml).
+var runbookPage = regexp.MustCompile(`^(README|docs/(configuration|tls|monitoring|upgrading|maintenance|troubleshooting|recovery|scrub))\.md$`)
+
+// commandBlocks finds blocks of commands in the README and the handbook that no test runs.
 func commandBlocks(t *tree) (found []finding) {
 	for _, f := range t.files {
 		inside := false
 		for n, line := range strings.Split(string(f.text), "\n") {
 			language, fence := strings.CutPrefix(strings.TrimSpace(line), "```")
-			if !fence || f.path != "README.md" && f.path != "docs/operations.md" {
+			if !fence || !runbookPage.MatchString(f.path) {
 				continue
 			}
-			if inside = !inside; inside && language != "sh" {
+			if inside = !inside; inside && !slices.Contains([]string{"sh", "text", "yaml"}, language) {
 				found = append(found, finding{f.path, n + 1, "no test runs this block: begin it with ```sh, without prompts, and see whether go test ./internal/test/doctest can"})
 			}
 		}

@@ -58,7 +58,7 @@ var planted = []struct {
 	{"document of a file that is gone", documentPaths, "docs/a.md", "see `internal/x/a.go`", "internal/x/a.go does not exist"},
 	{"link to a file that is gone", documentPaths, "docs/a.md", "see [b](../b.md#c)", "b.md does not exist"},
 	{"document of files that are there", documentPaths, "docs/a.md", "see `docs/*.md`, `docs/a.md`, [this](a.md#b) and [that](https://example.com/x)", ""},
-	{"commands that no test runs", commandBlocks, "docs/operations.md", "```sh\na\n```\n\n  ```console\n  $ a\n  ```", "operations.md:5: no test runs"},
+	{"commands that no test runs", commandBlocks, "docs/recovery.md", "```sh\na\n```\n\n  ```console\n  $ a\n  ```", "recovery.md:5: no test runs"},
 	{"commands that are run", commandBlocks, "README.md", "```sh\na\n```", ""},
 	{"link to a heading that is gone", documentLinks, "docs/a.md", "# A\n[b](#b)", "no heading docs/a.md#b"},
 	{"link to a heading of another document", documentLinks, "docs/a.md", "# A\n[b](../b.md#a)", "no heading b.md#a"},

@@ -28,19 +28,19 @@ tests:
   - {eval_time: 5m, alertname: NoRouterLeads}
   - eval_time: 9m
     alertname: NoRouterLeads
-    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "No router leads: nobody is served"}}]
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "No router is the leader: clients cannot be served"}}]
   - {eval_time: 3m, alertname: RouterAway}
   - eval_time: 6m
     alertname: RouterAway
-    exp_alerts: [{exp_labels: {severity: ticket, router: "2"}, exp_annotations: {summary: "Router 2 takes no part: the store can't lose another one"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, router: "2"}, exp_annotations: {summary: "Router 2 is down: another router failure would cause an outage"}}]
   - {eval_time: 26h, alertname: BackupLate}
   - eval_time: 27h
     alertname: BackupLate
-    exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "The latest backup is over a day old"}}]
+    exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "The latest backup is more than 26 hours old"}}]
   - {eval_time: 1m, alertname: CertificateEnds}
   - eval_time: 3m
     alertname: CertificateEnds
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "The certificate for clients ends soon"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "The router's TLS certificate expires within 14 days or has expired"}}]
   - {eval_time: 10m, alertname: CertificateEnds}
   - {eval_time: 4m, alertname: StoreDown}
   - eval_time: 6m
@@ -49,29 +49,29 @@ tests:
   - {eval_time: 2m, alertname: ServerAway}
   - eval_time: 6m
     alertname: ServerAway
-    exp_alerts: [{exp_labels: {severity: ticket, server: "1"}, exp_annotations: {summary: "Server 1 is away: its keys have a copy less"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, server: "1"}, exp_annotations: {summary: "Server 1 is down: its keys have one replica fewer"}}]
   - {eval_time: 33m, alertname: NotConverged}
   - eval_time: 50m
     alertname: NotConverged
-    exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "Copies differ for half an hour, with all servers up"}}]
+    exp_alerts: [{exp_labels: {severity: ticket}, exp_annotations: {summary: "Replicas have not converged for 30 minutes although all servers are up"}}]
   - eval_time: 35m
     alertname: WriteLost
-    exp_alerts: [{exp_labels: {severity: page, instance: "r:8400"}, exp_annotations: {summary: "No disk has an acknowledged write any more"}}]
+    exp_alerts: [{exp_labels: {severity: page, instance: "r:8400"}, exp_annotations: {summary: "An acknowledged write was lost on all replicas"}}]
   - eval_time: 6m
     alertname: JournalFailed
-    exp_alerts: [{exp_labels: {severity: page, instance: "r:8400"}, exp_annotations: {summary: "The router's disk takes no writes"}}]
+    exp_alerts: [{exp_labels: {severity: page, instance: "r:8400"}, exp_annotations: {summary: "The router cannot write its journal"}}]
   - eval_time: 10m
     alertname: ErrorsToClients
-    exp_alerts: [{exp_labels: {severity: page, fault: NOSERVER}, exp_annotations: {summary: "Clients get NOSERVER"}}]
+    exp_alerts: [{exp_labels: {severity: page, fault: NOSERVER}, exp_annotations: {summary: "Clients are receiving NOSERVER errors"}}]
   - eval_time: 10m
     alertname: NearlyFull
-    exp_alerts: [{exp_labels: {severity: ticket, server: "2"}, exp_annotations: {summary: "Server 2 is nearly full"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, server: "2"}, exp_annotations: {summary: "Server 2 has used over 90% of its disk or key memory"}}]
   - eval_time: 20m
     alertname: SlowDisk
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "s:8400"}, exp_annotations: {summary: "The disk of s:8400 is slow"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, instance: "s:8400"}, exp_annotations: {summary: "The disk of s:8400 is slow: p99 fsync latency is above 500 ms"}}]
   - eval_time: 5m
     alertname: RottenRecords
-    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "A disk gave back something else than was written"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, instance: "r:8400"}, exp_annotations: {summary: "Corrupt records were found on a disk"}}]
 - name: one host of three is lost at 5m, with the leader and a server; a second router at 20m; the third at 25m
   interval: 30s
   input_series:
@@ -89,11 +89,11 @@ tests:
   - eval_time: 15m
     alertname: InstanceDown
     exp_alerts:
-    - {exp_labels: {severity: ticket, job: ds-router, instance: a}, exp_annotations: {summary: "a does not answer"}}
-    - {exp_labels: {severity: ticket, job: ds-server, instance: s0}, exp_annotations: {summary: "s0 does not answer"}}
+    - {exp_labels: {severity: ticket, job: ds-router, instance: a}, exp_annotations: {summary: "a cannot be scraped"}}
+    - {exp_labels: {severity: ticket, job: ds-server, instance: s0}, exp_annotations: {summary: "s0 cannot be scraped"}}
   - eval_time: 22m
     alertname: NoRouterLeads
-    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "No router leads: nobody is served"}}]
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "No router is the leader: clients cannot be served"}}]
   - eval_time: 27m
     alertname: StoreDown
     exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "All routers or all servers of ds-router are down"}}]
@@ -125,17 +125,17 @@ tests:
   alert_rule_test:
   - eval_time: 11m
     alertname: ServerAway
-    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, server: "0"}, exp_annotations: {summary: "Server 0 is away: its keys have a copy less"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, server: "0"}, exp_annotations: {summary: "Server 0 is down: its keys have one replica fewer"}}]
   - eval_time: 11m
     alertname: RouterAway
-    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, router: "2"}, exp_annotations: {summary: "Router 2 takes no part: the store can't lose another one"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, router: "2"}, exp_annotations: {summary: "Router 2 is down: another router failure would cause an outage"}}]
   - eval_time: 11m
     alertname: NearlyFull
-    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, server: "1"}, exp_annotations: {summary: "Server 1 is nearly full"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router, server: "1"}, exp_annotations: {summary: "Server 1 has used over 90% of its disk or key memory"}}]
   - eval_time: 31m
     alertname: NotConverged
-    exp_alerts: [{exp_labels: {severity: ticket, job: ds-other}, exp_annotations: {summary: "Copies differ for half an hour, with all servers up"}}]
-- name: a new leader counts a loss and a damaged record before its first scrape
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-other}, exp_annotations: {summary: "Replicas have not converged for 30 minutes although all servers are up"}}]
+- name: a new leader counts a loss and a corrupt record before its first scrape
   interval: 1m
   input_series:
   - {series: 'ds_clean_lost_total{instance="a"}', values: '0x9 stale'}
@@ -144,8 +144,8 @@ tests:
   alert_rule_test:
   - eval_time: 11m
     alertname: WriteLost
-    exp_alerts: [{exp_labels: {severity: page, instance: b}, exp_annotations: {summary: "No disk has an acknowledged write any more"}}]
+    exp_alerts: [{exp_labels: {severity: page, instance: b}, exp_annotations: {summary: "An acknowledged write was lost on all replicas"}}]
   - {eval_time: 75m, alertname: WriteLost}
   - eval_time: 11m
     alertname: RottenRecords
-    exp_alerts: [{exp_labels: {severity: ticket, instance: b}, exp_annotations: {summary: "A disk gave back something else than was written"}}]
+    exp_alerts: [{exp_labels: {severity: ticket, instance: b}, exp_annotations: {summary: "Corrupt records were found on a disk"}}]

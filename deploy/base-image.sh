@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes sure that the image the programs are built in is there: at hand, else pulled, else made from
-# this host's own Go toolchain, for hosts that reach no image registry.
+# Ensures that the build image exists: uses a local one, pulls it or, on hosts without access to a registry,
+# creates it from the host's Go toolchain.
 # Usage: deploy/base-image.sh [image]
 set -euo pipefail
 
@@ -9,15 +9,15 @@ image=${1:-${GO_IMAGE:-golang:1.26-bookworm}}
 say() { printf '%s\n' "$*" >&2; }
 
 docker image inspect "$image" >/dev/null 2>&1 && exit 0
-say "$image is not here; pulling it"
+say "$image not found locally; pulling it"
 docker pull "$image" >/dev/null 2>&1 && exit 0
 
 go=$(command -v go || true)
-[ -n "$go" ] || { say "$image can't be pulled, and there is no Go here to make it from: install Go 1.26 (or a way to an image registry)"; exit 1; }
+[ -n "$go" ] || { say "$image can't be pulled, and Go is not installed to create it from: install Go 1.26, or provide access to an image registry"; exit 1; }
 goroot=$(go env GOROOT)
-say "$image can't be pulled; making it from $(go env GOVERSION) in $goroot"
+say "$image can't be pulled; creating it from $(go env GOVERSION) in $goroot"
 
-# A distribution's dynamic busybox has no libraries to load in an empty image.
+# A dynamically linked busybox would not find its libraries in an empty image.
 static_busybox() {
 	local path
 	for path in "$(command -v busybox || true)" /bin/busybox; do
@@ -41,11 +41,11 @@ for bundle in /etc/ssl/certs/ca-certificates.crt /etc/pki/tls/certs/ca-bundle.cr
 	[ -r "$bundle" ] && { cp -L "$bundle" "$root/etc/ssl/certs/ca-certificates.crt"; break; }
 done
 
-# The toolchain is read from its place; only what a build needs of it.
+# Archive the toolchain in place, without the parts that a build does not need.
 tar -c --owner=0 --group=0 --numeric-owner -C "$root" . \
 	--transform "s,^${goroot#/},usr/local/go,S" \
 	--exclude="${goroot#/}/test" --exclude="${goroot#/}/api" --exclude="${goroot#/}/doc" -C / "${goroot#/}" |
 	docker import \
 		-c 'ENV PATH=/usr/local/go/bin:/go/bin:/bin GOPATH=/go GOTOOLCHAIN=local GOFLAGS=-buildvcs=false' \
 		- "$image" >/dev/null
-say "$image made"
+say "$image created"

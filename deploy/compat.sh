@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Holds today's code to every release; `make compat` calls it. docs/testing.md says what it compares.
+# Checks the current code for compatibility with every release (`make compat`). See docs/testing.md.
 # deploy/compat.sh 0.2.0 checks one release.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,15 +12,15 @@ releases=(
 apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 module=github.com/distributedstorage/ds
 packages=(client embed embed/embedtest)
-# What is built from a release never changes, so it is kept between runs.
+# A release's build output never changes, so it is cached between runs.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/distributedstorage/compat/$(go env GOVERSION)-${apidiff##*-}
 
 say() { printf '\n== %s\n' "$*"; }
 
-# build_release puts the sources, programs and exported API of $commit into the folder $old.
+# build_release puts the sources, binaries and exported API of $commit into the directory $old.
 build_release() {
 	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-		echo "release $release is not in this clone, whose history is cut off: git fetch --unshallow" >&2
+		echo "release $release is missing from this shallow clone: run git fetch --unshallow" >&2
 		exit 1
 	fi
 	say "building $release"
@@ -43,12 +43,12 @@ check_api() {
 	[ ! -s "$work/broken" ]
 }
 
-# The tests of the release run as a module of their own, as other people's programs do; those that import internal
-# packages are left out. Large values take as long as all the rest, and today's stories have them too. 0.1.0
-# reported a full server as a limit that was not set (FullServers). A file that has not changed since the release is
-# only compiled, because `go test ./embed/stories` runs it.
+# The release's tests run in a separate module, like third-party code; those that import internal packages are
+# excluded. Tests of large values are skipped: they take as long as all others together, and the current stories cover
+# them. FullServers is skipped because 0.1.0 reported a full server as a limit that was not set. A file that has not
+# changed since the release is only compiled, because `go test ./embed/stories` runs it.
 check_stories() {
-	say "examples and stories of $release, with today's packages"
+	say "examples and stories of $release, against the current packages"
 	local programs=$work/programs-$release skip='Large|FullServers' file
 	for file in embed/stories/*_test.go; do
 		if cmp -s "$file" "$old/$file"; then skip+=$(sed -nE 's/^func (Test\w+).*/|^\1$/p' "$file" | tr -d '\n'); fi
@@ -65,7 +65,7 @@ check_stories() {
 }
 
 check_processes() {
-	say "programs of $release, beside today's"
+	say "binaries of $release together with the current ones"
 	DS_LAST_RELEASE=$old go test -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/test/integration
 }
 
@@ -79,14 +79,14 @@ check_samples() {
 	go test -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/test/integration
 }
 
-[[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "there is no release $1" >&2; exit 1; }
+[[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "unknown release $1" >&2; exit 1; }
 failed=0
 for entry in "${releases[@]}"; do
 	release=${entry%:*} commit=${entry#*:} old=$cache/${entry#*:}
 	[ "${1:-$release}" = "$release" ] || continue
 	[ -d "$old" ] || build_release
 	check_api || failed=1
-	# The tests on real processes wait more than they compute, so the stories run meanwhile.
+	# The process tests mostly wait, so the stories run in parallel with them.
 	check_processes >"$work/log" 2>&1 &
 	processes=$!
 	check_stories || failed=1

@@ -1,18 +1,18 @@
-# Three routers and three servers, each on a machine of its own (Kubernetes 1.28 or newer). First the secret:
+# Three routers and three servers, spread over nodes (Kubernetes 1.28 or newer). Create the secret first:
 #     openssl rand -hex 32 > key && kubectl create secret generic ds-secret --from-file=key
-# The images are those of `make images`, from a registry of yours. An update waits by itself: a server is ready
-# when it is in sync. The pod of a machine that died stays until a person removes it; the others go on. More servers,
-# or fewer: docs/hosts.md.
+# Build the images with `make images` and push them to your registry. Rolling updates are safe, because a server is
+# ready only when it is in sync. The pod of a failed node remains until an operator deletes it; the others keep
+# serving. To scale out or in, see docs/hosts.md.
 apiVersion: v1
 kind: Service
-metadata: {name: redis}            # where clients go: any router that can pass them to a leader
+metadata: {name: redis}            # for clients: every router that leads or can forward to the leader
 spec:
   selector: {app: ds-router}
   ports: [{name: redis, port: 6379}]
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: routers}          # where routers and servers find each other, ready or not
+metadata: {name: routers}          # peer discovery for routers and servers, including unready pods
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -25,7 +25,7 @@ metadata: {name: router}
 spec:
   serviceName: routers
   replicas: 3
-  podManagementPolicy: Parallel    # a group begins only when all three are there
+  podManagementPolicy: Parallel    # forming the group requires all three routers
   minReadySeconds: 35              # DNS may give the other routers the old address of a replaced pod for 30 s
   selector: {matchLabels: {app: ds-router}}
   template:
@@ -71,7 +71,7 @@ spec:
       terminationGracePeriodSeconds: 15
       securityContext: {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001}
       affinity:
-        podAntiAffinity:           # two copies never share a machine
+        podAntiAffinity:           # two replicas never share a node
           requiredDuringSchedulingIgnoredDuringExecution:
             - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: ds-server}}}
       containers:
@@ -79,10 +79,10 @@ spec:
           image: ds-server:local
           env:
             - {name: DS_SECRET_FILE, value: /secret/key}
-            - {name: DS_ROUTER, value: "routers:7400"}   # a name with three addresses
+            - {name: DS_ROUTER, value: "routers:7400"}   # resolves to all three routers
             - {name: DS_NUMBER, valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}}
           ports: [{containerPort: 8400}]
-          readinessProbe: {httpGet: {path: /readyz, port: 8400}, periodSeconds: 2}   # 200 = in sync: the next one waits for that
+          readinessProbe: {httpGet: {path: /readyz, port: 8400}, periodSeconds: 2}   # 200 = in sync: a rolling update waits for it
           resources: {limits: {memory: 1Gi}}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /secret, readOnly: true}]

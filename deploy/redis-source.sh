@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints the path of the sources of Debian's Redis, a .tar.gz; fetches them first if they are not there. They
-# lie in the user's cache, and the machine's own list of package sources stays as it is.
+# Prints the path of Debian's Redis source archive (.tar.gz), downloading it to the user's cache if necessary.
+# The system's APT sources are not modified.
 set -euo pipefail
 
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/distributedstorage/redis

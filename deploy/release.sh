@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Writes the files of the release that this commit is into dist, or another folder: deploy/release.sh [folder].
-# The same commit gives the same bytes. TARGETS are the systems, as Go names them.
+# Builds the release artifacts of this commit. Usage: deploy/release.sh [directory], by default dist.
+# The build is reproducible. TARGETS lists the platforms as GOOS/GOARCH.
 set -euo pipefail
 dist=$(realpath -m "${1:-$(dirname "$0")/../dist}")
 cd "$(dirname "$0")/.."
 
-no() { echo "no release: $*" >&2; exit 1; }
+no() { echo "cannot release: $*" >&2; exit 1; }
 version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/sys/build/version.go)
-[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || no "internal/sys/build/version.go says $version: take -dev away"
-[ -z "$(git status --porcelain)" ] || no "some files are not as in the commit: git status names them"
+[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || no "internal/sys/build/version.go has version $version: remove the -dev suffix"
+[ -z "$(git status --porcelain)" ] || no "there are uncommitted changes: see git status"
 git tag --points-at HEAD | grep -qFx "v$version" || no "this commit lacks the tag v$version"
 grep -q "^## $version" CHANGELOG.md || no "CHANGELOG.md has no heading \"## $version\""
 
-[ -e "$dist/SHA256SUMS" ] || [ -z "$(ls -A "$dist" 2>/dev/null)" ] || no "$dist has other files: name another folder"
+[ -e "$dist/SHA256SUMS" ] || [ -z "$(ls -A "$dist" 2>/dev/null)" ] || no "$dist contains other files: choose another directory"
 rm -rf "$dist"
 mkdir -p "$dist"
 work=$(mktemp -d)
@@ -23,7 +23,7 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 build=github.com/distributedstorage/ds/internal/sys/build
 flags="-s -X $build.commit=$(git rev-parse --short=12 HEAD) -X $build.date=$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y-%m-%dT%H:%M:%SZ)"
 
-# pack NAME packs the folder of that name.
+# pack NAME archives the directory of that name.
 pack() {
 	tar -c --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -C "$work" "$1" | gzip -n >"$dist/$1.tar.gz"
 }
@@ -45,7 +45,7 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64}; do
 	install "$work/$name/dsctl" "$deb/usr/bin/dsctl"
 	install -m 644 LICENSE "$deb/usr/share/doc/distributedstorage/copyright"
 	install -m 644 deploy/package/*.service "$deb/lib/systemd/system/"
-	install -m 600 deploy/package/*.env "$deb/etc/distributedstorage/" # they may have a password
+	install -m 600 deploy/package/*.env "$deb/etc/distributedstorage/" # they may contain a password
 	install deploy/package/{postinst,prerm,postrm} "$deb/DEBIAN/"
 	sed "s/VERSION/$version/; s/ARCHITECTURE/$arch/" deploy/package/control >"$deb/DEBIAN/control"
 	(cd "$deb" && find etc -type f | sort | sed 's,^,/,') >"$deb/DEBIAN/conffiles"
@@ -53,10 +53,10 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64}; do
 	dpkg-deb --root-owner-group -Zxz -z1 --build "$deb" "$dist/distributedstorage_${version}_$arch.deb" >/dev/null
 done
 
-# Without what builds the images: they come with the release.
+# Omit the build sections, because the release includes the images.
 {
-	echo "# A router and three servers. docker load -i each of the two image-*.tar, then docker compose up -d here. Settings"
-	echo "# are lines of a file .env beside this one, such as DS_REQUIREPASS='a long password'."
+	echo "# One router and three servers. Run docker load -i on both image-*.tar files, then docker compose up -d."
+	echo "# Put settings in a .env file in this directory, for example DS_REQUIREPASS='a long password'."
 	awk '/^$/ { body = 1 } !body { next }
 		{ indent = match($0, /[^ ]/) }
 		skip && indent > skip { next }
@@ -67,7 +67,7 @@ done
 
 if [ -z "${TARGETS:-}" ] || [ -n "${IMAGES:-}" ]; then
 	deploy/images.sh
-	for program in router server; do # each in its own file: docker save writes several in any order
+	for program in router server; do # one file each: docker save orders several images nondeterministically
 		docker tag "ds-$program:local" "ds-$program:$version"
 		docker save -o "$dist/image-$program-$version.tar" "ds-$program:$version"
 	done

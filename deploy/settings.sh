@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Tells of settings that Compose would pass over without a word: names that docker-compose.yml does not have, and
-# those of the calling shell, which the next start does not know. deploy/compose calls it before `up`.
+# Warns about variables that Compose would silently ignore, and about those set only in the calling shell, which
+# the next start will not have. deploy/compose runs it before `up`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 known=$(grep -ohE '\bDS_[A-Z0-9_]+' docker-compose*.yml deploy/three-routers.yml | sort -u)
 kept=$(sed -nE 's/^[[:space:]]*(export[[:space:]]+)?(DS_[A-Za-z0-9_]+).*/\2/p' .env 2>/dev/null || true)
 
-# The known name that takes the fewest changes of letters, if a third of them is enough.
+# Suggests the known name with the smallest edit distance, if that is at most a third of the name's length.
 nearest() {
 	awk -v name="$1" '{
 		for (j = 0; j <= length($0); j++) cost[j] = j
@@ -26,8 +26,8 @@ nearest() {
 
 for name in $(printf '%s\n' $kept $(compgen -e DS_ || true) | sort -u); do
 	if ! grep -qx "$name" <<<"$known"; then
-		echo "$name is no setting of docker-compose.yml$(nearest "$name")" >&2
+		echo "$name is not a setting of docker-compose.yml$(nearest "$name")" >&2
 	elif ! grep -qx "$name" <<<"$kept"; then
-		echo "$name holds for this start alone; what .env has stays" >&2
+		echo "$name is set only in the shell and applies only to this start; add it to .env to keep it" >&2
 	fi
 done

@@ -1,10 +1,10 @@
-# Three machines of a Docker Swarm, each with a router and a server, which keep their volumes there:
+# A Docker Swarm stack for three nodes, each with a router, a server and their local volumes:
 #     docker node update --label-add ds=0 MACHINE    # and 1, 2
 #     openssl rand -hex 16 > password                # for clients
 #     { openssl rand -hex 32; echo "requirepass $(cat password)"; } | docker secret create ds-key -
 #     docker stack deploy -c deploy/swarm.yml ds
 # The password is part of the secret, so deploying this file again neither adds nor removes one.
-# Clients use port 6379 of any of the machines. More machines: docs/hosts.md. Update service by service:
+# Clients connect to port 6379 of any node. To add nodes, see docs/hosts.md. Update one service at a time:
 #     dsctl may-stop server-1 --wait && docker service update --force ds_server-1
 version: "3.8"
 
@@ -14,7 +14,7 @@ x-common: &common
   secrets: [{source: ds-key, target: key, uid: "10001", mode: 0400}]
   stop_grace_period: 15s
 
-# Swarm tells nobody the name of a service before that is healthy, hence the short interval.
+# Swarm resolves a service's name only once the service is healthy, hence the short interval.
 x-router: &router
   <<: *common
   image: ds-router:local
@@ -27,7 +27,7 @@ x-server: &server
   healthcheck: {test: ["CMD", "/server", "healthcheck"], interval: 2s, timeout: 1h, start_period: 10s}
 
 x-deploy: &deploy
-  endpoint_mode: dnsrr # no virtual addresses, which hide who a client is
+  endpoint_mode: dnsrr # no virtual IPs, which would hide the client's address
   restart_policy: {delay: 0s}
   update_config: {order: stop-first}
 
@@ -70,7 +70,7 @@ services:
     environment: {<<: *servers, DS_NUMBER: "2"}
     volumes: ["server-2:/data"]
     deploy: {<<: *deploy, placement: {constraints: ["node.labels.ds == 2"]}}
-  # These start when a machine gets their label (docs/hosts.md). For more than six servers, add services like them.
+  # These start when a node gets the matching label (docs/hosts.md). For more than six servers, add services like them.
   server-3:
     <<: *server
     environment: {<<: *servers, DS_NUMBER: "3"}

@@ -1,10 +1,13 @@
-# Two more routers, so that the loss of any one ends nothing:
+# Adds two routers, so that the cluster survives the loss of any one:
 #     echo COMPOSE_FILE=docker-compose.yml:deploy/three-routers.yml >> .env && deploy/compose up -d
-# This is to try it on one machine. Clients on the network of the stack use redis:6379, which is all three;
-# those of this host any of the three ports. A store that is there is taken in. deploy/compose applies what
-# docker-compose.override.yml says of the router to all three, unless that file names router-1 itself (it must, if
-# it publishes ports). Plain Compose ignores the override once COMPOSE_FILE is set: if you call it directly, name
-# all three routers in the override, and append :docker-compose.override.yml to the list.
+# Use it to try failover on one machine. Clients on the Compose network connect to redis:6379, which resolves to all
+# three routers; clients on the host use any of the three published ports. An existing single-router cluster is
+# converted in place and keeps its data.
+#
+# Warning: once COMPOSE_FILE is set, Compose no longer loads docker-compose.override.yml, which may hold your password.
+# deploy/compose still loads it, and applies its `router` section to router-1 and router-2 unless the file defines
+# them itself (it must if it publishes ports). If you run Compose directly, append :docker-compose.override.yml to
+# COMPOSE_FILE and repeat its `router` section for router-1 and router-2.
 x-router: &router
   image: ds-router:local
   restart: unless-stopped
@@ -27,7 +30,7 @@ x-router: &router
 
 x-settings: &settings
   DS_ROUTERS: "router:7500,router-1:7500,router-2:7500"
-  # Those of docker-compose.yml: each router may come to lead.
+  # The same settings as in docker-compose.yml, because any router can become the leader.
   DS_ADOPT:
   DS_ANSWER_BUDGET:
   DS_AWAY_AFTER:

@@ -41,8 +41,8 @@ func TestRelease(t *testing.T) {
 	must(t, err)
 	do("git clone -q '" + filepath.Dir(here) + "' source; echo >source/deploy/images.sh") // the images exist
 	for _, step := range []struct{ refusal, mend string }{
-		{"take -dev away", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/sys/build/version.go"},
-		{"git status names them", "git commit -qam release"},
+		{"remove the -dev suffix", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/sys/build/version.go"},
+		{"uncommitted changes", "git commit -qam release"},
 		{"lacks the tag v" + version, "git tag v" + version},
 		{"no heading", "sed -i 's/^## Unreleased/## " + version + "/' CHANGELOG.md; git commit -qam changes; git tag -f v" + version},
 	} {

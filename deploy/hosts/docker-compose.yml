@@ -1,5 +1,5 @@
-# A router and a server on each of several hosts: docs/hosts.md. The number of the host is DS_NUMBER in .env.
-# The programs listen on the host's own network, so its firewall decides who may reach them.
+# One router and one server per host; see docs/hosts.md. Set DS_NUMBER in .env to the number of the host.
+# Both use the host's network, so its firewall controls access to them.
 version: "3.8"
 
 x-common: &common

@@ -25,9 +25,9 @@ x-server: &server
       GOPROXY: "${GOPROXY:-}"
   mem_limit: 1g
   healthcheck: &health
-    test: ["CMD", "/server", "healthcheck"]
-    interval: "${DS_HEALTH_INTERVAL:-5m}" # each check starts a program
-    timeout: 1h # it waits while a volume is opened, and for an answer 2 s
+    test: ["CMD", "/throttle", "${DS_HEALTH_INTERVAL:-5m}", "/server", "healthcheck"]
+    interval: 2s # until the first success; then /throttle waits, because every check starts a process
+    timeout: 1h # covers that wait and opening the volume; the request itself times out after 2 s
     retries: 1
     start_period: 10s
 
@@ -90,7 +90,7 @@ services:
     mem_limit: "${DS_ROUTER_MEMORY:-1g}"
     healthcheck:
       <<: *health
-      test: ["CMD", "/router", "healthcheck"]
+      test: ["CMD", "/throttle", "${DS_HEALTH_INTERVAL:-5m}", "/router", "healthcheck"]
 
   server-0:
     <<: *server

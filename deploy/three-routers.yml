@@ -22,8 +22,8 @@ x-router: &router
     driver: json-file
     options: {max-size: "10m", max-file: "3"}
   healthcheck:
-    test: ["CMD", "/router", "healthcheck"]
-    interval: "${DS_HEALTH_INTERVAL:-5m}"
+    test: ["CMD", "/throttle", "${DS_HEALTH_INTERVAL:-5m}", "/router", "healthcheck"]
+    interval: 2s
     timeout: 1h
     retries: 1
     start_period: 10s

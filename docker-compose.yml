@@ -85,7 +85,7 @@ services:
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT:-6379}:6379"
       - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT:-8400}:8400"
-      - "${DS_BIND:-127.0.0.1}:${DS_TLS_PORT:-}:${DS_TLS_PORT:-6380}" # without TLS any free port, where nobody listens
+    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router} # the TLS port, if set
     volumes: ["router:/data", "secret:/secret", "private:/private"]
     mem_limit: "${DS_ROUTER_MEMORY:-1g}"
     healthcheck:

@@ -53,7 +53,8 @@ for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/arm64}; do
 	dpkg-deb --root-owner-group -Zxz -z1 --build "$deb" "$dist/distributedstorage_${version}_$arch.deb" >/dev/null
 done
 
-# Omit the build sections, because the release includes the images.
+# Omit the build sections, because the release includes the images. The file must be self-contained, so it always
+# publishes a TLS port.
 {
 	echo "# One router and three servers. Run docker load -i on both image-*.tar files, then docker compose up -d."
 	echo "# Put settings in a .env file in this directory, for example DS_REQUIREPASS='a long password'."
@@ -62,6 +63,7 @@ done
 		skip && indent > skip { next }
 		{ skip = 0 }
 		/^ +build:/ { skip = indent; next }
+		/^ +extends:/ { $0 = "      - \"${DS_BIND:-127.0.0.1}:${DS_TLS_PORT:-}:${DS_TLS_PORT:-6380}\" # unused without TLS" }
 		{ print }' docker-compose.yml | sed "s/:local$/:$version/"
 } >"$dist/compose.yml"
 

@@ -85,6 +85,7 @@ services:
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT_1:-6380}:6379"
       - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT_1:-}:8400" # by default any free port
+    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-1} # the TLS port, if set
     volumes: ["router-1:/data", "secret:/secret", "private:/private"]
   router-2:
     <<: *router
@@ -92,6 +93,7 @@ services:
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT_2:-6381}:6379"
       - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT_2:-}:8400" # by default any free port
+    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-2} # the TLS port, if set
     volumes: ["router-2:/data", "secret:/secret", "private:/private"]
   server-0: *server
   server-1: *server

@@ -1,0 +1,15 @@
+# Adds a fourth server. Start it, then rebalance:
+#     echo COMPOSE_FILE=docker-compose.yml:deploy/fourth-server.yml >> .env && deploy/compose up -d
+#     deploy/dsctl resize 4 --wait
+# With three routers, append :deploy/fourth-server.yml to the existing COMPOSE_FILE instead.
+# To remove the server, run `deploy/dsctl resize 3 --wait` before you stop it.
+#
+# Warning: once COMPOSE_FILE is set, Compose no longer loads docker-compose.override.yml, which may hold your password.
+# deploy/compose still loads it. If you run Compose directly, append :docker-compose.override.yml to COMPOSE_FILE.
+services:
+  server-3:
+    extends: {file: docker-compose.yml, service: server-0}
+    environment: ["DS_ROUTER=routers:7400", DS_NUMBER=3] # `routers` resolves to every router
+    volumes: ["server-3:/data"]
+
+volumes: {server-3: }

@@ -1,0 +1,62 @@
+// Package deploy_test checks the deployment files that can be checked without Docker.
+package deploy_test
+
+import (
+	"encoding/json"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestScrapeConfigurationListsEveryService(t *testing.T) {
+	config := read(t, "prometheus.yml")
+	compose := read(t, "../docker-compose.yml") + read(t, "three-routers.yml") + read(t, "fourth-server.yml")
+	for _, m := range regexp.MustCompile(`(?m)^  ((router|server)(-\d+)?):`).FindAllStringSubmatch(compose, -1) {
+		_, job, _ := strings.Cut(config, "job_name: ds-"+m[2]+"\n")
+		job, _, _ = strings.Cut(job, "job_name:")
+		if !strings.Contains(job, "- "+m[1]+":8400\n") {
+			t.Errorf("job ds-%s does not list %s", m[2], m[1])
+		}
+	}
+}
+
+func TestDashboardShowsRouters(t *testing.T) {
+	var dashboard struct {
+		Panels []struct{ Targets []struct{ Expr string } }
+	}
+	if err := json.Unmarshal([]byte(read(t, "grafana.json")), &dashboard); err != nil {
+		t.Fatal(err)
+	}
+	var queries []string
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			queries = append(queries, target.Expr)
+		}
+	}
+	for _, metric := range []string{"ds_leads", "ds_router_lacks_entries", "ds_takeovers_total"} {
+		if !strings.Contains(strings.Join(queries, "\n"), metric) {
+			t.Errorf("no panel shows %s", metric)
+		}
+	}
+}
+
+func TestUnitsRestartWithDelay(t *testing.T) {
+	for _, unit := range []string{"ds-router.service", "ds-server@.service"} {
+		text := read(t, "package/"+unit)
+		for _, line := range []string{"Restart=always", `RestartSec=[1-9]\d*`, "StartLimitIntervalSec=0"} {
+			if !regexp.MustCompile("(?m)^" + line + "$").MatchString(text) {
+				t.Errorf("%s has no line %s", unit, line)
+			}
+		}
+	}
+}

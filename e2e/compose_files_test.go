@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// TestFourthServer also checks that containers become healthy long before the default interval of five minutes.
+func TestFourthServer(t *testing.T) {
+	story(t)
+	ctx := context.Background()
+	s, err := testbed.NewContainers(ctx, "..", "ds-e2e", "deploy/fourth-server.yml")
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Destroy(ctx)) })
+	s.Set("DS_HEALTH_INTERVAL=")
+	must(t, s.Up(ctx))
+	must(t, testbed.Until(ctx, patience, "all five containers are healthy", func(ctx context.Context) (bool, string) {
+		out, err := exec.CommandContext(ctx, "docker", "ps", "--format", "{{.Names}} {{.Status}}",
+			"--filter", "label=com.docker.compose.project="+s.Project).Output()
+		return strings.Count(string(out), "(healthy)") == 5, fmt.Sprint(string(out), err)
+	}))
+	must(t, testbed.Until(ctx, patience, "the router lists server 3", func(ctx context.Context) (bool, string) {
+		out, err := s.Compose(ctx, "exec", "-T", "router", "/dsctl", "servers")
+		return regexp.MustCompile(`(?m)^ *3 `).MatchString(out), fmt.Sprint(out, err)
+	}))
+}
+
+// TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with TLS.
+func TestPublishedPorts(t *testing.T) {
+	story(t)
+	for tlsPort, want := range map[string][]string{"": {"6379", "8400"}, "6390": {"6379", "8400", "6390"}} {
+		s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e", "deploy/three-routers.yml", "deploy/fourth-server.yml")
+		must(t, err)
+		s.Set("DS_TLS_PORT=" + tlsPort)
+		out, err := s.Compose(t.Context(), "config")
+		must(t, err)
+		var config struct {
+			Services map[string]struct{ Ports []any }
+		}
+		must(t, yaml.Unmarshal([]byte(out), &config))
+		for _, router := range []string{"router", "router-1", "router-2"} {
+			ports := config.Services[router].Ports
+			if len(ports) != len(want) {
+				t.Errorf("DS_TLS_PORT=%s: %s publishes %v, want %v", tlsPort, router, ports, want)
+			}
+			for _, target := range want {
+				// docker-compose prints a port as a string, and the Compose plugin as a map.
+				if text := fmt.Sprint(ports); !strings.Contains(text, ":"+target+"/tcp") && !strings.Contains(text, "target:"+target) {
+					t.Errorf("DS_TLS_PORT=%s: %s publishes %v, but not %s", tlsPort, router, ports, target)
+				}
+			}
+		}
+	}
+}

@@ -86,7 +86,6 @@ services:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT:-6379}:6379"
       - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT:-8400}:8400"
     extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router} # the TLS port, if set
-    networks: {default: {aliases: [routers]}} # lets added servers find one router or three
     volumes: ["router:/data", "secret:/secret", "private:/private"]
     mem_limit: "${DS_ROUTER_MEMORY:-1g}"
     healthcheck:

@@ -9,7 +9,8 @@
 services:
   server-3:
     extends: {file: docker-compose.yml, service: server-0}
-    environment: ["DS_ROUTER=routers:7400", DS_NUMBER=3] # `routers` resolves to every router
+    # The list serves one router or three: a server skips the names that do not resolve.
+    environment: ["DS_ROUTER=router:7400,router-1:7400,router-2:7400", DS_NUMBER=3]
     volumes: ["server-3:/data"]
 
 volumes: {server-3: }

@@ -2,7 +2,7 @@
 #     openssl rand -hex 32 > key && kubectl create secret generic ds-secret --from-file=key
 # Build the images with `make images` and push them to your registry. Rolling updates are safe, because a server is
 # ready only when it is in sync. The pod of a failed node remains until an operator deletes it; the others keep
-# serving. To scale out or in, see docs/hosts.md.
+# serving. To scale out or in, see docs/kubernetes.md.
 apiVersion: v1
 kind: Service
 metadata: {name: redis}            # for clients: every router that leads or can forward to the leader

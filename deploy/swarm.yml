@@ -4,7 +4,7 @@
 #     { openssl rand -hex 32; echo "requirepass $(cat password)"; } | docker secret create ds-key -
 #     docker stack deploy -c deploy/swarm.yml ds
 # The password is part of the secret, so deploying this file again neither adds nor removes one.
-# Clients connect to port 6379 of any node. To add nodes, see docs/hosts.md. Update one service at a time:
+# Clients connect to port 6379 of any node. To add nodes, see docs/scaling.md. Update one service at a time:
 #     dsctl may-stop server-1 --wait && docker service update --force ds_server-1
 version: "3.8"
 
@@ -70,7 +70,7 @@ services:
     environment: {<<: *servers, DS_NUMBER: "2"}
     volumes: ["server-2:/data"]
     deploy: {<<: *deploy, placement: {constraints: ["node.labels.ds == 2"]}}
-  # These start when a node gets the matching label (docs/hosts.md). For more than six servers, add services like them.
+  # These start when a node gets the matching label (docs/scaling.md). For more than six servers, add services like them.
   server-3:
     <<: *server
     environment: {<<: *servers, DS_NUMBER: "3"}

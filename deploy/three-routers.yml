@@ -17,7 +17,7 @@ x-router: &router
   stop_grace_period: 15s
   ulimits: {nofile: 16384}
   mem_limit: "${DS_ROUTER_MEMORY:-1g}"
-  networks: {default: {aliases: [redis, routers]}}
+  networks: {default: {aliases: [redis]}}
   logging:
     driver: json-file
     options: {max-size: "10m", max-file: "3"}
@@ -77,7 +77,7 @@ x-server: &server
 
 services:
   router:
-    networks: {default: {aliases: [redis, routers]}}
+    networks: {default: {aliases: [redis]}}
     environment: {<<: *settings, DS_MEMBER: "0"}
   router-1:
     <<: *router

@@ -15,19 +15,19 @@ import (
 
 // TestFourthServer also checks that containers become healthy long before the default interval of five minutes.
 func TestFourthServer(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	ctx := context.Background()
 	s, err := testbed.NewContainers(ctx, "..", "ds-e2e", "deploy/fourth-server.yml")
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Destroy(ctx)) })
 	s.Set("DS_HEALTH_INTERVAL=")
 	must(t, s.Up(ctx))
-	must(t, testbed.Until(ctx, patience, "all five containers are healthy", func(ctx context.Context) (bool, string) {
+	must(t, testbed.Until(ctx, waitTimeout, "all five containers are healthy", func(ctx context.Context) (bool, string) {
 		out, err := exec.CommandContext(ctx, "docker", "ps", "--format", "{{.Names}} {{.Status}}",
 			"--filter", "label=com.docker.compose.project="+s.Project).Output()
 		return strings.Count(string(out), "(healthy)") == 5, fmt.Sprint(string(out), err)
 	}))
-	must(t, testbed.Until(ctx, patience, "the router lists server 3", func(ctx context.Context) (bool, string) {
+	must(t, testbed.Until(ctx, waitTimeout, "the router lists server 3", func(ctx context.Context) (bool, string) {
 		out, err := s.Compose(ctx, "exec", "-T", "router", "/dsctl", "servers")
 		return regexp.MustCompile(`(?m)^ *3 `).MatchString(out), fmt.Sprint(out, err)
 	}))
@@ -35,7 +35,7 @@ func TestFourthServer(t *testing.T) {
 
 // TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with TLS.
 func TestPublishedPorts(t *testing.T) {
-	story(t)
+	parallelDockerTest(t)
 	for tlsPort, want := range map[string][]string{"": {"6379", "8400"}, "6390": {"6379", "8400", "6390"}} {
 		s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e", "deploy/three-routers.yml", "deploy/fourth-server.yml")
 		must(t, err)

@@ -48,7 +48,7 @@ func TestLostRouterVolumeIsAdopted(t *testing.T) {
 }
 
 // After an accidental FLUSHALL, the servers are restored from simultaneous backups. The router must be
-// wiped too, because its journal would replay the flush. docs/operations.md describes the same procedure.
+// wiped too, because its journal would replay the flush. docs/recovery.md describes the same procedure.
 func TestBackupIsRestoredAfterAFlush(t *testing.T) {
 	c := start(t)
 	pairs := write(t, c, "value")

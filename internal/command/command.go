@@ -228,8 +228,4 @@ const (
 	ErrBitOffset  = "ERR bit offset is not an integer or out of range"
 )
 
-// StringsOnly is appended to every unknown-command error, because most missing commands belong to other
-// data types.
-const StringsOnly = " (this store has strings only)"
-
 func errorReply(text string) Reply { return Reply{Kind: Error, Text: text} }

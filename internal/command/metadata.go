@@ -21,9 +21,6 @@ type Metadata struct {
 	Since, Group string
 	Summary      string // see summaries.go
 
-	// Notes and Complexity are optional in the replies, and always empty.
-	Notes, Complexity string
-
 	Args []Arg
 }
 

@@ -40,7 +40,7 @@ func excludes(r *http.Request, name string) bool {
 	return slices.Contains(r.URL.Query()["exclude"], name)
 }
 
-// serveProbes adds the routes that docs/operations.md lists under probes.
+// serveProbes adds the routes that docs/monitoring.md lists under probes.
 func serveProbes(mux *http.ServeMux, probe Probe) {
 	const starting, unavailable = http.StatusAccepted, http.StatusServiceUnavailable
 	router, ok := probe.(RouterProbe)

@@ -51,7 +51,7 @@ func TestSlowDisks(t *testing.T) {
 	w := newSyncClient(r)
 	do(t, w, command.Set, "k", "slowly", "OK")
 	do(t, w, command.Get, "k", "", "slowly")
-	for _, line := range []string{"the disk is slow", "the journal's disk is slow"} {
+	for _, line := range []string{"slow disk sync", "the journal's disk is slow"} {
 		if seen.FilterMessage(line).Len() == 0 {
 			t.Errorf("the log lacks %q", line)
 		}

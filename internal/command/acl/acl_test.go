@@ -53,7 +53,7 @@ func TestRules(t *testing.T) {
 func TestInvalidRules(t *testing.T) {
 	for rules, want := range map[string]string{
 		"bad": errSyntax, "%~a": errSyntax, "%X~a": errSyntax, "%RR~a": errSyntax, "%R": errSyntax, "+get|": errSyntax, "(bad)": errSyntax, ")": errSyntax,
-		"+nope": errUnknown + command.StringsOnly, "-flushal": errUnknown + command.StringsOnly, "+": errUnknown + command.StringsOnly, "+@nope": errUnknown,
+		"+nope": errUnknown, "-flushal": errUnknown, "+": errUnknown, "+@nope": errUnknown,
 		"+config|nope": errUnknown, "-get|a": errUnknown, "+get|a|b": errUnknown,
 		"+config|get|a": "Allowing first-arg of a subcommand is not supported",
 		"~* ~a":         errAllKeys, "&* &a": errAllChannels, "<gone": errNoPassword, "!" + hashPassword("x"): errNoPassword,
@@ -110,7 +110,7 @@ func TestLoad(t *testing.T) {
 	}
 	err := us.Load("f", "user c\nuser c\nhidden\nuser\nuser d hidden\nuser e +nope\nuser g >hidden ~* ~a\nuser h (+get\n")
 	want := "f:2: Duplicate user 'c' found; f:3: a line must begin with \"user\" and a name; f:4: a line must begin with \"user\" and a name; " +
-		"f:5: Syntax error; f:6: Unknown command or category name in ACL (this store has strings only): +nope; f:7: " + errAllKeys + "; f:8: Unmatched parenthesis"
+		"f:5: Syntax error; f:6: Unknown command or category name in ACL: +nope; f:7: " + errAllKeys + "; f:8: Unmatched parenthesis"
 	if err == nil || len(us.All()) != 3 {
 		t.Fatal(us.All())
 	}

@@ -183,7 +183,7 @@ func validateTarget(allow bool, target string) string {
 	}
 	name, _, _ := strings.Cut(target, "|")
 	if !isKnownCommand(name) {
-		return errUnknown + command.StringsOnly
+		return errUnknown
 	}
 	name, arg := target[:strings.LastIndexByte(target, '|')], target[strings.LastIndexByte(target, '|')+1:]
 	switch {

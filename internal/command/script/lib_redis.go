@@ -230,7 +230,7 @@ func lookupCommand(argv [][]byte) (name string, own *keylessCommand, c *command.
 func (r *execution) rejection(name string, own *keylessCommand, c *command.Command, argv [][]byte) string {
 	switch args := len(argv); {
 	case name == "":
-		return "ERR Unknown Redis command called from script" + command.StringsOnly
+		return "ERR Unknown Redis command called from script"
 	// LCS is excluded because it is slow even for short values
 	case own == nil && c == nil, c == command.Watch, name == "lcs":
 		return "ERR This Redis command is not allowed from script"

@@ -42,7 +42,7 @@ func TestReplies(t *testing.T) {
 		"return 3.99":                          {Kind: command.Int, N: 3},
 		"return":                               {Kind: command.Nil},
 		"return redis.error_reply('BUSY now')": {Kind: command.Error, Text: "BUSY now"},
-		"\nreturn redis.call('nope')": {Kind: command.Error, Text: "ERR Unknown Redis command called from script (this store has strings only) script: " +
+		"\nreturn redis.call('nope')": {Kind: command.Error, Text: "ERR Unknown Redis command called from script script: " +
 			SHA([]byte("\nreturn redis.call('nope')")) + ", on @user_script:2."},
 		`return loadstring("return KEYS[1] .. redis.call('get', 'x')")()`: {Kind: command.Bulk, Bytes: []byte("k0")},
 		`return loadstring("error('oh')")()`: {Kind: command.Error, Text: `ERR [string "error('oh')"]:1: oh script: ` +

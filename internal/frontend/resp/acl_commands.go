@@ -96,7 +96,7 @@ func (h *aclHandler) delUser(c *call) {
 	}
 	h.host.WithUsers(func(us *acl.Users) {
 		for _, name := range c.argv[2:] {
-			n += b2i(us.Delete(string(name)))
+			n += command.BoolToInt(us.Delete(string(name)))
 		}
 	})
 	c.reply(appendInt(c.buffer(), n))

@@ -68,12 +68,7 @@ func (c *commandSpec) appendKeySpecs(b []byte, resp3 bool) []byte {
 }
 
 func (c *commandSpec) appendKeySpec(b []byte, flags string, first, last int, resp3 bool) []byte {
-	if c.Notes == "" {
-		b = appendMap(b, 3, resp3)
-	} else {
-		b = appendMap(b, 4, resp3)
-		b = appendBulkString(appendBulkString(b, "notes"), c.Notes)
-	}
+	b = appendMap(b, 3, resp3)
 	b = appendWords(appendBulkString(b, "flags"), flags, "", resp3)
 	b = appendMap(appendBulkString(b, "begin_search"), 2, resp3)
 	b = appendBulkString(appendBulkString(b, "type"), "index")
@@ -97,9 +92,6 @@ func (c *commandSpec) appendKeySpec(b []byte, flags string, first, last int, res
 // appendDocs appends the command's entry in the reply of COMMAND DOCS.
 func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 	fields := []Setting{{"summary", c.Summary}, {"since", c.Since}, {"group", c.Group}}
-	if c.Complexity != "" {
-		fields = append(fields, Setting{"complexity", c.Complexity})
-	}
 	n := len(fields)
 	if len(c.Args) > 0 {
 		n++
@@ -128,7 +120,7 @@ func appendArgs(b []byte, args []command.Arg, resp3 bool) []byte {
 	b = appendArray(b, len(args))
 	for i := range args {
 		a := &args[i]
-		n := 2 + b2i(a.Type == "key") + b2i(a.Token != "") + b2i(a.Flags != "") + b2i(len(a.Of) > 0)
+		n := 2 + command.BoolToInt(a.Type == "key") + command.BoolToInt(a.Token != "") + command.BoolToInt(a.Flags != "") + command.BoolToInt(len(a.Of) > 0)
 		b = appendMap(b, int(n), resp3)
 		b = appendBulkString(appendBulkString(b, "name"), a.Name)
 		b = appendBulkString(appendBulkString(b, "type"), a.Type)

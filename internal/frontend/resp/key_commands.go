@@ -32,7 +32,7 @@ func (h *keyHandler) execute(c *call) {
 		return
 	}
 	if spec.keyCommand == command.Watch {
-		a.N = b2i(!h.tx.watching) // 1 for the first WATCH, which clears earlier watches
+		a.N = command.BoolToInt(!h.tx.watching) // 1 for the first WATCH, which clears earlier watches
 		h.tx.watching = true
 	}
 	if spec.keyCommand.RunAll == nil && spec.LastKey(len(c.argv)) == spec.First && spec.keyCommand.Fold != command.List {
@@ -54,11 +54,4 @@ func (h *keyHandler) newStatement(spec *commandSpec, argv [][]byte, db kv.DB, da
 		return stmt, text
 	}
 	return step.NewStatement(spec.keyCommand, argv, &h.args, db)
-}
-
-func b2i(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
 }

@@ -59,7 +59,7 @@ func (t *latencyBuckets) append(b []byte, resp3 bool) []byte {
 	n, shown := int64(0), 0
 	for _, calls := range t {
 		n += calls
-		shown += int(b2i(calls > 0))
+		shown += int(command.BoolToInt(calls > 0))
 	}
 	b = appendInt(appendBulkString(appendMap(b, 2, resp3), "calls"), n)
 	b = appendMap(appendBulkString(b, "histogram_usec"), shown, resp3)
@@ -171,7 +171,7 @@ func (h *latencyHandler) reset(c *call) {
 	n := int64(0)
 	if len(c.argv) == 2 || slices.ContainsFunc(c.argv[2:], func(a []byte) bool { return command.EqualFold(a, commandEvent) }) {
 		h.host.WithLatencyMonitor(func(l *LatencyMonitor) {
-			n = b2i(len(l.samples) > 0)
+			n = command.BoolToInt(len(l.samples) > 0)
 			*l = LatencyMonitor{}
 		})
 	}

@@ -123,7 +123,7 @@ func TestScriptsPublish(t *testing.T) {
 	r.call("MULTI")
 	r.call("EVAL", source, "0")
 	expect(t, r.call("EXEC"), "*1\r\n:1\r\n>"+push)
-	if got := r.call("EVAL", "redis.call('publish', 'c', 'hi') while true do end", "0"); !strings.HasPrefix(got, "-ERR the script takes more than") || strings.Contains(got, "message") {
+	if got := r.call("EVAL", "redis.call('publish', 'c', 'hi') while true do end", "0"); !strings.HasPrefix(got, "-ERR the script exceeded the limit of") || strings.Contains(got, "message") {
 		t.Errorf("a script past its limit: %q", got)
 	}
 	r.call("MONITOR")

@@ -124,7 +124,7 @@ func TestScriptsKnowAllCommands(t *testing.T) {
 		r := newRig(nil)
 		r.feed([]byte(`EVAL "return redis.call('` + c.name + `')" 0` + "\r\n"))
 		if strings.Contains(string(r.out), "Unknown Redis command") {
-			t.Errorf("%s is unknown to scripts: see forbidden in internal/command/script/redis.go", c.name)
+			t.Errorf("%s is unknown to scripts: see forbidden in internal/command/script/lib_redis.go", c.name)
 		}
 	}
 }

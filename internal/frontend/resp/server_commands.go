@@ -127,9 +127,9 @@ func (h *serverHandler) renderWait(b []byte, res response) []byte {
 	if err != nil {
 		return appendError(b, "ERR "+err.Error())
 	}
-	others := b2i(c.Owed == 0 && c.Dirty == 0 && c.Buffered == 0)
+	others := command.BoolToInt(c.Owed == 0 && c.Dirty == 0 && c.Buffered == 0)
 	if res.slot.cmd.name == "waitaof" {
-		durable := b2i(h.durable())
+		durable := command.BoolToInt(h.durable())
 		b = appendInt(appendArray(b, 2), durable)
 		others *= durable
 	}

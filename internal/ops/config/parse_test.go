@@ -131,7 +131,7 @@ func TestInvalidSettings(t *testing.T) {
 	}{
 		{"number", []string{"--databases", "many"}, []string{`--databases (DS_DATABASES): "many" is not a whole number from 1 to 1024`}},
 		{"range", []string{"--number-of-servers=65"}, []string{`--number-of-servers (DS_NUMBER_OF_SERVERS): "65" is not a whole number from 1 to 64`}},
-		{"combination", []string{"--number-of-servers=2", "--duplication=2"}, []string{"each copy needs a server of its own"}},
+		{"combination", []string{"--number-of-servers=2", "--duplication=2"}, []string{"each replica needs its own server"}},
 		{"time", []string{"--deadline=5"}, []string{`"5" is not a duration from 10ms to 1m0s, such as 500ms`}},
 		{"size", []string{"--max-value=4.5MB"}, []string{`"4.5MB" is not a size from 1B to 64MiB, such as 4MiB`}},
 		{"size overflow", []string{"--max-value=9999999999GiB"}, []string{"is not a size"}},

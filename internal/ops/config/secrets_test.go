@@ -39,7 +39,7 @@ func TestSecretsFromFiles(t *testing.T) {
 		t.Errorf("the password is %q, %v", r.Password, err)
 	}
 	r, err := router(t, `--requirepass="word"`)
-	if err != nil || r.Password != `"word"` || !strings.Contains(r.Warnings, "has quotes around it") {
+	if err != nil || r.Password != `"word"` || !strings.Contains(r.Warnings, "is enclosed in quotes") {
 		t.Errorf("a password in quotes is %q, with warnings %q, %v", r.Password, r.Warnings, err)
 	}
 	both := file("both", "0123456789abcdef\nrequirepass inside\n")

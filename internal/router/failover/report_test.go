@@ -13,12 +13,12 @@ import (
 // degraded.
 func TestEachRouterReportsStoreStatus(t *testing.T) {
 	s := start(t)
-	s.awaitAllReport(health.Good, "All copies are equal")
+	s.awaitAllReport(health.Good, "All replicas are in sync")
 	down := (s.leader() + 1) % len(s.routers)
 	s.stop(down)
-	s.awaitAllReport(health.Needy, fmt.Sprintf("Router %d is away", down))
+	s.awaitAllReport(health.Needy, fmt.Sprintf("Router %d is down", down))
 	s.start(down)
-	s.awaitAllReport(health.Good, "All copies are equal")
+	s.awaitAllReport(health.Good, "All replicas are in sync")
 }
 
 func (s *store) awaitAllReport(level health.Level, say string) {

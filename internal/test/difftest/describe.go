@@ -15,7 +15,7 @@ func Describe(t *testing.T, addr, path string, write bool) {
 	theirs := dial(t, StartRedis(t))
 	useRESP3(t, theirs)
 	var b strings.Builder
-	b.WriteString("package command\n\n// Code generated from what redis-server " + version(t, theirs) + " tells. DO NOT EDIT: doc.go says how it is renewed.\n\nvar redis = map[string]About{\n")
+	b.WriteString("package command\n\n// Code generated from the COMMAND replies of redis-server " + version(t, theirs) + "; see doc.go. DO NOT EDIT.\n\nvar redis = map[string]Metadata{\n")
 	for _, name := range names(t, dial(t, addr)) {
 		info, err1 := theirs.call("COMMAND", "INFO", name)
 		docs, err2 := theirs.call("COMMAND", "DOCS", name)
@@ -83,15 +83,12 @@ func (r reply) words(prefix string) string {
 // about formats the fields of command.Metadata.
 func about(info []reply, docs reply) string {
 	var specs []string
-	notes := ""
 	for _, spec := range info[8].list {
 		specs = append(specs, spec.field("flags").words(""))
-		notes = spec.field("notes").text
 	}
 	text := fields("Arity", info[1].text, "Flags", info[2].words(""), "First", info[3].text, "Last", info[4].text, "Step", info[5].text,
-		"Spec", strings.Join(specs, "|"), "Notes", notes, "ACL", info[6].words("@"), "Tips", info[7].words(""),
-		"Since", docs.field("since").text, "Group", docs.field("group").text, "Summary", docs.field("summary").text,
-		"Complexity", docs.field("complexity").text)
+		"Spec", strings.Join(specs, "|"), "ACL", info[6].words("@"), "Tips", info[7].words(""),
+		"Since", docs.field("since").text, "Group", docs.field("group").text)
 	if args := docs.field("arguments").list; len(args) > 0 {
 		text += "\nArgs: " + arguments(args)
 	}

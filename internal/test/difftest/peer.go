@@ -72,7 +72,7 @@ func (p *peer) read() (reply, error) {
 	if len(line) < 3 || !strings.HasSuffix(line, "\r\n") {
 		return reply{}, fmt.Errorf("line %q", line)
 	}
-	r := reply{kind: line[0], text: AsRedis(line[1 : len(line)-2])}
+	r := reply{kind: line[0], text: line[1 : len(line)-2]}
 	n, _ := strconv.Atoi(r.text)
 	switch r.kind {
 	case '$', '=':
@@ -95,11 +95,6 @@ func (p *peer) read() (reply, error) {
 		}
 	}
 	return r, err
-}
-
-// AsRedis removes the note that only the store adds to the unknown-command error.
-func AsRedis(text string) string {
-	return strings.ReplaceAll(text, " (this store has strings only)", "")
 }
 
 // String formats the reply on one line.

@@ -72,7 +72,7 @@ func exchange(t *testing.T, addr, in string) string {
 			break // closed or reset; keep the output so far
 		}
 	}
-	return AsRedis(out.String())
+	return out.String()
 }
 
 // RunCommandInfo compares the store's command metadata with that of Redis.
@@ -97,7 +97,7 @@ func RunCommandInfo(t *testing.T, addr string) {
 }
 
 // omittedFields are the metadata fields that the store does not report, such as a command's history.
-var omittedFields = map[string]bool{"history": true, "since": true, "deprecated_since": true, "replaced_by": true, "doc_flags": true, "subcommands": true}
+var omittedFields = map[string]bool{"summary": true, "complexity": true, "notes": true, "history": true, "since": true, "deprecated_since": true, "replaced_by": true, "doc_flags": true, "subcommands": true}
 
 // formatMetadata formats a reply without omittedFields, and without subcommands, of which the store has
 // fewer.

@@ -49,9 +49,9 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 		s := &scenario{T: t, Processes: store, ctx: t.Context()}
 		must(t, s.Start(s.ctx))
 		for _, p := range s.Routers {
-			s.awaitLog(p, "ended on")
+			s.awaitLog(p, "expired on")
 			ops := p.Args[len(p.Args)-1]
-			for route, want := range map[string]string{"/healthz": "ended on", "/livez": "ok\n", "/serving": "ok\n"} {
+			for route, want := range map[string]string{"/healthz": "expired on", "/livez": "ok\n", "/serving": "ok\n"} {
 				s.until(route+" says "+want, func(context.Context) (bool, string) {
 					body := fetchBody("http://" + ops + route)
 					return strings.Contains(body, want), body

@@ -23,7 +23,7 @@ func TestLogReaderGone(t *testing.T) {
 		s.Servers[1].Kill()
 		s.awaitProgress()
 		s.start(1)
-		s.awaitLog(s.Servers[1], "session stands") // the router logs this too
+		s.awaitLog(s.Servers[1], "session established") // the router logs this too
 		for _, p := range left {
 			if !p.Running() {
 				s.Fatalf("%s has ended: %s", p.Name, p.Tail(3))

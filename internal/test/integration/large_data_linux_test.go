@@ -50,7 +50,7 @@ func TestDataLargerThanMemory(t *testing.T) {
 			s.awaitInSync()
 			stop()
 		}
-		s.awaitLog(s.Servers[1], "is rotten")
+		s.awaitLog(s.Servers[1], "is corrupt")
 		answers := s.forEachBulkKey(client, func(p redis.Pipeliner, key int) { p.Get(s.ctx, bulkKey(key)) }, checkBulkValue)
 		if answers != bulkKeys {
 			s.Errorf("%d of %d keys have their value, %d of which were damaged on one disk", answers, bulkKeys, damaged)

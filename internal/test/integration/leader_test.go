@@ -116,7 +116,7 @@ func TestLeaderCutOff(t *testing.T) {
 			p := s.leader()
 			mark := p.LogPosition()
 			s.PartitionFromRouters(p, sent, received)
-			s.awaitLogAfter(p, mark, "this router leads no more")
+			s.awaitLogAfter(p, mark, "this router is no longer the leader")
 			s.awaitProgress()
 			s.PartitionFromRouters(p, false, false)
 			s.awaitLogAfter(p, mark, "this router follows")

@@ -84,7 +84,7 @@ func TestServersDiskFullThenFreed(t *testing.T) {
 		p.Kill()
 		filler = fill(s.T, p.Dir, 0)
 		s.start(0)
-		s.awaitLog(p, "session stands")
+		s.awaitLog(p, "session established")
 		s.awaitProgress()
 		must(s.T, os.Remove(filler))
 		s.awaitInSync()

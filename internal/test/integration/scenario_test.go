@@ -181,7 +181,7 @@ func (s *scenario) until(what string, ask func(context.Context) (bool, string)) 
 func (s *scenario) awaitInSync() {
 	s.Helper()
 	for _, p := range s.Servers {
-		s.awaitLog(p, "session stands")
+		s.awaitLog(p, `"epoch":`) // only the line about a new session has this field, in every release
 	}
 	must(s.T, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 }

@@ -173,7 +173,7 @@ func TestDroppedCopyWasTheIntactOne(t *testing.T) {
 	_, err := testbed.Resize(s.ctx, s.client, "3 DUPLICATION 0")
 	must(t, err)
 	must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
-	s.awaitLog(s.Router, "server holds a damaged record")
+	s.awaitLog(s.Router, "server holds a corrupt record")
 	s.restartServers()
 	s.checkColdValues()
 }

@@ -26,7 +26,7 @@ func TestVolumeOfAnotherNumber(t *testing.T) {
 		own := s.Servers[1].Dir
 		s.Servers[1].Dir = s.Servers[2].Dir
 		s.start(1)
-		s.awaitLog(s.Servers[1], "mount the volume of that number")
+		s.awaitLog(s.Servers[1], "mount the volume that belongs to that number")
 		s.awaitProgress()
 		must(s.T, s.Servers[1].Stop())
 		s.Servers[1].Dir = own

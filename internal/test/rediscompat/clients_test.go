@@ -97,7 +97,7 @@ func (j job) compare(t *testing.T, goJobs func() (string, error)) {
 	ours, theirs := open(t, program, store.Router().ClientsAddr()), open(t, program, addr)
 	same := func(when, got, want string) {
 		t.Helper()
-		if difftest.AsRedis(got) != want {
+		if got != want {
 			t.Errorf("%s\nstore %s\nredis %s", when, got, want)
 		} else if testing.Verbose() {
 			t.Logf("%s\n%s", when, got)

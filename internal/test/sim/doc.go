@@ -27,6 +27,6 @@
 //     the client proxy are tested with real processes.
 //   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a
 //     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
-//   - A server that was given up during --adopt, and returns with its data: docs/operations.md describes what
+//   - A server that was given up during --adopt, and returns with its data: docs/recovery.md describes what
 //     happens to writes that only it has, but that is not checked.
 package sim

@@ -188,7 +188,7 @@ func TestSetRangeRespectsLargeBudget(t *testing.T) {
 	for i := range 2 * maxStep / length {
 		all = append(all, fmt.Sprintf("setrange n%d %d x", i, length-1))
 	}
-	s.want("ERR the values are longer than 64 MiB together, the limit of one step: nothing was done", all...)
+	s.want("ERR the values exceed 64 MiB in total, the limit for one command or transaction: nothing was done", all...)
 	s.want("nil", "get n0")
 	s.requireIdle()
 }

@@ -44,7 +44,7 @@ func TestScriptNeedsMoreKeys(t *testing.T) {
 	s.want("[1 5 1]", "incr x", "eval : return redis.call('append', 'y', redis.call('incr', 'x') .. '1234')", "del y")
 	s.want("nil", "eval : for i = 1, 99 do redis.call('set', 'c' .. i, 'c' .. i + 1) end")
 	s.want("c51", "eval : local k = 'c1' for i = 1, 50 do k = redis.call('get', k) or k end return k")
-	s.want("ERR the script asks for other keys each time it runs: declare them all in KEYS",
+	s.want("ERR the script accesses different keys on each run: declare them all in KEYS",
 		"eval : local k = 'c1' for i = 1, 90 do k = redis.call('get', k) or k end return k")
 	s.requireIdle()
 }
@@ -54,7 +54,7 @@ func TestScriptNeedsMoreKeys(t *testing.T) {
 func TestScriptPastItsLimit(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "set a 1")
-	text := fmt.Sprintf("ERR the script takes more than %d operations, the limit (--script-operations): nothing was done", script.DefaultLimits.Steps)
+	text := fmt.Sprintf("ERR the script exceeded the limit of %d operations (--script-operations); nothing was done", script.DefaultLimits.Steps)
 	s.want(text, "incr a", "eval a : redis.call('set', KEYS[1], 2) while true do end")
 	s.want("1", "get a")
 	s.requireIdle()

@@ -183,7 +183,7 @@ func (si *serverInjector) startOnWrongVolume(s *Step) bool {
 	}
 	own := srv.Swap(volume)
 	err := srv.Start()
-	if err == nil || !strings.Contains(err.Error(), "volume is that of server") {
+	if err == nil || !strings.Contains(err.Error(), "volume belongs to server") {
 		si.failf("ASSERTED", "", "server %d started on the volume of another: %v", s.Server, err)
 	}
 	si.cover(stateWrongVolume)

@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim"
 )
 
-// With relaxed durability, a power loss may lose acknowledged writes (docs/operations.md, Durability). The
+// With relaxed durability, a power loss may lose acknowledged writes (docs/guarantees.md). The
 // campaign cuts a server's power only if the promise still holds: another replica or the journal has
 // everything that is lost, and the router will detect the loss. Otherwise it kills only the process, so
 // that all written data survives.

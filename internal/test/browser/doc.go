@@ -1,0 +1,3 @@
+// Package browser tests the status page in Chromium. It is a package of its own so that the unit tests do
+// not compile the browser driver.
+package browser

@@ -68,10 +68,10 @@ cat <<TEXT
 
 The store listens on $address. Try:
   redis-cli -p $port set greeting hello
-  redis-cli -p $port -3 ds why greeting     # show the key's replicas
+  deploy/dsctl why greeting                 # show the key's replicas
   deploy/compose kill server-1              # kill a server; reads and writes continue
   deploy/compose start server-1             # it catches up on the writes it missed
-  redis-cli -p $port -3 ds converged
+  deploy/dsctl status
   make demo                                 # the same with 11,500 files, in a temporary cluster
 Stop with: make down (keeps the data; make down VOLUMES=1 deletes it)
 TEXT

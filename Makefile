@@ -71,7 +71,7 @@ clients: # Runs a dozen client libraries against the store and a redis-server (m
 	DS_CLIENTS=all go test -count=1 -timeout 10m -v -run Clients ./internal/test/rediscompat
 
 e2e: images # Runs the e2e suite on containers
-	DS_E2E=1 go test -count=1 -timeout 10m -v ./e2e/...
+	TEST_E2E=1 go test -count=1 -timeout 10m -v ./e2e/...
 
 chaos: images # Kills servers and the router under load; SEED= SCENARIO= DURATION=
 	go run ./chaos --no-build $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(DURATION),--duration $(DURATION))

@@ -53,9 +53,9 @@ prometheus='^Test(Alerts|Prometheus)'
 
 tier_unit() {
 	section "unit tests, in-process stores, simulator scenarios, lint rules"
-	# With DS_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
+	# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
 	# the tests that need one.
-	DS_TOOLS=off gotest "${parallel[@]}" -skip "$large" $(packages)
+	TEST_TOOLS=off gotest "${parallel[@]}" -skip "$large" $(packages)
 }
 
 tier_integration() {
@@ -136,7 +136,7 @@ tier_e2e() {
 	go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"
 
 	section "e2e suite"
-	DS_E2E=1 gotest ./e2e/...
+	TEST_E2E=1 gotest ./e2e/...
 }
 
 tiers=("${@:?name a tier: unit, integration, sim, compat or e2e}")

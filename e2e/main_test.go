@@ -43,7 +43,7 @@ func parallelDockerTest(t *testing.T) {
 // images may be stale.
 func needDocker(t *testing.T) {
 	t.Helper()
-	if os.Getenv("DS_E2E") != "1" {
+	if os.Getenv("TEST_E2E") != "1" {
 		t.Skip("skipped: make test-e2e builds the images and runs this test")
 	}
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // Need returns the path of a program from the Debian package pkg. If the program is missing, the test is
-// skipped, or fails when CI=true. DS_TOOLS=off, which make test sets, always skips the test.
+// skipped, or fails when CI=true. TEST_TOOLS=off, which make test sets, always skips the test.
 func Need(t testing.TB, program, pkg string) string {
 	t.Helper()
-	if os.Getenv("DS_TOOLS") == "off" {
+	if os.Getenv("TEST_TOOLS") == "off" {
 		t.Skipf("skipped: the test needs %s, so make test-integration or make test-compat runs it", program)
 	}
 	path, err := exec.LookPath(program)

@@ -77,6 +77,6 @@ func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
 type probeHost struct{ *host }
 
 func (h probeHost) BeginBatch() (int64, resp.Checks) { return h.Micros(), 0 }
-func (probeHost) Users(use func(*acl.Users))         { use(acl.New("")) }
-func (probeHost) Count(n *resp.Counts)               {}
-func (probeHost) NoteSlow(resp.SlowCommand)          {}
+func (probeHost) WithUsers(use func(*acl.Users))     { use(acl.New("")) }
+func (probeHost) AddCounts(n *resp.Counts)           {}
+func (probeHost) AddSlowCommand(resp.SlowCommand)    {}

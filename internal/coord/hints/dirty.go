@@ -123,15 +123,20 @@ func (c *Collapser) collapse(p kv.Partition) {
 	} else {
 		c.dropCollapsible(p, keeper)
 	}
-	c.hints.Partitions.Generation++
+	c.hints.markCollapsed(p, owed, n)
+}
+
+// markCollapsed flags the given replicas of p as dirty, in place of n hints that were just removed.
+func (c *Hints) markCollapsed(p kv.Partition, stale reqtable.Copies, n int) {
+	c.Partitions.Generation++
 	for i := range c.AllCopies(p).All() {
-		if owed.Has(i) {
-			c.hints.setDirty(c.hints.Peers.ServerOf(p, i), p)
+		if stale.Has(i) {
+			c.setDirty(c.Peers.ServerOf(p, i), p)
 		}
 	}
-	c.hints.Partitions.EndSeq[p] = c.hints.Journal.Seq
-	c.hints.Partitions.Invalidate(p)
-	c.hints.Counts.Collapsed += uint64(n)
+	c.Partitions.EndSeq[p] = c.Journal.Seq
+	c.Partitions.Invalidate(p)
+	c.Counts.Collapsed += uint64(n)
 	c.Event(step.Event{Kind: step.EventCollapsed, Partition: p, N: int64(n)})
 }
 

@@ -1,7 +1,6 @@
 package hints
 
 import (
-	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -67,7 +66,8 @@ func (s *Partitions) QueueRepair(p kv.Partition) {
 
 // Abandon forgets all writes, replays and repairs in progress.
 func (c *Hints) Abandon() {
-	c.Versions.Unsettled, c.Counts.Reserved = copies.Unsettled{}, 0
+	c.Versions.abandonWrites()
+	c.Counts.Reserved = 0
 	p := &c.Partitions
 	p.Queued, p.BulkReplay, p.Blocked = reqtable.PartitionSet{}, reqtable.PartitionSet{}, reqtable.PartitionSet{}
 	p.Wanted = false

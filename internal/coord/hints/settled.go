@@ -253,6 +253,9 @@ func (c *Versions) Begin(epoch uint64) { c.Last = kv.First(epoch) }
 // JournalFailed freezes SettledThrough. Call it before setting Base.Failed.
 func (c *Versions) JournalFailed() { c.failed = c.SettledThrough() }
 
+// abandonWrites forgets all unsettled writes.
+func (c *Versions) abandonWrites() { c.Unsettled = copies.Unsettled{} }
+
 // NextVersion returns a version higher than any that a router has assigned before: see kv.Version.
 func (c *Versions) NextVersion() kv.Version {
 	if c.Last++; c.Last == kv.First(c.Config.Epoch+1) {

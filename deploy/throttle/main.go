@@ -1,4 +1,4 @@
-// Throttle limits how often the health check of a healthy container runs:
+// Command throttle limits how often the health check of a healthy container runs:
 //
 //	throttle INTERVAL COMMAND [ARGUMENT...]
 //

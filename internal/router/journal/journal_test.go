@@ -264,7 +264,7 @@ func TestServersVolumeIsLeftAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Open("j", Options{Geometry: testGeometry, FS: fs})
-	wantError(t, err, "the volume of a server", "mount that of this router")
+	wantError(t, err, "the volume of a server", "mount this router's own volume")
 	if names, err := fs.List("j"); err != nil || len(names) != 2 { // format, LOCK
 		t.Errorf("there are %v, %v", names, err)
 	}

@@ -10,7 +10,7 @@ import (
 // The test rigs come first, so product code cannot import them.
 var layers = [][]string{
 	{"internal/test", "chaos", "e2e"},
-	{"embed", "client", "services"},
+	{"embed", "client", "services", "deploy"},
 	{"internal/router"},
 	{"internal/server"},
 	{"internal/frontend"},

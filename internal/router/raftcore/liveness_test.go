@@ -233,6 +233,23 @@ func TestIsolation(t *testing.T) {
 	want("during an endless election", -1)
 }
 
+// A follower's election timer stops while its disk hangs. It must still notice that it is cut off.
+func TestIsolationWithHungDisk(t *testing.T) {
+	w, lead, a, _ := newGroupWithRoles(t)
+	w.hung[a] = true
+	w.advance(idleSyncTicks + 2*stallTicks)
+	if got := w.members[a].Leader(); got != lead {
+		t.Fatalf("the connected follower follows %d, want %d", got, lead)
+	}
+	for _, other := range []int{(a + 1) % Members, (a + 2) % Members} {
+		w.partitioned[a][other], w.partitioned[other][a] = true, true // silently: no connection is closed
+	}
+	w.advance(silentTicks + isolatedTicks + 1)
+	if !w.members[a].Isolated() {
+		t.Error("the follower does not report that it is isolated")
+	}
+}
+
 // A member whose disk has lost the tail of its log can win an election with the vote of a member that was
 // down. The third member has applied the lost entries: it reports the loss, and keeps them.
 func TestLostCommitsAreReported(t *testing.T) {

@@ -163,6 +163,10 @@ func (m *Member) tick(e *Effects) {
 	if eligible && (m.Leader() >= 0 || m.leaderlessTicks%m.disk.electionSlowdown() == 0) {
 		m.node.Tick()
 	}
+	// Raft detects a silent leader by that timer. Without it, the leader's missing status reports do.
+	if leader := m.Leader(); !eligible && leader >= 0 && !m.peers[leader].isPresent() {
+		_ = m.node.ForgetLeader()
+	}
 	if m.at.Group == 0 {
 		m.bootstrap()
 	}

@@ -99,6 +99,7 @@ func (c *call) startMultiRound(m multiRoundCommand) {
 
 // reserveSlot appends the slot in which the command awaits the core's response.
 func (c *call) reserveSlot() *slot {
+	c.requests.seq = c.replies.tail
 	sl := c.replies.push()
 	sl.cmd, sl.resp3, sl.start = c.spec, c.client.Resp3, c.client.batchStart
 	sl.suppress = c.client.replyMode.suppressNext()

@@ -132,3 +132,24 @@ func TestScriptsPublish(t *testing.T) {
 	expect(t, oneLine(r.takeOutput()), ":1 "+line("1.1.1.1:1", `"EVAL" "`+source+`" "0"`)+line("lua", `"set" "k" "1"`)+line("lua", `"publish" "c" "hi"`)+
 		">"+strings.TrimRight(strings.ReplaceAll(push, "\r\n", " "), " "))
 }
+
+// An invalidation takes a slot behind a multi-round command. Later rounds must still address the command's
+// own slot.
+func TestInvalidationDuringMultiRoundCommand(t *testing.T) {
+	const push = ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n"
+	for _, command := range []string{"KEYS *", "SCAN 0 COUNT 1000", "DBSIZE", "RANDOMKEY", "DS KEYS"} {
+		t.Run(command, func(t *testing.T) {
+			r := newRig(nil)
+			r.call("HELLO", "3")
+			r.call("CLIENT", "TRACKING", "ON")
+			want := r.call(strings.Fields(command)...)
+			r.hold = true
+			r.feed(encodeCommand(strings.Fields(command)...))
+			r.s.Deliver([]*pubsub.Message{{Kind: pubsub.Invalidate, Text: []byte("k")}})
+			r.hold = false
+			r.release()
+			r.resume()
+			expect(t, r.takeOutput(), push+want+push)
+		})
+	}
+}

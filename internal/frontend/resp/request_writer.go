@@ -11,16 +11,18 @@ type requestWriter struct {
 	replies *replyQueue
 
 	batch      []step.Input // requests of the current Feed or Resume
+	seq        uint64       // sequence number of the latest command that reserved a slot
 	window     valueWindow
 	multiRound multiRoundCommand // the one in progress, or nil
 }
 
-// add appends a request for the command in the newest slot. part distinguishes the requests of one
+// add appends a request for the command in slot seq. That need not be the newest slot: an
+// invalidation may take one between the rounds of a command. part distinguishes the requests of one
 // command. The result is valid until the next call.
 func (w *requestWriter) add(part int, op step.Op, key []byte) *step.Input {
 	w.batch = append(w.batch, step.Input{
 		Kind: step.InRequest, Op: op, DB: w.client.DB, Conn: w.client.id,
-		Tag: (w.replies.tail-1)<<partBits | uint64(part), Key: key,
+		Tag: w.seq<<partBits | uint64(part), Key: key,
 	})
 	return &w.batch[len(w.batch)-1]
 }

@@ -88,3 +88,31 @@ func TestRevokedClientsAreDisconnected(t *testing.T) {
 		t.Error("killed clients:", r.host.killed)
 	}
 }
+
+// As in Redis, the commands after a SELECT that EXEC denies run in the database that was selected before.
+func TestDeniedSelectInTransaction(t *testing.T) {
+	r := newRig(nil)
+	runExchanges(t, r, []exchange{
+		{"ACL SETUSER app on nopass ~* +@all", "+OK"},
+		{"AUTH app any", "+OK"},
+		{"SELECT 1", "+OK"},
+		{"SET kept 1", "+OK"},
+		{"SELECT 2", "+OK"},
+		{"MULTI", "+OK"},
+		{"SELECT 1", "+QUEUED"},
+		{"FLUSHDB", "+QUEUED"},
+		{"SET a 1", "+QUEUED"},
+		{`EVAL "return(redis.call('incr',KEYS[1]))" 1 a`, "+QUEUED"},
+		{"COPY a a DB 1", "+QUEUED"},
+		{"COPY a a DB 2", "+QUEUED"},
+	})
+	r.host.users.Set("app", []string{"-select"})
+	runExchanges(t, r, []exchange{
+		{"EXEC", "*6 -NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
+			"This command is no longer allowed for the following reason: no permission to execute the command or subcommand " +
+			"+OK +OK :2 :1 -ERR source and destination objects are the same"},
+		{"GET a", "$1 2"},
+	})
+	r.host.users.Set("app", []string{"+select"})
+	runExchanges(t, r, []exchange{{"SELECT 1", "+OK"}, {"MGET kept a", "*2 $1 1 $1 2"}})
+}

@@ -59,6 +59,7 @@ type queuedCommand struct {
 	stmt   *step.Statement
 	cmd    *commandSpec
 	argv   [][]byte
+	db     kv.DB  // the database that was selected when the command was queued
 	denial string // the error reply, if the user has lost permission since it was queued
 }
 
@@ -84,7 +85,7 @@ func (h *transactionHandler) multi(c *call) {
 // queue adds a command to the open transaction.
 func (h *transactionHandler) queue(c *call) {
 	m, spec := &h.tx, c.spec
-	it := queuedCommand{cmd: spec}
+	it := queuedCommand{cmd: spec, db: m.db}
 	for _, a := range c.argv {
 		m.bytes += len(a)
 		it.argv = append(it.argv, slices.Clone(a)) // the input buffer is reused
@@ -119,9 +120,7 @@ func (h *transactionHandler) queue(c *call) {
 			m.keys += len(p.Keys)
 		}
 	case spec.name == "select":
-		if n, ok := command.ParseInt(argv[1]); ok && n >= 0 && n < int64(c.client.limits.Databases) {
-			m.db = kv.DB(n)
-		}
+		m.db = selectedDB(c, argv, m.db)
 	}
 	if m.keys > step.MaxKeys || m.bytes > c.client.limits.MaxCommand {
 		m.reject(c, "ERR the transaction is too large: it is limited to 65536 keys and to the maximum size of one command")
@@ -130,6 +129,14 @@ func (h *transactionHandler) queue(c *call) {
 	m.writes = m.writes || it.writes()
 	m.commands = append(m.commands, it)
 	c.reply(append(c.buffer(), "+QUEUED\r\n"...))
+}
+
+// selectedDB returns the database that the SELECT in argv selects, or current if its argument is invalid.
+func selectedDB(c *call, argv [][]byte, current kv.DB) kv.DB {
+	if n, ok := command.ParseInt(argv[1]); ok && n >= 0 && n < int64(c.client.limits.Databases) {
+		return kv.DB(n)
+	}
+	return current
 }
 
 func (h *transactionHandler) exec(c *call) {
@@ -144,8 +151,16 @@ func (h *transactionHandler) exec(c *call) {
 		return
 	}
 	var parts []step.Statement
+	db := c.client.DB
 	for i := range m.commands {
-		if it := &m.commands[i]; h.reauthorize(c, it) && it.stmt != nil {
+		switch it := &m.commands[i]; {
+		case !h.reauthorize(c, it):
+		case it.cmd.name == "select":
+			db = selectedDB(c, it.argv, db)
+		case it.stmt != nil:
+			if it.db != db { // an earlier SELECT was denied
+				h.rebind(c, it, db)
+			}
 			parts = append(parts, *it.stmt)
 		}
 	}
@@ -153,6 +168,18 @@ func (h *transactionHandler) exec(c *call) {
 	in.Statements, in.Found = parts, h.tx.watching
 	h.tx.watching = false
 	m.open = false
+}
+
+// rebind makes the statement of a queued command run in db.
+func (h *transactionHandler) rebind(c *call, it *queuedCommand, db kv.DB) {
+	if call, ok := it.stmt.Script.(*script.Call); ok {
+		call.DB, it.stmt.DBs = db, slices.Repeat([]kv.DB{db}, len(it.stmt.Keys))
+	} else if it.cmd.keyCommand != nil {
+		// The arguments were valid when the command was queued, and that does not depend on the database.
+		*it.stmt, _ = h.keys.newStatement(it.cmd, it.argv, db, c.client.limits.Databases)
+	} else if it.cmd.name == "flushdb" {
+		it.stmt.DB = db
+	}
 }
 
 // reauthorize reports whether the user may still run a queued command. Permissions may have changed since

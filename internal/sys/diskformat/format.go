@@ -74,25 +74,50 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 	return nil
 }
 
-// WriteMarker durably records the format of an open volume. On a full disk it returns nil without writing,
-// and a later call does so.
+// WriteMarker durably records the format of an open volume. On a full disk it may return nil without
+// writing, and a later call does so. Use UpgradeMarker if the next write depends on the marker.
 func (k *Kind) WriteMarker(files vfs.FS, dir string, f Format) error {
 	path := files.PathJoin(dir, markerName)
 	found, err := read(files, path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || found == encodeMarker(k.Name, f) {
 		return err
 	}
-	err = write(files, path+".new", encodeMarker(k.Name, f))
+	if err := k.UpgradeMarker(files, dir, f); !hostfs.IsFull(err) {
+		return err
+	}
+	return nil
+}
+
+// UpgradeMarker is like WriteMarker, but returns nil only if the marker is durable.
+//
+// If the disk has no space for a new file, it overwrites the old marker in place. That needs no new block
+// unless the file system is copy-on-write, and is atomic because a marker is smaller than a sector.
+func (k *Kind) UpgradeMarker(files vfs.FS, dir string, f Format) error {
+	path, text := files.PathJoin(dir, markerName), encodeMarker(k.Name, f)
+	err := write(files, path+".new", text)
 	if err == nil {
 		err = files.Rename(path+".new", path)
 	}
 	if hostfs.IsFull(err) {
-		return nil
+		if old, failed := read(files, path); failed == nil && len(old) == len(text) {
+			err = overwrite(files, path, text)
+		}
 	}
 	if err != nil {
 		return err
 	}
 	return hostfs.SyncDir(files, dir)
+}
+
+func overwrite(files vfs.FS, path, text string) error {
+	file, err := files.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	if _, err = file.WriteAt([]byte(text), 0); err == nil {
+		err = file.Sync()
+	}
+	return errors.Join(err, file.Close())
 }
 
 func read(files vfs.FS, path string) (string, error) {

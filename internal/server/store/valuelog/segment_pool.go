@@ -113,6 +113,18 @@ func (f *segmentPool) replenishIfFailed(size int64) {
 	}
 }
 
+// deleteSpare deletes a spare segment to free disk space, and reports whether it did.
+func (f *segmentPool) deleteSpare() bool {
+	f.task.finish(true)
+	if len(f.spare) == 0 {
+		return false
+	}
+	gone := f.spare[0]
+	f.spare = f.spare[1:]
+	_ = gone.file.Close() // the file has no live data
+	return f.fs.Remove(f.name(gone.generation)) == nil
+}
+
 // suitable reports whether a spare segment is close enough to size to be reused. On a full disk any segment
 // is.
 func (f *segmentPool) suitable(s *segment, size int64) bool {

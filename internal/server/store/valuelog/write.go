@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 	"github.com/distributedstorage/ds/internal/server/store/quota"
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 // Apply writes each record that is newer than the stored one, if there is capacity for it. A batch that
@@ -341,7 +342,11 @@ func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
 	before := s.format()
 	s.setLayout(layout)
 	if after := s.format(); after != before {
-		if err := diskformat.Server.WriteMarker(s.fs, s.dir, after); err != nil {
+		err := diskformat.Server.UpgradeMarker(s.fs, s.dir, after)
+		if hostfs.IsFull(err) && s.log.pool.deleteSpare() {
+			err = diskformat.Server.UpgradeMarker(s.fs, s.dir, after)
+		}
+		if err != nil {
 			return 0, s.fail(err)
 		}
 	}

@@ -179,18 +179,21 @@ func (f *segmentPool) startCreate(size int64, reuse *segment, put func(*segment)
 }
 
 // createSegment creates or renames a segment's file. It syncs the directory before any data is written, so
-// that a power loss cannot lose the file of synced data.
+// that a power loss cannot lose the file of synced data. On failure it deletes the file, which the pool no
+// longer tracks, so that its space is available for the next attempt.
 func (f *segmentPool) createSegment(generation uint32, size int64, reuse *segment, zeroFill bool) (*segment, error) {
 	name := f.name(generation)
 	if reuse != nil {
 		_ = reuse.file.Close()
 		if err := f.fs.Rename(f.name(reuse.generation), name); err != nil {
+			_ = f.fs.Remove(f.name(reuse.generation))
 			return nil, err
 		}
 		size = reuse.size
 	}
 	file, err := f.fs.OpenReadWrite(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
+		_ = f.fs.Remove(name)
 		return nil, err
 	}
 	if reuse == nil {

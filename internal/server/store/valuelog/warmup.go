@@ -122,7 +122,7 @@ func (s *Store) cacheFromImage(g *segment) bool {
 		*r = frameReader{file: g.file, generation: g.generation, size: int64(len(g.image)), window: g.image}
 	}
 	s.scanned, s.prefetchKeys = s.scanned[:0], s.prefetchKeys[:0]
-	defer clear(s.scanned)
+	defer func() { clear(s.scanned) }() // the records point into the image
 	more := true
 	for more && len(s.scanned) < warmupBatch {
 		var f frame

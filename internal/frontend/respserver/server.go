@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"math"
 	"net"
 	"sync"
@@ -51,6 +52,7 @@ type Server struct {
 	mu struct {
 		sync.Mutex
 		conns   map[step.ConnID]*Conn
+		pending int // connections between reserveConn and addConn
 		stopped bool
 		empty   chan struct{} // closed when stopped and without connections
 	}
@@ -121,19 +123,23 @@ func New(cfg Config) *Server {
 }
 
 // Start listens and serves. It returns an error if an address can't be bound or the users file is invalid.
+// The error names the flag to change.
 func (s *Server) Start() error {
 	if err := s.users.start(&s.cfg); err != nil {
-		return err
+		return fmt.Errorf("the users file can't be loaded: %w; correct it, or choose another --users-file", err)
 	}
 	if s.listener = s.cfg.Listener; s.listener == nil && s.cfg.Addr != "" {
 		l, err := net.Listen("tcp", s.cfg.Addr)
 		if err != nil {
-			return err
+			return fmt.Errorf("the client port can't be opened: %w; choose another --clients", err)
 		}
 		s.listener = l
 	}
 	if err := s.listenTLS(); err != nil {
-		return err
+		if s.listener != nil {
+			_ = s.listener.Close()
+		}
+		return fmt.Errorf("the TLS client port can't be opened: %w; choose another --tls-port", err)
 	}
 	s.settings.setPort(s.port())
 	s.helpers.Go(s.runReaper)
@@ -275,7 +281,7 @@ func (s *Server) serveConn(nc net.Conn) {
 	if s.denyUnprotected(nc) {
 		return
 	}
-	if !s.hasCapacity() {
+	if !s.reserveConn() {
 		s.reject(nc)
 		return
 	}
@@ -283,6 +289,7 @@ func (s *Server) serveConn(nc net.Conn) {
 	loop := s.cfg.Loops[int(s.stats.opened.Load())%len(s.cfg.Loops)]
 	socket, err := loop.Register(nc)
 	if err != nil {
+		s.cancelReservation()
 		s.reportAcceptError(err)
 		return
 	}
@@ -297,10 +304,12 @@ func (s *Server) serveConn(nc net.Conn) {
 	socket.Serve(c, false)
 }
 
-// addConn registers a connection. It returns false if the server has stopped in the meantime.
+// addConn turns a reservation into a connection. It returns false if the server has stopped in the
+// meantime.
 func (s *Server) addConn(c *Conn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.mu.pending--
 	if s.mu.stopped {
 		return false
 	}
@@ -308,10 +317,22 @@ func (s *Server) addConn(c *Conn) bool {
 	return true
 }
 
-func (s *Server) hasCapacity() bool {
+// reserveConn reserves one of the maxclients connections, and reports whether one was free. TLS handshakes
+// call it concurrently. The caller must follow up with addConn or cancelReservation.
+func (s *Server) reserveConn() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.mu.stopped && len(s.mu.conns) < s.settings.maxClients()
+	if s.mu.stopped || len(s.mu.conns)+s.mu.pending >= s.settings.maxClients() {
+		return false
+	}
+	s.mu.pending++
+	return true
+}
+
+func (s *Server) cancelReservation() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.pending--
 }
 
 // reject sends the max clients error in one write, which a new socket always accepts, and closes the

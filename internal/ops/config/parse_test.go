@@ -148,6 +148,7 @@ func TestInvalidSettings(t *testing.T) {
 		{"tls", []string{"--tls-port=6380"}, []string{"--tls-port (DS_TLS_PORT): requires --tls-cert-file and --tls-key-file"}},
 		{"tls files", []string{"--tls-port=6380", "--tls-cert-file=" + file, "--tls-key-file=" + file}, []string{file + ": tls: failed to find"}},
 		{"tls without a port", []string{"--tls-key-file=" + file}, []string{"--tls-port (DS_TLS_PORT): is missing"}},
+		{"same TLS address", []string{"--tls-port=6379"}, []string{"--tls-port (DS_TLS_PORT): :6379 is also the address of --clients", "requires --tls-cert-file"}},
 		{"no port at all", []string{"--clients=off"}, []string{"--tls-port is not set"}},
 		{"unknown flag", []string{"--colour=red"}, []string{"--colour=red is unknown"}},
 		{"misspelt flag", []string{"--max-kei=1kb", "--max-memory=1gb"}, []string{"--max-kei=1kb is unknown (did you mean --max-key?)", "(did you mean --maxmemory?)"}},

@@ -67,7 +67,7 @@ func ParseRouter(args []string, version string, out io.Writer) (Router, Command,
 
 func (r *routerFlags) read(f *validator) Router {
 	servers := r.servers(f)
-	f.checkDistinct(map[string]string{"servers": servers, "clients": r.Clients, "ops": r.Ops})
+	f.checkDistinct(map[string]string{"servers": servers, "clients": r.Clients, "ops": r.Ops, "tls-port": r.tlsAddress()})
 	s := Router{
 		Servers:    servers,
 		Clients:    r.clients(f),

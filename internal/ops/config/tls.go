@@ -21,6 +21,14 @@ func (r *routerFlags) clients(f *validator) string {
 	return ""
 }
 
+// tlsAddress returns --tls-port as an address. As in Redis, it may be only a port.
+func (r *routerFlags) tlsAddress() string {
+	if r.TLSPort == "" || strings.Contains(r.TLSPort, ":") {
+		return r.TLSPort
+	}
+	return ":" + r.TLSPort
+}
+
 // tls returns the listen address and the certificate files of the TLS client port.
 func (r *routerFlags) tls(f *validator) (address string, files certs.Files) {
 	files = certs.Files{Cert: r.TLSCertFile, Key: r.TLSKeyFile}
@@ -37,14 +45,10 @@ func (r *routerFlags) tls(f *validator) (address string, files certs.Files) {
 	if strings.EqualFold(strings.TrimSpace(r.TLSAuthClients), "yes") && files.CA == "" {
 		f.add("tls-auth-clients", "is yes, but no client certificate can be verified without a --tls-ca-cert-file: set one")
 	}
-	address = r.TLSPort
-	if !strings.Contains(address, ":") {
-		address = ":" + address // as in Redis
-	}
 	if files.Cert == "" || files.Key == "" {
 		f.add("tls-port", "requires --tls-cert-file and --tls-key-file: dsctl certs creates them")
 	} else if _, err := certs.NewReloader(files, func(error) {}); err != nil {
 		f.add("tls-cert-file", "%v", err)
 	}
-	return f.listen("tls-port", address), files
+	return f.listen("tls-port", r.tlsAddress()), files
 }

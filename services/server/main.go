@@ -43,7 +43,7 @@ func serve(settings config.Server) error {
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer cancel()
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // survive the exit of the parent or the log reader
-	// 2. Set Go's memory limit from --max-memory, unless GOMEMLIMIT is set. Then set up logging and
+	// 2. Set Go's memory limit from --memory-limit, unless GOMEMLIMIT is set. Then set up logging and
 	// metrics.
 	// the rest is for kernel caches and garbage collector lag
 	_, _ = memlimit.Set(memlimit.WithProvider(memlimit.Limit(uint64(settings.Memory))), memlimit.WithRatio(0.8))

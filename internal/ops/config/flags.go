@@ -40,7 +40,7 @@ type routerFlags struct {
 	MaxValue   string `default:"auto" help:"Maximum value size, 1B … 64MiB; auto = 1/32 of the process's memory limit, at most 32MiB. A command with a larger value gets an error, and the connection stays open. 64MiB is too much for a router with 1GiB of memory."`
 	MaxClients string `default:"10000" help:"Maximum number of client connections, 1 … 1000000. Further connections get an error and are closed. The open file limit may lower it; CONFIG GET maxclients shows the effective value."`
 
-	Maxmemory       string `default:"0" help:"Limit on the total size of keys and values in the store, not counting replicas, up to 1PiB; 0 = no limit. --maxmemory-policy sets what happens at the limit. For the RAM of a server, see the server's --max-memory."`
+	Maxmemory       string `default:"0" help:"Limit on the total size of keys and values in the store, not counting replicas, up to 1PiB; 0 = no limit. --maxmemory-policy sets what happens at the limit. For the RAM of a server, see the server's --memory-limit."`
 	MaxmemoryPolicy string `default:"noeviction" help:"Eviction policy at --maxmemory: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl, or noeviction, which rejects writes instead."`
 
 	ScriptOperations string `default:"500000" help:"Maximum number of operations in one run of a script, 1000 … 100000000. A script that exceeds it fails with an error and has no effect. A running script blocks all other clients; the default allows about 50ms."`
@@ -84,7 +84,7 @@ type serverFlags struct {
 	Ops        string `default:":8400" help:"Address of the HTTP port for /healthz, /readyz and /metrics. /debug/pprof is served on loopback only."`
 	Data       string `default:"/data" help:"Data directory of this server."`
 
-	MaxMemory string `default:"auto" help:"RAM that this server may use, 32MiB … 1TiB; auto = the memory limit of its container, or else the machine's memory. Keys may use half of it. Beyond that, the server accepts only writes that free memory, and the others stay pending on the router. For the data limit of the whole store, see the router's --maxmemory."`
+	MemoryLimit string `default:"auto" aliases:"max-memory" env:"DS_MEMORY_LIMIT,DS_MAX_MEMORY" help:"RAM that this server may use, 32MiB … 1TiB; auto = the memory limit of its container, or else the machine's memory. Keys may use half of it. Beyond that, the server accepts only writes that free memory, and the others stay pending on the router. For the data limit of the whole store, see the router's --maxmemory. Aliases: --max-memory, DS_MAX_MEMORY."`
 
 	logFlags
 }

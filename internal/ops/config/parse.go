@@ -152,7 +152,7 @@ func findFlag(k *kong.Kong, arg string) (known, alone bool) {
 		return true, true
 	}
 	for _, flag := range k.Model.Flags {
-		if flag.Name == name && strings.HasPrefix(arg, "--") {
+		if (flag.Name == name || slices.Contains(flag.Aliases, name)) && strings.HasPrefix(arg, "--") {
 			return true, hasValue || flag.IsBool()
 		}
 	}

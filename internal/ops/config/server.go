@@ -52,7 +52,7 @@ func (s *serverFlags) read(f *validator) Server {
 		Zone:       f.zone(s.Zone),
 		Ops:        f.listen("ops", s.Ops),
 		Data:       f.directory("data", s.Data),
-		Memory:     f.sizeOrAuto("max-memory", s.MaxMemory, 1, 32<<20, 1<<40),
+		Memory:     f.sizeOrAuto("memory-limit", s.MemoryLimit, 1, 32<<20, 1<<40),
 		Log:        s.logFlags.read(f),
 	}
 }

@@ -29,7 +29,7 @@ func TestDataLargerThanMemory(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		for i, p := range s.Servers {
 			p.Kill()
-			p.Args = append(p.Args, "--max-memory", "32MiB") // leaves no memory for the value cache
+			p.Args = append(p.Args, "--memory-limit", "32MiB") // leaves no memory for the value cache
 			s.start(i)
 		}
 		s.awaitInSync()

@@ -61,7 +61,7 @@ func New(fs vfs.FS, dir string, memory int64, logf func(format string, args ...a
 	return Monitor{
 		fs: fs, dir: dir, logf: logf, free: math.MaxInt64, total: math.MaxInt64, tombstoneLimit: half + part, openLimit: half + 2*part,
 		shared: shared, maxCache: values,
-		memory: gauge{limit: half, slack: half / 32, resource: "key memory", remedy: "delete keys, or raise --max-memory"},
+		memory: gauge{limit: half, slack: half / 32, resource: "key memory", remedy: "delete keys, or raise --memory-limit"},
 		disk:   gauge{resource: "disk space", remedy: "free disk space, or use a larger disk"},
 	}
 }

@@ -181,7 +181,7 @@ func (l *recovery) replayLog() error {
 	switch {
 	case l.missing > 0:
 		size := l.keydir.Size() + l.missing
-		return fmt.Errorf("%w: its keys need %d MiB, but the limit is %d MiB; raise --max-memory, or the container's limit, to %d MiB",
+		return fmt.Errorf("%w: its keys need %d MiB, but the limit is %d MiB; raise --memory-limit, or the container's limit, to %d MiB",
 			store.ErrMemory, size>>20, l.quota.OpenLimit()>>20, 2*size>>20+1)
 	case 0 < ended && ended < checkpointLSN:
 		return corruptf("the log ends at apply sequence %d, before the checkpoint at %d", ended, checkpointLSN)

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"math"
 	"runtime"
 	"slices"
 	"strings"
@@ -54,6 +55,7 @@ func TestSetWithTTL(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	for ttl, command := range map[time.Duration]string{
 		0: "SET k v", time.Nanosecond: "SET k v px 1", 1500 * time.Millisecond: "SET k v px 1500",
+		math.MaxInt64: "SET k v px 9223372036855",
 	} {
 		r.SetReply(command, fakerouter.Status("OK"))
 		check(t, c.SetWithTTL(testContext(t), "k", []byte("v"), ttl))

@@ -27,7 +27,11 @@ func (c *Client) SetIfEqual(ctx context.Context, key string, is, value []byte, e
 // callSet sends the SET command in args, with PX unless expiry is 0, and reports whether it wrote the key.
 func (c *Client) callSet(ctx context.Context, expiry time.Duration, args ...any) (bool, error) {
 	if expiry != 0 {
-		args = append(args, "px", (expiry + time.Millisecond - 1).Milliseconds())
+		millis := expiry.Milliseconds()
+		if expiry%time.Millisecond > 0 { // round up after dividing, which cannot overflow
+			millis++
+		}
+		args = append(args, "px", millis)
 	}
 	err := c.call(ctx, redis.NewStatusCmd(background, args...), true, argBytes(args))
 	if errors.Is(err, ErrNoKey) { // nil reply: the condition did not hold

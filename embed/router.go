@@ -82,11 +82,14 @@ func (r *RouterNode) TurnOff() {
 }
 
 // Kill simulates kill -9: the router stops without writing anything more to its data directory, and writes
-// in flight get no reply. It requires [RouterConfig.Killable].
+// in flight get no reply. It panics if the router is running without [RouterConfig.Killable].
 func (r *RouterNode) Kill() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.run != nil {
+		if !r.cfg.Killable {
+			panic("embed: RouterNode.Kill requires RouterConfig.Killable")
+		}
 		r.mu.run.Abandon() // first, so that it cannot acknowledge writes that the disk discards
 		r.mu.disk.Kill()
 	}
@@ -94,10 +97,13 @@ func (r *RouterNode) Kill() {
 }
 
 // BreakDisk(true) makes every fsync in the router's data directory fail, until BreakDisk(false). It
-// requires [RouterConfig.Killable] and a router that has been started.
+// panics without [RouterConfig.Killable], or if the router has never been started.
 func (r *RouterNode) BreakDisk(broken bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.mu.disk == nil {
+		panic("embed: RouterNode.BreakDisk requires RouterConfig.Killable and a router that has been started")
+	}
 	r.mu.disk.Break(broken)
 }
 

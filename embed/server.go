@@ -76,12 +76,15 @@ func (s *ServerNode) TurnOff() {
 	s.stopLocked()
 }
 
-// Kill simulates kill -9: the server stops without writing anything more to its data directory. It requires
-// [ServerConfig.Killable].
+// Kill simulates kill -9: the server stops without writing anything more to its data directory. It panics if
+// the server is running without [ServerConfig.Killable].
 func (s *ServerNode) Kill() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.run != nil {
+		if !s.cfg.Killable {
+			panic("embed: ServerNode.Kill requires ServerConfig.Killable")
+		}
 		s.mu.run.Abandon() // first, so that it cannot acknowledge writes that the disk discards
 		s.mu.disk.Kill()
 	}

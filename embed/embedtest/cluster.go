@@ -180,6 +180,9 @@ func (c *Cluster) KillServer(numbers ...int) { c.stopServers((*embed.ServerNode)
 func (c *Cluster) stopServers(stop func(*embed.ServerNode), numbers []int) {
 	c.t.Helper()
 	for _, n := range numbers {
+		if n < 0 || n >= len(c.servers) || c.servers[n] == nil {
+			c.t.Fatalf("server %d is not running", n)
+		}
 		stop(c.servers[n])
 		c.servers[n] = nil
 	}

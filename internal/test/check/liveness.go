@@ -143,7 +143,7 @@ func (l Liveness) WorstWrites(ops []history.Operation, soon time.Duration) map[s
 }
 
 // Gaps returns the five longest intervals without a successful reply, longest first. Machine stalls are
-// subtracted.
+// subtracted. If no operation succeeded, the time from the first call to the last is one such interval.
 func (l Liveness) Gaps(ops []history.Operation) []time.Duration {
 	var answered []int64
 	for _, op := range ops {
@@ -151,10 +151,14 @@ func (l Liveness) Gaps(ops []history.Operation) []time.Duration {
 			answered = append(answered, op.Return)
 		}
 	}
+	if len(answered) == 0 && len(ops) > 0 {
+		byInvoke := func(a, b history.Operation) int { return cmp.Compare(a.Invoke, b.Invoke) }
+		answered = []int64{slices.MinFunc(ops, byInvoke).Invoke, slices.MaxFunc(ops, byInvoke).Invoke}
+	}
 	slices.Sort(answered)
 	list := []time.Duration{0}
-	for i := range answered[1:] {
-		gap := Span{answered[i], answered[i+1]}
+	for i := 1; i < len(answered); i++ {
+		gap := Span{answered[i-1], answered[i]}
 		list = append(list, time.Duration(gap.To-gap.From)-l.stallTime(gap))
 	}
 	slices.SortFunc(list, func(a, b time.Duration) int { return cmp.Compare(b, a) })

@@ -87,7 +87,7 @@ func setDrop(p *faultproxy.Proxy, up, down bool) {
 func (s *Processes) Leader() *Program {
 	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, p := range s.Routers {
-		if answer, err := client.Get("http://" + p.Args[len(p.Args)-1] + "/leads"); err == nil {
+		if answer, err := client.Get("http://" + p.Flag("--ops") + "/leads"); err == nil {
 			answer.Body.Close()
 			if answer.StatusCode == http.StatusOK {
 				return p

@@ -2,13 +2,12 @@ package campaign
 
 import (
 	"bytes"
-	"errors"
+	"fmt"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 // finalChecker runs the checks at the end of a run, after healing.
@@ -29,8 +28,7 @@ func (fc *finalChecker) checkFinalState() {
 			return
 		}
 		if err := fc.calls.history.CheckLinearizable(i, k.DB); err != nil {
-			fc.failf("FRESH", string(k.Name), "%s: %v", k.Name, err)
-			fc.out.Failure.Inconclusive = errors.Is(err, oracle.ErrTooHard)
+			fc.failHistory("FRESH", string(k.Name), fmt.Errorf("%s: %w", k.Name, err))
 			return
 		}
 		fc.checkNoResurrection(i)

@@ -1,12 +1,14 @@
 package campaign
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/sim"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 // env is the state that all components of a run share: the plan, the simulated world, and the outcome with
@@ -29,6 +31,15 @@ func (e *env) failf(promise, key, format string, args ...any) {
 	if e.out.Failure == nil {
 		e.out.Failure = &Failure{Promise: promise, Key: key, Text: fmt.Sprintf(format, args...)}
 		e.tracef("FAILED %v", e.out.Failure)
+	}
+}
+
+// failHistory records the error of a linearizability check, unless the run has already failed. The failure
+// is inconclusive if the checker gave up.
+func (e *env) failHistory(promise, key string, err error) {
+	if e.out.Failure == nil {
+		e.failf(promise, key, "%v", err)
+		e.out.Failure.Inconclusive = errors.Is(err, oracle.ErrTooHard)
 	}
 }
 

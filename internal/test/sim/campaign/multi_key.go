@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -176,8 +175,7 @@ func (mk *multiKeyWorkload) checkAtomicity() {
 		mk.sendRequest(h, 0, &oracle.MultiKeyCall{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
 		mk.w.Settle()
 		if err := h.CheckLinearizable(); err != nil {
-			mk.failf("ONESTEP", "", "%v", err)
-			mk.out.Failure.Inconclusive = errors.Is(err, oracle.ErrTooHard)
+			mk.failHistory("ONESTEP", "", err)
 			return
 		}
 	}

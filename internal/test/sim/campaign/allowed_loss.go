@@ -2,10 +2,12 @@ package campaign
 
 import (
 	"math"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
@@ -105,6 +107,36 @@ func (la *lossAllowance) resolveAllowedLosses() {
 		}
 	}
 	clear(la.survivors)
+}
+
+// allowLeftovers handles a partition whose replicas were all on servers that the adoption gave up. A server
+// that has left the partition may not have purged its records yet. If it joins again, they are the newest
+// that remain, so each may reappear.
+func (la *lossAllowance) allowLeftovers(givenUp uint64) {
+	for i := range la.p.Keys {
+		k := &la.p.Keys[i]
+		if slices.ContainsFunc(la.w.Holders(k.partition()), func(n placement.Server) bool { return givenUp>>n&1 == 0 }) {
+			continue
+		}
+		for _, srv := range la.w.Servers {
+			h := srv.DurableHead(k.DB, k.Name)
+			value, intact := srv.Value(k.DB, k.Name, h)
+			if h.Kind != kv.Live || !intact {
+				continue
+			}
+			la.clock++
+			c := &oracle.Call{
+				Client: oracle.MaxClients - 1, Key: i, Began: la.clock, Ended: math.MaxInt64, Unknown: true, Repeats: true,
+				Low: math.MinInt64, High: math.MaxInt64,
+				In: step.Input{Op: step.OpCommand, Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value},
+			}
+			if h.Expiry != 0 {
+				c.In.Flags, c.In.N = command.PXAT, h.Expiry
+			}
+			la.calls.history.Calls = append(la.calls.history.Calls, c)
+			la.tracef("only a former replica has a record: %s", c)
+		}
+	}
 }
 
 // recordState appends a synthetic call to the history that gives the key the state of record h.

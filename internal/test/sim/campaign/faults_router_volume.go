@@ -243,8 +243,10 @@ func (ri *routerInjector) onAdopted(kind step.EventKind) {
 			ri.cover(stateGivenUp)
 		}
 	}
+	givenUp := ri.givenUp
 	ri.model.adopting, ri.backup, ri.givenUp = false, nil, 0
 	ri.allowedLoss.resolveAllowedLosses()
+	ri.allowedLoss.allowLeftovers(givenUp)
 }
 
 // restartIfFenced acts as the operator: it restarts a router that refuses to serve, and wipes any server

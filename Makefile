@@ -52,7 +52,8 @@ deps: # Installs the Debian packages that the tiers need, as root; CLIENTS=1 add
 	@deploy/needs.sh --install $(TIER_PACKAGES) $(if $(CLIENTS),$(CLIENT_PACKAGES))
 
 lint: # Runs gofmt, vet, staticcheck and the repository's own rules
-	@test -z "$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go') | tee /dev/stderr)" || { echo 'run gofmt -w on these files' >&2; exit 1; }
+	@files=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go') </dev/null); \
+		test -z "$$files" || { echo run gofmt -w $$files >&2; exit 1; }
 	$(BUILD_ENV) go vet ./...
 	$(BUILD_ENV) go run $(STATICCHECK) ./...
 	$(BUILD_ENV) go test -count=1 ./internal/test/lint/
@@ -62,7 +63,8 @@ vulncheck: # Checks the dependencies against the Go vulnerability database
 
 redis-suite: # Runs Redis' own tests, from Debian's source package, against the store
 	@deploy/needs.sh tcl redis-tools
-	DS_REDIS_SOURCE=$$(deploy/redis-source.sh) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
+	source=$$(deploy/redis-source.sh) && \
+		DS_REDIS_SOURCE=$$source go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
 
 compat: # Checks compatibility with every release: volumes, link protocol, Go packages, names
 	@deploy/compat.sh

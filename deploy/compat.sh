@@ -53,9 +53,10 @@ check_stories() {
 	for file in embed/stories/*_test.go; do
 		if cmp -s "$file" "$old/$file"; then skip+=$(sed -nE 's/^func (Test\w+).*/|^\1$/p' "$file" | tr -d '\n'); fi
 	done
-	mkdir -p "$programs/client"
-	cp "$old/client/example_test.go" "$programs/client"
-	cp -r "$old/embed/stories" "$programs"
+	# The caller tests this function's status, which disables set -e here.
+	mkdir -p "$programs/client" &&
+		cp "$old/client/example_test.go" "$programs/client" &&
+		cp -r "$old/embed/stories" "$programs" || return
 	grep -rl "\"$module/internal/" "$programs" | xargs -r rm
 	cp go.mod go.sum "$programs"
 	(

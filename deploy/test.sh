@@ -29,16 +29,16 @@ racetest() {
 	fi
 }
 
-# Many tests wait more than they compute, so more packages run at a time than there are cores.
-parallel=(-p $((2 * $(getconf _NPROCESSORS_ONLN))))
+# Many tests wait more than they compute, so more packages run at a time than there are cores. In a container
+# getconf counts the cores of the host, but macOS has no nproc.
+parallel=(-p $((2 * $(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN))))
 
-# packages lists the packages that start no container, browser or store process.
-packages() {
-	go list -find ./... | grep -vE '/(e2e|internal/test/(integration|doctest|rediscompat|browser|bench))$'
-}
+# The packages that start no container, browser or store process. This is an assignment because set -e ignores
+# a command substitution that fails in an argument.
+packages=$(go list -find ./... | grep -vE '/(e2e|internal/test/(integration|doctest|rediscompat|browser|bench))$')
 
 # Packages without concurrency, in which the race detector would find nothing. Add a new one here, or it
-# merely runs twice.
+# merely runs twice. If one of its tests needs a tool, also name it in tier_integration, because tier_unit skips that test.
 sequential='/(kv|command|coord|replica|pubsub|resp|raftcore|sys|blocksum|config|dump|health|valuecache|keydir|memstore'
 sequential+='|planted|sim|lint|bench|payload|account|mixed|report|schedule|soak|timeline)(/|$)'
 
@@ -55,17 +55,17 @@ tier_unit() {
 	section "unit tests, in-process stores, simulator scenarios, lint rules"
 	# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
 	# the tests that need one.
-	TEST_TOOLS=off gotest "${parallel[@]}" -skip "$large" $(packages)
+	TEST_TOOLS=off gotest "${parallel[@]}" -skip "$large" $packages
 }
 
 tier_integration() {
-	section "large data, the manual's commands, portable sockets"
+	section "large data, the manual's commands, deployment scripts, portable sockets"
 	gotest -run "$large" "${large_packages[@]}"
-	gotest ./internal/test/doctest ./internal/test/bench
+	gotest ./internal/test/doctest ./internal/test/bench ./internal/ops/config
 	gotest -tags portable ./internal/transport/netpoll
 
 	section "race detector"
-	racetest "${parallel[@]}" -skip "$large|$prometheus" $(packages | grep -vE "$sequential")
+	racetest "${parallel[@]}" -skip "$large|$prometheus" $(grep -vE "$sequential" <<<"$packages")
 
 	start_sim
 	section "mixed faults on real processes, a short run"
@@ -87,10 +87,11 @@ start_sim() {
 	[[ " ${tiers[*]:next} " == *" sim "* ]] || return 0
 	sim_log=$(mktemp)
 	set -m # a process group of its own, which the trap can stop as a whole
-	(renice -n 19 -p "$BASHPID" >/dev/null && run_sim) >"$sim_log" 2>&1 </dev/null &
+	run_sim >"$sim_log" 2>&1 </dev/null &
 	set +m
 	sim_pid=$!
 	trap 'kill -- -"$sim_pid" 2>/dev/null || true; rm -f "$sim_log"' EXIT
+	renice -n 19 -g "$sim_pid" >/dev/null || true # fails if the tier has already ended
 }
 
 tier_sim() {

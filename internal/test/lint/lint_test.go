@@ -18,6 +18,7 @@ var rules = []struct {
 	{"DocumentPaths", documentPaths},
 	{"DocumentLinks", documentLinks},
 	{"CommandBlocks", commandBlocks},
+	{"TestSelectors", staleTestSelectors},
 }
 
 func TestRepository(t *testing.T) {

@@ -5,7 +5,7 @@ cd "$(dirname "$0")/.."
 
 # Prints the host port for a port of the first router, as configured by .env and the shell. docker-compose and the
 # Compose plugin format it differently.
-published() { deploy/compose config | sed -nE "s,.*:([0-9]+):$1/tcp$,\\1,p; /target: $1\$/{n;s/[^0-9]//g;p}" | sed -n 1p; }
+published() { deploy/compose config | sed -nE "s,.*:([0-9]+):$1/tcp$,\\1,p; /target: $1\$/{n;s/[^0-9]//g;p;}" | sed -n 1p; }
 
 # Exits before anything is built or started if another process listens on the port.
 free() { # free VARIABLE PORT PORT-IN-THE-CONTAINER

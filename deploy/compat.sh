@@ -35,10 +35,14 @@ build_release() {
 	[ -d "$old" ] || mv "$new" "$old"
 }
 
+# drop_moves removes the changes that consist only of the move of internal/wire. embed has aliases of its types, and
+# programs can name nothing but the aliases.
+drop_moves() { sed -E '\|changed from .*/internal/wire(\.[A-Za-z]+) to .*/internal/kv/wire\1$|d'; }
+
 check_api() {
 	say "the Go packages of $release"
 	for package in "${packages[@]}"; do
-		"$cache/apidiff" -incompatible "$old/$package/api" "$module/$package" | tee -a "$work/broken" || return
+		"$cache/apidiff" -incompatible "$old/$package/api" "$module/$package" | drop_moves | tee -a "$work/broken" || return
 	done
 	[ ! -s "$work/broken" ]
 }

@@ -40,7 +40,7 @@ func TestRelease(t *testing.T) {
 	here, err := filepath.Abs(".")
 	must(t, err)
 	do("git clone -q '" + filepath.Dir(here) + "' source; echo >source/deploy/images.sh") // the images exist
-	for _, step := range []struct{ refusal, mend string }{
+	for _, step := range []struct{ refusal, remedy string }{
 		{"remove the -dev suffix", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/sys/build/version.go"},
 		{"uncommitted changes", "git commit -qam release"},
 		{"lacks the tag v" + version, "git tag v" + version},
@@ -49,7 +49,7 @@ func TestRelease(t *testing.T) {
 		if out, err := shell("source/deploy/release.sh"); err == nil || !strings.Contains(out, step.refusal) {
 			t.Errorf("%v: %s, want %q", err, out, step.refusal)
 		}
-		do("cd source; " + step.mend)
+		do("cd source; " + step.remedy)
 	}
 	do("source/deploy/release.sh one; source/deploy/release.sh two; diff one/SHA256SUMS two/SHA256SUMS; cd one; sha256sum -c SHA256SUMS")
 

@@ -125,7 +125,7 @@ type RouterConfig struct {
 	// Adopt recovers the store from its servers when the journal in Data is lost, belongs to another store,
 	// or is older than the one that the servers know.
 	Adopt bool
-	// OnTimeout lists, by number, the servers that Adopt does not wait for.
+	// GiveUp lists, by number, the servers that Adopt does not wait for.
 	GiveUp []int
 
 	// Killable enables fault injection with RouterNode.Kill and RouterNode.BreakDisk.
@@ -159,7 +159,7 @@ type ServerConfig struct {
 	// MaxMemory is the memory that the server may use, in bytes. Half of it is for keys; once that half is
 	// full, the server accepts only deletes. Default: no limit.
 	MaxMemory int64
-	// MaxRetryDelay is the maximum delay between attempts to connect to the router. Default: 1 s.
+	// RetryMost is the maximum delay between attempts to connect to the router. Default: 1 s.
 	RetryMost time.Duration
 	// Killable enables fault injection with ServerNode.Kill.
 	Killable bool
@@ -176,7 +176,7 @@ func (c RouterConfig) settings() config.Router {
 		RequestBytes: requests,
 		Servers:      cmp.Or(c.Servers, anyPort), Clients: cmp.Or(c.Clients, anyPort), Ops: c.Ops,
 		Data: c.Data, SecretFile: c.SecretFile, Password: c.Password, UsersFile: c.UsersFile,
-		MaxKey: cmp.Or(c.MaxKey, 64<<10), MaxClients: cmp.Or(c.MaxClients, 10000), Core: c.core(),
+		MaxKey: cmp.Or(c.MaxKey, 64<<10), MaxClients: cmp.Or(c.MaxClients, 10000), Core: c.coreConfig(),
 		Limit: step.Limit{Bytes: c.MaxMemory, Policy: c.Policy},
 		Script: script.Limits{
 			Steps: cmp.Or(c.ScriptOperations, script.DefaultLimits.Steps), Bytes: cmp.Or(c.ScriptBytes, script.DefaultLimits.Bytes),
@@ -186,7 +186,7 @@ func (c RouterConfig) settings() config.Router {
 
 func (c RouterConfig) largeBudget() int64 { return cmp.Or(c.LargeBudget, 256<<20) }
 
-func (c RouterConfig) core() step.Config {
+func (c RouterConfig) coreConfig() step.Config {
 	core := step.DefaultConfig()
 	core.Geometry = placement.New(cmp.Or(c.NumberOfServers, 3), max(cmp.Or(c.Duplication, 1), 0), cmp.Or(c.Databases, 16))
 	core.MaxValue = cmp.Or(int64(c.MaxValue), core.MaxValue)
@@ -215,7 +215,7 @@ func (c ServerConfig) settings() config.Server {
 
 // validate returns an error that lists every invalid setting.
 func (c RouterConfig) validate() error {
-	core := c.core()
+	core := c.coreConfig()
 	errs := core.Geometry.Validate()
 	if c.Data == "" {
 		errs = append(errs, errors.New("no Data: set it to the data directory"))

@@ -104,7 +104,7 @@ func (s *ServerNode) stopLocked() {
 // must still be stopped with [ServerNode.TurnOff]. Wait returns nil immediately if the server is not
 // running.
 func (s *ServerNode) Wait(ctx context.Context) error {
-	if run := s.current(); run != nil {
+	if run := s.currentServer(); run != nil {
 		return run.Wait(ctx)
 	}
 	return nil
@@ -113,7 +113,7 @@ func (s *ServerNode) Wait(ctx context.Context) error {
 // Healthy is the liveness check. It returns nil if the server is running, its disk accepts writes and no
 // router has rejected it. Otherwise the error gives the reason and the remedy.
 func (s *ServerNode) Healthy() error {
-	if run := s.current(); run != nil {
+	if run := s.currentServer(); run != nil {
 		return run.Healthy()
 	}
 	return errNotRunning
@@ -122,7 +122,7 @@ func (s *ServerNode) Healthy() error {
 // Ready is the readiness check. It returns nil if the server has a session with the router, and otherwise
 // an error with the reason.
 func (s *ServerNode) Ready() error {
-	if run := s.current(); run != nil {
+	if run := s.currentServer(); run != nil {
 		return run.Connected()
 	}
 	return errNotRunning
@@ -136,7 +136,7 @@ func (s *ServerNode) OpsAddr() string {
 	return s.mu.settings.Ops
 }
 
-func (s *ServerNode) current() *server.Server {
+func (s *ServerNode) currentServer() *server.Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.run

@@ -15,31 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-func runTool(name string, args ...string) error {
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", name, err, strings.TrimSpace(string(out)))
-	}
-	return nil
-}
-
-// checkSupported returns why this machine cannot inject a kind of fault, or nil.
-func (c *cluster) checkSupported(k kind) (err error) {
-	switch k {
-	case hungDisk, slowDisk:
-		if _, err = exec.LookPath("strace"); err == nil && os.Geteuid() != 0 {
-			err = errors.New("attaching strace needs root")
-		}
-	case descriptors:
-		_, err = exec.LookPath("prlimit")
-	case fullDisk:
-		for _, n := range c.nodes {
-			if !n.mounted {
-				return errors.New("a tmpfs could not be mounted")
-			}
-		}
-	}
-	return err
-}
+// This file injects disk faults: slow syncs, hung syncs and full volumes.
 
 // delaySyncs uses strace to delay every sync of a process. Killing strace releases the syncs at once.
 func (r *run) delaySyncs(ctx context.Context, f fault, n *node) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -231,4 +232,31 @@ func (r *run) setBaseRate(rate int) {
 			p.Both(r.baseRules)
 		}
 	}
+}
+
+// runTool runs an external program. The error includes its output.
+func runTool(name string, args ...string) error {
+	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", name, err, strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// checkSupported returns why this machine cannot inject a kind of fault, or nil.
+func (c *cluster) checkSupported(k kind) (err error) {
+	switch k {
+	case hungDisk, slowDisk:
+		if _, err = exec.LookPath("strace"); err == nil && os.Geteuid() != 0 {
+			err = errors.New("attaching strace needs root")
+		}
+	case descriptors:
+		_, err = exec.LookPath("prlimit")
+	case fullDisk:
+		for _, n := range c.nodes {
+			if !n.mounted {
+				return errors.New("a tmpfs could not be mounted")
+			}
+		}
+	}
+	return err
 }

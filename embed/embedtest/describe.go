@@ -13,18 +13,20 @@ func Describe(w client.Why) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "home %d buffered %v", w.Home, w.Buffered)
 	for _, c := range w.Copies {
-		fmt.Fprintf(&b, "; server %d %s: %s %s owed %v", c.Server, c.State, text(c.Kind), text(c.Version), c.Owed)
+		fmt.Fprintf(&b, "; server %d %s: %s %s owed %v", c.Server, c.State, stringOrUnknown(c.Kind), stringOrUnknown(c.Version), c.Owed)
 	}
 	return b.String()
 }
 
-func text(s *string) string {
+func stringOrUnknown(s *string) string {
 	if s == nil {
 		return "?"
 	}
 	return *s
 }
 
-func equal(a, b *string) bool { return (a == nil) == (b == nil) && text(a) == text(b) }
+func equal(a, b *string) bool {
+	return (a == nil) == (b == nil) && stringOrUnknown(a) == stringOrUnknown(b)
+}
 
 func contains(list []string, s string) bool { return slices.Contains(list, s) }

@@ -15,7 +15,7 @@ import (
 
 // DS RESIZE sets a target number of servers or replicas, and this file plans the rebalancing. The target is
 // part of the layout, so it survives the router. The next move follows from the target and the current
-// placement (placement.Places.Next), so a restart, failover, stop or new target needs no other state.
+// placement (placement.Places.NextChange), so a restart, failover, stop or new target needs no other state.
 
 // maxCatchingUp limits the partitions with a replica that is catching up. This also gives the repair of
 // reconnected servers priority over rebalancing.

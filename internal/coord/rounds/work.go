@@ -10,7 +10,9 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Work holds the client requests in progress and the operations that execute them.
+// Work holds the client requests in progress and the operations that execute them. It is the state that
+// reads, writes, transactions and queries share. It also queues those that wait for a journal sync
+// (Parked), and fails all requests when the core stops serving (FailAll, Abandon).
 type Work struct {
 	*step.Base
 	Journal *rows.Journal

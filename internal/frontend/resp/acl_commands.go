@@ -174,7 +174,7 @@ func aclUsageText(argv [][]byte) string {
 }
 
 func (h *aclHandler) genPass(c *call) {
-	const most = 4096
+	const maxBits = 4096
 	bits, ok := int64(256), true
 	if len(c.argv) > 2 {
 		bits, ok = command.ParseInt(c.argv[2])
@@ -184,8 +184,8 @@ func (h *aclHandler) genPass(c *call) {
 		c.fail(aclUsageText(c.argv))
 	case !ok:
 		c.fail(command.ErrNotInteger)
-	case bits <= 0 || bits > most:
-		c.fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", most))
+	case bits <= 0 || bits > maxBits:
+		c.fail(fmt.Sprintf("ERR ACL GENPASS argument must be the number of bits for the output password, a positive number up to %d", maxBits))
 	default:
 		random := make([]byte, (bits+7)/8)
 		h.host.Random(random)

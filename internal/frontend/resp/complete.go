@@ -95,9 +95,9 @@ func (r response) appendFailure(b []byte) []byte {
 	return appendFault(b, r.Fault)
 }
 
-// relay appends the core's response as the reply. An aggregate longer than maxReply bytes becomes an
+// appendAsReply appends the core's response as the reply. An aggregate longer than maxReply bytes becomes an
 // error.
-func (r response) relay(b []byte, maxReply int) []byte {
+func (r response) appendAsReply(b []byte, maxReply int) []byte {
 	switch {
 	case r.failed():
 		return r.appendFailure(b)

@@ -152,7 +152,7 @@ func (d *dispatcher) render(b []byte, res response) []byte {
 	if render := res.slot.cmd.render; render != nil {
 		return render(&d.handlers, b, res)
 	}
-	return res.relay(b, d.call.client.limits.MaxReply)
+	return res.appendAsReply(b, d.call.client.limits.MaxReply)
 }
 
 // runQueued implements queuedRunner. It runs during Session.Complete, when d.call is not in use.

@@ -136,7 +136,7 @@ func (h *dsHandler) routers(c *call) {
 	c.reply(b)
 }
 
-func (h *dsHandler) lead(c *call) {
+func (h *dsHandler) transferLeadership(c *call) {
 	n, err := strconv.ParseUint(string(c.argv[2]), 10, 8)
 	if err != nil || int(n) >= max(1, len(h.host.Routers())) {
 		c.fail("ERR invalid router number: DS ROUTERS lists the routers")

@@ -38,14 +38,14 @@ func newListing(kind listingKind, limits *Limits) *keyListing {
 func (l *keyListing) bufferedBytes() int { return len(l.body) }
 
 func (l *keyListing) runnable() bool {
-	if l.inFlight >= maxPartsInFlight || l.halted() {
+	if l.inFlight >= maxPartsInFlight || l.mustFail() {
 		return false
 	}
 	return len(l.continuations) > 0 || l.next < kv.Partitions
 }
 
-// halted reports whether the reply will be an error regardless of further responses.
-func (l *keyListing) halted() bool {
+// mustFail reports whether the reply will be an error regardless of further responses.
+func (l *keyListing) mustFail() bool {
 	return l.errText != "" || l.fault != fault.OK && l.kind != listVisible
 }
 

@@ -49,7 +49,7 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 		h.applyEffects(h.running)
 	}
 	h.running = nil
-	return res.relay(b, h.client.limits.MaxReply)
+	return res.appendAsReply(b, h.client.limits.MaxReply)
 }
 
 // applyEffects applies the side effects of a finished script: it counts the script's commands, logs its ACL

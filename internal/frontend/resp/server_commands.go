@@ -129,15 +129,15 @@ func (h *serverHandler) renderWait(b []byte, res response) []byte {
 	}
 	others := command.BoolToInt(c.Owed == 0 && c.Dirty == 0 && c.Buffered == 0)
 	if res.slot.cmd.name == "waitaof" {
-		durable := command.BoolToInt(h.durable())
+		durable := command.BoolToInt(h.syncsBeforeAck())
 		b = appendInt(appendArray(b, 2), durable)
 		others *= durable
 	}
 	return appendInt(b, others)
 }
 
-// durable reports whether a write is on disk before it is acknowledged.
-func (h *serverHandler) durable() bool {
+// syncsBeforeAck reports whether a write is on disk before it is acknowledged.
+func (h *serverHandler) syncsBeforeAck() bool {
 	for _, set := range h.host.Settings() {
 		if set.Name == "appendfsync" {
 			return set.Value == "always"

@@ -54,7 +54,7 @@ func (h *trackingHandler) configure(c *call) {
 		c.fail(command.ErrSyntax)
 		return
 	default:
-		if text := t.conflict(&h.options); text != "" {
+		if text := t.findConflict(&h.options); text != "" {
 			c.fail(text)
 			return
 		}
@@ -122,8 +122,8 @@ func (h *trackingHandler) parseOptions(args [][]byte, t *trackingOptions) string
 	return ""
 }
 
-// conflict returns the error text if the options contradict each other or the previous ones, or "".
-func (t *trackingOptions) conflict(old *trackingOptions) string {
+// findConflict returns the error text if the options contradict each other or the previous ones, or "".
+func (t *trackingOptions) findConflict(old *trackingOptions) string {
 	switch {
 	case !t.broadcast && len(t.prefixes) > 0:
 		return "ERR PREFIX option requires BCAST mode to be enabled"

@@ -38,7 +38,7 @@ func (s *Server) Open() bool { return !s.settings.protected.Load() && s.users.op
 func (s *Server) RequiresPassword() bool { return !s.users.open() }
 
 func (u *users) open() (open bool) {
-	u.use(func(us *acl.Users) { open = us.NoAuthRequired() })
+	u.withUsers(func(us *acl.Users) { open = us.NoAuthRequired() })
 	return open
 }
 
@@ -71,7 +71,7 @@ func (s *Server) denyUnprotected(nc net.Conn) bool {
 
 // NotLoaded describes each stored user and setting that the port started without.
 func (s *Server) NotLoaded() (list []string) {
-	s.users.use(func(us *acl.Users) {
+	s.users.withUsers(func(us *acl.Users) {
 		for _, r := range us.Rejected() {
 			remedy := "Define it again with ACL SETUSER, or remove it with ACL DELUSER."
 			if r.Name == acl.Default {

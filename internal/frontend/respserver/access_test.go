@@ -76,7 +76,7 @@ func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
 	if len(list) != 2 || !strings.Contains(list[0], `"app"`) || !strings.Contains(list[1], "timeout") || s.settings.slowMax.Load() != 7 {
 		t.Fatalf("%q", list)
 	}
-	s.users.use(func(us *acl.Users) { us.Delete("app") })
+	s.users.withUsers(func(us *acl.Users) { us.Delete("app") })
 	if err := s.settings.set([]resp.Setting{{Name: "timeout", Value: "1"}}); err != nil || len(s.NotLoaded()) != 0 {
 		t.Errorf("after the repair: %q, %v", s.NotLoaded(), err)
 	}

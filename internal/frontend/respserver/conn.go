@@ -66,7 +66,7 @@ type Conn struct {
 func newConn(s *Server, socket *netpoll.Socket, h resp.Host) *Conn {
 	c := &Conn{
 		server: s, socket: socket,
-		addr: socket.RemoteAddr().String(), local: socket.LocalAddr().String(), opened: s.seconds(),
+		addr: socket.RemoteAddr().String(), local: socket.LocalAddr().String(), opened: s.unixSeconds(),
 	}
 	c.active.Store(c.opened)
 	c.out = link.NewOutbox(socket, func(error) { c.discardOutput() })

@@ -15,7 +15,7 @@ func (c *Conn) Gather(t *netpoll.Batch) {
 	b, err := t.Read(c.socket)
 	if len(b) > 0 {
 		c.server.gate.requireNextRound(c)
-		c.active.Store(c.server.seconds())
+		c.active.Store(c.server.unixSeconds())
 		c.received.Add(int64(len(b)))
 		c.server.stats.in.Add(int64(len(b)))
 		c.mu.Lock()
@@ -94,11 +94,11 @@ func (c *Conn) chooseAction() netpoll.Action {
 	case s.Full(), c.mu.ended:
 		return netpoll.Wait
 	}
-	admitted := c.server.requests.admits(c, c.mu.requestCharge)
+	admitted := c.server.requests.mayRead(c, c.mu.requestCharge)
 	if before := c.throttled.Swap(!admitted); !admitted {
 		return netpoll.Wait
 	} else if before {
-		c.resumed.Store(millis())
+		c.resumed.Store(monoMillis())
 	}
 	return netpoll.Read
 }

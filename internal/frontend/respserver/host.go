@@ -144,7 +144,7 @@ func (h *host) ReportSuspicious(id step.ConnID, of resp.Suspicion) {
 
 // Clients implements resp.Host.
 func (h *host) Clients() []resp.Client {
-	now := h.server().seconds()
+	now := h.server().unixSeconds()
 	var list []resp.Client
 	for _, c := range h.server().connections() {
 		if !c.aborted.Load() {
@@ -173,7 +173,7 @@ func (h *host) ServerInfo() resp.ServerInfo {
 	s := h.server()
 	f := resp.ServerInfo{
 		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(),
-		UptimeSeconds: s.seconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
+		UptimeSeconds: s.unixSeconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
 		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), MemoryLimit: s.cfg.Memory,
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
 		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), DataBytes: int64(s.keyspace.Load().Bytes),

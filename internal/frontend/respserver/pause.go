@@ -20,7 +20,7 @@ type pause struct {
 }
 
 func (s *Server) initPause() {
-	s.pause.mu.timer = time.AfterFunc(time.Hour, func() { s.unpause(millis()) })
+	s.pause.mu.timer = time.AfterFunc(time.Hour, func() { s.unpause(monoMillis()) })
 	s.pause.mu.timer.Stop()
 }
 
@@ -30,7 +30,7 @@ func (h *host) Pause(wait int64, all bool) {
 	if all {
 		kind |= resp.CheckPauseAll
 	}
-	now := millis()
+	now := monoMillis()
 	wait = min(wait, math.MaxInt64/int64(time.Millisecond)) // three hundred years
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -41,7 +41,7 @@ func (s *Server) initHub() {
 	h.mu.timer.Stop()
 }
 
-func millis() int64 { return time.Since(monoOrigin).Milliseconds() }
+func monoMillis() int64 { return time.Since(monoOrigin).Milliseconds() }
 
 // withBroker calls f with the broker locked, then refreshes the flags and the timer that depend on it.
 func (s *Server) withBroker(f func(*pubsub.Broker)) {
@@ -68,7 +68,7 @@ func (s *Server) withBroker(f func(*pubsub.Broker)) {
 		if next == math.MaxInt64 {
 			h.mu.timer.Stop()
 		} else {
-			h.mu.timer.Reset(time.Duration(next-millis()) * time.Millisecond)
+			h.mu.timer.Reset(time.Duration(next-monoMillis()) * time.Millisecond)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func (s *Server) withBroker(f func(*pubsub.Broker)) {
 func (s *Server) notifyExpired() {
 	s.withBroker(func(b *pubsub.Broker) {
 		s.hub.mu.at = 0
-		b.ExpireKeys(millis())
+		b.ExpireKeys(monoMillis())
 	})
 	s.Deliver()
 }
@@ -88,7 +88,7 @@ func (s *Server) NotifyFlags() command.Flag { return command.Flag(s.hub.notifyFl
 // Changed passes a key change to the broker. The engine calls it with its lock held, before it delivers the
 // reply to the command that made the change. It must call Deliver afterwards.
 func (s *Server) Changed(c *step.Change, key []byte) {
-	s.withBroker(func(b *pubsub.Broker) { b.KeyChanged(c, key, millis()) })
+	s.withBroker(func(b *pubsub.Broker) { b.KeyChanged(c, key, monoMillis()) })
 }
 
 // closeHub drops all subscriptions and client tracking state.

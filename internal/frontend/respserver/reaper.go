@@ -17,7 +17,7 @@ func (s *Server) runReaper() {
 			return
 		case now := <-t.C:
 			s.reapIdle(now.Unix())
-			s.closeStalled(millis())
+			s.closeStalled(monoMillis())
 		}
 	}
 }

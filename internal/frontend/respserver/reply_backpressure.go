@@ -30,8 +30,8 @@ const shareDivisor = 16
 // share returns how many bytes of replies a connection may hold now.
 func (a *replyBudget) share() int64 { return max(exemptBytes, (a.limit-a.used.Load())/shareDivisor) }
 
-// raise increases a connection's charge toward want, within its share. It returns the new charge.
-func (a *replyBudget) raise(charged, want int64) int64 {
+// raiseCharge increases a connection's charge toward want, within its share. It returns the new charge.
+func (a *replyBudget) raiseCharge(charged, want int64) int64 {
 	for {
 		used := a.used.Load()
 		now := min(want, (a.limit-used)/shareDivisor)
@@ -118,7 +118,7 @@ func (c *Conn) growWindowLocked() {
 	if wants := c.mu.session.WindowNeeded(); wants > 0 {
 		want := min(int64(c.unreadRepliesLocked()+wants), int64(c.server.cfg.Limits.ValueWindow))
 		if want > max(c.mu.replyCharge, exemptBytes) {
-			c.mu.replyCharge = c.server.replies.raise(c.mu.replyCharge, max(2*want, busyCharge))
+			c.mu.replyCharge = c.server.replies.raiseCharge(c.mu.replyCharge, max(2*want, busyCharge))
 		}
 	}
 	c.setWindowLocked()

@@ -14,7 +14,7 @@ func TestReplyBudgetShares(t *testing.T) {
 		a := replyBudget{limit: 64 << 20}
 		var sum int64
 		for range n {
-			sum += a.raise(0, 1<<30)
+			sum += a.raiseCharge(0, 1<<30)
 		}
 		if sum != a.used.Load() || sum > a.limit || n <= 20 && sum > a.limit*3/4 {
 			t.Errorf("%d connections hold %d of %d bytes, %d are counted", n, sum, a.limit, a.used.Load())
@@ -117,7 +117,7 @@ func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	if !s.replies.underPressure() {
 		t.Fatalf("%d bytes are counted", s.replies.used.Load())
 	}
-	now := millis()
+	now := monoMillis()
 	s.closeStalled(now)
 	s.closeStalled(now + second - 1)
 	if s.connCount() != clients+1 {
@@ -148,7 +148,7 @@ func TestReplyHardLimit(t *testing.T) {
 	_ = nonReader.conn.(*net.TCPConn).SetReadBuffer(4 << 10) // otherwise its kernel keeps accepting data
 	nonReader.send("GET k\r\n")
 	waitFor(t, func() bool { return areBlocked(s, 1) })
-	now := millis() - second
+	now := monoMillis() - second
 	waitFor(t, func() bool { // until a check finds no progress since the previous one
 		now++
 		s.closeStalled(now)

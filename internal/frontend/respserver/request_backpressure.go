@@ -45,9 +45,9 @@ func (b *requestBudget) charge(c *Conn, before, now int64) []*Conn {
 	return list
 }
 
-// admits reports whether c, which holds the given number of bytes, may be read. If not, a later charge call
+// mayRead reports whether c, which holds the given number of bytes, may be read. If not, a later charge call
 // returns c.
-func (b *requestBudget) admits(c *Conn, holds int64) bool {
+func (b *requestBudget) mayRead(c *Conn, holds int64) bool {
 	if holds <= exemptBytes {
 		return true
 	}

@@ -384,5 +384,5 @@ func (s *Server) findConn(id step.ConnID) *Conn {
 	return s.mu.conns[id]
 }
 
-// seconds returns the cached Unix time, which is accurate to one second.
-func (s *Server) seconds() int64 { return s.clock.Load() }
+// unixSeconds returns the cached Unix time, which is accurate to one second.
+func (s *Server) unixSeconds() int64 { return s.clock.Load() }

@@ -166,7 +166,7 @@ func TestSlowReaders(t *testing.T) {
 			if c.wait > 0 {
 				conn := s.connections()[0]
 				waitFor(t, func() bool { return conn.out.Pending() > 0 })
-				now := millis()
+				now := monoMillis()
 				waitFor(t, func() bool { // the kernel may still transfer some bytes
 					now += c.wait.Milliseconds()
 					s.closeStalled(now)
@@ -264,16 +264,16 @@ func TestRequestBackpressureStopsLargeSenders(t *testing.T) {
 	big, other, small := &Conn{}, &Conn{}, &Conn{}
 	b.charge(big, 0, 90_000)
 	b.charge(other, 0, 80_000)
-	if !b.admits(small, 0) || !b.admits(big, 90_000) {
+	if !b.mayRead(small, 0) || !b.mayRead(big, 90_000) {
 		t.Fatal("a small one, or the first large one, may not go on")
 	}
-	if b.admits(other, 80_000) {
+	if b.mayRead(other, 80_000) {
 		t.Fatal("a second large one goes on past the budget")
 	}
 	if w := b.charge(big, 90_000, 0); len(w) != 1 || w[0] != other {
 		t.Fatalf("%d are woken, not the one that waits", len(w))
 	}
-	if !b.admits(other, 80_000) || b.used() != 80_000 {
+	if !b.mayRead(other, 80_000) || b.used() != 80_000 {
 		t.Fatalf("%d bytes are counted", b.used())
 	}
 }

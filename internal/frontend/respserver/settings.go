@@ -192,11 +192,11 @@ func (t *settings) applyLocked(s *setting) {
 	case "maxmemory-samples":
 		limit.Samples = int(n)
 	case "requirepass":
-		t.users.use(func(us *acl.Users) { us.SetDefaultPassword(s.value) })
+		t.users.withUsers(func(us *acl.Users) { us.SetDefaultPassword(s.value) })
 	case "acl-pubsub-default":
-		t.users.use(func(us *acl.Users) { us.AllChannels = s.value != channelDefaults[0] })
+		t.users.withUsers(func(us *acl.Users) { us.AllChannels = s.value != channelDefaults[0] })
 	case "acllog-max-len":
-		t.users.use(func(us *acl.Users) { us.Log.SetMaxLen(int(n)) })
+		t.users.withUsers(func(us *acl.Users) { us.Log.SetMaxLen(int(n)) })
 	case "protected-mode":
 		t.protected.Store(s.value == "yes")
 	case "backup-time":

@@ -88,7 +88,7 @@ func (s *Server) enforceReplyLimit() {
 	}
 	var list []holder
 	for _, c := range s.connections() {
-		st := c.measureStall(millis())
+		st := c.measureStall(monoMillis())
 		rank := st.replies
 		if st.millis > 0 {
 			rank += 1 << 40

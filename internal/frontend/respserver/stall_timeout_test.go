@@ -31,7 +31,7 @@ func TestIncompleteCommandsTimeOut(t *testing.T) {
 		c.RequestBytes = 1 << 20
 	})
 	halfSent(t, s)
-	now := millis()
+	now := monoMillis()
 	s.closeStalled(now)
 	s.closeStalled(now + minute - 1)
 	if s.connCount() != 1 {
@@ -57,7 +57,7 @@ func TestIncompleteCommandsTimeOut(t *testing.T) {
 func TestRouterPauseIsNotAStall(t *testing.T) {
 	s, _ := startPort(t, disableReaper)
 	halfSent(t, s)
-	now := millis()
+	now := monoMillis()
 	s.closeStalled(now)
 	s.closeStalled(now + 2*s.cfg.reapInterval.Milliseconds())
 	if s.connections()[0].aborted.Load() {

@@ -31,7 +31,7 @@ type users struct {
 	}
 }
 
-func (u *users) use(f func(*acl.Users)) {
+func (u *users) withUsers(f func(*acl.Users)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	before := u.mu.Changes
@@ -59,7 +59,7 @@ func (u *users) start(cfg *Config) error {
 	if i < 0 {
 		return nil
 	}
-	u.use(func(us *acl.Users) {
+	u.withUsers(func(us *acl.Users) {
 		password, sameFile := strings.CutPrefix(cfg.Changed[i].From, u.mu.file)
 		if !sameFile {
 			us.Changes++ // overwrite the stored users, so that restoring the old file does not revive them
@@ -87,13 +87,13 @@ func (u *users) load(read func(us *acl.Users, path, text string) error) (hasFile
 	u.mu.file = checksum(own.Snapshot())
 	u.mu.Unlock()
 	if u.path != "" {
-		u.use(func(us *acl.Users) { err = read(us, u.path, string(text)) })
+		u.withUsers(func(us *acl.Users) { err = read(us, u.path, string(text)) })
 	}
 	return u.path != "", err
 }
 
 // WithUsers implements resp.Host.
-func (h *host) WithUsers(f func(*acl.Users)) { h.users.use(f) }
+func (h *host) WithUsers(f func(*acl.Users)) { h.users.withUsers(f) }
 
 // Random implements resp.Host.
 func (h *host) Random(b []byte) { _, _ = rand.Read(b) } // never fails
@@ -110,7 +110,7 @@ func (h *host) SaveUsers() (hasFile bool, err error) {
 		return false, nil
 	}
 	var text string
-	h.users.use(func(us *acl.Users) { text, err = us.FileContents() })
+	h.users.withUsers(func(us *acl.Users) { text, err = us.FileContents() })
 	if err != nil {
 		return true, err
 	}

@@ -81,7 +81,7 @@ func (r *routerFlags) read(f *validator) Router {
 			Steps: int64(f.number("script-operations", r.ScriptOperations, 1000, 100_000_000)),
 			Bytes: f.size("script-bytes", r.ScriptBytes, 1<<20, 4<<30),
 		},
-		Core:  r.core(f),
+		Core:  r.coreConfig(f),
 		Limit: r.limit(f),
 		Log:   r.logFlags.read(f),
 	}
@@ -131,7 +131,7 @@ func coreDefaults() map[string]string {
 	}
 }
 
-func (r *routerFlags) core(f *validator) step.Config {
+func (r *routerFlags) coreConfig(f *validator) step.Config {
 	c := step.DefaultConfig()
 	c.Geometry = r.geometry(f)
 	c.MaxValue = r.maxValueSize(f)
@@ -170,10 +170,10 @@ func (r *routerFlags) geometry(f *validator) placement.Geometry {
 }
 
 func (r *routerFlags) timeouts(f *validator, c *step.Config) {
-	const least, most = 10 * time.Millisecond, time.Minute
-	c.DeadlineMillis = f.duration("deadline", r.Deadline, least, most).Milliseconds()
-	heartbeat := f.duration("heartbeat", r.Heartbeat, least, most)
-	away := f.duration("away-after", r.AwayAfter, least, 10*time.Minute)
+	const low, high = 10 * time.Millisecond, time.Minute
+	c.DeadlineMillis = f.duration("deadline", r.Deadline, low, high).Milliseconds()
+	heartbeat := f.duration("heartbeat", r.Heartbeat, low, high)
+	away := f.duration("away-after", r.AwayAfter, low, 10*time.Minute)
 	if away < 2*heartbeat {
 		f.add("away-after", "%s is below twice the heartbeat of %s: one late heartbeat would mark a server as down", away, heartbeat)
 	}
@@ -183,10 +183,10 @@ func (r *routerFlags) timeouts(f *validator, c *step.Config) {
 }
 
 func (r *routerFlags) journal(f *validator, c *step.Config) {
-	const least, most = 1 << 20, 64 << 30
-	c.JournalBudget = f.size("journal-budget", r.JournalBudget, least, most)
-	c.TableBudget = f.sizeOrAuto("table-budget", r.TableBudget, 4, least, most)
-	c.BufferCap = f.size("buffer-cap", r.BufferCap, least, most)
+	const low, high = 1 << 20, 64 << 30
+	c.JournalBudget = f.size("journal-budget", r.JournalBudget, low, high)
+	c.TableBudget = f.sizeOrAuto("table-budget", r.TableBudget, 4, low, high)
+	c.BufferCap = f.size("buffer-cap", r.BufferCap, low, high)
 	if c.BufferCap < c.MaxValue {
 		f.add("buffer-cap", "%s is below --max-value (%s): raise it, so that every write fits",
 			size.Format(c.BufferCap), size.Format(c.MaxValue))

@@ -50,7 +50,7 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for reason, g := range m.unpermitted(p.LeftOut) {
+	for reason, g := range m.unapprovedLosses(p.LeftOut) {
 		problem := "the store cannot hold " + g.Describe(reason)
 		if strings.HasPrefix(reason, typeReason) {
 			problem += " (--strings-only skips such keys)"
@@ -171,7 +171,7 @@ func (m *Migration) surveySource(ctx context.Context, s *source, p *Plan) (overw
 			}
 			bytes := int64(0)
 			if m.cfg.Replace && toInt(m.store.info["maxmemory"]) > 0 {
-				bytes, err = t.measure(db, records)
+				bytes, err = t.storedBytes(db, records)
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -202,8 +202,8 @@ func (p *Plan) count(r *record) {
 	}
 }
 
-// measure returns the bytes that the store holds under the names of the records.
-func (t *target) measure(db int, records []record) (bytes int64, err error) {
+// storedBytes returns the bytes that the store holds under the names of the records.
+func (t *target) storedBytes(db int, records []record) (bytes int64, err error) {
 	keys := admittedKeys(records)
 	err = t.retry(func(bool) error {
 		replies, err := t.doInDB(db, func(p *pipeline) {

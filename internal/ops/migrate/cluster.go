@@ -76,8 +76,8 @@ func nodeAddresses(field, viewer string) (addrs []string) {
 	return append(addrs, net.JoinHostPort(cmp.Or(ip, viewerHost), port))
 }
 
-// agrees reports whether two views give every slot to the same node.
-func (t *topology) agrees(other *topology) bool {
+// sameSlotOwners reports whether two views give every slot to the same node.
+func (t *topology) sameSlotOwners(other *topology) bool {
 	return t.owner == other.owner && slices.EqualFunc(t.primaries, other.primaries, func(a, b clusterNode) bool { return a.id == b.id })
 }
 

@@ -33,7 +33,7 @@ func addScan(p *pipeline, cursor string) {
 // parseScan returns the next cursor and the keys of a page, without duplicates.
 func (c *conn) parseScan(r reply) (cursor string, keys []string, err error) {
 	if len(r.items) != 2 || r.items[0].text == "" {
-		return "", nil, c.refusal("SCAN", r)
+		return "", nil, c.refusalError("SCAN", r)
 	}
 	for _, key := range r.items[1].items {
 		keys = append(keys, key.text)

@@ -92,7 +92,7 @@ func (c *conn) authenticate(e Endpoint, s *side) error {
 	if login.isError() {
 		code, _, _ := strings.Cut(login.text, " ")
 		if code == "DENIED" { // protected mode
-			return loginError{c.refusal("the connection", login)}
+			return loginError{c.refusalError("the connection", login)}
 		}
 		return loginError{fmt.Errorf("%s refuses the login (%s): %s", c.name, code, s.password)}
 	}
@@ -146,8 +146,8 @@ func (c *conn) exchange(p *pipeline) ([]reply, error) {
 	}
 }
 
-// refusal returns the error for a reply that refuses an operation.
-func (c *conn) refusal(operation string, r reply) error {
+// refusalError returns the error for a reply that refuses an operation.
+func (c *conn) refusalError(operation string, r reply) error {
 	return fmt.Errorf("%s refuses %s: %s", c.name, operation, r.text)
 }
 

@@ -243,7 +243,7 @@ func (s *session) summarize(store *target) (Result, error) {
 	r := s.ledger.summarize(s.store.now())
 	r.Replica = slices.ContainsFunc(s.source.nodes, (*node).isReplica)
 	r.Problems = []string{}
-	for _, line := range s.unpermitted(r.LeftOut).Describe() {
+	for _, line := range s.unapprovedLosses(r.LeftOut).Describe() {
 		r.Problems = append(r.Problems, "the store cannot hold "+line)
 	}
 	if r.Conflicts.Keys > 0 {

@@ -257,8 +257,8 @@ func (gs Groups) Describe() (lines []string) {
 	return lines
 }
 
-// unpermitted returns the groups of left-out keys that the operator has not agreed to lose.
-func (m *Migration) unpermitted(leftOut Groups) Groups {
+// unapprovedLosses returns the groups of left-out keys that the operator has not agreed to lose.
+func (m *Migration) unapprovedLosses(leftOut Groups) Groups {
 	gs := maps.Clone(leftOut)
 	maps.DeleteFunc(gs, func(reason string, _ Group) bool { return m.permits(reason) })
 	return gs

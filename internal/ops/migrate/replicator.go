@@ -120,7 +120,7 @@ func (r *replicator) discoverDatabases(keys []string) error {
 			return err
 		}
 		if i := slices.IndexFunc(replies, reply.isError); i >= 0 {
-			return r.refusal("SELECT or EXISTS", replies[i])
+			return r.refusalError("SELECT or EXISTS", replies[i])
 		}
 		for i, db := range dbs {
 			r.used[db] = replies[2*i+1].n > 0

@@ -143,7 +143,7 @@ func (n *node) readTopology() (*topology, error) {
 		return nil, err
 	}
 	if replies[0].isError() {
-		return nil, n.refusal("CLUSTER NODES, which lists the primaries of its cluster", replies[0])
+		return nil, n.refusalError("CLUSTER NODES, which lists the primaries of its cluster", replies[0])
 	}
 	t, err := parseTopology(strings.TrimPrefix(replies[0].text, "txt:"), n.addr)
 	if err != nil {
@@ -162,7 +162,7 @@ func (n *node) prepare(storeClockOffset time.Duration, track bool) (err error) {
 		return err
 	}
 	if refusal.hasCode("NOPERM") && n.cluster == nil && len(n.info) == 0 {
-		return n.refusal("SELECT and INFO, so other databases could go unnoticed", refusal)
+		return n.refusalError("SELECT and INFO, so other databases could go unnoticed", refusal)
 	}
 	p := new(pipeline).add("PEXPIRETIME", n.probeKey())
 	if !n.hello.isError() { // invalidation messages need RESP3
@@ -218,7 +218,7 @@ func (n *node) doInDB(db int, add func(*pipeline)) ([]reply, error) {
 		return nil, err
 	}
 	if skip > 0 && replies[0].isError() {
-		return nil, n.refusal("SELECT", replies[0])
+		return nil, n.refusalError("SELECT", replies[0])
 	}
 	return replies[skip:], nil
 }
@@ -239,7 +239,7 @@ func (n *node) inspect() error {
 		if err != nil {
 			return err
 		}
-		if !now.agrees(n.cluster) || !now.primaries[n.index].myself {
+		if !now.sameSlotOwners(n.cluster) || !now.primaries[n.index].myself {
 			return transientError{fmt.Errorf("the cluster has changed (failover or resharding), as seen by %s", n.name)}
 		}
 	}

@@ -55,7 +55,7 @@ func (t *target) doInDB(db int, add func(*pipeline)) ([]reply, error) {
 	}
 	all := slices.Concat(replies, replies[len(replies)-1].items) // the last one may be that of EXEC
 	if i := slices.IndexFunc(all, reply.isError); i >= 0 {
-		err = t.conn.refusal("a command", all[i])
+		err = t.conn.refusalError("a command", all[i])
 		if all[i].hasCode("OOM") {
 			err = fmt.Errorf("%s is full: %s", t.conn.name, all[i].text)
 		} else if all[i].isTransient() {

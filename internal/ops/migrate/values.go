@@ -83,9 +83,9 @@ func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, err
 		case size.hasCode("WRONGTYPE"):
 			others = append(others, r)
 		case size.isError():
-			return nil, n.refusal("to read "+r.String(), size)
+			return nil, n.refusalError("to read "+r.String(), size)
 		case expiry.isError():
-			return nil, n.refusal("to read "+r.String(), expiry)
+			return nil, n.refusalError("to read "+r.String(), expiry)
 		case expiry.n == -2:
 			r.kind = ""
 		case expiry.n >= 0:
@@ -148,7 +148,7 @@ func (n *node) readValues(db int, batch []record, store *storeFacts) error {
 		case value.hasCode("WRONGTYPE"):
 			r.kind = "unknown"
 		case value.isError():
-			return n.refusal("to read "+r.String(), value)
+			return n.refusalError("to read "+r.String(), value)
 		case value.isNull():
 			r.kind = ""
 		default:

@@ -149,7 +149,7 @@ func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Resu
 	if err = r.scanAll(ctx); err != nil {
 		return res, err
 	}
-	res.Held, err = r.converge()
+	res.Held, err = r.rereadUntilStable()
 	res.Moment = time.Now()
 	return res, err
 }

@@ -236,7 +236,7 @@ func (c *conn) readBulk(a replyHeader) ([]byte, error) {
 	return b[:a.n], nil
 }
 
-// readStrings reads a reply, and appends all its strings and integers to to.
+// readStrings reads a reply, and appends all its strings and integers to the given slice.
 func (c *conn) readStrings(to [][]byte) ([][]byte, error) {
 	a, err := c.readHeader()
 	if err != nil {

@@ -72,7 +72,7 @@ func (r *restoration) check(ctx context.Context) (err error) {
 	if err := r.withConn(ctx, r.readClock); err != nil {
 		return err
 	}
-	if r.result.Skipped, err = r.in.verify(ctx, r.Options, r.measure); err != nil {
+	if r.result.Skipped, err = r.in.verify(ctx, r.Options, r.countRecord); err != nil {
 		return err
 	}
 	return r.withConn(ctx, func(c *conn) error { return r.checkLimits(ctx, c) })

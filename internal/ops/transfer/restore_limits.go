@@ -24,8 +24,8 @@ type fileStats struct {
 // secondsBelow separates Unix times in seconds from those in milliseconds: it is the year 5138, or 1973.
 const secondsBelow = 100_000_000_000
 
-// measure adds a record to r.content.
-func (r *restoration) measure(record *dump.Record) error {
+// countRecord adds a record to r.content.
+func (r *restoration) countRecord(record *dump.Record) error {
 	if e := record.Expiry; e > 0 && e < secondsBelow && e*1000 > r.now() {
 		return fmt.Errorf("the key %.60q expires at %d, which looks like seconds, so it would count as expired: give milliseconds", record.Key, e)
 	}

@@ -41,8 +41,8 @@ func (v *volume) probe() error {
 	return errors.Join(err, f.Close(), v.fs.Remove(name), hostfs.SyncDir(v.fs, v.dir))
 }
 
-// shortfall returns how many bytes must be freed for size bytes to fit, or 0 if that is unknown.
-func (v *volume) shortfall(size int64) int64 {
+// bytesToFree returns how many bytes must be freed for size bytes to fit, or 0 if that is unknown.
+func (v *volume) bytesToFree(size int64) int64 {
 	u, err := v.fs.GetDiskUsage(v.dir)
 	if err != nil {
 		return 0
@@ -67,7 +67,7 @@ func (v *volume) spaceToOpen() (size int64, err error) {
 			size += info.Size()
 		}
 	}
-	if size > probeBytes && v.shortfall(size) > 0 {
+	if size > probeBytes && v.bytesToFree(size) > 0 {
 		if rows, err := v.removeObsoleteFiles(names); err == nil {
 			size = min(size, probeBytes+rows)
 		} // otherwise opening reports the problem
@@ -80,7 +80,7 @@ func (v *volume) spaceToOpen() (size int64, err error) {
 func (v *volume) removeObsoleteFiles(names []string) (rows int64, err error) {
 	var manifest string // lists the journal's live files
 	j := newJournal(v)
-	err = j.guard(func() error {
+	err = j.runUntilFailure(func() error {
 		o := j.options()
 		o.ReadOnly = true
 		o.FS = openTracker{o.FS, func(read string) {

@@ -65,7 +65,7 @@ func (f *fence) mutate(op, name string, call func() error) error {
 	f.mu.Lock()
 	if f.mu.up {
 		f.mu.Unlock()
-		return f.hold()
+		return f.blockUntilDismantled()
 	}
 	f.mu.inFlight++
 	f.mu.Unlock()
@@ -82,7 +82,7 @@ func (f *fence) mutate(op, name string, call func() error) error {
 		f.failed(fmt.Errorf("%s of %s: %w", op, name, err))
 	}
 	if up {
-		return f.hold()
+		return f.blockUntilDismantled()
 	}
 	return nil
 }
@@ -93,8 +93,8 @@ func (f *fence) mutateBestEffort(op, name string, call func() error) (err error)
 	return cmp.Or(held, err)
 }
 
-// hold blocks a Pebble goroutine until the journal is dismantled, which may be never.
-func (f *fence) hold() error {
+// blockUntilDismantled blocks a Pebble goroutine until the journal is dismantled, which may be never.
+func (f *fence) blockUntilDismantled() error {
 	<-f.dismantled
 	return errDismantled
 }
@@ -102,7 +102,7 @@ func (f *fence) hold() error {
 // holdReads blocks the caller if the fence is up.
 func (f *fence) holdReads() error {
 	if f.up.Load() {
-		return f.hold()
+		return f.blockUntilDismantled()
 	}
 	return nil
 }

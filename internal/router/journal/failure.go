@@ -21,9 +21,9 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// guard runs f in another goroutine, because a failure may terminate or block it forever. It returns f's
+// runUntilFailure runs f in another goroutine, because a failure may terminate or block it forever. It returns f's
 // error, or the journal's failure as soon as there is one.
-func (j *Journal) guard(f func() error) error {
+func (j *Journal) runUntilFailure(f func() error) error {
 	result := make(chan error, 1)
 	go func() {
 		err := errGoexit

@@ -91,7 +91,7 @@ func (j *Journal) Identity() Identity {
 func (j *Journal) NextEpoch() (uint64, error) {
 	next := j.identity
 	next.Epoch++
-	err := j.guard(func() error { return j.db.Set(identityKey, next.append(nil), j.sync) })
+	err := j.runUntilFailure(func() error { return j.db.Set(identityKey, next.append(nil), j.sync) })
 	if err != nil {
 		return 0, fmt.Errorf("journal %s: incrementing the epoch: %w", j.dir, err)
 	}
@@ -101,7 +101,7 @@ func (j *Journal) NextEpoch() (uint64, error) {
 
 // Load calls row for each of the core's rows, in key order. The slices are valid only during the call.
 func (j *Journal) Load(row func(key, value []byte) error) error {
-	return j.guard(func() error {
+	return j.runUntilFailure(func() error {
 		it, err := j.db.NewIter(&pebble.IterOptions{LowerBound: []byte{corePrefix}, UpperBound: []byte{endPrefix}})
 		if err != nil {
 			return fmt.Errorf("journal %s: reading it: %w", j.dir, err)
@@ -158,7 +158,7 @@ func (j *Journal) CheckCapacity() (bytes int64) {
 		return free
 	}
 	var capacity atomic.Int64
-	_ = j.guard(func() error { // the call may hang if the journal fails
+	_ = j.runUntilFailure(func() error { // the call may hang if the journal fails
 		m := j.db.Metrics()
 		if free > 0 {
 			capacity.Store((free+int64(m.DiskSpaceUsage()))/spaceAmplification - int64(m.Table.Local.LiveSize+m.WAL.Size))
@@ -175,7 +175,7 @@ func (j *Journal) CheckCapacity() (bytes int64) {
 func (j *Journal) startCompaction() {
 	if j.compacting.CompareAndSwap(false, true) {
 		j.background.Go(func() {
-			_ = j.guard(func() error { return j.db.Compact(j.ctx, []byte{corePrefix}, []byte{endPrefix}, false) })
+			_ = j.runUntilFailure(func() error { return j.db.Compact(j.ctx, []byte{corePrefix}, []byte{endPrefix}, false) })
 			j.compacting.Store(false)
 		})
 	}

@@ -16,7 +16,7 @@ var lastLedKey = []byte{memberPrefix, 'b'}
 
 // RecordLeadership durably records that this router becomes the leader in the given epoch.
 func (j *Journal) RecordLeadership(epoch uint64) error {
-	return j.guard(func() error { return j.db.Set(lastLedKey, le.AppendUint64(nil, epoch), j.sync) })
+	return j.runUntilFailure(func() error { return j.db.Set(lastLedKey, le.AppendUint64(nil, epoch), j.sync) })
 }
 
 // markGrouped marks the volume as belonging to a raft group. Earlier releases then refuse it: they would
@@ -50,7 +50,7 @@ func (j *Journal) leaveGroup(o *Options) error {
 	if !o.Alone {
 		return errGroupVolume
 	}
-	return j.guard(func() error {
+	return j.runUntilFailure(func() error {
 		s, err := j.loadRaftState()
 		if err != nil {
 			return err

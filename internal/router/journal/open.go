@@ -47,7 +47,7 @@ func Open(dir string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("journal %s: %w", dir, err), v.lock.Close())
 	}
-	missing := v.shortfall(required)
+	missing := v.bytesToFree(required)
 	j, err := v.open()
 	if hostfs.IsFull(err) {
 		cause := cmp.Or(errors.Unwrap(err), err)
@@ -82,7 +82,7 @@ func (j *Journal) markFormat() error {
 // it returns. So data that a failed sync left only in the page cache is durable afterwards.
 func (v *volume) open() (*Journal, error) {
 	j := newJournal(v)
-	if err := j.guard(j.openPebble); err != nil {
+	if err := j.runUntilFailure(j.openPebble); err != nil {
 		if j.Err() != nil {
 			v.abandoned++
 		}
@@ -146,7 +146,7 @@ func (j *Journal) Close() error {
 	if err := j.Err(); err != nil {
 		return errors.Join(err, j.release())
 	}
-	if err := j.guard(j.db.Close); err != nil {
+	if err := j.runUntilFailure(j.db.Close); err != nil {
 		return err
 	}
 	j.ballast.refill()

@@ -23,7 +23,7 @@ type Peers struct {
 
 // SavePeers records the group's addresses, so that a later start with --alone can fence the other routers.
 func (j *Journal) SavePeers(p Peers) error {
-	if err := j.guard(func() error { return setPeers(j.db, &p, j.sync) }); err != nil {
+	if err := j.runUntilFailure(func() error { return setPeers(j.db, &p, j.sync) }); err != nil {
 		return fmt.Errorf("journal %s: recording the addresses of the routers: %w", j.dir, err)
 	}
 	return nil
@@ -31,8 +31,8 @@ func (j *Journal) SavePeers(p Peers) error {
 
 // Peers returns the value recorded by SavePeers, or the zero value.
 func (j *Journal) Peers() (Peers, error) {
-	found := make(chan Peers, 1) // guard may return before the function does
-	err := j.guard(func() error {
+	found := make(chan Peers, 1) // runUntilFailure may return before the function does
+	err := j.runUntilFailure(func() error {
 		p, err := j.readPeers()
 		found <- p
 		return err

@@ -66,7 +66,7 @@ func decodePosition(b []byte) (at routers.Position, err error) {
 // Join starts a new incarnation of a raft member on the volume, and returns its stored raft state. random
 // must differ on each call.
 func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) {
-	err = j.guard(func() error {
+	err = j.runUntilFailure(func() error {
 		if s, err = j.loadRaftState(); err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func decodeRaftRow(s *routers.Stored, key, value []byte) (err error) {
 
 // Write performs a disk job of the raft state machine, except for its outgoing snapshots.
 func (j *Journal) Write(w *routers.Write) error {
-	return j.guard(func() error {
+	return j.runUntilFailure(func() error {
 		for _, staged := range w.Discard {
 			_ = j.fence.Remove(j.stagedPath(staged)) // on error, the next start removes it
 		}
@@ -199,7 +199,7 @@ func (j *Journal) LoadEntries(entries []*pb.Entry) (_ []*pb.Entry, found bool, _
 		return entries, true, nil
 	}
 	var loaded []*pb.Entry
-	err := j.guard(func() error {
+	err := j.runUntilFailure(func() error {
 		bounds := pebble.IterOptions{LowerBound: entryKey(entries[0].GetIndex()), UpperBound: entriesTo}
 		it, err := j.db.NewIter(&bounds)
 		if err != nil {

@@ -49,7 +49,7 @@ func (j *Journal) SettingsCommit() (wait func() error) {
 // Settings returns the stored settings by name.
 func (j *Journal) Settings() (map[string]string, error) {
 	list := map[string]string{}
-	err := j.guard(func() error {
+	err := j.runUntilFailure(func() error {
 		it, err := j.db.NewIter(&pebble.IterOptions{LowerBound: settingsFrom, UpperBound: settingsTo})
 		if err != nil {
 			return err

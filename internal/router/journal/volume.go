@@ -96,7 +96,7 @@ func (j *Journal) release() error {
 // CloseUnstarted closes a journal that was opened but not started, because its contents could not be
 // loaded. Reopen may be called on it later.
 func (j *Journal) CloseUnstarted(cause error) {
-	if j.Err() == nil && j.guard(j.db.Close) == nil {
+	if j.Err() == nil && j.runUntilFailure(j.db.Close) == nil {
 		j.counted = true // it leaks nothing, so Reopen must not count it
 	}
 	j.fail(cause)

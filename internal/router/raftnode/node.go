@@ -80,7 +80,7 @@ type State struct {
 type View struct {
 	Status    raftcore.Status
 	Progress  [raftcore.Members]raftcore.Progress // valid on the leader
-	SoleVoter int                                 // see raftcore.Member.Left
+	SoleVoter int                                 // see raftcore.Member.SoleVoter
 	FreeBytes int64                               // bytes, on the smallest disk
 	Isolated  bool
 	IsVoter   bool

@@ -73,8 +73,8 @@ func (k *Reloader) currentConfig() *tls.Config {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if time.Since(k.mu.checkedAt) > minCheckInterval {
-		if err := k.reloadLocked(); err != nil && k.mu.rejected != k.files.stamp()+err.Error() {
-			k.mu.rejected = k.files.stamp() + err.Error()
+		if err := k.reloadLocked(); err != nil && k.mu.rejected != k.files.statFingerprint()+err.Error() {
+			k.mu.rejected = k.files.statFingerprint() + err.Error()
 			k.warn(fmt.Errorf("cannot reload the TLS files, keeping the current certificate: %w", err))
 		}
 	}
@@ -82,8 +82,8 @@ func (k *Reloader) currentConfig() *tls.Config {
 	return k.mu.config
 }
 
-// stamp returns a fingerprint of the files' modification times and sizes.
-func (f *Files) stamp() (stamp string) {
+// statFingerprint returns a fingerprint of the files' modification times and sizes.
+func (f *Files) statFingerprint() (stamp string) {
 	for _, name := range []string{f.Cert, f.Key, f.CA} {
 		if info, err := os.Stat(name); err == nil {
 			stamp += fmt.Sprint(info.ModTime().UnixNano(), info.Size(), " ")
@@ -96,7 +96,7 @@ func (f *Files) stamp() (stamp string) {
 // and the next call tries again, because a repair such as chown does not change the stamp.
 func (k *Reloader) reloadLocked() error {
 	k.mu.checkedAt = time.Now()
-	stamp := k.files.stamp()
+	stamp := k.files.statFingerprint()
 	if stamp == k.mu.stamp && k.mu.config != nil {
 		return nil
 	}

@@ -32,7 +32,7 @@ var coveredBy = map[string]string{
 	"release":  "e2e runs deploy/release.sh",
 }
 
-// TestLoadOrCreate checks that every documented make target is tested somewhere.
+// TestMake checks that every documented make target is tested somewhere.
 func TestMake(t *testing.T) {
 	blocks, err := Blocks("../../..")
 	if err != nil {

@@ -155,9 +155,9 @@ func race[S io.Closer](ctx context.Context, addrs []string, try func(context.Con
 			case r.err == nil:
 				winner, won = r.session, true
 				cancel()
-			case failure == nil || r.err.progress() > failure.progress():
+			case failure == nil || r.err.stageReached() > failure.stageReached():
 				failure = r.err
-				if failure.progress() == rejected {
+				if failure.stageReached() == rejected {
 					giveUp = time.After(grace + time.Duration(len(addrs))*headStart)
 				}
 			}

@@ -32,7 +32,7 @@ const (
 	rejected
 )
 
-func (e *Error) progress() int {
+func (e *Error) stageReached() int {
 	switch {
 	case !e.Accepted:
 		return unreachable

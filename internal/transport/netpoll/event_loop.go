@@ -112,7 +112,7 @@ func (l *Loop) Run(submit func([]step.Input)) {
 			l.mu.Unlock()
 			return
 		}
-		l.gather(t)
+		l.fillBatch(t)
 		if len(t.Inputs) > 0 {
 			submit(t.Inputs)
 		}
@@ -167,8 +167,8 @@ func (l *Loop) enqueue(s *Socket) {
 	}
 }
 
-// gather fills the batch. Sockets that do not fit go first in the next iteration.
-func (l *Loop) gather(t *Batch) {
+// fillBatch fills the batch. Sockets that do not fit go first in the next iteration.
+func (l *Loop) fillBatch(t *Batch) {
 	l.mu.Lock()
 	for _, s := range l.mu.closed {
 		l.enqueue(s)

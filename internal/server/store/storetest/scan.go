@@ -9,6 +9,7 @@ import (
 )
 
 // Conformance cases for Scan.
+
 // fill writes n records per database to a partition, and a few to its neighbors. It returns the partition's
 // entries in scan order.
 func (b *fixture) fill(p kv.Partition, n int) []wire.Entry {

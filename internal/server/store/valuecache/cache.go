@@ -21,7 +21,7 @@ const (
 	// slotCost is the Go heap memory per entry, in bytes: its slot and its share of empty slots, doubled
 	// for uncollected garbage.
 	slotCost = 24
-	// maxReleasedBlocks is the number of blocks released per SetTrackingLimit call, about a millisecond of work.
+	// maxReleasedBlocks is the number of blocks released per SetLimit call, about a millisecond of work.
 	maxReleasedBlocks = 16
 )
 
@@ -76,7 +76,7 @@ func (a *Cache) Size() int64 { return int64(len(a.blocks))*blockSize + int64(a.l
 // Reserved returns the size of the reserved address space, in bytes.
 func (a *Cache) Reserved() int64 { return int64(len(a.mem)) }
 
-// SetTrackingLimit changes the memory limit, up to the reserved size. While the cache exceeds the limit, each call
+// SetLimit changes the memory limit, up to the reserved size. While the cache exceeds the limit, each call
 // releases some blocks.
 func (a *Cache) SetLimit(bytes int64) {
 	bytes -= int64(a.live) * slotCost

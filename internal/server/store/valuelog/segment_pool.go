@@ -93,7 +93,7 @@ func (f *segmentPool) replenish(size int64) {
 		f.prepareNext(size, 0)
 	case n < reservedSegments && retry:
 		f.startCreate(size, nil, func(made *segment) { f.spare = append(f.spare, made) })
-	case n > reservedSegments+1 || n > 0 && !f.suitable(f.spare[0], size):
+	case n > reservedSegments+1 || n > 0 && !f.canReuse(f.spare[0], size):
 		gone := f.spare[0]
 		f.spare = f.spare[1:]
 		f.task.start(func() func() {
@@ -125,9 +125,9 @@ func (f *segmentPool) deleteSpare() bool {
 	return f.fs.Remove(f.name(gone.generation)) == nil
 }
 
-// suitable reports whether a spare segment is close enough to size to be reused. On a full disk any segment
+// canReuse reports whether a spare segment is close enough to size to be reused. On a full disk any segment
 // is.
-func (f *segmentPool) suitable(s *segment, size int64) bool {
+func (f *segmentPool) canReuse(s *segment, size int64) bool {
 	return f.failed != nil || s.size >= size/2 && s.size <= 2*size
 }
 
@@ -137,7 +137,7 @@ func (f *segmentPool) findReusable(size, need int64) int {
 	if len(f.spare) <= reservedSegments && f.failed == nil {
 		return -1
 	}
-	return slices.IndexFunc(f.spare, func(s *segment) bool { return s.size >= need && f.suitable(s, size) })
+	return slices.IndexFunc(f.spare, func(s *segment) bool { return s.size >= need && f.canReuse(s, size) })
 }
 
 func (f *segmentPool) name(generation uint32) string {

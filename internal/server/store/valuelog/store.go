@@ -261,7 +261,7 @@ func (s *Store) Capacity() replica.Capacity {
 	s.updateQuota(0)
 	s.log.pool.replenishIfFailed(s.log.segmentSize(0))
 	r := s.quota.Capacity()
-	if r.Accepts = s.accepts(); !s.log.canAppend(0) {
+	if r.Accepts = s.writeCapacity(); !s.log.canAppend(0) {
 		r.Accepts = wire.CapacityFull
 	}
 	return r

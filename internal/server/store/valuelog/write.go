@@ -25,7 +25,7 @@ func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replic
 	bytes := batchBytes(batch)
 	s.paceMaintenance(bytes)
 	s.updateQuota(bytes)
-	accepts := s.accepts()
+	accepts := s.writeCapacity()
 	if accepts != wire.CapacityAvailable {
 		bytes = s.acceptedBytes(accepts, batch)
 	}
@@ -98,9 +98,9 @@ func (s *Store) acceptedBytes(accepts wire.Capacity, batch []replica.Write) (byt
 	return bytes
 }
 
-// accepts returns which writes the store accepts. Even on a full disk, preallocated segments take writes
+// writeCapacity returns which writes the store accepts. Even on a full disk, preallocated segments take writes
 // that free space, unless the disk is smaller than one segment.
-func (s *Store) accepts() wire.Capacity {
+func (s *Store) writeCapacity() wire.Capacity {
 	switch {
 	case s.quota.DiskPressure() == quota.Critical && !s.quota.DiskAtLeast(s.log.pool.minSize):
 		return wire.CapacityFull

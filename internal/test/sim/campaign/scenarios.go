@@ -317,7 +317,7 @@ func (t *scenario) bringBack(servers ...int) bool {
 	return t.haveSessions(servers...)
 }
 
-// cutPowerAtSync crashes a server, which loses its unsynced writes.
+// cutPower crashes a server, which loses its unsynced writes.
 func (t *scenario) cutPower(n int) { t.r.servers.killServer(&Step{Server: n}, 0) }
 
 // send sends a command on the scenario's key without letting the world settle.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distributedstorage/ds/embed"
 )
@@ -35,8 +36,10 @@ func TestPageOfMetrics(t *testing.T) {
 			t.Errorf("%s is a metric of the router and of servers", name)
 		}
 	}
+	group := leaderMetricDocLines(t)
+	maps.DeleteFunc(group, func(name, _ string) bool { return router[name] != "" })
 	const path = "../docs/metrics.md"
-	page := pageHead + "\n## Router\n\n" + sorted(router) + "\n## Server\n\n" + sorted(server)
+	page := pageHead + "\n## Router\n\n" + sorted(router) + "\n## Three routers\n\n" + sorted(group) + "\n## Server\n\n" + sorted(server)
 	if *write {
 		check(t, os.WriteFile(path, []byte(page), 0o644))
 	}
@@ -62,6 +65,23 @@ func metricDocLines(t *testing.T, address string) map[string]string {
 		t.Errorf("%s shows nothing:\n%s", address, shown)
 	}
 	return lines
+}
+
+// leaderMetricDocLines starts three routers, and returns the metricDocLines of the one that becomes the leader.
+func leaderMetricDocLines(t *testing.T) map[string]string {
+	addresses := startRaftGroup(t)
+	for poll, timeout := time.Tick(50*time.Millisecond), time.After(time.Minute); ; {
+		for _, address := range addresses {
+			if lines := metricDocLines(t, address); lines["ds_router_lacks_entries"] != "" {
+				return lines
+			}
+		}
+		select {
+		case <-poll:
+		case <-timeout:
+			t.Fatal("no router became the leader")
+		}
+	}
 }
 
 func sorted(lines map[string]string) string {

@@ -159,6 +159,14 @@ func Grouped(n int64) string {
 	return text
 }
 
+// Count formats a number with a noun whose plural ends in s: "1 key", "1,000 keys".
+func Count(n int64, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return Grouped(n) + " " + noun
+}
+
 // Span formats a duration in the largest unit of which it has at least two.
 func Span(seconds int64) string {
 	seconds = max(seconds, 0)
@@ -171,8 +179,5 @@ func Span(seconds int64) string {
 			n, unit = seconds/u.of, u.name
 		}
 	}
-	if n != 1 {
-		unit += "s"
-	}
-	return Grouped(n) + " " + unit
+	return Count(n, unit)
 }

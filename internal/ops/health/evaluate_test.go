@@ -26,6 +26,13 @@ func TestEvaluate(t *testing.T) {
 			f.Servers[1] = status.ServerStatus{Number: 1, Since: now - 250_000}
 			f.Servers[2].Slow, f.Copies = true, status.Convergence{Owed: 7}
 		},
+		"needy: Servers 0, 1 are down. Reads and writes continue. 5 partition replicas need a full resync. Start them: the first went down 9 seconds ago.": func(f *Facts) {
+			f.Servers[0], f.Servers[1] = status.ServerStatus{Since: now - 9000}, status.ServerStatus{Number: 1, Since: now}
+			f.Copies = status.Convergence{Dirty: 5}
+		},
+		"healing: Server 2 is catching up. 1 key is pending replication, and 1 partition replica needs a full resync.": func(f *Facts) {
+			f.Servers[2].State, f.Copies = status.Behind, status.Convergence{Owed: 1, Dirty: 1}
+		},
 		"needy: Router 2 is down. Reads and writes continue, unless": func(f *Facts) { f.RoutersAway = 1 << 2 },
 		"healing: Router 0 is catching up.":                          func(f *Facts) { f.RoutersBehind = 1 << 0 },
 		"needy: Servers 0, 2 are nearly full. Delete keys": func(f *Facts) {

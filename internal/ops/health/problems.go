@@ -1,6 +1,7 @@
 package health
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
@@ -76,10 +77,7 @@ func (f *Facts) addComponentProblems(a *Verdict) {
 			a.Add(Problem{level, say, about})
 		}
 	}
-	backlog := "No writes are pending replication."
-	if f.Copies.Owed > 0 || f.Copies.Dirty > 0 {
-		backlog = Grouped(int64(f.Copies.Owed)) + " keys are pending replication."
-	}
+	backlog := f.describeBacklog()
 	quorum := "The store can't tolerate the loss of another router."
 	if a.Unready == nil {
 		backlog, quorum = "Reads and writes continue. "+backlog, "Reads and writes continue, unless another router fails."
@@ -90,17 +88,58 @@ func (f *Facts) addComponentProblems(a *Verdict) {
 		"The data directory belongs to a store that was created with "+geometryFlags(mismatch.Geometry)+". Mount the correct one. "+
 			"If the router's data directory was lost, start the router with these values and --adopt.")
 	add(sets.down != 0, Needy, headline("Server", sets.down, "down"),
-		backlog+" Start it: it has been down for "+Span((f.Now-sets.downSince)/1000)+".")
+		backlog+byNumber(sets.down, " Start it: it has been down for ", " Start them: the first went down ")+Span((f.Now-sets.downSince)/1000)+byNumber(sets.down, ".", " ago."))
 	add(f.RoutersAway != 0, Needy, headline("Router", f.RoutersAway, "down"),
-		quorum+" Start it, or check its log for why it has not joined the group.")
+		quorum+byNumber(f.RoutersAway, " Start it, or check its log for why it has not joined the group.",
+			" Start them, or check their logs for why they have not joined the group."))
 	add(sets.full != 0, Needy, headline("Server", sets.full, "nearly full"),
-		"Delete keys, or add disk space or memory. Once it is full, writes that need more space on it fail.")
-	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"), "Commands do not wait for it. Check its disk and its log.")
+		"Delete keys, or add disk space or memory. Once "+byNumber(sets.full, "it", "a server")+" is full, writes that need more space on it fail.")
+	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"),
+		byNumber(sets.slow, "Commands do not wait for it. Check its disk and its log.", "Commands do not wait for them. Check their disks and their logs."))
 	add(moves && f.Resizing.Waits != "", Needy, "Rebalancing is blocked", sentence(f.Resizing.Waits))
 	add(moves && f.Resizing.Waits == "", Healing, "Rebalancing is in progress",
-		Grouped(int64(f.Resizing.Left))+" partition replicas remain to be moved. \"dsctl resize\" estimates the time left.")
-	add(sets.behind != 0, Healing, headline("Server", sets.behind, "catching up"),
-		"Missed writes are being replayed: "+Grouped(int64(f.Copies.Owed))+" keys remain.")
+		countWithVerb(int64(f.Resizing.Left), "partition replica", "remains", "remain")+" to be moved. \"dsctl resize\" estimates the time left.")
+	add(sets.behind != 0, Healing, headline("Server", sets.behind, "catching up"), f.describeCatchUp())
 	add(f.RoutersBehind != 0, Healing, headline("Router", f.RoutersBehind, "catching up"),
-		"Do not stop the other routers until it has caught up.")
+		"Do not stop the other routers until "+byNumber(f.RoutersBehind, "it has", "they have")+" caught up.")
+}
+
+// describeBacklog says what the servers lack. A partition that is flagged for full resync has no hints, so
+// its keys are not counted.
+func (f *Facts) describeBacklog() string {
+	keys := countWithVerb(int64(f.Copies.Owed), "key", "is", "are") + " pending replication"
+	resync := countWithVerb(int64(f.Copies.Dirty), "partition replica", "needs", "need") + " a full resync"
+	switch {
+	case f.Copies.Owed > 0 && f.Copies.Dirty > 0:
+		return keys + ", and " + resync + "."
+	case f.Copies.Owed > 0:
+		return keys + "."
+	case f.Copies.Dirty > 0:
+		return resync + "."
+	}
+	return "No writes are pending replication."
+}
+
+// describeCatchUp says what remains to be sent to servers that are behind.
+func (f *Facts) describeCatchUp() string {
+	if f.Copies.Owed == 0 || f.Copies.Dirty > 0 {
+		return f.describeBacklog()
+	}
+	return "Missed writes are being replayed: " + countWithVerb(int64(f.Copies.Owed), "key", "remains", "remain") + "."
+}
+
+// byNumber returns one if the set has a single member, and otherwise several.
+func byNumber(set uint64, one, several string) string {
+	if bits.OnesCount64(set) == 1 {
+		return one
+	}
+	return several
+}
+
+// countWithVerb returns a text such as "1 key is" or "2 keys are".
+func countWithVerb(n int64, noun, singular, plural string) string {
+	if n == 1 {
+		return Count(n, noun) + " " + singular
+	}
+	return Count(n, noun) + " " + plural
 }

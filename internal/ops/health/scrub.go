@@ -43,7 +43,7 @@ func (s *Scrub) Describe(now int64) string {
 	if s.Finished == 0 {
 		return text + "no complete pass yet"
 	}
-	text += fmt.Sprintf("last complete pass %s ago, %s values", Span((now-s.Finished)/1000), Grouped(s.Values))
+	text += fmt.Sprintf("last complete pass %s ago, %s", Span((now-s.Finished)/1000), Count(s.Values, "value"))
 	if s.Repaired+s.Unrepaired > 0 {
 		text += fmt.Sprintf(", %s repaired, %s still corrupt", Grouped(s.Repaired), Grouped(s.Unrepaired))
 	}

@@ -20,7 +20,7 @@ func (r *Router) newClientPort(changes []respserver.Change) *respserver.Server {
 		cfg.TLSAddr, cfg.TLS = r.cfg.TLSPort, r.certs.Config()
 	}
 	cfg.AppendFsync = [...]string{"always", "everysec", "no"}[r.cfg.Core.Durability]
-	cfg.Wall, cfg.Limit = r.cfg.Wall, r.cfg.Limit
+	cfg.Wall, cfg.Limit, cfg.Report = r.cfg.Wall, r.cfg.Limit, r.infoReport
 	if r.cfg.Leadership != nil {
 		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Leadership.Clients, r.cfg.Leadership.TLSClients, r.cfg.Leadership.ConfirmLeadership
 		cfg.Routers, cfg.TransferLeadership = r.cfg.Leadership.Routers, r.cfg.Leadership.TransferLeadership

@@ -19,6 +19,7 @@ type Config struct {
 	// SecretFile holds the secret shared by the router and its servers. It is created if missing. If empty,
 	// there is no secret and any peer can connect as a server.
 	SecretFile string
+	Zone       string // shown in reports; empty = none
 	Data       string // journal directory
 	FS         vfs.FS // file system of Data; nil = the host's
 

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
+	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -50,7 +53,7 @@ func (r *Router) currentError() error {
 func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	// The probe comes first, since everything else would hang on a stuck core.
 	if err := r.Answers(ctx); err != nil && r.isServing() && !r.hasFailed() {
-		rep := health.Report{Version: build.Release, Now: r.clock.wallMillis(time.Now())}
+		rep := health.Report{Version: build.Release, Now: r.clock.wallMillis(time.Now()), Routers: r.describeSelf()}
 		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get no replies", About: err.Error()})
 		return rep
 	}
@@ -64,7 +67,9 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	if r.cfg.Leadership != nil {
 		f.RoutersAway, f.RoutersBehind = r.cfg.Leadership.routersInState("away"), r.cfg.Leadership.routersInState("behind")
 	}
-	rep := health.Report{Verdict: health.Evaluate(f), Version: build.Release, Now: f.Now, Servers: toHealthServers(f.Servers)}
+	rep := health.Report{Verdict: health.Evaluate(f), Version: build.Release, Now: f.Now, Servers: r.describeServers(f.Servers)}
+	rep.Routers = r.describeSelf()
+	rep.SetRebalancing(&f.Resizing)
 	// Problems that Facts does not cover are added here, with rep.Add.
 	r.reportAccess(&rep)
 	if scrub, err := r.Scrub(ctx); err == nil {
@@ -73,18 +78,43 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	if port := r.clients.Load(); port != nil {
 		s := port.Stats()
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started
+		rep.Bytes, rep.Limit, rep.Backup = &s.Held, s.Limit, new(min(s.Backup, math.MaxInt64/1000)*1000)
 		r.history.sample(f.Now, port.Stats)
 	}
-	var parts strings.Builder
-	for _, p := range f.Ready.Parts {
-		parts.WriteByte('0' + byte(p))
+	if f.Fault == nil { // otherwise the core was not asked
+		var parts strings.Builder
+		for _, p := range f.Ready.Parts {
+			parts.WriteByte('0' + byte(p))
+		}
+		rep.Partitions = parts.String()
 	}
-	rep.Partitions = parts.String()
 	r.history.fillReport(&rep, withHistory)
 	return rep
 }
 
-func toHealthServers(list []status.ServerStatus) (shown []health.Server) {
+// describeSelf returns the list of routers for a single router. In a raft group, package failover makes it.
+func (r *Router) describeSelf() []health.Router {
+	if r.cfg.Leadership != nil {
+		return nil
+	}
+	self := health.Router{State: "leads", Zone: r.cfg.Zone}
+	self.Version, self.Up = build.Release, new(int64(time.Since(r.clock.origin).Seconds()))
+	if r.clients.Load() != nil {
+		self.Address = withHostName(cmp.Or(r.ClientsAddr(), r.TLSAddr()))
+	}
+	return []health.Router{self}
+}
+
+// withHostName replaces the wildcard in a listen address with this host's name.
+func withHostName(addr string) string {
+	host, port, _ := net.SplitHostPort(addr)
+	if name, err := os.Hostname(); err == nil && net.ParseIP(host).IsUnspecified() {
+		return net.JoinHostPort(name, port)
+	}
+	return addr
+}
+
+func (r *Router) describeServers(list []status.ServerStatus) (shown []health.Server) {
 	for i := range list {
 		s := &list[i]
 		g := health.Server{Number: int(s.Number), State: strings.ReplaceAll(s.State.String(), "-", " "), Since: s.Since, Owed: int64(s.Owed)}
@@ -104,6 +134,7 @@ func toHealthServers(list []status.ServerStatus) (shown []health.Server) {
 			keys, memory, disk := int64(s.Keys), int64(s.Memory)/10, int64(s.Disk)/10
 			g.Keys, g.Memory, g.Disk = &keys, &memory, &disk
 		}
+		r.serverDetails[s.Number].Load().fill(&g, s.State != status.Away)
 		shown = append(shown, g)
 	}
 	return shown

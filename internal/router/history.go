@@ -42,6 +42,7 @@ func (p *history) sample(now int64, getStats func() respserver.Stats) {
 	if seconds := float64(now-before) / 1000; before > 0 {
 		// the counter may have been reset
 		point.Commands = float64(max(0, stats.Commands-p.last.Commands)) / seconds
+		point.Errors = new(float64(max(0, stats.Errors-p.last.Errors)) / seconds)
 		point.P99 = p99(&stats.Latency, &p.last.Latency)
 		if hits, misses := stats.Hits-p.last.Hits, stats.Misses-p.last.Misses; min(hits, misses) >= 0 && hits+misses > 0 {
 			point.Hits = float64(hits) * 100 / float64(hits+misses)

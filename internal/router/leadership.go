@@ -1,6 +1,7 @@
 package router
 
 import (
+	"context"
 	"errors"
 	"net"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
 
@@ -24,6 +26,8 @@ type Leadership struct {
 	// respserver.Config.
 	Routers            func() []resp.Router
 	TransferLeadership func(router int) (why string)
+	// Report returns the health report of the whole group, as the ops port serves it.
+	Report func(ctx context.Context, withHistory bool) health.Report
 	// Capacity returns the remaining capacity of the group's smallest disk, in bytes.
 	Capacity func() int64
 	// Listeners for servers, plain clients and TLS clients.

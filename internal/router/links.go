@@ -40,6 +40,7 @@ type serverLink struct {
 	in          *link.Reader
 	out         *link.Outbox
 	log         *zap.Logger
+	details     *serverDetails
 	reason      atomic.Pointer[string] // why the core closed it
 	admitted    atomic.Bool            // the core sent Welcome, so long frames are allowed
 	large       atomic.Int64           // large frames not yet sent
@@ -92,6 +93,7 @@ func (r *Router) addLink(conn net.Conn) bool {
 	}
 	r.mu.lastLink++
 	l := &serverLink{r: r, id: r.mu.lastLink, in: link.NewReader(socket), out: link.NewOutbox(socket, nil)}
+	l.details = &serverDetails{host: hostOf(conn.RemoteAddr())}
 	l.out.SetMaxIdleBuffer(maxIdleOutbox)
 	l.out.OnLargeSent(func(requestID uint64) { r.largeFrameLeft(step.InLargeSent, l, requestID) })
 	l.log = r.log.With(zap.Uint64("link", uint64(l.id)), zap.Stringer("from", conn.RemoteAddr()))
@@ -116,7 +118,7 @@ func (l *serverLink) Gather(t *netpoll.Batch) {
 			kind, l.gotHello = step.InHello, true
 			l.helloTimer.Stop() // from here on the core detects timeouts
 		}
-		t.Inputs = append(t.Inputs, step.Input{Kind: kind, Link: l.id, Bytes: frame})
+		t.Inputs = append(t.Inputs, step.Input{Kind: kind, Link: l.id, Bytes: l.inspectFrame(frame)})
 	}
 	l.frames = l.frames[n:]
 }

@@ -10,7 +10,7 @@ import (
 // FromSettings builds a Config from the process's flags and environment.
 func FromSettings(s config.Router, log *zap.Logger, metrics prometheus.Registerer) Config {
 	return Config{
-		Servers: s.Servers, Clients: s.Clients, SecretFile: s.SecretFile, Data: s.Data, Core: s.Core, Alone: s.Alone,
+		Servers: s.Servers, Clients: s.Clients, SecretFile: s.SecretFile, Data: s.Data, Core: s.Core, Alone: s.Alone, Zone: s.Zone,
 		TLSPort: s.TLSPort, TLS: s.TLS, ProtectedMode: s.ProtectedMode,
 		Password: s.Password, UsersFile: s.UsersFile, MaxKey: s.MaxKey, MaxClients: s.MaxClients, RequestBytes: s.RequestBytes, ReplyBytes: s.AnswerBytes, Script: s.Script, Limit: s.Limit,
 		Log: log, Metrics: metrics,

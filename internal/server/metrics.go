@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/distributedstorage/ds/internal/sys/build"
 )
 
 const namespace = "ds"
@@ -28,4 +30,8 @@ func (m *metrics) register(to prometheus.Registerer) {
 	to.MustRegister(m.session, m.syncs, prometheus.NewCounterFunc(
 		prometheus.CounterOpts{Namespace: namespace, Name: "frames_total", Help: "Requests from the router that this server has handled."},
 		func() float64 { return float64(m.handled.Load()) }))
+	to.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: namespace, Name: "server_build_info", Help: "Always 1; the label has the server's release and commit.",
+		ConstLabels: prometheus.Labels{"version": build.Version()},
+	}, func() float64 { return 1 }))
 }

@@ -204,6 +204,7 @@ type Client struct {
 // ServerInfo is a snapshot of the process for INFO.
 type ServerInfo struct {
 	Counters            *Counters
+	Report              func() []Setting // returns the fields of INFO REPORT; may be nil
 	RunID               string
 	TCPPort             int
 	ProcessID           int

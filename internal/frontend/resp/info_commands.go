@@ -46,6 +46,9 @@ func (h *infoHandler) info(c *call) {
 			b = sec.append(b)
 		}
 	}
+	if slices.Contains(wanted, "report") && f.Report != nil { // only by name: tools that read INFO ALL expect Redis' fields
+		b = (&infoSection{"report", f.Report()}).append(b)
+	}
 	if !picks("keyspace") {
 		c.reply(appendText(c.buffer(), b, c.client.Resp3))
 		return
@@ -135,7 +138,7 @@ func (f *ServerInfo) sections() []infoSection {
 			{"keyspace_misses", n(c.misses)}, {"pubsub_channels", n(f.Channels)}, {"pubsub_patterns", n(f.Patterns)},
 			{"pubsubshard_channels", n(f.ShardChannels)}, {"tracking_total_keys", n(f.TrackedKeys)},
 			{"tracking_total_items", n(f.TrackedReaders)}, {"tracking_total_prefixes", n(f.TrackedPrefixes)},
-			{"total_error_replies", n(c.totalErrors())},
+			{"total_error_replies", n(c.Errors())},
 		}},
 		{"replication", []Setting{
 			{"role", "master"}, {"connected_slaves", "0"}, {"master_replid", f.RunID}, {"master_repl_offset", "0"},
@@ -169,7 +172,8 @@ func (c *Counters) errorStats() (fields []Setting) {
 	return fields
 }
 
-func (c *Counters) totalErrors() (n int64) {
+// Errors returns the total number of error replies.
+func (c *Counters) Errors() (n int64) {
 	for _, prefix := range slices.Sorted(maps.Keys(c.errors)) {
 		n += c.errors[prefix]
 	}

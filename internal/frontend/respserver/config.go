@@ -66,6 +66,8 @@ type Config struct {
 	// Routers describes the raft group, and TransferLeadership hands over to another router: see resp.Host.
 	Routers            func() []resp.Router
 	TransferLeadership func(router int) (why string)
+	// Report returns the fields of INFO REPORT. It must not block. nil = there is no such section.
+	Report func() []resp.Setting
 	// Memory is the process's memory limit in bytes, for INFO; 0 = none.
 	Memory int64
 	// ConfirmLeadership starts a ReadIndex round, and calls yes from another goroutine if a quorum confirms

@@ -172,7 +172,7 @@ func (c *Conn) describe(now int64) resp.Client {
 func (h *host) ServerInfo() resp.ServerInfo {
 	s := h.server()
 	f := resp.ServerInfo{
-		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(),
+		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(), Report: s.cfg.Report,
 		UptimeSeconds: s.unixSeconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
 		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), MemoryLimit: s.cfg.Memory,
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),

@@ -82,6 +82,7 @@ type Stats struct {
 	Opened       int64 // connections admitted since the start, or since CONFIG RESETSTAT
 	Rejected     int64
 	Commands     int64
+	Errors       int64 // error replies
 	Denied       int64 // wrong passwords
 	Expired      int64 // keys: see Server.RecordKeyspace
 	Evicted      int64 // keys
@@ -195,12 +196,13 @@ func (s *Server) Stats() Stats {
 	s.counters.Lock()
 	commands, took := s.counters.Calls(), s.counters.Histograms()
 	hits, misses := s.counters.Reads()
+	failed := s.counters.Errors()
 	s.counters.Unlock()
 	held := s.keyspace.Load()
 	return Stats{
 		Hits: hits, Misses: misses, Latency: took, Keys: int64(held.Keys), Limit: int64(s.Limit().Bytes), Started: s.started, Backup: s.settings.backup.Load(),
 		Clients: s.connCount(), RequestBytes: s.requests.used(), ReplyBytes: s.replies.used.Load(),
-		Opened: s.stats.opened.Load(), Rejected: s.stats.rejected.Load(), Commands: commands,
+		Opened: s.stats.opened.Load(), Rejected: s.stats.rejected.Load(), Commands: commands, Errors: failed,
 		Denied: s.stats.denied.Load(), Expired: s.stats.expired.Load(),
 		Evicted: s.stats.evicted.Load(), Held: int64(held.Bytes),
 		BytesIn: s.stats.in.Load(), BytesOut: s.stats.out.Load(),

@@ -15,6 +15,7 @@ type routerFlags struct {
 	SecretFile      string `placeholder:"FILE" help:"File with the shared secret that authenticates routers and servers to each other. The router creates it if it is missing. An optional second line 'requirepass PASSWORD' sets the default for --requirepass."`
 	Routers         string `placeholder:"HOST:PORT,..." help:"For high availability: the addresses at which the three routers reach each other. Give every router the same list and the same --secret-file."`
 	Member          string `placeholder:"N" help:"Position of this router in --routers, 0 … 2."`
+	Zone            string `placeholder:"NAME" help:"This router's failure domain, such as a rack or an availability zone. It is only shown, on the status page and in dsctl status."`
 	TLSLinks        bool   `name:"tls-links" help:"Encrypt connections to other routers with TLS. The shared secret authenticates both ends, so no certificate is needed."`
 	Alone           bool   `help:"Convert a group of three routers back to a single router. Stop the other two first, and use the data directory of the last leader."`
 	Clients         string `default:":6379" help:"Address on which the router accepts Redis clients without TLS; off closes this port."`

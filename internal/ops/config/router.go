@@ -23,6 +23,7 @@ type Router struct {
 	Member                int      // index of this router in Routers
 	Encrypt               bool     // use TLS to the other routers
 	Alone                 bool     // if the volume belongs to a raft group, leave the group
+	Zone                  string   // shown in reports; empty = none
 	Data                  string
 	SecretFile            string // empty = none
 	Password              string // of the default user; empty = none
@@ -73,6 +74,7 @@ func (r *routerFlags) read(f *validator) Router {
 		Clients:    r.clients(f),
 		Ops:        f.listen("ops", r.Ops),
 		Data:       f.directory("data", r.Data),
+		Zone:       f.zone(r.Zone),
 		SecretFile: f.ensureSecretFile(r.SecretFile),
 		Password:   r.password(f),
 		MaxKey:     int(f.size("max-key", r.MaxKey, 1, 1<<20)),

@@ -1,5 +1,7 @@
 package health
 
+import "github.com/distributedstorage/ds/internal/coord/status"
+
 // Report is the data behind the status page and dsctl status. It contains no keys, values or client
 // identities, because the ops port is unauthenticated.
 type Report struct {
@@ -19,6 +21,30 @@ type Report struct {
 	Warnings []Problem `json:"warnings,omitempty"`
 
 	Scrub *Scrub `json:"scrub,omitempty"` // nil if the router does not know
+
+	// Release 0.2.0 sends none of the following.
+
+	Routers     []Router     `json:"routers,omitempty"`
+	Bytes       *int64       `json:"bytes,omitempty"`       // size of all keys and values, counting one replica
+	Limit       int64        `json:"limit,omitempty"`       // maxmemory, the limit on Bytes; 0 = none
+	Backup      *int64       `json:"backup,omitempty"`      // time of the latest backup in Unix milliseconds; 0 = none is recorded
+	Rebalancing *Rebalancing `json:"rebalancing,omitempty"` // nil unless replicas remain to be moved
+}
+
+// Rebalancing is the progress of a resize.
+type Rebalancing struct {
+	Moved   int64  `json:"moved"` // partition replicas
+	Left    int64  `json:"left"`
+	Bytes   int64  `json:"bytes"` // estimate of the data still to be sent
+	Stopped bool   `json:"stopped"`
+	Waits   string `json:"waits,omitempty"` // why it is blocked
+}
+
+// SetRebalancing adds the progress of a resize to the report, if one is incomplete.
+func (r *Report) SetRebalancing(s *status.Resizing) {
+	if s.Left > 0 {
+		r.Rebalancing = &Rebalancing{Moved: int64(s.Moved), Left: int64(s.Left), Bytes: int64(s.Bytes), Stopped: s.Stopped, Waits: s.Waits}
+	}
 }
 
 // Warn adds a warning with a headline and an explanation, as in Problem.
@@ -26,11 +52,28 @@ func (r *Report) Warn(say, about string) { r.Warnings = append(r.Warnings, Probl
 
 // Point is one sample of client traffic, covering the time since the previous sample.
 type Point struct {
-	At       int64   `json:"at"`       // Unix milliseconds
-	Commands float64 `json:"commands"` // per second
-	P99      float64 `json:"p99"`      // latency in milliseconds; 0 = no commands
-	Hits     float64 `json:"hits"`     // hit rate in percent; -1 = no reads
-	Clients  int     `json:"clients"`
+	At       int64    `json:"at"`       // Unix milliseconds
+	Commands float64  `json:"commands"` // per second
+	P99      float64  `json:"p99"`      // latency in milliseconds; 0 = no commands
+	Hits     float64  `json:"hits"`     // hit rate in percent; -1 = no reads
+	Clients  int      `json:"clients"`
+	Errors   *float64 `json:"errors,omitempty"` // error replies per second; nil = unknown
+}
+
+// Process describes the process of a router or server. A field is empty if its value is unknown, because
+// the process is down or runs release 0.2.0 or earlier.
+type Process struct {
+	Address string `json:"address,omitempty"`
+	Version string `json:"version,omitempty"`
+	Up      *int64 `json:"up,omitempty"` // seconds
+}
+
+// Router is the status of one router.
+type Router struct {
+	Number int    `json:"number"`
+	State  string `json:"state"` // leads, follows, behind, away, unknown
+	Zone   string `json:"zone,omitempty"`
+	Process
 }
 
 // Server is the status of one server.
@@ -43,10 +86,21 @@ type Server struct {
 	Keys   *int64  `json:"keys"` // Keys, Memory and Disk are nil while the server is down
 	Memory *int64  `json:"memory"`
 	Disk   *int64  `json:"disk"` // Memory and Disk are in percent of capacity
+
+	Process
+	// Sizes in bytes, as of the latest heartbeat; nil if unknown.
+	Bytes       *int64 `json:"bytes,omitempty"`        // of its keys and values
+	MemoryBytes *int64 `json:"memory_bytes,omitempty"` // memory used by keys
+	MemoryFree  *int64 `json:"memory_free,omitempty"`  // memory free for more keys; also nil if there is no limit
+	DiskFree    *int64 `json:"disk_free,omitempty"`
 }
 
 // Event is an entry in the list of recent events.
 type Event struct {
 	At   int64  `json:"at"` // Unix milliseconds
 	Text string `json:"text"`
+	Kind string `json:"kind,omitempty"` // Failover, or empty
 }
+
+// Failover is the Kind of an event in which another router became the leader.
+const Failover = "failover"

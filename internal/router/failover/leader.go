@@ -66,8 +66,8 @@ func (r *Router) StartLeading(epoch uint64) {
 	cfg.Core.SilenceMillis = min(cfg.Core.AwayMillis, max(silenceMillis, 2*cfg.Core.HeartbeatMillis))
 	cfg.Leadership = &router.Leadership{
 		Epoch: epoch, Journal: r.journal, Commit: l.commit, ConfirmLeadership: l.startReadIndex, Routers: r.listRouters, TransferLeadership: l.requestTransfer,
-		Capacity: func() int64 { return r.member.View().FreeBytes },
-		Servers:  l.servers, Clients: l.clients[raftnode.Plaintext], TLSClients: l.clients[raftnode.TLS],
+		Capacity: func() int64 { return r.member.View().FreeBytes }, Report: r.Report,
+		Servers: l.servers, Clients: l.clients[raftnode.Plaintext], TLSClients: l.clients[raftnode.TLS],
 	}
 	l.core = router.New(cfg)
 	r.mu.Lock()

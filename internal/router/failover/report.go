@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/router/raftnode"
@@ -38,6 +39,10 @@ func (r *Router) Report(ctx context.Context, withHistory bool) (rep health.Repor
 		rep = health.Report{Version: build.Release, Now: time.Now().UnixMilli()}
 		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get errors", About: err.Error()})
 	}
+	if rep.Routers == nil { // there is no leader, or it runs release 0.2.0
+		rep.Routers = r.describeRouters(r.observedRoles(err == nil))
+		r.addLeaderEvents(&rep)
+	}
 	if r.opening.Err() == nil {
 		rep.Add(r.settingProblems()...) // this router's own view, which it has even without a leader
 	}
@@ -48,6 +53,8 @@ func (r *Router) Report(ctx context.Context, withHistory bool) (rep health.Repor
 func (l *leadership) report(ctx context.Context, withHistory bool) health.Report {
 	r := l.r
 	rep := l.core.Report(ctx, withHistory)
+	rep.Routers = r.describeRouters(r.listRouters())
+	r.addLeaderEvents(&rep)
 	progress := r.member.View().Progress
 	for n := range raftcore.Members {
 		problem := r.recentStateOrZero(n).Problem
@@ -70,6 +77,40 @@ func (l *leadership) report(ctx context.Context, withHistory bool) health.Report
 		}
 	}
 	return rep
+}
+
+// describeRouters returns the status of the routers, given their roles.
+func (r *Router) describeRouters(roles []resp.Router) (list []health.Router) {
+	for n, role := range roles {
+		one := health.Router{Number: n, State: role.State}
+		one.Address = r.cfg.Addresses[n]
+		switch state := r.recentStateOrZero(n); {
+		case n == r.cfg.Number:
+			one.Version, one.Zone, one.Up = build.Release, r.cfg.Router.Zone, new(r.upSeconds())
+		case role.State != "away" && state.Release != "":
+			one.Version, one.Zone, one.Up = state.Release, state.Zone, &state.UpSeconds
+		}
+		list = append(list, one)
+	}
+	return list
+}
+
+// observedRoles returns the roles as far as a router that is not the leader knows them. following says
+// whether the leader has just replied to it.
+func (r *Router) observedRoles(following bool) []resp.Router {
+	_, leader, _ := r.watchLeader()
+	roles := make([]resp.Router, raftcore.Members)
+	for n := range roles {
+		switch {
+		case following && n == leader:
+			roles[n].State = "leads"
+		case following && n == r.cfg.Number:
+			roles[n].State = "follows"
+		default:
+			roles[n].State = "unknown"
+		}
+	}
+	return roles
 }
 
 func errorText(err error) string {

@@ -3,9 +3,11 @@ package failover
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -19,6 +21,33 @@ func TestEachRouterReportsStoreStatus(t *testing.T) {
 	s.awaitAllReport(health.Needy, fmt.Sprintf("Router %d is down", down))
 	s.start(down)
 	s.awaitAllReport(health.Good, "All replicas are in sync")
+}
+
+// After a failover, the report lists the routers and the failover. The version and uptime of a router that
+// is down are unknown.
+func TestReportShowsRoutersAndFailover(t *testing.T) {
+	s := start(t)
+	s.awaitAllReport(health.Good, "All replicas are in sync")
+	old := s.leader()
+	s.stop(old)
+	next := s.leaderAfter(old)
+	s.awaitAllReport(health.Needy, fmt.Sprintf("Router %d is down", old))
+	follower := 3 - old - next
+	rep := s.routers[follower].Report(t.Context(), false)
+	for n, state := range map[int]string{old: "away", next: "leads", follower: "follows"} {
+		r := rep.Routers[n]
+		if up := n != old; r.State != state || r.Address != s.cfg[n].Addresses[n] || up != (r.Version == build.Release) || up != (r.Up != nil) {
+			t.Errorf("router %d: %+v, want %s", n, r, state)
+		}
+	}
+	want := fmt.Sprintf("Failover: router %d took over from router %d", next, old)
+	if !slices.ContainsFunc(rep.News, func(e health.Event) bool { return e.Text == want && e.Kind == health.Failover }) {
+		t.Errorf("events %+v lack %q", rep.News, want)
+	}
+	must(t, testbed.Until(t.Context(), waitTimeout, "the new leader knows the servers' details", func(ctx context.Context) (bool, string) {
+		server := s.routers[follower].Report(ctx, false).Servers[0]
+		return server.Version == build.Release && server.Address != "" && server.Bytes != nil, fmt.Sprintf("%+v", server)
+	}))
 }
 
 func (s *store) awaitAllReport(level health.Level, say string) {

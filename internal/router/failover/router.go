@@ -39,6 +39,7 @@ type Router struct {
 	cfg      Config
 	log      *zap.Logger
 	metrics  *metrics
+	created  time.Time // the start of its uptime
 	opening  ops.Opening
 	settings atomic.Pointer[ownSettings] // set by Start
 
@@ -63,8 +64,9 @@ type Router struct {
 		lead       *leadership   // this router's latest leadership; nil if it was never the leader
 		leader     int           // the leader's number; -1 if none is known
 		changed    chan struct{} // closed and replaced when the leader changes, or the core starts serving
-		refused    string        // why this router's volume is fenced
-		portErr    error         // why a port for clients is not open although it should be
+		leaders    leaderHistory
+		refused    string // why this router's volume is fenced
+		portErr    error  // why a port for clients is not open although it should be
 		peerStates [raftcore.Members]peerState
 		proxied    map[net.Conn]proxied
 		closing    bool // no more clients are proxied
@@ -76,7 +78,10 @@ func New(cfg Config) *Router {
 	if cfg.Router.Log == nil {
 		cfg.Router.Log = zap.NewNop()
 	}
-	r := &Router{cfg: cfg, log: lograte.Limit(cfg.Router.Log), closing: make(chan struct{}), stop: make(chan struct{}), failed: make(chan struct{})}
+	r := &Router{
+		cfg: cfg, log: lograte.Limit(cfg.Router.Log), created: time.Now(),
+		closing: make(chan struct{}), stop: make(chan struct{}), failed: make(chan struct{}),
+	}
 	r.metrics = newMetrics(r)
 	r.mu.leader, r.mu.changed = -1, make(chan struct{})
 	r.mu.proxied = map[net.Conn]proxied{}

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/router/raftnode"
+	"github.com/distributedstorage/ds/internal/sys/build"
 )
 
 // stateLifetime is how long another router's reported state stays valid. It is longer than a session's
@@ -39,6 +40,7 @@ func (r *Router) notifyLeaderChange() {
 func (r *Router) LeaderChanged(leader int) {
 	r.mu.Lock()
 	r.mu.leader = leader
+	r.mu.leaders.record(time.Now(), r.cfg.Number, leader)
 	r.drainProxiedLocked(leader, failoverDrain)
 	r.mu.Unlock()
 	if leader >= 0 && leader != r.cfg.Number {
@@ -59,6 +61,7 @@ func (r *Router) Refused(reason string) {
 func (r *Router) State() raftnode.State {
 	own := r.settings.Load()
 	s := raftnode.State{Open: own.open, Settings: own.values, Problem: errorText(cmp.Or(r.healthErr(), r.CertificateErr()))}
+	s.Release, s.Zone, s.UpSeconds = build.Release, r.cfg.Router.Zone, r.upSeconds()
 	if r.Serves() {
 		core := r.currentLeadership().core
 		s.Trouble, s.AsksPassword = errorText(core.Ready()), core.RequiresPassword()
@@ -68,6 +71,8 @@ func (r *Router) State() raftnode.State {
 	s.Wall = r.journal.Expiry.Now() // last, since the calls above may wait
 	return s
 }
+
+func (r *Router) upSeconds() int64 { return int64(time.Since(r.created).Seconds()) }
 
 // UpdatePeerState implements raftnode.Core.
 func (r *Router) UpdatePeerState(from int, state raftnode.State) {

@@ -72,6 +72,9 @@ type State struct {
 	AsksPassword bool              // it leads, and its clients need a password now, even if it is Open
 	Wall         int64             // the store's expiry time, in Unix milliseconds; 0: unknown
 	Problem      string            // why this router cannot do its part in the group
+	Release      string            // its build.Release
+	Zone         string            // its --zone
+	UpSeconds    int64             // its uptime
 
 	sampledAt time.Time // when Core.State returned it
 }

@@ -1,0 +1,116 @@
+package router
+
+import (
+	"net"
+	"sync"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/transport/link"
+)
+
+// serverDetails holds the facts about a server that only reports need. The core does not keep them, so the
+// driver reads them from the frames of the server's link.
+type serverDetails struct {
+	host string // the link's remote IP address; a server listens on no port for the router
+
+	mu struct {
+		sync.Mutex
+		protocol  uint16
+		release   string    // empty before link.ProcessInfoProtocol
+		started   time.Time // valid if release is set
+		measured  bool      // a heartbeat reply has arrived
+		dataBytes uint64
+		space     wire.Space // valid since wire.PlacesProtocol
+	}
+}
+
+// unlimitedBytes is the size from which free space means that there is no limit, or none is known.
+const unlimitedBytes = 1 << 60
+
+// hostOf returns an address without its port.
+func hostOf(addr net.Addr) string {
+	host, _, _ := net.SplitHostPort(addr.String())
+	return host
+}
+
+// inspectFrame records the details that a frame carries, and returns the frame for the core. Malformed
+// frames are left for the core to reject.
+func (l *serverLink) inspectFrame(frame []byte) []byte {
+	switch link.FrameType(frame) {
+	case wire.Ready:
+		return l.inspectReady(frame)
+	case wire.HeartbeatReply:
+		l.details.recordHeartbeat(frame)
+	}
+	return frame
+}
+
+func (l *serverLink) inspectReady(frame []byte) []byte {
+	frame, info := link.CutProcessInfo(frame)
+	var f wire.Frame
+	if !l.admitted.Load() || wire.Decode(frame, &f) != nil || f.Session.Number >= placement.MaxServers {
+		return frame
+	}
+	d := l.details
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.protocol = f.Session.Protocol
+	if info != nil {
+		d.mu.release, d.mu.started = info.Release, time.Now().Add(-info.Uptime)
+	}
+	l.r.serverDetails[f.Session.Number].Store(d)
+	return frame
+}
+
+func (d *serverDetails) recordHeartbeat(frame []byte) {
+	var f wire.Frame
+	if wire.Decode(frame, &f) != nil {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var census wire.Census
+	rest, ok := f.Value, true
+	if d.mu.protocol >= wire.PlacesProtocol {
+		rest, ok = wire.NextCensus(rest, &census)
+	}
+	d.mu.measured, d.mu.space, d.mu.dataBytes = ok, census.Space, 0
+	for len(rest) > 0 {
+		var k wire.Keyspace
+		rest, _ = wire.NextKeyspace(rest, &k)
+		d.mu.dataBytes += k.Bytes
+	}
+}
+
+// fill copies the known details into a server's status. Of a server that is down, only the last address
+// remains: it may come back with another release and other data.
+func (d *serverDetails) fill(s *health.Server, connected bool) {
+	if d == nil {
+		return
+	}
+	if s.Address = d.host; !connected {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.mu.release != "" {
+		s.Version, s.Up = d.mu.release, new(int64(time.Since(d.mu.started).Seconds()))
+	}
+	if !d.mu.measured {
+		return
+	}
+	s.Bytes = knownBytes(d.mu.dataBytes)
+	if space := d.mu.space; d.mu.protocol >= wire.PlacesProtocol {
+		s.MemoryBytes, s.MemoryFree, s.DiskFree = knownBytes(space.Keys), knownBytes(space.Memory), knownBytes(space.Disk)
+	}
+}
+
+func knownBytes(n uint64) *int64 {
+	if n >= unlimitedBytes {
+		return nil
+	}
+	return new(int64(n))
+}

@@ -1,0 +1,55 @@
+package link
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// ProcessInfo describes a server's process, for the status page. It travels as a trailer of the Ready
+// frame, whose code is the trailer's length. The drivers add and remove the trailer, so the state machines
+// never see it.
+type ProcessInfo struct {
+	Release string
+	Uptime  time.Duration // a duration, so that the two hosts' clocks need not agree
+}
+
+// ProcessInfoProtocol is the first link protocol in which a Ready may have a ProcessInfo.
+const ProcessInfoProtocol = wire.VerifyProtocol
+
+const (
+	// Offsets in a frame's header.
+	sequenceAt, typeAt, codeAt = 8, 12, 13
+
+	uptimeSize = 8
+	maxRelease = 64 // bytes
+)
+
+// FrameType returns the type of a complete frame without decoding it.
+func FrameType(frame []byte) wire.Type { return wire.Type(frame[typeAt]) }
+
+// AddProcessInfo adds info to the first of the encoded frames, which must be a Ready. It may modify frames.
+func AddProcessInfo(frames []byte, info ProcessInfo) []byte {
+	le := binary.LittleEndian
+	trailer := le.AppendUint64(nil, uint64(info.Uptime.Milliseconds()))
+	trailer = append(trailer, info.Release[:min(len(info.Release), maxRelease)]...)
+	end := 4 + int(le.Uint32(frames))
+	frames = slices.Insert(frames, end, trailer...)
+	frames[codeAt] = byte(len(trailer))
+	wire.Seal(frames[:end+len(trailer)], le.Uint32(frames[sequenceAt:]))
+	return frames
+}
+
+// CutProcessInfo splits a received Ready into the frame for wire.Decode and its ProcessInfo. If there is
+// none, or it does not fit into the frame, it returns the frame unchanged and nil.
+func CutProcessInfo(ready []byte) ([]byte, *ProcessInfo) {
+	size := int(ready[codeAt])
+	end := len(ready) - size
+	if size < uptimeSize || end < wire.HeaderSize {
+		return ready, nil
+	}
+	millis := binary.LittleEndian.Uint64(ready[end:])
+	return ready[:end], &ProcessInfo{Release: string(ready[end+uptimeSize:]), Uptime: time.Duration(millis) * time.Millisecond}
+}

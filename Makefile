@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help up down demo deps test test-integration test-sim test-compat test-e2e test-all lint vulncheck
-.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench images release
+.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench screenshot images release
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
@@ -103,6 +103,10 @@ bench: # Benchmarks the store beside Redis (under 15 minutes); for a short run: 
 	@deploy/needs.sh redis-server
 	go run ./internal/test/bench
 	go test -run '^$$' -bench . -benchmem ./internal/...
+
+screenshot: # Regenerates docs/status-page.png from a store under load; takes a minute
+	@deploy/needs.sh chromium
+	go test -count=1 -run TestScreenshot ./internal/test/browser -screenshot "$(CURDIR)/docs/status-page.png"
 
 images: # Builds the images ds-router:local and ds-server:local
 	@deploy/images.sh

@@ -18,6 +18,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
@@ -69,17 +70,24 @@ func TestPage(t *testing.T) {
 	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHeadline("All replicas are in sync")); err != nil {
 		t.Fatal(err)
 	}
+	expectTexts(t, ctx, map[string]string{
+		"#routers tbody": "Router 0 leader " + c.Addr() + " – " + build.Release,
+		"#servers tbody": "Server 2 in sync 127.0.0.1 – " + build.Release,
+		"#legend":        "1,024 in sync",
+	})
 	checkLayout(t, ctx, "good")
 	c.KillServer(1)
 	write()
 	if err := chromedp.Run(ctx, awaitHeadline("Server 1 is down")); err != nil {
 		t.Fatal(err)
 	}
+	expectTexts(t, ctx, map[string]string{"#servers tbody tr:nth-child(2)": "127.0.0.1" + strings.Repeat(" unknown", 7)})
 	checkLayout(t, ctx, "away")
 	c.KillServer(0, 2)
 	if err := chromedp.Run(ctx, awaitHeadline("Reads of 100 % of the keys fail")); err != nil {
 		t.Fatal(err)
 	}
+	expectTexts(t, ctx, map[string]string{"#facts": "Keys unknown Data unknown", "#legend": "1,024 unreadable"})
 	checkLayout(t, ctx, "failing")
 	for n := range 3 {
 		c.StartServer(n)

@@ -4,18 +4,22 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/ops"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 type devCmd struct {
 	Data            string `help:"Directory for the data of all nodes; created if it is missing. The data persists between runs." default:"ds-data" env:"DS_DATA" type:"path"`
 	Clients         string `help:"Address on which the router accepts Redis clients." default:"127.0.0.1:6379" env:"DS_CLIENTS"`
 	Servers         string `help:"Address on which the router accepts servers; port 0 picks a free port." default:"127.0.0.1:0" env:"DS_SERVERS"`
-	Ops             string `help:"Address of the router's HTTP port for the status page and metrics; empty disables it." env:"DS_OPS"`
+	Ops             string `help:"Address of the router's HTTP port for the status page and metrics; empty disables it. auto is 127.0.0.1:8400 if that is free and clients use port 6379, and otherwise any free port." default:"auto" env:"DS_OPS"`
 	NumberOfServers int    `help:"Number of servers, 1 … 64. It is recorded in the data directory." default:"3" env:"DS_NUMBER_OF_SERVERS"`
 	Duplication     int    `help:"Additional replicas of each key, 0 … 4: the replication factor minus one. It is recorded in the data directory." default:"1" env:"DS_DUPLICATION"`
 	Databases       int    `help:"Number of databases for SELECT, 1 … 1024. It is fixed when the store is created." default:"16" env:"DS_DATABASES"`
@@ -54,9 +58,23 @@ func (d *devCmd) router(password string) embed.RouterConfig {
 		duplication = embed.NoDuplication
 	}
 	return embed.RouterConfig{
-		Data: filepath.Join(d.Data, "router"), Clients: d.Clients, Servers: d.Servers, Ops: d.Ops, Password: password,
+		Data: filepath.Join(d.Data, "router"), Clients: d.Clients, Servers: d.Servers, Ops: d.opsAddr(), Password: password,
 		NumberOfServers: d.NumberOfServers, Duplication: duplication, Databases: d.Databases,
 	}
+}
+
+// opsAddr resolves --ops auto. Port 8400 is left to the store on port 6379, where dsctl status expects it.
+func (d *devCmd) opsAddr() string {
+	const usual = "127.0.0.1:8400"
+	if d.Ops != "auto" {
+		return d.Ops
+	}
+	if strings.HasSuffix(d.Clients, ":6379") {
+		if l, err := net.Listen("tcp", usual); err == nil && l.Close() == nil {
+			return usual
+		}
+	}
+	return "127.0.0.1:0"
 }
 
 func (st *devCluster) start(d *devCmd) error {
@@ -107,12 +125,12 @@ type addresses struct {
 }
 
 func printAddresses(out io.Writer, a addresses, servers int) {
-	fmt.Fprintf(out, "running a router and %d servers, with data in %s\n", servers, a.Data)
+	fmt.Fprintf(out, "running a router and %s, with data in %s\n", health.Count(int64(servers), "server"), a.Data)
 	printTable(out, func(w io.Writer) {
 		fmt.Fprintf(w, "clients\t%s\n", a.Clients)
 		fmt.Fprintf(w, "servers\t%s\n", a.Servers)
 		if a.Ops != "" {
-			fmt.Fprintf(w, "ops\thttp://%s/metrics\n", a.Ops)
+			fmt.Fprintf(w, "status page\thttp://%s\n", ops.Local(a.Ops))
 		}
 	})
 }

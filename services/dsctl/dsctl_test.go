@@ -322,6 +322,9 @@ func dev(t *testing.T, dir string, f func(addr string)) {
 	if err := json.Unmarshal(out.Bytes(), &at); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := fetchStatus(ctx, at.Ops, defaultTimeout); err != nil {
+		t.Errorf("the ops port at %q: %v", at.Ops, err)
+	}
 	f(at.Clients)
 	cancel()
 	if s := <-status; s != exitOK {

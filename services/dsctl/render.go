@@ -15,7 +15,7 @@ import (
 	"github.com/distributedstorage/ds/client"
 )
 
-// unknown is printed for a value that is unavailable because its server is down.
+// unknown is printed for a value that is unavailable because its process is down or of an earlier release.
 const unknown = "?"
 
 // show writes v as JSON, or calls table, which writes to s.out. It fails if the output could not be written.
@@ -77,7 +77,7 @@ func printServers(out io.Writer, list []client.Server) {
 			if s.Full {
 				state += ", full"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), state, s.Owed, formatOptional(s.Keys, ""), formatOptional(s.Memory, "%"), formatOptional(s.Disk, "%"),
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), state, s.Owed, formatOptional(s.Keys, ""), formatOptional(s.Memory, " %"), formatOptional(s.Disk, " %"),
 				store, formatTime(s.Since))
 		}
 	})
@@ -86,7 +86,7 @@ func printServers(out io.Writer, list []client.Server) {
 // stateLabel returns the word that tables show for the state of a server or router. JSON output keeps the
 // protocol's values. deploy/up.sh depends on "in-sync".
 func stateLabel(state string) string {
-	labels := map[string]string{client.Away: "down", "spare": "standby", client.Leads: "leader", client.Follows: "follower"}
+	labels := map[string]string{client.Away: "down", "spare": "standby", client.Leads: "leader", client.Follows: "follower", "in sync": client.InSync}
 	return cmp.Or(labels[state], state)
 }
 

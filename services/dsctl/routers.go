@@ -46,9 +46,14 @@ func transferLeadership(ctx context.Context, c *client.Client, to int) error {
 		if err != nil {
 			return false
 		}
-		leader = slices.IndexFunc(list, func(r client.Router) bool { return r.State == client.Leads })
+		if n := slices.IndexFunc(list, func(r client.Router) bool { return r.State == client.Leads }); n >= 0 {
+			leader = n
+		}
 		return leader == to || len(list) == 0
 	})
+	if err != nil && leader < 0 {
+		return fmt.Errorf("router %d did not become leader in time, and no other leader has responded: %w", to, err)
+	}
 	if err != nil {
 		return fmt.Errorf("router %d did not become leader in time; the last known leader is router %d: %w", to, leader, err)
 	}
@@ -64,8 +69,11 @@ func printRouters(out io.Writer, list []client.Router) {
 		fmt.Fprintln(w, "ROUTER\tSTATE\tLAG")
 		for _, r := range list {
 			lacks := fmt.Sprint(r.Lacks, " entries")
-			if r.State == client.Away {
+			switch {
+			case r.State == client.Away:
 				lacks = unknown
+			case r.Lacks == 1:
+				lacks = "1 entry"
 			}
 			fmt.Fprintf(w, "%d\t%s\t%s\n", r.Number, stateLabel(r.State), lacks)
 		}

@@ -1,39 +1,117 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/ops"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 type statusCmd struct {
-	Ops string `help:"Address of the router's ops port, or a comma-separated list. Default: port 8400 of the host in --addr, if --addr uses port 6379." env:"DS_OPS" placeholder:"HOST:PORT"`
+	Ops string `help:"Read the report from this ops port, or from a comma-separated list, instead of from --addr. It needs no password, and responds without a leader." env:"DS_OPS" placeholder:"HOST:PORT"`
 }
+
+const (
+	// reportInterval is the polling interval while the router builds a report.
+	reportInterval = 10 * time.Millisecond
+	// clientPortTimeout limits the attempt on the client port if the ops port can be tried next. The ops
+	// port also says why the client port does not respond.
+	clientPortTimeout = 500 * time.Millisecond
+)
+
+var errNoReport = errors.New("a router of release 0.2.0 reports its status only on its ops port: give that address with --ops or DS_OPS")
 
 // Run prints the store's health report.
 func (c *statusCmd) Run(s *session) error {
-	if c.Ops == "" {
-		var usual bool
-		if c.Ops, usual = defaultOpsAddr(s.cli.Addr); !usual {
-			return fmt.Errorf("status needs the ops port of the router at %s: give its address with --ops or DS_OPS", s.cli.Addr)
-		}
-	}
-	r, err := c.fetchReport(s)
+	r, err := c.findReport(s)
 	if err != nil {
-		return fmt.Errorf("the router does not respond at %s: start it, or give the address of its ops port with --ops or DS_OPS\n  (%w)", c.Ops, err)
+		return err
 	}
 	if r.Level == health.Needy || r.Level == health.Failing {
 		s.status = exitNo
 	}
 	return s.show(r, func() { printStatus(s.out, r) })
+}
+
+// findReport reads the report from --ops if that is set. Otherwise it tries the client port, and then the
+// default ops port if that can be derived from --addr.
+func (c *statusCmd) findReport(s *session) (*health.Report, error) {
+	if c.Ops != "" {
+		r, err := fetchReport(s, c.Ops)
+		if err != nil {
+			return nil, fmt.Errorf("the router does not respond at %s: start it, or give the address of its ops port with --ops or DS_OPS\n  (%w)", c.Ops, err)
+		}
+		return r, nil
+	}
+	opsAddrs, usual := defaultOpsAddr(s.cli.Addr)
+	if !usual {
+		r, err := queryReport(*s, s.cli.Timeout)
+		if errors.Is(err, client.ErrNoRouter) && !endpoint.IsTLS(err) {
+			fmt.Fprintln(s.notes, "dsctl: a router without a leader serves no clients; if it is running, --ops with its ops port shows why")
+		}
+		return r, err
+	}
+	r, err := queryReport(*s, min(s.cli.Timeout, clientPortTimeout))
+	if err == nil {
+		return r, nil
+	}
+	began := time.Now()
+	if r, opsErr := fetchReport(s, opsAddrs); opsErr == nil {
+		return r, nil
+	}
+	if left := s.cli.Timeout - time.Since(began); left > clientPortTimeout { // the client port may only be slow
+		return queryReport(*s, left)
+	}
+	return nil, err
+}
+
+// queryReport reads the report from the client port, within timeout. The router builds reports in the
+// background, so it polls INFO REPORT for one that was started after its first call.
+func queryReport(s session, timeout time.Duration) (r *health.Report, err error) {
+	limited := *s.cli
+	limited.Timeout, s.cli = timeout, &limited
+	err = s.withClient(0, false, func(ctx context.Context, c *client.Client) (err error) {
+		var wanted int64
+		waitErr := poll(ctx, reportInterval, func() bool {
+			var reply any
+			if reply, err = c.Do(ctx, "INFO", "REPORT"); err != nil {
+				return true
+			}
+			next, _ := strconv.ParseInt(infoField(reply, "report_next"), 10, 64)
+			number, _ := strconv.ParseInt(infoField(reply, "report_number"), 10, 64)
+			if wanted == 0 || next < wanted { // a new leader counts from 1
+				wanted = next
+			}
+			if next == 0 {
+				err = errNoReport
+			} else if number >= wanted {
+				r = new(health.Report)
+				err = json.Unmarshal([]byte(infoField(reply, "report")), r)
+			}
+			return err != nil || r != nil
+		})
+		return cmp.Or(err, waitErr)
+	})
+	return r, err
+}
+
+// infoField returns a field of an INFO reply, or "" if it is absent.
+func infoField(reply any, name string) string {
+	text, _ := reply.(string)
+	_, rest, _ := strings.Cut(text, "\n"+name+":")
+	value, _, _ := strings.Cut(rest, "\r\n")
+	return value
 }
 
 // defaultOpsAddr derives the ops addresses from client addresses that use the default port. It fails for
@@ -50,9 +128,9 @@ func defaultOpsAddr(clients string) (ops string, usual bool) {
 	return strings.Join(list, ","), true
 }
 
-// fetchReport returns the report of the first router that responds. The routers share --timeout.
-func (c *statusCmd) fetchReport(s *session) (r *health.Report, err error) {
-	addrs := endpoint.Split(c.Ops)
+// fetchReport returns the report of the first ops port that responds. The routers share --timeout.
+func fetchReport(s *session, opsAddrs string) (r *health.Report, err error) {
+	addrs := endpoint.Split(opsAddrs)
 	for _, addr := range addrs {
 		if r, err = fetchStatus(s.ctx, addr, s.cli.Timeout/time.Duration(len(addrs))); err == nil {
 			break
@@ -78,56 +156,4 @@ func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *he
 	}
 	r = new(health.Report)
 	return r, json.NewDecoder(io.LimitReader(response.Body, 1<<20)).Decode(r)
-}
-
-func printStatus(out io.Writer, r *health.Report) {
-	printProblem(out, r.Say, r.About)
-	for _, p := range r.Problems[min(1, len(r.Problems)):] { // the first one is the verdict
-		fmt.Fprintln(out)
-		printProblem(out, p.Say, p.About)
-	}
-	for _, w := range r.Warnings {
-		fmt.Fprintln(out)
-		printProblem(out, "Warning: "+w.Say, w.About)
-	}
-	p99 := ""
-	if r.P99 > 0 {
-		p99 = fmt.Sprintf(" · p99 %.1f ms", r.P99)
-	}
-	fmt.Fprintf(out, "\n%s keys · %s commands per second%s · %s clients\n%s, up %s\n", health.Grouped(r.Keys), health.Grouped(int64(r.Commands+0.5)), p99,
-		health.Grouped(int64(r.Clients)), r.Version, health.Span(r.Up))
-	if r.Scrub != nil {
-		fmt.Fprintln(out, r.Scrub.Describe(r.Now))
-	}
-	fmt.Fprintln(out)
-	printTable(out, func(w io.Writer) {
-		fmt.Fprintln(w, "SERVER\tSTATE\tKEYS\tMEMORY\tDISK\tPENDING")
-		for i := range r.Servers {
-			s := &r.Servers[i]
-			keys := unknown
-			if s.Keys != nil {
-				keys = health.Grouped(*s.Keys)
-			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", serverLabel(s.Number, s.Zone), stateLabel(s.State), keys, formatOptional(s.Memory, " %"), formatOptional(s.Disk, " %"), health.Grouped(s.Owed))
-		}
-	})
-}
-
-func printProblem(out io.Writer, say, about string) {
-	fmt.Fprintf(out, "%s.\n", say)
-	for _, line := range wrapText(about, 72) {
-		fmt.Fprintln(out, line)
-	}
-}
-
-// wrapText breaks text into lines of at most width bytes.
-func wrapText(text string, width int) (lines []string) {
-	line := ""
-	for word := range strings.FieldsSeq(text) {
-		if line != "" && len(line)+1+len(word) > width {
-			lines, line = append(lines, line), ""
-		}
-		line = strings.TrimSpace(line + " " + word)
-	}
-	return append(lines, line)
 }

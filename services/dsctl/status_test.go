@@ -1,11 +1,16 @@
 package main
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func TestStatus(t *testing.T) {
@@ -42,8 +47,67 @@ func TestStatusFollowsTheAddress(t *testing.T) {
 	if ops, usual := defaultOpsAddr("db.example.com:6379"); ops != "db.example.com:8400" || !usual {
 		t.Errorf("ops address is %s", ops)
 	}
-	at := embedtest.New(t, embed.RouterConfig{}).Router().ClientsAddr()
-	if _, notes, status := dsctl(at, "status"); status != exitFailed || !strings.Contains(notes, "at "+at+": give its address with --ops") {
+	c := embedtest.New(t, embed.RouterConfig{}) // it has no ops port
+	c.AwaitConverged()
+	out, notes, status := dsctl(c.Addr(), "status")
+	want := regexp.MustCompile(`(?s)^All replicas are in sync.*backup: none recorded.*router-0 +leader +` + c.Addr() +
+		`.*server-2 +in-sync +127.0.0.1 +- +` + build.Release + ` +\d+ second`)
+	if status != exitOK || !want.MatchString(out) {
+		t.Errorf("status %d: %s%s", status, out, notes)
+	}
+	c.KillServer(1) // the next report must not be the one that the router has kept
+	if out, notes, status = dsctl(c.Addr(), "status"); status != exitNo || !regexp.MustCompile(`server-1 +down +127.0.0.1 +\? +\? +\?\n`).MatchString(out) {
+		t.Errorf("status %d: %s%s", status, out, notes)
+	}
+}
+
+func TestStatusOfAnEarlierRelease(t *testing.T) {
+	old := fakerouter.Start(t, "127.0.0.1:0")
+	old.SetReply("INFO REPORT", "")
+	if _, notes, status := dsctl(old.Addr(), "status"); status != exitFailed || !strings.Contains(notes, "give that address with --ops") {
 		t.Errorf("status %d: %s", status, notes)
+	}
+}
+
+func TestStatusOutput(t *testing.T) {
+	const now = 1_800_000_000_000
+	process := health.Process{Address: "10.0.0.5", Version: "0.3.0", Up: new(int64(7200))}
+	r := health.Report{
+		Verdict: health.Verdict{Say: "Router 2 is down", About: "Start it."}, Now: now, Keys: 1, Bytes: new(int64(1500)), Limit: 1e9,
+		Point:  health.Point{At: now, Commands: 1, Clients: 1, Errors: new(0.2)},
+		Backup: new(int64(now - 180_000)), Rebalancing: &health.Rebalancing{Moved: 1, Left: 3, Bytes: 2e6},
+		Routers: []health.Router{{State: "leads", Process: process}, {Number: 2, State: "away"}},
+		Servers: []health.Server{
+			{
+				State: "in sync", Zone: new("a\tb"), Process: process, Keys: new(int64(1)), Bytes: new(int64(1500)),
+				Memory: new(int64(0)), MemoryBytes: new(int64(64)), Disk: new(int64(7)), DiskFree: new(int64(5e9)),
+			},
+			{Number: 1, State: "behind", Keys: new(int64(0)), Memory: new(int64(0)), Disk: new(int64(7)), Owed: 1}, // release 0.1.0
+		},
+		News: append(slices.Repeat([]health.Event{{At: now, Text: "Event"}}, shownEvents+1), health.Event{At: now - 1000, Text: "Failover", Kind: health.Failover}),
+	}
+	want := `Router 2 is down.
+Start it.
+
+data: 1 key · 1.5 KB of 1.0 GB
+traffic: 1 command/s · < 1 error/s · 1 client
+backup: 3 minutes ago
+rebalancing: [####------------] 25 % · about 2.0 MB left
+
+NODE      STATE    ADDRESS   ZONE    VERSION  UPTIME
+router-0  leader   10.0.0.5  -       0.3.0    2 hours
+router-2  down     ?         ?       ?        ?
+server-0  in-sync  10.0.0.5  "a\tb"  0.3.0    2 hours
+server-1  behind   ?         ?       ?        ?
+
+SERVER  KEYS  DATA    MEMORY      DISK               PENDING
+0       1     1.5 KB  0 % (64 B)  7 % (5.0 GB free)  0
+1       0     ?       0 %         7 %                1
+
+AGO        EVENT
+` + strings.Repeat("0 seconds  Event\n", shownEvents) + "1 second   Failover\n"
+	var out strings.Builder
+	if printStatus(&out, &r); out.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", &out, want)
 	}
 }

@@ -43,7 +43,7 @@ func (c *certsCmd) Run(s *session) error {
 	in := func(name string) string { return filepath.Join(c.Dir, name) }
 	m := certsResult{CA: in(certs.CAFile), Cert: in(certs.CertFile), Key: in(certs.KeyFile), End: end}
 	return s.show(m, func() {
-		fmt.Fprintf(s.out, "router --tls-port :6380 --tls-cert-file %s --tls-key-file %s\nredis-cli --tls --cacert %s -p 6380\n", m.Cert, m.Key, m.CA)
+		fmt.Fprintf(s.out, "router --tls-port :6390 --tls-cert-file %s --tls-key-file %s\nredis-cli --tls --cacert %s -p 6390\n", m.Cert, m.Key, m.CA)
 		fmt.Fprintf(s.notes, "dsctl: the certificates expire on %s; run this command again to renew them, without restarting the router\n", end.Format(time.DateOnly))
 	})
 }

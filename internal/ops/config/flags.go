@@ -26,7 +26,7 @@ type routerFlags struct {
 	Data            string `default:"/data" help:"Data directory for the router's journal. If it is lost, writes that no server has received yet are lost."`
 	Durability      string `default:"always" help:"When a write is acknowledged. always: once it is fsynced on every replica, or in the router's journal for replicas that missed it. interval: once the replicas have received it; they fsync within --sync-interval. none: as interval, but the operating system decides when to flush. The mode may be changed at a restart."`
 	SyncInterval    string `help:"Maximum time between a server's fsyncs with --durability=interval, 10ms … 1h."`
-	TLSPort         string `name:"tls-port" placeholder:":6380" help:"Address or port on which the router accepts Redis clients over TLS. The plaintext port stays open unless you set --clients=off."`
+	TLSPort         string `name:"tls-port" placeholder:":6390" help:"Address or port on which the router accepts Redis clients over TLS. The plaintext port stays open unless you set --clients=off."`
 	TLSCertFile     string `name:"tls-cert-file" placeholder:"FILE" help:"PEM file with the certificate for --tls-port, followed by any intermediate certificates. Changed files are reloaded without a restart."`
 	TLSKeyFile      string `name:"tls-key-file" placeholder:"FILE" help:"PEM file with the private key for --tls-cert-file."`
 	TLSCACertFile   string `name:"tls-ca-cert-file" placeholder:"FILE" help:"PEM file with the certificate authority (CA) that verifies client certificates."`

@@ -196,7 +196,7 @@ func TestMayStop(t *testing.T) {
 		}
 	}
 	three.SetReply("DS ROUTERS", fakerouter.Error("LOADING no router leads: two of the three must reach each other"))
-	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but the group has no leader") {
+	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but the group has no leader: dsctl status --ops") {
 		t.Errorf("without a leader: %s", notes)
 	}
 	old := scriptedRouter(t)
@@ -322,7 +322,7 @@ func dev(t *testing.T, dir string, f func(addr string)) {
 	if err := json.Unmarshal(out.Bytes(), &at); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := fetchStatus(ctx, at.Ops, defaultTimeout); err != nil {
+	if _, err := fetchStatus(ctx, at.Ops); err != nil {
 		t.Errorf("the ops port at %q: %v", at.Ops, err)
 	}
 	f(at.Clients)

@@ -75,7 +75,7 @@ func (s *session) adviseOnReply(err error) string {
 	case isDenied(err):
 		return "the user lacks a permission: grant it with ACL SETUSER, or choose another --user"
 	case hasReply(err, "LOADING no router leads"):
-		return fmt.Sprintf("the router at %s is up, but the group has no leader: see dsctl status", s.cli.Addr)
+		return fmt.Sprintf("the router at %s is up, but the group has no leader: dsctl status --ops with its ops port shows why", s.cli.Addr)
 	}
 	return ""
 }

@@ -28,6 +28,8 @@ const (
 	// clientPortTimeout limits the attempt on the client port if the ops port can be tried next. The ops
 	// port also says why the client port does not respond.
 	clientPortTimeout = 500 * time.Millisecond
+	// opsPortDelay is how long an ops port may be silent before the next one is tried as well.
+	opsPortDelay = 250 * time.Millisecond
 )
 
 var errNoReport = errors.New("a router of release 0.2.0 reports its status only on its ops port: give that address with --ops or DS_OPS")
@@ -128,20 +130,41 @@ func defaultOpsAddr(clients string) (ops string, usual bool) {
 	return strings.Join(list, ","), true
 }
 
-// fetchReport returns the report of the first ops port that responds. The routers share --timeout.
-func fetchReport(s *session, opsAddrs string) (r *health.Report, err error) {
+// fetchReport returns the report of the first ops port that responds within --timeout. A request stays
+// open while the next port is tried, because a router without a leader needs two seconds for its report.
+func fetchReport(s *session, opsAddrs string) (*health.Report, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, s.cli.Timeout)
+	defer cancel()
+	type result struct {
+		report *health.Report
+		err    error
+	}
 	addrs := endpoint.Split(opsAddrs)
-	for _, addr := range addrs {
-		if r, err = fetchStatus(s.ctx, addr, s.cli.Timeout/time.Duration(len(addrs))); err == nil {
-			break
+	results := make(chan result, len(addrs))
+	var last result
+	for started, failed := 0, 0; failed < len(addrs); {
+		var tryNext <-chan time.Time
+		if started < len(addrs) {
+			go func(addr string) {
+				r, err := fetchStatus(ctx, addr)
+				results <- result{r, err}
+			}(addrs[started])
+			started++
+			tryNext = time.After(opsPortDelay)
+		}
+		select {
+		case <-tryNext:
+		case last = <-results:
+			if last.err == nil {
+				return last.report, nil
+			}
+			failed++
 		}
 	}
-	return r, err
+	return nil, last.err
 }
 
-func fetchStatus(ctx context.Context, addr string, timeout time.Duration) (r *health.Report, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+func fetchStatus(ctx context.Context, addr string) (r *health.Report, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+ops.Local(addr)+"/status", nil)
 	if err != nil {
 		return nil, err

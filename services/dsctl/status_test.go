@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -109,5 +112,29 @@ AGO        EVENT
 	var out strings.Builder
 	if printStatus(&out, &r); out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", &out, want)
+	}
+}
+
+// Without a leader, a router needs longer for its report than a third of the default --timeout. Trying the
+// next router must not cancel the request to an earlier one.
+func TestStatusWaitsForASlowOpsPort(t *testing.T) {
+	asked := make(chan struct{})
+	slow := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-asked:
+			fmt.Fprint(w, `{"level": "failing", "say": "Clients get errors"}`)
+		case <-r.Context().Done():
+		}
+	}))
+	defer slow.Close()
+	frozen := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		close(asked)
+		<-r.Context().Done()
+	}))
+	defer frozen.Close()
+	at := slow.Listener.Addr().String()
+	out, notes, status := dsctl(at, "status", "--ops", at+","+frozen.Listener.Addr().String())
+	if status != exitNo || !strings.HasPrefix(out, "Clients get errors.") {
+		t.Errorf("status %d: %s%s", status, out, notes)
 	}
 }

@@ -1,6 +1,9 @@
 package lint
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // rules lists the rules that apply to the repository.
 var rules = []struct {
@@ -22,6 +25,9 @@ var rules = []struct {
 }
 
 func TestRepository(t *testing.T) {
+	if _, err := os.Stat("../../../.git"); os.IsNotExist(err) {
+		t.Skip("needs a Git checkout to list the files")
+	}
 	repository, err := load(".")
 	if err != nil {
 		t.Fatal(err)

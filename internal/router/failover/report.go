@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -25,7 +26,9 @@ func (r *Router) Report(ctx context.Context, withHistory bool) (rep health.Repor
 		ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 		defer cancel()
 		err = r.withLeader(ctx, func(l *leadership) error {
-			rep = l.report(ctx, withHistory)
+			if rep = l.report(ctx, withHistory); !l.serving.Load() { // the report describes a stopped core
+				return errors.New("this router is no longer the leader")
+			}
 			return nil
 		}, func(ctx context.Context, leader int) (err error) {
 			if err := r.refuseProxy(leader); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
@@ -47,6 +48,21 @@ func TestReportShowsRoutersAndFailover(t *testing.T) {
 	must(t, testbed.Until(t.Context(), waitTimeout, "the new leader knows the servers' details", func(ctx context.Context) (bool, string) {
 		server := s.routers[follower].Report(ctx, false).Servers[0]
 		return server.Version == build.Release && server.Address != "" && server.Bytes != nil, fmt.Sprintf("%+v", server)
+	}))
+}
+
+// A leader that steps down while it builds a report must not show the internal error of its stopped core.
+func TestReportDuringLossOfQuorum(t *testing.T) {
+	s := start(t)
+	lead, a, b := s.awaitServing()
+	s.stop(a)
+	s.stop(b)
+	must(t, testbed.Until(t.Context(), waitTimeout, "the report says that there is no leader", func(ctx context.Context) (bool, string) {
+		rep := s.routers[lead].Report(ctx, false)
+		if strings.Contains(rep.About, "abandoned") {
+			t.Errorf("%s: %s", rep.Say, rep.About)
+		}
+		return strings.Contains(rep.About, "no router leads"), rep.About
 	}))
 }
 

@@ -68,7 +68,7 @@ func (c *rebalancer) describeTooSmall(w placement.Target) string {
 		case s.Room != wire.CapacityAvailable:
 			return fmt.Sprintf("server %d is full", n)
 		case memory > s.Space.Memory:
-			return fmt.Sprintf(tooSmall, n, memory>>20+1, "memory for keys (half of --max-memory)", s.Space.Memory>>20)
+			return fmt.Sprintf(tooSmall, n, memory>>20+1, "memory for keys (half of --memory-limit)", s.Space.Memory>>20)
 		case disk > s.Space.Disk:
 			return fmt.Sprintf(tooSmall, n, disk>>20+1, "its disk", s.Space.Disk>>20)
 		}

@@ -109,6 +109,12 @@ func (c *writer) writeBack(o *Op, stale reqtable.Copies) {
 		c.rounds.fail(o, fault.Busy)
 		return
 	}
+	if !o.Found.LiveAt(c.Time.Expiry) {
+		// Tombstone GC may have removed this record from the other replicas since they were read. Then the
+		// write makes the replicas differ, and only a new comparison can show that they are equal.
+		c.Hints.Partitions.Invalidate(o.Partition())
+		c.Hints.Partitions.CompareSoon()
+	}
 	o.Head, o.New = o.Found, false
 	o.Acked, o.Synced = o.Responses.Holders(o.Found)
 	o.Acked &^= stale

@@ -7,7 +7,7 @@ const pebble = "github.com/cockroachdb/pebble/v2"
 // FailedJournal ignores the Pebble goroutines that stay blocked at the fence of a failed journal.
 func FailedJournal() []goleak.Option {
 	return []goleak.Option{
-		goleak.IgnoreAnyFunction("github.com/distributedstorage/ds/internal/router/journal.(*fence).hold"),
+		goleak.IgnoreAnyFunction("github.com/distributedstorage/ds/internal/router/journal.(*fence).blockUntilDismantled"),
 		goleak.IgnoreAnyFunction(pebble + ".(*commitPipeline).publish"),
 		goleak.IgnoreAnyFunction(pebble + ".(*ConcurrencyLimitScheduler).periodicGranter"),
 		goleak.IgnoreAnyFunction(pebble + ".(*cleanupManager).mainLoop"),

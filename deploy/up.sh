@@ -39,11 +39,11 @@ start() {
 }
 start
 
-SECONDS=0 patience=120 # seconds; only a server with a large backlog takes this long
+SECONDS=0 timeout=120 # seconds; only a server with a large backlog takes this long
 printf 'waiting until every server is in sync '
 until servers | all_in_sync; do
-	if ((SECONDS > patience)); then
-		printf '\nnot in sync after %s s:\n' "$patience"
+	if ((SECONDS > timeout)); then
+		printf '\nnot in sync after %s s:\n' "$timeout"
 		servers || true
 		deploy/compose ps
 		deploy/compose logs --tail 10

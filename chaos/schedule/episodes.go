@@ -133,7 +133,7 @@ func cutOne(b *builder, how Action, target, phase string, d time.Duration) {
 	b.wait(1)
 }
 
-// wipeOne waits for convergence first. Operators must likewise never wipe a server while hints are pending
+// wipeOne waits for convergence first. Operators must also never wipe a server while hints are pending
 // for another.
 func wipeOne(b *builder, target string) {
 	b.phase = "converging, before " + target + " is wiped"

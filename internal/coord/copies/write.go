@@ -21,12 +21,13 @@ type Record struct {
 	Value   []byte
 	WaitSeq uint64 // the reply waits for the journal to sync this sequence
 
-	For          int32  // the requester of a repair (peers.From); 0 for a client's write
-	New          bool   // the record is new, as opposed to read and being written back
-	Single       bool   // only one command may write in this round, for lack of capacity
-	MaybeSent    bool   // it may have been sent, so the outcome of a failure is unknown
-	Lost         bool   // it replaces a lost record; once it is settled, the key is read again
-	unsettledSeq uint64 // its version's Seq while it is in Unsettled, or 0
+	For            int32  // the requester of a repair (peers.From); 0 for a client's write
+	New            bool   // the record is new, as opposed to read and being written back
+	Single         bool   // only one command may write in this round, for lack of capacity
+	MaybeSent      bool   // it may have been sent, so the outcome of a failure is unknown
+	Lost           bool   // it replaces a lost record; once it is settled, the key is read again
+	SentBeforeLost bool   // MaybeSent as it was before that replacement
+	unsettledSeq   uint64 // its version's Seq while it is in Unsettled, or 0
 
 	Acked    reqtable.Copies // replicas that have acknowledged it
 	Synced   reqtable.Copies // subset of Acked that has it on disk

@@ -10,7 +10,9 @@ import (
 // onSettled continues once every replica has acknowledged the record or has a hint.
 func (c *Rounds) onSettled(o *Op) {
 	if o.Lost {
-		o.Lost, o.New = false, false
+		// The commands have not run yet, so their write must be admitted to the buffer by itself.
+		o.Lost, o.New, o.MaybeSent = false, false, o.SentBeforeLost
+		c.Hints.Buffer.Unreserve(&o.Write)
 		c.reads.restartRead(o)
 		return
 	}

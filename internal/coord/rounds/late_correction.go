@@ -54,7 +54,8 @@ func (c *Rounds) replaceLost(o *Op, expired int64) {
 		c.Event(step.Event{Kind: step.EventLost, DB: o.DB, Partition: o.Partition(), Version: c.reads.facts.Hint.Head.Version})
 		c.Work.publishLoss(o)
 	}
-	if o.Lost = true; o.Found.LiveAt(c.Time.Expiry) {
+	o.Lost, o.SentBeforeLost = true, o.MaybeSent
+	if o.Found.LiveAt(c.Time.Expiry) {
 		c.writeRecord(o, kv.Live, o.Found.Expiry, o.ReadValue)
 		return
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// TestFourthServer also checks that containers become healthy long before the default interval of five minutes.
+// TestFourthServer also checks that containers become healthy long before the default interval of five
+// minutes.
 func TestFourthServer(t *testing.T) {
 	parallelDockerTest(t)
 	ctx := context.Background()
@@ -33,7 +34,8 @@ func TestFourthServer(t *testing.T) {
 	}))
 }
 
-// TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with TLS.
+// TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with
+// TLS.
 func TestPublishedPorts(t *testing.T) {
 	parallelDockerTest(t)
 	for tlsPort, want := range map[string][]string{"": {"6379", "8400"}, "6390": {"6379", "8400", "6390"}} {

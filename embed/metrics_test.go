@@ -67,7 +67,8 @@ func metricDocLines(t *testing.T, address string) map[string]string {
 	return lines
 }
 
-// leaderMetricDocLines starts three routers, and returns the metricDocLines of the one that becomes the leader.
+// leaderMetricDocLines starts three routers, and returns the metricDocLines of the one that becomes the
+// leader.
 func leaderMetricDocLines(t *testing.T) map[string]string {
 	addresses := startRaftGroup(t)
 	for poll, timeout := time.Tick(50*time.Millisecond), time.After(time.Minute); ; {

@@ -42,8 +42,8 @@ type cluster struct {
 	changes   int
 }
 
-// volumeSize holds the largest backlog. The volumes are in memory, so other users of the machine's disk do not
-// slow them down.
+// volumeSize holds the largest backlog. The volumes are in memory, so other users of the machine's disk do
+// not slow them down.
 const volumeSize = "1g"
 
 // newCluster prepares three routers and four servers below dir. The caller closes it.

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// clients is a multiple of three. Each stays with one router, so the sums over the routers do not depend on
-	// which one leads.
+	// clients is a multiple of three. Each stays with one router, so the sums over the routers do not
+	// depend on which one leads.
 	clients = 12
 	keys    = 2000
 	// maxValueSize makes logs and segments reach their limits within the warm-up.

@@ -2,10 +2,10 @@
 //
 //	throttle INTERVAL COMMAND [ARGUMENT...]
 //
-// Docker Engine 20.10 has no start_interval and waits a full interval before the first check. A short interval
-// wastes CPU, and a long one leaves the container "starting" for minutes. Docker never overlaps checks, however, so
-// the Compose files set a short interval and throttle sleeps through the rest of INTERVAL after a successful check.
-// The first check, and any check after a failure, runs immediately.
+// Docker Engine 20.10 has no start_interval and waits a full interval before the first check. A short
+// interval wastes CPU, and a long one leaves the container "starting" for minutes. Docker never overlaps
+// checks, however, so the Compose files set a short interval and throttle sleeps through the rest of
+// INTERVAL after a successful check. The first check, and any check after a failure, runs immediately.
 //
 // It is a separate binary because it stays resident, and a router or server binary would use far more memory.
 package main

@@ -127,7 +127,8 @@ func hasTimeout(chosen *kong.Context) bool {
 		slices.ContainsFunc(chosen.Path, func(p *kong.Path) bool { return p.Flag != nil && p.Flag.Name == "timeout" })
 }
 
-// decodeVerbatim keeps every byte of a key or file name. Kong's own decoder replaces bytes that are not UTF-8.
+// decodeVerbatim keeps every byte of a key or file name. Kong's own decoder replaces bytes that are not
+// UTF-8.
 func decodeVerbatim(ctx *kong.DecodeContext, target reflect.Value) error {
 	token, err := ctx.Scan.PopValue("string")
 	if err == nil {

@@ -3,7 +3,8 @@ package health
 import "github.com/distributedstorage/ds/internal/coord/status"
 
 // Report is the data behind the status page and dsctl status. It contains no keys, values, passwords or
-// client addresses, because the ops port is unauthenticated. It names a user only if that user failed to load.
+// client addresses, because the ops port is unauthenticated. It names a user only if that user failed to
+// load.
 type Report struct {
 	Verdict
 	Version string `json:"version"`

@@ -34,7 +34,8 @@ func (n *node) expiryJitter() int64 {
 // copyKeys reads keys of one database and applies them to the store.
 func (r *replicator) copyKeys(db int, keys []string) error {
 	return r.read(db, keys, &r.copier.store, func(records []record) error {
-		// A flush is announced before any reply that shows its effect, so its deletions never reach the store.
+		// A flush is announced before any reply that shows its effect, so its deletions never reach the
+		// store.
 		if err := r.checkChangeSet(); err != nil {
 			return err
 		}

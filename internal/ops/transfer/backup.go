@@ -50,7 +50,8 @@ const (
 	abandonedAfter = 12 * time.Hour
 )
 
-// removeLeftovers removes the temporary files of backups that were killed. A failure does not stop the backup.
+// removeLeftovers removes the temporary files of backups that were killed. A failure does not stop the
+// backup.
 func removeLeftovers(dir string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {

@@ -40,7 +40,8 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// TestWaitsForALeader has the only router answer LOADING, or refuse connections, until the backup has noticed.
+// TestWaitsForALeader has the only router answer LOADING, or refuse connections, until the backup has
+// noticed.
 func TestWaitsForALeader(t *testing.T) {
 	for _, closed := range []bool{false, true} {
 		r := fakerouter.Start(t, "127.0.0.1:0")

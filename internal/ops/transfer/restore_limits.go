@@ -109,7 +109,8 @@ type memoryStats struct {
 	evicted     int64 // keys
 }
 
-// memoryLag is more than the time by which INFO lags behind the writes: a heartbeat, then a round of eviction.
+// memoryLag is more than the time by which INFO lags behind the writes: a heartbeat, then a round of
+// eviction.
 const memoryLag = time.Second
 
 // awaitMemory polls INFO until done accepts it, or the wait is over.

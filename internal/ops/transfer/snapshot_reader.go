@@ -24,9 +24,9 @@ type Options struct {
 
 // snapshotReader reads all keys of a store while clients write.
 //
-// The keys read form a point-in-time snapshot once a round finds no changes (see rereadUntilStable). The store sends
-// each invalidation no later than any reply that shows the change, so it does not matter when a key was
-// read.
+// The keys read form a point-in-time snapshot once a round finds no changes (see rereadUntilStable). The
+// store sends each invalidation no later than any reply that shows the change, so it does not matter when a
+// key was read.
 type snapshotReader struct {
 	Options
 	*spool
@@ -294,8 +294,8 @@ func (r *snapshotReader) discoverDatabases(keys [][]byte) error {
 // ErrNotConverged means that clients kept changing keys, so no point-in-time snapshot was reached.
 var ErrNotConverged = errors.New("clients change keys faster than the backup can reread them: try again under a lower write load")
 
-// rereadUntilStable rereads changed keys until a round finds none, which makes the snapshot consistent. If the
-// rounds stop getting shorter, it pauses client writes. It returns how long they were paused.
+// rereadUntilStable rereads changed keys until a round finds none, which makes the snapshot consistent. If
+// the rounds stop getting shorter, it pauses client writes. It returns how long they were paused.
 func (r *snapshotReader) rereadUntilStable() (held time.Duration, err error) {
 	last, holds := time.Duration(math.MaxInt64), false
 	var until time.Time

@@ -32,7 +32,8 @@ func (r *Router) refuseProxy(leader int) error {
 	return nil
 }
 
-// admitsAnyClient reports whether a leader has no password, neither from its flags nor from CONFIG SET or ACL.
+// admitsAnyClient reports whether a leader has no password, neither from its flags nor from CONFIG SET or
+// ACL.
 func admitsAnyClient(leader *raftnode.State) bool { return leader.Open && !leader.AsksPassword }
 
 // settingProblems compares this router's settings with those that the others have reported.

@@ -79,8 +79,8 @@ func clientAuth(c *router.Config) string {
 	return "yes"
 }
 
-// keyedDigest lets routers compare a confidential value. Without the cluster's secret, the digest is of no use
-// for guessing the value. A store without a secret only learns that the value is set.
+// keyedDigest lets routers compare a confidential value. Without the cluster's secret, the digest is of no
+// use for guessing the value. A store without a secret only learns that the value is set.
 func keyedDigest(secret []byte, name, value string) string {
 	if len(secret) == 0 {
 		return digestPrefix

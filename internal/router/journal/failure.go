@@ -21,8 +21,8 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// runUntilFailure runs f in another goroutine, because a failure may terminate or block it forever. It returns f's
-// error, or the journal's failure as soon as there is one.
+// runUntilFailure runs f in another goroutine, because a failure may terminate or block it forever. It
+// returns f's error, or the journal's failure as soon as there is one.
 func (j *Journal) runUntilFailure(f func() error) error {
 	result := make(chan error, 1)
 	go func() {

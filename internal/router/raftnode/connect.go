@@ -27,8 +27,8 @@ const (
 // errMemberNumber means that the routers disagree on their numbers.
 var errMemberNumber = errors.New("give all three the same --routers, in the same order, and each its own --member")
 
-// dialPeer dials a member whenever there is no session with it. It also dials until the address has led to that
-// member once, since proxied clients need it even if the session was dialed from the other end.
+// dialPeer dials a member whenever there is no session with it. It also dials until the address has led to
+// that member once, since proxied clients need it even if the session was dialed from the other end.
 func (m *Member) dialPeer(n int) {
 	verified := false
 	for delay := time.Duration(0); m.sleep(delay); delay = rand.N(maxRetryDelay) {

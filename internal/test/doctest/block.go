@@ -21,7 +21,7 @@ type Block struct {
 // commandPattern matches fenced sh blocks, including those indented within a list, and inline commands.
 var commandPattern = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```$|`((?:DS_\\w+=\\S+ )?(?:make|go|redis-cli|dsctl|openssl|docker|deploy/\\w+) [^`]+)`")
 
-// runbook matches the pages whose inline commands are run too, because readers are told to type them.
+// runbook matches the pages whose inline commands are run too, because readers must type them.
 var runbook = regexp.MustCompile(`^(README|configuration|tls|high-availability|monitoring|upgrading|maintenance|troubleshooting|recovery|scrub)\.md$`)
 
 // pages returns the README, followed by the pages of docs in the order of the README's table of pages.
@@ -47,7 +47,8 @@ func pages(root string) ([]string, error) {
 	return append([]string{readme}, files...), nil
 }
 
-// Blocks lists the blocks of all pages, in order. An inline command is listed once, and only for a runbook page.
+// Blocks lists the blocks of all pages, in order. An inline command is listed once, and only for a runbook
+// page.
 func Blocks(root string) (list []Block, err error) {
 	files, err := pages(root)
 	if err != nil {

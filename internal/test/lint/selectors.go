@@ -17,8 +17,9 @@ var (
 	innermostGroup  = regexp.MustCompile(`\(([^()]*)\)`)
 )
 
-// staleTestSelectors finds names in the -run and -skip patterns of the Makefile and the deploy scripts that match no
-// test in the packages of their command. go test succeeds in that case, so a renamed test would silently stop running.
+// staleTestSelectors finds names in the -run and -skip patterns of the Makefile and the deploy scripts that
+// match no test in the packages of their command. go test succeeds in that case, so a renamed test would
+// silently stop running.
 func staleTestSelectors(t *tree) (found []finding) {
 	for _, f := range t.files {
 		if f.path != "Makefile" && (f.dir() != "deploy" || path.Ext(f.path) != ".sh") {
@@ -39,8 +40,8 @@ func staleTestSelectors(t *tree) (found []finding) {
 	return found
 }
 
-// expandVariables substitutes the shell variables that a script sets to single-quoted strings or to arrays. It also
-// undoes make's doubling of the dollar sign.
+// expandVariables substitutes the shell variables that a script sets to single-quoted strings or to arrays.
+// It also undoes make's doubling of the dollar sign.
 func expandVariables(script string) string {
 	values := map[string]string{}
 	for _, m := range shellAssignment.FindAllStringSubmatch(script, -1) {

@@ -98,8 +98,8 @@ func (s *Store) acceptedBytes(accepts wire.Capacity, batch []replica.Write) (byt
 	return bytes
 }
 
-// writeCapacity returns which writes the store accepts. Even on a full disk, preallocated segments take writes
-// that free space, unless the disk is smaller than one segment.
+// writeCapacity returns which writes the store accepts. Even on a full disk, preallocated segments take
+// writes that free space, unless the disk is smaller than one segment.
 func (s *Store) writeCapacity() wire.Capacity {
 	switch {
 	case s.quota.DiskPressure() == quota.Critical && !s.quota.DiskAtLeast(s.log.pool.minSize):

@@ -66,7 +66,8 @@ func (la *lossAllowance) allowLoss(change func()) {
 		if _, already := la.survivors[i]; already || had[i].Newer(left) && !gone {
 			la.survivors[i] = left
 			if left.Kind == kv.Live && collected[i].Newer(left) {
-				// The key was deleted or has expired since, so the adoption may drop the journal's stale value.
+				// The key was deleted or has expired since, so the adoption may drop the journal's stale
+				// value.
 				la.survivors[i] = la.model.newestOnServers(k)
 			}
 			la.lossyPartitions[dbPartition{k.DB, k.partition()}] = true

@@ -1,0 +1,31 @@
+package kv
+
+// Type is the Redis data type of a live record. An encoded head stores it in the TypeBits bits above the
+// kind, which are zero in the records of releases that had only strings.
+type Type uint8
+
+// The data types. Their numbers are part of the disk formats.
+const (
+	TypeString Type = iota
+	TypeList
+	TypeHash
+	TypeSet
+	TypeSortedSet
+)
+
+// TypeBits is the width of an encoded Type.
+const TypeBits = 3
+
+// String returns the type's name in the reply of TYPE.
+func (t Type) String() string {
+	if t > TypeSortedSet {
+		return "invalid"
+	}
+	return [...]string{"string", "list", "hash", "set", "zset"}[t]
+}
+
+// KindByte encodes the kind and the type in the lower five bits of a byte.
+func (h Head) KindByte() byte { return byte(h.Kind) | byte(h.Type)<<2 }
+
+// SetKindByte is the inverse of KindByte. If any other bit is set, the kind is invalid.
+func (h *Head) SetKindByte(b byte) { h.Kind, h.Type = Kind(b&^(7<<2)), Type(b>>2&7) }

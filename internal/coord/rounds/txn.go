@@ -26,7 +26,7 @@ import (
 //
 // Transactions that wait for the same keys are committed together: see txn_batch.go.
 //
-// A script that accesses an unlocked key restarts its transaction: see script.go.
+// A script that accesses an unlocked key extends its transaction's locks: see txn_locks.go.
 
 // Txns locks, runs and commits transactions.
 type Txns struct {
@@ -39,6 +39,8 @@ type Txns struct {
 	rounds lockManager
 
 	Batched int // transactions committed in another one's batch: see txn_batch.go
+
+	started uint64 // transactions started
 }
 
 // lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
@@ -58,17 +60,14 @@ const maxTxnBytes = 64 << 20
 // StartTxn adds a transaction to the queues of all its keys at once.
 func (c *Txns) StartTxn(lead *Op, t *Txn) {
 	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
+	c.started++
+	t.ticket = c.started
 	if t.Left == 0 {
 		c.runTxn(t)
 		return
 	}
 	for i := range t.Keys {
-		h := &t.Keys[i]
-		r := c.Work.Requests.Alloc()
-		r.Op, r.DB, r.Hash, r.Partition = step.OpCommand, h.DB, h.Hash, h.Hash.Partition()
-		r.Key = append(r.Key[:0], h.Key...)
-		r.Txn, r.KeyIndex = t, int32(i)
-		c.rounds.Enqueue(r)
+		c.rounds.Enqueue(c.newLockRequest(t, i))
 	}
 }
 
@@ -106,6 +105,8 @@ func (c *Txns) keyReady(o *Op) {
 	}
 	if t.Left--; t.Left == 0 {
 		c.runTxn(t)
+	} else if c.mustYield(o) {
+		c.yieldKey(o)
 	}
 }
 
@@ -120,19 +121,17 @@ func (c *Txns) runTxn(t *Txn) {
 		c.rounds.finish(lead)
 		return
 	}
-	if t.lacksKeys() { // it accessed new keys while trying to join a batch
-		c.restart(t, lead)
-		return
-	}
+	c.dropBadPrefetches(t)
 	if c.fetchLargeValues(t, lead) {
 		return
 	}
 	for i := range t.Keys {
 		c.beginRecord(&t.Keys[i])
 	}
+	held := len(t.Keys)
 	reply, refusal := c.runStatements(t, r)
-	if t.lacksKeys() {
-		c.restart(t, lead)
+	if len(t.Keys) > held {
+		c.extendLocks(t, lead, held)
 		return
 	}
 	if refusal != "" {

@@ -17,7 +17,7 @@ import (
 //
 // A transaction that cannot join stays at the front of its queues and runs next, alone, so its failure
 // affects no other. It cannot join if it flushes a database, modifies large values, needs buffer space or
-// late correction, or exceeds a limit. One that lacks keys restarts when it reaches the front. A writing
+// late correction, or exceeds a limit. One that lacks keys requests them when it runs alone. A writing
 // transaction cannot join a read-only one, which would have to wait for the write.
 //
 // Rejected: unlocking keys before they are written. Their readers would then fail together with the writer.
@@ -125,9 +125,11 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 			h.Record, h.Undone = t.Keys[c.holder(h).KeyIndex].Record.Fork(), false
 		}
 	}
+	next.lender = t
 	reply, refusal := c.runStatements(next, r)
-	if next.wrote() && !t.wrote() || refusal != "" || len(next.Keys) > n || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
-		next.FlushedDBs = nil
+	next.lender = nil
+	if next.wrote() && !t.wrote() || refusal != "" || !next.borrowedAll(n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
+		next.discardRun(n)
 		return false
 	}
 	r.Reply, r.Notifications = reply, next.Notifications
@@ -141,7 +143,9 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 			h.Op = noOp
 			continue
 		}
-		c.Work.Requests.Release(o.Pending.Pop())
+		if !h.borrowed {
+			c.Work.Requests.Release(o.Pending.Pop())
+		}
 		if h.Record.Writes > 0 {
 			t.Keys[o.KeyIndex].Record = h.Record
 		}

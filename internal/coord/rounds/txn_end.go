@@ -11,10 +11,15 @@ import (
 // The last key triggers the reply.
 func (c *Txns) endKey(o *Op) {
 	t := o.Txn
-	if t.Lead == noOp {
+	if t == nil || t.Lead == noOp {
 		return
 	}
 	t.Keys[o.KeyIndex].Op = noOp
+	if t.Keys[o.KeyIndex].prefetched && !t.Ran {
+		o.Txn = nil
+		c.countReadyKey(t)
+		return
+	}
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.WaitSeq = max(lead.WaitSeq, o.WaitSeq)
 	switch {
@@ -34,7 +39,7 @@ func (c *Txns) endKey(o *Op) {
 	c.rounds.finish(lead)
 }
 
-// unlockKey releases an unmodified key of a transaction that has ended.
+// unlockKey releases an unmodified key whose transaction has ended or given it up.
 func (c *Txns) unlockKey(o *Op) {
 	o.WaitSeq = 0
 	c.rounds.complete(o)

@@ -31,6 +31,10 @@ type Txn struct {
 	Batched []*Txn // transactions batched with this one
 	cost    int64  // sum of Statement.cost
 
+	ticket     uint64 // position in the order of starts; lower is older
+	extensions int    // see maxExtensions
+	lender     *Txn   // the transaction whose keys the current run may borrow: see txn_prefetch.go
+
 	needs       command.Needs  // the minimum to read of every key
 	keyIndexes  map[string]int // index in Keys, by database and key
 	maxValue    int64
@@ -67,6 +71,9 @@ type LockedKey struct {
 	set    bool           // an earlier command overwrites the key, so later ones need no read
 	Record command.Record // the commands' working copy
 	Undone bool           // a command wrote the key, and a later one flushed its database
+
+	prefetched bool // locked for a transaction that may join the batch
+	borrowed   bool // Record is a fork of the lender's, which holds the lock
 }
 
 // NewTxn creates a transaction from a client request. It copies the input, which is valid only during the
@@ -158,22 +165,7 @@ func (t *Txn) records(p *Statement) []*command.Record {
 	return rs
 }
 
-// lacksKeys reports whether the commands accessed unlocked keys, which are at the end of Keys. All other
-// keys must be locked.
-func (t *Txn) lacksKeys() bool {
-	n := len(t.Keys)
-	return n > 0 && t.Keys[n-1].Op == noOp
-}
-
 // wrote reports whether the commands have written a record.
 func (t *Txn) wrote() bool {
 	return slices.ContainsFunc(t.Keys, func(h LockedKey) bool { return h.Record.Writes > 0 })
-}
-
-// Release discards the records that were read, after the keys have been unlocked.
-func (t *Txn) Release() {
-	t.Admitted, t.Large = false, 0
-	for i := range t.Keys {
-		t.Keys[i].Op, t.Keys[i].Record = noOp, command.Record{}
-	}
 }

@@ -41,13 +41,12 @@ func TestBatchedStepsFailIndependently(t *testing.T) {
 		odd    string
 		answer string // reply to the odd step
 	}{
-		"nothing is wrong":       {3, add("c"), "3"},
-		"an error":               {3, "eval k : redis.call('append', KEYS[1], '') return redis.error_reply('ERR no')", "ERR no"},
-		"an error after a write": {3, "eval k c : redis.call('incr', KEYS[1]) redis.call('set', KEYS[2], 'c') return redis.call('incr', KEYS[2])", ""},
-		"it only reads":          {3, "mget k", "[2]"},
-		"it reaches a limit":     {1, "eval k : redis.call('set', KEYS[1], 'lost') while true do end", ""},
-		// runs after the others
-		"it needs another key":    {2, "eval k : redis.call('append', 'other', 'o') return redis.call('incr', KEYS[1])", "5"},
+		"nothing is wrong":        {3, add("c"), "3"},
+		"an error":                {3, "eval k : redis.call('append', KEYS[1], '') return redis.error_reply('ERR no')", "ERR no"},
+		"an error after a write":  {3, "eval k c : redis.call('incr', KEYS[1]) redis.call('set', KEYS[2], 'c') return redis.call('incr', KEYS[2])", ""},
+		"it only reads":           {3, "mget k", "[2]"},
+		"it reaches a limit":      {1, "eval k : redis.call('set', KEYS[1], 'lost') while true do end", ""},
+		"it needs another key":    {2, "eval k : redis.call('append', 'other', 'o') return redis.call('incr', KEYS[1])", "3"},
 		"it empties the database": {1, "eval k : redis.call('incr', KEYS[1]) redis.call('flushdb') return 7", "7"},
 		"flushdb":                 {1, "incr k ; flushdb ; incr k", "[3 OK 1]"},
 		"a large value":           {3, "mset c " + long + " k 7", "OK"},
@@ -58,15 +57,9 @@ func TestBatchedStepsFailIndependently(t *testing.T) {
 			lines := []string{add("a"), add("b"), c.odd, add("d"), add("e")}
 			alone, batched := newHarness(t, nil), newHarness(t, nil)
 			got := batched.runConcurrently(lines...)
-			if c.answer == "5" {
-				lines = []string{lines[0], lines[1], lines[3], lines[4], lines[2]}
-			}
 			var want []string
 			for _, line := range lines {
 				want = append(want, alone.runConcurrently(line)...)
-			}
-			if c.answer == "5" {
-				want = []string{want[0], want[1], want[4], want[2], want[3]}
 			}
 			if !slices.Equal(got, want) || c.answer != "" && got[2] != c.answer {
 				t.Errorf("at once they answer %.200q, one by one %.200q", got, want)

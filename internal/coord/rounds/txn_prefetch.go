@@ -1,0 +1,149 @@
+package rounds
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// Scripts that derive keys from a shared counter could not be batched if each had to lock its own new keys.
+// So a transaction that extends its locks runs the scripts behind it speculatively, and prefetches the idle
+// keys that they access: it locks and reads them together with its own. When those scripts join its batch
+// (txn_batch.go), they borrow the keys.
+//
+// A speculative run is a guess, and has no effect other than these locks. A prefetched key never fails its
+// transaction: if anything is wrong with it, it is unlocked.
+
+// maxPrefetchRounds limits how many extensions of one transaction prefetch, since each may cost as much as a
+// batch.
+const maxPrefetchRounds = 4
+
+// choosePrefetches adds to t the keys that the scripts behind it will probably need. It examines one queue:
+// that of the first locked key that t has written and that has waiters. t's records are left as the last
+// speculative run wrote them.
+func (c *Txns) choosePrefetches(t *Txn, held int) {
+	var r *Request
+	for i := 0; i < held && r == nil && t.extensions <= maxPrefetchRounds; i++ {
+		if t.Keys[i].Record.Writes > 0 {
+			r = c.holder(&t.Keys[i]).Pending.First
+		}
+	}
+	for left := maxBatchCost - t.totalCost(&command.Reply{}); r != nil && left > 0; r = r.Next {
+		next := r.Txn
+		if next == nil || next.Lead == noOp || next.needs != command.Value || next.CreatedBytes > 0 {
+			return
+		}
+		left -= c.speculate(t, next)
+	}
+}
+
+// speculate runs next on t's records, and stores its changes there. It returns the cost of the run.
+func (c *Txns) speculate(t, next *Txn) (cost int64) {
+	n, runs, env := len(next.Keys), next.Runs, next.Env
+	for i := range next.Keys {
+		h := &next.Keys[i]
+		if k := t.findKey(h); k != nil {
+			h.Record = k.Record.Fork()
+		} else if h.Op != noOp && c.holder(h).Phase == PhaseLocked && !c.reads.lacksValue(c.holder(h)) {
+			c.beginRecord(h)
+		}
+	}
+	next.lender = t
+	reply, _ := c.runStatements(next, c.request(next))
+	for i := range next.Keys {
+		h := &next.Keys[i]
+		k := t.findKey(h)
+		if k == nil && i >= n && c.mayPrefetch(t, h) {
+			at := t.keyIndex(h.DB, h.Key)
+			k = &t.Keys[at]
+			k.prefetched, k.Uses = true, h.Uses
+		}
+		if k != nil && h.Record.Writes > 0 {
+			k.Record = h.Record
+		}
+	}
+	cost = next.totalCost(&reply)
+	next.discardRun(n)
+	next.Runs, next.Env = runs, env
+	return cost
+}
+
+// mayPrefetch reports whether t can expect to lock and read another transaction's key without delay.
+func (c *Txns) mayPrefetch(t *Txn, h *LockedKey) bool {
+	up, slow := c.Peers.Up(h.Hash.Partition())
+	return up&^slow != 0 && c.holder(h) == nil && len(t.Keys) < step.MaxKeys && c.Work.Requests.Live+len(t.Keys) < c.Config.MaxOperations/2
+}
+
+// dropBadPrefetches removes the prefetched keys that t has lost, or that need a fetch or late correction.
+func (c *Txns) dropBadPrefetches(t *Txn) {
+	var dropped []*Op
+	kept := 0
+	for i := range t.Keys {
+		h := &t.Keys[i]
+		if h.prefetched && (h.Op == noOp || c.reads.lacksValue(c.holder(h)) || c.reads.staleCopies(c.holder(h)) != 0) {
+			if delete(t.keyIndexes, h.name()); h.Op != noOp {
+				c.holder(h).Txn = nil
+				dropped = append(dropped, c.holder(h))
+			}
+			continue
+		}
+		if kept < i {
+			t.keyIndexes[h.name()], c.holder(h).KeyIndex, t.Keys[kept] = kept, int32(kept), *h
+		}
+		kept++
+	}
+	t.Keys = t.Keys[:kept]
+	for _, o := range dropped {
+		c.unlockKey(o)
+	}
+}
+
+// countOwnKeys returns the number of keys that t has not merely prefetched.
+func (t *Txn) countOwnKeys() (n int) {
+	for i := range t.Keys {
+		if !t.Keys[i].prefetched {
+			n++
+		}
+	}
+	return n
+}
+
+// name returns the key's name in Txn.keyIndexes.
+func (h *LockedKey) name() string {
+	return string(append([]byte{byte(h.DB), byte(h.DB >> 8)}, h.Key...))
+}
+
+// findKey returns t's entry for a key of another transaction, or nil.
+func (t *Txn) findKey(h *LockedKey) *LockedKey {
+	if at, known := t.keyIndexes[h.name()]; known {
+		return &t.Keys[at]
+	}
+	return nil
+}
+
+// borrowKeys gives the keys from this index on the lender's records, if it has them in full.
+func (t *Txn) borrowKeys(from int) {
+	for i := from; t.lender != nil && i < len(t.Keys); i++ {
+		h := &t.Keys[i]
+		if k := t.lender.findKey(h); k != nil && (k.Needs == command.Value || k.Record.Writes > 0) && k.Record.Length <= wire.LargeValue {
+			h.Record, h.borrowed = k.Record.Fork(), true
+		}
+	}
+}
+
+// borrowedAll reports whether the lender had all keys from this index on.
+func (t *Txn) borrowedAll(from int) bool {
+	return !slices.ContainsFunc(t.Keys[from:], func(h LockedKey) bool { return !h.borrowed })
+}
+
+// discardRun forgets a run beside another transaction, and the keys that it added to the first n.
+func (t *Txn) discardRun(n int) {
+	for i := range t.Keys {
+		if t.Keys[i].Record = (command.Record{}); i >= n {
+			delete(t.keyIndexes, t.Keys[i].name())
+		}
+	}
+	t.Keys, t.FlushedDBs, t.lender = t.Keys[:n], nil, nil
+}

@@ -1,0 +1,94 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// addJob derives a key from a counter, as job queues do.
+const addJob = "eval last : local id = redis.call('incr', KEYS[1]) redis.call('append', 'job' .. id, 'x') return id"
+
+// TestJobsKeepTheirTurn checks that scripts that derive keys from a counter succeed in the order of their
+// arrival, whoever else uses those keys.
+func TestJobsKeepTheirTurn(t *testing.T) {
+	const jobs = 200
+	for name, c := range map[string]struct {
+		other      string // sent after each script; %d is its job's number
+		maxBatches int
+	}{
+		"alone": {"", 3},
+		"transactions hold the job and wait for the counter": {"mget job%d last", 2 * jobs},
+		"transactions hold the job":                          {"mget job%d other", 2 * jobs},
+		"scripts hold the job and then need the counter":     {"eval job%d : return redis.call('exists', 'last')", 2 * jobs},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newHarness(t, nil)
+			var lines []string
+			for id := 1; id <= jobs; id++ {
+				if lines = append(lines, addJob); c.other != "" {
+					lines = append(lines, fmt.Sprintf(c.other, id))
+				}
+			}
+			answers := s.runConcurrently(lines...)
+			for i, got := range answers {
+				if id := i/(len(lines)/jobs) + 1; lines[i] == addJob && got != fmt.Sprint(id) || got == "" || strings.HasPrefix(got, "ERR") {
+					t.Fatalf("%.40q in turn %d is answered %q", lines[i], id, got)
+				}
+			}
+			if n := len(lines) - s.Router.Vitals().Batched; n > c.maxBatches {
+				t.Errorf("%d batches, want at most %d", n, c.maxBatches)
+			}
+			s.want("[x x nil]", fmt.Sprintf("mget job1 job%d job%d", jobs, jobs+1))
+			s.requireIdle()
+		})
+	}
+}
+
+// TestScriptsThatNeedEachOthersKeys runs a ring of scripts, each of which holds the key that its neighbor
+// needs. With large values, the memory budget admits only one of them at a time.
+func TestScriptsThatNeedEachOthersKeys(t *testing.T) {
+	const ring = 70
+	for _, length := range []int{1, 2 * wire.LargeValue} {
+		s := newHarness(t, func(c *step.Config) { c.LargeBytes = 3 * wire.LargeValue })
+		var lines []string
+		for i := range ring {
+			s.want("OK", fmt.Sprintf("set k%d %s", i, strings.Repeat("v", length)))
+			lines = append(lines, fmt.Sprintf("eval k%d : redis.call('append', KEYS[1], 'a') return redis.call('append', 'k%d', 'b') > 0", i, (i+1)%ring))
+		}
+		if got := s.runConcurrently(lines...); slices.ContainsFunc(got, func(a string) bool { return a != "1" }) {
+			t.Fatalf("answers %q", got)
+		}
+		for i := range ring {
+			s.want(fmt.Sprint(length+2), fmt.Sprintf("strlen k%d", i))
+		}
+		s.requireIdle()
+	}
+}
+
+// TestYieldedKeyKeepsItsOrder checks that a transaction that yields a key to an older script still precedes
+// what was queued behind it.
+func TestYieldedKeyKeepsItsOrder(t *testing.T) {
+	s := newHarness(t, nil)
+	got := s.runConcurrently(addJob, "append job1 y ; get last", "append job1 z", "get job1")
+	if want := []string{"1", "[2 1]", "3", "xyz"}; !slices.Equal(got, want) {
+		t.Errorf("answers %q, want %q", got, want)
+	}
+	s.requireIdle()
+}
+
+// TestPrefetchOfLargeValue checks that a prefetched key whose value needs a fetch is left to the script that
+// uses it.
+func TestPrefetchOfLargeValue(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("OK", "set job2 "+strings.Repeat("v", 2*wire.LargeValue))
+	if got := s.runConcurrently(addJob, addJob, addJob); !slices.Equal(got, []string{"1", "2", "3"}) {
+		t.Errorf("answers %q", got)
+	}
+	s.want(fmt.Sprint(2*wire.LargeValue+1), "strlen job2")
+	s.requireIdle()
+}

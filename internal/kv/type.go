@@ -29,3 +29,8 @@ func (h Head) KindByte() byte { return byte(h.Kind) | byte(h.Type)<<2 }
 
 // SetKindByte is the inverse of KindByte. If any other bit is set, the kind is invalid.
 func (h *Head) SetKindByte(b byte) { h.Kind, h.Type = Kind(b&^(7<<2)), Type(b>>2&7) }
+
+// Valid reports whether h is a tombstone, or a live record of a known type.
+func (h Head) Valid() bool {
+	return h.Kind == Live && h.Type <= TypeSortedSet || h.Kind == Tombstone && h.Type == TypeString
+}

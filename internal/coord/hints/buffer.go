@@ -109,6 +109,8 @@ func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (
 func (c *Buffer) Admit(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
 	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.CapacityLow.Admits(h, found)
 	switch {
+	case h.Length > wire.MaxRecord:
+		return fault.NoSpace
 	case (full != c.AllCopies(o.Partition()) || !grows || o.MaybeSent) && c.Reserve(o, full):
 		return fault.OK
 	case c.Failed:

@@ -45,12 +45,12 @@ func (c *Hints) RestoreEntry(k, b []byte) bool {
 		return false
 	}
 	db, hash, key := kv.DB(binary.BigEndian.Uint16(k[2:])), kv.Hash(binary.BigEndian.Uint64(k[4:])), k[12:]
-	if hash != kv.HashKey(db, key) || int(db) >= len(c.Flushes) {
+	if hash != kv.HashKey(db, key) || !c.Config.Geometry.HasDB(db) {
 		return false
 	}
 	owed, held := reqtable.Copies(b[kv.HeadSize]), reqtable.Copies(b[kv.HeadSize+1])
 	s := &reqtable.Slot{Hash: hash, DB: db, Head: kv.DecodeHead(b), Acked: held, Record: b[kv.HeadSize+2] == 1}
-	if kind := s.Head.Kind; (owed|held)&^c.AllCopies(hash.Partition()) != 0 || kind != kv.Live && kind != kv.Tombstone {
+	if (owed|held)&^c.AllCopies(hash.Partition()) != 0 || !s.Head.Valid() {
 		return false // a packed entry cannot represent this set or kind
 	}
 	c.Table.Insert(s, key)

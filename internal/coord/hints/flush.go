@@ -20,6 +20,14 @@ type Flush struct {
 	Seq     uint64 // journal sequence at which the flush is durable
 }
 
+// FlushOf returns the latest flush of a database. Hidden databases are never flushed.
+func (c *Hints) FlushOf(db kv.DB) Flush {
+	if int(db) >= len(c.Flushes) {
+		return Flush{}
+	}
+	return c.Flushes[db]
+}
+
 // Flush empties a database on behalf of o, which must then wait for the journal. After that, call
 // BroadcastFlush.
 func (c *Hints) Flush(o *copies.Write, db kv.DB) {

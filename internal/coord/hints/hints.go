@@ -269,7 +269,7 @@ func (c *Hints) CleanCopies(p kv.Partition) (clean reqtable.Copies) {
 // relaxed durability, and that no hint or dirty flag depends on the acknowledgement, because only synced
 // ones clear them. owed is the replicas that get a hint for o's record.
 func (c *Hints) AllowsUnsyncedAck(o *copies.Write, owed reqtable.Copies) bool {
-	if !c.Config.Durability.Relaxed() {
+	if !c.Config.Durability.Relaxed() || o.NeedsSync() {
 		return false
 	}
 	var slot reqtable.Slot
@@ -289,7 +289,7 @@ func (c *Hints) WithholdIfFailed(o *copies.Write) {
 // Flushed reports whether the database was flushed at version v or later, so that a record with version v
 // counts as absent.
 func (c *Hints) Flushed(db kv.DB, v kv.Version) bool {
-	f := c.Flushes[db].Version
+	f := c.FlushOf(db).Version
 	return !f.IsZero() && v.Compare(f) <= 0
 }
 

@@ -265,7 +265,7 @@ func (c *Versions) NextVersion() kv.Version {
 }
 
 // SetHead assigns version v to a new record. v must be above the version that was read (invariant 3, see
-// step/invariant.go). The caller has set w.Value, w.Head.Kind and w.Head.Expiry.
+// step/invariant.go). The caller has set w.Value, w.Head.Kind, w.Head.Type and w.Head.Expiry.
 func (c *Versions) SetHead(w *copies.Write, found kv.Version, v kv.Version) {
 	c.Unsettled.Remove(w)
 	if !found.IsZero() && !found.Less(v) {

@@ -43,6 +43,9 @@ func (c *Peers) UpdateCounts(s *Server, f *wire.Frame) {
 	}
 	if c.countedCopies() > 0 {
 		c.Stored = total(c.AppendKeyspace(nil))
+		anchors, pages := c.countHidden(kv.Anchors), c.countHidden(kv.Pages)
+		c.Anchors, c.Pages, c.Hidden = anchors.Keys, pages.Keys, anchors.Bytes+pages.Bytes
+		c.Stored.Bytes += c.Hidden
 	}
 }
 
@@ -80,6 +83,22 @@ func (c *Peers) AppendKeyspace(b []byte) []byte {
 	return b
 }
 
+// countHidden returns the counts of one replica of a hidden database, rounded up.
+func (c *Peers) countHidden(db kv.DB) wire.Keyspace {
+	var sum, k wire.Keyspace
+	for i := range c.Servers {
+		s := &c.Servers[i]
+		for rest, ok := wire.NextKeyspace(s.Keyspace, &k); ok && s.hasCounts(); rest, ok = wire.NextKeyspace(rest, &k) {
+			if k.DB == db {
+				sum.Add(&k)
+			}
+		}
+	}
+	copies := c.countedCopies()
+	once := func(n uint64) uint64 { return (n*kv.Partitions + copies - 1) / copies }
+	return wire.Keyspace{DB: db, Keys: once(sum.Keys), Bytes: once(sum.Bytes)}
+}
+
 // total sums an encoded list of databases.
 func total(list []byte) (sum wire.Keyspace) {
 	var k wire.Keyspace
@@ -100,5 +119,5 @@ func (c *Peers) EstimateSpace(copies int) (memory, disk uint64) {
 		}
 	}
 	n := uint64(copies)
-	return memory * n / max(1, c.countedCopies()), (c.Stored.Bytes + recordOverhead*c.Stored.Keys) * n / kv.Partitions
+	return memory * n / max(1, c.countedCopies()), (c.Stored.Bytes + recordOverhead*(c.Stored.Keys+c.Anchors+c.Pages)) * n / kv.Partitions
 }

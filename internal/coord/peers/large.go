@@ -178,10 +178,10 @@ func (c *Peers) WithdrawLate(s *Server, id uint64) {
 // chunks.
 func (c *Peers) SendFetch(o *copies.Write, length uint32, t Call, s *Server) {
 	if length <= wire.LargeValue {
-		c.SendRead(o.DB, o.Key, t, s, wire.ReadFull, false)
+		c.SendRead(o, t, s, wire.ReadFull, false)
 		return
 	}
-	f := wire.Frame{Type: wire.Read, Code: wire.ReadFull, NoSync: c.Config.Durability.Relaxed(), DB: o.DB, Key: o.Key}
+	f := wire.Frame{Type: wire.Read, Code: wire.ReadFull, NoSync: c.Config.Durability.Relaxed() && !o.NeedsSync(), DB: o.DB, Key: o.Key}
 	t.Typ, t.At, t.bytes = wire.Read, c.Time.MonoMillis, int32(length)
 	f.RequestID = s.Lane.Large.push(LargeCall{Sent: true, Call: t})
 	c.Append(s, &f)

@@ -57,7 +57,7 @@ type Slot struct {
 //	0  u64 version: Seq
 //	8  u16 version: Router
 //	10 u64 checksum
-//	18 u32 length of the value
+//	18 u32 length of the value, below its type
 //	22 u16 state: see below
 //	24 u16 database
 //	26 uvarint length of the key
@@ -72,6 +72,8 @@ const (
 	offState    = 22
 	offDB       = 24
 	offKeyLen   = 26
+
+	typeShift = 32 - kv.TypeBits
 )
 
 // Bits of the state field.
@@ -122,7 +124,7 @@ func (s *Slot) pack(dst, key []byte) []byte {
 	dst = le.AppendUint64(dst, s.Head.Version.Seq)
 	dst = le.AppendUint16(dst, s.Head.Version.Router)
 	dst = le.AppendUint64(dst, s.Head.Checksum)
-	dst = le.AppendUint32(dst, s.Head.Length)
+	dst = le.AppendUint32(dst, s.Head.Length|uint32(s.Head.Type)<<typeShift)
 	dst = le.AppendUint16(dst, s.state())
 	dst = le.AppendUint16(dst, uint16(s.DB))
 	dst = binary.AppendUvarint(dst, uint64(len(key)))
@@ -155,12 +157,14 @@ func (s *Slot) unpack(arena []byte, at uint32, hash kv.Hash) {
 	b := arena[at:]
 	f := stateOf(b)
 	key, end := keyOf(b)
+	length := le.Uint32(b[offLength:])
 	*s = Slot{
 		Hash: hash, DB: dbOf(b), Owed: Copies(f >> owedShift & copiesMask), Acked: Copies(f >> ackedShift & copiesMask),
 		Record: f&flagRecord != 0, Busy: f&flagBusy != 0, key: key, at: at,
 		Head: kv.Head{
 			Version:  kv.Version{Seq: le.Uint64(b), Router: le.Uint16(b[offRouter:])},
-			Checksum: le.Uint64(b[offChecksum:]), Length: le.Uint32(b[offLength:]), Kind: kv.Kind(f & kindMask),
+			Checksum: le.Uint64(b[offChecksum:]), Length: length & (1<<typeShift - 1),
+			Kind: kv.Kind(f & kindMask), Type: kv.Type(length >> typeShift),
 		},
 	}
 	if f&flagExpiry != 0 {

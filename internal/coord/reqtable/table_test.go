@@ -21,7 +21,7 @@ type entry struct {
 func randomHead(rng *rand.Rand) kv.Head {
 	h := kv.Head{
 		Version: kv.Version{Seq: rng.Uint64(), Router: uint16(rng.Uint32())}, Kind: kv.Kind(1 + rng.IntN(2)),
-		Checksum: rng.Uint64(), Length: rng.Uint32(),
+		Checksum: rng.Uint64(), Length: rng.Uint32() >> kv.TypeBits, Type: kv.Type(rng.IntN(5)),
 	}
 	if rng.IntN(2) == 0 {
 		h.Expiry = int64(rng.Uint64())

@@ -88,7 +88,7 @@ func (c *Rounds) cacheIfHot(o *Op) {
 	switch {
 	case o.Kind != KindRound || o.Fault != fault.OK || o.New || o.Found.Kind != kv.Live || o.Responses.Value != o.Found:
 		return
-	case n > maxHotEntryBytes || int64(n) >= c.Config.HotBytes, c.Effects.Limit.Policy.By() == wire.LFU:
+	case o.DB.Hidden(), n > maxHotEntryBytes || int64(n) >= c.Config.HotBytes, c.Effects.Limit.Policy.By() == wire.LFU:
 		return // LFU needs the server to see every read
 	case h.values == nil:
 		h.values = make([]hotValue, min(len(c.Work.KeyQueues.buckets)*hotWays, 1+int(c.Config.HotBytes)/ringBytesPerValue))

@@ -142,7 +142,7 @@ func (c *Rounds) runCommands(o *Op) {
 		o.Served.Push(o.Pending.Pop())
 	}
 	o.NewValue = rec.Buf
-	live, expiry, value, wrote := rec.Live, rec.Expiry, rec.Value, rec.Writes > 0
+	live, head, value, wrote := rec.Live, headOf(rec), rec.Value, rec.Writes > 0
 	*rec = command.Record{} // before any reply, which may start another round
 	if large && o.Served.Empty() {
 		if !c.WaitMemory(o) {
@@ -154,9 +154,9 @@ func (c *Rounds) runCommands(o *Op) {
 	case !wrote, !live && c.reads.knownAbsent(o):
 		c.finishRead(o)
 	case live:
-		c.writeRecord(o, kv.Live, expiry, value)
+		c.writeRecord(o, head, value)
 	default:
-		c.writeRecord(o, kv.Tombstone, 0, nil)
+		c.writeRecord(o, head, nil)
 	}
 }
 

@@ -56,10 +56,10 @@ func (c *Rounds) replaceLost(o *Op, expired int64) {
 	}
 	o.Lost, o.SentBeforeLost = true, o.MaybeSent
 	if o.Found.LiveAt(c.Time.Expiry) {
-		c.writeRecord(o, kv.Live, o.Found.Expiry, o.ReadValue)
+		c.writeRecord(o, o.Found, o.ReadValue)
 		return
 	}
-	c.writeRecord(o, kv.Tombstone, 0, nil)
+	c.writeRecord(o, kv.Head{Kind: kv.Tombstone}, nil)
 }
 
 // execute continues after the read phase, once the record and any required value are known. It runs the
@@ -73,7 +73,7 @@ func (c *Rounds) execute(o *Op) {
 	if o.Found.Kind == kv.Live && !o.Found.LiveAt(c.Time.Expiry) {
 		c.History.ObserveExpired(&o.Write, o.Found.Expiry)
 	}
-	if f := &c.Hints.Flushes[o.DB]; f.Seq > c.Journal.Synced {
+	if f := c.Hints.FlushOf(o.DB); f.Seq > c.Journal.Synced {
 		o.WaitSeq = max(o.WaitSeq, f.Seq)
 	}
 	switch o.Kind {

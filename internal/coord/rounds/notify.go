@@ -56,6 +56,9 @@ func (c *Work) publishChanges(r *Request, k fault.Kind) {
 
 // publishLoss announces that a key may have reverted to an older value because its newest record is lost.
 func (c *Work) publishLoss(o *Op) {
+	if o.DB.Hidden() {
+		return
+	}
 	c.Effects.Changes = append(c.Effects.Changes, step.Change{Before: len(c.Effects.Replies), DB: o.DB, Key: c.appendBytes(o.Key), Doubtful: true})
 }
 

@@ -139,7 +139,7 @@ func (c *Scrubber) OnResponse(t *peers.Call, _ *peers.Server, f *wire.Frame) {
 func (c *Scrubber) corruptEntries(s *scan, list []byte) (entries []byte, n uint64) {
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(list, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
-		if uint16(e.DB) >= c.Config.Geometry.Databases || kv.HashKey(e.DB, e.Key).Partition() != s.partition {
+		if !c.Config.Geometry.HasDB(e.DB) || kv.HashKey(e.DB, e.Key).Partition() != s.partition {
 			break
 		}
 		entries, n = list[:len(list)-len(rest)], n+1

@@ -6,8 +6,8 @@ import (
 
 // Digest is a checksum over the records of one partition. Two replicas with equal digests hold equal
 // records, except with a probability of 1 in 2^64. It is a sum of hashes, so records can be added and
-// removed in any order. It covers version, kind, expiry and checksum. An expired record stays in the digest
-// until it is removed.
+// removed in any order. It covers version, kind, type, expiry and checksum. An expired record stays in the
+// digest until it is removed.
 type Digest struct {
 	Sum     uint64
 	Records uint32 // includes tombstones
@@ -24,7 +24,7 @@ func Item(db kv.DB, hash kv.Hash, h kv.Head) uint64 {
 		h.Version.Seq>>48|uint64(h.Version.Router)<<16|expiry<<32,
 		expiry>>32|h.Checksum<<32,
 		h.Checksum>>32|uint64(h.Length)<<32,
-		uint64(h.Kind),
+		uint64(h.KindByte()),
 	)
 }
 

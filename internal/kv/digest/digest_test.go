@@ -44,6 +44,7 @@ func TestEveryFieldAffectsItem(t *testing.T) {
 		"hash":     Item(0, 2, base),
 		"version":  Item(0, 1, kv.Head{Version: kv.Version{Seq: 2, Router: 1}, Kind: kv.Live, Expiry: 1, Checksum: 1, Length: 1}),
 		"kind":     Item(0, 1, kv.Head{Version: base.Version, Kind: kv.Tombstone, Expiry: 1, Checksum: 1, Length: 1}),
+		"type":     Item(0, 1, kv.Head{Version: base.Version, Kind: kv.Live, Type: kv.TypeSet, Expiry: 1, Checksum: 1, Length: 1}),
 		"expiry":   Item(0, 1, kv.Head{Version: base.Version, Kind: kv.Live, Expiry: 2, Checksum: 1, Length: 1}),
 		"checksum": Item(0, 1, kv.Head{Version: base.Version, Kind: kv.Live, Expiry: 1, Checksum: 2, Length: 1}),
 	} {
@@ -62,7 +63,7 @@ func TestItemIsXXH3(t *testing.T) {
 		db, hash := kv.DB(rng.Uint32()), kv.Hash(rng.Uint64())
 		h := kv.Head{
 			Version: kv.Version{Seq: rng.Uint64(), Router: uint16(rng.Uint32())}, Expiry: int64(rng.Uint64()),
-			Checksum: rng.Uint64(), Length: rng.Uint32(), Kind: kv.Kind(rng.Uint32()),
+			Checksum: rng.Uint64(), Length: rng.Uint32(), Kind: kv.Kind(rng.IntN(3)), Type: kv.Type(rng.IntN(5)),
 		}
 		b := binary.LittleEndian.AppendUint64(nil, uint64(hash))
 		b = h.Append(binary.LittleEndian.AppendUint16(b, uint16(db)))

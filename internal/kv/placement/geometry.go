@@ -93,3 +93,6 @@ func (g Geometry) Copy(p kv.Partition, s Server) int {
 	}
 	return i
 }
+
+// HasDB reports whether db is a database of the store's clients, or a hidden one.
+func (g Geometry) HasDB(db kv.DB) bool { return uint16(db) < g.Databases || db.Hidden() }

@@ -42,6 +42,9 @@ const (
 	LargeValue = 32 << 10
 	// MaxValue is the maximum length of a value in bytes.
 	MaxValue = 64 << 20
+	// MaxRecord is the maximum length of a record's value in bytes. It exceeds MaxValue because a page of a
+	// collection may hold the longest element and a header.
+	MaxRecord = MaxValue + 1<<20
 )
 
 // Type is the type of a frame.

@@ -12,8 +12,8 @@ func (s *Session) handleApply(f *wire.Frame, out *Responses) error {
 	}
 	h := &f.Head
 	switch {
-	case h.Kind != kv.Live && (h.Kind != kv.Tombstone || len(f.Value) > 0):
-		return protocolErrorf("a write of kind %d with %d bytes", h.Kind, len(f.Value))
+	case !h.Valid() || h.Kind == kv.Tombstone && len(f.Value) > 0:
+		return protocolErrorf("a write of kind %d with %d bytes", h.KindByte(), len(f.Value))
 	case h.Version.IsZero():
 		return protocolErrorf("a write without a version")
 	case int(h.Length) != len(f.Value):
@@ -92,7 +92,7 @@ func (s *Session) handleFill(f *wire.Frame, out *Responses) error {
 	var e wire.Entry
 	code := wire.FillWhole
 	for value, rest, has, ok := wire.NextRecord(f.Value, &e); ok; value, rest, has, ok = wire.NextRecord(rest, &e) {
-		if has && kv.HashKey(e.DB, e.Key).Partition() == f.Partition && kv.Checksum(e.Head.Kind, e.Head.Expiry, value) == e.Head.Checksum {
+		if has && e.Head.Valid() && kv.HashKey(e.DB, e.Key).Partition() == f.Partition && kv.Checksum(e.Head.Kind, e.Head.Expiry, value) == e.Head.Checksum {
 			s.writes = append(s.writes, Write{DB: e.DB, Head: e.Head, Key: e.Key, Value: value})
 		} else {
 			code = wire.FillPart

@@ -162,7 +162,7 @@ func (s *Session) handleLayout(f *wire.Frame, out *Responses) error {
 // partition numbers are in range.
 
 func (s *Session) checkDatabase(db kv.DB) error {
-	if uint16(db) >= s.r.identity.Geometry.Databases {
+	if !s.r.identity.Geometry.HasDB(db) {
 		return protocolErrorf("database %d is out of range (%d databases)", db, s.r.identity.Geometry.Databases)
 	}
 	return nil

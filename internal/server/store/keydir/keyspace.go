@@ -16,10 +16,11 @@ func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
 		}
 		for i := range d.parts[p] {
 			t := &d.parts[p][i]
-			for len(list) <= int(t.db) {
-				list = append(list, wire.Keyspace{DB: kv.DB(len(list))})
+			at, found := slices.BinarySearchFunc(list, t.db, func(k wire.Keyspace, db kv.DB) int { return int(k.DB) - int(db) })
+			if !found {
+				list = slices.Insert(list, at, wire.Keyspace{DB: t.db})
 			}
-			list[t.db].Add(&t.keyspace)
+			list[at].Add(&t.keyspace)
 		}
 	}
 	return slices.DeleteFunc(list, func(k wire.Keyspace) bool { return k.Keys == 0 })

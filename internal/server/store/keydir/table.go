@@ -174,8 +174,8 @@ const (
 
 	// The value length, the kind and two flags share 32 bits. lengthBits covers the longest value that a
 	// link carries.
-	lengthBits = 28
-	kindBits   = 2
+	lengthBits = 27
+	kindBits   = 3 // see packKind
 	corruptBit = 1 << (lengthBits + kindBits)
 	expiresBit = corruptBit << 1
 )
@@ -208,7 +208,28 @@ func (r record) meta() uint32 { return le.Uint32(r[metaOffset:]) }
 
 func (r record) length() uint32 { return r.meta() & (1<<lengthBits - 1) }
 
-func (r record) kind() kv.Kind { return kv.Kind(r.meta() >> lengthBits & (1<<kindBits - 1)) }
+// packKind combines kind and type in kindBits bits. Only live records have a type, so the types of
+// collections are numbered after the kinds.
+func packKind(h kv.Head) uint32 {
+	if h.Type != kv.TypeString {
+		return uint32(kv.Tombstone) + uint32(h.Type)
+	}
+	return uint32(h.Kind)
+}
+
+// kindAndType is the inverse of packKind.
+func (r record) kindAndType() (kv.Kind, kv.Type) {
+	k := kv.Kind(r.meta() >> lengthBits & (1<<kindBits - 1))
+	if k > kv.Tombstone {
+		return kv.Live, kv.Type(k - kv.Tombstone)
+	}
+	return k, kv.TypeString
+}
+
+func (r record) kind() kv.Kind {
+	k, _ := r.kindAndType()
+	return k
+}
 
 func (r record) corrupt() bool { return r.meta()&corruptBit != 0 }
 
@@ -256,16 +277,17 @@ func (r record) encoded() []byte {
 
 func (r record) head() kv.Head {
 	_ = r[fixedSize-1]
+	kind, typ := r.kindAndType()
 	return kv.Head{
 		Version: kv.Version{Seq: le.Uint64(r), Router: le.Uint16(r[30:])},
-		Expiry:  r.expiry(), Checksum: le.Uint64(r[8:]), Length: r.length(), Kind: r.kind(),
+		Expiry:  r.expiry(), Checksum: le.Uint64(r[8:]), Length: r.length(), Kind: kind, Type: typ,
 	}
 }
 
 // set writes all fields except the key and the access statistics. If h expires, the record must have an
 // expiry field.
 func (r record) set(h kv.Head, lsn uint32, at Location) {
-	if h.Length >= 1<<lengthBits || h.Kind >= 1<<kindBits {
+	if h.Length >= 1<<lengthBits || h.Exists() && !h.Valid() {
 		panic("keydir: length or kind out of range")
 	}
 	_ = r[fixedSize-1]
@@ -273,7 +295,7 @@ func (r record) set(h kv.Head, lsn uint32, at Location) {
 	le.PutUint64(r[8:], h.Checksum)
 	le.PutUint32(r[16:], lsn)
 	expiryFlag := r.meta() & expiresBit
-	le.PutUint32(r[metaOffset:], expiryFlag|h.Length|uint32(h.Kind)<<lengthBits)
+	le.PutUint32(r[metaOffset:], expiryFlag|h.Length|packKind(h)<<lengthBits)
 	le.PutUint16(r[30:], h.Version.Router)
 	if expiryFlag != 0 {
 		le.PutUint64(r[fixedSize:], uint64(h.Expiry))

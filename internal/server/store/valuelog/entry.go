@@ -83,9 +83,9 @@ func appendKey(dst []byte, db kv.DB, key []byte) []byte {
 }
 
 // maxValueLength is the longest valid value.
-const maxValueLength = wire.MaxValue
+const maxValueLength = wire.MaxRecord
 
-// Flags that are combined with a head's kind.
+// Flags that are combined with a head's kind and type.
 const (
 	hasExpiry = 0x80
 	isDelta   = 0x40 // Seq is encoded as a delta from the previous one
@@ -97,7 +97,7 @@ const maxDelta = 1 << 40
 // appendHead encodes a head more compactly than kv.Head.Append. Most records have no expiry, a short value,
 // and a version close to the previous one.
 func appendHead(dst []byte, h kv.Head, last uint64) []byte {
-	kind, step := byte(h.Kind), int64(h.Version.Seq-last)
+	kind, step := h.KindByte(), int64(h.Version.Seq-last)
 	if h.Expiry != 0 {
 		kind |= hasExpiry
 	}
@@ -193,7 +193,7 @@ func (d *decoder) key(e *entry) {
 
 func (d *decoder) head() (h kv.Head) {
 	kind := d.readBytes(1)[0]
-	h.Kind = kv.Kind(kind &^ (hasExpiry | isDelta))
+	h.SetKindByte(kind &^ (hasExpiry | isDelta))
 	if kind&isDelta != 0 {
 		h.Version.Seq = d.last + uint64(d.varint())
 	} else {
@@ -206,6 +206,6 @@ func (d *decoder) head() (h kv.Head) {
 	if kind&hasExpiry != 0 {
 		h.Expiry = int64(binary.LittleEndian.Uint64(d.readBytes(8)))
 	}
-	d.bad = d.bad || h.Kind != kv.Live && h.Kind != kv.Tombstone || h.Length > maxValueLength
+	d.bad = d.bad || !h.Valid() || h.Length > maxValueLength
 	return h
 }

@@ -86,7 +86,7 @@ func TestLargestValue(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := []replica.Write{live("largest", noise(wire.MaxValue, 3), 1), live("small", []byte("x"), 1)}
+	batch := []replica.Write{live("largest", noise(wire.MaxRecord, 3), 1), live("small", []byte("x"), 1)}
 	apply(t, s, batch...)
 	lost := crashfs.Synced(mem)
 	if _, err := s.Sync(); err != nil {

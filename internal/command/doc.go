@@ -11,9 +11,9 @@
 //	func getRange(r *Record, a *Args, e *Env) Reply { … }
 //
 // Add test cases to TestCommands and a one-line summary to summaries.go. The rest of its COMMAND metadata
-// (arity, flags, key positions, argument syntax) is in redis.go, which is generated from redis-server. For
-// a command that Redis 7.0 lacks, add the metadata to extensions.go. To regenerate redis.go (redis-server
-// must be installed) and docs/commands.md, run
+// (arity, flags, key positions, argument syntax) is in redis.go and redis_collections.go, which are
+// generated from redis-server. For a command that Redis 7.0 lacks, add the metadata to extensions.go. To
+// regenerate those files (redis-server must be installed) and docs/commands.md, run
 //
 //	go test ./internal/frontend/respserver -run Descriptions -write
 //	go test ./internal/frontend/resp -run Page -write

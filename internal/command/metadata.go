@@ -14,6 +14,9 @@ type Metadata struct {
 	First int    // index of the first key; 0: no keys
 	Last  int    // index of the last key; negative: counted from the end
 	Step  int    // distance from one key to the next
+	// NumKeys is the index of the numkeys argument, which counts the keys that follow it; 0 if there is
+	// none. These keys come after those of First, Last and Step.
+	NumKeys int
 
 	Spec      string // flags of each key specification: space-separated, with | between specifications
 	ACL, Tips string // space-separated ACL categories and command tips
@@ -41,10 +44,11 @@ func (a *Arg) Has(flag string) bool { return hasWord(a.Flags, flag) }
 // value for an unknown name.
 func Describe(name string) Metadata { return metadata[name] }
 
-// metadata merges the generated table in redis.go with extensions.go and summaries.go.
+// metadata merges the generated tables with extensions.go and summaries.go.
 var metadata = func() map[string]Metadata {
 	all := maps.Clone(extensions)
 	maps.Copy(all, redis)
+	maps.Copy(all, redisCollections)
 	for name, m := range all {
 		m.Summary = summaryOf(name)
 		all[name] = m
@@ -61,12 +65,9 @@ func (a *Metadata) AcceptsArgCount(n int) bool {
 	return n == a.Arity
 }
 
-// LastKey returns the index of the last key, given n arguments.
-func (a *Metadata) LastKey(n int) int {
-	if a.Last < 0 {
-		return n + a.Last
-	}
-	return a.Last
+// OnCollection reports whether the command belongs to the list, hash, set or sorted set type.
+func (a *Metadata) OnCollection() bool {
+	return a.Group == "list" || a.Group == "hash" || a.Group == "set" || a.Group == "sorted-set"
 }
 
 // Syntax formats the arguments in the notation of Redis' documentation: key value [NX|XX].

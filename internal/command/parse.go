@@ -21,6 +21,11 @@ func (c *Command) ParseArgs(argv [][]byte, a *Args, databases int) string {
 
 func (c *Command) parseArgs(argv [][]byte, a *Args) string {
 	*a = Args{}
+	if c.NumKeys > 0 {
+		if text := c.checkNumKeys(argv); text != "" {
+			return text
+		}
+	}
 	switch {
 	case c.Parse != nil:
 		return c.Parse(c, argv, a)

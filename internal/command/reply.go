@@ -35,6 +35,9 @@ func aggregateReply(kind Kind, items ...Reply) Reply {
 	return r
 }
 
+// IsAggregate reports whether a reply of this kind consists of other replies.
+func (k Kind) IsAggregate() bool { return k == Array || k == Map || k == Members || k == Pairs }
+
 // Folded accumulates the per-key replies of a command into one reply.
 type Folded struct{ Reply }
 

@@ -1,6 +1,9 @@
 package command
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // summaryOf returns the one-line description of a command for COMMAND DOCS and the HELP subcommands, or "" if
 // there is none. Summaries describe this store's behavior. Do not copy them from Redis' documentation.
@@ -12,7 +15,7 @@ func summaryOf(name string) string {
 	case sub == "help":
 		return "Lists the subcommands of " + strings.ToUpper(parent) + "."
 	}
-	return summaries[name]
+	return cmp.Or(summaries[name], collectionSummaries[name])
 }
 
 const noClusterSummary = "Always fails: the store does not use the Redis Cluster protocol."

@@ -61,21 +61,11 @@ func (s *Selector) allowsFirstArg(name string, argv [][]byte) bool {
 
 // deniedKey returns the index of the first denied key in argv, or 0 if there is none.
 func (s *Selector) deniedKey(name string, c *command.Metadata, argv [][]byte) int {
-	first, last, step := c.First, c.LastKey(len(argv)), c.Step
-	switch {
-	case s.allKeys():
-		return 0
-	case strings.HasPrefix(name, "eval"):
-		n, ok := command.ParseInt(argv[2])
-		if !ok || n < 1 || n > int64(len(argv)-3) {
-			return 0 // the command itself rejects an invalid numkeys
-		}
-		first, last, step = 3, int(n)+2, 1
-	case first == 0, c.Spec == "not_key": // no keys, or a shard channel in the key position
+	if s.allKeys() || c.Spec == "not_key" { // a shard channel is in the key position
 		return 0
 	}
 	spec := c.Spec
-	for at := first; at <= last; at += step {
+	for at := range c.KeyIndexes(argv) { // the command itself rejects an invalid numkeys
 		// one specification per key; the last applies to all remaining keys
 		flags, others, more := strings.Cut(spec, "|")
 		if more {

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -14,13 +15,19 @@ func formatExact(n float64) string {
 	if i := lua.ToInt(n); float64(i) == n && n < 1e17 && n > -1e17 {
 		return strconv.Itoa(i)
 	}
+	switch {
+	case math.IsInf(n, 1):
+		return "inf"
+	case math.IsInf(n, -1):
+		return "-inf"
+	}
 	return strconv.FormatFloat(n, 'g', 17, 64)
 }
 
 // toLua converts a command's reply to the result of redis.call.
 func (r *execution) toLua(a *command.Reply) lua.Value {
 	switch a.Kind {
-	case command.Nil:
+	case command.Nil, command.NilArray:
 		if r.resp3 {
 			return nil
 		}
@@ -31,17 +38,57 @@ func (r *execution) toLua(a *command.Reply) lua.Value {
 		return singleFieldTable("ok", a.Text+string(a.Bytes))
 	case command.Int:
 		return float64(a.N)
-	case command.Array:
-		t := &lua.Table{}
-		r.ChargeBytes(64 * int(a.N))
-		for i, rest := 1.0, a.Bytes; len(rest) > 0; i++ {
-			var one command.Reply
-			one, rest = command.NextReply(rest)
-			t.Set(i, r.toLua(&one))
+	case command.Array, command.Map, command.Members, command.Pairs:
+		return r.aggregateToLua(a)
+	case command.Double:
+		if r.resp3 {
+			n, _ := strconv.ParseFloat(a.Text+string(a.Bytes), 64)
+			t := &lua.Table{}
+			t.Set("double", n)
+			return t
 		}
-		return t
 	}
 	return a.Text + string(a.Bytes)
+}
+
+// aggregateToLua converts a reply that consists of other replies. In RESP2, each kind is a flat array.
+func (r *execution) aggregateToLua(a *command.Reply) *lua.Table {
+	t, rest := &lua.Table{}, a.Bytes
+	next := func() lua.Value {
+		var one command.Reply
+		one, rest = command.NextReply(rest)
+		r.ChargeBytes(64)
+		return r.toLua(&one)
+	}
+	kind := command.Array
+	if r.resp3 {
+		kind = a.Kind
+	}
+	for i := 1.0; len(rest) > 0; i++ {
+		switch first := next(); kind {
+		case command.Map:
+			t.Set(first, next())
+		case command.Members:
+			t.Set(first, true)
+		case command.Pairs:
+			pair := &lua.Table{}
+			pair.Append(first)
+			pair.Append(next())
+			t.Set(i, pair)
+		default:
+			t.Set(i, first)
+		}
+	}
+	if kind == command.Array || kind == command.Pairs {
+		return t
+	}
+	outer := &lua.Table{}
+	if kind == command.Map {
+		outer.Set("map", t)
+	} else {
+		outer.Set("set", t)
+	}
+	return outer
 }
 
 // maxReplyDepth is the maximum nesting of tables in a reply.

@@ -34,7 +34,7 @@ const ErrTooManyKeys = "ERR too many keys: the limit for one command or transact
 // the client, or "".
 func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement, text string) {
 	p.Cmd = cmd
-	for i := cmd.First; i <= cmd.LastKey(len(argv)); i += cmd.Step {
+	for i := range cmd.KeyIndexes(argv) {
 		if cmd.Step == 2 {
 			a.Value = argv[i+1]
 		}

@@ -45,10 +45,7 @@ func appendTips(b []byte, words string, resp3 bool) []byte {
 }
 
 func (c *commandSpec) appendKeySpecs(b []byte, resp3 bool) []byte {
-	switch {
-	case c.script:
-		return c.appendKeySpec(appendSet(b, 1, resp3), c.Spec, 2, 0, resp3)
-	case c.First == 0:
+	if c.First == 0 && c.NumKeys == 0 {
 		return appendSet(b, 0, resp3)
 	}
 	last := c.Last
@@ -58,6 +55,9 @@ func (c *commandSpec) appendKeySpecs(b []byte, resp3 bool) []byte {
 	specs := strings.Split(c.Spec, "|") // one per key; the last also covers all further keys
 	b = appendSet(b, len(specs), resp3)
 	for i, flags := range specs {
+		if c.NumKeys > 0 && i == len(specs)-1 {
+			return c.appendKeySpec(b, flags, c.NumKeys, 0, resp3)
+		}
 		to := last
 		if len(specs) > 1 && (i < len(specs)-1 || last > 0) {
 			to = 0
@@ -75,7 +75,7 @@ func (c *commandSpec) appendKeySpec(b []byte, flags string, first, last int, res
 	b = appendMap(appendBulkString(b, "spec"), 1, resp3)
 	b = appendInt(appendBulkString(b, "index"), int64(first))
 	b = appendMap(appendBulkString(b, "find_keys"), 2, resp3)
-	if c.script { // the argument at index first is the number of keys
+	if first == c.NumKeys {
 		b = appendBulkString(appendBulkString(b, "type"), "keynum")
 		b = appendMap(appendBulkString(b, "spec"), 3, resp3)
 		b = appendInt(appendBulkString(b, "keynumidx"), 0)

@@ -109,7 +109,8 @@ func (c *commandSpec) subcommand(name []byte) *commandSpec {
 	return nil
 }
 
-// isKey reports whether argument i is a key in an invocation with n arguments.
+// isKey reports whether argument i is a key in an invocation with n arguments. It ignores the keys that
+// follow numkeys.
 func (c *commandSpec) isKey(i, n int) bool {
 	return c.First > 0 && i >= c.First && i <= c.LastKey(n) && (i-c.First)%c.Step == 0
 }
@@ -118,6 +119,9 @@ func (c *commandSpec) isKey(i, n int) bool {
 func (c *commandSpec) valueCount(n int) int {
 	if c.minArgsForValues == 0 || n < c.minArgsForValues {
 		return 0
+	}
+	if c.OnCollection() {
+		return 1
 	}
 	return (c.LastKey(n)-c.First)/c.Step + 1
 }

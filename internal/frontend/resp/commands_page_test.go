@@ -15,10 +15,10 @@ const commandsPageHeader = `# Commands
 
 This page lists the supported commands. ` + "`COMMAND DOCS`" + ` and
 [Redis' documentation](https://redis.io/docs/latest/commands/) describe their arguments. Unless noted,
-replies and errors are those of Redis 7. Values are strings: commands for other data types, such as LPUSH and
-HSET, fail as unknown commands, and the error names the unsupported type. DUMP, RESTORE, SORT, SWAPDB, MIGRATE,
-DEBUG and the commands for functions, modules and replicas are also unknown. CLUSTER replies as in a Redis with
-cluster support disabled.
+replies and errors are those of Redis 7. Commands for streams, geospatial indexes, HyperLogLog and the expiry
+of hash fields fail as unknown commands, and the error names what is unsupported. DUMP, RESTORE, SORT, SWAPDB,
+MIGRATE, DEBUG and the commands for functions, modules and replicas are also unknown. CLUSTER replies as in a
+Redis with cluster support disabled.
 
 This page is generated from the command table by ` + "`go test ./internal/frontend/resp -write`" + `.
 `

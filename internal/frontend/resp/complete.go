@@ -101,7 +101,7 @@ func (r response) appendAsReply(b []byte, maxReply int) []byte {
 	switch {
 	case r.failed():
 		return r.appendFailure(b)
-	case (r.Code == command.Array || r.Code == command.Map) && len(r.body) > maxReply:
+	case r.Code.IsAggregate() && len(r.body) > maxReply:
 		return appendError(b, errReplyTooLong)
 	case r.slot.shared != nil:
 		return appendBulkHeader(b, len(r.slot.shared))

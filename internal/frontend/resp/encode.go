@@ -166,12 +166,34 @@ func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
 		return appendReplies(appendMap(b, int(r.N), resp3), r.Bytes, resp3)
 	case command.Members:
 		return appendReplies(appendSet(b, int(r.N), resp3), r.Bytes, resp3)
+	case command.Pairs:
+		return appendPairs(b, r, resp3)
+	case command.NilArray:
+		if resp3 {
+			return appendNull(b, resp3)
+		}
+		return appendArray(b, -1)
 	case command.Bool:
 		return appendBoolean(b, r.N == 1, resp3)
 	case command.Double, command.BigNumber, command.Verbatim:
 		return appendTyped(b, r.Kind, r.Text+string(r.Bytes), resp3)
 	}
 	return appendBulk(b, r.Bytes)
+}
+
+// appendPairs appends a reply of kind command.Pairs.
+func appendPairs(b []byte, r *command.Reply, resp3 bool) []byte {
+	if !resp3 {
+		return appendReplies(appendArray(b, 2*int(r.N)), r.Bytes, resp3)
+	}
+	b = appendArray(b, int(r.N))
+	for body := r.Bytes; len(body) > 0; {
+		var first, second command.Reply
+		first, body = command.NextReply(body)
+		second, body = command.NextReply(body)
+		b = appendReply(appendReply(appendArray(b, 2), &first, resp3), &second, resp3)
+	}
+	return b
 }
 
 func appendReplies(b, body []byte, resp3 bool) []byte {

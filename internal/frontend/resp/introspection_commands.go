@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -127,23 +128,20 @@ func commandGetKeys(c *call) {
 	case spec == nil:
 		c.fail("ERR Invalid command specified")
 		return
-	case spec.First == 0 && !spec.script:
+	case spec.First == 0 && spec.NumKeys == 0:
 		c.fail("ERR The command has no key arguments")
 		return
 	case !spec.AcceptsArgCount(len(args)):
 		c.fail("ERR Invalid number of arguments specified for command")
 		return
 	}
-	first, last, step := spec.First, spec.LastKey(len(args)), spec.Step
-	if spec.script {
-		n, _ := command.ParseInt(args[2])
-		if n < 0 || n > int64(len(args)-3) {
-			n = 0 // as Redis does
-		}
-		first, last, step = 3, int(n)+2, 1
+	if from, to := spec.CountedKeys(args); spec.NumKeys > 0 && from == to && !spec.script {
+		c.fail("ERR Invalid arguments specified for command")
+		return
 	}
-	b := appendArray(c.buffer(), (last-first)/step+1)
-	for i := first; i <= last; i += step {
+	keys := slices.Collect(spec.KeyIndexes(args))
+	b := appendArray(c.buffer(), len(keys))
+	for _, i := range keys {
 		b = appendBulk(b, args[i])
 	}
 	c.reply(b)

@@ -77,7 +77,7 @@ func (p *prechecker) validate(spec *commandSpec, argv [][]byte) string {
 		if len(a) <= limits.MaxKey && len(a) <= limits.MaxValue {
 			continue
 		}
-		if spec.isKey(i, len(argv)) {
+		if from, to := spec.CountedKeys(argv); spec.isKey(i, len(argv)) || !spec.script && i >= from && i < to {
 			if len(a) > limits.MaxKey {
 				return keyLimitText(len(a), limits.MaxKey)
 			}

@@ -408,7 +408,7 @@ func TestClientReplies(t *testing.T) {
 func TestServerReplies(t *testing.T) {
 	r := newRig(nil)
 	runExchanges(t, r, []exchange{
-		{"LPUSH l x", "-ERR unknown command 'LPUSH' (the list type is not supported), with args beginning with: 'l' 'x'"},
+		{"PFADD l x", "-ERR unknown command 'PFADD' (the HyperLogLog type is not supported), with args beginning with: 'l' 'x'"},
 		{"FOO a 'b c'", "-ERR unknown command 'FOO', with args beginning with: 'a' 'b c'"},
 		{`FOO "a\r\nb"`, "-ERR unknown command 'FOO', with args beginning with: 'a  b'"},
 		{"CONFIG SET nope 1", "-ERR Unknown option or number of arguments for CONFIG SET - 'nope'"},

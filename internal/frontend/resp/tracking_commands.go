@@ -223,12 +223,8 @@ func (h *trackingHandler) trackReads(c *call) {
 		return
 	}
 	keys := c.argv[:0:0]
-	switch {
-	case c.spec.script:
-		n, _ := command.ParseInt(c.argv[2])
-		keys = c.argv[3:max(3, min(3+int(n), len(c.argv)))]
-	case c.spec.reads:
-		for i := c.spec.First; i <= c.spec.LastKey(len(c.argv)); i += c.spec.Step {
+	if c.spec.script || c.spec.reads {
+		for i := range c.spec.KeyIndexes(c.argv) {
 			keys = append(keys, c.argv[i])
 		}
 	}

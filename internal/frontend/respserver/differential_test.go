@@ -14,7 +14,7 @@ var (
 
 func TestDescriptions(t *testing.T) {
 	s, _ := startPort(t, nil)
-	difftest.Describe(t, s.Addr().String(), "../../command/redis.go", *write)
+	difftest.Describe(t, s.Addr().String(), "../../command", *write)
 }
 
 // TestDifferential compares the replies with redis-server's, using a map as the store. -programs 2500 runs

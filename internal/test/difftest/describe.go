@@ -4,19 +4,37 @@ import (
 	"fmt"
 	"go/format"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	commands "github.com/distributedstorage/ds/internal/command"
 )
 
-// Describe generates the Go file at path from a real redis-server's metadata for the store's commands.
-// Without write, it checks that the file is up to date.
-func Describe(t *testing.T, addr, path string, write bool) {
+// Describe generates two Go files in dir from a real redis-server's metadata: one for all its commands of
+// lists, hashes, sets and sorted sets, and one for the store's other commands. Without write, it checks that
+// the files are up to date.
+func Describe(t *testing.T, addr, dir string, write bool) {
 	theirs := dial(t, StartRedis(t))
 	useRESP3(t, theirs)
+	docs, err := theirs.call("COMMAND", "DOCS")
+	if err != nil {
+		t.Fatal(err)
+	}
+	collections := slices.DeleteFunc(names(t, theirs), func(name string) bool {
+		return !(&commands.Metadata{Group: docs.field(name).field("group").text}).OnCollection()
+	})
+	others := slices.DeleteFunc(names(t, dial(t, addr)), func(name string) bool { return slices.Contains(collections, name) })
+	describeCommands(t, theirs, others, "redis", filepath.Join(dir, "redis.go"), write)
+	describeCommands(t, theirs, collections, "redisCollections", filepath.Join(dir, "redis_collections.go"), write)
+}
+
+// describeCommands generates or checks one file, which declares variable.
+func describeCommands(t *testing.T, theirs *peer, list []string, variable, path string, write bool) {
 	var b strings.Builder
-	b.WriteString("package command\n\n// Code generated from the COMMAND replies of redis-server " + version(t, theirs) + "; see doc.go. DO NOT EDIT.\n\nvar redis = map[string]Metadata{\n")
-	for _, name := range names(t, dial(t, addr)) {
+	b.WriteString("package command\n\n// Code generated from the COMMAND replies of redis-server " + version(t, theirs) + "; see doc.go. DO NOT EDIT.\n\nvar " + variable + " = map[string]Metadata{\n")
+	for _, name := range list {
 		info, err1 := theirs.call("COMMAND", "INFO", name)
 		docs, err2 := theirs.call("COMMAND", "DOCS", name)
 		if err1 != nil || err2 != nil {
@@ -83,11 +101,15 @@ func (r reply) words(prefix string) string {
 // about formats the fields of command.Metadata.
 func about(info []reply, docs reply) string {
 	var specs []string
+	numKeys := ""
 	for _, spec := range info[8].list {
+		if spec.field("find_keys").field("type").text == "keynum" {
+			numKeys = spec.field("begin_search").field("spec").field("index").text
+		}
 		specs = append(specs, spec.field("flags").words(""))
 	}
 	text := fields("Arity", info[1].text, "Flags", info[2].words(""), "First", info[3].text, "Last", info[4].text, "Step", info[5].text,
-		"Spec", strings.Join(specs, "|"), "ACL", info[6].words("@"), "Tips", info[7].words(""),
+		"NumKeys", numKeys, "Spec", strings.Join(specs, "|"), "ACL", info[6].words("@"), "Tips", info[7].words(""),
 		"Since", docs.field("since").text, "Group", docs.field("group").text)
 	if args := docs.field("arguments").list; len(args) > 0 {
 		text += "\nArgs: " + arguments(args)
@@ -108,13 +130,13 @@ func arguments(list []reply) string {
 	return strings.TrimSuffix(text, ", ") + "},"
 }
 
-// fields formats the non-zero fields. Arity, First, Last, Step and Key are numeric.
+// fields formats the non-zero fields. Arity, First, Last, Step, NumKeys and Key are numeric.
 func fields(pairs ...string) string {
 	text := ""
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		name, value := pairs[0], pairs[1]
 		switch name {
-		case "Arity", "First", "Last", "Step", "Key":
+		case "Arity", "First", "Last", "Step", "NumKeys", "Key":
 			if value != "" && value != "0" {
 				text += name + ": " + value + ", "
 			}

@@ -17,11 +17,11 @@ func formatReply(r *command.Reply) string {
 	switch r.Kind {
 	case command.OK:
 		return "OK"
-	case command.Nil:
+	case command.Nil, command.NilArray:
 		return "nil"
 	case command.Int:
 		return fmt.Sprint(r.N)
-	case command.Array:
+	case command.Array, command.Map, command.Members, command.Pairs:
 		var all []string
 		for b := r.Bytes; len(b) > 0; {
 			var one command.Reply

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -113,10 +114,13 @@ func (d *commandGenerator) drawScript() (p step.Statement, text string) {
 	return p, fmt.Sprintf("eval %d:%q", call.DB, call.Args)
 }
 
+// stringCommands are the commands that drawCommand draws from: all but those of collections.
+var stringCommands = slices.DeleteFunc(slices.Clone(command.Table), (*command.Command).OnCollection)
+
 // drawCommand generates a command and its argv. It favors MSET, MGET and DEL, which best expose partial
 // effects.
 func (d *commandGenerator) drawCommand() (*command.Command, [][]byte) {
-	do := command.Table[d.rng.IntN(len(command.Table))]
+	do := stringCommands[d.rng.IntN(len(stringCommands))]
 	if do == command.IdleTime {
 		do = command.Type // its reply would depend on timing
 	}

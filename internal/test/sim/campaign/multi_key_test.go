@@ -15,7 +15,7 @@ func TestEveryCommandIsDrawn(t *testing.T) {
 		p, _, _ := d.drawStatement(true)
 		drawn[p.Cmd] = true
 	}
-	for _, c := range command.Table {
+	for _, c := range stringCommands {
 		if !drawn[c] && c != command.IdleTime {
 			t.Errorf("%s is never generated with valid arguments", c.Name)
 		}

@@ -242,7 +242,7 @@ func (c *Fencing) HandleFrame(in *step.Input) {
 			f.RequestID++
 		}
 	case wire.ReadReply, wire.ListReply, wire.DigestReply, wire.FlushReply, wire.ProbeReply, wire.FillReply, wire.LayoutReply,
-		wire.VerifyReply:
+		wire.VerifyReply, wire.CountReply:
 		c.Sessions.handleResponse(s, f)
 	default:
 		c.Sessions.CloseLink(s, "a frame has a type that servers do not send")

@@ -23,6 +23,7 @@ const (
 	ReplyKeyspace                        // Bytes
 	ReplyResize                          // Bytes
 	ReplyScrub                           // Bytes
+	ReplyCount                           // Bytes, N
 )
 
 // Range is the half-open interval [From, To) of a buffer.

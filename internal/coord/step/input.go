@@ -89,6 +89,10 @@ const (
 	// OpExec runs Statements as a transaction. The reply is command.Array. Found is set if the client
 	// watches keys. If one of them has changed, nothing runs and the reply is command.Nil.
 	OpExec
+	// OpCount counts the live keys of DB in the partitions in Value (wire.AppendPartitions), as far as
+	// servers can do that without a listing. The reply is ReplyCount: N is the number of keys, and Bytes is
+	// the set of partitions that were not counted.
+	OpCount
 	// OpResize changes the number of servers or replicas, or reports rebalancing progress: Value is an
 	// encoded status.Resize. The reply is ReplyResize: Bytes is an encoded status.Resizing.
 	OpResize

@@ -16,12 +16,13 @@ const (
 	listVisible // the keys that are readable right now, and whether the list is complete
 )
 
-// keyListing is the multiRoundCommand of KEYS, DBSIZE and DS KEYS. It pages through every partition of the
-// database.
+// keyListing is the multiRoundCommand of KEYS and DS KEYS, and the fallback of DBSIZE. It pages through
+// partitions of the database.
 type keyListing struct {
 	kind          listingKind
 	maxReply      int    // Limits.MaxReply
 	match         []byte // glob pattern; nil matches all keys
+	partitions    []byte // the set to list: see wire.AppendPartitions
 	next          int    // the next partition to request
 	continuations []kv.Hash
 	inFlight      int
@@ -32,7 +33,7 @@ type keyListing struct {
 }
 
 func newListing(kind listingKind, limits *Limits) *keyListing {
-	return &keyListing{kind: kind, maxReply: limits.MaxReply}
+	return &keyListing{kind: kind, maxReply: limits.MaxReply, partitions: allPartitions}
 }
 
 func (l *keyListing) bufferedBytes() int { return len(l.body) }
@@ -56,9 +57,17 @@ func (l *keyListing) sendRequests(w *requestWriter) {
 			from, l.continuations = l.continuations[n-1], l.continuations[:n-1]
 		} else {
 			l.next++
+			l.skipPartitions()
 		}
 		w.listKeys(from, keysPerPage)
 		l.inFlight++
+	}
+}
+
+// skipPartitions advances next to a partition of the set, or to the end.
+func (l *keyListing) skipPartitions() {
+	for l.next < kv.Partitions && !wire.HasPartition(l.partitions, kv.Partition(l.next)) {
+		l.next++
 	}
 }
 

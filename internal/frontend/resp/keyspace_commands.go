@@ -20,7 +20,9 @@ func (h *keyspaceHandler) keys(c *call) {
 	c.startMultiRound(l)
 }
 
-func (h *keyspaceHandler) dbSize(c *call) { c.startMultiRound(newListing(listCount, c.client.limits)) }
+func (h *keyspaceHandler) dbSize(c *call) {
+	c.startMultiRound(&keyCount{keyListing: *newListing(listCount, c.client.limits)})
+}
 
 func (h *keyspaceHandler) scan(c *call) {
 	cursor, ok := parseCursor(c.argv[1])

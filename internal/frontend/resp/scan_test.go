@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // scanAll follows the cursors to the end and counts how often each key is returned.
@@ -119,4 +121,15 @@ func TestReplyOverTheLimitIsAnError(t *testing.T) {
 	expect(t, r.call("KEYS", "*"), "-"+errReplyTooLong+": use SCAN\r\n")
 	expect(t, r.call("MGET", "1", "2"), "-"+errReplyTooLong+"\r\n")
 	expect(t, r.call("PING"), "+PONG\r\n")
+}
+
+func TestDBSizeListsOnlyUncountedPartitions(t *testing.T) {
+	r := newRig(nil)
+	r.call("MSET", "a", "1", "b", "2", "c", "3")
+	for lists, hinted := range []map[kv.Partition]bool{nil, {hashPartition("a"): true}, {hashPartition("b"): true, 1023: true}} {
+		r.core.Lists, r.core.Hinted = 0, hinted
+		if expect(t, r.call("DBSIZE"), ":3\r\n"); r.core.Lists != lists {
+			t.Errorf("%d partitions were listed, want %d", r.core.Lists, lists)
+		}
+	}
 }

@@ -91,6 +91,10 @@ func decodeBody(b []byte, f *Frame) error {
 		f.More, f.Count, f.Limit = b[0] == 1, le.Uint32(b[1:]), le.Uint32(b[5:])
 		f.DB, f.Hash = kv.DB(le.Uint16(b[9:])), kv.Hash(le.Uint64(b[11:]))
 		return decodeKeyValue(b[19:], f)
+	case Count:
+		f.DB, f.GCHorizon.Expired, f.Value = kv.DB(le.Uint16(b)), int64(le.Uint64(b[2:])), b[10:]
+	case CountReply:
+		f.Partition, f.Sequence, f.Version = kv.Partition(le.Uint16(b)), le.Uint64(b[2:]), kv.DecodeVersion(b[10:])
 	case Digest:
 		f.Partition, f.Count = kv.Partition(le.Uint16(b)), le.Uint32(b[2:])
 	case Flush, FlushReply:
@@ -146,6 +150,10 @@ func bodySize(t Type) int {
 		return 3
 	case VerifyReply:
 		return 1 + 4 + 4 + 2 + 8 + 4
+	case Count:
+		return 2 + 8
+	case CountReply:
+		return 2 + 8 + kv.VersionSize
 	case Digest:
 		return 6
 	case Flush, FlushReply:

@@ -88,6 +88,19 @@ func appendBody(dst []byte, f *Frame) []byte {
 		return append(appendMore(dst, f), f.Value...)
 	case VerifyReply:
 		return appendVerifyReply(dst, f)
+	}
+	return appendControlBody(dst, f)
+}
+
+// appendControlBody continues appendBody for the less frequent types.
+func appendControlBody(dst []byte, f *Frame) []byte {
+	switch f.Type {
+	case Count:
+		dst = le.AppendUint16(dst, uint16(f.DB))
+		return append(le.AppendUint64(dst, uint64(f.GCHorizon.Expired)), f.Value...)
+	case CountReply:
+		dst = le.AppendUint16(dst, uint16(f.Partition))
+		return f.Version.Append(le.AppendUint64(dst, f.Sequence))
 	case Digest:
 		dst = le.AppendUint16(dst, uint16(f.Partition))
 		return le.AppendUint32(dst, f.Count)

@@ -13,6 +13,7 @@ const (
 	// rebalancing: a server accepts any partition, stores the layout, and reports its zone and Census
 	PlacesProtocol  = 7
 	VerifyProtocol  = 8 // a server supports Verify
+	CountProtocol   = 8 // a server supports Count
 	ProtocolVersion = VerifyProtocol
 )
 
@@ -83,6 +84,9 @@ const (
 	LayoutReply  Type = 27 // the layout is on disk
 	Verify       Type = 28 // Partition, DB, Hash + Key = cursor, Limit = bytes: verify values on disk
 	VerifyReply  Type = 29 // More, next cursor, Count = values, Limit = bytes, Value = corrupt entries
+	Count        Type = 30 // DB, Value = partitions: count the keys that are live at GCHorizon.Expired
+	// Sequence = keys in the partitions below Partition, Version = the database's latest flush
+	CountReply Type = 31
 )
 
 // The bits of the flags byte.

@@ -189,6 +189,28 @@ func databaseEnd(page []byte, db kv.DB) int {
 	return len(page)
 }
 
+// maxCountVisits is the number of records after whose reading a count stops early, so that it does not delay
+// other requests.
+const maxCountVisits = 1 << 16
+
+// handleCount responds with the number of a database's live keys in a set of partitions, or in the first of
+// them.
+func (s *Session) handleCount(f *wire.Frame, out *Responses) error {
+	if err := s.checkDatabase(f.DB); err != nil {
+		return err
+	}
+	s.reply = wire.Frame{Type: wire.CountReply, NoSync: f.NoSync, RequestID: f.RequestID, Version: s.r.store.Flushed(f.DB)}
+	for visits := 0; s.reply.Partition < kv.Partitions && visits < maxCountVisits; s.reply.Partition++ {
+		if wire.HasPartition(f.Value, s.reply.Partition) {
+			live, visited := s.r.store.CountLive(s.reply.Partition, f.DB, f.GCHorizon.Expired)
+			s.reply.Sequence += live
+			visits += visited
+		}
+	}
+	s.addResponse(out, s.r.store.LSN())
+	return nil
+}
+
 // handleDigest responds with the digests of a range of partitions.
 func (s *Session) handleDigest(f *wire.Frame, out *Responses) error {
 	first := int(f.Partition)

@@ -73,6 +73,9 @@ type Store interface {
 	// Keyspace returns the count and bytes of live records for each non-empty database, in database order.
 	// It covers only the given set of partitions: see wire.CountsPartition.
 	Keyspace(partitions []byte) []wire.Keyspace
+	// CountLive returns the number of a database's records in a partition that are live at now, in Unix
+	// milliseconds. visited is the number of records that it had to read.
+	CountLive(p kv.Partition, db kv.DB, now int64) (live uint64, visited int)
 	// Capacity reports which writes the store accepts, and its memory and disk usage.
 	Capacity() Capacity
 	// FillCache caches the values of the latest Apply, which defers this work so that the sync can start

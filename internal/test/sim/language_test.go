@@ -218,7 +218,7 @@ var commands = map[string]*command.Command{
 	"expire": command.PExpire, "head": oracle.Head, "getdel": command.GetDel,
 }
 
-var ops = map[string]step.Op{"keys": step.OpList, "flush": step.OpFlush, "why": step.OpWhy}
+var ops = map[string]step.Op{"keys": step.OpList, "count": step.OpCount, "flush": step.OpFlush, "why": step.OpWhy}
 
 var flags = map[string]command.Flag{"nx": command.NX, "xx": command.XX, "get": command.GetOld, "keepttl": command.KeepTTL}
 
@@ -240,7 +240,7 @@ func parseRequest(line string) (request, error) {
 	switch {
 	case len(plain) > 2:
 		return request{}, fmt.Errorf("there is no place for %s", plain[2])
-	case len(plain) == 0 && r.op != step.OpFlush && r.op != step.OpList:
+	case len(plain) == 0 && r.op != step.OpFlush && r.op != step.OpList && r.op != step.OpCount:
 		return request{}, fmt.Errorf("the key is missing")
 	}
 	plain = append(plain, "", "")

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -39,6 +40,15 @@ func formatAnswers(onForget []answer) (text string) {
 }
 
 func (s *scenario) reply(r step.Reply, b []byte) {
+	if r.Code == step.ReplyCount {
+		left := 0
+		for _, set := range b {
+			left += bits.OnesCount8(set)
+		}
+		text := fmt.Sprintf("%d, with %d partitions left", r.N, left)
+		s.recordReply(r.Tag, text, text)
+		return
+	}
 	for _, key := range listedKeys(r, b) {
 		s.recordReply(r.Tag, string(key), string(key))
 	}

@@ -35,7 +35,7 @@ import (
 //	world      create a world, and start the router and all servers except down:
 //	           [servers=3] [duplication=1] [budget=B] [table=B] [cap=B] [sweep=compare]
 //	           [read=one] [down=N] [lane=N] [large=B] [pages=N] [memory=B (maxmemory)] [durability=D] [hot=B]
-//	do         one request per line: set|get|del|incr|append|expire|head|getdel|keys|flush|why …
+//	do         one request per line: set|get|del|incr|append|expire|head|getdel|keys|count|flush|why …
 //	           (keys KEY lists only the partition of that key)
 //	send       like do, but without settling the world afterwards
 //	router     start [budget=B] [table=B] | stop | kill | hold-sync | release-sync
@@ -269,6 +269,9 @@ func (s *scenario) request(r *request) {
 	s.tag++
 	in.Tag = s.tag
 	s.requests[s.tag] = r.line
+	if in.Op == step.OpCount {
+		in.Value = wire.AppendPartitions(nil, func(kv.Partition) bool { return true })
+	}
 	if in.Op != step.OpList {
 		s.w.Router.Step(in)
 		return

@@ -20,6 +20,8 @@ type Core struct {
 	MaxValue int
 	// Down holds the partitions that no server is available for.
 	Down map[kv.Partition]bool
+	// Hinted holds the partitions that OpCount does not count.
+	Hinted map[kv.Partition]bool
 	// Lists counts the OpList requests.
 	Lists int
 
@@ -62,6 +64,8 @@ func (c *Core) Execute(in *step.Input) (r step.Reply, body []byte) {
 	switch in.Op {
 	case step.OpList:
 		c.listKeys(pl, in, &r)
+	case step.OpCount:
+		c.countKeys(in, &r)
 	case step.OpFlush:
 		c.runStatement(in.Conn, &step.Statement{DB: in.DB})
 	case step.OpMultiKey, step.OpExec:
@@ -274,4 +278,19 @@ func (c *Core) listKeys(pl dbPartition, in *step.Input, r *step.Reply) {
 		}
 		c.body = wire.AppendEntry(c.body, &wire.Entry{DB: pl.db, Head: kv.Head{Kind: kv.Live}, Key: []byte(f.k)})
 	}
+}
+
+func (c *Core) countKeys(in *step.Input, r *step.Reply) {
+	r.Code = step.ReplyCount
+	c.body = wire.AppendPartitions(c.body, func(p kv.Partition) (left bool) {
+		if asked := wire.HasPartition(in.Value, p); !asked || c.Down[p] || c.Hinted[p] {
+			return asked
+		}
+		for k := range c.partitions[dbPartition{in.DB, p}] {
+			if _, ok := c.get(dbPartition{in.DB, p}, []byte(k)); ok {
+				r.N++
+			}
+		}
+		return false
+	})
 }

@@ -37,5 +37,6 @@ func (t *table) updateCounts(key []byte, h kv.Head, n int64) {
 	if h.Expiry != 0 {
 		t.keyspace.Expires += uint64(n)
 		t.earliestExpiry = min(t.earliestExpiry, h.Expiry)
+		t.updateSchedule(h.Expiry, n)
 	}
 }

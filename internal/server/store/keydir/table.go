@@ -32,7 +32,8 @@ type table struct {
 
 	keyspace       wire.Keyspace // counts of live records
 	tombstones     int64
-	earliestExpiry int64 // lower bound on the records' expiry, in Unix milliseconds
+	earliestExpiry int64     // lower bound on the records' expiry, in Unix milliseconds
+	schedule       *schedule // upcoming expiries, or nil: see CountLive
 }
 
 func newTable(db kv.DB) table {

@@ -271,6 +271,18 @@ func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	return list
 }
 
+// CountLive counts the records that are live at now, and those that it had to read.
+func (s *Store) CountLive(p kv.Partition, db kv.DB, now int64) (live uint64, visited int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for at, r := range s.applied.records[p] {
+		if at.db == db && r.head.LiveAt(now) {
+			live++
+		}
+	}
+	return live, len(s.applied.records[p])
+}
+
 // Capacity reports unlimited capacity.
 func (s *Store) Capacity() replica.Capacity {
 	return replica.Capacity{Space: wire.Space{Memory: math.MaxInt64, Disk: math.MaxInt64}}

@@ -251,6 +251,11 @@ func (s *Store) Totals() (live uint64, highest kv.Version) {
 // Keyspace returns the live record counts of each non-empty database, in database order.
 func (s *Store) Keyspace(partitions []byte) []wire.Keyspace { return s.keydir.Keyspace(partitions) }
 
+// CountLive counts the records that are live at now, and those that it had to read.
+func (s *Store) CountLive(p kv.Partition, db kv.DB, now int64) (live uint64, visited int) {
+	return s.keydir.CountLive(p, db, now)
+}
+
 // EarliestExpiry returns a lower bound on the expiry of the partition's records, or 0 if it has tombstones.
 func (s *Store) EarliestExpiry(p kv.Partition) int64 { return s.keydir.EarliestExpiry(p) }
 

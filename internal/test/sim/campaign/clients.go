@@ -108,6 +108,9 @@ func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
 	if c.In.Cmd == command.GetRange {
 		c.In.M = -1 // the whole value
 	}
+	if c.In.Op == step.OpCount {
+		c.Partitions = cw.partitionsToCount(&c.In)
+	}
 	cw.expiry.recordOffset()
 	c.Low, c.High = cw.internals().Vitals().Expiry, math.MaxInt64
 	cw.calls.pending[cw.tag] = c
@@ -158,6 +161,9 @@ func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
 		}
 		if rp.Code == step.ReplyList {
 			cw.expandListReply(c, kv.Hash(rp.N), b)
+		}
+		if rp.Code == step.ReplyCount {
+			cw.expandCountReply(c, b)
 		}
 	}
 	cw.liveness.onReply(c)

@@ -101,6 +101,7 @@ const (
 	stateJournalDiskFull
 	stateListedMany
 	stateListedPart
+	stateCounted
 	stateBatch
 	stateJoined
 	stateHot
@@ -212,6 +213,7 @@ var StateNames = [states]string{
 	stateJournalDiskFull:     "the disk under the journal was full",
 	stateListedMany:          "a listing showed more than one key",
 	stateListedPart:          "a listing ended before its partition did",
+	stateCounted:             "servers counted keys without a listing",
 	stateHead:                "a head was told whose value is known",
 	stateExpiredReclaimed:    "a full store forgot what had expired",
 	stateLags:                "a server was slow that missed no deadline",

@@ -5,13 +5,14 @@ import (
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// The workload and checks for key listings (KEYS, SCAN), and for batches of calls.
+// The workload and checks for key listings (KEYS, SCAN) and counts (DBSIZE), and for batches of calls.
 
 // One run in colocatedOneIn has all keys of a database in one partition, so that a listing returns several.
 const colocatedOneIn = 6
@@ -38,9 +39,47 @@ func (p *Params) drawColocation() {
 }
 
 // drawList generates a listing of a key's partition, from its start or from a cursor, as KEYS and SCAN do.
+// Every third one is a count instead.
 func (d *stepGenerator) drawList(k *Key, in *step.Input) {
 	in.Op, in.Partition, in.N = step.OpList, k.partition(), pick[int64](d.rng, 1, 2, 1000)
 	in.Hash = pick(d.rng, 0, 0, k.hash(), k.hash()+1)
+	if d.calls%3 == 0 {
+		in.Op = step.OpCount
+	}
+}
+
+// partitionsToCount returns the set for a count: its key's partition, and for a count with N = 1 those of all
+// other keys too.
+func (cw *clientWorkload) partitionsToCount(in *step.Input) []byte {
+	var set reqtable.PartitionSet
+	for i := range cw.p.Keys {
+		if k := &cw.p.Keys[i]; k.DB == in.DB && (k.partition() == in.Partition || in.N == 1) {
+			set.Add(k.partition())
+		}
+	}
+	return set.Append(nil)
+}
+
+// expandCountReply checks a count, which omits the partitions in left. A count of none or all of the keys
+// makes a statement about each, which it records in the history.
+func (cw *clientWorkload) expandCountReply(c *oracle.Call, left []byte) {
+	c.Value = "" // the set is not a value
+	var said []*oracle.Call
+	for i := range cw.p.Keys {
+		k := &cw.p.Keys[i]
+		if p := k.partition(); k.DB == c.In.DB && wire.HasPartition(c.Partitions, p) && !wire.HasPartition(left, p) {
+			said = append(said, c.ListingEntry(i, k.DB, k.Name, c.N > 0))
+		}
+	}
+	switch n := int(c.N); {
+	case n > len(said):
+		cw.failf("NOGHOST", string(c.In.Key), "%s: the counted partitions have only %d keys", c, len(said))
+	case n == 0 || n == len(said):
+		cw.calls.history.Calls = append(cw.calls.history.Calls, said...)
+	}
+	if c.N > 0 {
+		cw.cover(stateCounted)
+	}
 }
 
 // drawBatch generates the calls that a multi-key MGET or DEL turns into: one per key, sent together.
@@ -92,11 +131,13 @@ func pageCovers(in *step.Input, next, h kv.Hash) bool {
 	return h.Partition() == in.Partition && h >= in.Hash && (next == 0 || h < next)
 }
 
-// listAll lists every key's partition, which adds the key's final presence to the history.
+// listAll lists and counts every key's partition, which adds the key's final presence to the history.
 func (cw *clientWorkload) listAll() {
 	for i := range cw.p.Keys {
 		k := &cw.p.Keys[i]
 		in := step.Input{Op: step.OpList, DB: k.DB, Key: k.Name, Partition: k.partition(), N: 1000}
+		cw.sendCall(&oracle.Call{Key: i, In: in})
+		in.Op = step.OpCount
 		cw.sendCall(&oracle.Call{Key: i, In: in})
 		cw.w.Settle()
 	}

@@ -41,6 +41,8 @@ type Call struct {
 
 	Match string // the value that a DELIFEQ compares with; In.Value is the value that a call writes
 
+	Partitions []byte // the set that a step.OpCount counts
+
 	Unknown  bool       // the outcome is unknown
 	NoEffect bool       // the call certainly had no effect
 	Fault    fault.Kind // why it had no effect
@@ -71,6 +73,9 @@ func (c *Call) Request() step.Input {
 	if in.Cmd == command.DelIfEQ {
 		in.Flags, in.Value = command.IfEQ, []byte(c.Match)
 	}
+	if in.Op == step.OpCount {
+		in.Value = c.Partitions
+	}
 	return in
 }
 
@@ -84,6 +89,8 @@ func (c *Call) Name() string {
 		return "FLUSHDB"
 	case step.OpList:
 		return "LIST"
+	case step.OpCount:
+		return "COUNT"
 	}
 	return strings.ToUpper(c.In.Cmd.Name)
 }

@@ -3,6 +3,7 @@ package coord
 import (
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
+	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
@@ -57,6 +58,12 @@ func (c *Core) ServerState(n placement.Server) ServerState {
 // HasHint reports whether the request table has an entry for the key. It is for tests.
 func (c *Core) HasHint(db kv.DB, key []byte) bool {
 	return c.hints.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
+}
+
+// DefersHintRemoval reports whether the removal of the key's hint has yet to be given to the journal. It is
+// for tests.
+func (c *Core) DefersHintRemoval(db kv.DB, key []byte) bool {
+	return c.journal.DefersDelete(c.journal.HintKey(rows.EntryRows, db, kv.HashKey(db, key), key))
 }
 
 // AckedCopies returns the replicas that have acknowledged the key's hinted record, or none if there is no

@@ -20,16 +20,61 @@ import (
 // must come from the server's current session (invariant 5).
 func (c *Hints) AckEntry(db kv.DB, hash kv.Hash, key []byte, copy int, h kv.Head) (cleared bool) {
 	var slot reqtable.Slot
-	s := c.Table.Find(db, hash, key, &slot)
-	cleared, done := c.applyAck(s, copy, h)
+	return c.ackSlot(c.Table.Find(db, hash, key, &slot), copy, h, true)
+}
+
+// AckWrite is AckEntry for o, which holds its key.
+//
+// If the entry is o's own new record, the key has no newer one, and a restart that finds the entry merely
+// replays it. So no reply waits for the entry's removal until the partition is written again (see
+// OutdateHints). The next acknowledgement usually removes the entry, so its row is not updated before
+// SaveAcks.
+func (c *Hints) AckWrite(o *copies.Write, copy int, h kv.Head) (cleared bool) {
+	var slot reqtable.Slot
+	s := c.Table.Find(o.DB, o.Hash, o.Key, &slot)
+	if s == nil || !s.Owed.Has(copy) || !o.New || o.Lost || s.Head != o.Head || h != o.Head {
+		return c.ackSlot(s, copy, h, true)
+	}
+	stale, last := c.Partitions.StaleSeq[o.Partition()], s.Owed == 1<<copy
+	c.Journal.Defer(true)
+	if cleared = c.ackSlot(s, copy, h, false); cleared {
+		o.UnsavedAcks = !last
+	}
+	c.Journal.Defer(false)
+	c.Partitions.StaleSeq[o.Partition()] = stale
+	return cleared
+}
+
+// SaveAcks updates the row of o's entry if that outlives o. Call it when o awaits no more acknowledgements.
+func (c *Hints) SaveAcks(o *copies.Write) {
+	if !o.UnsavedAcks {
+		return
+	}
+	o.UnsavedAcks = false
+	var slot reqtable.Slot
+	if s := c.Table.Find(o.DB, o.Hash, o.Key, &slot); s != nil && !c.Failed {
+		c.putEntry(s)
+	}
+}
+
+// OutdateHints makes the partition's replies wait for all removals of its hints. Call it before sending a
+// new record that has no hint: one of those may be for an older record of the same key.
+func (c *Hints) OutdateHints(p kv.Partition) {
+	c.Partitions.StaleSeq[p] = c.Partitions.EndSeq[p]
+	c.Journal.Require(c.Partitions.EndSeq[p])
+}
+
+// ackSlot is AckEntry for the entry s, which may be nil. If s stays, save says whether to update its row.
+func (c *Hints) ackSlot(s *reqtable.Slot, copy int, h kv.Head, save bool) (cleared bool) {
+	cleared, done := c.applyAck(s, copy, h, save)
 	if done {
 		c.dropEntry(s)
 	}
 	return cleared
 }
 
-// applyAck is AckEntry without the removal. done is true if no replica lacks the record any more.
-func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head) (cleared, done bool) {
+// applyAck is ackSlot without the removal. done is true if no replica lacks the record any more.
+func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head, save bool) (cleared, done bool) {
 	if s == nil || s.Head.Newer(h) || c.Failed {
 		return false, false
 	}
@@ -45,7 +90,9 @@ func (c *Hints) applyAck(s *reqtable.Slot, copy int, h kv.Head) (cleared, done b
 			c.Counts.cleared++
 			return true, true
 		}
-		c.putEntry(s)
+		if save {
+			c.putEntry(s)
+		}
 	}
 	c.shrink(s)
 	return cleared, false
@@ -61,7 +108,7 @@ func (c *Hints) AckPage(p kv.Partition, copy int, page []byte) {
 	kinds := []byte{rows.EntryRows}
 	for _, rest, _, ok := wire.NextRecord(page, &e); ok; _, rest, _, ok = wire.NextRecord(rest, &e) {
 		s := c.Table.Find(e.DB, kv.HashKey(e.DB, e.Key), e.Key, &slot)
-		cleared, done := c.applyAck(s, copy, e.Head)
+		cleared, done := c.applyAck(s, copy, e.Head, true)
 		if cleared {
 			c.Event(step.Event{Kind: step.EventEarlyCorrection, Server: c.Peers.ServerOf(p, copy).Number, DB: e.DB, Partition: p})
 		}
@@ -94,7 +141,7 @@ func (c *Hints) dropRows(kinds []byte, p kv.Partition, from, end []byte) {
 	for _, kind := range kinds {
 		c.Journal.DelBetween(kind, from, end, kept)
 	}
-	c.Partitions.EndSeq[p] = c.Journal.Seq
+	c.Partitions.hintEnded(p, c.Journal.Seq)
 }
 
 // dropAllRows is dropRows for a whole partition.
@@ -108,7 +155,7 @@ func (c *Hints) dropEntry(s *reqtable.Slot) {
 	if s.Record {
 		c.Journal.Del(c.ValueKey(s))
 	}
-	c.Partitions.EndSeq[s.Hash.Partition()] = c.Journal.Seq
+	c.Partitions.hintEnded(s.Hash.Partition(), c.Journal.Seq)
 	c.remove(s)
 }
 

@@ -134,7 +134,7 @@ func (c *Hints) markCollapsed(p kv.Partition, stale reqtable.Copies, n int) {
 			c.setDirty(c.Peers.ServerOf(p, i), p)
 		}
 	}
-	c.Partitions.EndSeq[p] = c.Journal.Seq
+	c.Partitions.hintEnded(p, c.Journal.Seq)
 	c.Partitions.Invalidate(p)
 	c.Counts.Collapsed += uint64(n)
 	c.Event(step.Event{Kind: step.EventCollapsed, Partition: p, N: int64(n)})

@@ -104,7 +104,7 @@ func (c *Hints) AddHint(o *copies.Write, owed, heard reqtable.Copies) {
 		c.Count(s, -1)
 		c.insertHint(o, s, s.Owed&^o.Synced|owed&^o.Acked)
 		// until this is synced, a restart finds the old entry
-		c.Partitions.EndSeq[o.Partition()] = c.Journal.Seq
+		c.Partitions.hintEnded(o.Partition(), c.Journal.Seq)
 	}
 	o.WaitSeq = max(o.WaitSeq, c.Journal.Seq)
 }

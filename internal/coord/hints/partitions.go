@@ -10,6 +10,9 @@ type Partitions struct {
 	// EndSeq is the journal sequence of the latest removal or replacement of a hint. Until that is synced,
 	// a restart would find the old hint.
 	EndSeq [kv.Partitions]uint64
+	// StaleSeq is EndSeq for the hints whose key may have a newer record. Replies wait for it. A restart may
+	// find the hint for a key's newest record, which is then merely replayed.
+	StaleSeq [kv.Partitions]uint64
 	// VerifiedAt is when all replicas were last verified equal, in Unix milliseconds. It is 0 if they never
 	// were, or may have diverged since.
 	VerifiedAt [kv.Partitions]int64
@@ -27,6 +30,9 @@ type Partitions struct {
 	Blocked     reqtable.PartitionSet // partitions that cannot be repaired further until servers have more capacity
 	Wanted      bool                  // repair jobs may start or continue
 }
+
+// hintEnded records that the journal operation seq removes or replaces a hint of the partition.
+func (s *Partitions) hintEnded(p kv.Partition, seq uint64) { s.EndSeq[p], s.StaleSeq[p] = seq, seq }
 
 // Invalidate records that the partition's replicas may have diverged. It also voids comparisons in
 // progress.

@@ -9,6 +9,7 @@ import (
 
 // onSettled continues once every replica has acknowledged the record or has a hint.
 func (c *Rounds) onSettled(o *Op) {
+	c.Hints.SaveAcks(&o.Write)
 	if o.Lost {
 		// The commands have not run yet, so their write must be admitted to the buffer by itself.
 		o.Lost, o.New, o.MaybeSent = false, false, o.SentBeforeLost
@@ -28,7 +29,7 @@ func (c *Rounds) onSettled(o *Op) {
 func (c *Rounds) finish(o *Op) {
 	o.Gen++
 	if !o.Repair() && o.Kind != KindTxn { // a transaction's keys have already waited for their partitions
-		o.WaitSeq = max(o.WaitSeq, c.Hints.Partitions.EndSeq[o.Partition()])
+		o.WaitSeq = max(o.WaitSeq, c.Hints.Partitions.StaleSeq[o.Partition()])
 	}
 	// No success is reported while the router may have been replaced.
 	if o.WaitSeq > c.Journal.Synced || c.Peers.Doubt.On && !o.Repair() && o.Fault == fault.OK {

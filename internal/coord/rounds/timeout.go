@@ -98,6 +98,9 @@ func (c *Rounds) resume(from peers.From, k fault.Kind) {
 	case k != fault.OK && !goesOn:
 		c.fail(o, k)
 	case o.Phase == PhaseHintSync:
+		if k == fault.OK {
+			c.Txns.endKeyEarly(o)
+		}
 		c.writes.replicate(o, c.AllCopies(o.Partition()), 0)
 	default:
 		c.complete(o)

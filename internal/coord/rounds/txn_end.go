@@ -3,6 +3,7 @@ package rounds
 import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // The end of a transaction: collecting the results of its keys, replying, and releasing its locks.
@@ -37,6 +38,32 @@ func (c *Txns) endKey(o *Op) {
 		return
 	}
 	c.rounds.finish(lead)
+}
+
+const (
+	// journalDisks is the number of disks that have a synced row of a replicated journal.
+	journalDisks = 2
+	// maxEarlyOps is the number of operations above which replies wait for the replicas, so that clients
+	// cannot outrun the servers.
+	maxEarlyOps = 4096
+)
+
+// endKeyEarly ends the transaction's work on a key whose hint has just been synced, if the journal has the
+// record on as many disks as the replicas would. The key stays locked until the replicas have responded.
+//
+// A large value must wait, because its memory is accounted for only until the reply.
+func (c *Txns) endKeyEarly(o *Op) {
+	t, all := o.Txn, c.AllCopies(o.Partition())
+	if !c.Config.ReplicatedJournal || all.Count() > journalDisks || c.Work.Ops.Live > maxEarlyOps {
+		return
+	}
+	if t == nil || !o.New || o.Lost || o.Hinted != all || t.Lead == noOp {
+		return
+	}
+	if len(o.Value) <= wire.LargeValue && c.Work.Ops.Get(t.Lead).Charged == 0 {
+		c.endKey(o)
+		o.Txn = nil
+	}
 }
 
 // unlockKey releases an unmodified key whose transaction has ended or given it up.

@@ -83,14 +83,14 @@ func (c *Txns) dropBadPrefetches(t *Txn) {
 	for i := range t.Keys {
 		h := &t.Keys[i]
 		if h.prefetched && (h.Op == noOp || c.reads.lacksValue(c.holder(h)) || c.reads.staleCopies(c.holder(h)) != 0) {
-			if delete(t.keyIndexes, h.name()); h.Op != noOp {
+			if t.keyIndexes = nil; h.Op != noOp {
 				c.holder(h).Txn = nil
 				dropped = append(dropped, c.holder(h))
 			}
 			continue
 		}
 		if kept < i {
-			t.keyIndexes[h.name()], c.holder(h).KeyIndex, t.Keys[kept] = kept, int32(kept), *h
+			c.holder(h).KeyIndex, t.Keys[kept] = int32(kept), *h
 		}
 		kept++
 	}
@@ -110,14 +110,9 @@ func (t *Txn) countOwnKeys() (n int) {
 	return n
 }
 
-// name returns the key's name in Txn.keyIndexes.
-func (h *LockedKey) name() string {
-	return string(append([]byte{byte(h.DB), byte(h.DB >> 8)}, h.Key...))
-}
-
 // findKey returns t's entry for a key of another transaction, or nil.
 func (t *Txn) findKey(h *LockedKey) *LockedKey {
-	if at, known := t.keyIndexes[h.name()]; known {
+	if at := t.searchKey(h.DB, h.Hash, h.Key); at >= 0 {
 		return &t.Keys[at]
 	}
 	return nil
@@ -141,8 +136,8 @@ func (t *Txn) borrowedAll(from int) bool {
 // discardRun forgets a run beside another transaction, and the keys that it added to the first n.
 func (t *Txn) discardRun(n int) {
 	for i := range t.Keys {
-		if t.Keys[i].Record = (command.Record{}); i >= n {
-			delete(t.keyIndexes, t.Keys[i].name())
+		if t.Keys[i].Record = (command.Record{}); i >= n && t.keyIndexes != nil {
+			delete(t.keyIndexes, keyName(t.Keys[i].DB, t.Keys[i].Key))
 		}
 	}
 	t.Keys, t.FlushedDBs, t.lender = t.Keys[:n], nil, nil

@@ -1,6 +1,7 @@
 package rounds
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -36,7 +37,7 @@ type Txn struct {
 	lender     *Txn   // the transaction whose keys the current run may borrow: see txn_prefetch.go
 
 	needs       command.Needs  // the minimum to read of every key
-	keyIndexes  map[string]int // index in Keys, by database and key
+	keyIndexes  map[string]int // index in Keys, by keyName, if there are many: see searchKey
 	maxValue    int64
 	notifyFlags command.Flag // see step.Effects.NotifyFlags
 }
@@ -79,10 +80,15 @@ type LockedKey struct {
 // NewTxn creates a transaction from a client request. It copies the input, which is valid only during the
 // call. notifyFlags is Effects.NotifyFlags.
 func NewTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
-	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), keyIndexes: map[string]int{}, maxValue: maxValue, notifyFlags: notifyFlags}
+	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), maxValue: maxValue, notifyFlags: notifyFlags}
 	if slices.ContainsFunc(in.Statements, func(p step.Statement) bool { return p.Script != nil }) {
 		t.needs = command.Value // a script's accesses are unpredictable
 	}
+	keys := 0
+	for i := range in.Statements {
+		keys += len(in.Statements[i].Keys)
+	}
+	t.Keys = make([]LockedKey, 0, min(keys, maxScannedKeys)) // statements may repeat a key
 	for i := range in.Statements {
 		t.Statements[i] = t.Add(&in.Statements[i], in.Shared)
 		t.cost += t.Statements[i].cost()
@@ -96,7 +102,7 @@ func NewTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
 // Add adds a command's keys to the transaction and returns its statement. It copies values unless they are
 // shared (immutable).
 func (t *Txn) Add(from *step.Statement, shared bool) Statement {
-	p := Statement{Do: from.Cmd, DB: from.DB, Script: from.Script}
+	p := Statement{Do: from.Cmd, DB: from.DB, Script: from.Script, Keys: make([]int, 0, len(from.Keys)), Args: make([]command.Args, 0, len(from.Args))}
 	for i, key := range from.Keys {
 		at := t.keyIndex(from.DBs[i], key)
 		p.Keys = append(p.Keys, at)
@@ -121,14 +127,43 @@ func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 
 // keyIndex returns the key's index in Keys, and adds the key if it is new.
 func (t *Txn) keyIndex(db kv.DB, key []byte) int {
-	name := string(append([]byte{byte(db), byte(db >> 8)}, key...))
-	at, known := t.keyIndexes[name]
-	if !known {
+	hash := kv.HashKey(db, key)
+	at := t.searchKey(db, hash, key)
+	if at < 0 {
 		at = len(t.Keys)
-		t.keyIndexes[name] = at
-		t.Keys = append(t.Keys, LockedKey{Op: noOp, DB: db, Hash: kv.HashKey(db, key), Key: []byte(name[2:]), Needs: t.needs})
+		t.Keys = append(t.Keys, LockedKey{Op: noOp, DB: db, Hash: hash, Key: bytes.Clone(key), Needs: t.needs})
 	}
 	return at
+}
+
+// maxScannedKeys is the number of keys up to which a linear search is faster than building a map.
+const maxScannedKeys = 128
+
+// searchKey returns the key's index in Keys, or -1. keyIndexes covers a prefix of Keys, so code that moves
+// keys must clear it.
+func (t *Txn) searchKey(db kv.DB, hash kv.Hash, key []byte) int {
+	if len(t.Keys) <= maxScannedKeys {
+		for i := range t.Keys {
+			if h := &t.Keys[i]; h.Hash == hash && h.DB == db && bytes.Equal(h.Key, key) {
+				return i
+			}
+		}
+		return -1
+	}
+	if t.keyIndexes == nil {
+		t.keyIndexes = map[string]int{}
+	}
+	for i := len(t.keyIndexes); i < len(t.Keys); i++ {
+		t.keyIndexes[keyName(t.Keys[i].DB, t.Keys[i].Key)] = i
+	}
+	if at, known := t.keyIndexes[keyName(db, key)]; known {
+		return at
+	}
+	return -1
+}
+
+func keyName(db kv.DB, key []byte) string {
+	return string(append([]byte{byte(db), byte(db >> 8)}, key...))
 }
 
 // Flush applies a FLUSHDB statement to the transaction's records.

@@ -18,6 +18,7 @@ type Journal struct {
 	FreeSpace int64  // free disk space, in bytes
 	emitted   bool   // the current step has operations
 	Durable   Meta   // the latest meta row that is on disk
+	deferred  deferred
 
 	// Scratch buffers for keys, rows and numbers.
 	keyBuf, RowBuf, NumBuf []byte
@@ -75,6 +76,11 @@ func (c *Journal) emit(op step.JournalOp) {
 		return
 	}
 	c.FreeSpace -= int64(op.Value.To-op.Value.From) + int64(len(op.Shared))
+	if c.deferred.on {
+		c.keepDeferred(op)
+		return
+	}
+	c.emitDeferred()
 	c.Effects.Journal = append(c.Effects.Journal, op)
 	c.emitted = true
 }
@@ -82,7 +88,7 @@ func (c *Journal) emit(op step.JournalOp) {
 // EndStep sets Effects.JournalSeq if the step has operations.
 func (c *Journal) EndStep() {
 	if c.emitted {
-		c.Effects.JournalSeq, c.emitted = c.Seq, false
+		c.Effects.JournalSeq, c.emitted = c.emittedSeq(), false
 	}
 }
 
@@ -91,7 +97,7 @@ func (c *Journal) Restore(m Meta) { c.Durable, c.Seq, c.Synced = m, m.Seq, m.Seq
 
 // Sync records that all operations up to seq are on disk.
 func (c *Journal) Sync(seq uint64) {
-	if seq > c.Seq {
+	if seq > c.emittedSeq() {
 		panic("coord: the journal synced a sequence that was never emitted")
 	}
 	c.Synced = max(c.Synced, seq)

@@ -33,7 +33,11 @@ const ErrTooManyKeys = "ERR too many keys: the limit for one command or transact
 // NewStatement builds the statement for a command whose arguments were parsed into a. text is the error for
 // the client, or "".
 func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement, text string) {
-	p.Cmd = cmd
+	n := 0
+	for range cmd.KeyIndexes(argv) {
+		n++
+	}
+	p = Statement{Cmd: cmd, Keys: make([][]byte, 0, n), DBs: make([]kv.DB, 0, n), Args: make([]command.Args, 0, n)}
 	for i := range cmd.KeyIndexes(argv) {
 		if cmd.Step == 2 {
 			a.Value = argv[i+1]

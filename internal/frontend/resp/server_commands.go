@@ -114,7 +114,7 @@ func (h *serverHandler) wait(c *call) {
 		}
 		return
 	}
-	c.submit(step.OpConverged, nil)
+	c.submit(step.OpConverged, nil).N = 1
 }
 
 // renderWait replies 1 if all replicas have every write, and otherwise 0. For WAITAOF that number is

@@ -63,6 +63,7 @@ func (r *Router) StartLeading(epoch uint64) {
 	cfg := r.cfg.Router
 	cfg.Certificates = r.certs               // files that have become unreadable since the start must not prevent a failover
 	cfg.Metrics, cfg.Log = l.registry, r.log // one log rate limit covers all leaderships
+	cfg.Core.ReplicatedJournal = true
 	cfg.Core.SilenceMillis = min(cfg.Core.AwayMillis, max(silenceMillis, 2*cfg.Core.HeartbeatMillis))
 	cfg.Leadership = &router.Leadership{
 		Epoch: epoch, Journal: r.journal, Commit: l.commit, ConfirmLeadership: l.startReadIndex, Routers: r.listRouters, TransferLeadership: l.requestTransfer,

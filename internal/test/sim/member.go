@@ -229,7 +229,7 @@ func (m *member) startCore(epoch uint64) {
 	m.gate = readIndexGate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
 	cfg := w.Config
 	m.reportedFreeBytes = m.raft.FreeBytes()
-	cfg.JournalRoom = m.reportedFreeBytes
+	cfg.JournalRoom, cfg.ReplicatedJournal = m.reportedFreeBytes, true
 	cfg.Epoch, cfg.FreshJournalID = epoch, kv.ID{0x1f, byte(w.starts)}
 	w.As(r, func() {
 		r.core = coord.New(cfg)

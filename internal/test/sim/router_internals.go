@@ -77,9 +77,12 @@ func (r *Router) Changing(db kv.DB, key []byte) bool {
 }
 
 // Forgets reports whether the core and the journal's disk disagree on whether a key has a hint, although no
-// change to it is in flight.
+// change to it is in flight or deferred.
 func (r *Router) Forgets(db kv.DB, key []byte) bool {
-	return r.Up() && !r.failed && r.core.HasHint(db, key) != r.stored().Hint(db, key).Head.Exists() && !r.Changing(db, key)
+	if !r.Up() || r.failed || r.core.HasHint(db, key) == r.stored().Hint(db, key).Head.Exists() {
+		return false
+	}
+	return !r.Changing(db, key) && !r.core.DefersHintRemoval(db, key)
 }
 
 // Dirty reports whether a server's replica of a partition is dirty, according to the journal's disk.

@@ -30,6 +30,30 @@ var rawWaitLimit time.Duration
 // A process with several routers or servers must not call it: they would block each other.
 func Dedicate() {
 	rawWaitLimit = 5 * time.Millisecond // the scheduler preempts after 10 ms
+	if os.Getenv("GOMAXPROCS") == "" && addThirdProc() {
+		go followCPULimit()
+	}
+}
+
+// addThirdProc raises GOMAXPROCS from 2 to 3, and reports whether it did. Of two processors, a raw wait
+// occupies one and an fsync the other. With none idle, sysmon retakes the processor of every fsync, and so
+// never backs off.
+func addThirdProc() bool {
+	if runtime.GOMAXPROCS(0) != 2 {
+		return false
+	}
+	runtime.GOMAXPROCS(3)
+	return true
+}
+
+// followCPULimit returns GOMAXPROCS to the runtime's control once the CPU limit has changed. The runtime
+// does not update a value that the program has set.
+func followCPULimit() {
+	for range time.Tick(10 * time.Second) {
+		if runtime.SetDefaultGOMAXPROCS(); !addThirdProc() {
+			return
+		}
+	}
 }
 
 // hasSpareProc reports whether another processor remains while a raw wait occupies one. It is evaluated

@@ -132,11 +132,21 @@ func TestBlockingConnWriteDeadline(t *testing.T) {
 	}
 }
 
-// Dedicate does not change GOMAXPROCS.
-func TestDedicateLeavesTheProcessors(t *testing.T) {
+func TestDedicateRespectsGOMAXPROCS(t *testing.T) {
 	defer func() { rawWaitLimit = 0 }()
-	was := runtime.GOMAXPROCS(0)
-	if Dedicate(); runtime.GOMAXPROCS(0) != was {
-		t.Errorf("there were %d processors, now %d", was, runtime.GOMAXPROCS(0))
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
+	t.Setenv("GOMAXPROCS", "2")
+	if Dedicate(); runtime.GOMAXPROCS(0) != 2 {
+		t.Errorf("there are %d processors, want 2", runtime.GOMAXPROCS(0))
+	}
+}
+
+func TestOnlyTwoProcessorsGetAThird(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for before, want := range map[int]int{1: 1, 2: 3, 3: 3, 4: 4} {
+		runtime.GOMAXPROCS(before)
+		if addThirdProc(); runtime.GOMAXPROCS(0) != want {
+			t.Errorf("%d processors became %d, want %d", before, runtime.GOMAXPROCS(0), want)
+		}
 	}
 }

@@ -1,0 +1,221 @@
+package tree
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Checkpoint writes the nodes that a prefix of a record's log has changed as new pages. A tree has at most
+// one. It ends when a record names its roots (Named), or when none ever will (Dropped).
+type Checkpoint struct {
+	header         // for the record, once all pages are written; their IDs follow base
+	covers []byte  // the record when the checkpoint began
+	nodes  []*node // the pages, until they are written
+	pages  int     // number of pages
+	floor  ID      // base of the first checkpoint in a long run's chain, or base
+
+	// Replaced lists the pages that are garbage once a record with the new roots is settled.
+	Replaced []ID
+	// Obsolete lists pages that an earlier checkpoint of the same long run wrote and this one replaces. No
+	// record names them, so they are garbage at once.
+	Obsolete []ID
+
+	Written    bool // all pages are settled
+	Held       bool // a long run uses it, so it must not be dropped unless its write fails
+	Named      bool // a record that names its roots may have been sent
+	Superseded bool // the next checkpoint of a long run has taken over its pages
+	Dropped    bool
+}
+
+// Tree returns the checkpoint's tree.
+func (p *Checkpoint) Tree() ID { return p.tree }
+
+// First reports whether the tree has had no pages so far.
+func (p *Checkpoint) First() bool { return baseOf(p.covers) == 0 }
+
+// Chained reports whether the checkpoint has taken over pages of earlier ones.
+func (p *Checkpoint) Chained() bool { return p.floor != p.base }
+
+// Len returns the number of pages.
+func (p *Checkpoint) Len() int { return p.pages }
+
+// Page returns the name of page i.
+func (p *Checkpoint) Page(i int) Page { return Page{p.tree, p.base + 1 + ID(i)} }
+
+// Content returns page i of a checkpoint that is not written yet. The caller must not modify it.
+func (p *Checkpoint) Content(i int) []byte { return p.nodes[i].buf }
+
+func (p *Checkpoint) node(id ID) *node {
+	if p == nil || id <= p.base || id > p.base+ID(len(p.nodes)) {
+		return nil
+	}
+	return p.nodes[id-p.base-1]
+}
+
+// swap returns the record with the checkpoint's roots in place of the log entries that it covers.
+func (p *Checkpoint) swap(value []byte) []byte {
+	if baseOf(value) == p.base {
+		return value
+	}
+	return append(p.append(nil), value[len(p.covers):]...)
+}
+
+// checkpointOf returns the checkpoint in progress for a record. It drops one that covers changes which the
+// record lacks, because their write has failed.
+func (c *Cache) checkpointOf(value []byte) *Checkpoint {
+	p := c.points[Of(value)]
+	if p == nil || baseOf(value) == p.base || bytes.HasPrefix(value, p.covers) {
+		return p
+	}
+	c.Drop(p)
+	return nil
+}
+
+// Drop abandons a checkpoint, unless it has ended. The caller deletes its pages.
+func (c *Cache) Drop(p *Checkpoint) {
+	if c.points[p.tree] == p {
+		delete(c.points, p.tree)
+		c.Forget(p.tree)
+		p.Dropped = true
+	}
+}
+
+// Finish records that all pages of a checkpoint are settled.
+func (c *Cache) Finish(p *Checkpoint) {
+	p.Written, p.nodes = true, nil
+	if open := c.collection(p.tree); open != nil && !p.Dropped && !p.Held && bytes.HasPrefix(open.value, p.covers) {
+		open.value = p.swap(open.value)
+	}
+}
+
+// Swapped returns a paged record with a truncated log, if a written checkpoint allows that.
+func (c *Cache) Swapped(value []byte) ([]byte, bool) {
+	p := c.checkpointOf(value)
+	if p == nil || !p.Written {
+		return nil, false
+	}
+	return p.swap(value), true
+}
+
+// Young returns the ID from which on a tree may have pages that its record does not name yet.
+func (c *Cache) Young(tree ID) ID {
+	if p := c.points[tree]; p != nil {
+		return p.floor
+	}
+	return c.NewID()
+}
+
+// Writing must be called for every paged record that is about to be written. named is the checkpoint whose
+// roots the record is the first to name. begun is a new checkpoint, whose pages the caller must write.
+func (c *Cache) Writing(value []byte) (named, begun *Checkpoint) {
+	if named = c.checkpointOf(value); named != nil {
+		if baseOf(value) != named.base {
+			return nil, nil
+		}
+		named.Named = true
+		delete(c.points, named.tree)
+	}
+	r := Reader{Cache: c}
+	Run(func() {
+		open := r.Open(value)
+		if !r.Lacks() && (len(value) > c.CheckpointBytes || max(len(open.dirty), len(open.freed), open.splices) > c.CheckpointChanges) {
+			begun = open.checkpoint()
+		}
+	})
+	return named, begun
+}
+
+// checkpoint assigns a page to every changed node, which is immutable from then on.
+func (c *Collection) checkpoint() *Checkpoint {
+	cache := c.r.Cache
+	p := &Checkpoint{header: header{tree: c.tree, base: cache.NewID()}, covers: slices.Clip(c.value), Replaced: c.freed}
+	for t := range c.roots {
+		c.freeze(&c.roots[t], p)
+	}
+	p.roots, p.floor, p.pages = c.roots, p.base, len(p.nodes)
+	c.dirty, c.freed, c.splices, c.point = nil, nil, 0, p
+	cache.points[c.tree] = p
+	cache.keepCollection(c)
+	return p
+}
+
+func (c *Collection) freeze(r *ref, p *Checkpoint) {
+	if r.id&unwritten == 0 {
+		return
+	}
+	n := c.node(*r)
+	r.bytes = len(n.buf)
+	for i := 0; !n.leaf() && i < n.len(); i++ {
+		child := n.ref(i)
+		if child.id&unwritten != 0 {
+			c.freeze(&child, p)
+			n.setRef(i, child)
+		}
+		r.bytes += child.bytes
+	}
+	r.id, p.nodes = c.r.Cache.NewID(), append(p.nodes, n)
+	c.r.Cache.keepPage(r.id, n)
+}
+
+// maxSpliceOverhead is the most that a log entry needs beside its item's key and value.
+const maxSpliceOverhead = 24
+
+// longLogFactor is how much longer than a record the log of a long run may grow between checkpoints.
+const longLogFactor = 64
+
+// makeRoom applies backpressure before a splice that adds size bytes to the log. A long run writes a
+// checkpoint if one is due. Any other run is aborted if the record would exceed a limit.
+func (c *Collection) makeRoom(size int) {
+	cfg := &c.r.Cache.Config
+	switch {
+	case c.r.Host == nil:
+		if len(c.value)+size+maxSpliceOverhead > cfg.MaxRecordBytes || len(c.dirty) > cfg.MaxDirtyNodes {
+			Abort()
+		}
+	case len(c.value) > longLogFactor*cfg.MaxRecordBytes || len(c.dirty) > cfg.MaxDirtyNodes:
+		c.flush(func() bool { return true })
+	}
+}
+
+// fitRecord is called when a command has changed a paged collection. A long run shortens the log until the
+// record is within its limits, and cheap for a new leader to open.
+func (c *Collection) fitRecord() {
+	cfg := &c.r.Cache.Config
+	crowded := func() bool { return len(c.value) > cfg.MaxRecordBytes*3/4 || len(c.dirty) > cfg.MaxDirtyNodes/2 }
+	switch {
+	case !crowded():
+	case c.r.Host == nil:
+		c.r.crowded = true
+	default:
+		c.flush(crowded)
+	}
+}
+
+// flush makes a long run wait for the checkpoint in progress, and then for a new one if that is still
+// needed. No record names the first yet, so the second takes over its pages and its garbage.
+func (c *Collection) flush(needed func() bool) {
+	last := c.point
+	if last != nil {
+		c.r.Host.AwaitCheckpoint(last)
+		c.value = last.swap(c.value)
+	}
+	if !needed() {
+		return
+	}
+	p := c.checkpoint()
+	if last != nil {
+		freed := p.Replaced
+		last.Superseded, p.floor, p.Replaced = true, last.floor, last.Replaced
+		for _, id := range freed {
+			if id > p.floor {
+				p.Obsolete = append(p.Obsolete, id)
+			} else {
+				p.Replaced = append(p.Replaced, id)
+			}
+		}
+		last.covers, last.Replaced = nil, nil
+	}
+	c.r.hold(p)
+	c.r.Host.WriteCheckpoint(p)
+	c.value = p.swap(c.value)
+}

@@ -1,0 +1,28 @@
+package tree
+
+// Config holds the sizes and budgets of collections. None of them is part of the format.
+type Config struct {
+	// PageBytes is the size above which a node is split, and a small collection becomes paged. A leaf with a
+	// single item may be larger.
+	PageBytes int
+	// A checkpoint starts when the record exceeds CheckpointBytes, or when more than CheckpointChanges
+	// splices, changed nodes or replaced pages have accumulated. Every round writes the whole record, and a
+	// new leader must read the changed nodes again.
+	CheckpointBytes, CheckpointChanges int
+	// MaxRecordBytes and MaxDirtyNodes are the limits at which writers wait for a checkpoint (backpressure).
+	MaxRecordBytes, MaxDirtyNodes int
+	// Work is the budget of one run, in the units of Reader.Charge.
+	Work int
+	// StreamBytes is the estimated size above which a range of items is sent to a client in slices.
+	StreamBytes int
+	// CacheBytes limits the memory of cached pages and trees.
+	CacheBytes int
+}
+
+// DefaultConfig returns the production settings.
+func DefaultConfig() Config {
+	return Config{
+		PageBytes: 4 << 10, CheckpointBytes: 4 << 10, CheckpointChanges: 128, MaxRecordBytes: 32 << 10, MaxDirtyNodes: 1024,
+		Work: 1 << 16, StreamBytes: 128 << 10, CacheBytes: 64 << 20,
+	}
+}

@@ -1,0 +1,233 @@
+package tree
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// store is one key, its pages, and a router's memory of them. It is also the Host of long runs.
+type store struct {
+	*testing.T
+	rng     *rand.Rand
+	lastID  ID
+	cache   *Cache
+	pages   map[ID][]byte
+	record  []byte
+	pending *Checkpoint // not written yet
+	long    int         // number of long runs
+}
+
+func (s *store) restart() {
+	cfg := Config{
+		PageBytes: 64 << s.rng.IntN(4), CheckpointBytes: 300, CheckpointChanges: 12, MaxRecordBytes: 1200, MaxDirtyNodes: 40,
+		Work: 2000, CacheBytes: 1 << (9 + s.rng.IntN(12)),
+	}
+	s.cache, s.pending = NewCache(cfg, func() ID { s.lastID++; return s.lastID }), nil
+}
+
+func (s *store) ReadPages(r *Reader) {
+	for _, p := range r.Missing {
+		if page := s.pages[p.ID]; page != nil {
+			r.Supply(p.ID, page)
+		} else if r.Host == nil {
+			s.PageLost()
+		}
+	}
+}
+
+func (s *store) PageLost() { s.Fatal("a page that is needed does not exist") }
+
+func (s *store) Pause() {}
+
+func (s *store) WriteCheckpoint(p *Checkpoint) {
+	for i := range p.Len() {
+		s.pages[p.Page(i).ID] = bytes.Clone(p.Content(i))
+	}
+	s.cache.Finish(p)
+	s.deletePages(p.Obsolete)
+}
+
+func (s *store) AwaitCheckpoint(*Checkpoint) { s.finishPending() }
+
+func (s *store) finishPending() {
+	if s.pending != nil {
+		s.WriteCheckpoint(s.pending)
+		s.pending = nil
+	}
+}
+
+func (s *store) deletePages(ids []ID) {
+	for _, id := range ids {
+		delete(s.pages, id)
+		s.cache.Evict(id)
+	}
+}
+
+// run runs commands as the core does: again while pages are missing, and as a long run after an abort.
+func (s *store) run(commands func(*Reader)) *Reader {
+	r := &Reader{Cache: s.cache}
+	for {
+		r.Begin()
+		switch completed := Run(func() { commands(r) }); {
+		case !completed:
+			r = &Reader{Cache: s.cache, Host: s}
+			s.long++
+		case r.Lacks():
+			s.ReadPages(r)
+		default:
+			return r
+		}
+	}
+}
+
+func (s *store) write(value []byte, fails bool) {
+	var named, begun *Checkpoint
+	if Of(value) != 0 {
+		if named, begun = s.cache.Writing(value); begun != nil {
+			s.pending = begun
+		}
+	}
+	if fails {
+		return
+	}
+	if s.record = bytes.Clone(value); named != nil {
+		s.deletePages(named.Replaced)
+	}
+}
+
+// changeBoth makes the same random change to tree t of a collection and to its model.
+func changeBoth(rng *rand.Rand, c *Collection, t int, model []Item, keyed, grows bool) []Item {
+	rank := []int{0, len(model), rng.IntN(len(model) + 1)}[rng.IntN(3)]
+	if rng.IntN(8) == 0 || !grows && rng.IntN(2) == 0 {
+		n := min(len(model)-rank, 1+rng.IntN(2))
+		if !grows && rng.IntN(20) == 0 {
+			n = rng.IntN(len(model) - rank + 1)
+		}
+		c.Remove(t, rank, n)
+		return slices.Delete(model, rank, rank+n)
+	}
+	it := Item{Value: bytes.Repeat([]byte{byte(rng.Int())}, []int{0, 1, 3, 10, 10, 30, 30, 700}[rng.IntN(8)])}
+	if !keyed {
+		c.Insert(t, rank, it)
+		return slices.Insert(model, rank, it)
+	}
+	it.Key = fmt.Appendf(nil, "%06d", rng.IntN(2000))
+	if rank, _, found := c.Find(t, it.Key); found {
+		c.Replace(t, rank, it)
+	} else {
+		c.Insert(t, rank, it)
+	}
+	rank, found := slices.BinarySearchFunc(model, it.Key, func(a Item, k []byte) int { return bytes.Compare(a.Key, k) })
+	if found {
+		model = slices.Delete(model, rank, rank+1)
+	}
+	return slices.Insert(model, rank, it)
+}
+
+// Writes fail, checkpoints are late, routers restart, and the cache is small. The items always equal those of
+// the model. Without faults, no page is left over.
+func TestCollectionMatchesModel(t *testing.T) {
+	for seed := range uint64(24) {
+		s := &store{T: t, rng: rand.New(rand.NewPCG(seed, 1)), pages: map[ID][]byte{}}
+		s.restart()
+		keyed, faults := seed&1 == 0, seed&2 == 0
+		var model [Trees][]Item
+		for round := range 400 {
+			var value []byte
+			var after [Trees][]Item
+			choice := s.rng.Uint64()
+			r := s.run(func(r *Reader) {
+				rng, c := rand.New(rand.NewPCG(choice, 2)), r.Open(s.record)
+				after = [Trees][]Item{slices.Clone(model[0]), slices.Clone(model[1])}
+				for range 1 + rng.IntN([]int{3, 3, 3, 12, 80}[rng.IntN(5)]) {
+					tree := rng.IntN(3) / 2
+					after[tree] = changeBoth(rng, c, tree, after[tree], keyed, round%200 < 130)
+				}
+				value = c.Encode(nil)
+			})
+			if len(value) > s.cache.MaxRecordBytes {
+				t.Fatalf("seed %d: a record has %d bytes", seed, len(value))
+			}
+			fails := faults && s.rng.IntN(20) == 0
+			if s.write(value, fails); !fails {
+				model = after
+			}
+			if r.ReleaseCheckpoints(); fails || s.rng.IntN(2) == 0 {
+				s.finishPending()
+			}
+			if faults && s.rng.IntN(30) == 0 {
+				s.restart()
+			}
+			if round%20 == 0 {
+				s.checkItems(seed, model)
+				s.checkPages(seed, faults)
+			}
+		}
+		if s.long == 0 || len(s.pages) == 0 {
+			t.Fatalf("seed %d: %d long runs and %d pages", seed, s.long, len(s.pages))
+		}
+	}
+}
+
+// checkItems reads a random range of each tree in both directions, and all of it from a snapshot.
+func (s *store) checkItems(seed uint64, model [Trees][]Item) {
+	equal := func(a, b Item) bool { return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) }
+	for t, want := range model {
+		from := s.rng.IntN(len(want) + 1)
+		to := from + s.rng.IntN(len(want)-from+1)
+		var forward, backward []Item
+		s.run(func(r *Reader) {
+			c := r.Open(s.record)
+			forward, backward = slices.Collect(c.Items(t, from, to)), slices.Collect(c.Backward(t, from, to))
+		})
+		slices.Reverse(backward)
+		snapshot := (&Reader{Cache: s.cache, Host: s}).OpenSnapshot(s.record)
+		all := slices.Collect(snapshot.Items(t, 0, snapshot.Len(t)))
+		if !slices.EqualFunc(forward, want[from:to], equal) || !slices.EqualFunc(backward, forward, equal) || !slices.EqualFunc(all, want, equal) {
+			s.Fatalf("seed %d: tree %d differs from its model, which has %d items", seed, t, len(want))
+		}
+	}
+}
+
+// checkPages deletes the pages that the collector would, and fails if there is one although nothing failed.
+func (s *store) checkPages(seed uint64, faults bool) {
+	if Of(s.record) == 0 {
+		return
+	}
+	needed, young := Roots(s.record), s.cache.Young(Of(s.record))
+	for i := 0; i < len(needed); i++ {
+		children, _ := Children(s.pages[needed[i]])
+		needed = append(needed, children...)
+	}
+	slices.Sort(needed)
+	for _, id := range slices.Sorted(maps.Keys(s.pages)) {
+		if _, ok := slices.BinarySearch(needed, id); !ok && id < young {
+			if delete(s.pages, id); !faults {
+				s.Fatalf("seed %d: page %d is left over", seed, id)
+			}
+		}
+	}
+}
+
+// The encodings are a disk format.
+func TestRecordFormat(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.PageBytes = 16
+	r := Reader{Cache: NewCache(cfg, func() ID { return 7 })}
+	c := r.Open(nil)
+	c.Insert(0, 0, Item{[]byte("k"), []byte("vv")})
+	c.Insert(1, 0, Item{Key: []byte("s")})
+	if got, want := string(c.Encode(nil)), "\x00\x06\x00\x01\x02kvv\x04\x00\x01\x00s"; got != want {
+		t.Errorf("small record: got %q, want %q", got, want)
+	}
+	c.Insert(0, 1, Item{Value: []byte("0123456789")})
+	c.Remove(1, 0, 1)
+	want := "\x01\x07" + string(make([]byte, 7+8+2*18)) + "\x01\x00\x01\x02kvv" + "\x03\x00\x01\x00s" + "\x01\x01\x00\x0a0123456789" + "\x06\x00"
+	if got := string(c.Encode(nil)); got != want {
+		t.Errorf("paged record: got %q, want %q", got, want)
+	}
+}

@@ -10,6 +10,8 @@ type Change struct {
 	Existed bool  // the key existed before the command, or was not read
 	Exists  bool  // the key exists after the command
 	Expiry  int64 // expiry after the command, on the clock of Env.Now; 0 means none
+
+	events []string // named by a collection command
 }
 
 // Before is a snapshot of a record's state, from which a Change is computed after the command.
@@ -28,6 +30,7 @@ func (b Before) Written(r *Record) bool { return r.Writes > b.writes }
 func (c *Command) Change(a *Args, was Before, now *Record, missed bool) Change {
 	return Change{
 		Command: c, Flags: a.Flags, Wrote: was.Written(now), Missed: missed, Existed: was.Live, Exists: now.Live, Expiry: now.Expiry,
+		events: now.events,
 	}
 }
 
@@ -61,6 +64,9 @@ func (c *Change) Events(list []Event) []Event {
 	if c.Missed {
 		list = append(list, eventMiss)
 	}
+	if class, ok := collectionClasses[c.Command.Group]; ok {
+		return c.collectionEvents(list, class)
+	}
 	class, sets := byte('$'), c.Command.Event != ""
 	if c.Command.Group == "generic" {
 		class = 'g'
@@ -92,6 +98,25 @@ func (c *Change) Events(list []Event) []Event {
 	}
 	if !c.Exists { // the new expiry was already in the past
 		list = append(list, EventExpired)
+	}
+	return list
+}
+
+// collectionClasses maps the groups of collection commands to their classes of events.
+var collectionClasses = map[string]byte{"list": 'l', "hash": 'h', "set": 's', "sorted-set": 'z'}
+
+func (c *Change) collectionEvents(list []Event, class byte) []Event {
+	if !c.Changed() {
+		return list
+	}
+	if !c.Existed {
+		list = append(list, eventNew)
+	}
+	for _, name := range c.events {
+		list = append(list, Event{class, name})
+	}
+	if !c.Exists {
+		list = append(list, eventDel)
 	}
 	return list
 }

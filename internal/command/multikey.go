@@ -38,7 +38,9 @@ func msetNX(rs []*Record, as []Args, e *Env) Reply {
 
 // copyTo writes the record's value and expiry to another record.
 func (r *Record) copyTo(to *Record, e *Env) {
-	to.put(r.replyValue().Bytes, r.Expiry, e)
+	if to.put(r.replyValue().Bytes, r.Expiry, e); to.Live {
+		to.Type = r.Type
+	}
 }
 
 func rename(rs []*Record, as []Args, e *Env) Reply {
@@ -98,8 +100,11 @@ func copyRecord(rs []*Record, as []Args, e *Env) Reply {
 		return errorReply(ErrSameObject)
 	case !from.Live, to.Live && as[0].Flags&XX == 0:
 		return from.replyInt(0)
+	case from.Tree() != 0:
+		from.copyCollectionTo(to, e)
+	default:
+		from.copyTo(to, e)
 	}
-	from.copyTo(to, e)
 	return from.replyInt(1)
 }
 

@@ -35,6 +35,27 @@ func aggregateReply(kind Kind, items ...Reply) Reply {
 	return r
 }
 
+// add appends an element to an aggregate reply. In a Map or Pairs, every second element completes a pair.
+func (r *Reply) add(element Reply) {
+	r.Bytes = element.Append(r.Bytes)
+	if r.Kind == Map || r.Kind == Pairs {
+		if r.halfPair = !r.halfPair; r.halfPair {
+			return
+		}
+	}
+	r.N++
+}
+
+// addBulk appends a copy of b to an aggregate reply.
+func (r *Reply) addBulk(b []byte) { r.add(Reply{Kind: Bulk, Bytes: b}) }
+
+// maxReplyBytes limits an aggregate reply that is not streamed.
+const maxReplyBytes = 64 << 20
+
+// tooLong reports whether an aggregate reply has exceeded its limit. The handler then returns
+// ErrReplyTooLarge, and must not have changed a record.
+func (r *Reply) tooLong() bool { return len(r.Bytes) > maxReplyBytes }
+
 // IsAggregate reports whether a reply of this kind consists of other replies.
 func (k Kind) IsAggregate() bool { return k == Array || k == Map || k == Members || k == Pairs }
 

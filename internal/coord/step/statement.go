@@ -43,6 +43,9 @@ func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB
 			a.Value = argv[i+1]
 		}
 		p.Keys, p.DBs, p.Args = append(p.Keys, argv[i]), append(p.DBs, db), append(p.Args, *a)
+		if a.Value != nil && cmd.OnCollection() {
+			a.Value = nil // the first key's Args have all arguments
+		}
 		if cmd == command.Watch {
 			a.N = 0
 		}

@@ -1,0 +1,76 @@
+package command
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// Range describes a reply that has one element, or one pair, for each item in a range of ranks.
+type Range struct {
+	Kind           Kind // Array, Members, Map or Pairs
+	Tree, From, To int  // the ranks are [From, To)
+	Backward       bool
+	// Add appends the element or the pair of an item. It may be called after the command has ended, so it
+	// must not refer to the command's arguments or record.
+	Add func(reply *Reply, it tree.Item)
+}
+
+// Stream is a Range of a snapshot. The core sends it in slices, as fast as the client reads, without holding
+// the key.
+type Stream struct {
+	Range
+	Record []byte // the collection's record, immutable
+}
+
+// replyRange returns the reply for a range of the record's unchanged collection c. If the range is long and
+// the command runs alone, the reply has a Stream in place of its elements.
+func (r *Record) replyRange(c *tree.Collection, span Range, e *Env) Reply {
+	span.From = min(max(span.From, 0), c.Len(span.Tree))
+	span.To = max(min(span.To, c.Len(span.Tree)), span.From)
+	n := span.To - span.From
+	if e.MayStream && c.Paged() && c.EstimateBytes(span.Tree, n) > int64(e.Trees.Cache.StreamBytes) {
+		return r.lookedUp(Reply{Kind: span.Kind, N: int64(n), Stream: &Stream{span, bytes.Clone(r.Value)}})
+	}
+	reply := span.Read(c, 0, n, maxReplyBytes)
+	if reply.tooLong() {
+		return errorReply(ErrReplyTooLarge)
+	}
+	return r.lookedUp(reply)
+}
+
+// Read returns the elements for up to count items of the range, after skipping some. It stops early once the
+// reply exceeds maxBytes.
+func (s *Range) Read(c *tree.Collection, skip, count, maxBytes int) Reply {
+	reply := Reply{Kind: s.Kind}
+	count = min(count, s.To-s.From-skip)
+	items := c.Items(s.Tree, s.From+skip, s.From+skip+count)
+	if s.Backward {
+		items = c.Backward(s.Tree, s.To-skip-count, s.To-skip)
+	}
+	for it := range items {
+		if s.Add(&reply, it); len(reply.Bytes) > maxBytes {
+			break
+		}
+	}
+	return reply
+}
+
+// snapshotFormats has, for each type, the Kind and Add with which DS SNAPSHOT reads the items of tree 0: Array
+// for lists and sets, Map for hashes (field, value) and sorted sets (member, score). Each type's file adds
+// its entry.
+var snapshotFormats = map[kv.Type]Range{}
+
+// rankRange converts a first and a last index, which count from the end if they are negative, to the ranks
+// [from, to) of n items.
+func rankRange(first, last int64, n int) (from, to int) {
+	if first < 0 {
+		first += int64(n)
+	}
+	if last < 0 {
+		last += int64(n)
+	}
+	from = int(min(max(first, 0), int64(n)))
+	return from, max(from, int(max(-1, min(last, int64(n)-1)))+1)
+}

@@ -11,6 +11,9 @@ type Script interface {
 	Run(store Store) (reply Reply, abort string)
 	// Cost returns the number of operations that the last run used.
 	Cost() int64
+	// DeclaresKeys reports whether every run is certain to access only the declared keys, and to have no
+	// other effect, such as a flush or a message.
+	DeclaresKeys() bool
 }
 
 // Store is the view of the data that a script runs against.

@@ -47,6 +47,9 @@ type Call struct {
 // Cost implements command.Script.
 func (c *Call) Cost() int64 { return c.cost }
 
+// DeclaresKeys implements command.Script.
+func (c *Call) DeclaresKeys() bool { return c.Script.declaresKeys }
+
 // Writes reports whether the script may call commands that write.
 func (c *Call) Writes() bool { return !c.ReadOnly && !c.Script.noWrites }
 
@@ -72,6 +75,9 @@ func (r Rejected) Run(command.Store) (reply command.Reply, rejection string) {
 
 // Cost implements command.Script.
 func (r Rejected) Cost() int64 { return 0 }
+
+// DeclaresKeys implements command.Script.
+func (r Rejected) DeclaresKeys() bool { return true }
 
 // execution is the state of one run of a Call.
 type execution struct {

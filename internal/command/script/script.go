@@ -3,8 +3,10 @@ package script
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"slices"
 	"strings"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
@@ -14,6 +16,10 @@ const chunk = "@user_script"
 // maxSource is the maximum script length in bytes. A script of that length compiles in about 10 ms.
 const maxSource = 256 << 10
 
+// maxAnalyzedSource is the length in bytes up to which a script's keys are analyzed, which takes longer than
+// its compilation.
+const maxAnalyzedSource = 32 << 10
+
 // Script is a compiled script. It is immutable, so any number of calls may share it.
 type Script struct {
 	SHA     string // of its source, in hexadecimal
@@ -21,7 +27,11 @@ type Script struct {
 	program *lua.Program
 	// Shebang flags: no-writes, allow-oom, and whether there is a shebang line at all.
 	noWrites, allowOOM, hasShebang bool
+	declaresKeys                   bool
 }
+
+// DeclaresKeys reports whether the source proves that the script affects nothing but the keys in KEYS.
+func (s *Script) DeclaresKeys() bool { return s.declaresKeys }
 
 // SHA returns the SHA-1 that identifies a script, in lower-case hexadecimal.
 func SHA(source []byte) string {
@@ -48,7 +58,24 @@ func Compile(source []byte) (s *Script, text string) {
 		return nil, "ERR Error compiling script (new function): " + err.Error()
 	}
 	s.program = p
+	s.declaresKeys = len(body) <= maxAnalyzedSource && lua.UsesOnlyKeys(body, globals, keyPositions)
 	return s, ""
+}
+
+// keyPositions implements lua.KeyPositions. It rejects a command if its arguments determine where its keys
+// are, or may name another database.
+func keyPositions(name string) (first, last, step int, ok bool) {
+	c := byName[name]
+	if c == nil {
+		return 0, 0, 0, name == "time" || name == "ping" || name == "echo"
+	}
+	movable := c.NumKeys > 0 || slices.Contains(strings.Fields(c.Flags), "movablekeys")
+	return c.First, c.Last, c.Step, c.First > 0 && !movable && !namesDatabase(c.Args)
+}
+
+// namesDatabase reports whether a command's syntax has the number of a database.
+func namesDatabase(args []command.Arg) bool {
+	return slices.ContainsFunc(args, func(a command.Arg) bool { return strings.HasSuffix(a.Name, "db") || namesDatabase(a.Of) })
 }
 
 // parseShebang parses a first line such as "#!lua flags=no-writes". It returns an error reply, or "".

@@ -57,6 +57,10 @@ func (c *Rounds) Init() {
 func (c *Rounds) Enqueue(r *Request) {
 	o := c.Work.ActiveOp(r.DB, r.Hash, r.Key)
 	if o != nil {
+		if r.Txn == nil && o.endsOvertakable() {
+			r.overtakable = true
+			c.Work.Stalls.begin(r)
+		}
 		o.Pending.Push(r)
 		return
 	}

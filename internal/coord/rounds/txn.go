@@ -40,7 +40,7 @@ type Txns struct {
 
 	Batched int // transactions committed in another one's batch: see txn_batch.go
 
-	started uint64 // transactions started
+	tickets uint64 // the last Txn.ticket that was assigned
 }
 
 // lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
@@ -60,8 +60,7 @@ const maxTxnBytes = 64 << 20
 // StartTxn adds a transaction to the queues of all its keys at once.
 func (c *Txns) StartTxn(lead *Op, t *Txn) {
 	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
-	c.started++
-	t.ticket = c.started
+	c.assignTicket(t)
 	if t.Left == 0 {
 		c.runTxn(t)
 		return
@@ -130,7 +129,7 @@ func (c *Txns) runTxn(t *Txn) {
 	}
 	held := len(t.Keys)
 	reply, refusal := c.runStatements(t, r)
-	if len(t.Keys) > held {
+	if len(t.Keys) > held && refusal != errUnforeseenKey {
 		c.extendLocks(t, lead, held)
 		return
 	}

@@ -128,7 +128,7 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 	next.lender = t
 	reply, refusal := c.runStatements(next, r)
 	next.lender = nil
-	if next.wrote() && !t.wrote() || refusal != "" || !next.borrowedAll(n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
+	if next.wrote() && !t.wrote() || refusal != "" || !c.borrowedAll(next, n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
 		next.discardRun(n)
 		return false
 	}

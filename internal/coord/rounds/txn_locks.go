@@ -11,9 +11,9 @@ import (
 // for the new ones. Deadlocks are prevented by age, as in wound-wait:
 //
 //   - Every key queue lists its transactions from the oldest to the youngest. An extension inserts its
-//     requests accordingly.
+//     requests accordingly. A transaction that is not overtakable (pipeline_order.go) counts as the oldest.
 //   - A transaction that still waits for keys yields a lock that an older one requests. It gets the key back
-//     before the requests that were queued behind it, so the order of a pipeline is kept.
+//     before the requests that were queued behind it.
 //
 // So a transaction waits only for older ones, and for those that wait for no key. Nothing starves, because
 // only older transactions overtake, and the oldest never yields.
@@ -77,7 +77,7 @@ func (c *Txns) newLockRequest(t *Txn, index int) *Request {
 	h, r := &t.Keys[index], c.Work.Requests.Alloc()
 	r.Op, r.DB, r.Hash, r.Partition = step.OpCommand, h.DB, h.Hash, h.Hash.Partition()
 	r.Key = append(r.Key[:0], h.Key...)
-	r.Txn, r.KeyIndex = t, int32(index)
+	r.Txn, r.KeyIndex, r.overtakable = t, int32(index), t.ticket != 0
 	return r
 }
 

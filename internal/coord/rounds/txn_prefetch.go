@@ -128,9 +128,12 @@ func (t *Txn) borrowKeys(from int) {
 	}
 }
 
-// borrowedAll reports whether the lender had all keys from this index on.
-func (t *Txn) borrowedAll(from int) bool {
-	return !slices.ContainsFunc(t.Keys[from:], func(h LockedKey) bool { return !h.borrowed })
+// borrowedAll reports whether the lender had all of t's keys from this index on, and t may overtake the
+// requests that wait for them.
+func (c *Txns) borrowedAll(t *Txn, from int) bool {
+	return !slices.ContainsFunc(t.Keys[from:], func(h LockedKey) bool {
+		return !h.borrowed || !c.holder(&h).Pending.Empty() && !c.holder(&h).Pending.First.overtakable
+	})
 }
 
 // discardRun forgets a run beside another transaction, and the keys that it added to the first n.

@@ -32,7 +32,8 @@ type Txn struct {
 	Batched []*Txn // transactions batched with this one
 	cost    int64  // sum of Statement.cost
 
-	ticket     uint64 // position in the order of starts; lower is older
+	open       bool   // a script may access undeclared keys: see pipeline_order.go
+	ticket     uint64 // position among the overtakable transactions, lower is older; 0 for all others
 	extensions int    // see maxExtensions
 	lender     *Txn   // the transaction whose keys the current run may borrow: see txn_prefetch.go
 
@@ -92,6 +93,7 @@ func NewTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
 	for i := range in.Statements {
 		t.Statements[i] = t.Add(&in.Statements[i], in.Shared)
 		t.cost += t.Statements[i].cost()
+		t.open = t.open || in.Statements[i].Script != nil && !in.Statements[i].Script.DeclaresKeys()
 	}
 	if t.CreatedBytes <= wire.LargeValue {
 		t.CreatedBytes = 0 // too small to reserve

@@ -13,16 +13,17 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Admission holds requests back, in FIFO order, for four reasons:
+// Admission holds requests back, in FIFO order, for five reasons:
 //
 //  1. No server has ever connected to a router with this journal, so it may be an empty volume that was
 //     mounted by mistake.
 //  2. The router was paused for so long that its servers may have switched to another (peers.Doubt).
 //  3. The router has just started, and the key's servers have not connected yet.
 //  4. Rebalancing is about to add or drop a replica of the key's partition, which takes milliseconds.
+//  5. An earlier request of the same client could be overtaken (rounds.Stalls).
 //
-// No request waits longer than --away-after. Then, in the third case, it proceeds without the servers. In
-// the first two, requests fail with the reason until a server has connected or responded.
+// Otherwise no request waits longer than --away-after. Then, in the third case, it proceeds without the
+// servers. In the first two, requests fail with the reason until a server has connected or responded.
 //
 // Rejected: an immediate NOSERVER, which no client library retries.
 type Admission struct {
@@ -67,6 +68,10 @@ func (c *Admission) Release(p kv.Partition) {
 
 // Enter starts a request or queues it. If it would have to wait beyond the timeout, it fails.
 func (c *Admission) Enter(r *rounds.Request) {
+	if c.Work.Stalls.Has(r.Conn) {
+		c.Queue = append(c.Queue, r)
+		return
+	}
 	if !c.mustWait(r) {
 		c.start(r)
 		return
@@ -132,11 +137,26 @@ func (c *Admission) Admit() {
 			c.blocked.Remove(p)
 		}
 	}
+	c.retryQueue()
+}
+
+// ResumeStalled starts the requests whose connections are no longer stalled. Call it at the end of each step.
+func (c *Admission) ResumeStalled() {
+	for c.Work.Stalls.Expire() && len(c.Queue) > 0 {
+		c.retryQueue()
+	}
+}
+
+// retryQueue examines all waiting requests, in order.
+func (c *Admission) retryQueue() {
+	why, timedOut := c.blockReason(), c.Time.MonoMillis >= c.until
 	queue := c.Queue
 	c.Queue, c.TxnPartitions = c.Queue[:0], reqtable.PartitionSet{}
 	for _, r := range queue {
 		r.AdmittedAt = c.Time.LastMono // the wait does not count as latency
 		switch {
+		case c.Work.Stalls.Has(r.Conn):
+			c.Queue = append(c.Queue, r)
 		case !c.mustWait(r):
 			c.start(r)
 		case timedOut && why != fault.OK:

@@ -14,12 +14,16 @@ func add(own string) string {
 	return "eval k " + own + " : redis.call('append', KEYS[2], 'x') return redis.call('incr', KEYS[1])"
 }
 
-// runConcurrently sends all steps before any of them runs, and returns their replies. Each line is a step.
-// A line with " ; " is a transaction, and one that starts with "watched" is from a client whose watched
-// keys were written.
+// runConcurrently sends all steps before any of them runs, and returns their replies. Each line is a step
+// of another client, unless it starts with "then". A line with " ; " is a transaction, and one that starts
+// with "watched" is from a client whose watched keys were written.
 func (s *harness) runConcurrently(lines ...string) (answers []string) {
 	var tags []uint64
 	for _, line := range lines {
+		line, pipelined := strings.CutPrefix(line, "then ")
+		if !pipelined {
+			s.conn++
+		}
 		line, watched := strings.CutPrefix(line, "watched ")
 		tags = append(tags, s.send(watched, strings.Split(line, " ; ")...))
 	}

@@ -19,6 +19,7 @@ type harness struct {
 	t       *testing.T
 	answers map[uint64]string
 	tag     uint64
+	conn    step.ConnID // the connection that send uses
 }
 
 // crash kills the router, after or before a sync of its journal, and restarts it.
@@ -40,7 +41,7 @@ func newHarness(t *testing.T, change func(*step.Config)) *harness {
 	if change != nil {
 		change(&cfg)
 	}
-	s := &harness{World: NewWorld(cfg), t: t, answers: map[uint64]string{}}
+	s := &harness{World: NewWorld(cfg), t: t, conn: 1, answers: map[uint64]string{}}
 	s.Quiet = true
 	s.Router.OnReply = func(r step.Reply, b []byte) {
 		if r.Code == step.ReplyFault {
@@ -89,7 +90,7 @@ func (s *harness) parseStatement(line string) step.Statement {
 // send sends the commands as one step, with EXEC if there are several, and returns the tag.
 func (s *harness) send(watched bool, lines ...string) uint64 {
 	s.tag++
-	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: s.tag, Found: watched}
+	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: s.conn, Tag: s.tag, Found: watched}
 	if len(lines) > 1 || watched {
 		in.Op = step.OpExec
 	}

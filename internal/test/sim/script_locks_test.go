@@ -92,3 +92,25 @@ func TestPrefetchOfLargeValue(t *testing.T) {
 	s.want(fmt.Sprint(2*wire.LargeValue+1), "strlen job2")
 	s.requireIdle()
 }
+
+// TestScriptSeesPipelineInOrder runs a script that holds a and then locks b, while a client pipelines writes
+// to both. The script may see the second write only together with the first.
+func TestScriptSeesPipelineInOrder(t *testing.T) {
+	const readBoth = "eval a : return {redis.call('exists', KEYS[1]), redis.call('exists', 'b')}"
+	for name, c := range map[string]struct {
+		lines []string
+		want  string // the reply to readBoth
+	}{
+		"the first write waits behind the script": {[]string{readBoth, "set a 1", "then set b 1"}, "[0 0]"},
+		"it waits for one that waits":             {[]string{readBoth, "mget a c", "mset c 1 d 1", "then set b 1"}, "[0 0]"},
+		"the first write waits for b":             {[]string{"mget b", readBoth, "incr b", "then set c 1"}, "[0 1]"},
+		"the script could borrow b":               {[]string{"incr a ; get b", readBoth, "set b 1", "then set c 1"}, "[1 1]"},
+	} {
+		s := newHarness(t, nil)
+		answers := s.runConcurrently(c.lines...)
+		if got := answers[slices.Index(c.lines, readBoth)]; got != c.want || slices.Contains(answers, "") {
+			t.Errorf("%s: answers %q, want %s from the script", name, answers, c.want)
+		}
+		s.requireIdle()
+	}
+}

@@ -1,7 +1,9 @@
 package step
 
 import (
+	"bytes"
 	"math"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -19,6 +21,15 @@ type Statement struct {
 	Script command.Script
 
 	DB kv.DB
+}
+
+// Clone returns a copy of a command's statement that shares no memory with the client's input.
+func (p *Statement) Clone() Statement {
+	c := Statement{Cmd: p.Cmd, Keys: slices.Clone(p.Keys), DBs: slices.Clone(p.DBs), Args: slices.Clone(p.Args)}
+	for i := range c.Keys {
+		c.Keys[i], c.Args[i].Value = bytes.Clone(c.Keys[i]), bytes.Clone(c.Args[i].Value)
+	}
+	return c
 }
 
 // AllDatabases is the DB of a Statement that flushes all databases.
@@ -41,6 +52,8 @@ func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB
 	for i := range cmd.KeyIndexes(argv) {
 		if cmd.Step == 2 {
 			a.Value = argv[i+1]
+		} else if cmd.NamesKey {
+			a.Value = argv[i]
 		}
 		p.Keys, p.DBs, p.Args = append(p.Keys, argv[i]), append(p.DBs, db), append(p.Args, *a)
 		if a.Value != nil && cmd.OnCollection() {

@@ -38,7 +38,11 @@ func (c *Core) Restore(key, value []byte) error {
 		ok = true // values are read on demand
 		if bytes.Equal(key, rows.ScrubKey) {
 			c.scrubber.Restore(value)
+		} else if bytes.Equal(key, rows.UpgradedKey) {
+			c.peers.Collections.RestoreUpgraded(value)
 		}
+	case rows.CollectionsKey[0]:
+		ok = c.peers.Collections.RestoreEnabled(key)
 	case rows.FlushRows:
 		ok = c.hints.RestoreFlush(k, value)
 	case rows.SuspectRows:
@@ -83,6 +87,7 @@ func (c *Core) Start(now step.Now, e *step.Effects) {
 	m.Ceiling = min(m.Ceiling, c.hints.Versions.Last)
 	c.history.Start(m.Settled, m.Ceiling)
 	c.incarnations.CloseOpen(m)
+	c.peers.Collections.ExpireUpgraded(c.incarnations.LastEpoch())
 	c.history.SettleRestored(m.Settled, c.healing.GC.Restored.Add)
 	c.history.WriteMeta(rows.Running, m.Ceiling)
 	c.admission.HoldAll()

@@ -24,6 +24,7 @@ type rig struct {
 	in      []step.Input
 	buf     []byte
 	records map[kv.Hash]kv.Head // the servers' records
+	rows    map[string][]byte   // the journal, if it is not nil
 
 	spent time.Duration // in Step
 }
@@ -53,16 +54,23 @@ func (r *rig) step(in ...step.Input) {
 	began := time.Now()
 	r.core.Step(r.now, in, &r.e)
 	r.spent += time.Since(began)
+	if r.rows != nil {
+		r.storeRows()
+	}
 }
 
 // connect establishes a session with server s.
-func (r *rig) connect(s int) {
+func (r *rig) connect(s int) { r.connectWith(s, wire.OldestProtocol, wire.ProtocolVersion) }
+
+// connectWith is connect for a server that offers a range of protocols.
+func (r *rig) connectWith(s int, oldest, newest uint16) {
 	hello := wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{
-		Protocol: wire.ProtocolVersion, Lanes: 1, Number: placement.Server(s), Store: kv.ID{9, byte(s)},
+		Protocol: oldest, Later: uint8(newest - oldest), Lanes: 1, Number: placement.Server(s), Store: kv.ID{9, byte(s)},
+		ApplySequence: r.core.peers.Servers[s].Applied,
 	}})
 	r.step(step.Input{Kind: step.InHello, Link: step.LinkID(s + 1), Bytes: hello})
 	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
-	ready := wire.Append(nil, &wire.Frame{Type: wire.Ready, Seq: 2, Session: &wire.Session{ApplySequence: 1}})
+	ready := wire.Append(nil, &wire.Frame{Type: wire.Ready, Seq: 2, Session: &wire.Session{ApplySequence: r.core.peers.Servers[s].Granted}})
 	r.step(step.Input{Kind: step.InFrame, Link: step.LinkID(s + 1), Bytes: ready})
 	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
 }

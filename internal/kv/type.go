@@ -34,3 +34,7 @@ func (h *Head) SetKindByte(b byte) { h.Kind, h.Type = Kind(b&^(7<<2)), Type(b>>2
 func (h Head) Valid() bool {
 	return h.Kind == Live && h.Type <= TypeSortedSet || h.Kind == Tombstone && h.Type == TypeString
 }
+
+// OfCollection reports whether a record of database db belongs to a collection. Releases up to 0.2.0 cannot
+// read such a record.
+func (h Head) OfCollection(db DB) bool { return h.Type != TypeString || db.Hidden() }

@@ -30,6 +30,8 @@ type Leadership struct {
 	Report func(ctx context.Context, withHistory bool) health.Report
 	// Capacity returns the remaining capacity of the group's smallest disk, in bytes.
 	Capacity func() int64
+	// OutdatedRouters returns the bitmap of the routers that last reported a release without collections.
+	OutdatedRouters func() uint32
 	// Listeners for servers, plain clients and TLS clients.
 	Servers, Clients, TLSClients net.Listener
 }

@@ -105,13 +105,19 @@ func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (
 // records that do not grow need no such replica.
 //
 // It returns fault.OK, fault.NoSpace if the servers are full, or fault.NoBuffer or fault.NoJournal if the
-// journal cannot accept the write.
+// journal cannot accept the write. It also sets the switch peers.Collections, or returns fault.Outdated.
 func (c *Buffer) Admit(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
 	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.CapacityLow.Admits(h, found)
+	collection := h.OfCollection(o.DB)
 	switch {
 	case h.Length > wire.MaxRecord:
 		return fault.NoSpace
+	case collection && !c.peers.MayStoreCollections():
+		return fault.Outdated
 	case (full != c.AllCopies(o.Partition()) || !grows || o.MaybeSent) && c.Reserve(o, full):
+		if collection {
+			c.peers.EnableCollections()
+		}
 		return fault.OK
 	case c.Failed:
 		return fault.NoJournal

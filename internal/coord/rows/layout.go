@@ -20,12 +20,14 @@ import (
 //	                                 a request table entry: head, owed u8, acked u8, record u8
 //	v  (as e)                        the value of the hinted record
 //	v  1024 u16, "scrub"             the scrub: status.Scrub, verified replicas u8 of each partition [1024]
+//	v  1024 u16, "servers"           until the first collection: bitmap of upgraded servers u64, epoch u64
 //	f  db u16                        a flush: version
 //	s  low u64                       suspect versions: high u64, a bit for each partition [128]
 //	l  epoch u64                     an earlier incarnation: journal sequence u64, ceiling u64;
 //	                                 empty for the running one
 //	o                                the latest adoption: hints.Adopted
 //	u                                sessions.Fenced u8: this volume is not the latest
+//	w  (see CollectionsKey)          empty: the store has held a collection
 
 // Keys of the singleton rows.
 var (
@@ -40,6 +42,10 @@ var (
 	// ScrubKey sorts after the values of the last partition. Releases up to 0.2.0 ignore a row there, but
 	// refuse a journal with a row of an unknown kind.
 	ScrubKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "scrub"...)
+	// UpgradedKey is ignored by those releases too.
+	UpgradedKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "servers"...)
+	// CollectionsKey makes them refuse the journal. They quote the key in their error.
+	CollectionsKey = []byte("written by release 0.3.0 or later: run that release")
 )
 
 // Kind bytes, which start the keys of all other rows.

@@ -33,6 +33,9 @@ func (c *Fencing) HandleHello(in *step.Input) {
 		c.Peers.RefuseLink(in.Link, ses.Number, code, text)
 		return
 	}
+	if ses.Protocol >= wire.CollectionsProtocol && !c.Peers.Collections.Enabled {
+		c.adoptCollections()
+	}
 	if !ses.Journal.IsZero() && ses.Journal != c.Config.Journal {
 		c.Hints.MergeFlushes(ses.Flushes)
 		s.PreAdoption = true
@@ -54,6 +57,24 @@ func (c *Fencing) HandleHello(in *step.Input) {
 	c.Sessions.CloseLink(s, "superseded by a newer link from the same volume")
 }
 
+// adoptCollections sets the switch because a server holds collections that the journal does not know of,
+// and disconnects the servers that could not store them.
+func (c *Fencing) adoptCollections() {
+	c.Peers.EnableCollections()
+	for i := range c.Peers.Servers {
+		s := &c.Peers.Servers[i]
+		if s.Next.Link != 0 && s.Next.Session.NegotiateProtocol() < wire.CollectionsProtocol {
+			c.Peers.RefuseLink(s.Next.Link, s.Number, wire.WrongProtocol, needsCollections)
+			s.Next.Link = 0
+		}
+		if s.Protocol < wire.CollectionsProtocol {
+			c.Sessions.CloseLink(s, needsCollections)
+		}
+	}
+}
+
+const needsCollections = "the store holds hashes, lists, sets or sorted sets, which this server's release does not support: upgrade it to the router's release"
+
 // checkSettings checks a server's compatibility with this cluster. It returns 0, or a refusal code and a
 // message for the operator.
 func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
@@ -64,6 +85,8 @@ func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
 		return wire.NotServing, "the router is not serving yet"
 	case ses.NegotiateProtocol() == 0:
 		return wire.WrongProtocol, "router and server have no link protocol in common: run the newer of their releases on both"
+	case ses.NegotiateProtocol() < wire.CollectionsProtocol && c.Peers.Collections.Enabled:
+		return wire.WrongProtocol, needsCollections
 	case ses.Number >= placement.MaxServers, ses.NegotiateProtocol() < wire.PlacesProtocol && uint16(ses.Number) >= c.Config.Geometry.Servers:
 		return wire.WrongNumber, "number out of range: give the server a different --number; an added server must run the router's release"
 	case ses.NegotiateProtocol() < wire.PlacesProtocol && !c.Places.WithinInitial(c.Config.Geometry, ses.Number):

@@ -83,6 +83,14 @@ func (c *Incarnations) CloseOpen(restored rows.Meta) {
 	}
 }
 
+// LastEpoch returns the last epoch in which a server had a session, or 0.
+func (c *Incarnations) LastEpoch() uint64 {
+	if len(c.List) == 0 {
+		return 0
+	}
+	return c.List[len(c.List)-1].epoch
+}
+
 // recordCurrent writes that servers may know this incarnation. The journal syncs that before the first
 // server is welcomed.
 func (c *Incarnations) recordCurrent() {
@@ -92,6 +100,7 @@ func (c *Incarnations) recordCurrent() {
 	}
 	c.List = append(c.List, Incarnation{epoch: c.Config.Epoch, open: true})
 	c.Journal.Put(c.Journal.LongKey(rows.IncarnationRows, c.Config.Epoch))
+	c.Peers.RenewUpgraded()
 }
 
 // pruneIfSuperseded drops all earlier incarnations once every server knows this one.

@@ -134,15 +134,16 @@ const (
 	// EventServerSlow uses Server: requests no longer wait for it. N is its response time in milliseconds
 	// if that is far above its peers', or 0 if it misses deadlines.
 	EventServerSlow
-	EventServerRecovered   // Server: it is no longer slow
-	EventServerFull        // Server: it has no capacity for new records
-	EventServerHasCapacity // Server: it has capacity again
-	EventFenced            // Server, N = sessions.Fenced: its state shows that this router must not serve
-	EventAdopted           // N = the new epoch: servers of a lost or older journal were taken over
-	EventResized           // N = replicas added: rebalancing has reached the target layout
-	EventNothingToAdopt    // adoption was requested, but the servers know this journal or are new
-	EventScrubbed          // N = values that the pass has verified: a scrub pass is complete
-	EventUnrepaired        // Server, Partition, N = corrupt values that could not be repaired
+	EventServerRecovered    // Server: it is no longer slow
+	EventServerFull         // Server: it has no capacity for new records
+	EventServerHasCapacity  // Server: it has capacity again
+	EventFenced             // Server, N = sessions.Fenced: its state shows that this router must not serve
+	EventAdopted            // N = the new epoch: servers of a lost or older journal were taken over
+	EventResized            // N = replicas added: rebalancing has reached the target layout
+	EventNothingToAdopt     // adoption was requested, but the servers know this journal or are new
+	EventScrubbed           // N = values that the pass has verified: a scrub pass is complete
+	EventUnrepaired         // Server, Partition, N = corrupt values that could not be repaired
+	EventCollectionsEnabled // the store holds its first collection, so earlier releases can no longer run it
 )
 
 // Event is an occurrence to report in logs and metrics.
@@ -187,10 +188,12 @@ type Effects struct {
 	JournalBytes  []byte // keys and values of Journal, keys of JournalReads
 	JournalSeq    uint64 // sequence of the last JournalOp; 0 if this step has none
 	LayoutChanged bool   // Journal includes layout rows, which release 0.1.0 cannot read
-	Events        []Event
-	Changes       []Change
-	Expired       int64 // expired keys that servers removed
-	Evicted       int64 // keys deleted to enforce Limit
+	// CollectionsEnabled means that Journal includes rows.CollectionsKey, which release 0.2.0 cannot read.
+	CollectionsEnabled bool
+	Events             []Event
+	Changes            []Change
+	Expired            int64 // expired keys that servers removed
+	Evicted            int64 // keys deleted to enforce Limit
 	// Stored counts one replica of the live keys of all databases, as of the last heartbeats.
 	Stored wire.Keyspace
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it
@@ -201,6 +204,8 @@ type Effects struct {
 	NotifyFlags command.Flag
 	// Limit is also set by the driver before a step.
 	Limit Limit
+	// OutdatedRouters is also set by the driver: the bitmap of the routers whose release has no collections.
+	OutdatedRouters uint32
 }
 
 // Limit is the store's data limit and eviction policy (maxmemory).
@@ -233,7 +238,7 @@ func (e *Effects) Reset() {
 	}
 	e.Handshakes, e.Closes = e.Handshakes[:0], e.Closes[:0]
 	e.Journal, e.JournalReads = e.Journal[:0], e.JournalReads[:0]
-	e.JournalBytes, e.JournalSeq, e.LayoutChanged = e.JournalBytes[:0], 0, false
+	e.JournalBytes, e.JournalSeq, e.LayoutChanged, e.CollectionsEnabled = e.JournalBytes[:0], 0, false, false
 	e.Events, e.Changes, e.Expired, e.Evicted = e.Events[:0], e.Changes[:0], 0, 0
 }
 

@@ -17,6 +17,7 @@ const (
 	UnconfirmedVolume      // no server has ever connected to this router's volume
 	MaybeReplaced          // the router was paused and may have been replaced
 	NoBuffer               // a server of the key is down or full, and the router cannot buffer more for it
+	Outdated               // the write is the store's first collection, and a process runs a release that has none
 
 	NumKinds // number of kinds
 )
@@ -36,6 +37,8 @@ func (k Kind) Prefix() string {
 		return "OOM"
 	case NotServing:
 		return "NOTSERVING"
+	case Outdated:
+		return "UPGRADE"
 	case Starting, UnconfirmedVolume, MaybeReplaced:
 		return "LOADING" // client libraries retry on this prefix
 	}
@@ -64,6 +67,8 @@ func (k Kind) Text() string {
 		return "OOM no server of this key has free space for the record; nothing was done"
 	case NotServing:
 		return "NOTSERVING this router is not allowed to serve clients (nothing was done); see its health check or log for the cause and remedy"
+	case Outdated:
+		return "UPGRADE hashes, lists, sets and sorted sets need release 0.3.0 or later on all servers and routers; nothing was done"
 	case Starting:
 		return "LOADING a server of this key has not connected since the router started, nothing was done; try again"
 	case UnconfirmedVolume:

@@ -11,10 +11,12 @@ const (
 	OldestProtocol = 5 // release 0.1.0
 	SyncProtocol   = 6 // a Heartbeat reports whether the server is in sync
 	// rebalancing: a server accepts any partition, stores the layout, and reports its zone and Census
-	PlacesProtocol  = 7
-	VerifyProtocol  = 8 // a server supports Verify
-	CountProtocol   = 8 // a server supports Count
-	ProtocolVersion = VerifyProtocol
+	PlacesProtocol = 7
+	VerifyProtocol = 8 // a server supports Verify
+	CountProtocol  = 8 // a server supports Count
+	// a server stores collections: records with a type, and hidden databases
+	CollectionsProtocol = 8
+	ProtocolVersion     = VerifyProtocol
 )
 
 // Header layout, little-endian:

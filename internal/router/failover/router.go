@@ -42,6 +42,7 @@ type Router struct {
 	created  time.Time // the start of its uptime
 	opening  ops.Opening
 	settings atomic.Pointer[ownSettings] // set by Start
+	outdated atomic.Uint32               // bitmap of the routers whose last report was of release 0.2.0
 
 	journal    *journal.Journal
 	member     *raftnode.Member

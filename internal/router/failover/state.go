@@ -76,6 +76,11 @@ func (r *Router) upSeconds() int64 { return int64(time.Since(r.created).Seconds(
 
 // UpdatePeerState implements raftnode.Core.
 func (r *Router) UpdatePeerState(from int, state raftnode.State) {
+	if state.Release == "" {
+		r.outdated.Or(1 << from)
+	} else {
+		r.outdated.And(^(1 << from))
+	}
 	r.mu.Lock()
 	r.mu.peerStates[from] = peerState{state, time.Now()}
 	leads := from == r.mu.leader

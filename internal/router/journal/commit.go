@@ -10,7 +10,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/sys/diskformat"
 )
 
 // reportBytes is the size of row values at which a report is delivered.
@@ -94,10 +93,8 @@ func (j *Journal) recycleGroup(t *group) {
 // commit writes a group in order. Only its last batch is synced: there is a single WAL, so that sync covers
 // all earlier batches.
 func (j *Journal) commit(t *group) error {
-	if t.layoutChanged && j.identity.Format == singleFormat {
-		if err := diskformat.Router.WriteMarker(j.fs, j.dir, groupFormat); err != nil {
-			return err
-		}
+	if err := j.markBeforeCommit(t); err != nil {
+		return err
 	}
 	last := -1
 	for i, s := range t.segments[:t.used] {

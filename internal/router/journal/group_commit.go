@@ -15,11 +15,12 @@ const segmentBytes = 4 << 20
 
 // group is the unit of group commit: everything that was queued since the previous commit started.
 type group struct {
-	segments      []*segment
-	used          int
-	seq           uint64
-	layoutChanged bool          // see step.Effects.LayoutChanged
-	settings      chan struct{} // closed when the group is committed; nil unless it has a setting
+	segments           []*segment
+	used               int
+	seq                uint64
+	layoutChanged      bool          // see step.Effects.LayoutChanged
+	collectionsEnabled bool          // see step.Effects.CollectionsEnabled
+	settings           chan struct{} // closed when the group is committed; nil unless it has a setting
 }
 
 // segment is a batch of writes, followed by the reads that were queued after them.
@@ -58,6 +59,7 @@ func (t *group) add(db *pebble.DB, e *step.Effects) {
 		}
 	}
 	t.seq, t.layoutChanged = max(t.seq, e.JournalSeq), t.layoutChanged || e.LayoutChanged
+	t.collectionsEnabled = t.collectionsEnabled || e.CollectionsEnabled
 	if len(e.JournalReads) > 0 {
 		s := t.last(db)
 		for i := range e.JournalReads {
@@ -173,5 +175,5 @@ func (t *group) reset() {
 		t.segments[i] = nil
 	}
 	t.segments = t.segments[:min(len(t.segments), maxSegments)]
-	t.used, t.seq, t.layoutChanged, t.settings = 0, 0, false, nil
+	t.used, t.seq, t.layoutChanged, t.collectionsEnabled, t.settings = 0, 0, false, false, nil
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/distributedstorage/ds/internal/sys/diskformat"
 )
 
 // This file converts a volume between single-router and raft group use (--alone).
@@ -25,7 +23,7 @@ func (j *Journal) markGrouped() error {
 	if j.identity.Format == groupFormat {
 		return nil
 	}
-	if err := diskformat.Router.WriteMarker(j.fs, j.dir, groupFormat); err != nil {
+	if err := j.markGroupFormat(); err != nil {
 		return err
 	}
 	id := j.identity

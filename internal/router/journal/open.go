@@ -9,7 +9,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/router/journal/compactions"
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
@@ -63,19 +62,6 @@ func Open(dir string, o Options) (*Journal, error) {
 		return nil, errors.Join(fmt.Errorf("journal %s: %w", dir, err), j.Close())
 	}
 	return j, nil
-}
-
-// markFormat records in the volume's format file which releases can read it.
-func (j *Journal) markFormat() error {
-	required := j.identity.Format
-	_, closer, err := j.db.Get(append([]byte{corePrefix}, rows.LayoutKey...))
-	if err == nil {
-		required, err = groupFormat, closer.Close()
-	}
-	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
-		return err
-	}
-	return diskformat.Router.WriteMarker(j.fs, j.dir, required)
 }
 
 // open opens the locked volume. Pebble flushes the contents of its WALs to sstables, and syncs them before

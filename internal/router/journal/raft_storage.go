@@ -147,7 +147,7 @@ func (j *Journal) Write(w *routers.Write) error {
 			return err
 		}
 		for i := range w.Applied {
-			if err := errors.Join(j.markGrouped(), j.applyStep(&w.Applied[i])); err != nil {
+			if err := errors.Join(j.markGrouped(), j.applyAndMark(&w.Applied[i])); err != nil {
 				return err
 			}
 		}

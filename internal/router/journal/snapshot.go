@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
-	"github.com/distributedstorage/ds/internal/sys/diskformat"
 )
 
 // stagedPrefix begins the name of a file with a received snapshot.
@@ -84,7 +83,7 @@ func (j *Journal) writeTable(path string, at *routers.Position, next func() (key
 
 // installSnapshot atomically replaces the rows and the log with a staged snapshot.
 func (j *Journal) installSnapshot(s *routers.Install) error {
-	if err := diskformat.Router.WriteMarker(j.fs, j.dir, groupFormat); err != nil {
+	if err := j.markGroupFormat(); err != nil {
 		return err
 	}
 	all := pebble.KeyRange{Start: []byte{ownPrefix}, End: []byte{memberPrefix}}
@@ -100,5 +99,5 @@ func (j *Journal) installSnapshot(s *routers.Install) error {
 	j.identity = id
 	j.mu.Unlock()
 	j.readTimes()
-	return nil
+	return j.markFormat()
 }

@@ -26,7 +26,10 @@ const (
 	queueLength = 1024
 )
 
-var errQueueFull = errors.New("the send queue for the other router is full")
+var (
+	errQueueFull = errors.New("the send queue for the other router is full")
+	errOutdated  = errors.New("the store holds hashes, lists, sets or sorted sets, which its release does not support")
+)
 
 // session is the link to another member. It has a control connection for heartbeats, votes, responses and
 // status, and a data connection for appends and snapshots. It ends when either one does. With a router of
@@ -110,6 +113,9 @@ func (s *session) serveControl(dialed bool) error {
 	}
 	token, offered := decodeOffer(f)
 	s.legacy.Store(!offered)
+	if err := s.checkRelease(); err != nil {
+		return err
+	}
 	s.m.tasks.Go(func() { s.end(s.writeControl()) })
 	switch {
 	case !offered:
@@ -128,6 +134,16 @@ func (s *session) serveControl(dialed bool) error {
 		defer timer.Stop()
 	}
 	return s.readFrames(s.stream)
+}
+
+// checkRelease ends the session with a router of release 0.2.0 once the store holds collections. It sends no
+// kindRefusal, which would fence that router's volume permanently.
+func (s *session) checkRelease() error {
+	if !s.legacy.Load() || !s.m.cfg.Journal.HasCollections() {
+		return nil
+	}
+	s.m.cfg.Log.Error("refused a router that must be upgraded", zap.Int("router", s.from), zap.Error(errOutdated))
+	return errOutdated
 }
 
 // runData serves the data connection until the session ends.
@@ -168,6 +184,9 @@ func (s *session) handleFrame(in *stream, f frame) error {
 		s.postInput(raftcore.Input{Kind: raftcore.InMessage, Message: msg})
 	case kindLegacyStatus, kindStatus:
 		r, err := decodeReport(f)
+		if err == nil {
+			err = s.checkRelease()
+		}
 		if err != nil {
 			return err
 		}

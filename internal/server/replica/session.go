@@ -62,8 +62,12 @@ func (s *Session) AppendHello(dst []byte) []byte {
 	s.assertCurrent()
 	id := &s.r.identity
 	_, highest := s.r.store.Totals()
+	oldest := uint16(wire.OldestProtocol)
+	if s.r.store.HasCollections() {
+		oldest = wire.CollectionsProtocol // an earlier router would misread the records
+	}
 	f := wire.Frame{Type: wire.Hello, Seq: s.Queue.nextSeq(), Session: &wire.Session{
-		Protocol: wire.OldestProtocol, Later: wire.ProtocolVersion - wire.OldestProtocol,
+		Protocol: oldest, Later: uint8(wire.ProtocolVersion - oldest),
 		Lanes: 1, Number: s.r.cfg.Number, Geometry: id.Geometry,
 		Cluster: id.Cluster, Store: id.Store, Journal: id.Journal, JournalSequence: s.r.journalSequence,
 		Epoch: id.Epoch, ApplySequence: uint64(s.r.store.LSN()), Highest: highest,

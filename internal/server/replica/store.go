@@ -37,6 +37,9 @@ type Store interface {
 	// SetLayout replaces the stored replica layout (an encoded placement.Layout). Durability is as for
 	// Apply.
 	SetLayout(layout []byte) (LSN, error)
+	// HasCollections reports whether the volume has ever held a record of a collection (see
+	// kv.Head.OfCollection). Apply makes that fact durable before it writes the first one.
+	HasCollections() bool
 	// Sync makes everything applied so far durable, and returns the highest durable LSN.
 	Sync() (LSN, error)
 

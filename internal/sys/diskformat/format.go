@@ -31,8 +31,10 @@ type Kind struct {
 
 // The kinds of volumes.
 var (
-	Server = Kind{"server", []Format{{1, "0.1.0"}, {2, "0.2.0"}}} // 2: replicas have been rebalanced
-	Router = Kind{"router", []Format{{2, "0.1.0"}, {3, "0.2.0"}}} // 3: rebalanced, or a member of a raft group
+	// 2: replicas have been rebalanced; 3: the volume has held a collection
+	Server = Kind{"server", []Format{{1, "0.1.0"}, {2, "0.2.0"}, {3, "0.3.0"}}}
+	// 3: rebalanced, or a member of a raft group; 4: the store has held a collection
+	Router = Kind{"router", []Format{{2, "0.1.0"}, {3, "0.2.0"}, {4, "0.3.0"}}}
 )
 
 // ErrDamaged means that the format marker is corrupt.
@@ -72,6 +74,15 @@ func (k *Kind) Check(files vfs.FS, dir string) error {
 		return fmt.Errorf("it was written by release %s or later: run that release", f.Release)
 	}
 	return nil
+}
+
+// HasMarker reports whether the volume is marked with format f.
+func (k *Kind) HasMarker(files vfs.FS, dir string, f Format) (bool, error) {
+	found, err := read(files, files.PathJoin(dir, markerName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return found == encodeMarker(k.Name, f), err
 }
 
 // WriteMarker durably records the format of an open volume. On a full disk it may return nil without

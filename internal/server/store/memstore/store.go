@@ -65,6 +65,13 @@ func (s *Store) Flushed(db kv.DB) kv.Version {
 	return s.applied.flushed[db]
 }
 
+// HasCollections reports whether the volume has ever held a record of a collection.
+func (s *Store) HasCollections() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.volume.collections
+}
+
 // Prefetch does nothing.
 func (s *Store) Prefetch([]replica.PrefetchKey) {}
 

@@ -11,6 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
 
@@ -68,5 +71,56 @@ func TestSetLayoutOnFullDisk(t *testing.T) {
 				t.Errorf("the layout after reopening is %q", s.Layout())
 			}
 		})
+	}
+}
+
+func TestFirstCollectionUpgradesMarker(t *testing.T) {
+	list, page := live("list", []byte("x"), 2), live("page", []byte("x"), 2)
+	list.Head.Type, page.DB = kv.TypeList, kv.Pages
+	for _, w := range []replica.Write{list, page} {
+		mem := vfs.NewMem()
+		s := open(t, mem)
+		expect := func(format string) {
+			t.Helper()
+			if marker := readMarker(t, mem); !strings.HasPrefix(marker, format) || s.HasCollections() != (format == "server 3") {
+				t.Fatalf("%s: the marker is %q, want %s", w.Key, marker, format)
+			}
+		}
+		reopen := func() {
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			s = open(t, mem)
+		}
+		apply(t, s, live("string", []byte("x"), 1))
+		expect("server 1")
+		apply(t, s, w)
+		expect("server 3")
+		if _, err := s.SetLayout([]byte("layout")); err != nil {
+			t.Fatal(err)
+		}
+		expect("server 3")
+		if err := mem.Remove("volume/format"); err != nil {
+			t.Fatal(err)
+		}
+		reopen()
+		expect("server 3")
+		s.Close()
+	}
+}
+
+func TestCollectionIsRefusedIfMarkerCannotBeWritten(t *testing.T) {
+	full := errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpCreate && strings.Contains(op.Path, "format") {
+			return syscall.ENOSPC
+		}
+		return nil
+	})
+	s := open(t, errorfs.Wrap(vfs.NewMem(), full))
+	defer s.Close()
+	w, outcome := live("list", []byte("x"), 1), make([]replica.Outcome, 1)
+	w.Head.Type = kv.TypeList
+	if _, err := s.Apply([]replica.Write{w}, outcome); err != nil || outcome[0].Code != wire.NoSpace || s.HasCollections() {
+		t.Errorf("the outcome is %+v, %v", outcome[0], err)
 	}
 }

@@ -143,6 +143,9 @@ func (s *Store) load(o *Options) error {
 		return err
 	}
 	names, err := s.fs.List(s.dir)
+	if err == nil {
+		s.collections, err = diskformat.Server.HasMarker(s.fs, s.dir, collectionsFormat)
+	}
 	if err != nil {
 		return err
 	}

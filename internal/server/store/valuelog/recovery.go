@@ -142,6 +142,7 @@ func (l *recovery) restoreRecord(e *entry, g *segment, offset uint32) {
 	}
 	hash := kv.HashKey(e.db, e.key)
 	stored, _ := l.keydir.Get(e.db, hash, e.key)
+	l.collections = l.collections || e.head.OfCollection(e.db) // the format marker may have been deleted
 	l.putRecord(hash, e, 0, loc, stored)
 }
 

@@ -37,6 +37,7 @@ type Store struct {
 	identity     replica.Identity
 	flushed      map[kv.DB]kv.Version
 	layout       []byte
+	collections  bool // see HasCollections
 	keydir       keydir.Directory
 	cache        *valuecache.Cache
 	warmup       warmup

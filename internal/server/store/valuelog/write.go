@@ -13,8 +13,6 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 	"github.com/distributedstorage/ds/internal/server/store/quota"
-	"github.com/distributedstorage/ds/internal/sys/diskformat"
-	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 // Apply writes each record that is newer than the stored one, if there is capacity for it. A batch that
@@ -29,7 +27,7 @@ func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replic
 	if accepts != wire.CapacityAvailable {
 		bytes = s.acceptedBytes(accepts, batch)
 	}
-	takes := bytes > 0 && s.ensureSpace(bytes)
+	takes := bytes > 0 && s.ensureSpace(bytes) && s.markForBatch(batch)
 	if err := s.err(); err != nil {
 		return 0, err
 	}
@@ -342,11 +340,7 @@ func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
 	before := s.format()
 	s.setLayout(layout)
 	if after := s.format(); after != before {
-		err := diskformat.Server.UpgradeMarker(s.fs, s.dir, after)
-		if hostfs.IsFull(err) && s.log.pool.deleteSpare() {
-			err = diskformat.Server.UpgradeMarker(s.fs, s.dir, after)
-		}
-		if err != nil {
+		if err := s.upgradeMarker(after); err != nil {
 			return 0, s.fail(err)
 		}
 	}
@@ -355,14 +349,6 @@ func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
 
 func (s *Store) setLayout(layout []byte) {
 	s.layout, s.layoutSum = bytes.Clone(layout), xxh3.Hash(layout)
-}
-
-// format returns the oldest disk format that can represent the volume's contents.
-func (s *Store) format() diskformat.Format {
-	if len(s.layout) > 0 {
-		return diskformat.Server.Formats[1]
-	}
-	return diskformat.Server.Formats[0]
 }
 
 // stateSum returns a checksum over all heads, the flush versions, the identity and the layout.

@@ -1,0 +1,127 @@
+package coord
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+const stringsProtocol = wire.CollectionsProtocol - 1
+
+// storeRows applies the latest step's journal operations to r.rows.
+func (r *rig) storeRows() {
+	for _, op := range r.e.Journal {
+		key := string(r.e.JournalBytes[op.Key.From:op.Key.To])
+		if r.rows[key] = bytes.Clone(r.e.JournalBytes[op.Value.From:op.Value.To]); op.Delete {
+			delete(r.rows, key)
+		}
+	}
+}
+
+// restart replaces the core by one of the next epoch that has restored r.rows, and has no sessions.
+func (r *rig) restart(t *testing.T) {
+	cfg := r.core.base.Config
+	cfg.Epoch++
+	r.core = New(cfg)
+	for _, key := range slices.Sorted(maps.Keys(r.rows)) {
+		if err := r.core.Restore([]byte(key), r.rows[key]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.e.Reset()
+	r.core.Start(r.now, &r.e)
+	r.storeRows()
+	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
+}
+
+// newStore returns a rig with a journal, whose servers support protocols up to the given ones.
+func newStore(t *testing.T, newest ...uint16) *rig {
+	r := newRig(t, wire.DurabilityAlways)
+	r.rows = map[string][]byte{}
+	r.restart(t)
+	for s, protocol := range newest {
+		r.connectWith(s, wire.OldestProtocol, protocol)
+	}
+	return r
+}
+
+// writePage starts the write of a page that server 0 holds, and returns its refusal, or "".
+func (r *rig) writePage() string {
+	for _, in := range batchOf(command.Set, 100) {
+		if in.DB = kv.Pages; r.core.Places().Copy(kv.HashKey(in.DB, in.Key).Partition(), 0) >= 0 {
+			r.step(in)
+			break
+		}
+	}
+	if len(r.e.Replies) > 0 && r.e.Replies[0].Fault == fault.Outdated {
+		return r.e.Replies[0].Text
+	}
+	return ""
+}
+
+func (r *rig) hasSession(s int) bool { return r.core.peers.Servers[s].Phase == peers.SessionReady }
+
+func TestFirstCollectionNamesOutdatedProcesses(t *testing.T) {
+	r := newStore(t, wire.ProtocolVersion, stringsProtocol, wire.OldestProtocol)
+	r.step(step.Input{Kind: step.InLinkDown, Link: 3})
+	r.e.OutdatedRouters = 1 << 2
+	if text := r.writePage(); !strings.Contains(text, "on server 1, server 2 (not connected), router 2;") {
+		t.Errorf("the refusal is %q", text)
+	}
+	if len(r.e.Journal) > 0 || len(r.sent(t, wire.Apply)) > 0 {
+		t.Error("the refused write had an effect")
+	}
+}
+
+func TestServerThatIsDownCountsWithItsLastRelease(t *testing.T) {
+	for name, c := range map[string]struct {
+		servers    []uint16
+		downgraded bool // a router of an earlier release ran in between
+		enabled    bool
+	}{
+		"upgraded":        {[]uint16{wire.ProtocolVersion, wire.ProtocolVersion, wire.ProtocolVersion}, false, true},
+		"never connected": {[]uint16{wire.ProtocolVersion, wire.ProtocolVersion}, false, true},
+		"outdated":        {[]uint16{wire.ProtocolVersion, wire.ProtocolVersion, stringsProtocol}, false, false},
+		"unknown":         {[]uint16{wire.ProtocolVersion, wire.ProtocolVersion, wire.ProtocolVersion}, true, false},
+	} {
+		r := newStore(t, c.servers...)
+		if c.downgraded {
+			r.core.base.Config.Epoch++
+			r.rows[string(r.core.journal.LongKey('l', r.core.base.Config.Epoch))] = nil
+		}
+		r.restart(t)
+		r.connect(0)
+		r.connect(1)
+		if text := r.writePage(); (text == "") != c.enabled || r.e.CollectionsEnabled != c.enabled {
+			t.Errorf("%s: the refusal is %q, and the switch is %v", name, text, r.e.CollectionsEnabled)
+		}
+	}
+}
+
+func TestOutdatedServerIsRefusedAfterFirstCollection(t *testing.T) {
+	r := newStore(t, wire.ProtocolVersion, wire.ProtocolVersion, wire.ProtocolVersion)
+	r.writePage()
+	r.restart(t)
+	r.connect(0)
+	if r.connectWith(1, wire.OldestProtocol, stringsProtocol); r.hasSession(1) || !r.hasSession(0) {
+		t.Error("the wrong servers have sessions")
+	}
+}
+
+// A journal may lack the switch after a crash or an adoption. Repairs must not reach outdated servers then.
+func TestServerWithCollectionsSetsTheSwitch(t *testing.T) {
+	r := newStore(t, stringsProtocol)
+	r.connectWith(1, wire.CollectionsProtocol, wire.ProtocolVersion)
+	if !r.core.peers.Collections.Enabled || r.hasSession(0) || !r.hasSession(1) {
+		t.Error("the outdated server keeps its session")
+	}
+}

@@ -1,0 +1,57 @@
+package journal
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/coord/rows"
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/sys/diskformat"
+)
+
+func wantFormat(t *testing.T, fs vfs.FS, f diskformat.Format) {
+	t.Helper()
+	if has, err := diskformat.Router.HasMarker(fs, "j", f); !has {
+		t.Errorf("the volume does not have format %d: %v", f.Number, err)
+	}
+}
+
+func TestFirstCollectionRaisesFormat(t *testing.T) {
+	fs := vfs.NewMem()
+	j := openMem(t, fs)
+	_, until := watch(j)
+	var s script
+	s.set(1, string(rows.CollectionsKey), "")
+	s.CollectionsEnabled = true
+	s.send(j)
+	until(1)
+	wantFormat(t, fs, collectionsFormat)
+	s.set(2, string(rows.LayoutKey), "")
+	s.LayoutChanged = true
+	s.send(j)
+	until(2)
+	wantFormat(t, fs, collectionsFormat)
+	closeNow(t, j)
+	closeNow(t, openMem(t, fs))
+	wantFormat(t, fs, collectionsFormat)
+}
+
+func TestFollowerRaisesFormatWithFirstCollection(t *testing.T) {
+	fs := vfs.NewMem()
+	j := openMem(t, fs)
+	defer closeNow(t, j)
+	apply := func(key, value []byte) {
+		batch := j.db.NewBatch()
+		defer batch.Close()
+		_ = batch.Set(append([]byte{corePrefix}, key...), value, nil)
+		if err := j.Write(&routers.Write{Applied: []routers.Applied{{Step: bytes.Clone(batch.Repr())}}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply([]byte("value"), rows.CollectionsKey)
+	wantFormat(t, fs, groupFormat)
+	apply(rows.CollectionsKey, nil)
+	wantFormat(t, fs, collectionsFormat)
+}

@@ -13,6 +13,7 @@ const Trees = 2
 // While pages are missing (see Reader), their items appear absent, but Len stays correct.
 type Collection struct {
 	r       *Reader
+	run     int // the run of r that opened it last
 	roots   [Trees]ref
 	dirty   []*node // nodes without a page; some are no longer referenced
 	splices int     // since the last checkpoint

@@ -16,6 +16,7 @@ type Reader struct {
 	// Missing lists the pages that were needed and are not in memory.
 	Missing []Page
 
+	run     int           // counts the calls of Begin
 	work    int           // units used in this run or time slice
 	crowded bool          // a collection is close to its limit of changes
 	held    map[ID]*node  // pages read for this reader, safe from eviction; nil if only requested
@@ -77,6 +78,7 @@ func (r *Reader) Begin() {
 		}
 	}
 	r.Missing, r.work, r.crowded, r.opened = r.Missing[:0], 0, false, 0
+	r.run++
 }
 
 // Detach moves the supplied and missing pages to a new reader, which can outlive the next use of r.

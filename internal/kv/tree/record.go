@@ -108,7 +108,9 @@ func (r *Reader) Open(value []byte) *Collection {
 		value = point.swap(value)
 	}
 	c := r.Cache.collection(Of(value))
-	if c == nil || c.incomplete && !r.Lacks() || !bytes.Equal(c.value, value) {
+	// An incomplete collection is good only for the run that lacks its pages. Once they are in memory, they
+	// contradict its counts.
+	if c == nil || c.incomplete && (c.r != r || c.run != r.run || !r.Lacks()) || !bytes.Equal(c.value, value) {
 		h, from := decodeHeader(value), headerSize
 		if point != nil && h.base != point.base {
 			h, from = point.header, len(point.covers)
@@ -117,7 +119,7 @@ func (r *Reader) Open(value []byte) *Collection {
 		r.Cache.keepCollection(c)
 		c.apply(func() { c.replay(value[from:]) })
 	}
-	c.r, c.point, c.changed = r, point, false
+	c.r, c.run, c.point, c.changed = r, r.run, point, false
 	return c
 }
 
@@ -196,7 +198,7 @@ func (c *Collection) Encode(buf []byte) (value []byte) {
 func (c *Collection) spill() {
 	small := *c
 	h := header{tree: c.r.Cache.NewID()}
-	*c = Collection{r: c.r, tree: h.tree, value: h.append(nil), changed: true}
+	*c = Collection{r: c.r, run: c.r.run, tree: h.tree, value: h.append(nil), changed: true}
 	for t, root := range small.roots {
 		for rank := range root.count {
 			it := small.node(root).item(rank)

@@ -3,6 +3,8 @@ package command
 import (
 	"encoding/binary"
 	"math"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // BITFIELD and BITFIELD_RO access integers of arbitrary width inside a value.
@@ -141,6 +143,9 @@ func bitField(r *Record, a *Args, e *Env) Reply {
 		return errorReply(ErrBitOffset)
 	}
 	var seen Reply
+	if r.Type != kv.TypeString {
+		return Reply{Kind: Error, Text: ErrWrongType, Hits: uint32(BoolToInt(a.N == 0))}
+	}
 	b, changed := r.Value, int(a.N) > len(r.Value)
 	if a.N > 0 {
 		b = r.growValue(int(a.N))

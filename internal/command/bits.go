@@ -2,22 +2,24 @@ package command
 
 import (
 	"math/bits"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // This file implements the bitmap commands. Bit 0 is the most significant bit of the first byte. Bits past
 // the end of a value read as 0.
 
 // SetBit sets or clears one bit.
-var SetBit = register(Command{Name: "setbit", Event: "setbit", Needs: Value, Parse: setbitArgs, Run: setBit, End: setBitEnd})
+var SetBit = register(Command{Name: "setbit", Event: "setbit", Needs: Value, Parse: setbitArgs, Run: changesString(setBit), End: setBitEnd})
 
 // GetBit returns one bit.
-var GetBit = register(Command{Name: "getbit", Needs: Value, Parse: bitOffset, Run: getBit})
+var GetBit = register(Command{Name: "getbit", Needs: Value, Parse: bitOffset, Run: readsString(getBit)})
 
 // BitCount counts the bits that are set.
-var BitCount = register(Command{Name: "bitcount", Needs: Value, Parse: bitcountArgs, Run: bitCount})
+var BitCount = register(Command{Name: "bitcount", Needs: Value, Parse: bitcountArgs, Run: readsString(bitCount)})
 
 // BitPos finds the first bit that is set, or clear.
-var BitPos = register(Command{Name: "bitpos", Needs: Value, Parse: bitposArgs, Run: bitPos})
+var BitPos = register(Command{Name: "bitpos", Needs: Value, Parse: bitposArgs, Run: readsString(bitPos)})
 
 // BitOp combines values bitwise and stores the result in the first key.
 var BitOp = register(Command{Name: "bitop", Event: "set", Needs: Value, Parse: bitopArgs, RunAll: bitOp})
@@ -234,6 +236,10 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	for _, r := range from {
 		seen := r.replyInt(0)
 		reply.Hits, reply.Misses = reply.Hits+seen.Hits, reply.Misses+seen.Misses
+		if r.Type != kv.TypeString {
+			reply.Kind, reply.Text = Error, ErrWrongType
+			return reply
+		}
 		longest = max(longest, len(r.Value))
 	}
 	out := make([]byte, longest)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // This file implements conditional (compare-and-set) commands and options. They are newer than Redis 7:
@@ -17,7 +19,7 @@ var DelEX = register(Command{Name: "delex", Differs: "as in Redis 8.4.", Needs: 
 var DelIfEQ = register(Command{Name: "delifeq", Differs: "as in Valkey 9.", Needs: Value, Parse: valueWithFlags(IfEQ), Run: delIf})
 
 // DigestOf returns the hash that IFDEQ and IFDNE compare.
-var DigestOf = register(Command{Name: "digest", Differs: "as in Redis 8.4.", Needs: Value, Run: digestOf})
+var DigestOf = register(Command{Name: "digest", Differs: "as in Redis 8.4.", Needs: Value, Run: readsString(digestOf)})
 
 // digestLength is the number of hexadecimal digits in a digest.
 const digestLength = 16
@@ -56,7 +58,7 @@ func (a *Args) splitMatch() (value, match []byte) {
 }
 
 // meetsCondition reports whether the record satisfies the conditions in f. text is the error reply for a
-// malformed digest.
+// malformed digest, or for a comparison with a collection.
 func (r *Record) meetsCondition(f Flag, match []byte) (ok bool, text string) {
 	value := r.Value
 	switch {
@@ -66,6 +68,8 @@ func (r *Record) meetsCondition(f Flag, match []byte) (ok bool, text string) {
 		return r.Live == (f&XX != 0), ""
 	case !r.Live:
 		return f&IfNE != 0, ""
+	case r.Type != kv.TypeString:
+		return false, ErrWrongType
 	case f&Digest != 0 && len(match) != digestLength:
 		return false, errDigest
 	case f&Digest != 0:

@@ -13,6 +13,9 @@ const floatPrecision = 64
 // digits.
 const maxFloatLength = 5 << 10
 
+// maxFloatExponent is the largest binary exponent of a long double.
+const maxFloatExponent = 16384
+
 // parseFloat parses a number as C's strtold does, but rejects surrounding white space.
 func parseFloat(b []byte) (*big.Float, bool) {
 	s := string(b)
@@ -37,7 +40,7 @@ func parseFloat(b []byte) (*big.Float, bool) {
 	if err != nil {
 		return nil, false
 	}
-	if exp := f.MantExp(nil); exp > 16384 { // the largest exponent of a long double
+	if exp := f.MantExp(nil); exp > maxFloatExponent {
 		return nil, false
 	}
 	return f, true

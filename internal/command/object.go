@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
 // Introspection commands: OBJECT and MEMORY USAGE. ENCODING and REFCOUNT are derived from the current
@@ -28,7 +29,39 @@ func (r *Record) replyIfLive(reply Reply) Reply {
 // maxEmbstrLength is the longest value for which Redis uses the embstr encoding.
 const maxEmbstrLength = 44
 
-func encoding(r *Record, _ *Args, _ *Env) Reply {
+// maxListpackBytes is the size up to which Redis keeps a list as one listpack.
+const maxListpackBytes = 8 << 10
+
+// collectionEncoding returns the encoding that Redis 7.2 would choose for a collection.
+func collectionEncoding(t kv.Type, c *tree.Collection) string {
+	switch t {
+	case kv.TypeList:
+		if c.EstimateBytes(0, c.Len(0)) > maxListpackBytes {
+			return "quicklist"
+		}
+	case kv.TypeHash:
+		if _, ordered := nextPosition(c); !ordered {
+			return "hashtable"
+		}
+	case kv.TypeSet:
+		if isIntset(c) {
+			return "intset"
+		} else if !fitsListpack(c) {
+			return "hashtable"
+		}
+	case kv.TypeSortedSet:
+		if !fitsListpack(c) {
+			return "skiplist"
+		}
+	}
+	return "listpack"
+}
+
+func encoding(r *Record, _ *Args, e *Env) Reply {
+	if r.Type != kv.TypeString {
+		e.Trees.CloseAll()
+		return r.replyIfLive(bulkReply(collectionEncoding(r.Type, r.open(r.Type, e))))
+	}
 	if _, ok := ParseInt(r.Value); ok {
 		return r.replyIfLive(bulkReply("int"))
 	}

@@ -310,11 +310,3 @@ func setrangeArgs(_ *Command, argv [][]byte, a *Args) string {
 	}
 	return ""
 }
-
-func floatArgs(_ *Command, argv [][]byte, a *Args) string {
-	if _, ok := parseFloat(argv[2]); !ok {
-		return ErrNotFloat
-	}
-	a.Value = argv[2]
-	return ""
-}

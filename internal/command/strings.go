@@ -1,6 +1,10 @@
 package command
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // String commands: GET, SET, APPEND, INCR and their variants.
 var Get = register(Command{Name: "get", MinArgsForValue: 2, Needs: Value, Run: get})
@@ -15,41 +19,76 @@ var SetNX = register(Command{Name: "setnx", Event: "set", Parse: valueWithFlags(
 
 var GetSet = register(Command{Name: "getset", Event: "set", MinArgsForValue: 2, Parse: valueWithFlags(GetOld), Run: set})
 
-var GetDel = register(Command{Name: "getdel", MinArgsForValue: 2, Needs: Value, Run: getDel})
+var GetDel = register(Command{Name: "getdel", MinArgsForValue: 2, Needs: Value, Run: readsString(getDel)})
 
-var GetEX = register(Command{Name: "getex", MinArgsForValue: 2, Needs: Value, Parse: getexArgs, Run: getEX})
+var GetEX = register(Command{Name: "getex", MinArgsForValue: 2, Needs: Value, Parse: getexArgs, Run: readsString(getEX)})
 
-var MGet = register(Command{Name: "mget", MinArgsForValue: 2, Needs: Value, Run: get, Fold: List})
+var MGet = register(Command{Name: "mget", MinArgsForValue: 2, Needs: Value, Run: getOrNil, Fold: List})
 
 var MSet = register(Command{Name: "mset", Event: "set", Run: set, Fold: Each})
 
-var Strlen = register(Command{Name: "strlen", Needs: Head, Run: strlen})
+var Strlen = register(Command{Name: "strlen", Needs: Head, Run: readsString(strlen)})
 
-var Append = register(Command{Name: "append", Event: "append", Needs: Value, Parse: valueArg, Run: appendValue})
+var Append = register(Command{Name: "append", Event: "append", Needs: Value, Parse: valueArg, Run: changesString(appendValue)})
 
-var GetRange = register(Command{Name: "getrange", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+var GetRange = register(Command{Name: "getrange", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: readsString(getRange)})
 
-var Substr = register(Command{Name: "substr", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: getRange})
+var Substr = register(Command{Name: "substr", MinArgsForValue: 2, Needs: Value, Parse: twoNumbers, Run: readsString(getRange)})
 
-var SetRange = register(Command{Name: "setrange", Event: "setrange", Needs: Value, Parse: setrangeArgs, Run: setRange, End: setRangeEnd})
+var SetRange = register(Command{Name: "setrange", Event: "setrange", Needs: Value, Parse: setrangeArgs, Run: changesString(setRange), End: setRangeEnd})
 
-var Incr = register(Command{Name: "incr", Event: "incrby", Needs: Value, Parse: fixedIncrement(1), Run: incrBy})
+var Incr = register(Command{Name: "incr", Event: "incrby", Needs: Value, Parse: fixedIncrement(1), Run: changesString(incrBy)})
 
-var IncrBy = register(Command{Name: "incrby", Event: "incrby", Needs: Value, Parse: oneNumber, Run: incrBy})
+var IncrBy = register(Command{Name: "incrby", Event: "incrby", Needs: Value, Parse: oneNumber, Run: changesString(incrBy)})
 
-var Decr = register(Command{Name: "decr", Event: "incrby", Needs: Value, Parse: fixedIncrement(-1), Run: incrBy})
+var Decr = register(Command{Name: "decr", Event: "incrby", Needs: Value, Parse: fixedIncrement(-1), Run: changesString(incrBy)})
 
-var DecrBy = register(Command{Name: "decrby", Event: "incrby", Needs: Value, Parse: decrArgs, Run: incrBy})
+var DecrBy = register(Command{Name: "decrby", Event: "incrby", Needs: Value, Parse: decrArgs, Run: changesString(incrBy)})
 
-var IncrByFloat = register(Command{Name: "incrbyfloat", Event: "incrbyfloat", Needs: Value, Parse: floatArgs, Run: incrByFloat})
+var IncrByFloat = register(Command{Name: "incrbyfloat", Event: "incrbyfloat", Needs: Value, Parse: valueArg, Run: changesString(incrByFloat)})
 
-func get(r *Record, _ *Args, _ *Env) Reply { return r.replyValue() }
+// readsString makes a handler fail on a collection, which counts as a hit.
+func readsString(handler func(*Record, *Args, *Env) Reply) func(*Record, *Args, *Env) Reply {
+	return func(r *Record, a *Args, e *Env) Reply {
+		if r.Type != kv.TypeString {
+			return r.lookedUp(wrongType)
+		}
+		return handler(r, a, e)
+	}
+}
+
+// changesString is like readsString, for a command that counts no hits.
+func changesString(handler func(*Record, *Args, *Env) Reply) func(*Record, *Args, *Env) Reply {
+	return func(r *Record, a *Args, e *Env) Reply {
+		if r.Type != kv.TypeString {
+			return wrongType
+		}
+		return handler(r, a, e)
+	}
+}
+
+func get(r *Record, _ *Args, _ *Env) Reply {
+	if r.Type != kv.TypeString {
+		return r.lookedUp(wrongType)
+	}
+	return r.replyValue()
+}
+
+// getOrNil implements MGET, to which a collection looks like a missing key.
+func getOrNil(r *Record, _ *Args, _ *Env) Reply {
+	if r.Type != kv.TypeString {
+		return r.lookedUp(Reply{Kind: Nil})
+	}
+	return r.replyValue()
+}
 
 // set implements SET with all its options. SETEX, PSETEX, SETNX, GETSET and MSET are special cases of it.
 func set(r *Record, a *Args, e *Env) Reply {
 	reply := Reply{Kind: OK}
 	if a.Flags&GetOld != 0 {
-		reply = r.replyValue()
+		if reply = get(r, a, e); reply.Kind == Error {
+			return reply
+		}
 	}
 	value, match := a.splitMatch()
 	ok, text := r.meetsCondition(a.Flags, match)
@@ -181,7 +220,10 @@ func incrBy(r *Record, a *Args, _ *Env) Reply {
 }
 
 func incrByFloat(r *Record, a *Args, _ *Env) Reply {
-	sum, _ := parseFloat(a.Value)
+	sum, ok := parseFloat(a.Value)
+	if !ok {
+		return errorReply(ErrNotFloat)
+	}
 	if r.Live {
 		n, ok := parseFloat(r.Value)
 		if !ok {

@@ -9,9 +9,8 @@ import (
 
 // Error replies of the session. errNoAuth is worded as in Redis; the others are the store's own.
 const (
-	errNoAuth         = "NOAUTH Authentication required."
-	errReplyTooLong   = "ERR the reply exceeds the size limit, which grows with --max-value"
-	errPatternTooSlow = "ERR the pattern takes too long to match"
+	errNoAuth       = "NOAUTH Authentication required."
+	errReplyTooLong = "ERR the reply exceeds the size limit, which grows with --max-value"
 )
 
 func arityText(c *commandSpec) string { return command.ArityError(c.name) }

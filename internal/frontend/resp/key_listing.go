@@ -98,7 +98,7 @@ func (l *keyListing) addPage(page []byte) {
 		hit := true
 		if l.match != nil {
 			if hit, ok = command.Match(l.match, e.Key); !ok {
-				l.errText = errPatternTooSlow
+				l.errText = command.ErrPatternTooSlow
 			}
 		}
 		if hit {

@@ -25,7 +25,7 @@ func (h *keyspaceHandler) dbSize(c *call) {
 }
 
 func (h *keyspaceHandler) scan(c *call) {
-	cursor, ok := parseCursor(c.argv[1])
+	cursor, ok := command.ParseCursor(c.argv[1])
 	if !ok {
 		c.fail("ERR invalid cursor")
 		return

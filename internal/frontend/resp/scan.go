@@ -156,7 +156,7 @@ func (c *scan) addEntries(entries []byte) {
 		hit := !c.matchNone
 		if hit && c.match != nil {
 			if hit, ok = command.Match(c.match, e.Key); !ok {
-				c.errText = errPatternTooSlow
+				c.errText = command.ErrPatternTooSlow
 			}
 		}
 		if hit {

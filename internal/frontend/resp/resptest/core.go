@@ -2,6 +2,7 @@ package resptest
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -9,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -29,6 +31,7 @@ type Core struct {
 	watched    map[step.ConnID]map[dbPartition]map[string]bool
 	touched    map[step.ConnID]bool
 	body       []byte
+	seed       uint64
 }
 
 type dbPartition struct {
@@ -37,6 +40,7 @@ type dbPartition struct {
 }
 
 type entry struct {
+	typ    kv.Type
 	value  []byte
 	expiry int64 // Unix milliseconds; 0 for never
 }
@@ -105,8 +109,15 @@ func (c *Core) runSingleKey(pl dbPartition, in *step.Input, r *step.Reply) {
 	args := command.Args{Flags: in.Flags, N: in.N, M: in.M, Value: in.Value, DeferredError: in.Refusal}
 	c.watch(in.Conn, in.Cmd, &args, pl, in.Key)
 	rec := c.loadRecord(pl, in.Key)
-	c.setResponse(r, in.Cmd.Run(rec, &args, &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}))
+	c.setResponse(r, in.Cmd.Run(rec, &args, c.newEnv()))
 	c.storeRecord(pl, in.Key, rec)
+}
+
+// newEnv returns the environment for one command. In it, no collection is large enough for pages.
+func (c *Core) newEnv() *command.Env {
+	c.seed++
+	trees := &tree.Reader{Cache: &tree.Cache{Config: tree.Config{PageBytes: math.MaxInt32, Work: math.MaxInt}}}
+	return &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue), Trees: trees, Seed: c.seed}
 }
 
 func (c *Core) setResponse(r *step.Reply, a command.Reply) {
@@ -117,7 +128,7 @@ func (c *Core) setResponse(r *step.Reply, a command.Reply) {
 func (c *Core) loadRecord(pl dbPartition, key []byte) *command.Record {
 	rec := &command.Record{}
 	if old, found := c.get(pl, key); found {
-		rec.Begin(&kv.Head{Kind: kv.Live, Expiry: old.expiry, Length: uint32(len(old.value)), Checksum: kv.Checksum(kv.Live, old.expiry, old.value)}, old.value)
+		rec.Begin(&kv.Head{Kind: kv.Live, Type: old.typ, Expiry: old.expiry, Length: uint32(len(old.value)), Checksum: kv.Checksum(kv.Live, old.expiry, old.value)}, old.value)
 	}
 	return rec
 }
@@ -132,7 +143,7 @@ func (c *Core) storeRecord(pl dbPartition, key []byte, rec *command.Record) {
 		}
 	}
 	if rec.Live {
-		c.put(pl, key, entry{slices.Clone(rec.Value), rec.Expiry})
+		c.put(pl, key, entry{rec.Type, slices.Clone(rec.Value), rec.Expiry})
 	} else {
 		delete(c.partitions[pl], string(key))
 	}
@@ -208,7 +219,7 @@ func (c *Core) runStatement(conn step.ConnID, p *step.Statement) command.Reply {
 		}
 		return command.Reply{}
 	}
-	e := &command.Env{Now: c.Now(), MaxValue: int64(c.MaxValue)}
+	e := c.newEnv()
 	records, by := make([]*command.Record, len(p.Keys)), map[string]*command.Record{}
 	for i, key := range p.Keys {
 		pl := dbPartition{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}

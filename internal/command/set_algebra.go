@@ -1,0 +1,165 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"container/heap"
+	"iter"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// The commands that combine sets. All sets are in the order of their members' hashes, so each operation reads
+// the pages of a set in order, and appends to its result. Its memory does not depend on the sizes of the sets.
+var (
+	_ = registerOnKeys(Command{Name: "sinter", MinArgsForValue: 2}, listCombined(intersectSets))
+	_ = registerOnKeys(Command{Name: "sunion", MinArgsForValue: 2}, listCombined(uniteSets))
+	_ = registerOnKeys(Command{Name: "sdiff", MinArgsForValue: 2}, listCombined(subtractSets))
+	_ = registerOnKeys(Command{Name: "sinterstore"}, storeCombined(intersectSets, "sinterstore"))
+	_ = registerOnKeys(Command{Name: "sunionstore"}, storeCombined(uniteSets, "sunionstore"))
+	_ = registerOnKeys(Command{Name: "sdiffstore"}, storeCombined(subtractSets, "sdiffstore"))
+	_ = registerOnKeys(Command{Name: "sintercard"}, sinterCard)
+)
+
+// setOperation yields the items of a combination of sets in key order. It may reorder sets.
+type setOperation func(sets []*tree.Collection) iter.Seq[tree.Item]
+
+// withSets opens the records as sets, and returns the reply of use with the hits and misses of the lookups.
+func withSets(rs []*Record, e *Env, use func(sets []*tree.Collection) Reply) Reply {
+	reply, sets := wrongType, make([]*tree.Collection, 0, len(rs))
+	var hits, misses uint32
+	for _, r := range rs {
+		c := r.open(kv.TypeSet, e)
+		lookup := r.lookedUp(Reply{})
+		if hits, misses = hits+lookup.Hits, misses+lookup.Misses; c == nil {
+			break
+		}
+		sets = append(sets, c)
+	}
+	if len(sets) == len(rs) {
+		reply = use(sets)
+	}
+	reply.Hits, reply.Misses = hits, misses
+	return reply
+}
+
+// listCombined returns the handler of SINTER, SUNION or SDIFF.
+func listCombined(combine setOperation) func([]*Record, [][]byte, *Env) Reply {
+	return func(rs []*Record, _ [][]byte, e *Env) Reply {
+		return withSets(rs, e, func(sets []*tree.Collection) Reply {
+			return sortIntegers(replyItems(Members, combine(sets), addMember))
+		})
+	}
+}
+
+// storeCombined returns the handler of SINTERSTORE, SUNIONSTORE or SDIFFSTORE.
+func storeCombined(combine setOperation, event string) func([]*Record, [][]byte, *Env) Reply {
+	return func(rs []*Record, _ [][]byte, e *Env) Reply {
+		return withSets(rs[1:], e, func(sets []*tree.Collection) Reply {
+			result := e.newCollection()
+			for item := range combine(sets) {
+				result.Insert(0, result.Len(0), item)
+			}
+			rs[0].replace(kv.TypeSet, result, event)
+			return intReply(int64(result.Len(0)))
+		})
+	}
+}
+
+func sinterCard(rs []*Record, args [][]byte, e *Env) Reply {
+	limit := int64(0)
+	for options := args[1+len(rs):]; len(options) > 0; options = options[2:] {
+		if len(options) < 2 || !EqualFold(options[0], "limit") {
+			return errorReply(ErrSyntax)
+		}
+		var ok bool
+		if limit, ok = ParseInt(options[1]); !ok || limit < 0 {
+			return errorReply("ERR LIMIT can't be negative")
+		}
+	}
+	return withSets(rs, e, func(sets []*tree.Collection) Reply {
+		n := int64(0)
+		for range intersectSets(sets) {
+			if n++; n == limit {
+				break
+			}
+		}
+		return intReply(n)
+	})
+}
+
+// intersectSets looks up each member of the smallest set in the others.
+func intersectSets(sets []*tree.Collection) iter.Seq[tree.Item] {
+	slices.SortStableFunc(sets, func(a, b *tree.Collection) int { return cmp.Compare(a.Len(0), b.Len(0)) })
+	return filterFirstSet(sets, true)
+}
+
+func subtractSets(sets []*tree.Collection) iter.Seq[tree.Item] { return filterFirstSet(sets, false) }
+
+// filterFirstSet yields the items of the first set that all other sets have, or that none has.
+func filterFirstSet(sets []*tree.Collection, inOthers bool) iter.Seq[tree.Item] {
+	return func(yield func(tree.Item) bool) {
+		for item := range sets[0].Items(0, 0, sets[0].Len(0)) {
+			rejects := func(other *tree.Collection) bool { return hasMember(other, item.Key) != inOthers }
+			if !slices.ContainsFunc(sets[1:], rejects) && !yield(item) {
+				return
+			}
+		}
+	}
+}
+
+// uniteSets merges the sets.
+func uniteSets(sets []*tree.Collection) iter.Seq[tree.Item] {
+	return func(yield func(tree.Item) bool) {
+		var cursors setCursors
+		for _, c := range sets {
+			if cursor := (&setCursor{set: c}); cursor.advance() {
+				cursors = append(cursors, cursor)
+			}
+		}
+		heap.Init(&cursors)
+		for last := []byte(nil); len(cursors) > 0; {
+			first := cursors[0]
+			if !bytes.Equal(first.key, last) && !yield(tree.Item{Key: first.key}) {
+				return
+			}
+			if last = first.key; first.advance() {
+				heap.Fix(&cursors, 0)
+			} else {
+				heap.Pop(&cursors)
+			}
+		}
+	}
+}
+
+// setCursor is a position in one set of a merge.
+type setCursor struct {
+	set  *tree.Collection
+	key  []byte
+	next int // rank after that of key
+}
+
+// advance moves to the next item, and reports whether there is one.
+func (c *setCursor) advance() bool {
+	for item := range c.set.Items(0, c.next, c.set.Len(0)) {
+		c.key, c.next = item.Key, c.next+1
+		return true
+	}
+	return false
+}
+
+// setCursors is a heap with the lowest key on top.
+type setCursors []*setCursor
+
+func (h setCursors) Len() int           { return len(h) }
+func (h setCursors) Less(i, j int) bool { return bytes.Compare(h[i].key, h[j].key) < 0 }
+func (h setCursors) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *setCursors) Push(c any)        { *h = append(*h, c.(*setCursor)) }
+
+func (h *setCursors) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}

@@ -6,6 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // Vitals is a snapshot of a core's state after its latest step. It is for tests.
@@ -44,6 +45,7 @@ type ServerState struct {
 	Connected bool // it has a session
 	Slow      bool // requests do not wait for it
 	Dirty     bool // it has dirty partitions
+	Refuses   bool // it takes no new records, because it is full or shutting down
 }
 
 // ServerState returns the core's view of server n.
@@ -52,7 +54,7 @@ func (c *Core) ServerState(n placement.Server) ServerState {
 		return ServerState{}
 	}
 	s := &c.peers.Servers[n]
-	return ServerState{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0}
+	return ServerState{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0, s.Room != wire.CapacityAvailable || s.ShuttingDown}
 }
 
 // HasHint reports whether the request table has an entry for the key. It is for tests.

@@ -14,6 +14,7 @@ var (
 	ruleVolume         = Rule{"§2", "a volume of another number or geometry is refused"}
 	ruleConfirmed      = Rule{"§3", "a replica counts as written only after its own synced confirmation"}
 	ruleHinted         = Rule{"§3", "a replica that has not confirmed is covered by a durable hint or dirty flag"}
+	ruleEarlyReply     = Rule{"§3", "a reply precedes those of healthy replicas only if the journal is on as many disks"}
 	ruleDeadline       = Rule{"§3", "a replica that misses the deadline gets a hint, and is no longer awaited"}
 	ruleReserve        = Rule{"§3", "journal space is reserved before anything is sent, and released afterwards"}
 	ruleHeld           = Rule{"§3", "an operation releases its resources and quotas when it ends"}

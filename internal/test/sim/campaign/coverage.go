@@ -104,6 +104,7 @@ const (
 	stateCounted
 	stateBatch
 	stateJoined
+	stateEarlyReply
 	stateHot
 	stateHead
 	stateExpiredReclaimed
@@ -232,6 +233,7 @@ var StateNames = [states]string{
 	stateResized:             "copies have moved to where an operator wants them",
 	stateBatch:               "calls for many keys reached the router at once",
 	stateJoined:              "a step over several keys was written with another one",
+	stateEarlyReply:          "three routers acknowledged a transaction before its replicas did",
 	stateHot:                 "a read was answered without a server",
 }
 

@@ -35,6 +35,7 @@ var memberFaults = []faultSpec{
 	{"hears another one late", []faultClass{rowMembers}, 4, onGroup((*sim.RaftGroup).DelayMessages)},
 	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onGroup((*sim.RaftGroup).Kill)},
 	{"hands the lead over", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).HandOver)},
+	{"commits a transaction that some servers never get", []faultClass{rowMembers}, 3, failoverAfterEarlyReply},
 	{"is wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.RaftGroup).Wipe)},
 	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.RaftGroup).Restore)},
 	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.RaftGroup).Unmount)},

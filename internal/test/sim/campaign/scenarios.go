@@ -55,6 +55,7 @@ func init() {
 		{"who has forgotten a delete is away, and notes collapse", []faultClass{rowBuffer, rowDelete}, 6, scripted(collapseAfterTombstoneGC)},
 		{"a delete is forgotten while an older record is on its way in a page", []faultClass{rowWiped, rowDelete}, 8, scripted(tombstoneGCDuringRefill)},
 		{"a step over several keys reaches some servers, and the router dies", []faultClass{rowRouter, rowPower}, 0, scripted(partialMultiKeyWrite)},
+		{"the router dies before it has removed a transaction's hints", []faultClass{rowRouter, rowPower}, 2, scripted(deferredHintRemoval)},
 		{"a mark is made under a comparison", []faultClass{rowSlow, rowFrames}, 0, scripted(dirtyDuringSweep)},
 		{"a copy is paid that has no room", []faultClass{rowDisk}, 0, scripted(hintReplayToFullDisk)},
 		{"of one value a copy is damaged, and another one gone", []faultClass{rowTorn, rowWiped}, 0, scripted(corruptAndWipedReplicas)},

@@ -3,11 +3,14 @@ package campaign
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
@@ -15,23 +18,11 @@ import (
 // partialMultiKeyWrite kills the router after an MSET has reached all servers except those of one key.
 func partialMultiKeyWrite(t *scenario) bool {
 	r := t.r
-	if r.multiKey.uncheckable || len(r.multiKey.pending) > 0 || !r.multiKey.ensureHistory() {
+	if !t.multiKeyReady() {
 		return false
 	}
-	h, db := r.multiKey.histories[len(r.multiKey.histories)-1], r.multiKey.generator.first
-	var set, get strings.Builder
-	for i := range multiKeyCount {
-		fmt.Fprintf(&set, " %s h%d.%d", multiKeyName(i), t.rng.Uint32(), i)
-		fmt.Fprintf(&get, " %s", multiKeyName(i))
-	}
-	missed := kv.HashKey(db, multiKeyName(t.rng.IntN(multiKeyCount))).Partition()
-	var late []int
-	for _, n := range r.w.Holders(missed) {
-		late = append(late, int(n))
-		t.server(int(n)).HoldIn = true
-	}
-	r.multiKey.sendRequest(h, 0, parseMultiKey(db, command.MSet, "mset"+set.String()))
-	r.w.Settle()
+	late := t.multiKeyServers(t.rng.IntN(multiKeyCount))
+	t.writePast(late)
 	if t.killRouter() {
 		t.unplug(late...) // drops the frames in flight to them
 		r.router.startRouter()
@@ -40,10 +31,120 @@ func partialMultiKeyWrite(t *scenario) bool {
 		t.bringBack(n)
 	}
 	if len(r.multiKey.pending) == 0 && r.w.Router.Up() {
-		r.multiKey.sendRequest(h, 0, parseMultiKey(db, command.MGet, "mget"+get.String()))
-		r.w.Settle()
+		get := "mget"
+		for i := range multiKeyCount {
+			get += " " + string(multiKeyName(i))
+		}
+		t.doMultiKey(command.MGet, get)
 	}
 	return true
+}
+
+// mustAwait reports whether the router has no reason to write a hint for the servers instead of waiting for
+// them.
+func (t *scenario) mustAwait(servers []int) bool {
+	return t.r.p.hasHighLimits() && t.linked(servers...) && !slices.ContainsFunc(servers, func(n int) bool {
+		c := t.r.internals().Contact(placement.Server(n))
+		return c.Slow || c.Refuses || !t.server(n).Healthy()
+	})
+}
+
+// writePast sends an MSET that does not reach the servers of one of its keys. If they are healthy, it may be
+// acknowledged only by a journal that is on as many disks.
+func (t *scenario) writePast(late []int) {
+	awaited := t.mustAwait(late)
+	for _, n := range late {
+		t.server(n).HoldIn = true
+	}
+	switch c := t.doMultiKey(command.MSet, t.drawMSet()); {
+	case c.Answer == "" || !awaited:
+	case t.r.group == nil || len(late) > 2:
+		t.r.failf("NOLOSS", "", "a write was acknowledged while only the journal had it, although its %d replicas were healthy", len(late))
+	default:
+		t.r.cover(stateEarlyReply)
+	}
+}
+
+// failoverAfterEarlyReply has one of three routers commit an MSET that never reaches the servers of one key.
+// Then the leader hands over, or a member dies.
+func failoverAfterEarlyReply(r *run, s *Step) bool {
+	t := &scenario{r: r, rng: rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))}
+	if r.w.Settle(); !r.w.Router.Accepts() || r.internals().Moves() || !t.multiKeyReady() || r.multiKey.clients[0].watches {
+		return false
+	}
+	late := t.multiKeyServers(t.rng.IntN(multiKeyCount))
+	t.suspendLiveness()
+	t.writePast(late)
+	for _, n := range late {
+		t.server(n).Disconnect()
+		t.server(n).HoldIn = false
+	}
+	pick(t.rng, r.group.HandOver, r.group.Kill)()
+	return true
+}
+
+// deferredHintRemoval writes a key right after an MSET, and kills the router before a tick can sync the
+// removal of the MSET's hints. The key is then read from the journal, and later from its servers.
+func deferredHintRemoval(t *scenario) bool {
+	r := t.r
+	if !t.multiKeyReady() {
+		return false
+	}
+	t.doMultiKey(command.MSet, t.drawMSet())
+	key, servers := multiKeyName(0), t.multiKeyServers(0)
+	switch again := t.rng.IntN(3); {
+	case len(r.multiKey.pending) > 0:
+		return false
+	case again == 1:
+		t.doMultiKey(command.MSet, fmt.Sprintf("mset %s h%d", key, t.rng.Uint32()))
+	case again == 2:
+		t.doMultiKey(command.MSet, t.drawMSet())
+	}
+	if !t.killRouter() {
+		return false
+	}
+	t.unplug(servers...)
+	r.router.startRouter()
+	r.w.Settle()
+	for range 2 {
+		if len(r.multiKey.pending) == 0 && r.w.Router.Up() && t.doMultiKey(command.MGet, "mget "+string(key)).Answer == "" {
+			t.advance(r.p.Config.AwayMillis) // admission may hold the request
+		}
+		t.bringBack(servers...)
+	}
+	return true
+}
+
+// multiKeyReady reports whether a scenario may use the multi-key workload's first client.
+func (t *scenario) multiKeyReady() bool {
+	mk := t.r.multiKey
+	return !mk.uncheckable && len(mk.pending) == 0 && mk.ensureHistory()
+}
+
+// multiKeyServers returns the servers of one of the multi-key workload's keys.
+func (t *scenario) multiKeyServers(key int) (servers []int) {
+	for _, n := range t.r.w.Holders(kv.HashKey(t.r.multiKey.generator.first, multiKeyName(key)).Partition()) {
+		servers = append(servers, int(n))
+	}
+	return servers
+}
+
+// drawMSet returns an MSET of all keys of the multi-key workload.
+func (t *scenario) drawMSet() string {
+	var line strings.Builder
+	for i := range multiKeyCount {
+		fmt.Fprintf(&line, " %s h%d.%d", multiKeyName(i), t.rng.Uint32(), i)
+	}
+	return "mset" + line.String()
+}
+
+// doMultiKey sends a command in the multi-key workload's current history, and lets the world settle.
+func (t *scenario) doMultiKey(do *command.Command, line string) *oracle.MultiKeyCall {
+	mk := t.r.multiKey
+	c := parseMultiKey(mk.generator.first, do, line)
+	mk.sendRequest(mk.histories[len(mk.histories)-1], 0, c)
+	t.r.w.Settle()
+	return c
 }
 
 // parseMultiKey builds a multi-key request from a command line.

@@ -70,7 +70,7 @@ func (c *Queries) chooseCounter(p kv.Partition) *peers.Server {
 // addCount adds a server's count, unless that may include flushed keys.
 func (c *Queries) addCount(r *Request, s *peers.Server, f *wire.Frame) {
 	q, n := r.Query, &r.Query.count
-	if flush := &c.Hints.Flushes[r.DB]; f.Version == flush.Version {
+	if flush := c.Hints.FlushOf(r.DB); f.Version == flush.Version {
 		q.waitSeq = max(q.waitSeq, flush.Seq)
 		n.keys += f.Sequence
 		for p := range min(f.Partition, kv.Partitions) {

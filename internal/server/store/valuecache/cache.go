@@ -21,6 +21,8 @@ const (
 	// slotCost is the Go heap memory per entry, in bytes: its slot and its share of empty slots, doubled
 	// for uncollected garbage.
 	slotCost = 24
+	// maxSlotsPerEntry is the ratio above which a partition's index is rebuilt to release memory.
+	maxSlotsPerEntry = 4
 	// maxReleasedBlocks is the number of blocks released per SetLimit call, about a millisecond of work.
 	maxReleasedBlocks = 16
 )
@@ -42,6 +44,8 @@ type Cache struct {
 	hand      int // CLOCK hand: the next block to recycle
 	live      int
 	written   int
+	liveBytes int  // size of the live entries
+	shrinking bool // see Shrink
 
 	scratch      []byte // previous contents of the block being recycled
 	prefetchSink byte   // keeps the compiler from eliminating prefetch loads
@@ -82,12 +86,18 @@ func (a *Cache) SetLimit(bytes int64) {
 	bytes -= int64(a.live) * slotCost
 	a.maxBlocks = int(min(max(bytes, 0), int64(len(a.mem))) / blockSize)
 	for range min(maxReleasedBlocks, len(a.blocks)-a.maxBlocks) {
-		last := len(a.blocks) - 1
-		a.recycleBlock(last, 0)
-		a.blocks = a.blocks[:last]
+		a.releaseLastBlock()
 		a.current, a.hand = 0, 0
-		offheap.Decommit(a.mem[last*blockSize:][:blockSize])
 	}
+}
+
+// releaseLastBlock drops the entries of the last block, and returns its memory to the OS. The caller must
+// then set current.
+func (a *Cache) releaseLastBlock() {
+	last := len(a.blocks) - 1
+	a.recycleBlock(last, 0)
+	a.blocks = a.blocks[:last]
+	offheap.Decommit(a.mem[last*blockSize:][:blockSize])
 }
 
 // An entry's header holds the partition and tag bits of the hash, the length, and usedBit, which is set
@@ -161,10 +171,14 @@ func (a *Cache) Drop(hash kv.Hash) bool {
 
 func (a *Cache) drop(p kv.Partition, i int) {
 	t := &a.index[p]
-	a.blocks[t.Slots[i].At()*alignment/blockSize].live--
+	at := t.Slots[i].At() * alignment
+	a.blocks[at/blockSize].live--
 	a.live--
+	a.liveBytes -= sizeOf(lengthOf(binary.LittleEndian.Uint64(a.mem[at:])))
 	a.counts[p]--
-	t.Remove(i)
+	if t.Remove(i); len(t.Slots) > maxSlotsPerEntry*(a.counts[p]+hashtable.Tail) {
+		t.Resize(a.counts[p])
+	}
 }
 
 // Put caches a value and reports whether it did. It overwrites an old entry of the same size in place. If
@@ -199,6 +213,7 @@ func (a *Cache) Put(hash kv.Hash, value []byte, evict bool) (kept bool) {
 	i, _ := t.Find(tag)
 	t.Insert(i, hashtable.MakeSlot(tag, a.appendEntry(head, value)))
 	a.counts[p]++
+	a.liveBytes += sizeOf(len(value))
 	return true
 }
 
@@ -240,13 +255,13 @@ func (a *Cache) nextBlock(evict bool) bool {
 }
 
 // recycleBlock implements cache eviction. It rewrites a block with at most limit bytes of survivors: all
-// live entries if the block is sparse, otherwise those read since it was last recycled.
+// live entries if the block is sparse or limit is blockSize, otherwise those read since it was last recycled.
 //
 // Rejected: admitting a value only on its second read. With a Zipf distribution and memory for a quarter of
 // the values, the hit rate is 93.5% either way (the optimum is 95.7%).
 func (a *Cache) recycleBlock(number, limit int) {
 	b := &a.blocks[number]
-	all := sparse(b.live, b.written)
+	all := sparse(b.live, b.written) || limit == blockSize
 	a.scratch = append(a.scratch[:0], a.mem[number*blockSize:][:b.end]...)
 	a.written -= b.written
 	a.current, b.end, b.written = number, 0, 0

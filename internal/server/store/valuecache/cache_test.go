@@ -51,6 +51,7 @@ func TestAgainstModel(t *testing.T) {
 			checkInvariants(t, a)
 		}
 		if i%10 == 0 {
+			a.Shrink()
 			if a.SetLimit(limit); a.Size() > limit+maxReleasedBlocks*blockSize {
 				t.Fatalf("step %d: %d bytes in place of %d", i, a.Size(), limit)
 			}
@@ -65,6 +66,7 @@ func TestAgainstModel(t *testing.T) {
 // checkInvariants verifies the invariants of Cache.
 func checkInvariants(t *testing.T, a *Cache) {
 	t.Helper()
+	liveBytes := 0
 	live, all, written := make([]int, len(a.blocks)), 0, 0
 	for p := range a.index {
 		count, last := 0, hashtable.Slot(0)
@@ -80,6 +82,7 @@ func checkInvariants(t *testing.T, a *Cache) {
 				t.Fatalf("partition %d: tag %x leads to hash %x", p, c.Tag(), head)
 			}
 			live[c.At()*alignment/blockSize]++
+			liveBytes += sizeOf(lengthOf(uint64(head)))
 			count, last = count+1, c
 		}
 		if all += count; a.counts[p] != count {
@@ -91,7 +94,7 @@ func checkInvariants(t *testing.T, a *Cache) {
 			t.Fatalf("block %d: %d entries, counted %d", i, live[i], b.live)
 		}
 	}
-	if a.live != all || a.written != written {
+	if a.live != all || a.written != written || a.liveBytes != liveBytes {
 		t.Fatalf("%d entries of %d, counted %d of %d", all, written, a.live, a.written)
 	}
 }
@@ -120,5 +123,45 @@ func TestZipfHitRate(t *testing.T) {
 	}
 	if part := float64(hits) / float64(reads); part < 0.85 {
 		t.Errorf("%.3f hit rate", part)
+	}
+}
+
+// After most entries are dropped, Shrink releases their memory and keeps the other entries.
+func TestShrink(t *testing.T) {
+	const keys, length = 100_000, 100
+	for name, stays := range map[string]func(i int) bool{
+		"none":      func(int) bool { return false },
+		"first":     func(i int) bool { return i < keys/10 },
+		"last":      func(i int) bool { return i >= keys-keys/10 },
+		"scattered": func(i int) bool { return i%10 == 0 },
+	} {
+		a := New(64 << 20)
+		defer a.Close()
+		if a.maxBlocks == 0 {
+			t.Skip("no value cache on this platform")
+		}
+		value := func(i int) []byte { return bytes.Repeat([]byte{byte(i)}, length) }
+		for i := range keys {
+			a.Put(hashOf(i), value(i), false)
+		}
+		if a.Shrink() {
+			t.Errorf("%s: a full cache shrinks", name)
+		}
+		for i := range keys {
+			if !stays(i) {
+				a.Drop(hashOf(i))
+			}
+		}
+		for a.Shrink() {
+		}
+		checkInvariants(t, a)
+		if limit := a.liveBytes*3/2/blockSize + minBlocks; len(a.blocks) > limit {
+			t.Errorf("%s: %d blocks are left, want at most %d", name, len(a.blocks), limit)
+		}
+		for i := range keys {
+			if stays(i) && !bytes.Equal(a.Get(hashOf(i), length), value(i)) {
+				t.Fatalf("%s: entry %d is lost", name, i)
+			}
+		}
 	}
 }

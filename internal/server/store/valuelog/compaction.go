@@ -62,7 +62,7 @@ func (s *Store) paceMaintenance(written int64) {
 }
 
 // Maintain performs one step of background work: compaction if disk space is low, and otherwise cache
-// warm-up. It returns the urgency of the remaining work.
+// warm-up or shrinking. It returns the urgency of the remaining work.
 func (s *Store) Maintain() replica.Maintenance {
 	s.updateQuota(0)
 	if s.err() != nil {
@@ -74,7 +74,7 @@ func (s *Store) Maintain() replica.Maintenance {
 	switch {
 	case s.task.busy && s.lowOnSpace():
 		return replica.UrgentMaintenance
-	case s.warmupStep():
+	case s.warmupStep() || s.cache.Shrink():
 		return replica.OptionalMaintenance
 	}
 	return replica.NoMaintenance

@@ -1,9 +1,10 @@
 package script
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"strconv"
-	"strings"
 
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
@@ -25,9 +26,11 @@ var jsonLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 		if len(c.Args) != 1 {
 			c.ArgError(1, "expected 1 argument")
 		}
-		e := jsonEncoder{c: c}
+		j := &c.Host.(*execution).json
+		e := jsonEncoder{c: c, b: j.buffer[:0]}
 		e.encodeValue(c.Arg(1), 0)
-		return c.One(c.String(e.b.String()))
+		j.buffer = e.b
+		return c.One(c.String(string(e.b)))
 	},
 	"decode":           decodeJSON,
 	"encode_max_depth": func(c lua.Call) []lua.Value { return depthSetting(c, &c.Host.(*execution).json.encodeDepth) },
@@ -46,7 +49,8 @@ var jsonLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
 // scripts.
 type jsonSettings struct {
 	encodeDepth, decodeDepth int
-	allowInvalidNumbers      bool // allow encoding NaN and infinities
+	allowInvalidNumbers      bool   // allow encoding NaN and infinities
+	buffer                   []byte // the encoder's, for reuse
 }
 
 // depthSetting sets the depth limit if an argument is given, and returns the limit.
@@ -61,21 +65,21 @@ func depthSetting(c lua.Call, depth *int) []lua.Value {
 
 type jsonEncoder struct {
 	c lua.Call
-	b strings.Builder
+	b []byte
 }
 
 func (e *jsonEncoder) encodeValue(v lua.Value, depth int) {
 	e.c.ChargeSteps(1)
 	switch v := v.(type) {
 	case nil:
-		e.b.WriteString("null")
+		e.b = append(e.b, "null"...)
 	case bool:
-		e.b.WriteString(strconv.FormatBool(v))
+		e.b = strconv.AppendBool(e.b, v)
 	case float64:
 		if !e.c.Host.(*execution).json.allowInvalidNumbers && (math.IsNaN(v) || math.IsInf(v, 0)) {
 			e.c.Fail("Cannot serialise number: must not be NaN or Inf")
 		}
-		e.b.WriteString(lua.FormatNumber(v))
+		e.b = append(e.b, lua.FormatNumber(v)...)
 	case string:
 		e.encodeString(v)
 	case *lua.Table:
@@ -87,51 +91,51 @@ func (e *jsonEncoder) encodeValue(v lua.Value, depth int) {
 		if v != null {
 			e.c.Fail("Cannot serialise %s: type not supported", lua.TypeName(v))
 		}
-		e.b.WriteString("null")
+		e.b = append(e.b, "null"...)
 	}
 }
 
 // jsonEscapes matches cjson, which escapes more characters than JSON requires.
-var jsonEscapes = map[byte]string{
-	'"': `\"`, '\\': `\\`, '/': `\/`, '\b': `\b`, '\t': `\t`, '\n': `\n`, '\f': `\f`, '\r': `\r`, 127: `\u007f`,
-}
+var jsonEscapes = func() [256]string {
+	escapes := [256]string{
+		'"': `\"`, '\\': `\\`, '/': `\/`, '\b': `\b`, '\t': `\t`, '\n': `\n`, '\f': `\f`, '\r': `\r`, 127: `\u007f`,
+	}
+	for c := range ' ' {
+		escapes[c] = cmp.Or(escapes[c], fmt.Sprintf(`\u%04x`, c))
+	}
+	return escapes
+}()
 
 func (e *jsonEncoder) encodeString(s string) {
 	e.c.ChargeBytes(len(s) + 2)
 	e.c.ChargeSteps(len(s) / 16)
-	e.b.WriteByte('"')
+	b, from := append(e.b, '"'), 0
 	for i := range len(s) {
-		switch c := s[i]; {
-		case jsonEscapes[c] != "":
-			e.b.WriteString(jsonEscapes[c])
-		case c < ' ':
-			const hex = "0123456789abcdef"
-			e.b.WriteString(`\u00` + string([]byte{hex[c>>4], hex[c&15]}))
-		default:
-			e.b.WriteByte(c)
+		if escape := jsonEscapes[s[i]]; escape != "" {
+			b, from = append(append(b, s[from:i]...), escape...), i+1
 		}
 	}
-	e.b.WriteByte('"')
+	e.b = append(append(b, s[from:]...), '"')
 }
 
 func (e *jsonEncoder) encodeTable(t *lua.Table, depth int) {
 	e.c.ChargeBytes(2)
 	if n := e.arrayLength(t); n > 0 {
-		e.b.WriteByte('[')
+		e.b = append(e.b, '[')
 		for i := 1; i <= n; i++ {
 			if i > 1 {
-				e.b.WriteByte(',')
+				e.b = append(e.b, ',')
 			}
 			e.encodeValue(t.Index(i), depth)
 		}
-		e.b.WriteByte(']')
+		e.b = append(e.b, ']')
 		return
 	}
-	e.b.WriteByte('{')
+	e.b = append(e.b, '{')
 	first := true
 	t.Pairs(func(k, v lua.Value) bool {
 		if !first {
-			e.b.WriteByte(',')
+			e.b = append(e.b, ',')
 		}
 		first = false
 		name, ok := lua.ToString(k)
@@ -139,11 +143,11 @@ func (e *jsonEncoder) encodeTable(t *lua.Table, depth int) {
 			e.c.Fail("Cannot serialise %s: table key must be a number or string", lua.TypeName(k))
 		}
 		e.encodeString(name)
-		e.b.WriteByte(':')
+		e.b = append(e.b, ':')
 		e.encodeValue(v, depth)
 		return true
 	})
-	e.b.WriteByte('}')
+	e.b = append(e.b, '}')
 }
 
 // arrayLength returns the table's largest index if it is an array, and 0 otherwise.

@@ -104,7 +104,7 @@ func (d *jsonDecoder) decodeNumber() lua.Value {
 		d.pos = from
 		d.expected("value")
 	}
-	return n
+	return lua.Number(n)
 }
 
 func (d *jsonDecoder) decodeObject(depth int) lua.Value {
@@ -144,7 +144,7 @@ func (d *jsonDecoder) decodeArray(depth int) lua.Value {
 		return t
 	}
 	for i := 1.0; ; i++ {
-		d.c.SetRaw(t, i, d.decodeValue(depth+1))
+		d.c.SetRaw(t, lua.Number(i), d.decodeValue(depth+1))
 		switch d.peek() {
 		case ']':
 			d.pos++
@@ -159,8 +159,13 @@ func (d *jsonDecoder) decodeArray(depth int) lua.Value {
 
 // decodeString decodes a string, starting at its opening quote.
 func (d *jsonDecoder) decodeString() string {
+	d.pos++
+	if s, _, ok := strings.Cut(d.s[d.pos:], `"`); ok && strings.IndexByte(s, '\\') < 0 {
+		d.pos += len(s) + 1
+		return d.c.String(s)
+	}
 	var b strings.Builder
-	for d.pos++; ; {
+	for {
 		n := strings.IndexAny(d.s[d.pos:], `"\`)
 		if n < 0 {
 			d.pos = len(d.s)

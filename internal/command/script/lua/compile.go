@@ -172,13 +172,14 @@ func (c *compiler) resolveUpvalue(name string) int {
 }
 
 // initialize creates a new instance of the variable with the given value.
-func (v *variable) initialize(f *frame, value Value) {
+func (v *variable) initialize(f *frame, o operand) {
 	if v.captured {
-		f.locals[v.slot] = &cell{value}
-	} else {
-		f.locals[v.slot] = value
+		o = newCell(o)
 	}
+	f.locals[v.slot] = o
 }
+
+func newCell(o operand) operand { return operand{v: &cell{o.value()}} }
 
 // functionExpr compiles a function expression.
 func (c *compiler) functionExpr(n *ast.FunctionExpr, self bool) func(f *frame) Value {
@@ -199,7 +200,7 @@ func (c *compiler) functionExpr(n *ast.FunctionExpr, self bool) func(f *frame) V
 		fn := &function{code: done, upvalues: make([]*cell, len(done.upvalues))}
 		for i, u := range done.upvalues {
 			if u.local {
-				fn.upvalues[i] = f.locals[u.index].(*cell)
+				fn.upvalues[i] = f.locals[u.index].v.(*cell)
 			} else {
 				fn.upvalues[i] = f.upvalues[u.index]
 			}

@@ -11,7 +11,7 @@
 //
 //   - compile.go, statement.go, loop.go, expression.go: compilation of the syntax tree to Go closures
 //   - vm.go: limits, calls and errors
-//   - value.go, operator.go: values, tables, operators and metamethods
+//   - value.go, operand.go, operator.go: values, tables, operators and metamethods
 //   - lib_*.go, pattern.go, format.go, arguments.go: the standard library
 //
 // Coroutines and function environments are not supported.

@@ -66,11 +66,11 @@ func (c *compiler) requireVariadic(n ast.Expr) {
 	}
 }
 
-func (v *variable) write(f *frame, x Value) {
+func (v *variable) write(f *frame, o operand) {
 	if v.captured {
-		f.locals[v.slot].(*cell).v = x
+		f.locals[v.slot].v.(*cell).v = o.value()
 	} else {
-		f.locals[v.slot] = x
+		f.locals[v.slot] = o
 	}
 }
 
@@ -78,9 +78,9 @@ func (c *compiler) ident(n *ast.IdentExpr) func(f *frame) Value {
 	if v := c.local(n.Value); v != nil {
 		return func(f *frame) Value {
 			if v.captured {
-				return f.locals[v.slot].(*cell).v
+				return f.locals[v.slot].v.(*cell).v
 			}
-			return f.locals[v.slot]
+			return f.locals[v.slot].value()
 		}
 	}
 	if i := c.resolveUpvalue(n.Value); i >= 0 {
@@ -124,10 +124,17 @@ func (c *compiler) describe(n ast.Expr) string {
 }
 
 func (c *compiler) index(n *ast.AttrGetExpr) func(f *frame) Value {
-	object, key, name, line := c.expr(n.Object), c.expr(n.Key), c.describe(n.Object), n.Line()
+	object, key, name, line := c.expr(n.Object), c.operand(n.Key), c.describe(n.Object), n.Line()
 	return func(f *frame) Value {
-		o, k := object(f), key(f)
-		if t, ok := o.(*Table); ok {
+		o, i := object(f), key(f)
+		t, isTable := o.(*Table)
+		if isTable {
+			if e := t.element(i); e != nil {
+				return *e
+			}
+		}
+		k := i.value()
+		if isTable {
 			if v := t.Get(k); v != nil || t.meta == nil {
 				return v
 			}
@@ -190,10 +197,11 @@ func (c *compiler) call(n *ast.FuncCallExpr) func(f *frame) []Value {
 		}
 	}
 	object, owner, name := c.expr(n.Receiver), c.describe(n.Receiver), "method '"+n.Method+"'"
+	var method Value = n.Method
 	return func(f *frame) []Value {
 		o := object(f)
 		f.line = line
-		called := f.vm.index(o, n.Method, owner)
+		called := f.vm.index(o, method, owner)
 		list := append([]Value{o}, args(f)...)
 		f.line = line
 		return f.vm.callNamed(called, list, name)
@@ -241,7 +249,7 @@ func (vm *VM) initArray(t *Table, values []Value) {
 	}
 	t.array = values
 	for i := range values {
-		if len(t.hash) == 0 {
+		if len(t.entries) == 0 {
 			break
 		}
 		t.deleteEntry(float64(i + 1))

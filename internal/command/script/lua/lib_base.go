@@ -101,7 +101,7 @@ var (
 		if v == nil {
 			return nil
 		}
-		return []Value{float64(i), v}
+		return []Value{Number(float64(i)), v}
 	}}
 )
 

@@ -69,14 +69,14 @@ func tableInsert(c Call) []Value {
 	n := t.Len()
 	switch len(c.Args) {
 	case 2:
-		c.SetRaw(t, float64(n+1), c.Arg(2))
+		c.SetRaw(t, Number(float64(n+1)), c.Arg(2))
 		return nil
 	case 3:
 	default:
 		c.Fail("wrong number of arguments to 'insert'")
 	}
 	i, v := c.Int(2), c.Arg(3)
-	if i < 1 || i > n || v == nil || t.ReadOnly {
+	if i < 1 || i > n || t.ReadOnly {
 		c.SetRaw(t, float64(i), v)
 		return nil
 	}

@@ -70,7 +70,7 @@ func (c *compiler) numericFor(n *ast.NumberForStmt) func(f *frame) signal {
 		i, last, by := f.forLoopNumber(from(f), "initial"), f.forLoopNumber(to(f), "limit"), f.forLoopNumber(step(f), "step")
 		for ; by > 0 && i <= last || by <= 0 && i >= last; i += by {
 			f.vm.ChargeSteps(1)
-			v.initialize(f, i)
+			v.initialize(f, number(i))
 			if s := body(f); s == flowBreak {
 				break
 			} else if s == flowReturn {
@@ -113,7 +113,7 @@ func (c *compiler) genericFor(n *ast.GenericForStmt) func(f *frame) signal {
 				return flowNext
 			}
 			for i, v := range vars {
-				v.initialize(f, at(got, i))
+				v.initialize(f, operand{v: at(got, i)})
 			}
 			if s := body(f); s == flowBreak {
 				return flowNext

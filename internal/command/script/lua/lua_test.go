@@ -10,26 +10,35 @@ func TestLanguage(t *testing.T) {
 		`return 'a' .. 2^53 .. 0.1 .. 1e14 .. 5`: "a9.007199254741e+150.11e+145",
 		`return -7 % 3`:                          2.0,
 		`local a, b = 1 return b == nil and a`:   1.0,
-		`local f = {} for i = 1, 2 do f[i] = function() i = i + 1 return i end end f[1]() return f[1]() .. f[2]()`: "33",
-		`local s = '' for k, v in pairs({'a', 'b', x = 1, y = 2}) do s = s .. k .. v end return s`:                 "1a2bx1y2",
-		`local t = {1, 2, 3, x = 1, y = 2} for k in pairs(t) do t[k] = nil end return next(t)`:                     nil,
-		`local t = {} t[3] = 3 t[2] = 2 t[1] = 1 return #t`:                                                        3.0,
-		`local t = {1, 2, 3} t[2] = nil t[3] = nil return #t`:                                                      1.0,
-		`local n = 0 repeat local done = n > 2 n = n + 1 until done return n`:                                      4.0,
-		`local ok, e = pcall(function() local x = nil return x.y end) return e`:                                    "test:1: attempt to index local 'x' (a nil value)",
-		`local t = setmetatable({}, {__index = function(_, k) return k .. '!' end}) return t.a`:                    "a!",
-		`return (('a,b,,c'):gsub(',', ';', 2))`:                                                                    "a;b;,c",
-		`return ('%5.1f|%-4s|%03d|%x'):format(3.14159, 'ab', 7, 255)`:                                              "  3.1|ab  |007|ff",
-		`return select('#', ('k=v'):match('(%w)=(%w)'))`:                                                           2.0,
-		`local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return table.concat(t)`:                "321",
-		`local i = 0 return load(function() i = i + 1 return ({'return ', '...'})[i] end)(7)`:                      7.0,
-		`return select(2, load(function() return {} end))`:                                                         "reader function must return a string",
-		`return select(2, load(function() error('x', 0) end))`:                                                     "x",
-		`return select(2, loadstring('\nx = =', '=mine'))`:                                                         "mine:2: syntax error near '='",
-		`return select(2, loadstring('return (\nnext'))`:                                                           `[string "return (..."]:2: syntax error near '<eof>'`,
-		`return select(2, pcall(loadstring('x()')))`:                                                               `[string "x()"]:1: Script attempted to access nonexistent global variable 'x'`,
-		`return loadstring(string.dump(function() end))`:                                                           nil,
-		`return tostring({}) == tostring({})`:                                                                      true,
+		`local f = {} for i = 1, 2 do f[i] = function() i = i + 1 return i end end f[1]() return f[1]() .. f[2]()`:                                              "33",
+		`local s = '' for k, v in pairs({'a', 'b', x = 1, y = 2}) do s = s .. k .. v end return s`:                                                              "1a2bx1y2",
+		`local t = {1, 2, 3, x = 1, y = 2} for k in pairs(t) do t[k] = nil end return next(t)`:                                                                  nil,
+		`local t = {} t[3] = 3 t[2] = 2 t[1] = 1 return #t`:                                                                                                     3.0,
+		`local t = {1, 2, 3} t[2] = nil t[3] = nil return #t`:                                                                                                   1.0,
+		`local n = 0 repeat local done = n > 2 n = n + 1 until done return n`:                                                                                   4.0,
+		`local ok, e = pcall(function() local x = nil return x.y end) return e`:                                                                                 "test:1: attempt to index local 'x' (a nil value)",
+		`local t = setmetatable({}, {__index = function(_, k) return k .. '!' end}) return t.a`:                                                                 "a!",
+		`return (('a,b,,c'):gsub(',', ';', 2))`:                                                                                                                 "a;b;,c",
+		`return ('%5.1f|%-4s|%03d|%x'):format(3.14159, 'ab', 7, 255)`:                                                                                           "  3.1|ab  |007|ff",
+		`return select('#', ('k=v'):match('(%w)=(%w)'))`:                                                                                                        2.0,
+		`local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return table.concat(t)`:                                                             "321",
+		`local i = 0 return load(function() i = i + 1 return ({'return ', '...'})[i] end)(7)`:                                                                   7.0,
+		`return select(2, load(function() return {} end))`:                                                                                                      "reader function must return a string",
+		`return select(2, load(function() error('x', 0) end))`:                                                                                                  "x",
+		`return select(2, loadstring('\nx = =', '=mine'))`:                                                                                                      "mine:2: syntax error near '='",
+		`return select(2, loadstring('return (\nnext'))`:                                                                                                        `[string "return (..."]:2: syntax error near '<eof>'`,
+		`return select(2, pcall(loadstring('x()')))`:                                                                                                            `[string "x()"]:1: Script attempted to access nonexistent global variable 'x'`,
+		`return loadstring(string.dump(function() end))`:                                                                                                        nil,
+		`local f = 1 local f = function() return f end return f()`:                                                                                              1.0,
+		`local function f(n) return n > 0 and f(n - 1) or 'end' end return f(2)`:                                                                                "end",
+		`local t = {1, 2, 3} table.insert(t, 2, nil) return t[2] == nil and t[3] .. t[4] .. #t`:                                                                 "234",
+		`local m = {__lt = function(a, b) return #a < #b end} local a, b = setmetatable({}, m), setmetatable({1}, m) return a <= b and a <= a and not (a >= b)`: true,
+		`local n = 0/0 return n == n or n <= n or n >= n or not (n ~= n) or 1 == '1'`:                                                                           false,
+		`local a = '2' local b = a + 1 local function f() b = b * 2 end return b + (f() or b) - -a`:                                                             11.0,
+		`local t = {1, 2} local i = 0.5 t[i + 1] = 'x' t[i * 2] = 'y' return t[1] .. t[1.5] .. t[2]`:                                                            "yx2",
+		`local function f(a, b) local c = b return c end f(1, 2) return f(1)`:                                                                                   nil,
+		`local t, s = {}, '' for i = 1, 12 do t['k' .. i] = i end t.k2 = nil for _, v in pairs(t) do s = s .. v end return s .. t.k1`:                           "134567891011121",
+		`return tostring({}) == tostring({})`:                                                                                                                   true,
 	} {
 		results, err, limit := execute(t, source, Limits{100_000, 1 << 20})
 		if err != nil || limit != "" {
@@ -59,5 +68,12 @@ func TestSharedLibrariesAreReadOnly(t *testing.T) {
 		if _, err, _ := execute(t, source, Limits{1000, 10_000}); err == nil && source != `table.remove(string)` {
 			t.Errorf("%s is allowed", source)
 		}
+	}
+}
+
+func TestArithmeticDoesNotAllocate(t *testing.T) {
+	p, _ := Compile(`local s = 0 for i = 1, 10000 do if i > 5 then s = s + i % 7 * -i end end`, "=test", nil)
+	if n := testing.AllocsPerRun(1, func() { NewVM(Limits{1 << 20, 1 << 20}, 1).Run(p) }); n > 10 {
+		t.Errorf("%v allocations", n)
 	}
 }

@@ -1,12 +1,8 @@
 package lua
 
-import (
-	"math"
+import "github.com/yuin/gopher-lua/ast"
 
-	"github.com/yuin/gopher-lua/ast"
-)
-
-// This file implements Lua's operators, indexing and metamethods.
+// This file implements indexing and metamethods, and the operators that operand.go does not.
 
 const errReadOnly = "Attempt to modify a readonly table"
 
@@ -34,7 +30,7 @@ func metaOf(v Value) *Table {
 	return nil
 }
 
-func (vm *VM) metamethod(v Value, event string) Value {
+func (vm *VM) metamethod(v, event Value) Value {
 	if m := metaOf(v); m != nil {
 		return m.Get(event)
 	}
@@ -110,42 +106,19 @@ func (vm *VM) SetRaw(t *Table, key, value Value) {
 
 // operation compiles arithmetic, comparison, concatenation and length operators.
 func (c *compiler) operation(n ast.Expr) func(f *frame) Value {
-	line := n.Line()
+	if yieldsNumber(n) {
+		x := c.numeric(n)
+		return func(f *frame) Value { return x(f).value() }
+	}
 	switch n := n.(type) {
-	case *ast.ArithmeticOpExpr:
-		return c.arithmetic(n)
 	case *ast.RelationalOpExpr:
 		return c.relation(n)
 	case *ast.StringConcatOpExpr:
-		a, b, left, right := c.expr(n.Lhs), c.expr(n.Rhs), c.describe(n.Lhs), c.describe(n.Rhs)
+		a, b, left, right, line := c.expr(n.Lhs), c.expr(n.Rhs), c.describe(n.Lhs), c.describe(n.Rhs), n.Line()
 		return func(f *frame) Value {
 			x, y := a(f), b(f)
 			f.line = line
 			return f.vm.concat(x, y, left, right)
-		}
-	case *ast.UnaryMinusOpExpr:
-		x, name := c.expr(n.Expr), c.describe(n.Expr)
-		return func(f *frame) Value {
-			v := x(f)
-			if number, ok := ToNumber(v); ok {
-				return -number
-			}
-			f.line = line
-			return f.vm.arithmeticMeta("__unm", v, v, name, name)
-		}
-	case *ast.UnaryLenOpExpr:
-		x, name := c.expr(n.Expr), c.describe(n.Expr)
-		return func(f *frame) Value {
-			switch v := x(f).(type) {
-			case string:
-				return float64(len(v))
-			case *Table:
-				return float64(v.Len())
-			default:
-				f.line = line
-				f.vm.typeError("get length of", name, v)
-				return nil
-			}
 		}
 	}
 	c.fail(n, "syntax error")
@@ -173,34 +146,6 @@ func (vm *VM) concat(a, b Value, left, right string) Value {
 	return nil
 }
 
-// arithmeticOps maps each arithmetic operator to its metamethod and numeric implementation.
-var arithmeticOps = map[string]struct {
-	event string
-	do    func(a, b float64) float64
-}{
-	"+": {"__add", func(a, b float64) float64 { return a + b }},
-	"-": {"__sub", func(a, b float64) float64 { return a - b }},
-	"*": {"__mul", func(a, b float64) float64 { return a * b }},
-	"/": {"__div", func(a, b float64) float64 { return a / b }},
-	"%": {"__mod", func(a, b float64) float64 { return a - math.Floor(a/b)*b }},
-	"^": {"__pow", math.Pow},
-}
-
-func (c *compiler) arithmetic(n *ast.ArithmeticOpExpr) func(f *frame) Value {
-	a, b, left, right := c.expr(n.Lhs), c.expr(n.Rhs), c.describe(n.Lhs), c.describe(n.Rhs)
-	op, line := arithmeticOps[n.Operator], n.Line()
-	return func(f *frame) Value {
-		x, y := a(f), b(f)
-		if p, ok := ToNumber(x); ok {
-			if q, ok := ToNumber(y); ok {
-				return op.do(p, q)
-			}
-		}
-		f.line = line
-		return f.vm.arithmeticMeta(op.event, x, y, left, right)
-	}
-}
-
 func (vm *VM) arithmeticMeta(event string, a, b Value, left, right string) Value {
 	m := vm.metamethod(a, event)
 	if m == nil {
@@ -214,30 +159,6 @@ func (vm *VM) arithmeticMeta(event string, a, b Value, left, right string) Value
 	}
 	vm.typeError("perform arithmetic on", left, a)
 	return nil
-}
-
-func (c *compiler) relation(n *ast.RelationalOpExpr) func(f *frame) Value {
-	a, b, line := c.expr(n.Lhs), c.expr(n.Rhs), n.Line()
-	evaluate := func(do func(vm *VM, x, y Value) bool) func(f *frame) Value {
-		return func(f *frame) Value {
-			x, y := a(f), b(f)
-			f.line = line
-			return do(f.vm, x, y)
-		}
-	}
-	switch n.Operator {
-	case "==":
-		return evaluate((*VM).equal)
-	case "~=":
-		return evaluate(func(vm *VM, x, y Value) bool { return !vm.equal(x, y) })
-	case "<":
-		return evaluate((*VM).less)
-	case ">":
-		return evaluate(func(vm *VM, x, y Value) bool { return vm.less(y, x) })
-	case "<=":
-		return evaluate((*VM).lessOrEqual)
-	}
-	return evaluate(func(vm *VM, x, y Value) bool { return vm.lessOrEqual(y, x) })
 }
 
 func (vm *VM) equal(a, b Value) bool {
@@ -264,7 +185,7 @@ func (vm *VM) less(a, b Value) bool {
 			return x < y
 		}
 	}
-	m := vm.orderMetamethod(a, b, "__lt")
+	m := vm.lessMetamethod(a, b)
 	return isTruthy(at(vm.call(m, []Value{a, b}), 0))
 }
 
@@ -279,13 +200,15 @@ func (vm *VM) lessOrEqual(a, b Value) bool {
 			return x <= y
 		}
 	}
-	m := vm.orderMetamethod(a, b, "__le")
-	return isTruthy(at(vm.call(m, []Value{a, b}), 0))
+	if m := vm.metamethod(a, "__le"); m != nil && m == vm.metamethod(b, "__le") {
+		return isTruthy(at(vm.call(m, []Value{a, b}), 0))
+	}
+	return !isTruthy(at(vm.call(vm.lessMetamethod(a, b), []Value{b, a}), 0))
 }
 
-// orderMetamethod returns the comparison metamethod shared by a and b, or raises an error if there is none.
-func (vm *VM) orderMetamethod(a, b Value, event string) Value {
-	if m := vm.metamethod(a, event); m != nil && m == vm.metamethod(b, event) {
+// lessMetamethod returns the __lt metamethod shared by a and b, or raises an error if there is none.
+func (vm *VM) lessMetamethod(a, b Value) Value {
+	if m := vm.metamethod(a, "__lt"); m != nil && m == vm.metamethod(b, "__lt") {
 		return m
 	}
 	if x, y := TypeName(a), TypeName(b); x != y {

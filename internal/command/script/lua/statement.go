@@ -35,6 +35,13 @@ func (c *compiler) statements(list []ast.Stmt) func(f *frame) signal {
 		s.cost = 1 + c.measureCost(func() { s.run = c.statement(n) })
 		c.leave()
 	}
+	if len(all) == 1 {
+		only := all[0]
+		return func(f *frame) signal {
+			f.vm.ChargeSteps(only.cost)
+			return only.run(f)
+		}
+	}
 	return func(f *frame) signal {
 		for i := range all {
 			f.vm.ChargeSteps(all[i].cost)
@@ -85,17 +92,17 @@ func (c *compiler) statement(n ast.Stmt) func(f *frame) signal {
 }
 
 func (c *compiler) localAssign(n *ast.LocalAssignStmt) func(f *frame) signal {
-	if fn, ok := single(n.Exprs).(*ast.FunctionExpr); ok && len(n.Names) == 1 {
-		v := c.declare(n.Names[0]) // in scope inside the function, as with "local function"
+	if fn, ok := single(n.Exprs).(*ast.FunctionExpr); ok && isLocalFunction(n) {
+		v := c.declare(n.Names[0]) // in scope inside the function
 		value := c.functionExpr(fn, false)
 		return func(f *frame) signal {
-			v.initialize(f, nil)
-			v.write(f, value(f))
+			v.initialize(f, operand{})
+			v.write(f, operand{v: value(f)})
 			return flowNext
 		}
 	}
 	if len(n.Names) == 1 && len(n.Exprs) == 1 {
-		value := c.expr(n.Exprs[0])
+		value := c.stored(n.Exprs[0])
 		v := c.declare(n.Names[0])
 		return func(f *frame) signal {
 			v.initialize(f, value(f))
@@ -110,11 +117,15 @@ func (c *compiler) localAssign(n *ast.LocalAssignStmt) func(f *frame) signal {
 	return func(f *frame) signal {
 		list := values(f)
 		for i, v := range vars {
-			v.initialize(f, at(list, i))
+			v.initialize(f, operand{v: at(list, i)})
 		}
 		return flowNext
 	}
 }
+
+// isLocalFunction tells "local function f" from "local f = function". The parser builds the same tree for
+// both, but records a last line only for the former.
+func isLocalFunction(n *ast.LocalAssignStmt) bool { return n.LastLine() != 0 }
 
 func single(list []ast.Expr) ast.Expr {
 	if len(list) == 1 {
@@ -132,11 +143,7 @@ func at(list []Value, i int) Value {
 
 func (c *compiler) assign(n *ast.AssignStmt) func(f *frame) signal {
 	if len(n.Lhs) == 1 && len(n.Rhs) == 1 {
-		to, value := c.assignTarget(n.Lhs[0]), c.expr(n.Rhs[0])
-		return func(f *frame) signal {
-			to(f)(value(f))
-			return flowNext
-		}
+		return c.assignOne(n.Lhs[0], n.Rhs[0])
 	}
 	targets := make([]func(f *frame) func(Value), len(n.Lhs))
 	for i, l := range n.Lhs {
@@ -156,6 +163,40 @@ func (c *compiler) assign(n *ast.AssignStmt) func(f *frame) signal {
 	}
 }
 
+// assignOne compiles the assignment of one value. It allocates nothing for a local variable or a field.
+func (c *compiler) assignOne(target, source ast.Expr) func(f *frame) signal {
+	if v := c.localOf(target); v != nil {
+		c.enter(target)
+		c.leave()
+		value := c.stored(source)
+		return func(f *frame) signal {
+			v.write(f, value(f))
+			return flowNext
+		}
+	}
+	if field, ok := target.(*ast.AttrGetExpr); ok {
+		c.enter(target)
+		object, key, name := c.expr(field.Object), c.operand(field.Key), c.describe(field.Object)
+		c.leave()
+		value, line := c.expr(source), target.Line()
+		return func(f *frame) signal {
+			o, k, x := object(f), key(f), value(f)
+			if t, ok := o.(*Table); ok && x != nil && !t.ReadOnly && t.element(k) != nil {
+				*t.element(k) = x
+				return flowNext
+			}
+			f.line = line
+			f.vm.setIndex(o, k.value(), x, name)
+			return flowNext
+		}
+	}
+	to, value := c.assignTarget(target), c.expr(source)
+	return func(f *frame) signal {
+		to(f)(value(f))
+		return flowNext
+	}
+}
+
 // assignTarget compiles the left-hand side of an assignment, which is evaluated before the value.
 func (c *compiler) assignTarget(n ast.Expr) func(f *frame) func(Value) {
 	c.enter(n)
@@ -164,7 +205,7 @@ func (c *compiler) assignTarget(n ast.Expr) func(f *frame) func(Value) {
 	switch n := n.(type) {
 	case *ast.IdentExpr:
 		if v := c.local(n.Value); v != nil {
-			return func(f *frame) func(Value) { return func(x Value) { v.write(f, x) } }
+			return func(f *frame) func(Value) { return func(x Value) { v.write(f, operand{v: x}) } }
 		}
 		if i := c.resolveUpvalue(n.Value); i >= 0 {
 			return func(f *frame) func(Value) { return func(x Value) { f.upvalues[i].v = x } }

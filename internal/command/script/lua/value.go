@@ -84,6 +84,9 @@ func ToNumber(v Value) (n float64, ok bool) {
 
 // parseNumber parses a number as C's strtod does.
 func parseNumber(s string) (float64, bool) {
+	if n, ok := parseDigits(s); ok {
+		return n, true
+	}
 	s = strings.Trim(s, " \t\n\v\f\r")
 	digits := strings.TrimLeft(s, "+-")
 	if len(s)-len(digits) > 1 || digits == "" || strings.ContainsRune(s, '_') {
@@ -108,6 +111,21 @@ func parseNumber(s string) (float64, bool) {
 	return n, true
 }
 
+// parseDigits is the fast path of parseNumber, for an integer without a sign that a float64 holds exactly.
+func parseDigits(s string) (float64, bool) {
+	if s == "" || len(s) > 15 {
+		return 0, false
+	}
+	n := int64(0)
+	for i := range len(s) {
+		if s[i]-'0' > 9 {
+			return 0, false
+		}
+		n = n*10 + int64(s[i]-'0')
+	}
+	return float64(n), true
+}
+
 // Table is a Lua table, with an array part and an insertion-ordered hash part.
 //
 // Invariants:
@@ -115,7 +133,7 @@ func parseNumber(s string) (float64, bool) {
 //  2. The hash part has no value for an index in array, or for the index just after it.
 type Table struct {
 	array    []Value
-	hash     map[Value]int // index of each key in entries
+	hash     map[Value]int // index of each key in entries; nil while there are few
 	entries  []entry       // in insertion order, so that pairs is deterministic
 	deleted  int           // number of entries with a nil value
 	meta     *Table
@@ -123,6 +141,43 @@ type Table struct {
 }
 
 type entry struct{ key, value Value }
+
+// maxUnindexed is the number of entries up to which a linear search is cheaper than building a map.
+const maxUnindexed = 8
+
+// find returns the index of a key in entries.
+func (t *Table) find(key Value) (at int, ok bool) {
+	if t.hash != nil {
+		at, ok = t.hash[key]
+		return at, ok
+	}
+	name, isString := key.(string)
+	for i := range t.entries {
+		if k := t.entries[i].key; !isString && k == key {
+			return i, true
+		} else if s, ok := k.(string); ok && isString && s == name {
+			return i, true
+		}
+	}
+	return 0, false
+}
+
+// addEntry appends an entry for a new key.
+func (t *Table) addEntry(key, value Value) {
+	switch {
+	case t.entries == nil:
+		t.entries = make([]entry, 0, maxUnindexed/2)
+	case t.hash == nil && len(t.entries) == maxUnindexed:
+		t.hash = make(map[Value]int, 2*maxUnindexed)
+		for i, e := range t.entries {
+			t.hash[e.key] = i
+		}
+	}
+	if t.hash != nil {
+		t.hash[key] = len(t.entries)
+	}
+	t.entries = append(t.entries, entry{key, value})
+}
 
 // Len returns the result of the # operator.
 func (t *Table) Len() int { return len(t.array) }
@@ -141,10 +196,7 @@ func (t *Table) Get(key Value) Value {
 	if i := arrayIndex(key); i >= 0 && i < len(t.array) {
 		return t.array[i]
 	}
-	if len(t.entries) == 0 {
-		return nil
-	}
-	if at, ok := t.hash[key]; ok {
+	if at, ok := t.find(key); ok {
 		return t.entries[at].value
 	}
 	return nil
@@ -172,7 +224,7 @@ func (t *Table) Set(key, value Value) (grown bool) {
 		t.Append(value)
 		return true
 	}
-	if at, ok := t.hash[key]; ok {
+	if at, ok := t.find(key); ok {
 		e := &t.entries[at]
 		t.deleted += boolToInt(e.value != nil && value == nil) - boolToInt(e.value == nil && value != nil)
 		e.value = value
@@ -181,14 +233,10 @@ func (t *Table) Set(key, value Value) (grown bool) {
 	if value == nil {
 		return false
 	}
-	if t.deleted > 8 && t.deleted > len(t.entries)/2 {
+	if t.deleted > maxUnindexed && t.deleted > len(t.entries)/2 {
 		t.compactEntries()
 	}
-	if t.hash == nil {
-		t.hash = map[Value]int{}
-	}
-	t.hash[key] = len(t.entries)
-	t.entries = append(t.entries, entry{key, value})
+	t.addEntry(key, value)
 	return true
 }
 
@@ -202,14 +250,17 @@ func boolToInt(b bool) int {
 // Append adds an element at the end of the array, and migrates any directly following elements from the
 // hash part.
 func (t *Table) Append(value Value) {
+	if t.array == nil {
+		t.array = make([]Value, 0, 4)
+	}
 	t.array = append(t.array, value)
-	if len(t.hash) == 0 {
+	if len(t.entries) == 0 {
 		return
 	}
 	t.deleteEntry(float64(len(t.array)))
 	for {
 		key := float64(len(t.array) + 1)
-		at, ok := t.hash[key]
+		at, ok := t.find(key)
 		if !ok || t.entries[at].value == nil {
 			return
 		}
@@ -221,13 +272,13 @@ func (t *Table) Append(value Value) {
 // deleteEntry removes a key from the hash part. It leaves the entry in place, so that Next can continue
 // from it.
 func (t *Table) deleteEntry(key Value) {
-	if at, ok := t.hash[key]; ok {
+	if at, ok := t.find(key); ok {
 		t.deleted += boolToInt(t.entries[at].value != nil)
 		t.entries[at].value = nil
 	}
 }
 
-// compactEntries drops the deleted entries.
+// compactEntries drops the deleted entries. The table has a map, because they exceed maxUnindexed.
 func (t *Table) compactEntries() {
 	kept := t.entries[:0]
 	clear(t.hash)
@@ -247,9 +298,9 @@ func (t *Table) Next(key Value) (next, value Value, steps int, ok bool) {
 	at := 0
 	if key != nil {
 		if at = arrayIndex(key) + 1; at == 0 || at > len(t.array) {
-			e, scopeLen := t.hash[key]
+			e, found := t.find(key)
 			switch {
-			case scopeLen:
+			case found:
 				at = len(t.array) + e + 1
 			case at == 0:
 				return nil, nil, 0, false
@@ -260,7 +311,7 @@ func (t *Table) Next(key Value) (next, value Value, steps int, ok bool) {
 	}
 	for ; at < len(t.array); at++ {
 		if steps++; t.array[at] != nil {
-			return float64(at + 1), t.array[at], steps, true
+			return Number(float64(at + 1)), t.array[at], steps, true
 		}
 	}
 	for at = max(0, at-len(t.array)); at < len(t.entries); at++ {
@@ -280,7 +331,7 @@ func (t *Table) WithMeta(m *Table) *Table {
 // Pairs calls do for each pair, in the order of next, until it returns false.
 func (t *Table) Pairs(do func(key, value Value) bool) {
 	for i, v := range t.array {
-		if v != nil && !do(float64(i+1), v) {
+		if v != nil && !do(Number(float64(i+1)), v) {
 			return
 		}
 	}

@@ -138,10 +138,11 @@ type frame struct {
 	vm       *VM
 	code     *prototype
 	upvalues []*cell
-	locals   []Value
+	locals   []operand
 	varargs  []Value
 	result   []Value
 	caller   *frame
+	callee   *frame // of an earlier call from this frame, for reuse
 	line     int
 }
 
@@ -176,12 +177,10 @@ func (vm *VM) callClosure(fn *function, args []Value) []Value {
 	code := fn.code
 	vm.addNesting(code.depth)
 	vm.ChargeBytes(callBytes + 16*code.locals)
-	f := &frame{vm: vm, code: code, upvalues: fn.upvalues, locals: make([]Value, code.locals), caller: vm.frame, line: code.line}
-	copy(f.locals[:code.params], args)
-	for i, v := range code.vars[:code.params] {
-		if v.captured {
-			f.locals[i] = &cell{f.locals[i]}
-		}
+	f := vm.nextFrame(code.locals)
+	f.code, f.upvalues, f.varargs, f.result, f.line = code, fn.upvalues, nil, nil, code.line
+	for i, v := range code.vars {
+		v.initialize(f, operand{v: at(args, i)})
 	}
 	if code.variadic && len(args) > code.params {
 		vm.ChargeBytes(16 * len(args))
@@ -192,6 +191,24 @@ func (vm *VM) callClosure(fn *function, args []Value) []Value {
 	vm.frame = f.caller
 	vm.nesting -= code.depth
 	return f.result
+}
+
+// nextFrame returns a frame for a call from the running function. Its locals are not initialized.
+func (vm *VM) nextFrame(locals int) *frame {
+	var f *frame
+	if vm.frame != nil {
+		f = vm.frame.callee
+	}
+	if f == nil {
+		if f = (&frame{vm: vm, caller: vm.frame}); vm.frame != nil {
+			vm.frame.callee = f
+		}
+	}
+	if len(f.locals) < locals {
+		vm.ChargeBytes(8 * locals) // every call is charged for the other 16 bytes of each
+		f.locals = make([]operand, locals)
+	}
+	return f
 }
 
 // try calls a function and catches its error. It does not catch an exceeded limit.

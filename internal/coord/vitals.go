@@ -48,6 +48,9 @@ type ServerState struct {
 	Refuses   bool // it takes no new records, because it is full or shutting down
 }
 
+// AwaitsMemory reports whether an operation waits for memory that step.InFreed may provide.
+func (c *Core) AwaitsMemory() bool { return c.work.Memory.Waiting() > 0 }
+
 // ServerState returns the core's view of server n.
 func (c *Core) ServerState(n placement.Server) ServerState {
 	if int(n) >= len(c.peers.Servers) {

@@ -10,19 +10,32 @@ import (
 // largeValueEvents queues notifications about large values (freed, sent, withdrawn) for the core. They
 // arise under connection locks, where the core can't be stepped, so the tick goroutine delivers them.
 type largeValueEvents struct {
-	freed atomic.Int64
-	wake  chan struct{}
-	mu    struct {
+	freed   atomic.Int64
+	awaited atomic.Bool // operations wait for memory
+	wake    chan struct{}
+	mu      struct {
 		sync.Mutex
 		left []step.Input
 	}
 }
 
-// Freed implements respserver.Engine.
+// Freed implements respserver.Engine. Unless an operation waits for memory, the core learns of it with the
+// next tick, which saves a wake-up and a step for each reply.
 func (r *Router) Freed(bytes int) {
 	if bytes > 0 {
-		r.large.freed.Add(int64(bytes))
-		r.large.signal()
+		if r.large.freed.Add(int64(bytes)); r.large.awaited.Load() {
+			r.large.signal()
+		}
+	}
+}
+
+// setAwaited records after each step whether operations wait for memory.
+func (n *largeValueEvents) setAwaited(awaited bool) {
+	if awaited != n.awaited.Load() {
+		n.awaited.Store(awaited)
+	}
+	if awaited && n.freed.Load() > 0 {
+		n.signal()
 	}
 }
 

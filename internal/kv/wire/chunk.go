@@ -46,6 +46,9 @@ func (c *Chunker) Started() bool { return c.at > 0 }
 // RequestID returns the frame's request ID.
 func (c *Chunker) RequestID() uint64 { return le.Uint64(c.head[16:]) }
 
+// Value returns the frame's value.
+func (c *Chunker) Value() []byte { return c.value }
+
 // AppendNext appends the next chunk to dst. Chunks are numbered separately from other frames.
 func (c *Chunker) AppendNext(dst []byte, seq uint32) []byte {
 	body := c.head[HeaderSize:]

@@ -21,7 +21,7 @@ func (s *Session) handleRead(f *wire.Frame, out *Responses) error {
 	large := head.Length > wire.LargeValue
 	switch {
 	case f.Code == wire.ReadFull && large:
-		s.readLarge(f, out)
+		s.readLarge(f, int(head.Length), out)
 		return nil
 	case f.Code == wire.ReadFull, f.Code == wire.ReadSmall && !large:
 		s.readFull(f, out)
@@ -58,8 +58,12 @@ func (s *Session) readFull(f *wire.Frame, out *Responses) {
 }
 
 // readLarge reads the value into a separate buffer, which the response retains.
-func (s *Session) readLarge(f *wire.Frame, out *Responses) {
-	head, value, lsn, status := s.r.store.TryRead(f.DB, f.Key, nil, &s.fetch)
+func (s *Session) readLarge(f *wire.Frame, length int, out *Responses) {
+	var buf []byte
+	if s.r.cfg.NewBuffer != nil && !s.fetch.HasRun() { // a fetched value has its own buffer
+		buf = s.r.cfg.NewBuffer(length)
+	}
+	head, value, lsn, status := s.r.store.TryRead(f.DB, f.Key, buf, &s.fetch)
 	if status == StatusDeferred {
 		s.deferRequest(f)
 		return

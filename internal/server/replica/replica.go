@@ -24,6 +24,8 @@ type Config struct {
 	Number     placement.Server
 	Zone       string
 	BatchBytes int // response bytes after which Handle stops early; 0 = DefaultBatchBytes
+	// NewBuffer, if not nil, returns an empty buffer for a large value, or nil to have the store allocate one.
+	NewBuffer func(length int) []byte
 }
 
 // Replica is the state machine of one server. It has no goroutine, lock, clock or socket. Calls to it and

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -40,6 +39,7 @@ type Outbox struct {
 	keepOpen    bool                   // a write error leaves the connection open
 	onDrained   func()                 // may be nil
 	onLargeSent func(requestID uint64) // may be nil
+	recycle     func(value []byte)     // may be nil
 	pending     atomic.Int64
 	sharedBytes atomic.Int64 // the part of pending from AppendShared
 	written     atomic.Int64
@@ -49,6 +49,7 @@ type Outbox struct {
 	// Only the goroutine that set mu.sending accesses these.
 	ended   []uint64    // request IDs whose last chunk is in the current write
 	shares  []sharedBuf // zero-copy buffers of the current write
+	vector  [][]byte    // scratch of sendShared
 	batched []byte      // being written by a netpoll.WriteBatch
 
 	mu struct {
@@ -101,10 +102,6 @@ func (o *Outbox) OnDrained(f func()) { o.onDrained = f }
 // reader must then call Close. Call it before the first Flush.
 func (o *Outbox) KeepOpenOnError() { o.keepOpen = true }
 
-// OnLargeSent registers f to be called with the request ID of each large frame, once the socket has
-// accepted its last chunk. Call it before the first Flush. f must not block.
-func (o *Outbox) OnLargeSent(f func(requestID uint64)) { o.onLargeSent = f }
-
 // Append queues a copy of b. Nothing is written before the next Flush, unless a write is in progress. The
 // data is dropped if the outbox is closed.
 func (o *Outbox) Append(b []byte) {
@@ -134,28 +131,6 @@ func (o *Outbox) AppendShared(b []byte, done func()) {
 	if closed && done != nil {
 		done()
 	}
-}
-
-// AppendLarge queues a frame that is sent in chunks, interleaved with other frames. head is the frame's
-// encoding without the value, and is copied. value is not copied, and must no longer be modified. Pending
-// does not count the frame.
-func (o *Outbox) AppendLarge(head, value []byte) {
-	c := wire.NewChunker(append([]byte(nil), head...), value)
-	o.mu.Lock()
-	if !o.mu.closed {
-		o.mu.streams.add(c)
-		o.large.Add(int64(c.Remaining()))
-	}
-	o.mu.Unlock()
-}
-
-// Withdraw removes a request's large frame if none of it has been sent, and reports whether it did.
-func (o *Outbox) Withdraw(requestID uint64) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	n := o.mu.streams.withdraw(requestID)
-	o.large.Add(-int64(n))
-	return n > 0
 }
 
 // Flush writes as much as the socket accepts without blocking. The rest goes to a writer goroutine, which
@@ -193,10 +168,15 @@ func (o *Outbox) OnWritten(n int, err error) {
 }
 
 func (o *Outbox) send(buf []byte) {
-	for round := 0; o.direct != nil && len(o.shares) == 0 && round < inlineRounds; round++ {
-		n, err := o.direct.TryWrite(buf)
+	for round := 0; o.direct != nil && round < inlineRounds; round++ {
 		var more bool
-		if buf, more = o.finishTryWrite(buf, n, err); !more {
+		if len(o.shares) == 0 {
+			n, err := o.direct.TryWrite(buf)
+			buf, more = o.finishTryWrite(buf, n, err)
+		} else {
+			buf, more = o.sendShared(buf)
+		}
+		if !more {
 			return
 		}
 	}
@@ -341,7 +321,7 @@ func (o *Outbox) swapLocked() []byte {
 	}
 	whole := len(buf)
 	left := o.mu.streams.left
-	buf, o.ended = o.mu.streams.appendRound(buf, o.ended)
+	buf, o.ended = o.mu.streams.appendRound(buf, o.ended, o.recycle)
 	o.pending.Add(int64(len(buf) - whole))
 	o.large.Add(o.mu.streams.left - left)
 	return buf

@@ -3,6 +3,8 @@ package link
 import (
 	"runtime"
 	"sync/atomic"
+
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 // sharedBuf is a buffer that is written without copying, at an offset within the outbox's own buffer.
@@ -22,6 +24,65 @@ func releaseShared(shares []sharedBuf) []sharedBuf {
 	return nil
 }
 
+// vectorWriter is a connection that can write several buffers at once.
+type vectorWriter interface {
+	// TryWriteVector is like TryWrite for the concatenation of at most netpoll.MaxVector buffers.
+	TryWriteVector(buffers [][]byte) (int, error)
+}
+
+// sendShared tries to write buf and the shared buffers with one system call, if they are few and short. It
+// leaves the rest to the writer goroutine. The results are those of finishTryWrite.
+func (o *Outbox) sendShared(buf []byte) ([]byte, bool) {
+	conn, ok := o.conn.(vectorWriter)
+	if !ok || 2*len(o.shares) >= netpoll.MaxVector || o.Pending() > tryChunk {
+		go o.drain(buf, 0)
+		return nil, false
+	}
+	vector, from := o.vector[:0], 0
+	for _, s := range o.shares {
+		vector, from = append(vector, buf[from:s.at], s.b), s.at
+	}
+	o.vector = append(vector, buf[from:])
+	n, err := conn.TryWriteVector(o.vector)
+	clear(o.vector)
+	o.recordWritten(n)
+	switch from = o.skipWritten(n); {
+	case err != nil:
+		o.fail(err)
+		return nil, false
+	case from < len(buf) || len(o.shares) > 0:
+		go o.drain(buf, from)
+		return nil, false
+	}
+	o.shares = nil
+	return o.nextBuffer(buf)
+}
+
+// skipWritten removes what the first n bytes of a write have covered from the shared buffers. It returns the
+// offset that the write has reached in the outbox's own buffer.
+func (o *Outbox) skipWritten(n int) (from int) {
+	for len(o.shares) > 0 && from+n >= o.shares[0].at {
+		s := &o.shares[0]
+		n, from = n-(s.at-from), s.at
+		part := min(n, len(s.b))
+		o.sharedBytes.Add(-int64(part))
+		if n, s.b = n-part, s.b[part:]; len(s.b) > 0 {
+			break
+		}
+		o.releaseFirstShared()
+	}
+	return from + n
+}
+
+// releaseFirstShared releases the first shared buffer, which has been written.
+func (o *Outbox) releaseFirstShared() {
+	done := o.shares[0].done
+	o.shares[0].b = nil
+	if o.shares = o.shares[1:]; done != nil {
+		done()
+	}
+}
+
 // write writes buf[from:], interleaved with the shared buffers.
 func (o *Outbox) write(buf []byte, from int) error {
 	for len(o.shares) > 0 {
@@ -32,11 +93,7 @@ func (o *Outbox) write(buf []byte, from int) error {
 		if err := o.writeBytes(s.b, &o.sharedBytes); err != nil {
 			return err
 		}
-		o.shares[0].b = nil
-		o.shares = o.shares[1:]
-		if s.done != nil {
-			s.done()
-		}
+		o.releaseFirstShared()
 		from = s.at
 	}
 	o.shares = nil

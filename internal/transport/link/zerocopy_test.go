@@ -1,7 +1,9 @@
 package link
 
 import (
+	"bytes"
 	"io"
+	"net"
 	"testing"
 )
 
@@ -34,5 +36,41 @@ func TestSharedBytes(t *testing.T) {
 	waitIdle(o)
 	if o.Pending() != 0 || o.Copied() != 0 {
 		t.Errorf("%d bytes are copied, %d pending in the end", o.Copied(), o.Pending())
+	}
+}
+
+// shortWriter is a connection whose vectored write takes only the first limit bytes.
+type shortWriter struct {
+	net.Conn
+	limit int
+}
+
+func (w shortWriter) TryWrite(b []byte) (int, error) { return w.Write(b) }
+
+func (w shortWriter) TryWriteVector(buffers [][]byte) (int, error) {
+	return w.Write(bytes.Join(buffers, nil)[:w.limit])
+}
+
+// Wherever a vectored write ends, the rest follows, and each shared buffer is released once.
+func TestShortVectoredWrite(t *testing.T) {
+	const want = "abCDEFGhiJKl"
+	near, far := tcpPair(t)
+	for limit := range len(want) + 1 {
+		o, released := NewOutbox(shortWriter{near, limit}, nil), make(chan bool, 10)
+		for _, part := range []string{"ab", "CDE", "FG", "hi", "JK", "l"} {
+			if part[0] >= 'a' {
+				o.Append([]byte(part))
+			} else {
+				o.AppendShared([]byte(part), func() { released <- true })
+			}
+		}
+		o.Flush()
+		got := make([]byte, len(want))
+		if _, err := io.ReadFull(far, got); err != nil || string(got) != want {
+			t.Fatalf("limit %d: %q, %v", limit, got, err)
+		}
+		if o.WaitBelow(1, 1); len(released) != 3 || o.sharedBytes.Load() != 0 {
+			t.Errorf("limit %d: %d buffers are released, %d bytes are left", limit, len(released), o.sharedBytes.Load())
+		}
 	}
 }

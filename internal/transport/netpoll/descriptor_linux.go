@@ -65,3 +65,20 @@ func (d *descriptor) call(call uintptr, b []byte) (int, error) {
 		return 0, errno
 	}
 }
+
+// writeVector makes a non-blocking writev system call.
+func (d *descriptor) writeVector(buffers [][]byte) (int, error) {
+	var vector [MaxVector]unix.Iovec
+	for i, b := range buffers {
+		vector[i].Base = unsafe.SliceData(b)
+		vector[i].SetLen(len(b))
+	}
+	n, _, errno := syscall.RawSyscall(unix.SYS_WRITEV, uintptr(d.fd), uintptr(unsafe.Pointer(&vector)), uintptr(len(buffers)))
+	switch errno {
+	case 0:
+		return int(n), nil
+	case syscall.EINTR, syscall.EAGAIN:
+		return 0, nil
+	}
+	return 0, errno
+}

@@ -22,6 +22,9 @@ type Writer interface {
 	OnWritten(n int, err error)
 }
 
+// MaxVector is the most buffers that one Socket.TryWriteVector takes.
+const MaxVector = 16
+
 // Action is what a Handler wants the event loop to do next.
 type Action uint8
 

@@ -140,6 +140,19 @@ func (s *Socket) TryWrite(b []byte) (int, error) {
 	return s.advance(b, n), err
 }
 
+// TryWriteVector is like TryWrite for the concatenation of at most MaxVector buffers. With TLS it writes
+// nothing, and the caller must use TryWrite.
+func (s *Socket) TryWriteVector(buffers [][]byte) (int, error) {
+	if s.tls != nil {
+		return 0, nil
+	}
+	if !s.ref() {
+		return 0, net.ErrClosed
+	}
+	defer s.unref()
+	return s.writeVector(buffers)
+}
+
 // encrypt returns the bytes to write to the socket for b: b itself without TLS.
 func (s *Socket) encrypt(b []byte) []byte {
 	if s.tls != nil {

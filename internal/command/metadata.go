@@ -49,6 +49,11 @@ var metadata = func() map[string]Metadata {
 	all := maps.Clone(extensions)
 	maps.Copy(all, redis)
 	maps.Copy(all, redisCollections)
+	for _, name := range []string{"zrank", "zrevrank"} { // Redis 7.2 has added an option
+		m := all[name]
+		m.Arity, m.Args = -3, append(m.Args, Arg{Name: "withscore", Type: "pure-token", Token: "WITHSCORE", Flags: "optional"})
+		all[name] = m
+	}
 	for name, m := range all {
 		m.Summary = summaryOf(name)
 		all[name] = m

@@ -1,0 +1,244 @@
+package command
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// The commands that combine sets and sorted sets.
+var (
+	_ = registerOnKeys(Command{Name: "zunion", MinArgsForValue: 2}, zcombine(zsetUnion))
+	_ = registerOnKeys(Command{Name: "zinter", MinArgsForValue: 2}, zcombine(zsetIntersection))
+	_ = registerOnKeys(Command{Name: "zdiff", MinArgsForValue: 2}, zcombine(zsetDifference))
+	_ = registerOnKeys(Command{Name: "zunionstore"}, zcombineAndStore(zsetUnion, "zunionstore"))
+	_ = registerOnKeys(Command{Name: "zinterstore"}, zcombineAndStore(zsetIntersection, "zinterstore"))
+	_ = registerOnKeys(Command{Name: "zdiffstore"}, zcombineAndStore(zsetDifference, "zdiffstore"))
+	_ = registerOnKeys(Command{Name: "zintercard"}, zintercard)
+)
+
+type zsetOperation uint8
+
+const (
+	zsetUnion zsetOperation = iota
+	zsetIntersection
+	zsetDifference
+)
+
+// operand is a set or a sorted set in a zsetQuery.
+type operand struct {
+	*tree.Collection
+	weight float64
+}
+
+// weigh returns the weighted score, given the value of an item in byMember. The members of a set have none,
+// and count as 1.
+func (o operand) weigh(value []byte) float64 {
+	if len(value) == 0 {
+		return o.weight
+	}
+	return float64(o.weight * decodeScore(value)) // the conversion prevents a fused multiply-add
+}
+
+// zsetQuery holds the operands and the options of ZUNION and its variants.
+type zsetQuery struct {
+	operation      zsetOperation
+	stores, counts bool
+
+	operands   []operand
+	aggregate  func(total, score float64) float64
+	withScores bool
+	limit      int64 // 0 = none
+	lookups    Reply // hits and misses
+}
+
+// prepare opens the keys and then parses the options, in Redis' order. It returns an error reply, or "".
+func (q *zsetQuery) prepare(rs []*Record, options [][]byte, e *Env) string {
+	for _, r := range rs {
+		q.lookups = r.lookedUp(q.lookups)
+		c := r.open(kv.TypeSortedSet, e)
+		if c == nil {
+			c = r.open(kv.TypeSet, e)
+		}
+		if c == nil {
+			return ErrWrongType
+		}
+		q.operands = append(q.operands, operand{c, 1})
+	}
+	q.aggregate = sumScores
+	for len(options) > 0 {
+		used, text := q.parseOption(options[0], options[1:])
+		if text != "" {
+			return text
+		}
+		options = options[1+used:]
+	}
+	if q.operation != zsetDifference { // the order of the additions shows in the last digits of a sum
+		slices.SortStableFunc(q.operands, func(a, b operand) int { return cmp.Compare(a.Len(byMember), b.Len(byMember)) })
+	}
+	return ""
+}
+
+// parseOption returns how many of the arguments belong to the option, or an error reply.
+func (q *zsetQuery) parseOption(word []byte, args [][]byte) (used int, text string) {
+	var ok bool
+	switch weighs := q.operation != zsetDifference && !q.counts; {
+	case weighs && len(args) >= len(q.operands) && EqualFold(word, "weights"):
+		for i := range q.operands {
+			if q.operands[i].weight, ok = parseScore(args[i]); !ok {
+				return 0, "ERR weight value is not a float"
+			}
+		}
+		return len(q.operands), ""
+	case weighs && len(args) > 0 && EqualFold(word, "aggregate"):
+		if q.aggregate = parseAggregate(args[0]); q.aggregate != nil {
+			return 1, ""
+		}
+	case !q.stores && !q.counts && EqualFold(word, "withscores"):
+		q.withScores = true
+		return 0, ""
+	case q.counts && len(args) > 0 && EqualFold(word, "limit"):
+		if q.limit, ok = ParseInt(args[0]); !ok || q.limit < 0 {
+			return 0, "ERR LIMIT can't be negative"
+		}
+		return 1, ""
+	}
+	return 0, ErrSyntax
+}
+
+// parseAggregate returns nil for an unknown name. MIN and MAX ignore a score that is NaN.
+func parseAggregate(name []byte) func(total, score float64) float64 {
+	switch {
+	case EqualFold(name, "sum"):
+		return sumScores
+	case EqualFold(name, "min"):
+		return func(total, score float64) float64 { return min(total, orIfNaN(score, total)) }
+	case EqualFold(name, "max"):
+		return func(total, score float64) float64 { return max(total, orIfNaN(score, total)) }
+	}
+	return nil
+}
+
+func sumScores(total, score float64) float64 { return orIfNaN(total+score, 0) }
+
+func orIfNaN(score, fallback float64) float64 {
+	if math.IsNaN(score) {
+		return fallback
+	}
+	return score
+}
+
+// run yields the hashed key and the score of each member of the result, in the order of the keys.
+func (q *zsetQuery) run(yield func(key []byte, score float64) bool) {
+	if q.operation == zsetUnion {
+		q.unite(yield)
+		return
+	}
+	first := q.operands[0]
+	for it := range first.Items(byMember, 0, first.Len(byMember)) {
+		score, included := orIfNaN(first.weigh(it.Value), 0), true
+		for _, o := range q.operands[1:] {
+			_, value, found := o.Find(byMember, it.Key)
+			if included = found == (q.operation == zsetIntersection); !included {
+				break
+			} else if found {
+				score = q.aggregate(score, o.weigh(value))
+			}
+		}
+		if included && !yield(it.Key, score) {
+			return
+		}
+	}
+}
+
+func (q *zsetQuery) unite(yield func(key []byte, score float64) bool) {
+	collections := make([]*tree.Collection, len(q.operands))
+	for i, o := range q.operands {
+		collections[i] = o.Collection
+	}
+	var key []byte
+	var total float64
+	for i, it := range mergeItems(collections) {
+		score := orIfNaN(q.operands[i].weigh(it.Value), 0)
+		if string(it.Key) == string(key) {
+			total = q.aggregate(total, score)
+			continue
+		}
+		if key != nil && !yield(key, total) {
+			return
+		}
+		key, total = it.Key, score
+	}
+	if key != nil {
+		yield(key, total)
+	}
+}
+
+// finish adds the lookups to the command's reply.
+func (q *zsetQuery) finish(reply Reply) Reply {
+	reply.Hits, reply.Misses = q.lookups.Hits, q.lookups.Misses
+	return reply
+}
+
+func zcombine(operation zsetOperation) func([]*Record, [][]byte, *Env) Reply {
+	return func(rs []*Record, args [][]byte, e *Env) Reply {
+		q := zsetQuery{operation: operation}
+		if text := q.prepare(rs, args[1+len(rs):], e); text != "" {
+			return q.finish(errorReply(text))
+		}
+		var items []tree.Item
+		size := 0 // of the reply, at least
+		for key, score := range q.run {
+			items = append(items, tree.Item{Key: scoredKey(score, memberOf(key))})
+			if size += replyHeaderSize + len(memberOf(key)); size > maxReplyBytes {
+				return errorReply(ErrReplyTooLarge)
+			}
+		}
+		sortItems(items, e)
+		reply := newMemberList(q.withScores)
+		for _, it := range items {
+			e.Trees.Charge(2 + len(it.Key)/128)
+			if addScoredItem(&reply, it); reply.tooLong() {
+				return errorReply(ErrReplyTooLarge)
+			}
+		}
+		return q.finish(reply)
+	}
+}
+
+func zcombineAndStore(operation zsetOperation, event string) func([]*Record, [][]byte, *Env) Reply {
+	return func(rs []*Record, args [][]byte, e *Env) Reply {
+		q := zsetQuery{operation: operation, stores: true}
+		if text := q.prepare(rs[1:], args[1+len(rs):], e); text != "" {
+			return q.finish(errorReply(text))
+		}
+		result := e.newCollection()
+		var value [scoreSize]byte
+		for key, score := range q.run {
+			binary.BigEndian.PutUint64(value[:], scoreBits(score))
+			result.Insert(byMember, result.Len(byMember), tree.Item{Key: key, Value: value[:]})
+		}
+		n := result.Len(byMember)
+		mirror(result, byMember, 0, n, e, insertItem)
+		rs[0].replace(kv.TypeSortedSet, result, event)
+		return q.finish(intReply(int64(n)))
+	}
+}
+
+func zintercard(rs []*Record, args [][]byte, e *Env) Reply {
+	q := zsetQuery{operation: zsetIntersection, counts: true}
+	if text := q.prepare(rs, args[1+len(rs):], e); text != "" {
+		return q.finish(errorReply(text))
+	}
+	var n int64
+	for range q.run {
+		if n++; n == q.limit {
+			break
+		}
+	}
+	return q.finish(intReply(n))
+}

@@ -1,0 +1,152 @@
+package command
+
+import (
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// The commands that remove members from a sorted set.
+var (
+	_ = registerOnKey(Command{Name: "zrem"}, zrem)
+	_ = registerOnKey(Command{Name: "zremrangebyrank"}, zremrange(rankSpan, "zremrangebyrank"))
+	_ = registerOnKey(Command{Name: "zremrangebyscore"}, zremrange(scoreSpan, "zremrangebyscore"))
+	_ = registerOnKey(Command{Name: "zremrangebylex"}, zremrange(lexSpan, "zremrangebylex"))
+	_ = registerOnKey(Command{Name: "zpopmin", MinArgsForValue: 2}, zpop(false))
+	_ = registerOnKey(Command{Name: "zpopmax", MinArgsForValue: 2}, zpop(true))
+	_ = registerOnKeys(Command{Name: "zmpop", MinArgsForValue: 2}, zmpop)
+)
+
+func zrem(r *Record, members [][]byte, e *Env) Reply {
+	c := r.open(kv.TypeSortedSet, e)
+	if c == nil {
+		return wrongType
+	}
+	var changes scoreChanges
+	for i := range inTreeOrder(members, 1, e) {
+		if rank, score, found := c.Find(byMember, hashedKey(members[i])); found {
+			changes.removed = append(changes.removed, tree.Item{Key: scoredKey(decodeScore(score), members[i])})
+			c.Remove(byMember, rank, 1)
+		}
+	}
+	changes.apply(c, e)
+	r.save(c, "zrem")
+	return intReply(int64(len(changes.removed)))
+}
+
+// removeRanks removes the members with the ranks [from, to) in byScore. If those are most of the set, it
+// rebuilds byMember from the others, so it never visits more than half of the members.
+func removeRanks(c *tree.Collection, from, to int, e *Env) {
+	if n := c.Len(byScore); to-from > n/2 {
+		c.Remove(byScore, from, to-from)
+		c.Remove(byMember, 0, n)
+		mirror(c, byScore, 0, c.Len(byScore), e, insertItem)
+		return
+	}
+	mirror(c, byScore, from, to, e, removeItem)
+	c.Remove(byScore, from, to-from)
+}
+
+func zremrange(kind spanKind, event string) keyHandler {
+	return func(r *Record, args [][]byte, e *Env) Reply {
+		s, text := parseSpan(kind, args[0], args[1])
+		if text != "" {
+			return errorReply(text)
+		}
+		c := r.open(kv.TypeSortedSet, e)
+		if c == nil {
+			return wrongType
+		}
+		from, to := s.ranks(c)
+		removeRanks(c, from, to, e)
+		r.save(c, event)
+		return intReply(int64(to - from))
+	}
+}
+
+// popScored removes up to count members with the lowest or the highest scores, and saves the sorted set. It
+// returns reply, after add has appended each member and its encoded score to it, or an error.
+func popScored(r *Record, highest bool, count int64, e *Env, reply Reply, add func(r *Reply, member, score []byte)) Reply {
+	c := r.open(kv.TypeSortedSet, e)
+	if c == nil {
+		return wrongType
+	}
+	n := c.Len(byScore)
+	from, to, walk, event := 0, int(min(count, int64(n))), c.Items, "zpopmin"
+	if highest {
+		from, to, walk, event = n-to, n, c.Backward, "zpopmax"
+	}
+	for it := range walk(byScore, from, to) {
+		if add(&reply, it.Key[scoreSize:], it.Key); reply.tooLong() {
+			return errorReply(ErrReplyTooLarge)
+		}
+	}
+	removeRanks(c, from, to, e)
+	r.save(c, event)
+	return reply
+}
+
+// addFlatScored appends a member and its encoded score as two elements.
+func (r *Reply) addFlatScored(member, score []byte) {
+	r.addBulk(member)
+	r.addScore(decodeScore(score))
+}
+
+// addNestedScored appends a member and its encoded score as one element, an array.
+func (r *Reply) addNestedScored(member, score []byte) {
+	r.add(aggregateReply(Array, Reply{Kind: Bulk, Bytes: member}, scoreReply(decodeScore(score))))
+}
+
+func zpop(highest bool) keyHandler {
+	return func(r *Record, args [][]byte, e *Env) Reply {
+		count, ok := int64(1), true
+		if len(args) > 1 {
+			return errorReply(ErrSyntax)
+		} else if len(args) == 1 {
+			count, ok = ParseInt(args[0])
+		}
+		if !ok || count < 0 {
+			return errorReply("ERR value is out of range, must be positive")
+		}
+		return popScored(r, highest, count, e, newMemberList(len(args) == 1), (*Reply).addFlatScored)
+	}
+}
+
+// parseZMPopOptions parses "MIN|MAX [COUNT count]". text is an error reply, or "".
+func parseZMPopOptions(args [][]byte) (highest bool, count int64, text string) {
+	if highest = EqualFold(args[0], "max"); !highest && !EqualFold(args[0], "min") {
+		return false, 0, ErrSyntax
+	}
+	if count, args = 1, args[1:]; len(args) > 1 && EqualFold(args[0], "count") {
+		var ok bool
+		if count, ok = ParseInt(args[1]); !ok || count < 1 {
+			return false, 0, "ERR count should be greater than 0"
+		}
+		args = args[2:]
+	}
+	if len(args) > 0 {
+		return false, 0, ErrSyntax
+	}
+	return highest, count, ""
+}
+
+// popScoredWithKey pops from a key that exists, and returns the reply of ZMPOP.
+func popScoredWithKey(r *Record, key []byte, highest bool, count int64, e *Env) Reply {
+	popped := popScored(r, highest, count, e, Reply{Kind: Array}, (*Reply).addNestedScored)
+	if popped.Kind == Error {
+		return popped
+	}
+	return aggregateReply(Array, Reply{Kind: Bulk, Bytes: key}, popped)
+}
+
+func zmpop(rs []*Record, args [][]byte, e *Env) Reply {
+	highest, count, text := parseZMPopOptions(args[1+len(rs):])
+	if text != "" {
+		return errorReply(text)
+	}
+	for i, r := range rs {
+		if r.Live {
+			return popScoredWithKey(r, args[1+i], highest, count, e)
+		}
+	}
+	return Reply{Kind: NilArray}
+}

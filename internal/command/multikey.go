@@ -38,6 +38,9 @@ func msetNX(rs []*Record, as []Args, e *Env) Reply {
 
 // copyTo writes the record's value and expiry to another record.
 func (r *Record) copyTo(to *Record, e *Env) {
+	if r.Tree() != 0 {
+		e.Trees.RequireLongRun() // which moves the tree's anchor
+	}
 	if to.put(r.replyValue().Bytes, r.Expiry, e); to.Live {
 		to.Type = r.Type
 	}

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
@@ -26,6 +27,7 @@ type Vitals struct {
 	Suspects           bool   // replicas may differ in writes from before a router crash
 	Comparing          bool   // a sweep is running, so no other can start
 	Doubts             bool   // the router was paused, and serves no client until a server responds
+	Pages              pages.Stats
 }
 
 // Vitals returns the core's state.
@@ -37,6 +39,7 @@ func (c *Core) Vitals() Vitals {
 		Buffered: c.hints.Counts.BufferedBytes, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
 		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
+		Pages: c.pages.Stats,
 	}
 }
 

@@ -87,6 +87,9 @@ func (r *Router) stopCore() {
 		r.mu.core.Stop(r.now(), &r.mu.effects)
 		r.applyEffectsLocked(t)
 	}
+	if r.mu.core != nil {
+		r.mu.core.Close()
+	}
 	r.mu.stopped = true
 	r.mu.Unlock()
 	r.runDeferred(t)

@@ -74,6 +74,7 @@ func (c *Rounds) complete(o *Op) {
 	o.assertRefusal()
 	c.Hints.Versions.Unsettled.Remove(&o.Write)
 	c.Hints.Buffer.Unreserve(&o.Write)
+	c.Work.afterWrite(o)
 	holdsKey := false
 	switch o.Kind {
 	case KindRound:

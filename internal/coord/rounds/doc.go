@@ -8,6 +8,7 @@
 // correction (read repair, late_correction.go). A write goes to every available replica, and the others get
 // a hint (write.go).
 //
-// Multi-key commands, MULTI/EXEC and scripts run as atomic transactions (txn.go). Listings and DS WHY
+// Multi-key commands, MULTI/EXEC and scripts run as atomic transactions (txn.go). Large collections add
+// waits for pages (collections.go). Listings and DS WHY
 // bypass the key queues (query.go). timeout.go handles late responses and waits for the journal.
 package rounds

@@ -3,6 +3,7 @@ package rounds
 import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -133,7 +134,10 @@ func (c *Rounds) serveFromCache(r *Request) bool {
 	c.env = c.Env()
 	rec.Begin(&v.head, b[v.key:][:v.head.Length])
 	was := rec.Before()
-	r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
+	c.env.Trees, c.env.Seed, c.env.MayStream = c.Work.beginRun(nil), r.seed(), r.mayStream
+	if !tree.Run(func() { r.Reply = r.Cmd.Run(rec, &r.Args, &c.env) }) || c.env.Trees.Lacks() {
+		return false
+	}
 	r.recordChange(was, rec)
 	c.CheckMonotonicRead(r, &v.head)
 	h.Hits++

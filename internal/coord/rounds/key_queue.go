@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -89,7 +90,7 @@ func (c *Rounds) beginRound(o *Op) {
 		c.reads.startRead(o)
 		return
 	}
-	o.Kind = KindRound
+	o.Kind, o.Durable = KindRound, r.Cmd == command.FindTree
 	if r.Cmd.NeedsOf(&r.Args) == command.Nothing {
 		c.runCommands(o)
 		return
@@ -117,37 +118,18 @@ func (c *Rounds) runCommands(o *Op) {
 	rec.Buf = ResetBuffer(o.NewValue)
 	rec.Begin(found, o.ReadValue)
 	rec.Unread, rec.Used = !o.Read(), o.Responses.Used
-	large := false // the next command creates a value for which no memory is reserved yet
-	for lent := int64(0); !o.Pending.Empty(); {
-		r := o.Pending.First
-		if r.Cmd == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
-			break
-		}
-		if large = c.Work.createdBytes(r) > o.Charged; large {
-			break
-		}
-		if n := int64(len(rec.Value)); n > wire.LargeValue && !o.Served.Empty() {
-			if lent += n; c.Work.Memory.Used+lent > c.Work.Memory.Limit {
-				break // each reply with the large value is charged separately
-			}
-		}
-		was := rec.Before()
-		r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
-		if r.Wrote = was.Written(rec); r.Wrote && (was.Live || rec.Live) {
-			c.Work.Watches.Touch(o.DB, o.Hash, o.Key)
-		}
-		r.recordChange(was, rec)
-		if r.Cmd == command.Watch {
-			if r.Args.N == 1 { // the client's first WATCH since its last transaction
-				c.Work.Watches.Drop(r.Conn)
-			}
-			c.Work.Watches.Add(r.Conn, o.DB, o.Hash, o.Key, rec)
-		}
-		o.Served.Push(o.Pending.Pop())
-	}
+	trees := c.Work.beginRun(&o.pages)
+	c.env.Trees = trees
+	var ran int
+	var large bool
+	completed := tree.Run(func() { large = c.runQueued(o, known, &ran) })
 	o.NewValue = rec.Buf
 	live, head, value, wrote := rec.Live, headOf(rec), rec.Value, rec.Writes > 0
 	*rec = command.Record{} // before any reply, which may start another round
+	if !completed || trees.Lacks() {
+		c.rerun(o, trees, completed, ran)
+		return
+	}
 	if large && o.Served.Empty() {
 		if !c.WaitMemory(o) {
 			c.runCommands(o)
@@ -162,6 +144,45 @@ func (c *Rounds) runCommands(o *Op) {
 	default:
 		c.writeRecord(o, head, nil)
 	}
+}
+
+// runQueued runs commands on c.record, of which known has been read, and counts them in ran. large means that
+// the next command creates a value for which no memory is reserved yet.
+func (c *Rounds) runQueued(o *Op, known command.Needs, ran *int) (large bool) {
+	rec, trees := &c.record, c.env.Trees
+	for lent := int64(0); !o.Pending.Empty(); {
+		r := o.Pending.First
+		if r.Cmd == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
+			break
+		}
+		if *ran > 0 && (*ran == o.maxCommands || trees.Tired() || r.mustStartRound(rec)) {
+			break
+		}
+		if large = c.Work.createdBytes(r) > o.Charged; large {
+			break
+		}
+		if n := int64(len(rec.Value)); n > wire.LargeValue && !o.Served.Empty() {
+			if lent += n; c.Work.Memory.Used+lent > c.Work.Memory.Limit {
+				break // each reply with the large value is charged separately
+			}
+		}
+		was := rec.Before()
+		c.env.Seed, c.env.MayStream = r.seed(), r.mayStream
+		r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
+		if r.Wrote = was.Written(rec); r.Wrote && (was.Live || rec.Live) && r.Done == nil && !trees.Lacks() {
+			c.Work.Watches.Touch(o.DB, o.Hash, o.Key)
+		}
+		r.recordChange(was, rec)
+		if r.Cmd == command.Watch {
+			if r.Args.N == 1 { // the client's first WATCH since its last transaction
+				c.Work.Watches.Drop(r.Conn)
+			}
+			c.Work.Watches.Add(r.Conn, o.DB, o.Hash, o.Key, rec)
+		}
+		o.Served.Push(o.Pending.Pop())
+		*ran++
+	}
+	return large
 }
 
 // endRound replies to the requests that the round served. If it failed and included a write, the read-only

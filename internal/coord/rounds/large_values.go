@@ -103,6 +103,9 @@ func (c *Work) memoryFor(o *Op) int64 {
 	case KindLocked:
 		return 0 // the transaction reserves for all its keys
 	}
+	if o.Kind == KindRound && o.DB.Hidden() {
+		return 0 // a transaction that holds memory may wait for this page; the page manager limits its reads
+	}
 	n, made := int64(o.Found.Length), int64(0)
 	if o.Kind == KindRound && !o.Pending.Empty() {
 		made = c.createdBytes(o.Pending.First)

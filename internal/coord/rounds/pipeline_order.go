@@ -27,7 +27,7 @@ func (s *Stalls) Has(conn step.ConnID) bool { return len(s.counts) > 0 && s.coun
 
 // begin stalls r's connection until r has its reply. It ignores requests without a client.
 func (s *Stalls) begin(r *Request) {
-	if r.stalls || r.Op == step.OpCommand && (r.Cmd == nil || r.Cmd == command.Evict) {
+	if r.stalls || r.Done != nil || r.Op == step.OpCommand && (r.Cmd == nil || r.Cmd == command.Evict) {
 		return
 	}
 	if s.counts == nil {

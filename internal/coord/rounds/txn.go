@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
 // Multi-key commands, MULTI/EXEC and scripts run as transactions, which are atomic even if the router
@@ -127,8 +128,22 @@ func (c *Txns) runTxn(t *Txn) {
 	for i := range t.Keys {
 		c.beginRecord(&t.Keys[i])
 	}
-	held := len(t.Keys)
-	reply, refusal := c.runStatements(t, r)
+	if t.long {
+		c.runLong(t, lead)
+		return
+	}
+	held, trees := len(t.Keys), c.Work.beginRun(&lead.pages)
+	if reply, refusal, valid := c.runOrdinary(t, trees); valid {
+		c.conclude(t, lead, held, reply, refusal)
+	} else {
+		c.rerun(t, lead, trees, held)
+	}
+}
+
+// conclude acts on the result of a run that began with held keys: it locks more keys, refuses or commits.
+func (c *Txns) conclude(t *Txn, lead *Op, held int, reply command.Reply, refusal string) {
+	r := lead.Served.First
+	lead.pages = pageWaits{}
 	if len(t.Keys) > held && refusal != errUnforeseenKey {
 		c.extendLocks(t, lead, held)
 		return
@@ -159,22 +174,21 @@ func (c *Txns) beginRecord(h *LockedKey) {
 
 const errValuesTooLarge = "ERR the values exceed 64 MiB in total, the limit for one command or transaction: nothing was done"
 
-const errReplyTooLarge = "ERR the reply exceeds 64 MiB, the limit for one command or transaction: nothing was done"
-
 // runStatements executes a transaction's statements in order. The reply to EXEC is an array of their
 // replies, or nil if a watched key was written. If refusal is not empty, the client gets that error and
 // nothing may be written.
-func (c *Txns) runStatements(t *Txn, r *Request) (reply command.Reply, refusal string) {
+func (c *Txns) runStatements(t *Txn, r *Request, trees *tree.Reader) (reply command.Reply, refusal string) {
 	if t.Runs == 0 {
 		t.Env = c.Env()
 	}
 	t.Runs++
+	t.Env.Trees, t.Env.Seed, t.Env.MayStream = trees, r.seed(), r.mayStream
 	t.FlushedDBs, t.Notifications = t.FlushedDBs[:0], t.Notifications[:0]
 	if t.Watched && c.Work.Watches.touched(r.Conn, c.Time.Expiry) {
 		return command.Reply{Kind: command.Nil}, ""
 	}
 	if reply, refusal = c.runEach(t, r); len(reply.Bytes) > maxTxnBytes && refusal == "" {
-		refusal = errReplyTooLarge
+		refusal = command.ErrReplyTooLarge
 	}
 	return reply, refusal
 }
@@ -228,7 +242,7 @@ func headOf(rec *command.Record) kv.Head {
 	if !rec.Live {
 		return kv.Head{Kind: kv.Tombstone}
 	}
-	return kv.Head{Kind: kv.Live, Expiry: rec.Expiry, Length: uint32(len(rec.Value))}
+	return kv.Head{Kind: kv.Live, Type: rec.Type, Expiry: rec.Expiry, Length: uint32(len(rec.Value))}
 }
 
 // reserveCapacity checks that all of t's changes fit, and reserves buffer space for them.
@@ -276,6 +290,7 @@ func (c *Txns) commit(t *Txn, lead *Op) {
 			// sent.
 			o.NewValue = Retain(o.NewValue, rec.Value, true)
 			o.Head, o.Value = headOf(rec), o.NewValue
+			c.Work.beforeWrite(o, t)
 			writes = append(writes, o)
 		}
 	}

@@ -90,7 +90,7 @@ func (c *Txns) canLeadBatch(t *Txn) bool {
 // canJoin reports whether next waits only for keys of t, has read enough of all its records, and costs at
 // most left.
 func (c *Txns) canJoin(t, next *Txn, left int64) bool {
-	if next.Lead == noOp || next.CreatedBytes > 0 || next.totalCost(&command.Reply{}) > left {
+	if next.Lead == noOp || next.alone || next.CreatedBytes > 0 || next.totalCost(&command.Reply{}) > left {
 		return false
 	}
 	for i := range next.Keys {
@@ -126,9 +126,9 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 		}
 	}
 	next.lender = t
-	reply, refusal := c.runStatements(next, r)
-	next.lender = nil
-	if next.wrote() && !t.wrote() || refusal != "" || !c.borrowedAll(next, n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
+	reply, refusal, valid := c.runOrdinary(next, c.Work.beginRun(nil))
+	next.lender, next.alone = nil, !valid
+	if !valid || next.wrote() && !t.wrote() || refusal != "" || !c.borrowedAll(next, n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
 		next.discardRun(n)
 		return false
 	}

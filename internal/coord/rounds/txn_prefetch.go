@@ -51,7 +51,7 @@ func (c *Txns) speculate(t, next *Txn) (cost int64) {
 		}
 	}
 	next.lender = t
-	reply, _ := c.runStatements(next, c.request(next))
+	reply, _, _ := c.runOrdinary(next, c.Work.beginRun(nil))
 	for i := range next.Keys {
 		h := &next.Keys[i]
 		k := t.findKey(h)

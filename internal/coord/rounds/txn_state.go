@@ -31,6 +31,8 @@ type Txn struct {
 
 	Batched []*Txn // transactions batched with this one
 	cost    int64  // sum of Statement.cost
+	long    bool   // the next run is a long one: see txn_collections.go
+	alone   bool   // it lacked pages beside another transaction, so it joins no batch
 
 	open       bool   // a script may access undeclared keys: see pipeline_order.go
 	ticket     uint64 // position among the overtakable transactions, lower is older; 0 for all others

@@ -105,6 +105,9 @@ func (c *Admission) mustWait(r *rounds.Request) bool {
 		return c.blockReason() != fault.OK
 	case r.Op == step.OpWhy:
 		return false
+	case r.Done != nil && r.DB.Hidden():
+		// A move waits for the commands in progress, and those may wait for this page.
+		return c.blocked.Has(r.Partition) && (!c.held.Has(r.Partition) || c.blockReason() != fault.OK)
 	case t != nil:
 		return slices.ContainsFunc(t.Keys, func(h rounds.LockedKey) bool {
 			return c.blocked.Has(h.Hash.Partition()) || c.TxnPartitions.Has(h.Hash.Partition())

@@ -43,6 +43,8 @@ type Reply struct {
 	// Value, if not nil, is an immutable large value that replaces Bytes. The driver reports InFreed once
 	// it is sent or the client has disconnected.
 	Value []byte
+	// Snapshot, if not 0, is the snapshot that has the N elements or pairs of a long reply: see OpReadSnapshot.
+	Snapshot uint64
 }
 
 // Lane is a step's output to one server.

@@ -93,6 +93,11 @@ const (
 	// servers can do that without a listing. The reply is ReplyCount: N is the number of keys, and Bytes is
 	// the set of partitions that were not counted.
 	OpCount
+	// OpReadSnapshot reads the connection's snapshot Token: at most M items, after skipping N. The reply has
+	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time.
+	OpReadSnapshot
+	// OpDropSnapshot closes the snapshot Token. It has no reply.
+	OpDropSnapshot
 	// OpResize changes the number of servers or replicas, or reports rebalancing progress: Value is an
 	// encoded status.Resize. The reply is ReplyResize: Bytes is an encoded status.Resizing.
 	OpResize
@@ -124,6 +129,8 @@ type Input struct {
 	// Shared means that Value (InRequest) or Bytes (InJournalRow) is immutable, so the core may retain it
 	// after the call without copying.
 	Shared bool
+	// MayStream means that a long reply to OpCommand may be a snapshot: see Reply.Snapshot.
+	MayStream bool
 
 	DB         kv.DB
 	Partition  kv.Partition

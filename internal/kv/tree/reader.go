@@ -14,7 +14,8 @@ type Reader struct {
 	Cache *Cache
 	Host  Host
 	// Missing lists the pages that were needed and are not in memory.
-	Missing []Page
+	Missing      []Page
+	MissingBytes int // their estimated size
 
 	run     int           // counts the calls of Begin
 	work    int           // units used in this run or time slice
@@ -77,13 +78,13 @@ func (r *Reader) Begin() {
 			delete(r.held, p.ID)
 		}
 	}
-	r.Missing, r.work, r.crowded, r.opened = r.Missing[:0], 0, false, 0
+	r.Missing, r.MissingBytes, r.work, r.crowded, r.opened = r.Missing[:0], 0, 0, false, 0
 	r.run++
 }
 
 // Detach moves the supplied and missing pages to a new reader, which can outlive the next use of r.
 func (r *Reader) Detach() *Reader {
-	own := &Reader{Cache: r.Cache, Missing: r.Missing, held: r.held}
+	own := &Reader{Cache: r.Cache, Missing: r.Missing, MissingBytes: r.MissingBytes, held: r.held}
 	r.Missing, r.held = nil, nil
 	return own
 }
@@ -93,6 +94,16 @@ func (r *Reader) CloseAll() { r.opened = 0 }
 
 // Lacks reports whether the run has lacked a page, which makes its results invalid.
 func (r *Reader) Lacks() bool { return r.Host == nil && len(r.Missing) > 0 }
+
+// Work returns the units of work that an ordinary run has used.
+func (r *Reader) Work() int { return r.work }
+
+// RequireLongRun aborts the run unless it is a long one.
+func (r *Reader) RequireLongRun() {
+	if r.Host == nil {
+		Abort()
+	}
+}
 
 // Tired reports whether the run should not start another command, because that might exceed a budget.
 func (r *Reader) Tired() bool { return r.crowded || r.work > r.Cache.Work/2 }
@@ -140,7 +151,7 @@ func (r *Reader) page(c *Collection, at ref) *node {
 	}
 	clear(r.held)
 	r.Host.ReadPages(r)
-	r.Missing = r.Missing[:0]
+	r.Missing, r.MissingBytes = r.Missing[:0], 0
 	n := r.held[at.id]
 	if n == nil {
 		r.Host.PageLost()
@@ -165,7 +176,7 @@ func (r *Reader) request(c *Collection, at ref) {
 	if at.count == 1 {
 		size = max(size, at.bytes)
 	}
-	r.work += 1 + size/bytesPerUnit
+	r.work, r.MissingBytes = r.work+1+size/bytesPerUnit, r.MissingBytes+size
 }
 
 // Supply hands over a page that was missing. The reader retains the bytes.

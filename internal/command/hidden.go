@@ -1,0 +1,66 @@
+package command
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// The router runs the commands in this file itself, to maintain large collections. See package pages.
+
+// PutHidden writes a page or an anchor. With the flag NX, it keeps an existing record.
+var PutHidden = &Command{Name: "put-hidden", writes: true, Run: func(r *Record, a *Args, e *Env) Reply {
+	if a.Flags&NX == 0 || !r.Live {
+		r.put(a.Value, 0, e)
+	}
+	return Reply{Kind: OK}
+}}
+
+// EraseHidden deletes a page or an anchor without reading it.
+var EraseHidden = &Command{Name: "erase-hidden", writes: true, Run: del}
+
+// EraseAnchor deletes an anchor if its value equals Args.Value. It replies with the number of deletions.
+var EraseAnchor = &Command{Name: "erase-anchor", Needs: Value, writes: true, Run: func(r *Record, a *Args, e *Env) Reply {
+	if !r.Live || !bytes.Equal(r.Value, a.Value) {
+		return intReply(0)
+	}
+	return del(r, a, e)
+}}
+
+// Swap rewrites the record of a paged collection, if a checkpoint allows truncating its log.
+var Swap = &Command{Name: "swap", Needs: Value, NoTouch: true, writes: true, Run: func(r *Record, _ *Args, e *Env) Reply {
+	if r.Tree() == 0 {
+		return Reply{Kind: OK}
+	}
+	if value, ok := e.Trees.Cache.Swapped(r.Value); ok {
+		r.Value, r.Length, r.ownsValue, r.Writes = value, len(value), false, r.Writes+1
+	}
+	return Reply{Kind: OK}
+}}
+
+// FindTree replies Nil unless the key holds the tree Args.N. Otherwise it replies with the key's record, and
+// in N with the result of tree.Cache.Young.
+var FindTree = &Command{Name: "find-tree", Needs: Value, NoTouch: true, Run: func(r *Record, a *Args, e *Env) Reply {
+	if r.Tree() != tree.ID(a.N) {
+		return Reply{Kind: Nil}
+	}
+	return Reply{Kind: Bulk, N: int64(e.Trees.Cache.Young(r.Tree())), Bytes: r.replyValue().Bytes}
+}}
+
+// TakeSnapshot implements DS SNAPSHOT TAKE. Its reply has a Stream of all members, and in Bytes the type, the
+// number of members and the expiry.
+var TakeSnapshot = &Command{Name: "take-snapshot", Needs: Value, NoTouch: true, Run: func(r *Record, _ *Args, e *Env) Reply {
+	switch {
+	case !r.Live:
+		return Reply{Kind: Nil}
+	case r.Type == kv.TypeString:
+		return wrongType
+	}
+	e.Trees.CloseAll()
+	all := snapshotFormats[r.Type]
+	all.To = e.Trees.Open(r.Value).Len(0)
+	reply := aggregateReply(Array, bulkReply(r.Type.String()), intReply(int64(all.To)), r.replyExpiry(e.ToWall(r.Expiry)))
+	reply.Stream = &Stream{all, bytes.Clone(r.Value)}
+	return reply
+}}

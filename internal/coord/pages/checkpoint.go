@@ -1,0 +1,126 @@
+package pages
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// checkpoints tracks the checkpoints whose pages are being written.
+type checkpoints struct {
+	writing map[*tree.Checkpoint]*checkpointWrite
+	changed condition // a write has ended, or a long run has released its checkpoints
+}
+
+// checkpointWrite is the outcome of writing a checkpoint's pages.
+type checkpointWrite struct {
+	ended bool
+	fault fault.Kind
+}
+
+// RecordWrite is the garbage that a key's new record creates once it is settled.
+type RecordWrite struct {
+	named   *tree.Checkpoint // the record is the first to name its roots
+	dropped []byte           // the key's previous record, if no key holds its tree any more
+}
+
+// BeforeWrite must be called before a key's new record is sent. paged is that record if it is a paged
+// collection, and dropped is the previous one if this write ends its tree. If the result is not nil, the
+// write must be synced, and the result passed to AfterWrite.
+func (m *Manager) BeforeWrite(key Key, paged, dropped []byte) *RecordWrite {
+	var named, begun *tree.Checkpoint
+	if paged != nil {
+		if named, begun = m.Cache.Writing(paged); begun != nil {
+			m.startCheckpoint(begun, key)
+		}
+	}
+	if named == nil && dropped == nil {
+		return nil
+	}
+	return &RecordWrite{named, bytes.Clone(dropped)}
+}
+
+// AfterWrite is called when the write has ended. If it has failed, the collector decides what is garbage.
+func (m *Manager) AfterWrite(w *RecordWrite, k fault.Kind) {
+	if k != fault.OK {
+		m.collector.leaked = true
+		return
+	}
+	if w.named != nil {
+		m.discardPages(w.named.Tree(), w.named.Replaced)
+	}
+	if w.dropped != nil {
+		m.discardTree(w.dropped)
+	}
+}
+
+// startCheckpoint writes a checkpoint's pages and then has the key's record name them. If no record does,
+// because a write failed or the key has lost the tree, it deletes the pages again.
+func (m *Manager) startCheckpoint(p *tree.Checkpoint, key Key) {
+	c, w := &m.checkpoints, &checkpointWrite{}
+	if c.writing == nil {
+		c.writing = map[*tree.Checkpoint]*checkpointWrite{}
+	}
+	c.writing[p], key.Name = w, bytes.Clone(key.Name)
+	m.Stats.Checkpoints++
+	m.tasks.spawn(func(t *task) {
+		if w.fault = m.writePages(t, p, key); w.fault == fault.OK {
+			m.Cache.Finish(p)
+			m.discardPages(p.Tree(), p.Obsolete)
+		} else {
+			m.Cache.Drop(p)
+		}
+		w.ended = true
+		delete(c.writing, p)
+		c.changed.broadcast()
+
+		over := func() bool { return p.Named || p.Superseded || p.Dropped }
+		released := func() bool { return over() || !p.Held }
+		if c.changed.await(t, released); !over() {
+			m.do(t, step.Input{Cmd: command.Swap, DB: key.DB, Key: key.Name})
+			c.changed.await(t, released)
+			m.Cache.Drop(p)
+		}
+		if p.Dropped {
+			m.discardCheckpoint(p)
+		}
+	})
+}
+
+// writePages writes the tree's anchor if it may have none, and then all pages.
+func (m *Manager) writePages(t *task, p *tree.Checkpoint, key Key) (failure fault.Kind) {
+	if p.First() {
+		// An existing anchor is kept, because a RENAME may have written it meanwhile.
+		if k := m.writeAnchor(t, p.Tree(), command.NX, key); k != fault.OK {
+			return k
+		}
+	}
+	left := p.Len()
+	done := func(_ *command.Reply, k fault.Kind) {
+		if m.Stats.PagesWritten++; k != fault.OK {
+			failure = withoutEffect(k)
+		}
+		if left--; left == 0 {
+			t.wake()
+		}
+	}
+	for i := range p.Len() {
+		m.writes.add(step.Input{Cmd: command.PutHidden, DB: kv.Pages, Key: p.Page(i).Key(), Value: p.Content(i)}, len(p.Content(i)), done)
+	}
+	for left > 0 {
+		t.suspend()
+	}
+	return failure
+}
+
+// discardCheckpoint deletes the pages of a dropped checkpoint.
+func (m *Manager) discardCheckpoint(p *tree.Checkpoint) {
+	for i := range p.Len() {
+		m.garbage.pages = append(m.garbage.pages, p.Page(i))
+	}
+	m.collector.leaked = m.collector.leaked || p.Chained()
+}

@@ -1,0 +1,127 @@
+package pages
+
+import (
+	"math"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// garbage holds what is known to be unused and is not deleted yet. It is in memory only: after a crash, the
+// collector finds it again.
+type garbage struct {
+	pages   []tree.Page // FIFO
+	trees   [][]byte    // last records of trees that no key holds; FIFO
+	walkers int         // tasks that list the pages of such trees
+	drained condition   // pages has become shorter
+	pins    map[tree.ID]*pins
+}
+
+// pins protects the pages of a tree that snapshots may still read.
+type pins struct {
+	bounds []tree.ID // one for each pin, which protects the pages below it
+	kept   []tree.ID // garbage that a pin protects
+}
+
+const (
+	// maxWalkers limits the trees that are deleted at the same time.
+	maxWalkers = 16
+	// maxQueuedPages is the length of garbage.pages at which walkers and the collector wait.
+	maxQueuedPages = 4096
+	// allPages is the bound of a pin that protects future pages too.
+	allPages tree.ID = math.MaxUint64
+)
+
+// pin keeps a tree's pages below bound from being deleted until unpin.
+func (m *Manager) pin(id, bound tree.ID) {
+	g := &m.garbage
+	if g.pins == nil {
+		g.pins = map[tree.ID]*pins{}
+	}
+	if g.pins[id] == nil {
+		g.pins[id] = &pins{}
+	}
+	g.pins[id].bounds = append(g.pins[id].bounds, bound)
+}
+
+func (m *Manager) unpin(id, bound tree.ID) {
+	p := m.garbage.pins[id]
+	i := slices.Index(p.bounds, bound)
+	p.bounds = slices.Delete(p.bounds, i, i+1)
+	m.discardPages(id, p.kept) // the remaining pins take theirs again
+	if p.kept = nil; len(p.bounds) == 0 {
+		delete(m.garbage.pins, id)
+	}
+}
+
+func (m *Manager) discardPages(id tree.ID, pages []tree.ID) {
+	for _, page := range pages {
+		m.garbage.pages = append(m.garbage.pages, tree.Page{Tree: id, ID: page})
+	}
+}
+
+// discardPageWhenDrained is like discardPages, with backpressure.
+func (m *Manager) discardPageWhenDrained(t *task, page tree.Page) {
+	g := &m.garbage
+	g.drained.await(t, func() bool { return len(g.pages) < maxQueuedPages })
+	g.pages = append(g.pages, page)
+}
+
+// discardTree deletes the pages and the anchor of a tree that no key holds. record is its last record.
+func (m *Manager) discardTree(record []byte) {
+	g := &m.garbage
+	m.Cache.Forget(tree.Of(record))
+	if g.trees = append(g.trees, record); g.walkers == maxWalkers {
+		return
+	}
+	g.walkers++
+	m.tasks.spawn(func(t *task) {
+		for len(g.trees) > 0 {
+			record := g.trees[0]
+			g.trees[0], g.trees = nil, g.trees[1:]
+			m.deleteTree(t, record)
+		}
+		g.walkers--
+	})
+}
+
+func (m *Manager) deleteTree(t *task, record []byte) {
+	id := tree.Of(record)
+	complete, _ := m.walkPages(t, record, func(page tree.ID) { m.discardPageWhenDrained(t, tree.Page{Tree: id, ID: page}) })
+	if _, k := m.do(t, step.Input{Cmd: command.EraseHidden, DB: kv.Anchors, Key: id.Key()}); k != fault.OK || !complete {
+		m.collector.leaked = true
+	}
+}
+
+// deleteGarbage sends as many deletions as their lane allows.
+func (m *Manager) deleteGarbage() {
+	g := &m.garbage
+	if len(g.pages) == 0 {
+		return
+	}
+	done := func(_ *command.Reply, k fault.Kind) {
+		m.Stats.PagesDeleted++
+		m.collector.leaked = m.collector.leaked || k != fault.OK
+	}
+	for left := maxQueuedPages; left > 0 && len(g.pages) > 0 && m.deletes.inFlight < m.window(); left-- {
+		page := g.pages[0]
+		g.pages = g.pages[1:]
+		if p := g.pins[page.Tree]; p != nil && page.ID < slices.Max(p.bounds) {
+			p.kept = append(p.kept, page.ID)
+			continue
+		}
+		m.Cache.Evict(page.ID)
+		m.deletes.add(step.Input{Cmd: command.EraseHidden, DB: kv.Pages, Key: page.Key()}, 0, done)
+		m.deletes.send(m)
+	}
+	if len(g.pages) < maxQueuedPages/2 {
+		g.drained.broadcast()
+	}
+	if len(g.pages) == 0 {
+		g.pages = nil
+	}
+}

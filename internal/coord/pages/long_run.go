@@ -1,0 +1,144 @@
+package pages
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// ErrPageLost is the error for a command that needs a page which no replica has.
+const ErrPageLost = "ERR the collection is damaged: a page was lost with all its replicas; save what is left with dsctl, or delete the key"
+
+// LongRun runs commands that exceed the budget of an ordinary run, as a coroutine. It implements tree.Host.
+//
+// The run writes checkpoints that no record names yet, and its caller writes the records at the end. So a
+// crash or a failure in the middle leaves only garbage.
+type LongRun struct {
+	// Fault or Refusal is set if the run has failed. Its records must not be written then.
+	Fault   fault.Kind
+	Refusal string
+
+	m        *Manager
+	t        *task
+	keyOf    func(tree.ID) Key
+	anchored []tree.ID // trees whose first checkpoint it has started
+	slices   int
+}
+
+// longRuns shares the core's time among long runs.
+type longRuns struct {
+	paused      []*task // FIFO
+	nextSliceAt int64   // as Now.Mono
+	heavy       int     // runs that have used more than lightSlices
+	heavyEnded  condition
+}
+
+const (
+	// sliceIntervalMillis is the minimum time between the starts of two slices. Other requests run in between.
+	sliceIntervalMillis = 1
+	// Only maxHeavyRuns may continue beyond lightSlices, which bounds their memory.
+	lightSlices, maxHeavyRuns = 8, 4
+)
+
+// RunLong runs body with r in a coroutine, and then calls done, from Advance. keyOf returns the key that
+// holds a tree, or for a new tree any key that stays locked until the run ends. done must pass the records
+// to BeforeWrite if it writes them.
+func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done func(*LongRun)) {
+	m.Stats.LongRuns++
+	m.tasks.spawn(func(t *task) {
+		run := &LongRun{m: m, t: t, keyOf: keyOf}
+		r.Host = run
+		tree.Run(func() { body(run) })
+		if run.slices > lightSlices {
+			m.longRuns.heavy--
+			m.longRuns.heavyEnded.broadcast()
+		}
+		m.tasks.later(func() {
+			if run.Fault == fault.OK && r.LostCheckpoint() {
+				run.Fault = fault.Busy
+			}
+			done(run)
+			r.ReleaseCheckpoints()
+			m.checkpoints.changed.broadcast()
+		})
+	})
+}
+
+func (run *LongRun) abortOn(k fault.Kind) {
+	if k != fault.OK {
+		run.Fault = k
+		tree.Abort()
+	}
+}
+
+// ReadPages implements tree.Host.
+func (run *LongRun) ReadPages(r *tree.Reader) {
+	loaded, failure := false, fault.OK
+	run.m.Load(r, func(_ bool, k fault.Kind) {
+		loaded, failure = true, k
+		run.t.wake()
+	})
+	for !loaded {
+		run.t.suspend()
+	}
+	run.abortOn(failure)
+}
+
+// PageLost implements tree.Host.
+func (run *LongRun) PageLost() {
+	run.m.countLostPage()
+	run.Refusal = ErrPageLost
+	tree.Abort()
+}
+
+// WriteCheckpoint implements tree.Host.
+func (run *LongRun) WriteCheckpoint(p *tree.Checkpoint) {
+	if p.First() {
+		run.anchored = append(run.anchored, p.Tree())
+	}
+	run.m.startCheckpoint(p, run.keyOf(p.Tree()))
+	run.AwaitCheckpoint(p)
+}
+
+// AwaitCheckpoint implements tree.Host.
+func (run *LongRun) AwaitCheckpoint(p *tree.Checkpoint) {
+	if w := run.m.checkpoints.writing[p]; w != nil {
+		run.m.checkpoints.changed.await(run.t, func() bool { return w.ended })
+		run.abortOn(w.fault)
+	}
+	if p.Dropped {
+		run.abortOn(fault.Busy)
+	}
+}
+
+// Pause implements tree.Host.
+func (run *LongRun) Pause() {
+	runs := &run.m.longRuns
+	if run.slices++; run.slices == lightSlices+1 {
+		runs.heavyEnded.await(run.t, func() bool { return runs.heavy < maxHeavyRuns })
+		runs.heavy++
+	}
+	runs.paused = append(runs.paused, run.t)
+	for slices.Contains(runs.paused, run.t) {
+		run.t.suspend()
+	}
+}
+
+// Anchored reports whether the run has written the first anchor of a tree.
+func (run *LongRun) Anchored(id tree.ID) bool { return slices.Contains(run.anchored, id) }
+
+// MoveAnchor records that a tree may be in any of the keys, which the caller has locked.
+func (run *LongRun) MoveAnchor(id tree.ID, keys ...Key) {
+	run.abortOn(run.m.writeAnchor(run.t, id, 0, keys...))
+}
+
+func (m *Manager) countLostPage() { m.Stats.PagesLost++ }
+
+// resumePausedRun gives the next slice to the run that has waited longest, if one is due.
+func (m *Manager) resumePausedRun() {
+	if runs := &m.longRuns; len(runs.paused) > 0 && m.Time.LastMono >= runs.nextSliceAt {
+		runs.paused[0].wake()
+		runs.paused, runs.nextSliceAt = runs.paused[1:], m.Time.LastMono+sliceIntervalMillis*1e6
+	}
+}

@@ -1,0 +1,174 @@
+package pages
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// Done receives the outcome of a request. It is called in the middle of a round, so it only records the
+// result. The reply is valid only during the call.
+type Done func(reply *command.Reply, k fault.Kind)
+
+// Core is what the manager needs from the rest of the core.
+type Core interface {
+	// SubmitInternal starts a request that has no client. It is exempt from backpressure.
+	SubmitInternal(in *step.Input, done Done)
+	// HasHiddenRecords reports whether the servers have reported any page or anchor.
+	HasHiddenRecords() bool
+	// HasSuspectVersions reports whether an unacknowledged write from before a crash may still appear.
+	HasSuspectVersions() bool
+}
+
+// Manager owns the page cache and all background work on large collections. Methods other than Advance only
+// record work, so they may be called at any point of a step.
+type Manager struct {
+	*step.Base
+	core  Core
+	Stats Stats
+
+	lastID uint64 // within the epoch
+	state
+}
+
+// Stats counts the manager's work since the core started.
+type Stats struct {
+	PagesRead, PagesWritten, PagesDeleted, PagesLost int64
+	Checkpoints, LongRuns, CollectorPasses           int64
+}
+
+// state is what Reset discards.
+type state struct {
+	Cache *tree.Cache
+
+	tasks                  scheduler
+	reads, writes, deletes lane
+	checkpoints            checkpoints
+	longRuns               longRuns
+	snapshots              snapshots
+	garbage                garbage
+	collector              collector
+}
+
+// Init prepares a manager, which must not be copied afterwards.
+func (m *Manager) Init(base *step.Base, core Core) {
+	m.Base, m.core = base, core
+	m.Reset()
+}
+
+// Reset abandons all work and ends its coroutines. The caller must discard the manager's requests.
+func (m *Manager) Reset() {
+	m.tasks.stopAll()
+	m.state = state{Cache: tree.NewCache(m.Config.Trees, m.newID)}
+	m.collector.leaked = true // by the abandoned work, or by an earlier core
+}
+
+// idCountBits is the width of the counter in a tree.ID. The epoch is above it.
+const idCountBits = 43
+
+func (m *Manager) newID() tree.ID {
+	m.lastID++
+	return tree.ID(m.Config.Epoch<<idCountBits + m.lastID)
+}
+
+// Busy reports whether any work is in progress.
+func (m *Manager) Busy() bool {
+	return len(m.tasks.live)+len(m.tasks.ready)+len(m.garbage.pages)+len(m.garbage.trees) > 0 ||
+		m.reads.busy() || m.writes.busy() || m.deletes.busy()
+}
+
+// Runnable reports whether Advance has work that needs no waiting.
+func (m *Manager) Runnable() bool {
+	return len(m.tasks.ready) > 0 || m.reads.canSend(m) || m.writes.canSend(m)
+}
+
+// Advance does all work that needs no waiting. The core calls it at the end of every step.
+func (m *Manager) Advance() {
+	if m.collectorDue() {
+		m.startCollector()
+	}
+	if !m.Busy() {
+		return
+	}
+	m.resumePausedRun()
+	for again := true; again; again = m.Runnable() {
+		m.tasks.runReady()
+		m.reads.send(m)
+		m.writes.send(m)
+		m.deleteGarbage()
+	}
+	if len(m.longRuns.paused) > 0 {
+		m.Time.TickWithin(sliceIntervalMillis)
+	}
+}
+
+// lane limits the requests of one kind that are in flight. That keeps the core's steps short, and keeps
+// clients from queuing behind many pages.
+type lane struct {
+	queue    []laneRequest
+	inFlight int // sum of weights
+}
+
+type laneRequest struct {
+	in     step.Input
+	weight int
+	done   Done
+}
+
+const (
+	maxWindow = 256
+	// bytesPerWeight is how many bytes of a long page count as one more request.
+	bytesPerWeight = 64 << 10
+)
+
+// window returns the limit of a lane.
+func (m *Manager) window() int { return max(1, min(maxWindow, int(m.Config.LaneOperations)/4)) }
+
+// add queues a request that transfers about size bytes.
+func (l *lane) add(in step.Input, size int, done Done) {
+	in.Shared = true
+	l.queue = append(l.queue, laneRequest{in, 1 + size/bytesPerWeight, done})
+}
+
+func (l *lane) busy() bool { return len(l.queue)+l.inFlight > 0 }
+
+func (l *lane) canSend(m *Manager) bool { return len(l.queue) > 0 && l.inFlight < m.window() }
+
+func (l *lane) send(m *Manager) {
+	for l.canSend(m) {
+		r := &l.queue[0]
+		l.queue = l.queue[1:]
+		l.inFlight += r.weight
+		m.core.SubmitInternal(&r.in, func(reply *command.Reply, k fault.Kind) {
+			l.inFlight -= r.weight
+			r.done(reply, k)
+		})
+	}
+	if len(l.queue) == 0 {
+		l.queue = nil
+	}
+}
+
+// do submits one request, and suspends the task until it has the reply.
+func (m *Manager) do(t *task, in step.Input) (reply command.Reply, k fault.Kind) {
+	answered := false
+	m.core.SubmitInternal(&in, func(r *command.Reply, outcome fault.Kind) {
+		reply, k, answered = *r, outcome, true
+		reply.Bytes = bytes.Clone(r.Bytes)
+		t.wake()
+	})
+	for !answered {
+		t.suspend()
+	}
+	return reply, k
+}
+
+// Key names a key of a client database.
+type Key struct {
+	DB   kv.DB
+	Name []byte
+}

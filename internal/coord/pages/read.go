@@ -1,0 +1,78 @@
+package pages
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// Load reads the pages that r lacks and supplies them to it. Then it calls done, from Advance. absent means
+// that a page does not exist, and k is the error if one could not be read.
+func (m *Manager) Load(r *tree.Reader, done func(absent bool, k fault.Kind)) {
+	left, absent, failure := len(r.Missing), false, fault.OK
+	for _, page := range r.Missing {
+		m.reads.add(readPage(page), r.MissingBytes/len(r.Missing), func(reply *command.Reply, k fault.Kind) {
+			switch m.Stats.PagesRead++; {
+			case k != fault.OK:
+				failure = withoutEffect(k)
+			case reply.Kind != command.Bulk:
+				absent = true
+			default:
+				r.Supply(page.ID, bytes.Clone(reply.Bytes))
+			}
+			if left--; left == 0 {
+				m.tasks.later(func() { done(absent, failure) })
+			}
+		})
+	}
+}
+
+func readPage(page tree.Page) step.Input {
+	return step.Input{Cmd: command.Get, DB: kv.Pages, Key: page.Key()}
+}
+
+// withoutEffect converts the error of a request for a hidden record to the error for the command that needed
+// it. Whatever became of that record, the command itself has done nothing.
+func withoutEffect(k fault.Kind) fault.Kind {
+	if k == fault.Unknown {
+		return fault.Busy
+	}
+	return k
+}
+
+// walkPages calls visit with the ID of every page that a paged record names, after it has read that page if
+// it is an inner one. It reads no leaf but a root. It reports whether it reached all pages, and the error if
+// a read failed.
+func (m *Manager) walkPages(t *task, record []byte, visit func(tree.ID)) (complete bool, k fault.Kind) {
+	complete = true
+	for stack := tree.Roots(record); len(stack) > 0; {
+		id := stack[len(stack)-1]
+		stack = stack[:len(stack)-1]
+		content := m.Cache.Peek(id)
+		if content == nil {
+			reply, k := m.do(t, readPage(tree.Page{Tree: tree.Of(record), ID: id}))
+			if k != fault.OK {
+				return false, k
+			}
+			if reply.Kind != command.Bulk {
+				complete = false
+				continue
+			}
+			content = reply.Bytes
+		}
+		visit(id)
+		children, leaves := tree.Children(content)
+		if !leaves {
+			stack = append(stack, children...)
+			continue
+		}
+		for _, leaf := range children {
+			visit(leaf)
+		}
+	}
+	return complete, fault.OK
+}

@@ -1,0 +1,144 @@
+package pages
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// Pages are immutable, so a copy of a collection's record is a snapshot, as long as a pin keeps its pages. That
+// costs at most one more copy of the collection on disk. Snapshots serve long replies and DS SNAPSHOT. They
+// belong to a connection, and end with it or with the core.
+
+// snapshots holds the open snapshots, by connection and ID.
+type snapshots map[step.ConnID]map[tree.ID]*snapshot
+
+type snapshot struct {
+	*command.Stream
+	id     tree.ID // also the bound of its pin
+	reader tree.Reader
+	open   *tree.Collection // nil between the end of the range and the next read
+
+	reading bool
+	tag     uint64 // of the read in progress
+	dropped bool
+}
+
+const (
+	// maxSnapshots limits the snapshots of one connection.
+	maxSnapshots = 1 << 14
+	// sliceBytes is the size at which a slice of a snapshot ends.
+	sliceBytes = 64 << 10
+)
+
+// The errors of snapshots.
+const (
+	ErrTooManySnapshots = "ERR the connection has too many open snapshots or unread long replies"
+	ErrNoSnapshot       = "ERR no such snapshot: it was dropped, or the router has restarted"
+)
+
+// AddSnapshot opens a snapshot and returns its ID, or 0 if the connection has too many. The caller must still
+// hold the key.
+func (m *Manager) AddSnapshot(conn step.ConnID, stream *command.Stream) tree.ID {
+	if len(m.snapshots[conn]) >= maxSnapshots {
+		return 0
+	}
+	if m.snapshots == nil {
+		m.snapshots = snapshots{}
+	}
+	if m.snapshots[conn] == nil {
+		m.snapshots[conn] = map[tree.ID]*snapshot{}
+	}
+	s := &snapshot{Stream: stream, id: m.newID(), reader: tree.Reader{Cache: m.Cache}}
+	m.snapshots[conn][s.id] = s
+	m.pin(tree.Of(s.Record), s.id)
+	return s.id
+}
+
+// ReadSnapshot serves step.OpReadSnapshot.
+func (m *Manager) ReadSnapshot(in *step.Input) {
+	conn, skip, count := in.Conn, int(in.N), int(in.M)
+	s := m.snapshots[conn][tree.ID(in.Token)]
+	if s == nil || s.reading {
+		m.reply(conn, in.Tag, &command.Reply{Kind: command.Error, Text: ErrNoSnapshot}, fault.OK)
+		return
+	}
+	s.reading, s.tag = true, in.Tag
+	var slice command.Reply
+	m.RunLong(&s.reader, nil, func(*LongRun) {
+		if s.open == nil {
+			s.reader.CloseAll()
+			s.open = s.reader.OpenSnapshot(s.Record)
+		}
+		slice = s.Read(s.open, min(skip, s.To-s.From), count, min(sliceBytes, m.Cache.StreamBytes))
+	}, func(run *LongRun) {
+		if skip+int(slice.N) >= s.To-s.From {
+			s.open, s.reader = nil, tree.Reader{Cache: m.Cache}
+		}
+		if s.reading = false; run.Refusal != "" {
+			slice = command.Reply{Kind: command.Error, Text: run.Refusal}
+		}
+		if m.reply(conn, s.tag, &slice, run.Fault); s.dropped {
+			m.DropSnapshot(conn, s.id)
+		}
+	})
+}
+
+func (m *Manager) reply(conn step.ConnID, tag uint64, r *command.Reply, k fault.Kind) {
+	out := step.Reply{Code: step.ReplyFault, Fault: k, Conn: conn, Tag: tag}
+	if e := m.Effects; k == fault.OK {
+		out.Code, out.N, out.Text, out.Bytes.From = r.Kind, r.N, r.Text, uint32(len(e.Bytes))
+		e.Bytes = append(e.Bytes, r.Bytes...)
+		out.Bytes.To = uint32(len(e.Bytes))
+	}
+	m.Effects.Replies = append(m.Effects.Replies, out)
+}
+
+// DropSnapshot closes a snapshot, if it exists. A read in progress ends first.
+func (m *Manager) DropSnapshot(conn step.ConnID, id tree.ID) {
+	s := m.snapshots[conn][id]
+	if s == nil {
+		return
+	}
+	if s.dropped = true; s.reading {
+		return
+	}
+	m.unpin(tree.Of(s.Record), s.id)
+	if delete(m.snapshots[conn], id); len(m.snapshots[conn]) == 0 {
+		delete(m.snapshots, conn)
+	}
+}
+
+// DropSnapshots closes all snapshots of a connection.
+func (m *Manager) DropSnapshots(conn step.ConnID) {
+	if len(m.snapshots[conn]) == 0 {
+		return
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.snapshots[conn])) {
+		m.DropSnapshot(conn, id)
+	}
+}
+
+// Snapshots returns the number of open snapshots.
+func (m *Manager) Snapshots() (n int) {
+	for _, open := range m.snapshots { //lint:order a sum
+		n += len(open)
+	}
+	return n
+}
+
+// FailAll fails the snapshot reads in progress with k, and calls Reset.
+func (m *Manager) FailAll(k fault.Kind) {
+	for _, conn := range slices.Sorted(maps.Keys(m.snapshots)) {
+		for _, id := range slices.Sorted(maps.Keys(m.snapshots[conn])) {
+			if s := m.snapshots[conn][id]; s.reading {
+				m.reply(conn, s.tag, nil, k)
+			}
+		}
+	}
+	m.Reset()
+}

@@ -1,0 +1,132 @@
+package rounds
+
+import (
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/pages"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// To a round, a large collection is a record like any other (see package tree), with three additions:
+//
+//   - If commands lack pages, their results are discarded. The round keeps its key, waits for the pages, and
+//     runs the same commands again.
+//   - A command that exceeds the budget of a round becomes a transaction with a long run (txn_collections.go).
+//   - Writing a record may start a checkpoint, and once it is settled, pages may be garbage.
+
+// pageWaits is the state of a round or transaction that has had to wait for pages.
+type pageWaits struct {
+	reader *tree.Reader // holds the pages read so far, so that each run gets further despite evictions
+	count  int
+}
+
+// maxPageWaits is the number of waits after which a long run takes over. It bounds the reruns, and the
+// memory of the held pages.
+const maxPageWaits = 8
+
+// beginRun returns the reader for an ordinary run of commands. w may be nil.
+func (c *Work) beginRun(w *pageWaits) *tree.Reader {
+	r := &c.trees
+	if w != nil && w.reader != nil {
+		r = w.reader
+	}
+	r.Cache = c.Pages.Cache
+	r.Begin()
+	return r
+}
+
+// loadPages reads the pages that a run lacked, and then calls done. It returns false if it has done so too
+// often.
+func (c *Work) loadPages(w *pageWaits, r *tree.Reader, done func(absent bool, k fault.Kind)) bool {
+	if w.count++; w.count > maxPageWaits {
+		return false
+	}
+	if w.reader == nil {
+		w.reader = r.Detach()
+	}
+	c.Pages.Load(w.reader, done)
+	return true
+}
+
+// rerun discards the results of a run that lacked pages or was aborted. ran is the number of commands that it
+// completed.
+func (c *Rounds) rerun(o *Op, r *tree.Reader, completed bool, ran int) {
+	c.Work.requeueServed(o)
+	for q, n := o.Pending.First, ran; n > 0; q, n = q.Next, n-1 {
+		q.Wrote, q.Notifications = false, q.Notifications[:0]
+	}
+	o.Phase, o.maxCommands = PhasePages, ran
+	o.Gen++
+	if ran > 0 && !r.Lacks() {
+		c.runCommands(o) // without the command that was aborted
+		return
+	}
+	waits := (completed || ran > 0) && c.Work.loadPages(&o.pages, r, func(absent bool, k fault.Kind) {
+		switch {
+		case k != fault.OK:
+			c.fail(o, k)
+		case absent:
+			c.Txns.takeOver(o) // the long run reports the loss, if the first command needs that page
+		default:
+			c.execute(o)
+		}
+	})
+	if !waits {
+		c.Txns.takeOver(o)
+	}
+}
+
+// mustStartRound reports whether r may not run after other commands in the same round.
+func (r *Request) mustStartRound(rec *command.Record) bool {
+	// A rerun would repeat the earlier writes after the WATCH. FindTree needs a synced read.
+	return r.Cmd == command.Watch && rec.Type != kv.TypeString || r.Cmd == command.FindTree
+}
+
+// seed returns the Env.Seed of r's commands, which is the same in each run.
+func (r *Request) seed() uint64 {
+	return uint64(r.AdmittedAt) + r.Tag*0xd1342543de82ef95 + uint64(r.Conn)*0xaf251af3b0f025b5
+}
+
+// foundTree returns the record that o has read, if that is a paged collection.
+func (o *Op) foundTree() []byte {
+	if o.Found.Type == kv.TypeString || o.Responses.Value != o.Found || tree.Of(o.ReadValue) == 0 {
+		return nil
+	}
+	return o.ReadValue
+}
+
+// beforeWrite tells the page manager that o's new record is about to be sent. t is the transaction that
+// writes it, or nil.
+func (c *Work) beforeWrite(o *Op, t *Txn) {
+	if o.Head.Type == kv.TypeString && o.Found.Type == kv.TypeString {
+		return
+	}
+	var paged []byte
+	if o.Head.Type != kv.TypeString && tree.Of(o.Value) != 0 {
+		paged = o.Value
+	}
+	dropped := o.foundTree()
+	if id := tree.Of(dropped); id == tree.Of(paged) || id != 0 && t != nil && t.holdsTree(id) {
+		dropped = nil
+	}
+	o.garbage = c.Pages.BeforeWrite(pages.Key{DB: o.DB, Name: o.Key}, paged, dropped)
+	o.Durable = o.Durable || o.garbage != nil
+}
+
+// afterWrite releases the pages that o's record has replaced, if it is settled.
+func (c *Work) afterWrite(o *Op) {
+	if o.garbage != nil {
+		c.Pages.AfterWrite(o.garbage, o.Fault)
+		o.garbage = nil
+	}
+}
+
+// openSnapshot replaces the Stream in r's reply with a snapshot, and returns its ID.
+func (c *Work) openSnapshot(r *Request) uint64 {
+	id := c.Pages.AddSnapshot(r.Conn, r.Reply.Stream)
+	if id == 0 {
+		r.Reply = command.Reply{Kind: command.Error, Text: pages.ErrTooManySnapshots}
+	}
+	return uint64(id)
+}

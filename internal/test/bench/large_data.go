@@ -55,7 +55,7 @@ func (s *settings) measureLargeTarget(ctx context.Context, k targets.Kind, dir s
 		name string
 		with *settings
 	}{{"at once", &uniform}, {"later", &uniform}, {"Zipf", &skewed}} {
-		t, err := turn.with.turn(c, row{"GET", s.value, 16})
+		t, err := turn.with.turn(c, row{"GET", s.value, 16}.workload(turn.with))
 		if err != nil {
 			return err
 		}

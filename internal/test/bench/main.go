@@ -37,6 +37,9 @@
 // measures from their scheduled time, which avoids coordinated omission. The tls subcommand runs
 // redis-benchmark against redis and store over TLS.
 //
+// The shapes subcommand measures scripts, transactions, queues and locks (shapes.go). Rows that write are
+// compared with redis-replica, and the others with redis. C1 in a row's name means one connection.
+//
 // On a busy machine, a target with more processes gets more CPU time. Only CPU µs is then reliable, and it
 // is inflated too. On two cores, redis has one to itself, while the store shares both with the clients, so
 // ratios hold only for the same core count. On some virtual machines a system call takes a microsecond, ten
@@ -62,6 +65,7 @@ const usage = `Usage: bench [command] [flags]
 
 Without a command, bench compares the throughput of the store and Redis. Data is written below $TMPDIR.
 
+  shapes    what applications do: scripts, transactions, queues and locks, with one router and three
   latency   latency at a fixed request rate
   tls       GET throughput over TLS
   much      restart time and read throughput with a large data set
@@ -105,6 +109,8 @@ func run(ctx context.Context, args []string) error {
 		return measure(ctx, faultFlags, args[1:], faultBenchmarks[command])
 	case command == "much":
 		return measure(ctx, largeDataFlags, args[1:], measureLargeData)
+	case command == "shapes":
+		return measure(ctx, shapeFlags, args[1:], measureShapes)
 	case command == "tls":
 		return measure(ctx, tlsFlags, args[1:], measureTLS)
 	case command == "latency":
@@ -153,15 +159,20 @@ func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []st
 func inRounds(print func(*results.Run, io.Writer)) measurement {
 	return func(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 		result, err := s.run(ctx, kinds, dir)
-		if len(result.Turns) == 0 {
-			return err
-		}
-		print(result, os.Stdout) // partial if the run was interrupted
-		if s.json != "" {
-			err = errors.Join(err, result.Write(s.json))
-		}
+		return s.report(result, print, err)
+	}
+}
+
+// report prints and saves the results of a run that ended with err.
+func (s *settings) report(result *results.Run, print func(*results.Run, io.Writer), err error) error {
+	if len(result.Turns) == 0 {
 		return err
 	}
+	print(result, os.Stdout) // partial if the run was interrupted
+	if s.json != "" {
+		err = errors.Join(err, result.Write(s.json))
+	}
+	return err
 }
 
 func compare(before, after string) error {

@@ -66,6 +66,14 @@ func TestAllTargetsRun(t *testing.T) {
 	}
 }
 
+// TestShapes is a smoke test. The load generator fails on any error reply.
+func TestShapes(t *testing.T) {
+	difftest.Need(t, "redis-server", "redis-server")
+	if err := run(t.Context(), []string{"shapes", "-parties", "store", "-rounds", "1", "-seconds", "0.02", "-keys", "1000"}); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestLargeData is a smoke test.
 func TestLargeData(t *testing.T) {
 	if err := run(t.Context(), []string{"much", "-keys", "1000", "-seconds", "0.1", "-reference", "store"}); err != nil {

@@ -20,11 +20,14 @@ import (
 func (s *settings) run(ctx context.Context, kinds []targets.Kind, dir string) (*results.Run, error) {
 	result := &results.Run{Machine: describeMachine(dir), Began: time.Now(), Reference: s.reference}
 	for _, size := range sizes {
-		rows := rowsOf(size, s.rows)
+		var rows []workload
+		for _, r := range rowsOf(size, s.rows) {
+			rows = append(rows, r.workload(s))
+		}
 		if len(rows) == 0 {
 			continue
 		}
-		if err := s.measureSize(ctx, result, kinds, rows, dir); err != nil {
+		if err := s.measureWorkloads(ctx, result, kinds, rows, size, dir); err != nil {
 			return result, err
 		}
 	}
@@ -40,7 +43,22 @@ type loadedTarget struct {
 	memory, disk float64 // bytes
 }
 
-func (s *settings) measureSize(ctx context.Context, result *results.Run, kinds []targets.Kind, rows []row, dir string) (err error) {
+// workload is one row of a table.
+type workload struct {
+	name        string
+	reference   string // the only Redis that is measured, and that ratios are relative to; empty for -reference
+	connections int
+	work        load.Work
+	setup       load.Work // runs once before the rounds, if it has an operation
+}
+
+// runsOn reports whether the workload is measured on a target.
+func (w *workload) runsOn(name string) bool {
+	return w.reference == "" || name == w.reference || name != durableRedis && name != plainRedis
+}
+
+// measureWorkloads starts the targets, fills them with values of one size, and measures all rounds.
+func (s *settings) measureWorkloads(ctx context.Context, result *results.Run, kinds []targets.Kind, rows []workload, size int, dir string) (err error) {
 	var all []*loadedTarget
 	defer func() {
 		for _, c := range all {
@@ -57,22 +75,33 @@ func (s *settings) measureSize(ctx context.Context, result *results.Run, kinds [
 		if s.away {
 			p.Remove(victim)
 		}
-		if err := s.fill(c, rows[0].value); err != nil {
+		if err := s.fill(c, size); err != nil {
 			return fmt.Errorf("filling %s: %w", k.Name, err)
+		}
+		for _, r := range rows {
+			if r.setup.Operation == nil || !r.runsOn(k.Name) {
+				continue
+			}
+			if _, err := load.Run(load.Plan{Addr: c.Addr, Connections: 1, Work: r.setup}); err != nil {
+				return fmt.Errorf("preparing %s for %s: %w", k.Name, r.name, err)
+			}
 		}
 	}
 	for round := range s.rounds {
 		var finished []results.Turn
 		order := rand.New(rand.NewPCG(uint64(round), 0)) // differs by round, but not by run
 		for _, r := range rows {
-			fmt.Fprintf(os.Stderr, "\rround %d of %d: %-12v", round+1, s.rounds, r)
+			fmt.Fprintf(os.Stderr, "\rround %d of %d: %-16s", round+1, s.rounds, r.name)
 			for _, i := range order.Perm(len(all)) {
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
+				if !r.runsOn(all[i].Name) {
+					continue
+				}
 				t, err := s.turn(all[i], r)
 				if err != nil {
-					return fmt.Errorf("%s, %v: %w", all[i].Name, r, err)
+					return fmt.Errorf("%s, %s: %w", all[i].Name, r.name, err)
 				}
 				t.Round = round
 				finished = append(finished, t)
@@ -107,9 +136,10 @@ func (s *settings) fill(c *loadedTarget, size int) error {
 }
 
 // turn measures one target on one row, after a warm-up of a tenth of the duration.
-func (s *settings) turn(c *loadedTarget, r row) (t results.Turn, err error) {
+func (s *settings) turn(c *loadedTarget, r workload) (t results.Turn, err error) {
 	length := time.Duration(s.seconds * float64(time.Second))
-	plan := load.Plan{Addr: c.Addr, Connections: s.connections, Work: r.work(s, c.Confirm), For: length / 10, Rate: s.rate}
+	r.work.Then = c.Confirm
+	plan := load.Plan{Addr: c.Addr, Connections: r.connections, Work: r.work, For: length / 10, Rate: s.rate}
 	if _, err := load.Run(plan); err != nil {
 		return t, err
 	}
@@ -125,7 +155,7 @@ func (s *settings) turn(c *loadedTarget, r row) (t results.Turn, err error) {
 	after, err := sampleCPU(c.Target)
 	micros := func(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 	return results.Turn{
-		Row: r.String(), Party: c.Name,
+		Row: r.name, Party: c.Name, Reference: r.reference,
 		PerSecond: float64(o.Commands) / o.Took.Seconds(), CPU: micros(after.target-before.target) / float64(o.Commands),
 		Half: micros(o.Quantile(0.5)), Most99: micros(o.Quantile(0.99)), Most999: micros(o.Quantile(0.999)), Longest: micros(o.Quantile(1)),
 		Memory: c.memory, Disk: c.disk, Others: after.others(before),

@@ -53,3 +53,7 @@ func matchesAny(patterns, name string) bool {
 func (r row) work(s *settings, confirm string) load.Work {
 	return load.Work{Command: r.command, Value: r.value, Keys: s.keys, Skew: s.skew, Depth: r.depth, Then: confirm}
 }
+
+func (r row) workload(s *settings) workload {
+	return workload{name: r.String(), connections: s.connections, work: r.work(s, "")}
+}

@@ -15,21 +15,22 @@ import (
 
 // settings holds the flags of a measurement.
 type settings struct {
-	rows, parties string // patterns
-	reference     string
-	rounds        int
-	seconds       float64
-	connections   int
-	keys          int
-	skew          float64 // Zipf exponent; 0 is uniform
-	rate          float64 // requests per second; 0 is closed-loop
-	value         int     // bytes, for benchmarks without rows
-	away          bool    // one server of the store is killed before the keys are written
-	depth         int     // commands per pipeline, for the fault benchmarks
-	limit         string  // memory limit of the router's container
-	json          string
-	store         testbed.Binaries
-	also          []build
+	rows, parties   string // patterns
+	reference       string
+	perRowReference bool // both kinds of Redis are needed
+	rounds          int
+	seconds         float64
+	connections     int
+	keys            int
+	skew            float64 // Zipf exponent; 0 is uniform
+	rate            float64 // requests per second; 0 is closed-loop
+	value           int     // bytes, for benchmarks without rows
+	away            bool    // one server of the store is killed before the keys are written
+	depth           int     // commands per pipeline, for the fault benchmarks
+	limit           string  // memory limit of the router's container
+	json            string
+	store           testbed.Binaries
+	also            []build
 }
 
 // build is an additional build of the store to compare.
@@ -44,8 +45,14 @@ func throughputFlags(s *settings) *flag.FlagSet {
 	f.StringVar(&s.rows, "rows", "*/*/*", "`patterns` that select rows, such as SET/100/P1,GET/*/*")
 	f.StringVar(&s.parties, "parties", "*", "`patterns` that select targets, such as store,redis*; the reference is always included")
 	f.StringVar(&s.reference, "reference", "redis", "the `target` that ratios are relative to")
+	s.addRoundFlags(f, 2)
+	return f
+}
+
+// addRoundFlags adds the flags of the benchmarks that interleave several targets.
+func (s *settings) addRoundFlags(f *flag.FlagSet, seconds float64) {
 	f.IntVar(&s.rounds, "rounds", 5, "measurements per target and row")
-	f.Float64Var(&s.seconds, "seconds", 2, "duration of one measurement")
+	f.Float64Var(&s.seconds, "seconds", seconds, "duration of one measurement")
 	f.IntVar(&s.connections, "connections", 50, "clients")
 	f.IntVar(&s.keys, "keys", 100_000, "size of the key space")
 	f.Float64Var(&s.skew, "skew", 0, "draw keys from a Zipf distribution with this `exponent`, above 1")
@@ -56,7 +63,6 @@ func throughputFlags(s *settings) *flag.FlagSet {
 		s.rounds, s.seconds = 3, 0.4
 		return nil
 	})
-	return f
 }
 
 // latencyFlags returns the flags of the subcommand "latency".
@@ -111,6 +117,6 @@ func (s *settings) kinds(dir string) (kinds []targets.Kind, err error) {
 		return nil, fmt.Errorf("unknown reference target %q", s.reference)
 	}
 	return slices.DeleteFunc(all, func(k targets.Kind) bool {
-		return k.Name != s.reference && !matchesAny(s.parties, k.Name)
+		return k.Name != s.reference && !(s.perRowReference && k.Name == plainRedis) && !matchesAny(s.parties, k.Name)
 	}), nil
 }

@@ -14,6 +14,13 @@ type Work struct {
 	Keys    int    // size of the key space
 	Depth   int    // commands per pipelined request
 
+	// Operation, if set, replaces Command with a list of commands that counts as one. Its words may have
+	// placeholders: see AnyKey. Any reply but an error or a nil is accepted.
+	Operation [][]string
+
+	// Serial sends each command of Operation only after the reply to the previous one.
+	Serial bool
+
 	// Skew is the Zipf exponent, above 1. 0 selects a uniform distribution.
 	Skew float64
 
@@ -38,7 +45,17 @@ return redis.status_reply('OK')`
 type batch struct {
 	request, reply []byte
 	keyOffsets     []int // offset of each key's digits in request
+	ownOffsets     []int // the same for OwnKey
+	replies        int   // for Work.Operation, whose reply is not known: the number of replies
 	received       []byte
+}
+
+// newBatches returns the requests that a connection sends in turn.
+func newBatches(w Work) []*batch {
+	if w.Operation != nil {
+		return newOperation(w)
+	}
+	return []*batch{newBatch(w)}
 }
 
 func newBatch(w Work) *batch {
@@ -77,9 +94,9 @@ func (b *batch) appendKey() {
 	b.request = append(b.request, "000000000000\r\n"...)
 }
 
-// setKey sets the n-th key of the request.
-func (b *batch) setKey(n, key int) {
-	for at := b.keyOffsets[n] + digits - 1; at >= b.keyOffsets[n]; at-- {
+// setKey writes a key's digits to an offset of the request.
+func (b *batch) setKey(offset, key int) {
+	for at := offset + digits - 1; at >= offset; at-- {
 		b.request[at] = byte('0' + key%10)
 		key /= 10
 	}

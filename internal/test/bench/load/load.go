@@ -48,27 +48,30 @@ func (o *Outcome) Quantile(q float64) time.Duration {
 type run struct {
 	Plan
 	began   time.Time
-	batch   *batch
+	batches []*batch
 	epoll   int
 	idle    []*connection
 	busy    int
-	sent    int // requests
+	sent    int // requests, not counting the later ones of a serial operation
 	outcome Outcome
 	drawn   []int // see precomputeKeys
 }
 
 // connection has at most one request in flight.
 type connection struct {
-	fd   int
-	due  time.Duration // scheduled time of the request, since the run began
-	read int           // reply bytes received
+	fd      int
+	due     time.Duration // scheduled time of the request, since the run began
+	read    int           // reply bytes received
+	number  int           // of the request among all that were sent
+	batch   int           // index of the request in run.batches
+	replies replyCounter
 }
 
 // Run executes a plan.
 func Run(p Plan) (*Outcome, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	r := &run{Plan: p, batch: newBatch(p.Work), drawn: p.precomputeKeys()}
+	r := &run{Plan: p, batches: newBatches(p.Work), drawn: p.precomputeKeys()}
 	var err error
 	if r.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return nil, err
@@ -149,7 +152,9 @@ func (r *run) send() (time.Duration, error) {
 		}
 		c := r.idle[len(r.idle)-1]
 		r.idle = r.idle[:len(r.idle)-1]
-		c.due, c.read = due, 0
+		c.due, c.number, c.batch = due, r.sent, 0
+		r.sent++
+		r.busy++
 		if err := r.request(c); err != nil {
 			return 0, err
 		}
@@ -158,16 +163,19 @@ func (r *run) send() (time.Duration, error) {
 }
 
 func (r *run) request(c *connection) error {
-	for i := range r.batch.keyOffsets {
-		key := r.sent*r.Depth + i
+	b := r.batches[c.batch]
+	for i, offset := range b.keyOffsets {
+		key := c.number*r.Depth + i
 		if r.For > 0 {
 			key = r.draw(key)
 		}
-		r.batch.setKey(i, key%r.Keys)
+		b.setKey(offset, key%r.Keys)
 	}
-	r.sent++
-	r.busy++
-	for rest := r.batch.request; len(rest) > 0; {
+	for _, offset := range b.ownOffsets {
+		b.setKey(offset, c.number)
+	}
+	c.read, c.replies.left = 0, b.replies
+	for rest := b.request; len(rest) > 0; {
 		n, err := unix.Write(c.fd, rest) // blocks; the target reads concurrently
 		if err != nil && err != unix.EINTR {
 			return err
@@ -200,7 +208,8 @@ func (r *run) await(events []unix.EpollEvent, timeout time.Duration) (int, error
 }
 
 func (r *run) receive(c *connection) error {
-	n, err := unix.Read(c.fd, r.batch.received)
+	b := r.batches[c.batch]
+	n, err := unix.Read(c.fd, b.received)
 	switch {
 	case err == unix.EINTR:
 		return nil
@@ -209,13 +218,24 @@ func (r *run) receive(c *connection) error {
 	case n == 0:
 		return fmt.Errorf("the connection was closed")
 	}
-	if err := r.batch.check(c.read, n); err != nil {
+	if done, err := b.consume(c, n); !done || err != nil {
 		return err
 	}
-	if c.read += n; c.read == len(r.batch.reply) {
-		r.outcome.Latencies = append(r.outcome.Latencies, time.Since(r.began)-c.due)
-		r.idle = append(r.idle, c)
-		r.busy--
+	if c.batch++; c.batch < len(r.batches) {
+		return r.request(c)
 	}
+	r.outcome.Latencies = append(r.outcome.Latencies, time.Since(r.began)-c.due)
+	r.idle = append(r.idle, c)
+	r.busy--
 	return nil
+}
+
+// consume checks n bytes that c has received, and reports whether they complete the reply.
+func (b *batch) consume(c *connection, n int) (done bool, err error) {
+	if b.replies > 0 {
+		return c.replies.consume(b.received[:n])
+	}
+	err = b.check(c.read, n)
+	c.read += n
+	return c.read == len(b.reply), err
 }

@@ -15,8 +15,8 @@ var work = Work{Command: "SET", Value: 3, Keys: 20, Depth: 2, Then: "WAIT 1 0"}
 
 func TestBatch(t *testing.T) {
 	b := newBatch(work)
-	b.setKey(0, 7)
-	b.setKey(1, 123)
+	b.setKey(b.keyOffsets[0], 7)
+	b.setKey(b.keyOffsets[1], 123)
 	want := "*3\r\n$3\r\nSET\r\n$16\r\nkey:000000000007\r\n$3\r\nxxx\r\n*3\r\n$3\r\nSET\r\n$16\r\nkey:000000000123\r\n$3\r\nxxx\r\nWAIT 1 0\r\n"
 	if string(b.request) != want || string(b.reply) != "+OK\r\n+OK\r\n:1\r\n" {
 		t.Errorf("%q is to be answered %q", b.request, b.reply)

@@ -27,6 +27,23 @@ func (r *Run) Table(w io.Writer) {
 	r.writeConditions(w)
 }
 
+// Shapes writes a table in which each row has its own reference, with the medians of all rounds.
+func (r *Run) Shapes(w io.Writer) {
+	t := table{{"row", "party", "ratio", "lowest … highest", "operations/s", "p50 ms", "CPU µs", "reference", "operations/s", "CPU µs"}}
+	for _, l := range r.lines() {
+		ratios, reference := r.ratios(l), line{l.row, r.referenceOf(l.row)}
+		if l == reference {
+			continue
+		}
+		t.add(l.row, l.party, fmt.Sprintf("%.2f", Median(ratios)),
+			fmt.Sprintf("%.2f … %.2f", slices.Min(ratios), slices.Max(ratios)),
+			r.Median(l, "%.0f", perSecond), r.Median(l, "%.2f", func(t Turn) float64 { return t.Half / 1000 }), r.Median(l, "%.1f", cpu),
+			reference.party, r.Median(reference, "%.0f", perSecond), r.Median(reference, "%.1f", cpu))
+	}
+	t.write(w)
+	r.writeConditions(w)
+}
+
 // Latencies writes a latency table: the maximum over all rounds, and the median of each percentile.
 func (r *Run) Latencies(w io.Writer) {
 	t := table{{"row", "party", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "longest ms"}}

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -21,6 +22,8 @@ type Turn struct {
 	Row   string // as in SET/100/P1
 	Party string
 	Round int
+
+	Reference string `json:",omitempty"` // replaces Run.Reference for this row
 
 	PerSecond float64 // commands
 	CPU       float64 // CPU time per command, summed over the target's processes
@@ -72,7 +75,9 @@ func (r *Run) lines() (all []line) {
 	slices.Sort(parties)
 	for _, row := range rows {
 		for _, party := range parties {
-			all = append(all, line{row, party})
+			if l := (line{row, party}); len(r.each(l, perSecond)) > 0 {
+				all = append(all, l)
+			}
 		}
 	}
 	return all
@@ -91,10 +96,16 @@ func (r *Run) each(l line, figure func(Turn) float64) (all []float64) {
 // ratios returns the line's throughput relative to the reference, for each round.
 func (r *Run) ratios(l line) []float64 {
 	own := r.each(l, perSecond)
-	for i, reference := range r.each(line{l.row, r.Reference}, perSecond) {
+	for i, reference := range r.each(line{l.row, r.referenceOf(l.row)}, perSecond) {
 		own[i] /= reference
 	}
 	return own
+}
+
+// referenceOf returns the target that a row's ratios are relative to.
+func (r *Run) referenceOf(row string) string {
+	at := slices.IndexFunc(r.Turns, func(t Turn) bool { return t.Row == row })
+	return cmp.Or(r.Turns[at].Reference, r.Reference)
 }
 
 func perSecond(t Turn) float64 { return t.PerSecond }

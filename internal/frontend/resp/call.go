@@ -1,6 +1,9 @@
 package resp
 
-import "github.com/distributedstorage/ds/internal/coord/step"
+import (
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
 
 // call is one invocation of a command, as its handler sees it. The handler must finish it in exactly
 // one way: with a reply (reply, fail, ok or push), or by involving the core (submit or
@@ -14,6 +17,8 @@ type call struct {
 	spec *commandSpec
 	argv [][]byte // valid until the core has been handed the requests of the current batch
 	size int      // total length of argv, in bytes
+	// script is the script that argv names, if the dispatcher has already resolved it.
+	script *script.Script
 
 	// execReply is the reply of EXEC so far, if inExec is set.
 	execReply []byte

@@ -26,6 +26,7 @@ type commandSpec struct {
 	write            bool // changes keys or publishes a message
 	reads            bool // reads keys and writes none
 
+	atomic bool // a script or EXEC, which is exclusive only in some cases; see overlap.go
 	script bool // EVAL or one of its variants
 	secret bool // the arguments may contain a password, so the slow log omits the command
 
@@ -54,6 +55,7 @@ func addCommand(c *commandSpec) {
 	c.Metadata = command.Describe(c.name)
 	c.noAuth, c.write = hasWord(c.Flags, "no_auth"), hasWord(c.Flags, "write") || c.name == "publish" || c.name == "spublish"
 	c.reads = c.keyCommand != nil && hasWord(c.Flags, "readonly")
+	c.atomic = c.script || c.name == "exec"
 	c.index = len(commands)
 	commands[c.name] = c
 	if parent, _, ok := strings.Cut(c.name, "|"); ok {
@@ -117,6 +119,9 @@ func (c *commandSpec) isKey(i, n int) bool {
 
 // valueCount returns the number of values in the reply to an invocation with n arguments.
 func (c *commandSpec) valueCount(n int) int {
+	if c.atomic {
+		return 1 // the whole reply
+	}
 	if c.minArgsForValues == 0 || n < c.minArgsForValues {
 		return 0
 	}

@@ -36,8 +36,8 @@ func (b *commitBarrier) runBehind(h *handlers, c *call) {
 
 // commandFinished must be called when a reply was rendered before its turn. The queued commands of a
 // transaction run only at that point, so that is when EXEC starts to wait for the commit.
-func (b *commitBarrier) commandFinished(spec *commandSpec) {
-	if spec.name == "exec" && b.pendingSlot() != nil {
+func (b *commitBarrier) commandFinished(spec *commandSpec, seq uint64) {
+	if spec.name == "exec" && seq == b.seq+1 && b.pendingSlot() != nil {
 		b.host.AwaitCommit(b.client.id)
 	}
 }

@@ -43,6 +43,9 @@ func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
 func (s *Session) finishCommand(seq uint64, res response) (reserved bool) {
 	q, sl := &s.replies, res.slot
 	s.requests.window.inFlight -= int(sl.values)
+	if sl.cmd.atomic {
+		s.requests.overlap.finish(sl)
+	}
 	reserved = res.Value != nil && res.Code == command.Bulk && !sl.suppress && sl.cmd.relaysReply()
 	if reserved {
 		sl.shared = res.body
@@ -54,7 +57,7 @@ func (s *Session) finishCommand(seq uint64, res response) (reserved bool) {
 			sl.buf = sl.buf[:0]
 		}
 		q.queuedBytes += len(sl.buf) + len(sl.shared)
-		s.dispatcher.barrier.commandFinished(sl.cmd)
+		s.dispatcher.barrier.commandFinished(sl.cmd, seq)
 		return false
 	}
 	from := len(q.out)

@@ -23,6 +23,7 @@ const (
 	waitNothing waitReason = iota
 	waitDrained            // until no command is pending
 	waitValues             // until the value window admits the command
+	waitOverlap            // until the overlap window admits the command
 	waitPause              // until CLIENT PAUSE ends
 )
 
@@ -52,7 +53,7 @@ func (d *dispatcher) dispatch(argv [][]byte, size int) bool {
 	c := &d.call
 	c.argv, c.size = argv, size
 	consumed := !d.resolve(c) || d.start(c)
-	c.argv = nil // do not pin the input buffer
+	c.argv, c.script = nil, nil // do not pin the input buffer
 	return consumed
 }
 
@@ -104,8 +105,13 @@ func (d *dispatcher) start(c *call) bool {
 		h.transaction.queue(c)
 		return true
 	}
-	if spec.exclusive && c.replies.len() > 0 {
+	exclusive := d.isExclusive(c)
+	if exclusive && c.replies.len() > 0 {
 		d.wait = waitDrained
+		return false
+	}
+	if spec.atomic && !c.requests.overlap.admits() {
+		d.wait = waitOverlap
 		return false
 	}
 	if n := spec.valueCount(len(c.argv)); n > 0 && !c.requests.window.admits(n) {
@@ -123,7 +129,7 @@ func (d *dispatcher) start(c *call) bool {
 		spec.run(h, c)
 	}
 	c.started = false
-	if spec.exclusive {
+	if exclusive {
 		d.wait = waitDrained
 	}
 	return true
@@ -136,6 +142,8 @@ func (d *dispatcher) stillWaiting() bool {
 		return d.call.replies.len() > 0
 	case waitValues:
 		return !d.call.requests.window.admits(d.waitingValues)
+	case waitOverlap:
+		return !d.call.requests.overlap.admits()
 	case waitPause:
 		_, checks := d.prechecks.host.BeginBatch()
 		return checks&d.pausedBy != 0

@@ -119,7 +119,7 @@ func (p *prechecker) mayWrite(c *call) bool {
 	}
 	it := queuedCommand{cmd: c.spec}
 	if c.spec.script {
-		stmt, _ := p.scripts.newStatement(c.spec, c.argv, p.client.DB)
+		stmt, _ := p.scripts.newStatement(c.spec, c.argv, p.client.DB, nil)
 		it.stmt = &stmt
 	}
 	return it.writes()

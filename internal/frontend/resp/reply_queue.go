@@ -1,5 +1,7 @@
 package resp
 
+import "github.com/distributedstorage/ds/internal/command/script"
+
 // replyQueue puts the replies of pipelined commands in command order, although the core responds in
 // any order. Each pending command has a slot in a ring buffer. Finished slots move from the head of
 // the ring to the output.
@@ -31,6 +33,9 @@ type slot struct {
 	buf    []byte
 	shared []byte // a large value that follows buf and is not copied
 	args   argsPrefix
+
+	script *script.Call    // of EVAL
+	queued []queuedCommand // of EXEC
 }
 
 // SharedValue is a large value or a long message payload. It is not copied into Out, but sent

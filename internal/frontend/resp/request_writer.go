@@ -13,6 +13,7 @@ type requestWriter struct {
 	batch      []step.Input // requests of the current Feed or Resume
 	seq        uint64       // sequence number of the latest command that reserved a slot
 	window     valueWindow
+	overlap    overlapWindow
 	multiRound multiRoundCommand // the one in progress, or nil
 }
 

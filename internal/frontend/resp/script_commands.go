@@ -22,22 +22,19 @@ type scriptHandler struct {
 	auth     *authenticator
 	monitor  *monitorHandler
 	tracking *trackingHandler
-
-	running *script.Call // the script in flight outside a transaction, or nil
 }
 
 const errScriptCacheFull = "ERR the script cache is full: scripts added by SCRIPT LOAD are limited to 4 MiB in total; run SCRIPT FLUSH to free it"
 
-// eval submits a script as one atomic statement. Undeclared keys are discovered only while it runs, so the
-// command is exclusive: otherwise the client's commands could be reordered around it.
+// eval submits a script as one atomic statement.
 func (h *scriptHandler) eval(c *call) {
-	p, text := h.newStatement(c.spec, c.argv, c.client.DB)
+	p, text := h.newStatement(c.spec, c.argv, c.client.DB, c.script)
 	if text != "" {
 		c.fail(text)
 		return
 	}
-	h.running = p.Script.(*script.Call)
-	c.submit(step.OpMultiKey, nil).Statements = []step.Statement{p}
+	c.reserveAtomic(p.Script.(*script.Call), nil)
+	c.requests.add(0, step.OpMultiKey, nil).Statements = []step.Statement{p}
 }
 
 // renderEval applies the side effects of the script that has finished, and relays its result.
@@ -46,9 +43,8 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 		if res.Hits+res.Misses == 0 {
 			h.tracking.untrackScriptKeys()
 		}
-		h.applyEffects(h.running)
+		h.applyEffects(res.slot.script)
 	}
-	h.running = nil
 	return res.appendAsReply(b, h.client.limits.MaxReply)
 }
 
@@ -57,7 +53,7 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 func (h *scriptHandler) applyEffects(c *script.Call) {
 	h.stats.countScriptCalls(&c.Counts)
 	for _, d := range c.Denied {
-		h.auth.logDenial(d.Reason, d.Object, h.client.User, "lua")
+		h.auth.logDenial(d.Reason, d.Object, c.User.Name, "lua")
 	}
 	for _, d := range c.Executed {
 		h.monitor.feedScript(d.DB, d.Argv)
@@ -77,8 +73,9 @@ func (h *scriptHandler) countReceivers(shard bool, channel []byte) (n int) {
 	return n
 }
 
-// newStatement builds the statement that runs a script. text is the error reply, or "".
-func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p step.Statement, text string) {
+// newStatement builds the statement that runs a script. code is that script, or nil if it must be resolved.
+// text is the error reply, or "".
+func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB, code *script.Script) (p step.Statement, text string) {
 	n, ok := command.ParseInt(argv[2])
 	switch {
 	case !ok:
@@ -90,14 +87,10 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p
 	case n > step.MaxKeys:
 		return p, step.ErrTooManyKeys
 	}
-	var code *script.Script
-	if strings.HasPrefix(c.name, "evalsha") {
-		code, text = h.findScript(argv[1])
-	} else {
-		code, text = h.compile(argv[1])
-	}
-	if text != "" {
-		return p, text
+	if code == nil {
+		if code, text = h.resolve(c, argv[1]); text != "" {
+			return p, text
+		}
 	}
 	keys, args := argv[3:3+n], argv[3+n:]
 	p.Script = &script.Call{
@@ -109,6 +102,14 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB) (p
 		p.Keys, p.DBs = append(p.Keys, k), append(p.DBs, db)
 	}
 	return p, ""
+}
+
+// resolve returns the script that a command names, by its source or its SHA-1.
+func (h *scriptHandler) resolve(c *commandSpec, word []byte) (code *script.Script, text string) {
+	if strings.HasPrefix(c.name, "evalsha") {
+		return h.findScript(word)
+	}
+	return h.compile(word)
 }
 
 func toStrings(words [][]byte) []string {

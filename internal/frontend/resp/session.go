@@ -35,7 +35,8 @@ func New(id step.ConnID, limits *Limits, host Host) *Session {
 	s.replies.stats = &s.stats
 	s.requests = requestWriter{
 		client: &s.client, replies: &s.replies,
-		window: valueWindow{estimate: limits.MaxValue, size: limits.ValueWindow},
+		window:  valueWindow{estimate: limits.MaxValue, size: limits.ValueWindow},
+		overlap: overlapWindow{cost: maxOverlapCost / 4},
 	}
 	s.messageWriter = messageWriter{client: &s.client, replies: &s.replies}
 	s.dispatcher.init(host, call{client: &s.client, replies: &s.replies, requests: &s.requests, stats: &s.stats}, &s.messageWriter)

@@ -108,7 +108,7 @@ func (h *transactionHandler) queue(c *call) {
 	case spec.name == "script|load":
 		h.scripts.compileAndPin(argv[2]) // a later EVALSHA is resolved when it is queued
 	case spec.script:
-		p, text := h.scripts.newStatement(spec, argv, m.db)
+		p, text := h.scripts.newStatement(spec, argv, m.db, nil)
 		if text != "" {
 			p = step.Statement{Script: script.Rejected(text)}
 		}
@@ -164,10 +164,11 @@ func (h *transactionHandler) exec(c *call) {
 			parts = append(parts, *it.stmt)
 		}
 	}
-	in := c.submit(step.OpExec, nil)
-	in.Statements, in.Found = parts, h.tx.watching
-	h.tx.watching = false
-	m.open = false
+	c.size += m.bytes
+	c.reserveAtomic(nil, m.commands)
+	in := c.requests.add(0, step.OpExec, nil)
+	in.Statements, in.Found = parts, m.watching
+	m.reset()
 }
 
 // rebind makes the statement of a queued command run in db.
@@ -217,8 +218,7 @@ func (h *transactionHandler) unwatch(c *call) {
 // renderExec appends the reply of EXEC. It merges the core's results with the replies of the queued
 // commands that the session runs itself.
 func (h *transactionHandler) renderExec(b []byte, res response) []byte {
-	items, sl, body := h.tx.commands, res.slot, res.body
-	h.tx.reset()
+	items, sl, body := res.slot.queued, res.slot, res.body
 	switch {
 	case res.failed():
 		return res.appendFailure(b)

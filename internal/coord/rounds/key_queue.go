@@ -60,7 +60,7 @@ func (c *Rounds) Enqueue(r *Request) {
 	if o != nil {
 		if r.Txn == nil && o.endsOvertakable() {
 			r.overtakable = true
-			c.Work.Stalls.begin(r)
+			c.Work.Stalls.Begin(r)
 		}
 		o.Pending.Push(r)
 		return

@@ -14,7 +14,8 @@ import (
 //
 // So an open transaction is overtakable, and so is every request that queues behind an overtakable one. An
 // overtakable request stalls its connection: the client's later requests start only after its reply. No
-// other request is ever overtaken in a queue, or has to yield a lock (txn_locks.go).
+// other request is ever overtaken in a queue, or has to yield a lock (txn_locks.go). A request that
+// waits for admission is in no key queue yet, so it stalls its connection too.
 
 // Stalls tracks the connections that have an overtakable request in progress.
 type Stalls struct {
@@ -22,12 +23,14 @@ type Stalls struct {
 	ended  []step.ConnID // one entry for each reply since the last call of Expire
 }
 
-// Has reports whether the connection's next request must wait.
-func (s *Stalls) Has(conn step.ConnID) bool { return len(s.counts) > 0 && s.counts[conn] > 0 }
+// Delays reports whether r must wait for another request of its connection.
+func (s *Stalls) Delays(r *Request) bool {
+	return len(s.counts) > 0 && !r.stalls && s.counts[r.Conn] > 0
+}
 
-// begin stalls r's connection until r has its reply. It ignores requests without a client.
-func (s *Stalls) begin(r *Request) {
-	if r.stalls || r.Done != nil || r.Op == step.OpCommand && (r.Cmd == nil || r.Cmd == command.Evict) {
+// Begin stalls r's connection until r has its reply. It ignores queries, and requests without a client.
+func (s *Stalls) Begin(r *Request) {
+	if r.stalls || r.Done != nil || r.Txn == nil && (r.Cmd == nil || r.Cmd == command.Evict) {
 		return
 	}
 	if s.counts == nil {
@@ -71,6 +74,6 @@ func (c *Txns) assignTicket(t *Txn) {
 	if t.ticket = 0; overtakable {
 		c.tickets++
 		t.ticket = c.tickets
-		c.Work.Stalls.begin(c.request(t))
+		c.Work.Stalls.Begin(c.request(t))
 	}
 }

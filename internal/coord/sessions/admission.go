@@ -68,7 +68,7 @@ func (c *Admission) Release(p kv.Partition) {
 
 // Enter starts a request or queues it. If it would have to wait beyond the timeout, it fails.
 func (c *Admission) Enter(r *rounds.Request) {
-	if c.Work.Stalls.Has(r.Conn) {
+	if c.Work.Stalls.Delays(r) {
 		c.Queue = append(c.Queue, r)
 		return
 	}
@@ -89,6 +89,7 @@ func (c *Admission) abandon() { c.Queue, c.TxnPartitions = c.Queue[:0], reqtable
 // enqueue appends a request to the queue.
 func (c *Admission) enqueue(r *rounds.Request) {
 	c.Queue = append(c.Queue, r)
+	c.Work.Stalls.Begin(r)
 	if t := r.Txn; t != nil {
 		for i := range t.Keys {
 			c.TxnPartitions.Add(t.Keys[i].Hash.Partition())
@@ -158,7 +159,7 @@ func (c *Admission) retryQueue() {
 	for _, r := range queue {
 		r.AdmittedAt = c.Time.LastMono // the wait does not count as latency
 		switch {
-		case c.Work.Stalls.Has(r.Conn):
+		case c.Work.Stalls.Delays(r):
 			c.Queue = append(c.Queue, r)
 		case !c.mustWait(r):
 			c.start(r)

@@ -44,6 +44,8 @@ var (
 	ruleSynced         = Rule{"§5", "a server returns a record only once it is synced"}
 	ruleCorrupt        = Rule{"§5", "a corrupt record is neither absent nor confirmed, and its version still counts"}
 	ruleKeyLock        = Rule{"§5", "a read-modify-write has exclusive access to its key"}
+	ruleLockOrder      = Rule{"§5", "a transaction waits only for older ones"}
+	rulePipeline       = Rule{"§5", "the requests of a pipeline take effect in order"}
 	ruleReadStart      = Rule{"§5", "a read is evaluated against the hints that existed when it began"}
 	ruleHot            = Rule{"§5", "a cached value is served only until its key changes"}
 	ruleWiped          = Rule{"§6", "a wiped volume needs a full resync, and its earlier confirmations are void"}

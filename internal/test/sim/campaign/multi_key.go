@@ -27,6 +27,7 @@ type multiKeyWorkload struct {
 	unknowns    int // calls of unknown outcome in the current history
 	pending     map[uint64]*multiKeyCall
 	clients     [multiKeyClients]multiKeyClient
+	pipelines   bool // see pipelines.go
 	uncheckable bool // data may legitimately have been lost, so the histories cannot be checked
 }
 
@@ -37,6 +38,7 @@ func newMultiKeyWorkload(e *env) *multiKeyWorkload {
 		pending:     map[uint64]*multiKeyCall{},
 		uncheckable: e.p.Config.Durability != wire.DurabilityAlways,
 	}
+	mk.pipelines = rand.New(rand.NewPCG(e.p.Seed, 78)).IntN(pipelinesOneIn) == 0
 	mk.startHistory()
 	return mk
 }
@@ -47,7 +49,7 @@ type multiKeyCall struct {
 }
 
 type multiKeyClient struct {
-	busy    bool        // its last call is pending
+	pending int         // number of calls without a reply
 	watches bool        // it has sent WATCH for its next transaction
 	router  *sim.Router // the router of its last call
 }
@@ -88,8 +90,12 @@ func (mk *multiKeyWorkload) sendRandom() bool {
 	}
 	client := mk.generator.rng.IntN(multiKeyClients)
 	rt := mk.routerFor(&mk.clients[client])
-	if mk.clients[client].busy || rt == nil || !rt.Accepts() || !mk.ensureHistory() {
+	if mk.clients[client].pending > 0 || rt == nil || !rt.Accepts() || !mk.ensureHistory() {
 		return false
+	}
+	if mk.pipelines {
+		mk.w.As(rt, func() { mk.sendPipeline(mk.histories[len(mk.histories)-1], client) })
+		return true
 	}
 	c := mk.generator.drawRequest(&mk.clients[client].watches)
 	mk.w.As(rt, func() { mk.sendRequest(mk.histories[len(mk.histories)-1], client, c) })
@@ -113,7 +119,8 @@ func (mk *multiKeyWorkload) sendRequest(to *oracle.MultiKeyHistory, client int, 
 	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, step.ConnID(math.MaxUint32-client), mk.tag
 	c.Began, c.Ended = mk.clock, math.MaxInt64
 	to.Calls = append(to.Calls, c)
-	mk.pending[mk.tag], mk.clients[client].busy = &multiKeyCall{c, client}, true
+	mk.pending[mk.tag] = &multiKeyCall{c, client}
+	mk.clients[client].pending++
 	mk.clients[client].router = mk.w.Router
 	mk.tracef("client %d of the joint keys: %s", client, c)
 	mk.w.Router.Request(c.In)
@@ -127,7 +134,7 @@ func (mk *multiKeyWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	}
 	delete(mk.pending, rp.Tag)
 	mk.clock++
-	switch mk.clients[c.client].busy = false; {
+	switch mk.clients[c.client].pending--; {
 	case rp.Code != step.ReplyFault:
 		c.Ended, c.Answer = mk.clock, oracle.FormatReply(rp, b)
 	case rp.Fault == fault.Unknown:
@@ -148,7 +155,8 @@ func (mk *multiKeyWorkload) orphanAll() { mk.orphanAt(mk.w.Router) }
 func (mk *multiKeyWorkload) orphanAt(rt *sim.Router) {
 	for tag, c := range mk.pending { //lint:order each ends alike
 		if mk.clients[c.client].router == rt {
-			c.Unknown = true
+			// One of three routers may have died with a refusal still behind its ReadIndex gate.
+			c.Unknown, c.Crashed = true, mk.group == nil && !rt.Up()
 			mk.unknowns++
 			delete(mk.pending, tag)
 		}
@@ -174,6 +182,10 @@ func (mk *multiKeyWorkload) checkAtomicity() {
 		all.Args = make([]command.Args, len(all.Keys))
 		mk.sendRequest(h, 0, &oracle.MultiKeyCall{Text: "what is left", In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{all}}})
 		mk.w.Settle()
+		if mk.pipelines {
+			mk.sendRequest(h, 0, readJobKeys(multiKeyDB+kv.DB(2*i)))
+			mk.w.Settle()
+		}
 		if err := h.CheckLinearizable(); err != nil {
 			mk.failHistory("ONESTEP", "", err)
 			return

@@ -19,6 +19,9 @@ type MultiKeyCall struct {
 	Unknown      bool       // the outcome is unknown
 	NoEffect     bool       // the call certainly had no effect
 	Answer       string     // see FormatReply
+
+	After   []*MultiKeyCall // the earlier calls of its pipeline
+	Crashed bool            // the outcome is unknown because the router died, and it had not refused the call
 }
 
 func (c *MultiKeyCall) String() string {
@@ -62,6 +65,7 @@ func (j *MultiKeyHistory) CheckLinearizable() error {
 		// calls with an unknown outcome come last
 		return cmp.Or(cmp.Compare(a.Ended, b.Ended), cmp.Compare(a.Began, b.Began))
 	})
+	s.orderPipelines()
 	s.done = make([]byte, len(s.calls))
 	empty := resptest.New(func() int64 { return fixedNow })
 	empty.MaxValue = j.MaxValue
@@ -79,6 +83,9 @@ type multiKeySearch struct {
 	calls []*MultiKeyCall // sorted by their end
 	done  []byte          // by call: 1 = it has taken effect
 	seen  map[string]bool
+
+	follows  [][]int // by call: the calls of its pipeline that must take effect first
+	precedes []bool  // by call: it appears in follows
 
 	minLeft int // number of calls left at the deepest point of the search
 	stuck   *MultiKeyCall
@@ -102,13 +109,13 @@ func (s *multiKeySearch) searchFrom(keys *resptest.Core, left int) bool {
 		s.minLeft, s.stuck, s.state = left, first, state
 	}
 	for i, c := range s.calls {
-		if s.done[i] == 1 || c.Began > first.Ended {
+		if s.done[i] == 1 || c.Began > first.Ended || s.awaitsPipeline(i) {
 			continue
 		}
 		next := keys.Clone()
 		r, body := next.Execute(&c.In)
 		switch refused := c.In.Op == step.OpExec && c.Answer == aborted; {
-		case c.Unknown && next.State() == state:
+		case c.Unknown && !s.precedes[i] && next.State() == state:
 			continue // it may as well run later, or never
 		case refused && c.In.Found:
 			// The store may abort a transaction whose watched keys are unchanged: it loses its watches in a

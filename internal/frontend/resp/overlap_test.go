@@ -1,0 +1,155 @@
+package resp
+
+import (
+	"math/rand"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+const (
+	declaredIncr   = `EVAL "return redis.call('incr', KEYS[1])" 1 a`
+	undeclaredIncr = `EVAL "return redis.call('incr', 'a')" 0`
+)
+
+// feedLines sends inline commands, separated by semicolons, as one pipeline.
+func (r *rig) feedLines(lines string) {
+	r.feed([]byte(strings.ReplaceAll(lines, ";", "\r\n") + "\r\n"))
+}
+
+// drain releases responses until the session has no more requests.
+func (r *rig) drain() {
+	for len(r.held) > 0 {
+		r.release()
+		r.resume()
+	}
+}
+
+// TestWhatOverlaps puts a script or a transaction between two writes. It either overlaps with both, or starts
+// after the first has finished and finishes before the second starts.
+func TestWhatOverlaps(t *testing.T) {
+	for _, c := range []struct {
+		before, middle string
+		overlaps       bool
+	}{
+		{"PING", declaredIncr, true},
+		{`SCRIPT LOAD "return 1"`, "EVALSHA " + script.SHA([]byte("return 1")) + " 0", true},
+		{"PING", "MULTI;INCR a;MSET b 1 c 1;" + declaredIncr + ";EXEC", true},
+		{"WATCH a;UNWATCH", "MULTI;INCR a;EXEC", true},
+		{"ACL SETUSER default -keys", declaredIncr, true},
+		{"PING", undeclaredIncr, false},
+		{"PING", `EVAL "redis.call('publish', 'c', 'm')" 0`, false},
+		{"PING", "MULTI;" + undeclaredIncr + ";EXEC", false},
+		{"PING", "MULTI;SELECT 1;INCR a;EXEC", false},
+		{"PING", "MULTI;PUBLISH c m;EXEC", false},
+		{"PING", "MULTI;FLUSHDB;EXEC", false},
+		{"WATCH a", "MULTI;INCR a;EXEC", false},
+		{"CLIENT TRACKING ON", declaredIncr, false},
+		{"MONITOR", declaredIncr, false},
+	} {
+		r := newRig(nil)
+		r.feedLines(c.before)
+		r.hold = true
+		r.feedLines("SET x 1;" + c.middle + ";SET y 1")
+		want := []int{1, 1, 1}
+		if c.overlaps {
+			want = []int{3}
+		}
+		for _, n := range want {
+			if len(r.held) != n {
+				t.Errorf("%s;%s: %d requests are in flight, want %d", c.before, c.middle, len(r.held), n)
+			}
+			r.release()
+			r.resume()
+		}
+	}
+}
+
+// TestOverlapChangesNoReply sends random pipelines whose responses arrive in random order. The replies must
+// equal those of a session that sends one command at a time.
+func TestOverlapChangesNoReply(t *testing.T) {
+	const source = "return redis.call('append', KEYS[1], 'x')"
+	choices := []string{
+		declaredIncr, declaredIncr, undeclaredIncr, "INCR a", "GET b", "MGET a b", "DEL a b", "SET a text",
+		`SCRIPT LOAD "` + source + `"`, "EVALSHA " + script.SHA([]byte(source)) + " 1 b", "SCRIPT FLUSH",
+		`EVAL "redis.call('incr', KEYS[1]) error('stop')" 1 b`, `EVAL "syntax error" 0`, `EVAL "return 1" 2 a`,
+		"MULTI", "MULTI", "EXEC", "EXEC", "MULTI;INCR a;GET b;EXEC", "DISCARD", "WATCH a", "UNWATCH", "NOSUCH", "GET",
+		"SELECT 1", "SELECT 0", "HELLO 3", "HELLO 2", "RESET", "FLUSHDB", "CLIENT REPLY SKIP",
+		"ACL SETUSER app on nopass ~a +@all", "AUTH app any", "AUTH default any",
+	}
+	for seed := range int64(100) {
+		rng := rand.New(rand.NewSource(seed))
+		single, pipelined := newRig(nil), newRig(nil)
+		pipelined.hold, pipelined.shuffle = true, rng
+		var all []string
+		for range 40 {
+			all = append(all, strings.Split(choices[rng.Intn(len(choices))], ";")...)
+		}
+		for _, line := range all {
+			single.feedLines(line)
+		}
+		pipelined.feedLines(strings.Join(all, ";"))
+		pipelined.drain()
+		if got, want := pipelined.takeOutput(), single.takeOutput(); got != want {
+			t.Fatalf("seed %d: %q\ngot  %q\nwant %q", seed, all, got, want)
+		}
+	}
+}
+
+// TestDenialNamesTheScriptsUser changes the user while a script is in flight.
+func TestDenialNamesTheScriptsUser(t *testing.T) {
+	r := newRig(nil)
+	r.feedLines("ACL SETUSER app on nopass ~* +@all -incr;AUTH app any")
+	r.hold = true
+	r.feedLines(declaredIncr + ";AUTH default any")
+	r.drain()
+	r.takeOutput()
+	if log := oneLine(r.call("ACL", "LOG")); !strings.Contains(log, "username $3 app") {
+		t.Errorf("the log is %s", log)
+	}
+}
+
+// TestOverlapIsBounded checks the number of scripts in flight, once the session knows their cost and the size
+// of their replies.
+func TestOverlapIsBounded(t *testing.T) {
+	for source, want := range map[string]int{
+		"return 1":                     maxOverlap,
+		"for i = 1, 300000 do end":     1,
+		"return string.rep('x', 3000)": 3,
+	} {
+		r := newRig(func(l *Limits) { l.MaxValue, l.ValueWindow = 4000, 10_000 })
+		line := `EVAL "` + source + `" 0`
+		for range min(want, 12) {
+			r.feedLines(line)
+		}
+		r.hold = true
+		r.feedLines(strings.Repeat(line+";", 2*maxOverlap))
+		if len(r.held) != want {
+			t.Errorf("%s: %d are in flight, want %d", source, len(r.held), want)
+		}
+	}
+}
+
+// replicatedHost counts the waits for a commit.
+type replicatedHost struct {
+	*testHost
+	waits int
+}
+
+func (h *replicatedHost) Replicated() bool        { return true }
+func (h *replicatedHost) AwaitCommit(step.ConnID) { h.waits++ }
+
+// TestEarlierExecAwaitsNoCommit checks that only a change of users waits for its commit. A second
+// confirmation would release the next change too early.
+func TestEarlierExecAwaitsNoCommit(t *testing.T) {
+	r := newRig(nil)
+	host := &replicatedHost{testHost: r.host}
+	r.s, r.hold = New(1, r.limits, host), true
+	r.feedLines("SET x 1;MULTI;INCR a;EXEC;ACL SETUSER app")
+	r.held[0], r.held[1] = r.held[1], r.held[0]
+	if r.release(); host.waits != 1 {
+		t.Errorf("%d waits for a commit", host.waits)
+	}
+}

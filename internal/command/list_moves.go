@@ -5,7 +5,7 @@ import "github.com/distributedstorage/ds/internal/kv"
 // This file implements the commands on several lists, and their blocking variants: see blocking.go.
 
 var (
-	_ = registerPop(Command{Name: "lmpop", Parse: multiPopArgs("left", "right")}, popElements)
+	_ = registerPop(Command{Name: "lmpop", MinArgsForValue: 2, Parse: multiPopArgs("left", "right")}, popElements)
 	_ = registerPop(Command{Name: "blmpop", WaitsFor: kv.TypeList, Parse: multiPopArgs("left", "right")}, popElements)
 	_ = registerPop(Command{Name: "blpop", WaitsFor: kv.TypeList, Parse: timeoutLast(0)}, popElement)
 	_ = registerPop(Command{Name: "brpop", WaitsFor: kv.TypeList, Parse: timeoutLast(fromLast)}, popElement)

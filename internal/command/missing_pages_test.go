@@ -91,18 +91,22 @@ func (s *pagedKeyspace) do(words ...string) (reply, events string) {
 	for range 1000 {
 		byKey := map[string]*Record{}
 		var rs []*Record
+		var as []Args
 		for i := range c.KeyIndexes(argv) {
 			if byKey[words[i]] == nil {
 				stored := s.records[words[i]]
 				byKey[words[i]] = new(stored.Fork())
 			}
-			rs = append(rs, byKey[words[i]])
+			if c.NamesKey {
+				a.Value = argv[i]
+			}
+			rs, as = append(rs, byKey[words[i]]), append(as, a)
 		}
 		reader.Begin()
 		events = ""
 		switch completed := tree.Run(func() {
 			e := &Env{MaxValue: 1000, Trees: reader, Seed: s.seed}
-			reply = formatAggregate(c.Do(rs, slices.Repeat([]Args{a}, len(rs)), e, func(_ int, ch Change) {
+			reply = formatAggregate(c.Do(rs, as, e, func(_ int, ch Change) {
 				for _, event := range ch.Events(nil) {
 					events += " " + event.Name
 				}

@@ -13,7 +13,11 @@ var (
 	_ = registerOnKey(Command{Name: "zremrangebylex"}, zremrange(lexSpan, "zremrangebylex"))
 	_ = registerOnKey(Command{Name: "zpopmin", MinArgsForValue: 2}, zpop(false))
 	_ = registerOnKey(Command{Name: "zpopmax", MinArgsForValue: 2}, zpop(true))
-	_ = registerOnKeys(Command{Name: "zmpop", MinArgsForValue: 2}, zmpop)
+
+	_ = registerPop(Command{Name: "zmpop", MinArgsForValue: 2, Parse: multiPopArgs("min", "max")}, popMembers)
+	_ = registerPop(Command{Name: "bzmpop", WaitsFor: kv.TypeSortedSet, Parse: multiPopArgs("min", "max")}, popMembers)
+	_ = registerPop(Command{Name: "bzpopmin", WaitsFor: kv.TypeSortedSet, Parse: timeoutLast(0)}, popMember)
+	_ = registerPop(Command{Name: "bzpopmax", WaitsFor: kv.TypeSortedSet, Parse: timeoutLast(fromLast)}, popMember)
 )
 
 func zrem(r *Record, members [][]byte, e *Env) Reply {
@@ -111,42 +115,12 @@ func zpop(highest bool) keyHandler {
 	}
 }
 
-// parseZMPopOptions parses "MIN|MAX [COUNT count]". text is an error reply, or "".
-func parseZMPopOptions(args [][]byte) (highest bool, count int64, text string) {
-	if highest = EqualFold(args[0], "max"); !highest && !EqualFold(args[0], "min") {
-		return false, 0, ErrSyntax
-	}
-	if count, args = 1, args[1:]; len(args) > 1 && EqualFold(args[0], "count") {
-		var ok bool
-		if count, ok = ParseInt(args[1]); !ok || count < 1 {
-			return false, 0, "ERR count should be greater than 0"
-		}
-		args = args[2:]
-	}
-	if len(args) > 0 {
-		return false, 0, ErrSyntax
-	}
-	return highest, count, ""
+// popMember implements BZPOPMIN and BZPOPMAX for a key that exists.
+func popMember(r *Record, a *Args, e *Env) Reply {
+	return popScored(r, a.Flags&fromLast != 0, 1, e, aggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}), (*Reply).addFlatScored)
 }
 
-// popScoredWithKey pops from a key that exists, and returns the reply of ZMPOP.
-func popScoredWithKey(r *Record, key []byte, highest bool, count int64, e *Env) Reply {
-	popped := popScored(r, highest, count, e, Reply{Kind: Array}, (*Reply).addNestedScored)
-	if popped.Kind == Error {
-		return popped
-	}
-	return aggregateReply(Array, Reply{Kind: Bulk, Bytes: key}, popped)
-}
-
-func zmpop(rs []*Record, args [][]byte, e *Env) Reply {
-	highest, count, text := parseZMPopOptions(args[1+len(rs):])
-	if text != "" {
-		return errorReply(text)
-	}
-	for i, r := range rs {
-		if r.Live {
-			return popScoredWithKey(r, args[1+i], highest, count, e)
-		}
-	}
-	return Reply{Kind: NilArray}
+// popMembers implements ZMPOP and BZMPOP for a key that exists.
+func popMembers(r *Record, a *Args, e *Env) Reply {
+	return withKey(a, popScored(r, a.Flags&fromLast != 0, a.M, e, Reply{Kind: Array}, (*Reply).addNestedScored))
 }

@@ -60,6 +60,7 @@ var summaries = map[string]string{
 	"client|setname":       "Labels this connection in CLIENT LIST.",
 	"client|tracking":      "Turns invalidation messages for a client-side cache on or off.",
 	"client|trackinginfo":  "Shows this connection's CLIENT TRACKING options.",
+	"client|unblock":       "Ends another client's wait in a blocking command.",
 	"client|unpause":       "Ends a CLIENT PAUSE early.",
 	"command":              "Describes every supported command.",
 	"command|count":        "Returns how many commands are supported.",

@@ -115,6 +115,7 @@ var (
 	tableBytes     = newDesc("table_bytes", "Memory used by hints in the request table; --table-budget limits it.")
 	tableBuffer    = newDesc("table_buffered_entries", "Keys whose newest record no server has.")
 	clients        = newDesc("clients", "Client connections.")
+	blockedClients = newDesc("blocked_clients", "Clients that wait in a blocking command, such as BRPOP.")
 	clientBytes    = newDesc("client_request_bytes", "Memory used by requests that await a reply.")
 	replyBytes     = newDesc("client_answer_bytes", "Memory used by replies that clients have not read; --answer-budget limits it.")
 	opened         = newDesc("client_connections_total", "Client connections accepted.")
@@ -144,7 +145,7 @@ type gauges struct{ r *Router }
 func (gauges) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		serverState, serverOwed, serverDirty, serverKeys, serverFull, serverMem, serverDisk, converged, tableOwed, tableBuffer, tableShrunk, tableBytes, tableDirty,
-		journalFailed, clients, clientBytes, replyBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
+		journalFailed, clients, blockedClients, clientBytes, replyBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
 		hits, misses, limit, commandLatency, buildInfo, certificate, backupTime, movesLeft,
 		scrubProgress, scrubFinished, scrubUnrepaired,
 	} {
@@ -219,6 +220,7 @@ func emitConvergence(to chan<- prometheus.Metric, c *status.Convergence) {
 
 func emitClients(to chan<- prometheus.Metric, s respserver.Stats) {
 	emit(to, clients, prometheus.GaugeValue, float64(s.Clients))
+	emit(to, blockedClients, prometheus.GaugeValue, float64(s.Blocked))
 	emit(to, clientBytes, prometheus.GaugeValue, float64(s.RequestBytes))
 	emit(to, replyBytes, prometheus.GaugeValue, float64(s.ReplyBytes))
 	emit(to, opened, prometheus.CounterValue, float64(s.Opened))

@@ -10,7 +10,7 @@ import (
 // misspelled "-flushal" must not leave FLUSHALL allowed.
 var unsupportedNames = strings.Fields(`
 	@bloom @cms @cuckoo @graph @json @search @tdigest @timeseries @topk @vectorset
-	client|capa client|import-source client|unblock cluster|myshardid clusterscan command|getkeysandflags
+	client|capa client|import-source cluster|myshardid clusterscan command|getkeysandflags
 	commandlog debug delifeq dump failover fcall fcall_ro geoadd geodist geohash geopos georadius
 	georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore hexpire hexpireat
 	hexpiretime hgetdel hgetex hotkeys hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl lolwut

@@ -75,6 +75,9 @@ func (c *Rounds) complete(o *Op) {
 	c.Hints.Versions.Unsettled.Remove(&o.Write)
 	c.Hints.Buffer.Unreserve(&o.Write)
 	c.Work.afterWrite(o)
+	if o.Kind != KindTxn {
+		c.Work.Waiters.noteOutcome(o, c.Time.Expiry)
+	}
 	holdsKey := false
 	switch o.Kind {
 	case KindRound:

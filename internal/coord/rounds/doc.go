@@ -9,6 +9,6 @@
 // a hint (write.go).
 //
 // Multi-key commands, MULTI/EXEC and scripts run as atomic transactions (txn.go). Large collections add
-// waits for pages (collections.go). Listings and DS WHY
-// bypass the key queues (query.go). timeout.go handles late responses and waits for the journal.
+// waits for pages (collections.go). Blocking commands wait outside the key queues (waiters.go), and listings
+// and DS WHY bypass them (query.go). timeout.go handles late responses and waits for the journal.
 package rounds

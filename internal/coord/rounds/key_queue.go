@@ -58,7 +58,7 @@ func (c *Rounds) Init() {
 func (c *Rounds) Enqueue(r *Request) {
 	o := c.Work.ActiveOp(r.DB, r.Hash, r.Key)
 	if o != nil {
-		if r.Txn == nil && o.endsOvertakable() {
+		if r.Txn == nil && (o.endsOvertakable() || c.Work.Waiters.mayOvertake(o, r)) {
 			r.overtakable = true
 			c.Work.Stalls.Begin(r)
 		}
@@ -150,7 +150,7 @@ func (c *Rounds) runCommands(o *Op) {
 // the next command creates a value for which no memory is reserved yet.
 func (c *Rounds) runQueued(o *Op, known command.Needs, ran *int) (large bool) {
 	rec, trees := &c.record, c.env.Trees
-	for lent := int64(0); !o.Pending.Empty(); {
+	for lent := int64(0); c.nextCommand(o, rec, known); {
 		r := o.Pending.First
 		if r.Cmd == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
 			break

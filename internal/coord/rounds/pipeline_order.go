@@ -16,6 +16,8 @@ import (
 // overtakable request stalls its connection: the client's later requests start only after its reply. No
 // other request is ever overtaken in a queue, or has to yield a lock (txn_locks.go). A request that
 // waits for admission is in no key queue yet, so it stalls its connection too.
+//
+// A command that a blocked BLMOVE may have to pass is overtakable too (wait_list.go).
 
 // Stalls tracks the connections that have an overtakable request in progress.
 type Stalls struct {

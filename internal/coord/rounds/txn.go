@@ -291,6 +291,7 @@ func (c *Txns) commit(t *Txn, lead *Op) {
 			o.NewValue = Retain(o.NewValue, rec.Value, true)
 			o.Head, o.Value = headOf(rec), o.NewValue
 			c.Work.beforeWrite(o, t)
+			c.Work.Waiters.noteRecord(o, rec)
 			writes = append(writes, o)
 		}
 	}

@@ -109,6 +109,8 @@ func (c *Admission) mustWait(r *rounds.Request) bool {
 	case r.Done != nil && r.DB.Hidden():
 		// A move waits for the commands in progress, and those may wait for this page.
 		return c.blocked.Has(r.Partition) && (!c.held.Has(r.Partition) || c.blockReason() != fault.OK)
+	case r.Waiter != nil:
+		return r.Waiter.AnyPartition(func(p kv.Partition) bool { return c.blocked.Has(p) || c.TxnPartitions.Has(p) })
 	case t != nil:
 		return slices.ContainsFunc(t.Keys, func(h rounds.LockedKey) bool {
 			return c.blocked.Has(h.Hash.Partition()) || c.TxnPartitions.Has(h.Hash.Partition())
@@ -186,6 +188,10 @@ func (c *Admission) readable(p kv.Partition) bool {
 func (c *Admission) start(r *rounds.Request) {
 	if r.Op == step.OpCommand {
 		c.Rounds.Enqueue(r)
+		return
+	}
+	if r.Waiter != nil {
+		c.Work.StartWaiter(r)
 		return
 	}
 	if r.Txn == nil {

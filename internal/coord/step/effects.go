@@ -23,6 +23,7 @@ const (
 	ReplyKeyspace                        // Bytes
 	ReplyResize                          // Bytes
 	ReplyScrub                           // Bytes
+	ReplyCancelled                       // see InCancelWait
 	ReplyCount                           // Bytes, N
 )
 
@@ -33,6 +34,8 @@ type Range struct{ From, To uint32 }
 type Reply struct {
 	Code  ReplyCode
 	Fault fault.Kind
+	// Waited means that a blocking command had to wait for an element.
+	Waited bool
 	// Hits and Misses count the command's successful and unsuccessful key lookups.
 	Hits, Misses uint32
 	Conn         ConnID
@@ -196,6 +199,7 @@ type Effects struct {
 	Changes            []Change
 	Expired            int64 // expired keys that servers removed
 	Evicted            int64 // keys deleted to enforce Limit
+	Blocked            int   // clients that wait for an element
 	// Stored counts one replica of the live keys of all databases, as of the last heartbeats.
 	Stored wire.Keyspace
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it

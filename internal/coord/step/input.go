@@ -58,6 +58,9 @@ const (
 	InClientClosed
 	// InSweep starts an anti-entropy sweep now. Sweeps also start periodically.
 	InSweep
+	// InCancelWait ends the wait of a connection's OpBlocking request, if it has one: Conn. The reply is
+	// ReplyCancelled, unless an element is available or was already taken.
+	InCancelWait
 )
 
 // Directions of InProgress.
@@ -89,6 +92,13 @@ const (
 	// OpExec runs Statements as a transaction. The reply is command.Array. Found is set if the client
 	// watches keys. If one of them has changed, nothing runs and the reply is command.Nil.
 	OpExec
+	// OpBlocking runs one blocking command, the only element of Statements, and waits until it has a result.
+	// The reply is the command's, or command.NilArray after its timeout. The connection must have no other
+	// request in progress.
+	OpBlocking
+	// OpUnblock ends the wait of connection N's OpBlocking request as a timeout would, or with an error if M
+	// is 1. The reply is command.Int: 1 if it did, else 0.
+	OpUnblock
 	// OpCount counts the live keys of DB in the partitions in Value (wire.AppendPartitions), as far as
 	// servers can do that without a listing. The reply is ReplyCount: N is the number of keys, and Bytes is
 	// the set of partitions that were not counted.

@@ -160,17 +160,12 @@ func (h *aclHandler) cat(c *call) {
 	category := strings.ToLower(string(c.argv[2]))
 	switch {
 	case len(c.argv) > 3:
-		c.fail(aclUsageText(c.argv))
+		c.fail(usageText("ACL", c.argv))
 	case !slices.Contains(acl.Categories, category):
 		c.fail("ERR Unknown category '" + command.Clip(c.argv[2], maxEchoedBytes) + "'")
 	default:
 		c.reply(appendStrings(c.buffer(), commandNames(inCategory(category))))
 	}
-}
-
-// aclUsageText returns the error for an ACL subcommand with too many arguments.
-func aclUsageText(argv [][]byte) string {
-	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], maxEchoedBytes) + "'. Try ACL HELP."
 }
 
 func (h *aclHandler) genPass(c *call) {
@@ -181,7 +176,7 @@ func (h *aclHandler) genPass(c *call) {
 	}
 	switch {
 	case len(c.argv) > 3:
-		c.fail(aclUsageText(c.argv))
+		c.fail(usageText("ACL", c.argv))
 	case !ok:
 		c.fail(command.ErrNotInteger)
 	case bits <= 0 || bits > maxBits:
@@ -197,7 +192,7 @@ func (h *aclHandler) log(c *call) {
 	n, ok := int64(10), true
 	switch {
 	case len(c.argv) > 3:
-		c.fail(aclUsageText(c.argv))
+		c.fail(usageText("ACL", c.argv))
 		return
 	case len(c.argv) == 3 && command.EqualFold(c.argv[2], "reset"):
 		h.host.WithUsers(func(us *acl.Users) { us.Log.Reset() })

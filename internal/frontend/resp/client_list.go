@@ -1,13 +1,18 @@
 package resp
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
 
 // clientDirectory lists and closes client connections on behalf of one session. It handles the
 // session's own connection itself, because the host's view of it is stale while a command runs.
 type clientDirectory struct {
-	host    ClientHost
-	client  *clientState
-	replies *replyQueue
+	host     ClientHost
+	client   *clientState
+	replies  *replyQueue
+	requests *requestWriter
 }
 
 // describeSelf fills c with the current state of the session's own connection.
@@ -40,6 +45,9 @@ func (d *clientDirectory) kill(f *clientFilter) int {
 			d.client.quitting = true
 			n++
 		case d.host.Kill(c.ID):
+			if c.Blocked { // its own teardown might reach the core after this session's next push
+				d.requests.batch = append(d.requests.batch, step.Input{Kind: step.InClientClosed, Conn: c.ID})
+			}
 			n++
 		}
 	}
@@ -53,7 +61,7 @@ func (c *Client) flags() string {
 		set    bool
 		letter byte
 	}{
-		{c.Subscriptions.Monitoring, 'O'}, {c.Subscriptions.subscribed(), 'P'}, {c.Paused, 'b'}, {c.Subscriptions.Tracking, 't'}, {c.Subscriptions.RedirectBroken, 'R'}, {c.Subscriptions.Broadcast, 'B'},
+		{c.Subscriptions.Monitoring, 'O'}, {c.Subscriptions.subscribed(), 'P'}, {c.Paused || c.Blocked, 'b'}, {c.Subscriptions.Tracking, 't'}, {c.Subscriptions.RedirectBroken, 'R'}, {c.Subscriptions.Broadcast, 'B'},
 		{c.NoEvict, 'e'}, {c.NoTouch, 'T'},
 	} {
 		if f.set {

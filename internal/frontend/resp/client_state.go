@@ -9,13 +9,14 @@ import (
 // clientState is the state of a connection that outlives a command and that several command
 // families share. State that belongs to one family is in that family's handler.
 type clientState struct {
-	State  // Paused and the byte counts are not maintained here; Session.State computes them
+	State  // Paused, Blocked and the byte counts are not maintained here; Session.State computes them
 	id     step.ConnID
 	limits *Limits
 
 	user          *acl.User // nil if the user is unrestricted
 	authenticated bool
 	replyMode     replyMode
+	wait          waitState
 	quitting      bool   // read no more input, and close once all pending replies are sent
 	checks        Checks // prechecks that the next command needs
 
@@ -48,6 +49,7 @@ type State struct {
 	NoEvict       bool
 	NoTouch       bool
 	Paused        bool // a command is waiting for CLIENT PAUSE to end
+	Blocked       bool // a blocking command is pending
 	Subscriptions Subscriptions
 	InputBytes    int // received but not yet parsed
 	PendingBytes  int // total length of the commands that await a reply

@@ -24,6 +24,9 @@ func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
 	if sl.done || sl.barrier {
 		return false
 	}
+	if s.Blocked() {
+		s.endWait(sl, r)
+	}
 	if m := s.requests.multiRound; m != nil {
 		if !m.handleResponse(r, part, body) {
 			return false

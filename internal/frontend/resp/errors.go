@@ -44,3 +44,8 @@ func worseFault(a, b fault.Kind) fault.Kind {
 	}
 	return a
 }
+
+// usageText returns the error for a subcommand of parent that has too many arguments.
+func usageText(parent string, argv [][]byte) string {
+	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], maxEchoedBytes) + "'. Try " + parent + " HELP."
+}

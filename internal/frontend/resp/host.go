@@ -196,6 +196,7 @@ type Client struct {
 	NoEvict       bool
 	NoTouch       bool
 	Paused        bool
+	Blocked       bool
 	Subscriptions Subscriptions
 	InputBytes    int
 	OutputBytes   int
@@ -212,6 +213,7 @@ type ServerInfo struct {
 	UptimeSeconds       int64
 	ConnectedClients    int64
 	PausedClients       int64 // clients with a command delayed by CLIENT PAUSE
+	BlockedClients      int64 // clients that wait for an element
 	MaxClients          int64
 	DataBytes           int64 // bytes of keys and values, counting one replica
 	UsedMemory          int64 // bytes of heap

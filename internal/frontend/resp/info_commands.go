@@ -113,7 +113,7 @@ func (f *ServerInfo) sections() []infoSection {
 		}},
 		{"clients", []Setting{
 			{"connected_clients", n(f.ConnectedClients)}, {"cluster_connections", "0"},
-			{"maxclients", n(f.MaxClients)}, {"blocked_clients", n(f.PausedClients)}, {"tracking_clients", n(f.Trackers)},
+			{"maxclients", n(f.MaxClients)}, {"blocked_clients", n(f.PausedClients + f.BlockedClients)}, {"tracking_clients", n(f.Trackers)},
 		}},
 		{"memory", []Setting{
 			{"used_memory", n(f.DataBytes)}, {"used_memory_human", humanBytes(f.DataBytes)},

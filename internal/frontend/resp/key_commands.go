@@ -18,7 +18,7 @@ func keyCommands() []commandSpec {
 	run := keyFamily.run((*keyHandler).execute)
 	rows := make([]commandSpec, len(command.Table))
 	for i, c := range command.Table {
-		rows[i] = commandSpec{name: c.Name, differs: c.Differs, minArgsForValues: c.MinArgsForValue, keyCommand: c, run: run, exclusive: c == command.Watch}
+		rows[i] = commandSpec{name: c.Name, differs: c.Differs, minArgsForValues: c.MinArgsForValue, keyCommand: c, run: run, exclusive: c == command.Watch || c.Blocks()}
 	}
 	return rows
 }
@@ -45,7 +45,11 @@ func (h *keyHandler) execute(c *call) {
 		c.fail(text)
 		return
 	}
-	c.submit(step.OpMultiKey, nil).Statements = []step.Statement{p}
+	op := step.OpMultiKey
+	if spec.keyCommand.Blocks() {
+		op, c.client.wait = step.OpBlocking, waiting
+	}
+	c.submit(op, nil).Statements = []step.Statement{p}
 }
 
 // newStatement parses a command into a statement of a transaction. text is the error reply, or "".

@@ -70,6 +70,8 @@ func (s *Session) Resume(in []step.Input) []step.Input {
 	s.requests.batch = in
 	if m := s.requests.multiRound; m != nil {
 		m.sendRequests(&s.requests)
+	} else if s.mustCancelWait() {
+		s.cancelWait()
 	} else {
 		s.input.compact()
 		s.parseBuffered()
@@ -86,7 +88,7 @@ func (s *Session) Runnable() bool {
 	if m := s.requests.multiRound; m != nil {
 		return m.runnable()
 	}
-	return s.parked && !s.blocked()
+	return s.parked && !s.blocked() || s.mustCancelWait()
 }
 
 // InMultiRound reports whether a multi-round command, such as KEYS or SCAN, is in progress.
@@ -168,7 +170,7 @@ func (s *Session) Waiting() bool {
 // State returns a snapshot of the session for CLIENT LIST.
 func (s *Session) State() State {
 	st := s.client.State
-	st.Paused = s.dispatcher.wait == waitPause
+	st.Paused, st.Blocked = s.dispatcher.wait == waitPause, s.Blocked()
 	st.InputBytes = len(s.input.unparsed())
 	st.PendingBytes, st.OutputBytes = s.replies.requestBytes, s.replies.unsentBytes()
 	return st

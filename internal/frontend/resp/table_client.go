@@ -13,6 +13,7 @@ func clientCommands() []commandSpec {
 		{name: "client|list", run: clientFamily.run((*clientHandler).list)},
 		{name: "client|pause", differs: "servers keep removing expired keys during a pause.", run: pauseFamily.run((*pauseHandler).pause)},
 		{name: "client|unpause", run: pauseFamily.run((*pauseHandler).unpause)},
+		{name: "client|unblock", differs: "not allowed in a transaction.", noMulti: true, run: clientFamily.run((*clientHandler).unblock)},
 		{name: "client|reply", run: clientFamily.run((*clientHandler).setReplyMode)},
 		{name: "client|setinfo", run: clientFamily.run((*clientHandler).setInfo)},
 		{name: "client|no-touch", run: clientFamily.run((*clientHandler).noTouch)},

@@ -143,7 +143,12 @@ func (c *Conn) publishLocked() {
 // Reply implements Replies.
 func (c *Conn) Reply(r *step.Reply, body []byte) {
 	c.mu.Lock()
+	blocked := c.mu.session.Blocked()
 	counts := c.mu.session.Complete(r, body)
+	if blocked {
+		c.server.gate.requireLatestRound(c)
+		c.publishLocked()
+	}
 	c.mu.Unlock()
 	if !counts && r.Value != nil {
 		c.server.cfg.Engine.Freed(len(r.Value))
@@ -244,4 +249,5 @@ func (c *Conn) stop() {
 		c.finishLocked()
 	}
 	c.mu.Unlock()
+	c.socket.Wake() // to cancel a blocking command
 }

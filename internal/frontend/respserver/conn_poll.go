@@ -91,6 +91,9 @@ func (c *Conn) chooseAction() netpoll.Action {
 	case s.Runnable():
 		c.resume = true
 		return netpoll.Again
+	case s.Blocked() && !c.mu.ended && (s.HeldBytes() < exemptBytes || c.mayReadAheadLocked()):
+		c.bufferInput = true // the end of the input must be noticed
+		return netpoll.Read
 	case s.Full(), c.mu.ended:
 		return netpoll.Wait
 	}

@@ -162,7 +162,7 @@ func (c *Conn) describe(now int64) resp.Client {
 	return resp.Client{
 		ID: c.id, Addr: c.addr, LocalAddr: c.local, Name: st.Name, User: st.User, LibName: st.LibName, LibVersion: st.LibVersion,
 		Command: st.Command, AgeSeconds: now - c.opened, IdleSeconds: max(0, now-c.active.Load()),
-		DB: st.DB, Resp3: st.Resp3, NoEvict: st.NoEvict, NoTouch: st.NoTouch, Paused: st.Paused,
+		DB: st.DB, Resp3: st.Resp3, NoEvict: st.NoEvict, NoTouch: st.NoTouch, Paused: st.Paused, Blocked: st.Blocked,
 		Subscriptions: st.Subscriptions,
 		InputBytes:    st.InputBytes, OutputBytes: c.out.Pending(),
 	}
@@ -174,7 +174,7 @@ func (h *host) ServerInfo() resp.ServerInfo {
 	f := resp.ServerInfo{
 		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(), Report: s.cfg.Report,
 		UptimeSeconds: s.unixSeconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
-		Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), MemoryLimit: s.cfg.Memory,
+		BlockedClients: s.blocked.Load(), Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), MemoryLimit: s.cfg.Memory,
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
 		ExpiredKeys: s.stats.expired.Load(), EvictedKeys: s.stats.evicted.Load(), DataBytes: int64(s.keyspace.Load().Bytes),
 		NetInput: s.stats.in.Load(), NetOutput: s.stats.out.Load(),

@@ -51,6 +51,10 @@ func (g *readIndexGate) requireNextRound(c *Conn) {
 	}
 }
 
+// requireLatestRound makes c's next reply wait for the round that the latest command of any client needs. The
+// reply to a blocking command shows the effect of a push that arrived after it.
+func (g *readIndexGate) requireLatestRound(c *Conn) { c.round.Store(g.wanted.Load()) }
+
 // StartReadIndex starts a ReadIndex round if commands have arrived since the last one started. The engine
 // calls it once per step, after all connections were read.
 func (s *Server) StartReadIndex() {

@@ -59,6 +59,7 @@ type Server struct {
 	keyspace     atomic.Pointer[wire.Keyspace] // keyspace totals from the servers
 	lastKeyspace wire.Keyspace                 // copy of keyspace; guarded by the engine's lock
 	loading      atomic.Bool
+	blocked      atomic.Int64  // clients that wait for an element
 	denying      atomic.Int32  // connections that protected mode is closing
 	probes       atomic.Uint32 // probes so far, for round robin over the loops
 	settings     settings
@@ -77,6 +78,7 @@ type stats struct {
 // Stats is a snapshot of the Server's counters.
 type Stats struct {
 	Clients      int   // connected
+	Blocked      int64 // clients that wait for an element
 	RequestBytes int64 // received and not yet replied to; small amounts are not counted
 	ReplyBytes   int64 // unread or expected replies; small amounts are not counted
 	Opened       int64 // connections admitted since the start, or since CONFIG RESETSTAT
@@ -168,9 +170,12 @@ func (s *Server) port() int {
 	return 0
 }
 
-// RecordKeyspace updates the counts of expired and evicted keys, and the keyspace totals, from a step's
-// effects.
+// RecordKeyspace updates the counts of expired and evicted keys, the keyspace totals and the number of blocked
+// clients from a step's effects.
 func (s *Server) RecordKeyspace(e *step.Effects) {
+	if n := int64(e.Blocked); n != s.blocked.Load() {
+		s.blocked.Store(n)
+	}
 	if e.Expired+e.Evicted > 0 {
 		s.stats.expired.Add(e.Expired)
 		s.stats.evicted.Add(e.Evicted)
@@ -201,7 +206,7 @@ func (s *Server) Stats() Stats {
 	held := s.keyspace.Load()
 	return Stats{
 		Hits: hits, Misses: misses, Latency: took, Keys: int64(held.Keys), Limit: int64(s.Limit().Bytes), Started: s.started, Backup: s.settings.backup.Load(),
-		Clients: s.connCount(), RequestBytes: s.requests.used(), ReplyBytes: s.replies.used.Load(),
+		Clients: s.connCount(), Blocked: s.blocked.Load(), RequestBytes: s.requests.used(), ReplyBytes: s.replies.used.Load(),
 		Opened: s.stats.opened.Load(), Rejected: s.stats.rejected.Load(), Commands: commands, Errors: failed,
 		Denied: s.stats.denied.Load(), Expired: s.stats.expired.Load(),
 		Evicted: s.stats.evicted.Load(), Held: int64(held.Bytes),

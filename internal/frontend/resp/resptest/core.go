@@ -72,8 +72,10 @@ func (c *Core) Execute(in *step.Input) (r step.Reply, body []byte) {
 		c.countKeys(in, &r)
 	case step.OpFlush:
 		c.runStatement(in.Conn, &step.Statement{DB: in.DB})
-	case step.OpMultiKey, step.OpExec:
+	case step.OpMultiKey, step.OpExec, step.OpBlocking: // nothing waits
 		c.runStatements(in, &r)
+	case step.OpUnblock:
+		r.Code = command.Int
 	case step.OpSettled:
 		r.Code = command.OK
 	case step.OpServers, step.OpWhy, step.OpConverged, step.OpKeyspace:
@@ -188,7 +190,7 @@ func (c *Core) runStatements(in *step.Input, r *step.Reply) {
 	var all command.Folded
 	for i := range in.Statements {
 		one := c.runStatement(in.Conn, &in.Statements[i])
-		if in.Op == step.OpMultiKey {
+		if in.Op != step.OpExec {
 			c.setResponse(r, one)
 			return
 		}

@@ -1,0 +1,64 @@
+package rounds
+
+import (
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// FetchCache keeps the large values that were fetched last, so that a repeated read transfers only heads.
+//
+// The replicas are still read, and decide which record is the newest. An entry is found by that record's
+// head, so it needs no invalidation. Large values are immutable, so an entry costs no copy either. It expires
+// after hotMillis, which frees the memory and lets a read find a corrupt replica again.
+type FetchCache struct {
+	values map[fetchedRecord][]byte
+	queue  []fetchedAt // oldest first
+	bytes  int64
+}
+
+type fetchedRecord struct {
+	db   kv.DB
+	hash kv.Hash
+	head kv.Head
+}
+
+type fetchedAt struct {
+	fetchedRecord
+	millis int64 // monotonic
+}
+
+// maxFetchCacheBytes limits the cache, as does a quarter of Config.LargeBytes. One value may take an eighth.
+const maxFetchCacheBytes = 16 << 20
+
+// get returns the value of the record that o has found, or nil.
+func (f *FetchCache) get(o *Op) []byte { return f.values[fetchedRecord{o.DB, o.Hash, o.Found}] }
+
+// put offers the value that o has fetched.
+func (f *FetchCache) put(b *step.Base, o *Op) {
+	limit, n := min(maxFetchCacheBytes, b.Config.LargeBytes/4), int64(len(o.ReadValue))
+	if b.Config.HotBytes == 0 || n <= wire.LargeValue || n > limit/8 || f.get(o) != nil {
+		return
+	}
+	for f.bytes+n > limit {
+		f.dropOldest()
+	}
+	if f.values == nil {
+		f.values = map[fetchedRecord][]byte{}
+	}
+	record := fetchedRecord{o.DB, o.Hash, o.Found}
+	f.values[record], f.queue, f.bytes = o.ReadValue, append(f.queue, fetchedAt{record, b.Time.MonoMillis}), f.bytes+n
+}
+
+// Expire drops the old entries. now is in monotonic milliseconds.
+func (f *FetchCache) Expire(now int64) {
+	for len(f.queue) > 0 && now-f.queue[0].millis >= hotMillis {
+		f.dropOldest()
+	}
+}
+
+func (f *FetchCache) dropOldest() {
+	record := f.queue[0].fetchedRecord
+	f.queue, f.bytes = f.queue[1:], f.bytes-int64(len(f.values[record]))
+	delete(f.values, record)
+}

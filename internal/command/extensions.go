@@ -28,6 +28,12 @@ var extensions = map[string]Metadata{
 	"ds|routers":   {Arity: 2, Flags: "readonly", ACL: "admin slow dangerous", Since: "7.2.0", Group: "server"},
 	"ds|lead": {Arity: 3, Flags: "admin", ACL: "admin slow dangerous", Since: "7.2.0", Group: "server",
 		Args: []Arg{{Name: "router", Type: "integer"}}},
+	"ds|snapshot": {Arity: -4, Flags: "readonly", First: 3, Last: 3, Step: 1, Spec: "RO access", ACL: "read slow", Since: "7.2.0", Group: "server",
+		Args: []Arg{{Name: "action", Type: "oneof", Of: []Arg{
+			{Name: "key", Type: "key", Token: "TAKE"},
+			{Name: "read", Type: "block", Token: "READ", Of: []Arg{{Name: "id", Type: "integer"}, {Name: "from", Type: "integer"}, {Name: "count", Type: "integer"}}},
+			{Name: "id", Type: "integer", Token: "DROP"},
+		}}}},
 	"ds|help": {Arity: 2, Flags: "loading stale", ACL: "slow", Since: "7.2.0", Group: "server"},
 }
 

@@ -90,6 +90,7 @@ var summaries = map[string]string{
 	"ds|routers":           "Shows the routers of the raft group: the leader, and each follower's lag.",
 	"ds|scrub":             "Shows the progress of the scrub, which verifies all values on disk. With START, it begins a pass.",
 	"ds|servers":           "Shows each server's state and replication backlog.",
+	"ds|snapshot":          "Reads a collection in parts as of one moment, while it may change. A snapshot ends with its connection.",
 	"ds|why":               "Shows which servers hold a key, and the state of each replica.",
 	"echo":                 "Replies with its argument.",
 	"eval":                 "Runs Lua source code atomically.",

@@ -42,10 +42,12 @@ const (
 )
 
 // RunLong runs body with r in a coroutine, and then calls done, from Advance. keyOf returns the key that
-// holds a tree, or for a new tree any key that stays locked until the run ends. done must pass the records
-// to BeforeWrite if it writes them.
+// holds a tree, or for a new tree any key that stays locked until the run ends; it is nil for a snapshot.
+// done must pass the records to BeforeWrite if it writes them.
 func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done func(*LongRun)) {
-	m.Stats.LongRuns++
+	if keyOf != nil {
+		m.Stats.LongRuns++
+	}
 	m.tasks.spawn(func(t *task) {
 		run := &LongRun{m: m, t: t, keyOf: keyOf}
 		r.Host = run

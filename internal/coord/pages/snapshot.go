@@ -61,7 +61,7 @@ func (m *Manager) AddSnapshot(conn step.ConnID, stream *command.Stream) tree.ID 
 
 // ReadSnapshot serves step.OpReadSnapshot.
 func (m *Manager) ReadSnapshot(in *step.Input) {
-	conn, skip, count := in.Conn, int(in.N), int(in.M)
+	conn, skip, count, once := in.Conn, int(in.N), int(in.M), in.Found
 	s := m.snapshots[conn][tree.ID(in.Token)]
 	if s == nil || s.reading {
 		m.reply(conn, in.Tag, &command.Reply{Kind: command.Error, Text: ErrNoSnapshot}, fault.OK)
@@ -76,14 +76,14 @@ func (m *Manager) ReadSnapshot(in *step.Input) {
 		}
 		slice = s.Read(s.open, min(skip, s.To-s.From), count, min(sliceBytes, m.Cache.StreamBytes))
 	}, func(run *LongRun) {
-		if skip+int(slice.N) >= s.To-s.From {
-			s.open, s.reader = nil, tree.Reader{Cache: m.Cache}
+		if skip+int(slice.N) >= s.To-s.From || run.Fault != fault.OK || run.Refusal != "" {
+			s.open, s.reader, s.dropped = nil, tree.Reader{Cache: m.Cache}, s.dropped || once
 		}
 		if s.reading = false; run.Refusal != "" {
 			slice = command.Reply{Kind: command.Error, Text: run.Refusal}
 		}
 		if m.reply(conn, s.tag, &slice, run.Fault); s.dropped {
-			m.DropSnapshot(conn, s.id)
+			m.dropSnapshot(conn, s.id)
 		}
 	})
 }
@@ -98,8 +98,14 @@ func (m *Manager) reply(conn step.ConnID, tag uint64, r *command.Reply, k fault.
 	m.Effects.Replies = append(m.Effects.Replies, out)
 }
 
-// DropSnapshot closes a snapshot, if it exists. A read in progress ends first.
-func (m *Manager) DropSnapshot(conn step.ConnID, id tree.ID) {
+// DropSnapshot serves step.OpDropSnapshot.
+func (m *Manager) DropSnapshot(in *step.Input) {
+	m.dropSnapshot(in.Conn, tree.ID(in.Token))
+	m.reply(in.Conn, in.Tag, &command.Reply{Kind: command.OK}, fault.OK)
+}
+
+// dropSnapshot closes a snapshot, if it exists. A read in progress ends first.
+func (m *Manager) dropSnapshot(conn step.ConnID, id tree.ID) {
 	s := m.snapshots[conn][id]
 	if s == nil {
 		return
@@ -119,7 +125,7 @@ func (m *Manager) DropSnapshots(conn step.ConnID) {
 		return
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.snapshots[conn])) {
-		m.DropSnapshot(conn, id)
+		m.dropSnapshot(conn, id)
 	}
 }
 

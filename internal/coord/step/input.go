@@ -104,9 +104,10 @@ const (
 	// the set of partitions that were not counted.
 	OpCount
 	// OpReadSnapshot reads the connection's snapshot Token: at most M items, after skipping N. The reply has
-	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time.
+	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time. If Found is set, it
+	// closes after its last item or an error.
 	OpReadSnapshot
-	// OpDropSnapshot closes the snapshot Token. It has no reply.
+	// OpDropSnapshot closes the snapshot Token. The reply is command.OK.
 	OpDropSnapshot
 	// OpResize changes the number of servers or replicas, or reports rebalancing progress: Value is an
 	// encoded status.Resize. The reply is ReplyResize: Bytes is an encoded status.Resizing.

@@ -24,6 +24,10 @@ func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
 	if sl.done || sl.barrier {
 		return false
 	}
+	if sl.stream != nil {
+		s.completeSlice(seq, response{r, body, sl})
+		return false
+	}
 	if s.Blocked() {
 		s.endWait(sl, r)
 	}
@@ -37,6 +41,10 @@ func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
 		if sl.values > 0 {
 			s.requests.window.observe(len(body) / int(sl.values))
 		}
+	}
+	if r.Snapshot != 0 && sl.cmd.render == nil {
+		sl.stream = &replyStream{snapshot: r.Snapshot, kind: r.Code, total: r.N}
+		return false
 	}
 	return s.finishCommand(seq, response{r, body, sl})
 }

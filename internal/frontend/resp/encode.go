@@ -160,14 +160,8 @@ func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
 		return appendSimple(b, r.Text+string(r.Bytes))
 	case command.Error:
 		return appendError(b, r.Text+string(r.Bytes))
-	case command.Array:
-		return appendReplies(appendArray(b, int(r.N)), r.Bytes, resp3)
-	case command.Map:
-		return appendReplies(appendMap(b, int(r.N), resp3), r.Bytes, resp3)
-	case command.Members:
-		return appendReplies(appendSet(b, int(r.N), resp3), r.Bytes, resp3)
-	case command.Pairs:
-		return appendPairs(b, r, resp3)
+	case command.Array, command.Map, command.Members, command.Pairs:
+		return appendElements(appendAggregateHeader(b, r.Kind, r.N, resp3), r.Kind, r.Bytes, resp3)
 	case command.NilArray:
 		if resp3 {
 			return appendNull(b, resp3)
@@ -181,13 +175,23 @@ func appendReply(b []byte, r *command.Reply, resp3 bool) []byte {
 	return appendBulk(b, r.Bytes)
 }
 
-// appendPairs appends a reply of kind command.Pairs.
-func appendPairs(b []byte, r *command.Reply, resp3 bool) []byte {
-	if !resp3 {
-		return appendReplies(appendArray(b, 2*int(r.N)), r.Bytes, resp3)
+// appendAggregateHeader starts a reply of n elements or pairs.
+func appendAggregateHeader(b []byte, k command.Kind, n int64, resp3 bool) []byte {
+	switch {
+	case k == command.Members:
+		return appendSet(b, int(n), resp3)
+	case k == command.Map, k == command.Pairs && !resp3:
+		return appendMap(b, int(n), resp3)
 	}
-	b = appendArray(b, int(r.N))
-	for body := r.Bytes; len(body) > 0; {
+	return appendArray(b, int(n))
+}
+
+// appendElements appends elements of an aggregate reply.
+func appendElements(b []byte, k command.Kind, body []byte, resp3 bool) []byte {
+	if k != command.Pairs || !resp3 {
+		return appendReplies(b, body, resp3)
+	}
+	for len(body) > 0 {
 		var first, second command.Reply
 		first, body = command.NextReply(body)
 		second, body = command.NextReply(body)

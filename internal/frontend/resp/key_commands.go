@@ -38,6 +38,7 @@ func (h *keyHandler) execute(c *call) {
 	if spec.keyCommand.RunAll == nil && spec.LastKey(len(c.argv)) == spec.First && spec.keyCommand.Fold != command.List {
 		in := c.submit(step.OpCommand, c.argv[spec.First])
 		in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = spec.keyCommand, a.Flags, a.N, a.M, a.Value, a.DeferredError
+		in.MayStream = !c.replies.at(c.requests.seq).suppress
 		return
 	}
 	p, text := step.NewStatement(spec.keyCommand, c.argv, a, c.client.DB)

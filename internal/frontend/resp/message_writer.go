@@ -4,8 +4,9 @@ import "github.com/distributedstorage/ds/internal/frontend/pubsub"
 
 // messageWriter encodes push messages (pub/sub, MONITOR and tracking invalidations) into the output.
 type messageWriter struct {
-	client  *clientState
-	replies *replyQueue
+	client   *clientState
+	replies  *replyQueue
+	deferred []*pubsub.Message // messages that arrived in the middle of a long reply
 }
 
 // Deliver writes messages from the broker to the output at once, between replies.
@@ -14,6 +15,11 @@ type messageWriter struct {
 // reply that waits behind an earlier one. So while commands are pending, the invalidation is repeated after
 // their replies.
 func (w *messageWriter) Deliver(list []*pubsub.Message) {
+	if w.replies.midStream() {
+		w.deferred = append(w.deferred, list...)
+		w.replies.queuedBytes += messageBytes(list)
+		return
+	}
 	for len(list) > 0 {
 		n := 1
 		for n < len(list) && list[0].MergesWith(list[n]) {
@@ -22,6 +28,22 @@ func (w *messageWriter) Deliver(list []*pubsub.Message) {
 		w.deliverGroup(list[:n])
 		list = list[n:]
 	}
+}
+
+// deliverDeferred writes the messages that have waited for the end of a long reply.
+func (w *messageWriter) deliverDeferred() {
+	list := w.deferred
+	w.deferred = nil
+	w.replies.queuedBytes -= messageBytes(list)
+	w.Deliver(list)
+}
+
+// messageBytes estimates the encoded size of messages.
+func messageBytes(list []*pubsub.Message) (n int) {
+	for _, m := range list {
+		n += 32 + len(m.Name) + len(m.Pattern) + len(m.Text)
+	}
+	return n
 }
 
 // deliverGroup writes messages that merge into one push message.

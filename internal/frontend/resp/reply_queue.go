@@ -14,8 +14,9 @@ type replyQueue struct {
 	queuedBytes  int    // total size of the finished replies in slots
 	freeBuffers  [][]byte
 
-	out    []byte        // replies that are ready to be sent
-	shared []SharedValue // values to interleave with out
+	out       []byte        // replies that are ready to be sent
+	shared    []SharedValue // values to interleave with out
+	truncated bool          // out ends inside a long reply that has failed, so nothing may follow
 }
 
 // slot is a command that awaits the core's response, or a finished reply that awaits its turn.
@@ -31,7 +32,8 @@ type slot struct {
 	// buf is the reply if it finished before its turn. Until then a handler may keep a partial reply
 	// here for its render function.
 	buf    []byte
-	shared []byte // a large value that follows buf and is not copied
+	shared []byte       // a large value that follows buf and is not copied
+	stream *replyStream // set if the reply is read from a snapshot
 	args   argsPrefix
 
 	script *script.Call    // of EVAL

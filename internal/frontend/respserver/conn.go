@@ -26,6 +26,8 @@ type Conn struct {
 
 	bufferInput bool // loop only: buffer input without executing it, until the client reads its replies
 	resume      bool // loop only: continue with buffered input instead of reading
+	slice       bool // loop only: request the next slice of a long reply instead of reading
+	streaming   bool // loop only: a long reply waits for the client to read
 
 	waiting   atomic.Bool  // wake the loop when a reply arrives or is written
 	aborted   atomic.Bool  // closed by the server; nothing more is executed
@@ -172,8 +174,11 @@ func (c *Conn) collect() {
 	if c.mu.session.Closing() {
 		c.finishLocked()
 	}
+	streams := c.mu.session.WantsSlice()
 	c.mu.Unlock()
-	c.server.enforceReplyLimit()
+	if c.server.enforceReplyLimit(); streams {
+		c.socket.Wake()
+	}
 }
 
 func (c *Conn) write() {

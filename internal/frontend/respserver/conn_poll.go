@@ -4,6 +4,12 @@ import "github.com/distributedstorage/ds/internal/transport/netpoll"
 
 // Gather implements netpoll.Handler. It reads from the client, or continues with buffered input.
 func (c *Conn) Gather(t *netpoll.Batch) {
+	if c.slice {
+		c.mu.Lock()
+		t.Inputs = c.mu.session.RequestSlice(t.Inputs)
+		c.mu.Unlock()
+		return
+	}
 	if c.resume {
 		c.server.gate.requireNextRound(c) // a paused command needs a new ReadIndex round
 		c.mu.Lock()
@@ -58,11 +64,14 @@ func (c *Conn) NextAction() netpoll.Action {
 	next := c.chooseAction()
 	if next == netpoll.End {
 		c.teardown()
-	} else if next != netpoll.Wait && !c.bufferInput {
+	} else if next != netpoll.Wait && !c.bufferInput && !c.streaming {
 		c.waiting.Store(false)
 	}
 	return next
 }
+
+// streamBufferBytes is the unsent output above which a long reply waits for its client.
+const streamBufferBytes = 64 << 10
 
 // chooseAction decides whether to read, resume, wait or close. This is where backpressure is applied: a
 // client is not read while it has too many unread replies or pending commands, or while the request budget
@@ -77,12 +86,15 @@ func (c *Conn) chooseAction() netpoll.Action {
 	if !full {
 		c.growWindowLocked()
 	}
-	c.bufferInput, c.resume = false, false
+	c.bufferInput, c.resume, c.slice, c.streaming = false, false, false, s.WantsSlice()
 	switch {
 	case c.aborted.Load():
 		return netpoll.End
 	case s.Closing():
 		return c.closingLocked()
+	case c.streaming && c.out.Pending() < streamBufferBytes:
+		c.slice = true
+		return netpoll.Again
 	case full && !s.InMultiRound() && c.mayReadAheadLocked():
 		c.bufferInput = true
 		return netpoll.Read

@@ -1,0 +1,80 @@
+package resp
+
+import (
+	"math"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+// A long reply, such as HGETALL of a million fields, arrives as a snapshot. Once it is next to be sent, the
+// session reads it in slices, as fast as the client does. So it costs neither memory nor a pause. Later
+// replies and push messages wait behind it.
+//
+// The header announces the number of elements. An error after that can only close the connection.
+
+// replyStream is the progress of a long reply.
+type replyStream struct {
+	snapshot    uint64
+	kind        command.Kind
+	sent, total int64 // elements or pairs
+	requested   bool  // a slice is on its way
+}
+
+// headStream returns the long reply that is next to be sent, or nil.
+func (q *replyQueue) headStream() *replyStream {
+	if q.len() == 0 {
+		return nil
+	}
+	return q.at(q.head).stream
+}
+
+// midStream reports whether the output ends inside a long reply.
+func (q *replyQueue) midStream() bool {
+	st := q.headStream()
+	return st != nil && st.sent > 0
+}
+
+// WantsSlice reports whether a long reply needs RequestSlice to continue.
+func (s *Session) WantsSlice() bool {
+	st := s.replies.headStream()
+	return st != nil && !st.requested
+}
+
+// RequestSlice appends the request for the next slice of a long reply to in. Call it when WantsSlice is true
+// and the client has read most of the output.
+func (s *Session) RequestSlice(in []step.Input) []step.Input {
+	st := s.replies.headStream()
+	st.requested = true
+	return append(in, step.Input{
+		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: s.client.id, Tag: s.replies.head << partBits,
+		Token: st.snapshot, N: st.sent, M: math.MaxInt32, Found: true,
+	})
+}
+
+// completeSlice consumes the response to RequestSlice.
+func (s *Session) completeSlice(seq uint64, res response) {
+	q, sl, st := &s.replies, res.slot, res.slot.stream
+	switch failed := res.Code != st.kind || res.N == 0; {
+	case failed && st.sent == 0:
+		sl.stream = nil
+		s.finishCommand(seq, res)
+		return
+	case failed:
+		q.truncated, s.client.quitting = true, true
+		return
+	}
+	start := len(q.out)
+	if st.sent == 0 {
+		q.out = appendAggregateHeader(q.out, st.kind, st.total, sl.resp3)
+	}
+	q.out = appendElements(q.out, st.kind, res.body, sl.resp3)
+	if st.sent, st.requested = st.sent+res.N, false; st.sent < st.total {
+		return
+	}
+	s.requests.window.inFlight -= int(sl.values)
+	s.stats.countReply(sl.cmd, q.out[start:], sl.start)
+	q.pop()
+	s.deliverDeferred()
+	q.drainFinished()
+}

@@ -39,6 +39,7 @@ const (
 const (
 	ErrTooManySnapshots = "ERR the connection has too many open snapshots or unread long replies"
 	ErrNoSnapshot       = "ERR no such snapshot: it was dropped, or the router has restarted"
+	errSnapshotBusy     = "ERR the snapshot is being read: wait for that reply first"
 )
 
 // AddSnapshot opens a snapshot and returns its ID, or 0 if the connection has too many. The caller must still
@@ -63,8 +64,12 @@ func (m *Manager) AddSnapshot(conn step.ConnID, stream *command.Stream) tree.ID 
 func (m *Manager) ReadSnapshot(in *step.Input) {
 	conn, skip, count, once := in.Conn, int(in.N), int(in.M), in.Found
 	s := m.snapshots[conn][tree.ID(in.Token)]
-	if s == nil || s.reading {
+	if s == nil || s.dropped {
 		m.reply(conn, in.Tag, &command.Reply{Kind: command.Error, Text: ErrNoSnapshot}, fault.OK)
+		return
+	}
+	if s.reading {
+		m.reply(conn, in.Tag, &command.Reply{Kind: command.Error, Text: errSnapshotBusy}, fault.OK)
 		return
 	}
 	s.reading, s.tag = true, in.Tag

@@ -12,7 +12,7 @@ func dsCommands() []commandSpec {
 		{name: "ds|keys", exclusive: true, noMulti: true, run: dsFamily.run((*dsHandler).keys)},
 		{name: "ds|resize", noMulti: true, run: dsFamily.run((*dsHandler).resize), render: renderStatus(status.DecodeResizing, appendResizing)},
 		{name: "ds|scrub", noMulti: true, run: dsFamily.run((*dsHandler).scrub), render: renderStatus(status.DecodeScrub, appendScrub)},
-		{name: "ds|snapshot", exclusive: true, noMulti: true, run: dsFamily.run((*dsHandler).snapshot), render: renderSnapshot},
+		{name: "ds|snapshot", minArgsForValues: 6, noMulti: true, run: dsFamily.run((*dsHandler).snapshot), render: renderSnapshot},
 		{name: "ds|routers", run: dsFamily.run((*dsHandler).routers)},
 		{name: "ds|lead", run: dsFamily.run((*dsHandler).transferLeadership)},
 		{name: "ds|help", run: stateless(subcommandHelp)},

@@ -115,6 +115,10 @@ func (w *World) Holds(p kv.Partition, n placement.Server) bool {
 	return w.layout.Places.Copy(p, n) >= 0
 }
 
+// CopyOf returns the server's bit in the hints of a partition, or -1. That is not its index in Holders,
+// because a replica that has left leaves a gap.
+func (w *World) CopyOf(p kv.Partition, n placement.Server) int { return w.layout.Places.Copy(p, n) }
+
 // Trace returns the trace since the previous call.
 func (w *World) Trace() string {
 	s := w.trace.String()

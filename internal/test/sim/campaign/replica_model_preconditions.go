@@ -1,8 +1,6 @@
 package campaign
 
 import (
-	"slices"
-
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
@@ -74,7 +72,7 @@ func (rm *replicaModel) hasIntactCopy(n int, k *Key, mine kv.Head) bool {
 // hasUnconfirmedHint reports whether the journal has a hint of the key for server n and no confirmation
 // from it. With a confirmation, the entry may drop its value as soon as the server reconnects.
 func (rm *replicaModel) hasUnconfirmedHint(n int, k *Key) bool {
-	hint, copy := rm.hint(k), slices.Index(rm.w.Holders(k.partition()), placement.Server(n))
+	hint, copy := rm.hint(k), rm.w.CopyOf(k.partition(), placement.Server(n))
 	return copy >= 0 && hint.Owed&^hint.Acked>>copy&1 == 1
 }
 

@@ -140,6 +140,24 @@ func (s Suspect) AwaitsVote() bool {
 	return s.isConnected() && s.m.faults == diskFaults{} && !s.m.isVoter()
 }
 
+// LogLoad returns a function that reports whether the log has grown, since that function's previous call, by
+// more than half of what the suspect's link could carry. At such a rate, filling it takes arbitrarily long.
+func (s Suspect) LogLoad() (saturates func() bool) {
+	x := s.m.group
+	applied := func() (index uint64) {
+		for _, m := range x.members {
+			index = max(index, m.disk.At.Index)
+		}
+		return index
+	}
+	index, at := applied(), x.now()
+	return func() bool {
+		grown, capacity := int64(applied()-index)*entryBytes, (x.now()-at)*s.m.network.bytesPerMilli
+		index, at = applied(), x.now()
+		return capacity > 0 && 2*grown > capacity
+	}
+}
+
 // MissesIsolation reports whether the suspect receives nothing from the other members, but does not yet
 // report itself as isolated.
 func (s Suspect) MissesIsolation() bool {

@@ -15,6 +15,8 @@ const (
 	serveMillis = 5000
 	// fillMillis is the time within which a wiped member must become a voter. A snapshot takes up to 3 s.
 	fillMillis = 15_000
+	// resizeMillis is the most that a resize may add to fillMillis.
+	resizeMillis = 60_000
 	// probeMillis is the time between two probes.
 	probeMillis = 100
 	// One member fault in livenessOneIn is followed by a liveness check.
@@ -62,8 +64,26 @@ func (mi *raftInjector) checkGroupLiveness() {
 		mi.probeWhile(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)
 	}
 	if suspect.AwaitsVote() {
-		mi.probeWhile(fillMillis, stateFilled, "a wiped member is not filled under writes", suspect.AwaitsVote)
+		mi.checkFill(suspect)
 	}
+}
+
+// checkFill checks that a wiped member becomes a voter. A resize may write to the log faster than a slow link
+// can carry it, and the time limit starts after that.
+func (mi *raftInjector) checkFill(suspect sim.Suspect) {
+	const problem = "a wiped member is not filled under writes"
+	saturates, began := suspect.LogLoad(), mi.now()
+	busyAt := began
+	resizes := func(rt *sim.Router) bool { return rt.Moves() }
+	mi.probeWhile(fillMillis+resizeMillis, stateFilled, problem, func() bool {
+		if saturates() && slices.ContainsFunc(mi.group.Cores(), resizes) {
+			busyAt = mi.now()
+		}
+		if suspect.AwaitsVote() && mi.now() >= busyAt+fillMillis {
+			mi.failf("LIVE", "", "%s after %d ms: %s", problem, mi.now()-began, mi.group)
+		}
+		return suspect.AwaitsVote()
+	})
 }
 
 // probeWhile sends probes and lets time pass while a condition holds. It fails the run after millis.

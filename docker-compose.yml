@@ -44,6 +44,7 @@ services:
       - DS_ADOPT
       - DS_ALONE
       - DS_ANSWER_BUDGET
+      - DS_PAGE_CACHE
       - DS_AWAY_AFTER
       - DS_BUFFER_CAP
       - DS_DATABASES

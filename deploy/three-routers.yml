@@ -33,6 +33,7 @@ x-settings: &settings
   # The same settings as in docker-compose.yml, because any router can become the leader.
   DS_ADOPT:
   DS_ANSWER_BUDGET:
+  DS_PAGE_CACHE:
   DS_AWAY_AFTER:
   DS_BUFFER_CAP:
   DS_DATABASES:

@@ -136,19 +136,32 @@ func (r *Record) putCollection(t kv.Type, c *tree.Collection) {
 		r.Buf = value
 	}
 	r.Live, r.Type, r.Value, r.Length, r.Writes = true, t, value, len(value), r.Writes+1
+	switch {
+	case !c.Paged():
+		r.Growth = kv.ByLength
+	case c.Added():
+		r.Growth = kv.Grows
+	case r.Growth != kv.Grows:
+		r.Growth = kv.Drains
+	}
 }
 
 // copyCollectionTo writes a copy of a paged collection to another record. Two keys never share a tree.
 func (r *Record) copyCollectionTo(to *Record, e *Env) {
 	e.Trees.CloseAll()
-	from, copied := e.Trees.Open(r.Value), e.newCollection()
+	to.putCollection(r.Type, copyCollection(e.Trees.Open(r.Value), e))
+	to.Expiry = r.Expiry
+}
+
+// copyCollection returns a new collection with the items of from.
+func copyCollection(from *tree.Collection, e *Env) *tree.Collection {
+	copied := e.newCollection()
 	for t := range tree.Trees {
 		for it := range from.Items(t, 0, from.Len(t)) {
 			copied.Insert(t, copied.Len(t), it)
 		}
 	}
-	to.putCollection(r.Type, copied)
-	to.Expiry = r.Expiry
+	return copied
 }
 
 // lookedUp counts a reply as a keyspace hit or miss.

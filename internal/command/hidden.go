@@ -9,10 +9,11 @@ import (
 
 // The router runs the commands in this file itself, to maintain large collections. See package pages.
 
-// PutHidden writes a page or an anchor. With the flag NX, it keeps an existing record.
+// PutHidden writes a page or an anchor. With the flag NX, it keeps an existing record. Args.N is a kv.Growth.
 var PutHidden = &Command{Name: "put-hidden", writes: true, Run: func(r *Record, a *Args, e *Env) Reply {
 	if a.Flags&NX == 0 || !r.Live {
 		r.put(a.Value, 0, e)
+		r.Growth = kv.Growth(a.N)
 	}
 	return Reply{Kind: OK}
 }}

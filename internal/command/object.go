@@ -10,11 +10,11 @@ import (
 // Introspection commands: OBJECT and MEMORY USAGE. ENCODING and REFCOUNT are derived from the current
 // value, because the store does not record how a value was created.
 var (
-	Encoding  = register(Command{Name: "object|encoding", Differs: "derived from the current value, regardless of how it was written.", Needs: Value, NoTouch: true, Run: encoding})
-	_         = register(Command{Name: "object|refcount", Differs: "derived from the current value, regardless of how it was written.", Needs: Value, NoTouch: true, Run: refCount})
-	IdleTime  = register(Command{Name: "object|idletime", Differs: "at most the uptime of the key's server.", Needs: Head, NoTouch: true, Run: idleTime})
-	Frequency = register(Command{Name: "object|freq", Needs: Head, NoTouch: true, Run: frequency})
-	_         = register(Command{Name: "memory|usage", Differs: "the size of the key, value and metadata in one replica.", Needs: Head, NoTouch: true, Parse: usageArgs, Run: memoryUsage})
+	Encoding    = register(Command{Name: "object|encoding", Differs: "derived from the current value, regardless of how it was written.", Needs: Value, NoTouch: true, Run: encoding})
+	_           = register(Command{Name: "object|refcount", Differs: "derived from the current value, regardless of how it was written.", Needs: Value, NoTouch: true, Run: refCount})
+	IdleTime    = register(Command{Name: "object|idletime", Differs: "at most the uptime of the key's server.", Needs: Head, NoTouch: true, Run: idleTime})
+	Frequency   = register(Command{Name: "object|freq", Needs: Head, NoTouch: true, Run: frequency})
+	MemoryUsage = register(Command{Name: "memory|usage", Differs: "the size of the key, value and metadata in one replica.", Needs: Head, NoTouch: true, Parse: usageArgs, Run: memoryUsage})
 )
 
 // replyIfLive returns reply if the key exists, and Nil otherwise.
@@ -116,5 +116,9 @@ func memoryUsage(r *Record, a *Args, _ *Env) Reply {
 	if !r.Live {
 		return Reply{Kind: Nil}
 	}
-	return intReply(a.N + int64(r.Length) + kv.HeadSize)
+	size := a.N + int64(r.Length) + kv.HeadSize
+	if r.Tree() != 0 {
+		size += tree.Bytes(r.Value)
+	}
+	return intReply(size)
 }

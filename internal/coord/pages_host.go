@@ -6,6 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // pagesHost implements pages.Core.
@@ -24,6 +25,25 @@ func (h pagesHost) SubmitInternal(in *step.Input, done pages.Done) {
 func (h pagesHost) HasHiddenRecords() bool { return h.c.peers.Anchors+h.c.peers.Pages > 0 }
 
 func (h pagesHost) HasSuspectVersions() bool { return len(h.c.history.Suspect.List) > 0 }
+
+func (h pagesHost) AllReplicasUp(p kv.Partition) bool {
+	return h.c.peers.ReadyCopies(p) == h.c.base.AllCopies(p)
+}
+
+// PageUsage describes the pages of large collections, for metrics.
+type PageUsage struct {
+	pages.Stats
+	Pages, Bytes             int64 // of one replica, as of the last heartbeats
+	GarbageBytes, CacheBytes int64
+}
+
+// PageUsage returns the current values.
+func (c *Core) PageUsage() PageUsage {
+	return PageUsage{
+		Stats: c.pages.Stats, Pages: int64(c.peers.Pages), Bytes: int64(c.peers.Hidden),
+		GarbageBytes: c.evictor.garbageBytes(), CacheBytes: int64(c.pages.Cache.Memory()),
+	}
+}
 
 // Close releases the coroutines of a core that will not be stepped again.
 func (c *Core) Close() { c.pages.Reset() }

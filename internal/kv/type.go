@@ -38,3 +38,14 @@ func (h Head) Valid() bool {
 // OfCollection reports whether a record of database db belongs to a collection. Releases up to 0.2.0 cannot
 // read such a record.
 func (h Head) OfCollection(db DB) bool { return h.Type != TypeString || db.Hidden() }
+
+// Growth is how a write changes the size of a paged collection. The length of the record does not show that:
+// removing an item lengthens the record's log, and writes new pages before it frees the old ones.
+type Growth uint8
+
+// The kinds of growth.
+const (
+	ByLength Growth = iota // the record's length tells whether the write needs space
+	Drains                 // the write adds no items, and must succeed on full servers
+	Grows                  // the write adds items, which will need pages in any partition
+)

@@ -151,6 +151,9 @@ func (gauges) Describe(to chan<- *prometheus.Desc) {
 	} {
 		to <- d
 	}
+	for _, m := range pageMetrics {
+		to <- m.desc
+	}
 }
 
 func (g gauges) Collect(to chan<- prometheus.Metric) {
@@ -175,6 +178,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	if scrub, err := g.r.Scrub(ctx); err == nil {
 		emitScrub(to, &scrub)
 	}
+	g.r.emitPages(to)
 	if port := g.r.clients.Load(); port != nil {
 		emitClients(to, port.Stats())
 		end := 0.0

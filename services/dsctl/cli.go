@@ -35,7 +35,7 @@ type cli struct {
 	CACert       string        `name:"cacert" help:"CA certificate that verifies the router. The default is this host's trusted CAs." env:"DS_CACERT" placeholder:"FILE"`
 	Cert         string        `help:"Client certificate, if the router requires one." env:"DS_CERT" placeholder:"FILE"`
 	Key          string        `help:"Private key for --cert." env:"DS_KEY" placeholder:"FILE"`
-	Timeout      time.Duration `help:"How long to wait for a router; backup and restore default to 30s. If set, it also limits scrub, converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
+	Timeout      time.Duration `help:"How long to wait for a router; backup and restore default to 30s. If set, it also limits scrub, damaged, converged --wait and may-stop --wait." default:"5s" env:"DS_TIMEOUT"`
 	JSON         bool          `help:"Print JSON, for scripts." env:"DS_JSON"`
 
 	Version kong.VersionFlag `help:"Print the version and exit."`
@@ -49,6 +49,7 @@ type cli struct {
 	MayStop   mayStopCmd   `cmd:"" help:"Check whether a server or router can be stopped without affecting clients. Exit status: 0 yes, 1 no, 2 error."`
 	Resize    resizeCmd    `cmd:"" help:"Change the number of servers or replicas online, or show the progress of rebalancing."`
 	Scrub     scrubCmd     `cmd:"" help:"Verify all values on the servers' disks now, and repair corrupt ones. Exit status: 0 all are intact, 1 some are corrupt or the pass did not complete, 2 error."`
+	Damaged   damagedCmd   `cmd:"" help:"List the collections that have lost pages with all replicas, or save what is left of them. Exit status: 0 none is damaged or all were salvaged, 1 some are damaged, 2 error."`
 	Keys      keysCmd      `cmd:"" help:"List the keys of a database that are currently readable."`
 	Backup    backupCmd    `cmd:"" help:"Write a point-in-time backup of all keys to a file, while the store stays online."`
 	Restore   restoreCmd   `cmd:"" help:"Load the keys of a file into the store."`
@@ -66,7 +67,8 @@ type session struct {
 	status int
 	tls    *tls.Config // for connections over TLS
 
-	timeoutSet bool // --timeout or DS_TIMEOUT was given
+	timeoutSet   bool          // --timeout or DS_TIMEOUT was given
+	replyTimeout time.Duration // for a command that waits, if its replies may take long
 }
 
 type exit int

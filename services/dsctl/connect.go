@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,7 +29,7 @@ func (s *session) withClient(database int, wait bool, f func(context.Context, *c
 		options = append(options, client.TLS(s.tls))
 	}
 	if wait {
-		options = append(options, client.Timeout(defaultTimeout/2)) // leaves time to try another router
+		options = append(options, client.Timeout(cmp.Or(s.replyTimeout, defaultTimeout/2))) // leaves time to try another router
 	} else {
 		options = append(options, client.Timeout(s.cli.Timeout))
 	}

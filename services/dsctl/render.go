@@ -141,16 +141,21 @@ func printConverged(out io.Writer, c client.Convergence) {
 	})
 }
 
-// listKeys prints the keys sorted, one per line, and quotes those that are empty or need escaping.
+// listKeys prints the keys sorted, one per line.
 func listKeys(out io.Writer, keys client.Keys) {
 	list := slices.Clone(keys.Keys)
 	slices.Sort(list)
 	for _, k := range list {
-		if quoted := strconv.Quote(k); quoted != `"`+k+`"` || k == "" {
-			k = quoted
-		}
-		fmt.Fprintln(out, k)
+		fmt.Fprintln(out, quoteKey(k))
 	}
+}
+
+// quoteKey quotes a key if it is empty or needs escaping.
+func quoteKey(key string) string {
+	if quoted := strconv.Quote(key); quoted != `"`+key+`"` || key == "" {
+		return quoted
+	}
+	return key
 }
 
 // formatTime formats Unix milliseconds as RFC 3339 in UTC.

@@ -198,7 +198,7 @@ func (c *EarlyCorrection) HandleJournalRow(in *step.Input) {
 func (c *EarlyCorrection) send(p *replay, e *reqtable.Slot) {
 	up, slow := c.Peers.Up(p.Partition())
 	own := reqtable.Copies(1) << c.Places.Copy(p.Partition(), p.to.Number)
-	p.waiting = e.Owed & up & (own | ^slow) &^ c.Hints.Buffer.FullCopies(p.Partition(), &copies.Responses{}, p.Head)
+	p.waiting = e.Owed & up & (own | ^slow) &^ c.Hints.Buffer.FullCopies(&p.Write, &copies.Responses{}, p.Head)
 	p.phase = replayAwaitAcks
 	p.gen++
 	f := peers.ApplyFrame(&p.Write, false)

@@ -90,10 +90,14 @@ func (c *Buffer) Unreserve(o *copies.Write) {
 
 // FullCopies returns the connected replicas that have no capacity for a record like h. It considers the
 // records in seen, because a nearly full server accepts a record no longer than the one it replaces.
-func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
+func (c *Buffer) FullCopies(o *copies.Write, seen *copies.Responses, h kv.Head) (full reqtable.Copies) {
+	p := o.Partition()
 	for i := range c.AllCopies(p).All() {
 		s := c.peers.ServerOf(p, i)
-		if s.Phase == peers.SessionReady && s.Room != wire.CapacityAvailable && !s.Room.Admits(h, seen.Copies[i].Head) {
+		if s.Phase != peers.SessionReady || s.Room == wire.CapacityAvailable || s.Room == wire.CapacityLow && o.UsesReserve {
+			continue
+		}
+		if !s.Room.Admits(h, seen.Copies[i].Head) {
 			full |= 1 << i
 		}
 	}
@@ -102,22 +106,34 @@ func (c *Buffer) FullCopies(p kv.Partition, seen *copies.Responses, h kv.Head) (
 
 // Admit checks, before anything is sent, that a write like h fits, and reserves the buffer space that it
 // needs. Some replica must have capacity for it, or be down so that the journal keeps it. Deletes and
-// records that do not grow need no such replica.
+// records that do not grow need no such replica. A write that drains a collection (kv.Drains) and fits nowhere
+// else goes to the space that full servers keep in reserve.
 //
 // It returns fault.OK, fault.NoSpace if the servers are full, or fault.NoBuffer or fault.NoJournal if the
 // journal cannot accept the write. It also sets the switch peers.Collections, or returns fault.Outdated.
 func (c *Buffer) Admit(o *copies.Write, seen *copies.Responses, found, h kv.Head) fault.Kind {
-	full, grows := c.FullCopies(o.Partition(), seen, h), !wire.CapacityLow.Admits(h, found)
 	collection := h.OfCollection(o.DB)
 	switch {
-	case h.Length > wire.MaxRecord:
-		return fault.NoSpace
 	case collection && !c.peers.MayStoreCollections():
 		return fault.Outdated
+	case h.Length > wire.MaxRecord, o.Growth == kv.Grows && !c.Failed && !c.pagesFit():
+		return fault.NoSpace
+	}
+	o.UsesReserve = false
+	k := c.admit(o, c.FullCopies(o, seen, h), !wire.CapacityLow.Admits(h, found))
+	if k != fault.OK && o.Growth == kv.Drains {
+		o.UsesReserve = true
+		k = c.admit(o, c.FullCopies(o, seen, h), false)
+	}
+	if k == fault.OK && collection {
+		c.peers.EnableCollections()
+	}
+	return k
+}
+
+func (c *Buffer) admit(o *copies.Write, full reqtable.Copies, grows bool) fault.Kind {
+	switch {
 	case (full != c.AllCopies(o.Partition()) || !grows || o.MaybeSent) && c.Reserve(o, full):
-		if collection {
-			c.peers.EnableCollections()
-		}
 		return fault.OK
 	case c.Failed:
 		return fault.NoJournal
@@ -125,6 +141,31 @@ func (c *Buffer) Admit(o *copies.Write, seen *copies.Responses, found, h kv.Head
 		return fault.NoSpace
 	}
 	return fault.NoBuffer
+}
+
+// pagesFit reports whether every partition accepts new records without the servers' reserves. Otherwise no
+// paged collection may grow, even if its own servers have space: its checkpoints would use up those reserves.
+func (c *Buffer) pagesFit() bool {
+	var full, available uint64 // bitmaps of the connected servers
+	for i := range c.peers.Servers {
+		switch s := &c.peers.Servers[i]; {
+		case s.Phase != peers.SessionReady:
+		case s.Room == wire.CapacityAvailable:
+			available |= 1 << i
+		default:
+			full |= 1 << i
+		}
+	}
+	for p := kv.Partition(0); p < kv.Partitions && full != 0; p++ {
+		var servers uint64
+		for i := range c.AllCopies(p).All() {
+			servers |= 1 << c.Places.Server(p, i)
+		}
+		if servers&available == 0 && servers&full != 0 && (servers&^full == 0 || !c.HasCapacity()) {
+			return false
+		}
+	}
+	return true
 }
 
 // shrink drops an entry's value from the journal if the journal is over budget and a connected server holds

@@ -22,13 +22,13 @@ import (
 //
 // Rejected: writing the anchor in the transaction itself, which learns the tree only after locking its keys.
 
-func (m *Manager) writeAnchor(t *task, id tree.ID, flags command.Flag, keys ...Key) fault.Kind {
+func (m *Manager) writeAnchor(t *task, id tree.ID, flags command.Flag, growth kv.Growth, keys ...Key) fault.Kind {
 	value := binary.BigEndian.AppendUint64(nil, uint64(m.newID()))
 	for _, key := range keys {
 		value = binary.AppendUvarint(binary.BigEndian.AppendUint16(value, uint16(key.DB)), uint64(len(key.Name)))
 		value = append(value, key.Name...)
 	}
-	_, k := m.do(t, step.Input{Cmd: command.PutHidden, Flags: flags, DB: kv.Anchors, Key: id.Key(), Value: value})
+	_, k := m.do(t, step.Input{Cmd: command.PutHidden, Flags: flags, N: int64(growth), DB: kv.Anchors, Key: id.Key(), Value: value})
 	return withoutEffect(k)
 }
 

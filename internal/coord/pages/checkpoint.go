@@ -93,9 +93,13 @@ func (m *Manager) startCheckpoint(p *tree.Checkpoint, key Key) {
 
 // writePages writes the tree's anchor if it may have none, and then all pages.
 func (m *Manager) writePages(t *task, p *tree.Checkpoint, key Key) (failure fault.Kind) {
+	growth := kv.Drains // the log was admitted, and no member can be removed for long without a checkpoint
+	if p.Grows {
+		growth = kv.ByLength
+	}
 	if p.First() {
 		// An existing anchor is kept, because a RENAME may have written it meanwhile.
-		if k := m.writeAnchor(t, p.Tree(), command.NX, key); k != fault.OK {
+		if k := m.writeAnchor(t, p.Tree(), command.NX, growth, key); k != fault.OK {
 			return k
 		}
 	}
@@ -109,7 +113,7 @@ func (m *Manager) writePages(t *task, p *tree.Checkpoint, key Key) (failure faul
 		}
 	}
 	for i := range p.Len() {
-		m.writes.add(step.Input{Cmd: command.PutHidden, DB: kv.Pages, Key: p.Page(i).Key(), Value: p.Content(i)}, len(p.Content(i)), done)
+		m.writes.add(step.Input{Cmd: command.PutHidden, N: int64(growth), DB: kv.Pages, Key: p.Page(i).Key(), Value: p.Content(i)}, len(p.Content(i)), done)
 	}
 	for left > 0 {
 		t.suspend()

@@ -26,6 +26,8 @@ type collector struct {
 	running bool
 	endedAt int64 // of the last pass, in monotonic milliseconds
 	flushed bool  // a database was flushed since the last pass began
+	flushes bool  // the running pass follows a flush
+	wanted  bool  // see CollectSoon
 	leaked  bool  // a tree that is in use may have pages that it does not need
 }
 
@@ -35,9 +37,18 @@ const urgentDivisor = 60
 // OnFlush is called when a database is flushed.
 func (m *Manager) OnFlush() { m.collector.flushed = true }
 
+// CollectSoon makes the next pass an urgent one, because space is short.
+func (m *Manager) CollectSoon() { m.collector.wanted = true }
+
+// CollectingFlush reports whether the collector has yet to find the trees of a flushed database.
+func (m *Manager) CollectingFlush() bool {
+	c := &m.collector
+	return (c.flushed || c.running && c.flushes) && m.core.HasHiddenRecords() && m.mayCollect()
+}
+
 func (m *Manager) collectorDue() bool {
 	c, interval := &m.collector, m.Config.CollectMillis
-	if c.leaked || c.flushed {
+	if c.leaked || c.flushed || c.wanted {
 		interval /= urgentDivisor
 	}
 	return !c.running && m.Time.MonoMillis-c.endedAt >= interval && m.core.HasHiddenRecords() && m.mayCollect()
@@ -49,7 +60,7 @@ func (m *Manager) mayCollect() bool { return m.Serving && !m.Failed && !m.core.H
 func (m *Manager) startCollector() {
 	c := &m.collector
 	p := &pass{Manager: m, thorough: c.leaked, verdicts: map[tree.ID]verdict{}}
-	*c = collector{running: true}
+	*c = collector{running: true, flushes: c.flushed}
 	m.tasks.spawn(func(t *task) {
 		if p.t = t; p.run() {
 			m.Stats.CollectorPasses++

@@ -19,6 +19,9 @@ type garbage struct {
 	walkers int         // tasks that list the pages of such trees
 	drained condition   // pages has become shorter
 	pins    map[tree.ID]*pins
+
+	treeBytes int64 // size of the trees that are queued or being walked
+	keptPages int   // pages in all pins.kept
 }
 
 // pins protects the pages of a tree that snapshots may still read.
@@ -53,6 +56,7 @@ func (m *Manager) unpin(id, bound tree.ID) {
 	i := slices.Index(p.bounds, bound)
 	p.bounds = slices.Delete(p.bounds, i, i+1)
 	m.discardPages(id, p.kept) // the remaining pins take theirs again
+	m.garbage.keptPages -= len(p.kept)
 	if p.kept = nil; len(p.bounds) == 0 {
 		delete(m.garbage.pins, id)
 	}
@@ -75,6 +79,7 @@ func (m *Manager) discardPageWhenDrained(t *task, page tree.Page) {
 func (m *Manager) discardTree(record []byte) {
 	g := &m.garbage
 	m.Cache.Forget(tree.Of(record))
+	g.treeBytes += tree.Bytes(record)
 	if g.trees = append(g.trees, record); g.walkers == maxWalkers {
 		return
 	}
@@ -84,6 +89,7 @@ func (m *Manager) discardTree(record []byte) {
 			record := g.trees[0]
 			g.trees[0], g.trees = nil, g.trees[1:]
 			m.deleteTree(t, record)
+			g.treeBytes -= tree.Bytes(record)
 		}
 		g.walkers--
 	})
@@ -95,6 +101,13 @@ func (m *Manager) deleteTree(t *task, record []byte) {
 	if _, k := m.do(t, step.Input{Cmd: command.EraseHidden, DB: kv.Anchors, Key: id.Key()}); k != fault.OK || !complete {
 		m.collector.leaked = true
 	}
+}
+
+// GarbageBytes estimates the size of the pages that are known to be unused and are not deleted yet, from the
+// average size of a page.
+func (m *Manager) GarbageBytes(pageBytes int64) int64 {
+	g := &m.garbage
+	return g.treeBytes + int64(len(g.pages)+g.keptPages+m.deletes.inFlight)*pageBytes
 }
 
 // deleteGarbage sends as many deletions as their lane allows.
@@ -111,7 +124,7 @@ func (m *Manager) deleteGarbage() {
 		page := g.pages[0]
 		g.pages = g.pages[1:]
 		if p := g.pins[page.Tree]; p != nil && page.ID < slices.Max(p.bounds) {
-			p.kept = append(p.kept, page.ID)
+			p.kept, g.keptPages = append(p.kept, page.ID), g.keptPages+1
 			continue
 		}
 		m.Cache.Evict(page.ID)

@@ -3,6 +3,7 @@ package pages
 import (
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -132,7 +133,7 @@ func (run *LongRun) Anchored(id tree.ID) bool { return slices.Contains(run.ancho
 
 // MoveAnchor records that a tree may be in any of the keys, which the caller has locked.
 func (run *LongRun) MoveAnchor(id tree.ID, keys ...Key) {
-	run.abortOn(run.m.writeAnchor(run.t, id, 0, keys...))
+	run.abortOn(run.m.writeAnchor(run.t, id, 0, kv.ByLength, keys...))
 }
 
 func (m *Manager) countLostPage() { m.Stats.PagesLost++ }

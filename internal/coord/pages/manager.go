@@ -22,6 +22,8 @@ type Core interface {
 	HasHiddenRecords() bool
 	// HasSuspectVersions reports whether an unacknowledged write from before a crash may still appear.
 	HasSuspectVersions() bool
+	// AllReplicasUp reports whether all servers of a partition are connected.
+	AllReplicasUp(kv.Partition) bool
 }
 
 // Manager owns the page cache and all background work on large collections. Methods other than Advance only

@@ -17,6 +17,8 @@ func (m *Manager) Load(r *tree.Reader, done func(absent bool, k fault.Kind)) {
 	for _, page := range r.Missing {
 		m.reads.add(readPage(page), r.MissingBytes/len(r.Missing), func(reply *command.Reply, k fault.Kind) {
 			switch m.Stats.PagesRead++; {
+			case k == fault.Corrupt && r.ExpectsLoss(page.Tree) && m.core.AllReplicasUp(kv.HashKey(kv.Pages, page.Key()).Partition()):
+				absent = true
 			case k != fault.OK:
 				failure = withoutEffect(k)
 			case reply.Kind != command.Bulk:

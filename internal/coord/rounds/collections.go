@@ -79,13 +79,28 @@ func (c *Rounds) rerun(o *Op, r *tree.Reader, completed bool, ran int) {
 
 // mustStartRound reports whether r may not run after other commands in the same round.
 func (r *Request) mustStartRound(rec *command.Record) bool {
-	// A rerun would repeat the earlier writes after the WATCH. FindTree needs a synced read.
-	return r.Cmd == command.Watch && rec.Type != kv.TypeString || r.Cmd == command.FindTree
+	// A rerun would repeat the earlier writes after the WATCH. FindTree needs a synced read, and MEMORY
+	// USAGE a collection's value.
+	return (r.Cmd == command.Watch || r.Cmd == command.MemoryUsage) && rec.Type != kv.TypeString || r.Cmd == command.FindTree
 }
 
 // seed returns the Env.Seed of r's commands, which is the same in each run.
 func (r *Request) seed() uint64 {
 	return uint64(r.AdmittedAt) + r.Tag*0xd1342543de82ef95 + uint64(r.Conn)*0xaf251af3b0f025b5
+}
+
+// seesCollection reports whether the responses so far show a collection, whose record names the pages that a
+// write may have to delete. A corrupt record does not count, so that its key can still be deleted.
+func (o *Op) seesCollection() bool {
+	sees := o.Found.Type != kv.TypeString || o.Responses.HintAtStart.Head.Type != kv.TypeString
+	for i := range o.Responses.Of.All() {
+		k := &o.Responses.Copies[i]
+		if k.Corrupt {
+			return false
+		}
+		sees = sees || k.Head.Type != kv.TypeString
+	}
+	return sees
 }
 
 // foundTree returns the record that o has read, if that is a paged collection.

@@ -123,7 +123,7 @@ func (c *Rounds) runCommands(o *Op) {
 	var ran int
 	var large bool
 	completed := tree.Run(func() { large = c.runQueued(o, known, &ran) })
-	o.NewValue = rec.Buf
+	o.NewValue, o.Growth = rec.Buf, rec.Growth
 	live, head, value, wrote := rec.Live, headOf(rec), rec.Value, rec.Writes > 0
 	*rec = command.Record{} // before any reply, which may start another round
 	if !completed || trees.Lacks() {

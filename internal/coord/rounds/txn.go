@@ -252,7 +252,7 @@ func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
 		if !c.needsWrite(o, rec) {
 			continue
 		}
-		o.Value = rec.Value
+		o.Value, o.Growth = rec.Value, rec.Growth
 		if k := c.Hints.Buffer.Admit(&o.Write, &o.Responses, o.Found, headOf(rec)); k != fault.OK {
 			return k
 		}

@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"strconv"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -19,6 +20,10 @@ type dsHandler struct {
 func (h *dsHandler) servers(c *call) { c.submit(step.OpServers, nil) }
 
 func (h *dsHandler) why(c *call) { c.submit(step.OpWhy, c.argv[2]) }
+
+func (h *dsHandler) check(c *call) { c.submit(step.OpCommand, c.argv[2]).Cmd = command.Check }
+
+func (h *dsHandler) salvage(c *call) { c.submit(step.OpCommand, c.argv[2]).Cmd = command.Salvage }
 
 func (h *dsHandler) converged(c *call) {
 	c.submit(step.OpConverged, nil)

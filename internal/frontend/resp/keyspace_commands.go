@@ -60,7 +60,7 @@ func (c *scan) parseOptions(args [][]byte) string {
 		case command.EqualFold(args[0], "match"):
 			c.match = append([]byte{}, value...)
 		case command.EqualFold(args[0], "type"):
-			c.matchNone = !command.EqualFold(value, "string")
+			c.skipTypes = otherTypes(value)
 		default:
 			return command.ErrSyntax
 		}
@@ -69,6 +69,16 @@ func (c *scan) parseOptions(args [][]byte) string {
 		return command.ErrSyntax
 	}
 	return ""
+}
+
+// otherTypes returns the bit set of the types that do not have the name.
+func otherTypes(name []byte) (set uint8) {
+	for t := range kv.TypeSortedSet + 1 {
+		if !command.EqualFold(name, t.String()) {
+			set |= 1 << t
+		}
+	}
+	return set
 }
 
 func (h *keyspaceHandler) flushDB(c *call) {

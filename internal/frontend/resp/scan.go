@@ -20,7 +20,7 @@ type scan struct {
 	maxReply  int // Limits.MaxReply
 	count     int
 	match     []byte // glob pattern; nil matches all keys
-	matchNone bool   // TYPE names a type that no key has
+	skipTypes uint8  // bit set of the types that the option TYPE excludes
 
 	from     kv.Hash // position at which the round starts
 	width    int     // number of partitions that the round queries
@@ -153,7 +153,7 @@ func (c *scan) addEntries(entries []byte) {
 			return
 		}
 		c.found++
-		hit := !c.matchNone
+		hit := c.skipTypes>>e.Head.Type&1 == 0
 		if hit && c.match != nil {
 			if hit, ok = command.Match(c.match, e.Key); !ok {
 				c.errText = command.ErrPatternTooSlow

@@ -13,6 +13,8 @@ func dsCommands() []commandSpec {
 		{name: "ds|resize", noMulti: true, run: dsFamily.run((*dsHandler).resize), render: renderStatus(status.DecodeResizing, appendResizing)},
 		{name: "ds|scrub", noMulti: true, run: dsFamily.run((*dsHandler).scrub), render: renderStatus(status.DecodeScrub, appendScrub)},
 		{name: "ds|snapshot", minArgsForValues: 6, noMulti: true, run: dsFamily.run((*dsHandler).snapshot), render: renderSnapshot},
+		{name: "ds|check", noMulti: true, run: dsFamily.run((*dsHandler).check)},
+		{name: "ds|salvage", noMulti: true, run: dsFamily.run((*dsHandler).salvage)},
 		{name: "ds|routers", run: dsFamily.run((*dsHandler).routers)},
 		{name: "ds|lead", run: dsFamily.run((*dsHandler).transferLeadership)},
 		{name: "ds|help", run: stateless(subcommandHelp)},

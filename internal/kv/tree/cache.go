@@ -11,6 +11,7 @@ type Cache struct {
 
 	young, old generation
 	points     map[ID]*Checkpoint // by tree
+	evictable  int64              // see AllowEviction
 }
 
 type generation struct {
@@ -30,6 +31,19 @@ func NewCache(cfg Config, newID func() ID) *Cache {
 
 // Memory returns an upper estimate of the cache's size in bytes.
 func (c *Cache) Memory() int { return c.young.bytes + c.old.bytes }
+
+// AllowEviction sets the bytes of pages that maxmemory eviction may delete with their keys. Servers propose
+// keys by the length of their records, so they propose too many paged collections.
+func (c *Cache) AllowEviction(bytes int64) { c.evictable = bytes }
+
+// AdmitEviction reports whether a paged record may still be evicted, and counts its pages as freed.
+func (c *Cache) AdmitEviction(value []byte) bool {
+	if c.evictable <= 0 {
+		return false
+	}
+	c.evictable -= Bytes(value) + int64(len(value))
+	return true
+}
 
 func (c *Cache) charge(bytes int) {
 	if c.young.bytes += bytes; c.young.bytes > c.CacheBytes/2 {

@@ -20,6 +20,7 @@ type Checkpoint struct {
 	// record names them, so they are garbage at once.
 	Obsolete []ID
 
+	Grows      bool // it holds items that a long run is adding, which no record has been admitted for yet
 	Written    bool // all pages are settled
 	Held       bool // a long run uses it, so it must not be dropped unless its write fails
 	Named      bool // a record that names its roots may have been sent
@@ -203,7 +204,7 @@ func (c *Collection) flush(needed func() bool) {
 		return
 	}
 	p := c.checkpoint()
-	if last != nil {
+	if p.Grows = c.added; last != nil {
 		freed := p.Replaced
 		last.Superseded, p.floor, p.Replaced = true, last.floor, last.Replaced
 		for _, id := range freed {

@@ -25,6 +25,7 @@ type Collection struct {
 
 	incomplete bool // a splice lacked pages or was aborted, so the trees do not match value
 	changed    bool // since it was opened
+	added      bool // an item was inserted or replaced since it was opened
 }
 
 // Len returns the number of items in tree t.
@@ -32,6 +33,9 @@ func (c *Collection) Len(t int) int { return c.roots[t].count }
 
 // Changed reports whether the collection has changed since it was opened.
 func (c *Collection) Changed() bool { return c.changed }
+
+// Added reports whether an item was inserted or replaced since the collection was opened.
+func (c *Collection) Added() bool { return c.added }
 
 // Paged reports whether the collection is stored in pages.
 func (c *Collection) Paged() bool { return c.tree != 0 }
@@ -115,7 +119,7 @@ func (w *walker) visit(r ref, from, to int, yield func(Item) bool) bool {
 		// The caller cannot find the item at which it would stop. The limit keeps an open-ended search from
 		// requesting the whole tree.
 		w.misses++
-		return w.misses < maxReadAhead
+		return w.misses < maxReadAhead || w.c.r.Host != nil
 	case n.leaf():
 		for i := from; i < to; i++ {
 			it := n.item(i)
@@ -156,7 +160,7 @@ const maxReadAhead = 32
 // readAhead requests the leaves below n that hold the next so many items, starting at item i, if that one is
 // missing.
 func (c *Collection) readAhead(n *node, i, step, items int) {
-	if n.level() != 1 || c.r.inMemory(c, n.ref(i)) {
+	if n.level() != 1 || c.r.inMemory(c, n.ref(i)) || c.r.lost[n.ref(i).id] {
 		return
 	}
 	for left := maxReadAhead * c.r.Cache.PageBytes; i >= 0 && i < n.len() && items > 0; i += step {
@@ -164,7 +168,7 @@ func (c *Collection) readAhead(n *node, i, step, items int) {
 		if left -= leaf.bytes; left < 0 {
 			return
 		}
-		if items -= leaf.count; !c.r.inMemory(c, leaf) {
+		if items -= leaf.count; !c.r.inMemory(c, leaf) && !c.r.lost[leaf.id] {
 			c.r.request(c, leaf)
 		}
 	}

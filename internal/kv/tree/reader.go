@@ -23,6 +23,9 @@ type Reader struct {
 	held    map[ID]*node  // pages read for this reader, safe from eviction; nil if only requested
 	points  []*Checkpoint // checkpoints that a long run holds
 
+	damaged ID          // the tree whose lost pages appear empty, or 0: see OpenDamaged
+	lost    map[ID]bool // those of them that were needed
+
 	small  []*smallCollection
 	opened int // number of small in use
 }
@@ -31,7 +34,7 @@ type Reader struct {
 type Host interface {
 	// ReadPages passes each page of r.Missing that exists to r.Supply.
 	ReadPages(r *Reader)
-	// PageLost is called when a page that is needed does not exist. Unless it aborts, the page appears empty.
+	// PageLost is called when a page that is needed does not exist.
 	PageLost()
 	// WriteCheckpoint writes a new checkpoint's pages, and calls Cache.Finish.
 	WriteCheckpoint(p *Checkpoint)
@@ -90,7 +93,7 @@ func (r *Reader) Detach() *Reader {
 }
 
 // CloseAll invalidates the open collections. Call it before each command.
-func (r *Reader) CloseAll() { r.opened = 0 }
+func (r *Reader) CloseAll() { r.opened, r.damaged, r.lost = 0, 0, nil }
 
 // Lacks reports whether the run has lacked a page, which makes its results invalid.
 func (r *Reader) Lacks() bool { return r.Host == nil && len(r.Missing) > 0 }
@@ -145,6 +148,9 @@ func (r *Reader) page(c *Collection, at ref) *node {
 	if n := r.lookup(c, at.id); n != nil {
 		return n
 	}
+	if r.lost[at.id] {
+		return nil
+	}
 	if r.request(c, at); r.Host == nil {
 		r.Charge(0)
 		return nil
@@ -153,7 +159,9 @@ func (r *Reader) page(c *Collection, at ref) *node {
 	r.Host.ReadPages(r)
 	r.Missing, r.MissingBytes = r.Missing[:0], 0
 	n := r.held[at.id]
-	if n == nil {
+	if n == nil && r.ExpectsLoss(c.tree) {
+		r.lost[at.id] = true
+	} else if n == nil {
 		r.Host.PageLost()
 	}
 	return n

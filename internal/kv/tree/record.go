@@ -120,6 +120,7 @@ func (r *Reader) Open(value []byte) *Collection {
 		c.apply(func() { c.replay(value[from:]) })
 	}
 	c.r, c.run, c.point, c.changed = r, r.run, point, false
+	c.added = false
 	return c
 }
 

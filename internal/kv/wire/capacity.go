@@ -8,7 +8,7 @@ type Capacity uint8
 // Capacity levels.
 const (
 	CapacityAvailable Capacity = 0 // all writes
-	CapacityLow       Capacity = 1 // only deletes, and overwrites that do not grow the value
+	CapacityLow       Capacity = 1 // only deletes, overwrites that do not grow the value, and see Frame.Drains
 	CapacityFull      Capacity = 2 // no writes
 )
 

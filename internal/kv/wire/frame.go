@@ -95,6 +95,7 @@ const (
 const (
 	flagNoSync = 1
 	flagUses   = 2
+	flagDrains = 4
 )
 
 // Durability determines when a server syncs a client's write, relative to acknowledging it.
@@ -230,6 +231,7 @@ type Frame struct {
 	// the reported state may not be synced yet.
 	NoSync    bool
 	Uses      bool // Read: a client access, which updates the record's usage statistics
+	Drains    bool // Apply: the write helps to shrink a collection, so it is accepted with CapacityLow
 	Own       bool // reassembled from chunks: Key and Value are not shared and may be retained
 	DB        kv.DB
 	Partition kv.Partition

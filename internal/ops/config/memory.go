@@ -72,6 +72,19 @@ func (r *routerFlags) replyBudget(f *validator) int64 {
 	return f.sizeOrAuto("answer-budget", r.AnswerBudget, 16, 1<<20, high)
 }
 
+// maxAutoPageCache caps --page-cache=auto, in bytes. Without a cgroup limit, the router shares the machine's
+// memory with other processes.
+const maxAutoPageCache = 256 << 20
+
+// pageCache parses --page-cache.
+func (r *routerFlags) pageCache(f *validator) int64 {
+	high := int64(64 << 30)
+	if r.PageCache == auto {
+		high = maxAutoPageCache
+	}
+	return f.sizeOrAuto("page-cache", r.PageCache, 8, 1<<20, high)
+}
+
 // sizeOrAuto parses a size. For auto it returns 1/part of the memory limit, clamped to the same bounds.
 func (f *validator) sizeOrAuto(setting, text string, part, low, high int64) int64 {
 	if text != auto {

@@ -35,6 +35,7 @@ func TestRouterDefaults(t *testing.T) {
 	want := step.DefaultConfig()
 	want.Geometry, want.TableBudget = placement.New(3, 1, 16), memoryLimit()/4
 	want.MaxValue = min(memoryLimit()/32, 32<<20)
+	want.Trees.CacheBytes = int(min(memoryLimit()/8, 256<<20))
 	var requests int64
 	requests, want.LargeBytes = Split(memoryLimit() / 4)
 	if r.Core != want {
@@ -87,6 +88,7 @@ func TestEachSettingIsFlagAndVariable(t *testing.T) {
 		{"table-budget", "auto", func(r Router) any { return r.Core.TableBudget }, memoryLimit() / 4},
 		{"large-budget", "80MiB", func(r Router) any { return r.Core.LargeBytes }, int64(40 << 20)},
 		{"large-budget", "80MiB", func(r Router) any { return r.RequestBytes }, int64(40 << 20)},
+		{"page-cache", "3MiB", func(r Router) any { return r.Core.Trees.CacheBytes }, 3 << 20},
 		{"large-budget", "auto", func(r Router) any { return r.Core.LargeBytes + r.RequestBytes }, memoryLimit() / 4},
 		{"answer-budget", "3MiB", func(r Router) any { return r.AnswerBytes }, int64(3 << 20)},
 		{"answer-budget", "auto", func(r Router) any { return r.AnswerBytes }, min(memoryLimit()/16, 64<<20)},

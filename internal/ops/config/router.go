@@ -93,6 +93,7 @@ func (r *routerFlags) read(f *validator) Router {
 	s.UsersFile, s.ProtectedMode = f.usersFile(r.UsersFile, s.Password), r.ProtectedMode
 	s.RequestBytes = r.largeBudget(f, &s.Core)
 	s.AnswerBytes = r.replyBudget(f)
+	s.Core.Trees.CacheBytes = int(r.pageCache(f))
 	return s
 }
 

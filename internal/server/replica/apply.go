@@ -22,7 +22,7 @@ func (s *Session) handleApply(f *wire.Frame, out *Responses) error {
 	if kv.Checksum(h.Kind, h.Expiry, f.Value) != h.Checksum {
 		return s.rejectCorruptWrite(f, out)
 	}
-	s.writes = append(s.writes, Write{DB: f.DB, Head: f.Head, Key: f.Key, Value: f.Value})
+	s.writes = append(s.writes, Write{DB: f.DB, Head: f.Head, Key: f.Key, Value: f.Value, Drains: f.Drains})
 	s.requests = append(s.requests, writeRequest{id: f.RequestID, noSync: f.NoSync})
 	return nil
 }

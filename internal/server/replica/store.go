@@ -133,10 +133,16 @@ type PrefetchKey struct {
 
 // Write is one record to apply.
 type Write struct {
-	DB    kv.DB
-	Head  kv.Head
-	Key   []byte
-	Value []byte
+	DB     kv.DB
+	Head   kv.Head
+	Key    []byte
+	Value  []byte
+	Drains bool // see wire.Frame.Drains
+}
+
+// Fits reports whether a store with the given capacity has space to replace the record held with w.
+func (w *Write) Fits(capacity wire.Capacity, held kv.Head) bool {
+	return capacity.Admits(w.Head, held) || w.Drains && capacity == wire.CapacityLow
 }
 
 // Outcome is the result of a Write.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -15,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sys/unix"
 
+	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -343,4 +345,62 @@ func (s *scenario) writeLargeValues(db *redis.Client, bytes int) {
 		_ = db.Set(ctx, fmt.Sprintf("large-%d", i%20), value, 0).Err()
 		cancel()
 	}
+}
+
+// A queue fills the servers' disk, and another program takes the remaining space. The queue can still be
+// drained in order, which frees space for new jobs.
+func TestQueueIsDrainedOnAFullDisk(t *testing.T) {
+	runScenario(t, func(s *scenario) {
+		s.stopLoad()
+		disk := s.moveServers(6 * diskMiB)
+		s.start(0, 1, 2)
+		s.awaitInSync()
+		db := load.Client(s.Clients(), spareDB)
+		defer db.Close()
+		job := func(n int) string { return fmt.Sprintf("%01000d", n) }
+		const batch = 100
+		pushed := 0
+		push := func(ctx context.Context, key string) error {
+			jobs := make([]any, batch)
+			for i := range jobs {
+				jobs[i] = job(pushed + i)
+			}
+			return db.RPush(ctx, key, jobs...).Err()
+		}
+		must(s.T, push(s.ctx, "other"))
+		err := push(s.ctx, "queue")
+		for ; err == nil; err = push(s.ctx, "queue") {
+			pushed += batch
+		}
+		if !strings.HasPrefix(err.Error(), "OOM") {
+			s.Fatal(err)
+		}
+		filler := fill(s.T, disk, 0)
+		s.until("all servers are full", func(ctx context.Context) (bool, string) {
+			servers, _ := client.ParseServers(s.client.Do(ctx, "DS", "SERVERS").Val())
+			return len(servers) > 0 && !slices.ContainsFunc(servers, func(s client.Server) bool { return !s.Full }), fmt.Sprint(servers)
+		})
+		if err := db.RPush(s.ctx, "queue", "job").Err(); err == nil || !strings.HasPrefix(err.Error(), "OOM") {
+			s.Errorf("a push on a full disk: %v", err)
+		}
+		for popped := 0; popped < pushed; {
+			count := 1 // enough single pops to need checkpoints while nothing has been freed
+			if popped >= 3*batch {
+				count = batch
+			}
+			jobs, err := db.LPopCount(s.ctx, "queue", count).Result()
+			if len(jobs) != count || jobs[0] != job(popped) {
+				s.Fatalf("after %d of %d jobs, a pop returned %d: %v", popped, pushed, len(jobs), err)
+			}
+			popped += count
+		}
+		must(s.T, db.Del(s.ctx, "other").Err())
+		s.until("there is room again", func(ctx context.Context) (bool, string) {
+			err := push(ctx, "queue")
+			return err == nil, fmt.Sprint(err)
+		})
+		must(s.T, os.Remove(filler))
+		s.startLoad()
+		s.awaitProgress()
+	})
 }

@@ -47,7 +47,7 @@ func (s *Store) apply(capacity wire.Capacity, lsn replica.LSN, w *replica.Write)
 		if stored.Newer(w.Head) {
 			out.Code = wire.Newer
 		}
-	case !capacity.Admits(w.Head, stored):
+	case !w.Fits(capacity, stored):
 		out.Code = wire.NoSpace
 	default:
 		out.Code, out.Head = wire.Applied, w.Head

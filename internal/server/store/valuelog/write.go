@@ -110,7 +110,7 @@ func (s *Store) writeCapacity() wire.Capacity {
 
 // hasCapacity reports whether there is capacity for w to replace the stored record.
 func (s *Store) hasCapacity(accepts wire.Capacity, w *replica.Write, stored kv.Head) bool {
-	return accepts.Admits(w.Head, stored) && (stored.Exists() || s.quota.AcceptsNewKey())
+	return w.Fits(accepts, stored) && (stored.Exists() || s.quota.AcceptsNewKey())
 }
 
 func (s *Store) apply(accepts wire.Capacity, lsn replica.LSN, hash kv.Hash, w *replica.Write) replica.Outcome {

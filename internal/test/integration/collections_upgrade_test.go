@@ -1,0 +1,123 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// awaitRefusedCollection waits until the write of a hash fails with an error that names the process.
+func (s *scenario) awaitRefusedCollection(process string) {
+	s.Helper()
+	s.until("a hash is refused because of "+process, func(ctx context.Context) (bool, string) {
+		err := s.client.HSet(ctx, "first", "field", 1).Err()
+		if err == nil {
+			s.Fatalf("a collection was written although %s is outdated", process)
+		}
+		return strings.HasPrefix(err.Error(), "UPGRADE") && strings.Contains(err.Error(), process), err.Error()
+	})
+}
+
+// writeFirstCollection writes a hash whose pages reach every server.
+func (s *scenario) writeFirstCollection() {
+	s.Helper()
+	var fields []any
+	for i := range 500 {
+		fields = append(fields, i, strings.Repeat("x", 200))
+	}
+	s.until("a collection is written", func(ctx context.Context) (bool, string) {
+		err := s.client.HSet(ctx, "first", fields...).Err()
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
+// wantRefusedVolume starts an earlier release on a stopped process's volume, and expects it to exit. Release
+// 0.1.0 does not read the format marker, so a server of it gives another reason.
+func (s *scenario) wantRefusedVolume(p *testbed.Program, binary string) {
+	s.Helper()
+	current := p.Binary
+	p.Binary = binary
+	must(s.T, p.Start())
+	if strings.Contains(binary, "router") || knowsGroups(s.T) {
+		s.awaitLog(p, "written by release 0.3.0 or later")
+	} else {
+		s.awaitLog(p, "damaged")
+	}
+	p.Kill()
+	p.Binary = current
+}
+
+// knowsGroups reports whether the last release is 0.2.0 or later.
+func knowsGroups(t *testing.T) bool {
+	return strings.Contains(help(t, binariesOf(lastRelease(t)).Router), "--routers")
+}
+
+// The first collection waits for the last server's upgrade. Afterwards there is no way back.
+func TestLastReleaseAndFirstCollection(t *testing.T) {
+	old := binariesOf(lastRelease(t))
+	runScenarioWith(t, old, func(s *scenario) {
+		s.replaceRouter(binaries)
+		s.awaitRefusedCollection("server 0, server 1, server 2")
+		s.replaceServers(binaries)
+		s.writeFirstCollection()
+		s.awaitInSync()
+
+		must(s.T, s.Servers[1].Stop())
+		s.wantRefusedVolume(s.Servers[1], old.Server)
+		volume, binary := s.Servers[1].Dir, s.Servers[1].Binary
+		s.Servers[1].Binary, s.Servers[1].Dir = old.Server, s.TempDir()
+		s.start(1)
+		s.awaitLog(s.Servers[1], "upgrade it to the router's release")
+		s.Servers[1].Kill()
+		s.Servers[1].Binary, s.Servers[1].Dir = binary, volume
+		s.start(1)
+
+		s.Disconnect()
+		must(s.T, s.Router.Stop())
+		s.wantRefusedVolume(s.Router, old.Router)
+		s.startRouter()
+		s.awaitInSync()
+		if n, err := s.client.HLen(s.ctx, "first").Result(); n != 500 {
+			s.Errorf("the hash has %d fields: %v", n, err)
+		}
+		must(s.T, s.client.Del(s.ctx, "first").Err())
+	})
+}
+
+// The first collection also waits for the last of three routers.
+func TestLastReleaseRouterAndFirstCollection(t *testing.T) {
+	old := binariesOf(lastRelease(t))
+	if !knowsGroups(t) {
+		t.Skip("that release has one router")
+	}
+	t.Parallel()
+	store, err := testbed.NewGroup(binaries, t.TempDir(), timings...)
+	must(t, err)
+	must(t, store.Start(context.Background()))
+	runOn(t, store, func(s *scenario) {
+		s.moveLead(0)
+		s.restartRouter(2, old.Router, false)
+		s.awaitRefusedCollection("router 2")
+		s.restartRouter(2, binaries.Router, false)
+		s.writeFirstCollection()
+		s.routersCaughtUp()
+
+		must(t, s.Routers[2].Stop())
+		s.Routers[2].Binary = old.Router
+		must(t, os.RemoveAll(s.Routers[2].Dir))
+		must(t, s.Routers[2].Start())
+		s.awaitLog(s.Routers[0], "refused a router that must be upgraded")
+		s.restartRouter(2, binaries.Router, false)
+		for _, n := range []int{1, 2} { // 1 has the switch from the log, and 2 from a snapshot
+			must(t, s.Routers[n].Stop())
+			s.wantRefusedVolume(s.Routers[n], old.Router)
+			must(t, s.Routers[n].Start())
+			s.routersCaughtUp()
+		}
+		must(t, s.client.Del(s.ctx, "first").Err())
+	})
+}

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/ops/health"
+)
+
+type damagedCmd struct {
+	Salvage bool `help:"Replace each damaged collection with the members that are left. This cannot be undone."`
+}
+
+// damagedKey is a collection that has lost pages.
+type damagedKey struct {
+	DB        int    `json:"db"`
+	Key       string `json:"key,omitempty"`
+	Key64     []byte `json:"key64,omitempty"` // instead of Key, if that is not UTF-8
+	Type      string `json:"type"`
+	Members   int64  `json:"members"`
+	LostPages int64  `json:"lost_pages"`
+	Saved     *int64 `json:"saved,omitempty"` // members after --salvage
+}
+
+// checkTimeout is how long the router may take to read or rewrite one collection.
+const checkTimeout = time.Hour
+
+// Run checks every collection of every database. After an error, it still shows the keys that it has found.
+func (d *damagedCmd) Run(s *session) error {
+	s.replyTimeout = checkTimeout
+	found := []damagedKey{}
+	var err error
+	for db, databases := 0, 1; db < databases && err == nil; db++ {
+		err = s.withClient(db, true, func(ctx context.Context, c *client.Client) (err error) {
+			if db == 0 {
+				databases, err = countDatabases(ctx, c)
+			}
+			if err != nil {
+				return err
+			}
+			return d.checkDatabase(ctx, c, db, &found)
+		})
+	}
+	if err != nil && len(found) == 0 {
+		return err
+	}
+	if len(found) > 0 && !d.Salvage {
+		s.status = exitNo
+	}
+	return cmp.Or(s.show(found, func() { printDamaged(s.out, found) }), err)
+}
+
+func countDatabases(ctx context.Context, c *client.Client) (int, error) {
+	reply, err := c.Do(ctx, "config", "get", "databases")
+	if err != nil {
+		return 0, err
+	}
+	if pair, _ := reply.([]any); len(pair) == 2 {
+		reply = pair[1]
+	} else if settings, ok := reply.(map[any]any); ok {
+		reply = settings["databases"]
+	}
+	return strconv.Atoi(fmt.Sprint(reply))
+}
+
+func (d *damagedCmd) checkDatabase(ctx context.Context, c *client.Client, db int, found *[]damagedKey) error {
+	for _, typ := range []string{"list", "hash", "set", "zset"} {
+		for cursor, more := "0", true; more; more = cursor != "0" {
+			reply, err := c.Do(ctx, "scan", cursor, "type", typ, "count", 1000)
+			page, _ := reply.([]any)
+			if len(page) != 2 {
+				return cmp.Or(err, fmt.Errorf("unexpected reply to SCAN: %v", reply))
+			}
+			keys, _ := page[1].([]any)
+			for _, key := range keys {
+				if err := d.checkKey(ctx, c, damagedKey{DB: db, Key: fmt.Sprint(key), Type: typ}, found); err != nil {
+					return fmt.Errorf("key %q in database %d: %w", key, db, err)
+				}
+			}
+			cursor = fmt.Sprint(page[0])
+		}
+	}
+	return nil
+}
+
+// checkKey adds k to found if it is damaged, and then salvages it if that was requested.
+func (d *damagedCmd) checkKey(ctx context.Context, c *client.Client, k damagedKey, found *[]damagedKey) (err error) {
+	name := k.Key
+	if k.Members, k.LostPages, err = callForPair(ctx, c, "check", name); err != nil || k.LostPages == 0 {
+		return err
+	}
+	if !utf8.ValidString(name) {
+		k.Key, k.Key64 = "", []byte(name)
+	}
+	if d.Salvage {
+		var saved int64
+		if _, saved, err = callForPair(ctx, c, "salvage", name); err == nil {
+			k.Saved = &saved
+		}
+	}
+	*found = append(*found, k)
+	return err
+}
+
+// callForPair runs a DS subcommand that replies with two integers. They are 0 if the key has since been deleted
+// or has become a string.
+func callForPair(ctx context.Context, c *client.Client, subcommand, key string) (first, second int64, err error) {
+	reply, err := c.Do(ctx, "ds", subcommand, key)
+	if pair, _ := reply.([]any); len(pair) == 2 {
+		first, _ = pair[0].(int64)
+		second, _ = pair[1].(int64)
+	}
+	if err != nil && hasReply(err, "WRONGTYPE") {
+		err = nil
+	}
+	return first, second, err
+}
+
+func printDamaged(out io.Writer, found []damagedKey) {
+	if len(found) == 0 {
+		fmt.Fprintln(out, "no collection is damaged")
+		return
+	}
+	printTable(out, func(w io.Writer) {
+		fmt.Fprintln(w, "DB\tKEY\tTYPE\tMEMBERS\tLOST PAGES\tSAVED")
+		for _, k := range found {
+			saved := "-"
+			if k.Saved != nil {
+				saved = health.Grouped(*k.Saved)
+			}
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\n", k.DB, quoteKey(k.Key+string(k.Key64)), k.Type, health.Grouped(k.Members), health.Grouped(k.LostPages), saved)
+		}
+	})
+}

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+)
+
+// Two of three servers lose their disks. The large collections whose records survive are listed as damaged,
+// and keep their remaining members when they are salvaged.
+func TestDamagedCollections(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	db, ctx := redis.NewClient(&redis.Options{Addr: c.Addr(), DB: 3}), t.Context()
+	defer db.Close()
+	list, scored, small := c.Key(3, 2, 0), c.Key(3, 2, 1), c.Key(3, 2, 2) // on servers 2 and 0
+	var elements []string
+	var members []redis.Z
+	for i := range 3000 {
+		elements = append(elements, fmt.Sprintf("%0100d", i))
+		members = append(members, redis.Z{Score: float64(i), Member: elements[i]})
+	}
+	must(t, db.RPush(ctx, list, elements).Err())
+	must(t, db.LPopCount(ctx, list, 50).Err()) // only in the record's log
+	must(t, db.Expire(ctx, list, time.Hour).Err())
+	must(t, db.ZAdd(ctx, scored, members...).Err())
+	must(t, db.SAdd(ctx, small, "member").Err())
+	damaged := func(want int, args ...string) (found []damagedKey) {
+		t.Helper()
+		out, notes, status := dsctl(c.Addr(), append([]string{"--json", "damaged"}, args...)...)
+		if err := json.Unmarshal([]byte(out), &found); err != nil || status != want {
+			t.Fatalf("status %d: %s%s", status, out, notes)
+		}
+		return found
+	}
+	damaged(exitOK)
+
+	c.AwaitConverged()
+	c.StopServer(0, 1)
+	for n := range 2 {
+		c.WipeServer(n)
+		c.StartServer(n)
+	}
+	c.AwaitConverged()
+	if found := damaged(exitNo); len(found) != 2 || found[0].Key != list || found[0].DB != 3 || found[0].Members != 2950 {
+		t.Errorf("while the router has the pages in its cache: %+v", found)
+	}
+	c.StopRouter()
+	c.StartRouter()
+	c.AwaitInSync()
+	db = redis.NewClient(&redis.Options{Addr: c.Addr(), DB: 3})
+	defer db.Close()
+	if err := db.LPos(ctx, list, "absent", redis.LPosArgs{}).Err(); !strings.Contains(fmt.Sprint(err), "damaged") {
+		t.Errorf("a search of the damaged list: %v", err)
+	}
+
+	found := damaged(exitOK, "--salvage")
+	left := db.LRange(ctx, list, 0, -1).Val()
+	if len(found) != 2 || *found[0].Saved != int64(len(left)) || len(left) >= 2950 {
+		t.Fatalf("the list has %d elements after %+v", len(left), found)
+	}
+	if len(left) > 0 && (!slices.IsSorted(left) || left[0] < elements[50] || db.TTL(ctx, list).Val() <= 0) { // its root may be lost
+		t.Error("the list has lost its order or its TTL, or has popped elements")
+	}
+	ranked := db.ZRangeWithScores(ctx, scored, 0, -1).Val()
+	if int64(len(ranked)) != *found[1].Saved {
+		t.Errorf("the sorted set has %d members by score, and %d were saved", len(ranked), *found[1].Saved)
+	}
+	for _, z := range ranked[:min(len(ranked), 100)] {
+		if z != members[int(z.Score)] || db.ZScore(ctx, scored, z.Member.(string)).Val() != z.Score {
+			t.Fatalf("the sorted set has %v", z)
+		}
+	}
+	t.Logf("%d elements and %d members are left", len(left), len(ranked))
+	damaged(exitOK)
+}

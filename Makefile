@@ -14,9 +14,10 @@ FUZZTIME ?= 60s
 BUILD_ENV = CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
 
 # The Debian packages of the test tiers, and those of all client libraries.
-TIER_PACKAGES := gcc libc6-dev redis-server redis-tools strace tcl python3-redis php-cli php-redis libhiredis-dev \
-	chromium prometheus busybox-static ca-certificates
-CLIENT_PACKAGES = $(shell sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/test/rediscompat/clients_test.go)
+PACKAGES_OF = $(shell sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/test/rediscompat/$(1))
+TIER_PACKAGES = gcc libc6-dev redis-server redis-tools strace tcl python3-redis php-cli php-redis libhiredis-dev \
+	chromium prometheus busybox-static ca-certificates $(call PACKAGES_OF,applications_test.go)
+CLIENT_PACKAGES = $(call PACKAGES_OF,clients_test.go)
 
 help: # Lists the targets
 	@sed -nE 's/^([a-z0-9-]+):[^#]*# (.*)/make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
@@ -39,7 +40,7 @@ test-integration: # Runs the race detector, real processes under faults, and the
 test-sim: # Runs 2,000 simulator seeds and the planted bugs
 	@deploy/test.sh sim
 
-test-compat: # Tests against earlier releases, Redis' own suite, client libraries and a browser
+test-compat: # Tests against earlier releases, Redis' own suite, client libraries, job queues and a browser
 	@deploy/test.sh compat
 
 test-e2e: # Builds the images, and runs a short chaos test and the e2e suite on containers

@@ -112,7 +112,7 @@ tier_compat() {
 	section "earlier releases"
 	deploy/compat.sh
 
-	section "client libraries, browser, Prometheus"
+	section "client libraries, job queues, browser, Prometheus"
 	racetest ./internal/test/rediscompat ./internal/test/browser
 	racetest -run "$prometheus" ./embed
 

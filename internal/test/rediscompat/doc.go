@@ -1,3 +1,3 @@
-// Package rediscompat tests that Redis' own test suite and common client libraries run unmodified against
-// the store.
+// Package rediscompat tests that Redis' own test suite, common client libraries and job queues run
+// unmodified against the store.
 package rediscompat

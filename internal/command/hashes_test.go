@@ -106,7 +106,7 @@ func TestStringCommandsOnCollection(t *testing.T) {
 func TestScanCursorSurvivesChanges(t *testing.T) {
 	s := newPagedKeyspace(t, inMemory)
 	first, second := "m22816", "m54788"
-	if hashMember([]byte(first)) != hashMember([]byte(second)) {
+	if HashMember([]byte(first)) != HashMember([]byte(second)) {
 		t.Fatal("the members' hashes do not collide")
 	}
 	want := append(strings.Fields(numbered("m#", 0, 200)), first, second)

@@ -31,12 +31,13 @@ const (
 	maxIntsetEntries   = 512
 )
 
-func hashMember(member []byte) uint32 { return uint32(kv.HashKey(0, member) >> 32) }
+// HashMember returns the hash by which tree 0 orders a member.
+func HashMember(member []byte) uint32 { return uint32(kv.HashKey(0, member) >> 32) }
 
 // hashedKey returns the key of a member's item.
 func hashedKey(member []byte) []byte {
 	key := make([]byte, 0, memberHashSize+len(member))
-	return append(binary.BigEndian.AppendUint32(key, hashMember(member)), member...)
+	return append(binary.BigEndian.AppendUint32(key, HashMember(member)), member...)
 }
 
 // memberOf is the inverse of hashedKey.
@@ -139,7 +140,7 @@ func inTreeOrder(args [][]byte, step int, e *Env) iter.Seq[int] {
 			}
 			if len(args) > step*maxListpackFields {
 				for i, index := range batch {
-					batch[i] |= uint64(hashMember(args[index])) << 32
+					batch[i] |= uint64(HashMember(args[index])) << 32
 				}
 				slices.Sort(batch)
 				e.Trees.Charge(len(batch))

@@ -24,8 +24,8 @@ type copyCmd struct {
 	Verify           bool   `xor:"mode" help:"Compare both sides key by key after the cutover."`
 	VerifyOnly       bool   `xor:"mode" help:"Only compare both sides key by key; write nothing. Exit status: 0 equal, 1 different."`
 	Replace          bool   `help:"Allow a store that is not empty, and overwrite keys that also exist in the source."`
-	StringsOnly      bool   `help:"Skip keys that are not strings."`
 	Fast             bool   `help:"Do not throttle the scan. This may raise the latency of other clients."`
+	skipFlags
 }
 
 // Run checks, copies and follows until the first signal, and then cuts over. A second signal aborts.
@@ -40,8 +40,8 @@ func (c *copyCmd) Run(s *session) error {
 	}
 	p := &copyProgress{bar: newProgressBar(s.notes, "keys")}
 	p.migration = migrate.New(migrate.Config{
-		Source: source, Store: store, Replace: c.Replace, StringsOnly: c.StringsOnly, Fast: c.Fast,
-		Timeout: s.cli.Timeout, Note: p.note,
+		Source: source, Store: store, Replace: c.Replace, Fast: c.Fast, Timeout: s.cli.Timeout, Note: p.note,
+		StringsOnly: c.StringsOnly, SkipUnsupported: c.SkipUnsupported, IgnoreFieldExpiry: c.IgnoreFieldExpiry,
 	})
 	if c.VerifyOnly {
 		v, err := verifyCopy(s.ctx, s, p)
@@ -120,7 +120,7 @@ func (c *copyCmd) copyAndCutOver(s *session, p *copyProgress) error {
 		Verification *migrate.Verification `json:"verification,omitempty"`
 	}{Result: result}
 	if !s.cli.JSON {
-		printResult(s.out, result)
+		printResult(s.out, result, c.StringsOnly)
 	}
 	if c.Verify {
 		if out.Verification, err = verifyCopy(ctx, s, p); err != nil {

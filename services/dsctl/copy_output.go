@@ -141,7 +141,7 @@ func printPlan(out io.Writer, p *migrate.Plan) {
 }
 
 // printResult says "all keys copied" only if nothing qualifies that.
-func printResult(out io.Writer, r migrate.Result) {
+func printResult(out io.Writer, r migrate.Result, stringsOnly bool) {
 	if r.OnlyInStore > 0 {
 		fmt.Fprintf(out, "the store already had %s that the source does not have\n", migrate.CountKeys(r.OnlyInStore))
 	}
@@ -153,8 +153,10 @@ func printResult(out io.Writer, r migrate.Result) {
 		fmt.Fprintf(out, "the copy is incomplete; copied: %s\n", keys)
 	case r.Replica:
 		fmt.Fprintf(out, "copied from a replica, which may lag behind its primary: %s\n", keys)
-	case len(r.LeftOut) > 0:
+	case len(r.LeftOut) > 0 && stringsOnly:
 		fmt.Fprintf(out, "all strings copied: %s\n", keys)
+	case len(r.LeftOut) > 0:
+		fmt.Fprintf(out, "all supported keys copied: %s\n", keys)
 	default:
 		fmt.Fprintf(out, "all keys copied: %s\n", keys)
 	}

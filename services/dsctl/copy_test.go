@@ -35,7 +35,8 @@ func TestCopyCommand(t *testing.T) {
 	socket := difftest.StartRedis(t, "--requirepass", "hunter/2")
 	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, Password: "hunter/2"})
 	defer old.Close()
-	if old.Set(t.Context(), "k", "v", 0).Err() != nil || old.HSet(t.Context(), "h", "f", "v").Err() != nil {
+	if old.Set(t.Context(), "k", "v", 0).Err() != nil || old.HSet(t.Context(), "h", "f", "v").Err() != nil ||
+		old.Do(t.Context(), "XADD", "x", "*", "f", "v").Err() != nil {
 		t.Fatal("the source cannot be written")
 	}
 	passwordFile := filepath.Join(t.TempDir(), "password")
@@ -54,13 +55,14 @@ func TestCopyCommand(t *testing.T) {
 			{"copy --from unix://:hunter@" + socket, exitFailed, "refuses the login (WRONGPASS)"},
 			{"copy --from unix://" + socket, exitFailed, "(NOAUTH): give the password as redis://:password@host"},
 			{from + " --from-insecure", exitFailed, "rediss://"},
-			{from + " --check", exitNo, "hash: 1, string: 1"},
+			{from + " --check", exitNo, "hash: 1, stream: 1, string: 1"},
 			{from + " --check --strings-only", exitOK, "the source can be copied"},
 			{from, exitFailed, "Nothing was written"},
 			{from + " --verify-only --strings-only", exitNo, `1 key missing in the store: "k"`},
 			{from + " --strings-only --verify", exitOK, "all strings copied: 1 key\nnot compared: 1 key of type hash"},
 			{from + " --strings-only", exitFailed, "the store has keys already"},
 			{"--json " + from + " --strings-only --replace", exitOK, "{\n  \"keys\": 1,"},
+			{from + " --skip-unsupported --replace --verify", exitOK, "all supported keys copied: 2 keys\nnot compared: 1 key of type stream"},
 		} {
 			output, status := copyUntilFollowing(t, strings.Fields("--timeout 1m --addr "+addr+" "+c.args)...)
 			if status != c.status || !strings.Contains(output, c.want) || strings.Contains(output, "hunter") {
@@ -78,7 +80,7 @@ func TestAllIsCopiedOnlyWithoutQualification(t *testing.T) {
 		{Problems: []string{"clients still write"}},
 	} {
 		var out strings.Builder
-		if printResult(&out, r); strings.Contains(out.String(), "all keys copied") != (i == 0) {
+		if printResult(&out, r, false); strings.Contains(out.String(), "all keys copied") != (i == 0) {
 			t.Errorf("%+v: %s", r, &out)
 		}
 	}

@@ -63,16 +63,29 @@ func (b *backupCmd) Run(s *session) error {
 	})
 }
 
+// skipFlags are the options for data that the store does not support.
+type skipFlags struct {
+	SkipUnsupported   bool `help:"Skip streams and the values of modules."`
+	IgnoreFieldExpiry bool `help:"Accept hash fields that have an expiry; they never expire in the store."`
+	StringsOnly       bool `help:"Skip all keys that are not strings."`
+}
+
+func (f *skipFlags) options(note func(string)) transfer.Options {
+	return transfer.Options{StringsOnly: f.StringsOnly, SkipUnsupported: f.SkipUnsupported, IgnoreFieldExpiry: f.IgnoreFieldExpiry, Note: note}
+}
+
 type restoreCmd struct {
-	File        string `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed; - reads standard input."`
-	Replace     bool   `help:"Allow a store that is not empty, and overwrite keys that also exist in the file."`
-	StringsOnly bool   `help:"Skip keys that are not strings."`
+	File    string `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed; - reads standard input."`
+	Replace bool   `help:"Allow a store that is not empty, and overwrite keys that also exist in the file."`
+	skipFlags
 }
 
 // Run restores a file.
 func (r *restoreCmd) Run(s *session) error {
 	bar := newProgressBar(s.notes, "keys")
-	res, err := transfer.Restore(s.ctx, s.address(), r.File, r.Replace, transfer.Options{StringsOnly: r.StringsOnly, Progress: bar.show, Note: bar.note})
+	o := r.options(bar.note)
+	o.Progress = bar.show
+	res, err := transfer.Restore(s.ctx, s.address(), r.File, r.Replace, o)
 	bar.end()
 	if err != nil {
 		return err
@@ -101,9 +114,9 @@ func summarizeRestore(res transfer.Restored) string {
 }
 
 type exportCmd struct {
-	File        string `arg:"" type:"verbatim" help:"A backup, or any other file that restore accepts; - reads standard input."`
-	Resp        bool   `help:"Write commands for redis-cli --pipe instead of JSON Lines."`
-	StringsOnly bool   `help:"Skip keys that are not strings."`
+	File string `arg:"" type:"verbatim" help:"A backup, or any other file that restore accepts; - reads standard input."`
+	Resp bool   `help:"Write commands for redis-cli --pipe instead of JSON Lines."`
+	skipFlags
 }
 
 // Run writes a file to standard output in another format.
@@ -112,5 +125,5 @@ func (e *exportCmd) Run(s *session) error {
 	if e.Resp {
 		to = dump.NewCommands(s.out)
 	}
-	return transfer.Export(s.ctx, e.File, to, transfer.Options{StringsOnly: e.StringsOnly, Note: func(text string) { fmt.Fprintln(s.notes, "dsctl: "+text) }})
+	return transfer.Export(s.ctx, e.File, to, e.options(func(text string) { fmt.Fprintln(s.notes, "dsctl: "+text) }))
 }

@@ -4,6 +4,8 @@ import (
 	"bufio"
 	"io"
 	"strconv"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // commandWriter writes records as RESP commands, for redis-cli --pipe.
@@ -12,7 +14,7 @@ type commandWriter struct {
 	db int
 }
 
-// NewCommands returns a Writer that writes a SET command for each record.
+// NewCommands returns a Writer that writes the commands that replace each record's key.
 func NewCommands(w io.Writer) Writer {
 	return &commandWriter{w: bufio.NewWriterSize(w, bufferBytes)}
 }
@@ -22,8 +24,23 @@ func (c *commandWriter) Write(r *Record) error {
 		c.db = r.DB
 		WriteCommand(c.w, "SELECT", strconv.Itoa(r.DB))
 	}
-	return WriteSet(c.w, r)
+	if r.Type == kv.TypeString {
+		return WriteSet(c.w, r)
+	}
+	key := string(r.Key)
+	WriteCommand(c.w, "DEL", key)
+	err := SplitIntoCommands(r.Type, key, r.Members, exportLimit, func(words []string, _ int) error {
+		WriteCommand(c.w, words...)
+		_, err := c.w.Write(nil) // returns the sticky error
+		return err
+	})
+	if r.Expiry > 0 {
+		WriteCommand(c.w, "PEXPIREAT", key, strconv.FormatInt(r.Expiry, 10))
+	}
+	return err
 }
+
+var exportLimit = Limit{Members: 1000, Bytes: 64 << 10}
 
 func (c *commandWriter) Close() error { return c.w.Flush() }
 

@@ -11,10 +11,15 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // formatRecord formats a record on one line.
 func formatRecord(r *Record) string {
+	if r.Type != kv.TypeString {
+		return formatCollection(r)
+	}
 	value, err := io.ReadAll(r.Value)
 	if err != nil || int64(len(value)) != r.Size {
 		return fmt.Sprint(len(value), " of ", r.Size, " bytes: ", err)

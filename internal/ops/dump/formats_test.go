@@ -15,10 +15,8 @@ import (
 func TestDialects(t *testing.T) {
 	zeros := func(n int) string { return strings.Repeat("\x00", n) }
 	for _, c := range []struct{ name, start, skipped string }{
-		{"Valkey 9 hash", "VALKEY080\x16\x01h\x01\x01f\x01v" + zeros(8), "{map[hash:1] 0 0}"},
 		{"Valkey 9 slot import", "VALKEY080\xf3\x03job\x01\x05\x09", "{map[] 0 0}"},
 		{"Redis 7.0 RC function", "REDIS0010\xf6\x01n\x03LUA\x01\x01d\x01c", "{map[] 1 0}"},
-		{"Redis 7.4 RC hashes", "REDIS0012\x16\x01h\x01\x07\x01f\x01v\x17\x01i\x02lp", "{map[hash:2] 0 0}"},
 		{"Redis 8.6 stream", "REDIS0013\x1a\x01s" + zeros(10) + "\x09\x09\x01\x01p\x01\x01i\x05\x06\x01\x00", "{map[stream:1] 0 0}"},
 		{"Redis 8.6 key metadata", "REDIS0013\xf3\x01spec\x05\x02ab\x00", "{map[] 0 1}"},
 		{"Redis Enterprise", "REDIS0012\x79\x07\x6b\x40\x64", "{map[] 0 0}"},

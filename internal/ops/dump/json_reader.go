@@ -8,6 +8,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // jsonReader reads JSON Lines. An object may also span several lines.
@@ -19,6 +21,7 @@ type jsonReader struct {
 	name, key, value chunks
 	fields           map[string]bool // of the current object; false = it is null
 	record           Record
+	array            jsonArray // the value of a collection
 }
 
 func newJSONReader(r *bufio.Reader) *jsonReader {
@@ -30,6 +33,11 @@ func (j *jsonReader) Skipped() Skipped { return Skipped{} }
 
 // Next implements Reader.
 func (j *jsonReader) Next() (*Record, error) {
+	if j.array.unread {
+		if err := j.readMembers(func(*Member) error { return nil }); err != nil {
+			return nil, err
+		}
+	}
 	_, err := j.peek()
 	if err == io.EOF {
 		return nil, err
@@ -41,18 +49,15 @@ func (j *jsonReader) Next() (*Record, error) {
 	if err == nil {
 		err = j.finishRecord()
 	}
-	if err == io.EOF {
-		err = io.ErrUnexpectedEOF
-	}
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", j.line, err)
+		return nil, j.addLine(err)
 	}
 	return &j.record, nil
 }
 
 func (j *jsonReader) readObject() error {
 	clear(j.fields)
-	j.record.DB, j.record.Expiry = 0, 0
+	j.record = Record{Key: j.record.Key}
 	if _, err := j.expect("{"); err != nil {
 		return err
 	}
@@ -60,7 +65,7 @@ func (j *jsonReader) readObject() error {
 		if c, _ := j.peek(); c == '}' && len(j.fields) == 0 {
 			return errors.New("the field key is missing")
 		}
-		if err := j.readField(); err != nil {
+		if err := j.readField(); err != nil || j.array.streamed {
 			return err
 		}
 		if c, err := j.expect(",}"); err != nil || c == '}' {
@@ -83,9 +88,11 @@ func (j *jsonReader) readField() error {
 		text = &j.key
 	case "value", "value64":
 		text = &j.value
+	case "type":
+		text = &j.name
 	case "db", "expires":
 	default:
-		return fmt.Errorf("unknown field %.60q: the fields are db, key, key64, value, value64 and expires", j.name.parts[0])
+		return fmt.Errorf("unknown field %.60q: the fields are db, key, key64, type, value, value64 and expires", j.name.parts[0])
 	}
 	if _, twice := j.fields[name]; twice {
 		return fmt.Errorf("the field %s occurs twice", name)
@@ -100,10 +107,27 @@ func (j *jsonReader) readField() error {
 		return nil
 	case text == nil:
 		return j.readNumberField(name)
+	case name == "value" && first == '[':
+		return j.beginArray()
+	case name == "value" && first == '{':
+		return errors.New(`value must be a string or an array: a hash has the form [["field","value"],…]`)
 	case first != '"':
 		return fmt.Errorf("%s must be a string in double quotes", name)
+	case name == "type":
+		return j.readType()
 	}
 	return j.readString(text)
+}
+
+func (j *jsonReader) readType() error {
+	if err := j.readString(&j.name); err != nil {
+		return err
+	}
+	var known bool
+	if j.record.Type, known = ParseType(string(j.name.parts[0])); !known {
+		return fmt.Errorf("unknown type %.60q: the types are string, list, hash, set and zset", j.name.parts[0])
+	}
+	return nil
 }
 
 func (j *jsonReader) readNumberField(name string) error {
@@ -129,8 +153,16 @@ func (j *jsonReader) finishRecord() error {
 	}
 	r := &j.record
 	r.Key = append(r.Key[:0], make([]byte, size)...)
-	if _, err = io.ReadFull(key, r.Key); err == nil {
+	switch _, err = io.ReadFull(key, r.Key); {
+	case err != nil:
+	case r.Type == kv.TypeString && j.array.unread:
+		err = errors.New("a value that is an array needs the field type: list, hash, set or zset")
+	case r.Type == kv.TypeString:
 		r.Size, r.Value, err = j.decode("value", &j.value)
+	case !j.array.unread || j.fields["value64"]:
+		err = fmt.Errorf("a %s needs an array in the field value, and no value64", r.Type)
+	default:
+		r.Len, r.Members = -1, j.readMembers
 	}
 	return err
 }

@@ -18,6 +18,14 @@ type jsonScanner struct {
 	line int // from 1
 }
 
+// addLine adds the position to an error in the input.
+func (s *jsonScanner) addLine(err error) error {
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return fmt.Errorf("line %d: %w", s.line, err)
+}
+
 // peek skips white space and returns the next byte without consuming it.
 func (s *jsonScanner) peek() (byte, error) {
 	for {
@@ -55,9 +63,9 @@ func (s *jsonScanner) skipWord(word string) bool {
 	return true
 }
 
-// readNumber consumes the characters of a number, up to more than an int64 has.
+// readNumber consumes the characters of a number, up to more than a float64 has without an exponent.
 func (s *jsonScanner) readNumber() string {
-	next, _ := s.r.Peek(24)
+	next, _ := s.r.Peek(400)
 	number := string(next[:len(next)-len(bytes.TrimLeft(next, "+-.0123456789eE"))])
 	_, _ = s.r.Discard(len(number))
 	return number

@@ -5,12 +5,15 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // jsonWriter writes JSON Lines. A key or value that is not UTF-8 goes into the field whose name ends in 64.
-// To choose the field it holds each value in memory, once.
+// To choose the field it holds each string or member in memory, once.
 type jsonWriter struct {
 	w      *bufio.Writer // errors are sticky
 	value  []byte
@@ -23,6 +26,9 @@ func NewJSON(w io.Writer) Writer {
 }
 
 func (j *jsonWriter) Write(r *Record) error {
+	if r.Type != kv.TypeString {
+		return j.writeCollection(r)
+	}
 	if int64(cap(j.value)) < r.Size {
 		j.value = make([]byte, r.Size)
 	}
@@ -40,17 +46,74 @@ func (j *jsonWriter) Write(r *Record) error {
 	return err
 }
 
+// writeCollection writes the value last, so that a reader can stream it.
+func (j *jsonWriter) writeCollection(r *Record) error {
+	fmt.Fprintf(j.w, `{"db":%d`, r.DB)
+	j.writeField("key", r.Key)
+	if r.Expiry != 0 {
+		fmt.Fprintf(j.w, `,"expires":%d`, r.Expiry)
+	}
+	fmt.Fprintf(j.w, `,"type":"%s","value":[`, r.Type)
+	separator := ""
+	err := r.Members(func(m *Member) error {
+		_, err := j.w.WriteString(separator)
+		separator = ","
+		j.writeMember(r.Type, m)
+		return err
+	})
+	if err == nil {
+		_, err = j.w.WriteString("]}\n")
+	}
+	return err
+}
+
+func (j *jsonWriter) writeMember(t kv.Type, m *Member) {
+	if t == kv.TypeList || t == kv.TypeSet {
+		j.writeText(m.Name)
+		return
+	}
+	_ = j.w.WriteByte('[')
+	j.writeText(m.Name)
+	_ = j.w.WriteByte(',')
+	switch {
+	case t == kv.TypeHash:
+		j.writeText(m.Value)
+	case math.IsInf(m.Score, 0): // JSON has no such number
+		j.writeText([]byte(FormatScore(m.Score)))
+	default:
+		_, _ = j.w.WriteString(FormatScore(m.Score))
+	}
+	_ = j.w.WriteByte(']')
+}
+
+// writeText writes a string, or an object with the field base64 if the text is not UTF-8.
+func (j *jsonWriter) writeText(text []byte) {
+	if utf8.Valid(text) {
+		_ = j.w.WriteByte('"')
+		j.writeEscaped(text)
+		_ = j.w.WriteByte('"')
+	} else {
+		_, _ = j.w.WriteString(`{"base64":"`)
+		j.writeBase64(text)
+		_, _ = j.w.WriteString(`"}`)
+	}
+}
+
 func (j *jsonWriter) writeField(name string, text []byte) {
 	if utf8.Valid(text) {
 		fmt.Fprintf(j.w, `,"%s":"`, name)
 		j.writeEscaped(text)
 	} else {
 		fmt.Fprintf(j.w, `,"%s64":"`, name)
-		e := base64.NewEncoder(base64.StdEncoding, j.w)
-		_, _ = e.Write(text)
-		_ = e.Close()
+		j.writeBase64(text)
 	}
 	_ = j.w.WriteByte('"')
+}
+
+func (j *jsonWriter) writeBase64(text []byte) {
+	e := base64.NewEncoder(base64.StdEncoding, j.w)
+	_, _ = e.Write(text)
+	_ = e.Close()
 }
 
 // writeEscaped writes valid UTF-8 as the inside of a JSON string. encoding/json would first build the whole

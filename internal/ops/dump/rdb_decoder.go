@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 )
 
@@ -113,6 +114,29 @@ func (s *rdbDecoder) readString() (int64, io.Reader) {
 		s.fail("a string has an unknown encoding (%d)", n)
 	}
 	return int64(len(b)), bytes.NewReader(b)
+}
+
+// readBytes reads a whole string into buf, which it overwrites.
+func (s *rdbDecoder) readBytes(buf []byte) []byte {
+	size, r := s.readString()
+	buf, err := readGrowing(buf, r, size)
+	if err != nil {
+		s.recordError(err)
+	}
+	return buf
+}
+
+// readGrowing reads size bytes into buf, which it overwrites. It enlarges buf only as the bytes arrive.
+func readGrowing(buf []byte, r io.Reader, size int64) ([]byte, error) {
+	for buf = buf[:0]; int64(len(buf)) < size; {
+		have := len(buf)
+		more := int(min(size-int64(have), int64(max(have, 64<<10))))
+		buf = slices.Grow(buf, more)[:have+more]
+		if _, err := io.ReadFull(r, buf[have:]); err != nil {
+			return buf[:0], err
+		}
+	}
+	return buf, nil
 }
 
 // readLZFString is readString for an LZF-compressed string.

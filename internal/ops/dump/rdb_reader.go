@@ -9,15 +9,19 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// rdbReader reads a dump of Redis or Valkey. Everything but string keys is skipped and counted.
+// rdbReader reads a dump of Redis or Valkey. Streams, functions and the data of modules are skipped and
+// counted.
 type rdbReader struct {
 	rdbDecoder
 	skipped Skipped
 	valkey  bool // Valkey 9 has its own meanings for the codes that Redis has added since 7.2
 	version int
 	record  Record
+	members memberDecoder
 }
 
 // An RDB header is one of these magic strings, followed by version digits up to headerBytes.
@@ -47,7 +51,8 @@ func (d *rdbReader) Next() (*Record, error) {
 	if r.Value != nil {
 		d.checkDiscard(io.Copy(io.Discard, r.Value))
 	}
-	r.Expiry, r.Value = 0, nil
+	d.skipMembers()
+	*r = Record{DB: r.DB, Key: r.Key}
 	for d.err == nil {
 		switch op := d.readByte(); op {
 		case opSelect:
@@ -59,16 +64,14 @@ func (d *rdbReader) Next() (*Record, error) {
 		case opEnd:
 			d.readTrailer()
 		case 0:
-			_, key := d.readString()
-			r.Key = d.readKey(key)
+			r.Key = d.readBytes(r.Key)
 			r.Size, r.Value = d.readString()
 			if d.err == nil {
 				return r, nil
 			}
 		default:
-			if !d.skipMetadata(op) {
-				d.skipKey(op)
-				r.Expiry = 0
+			if !d.skipMetadata(op) && d.beginKey(op) {
+				return r, nil
 			}
 		}
 	}
@@ -80,14 +83,6 @@ func (d *rdbReader) checkDiscard(_ int64, err error) {
 	if err != nil {
 		d.recordError(err)
 	}
-}
-
-func (d *rdbReader) readKey(r io.Reader) []byte {
-	b := bytes.NewBuffer(d.record.Key[:0])
-	if _, err := b.ReadFrom(r); err != nil {
-		d.recordError(err)
-	}
-	return b.Bytes()
 }
 
 // skipMetadata skips the operands of op, and reports whether op is a metadata opcode.
@@ -105,8 +100,9 @@ func (d *rdbReader) skipMetadata(op byte) bool {
 	return ok
 }
 
-// skipKey skips a key whose type is not string.
-func (d *rdbReader) skipKey(code byte) {
+// beginKey reads the start of a key whose type is not string, and reports whether it is a collection. It
+// skips any other key.
+func (d *rdbReader) beginKey(code byte) bool {
 	t, known := types[code]
 	writer := "Redis"
 	if d.valkey {
@@ -120,11 +116,16 @@ func (d *rdbReader) skipKey(code byte) {
 		d.fail("a module's value has the format of the release candidates of Redis 4.0, which only that module can read")
 	case !known:
 		d.fail("a key has the unknown type %d: the file (%s format %d) is newer than this dsctl, or corrupt", code, writer, d.version)
-	default:
+	case t.unsupported != "":
 		d.skipString()
 		d.skipLayout(t.layout)
-		d.skipped.Keys[t.name]++
+		d.skipped.Keys[t.unsupported]++
+		d.record.Expiry = 0
+	default:
+		d.beginCollection(t)
+		return d.err == nil
 	}
+	return false
 }
 
 var errCommands = errors.New("commands follow its dump: it is the append-only file of a Redis before version 7. Start that Redis on it, and restore what redis-cli --rdb FILE writes")
@@ -166,10 +167,13 @@ func (d *rdbReader) skipEndMark() {
 // that many repetitions of their contents.
 type layout string
 
-// keyType is the name and the encoding of a type of value.
+// keyType describes a type code of RDB.
 type keyType struct {
-	name string
 	layout
+	kind        kv.Type
+	read        func(*memberDecoder) // reads the whole collection, or one repetition of its layout
+	packed      bool                 // a repetition may hold any number of members
+	unsupported string               // the name of a type that the store lacks
 }
 
 const (
@@ -177,18 +181,37 @@ const (
 	lastSharedType = 21 // highest type code on which Redis and Valkey agree
 )
 
-var valkeyTypes = map[byte]keyType{22: {"hash", "(sse)"}}
+var valkeyTypes = map[byte]keyType{22: {layout: "(sse)", kind: kv.TypeHash, read: (*memberDecoder).readValkeyField}}
 
 var types = map[byte]keyType{
-	1: {"list", "(s)"}, 10: {"list", "s"}, 14: {"list", "(s)"}, 18: {"list", "(ls)"},
-	2: {"set", "(s)"}, 11: {"set", "s"}, 20: {"set", "s"},
-	3: {"sorted set", "(sd)"}, 5: {"sorted set", "(se)"}, 12: {"sorted set", "s"}, 17: {"sorted set", "s"},
-	4: {"hash", "(ss)"}, 9: {"hash", "s"}, 13: {"hash", "s"}, 16: {"hash", "s"},
-	22: {"hash", "(lss)"}, 23: {"hash", "s"}, 24: {"hash", "e(lss)"}, 25: {"hash", "es"},
-	15: {"stream", "(ss)lll(sll(gel)(se(g)))"}, 19: {"stream", "(ss)llllllll(slll(gel)(se(g)))"},
-	21: {"stream", "(ss)llllllll(slll(gel)(see(g)))"},
-	26: {"stream", "(ss)llllllll(slll(gel)(see(g)))ll(s(sll))ll"},
-	7:  {"module's value", "lm"},
+	1:  {layout: "(s)", kind: kv.TypeList, read: (*memberDecoder).readElement},
+	10: {layout: "s", kind: kv.TypeList, read: (*memberDecoder).readZiplist},
+	14: {layout: "(s)", kind: kv.TypeList, read: (*memberDecoder).readZiplist, packed: true},
+	18: {layout: "(ls)", kind: kv.TypeList, read: (*memberDecoder).readQuicklistNode, packed: true},
+
+	2:  {layout: "(s)", kind: kv.TypeSet, read: (*memberDecoder).readElement},
+	11: {layout: "s", kind: kv.TypeSet, read: (*memberDecoder).readIntset},
+	20: {layout: "s", kind: kv.TypeSet, read: (*memberDecoder).readListpack},
+
+	3:  {layout: "(sd)", kind: kv.TypeSortedSet, read: (*memberDecoder).readWithTextScore},
+	5:  {layout: "(se)", kind: kv.TypeSortedSet, read: (*memberDecoder).readWithBinaryScore},
+	12: {layout: "s", kind: kv.TypeSortedSet, read: (*memberDecoder).readZiplist},
+	17: {layout: "s", kind: kv.TypeSortedSet, read: (*memberDecoder).readListpack},
+
+	4:  {layout: "(ss)", kind: kv.TypeHash, read: (*memberDecoder).readField},
+	9:  {layout: "s", kind: kv.TypeHash, read: (*memberDecoder).readZipmap},
+	13: {layout: "s", kind: kv.TypeHash, read: (*memberDecoder).readZiplist},
+	16: {layout: "s", kind: kv.TypeHash, read: (*memberDecoder).readListpack},
+	22: {layout: "(lss)", kind: kv.TypeHash, read: (*memberDecoder).readExpiringField},
+	23: {layout: "s", kind: kv.TypeHash, read: (*memberDecoder).readExpiringListpack},
+	24: {layout: "e(lss)", kind: kv.TypeHash, read: (*memberDecoder).readExpiringField},
+	25: {layout: "es", kind: kv.TypeHash, read: (*memberDecoder).readExpiringListpack},
+
+	15: {layout: "(ss)lll(sll(gel)(se(g)))", unsupported: "stream"},
+	19: {layout: "(ss)llllllll(slll(gel)(se(g)))", unsupported: "stream"},
+	21: {layout: "(ss)llllllll(slll(gel)(see(g)))", unsupported: "stream"},
+	26: {layout: "(ss)llllllll(slll(gel)(see(g)))ll(s(sll))ll", unsupported: "stream"},
+	7:  {layout: "lm", unsupported: "module's value"},
 }
 
 // metadataLayouts has the layout of each opcode that can occur between keys.

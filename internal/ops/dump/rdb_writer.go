@@ -3,10 +3,14 @@ package dump
 import (
 	"bufio"
 	"encoding/binary"
+	"fmt"
 	"hash/crc64"
 	"io"
+	"math"
 	"strconv"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // RDB opcodes.
@@ -45,7 +49,8 @@ type rdbWriter struct {
 	b   []byte
 }
 
-// NewRDB returns a Writer for RDB. Redis can load the file provided that no key occurs twice.
+// NewRDB returns a Writer for RDB. Redis can load the file provided that no key occurs twice. Each
+// collection must state its Len.
 func NewRDB(w io.Writer) Writer {
 	d := &rdbWriter{to: w, db: -1}
 	d.w = bufio.NewWriterSize(checksumWriter{d}, bufferBytes)
@@ -72,12 +77,45 @@ func (d *rdbWriter) Write(r *Record) error {
 	if r.Expiry > 0 {
 		b = binary.LittleEndian.AppendUint64(append(b, opMillis), uint64(r.Expiry))
 	}
-	b = appendLength(appendString(append(b, 0), r.Key), uint64(r.Size)) // 0: a string
-	d.b = b
-	if _, err := d.w.Write(b); err != nil {
+	d.b = appendString(append(b, plainCodes[r.Type]), r.Key)
+	if _, err := d.w.Write(d.b); err != nil {
 		return err
 	}
+	if r.Type != kv.TypeString {
+		return d.writeMembers(r)
+	}
+	d.writeLength(r.Size)
 	_, err := io.CopyN(d.w, r.Value, r.Size)
+	return err
+}
+
+// plainCodes has the type code of each type's plain encoding. Redis packs a small collection as it loads it.
+var plainCodes = [...]byte{kv.TypeString: 0, kv.TypeList: 1, kv.TypeSet: 2, kv.TypeHash: 4, kv.TypeSortedSet: 5}
+
+func (d *rdbWriter) writeLength(n int64) {
+	d.b = appendLength(d.b[:0], uint64(n))
+	_, _ = d.w.Write(d.b) // the next write returns the error
+}
+
+func (d *rdbWriter) writeMembers(r *Record) error {
+	d.writeLength(r.Len)
+	var written int64
+	err := r.Members(func(m *Member) error {
+		written++
+		d.writeLength(int64(len(m.Name)))
+		_, err := d.w.Write(m.Name)
+		switch r.Type {
+		case kv.TypeHash:
+			d.writeLength(int64(len(m.Value)))
+			_, err = d.w.Write(m.Value)
+		case kv.TypeSortedSet:
+			_, err = d.w.Write(binary.LittleEndian.AppendUint64(d.b[:0], math.Float64bits(m.Score)))
+		}
+		return err
+	})
+	if err == nil && written != r.Len {
+		return fmt.Errorf("the key %.60q has %d members instead of %d", r.Key, written, r.Len)
+	}
 	return err
 }
 

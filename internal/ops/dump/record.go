@@ -1,14 +1,58 @@
 package dump
 
-import "io"
+import (
+	"io"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // Record is a key with its value and expiry.
 type Record struct {
 	DB     int
 	Key    []byte
-	Expiry int64     // Unix milliseconds; 0 = it never expires
-	Size   int64     // bytes of Value
-	Value  io.Reader // must be read before the next record
+	Expiry int64 // Unix milliseconds; 0 = it never expires
+	Type   kv.Type
+
+	// A string has these fields.
+	Size  int64     // bytes of Value
+	Value io.Reader // must be read before the next record
+
+	// A collection has these fields.
+	Len     int64   // number of members; -1 if the encoding does not state it in advance
+	Members Members // may be called once, before the next record
+}
+
+// Members calls visit for each member of a collection, and stops at the first error. A member is valid until
+// visit returns.
+type Members func(visit func(*Member) error) error
+
+// Member is an element of a list, a field of a hash, or a member of a set or a sorted set.
+type Member struct {
+	Name   []byte
+	Value  []byte  // of a hash field
+	Score  float64 // in a sorted set
+	Expiry int64   // of a hash field, in Unix milliseconds; 0 = none. No Writer writes it.
+}
+
+// Size returns the bytes of the member's name and value.
+func (m *Member) Size() int64 { return int64(len(m.Name) + len(m.Value)) }
+
+// TypeName returns the name of a type in messages and in Skipped.
+func TypeName(t kv.Type) string {
+	if t == kv.TypeSortedSet {
+		return "sorted set"
+	}
+	return t.String()
+}
+
+// ParseType returns the type that TYPE calls name, and whether the store has such a type.
+func ParseType(name string) (kv.Type, bool) {
+	for t := kv.TypeString; t <= kv.TypeSortedSet; t++ {
+		if t.String() == name {
+			return t, true
+		}
+	}
+	return 0, false
 }
 
 // Reader iterates over the records of a file.
@@ -20,7 +64,7 @@ type Reader interface {
 	Skipped() Skipped
 }
 
-// Skipped counts the contents of a file that are not string keys.
+// Skipped counts the contents of a file that the store has no equivalent for.
 type Skipped struct {
 	Keys       map[string]int64 `json:"skipped-keys,omitempty"`        // by type
 	Functions  int64            `json:"skipped-functions,omitempty"`   // libraries of FUNCTION LOAD

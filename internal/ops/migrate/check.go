@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -53,12 +54,33 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 	for reason, g := range m.unapprovedLosses(p.LeftOut) {
 		problem := "the store cannot hold " + g.Describe(reason)
 		if strings.HasPrefix(reason, typeReason) {
-			problem += " (--strings-only skips such keys)"
+			problem += " (--skip-unsupported skips such keys)"
 		}
+		p.Problems = append(p.Problems, problem)
+	}
+	if problem := m.checkFieldExpiry(s); problem != "" {
 		p.Problems = append(p.Problems, problem)
 	}
 	slices.Sort(p.Problems)
 	return p, m.checkCapacity(t, p, overwritten)
+}
+
+// checkFieldExpiry returns a problem if the source has hash fields with an expiry, or "". Redis and Valkey
+// count such hashes in INFO keyspace.
+func (m *Migration) checkFieldExpiry(s *source) string {
+	var hashes int64
+	for _, n := range s.nodes {
+		for name, counts := range n.info {
+			if strings.HasPrefix(name, "db") {
+				hashes += infoNumber(counts, "subexpiry") + infoNumber(counts, "keys_with_volatile_items")
+			}
+		}
+	}
+	if hashes == 0 || m.store.stringsOnly || m.cfg.IgnoreFieldExpiry {
+		return ""
+	}
+	return "the store cannot expire the fields of a hash, and the source has " + CountKeys(hashes) +
+		" with such fields (--ignore-field-expiry keeps them forever)"
 }
 
 // connectBoth connects to the store and to the source, and makes sure that they are not the same.
@@ -69,6 +91,7 @@ func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
 	if err := t.retry(func(bool) error { return m.store.read(t.conn) }); err != nil {
 		return nil, nil, err
 	}
+	m.store.stringsOnly = m.store.stringsOnly || m.cfg.StringsOnly
 	s, err := m.connectSource(ctx, false)
 	if err != nil {
 		t.close()
@@ -99,7 +122,7 @@ func (s *storeFacts) read(c *conn) (err error) {
 	}
 	// No setting shows --max-key, but the error for a longer key does.
 	p := new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", s.maxKey))
-	replies, err := c.do(p.add("DIGEST", "k").add("DS", "HELP"))
+	replies, err := c.do(p.add("DIGEST", "k").add("DS", "HELP").add("LLEN", "k"))
 	if err != nil {
 		return err
 	}
@@ -112,6 +135,7 @@ func (s *storeFacts) read(c *conn) (err error) {
 	if replies[2].hasCode("ERR") || strings.HasPrefix(replies[3].text, "ERR unknown command") {
 		return fmt.Errorf("%s lacks DIGEST or DS, so it is not a DistributedStorage: are --from and --addr swapped?", c.name)
 	}
+	s.stringsOnly = strings.HasPrefix(replies[4].text, "ERR unknown command")
 	s.databases, _, err = c.countDatabases()
 	return err
 }
@@ -166,6 +190,9 @@ func (m *Migration) surveySource(ctx context.Context, s *source, p *Plan) (overw
 		defer t.close()
 		return m.scanNode(ctx, n, func(db int, keys []string) error {
 			records, err := n.describe(db, keys, &m.store)
+			if err == nil {
+				err = n.summarizeMembers(db, records, &m.store)
+			}
 			if err != nil {
 				return err
 			}
@@ -196,7 +223,7 @@ func (p *Plan) count(r *record) {
 		p.Keys++
 		p.Bytes += int64(len(r.key)) + r.size
 	case valueReason:
-		p.LeftOut.add(r.leftOut, r.String()+" ("+strconv.FormatInt(r.size, 10)+" bytes)")
+		p.LeftOut.add(r.leftOut, r.String()+" ("+strconv.FormatInt(cmp.Or(r.largest, r.size), 10)+" bytes)")
 	default:
 		p.LeftOut.add(r.leftOut, r.String())
 	}
@@ -208,12 +235,14 @@ func (t *target) storedBytes(db int, records []record) (bytes int64, err error) 
 	err = t.retry(func(bool) error {
 		replies, err := t.doInDB(db, func(p *pipeline) {
 			for _, key := range keys {
-				p.add("STRLEN", key)
+				p.add("STRLEN", key).add("MEMORY", "USAGE", key)
 			}
 		})
-		for i, size := range replies {
-			if size.n > 0 {
-				bytes += int64(len(keys[i])) + size.n
+		for i := 0; i < len(replies); i += 2 {
+			if size := replies[i]; size.isError() { // a collection
+				bytes += replies[i+1].n
+			} else if size.n > 0 {
+				bytes += int64(len(keys[i/2])) + size.n
 			}
 		}
 		return err

@@ -23,13 +23,14 @@ func TestCheckNamesEveryObstacle(t *testing.T) {
 	source.fill(0, "k", 3000)
 	source.do(0, "SETRANGE large 1000 x")
 	source.do(0, "SET %s 1", strings.Repeat("k", 101))
-	source.do(1, "HSET h f v")
+	source.do(1, "XADD x * f v")
+	source.do(1, "HSET h f %s", strings.Repeat("v", 1002))
 	source.do(36, "SET far 1")
 	plan := newMigration(t, source.addr, store.addr).check()
-	assertTexts(t, plan.Problems[:5], `(--databases): "far" in database 36`, `1 key of type hash: "h" in database 1 (--strings-only`,
-		`(--max-key): "kkk`, `(--max-value): "large" in database 0 (1001 bytes)`, `"mine" in database 3`)
+	assertTexts(t, plan.Problems[:5], `(--databases): "far" in database 36`, `1 key of type stream: "x" in database 1 (--skip-unsupported`,
+		`(--max-key): "kkk`, `(--max-value): "h" in database 1 (1002 bytes), "large" in database 0 (1001 bytes)`, `"mine" in database 3`)
 	assertTexts(t, plan.Problems[5:], "maxmemory leaves")
-	if plan.Keys != 3000 || !maps.Equal(plan.Databases, map[int]int64{0: 3002, 1: 1, 36: 1}) || plan.Types["hash"] != 1 || plan.Fullest == nil {
+	if plan.Keys != 3000 || !maps.Equal(plan.Databases, map[int]int64{0: 3002, 1: 2, 36: 1}) || plan.Types["hash"] != 1 || plan.Fullest == nil {
 		t.Errorf("%+v", plan)
 	}
 	assertTexts(t, newMigration(t, source.addr, store.addr, stringsOnly, replace).check().Problems, "--databases", "--max-key", "--max-value", "maxmemory")

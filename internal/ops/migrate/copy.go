@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/staging"
 )
 
 // Result is the outcome of a copy that has cut over.
@@ -18,8 +21,8 @@ type Result struct {
 	Conflicts   Group  `json:"conflicts"` // changed on both sides; the store keeps its own state
 	Vanished    int64  `json:"vanished"`  // copied, but absent from a store that has restarted or failed over
 	Replica     bool   `json:"replica"`   // the source is a replica, which may lag behind its primary
-	// Problems lists the ways in which the copy is incomplete, apart from the keys that Config.StringsOnly
-	// skips.
+	// Problems lists the ways in which the copy is incomplete, apart from the keys that the Config says to
+	// skip.
 	Problems []string `json:"problems"`
 }
 
@@ -93,7 +96,7 @@ func (c *copier) loadPreexisting(store *target) error {
 		return store.retry(func(bool) error {
 			found, err := store.fingerprints(db, keys, false)
 			for i, state := range found {
-				if state.present {
+				if state.present && !strings.HasPrefix(keys[i], staging.Prefix) {
 					c.ledger.put(db, keys[i], state, preexisting, 0)
 				}
 			}
@@ -158,7 +161,9 @@ func (s *session) follow(ctx context.Context, store *target) error {
 			return err
 		}
 		s.mu.Lock()
-		s.mu.phase, s.mu.syncedAt = Following, syncedAt
+		if len(s.ledger.unstable) == 0 {
+			s.mu.phase, s.mu.syncedAt = Following, syncedAt
+		}
 		s.mu.Unlock()
 		s.outage = outage{}
 		if s.cutover.finishRound(began, time.Now(), stoppedAt, s.ledger.changes, s.cfg.Timeout) {
@@ -174,6 +179,7 @@ func (s *session) follow(ctx context.Context, store *target) error {
 func (s *session) scanAll(ctx context.Context, store *target) error {
 	s.beginScan(s.source)
 	s.ledger.pass++
+	clear(s.ledger.unstable)
 	s.ledger.holdDeletes = s.ledger.pass > 1
 	var scanning atomic.Int64
 	scanning.Store(int64(len(s.replicators)))
@@ -228,10 +234,15 @@ func (s *session) deleteMissing(store *target) error {
 }
 
 // warnOfOmissions warns, once per reason, that a key has appeared which the store can't hold. The copy
-// continues, because the key may be gone again by the cutover.
+// continues, because the key may be gone again by the cutover. It also names each list that can't be read.
 func (c *copier) warnOfOmissions(records []record) {
 	for i := range records {
-		if r := &records[i]; r.leftOut != "" && !c.permits(r.leftOut) {
+		if r := &records[i]; r.unstable {
+			if _, warned := c.warned.LoadOrStore(r.String(), true); !warned {
+				c.cfg.Note(fmt.Sprintf("the list %s is too large to be read at once, and its elements keep moving: "+
+					"the copy waits for its producers and consumers to stop", r))
+			}
+		} else if r.leftOut != "" && !c.permits(r.leftOut) {
 			if _, warned := c.warned.LoadOrStore(r.leftOut, true); !warned {
 				c.cfg.Note(fmt.Sprintf("the source now has a key %s, which is skipped: %s", r.leftOut, r))
 			}

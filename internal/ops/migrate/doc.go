@@ -8,6 +8,8 @@
 // lost connection, FLUSHDB, SWAPDB, a failover, resharding), the source is scanned again. A source without
 // CLIENT TRACKING is scanned continuously.
 //
+// A collection that has changed is copied again as a whole, and replaces the store's in one transaction.
+//
 // The ledger holds a fingerprint of each key as it was copied. A key is overwritten or deleted only while
 // the store still has that fingerprint, which protects the writes of clients that have already switched.
 //
@@ -16,8 +18,9 @@
 //   - ledger.go decides what happens to a key; it does no I/O
 //   - copy.go runs the phases, and replicator.go does the work for one primary
 //   - source.go and cluster.go connect to the source and notice unreported changes
-//   - values.go has all that depends on the type of a value
+//   - values.go and collections.go have all that depends on the type of a value
 //   - target.go writes to the store
 //
-// Rejected: PSYNC, which managed services forbid, and keyspace notifications, which need CONFIG SET.
+// Rejected: PSYNC, which managed services forbid, and keyspace notifications, which need CONFIG SET. Rejected
+// too: DUMP, which blocks a Redis for as long as it takes to serialize the largest key.
 package migrate

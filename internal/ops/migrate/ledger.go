@@ -64,8 +64,9 @@ type omission struct {
 type ledger struct {
 	slots     [clusterSlots]map[keyID]entry // by hash slot, so that keys can be counted for each primary
 	omissions map[keyID]omission
-	conflicts map[keyID]string // the names of the first few conflicting keys
-	pass      uint32           // the number of the current scan, from 1
+	conflicts map[keyID]string   // the names of the first few conflicting keys
+	unstable  map[keyID]struct{} // the lists that could not be read at the last attempt
+	pass      uint32             // the number of the current scan, from 1
 	// holdDeletes postpones deletions until a rescan has shown that the source has not lost its data.
 	holdDeletes bool
 	changes     int64 // how often the source was found changed, other than by an expiry
@@ -74,7 +75,7 @@ type ledger struct {
 const maxExamples = 1000
 
 func newLedger() *ledger {
-	return &ledger{omissions: map[keyID]omission{}, conflicts: map[keyID]string{}}
+	return &ledger{omissions: map[keyID]omission{}, conflicts: map[keyID]string{}, unstable: map[keyID]struct{}{}}
 }
 
 func (l *ledger) get(db int, key string) (entry, bool) {
@@ -110,7 +111,13 @@ func (l *ledger) observe(r *record, now, tolerance int64) action {
 	l.recordOmission(r)
 	e, known := l.get(r.db, r.key)
 	gone := !r.state.present
+	delete(l.unstable, idOf(r.db, r.key))
 	switch {
+	case r.unstable: // it has changed, so it is read again
+		l.unstable[idOf(r.db, r.key)] = struct{}{}
+		l.put(r.db, r.key, e.state, e.owner, l.pass)
+		l.changes++
+		return skip
 	case gone && (!known || e.owner == preexisting):
 		return skip
 	case !known:

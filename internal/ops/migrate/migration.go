@@ -17,11 +17,15 @@ import (
 
 // Config describes a migration.
 type Config struct {
-	Source      Endpoint
-	Store       Endpoint // its Addr may list several routers, separated by commas
-	Replace     bool     // the store may have keys; those that the source has too are overwritten
-	StringsOnly bool     // leaving out keys of other types is not a failure
-	Fast        bool     // scans do not pause between pages
+	Source  Endpoint
+	Store   Endpoint // its Addr may list several routers, separated by commas
+	Replace bool     // the store may have keys; those that the source has too are overwritten
+	Fast    bool     // scans do not pause between pages
+
+	StringsOnly       bool // leave out all keys that are not strings
+	SkipUnsupported   bool // leaving out streams and the values of modules is not a failure
+	IgnoreFieldExpiry bool // copying hash fields without their expiry is not a failure
+
 	// Timeout limits connecting, and the wait for a reply or for a quiet source outside of copying and
 	// following. Those two phases reconnect for as long as it takes.
 	Timeout time.Duration
@@ -265,5 +269,5 @@ func (m *Migration) unapprovedLosses(leftOut Groups) Groups {
 }
 
 func (m *Migration) permits(reason string) bool {
-	return m.cfg.StringsOnly && strings.HasPrefix(reason, typeReason)
+	return (m.cfg.StringsOnly || m.cfg.SkipUnsupported) && strings.HasPrefix(reason, typeReason)
 }

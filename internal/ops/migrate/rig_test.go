@@ -116,12 +116,17 @@ func (s *server) contents(databases int) map[string]string {
 		for i, key := range keys {
 			values[i], expiries[i] = p.Get(ctx, key), p.ExpireTime(ctx, key)
 		}
-		if _, err := p.Exec(ctx); err != nil && err != redis.Nil {
-			s.t.Fatal(err)
-		}
+		_, _ = p.Exec(ctx)
 		for i, key := range keys {
+			value, err := values[i].Result()
+			if redis.HasErrorPrefix(err, "WRONGTYPE") {
+				value, err = testbed.ReadValue(ctx, s.db(db), key)
+			}
+			if err != nil && err != redis.Nil {
+				s.t.Fatal(err)
+			}
 			if at := int64(expiries[i].Val().Seconds()); expiries[i].Val() == -1 || at > time.Now().Unix()+60 {
-				all[fmt.Sprint(db, " ", key)] = fmt.Sprint(values[i].Val(), " ", at)
+				all[fmt.Sprint(db, " ", key)] = fmt.Sprint(value, " ", at)
 			}
 		}
 	}

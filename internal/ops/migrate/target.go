@@ -2,11 +2,17 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/staging"
 )
 
 // target is a connection to the store that reconnects by itself. It is not safe for concurrent use.
@@ -43,7 +49,7 @@ func (t *target) retry(f func(retried bool) error) (err error) {
 	}
 }
 
-// doInDB runs the commands that add appends in a database. Any error reply is an error.
+// doInDB runs the commands that add appends in a database. Any error reply but WRONGTYPE is an error.
 func (t *target) doInDB(db int, add func(*pipeline)) ([]reply, error) {
 	p := new(pipeline).add("SELECT", strconv.Itoa(db))
 	if add(p); p.commands == 1 {
@@ -54,7 +60,7 @@ func (t *target) doInDB(db int, add func(*pipeline)) ([]reply, error) {
 		return nil, err
 	}
 	all := slices.Concat(replies, replies[len(replies)-1].items) // the last one may be that of EXEC
-	if i := slices.IndexFunc(all, reply.isError); i >= 0 {
+	if i := slices.IndexFunc(all, func(r reply) bool { return r.isError() && !r.hasCode("WRONGTYPE") }); i >= 0 {
 		err = t.conn.refusalError("a command", all[i])
 		if all[i].hasCode("OOM") {
 			err = fmt.Errorf("%s is full: %s", t.conn.name, all[i].text)
@@ -104,10 +110,31 @@ func (t *target) fingerprints(db int, keys []string, watch bool) ([]fingerprint,
 	}
 	replies = replies[len(replies)-2*len(keys):]
 	found := make([]fingerprint, len(keys))
+	var collections []int // indexes
 	for i := range found {
-		found[i] = parseFingerprint(replies[2*i], replies[2*i+1])
+		if found[i] = parseFingerprint(replies[2*i], replies[2*i+1]); found[i].present && replies[2*i].isError() {
+			collections = append(collections, i)
+		}
 	}
-	return found, nil
+	return found, t.digestCollections(db, keys, collections, found)
+}
+
+// digestCollections completes the fingerprints at some indexes, by reading the members of their keys.
+func (t *target) digestCollections(db int, keys []string, indexes []int, found []fingerprint) error {
+	records, pointers := make([]record, len(indexes)), make([]*record, len(indexes))
+	for i, index := range indexes {
+		records[i], pointers[i] = record{db: db, key: keys[index], state: found[index]}, &records[i]
+	}
+	n := &node{conn: t.conn, databases: t.m.store.databases}
+	anything := &storeFacts{databases: math.MaxInt, maxKey: math.MaxInt, maxValue: math.MaxInt64}
+	if err := n.readTypes(db, pointers, anything); err != nil {
+		return err
+	}
+	err := n.summarizeMembers(db, records, anything)
+	for i, index := range indexes {
+		found[index].digest = records[i].state.digest
+	}
+	return err
 }
 
 // lockedLedger is the ledger that the replicators share. Each key belongs to one of them.
@@ -146,14 +173,22 @@ func (t *target) apply(l *lockedLedger, records []record, tolerance int64) error
 	})
 }
 
-// create writes the records whose keys are absent, and returns the others.
-func (t *target) create(l *lockedLedger, records []*record) (existing []*record, err error) {
+// create writes the strings whose keys are absent, and returns the other records.
+func (t *target) create(l *lockedLedger, all []*record) (existing []*record, err error) {
+	var records []*record
+	for _, r := range all {
+		if r.Type == kv.TypeString {
+			records = append(records, r)
+		} else {
+			existing = append(existing, r)
+		}
+	}
 	if len(records) == 0 {
-		return nil, nil
+		return existing, nil
 	}
 	replies, err := t.doInDB(records[0].db, func(p *pipeline) {
 		for _, r := range records {
-			addWrite(p, r, true)
+			addSet(p, r, true)
 		}
 	})
 	l.Lock()
@@ -202,17 +237,11 @@ func (t *target) update(l *lockedLedger, records []*record, retried bool, aborts
 	if len(writes) == 0 {
 		return nil
 	}
-	replies, err := t.doInDB(db, func(p *pipeline) {
-		p.add("MULTI")
-		for _, r := range writes {
-			addWrite(p, r, false)
-		}
-		p.add("EXEC")
-	})
+	committed, err := t.write(db, writes)
 	if err != nil {
 		return err
 	}
-	if replies[len(replies)-1].isNull() {
+	if !committed {
 		if len(records) == 1 {
 			aborts++
 		}
@@ -229,11 +258,76 @@ func (t *target) update(l *lockedLedger, records []*record, retried bool, aborts
 	return nil
 }
 
+// write writes records in a transaction, and reports whether the watched keys have let it commit.
+func (t *target) write(db int, records []*record) (committed bool, err error) {
+	if r := records[0]; r.large && r.state.present { // it is alone in its batch
+		return t.writeLarge(r)
+	}
+	return t.runTransaction(db, func(p *pipeline) (err error) {
+		for i := 0; i < len(records) && err == nil; i++ {
+			err = addWrite(p, records[i], staging.BatchLimit(t.m.store.maxValue))
+		}
+		return err
+	})
+}
+
+func (t *target) runTransaction(db int, add func(*pipeline) error) (committed bool, err error) {
+	var body pipeline
+	if err := add(&body); err != nil {
+		return false, err
+	}
+	replies, err := t.doInDB(db, func(p *pipeline) {
+		p.add("MULTI")
+		p.buf, p.commands = append(p.buf, body.buf...), p.commands+body.commands
+		p.add("EXEC")
+	})
+	return err == nil && !replies[len(replies)-1].isNull(), err
+}
+
+// writeLarge loads a collection under a temporary name, and renames it in a transaction.
+func (t *target) writeLarge(r *record) (committed bool, err error) {
+	load, err := t.stage(r)
+	if errors.Is(err, staging.ErrDisturbed) { // a batch from a lost connection may have arrived late
+		load, err = t.stage(r)
+	}
+	if err == nil {
+		committed, err = t.runTransaction(r.db, func(p *pipeline) error {
+			for _, words := range load.CommitCommands(r.state.expiry) {
+				p.add(words...)
+			}
+			return nil
+		})
+	}
+	if !committed {
+		load.Abandon()
+	}
+	return committed, err
+}
+
+func (t *target) stage(r *record) (*staging.Load, error) {
+	load := staging.NewLoad(func(commands ...[]string) (numbers []int64, err error) {
+		replies, err := t.doInDB(r.db, func(p *pipeline) {
+			for _, words := range commands {
+				p.add(words...)
+			}
+		})
+		for _, one := range replies {
+			numbers = append(numbers, one.n)
+		}
+		return numbers, err
+	}, r.key, r.Type)
+	if err := dump.SplitIntoCommands(r.Type, r.key, r.members, staging.BatchLimit(t.m.store.maxValue), load.Add); err != nil {
+		return load, err
+	}
+	return load, load.Seal()
+}
+
 // storeFacts are the limits of the store, and its state before the copy.
 type storeFacts struct {
 	databases   int
 	maxKey      int   // bytes
 	maxValue    int64 // bytes
+	stringsOnly bool  // by Config.StringsOnly, or because the store is an old one
 	clockOffset time.Duration
 	info        map[string]string
 }

@@ -11,7 +11,7 @@ import (
 type Verification struct {
 	Equal       int64  `json:"equal"`       // keys with the same value and expiry
 	Differences Groups `json:"differences"` // by their kind
-	LeftOut     Groups `json:"left-out"`    // keys of other types, with Config.StringsOnly
+	LeftOut     Groups `json:"left-out"`    // keys of the types that the Config says to skip
 }
 
 // The kinds of difference.
@@ -166,6 +166,8 @@ func (v *verifier) classifyLocked(r record, inStore fingerprint) {
 	case r.leftOut != "":
 		v.mu.Differences.add(missingInStore+", "+r.leftOut, r.String())
 		return
+	case r.unstable:
+		difference = stillChanging
 	case r.state.equal(inStore, expiryTolerance):
 		if inStore.present {
 			v.mu.Equal++
@@ -180,7 +182,7 @@ func (v *verifier) classifyLocked(r record, inStore fingerprint) {
 	case r.state.digest != inStore.digest:
 		difference = otherValue
 	}
-	if r.value = ""; len(v.mu.suspects) < maxSuspects {
+	if r.value, r.collection = "", (collection{}); len(v.mu.suspects) < maxSuspects {
 		v.mu.suspects[id] = suspect{r, difference}
 	} else {
 		v.mu.Differences.add(difference, r.String())

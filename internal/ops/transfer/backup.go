@@ -150,9 +150,12 @@ func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Resu
 	if err = r.scanAll(ctx); err != nil {
 		return res, err
 	}
-	res.Held, err = r.rereadUntilStable()
+	if res.Held, err = r.rereadUntilStable(); err != nil {
+		return res, err
+	}
 	res.Moment = time.Now()
-	return res, err
+	r.changes.stopTracking()
+	return res, r.readPinned(ctx)
 }
 
 // recordBackup reports the time of the backup to the router, for its metrics.

@@ -270,3 +270,21 @@ func (c *conn) do(words ...string) ([][]byte, error) {
 	}
 	return c.readStrings(nil)
 }
+
+// doAll implements staging.Exec, for commands whose replies are integers or simple strings.
+func (c *conn) doAll(commands ...[]string) (numbers []int64, refusal error) {
+	for _, words := range commands {
+		c.send(words...)
+	}
+	if err := c.flush(); err != nil {
+		return nil, err
+	}
+	for range commands {
+		a, err := c.readHeader()
+		if err != nil && !isErrorReply(err) {
+			return nil, cmp.Or(refusal, err)
+		}
+		numbers, refusal = append(numbers, a.n), cmp.Or(refusal, err)
+	}
+	return numbers, refusal
+}

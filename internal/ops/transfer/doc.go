@@ -2,7 +2,10 @@
 //
 // A backup reads the store while clients write to it. Client tracking reports each key that changes, and
 // those keys are read again until none is left, which yields a point-in-time snapshot. CLIENT PAUSE only
-// forces this loop to converge.
+// forces this loop to converge. A large collection is not read again: the backup takes a new DS SNAPSHOT of
+// it, and reads the last one after the loop.
+//
+// A restore replaces a small collection in one transaction, and loads a large one with package staging.
 //
 // Rejected: servers that retain their log as of a given position. Hinted and buffered records would need a
 // second mechanism, and a slow reader would fill the disk. Rejected too: copy-on-write of the old record at

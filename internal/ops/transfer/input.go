@@ -12,33 +12,37 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/scratch"
 )
 
 // input is a file of keys that can be read more than once.
 type input struct {
+	Options
+	ahead int64 // milliseconds by which the clock that decides on expiry is ahead of this host's
 	name  string
 	file  *os.File
 	start int64 // standard input may be a file that is partly read
 }
 
 // openInput opens a file, or standard input for "-". A pipe is first copied to a temporary file.
-func openInput(ctx context.Context, path string) (*input, error) {
+func openInput(ctx context.Context, path string, o Options) (*input, error) {
 	if path == "-" {
-		return adoptInput(ctx, "standard input", os.Stdin)
+		return adoptInput(ctx, "standard input", os.Stdin, o)
 	}
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	return adoptInput(ctx, path, f)
+	return adoptInput(ctx, path, f, o)
 }
 
-func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
+func adoptInput(ctx context.Context, name string, f *os.File, o Options) (*input, error) {
 	info, err := f.Stat()
 	if err == nil && info.Mode().IsRegular() {
 		start, _ := f.Seek(0, io.SeekCurrent)
-		return &input{name, f, start}, nil
+		return &input{Options: o, name: name, file: f, start: start}, nil
 	}
 	defer f.Close()
 	if err != nil {
@@ -47,7 +51,7 @@ func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
 	if info.IsDir() {
 		return nil, fmt.Errorf("%s: it is a directory. For Redis' append-only files, restore the .base.rdb file, then feed the .incr.aof file to redis-cli --pipe", name)
 	}
-	s, err := newScratchFile("")
+	s, err := scratch.New("")
 	if err != nil {
 		return nil, err
 	}
@@ -59,15 +63,46 @@ func adoptInput(ctx context.Context, name string, f *os.File) (*input, error) {
 		}
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return &input{name, s.File, 0}, nil
+	return &input{Options: o, name: name, file: s.File}, nil
 }
 
 func (in *input) close() { _ = in.file.Close() }
 
-// forEachRecord calls visit for every record, from the beginning of the input.
+// now returns the time in Unix milliseconds.
+func (in *input) now() int64 { return time.Now().UnixMilli() + in.ahead }
+
+// forEachRecord calls visit for every record that the options select, from the beginning of the input.
 func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) error) (dump.Skipped, error) {
 	runtime.GC() // so that a large value of this pass can use the memory of the last one
-	return forEachRecord(ctx, io.NewSectionReader(in.file, in.start, 1<<62), visit)
+	collections := map[string]int64{}
+	skipped, err := forEachRecord(ctx, io.NewSectionReader(in.file, in.start, 1<<62), func(r *dump.Record) error {
+		if r.Type != kv.TypeString && in.StringsOnly {
+			collections[dump.TypeName(r.Type)]++
+			return nil
+		} else if r.Type == kv.TypeHash {
+			r.Len, r.Members = -1, in.dropExpiredFields(r.Key, r.Members)
+		}
+		return visit(r)
+	})
+	maps.Copy(collections, skipped.Keys)
+	skipped.Keys = collections
+	return skipped, err
+}
+
+// dropExpiredFields leaves out the fields of a hash that have expired. The store can't expire the others.
+func (in *input) dropExpiredFields(key []byte, fields dump.Members) dump.Members {
+	return func(visit func(*dump.Member) error) error {
+		return fields(func(m *dump.Member) error {
+			switch {
+			case m.Expiry != 0 && m.Expiry <= in.now():
+				return nil
+			case m.Expiry != 0 && !in.IgnoreFieldExpiry:
+				return fmt.Errorf("the field %.60q of the hash %.60q has an expiry, which the store does not support: "+
+					"--ignore-field-expiry keeps such fields forever", m.Name, key)
+			}
+			return visit(m)
+		})
+	}
 }
 
 // contextReader fails once its context has ended.
@@ -102,7 +137,7 @@ func forEachRecord(ctx context.Context, f io.Reader, visit func(*dump.Record) er
 
 // verify reads the whole input, calls visit for every record, and reports contents that the store does not
 // support.
-func (in *input) verify(ctx context.Context, o Options, visit func(*dump.Record) error) (dump.Skipped, error) {
+func (in *input) verify(ctx context.Context, visit func(*dump.Record) error) (dump.Skipped, error) {
 	skipped, err := in.forEachRecord(ctx, visit)
 	if errors.Is(err, errInterrupted) {
 		return skipped, err
@@ -114,27 +149,34 @@ func (in *input) verify(ctx context.Context, o Options, visit func(*dump.Record)
 		for _, name := range slices.Sorted(maps.Keys(skipped.Keys)) {
 			kinds = append(kinds, fmt.Sprintf("%s: %d", name, skipped.Keys[name]))
 		}
-		others := "it has keys that are not strings (" + strings.Join(kinds, ", ") + ")"
-		if !o.StringsOnly {
-			return skipped, fmt.Errorf("%s: %s: --strings-only skips them", in.name, others)
+		others := "it has keys of types that the store does not support (" + strings.Join(kinds, ", ") + ")"
+		if in.StringsOnly {
+			others = "it has keys that are not strings (" + strings.Join(kinds, ", ") + ")"
+		} else if !in.SkipUnsupported {
+			return skipped, fmt.Errorf("%s: %s: --skip-unsupported skips them", in.name, others)
 		}
-		o.Note(others + ", which are skipped")
+		in.Note(others + ", which are skipped")
 	}
 	if skipped.Functions > 0 {
-		o.Note(fmt.Sprintf("it has function libraries (%d), which are skipped: the store has no FUNCTION or FCALL", skipped.Functions))
+		in.Note(fmt.Sprintf("it has function libraries (%d), which are skipped: the store has no FUNCTION or FCALL", skipped.Functions))
 	}
 	if skipped.ModuleData > 0 {
-		o.Note(fmt.Sprintf("it has auxiliary module data (%d), which is skipped", skipped.ModuleData))
+		in.Note(fmt.Sprintf("it has auxiliary module data (%d), which is skipped", skipped.ModuleData))
 	}
 	return skipped, nil
 }
 
 // Export writes the records of a file in another format. It verifies the whole file first.
 func Export(ctx context.Context, path string, to dump.Writer, o Options) error {
-	in, err := openInput(ctx, path)
+	in, err := openInput(ctx, path, o)
 	if err == nil {
 		defer in.close()
-		_, err = in.verify(ctx, o, func(*dump.Record) error { return nil })
+		_, err = in.verify(ctx, func(r *dump.Record) error {
+			if r.Type == kv.TypeString {
+				return nil
+			}
+			return r.Members(func(*dump.Member) error { return nil })
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was written", err)

@@ -58,7 +58,7 @@ func (l loader) close() {
 // readReplies counts the replies until the connection fails.
 func (n *lane) readReplies() {
 	for {
-		_, err := n.readHeader() // no command sent here has a bulk reply
+		_, err := n.readStrings(nil)
 		n.mu.Lock()
 		n.mu.answered++
 		if n.mu.err == nil {
@@ -72,27 +72,46 @@ func (n *lane) readReplies() {
 	}
 }
 
-// laneFor returns the connection for a key, with its database selected. It counts the command that the
+// laneFor returns the connection for a key, with its database selected. It counts the commands that the
 // caller must then send.
-func (l loader) laneFor(db int, key []byte) (*lane, error) {
-	n := l[xxh3.Hash(key)%lanes]
-	if n.db != db {
-		n.db = db
-		n.send("SELECT", strconv.Itoa(db))
+func (l loader) laneFor(r *dump.Record, commands int) (*lane, error) {
+	n := l[xxh3.Hash(r.Key)%lanes]
+	if n.db != r.DB {
+		n.db = r.DB
+		n.send("SELECT", strconv.Itoa(r.DB))
 		n.sent++
 	}
-	n.sent++
+	n.sent += int64(commands)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n, n.mu.err
 }
 
-func (l loader) put(r *dump.Record) error {
-	n, err := l.laneFor(r.DB, r.Key)
+func (l loader) putString(r *dump.Record) error {
+	n, err := l.laneFor(r, 1)
 	if err != nil {
 		return err
 	}
 	return n.sendSet(r)
+}
+
+// putCollection replaces a key with the collection that one command creates, or deletes the key if there is no
+// such command. It uses a transaction, so that a repetition adds nothing.
+func (l loader) putCollection(r *dump.Record, create []string) error {
+	key := string(r.Key)
+	commands := [][]string{{"DEL", key}}
+	if create != nil {
+		commands = [][]string{{"MULTI"}, {"DEL", key}, create}
+		if r.Expiry > 0 {
+			commands = append(commands, []string{"PEXPIREAT", key, strconv.FormatInt(r.Expiry, 10)})
+		}
+		commands = append(commands, []string{"EXEC"})
+	}
+	n, err := l.laneFor(r, len(commands))
+	for i := 0; i < len(commands) && err == nil; i++ {
+		n.send(commands[i]...)
+	}
+	return err
 }
 
 // drain waits until every command has its reply.

@@ -6,13 +6,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
 // Restored is the outcome of a restore.
 type Restored struct {
 	Keys    int64 `json:"keys"`    // written, and not expired at that time
-	Expired int64 `json:"expired"` // in the file, but past their expiry
+	Expired int64 `json:"expired"` // in the file, but past their expiry, or without members
 	Evicted int64 `json:"evicted"` // by the store meanwhile because of maxmemory, whether from the file or not
 	dump.Skipped
 }
@@ -23,7 +24,7 @@ type restoration struct {
 	to      Address
 	in      *input
 	replace bool
-	ahead   int64 // milliseconds by which the store's clock is ahead of this host's
+	batch   dump.Limit // of a command that adds members
 	content fileStats
 	memory  memoryStats // before the first write
 	evicts  bool        // the store must evict other keys to make room
@@ -34,7 +35,7 @@ type restoration struct {
 // Restore writes the keys of a file to a store. It reads the whole file first, and writes nothing if the file
 // is damaged or exceeds a limit of the store. Without replace the store must be empty.
 func Restore(ctx context.Context, a Address, path string, replace bool, o Options) (Restored, error) {
-	in, err := openInput(ctx, path)
+	in, err := openInput(ctx, path, o)
 	if err != nil {
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
@@ -72,7 +73,7 @@ func (r *restoration) check(ctx context.Context) (err error) {
 	if err := r.withConn(ctx, r.readClock); err != nil {
 		return err
 	}
-	if r.result.Skipped, err = r.in.verify(ctx, r.Options, r.countRecord); err != nil {
+	if r.result.Skipped, err = r.in.verify(ctx, r.countRecord); err != nil {
 		return err
 	}
 	return r.withConn(ctx, func(c *conn) error { return r.checkLimits(ctx, c) })
@@ -88,15 +89,12 @@ func (r *restoration) readClock(c *conn) error {
 	}
 	seconds, _ := strconv.ParseInt(string(reply[0]), 10, 64)
 	micros, _ := strconv.ParseInt(string(reply[1]), 10, 64)
-	r.ahead = seconds*1000 + micros/1000 - time.Now().UnixMilli()
+	r.in.ahead = seconds*1000 + micros/1000 - time.Now().UnixMilli()
 	return nil
 }
 
-// now returns the store's time in Unix milliseconds.
-func (r *restoration) now() int64 { return time.Now().UnixMilli() + r.ahead }
-
 func (r *restoration) hasExpired(record *dump.Record) bool {
-	return record.Expiry > 0 && record.Expiry <= r.now()
+	return record.Expiry > 0 && record.Expiry <= r.in.now()
 }
 
 // write sends every record and waits for all replies. An expired record is sent too: it deletes the key.
@@ -106,16 +104,27 @@ func (r *restoration) write(ctx context.Context) error {
 		return err
 	}
 	defer l.close()
+	collections := &collectionLoader{restoration: r, ctx: ctx, lanes: l}
+	defer collections.close()
 	var sent, expired int64
-	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) error {
-		if r.hasExpired(record) {
-			expired++
-		}
+	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) (err error) {
 		if sent++; sent%pageKeys == 0 {
 			r.Progress(sent, r.content.records)
 		}
 		r.sent = max(r.sent, sent)
-		return l.put(record)
+		live := !r.hasExpired(record)
+		switch {
+		case record.Type == kv.TypeString:
+			err = l.putString(record)
+		case live:
+			live, err = collections.put(record)
+		default:
+			err = l.putCollection(record, nil)
+		}
+		if !live {
+			expired++
+		}
+		return err
 	})
 	if err != nil {
 		return err

@@ -2,13 +2,17 @@ package transfer
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/staging"
 )
 
 // fileStats summarizes a file, for comparison with the store's limits.
@@ -17,8 +21,12 @@ type fileStats struct {
 	bytes      int64 // of keys and values that have not expired, as maxmemory counts them
 	lastDB     int
 	longestKey []byte
-	largest    int64 // value, in bytes
+	largest    int64 // string, or name or value of a member, in bytes
 	largestKey []byte
+	largestIs  string // "the value" or "a member"
+	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it replaces
+	// until it is complete.
+	largestCollection int64
 }
 
 // secondsBelow separates Unix times in seconds from those in milliseconds: it is the year 5138, or 1973.
@@ -26,20 +34,32 @@ const secondsBelow = 100_000_000_000
 
 // countRecord adds a record to r.content.
 func (r *restoration) countRecord(record *dump.Record) error {
-	if e := record.Expiry; e > 0 && e < secondsBelow && e*1000 > r.now() {
+	if e := record.Expiry; e > 0 && e < secondsBelow && e*1000 > r.in.now() {
 		return fmt.Errorf("the key %.60q expires at %d, which looks like seconds, so it would count as expired: give milliseconds", record.Key, e)
 	}
 	c := &r.content
 	c.records++
 	c.lastDB = max(c.lastDB, record.DB)
+	bytes, largest, what := record.Size, record.Size, "the value"
+	if record.Type != kv.TypeString {
+		what = "a member"
+		err := record.Members(func(m *dump.Member) error {
+			bytes, largest = bytes+staging.StoredBytes(record.Type, m), max(largest, int64(len(m.Name)), int64(len(m.Value)))
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		c.largestCollection = max(c.largestCollection, bytes)
+	}
 	if !r.hasExpired(record) {
-		c.bytes += int64(len(record.Key)) + record.Size
+		c.bytes += int64(len(record.Key)) + bytes
 	}
 	if len(record.Key) > len(c.longestKey) {
 		c.longestKey = slices.Clone(record.Key)
 	}
-	if record.Size > c.largest {
-		c.largest, c.largestKey = record.Size, slices.Clone(record.Key)
+	if largest > c.largest {
+		c.largest, c.largestKey, c.largestIs = largest, slices.Clone(record.Key), what
 	}
 	return nil
 }
@@ -61,8 +81,16 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
-	if n, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64); err == nil && has.largest > n {
-		return fmt.Errorf("the value of %.60q has %d bytes, and the store's limit is %d (--max-value)", has.largestKey, has.largest, n)
+	maxValue, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64)
+	if err != nil {
+		maxValue = math.MaxInt64
+	} else if has.largest > maxValue {
+		return fmt.Errorf("%s of %.60q has %d bytes, and the store's limit is %d (--max-value)", has.largestIs, has.largestKey, has.largest, maxValue)
+	}
+	if r.batch = staging.BatchLimit(maxValue); has.largestCollection > 0 {
+		if err := c.checkCollections(); err != nil {
+			return err
+		}
 	}
 	if !r.replace {
 		if err := c.checkEmpty(); err != nil {
@@ -74,6 +102,21 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 		return nil
 	}
 	return r.checkMemory(ctx, c, settings["maxmemory-policy"])
+}
+
+// checkCollections fails if the store has only strings, or if the user may not use transactions.
+func (c *conn) checkCollections() error {
+	for _, words := range [][]string{{"LLEN", "k"}, {"WATCH", "k"}, {"MULTI"}, {"EXEC"}} {
+		switch _, err := c.do(words...); {
+		case hasErrorPrefix(err, "ERR unknown command"):
+			return errors.New("the file has keys that are not strings, and this store has only strings: upgrade it, or skip them with --strings-only")
+		case hasErrorPrefix(err, "NOPERM"):
+			return fmt.Errorf("the file has keys that are not strings, for which the user needs +@read and +@transaction: %w", err)
+		case err != nil && !hasErrorPrefix(err, "WRONGTYPE"):
+			return err
+		}
+	}
+	return nil
 }
 
 func (c *conn) readSettings(names ...string) (map[string]string, error) {
@@ -147,7 +190,7 @@ func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) e
 		return err
 	}
 	freed, err := r.measureOverwritten(ctx, c)
-	m.used -= freed
+	m.used -= max(0, freed-r.content.largestCollection)
 	if r.evicts = !fits(m); err == nil && r.evicts && !strings.HasPrefix(policy, "allkeys") {
 		return fmt.Errorf("the file has %d bytes of keys and values, the store's other keys use %d, and maxmemory is %d: raise it", need, m.used, limit)
 	}
@@ -156,13 +199,19 @@ func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) e
 
 // measureOverwritten returns how many bytes the store holds under the keys of the file.
 func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes int64, err error) {
-	var keyBytes []int // for each reply that is due; -1 for that of SELECT
+	var keyBytes []int // for each key whose replies are due; -1 for a SELECT
 	collect := func() error {
 		if err := c.flush(); err != nil {
 			return err
 		}
 		for _, key := range keyBytes {
 			value, err := c.readHeader()
+			if isCollection := hasErrorPrefix(err, "WRONGTYPE"); key >= 0 && (err == nil || isCollection) {
+				var usage replyHeader
+				if usage, err = c.readHeader(); isCollection {
+					value = usage
+				}
+			}
 			if err != nil {
 				return err
 			}
@@ -181,6 +230,7 @@ func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes in
 			keyBytes = append(keyBytes, -1)
 		}
 		c.send("STRLEN", string(record.Key))
+		c.send("MEMORY", "USAGE", string(record.Key))
 		if keyBytes = append(keyBytes, len(record.Key)); len(keyBytes) < pageKeys {
 			return nil
 		}

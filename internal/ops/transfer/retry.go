@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/ops/staging"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
@@ -22,7 +23,8 @@ func isTransient(err error) bool {
 	if errors.As(err, new(Unreachable)) {
 		return false // dial has already waited for a router
 	}
-	return errors.Is(err, errFlushed) || errors.As(err, new(connLostError)) || isTransientReply(err)
+	return errors.Is(err, errFlushed) || errors.Is(err, staging.ErrDisturbed) ||
+		errors.As(err, new(connLostError)) || isTransientReply(err)
 }
 
 func isTransientReply(err error) bool {

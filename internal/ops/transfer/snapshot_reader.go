@@ -16,10 +16,13 @@ import (
 
 // Options configures a backup, restore or export.
 type Options struct {
-	Fast        bool                  // do not pause after each page
-	StringsOnly bool                  // skip keys of other types instead of failing
-	Progress    func(done, all int64) // called after each page with the keys done and the total
-	Note        func(text string)     // called with messages for the user
+	Fast              bool // do not pause after each page
+	StringsOnly       bool // skip all keys that are not strings
+	SkipUnsupported   bool // skip streams and the values of modules instead of failing
+	IgnoreFieldExpiry bool // keep hash fields that have an expiry, without it, instead of failing
+
+	Progress func(done, all int64) // called after each page with the keys done and the total
+	Note     func(text string)     // called with messages for the user
 }
 
 // snapshotReader reads all keys of a store while clients write.
@@ -35,10 +38,14 @@ type snapshotReader struct {
 	used    []bool // databases in which a key was seen
 	db      int    // currently selected
 	done    int64
+	total   int64 // estimate; 0 = unknown
+	// pinned holds the snapshots of large collections whose members are read at the end.
+	pinned map[keyName]snapshot
+	member dump.Member // reused
 }
 
 func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*snapshotReader, error) {
-	r := &snapshotReader{Options: o, spool: s}
+	r := &snapshotReader{Options: o, spool: s, pinned: map[keyName]snapshot{}}
 	var err error
 	if r.client, err = dial(ctx, a); err != nil {
 		return nil, err
@@ -102,19 +109,15 @@ func batchSize(keys [][]byte) (n int) {
 }
 
 // scanAll reads every key that exists throughout the scan, and most of the others.
-func (r *snapshotReader) scanAll(ctx context.Context) error {
-	all, err := r.estimateKeys()
+func (r *snapshotReader) scanAll(ctx context.Context) (err error) {
+	r.total, err = r.estimateKeys()
 	for db := 0; db < len(r.used) && err == nil; db++ {
 		for cursor := "0"; err == nil; {
 			began := time.Now()
 			if cursor, err = r.scanPage(db, cursor); err != nil {
 				return err
 			}
-			if all > 0 {
-				all = max(all, r.done)
-			}
-			r.Progress(r.done, all)
-			if cursor == "0" {
+			if r.reportProgress(); cursor == "0" {
 				break
 			}
 			if r.changes.needsDrain() {
@@ -122,14 +125,25 @@ func (r *snapshotReader) scanAll(ctx context.Context) error {
 					return err
 				}
 			}
-			took := time.Since(began)
-			if r.Fast {
-				took = 0
-			}
-			err = sleep(ctx, took)
+			err = r.throttle(ctx, began)
 		}
 	}
 	return err
+}
+
+func (r *snapshotReader) reportProgress() {
+	if r.total > 0 {
+		r.total = max(r.total, r.done)
+	}
+	r.Progress(r.done, r.total)
+}
+
+// throttle pauses for as long as the work since began took, unless the backup is fast.
+func (r *snapshotReader) throttle(ctx context.Context, began time.Time) error {
+	if r.Fast {
+		return ctx.Err()
+	}
+	return sleep(ctx, time.Since(began))
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
@@ -170,7 +184,9 @@ func (r *snapshotReader) scanPage(db int, cursor string) (next string, err error
 	if len(list) > 1 {
 		r.used[db] = true
 	}
-	return string(list[0]), r.fetch(db, list[1:], true)
+	// A pinned key has been reread, and is reread again if it changes.
+	keys := slices.DeleteFunc(list[1:], func(key []byte) bool { return r.isPinned(db, key) })
+	return string(list[0]), r.fetch(db, keys, true)
 }
 
 // fetch reads keys and adds them to the spool.
@@ -187,10 +203,19 @@ func (r *snapshotReader) fetch(db int, keys [][]byte, fromScan bool) error {
 		if err := r.client.flush(); err != nil {
 			return err
 		}
+		var collections [][]byte
 		for _, key := range keys[:n] {
-			if err := r.readRecord(&dump.Record{DB: db, Key: key}, fromScan); err != nil {
+			if err := r.readRecord(&dump.Record{DB: db, Key: key}, fromScan); hasErrorPrefix(err, "WRONGTYPE") {
+				collections = append(collections, key)
+			} else if err != nil {
 				return err
 			}
+		}
+		if err := r.unpin(db, keys[:n]); err != nil {
+			return err
+		}
+		if err := r.fetchCollections(db, collections, fromScan); err != nil {
+			return err
 		}
 		keys = keys[n:]
 	}

@@ -52,7 +52,10 @@ func readBackup(t *testing.T, path string) map[string]string {
 		if r, err = from.Next(); err != nil {
 			break
 		}
-		value, _ := io.ReadAll(r.Value)
+		value := []byte(r.Type.String())
+		if r.Value != nil {
+			value, _ = io.ReadAll(r.Value)
+		}
 		name := fmt.Sprint(r.DB, " ", string(r.Key))
 		if _, twice := all[name]; twice {
 			t.Errorf("%s is in the file twice", name)

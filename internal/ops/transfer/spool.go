@@ -11,16 +11,17 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/scratch"
 )
 
 // spool stores the records of a snapshotReader on disk. It is a dump that may contain a key several times,
 // which Redis would refuse to load. For a key that was reread, the last read wins.
 type spool struct {
-	file          *scratchFile
+	file          *scratch.File
 	packed        *s2.Writer
 	records       dump.Writer
 	written       uint64
-	overrideFile  *scratchFile // one override for each reread of a key
+	overrideFile  *scratch.File // one override for each reread of a key
 	overrides     *bufio.Writer
 	overrideCount uint64
 	maxInMemory   uint64 // overrides held in memory at a time
@@ -37,11 +38,11 @@ const overrideBytes = 24
 const maxOverridesInMemory = 1 << 20
 
 func newSpool(dir string) (*spool, error) {
-	f, err := newScratchFile(dir)
+	f, err := scratch.New(dir)
 	if err != nil {
 		return nil, err
 	}
-	again, err := newScratchFile(dir)
+	again, err := scratch.New(dir)
 	if err != nil {
 		_ = f.Close()
 		return nil, err

@@ -23,6 +23,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 	"github.com/distributedstorage/ds/internal/ops/transfer"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 func backup(t *testing.T, a transfer.Address) map[string]string {
@@ -86,7 +87,10 @@ func TestRefusals(t *testing.T) {
 		{torn, "it is truncated"},
 		{torn + "\xff12345678", "its checksum does not match"},
 		{"hello\n", "it is neither"},
-		{"REDIS0003\x01\x01a\x01\x01b\xff", "it has keys that are not strings (list: 1): --strings-only"},
+		{"REDIS0003\x0f\x01x\x00\x00\x00\x00\x00\xff", "it has keys of types that the store does not support (stream: 1): --skip-unsupported"},
+		{"REDIS0003\x00\x01a\x01b\x0b\x01s\x02ab\xff", "the packed encoding of a set is corrupt"},
+		{"REDIS0003\x16\x01h\x01\x81\x10\x00\x00\x00\x00\x00\x00\x00\x01f\x01v\xff", `the field "f" of the hash "h" has an expiry`},
+		{`{"key":"long","type":"set","value":["` + strings.Repeat("v", 1001) + `"]}`, `a member of "long" has 1001 bytes`},
 		{`{"key":"a","value":"b"}` + "\n" + `{"db":4,"key":"a","value":"b"}`, "the file has keys in database 4, which the store does not have"},
 		{`{"key":"` + strings.Repeat("k", 100_000) + `","value":"b"}`, `the file has the key "kkk`},
 		{`{"key":"long","value":"` + strings.Repeat("v", 1001) + `"}`, `the value of "long" has 1001 bytes, and the store's limit is 1000 (--max-value)`},
@@ -261,7 +265,7 @@ func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
 		}
 		for keys := conn.Scan(t.Context(), 0, "", 1000).Iterator(); keys.Next(t.Context()); {
 			key := keys.Val()
-			value, err := conn.Get(t.Context(), key).Result()
+			value, err := testbed.ReadValue(t.Context(), conn, key)
 			if err != nil {
 				t.Fatal(err)
 			}

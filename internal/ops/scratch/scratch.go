@@ -1,4 +1,4 @@
-package transfer
+package scratch
 
 import (
 	"errors"
@@ -9,23 +9,23 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// scratchFile is an unlinked temporary file, so nothing is left behind however the process exits.
-type scratchFile struct {
+// File is an unlinked temporary file, so nothing is left behind however the process exits.
+type File struct {
 	*os.File
 	shared    bool // in the shared temporary directory, where a tenth of the disk must stay free
 	nextCheck int64
 	size      int64
 }
 
-// newScratchFile creates a scratchFile in dir; "" selects the temporary directory.
-func newScratchFile(dir string) (*scratchFile, error) {
-	s := &scratchFile{shared: dir == ""}
+// New creates a File in dir; "" selects the temporary directory.
+func New(dir string) (*File, error) {
+	s := &File{shared: dir == ""}
 	if s.shared {
 		dir = os.TempDir()
 	}
 	f, err := os.CreateTemp(dir, ".dsctl-*")
 	if err != nil && s.shared {
-		return nil, fmt.Errorf("%w: set TMPDIR to a directory with enough space for all keys", err)
+		return nil, fmt.Errorf("%w: set TMPDIR to a directory with enough free space", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -36,13 +36,14 @@ func newScratchFile(dir string) (*scratchFile, error) {
 // diskCheckBytes is how many bytes are written between two checks of the free disk space.
 const diskCheckBytes = 16 << 20
 
-var errNoScratchSpace = errors.New("not enough disk space for a temporary copy of all keys: set TMPDIR to a directory on another disk")
+var errNoSpace = errors.New("not enough disk space for a temporary copy of the data: set TMPDIR to a directory on another disk")
 
-func (s *scratchFile) Write(p []byte) (int, error) {
+// Write implements io.Writer.
+func (s *File) Write(p []byte) (int, error) {
 	if s.size += int64(len(p)); s.shared && s.size > s.nextCheck {
 		s.nextCheck = s.size + diskCheckBytes
 		if u, err := hostfs.FS.GetDiskUsage(filepath.Dir(s.Name())); err == nil && u.AvailBytes < u.TotalBytes/10 {
-			return 0, errNoScratchSpace
+			return 0, errNoSpace
 		}
 	}
 	return s.File.Write(p)

@@ -1,0 +1,82 @@
+package dump
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+var (
+	addCommands    = [...]string{kv.TypeList: "RPUSH", kv.TypeHash: "HSET", kv.TypeSet: "SADD", kv.TypeSortedSet: "ZADD"}
+	lengthCommands = [...]string{kv.TypeList: "LLEN", kv.TypeHash: "HLEN", kv.TypeSet: "SCARD", kv.TypeSortedSet: "ZCARD"}
+)
+
+// LengthCommand returns the name of the command that counts the members of a collection.
+func LengthCommand(t kv.Type) string { return lengthCommands[t] }
+
+// WordsPerMember returns how many strings stand for one member in a command or a reply.
+func WordsPerMember(t kv.Type) int {
+	if t == kv.TypeHash || t == kv.TypeSortedSet {
+		return 2
+	}
+	return 1
+}
+
+// Limit bounds the size of one command. A member that exceeds Bytes gets a command of its own.
+type Limit struct {
+	Members int
+	Bytes   int64 // of names and values
+}
+
+// SplitIntoCommands calls send with commands that add the members to a key, and with the number of members in
+// each. The words are valid until send returns.
+func SplitIntoCommands(t kv.Type, key string, members Members, limit Limit, send func(words []string, members int) error) error {
+	words := []string{addCommands[t], key}
+	count, bytes := 0, int64(0)
+	err := members(func(m *Member) error {
+		if count > 0 && (count == limit.Members || bytes+m.Size() > limit.Bytes) {
+			if err := send(words, count); err != nil {
+				return err
+			}
+			words, count, bytes = words[:2], 0, 0
+		}
+		count, bytes = count+1, bytes+m.Size()
+		switch t {
+		case kv.TypeHash:
+			words = append(words, string(m.Name), string(m.Value))
+		case kv.TypeSortedSet:
+			words = append(words, FormatScore(m.Score), string(m.Name))
+		default:
+			words = append(words, string(m.Name))
+		}
+		return nil
+	})
+	if err != nil || count == 0 {
+		return err
+	}
+	return send(words, count)
+}
+
+// FormatScore returns the shortest text that parses to the same score.
+func FormatScore(score float64) string {
+	switch size := math.Abs(score); {
+	case math.IsInf(score, 1):
+		return "inf"
+	case math.IsInf(score, -1):
+		return "-inf"
+	case size >= 1e-6 && size < 1e21:
+		return strconv.FormatFloat(score, 'f', -1, 64)
+	}
+	return strconv.FormatFloat(score, 'g', -1, 64)
+}
+
+// ParseScore parses a score as Redis or FormatScore writes it.
+func ParseScore(text []byte) (float64, error) {
+	score, err := strconv.ParseFloat(string(text), 64)
+	if err != nil || math.IsNaN(score) {
+		return 0, fmt.Errorf("the score %.40q is not a number", text)
+	}
+	return score, nil
+}

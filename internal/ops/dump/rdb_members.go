@@ -1,0 +1,160 @@
+package dump
+
+import (
+	"bufio"
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// memberDecoder reads the members of a collection in any of RDB's encodings.
+type memberDecoder struct {
+	*rdbDecoder
+	keyType
+	unread    uint64 // repetitions of the layout
+	minExpiry int64  // the base of the fields' expiry times, in a hash that has one
+	visit     func(*Member) error
+	member    Member
+
+	// A packed encoding is a string that holds a sequence of entries, of which each member takes one to three.
+	blob        *bufio.Reader
+	left        int64 // unread bytes of the string
+	entry       []byte
+	entries     int // read from the string so far
+	entriesEach int // for each member
+}
+
+// beginCollection reads a collection up to its first member, and fills in the record.
+func (d *rdbReader) beginCollection(t keyType) {
+	r, m := &d.record, &d.members
+	r.Key = d.readBytes(r.Key)
+	r.Type, r.Len, r.Members = t.kind, -1, m.readAll
+	m.rdbDecoder, m.unread, m.minExpiry = &d.rdbDecoder, 1, 0
+	m.member = Member{Name: m.member.Name, Value: m.member.Value[:0]}
+	if t.layout[0] == 'e' {
+		m.minExpiry, t.layout = int64(binary.LittleEndian.Uint64(d.readFixed(8))), t.layout[1:]
+	}
+	if t.layout[0] == '(' {
+		m.unread, t.layout = d.readCount(), layout(strings.Trim(string(t.layout), "()"))
+		if !t.packed {
+			r.Len = int64(min(m.unread, math.MaxInt64))
+		}
+	}
+	m.keyType = t
+}
+
+// skipMembers skips the current collection if its members were not read.
+func (d *rdbReader) skipMembers() {
+	for m := &d.members; m.unread > 0 && d.err == nil; m.unread-- {
+		d.skipLayout(m.layout)
+	}
+}
+
+// readAll implements Members. An error of visit ends the reading of the file.
+func (m *memberDecoder) readAll(visit func(*Member) error) error {
+	for m.visit = visit; m.unread > 0 && m.err == nil; m.unread-- {
+		m.read(m)
+	}
+	return m.err
+}
+
+// emit passes on the member that has been read.
+func (m *memberDecoder) emit() {
+	if math.IsNaN(m.member.Score) {
+		m.fail("a score is not a number")
+	}
+	if m.err == nil {
+		m.err = m.visit(&m.member)
+	}
+}
+
+func (m *memberDecoder) readElement() {
+	m.member.Name = m.readBytes(m.member.Name)
+	m.emit()
+}
+
+func (m *memberDecoder) readField() {
+	m.member.Name = m.readBytes(m.member.Name)
+	m.member.Value = m.readBytes(m.member.Value)
+	m.emit()
+}
+
+// readExpiringField reads a field of Redis 7.4. An expiry is 0 for none, or else counts from minExpiry-1.
+func (m *memberDecoder) readExpiringField() {
+	if m.member.Expiry = int64(m.readCount()); m.member.Expiry != 0 && m.minExpiry != 0 {
+		m.member.Expiry += m.minExpiry - 1
+	}
+	m.readField()
+}
+
+// readValkeyField reads a field of Valkey 9. An expiry is -1 for none.
+func (m *memberDecoder) readValkeyField() {
+	m.member.Name = m.readBytes(m.member.Name)
+	m.member.Value = m.readBytes(m.member.Value)
+	m.member.Expiry = 0
+	if at := int64(binary.LittleEndian.Uint64(m.readFixed(8))); at >= 0 {
+		m.member.Expiry = max(1, at)
+	}
+	m.emit()
+}
+
+func (m *memberDecoder) readWithBinaryScore() {
+	m.member.Name = m.readBytes(m.member.Name)
+	m.member.Score = math.Float64frombits(binary.LittleEndian.Uint64(m.readFixed(8)))
+	m.emit()
+}
+
+func (m *memberDecoder) readWithTextScore() {
+	m.member.Name = m.readBytes(m.member.Name)
+	switch length := m.readByte(); length {
+	case 253:
+		m.member.Score = math.NaN()
+	case 254:
+		m.member.Score = math.Inf(1)
+	case 255:
+		m.member.Score = math.Inf(-1)
+	default:
+		m.entry, _ = readGrowing(m.entry, m.rdbDecoder, int64(length)) // the decoder keeps the error
+		m.parseScore()
+	}
+	m.emit()
+}
+
+// parseScore sets the member's score from the current entry.
+func (m *memberDecoder) parseScore() {
+	var err error
+	if m.member.Score, err = ParseScore(m.entry); err != nil {
+		m.fail("%v", err)
+	}
+}
+
+// readQuicklistNode reads a node of a list of Redis 7: one large element, or a listpack.
+func (m *memberDecoder) readQuicklistNode() {
+	switch container := m.readCount(); container {
+	case 1:
+		m.readElement()
+	case 2:
+		m.readListpack()
+	default:
+		m.fail("a list has a node of the unknown kind %d", container)
+	}
+}
+
+// takeEntry adds the current entry of a packed encoding to the member, and emits a complete member.
+func (m *memberDecoder) takeEntry() {
+	switch position := m.entries % m.entriesEach; {
+	case position == 0:
+		m.member.Name, m.entry = m.entry, m.member.Name
+	case m.kind == kv.TypeSortedSet:
+		m.parseScore()
+	case position == 1:
+		m.member.Value, m.entry = m.entry, m.member.Value
+	default:
+		m.parseExpiry()
+	}
+	if m.entries++; m.entries%m.entriesEach == 0 {
+		m.emit()
+	}
+}

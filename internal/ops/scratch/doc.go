@@ -1,0 +1,2 @@
+// Package scratch provides temporary files that leave nothing behind.
+package scratch

@@ -1,0 +1,241 @@
+package transfer_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/ops/staging"
+	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
+)
+
+// startRedis returns a client of a new redis-server, and the path of its socket.
+func startRedis(t *testing.T, settings ...string) (*redis.Client, string) {
+	socket := difftest.StartRedis(t, settings...)
+	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	t.Cleanup(func() { db.Close() })
+	return db, socket
+}
+
+// run runs commands whose words are separated by single spaces.
+func run(t *testing.T, db *redis.Client, lines ...string) {
+	t.Helper()
+	for _, line := range lines {
+		var words []any
+		for word := range strings.SplitSeq(line, " ") {
+			words = append(words, word)
+		}
+		if err := db.Do(t.Context(), words...).Err(); err != nil {
+			t.Fatalf("%.40s: %v", line, err)
+		}
+	}
+}
+
+// numbered returns the format for each number below n.
+func numbered(format string, n int) string {
+	var b strings.Builder
+	for i := range n {
+		fmt.Fprintf(&b, format, i)
+	}
+	return b.String()
+}
+
+func assertSameKeys(t *testing.T, step string, want, got map[string]string) {
+	t.Helper()
+	for _, key := range slices.Concat(slices.Collect(maps.Keys(want)), slices.Collect(maps.Keys(got))) {
+		if want[key] != got[key] {
+			t.Fatalf("%s: %q is %.200q, want %.200q", step, key, got[key], want[key])
+		}
+	}
+}
+
+// awkwardCollections has the contents on which other tools have failed: negative and wide integers, entries
+// at the limits of the length prefixes, binary text, scores that need all their digits, and a key with a TTL
+// next to one without.
+func awkwardCollections() []string {
+	integers := "0 12 13 -1 127 128 -129 4095 -4096 -4097 32767 -32769 8388607 -8388608 -8388609 2147483648 -9223372036854775808 007 -0 +1"
+	lines := []string{
+		"RPUSH integers " + integers + "  a a", "SADD intset -1 -32769 -9223372036854775808", "SADD set " + integers,
+		"HSET binary \x93\x01\xff\r\n \x00\xfe\"]  empty z 1 a 2", "PEXPIREAT binary 4000000000123",
+		"ZADD scores 0.09793150749791057 a inf b -inf c 5e-324 d 1.7976931348623157e308 e 20190509102112650 f -3 \xff",
+		"DEBUG QUICKLIST-PACKED-THRESHOLD 18000", "RPUSH plain a " + strings.Repeat("p", 19_000) + " b",
+		"RPUSH large:list" + numbered(" job:%020d", 3000), "HSET large:hash" + numbered(" f%[1]d %020[1]d", 2000),
+		"SADD large:set" + numbered(" %020d", 2000), "ZADD large:zset" + numbered(" 0.%[1]d m%020[1]d", 2000), "PEXPIREAT large:zset 4000000000456",
+		"HSET wide" + numbered(" f%[1]d %015000[1]d", 100),
+	}
+	for _, length := range []int{63, 64, 125, 126, 128, 4095, 4096, 16377, 16378, 16379, 16384} {
+		lines = append(lines, fmt.Sprintf("HSET lengths %d %s", length, strings.Repeat("x", length)))
+	}
+	return lines
+}
+
+// TestCollectionsInEveryFormat passes the same keys from Redis to the store and back, through each format.
+func TestCollectionsInEveryFormat(t *testing.T) {
+	t.Parallel()
+	old, socket := startRedis(t, "--enable-debug-command", "yes", "--hash-max-listpack-value", "20000", "--list-compress-depth", "1")
+	run(t, old, append(awkwardCollections(), "SAVE")...)
+	want := readAllKeys(t, old)
+	c := embedtest.New(t, embed.RouterConfig{MaxValue: 20_000})
+	db := connect(t, c)
+	run(t, db, "RPUSH integers old", "SET large:list old EX 1000", "HSET large:hash stale 1", "HSET set stale 1")
+	_, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), true, quiet())
+	must(t, err)
+	assertSameKeys(t, "restored", want, readAllKeys(t, db))
+	if fields := db.HKeys(t.Context(), "binary").Val(); !slices.Equal(fields, old.HKeys(t.Context(), "binary").Val()) {
+		t.Errorf("a small hash has lost its order: %q", fields)
+	}
+
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	_, err = transfer.Backup(t.Context(), addressOf(c), path, quiet())
+	must(t, err)
+	again, againSocket := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
+	assertSameKeys(t, "Redis on the backup", want, readAllKeys(t, again))
+
+	var commands, lines bytes.Buffer
+	must(t, transfer.Export(t.Context(), path, dump.NewCommands(&commands), quiet()))
+	pipe := exec.Command(difftest.Need(t, "redis-cli", "redis-tools"), "-s", againSocket, "--pipe")
+	pipe.Stdin = &commands
+	must(t, pipe.Run())
+	assertSameKeys(t, "the commands over the same keys", want, readAllKeys(t, again))
+
+	must(t, transfer.Export(t.Context(), path, dump.NewJSON(&lines), quiet()))
+	run(t, db, "FLUSHALL")
+	_, err = transfer.Restore(t.Context(), addressOf(c), writeFile(t, lines.String()), false, quiet())
+	must(t, err)
+	assertSameKeys(t, "JSON Lines", want, readAllKeys(t, db))
+}
+
+// Old versions of Redis wrote empty collections. The store can't expire a field, but knows if it has expired.
+func TestCollectionsWithoutMembers(t *testing.T) {
+	t.Parallel()
+	c := embedtest.New(t, embed.RouterConfig{})
+	const expired, future = "\x07", "\x81\x10\x00\x00\x00\x00\x00\x00\x00"
+	o := quiet()
+	o.IgnoreFieldExpiry = true
+	res, err := transfer.Restore(t.Context(), addressOf(c), writeFile(t, "REDIS0003"+
+		"\x0a\x01l\x0b\x0b\x00\x00\x00\x0a\x00\x00\x00\x00\x00\xff"+"\x02\x01s\x00"+"\x16\x01g\x01"+expired+"\x01f\x01v"+
+		"\x16\x01h\x04"+expired+"\x01e\x01v"+future+"\x01f\x01v\x00\x01d\x011\x00\x01d\x012\xff"), false, o)
+	if err != nil || res.Keys != 1 || res.Expired != 3 {
+		t.Errorf("%+v, %v", res, err)
+	}
+	assertSameKeys(t, "restored", map[string]string{"0 h": "hash map[d:2 f:v] -1ns"}, readAllKeys(t, connect(t, c)))
+}
+
+// A restore whose connection breaks in the middle of a list leaves the old key alone. The next one removes the
+// temporary key, and doubles no element.
+func TestInterruptedRestoreOfAList(t *testing.T) {
+	t.Parallel()
+	c := embedtest.New(t, embed.RouterConfig{MaxValue: 5000})
+	db := connect(t, c)
+	run(t, db, "RPUSH queue old")
+	link, err := faultproxy.New()
+	must(t, err)
+	defer link.Close()
+	link.Upstream(addressOf(c).Host)
+	link.Up(faultproxy.Rules{ResetAfter: 20_000})
+	elements := numbered(`"%020d",`, 2000)
+	o, restarts := quiet(), 0
+	o.Note = func(string) {
+		restarts++
+		keys := db.Keys(t.Context(), staging.Prefix+"*").Val()
+		if old := db.LRange(t.Context(), "queue", 0, -1).Val(); len(old) != 1 || len(keys) != 1 || db.TTL(t.Context(), keys[0]).Val() <= 0 {
+			t.Errorf("after the interruption the queue has %d elements, and the temporary keys are %q", len(old), keys)
+		}
+		link.Heal()
+	}
+	file := writeFile(t, `{"key":"queue","type":"list","value":[`+elements+`"last"]}`)
+	if _, err = transfer.Restore(t.Context(), transfer.Address{Host: link.Addr()}, file, true, o); err != nil || restarts != 1 {
+		t.Fatal(restarts, err)
+	}
+	assertSameKeys(t, "restored", map[string]string{"0 queue": "list [" + numbered("%020d ", 2000) + "last] -1ns"}, readAllKeys(t, db))
+}
+
+// TestBackupOfBusyQueues takes backups while workers move jobs between a large list, a small one and a large
+// sorted set. Each file must have every job once.
+func TestBackupOfBusyQueues(t *testing.T) {
+	t.Parallel()
+	const jobs = 4000
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	run(t, db, "RPUSH waiting"+numbered(" %d", jobs/2), "ZADD delayed"+numbered(" %[1]d -1%[1]d", jobs/2))
+	ctx, stop := context.WithCancel(t.Context())
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	defer stop()
+	for range 3 {
+		workers.Go(func() {
+			for i := jobs; ctx.Err() == nil; i++ {
+				db.RPopLPush(ctx, "waiting", "active")
+				db.Eval(ctx, `redis.call('ZADD', KEYS[2], ARGV[1], redis.call('RPOP', KEYS[1]))`, []string{"active", "delayed"}, strconv.Itoa(i))
+				db.Eval(ctx, `redis.call('LPUSH', KEYS[2], redis.call('ZPOPMIN', KEYS[1])[1])`, []string{"delayed", "waiting"})
+			}
+		})
+	}
+	must(t, db.ACLSetUser(t.Context(), "backup", "on", ">pw", "~*", "+@read", "+@connection").Err())
+	for range 3 {
+		path := filepath.Join(t.TempDir(), "b.rdb")
+		_, err := transfer.Backup(t.Context(), transfer.Address{Host: addressOf(c).Host, User: "backup", Password: "pw"}, path, quiet())
+		must(t, err)
+		if members := readMembers(t, path); len(members) != jobs || len(slices.Compact(members)) != jobs {
+			t.Errorf("the backup has %d jobs", len(members))
+		}
+	}
+}
+
+// readMembers returns the members of all collections in a file, sorted.
+func readMembers(t *testing.T, path string) (members []string) {
+	file, err := os.ReadFile(path)
+	must(t, err)
+	from, err := dump.Open(bytes.NewReader(file))
+	must(t, err)
+	for r, err := from.Next(); err == nil; r, err = from.Next() {
+		must(t, r.Members(func(m *dump.Member) error { members = append(members, string(m.Name)); return nil }))
+	}
+	slices.Sort(members)
+	return members
+}
+
+// A large collection that is deleted, replaced or renamed after the scan has found it is backed up as it is
+// at the end.
+func TestBackupFollowsPinnedCollections(t *testing.T) {
+	t.Parallel()
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	for _, key := range []string{"deleted", "string", "small", "renamed", "longer", "same"} {
+		run(t, db, "RPUSH "+key+numbered(" %d", 1500))
+	}
+	o := quiet()
+	change := sync.OnceFunc(func() {
+		run(t, db, "DEL deleted", "SET string v", "LTRIM small 0 0", "RENAME renamed other", "RPUSH longer x", "MOVE same 2")
+	})
+	o.Progress = func(done, _ int64) {
+		if done == 6 {
+			change()
+		}
+	}
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	_, err := transfer.Backup(t.Context(), addressOf(c), path, o)
+	must(t, err)
+	theirs, _ := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
+	if all := readAllKeys(t, theirs); all["0 string"] != "v -1ns" {
+		t.Error("the keys were not changed during the backup")
+	} else {
+		assertSameKeys(t, "the backup", readAllKeys(t, db), all)
+	}
+}

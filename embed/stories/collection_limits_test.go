@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
@@ -92,5 +93,42 @@ func TestScanByType(t *testing.T) {
 	}
 	if n := db.DBSize(ctx).Val(); n != 5 {
 		t.Errorf("DBSIZE is %d", n)
+	}
+}
+
+// Collections keep their types and pages when they pass through the journal, a hint and the refill of an empty
+// server. The list's pages are longer than MaxValue.
+func TestCollectionsAreRepaired(t *testing.T) {
+	const maxValue = 40 << 10
+	c := embedtest.New(t, embed.RouterConfig{MaxValue: maxValue})
+	db, ctx := redisClient(t, c), testContext(t)
+	long := strings.Repeat("x", maxValue)
+	list, hash, set := c.Key(0, 0, 0), c.Key(0, 0, 1), c.Key(0, 0, 2)
+	c.StopServer(1)
+	for range 10 {
+		check(t, db.RPush(ctx, list, long).Err())
+	}
+	_, err := db.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		p.HSet(ctx, hash, "field", "value")
+		p.SAdd(ctx, set, "member")
+		return nil
+	})
+	check(t, err)
+	c.StopRouter()
+	c.StartRouter()
+	c.StartServer(1)
+	c.AwaitConverged()
+	c.StopServer(0)
+	c.WipeServer(0)
+	c.StartServer(0)
+	c.AwaitConverged()
+	c.StopServer(1)
+
+	db = redisClient(t, c)
+	if elements, err := db.LRange(ctx, list, 0, -1).Result(); !slices.Equal(elements, slices.Repeat([]string{long}, 10)) {
+		t.Errorf("the list has %d elements: %v", len(elements), err)
+	}
+	if db.HGet(ctx, hash, "field").Val() != "value" || !db.SIsMember(ctx, set, "member").Val() {
+		t.Errorf("the hash is a %s, and the set a %s", db.Type(ctx, hash).Val(), db.Type(ctx, set).Val())
 	}
 }

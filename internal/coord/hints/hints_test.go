@@ -195,11 +195,19 @@ func (k *keyFixture) checkCapacity(event string) string {
 	}
 	o, seen := &copies.Write{Hash: k.hash, Key: name}, &copies.Responses{}
 	seen.Copies[0].Head, seen.Copies[1].Head = old, old
+	switch {
+	case strings.Contains(event, "drains"):
+		o.Growth = kv.Drains
+	case strings.Contains(event, "grows"):
+		o.Growth = kv.Grows
+	}
 	switch f := k.Buffer.Admit(o, seen, old, next); {
 	case f != fault.OK:
 		return "no: " + f.Prefix()
 	case o.Reserved > 0:
 		return "yes, in the journal"
+	case o.UsesReserve:
+		return "yes, in the reserve"
 	}
 	return "yes"
 }

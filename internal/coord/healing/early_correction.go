@@ -113,7 +113,7 @@ func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot) *reqtab
 		if e, p.At = c.Hints.Table.Next(p.Partition, p.At, into); e == nil {
 			return nil
 		}
-		if e.Owed.Has(copy) && !e.Busy && s.Room.Admits(e.Head, kv.Head{}) && !c.awaitsHintSync(e) {
+		if e.Owed.Has(copy) && !e.Busy && s.Room.Admits(e.Head, kv.Head{}) && !c.awaitsHintSync(e) && !c.awaitsAck(e, copy) {
 			return e
 		}
 	}
@@ -367,6 +367,13 @@ func (c *EarlyCorrection) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from
 	r.Op, r.DB, r.Hash, r.Partition, r.For = step.OpCommand, db, hash, hash.Partition(), from
 	r.Key = append(r.Key[:0], key...)
 	c.Rounds.Enqueue(r)
+}
+
+// awaitsAck reports whether the hint belongs to a write that the replica is about to acknowledge. Every
+// transaction has such hints, and replaying them would send each record twice.
+func (c *EarlyCorrection) awaitsAck(e *reqtable.Slot, copy int) bool {
+	o := c.Work.ActiveOp(e.DB, e.Hash, c.Hints.Table.Key(e))
+	return o != nil && o.Phase == rounds.PhaseSettle && o.New && o.Head == e.Head && o.Waiting.Has(copy)
 }
 
 // awaitsHintSync reports whether the hint belongs to a write that waits for its journal sync. Until then no

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -85,12 +86,9 @@ func (h *transactionHandler) multi(c *call) {
 // queue adds a command to the open transaction.
 func (h *transactionHandler) queue(c *call) {
 	m, spec := &h.tx, c.spec
-	it := queuedCommand{cmd: spec, db: m.db}
-	for _, a := range c.argv {
-		m.bytes += len(a)
-		it.argv = append(it.argv, slices.Clone(a)) // the input buffer is reused
-	}
-	argv := it.argv
+	argv, size := cloneArgv(c.argv) // the input buffer is reused
+	it := queuedCommand{cmd: spec, argv: argv, db: m.db}
+	m.bytes += size
 	switch {
 	case hasWord(spec.Flags, "no_multi"):
 		m.reject(c, "ERR Command not allowed inside a transaction")
@@ -127,8 +125,22 @@ func (h *transactionHandler) queue(c *call) {
 		return
 	}
 	m.writes = m.writes || it.writes()
-	m.commands = append(m.commands, it)
+	m.commands = append(slices.Grow(m.commands, max(0, usualCommands-len(m.commands))), it)
 	c.reply(append(c.buffer(), "+QUEUED\r\n"...))
+}
+
+// usualCommands is the number of commands for which a transaction allocates at once.
+const usualCommands = 6
+
+// cloneArgv copies a command's words into one buffer, and returns them with their total length.
+func cloneArgv(argv [][]byte) (clone [][]byte, size int) {
+	buf := bytes.Join(argv, nil)
+	clone = make([][]byte, len(argv))
+	for i, a := range argv {
+		end := size + len(a)
+		clone[i], size = buf[size:end:end], end
+	}
+	return clone, size
 }
 
 // selectedDB returns the database that the SELECT in argv selects, or current if its argument is invalid.
@@ -150,7 +162,7 @@ func (h *transactionHandler) exec(c *call) {
 		c.fail(errExecAbort)
 		return
 	}
-	var parts []step.Statement
+	parts := make([]step.Statement, 0, len(m.commands))
 	db := c.client.DB
 	for i := range m.commands {
 		switch it := &m.commands[i]; {

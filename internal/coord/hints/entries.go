@@ -14,8 +14,8 @@ import (
 // putEntry writes a request table entry to the journal. Its value has a separate row.
 func (c *Hints) putEntry(s *reqtable.Slot) {
 	row := s.Head.Append(c.Journal.RowBuf[:0])
-	row = append(row, byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
-	c.Journal.Put(c.EntryKey(s), row)
+	c.Journal.RowBuf = append(row, byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
+	c.Journal.Put(c.EntryKey(s), c.Journal.RowBuf)
 }
 
 // EntryKey returns the journal key of an entry's row. It is valid until the next row key is built.

@@ -9,15 +9,16 @@ import (
 
 // deferred holds the latest journal operations while no reply depends on them. A sync of their own would
 // delay the next operations, so they are emitted with those, when something waits for them (Require), or
-// after maxDeferMillis. Until then a crash loses them, like any operation that is not synced.
+// once the journal has been idle for maxDeferMillis. Until then a crash loses them, like any operation that
+// is not synced.
 type deferred struct {
 	on    bool             // new operations are deferred
 	ops   []step.JournalOp // their ranges refer to bytes
 	bytes []byte
-	since int64 // when the first was deferred, in monotonic milliseconds
+	since int64 // when the first was deferred or the latest sync ended, in monotonic milliseconds
 }
 
-// maxDeferMillis is the age at which a tick emits deferred operations.
+// maxDeferMillis is how long deferred operations wait for others while the journal is idle.
 const maxDeferMillis = step.TickInterval
 
 // Defer sets whether the following operations are deferred. They must not be range deletes or large values.
@@ -40,9 +41,9 @@ func (c *Journal) Require(seq uint64) {
 	}
 }
 
-// TickDeferred emits the deferred operations once they are old enough.
+// TickDeferred emits the deferred operations once they have waited long enough.
 func (c *Journal) TickDeferred() {
-	if c.Time.MonoMillis-c.deferred.since >= maxDeferMillis {
+	if c.Failed || c.Synced == c.emittedSeq() && c.Time.MonoMillis-c.deferred.since >= maxDeferMillis {
 		c.emitDeferred()
 	}
 }

@@ -100,7 +100,7 @@ func (c *Journal) Sync(seq uint64) {
 	if seq > c.emittedSeq() {
 		panic("coord: the journal synced a sequence that was never emitted")
 	}
-	c.Synced = max(c.Synced, seq)
+	c.Synced, c.deferred.since = max(c.Synced, seq), c.Time.MonoMillis
 }
 
 // SyncMeta records that a meta row is on disk.

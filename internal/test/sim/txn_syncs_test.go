@@ -97,6 +97,21 @@ func TestHintRemovalIsDeferred(t *testing.T) {
 	}
 }
 
+// TestHintRemovalWaitsForIdleJournal checks that a slow disk is not kept busy with removals alone, behind
+// which the client's next transaction would wait.
+func TestHintRemovalWaitsForIdleJournal(t *testing.T) {
+	s := newHarness(t, replicateJournal)
+	s.holdDisks(true)
+	s.countSyncs("mset a 1 b 1")
+	s.send(false, "mset c 1 d 1")
+	for _, srv := range s.Servers {
+		srv.HoldSync = false
+	}
+	if s.Pass(5 * step.TickInterval); len(s.Router.steps) != 1 {
+		t.Errorf("%d steps wait for the journal, want 1", len(s.Router.steps))
+	}
+}
+
 // TestWriteOutlivesDeferredHint checks that a restart without servers does not serve a transaction's record
 // from its hint once a newer write has been acknowledged.
 func TestWriteOutlivesDeferredHint(t *testing.T) {
@@ -137,5 +152,23 @@ func TestWaitFollowsEarlyReply(t *testing.T) {
 	s.syncDisksOnce()
 	if c, err := status.DecodeConvergence(reply); err != nil || c.Owed != 0 {
 		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+// TestTransactionIsNotReplayed checks that early correction leaves alone the hints of a transaction whose
+// replicas take longer than a tick.
+func TestTransactionIsNotReplayed(t *testing.T) {
+	s := newHarness(t, nil)
+	s.holdDisks(true)
+	tag := s.send(false, "mset a 1 b 1")
+	s.syncDisksOnce()
+	s.Pass(10 * step.TickInterval)
+	for _, pending := range s.Router.steps {
+		if len(pending.Reads) > 0 {
+			t.Fatal("a record is read from the journal")
+		}
+	}
+	if s.syncDisksOnce(); s.answers[tag] != "OK" {
+		t.Errorf("the reply is %q", s.answers[tag])
 	}
 }

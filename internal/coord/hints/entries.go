@@ -13,9 +13,9 @@ import (
 
 // putEntry writes a request table entry to the journal. Its value has a separate row.
 func (c *Hints) putEntry(s *reqtable.Slot) {
-	row := s.Head.Append(c.Journal.RowBuf[:0])
-	c.Journal.RowBuf = append(row, byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
-	c.Journal.Put(c.EntryKey(s), c.Journal.RowBuf)
+	row := s.Head.Append(make([]byte, 0, kv.HeadSize+3)) // stays on the stack
+	row = append(row, byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
+	c.Journal.Put(c.EntryKey(s), row)
 }
 
 // EntryKey returns the journal key of an entry's row. It is valid until the next row key is built.

@@ -1,0 +1,299 @@
+package oracle
+
+import (
+	"cmp"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The model of the collection commands shares no code with the store. Its values are plain slices.
+
+// A collection history has CollectionKeys keys in each of two databases.
+const (
+	CollectionKeys = 3
+	modelKeys      = 2 * CollectionKeys
+)
+
+// CollectionKey returns the name of key n.
+func CollectionKey(n int) string { return "c" + strconv.Itoa(n) }
+
+// Statement is a command of a collection history.
+type Statement struct {
+	DB   int // 0 or 1
+	Argv []string
+}
+
+// key returns the index in the model of the key that argument i names.
+func (s *Statement) key(i int) int { return s.DB*CollectionKeys + int(s.Argv[i][1]-'0') }
+
+func (s *Statement) number(i int) int {
+	n, _ := strconv.Atoi(s.Argv[i])
+	return n
+}
+
+// Keys returns the bit set of the keys that the statement uses.
+func (s *Statement) Keys() (set uint8) {
+	for i, word := range s.Argv {
+		if len(word) == 2 && word[0] == 'c' {
+			set |= 1 << s.key(i)
+		}
+	}
+	switch s.Argv[0] {
+	case "flushdb":
+		return (1<<CollectionKeys - 1) << (s.DB * CollectionKeys)
+	case "move":
+		return set | 1<<((s.key(1)+CollectionKeys)%modelKeys)
+	}
+	return set
+}
+
+// Writes reports whether the statement's command can change a key.
+func (s *Statement) Writes() bool {
+	switch s.Argv[0] {
+	case "lrange", "llen", "lindex", "hget", "hgetall", "hlen", "smembers", "sismember", "scard", "zrange", "zscore",
+		"zcard", "type", "watch", "dump":
+		return false
+	}
+	return true
+}
+
+// member is an element of a list, a member of a set, a field with its value, or a member with its score.
+type member struct{ name, value string }
+
+// value is the immutable state of a key. A key that does not exist is nil.
+type value struct {
+	kind    string // as TYPE names it
+	members []member
+	// The key expires at some time from minExpiry to maxExpiry, in expiry time. Both are 0 without a TTL.
+	minExpiry, maxExpiry int64
+	hash                 uint64
+}
+
+var hashSeed = maphash.MakeSeed()
+
+// sealed returns v with its hash, or nil if it is empty.
+func (v value) sealed() *value {
+	if len(v.members) == 0 {
+		return nil
+	}
+	v.hash = maphash.String(hashSeed, v.kind) + uint64(v.minExpiry)*31 + uint64(v.maxExpiry)
+	for _, m := range v.members {
+		v.hash = (v.hash*0x9e3779b97f4a7c15+maphash.String(hashSeed, m.name))*31 + maphash.String(hashSeed, m.value)
+	}
+	return &v
+}
+
+// keyspace is the state of all keys of a history.
+type keyspace [modelKeys]*value
+
+func (ks *keyspace) String() string {
+	var b strings.Builder
+	for i, v := range ks {
+		if v != nil {
+			fmt.Fprintf(&b, "%d:%s %s %s\n", i/CollectionKeys, CollectionKey(i%CollectionKeys), v.kind, join(v.members))
+		}
+	}
+	return b.String()
+}
+
+// open returns a copy of a key's members. ok is false if the key has another type.
+func (ks *keyspace) open(key int, kind string) (members []member, ok bool) {
+	if v := ks[key]; v != nil {
+		return slices.Clone(v.members), v.kind == kind
+	}
+	return nil, true
+}
+
+// save replaces a key's members, and keeps its TTL.
+func (ks *keyspace) save(key int, kind string, members []member) {
+	next := value{kind: kind}
+	if v := ks[key]; v != nil {
+		if next = *v; slices.Equal(v.members, members) {
+			return
+		}
+	}
+	next.members = members
+	ks[key] = next.sealed()
+}
+
+// The model's replies, other than numbers and values.
+const (
+	replyOK        = "OK"
+	replyNil       = "nil"
+	replyError     = "ERR"
+	replyWrongType = "WRONGTYPE"
+)
+
+// join formats members as a flat array.
+func join(members []member) string {
+	words := make([]string, 0, 2*len(members))
+	for _, m := range members {
+		if words = append(words, m.name); m.value != "" {
+			words = append(words, m.value)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func formatBool(b bool) string {
+	if b {
+		return "1"
+	}
+	return "0"
+}
+
+// kindByPrefix gives the type of a command on one collection, by the first letter of its name.
+var kindByPrefix = map[byte]string{'l': "list", 'r': "list", 'h': "hash", 's': "set", 'z': "zset"}
+
+// apply runs a statement at some time from low to high, and returns its reply.
+func (ks *keyspace) apply(s *Statement, low, high int64) string {
+	if reply, known := ks.applyGeneric(s, low, high); known {
+		return reply
+	}
+	switch s.Argv[0] {
+	case "lmove", "blmove":
+		return ks.moveElement(s)
+	case "blpop":
+		return ks.popFirstNonEmpty(s)
+	case "sunionstore", "sdiffstore":
+		return ks.combineSets(s)
+	}
+	kind := kindByPrefix[s.Argv[0][0]]
+	members, ok := ks.open(s.key(1), kind)
+	if !ok {
+		return replyWrongType
+	}
+	apply := applyToMap
+	if kind == "list" {
+		apply = applyToList
+	}
+	members, reply := apply(members, s)
+	sortMembers(kind, members)
+	ks.save(s.key(1), kind, members)
+	return reply
+}
+
+// sortMembers sorts a hash or set by name, and a sorted set by score.
+func sortMembers(kind string, members []member) {
+	score := func(m member) (n int) {
+		if kind == "zset" {
+			n, _ = strconv.Atoi(m.value)
+		}
+		return n
+	}
+	if kind != "list" {
+		slices.SortFunc(members, func(a, b member) int { return cmp.Or(score(a)-score(b), cmp.Compare(a.name, b.name)) })
+	}
+}
+
+// applyGeneric runs a command that accepts any type, and reports whether the statement is one.
+func (ks *keyspace) applyGeneric(s *Statement, low, high int64) (reply string, known bool) {
+	switch s.Argv[0] {
+	case "flushdb":
+		clear(ks[s.DB*CollectionKeys:][:CollectionKeys])
+		return replyOK, true
+	case "watch":
+		return replyOK, true
+	}
+	key := s.key(1)
+	v := ks[key]
+	switch name := s.Argv[0]; {
+	case name == "set":
+		ks[key] = value{kind: "string", members: []member{{name: s.Argv[2]}}}.sealed()
+		return replyOK, true
+	case name == "type" && v == nil:
+		return "none", true
+	case name == "type":
+		return v.kind, true
+	case name == "dump" && v == nil:
+		return replyNil, true
+	case name == "dump": // the whole content, as a snapshot shows it
+		return v.kind + " " + join(v.members), true
+	case name == "rename" && v == nil:
+		return replyError, true
+	case name == "rename":
+		ks[key], ks[s.key(2)] = nil, v
+		return replyOK, true
+	case !slices.Contains([]string{"del", "copy", "move", "pexpire", "persist"}, name):
+		return "", false
+	case v == nil:
+		return "0", true
+	case name == "del":
+		ks[key] = nil
+	case name == "copy": // with REPLACE
+		ks[s.key(2)] = v
+	case name == "move":
+		to := (key + CollectionKeys) % modelKeys
+		if ks[to] != nil {
+			return "0", true
+		}
+		ks[key], ks[to] = nil, v
+	case name == "pexpire":
+		ttl := int64(s.number(2))
+		ks[key] = value{kind: v.kind, members: v.members, minExpiry: low + ttl, maxExpiry: max(high, high+ttl)}.sealed()
+	case v.minExpiry == 0:
+		return "0", true
+	default:
+		ks[key] = value{kind: v.kind, members: v.members}.sealed()
+	}
+	return "1", true
+}
+
+// moveElement runs LMOVE, or a BLMOVE that does not wait.
+func (ks *keyspace) moveElement(s *Statement) string {
+	from, ok := ks.open(s.key(1), "list")
+	if ok && from == nil {
+		return replyNil
+	}
+	to, toOK := ks.open(s.key(2), "list")
+	if !ok || !toOK {
+		return replyWrongType
+	}
+	at := 0
+	if s.Argv[3] == "right" {
+		at = len(from) - 1
+	}
+	element := from[at]
+	if from = slices.Delete(from, at, at+1); s.key(1) == s.key(2) {
+		to = from
+	} else {
+		ks.save(s.key(1), "list", from)
+	}
+	if at = 0; s.Argv[4] == "right" {
+		at = len(to)
+	}
+	ks.save(s.key(2), "list", slices.Insert(to, at, element))
+	return element.name
+}
+
+// popFirstNonEmpty runs a BLPOP that does not wait.
+func (ks *keyspace) popFirstNonEmpty(s *Statement) string {
+	for i := 1; i < len(s.Argv)-1; i++ {
+		switch list, ok := ks.open(s.key(i), "list"); {
+		case !ok:
+			return replyWrongType
+		case list != nil:
+			ks.save(s.key(i), "list", list[1:])
+			return s.Argv[i] + " " + list[0].name
+		}
+	}
+	return replyNil
+}
+
+// combineSets runs SUNIONSTORE or SDIFFSTORE of two sets.
+func (ks *keyspace) combineSets(s *Statement) string {
+	a, okA := ks.open(s.key(2), "set")
+	b, okB := ks.open(s.key(3), "set")
+	if !okA || !okB {
+		return replyWrongType
+	}
+	if a = slices.DeleteFunc(a, func(m member) bool { return slices.Contains(b, m) }); s.Argv[0] == "sunionstore" {
+		a = append(a, b...)
+	}
+	sortMembers("set", a)
+	ks[s.key(1)] = value{kind: "set", members: a}.sealed()
+	return strconv.Itoa(len(a))
+}

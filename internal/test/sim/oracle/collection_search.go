@@ -1,0 +1,273 @@
+package oracle
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// CollectionClients is the number of clients of a collection history.
+const CollectionClients = 4
+
+// MaxCollectionCalls is the maximum length of a collection history.
+const MaxCollectionCalls = 3 * 64
+
+// CollectionCall is a command, a transaction or a script on the keys of a collection history.
+type CollectionCall struct {
+	Client     int
+	Statements []Statement
+	Watched    bool            // it is a transaction after the client's WATCH
+	After      *CollectionCall // the call before it in a pipeline, or nil
+
+	Began, Ended int64 // logical time; Ended is math.MaxInt64 without an answer
+	Low, High    int64 // bounds of the expiry time at which it ran
+
+	Unknown  bool     // the outcome is unknown
+	NoEffect bool     // the call certainly had no effect
+	Aborted  bool     // the transaction did not run because of WATCH
+	Answers  []string // by statement: see Statement.Answer
+}
+
+// Writes reports whether the call can change a key.
+func (c *CollectionCall) Writes() bool {
+	return slices.ContainsFunc(c.Statements, func(s Statement) bool { return s.Writes() })
+}
+
+func (c *CollectionCall) keys() (set uint8) {
+	for i := range c.Statements {
+		set |= c.Statements[i].Keys()
+	}
+	return set
+}
+
+func (c *CollectionCall) String() string {
+	var parts []string
+	for _, s := range c.Statements {
+		parts = append(parts, fmt.Sprintf("%d:%s", s.DB, strings.Join(s.Argv, " ")))
+	}
+	text := fmt.Sprintf("collection client %d: %s", c.Client, strings.Join(parts, "; "))
+	switch {
+	case c.NoEffect:
+		return text + " → nothing done"
+	case c.Unknown:
+		return text + " → unknown"
+	case c.Aborted:
+		return fmt.Sprintf("%s → aborted [%d-%d]", text, c.Began, c.Ended)
+	case c.Answers == nil:
+		return text
+	}
+	return fmt.Sprintf("%s → %s [%d-%d]", text, strings.Join(c.Answers, "; "), c.Began, c.Ended)
+}
+
+// CollectionHistory is the list of all calls on a set of keys that begin empty.
+type CollectionHistory struct{ Calls []*CollectionCall }
+
+// maxCollectionStates is the state budget of a search. Most searches need as many states as there are calls.
+const maxCollectionStates = 500_000
+
+// CheckLinearizable returns an error unless the replies are those of the model, with each call taking effect
+// atomically between its start and its end. A call of unknown outcome ran at any time after its start, or never.
+//
+// A transaction after WATCH must abort if a watched key has changed. It may abort only if a write command ran on
+// that key, or may have run.
+func (h *CollectionHistory) CheckLinearizable() error {
+	s := collectionSearch{seen: map[searchPlace]bool{}}
+	left := 0
+	for _, c := range h.Calls {
+		if c.NoEffect || c.Unknown && !c.Writes() {
+			continue
+		}
+		s.calls = append(s.calls, searchCall{CollectionCall: c, keys: c.keys(), after: -1, excused: h.excusesAbort(c)})
+		if !c.Unknown {
+			left++
+		}
+	}
+	slices.SortStableFunc(s.calls, func(a, b searchCall) int { return cmp.Compare(a.Ended, b.Ended) })
+	for i := range s.calls {
+		before := s.calls[i].After
+		for before != nil && (before.Unknown || before.NoEffect) {
+			before = before.After
+		}
+		s.calls[i].after = slices.IndexFunc(s.calls, func(c searchCall) bool { return c.CollectionCall == before })
+	}
+	s.minLeft = left + 1
+	switch {
+	case s.searchFrom(&modelState{}, left):
+		return nil
+	case len(s.seen) >= maxCollectionStates:
+		return fmt.Errorf("%w: %d calls; the search got as far as %s", ErrTooHard, len(s.calls), s.stuck)
+	}
+	return fmt.Errorf("no order of the commands gives these answers; the last that fits some is before %s, with the keys\n%s",
+		s.stuck, &s.stuckKeys)
+}
+
+// excusesAbort reports whether a write that failed, and so has no position in the order, may have aborted the
+// transaction c. Such a write overlaps with the time from WATCH to c's end.
+func (h *CollectionHistory) excusesAbort(c *CollectionCall) bool {
+	if !c.Aborted {
+		return false
+	}
+	var watch *CollectionCall
+	for _, o := range h.Calls {
+		if o.Client == c.Client && o.Began < c.Began && o.Statements[0].Argv[0] == "watch" {
+			watch = o
+		}
+	}
+	return watch != nil && slices.ContainsFunc(h.Calls, func(o *CollectionCall) bool {
+		return (o.Unknown || o.NoEffect) && o.Writes() && o.Began < c.Ended && o.Ended > watch.Began && o.keys()&watch.keys() != 0
+	})
+}
+
+// watchState is a client's WATCH. Each field is a bit set of keys.
+type watchState struct{ keys, written, changed uint8 }
+
+type modelState struct {
+	keys    keyspace
+	watches [CollectionClients]watchState
+}
+
+// searchPlace identifies a node of the search.
+type searchPlace struct {
+	done    [MaxCollectionCalls / 64]uint64
+	keys    uint64 // hash
+	watches [CollectionClients]watchState
+}
+
+type searchCall struct {
+	*CollectionCall
+	keys    uint8
+	after   int  // index of the call that must precede it, or -1
+	excused bool // see excusesAbort
+}
+
+type collectionSearch struct {
+	calls []searchCall // sorted by their end, so those of unknown outcome are last
+	done  [MaxCollectionCalls / 64]uint64
+	seen  map[searchPlace]bool
+
+	minLeft   int // number of calls left at the deepest point of the search
+	stuck     *CollectionCall
+	stuckKeys keyspace
+}
+
+func (s *collectionSearch) isDone(i int) bool { return s.done[i/64]>>(i%64)&1 == 1 }
+
+// searchFrom continues the search from a state, with left calls of known outcome still to take effect. It
+// reports whether it found a linearization.
+func (s *collectionSearch) searchFrom(state *modelState, left int) bool {
+	if left == 0 {
+		return true
+	}
+	place := searchPlace{done: s.done, watches: state.watches}
+	for _, v := range state.keys {
+		if place.keys *= 0x9e3779b97f4a7c15; v != nil {
+			place.keys += v.hash
+		}
+	}
+	if s.seen[place] || len(s.seen) >= maxCollectionStates {
+		return false
+	}
+	s.seen[place] = true
+	first := 0
+	for s.isDone(first) {
+		first++
+	}
+	if left < s.minLeft {
+		s.minLeft, s.stuck, s.stuckKeys = left, s.calls[first].CollectionCall, state.keys
+	}
+	for i := first; i < len(s.calls); i++ {
+		c := &s.calls[i]
+		if s.isDone(i) || c.Began > s.calls[first].Ended || c.after >= 0 && !s.isDone(c.after) {
+			continue
+		}
+		s.done[i/64] ^= 1 << (i % 64)
+		if s.tryCall(state, c, left) {
+			return true
+		}
+		s.done[i/64] ^= 1 << (i % 64)
+	}
+	return false
+}
+
+// tryCall continues the search with c, once for each set of its keys that may have expired before it.
+func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) bool {
+	keys := c.keys
+	if c.Watched {
+		keys |= state.watches[c.Client].keys
+	}
+	var may, must uint8
+	for k, v := range state.keys {
+		switch {
+		case keys>>k&1 == 0 || v == nil || v.minExpiry == 0:
+		case c.Low > v.maxExpiry:
+			must |= 1 << k
+		case c.High >= v.minExpiry:
+			may |= 1 << k
+		}
+	}
+	if !c.Unknown {
+		left--
+	}
+	for some := uint8(0); ; some = (some - may) & may { // all subsets of may
+		next := *state
+		next.expire(must | some)
+		// An unknown call that changes nothing may as well run later, or never.
+		if before := next.keys; next.run(c) && !(c.Unknown && next.keys == before) && s.searchFrom(&next, left) {
+			return true
+		}
+		if some == may {
+			return false
+		}
+	}
+}
+
+func (m *modelState) expire(keys uint8) {
+	for k := range m.keys {
+		if keys>>k&1 == 1 {
+			m.keys[k] = nil
+		}
+	}
+	m.touch(keys, keys)
+}
+
+// touch records in all watches that write commands ran on some keys, and changed some.
+func (m *modelState) touch(written, changed uint8) {
+	for i := range m.watches {
+		w := &m.watches[i]
+		w.written |= written & w.keys
+		w.changed |= changed & w.keys
+	}
+}
+
+// run applies a call, and reports whether the model gives the call's answers.
+func (m *modelState) run(c *searchCall) bool {
+	if c.Watched {
+		w := m.watches[c.Client]
+		if m.watches[c.Client] = (watchState{}); c.Aborted {
+			return w.written != 0 || c.excused
+		}
+		if w.changed != 0 {
+			return false
+		}
+	}
+	for i := range c.Statements {
+		s, before := &c.Statements[i], m.keys
+		if reply := m.keys.apply(s, c.Low, c.High); !c.Unknown && (i >= len(c.Answers) || reply != c.Answers[i]) {
+			return false
+		}
+		if s.Argv[0] == "watch" {
+			m.watches[c.Client] = watchState{keys: s.Keys()}
+		}
+		if s.Writes() {
+			changed := uint8(0)
+			for k := range before {
+				if before[k] != m.keys[k] {
+					changed |= 1 << k
+				}
+			}
+			m.touch(s.Keys(), changed)
+		}
+	}
+	return true
+}

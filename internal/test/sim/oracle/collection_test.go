@@ -1,0 +1,55 @@
+package oracle
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// parseCollectionHistory reads calls of the form "client began ended command = answer". Logical time is also
+// expiry time. The answer "?" is an unknown outcome, and a command that begins with "exec" follows a WATCH.
+func parseCollectionHistory(text string) *CollectionHistory {
+	h := &CollectionHistory{}
+	for line := range strings.SplitSeq(text, ",") {
+		request, answer, _ := strings.Cut(line, " = ")
+		words := strings.Fields(request)
+		number := func(i int) int64 { n, _ := strconv.ParseInt(words[i], 10, 64); return n }
+		c := &CollectionCall{Client: int(number(0)), Began: number(1), Ended: number(2), Answers: []string{answer}}
+		argv := words[3:]
+		if c.Watched = argv[0] == "exec"; c.Watched {
+			argv = argv[1:]
+		}
+		if c.Unknown, c.Aborted = answer == "?", answer == "aborted"; c.Unknown {
+			c.Ended = math.MaxInt64
+		}
+		c.Statements, c.Low, c.High = []Statement{{Argv: argv}}, c.Began, c.Ended
+		h.Calls = append(h.Calls, c)
+	}
+	return h
+}
+
+func TestCollectionHistories(t *testing.T) {
+	const push = "0 1 2 rpush c0 x y = 2,"
+	for _, c := range []struct {
+		name, history string
+		valid         bool
+	}{
+		{"concurrent pops", push + "1 3 6 lpop c0 = y, 2 4 5 lpop c0 = x", true},
+		{"an element popped twice", push + "1 3 6 lpop c0 = x, 2 4 5 lpop c0 = x", false},
+		{"pops out of order", push + "1 3 4 lpop c0 = y, 2 5 6 lpop c0 = x", false},
+		{"a late unknown push", push + "1 3 0 rpush c0 z = ?, 0 4 5 llen c0 = 2, 0 6 7 llen c0 = 3", true},
+		{"an unknown push is undone", push + "1 3 0 rpush c0 z = ?, 0 4 5 llen c0 = 3, 0 6 7 llen c0 = 2", false},
+		{"half a move", push + "1 3 0 lmove c0 c1 left right = ?, 0 4 5 llen c0 = 1, 0 6 7 llen c1 = 0", false},
+		{"expiry in time", push + "0 3 4 pexpire c0 10 = 1, 0 5 6 llen c0 = 2, 0 20 21 llen c0 = 0", true},
+		{"early expiry", push + "0 3 4 pexpire c0 10 = 1, 0 5 6 llen c0 = 0", false},
+		{"late expiry", push + "0 3 4 pexpire c0 10 = 1, 0 20 21 llen c0 = 2", false},
+		{"an abort after a write", push + "1 3 4 watch c0 = OK, 0 5 6 lpop c0 = x, 1 7 8 exec llen c0 = aborted", true},
+		{"a missed write", push + "1 3 4 watch c0 = OK, 0 5 6 lpop c0 = x, 1 7 8 exec llen c0 = 1", false},
+		{"an abort without a write", push + "1 3 4 watch c0 = OK, 1 7 8 exec llen c0 = aborted", false},
+	} {
+		if err := parseCollectionHistory(c.history).CheckLinearizable(); (err == nil) != c.valid {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+}

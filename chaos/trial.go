@@ -28,6 +28,7 @@ type trial struct {
 	settings
 	plan      schedule.Plan
 	load      load.Options
+	queue     *load.Queue // nil if the scenario has no queue workload
 	stack     *testbed.Containers
 	client    *redis.Client
 	recorder  *history.Recorder
@@ -69,6 +70,9 @@ func (t *trial) run(ctx context.Context) error {
 	if err := t.fillAndLocate(ctx); err != nil {
 		return err
 	}
+	if err := t.fillQueue(ctx); err != nil {
+		return err
+	}
 	err = t.injectUnderLoad(ctx)
 	t.timeline.End()
 	t.collectCounts()
@@ -100,6 +104,16 @@ func (t *trial) fillAndLocate(ctx context.Context) error {
 	return err
 }
 
+// fillQueue creates the job queue, unless the scenario loses the router's volume: only the journal makes a move
+// between two lists atomic.
+func (t *trial) fillQueue(ctx context.Context) error {
+	if t.plan.Requirements.Adopted {
+		return nil
+	}
+	t.queue = &load.Queue{Address: t.stack.Clients, Prefix: t.load.Prefix}
+	return t.queue.Fill(ctx)
+}
+
 func (t *trial) audit() audit.Audit {
 	routers := schedule.Routers
 	if !t.plan.ThreeRouters {
@@ -115,6 +129,9 @@ func (t *trial) injectUnderLoad(ctx context.Context) error {
 	defer stopWork()
 	var all errgroup.Group
 	all.Go(func() error { return load.Run(working, t.load, t.recorder) })
+	if t.queue != nil {
+		all.Go(func() error { t.queue.Run(working); return nil })
+	}
 	if t.Files != "" {
 		all.Go(func() error { return load.WriteFiles(ctx, t.load, t.Files, t.plan.Duration, t.recorder) })
 	}
@@ -189,6 +206,13 @@ func (t *trial) verify(ctx context.Context) error {
 		slow = append(slow, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprintf("no request succeeded for %v", gap)})
 	}
 
+	var jobs []check.Finding
+	if t.queue != nil {
+		var err error
+		if t.result.Jobs, jobs, err = t.queue.Check(ctx); err != nil {
+			return err
+		}
+	}
 	final, err := t.audit().Run(ctx, load.Touched(ops), t.recorder)
 	if err != nil {
 		return err
@@ -196,7 +220,7 @@ func (t *trial) verify(ctx context.Context) error {
 	ops = t.recorder.Operations()
 	t.result.Keys, t.result.Operations = len(final), len(ops)
 	logf("checking %d operations on %d keys", len(ops), len(final))
-	t.result.Findings = slices.Concat(check.Run(ops, final, check.Options{Replicas: replicas}), t.torn, slow)
+	t.result.Findings = slices.Concat(check.Run(ops, final, check.Options{Replicas: replicas}), jobs, t.torn, slow)
 	return nil
 }
 

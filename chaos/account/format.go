@@ -24,6 +24,9 @@ func Table(w io.Writer, scenarios []*Scenario) {
 	t.Flush()
 	for _, s := range scenarios {
 		fmt.Fprintf(w, "\n%s: errors by kind: %s\n", s.Name, Kinds(s.Errors))
+		if s.Jobs > 0 {
+			fmt.Fprintf(w, "  %d jobs passed through the queue\n", s.Jobs)
+		}
 		s.latencies(w)
 		s.explain(w)
 	}

@@ -19,6 +19,7 @@ type Scenario struct {
 	Operations   int              `json:"operations"`
 	Writes       int64            `json:"writes"`
 	Acknowledged int64            `json:"acknowledged"`
+	Jobs         int              `json:"jobs"` // acknowledged by the workers of the queue
 	Errors       map[string]int64 `json:"errors"`
 
 	Owed         int64 `json:"owed"`          // hints recorded

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/distributedstorage/ds/chaos/harness"
 	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/check"
@@ -38,6 +40,7 @@ type run struct {
 	began    time.Time
 	watch    *watcher
 	recorder *history.Recorder
+	queue    *load.Queue // nil with binaries that have no lists
 	tally    *tally
 	movers   atomic.Int64
 
@@ -85,6 +88,9 @@ func (r *run) execute(ctx context.Context) error {
 	watching, stopWatching := context.WithCancel(ctx)
 	background.Go(func() { r.watch.watch(watching, r.fail) })
 	background.Go(func() { r.fail(load.Run(watching, clients, r.recorder)) })
+	if r.queue != nil {
+		background.Go(func() { r.queue.Run(watching) })
+	}
 	r.fail(r.runRounds(ctx))
 	stopWatching()
 	background.Wait()
@@ -115,6 +121,14 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 	}
 	if err := load.Fill(clients, r.recorder); err != nil {
 		return err
+	}
+	if err := db.LLen(ctx, "jobs").Err(); !redis.HasErrorPrefix(err, "unknown command") {
+		r.queue = &load.Queue{Address: r.Clients()}
+		if err := r.queue.Fill(ctx); err != nil {
+			return err
+		}
+	} else {
+		r.logf("the store has no lists: the queue workload is skipped")
 	}
 	if err := testbed.WaitConverged(ctx, db, time.Time{}, harnessTimeout); err != nil {
 		return err
@@ -246,7 +260,7 @@ func (r *run) checkSafety(ctx context.Context) error {
 		err := audit.Reads(ctx, r.Clients(), keys, r.recorder)
 		return err == nil, fmt.Sprint(err)
 	})
-	if err = errors.Join(err, r.Stop()); err != nil {
+	if err = errors.Join(err, r.checkQueue(ctx), r.Stop()); err != nil {
 		return err
 	}
 	final, err := r.Contents(keys)
@@ -261,6 +275,19 @@ func (r *run) checkSafety(ctx context.Context) error {
 	}
 	if acknowledged, tried := r.recorder.Acknowledged(), r.recorder.Writes(); acknowledged*10 < tried {
 		err = errors.Join(err, fmt.Errorf("INCONCLUSIVE: only %d of %d writes were acknowledged", acknowledged, tried))
+	}
+	return err
+}
+
+// checkQueue checks that the queue workload has lost and doubled no job.
+func (r *run) checkQueue(ctx context.Context) error {
+	if r.queue == nil {
+		return nil
+	}
+	done, findings, err := r.queue.Check(ctx)
+	r.logf("%d jobs passed through the queue", done)
+	for _, f := range findings[:min(len(findings), 10)] {
+		err = errors.Join(err, errors.New(f.String()))
 	}
 	return err
 }

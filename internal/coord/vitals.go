@@ -28,6 +28,7 @@ type Vitals struct {
 	Comparing          bool   // a sweep is running, so no other can start
 	Doubts             bool   // the router was paused, and serves no client until a server responds
 	Pages              pages.Stats
+	Collecting         bool // a pass of the page collector is running
 }
 
 // Vitals returns the core's state.
@@ -39,7 +40,7 @@ func (c *Core) Vitals() Vitals {
 		Buffered: c.hints.Counts.BufferedBytes, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
 		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
-		Pages: c.pages.Stats,
+		Pages: c.pages.Stats, Collecting: c.pages.Collecting(),
 	}
 }
 

@@ -46,6 +46,9 @@ func (m *Manager) CollectingFlush() bool {
 	return (c.flushed || c.running && c.flushes) && m.core.HasHiddenRecords() && m.mayCollect()
 }
 
+// Collecting reports whether a pass of the collector is running.
+func (m *Manager) Collecting() bool { return m.collector.running }
+
 func (m *Manager) collectorDue() bool {
 	c, interval := &m.collector, m.Config.CollectMillis
 	if c.leaked || c.flushed || c.wanted {
@@ -96,6 +99,9 @@ func (p *pass) run() bool {
 // list calls visit with every key of a hidden database, until it returns false.
 func (p *pass) list(db kv.DB, visit func(key []byte) bool) bool {
 	for partition := range kv.Partition(kv.Partitions) {
+		if empty := p.Config.KnownEmpty; empty != nil && empty(db, partition) {
+			continue
+		}
 		for from, more := partition.First(), true; more; {
 			reply, k := p.do(p.t, step.Input{Op: step.OpList, DB: db, Partition: partition, Hash: from, N: maxWindow})
 			if k != fault.OK {

@@ -14,8 +14,10 @@
 //     store does not converge. The campaign never corrupts the last intact replica of a value.
 //   - A read that returns a later write of its own client would pass the oracle. The core keeps the order of a
 //     key's commands.
-//   - The Redis protocol and most commands are not simulated: the oracle has models of nine. The commands are
-//     compared with a real Redis.
+//   - The Redis protocol and most commands are not simulated: the oracle has models of nine commands on
+//     strings and about forty on collections. The commands are compared with a real Redis.
+//   - Collections are not checked under eviction, or for their notifications. After a fault that may have destroyed
+//     a collection's own record, its later replies are not checked.
 //   - A power loss while the journal is opened, or during a write of more than 64 KiB, is tested only in
 //     internal/router/journal. A disk without space for another log segment is tested only in
 //     internal/server/store/valuelog. Read errors while a volume is opened are not tested.

@@ -65,7 +65,13 @@ func (r *Router) Convergence() status.Convergence {
 func (r *Router) query(op step.Op) (answer []byte) {
 	then := r.OnReply
 	defer func() { r.OnReply = then }()
-	r.OnReply = func(_ step.Reply, b []byte) { answer = append(answer, b...) }
+	r.OnReply = func(rp step.Reply, b []byte) {
+		if rp.Tag != 0 { // the step has also resumed a long command
+			then(rp, b)
+			return
+		}
+		answer = append(answer, b...)
+	}
 	r.Step(step.Input{Kind: step.InRequest, Op: op})
 	return answer
 }
@@ -112,7 +118,10 @@ func (s *Server) Unsynced() bool { return s.store != nil && s.store.LSN() > s.du
 func (s *Server) Snapshot() serverdisk.Volume { return s.volume.Snapshot() }
 
 // Restore replaces the server's volume. The server must be down.
-func (s *Server) Restore(v serverdisk.Volume) { s.volume = v }
+func (s *Server) Restore(v serverdisk.Volume) {
+	s.losingVolume(v)
+	s.volume = v
+}
 
 // Swap replaces the server's volume, and returns the previous one. The server must be down.
 func (s *Server) Swap(v serverdisk.Volume) serverdisk.Volume {
@@ -123,7 +132,10 @@ func (s *Server) Swap(v serverdisk.Volume) serverdisk.Volume {
 
 // CorruptFile damages a file of the server's volume, and returns a description, or "" if it did nothing.
 // The server must be down.
-func (s *Server) CorruptFile(roll uint32) string { return s.volume.CorruptFile(roll) }
+func (s *Server) CorruptFile(roll uint32) string {
+	s.losingVolume(nil)
+	return s.volume.CorruptFile(roll)
+}
 
 // DurableHead returns the head of a key's record on the server's disk, or the zero Head if the record is
 // corrupt.

@@ -113,13 +113,13 @@ func (w *World) traceJournalOp(op *journaldisk.Op) {
 		w.Printf("  journal: drop the entries from %q up to %q", row.Key, end.Key)
 	case op.End != "":
 	case row.Kind == rows.RowHint && op.Delete:
-		w.Printf("  journal: drop entry %s", row.Key)
+		w.Printf("  journal: drop entry %s", formatKey(row.DB, row.Key))
 	case row.Kind == rows.RowHint:
-		w.Printf("  journal: entry %s %s owed %s", row.Key, w.Head(row.Hint.Head), w.formatReplicas(row.Partition, row.Hint.Owed))
+		w.Printf("  journal: entry %s %s owed %s", formatKey(row.DB, row.Key), w.Head(row.Hint.Head), w.formatReplicas(row.Partition, row.Hint.Owed))
 	case row.Kind == rows.RowRecord && !op.Delete:
-		w.Printf("  journal: record %s = %s", row.Key, formatValue(op.Value))
+		w.Printf("  journal: record %s = %s", formatKey(row.DB, row.Key), formatValue(op.Value))
 	case row.Kind == rows.RowRecord:
-		w.Printf("  journal: drop record %s", row.Key)
+		w.Printf("  journal: drop record %s", formatKey(row.DB, row.Key))
 	case row.Kind == rows.RowFlush:
 		w.Printf("  journal: flush db %d below %s", row.DB, w.formatVersion(row.Hint.Flushed))
 	case row.Kind == rows.RowSuspect && !op.Delete:

@@ -263,7 +263,7 @@ func (m *member) stopCore() {
 	if r := m.r; r != nil {
 		m.group.World.As(r, m.group.OnCoreEnd)
 		m.r, m.proposal, m.gate, m.probe, m.stuck = nil, 0, readIndexGate{}, 0, false
-		r.core = nil
+		r.closeCore()
 		m.group.World.As(r, r.dropVolatile)
 	}
 }

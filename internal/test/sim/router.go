@@ -64,7 +64,7 @@ func (r *Router) Stop() {
 	r.effects.Reset()
 	r.core.Stop(r.w.now, &r.effects)
 	r.applyEffects()
-	r.core = nil // no more steps; the queued ones reach the disk
+	r.closeCore() // no more steps; the queued ones reach the disk
 	r.volume.Stop(r.steps)
 	r.HoldSync = false
 	r.dropVolatile()
@@ -76,9 +76,18 @@ func (r *Router) Kill() { r.CutPower(0) }
 // CutPower stops the router as a power loss does. The given number of fourths of the unsynced steps reach
 // the disk.
 func (r *Router) CutPower(fourths int) {
-	r.core = nil
+	r.closeCore()
 	r.volume.CutPower(r.steps, fourths)
 	r.dropVolatile()
+}
+
+// closeCore discards the core, if there is one, and ends its coroutines.
+func (r *Router) closeCore() {
+	if r.core != nil {
+		r.w.endedExpiry = max(r.w.endedExpiry, r.core.Vitals().Expiry)
+		r.core.Close()
+	}
+	r.core = nil
 }
 
 // dropVolatile discards all state that is not on disk, and closes the router's links.
@@ -130,7 +139,7 @@ func (r *Router) Reopen() error {
 	// The simulated clients have read all their replies, so no reply memory is inherited.
 	r.inherited.ReportsCollected = r.core.Retire(r.w.now, &r.effects).ReportsCollected
 	r.applyEffects()
-	r.core = nil
+	r.closeCore()
 	r.dropVolatile()
 	err := r.Start()
 	r.inherited = coord.Handover{}

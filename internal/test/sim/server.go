@@ -123,6 +123,9 @@ func (s *Server) KillTorn(n int) {
 	s.stopping = false
 	s.Disconnect()
 	if s.store != nil {
+		if n < 4 && s.w.Disks != nil && s.Unsynced() {
+			s.w.Disks.LosingPower(s.number)
+		}
 		s.store.Crash(n)
 		s.store = nil
 	}
@@ -153,6 +156,7 @@ func (s *Server) fail(err error) {
 
 // Wipe replaces the volume by an empty one.
 func (s *Server) Wipe() {
+	s.losingVolume(nil)
 	s.wiped++
 	s.volume.Wipe(kv.ID{0x50, byte(s.number), s.wiped})
 }

@@ -5,7 +5,9 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/sessions"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -64,7 +66,7 @@ func (w *World) formatFrame(f *wire.Frame) string {
 	case wire.Refuse:
 		return fmt.Sprintf("refuse: %s", f.Value)
 	case wire.Apply:
-		return fmt.Sprintf("apply %s %s %s%s", f.Key, w.Head(f.Head), formatValue(f.Value), relaxed(f))
+		return fmt.Sprintf("apply %s %s %s%s", formatKey(f.DB, f.Key), w.Head(f.Head), formatValue(f.Value), relaxed(f))
 	case wire.ApplyReply:
 		more := ""
 		if f.Count > 0 {
@@ -72,7 +74,7 @@ func (w *World) formatFrame(f *wire.Frame) string {
 		}
 		return fmt.Sprintf("%s, holds %s%s%s", outcomeNames[f.Code], w.Head(f.Head), more, relaxed(f))
 	case wire.Read:
-		return fmt.Sprintf("read %s %s", f.Key, []string{wire.ReadHead: "head", wire.ReadFull: "full", wire.ReadSmall: "full"}[f.Code])
+		return fmt.Sprintf("read %s %s", formatKey(f.DB, f.Key), []string{wire.ReadHead: "head", wire.ReadFull: "full", wire.ReadSmall: "full"}[f.Code])
 	case wire.ReadReply:
 		return fmt.Sprintf("record %s %s", w.Head(f.Head), formatValue(f.Value))
 	case wire.Fill:
@@ -91,7 +93,7 @@ func (w *World) formatFrame(f *wire.Frame) string {
 func (w *World) formatPage(b []byte) (list string) {
 	var e wire.Entry
 	for _, rest, _, ok := wire.NextRecord(b, &e); ok; _, rest, _, ok = wire.NextRecord(rest, &e) {
-		list += fmt.Sprintf(" %s %s", e.Key, w.Head(e.Head))
+		list += fmt.Sprintf(" %s %s", formatKey(e.DB, e.Key), w.Head(e.Head))
 	}
 	return list
 }
@@ -101,6 +103,18 @@ func relaxed(f *wire.Frame) string {
 		return ", relaxed"
 	}
 	return ""
+}
+
+// formatKey formats a key. Those of the hidden databases are binary.
+func formatKey(db kv.DB, key []byte) string {
+	switch db {
+	case kv.Anchors:
+		return fmt.Sprintf("anchor:%x", tree.DecodeID(key))
+	case kv.Pages:
+		page := tree.DecodePage(key)
+		return fmt.Sprintf("page:%x:%x", page.Tree, page.ID)
+	}
+	return string(key)
 }
 
 // formatValue quotes a value, or abbreviates a long one.

@@ -29,12 +29,14 @@ type World struct {
 	group        *RaftGroup // nil with a standalone router
 	now          step.Now
 	nextLink     step.LinkID
-	starts       int  // number of router starts; gives each a distinct journal ID in case it adopts the store
-	wipedVolumes byte // number of wiped router volumes
+	starts       int   // number of router starts; gives each a distinct journal ID in case it adopts the store
+	wipedVolumes byte  // number of wiped router volumes
+	endedExpiry  int64 // highest expiry time of the cores that have ended
 	trace        strings.Builder
 	inputs       []step.Input
 	Quiet        bool // disables the trace
 	Transfers    Transfers
+	Disks        DiskObserver // optional
 	// Optional hooks. OnEvent gets each event of the core. OnApplied and OnRecord get a server's responses
 	// to writes and to reads.
 	OnEvent   func(step.Event)
@@ -219,20 +221,24 @@ func (w *World) Settle() {
 		w.group.settle()
 		return
 	}
-	rounds := 0
-	for moved := true; moved; rounds++ {
+	for rounds := 0; w.runRound(); rounds++ {
 		if rounds > maxRounds {
 			panic("sim: the world does not settle")
 		}
-		moved = w.Router.Sync()
-		for _, s := range w.Servers {
-			moved = s.Connect() || moved
-			moved = s.sendLargeFrames() || moved
-			moved = s.receive() || moved
-			moved = s.Sync() || moved
-			moved = s.deliver() || moved
-		}
 	}
+}
+
+// runRound runs one round of Settle, and reports whether anything happened.
+func (w *World) runRound() bool {
+	moved := w.Router.Sync()
+	for _, s := range w.Servers {
+		moved = s.Connect() || moved
+		moved = s.sendLargeFrames() || moved
+		moved = s.receive() || moved
+		moved = s.Sync() || moved
+		moved = s.deliver() || moved
+	}
+	return moved
 }
 
 // KeyAt returns the first of name, name1, name2 … whose home in the database is the given server.

@@ -24,6 +24,8 @@ type clientWorkload struct {
 	expiry   *expiryChecker
 	multiKey *multiKeyWorkload
 
+	collections *collectionWorkload // nil in a run without them
+
 	connIDs  []step.ConnID // by client; the last one sends the flushes
 	lastConn uint64
 	routes   routes
@@ -125,7 +127,7 @@ func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
 
 // handleReply completes the pending call that a reply belongs to, and checks the reply.
 func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
-	if cw.multiKey.handleReply(&rp, b) {
+	if cw.multiKey.handleReply(&rp, b) || cw.collections != nil && cw.collections.handleReply(&rp, b) {
 		return
 	}
 	c := cw.calls.pending[rp.Tag]

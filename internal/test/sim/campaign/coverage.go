@@ -122,6 +122,10 @@ const (
 	stateIsolated
 	stateResized
 	stateMoved
+	statePageWritten
+	statePageLost
+	stateStreamed
+	stateHistoryCut
 	states
 )
 
@@ -234,6 +238,10 @@ var StateNames = [states]string{
 	stateBatch:               "calls for many keys reached the router at once",
 	stateJoined:              "a step over several keys was written with another one",
 	stateEarlyReply:          "three routers acknowledged a transaction before its replicas did",
+	statePageWritten:         "a page of a collection was written",
+	stateStreamed:            "a reply was read from a snapshot",
+	statePageLost:            "a command needed a page that a fault had destroyed",
+	stateHistoryCut:          "a fault may have undone a write to a collection",
 	stateHot:                 "a read was answered without a server",
 }
 

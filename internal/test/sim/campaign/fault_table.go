@@ -39,14 +39,15 @@ var faultClasses = []faultClass{
 
 // The targets of faults. A fault's name is unique for its target.
 const (
-	targetServer     = "server"
-	targetDownServer = "server that is down"
-	targetRouter     = "router"
-	targetMember     = "one of three routers"
-	targetLink       = "link"
-	targetClock      = "clock"
-	targetClient     = "client"
-	targetScenario   = "story"
+	targetServer      = "server"
+	targetDownServer  = "server that is down"
+	targetRouter      = "router"
+	targetMember      = "one of three routers"
+	targetLink        = "link"
+	targetClock       = "clock"
+	targetClient      = "client"
+	targetScenario    = "story"
+	targetCollections = "story on collections"
 )
 
 // faultTables lists every kind of fault.
@@ -56,7 +57,7 @@ var faultTables = []struct {
 }{
 	{targetServer, &serverFaults}, {targetDownServer, &serverVolumeFaults}, {targetRouter, &routerFaults}, {targetRouter, &routerVolumeFaults},
 	{targetMember, &memberFaults}, {targetLink, &networkFaults}, {targetClock, &clockFaults}, {targetClient, &clientFaults},
-	{targetScenario, &scenarios},
+	{targetScenario, &scenarios}, {targetCollections, &collectionScenarios},
 }
 
 // FaultTable returns the Markdown table of the faults in each class, and the classes that have none.

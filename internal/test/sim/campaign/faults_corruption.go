@@ -39,7 +39,7 @@ func (si *serverInjector) confirmedSequence(srv *sim.Server) uint64 {
 	if !si.relaxedDurability() {
 		return srv.Durable()
 	}
-	defer srv.Restore(srv.Snapshot())
+	defer srv.Swap(srv.Snapshot())
 	si.must(srv.Start())
 	defer srv.Kill()
 	return srv.Durable()

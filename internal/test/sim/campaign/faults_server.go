@@ -155,14 +155,7 @@ func (si *serverInjector) restoreBackup(n int) bool {
 		return false
 	}
 	for i := range si.p.Keys {
-		k := &si.p.Keys[i]
-		if b.volume.IsCorrupt(k.DB, k.Name) {
-			return false // it was repaired since, perhaps from a source that is gone
-		}
-		old := b.volume.Head(k.DB, k.Name)
-		// after an adoption the campaign knows only the surviving records
-		gone := si.model.collectedHead(n, k).Newer(old) || old.Newer(si.model.newestDurable(k))
-		if old.Kind == kv.Live && gone && !si.model.absenceKnownElsewhere(n, k) {
+		if si.model.backupRevives(n, &si.p.Keys[i], b.volume) {
 			return false
 		}
 	}

@@ -26,6 +26,8 @@ type Params struct {
 	JournalFaults        bool            // the router's volume may be lost, restored, or cloned for a second router
 	RotateDurability     bool            // each router start uses the next durability mode
 	AlwaysAdopt          bool            // every router start has adoption enabled
+	Collections          bool            // the run has the collection workload
+	ListsAllPartitions   bool            // the garbage collector of pages lists empty partitions too
 	Full                 bool            // the store is over its data limit, with eviction off
 }
 
@@ -79,6 +81,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	p.Config.BulkReplayMinHints = pick[uint32](p.stream(0x70a6e5), 1, 1, 16)
 	p.Config.HotBytes = pick[int64](p.stream(0x407), 0, 300, 10_000, 10_000)
 	p.drawScrub()
+	p.drawCollections()
 	return p
 }
 
@@ -117,6 +120,7 @@ func (p *Params) String() string {
 		c.LaneBytes, c.MaxOperations, c.MaxValue, c.LargeBytes, c.SweepMillis, c.RepairWindow, c.SlowMisses, c.SlowCleanMillis, c.BulkReplayMinHints, c.HotBytes)
 	s += fmt.Sprintf("durability %d, syncs every %d ms, rotated at each start: %v; reads query one replica: %v; the router's volume has faults: %v, always adopts: %v; the store is full: %v\n",
 		c.Durability, c.SyncMillis, p.RotateDurability, c.ReadOne, p.JournalFaults, p.AlwaysAdopt, p.Full)
+	s += p.describeCollections()
 	if p.RaftGroup {
 		s += "three routers\n"
 	}

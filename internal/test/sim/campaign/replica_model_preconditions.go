@@ -3,6 +3,7 @@ package campaign
 import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
 // Preconditions of the faults that destroy data. A record may be corrupted or wiped only while the store
@@ -17,27 +18,39 @@ func (rm *replicaModel) expendableExcept(n, key int) bool {
 		return false // the adoption needs its knowledge of the router
 	}
 	for i := range rm.p.Keys {
-		k := &rm.p.Keys[i]
-		if i == key {
-			continue
-		}
-		mine := rm.w.Servers[n].DurableHead(k.DB, k.Name)
-		if !mine.Exists() && rm.absenceContradicted(n, k) {
-			return false
-		}
-		if !mine.Exists() || !rm.w.Holds(k.partition(), placement.Server(n)) {
-			continue
-		}
-		best := rm.newestElsewhere(n, k)
-		// the journal may release a record that a server holds, even if it is corrupt or gone there
-		if rm.anyCorrupt(k) || rm.routerReliesOn(n, k) {
-			best = rm.newestOnOtherServer(n, k)
-		}
-		if mine.Newer(best) {
+		if i != key && !rm.keyExpendable(n, &rm.p.Keys[i]) {
 			return false
 		}
 	}
 	return true
+}
+
+// keyExpendable reports whether server n's knowledge of a key is also on another server or in the journal.
+func (rm *replicaModel) keyExpendable(n int, k *Key) bool {
+	mine := rm.w.Servers[n].DurableHead(k.DB, k.Name)
+	if !mine.Exists() {
+		return !rm.absenceContradicted(n, k)
+	}
+	if !rm.w.Holds(k.partition(), placement.Server(n)) {
+		return true
+	}
+	best := rm.newestElsewhere(n, k)
+	// the journal may release a record that a server holds, even if it is corrupt or gone there
+	if rm.anyCorrupt(k) || rm.routerReliesOn(n, k) {
+		best = rm.newestOnOtherServer(n, k)
+	}
+	return !mine.Newer(best)
+}
+
+// backupRevives reports whether restoring a backup on server n could bring back a deleted or corrupt record.
+func (rm *replicaModel) backupRevives(n int, k *Key, backup serverdisk.Volume) bool {
+	if backup.IsCorrupt(k.DB, k.Name) {
+		return true // it was repaired since, perhaps from a source that is gone
+	}
+	old := backup.Head(k.DB, k.Name)
+	// after an adoption the campaign knows only the surviving records
+	gone := rm.collectedHead(n, k).Newer(old) || old.Newer(rm.newestDurable(k))
+	return old.Kind == kv.Live && gone && !rm.absenceKnownElsewhere(n, k)
 }
 
 // routerReliesOn reports whether the router may assume that server n has the key's record: it considers n

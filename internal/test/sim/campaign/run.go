@@ -49,6 +49,10 @@ type run struct {
 	multiKey  *multiKeyWorkload
 	rebalance *rebalancer
 
+	// Collections, in runs that have them.
+	collections *collectionWorkload
+	pages       *pageChecker
+
 	// Fault injection and healing.
 	model      *replicaModel
 	timed      *timedFaults
@@ -85,6 +89,7 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 			}
 			switch {
 			case skip != nil && skip[i]:
+				continue
 			case p.RaftGroup:
 				r.runRaftStep(i, &p.List[i])
 			default:
@@ -92,6 +97,7 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 				r.rebalance.moveReplicas(&p.List[i])
 				r.multiKey.maybeSend()
 			}
+			r.runCollections(&p.List[i])
 		}
 		r.healAndCheck()
 	})
@@ -107,6 +113,7 @@ func (r *run) execute(play func()) {
 		if r.group != nil {
 			r.countRaftStates()
 		}
+		r.w.Close()
 		r.closeEngine()
 		r.closeJournal()
 		r.countLargeTransfers()
@@ -153,6 +160,7 @@ func newRun(p *Plan, trace bool) *run {
 		r.clients.connect(i)
 	}
 	r.configureWorld()
+	r.addCollections()
 	return r
 }
 
@@ -186,8 +194,15 @@ func (r *run) boot() {
 
 // healAndCheck ends all faults, waits for convergence and runs the final checks.
 func (r *run) healAndCheck() {
+	if r.p.Collections {
+		r.collections.draining = true
+		r.collections.continueSnapshots()
+	}
 	if r.out.Failure == nil {
 		r.healer.heal()
+	}
+	if r.out.Failure == nil && r.p.Collections {
+		r.pages.checkCollections(r.healer)
 	}
 	r.flushTrace()
 	if r.out.Failure == nil {

@@ -8,11 +8,12 @@ import (
 
 // Options configures a campaign, which runs a range of seeds in parallel.
 type Options struct {
-	First, Seeds uint64
-	RaftOnly     bool // run only seeds with three routers, from First on
-	Workers      int
-	Stop         int    // stop after this many failures
-	Promise      string // only violations of this promise count for Stop; empty means any
+	First, Seeds    uint64
+	RaftOnly        bool // run only seeds with three routers, from First on
+	CollectionsOnly bool // run only seeds with collections
+	Workers         int
+	Stop            int    // stop after this many failures
+	Promise         string // only violations of this promise count for Stop; empty means any
 	// Progress, if set, is called after each seed with the totals so far.
 	Progress func(*Totals)
 }
@@ -85,6 +86,7 @@ func (o Options) Run() *Totals {
 		group sync.WaitGroup
 	)
 	t := &Totals{Faults: FaultCounts{}, Replies: map[string]int{}}
+	seeds := o.listSeeds()
 	for range max(1, o.Workers) {
 		group.Go(func() {
 			for !stop.Load() {
@@ -92,10 +94,7 @@ func (o Options) Run() *Totals {
 				if n >= o.Seeds {
 					return
 				}
-				seed := o.First + n
-				if o.RaftOnly {
-					seed = ((o.First+raftOneIn-1)/raftOneIn + n) * raftOneIn
-				}
+				seed := seeds[n]
 				out := runSeed(seed)
 				mu.Lock()
 				t.add(seed, out)
@@ -111,6 +110,16 @@ func (o Options) Run() *Totals {
 	}
 	group.Wait()
 	return t
+}
+
+// listSeeds returns the campaign's seeds.
+func (o Options) listSeeds() (seeds []uint64) {
+	for seed := o.First; uint64(len(seeds)) < o.Seeds; seed++ {
+		if (!o.RaftOnly || seed%raftOneIn == 0) && (!o.CollectionsOnly || hasCollections(seed)) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
 }
 
 // runSeed runs one seed. It is not inlined, so that the stack trace of an unrecoverable fatal error shows

@@ -133,8 +133,8 @@ func parseMembers(s *Statement) (members []member) {
 	return members
 }
 
-// Answer converts the elements of the store's reply to the model's form. It sorts the members of a hash or a
-// set, whose order is unspecified.
+// Answer converts the elements of the store's reply to the model's form. It sorts the members where their
+// order is unspecified.
 func (s *Statement) Answer(words []string) string {
 	name, prefix := s.Argv[0], ""
 	if name == "dump" && len(words) > 1 {
@@ -143,12 +143,12 @@ func (s *Statement) Answer(words []string) string {
 	switch {
 	case name == "smembers", name == "set":
 		slices.Sort(words)
-	case (name == "hgetall" || name == "hash") && len(words)%2 == 0:
+	case (name == "hgetall" || name == "hash" || name == "zset") && len(words)%2 == 0:
 		var pairs []member
 		for pair := range slices.Chunk(words, 2) {
 			pairs = append(pairs, member{pair[0], pair[1]})
 		}
-		sortMembers("hash", pairs)
+		sortMembers(name, pairs)
 		return prefix + join(pairs)
 	}
 	return prefix + strings.Join(words, " ")

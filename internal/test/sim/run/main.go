@@ -19,12 +19,14 @@ var (
 	seeds    = flag.Uint64("seeds", 2000, "number of seeds to run")
 	first    = flag.Uint64("first", 1, "the first seed")
 	raftOnly = flag.Bool("trio", false, "run only seeds with three routers")
+	typed    = flag.Bool("collections", false, "run only seeds with collections")
 	seed     = flag.Uint64("seed", 0, "run only this seed and print its trace")
 	steps    = flag.String("steps", "", "with -seed: run only these steps of its plan, for example 3-5,9")
 	clients  = flag.String("without-clients", "", "with -seed: omit the calls of these clients, for example 0,2")
 	keys     = flag.String("without-keys", "", "with -seed: omit the calls on these keys")
 	workers  = flag.Int("workers", runtime.GOMAXPROCS(0), "number of seeds to run in parallel")
 	stop     = flag.Int("failures", 3, "stop after this many failing seeds")
+	shrunk   = flag.Int("shrink", 3, "shrink and report this many of the failing seeds")
 	quiet    = flag.Bool("quiet", false, "do not print progress while running")
 	hashes   = flag.Bool("hashes", false, "print the hash of each seed's trace: builds that behave identically print the same hashes")
 	profile  = flag.String("cpuprofile", "", "write a CPU profile of the campaign to this file")
@@ -121,7 +123,7 @@ func runCampaign() int {
 		defer pprof.StopCPUProfile()
 	}
 	began, lastPrinted, reported := time.Now(), time.Time{}, 0
-	o := campaign.Options{First: *first, Seeds: *seeds, RaftOnly: *raftOnly, Workers: *workers, Stop: *stop}
+	o := campaign.Options{First: *first, Seeds: *seeds, RaftOnly: *raftOnly, CollectionsOnly: *typed, Workers: *workers, Stop: *stop}
 	o.Progress = func(t *campaign.Totals) {
 		for ; reported < len(t.Failures); reported++ {
 			fmt.Printf("\nseed %d: %v\n", t.Failures[reported].Seed, t.Failures[reported].Failure)
@@ -135,7 +137,7 @@ func runCampaign() int {
 	printProgress(t, time.Since(began))
 	fmt.Println()
 	campaign.PrintTotals(os.Stdout, t)
-	for _, f := range t.Failures { // last, because shrinking is slow
+	for _, f := range t.Failures[:min(len(t.Failures), *shrunk)] { // last, because shrinking is slow
 		fmt.Printf("\n%s\n", campaign.Report(f))
 	}
 	complete := t.Seeds >= coverageSeeds && !*raftOnly

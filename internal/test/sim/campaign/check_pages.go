@@ -1,0 +1,223 @@
+package campaign
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// pageChecker checks that no page is deleted too early, and that none stays for ever.
+type pageChecker struct {
+	*pageTracker
+
+	values map[kv.Head][]byte // of the records that were checked
+}
+
+// checkNamedPages checks the keys of the latest history. Call it after every step.
+func (pc *pageChecker) checkNamedPages() {
+	if n := len(pc.workload.histories); n > 0 && pc.journalIsCurrent() {
+		pc.visitNamed(pc.workload.histories[n-1], nil)
+	}
+}
+
+// journalIsCurrent reports whether the world's router has the store's latest journal.
+func (pc *pageChecker) journalIsCurrent() bool {
+	rt := pc.w.Router
+	if pc.group != nil {
+		return rt.Up() && rt.Incarnation() == pc.group.LastIncarnation()
+	}
+	return !pc.model.adopting && pc.w.Paused == nil
+}
+
+// newestDurable returns the head of a key's newest record on any disk. A record that a server has collected
+// counts as a tombstone. known is false while the key's hint is changing.
+func (pc *pageChecker) newestDurable(k *Key) (h kv.Head, known bool) {
+	hint := pc.hint(k)
+	h = newer(hint.Head, flushHead(hint.Flushed))
+	for _, n := range pc.w.Holders(k.partition()) {
+		h = newer(h, pc.w.Servers[n].DurableHead(k.DB, k.Name))
+	}
+	if collected := pc.model.collectedHead(anyServer, k); collected.Exists() && !h.Newer(collected) {
+		h = collected.Deleted()
+	}
+	return h, !pc.internals().Changing(k.DB, k.Name)
+}
+
+// visitNamed checks that the anchor and all pages that a history's newest records name are on some disk. It adds
+// them to named, unless that is nil.
+func (pc *pageChecker) visitNamed(h *collectionHistory, named map[hiddenName]bool) {
+	for i := range h.keys {
+		k := &h.keys[i]
+		if h.used>>i&1 == 0 || pc.out.Failure != nil {
+			continue
+		}
+		head, known := pc.newestDurable(k)
+		if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.w.LatestExpiry()) {
+			continue
+		}
+		value := pc.findValue(k, head)
+		id := tree.Of(value)
+		if id == 0 {
+			continue
+		}
+		if h.keysLost {
+			pc.damaged[id] = true
+		}
+		if named != nil {
+			named[hiddenName{Tree: id}] = true
+		}
+		pages := tree.Roots(value)
+		if len(pages) > 0 {
+			pages = append(pages, 0) // the anchor
+		}
+		for len(pages) > 0 && !pc.damaged[id] {
+			r := pc.record(hiddenName{Tree: id, ID: pages[0]})
+			if found, known := pc.newestDurable(&r.Key); known && found.Kind != kv.Live {
+				pc.failf("NOLOSS", "", "%s of database %d is %s, and needs %s, which is %s", k.Name, k.DB, pc.w.Head(head), r, pc.w.Head(found))
+			}
+			if pages = append(pages[1:], r.children...); named != nil {
+				named[r.name] = true
+			}
+		}
+	}
+}
+
+// findValue returns the value of a record, or nil if no disk has it intact.
+func (pc *pageChecker) findValue(k *Key, h kv.Head) []byte {
+	if pc.values[h] == nil {
+		if value := pc.model.findValue(k, h); kv.Checksum(h.Kind, h.Expiry, value) == h.Checksum {
+			pc.values[h] = value
+		}
+	}
+	return pc.values[h]
+}
+
+func (r *hiddenRecord) String() string {
+	if r.name.ID == 0 {
+		return fmt.Sprintf("the anchor of tree %x", r.name.Tree)
+	}
+	return fmt.Sprintf("page %x of tree %x", r.name.ID, r.name.Tree)
+}
+
+// storedRecords returns the live hidden records on the replicas of a converged store.
+func (pc *pageChecker) storedRecords() (list []*hiddenRecord) {
+	var page []byte
+	for p := range kv.Partition(kv.Partitions) {
+		page, _, _ = pc.w.Servers[pc.w.Holders(p)[0]].Store().Scan(p, kv.Cursor{Hash: p.First()}, page[:0], math.MaxInt)
+		var e wire.Entry
+		for rest, ok := wire.NextEntry(page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
+			if e.DB.Hidden() && e.Head.Kind == kv.Live {
+				list = append(list, pc.record(decodeHiddenName(e.DB, e.Key)))
+			}
+		}
+	}
+	return list
+}
+
+// checkCollections reads all keys of a healed store, and checks their histories and their pages.
+func (pc *pageChecker) checkCollections(hl *healer) {
+	cw := pc.workload
+	pc.await(hl, "a call on a collection has no reply", func() bool { return len(cw.pending) == 0 })
+	for _, h := range cw.histories {
+		pc.readKeys(hl, h)
+		if err := h.CheckLinearizable(); err != nil {
+			pc.failHistory("ONESTEP", "", fmt.Errorf("collections of database %d: %w", h.db, err))
+		}
+	}
+	for client := range cw.clients {
+		cw.closeConnection(client)
+	}
+	if hl.awaitConvergence(); pc.out.Failure == nil {
+		pc.checkNoGarbage(hl)
+	}
+}
+
+// await lets time pass until a condition holds, and fails the run on timeout.
+func (pc *pageChecker) await(hl *healer, problem string, holds func() bool) {
+	pc.w.Settle()
+	for waited := int64(0); pc.out.Failure == nil; waited += 100 {
+		if pc.workload.dropDeadConnections(); holds() {
+			return
+		}
+		if waited > convergeMillis {
+			pc.failf("LIVE", "", "%s %d s after healing: %v", problem, convergeMillis/1000, pc.internals().Idle())
+		}
+		pc.w.Pass(100)
+		hl.invariants.checkAll()
+	}
+}
+
+// readKeys adds the final type and content of each key to a history. These reads must succeed, unless a page is lost.
+func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
+	cw := pc.workload
+	read := func(s oracle.Statement) (answer string) {
+		if pc.await(hl, "no router accepts requests", func() bool { return cw.connect(0) }); pc.out.Failure != nil {
+			return ""
+		}
+		c := cw.send(h, 0, asCommand, s)
+		pc.await(hl, "a read of a collection has no reply", func() bool { return len(cw.pending) == 0 })
+		if c.Answers != nil {
+			return c.Answers[0]
+		}
+		if !c.lost {
+			pc.failf("LIVE", "", "a read fails after healing: %s %s", c, c.reply)
+		}
+		return ""
+	}
+	for i := range h.keys {
+		if h.used>>i&1 == 0 {
+			continue
+		}
+		db, name := i/oracle.CollectionKeys, string(h.keys[i].Name)
+		if templates := collectionTemplates[read(oracle.Statement{DB: db, Argv: []string{"type", name}})]; templates != nil {
+			s := cw.generator.expand(templates[1])
+			s.DB, s.Argv[1] = db, name
+			read(s)
+		}
+	}
+}
+
+// checkNoGarbage waits for one pass of the garbage collector that began in the healed store. Then every page and
+// anchor must be named, except in a damaged tree that a key still holds.
+func (pc *pageChecker) checkNoGarbage(hl *healer) {
+	named := map[hiddenName]bool{}
+	visit := func() {
+		for _, h := range pc.workload.histories {
+			pc.visitNamed(h, named)
+		}
+	}
+	visit() // a key may expire during the pass
+	stored := pc.storedRecords()
+	for _, r := range stored {
+		pc.setLive(r, true)
+	}
+	if len(stored) == 0 {
+		return
+	}
+	core, passes := pc.w.Router.Incarnation(), pc.internals().Vitals().Pages.CollectorPasses
+	pc.tag++
+	pc.workload.abandoned[pc.tag] = true
+	pc.w.Router.Request(step.Input{Kind: step.InRequest, Op: step.OpFlush, DB: unusedDB, Conn: firstCollectionConn, Tag: pc.tag})
+	pc.await(hl, "the garbage collector has not finished a pass", func() bool {
+		if pc.w.Router.Incarnation() != core {
+			passes = 0
+		}
+		return pc.internals().Vitals().Pages.CollectorPasses > passes || !slices.ContainsFunc(stored, func(r *hiddenRecord) bool { return r.live })
+	})
+	if hl.awaitConvergence(); pc.out.Failure != nil {
+		return
+	}
+	visit()
+	for _, r := range pc.storedRecords() {
+		if !named[r.name] && !(pc.damaged[r.name.Tree] && named[hiddenName{Tree: r.name.Tree}]) {
+			pc.failf("BOUNDED", "", "%s is garbage, and has outlived a pass of the collector; a key holds the tree: %v; damaged: %v",
+				r, named[hiddenName{Tree: r.name.Tree}], pc.damaged[r.name.Tree])
+		}
+	}
+}

@@ -1,0 +1,276 @@
+package campaign
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/sim"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// collectionWorkload runs commands on lists, hashes, sets and sorted sets: alone, in pipelines, in transactions
+// and in scripts. It starts a new history, in other databases, when the current one becomes expensive to check,
+// or when a fault may have destroyed one of its keys.
+type collectionWorkload struct {
+	*env
+	model *replicaModel
+
+	generator collectionGenerator
+	histories []*collectionHistory
+	pending   []*collectionCall
+	abandoned map[uint64]bool // tags whose replies no client waits for
+	clients   [oracle.CollectionClients]collectionClient
+	lastConn  step.ConnID
+	draining  bool // the clients read their snapshots without pauses
+}
+
+// collectionHistory is the calls on the keys of two databases.
+type collectionHistory struct {
+	oracle.CollectionHistory
+	db       kv.DB // the first database
+	keys     []Key
+	used     uint8 // bit set of the keys that calls have named
+	unknowns int   // writes of unknown outcome
+
+	cut       bool // a fault may have undone an acknowledged write, so later calls are not checked
+	keysLost  bool // a fault may have brought back a record whose pages were deleted
+	pagesLost bool // a fault may have destroyed pages of its keys
+}
+
+type collectionCall struct {
+	*oracle.CollectionCall
+	form     requestForm
+	history  *collectionHistory
+	tag      uint64
+	snapshot *snapshotRead // nil unless the reply is a snapshot
+	reply    string        // why it has no answer
+	lost     bool          // it needed a page that is lost
+}
+
+// collectionClient is a connection to one core.
+type collectionClient struct {
+	conn        step.ConnID // 0 while it is not connected
+	router      *sim.Router
+	incarnation int
+	watches     *collectionHistory // it has sent WATCH for its next transaction in this history
+}
+
+const (
+	collectionStepOneIn = 3   // one step in this many is followed by calls
+	collectionCalls     = 120 // calls that end a history
+	collectionUnknowns  = 4   // writes of unknown outcome that end a history
+	maxUncertainWrites  = 6   // writes of a history that are pending or of unknown outcome
+
+	firstCollectionConn = 1 << 40
+)
+
+func newCollectionWorkload(e *env, model *replicaModel) *collectionWorkload {
+	return &collectionWorkload{
+		env: e, model: model, abandoned: map[uint64]bool{}, lastConn: firstCollectionConn,
+		generator: collectionGenerator{rng: e.p.stream(0xc013)},
+	}
+}
+
+// currentHistory returns the history for new calls, or nil if no databases are left.
+func (cw *collectionWorkload) currentHistory() *collectionHistory {
+	n := len(cw.histories)
+	if n > 0 {
+		if h := cw.histories[n-1]; !h.cut && h.unknowns < collectionUnknowns && len(h.Calls) < collectionCalls {
+			return h
+		}
+	}
+	if n == maxCollectionHistories {
+		return nil
+	}
+	h := &collectionHistory{db: collectionDB + kv.DB(2*n)}
+	for i := range 2 * oracle.CollectionKeys {
+		h.keys = append(h.keys, Key{DB: h.db + kv.DB(i/oracle.CollectionKeys), Name: []byte(oracle.CollectionKey(i % oracle.CollectionKeys))})
+	}
+	cw.histories, cw.generator.kind = append(cw.histories, h), cw.generator.drawKind()
+	cw.tracef("collection history %d has databases %d and %d", n, h.db, h.db+1)
+	return h
+}
+
+// reseed makes the next random choices depend only on the step, so that shrinking does not change them.
+func (cw *collectionWorkload) reseed(s *Step) *rand.Rand {
+	cw.generator.rng = rand.New(rand.NewPCG(uint64(s.Which)<<32|uint64(s.Roll), 0xc013))
+	return cw.generator.rng
+}
+
+// sendRandom sends a random request from a random client that is idle.
+func (cw *collectionWorkload) sendRandom() {
+	g, h := &cw.generator, cw.currentHistory()
+	client := g.rng.IntN(oracle.CollectionClients)
+	if h == nil || !cw.mayCall(h, client) {
+		return
+	}
+	switch n := g.rng.IntN(100); {
+	case len(h.Calls) < 2:
+		cw.send(h, client, asCommand, g.drawFill(len(h.Calls)))
+	case cw.clients[client].watches == h && n < 70, n < 8:
+		cw.send(h, client, asTransaction, cw.drawStatements()...)
+	case n < 14:
+		list := cw.drawStatements()
+		for i := range list {
+			list[i].DB = list[0].DB
+		}
+		cw.send(h, client, asScript, list...)
+	case n < 22:
+		cw.send(h, client, asCommand, g.expand(pick(g.rng, "watch $k", "watch $k $K")))
+	case n < 28:
+		cw.sendPipeline(h, client)
+	case n < 32:
+		cw.send(h, client, asCommand, g.expand("dump $k"))
+	case n < 40 && g.kind == "list":
+		cw.send(h, client, asBlocking, g.expand(pick(g.rng, blockingTemplates...)))
+	default:
+		cw.send(h, client, asCommand, g.drawStatement())
+	}
+}
+
+func (cw *collectionWorkload) drawStatements() (list []oracle.Statement) {
+	for range 1 + cw.generator.rng.IntN(3) {
+		list = append(list, cw.generator.drawStatement())
+	}
+	return list
+}
+
+// sendPipeline sends several commands on one key, which must take effect in their order.
+func (cw *collectionWorkload) sendPipeline(h *collectionHistory, client int) {
+	g := &cw.generator
+	key := g.drawWord("$k")
+	var previous *oracle.CollectionCall
+	for range 2 + g.rng.IntN(4) {
+		s := g.expand(pick(g.rng, collectionTemplates[g.kind]...))
+		if s.DB, s.Argv[1] = 0, key; s.Keys()&(s.Keys()-1) != 0 || !cw.hasRoom(h) {
+			continue
+		}
+		c := cw.send(h, client, asCommand, s)
+		c.After, previous = previous, c.CollectionCall
+	}
+}
+
+// hasRoom reports whether one more call keeps the history cheap to check.
+func (cw *collectionWorkload) hasRoom(h *collectionHistory) bool {
+	n := h.unknowns
+	for _, c := range cw.pending {
+		if c.history == h && c.Writes() {
+			n++
+		}
+	}
+	return n < maxUncertainWrites && len(h.Calls) < collectionCalls+20
+}
+
+// mayCall reports whether a client is idle and connected, and the history has room for its call.
+func (cw *collectionWorkload) mayCall(h *collectionHistory, client int) bool {
+	return cw.connect(client) && !cw.isBusy(client) && cw.hasRoom(h)
+}
+
+func (cw *collectionWorkload) isBusy(client int) bool {
+	return slices.ContainsFunc(cw.pending, func(c *collectionCall) bool { return c.Client == client })
+}
+
+// connect reports whether a client has a core that accepts requests. An idle client without a watch may change to
+// any leader.
+func (cw *collectionWorkload) connect(client int) bool {
+	cw.dropDeadConnections()
+	c, rt := &cw.clients[client], cw.w.Router
+	if cw.group != nil && c.conn != 0 && (c.watches != nil || cw.isBusy(client)) && !cw.healing {
+		rt = c.router
+	} else if cw.group != nil {
+		rt = cw.group.AnyLeader()
+	}
+	if rt == nil || !rt.Accepts() || cw.model.adopting {
+		return false
+	}
+	if c.router != rt {
+		cw.abandon(client)
+		cw.lastConn++
+		*c = collectionClient{conn: cw.lastConn, router: rt, incarnation: rt.Incarnation()}
+	}
+	return true
+}
+
+// dropDeadConnections disconnects the clients whose core has ended or was replaced.
+func (cw *collectionWorkload) dropDeadConnections() {
+	for i := range cw.clients {
+		if c := &cw.clients[i]; c.conn != 0 && (c.router.Down() || c.router.Incarnation() != c.incarnation || c.router == cw.w.Paused) {
+			cw.abandon(i)
+		}
+	}
+}
+
+// abandon disconnects a client without telling its core. The outcome of its pending calls is unknown.
+func (cw *collectionWorkload) abandon(client int) {
+	cw.pending = slices.DeleteFunc(cw.pending, func(c *collectionCall) bool {
+		if c.Client == client {
+			cw.abandoned[c.tag] = true
+			c.markUnknown()
+			cw.tracef("%s", c)
+		}
+		return c.Client == client
+	})
+	cw.clients[client] = collectionClient{}
+}
+
+// closeConnection disconnects a client, and tells its core.
+func (cw *collectionWorkload) closeConnection(client int) {
+	cw.dropDeadConnections()
+	if c := cw.clients[client]; c.conn != 0 && c.router.Accepts() {
+		cw.abandon(client)
+		cw.w.As(c.router, func() { c.router.Step(step.Input{Kind: step.InClientClosed, Conn: c.conn}) })
+	}
+}
+
+func (c *collectionCall) markUnknown() {
+	if !c.Unknown && c.Writes() {
+		c.history.unknowns++
+	}
+	c.Unknown = true
+}
+
+// send sends a request from a client that is connected.
+func (cw *collectionWorkload) send(h *collectionHistory, client int, form requestForm, list ...oracle.Statement) *collectionCall {
+	from := &cw.clients[client]
+	cw.tag++
+	cw.clock++
+	c := &collectionCall{form: form, history: h, tag: cw.tag, CollectionCall: &oracle.CollectionCall{
+		Client: client, Statements: list, Began: cw.clock, Ended: math.MaxInt64, Low: from.router.Vitals().Expiry, High: math.MaxInt64,
+	}}
+	if form == asTransaction {
+		c.Watched, from.watches = from.watches == h, nil
+	} else if list[0].Argv[0] == "watch" {
+		from.watches = nil
+	}
+	for i := range list {
+		h.used |= list[i].Keys()
+	}
+	if cw.pending = append(cw.pending, c); !h.cut {
+		h.Calls = append(h.Calls, c.CollectionCall)
+	}
+	in := buildInput(c.CollectionCall, form, h.db)
+	in.Conn, in.Tag, in.MayStream = from.conn, c.tag, in.Op == step.OpCommand
+	if cw.trace {
+		cw.tracef("databases %d, form %d: %s", h.db, form, c)
+	}
+	rt := from.router
+	cw.w.As(rt, func() { rt.Request(in) })
+	return c
+}
+
+// cutHistory ends the checked part of a history. Its pending calls may have any outcome.
+func (cw *collectionWorkload) cutHistory(h *collectionHistory) {
+	if !h.cut {
+		cw.tracef("the collection history of database %d is cut", h.db)
+		cw.cover(stateHistoryCut)
+	}
+	h.cut = true
+	for _, c := range cw.pending {
+		if c.history == h {
+			c.markUnknown()
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package campaign
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// In a command template, each word that begins with $ is drawn at random:
+//
+//	$k  a key                  $K  another key than the previous one
+//	$e  a new element          $r  a recent element
+//	$m  a member from a pool   $s  a score
+//	$i  an index from 0        $j  an index from either end
+//	$n  a small count          $t  a time in milliseconds
+//	$w  left or right
+//
+// The words after * are repeated, usually a few times and sometimes dozens of times.
+
+// collectionTemplates lists the commands of each type. The first one adds members, and the second reads all.
+var collectionTemplates = map[string][]string{
+	"list": {
+		"rpush $k * $e", "lrange $k 0 -1", "lpush $k * $e", "lpop $k", "rpop $k", "lpop $k $n", "rpop $k $n", "lrange $k $j $j",
+		"ltrim $k $i -2", "ltrim $k $j $j", "lmove $k $k $w $w", "lmove $k $K $w $w", "llen $k", "lindex $k $i", "lset $k $i $e",
+		"lrem $k 0 $r",
+	},
+	"hash": {
+		"hset $k * $m $e", "hgetall $k", "hset $k $m $e", "hsetnx $k $m $e", "hget $k $m", "hget $k $m", "hdel $k $m", "hdel $k * $m",
+		"hlen $k",
+	},
+	"set": {
+		"sadd $k * $m", "smembers $k", "srem $k * $m", "sismember $k $m", "scard $k", "sunionstore $k $k $K", "sunionstore $k $K $K",
+		"sdiffstore $k $k $K",
+	},
+	"zset": {
+		"zadd $k * $s $m", "zrange $k 0 -1 withscores", "zadd $k $s $m", "zpopmin $k $n", "zpopmin $k 1", "zrem $k * $m", "zscore $k $m",
+		"zcard $k", "zrange $k $j $j withscores", "zremrangebyrank $k $i $i",
+	},
+}
+
+// genericTemplates are the commands that accept a key of any type.
+var genericTemplates = []string{
+	"rename $k $K", "rename $k $K", "rename $k $K", "copy $k $K replace", "copy $k $K replace", "move $k", "del $k", "del $k",
+	"set $k $e", "pexpire $k $t", "pexpire $k $t", "persist $k", "type $k", "flushdb",
+}
+
+// blockingTemplates wait for an element. Their timeouts are in seconds.
+var blockingTemplates = []string{"blpop $k 0.3", "blpop $k $K 2", "blmove $k $K $w $w 0.3", "blmove $k $k $w $w 2"}
+
+// memberPool is the number of distinct members of hashes, sets and sorted sets.
+const memberPool = 60
+
+// collectionGenerator generates the statements of the collection workload.
+type collectionGenerator struct {
+	rng      *rand.Rand
+	kind     string // the type of most commands
+	elements int    // generated so far
+	lastKey  int
+}
+
+func (g *collectionGenerator) drawKind() string {
+	return pick(g.rng, "list", "list", "list", "hash", "hash", "set", "zset")
+}
+
+// drawStatement generates any command that does not wait.
+func (g *collectionGenerator) drawStatement() oracle.Statement {
+	switch n := g.rng.IntN(100); {
+	case n < 2:
+		return g.expand(pick(g.rng, collectionTemplates[g.drawKind()]...))
+	case n < 17:
+		return g.expand(pick(g.rng, genericTemplates...))
+	case n < 42:
+		return g.expand(collectionTemplates[g.kind][0])
+	}
+	return g.expand(pick(g.rng, collectionTemplates[g.kind]...))
+}
+
+// drawFill generates a command that adds enough members to a key to make it paged.
+func (g *collectionGenerator) drawFill(key int) oracle.Statement {
+	s := g.expandTimes(collectionTemplates[g.kind][0], 12+g.rng.IntN(20))
+	s.DB, s.Argv[1] = 0, oracle.CollectionKey(key)
+	return s
+}
+
+func (g *collectionGenerator) expand(template string) oracle.Statement {
+	return g.expandTimes(template, 1+g.rng.IntN(pick(g.rng, 3, 3, 10, 30)))
+}
+
+func (g *collectionGenerator) expandTimes(template string, times int) oracle.Statement {
+	head, repeated, _ := strings.Cut(template, "*")
+	s := oracle.Statement{DB: g.rng.IntN(12) / 11}
+	for word := range strings.FieldsSeq(head + strings.Repeat(repeated, times)) {
+		s.Argv = append(s.Argv, g.drawWord(word))
+	}
+	return s
+}
+
+func (g *collectionGenerator) drawWord(word string) string {
+	switch word {
+	case "$k":
+		g.lastKey = pick(g.rng, 0, 0, 0, 1, 1, 2)
+		return oracle.CollectionKey(g.lastKey)
+	case "$K":
+		g.lastKey = (g.lastKey + 1 + g.rng.IntN(oracle.CollectionKeys-1)) % oracle.CollectionKeys
+		return oracle.CollectionKey(g.lastKey)
+	case "$e":
+		g.elements++
+		return elementName(g.elements)
+	case "$r":
+		return elementName(g.elements - g.rng.IntN(30))
+	case "$m":
+		n := g.rng.IntN(memberPool)
+		return fmt.Sprintf("m%d%s", n, padding[:n%3*2])
+	case "$s":
+		return strconv.Itoa(g.rng.IntN(40) - 5)
+	case "$i":
+		return strconv.Itoa(g.rng.IntN(pick(g.rng, 3, 25)))
+	case "$j":
+		return strconv.Itoa(g.rng.IntN(50) - 25)
+	case "$n":
+		return strconv.Itoa(1 + g.rng.IntN(pick(g.rng, 3, 20)))
+	case "$t":
+		return pick(g.rng, "30", "300", "3000")
+	case "$w":
+		return pick(g.rng, "left", "right")
+	}
+	return word
+}
+
+// elementName returns element n. A few elements are longer than a page.
+func elementName(n int) string {
+	if n%41 == 0 {
+		return fmt.Sprintf("e%d%s", n, padding[:110])
+	}
+	return "e" + strconv.Itoa(n)
+}

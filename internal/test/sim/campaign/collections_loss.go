@@ -1,0 +1,179 @@
+package campaign
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
+)
+
+// The preconditions of the faults protect only the plan's keys. Pages lie in all partitions, so protecting them
+// too would skip most faults that destroy data. Instead, pageTracker records what each fault may have destroyed,
+// and the checks accept the loss of that and of nothing else.
+
+// pageTracker follows the hidden records on the servers.
+type pageTracker struct {
+	*env
+	model    *replicaModel
+	workload *collectionWorkload
+
+	records map[hiddenName]*hiddenRecord // every page and anchor that a server was ever sent
+	order   []*hiddenRecord              // the same, by first write
+	live    [2][kv.Partitions]int16      // number of live ones, by database and partition
+	damaged map[tree.ID]bool             // trees of which a fault may have destroyed a page or the anchor
+}
+
+// hiddenName identifies a page, or with page ID 0 an anchor.
+type hiddenName = tree.Page
+
+type hiddenRecord struct {
+	Key
+	name     hiddenName
+	newest   kv.Head // of all writes
+	live     bool    // it counts in pageTracker.live
+	written  bool    // a server was sent its content
+	content  []byte
+	children []tree.ID // of an inner page
+}
+
+func newPageTracker(e *env, model *replicaModel, workload *collectionWorkload) *pageTracker {
+	return &pageTracker{env: e, model: model, workload: workload, records: map[hiddenName]*hiddenRecord{}, damaged: map[tree.ID]bool{}}
+}
+
+func decodeHiddenName(db kv.DB, key []byte) hiddenName {
+	if db == kv.Anchors {
+		return hiddenName{Tree: tree.DecodeID(key)}
+	}
+	return tree.DecodePage(key)
+}
+
+func (pt *pageTracker) record(name hiddenName) *hiddenRecord {
+	r := pt.records[name]
+	if r == nil {
+		r = &hiddenRecord{name: name, Key: Key{DB: kv.Pages, Name: name.Key()}}
+		if name.ID == 0 {
+			r.Key = Key{DB: kv.Anchors, Name: name.Tree.Key()}
+		}
+		pt.records[name], pt.order = r, append(pt.order, r)
+	}
+	return r
+}
+
+// Writing records a write of a hidden record, and checks that a page never changes.
+func (pt *pageTracker) Writing(w *replica.Write) {
+	if !w.DB.Hidden() {
+		return
+	}
+	r := pt.record(decodeHiddenName(w.DB, w.Key))
+	if w.Head.Newer(r.newest) {
+		r.newest = w.Head
+		pt.setLive(r, w.Head.Kind == kv.Live)
+	}
+	if w.DB == kv.Pages && w.Head.Kind == kv.Live {
+		pt.setContent(r, w.Value)
+	}
+}
+
+func (pt *pageTracker) setContent(r *hiddenRecord, content []byte) {
+	switch {
+	case !r.written:
+		r.written, r.content = true, bytes.Clone(content)
+		r.children, _ = tree.Children(r.content)
+		pt.cover(statePageWritten)
+	case !bytes.Equal(r.content, content):
+		pt.failf("NOGHOST", "", "page %x is written with two contents", r.name)
+	}
+}
+
+func (pt *pageTracker) setLive(r *hiddenRecord, live bool) {
+	count := &pt.live[r.DB-kv.Anchors][r.partition()]
+	switch {
+	case live && !r.live:
+		*count++
+	case !live && r.live:
+		*count--
+	}
+	r.live = live
+}
+
+// isEmpty tells the garbage collector which partitions it need not list.
+func (pt *pageTracker) isEmpty(db kv.DB, p kv.Partition) bool { return pt.live[db-kv.Anchors][p] == 0 }
+
+// LosingVolume records the keys and trees that the rest of the store may be unable to recover.
+func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume) {
+	endangered := func(k *Key) bool {
+		return pt.model.adopting || !pt.model.keyExpendable(int(n), k) || older != nil && pt.model.backupRevives(int(n), k, older)
+	}
+	for _, h := range pt.workload.histories {
+		for i := range h.keys {
+			if endangered(&h.keys[i]) {
+				pt.loseKeys(h)
+			}
+		}
+	}
+	for _, r := range pt.order {
+		if !pt.damaged[r.name.Tree] && pt.w.Holds(r.partition(), n) && endangered(&r.Key) {
+			pt.loseTree(r.name.Tree)
+		}
+		if older != nil && older.Head(r.DB, r.Name).Kind == kv.Live {
+			pt.setLive(r, true)
+		}
+	}
+}
+
+// LosingPower cuts the histories whose acknowledged writes may be lost. Their pages must survive.
+func (pt *pageTracker) LosingPower(n placement.Server) {
+	if !pt.relaxedDurability() {
+		return
+	}
+	srv := pt.w.Servers[n]
+	for _, h := range pt.workload.histories {
+		for _, k := range h.keys {
+			if now, _ := srv.Store().Head(k.DB, k.Name); now != srv.DurableHead(k.DB, k.Name) {
+				pt.workload.cutHistory(h)
+			}
+		}
+	}
+}
+
+// onEvent handles the adoption that follows the loss of a journal, and the store's own reports of lost records.
+func (pt *pageTracker) onEvent(ev *step.Event) {
+	switch {
+	case (ev.Kind == step.EventAdopted || ev.Kind == step.EventNothingToAdopt) && pt.model.adopting:
+		for _, h := range pt.workload.histories {
+			pt.loseKeys(h)
+		}
+		for _, r := range pt.order {
+			pt.damaged[r.name.Tree] = true
+		}
+	case ev.Kind == step.EventLost && ev.DB.Hidden() && len(pt.damaged) == 0 && !pt.anyHistoryCut():
+		pt.failf("NOLOSS", "", "a hidden record was reported lost, but no injected fault allows that")
+	}
+}
+
+func (pt *pageTracker) anyHistoryCut() bool {
+	for _, h := range pt.workload.histories {
+		if h.cut {
+			return true
+		}
+	}
+	return false
+}
+
+func (pt *pageTracker) loseKeys(h *collectionHistory) {
+	h.keysLost, h.pagesLost = true, true
+	pt.workload.cutHistory(h)
+}
+
+// loseTree allows the error for a lost page in all histories so far, since no record may name the tree yet.
+func (pt *pageTracker) loseTree(id tree.ID) {
+	pt.tracef("tree %x may be damaged", id)
+	pt.damaged[id] = true
+	for _, h := range pt.workload.histories {
+		h.pagesLost = true
+	}
+}

@@ -1,0 +1,76 @@
+package campaign
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/sim"
+)
+
+// One seed in collectionsOneIn has the collection workload beside the others.
+const collectionsOneIn = 4
+
+// Each collection history has two databases, from collectionDB on.
+const (
+	collectionDB           kv.DB = sim.Databases
+	maxCollectionHistories       = 12
+	// A flush of unusedDB makes the garbage collector start soon.
+	unusedDB            = collectionDB + 2*maxCollectionHistories
+	collectionDatabases = int(unusedDB) + 1
+)
+
+// One run with collections in fullListingOneIn lets the garbage collector list empty partitions too. Such a pass
+// takes longer than a whole run.
+const fullListingOneIn = 100
+
+func hasCollections(seed uint64) bool {
+	return rand.NewPCG(seed, 0xc011).Uint64()%collectionsOneIn == 0
+}
+
+// drawCollections draws sizes so small that a few dozen members fill a tree of several levels, and that most
+// commands need a checkpoint, a page that is not cached, or more than their budget of work.
+func (p *Params) drawCollections() {
+	if p.Collections = hasCollections(p.Seed); !p.Collections {
+		return
+	}
+	rng, c := p.stream(0xc012), &p.Config
+	c.Geometry = placement.New(p.Servers, p.Duplication, collectionDatabases)
+	c.Trees = tree.Config{
+		PageBytes: pick(rng, 64, 64, 100, 250), CheckpointBytes: pick(rng, 60, 120, 300), CheckpointChanges: pick(rng, 2, 8, 128),
+		MaxDirtyNodes: pick(rng, 4, 16, 1024), Work: pick(rng, 40, 150, 600, 1<<16), StreamBytes: pick(rng, 30, 200, 128<<10),
+		CacheBytes: pick(rng, 1, 2000, 8000, 1<<20),
+	}
+	c.Trees.MaxRecordBytes = c.Trees.CheckpointBytes + pick(rng, 100, 400, 8000)
+	c.CollectMillis = pick[int64](rng, 1500, 6000, 6000, 30_000) // sixty times less after a crash or a flush
+	if p.ListsAllPartitions = rng.IntN(fullListingOneIn) == 0; p.ListsAllPartitions {
+		c.CollectMillis = 60_000
+	}
+}
+
+func (p *Params) describeCollections() string {
+	if !p.Collections {
+		return ""
+	}
+	return fmt.Sprintf("collections: %+v, collected every %d ms\n", p.Config.Trees, p.Config.CollectMillis)
+}
+
+// addCollections creates the components of a run with collections, and puts them before the other observers.
+func (r *run) addCollections() {
+	if !r.p.Collections {
+		return
+	}
+	r.collections = newCollectionWorkload(r.env, r.model)
+	r.pages = &pageChecker{pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}}
+	r.clients.collections, r.w.Disks = r.collections, r.pages
+	r.w.OnEvent = func(ev step.Event) {
+		r.pages.onEvent(&ev)
+		r.onEvent(ev)
+	}
+	if !r.p.ListsAllPartitions {
+		r.w.Config.KnownEmpty = r.pages.isEmpty
+	}
+}

@@ -1,0 +1,83 @@
+package campaign
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/pages"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+)
+
+// handleReply handles a reply to a call of this workload. It returns false if the reply is for another one.
+func (cw *collectionWorkload) handleReply(rp *step.Reply, b []byte) bool {
+	at := slices.IndexFunc(cw.pending, func(c *collectionCall) bool { return c.tag == rp.Tag })
+	if at < 0 {
+		if rp.Snapshot != 0 {
+			cw.dropSnapshot(rp.Conn, rp.Snapshot)
+		}
+		defer delete(cw.abandoned, rp.Tag)
+		return cw.abandoned[rp.Tag]
+	}
+	c, r := cw.pending[at], command.Reply{Kind: rp.Code, N: rp.N, Text: rp.Text, Bytes: b}
+	cw.clock++
+	switch {
+	case c.snapshot != nil:
+		if !cw.handleSlice(c, &r) {
+			return true
+		}
+	case rp.Snapshot != 0:
+		cw.beginSnapshot(c, rp.Snapshot, &r)
+		return true
+	case rp.Code == step.ReplyFault && rp.Fault == fault.Unknown:
+		c.reply = rp.Fault.Prefix()
+		c.markUnknown()
+	case rp.Code == step.ReplyFault:
+		c.reply = rp.Fault.Prefix()
+		c.refuse(cw.clock)
+	case r.Kind == command.Error && r.Text == pages.ErrPageLost:
+		cw.recordLostPage(c)
+	case c.form == asBlocking && r.Kind == command.NilArray:
+		c.reply = "timeout"
+		c.refuse(cw.clock)
+	default:
+		cw.recordAnswer(c, r)
+	}
+	cw.pending = slices.Delete(cw.pending, at, at+1)
+	if cw.out.Replies["on collections: "+cmp.Or(c.reply, "answered")]++; cw.trace {
+		cw.tracef("%s %s%s", c, c.reply, r.Text)
+	}
+	return true
+}
+
+// refuse ends a call that had no effect.
+func (c *collectionCall) refuse(clock int64) { c.NoEffect, c.Unknown, c.Ended = true, false, clock }
+
+func (cw *collectionWorkload) recordLostPage(c *collectionCall) {
+	if !c.history.pagesLost {
+		cw.failf("NOLOSS", "", "a page is reported lost, but no injected fault allows that: %s", c)
+	}
+	cw.cover(statePageLost)
+	c.reply, c.lost = "a page is lost", true
+	c.refuse(cw.clock)
+}
+
+// recordEnd records when a call took effect at the latest, unless its history was cut meanwhile.
+func (cw *collectionWorkload) recordEnd(c *collectionCall) {
+	if !c.Unknown {
+		c.Ended, c.High = cw.clock, cw.internals().Vitals().Expiry
+	}
+}
+
+func (cw *collectionWorkload) recordAnswer(c *collectionCall, r command.Reply) {
+	cw.recordEnd(c)
+	if c.Aborted = c.Watched && r.Kind == command.Nil; !c.Aborted {
+		c.Answers = decodeAnswers(c.CollectionCall, c.form, r)
+	} else if c.Unknown {
+		c.refuse(cw.clock)
+	}
+	if c.Statements[0].Argv[0] == "watch" {
+		cw.clients[c.Client].watches = c.history
+	}
+}

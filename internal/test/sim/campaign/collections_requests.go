@@ -1,0 +1,129 @@
+package campaign
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// Conversions between the model's statements and answers, and the core's inputs and replies.
+
+// requestForm is the way in which a call's statements reach the core.
+type requestForm uint8
+
+const (
+	asCommand     requestForm = iota // the only statement
+	asTransaction                    // MULTI and EXEC
+	asScript                         // all in the first statement's database
+	asBlocking                       // the only statement, which may wait
+)
+
+// buildInput returns the input that a client's session would make of a call. first is the history's first database.
+func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.Input {
+	s := &c.Statements[0]
+	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, DB: first + kv.DB(s.DB)}
+	switch {
+	case form == asScript:
+		call := &script.Call{Script: runAll, DB: in.DB, Limits: script.DefaultLimits}
+		for i := range c.Statements {
+			argv := realArguments(&c.Statements[i], first)
+			call.Args = append(append(call.Args, strconv.Itoa(len(argv))), argv...)
+		}
+		in.Statements = []step.Statement{{Script: call}}
+		return in
+	case form == asTransaction:
+		in.Op, in.Found = step.OpExec, c.Watched
+	case form == asBlocking:
+		in.Op = step.OpMultiKey // TODO
+	case s.Argv[0] == "flushdb":
+		in.Op = step.OpFlush
+		return in
+	case s.Argv[0] == "dump":
+		in.Op, in.Cmd, in.Key = step.OpCommand, command.TakeSnapshot, []byte(s.Argv[1])
+		return in
+	}
+	for i := range c.Statements {
+		in.Statements = append(in.Statements, parseStatement(&c.Statements[i], first))
+	}
+	if p := &in.Statements[0]; form == asCommand && p.Cmd.RunAll == nil && len(p.Keys) == 1 {
+		a := &p.Args[0]
+		in.Op, in.Cmd, in.Key, in.Statements = step.OpCommand, p.Cmd, p.Keys[0], nil
+		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.DeferredError
+	}
+	return in
+}
+
+// realArguments adds the destination to MOVE, which in the model is always the other database.
+func realArguments(s *oracle.Statement, first kv.DB) []string {
+	if s.Argv[0] == "move" {
+		return append(slices.Clip(s.Argv), fmt.Sprint(int(first)+1-s.DB))
+	}
+	return s.Argv
+}
+
+func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
+	db := first + kv.DB(s.DB)
+	if s.Argv[0] == "flushdb" {
+		return step.Statement{DB: db}
+	}
+	var argv [][]byte
+	for _, word := range realArguments(s, first) {
+		argv = append(argv, []byte(word))
+	}
+	at := slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == s.Argv[0] })
+	if at < 0 {
+		panic("campaign: no command " + s.Argv[0])
+	}
+	cmd, a := command.Table[at], command.Args{}
+	if text := cmd.ParseArgs(argv, &a, collectionDatabases); text != "" {
+		panic(fmt.Sprintf("campaign: %q: %s", s.Argv, text))
+	}
+	if cmd == command.Watch {
+		a.N = 1 // it replaces the client's earlier watches
+	}
+	p, _ := step.NewStatement(cmd, argv, &a, db)
+	return p
+}
+
+// decodeAnswers returns the answer to each statement of a call.
+func decodeAnswers(c *oracle.CollectionCall, form requestForm, r command.Reply) []string {
+	if form != asTransaction && form != asScript || r.Kind != command.Array {
+		return []string{c.Statements[0].Answer(appendWords(nil, &r))}
+	}
+	answers := []string{}
+	for rest := r.Bytes; len(rest) > 0 && len(answers) < len(c.Statements); {
+		r, rest = command.NextReply(rest)
+		answers = append(answers, c.Statements[len(answers)].Answer(appendWords(nil, &r)))
+	}
+	return answers
+}
+
+// appendWords flattens a reply. Of an error, it keeps the code.
+func appendWords(words []string, r *command.Reply) []string {
+	text := r.Text + string(r.Bytes)
+	switch {
+	case r.Kind.IsAggregate():
+		for rest := r.Bytes; len(rest) > 0; {
+			var element command.Reply
+			element, rest = command.NextReply(rest)
+			words = appendWords(words, &element)
+		}
+		return words
+	case r.Kind == command.OK:
+		text = "OK"
+	case r.Kind == command.Nil, r.Kind == command.NilArray:
+		text = "nil"
+	case r.Kind == command.Int:
+		text = strconv.FormatInt(r.N, 10)
+	case r.Kind == command.Error:
+		text, _, _ = strings.Cut(text, " ")
+	}
+	return append(words, text)
+}

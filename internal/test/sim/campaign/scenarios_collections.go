@@ -1,0 +1,261 @@
+package campaign
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
+)
+
+// collectionScenarios are played between the steps of runs with collections and one router.
+var collectionScenarios = []faultSpec{
+	{"a throng around collections", []faultClass{rowRouter, rowKill, rowPartition}, 4, onCollections(randomEventsOnCollections)},
+	{"a swap reaches one copy, and the router dies", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
+	{"a tree changes and moves under the collector", []faultClass{rowDelete}, 3, onCollections(writesDuringCollection)},
+	{"long transactions race writes and flushes", []faultClass{rowClients, rowDelete}, 2, onCollections(racingLongTransactions)},
+	{"a collection expires, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
+	{"bits flip in pages", []faultClass{rowTorn}, 1, onCollections(corruptPages)},
+}
+
+// One step in collectionScenarioOneIn is followed by a scenario.
+const collectionScenarioOneIn = 60
+
+// runCollections follows a step with calls on collections, or a scenario.
+func (r *run) runCollections(s *Step) {
+	if !r.p.Collections || r.out.Failure != nil {
+		return
+	}
+	cw := r.collections
+	rng := cw.reseed(s)
+	r.pages.checkNamedPages()
+	cw.continueSnapshots()
+	switch {
+	case r.group == nil && rng.IntN(collectionScenarioOneIn) == 0:
+		r.injectRandom(targetCollections, collectionScenarios, &Step{Which: rng.Uint32(), Roll: rng.Uint32(), Key: s.Key})
+	case rng.IntN(200) == 0:
+		cw.closeConnection(rng.IntN(oracle.CollectionClients))
+	case r.group != nil || rng.IntN(collectionStepOneIn) == 0:
+		for range 1 + rng.IntN(3) {
+			cw.sendRandom()
+			r.w.SettlePartly(rng.IntN(4) * rng.IntN(4))
+		}
+	}
+}
+
+// collectionScenario is a scenario on the keys of a collection history.
+type collectionScenario struct {
+	*scenario
+	*collectionWorkload
+	history *collectionHistory
+}
+
+// onCollections turns a script into a fault. The script starts with idle clients, and a paged collection at key 0.
+func onCollections(script func(*collectionScenario) bool) func(*run, *Step) bool {
+	return scripted(func(t *scenario) bool {
+		c := &collectionScenario{t, t.r.collections, t.r.collections.currentHistory()}
+		if c.history == nil || !c.call(0, asCommand, c.generator.drawFill(0)) {
+			return false
+		}
+		t.r.w.Settle()
+		return script(c)
+	})
+}
+
+// call sends a request if the client can, and reports whether it did.
+func (c *collectionScenario) call(client int, form requestForm, list ...oracle.Statement) bool {
+	ok := c.mayCall(c.history, client)
+	if ok {
+		c.collectionWorkload.send(c.history, client, form, list...)
+	}
+	return ok
+}
+
+func statement(argv ...string) oracle.Statement { return oracle.Statement{Argv: argv} }
+
+// readWhole reads all members of key 0.
+func (c *collectionScenario) readWhole() {
+	s := c.generator.expand(collectionTemplates[c.generator.kind][1])
+	s.DB, s.Argv[1] = 0, oracle.CollectionKey(0)
+	c.call(c.rng.IntN(oracle.CollectionClients), asCommand, s)
+	c.w.Settle()
+}
+
+// microStep performs one low-level event.
+func (c *collectionScenario) microStep() {
+	c.r.runMicroStep(&Step{Which: c.rng.Uint32(), Server: c.rng.IntN(c.p.Servers), Amount: 1 + c.rng.IntN(4)})
+}
+
+// randomEventsOnCollections mixes calls with small events and crashes, which so fall inside checkpoints, long
+// commands and passes of the collector.
+func randomEventsOnCollections(c *collectionScenario) bool {
+	for range 80 {
+		n := c.rng.IntN(c.p.Servers)
+		switch roll := c.rng.IntN(100); {
+		case roll < 25:
+			c.continueSnapshots()
+			c.sendRandom()
+		case roll < 55:
+			c.microStep()
+		case roll < 85:
+			c.w.SettlePartly(1)
+		case roll < 94:
+			c.w.Tick()
+		case roll < 97:
+			c.server(n).Disconnect()
+		default:
+			c.crashOrStart(n)
+		}
+		c.suspendLiveness()
+		c.r.pages.checkNamedPages()
+	}
+	return true
+}
+
+// unrecordedSwap leaves a record with new roots on one replica only, which is away while the next router's collector
+// would run. The pages that only this record names must survive.
+func unrecordedSwap(c *collectionScenario) bool {
+	k := &c.history.keys[0]
+	holders := c.w.Holders(k.partition())
+	if len(holders) < 2 || !c.model.routerMayCrash() {
+		return false
+	}
+	n := int(holders[c.rng.IntN(len(holders))])
+	roots := func() []tree.ID {
+		head, _ := c.server(n).Store().Head(k.DB, k.Name)
+		if value, ok := c.server(n).Value(k.DB, k.Name, head); ok && head.Type != kv.TypeString && tree.Of(value) != 0 {
+			return tree.Roots(value)
+		}
+		return nil
+	}
+	var rest []int
+	for _, o := range holders {
+		if int(o) != n {
+			rest = append(rest, int(o))
+		}
+	}
+	if c.unplug(rest...); !c.server(n).Alive() {
+		return false
+	}
+	before, swapped := roots(), false
+	c.w.Router.HoldSync = true
+	c.call(1, asCommand, c.generator.drawFill(0))
+	for i := 0; i < 60 && !swapped && c.server(n).Alive(); i++ {
+		c.w.Router.CommitSteps(1)
+		c.w.Tick()
+		c.w.Settle()
+		swapped = c.server(n).Alive() && !slices.Equal(roots(), before)
+	}
+	if !c.killRouter() {
+		return false
+	}
+	c.unplug(n)
+	c.r.router.startRouter()
+	c.bringBack(rest...)
+	c.advance(c.p.Config.CollectMillis/60 + 2*c.p.Config.HeartbeatMillis)
+	c.r.pages.checkNamedPages()
+	c.bringBack(n)
+	c.readWhole()
+	return swapped
+}
+
+// writesDuringCollection restarts the router, so that its collector examines every tree, and writes and renames
+// keys between the collector's requests.
+func writesDuringCollection(c *collectionScenario) bool {
+	c.restartRouter()
+	for waited := 0; !c.internals().Vitals().Collecting; waited += step.TickInterval {
+		if c.w.Settle(); waited > 2500 {
+			return false
+		}
+		c.w.Tick()
+	}
+	at := 0
+	for i := 0; i < 150 && c.internals().Vitals().Collecting; i++ {
+		client := c.rng.IntN(oracle.CollectionClients)
+		switch to := (at + 1 + c.rng.IntN(2)) % oracle.CollectionKeys; c.rng.IntN(12) {
+		case 0, 1:
+			if c.call(client, asCommand, statement("rename", oracle.CollectionKey(at), oracle.CollectionKey(to))) {
+				at = to
+			}
+		case 2:
+			c.call(client, asCommand, c.generator.drawFill(at))
+		case 3:
+			c.w.Tick()
+		}
+		c.w.SettlePartly(1)
+		c.microStep()
+		c.r.pages.checkNamedPages()
+	}
+	return true
+}
+
+// racingLongTransactions has two clients each watch the key that the other fills in a long transaction, so that
+// at most one may commit. Or a flush arrives while one is suspended.
+func racingLongTransactions(c *collectionScenario) bool {
+	for client := range 2 {
+		c.call(client, asCommand, statement("watch", oracle.CollectionKey(1-client)))
+		c.w.Settle()
+	}
+	flush := c.rng.IntN(2) == 0
+	if flush {
+		c.call(0, pick(c.rng, asCommand, asTransaction), c.generator.drawFill(0))
+		c.w.SettlePartly(c.rng.IntN(8))
+		c.call(2, asCommand, statement("flushdb"))
+	} else {
+		c.call(0, asTransaction, c.generator.drawFill(0))
+		c.w.SettlePartly(c.rng.IntN(4))
+		c.call(1, asTransaction, c.generator.drawFill(1))
+	}
+	c.advance(5 * step.TickInterval)
+	c.readWhole()
+	return true
+}
+
+// expiredTree lets the collector delete the tree of an expired key that no client has read. The key must not come
+// back with an earlier clock.
+func expiredTree(c *collectionScenario) bool {
+	c.call(0, asCommand, statement("pexpire", oracle.CollectionKey(0), "30"))
+	c.w.Settle()
+	c.advance(2 * step.TickInterval)
+	c.call(1, asCommand, oracle.Statement{DB: 1, Argv: []string{"flushdb"}}) // starts a pass soon
+	passes := c.internals().Vitals().Pages.CollectorPasses
+	for waited := 0; waited < 600 && c.internals().Vitals().Pages.CollectorPasses == passes; waited += step.TickInterval {
+		c.advance(step.TickInterval)
+	}
+	if !c.killRouter() {
+		return false
+	}
+	c.r.clocks.jumpWall(-hour)
+	c.r.router.startRouter()
+	c.w.Settle()
+	c.readWhole()
+	return true
+}
+
+// corruptPages corrupts one server's pages and anchors, and reads them with an empty cache. It then undoes the
+// damage that no read has repaired, because the preconditions of later faults do not consider it.
+func corruptPages(c *collectionScenario) bool {
+	n := c.rng.IntN(c.p.Servers)
+	if c.restartRouter(); c.p.Engine != engineModel || !c.server(n).Alive() || c.internals().Moves() {
+		return false
+	}
+	var corrupted []*hiddenRecord
+	store := c.server(n).Store()
+	for _, r := range c.r.pages.order {
+		if r.live && c.model.mayCorrupt(n, &r.Key) && store.Corrupt(r.DB, r.Name) {
+			corrupted = append(corrupted, r)
+		}
+	}
+	c.readWhole()
+	c.sendRandom()
+	c.advance(3 * step.TickInterval)
+	for _, r := range corrupted {
+		if c.server(n).IsCorrupt(r.DB, r.Name) {
+			store.Corrupt(r.DB, r.Name) // flips the same bit
+			store.Verify(r.DB, r.Name, &replica.Fetch{})
+		}
+	}
+	return len(corrupted) > 0
+}

@@ -1,0 +1,32 @@
+package sim
+
+import (
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
+)
+
+// DiskObserver follows what the servers' disks gain and lose.
+type DiskObserver interface {
+	// Writing is called with each record that a server is about to apply.
+	Writing(w *replica.Write)
+	// LosingVolume is called before a server's volume is wiped, damaged, or replaced by older, if that is not nil.
+	LosingVolume(n placement.Server, older serverdisk.Volume)
+	// LosingPower is called before a running server loses unsynced writes.
+	LosingPower(n placement.Server)
+}
+
+func (f gcObserver) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
+	if o := f.s.w.Disks; o != nil {
+		for i := range batch {
+			o.Writing(&batch[i])
+		}
+	}
+	return f.Store.Apply(batch, outcomes)
+}
+
+func (s *Server) losingVolume(older serverdisk.Volume) {
+	if o := s.w.Disks; o != nil {
+		o.LosingVolume(s.number, older)
+	}
+}

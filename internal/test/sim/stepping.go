@@ -1,0 +1,59 @@
+package sim
+
+import "github.com/distributedstorage/ds/internal/coord/step"
+
+// SettlePartly runs at most so many of the rounds of Settle, and so can stop in the middle of a command. With three
+// routers it runs a corresponding number of random events.
+func (w *World) SettlePartly(rounds int) {
+	if w.group != nil {
+		w.group.Act(rounds * 20)
+		return
+	}
+	for ; rounds > 0 && w.runRound(); rounds-- {
+	}
+}
+
+// Tick advances the time of a world with one router by one tick, and delivers nothing.
+func (w *World) Tick() { w.tick(w.Router) }
+
+// LastIncarnation returns the incarnation of the core that started last.
+func (x *RaftGroup) LastIncarnation() int { return x.World.starts }
+
+// Enqueue gives a running core an input with its next batch. Unlike Request, it may be called from OnReply.
+func (r *Router) Enqueue(in step.Input) {
+	if r.core != nil {
+		r.queue = append(r.queue, in)
+	}
+}
+
+// routers returns all routers that may have a core.
+func (w *World) routers() []*Router {
+	list := []*Router{w.Router}
+	if w.Paused != nil {
+		list = append(list, w.Paused)
+	}
+	if w.group != nil {
+		for _, m := range w.group.members {
+			if m.r != nil {
+				list = append(list, m.r)
+			}
+		}
+	}
+	return list
+}
+
+// LatestExpiry returns the highest expiry time that any core has reached.
+func (w *World) LatestExpiry() int64 {
+	latest := w.endedExpiry
+	for _, r := range w.routers() {
+		latest = max(latest, r.Vitals().Expiry)
+	}
+	return latest
+}
+
+// Close discards the cores of a world that is no longer needed.
+func (w *World) Close() {
+	for _, r := range w.routers() {
+		r.closeCore()
+	}
+}

@@ -133,7 +133,8 @@ func (c *Txns) runTxn(t *Txn) {
 		return
 	}
 	held, trees := len(t.Keys), c.Work.beginRun(&lead.pages)
-	if reply, refusal, valid := c.runOrdinary(t, trees); valid {
+	// A long run needs a locked key, which the anchors of its new trees name. So a script locks its first keys before.
+	if reply, refusal, valid := c.runOrdinary(t, trees); valid || held == 0 && len(t.Keys) > 0 && t.open {
 		c.conclude(t, lead, held, reply, refusal)
 	} else {
 		c.rerun(t, lead, trees, held)

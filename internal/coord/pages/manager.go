@@ -127,8 +127,11 @@ const (
 	bytesPerWeight = 64 << 10
 )
 
-// window returns the limit of a lane.
-func (m *Manager) window() int { return max(1, min(maxWindow, int(m.Config.LaneOperations)/4)) }
+// window returns the limit of a lane. All three together stay below the limits of a server's link, at which
+// requests fail.
+func (m *Manager) window() int {
+	return max(1, min(maxWindow, m.Config.LaneOperations/4, int(m.Config.LaneBytes/4/bytesPerWeight)))
+}
 
 // add queues a request that transfers about size bytes.
 func (l *lane) add(in step.Input, size int, done Done) {

@@ -22,7 +22,7 @@ func (r *Router) queueJournalStep() {
 		})
 		step.Seq = e.JournalSeq
 		put := &step.Ops[len(step.Ops)-1]
-		if !r.w.Quiet {
+		if r.w.observeJournalOp(put); !r.w.Quiet {
 			r.w.traceJournalOp(put)
 		}
 	}

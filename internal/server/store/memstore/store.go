@@ -245,14 +245,7 @@ func (s *Store) computeDigests() {
 func (s *Store) Totals() (live uint64, highest kv.Version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, part := range s.applied.records {
-		for _, r := range part {
-			if r.head.Kind == kv.Live {
-				live++
-			}
-		}
-	}
-	return live, s.highest
+	return s.applied.live, s.highest
 }
 
 // Keyspace returns the live record counts of each non-empty database, in database order.

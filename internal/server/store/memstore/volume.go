@@ -118,6 +118,7 @@ type state struct {
 	lsn      replica.LSN
 	flushed  map[kv.DB]kv.Version
 	layout   string
+	live     uint64 // number of live records
 	records  map[kv.Partition]map[recordKey]record
 }
 
@@ -132,7 +133,26 @@ func (s *state) put(at recordKey, r record) {
 	if s.records[p] == nil {
 		s.records[p] = map[recordKey]record{}
 	}
+	s.countLive(s.records[p][at].head, r.head)
 	s.records[p][at] = r
+}
+
+func (s *state) remove(at recordKey) {
+	p := at.hash().Partition()
+	s.countLive(s.records[p][at].head, kv.Head{})
+	if delete(s.records[p], at); len(s.records[p]) == 0 {
+		delete(s.records, p)
+	}
+}
+
+// countLive updates s.live for a record whose head changes.
+func (s *state) countLive(was, is kv.Head) {
+	if was.Kind == kv.Live {
+		s.live--
+	}
+	if is.Kind == kv.Live {
+		s.live++
+	}
 }
 
 func (s *state) clone() state {
@@ -164,7 +184,7 @@ func (s *state) applyChange(c change) {
 	case c.record.head.Exists():
 		s.put(c.key, c.record)
 	default:
-		delete(s.records[c.key.hash().Partition()], c.key)
+		s.remove(c.key)
 	}
 }
 

@@ -192,11 +192,13 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 			pc.visitNamed(h, named)
 		}
 	}
+	if len(pc.damaged) > 0 { // only a router's first pass looks for the pages of trees whose anchor is lost
+		pc.w.Router.Stop()
+		hl.router.startRouter()
+		hl.awaitConvergence()
+	}
 	visit() // a key may expire during the pass
 	stored := pc.storedRecords()
-	for _, r := range stored {
-		pc.setLive(r, true)
-	}
 	if len(stored) == 0 {
 		return
 	}
@@ -208,7 +210,7 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 		if pc.w.Router.Incarnation() != core {
 			passes = 0
 		}
-		return pc.internals().Vitals().Pages.CollectorPasses > passes || !slices.ContainsFunc(stored, func(r *hiddenRecord) bool { return r.live })
+		return pc.internals().Vitals().Pages.CollectorPasses > passes || !slices.ContainsFunc(stored, func(r *hiddenRecord) bool { return pc.mayBeLive(&r.Key) })
 	})
 	if hl.awaitConvergence(); pc.out.Failure != nil {
 		return
@@ -216,8 +218,8 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 	visit()
 	for _, r := range pc.storedRecords() {
 		if !named[r.name] && !(pc.damaged[r.name.Tree] && named[hiddenName{Tree: r.name.Tree}]) {
-			pc.failf("BOUNDED", "", "%s is garbage, and has outlived a pass of the collector; a key holds the tree: %v; damaged: %v",
-				r, named[hiddenName{Tree: r.name.Tree}], pc.damaged[r.name.Tree])
+			pc.failf("BOUNDED", "", "%s is garbage, and has outlived a pass of the collector; a key holds the tree: %v",
+				r, named[hiddenName{Tree: r.name.Tree}])
 		}
 	}
 }

@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -21,10 +22,10 @@ type pageTracker struct {
 	model    *replicaModel
 	workload *collectionWorkload
 
-	records map[hiddenName]*hiddenRecord // every page and anchor that a server was ever sent
-	order   []*hiddenRecord              // the same, by first write
-	live    [2][kv.Partitions]int16      // number of live ones, by database and partition
-	damaged map[tree.ID]bool             // trees of which a fault may have destroyed a page or the anchor
+	records map[hiddenName]*hiddenRecord      // every page and anchor that a server was ever sent
+	order   []*hiddenRecord                   // the same, by first write
+	present [2][kv.Partitions][]*hiddenRecord // those that may be live on some disk, by database and partition
+	damaged map[tree.ID]bool                  // trees of which a fault may have destroyed a page or the anchor
 }
 
 // hiddenName identifies a page, or with page ID 0 an anchor.
@@ -34,7 +35,7 @@ type hiddenRecord struct {
 	Key
 	name     hiddenName
 	newest   kv.Head // of all writes
-	live     bool    // it counts in pageTracker.live
+	present  bool    // it is in pageTracker.present
 	written  bool    // a server was sent its content
 	content  []byte
 	children []tree.ID // of an inner page
@@ -69,11 +70,10 @@ func (pt *pageTracker) Writing(w *replica.Write) {
 		return
 	}
 	r := pt.record(decodeHiddenName(w.DB, w.Key))
-	if w.Head.Newer(r.newest) {
-		r.newest = w.Head
-		pt.setLive(r, w.Head.Kind == kv.Live)
+	if r.newest = newer(r.newest, w.Head); w.Head.Kind != kv.Live {
+		return
 	}
-	if w.DB == kv.Pages && w.Head.Kind == kv.Live {
+	if pt.markPresent(r); w.DB == kv.Pages {
 		pt.setContent(r, w.Value)
 	}
 }
@@ -89,19 +89,40 @@ func (pt *pageTracker) setContent(r *hiddenRecord, content []byte) {
 	}
 }
 
-func (pt *pageTracker) setLive(r *hiddenRecord, live bool) {
-	count := &pt.live[r.DB-kv.Anchors][r.partition()]
-	switch {
-	case live && !r.live:
-		*count++
-	case !live && r.live:
-		*count--
+// Hinting records that the journal may have a hidden record.
+func (pt *pageTracker) Hinting(db kv.DB, key []byte) {
+	if db.Hidden() {
+		pt.markPresent(pt.record(decodeHiddenName(db, key)))
 	}
-	r.live = live
 }
 
-// isEmpty tells the garbage collector which partitions it need not list.
-func (pt *pageTracker) isEmpty(db kv.DB, p kv.Partition) bool { return pt.live[db-kv.Anchors][p] == 0 }
+func (pt *pageTracker) markPresent(r *hiddenRecord) {
+	if list := &pt.present[r.DB-kv.Anchors][r.partition()]; !r.present {
+		r.present, *list = true, append(*list, r)
+	}
+}
+
+// isEmpty tells the garbage collector which partitions it need not list: no disk has a live record there.
+func (pt *pageTracker) isEmpty(db kv.DB, p kv.Partition) bool {
+	list := &pt.present[db-kv.Anchors][p]
+	if len(*list) == 0 {
+		return true
+	}
+	*list = slices.DeleteFunc(*list, func(r *hiddenRecord) bool {
+		r.present = r.newest.Kind != kv.Tombstone || pt.mayBeLive(&r.Key)
+		return !r.present
+	})
+	return len(*list) == 0
+}
+
+func (pt *pageTracker) mayBeLive(k *Key) bool {
+	for _, srv := range pt.w.Servers {
+		if srv.DurableHead(k.DB, k.Name).Kind == kv.Live || srv.Unsynced() {
+			return true
+		}
+	}
+	return pt.hint(k).Head.Kind == kv.Live || pt.internals().Changing(k.DB, k.Name)
+}
 
 // LosingVolume records the keys and trees that the rest of the store may be unable to recover.
 func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume) {
@@ -120,7 +141,7 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 			pt.loseTree(r.name.Tree)
 		}
 		if older != nil && older.Head(r.DB, r.Name).Kind == kv.Live {
-			pt.setLive(r, true)
+			pt.markPresent(r)
 		}
 	}
 }
@@ -149,6 +170,7 @@ func (pt *pageTracker) onEvent(ev *step.Event) {
 		}
 		for _, r := range pt.order {
 			pt.damaged[r.name.Tree] = true
+			pt.markPresent(r)
 		}
 	case ev.Kind == step.EventLost && ev.DB.Hidden() && len(pt.damaged) == 0 && !pt.anyHistoryCut():
 		pt.failf("NOLOSS", "", "a hidden record was reported lost, but no injected fault allows that")

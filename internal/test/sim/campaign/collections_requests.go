@@ -41,7 +41,7 @@ func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.In
 	case form == asTransaction:
 		in.Op, in.Found = step.OpExec, c.Watched
 	case form == asBlocking:
-		in.Op = step.OpMultiKey // TODO
+		in.Op = step.OpBlocking
 	case s.Argv[0] == "flushdb":
 		in.Op = step.OpFlush
 		return in

@@ -15,13 +15,14 @@ type snapshotRead struct {
 	read, total int64    // members
 	words       []string // of the slices so far
 	inFlight    bool
+	once        bool // it is a streamed reply, which closes by itself
 }
 
 // beginSnapshot handles the first reply of a call that has opened a snapshot.
 func (cw *collectionWorkload) beginSnapshot(c *collectionCall, id uint64, r *command.Reply) {
 	cw.cover(stateStreamed)
-	c.snapshot = &snapshotRead{id: id, total: r.N}
-	if c.Statements[0].Argv[0] == "dump" {
+	c.snapshot = &snapshotRead{id: id, total: r.N, once: c.Statements[0].Argv[0] != "dump"}
+	if !c.snapshot.once {
 		kind, rest := command.NextReply(r.Bytes)
 		members, _ := command.NextReply(rest)
 		c.snapshot.total, c.snapshot.words = members.N, appendWords(nil, &kind)
@@ -38,7 +39,8 @@ func (cw *collectionWorkload) maybeReadSlice(c *collectionCall) {
 	}
 	s.inFlight = true
 	from.router.Enqueue(step.Input{
-		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: from.conn, Tag: c.tag, Token: s.id, N: s.read, M: pick[int64](cw.generator.rng, 4, 1000),
+		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: from.conn, Tag: c.tag, Token: s.id, Found: s.once,
+		N: s.read, M: pick[int64](cw.generator.rng, 4, 1000),
 	})
 }
 
@@ -68,11 +70,15 @@ func (cw *collectionWorkload) handleSlice(c *collectionCall, r *command.Reply) b
 		}
 		c.Answers = []string{c.Statements[0].Answer(slices.Clone(s.words))}
 	}
-	cw.dropSnapshot(cw.clients[c.Client].conn, s.id)
+	if !s.once {
+		cw.dropSnapshot(cw.clients[c.Client].conn, s.id)
+	}
 	return true
 }
 
 // dropSnapshot closes a snapshot at the router that has just replied.
 func (cw *collectionWorkload) dropSnapshot(conn step.ConnID, id uint64) {
-	cw.w.Router.Enqueue(step.Input{Kind: step.InRequest, Op: step.OpDropSnapshot, Conn: conn, Token: id})
+	cw.tag++
+	cw.abandoned[cw.tag] = true
+	cw.w.Router.Enqueue(step.Input{Kind: step.InRequest, Op: step.OpDropSnapshot, Conn: conn, Tag: cw.tag, Token: id})
 }

@@ -244,7 +244,7 @@ func corruptPages(c *collectionScenario) bool {
 	var corrupted []*hiddenRecord
 	store := c.server(n).Store()
 	for _, r := range c.r.pages.order {
-		if r.live && c.model.mayCorrupt(n, &r.Key) && store.Corrupt(r.DB, r.Name) {
+		if r.present && c.model.mayCorrupt(n, &r.Key) && store.Corrupt(r.DB, r.Name) {
 			corrupted = append(corrupted, r)
 		}
 	}

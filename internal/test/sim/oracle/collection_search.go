@@ -74,7 +74,7 @@ const maxCollectionStates = 500_000
 func (h *CollectionHistory) CheckLinearizable() error {
 	s := collectionSearch{seen: map[searchPlace]bool{}}
 	left := 0
-	for _, c := range h.Calls {
+	for _, c := range splitBlockingPops(h.Calls) {
 		if c.NoEffect || c.Unknown && !c.Writes() {
 			continue
 		}
@@ -100,6 +100,30 @@ func (h *CollectionHistory) CheckLinearizable() error {
 	}
 	return fmt.Errorf("no order of the commands gives these answers; the last that fits some is before %s, with the keys\n%s",
 		s.stuck, &s.stuckKeys)
+}
+
+// splitBlockingPops replaces each BLPOP of two keys by a pop of the key that it served. A client that waits is
+// served by the key that is filled first, as in Redis. If the outcome is unknown, either key may have served it.
+func splitBlockingPops(calls []*CollectionCall) (split []*CollectionCall) {
+	for _, c := range calls {
+		s := c.Statements[0]
+		if s.Argv[0] != "blpop" || len(s.Argv) < 4 || c.NoEffect || !c.Unknown && c.Answers[0] == replyWrongType {
+			split = append(split, c)
+			continue
+		}
+		before := len(split)
+		for _, key := range s.Argv[1:3] {
+			if c.Unknown || strings.HasPrefix(c.Answers[0], key+" ") {
+				one := *c
+				one.Statements = []Statement{{DB: s.DB, Argv: []string{"blpop", key, s.Argv[3]}}}
+				split = append(split, &one)
+			}
+		}
+		if len(split) == before {
+			split = append(split, c)
+		}
+	}
+	return split
 }
 
 // excusesAbort reports whether a write that failed, and so has no position in the order, may have aborted the

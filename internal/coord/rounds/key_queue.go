@@ -60,7 +60,7 @@ func (c *Rounds) Enqueue(r *Request) {
 	if o != nil {
 		if r.Txn == nil && (o.endsOvertakable() || c.Work.Waiters.mayOvertake(o, r)) {
 			r.overtakable = true
-			c.Work.Stalls.Begin(r)
+			c.Work.Stalls.begin(r)
 		}
 		o.Pending.Push(r)
 		return

@@ -14,8 +14,11 @@ import (
 //
 // So an open transaction is overtakable, and so is every request that queues behind an overtakable one. An
 // overtakable request stalls its connection: the client's later requests start only after its reply. No
-// other request is ever overtaken in a queue, or has to yield a lock (txn_locks.go). A request that
-// waits for admission is in no key queue yet, so it stalls its connection too.
+// other request is ever overtaken in a queue, or has to yield a lock (txn_locks.go).
+//
+// A request that waits for admission is in no key queue, and its client's requests for other partitions go
+// ahead. So an open transaction gives up its locks and starts again if it holds a key for which such a
+// request may be waiting, or if one has since queued behind an overtakable request.
 //
 // A command that a blocked BLMOVE may have to pass is overtakable too (wait_list.go).
 
@@ -23,24 +26,56 @@ import (
 type Stalls struct {
 	counts map[step.ConnID]int
 	ended  []step.ConnID // one entry for each reply since the last call of Expire
+
+	tickets    uint64 // the last Txn.ticket that was assigned
+	voidTicket uint64 // open transactions up to this ticket must start again
+	suspended  []*Op  // the leads of those that have given up their locks
 }
 
 // Delays reports whether r must wait for another request of its connection.
 func (s *Stalls) Delays(r *Request) bool {
-	return len(s.counts) > 0 && !r.stalls && s.counts[r.Conn] > 0
+	return len(s.counts) > 0 && !r.stalls && !r.waited && s.counts[r.Conn] > 0
 }
 
-// Begin stalls r's connection until r has its reply. It ignores queries, and requests without a client.
-func (s *Stalls) Begin(r *Request) {
+// RecordWait records that r waits for admission.
+func (s *Stalls) RecordWait(r *Request) {
+	if r.Txn != nil && r.Txn.open {
+		s.begin(r)
+	} else {
+		r.waited = true
+	}
+}
+
+// begin stalls r's connection until r has its reply. It ignores queries, and requests without a client.
+func (s *Stalls) begin(r *Request) {
 	if r.stalls || r.Done != nil || r.Txn == nil && (r.Cmd == nil || r.Cmd == command.Evict) {
 		return
 	}
 	if s.counts == nil {
 		s.counts = map[step.ConnID]int{}
 	}
+	if r.waited {
+		s.voidTicket = s.tickets
+	}
 	r.stalls = true
 	s.counts[r.Conn]++
 }
+
+func (s *Stalls) nextTicket() uint64 {
+	s.tickets++
+	return s.tickets
+}
+
+func (s *Stalls) addSuspended(lead *Op) { s.suspended = append(s.suspended, lead) }
+
+func (s *Stalls) takeSuspended() (leads []*Op) {
+	leads, s.suspended = s.suspended, nil
+	return leads
+}
+
+// SetAdmission sets the function that reports whether a transaction has a key for which requests may be
+// waiting for admission.
+func (c *Txns) SetAdmission(blocked func(*Request) bool) { c.blocked = blocked }
 
 // Expire ends the stalls whose requests have their replies, and reports whether there were any. The caller
 // must then start the waiting requests, before any new one.
@@ -74,8 +109,39 @@ func (c *Txns) assignTicket(t *Txn) {
 		overtakable = c.holder(&t.Keys[i]).endsOvertakable()
 	}
 	if t.ticket = 0; overtakable {
-		c.tickets++
-		t.ticket = c.tickets
-		c.Work.Stalls.Begin(c.request(t))
+		c.Work.Stalls.begin(c.request(t))
+		t.ticket = c.Work.Stalls.nextTicket()
 	}
+}
+
+// mayPassWaiting reports whether a run of t could overtake a request that has had to wait for admission.
+func (c *Txns) mayPassWaiting(t *Txn) bool {
+	return t.open && (t.ticket <= c.Work.Stalls.voidTicket || c.blocked(c.request(t)))
+}
+
+// suspend releases all locks of t, which waits for no key. ResumeSuspended starts it again.
+func (c *Txns) suspend(t *Txn, lead *Op) {
+	t.Lead = noOp
+	c.unlockKeys(t)
+	for i := range t.Keys {
+		t.Keys[i].Op = noOp
+	}
+	c.Work.FreeMemory(lead)
+	t.Admitted, t.Large, t.extensions, lead.pages = false, 0, 0, pageWaits{}
+	c.Work.Stalls.addSuspended(lead)
+	c.Work.Memory.Admit()
+}
+
+// ResumeSuspended restarts the suspended transactions whose keys are not blocked, and reports whether there
+// were any.
+func (c *Txns) ResumeSuspended() (some bool) {
+	for _, lead := range c.Work.Stalls.takeSuspended() {
+		if c.blocked(lead.Served.First) {
+			c.Work.Stalls.addSuspended(lead)
+			continue
+		}
+		some = true
+		c.restart(lead.Txn, lead)
+	}
+	return some
 }

@@ -41,7 +41,7 @@ type Txns struct {
 
 	Batched int // transactions committed in another one's batch: see txn_batch.go
 
-	tickets uint64 // the last Txn.ticket that was assigned
+	blocked func(*Request) bool // see SetAdmission
 }
 
 // lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
@@ -122,6 +122,10 @@ func (c *Txns) runTxn(t *Txn) {
 		return
 	}
 	c.dropBadPrefetches(t)
+	if c.mayPassWaiting(t) {
+		c.suspend(t, lead)
+		return
+	}
 	if c.fetchLargeValues(t, lead) {
 		return
 	}

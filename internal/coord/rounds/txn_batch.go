@@ -128,7 +128,8 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 	next.lender = t
 	reply, refusal, valid := c.runOrdinary(next, c.Work.beginRun(nil))
 	next.lender, next.alone = nil, !valid
-	if !valid || next.wrote() && !t.wrote() || refusal != "" || !c.borrowedAll(next, n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
+	valid = valid && !c.mayPassWaiting(next)
+	if !valid || next.wrote() && !t.wrote() || refusal != "" || !c.borrowedAll(t, next, n) || len(next.FlushedDBs) > 0 || !c.fitsUnreserved(next) {
 		next.discardRun(n)
 		return false
 	}

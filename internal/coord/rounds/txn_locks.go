@@ -39,6 +39,9 @@ func (c *Txns) extendLocks(t *Txn, lead *Op, held int) {
 	case c.Work.Requests.Live+len(t.Keys)-held > c.Config.MaxOperations:
 		c.rounds.fail(lead, fault.Busy)
 		return
+	case c.mayPassWaiting(t):
+		c.suspend(t, lead)
+		return
 	}
 	c.choosePrefetches(t, held)
 	c.Work.FreeMemory(lead) // a transaction that waits for a key holds no memory: see LargeMemory
@@ -127,7 +130,7 @@ func (c *Txns) yieldKey(o *Op) {
 	c.unlockKey(o)
 }
 
-// restart reruns a transaction whose batch has failed. It holds no locks.
+// restart reruns a transaction whose batch has failed, or that was suspended. It holds no locks.
 func (c *Txns) restart(t *Txn, lead *Op) {
 	if c.Work.Requests.Live+len(t.Keys) > c.Config.MaxOperations {
 		c.rounds.fail(lead, fault.Busy)

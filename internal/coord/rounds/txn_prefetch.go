@@ -129,10 +129,10 @@ func (t *Txn) borrowKeys(from int) {
 }
 
 // borrowedAll reports whether the lender had all of t's keys from this index on, and t may overtake the
-// requests that wait for them.
-func (c *Txns) borrowedAll(t *Txn, from int) bool {
+// requests that wait for them: those behind an open transaction are overtakable.
+func (c *Txns) borrowedAll(lender, t *Txn, from int) bool {
 	return !slices.ContainsFunc(t.Keys[from:], func(h LockedKey) bool {
-		return !h.borrowed || !c.holder(&h).Pending.Empty() && !c.holder(&h).Pending.First.overtakable
+		return !h.borrowed || !lender.open && !c.holder(&h).Pending.Empty()
 	})
 }
 

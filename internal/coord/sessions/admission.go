@@ -89,7 +89,7 @@ func (c *Admission) abandon() { c.Queue, c.TxnPartitions = c.Queue[:0], reqtable
 // enqueue appends a request to the queue.
 func (c *Admission) enqueue(r *rounds.Request) {
 	c.Queue = append(c.Queue, r)
-	c.Work.Stalls.Begin(r)
+	c.Work.Stalls.RecordWait(r)
 	if t := r.Txn; t != nil {
 		for i := range t.Keys {
 			c.TxnPartitions.Add(t.Keys[i].Hash.Partition())
@@ -146,10 +146,20 @@ func (c *Admission) Admit() {
 	c.retryQueue()
 }
 
-// ResumeStalled starts the requests whose connections are no longer stalled. Call it at the end of each step.
+// Blocks reports whether a transaction that has started must not run yet, because requests may be waiting for
+// its keys. After the timeout they have been refused instead.
+func (c *Admission) Blocks(r *rounds.Request) bool {
+	return c.mustWait(r) && (c.blockReason() == fault.OK || c.Time.MonoMillis < c.until)
+}
+
+// ResumeStalled starts the requests whose connections are no longer stalled, and the suspended transactions.
+// Call it at the end of each step.
 func (c *Admission) ResumeStalled() {
-	for c.Work.Stalls.Expire() && len(c.Queue) > 0 {
-		c.retryQueue()
+	for again := true; again; {
+		if again = c.Work.Stalls.Expire(); again {
+			c.retryQueue()
+		}
+		again = c.Rounds.Txns.ResumeSuspended() || again
 	}
 }
 

@@ -256,7 +256,7 @@ func value(word string) []byte {
 }
 
 func (s *scenario) request(r *request) {
-	in := step.Input{Kind: step.InRequest, Op: r.op, Cmd: r.do, DB: r.db, Flags: r.flags, N: r.n}
+	in := step.Input{Kind: step.InRequest, Op: r.op, Cmd: r.do, Conn: 1, DB: r.db, Flags: r.flags, N: r.n}
 	if r.key != "" {
 		in.Key = s.key(r.key, r.db)
 	}
@@ -267,7 +267,7 @@ func (s *scenario) request(r *request) {
 		in.N += baseWall
 	}
 	s.tag++
-	in.Tag, in.Conn = s.tag, step.ConnID(s.tag) // each request is another client's
+	in.Tag = s.tag
 	s.requests[s.tag] = r.line
 	if in.Op == step.OpCount {
 		in.Value = wire.AppendPartitions(nil, func(kv.Partition) bool { return true })

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -112,5 +113,32 @@ func TestScriptSeesPipelineInOrder(t *testing.T) {
 			t.Errorf("%s: answers %q, want %s from the script", name, answers, c.want)
 		}
 		s.requireIdle()
+	}
+}
+
+// TestScriptWaitsForAdmission restarts the router while the servers of one key are down, so that a write to
+// that key waits, and the pipeline's next write goes ahead. A script that finds the key must wait too.
+func TestScriptWaitsForAdmission(t *testing.T) {
+	s := newHarness(t, nil)
+	keyOn := func(serverUp bool) string {
+		for i := 0; ; i++ {
+			if key := fmt.Sprint("k", i); s.Holds(kv.HashKey(0, []byte(key)).Partition(), 2) == serverUp {
+				return key
+			}
+		}
+	}
+	first, second := keyOn(false), keyOn(true)
+	s.Router.Kill()
+	s.Servers[0].Kill()
+	s.Servers[1].Kill()
+	if err := s.Router.Start(); err != nil {
+		t.Fatal(err)
+	}
+	s.Pass(Config().AwayMillis / 2)
+	s.send(false, "set "+first+" 1")
+	s.want("OK", "set "+second+" 1")
+	got := s.runConcurrently(fmt.Sprintf("eval %s : return redis.call('exists', KEYS[1], '%s')", second, first))
+	if got[0] != "2" {
+		t.Errorf("the script returns %q", got[0])
 	}
 }

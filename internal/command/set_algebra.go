@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"cmp"
-	"container/heap"
 	"iter"
 	"slices"
 
@@ -113,53 +112,12 @@ func filterFirstSet(sets []*tree.Collection, inOthers bool) iter.Seq[tree.Item] 
 // uniteSets merges the sets.
 func uniteSets(sets []*tree.Collection) iter.Seq[tree.Item] {
 	return func(yield func(tree.Item) bool) {
-		var cursors setCursors
-		for _, c := range sets {
-			if cursor := (&setCursor{set: c}); cursor.advance() {
-				cursors = append(cursors, cursor)
-			}
-		}
-		heap.Init(&cursors)
-		for last := []byte(nil); len(cursors) > 0; {
-			first := cursors[0]
-			if !bytes.Equal(first.key, last) && !yield(tree.Item{Key: first.key}) {
+		var last []byte
+		for _, item := range mergeItems(sets) {
+			if !bytes.Equal(item.Key, last) && !yield(item) {
 				return
 			}
-			if last = first.key; first.advance() {
-				heap.Fix(&cursors, 0)
-			} else {
-				heap.Pop(&cursors)
-			}
+			last = item.Key
 		}
 	}
-}
-
-// setCursor is a position in one set of a merge.
-type setCursor struct {
-	set  *tree.Collection
-	key  []byte
-	next int // rank after that of key
-}
-
-// advance moves to the next item, and reports whether there is one.
-func (c *setCursor) advance() bool {
-	for item := range c.set.Items(0, c.next, c.set.Len(0)) {
-		c.key, c.next = item.Key, c.next+1
-		return true
-	}
-	return false
-}
-
-// setCursors is a heap with the lowest key on top.
-type setCursors []*setCursor
-
-func (h setCursors) Len() int           { return len(h) }
-func (h setCursors) Less(i, j int) bool { return bytes.Compare(h[i].key, h[j].key) < 0 }
-func (h setCursors) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *setCursors) Push(c any)        { *h = append(*h, c.(*setCursor)) }
-
-func (h *setCursors) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
 }

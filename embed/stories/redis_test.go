@@ -4,6 +4,8 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
@@ -25,5 +27,15 @@ func TestAnswersAsRedisDoesWithAServerAway(t *testing.T) {
 	difftest.Run(t, c.Router().ClientsAddr(), 6, 300)
 	c.StartServer(1)
 	c.AwaitInSync()
+	c.AwaitConverged()
+}
+
+var collectionPrograms = flag.Int("collection-programs", 13, "random programs of collection commands to compare with redis-server")
+
+// The same holds for lists, hashes, sets and sorted sets, from three members to tens of thousands.
+// -collection-programs 3000 runs a million commands.
+func TestCollectionsAnswerAsRedisDoes(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
+	t.Log(difftest.RunCollections(t, c.Router().ClientsAddr(), *collectionPrograms, 500), "commands")
 	c.AwaitConverged()
 }

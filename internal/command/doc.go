@@ -18,8 +18,8 @@
 //	go test ./internal/frontend/respserver -run Descriptions -write
 //	go test ./internal/frontend/resp -run Page -write
 //
-// If Redis 7.0 has the command, add it to internal/test/difftest/generate.go. That test sends random
-// commands to both the store and a real Redis, and compares the replies. The simulator models nine
-// commands: GET, GETRANGE, GETDEL, SET, DEL, DELIFEQ, PEXPIRE, APPEND and INCRBY (see
+// If Redis 7.0 has the command, add it to generate.go or generate_collections.go in internal/test/difftest.
+// That test sends random commands to both the store and a real Redis, and compares the replies. The simulator
+// models nine string commands: GET, GETRANGE, GETDEL, SET, DEL, DELIFEQ, PEXPIRE, APPEND and INCRBY (see
 // internal/test/sim/oracle).
 package command

@@ -14,6 +14,7 @@ func TestAgainst(t *testing.T) {
 		t.Skip("skipped: DS_DIFF_ADDR is not set")
 	}
 	Run(t, addr, 40, 400)
+	RunCollections(t, addr, 26, 500)
 	RunRaw(t, addr)
 	RunScripts(t, addr)
 }

@@ -14,12 +14,16 @@ import (
 type rule uint8
 
 const (
-	exactly   rule = iota
-	anyOrder       // arrays with the same items
-	nearly         // integers in seconds, less than two seconds apart
-	nearlyMs       // the same, in milliseconds
-	anyCursor      // a complete SCAN iteration; see walk
-	anyKey         // both return a key, or neither does
+	exactly      rule = iota
+	anyOrder          // arrays with the same items
+	nearly            // integers in seconds, less than two seconds apart
+	nearlyMs          // the same, in milliseconds
+	anyCursor         // a complete SCAN iteration; see walk
+	anyKey            // both return a key, or neither does
+	anyPairOrder      // maps with the same entries
+	sameNumbers       // equal, but for the notation of scores
+	sameShape         // the same structure, with any strings
+	mirroredPop       // SPOP; see compareAlone
 )
 
 // command is one command of a generated program.
@@ -136,6 +140,12 @@ func (r rule) alike(a, b reply) bool {
 		return a.kind == b.kind && (a.text == "-1") == (b.text == "-1")
 	case anyOrder:
 		return unordered(a) == unordered(b)
+	case anyPairOrder:
+		return unordered(groupPairs(a)) == unordered(groupPairs(b))
+	case sameNumbers:
+		return equalTrees(a, b, equalNumbers)
+	case sameShape:
+		return equalTrees(a, b, func(string, string) bool { return true })
 	case nearly, nearlyMs:
 		n, err1 := strconv.ParseInt(a.text, 10, 64)
 		m, err2 := strconv.ParseInt(b.text, 10, 64)

@@ -40,13 +40,15 @@ type reply struct {
 	kind byte
 	text string
 	list []reply
+	null bool // a null bulk string, whose text is "-1"
 }
 
 // encode appends a command as an array of bulk strings.
 func encode(b []byte, words []string) []byte {
 	b = append(b, fmt.Sprintf("*%d\r\n", len(words))...)
 	for _, w := range words {
-		b = append(b, fmt.Sprintf("$%d\r\n%s\r\n", len(w), w)...)
+		b = append(strconv.AppendInt(append(b, '$'), int64(len(w)), 10), "\r\n"...)
+		b = append(append(b, w...), "\r\n"...)
 	}
 	return b
 }
@@ -76,7 +78,7 @@ func (p *peer) read() (reply, error) {
 	n, _ := strconv.Atoi(r.text)
 	switch r.kind {
 	case '$', '=':
-		if n < 0 {
+		if r.null = n < 0; r.null {
 			return r, nil
 		}
 		b := make([]byte, n+2)

@@ -248,7 +248,7 @@ func splitInvalidation(r reply) (list []string) {
 	for _, key := range r.list[n-1].list {
 		one := slices.Clone(r.list)
 		one[n-1] = reply{kind: '*', text: "1", list: []reply{key}}
-		list = append(list, reply{r.kind, r.text, one}.String())
+		list = append(list, reply{kind: r.kind, text: r.text, list: one}.String())
 	}
 	return list
 }

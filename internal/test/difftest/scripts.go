@@ -99,6 +99,14 @@ if redis.call('exists', ARGV[1] .. id) == 1 then return id end
 redis.call('set', ARGV[1] .. id, cjson.encode({id, ARGV[3], cjson.decode(ARGV[4])}))
 return {id, redis.call('get', ARGV[1] .. id)}`,
 		[][]string{{"1", "id", "job:", "", "name", `{"a":[1,2.5,null]}`}, {"1", "id", "job:", "", "name", "[]"}, {"1", "id", "job:", "1", "name", "{}"}}},
+	{"move a batch of due jobs one by one, as the schedulers of job queues", `
+for i = 1, ARGV[1] do redis.call('zadd', KEYS[1], i, 'job' .. i) end
+for _, job in ipairs(redis.call('zrangebyscore', KEYS[1], '-inf', math.huge)) do
+	redis.call('lpush', KEYS[2], job)
+	redis.call('zrem', KEYS[1], job)
+end
+return {redis.call('llen', KEYS[2]), redis.call('exists', KEYS[1])}`,
+		[][]string{{"2", "scheduled", "queue", "2000"}}},
 }
 
 // RunScripts runs the typical scripts on the store at addr and on a real redis-server. The test fails if

@@ -16,8 +16,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-// units are the files of Redis' test suite that apply to a store of strings, slowest first.
+// units are the files of Redis' test suite that apply to the store, slowest first.
 var units = []string{
+	"unit/type/zset", "unit/type/list-3", "unit/type/set", "unit/type/list-2", "unit/type/list", "unit/type/hash",
 	"unit/maxmemory", "unit/type/string", "unit/scripting", "unit/bitfield", "unit/other", "unit/bitops", "unit/expire", "integration/redis-cli", "unit/keyspace",
 	"unit/scan", "unit/querybuf", "unit/multi",
 	"unit/introspection", "unit/introspection-2", "unit/protocol", "unit/type/incr", "unit/info-command", "unit/quit",
@@ -93,6 +94,8 @@ func unpack(t *testing.T, sources string) string {
 		}
 		check(t, os.WriteFile(path, []byte(strings.ReplaceAll(string(code), from, to)), 0o644))
 	}
+	dropEncodingSettings(t, dir)
+	shortenFuzzers(t, dir)
 	// The scripting tests run twice, first as functions, which the store does not support.
 	edit("scripting", "foreach is_eval {0 1}", "foreach is_eval {1}")
 	// The end of this test uses geo commands, which need another value type.
@@ -108,11 +111,69 @@ func unpack(t *testing.T, sources string) string {
 	edit("acl-v2", "# Test EVAL, which uses", "}\n# ")
 	edit("acl-v2", "# Test GEORADIUS which uses the last type of keyspec, keyword\n", "if {0} {\n")
 	edit("acl-v2", "M STORE write2]\n", "M STORE write2]\n}\n")
+	editCollectionTests(edit)
 	// Eviction completes a few round trips after the write that needs the space.
 	edit("maxmemory", "assert {[s used_memory] < ($limit+4096)}",
 		"wait_for_condition 50 100 {[s used_memory] < ($limit+4096)} else {fail \"used_memory is [s used_memory], the limit $limit\"}")
 	edit("maxmemory", "100*1024", "10*1024") // a tenth of the keys is enough, and takes seconds
 	return dir
+}
+
+// editCollectionTests keeps the tests of collections that would fail only for a detail.
+func editCollectionTests(edit func(unit, from, to string)) {
+	// These tests also use streams or HyperLogLog.
+	edit("multi", "r xgroup create s{t} g $ MKSTREAM", "")
+	edit("multi", "r xread BLOCK 0 STREAMS s{t} $\n        r xreadgroup group g c BLOCK 0 STREAMS s{t} >", "r lmpop 1 empty_list{t} left; r bzmpop 0 1 empty_zset{t} min")
+	edit("acl-v2", "command-test PFCOUNT", "command-test SINTER")
+	edit("acl-v2", "STRLEN HLEN LLEN SCARD ZCARD XLEN", "STRLEN HLEN LLEN SCARD ZCARD")
+	edit("keyspace", "test {MOVE basic usage} {", "r flushdb\ntest {MOVE basic usage} {") // an excluded test cleans up
+	// Redis 7.2 prints a score with the fewest digits that identify it, and its suite compares the numbers.
+	edit("type/zset", "[r zscore zscoretest $i]", "[expr [r zscore zscoretest $i]]")
+	edit("type/zset", "[r zmscore zscoretest $i]", "[expr [r zmscore zscoretest $i]]")
+}
+
+// dropEncodingSettings removes the suite's changes to the limits of Redis' encodings, which are no settings of
+// the store. The tests then run all the same, on the store's own format.
+func dropEncodingSettings(t *testing.T, dir string) {
+	const setting = `(hash|list|set|zset)-(max|compress)-[a-z-]+`
+	command, override := regexp.MustCompile(`(r config set|config_get_set|config_set) `+setting), regexp.MustCompile(`(?m)^ *"`+setting+`" \d+$`)
+	for _, unit := range units {
+		path := filepath.Join(dir, "tests", unit+".tcl")
+		code, err := os.ReadFile(path)
+		check(t, err)
+		check(t, os.WriteFile(path, override.ReplaceAll(command.ReplaceAll(code, []byte("list")), nil), 0o644))
+	}
+}
+
+// fuzzers are the suite's long random loops, of one round trip for each command: the file, the start of the
+// test, the loop's bound, and a lower one. Package difftest covers the same ground with pipelines.
+var fuzzers = [][4]string{
+	{"type/hash", "Hash fuzzing #1", "< 10", "< 1"}, {"type/hash", "Hash fuzzing #2", "< 10", "< 1"}, {"type/hash", "Stress test the hash", "< 100", "< 3"},
+	{"type/list-2", "LTRIM stress testing", "< 1000", "< 20"},
+	{"type/list-3", "foreach comp", "cycles 1000", "cycles 200"}, {"type/list-3", "value encoding and backlink", "iterations 10}", "iterations 1}"},
+	{"type/list-3", "encoding stress testing", "< 200", "< 3"},
+	{"type/set", "SDIFF fuzzing", "< 100", "< 3"}, {"type/set", "intsets implementation stress", "< 20", "< 1"},
+	{"type/zset", "ZDIFF fuzzing", "< 100", "< 2"}, {"type/zset", "ZSETs ZRANK augmented", "< 2000", "< 300"}, {"type/zset", "skiplist order consistency", "< 10", "< 1"},
+	{"type/zset", "ZRANGEBYSCORE fuzzy test", "< 100}", "< 10}"}, {"type/zset", "ZRANGEBYLEX fuzzy test", "< 100}", "< 20}"},
+	{"type/zset", "ZREMRANGEBYLEX fuzzy test", "< 100}", "< 20}"},
+	{"scan", "issue #4906", "< 100}", "< 2}"},
+}
+
+// shortenFuzzers lowers the bounds of fuzzers, unless DS_REDIS_SUITE is "full".
+func shortenFuzzers(t *testing.T, dir string) {
+	if os.Getenv("DS_REDIS_SUITE") == "full" {
+		return
+	}
+	for _, f := range fuzzers {
+		path := filepath.Join(dir, "tests/unit", f[0]+".tcl")
+		code, err := os.ReadFile(path)
+		check(t, err)
+		before, test, _ := strings.Cut(string(code), f[1])
+		if !strings.Contains(test, f[2]) {
+			t.Fatalf("%s has no %q after %q", path, f[2], f[1])
+		}
+		check(t, os.WriteFile(path, []byte(before+f[1]+strings.Replace(test, f[2], f[3], 1)), 0o644))
+	}
 }
 
 // line is the suite's result for one test: ok, err, skip (by name) or ignore (by the suite's own tags).

@@ -44,7 +44,7 @@ sequential+='|planted|sim|lint|bench|payload|account|mixed|report|schedule|soak|
 
 # Tests that move much data, and their packages. They run in the integration tier, without the race detector,
 # which would take ten times as long. Smaller tests cover the same paths under it.
-large='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|CollectionsAnswerAsRedisDoes|MissingPagesDoNot|Differential'
+large='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|CollectionsAnswerAsRedisDoes|Differential'
 large+='|CompactionsLeaveSpaceOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|BackpressureFromSlowRouter)$'
 large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver)
 

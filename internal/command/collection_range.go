@@ -2,6 +2,8 @@ package command
 
 import (
 	"bytes"
+	"iter"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -15,6 +17,9 @@ type Range struct {
 	// Add appends the element or the pair of an item. It may be called after the command has ended, so it
 	// must not refer to the command's arguments or record.
 	Add func(reply *Reply, it tree.Item)
+	// Reorder, unless it is nil or returns nil, returns all items of the tree in the order that the ranks
+	// refer to.
+	Reorder func(c *tree.Collection) iter.Seq[tree.Item]
 }
 
 // Stream is a Range of a snapshot. The core sends it in slices, as fast as the client reads, without holding
@@ -49,12 +54,28 @@ func (s *Range) Read(c *tree.Collection, skip, count, maxBytes int) Reply {
 	if s.Backward {
 		items = c.Backward(s.Tree, s.To-skip-count, s.To-skip)
 	}
+	if all := s.reordered(c); all != nil {
+		items = slices.Values(all[s.From+skip:][:count])
+	}
 	for it := range items {
 		if s.Add(&reply, it); len(reply.Bytes) > maxBytes {
 			break
 		}
 	}
 	return reply
+}
+
+// reordered returns the result of Reorder, or nil if there is none or if a lost page has shortened it.
+func (s *Range) reordered(c *tree.Collection) []tree.Item {
+	if s.Reorder == nil {
+		return nil
+	}
+	if items := s.Reorder(c); items != nil {
+		if all := slices.Collect(items); len(all) >= s.To {
+			return all
+		}
+	}
+	return nil
 }
 
 // snapshotFormats has, for each type, the Kind and Add with which DS SNAPSHOT reads the items of tree 0: Array

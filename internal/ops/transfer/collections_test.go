@@ -72,7 +72,7 @@ func awkwardCollections() []string {
 	integers := "0 12 13 -1 127 128 -129 4095 -4096 -4097 32767 -32769 8388607 -8388608 -8388609 2147483648 -9223372036854775808 007 -0 +1"
 	lines := []string{
 		"RPUSH integers " + integers + "  a a", "SADD intset -1 -32769 -9223372036854775808", "SADD set " + integers,
-		"HSET binary \x93\x01\xff\r\n \x00\xfe\"]  empty z 1 a 2", "PEXPIREAT binary 4000000000123",
+		"HSET binary \x93\x01\xff\r\n \x00\xfe\"]  empty z 1 a 2 y 3 b 4 x 5", "PEXPIREAT binary 4000000000123",
 		"ZADD scores 0.09793150749791057 a inf b -inf c 5e-324 d 1.7976931348623157e308 e 20190509102112650 f -3 \xff",
 		"DEBUG QUICKLIST-PACKED-THRESHOLD 18000", "RPUSH plain a " + strings.Repeat("p", 19_000) + " b",
 		"RPUSH large:list" + numbered(" job:%020d", 3000), "HSET large:hash" + numbered(" f%[1]d %020[1]d", 2000),
@@ -97,15 +97,15 @@ func TestCollectionsInEveryFormat(t *testing.T) {
 	_, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), true, quiet())
 	must(t, err)
 	assertSameKeys(t, "restored", want, readAllKeys(t, db))
-	if fields := db.HKeys(t.Context(), "binary").Val(); !slices.Equal(fields, old.HKeys(t.Context(), "binary").Val()) {
-		t.Errorf("a small hash has lost its order: %q", fields)
-	}
 
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	_, err = transfer.Backup(t.Context(), addressOf(c), path, quiet())
 	must(t, err)
 	again, againSocket := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
 	assertSameKeys(t, "Redis on the backup", want, readAllKeys(t, again))
+	if fields := again.HKeys(t.Context(), "binary").Val(); len(fields) == 0 || !slices.Equal(fields, old.HKeys(t.Context(), "binary").Val()) {
+		t.Errorf("a small hash has lost its order: %q", fields)
+	}
 
 	var commands, lines bytes.Buffer
 	must(t, transfer.Export(t.Context(), path, dump.NewCommands(&commands), quiet()))

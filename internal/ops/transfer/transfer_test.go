@@ -259,6 +259,7 @@ func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
 	all := map[string]string{}
 	conn := db.Conn()
 	defer conn.Close()
+	defer conn.Select(t.Context(), 0) // the connection returns to the pool
 	for n := range 16 {
 		if err := conn.Select(t.Context(), n).Err(); err != nil {
 			t.Fatal(err)

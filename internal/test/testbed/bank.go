@@ -101,6 +101,8 @@ func sumBackup(path string) (sum int, err error) {
 			return sum, nil
 		} else if err != nil {
 			return sum, err
+		} else if r.Value == nil { // a collection
+			continue
 		}
 		value, err := io.ReadAll(r.Value)
 		if err != nil {

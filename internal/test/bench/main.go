@@ -66,6 +66,9 @@ const usage = `Usage: bench [command] [flags]
 Without a command, bench compares the throughput of the store and Redis. Data is written below $TMPDIR.
 
   shapes    what applications do: scripts, transactions, queues and locks, with one router and three
+  collections
+            commands on lists, hashes and sorted sets of several sizes, as a share of SET
+  long      latency of other clients during HGETALL, SUNIONSTORE, LTRIM and DEL of a million members
   latency   latency at a fixed request rate
   tls       GET throughput over TLS
   much      restart time and read throughput with a large data set
@@ -111,6 +114,10 @@ func run(ctx context.Context, args []string) error {
 		return measure(ctx, largeDataFlags, args[1:], measureLargeData)
 	case command == "shapes":
 		return measure(ctx, shapeFlags, args[1:], measureShapes)
+	case command == "collections":
+		return measure(ctx, collectionFlags, args[1:], measureCollections)
+	case command == "long":
+		return measure(ctx, longCommandFlags, args[1:], measureLongCommands)
 	case command == "tls":
 		return measure(ctx, tlsFlags, args[1:], measureTLS)
 	case command == "latency":

@@ -74,6 +74,13 @@ func TestShapes(t *testing.T) {
 	}
 }
 
+// TestCollections is a smoke test.
+func TestCollections(t *testing.T) {
+	if err := run(t.Context(), []string{"collections", "-members", "500", "-rounds", "1", "-seconds", "0.02", "-keys", "1000"}); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestLargeData is a smoke test.
 func TestLargeData(t *testing.T) {
 	if err := run(t.Context(), []string{"much", "-keys", "1000", "-seconds", "0.1", "-reference", "store"}); err != nil {

@@ -15,8 +15,10 @@ import (
 
 // settings holds the flags of a measurement.
 type settings struct {
-	rows, parties   string // patterns
-	reference       string
+	rows, parties string // patterns
+	reference     string
+	members       string // sizes of collections, separated by commas
+
 	perRowReference bool // both kinds of Redis are needed
 	rounds          int
 	seconds         float64

@@ -1,0 +1,100 @@
+//go:build linux
+
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"sync/atomic"
+	"text/tabwriter"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/targets"
+)
+
+// longCommandFlags returns the flags of the subcommand "long".
+func longCommandFlags(s *settings) *flag.FlagSet {
+	s.reference = "store"
+	f := flag.NewFlagSet("bench", flag.ContinueOnError)
+	f.StringVar(&s.parties, "parties", "store", "`patterns` that select targets")
+	f.Float64Var(&s.rate, "rate", 1000, "SETs per second of the other clients")
+	f.IntVar(&s.keys, "members", 1_000_000, "size of the collections")
+	s.rounds, s.seconds, s.connections = 1, 3, 10
+	s.addBinaryFlags(f)
+	return f
+}
+
+// measureLongCommands measures the latency of other clients during each long command, and for a second after it.
+func measureLongCommands(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
+	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	defer w.Flush()
+	fmt.Fprintln(w, "party\tcommand\tits ms\tothers' p50 ms\tp99 ms\tlongest ms")
+	for _, k := range kinds {
+		if err := s.runLongCommands(ctx, w, k, dir); err != nil {
+			return fmt.Errorf("%s: %w", k.Name, err)
+		}
+	}
+	return nil
+}
+
+func (s *settings) runLongCommands(ctx context.Context, w io.Writer, k targets.Kind, dir string) (err error) {
+	target, err := k.Start(ctx, dir)
+	if err != nil {
+		return err
+	}
+	rdb := redis.NewClient(&redis.Options{Addr: target.Addr.String(), ReadTimeout: time.Minute})
+	defer func() { err = errors.Join(err, rdb.Close(), target.Stop()) }()
+	if err := cmp.Or(fillMembers(ctx, rdb, s.keys, true), resizeList(ctx, rdb, s.keys)); err != nil {
+		return err
+	}
+	commands := []string{"PING", "PING", "HGETALL hash", "SUNIONSTORE union set set", fmt.Sprint("LTRIM list 0 ", s.keys/10), "RENAME zset renamed", "DEL hash renamed set union"}
+	for i, command := range commands {
+		var ended atomic.Bool
+		var took time.Duration
+		failure := make(chan error, 1)
+		go func() {
+			began := time.Now()
+			failure <- sendAndDiscard(target.Addr.String(), command)
+			took = time.Since(began)
+			time.AfterFunc(max(time.Second, time.Duration(s.seconds)*time.Second-took), func() { ended.Store(true) })
+		}()
+		work := load.Work{Command: "SET", Keys: 1000, Value: s.value, Depth: 1}
+		o, err := load.Run(load.Plan{Addr: target.Addr, Connections: s.connections, Work: work, For: time.Hour, Rate: s.rate, Enough: ended.Load})
+		if err = cmp.Or(err, <-failure); err != nil {
+			return fmt.Errorf("%s: %w", command, err)
+		}
+		if ms := func(d time.Duration) float64 { return d.Seconds() * 1000 }; i > 0 { // the first is a warm-up
+			fmt.Fprintf(w, "%s\t%s\t%.0f\t%.1f\t%.1f\t%.1f\n", k.Name, command, ms(took), ms(o.Quantile(0.5)), ms(o.Quantile(0.99)), ms(o.Quantile(1)))
+		}
+	}
+	return nil
+}
+
+// sendAndDiscard runs an inline command, and reads its whole reply without parsing it.
+func sendAndDiscard(addr, command string) error {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if _, err := io.WriteString(conn, command+"\r\nQUIT\r\n"); err != nil {
+		return err
+	}
+	r := bufio.NewReaderSize(conn, 256<<10)
+	if first, err := r.ReadString('\n'); err != nil || strings.HasPrefix(first, "-") {
+		return cmp.Or(err, errors.New(strings.TrimSpace(first)))
+	}
+	_, err = io.Copy(io.Discard, r)
+	return err
+}

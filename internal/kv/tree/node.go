@@ -168,7 +168,11 @@ func (n *node) split(grewAt int) (right *node, separator []byte) {
 	case 0:
 		i = 1
 	}
-	i = min(max(i, 1), n.len()-1)
+	least := 1
+	if !n.leaf() {
+		least = 2 // otherwise one part stays full, and every insertion there may split every level again
+	}
+	i = min(max(i, least), n.len()-least)
 	right = &node{}
 	right.decode(append([]byte{n.level()}, n.buf[n.at[i]:]...))
 	if separator = right.item(0).Key; n.leaf() {

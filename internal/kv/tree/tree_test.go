@@ -231,3 +231,26 @@ func TestRecordFormat(t *testing.T) {
 		t.Errorf("paged record: got %q, want %q", got, want)
 	}
 }
+
+// Members with a long common prefix make separators so long that an inner node has at most three children.
+// Insertions at one place must not split every level each time: the level of a page is one byte.
+func TestLongSeparatorsKeepTheTreeShallow(t *testing.T) {
+	s := &store{T: t, rng: rand.New(rand.NewPCG(1, 1)), pages: map[ID][]byte{}}
+	s.restart()
+	key := func(i int) []byte { return fmt.Appendf(nil, "%0600d1", i) }
+	const n = 256
+	for rank := range 8 {
+		c := (&Reader{Cache: s.cache, Host: s}).Open(nil)
+		for i := range n {
+			// The new item follows the first ones, and is below the separator of its successor.
+			if i <= rank {
+				c.Insert(0, i, Item{Key: key(i)})
+			} else {
+				c.Insert(0, rank+1, Item{Key: append(key(rank), append(bytes.Repeat([]byte{0}, i), 1)...)})
+			}
+		}
+		if level := c.node(c.roots[0]).level(); level > 8 {
+			t.Fatalf("after %d insertions behind rank %d, the root has level %d", n, rank, level)
+		}
+	}
+}

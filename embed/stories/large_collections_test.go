@@ -172,3 +172,11 @@ func TestSnapshotOutlivesItsKey(t *testing.T) {
 	check(t, backup.Close())
 	awaitNoPages(c, rdb)
 }
+
+// Many clients send a whole pipeline before they read, even if it begins with a long reply.
+func TestPipelineBehindALongReply(t *testing.T) {
+	c := start(t)
+	pushJobs(t, rawClient(t, c), "jobs", streamedJobs)
+	echoes := strings.Repeat("ECHO "+strings.Repeat("x", 60_000)+"\r\n", 300)
+	skipUntil(t, slowReader(t, c, "LRANGE jobs 0 -1\r\n"+echoes+"PING\r\n"), "+PONG")
+}

@@ -95,8 +95,8 @@ func (c *Conn) chooseAction() netpoll.Action {
 	case c.streaming && c.out.Pending() < streamBufferBytes:
 		c.slice = true
 		return netpoll.Again
-	case full && !s.InMultiRound() && c.mayReadAheadLocked():
-		c.bufferInput = true
+	case (full || c.streaming && s.Full()) && !s.InMultiRound() && c.mayReadAheadLocked():
+		c.bufferInput = true // a long reply that waits for the client is unread too
 		return netpoll.Read
 	case full && !s.InMultiRound() && (c.mu.ended || unread > c.server.cfg.MaxOutput/2):
 		return netpoll.Wait

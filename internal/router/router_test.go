@@ -190,3 +190,21 @@ func TestEveryEventHasASpec(t *testing.T) {
 		}
 	}
 }
+
+// A request that outlives its connection may open a snapshot, whose pages nothing else would release.
+func TestSnapshotOfAClosedConnectionIsDropped(t *testing.T) {
+	c := newFakeCore()
+	c.react = func(in *step.Input, e *step.Effects) {
+		if in.Kind == step.InRequest {
+			e.Replies = append(e.Replies, step.Reply{Code: command.Array, Conn: in.Conn, Snapshot: 7})
+		}
+	}
+	r := startFake(t, testConfig(vfs.NewMem()), c)
+	gone := r.Attach(&recorder{})
+	r.Detach(gone)
+	c.next(t, step.InClientClosed)
+	r.step([]step.Input{{Kind: step.InRequest, Conn: gone}})
+	if in := c.next(t, step.InClientClosed); in.Conn != gone {
+		t.Errorf("the core was told that connection %d has closed, want %d", in.Conn, gone)
+	}
+}

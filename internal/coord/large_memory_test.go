@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
@@ -83,5 +84,20 @@ func TestCreatedValuesRespectMemoryLimit(t *testing.T) {
 	})
 	if n == 0 || sum > limit {
 		t.Errorf("%d values of %d bytes are in memory, the limit is %d", n, sum, limit)
+	}
+}
+
+// A transaction stops at the limit of its reply, instead of building all of it first.
+func TestTransactionStopsAtItsReplyLimit(t *testing.T) {
+	runs, half := 0, make([]byte, 32<<20)
+	long := &command.Command{Run: func(*command.Record, *command.Args, *command.Env) command.Reply {
+		runs++
+		return command.Reply{Kind: command.Bulk, Bytes: half}
+	}}
+	p := step.Statement{Cmd: long, Keys: [][]byte{[]byte("k")}, DBs: []kv.DB{0}, Args: []command.Args{{}}}
+	r := newRig(t, wire.DurabilityAlways)
+	r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Statements: []step.Statement{p, p, p}})
+	if runs != 2 || len(r.e.Replies) != 1 || r.e.Replies[0].Text != command.ErrReplyTooLarge {
+		t.Errorf("%d commands ran, and the replies are %+v", runs, r.e.Replies)
 	}
 }

@@ -220,7 +220,9 @@ func (c *Txns) runEach(t *Txn, r *Request) (reply command.Reply, refusal string)
 		if r.Op != step.OpExec || refusal != "" {
 			return reply, refusal
 		}
-		all.Add(command.List, &reply)
+		if all.Add(command.List, &reply); len(all.Bytes) > maxTxnBytes {
+			return command.Reply{}, command.ErrReplyTooLarge
+		}
 		reply = command.Reply{}
 	}
 	all.Kind = command.Array

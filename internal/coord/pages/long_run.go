@@ -53,6 +53,7 @@ func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done fu
 		run := &LongRun{m: m, t: t, keyOf: keyOf}
 		r.Host = run
 		tree.Run(func() { body(run) })
+		r.Host = nil // cached collections keep r, and must not keep the run's arguments and replies
 		if run.slices > lightSlices {
 			m.longRuns.heavy--
 			m.longRuns.heavyEnded.broadcast()

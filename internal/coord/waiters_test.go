@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -155,4 +156,24 @@ func randomQueueCommand(random *rand.Rand, pending string, pushed *int) string {
 		return "blmpop 0.05 2 " + a + " " + b + " left count 2"
 	}
 	return "brpop " + a + " " + b + " 0"
+}
+
+// One push feeds more waiters than a round can serve. The attempt at which the round stops keeps its turn.
+func TestWaitersKeepTheirOrderAcrossRounds(t *testing.T) {
+	const waiters = 1000
+	q, push := newQueueRig(t), "p lpush low"
+	for n := range step.ConnID(waiters) {
+		in := q.input("a brpop low 0")
+		in.Conn = 1000 + n
+		q.deliver(in)
+		q.settle()
+		push += fmt.Sprint(" ", n)
+	}
+	q.deliver(q.input(push))
+	q.settle()
+	for n := range waiters {
+		if want := fmt.Sprintf("%c=[low %d]", 1000+n, n); !slices.Contains(q.replies, want) {
+			t.Fatalf("waiter %d did not get element %d", n, n)
+		}
+	}
 }

@@ -287,7 +287,8 @@ func (c *Rounds) serveList(l *waitList) (stalled bool) {
 const attemptRequests = 3
 
 // probe queues a request that makes a round read l's key. Its N is the arrival of the latest waiter. If urgent,
-// it directly follows a write in progress.
+// it directly follows a write in progress, unless an attempt does: the attempts of younger waiters would then
+// pass that one.
 func (c *Rounds) probe(l *waitList, urgent bool) {
 	key := []byte(l.key.key)
 	o := c.Work.ActiveOp(l.key.db, l.hash, key)
@@ -302,7 +303,7 @@ func (c *Rounds) probe(l *waitList, urgent bool) {
 		}
 		c.Work.Waiters.markChanged(l)
 	}
-	if urgent && o != nil && o.New && l.moving == 0 {
+	if urgent && o != nil && o.New && l.moving == 0 && (o.Pending.Empty() || o.Pending.First.Waiter == nil) {
 		o.Pending.prepend(Queue{First: r, Last: r})
 	} else {
 		c.Enqueue(r)

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,6 +84,21 @@ func TestSetCommands(t *testing.T) {
 		spop c → nil ()
 		spop a 0 → [] ()
 		spop a 4 → [-3 2 7 10] (spop del)`)
+}
+
+// A count that no reply can hold is refused before any member is drawn.
+func TestHugeRandomCountIsRefusedAtOnce(t *testing.T) {
+	s := newPagedKeyspace(t, inMemory)
+	s.expectReplies("hset hrandfield a 1 → 1\nsadd srandmember a → 1\nzadd zrandmember 1 a → 1")
+	for _, name := range []string{"hrandfield", "srandmember", "zrandmember"} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		s.expectReplies(name + " " + name + " -9223372036854770000 → " + ErrReplyTooLarge)
+		s.expectReplies(name + " none -9223372036854770000 → []")
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > maxReplyBytes/2 {
+			t.Errorf("%s allocated %d bytes", name, after.TotalAlloc-before.TotalAlloc)
+		}
+	}
 }
 
 func TestStringCommandsOnCollection(t *testing.T) {

@@ -171,8 +171,13 @@ func parseRandomArgs(args [][]byte, option string) (count int64, with bool, text
 	return count, with, text
 }
 
+// repeatsTooOften reports whether count asks for more repeated items of c than any reply can hold.
+func repeatsTooOften(c *tree.Collection, count int64) bool {
+	return -count > maxReplyBytes/replyHeaderSize && c.Len(0) > 0
+}
+
 // randomItems yields count distinct random items of tree 0, or all if there are fewer. If count is negative,
-// it yields -count items, which may repeat, but stops once no reply could hold them.
+// it yields -count items, which may repeat.
 func randomItems(c *tree.Collection, count int64, e *Env) iter.Seq[tree.Item] {
 	return func(yield func(tree.Item) bool) {
 		n := c.Len(0)
@@ -184,7 +189,7 @@ func randomItems(c *tree.Collection, count int64, e *Env) iter.Seq[tree.Item] {
 			pickRanks(0, n, int(min(count, int64(n))), e, visit)
 			return
 		}
-		for left := min(-count, maxReplyBytes/replyHeaderSize+1); n > 0 && left > 0 && visit(e.random(n)); {
+		for left := -count; n > 0 && left > 0 && visit(e.random(n)); {
 			left--
 		}
 	}

@@ -140,6 +140,9 @@ func srandMember(r *Record, args [][]byte, e *Env) Reply {
 	if c == nil {
 		return r.lookedUp(wrongType)
 	}
+	if repeatsTooOften(c, count) {
+		return r.lookedUp(errorReply(ErrReplyTooLarge))
+	}
 	reply := replyItems(Array, randomItems(c, count, e), addMember)
 	if count >= int64(c.Len(0)) {
 		reply = sortIntegers(reply)

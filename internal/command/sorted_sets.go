@@ -228,6 +228,9 @@ func zrandmember(r *Record, args [][]byte, e *Env) Reply {
 		return errorReply(text)
 	}
 	return r.readSortedSet(e, func(c *tree.Collection) Reply {
+		if repeatsTooOften(c, count) {
+			return errorReply(ErrReplyTooLarge)
+		}
 		return replyItems(newMemberList(withScores).Kind, randomItems(c, count, e), func(reply *Reply, it tree.Item) {
 			reply.addScored(memberOf(it.Key), it.Value)
 		})

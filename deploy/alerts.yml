@@ -55,10 +55,11 @@ groups:
     for: 2m
     labels: {severity: ticket}
     annotations: {summary: "Router {{ $labels.router }} is down: another router failure would cause an outage"}
-  - alert: NotConverged
+  - alert: NotConverged # not for the hints of transactions in progress, which leave all servers in sync
     expr: >-
       max by (job) (last_over_time(ds_is_converged[2m])) == 0
       and min by (job) (max by (job, server) (last_over_time(ds_server_state[2m]))) > 0
+      unless (max by (job) (rate(ds_owed_total[5m])) > 0 and min by (job) (min_over_time(ds_server_state[5m])) == 2)
     for: 30m
     labels: {severity: ticket}
     annotations: {summary: "Replicas have not converged for 30 minutes although all servers are up"}

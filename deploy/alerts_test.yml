@@ -149,3 +149,14 @@ tests:
   - eval_time: 11m
     alertname: RottenRecords
     exp_alerts: [{exp_labels: {severity: ticket, instance: b}, exp_annotations: {summary: "Corrupt records were found on a disk"}}]
+- name: continuous transactions keep the store from converging
+  interval: 1m
+  input_series:
+  - {series: 'ds_is_converged{job="ds-router"}', values: '0x120'}
+  - {series: 'ds_owed_total{job="ds-router"}', values: '0+1000x120'}
+  - {series: 'ds_server_state{job="ds-router", server="0"}', values: '2x60 1x60'}
+  alert_rule_test:
+  - {eval_time: 59m, alertname: NotConverged}
+  - eval_time: 100m
+    alertname: NotConverged
+    exp_alerts: [{exp_labels: {severity: ticket, job: ds-router}, exp_annotations: {summary: "Replicas have not converged for 30 minutes although all servers are up"}}]

@@ -63,6 +63,7 @@ type Server struct {
 	Disk     uint16 // used, in thousandths of the limit
 
 	Owed           uint64                 // number of hints
+	KeepsUp        bool                   // at the latest check, its only hints were for writes in flight
 	DirtyCount     uint32                 // number of dirty partitions
 	Dirty          *[kv.Partitions]uint64 // generation of each dirty flag; 0 if clean
 	PendingFlushes int                    // unacknowledged flushes
@@ -113,7 +114,7 @@ func (s *Server) state() status.State {
 	switch {
 	case s.Phase != SessionReady:
 		return status.Away
-	case s.Owed > 0 || s.DirtyCount > 0 || s.PendingFlushes > 0 || s.Latency.Slow():
+	case s.Owed > 0 && !s.KeepsUp || s.DirtyCount > 0 || s.PendingFlushes > 0 || s.Latency.Slow():
 		return status.Behind
 	}
 	return status.InSync

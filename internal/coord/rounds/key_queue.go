@@ -31,6 +31,8 @@ type Rounds struct {
 
 	record command.Record // the record on which the current round's commands run
 	env    command.Env    // time and limits for those commands
+
+	inFlightCheckedAt int64 // time of the latest CheckHintsInFlight, in monotonic milliseconds
 }
 
 // Init connects the reader, the writer and Txns. c must not be copied afterwards.

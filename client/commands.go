@@ -77,6 +77,9 @@ func (c *Client) List(ctx context.Context) ([]string, error) {
 // nothing was written and no lock was acquired. For locks, prefer [Client.SetIfAbsent], [Client.SetIfEqual]
 // and [Client.DeleteIfEqual], which return a bool.
 //
+// Do not send blocking commands such as BRPOP. All calls share one connection, so they would wait behind it,
+// and fail with it after the [Timeout].
+//
 // Do treats every command as a write: it is never retried, and the error is [ErrUnknown] if the reply is
 // lost.
 func (c *Client) Do(ctx context.Context, args ...any) (any, error) {

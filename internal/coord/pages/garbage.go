@@ -55,6 +55,9 @@ func (m *Manager) unpin(id, bound tree.ID) {
 	p := m.garbage.pins[id]
 	i := slices.Index(p.bounds, bound)
 	p.bounds = slices.Delete(p.bounds, i, i+1)
+	if len(p.bounds) > 0 && slices.Max(p.bounds) >= bound {
+		return // another pin protects the same pages
+	}
 	m.discardPages(id, p.kept) // the remaining pins take theirs again
 	m.garbage.keptPages -= len(p.kept)
 	if p.kept = nil; len(p.bounds) == 0 {

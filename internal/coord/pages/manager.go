@@ -52,6 +52,7 @@ type state struct {
 	checkpoints            checkpoints
 	longRuns               longRuns
 	snapshots              snapshots
+	openSnapshots          []*snapshot // from the least to the most recently read
 	garbage                garbage
 	collector              collector
 }

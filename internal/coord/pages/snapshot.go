@@ -21,7 +21,7 @@ type snapshot struct {
 	*command.Stream
 	id     tree.ID // also the bound of its pin
 	reader tree.Reader
-	open   *tree.Collection // nil between the end of the range and the next read
+	open   *tree.Collection // nil unless it was read recently, and not to its end
 
 	reading bool
 	tag     uint64 // of the read in progress
@@ -29,8 +29,10 @@ type snapshot struct {
 }
 
 const (
-	// maxSnapshots limits the snapshots of one connection.
-	maxSnapshots = 1 << 14
+	// maxSnapshots limits the snapshots of one connection. Each has a record of a few KiB.
+	maxSnapshots = 1 << 12
+	// maxOpenSnapshots limits the snapshots that keep their trees in memory between reads.
+	maxOpenSnapshots = 32
 	// sliceBytes is the size at which a slice of a snapshot ends.
 	sliceBytes = 64 << 10
 )
@@ -82,7 +84,10 @@ func (m *Manager) ReadSnapshot(in *step.Input) {
 		slice = s.Read(s.open, min(skip, s.To-s.From), count, min(sliceBytes, m.Cache.StreamBytes))
 	}, func(run *LongRun) {
 		if skip+int(slice.N) >= s.To-s.From || run.Fault != fault.OK || run.Refusal != "" {
-			s.open, s.reader, s.dropped = nil, tree.Reader{Cache: m.Cache}, s.dropped || once
+			s.close()
+			s.dropped = s.dropped || once
+		} else {
+			m.keepOpen(s)
 		}
 		if s.reading = false; run.Refusal != "" {
 			slice = command.Reply{Kind: command.Error, Text: run.Refusal}
@@ -91,6 +96,19 @@ func (m *Manager) ReadSnapshot(in *step.Input) {
 			m.dropSnapshot(conn, s.id)
 		}
 	})
+}
+
+// close frees the snapshot's trees. The next read rebuilds them.
+func (s *snapshot) close() { s.open, s.reader = nil, tree.Reader{Cache: s.reader.Cache} }
+
+// keepOpen keeps a snapshot's trees for its next read, and closes the least recently read one above the limit.
+func (m *Manager) keepOpen(s *snapshot) {
+	m.openSnapshots = append(slices.DeleteFunc(m.openSnapshots, func(o *snapshot) bool { return o == s || o.open == nil }), s)
+	if oldest := m.openSnapshots[0]; len(m.openSnapshots) > maxOpenSnapshots {
+		if m.openSnapshots = m.openSnapshots[1:]; !oldest.reading {
+			oldest.close()
+		}
+	}
 }
 
 func (m *Manager) reply(conn step.ConnID, tag uint64, r *command.Reply, k fault.Kind) {
@@ -118,6 +136,7 @@ func (m *Manager) dropSnapshot(conn step.ConnID, id tree.ID) {
 	if s.dropped = true; s.reading {
 		return
 	}
+	s.close()
 	m.unpin(tree.Of(s.Record), s.id)
 	if delete(m.snapshots[conn], id); len(m.snapshots[conn]) == 0 {
 		delete(m.snapshots, conn)

@@ -30,7 +30,7 @@ func longCommandFlags(s *settings) *flag.FlagSet {
 	f.StringVar(&s.parties, "parties", "store", "`patterns` that select targets")
 	f.Float64Var(&s.rate, "rate", 1000, "SETs per second of the other clients")
 	f.IntVar(&s.keys, "members", 1_000_000, "size of the collections")
-	s.rounds, s.seconds, s.connections = 1, 3, 10
+	s.rounds, s.seconds, s.connections = 1, 3, 50
 	s.addBinaryFlags(f)
 	return f
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
@@ -102,6 +103,9 @@ func sumBackup(path string) (sum int, err error) {
 		} else if err != nil {
 			return sum, err
 		} else if r.Value == nil { // a collection
+			continue
+		}
+		if r.Type != kv.TypeString {
 			continue
 		}
 		value, err := io.ReadAll(r.Value)

@@ -158,6 +158,27 @@ var Bugs = []Info{
 	{"NeverIsolated", ruleIsolated, "a router that is cut off waits for an election", 0},
 	{"LogNotRetained", ruleFill, "the log is compacted while a snapshot is in transit", 0},
 	{"OwnRoomOnly", ruleSmallest, "the leader ignores the full disk of a follower", 0},
+	{"PageIDReused", rulePageID, "a router that starts again reuses page IDs", 0},
+	{"SwapBeforePages", rulePagesSettled, "a record names pages whose writes are in flight", 0},
+	{"DeleteBeforeSwap", ruleSwapSettled, "replaced pages are deleted while the swap is in flight", 0},
+	{"SwapUnsynced", ruleSwapSettled, "with relaxed durability, a swap is not synced", 0},
+	{"CollectorReadsUnsynced", ruleSwapSettled, "with relaxed durability, the collector acts on a record that is not synced", 0},
+	{"LackingRunCounts", ruleVoidRun, "the results of a run that lacked pages are used", 0},
+	{"PagesNotHeld", ruleReruns, "a round relies on the cache for the pages that it has read", 0},
+	{"TreeNotCompared", ruleTreeCache, "a cached tree keeps changes that were never written", 0},
+	{"AnchorAfterPages", ruleAnchorFirst, "a tree's anchor is written after its pages", 0},
+	{"AnchorNotMoved", ruleAnchorMoves, "RENAME leaves the anchor as it is", 0},
+	{"AnchorForgetsOldKey", ruleAnchorMoves, "RENAME writes an anchor with only the new key", 0},
+	{"ChangedAnchorErased", ruleAnchorMoves, "the collector deletes an anchor that has changed since it read it", 0},
+	{"CollectsWhileSuspect", ruleCollectorRests, "the collector runs while versions are suspect", 0},
+	{"CheckpointCollected", ruleYoungPages, "the collector deletes the pages of a checkpoint in progress", 0},
+	{"LaterPagesCollected", ruleYoungPages, "the collector deletes pages that are newer than its walk", 0},
+	{"SwapTouchesWatch", ruleSwapSilent, "a swap aborts the transactions that watch the key", 0},
+	{"LongRunMissesFlush", ruleLongRun, "a long run commits although its database was flushed", 0},
+	{"LongRunMissesWatch", ruleLongRun, "a long run commits although a watched key was written", 0},
+	{"PinIgnored", rulePins, "the pages of an open snapshot are deleted", 0},
+	{"CrashLeaksPages", ruleNoGarbage, "a new router does not look for the pages that a crash has left", 0},
+	{"DroppedCheckpointKept", ruleNoGarbage, "the pages of a dropped checkpoint stay", 0},
 }
 
 // RebalanceBugs lists the bugs that show only when replicas join or leave partitions. The rebalancing tests
@@ -172,4 +193,5 @@ var RebalanceBugs = []Info{
 	{"DropBeforeRow", ruleLeft, "a copy that leaves is removed before the journal has its mark", 0},
 	{"PlaceKeepsNotes", ruleLeft, "notes of a copy that has left stay, for the next one in its place", 0},
 	{"CountedWhole", ruleLeft, "all keys of a server count, in whatever partitions", 0},
+	{"PagesWaitForMove", rulePagesPass, "requests for pages wait for a replica's move", 0},
 }

@@ -1,7 +1,8 @@
 package planted
 
 // Rule is a design rule that planted bugs violate. Section is its group: §2 versions and time, §3 the
-// meaning of OK, §4 the journal, §5 reads, §6 sessions and volumes, §7 repair, §8 three routers.
+// meaning of OK, §4 the journal, §5 reads, §6 sessions and volumes, §7 repair, §8 three routers,
+// §9 collections.
 type Rule struct{ Section, Text string }
 
 var (
@@ -89,4 +90,23 @@ var (
 	ruleFill       = Rule{"§8", "the leader retains the log that follows a snapshot in transit"}
 	ruleSmallest   = Rule{"§8", "the leader respects the smallest disk of the group"}
 	ruleAtomicStep = Rule{"§8", "a step of the core is applied atomically"}
+
+	rulePageID         = Rule{Collections, "no page ID is used twice"}
+	rulePagesSettled   = Rule{Collections, "a record names only settled pages"}
+	ruleSwapSettled    = Rule{Collections, "pages are deleted only after the record that replaces them is settled and synced"}
+	ruleVoidRun        = Rule{Collections, "a run that lacked a page has no effect"}
+	ruleReruns         = Rule{Collections, "a round holds the pages that it has read, and its reruns end"}
+	ruleTreeCache      = Rule{Collections, "a cached tree is compared with its record before each use"}
+	ruleAnchorFirst    = Rule{Collections, "the anchor is settled before the first page"}
+	ruleAnchorMoves    = Rule{Collections, "an anchor lists every key that may hold its tree, and is deleted only if unchanged"}
+	ruleCollectorRests = Rule{Collections, "the collector rests while a crash has left suspect versions"}
+	ruleYoungPages     = Rule{Collections, "the collector spares the pages of a checkpoint in progress, and all later ones"}
+	ruleSwapSilent     = Rule{Collections, "a swap is no write for WATCH"}
+	rulePagesPass      = Rule{Collections, "requests for pages pass a partition that is held for a move"}
+	ruleLongRun        = Rule{Collections, "a long run is repeated after a flush, or a write to a watched key"}
+	rulePins           = Rule{Collections, "a snapshot's pages stay until it is dropped"}
+	ruleNoGarbage      = Rule{Collections, "every page that no record names is deleted"}
 )
+
+// Collections is the section of the rules that only seeds with collections can test.
+const Collections = "§9"

@@ -254,6 +254,12 @@ func TestPlantedMoves(t *testing.T) {
 			}
 			continue
 		}
+		if about.Bug == "PagesWaitForMove" { // only a collection exposes it
+			if moveUnderPageRead() == nil {
+				t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
+			}
+			continue
+		}
 		for ; caught == nil && seed < 1000; seed++ {
 			caught = newMoveTest(seed).tryRun()
 		}

@@ -1,14 +1,17 @@
 package campaign
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
@@ -16,13 +19,37 @@ import (
 type pageChecker struct {
 	*pageTracker
 
-	values map[kv.Head][]byte // of the records that were checked
+	values  map[kv.Head][]byte     // of the records that were checked
+	holders map[tree.ID]treeHolder // the key in which each tree was seen last
+}
+
+type treeHolder struct {
+	history *collectionHistory
+	key     *Key
 }
 
 // checkNamedPages checks the keys of the latest history. Call it after every step.
 func (pc *pageChecker) checkNamedPages() {
 	if n := len(pc.workload.histories); n > 0 && pc.journalIsCurrent() {
 		pc.visitNamed(pc.workload.histories[n-1], nil)
+	}
+}
+
+// Writing checks, before a server deletes a page or an anchor, that the newest durable records do not need it. So a
+// deletion that comes too early is found even if no crash follows.
+func (pc *pageChecker) Writing(w *replica.Write) {
+	if !w.DB.Hidden() {
+		return
+	}
+	r := pc.record(decodeHiddenName(w.DB, w.Key))
+	first := w.Head.Kind == kv.Tombstone && w.Head.Newer(r.newest)
+	pc.pageTracker.Writing(w)
+	if holder := pc.holders[r.name.Tree]; first && holder.history != nil && pc.journalIsCurrent() {
+		pc.visitKey(holder.history, holder.key, func(named *hiddenRecord, head kv.Head) {
+			if named == r {
+				pc.failf("NOLOSS", "", "%s is deleted, but the newest record on a disk, %s, needs it", r, pc.w.Head(head))
+			}
+		})
 	}
 }
 
@@ -49,7 +76,34 @@ func (pc *pageChecker) newestDurable(k *Key) (h kv.Head, known bool) {
 	return h, !pc.internals().Changing(k.DB, k.Name)
 }
 
-// visitNamed checks that the anchor and all pages that a history's newest records name are on some disk. It adds
+// visitKey calls visit with the anchor and each page that a key's newest record needs, and with that record's head. It
+// returns the record's tree, or 0. It visits nothing of a damaged tree.
+func (pc *pageChecker) visitKey(h *collectionHistory, k *Key, visit func(*hiddenRecord, kv.Head)) tree.ID {
+	head, known := pc.newestDurable(k)
+	if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.w.LatestExpiry()) {
+		return 0
+	}
+	value := pc.findValue(k, head)
+	id := tree.Of(value)
+	if id == 0 {
+		return 0
+	}
+	if pc.holders[id] = (treeHolder{h, k}); h.keysLost {
+		pc.damaged[id] = true
+	}
+	ids := tree.Roots(value)
+	if len(ids) > 0 {
+		ids = append(ids, 0) // the anchor
+	}
+	for len(ids) > 0 && !pc.damaged[id] {
+		r := pc.record(hiddenName{Tree: id, ID: ids[0]})
+		visit(r, head)
+		ids = append(ids[1:], r.children...)
+	}
+	return id
+}
+
+// visitNamed checks that the anchor and all pages that a history's newest records need are on some disk. It adds
 // them to named, unless that is nil.
 func (pc *pageChecker) visitNamed(h *collectionHistory, named map[hiddenName]bool) {
 	for i := range h.keys {
@@ -57,35 +111,34 @@ func (pc *pageChecker) visitNamed(h *collectionHistory, named map[hiddenName]boo
 		if h.used>>i&1 == 0 || pc.out.Failure != nil {
 			continue
 		}
-		head, known := pc.newestDurable(k)
-		if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.w.LatestExpiry()) {
-			continue
-		}
-		value := pc.findValue(k, head)
-		id := tree.Of(value)
-		if id == 0 {
-			continue
-		}
-		if h.keysLost {
-			pc.damaged[id] = true
-		}
+		id := pc.visitKey(h, k, func(r *hiddenRecord, head kv.Head) {
+			if problem := pc.inspect(r, k); problem != "" {
+				pc.failf("NOLOSS", "", "%s of database %d is %s, and needs %s, which %s", k.Name, k.DB, pc.w.Head(head), r, problem)
+			}
+			if named != nil {
+				named[r.name] = true
+			}
+		})
 		if named != nil {
 			named[hiddenName{Tree: id}] = true
 		}
-		pages := tree.Roots(value)
-		if len(pages) > 0 {
-			pages = append(pages, 0) // the anchor
-		}
-		for len(pages) > 0 && !pc.damaged[id] {
-			r := pc.record(hiddenName{Tree: id, ID: pages[0]})
-			if found, known := pc.newestDurable(&r.Key); known && found.Kind != kv.Live {
-				pc.failf("NOLOSS", "", "%s of database %d is %s, and needs %s, which is %s", k.Name, k.DB, pc.w.Head(head), r, pc.w.Head(found))
-			}
-			if pages = append(pages[1:], r.children...); named != nil {
-				named[r.name] = true
-			}
+	}
+}
+
+// inspect returns what is wrong with a hidden record that key k needs, or "".
+func (pc *pageChecker) inspect(r *hiddenRecord, k *Key) string {
+	head, known := pc.newestDurable(&r.Key)
+	switch {
+	case !known:
+	case head.Kind != kv.Live:
+		return "is deleted or on no disk"
+	case r.DB == kv.Anchors:
+		isKey := func(listed pages.Key) bool { return listed.DB == k.DB && bytes.Equal(listed.Name, k.Name) }
+		if anchor := pc.findValue(&r.Key, head); anchor != nil && !slices.ContainsFunc(pages.AnchorKeys(anchor), isKey) {
+			return "does not list that key"
 		}
 	}
+	return ""
 }
 
 // findValue returns the value of a record, or nil if no disk has it intact.

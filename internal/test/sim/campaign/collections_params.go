@@ -64,7 +64,9 @@ func (r *run) addCollections() {
 		return
 	}
 	r.collections = newCollectionWorkload(r.env, r.model)
-	r.pages = &pageChecker{pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}}
+	r.pages = &pageChecker{
+		pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}, holders: map[tree.ID]treeHolder{},
+	}
 	r.clients.collections, r.w.Disks = r.collections, r.pages
 	r.w.OnEvent = func(ev step.Event) {
 		r.pages.onEvent(&ev)

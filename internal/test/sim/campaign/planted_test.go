@@ -57,7 +57,11 @@ func catchBug(t *testing.T, info planted.Info) caughtRow {
 	}
 	for from, left := uint64(1), *limit; left > 0; {
 		plant(t, info.Bug)
-		first := Options{First: from, Seeds: left, Workers: runtime.GOMAXPROCS(0), Stop: 1, Promise: promise}.Run().First(promise)
+		o := Options{First: from, Seeds: left, Workers: runtime.GOMAXPROCS(0), Stop: 1, Promise: promise}
+		if info.Rule.Section == planted.Collections {
+			o.CollectionsOnly, o.Seeds = true, left/collectionsOneIn
+		}
+		first := o.Run().First(promise)
 		plant(t, "")
 		if first == nil {
 			break
@@ -67,7 +71,7 @@ func catchBug(t *testing.T, info planted.Info) caughtRow {
 			return caughtRow{first.Failure.Promise, first.Seed}
 		}
 		t.Logf("seed %d fails without %s too", first.Seed, info.Bug)
-		left -= first.Seed + 1 - from
+		left -= min(left, first.Seed+1-from)
 		from = first.Seed + 1
 	}
 	t.Errorf("%s (%s) was not caught in %d seeds (expected violation: %q)", info.Bug, info.Text, *limit, promise)

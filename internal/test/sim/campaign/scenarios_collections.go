@@ -15,7 +15,8 @@ var collectionScenarios = []faultSpec{
 	{"a throng around collections", []faultClass{rowRouter, rowKill, rowPartition}, 4, onCollections(randomEventsOnCollections)},
 	{"a swap reaches one copy, and the router dies", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
 	{"a tree changes and moves under the collector", []faultClass{rowDelete}, 3, onCollections(writesDuringCollection)},
-	{"long transactions race writes and flushes", []faultClass{rowClients, rowDelete}, 2, onCollections(racingLongTransactions)},
+	{"long transactions race writes and flushes", []faultClass{rowClients, rowDelete}, 3, onCollections(racingLongTransactions)},
+	{"a key is watched between a write and its swap", []faultClass{rowClients}, 1, onCollections(watchBeforeSwap)},
 	{"a collection expires, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
 	{"bits flip in pages", []faultClass{rowTorn}, 1, onCollections(corruptPages)},
 }
@@ -35,6 +36,8 @@ func (r *run) runCollections(s *Step) {
 	switch {
 	case r.group == nil && rng.IntN(collectionScenarioOneIn) == 0:
 		r.injectRandom(targetCollections, collectionScenarios, &Step{Which: rng.Uint32(), Roll: rng.Uint32(), Key: s.Key})
+	case rng.IntN(100) == 0:
+		r.moveCollectionReplica(s)
 	case rng.IntN(200) == 0:
 		cw.closeConnection(rng.IntN(oracle.CollectionClients))
 	case r.group != nil || rng.IntN(collectionStepOneIn) == 0:
@@ -45,6 +48,20 @@ func (r *run) runCollections(s *Step) {
 	}
 }
 
+// moveCollectionReplica adds or drops a replica of a collection's key, or of a recent page or anchor.
+func (r *run) moveCollectionReplica(s *Step) {
+	h := r.collections.currentHistory()
+	if h == nil || r.p.Servers < 2 || r.model.resized || !r.w.Router.Accepts() {
+		return
+	}
+	k := &h.keys[0]
+	if recent := r.pages.order; len(recent) > 0 && s.Roll%2 == 0 {
+		k = &recent[len(recent)-1].Key
+	}
+	r.model.shifted.Add(k.partition())
+	r.w.Router.MoveAnyReplica(k.partition(), s.Server)
+}
+
 // collectionScenario is a scenario on the keys of a collection history.
 type collectionScenario struct {
 	*scenario
@@ -52,16 +69,28 @@ type collectionScenario struct {
 	history *collectionHistory
 }
 
-// onCollections turns a script into a fault. The script starts with idle clients, and a paged collection at key 0.
+// onCollections turns a script into a fault. The script usually starts with idle clients, and a paged collection at key 0.
 func onCollections(script func(*collectionScenario) bool) func(*run, *Step) bool {
 	return scripted(func(t *scenario) bool {
-		c := &collectionScenario{t, t.r.collections, t.r.collections.currentHistory()}
-		if c.history == nil || !c.call(0, asCommand, c.generator.drawFill(0)) {
+		c := &collectionScenario{scenario: t, collectionWorkload: t.r.collections}
+		c.awaitReplies()
+		if c.history = c.currentHistory(); c.history == nil || !c.call(0, asCommand, c.generator.drawFill(0)) {
 			return false
 		}
-		t.r.w.Settle()
+		c.awaitReplies()
 		return script(c)
 	})
+}
+
+// awaitReplies gives the pending calls some time to end. A long run gets one time slice per tick.
+func (c *collectionScenario) awaitReplies() {
+	for range 20 {
+		c.continueSnapshots()
+		if c.w.Settle(); len(c.pending) == 0 {
+			return
+		}
+		c.advance(step.TickInterval)
+	}
 }
 
 // call sends a request if the client can, and reports whether it did.
@@ -183,6 +212,10 @@ func writesDuringCollection(c *collectionScenario) bool {
 			c.call(client, asCommand, c.generator.drawFill(at))
 		case 3:
 			c.w.Tick()
+		case 4:
+			if c.relaxedDurability() { // the collector must not act on this write before it is synced
+				c.call(client, asCommand, statement("set", oracle.CollectionKey(at), "string"))
+			}
 		}
 		c.w.SettlePartly(1)
 		c.microStep()
@@ -211,6 +244,18 @@ func racingLongTransactions(c *collectionScenario) bool {
 	c.advance(5 * step.TickInterval)
 	c.readWhole()
 	return true
+}
+
+// watchBeforeSwap watches a key whose checkpoint is still being written. The swap must not abort the transaction.
+func watchBeforeSwap(c *collectionScenario) bool {
+	fill := c.generator.drawFill(0)
+	fill.Argv = fill.Argv[:8] // few enough for an ordinary run, which does not wait for its checkpoint
+	c.call(0, asCommand, fill)
+	c.call(1, asCommand, statement("watch", oracle.CollectionKey(0)))
+	c.advance(5 * step.TickInterval)
+	sent := c.call(1, asTransaction, statement("type", oracle.CollectionKey(0)))
+	c.w.Settle()
+	return sent
 }
 
 // expiredTree lets the collector delete the tree of an expired key that no client has read. The key must not come

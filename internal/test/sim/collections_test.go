@@ -1,0 +1,121 @@
+package sim
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// pagedWorld is a world with tiny pages and no page cache, in which the key "list" has 100 elements.
+type pagedWorld struct {
+	*World
+	reply *step.Reply // to the latest request; nil while it is pending
+}
+
+func newPagedWorld(configure func(*step.Config)) *pagedWorld {
+	x := &pagedWorld{World: newFastWorld(3, 1)}
+	x.Config.Trees = tree.Config{
+		PageBytes: 64, CheckpointBytes: 60, CheckpointChanges: 2, MaxRecordBytes: 200, MaxDirtyNodes: 4, Work: 1 << 16, CacheBytes: 1,
+	}
+	x.Config.HotBytes = 0
+	configure(&x.Config)
+	x.Router.OnReply = func(r step.Reply, _ []byte) { x.reply = &r }
+	must(x.Router.Start())
+	for _, s := range x.Servers {
+		must(s.Start())
+	}
+	x.Pass(200)
+	line := "rpush list"
+	for n := range 100 {
+		line += fmt.Sprint(" element", n)
+	}
+	x.send(line)
+	x.awaitReply()
+	return x
+}
+
+func (x *pagedWorld) send(line string) {
+	argv, args := bytes.Fields([]byte(line)), command.Args{}
+	cmd := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == string(argv[0]) })]
+	cmd.ParseArgs(argv, &args, Databases)
+	statement, _ := step.NewStatement(cmd, argv, &args, 0)
+	x.sendStatement(statement)
+}
+
+func (x *pagedWorld) sendStatement(s step.Statement) {
+	x.reply = nil
+	x.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: 1, Statements: []step.Statement{s}})
+}
+
+func (x *pagedWorld) awaitReply() step.Reply {
+	for x.Settle(); x.reply == nil; {
+		x.Pass(step.TickInterval)
+	}
+	return *x.reply
+}
+
+// TestPageReadsFitIntoTheLinks checks that the page reads of one command do not make each other fail with BUSY.
+func TestPageReadsFitIntoTheLinks(t *testing.T) {
+	x := newPagedWorld(func(c *step.Config) { c.LaneBytes = 300 })
+	defer x.Close()
+	x.send("lrange list 0 -1")
+	if r := x.awaitReply(); r.Code != command.Array || r.N != 100 {
+		t.Errorf("LRANGE: %+v", r)
+	}
+}
+
+// TestLongScriptWithoutKeys checks that the collector spares a tree that a script without declared keys is building.
+func TestLongScriptWithoutKeys(t *testing.T) {
+	x := newPagedWorld(func(c *step.Config) { c.Trees.Work, c.CollectMillis = 400, 200 })
+	defer x.Close()
+	fill, _ := script.Compile([]byte(`for i = 1, 40 do redis.call("rpush", "new", "element" .. i) end return #redis.call("lrange", "new", 0, -1)`))
+	x.sendStatement(step.Statement{Script: &script.Call{Script: fill, Limits: script.DefaultLimits}})
+	if r := x.awaitReply(); r.Code != command.Int || r.N != 40 {
+		t.Errorf("the script: %+v", r)
+	}
+}
+
+func TestPagesPassAMove(t *testing.T) {
+	if err := moveUnderPageRead(); err != nil {
+		t.Error(err)
+	}
+}
+
+// moveUnderPageRead adds a replica to a partition that has both a key and its root page. The move holds back new
+// requests until the key's command has ended, which needs that page.
+func moveUnderPageRead() error {
+	x := newPagedWorld(func(*step.Config) {})
+	defer x.Close()
+	holder := x.Servers[x.Holders(kv.HashKey(0, []byte("list")).Partition())[0]]
+	_, record, _, _ := holder.Store().Read(0, []byte("list"), nil)
+	p := kv.HashKey(kv.Pages, tree.Page{Tree: tree.Of(record), ID: tree.Roots(record)[0]}.Key()).Partition()
+	key := "k"
+	for n := 0; kv.HashKey(0, []byte(key)).Partition() != p; n++ {
+		key = fmt.Sprint("k", n)
+	}
+	x.send("rename list " + key)
+	x.awaitReply()
+	x.Pass(2000)
+	x.send("lrange " + key + " 0 -1")
+	joins := placement.Server(slices.IndexFunc(x.Servers, func(s *Server) bool { return !x.Holds(p, s.number) }))
+	if !x.Router.Move(placement.Change{Partition: p, Server: joins}) {
+		return errors.New("the move does not begin")
+	}
+	x.Tick()
+	if x.Settle(); x.reply == nil || x.reply.N != 100 {
+		return fmt.Errorf("the command and the move wait for each other; the reply is %+v", x.reply)
+	}
+	if x.Pass(step.TickInterval); !x.Holds(p, joins) {
+		return errors.New("the replica has not joined")
+	}
+	return nil
+}

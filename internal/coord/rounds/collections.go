@@ -69,7 +69,7 @@ func (c *Rounds) rerun(o *Op, r *tree.Reader, completed bool, ran int) {
 		case absent:
 			c.Txns.takeOver(o) // the long run reports the loss, if the first command needs that page
 		default:
-			c.execute(o)
+			c.useRecord(o)
 		}
 	})
 	if !waits {

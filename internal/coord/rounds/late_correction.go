@@ -66,6 +66,12 @@ func (c *Rounds) replaceLost(o *Op, expired int64) {
 // commands, or completes the read.
 func (c *Rounds) execute(o *Op) {
 	c.assertBasis(o)
+	c.useRecord(o)
+}
+
+// useRecord is like execute for an operation that has waited since its read was decided. The record is still the newest,
+// because o has held the key, even if the replicas that returned it have since lost their volumes.
+func (c *Rounds) useRecord(o *Op) {
 	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
 		c.reads.restartRead(o) // the database was flushed during the fetch
 		return

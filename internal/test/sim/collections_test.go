@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // pagedWorld is a world with tiny pages and no page cache, in which the key "list" has 100 elements.
@@ -43,12 +45,14 @@ func newPagedWorld(configure func(*step.Config)) *pagedWorld {
 	return x
 }
 
-func (x *pagedWorld) send(line string) {
+func (x *pagedWorld) send(line string) { x.sendStatement(parseStatement(line)) }
+
+func parseStatement(line string) step.Statement {
 	argv, args := bytes.Fields([]byte(line)), command.Args{}
 	cmd := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == string(argv[0]) })]
 	cmd.ParseArgs(argv, &args, Databases)
 	statement, _ := step.NewStatement(cmd, argv, &args, 0)
-	x.sendStatement(statement)
+	return statement
 }
 
 func (x *pagedWorld) sendStatement(s step.Statement) {
@@ -75,11 +79,11 @@ func TestPageReadsFitIntoTheLinks(t *testing.T) {
 
 // TestLongScriptWithoutKeys checks that the collector spares a tree that a script without declared keys is building.
 func TestLongScriptWithoutKeys(t *testing.T) {
-	x := newPagedWorld(func(c *step.Config) { c.Trees.Work, c.CollectMillis = 400, 200 })
+	x := newPagedWorld(func(c *step.Config) { c.Trees.Work, c.CollectMillis = 400, 100 })
 	defer x.Close()
-	fill, _ := script.Compile([]byte(`for i = 1, 40 do redis.call("rpush", "new", "element" .. i) end return #redis.call("lrange", "new", 0, -1)`))
+	fill, _ := script.Compile([]byte(`for i = 1, 150 do redis.call("rpush", "new", "element" .. i) end return #redis.call("lrange", "new", 0, -1)`))
 	x.sendStatement(step.Statement{Script: &script.Call{Script: fill, Limits: script.DefaultLimits}})
-	if r := x.awaitReply(); r.Code != command.Int || r.N != 40 {
+	if r := x.awaitReply(); r.Code != command.Int || r.N != 150 {
 		t.Errorf("the script: %+v", r)
 	}
 }
@@ -118,4 +122,34 @@ func moveUnderPageRead() error {
 		return errors.New("the replica has not joined")
 	}
 	return nil
+}
+
+// TestReplicaIsWipedDuringPageWait checks that a round keeps the record that it has read, although the only replica
+// that it asked loses its volume while the round waits for pages.
+func TestReplicaIsWipedDuringPageWait(t *testing.T) {
+	x := newPagedWorld(func(c *step.Config) { c.ReadOne = true })
+	defer x.Close()
+	x.Pass(1000)
+	s := parseStatement("lindex list 50")
+	x.reply = nil
+	x.Router.Step(step.Input{Kind: step.InRequest, Conn: 1, Tag: 1, Cmd: s.Cmd, Key: s.Keys[0], Value: s.Args[0].Value})
+	var asked *Server
+	x.OnRecord = func(n placement.Server, _ *wire.Frame) {
+		asked = cmp.Or(asked, x.Servers[n])
+		for _, server := range x.Servers {
+			server.HoldIn = true // the page reads wait
+		}
+	}
+	x.Settle()
+	x.OnRecord, asked.HoldIn = nil, false
+	asked.Kill()
+	asked.Wipe()
+	must(asked.Start())
+	x.Settle()
+	for _, server := range x.Servers {
+		server.Release()
+	}
+	if r := x.awaitReply(); r.Code != command.Bulk {
+		t.Errorf("LINDEX: %+v", r)
+	}
 }

@@ -65,6 +65,9 @@ func (r *Router) Note(db kv.DB, key []byte) rows.Hint {
 	n := r.stored().Hint(db, key)
 	if r.core != nil && n.Head.Exists() {
 		n.Acked |= r.core.AckedCopies(db, key)
+		if r.core.DefersHintRemoval(db, key) { // all replicas have acknowledged the record
+			n.Acked |= n.Owed
+		}
 	}
 	return n
 }

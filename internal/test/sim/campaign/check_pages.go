@@ -76,11 +76,20 @@ func (pc *pageChecker) newestDurable(k *Key) (h kv.Head, known bool) {
 	return h, !pc.internals().Changing(k.DB, k.Name)
 }
 
+// expiryTime returns the time by which keys have expired. A new core may be behind an earlier one, and must then still
+// find the pages of the keys that are live again.
+func (pc *pageChecker) expiryTime() int64 {
+	if pc.w.Router.Up() {
+		return pc.internals().Vitals().Expiry
+	}
+	return pc.w.LatestExpiry()
+}
+
 // visitKey calls visit with the anchor and each page that a key's newest record needs, and with that record's head. It
 // returns the record's tree, or 0. It visits nothing of a damaged tree.
 func (pc *pageChecker) visitKey(h *collectionHistory, k *Key, visit func(*hiddenRecord, kv.Head)) tree.ID {
 	head, known := pc.newestDurable(k)
-	if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.w.LatestExpiry()) {
+	if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.expiryTime()) {
 		return 0
 	}
 	value := pc.findValue(k, head)

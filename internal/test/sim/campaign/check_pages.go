@@ -63,14 +63,14 @@ func (pc *pageChecker) journalIsCurrent() bool {
 }
 
 // newestDurable returns the head of a key's newest record on any disk. A record that a server has collected
-// counts as a tombstone. known is false while the key's hint is changing.
-func (pc *pageChecker) newestDurable(k *Key) (h kv.Head, known bool) {
+// counts as a tombstone, unless a fault may have revived the key. known is false while the key's hint is changing.
+func (pc *pageChecker) newestDurable(k *Key, revived bool) (h kv.Head, known bool) {
 	hint := pc.hint(k)
 	h = newer(hint.Head, flushHead(hint.Flushed))
 	for _, n := range pc.w.Holders(k.partition()) {
 		h = newer(h, pc.w.Servers[n].DurableHead(k.DB, k.Name))
 	}
-	if collected := pc.model.collectedHead(anyServer, k); collected.Exists() && !h.Newer(collected) {
+	if collected := pc.model.collectedHead(anyServer, k); !revived && collected.Exists() && !h.Newer(collected) {
 		h = collected.Deleted()
 	}
 	return h, !pc.internals().Changing(k.DB, k.Name)
@@ -88,7 +88,7 @@ func (pc *pageChecker) expiryTime() int64 {
 // visitKey calls visit with the anchor and each page that a key's newest record needs, and with that record's head. It
 // returns the record's tree, or 0. It visits nothing of a damaged tree.
 func (pc *pageChecker) visitKey(h *collectionHistory, k *Key, visit func(*hiddenRecord, kv.Head)) tree.ID {
-	head, known := pc.newestDurable(k)
+	head, known := pc.newestDurable(k, h.keysLost)
 	if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.expiryTime()) {
 		return 0
 	}
@@ -136,7 +136,7 @@ func (pc *pageChecker) visitNamed(h *collectionHistory, named map[hiddenName]boo
 
 // inspect returns what is wrong with a hidden record that key k needs, or "".
 func (pc *pageChecker) inspect(r *hiddenRecord, k *Key) string {
-	head, known := pc.newestDurable(&r.Key)
+	head, known := pc.newestDurable(&r.Key, false)
 	switch {
 	case !known:
 	case head.Kind != kv.Live:

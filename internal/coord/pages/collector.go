@@ -134,8 +134,10 @@ func (p *pass) judge(id tree.ID) bool {
 		return ok
 	}
 	erased, k := p.do(p.t, step.Input{Cmd: command.EraseAnchor, DB: kv.Anchors, Key: id.Key(), Value: anchor.Bytes})
-	if k == fault.OK && erased.N == 1 { // otherwise the tree has moved meanwhile
+	if k == fault.OK && erased.N == 1 {
 		p.verdicts[id], p.anyGone = verdict{below: allPages}, true
+	} else if p.thorough { // the tree has moved meanwhile, so the next pass must walk it
+		p.collector.leaked = true
 	}
 	return k == fault.OK
 }

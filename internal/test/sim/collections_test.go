@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
 // pagedWorld is a world with tiny pages and no page cache, in which the key "list" has 100 elements.
@@ -67,6 +68,12 @@ func (x *pagedWorld) awaitReply() step.Reply {
 	return *x.reply
 }
 
+func (x *pagedWorld) listRecord() []byte {
+	holder := x.Servers[x.Holders(kv.HashKey(0, []byte("list")).Partition())[0]]
+	_, record, _, _ := holder.Store().Read(0, []byte("list"), nil)
+	return record
+}
+
 // TestPageReadsFitIntoTheLinks checks that the page reads of one command do not make each other fail with BUSY.
 func TestPageReadsFitIntoTheLinks(t *testing.T) {
 	x := newPagedWorld(func(c *step.Config) { c.LaneBytes = 300 })
@@ -99,8 +106,7 @@ func TestPagesPassAMove(t *testing.T) {
 func moveUnderPageRead() error {
 	x := newPagedWorld(func(*step.Config) {})
 	defer x.Close()
-	holder := x.Servers[x.Holders(kv.HashKey(0, []byte("list")).Partition())[0]]
-	_, record, _, _ := holder.Store().Read(0, []byte("list"), nil)
+	record := x.listRecord()
 	p := kv.HashKey(kv.Pages, tree.Page{Tree: tree.Of(record), ID: tree.Roots(record)[0]}.Key()).Partition()
 	key := "k"
 	for n := 0; kv.HashKey(0, []byte(key)).Partition() != p; n++ {
@@ -151,5 +157,34 @@ func TestReplicaIsWipedDuringPageWait(t *testing.T) {
 	}
 	if r := x.awaitReply(); r.Code != command.Bulk {
 		t.Errorf("LINDEX: %+v", r)
+	}
+}
+
+// TestLeakOfAMovingTree checks that a page which a crash has left is deleted, although its tree is renamed while the
+// collector looks for it.
+func TestLeakOfAMovingTree(t *testing.T) {
+	for rounds := range 4 {
+		x := newPagedWorld(func(c *step.Config) { c.CollectMillis = 6000 })
+		defer x.Close()
+		id := tree.Of(x.listRecord())
+		leak := tree.Page{Tree: id, ID: id + 1<<20}.Key()
+		p := kv.HashKey(kv.Pages, leak).Partition()
+		head := kv.Head{Version: kv.Version{Seq: 1}, Kind: kv.Live, Length: 1, Checksum: kv.Checksum(kv.Live, 0, []byte{0})}
+		for _, n := range x.Holders(p) {
+			_, err := x.Servers[n].Store().Apply([]replica.Write{{DB: kv.Pages, Key: leak, Head: head, Value: []byte{0}}}, make([]replica.Outcome, 1))
+			must(err)
+		}
+		x.Router.Stop()
+		x.Config.KnownEmpty = func(_ kv.DB, q kv.Partition) bool { return q != p && q != kv.HashKey(kv.Anchors, id.Key()).Partition() }
+		must(x.Router.Start())
+		for x.Settle(); !x.Router.Vitals().Collecting && x.Router.Vitals().Pages.CollectorPasses == 0; x.Tick() {
+			x.Settle()
+		}
+		x.SettlePartly(rounds)
+		x.send("rename list other")
+		x.Pass(1000)
+		if h, _ := x.Servers[x.Holders(p)[0]].Store().Head(kv.Pages, leak); h.Kind == kv.Live {
+			t.Errorf("the page stays if RENAME follows the start of the pass by %d rounds", rounds)
+		}
 	}
 }

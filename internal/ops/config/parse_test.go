@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -38,7 +39,7 @@ func TestRouterDefaults(t *testing.T) {
 	want.Trees.CacheBytes = int(min(memoryLimit()/8, 256<<20))
 	var requests int64
 	requests, want.LargeBytes = Split(memoryLimit() / 4)
-	if r.Core != want {
+	if !reflect.DeepEqual(r.Core, want) {
 		t.Errorf("core %+v, want %+v", r.Core, want)
 	}
 	if r.Servers != "127.0.0.1:7400" || r.Clients != ":6379" || r.Ops != ":8400" || r.Password != "" ||

@@ -181,7 +181,7 @@ func TestBackupOfBusyQueues(t *testing.T) {
 	for range 3 {
 		workers.Go(func() {
 			for i := jobs; ctx.Err() == nil; i++ {
-				db.RPopLPush(ctx, "waiting", "active")
+				db.LMove(ctx, "waiting", "active", "right", "left")
 				db.Eval(ctx, `redis.call('ZADD', KEYS[2], ARGV[1], redis.call('RPOP', KEYS[1]))`, []string{"active", "delayed"}, strconv.Itoa(i))
 				db.Eval(ctx, `redis.call('LPUSH', KEYS[2], redis.call('ZPOPMIN', KEYS[1])[1])`, []string{"delayed", "waiting"})
 			}

@@ -76,17 +76,16 @@ func (r *Router) query(op step.Op) (answer []byte) {
 	return answer
 }
 
-// requestsAllDigests reports whether one of the frames requests the digests of all partitions.
-func requestsAllDigests(frames []byte) bool {
+// observeDigestRequests calls World.OnCompared for each of the frames that requests digests from a server.
+func (r *Router) observeDigestRequests(to placement.Server, frames []byte) {
 	var f wire.Frame
 	for len(frames) >= wire.HeaderSize {
 		n := 4 + int(binary.LittleEndian.Uint32(frames))
-		if wire.Type(frames[12]) == wire.Digest && wire.Decode(frames[:n], &f) == nil && f.Count == kv.Partitions {
-			return true
+		if wire.Type(frames[12]) == wire.Digest && wire.Decode(frames[:n], &f) == nil {
+			r.w.OnCompared(r, to, f.Partition, int(f.Count))
 		}
 		frames = frames[n:]
 	}
-	return false
 }
 
 // Number returns the server's number.

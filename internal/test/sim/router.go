@@ -202,8 +202,8 @@ func (r *Router) applyEffects() {
 	}
 	for i := range e.Lanes {
 		l := &e.Lanes[i]
-		if r.w.OnCompared != nil && requestsAllDigests(l.Buf) {
-			r.w.OnCompared(r, placement.Server(i))
+		if r.w.OnCompared != nil {
+			r.observeDigestRequests(placement.Server(i), l.Buf)
 		}
 		if len(l.Buf) > 0 {
 			r.w.sendToServer(l.Link, l.Buf)

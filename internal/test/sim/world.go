@@ -44,8 +44,8 @@ type World struct {
 	OnRecord  func(placement.Server, *wire.Frame)
 	// OnForget is called with each record that a server is about to garbage collect.
 	OnForget func(placement.Server, *wire.Entry)
-	// OnCompared is called when a router requests the digests of all partitions from a server.
-	OnCompared func(*Router, placement.Server)
+	// OnCompared is called when a router requests the digests of a range of partitions from a server.
+	OnCompared func(r *Router, n placement.Server, first kv.Partition, count int)
 	// OnBroken is called when a network fault closes a link, OnDiskError when a disk error stops a server.
 	OnBroken    func(error)
 	OnDiskError func(placement.Server, error)

@@ -11,39 +11,51 @@ import (
 // sweepLog records the anti-entropy sweeps that one core started, to check the last-verified time that it
 // reports. Times are on the core's expiry clock.
 type sweepLog struct {
-	began  map[int64]bool // start times of sweeps
-	latest []int64        // start of the latest sweep, by participating server
-	last   int64          // last-verified time reported most recently
+	began  map[int64]bool      // start times of sweeps
+	latest []int64             // start of the latest sweep, by participating server
+	alone  map[replicaID]int64 // start of the latest comparison of a single partition, which follows its repair
+	last   int64               // last-verified time reported most recently
+}
+
+type replicaID struct {
+	server placement.Server
+	part   kv.Partition
 }
 
 func (ic *invariantChecker) sweepsOf(incarnation int) *sweepLog {
 	p := ic.sweeps[incarnation]
 	if p == nil {
-		p = &sweepLog{began: map[int64]bool{}, latest: make([]int64, len(ic.w.Servers))}
+		p = &sweepLog{began: map[int64]bool{}, alone: map[replicaID]int64{}, latest: make([]int64, len(ic.w.Servers))}
 		ic.sweeps[incarnation] = p
 	}
 	return p
 }
 
-// onCompared records that a router has included server n in a sweep.
-func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server) {
+// onCompared records that a router has included server n in a sweep, or in the comparison of one partition.
+func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server, first kv.Partition, count int) {
 	p, now := ic.sweepsOf(rt.Incarnation()), rt.Vitals().Expiry
+	if count < kv.Partitions {
+		p.alone[replicaID{n, first}] = now
+		return
+	}
 	p.began[now], p.latest[n] = true, now
 }
 
-// oldestSweep returns the time up to which every server with replicas has been compared.
+// oldestSweep returns the time up to which every replica has been compared.
 func (ic *invariantChecker) oldestSweep(p *sweepLog) int64 {
 	at := int64(math.MaxInt64)
 	for part := range kv.Partition(kv.Partitions) {
 		for _, n := range ic.w.Holders(part) {
-			at = min(at, p.latest[n])
+			if p.latest[n] < at {
+				at = min(at, max(p.latest[n], p.alone[replicaID{n, part}]))
+			}
 		}
 	}
 	return at
 }
 
 // checkVerifiedAt checks a reported last-verified time. It must not decrease, a sweep must have started at
-// that time, and every server must have taken part in that sweep or a later one.
+// that time, and every replica must have been compared in that sweep or later.
 func (ic *invariantChecker) checkVerifiedAt(at int64) {
 	p := ic.sweepsOf(ic.w.Router.Incarnation())
 	const prefix = "the reported last-verified time is %d, but "

@@ -218,7 +218,9 @@ func (pc *pageChecker) await(hl *healer, problem string, holds func() bool) {
 // readKeys adds the final type and content of each key to a history. These reads must succeed, unless a page is lost.
 func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 	cw := pc.workload
-	read := func(s oracle.Statement) (answer string) {
+	retried := false
+	var read func(oracle.Statement) string
+	read = func(s oracle.Statement) (answer string) {
 		if pc.await(hl, "no router accepts requests", func() bool { return cw.connect(0) }); pc.out.Failure != nil {
 			return ""
 		}
@@ -226,6 +228,10 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 		pc.await(hl, "a read of a collection has no reply", func() bool { return len(cw.pending) == 0 })
 		if c.Answers != nil {
 			return c.Answers[0]
+		}
+		if c.Unknown && !retried { // a leader whose disk was slow may hand over just after the healing
+			retried = true
+			return read(s)
 		}
 		if !c.lost {
 			pc.failf("LIVE", "", "a read fails after healing: %s %s", c, c.reply)

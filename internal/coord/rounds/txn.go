@@ -172,6 +172,8 @@ func (c *Txns) beginRecord(h *LockedKey) {
 	var found *kv.Head
 	if o.Found.LiveAt(c.Time.Expiry) {
 		found = &o.Found
+	} else if o.Found.Kind == kv.Live { // it may have expired while the transaction waited
+		c.reads.History.ObserveExpired(&o.Write, o.Found.Expiry)
 	}
 	h.Record.Begin(found, o.ReadValue)
 	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Responses.Used, false

@@ -17,6 +17,7 @@ type garbage struct {
 	pages   []tree.Page // FIFO
 	trees   [][]byte    // last records of trees that no key holds; FIFO
 	walkers int         // tasks that list the pages of such trees
+	paced   int         // pages that walkers and the collector have added since the last pause
 	drained condition   // pages has become shorter
 	pins    map[tree.ID]*pins
 
@@ -35,6 +36,8 @@ const (
 	maxWalkers = 16
 	// maxQueuedPages is the length of garbage.pages at which walkers and the collector wait.
 	maxQueuedPages = 4096
+	// pagesPerSlice is how many pages of one tree are deleted in a time slice: a gigabyte in about 15 s.
+	pagesPerSlice = 24
 	// allPages is the bound of a pin that protects future pages too.
 	allPages tree.ID = math.MaxUint64
 )
@@ -71,11 +74,16 @@ func (m *Manager) discardPages(id tree.ID, pages []tree.ID) {
 	}
 }
 
-// discardPageWhenDrained is like discardPages, with backpressure.
+// discardPageWhenDrained is like discardPages, with backpressure. It also paces the deletion of large trees,
+// which would otherwise take all of the servers' capacity from clients.
 func (m *Manager) discardPageWhenDrained(t *task, page tree.Page) {
 	g := &m.garbage
 	g.drained.await(t, func() bool { return len(g.pages) < maxQueuedPages })
 	g.pages = append(g.pages, page)
+	if g.paced++; g.paced >= pagesPerSlice*max(1, g.walkers) {
+		g.paced = 0
+		m.awaitSlice(t)
+	}
 }
 
 // discardTree deletes the pages and the anchor of a tree that no key holds. record is its last record.

@@ -123,9 +123,14 @@ func (run *LongRun) Pause() {
 		runs.heavyEnded.await(run.t, func() bool { return runs.heavy < maxHeavyRuns })
 		runs.heavy++
 	}
-	runs.paused = append(runs.paused, run.t)
-	for slices.Contains(runs.paused, run.t) {
-		run.t.suspend()
+	run.m.awaitSlice(run.t)
+}
+
+// awaitSlice suspends a task until it is its turn for a time slice.
+func (m *Manager) awaitSlice(t *task) {
+	m.longRuns.paused = append(m.longRuns.paused, t)
+	for slices.Contains(m.longRuns.paused, t) {
+		t.suspend()
 	}
 }
 

@@ -83,3 +83,43 @@ func TestChangesOfBatchedTransactions(t *testing.T) {
 		t.Errorf("%d transactions were batched", n)
 	}
 }
+
+// The changes of a key are published in the order of its writes, although a transaction waits for another key.
+func TestTransactionIsPublishedBeforeLaterWrites(t *testing.T) {
+	for i := range 12 {
+		r := newRig(t, wire.DurabilityAlways)
+		r.e.NotifyFlags = command.Notify
+		s, _ := step.NewStatement(command.MSet, bytes.Fields(fmt.Appendf(nil, "mset a 1 other%d 1", i/3)), &command.Args{}, 0)
+		r.step(
+			step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Statements: []step.Statement{s}},
+			step.Input{Kind: step.InRequest, Op: step.OpCommand, Conn: 2, Cmd: command.Set, Key: []byte("a")},
+		)
+		var published []string
+		var delayed []step.Input
+		for round := range 20 {
+			for _, c := range r.e.Changes {
+				if string(r.e.Bytes[c.Key.From:c.Key.To]) == "a" {
+					published = append(published, c.Command.Name)
+				}
+			}
+			var in []step.Input
+			if round == 10 {
+				in = delayed
+			}
+			for _, response := range r.responses() {
+				if response.Bytes = bytes.Clone(response.Bytes); round < 10 && int(response.Link)%3 == i%3 {
+					delayed = append(delayed, response)
+				} else {
+					in = append(in, response)
+				}
+			}
+			if r.e.JournalSeq > 0 {
+				in = append(in, step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
+			}
+			r.step(in...)
+		}
+		if got := fmt.Sprint(published); got != "[mset set]" {
+			t.Errorf("case %d: the changes of a are %s", i, got)
+		}
+	}
+}

@@ -78,7 +78,7 @@ func (c *Rounds) complete(o *Op) {
 	if o.Kind != KindTxn {
 		c.Work.Waiters.noteOutcome(o, c.Time.Expiry)
 	}
-	holdsKey := false
+	holdsKey, retained := false, false
 	switch o.Kind {
 	case KindRound:
 		if holdsKey = true; o.Served.Empty() {
@@ -89,6 +89,7 @@ func (c *Rounds) complete(o *Op) {
 	case KindLocked:
 		holdsKey = true
 		c.Txns.endKey(o)
+		retained = c.Txns.retainKey(o)
 	case KindTxn:
 		c.Txns.endTxn(o)
 	case KindRepair:
@@ -97,9 +98,14 @@ func (c *Rounds) complete(o *Op) {
 	}
 	charged := o.Charged > 0
 	c.Work.FreeMemory(o)
-	if holdsKey {
+	switch {
+	case retained:
+		t := o.Txn
+		o.Reset()
+		o.Kind, o.Txn, o.Phase = KindLocked, t, PhaseLocked
+	case holdsKey:
 		c.startNextRound(o)
-	} else {
+	default:
 		c.Work.Ops.Release(o)
 	}
 	if charged {

@@ -53,6 +53,7 @@ type lockManager interface {
 	finish(o *Op)
 	fail(o *Op, k fault.Kind)
 	complete(o *Op)
+	startNextRound(o *Op)
 }
 
 // maxTxnBytes limits a transaction's reply, and the values that it creates.

@@ -87,6 +87,22 @@ func (c *Txns) endTxn(lead *Op) {
 	c.Work.Reply(lead.Served.First, lead.Fault)
 	c.endBatch(t, lead.Fault)
 	c.unlockKeys(t)
+	retained := t.retained
+	t.retained = nil
+	for _, o := range retained {
+		c.rounds.startNextRound(o)
+	}
+}
+
+// retainKey keeps a written key locked until its transaction has replied, if changes are published, and reports
+// whether it did. Otherwise the notification of the key's next write could precede the transaction's.
+func (c *Txns) retainKey(o *Op) bool {
+	t := o.Txn
+	if t == nil || t.Lead == noOp || t.notifyFlags == 0 || !t.Ran || !o.New {
+		return false
+	}
+	t.retained = append(t.retained, o)
+	return true
 }
 
 // unlockKeys releases the locks that t still holds.

@@ -29,10 +29,11 @@ type Txn struct {
 	FlushedDBs    []kv.DB      // databases that the statements flushed
 	Notifications Notification // changes to publish, if notifications are enabled
 
-	Batched []*Txn // transactions batched with this one
-	cost    int64  // sum of Statement.cost
-	long    bool   // the next run is a long one: see txn_collections.go
-	alone   bool   // it lacked pages beside another transaction, so it joins no batch
+	Batched  []*Txn // transactions batched with this one
+	cost     int64  // sum of Statement.cost
+	retained []*Op  // written keys that stay locked until the reply: see Txns.retainKey
+	long     bool   // the next run is a long one: see txn_collections.go
+	alone    bool   // it lacked pages beside another transaction, so it joins no batch
 
 	open       bool   // a script may access undeclared keys: see pipeline_order.go
 	ticket     uint64 // position among the overtakable transactions, lower is older; 0 for all others

@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -165,6 +166,9 @@ func (r *Router) Up() bool { return r.core != nil && r.core.Serving() }
 func (r *Router) Step(in ...step.Input) {
 	r.effects.Reset()
 	r.effects.Limit = r.w.Limit
+	if r.w.Notifies {
+		r.effects.NotifyFlags = command.Notify
+	}
 	r.stepped = r.w.now.Mono / 1e6
 	r.core.Step(r.w.now, in, &r.effects)
 	r.recordLayout()

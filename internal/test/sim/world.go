@@ -24,6 +24,7 @@ type World struct {
 	Config       step.Config
 	Router       *Router
 	Limit        step.Limit // the store's data limit and eviction policy
+	Notifies     bool       // the core publishes changes, as it does for keyspace notifications
 	Paused       *Router    // a second, paused router, whose traffic waits; nil if there is none
 	Servers      []*Server
 	group        *RaftGroup // nil with a standalone router

@@ -1,6 +1,7 @@
 package difftest
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -120,7 +121,10 @@ func RunScripts(t *testing.T, addr string) {
 			for _, args := range u.calls {
 				list = append(list, command{words: append([]string{"EVAL", u.source}, args...)})
 				for _, key := range []string{"lock", "nolock", "slot1", "slot2", "before", "now"} {
-					list = append(list, command{words: []string{"GET", key}}, command{words: []string{"PTTL", key}, rule: nearlyMs})
+					list = append(list, command{words: []string{"GET", key}})
+					if slices.Contains(args, key) { // the TTL of any other key only shows how long the script took
+						list = append(list, command{words: []string{"PTTL", key}, rule: nearlyMs})
+					}
 				}
 			}
 			compare(t, a, b, list)

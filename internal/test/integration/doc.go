@@ -24,7 +24,8 @@
 //   - frames that are lost, duplicated, reordered, corrupted, truncated, or delayed beyond every timeout:
 //     TestMangledFrames, TestFramesDelayedBeyondEveryTimeout
 //   - full disks (16 MiB; needs root): TestServersDiskFullThenFreed, TestServersShareAFullDisk,
-//     TestRoutersDiskIsFull, TestRouterStartsOnAFullDisk, TestBufferFillsTheRoutersDisk
+//     TestRoutersDiskIsFull, TestRouterStartsOnAFullDisk, TestBufferFillsTheRoutersDisk,
+//     TestQueueIsDrainedOnAFullDisk
 //   - resizing while servers and routers are killed: TestServersComeAndGo,
 //     TestResizeOutlivesTheLeader, TestLastReleaseIsResized
 //   - corrupt values that no client reads, found by a scrub or before the other replica is dropped:

@@ -45,8 +45,11 @@ sequential+='|planted|sim|lint|bench|payload|account|mixed|report|schedule|soak|
 # Tests that move much data, and their packages. They run in the integration tier, without the race detector,
 # which would take ten times as long. Smaller tests cover the same paths under it.
 large='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes|CollectionsAnswerAsRedisDoes|Differential'
+large+='|Collections(InEveryFormat|AreCopiedAndFollowed|FromOtherSources)|BusyLists|LostConnectionDoublesNoElement|FromAnotherStore'
+large+='|BackupOfBusyQueues|BackupFollowsPinnedCollections|CollectorKeepsAMovedCollection|DifferentialScripts'
 large+='|CompactionsLeaveSpaceOnAFullDisk|JournalOnADiskWithoutAFreeFile|CrashOfALargeStep|LargeSnapshotUnderWrites|BackpressureFromSlowRouter)$'
-large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver)
+large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver
+	./internal/ops/migrate ./internal/ops/transfer)
 
 # Tests in ./embed that need Prometheus. They run in the compat tier.
 prometheus='^Test(Alerts|Prometheus)'
@@ -60,7 +63,7 @@ tier_unit() {
 
 tier_integration() {
 	section "large data, the manual's commands, deployment scripts, portable sockets"
-	gotest -run "$large" "${large_packages[@]}"
+	gotest "${parallel[@]}" -run "$large" "${large_packages[@]}"
 	gotest ./internal/test/doctest ./internal/test/bench ./internal/ops/config
 	gotest -tags portable ./internal/transport/netpoll
 

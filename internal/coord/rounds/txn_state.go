@@ -31,7 +31,7 @@ type Txn struct {
 
 	Batched  []*Txn // transactions batched with this one
 	cost     int64  // sum of Statement.cost
-	retained []*Op  // written keys that stay locked until the reply: see Txns.retainKey
+	retained []*Op  // changed keys that stay locked until the reply: see Txns.retainKey
 	long     bool   // the next run is a long one: see txn_collections.go
 	alone    bool   // it lacked pages beside another transaction, so it joins no batch
 

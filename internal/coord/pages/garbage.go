@@ -36,7 +36,7 @@ const (
 	maxWalkers = 16
 	// maxQueuedPages is the length of garbage.pages at which walkers and the collector wait.
 	maxQueuedPages = 4096
-	// pagesPerSlice is how many pages of one tree are deleted in a time slice: a gigabyte in about 15 s.
+	// pagesPerSlice is how many pages of one tree are deleted in a time slice.
 	pagesPerSlice = 24
 	// allPages is the bound of a pin that protects future pages too.
 	allPages tree.ID = math.MaxUint64

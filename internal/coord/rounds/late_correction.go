@@ -69,8 +69,9 @@ func (c *Rounds) execute(o *Op) {
 	c.useRecord(o)
 }
 
-// useRecord is like execute for an operation that has waited since its read was decided. The record is still the newest,
-// because o has held the key, even if the replicas that returned it have since lost their volumes.
+// useRecord is like execute for an operation that has waited since its read was decided. The record is still
+// the newest, because o has held the key, even if the replicas that returned it have since lost their
+// volumes.
 func (c *Rounds) useRecord(o *Op) {
 	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
 		c.reads.restartRead(o) // the database was flushed during the fetch

@@ -138,7 +138,8 @@ func (c *Txns) runTxn(t *Txn) {
 		return
 	}
 	held, trees := len(t.Keys), c.Work.beginRun(&lead.pages)
-	// A long run needs a locked key, which the anchors of its new trees name. So a script locks its first keys before.
+	// A long run needs a locked key, which the anchors of its new trees name. So a script locks its first
+	// keys before.
 	if reply, refusal, valid := c.runOrdinary(t, trees); valid || held == 0 && len(t.Keys) > 0 && t.open {
 		c.conclude(t, lead, held, reply, refusal)
 	} else {

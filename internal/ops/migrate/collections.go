@@ -38,7 +38,8 @@ type collection struct {
 	count   int64
 	largest int64 // name or value of a member, in bytes
 	large   bool  // it is read in slices, and staged in the store
-	// unstable means that it is a list that could not be read, because it is large and its elements kept moving.
+	// unstable means that it is a list that could not be read, because it is large and its elements kept
+	// moving.
 	unstable bool
 	members  dump.Members    // nil unless they were kept
 	buffer   *staging.Buffer // holds the members if it is large

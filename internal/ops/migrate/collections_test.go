@@ -96,8 +96,8 @@ func TestLostConnectionDoublesNoElement(t *testing.T) {
 	assertSame(t, source.contents(1), store.contents(1))
 }
 
-// A list whose elements move is read with one command. If it is too large for that, the copy waits, and does not
-// claim to be complete.
+// A list whose elements move is read with one command. If it is too large for that, the copy waits, and does
+// not claim to be complete.
 func TestBusyLists(t *testing.T) {
 	source, store := startPair(t)
 	const jobs = 3000

@@ -48,7 +48,8 @@ type entry struct {
 	start, end int // in arena
 }
 
-// An encoded member is: hash (4 bytes), id (8), score (8), length of the name (4) and the value (4), name, value.
+// An encoded member is: hash (4 bytes), id (8), score (8), length of the name (4) and the value (4), name,
+// value.
 const headerBytes = 28
 
 // NewBuffer returns an empty Buffer for a type of collection.

@@ -155,8 +155,8 @@ type Outcome struct {
 // Maintenance is the urgency of a store's remaining background work.
 type Maintenance uint8
 
-// OptionalMaintenance maintenance only speeds up reads (cache warm-up). Urgent maintenance frees disk space that
-// writes need (compaction).
+// OptionalMaintenance maintenance only speeds up reads (cache warm-up). Urgent maintenance frees disk space
+// that writes need (compaction).
 const (
 	NoMaintenance Maintenance = iota
 	OptionalMaintenance

@@ -35,7 +35,8 @@ func longCommandFlags(s *settings) *flag.FlagSet {
 	return f
 }
 
-// measureLongCommands measures the latency of other clients during each long command, and for a second after it.
+// measureLongCommands measures the latency of other clients during each long command, and for a second after
+// it.
 func measureLongCommands(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()

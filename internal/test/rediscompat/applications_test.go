@@ -52,8 +52,8 @@ const (
 )
 
 // TestApplications runs all applications at once, through a follower of three routers. Their ordinary
-// operations must give the same results as on a redis-server. Then a server and the leader are killed, and every
-// acknowledged job must be done.
+// operations must give the same results as on a redis-server. Then a server and the leader are killed, and
+// every acknowledged job must be done.
 //
 // No worker takes jobs while the leader is killed. A pop whose reply is lost with its connection loses the job,
 // as in Redis (docs/job-queues.md).

@@ -84,7 +84,8 @@ func TestPageReadsFitIntoTheLinks(t *testing.T) {
 	}
 }
 
-// TestLongScriptWithoutKeys checks that the collector spares a tree that a script without declared keys is building.
+// TestLongScriptWithoutKeys checks that the collector spares a tree that a script without declared keys is
+// building.
 func TestLongScriptWithoutKeys(t *testing.T) {
 	x := newPagedWorld(func(c *step.Config) { c.Trees.Work, c.CollectMillis = 400, 100 })
 	defer x.Close()
@@ -101,8 +102,8 @@ func TestPagesPassAMove(t *testing.T) {
 	}
 }
 
-// moveUnderPageRead adds a replica to a partition that has both a key and its root page. The move holds back new
-// requests until the key's command has ended, which needs that page.
+// moveUnderPageRead adds a replica to a partition that has both a key and its root page. The move holds back
+// new requests until the key's command has ended, which needs that page.
 func moveUnderPageRead() error {
 	x := newPagedWorld(func(*step.Config) {})
 	defer x.Close()
@@ -130,8 +131,8 @@ func moveUnderPageRead() error {
 	return nil
 }
 
-// TestReplicaIsWipedDuringPageWait checks that a round keeps the record that it has read, although the only replica
-// that it asked loses its volume while the round waits for pages.
+// TestReplicaIsWipedDuringPageWait checks that a round keeps the record that it has read, although the only
+// replica that it asked loses its volume while the round waits for pages.
 func TestReplicaIsWipedDuringPageWait(t *testing.T) {
 	x := newPagedWorld(func(c *step.Config) { c.ReadOne = true })
 	defer x.Close()
@@ -160,8 +161,8 @@ func TestReplicaIsWipedDuringPageWait(t *testing.T) {
 	}
 }
 
-// TestLeakOfAMovingTree checks that a page which a crash has left is deleted, although its tree is renamed while the
-// collector looks for it.
+// TestLeakOfAMovingTree checks that a page which a crash has left is deleted, although its tree is renamed
+// while the collector looks for it.
 func TestLeakOfAMovingTree(t *testing.T) {
 	for rounds := range 4 {
 		x := newPagedWorld(func(c *step.Config) { c.CollectMillis = 6000 })

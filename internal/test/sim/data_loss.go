@@ -15,7 +15,8 @@ type DiskObserver interface {
 	Writing(w *replica.Write)
 	// Hinting is called with the key of each hint that a router queues for its journal.
 	Hinting(db kv.DB, key []byte)
-	// LosingVolume is called before a server's volume is wiped, damaged, or replaced by older, if that is not nil.
+	// LosingVolume is called before a server's volume is wiped, damaged, or replaced by older, if that is not
+	// nil.
 	LosingVolume(n placement.Server, older serverdisk.Volume)
 	// LosingPower is called before a running server loses unsynced writes.
 	LosingPower(n placement.Server)

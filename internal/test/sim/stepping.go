@@ -2,8 +2,8 @@ package sim
 
 import "github.com/distributedstorage/ds/internal/coord/step"
 
-// SettlePartly runs at most so many of the rounds of Settle, and so can stop in the middle of a command. With three
-// routers it runs a corresponding number of random events.
+// SettlePartly runs at most so many of the rounds of Settle, and so can stop in the middle of a command. With
+// three routers it runs a corresponding number of random events.
 func (w *World) SettlePartly(rounds int) {
 	if w.group != nil {
 		w.group.Act(rounds * 20)

@@ -35,8 +35,8 @@ func (pc *pageChecker) checkNamedPages() {
 	}
 }
 
-// Writing checks, before a server deletes a page or an anchor, that the newest durable records do not need it. So a
-// deletion that comes too early is found even if no crash follows.
+// Writing checks, before a server deletes a page or an anchor, that the newest durable records do not need
+// it. So a deletion that comes too early is found even if no crash follows.
 func (pc *pageChecker) Writing(w *replica.Write) {
 	if !w.DB.Hidden() {
 		return
@@ -63,7 +63,8 @@ func (pc *pageChecker) journalIsCurrent() bool {
 }
 
 // newestDurable returns the head of a key's newest record on any disk. A record that a server has collected
-// counts as a tombstone, unless a fault may have revived the key. known is false while the key's hint is changing.
+// counts as a tombstone, unless a fault may have revived the key. known is false while the key's hint is
+// changing.
 func (pc *pageChecker) newestDurable(k *Key, revived bool) (h kv.Head, known bool) {
 	hint := pc.hint(k)
 	h = newer(hint.Head, flushHead(hint.Flushed))
@@ -76,8 +77,8 @@ func (pc *pageChecker) newestDurable(k *Key, revived bool) (h kv.Head, known boo
 	return h, !pc.internals().Changing(k.DB, k.Name)
 }
 
-// expiryTime returns the time by which keys have expired. A new core may be behind an earlier one, and must then still
-// find the pages of the keys that are live again.
+// expiryTime returns the time by which keys have expired. A new core may be behind an earlier one, and must
+// then still find the pages of the keys that are live again.
 func (pc *pageChecker) expiryTime() int64 {
 	if pc.w.Router.Up() {
 		return pc.internals().Vitals().Expiry
@@ -85,8 +86,8 @@ func (pc *pageChecker) expiryTime() int64 {
 	return pc.w.LatestExpiry()
 }
 
-// visitKey calls visit with the anchor and each page that a key's newest record needs, and with that record's head. It
-// returns the record's tree, or 0. It visits nothing of a damaged tree.
+// visitKey calls visit with the anchor and each page that a key's newest record needs, and with that record's
+// head. It returns the record's tree, or 0. It visits nothing of a damaged tree.
 func (pc *pageChecker) visitKey(h *collectionHistory, k *Key, visit func(*hiddenRecord, kv.Head)) tree.ID {
 	head, known := pc.newestDurable(k, h.keysLost)
 	if !known || head.Kind != kv.Live || head.Type == kv.TypeString || head.Expiry != 0 && !head.LiveAt(pc.expiryTime()) {
@@ -112,8 +113,8 @@ func (pc *pageChecker) visitKey(h *collectionHistory, k *Key, visit func(*hidden
 	return id
 }
 
-// visitNamed checks that the anchor and all pages that a history's newest records need are on some disk. It adds
-// them to named, unless that is nil.
+// visitNamed checks that the anchor and all pages that a history's newest records need are on some disk. It
+// adds them to named, unless that is nil.
 func (pc *pageChecker) visitNamed(h *collectionHistory, named map[hiddenName]bool) {
 	for i := range h.keys {
 		k := &h.keys[i]
@@ -215,7 +216,8 @@ func (pc *pageChecker) await(hl *healer, problem string, holds func() bool) {
 	}
 }
 
-// readKeys adds the final type and content of each key to a history. These reads must succeed, unless a page is lost.
+// readKeys adds the final type and content of each key to a history. These reads must succeed, unless a page
+// is lost.
 func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 	cw := pc.workload
 	retried := false
@@ -251,8 +253,8 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 	}
 }
 
-// checkNoGarbage waits for one pass of the garbage collector that began in the healed store. Then every page and
-// anchor must be named, except in a damaged tree that a key still holds.
+// checkNoGarbage waits for one pass of the garbage collector that began in the healed store. Then every page
+// and anchor must be named, except in a damaged tree that a key still holds.
 func (pc *pageChecker) checkNoGarbage(hl *healer) {
 	named := map[hiddenName]bool{}
 	visit := func() {

@@ -173,8 +173,8 @@ func (cw *collectionWorkload) isBusy(client int) bool {
 	return slices.ContainsFunc(cw.pending, func(c *collectionCall) bool { return c.Client == client })
 }
 
-// connect reports whether a client has a core that accepts requests. An idle client without a watch may change to
-// any leader.
+// connect reports whether a client has a core that accepts requests. An idle client without a watch may
+// change to any leader.
 func (cw *collectionWorkload) connect(client int) bool {
 	cw.dropDeadConnections()
 	c, rt := &cw.clients[client], cw.w.Router

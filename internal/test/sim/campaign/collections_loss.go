@@ -13,8 +13,8 @@ import (
 )
 
 // The preconditions of the faults protect only the plan's keys. Pages lie in all partitions, so protecting them
-// too would skip most faults that destroy data. Instead, pageTracker records what each fault may have destroyed,
-// and the checks accept the loss of that and of nothing else.
+// too would skip most faults that destroy data. Instead, pageTracker records what each fault may have
+// destroyed, and the checks accept the loss of that and of nothing else.
 
 // pageTracker follows the hidden records on the servers.
 type pageTracker struct {

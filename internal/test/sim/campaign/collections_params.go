@@ -23,8 +23,8 @@ const (
 	collectionDatabases = int(unusedDB) + 1
 )
 
-// One run with collections in fullListingOneIn lets the garbage collector list empty partitions too. Such a pass
-// takes longer than a whole run.
+// One run with collections in fullListingOneIn lets the garbage collector list empty partitions too. Such a
+// pass takes longer than a whole run.
 const fullListingOneIn = 100
 
 func hasCollections(seed uint64) bool {

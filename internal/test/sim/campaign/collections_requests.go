@@ -25,7 +25,8 @@ const (
 	asBlocking                       // the only statement, which may wait
 )
 
-// buildInput returns the input that a client's session would make of a call. first is the history's first database.
+// buildInput returns the input that a client's session would make of a call. first is the history's first
+// database.
 func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.Input {
 	s := &c.Statements[0]
 	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, DB: first + kv.DB(s.DB)}

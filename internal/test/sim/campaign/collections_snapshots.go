@@ -8,8 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// snapshotRead is the state of a call whose reply is a snapshot. The client reads it in slices, while other clients
-// change the key. All slices together must be the reply of one moment, before the first reply.
+// snapshotRead is the state of a call whose reply is a snapshot. The client reads it in slices, while other
+// clients change the key. All slices together must be the reply of one moment, before the first reply.
 type snapshotRead struct {
 	id          uint64
 	read, total int64    // members

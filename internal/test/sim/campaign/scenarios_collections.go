@@ -69,7 +69,8 @@ type collectionScenario struct {
 	history *collectionHistory
 }
 
-// onCollections turns a script into a fault. The script usually starts with idle clients, and a paged collection at key 0.
+// onCollections turns a script into a fault. The script usually starts with idle clients, and a paged
+// collection at key 0.
 func onCollections(script func(*collectionScenario) bool) func(*run, *Step) bool {
 	return scripted(func(t *scenario) bool {
 		c := &collectionScenario{scenario: t, collectionWorkload: t.r.collections}
@@ -143,8 +144,8 @@ func randomEventsOnCollections(c *collectionScenario) bool {
 	return true
 }
 
-// unrecordedSwap leaves a record with new roots on one replica only, which is away while the next router's collector
-// would run. The pages that only this record names must survive.
+// unrecordedSwap leaves a record with new roots on one replica only, which is away while the next router's
+// collector would run. The pages that only this record names must survive.
 func unrecordedSwap(c *collectionScenario) bool {
 	k := &c.history.keys[0]
 	holders := c.w.Holders(k.partition())
@@ -246,7 +247,8 @@ func racingLongTransactions(c *collectionScenario) bool {
 	return true
 }
 
-// watchBeforeSwap watches a key whose checkpoint is still being written. The swap must not abort the transaction.
+// watchBeforeSwap watches a key whose checkpoint is still being written. The swap must not abort the
+// transaction.
 func watchBeforeSwap(c *collectionScenario) bool {
 	fill := c.generator.drawFill(0)
 	fill.Argv = fill.Argv[:8] // few enough for an ordinary run, which does not wait for its checkpoint
@@ -258,8 +260,8 @@ func watchBeforeSwap(c *collectionScenario) bool {
 	return sent
 }
 
-// expiredTree lets the collector delete the tree of an expired key that no client has read. The key must not come
-// back with an earlier clock.
+// expiredTree lets the collector delete the tree of an expired key that no client has read. The key must not
+// come back with an earlier clock.
 func expiredTree(c *collectionScenario) bool {
 	c.call(0, asCommand, statement("pexpire", oracle.CollectionKey(0), "30"))
 	c.w.Settle()

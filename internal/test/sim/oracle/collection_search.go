@@ -67,10 +67,11 @@ type CollectionHistory struct{ Calls []*CollectionCall }
 const maxCollectionStates = 500_000
 
 // CheckLinearizable returns an error unless the replies are those of the model, with each call taking effect
-// atomically between its start and its end. A call of unknown outcome ran at any time after its start, or never.
+// atomically between its start and its end. A call of unknown outcome ran at any time after its start, or
+// never.
 //
-// A transaction after WATCH must abort if a watched key has changed. It may abort only if a write command ran on
-// that key, or may have run.
+// A transaction after WATCH must abort if a watched key has changed. It may abort only if a write command ran
+// on that key, or may have run.
 func (h *CollectionHistory) CheckLinearizable() error {
 	s := collectionSearch{seen: map[searchPlace]bool{}}
 	left := 0
@@ -103,7 +104,8 @@ func (h *CollectionHistory) CheckLinearizable() error {
 }
 
 // splitBlockingPops replaces each BLPOP of two keys by a pop of the key that it served. A client that waits is
-// served by the key that is filled first, as in Redis. If the outcome is unknown, either key may have served it.
+// served by the key that is filled first, as in Redis. If the outcome is unknown, either key may have served
+// it.
 func splitBlockingPops(calls []*CollectionCall) (split []*CollectionCall) {
 	for _, c := range calls {
 		s := c.Statements[0]

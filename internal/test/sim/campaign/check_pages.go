@@ -71,7 +71,9 @@ func (pc *pageChecker) newestDurable(k *Key, revived bool) (h kv.Head, known boo
 	for _, n := range pc.w.Holders(k.partition()) {
 		h = newer(h, pc.w.Servers[n].DurableHead(k.DB, k.Name))
 	}
-	if collected := pc.model.collectedHead(anyServer, k); !revived && collected.Exists() && !h.Newer(collected) {
+	collected := pc.model.collectedHead(anyServer, k)
+	dropped := collected.Kind == kv.Live && collected.Expiry == 0 // with a replica that moved, so it is no deletion
+	if !revived && collected.Exists() && !dropped && !h.Newer(collected) {
 		h = collected.Deleted()
 	}
 	return h, !pc.internals().Changing(k.DB, k.Name)

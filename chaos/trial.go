@@ -104,8 +104,8 @@ func (t *trial) fillAndLocate(ctx context.Context) error {
 	return err
 }
 
-// fillQueue creates the job queue, unless the scenario loses the router's volume: only the journal makes a move
-// between two lists atomic.
+// fillQueue creates the job queue, unless the scenario loses the router's volume: only the journal makes a
+// move between two lists atomic.
 func (t *trial) fillQueue(ctx context.Context) error {
 	if t.plan.Requirements.Adopted {
 		return nil

@@ -96,8 +96,8 @@ func TestScanByType(t *testing.T) {
 	}
 }
 
-// Collections keep their types and pages when they pass through the journal, a hint and the refill of an empty
-// server. The list's pages are longer than MaxValue.
+// Collections keep their types and pages when they pass through the journal, a hint and the refill of an
+// empty server. The list's pages are longer than MaxValue.
 func TestCollectionsAreRepaired(t *testing.T) {
 	const maxValue = 40 << 10
 	c := embedtest.New(t, embed.RouterConfig{MaxValue: maxValue})

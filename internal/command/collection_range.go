@@ -78,9 +78,9 @@ func (s *Range) reordered(c *tree.Collection) []tree.Item {
 	return nil
 }
 
-// snapshotFormats has, for each type, the Kind and Add with which DS SNAPSHOT reads the items of tree 0: Array
-// for lists and sets, Map for hashes (field, value) and sorted sets (member, score). Each type's file adds
-// its entry.
+// snapshotFormats has, for each type, the Kind and Add with which DS SNAPSHOT reads the items of tree 0:
+// Array for lists and sets, Map for hashes (field, value) and sorted sets (member, score). Each type's file
+// adds its entry.
 var snapshotFormats = map[kv.Type]Range{}
 
 // rankRange converts a first and a last index, which count from the end if they are negative, to the ranks

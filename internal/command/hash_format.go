@@ -15,14 +15,14 @@ import (
 //
 //	header (uvarint) | the field's value
 //
-// The header is position<<1. Its lowest bit is reserved for field expiry, and is zero: if it is set, an expiry
-// will follow the header.
+// The header is position<<1. Its lowest bit is reserved for field expiry, and is zero: if it is set, an
+// expiry will follow the header.
 //
 // Redis returns the fields of a small hash (a listpack) in the order of their insertion, and applications
-// rely on that. So a new hash is ordered: each field has a position, and tree 1 has an item with an empty key,
-// whose value is the next position (uvarint). When a hash outgrows Redis' limits for a listpack, it loses that
-// item for good, and positions mean nothing from then on. The other keys of tree 1 are reserved for an index
-// of fields by expiry.
+// rely on that. So a new hash is ordered: each field has a position, and tree 1 has an item with an empty
+// key, whose value is the next position (uvarint). When a hash outgrows Redis' limits for a listpack, it
+// loses that item for good, and positions mean nothing from then on. The other keys of tree 1 are reserved
+// for an index of fields by expiry.
 
 // splitFieldValue decodes the value of a field's item.
 func splitFieldValue(b []byte) (position uint64, value []byte) {

@@ -11,7 +11,8 @@ import (
 )
 
 // The commands that combine sets. All sets are in the order of their members' hashes, so each operation reads
-// the pages of a set in order, and appends to its result. Its memory does not depend on the sizes of the sets.
+// the pages of a set in order, and appends to its result. Its memory does not depend on the sizes of the
+// sets.
 var (
 	_ = registerOnKeys(Command{Name: "sinter", MinArgsForValue: 2}, listCombined(intersectSets))
 	_ = registerOnKeys(Command{Name: "sunion", MinArgsForValue: 2}, listCombined(uniteSets))

@@ -9,8 +9,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// Set commands. Tree 0 of a set has an item for each member, whose key is hashedKey(member) and whose value is
-// empty. Tree 1 is empty. This is a disk format.
+// Set commands. Tree 0 of a set has an item for each member, whose key is hashedKey(member) and whose value
+// is empty. Tree 1 is empty. This is a disk format.
 var (
 	_ = registerOnKey(Command{Name: "sadd"}, limited(sadd))
 	_ = registerOnKey(Command{Name: "srem"}, removing(kv.TypeSet, "srem"))

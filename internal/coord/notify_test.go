@@ -84,7 +84,8 @@ func TestChangesOfBatchedTransactions(t *testing.T) {
 	}
 }
 
-// The changes of a key are published in the order of its writes, although a transaction waits for another key.
+// The changes of a key are published in the order of its writes, although a transaction waits for another
+// key.
 func TestTransactionIsPublishedBeforeLaterWrites(t *testing.T) {
 	for i := range 12 {
 		r := newRig(t, wire.DurabilityAlways)

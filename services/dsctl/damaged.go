@@ -108,8 +108,8 @@ func (d *damagedCmd) checkKey(ctx context.Context, c *client.Client, k damagedKe
 	return err
 }
 
-// callForPair runs a DS subcommand that replies with two integers. They are 0 if the key has since been deleted
-// or has become a string.
+// callForPair runs a DS subcommand that replies with two integers. They are 0 if the key has since been
+// deleted or has become a string.
 func callForPair(ctx context.Context, c *client.Client, subcommand, key string) (first, second int64, err error) {
 	reply, err := c.Do(ctx, "ds", subcommand, key)
 	if pair, _ := reply.([]any); len(pair) == 2 {

@@ -106,8 +106,8 @@ func (c *Buffer) FullCopies(o *copies.Write, seen *copies.Responses, h kv.Head) 
 
 // Admit checks, before anything is sent, that a write like h fits, and reserves the buffer space that it
 // needs. Some replica must have capacity for it, or be down so that the journal keeps it. Deletes and
-// records that do not grow need no such replica. A write that drains a collection (kv.Drains) and fits nowhere
-// else goes to the space that full servers keep in reserve.
+// records that do not grow need no such replica. A write that drains a collection (kv.Drains) and fits
+// nowhere else goes to the space that full servers keep in reserve.
 //
 // It returns fault.OK, fault.NoSpace if the servers are full, or fault.NoBuffer or fault.NoJournal if the
 // journal cannot accept the write. It also sets the switch peers.Collections, or returns fault.Outdated.

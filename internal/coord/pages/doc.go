@@ -2,8 +2,8 @@
 //
 // It reads the pages that commands lack (read.go), writes checkpoints (checkpoint.go), runs long commands
 // (long_run.go), serves snapshots (snapshot.go) and deletes garbage (garbage.go, collector.go). It does so
-// with ordinary requests, as a client would. So pages are replicated, hinted, repaired and rebalanced like any
-// other record.
+// with ordinary requests, as a client would. So pages are replicated, hinted, repaired and rebalanced like
+// any other record.
 //
 // These rules keep a record from naming a page that does not exist. Each comes with the history that it
 // prevents.

@@ -36,7 +36,8 @@ type longRuns struct {
 }
 
 const (
-	// sliceIntervalMillis is the minimum time between the starts of two slices. Other requests run in between.
+	// sliceIntervalMillis is the minimum time between the starts of two slices. Other requests run in
+	// between.
 	sliceIntervalMillis = 1
 	// Only maxHeavyRuns may continue beyond lightSlices, which bounds their memory.
 	lightSlices, maxHeavyRuns = 8, 4

@@ -10,9 +10,9 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// Pages are immutable, so a copy of a collection's record is a snapshot, as long as a pin keeps its pages. That
-// costs at most one more copy of the collection on disk. Snapshots serve long replies and DS SNAPSHOT. They
-// belong to a connection, and end with it or with the core.
+// Pages are immutable, so a copy of a collection's record is a snapshot, as long as a pin keeps its pages.
+// That costs at most one more copy of the collection on disk. Snapshots serve long replies and DS SNAPSHOT.
+// They belong to a connection, and end with it or with the core.
 
 // snapshots holds the open snapshots, by connection and ID.
 type snapshots map[step.ConnID]map[tree.ID]*snapshot
@@ -101,7 +101,8 @@ func (m *Manager) ReadSnapshot(in *step.Input) {
 // close frees the snapshot's trees. The next read rebuilds them.
 func (s *snapshot) close() { s.open, s.reader = nil, tree.Reader{Cache: s.reader.Cache} }
 
-// keepOpen keeps a snapshot's trees for its next read, and closes the least recently read one above the limit.
+// keepOpen keeps a snapshot's trees for its next read, and closes the least recently read one above the
+// limit.
 func (m *Manager) keepOpen(s *snapshot) {
 	m.openSnapshots = append(slices.DeleteFunc(m.openSnapshots, func(o *snapshot) bool { return o == s || o.open == nil }), s)
 	if oldest := m.openSnapshots[0]; len(m.openSnapshots) > maxOpenSnapshots {

@@ -11,7 +11,8 @@ import (
 // server has hints. Those do not make it behind: it has missed nothing. Only reports and the servers'
 // readiness depend on this distinction.
 
-// A check visits every hint. With more than fewHints, it runs every inFlightCheckMillis instead of every tick.
+// A check visits every hint. With more than fewHints, it runs every inFlightCheckMillis instead of every
+// tick.
 const fewHints, inFlightCheckMillis = 256, 100
 
 // TickHintsInFlight calls CheckHintsInFlight if a check is due.

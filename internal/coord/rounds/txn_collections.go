@@ -94,7 +94,8 @@ func (c *Txns) runLong(t *Txn, lead *Op) {
 }
 
 // outdated reports whether something that locks do not prevent has happened during t's long run: one of its
-// databases was flushed, or a key that its client watches was written. flushes is Work.flushCount at its start.
+// databases was flushed, or a key that its client watches was written. flushes is Work.flushCount at its
+// start.
 func (c *Txns) outdated(t *Txn, flushes uint64, reply *command.Reply) bool {
 	if t.Watched && reply.Kind != command.Nil && c.Work.Watches.touched(c.request(t).Conn, c.Time.Expiry) {
 		return true

@@ -94,8 +94,8 @@ func (c *Txns) endTxn(lead *Op) {
 	}
 }
 
-// retainKey keeps a changed key locked until its transaction has replied, if changes are published, and reports
-// whether it did. Otherwise the notification of the key's next write could precede the transaction's.
+// retainKey keeps a changed key locked until its transaction has replied, if changes are published, and
+// reports whether it did. Otherwise the notification of the key's next write could precede the transaction's.
 func (c *Txns) retainKey(o *Op) bool {
 	t := o.Txn
 	if t == nil || t.Lead == noOp || t.notifyFlags == 0 || !t.Ran || t.Keys[o.KeyIndex].Record.Writes == 0 {

@@ -227,8 +227,8 @@ func (c *Work) newAttempt(p *place, in *step.Input) *Request {
 	return w.attempt
 }
 
-// ServeWaiters starts the probes and transactions that waiters need, and ends the waits that are over. Call it
-// at the end of each step.
+// ServeWaiters starts the probes and transactions that waiters need, and ends the waits that are over. Call
+// it at the end of each step.
 func (c *Rounds) ServeWaiters() {
 	s := &c.Work.Waiters
 	if len(s.byConn)+len(s.changed) == 0 {
@@ -286,9 +286,9 @@ func (c *Rounds) serveList(l *waitList) (stalled bool) {
 // attemptRequests is the most requests that an attempt needs: a transaction and its two locks.
 const attemptRequests = 3
 
-// probe queues a request that makes a round read l's key. Its N is the arrival of the latest waiter. If urgent,
-// it directly follows a write in progress, unless an attempt does: the attempts of younger waiters would then
-// pass that one.
+// probe queues a request that makes a round read l's key. Its N is the arrival of the latest waiter. If
+// urgent, it directly follows a write in progress, unless an attempt does: the attempts of younger waiters
+// would then pass that one.
 func (c *Rounds) probe(l *waitList, urgent bool) {
 	key := []byte(l.key.key)
 	o := c.Work.ActiveOp(l.key.db, l.hash, key)

@@ -22,8 +22,9 @@ import (
 //	reply, or return to the same positions if the attempt had no effect
 //
 // Every change of a key is an operation in its key queue, and each operation reports to the key's wait list.
-// So no wakeup is lost, whichever command fills the key. A waiter has one attempt at a time, so it never takes
-// two elements. This file has the life cycle of a waiter, and wait_list.go decides when it makes an attempt.
+// So no wakeup is lost, whichever command fills the key. A waiter has one attempt at a time, so it never
+// takes two elements. This file has the life cycle of a waiter, and wait_list.go decides when it makes an
+// attempt.
 
 // Waiters holds the clients that run a blocking command.
 type Waiters struct {

@@ -46,7 +46,8 @@ type Reply struct {
 	// Value, if not nil, is an immutable large value that replaces Bytes. The driver reports InFreed once
 	// it is sent or the client has disconnected.
 	Value []byte
-	// Snapshot, if not 0, is the snapshot that has the N elements or pairs of a long reply: see OpReadSnapshot.
+	// Snapshot, if not 0, is the snapshot that has the N elements or pairs of a long reply: see
+	// OpReadSnapshot.
 	Snapshot uint64
 }
 
@@ -205,8 +206,8 @@ type Effects struct {
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it
 
 	// NotifyFlags is set by the driver before a step, and added to the flags of its requests:
-	// command.Notify if changes have subscribers, plus command.NotifyNew if they need to know whether a key is
-	// new.
+	// command.Notify if changes have subscribers, plus command.NotifyNew if they need to know whether a key
+	// is new.
 	NotifyFlags command.Flag
 	// Limit is also set by the driver before a step.
 	Limit Limit

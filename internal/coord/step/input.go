@@ -104,8 +104,8 @@ const (
 	// the set of partitions that were not counted.
 	OpCount
 	// OpReadSnapshot reads the connection's snapshot Token: at most M items, after skipping N. The reply has
-	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time. If Found is set, it
-	// closes after its last item or an error.
+	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time. If Found is set,
+	// it closes after its last item or an error.
 	OpReadSnapshot
 	// OpDropSnapshot closes the snapshot Token. The reply is command.OK.
 	OpDropSnapshot

@@ -33,8 +33,8 @@ func (s *Session) cancelWait() {
 	s.requests.batch = append(s.requests.batch, step.Input{Kind: step.InCancelWait, Conn: s.client.id})
 }
 
-// endWait handles the core's response to the blocking command in sl. A cancelled command has no reply, and the
-// commands behind it never run.
+// endWait handles the core's response to the blocking command in sl. A cancelled command has no reply, and
+// the commands behind it never run.
 func (s *Session) endWait(sl *slot, r *step.Reply) {
 	s.client.wait = notWaiting
 	if r.Waited {

@@ -170,8 +170,8 @@ func (s *Server) port() int {
 	return 0
 }
 
-// RecordKeyspace updates the counts of expired and evicted keys, the keyspace totals and the number of blocked
-// clients from a step's effects.
+// RecordKeyspace updates the counts of expired and evicted keys, the keyspace totals and the number of
+// blocked clients from a step's effects.
 func (s *Server) RecordKeyspace(e *step.Effects) {
 	if n := int64(e.Blocked); n != s.blocked.Load() {
 		s.blocked.Store(n)

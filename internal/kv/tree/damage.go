@@ -3,8 +3,8 @@ package tree
 // A collection is damaged if one of its pages is lost with all replicas. The functions in this file need a
 // long run.
 
-// CountLostPages returns the number of pages that a record names, directly or through other pages, and that do
-// not exist. It bypasses the cache, which may still hold a lost page.
+// CountLostPages returns the number of pages that a record names, directly or through other pages, and that
+// do not exist. It bypasses the cache, which may still hold a lost page.
 func (r *Reader) CountLostPages(value []byte) int {
 	if Of(value) == 0 {
 		return 0

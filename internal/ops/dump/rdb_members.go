@@ -18,7 +18,8 @@ type memberDecoder struct {
 	visit     func(*Member) error
 	member    Member
 
-	// A packed encoding is a string that holds a sequence of entries, of which each member takes one to three.
+	// A packed encoding is a string that holds a sequence of entries, of which each member takes one to
+	// three.
 	blob        *bufio.Reader
 	left        int64 // unread bytes of the string
 	entry       []byte

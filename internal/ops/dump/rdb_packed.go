@@ -170,8 +170,8 @@ func (m *memberDecoder) readListpack() { m.readListpackOf(WordsPerMember(m.kind)
 // readExpiringListpack reads a hash of Redis 7.4, in which an expiry follows each value.
 func (m *memberDecoder) readExpiringListpack() { m.readListpackOf(3) }
 
-// readListpackOf reads the packed encoding of Redis 7. Each entry ends with its own length, in groups of seven
-// bits.
+// readListpackOf reads the packed encoding of Redis 7. Each entry ends with its own length, in groups of
+// seven bits.
 func (m *memberDecoder) readListpackOf(entriesEach int) {
 	size := m.openBlob(entriesEach)
 	m.require(m.readUint(4) == size)

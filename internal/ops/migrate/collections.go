@@ -215,8 +215,8 @@ func (n *node) doOne(db int, words ...string) (reply, error) {
 	return replies[0], nil
 }
 
-// readSlices reads from a snapshot if the server offers one. Otherwise it visits at least the members that the
-// collection has throughout.
+// readSlices reads from a snapshot if the server offers one. Otherwise it visits at least the members that
+// the collection has throughout.
 func (n *node) readSlices(r *record, slice int, visit func(*dump.Member) error) error {
 	if taken, err := n.doOne(r.db, "DS", "SNAPSHOT", "TAKE", r.key); err != nil || taken.isNull() {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
-// This file measures, reads, fingerprints and writes the value of a key. See collections.go for the types other
-// than string.
+// This file measures, reads, fingerprints and writes the value of a key. See collections.go for the types
+// other than string.
 
 // record is a key of the source as it was read.
 type record struct {

@@ -32,8 +32,8 @@ type Buffer struct {
 	runEnds []int64 // offsets in file
 }
 
-// sortKey orders members. Equal keys mean equal names: a collision of 96 bits, of which 64 have a random seed,
-// is negligible. So a merge need not hold a name for each run.
+// sortKey orders members. Equal keys mean equal names: a collision of 96 bits, of which 64 have a random
+// seed, is negligible. So a merge need not hold a name for each run.
 type sortKey struct {
 	hash uint32 // the store's; 0 in a list
 	id   uint64 // a second hash; the index in a list

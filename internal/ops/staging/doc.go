@@ -4,7 +4,7 @@
 // and renamed (Load). The temporary name depends only on the key, so a repeated run removes what an
 // interrupted one has left. The temporary key also has a TTL, in case there is no such run.
 //
-// A batch is never repeated, because that would double the elements of a list: after a failure the load starts
-// again. Every reply is compared with the expected count, which reveals a late batch of an earlier attempt,
-// and the eviction or expiry of the temporary key.
+// A batch is never repeated, because that would double the elements of a list: after a failure the load
+// starts again. Every reply is compared with the expected count, which reveals a late batch of an earlier
+// attempt, and the eviction or expiry of the temporary key.
 package staging

@@ -57,8 +57,8 @@ func NewLoad(exec Exec, key string, t kv.Type) *Load {
 	return &Load{Name: fmt.Sprintf("%s%016x", Prefix, xxh3.HashString(key)), exec: exec, key: key, kind: t}
 }
 
-// Add runs a command of dump.SplitIntoCommands on the temporary key. No member of a hash or a set may be added
-// twice.
+// Add runs a command of dump.SplitIntoCommands on the temporary key. No member of a hash or a set may be
+// added twice.
 func (l *Load) Add(words []string, members int) error {
 	words[1] = l.Name
 	commands := [][]string{{"DEL", l.Name}, words, {"PEXPIRE", l.Name, strconv.FormatInt(abandonedAfter.Milliseconds(), 10)}}

@@ -14,7 +14,8 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/dump"
 )
 
-// In memory and in many runs, a hash comes out sorted with the last value of each field, and a list unchanged.
+// In memory and in many runs, a hash comes out sorted with the last value of each field, and a list
+// unchanged.
 func TestBuffer(t *testing.T) {
 	for _, maxBytes := range []int{runBytes, 1000} {
 		hash, list := NewBuffer(kv.TypeHash), NewBuffer(kv.TypeList)

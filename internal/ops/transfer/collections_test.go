@@ -137,8 +137,8 @@ func TestCollectionsWithoutMembers(t *testing.T) {
 	assertSameKeys(t, "restored", map[string]string{"0 h": "hash map[d:2 f:v] -1ns"}, readAllKeys(t, connect(t, c)))
 }
 
-// A restore whose connection breaks in the middle of a list leaves the old key alone. The next one removes the
-// temporary key, and doubles no element.
+// A restore whose connection breaks in the middle of a list leaves the old key alone. The next one removes
+// the temporary key, and doubles no element.
 func TestInterruptedRestoreOfAList(t *testing.T) {
 	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{MaxValue: 5000})

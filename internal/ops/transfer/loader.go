@@ -95,8 +95,8 @@ func (l loader) putString(r *dump.Record) error {
 	return n.sendSet(r)
 }
 
-// putCollection replaces a key with the collection that one command creates, or deletes the key if there is no
-// such command. It uses a transaction, so that a repetition adds nothing.
+// putCollection replaces a key with the collection that one command creates, or deletes the key if there is
+// no such command. It uses a transaction, so that a repetition adds nothing.
 func (l loader) putCollection(r *dump.Record, create []string) error {
 	key := string(r.Key)
 	commands := [][]string{{"DEL", key}}

@@ -24,8 +24,8 @@ type fileStats struct {
 	largest    int64 // string, or name or value of a member, in bytes
 	largestKey []byte
 	largestIs  string // "the value" or "a member"
-	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it replaces
-	// until it is complete.
+	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it
+	// replaces until it is complete.
 	largestCollection int64
 }
 

@@ -24,7 +24,8 @@ type Config struct {
 	Number     placement.Server
 	Zone       string
 	BatchBytes int // response bytes after which Handle stops early; 0 = DefaultBatchBytes
-	// NewBuffer, if not nil, returns an empty buffer for a large value, or nil to have the store allocate one.
+	// NewBuffer, if not nil, returns an empty buffer for a large value, or nil to have the store allocate
+	// one.
 	NewBuffer func(length int) []byte
 }
 

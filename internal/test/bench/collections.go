@@ -62,7 +62,8 @@ func (s *settings) collectionRows(members int) []workload {
 	}, func(w workload) bool { return w.name != "SET" && !matchesAny(s.rows, w.name) })
 }
 
-// measureCollections measures commands on one large key, as a share of the same target's SET in the same round.
+// measureCollections measures commands on one large key, as a share of the same target's SET in the same
+// round.
 func measureCollections(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
@@ -124,8 +125,8 @@ func (s *settings) measureCollectionRows(ctx context.Context, k targets.Kind, ro
 
 const fillBatch = 2000
 
-// fillMembers fills the hash, the sorted set and optionally the set. It adds the members in the order of their
-// trees, which is much faster than at random.
+// fillMembers fills the hash, the sorted set and optionally the set. It adds the members in the order of
+// their trees, which is much faster than at random.
 func fillMembers(ctx context.Context, rdb *redis.Client, members int, withSet bool) error {
 	order := make([]uint64, members) // the upper half of a member's hash, and its number
 	for i := range order {

@@ -123,8 +123,8 @@ type collectionGenerator struct {
 	size     int  // number of distinct members, and roughly the most that a collection has
 	width    int  // length to which members are padded
 	integers bool // members are integers, with few exceptions
-	// longHSET means that an HSET had more than 512 pairs. Redis 7.2 then gives up the order of insertion even
-	// if fewer of them are distinct, and 7.0 does not.
+	// longHSET means that an HSET had more than 512 pairs. Redis 7.2 then gives up the order of insertion
+	// even if fewer of them are distinct, and 7.0 does not.
 	longHSET bool
 }
 

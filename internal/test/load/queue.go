@@ -170,8 +170,8 @@ func (q *Queue) account(waiting, processing []string) (done int, findings []chec
 	return done, findings
 }
 
-// judge returns the rule that a job violates and the reason, or "". stored is the number of its copies in both
-// lists, and waits says whether it is in the first.
+// judge returns the rule that a job violates and the reason, or "". stored is the number of its copies in
+// both lists, and waits says whether it is in the first.
 func (j *job) judge(stored int64, waits bool) (check.Rule, string) {
 	switch copies := stored + j.removed; {
 	case !j.sent:

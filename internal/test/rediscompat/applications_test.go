@@ -23,9 +23,9 @@ import (
 // application is a program in testdata/applications that uses a job queue or a similar library unmodified.
 //
 // With a port as its argument it is a client. It runs the library's ordinary operations, prints their results
-// and then a line with a single dot. Afterwards it enqueues a job for each input line "queue name", and prints
-// "ok" if the library reported success. With a port and a queue it is a worker, and prints "done name" for each
-// of these jobs. Each application has its own database.
+// and then a line with a single dot. Afterwards it enqueues a job for each input line "queue name", and
+// prints "ok" if the library reported success. With a port and a queue it is a worker, and prints "done name"
+// for each of these jobs. Each application has its own database.
 type application struct {
 	name     string
 	run      []string // nil for the Go program in the directory name
@@ -43,8 +43,8 @@ var applications = []application{
 }
 
 const (
-	// patience limits every wait. Only a failing test reaches it.
-	patience = 2 * time.Minute
+	// waitTimeout limits every wait. Only a failing test reaches it.
+	waitTimeout = 2 * time.Minute
 	// jobsPerStage is the number of jobs that each application enqueues before, between and after faults.
 	jobsPerStage = 40
 	// endOfOutput follows the last line of a process.
@@ -55,8 +55,8 @@ const (
 // operations must give the same results as on a redis-server. Then a server and the leader are killed, and
 // every acknowledged job must be done.
 //
-// No worker takes jobs while the leader is killed. A pop whose reply is lost with its connection loses the job,
-// as in Redis (docs/job-queues.md).
+// No worker takes jobs while the leader is killed. A pop whose reply is lost with its connection loses the
+// job, as in Redis (docs/job-queues.md).
 func TestApplications(t *testing.T) {
 	installed := installedApplications(t)
 	_, reference := startRedis(t)
@@ -70,7 +70,7 @@ func TestApplications(t *testing.T) {
 	server := store.Servers[0]
 	enqueueDuring(t, queues, "live", server.Kill, func() {
 		check(t, server.Start())
-		check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, patience))
+		check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 	})
 	awaitJobs(t, queues)
 
@@ -121,19 +121,20 @@ func startGroup(t *testing.T) (*testbed.Processes, *redis.Client) {
 	follower := store.Routers[(slices.Index(store.Routers, awaitLeader(t, store))+1)%len(store.Routers)]
 	db := redis.NewClient(&redis.Options{Addr: follower.Flag("--clients")})
 	t.Cleanup(func() { db.Close() })
-	check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, patience))
+	check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 	return store, db
 }
 
 func awaitLeader(t *testing.T, store *testbed.Processes) (leader *testbed.Program) {
-	check(t, testbed.Until(t.Context(), patience, "a router leads", func(context.Context) (bool, string) {
+	check(t, testbed.Until(t.Context(), waitTimeout, "a router leads", func(context.Context) (bool, string) {
 		leader = store.Leader()
 		return leader != nil, "none does"
 	}))
 	return leader
 }
 
-// compareApplications runs the ordinary operations at both addresses, and returns the deployments at the first.
+// compareApplications runs the ordinary operations at both addresses, and returns the deployments at the
+// first.
 func compareApplications(t *testing.T, installed []application, store, reference string) (ours []*deployment) {
 	var theirs []*deployment
 	for _, a := range installed {
@@ -261,7 +262,7 @@ func (d *deployment) note(line string) {
 
 func (d *deployment) await(t *testing.T, goal string, reached func() bool) {
 	t.Helper()
-	check(t, testbed.Until(t.Context(), patience, d.name+": "+goal, func(context.Context) (ok bool, state string) {
+	check(t, testbed.Until(t.Context(), waitTimeout, d.name+": "+goal, func(context.Context) (ok bool, state string) {
 		d.locked(func() {
 			ok = reached()
 			state = fmt.Sprintf("%d jobs acknowledged, %d of them not done\n%s", d.acknowledged, len(d.outstanding), strings.Join(d.log, "\n"))
@@ -296,7 +297,7 @@ func (d *deployment) produce(ctx context.Context, queue string) {
 		job := fmt.Sprint("job-", d.sent)
 		fmt.Fprintln(d.input, queue, job)
 		select {
-		case <-time.After(patience):
+		case <-time.After(waitTimeout):
 			d.note("the client does not reply")
 			return
 		case reply := <-d.replies:

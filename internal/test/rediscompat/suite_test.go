@@ -132,8 +132,8 @@ func editCollectionTests(edit func(unit, from, to string)) {
 	edit("type/zset", "[r zmscore zscoretest $i]", "[expr [r zmscore zscoretest $i]]")
 }
 
-// dropEncodingSettings removes the suite's changes to the limits of Redis' encodings, which are no settings of
-// the store. The tests then run all the same, on the store's own format.
+// dropEncodingSettings removes the suite's changes to the limits of Redis' encodings, which are no settings
+// of the store. The tests then run all the same, on the store's own format.
 func dropEncodingSettings(t *testing.T, dir string) {
 	const setting = `(hash|list|set|zset)-(max|compress)-[a-z-]+`
 	command, override := regexp.MustCompile(`(r config set|config_get_set|config_set) `+setting), regexp.MustCompile(`(?m)^ *"`+setting+`" \d+$`)

@@ -74,7 +74,8 @@ func (x *pagedWorld) listRecord() []byte {
 	return record
 }
 
-// TestPageReadsFitIntoTheLinks checks that the page reads of one command do not make each other fail with BUSY.
+// TestPageReadsFitIntoTheLinks checks that the page reads of one command do not make each other fail with
+// BUSY.
 func TestPageReadsFitIntoTheLinks(t *testing.T) {
 	x := newPagedWorld(func(c *step.Config) { c.LaneBytes = 300 })
 	defer x.Close()

@@ -15,7 +15,7 @@ import (
 const addJob = "eval last : local id = redis.call('incr', KEYS[1]) redis.call('append', 'job' .. id, 'x') return id"
 
 // TestJobsKeepTheirTurn checks that scripts that derive keys from a counter succeed in the order of their
-// arrival, whoever else uses those keys.
+// arrival, even if other clients use those keys.
 func TestJobsKeepTheirTurn(t *testing.T) {
 	const jobs = 200
 	for name, c := range map[string]struct {

@@ -125,8 +125,8 @@ func TestWriteOutlivesDeferredHint(t *testing.T) {
 	s.want("LOADING", "get a")
 }
 
-// TestJournalLearnsOfPartialAcks checks that a hint which outlives its transaction names only the replica that
-// lacks the record.
+// TestJournalLearnsOfPartialAcks checks that a hint which outlives its transaction names only the replica
+// that lacks the record.
 func TestJournalLearnsOfPartialAcks(t *testing.T) {
 	s := newHarness(t, nil)
 	key := s.KeyAt("k", 0, 0)

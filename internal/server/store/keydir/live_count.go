@@ -8,7 +8,7 @@ import (
 
 // An expired record stays in its table until the router has it collected. To count the live records without
 // reading them all, a table keeps a schedule of its upcoming expiries. The first count that needs the
-// schedule builds it, so a database that nobody counts pays nothing.
+// schedule builds it, so a database that is never counted has no schedule.
 
 // scheduleMillis is how far beyond the latest count a new schedule reaches.
 const scheduleMillis = 5 * 60_000

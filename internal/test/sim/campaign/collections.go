@@ -11,9 +11,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// collectionWorkload runs commands on lists, hashes, sets and sorted sets: alone, in pipelines, in transactions
-// and in scripts. It starts a new history, in other databases, when the current one becomes expensive to check,
-// or when a fault may have destroyed one of its keys.
+// collectionWorkload runs commands on lists, hashes, sets and sorted sets: alone, in pipelines, in
+// transactions and in scripts. It starts a new history, in other databases, when the current one becomes
+// expensive to check, or when a fault may have destroyed one of its keys.
 type collectionWorkload struct {
 	*env
 	model *replicaModel

@@ -12,8 +12,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
-// The preconditions of the faults protect only the plan's keys. Pages lie in all partitions, so protecting them
-// too would skip most faults that destroy data. Instead, pageTracker records what each fault may have
+// The preconditions of the faults protect only the plan's keys. Pages lie in all partitions, so protecting
+// them too would skip most faults that destroy data. Instead, pageTracker records what each fault may have
 // destroyed, and the checks accept the loss of that and of nothing else.
 
 // pageTracker follows the hidden records on the servers.
@@ -161,7 +161,8 @@ func (pt *pageTracker) LosingPower(n placement.Server) {
 	}
 }
 
-// onEvent handles the adoption that follows the loss of a journal, and the store's own reports of lost records.
+// onEvent handles the adoption that follows the loss of a journal, and the store's own reports of lost
+// records.
 func (pt *pageTracker) onEvent(ev *step.Event) {
 	switch {
 	case (ev.Kind == step.EventAdopted || ev.Kind == step.EventNothingToAdopt) && pt.model.adopting:

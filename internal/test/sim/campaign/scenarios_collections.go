@@ -191,8 +191,8 @@ func unrecordedSwap(c *collectionScenario) bool {
 	return swapped
 }
 
-// writesDuringCollection restarts the router, so that its collector examines every tree, and writes and renames
-// keys between the collector's requests.
+// writesDuringCollection restarts the router, so that its collector examines every tree, and writes and
+// renames keys between the collector's requests.
 func writesDuringCollection(c *collectionScenario) bool {
 	c.restartRouter()
 	for waited := 0; !c.internals().Vitals().Collecting; waited += step.TickInterval {
@@ -225,8 +225,8 @@ func writesDuringCollection(c *collectionScenario) bool {
 	return true
 }
 
-// racingLongTransactions has two clients each watch the key that the other fills in a long transaction, so that
-// at most one may commit. Or a flush arrives while one is suspended.
+// racingLongTransactions has two clients each watch the key that the other fills in a long transaction, so
+// that at most one may commit. Or a flush arrives while one is suspended.
 func racingLongTransactions(c *collectionScenario) bool {
 	for client := range 2 {
 		c.call(client, asCommand, statement("watch", oracle.CollectionKey(1-client)))
@@ -281,8 +281,8 @@ func expiredTree(c *collectionScenario) bool {
 	return true
 }
 
-// corruptPages corrupts one server's pages and anchors, and reads them with an empty cache. It then undoes the
-// damage that no read has repaired, because the preconditions of later faults do not consider it.
+// corruptPages corrupts one server's pages and anchors, and reads them with an empty cache. It then undoes
+// the damage that no read has repaired, because the preconditions of later faults do not consider it.
 func corruptPages(c *collectionScenario) bool {
 	n := c.rng.IntN(c.p.Servers)
 	if c.restartRouter(); c.p.Engine != engineModel || !c.server(n).Alive() || c.internals().Moves() {

@@ -103,9 +103,9 @@ func (h *CollectionHistory) CheckLinearizable() error {
 		s.stuck, &s.stuckKeys)
 }
 
-// splitBlockingPops replaces each BLPOP of two keys by a pop of the key that it served. A client that waits is
-// served by the key that is filled first, as in Redis. If the outcome is unknown, either key may have served
-// it.
+// splitBlockingPops replaces each BLPOP of two keys by a pop of the key that it served. A client that waits
+// is served by the key that is filled first, as in Redis. If the outcome is unknown, either key may have
+// served it.
 func splitBlockingPops(calls []*CollectionCall) (split []*CollectionCall) {
 	for _, c := range calls {
 		s := c.Statements[0]

@@ -110,9 +110,13 @@ func (c *Healing) nextJob(jb *job) bool {
 		return false
 	}
 	noSlow := c.slowJobs() >= maxSlowJobs
-	for range kv.Partitions {
+	for left := kv.Partitions; left > 0; left-- {
 		p := j.next
-		j.next = (j.next + 1) % kv.Partitions
+		if p%64 == 0 && left >= 64 && c.Hints.Partitions.Queued[p/64]|c.Hints.Partitions.BulkReplay[p/64] == 0 {
+			j.next, left = (p+64)%kv.Partitions, left-63 // neither set has any of the next 64 partitions
+			continue
+		}
+		j.next = (p + 1) % kv.Partitions
 		if c.Hints.Partitions.BulkReplay.Has(p) && !c.hasJob(p) && c.initBulkJob(jb, p) {
 			return true
 		}

@@ -1,8 +1,6 @@
 package rounds
 
 import (
-	"slices"
-
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/hints"
 	"github.com/distributedstorage/ds/internal/coord/peers"
@@ -193,13 +191,24 @@ func (c *Txns) runStatements(t *Txn, r *Request, trees *tree.Reader) (reply comm
 	t.Env.Trees, t.Env.Seed, t.Env.MayStream = trees, r.seed(), r.mayStream
 	t.Env.InScript, t.foundCost = false, 0
 	t.FlushedDBs, t.Notifications = t.FlushedDBs[:0], t.Notifications[:0]
-	if t.Watched && c.Work.Watches.touched(r.Conn, c.Time.Expiry) {
+	if t.Watched && c.watchBroken(t) {
 		return command.Reply{Kind: command.Nil}, ""
 	}
 	if reply, refusal = c.runEach(t, r); len(reply.Bytes) > maxTxnBytes && refusal == "" {
 		refusal = command.ErrReplyTooLarge
 	}
 	return reply, refusal
+}
+
+// watchBroken reports whether t must be aborted because of a key that its client watches. The abort tells the
+// client that a key or field has expired, so the reply waits until that time is durable.
+func (c *Txns) watchBroken(t *Txn) bool {
+	touched, expired := c.Work.Watches.touched(c.request(t).Conn, c.Time.Expiry)
+	if t.lender != nil {
+		t = t.lender // a batch replies when its first transaction does
+	}
+	c.reads.History.ObserveExpired(&c.Work.Ops.Get(t.Lead).Write, expired)
+	return touched
 }
 
 func (c *Txns) runEach(t *Txn, r *Request) (reply command.Reply, refusal string) {
@@ -241,123 +250,6 @@ func (c *Txns) watch(t *Txn, p *Statement, conn step.ConnID) {
 		h := &t.Keys[k]
 		c.Work.Watches.Add(conn, h.DB, h.Hash, h.Key, &h.Record)
 	}
-}
-
-// needsWrite reports whether the transaction changed the record in a way that must be written.
-func (c *Txns) needsWrite(o *Op, rec *command.Record) bool {
-	return rec.Writes > 0 && (rec.Live || !c.reads.knownAbsent(o))
-}
-
-// reserveCapacity checks that all of t's changes fit, and reserves buffer space for them.
-func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
-	for i := range t.Keys {
-		rec, o := &t.Keys[i].Record, c.holder(&t.Keys[i])
-		if !c.needsWrite(o, rec) {
-			continue
-		}
-		o.Value, o.Growth, o.Preset = rec.StoredValue(), rec.Growth, rec.Preset
-		if k := c.Hints.Buffer.Admit(&o.Write, &o.Responses, o.Found, rec.Head()); k != fault.OK {
-			return k
-		}
-	}
-	return fault.OK
-}
-
-// touchWatchers invalidates the watches on keys that t wrote, even if their values end up unchanged.
-// It also wakes their stream readers.
-func (c *Txns) touchWatchers(t *Txn) {
-	if c.request(t).Cmd == command.PurgeFields {
-		return // clients saw those fields go when they expired
-	}
-	for i := range t.Keys {
-		h := &t.Keys[i]
-		if h.Undone || h.Record.Modified() {
-			c.Work.Watches.Touch(h.DB, h.Hash, h.Key)
-		}
-		if h.Record.Modified() || h.Record.Regrouped {
-			c.Work.Waiters.readers.wakeKey(h.DB, h.Key)
-		}
-	}
-}
-
-// commit writes the changes of t, and of the transactions batched with it, under one version. If several
-// keys are involved, hints for all replicas first go to the journal in one atomic batch, so a crash leaves
-// all records or none.
-func (c *Txns) commit(t *Txn, lead *Op) {
-	k := c.reserveCapacity(t)
-	if len(t.FlushedDBs) > 0 && c.Failed {
-		k = fault.Busy
-	}
-	if k != fault.OK {
-		c.rounds.fail(lead, k)
-		return
-	}
-	c.touchWatchers(t)
-	c.buildBatch(t)
-	var writes []*Op
-	for i := range t.Keys {
-		rec, o := &t.Keys[i].Record, c.Work.Ops.Get(t.Keys[i].Op)
-		if c.reads.History.ObserveExpired(&o.Write, rec.SawExpired); c.needsWrite(o, rec) {
-			// COPY's value aliases the source key's buffer, and that key may be unlocked before this one is
-			// sent.
-			o.NewValue = Retain(o.NewValue, rec.StoredValue(), true)
-			o.Head, o.Value = rec.Head(), o.NewValue
-			c.Work.beforeWrite(o, t)
-			c.Work.Waiters.noteRecord(o, rec)
-			c.Effects.ExpiredFields += rec.Purged
-			writes = append(writes, o)
-		}
-	}
-	flushes := t.FlushedDBs
-	t.Ran, t.Left, lead.MaybeSent = true, len(t.Keys), len(writes)+len(flushes) > 0
-	for _, next := range t.Batched {
-		o := c.Work.Ops.Get(next.Lead)
-		o.MaybeSent = lead.MaybeSent && next.wrote()
-	}
-	for _, db := range flushes {
-		c.Hints.Flush(&lead.Write, db)
-		for i := range t.Keys {
-			if o := c.Work.Ops.Get(t.Keys[i].Op); o.DB == db {
-				o.Found = kv.Head{}
-			}
-		}
-	}
-	if len(writes) > 0 {
-		v := c.Hints.Versions.NextVersion()
-		for _, o := range writes {
-			c.Hints.Versions.SetHead(&o.Write, o.Found.Version, v)
-		}
-	}
-	for _, o := range writes {
-		if len(flushes) > 0 || c.involvesOtherKeys(t) {
-			c.writes.hintBeforeSend(o, c.AllCopies(o.Partition())) // a crash leaves all records or none
-		} else {
-			c.writes.sendNew(o)
-		}
-	}
-	for i := range t.Keys {
-		id := t.Keys[i].Op
-		if t.Lead == noOp {
-			return // a key failed, and the transaction has unlocked all keys
-		}
-		if id != noOp && c.Work.Ops.Get(id).Phase == PhaseLocked {
-			c.rounds.finishRead(c.Work.Ops.Get(id))
-		}
-	}
-	if len(t.Keys) == 0 {
-		c.rounds.finish(lead)
-	}
-}
-
-// involvesOtherKeys reports whether t locks or watches more than one key.
-//
-// Even a single record of such a transaction must be in the journal before it is sent. Otherwise a crash
-// could leave it on one server, from which it would surface after the keys that it depends on have changed.
-func (c *Txns) involvesOtherKeys(t *Txn) bool {
-	watchesOthers := func(s *Txn) bool {
-		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, &t.Keys[0])
-	}
-	return len(t.Keys) > 1 || watchesOthers(t) || slices.ContainsFunc(t.Batched, watchesOthers)
 }
 
 // fetchLargeValues fetches the large values that t needs, and reports whether t must wait or has ended. It

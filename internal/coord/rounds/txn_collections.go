@@ -97,7 +97,7 @@ func (c *Txns) runLong(t *Txn, lead *Op) {
 // databases was flushed, or a key that its client watches was written. flushes is Work.flushCount at its
 // start.
 func (c *Txns) outdated(t *Txn, flushes uint64, reply *command.Reply) bool {
-	if t.Watched && reply.Kind != command.Nil && c.Work.Watches.touched(c.request(t).Conn, c.Time.Expiry) {
+	if t.Watched && reply.Kind != command.Nil && c.watchBroken(t) {
 		return true
 	}
 	return c.Work.flushCount != flushes && slices.ContainsFunc(t.Keys, func(h LockedKey) bool { return c.Work.flushedAt[h.DB] > flushes })

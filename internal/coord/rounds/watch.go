@@ -67,19 +67,20 @@ func (w *Watches) Flush(db kv.DB) {
 	}
 }
 
-// touched reports whether the client's transaction must be aborted. now is in expiry time. An unknown
-// client began watching under a previous core, so its keys may have changed.
-func (w *Watches) touched(conn step.ConnID, now int64) bool {
+// touched reports whether the client's transaction must be aborted, and the expiry that is the reason, or 0.
+// Both times are in expiry time. An unknown client began watching under a previous core, so its keys may have
+// changed.
+func (w *Watches) touched(conn step.ConnID, now int64) (touched bool, expired int64) {
 	by := w.clients[conn]
 	if by == nil || by.touched {
-		return true
+		return true, 0
 	}
 	for _, k := range by.keys {
 		if k.live && k.expiry != 0 && k.expiry <= now {
-			return true
+			return true, k.expiry
 		}
 	}
-	return false
+	return false, 0
 }
 
 // hasOtherKey reports whether the client watches a key other than h.

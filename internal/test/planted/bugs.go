@@ -179,6 +179,7 @@ var Bugs = []Info{
 	{"PinIgnored", rulePins, "the pages of an open snapshot are deleted", 0},
 	{"VolumeUnmarked", ruleVolumeMarked, "a volume takes a collection without raising its format", 0},
 	{"FieldExpiryNotDurable", ruleFieldStaysGone, "the answered expiry of a field is not made durable", 0},
+	{"AbortForgetsExpiry", ruleFieldStaysGone, "an expiry that aborts a transaction is not made durable", 0},
 	{"FieldsNotRenewed", ruleFieldStaysGone, "a field is answered as expired while a silent replica may have persisted it", 0},
 	{"WatchMissesField", ruleFieldIsChange, "WATCH ignores the expiry of fields", 0},
 	{"HashesNotListed", ruleFieldsPurged, "a router purges only the hashes for which it has a timer", 0},

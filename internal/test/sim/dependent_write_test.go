@@ -33,3 +33,18 @@ func TestWriteThatDependsOnAnotherKeyDoesNotAppearLate(t *testing.T) {
 		})
 	}
 }
+
+// A pipeline copies a key and then overwrites it. The router crashes before its journal is synced. The
+// overwrite must not survive without the copy, or the old value would be lost.
+func TestWriteDoesNotSurviveWithoutAnEarlierCopyOfItsKey(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("OK", "mset a 1")
+	s.Router.HoldSync = true
+	s.send(false, "copy a b")
+	s.Settle()
+	s.send(false, "set a 2")
+	s.Settle()
+	s.Router.HoldSync = false
+	s.crash(false)
+	s.want("[1 nil]", "mget a b")
+}

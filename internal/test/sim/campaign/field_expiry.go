@@ -78,6 +78,11 @@ func clockSetBackAfterFieldExpiry(c *collectionScenario) bool {
 	}
 	awaitExpiry()
 	c.call(0, pick(c.rng, asCommand, asTransaction), pick(c.rng, statement("hget", expiringKey, "soon"), statement("hlen", expiringKey)))
+	return c.readAfterClockSetBack()
+}
+
+// readAfterClockSetBack restarts the router with an earlier clock, and reads expiringKey.
+func (c *collectionScenario) readAfterClockSetBack() bool {
 	if c.w.Settle(); !c.killRouter() {
 		return false
 	}
@@ -113,7 +118,8 @@ func unrecordedPersist(c *collectionScenario) bool {
 	return seen == "nil"
 }
 
-// watchedFieldExpires runs a transaction between the expiry of a watched key's field and its purge.
+// watchedFieldExpires runs a transaction between the expiry of a watched key's field and its purge. The
+// abort shows that the field has expired, so it must not return after a crash.
 func watchedFieldExpires(c *collectionScenario) bool {
 	awaitExpiry := c.setExpiringField(30)
 	if awaitExpiry == nil {
@@ -122,7 +128,9 @@ func watchedFieldExpires(c *collectionScenario) bool {
 	c.ask(1, "watch", expiringKey)
 	awaitExpiry()
 	sent := c.call(1, asTransaction, statement("hlen", expiringKey))
-	c.w.Settle()
+	if c.w.Settle(); sent && c.rng.IntN(2) == 0 {
+		c.readAfterClockSetBack()
+	}
 	return sent
 }
 

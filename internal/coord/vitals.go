@@ -29,6 +29,7 @@ type Vitals struct {
 	Doubts             bool   // the router was paused, and serves no client until a server responds
 	Gated              bool   // SWAPDB or a flush waits for earlier requests, and later ones wait for it
 	Pages              pages.Stats
+	Slicing            bool // a long run waits for its next time slice
 	Collecting         bool // a pass of the page collector is running
 }
 
@@ -41,7 +42,7 @@ func (c *Core) Vitals() Vitals {
 		Buffered: c.hints.Counts.BufferedBytes, Reserved: c.hints.Counts.Reserved, Shrunk: c.hints.Counts.Shrunk,
 		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
-		Pages: c.pages.Stats, Collecting: c.pages.Collecting(), Gated: c.gate.closed,
+		Pages: c.pages.Stats, Collecting: c.pages.Collecting(), Slicing: c.pages.Slicing(), Gated: c.gate.closed,
 	}
 }
 

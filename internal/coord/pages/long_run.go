@@ -135,6 +135,9 @@ func (m *Manager) awaitSlice(t *task) {
 	}
 }
 
+// Slicing reports whether a task waits for its next time slice.
+func (m *Manager) Slicing() bool { return len(m.longRuns.paused) > 0 }
+
 // Anchored reports whether the run has written the first anchor of a tree.
 func (run *LongRun) Anchored(id tree.ID) bool { return slices.Contains(run.anchored, id) }
 

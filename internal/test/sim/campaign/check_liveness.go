@@ -30,6 +30,7 @@ type livenessChecker struct {
 	diskFullAt    []int64 // the disk was last full, by server
 	routerDoubtAt int64   // the router last suspected that it was replaced, or detected its own pause
 	gatedAt       int64   // SWAPDB or a flush last waited for earlier requests
+	gatedByRunAt  int64   // it did so during a long run, which has no deadline
 
 	// Times on the logical clock.
 	unhealthyClock    []int64 // like unhealthyAt
@@ -38,7 +39,7 @@ type livenessChecker struct {
 
 func newLivenessChecker(e *env, calls *callLog) *livenessChecker {
 	return &livenessChecker{
-		env: e, calls: calls, gatedAt: never,
+		env: e, calls: calls, gatedAt: never, gatedByRunAt: never,
 		sessions:       make([]int, e.p.Servers),
 		unhealthyAt:    make([]int64, e.p.Servers+1),
 		diskFullAt:     slices.Repeat([]int64{never}, e.p.Servers),
@@ -115,7 +116,7 @@ func (lc *livenessChecker) markUnhealthy(i int) {
 // lastUnhealthy returns when the router or a server of the call's keys was last unhealthy, in ms. A router
 // that suspects it was replaced counts as unhealthy, because it makes calls wait.
 func (lc *livenessChecker) lastUnhealthy(c *oracle.Call) int64 {
-	last := max(lc.unhealthyAt[len(lc.w.Servers)], lc.routerDoubtAt)
+	last := max(lc.unhealthyAt[len(lc.w.Servers)], lc.routerDoubtAt, lc.gatedByRunAt)
 	// At the gate, the call may have waited for requests on any key. After a move, any server may have had a
 	// replica.
 	if lc.gatedAt >= c.At || c.Key != oracle.AllKeys && lc.movedAt >= c.At {
@@ -156,6 +157,9 @@ func (lc *livenessChecker) sampleHealth() {
 	}
 	if v.Gated {
 		lc.gatedAt = now
+	}
+	if v.Gated && v.Slicing {
+		lc.gatedByRunAt = now
 	}
 }
 

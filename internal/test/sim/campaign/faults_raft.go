@@ -56,7 +56,7 @@ func (mi *raftInjector) checkGroupLiveness() {
 		mi.probeWhile(serveMillis, stateHandedOver, "a leader with a hung or slow disk has not handed over", suspect.LeadsWithBadDisk)
 	}
 	mi.firstProbe, mi.probeServed = mi.tag+1, false
-	mi.probeWhile(serveMillis, stateMajorityServed, "a healthy majority does not serve", func() bool { return !mi.probeServed })
+	mi.checkServed()
 	if suspect.MissesIsolation() {
 		mi.probeWhile(serveMillis, stateIsolated, "an isolated member keeps its clients", suspect.MissesIsolation)
 	}
@@ -66,6 +66,30 @@ func (mi *raftInjector) checkGroupLiveness() {
 	if suspect.AwaitsVote() {
 		mi.checkFill(suspect)
 	}
+}
+
+// checkServed checks that a probe succeeds. In a run with tiny limits, the commands that wait behind a long
+// run can use up the operation limit. The time limit then starts after the last page that the run writes.
+func (mi *raftInjector) checkServed() {
+	const problem = "a healthy majority does not serve"
+	began, written := mi.now(), mi.pagesWritten()
+	busyAt := began
+	mi.probeWhile(serveMillis+resizeMillis, stateMajorityServed, problem, func() bool {
+		if n := mi.pagesWritten(); n != written && !mi.p.hasHighLimits() {
+			busyAt, written = mi.now(), n
+		}
+		if !mi.probeServed && mi.now() >= busyAt+serveMillis {
+			mi.failf("LIVE", "", "%s after %d ms: %s", problem, mi.now()-began, mi.group)
+		}
+		return !mi.probeServed
+	})
+}
+
+func (mi *raftInjector) pagesWritten() (n int64) {
+	for _, rt := range mi.group.Cores() {
+		n += rt.Vitals().Pages.PagesWritten
+	}
+	return n
 }
 
 // checkFill checks that a wiped member becomes a voter. A resize may write to the log faster than a slow link

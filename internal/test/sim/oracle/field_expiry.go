@@ -131,19 +131,38 @@ func (m *modelState) expireFields(c *searchCall, keys uint8, try func(*modelStat
 			}
 		}
 		if len(due) > 0 {
-			low := c.Low
-			if c.Aborted {
-				low = 0 // its commands did not run, so no client has seen a field expire
-			}
-			return m.chooseWindows(k, due, low, nil, nil, func(next *modelState) bool { return next.expireFields(c, keys>>(k+1)<<(k+1), try) })
+			return m.chooseWindows(k, due, c.passedWindows(v.members), nil, nil, func(next *modelState) bool { return next.expireFields(c, keys>>(k+1)<<(k+1), try) })
 		}
 	}
 	return try(m)
 }
 
-// chooseWindows divides the open windows of key k into those that have passed at a time from low on and
-// those that are ahead, in every possible way.
-func (m *modelState) chooseWindows(k int, open []window, low int64, passed, ahead []window, try func(*modelState) bool) bool {
+// passedWindows returns the windows of a hash that have certainly passed for good once c has its reply: those
+// that ended before c, if the reply depends on one of their fields. A field that no client has seen expire
+// returns if the router restarts with an earlier clock.
+func (c *searchCall) passedWindows(fields []member) (passed []window) {
+	if c.Aborted {
+		return nil // its commands did not run
+	}
+	ended := func(field member) bool {
+		w, expires := field.window()
+		return expires && w.max < c.Low
+	}
+	allEnded := !slices.ContainsFunc(fields, func(field member) bool { return !ended(field) })
+	for _, field := range fields {
+		reads := func(s Statement) bool {
+			return slices.Contains([]string{"hgetall", "hlen", "dump"}, s.Argv[0]) || slices.Contains(s.Argv[1:], field.name)
+		}
+		if w, _ := field.window(); ended(field) && (allEnded || c.Watched || slices.ContainsFunc(c.Statements, reads)) {
+			passed = append(passed, w)
+		}
+	}
+	return passed
+}
+
+// chooseWindows divides the open windows of key k into those that have passed and those that are ahead, in
+// every possible way. The windows in certain have passed.
+func (m *modelState) chooseWindows(k int, open, certain, passed, ahead []window, try func(*modelState) bool) bool {
 	if len(open) == 0 {
 		next := *m
 		if len(passed) > 0 {
@@ -156,8 +175,8 @@ func (m *modelState) chooseWindows(k int, open []window, low int64, passed, ahea
 		return try(&next)
 	}
 	w := open[0]
-	mustPass := w.max < low || slices.ContainsFunc(passed, func(o window) bool { return w.max < o.min })
+	mustPass := slices.Contains(certain, w) || slices.ContainsFunc(passed, func(o window) bool { return w.max < o.min })
 	mayPass := !slices.ContainsFunc(ahead, func(o window) bool { return o.max < w.min })
-	return !mustPass && m.chooseWindows(k, open[1:], low, passed, append(slices.Clip(ahead), w), try) ||
-		mayPass && m.chooseWindows(k, open[1:], low, append(slices.Clip(passed), w), ahead, try)
+	return !mustPass && m.chooseWindows(k, open[1:], certain, passed, append(slices.Clip(ahead), w), try) ||
+		mayPass && m.chooseWindows(k, open[1:], certain, append(slices.Clip(passed), w), ahead, try)
 }

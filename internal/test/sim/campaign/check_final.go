@@ -35,9 +35,14 @@ func (fc *finalChecker) checkFinalState() {
 	}
 	fc.checkDigestsEqual()
 	fc.checkPlacement()
+	deleted := fc.internals().Vitals().Pages.PagesDeleted
 	fc.w.Pass(2500) // let lazy journal writes finish
-	for waited := 0; waited < 1000 && fc.internals().Idle() != nil; waited += 100 {
-		fc.w.Pass(100) // a hash field may have just expired, and its purge be in progress
+	// A hash field may have just expired. Its purge takes time, and with tiny lanes it leaves hints to heal.
+	purging := func() bool {
+		return fc.internals().Idle() != nil || fc.internals().Vitals().Pages.PagesDeleted > deleted && len(fc.internals().Debts()) > 0
+	}
+	for waited := 0; waited < 10_000 && purging(); waited += 100 {
+		fc.w.Pass(100)
 	}
 	for _, row := range fc.internals().Debts() {
 		fc.failf("BOUNDED", "", "the journal still holds row %q", row)

@@ -11,7 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-var _ = registerOnKey(Command{
+// Dump serializes a key's value.
+var Dump = registerOnKey(Command{
 	Name: "dump", MinArgsForValue: 2,
 	Differs: "the payload is limited by `--max-value`. A stream's payload leaves out when each consumer was last active.",
 }, dump)

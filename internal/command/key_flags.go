@@ -15,8 +15,12 @@ func addKeyOptions(all map[string]Metadata) {
 	}
 	set("sort", sortDestination, KeyOption{}, KeyOption{})
 	set("sort_ro", nil, KeyOption{})
-	set("georadius", geoDestination(6), KeyOption{"STORE", 6}, KeyOption{"STOREDIST", 6})
-	set("georadiusbymember", geoDestination(5), KeyOption{"STORE", 5}, KeyOption{"STOREDIST", 5})
+	set("georadius", geoDestination(6), KeyOption{Keyword: "STORE", From: 6}, KeyOption{Keyword: "STOREDIST", From: 6})
+	set("georadiusbymember", geoDestination(5), KeyOption{Keyword: "STORE", From: 5}, KeyOption{Keyword: "STOREDIST", From: 5})
+	set("migrate", nil, KeyOption{Keyword: "KEYS", From: -2, Last: -1})
+	migrate := all["migrate"]
+	migrate.KeyRange = migratedKeys
+	all["migrate"] = migrate
 }
 
 // KeyFlags yields the index of each key in argv, with the space-separated flags that say how the command uses
@@ -47,7 +51,7 @@ func resolveVariableFlags(name, spec string, argv [][]byte) string {
 		return "OW update"
 	case name == "bitfield" && !containsOption(argv[2:], "set", "incrby"):
 		return "RO access"
-	case name == "delex" && len(argv) > 2:
+	case name == "delex" && len(argv) > 2, name == "migrate":
 		return "RW access delete"
 	case name == "delex":
 		return "RM delete"

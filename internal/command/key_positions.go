@@ -37,7 +37,11 @@ func (a *Metadata) CountedStep() int { return 1 + int(BoolToInt(a.CountsPairs)) 
 // KeyIndexes yields the index of each key in argv, in ascending order. argv must satisfy the arity.
 func (a *Metadata) KeyIndexes(argv [][]byte) iter.Seq[int] {
 	return func(yield func(int) bool) {
-		for i := a.First; i > 0 && i <= a.LastKey(len(argv)); i += a.Step {
+		from, to := a.First, a.LastKey(len(argv))+1
+		if a.KeyRange != nil {
+			from, to = a.KeyRange(argv)
+		}
+		for i := from; i > 0 && i < to; i += a.Step {
 			if !yield(i) {
 				return
 			}

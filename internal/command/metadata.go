@@ -22,6 +22,8 @@ type Metadata struct {
 	// StoreKey returns the index of the destination that an option such as STORE names, or 0. It is nil if
 	// the command has no such option.
 	StoreKey func(argv [][]byte) int
+	// KeyRange returns the indexes [from, to) of all keys, if First, Last and Step describe only a default.
+	KeyRange func(argv [][]byte) (from, to int)
 	// Options describes the key specifications after the first, if options name their keys.
 	Options []KeyOption
 	// StreamsFrom is the first index at which the word STREAMS may precede keys and their IDs; 0 if none.
@@ -40,7 +42,8 @@ type Metadata struct {
 // Keyword means that they must ask COMMAND GETKEYS.
 type KeyOption struct {
 	Keyword string
-	From    int
+	From    int // if negative, the search goes backward from the end
+	Last    int // 0 for one key, -1 for all remaining arguments
 }
 
 // Arg is an argument in the syntax of a command.

@@ -18,7 +18,6 @@ var Missing = []MissingGroup{
 	{strings.Fields("module|load module|loadex module|unload"), "the store can't load modules"},
 	{strings.Fields("debug pfdebug pfselftest"), "the store does not have the internals of Redis"},
 	{strings.Fields("script|debug"), "the store has no Lua debugger"},
-	{strings.Fields("migrate"), "the router does not connect to other servers for a client; use DUMP and RESTORE, or dsctl backup"},
 	{strings.Fields("restore-asking"), "slots never move; use RESTORE"},
 	{strings.Fields("cluster|slot-stats"), "the store keeps no statistics by slot"},
 }

@@ -167,6 +167,7 @@ var summaries = map[string]string{
 	"memory|stats":         "Returns memory totals.",
 	"memory|usage":         "Returns the size in bytes of one replica of a key.",
 	"mget":                 "Returns the values of several keys, with nil for missing ones.",
+	"migrate":              "Moves keys to another server.",
 	"module":               "Exists for compatibility: the store has no modules.",
 	"module|list":          "Returns an empty list: the store has no modules.",
 	"monitor":              "Streams the commands of all clients to this connection.",

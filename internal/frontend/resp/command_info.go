@@ -116,7 +116,7 @@ func appendOptionSpec(b []byte, flags string, o command.KeyOption, resp3 bool) [
 	b = appendMap(appendBulkString(b, "spec"), 2, resp3)
 	b = appendBulkString(appendBulkString(b, "keyword"), o.Keyword)
 	b = appendInt(appendBulkString(b, "startfrom"), int64(o.From))
-	return appendKeyRange(appendMap(appendBulkString(b, "find_keys"), 2, resp3), 0, 1, resp3)
+	return appendKeyRange(appendMap(appendBulkString(b, "find_keys"), 2, resp3), o.Last, 1, resp3)
 }
 
 // appendStreamsKeySpec describes the keys that are the first half of the arguments after STREAMS.
@@ -167,14 +167,15 @@ func appendArgs(b []byte, args []command.Arg, resp3 bool) []byte {
 	for i := range args {
 		a := &args[i]
 		namesKeys := a.Type == "key" || a.Key > 0 // a pattern of SORT does too
-		n := 2 + command.BoolToInt(namesKeys) + command.BoolToInt(a.Token != "") + command.BoolToInt(a.Flags != "") + command.BoolToInt(len(a.Of) > 0)
+		hasToken := a.Token != "" || a.Type == "pure-token" // that of MIGRATE's empty key is empty
+		n := 2 + command.BoolToInt(namesKeys) + command.BoolToInt(hasToken) + command.BoolToInt(a.Flags != "") + command.BoolToInt(len(a.Of) > 0)
 		b = appendMap(b, int(n), resp3)
 		b = appendBulkString(appendBulkString(b, "name"), a.Name)
 		b = appendBulkString(appendBulkString(b, "type"), a.Type)
 		if namesKeys {
 			b = appendInt(appendBulkString(b, "key_spec_index"), int64(a.Key))
 		}
-		if a.Token != "" {
+		if hasToken {
 			b = appendBulkString(appendBulkString(b, "token"), a.Token)
 		}
 		if a.Flags != "" {

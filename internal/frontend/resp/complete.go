@@ -102,11 +102,13 @@ type response struct {
 func (r response) failed() bool { return r.Code == step.ReplyFault }
 
 // appendFailure appends the error reply for a failed request.
-func (r response) appendFailure(b []byte) []byte {
+func (r response) appendFailure(b []byte) []byte { return appendError(b, r.failureText()) }
+
+func (r response) failureText() string {
 	if r.Text != "" {
-		return appendError(b, r.Fault.Prefix()+" "+r.Text)
+		return r.Fault.Prefix() + " " + r.Text
 	}
-	return appendFault(b, r.Fault)
+	return r.Fault.Text()
 }
 
 // appendAsReply appends the core's response as the reply. An aggregate longer than maxReply bytes becomes an

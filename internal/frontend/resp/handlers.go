@@ -18,6 +18,7 @@ type handlers struct {
 	keys        keyHandler
 	keyspace    keyspaceHandler
 	latency     latencyHandler
+	migrate     migrateHandler
 	monitor     monitorHandler
 	pause       pauseHandler
 	pubsub      pubsubHandler
@@ -46,6 +47,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.keys = keyHandler{tx: tx}
 	h.keyspace = keyspaceHandler{clock: host}
 	h.latency = latencyHandler{host: host}
+	h.migrate = migrateHandler{host: host, tx: tx}
 	h.monitor = monitorHandler{host: host}
 	h.pause = pauseHandler{host: host, checks: checks}
 	h.pubsub = pubsubHandler{host: host, messages: messages}
@@ -90,6 +92,7 @@ var (
 	keyspaceFamily    = family[keyspaceHandler](func(h *handlers) *keyspaceHandler { return &h.keyspace })
 	latencyFamily     = family[latencyHandler](func(h *handlers) *latencyHandler { return &h.latency })
 	monitorFamily     = family[monitorHandler](func(h *handlers) *monitorHandler { return &h.monitor })
+	migrateFamily     = family[migrateHandler](func(h *handlers) *migrateHandler { return &h.migrate })
 	pauseFamily       = family[pauseHandler](func(h *handlers) *pauseHandler { return &h.pause })
 	pubsubFamily      = family[pubsubHandler](func(h *handlers) *pubsubHandler { return &h.pubsub })
 	scriptFamily      = family[scriptHandler](func(h *handlers) *scriptHandler { return &h.scripts })

@@ -26,6 +26,7 @@ type Host interface {
 	ScriptHost
 	SlowLogHost
 	StatsHost
+	TargetHost
 	UserHost
 }
 
@@ -139,6 +140,24 @@ type StatsHost interface {
 	// ResetStat zeroes the statistics.
 	ResetStat()
 }
+
+// TargetHost connects to the servers that MIGRATE names.
+type TargetHost interface {
+	// NewTarget returns a client's target, which connects at its first Send.
+	NewTarget(id step.ConnID, addr string, timeoutMillis int64) Target
+}
+
+// Target is a connection to another server.
+type Target interface {
+	// Send writes one encoded command. Later it passes the outcome to the client's Session.Complete, as a
+	// response with that tag and the code command.OK or command.Error. The next Send must wait for that.
+	Send(tag uint64, request []byte)
+	// Close closes the connection.
+	Close()
+}
+
+// TargetIOError begins the error of a Target whose connection has failed.
+const TargetIOError = "IOERR"
 
 // UserHost provides the ACL users that all sessions share.
 type UserHost interface {

@@ -46,8 +46,11 @@ func (h *monitorHandler) feed(c *call) {
 		default:
 			line = appendQuoted(line, a)
 		}
-		if c.spec.name == "hello" && command.EqualFold(a, "auth") {
+		switch name := c.spec.name; {
+		case name == "hello" && command.EqualFold(a, "auth"), name == "migrate" && command.EqualFold(a, "auth2"):
 			hide = 2
+		case name == "migrate" && command.EqualFold(a, "auth"):
+			hide = max(hide, 1)
 		}
 	}
 	h.host.WithBroker(func(b *pubsub.Broker) { b.FeedMonitors(line) })

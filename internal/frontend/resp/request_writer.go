@@ -23,10 +23,12 @@ type requestWriter struct {
 func (w *requestWriter) add(part int, op step.Op, key []byte) *step.Input {
 	w.batch = append(w.batch, step.Input{
 		Kind: step.InRequest, Op: op, DB: w.client.DB, Conn: w.client.id,
-		Tag: w.seq<<partBits | uint64(part), Key: key,
+		Tag: w.tag(part), Key: key,
 	})
 	return &w.batch[len(w.batch)-1]
 }
+
+func (w *requestWriter) tag(part int) uint64 { return w.seq<<partBits | uint64(part) }
 
 // listKeys requests up to n keys of one partition, starting at the hash from. The partition is the
 // request's part number.

@@ -94,6 +94,8 @@ func (h *testHost) StoresCode() bool { return false }
 
 func (h *testHost) AwaitCommit(step.ConnID) {}
 
+func (h *testHost) NewTarget(step.ConnID, string, int64) Target { return nil }
+
 func (h *testHost) Configure(changes []Setting) *SettingError {
 	for _, c := range changes {
 		i := slices.IndexFunc(h.settings, func(s Setting) bool { return s.Name == c.Name })

@@ -36,8 +36,9 @@ type Conn struct {
 	active    atomic.Int64 // Unix seconds of the last read
 	received  atomic.Int64 // bytes
 	reason    atomic.Pointer[string]
-	round     atomic.Uint64  // ReadIndex round that the latest command needs
-	gatedUpTo link.Watermark // last position passed to the ReadIndex gate; guarded by its lock
+	round     atomic.Uint64                 // ReadIndex round that the latest command needs
+	target    atomic.Pointer[migrateTarget] // of its latest MIGRATE
+	gatedUpTo link.Watermark                // last position passed to the ReadIndex gate; guarded by its lock
 
 	mu struct {
 		sync.Mutex
@@ -231,6 +232,9 @@ func (c *Conn) teardown() {
 	c.server.cfg.Engine.Detach(c.id)
 	c.server.withBroker(func(b *pubsub.Broker) { b.RemoveClient(c.id) })
 	c.out.Close()
+	if t := c.target.Load(); t != nil {
+		t.Close()
+	}
 	c.mu.Lock()
 	c.appendLocked() // the closed outbox drops the output and releases shared values
 	c.mu.session.Sent()

@@ -61,7 +61,11 @@ func runUnit(t *testing.T, sources, unit string, ports int) []line {
 	cmd := exec.CommandContext(t.Context(), "./runtest", "--single", unit, "--host", host, "--port", port, "--baseport", fmt.Sprint(ports),
 		"--portcount", "100", "--durable", "--ignore-encoding", "--ignore-digest", "--no-latency", "--timeout", "600", "--skipfile", list,
 		"--tags", "-needs:debug -needs:repl")
-	cmd.Dir = dir
+	if cmd.Dir = dir; unit == "unit/dump" {
+		_, target, err := net.SplitHostPort(start(t))
+		check(t, err)
+		cmd.Env = append(os.Environ(), "DS_TARGET_PORT="+target)
+	}
 	text, err := cmd.CombinedOutput()
 	lines, complete := parse(string(text))
 	for _, l := range lines {
@@ -102,9 +106,7 @@ func unpack(t *testing.T, sources string) string {
 	edit("maxmemory", "\nstart_server {tags {\"maxmemory external:skip\"}}", "\nstart_server {tags {maxmemory}}")
 	edit("acl", "start_server {tags {\"acl external:skip\"}}", "start_server {tags {acl}}")
 	edit("acl-v2", "start_server {tags {\"acl external:skip\"}}", "start_server {tags {acl}}")
-	// A part of this test uses MIGRATE.
-	edit("acl-v2", "# Test migrate, which is marked with incomplete keys\n", "if {0} {\n")
-	edit("acl-v2", "# Test EVAL, which uses", "}\n# ")
+	editMigrateTests(edit)
 	editCollectionTests(edit)
 	replacePFDebug(edit)
 	editStreamTests(edit)
@@ -113,6 +115,18 @@ func unpack(t *testing.T, sources string) string {
 		"wait_for_condition 50 100 {[s used_memory] < ($limit+4096)} else {fail \"used_memory is [s used_memory], the limit $limit\"}")
 	edit("maxmemory", "100*1024", "10*1024") // a tenth of the keys is enough, and takes seconds
 	return dir
+}
+
+// editMigrateTests lets the tests of MIGRATE run. The server that they start as the target is a second store.
+func editMigrateTests(edit func(unit, from, to string)) {
+	edit("dump", " {external:skip}", "")
+	edit("dump", "40000", "1000") // each push waits for a sync
+	edit("../support/server", `dict set srv "port" $::port
+    set client [redis $::host $::port 0 $::tls]`, `set nested [expr {[llength $::servers] > 0 && [info exists ::env(DS_TARGET_PORT)]}]
+    dict set srv "port" [expr {$nested ? $::env(DS_TARGET_PORT) : $::port}]
+    set client [redis $::host [dict get $srv "port"] 0 $::tls]`)
+	// The suite removes the outer server from its stack instead of the nested one.
+	edit("../support/server", "set srv [lpop ::servers]", "set srv [lindex $::servers end]; set ::servers [lrange $::servers 0 end-1]")
 }
 
 // editCollectionTests keeps the tests of collections that would fail only for a detail.

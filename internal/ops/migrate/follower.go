@@ -284,7 +284,10 @@ func (f *follower) applyCommand(s *session, n *node, st *stream, words []string)
 		return replicationRefused{fmt.Errorf("%s replicates scripts instead of their effects", n.name)}
 	case "PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT", "CLUSTER", "FUNCTION": // see copyLibraries
 	default:
-		if len(words) < 2 {
+		if mayBeRenamedFlush(name, words[1:]) {
+			f.cfg.Note(n.name + " has run a command that may be a renamed FLUSHALL or FLUSHDB; requesting a new snapshot")
+			f.suspectLoss, st.ended = true, true
+			st.feed.requestSnapshot()
 			break
 		} else if name == "SELECT" {
 			st.db = int(toInt(words[1]))

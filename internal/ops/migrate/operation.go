@@ -93,6 +93,18 @@ func (t translator) translate(words []string) []operation {
 	return []operation{t.onKey(modifies, words...)}
 }
 
+// keyOnlyCommands are the write commands that can have a key as their only argument.
+var keyOnlyCommands = strings.Fields("DEL UNLINK GETDEL INCR DECR PERSIST LPOP RPOP ZPOPMIN ZPOPMAX PFADD PFCOUNT PFMERGE")
+
+// mayBeRenamedFlush reports whether a command has the arguments of a flush. With rename-command, the stream
+// has the new name.
+func mayBeRenamedFlush(name string, args []string) bool {
+	if len(args) != 1 {
+		return len(args) == 0
+	}
+	return (strings.EqualFold(args[0], "SYNC") || strings.EqualFold(args[0], "ASYNC")) && !slices.Contains(keyOnlyCommands, name)
+}
+
 // expiryOptions has, for each command that takes an expiry, the option of SET with the same unit.
 var expiryOptions = map[string]string{
 	"EXPIRE": "EX", "PEXPIRE": "PX", "EXPIREAT": "EXAT", "PEXPIREAT": "PXAT", "SETEX": "EX", "PSETEX": "PX",

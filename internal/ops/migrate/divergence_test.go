@@ -25,3 +25,15 @@ func TestRenamedFlushIsNoticed(t *testing.T) {
 		})
 	}
 }
+
+// TestTrimmingWithALimitIsFollowed: Redis propagates "= n LIMIT m", which it accepts only from a primary.
+func TestTrimmingWithALimitIsFollowed(t *testing.T) {
+	source, store := startPair(t, "--stream-node-max-entries", "1")
+	m := newMigration(t, source.addr, store.addr, replicating).start().awaitSync()
+	source.runLines(`XADD x 1-0 LIMIT 1; XADD x 2-0 a 2; XADD x 3-0 a 3; XADD x NOMKSTREAM MAXLEN ~ 1 LIMIT 1 4-0 LIMIT 4
+XADD x limit 1 MINID ~ 9 5-0 a 5; XTRIM x MAXLEN ~ 0 LIMIT 1`)
+	m.awaitSync()
+	if want, got := source.describeStream("x"), store.describeStream("x"); got != want {
+		t.Errorf("the stream is %s, want %s", got, want)
+	}
+}

@@ -87,6 +87,8 @@ func (t translator) translate(words []string) []operation {
 		words = []string{"PEXPIREAT", key, t.absolute(expiryOptions[name], words[2])}
 	case (name == "RESTORE" || name == "RESTORE-ASKING") && n >= 4:
 		return []operation{t.restore(words)}
+	case name == "XADD" || name == "XTRIM":
+		words = dropTrimLimit(words)
 	case n >= 3:
 		return []operation{t.locateKeys(words)}
 	}
@@ -194,6 +196,25 @@ func (t translator) setFields(words []string) []operation {
 		ops = append(ops, t.onKey(modifies, expire...))
 	}
 	return ops
+}
+
+// dropTrimLimit removes the option LIMIT from XADD or XTRIM. Redis makes an approximate threshold exact
+// before it propagates it, but keeps the limit, which is a syntax error without "~".
+func dropTrimLimit(words []string) []string {
+	for i := 2; i+1 < len(words); i++ {
+		switch strings.ToUpper(words[i]) {
+		case "NOMKSTREAM":
+		case "MAXLEN", "MINID":
+			if i++; words[i] == "=" {
+				i++
+			}
+		case "LIMIT":
+			return slices.Delete(words, i, i+2)
+		default: // the ID, which the fields follow
+			return words
+		}
+	}
+	return words
 }
 
 func (t translator) restore(words []string) operation {

@@ -134,3 +134,16 @@ func TestClientsWritesToCollectionsAreNoticed(t *testing.T) {
 		t.Error(r.contested)
 	}
 }
+
+// TestUnconfirmedKeyIsTracedThroughARename: the cutover must read the key that has the value by then.
+func TestUnconfirmedKeyIsTracedThroughARename(t *testing.T) {
+	r := startApplier(t)
+	r.unconfirmed[keyRef{0, "log"}] = struct{}{}
+	r.queue("APPEND log x; RENAME log old; COPY old copy; INCR n")
+	r.check(r.flush())
+	for key, want := range map[string]bool{"old": true, "copy": true, "n": false} {
+		if _, got := r.unconfirmed[keyRef{0, key}]; got != want {
+			t.Errorf("%s: unconfirmed is %t", key, got)
+		}
+	}
+}

@@ -37,3 +37,16 @@ XADD x limit 1 MINID ~ 9 5-0 a 5; XTRIM x MAXLEN ~ 0 LIMIT 1`)
 		t.Errorf("the stream is %s, want %s", got, want)
 	}
 }
+
+// TestSortByKeysThatDiffer: SORT does not name the keys of its patterns, so their stamps are not checked.
+func TestSortByKeysThatDiffer(t *testing.T) {
+	source, store := startPair(t)
+	source.runLines("RPUSH ids 1 2; MSET name:1 ann name:2 bob")
+	m := newMigration(t, source.addr, store.addr, replicating).start().awaitSync()
+	store.do(0, "DEL name:1")
+	source.runLines("SORT ids GET name:* STORE sorted; RENAME sorted names")
+	m.cutOver()
+	if got := store.do(0, "LRANGE names 0 -1"); got != "[ann bob]" {
+		t.Error(got)
+	}
+}

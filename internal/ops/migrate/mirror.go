@@ -22,7 +22,7 @@ type mirror struct {
 	store     *storeFacts
 	detached  map[keyRef]string   // with the reason
 	contested map[keyRef]struct{} // the conflicting keys
-	// unconfirmed keys follow the stream, but the cutover reads them too; see draft.recordLostReply.
+	// unconfirmed keys follow the stream, but the cutover reads them too; see draft.traceUnconfirmed.
 	unconfirmed map[keyRef]struct{}
 }
 
@@ -74,6 +74,7 @@ type draft struct {
 	steps      []step
 	keys       map[keyRef]*keyPlan
 	changed    int64 // operations that show a client's write to the source
+	replyLost  bool  // so the results of the steps are unknown
 }
 
 // step is a command of the transaction.
@@ -259,12 +260,21 @@ func (d *draft) recordFailures(reasons []string) {
 	}
 }
 
-// recordLostReply notes the keys of the steps that may have failed unseen, because their result can exceed
-// the store's largest value.
-func (d *draft) recordLostReply() {
+// growingCommands can fail because their result exceeds the store's largest value.
+var growingCommands = []string{"APPEND", "SETRANGE", "SETBIT", "BITFIELD", "RESTORE"}
+
+// traceUnconfirmed notes the keys that may differ from the source's without a sign of it: those of uncertain
+// steps, those of steps that may have failed unseen, and those derived from either.
+func (d *draft) traceUnconfirmed() {
+	isUnconfirmed := func(k keyRef) bool { _, found := d.unconfirmed[k]; return found }
 	for _, s := range d.steps {
-		if slices.Contains([]string{"APPEND", "SETRANGE", "SETBIT", "BITFIELD", "RESTORE"}, s.words[0]) {
-			d.unconfirmed[s.writes[0]] = struct{}{}
+		if s.effect == removes {
+			delete(d.unconfirmed, s.writes[0])
+		} else if s.uncertain || d.replyLost && slices.Contains(growingCommands, s.words[0]) ||
+			slices.ContainsFunc(s.reads, isUnconfirmed) || slices.ContainsFunc(s.writes, isUnconfirmed) {
+			for _, k := range s.writes {
+				d.unconfirmed[k] = struct{}{}
+			}
 		}
 	}
 }
@@ -273,6 +283,7 @@ func (d *draft) recordLostReply() {
 // returns the keys that have become detached.
 func (d *draft) commit(stamps map[keyRef]fingerprint) (detached []keyRef) {
 	d.changes += d.changed
+	d.traceUnconfirmed()
 	for k, p := range d.keys {
 		if p.written && p.owner == copied {
 			p.state = stamps[k]

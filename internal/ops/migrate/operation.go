@@ -37,6 +37,9 @@ type operation struct {
 	refusal       string // why the store can't run it, as a reason for leaving its keys out
 	continues     bool   // the next operation belongs to the same transaction of the source
 
+	// uncertain means that it reads keys that it does not name, which may differ in the store.
+	uncertain bool
+
 	expired  bool        // it deletes only what has reached its expiry
 	restates bool        // it comes from a snapshot, so the key may have had this state before
 	releases []operation // run instead of it if it is skipped; see deadlines.track
@@ -264,6 +267,7 @@ func (t translator) locateKeys(words []string) operation {
 		o.effect, o.writes, o.reads = replaces, t.refs(words[2]), t.refs(words[3:]...)
 	case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER":
 		o.effect, o.reads, o.writes = replaces, o.writes, t.refs(destinationOf(words))
+		o.uncertain = words[0] == "SORT" && slices.ContainsFunc(words[2:], func(w string) bool { return strings.Contains(w, "*") })
 	}
 	return o
 }

@@ -25,7 +25,7 @@ func (a *applier) attempt(batch []operation) (applied int, refusal string, err e
 		return 0, "", err
 	}
 	if d := a.unanswered[position]; d != nil {
-		d.recordLostReply()
+		d.replyLost = true
 		return a.finish(d, position, nil)
 	}
 	now, written := a.store.now(), false

@@ -1,8 +1,13 @@
 package migrate_test
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/ops/migrate"
 )
 
 // This file has the cases in which repeating the source's changes does not give the source's data.
@@ -49,4 +54,16 @@ func TestSortByKeysThatDiffer(t *testing.T) {
 	if got := store.do(0, "LRANGE names 0 -1"); got != "[ann bob]" {
 		t.Error(got)
 	}
+}
+
+// TestWritesToADetachedKeyDelayTheCutover: the key is copied at the cutover, so later writes to it are lost.
+func TestWritesToADetachedKeyDelayTheCutover(t *testing.T) {
+	t.Parallel()
+	source, store := startRedis(t), startStore(t, embed.RouterConfig{MaxValue: 1000})
+	m := newMigration(t, source.addr, store.addr, replicating, func(c *migrate.Config) { c.Timeout = 2 * time.Second })
+	m.start().awaitSync()
+	source.runLines("RPUSH queue " + strings.Repeat("v", 1001) + "; LPOP queue")
+	db := source.db(0)
+	repeat(t, 5*time.Millisecond, func(ctx context.Context, i int) error { return db.RPush(ctx, "queue", i).Err() })
+	m.awaitSync().cutOver("clients still write to the source")
 }

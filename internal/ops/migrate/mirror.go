@@ -168,7 +168,7 @@ func (d *draft) planRemoval(o *operation, origin int) {
 
 func (d *draft) planWrite(o *operation, origin int) {
 	obstacle := d.findObstacle(o)
-	if !o.expired && (obstacle == "" || obstacle == dependentReason) {
+	if !o.expired && !isNeverCopied(o, obstacle) {
 		d.changed++
 	}
 	if obstacle != "" {
@@ -184,6 +184,13 @@ func (d *draft) planWrite(o *operation, origin int) {
 		p.owner, p.detached, p.pass = copied, "", d.pass
 	}
 	d.run(o, origin)
+}
+
+// isNeverCopied reports whether an operation is on a key that the cutover will leave out too, so that it
+// need not wait for such writes to end. By convention, the commands of modules have a dot in their names.
+func isNeverCopied(o *operation, obstacle string) bool {
+	return strings.HasPrefix(obstacle, typeReason) || obstacle == databaseReason || obstacle == keyReason ||
+		obstacle != "" && strings.Contains(o.words[0], ".")
 }
 
 // findObstacle returns the reason why an operation can't run, or "".

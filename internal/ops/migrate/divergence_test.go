@@ -67,3 +67,17 @@ func TestWritesToADetachedKeyDelayTheCutover(t *testing.T) {
 	repeat(t, 5*time.Millisecond, func(ctx context.Context, i int) error { return db.RPush(ctx, "queue", i).Err() })
 	m.awaitSync().cutOver("clients still write to the source")
 }
+
+// TestFunctionMovesToAnotherLibrary: the store refuses a library while another one has its function.
+func TestFunctionMovesToAnotherLibrary(t *testing.T) {
+	source, store := startPair(t)
+	load := func(library, function string) string {
+		return "FUNCTION LOAD REPLACE #!lua~~name=" + library + `\nredis.register_function('` + function + "',function()return('" + library + "')end);"
+	}
+	source.runLines(load("old", "f") + load("z", "g"))
+	m := newMigration(t, source.addr, store.addr).start().awaitSync()
+	source.runLines("FUNCTION DELETE old;" + load("new", "f") + load("z", "h") + load("a", "g"))
+	if r := m.cutOver(); r.Libraries != 3 || store.do(0, "FCALL f 0") != "new" || store.do(0, "FCALL g 0") != "a" {
+		t.Errorf("%+v", r)
+	}
+}

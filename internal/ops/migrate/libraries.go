@@ -86,24 +86,41 @@ func (s *session) copyLibraries(store *target, force bool) error {
 	}
 	refusals := map[string]string{}
 	maps.Copy(refusals, l.refusals)
-	for _, name := range current.differingNames(l.copied) {
+	// A function may have moved to a library that comes earlier, so refused ones are tried again.
+	names := current.differingNames(l.copied)
+	for before := len(names) + 1; len(names) < before; {
+		before = len(names)
+		if names, err = store.writeLibraries(current, names, refusals); err != nil {
+			return err
+		}
+	}
+	for _, name := range names {
+		s.cfg.Note(refusals[name])
+	}
+	l.copied, l.refusals = current, refusals
+	return nil
+}
+
+// writeLibraries loads the named libraries, or deletes those that current lacks. It updates refusals, and
+// returns the names of the refused ones.
+func (t *target) writeLibraries(current libraries, names []string, refusals map[string]string) (refused []string, _ error) {
+	for _, name := range names {
 		words := []string{"FUNCTION", "LOAD", "REPLACE", current[name]}
 		if current[name] == "" {
 			words = []string{"FUNCTION", "DELETE", name}
 		}
 		var replies []reply
-		err := store.retry(func(bool) (err error) {
-			replies, err = store.conn.do(new(pipeline).add(words...))
+		err := t.retry(func(bool) (err error) {
+			replies, err = t.conn.do(new(pipeline).add(words...))
 			return err
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if delete(refusals, name); replies[0].isError() && current[name] != "" {
 			refusals[name] = fmt.Sprintf("the store refuses the function library %q: %.200s", name, replies[0].text)
-			s.cfg.Note(refusals[name])
+			refused = append(refused, name)
 		}
 	}
-	l.copied, l.refusals = current, refusals
-	return nil
+	return refused, nil
 }

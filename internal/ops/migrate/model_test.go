@@ -114,7 +114,8 @@ func runHistory(t *testing.T, seed int) {
 	}
 }
 
-// addDatabase begins to use a database. Its keys "s…" never change, and "d…" are never deleted in the source.
+// addDatabase begins to use a database. Its keys "s…" never change, and "d…" are never deleted in the
+// source.
 func (h *history) addDatabase() {
 	if h.databases < modelDatabases {
 		h.source.fill(h.databases, "s", 700)

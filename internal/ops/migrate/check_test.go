@@ -87,7 +87,7 @@ func TestVerifyFindsEveryKindOfDifference(t *testing.T) {
 	store.do(1, "SET k2 other")
 	store.do(1, "EXPIRE k3 1000")
 	store.do(1, "SET extra 1")
-	store.do(9, "SET extra 1")
+	store.do(3, "SET extra 1")
 	link := startProxy(t, store.addr) // every connection breaks, after more than one batch
 	link.Down(faultproxy.Rules{ResetAfter: 36_000})
 	v, err := newMigration(t, source.addr, link.Addr(), stringsOnly).Verify(t.Context())

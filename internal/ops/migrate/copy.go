@@ -58,6 +58,7 @@ func (m *Migration) Copy(ctx, stop context.Context) (Result, error) {
 	m.setRetries(retryAlways)
 	defer context.AfterFunc(stop, func() { m.requestCutover(abort) })()
 	c := &copier{Migration: m, ledger: lockedLedger{ledger: newLedger()}, runIDs: map[string]bool{}}
+	c.cutover.period = m.quietPeriod
 	store := &target{m: m, ctx: ctx}
 	defer store.close()
 	result, err := Result{}, errMustScan

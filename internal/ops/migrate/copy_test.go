@@ -77,7 +77,7 @@ func testKeysThatAppearLaterAreLeftOutAndReported(t *testing.T, by method) {
 	source.do(0, "DEL passing")
 	r := m.cutOver(`(--databases): "k" in database 20`)
 	assertTexts(t, r.LeftOut.Describe(), "--databases", `of type set: "retyped"`)
-	assertSame(t, map[string]string{"0 k": "production 0"}, store.contents(16))
+	assertSame(t, map[string]string{"0 k": "production 0"}, store.contents(storeDatabases))
 }
 
 func TestLossOfTheSourceDeletesNothing(t *testing.T) {
@@ -176,7 +176,9 @@ func TestBusyDistantSourceEndsAtTheTimeout(t *testing.T) {
 	source, store := startPair(t)
 	link := startProxy(t, source.addr)
 	link.Both(faultproxy.Rules{Latency: 10 * time.Millisecond})
-	m := newMigration(t, link.Addr(), store.addr, func(c *migrate.Config) { c.Timeout = 3 * time.Second }).start()
+	m := newMigration(t, link.Addr(), store.addr, func(c *migrate.Config) { c.Timeout = 3 * time.Second })
+	m.RestoreQuietPeriod()
+	m.start()
 	var writer sync.WaitGroup
 	defer writer.Wait()
 	client := source.db(0)
@@ -221,12 +223,12 @@ func TestFromAnotherStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	source.do(5, "SET session 1 EX 1000")
+	source.do(3, "SET session 1 EX 1000")
 	m := newMigration(t, source.addr, testbed.FreePort().String()+","+store.addr).start().awaitSync()
 	source.do(0, "APPEND large x")
 	m.cutOver()
 	assertSame(t, source.contents(1), store.contents(1))
-	if ttl, _ := strconv.Atoi(store.do(5, "TTL session")); ttl < 800 || ttl > 1001 {
+	if ttl, _ := strconv.Atoi(store.do(3, "TTL session")); ttl < 800 || ttl > 1001 {
 		t.Errorf("a TTL of 1000 s has become %d s", ttl)
 	}
 }

@@ -7,10 +7,11 @@ const quietPeriod = time.Second
 
 // cutover decides when following ends. It does no I/O and reads no clock.
 type cutover struct {
-	changes    int64     // the ledger's count after the last round
-	lastChange time.Time // the end of the last round that found a change
-	drained    bool      // a round that began after the stop is complete
-	quiet      bool      // the source was unchanged for quietPeriod at the end
+	period     time.Duration // see quietPeriod
+	changes    int64         // the ledger's count after the last round
+	lastChange time.Time     // the end of the last round that found a change
+	drained    bool          // a round that began after the stop is complete
+	quiet      bool          // the source was unchanged for the period at the end
 }
 
 // finishRound reports whether following is over. stoppedAt is when the stop was requested, or zero if that
@@ -26,7 +27,7 @@ func (c *cutover) finishRound(began, ended, stoppedAt time.Time, changes int64, 
 	if stoppedAt.IsZero() {
 		return false
 	}
-	c.quiet = began.Sub(c.lastChange) >= quietPeriod
+	c.quiet = began.Sub(c.lastChange) >= c.period
 	over := c.quiet || changed && c.drained && ended.Sub(stoppedAt) > timeout
 	c.drained = true
 	return over

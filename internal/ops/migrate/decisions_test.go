@@ -70,7 +70,7 @@ func TestCutoverDecisions(t *testing.T) {
 		"a long scan":   {[]round{{0, 60, 9}, {60, 120, 9}, {120, 180, 9}}, true},
 		"still written": {[]round{{0, 1, 1}, {1, 4, 2}, {4, 6, 3}}, false},
 	} {
-		var state cutover
+		state := cutover{period: quietPeriod}
 		for i, r := range c.rounds {
 			if over := state.finishRound(at(r.began), at(r.ended), at(0), r.changes, 5*time.Second); over != (i == len(c.rounds)-1) {
 				t.Errorf("%s: round %d: over = %t", name, i, over)

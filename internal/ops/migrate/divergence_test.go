@@ -61,6 +61,7 @@ func TestWritesToADetachedKeyDelayTheCutover(t *testing.T) {
 	t.Parallel()
 	source, store := startRedis(t), startStore(t, embed.RouterConfig{MaxValue: 1000})
 	m := newMigration(t, source.addr, store.addr, replicating, func(c *migrate.Config) { c.Timeout = 2 * time.Second })
+	m.RestoreQuietPeriod()
 	m.start().awaitSync()
 	source.runLines("RPUSH queue " + strings.Repeat("v", 1001) + "; LPOP queue")
 	db := source.db(0)

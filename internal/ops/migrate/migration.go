@@ -36,6 +36,8 @@ type Config struct {
 // Migration moves the keys of a source into the store. Call Check before Copy. Only Status may be called
 // concurrently with another method.
 type Migration struct {
+	quietPeriod, recheckInterval time.Duration // tests shorten them
+
 	cfg          Config
 	store        storeFacts
 	replicates   bool         // Check has found that the source may accept PSYNC
@@ -54,7 +56,7 @@ type Migration struct {
 
 // New returns a migration that has not connected yet.
 func New(cfg Config) *Migration {
-	return &Migration{cfg: cfg}
+	return &Migration{cfg: cfg, quietPeriod: quietPeriod, recheckInterval: recheckInterval}
 }
 
 // Phase is the current step of a migration.

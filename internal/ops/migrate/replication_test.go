@@ -47,7 +47,7 @@ func repeat(t *testing.T, interval time.Duration, write func(ctx context.Context
 // arrive late, and the router is killed, while the source runs commands that must not be repeated.
 func TestCommandsAreAppliedExactlyOnce(t *testing.T) {
 	t.Parallel()
-	source, processes := startRedis(t), embedtest.New(t, embed.RouterConfig{Killable: true})
+	source, processes := startRedis(t), embedtest.New(t, embed.RouterConfig{Killable: true, Databases: storeDatabases})
 	link := startProxy(t, processes.Addr())
 	m := newMigration(t, source.addr, link.Addr(), replicating).start().awaitSync()
 	db := source.db(0)
@@ -179,13 +179,13 @@ func TestReplicaAsSource(t *testing.T) {
 	replica := startRedis(t, "--replicaof", "127.0.0.1", primary.port)
 	await(t, "the replica", func() bool { return strings.Contains(replica.do(0, "INFO replication"), "link_status:up") })
 	increment := func() {
-		want := primary.do(7, "INCR n")
-		await(t, "the replica", func() bool { return replica.do(7, "GET n") == want })
+		want := primary.do(3, "INCR n")
+		await(t, "the replica", func() bool { return replica.do(3, "GET n") == want })
 	}
 	increment()
 	m := newMigration(t, replica.addr, store.addr, replicating).start().awaitSync()
 	increment()
-	if r := m.cutOver(); !r.Replica || store.do(7, "GET n") != "2" || r.Keys != 1 {
+	if r := m.cutOver(); !r.Replica || store.do(3, "GET n") != "2" || r.Keys != 1 {
 		t.Errorf("%+v", r)
 	}
 }

@@ -188,7 +188,12 @@ func (r *redisServer) kill() {
 	}
 }
 
+// storeDatabases is small because a scan of the store takes many round trips for each database, even an
+// empty one.
+const storeDatabases = 4
+
 func startStore(t *testing.T, cfg embed.RouterConfig) *server {
+	cfg.Databases = storeDatabases
 	return newServer(t, embedtest.New(t, cfg).Router().ClientsAddr())
 }
 
@@ -237,6 +242,7 @@ func newMigration(t *testing.T, source, store string, changes ...func(*migrate.C
 		change(&cfg)
 	}
 	m.Migration, m.cfg = migrate.New(cfg), cfg
+	m.ShortenWaits()
 	return m
 }
 

@@ -88,7 +88,7 @@ func (m *Migration) Verify(ctx context.Context) (Verification, error) {
 		})
 	}
 	for i := 0; err == nil && i < rechecks && len(v.mu.suspects) > 0; i++ {
-		if err = sleep(ctx, recheckInterval); err == nil {
+		if err = sleep(ctx, m.recheckInterval); err == nil {
 			err = v.recheck()
 		}
 	}

@@ -107,7 +107,7 @@ func xclaim(r *Record, args [][]byte, e *Env) Reply {
 		return errorReply(failure)
 	}
 	if g.s.MarkDraining(); g.delivered.before(c.lastID) {
-		g.delivered = c.lastID
+		g.skipTo(c.lastID)
 		g.write()
 	}
 	for _, id := range ids {

@@ -217,6 +217,19 @@ func (g *consumerGroup) advance(id streamID, p *streamPositions) {
 	g.delivered = id
 }
 
+// skipTo moves the group forward to any ID.
+func (g *consumerGroup) skipTo(id streamID) {
+	p := g.s.positions()
+	switch g.delivered = id; {
+	case p.lastID.before(id):
+		g.entriesRead = unknownEntriesRead
+	case p.isCompleteAfter(id):
+		g.entriesRead = p.added - p.length + int64(g.s.rankAfter(id))
+	default:
+		g.entriesRead = p.estimate(id)
+	}
+}
+
 // lag returns the number of entries that the group has yet to read, or Nil if that is unknown.
 func (g *consumerGroup) lag(p *streamPositions) Reply {
 	read := g.entriesRead

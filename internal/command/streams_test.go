@@ -70,7 +70,7 @@ func TestLagIsUnknownOrExact(t *testing.T) {
 	s, rng := newPagedKeyspace(t, inMemory), rand.New(rand.NewPCG(1, 0))
 	s.do("xgroup", "create", "s", "g", "0", "mkstream")
 	templates := append(slices.Repeat([]string{"xadd s 1-* f v"}, 12),
-		"xtrim s maxlen N", "xdel s I", "xreadgroup group g a noack count N streams s >", "xgroup setid s g I")
+		"xtrim s maxlen N", "xdel s I", "xreadgroup group g a noack count N streams s >", "xgroup setid s g I", "xclaim s g a 0 I lastid I")
 	progress, added, known := regexp.MustCompile(`last-delivered-id (\S+) .* lag (\w+)`), 0, 0
 	for range 3000 {
 		words := drawStreamCommand(rng, added-1, templates)
@@ -90,13 +90,30 @@ func TestLagIsUnknownOrExact(t *testing.T) {
 	}
 }
 
+// Redis 7.0 replicates XREADGROUP as XCLAIM with LASTID, which must count the entries: see its issues 10569 and 12898.
+func TestClaimWithLastIDCountsEntries(t *testing.T) {
+	s := newPagedKeyspace(t, inMemory)
+	for i := range 5 {
+		s.do("xadd", "s", fmt.Sprint(i+1), "f", "v")
+	}
+	s.expectReplies(`
+		xgroup create s g 0 entriesread 0 → OK
+		xclaim s g c 0 2 force justid lastid 2 → [2-0]
+		xinfo groups s → [[name g consumers 1 pending 1 last-delivered-id 2-0 entries-read 2 lag 3]]
+		xdel s 4 → 1
+		xclaim s g c 0 3 force justid lastid 3 → [3-0]
+		xinfo groups s → [[name g consumers 1 pending 2 last-delivered-id 3-0 entries-read nil lag nil]]
+		xclaim s g c 0 5 force justid lastid 5 → [5-0]
+		xinfo groups s → [[name g consumers 1 pending 3 last-delivered-id 5-0 entries-read 5 lag 0]]`)
+}
+
 // Like TestMissingPagesDoNotChangeResults, with arguments that fit streams.
 func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 	templates := append(slices.Repeat([]string{"xadd s 1-* field value"}, 20),
 		"xadd s maxlen ~ 60 1-* f v", "xtrim s minid ~ I limit N", "xdel s I I", "xsetid s I entriesadded 5000", "xrevrange s I - count N",
 		"xread count N streams s t I +", "xgroup create s G I", "xgroup create s G 0", "xgroup setid s G I", "xgroup delconsumer s G C",
 		"xreadgroup group G C count N streams s >", "xreadgroup group G C streams s s > I", "xack s G I I I", "xpending s G",
-		"xpending s G - + N", "xpending s G I + N C", "xclaim s G C 0 I I I force", "xautoclaim s G C 0 - count N", "xinfo groups s",
+		"xpending s G - + N", "xpending s G I + N C", "xclaim s G C 0 I I I force lastid I", "xautoclaim s G C 0 - count N", "xinfo groups s",
 		"xinfo consumers s G", "xinfo stream s full count N", "copy s t replace", "xgroup destroy t G", "xinfo stream t",
 		"ds xload t 6 pending G I C 0 1 4 owned G C I")
 	for seed := range uint64(3) {

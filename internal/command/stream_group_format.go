@@ -209,8 +209,8 @@ func (p *streamPositions) estimate(id streamID) int64 {
 
 // advance moves the group to the next entry.
 func (g *consumerGroup) advance(id streamID, p *streamPositions) {
-	if g.entriesRead != unknownEntriesRead && p.isCompleteAfter(g.delivered) {
-		g.entriesRead = saturatingAdd(g.entriesRead, 1)
+	if g.entriesRead != unknownEntriesRead && g.entriesRead < p.added && p.isCompleteAfter(g.delivered) {
+		g.entriesRead++
 	} else {
 		g.entriesRead = p.estimate(id)
 	}
@@ -230,13 +230,23 @@ func (g *consumerGroup) skipTo(id streamID) {
 	}
 }
 
+// limitEntriesRead lowers the counter of each group that exceeds the number of added entries.
+func (s stream) limitEntriesRead(added int64) {
+	for name, v := range s.names(groupsPrefix) {
+		if g := s.decodeGroup(name, v); g.entriesRead > added {
+			g.entriesRead = added
+			g.write()
+		}
+	}
+}
+
 // lag returns the number of entries that the group has yet to read, or Nil if that is unknown.
 func (g *consumerGroup) lag(p *streamPositions) Reply {
 	read := g.entriesRead
 	switch {
 	case p.length == 0:
 		return intReply(0)
-	case read == unknownEntriesRead || !p.isCompleteAfter(g.delivered):
+	case read == unknownEntriesRead, !p.isCompleteAfter(g.delivered), read > p.added: // a dump may have any counter
 		read = p.estimate(g.delivered)
 	}
 	if read == unknownEntriesRead {

@@ -135,7 +135,7 @@ func xgroupCreate(r *Record, args [][]byte, e *Env) Reply {
 		return errorReply("BUSYGROUP Consumer Group name already exists")
 	}
 	s.create()
-	g.entriesRead = o.entriesRead
+	g.entriesRead = min(o.entriesRead, s.readHeader().added)
 	if g.write(); r.Live {
 		r.saveStreamState(s, "xgroup-create")
 	} else {
@@ -153,7 +153,7 @@ func xgroupSetID(r *Record, g *consumerGroup, args [][]byte, _ *Env) Reply {
 	}
 	o, _ := parseGroupOptions(args)
 	g.s.MarkDraining()
-	g.entriesRead, r.Regrouped = o.entriesRead, true
+	g.entriesRead, r.Regrouped = min(o.entriesRead, g.s.readHeader().added), true
 	g.write()
 	r.saveStreamState(g.s, "xgroup-setid")
 	return Reply{Kind: OK}

@@ -337,7 +337,9 @@ func xsetid(r *Record, args [][]byte, e *Env) Reply {
 	if h.maxDeleted.isZero() {
 		h.maxDeleted = old.maxDeleted
 	}
-	s.writeHeader(h)
+	if s.writeHeader(h); h.added < old.added {
+		s.limitEntriesRead(h.added)
+	}
 	r.saveStreamState(s, "xsetid")
 	return Reply{Kind: OK}
 }

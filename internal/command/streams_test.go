@@ -107,6 +107,25 @@ func TestClaimWithLastIDCountsEntries(t *testing.T) {
 		xinfo groups s → [[name g consumers 1 pending 3 last-delivered-id 5-0 entries-read 5 lag 0]]`)
 }
 
+// A group cannot have read more entries than were added: see the issues 14257 and 15488 of Redis.
+func TestLagIsNeverNegative(t *testing.T) {
+	newPagedKeyspace(t, inMemory).expectReplies(`
+		xadd s 1 f v → 1-0
+		xgroup create s g $ entriesread 100 → OK
+		xadd s 2 f v → 2-0
+		xinfo groups s → [[name g consumers 0 pending 0 last-delivered-id 1-0 entries-read 1 lag 1]]
+		xgroup setid s g 1 entriesread 100 → OK
+		xinfo groups s → [[name g consumers 0 pending 0 last-delivered-id 1-0 entries-read 2 lag 0]]
+		xreadgroup group g c noack streams s > → [s [[2-0 [f v]]]]
+		xinfo groups s → [[name g consumers 1 pending 0 last-delivered-id 2-0 entries-read 2 lag 0]]
+		xtrim s maxlen 1 → 1
+		xsetid s 2 entriesadded 1 → OK
+		xadd s 3 f v → 3-0
+		xinfo groups s → [[name g consumers 1 pending 0 last-delivered-id 2-0 entries-read 1 lag 1]]
+		ds xload s 6 group g 3-0 100 0 1 → OK
+		xinfo groups s → [[name g consumers 1 pending 0 last-delivered-id 3-0 entries-read 100 lag 0]]`)
+}
+
 // Like TestMissingPagesDoNotChangeResults, with arguments that fit streams.
 func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 	templates := append(slices.Repeat([]string{"xadd s 1-* field value"}, 20),

@@ -47,3 +47,29 @@ func TestCacheEviction(t *testing.T) {
 		t.Errorf("an empty cache holds %d bytes", c.Memory())
 	}
 }
+
+// A queue that grows to many times the cache's size must not evict the pages of other keys.
+func TestQueueBacklogKeepsOtherPagesCached(t *testing.T) {
+	for _, end := range []string{"head", "tail"} {
+		s := &store{T: t, pages: map[ID][]byte{}}
+		cfg := DefaultConfig()
+		cfg.CacheBytes, cfg.MaxDirtyNodes = 1<<20, 16
+		s.cache = NewCache(cfg, func() ID { s.lastID++; return s.lastID })
+		const first, others = ID(1 << 40), 50
+		for id := range ID(others) {
+			s.cache.keepPage(first+id, newNode(0))
+		}
+		queue := (&Reader{Cache: s.cache, Host: s}).Open(nil)
+		for n := range 20_000 {
+			if end == "head" {
+				n = 0
+			}
+			queue.Insert(0, n, Item{Value: make([]byte, 200)})
+		}
+		for id := range ID(others) {
+			if s.cache.Peek(first+id) == nil {
+				t.Fatalf("pushes at the %s have evicted page %d of another key", end, id)
+			}
+		}
+	}
+}

@@ -156,7 +156,9 @@ func (c *Collection) freeze(r *ref, p *Checkpoint) {
 	}
 	n.trim()
 	r.id, p.nodes = c.r.Cache.NewID(), append(p.nodes, n)
-	c.r.Cache.keepPage(r.id, n)
+	if c.r.Cache.keepPage(r.id, n); n.sealed {
+		c.r.Cache.demote(r.id)
+	}
 }
 
 // maxSpliceOverhead is the most that a log entry needs beside its item's key and value.

@@ -50,6 +50,8 @@ func decodeRef(b []byte) ref {
 type node struct {
 	buf []byte
 	at  []uint32 // offset of each item, and of the end
+
+	sealed bool // a split at its end has left it full, so a queue or stream will not change it again
 }
 
 func newNode(level byte) *node { return &node{buf: []byte{level}, at: []uint32{1}} }
@@ -189,6 +191,7 @@ func (n *node) split(grewAt int) (right *node, separator []byte) {
 	i = min(max(i, least), n.len()-least)
 	right = &node{}
 	right.decode(append([]byte{n.level()}, n.buf[n.at[i]:]...))
+	n.sealed, right.sealed = n.leaf() && grewAt == n.len()-1, n.leaf() && grewAt == 0
 	if separator = right.item(0).Key; n.leaf() {
 		separator = shortestAbove(n.item(i-1).Key, separator)
 	}

@@ -14,6 +14,9 @@ import (
 // A lower version is legal in two cases: the database was flushed, or the key was deleted and its tombstone
 // may have been garbage-collected.
 func (c *Rounds) CheckMonotonicRead(r *Request, h *kv.Head) {
+	if r.beforeLoss {
+		return
+	}
 	// The tombstone may have been collected since, or before this router started.
 	forgotten := h.Kind != kv.Live && r.Before.Seq <= max(c.History.GCHorizon.Through, c.History.Began)
 	if h.Version.Less(r.Before) && !c.Hints.Flushed(r.DB, r.Before) && !forgotten {

@@ -1,0 +1,37 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+)
+
+// A key's only replica acknowledges a write, and is wiped while the reply waits for the end of a router pause.
+// The next read finds nothing, which must not count as a violation of monotonic reads.
+func TestOnlyReplicaIsWipedBeforeTheReply(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.Geometry = placement.New(1, 0, 4) })
+	server := s.Servers[0]
+	send := func(cmd *command.Command, value []byte) uint64 {
+		return s.submit(step.Input{Op: step.OpCommand, Cmd: cmd, Key: []byte("k"), Value: value})
+	}
+	write := send(command.Set, []byte("v"))
+	server.ReceiveSome(100)
+	server.Sync()
+	s.PauseRouter(2 * s.Config.AwayMillis)
+	server.DeliverSome(100)
+	if answer, answered := s.answers[write]; answered {
+		t.Fatalf("the write is answered with %s while the router may have been replaced", answer)
+	}
+	server.Kill()
+	server.Wipe()
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	s.Pass(200)
+	read := send(command.Get, nil)
+	if s.Pass(200); s.answers[write] != "OK" || s.answers[read] != "nil" {
+		t.Errorf("the write is answered with %q and the read with %q", s.answers[write], s.answers[read])
+	}
+}

@@ -87,9 +87,9 @@ type largeStream struct {
 func eventBody(n int) string { return fmt.Sprintf("%0100d", n) }
 
 func (s largeStream) fill(entries int) {
-	const batch = 2000
+	const batch = 10_000
 	for first := 0; first < entries; first += batch {
-		_, err := s.db.Pipelined(s.ctx, func(p redis.Pipeliner) error {
+		_, err := s.db.TxPipelined(s.ctx, func(p redis.Pipeliner) error {
 			for n := first; n < min(first+batch, entries); n++ {
 				p.Do(s.ctx, "XADD", "events", "1-*", "body", eventBody(n))
 			}
@@ -122,7 +122,7 @@ func (s largeStream) readAtRandom(entries int) {
 // leavePending delivers entries to a group, which does not acknowledge them.
 func (s largeStream) leavePending(entries int) {
 	must(s.t, s.db.XGroupCreate(s.ctx, "events", "g", "0").Err())
-	const batch = 100
+	const batch = 500
 	for n := range entries / batch {
 		must(s.t, s.db.Do(s.ctx, "XREADGROUP", "GROUP", "g", n%7, "COUNT", batch, "STREAMS", "events", ">").Err())
 	}

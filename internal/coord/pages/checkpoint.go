@@ -51,7 +51,7 @@ func (m *Manager) AfterWrite(w *RecordWrite, k fault.Kind) {
 		return
 	}
 	if w.named != nil {
-		m.discardPages(w.named.Tree(), w.named.Replaced)
+		m.discardReplaced(w.named.Tree(), w.named.Replaced)
 	}
 	if w.dropped != nil {
 		m.discardTree(w.dropped)
@@ -114,6 +114,9 @@ func (m *Manager) writePages(t *task, p *tree.Checkpoint, key Key) (failure faul
 	}
 	for i := range p.Len() {
 		m.writes.add(step.Input{Cmd: command.PutHidden, N: int64(growth), DB: kv.Pages, Key: p.Page(i).Key(), Value: p.Content(i)}, len(p.Content(i)), done)
+		if p.Held && (i+1)%pagesPerSlice == 0 {
+			m.awaitSlice(t) // or the writes of clients would wait for the sync of megabytes
+		}
 	}
 	for left > 0 {
 		t.suspend()

@@ -17,11 +17,13 @@ type garbage struct {
 	pages   []tree.Page // FIFO
 	trees   [][]byte    // last records of trees that no key holds; FIFO
 	walkers int         // tasks that list the pages of such trees
-	paced   int         // pages that walkers and the collector have added since the last pause
+	cuts    int         // tasks of discardReplaced
+	paced   int         // pages that those tasks and the collector have added since the last pause
 	drained condition   // pages has become shorter
 	pins    map[tree.ID]*pins
 
 	treeBytes int64 // size of the trees that are queued or being walked
+	cutPages  int   // pages that the tasks of discardReplaced have not added yet
 	keptPages int   // pages in all pins.kept
 }
 
@@ -74,13 +76,30 @@ func (m *Manager) discardPages(id tree.ID, pages []tree.ID) {
 	}
 }
 
+// discardReplaced is like discardPages, but paces the deletion if a command has cut off a large part of the tree.
+func (m *Manager) discardReplaced(id tree.ID, pages []tree.ID) {
+	if len(pages) <= 2*m.Config.Trees.MaxDirtyNodes {
+		m.discardPages(id, pages)
+		return
+	}
+	g := &m.garbage
+	g.cuts, g.cutPages = g.cuts+1, g.cutPages+len(pages)
+	m.tasks.spawn(func(t *task) {
+		for _, page := range pages {
+			m.discardPageWhenDrained(t, tree.Page{Tree: id, ID: page})
+			g.cutPages--
+		}
+		g.cuts--
+	})
+}
+
 // discardPageWhenDrained is like discardPages, with backpressure. It also paces the deletion of large trees,
 // which would otherwise take all of the servers' capacity from clients.
 func (m *Manager) discardPageWhenDrained(t *task, page tree.Page) {
 	g := &m.garbage
 	g.drained.await(t, func() bool { return len(g.pages) < maxQueuedPages })
 	g.pages = append(g.pages, page)
-	if g.paced++; g.paced >= pagesPerSlice*max(1, g.walkers) {
+	if g.paced++; g.paced >= pagesPerSlice*max(1, g.walkers+g.cuts) {
 		g.paced = 0
 		m.awaitSlice(t)
 	}
@@ -118,7 +137,7 @@ func (m *Manager) deleteTree(t *task, record []byte) {
 // average size of a page.
 func (m *Manager) GarbageBytes(pageBytes int64) int64 {
 	g := &m.garbage
-	return g.treeBytes + int64(len(g.pages)+g.keptPages+m.deletes.inFlight)*pageBytes
+	return g.treeBytes + int64(len(g.pages)+g.cutPages+g.keptPages+m.deletes.inFlight)*pageBytes
 }
 
 // deleteGarbage sends as many deletions as their lane allows.

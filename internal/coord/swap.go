@@ -17,12 +17,16 @@ import (
 // The sync is the commit point. Earlier requests may still run with the old map after it, because no client
 // sees the new map until they have ended. A server gets the layout before any write that used the new map, so
 // a router that adopts the servers never finds such a write without the map.
+//
+// SWAPDB does not start while versions are suspect. A write without a reply, from a crashed or deposed router,
+// could otherwise appear after it, in the database that the old map chose.
 
 // swapProgress is the state of the gate's OpSwap.
 type swapProgress struct {
-	written bool  // the layout is queued for the journal
-	sent    bool  // it is durable, and was sent to the connected servers
-	until   int64 // end of the wait for those servers, in monotonic milliseconds
+	unsettled bool  // it has found suspect versions
+	written   bool  // the layout is queued for the journal
+	sent      bool  // it is durable, and was sent to the connected servers
+	until     int64 // end of the wait for those servers, or for suspect versions, in monotonic milliseconds
 }
 
 // advanceSwap continues the gate's OpSwap, and reports whether it has ended.
@@ -76,6 +80,8 @@ func (c *Core) beginSwap() bool {
 		return c.endSwap(why)
 	case !c.peers.MayStoreCollections(): // earlier releases would ignore the map
 		return c.endSwap(fault.Outdated)
+	case len(c.history.Suspect.List) > 0:
+		return c.awaitComparison()
 	}
 	c.peers.EnableCollections()
 	c.base.Layout.Databases.Swap(a, b)
@@ -83,6 +89,21 @@ func (c *Core) beginSwap() bool {
 	c.peers.PutLayout()
 	c.gate.swap.written = true
 	return false
+}
+
+// awaitComparison waits until the deadline for anti-entropy to settle the suspect versions, which needs all
+// servers. It reports whether the request has ended.
+func (c *Core) awaitComparison() bool {
+	p, now := &c.gate.swap, c.base.Time.MonoMillis
+	if !p.unsettled {
+		p.unsettled, p.until = true, now+c.base.Config.DeadlineMillis
+	}
+	for i := range c.peers.Servers {
+		if s := &c.peers.Servers[i]; c.peers.Members.Has(s) && s.Phase != peers.SessionReady {
+			return c.endSwap(fault.NoServer)
+		}
+	}
+	return now >= p.until && c.endSwap(fault.Busy)
 }
 
 // applySwap puts the new map into effect, also for the clients that watch or wait for keys or cache them.
@@ -100,8 +121,11 @@ func (c *Core) endSwap(k fault.Kind) bool {
 	if k != fault.OK {
 		reply.Code = step.ReplyFault
 	}
-	if k == fault.Outdated {
+	switch {
+	case k == fault.Outdated:
 		reply.Text = "SWAPDB needs release 0.3.0 or later on all servers and routers; nothing was done"
+	case c.gate.swap.unsettled && !c.gate.swap.written:
+		reply.Text = "after a crash or failover, SWAPDB needs all servers to have been compared once; nothing was done"
 	}
 	c.base.Effects.Replies = append(c.base.Effects.Replies, reply)
 	return true

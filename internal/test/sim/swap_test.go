@@ -212,3 +212,25 @@ func TestFlushKeepsPipelineOrder(t *testing.T) {
 	}
 	s.want("[nil nil]", "mget a b")
 }
+
+// A write reaches one replica, which is away after the router's crash. If SWAPDB succeeded now, the write
+// would later appear in a database that a client has already seen without it.
+func TestSwapWaitsForUnansweredWrites(t *testing.T) {
+	s := newHarness(t, nil)
+	holders := s.Holders(kv.HashKey(0, []byte("k")).Partition())
+	ahead, behind := s.Servers[holders[0]], s.Servers[holders[1]]
+	behind.Unplugged = true
+	behind.Disconnect()
+	s.Settle()
+	s.Router.HoldSync = true
+	s.send(false, "set k v")
+	s.Settle()
+	s.Router.HoldSync, ahead.Unplugged, behind.Unplugged = false, true, false
+	s.crash(false)
+	swap := swapRequest(0, 1)
+	s.expect("NOSERVER", swap)
+	ahead.Unplugged = false
+	s.Pass(5000)
+	s.expect("OK", swap)
+	s.expect("v", s.requestIn(1, "get k"))
+}

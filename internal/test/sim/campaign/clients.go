@@ -229,6 +229,10 @@ func (cw *clientWorkload) readAll() {
 		k := &cw.p.Keys[i]
 		cw.sendCall(&oracle.Call{Key: i, In: step.Input{Cmd: command.Get, DB: k.DB, Key: k.Name}})
 		cw.w.Settle()
+		// Reads wait just after a pause of the router, and together they would exceed a tiny operation limit.
+		for waited := 0; !cw.p.hasHighLimits() && len(cw.calls.pending) > 0 && waited < serveMillis; waited += step.TickInterval {
+			cw.w.Pass(step.TickInterval)
+		}
 		if last := cw.calls.history.Calls[len(cw.calls.history.Calls)-1]; last.NoEffect && cw.out.Failure == nil {
 			cw.failf("LIVE", string(k.Name), "a read fails after healing: %s", last.Fault.Prefix())
 		}

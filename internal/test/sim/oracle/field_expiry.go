@@ -2,22 +2,27 @@ package oracle
 
 import (
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// The model of field expiry. A field that expires has its window after its value, as in "e7@100-130". So the
-// commands that move or overwrite fields need not know of it.
+// The model of field expiry. A field that expires has its window after its value, as in "e7@100-130-5f".
+// So the commands that move or overwrite fields need not know of it.
 
 // window is the range of expiry time in which a field expires.
-type window struct{ min, max int64 }
+type window struct {
+	min, max int64
+	command  string // a hash of the command that set it: two commands may have equal bounds and differ in time
+}
 
 const windowMark = "@"
 
-// withWindow returns the value of a field that gets a TTL at some time from low to high.
-func withWindow(value string, ttl, low, high int64) string {
-	return fmt.Sprintf("%s%s%d-%d", withoutWindows(value), windowMark, low+ttl, max(high, high+ttl))
+// withWindow returns the value of a field to which s gives a TTL at some time from low to high.
+func withWindow(value string, s *Statement, ttl, low, high int64) string {
+	command := crc32.ChecksumIEEE([]byte(strings.Join(s.Argv, " ")))
+	return fmt.Sprintf("%s%s%d-%d-%x", withoutWindows(value), windowMark, low+ttl, max(high, high+ttl), command)
 }
 
 // withoutWindows removes the windows from a value or a reply.
@@ -36,6 +41,7 @@ func (m member) window() (w window, expires bool) {
 	_, text, expires := strings.Cut(m.value, windowMark)
 	if expires {
 		low, high, _ := strings.Cut(text, "-")
+		high, w.command, _ = strings.Cut(high, "-")
 		w.min, _ = strconv.ParseInt(low, 10, 64)
 		w.max, _ = strconv.ParseInt(high, 10, 64)
 	}
@@ -56,7 +62,7 @@ func (ks *keyspace) applyToFields(s *Statement, low, high int64) (reply string, 
 	if !ok {
 		return replyWrongType, true
 	}
-	expire := func(value string) string { return withWindow(value, int64(s.number(at-1)), low, high) }
+	expire := func(value string) string { return withWindow(value, s, int64(s.number(at-1)), low, high) }
 	var replies []string
 	for args := s.Argv[at+2:]; len(args) > 0; args = args[1:] {
 		i := slices.IndexFunc(members, func(m member) bool { return m.name == args[0] })

@@ -194,22 +194,34 @@ func (c *Rounds) runQueued(o *Op, known command.Needs, ran *int) (large bool) {
 }
 
 // endRound replies to the requests that the round served. If it failed and included a write, the read-only
-// requests are requeued for the next round.
+// requests are requeued for the next round. One that its client sent before a write of unknown outcome fails
+// instead, because it could see that write.
 func (c *Rounds) endRound(o *Op) {
-	again, wrote := Queue{}, false
+	var again Queue
+	var writesLeft map[step.ConnID]int // nil unless the round has failed and included a write
 	for r := o.Served.First; r != nil && o.Fault != fault.OK; r = r.Next {
-		wrote = wrote || r.Wrote
+		if r.Wrote && writesLeft == nil {
+			writesLeft = map[step.ConnID]int{}
+		}
+		if r.Wrote {
+			writesLeft[r.Conn]++
+		}
 	}
 	for !o.Served.Empty() {
-		r := o.Served.Pop()
-		if wrote && !r.Wrote {
-			again.Push(r)
-			continue
-		}
-		if o.Fault == fault.OK {
+		switch r := o.Served.Pop(); {
+		case o.Fault == fault.OK:
 			c.CheckMonotonicRead(r, o.resultHead())
+			c.Work.Reply(r, fault.OK)
+		case writesLeft == nil:
+			c.Work.Reply(r, o.Fault)
+		case r.Wrote:
+			writesLeft[r.Conn]--
+			c.Work.Reply(r, o.Fault)
+		case o.Fault == fault.Unknown && r.Done == nil && writesLeft[r.Conn] > 0:
+			c.Work.Reply(r, fault.Busy)
+		default:
+			again.Push(r)
 		}
-		c.Work.Reply(r, o.Fault)
 	}
 	o.Pending.prepend(again)
 }

@@ -1,6 +1,8 @@
 package rounds
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -23,7 +25,8 @@ import (
 // Rejected: unlocking keys before they are written. Their readers would then fail together with the writer.
 //
 // Once the write has started, it can fail only if the journal fails or the router is replaced. The outcome
-// of the writing transactions is then unknown. The others run again.
+// of the writing transactions is then unknown. The others run again, unless they could then see a later write of
+// their own client.
 
 // maxBatchCost limits how long a batch occupies the core, in script operations. A single script may take as
 // long (script.DefaultLimits). No other client is served meanwhile.
@@ -173,13 +176,19 @@ func (c *Txns) fitsUnreserved(t *Txn) bool {
 func (c *Txns) endBatch(t *Txn, k fault.Kind) {
 	joined := t.Batched
 	t.Batched = nil
-	for _, next := range joined {
+	for i, next := range joined {
 		o := c.Work.Ops.Get(next.Lead)
+		mayHaveWritten := func(later *Txn) bool {
+			return c.request(later).Conn == o.Served.First.Conn && c.Work.Ops.Get(later.Lead).MaybeSent
+		}
 		switch {
 		case k == fault.OK:
 			c.rounds.complete(o)
 		case o.MaybeSent:
 			o.Fault = fault.Unknown
+			c.rounds.complete(o)
+		case slices.ContainsFunc(joined[i+1:], mayHaveWritten):
+			o.Fault = fault.Busy
 			c.rounds.complete(o)
 		default:
 			c.restart(next, o)

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -121,23 +124,53 @@ func TestBatchIsAtomicAcrossCrash(t *testing.T) {
 }
 
 // TestBatchWhenJournalFails checks that the steps that wrote have an unknown outcome, while a read-only
-// step in the same batch succeeds.
+// step in the same batch succeeds, unless its own client has sent one of those steps after it.
 func TestBatchWhenJournalFails(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset k 1 read 1")
 	s.Router.HoldSync = true
 	const write = "eval k a read : redis.call('append', KEYS[2], 'x') return redis.call('incrby', KEYS[1], redis.call('get', KEYS[3]))"
-	writes, reads, more := s.send(false, write), s.send(false, "mget read"), s.send(false, write)
+	writes, reads := s.send(false, write), s.send(false, "mget read")
+	s.conn++
+	readsFirst, more := s.send(false, "mget read"), s.send(false, write)
 	s.Settle()
-	if n := s.Router.Vitals().Batched; n != 2 {
+	if n := s.Router.Vitals().Batched; n != 3 {
 		t.Fatalf("%d steps were written with the first", n)
 	}
 	s.Router.Fail(0)
 	s.Settle()
-	for tag, want := range map[uint64]string{writes: "UNKNOWN", more: "UNKNOWN", reads: "[1]"} {
+	for tag, want := range map[uint64]string{writes: "UNKNOWN", more: "UNKNOWN", reads: "[1]", readsFirst: "BUSY"} {
 		if got := s.answers[tag]; got != want {
 			t.Errorf("step %d is answered %q, want %q", tag, got, want)
 		}
+	}
+}
+
+// A GET and the INCR behind it share a round, whose write reaches one replica and then fails. If the GET ran
+// again, it would return the result of the INCR.
+func TestReadDoesNotSeeALaterWriteOfItsPipeline(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("OK", "mset k 1")
+	s.Servers[s.Holders(kv.HashKey(0, []byte("k")).Partition())[1]].Kill()
+	s.Settle()
+	s.Router.HoldSync = true
+	for _, cmd := range []*command.Command{command.Get, command.IncrBy} {
+		s.tag++
+		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpCommand, Conn: s.conn, Tag: s.tag, Cmd: cmd, Key: []byte("k"), N: 1})
+	}
+	s.Settle()
+	s.PauseRouter(2 * s.Config.AwayMillis) // the router may have been replaced, and no server tells it otherwise
+	for _, unplugged := range []bool{true, false} {
+		for _, server := range s.Servers {
+			if server.Unplugged = unplugged; unplugged {
+				server.Disconnect()
+			}
+		}
+		s.Router.HoldSync = false
+		s.Pass(2 * s.Config.AwayMillis)
+	}
+	if read, write := s.answers[s.tag-1], s.answers[s.tag]; read != "BUSY" || write != "UNKNOWN" {
+		t.Errorf("GET is answered %q and INCR %q", read, write)
 	}
 }
 

@@ -97,3 +97,16 @@ func TestTransfers(t *testing.T) {
 		t.Errorf("in the end the accounts hold %v, %v", both, err)
 	}
 }
+
+// As in Redis, deleting a key that does not exist is no change for WATCH, also in a transaction or script.
+func TestDeletingAMissingKeyAbortsNothing(t *testing.T) {
+	c, ctx := start(t), testContext(t)
+	db := rawClient(t, c)
+	err := db.Watch(ctx, func(tx *redis.Tx) error {
+		check(t, db.Del(ctx, "missing", "other").Err())
+		check(t, db.Eval(ctx, "return redis.call('del', KEYS[1])", []string{"missing"}).Err())
+		_, err := tx.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Set(ctx, "k", "v", 0).Err() })
+		return err
+	}, "missing")
+	check(t, err)
+}

@@ -181,7 +181,7 @@ func (t *Txn) Flush(db kv.DB) {
 	t.Notifications.AddFlush(db)
 	for i := range t.Keys {
 		if h := &t.Keys[i]; h.DB == db {
-			h.Undone = h.Undone || h.Record.Writes > 0
+			h.Undone = h.Undone || h.Record.Modified()
 			h.Record.Begin(nil, nil)
 		}
 	}

@@ -170,6 +170,9 @@ func (g *streamGenerator) garble(words []string) []string {
 		return words[:at]
 	default:
 		words[at] = g.oneOf("FOO", "", "0", "1", "-2", "5")
+		if (strings.HasSuffix(words[0], "CLAIM") && at == 4 || words[at-1] == "IDLE") && (words[at] == "1" || words[at] == "5") {
+			words[at] = "0" // whether an entry has been idle for a few milliseconds depends on timing
+		}
 		return words
 	}
 }

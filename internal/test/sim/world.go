@@ -113,6 +113,9 @@ func (w *World) Holders(p kv.Partition) (list []placement.Server) {
 // StoredDB returns the number under which the servers store a client's database, which SWAPDB changes.
 func (w *World) StoredDB(db kv.DB) kv.DB { return w.layout.Databases.At(db) }
 
+// Places returns the current placement of all partitions. Later changes do not affect the result.
+func (w *World) Places() *placement.Places { return &w.layout.Places }
+
 // Version returns the version of the router's latest layout.
 func (w *World) Version() kv.Version { return w.layout.Version }
 
@@ -169,7 +172,11 @@ func (w *World) Fork() {
 }
 
 // Swap pauses the router and resumes the paused one.
-func (w *World) Swap() { w.Router, w.Paused = w.Paused, w.Router }
+func (w *World) Swap() {
+	if w.Router, w.Paused = w.Paused, w.Router; w.Router.core != nil {
+		w.Router.recordLayout()
+	}
+}
 
 // As calls f with r as the world's router, and with r's wall clock.
 func (w *World) As(r *Router, f func()) {

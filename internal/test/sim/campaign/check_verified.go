@@ -11,10 +11,10 @@ import (
 // sweepLog records the anti-entropy sweeps that one core started, to check the last-verified time that it
 // reports. Times are on the core's expiry clock.
 type sweepLog struct {
-	began  map[int64]bool      // start times of sweeps
-	latest []int64             // start of the latest sweep, by participating server
-	alone  map[replicaID]int64 // start of the latest comparison of a single partition, which follows its repair
-	last   int64               // last-verified time reported most recently
+	began  map[int64]*placement.Places // the placement at the start time of each sweep
+	latest []int64                     // start of the latest sweep, by participating server
+	alone  map[replicaID]int64         // start of the latest comparison of a single partition, which follows its repair
+	last   int64                       // last-verified time reported most recently
 }
 
 type replicaID struct {
@@ -25,7 +25,7 @@ type replicaID struct {
 func (ic *invariantChecker) sweepsOf(incarnation int) *sweepLog {
 	p := ic.sweeps[incarnation]
 	if p == nil {
-		p = &sweepLog{began: map[int64]bool{}, alone: map[replicaID]int64{}, latest: make([]int64, len(ic.w.Servers))}
+		p = &sweepLog{began: map[int64]*placement.Places{}, alone: map[replicaID]int64{}, latest: make([]int64, len(ic.w.Servers))}
 		ic.sweeps[incarnation] = p
 	}
 	return p
@@ -38,15 +38,15 @@ func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server, first
 		p.alone[replicaID{n, first}] = now
 		return
 	}
-	p.began[now], p.latest[n] = true, now
+	p.began[now], p.latest[n] = ic.w.Places(), now
 }
 
-// oldestSweep returns the time up to which every replica has been compared.
-func (ic *invariantChecker) oldestSweep(p *sweepLog) int64 {
+// oldestSweep returns the time up to which all replicas have been compared, except those that are not in then.
+func (ic *invariantChecker) oldestSweep(p *sweepLog, then *placement.Places) int64 {
 	at := int64(math.MaxInt64)
 	for part := range kv.Partition(kv.Partitions) {
 		for _, n := range ic.w.Holders(part) {
-			if p.latest[n] < at {
+			if p.latest[n] < at && then.Copy(part, n) >= 0 {
 				at = min(at, max(p.latest[n], p.alone[replicaID{n, part}]))
 			}
 		}
@@ -55,7 +55,7 @@ func (ic *invariantChecker) oldestSweep(p *sweepLog) int64 {
 }
 
 // checkVerifiedAt checks a reported last-verified time. It must not decrease, a sweep must have started at
-// that time, and every replica must have been compared in that sweep or later.
+// that time, and every replica of that time must have been compared in that sweep or later.
 func (ic *invariantChecker) checkVerifiedAt(at int64) {
 	p := ic.sweepsOf(ic.w.Router.Incarnation())
 	const prefix = "the reported last-verified time is %d, but "
@@ -63,9 +63,9 @@ func (ic *invariantChecker) checkVerifiedAt(at int64) {
 	case at == p.last:
 	case at < p.last:
 		ic.failf("CONV", "", prefix+"earlier it was %d", at, p.last)
-	case !p.began[at]:
+	case p.began[at] == nil:
 		ic.failf("CONV", "", prefix+"no sweep started then", at)
-	case ic.oldestSweep(p) < at:
+	case ic.oldestSweep(p, p.began[at]) < at:
 		ic.failf("CONV", "", prefix+"the servers were last compared at %d", at, p.latest)
 	}
 	p.last = at

@@ -229,7 +229,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 	for k, v := range state.keys {
 		switch {
 		case keys>>k&1 == 0 || v == nil || v.minExpiry == 0:
-		case c.Low > v.maxExpiry:
+		case c.Low > v.maxExpiry && !c.Aborted: // an abort may have another cause, and shows no expiry
 			must |= 1 << k
 		case c.High >= v.minExpiry:
 			may |= 1 << k

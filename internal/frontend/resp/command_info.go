@@ -166,7 +166,7 @@ func appendArgs(b []byte, args []command.Arg, resp3 bool) []byte {
 	b = appendArray(b, len(args))
 	for i := range args {
 		a := &args[i]
-		namesKeys := a.Type == "key" || a.Key > 0 // a pattern of SORT does too
+		namesKeys := a.Type == "key" || a.Key > 0           // a pattern of SORT does too
 		hasToken := a.Token != "" || a.Type == "pure-token" // that of MIGRATE's empty key is empty
 		n := 2 + command.BoolToInt(namesKeys) + command.BoolToInt(hasToken) + command.BoolToInt(a.Flags != "") + command.BoolToInt(len(a.Of) > 0)
 		b = appendMap(b, int(n), resp3)

@@ -144,7 +144,7 @@ type StatsHost interface {
 // TargetHost connects to the servers that MIGRATE names.
 type TargetHost interface {
 	// NewTarget returns a client's target, which connects at its first Send.
-	NewTarget(id step.ConnID, addr string, timeoutMillis int64) Target
+	NewTarget(id step.ConnID, host, port string, timeoutMillis int64) Target
 }
 
 // Target is a connection to another server.

@@ -2,7 +2,6 @@ package resp
 
 import (
 	"cmp"
-	"net"
 	"strconv"
 	"strings"
 
@@ -68,7 +67,7 @@ func (h *migrateHandler) migrate(c *call) {
 		return
 	}
 	m := &migration{options: options, keys: argv[options.From:options.To]}
-	m.target = h.host.NewTarget(c.client.id, net.JoinHostPort(string(options.Host), string(options.Port)), options.TimeoutMillis)
+	m.target = h.host.NewTarget(c.client.id, string(options.Host), string(options.Port), options.TimeoutMillis)
 	if options.AuthTo > 0 {
 		auth := []string{"AUTH"}
 		for _, word := range argv[options.AuthFrom:options.AuthTo] {

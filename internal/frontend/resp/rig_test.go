@@ -94,7 +94,7 @@ func (h *testHost) StoresCode() bool { return false }
 
 func (h *testHost) AwaitCommit(step.ConnID) {}
 
-func (h *testHost) NewTarget(step.ConnID, string, int64) Target { return nil }
+func (h *testHost) NewTarget(step.ConnID, string, string, int64) Target { return nil }
 
 func (h *testHost) Configure(changes []Setting) *SettingError {
 	for _, c := range changes {

@@ -37,8 +37,9 @@ const (
 )
 
 // NewTarget implements resp.Host.
-func (h *host) NewTarget(id step.ConnID, addr string, timeoutMillis int64) resp.Target {
-	t := &migrateTarget{client: h.server().findConn(id), addr: addr, timeout: time.Duration(min(timeoutMillis, maxMigrateMillis)) * time.Millisecond}
+func (h *host) NewTarget(id step.ConnID, name, port string, timeoutMillis int64) resp.Target {
+	t := &migrateTarget{client: h.server().findConn(id), addr: net.JoinHostPort(name, port)}
+	t.timeout = time.Duration(min(timeoutMillis, maxMigrateMillis)) * time.Millisecond
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if t.client != nil {
 		t.client.target.Store(t)

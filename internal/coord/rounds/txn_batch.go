@@ -113,6 +113,9 @@ func (c *Txns) canJoin(t, next *Txn, left int64) bool {
 			if k.Needs < h.Needs && k.Record.Writes == 0 || k.Record.Length > wire.LargeValue {
 				return false
 			}
+			if head := k.Record.Head(); k.Record.Live && !head.LiveAt(c.Time.Expiry) {
+				return false // it has expired during t's long run, perhaps before next was sent
+			}
 		}
 	}
 	return true

@@ -250,3 +250,21 @@ func TestFailedPurgeBacksOff(t *testing.T) {
 		t.Errorf("the purger has read %d pages", reads)
 	}
 }
+
+// TestKeyExpiresDuringALongRun checks that a command which is sent after the expiry does not find the key in
+// the long run's batch.
+func TestKeyExpiresDuringALongRun(t *testing.T) {
+	x := newPagedWorld(func(c *step.Config) { c.Trees.Work = 16 })
+	defer x.Close()
+	x.Pass(1000)
+	x.send("pexpire list 50")
+	x.awaitReply()
+	x.send("lpos list absent")
+	if x.Pass(80); x.reply != nil {
+		t.Fatalf("LPOS has ended too early: %+v", x.reply)
+	}
+	x.send("exists list")
+	if r := x.awaitReply(); r.Code != command.Int || r.N != 0 {
+		t.Errorf("EXISTS: %+v", r)
+	}
+}

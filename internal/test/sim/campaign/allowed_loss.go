@@ -65,7 +65,8 @@ func (la *lossAllowance) allowLoss(change func()) {
 		gone := had[i].Kind == kv.Tombstone && !left.Exists()
 		if _, already := la.survivors[i]; already || had[i].Newer(left) && !gone {
 			la.survivors[i] = left
-			if left.Kind == kv.Live && collected[i].Newer(left) {
+			expired := left.Expiry != 0 && collected[i].Version == left.Version
+			if left.Kind == kv.Live && (collected[i].Newer(left) || expired) {
 				// The key was deleted or has expired since, so the adoption may drop the journal's stale
 				// value.
 				la.survivors[i] = la.model.newestOnServers(k)

@@ -242,6 +242,7 @@ func (c *Rounds) rejectQueued(o *Op, k fault.Kind) {
 			why = fault.NoSpace
 		}
 		c.Work.Reply(o.Pending.Pop(), why)
+		noCapacity = noCapacity && (c.Hints.Failed || c.Peers.AnyLowOnCapacity(o.Partition())) // it may be back by now
 	}
 }
 

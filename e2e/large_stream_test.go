@@ -52,7 +52,7 @@ func TestStreamLargerThanMemory(t *testing.T) {
 			if n := s.db.XTrimMaxLen(ctx, "events", int64(entries/2)); int(n.Val()) != entries-entries/2 {
 				t.Errorf("%v", n)
 			}
-			time.Sleep(turn) // the pages are deleted afterwards
+			time.Sleep(turn + time.Duration(entries)*time.Microsecond) // the pages are deleted afterwards, at a limited rate
 		}},
 	} {
 		stall := s.longestWaitDuring(step.run)
@@ -131,7 +131,7 @@ func (s largeStream) leavePending(entries int) {
 	}
 }
 
-// longestWaitDuring returns the greatest latency of a client that reads another key while run runs.
+// longestWaitDuring returns the greatest latency of a client that writes another key while run runs.
 func (s largeStream) longestWaitDuring(run func()) time.Duration {
 	var longest time.Duration
 	ctx, stop := context.WithCancel(s.ctx)
@@ -139,7 +139,7 @@ func (s largeStream) longestWaitDuring(run func()) time.Duration {
 	other.Go(func() {
 		for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
 			began := time.Now()
-			if err := s.db.Exists(s.ctx, "other").Err(); err != nil {
+			if err := s.db.Incr(s.ctx, "other").Err(); err != nil {
 				s.t.Error(err)
 			}
 			longest = max(longest, time.Since(began))

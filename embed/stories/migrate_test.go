@@ -15,12 +15,6 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-func newMigrateClient(t *testing.T, addr string) *redis.Client {
-	db := redis.NewClient(&redis.Options{Addr: addr, MaxRetries: -1, ReadTimeout: time.Minute})
-	t.Cleanup(func() { _ = db.Close() })
-	return db
-}
-
 // migrate runs MIGRATE with the arguments that follow the port, and returns the reply or the error as text.
 func migrate(t *testing.T, db *redis.Client, target string, args ...any) string {
 	host, port, err := net.SplitHostPort(target)
@@ -43,7 +37,8 @@ func TestMigrateToRedis(t *testing.T) {
 	addr, ctx := testbed.FreePort().String(), testContext(t)
 	host, port, _ := net.SplitHostPort(addr)
 	difftest.StartRedis(t, "--bind", host, "--port", port)
-	db, target := newMigrateClient(t, start(t).Addr()), newMigrateClient(t, addr)
+	db, target := rawClient(t, start(t)), redis.NewClient(&redis.Options{Addr: addr})
+	defer target.Close()
 	check(t, db.Set(ctx, "string", "", time.Hour).Err())
 	check(t, db.RPush(ctx, "list", strings.Fields(strings.Repeat("job ", 20_000))).Err())
 	check(t, db.XAdd(ctx, &redis.XAddArgs{Stream: "stream", ID: "1-1", Values: []string{"f", "v"}}).Err())
@@ -62,7 +57,7 @@ func TestMigrateToRedis(t *testing.T) {
 // A store that is its own target must not delete the key that it has just restored.
 func TestMigrateToItself(t *testing.T) {
 	c, ctx := start(t), testContext(t)
-	db := newMigrateClient(t, c.Addr())
+	db := rawClient(t, c)
 	check(t, db.Set(ctx, "k", "v", 0).Err())
 	wantPrefix(t, migrate(t, db, c.Addr(), "k", 0, 5000, "REPLACE"), "ERR the key was written")
 	wantPrefix(t, db.Get(ctx, "k").Val(), "v")
@@ -96,7 +91,7 @@ func fakeTarget(t *testing.T, onRestore func() string) (addr string, closed chan
 
 func TestMigrateKeepsTheKeyOnFailure(t *testing.T) {
 	c, ctx := start(t), testContext(t)
-	db := newMigrateClient(t, c.Addr())
+	db := rawClient(t, c)
 	for _, tc := range []struct {
 		name, want string
 		timeout    int

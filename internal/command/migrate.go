@@ -16,8 +16,8 @@ const (
 	defaultMigrateMillis = 1000
 )
 
-// ParseMigration parses the arguments of MIGRATE. text is the error reply, or "". The positions of the keys and
-// credentials are set even then, as far as they are known.
+// ParseMigration parses the arguments of MIGRATE. text is the error reply, or "". The positions of the keys
+// and credentials are set even then, as far as they are known.
 func ParseMigration(argv [][]byte) (m Migration, text string) {
 	m = Migration{Host: argv[1], Port: argv[2], From: migrateKeyIndex, To: migrateKeyIndex + 1}
 	for i := migrateOptionsIndex; i < len(argv); i++ {

@@ -90,7 +90,8 @@ func TestLagIsUnknownOrExact(t *testing.T) {
 	}
 }
 
-// Redis 7.0 replicates XREADGROUP as XCLAIM with LASTID, which must count the entries: see its issues 10569 and 12898.
+// Redis 7.0 replicates XREADGROUP as XCLAIM with LASTID, which must count the entries: see its issues 10569
+// and 12898.
 func TestClaimWithLastIDCountsEntries(t *testing.T) {
 	s := newPagedKeyspace(t, inMemory)
 	for i := range 5 {

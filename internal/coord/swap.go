@@ -18,8 +18,8 @@ import (
 // sees the new map until they have ended. A server gets the layout before any write that used the new map, so
 // a router that adopts the servers never finds such a write without the map.
 //
-// SWAPDB does not start while versions are suspect. A write without a reply, from a crashed or deposed router,
-// could otherwise appear after it, in the database that the old map chose.
+// SWAPDB does not start while versions are suspect. A write without a reply, from a crashed or deposed
+// router, could otherwise appear after it, in the database that the old map chose.
 
 // swapProgress is the state of the gate's OpSwap.
 type swapProgress struct {

@@ -76,7 +76,8 @@ func (m *Manager) discardPages(id tree.ID, pages []tree.ID) {
 	}
 }
 
-// discardReplaced is like discardPages, but paces the deletion if a command has cut off a large part of the tree.
+// discardReplaced is like discardPages, but paces the deletion if a command has cut off a large part of the
+// tree.
 func (m *Manager) discardReplaced(id tree.ID, pages []tree.ID) {
 	if len(pages) <= 2*m.Config.Trees.MaxDirtyNodes {
 		m.discardPages(id, pages)

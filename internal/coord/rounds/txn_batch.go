@@ -25,8 +25,8 @@ import (
 // Rejected: unlocking keys before they are written. Their readers would then fail together with the writer.
 //
 // Once the write has started, it can fail only if the journal fails or the router is replaced. The outcome
-// of the writing transactions is then unknown. The others run again, unless they could then see a later write of
-// their own client.
+// of the writing transactions is then unknown. The others run again, unless they could then see a later
+// write of their own client.
 
 // maxBatchCost limits how long a batch occupies the core, in script operations. A single script may take as
 // long (script.DefaultLimits). No other client is served meanwhile.

@@ -16,8 +16,8 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// migrateTarget is the connection to the target of one MIGRATE. It is closed with the client's connection at the
-// latest.
+// migrateTarget is the connection to the target of one MIGRATE. It is closed with the client's connection at
+// the latest.
 type migrateTarget struct {
 	client  *Conn
 	addr    string

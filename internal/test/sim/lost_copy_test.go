@@ -8,8 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
-// A key's only replica acknowledges a write, and is wiped while the reply waits for the end of a router pause.
-// The next read finds nothing, which must not count as a violation of monotonic reads.
+// A key's only replica acknowledges a write, and is wiped while the reply waits for the end of a router
+// pause. The next read finds nothing, which must not count as a violation of monotonic reads.
 func TestOnlyReplicaIsWipedBeforeTheReply(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.Geometry = placement.New(1, 0, 4) })
 	server := s.Servers[0]

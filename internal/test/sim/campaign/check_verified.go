@@ -41,7 +41,8 @@ func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server, first
 	p.began[now], p.latest[n] = ic.w.Places(), now
 }
 
-// oldestSweep returns the time up to which all replicas have been compared, except those that are not in then.
+// oldestSweep returns the time up to which all replicas have been compared, except those that are not in
+// then.
 func (ic *invariantChecker) oldestSweep(p *sweepLog, then *placement.Places) int64 {
 	at := int64(math.MaxInt64)
 	for part := range kv.Partition(kv.Partitions) {

@@ -56,7 +56,7 @@ func (mi *raftInjector) checkGroupLiveness() {
 		mi.probeWhile(serveMillis, stateHandedOver, "a leader with a hung or slow disk has not handed over", suspect.LeadsWithBadDisk)
 	}
 	mi.firstProbe, mi.probeServed = mi.tag+1, false
-	mi.checkServed()
+	mi.checkServed(suspect)
 	if suspect.MissesIsolation() {
 		mi.probeWhile(serveMillis, stateIsolated, "an isolated member keeps its clients", suspect.MissesIsolation)
 	}
@@ -70,13 +70,17 @@ func (mi *raftInjector) checkGroupLiveness() {
 
 // checkServed checks that a probe succeeds. In a run with tiny limits, the commands that wait behind a long
 // run can use up the operation limit. The time limit then starts after the last page that the run writes.
-func (mi *raftInjector) checkServed() {
+// The transfer time of a snapshot that the leader needs for its quorum does not count.
+func (mi *raftInjector) checkServed(suspect sim.Suspect) {
 	const problem = "a healthy majority does not serve"
 	began, written := mi.now(), mi.pagesWritten()
 	busyAt := began
 	mi.probeWhile(serveMillis+resizeMillis, stateMajorityServed, problem, func() bool {
 		if n := mi.pagesWritten(); n != written && !mi.p.hasHighLimits() {
 			busyAt, written = mi.now(), n
+		}
+		if suspect.FillsOnlyFollower() {
+			busyAt += probeMillis
 		}
 		if !mi.probeServed && mi.now() >= busyAt+serveMillis {
 			mi.failf("LIVE", "", "%s after %d ms: %s", problem, mi.now()-began, mi.group)

@@ -98,7 +98,7 @@ func (f *segmentPool) replenish(size int64) {
 		f.spare = f.spare[1:]
 		f.task.start(func() func() {
 			_ = gone.file.Close()
-			_ = f.fs.Remove(f.name(gone.generation)) // on failure, the file is found again by the next Open
+			_ = hostfs.RemoveGradually(f.fs, f.name(gone.generation)) // on failure, the next Open finds the file
 			return func() {}
 		})
 	}

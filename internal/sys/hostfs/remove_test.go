@@ -1,0 +1,28 @@
+package hostfs
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestRemoveGradually(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "large")
+	f, err := os.Create(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if err := errors.Join(f.Truncate(5*removeStepBytes+1), RemoveGradually(FS, name)); err != nil {
+		t.Fatal(err)
+	}
+	// The open descriptor shows how much was left for the last step.
+	if info, err := f.Stat(); err != nil || info.Size() > removeStepBytes {
+		t.Errorf("the file was not truncated: %+v, %v", info, err)
+	}
+	if err := RemoveGradually(FS, name); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("removing the file again: %v", err)
+	}
+}

@@ -11,7 +11,7 @@ import (
 // sweepLog records the anti-entropy sweeps that one core started, to check the last-verified time that it
 // reports. Times are on the core's expiry clock.
 type sweepLog struct {
-	began  map[int64]*placement.Places // the placement at the start time of each sweep
+	began  map[int64]*placement.Places // the placement at the start time of each comparison
 	latest []int64                     // start of the latest sweep, by participating server
 	alone  map[replicaID]int64         // start of the latest comparison of a single partition, which follows its repair
 	last   int64                       // last-verified time reported most recently
@@ -34,11 +34,13 @@ func (ic *invariantChecker) sweepsOf(incarnation int) *sweepLog {
 // onCompared records that a router has included server n in a sweep, or in the comparison of one partition.
 func (ic *invariantChecker) onCompared(rt *sim.Router, n placement.Server, first kv.Partition, count int) {
 	p, now := ic.sweepsOf(rt.Incarnation()), rt.Vitals().Expiry
-	if count < kv.Partitions {
-		p.alone[replicaID{n, first}] = now
+	if count == kv.Partitions {
+		p.began[now], p.latest[n] = ic.w.Places(), now
 		return
 	}
-	p.began[now], p.latest[n] = ic.w.Places(), now
+	if p.alone[replicaID{n, first}] = now; p.began[now] == nil {
+		p.began[now] = ic.w.Places()
+	}
 }
 
 // oldestSweep returns the time up to which all replicas have been compared, except those that are not in
@@ -55,8 +57,8 @@ func (ic *invariantChecker) oldestSweep(p *sweepLog, then *placement.Places) int
 	return at
 }
 
-// checkVerifiedAt checks a reported last-verified time. It must not decrease, a sweep must have started at
-// that time, and every replica of that time must have been compared in that sweep or later.
+// checkVerifiedAt checks a reported last-verified time. It must not decrease, a comparison must have started
+// at that time, and every replica of that time must have been compared then or later.
 func (ic *invariantChecker) checkVerifiedAt(at int64) {
 	p := ic.sweepsOf(ic.w.Router.Incarnation())
 	const prefix = "the reported last-verified time is %d, but "
@@ -65,7 +67,7 @@ func (ic *invariantChecker) checkVerifiedAt(at int64) {
 	case at < p.last:
 		ic.failf("CONV", "", prefix+"earlier it was %d", at, p.last)
 	case p.began[at] == nil:
-		ic.failf("CONV", "", prefix+"no sweep started then", at)
+		ic.failf("CONV", "", prefix+"no comparison started then", at)
 	case ic.oldestSweep(p, p.began[at]) < at:
 		ic.failf("CONV", "", prefix+"the servers were last compared at %d", at, p.latest)
 	}

@@ -168,6 +168,8 @@ func (s *Waiters) noteOutcome(o *Op, now int64) {
 		return
 	}
 	switch h := o.resultHead(); {
+	case o.Fault != fault.OK && o.Repair() && !o.New:
+		// The key has not changed. A probe would queue the same repair again, without a pause.
 	case o.Fault != fault.OK:
 		l.empty, l.unknown, l.elements = false, true, 0
 	case !o.New && !o.Read():

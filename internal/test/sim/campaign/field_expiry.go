@@ -143,6 +143,10 @@ func (pc *pageChecker) checkFieldsPurged(hl *healer) {
 		if !head.Type.HasExpiringFields() || !head.LiveAt(pc.expiryTime()) {
 			return false
 		}
+		// With relaxed durability, nothing else may sync the purge.
+		if srv := pc.w.Servers[pc.w.Holders(k.partition())[0]]; srv.Unsynced() {
+			_, _ = srv.Store().Sync() // after an error the field stays, and the check fails
+		}
 		_, times := kv.SplitValue(head.Type, pc.findValue(&k, head))
 		return times.First != 0 && times.First <= now
 	}

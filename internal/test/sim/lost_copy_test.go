@@ -5,6 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
 
@@ -33,5 +34,38 @@ func TestOnlyReplicaIsWipedBeforeTheReply(t *testing.T) {
 	read := send(command.Get, nil)
 	if s.Pass(200); s.answers[write] != "OK" || s.answers[read] != "nil" {
 		t.Errorf("the write is answered with %q and the read with %q", s.answers[write], s.answers[read])
+	}
+}
+
+// A sweep finds the records of a replica that was just dropped. A crash can still undo that change, and with
+// it the FLUSHDB that made the replica expendable, so the records must stay until the journal is synced.
+func TestDroppedReplicaStaysUntilTheLayoutIsSynced(t *testing.T) {
+	s := newHarness(t, nil)
+	key := []byte("k")
+	p := kv.HashKey(0, key).Partition()
+	leaving := s.Servers[s.Holders(p)[1]]
+	s.want("OK", "set k v")
+	s.Pass(200)
+	s.Router.HoldSync = true
+	if !s.Router.Move(placement.Change{Partition: p, Server: leaving.Number(), Leaves: true}) {
+		t.Fatal("the move was refused")
+	}
+	s.Settle()
+	s.Router.HoldSync = false
+	s.Router.Sync() // the replica's dirty flag
+	s.Router.HoldSync = true
+	if s.Settle(); len(s.Holders(p)) != 1 {
+		t.Fatalf("the partition is on servers %v", s.Holders(p))
+	}
+	stored := func() bool {
+		head, _ := leaving.Store().Head(0, key)
+		return head.Exists()
+	}
+	if s.Pass(500); !stored() {
+		t.Fatal("the replica was deleted before the journal had synced the layout")
+	}
+	s.Router.HoldSync = false
+	if s.Pass(500); stored() {
+		t.Error("the dropped replica was not deleted")
 	}
 }

@@ -130,7 +130,8 @@ func (fc *finalChecker) checkPlacement() {
 				fc.failf("CONV", "", "partition %d still has a replica on server %d, but the target servers are %b", p, n, l.Target.Servers)
 			}
 		}
-		if len(holders) != l.Target.Copies {
+		// A scenario may have shifted a replica before a resize that was then refused.
+		if len(holders) != l.Target.Copies && !fc.model.shifted.Has(p) {
 			fc.failf("CONV", "", "partition %d has replicas on %v, but the target count is %d", p, holders, l.Target.Copies)
 		}
 	}

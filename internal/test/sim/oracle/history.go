@@ -46,8 +46,8 @@ func (h *History) CheckLinearizable(key int, db kv.DB) error {
 	// A listing does not make the writes that it shows durable, so each is checked only against the calls
 	// before its reply.
 	for _, l := range listings {
-		if rest.asOf(l).checkRegister(key, db) != nil {
-			return fmt.Errorf("a listing says what it may not: %s", l)
+		if err := rest.asOf(l).checkRegister(key, db); err != nil {
+			return fmt.Errorf("with the listing %s: %w", l, err)
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -16,7 +17,8 @@ type History struct {
 	Calls    []*Call
 	MaxValue int // length in bytes beyond which an APPEND fails
 
-	observed []byte // the values in the replies for the key being checked
+	observed []byte  // the values in the replies for the key being checked
+	counts   []int64 // the integers among them, and the results of increments
 }
 
 // unknownLevel selects which calls with an unknown outcome are included in a search. Calls that may never
@@ -24,7 +26,7 @@ type History struct {
 type unknownLevel uint8
 
 const (
-	unknownObserved  unknownLevel = iota // those whose value appears in a reply
+	unknownObserved  unknownLevel = iota // those whose value appears in a reply, possibly incremented
 	unknownValueless                     // also those that write no value, such as DEL
 	unknownAll
 )
@@ -141,7 +143,16 @@ func (h *History) includes(c *Call, d unknownLevel) bool {
 	if len(c.In.Value) == 0 {
 		return d >= unknownValueless
 	}
-	return h.isObserved(c)
+	return h.isObserved(c) || h.isIncremented(c)
+}
+
+// counterSpacing is the distance between the integers that the workload sets.
+const counterSpacing = 1000
+
+// isIncremented reports whether a reply shows an integer that probably began as the call's value.
+func (h *History) isIncremented(c *Call) bool {
+	set, err := strconv.ParseInt(string(c.In.Value), 10, 64)
+	return err == nil && slices.ContainsFunc(h.counts, func(n int64) bool { return set < n && n-set < counterSpacing })
 }
 
 // isObserved reports whether a reply shows the value that the call wrote.
@@ -150,13 +161,20 @@ func (h *History) isObserved(c *Call) bool { return bytes.Contains(h.observed, c
 // collectObserved collects the values that the replies for a key show. The reply to a DELIFEQ depends on
 // the value that it names, so that counts too.
 func (h *History) collectObserved(key int) {
-	h.observed = h.observed[:0]
+	h.observed, h.counts = h.observed[:0], h.counts[:0]
 	for _, c := range h.Calls {
-		if c.Key == key && c.Value != "" {
-			h.observed = append(append(h.observed, c.Value...), 0)
+		if c.Key != key {
+			continue
 		}
-		if c.Key == key && c.Match != "" {
-			h.observed = append(append(h.observed, c.Match...), 0)
+		for _, value := range []string{c.Value, c.Match} {
+			if value != "" {
+				h.observed = append(append(h.observed, value...), 0)
+			}
+		}
+		if c.In.Cmd == command.IncrBy && !c.Unknown {
+			h.counts = append(h.counts, c.N)
+		} else if n, err := strconv.ParseInt(c.Value, 10, 64); err == nil {
+			h.counts = append(h.counts, n)
 		}
 	}
 }

@@ -407,3 +407,18 @@ func TestExpiredWhenWritten(t *testing.T) {
 		}
 	}
 }
+
+// A SET with an unknown outcome may show only through the increments that follow it. The first search must
+// include it, because a search with all such SETs may be too hard.
+func TestIncrementedValueIsInTheFirstSearch(t *testing.T) {
+	set := func(value string) *Call {
+		return &Call{In: step.Input{Cmd: command.Set, Value: []byte(value)}, Ended: math.MaxInt64, Unknown: true}
+	}
+	shown, hidden := set("7000"), set("8000")
+	increment := &Call{In: step.Input{Cmd: command.IncrBy, N: 3}, Began: 1, Ended: 2, Code: command.Int, N: 7003}
+	h := History{Calls: []*Call{shown, hidden, increment}}
+	h.collectObserved(0)
+	if calls := h.callsOnKey(0, 0, unknownObserved); !slices.Equal(calls, []*Call{shown, increment}) {
+		t.Errorf("the first search has the calls %v", calls)
+	}
+}

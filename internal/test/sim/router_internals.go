@@ -79,6 +79,11 @@ func (r *Router) Changing(db kv.DB, key []byte) bool {
 	return slices.ContainsFunc(r.steps, changes) || slices.ContainsFunc(r.inDoubt, changes)
 }
 
+// DefersHintRemoval reports whether the core has ended a key's hint, and has yet to tell the journal.
+func (r *Router) DefersHintRemoval(db kv.DB, key []byte) bool {
+	return r.Up() && r.core.DefersHintRemoval(db, key)
+}
+
 // Forgets reports whether the core and the journal's disk disagree on whether a key has a hint, although no
 // change to it is in flight or deferred.
 func (r *Router) Forgets(db kv.DB, key []byte) bool {

@@ -130,6 +130,11 @@ func (pt *pageTracker) mayBeLive(k *Key) bool {
 // LosingVolume records the keys and trees that the rest of the store may be unable to recover.
 func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume) {
 	endangered := func(k *Key) bool {
+		// The journal's disk may still have a record that the router has released.
+		released := pt.internals().Changing(k.DB, k.Name) || pt.w.Router.DefersHintRemoval(k.DB, k.Name)
+		if released && pt.w.Servers[n].DurableHead(k.DB, k.Name).Newer(pt.model.newestOnOtherServer(int(n), k)) {
+			return true
+		}
 		return pt.model.adopting || !pt.model.keyExpendable(int(n), k) || older != nil && pt.model.backupRevives(int(n), k, older)
 	}
 	for _, h := range pt.workload.histories {

@@ -55,6 +55,7 @@ func (c *Rounds) replaceLost(o *Op, losesData bool) {
 		c.Work.publishLoss(o)
 	}
 	o.Lost, o.SentBeforeLost = true, o.MaybeSent
+	c.Work.Watches.noteRead(o, c.History.Began, c.Time.Expiry)
 	if o.Found.LiveAt(c.Time.Expiry) {
 		c.writeRecord(o, o.Found, o.ReadValue)
 		return
@@ -66,6 +67,7 @@ func (c *Rounds) replaceLost(o *Op, losesData bool) {
 // commands, or completes the read.
 func (c *Rounds) execute(o *Op) {
 	c.assertBasis(o)
+	c.Work.Watches.noteRead(o, c.History.Began, c.Time.Expiry)
 	c.useRecord(o)
 }
 

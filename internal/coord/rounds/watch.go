@@ -9,7 +9,7 @@ import (
 )
 
 // Watches implements WATCH. If a watched key is written, flushed or expires, the client's next transaction
-// is aborted. It does not compare versions, because a repair may give a record a new one.
+// is aborted. It does not compare the versions of this router, because a repair may give a record a new one.
 type Watches struct {
 	clients map[step.ConnID]*watcher
 	keys    map[kv.Hash][]*watched
@@ -27,8 +27,9 @@ type watched struct {
 	db     kv.DB
 	hash   kv.Hash
 	key    string
-	live   bool  // the key existed at WATCH time
-	expiry int64 // of the key or its next field, in expiry time; 0 if never
+	live   bool       // the key existed at WATCH time
+	read   kv.Version // of the live record that was read then, if any
+	expiry int64      // of the key or its next field, in expiry time; 0 if never
 }
 
 // Add starts watching a key, whose current record is r.
@@ -41,7 +42,7 @@ func (w *Watches) Add(conn step.ConnID, db kv.DB, hash kv.Hash, key []byte, r *c
 		by = &watcher{}
 		w.clients[conn] = by
 	}
-	k := &watched{by: by, db: db, hash: hash, key: string(key), live: r.Live, expiry: r.WatchedUntil()}
+	k := &watched{by: by, db: db, hash: hash, key: string(key), live: r.Live, read: r.Found.Version, expiry: r.WatchedUntil()}
 	by.keys = append(by.keys, k)
 	w.keys[hash] = append(w.keys[hash], k)
 }
@@ -55,6 +56,24 @@ func (w *Watches) Touch(db kv.DB, hash kv.Hash, key []byte) {
 		if k.db == db && k.key == string(key) {
 			k.by.touched = true
 		}
+	}
+}
+
+// noteRead records that a key was written, if o's read has found that it changed without a command of this
+// router. A write that an earlier router sent to one server takes effect when that server is next read.
+// Versions up to began are from earlier routers.
+func (w *Watches) noteRead(o *Op, began uint64, now int64) {
+	if len(w.keys) == 0 {
+		return
+	}
+	live := o.Found.LiveAt(now)
+	for _, k := range w.keys[o.Hash] {
+		if k.db != o.DB || k.key != string(o.Key) {
+			continue
+		}
+		appeared := o.Found.Version.Seq <= began && k.read.Less(o.Found.Version)
+		vanished := !live && k.live && (k.expiry == 0 || k.expiry > now)
+		k.by.touched = k.by.touched || appeared && live || vanished && (appeared || o.Lost)
 	}
 }
 

@@ -1,0 +1,49 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// A crashed router's write has reached one server only, and takes effect when that server returns. A client
+// that has watched the key meanwhile must not commit.
+func TestWriteOfCrashedRouterBreaksWatch(t *testing.T) {
+	for name, write := range map[string]*command.Command{"SET": command.Set, "DEL": command.Del} {
+		t.Run(name, func(t *testing.T) {
+			s := newHarness(t, nil)
+			holders := s.Holders(kv.HashKey(0, []byte("k")).Partition())
+			reached, missed := s.Servers[holders[0]], s.Servers[holders[1]]
+			s.want("OK", "set k old")
+			s.Pass(2000)
+			s.submit(step.Input{Op: step.OpCommand, Cmd: write, Key: []byte("k"), Value: []byte("new")})
+			if write == command.Del { // it reads first
+				for _, server := range []*Server{reached, missed} {
+					server.ReceiveSome(100)
+					server.DeliverSome(100)
+				}
+				s.Router.Sync()
+			}
+			missed.HoldIn = true
+			s.Settle()
+			reached.Kill()
+			missed.Kill()
+			missed.HoldIn = false
+			must(missed.Start())
+			s.crash(false)
+
+			watch := s.parseStatement("watch k")
+			watch.Args[0].N = 1
+			s.submit(step.Input{Op: step.OpMultiKey, Statements: []step.Statement{watch}})
+			s.want("old", "get k")
+			must(reached.Start())
+			s.Pass(2000)
+			tag := s.send(true, "get k")
+			if s.Settle(); s.answers[tag] != "nil" {
+				t.Errorf("EXEC is answered with %q", s.answers[tag])
+			}
+		})
+	}
+}

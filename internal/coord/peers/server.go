@@ -37,7 +37,7 @@ type Server struct {
 	Store    kv.ID  // its volume's ID; zero if it never had a session
 	Protocol uint16 // of the link
 	Zone     string // as last reported; empty means a zone of its own
-	Applied  uint64 // highest apply sequence that it has acknowledged, synced or not
+	Applied  uint64 // highest apply sequence that it has acknowledged, synced or not: see RecordSequence
 	Granted  uint64 // apply sequence at which the new session starts
 
 	Stale        bool   // the session predates a router pause, so it does not end the Doubt
@@ -46,6 +46,8 @@ type Server struct {
 	ShuttingDown bool   // it sent Goodbye, and gets only requests that no other replica can serve
 	PreAdoption  bool   // it predates an adoption, and may know flushes that others do not
 	Saved        uint64 // Applied as last written to the journal
+
+	unsyncedFills []unsyncedFill // of this session, oldest first
 
 	// Times of the last frame from the server and the last heartbeat to it, in monotonic milliseconds.
 	LastFrameAt, HeartbeatAt int64

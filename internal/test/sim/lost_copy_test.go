@@ -69,3 +69,32 @@ func TestDroppedReplicaStaysUntilTheLayoutIsSynced(t *testing.T) {
 		t.Error("the dropped replica was not deleted")
 	}
 }
+
+// A server loses power while it is refilled. Its other partitions are intact, and may be the only ones to know
+// that a key was deleted, so they must stay authoritative.
+func TestPowerLossDuringARefillIsNoRollback(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("OK", "set k v")
+	s.Pass(200)
+	p := kv.HashKey(0, []byte("k")).Partition()
+	joining := s.Servers[3-s.Holders(p)[0]-s.Holders(p)[1]]
+	filled := false
+	s.OnEvent = func(e step.Event) {
+		filled = filled || e.Kind == step.EventFilled
+		if e.Kind == step.EventServerRolledBack {
+			t.Error("the server counts as rolled back")
+		}
+	}
+	s.Router.Move(placement.Change{Partition: p, Server: joining.Number()})
+	s.Settle()
+	joining.HoldSync = true
+	if s.Pass(200); !filled || !joining.Unsynced() {
+		t.Fatal("the server has no unsynced page")
+	}
+	joining.Kill()
+	joining.HoldSync = false
+	must(joining.Start())
+	if s.Pass(2000); !joining.DurableHead(0, []byte("k")).Exists() {
+		t.Error("the lost page was not sent again")
+	}
+}

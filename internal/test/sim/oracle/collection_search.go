@@ -22,7 +22,7 @@ type CollectionCall struct {
 
 	Began, Ended int64 // logical time; Ended is math.MaxInt64 without an answer
 	Low, High    int64 // bounds of the expiry time at which it ran
-	// Latest is the highest expiry time of any core so far. An earlier core may have purged fields until then.
+	// Latest is the highest expiry time of any core so far. Keys and fields that expired by then may be gone.
 	Latest int64
 
 	Unknown  bool     // the outcome is unknown
@@ -231,7 +231,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 		case keys>>k&1 == 0 || v == nil || v.minExpiry == 0:
 		case c.Low > v.maxExpiry && !c.Aborted: // an abort may have another cause, and shows no expiry
 			must |= 1 << k
-		case c.High >= v.minExpiry:
+		case max(c.High, c.Latest) >= v.minExpiry:
 			may |= 1 << k
 		}
 	}

@@ -66,9 +66,11 @@ func (la *lossAllowance) allowLoss(change func()) {
 		if _, already := la.survivors[i]; already || had[i].Newer(left) && !gone {
 			la.survivors[i] = left
 			expired := left.Expiry != 0 && collected[i].Version == left.Version
-			if left.Kind == kv.Live && (collected[i].Newer(left) || expired) {
-				// The key was deleted or has expired since, so the adoption may drop the journal's stale
-				// value.
+			hint := la.hint(k) // a replica without a hint has acknowledged the record
+			overwritten := had[i].Newer(left) && hint.Head == left && hint.Owed.Count() <= la.p.Duplication
+			if left.Kind == kv.Live && (collected[i].Newer(left) || expired || overwritten) {
+				// The key was deleted, has expired, or was overwritten after a server acknowledged the value.
+				// So the adoption may drop the journal's stale value.
 				la.survivors[i] = la.model.newestOnServers(k)
 			}
 			la.lossyPartitions[dbPartition{k.DB, k.partition()}] = true

@@ -70,8 +70,8 @@ func TestDroppedReplicaStaysUntilTheLayoutIsSynced(t *testing.T) {
 	}
 }
 
-// A server loses power while it is refilled. Its other partitions are intact, and may be the only ones to know
-// that a key was deleted, so they must stay authoritative.
+// A server loses power while it is refilled. Its other partitions are intact, and may be the only ones to
+// know that a key was deleted, so they must stay authoritative.
 func TestPowerLossDuringARefillIsNoRollback(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "set k v")

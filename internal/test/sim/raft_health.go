@@ -135,8 +135,8 @@ func (s Suspect) LeadsWithBadDisk() bool {
 	return s.isConnected() && s.m.r != nil && (s.m.faults.hung || s.m.faults.syncMillis > 0)
 }
 
-// FillsOnlyFollower reports whether the suspect leads, is cut off from one follower, and is sending a snapshot
-// to the other. Nothing commits before that snapshot has arrived.
+// FillsOnlyFollower reports whether the suspect leads, is cut off from one follower, and is sending a
+// snapshot to the other. Nothing commits before that snapshot has arrived.
 func (s Suspect) FillsOnlyFollower() bool {
 	return !s.isConnected() && slices.ContainsFunc(s.m.group.members[:], func(o *member) bool {
 		return s.m.hasSession(o) && s.m.sending[o.n].link == s.m.link[o.n] && s.m.group.now() < s.m.sending[o.n].ended

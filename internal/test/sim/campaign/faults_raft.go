@@ -36,6 +36,7 @@ type raftInjector struct {
 	probes      map[uint64]bool // pending, by tag
 	firstProbe  uint64          // the first tag that counts for probeServed
 	probeServed bool            // a probe has succeeded
+	lastServed  int64           // when the latest probe of any check succeeded
 	probeReads  bool            // probe with reads, because a full disk may refuse writes
 }
 
@@ -70,7 +71,8 @@ func (mi *raftInjector) checkGroupLiveness() {
 
 // checkServed checks that a probe succeeds. In a run with tiny limits, the commands that wait behind a long
 // run can use up the operation limit. The time limit then starts after the last page that the run writes.
-// The transfer time of a snapshot that the leader needs for its quorum does not count.
+// The transfer time of a snapshot that the leader needs for its quorum does not count. Probes of an
+// earlier check may be queued on a slow link: each one that succeeds restarts the time limit.
 func (mi *raftInjector) checkServed(suspect sim.Suspect) {
 	const problem = "a healthy majority does not serve"
 	began, written := mi.now(), mi.pagesWritten()
@@ -82,7 +84,7 @@ func (mi *raftInjector) checkServed(suspect sim.Suspect) {
 		if suspect.FillsOnlyFollower() {
 			busyAt += probeMillis
 		}
-		if !mi.probeServed && mi.now() >= busyAt+serveMillis {
+		if !mi.probeServed && mi.now() >= max(busyAt, mi.lastServed)+serveMillis {
 			mi.failf("LIVE", "", "%s after %d ms: %s", problem, mi.now()-began, mi.group)
 		}
 		return !mi.probeServed
@@ -154,7 +156,9 @@ func (mi *raftInjector) handleMemberReply(rp step.Reply, b []byte) {
 	}
 	delete(mi.probes, rp.Tag)
 	mi.tracef("probe %d: code %d, fault %s", rp.Tag, rp.Code, rp.Fault.Prefix())
-	mi.probeServed = mi.probeServed || rp.Tag >= mi.firstProbe && rp.Code != step.ReplyFault
+	if rp.Code != step.ReplyFault {
+		mi.probeServed, mi.lastServed = mi.probeServed || rp.Tag >= mi.firstProbe, mi.now()
+	}
 }
 
 // pauseMembers pauses any set of members for 0.5 to 5 s, while clients keep writing.

@@ -72,6 +72,27 @@ func TestLeaderWithHungDiskStepsDownWhileCutOffFromOneFollower(t *testing.T) {
 	}
 }
 
+// The only follower that the leader reaches is too far behind to take over, and its slow link keeps delivering
+// appends after the leader has stepped down.
+func TestLateAppendsDoNotDelayAnElection(t *testing.T) {
+	w, lead, behind, far := newGroupWithRoles(t)
+	w.slowData[behind] = true
+	for range 60 {
+		w.write(lead, "a")
+	}
+	w.partitioned[lead][far], w.partitioned[far][lead] = true, true
+	w.disconnect(lead, far)
+	w.hung[lead] = true
+	for range idleSyncTicks + hungTicks + 3*electionTicks {
+		if w.members[far].Leader() == far {
+			return
+		}
+		w.inbox[behind], w.data[behind] = append(w.inbox[behind], w.data[behind][0]), w.data[behind][1:]
+		w.advance(1)
+	}
+	t.Fatalf("no leader was elected: %s", w.state())
+}
+
 func TestSlowLeaderHandsOver(t *testing.T) {
 	w, lead, _, _ := newGroupWithRoles(t)
 	w.syncMicros = [Members]uint64{200_000, 200_000, 200_000}

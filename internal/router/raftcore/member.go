@@ -199,7 +199,16 @@ func (m *Member) receiveMessage(from int, msg *pb.Message) {
 	if msg.GetType() == pb.MsgAppResp && !msg.GetReject() { // a lost append is followed by many rejections
 		p.lastAppend = sentAppend{}
 	}
+	// Raft ignores candidates for an election timeout after each append. On a slow link, appends keep arriving
+	// long after their sender has stepped down.
+	if isVoteRequest(msg) && m.leaderHasSteppedDown() {
+		_ = m.node.ForgetLeader()
+	}
 	_ = m.node.Step(msg) // raft ignores messages that do not fit its state
+}
+
+func isVoteRequest(msg *pb.Message) bool {
+	return msg.GetType() == pb.MsgPreVote || msg.GetType() == pb.MsgVote
 }
 
 // receiveSnapshot gives raft a snapshot, and has the staged rows installed or discarded.

@@ -36,6 +36,13 @@ func (m *Member) Status() Status {
 
 func (p *peer) isPresent() bool { return p.admitted && p.statusAge < silentTicks }
 
+// leaderHasSteppedDown reports whether the member that this one follows says that it does not lead. The
+// status of a new leader also says so, for up to StatusTicks.
+func (m *Member) leaderHasSteppedDown() bool {
+	leader := m.Leader()
+	return leader >= 0 && m.peers[leader].status.Known && m.peers[leader].status.Leader != leader
+}
+
 // FreeBytes returns the lowest free space among the disks of this member and its followers. Every step is
 // written to all of them.
 func (m *Member) FreeBytes() int64 {

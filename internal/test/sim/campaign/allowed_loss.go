@@ -106,6 +106,9 @@ func (la *lossAllowance) resolveAllowedLosses() {
 				k.Name, la.w.Head(least), la.w.Head(left))
 		}
 		la.recordState(i, left)
+		if la.durability.lastDurable != nil { // it may be a stale value that the adoption has dropped
+			la.durability.lastDurable[i] = least
+		}
 		if hint := la.hint(k).Head; hint.Newer(left) && hint.Expiry != 0 || left.Version.Router == foreignRouter {
 			la.recordPossibleDelete(i)
 		}

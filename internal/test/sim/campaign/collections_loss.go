@@ -180,6 +180,9 @@ func (pt *pageTracker) onEvent(ev *step.Event) {
 		for _, r := range pt.order {
 			pt.damaged[r.name.Tree] = true
 			pt.markPresent(r)
+			if ev.Kind == step.EventAdopted && pt.w.Config.GiveUp != 0 && r.newest.Version.Epoch() >= uint64(ev.N) {
+				r.written, r.newest = false, kv.Head{} // only the destroyed volumes knew this epoch, so it recurs
+			}
 		}
 	case ev.Kind == step.EventLost && ev.DB.Hidden() && len(pt.damaged) == 0 && !pt.anyHistoryCut():
 		pt.failf("NOLOSS", "", "a hidden record was reported lost, but no injected fault allows that")

@@ -105,12 +105,15 @@ func hungDisks(t *scenario) bool {
 			}
 		}
 	}
-	before := t.r.internals().Vitals().Buffered
+	before := t.r.internals().Vitals()
 	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: append(t.uniqueValue(), bytes.Repeat([]byte{'~'}, int(cfg.BufferCap))...)})
 	t.r.w.Settle()
 	t.advance(cfg.DeadlineMillis + 2*step.TickInterval)
-	if after := t.r.internals().Vitals().Buffered; after > max(before, cfg.BufferCap) {
-		t.r.failf("BOUNDED", "", "%d bytes are buffered while all disks hang, the cap is %d", after, cfg.BufferCap)
+	after := t.r.internals().Vitals()
+	// Pages that were sent before the servers counted as slow are buffered even above the cap.
+	onlyPages := after.Pages.PagesWritten != before.Pages.PagesWritten && int64(len(t.r.hint(k).Value)) <= cfg.BufferCap
+	if after.Buffered > max(before.Buffered, cfg.BufferCap) && !onlyPages {
+		t.r.failf("BOUNDED", "", "%d bytes are buffered while all disks hang, the cap is %d", after.Buffered, cfg.BufferCap)
 	}
 	return true
 }

@@ -1,22 +1,29 @@
 package rounds
 
-// Pool is a slab allocator of reusable objects. Objects never move, so pointers to them stay valid.
+// Pool is a slab allocator of reusable objects. Objects in use never move, so pointers to them stay valid.
 type Pool[T any] struct {
-	chunks []*[chunkSize]T
-	free   []int32 // indexes of free slots
-	Live   int     // slots in use
+	chunks []*[chunkSize]T // nil where Trim has dropped one
+	free   []int32         // indexes of free slots
+	Live   int             // slots in use
+	peak   int             // highest Live since the last Trim
 }
 
 const chunkSize = 64 // slots
 
-// Get returns the object at an index.
-func (p *Pool[T]) Get(id int32) *T { return &p.chunks[uint32(id)/chunkSize][uint32(id)%chunkSize] }
+// Get returns the object at an index. It is zero if the slot is new, or Trim has dropped its object.
+func (p *Pool[T]) Get(id int32) *T {
+	chunk := &p.chunks[uint32(id)/chunkSize]
+	if *chunk == nil {
+		*chunk = new([chunkSize]T)
+	}
+	return &(*chunk)[uint32(id)%chunkSize]
+}
 
 // Take allocates a slot and returns its index and object. The object is not zeroed.
 func (p *Pool[T]) Take() (int32, *T) {
 	if len(p.free) == 0 {
 		from := int32(len(p.chunks) * chunkSize)
-		p.chunks = append(p.chunks, new([chunkSize]T))
+		p.chunks = append(p.chunks, nil)
 		for i := from + chunkSize - 1; i >= from; i-- {
 			p.free = append(p.free, i)
 		}
@@ -24,6 +31,7 @@ func (p *Pool[T]) Take() (int32, *T) {
 	id := p.free[len(p.free)-1]
 	p.free = p.free[:len(p.free)-1]
 	p.Live++
+	p.peak = max(p.peak, p.Live)
 	return id, p.Get(id)
 }
 
@@ -33,11 +41,38 @@ func (p *Pool[T]) Put(id int32) {
 	p.Live--
 }
 
-// Each calls f for every slot, including free ones. It is slow, so use it only for rare events.
+// Each calls f for every object, including free ones. It is slow, so use it only for rare events.
 func (p *Pool[T]) Each(f func(*T)) {
 	for _, chunk := range p.chunks {
-		for i := range chunk {
+		for i := 0; chunk != nil && i < chunkSize; i++ {
 			f(&chunk[i])
+		}
+	}
+}
+
+// Trim releases the memory that a burst has left behind. If less than half of the objects were needed since
+// the last call, it drops the chunks that have no slot in use, and first calls dropping for their objects.
+func (p *Pool[T]) Trim(dropping func(*T)) {
+	peak, objects := p.peak, 0
+	p.peak = p.Live
+	for _, chunk := range p.chunks {
+		if chunk != nil {
+			objects += chunkSize
+		}
+	}
+	if 2*peak >= objects {
+		return
+	}
+	freeSlots := make([]uint8, len(p.chunks))
+	for _, id := range p.free {
+		freeSlots[id/chunkSize]++
+	}
+	for n, chunk := range p.chunks {
+		if chunk != nil && freeSlots[n] == chunkSize {
+			for i := range chunk {
+				dropping(&chunk[i])
+			}
+			p.chunks[n] = nil
 		}
 	}
 }

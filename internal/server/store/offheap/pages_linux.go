@@ -2,6 +2,9 @@ package offheap
 
 import "golang.org/x/sys/unix"
 
+// smallPageBytes is how much of a mapping does without huge pages, so that a little data takes little memory.
+const smallPageBytes = 2 << 20
+
 // Reserve maps size bytes of anonymous memory, or returns nil on failure. Pages use physical memory only
 // once touched. It requests transparent huge pages, which reduce TLB misses.
 func Reserve(size int64) []byte {
@@ -12,7 +15,7 @@ func Reserve(size int64) []byte {
 	if err != nil {
 		return nil
 	}
-	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // not every kernel supports huge pages
+	_ = unix.Madvise(b[min(size, smallPageBytes):], unix.MADV_HUGEPAGE) // not every kernel supports huge pages
 	return b
 }
 

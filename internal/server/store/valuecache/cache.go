@@ -97,7 +97,7 @@ func (a *Cache) releaseLastBlock() {
 	last := len(a.blocks) - 1
 	a.recycleBlock(last, 0)
 	a.blocks = a.blocks[:last]
-	offheap.Decommit(a.mem[last*blockSize:][:blockSize])
+	offheap.Decommit(a.mem[last*blockSize:]) // a huge page may extend beyond the block
 }
 
 // An entry's header holds the partition and tag bits of the hash, the length, and usedBit, which is set

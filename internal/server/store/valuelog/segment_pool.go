@@ -215,8 +215,6 @@ const minSyncsForZeroFill = 16
 // page, which is fastest.
 const hugePage = 2 << 20
 
-var zeros [hugePage]byte
-
 // allocate allocates a file's blocks between the offsets from and size, leaving earlier data intact.
 //
 // With zeroFill, it also writes zeros to them. Syncing blocks that were written before writes only data,
@@ -232,6 +230,7 @@ func allocate(file vfs.File, from, size int64, zeroFill bool) error {
 	if err == nil && !zeroFill {
 		at = size - 1 // writing the last byte sets the file size
 	}
+	zeros := make([]byte, min(size-at, hugePage))
 	for ; at < size; at += hugePage {
 		if _, err := file.WriteAt(zeros[:min(size-at, hugePage)], at); err != nil {
 			return err

@@ -286,6 +286,7 @@ func (s *Store) removeWhere(p kv.Partition, db kv.DB, is func(kv.Head) bool) boo
 	if len(s.removed) == 0 {
 		return false
 	}
+	clear(s.removed) // the keys would keep the table's old chunks alive
 	s.keydir.Shrink(p, db)
 	return true
 }

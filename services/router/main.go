@@ -21,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/idlegc"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -63,6 +64,7 @@ func serve(settings config.Router) error {
 	// 2. Set Go's memory limit from the container's, unless GOMEMLIMIT is set. Raising GOGC saves almost
 	// nothing. Then set up logging and metrics.
 	_, _ = memlimit.Set(memlimit.WithRatio(0.8)) // the rest is for kernel caches and garbage collector lag
+	go idlegc.Run(ctx)
 	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()

@@ -19,6 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server"
 	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/idlegc"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -51,6 +52,7 @@ func serve(settings config.Server) error {
 		// the key index has no pointers, so collections are cheap and garbage is the larger cost
 		debug.SetGCPercent(50)
 	}
+	go idlegc.Run(ctx)
 	netpoll.Dedicate()
 	log := settings.Log.Logger()
 	defer log.Sync()

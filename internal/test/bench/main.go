@@ -78,7 +78,7 @@ Without a command, bench compares the throughput of the store and Redis. Data is
   fsyncs    journal syncs per 10,000 GETs while a server is down
   stall     longest write when a server is paused, killed or partitioned
   restart   errors and longest gap at 300 requests/s during rolling restarts
-  churn     memory and disk use while 10 times -keys short-lived keys are written, and a minute later
+  churn     memory and disk use before -keys short-lived keys are written, and a minute after they are gone
   resize    time to change the number of servers and replicas while servers are killed; checks the history
   memory    router memory under a container limit, with a server down and 2 times -keys values of 1 KiB
             (needs Docker and "make images")

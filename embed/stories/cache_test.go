@@ -1,6 +1,8 @@
 package stories
 
 import (
+	"context"
+	"fmt"
 	"strconv"
 	"sync"
 	"testing"
@@ -77,4 +79,32 @@ func TestClientSideCacheIsNeverStale(t *testing.T) {
 		check(t, ping())
 	}
 	c.AwaitConverged()
+}
+
+// A write that a crashed router sent to one server only takes effect when that server returns. No command
+// announces it, so clients must drop what they have cached in the meantime.
+func TestServerThatMissedARouterCrashInvalidatesCaches(t *testing.T) {
+	c := start(t)
+	ctx := testContext(t)
+	writer := redis.NewClient(&redis.Options{Addr: c.Addr()})
+	defer writer.Close()
+	check(t, writer.Set(ctx, "k", "v", 0).Err())
+	c.KillServer(1)
+	c.KillRouter()
+	c.StartRouter()
+	cached, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{c.Addr()}, ForceSingleClient: true, PipelineMultiplex: -1})
+	check(t, err)
+	defer cached.Close()
+	awaitCache := func(what string, hit bool) {
+		c.Await(what, func(ctx context.Context) error {
+			r := cached.DoCache(ctx, cached.B().Get().Key("k").Cache(), time.Hour)
+			if r.Error() == nil && r.IsCacheHit() != hit {
+				return fmt.Errorf("cache hit: %v", !hit)
+			}
+			return r.Error()
+		})
+	}
+	awaitCache("the key is cached", true)
+	c.StartServer(1)
+	awaitCache("the cache is invalidated", false)
 }

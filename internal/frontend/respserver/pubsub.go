@@ -91,6 +91,12 @@ func (s *Server) Changed(c *step.Change, key []byte) {
 	s.withBroker(func(b *pubsub.Broker) { b.KeyChanged(c, key, monoMillis()) })
 }
 
+// InvalidateCaches tells all tracking clients to empty their caches. Call it with no lock held.
+func (s *Server) InvalidateCaches() {
+	s.withBroker((*pubsub.Broker).InvalidateAll)
+	s.Deliver()
+}
+
 // closeHub drops all subscriptions and client tracking state.
 func (s *Server) closeHub() {
 	s.withBroker(func(*pubsub.Broker) { s.hub.mu.broker = pubsub.New(0, s.enqueueMessage) })

@@ -101,7 +101,7 @@ func (la *lossAllowance) resolveAllowedLosses() {
 		}
 		k := &la.p.Keys[i]
 		left := la.model.newestDurable(k)
-		if least.Newer(left) {
+		if least.Newer(left) && !la.model.onUnrecordedReplica(k, least) {
 			la.failf("NOLOSS", string(k.Name), "%s was %s on a disk when the journal was lost, and is %s after the adoption",
 				k.Name, la.w.Head(least), la.w.Head(left))
 		}

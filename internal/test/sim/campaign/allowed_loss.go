@@ -26,6 +26,7 @@ type lossAllowance struct {
 
 	survivors       map[int]kv.Head      // newest surviving record, by key whose newest record was lost
 	lossyPartitions map[dbPartition]bool // partitions in which the router may report a loss
+	collected       []kv.Head            // newest record that a server had collected when the volume was replaced, by key
 }
 
 func newLossAllowance(
@@ -53,6 +54,7 @@ func (la *lossAllowance) allowLoss(change func()) {
 	for i := range la.p.Keys {
 		collected[i] = la.model.newestCollected(&la.p.Keys[i])
 	}
+	la.collected = collected
 	clear(la.model.collected) // the router no longer knows which replicas are authoritative
 	for i := range la.p.Keys {
 		k := &la.p.Keys[i]
@@ -94,6 +96,12 @@ func (la *lossAllowance) resolveAllowedLosses() {
 	for _, srv := range la.w.Servers {
 		srv.Persist() // what a server reported must survive, or two outcomes would be valid
 	}
+	for i, was := range la.durability.lastDurable {
+		// The adoption may have dropped an older journal's value that has since been replaced, or has expired.
+		if _, replaced := la.survivors[i]; replaced || !la.collected[i].Version.Less(was.Version) {
+			la.durability.lastDurable[i] = kv.Head{}
+		}
+	}
 	for i := range la.p.Keys {
 		least, allowed := la.survivors[i]
 		if !allowed {
@@ -106,9 +114,6 @@ func (la *lossAllowance) resolveAllowedLosses() {
 				k.Name, la.w.Head(least), la.w.Head(left))
 		}
 		la.recordState(i, left)
-		if la.durability.lastDurable != nil { // it may be a stale value that the adoption has dropped
-			la.durability.lastDurable[i] = least
-		}
 		if hint := la.hint(k).Head; hint.Newer(left) && hint.Expiry != 0 || left.Version.Router == foreignRouter {
 			la.recordPossibleDelete(i)
 		}

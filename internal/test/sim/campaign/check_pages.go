@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
@@ -220,7 +221,7 @@ func (pc *pageChecker) await(hl *healer, problem string, holds func() bool) {
 }
 
 // readKeys adds the final type and content of each key to a history. These reads must succeed, unless a page
-// is lost.
+// is lost, or a fault may have damaged the key's only replica.
 func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 	cw := pc.workload
 	retried := false
@@ -238,7 +239,7 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 			retried = true
 			return read(s)
 		}
-		if !c.lost {
+		if corrupt := h.keysLost && c.reply == fault.Corrupt.Prefix(); !c.lost && !corrupt {
 			pc.failf("LIVE", "", "a read fails after healing: %s %s", c, c.reply)
 		}
 		return ""

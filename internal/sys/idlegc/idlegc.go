@@ -9,8 +9,9 @@ import (
 
 const (
 	interval = 10 * time.Second
-	// busyBytes is the least that a process allocates in an interval in which it counts as busy.
-	busyBytes = 4 << 20
+	// busyBytes is the least that a process allocates in an interval in which it counts as busy. An idle leader
+	// allocates about 3 MiB.
+	busyBytes = 8 << 20
 	// releasesPerBurst is the number of idle intervals that end with a release. One is not enough: a sync.Pool
 	// is emptied by two collections, and expired keys and tombstones are removed some time after the last write.
 	releasesPerBurst = 5

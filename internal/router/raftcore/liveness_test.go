@@ -72,8 +72,8 @@ func TestLeaderWithHungDiskStepsDownWhileCutOffFromOneFollower(t *testing.T) {
 	}
 }
 
-// The only follower that the leader reaches is too far behind to take over, and its slow link keeps delivering
-// appends after the leader has stepped down.
+// The only follower that the leader reaches is too far behind to take over, and its slow link keeps
+// delivering appends after the leader has stepped down.
 func TestLateAppendsDoNotDelayAnElection(t *testing.T) {
 	w, lead, behind, far := newGroupWithRoles(t)
 	w.slowData[behind] = true

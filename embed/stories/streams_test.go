@@ -87,7 +87,7 @@ func TestBlockedStreamReaders(t *testing.T) {
 	do("XREADGROUP GROUP g c BLOCK 1 STREAMS b >", redis.Nil.Error())
 
 	t.Log("a consumer gets an error when its group ends")
-	for _, end := range []string{"XGROUP DESTROY b g", "DEL b", "PEXPIRE b 1000", "FLUSHDB", "SWAPDB 0 1"} {
+	for _, end := range []string{"XGROUP DESTROY b g", "DEL b", "PEXPIRE b 20", "PEXPIRE b 1", "FLUSHDB", "SWAPDB 0 1"} {
 		do("XGROUP CREATE b g $ MKSTREAM", "")
 		one = block(t, c, db, read, 1)
 		if do(end, ""); !strings.HasPrefix(one.read(t, 1), "-NOGROUP") {

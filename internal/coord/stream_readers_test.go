@@ -83,3 +83,22 @@ func TestNoWakeupOfAReaderIsLost(t *testing.T) {
 		}
 	}
 }
+
+// The key expires while the write of its TTL is in flight. The consumer gets its error, and the plain reader
+// looks once and keeps waiting.
+func TestExpiryDuringItsOwnWriteWakesReaders(t *testing.T) {
+	q := newQueueRig(t)
+	q.run("0 xgroup create s g $ mkstream", "a xreadgroup group g x block 0 streams s >", "b xread block 0 streams s $")
+	q.replies = nil
+	q.deliver(q.input("0 pexpire s 1"))
+	for writes := q.writes; q.writes == writes; {
+		q.respond(len(q.due))
+	}
+	q.now.Wall, q.now.Mono = q.now.Wall+5, q.now.Mono+5e6
+	q.run("respond", "wait 100")
+	reads := q.reads
+	q.run("wait 500")
+	if got := strings.Join(q.replies, " "); !strings.HasPrefix(got, "0=1 a=NOGROUP") || len(q.replies) != 2 || q.reads != reads {
+		t.Errorf("%s, and %d reads while nothing changed", got, q.reads-reads)
+	}
+}

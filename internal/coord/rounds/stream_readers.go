@@ -28,6 +28,7 @@ type readerList struct {
 	groups  map[string]*readerGroup
 	changes uint64
 	expiry  int64 // of the key, or 0
+	expired int64 // the last expiry for which the readers were woken
 	retryAt int64 // end of the rest after a failed attempt, in monotonic milliseconds
 	listed  bool  // it is in streamReaders.changed
 }
@@ -146,9 +147,9 @@ func (s *streamReaders) wakeWhere(f func(*readerList) bool) {
 	}
 }
 
-// noteOutcome records the expiry that an operation has found or written. If its write may or may not have
-// happened, the readers look again.
-func (s *streamReaders) noteOutcome(o *Op, now int64) {
+// noteOutcome records the expiry that an operation has found or written, even if it has passed while the
+// operation was in progress. If its write may or may not have happened, the readers look again.
+func (s *streamReaders) noteOutcome(o *Op) {
 	l := s.listOf(o.DB, o.Key)
 	if l == nil {
 		return
@@ -156,7 +157,7 @@ func (s *streamReaders) noteOutcome(o *Op, now int64) {
 	switch h := o.resultHead(); {
 	case o.Fault == fault.Unknown:
 		s.wake(l)
-	case o.Fault == fault.OK && h.LiveAt(now):
+	case o.Fault == fault.OK && h.Kind == kv.Live && (h.Expiry == 0 || h.Expiry != l.expired):
 		if l.expiry = h.Expiry; h.Expiry != 0 && (s.nextExpiry == 0 || h.Expiry < s.nextExpiry) {
 			s.nextExpiry = h.Expiry
 		}
@@ -172,7 +173,7 @@ func (s *streamReaders) wakeExpired(now int64) {
 	s.wakeWhere(func(l *readerList) bool {
 		expired := l.expiry != 0 && l.expiry <= now
 		if expired {
-			l.expiry = 0
+			l.expiry, l.expired = 0, l.expiry
 		} else if l.expiry != 0 && (s.nextExpiry == 0 || l.expiry < s.nextExpiry) {
 			s.nextExpiry = l.expiry
 		}

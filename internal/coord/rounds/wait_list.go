@@ -162,7 +162,7 @@ func (s *Waiters) noteRecord(o *Op, rec *command.Record) *waitList {
 
 // noteOutcome tells the key's wait list what an operation has found or written. Call it when o ends.
 func (s *Waiters) noteOutcome(o *Op, now int64) {
-	s.readers.noteOutcome(o, now)
+	s.readers.noteOutcome(o)
 	l := s.listOf(o)
 	if l == nil {
 		return

@@ -1,6 +1,7 @@
 package rounds
 
 import (
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -24,6 +25,8 @@ type HotCache struct {
 	ring    []byte     // keys and values; new ones overwrite the oldest
 	written uint64     // total bytes written to the ring
 	stored  int        // total values stored
+
+	prefetchSink byte // keeps the compiler from eliminating prefetch loads
 
 	Hits int // requests served from the cache
 }
@@ -112,6 +115,35 @@ func (c *Rounds) cacheIfHot(o *Op) {
 	b := h.ring[h.written%size:]
 	copy(b[copy(b, o.Key):], o.ReadValue)
 	h.written += uint64(n)
+}
+
+// PrefetchBatch is the most inputs that PrefetchHot takes.
+const PrefetchBatch = 32
+
+// PrefetchHot loads the entries that the read-only requests among the inputs will hit into the CPU cache. The
+// loads overlap, while serveFromCache would wait for two dependent ones in each request.
+func (c *Work) PrefetchHot(inputs []step.Input) {
+	h := &c.Hot
+	if h.values == nil {
+		return
+	}
+	hits := make([]*hotValue, 0, PrefetchBatch)
+	for i := range inputs {
+		if in := &inputs[i]; in.Kind == step.InRequest && in.Cmd != nil && !in.Cmd.Writes() {
+			hash := kv.HashKey(in.DB, in.Key)
+			if way := c.KeyQueues.bucketOf(hash).findWay(fingerprintOf(hash)); way >= 0 {
+				hits = append(hits, h.entry(c.KeyQueues.bucketIndex(hash), way))
+			}
+		}
+	}
+	var sum byte
+	for _, v := range hits {
+		b := h.ring[v.at%uint64(len(h.ring)):][:int(v.key)+int(v.head.Length)]
+		if len(b) > 0 {
+			sum += b[0] + b[len(b)/2] + b[len(b)-1]
+		}
+	}
+	h.prefetchSink = sum
 }
 
 // serveFromCache replies to a read-only request from the cache, and reports whether it did. The key must
